@@ -16,7 +16,7 @@ import (
 // several values.
 func TestSchemaAndRules(t *testing.T) {
 	base := readBase(t)
-	_, cases := readCases(t)
+	cases := readCases(t)
 	documents, rules := map[string][]byte{"base": []byte(base)}, map[string]string{}
 	warnings := map[string]bool{}
 	for i, c := range cases {

@@ -207,9 +207,15 @@ func check(text string) []problem.Problem {
 	return problems.Sorted()
 }
 
-func readCases(t *testing.T) (intro string, all []cases.Case) {
+var caseFiles = []string{"testdata/rules.txt", "testdata/rules-network.txt"}
+
+func readCases(t *testing.T) (all []cases.Case) {
 	t.Helper()
-	return cases.Read(t, "testdata/rules.txt")
+	for _, file := range caseFiles {
+		_, some := cases.Read(t, file)
+		all = append(all, some...)
+	}
+	return all
 }
 
 func readBase(t *testing.T) string {
@@ -221,11 +227,17 @@ func readBase(t *testing.T) string {
 	return string(base)
 }
 
-// TestRules makes each mistake of testdata/rules.txt, and wants exactly the problems that are written there. Without
+// TestRules makes each mistake of caseFiles, and wants exactly the problems that are written there. Without
 // the rule of the case, none of them may be reported.
 func TestRules(t *testing.T) {
+	for _, file := range caseFiles {
+		runCases(t, file)
+	}
+}
+
+func runCases(t *testing.T, file string) {
 	base := readBase(t)
-	intro, all := readCases(t)
+	intro, all := cases.Read(t, file)
 	out := strings.TrimRight(intro, "\n") + "\n"
 	for _, c := range all {
 		putBack := withoutBroad(c.Rule)
@@ -243,7 +255,7 @@ func TestRules(t *testing.T) {
 		putBack()
 	}
 	if *update {
-		if err := os.WriteFile("testdata/rules.txt", []byte(out), 0o644); err != nil {
+		if err := os.WriteFile(file, []byte(out), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -315,7 +327,7 @@ func TestEveryRuleHasACase(t *testing.T) {
 			listed = append(listed, functionName(reflect.ValueOf(table).Index(i).Interface()))
 		}
 	}
-	_, cases := readCases(t)
+	cases := readCases(t)
 	var tried []string
 	for _, c := range cases {
 		tried = append(tried, c.Rule)
@@ -337,7 +349,7 @@ func TestEveryRuleHasACase(t *testing.T) {
 // TestEveryEntryHasACase wants a case for each entry in the tables of names, paths and keys, so that no entry can get
 // lost.
 func TestEveryEntryHasACase(t *testing.T) {
-	_, cases := readCases(t)
+	cases := readCases(t)
 	reported := ""
 	for _, c := range cases {
 		reported += strings.Join(c.Want, "\n") + "\n"
