@@ -11,9 +11,8 @@ import (
 func TestShellcheck(t *testing.T) {
 	t.Parallel()
 	scripts := sourceFiles(t)
-	if len(scripts) != len(Steps)+13 {
-		t.Errorf("%d scripts for %d steps, nine libraries, the runner, the modules of ipvs, the kubelet's configuration and the virtual IP",
-			len(scripts), len(Steps))
+	if len(scripts) != len(Steps)+14 {
+		t.Errorf("%d scripts for %d steps, nine libraries, the runner, and four that run by themselves", len(scripts), len(Steps))
 	}
 	scripts["muster.sh"] = script(t, stepNames())
 	consumer.Shellcheck(t, scripts)

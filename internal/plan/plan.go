@@ -173,6 +173,7 @@ func (m *machine) build() node.Config {
 	m.planKubeletConfig()
 	m.planVirtualIP()
 	m.planShutdown()
+	m.planRenewal()
 	m.planRendezvous()
 	m.planCNI()
 	m.planAddons()

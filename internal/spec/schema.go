@@ -215,6 +215,9 @@ type Kubernetes struct {
 	VirtualIP Value[Address] `yaml:"virtualIP" pattern:"ownAddress" example:"192.168.31.100"`
 	// CertificatesDir is the folder in which kubeadm keeps certificates on a control plane.
 	CertificatesDir Value[string] `yaml:"certificatesDir" pattern:"absolutePath" reserves:"ClusterConfiguration.certificatesDir" example:"/etc/kubernetes/pki"`
+	// RenewCertificates makes each control plane renew kubeadm's certificates by itself before they end, and restart the
+	// programs that use them. Without it they end a year after the first boot or the last upgrade.
+	RenewCertificates Value[bool] `yaml:"renewCertificates" example:"true"`
 	// FeatureGates are feature gates of kubeadm itself. Those of other programs go into their extraArgs.
 	FeatureGates Map[Value[bool]] `yaml:"featureGates" reserves:"ClusterConfiguration.featureGates" example:"{ControlPlaneKubeletLocalMode: true}"`
 	// DryRun makes kubeadm print what it would do, and change nothing. The machines never become a cluster then.

@@ -9,6 +9,7 @@ spec:
     clusterName: patched
     controlPlaneEndpoint: k8s.example.com
     certificatesDir: /etc/kubernetes/certs
+    renewCertificates: true
     featureGates: {ControlPlaneKubeletLocalMode: true}
     ignorePreflightErrors: [NumCPU, Mem]
     criSocket: unix:///run/containerd/containerd.sock

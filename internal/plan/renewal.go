@@ -1,0 +1,48 @@
+package plan
+
+import (
+	"path"
+
+	"muster/internal/node"
+	"muster/templates"
+)
+
+// renewal is the name of the service that renews certificates, and of its timer.
+const renewal = "muster-renew-certificates"
+
+// planRenewal lets a control plane renew kubeadm's certificates before they end. The timer also fires soon after each start, so that a
+// renewal goes on after a power cut. At the first boot that run waits for muster-bootstrap.service, and then learns which key the users'
+// copies of admin.conf have. The kubelet starts even if its drop-in fails.
+func (m *machine) planRenewal() {
+	k := m.Cluster.Spec.Kubernetes
+	if !k.RenewCertificates.V || !m.IsControlPlane() || k.DryRun.V {
+		return
+	}
+	at, script := k.RenewCertificates.At, path.Join(m.profile.Paths.Scripts.V, "renew-certificates.sh")
+	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.RenewCertificates(), Template: "scripts/renew-certificates.sh",
+		At: at})
+	m.addUnit(node.Unit{Name: renewal + ".service", At: at, Contents: `[Unit]
+Description=Muster: renew the certificates of this control plane if their end is near
+After=muster-bootstrap.service kubelet.service time-sync.target
+ConditionPathExists=` + templates.SetUp + `
+
+[Service]
+Type=oneshot
+ExecStart=/bin/bash ` + script + `
+TimeoutStartSec=1h
+LimitCORE=0
+`})
+	m.addUnit(node.Unit{Name: renewal + ".timer", At: at, Enabled: new(true), Contents: `[Unit]
+Description=Muster: look at the certificates of this control plane every hour
+
+[Timer]
+OnActiveSec=10s
+OnCalendar=hourly
+AccuracySec=10s
+
+[Install]
+WantedBy=timers.target
+`})
+	m.addUnit(node.Unit{Name: "kubelet.service", At: at, DropIns: []node.DropIn{{Name: "20-muster-certificates.conf",
+		Contents: "[Service]\nExecStartPre=-/bin/bash " + script + " finish\n"}}})
+}
