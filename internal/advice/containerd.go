@@ -17,7 +17,7 @@ import (
 
 // containerdRules check containerd's configuration on machines whose spec changes it.
 var containerdRules = []func(*checker, plan.Machine){ruleContainerdKey, ruleContainerdSocket, rulePluginName,
-	rulePluginOfVersion, ruleRegistryTLS, ruleRuntimes, ruleSnapshotter}
+	rulePluginOfVersion, ruleRegistryTLS, ruleRuntimes}
 
 // changedContainerd returns containerd's configuration, or an empty one if the spec does not change it. What muster writes
 // alone needs no check on every machine.
@@ -236,26 +236,5 @@ func ruleRuntimes(c *checker, m plan.Machine) {
 		c.refuse(config.Where(append(path, "default_runtime_name")...),
 			"write next to it runtimes: {"+usual+": {runtime_type: io.containerd.runc.v2, options: {SystemdCgroup: true}}}, with "+
 				"the options that it needs", "containerd has no runtime %q", usual)
-	}
-}
-
-// snapshotters are those that containerd has itself.
-var snapshotters = []string{"overlayfs", "native", "btrfs", "zfs", "devmapper", "blockfile", "erofs"}
-
-// Rule: The snapshotter in containerd.config is one of containerd's, or in proxy_plugins. The CRI plugin does not start
-// otherwise (a warning).
-func ruleSnapshotter(c *checker, m plan.Machine) {
-	config := changedContainerd(m)
-	brings := func(f spec.File) bool { return f.Inside("/etc/containerd") } // it may have the plugin
-	if decode.Inside(config.Value, "imports") != nil || slices.ContainsFunc(m.Target.Files.Items, brings) {
-		return
-	}
-	for _, path := range [][]string{{"plugins", spec.CRIWhole, "containerd", "snapshotter"}, {"plugins", spec.CRIImages, "snapshotter"}} {
-		name, _ := decode.Inside(config.Value, path...).(string)
-		if name != "" && !slices.Contains(snapshotters, name) && mappingIn(config.Value, "proxy_plugins")[name] == nil {
-			c.warn(config.Where(path...),
-				fmt.Sprintf("leave it out, or write proxy_plugins: {%s: {type: snapshot, address: SOCKET}} as well", name),
-				"containerd has no snapshotter %s, and starts no pods", name)
-		}
 	}
 }

@@ -3,7 +3,6 @@ package advice
 import (
 	"fmt"
 	"maps"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,8 +14,7 @@ import (
 	"muster/internal/spec"
 )
 
-var dockerRules = []func(*checker, plan.Machine){ruleDockerKey, ruleDockerHosts, ruleDockerSetting, ruleDockerBridge,
-	ruleDockerFlag, ruleCRIDockerd}
+var dockerRules = []func(*checker, plan.Machine){ruleDockerKey, ruleDockerHosts, ruleDockerSetting, ruleCRIDockerd}
 
 // Keys that Docker 26 does not have, or that Docker 20.10 does not have. Source: the type Config in daemon/config of Docker 20.10.24,
 // 26.1.4, 28.5.2 and 29.
@@ -185,57 +183,6 @@ func ruleDockerSetting(c *checker, m plan.Machine) {
 		if driver != nil && !slices.Contains(plan.SizedLogs, fmt.Sprint(driver)) && get("log-opts", option) != nil {
 			c.warn(daemon.Where("log-opts", option), "leave it out, or write log-driver: json-file",
 				"Docker does not start: the log driver %s has no %s", driver, option)
-		}
-	}
-}
-
-// Rule: docker.daemon gives Docker's own bridge no network in which nodes are. They would not reach each other (a warning).
-func ruleDockerBridge(c *checker, m plan.Machine) {
-	daemon := changedDocker(m)
-	for _, key := range []string{"bip", "fixed-cidr"} {
-		address, _ := decode.Inside(daemon.Value, key).(string)
-		network, err := netip.ParsePrefix(address)
-		if err != nil || decode.Inside(daemon.Value, "bridge") != nil { // a bridge of one's own may have the nodes' network
-			continue
-		}
-		has := func(other plan.Machine) bool {
-			return other.Target.Node != nil && network.Masked().Contains(other.Target.Node.Address.V.Parsed)
-		}
-		if slices.ContainsFunc(c.machines, has) {
-			c.warn(daemon.Where(key), "write a network that nothing else has, such as 172.31.255.1/24, or leave it out",
-				"%s does not reach the other nodes, because Docker's own bridge gets their network", m.Config.Name)
-		}
-	}
-}
-
-// dockerFlag finds the flags of dockerd. Their names are those of the keys in daemon.json, mostly without an s at the end.
-var dockerFlag = regexp.MustCompile(`(?:^|[\s"'=])--([a-z][a-z0-9-]*)`)
-
-// Rule: dockerd has no flag for what is in daemon.json. It does not start with both (a warning).
-func ruleDockerFlag(c *checker, m plan.Machine) {
-	keys := mappingIn(document(m, "dockerd").Value)
-	if keys == nil {
-		return
-	}
-	var texts []text
-	for _, unit := range m.Target.Units.Items {
-		if unit.Name.V == "docker.service" {
-			texts = append(texts, textsOf(unit)...)
-		}
-	}
-	for _, file := range m.Target.Files.Items {
-		if file.Path.V == "/etc/default/docker" {
-			texts = append(texts, c.textOf(m, file))
-		}
-	}
-	for _, text := range texts {
-		for i, line := range spec.JoinedLines(text.V, "#;") {
-			for _, flag := range dockerFlag.FindAllStringSubmatch(line, -1) {
-				if keys[flag[1]] != nil || keys[flag[1]+"s"] != nil {
-					c.warnLine(text, i, "leave it out; settings belong under docker.daemon",
-						"Docker does not start with --%s: daemon.json has this setting too", flag[1])
-				}
-			}
 		}
 	}
 }

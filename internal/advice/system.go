@@ -89,7 +89,7 @@ func ruleUnitReplaces(c *checker, m plan.Machine) {
 			for i, line := range spec.JoinedLines(dropIn.Contents.V, "#;") {
 				config := ownConfig.FindStringSubmatch(line)
 				if unit.Name.V == m.Runtime.Service && m.Runtime.Name == "containerd" && config != nil && config[1] != m.Runtime.Config {
-					c.warnLine(text{Value: dropIn.Contents}, i, "leave it out, and write settings as containerd.config",
+					c.warn(dropIn.Contents.LineAt(i), "leave it out, and write settings as containerd.config",
 						"containerd of %s does not read muster's configuration then", m.Config.Name)
 				}
 			}
@@ -127,8 +127,7 @@ func ruleCommandStops(c *checker, m plan.Machine) {
 			continue
 		}
 		needed := slices.Concat(nodeUnits(m), networkUnits(m))
-		script, _ := shell.Read(command.V) // a rule of the spec reports what bash cannot read
-		for _, call := range script.Calls {
+		for _, call := range shell.Calls(command.V) {
 			words := call.Words()
 			if call.Name != "systemctl" || len(words) < 2 || words[0] != "disable" && words[0] != "mask" {
 				continue

@@ -16,18 +16,6 @@ type Call struct {
 	Name string
 	// Args are its arguments. What bash puts in at run time, such as a variable, is left out.
 	Args []string
-	// Sure is false if the program runs only under a condition, or if it may fail.
-	Sure bool
-}
-
-// Has reports whether one of some words is an argument.
-func (c Call) Has(words ...string) bool {
-	return slices.ContainsFunc(c.Args, func(arg string) bool { return slices.Contains(words, arg) })
-}
-
-// Option reports whether an option is there, with or without a value.
-func (c Call) Option(name string) bool {
-	return slices.ContainsFunc(c.Args, func(arg string) bool { return arg == name || strings.HasPrefix(arg, name+"=") })
 }
 
 // Words returns the arguments that are not options.
@@ -35,76 +23,19 @@ func (c Call) Words() []string {
 	return slices.DeleteFunc(slices.Clone(c.Args), func(arg string) bool { return strings.HasPrefix(arg, "-") })
 }
 
-// Script is a text for bash.
-type Script struct {
-	Calls []Call
-}
-
-// Read reads a text. The error may have a part of the text, which may be secret.
-func Read(text string) (Script, error) {
+// Calls returns the programs that a text may run, in the order of the text. A text that bash cannot read runs none.
+func Calls(text string) (calls []Call) {
 	file, err := syntax.NewParser(syntax.Variant(syntax.LangBash)).Parse(strings.NewReader(text), "")
 	if err != nil {
-		return Script{}, err
+		return nil
 	}
-	r := reader{unsure: map[syntax.Node]bool{}}
-	r.read(file, true)
-	return Script{Calls: r.calls}, nil
-}
-
-// reader collects the calls of a text.
-type reader struct {
-	calls []Call
-	// unsure are the parts that run only under a condition, or that may fail.
-	unsure map[syntax.Node]bool
-}
-
-// read adds the calls of a node, in the order of the text.
-func (r *reader) read(root syntax.Node, sure bool) {
-	stack := []bool{sure} // for each open node, whether it is sure to run
-	syntax.Walk(root, func(node syntax.Node) bool {
-		if node == nil {
-			stack = stack[:len(stack)-1]
-			return true
-		}
-		sure := stack[len(stack)-1] && !r.unsure[node]
-		stack = append(stack, sure)
-		switch n := node.(type) {
-		case *syntax.BinaryCmd:
-			switch {
-			case n.Op == syntax.OrStmt:
-				r.unsure[n.X], r.unsure[n.Y] = true, true
-			case n.Op == syntax.AndStmt && r.asks(n.X):
-				r.unsure[n.X], r.unsure[n.Y] = true, true
-			}
-		case *syntax.IfClause:
-			for _, stmt := range n.Then {
-				r.unsure[stmt] = true
-			}
-			if n.Else != nil {
-				r.unsure[n.Else] = true
-			}
-		case *syntax.CaseItem, *syntax.WhileClause, *syntax.FuncDecl:
-			stack[len(stack)-1] = false
-		case *syntax.CallExpr:
-			r.call(literals(n.Args), sure)
+	syntax.Walk(file, func(node syntax.Node) bool {
+		if command, is := node.(*syntax.CallExpr); is {
+			calls = append(calls, callsOf(literals(command.Args))...)
 		}
 		return true
 	})
-}
-
-// questions are programs whose only use is their exit code.
-var questions = []string{"[", "test", "command", "which", "type", "hash", "grep", "id", "rpm", "dpkg", "lsmod", "lspci", "needs-restarting"}
-
-// asks reports whether a statement is a test of something.
-func (r *reader) asks(stmt *syntax.Stmt) bool {
-	if _, test := stmt.Cmd.(*syntax.TestClause); test || stmt.Negated {
-		return true
-	}
-	inner := reader{unsure: map[syntax.Node]bool{}}
-	inner.read(stmt, true)
-	return slices.ContainsFunc(inner.calls, func(c Call) bool {
-		return slices.Contains(questions, c.Name) || c.Name == "systemctl" && strings.HasPrefix(strings.Join(c.Words(), " "), "is-")
-	})
+	return calls
 }
 
 var (
@@ -117,8 +48,8 @@ var (
 	noProgram = regexp.MustCompile(`^-|^[A-Za-z_][A-Za-z0-9_]*=|^[0-9.]+[smhd]?$|^$`)
 )
 
-// call adds a program with its arguments. For a program that starts another one, it adds that one.
-func (r *reader) call(args []string, sure bool) {
+// callsOf returns a program with its arguments. For a program that starts others, it returns those.
+func callsOf(args []string) []Call {
 	for len(args) > 0 && slices.Contains(starters, path.Base(args[0])) {
 		if query := len(args) > 1 && args[0] == "command" && strings.HasPrefix(args[1], "-"); query { // command -v
 			break
@@ -133,16 +64,13 @@ func (r *reader) call(args []string, sure bool) {
 		}
 	}
 	if len(args) == 0 {
-		return
+		return nil
 	}
-	call := Call{Name: path.Base(args[0]), Args: args[1:], Sure: sure}
+	call := Call{Name: path.Base(args[0]), Args: args[1:]}
 	if text, is := call.script(); is {
-		if file, err := syntax.NewParser().Parse(strings.NewReader(text), ""); err == nil {
-			r.read(file, sure)
-			return
-		}
+		return Calls(text)
 	}
-	r.calls = append(r.calls, call)
+	return []Call{call}
 }
 
 // script returns the text that a shell gets as an argument.

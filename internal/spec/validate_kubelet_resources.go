@@ -84,7 +84,7 @@ func ruleReservedCgroup(v *validator, t Target) { // Source: enforceExistingCgro
 		setting := v.kubeletSetting(t, key)
 		group, _ := setting.V.(string)
 		slice := strings.TrimSuffix(path.Base(group), ".slice") + ".slice" // as the kubelet reads the name
-		names := func(text linedText) bool { return strings.Contains(text.V, slice) }
+		names := func(text Value[string]) bool { return strings.Contains(text.V, slice) }
 		if group == "" || !slices.Contains(enforced, word) && !slices.Contains(enforced, word+"-compressible") ||
 			slices.Contains([]string{"/.slice", "-.slice", "system.slice", "user.slice", "machine.slice"}, slice) || t.mayWrite(slice) ||
 			slices.ContainsFunc(t.Units.Items, func(u Unit) bool { return u.Name.V == slice || slices.ContainsFunc(u.texts(), names) }) ||

@@ -9,8 +9,7 @@ import (
 
 var (
 	registryScopeRules  = []func(*validator, Scope){ruleRegistryName, ruleMirrorURL, ruleMirrorTwice, rulePasswordText}
-	registryTargetRules = []func(*validator, Target){ruleRegistryTwice, ruleRegistryFiles, ruleRegistryLogin, ruleRegistryUnchecked,
-		ruleMirrorOfRuntime, ruleMirrorLoginOfDocker}
+	registryTargetRules = []func(*validator, Target){ruleRegistryTwice, ruleRegistryFiles, ruleRegistryLogin, ruleMirrorOfRuntime, ruleMirrorLoginOfDocker}
 )
 
 // Rule: The name of a registry is that with which its images begin: HOST or HOST:PORT, and [ADDRESS] for IPv6. A registry is in
@@ -170,15 +169,6 @@ func ruleRegistryLogin(v *validator, t Target) {
 			v.errorf(password.At, "write username as well; for a token many registries take any name", "a login needs a username")
 		case strings.Contains(user.V, ":"):
 			v.errorf(user.At, "write the name alone", "a username has no colon, because the password comes after one")
-		}
-	}
-}
-
-// Rule: An insecure registry has no ca, which nothing would look at (a warning).
-func ruleRegistryUnchecked(v *validator, t Target) {
-	for _, r := range t.Registries.Entries {
-		if r.Value.Insecure.V && r.Value.CA.Set {
-			v.warnf(r.Value.CA.At, "leave out insecure, or ca", "no certificate of %s is checked, because it is insecure", r.Key)
 		}
 	}
 }

@@ -19,10 +19,10 @@ var (
 )
 
 // texts returns the contents of a unit and of its drop-ins.
-func (u Unit) texts() []linedText {
-	texts := []linedText{{Value: u.Contents}}
+func (u Unit) texts() []Value[string] {
+	texts := []Value[string]{u.Contents}
 	for _, dropIn := range u.DropIns.Items {
-		texts = append(texts, linedText{Value: dropIn.Contents})
+		texts = append(texts, dropIn.Contents)
 	}
 	return texts
 }

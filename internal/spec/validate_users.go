@@ -11,6 +11,7 @@ import (
 	"golang.org/x/crypto/ssh"
 
 	"muster/internal/decode"
+	"muster/internal/problem"
 )
 
 var userRules = []func(*validator, Scope){ruleSSHKey, rulePasswordHash, ruleSudo, ruleSudoersFile, ruleRootUser, ruleKubeconfig}
@@ -199,22 +200,30 @@ var sudoSetting = regexp.MustCompile(`^([#@]|Defaults|(User|Runas|Host|Cmnd|Cmd)
 // others (a warning).
 func ruleSudoersFile(v *validator, s Scope) {
 	for _, file := range s.Files.Items {
-		if !inTree(file.Path.V, "/etc/sudoers.d") || strings.Contains(path.Base(file.Path.V), ".") { // ruleFileName reports the dot
+		if !inTree(file.Path.V, "/etc/sudoers.d") || strings.Contains(path.Base(file.Path.V), ".") { // sudo skips such a file
 			continue
 		}
-		text := v.textOf(file)
-		for i, line := range JoinedLines(text.V, "#") {
+		for i, line := range JoinedLines(v.contentsOf(file), "#") {
 			line, _, _ = strings.Cut(strings.Join(strings.Fields(line), " "), " #")
 			if line == "" || sudoSetting.MatchString(line) {
 				continue
 			}
 			_, rule, _ := strings.Cut(strings.ReplaceAll(line, ", ", ","), " ")
 			if !sudoRule.MatchString(plainSudo(rule)) || len(unreadBySudo(rule)) > 0 {
-				v.warnLine(text, i, "write it like admin ALL=(ALL) NOPASSWD:ALL",
-					"sudo skips the line %.70q of %s", line, file.Path.V)
+				v.warnLine(file, i, "write it like admin ALL=(ALL) NOPASSWD:ALL",
+					fmt.Sprintf("sudo skips the line %.70q of %s", line, file.Path.V))
 			}
 		}
 	}
+}
+
+// warnLine reports a warning about a line of a file, counted from 0: in the spec, or in the file next to it.
+func (v *validator) warnLine(f File, line int, instead, message string) {
+	p := problem.Problem{Severity: problem.Warning, At: f.Contents.LineAt(line), Instead: instead, Message: message}
+	if f.Source.Set {
+		p.File, p.At, p.Accept = Beside(v.problems.File, f.Source.V), At{Line: line + 1, Column: 1}, f.Source.Path
+	}
+	v.problems.Add(p)
 }
 
 // Rule: The system can read a passwordHash. CentOS 7 knows only SHA-256 and SHA-512 (a warning).
