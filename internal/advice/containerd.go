@@ -19,21 +19,12 @@ import (
 var containerdRules = []func(*checker, plan.Machine){ruleContainerdKey, ruleContainerdSocket, rulePluginName,
 	rulePluginOfVersion, ruleRegistryTLS, ruleRuntimes}
 
-// changedContainerd returns containerd's configuration, or an empty one if the spec does not change it. What muster writes
-// alone needs no check on every machine.
-func changedContainerd(m plan.Machine) plan.Document {
-	if !m.Target.Containerd.Config.Set {
-		return plan.Document{}
-	}
-	return document(m, "containerd")
-}
-
 // criPlugin returns the plugin that has the runtimes.
 func criPlugin(config plan.Document) string {
-	if fmt.Sprint(decode.Inside(config.Value, "version")) == "3" {
-		return spec.CRIRuntime
+	if fmt.Sprint(decode.Inside(config.Own, "version")) == "3" {
+		return plan.CRIRuntime
 	}
-	return spec.CRIWhole
+	return plan.CRIWhole
 }
 
 // containerdKeysFile has a line for each key of config.toml: the version of the file, the type of the value, and the
@@ -59,8 +50,8 @@ var namedByUser = []string{"plugins", "runtimes", "options", "configs", "mirrors
 // Rule: The values in containerd.config have the types that containerd reads. Otherwise it does not start. A key that it
 // does not know has no effect (a warning).
 func ruleContainerdKey(c *checker, m plan.Machine) {
-	config := changedContainerd(m)
-	version := fmt.Sprint(decode.Inside(config.Value, "version"))
+	config := changed(m, "containerd")
+	version := fmt.Sprint(decode.Inside(config.Own, "version"))
 	var check func(value any, path []string)
 	check = func(value any, path []string) {
 		settings, _ := value.(map[string]any)
@@ -123,7 +114,7 @@ func typeName(value any) string {
 
 // Rule: containerd listens at the socket that the kubelet looks for. containerd.config has no other address.
 func ruleContainerdSocket(c *checker, m plan.Machine) {
-	config := changedContainerd(m)
+	config := changed(m, "containerd")
 	address, _ := decode.Inside(config.Value, "grpc", "address").(string)
 	join := document(m, "kubeadm") // the first document is JoinConfiguration
 	socket, _ := decode.Inside(join.Value, "nodeRegistration", "criSocket").(string)
@@ -142,7 +133,7 @@ var longPluginName = regexp.MustCompile(`^[^.]+(\.[^.]+){3,}$`)
 // Rule: containerd.config has the full names of plugins, also of those that it disables. With a short name containerd 1.x does
 // not start, and 2.x ignores the settings. It disables no plugin of CRI, without which the kubelet starts no pods.
 func rulePluginName(c *checker, m plan.Machine) {
-	config := changedContainerd(m)
+	config := changed(m, "containerd")
 	check := func(name string, at problem.At) {
 		instead := "write the full name, such as io.containerd.snapshotter.v1.btrfs"
 		if name == "cri" {
@@ -158,14 +149,14 @@ func rulePluginName(c *checker, m plan.Machine) {
 	disabled, _ := decode.Inside(config.Value, "disabled_plugins").([]any)
 	for _, entry := range disabled {
 		name, at := fmt.Sprint(entry), config.Where("disabled_plugins")
-		if slices.Contains([]string{"cri", spec.CRIWhole, spec.CRIRuntime, spec.CRIImages}, name) {
+		if slices.Contains([]string{"cri", plan.CRIWhole, plan.CRIRuntime, plan.CRIImages}, name) {
 			c.refuse(at, "leave it out", "without the plugin %s the kubelet starts no pods", name)
 		}
 		check(name, at)
 	}
 }
 
-// streamingKeys are all keys of spec.CRIWhole in version 3 of the file. Source: ServerConfig in internal/cri/config of
+// streamingKeys are all keys of plan.CRIWhole in version 3 of the file. Source: ServerConfig in internal/cri/config of
 // containerd 2.1.
 var streamingKeys = []string{"disable_tcp_service", "stream_server_address", "stream_server_port", "stream_idle_timeout",
 	"enable_tls_streaming", "x509_key_pair_streaming"}
@@ -173,21 +164,21 @@ var streamingKeys = []string{"disable_tcp_service", "stream_server_address", "st
 // Rule: containerd.config has the CRI plugins that the machine's containerd reads. containerd 1.x does not have those of
 // version 3 of the file. In version 3 the plugin of version 2 only configures streaming.
 func rulePluginOfVersion(c *checker, m plan.Machine) {
-	config := changedContainerd(m)
-	if criPlugin(config) == spec.CRIWhole {
-		for _, name := range []string{spec.CRIRuntime, spec.CRIImages} {
+	config := changed(m, "containerd")
+	if criPlugin(config) == plan.CRIWhole {
+		for _, name := range []string{plan.CRIRuntime, plan.CRIImages} {
 			old := strings.HasPrefix(m.Profile.RuntimeVersion.V, "1.") // 2.x reads them in version 2 of the file too
 			if old && decode.Inside(config.Value, "plugins", name) != nil {
-				c.refuse(config.Where("plugins", name), "write "+spec.CRIWhole,
+				c.refuse(config.Where("plugins", name), "write "+plan.CRIWhole,
 					"version 2 of containerd's file, which the profile writes, does not have the plugin %s", name)
 			}
 		}
 		return
 	}
-	for _, key := range slices.Sorted(maps.Keys(mappingIn(config.Value, "plugins", spec.CRIWhole))) {
+	for _, key := range slices.Sorted(maps.Keys(mappingIn(config.Value, "plugins", plan.CRIWhole))) {
 		if !slices.Contains(streamingKeys, key) {
-			c.refuse(config.Where("plugins", spec.CRIWhole, key),
-				"write it below "+spec.CRIRuntime+", or below "+spec.CRIImages+" if it is about images",
+			c.refuse(config.Where("plugins", plan.CRIWhole, key),
+				"write it below "+plan.CRIRuntime+", or below "+plan.CRIImages+" if it is about images",
 				"version 3 of containerd's file, which the profile writes, ignores %s here", key)
 		}
 	}
@@ -196,8 +187,8 @@ func rulePluginOfVersion(c *checker, m plan.Machine) {
 // Rule: containerd.config has no tls for a registry. muster writes config_path, and with both containerd 1.x does not
 // start its CRI plugin, and 2.x ignores tls. A registry's auth is allowed.
 func ruleRegistryTLS(c *checker, m plan.Machine) {
-	config := changedContainerd(m)
-	for _, plugin := range []string{spec.CRIWhole, spec.CRIImages} {
+	config := changed(m, "containerd")
+	for _, plugin := range []string{plan.CRIWhole, plan.CRIImages} {
 		path := []string{"plugins", plugin, "registry", "configs"}
 		configs := mappingIn(config.Value, path...)
 		for _, registry := range slices.Sorted(maps.Keys(configs)) {
@@ -217,13 +208,14 @@ func ruleRegistryTLS(c *checker, m plan.Machine) {
 // default_runtime_name is one of the runtimes. Otherwise the CRI plugin does not start. Files that containerd.config imports may have more
 // runtimes.
 func ruleRuntimes(c *checker, m plan.Machine) {
-	config := changedContainerd(m)
+	config := changed(m, "containerd")
 	path := []string{"plugins", criPlugin(config), "containerd"}
 	runtimes := mappingIn(config.Value, append(path, "runtimes")...)
 	for _, name := range slices.Sorted(maps.Keys(runtimes)) {
 		kind, typed := decode.Inside(runtimes[name], "runtime_type").(string)
 		at := config.Where(append(path, "runtimes", name)...)
 		switch {
+		case name == "runc": // muster's own, which the rules of runtime.go check
 		case !typed:
 			c.refuse(at, "write runtime_type: io.containerd.runc.v2 and options: {SystemdCgroup: true} in it",
 				"containerd cannot start the runtime %s without its type", name)
@@ -232,7 +224,7 @@ func ruleRuntimes(c *checker, m plan.Machine) {
 		}
 	}
 	usual, _ := decode.Inside(config.Value, append(path, "default_runtime_name")...).(string)
-	if usual != "" && runtimes[usual] == nil && decode.Inside(config.Value, "imports") == nil {
+	if usual != "" && usual != "runc" && runtimes[usual] == nil && decode.Inside(config.Value, "imports") == nil {
 		c.refuse(config.Where(append(path, "default_runtime_name")...),
 			"write next to it runtimes: {"+usual+": {runtime_type: io.containerd.runc.v2, options: {SystemdCgroup: true}}}, with "+
 				"the options that it needs", "containerd has no runtime %q", usual)

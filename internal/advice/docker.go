@@ -46,32 +46,24 @@ var dockerForms = map[string]dockerForm{
 	"max-download-attempts": notNegative,
 }
 
-// misfit returns the first text in a value that does not have the form.
+// misfit returns the first text in a value that does not have the form. An empty value means the default.
 func (f dockerForm) misfit(value any) (text string, found bool) {
 	items, list := value.([]any)
 	if !list {
 		items = []any{value}
 	}
 	for _, item := range items {
-		if text = fmt.Sprint(item); f.fits != nil && !f.fits.MatchString(text) {
+		if text = fmt.Sprint(item); f.fits != nil && value != "" && !f.fits.MatchString(text) {
 			return text, true
 		}
 	}
 	return "", false
 }
 
-// changedDocker returns Docker's configuration, or an empty one if the spec does not change it.
-func changedDocker(m plan.Machine) plan.Document {
-	if !m.Target.Docker.Daemon.Set {
-		return plan.Document{}
-	}
-	return document(m, "dockerd")
-}
-
 // Rule: docker.daemon has only keys of daemon.json, with values of the right type and form. The values of log-opts are strings.
 // Docker does not start otherwise. The key may be one of another version (a warning).
 func ruleDockerKey(c *checker, m plan.Machine) {
-	daemon := changedDocker(m)
+	daemon := changed(m, "docker")
 	settings := mappingIn(daemon.Value)
 	version := m.Profile.RuntimeVersion.V
 	first := strings.HasPrefix(version, "19.") || strings.HasPrefix(version, "20.")
@@ -129,7 +121,7 @@ var (
 // Rule: docker.daemon has no hosts, unless a drop-in starts Docker without -H. The service of packages names the socket there, and
 // Docker does not start with both.
 func ruleDockerHosts(c *checker, m plan.Machine) {
-	daemon := changedDocker(m)
+	daemon := changed(m, "docker")
 	if decode.Inside(daemon.Value, "hosts") == nil {
 		return
 	}
@@ -154,7 +146,7 @@ func ruleDockerHosts(c *checker, m plan.Machine) {
 // Rule: docker.daemon has no setting with which Docker does not start, loses images, or starts no pods in the machine's network (a
 // warning).
 func ruleDockerSetting(c *checker, m plan.Machine) {
-	daemon := changedDocker(m)
+	daemon := changed(m, "docker")
 	if daemon.Value == nil {
 		return
 	}
@@ -190,13 +182,13 @@ func ruleDockerSetting(c *checker, m plan.Machine) {
 // Rule: With Docker and Kubernetes 1.24 or later, the spec or the profile installs cri-dockerd. Without it the
 // kubelet does not reach Docker (a warning).
 func ruleCRIDockerd(c *checker, m plan.Machine) {
-	if document(m, "dockerd").Value == nil || m.Version.HasDockershim() || m.Target.Packages.Preinstalled.V ||
+	if m.Runtime.Name != "docker" || m.Version.HasDockershim() || m.Target.Packages.Preinstalled.V ||
 		m.Target.Kubernetes.CRISocket.Set {
 		return
 	}
 	brought := slices.Concat(m.Profile.Brings(), decode.Strings(m.Target.Packages.Extra))
-	for _, unit := range m.Config.Units {
-		brought = append(brought, unit.Name)
+	for _, unit := range m.Target.Units.Items {
+		brought = append(brought, unit.Name.V)
 	}
 	for _, file := range m.Target.Files.Items {
 		brought = append(brought, file.Path.V)

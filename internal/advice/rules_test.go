@@ -1,6 +1,7 @@
 package advice_test
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"muster/internal/advice"
 	"muster/internal/generate"
 	"muster/internal/problem"
+	"muster/internal/spec"
 	"muster/test/cases"
 )
 
@@ -69,5 +71,24 @@ func TestRules(t *testing.T) {
 	}
 	if len(untried) > 0 {
 		t.Errorf("these rules have no case: %q", untried)
+	}
+}
+
+// TestEveryReservedKeyHasACase: no key that a tag or table of package spec reserves for a container runtime can get lost.
+func TestEveryReservedKeyHasACase(t *testing.T) {
+	text, err := os.ReadFile("testdata/runtime.txt")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, runtime := range []string{"docker", "containerd", "crio"} {
+		keys := maps.Collect(spec.Reserved(runtime + ":"))
+		if len(keys) == 0 {
+			t.Errorf("%s has no reserved keys", runtime)
+		}
+		for key := range keys {
+			if line := "." + key + ": " + key[strings.LastIndex(key, ".")+1:] + " is set by muster;"; !strings.Contains(string(text), line) {
+				t.Errorf("no case wants %q", line)
+			}
+		}
 	}
 }

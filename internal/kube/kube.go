@@ -214,9 +214,6 @@ func (v Version) NamesComponents() bool { return v.atLeast(31) }
 // ForbidsCriticalPods reports whether only the namespace kube-system may have pods with a system's priority (up to 1.16).
 func (v Version) ForbidsCriticalPods() bool { return !v.atLeast(17) }
 
-// HasProxyMode reports whether kube-proxy knows a mode: nftables is on without a feature gate from 1.31.
-func (v Version) HasProxyMode(mode string) bool { return mode != "nftables" || v.atLeast(31) }
-
 // IPVSDeprecated reports whether kube-proxy warns of ipvs mode (1.35).
 func (v Version) IPVSDeprecated() bool { return v.atLeast(35) }
 

@@ -14,17 +14,25 @@ import (
 	"muster/internal/spec"
 )
 
+// The plugins that make up CRI. Version 2 of containerd's file has one of them. Version 3 has all three, and there the
+// first only configures streaming.
+const (
+	CRIWhole   = "io.containerd.grpc.v1.cri"
+	CRIRuntime = "io.containerd.cri.v1.runtime"
+	CRIImages  = "io.containerd.cri.v1.images"
+)
+
 // planContainerd writes the whole config.toml, because packages bring one that disables the CRI plugin. It also
 // writes a hosts.toml for each registry that the spec configures.
 func (m *machine) planContainerd() {
 	registries := m.knownRegistries()
-	config := any(m.containerdConfig())
+	config := m.containerdConfig()
 	logins := m.containerdLogins(registries)
 	written := decode.Patch(config, logins)
 	if m.Containerd.Config.Set {
-		config, written = decode.Patch(config, m.Containerd.Config.V), decode.Patch(written, m.Containerd.Config.V)
+		written = decode.Patch(written, m.Containerd.Config.V)
 	}
-	m.noteDocument("containerd", m.runtime.Config, config, m.Containerd.Config) // without muster's logins, which nobody may print
+	m.patchRuntime("containerd", config, m.Containerd.Config) // without muster's logins, which nobody may print
 	text, err := toml.Marshal(written)
 	if err != nil {
 		m.problems.Errorf(m.Containerd.Config.At, "write what TOML can hold: no nulls in lists, one type in a list",
@@ -55,9 +63,9 @@ func (m *machine) containerdLogins(registries []registry) map[string]any {
 	if len(configs) == 0 {
 		return nil
 	}
-	plugin := "io.containerd.grpc.v1.cri"
+	plugin := CRIWhole
 	if m.profile.Containerd.ConfigVersion.V >= 3 {
-		plugin = "io.containerd.cri.v1.images"
+		plugin = CRIImages
 	}
 	return map[string]any{"plugins": map[string]any{plugin: map[string]any{"registry": map[string]any{"configs": configs}}}}
 }
@@ -95,12 +103,12 @@ func (m *machine) containerdConfig() map[string]any {
 		cni["bin_dirs"] = []any{cni["bin_dir"]}
 		delete(cni, "bin_dir")
 		return map[string]any{"version": int64(3), "plugins": map[string]any{
-			"io.containerd.cri.v1.images":  map[string]any{"pinned_images": map[string]any{"sandbox": pause}, "registry": registry},
-			"io.containerd.cri.v1.runtime": map[string]any{"containerd": runc, "cni": cni},
+			CRIImages:  map[string]any{"pinned_images": map[string]any{"sandbox": pause}, "registry": registry},
+			CRIRuntime: map[string]any{"containerd": runc, "cni": cni},
 		}}
 	}
 	return map[string]any{"version": int64(2), "plugins": map[string]any{
-		"io.containerd.grpc.v1.cri": map[string]any{"sandbox_image": pause, "registry": registry, "containerd": runc, "cni": cni},
+		CRIWhole: map[string]any{"sandbox_image": pause, "registry": registry, "containerd": runc, "cni": cni},
 	}}
 }
 

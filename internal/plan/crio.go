@@ -29,15 +29,11 @@ func (m *machine) planCRIO() {
 		m.addFile(node.File{Path: crioLogins, Mode: 0o600, Contents: logins, At: m.Registries.At})
 	}
 	m.addCAs("/etc/containers/certs.d", registries)
-	config := any(map[string]any{"crio": map[string]any{
+	config := m.patchRuntime("crio", map[string]any{"crio": map[string]any{
 		"image":   image,
 		"runtime": map[string]any{"cgroup_manager": "systemd"},
 		"network": map[string]any{"network_dir": "/etc/cni/net.d", "plugin_dirs": []any{m.profile.Paths.CNIBin.V}},
-	}})
-	if m.CRIO.Config.Set {
-		config = decode.Patch(config, m.CRIO.Config.V)
-	}
-	m.noteDocument("crio", m.runtime.Config, config, m.CRIO.Config)
+	}}, m.CRIO.Config)
 	m.addTOML(m.runtime.Config, config, m.CRIO.Config.At.Or(m.CRIO.At))
 	if settings := m.crioRegistriesOf(registries); len(settings) > 0 {
 		m.addTOML(crioRegistries, map[string]any{"registry": settings}, m.CRIO.At.Or(m.Registries.At))

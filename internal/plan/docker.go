@@ -37,15 +37,11 @@ func (m *machine) planDocker() {
 	if len(insecure) > 0 {
 		daemon["insecure-registries"] = insecure
 	}
-	merged := any(daemon)
 	settings, _ := m.Docker.Daemon.V.(map[string]any)
 	if driver, _ := settings["log-driver"].(string); driver != "" && !slices.Contains(SizedLogs, driver) {
 		delete(daemon, "log-opts") // Docker does not start with an option that the driver does not know
 	}
-	if m.Docker.Daemon.Set {
-		merged = decode.Patch(daemon, m.Docker.Daemon.V)
-	}
-	m.noteDocument("dockerd", m.runtime.Config, merged, m.Docker.Daemon)
+	merged := m.patchRuntime("dockerd", daemon, m.Docker.Daemon)
 	var b bytes.Buffer
 	enc := json.NewEncoder(&b)
 	enc.SetEscapeHTML(false)

@@ -15,6 +15,8 @@ type Document struct {
 	Path string
 	// Value has maps with string keys, slices and scalars. It may be shared, so nobody changes it.
 	Value any
+	// Own is Value as muster writes it without the spec's patch. Only the configuration of the container runtime has it.
+	Own any
 	// Where returns the place of a key in the spec. For a key that the spec does not have, that is the nearest place
 	// above it.
 	Where func(keys ...string) problem.At
@@ -35,4 +37,14 @@ func (m *machine) noteDocument(program, path string, value any, parts ...spec.Fr
 		return parts[0].Place(keys...)
 	}
 	m.documents = append(m.documents, Document{Program: program, Path: path, Value: value, Where: where})
+}
+
+// patchRuntime returns the configuration of the container runtime with the spec's patch, and keeps both for package advice.
+func (m *machine) patchRuntime(program string, own map[string]any, patch spec.Free) any {
+	value := any(own)
+	if patch.Set {
+		value = decode.Patch(own, patch.V)
+	}
+	m.documents = append(m.documents, Document{Program: program, Path: m.runtime.Config, Value: value, Own: own, Where: patch.Place})
+	return value
 }

@@ -99,8 +99,10 @@ func (m *machine) addCrictlConfig() {
 
 func (m *machine) criSocket() string {
 	switch {
-	case m.Kubernetes.CRISocket.Set:
+	case m.Kubernetes.CRISocket.Set && m.version.HasDockershim():
 		return m.Kubernetes.CRISocket.V
+	case m.Kubernetes.CRISocket.Set:
+		return m.version.CRISocket(m.Kubernetes.CRISocket.V)
 	case m.runtime.Name == "docker" && m.version.HasDockershim():
 		return kube.DockershimSocket
 	default:

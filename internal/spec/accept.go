@@ -23,6 +23,22 @@ func (v *validator) programErrorf(at At, instead, format string, args ...any) {
 	}
 }
 
+// tableErrorf reports what a table of package kube refuses. For a version that is newer than the tables that is only likely.
+func (v *validator) tableErrorf(at At, instead, format string, args ...any) {
+	if v.tableSeverity() == problem.Error {
+		v.programErrorf(at, instead, format, args...)
+	} else {
+		v.warnf(at, instead, format, args...)
+	}
+}
+
+func (v *validator) tableSeverity() problem.Severity {
+	if v.version.Known() {
+		return problem.Error
+	}
+	return problem.Warning
+}
+
 // Accepted are the places where people know better than gen: the entries of check.accept.
 type Accepted struct {
 	entries []*acceptedPlace

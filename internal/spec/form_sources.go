@@ -79,6 +79,14 @@ func baseURLMistake(text string) (what, instead string) {
 	}
 }
 
+// mirrorMistake is for the URL of a registry's mirror.
+func mirrorMistake(text string) (what, instead string) {
+	if what, instead = urlMistake(text); what == "" && strings.Contains(text, "?") {
+		return "a mirror has no query", "write it without ?..."
+	}
+	return what, instead
+}
+
 // endedByPassword matches a URL whose user or password has a character that ends them for every program.
 var endedByPassword = regexp.MustCompile(`^https?://[^/?#]*[/?#][^/]*@`)
 
@@ -103,7 +111,7 @@ func proxyMistake(text string) (what, instead string) {
 	return what, instead
 }
 
-var noProxyName = regexp.MustCompile(`^(\*|(\*?\.)?[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?(:[0-9]{1,5})?)$`)
+var noProxyName = regexp.MustCompile(`^(\*|(\*?\.)?[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9_])?(:[0-9]{1,5})?)$`)
 
 // pastProxyMistake is for what machines reach without a proxy: a name, which may start with a dot, an address or a network.
 func pastProxyMistake(text string) (what, instead string) {

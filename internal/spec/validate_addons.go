@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -65,17 +64,10 @@ var versionOfChart = regexp.MustCompile(`-v?(\d+)\.(\d+)\.\d+[^/]*\.tgz$`)
 func ruleCalicoCRDs(v *validator) {
 	calico := v.Spec.CNI.Calico
 	version := versionOfChart.FindStringSubmatch(calico.Chart.V)
-	if version != nil && !calico.CRDs.Known() && hasNoCRDs(version[1], version[2]) {
-		v.errorf(calico.Chart.At, "also write crds, with the chart crd.projectcalico.org.v1 of the same release",
+	if version != nil && version[1] >= "3" && !calico.Before(32) && !calico.CRDs.Known() {
+		v.programErrorf(calico.Chart.At, "also write crds, with the chart crd.projectcalico.org.v1 of the same release",
 			"this chart lacks Calico's resources: from 3.32 on they have a chart of their own")
 	}
-}
-
-// hasNoCRDs reports whether Calico's chart of a version leaves its resources to another chart.
-func hasNoCRDs(major, minor string) bool {
-	x, _ := strconv.Atoi(major) // both are digits
-	y, _ := strconv.Atoi(minor)
-	return x > 3 || x == 3 && y >= 32
 }
 
 // Rule: Without kube-proxy the pod network has to do its work. flannel does not (a warning).

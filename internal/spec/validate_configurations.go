@@ -135,7 +135,7 @@ func (v *validator) checkFile(program, reader string, kinds []string, file File,
 		places: whole.Keys, failed: map[string]bool{}, warned: map[string]bool{}}
 	inner.checkKind(program, reader, kinds, whole)
 	inner.checkConfiguration(program, whole, "")
-	v.addFrom(file, inner.problems, problem.Error)
+	v.addFrom(file, inner.problems, v.tableSeverity())
 	inner.problems = &problem.List{}
 	inner.checkKeys(whole)
 	v.addFrom(file, inner.problems, problem.Warning)

@@ -95,10 +95,10 @@ func ruleFlagName(v *validator, t Target) {
 	}
 }
 
-// Rule: extraArgs have no flag that another field of the spec, muster or kubeadm sets.
+// Rule: extraArgs have no flag that another field of the spec, muster or kubeadm sets, unless it has the same value.
 func ruleFlagOwned(v *validator, t Target) {
 	for program, arg := range v.flags(t) {
-		if instead, owned := reserved()[program+"/"+arg.Key]; owned {
+		if instead, owned := reserved()[program+"/"+arg.Key]; owned && !v.writtenAnyway(program+"/"+arg.Key, arg.Value.V) {
 			v.errorf(arg.At, instead, "%s's flag %s cannot be set here", strings.Replace(program, "kubelet", "the kubelet", 1), arg.Key)
 		}
 	}
@@ -124,7 +124,7 @@ func ruleFlagKnown(v *validator, t Target) {
 		default:
 			instead = "leave it out"
 		}
-		v.programErrorf(arg.At, instead, "%s %s, and does not start with it", program, what)
+		v.tableErrorf(arg.At, instead, "%s %s, and does not start with it", program, what)
 	}
 }
 

@@ -117,7 +117,7 @@ func ruleKubeletTaint(v *validator, t Target) {
 	}
 }
 
-var percentage = regexp.MustCompile(`^(100|[0-9]{1,2}(\.[0-9]+)?)%$`)
+var percentage = regexp.MustCompile(`^(100(\.0*)?|[0-9]{1,2}(\.[0-9]*)?|\.[0-9]+)%$`)
 
 // kubeletAmounts are settings of the kubelet with amounts of resources.
 var kubeletAmounts = []struct {
@@ -144,7 +144,7 @@ func ruleKubeletAmount(v *validator, t Target) {
 			for _, resource := range slices.Sorted(maps.Keys(amounts)) {
 				amount, text := amounts[resource].(string)
 				if at := placeIn(setting, resource); !slices.Contains(kind.resources, resource) {
-					v.programErrorf(at, v.oneOf(resource, kind.resources), "the kubelet knows no resource %q in %s", resource, key)
+					v.tableErrorf(at, v.oneOf(resource, kind.resources), "the kubelet knows no resource %q in %s", resource, key)
 				} else if text && !kind.takes(amount) {
 					v.programErrorf(at, kind.instead, "%.40q is not %s", amount, kind.what)
 				}

@@ -37,16 +37,12 @@ func (c *Cluster) kubeletDocument(t Target) any {
 // advice for each. It is for people who look for such a key in the block kubelet.
 var kubeletFieldsElsewhere = sync.OnceValue(func() map[string]string {
 	all := map[string]string{}
-	for spelling, instead := range reserved() {
-		if flag, ofKubelet := strings.CutPrefix(spelling, "kubelet/"); ofKubelet && kube.KubeletKey(flag) != "" {
-			all[kube.KubeletKey(flag)] = instead
-		}
-	}
-	for spelling, instead := range reserved() {
-		if key, inside := strings.CutPrefix(spelling, "KubeletConfiguration."); inside {
+	for flag, instead := range reservedFlags("kubelet") {
+		if key := kube.KubeletKey(flag); key != "" {
 			all[key] = instead
 		}
 	}
+	maps.Insert(all, Reserved("KubeletConfiguration."))
 	for _, f := range settingFields() {
 		for _, spelling := range f.owns {
 			if key, inside := strings.CutPrefix(spelling, "KubeletConfiguration."); inside {
@@ -60,16 +56,15 @@ var kubeletFieldsElsewhere = sync.OnceValue(func() map[string]string {
 // Rule: kubelet.config does not change what has to fit the rest of the machine: the cgroup driver and the cluster's domain.
 func ruleKubeletConfigOwned(v *validator, s Scope) {
 	config := s.Kubernetes.Kubelet.Config
-	for _, key := range reservedKeys() {
-		inside, ofKubelet := strings.CutPrefix(key, "KubeletConfiguration.")
+	for inside, instead := range Reserved("KubeletConfiguration.") {
 		path := strings.Split(inside, ".")
 		reached, value := decode.Follow(config.V, path)
 		switch {
-		case !ofKubelet || len(reached) < len(path) || value == nil || v.writtenAnyway(key, value):
+		case len(reached) < len(path) || value == nil || v.writtenAnyway("KubeletConfiguration."+inside, value):
 		case inside == "kind" || inside == "apiVersion":
-			v.errorf(config.Place(path...), reserved()[key], "this is no KubeletConfiguration of kubelet.config.k8s.io/v1beta1")
+			v.errorf(config.Place(path...), instead, "this is no KubeletConfiguration of kubelet.config.k8s.io/v1beta1")
 		default:
-			v.programErrorf(config.Place(path...), reserved()[key], "the kubelet's %s has to fit the rest of the cluster", inside)
+			v.programErrorf(config.Place(path...), instead, "the kubelet's %s has to fit the rest of the cluster", inside)
 		}
 	}
 }

@@ -31,9 +31,8 @@ func rulePolicyOption(v *validator, t Target) {
 		}
 		for _, name := range slices.Sorted(maps.Keys(written)) {
 			if !slices.Contains(known, name) {
-				v.programErrorf(placeIn(options, name), v.oneOf(name, known),
-					"the kubelet of %s does not start with the option %.40q in %s",
-					v.version, name, key)
+				v.tableErrorf(placeIn(options, name), v.oneOf(name, known),
+					"the kubelet of %s does not start with the option %.40q in %s", v.version, name, key)
 			}
 		}
 	}

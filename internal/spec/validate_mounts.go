@@ -101,7 +101,7 @@ func ruleVolume(v *validator) {
 		for _, volume := range v.volumes(c.block) {
 			at := v.volumesAt(c.block)
 			refuse := func(what, instead string) {
-				v.errorf(at, instead, "%s does not start with this volume: %s", c.name, what)
+				v.programErrorf(at, instead, "%s does not start with this volume: %s", c.name, what)
 			}
 			name, _ := volume["name"].(string)
 			from, _ := volume["hostPath"].(string)

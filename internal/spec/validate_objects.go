@@ -96,6 +96,7 @@ func ruleObjectKind(v *validator) {
 			instead += ", or leave the object out"
 		}
 		v.problems.Add(problem.Problem{File: Beside(v.problems.File, o.manifest.V), At: o.At, Instead: instead,
+			Severity: v.tableSeverity(), Accept: o.manifest.Path,
 			Message: "Kubernetes " + v.version.MinorNumber() + " has no " + o.kind + " in " + o.api})
 	}
 }

@@ -3,6 +3,7 @@ package spec
 import (
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"math"
 	"reflect"
@@ -65,18 +66,14 @@ func ruleProxyConfigOnce(v *validator, s Scope) {
 // discovery or certificate key, because no file may have a secret of the cluster.
 func rulePatchReserved(v *validator, s Scope) {
 	for _, patch := range s.Kubernetes.Patches.Entries {
-		for _, key := range reservedKeys() {
-			kind, inside, _ := strings.Cut(key, ".")
-			if kind != patch.Key {
-				continue
-			}
-			path := strings.Split(inside, ".")
+		for inside, instead := range Reserved(patch.Key + ".") {
+			kind, path := patch.Key, strings.Split(inside, ".")
 			reached, value := decode.Follow(patch.Value.V, path)
 			at := patch.Value.Place(reached...)
 			switch {
-			case len(reached) == 0 || someBelow(v.failed, at.Path) || v.writtenAnyway(key, value):
+			case len(reached) == 0 || someBelow(v.failed, at.Path) || v.writtenAnyway(kind+"."+inside, value):
 			case len(reached) == len(path):
-				v.errorf(at, reserved()[key], "a patch may not set %s of %s", inside, kind)
+				v.errorf(at, instead, "a patch may not set %s of %s", inside, kind)
 			default:
 				v.errorf(at, "write keys below it, or leave it out", "a patch may not remove %s of %s, which has %s",
 					strings.Join(reached, "."), kind, inside)
@@ -85,16 +82,26 @@ func rulePatchReserved(v *validator, s Scope) {
 	}
 }
 
-// reservedKeys returns the reserved keys of documents, those with the longest paths first. If one of them is refused,
-// nothing is reported about the keys around it.
-var reservedKeys = sync.OnceValue(func() []string {
-	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(reserved())), func(spelling string) bool { return strings.Contains(spelling, "/") })
+// Reserved yields the reserved keys that begin with KIND. or RUNTIME:, without that beginning, each with its advice. Those with the
+// longest paths come first: if one of them is refused, nothing is reported about the keys around it.
+func Reserved(prefix string) iter.Seq2[string, string] {
+	return func(yield func(key, instead string) bool) {
+		for _, spelling := range reservedInOrder() {
+			if key, has := strings.CutPrefix(spelling, prefix); has && !yield(key, reserved()[spelling]) {
+				return
+			}
+		}
+	}
+}
+
+var reservedInOrder = sync.OnceValue(func() []string {
+	keys := slices.Sorted(maps.Keys(reserved()))
 	slices.SortStableFunc(keys, func(a, b string) int { return strings.Count(b, ".") - strings.Count(a, ".") })
 	return keys
 })
 
-// writtenAnyway reports whether muster itself writes a value at a reserved key. People paste whole documents, and a patch
-// with the same value changes nothing.
+// writtenAnyway reports whether muster itself writes a value at a reserved key or flag. People paste whole documents and
+// lists of flags, and the same value changes nothing.
 func (v *validator) writtenAnyway(key string, value any) bool {
 	kind, inside, _ := strings.Cut(key, ".")
 	k := v.Spec.Kubernetes
@@ -105,12 +112,12 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		"KubeProxyConfiguration.apiVersion":         "kubeproxy.config.k8s.io/v1alpha1",
 		"KubeProxyConfiguration.mode":               k.Proxy.Mode.V,
 		"KubeProxyConfiguration.clusterCIDR":        k.Networking.PodSubnet.V.String(),
-		"KubeProxyConfiguration.ipvs.scheduler":     k.Proxy.Scheduler.V,
+		"KubeProxyConfiguration.ipvs.scheduler":     cmp.Or(k.Proxy.Scheduler.V, "rr"), // kube-proxy's default
 		"ClusterConfiguration.etcd.local.dataDir":   "/var/lib/etcd",
 		"ClusterConfiguration.certificatesDir":      k.CertificatesDir.V,
 		"ClusterConfiguration.clusterName":          k.ClusterName.V,
 		"ClusterConfiguration.controlPlaneEndpoint": k.ControlPlaneEndpoint.V,
-		"ClusterConfiguration.imageRepository":      cmp.Or(k.ImageRepository.V, "registry.k8s.io"),
+		"ClusterConfiguration.imageRepository":      cmp.Or(k.ImageRepository.V, v.version.DefaultImageRepository()),
 		"ClusterConfiguration.kubernetesVersion":    k.Version.V,
 		"ClusterConfiguration.networking": map[string]any{"dnsDomain": k.Networking.DNSDomain.V,
 			"podSubnet": k.Networking.PodSubnet.V.String(), "serviceSubnet": k.Networking.ServiceSubnet.V.String()},
@@ -123,6 +130,13 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		"JoinConfiguration.caCertPath":                     k.CertificatesDir.V + "/ca.crt",
 		"InitConfiguration.dryRun":                         k.DryRun.V,
 		"JoinConfiguration.dryRun":                         k.DryRun.V,
+
+		"kubelet/cgroup-driver":                            "systemd",
+		"etcd/data-dir":                                    "/var/lib/etcd",
+		"kube-apiserver/service-cluster-ip-range":          k.Networking.ServiceSubnet.V.String(),
+		"kube-controller-manager/service-cluster-ip-range": k.Networking.ServiceSubnet.V.String(),
+		"kube-controller-manager/cluster-cidr":             k.Networking.PodSubnet.V.String(),
+		"kube-controller-manager/cluster-name":             k.ClusterName.V,
 	}
 	if planes := v.ControlPlanes(); len(planes) == 1 { // no other machine reads this document
 		written["InitConfiguration.nodeRegistration.name"] = planes[0].Name.V
@@ -144,7 +158,9 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		return v.versionKnown && value == v.version.ConfigAPI()
 	case value == "" && kind == "KubeProxyConfiguration": // as in the ConfigMap of every cluster: kube-proxy takes its default
 		return inside != "mode" || k.Proxy.Mode.V == "iptables"
-	case strings.HasSuffix(key, ".criSocket"):
+	case key == "ClusterConfiguration.apiServer.certSANs":
+		return list != nil && slices.Equal(textsOf(list), decode.Strings(k.APIServer.CertSANs))
+	case strings.HasSuffix(key, ".criSocket"), key == "kubelet/container-runtime-endpoint":
 		socket, text := value.(string)
 		return text && !slices.ContainsFunc(v.targets, func(t Target) bool { return !v.isSocketOf(t, socket) })
 	default:

@@ -132,7 +132,7 @@ func (v *validator) checkLimit(s settings, limit kube.Limit, setting Free) {
 			if near := problem.Nearest(word, limit.Names()); near != "" && near != word {
 				instead = "did you mean " + strings.Replace(text, word, near, 1) + "?"
 			}
-			v.programErrorf(setting.At, instead, "%s of %s does not start with %s %.40q", s.program, v.version, key, text)
+			v.tableErrorf(setting.At, instead, "%s of %s does not start with %s %.40q", s.program, v.version, key, text)
 		}
 		gate, known := v.version.Gate(limit.Gate)
 		if told := cmp.Or(s.gates[limit.Gate], s.gates["kube:"+limit.Gate]); told != "" {
@@ -147,7 +147,7 @@ func (v *validator) checkLimit(s settings, limit kube.Limit, setting Free) {
 			if setting.Keys == nil { // a flag sets it
 				write = "feature-gates: " + limit.Gate + "=true"
 			}
-			v.programErrorf(setting.At, "leave it out, or write "+write+" as well",
+			v.tableErrorf(setting.At, "leave it out, or write "+write+" as well",
 				"%s of %s does not start with %s: the feature gate %s is off", s.program, v.version, key, limit.Gate)
 		}
 	}
@@ -165,7 +165,7 @@ func rulePair(v *validator) {
 			if mistake == nil {
 				continue
 			}
-			report, setting := v.programErrorf, s.get(mistake.Key)
+			report, setting := v.tableErrorf, s.get(mistake.Key)
 			if mistake.Key == "imageGCHighThresholdPercent" && setting.Keys == nil { // released versions of muster accept the flag
 				report = v.warnf
 			}

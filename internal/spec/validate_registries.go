@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	registryScopeRules  = []func(*validator, Scope){ruleRegistryName, ruleMirrorURL, ruleMirrorTwice, rulePasswordText}
+	registryScopeRules  = []func(*validator, Scope){ruleRegistryName, ruleMirrorTwice, rulePasswordText}
 	registryTargetRules = []func(*validator, Target){ruleRegistryTwice, ruleRegistryFiles, ruleRegistryLogin, ruleMirrorOfRuntime, ruleMirrorLoginOfDocker}
 )
 
@@ -43,7 +43,7 @@ func registryMistake(text string) (what, instead string) {
 		bare = text
 	}
 	if strings.Contains(bare, "@") {
-		return "the name of a registry has no user or password", "write username and password below the name"
+		return "the name of a registry has no user or password", "write username and password below its name under registries"
 	}
 	host, project, path := strings.Cut(bare, "/")
 	_, port, _ := strings.Cut(host[strings.LastIndex(host, "]")+1:], ":")
@@ -66,36 +66,19 @@ func registryMistake(text string) (what, instead string) {
 	}
 }
 
-// Rule: A mirror in registries is an http or https URL without a query and a login.
-func ruleMirrorURL(v *validator, s Scope) {
-	for _, r := range s.Registries.Entries {
-		for _, mirror := range r.Value.Mirrors.Items {
-			if !mirror.Set {
-				continue
-			}
-			u, err := url.Parse(mirror.V)
-			if what, instead := urlMistake(mirror.V); what != "" {
-				v.errorf(mirror.At, instead, "%s", what)
-			} else if err == nil && u.User != nil {
-				v.errorf(mirror.At, "write username and password under registries: {"+RegistryName(u.Host)+": ...}",
-					"a mirror's login is at its own name")
-			} else if u.RawQuery != "" {
-				v.errorf(mirror.At, "write it without ?...", "a mirror has no query")
-			}
-		}
-	}
-}
-
-// Rule: A mirror is in the list of a registry once.
+// Rule: A mirror is in the list of a registry once. It has no login, which belongs to its own name.
 func ruleMirrorTwice(v *validator, s Scope) {
 	for _, r := range s.Registries.Entries {
 		seen := map[string]bool{}
 		for _, mirror := range r.Value.Mirrors.Items {
-			u := MirrorURL(mirror.V).String()
-			if mirror.Set && seen[u] {
+			u := MirrorURL(mirror.V)
+			if u.User != nil {
+				v.errorf(mirror.At, "write username and password under registries: {"+RegistryName(u.Host)+": ...}",
+					"a mirror's login is at its own name")
+			} else if mirror.Set && seen[u.String()] {
 				v.errorf(mirror.At, "keep one of the two", "this mirror is listed already")
 			}
-			seen[u] = true
+			seen[u.String()] = true
 		}
 	}
 }
@@ -121,8 +104,7 @@ func ruleRegistryTwice(v *validator, t Target) {
 		if !its.Mirrors.Known() && !its.Insecure.Known() && !its.CA.Known() {
 			continue
 		}
-		for runtime, lists := range map[string]RegistryLists{"docker": t.Docker.RegistryLists, "containerd": t.Containerd.RegistryLists,
-			"crio": t.CRIO.RegistryLists} {
+		for runtime, lists := range t.registryLists() {
 			if mirrors := lists.RegistryMirrors; RegistryName(r.Key) == DockerHub && len(mirrors.Items) > 0 && its.Mirrors.Known() {
 				v.errorf(mirrors.At, "write all mirrors under registries, and leave this out",
 					"registries already has the mirrors of %s, and %s.registryMirrors are the same", DockerHub, runtime)
@@ -181,7 +163,7 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 		hub := RegistryName(r.Key) == DockerHub
 		for at, set := range map[At]bool{r.Value.CA.At: r.Value.CA.Set, r.Value.Insecure.At: r.Value.Insecure.V} {
 			if runtime == "docker" && hub && set {
-				v.errorf(at, "leave it out, and see docs/recipes.md, \"A proxy with a certificate of its own\"",
+				v.programErrorf(at, "leave it out, and see docs/recipes.md, \"A proxy with a certificate of its own\"",
 					"Docker of %s checks Docker Hub's certificate with the CAs of the system alone", t.Name.V)
 			}
 		}
@@ -194,12 +176,21 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 					"containerd or CRI-O",
 					"Docker of %s has mirrors of docker.io only, and none of %s", t.Name.V, r.Key)
 			case runtime == "docker" && path != "":
-				v.errorf(mirror.At, "write "+u.Scheme+"://"+u.Host+" if the mirror serves docker.io there, or take a profile "+
+				v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host+" if the mirror serves docker.io there, or take a profile "+
 					"with containerd or CRI-O", "Docker of %s takes no path in a mirror", t.Name.V)
 			case runtime == "crio" && slices.Contains(strings.Split(path, "/"), "v2"):
-				v.errorf(mirror.At, "write the path as in the names of the mirror's own images",
+				v.programErrorf(mirror.At, "write the path as in the names of the mirror's own images",
 					"CRI-O of %s asks a mirror only below /v2/", t.Name.V)
 			}
+		}
+	}
+	for _, mirror := range t.registryLists()[runtime].RegistryMirrors.Items { // the runtime gets these as they are
+		switch u, err := url.Parse(mirror.V); {
+		case err != nil || strings.Trim(u.Path, "/") == "":
+		case runtime == "docker":
+			v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host, "Docker takes no path in a mirror")
+		case runtime == "crio" && !strings.HasPrefix(u.Path, "/v2/"):
+			v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host+"/v2/..., or the host alone", "CRI-O asks a mirror only below /v2/")
 		}
 	}
 }

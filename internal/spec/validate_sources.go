@@ -171,10 +171,10 @@ func (v *validator) checkChart(name Value[string], data []byte) {
 		v.errorf(name.At, "name a file that helm pull or helm package made", "this is not a packed chart: %v", err)
 	}
 	if header.Type.V == "library" {
-		v.errorf(name.At, "name a chart that uses it", "Helm does not install a chart of the type library")
+		v.programErrorf(name.At, "name a chart that uses it", "Helm does not install a chart of the type library")
 	}
 	if header.KubeVersion.V != "" && v.versionKnown && !fitsKubernetes(header.KubeVersion.V, v.version) {
-		v.errorf(name.At, "take a release of the chart that is for Kubernetes "+v.version.MinorNumber(),
+		v.programErrorf(name.At, "take a release of the chart that is for Kubernetes "+v.version.MinorNumber(),
 			"Helm does not install it, because it is for Kubernetes %.40s, and the cluster has %s", header.KubeVersion.V, v.version)
 	}
 }

@@ -367,21 +367,14 @@ func TestEveryEntryHasACase(t *testing.T) {
 	tried("Kubernetes needs %s = 1", slices.Collect(maps.Keys(neededSysctl))...)
 	for spelling := range reserved() {
 		kind, inside, _ := strings.Cut(spelling, ".")
-		_, key, ofRuntime := strings.Cut(spelling, ":")
 		switch program, flag, isFlag := strings.Cut(spelling, "/"); {
-		case ofRuntime:
-			tried("."+key+": %s is set by muster;", key[strings.LastIndex(key, ".")+1:])
+		case strings.Contains(spelling, ":"): // package advice has the cases of container runtimes
 		case program == "kubelet":
 			tried("the kubelet's flag %s cannot be set here;", flag)
 		case isFlag:
 			tried(program+"'s flag %s cannot be set here;", flag)
 		default:
 			tried("may not set %s of "+kind+";", inside)
-		}
-	}
-	for _, patch := range runtimePatches(Scope{}) {
-		for _, key := range patch.kept {
-			tried("."+key+": this removes muster's value of %s;", key[strings.LastIndex(key, ".")+1:])
 		}
 	}
 }

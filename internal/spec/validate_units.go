@@ -14,7 +14,7 @@ var unitRules = []func(*validator, Scope){ruleUnitEntry, ruleUnitAccepted}
 var (
 	// A character of a path that a unit's name cannot have is written as its code, such as \x2d for a dash.
 	unitName = regexp.MustCompile(`^([A-Za-z0-9:_.-]|\\x[0-9a-f]{2})+@?([A-Za-z0-9:_.-]|\\x[0-9a-f]{2})*` +
-		`\.(service|socket|target|timer|path|mount|automount|swap|slice)$`)
+		`\.(service|socket|target|timer|path|mount|automount|swap|slice|scope|device)$`)
 	dropInName = regexp.MustCompile(`^[A-Za-z0-9_.@:-]+\.conf$`)
 )
 
@@ -55,13 +55,13 @@ func ruleUnitAccepted(v *validator, s Scope) {
 	for _, unit := range s.Units.Items {
 		for _, text := range unit.texts() {
 			if firstSetting.MatchString(text.V) && !v.failed[text.Path] {
-				v.errorf(text.At, "write for example [Service] before it", "systemd ignores settings before the first section")
+				v.programErrorf(text.At, "write for example [Service] before it", "systemd ignores settings before the first section")
 			}
 		}
 		suffix := path.Ext(unit.Name.V)
 		if own := unitPath[suffix]; own != nil {
 			if its := own.FindStringSubmatch(unit.Contents.V); its != nil && escapePath(its[1])+suffix != unit.Name.V {
-				v.errorf(unit.Name.At, "write '"+escapePath(its[1])+suffix+"', in single quotes",
+				v.programErrorf(unit.Name.At, "write '"+escapePath(its[1])+suffix+"', in single quotes",
 					"systemd does not accept this name for the unit of %s", its[1])
 			}
 		}

@@ -20,9 +20,11 @@ var userTargetRules = []func(*validator, Target){ruleUserNew, ruleGroupMade, rul
 
 var userClusterRules = []func(*validator){ruleNobodyLogsIn, ruleUserLogsIn}
 
-// loginName matches the names that useradd accepts on every distribution: letters, digits, dots, dashes and underscores, but not
+// accountName is a name that useradd accepts on every distribution: letters, digits, dots, dashes and underscores, but not
 // digits alone. Source: lib/chkname.c of shadow. Debian's useradd takes more.
-var loginName = regexp.MustCompile(`^([A-Za-z_]|[0-9][0-9._-]*[A-Za-z_])[A-Za-z0-9_.-]{0,31}$`)
+const accountName = `([A-Za-z_]|[0-9][0-9._-]*[A-Za-z_])[A-Za-z0-9_.-]{0,31}`
+
+var loginName = regexp.MustCompile(`^` + accountName + `$`)
 
 // systemUsers are accounts of every system.
 var systemUsers = []string{"bin", "daemon", "mail", "nobody", "sshd", "sync"}
@@ -125,9 +127,8 @@ func ruleGroupMade(v *validator, t Target) {
 				v.errorf(group.At, "write the user "+group.V+" before "+user.Name.V,
 					"the group %s comes with the user of that name, who is made later", group.V)
 			case profile.Format == "ignition":
-				v.errorf(group.At, fmt.Sprintf(`write one of %s, or commands: {before: ["groupadd --force %s; usermod --append `+
-					`--groups %s %s"]}`,
-					strings.Join(profile.Groups, ", "), group.V, group.V, user.Name.V),
+				v.programErrorf(group.At, fmt.Sprintf(`write one of %s, or commands: {before: ["groupadd --force %s; usermod --append `+
+					`--groups %s %s"]}`, strings.Join(profile.Groups, ", "), group.V, group.V, user.Name.V),
 					"%s has no group %s, and Ignition makes none", t.Profile.V, group.V)
 			}
 		}
@@ -150,8 +151,9 @@ var (
 	sudoPlain = regexp.MustCompile(`\\.|"[^"]*"|#[0-9]+| #.*$`)
 )
 
-// plainSudo returns a rule in which every comma, colon and equals sign separates something.
+// plainSudo returns a rule in which every comma, colon and equals sign separates something, with single spaces.
 func plainSudo(rule string) string {
+	rule = strings.Join(strings.Fields(rule), " ")
 	return strings.TrimRight(sudoPlain.ReplaceAllStringFunc(rule, func(found string) string {
 		if strings.HasPrefix(found, " ") {
 			return ""

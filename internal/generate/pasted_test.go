@@ -1,0 +1,51 @@
+package generate_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"muster/internal/decode"
+	"muster/internal/generate"
+	"muster/internal/problem"
+)
+
+// TestPlannedDocumentsCanBePasted: the rules about patches have a list of what muster writes anyway. This holds that list against the
+// plan: the documents of the whole cluster are accepted as patches, exactly as they were planned.
+func TestPlannedDocumentsCanBePasted(t *testing.T) {
+	plan := func(profile, kubernetes string) *generate.Result {
+		t.Helper()
+		file := filepath.Join(t.TempDir(), "c.yaml")
+		text := fmt.Sprintf("apiVersion: muster/v1\nkind: Cluster\nmetadata: {name: k8s}\nspec:\n  profile: %s\n  kubernetes: {%s}\n"+
+			"  nodes: [{name: cp1, role: control-plane, address: 10.0.0.11}]\n", profile, kubernetes)
+		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		var problems problem.List
+		result, err := generate.FromFile(file, generate.ForTests(), &problems)
+		if err != nil || problems.Failed() {
+			t.Fatalf("%v: %v\n%s", err, problems.Sorted(), text)
+		}
+		return result
+	}
+	for profile, kubernetes := range map[string]string{
+		"centos7-docker": "version: v1.17.4",
+		"debian12-containerd": "version: v1.35.8, imageRepository: registry.example.com, certificatesDir: /etc/pki/k8s, " +
+			"apiServer: {certSANs: [k8s.example.com]}, networking: {dnsDomain: example.org}, proxy: {mode: ipvs, scheduler: lc}",
+	} {
+		patches := map[string]any{}
+		for _, document := range plan(profile, kubernetes).Machines[0].Documents {
+			switch kind := decode.Inside(document.Value, "kind"); kind {
+			case "ClusterConfiguration", "KubeletConfiguration", "KubeProxyConfiguration":
+				patches[kind.(string)] = document.Value
+			}
+		}
+		pasted, err := json.Marshal(patches)
+		if err != nil || len(patches) != 3 {
+			t.Fatalf("%d documents: %v", len(patches), err)
+		}
+		plan(profile, kubernetes+", patches: "+string(pasted))
+	}
+}
