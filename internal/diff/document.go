@@ -256,6 +256,9 @@ func describeLink(line printf, name string, l node.Link) {
 	if l.Optional {
 		line("%s optional", name)
 	}
+	if l.WithoutCarrier {
+		line("%s waits for no router of IPv6, and keeps its addresses without a cable", name)
+	}
 	if l.MTU != 0 {
 		line("%s mtu %d", name, l.MTU)
 	}
@@ -264,6 +267,9 @@ func describeLink(line printf, name string, l node.Link) {
 	}
 	if l.Gateway.IsValid() {
 		line("%s gateway %s", name, l.Gateway)
+	}
+	if l.Gateway6.IsValid() {
+		line("%s gateway %s", name, l.Gateway6)
 	}
 	for _, r := range l.Routes {
 		onLink := ""

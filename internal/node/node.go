@@ -148,9 +148,15 @@ type Link struct {
 	// DHCPWithoutDNS is true if nameservers from DHCP are not used.
 	DHCPWithoutDNS bool
 	// Optional is true if the machine's start does not wait for the interface.
-	Optional    bool
-	Addresses   []netip.Prefix
+	Optional bool
+	// WithoutCarrier is true if the interface is set up before it has a cable, and stays so when it loses it.
+	// systemd-networkd then does not wait for routers to announce themselves. NetworkManager has no such setting.
+	WithoutCarrier bool
+	Addresses      []netip.Prefix
+	// Gateway is the router for IPv4, and Gateway6 that for IPv6. An interface with Gateway6 ignores what routers
+	// announce, and all others follow it.
 	Gateway     netip.Addr
+	Gateway6    netip.Addr
 	Routes      []Route
 	Nameservers []netip.Addr
 	Search      []string

@@ -14,22 +14,29 @@ func calicoNetwork(keys ...string) []string {
 // checks (pkg/controller/installation and ippool of tigera/operator 1.42), and charts/tigera-operator of 3.32.
 func (s *shared) deriveCalico() {
 	v := &s.chart
-	pool := object{"cidr": s.Cluster.Spec.Kubernetes.Networking.PodSubnet.V.String()}
-	if v.givesAddresses() {
-		pool["encapsulation"] = "VXLAN"
+	var pools []any
+	for i, subnet := range s.Cluster.Spec.Kubernetes.Networking.PodSubnet.V.Parts() {
+		pool, detection := object{"cidr": subnet}, "nodeAddressAutodetectionV4"
+		if i > 0 {
+			pool["natOutgoing"], detection = "Enabled", "nodeAddressAutodetectionV6" // for IPv4 that is the default
+		}
+		if v.givesAddresses() {
+			pool["encapsulation"] = "VXLAN"
+		}
+		pools = append(pools, pool)
+		// The operator takes one way to find a node's address, and creates no Calico with two.
+		if !v.has(calicoNetwork(detection)...) {
+			v.set("NodeInternalIP", calicoNetwork(detection, "kubernetes")...)
+		}
 	}
-	v.set([]any{pool}, calicoNetwork("ipPools")...)
-	// The operator takes one way to find a node's address, and creates no Calico with two.
-	if !v.has(calicoNetwork("nodeAddressAutodetectionV4")...) {
-		v.set("NodeInternalIP", calicoNetwork("nodeAddressAutodetectionV4", "kubernetes")...)
-	}
+	v.set(pools, calicoNetwork("ipPools")...)
 	// It would mount a folder below /usr, which is read-only on some systems. It is only for policies at the application layer.
 	v.set("None", "installation", "flexVolumePath")
 	if bin := s.cniBin(); bin != usualCNIBin {
 		v.set(bin, "installation", "cni", "binDir")
 	}
 	if mtu := s.smallestMTU(); mtu > 0 {
-		v.set(int64(mtu-v.calicoHeader()), calicoNetwork("mtu")...)
+		v.set(int64(mtu-s.calicoHeader()), calicoNetwork("mtu")...)
 	}
 	s.deriveCalicoDataplane()
 	if v.needsNoBGP() { // each node would wait for another one at port 179
@@ -66,12 +73,18 @@ func (v chartValues) givesAddresses() bool {
 	return (plugin == nil || plugin == "Calico") && (addresses == nil || addresses == "Calico")
 }
 
-// calicoHeader returns how many bytes Calico adds to each packet over IPv4.
-func (v chartValues) calicoHeader() int {
-	if v.felix("wireguardEnabled") == true {
+// calicoHeader returns how many bytes Calico adds to a packet at most. The header of IPv6 has 20 more than that of IPv4.
+func (s *shared) calicoHeader() int {
+	switch dual := s.Cluster.DualStack(); {
+	case dual && s.chart.felix("wireguardEnabledV6") == true:
+		return 80
+	case dual:
+		return 70 // of VXLAN
+	case s.chart.felix("wireguardEnabled") == true:
 		return 60
+	default:
+		return 50 // of VXLAN
 	}
-	return 50 // of VXLAN
 }
 
 // felix returns a setting of the program that runs on each node, or nil if its default holds.
@@ -104,7 +117,7 @@ func (v chartValues) calicoTunnels() (vxlan, other bool) {
 
 // calicoPorts returns the ports that Calico needs between machines, and those at which others read its metrics. Sources:
 // the page on Calico's system requirements, and felix/config of 3.32.
-func (v chartValues) calicoPorts() []string {
+func (v chartValues) calicoPorts(dualStack bool) []string {
 	var ports []string
 	felixPort := func(key string, usual int) string {
 		if own := v.felix(key); own != nil {
@@ -125,6 +138,9 @@ func (v chartValues) calicoPorts() []string {
 	}
 	if v.felix("wireguardEnabled") == true {
 		ports = append(ports, felixPort("wireguardListeningPort", 51820)+"/udp")
+	}
+	if dualStack && v.felix("wireguardEnabledV6") == true {
+		ports = append(ports, felixPort("wireguardListeningPortV6", 51821)+"/udp")
 	}
 	if v.felix("prometheusMetricsEnabled") == true {
 		ports = append(ports, felixPort("prometheusMetricsPort", 9091)+"/tcp")

@@ -15,7 +15,10 @@ func (s *shared) deriveCilium() {
 	if v.get("ipam", "mode") == "cluster-pool" {
 		v.set([]any{subnet}, "ipam", "operator", "clusterPoolIPv4PodCIDRList")
 	}
-	if v.get("routingMode") == "native" || v.get("tunnel") == "disabled" { // tunnel was its name up to 1.14
+	if s.Cluster.DualStack() {
+		s.deriveCiliumIPv6()
+	}
+	if v.routesNatively() {
 		v.set(subnet, "ipv4NativeRoutingCIDR") // the agent does not start without it
 		// Somebody has to tell each machine the way to the pods of the others.
 		if told := v.get("autoDirectNodeRoutes"); told == nil && !v.on("bgpControlPlane", "enabled") || told == true {
@@ -49,6 +52,24 @@ func (s *shared) deriveCilium() {
 	}
 }
 
+// deriveCiliumIPv6 gives pods addresses of IPv6 too.
+func (s *shared) deriveCiliumIPv6() {
+	v, subnet := &s.chart, s.Cluster.Spec.Kubernetes.Networking.PodSubnet.V.IPv6.String()
+	v.set(true, "ipv6", "enabled")
+	if v.get("ipam", "mode") == "cluster-pool" {
+		v.set([]any{subnet}, "ipam", "operator", "clusterPoolIPv6PodCIDRList")
+		v.set(int64(s.Cluster.IPv6NodeMask()), "ipam", "operator", "clusterPoolIPv6MaskSize") // the chart's /120 gives too many parts
+	}
+	if v.routesNatively() {
+		v.set(subnet, "ipv6NativeRoutingCIDR")
+	}
+}
+
+// routesNatively reports whether Cilium sends the packets of pods without a tunnel. Up to 1.14 the value was called tunnel.
+func (v chartValues) routesNatively() bool {
+	return v.get("routingMode") == "native" || v.get("tunnel") == "disabled"
+}
+
 // checkOldCilium refuses values of older releases, which many guides have. Source: "fail" in the templates of the chart of 1.20.
 func (s *shared) checkOldCilium() {
 	const message = "Helm does not install Cilium: its chart has no %s any more"
@@ -72,9 +93,8 @@ func (s *shared) checkOldCilium() {
 // "Firewall Rules" in Cilium's system requirements, and the host ports of the chart of 1.20.
 func (v chartValues) ciliumPorts() []string {
 	var ports []string
-	native := v.get("routingMode") == "native" || v.get("tunnel") == "disabled"
 	// With native routing these two still send some packets through a tunnel.
-	if !native || v.get("loadBalancer", "dsrDispatch") == "geneve" || v.on("egressGateway", "enabled") {
+	if !v.routesNatively() || v.get("loadBalancer", "dsrDispatch") == "geneve" || v.on("egressGateway", "enabled") {
 		usual := 8472 // VXLAN
 		if v.get("tunnelProtocol") == "geneve" || v.get("tunnel") == "geneve" {
 			usual = 6081

@@ -136,10 +136,12 @@ const flannelCNI = `{
 
 // flannelNetwork returns flanneld's configuration. EnableNFTables keeps its default, false.
 func (m *machine) flannelNetwork() string {
-	k := m.Cluster.Spec.Kubernetes
-	// There is no error, because all values are strings.
-	text, _ := json.MarshalIndent(object{"Network": k.Networking.PodSubnet.V.String(),
-		"Backend": object{"Type": m.Cluster.Spec.CNI.Flannel.Backend.V}}, "", "  ")
+	subnet := m.Cluster.Spec.Kubernetes.Networking.PodSubnet.V
+	config := object{"Network": subnet.String(), "Backend": object{"Type": m.Cluster.Spec.CNI.Flannel.Backend.V}}
+	if m.Cluster.DualStack() {
+		config["EnableIPv6"], config["IPv6Network"] = true, subnet.IPv6.String()
+	}
+	text, _ := json.MarshalIndent(config, "", "  ") // there is no error with strings and booleans
 	return string(text) + "\n"
 }
 

@@ -25,6 +25,11 @@ for part in set-target=ACCEPT add-ingress-zone=ANY add-egress-zone=trusted; do
 done
 firewall-cmd --quiet --reload`
 
+// letIPv6BetweenPods switches off firewalld's test of the way back for IPv6 packets. With br_netfilter that test drops the packets
+// between pods on one bridge. Source: issue 1235 of firewalld.
+const letIPv6BetweenPods = `sed -i --follow-symlinks -e '$a IPv6_rpfilter=no' -e '/^IPv6_rpfilter=/d' /etc/firewalld/firewalld.conf &&
+  firewall-cmd --quiet --reload`
+
 // planFirewall notes what the scripts do with the firewall (S3).
 func (m *machine) planFirewall() {
 	own := m.System.FirewallPorts
@@ -50,8 +55,10 @@ func (m *machine) planFirewall() {
 		}
 		m.conf.setList("FIREWALL_PORTS", ports)
 		m.conf.setList("FIREWALL_PROTOCOLS", protocols)
-		networking := m.Cluster.Spec.Kubernetes.Networking
-		m.conf.setList("FIREWALL_SOURCES", []string{networking.PodSubnet.V.String(), networking.ServiceSubnet.V.String()})
+		m.conf.setList("FIREWALL_SOURCES", m.ownNetworks())
+		if m.Cluster.DualStack() {
+			m.commandsBefore = append(m.commandsBefore, letIPv6BetweenPods)
+		}
 		if m.Cluster.Spec.Kubernetes.Proxy.Mode.V == "none" {
 			m.commandsBefore = append(m.commandsBefore, letIntoPods)
 		}
@@ -90,7 +97,7 @@ func (m *machine) firewallPorts() []string {
 	case m.Cluster.Spec.CNI.Cilium.Known():
 		ports = append(ports, m.chart.ciliumPorts()...)
 	case m.Cluster.Spec.CNI.Calico.Known():
-		ports = append(ports, m.chart.calicoPorts()...)
+		ports = append(ports, m.chart.calicoPorts(m.Cluster.DualStack())...)
 	}
 	return ports
 }

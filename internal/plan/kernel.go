@@ -76,6 +76,15 @@ var kubeletSysctl = map[string]string{
 	"kernel.keys.root_maxkeys": "1000000", "kernel.keys.root_maxbytes": "25000000",
 }
 
+// ipv6Forwarding lets the machine pass on the packets of pods. Linux then sets it for each interface, and as the default.
+const ipv6Forwarding = "net.ipv6.conf.all.forwarding"
+
+// dualStackSysctl are settings without which no IPv6 packet reaches a pod.
+var dualStackSysctl = map[string]string{
+	ipv6Forwarding: "1", "net.ipv6.conf.default.forwarding": "1",
+	"net.ipv6.conf.all.disable_ipv6": "0", "net.ipv6.conf.default.disable_ipv6": "0",
+}
+
 // sysctl returns the profile's settings, with the spec's over them. If the kubelet does not make its own settings,
 // they are added.
 func (m *machine) sysctl() map[string]string {
@@ -88,8 +97,14 @@ func (m *machine) sysctl() map[string]string {
 	for _, e := range m.profile.Sysctl.Entries {
 		settings[e.Key] = e.Value.V
 	}
+	if m.Cluster.DualStack() {
+		settings[ipv6Forwarding] = "1"
+	}
 	for _, e := range m.System.Sysctl.Entries {
 		settings[e.Key] = e.Value.V
+		if value, known := dualStackSysctl[e.Key]; known && m.Cluster.DualStack() && e.Value.V != value {
+			m.problems.Errorf(e.Value.At, "leave it out", "podSubnet has IPv6, which needs %s = %s", e.Key, value)
+		}
 		if value, known := kubeletSysctl[e.Key]; known && protects && e.Value.V != value {
 			m.problems.ProgramErrorf(e.Value.At, "leave it out",
 				"the kubelet of %s does not start: with protectKernelDefaults it wants %s = %s", m.Name.V, e.Key, value)
@@ -112,21 +127,33 @@ func (m *machine) neighbours() map[string]string {
 			needed++
 		}
 	}
-	own := func(e spec.Entry[spec.Value[string]]) bool { return strings.HasPrefix(e.Key, neighbourLimit) }
-	if needed <= usualLimit || slices.ContainsFunc(m.System.Sysctl.Entries, own) {
+	if needed <= usualLimit {
 		return nil
 	}
 	kept := usualLimit
 	for kept < needed {
 		kept *= 2
 	}
-	// Up to the first limit all entries are kept, and the last one is never passed.
-	return map[string]string{neighbourLimit + "1": fmt.Sprint(kept), neighbourLimit + "2": fmt.Sprint(2 * kept),
-		neighbourLimit + "3": fmt.Sprint(4 * kept)}
+	tables := []string{neighbourLimit}
+	if m.Cluster.DualStack() {
+		tables = append(tables, neighbourLimit6)
+	}
+	limits := map[string]string{}
+	for _, limit := range tables {
+		own := func(e spec.Entry[spec.Value[string]]) bool { return strings.HasPrefix(e.Key, limit) }
+		if !slices.ContainsFunc(m.System.Sysctl.Entries, own) {
+			// Up to the first limit all entries are kept, and the last one is never passed.
+			limits[limit+"1"], limits[limit+"2"], limits[limit+"3"] = fmt.Sprint(kept), fmt.Sprint(2*kept), fmt.Sprint(4*kept)
+		}
+	}
+	return limits
 }
 
-// neighbourLimit is what the names of the three limits begin with.
-const neighbourLimit = "net.ipv4.neigh.default.gc_thresh"
+// The names of the three limits begin like this. Each family has a table of its own.
+const (
+	neighbourLimit  = "net.ipv4.neigh.default.gc_thresh"
+	neighbourLimit6 = "net.ipv6.neigh.default.gc_thresh"
+)
 
 // planSysctl writes the settings in the order of their keys, so that a machine's file does not depend on where each
 // setting comes from.

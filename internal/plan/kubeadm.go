@@ -159,7 +159,7 @@ func (m *machine) nodeRegistration() object {
 	}
 	args := argsOf(m.profile.KubeletArgs)
 	if m.Node != nil && m.Node.Address.Set {
-		args["node-ip"] = m.Node.Address.V.String()
+		args["node-ip"] = m.Node.Address.V.Whole()
 	}
 	if labels := m.labels(); labels != "" {
 		args["node-labels"] = labels
@@ -261,7 +261,7 @@ func (m *machine) clusterConfiguration() object {
 	if k.ImageRepository.Set {
 		o["imageRepository"] = k.ImageRepository.V
 	}
-	o["networking"] = object{"podSubnet": k.Networking.PodSubnet.V.String(), "serviceSubnet": k.Networking.ServiceSubnet.V.String(),
+	o["networking"] = object{"podSubnet": k.Networking.PodSubnet.V.Whole(), "serviceSubnet": k.Networking.ServiceSubnet.V.Whole(),
 		"dnsDomain": k.Networking.DNSDomain.V}
 	if k.FeatureGates.Set {
 		gates := object{}

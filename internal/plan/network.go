@@ -21,19 +21,34 @@ func (m *machine) planNetwork() {
 	link := node.Link{Name: linkName(m.Target), MTU: n.MTU.V, At: n.At}
 	if prefix, static := m.StaticAddress(); static {
 		link.Addresses = append(link.Addresses, prefix)
-		link.Gateway = n.Gateway.V.Parsed
+		link.Gateway, link.Gateway6 = n.Gateway.V.Parsed, n.Gateway.V.IPv6
 	} else {
 		link.DHCP4 = true
 	}
 	link.Addresses = append(link.Addresses, decode.Parsed(n.Addresses)...)
-	link.Nameservers = decode.Parsed(n.Nameservers)
+	link.Nameservers = nameservers(n)
 	link.Search = decode.Strings(n.Search)
 	link.Routes = m.routes(n.Routes)
 	network := &node.Network{Ethernets: m.ethernets(n), Bonds: m.bonds(n), VLANs: m.vlans(n)}
 	m.placeLink(network, link)
+	if own := m.IPv6Address(); own.IsValid() && n.Static() { // last, as NetworkManager's files have it
+		carrier := ownLink(network, link.Name)
+		carrier.Addresses = append(carrier.Addresses, own)
+	}
 	m.planNetworkd(network)
 	m.config.Network = network
 	m.keepNames(network.Ethernets)
+}
+
+// nameservers returns those of IPv4 first. NetworkManager has a list for each family, and so all systems get the same order.
+func nameservers(n spec.Network) []netip.Addr {
+	var all []netip.Addr
+	for _, server := range n.Nameservers.Items {
+		address, _ := netip.ParseAddr(server.V) // the rules refuse other texts
+		all = append(all, address)
+	}
+	slices.SortStableFunc(all, func(a, b netip.Addr) int { return cmp.Compare(a.BitLen(), b.BitLen()) })
+	return all
 }
 
 // keepNames lets udev name the cards that are found by their MAC address, at every boot. cloud-init renames them too,
@@ -78,6 +93,11 @@ func (m *machine) placeLink(network *node.Network, link node.Link) {
 			addCard(network, v.Parent, m.Network.At)
 		}
 	}
+}
+
+// ownLink returns the interface to which placeLink gave the machine's own address.
+func ownLink(network *node.Network, name string) *node.Link {
+	return cmp.Or(virtualLink(network, name), &network.Ethernets[0].Link)
 }
 
 // virtualLink returns the bond or VLAN with a name, or nil.

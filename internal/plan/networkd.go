@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"muster/internal/node"
@@ -32,6 +33,7 @@ func (m *machine) planNetworkd(network *node.Network) {
 		}
 		m.addText("/etc/systemd/network/05-muster-"+card.Name+".network", networkdFile(*card), card.At)
 		card.Addresses, card.Routes, written = card.Addresses[:min(1, len(card.Addresses))], defaultRoute(card.Link), true
+		card.Gateway6 = netip.Addr{} // its address is not the first
 	}
 	if written {
 		m.addUnit(node.Unit{Name: "muster-modules.service", DropIns: []node.DropIn{{Name: "10-muster-network.conf",
@@ -65,6 +67,9 @@ func networkdFile(card node.Ethernet) string {
 	}
 	if card.Gateway.IsValid() {
 		fmt.Fprintf(&b, "Gateway=%s\n", card.Gateway)
+	}
+	if card.Gateway6.IsValid() {
+		fmt.Fprintf(&b, "Gateway=%s\nIPv6AcceptRA=no\n", card.Gateway6)
 	}
 	for _, server := range card.Nameservers {
 		fmt.Fprintf(&b, "DNS=%s\n", server)

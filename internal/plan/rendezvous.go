@@ -146,7 +146,8 @@ func clusterLabels(t spec.Target) map[string]string {
 
 // workerAddresses returns the addresses of the spec's workers, by name, or nil if no kubelet asks for a serving
 // certificate. The rendezvous approves such certificates only if it has the file, which may be empty, and only for the
-// machine's own name and address. A worker without an address has an empty one.
+// machine's own name and address. A worker without an address has an empty one. IPv6 addresses are there for control
+// planes too.
 func (m *machine) workerAddresses() map[string]string {
 	if !slices.ContainsFunc(m.targets, m.Cluster.AsksServingCertificate) {
 		return nil
@@ -155,6 +156,9 @@ func (m *machine) workerAddresses() map[string]string {
 	for _, n := range m.names.nodes {
 		if !slices.Contains(m.names.controlPlanes, n) {
 			addresses[n.Name.V] = n.Address.V.String()
+		}
+		if six := n.Address.V.IPv6; six.IsValid() {
+			addresses[n.Name.V+rendezvous.IPv6Suffix] = six.String()
 		}
 	}
 	return addresses

@@ -17,6 +17,7 @@ func (m *machine) planSystem() {
 	selinux := or(m.System.SELinux, m.profile.Defaults.SELinux)
 	m.conf.set("SELINUX", selinux.V)
 	m.planFirewall()
+	m.planNodeAddresses()
 	m.conf.set("TIMEZONE", m.System.Timezone.V)
 	m.planClock()
 	m.planProxy()
@@ -61,12 +62,20 @@ func (m *machine) planProxy() {
 // the nodes, the other hosts of the spec, and the user's entries.
 func (m *machine) withoutProxy(nodes []string) []string {
 	k := m.Cluster.Spec.Kubernetes
-	out := []string{"localhost", "127.0.0.1", m.names.endpointHost, ".svc", "." + k.Networking.DNSDomain.V,
-		k.Networking.PodSubnet.V.String(), k.Networking.ServiceSubnet.V.String()}
+	out := append([]string{"localhost", "127.0.0.1", m.names.endpointHost, ".svc", "." + k.Networking.DNSDomain.V}, m.ownNetworks()...)
+	if m.Cluster.DualStack() {
+		out = append(out, "::1")
+	}
 	for _, h := range m.System.Hosts.Items {
 		nodes = append(nodes, decode.Strings(h.Names)...)
 	}
 	return slices.Concat(out, nodes, decode.Strings(m.System.Proxy.No))
+}
+
+// ownNetworks returns the networks of pods and services.
+func (s *shared) ownNetworks() []string {
+	n := s.Cluster.Spec.Kubernetes.Networking
+	return append(n.PodSubnet.V.Parts(), n.ServiceSubnet.V.Parts()...)
 }
 
 // nodeHosts returns the names and addresses of the nodes in the machine's /etc/hosts.
@@ -75,7 +84,7 @@ func (m *machine) nodeHosts() []string {
 	for _, n := range m.knownNodes() {
 		out = append(out, n.Name.V)
 		if n.Address.Set {
-			out = append(out, n.Address.V.String())
+			out = append(out, n.Address.V.Parts()...)
 		}
 	}
 	return out

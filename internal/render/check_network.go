@@ -91,8 +91,14 @@ func (c networkCheck) link(l node.Link) {
 
 // routing checks the gateway and the routes. cloud-init drops both without a message if the interface has no address.
 func (c networkCheck) routing(l node.Link, fail func(instead, format string, args ...any)) {
-	if l.Gateway != (netip.Addr{}) && (!plainAddr(l.Gateway) || !hasFamily(l.Addresses, l.Gateway)) {
-		fail("write an address of the same family as well", "the gateway %s is not reached by any of its addresses", l.Gateway)
+	for i, gateway := range []netip.Addr{l.Gateway, l.Gateway6} {
+		switch {
+		case !gateway.IsValid():
+		case gateway.Is4() != (i == 0):
+			fail("write it as the gateway of its family", "the gateway %s is of the other family", gateway)
+		case !plainAddr(gateway) || !hasFamily(l.Addresses, gateway):
+			fail("write an address of the same family as well", "the gateway %s is not reached by any of its addresses", gateway)
+		}
 	}
 	for _, r := range l.Routes {
 		switch {

@@ -71,6 +71,7 @@ func sample() node.Config {
 					Name: "ens33", Addresses: []netip.Prefix{netip.MustParsePrefix("192.168.31.128/24"),
 						netip.MustParsePrefix("2001:db8::128/64")},
 					Gateway:     netip.MustParseAddr("192.168.31.2"),
+					Gateway6:    netip.MustParseAddr("fe80::1"),
 					Nameservers: []netip.Addr{netip.MustParseAddr("223.5.5.5"), netip.MustParseAddr("2001:db8::53")},
 					Search:      []string{"example.com", "no"}, MTU: 1400,
 					Routes: []node.Route{

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"muster/internal/secrets/credential"
 )
@@ -15,6 +16,10 @@ const (
 	theAPI   = "the API"
 	aGateway = "a gateway"
 )
+
+// IPv6Suffix follows the name of a node in Service.Addresses for its IPv6 address. No node can have such a name, so an earlier
+// release that reads it approves nothing for that address.
+const IPv6Suffix = "/ipv6"
 
 // sharedBy is the number of nodes in the cluster that enrolled from one address, from which on the address is taken for
 // a gateway's.
@@ -57,7 +62,7 @@ func (s *Service) owners(ctx context.Context, address netip.Addr) ([]string, err
 	claims := record.claims()
 	for name, at := range s.addresses() {
 		if at == address {
-			claims = append(claims, addressClaim{Node: name})
+			claims = append(claims, addressClaim{Node: strings.TrimSuffix(name, IPv6Suffix)})
 		}
 	}
 	var planes, given, enrolled []string

@@ -60,6 +60,10 @@ func TestRightChoices(t *testing.T) {
 	for name, change := range map[string][][]string{
 		"small pod network of smaller parts": {kubernetes(`kubelet: {maxPods: 60}, networking: {podSubnet: 10.244.0.0/23}, ` +
 			`controllerManager: {extraArgs: {node-cidr-mask-size: "26"}}`)},
+		"IPv6 at its limits": {kubernetes(`networking: {podSubnet: "10.244.0.0/16,fd00:10:244::/48", ` +
+			`serviceSubnet: "10.96.0.0/12,fd00:10:96::/108"}`)},
+		"IPv6 in smaller parts": {kubernetes(`controllerManager: {extraArgs: {node-cidr-mask-size-ipv6: "80"}}, ` +
+			`networking: {podSubnet: "10.244.0.0/16,fd00:10:244::/64", serviceSubnet: "10.96.0.0/12,fd00:10:96::/124"}`)},
 		"small pod network of smaller parts, IPv4 only": {kubernetes(`kubelet: {maxPods: 60}, networking: {podSubnet: 10.244.0.0/23}, ` +
 			`controllerManager: {extraArgs: {node-cidr-mask-size-ipv4: "26"}}`)},
 		"API server on another card": {kubernetes("apiServer: {advertiseAddress: 10.1.0.5}"),

@@ -17,9 +17,18 @@ import (
 // This file has the forms of addresses, and of the names of network cards. Each function returns why a text does not have the
 // form, and what to write. It returns nothing for a text that is right.
 
+// parseOne reads an address or a network of IPv4, and refuses a pair.
+func parseOne[T any](text string) decode.Text[T] {
+	parsed := decode.Parse[T](text)
+	if len(parsed.Parts()) > 1 {
+		return decode.Text[T]{Err: decode.ErrOnlyIPv4}
+	}
+	return parsed
+}
+
 // ipv4Mistake is for an IPv4 address without a prefix length.
 func ipv4Mistake(text string) (what, instead string) {
-	err := decode.Parse[netip.Addr](text).Err
+	err := parseOne[netip.Addr](text).Err
 	if err == nil {
 		return "", ""
 	}
@@ -31,7 +40,7 @@ func ipv4Mistake(text string) (what, instead string) {
 
 // reachableMistake is for an IPv4 address that other machines can reach.
 func reachableMistake(text string) (what, instead string) {
-	if address := decode.Parse[netip.Addr](text).Parsed; address.IsValid() && !reachable(address) {
+	if address := parseOne[netip.Addr](text).Parsed; address.IsValid() && !reachable(address) {
 		return "other machines cannot reach " + text, "write an address that other machines can reach"
 	}
 	return ipv4Mistake(text)
@@ -43,7 +52,7 @@ func reachable(a netip.Addr) bool {
 
 // netmaskMistake is for a netmask: ones followed by zeros.
 func netmaskMistake(text string) (what, instead string) {
-	mask := decode.Parse[netip.Addr](text)
+	mask := parseOne[netip.Addr](text)
 	if mask.Err != nil {
 		return mask.Err.Error(), "write it like {example}"
 	}
@@ -71,7 +80,7 @@ func maskOf(length int) string { return net.IP(net.CIDRMask(length, 32)).String(
 
 // prefixMistake is for an IPv4 address with its prefix length.
 func prefixMistake(text string) (what, instead string) {
-	if err := decode.Parse[netip.Prefix](text).Err; err != nil {
+	if err := parseOne[netip.Prefix](text).Err; err != nil {
 		return err.Error(), "write an address with its prefix length, such as {example}"
 	}
 	return "", ""
@@ -79,7 +88,7 @@ func prefixMistake(text string) (what, instead string) {
 
 // networkMistake is for an IPv4 network, which has no bits after its prefix.
 func networkMistake(text string) (what, instead string) {
-	network := decode.Parse[netip.Prefix](text)
+	network := parseOne[netip.Prefix](text)
 	if network.Err != nil {
 		return network.Err.Error(), "write a network such as {example}"
 	}
@@ -92,7 +101,7 @@ func networkMistake(text string) (what, instead string) {
 // serviceSubnetMistake is for the network of services. The API server accepts at most 20 bits of addresses, and kubeadm uses the
 // tenth address for DNS.
 func serviceSubnetMistake(text string) (what, instead string) {
-	network := decode.Parse[netip.Prefix](text).Parsed
+	network := parseOne[netip.Prefix](text).Parsed
 	if length := network.Bits(); network.IsValid() && (length < 12 || length > 28) {
 		return fmt.Sprintf("a service network of /%d does not work", length), "write a prefix length from 12 to 28, such as {example}"
 	}

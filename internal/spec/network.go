@@ -5,6 +5,7 @@ import (
 	"math/bits"
 	"net/netip"
 	"regexp"
+	"strconv"
 )
 
 // maxNodePrefix is the longest prefix of a network that has an address of its own and one for broadcasts.
@@ -47,6 +48,39 @@ func (t Target) StaticAddress() (prefix netip.Prefix, ok bool) {
 		return netip.Prefix{}, false
 	}
 	return netip.PrefixFrom(t.Node.Address.V.Parsed, length), true
+}
+
+// DualStack reports whether pods and services have addresses of IPv4 and of IPv6.
+func (c *Cluster) DualStack() bool { return c.Spec.Kubernetes.Networking.PodSubnet.V.IPv6.IsValid() }
+
+// ipv6Prefix is the prefix length of the nodes' IPv6 network, and of a node's part of podSubnet unless a flag sets another.
+const ipv6Prefix = 64
+
+// IPv6Address returns the node's IPv6 address with the prefix length of its network. It is not valid if the spec has none.
+func (t Target) IPv6Address() netip.Prefix {
+	if t.Node == nil {
+		return netip.Prefix{}
+	}
+	return netip.PrefixFrom(t.Node.Address.V.IPv6, ipv6Prefix)
+}
+
+// nodeMaskFlag6 is the flag of kube-controller-manager for the size of each node's part of podSubnet's IPv6 network.
+const nodeMaskFlag6 = "node-cidr-mask-size-ipv6"
+
+// IPv6NodeMask returns the prefix length of that part, or 0 if the flag is no number.
+func (c *Cluster) IPv6NodeMask() int {
+	flag, set := c.Spec.Kubernetes.ControllerManager.ExtraArgs.Get(nodeMaskFlag6)
+	if !set {
+		return ipv6Prefix
+	}
+	length, _ := strconv.Atoi(flag.V)
+	return length
+}
+
+// HasCloudProvider reports whether a cloud's controller tells the cluster the machine's addresses.
+func (t Target) HasCloudProvider() bool {
+	provider, _ := t.Kubernetes.Kubelet.ExtraArgs.Get("cloud-provider")
+	return provider.V == "external"
 }
 
 // broadcast returns the last address of a network.

@@ -165,8 +165,10 @@ type Node struct {
 	Name Value[string] `yaml:"name" required:"true" pattern:"nodeName" reserves:"kubelet/hostname-override etcd/name *.nodeRegistration.name" example:"k8s-master"`
 	// Role is the machine's role in the cluster.
 	Role Value[string] `yaml:"role" required:"true" enum:"control-plane,worker" reserves:"JoinConfiguration.controlPlane" example:"control-plane"`
-	// Address is the machine's IPv4 address, without a prefix length.
-	Address Value[Address] `yaml:"address" pattern:"ownAddress" reserves:"kubelet/node-ip" example:"192.168.31.130"`
+	// Address is the machine's IPv4 address, without a prefix length. If podSubnet has IPv6, the machine's IPv6 address may
+	// follow after a comma: "192.168.31.130,fd00:31::130". With a static network the machine gets it as a /64. Without
+	// it the machine takes the address that it gets from a router.
+	Address Value[Address] `yaml:"address" pattern:"ownAddresses" reserves:"kubelet/node-ip" example:"192.168.31.130"`
 	// Aliases are further names of the machine in every machine's /etc/hosts.
 	Aliases List[Value[string]] `yaml:"aliases" pattern:"hostsName" example:"[master]"`
 	// MAC is the hardware address of the machine's network card. The card is found by it, and then gets the name in
@@ -281,10 +283,12 @@ type Kubelet struct {
 // Networking configures the networks of pods and services.
 type Networking struct {
 	At
-	// PodSubnet is the IPv4 network from which pods get their addresses.
-	PodSubnet Value[Prefix] `yaml:"podSubnet" pattern:"ipv4Network" reserves:"kube-controller-manager/cluster-cidr KubeProxyConfiguration.clusterCIDR" example:"10.244.0.0/16"`
-	// ServiceSubnet is the IPv4 network from which services get their addresses.
-	ServiceSubnet Value[Prefix] `yaml:"serviceSubnet" pattern:"serviceSubnet" reserves:"kube-apiserver/service-cluster-ip-range kube-controller-manager/service-cluster-ip-range" example:"10.96.0.0/12"`
+	// PodSubnet is the IPv4 network from which pods get their addresses. An IPv6 network after a comma gives the cluster
+	// both families (dual-stack): "10.244.0.0/16,fd00:10:244::/56". Each node gets a /64 of it.
+	PodSubnet Value[Prefix] `yaml:"podSubnet" pattern:"podSubnets" reserves:"kube-controller-manager/cluster-cidr KubeProxyConfiguration.clusterCIDR" example:"10.244.0.0/16"`
+	// ServiceSubnet is the IPv4 network from which services get their addresses. If podSubnet has IPv6, an IPv6 network
+	// follows after a comma here too: "10.96.0.0/12,fd00:10:96::/112".
+	ServiceSubnet Value[Prefix] `yaml:"serviceSubnet" pattern:"serviceSubnets" reserves:"kube-apiserver/service-cluster-ip-range kube-controller-manager/service-cluster-ip-range" example:"10.96.0.0/12"`
 	// DNSDomain is the domain of the cluster's services.
 	DNSDomain Value[string] `yaml:"dnsDomain" pattern:"dnsName" reserves:"KubeletConfiguration.clusterDomain" example:"cluster.local"`
 }
@@ -572,10 +576,12 @@ type Network struct {
 	// PrefixLength is the mask of the node's network as a number of bits. Write it in place of netmask. Some hosting
 	// companies give 32: no other machine is then in the node's network, and routes lead to all of them.
 	PrefixLength Value[int] `yaml:"prefixLength" min:"1" max:"32" usual:"24" outside:"no network is a /%d" example:"24"`
-	// Gateway is the address of the router for the default route.
-	Gateway Value[Address] `yaml:"gateway" pattern:"ipv4" example:"192.168.31.2"`
-	// Nameservers are the addresses of DNS servers.
-	Nameservers List[Value[Address]] `yaml:"nameservers" pattern:"ipv4" example:"[192.168.31.2]"`
+	// Gateway is the address of the router for the default route. If the node has an IPv6 address, the router for IPv6 may
+	// follow after a comma: "192.168.31.2,fe80::1". The machine then ignores what routers announce.
+	Gateway Value[Address] `yaml:"gateway" pattern:"gateways" example:"192.168.31.2"`
+	// Nameservers are the addresses of DNS servers. If podSubnet has IPv6, they may be of IPv6 too. Those of IPv4 are asked
+	// first.
+	Nameservers List[Value[string]] `yaml:"nameservers" pattern:"anyAddress" example:"[192.168.31.2]"`
 	// Search are DNS search domains.
 	Search       List[Value[string]] `yaml:"search" pattern:"searchName" example:"[example.com]"`
 	LinkSettings `yaml:",inline"`

@@ -148,8 +148,6 @@ var withoutField = map[string]string{
 	"kubelet/bootstrap-kubeconfig": ofKubeadm,
 	"kubelet/cgroup-driver":        ofRuntime,
 
-	"kube-controller-manager/node-cidr-mask-size-ipv6": "leave it out; IPv6 and dual-stack are not supported",
-
 	"etcd/data-dir":                    ownEtcdDisk,
 	"etcd/wal-dir":                     ownEtcdDisk,
 	"etcd/initial-cluster":             ownMember,

@@ -13,7 +13,7 @@ import (
 
 var (
 	addressTargetRules = []func(*validator, Target){ruleNetworkWhole, ruleAddressFromDHCP, ruleDefaultRouteTwice, ruleAddressNotGateway,
-		ruleAdvertiseOnControlPlane}
+		ruleAdvertiseOnControlPlane, ruleIPv6Gateway}
 	addressClusterRules = []func(*validator){ruleAddressInNetwork, ruleAddressOfHost, ruleSameNetwork, ruleRouteReachable}
 )
 
@@ -73,7 +73,7 @@ func ruleDefaultRouteTwice(v *validator, t Target) {
 
 // Rule: A node's address is not its gateway's.
 func ruleAddressNotGateway(v *validator, t Target) {
-	if t.Node != nil && t.Node.Address.Set && t.Network.Gateway.Set && t.Node.Address.V == t.Network.Gateway.V {
+	if t.Node != nil && t.Node.Address.V.Parsed.IsValid() && t.Node.Address.V.Parsed == t.Network.Gateway.V.Parsed {
 		v.errorf(t.Node.Address.At, "write the node's own address, or the gateway's right one", "%s is the gateway", t.Node.Address.V)
 	}
 }

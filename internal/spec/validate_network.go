@@ -16,8 +16,9 @@ import (
 
 var (
 	networkScopeRules   = []func(*validator, Scope){ruleBondMembers, ruleLinkName, ruleNameserverAnswers}
-	networkClusterRules = []func(*validator){ruleNodeMask, rulePodSubnetSize, ruleNetworksApart}
-	networkTargetRules  = []func(*validator, Target){ruleLinkWhole, ruleInterfaceInBond, ruleCardTwice, ruleCardInBond, ruleLinkDefined,
+	networkClusterRules = []func(*validator){ruleBothFamilies, ruleDualStackVersions, ruleIPv6PodSubnetSize, ruleIPv6AddressTwice,
+		ruleNodeMask, rulePodSubnetSize, ruleNetworksApart}
+	networkTargetRules = []func(*validator, Target){ruleLinkWhole, ruleInterfaceInBond, ruleCardTwice, ruleCardInBond, ruleLinkDefined,
 		ruleNetworkOfCloud, ruleLACPRate}
 )
 
@@ -324,11 +325,12 @@ func ruleNameserverAnswers(v *validator, s Scope) {
 	n := v.Spec.Kubernetes.Networking
 	const instead = "write the network's own server, as resolvectl or nmcli shows it on a machine there"
 	for _, server := range s.Network.Nameservers.Items {
-		switch address := server.V.Parsed; {
+		switch address, _ := netip.ParseAddr(server.V); {
 		case !address.IsValid():
 		case address.IsLoopback() || address.IsUnspecified():
 			v.warnf(server.At, instead, "with %s a machine asks itself, and no DNS server runs there", address)
-		case n.ServiceSubnet.V.Parsed.Contains(address) || n.PodSubnet.V.Parsed.Contains(address):
+		case n.ServiceSubnet.V.Parsed.Contains(address), n.PodSubnet.V.Parsed.Contains(address),
+			n.ServiceSubnet.V.IPv6.Contains(address), n.PodSubnet.V.IPv6.Contains(address):
 			v.warnf(server.At, instead+", or write other networks under kubernetes.networking",
 				"%s is in the cluster's own networks, where only the cluster answers", address)
 		}
@@ -368,6 +370,8 @@ func ruleNodeMask(v *validator) {
 	case whole && four:
 		v.errorf(flag.At, "keep "+right+" alone", "kube-controller-manager does not start with %s together",
 			strings.Join(nodeMaskFlags, " and "))
+	case whole && v.DualStack():
+		v.errorf(flag.At, "write "+nodeMaskFlags[1], "kube-controller-manager does not start with %s when podSubnet has IPv6", flag.Key)
 	case length < 1 || length > 32:
 		v.errorf(flag.Value.At, `write a number such as "24"`, "%.40q is not a prefix length", flag.Value.V)
 	case !v.versionKnown || flag.Key == right:
@@ -415,18 +419,16 @@ func ruleNetworksApart(v *validator) {
 		name string
 		Value[Prefix]
 	}{{"podSubnet", n.PodSubnet}, {"serviceSubnet", n.ServiceSubnet}} {
-		prefix := inner.V.Parsed
-		if !prefix.IsValid() || v.failed[inner.Path] {
-			continue
-		}
-		own := block{At: inner.At, name: inner.name, prefix: prefix}
-		for _, other := range blocks {
-			if prefix.Overlaps(other.prefix) {
-				v.reportOverlap(own, other)
-				break
+		for _, prefix := range []netip.Prefix{inner.V.Parsed, inner.V.IPv6} {
+			if !prefix.IsValid() || v.failed[inner.Path] {
+				continue
 			}
+			own := block{At: inner.At, name: inner.name, prefix: prefix}
+			if i := slices.IndexFunc(blocks, func(other block) bool { return prefix.Overlaps(other.prefix) }); i >= 0 {
+				v.reportOverlap(own, blocks[i])
+			}
+			blocks = append(blocks, own)
 		}
-		blocks = append(blocks, own)
 	}
 }
 
@@ -458,6 +460,9 @@ func (v *validator) nodeNetworks() []block {
 			add(t.Node.Address.At, "the node network", prefix.Masked())
 		} else if address := t.Node.Address.V.Parsed; address.IsValid() {
 			add(t.Node.Address.At, "the address of "+t.Name.V, netip.PrefixFrom(address, 32))
+		}
+		if prefix := t.IPv6Address(); prefix.IsValid() {
+			add(t.Node.Address.At, "the node network", prefix.Masked())
 		}
 		for _, further := range furtherAddresses(t.Network) {
 			if prefix := further.V.Parsed; prefix.IsValid() {

@@ -1,6 +1,7 @@
 package cloudinit
 
 import (
+	"errors"
 	"fmt"
 	"net/netip"
 
@@ -17,17 +18,19 @@ type networkConfig struct {
 }
 
 // link has gateway4 and gateway6, which newer releases deprecate, because the sysconfig and ENI renderers of 19.4
-// ignore a default route in routes.
+// ignore a default route in routes. Those of 22.4 write ::/0 as ::/64.
 type link struct {
-	DHCP4       bool         `yaml:"dhcp4,omitempty"`
-	Overrides   *overrides   `yaml:"dhcp4-overrides,omitempty"`
-	Optional    bool         `yaml:"optional,omitempty"`
-	Addresses   []text       `yaml:"addresses,omitempty"`
-	Gateway4    text         `yaml:"gateway4,omitempty"`
-	Gateway6    text         `yaml:"gateway6,omitempty"`
-	Routes      []route      `yaml:"routes,omitempty"`
-	Nameservers *nameservers `yaml:"nameservers,omitempty"`
-	MTU         int          `yaml:"mtu,omitempty"`
+	DHCP4         bool         `yaml:"dhcp4,omitempty"`
+	Overrides     *overrides   `yaml:"dhcp4-overrides,omitempty"`
+	Optional      bool         `yaml:"optional,omitempty"`
+	IgnoreCarrier bool         `yaml:"ignore-carrier,omitempty"` // only netplan knows it, from 0.104 on
+	AcceptRA      *bool        `yaml:"accept-ra,omitempty"`
+	Addresses     []text       `yaml:"addresses,omitempty"`
+	Gateway4      text         `yaml:"gateway4,omitempty"`
+	Gateway6      text         `yaml:"gateway6,omitempty"`
+	Routes        []route      `yaml:"routes,omitempty"`
+	Nameservers   *nameservers `yaml:"nameservers,omitempty"`
+	MTU           int          `yaml:"mtu,omitempty"`
 }
 
 // overrides say what is taken from DHCP. cloud-init's own renderers know only the metric.
@@ -102,7 +105,7 @@ func networkConfigOf(n node.Network) networkConfig {
 }
 
 func linkOf(l node.Link) link {
-	out := link{DHCP4: l.DHCP4, Optional: l.Optional, MTU: l.MTU}
+	out := link{DHCP4: l.DHCP4, Optional: l.Optional, IgnoreCarrier: l.WithoutCarrier, MTU: l.MTU}
 	if l.DHCPMetric != 0 || l.DHCPWithoutDNS {
 		out.Overrides = &overrides{RouteMetric: l.DHCPMetric}
 	}
@@ -112,12 +115,11 @@ func linkOf(l node.Link) link {
 	for _, a := range l.Addresses {
 		out.Addresses = append(out.Addresses, text(a.String()))
 	}
-	switch {
-	case !l.Gateway.IsValid():
-	case l.Gateway.Is4():
+	if l.Gateway.IsValid() {
 		out.Gateway4 = text(l.Gateway.String())
-	default:
-		out.Gateway6 = text(l.Gateway.String())
+	}
+	if l.Gateway6.IsValid() {
+		out.Gateway6, out.AcceptRA = text(l.Gateway6.String()), new(false)
 	}
 	for _, r := range l.Routes {
 		out.Routes = append(out.Routes, route{To: text(r.To.String()), Via: text(r.Via.String()), Metric: r.Metric, OnLink: r.OnLink})
@@ -172,7 +174,7 @@ func (doc networkConfig) network() (*node.Network, error) {
 }
 
 func (l link) read(name text) (node.Link, error) {
-	out := node.Link{Name: string(name), DHCP4: l.DHCP4, Optional: l.Optional, MTU: l.MTU}
+	out := node.Link{Name: string(name), DHCP4: l.DHCP4, Optional: l.Optional, WithoutCarrier: l.IgnoreCarrier, MTU: l.MTU}
 	if l.Overrides != nil {
 		out.DHCPMetric = l.Overrides.RouteMetric
 		out.DHCPWithoutDNS = l.Overrides.UseDNS != nil && !*l.Overrides.UseDNS
@@ -181,10 +183,14 @@ func (l link) read(name text) (node.Link, error) {
 	for _, a := range l.Addresses {
 		out.Addresses = append(out.Addresses, p.prefix(a))
 	}
-	for _, gateway := range []text{l.Gateway4, l.Gateway6} {
-		if gateway != "" {
-			out.Gateway = p.addr(gateway)
-		}
+	if l.Gateway4 != "" {
+		out.Gateway = p.addr(l.Gateway4)
+	}
+	if l.Gateway6 != "" {
+		out.Gateway6 = p.addr(l.Gateway6)
+	}
+	if ignores := l.AcceptRA != nil && !*l.AcceptRA; ignores != (l.Gateway6 != "") {
+		p.keep(errors.New("gateway6 and accept-ra: false belong together"))
 	}
 	for _, r := range l.Routes {
 		out.Routes = append(out.Routes, node.Route{To: p.prefix(r.To), Via: p.addr(r.Via), Metric: r.Metric, OnLink: r.OnLink})

@@ -76,6 +76,9 @@ func addressing(l node.Link) unitFile {
 	default:
 		ipv4.set("method", "disabled")
 	}
+	if l.Gateway6.IsValid() {
+		ipv6.set("method", "manual")
+	}
 	for _, s := range []*section{&ipv4, &ipv6} {
 		ours := func(a netip.Addr) bool { return a.Is4() == (s == &ipv4) }
 		count := 0
@@ -85,11 +88,10 @@ func addressing(l node.Link) unitFile {
 				s.set(fmt.Sprintf("address%d", count), a.String())
 			}
 		}
-		if s == &ipv6 && count > 0 {
-			s.settings = slices.Insert(s.settings, 0, setting{"method", "manual"})
-		}
-		if l.Gateway.IsValid() && ours(l.Gateway) {
-			s.set("gateway", l.Gateway.String())
+		for _, gateway := range []netip.Addr{l.Gateway, l.Gateway6} {
+			if gateway.IsValid() && ours(gateway) {
+				s.set("gateway", gateway.String())
+			}
 		}
 		count = 0
 		for _, r := range l.Routes {
@@ -127,6 +129,8 @@ func addressing(l node.Link) unitFile {
 			return unitFile{ipv4}
 		}
 		ipv6.set("method", "disabled")
+	} else if !l.Gateway6.IsValid() { // the addresses come in addition to what routers announce
+		ipv6.settings = slices.Insert(ipv6.settings, 0, setting{"method", "auto"})
 	}
 	return unitFile{ipv4, ipv6}
 }
@@ -203,7 +207,7 @@ func (r *keyfileReader) add(path string, f unitFile, n *node.Network) {
 			l.Addresses = append(l.Addresses, r.prefix(setting{"address", values[fmt.Sprint(family, "address", i)]}))
 		}
 		if gateway := values[family+"gateway"]; gateway != "" {
-			l.Gateway = r.addr(setting{"gateway", gateway})
+			setGateway(&l, r.addr(setting{"gateway", gateway}))
 		}
 		for _, server := range list(values[family+"dns"]) {
 			l.Nameservers = append(l.Nameservers, r.addr(setting{"dns", server}))

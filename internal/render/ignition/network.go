@@ -143,6 +143,13 @@ func network(match section, l node.Link, bonds []string, n node.Network) unitFil
 	if l.Gateway.IsValid() {
 		main.set("Gateway", l.Gateway.String())
 	}
+	if l.Gateway6.IsValid() {
+		main.set("Gateway", l.Gateway6.String())
+		main.set("IPv6AcceptRA", "no")
+	}
+	if l.WithoutCarrier {
+		main.set("ConfigureWithoutCarrier", "yes")
+	}
 	for _, a := range l.Nameservers {
 		main.set("DNS", a.String())
 	}
@@ -245,7 +252,7 @@ func (r *networkReader) add(path string, f unitFile) error {
 // link reads one .network file.
 func (r *networkReader) link(name string, isVirtual bool, f unitFile) error {
 	l := node.Link{Name: name}
-	mac := ""
+	mac, ignoresRouters := "", false
 	var p parser
 	for _, s := range f {
 		var route node.Route
@@ -276,7 +283,13 @@ func (r *networkReader) link(name string, isVirtual bool, f unitFile) error {
 			case "Network.Address":
 				l.Addresses = append(l.Addresses, p.prefix(v))
 			case "Network.Gateway":
-				l.Gateway = p.addr(v)
+				setGateway(&l, p.addr(v))
+			case "Network.IPv6AcceptRA":
+				p.expect(v, "no")
+				ignoresRouters = true
+			case "Network.ConfigureWithoutCarrier":
+				p.expect(v, "yes")
+				l.WithoutCarrier = true
 			case "Network.DNS":
 				l.Nameservers = append(l.Nameservers, p.addr(v))
 			case "Network.Domains":
@@ -298,8 +311,20 @@ func (r *networkReader) link(name string, isVirtual bool, f unitFile) error {
 			l.Routes = append(l.Routes, route)
 		}
 	}
+	if ignoresRouters != l.Gateway6.IsValid() {
+		p.fail(setting{"IPv6AcceptRA", "no"}, "and a gateway of IPv6 belong together")
+	}
 	r.links, r.macs, r.virtuals = append(r.links, l), append(r.macs, mac), append(r.virtuals, isVirtual)
 	return p.err
+}
+
+// setGateway sets the gateway of an address's family.
+func setGateway(l *node.Link, gateway netip.Addr) {
+	if gateway.Is4() {
+		l.Gateway = gateway
+	} else {
+		l.Gateway6 = gateway
+	}
 }
 
 func (r *networkReader) network() (*node.Network, error) {

@@ -78,7 +78,7 @@ const Path = "/etc/muster/rendezvous/config.json"
 
 // AddressesPath is a file with the spec's workers and the addresses that it gives to them, if any. gen writes it if any kubelet asks
 // for a serving certificate, see ApprovesServing. The addresses are not in the configuration file, because the first
-// release refuses unknown keys.
+// release refuses unknown keys. The file also has the IPv6 addresses of all nodes, see rendezvous.IPv6Suffix.
 const AddressesPath = "/etc/muster/rendezvous/addresses.json"
 
 // Addresses returns the path of the file with the workers' addresses. It is in the folder of the certificates.

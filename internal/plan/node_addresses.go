@@ -1,0 +1,38 @@
+package plan
+
+import (
+	"path"
+	"strings"
+
+	"muster/internal/node"
+	"muster/templates"
+)
+
+// planNodeAddresses lets a machine of a dual-stack cluster wait for its IPv6 address before kubeadm runs, and say so if it gets
+// none. If the spec does not have that address, the machine looks for it before each start of the kubelet.
+func (m *machine) planNodeAddresses() {
+	var given []string
+	if m.Node != nil && m.Node.Address.Set {
+		given = m.Node.Address.V.Parts()
+	}
+	if !m.Cluster.DualStack() || len(given) == 0 && m.HasCloudProvider() { // which tells the cluster both addresses
+		return
+	}
+	at := m.Cluster.Spec.Kubernetes.Networking.PodSubnet.At
+	script := path.Join(m.profile.Paths.Scripts.V, "node-addresses.sh")
+	command := func(mode string) string {
+		return strings.Join(append([]string{"/bin/bash", script, mode, m.names.controlPlanes[0].Address.V.String()}, given...), " ")
+	}
+	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.NodeAddresses(), Template: "scripts/node-addresses.sh", At: at})
+	m.commandsBefore = append(m.commandsBefore, command("wait"))
+	if m.IPv6Address().IsValid() {
+		return
+	}
+	// If the router is gone at a later start, the script says so, and the kubelet starts with the addresses that it had.
+	m.addUnit(node.Unit{Name: "kubelet.service", At: at, DropIns: []node.DropIn{{Name: "20-muster-addresses.conf",
+		Contents: "[Service]\nExecStartPre=-" + command("kubelet") + "\n"}}})
+	if m.Cluster.AsksServingCertificate(m.Target) {
+		m.problems.Warnf(at, "write both addresses at each node, or approve these requests with kubectl certificate approve",
+			"the rendezvous approves no serving certificate of a kubelet whose IPv6 address is not in the spec")
+	}
+}

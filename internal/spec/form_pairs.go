@@ -1,0 +1,110 @@
+package spec
+
+import (
+	"fmt"
+	"maps"
+	"net/netip"
+	"strings"
+
+	"muster/internal/decode"
+)
+
+// This file has the forms of values that may have IPv6 too. Most are pairs: IPv4, a comma, and IPv6.
+
+func init() {
+	maps.Copy(Forms, map[string]Form{
+		"ownAddresses":   pair(ipv4Expression, reachableMistake, ipv6AddressMistake, "fd00:31::130"),
+		"gateways":       pair(ipv4Expression, ipv4Mistake, ipv6GatewayMistake, "fe80::1"),
+		"podSubnets":     pair(ipv4Expression+`/[0-9]{1,2}`, networkMistake, ipv6NetworkMistake, "fd00:10:244::/56"),
+		"serviceSubnets": pair(ipv4Expression+`/[0-9]{1,2}`, serviceSubnetMistake, ipv6ServicesMistake, "fd00:10:96::/112"),
+		"anyAddress":     {`^[0-9A-Fa-f:.]+$`, anyAddressMistake},
+	})
+}
+
+const ipv4Expression = `([0-9]{1,3}\.){3}[0-9]{1,3}`
+
+// pair returns the form of a value of IPv4 that one of IPv6 may follow. four and six check the parts. example is a second part,
+// and {ipv6} in the advice of six stands for it.
+func pair(expression string, four, six func(string) (what, instead string), example string) Form {
+	return Form{`^` + expression + `(,[0-9A-Fa-f:.]+(/[0-9]{1,3})?)?$`, func(text string) (what, instead string) {
+		parts, both := strings.Split(strings.ReplaceAll(text, " ", ""), ","), `write it like "{example},`+example+`"`
+		looksLikeIPv6 := func(i int) bool { return strings.Count(parts[i], ":") > 1 }
+		switch {
+		case len(parts) == 1 && looksLikeIPv6(0):
+			return "IPv6 alone is not supported", both
+		case len(parts) == 1:
+			return four(text)
+		case len(parts) > 2 || looksLikeIPv6(0) == looksLikeIPv6(1):
+			return "a comma is for one value of IPv4 and one of IPv6", `write one value, or two like "{example},` + example + `"`
+		case looksLikeIPv6(0):
+			return "IPv4 comes first", fmt.Sprintf("write %.90q", parts[1]+","+parts[0])
+		case strings.Contains(text, " "):
+			return "a pair has no spaces", fmt.Sprintf("write %.90q", parts[0]+","+parts[1])
+		}
+		if what, instead = four(parts[0]); what != "" {
+			return what, instead
+		}
+		what, instead = six(parts[1])
+		return what, strings.ReplaceAll(instead, "{ipv6}", example)
+	}}
+}
+
+// ipv6AddressMistake is for an IPv6 address that other machines can reach.
+func ipv6AddressMistake(text string) (what, instead string) {
+	address, err := netip.ParseAddr(text)
+	switch prefix, _ := netip.ParsePrefix(text); {
+	case prefix.IsValid():
+		return "an address is expected here, without a prefix length", "write " + prefix.Addr().String() + "; its network is a /64"
+	case address.Zone() != "":
+		return "the name of a card does not belong to the address", "write " + address.WithZone("").String()
+	case err != nil || !decode.IsIPv6(address):
+		return fmt.Sprintf("%.50q is not an IPv6 address", text), "write one such as {ipv6}"
+	case !address.IsGlobalUnicast():
+		return "pods and other networks cannot reach " + text, "write an address of the machines' network, such as {ipv6}"
+	default:
+		return "", ""
+	}
+}
+
+// ipv6GatewayMistake is for the address of a router, which is often link-local.
+func ipv6GatewayMistake(text string) (what, instead string) {
+	if address, _ := netip.ParseAddr(text); decode.IsIPv6(address) && address.IsLinkLocalUnicast() {
+		return "", ""
+	}
+	return ipv6AddressMistake(text)
+}
+
+// ipv6NetworkMistake is for an IPv6 network, which has no bits after its prefix.
+func ipv6NetworkMistake(text string) (what, instead string) {
+	switch network, err := netip.ParsePrefix(text); {
+	case err != nil || !decode.IsIPv6(network.Addr()) || !network.Addr().IsGlobalUnicast():
+		return fmt.Sprintf("%.50q is not an IPv6 network for pods or services", text), "write one such as {ipv6}"
+	case network != network.Masked():
+		return text + " has bits set after its prefix", "write " + network.Masked().String()
+	default:
+		return "", ""
+	}
+}
+
+// ipv6ServicesMistake is for the IPv6 network of services. kubeadm takes at most 20 bits of addresses, and at least 10 addresses.
+func ipv6ServicesMistake(text string) (what, instead string) {
+	if network, _ := netip.ParsePrefix(text); network.IsValid() && (network.Bits() < 108 || network.Bits() > 124) {
+		return fmt.Sprintf("a service network of /%d does not work", network.Bits()),
+			"write a prefix length from 108 to 124, such as {ipv6}"
+	}
+	return ipv6NetworkMistake(text)
+}
+
+// anyAddressMistake is for one address of either family.
+func anyAddressMistake(text string) (what, instead string) {
+	switch address, _ := netip.ParseAddr(text); {
+	case strings.Contains(text, ","):
+		return "one address is expected here", "write each address as an entry of the list"
+	case strings.Count(text, ":") < 2:
+		return ipv4Mistake(text)
+	case !decode.IsIPv6(address):
+		return fmt.Sprintf("%.50q is not an IPv6 address", text), "write one such as fd00:31::53, without brackets, port or card"
+	default:
+		return "", ""
+	}
+}

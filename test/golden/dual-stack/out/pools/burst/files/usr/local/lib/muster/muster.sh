@@ -1,0 +1,15 @@
+prepare_swap
+prepare_selinux
+prepare_time
+prepare_packages-yum
+prepare_modules
+prepare_sysctl
+prepare_clock
+prepare_firewall-ports
+prepare_runtime-containerd
+prepare_kubelet
+prepare_commands-before
+bootstrap_worker
+bootstrap_finish
+verify_kubelet
+verify_done
