@@ -145,3 +145,23 @@ func (Secret) String() string { return redacted }
 
 // MarshalText hides the secret from encoders of JSON and YAML.
 func (Secret) MarshalText() ([]byte, error) { return []byte(redacted), nil }
+
+// Below returns the part below some keys, with its place. V is nil if there is none.
+func (f Free) Below(keys ...string) Free {
+	return Free{At: f.Place(keys...), V: Inside(f.V, keys...), Keys: f.Keys}
+}
+
+// Text returns the string below some keys, or "" if anything else is there.
+func (f Free) Text(keys ...string) string {
+	text, _ := Inside(f.V, keys...).(string)
+	return text
+}
+
+// Items returns the items of a list, each with its own path and the line of the list. Anything else has none.
+func (f Free) Items() (items []Free) {
+	list, _ := f.V.([]any)
+	for i, item := range list {
+		items = append(items, Free{At: At{Path: fmt.Sprintf("%s[%d]", f.Path, i), Line: f.Line, Column: f.Column}, V: item, Keys: f.Keys})
+	}
+	return items
+}

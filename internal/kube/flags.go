@@ -46,54 +46,36 @@ var removedFlags = sync.OnceValue(func() map[string]map[string]removedFlag {
 	return all
 })
 
-// flags are all that a program has, or had since 1.15.
-var flags = sync.OnceValue(func() map[string][]string {
-	all := map[string][]string{}
-	for line := range strings.Lines(flagsText) {
-		words := strings.Fields(line)
-		all[words[0]] = append(all[words[0]], words[1])
-	}
-	for program, removed := range removedFlags() {
-		all[program] = append(all[program], slices.Sorted(maps.Keys(removed))...)
-	}
-	return all
-})
+// flagLine is what flags.txt says of a flag. since is 0 if 1.15 has the flag.
+type flagLine struct {
+	kind, key string
+	since     int
+}
 
-// flagLines are what flags.txt says of each PROGRAM FLAG, without the version.
-var flagLines = sync.OnceValue(func() map[string]string {
-	all := map[string]string{}
+// flagLines are those of each program, by the flag.
+var flagLines = sync.OnceValue(func() map[string]map[string]flagLine {
+	all := map[string]map[string]flagLine{}
 	for line := range strings.Lines(flagsText) {
-		line, _, _ = strings.Cut(line, "since:")
-		words := strings.Fields(line)
-		all[words[0]+" "+words[1]] = strings.Join(words[2:], " ")
-	}
-	return all
-})
-
-// newFlags are the first minor versions of the flags that 1.15 lacks, by PROGRAM FLAG.
-var newFlags = sync.OnceValue(func() map[string]int {
-	all := map[string]int{}
-	for line := range strings.Lines(flagsText) {
-		words := strings.Fields(line)
-		if since, later := strings.CutPrefix(words[len(words)-1], "since:"); later {
-			all[words[0]+" "+words[1]], _ = strconv.Atoi(since)
+		line, since, _ := strings.Cut(strings.TrimSpace(line), " since:")
+		words := append(strings.Fields(line), "", "") // the kind and the key may be missing
+		if all[words[0]] == nil {
+			all[words[0]] = map[string]flagLine{}
 		}
+		minor, _ := strconv.Atoi(since)
+		all[words[0]][words[1]] = flagLine{words[2], words[3], minor}
 	}
 	return all
 })
 
 // FlagKind is the kind of value that a program's flag takes, as in fieldsText: any where it is a text or not known.
-func FlagKind(program, flag string) string {
-	kind, _, _ := strings.Cut(flagLines()[program+" "+flag], " ")
-	return cmp.Or(kind, "any")
-}
+func FlagKind(program, flag string) string { return cmp.Or(flagLines()[program][flag].kind, "any") }
 
 // kubeletFlags are the kubelet's flags by the key of KubeletConfiguration that means the same.
 var kubeletFlags = sync.OnceValue(func() map[string]string {
 	all := map[string]string{}
-	for flag, said := range flagLines() {
-		if _, key, has := strings.Cut(said, " "); has {
-			all[key] = strings.TrimPrefix(flag, "kubelet ")
+	for flag, line := range flagLines()["kubelet"] {
+		if line.key != "" {
+			all[line.key] = flag
 		}
 	}
 	return all
@@ -103,14 +85,11 @@ var kubeletFlags = sync.OnceValue(func() map[string]string {
 func KubeletFlag(key string) string { return kubeletFlags()[key] }
 
 // KubeletKey is the key of KubeletConfiguration that means the same as a flag of the kubelet's; empty where there is none.
-func KubeletKey(flag string) string {
-	_, key, _ := strings.Cut(flagLines()["kubelet "+flag], " ")
-	return key
-}
+func KubeletKey(flag string) string { return flagLines()["kubelet"][flag].key }
 
 // FlagSince is the first minor version in which a program has a flag, as MAJOR.MINOR, if the version is older.
 func (v Version) FlagSince(program, flag string) (minor string, later bool) {
-	since := newFlags()[program+" "+flag]
+	since := flagLines()[program][flag].since
 	return fmt.Sprintf("1.%d", since), since > v.Minor
 }
 
@@ -124,10 +103,17 @@ func (v Version) FlagRemovedIn(program, flag string) (minor, now string, removed
 func (v Version) HasFlag(program, flag string) bool {
 	_, _, removed := v.FlagRemovedIn(program, flag)
 	_, later := v.FlagSince(program, flag)
-	return !removed && !later && (v.Minor > flagsMinor || slices.Contains(flags()[program], flag))
+	_, listed := flagLines()[program][flag]
+	_, old := removedFlags()[program][flag]
+	return !removed && !later && (v.Minor > flagsMinor || listed || old)
+}
+
+// flags returns all that a program has, or had since 1.15.
+func flags(program string) []string {
+	return slices.Concat(slices.Sorted(maps.Keys(flagLines()[program])), slices.Sorted(maps.Keys(removedFlags()[program])))
 }
 
 // Flags are all known ones for which HasFlag is true.
 func (v Version) Flags(program string) []string {
-	return slices.DeleteFunc(slices.Clone(flags()[program]), func(flag string) bool { return !v.HasFlag(program, flag) })
+	return slices.DeleteFunc(flags(program), func(flag string) bool { return !v.HasFlag(program, flag) })
 }

@@ -5,7 +5,6 @@ package kube
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -228,40 +227,29 @@ func (v Version) AppliesServerSide() bool { return v.atLeast(22) }
 // AdminWaits reports whether admin.conf has no rights before kubeadm init has ended: only super-admin.conf has them then (1.29).
 func (v Version) AdminWaits() bool { return v.atLeast(29) }
 
-// featureGates are kubeadm's own feature gates, with the first minor version that takes them and the first that no
-// longer does; 0 where all do (cmd/kubeadm/app/features of the releases from 1.15 to 1.37). CoreDNS, which 1.15 to 1.17
+// featureGates are kubeadm's own feature gates in the form of pluginsText: with the first minor version that takes them, and the first
+// that no longer does (cmd/kubeadm/app/features of the releases from 1.15 to 1.37). CoreDNS, which 1.15 to 1.17
 // name, is deprecated there, and up to 1.27 kubeadm refuses a deprecated gate.
-var featureGates = map[string]struct{ since, gone int }{
-	"ControlPlaneKubeletLocalMode":     {31, 36},
-	"EtcdLearnerMode":                  {27, 33},
-	"IPv6DualStack":                    {16, 24},
-	"NodeLocalCRISocket":               {32, 37},
-	"PublicKeysECDSA":                  {18, 37},
-	"RootlessControlPlane":             {22, 0},
-	"UnversionedKubeletConfigMap":      {23, 26},
-	"UpgradeAddonsBeforeControlPlane":  {28, 31},
-	"WaitForAllControlPlaneComponents": {30, 35},
-}
+var featureGates = gateChanges(`ControlPlaneKubeletLocalMode 31:on 36:gone
+EtcdLearnerMode 27:on 33:gone
+IPv6DualStack 16:on 24:gone
+NodeLocalCRISocket 32:on 37:gone
+PublicKeysECDSA 18:on 37:gone
+RootlessControlPlane 22:on
+UnversionedKubeletConfigMap 23:on 26:gone
+UpgradeAddonsBeforeControlPlane 28:on 31:gone
+WaitForAllControlPlaneComponents 30:on 35:gone`)
 
 // IsFeatureGate reports whether kubeadm of any version has a feature gate of this name.
-func IsFeatureGate(name string) bool {
-	_, known := featureGates[name]
-	return known
-}
+func IsFeatureGate(name string) bool { return featureGates[name] != nil }
 
 // FeatureGates are the feature gates that kubeadm takes, sorted.
-func (v Version) FeatureGates() []string {
-	var all []string
-	for _, name := range slices.Sorted(maps.Keys(featureGates)) {
-		if of := featureGates[name]; v.atLeast(of.since) && (of.gone == 0 || !v.atLeast(of.gone)) {
-			all = append(all, name)
-		}
-	}
-	return all
-}
+func (v Version) FeatureGates() []string { return v.names(featureGates) }
 
 // AwaitsFeatureGate reports whether only later versions have a feature gate.
-func (v Version) AwaitsFeatureGate(name string) bool { return !v.atLeast(featureGates[name].since) }
+func (v Version) AwaitsFeatureGate(name string) bool {
+	return IsFeatureGate(name) && !v.atLeast(featureGates[name][0].minor)
+}
 
 // MinorOf is the minor of a version written as MAJOR.MINOR; 0 for anything else.
 func MinorOf(text string) int {

@@ -176,10 +176,12 @@ func TestFlags(t *testing.T) {
 			}
 		}
 	}
-	for program, all := range flags() {
-		if twice := twice(all); len(twice) > 0 {
-			t.Errorf("flags of %s stand twice, in flags.txt and removed-flags.txt: %q", program, twice)
-		}
+	var all []string
+	for line := range strings.Lines(flagsText + removedText) {
+		all = append(all, strings.Join(strings.Fields(line)[:2], " "))
+	}
+	if twice := twice(all); len(twice) > 0 {
+		t.Errorf("flags stand twice in flags.txt and removed-flags.txt: %q", twice)
 	}
 	for minor, has := range map[int]bool{flagsMinor: false, flagsMinor + 1: true} {
 		if (Version{Major: 1, Minor: minor}).HasFlag("kubelet", "to-come") != has {

@@ -50,7 +50,7 @@ func TestFlagsOfSources(t *testing.T) {
 		t.Fatalf("there are %d modules of kubeadm (%v)", len(modules), err)
 	}
 	for program := range flagSources {
-		known := flags()[program]
+		known := flags(program)
 		before := map[string]bool{}
 		for _, module := range modules { // the oldest first
 			version, err := Parse(strings.TrimPrefix(filepath.Base(module), "kubeadm-"))
@@ -96,7 +96,7 @@ func TestFlagKinds(t *testing.T) {
 	checked := 0
 	for program := range flagSources {
 		for flag, want := range readSources(t, modules[len(modules)-1], flagSources[program]).flags {
-			if known := flagLines()[program+" "+flag]; known != "" && flag != "v" { // klog reads v
+			if known := kindAndKey(program, flag); known != "" && flag != "v" { // klog reads v
 				checked++
 				if known != want {
 					t.Errorf("--%s of %s is %q in its sources, and %q in flags.txt", flag, program, want, known)
@@ -107,6 +107,12 @@ func TestFlagKinds(t *testing.T) {
 	if checked < 300 {
 		t.Errorf("only %d flags were compared", checked)
 	}
+}
+
+// kindAndKey returns what flags.txt says of a flag, without the version.
+func kindAndKey(program, flag string) string {
+	line := flagLines()[program][flag]
+	return strings.TrimSpace(line.kind + " " + line.key)
 }
 
 func writeFlagKinds(t *testing.T) {
@@ -131,7 +137,7 @@ func writeFlagKinds(t *testing.T) {
 	for line := range strings.Lines(flagsText) {
 		words := strings.Fields(line)
 		flag := strings.Join(words[:2], " ")
-		text.WriteString(strings.TrimSpace(flag + " " + cmp.Or(kinds[flag], flagLines()[flag])))
+		text.WriteString(strings.TrimSpace(flag + " " + cmp.Or(kinds[flag], kindAndKey(words[0], words[1]))))
 		since := ofKubernetes[words[1]]
 		if words[0] == "etcd" {
 			since = ofEtcd[words[1]]

@@ -126,9 +126,8 @@ func (v *validator) ownFolder(c component, folder string) bool {
 	shared := slices.Contains(usualFolders, folder) || inTree(v.Spec.Kubernetes.CertificatesDir.V, folder) ||
 		inTree(folder, v.Spec.Kubernetes.CertificatesDir.V) || inTree(folder, "/root") || inTree(folder, "/home") ||
 		slices.ContainsFunc(imageFolders, func(known string) bool { return inTree(folder, known) })
-	return !shared && !slices.ContainsFunc(v.volumes(c.block), func(volume map[string]any) bool {
-		at, _ := volume["mountPath"].(string)
-		return inTree(path.Clean(at), folder)
+	return !shared && !slices.ContainsFunc(v.volumes(c.block).Items(), func(volume Free) bool {
+		return inTree(path.Clean(volume.Text("mountPath")), folder)
 	})
 }
 

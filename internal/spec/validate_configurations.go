@@ -6,7 +6,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strconv"
 	"strings"
 
 	"muster/internal/decode"
@@ -85,9 +84,9 @@ func ruleConfigurationContents(v *validator) {
 			return
 		}
 		config, _ := c.args.Get(flag)
-		for _, plugin := range pluginsOf(whole) {
-			name, _ := plugin["name"].(string)
-			named, separate := plugin["path"].(string)
+		for _, plugin := range whole.Below("plugins").Items() {
+			name, named := plugin.Text("name"), plugin.Text("path")
+			separate := named != ""
 			if !path.IsAbs(named) {
 				named = path.Join(path.Dir(config.V), named)
 			}
@@ -99,18 +98,6 @@ func ruleConfigurationContents(v *validator) {
 			}
 		}
 	})
-}
-
-// pluginsOf returns the entries of an AdmissionConfiguration.
-func pluginsOf(config Free) (plugins []map[string]any) {
-	value := decode.Inside(config.V, "plugins")
-	list, _ := value.([]any)
-	for _, item := range list {
-		if plugin, is := item.(map[string]any); is {
-			plugins = append(plugins, plugin)
-		}
-	}
-	return plugins
 }
 
 // checkFile checks a file that a program reads as a document of one of the kinds, and returns what is in the file. reader
@@ -166,51 +153,26 @@ func (v *validator) checkKind(program, reader string, kinds []string, part Free)
 
 // checkKeys reports keys that a document does not have, also in the documents inside it.
 func (v *validator) checkKeys(whole Free) {
-	kind := documentOf(whole)
-	if value := decode.Inside(whole.V, "apiVersion"); value != nil { // some documents differ between the versions of their API
-		api := fmt.Sprint(value)
-		if versioned := api[strings.LastIndex(api, "/")+1:] + "/" + kind; kube.FieldKind(versioned) != "" {
-			kind = versioned
-		} else if kind == "KubeSchedulerConfiguration" && strings.Contains(api, "alpha") {
-			return // it had other keys up to 1.18
-		}
+	kind, api := documentOf(whole), whole.Text("apiVersion")
+	if versioned := path.Base(api) + "/" + kind; kube.FieldKind(versioned) != "" { // some documents differ between versions of their API
+		kind = versioned
+	} else if kind == "KubeSchedulerConfiguration" && strings.Contains(api, "alpha") {
+		return // it had other keys up to 1.18
 	}
 	if kube.FieldKind(kind) != "" {
 		v.checkFields(whole, kind)
 	}
 	switch kind {
-	case "KubeSchedulerConfiguration":
-		v.checkArgs(whole)
-		return
 	case "AdmissionConfiguration":
-	default:
-		return
-	}
-	for i, plugin := range pluginsOf(whole) {
-		at := whole.Place("plugins")
-		at.Path = fmt.Sprintf("%s[%d].configuration", at.Path, i)
-		if place, known := whole.Keys[at.Path]; known {
-			at = place
+		for _, plugin := range whole.Below("plugins").Items() {
+			v.checkKeys(plugin.Below("configuration"))
 		}
-		v.checkKeys(Free{At: at, V: plugin["configuration"], Keys: whole.Keys})
-	}
-}
-
-// checkArgs reports keys that plugins of the scheduler do not have.
-func (v *validator) checkArgs(whole Free) {
-	list := func(from any, key string) []any {
-		value := decode.Inside(from, key)
-		items, _ := value.([]any)
-		return items
-	}
-	for i, profile := range list(whole.V, "profiles") {
-		for j, plugin := range list(profile, "pluginConfig") {
-			name := decode.Inside(plugin, "name")
-			args := decode.Inside(plugin, "args")
-			at := whole.Place("profiles")
-			at.Path = fmt.Sprintf("%s[%d].pluginConfig[%d].args", at.Path, i, j)
-			if document := fmt.Sprint(name) + "Args"; kube.FieldKind(document) != "" {
-				v.checkFields(Free{At: at, V: args, Keys: whole.Keys}, document)
+	case "KubeSchedulerConfiguration":
+		for _, profile := range whole.Below("profiles").Items() {
+			for _, plugin := range profile.Below("pluginConfig").Items() {
+				if document := plugin.Text("name") + "Args"; kube.FieldKind(document) != "" {
+					v.checkFields(plugin.Below("args"), document)
+				}
 			}
 		}
 	}
@@ -232,14 +194,11 @@ func (v *validator) addFrom(file File, found *problem.List, severity problem.Sev
 
 // documentOf returns the kind of a document, as kube.FieldKind has it. EncryptionConfig is an old name that kube-apiserver still reads.
 func documentOf(document Free) string {
-	keys, _ := document.V.(map[string]any)
-	kind, _ := keys["kind"].(string)
-	switch kind {
+	switch kind := document.Text("kind"); kind {
 	case "EncryptionConfig":
 		return "EncryptionConfiguration"
 	case "Configuration": // several admission plugins call theirs so
-		api, _ := keys["apiVersion"].(string)
-		plugin, _, _ := strings.Cut(api, ".")
+		plugin, _, _ := strings.Cut(document.Text("apiVersion"), ".")
 		return plugin + "/" + kind
 	default:
 		return kind
@@ -263,12 +222,11 @@ func (v *validator) checkConfiguration(program string, part Free, document strin
 			if key == "args" && strings.HasSuffix(document, ".pluginConfig[]") { // each plugin of the scheduler has its own
 				inner = fmt.Sprint(value["name"]) + "Args"
 			}
-			v.checkConfiguration(program, Free{At: part.Place(key), V: value[key], Keys: part.Keys}, inner)
+			v.checkConfiguration(program, part.Below(key), inner)
 		}
 	case []any:
-		for i, item := range value {
-			at := At{Path: fmt.Sprintf("%s[%d]", part.Path, i), Line: part.Line, Column: part.Column}
-			v.checkConfiguration(program, Free{At: at, V: item, Keys: part.Keys}, document+"[]")
+		for _, item := range part.Items() {
+			v.checkConfiguration(program, item, document+"[]")
 		}
 	case string, int64, float64:
 		text, quoted := value.(string)
@@ -315,20 +273,18 @@ func (v *validator) checkNeeded(program string, part Free, value map[string]any,
 		}
 	}
 	if plugin, _ := value["name"].(string); document == "AdmissionConfiguration.plugins[]" && value["configuration"] != nil {
-		v.checkKind(program, plugin, pluginKinds[plugin], Free{At: part.Place("configuration"), V: value["configuration"], Keys: part.Keys})
+		v.checkKind(program, plugin, pluginKinds[plugin], part.Below("configuration"))
 	}
 	switch document {
 	case "AuthorizationConfiguration":
-		v.checkAuthorizers(program, part, value)
+		v.checkAuthorizers(program, part)
 	case "AuthenticationConfiguration.anonymous":
-		v.checkAnonymous(part, value)
+		v.checkAnonymous(part)
 	case "Config":
-		v.checkKubeconfig(program, part, value)
+		v.checkKubeconfig(program, part)
 	}
-	gates := gatesOf(v.Spec.Kubernetes.APIServer.ExtraArgs)
-	old, known := v.version.Gate("KMSv1")
-	on, _ := strconv.ParseBool(cmp.Or(gates["KMSv1"], gates["kube:KMSv1"]))
-	if strings.HasSuffix(document, ".kms") && value["apiVersion"] != "v2" && known && !old.On && !on {
+	if strings.HasSuffix(document, ".kms") && value["apiVersion"] != "v2" &&
+		v.gateOff(gatesOf(v.Spec.Kubernetes.APIServer.ExtraArgs), "KMSv1") {
 		v.errorf(part.Place("apiVersion"), "write apiVersion: v2, or the flag feature-gates: KMSv1=true",
 			"%s of %s does not start with the version v1 of KMS, which is the default", program, v.version)
 	}
@@ -345,66 +301,50 @@ func (v *validator) checkNeeded(program string, part Free, value map[string]any,
 }
 
 // checkAnonymous refuses settings with which the kubelet cannot ask for kube-apiserver's health, because it asks without credentials.
-func (v *validator) checkAnonymous(part Free, value map[string]any) {
+func (v *validator) checkAnonymous(part Free) {
 	flag, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("anonymous-auth")
-	conditions, _ := value["conditions"].([]any)
 	var paths []string
-	for _, item := range conditions {
-		condition, _ := item.(map[string]any)
-		paths = append(paths, fmt.Sprint(condition["path"]))
+	for _, condition := range part.Below("conditions").Items() {
+		paths = append(paths, condition.Text("path"))
 	}
-	whole := len(conditions) == 0 || slices.Contains(paths, "/livez") && slices.Contains(paths, "/readyz")
+	whole := len(paths) == 0 || slices.Contains(paths, "/livez") && slices.Contains(paths, "/readyz")
 	switch {
 	case flag.Set:
 		v.errorf(part.At, "leave the flag anonymous-auth out", "kube-apiserver does not start with both this and the flag anonymous-auth")
-	case value["enabled"] != true || !whole:
+	case part.Below("enabled").V != true || !whole:
 		v.errorf(part.At, "write anonymous: {enabled: true, conditions: [{path: /livez}, {path: /readyz}, {path: /healthz}]}",
 			"the kubelet asks for kube-apiserver's health without credentials, and would restart it again and again")
 	}
 }
 
 // checkKubeconfig refuses a kubeconfig whose current context, or the cluster of that context, is not in it.
-func (v *validator) checkKubeconfig(program string, part Free, value map[string]any) {
-	named := func(list string, name any) map[string]any {
-		items, _ := value[list].([]any)
-		for _, item := range items {
-			if entry, _ := item.(map[string]any); entry != nil && fmt.Sprint(entry["name"]) == fmt.Sprint(name) {
+func (v *validator) checkKubeconfig(program string, part Free) {
+	named := func(list, key string, name Free) Free {
+		for _, entry := range part.Below(list).Items() {
+			if own := entry.Below("name").V; own != nil && fmt.Sprint(own) == fmt.Sprint(name.V) {
 				return entry
 			}
 		}
-		return nil
+		v.errorf(part.Place(key), "write names that are in the file",
+			"%s does not start: %s names something that is not in this kubeconfig", program, key)
+		return Free{}
 	}
-	current := named("contexts", value["current-context"])
-	context, _ := current["context"].(map[string]any)
-	missing := ""
-	switch {
-	case current == nil:
-		missing = "current-context"
-	case named("clusters", context["cluster"]) == nil:
-		missing = "contexts"
-	default:
-		return
+	if current := named("contexts", "current-context", part.Below("current-context")); current.V != nil {
+		named("clusters", "contexts", current.Below("context", "cluster"))
 	}
-	v.errorf(part.Place(missing), "write names that are in the file",
-		"%s does not start: %s names something that is not in this kubeconfig", program, missing)
 }
 
 // checkAuthorizers refuses authorizers that let no node join, and those whose name is not their type's.
-func (v *validator) checkAuthorizers(program string, part Free, value map[string]any) {
-	list, _ := value["authorizers"].([]any)
-	types := map[string]bool{}
-	for i, item := range list {
-		authorizer, _ := item.(map[string]any)
-		kind, _ := authorizer["type"].(string)
-		name, _ := authorizer["name"].(string)
-		types[kind] = true
+func (v *validator) checkAuthorizers(program string, part Free) {
+	var types []string
+	for _, authorizer := range part.Below("authorizers").Items() {
+		kind, name := authorizer.Text("type"), authorizer.Text("name")
+		types = append(types, kind)
 		if own := strings.ToLower(kind); kind != "" && kind != "Webhook" && name != "" && name != own {
-			at := part.Place("authorizers")
-			at.Path = fmt.Sprintf("%s[%d].name", at.Path, i)
-			v.errorf(at, "write "+own, "%s does not start: the name of %s is not %.40q", program, kind, name)
+			v.errorf(authorizer.Place("name"), "write "+own, "%s does not start: the name of %s is not %.40q", program, kind, name)
 		}
 	}
-	if len(list) > 0 && (!types["Node"] || !types["RBAC"]) && !types["Webhook"] && !types["ABAC"] && !types["AlwaysAllow"] {
+	if len(types) > 0 && !letsNodesJoin(types) {
 		v.errorf(part.Place("authorizers"), "write also {type: Node, name: node} and {type: RBAC, name: rbac}",
 			"no node can join: %s needs both Node and RBAC for that", program)
 	}

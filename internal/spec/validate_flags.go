@@ -189,13 +189,15 @@ func ruleFlagKind(v *validator, t Target) {
 // Rule: With authorization-mode, kube-apiserver lets nodes and administrators in: by Node and RBAC, or by one that decides about
 // everybody.
 func ruleServerAuthorizes(v *validator) {
-	args := v.Spec.Kubernetes.APIServer.ExtraArgs
-	modes, set := args.Get("authorization-mode")
-	has := func(mode string) bool { return slices.Contains(strings.Split(modes.V, ","), mode) }
-	if !set || has("Node") && has("RBAC") || has("Webhook") || has("ABAC") || has("AlwaysAllow") {
-		return
+	if modes, set := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("authorization-mode"); set && !letsNodesJoin(strings.Split(modes.V, ",")) {
+		v.programErrorf(modes.At, `write "Node,RBAC", or leave it out`,
+			"no node can join: kube-apiserver needs both Node and RBAC for that")
 	}
-	v.programErrorf(modes.At, `write "Node,RBAC", or leave it out`, "no node can join: kube-apiserver needs both Node and RBAC for that")
+}
+
+func letsNodesJoin(modes []string) bool {
+	has := func(mode string) bool { return slices.Contains(modes, mode) }
+	return has("Node") && has("RBAC") || has("Webhook") || has("ABAC") || has("AlwaysAllow")
 }
 
 // Rule: runtime-config leaves kube-apiserver an API, and the one of its priority and fairness. Otherwise kube-apiserver

@@ -103,11 +103,8 @@ func textsOf(value any) []string {
 // join.
 func ruleKubeletTaint(v *validator, t Target) {
 	taints := v.kubeletSetting(t, "registerWithTaints")
-	list, _ := taints.V.([]any)
-	for _, item := range list {
-		taint, _ := item.(map[string]any)
-		key, _ := taint["key"].(string)
-		effect, _ := taint["effect"].(string)
+	for _, taint := range taints.Items() {
+		key, effect := taint.Text("key"), taint.Text("effect")
 		if what, instead := qualifiedMistake(key); what != "" {
 			v.programErrorf(taints.At, instead, "%s does not join: %s", t.Name.V, what)
 		}
@@ -202,11 +199,8 @@ func ruleCredentialProvider(v *validator, t Target) { // Source: RegisterCredent
 			continue
 		}
 		whole := v.checkFile("the kubelet", "its flag image-credential-provider-config", []string{"CredentialProviderConfig"}, file, t)
-		providers := decode.Inside(whole.V, "providers")
-		list, _ := providers.([]any)
-		for _, item := range list {
-			provider, _ := item.(map[string]any)
-			name, _ := provider["name"].(string)
+		for _, provider := range whole.Below("providers").Items() {
+			name := provider.Text("name")
 			if program := path.Join(folder.V, name); name != "" && folder.V != "" && !v.hasFile(t, program) {
 				v.warnf(folder.At, "write it under files, unless the image of "+t.Name.V+" has it",
 					"the kubelet of %s does not start without %s", t.Name.V, program)
@@ -225,8 +219,7 @@ func ruleKubeletHealth(v *validator, t Target) {
 	if number, whole := port.V.(int64); whole && number != 10248 && elsewhere(port) {
 		v.programErrorf(port.At, "leave it out", "kubeadm asks for the kubelet's health at port 10248, and fails on %s", t.Name.V)
 	}
-	text, _ := address.V.(string)
-	if at, err := netip.ParseAddr(text); err == nil && !at.IsLoopback() && !at.IsUnspecified() && elsewhere(address) {
+	if at, err := netip.ParseAddr(address.Text()); err == nil && !at.IsLoopback() && !at.IsUnspecified() && elsewhere(address) {
 		v.programErrorf(address.At, "leave it out", "kubeadm asks for the kubelet's health at localhost, and fails on %s", t.Name.V)
 	}
 }
@@ -234,15 +227,14 @@ func ruleKubeletHealth(v *validator, t Target) {
 // Rule: The kubelet does not listen at the address of another node. It does not start without an address that its machine has.
 func ruleKubeletAddress(v *validator, t Target) {
 	setting := v.kubeletSetting(t, "address")
-	text, _ := setting.V.(string)
-	listen, err := netip.ParseAddr(text)
+	listen, err := netip.ParseAddr(setting.Text())
 	if err != nil || t.Node != nil && t.Node.Address.V.Parsed == listen {
 		return
 	}
 	for _, node := range v.Spec.Nodes.Items {
 		if node.Address.V.Parsed == listen {
 			v.programErrorf(setting.At, "leave it out", "the kubelet of %s does not start: %s is the address of %s",
-				t.Name.V, text, node.Name.V)
+				t.Name.V, setting.V, node.Name.V)
 			return
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/decode"
 	"muster/internal/kube"
 )
 
@@ -22,8 +21,9 @@ func ruleAuditLog(v *validator) {
 	}
 	volume, mounted := v.volume(server.block, log.V)
 	switch {
-	case mounted && volume["readOnly"] == true:
-		v.warnf(log.At, "leave readOnly out of the volume", "kube-apiserver does not start: %s is mounted read-only", volume["mountPath"])
+	case mounted && volume.Below("readOnly").V == true:
+		v.warnf(log.At, "leave readOnly out of the volume", "kube-apiserver does not start: %s is mounted read-only",
+			volume.Text("mountPath"))
 	case mounted:
 	case path.Dir(log.V) == "/" || v.seesItself(server, log.V):
 		v.warnf(log.At, "write a file in a folder of its own, such as /var/log/kubernetes/audit.log",
@@ -66,23 +66,9 @@ func (v *validator) seesItself(c component, file string) bool {
 }
 
 // volumes returns the volumes that the patch of ClusterConfiguration mounts into a program's container.
-func (v *validator) volumes(block string) []map[string]any {
+func (v *validator) volumes(block string) Free {
 	patch, _ := v.Spec.Kubernetes.Patches.Get("ClusterConfiguration")
-	list := decode.Inside(patch.V, block, "extraVolumes")
-	items, _ := list.([]any)
-	var volumes []map[string]any
-	for _, item := range items {
-		if volume, is := item.(map[string]any); is {
-			volumes = append(volumes, volume)
-		}
-	}
-	return volumes
-}
-
-// volumesAt returns the place of these volumes.
-func (v *validator) volumesAt(block string) At {
-	patch, _ := v.Spec.Kubernetes.Patches.Get("ClusterConfiguration")
-	return At{Path: patch.Path + "." + block + ".extraVolumes"}
+	return patch.Below(block, "extraVolumes")
 }
 
 // usualFolders are folders and files that every image has, in addition to imageFolders.
@@ -98,15 +84,12 @@ var volumeTypes = strings.Fields("Directory DirectoryOrCreate File FileOrCreate 
 func ruleVolume(v *validator) {
 	for _, c := range v.components() {
 		var names []string
-		for _, volume := range v.volumes(c.block) {
-			at := v.volumesAt(c.block)
+		volumes := v.volumes(c.block)
+		for _, volume := range volumes.Items() {
 			refuse := func(what, instead string) {
-				v.programErrorf(at, instead, "%s does not start with this volume: %s", c.name, what)
+				v.programErrorf(volumes.At, instead, "%s does not start with this volume: %s", c.name, what)
 			}
-			name, _ := volume["name"].(string)
-			from, _ := volume["hostPath"].(string)
-			to, _ := volume["mountPath"].(string)
-			kind, _ := volume["pathType"].(string)
+			name, from, to, kind := volume.Text("name"), volume.Text("hostPath"), volume.Text("mountPath"), volume.Text("pathType")
 			what, instead := labelMistake(name)
 			switch {
 			case v.someUnknownKey(volume): // rulePatchFields reports it
@@ -126,27 +109,28 @@ func ruleVolume(v *validator) {
 	}
 }
 
-// someUnknownKey reports whether a volume has a key that kubeadm does not know.
-func (v *validator) someUnknownKey(volume map[string]any) bool {
+// someUnknownKey reports whether a volume is no mapping, or has a key that kubeadm does not know.
+func (v *validator) someUnknownKey(volume Free) bool {
+	keys, mapping := volume.V.(map[string]any)
 	document := v.version.Document("ClusterConfiguration") + ".apiServer.extraVolumes[]."
-	return slices.ContainsFunc(slices.Collect(maps.Keys(volume)), func(key string) bool { return kube.FieldKind(document+key) == "" })
+	return !mapping ||
+		slices.ContainsFunc(slices.Collect(maps.Keys(keys)), func(key string) bool { return kube.FieldKind(document+key) == "" })
 }
 
 // volume returns the volume of kubeadm's extraVolumes that has a path of a program's container.
-func (v *validator) volume(block, file string) (volume map[string]any, found bool) {
-	for _, volume := range v.volumes(block) {
-		if at, _ := volume["mountPath"].(string); path.IsAbs(at) && inTree(file, path.Clean(at)) {
+func (v *validator) volume(block, file string) (volume Free, found bool) {
+	for _, volume := range v.volumes(block).Items() {
+		if at := volume.Text("mountPath"); path.IsAbs(at) && inTree(file, path.Clean(at)) {
 			return volume, true
 		}
 	}
-	return nil, false
+	return Free{}, false
 }
 
 // onMachine returns the path on the machine of a file in a program's container.
 func (v *validator) onMachine(block, file string) string {
 	volume, mounted := v.volume(block, file)
-	from, _ := volume["hostPath"].(string)
-	at, _ := volume["mountPath"].(string)
+	from, at := volume.Text("hostPath"), volume.Text("mountPath")
 	if !mounted || !path.IsAbs(from) {
 		return file
 	}

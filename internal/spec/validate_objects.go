@@ -17,10 +17,8 @@ var objectClusterRules = []func(*validator){ruleObjectKind}
 // object is one object in a manifest.
 type object struct {
 	At
-	manifest                   Value[string]
-	api, kind, name, namespace string
-	// defines is the GROUP/KIND that a CustomResourceDefinition adds to the API.
-	defines string
+	manifest  Value[string]
+	api, kind string
 }
 
 // manifestFiles returns the manifests next to the spec.
@@ -43,7 +41,7 @@ func (v *validator) readObjects() (all []object) {
 		for _, document := range bytes.Split(data, []byte("\n---")) {
 			var whole Free
 			decode.Into(&whole, document, &problem.List{})
-			all = append(all, objectsIn(whole.V, manifest, At{Line: whole.Line + line, Column: 1})...)
+			all = append(all, objectsIn(whole, manifest, At{Line: whole.Line + line, Column: 1})...)
 			line += bytes.Count(document, []byte("\n")) + 1
 		}
 	}
@@ -51,23 +49,13 @@ func (v *validator) readObjects() (all []object) {
 }
 
 // objectsIn returns an object, or the objects of a list.
-func objectsIn(value any, manifest Value[string], at At) (all []object) {
-	text := func(keys ...string) string {
-		found := decode.Inside(value, keys...)
-		text, _ := found.(string)
-		return text
-	}
-	o := object{At: at, manifest: manifest, api: text("apiVersion"), kind: text("kind"), name: text("metadata", "name"),
-		namespace: text("metadata", "namespace")}
-	if items := decode.Inside(value, "items"); strings.HasSuffix(o.kind, "List") {
-		list, _ := items.([]any)
-		for _, item := range list {
+func objectsIn(value Free, manifest Value[string], at At) (all []object) {
+	o := object{At: at, manifest: manifest, api: value.Text("apiVersion"), kind: value.Text("kind")}
+	if strings.HasSuffix(o.kind, "List") {
+		for _, item := range value.Below("items").Items() {
 			all = append(all, objectsIn(item, manifest, at)...)
 		}
 		return all
-	}
-	if o.kind == "CustomResourceDefinition" {
-		o.defines = text("spec", "group") + "/" + text("spec", "names", "kind")
 	}
 	if o.api == "" || o.kind == "" {
 		return nil

@@ -2,7 +2,6 @@ package spec
 
 import (
 	"cmp"
-	"fmt"
 	"iter"
 	"maps"
 	"math"
@@ -210,7 +209,7 @@ func (v *validator) checkFields(part Free, document string) {
 			return
 		}
 		for _, key := range slices.Sorted(maps.Keys(value)) {
-			inner, below := Free{At: part.Place(key), V: value[key], Keys: part.Keys}, document+"."+key
+			inner, below := part.Below(key), document+"."+key
 			if kind == "map" {
 				below = document + ".*"
 			}
@@ -225,9 +224,8 @@ func (v *validator) checkFields(part Free, document string) {
 			v.reportKind(part, kind)
 			return
 		}
-		for i, item := range value {
-			at := At{Path: fmt.Sprintf("%s[%d]", part.Path, i), Line: part.Line, Column: part.Column}
-			v.checkFields(Free{At: at, V: item, Keys: part.Keys}, document+"[]")
+		for _, item := range part.Items() {
+			v.checkFields(item, document+"[]")
 		}
 	default:
 		if !ofKind(value, kind) {

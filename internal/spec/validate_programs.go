@@ -68,13 +68,7 @@ func flagsAsSettings(args Map[Value[string]]) func(key string) Free {
 
 // patchAsSettings returns a function that finds a key in a document.
 func patchAsSettings(patch Free) func(key string) Free {
-	return func(key string) Free {
-		path := strings.Split(key, ".")
-		if reached, value := decode.Follow(patch.V, path); len(reached) == len(path) {
-			return Free{At: patch.Place(path...), V: value, Keys: patch.Keys}
-		}
-		return Free{}
-	}
+	return func(key string) Free { return patch.Below(strings.Split(key, ".")...) }
 }
 
 // words returns the words of a setting for package kube. In documents a duration of zero means the default.
@@ -134,15 +128,9 @@ func (v *validator) checkLimit(s settings, limit kube.Limit, setting Free) {
 			}
 			v.tableErrorf(setting.At, instead, "%s of %s does not start with %s %.40q", s.program, v.version, key, text)
 		}
-		gate, known := v.version.Gate(limit.Gate)
-		if told := cmp.Or(s.gates[limit.Gate], s.gates["kube:"+limit.Gate]); told != "" {
-			gate.On, _ = strconv.ParseBool(told)
-		} else if s.gates["AllAlpha"]+s.gates["AllBeta"] != "" {
-			gate.On = true // these two set many gates at once
-		}
 		usual := limit.Least != "" && slices.Contains(limit.Words, text) // a range's words are the defaults
 		usual = usual || slices.Contains([]string{"", "false", "none", "container"}, text)
-		if known && !gate.On && !usual && !strings.HasPrefix(text, "0") {
+		if v.gateOff(s.gates, limit.Gate) && !usual && !strings.HasPrefix(text, "0") {
 			write := "featureGates: {" + limit.Gate + ": true}"
 			if setting.Keys == nil { // a flag sets it
 				write = "feature-gates: " + limit.Gate + "=true"
@@ -252,30 +240,31 @@ func (v *validator) checkGates(at At, program string, gates, others map[string]s
 
 // checkNeededGates refuses a gate that is on, while another gate that it needs is off.
 func (v *validator) checkNeededGates(at At, program string, gates, others map[string]string) {
-	set := maps.Clone(others)
-	if set == nil {
-		set = map[string]string{}
-	}
+	set := map[string]string{}
+	maps.Copy(set, others)
 	maps.Copy(set, gates)
 	if set["AllAlpha"]+set["AllBeta"] != "" {
 		return // these two set many gates at once
 	}
-	on := func(name string) bool {
-		gate, _ := v.version.Gate(name)
-		if value, told := set[name]; told {
-			gate.On, _ = strconv.ParseBool(value)
-		}
-		return gate.On
-	}
 	for _, name := range v.version.Gates() {
 		gate, _ := v.version.Gate(name)
 		for _, needed := range gate.Needs {
-			if on(name) && !on(needed) {
+			if !v.gateOff(set, name) && v.gateOff(set, needed) {
 				v.programErrorf(at, "set "+needed+" to true, or "+name+" to false as well",
 					"%s of %s does not start: the feature gate %s needs %s", program, v.version, name, needed)
 			}
 		}
 	}
+}
+
+// gateOff reports whether the version has a feature gate, and it is sure to be off for a program with these gates.
+func (v *validator) gateOff(gates map[string]string, name string) bool {
+	gate, known := v.version.Gate(name)
+	if told := cmp.Or(gates[name], gates["kube:"+name]); told != "" {
+		on, _ := strconv.ParseBool(told)
+		return known && !on
+	}
+	return known && !gate.On && gates["AllAlpha"]+gates["AllBeta"] == "" // these two set many gates at once
 }
 
 // gatesOf returns the feature gates in a program's flag, such as A=true,B=false.
