@@ -15,7 +15,7 @@ import (
 	"muster/internal/problem"
 )
 
-var update = flag.Bool("update", false, "rewrite problems.txt")
+var update = flag.Bool("update", false, "rewrite problems.txt and by-hand.txt")
 
 func TestClusters(t *testing.T) {
 	specs, err := filepath.Glob("*.yaml")
@@ -35,16 +35,22 @@ func TestClusters(t *testing.T) {
 			said.WriteString(p.String() + "\n")
 		}
 	}
+	compare(t, "problems.txt", said.String())
+}
+
+// compare wants a file to have a text.
+func compare(t *testing.T, file, text string) {
+	t.Helper()
 	if *update {
-		if err := os.WriteFile("problems.txt", []byte(said.String()), 0o644); err != nil {
+		if err := os.WriteFile(file, []byte(text), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	}
-	want, err := os.ReadFile("problems.txt")
+	want, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(string(want), said.String()); diff != "" {
-		t.Errorf("the warnings and notices differ (-want +got):\n%s", diff)
+	if diff := cmp.Diff(string(want), text); diff != "" {
+		t.Errorf("%s differs (-want +got):\n%s", file, diff)
 	}
 }

@@ -10,6 +10,7 @@ spec:
     version: v1.35.8
     networking: {podSubnet: 100.64.0.0/16, serviceSubnet: 100.65.0.0/16}
     proxy: {mode: ipvs}
+    renewCertificates: true
     kubelet: {config: {enforceNodeAllocatable: [pods], clusterDNS: [169.254.25.10]}}
     apiServer: {certSANs: [pi.example.com], extraArgs: {event-ttl: 1h0m0s}}
   cni: {cilium: {}}
@@ -19,20 +20,6 @@ spec:
   users: [{name: ops, sshAuthorizedKeys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJwYlhYw+VDxNE0yDVQpzWiH+Brmiso3vaREitflcnY9 ops@example.com"], sudo: "ALL=(ALL) NOPASSWD: ALL", kubeconfig: true}]
   controlPlane:
     kubernetes: {kubelet: {config: {kubeReserved: {cpu: 100m, memory: 256Mi}, systemReserved: {cpu: 200m, memory: 1Gi}}}}
-    units:
-      - name: renew-certificates.service
-        contents: |
-          [Service]
-          Type=oneshot
-          ExecStart=/usr/bin/kubeadm certs renew all
-          ExecStart=/bin/sh -c 'crictl pods --namespace kube-system --name "kube-(apiserver|controller-manager|scheduler)-.*|etcd-.*" -q | xargs crictl rmp -f'
-      - name: renew-certificates.timer
-        enabled: true
-        contents: |
-          [Timer]
-          OnCalendar=Mon *-*-1,2,3,4,5,6,7 03:00:00
-          [Install]
-          WantedBy=timers.target
   worker:
     labels: {node-role.kubernetes.io/node: ""}
     kubernetes: {kubelet: {config: {kubeReserved: {cpu: 300m, memory: 512Mi}, systemReserved: {cpu: 100m, memory: 512Mi}}}}
