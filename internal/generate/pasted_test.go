@@ -9,34 +9,37 @@ import (
 
 	"muster/internal/decode"
 	"muster/internal/generate"
+	"muster/internal/plan"
 	"muster/internal/problem"
 )
+
+// planned returns the configurations of programs on a single control plane.
+func planned(t *testing.T, profile, kubernetes string) []plan.Document {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "c.yaml")
+	text := fmt.Sprintf("apiVersion: muster/v1\nkind: Cluster\nmetadata: {name: k8s}\nspec:\n  profile: %s\n  kubernetes: {%s}\n"+
+		"  nodes: [{name: cp1, role: control-plane, address: 10.0.0.11}]\n", profile, kubernetes)
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	var problems problem.List
+	result, err := generate.FromFile(file, generate.ForTests(), &problems)
+	if err != nil || problems.Failed() {
+		t.Fatalf("%v: %v\n%s", err, problems.Sorted(), text)
+	}
+	return result.Machines[0].Documents
+}
 
 // TestPlannedDocumentsCanBePasted: the rules about patches have a list of what muster writes anyway. This holds that list against the
 // plan: the documents of the whole cluster are accepted as patches, exactly as they were planned.
 func TestPlannedDocumentsCanBePasted(t *testing.T) {
-	plan := func(profile, kubernetes string) *generate.Result {
-		t.Helper()
-		file := filepath.Join(t.TempDir(), "c.yaml")
-		text := fmt.Sprintf("apiVersion: muster/v1\nkind: Cluster\nmetadata: {name: k8s}\nspec:\n  profile: %s\n  kubernetes: {%s}\n"+
-			"  nodes: [{name: cp1, role: control-plane, address: 10.0.0.11}]\n", profile, kubernetes)
-		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
-		var problems problem.List
-		result, err := generate.FromFile(file, generate.ForTests(), &problems)
-		if err != nil || problems.Failed() {
-			t.Fatalf("%v: %v\n%s", err, problems.Sorted(), text)
-		}
-		return result
-	}
 	for profile, kubernetes := range map[string]string{
 		"centos7-docker": "version: v1.17.4",
 		"debian12-containerd": "version: v1.35.8, imageRepository: registry.example.com, certificatesDir: /etc/pki/k8s, " +
 			"apiServer: {certSANs: [k8s.example.com]}, networking: {dnsDomain: example.org}, proxy: {mode: ipvs, scheduler: lc}",
 	} {
 		patches := map[string]any{}
-		for _, document := range plan(profile, kubernetes).Machines[0].Documents {
+		for _, document := range planned(t, profile, kubernetes) {
 			switch kind := decode.Inside(document.Value, "kind"); kind {
 			case "ClusterConfiguration", "KubeletConfiguration", "KubeProxyConfiguration":
 				patches[kind.(string)] = document.Value
@@ -46,6 +49,14 @@ func TestPlannedDocumentsCanBePasted(t *testing.T) {
 		if err != nil || len(patches) != 3 {
 			t.Fatalf("%d documents: %v", len(patches), err)
 		}
-		plan(profile, kubernetes+", patches: "+string(pasted))
+		planned(t, profile, kubernetes+", patches: "+string(pasted))
+	}
+}
+
+// TestSocketAsPath: from Kubernetes 1.24 on all programs get criSocket as a URL, also if the spec has a path.
+func TestSocketAsPath(t *testing.T) {
+	join := planned(t, "debian12-containerd", "version: v1.35.8, criSocket: /run/own.sock")[1]
+	if socket := decode.Inside(join.Value, "nodeRegistration", "criSocket"); socket != "unix:///run/own.sock" {
+		t.Errorf("%s has the socket %v", join.Path, socket)
 	}
 }

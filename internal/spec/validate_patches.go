@@ -157,6 +157,8 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		return v.versionKnown && value == v.version.ConfigAPI()
 	case value == "" && kind == "KubeProxyConfiguration": // as in the ConfigMap of every cluster: kube-proxy takes its default
 		return inside != "mode" || k.Proxy.Mode.V == "iptables"
+	case key == "kubelet/fail-swap-on":
+		return !slices.ContainsFunc(v.targets, func(t Target) bool { return value != strconv.FormatBool(t.System.Swap.V != "keep") })
 	case key == "ClusterConfiguration.apiServer.certSANs":
 		return list != nil && slices.Equal(textsOf(list), decode.Strings(k.APIServer.CertSANs))
 	case strings.HasSuffix(key, ".criSocket"), key == "kubelet/container-runtime-endpoint":

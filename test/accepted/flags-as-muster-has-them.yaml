@@ -10,12 +10,13 @@ spec:
     criSocket: /run/containerd/containerd.sock
     ignorePreflightErrors: [NumCPU, CoreDNSUnsupportedPlugins]
     kubelet:
-      extraArgs: {cgroup-driver: systemd, container-runtime-endpoint: "unix:///run/containerd/containerd.sock"}
+      extraArgs: {cgroup-driver: systemd, fail-swap-on: "false", container-runtime-endpoint: "unix:///run/containerd/containerd.sock"}
       config: {evictionHard: {memory.available: 100.0%, imagefs.available: .5%}}
     apiServer: {certSANs: [k8s.example.com], extraArgs: {service-cluster-ip-range: 10.96.0.0/12}}
     controllerManager: {extraArgs: {cluster-cidr: 10.244.0.0/16, cluster-name: k8s}}
     etcd: {extraArgs: {data-dir: /var/lib/etcd}}
     proxy: {config: {mode: ipvs, ipvs: {scheduler: rr}}}
     patches: {ClusterConfiguration: {apiServer: {certSANs: [k8s.example.com]}}}
+  system: {swap: keep}
   users: [{name: admin, sshAuthorizedKeys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+"]}]
   nodes: [{name: cp1, role: control-plane, address: 10.0.0.11, taints: []}]
