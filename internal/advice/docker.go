@@ -35,10 +35,10 @@ var notNegative = dockerForm{regexp.MustCompile(`^[0-9]+$`), "0 or more"}
 
 // dockerForms are the forms that dockerd --validate of Docker 26 demands, by key.
 var dockerForms = map[string]dockerForm{
-	"log-level":             {regexp.MustCompile(`(?i)^(trace|debug|info|warn|error|fatal|panic)$`), "debug, info, warn, error or fatal"},
-	"log-format":            {regexp.MustCompile(`^(text|json)$`), "text or json"},
-	"default-ipc-mode":      {regexp.MustCompile(`^(private|shareable)$`), "private or shareable"},
-	"default-cgroupns-mode": {regexp.MustCompile(`^(private|host)$`), "private or host"},
+	"log-level":             {regexp.MustCompile(`(?i)^(trace|debug|info|warn|error|fatal|panic)?$`), "debug, info, warn, error or fatal"},
+	"log-format":            {regexp.MustCompile(`^(text|json)?$`), "text or json"},
+	"default-ipc-mode":      {regexp.MustCompile(`^(private|shareable)?$`), "private or shareable"},
+	"default-cgroupns-mode": {regexp.MustCompile(`^(private|host)?$`), "private or host"},
 	"default-shm-size":      {regexp.MustCompile(`(?i)^[0-9]+(\.[0-9]+)? ?[kmgtp]?i?b?$`), "a size such as 64M"},
 	"labels":                {regexp.MustCompile(`^[^=]+=`), "KEY=VALUE"},
 	"dns":                   {regexp.MustCompile(`^([0-9]+\.){3}[0-9]+$|:`), "IP addresses"},
@@ -46,14 +46,14 @@ var dockerForms = map[string]dockerForm{
 	"max-download-attempts": notNegative,
 }
 
-// misfit returns the first text in a value that does not have the form. An empty value means the default.
+// misfit returns the first text in a value that does not have the form.
 func (f dockerForm) misfit(value any) (text string, found bool) {
 	items, list := value.([]any)
 	if !list {
 		items = []any{value}
 	}
 	for _, item := range items {
-		if text = fmt.Sprint(item); f.fits != nil && value != "" && !f.fits.MatchString(text) {
+		if text = fmt.Sprint(item); f.fits != nil && !f.fits.MatchString(text) {
 			return text, true
 		}
 	}
