@@ -86,7 +86,8 @@ func TestEveryReservedKeyHasACase(t *testing.T) {
 			t.Errorf("%s has no reserved keys", runtime)
 		}
 		for key := range keys {
-			if line := "." + key + ": " + key[strings.LastIndex(key, ".")+1:] + " is set by muster;"; !strings.Contains(string(text), line) {
+			line := "." + key + ": " + key[strings.LastIndex(key, ".")+1:] + " is set by muster;"
+			if !strings.Contains(string(text), line) {
 				t.Errorf("no case wants %q", line)
 			}
 		}

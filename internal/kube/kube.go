@@ -203,9 +203,6 @@ func (v Version) NodeMaskFlag() string {
 // without credentials, without a feature gate (1.32).
 func (v Version) AnonymousConditions() bool { return v.atLeast(32) }
 
-// LeavesOutModes reports whether kubeadm writes no authorization-mode for the API server if there is an authorization-config (1.30).
-func (v Version) LeavesOutModes() bool { return v.atLeast(30) }
-
 // NamesComponents reports whether the feature-gates of a control plane's programs may say whose they are: kube:A=true (1.31). The
 // kubelet's may not.
 func (v Version) NamesComponents() bool { return v.atLeast(31) }

@@ -9,7 +9,8 @@ import (
 
 var (
 	registryScopeRules  = []func(*validator, Scope){ruleRegistryName, ruleMirrorTwice, rulePasswordText}
-	registryTargetRules = []func(*validator, Target){ruleRegistryTwice, ruleRegistryFiles, ruleRegistryLogin, ruleMirrorOfRuntime, ruleMirrorLoginOfDocker}
+	registryTargetRules = []func(*validator, Target){ruleRegistryTwice, ruleRegistryFiles, ruleRegistryLogin, ruleMirrorOfRuntime,
+		ruleMirrorLoginOfDocker}
 )
 
 // Rule: The name of a registry is that with which its images begin: HOST or HOST:PORT, and [ADDRESS] for IPv6. A registry is in
