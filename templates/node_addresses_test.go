@@ -26,6 +26,26 @@ eval "$1"
 bash "$0" "${@:2}" || echo failed
 cat $flags`
 
+// TestNodeAddressesWithNetworkManager: on a machine that forwards packets, the script makes NetworkManager follow a router, and changes
+// nothing if the machine has its default route. The sections for IPv6 are those that cloud-init and the Ignition encoder write.
+func TestNodeAddressesWithNetworkManager(t *testing.T) {
+	t.Parallel()
+	folder := t.TempDir()
+	must(t, os.WriteFile(filepath.Join(folder, "node-addresses.sh"), NodeAddresses(), 0o755))
+	const static = "address1=fd00::5/64\n"
+	for _, c := range []struct{ ipv6, given, router, want string }{
+		{"method=ignore", "", "yes", "and fd00::ff:fe00:5\nauto, default via fe80::ff:fe00:1\n"},
+		{static + "method=manual", "fd00::5", "yes", "and fd00::5\nauto, default via fe80::ff:fe00:1\n"},
+		{static + "method=auto", "fd00::5", "no", "and fd00::5\nauto, \n"},
+		{static + "method=manual\ngateway=fe80::9", "fd00::5", "yes", "and fd00::5\nmanual, default via fe80::9\n"},
+	} {
+		out, err := exec.Command("bash", "testdata/network-manager.sh", folder, c.ipv6, c.given, c.router).CombinedOutput()
+		if err != nil || !strings.HasSuffix(string(out), c.want) {
+			t.Errorf("%q: %v\n%swant at its end\n%s", c.ipv6, err, out, c.want)
+		}
+	}
+}
+
 // TestNodeAddresses runs the script with the real ip.
 func TestNodeAddresses(t *testing.T) {
 	t.Parallel()

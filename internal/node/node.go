@@ -138,6 +138,21 @@ type Network struct {
 	VLANs     []VLAN
 }
 
+// Links returns all interfaces: the cards, the bonds and the VLANs.
+func (n *Network) Links() []*Link {
+	var all []*Link
+	for i := range n.Ethernets {
+		all = append(all, &n.Ethernets[i].Link)
+	}
+	for i := range n.Bonds {
+		all = append(all, &n.Bonds[i].Link)
+	}
+	for i := range n.VLANs {
+		all = append(all, &n.VLANs[i].Link)
+	}
+	return all
+}
+
 // Link has the settings of every kind of interface.
 type Link struct {
 	// Name is the interface's name in the system, and the name that bonds and VLANs refer to it by.
@@ -150,7 +165,8 @@ type Link struct {
 	// Optional is true if the machine's start does not wait for the interface.
 	Optional bool
 	// WithoutCarrier is true if the interface is set up before it has a cable, and stays so when it loses it.
-	// systemd-networkd then does not wait for routers to announce themselves. NetworkManager has no such setting.
+	// systemd-networkd then does not wait for routers to announce themselves. Documents carry it only for
+	// netplan and for networkd's own files.
 	WithoutCarrier bool
 	Addresses      []netip.Prefix
 	// Gateway is the router for IPv4, and Gateway6 that for IPv6. An interface with Gateway6 ignores what routers

@@ -57,7 +57,7 @@ func TestBothFormatsMeanTheSameNetwork(t *testing.T) {
 
 // withoutLosses removes settings that only netplan and Ignition carry.
 func withoutLosses(l *node.Link) {
-	l.Optional = false
+	l.Optional, l.Gateway6 = false, netip.Addr{}
 	for i := range l.Routes {
 		l.Routes[i].Metric, l.Routes[i].OnLink = 0, false
 	}

@@ -33,6 +33,7 @@ spec:
 `
 
 func TestCilium(t *testing.T) {
+	t.Run("dual-stack", ciliumDualStack)
 	for _, c := range []struct{ name, version, proxy, want string }{
 		{"newest without kube-proxy", "", "none", "kubernetes true 1450 api.charts.muster 6443"},
 		{"newest with kube-proxy", "", "iptables", "kubernetes false 1450 api.charts.muster 6443"},

@@ -33,6 +33,7 @@ func TestCalicoOperator(t *testing.T) {
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
+	t.Run("dual-stack", func(t *testing.T) { calicoDualStack(t, operator) })
 	made := map[string]installed{} // by the values
 	for _, name := range profiles.Names(profiles.Builtin) {
 		profile := readProfile(t, name)
@@ -109,6 +110,7 @@ type workload struct {
 			Spec struct {
 				InitContainers, Containers []struct {
 					Name           string
+					Env            []struct{ Name, Value string }
 					ReadinessProbe struct{ Exec struct{ Command []string } }
 					VolumeMounts   []struct {
 						Name     string
