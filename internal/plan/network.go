@@ -32,9 +32,10 @@ func (m *machine) planNetwork() {
 	network := &node.Network{Ethernets: m.ethernets(n), Bonds: m.bonds(n), VLANs: m.vlans(n)}
 	m.placeLink(network, link)
 	if own := m.IPv6Address(); own.IsValid() && n.Static() { // last, as NetworkManager's files have it
-		carrier := ownLink(network, link.Name)
-		carrier.Addresses = append(carrier.Addresses, own)
+		placed := ownLink(network, link.Name)
+		placed.Addresses = append(placed.Addresses, own)
 	}
+	waitForNoRouter(network)
 	m.planNetworkd(network)
 	m.config.Network = network
 	m.keepNames(network.Ethernets)

@@ -91,7 +91,8 @@ func TestInterfaceWithTheNodesAddress(t *testing.T) {
 			t.Fatalf("%s: problems are %v", said, problems)
 		}
 		places, addresses := cmpopts.IgnoreTypes(spec.At{}), cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})
-		if diff := cmp.Diff(&want, machines[0].Config.Network, places, addresses, cmpopts.EquateEmpty()); diff != "" {
+		carrier := cmpopts.IgnoreFields(node.Link{}, "WithoutCarrier") // see TestWaitForNoRouter
+		if diff := cmp.Diff(&want, machines[0].Config.Network, places, addresses, carrier, cmpopts.EquateEmpty()); diff != "" {
 			t.Errorf("%s: the network differs (-want +got):\n%s", said, diff)
 		}
 	}

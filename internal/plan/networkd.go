@@ -29,6 +29,9 @@ func (m *machine) planNetworkd(network *node.Network) {
 			routes++
 		}
 		if len(card.Addresses) < 2 && routes < 2 {
+			if card.WithoutCarrier { // for all starts but the first: cloud-init writes this file when the network is online
+				m.addText("/etc/systemd/network/10-cloud-init-"+card.Name+".network.d/muster.conf", "[Network]\n"+withoutCarrier, card.At)
+			}
 			continue
 		}
 		m.addText("/etc/systemd/network/05-muster-"+card.Name+".network", networkdFile(*card), card.At)
@@ -40,6 +43,9 @@ func (m *machine) planNetworkd(network *node.Network) {
 			Contents: "[Service]\nExecStartPre=-/usr/bin/networkctl reload\n"}}})
 	}
 }
+
+// withoutCarrier is networkd's line for node.Link.WithoutCarrier.
+const withoutCarrier = "ConfigureWithoutCarrier=yes\n"
 
 // defaultRoute returns the route of an interface for all other networks, if it has one and no gateway.
 func defaultRoute(l node.Link) []node.Route {
@@ -70,6 +76,9 @@ func networkdFile(card node.Ethernet) string {
 	}
 	if card.Gateway6.IsValid() {
 		fmt.Fprintf(&b, "Gateway=%s\nIPv6AcceptRA=no\n", card.Gateway6)
+	}
+	if card.WithoutCarrier {
+		b.WriteString(withoutCarrier)
 	}
 	for _, server := range card.Nameservers {
 		fmt.Fprintf(&b, "DNS=%s\n", server)

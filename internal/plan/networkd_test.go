@@ -51,6 +51,7 @@ MTUBytes=1450
 Address=10.0.0.1/24
 Address=10.1.0.5/24
 Gateway=10.0.0.254
+ConfigureWithoutCarrier=yes
 DNS=10.0.0.53
 Domains=a.example
 

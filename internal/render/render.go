@@ -10,6 +10,7 @@ package render
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"muster/internal/node"
@@ -82,6 +83,9 @@ func Encode(format string, butane Butane, cfg node.Config) (Document, error) {
 	if refused.Failed() {
 		return Document{}, refusal(cfg, refused)
 	}
+	if cfg.Network != nil && (format == CloudInit && !cfg.Netplan || format == Ignition && !butane.HasNetworkd()) {
+		cfg.Network = withCarrier(*cfg.Network)
+	}
 	doc, err := encode(format, butane, cfg, refused)
 	if refused.Failed() {
 		return Document{}, refusal(cfg, refused)
@@ -98,6 +102,16 @@ func Encode(format string, butane Butane, cfg node.Config) (Document, error) {
 			strings.Join(differing, ", "))
 	}
 	return doc, nil
+}
+
+// withCarrier returns a copy of a network without node.Link.WithoutCarrier. NetworkManager does not need that setting, and
+// cloud-init's own renderers do not know it.
+func withCarrier(n node.Network) *node.Network {
+	n.Ethernets, n.Bonds, n.VLANs = slices.Clone(n.Ethernets), slices.Clone(n.Bonds), slices.Clone(n.VLANs)
+	for _, l := range n.Links() {
+		l.WithoutCarrier = false
+	}
+	return &n
 }
 
 // refusal returns the error for refused problems. A problem without a line in the spec is reported at the node or

@@ -77,6 +77,9 @@ func later[T any](doc base4.Config, translate func(T) (any, report.Report, error
 	return translate(to)
 }
 
+// HasNetworkd reports whether systemd-networkd sets up the network of the variant's machines. On the others NetworkManager does.
+func (b Butane) HasNetworkd() bool { return b.Variant == flatcar }
+
 // Refusal returns why no document can be made for a variant and version, and what to write instead. Both are empty
 // for a supported one.
 func (b Butane) Refusal() (message, instead string) {

@@ -65,7 +65,7 @@ func Encode(kind Butane, cfg node.Config, refused *problem.List) ([]byte, error)
 		return nil, nil
 	}
 	var network []node.File
-	if cfg.Network != nil && kind.Variant == flatcar {
+	if cfg.Network != nil && kind.HasNetworkd() {
 		network = networkFiles(*cfg.Network)
 	} else if cfg.Network != nil {
 		network = keyfiles(*cfg.Network)
