@@ -1,0 +1,260 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+// These cases are about clusters with IPv4 and IPv6.
+
+var two = []string{"k8s-master", "k8s-node1"}
+
+const (
+	bothFamilies = `kubernetes: {networking: {podSubnet: "10.244.0.0/16,fd00:10:244::/56", serviceSubnet: "10.96.0.0/12,fd00:10:96::/112"}}`
+	staticIPv6   = `
+network: {gateway: "10.77.0.1,fd00:77::1"}
+nodes:
+  - {name: k8s-master, role: control-plane, address: "10.77.0.130,fd00:77::130"}
+  - {name: k8s-node1, role: worker, address: "10.77.0.128,fd00:77::128"}`
+	// soon limits the time in which a cluster that is Ready carries packets.
+	soon = 3 * time.Minute
+)
+
+// One control plane and one worker have static addresses of IPv4 and IPv6, and ignore a router that announces others. Pods and a service
+// answer by both families across the machines, before and after a restart. kube-proxy uses nftables, and the kubelets get serving
+// certificates.
+func TestW_DualStack(t *testing.T) {
+	c := dualStackCluster(t, debian, staticIPv6, "kubernetes: {proxy: {mode: nftables}, kubelet: {config: {serverTLSBootstrap: true}}}")
+	c.staticDualStack()
+}
+
+// Ignition sets up one control plane and one worker with static addresses of IPv4 and IPv6. Pods and a service answer by both families,
+// before and after a restart.
+func TestW_DualStackIgnition(t *testing.T) {
+	c := dualStackCluster(t, flatcar, staticIPv6)
+	c.staticDualStack()
+}
+
+func (c *cluster) staticDualStack() {
+	c.t.Helper()
+	announce(c.t, "fd00:99::/64")
+	c.servesBothFamilies()
+	for _, m := range c.machines {
+		if is := m.ip(c.t, "-6", "route", "show", "dev", "host0"); strings.Contains(is, "proto ra") ||
+			!strings.Contains(is, "default via "+gateway6) {
+			c.t.Errorf("the routes of %s are\n%s", m.name, is)
+		}
+	}
+}
+
+// One control plane and one worker get their IPv6 addresses from a router, and have firewalld with only the cluster's ports open. Pods and
+// a service answer by both families, before and after a restart.
+func TestW_DualStackAnnounced(t *testing.T) {
+	folder := filepath.Join(runs, t.Name()) // of the spec
+	must(t, os.MkdirAll(folder, 0o755))
+	must(t, os.WriteFile(filepath.Join(folder, firewalldProfile),
+		[]byte("extends: debian12-containerd\nname: debian12-firewalld\nfirewall: {manager: firewalld}\n"), 0o644))
+	c := dualStackCluster(t, debian, "profile: "+firewalldProfile+`
+system: {firewall: ports}
+nodes: [{name: k8s-master, role: control-plane, address: 10.77.0.130}, {name: k8s-node1, role: worker, address: 10.77.0.128}]`)
+	announce(t, network6)
+	c.servesBothFamilies()
+	c.noWarnings()
+}
+
+// dualStackCluster runs gen on an example with both families and more settings, which have the nodes.
+func dualStackCluster(t *testing.T, example string, settings ...string) *cluster {
+	t.Helper()
+	withIPv6(t)
+	spec := parse(t, withRecipes(t, example, ""))
+	remove(t, spec["spec"], "nodes")
+	for _, more := range append(settings, bothFamilies) {
+		spec["spec"] = merge(spec["spec"], parse(t, more))
+	}
+	return clusterOf(t, encode(t, spec))
+}
+
+// webServers are a pod on each machine, and a service for them. Its arguments are the image and the name.
+const webServers = `
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: %[2]s}
+spec:
+  selector: {matchLabels: {app: %[2]s}}
+  template:
+    metadata: {labels: {app: %[2]s}}
+    spec: {tolerations: [{operator: Exists}], terminationGracePeriodSeconds: 1, containers: [{name: web, image: "%[1]s"}]}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: %[2]s}
+spec: {type: NodePort, ipFamilyPolicy: PreferDualStack, selector: {app: %[2]s}, ports: [{port: 80}]}
+---`
+
+// servesBothFamilies boots the two machines, and tries every way of a packet before and after a restart.
+func (c *cluster) servesBothFamilies() {
+	c.t.Helper()
+	outside, err := net.Listen("tcp", ":80") // tells a client its address
+	must(c.t, err)
+	defer outside.Close()
+	go func() {
+		_ = http.Serve(outside, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // it ends with the listener
+			host, _, _ := net.SplitHostPort(r.RemoteAddr)
+			fmt.Fprintln(w, host, "asks")
+		}))
+	}()
+	c.boot(two...)
+	c.ready(two...)
+	objects := filepath.Join(c.dir, "web.yaml")
+	must(c.t, os.WriteFile(objects, []byte(fmt.Sprintf(webServers, c.system.nginx, "web")+fmt.Sprintf(webServers, c.system.nginx, "other")),
+		0o644))
+	c.mustKubectl("apply", "-f", objects)
+	c.wait(soon, "both families are carried", c.notCarried)
+	c.restart((*machine).stop, two...)
+	c.ready(two...)
+	c.wait(soon, "both families are carried after the restart", c.notCarried)
+	c.table()
+	c.oneInit()
+}
+
+// withAddresses is a node, a pod or a service.
+type withAddresses struct {
+	name, node string
+	addresses  []string // of IPv4 and of IPv6
+}
+
+// list returns the objects of a kind. It is an error if one of them does not have an address of each family.
+func (c *cluster) list(node, addresses string, what ...string) ([]withAddresses, error) {
+	text, err := c.kubectl(slices.Concat([]string{"get"}, what,
+		[]string{"-o", "jsonpath={range .items[*]}{.metadata.name} " + node + " " + addresses + `{"\n"}{end}`})...)
+	var all []withAddresses
+	for line := range strings.Lines(text) {
+		words := strings.Fields(line)
+		if len(words) != 4 || strings.Contains(words[2], ":") || !strings.Contains(words[3], ":") {
+			return nil, fmt.Errorf("this does not have an address of IPv4 and one of IPv6: %s", line)
+		}
+		all = append(all, withAddresses{words[0], words[1], words[2:]})
+	}
+	return all, err
+}
+
+// notCarried returns a way on which packets do not get through. From a pod of each machine it tries all pods, the service, and a machine
+// outside of the cluster. From outside it tries the service's port at each node.
+func (c *cluster) notCarried() string {
+	nodes, err := c.list("{.metadata.name}", `{.status.addresses[?(@.type=="InternalIP")].address}`, "nodes")
+	if err != nil {
+		return err.Error()
+	}
+	pods, err := c.list("{.spec.nodeName}", "{.status.podIPs[*].ip}", "pods")
+	if err != nil || len(pods) != 2*len(two) {
+		return fmt.Sprint("the pods are ", pods, err)
+	}
+	services, err := c.list("none", "{.spec.clusterIPs[*]}", "services", "--field-selector=metadata.name=web")
+	if err != nil {
+		return err.Error()
+	}
+	clients := slices.DeleteFunc(slices.Clone(pods), func(p withAddresses) bool { return !strings.HasPrefix(p.name, "web-") })
+	servers := []string{clients[0].name, clients[1].name}
+	port := c.mustKubectl("get", "service", "web", "-o", "jsonpath={.spec.ports[0].nodePort}")
+	for family, outside := range []string{gateway, gateway6} {
+		for _, client := range clients {
+			own := nodes[slices.IndexFunc(nodes, func(n withAddresses) bool { return n.name == client.node })].addresses[family]
+			answers := map[string][]string{services[0].addresses[family]: servers, outside: {own}}
+			for _, pod := range pods {
+				answers[pod.addresses[family]] = []string{pod.name}
+			}
+			for host, want := range answers {
+				if is, err := c.ask(client.name, host); err != nil || !slices.Equal(is, want) {
+					return fmt.Sprintf("%s on %s asks %s: the answers are %v, not %v: %v", client.name, client.node, host, is, want, err)
+				}
+			}
+			for seen, try := map[string]bool{}, 0; len(seen) < len(servers); try++ {
+				pod, err := fetch("http://" + net.JoinHostPort(own, port) + "/")
+				if err != nil || try == 30 {
+					return fmt.Sprintf("at port %s of %s these have answered: %v: %v", port, own, seen, err)
+				}
+				seen[pod] = true
+			}
+		}
+	}
+	c.t.Logf("both families are carried between the nodes %v, the pods %v and the service %v", nodes, pods, services)
+	return ""
+}
+
+// ip runs ip in the network of a machine that is on.
+func (m *machine) ip(t testing.TB, args ...string) string {
+	t.Helper()
+	pids, err := membersOf(groupOfAll + "/" + m.name)
+	must(t, err)
+	for _, pid := range pids {
+		if name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); string(name) == "systemd-network\n" { // others may have ended
+			out, err := exec.Command("nsenter", append([]string{"--net", "--target", strconv.Itoa(pid), "ip"}, args...)...).Output()
+			must(t, err)
+			return string(out)
+		}
+	}
+	t.Fatalf("systemd-networkd does not run on %s", m.name)
+	return ""
+}
+
+// A machine with a static IPv4 network does not wait for a router of IPv6, at its first start and at the next one. If a router announces
+// itself, the machine still gets an address and a route from it.
+func TestW_NoWaitForRouter(t *testing.T) {
+	for _, example := range []string{debian, flatcar} {
+		t.Run(strings.TrimSuffix(example, ".yaml"), func(t *testing.T) {
+			c := newCluster(t, example)
+			m := c.machine("k8s-node1")
+			for start := range 2 {
+				m.cut(t)
+				m.boot(t)
+				var waited time.Duration
+				c.wait(soon, "the network is online", func() (missing string) {
+					waited, missing = m.waitedForNetwork(start)
+					return missing
+				})
+				t.Logf("start %d waited %.1f s for the network", start+1, waited.Seconds())
+				if waited > 8*time.Second { // networkd would wait 12 s for a router
+					t.Errorf("start %d waited for a router", start+1)
+				}
+			}
+			announce(t, network6)
+			c.wait(soon, "the machine follows the router", func() string {
+				is := m.ip(t, "-6", "address", "show", "host0") + m.ip(t, "-6", "route", "show", "default")
+				if strings.Contains(is, "inet6 fd00:77::") && strings.Contains(is, "default via fe80::") {
+					return ""
+				}
+				return is
+			})
+		})
+	}
+	keepPassed(t)
+}
+
+// waitedForNetwork returns how long one of the machine's starts waited for the network, counted from 0, or else what is missing.
+func (m *machine) waitedForNetwork(start int) (time.Duration, string) {
+	out, err := exec.Command("journalctl", "--directory="+filepath.Join(m.kept, "journal"), "--output=short-unix", "--quiet",
+		"UNIT=systemd-networkd-wait-online.service").Output()
+	var began float64
+	for line := range strings.Lines(string(out)) {
+		at, _ := strconv.ParseFloat(strings.Fields(line)[0], 64)
+		if strings.Contains(line, ": Starting ") {
+			began = at
+		} else if strings.Contains(line, ": Finished ") {
+			if start--; start < 0 {
+				return time.Duration((at - began) * float64(time.Second)), ""
+			}
+		}
+	}
+	return 0, fmt.Sprintf("the journal has %s: %v", out, err)
+}
