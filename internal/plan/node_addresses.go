@@ -18,6 +18,9 @@ func (m *machine) planNodeAddresses() {
 	if !m.Cluster.DualStack() || len(given) == 0 && m.HasCloudProvider() { // which tells the cluster both addresses
 		return
 	}
+	if len(m.names.controlPlanes) == 0 { // gen explain also plans a spec without its nodes
+		return
+	}
 	at := m.Cluster.Spec.Kubernetes.Networking.PodSubnet.At
 	script := path.Join(m.profile.Paths.Scripts.V, "node-addresses.sh")
 	command := func(mode string) string {
