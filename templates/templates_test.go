@@ -195,7 +195,8 @@ func TestVariables(t *testing.T) {
 	for _, v := range Variables {
 		want = append(want, strings.TrimSuffix(v, "[]"))
 	}
-	want = append(want, "MUSTER_WAIT", "MUSTER_POLL", "MUSTER_RETRY", "MUSTER_SPEED") // tests set these to shorten waits
+	// Tests set these to shorten waits.
+	want = append(want, "MUSTER_WAIT", "MUSTER_ADDRESS_WAIT", "MUSTER_POLL", "MUSTER_RETRY", "MUSTER_SPEED")
 	slices.Sort(got)
 	slices.Sort(want)
 	if diff := cmp.Diff(want, got); diff != "" {
