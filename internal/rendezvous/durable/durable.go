@@ -2,34 +2,59 @@
 package durable
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 )
 
 // Replace writes a file with mode 0600, and makes its folder if that is missing. After a power cut either the old or
 // the new file is there, never a part of one. When Replace returns, the new file is on the disk.
 func Replace(path string, data []byte) error {
+	return Write(path, func(file *os.File) error {
+		_, err := file.Write(data)
+		return err
+	})
+}
+
+// Write is like Replace for contents that do not fit into memory. fill writes them, and may read them back. If it fails,
+// the old file stays. On Linux the new file has no name until it is whole, so a program that is killed leaves no part
+// of it. Elsewhere, and on file systems that cannot do that, it is a hidden file next to path meanwhile.
+func Write(path string, fill func(*os.File) error) error {
 	folder := filepath.Dir(path)
 	if err := makeFolder(folder); err != nil {
 		return err
 	}
-	file, err := os.CreateTemp(folder, "."+filepath.Base(path)+".*")
+	hidden := filepath.Join(folder, "."+filepath.Base(path)+"."+rand.Text()[:10])
+	file, name, err := create(hidden)
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.Remove(file.Name()) }() // fails after the rename, because the name is gone
-	_, err = file.Write(data)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
+	defer func() { _ = os.Remove(hidden) }() // fails after the rename, because the name is gone
+	err = fill(file)
+	if err == nil {
+		err = file.Sync()
+	}
+	if err == nil {
+		err = name()
+	}
+	if err := errors.Join(err, file.Close()); err != nil {
 		return err
 	}
-	if err := os.Rename(file.Name(), path); err != nil {
+	if err := os.Rename(hidden, path); err != nil {
 		return err
 	}
 	return syncFolder(folder)
+}
+
+// createNamed is create for a file that has its name from the start.
+func createNamed(path string) (*os.File, func() error, error) {
+	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	return file, func() error { return nil }, err
 }
 
 // makeFolder makes a folder and its parents so that they survive a power cut.
@@ -50,6 +75,9 @@ func makeFolder(folder string) error {
 }
 
 func syncFolder(folder string) error {
+	if runtime.GOOS == "windows" { // it cannot sync folders
+		return nil
+	}
 	dir, err := os.Open(folder)
 	if err != nil {
 		return err

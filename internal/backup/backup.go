@@ -1,0 +1,81 @@
+// Package backup owns the files of backups: their format, the folder in which a control plane keeps them, and what
+// documents say about making and restoring them. It does not know where their contents come from.
+//
+// A backup is a tar.gz that is encrypted with age, so that people can open it without gen. It is written and read as a
+// stream, and nothing in it has to be on a disk unencrypted. age does not say who wrote a file, so the control plane
+// signs the digests of all entries. docs/backup.md lists the entries.
+package backup
+
+import (
+	"time"
+
+	"filippo.io/age"
+
+	"muster/internal/secrets/credential"
+)
+
+// Format is the version of the format. It is raised if earlier releases would restore a backup wrongly.
+const Format = 1
+
+// The entries of a backup, in their order. The shared certificates come after the description, below pkiFolder.
+const (
+	descriptionEntry = "backup.json"
+	pkiFolder        = "pki/"
+	encryptionEntry  = "encryption.yaml"
+	snapshotEntry    = "snapshot.db"
+	sumsEntry        = "SHA256SUMS"
+	signerEntry      = "signer.crt"
+	signatureEntry   = "SHA256SUMS.sig"
+)
+
+// Description says what a backup is of.
+type Description struct {
+	Format  int    `json:"format"`
+	Cluster string `json:"cluster"`
+	// Node is the control plane that made the backup, and Time is when, by its clock.
+	Node string    `json:"node"`
+	Time time.Time `json:"time"`
+	// Muster, Kubernetes and Etcd are the versions that ran there.
+	Muster     string `json:"muster"`
+	Kubernetes string `json:"kubernetes"`
+	Etcd       string `json:"etcd"`
+	// Leaderless is true if the machine's etcd had no leader. Other members may have had newer data then.
+	Leaderless bool `json:"leaderless,omitempty"`
+	// Endpoint is HOST:PORT of the API, and Addresses are those of the control planes in the machine's document.
+	Endpoint  string   `json:"endpoint"`
+	Addresses []string `json:"addresses"`
+	// Encryption is set if the API server encrypts at rest.
+	Encryption Encryption `json:"encryption,omitzero"`
+}
+
+// Encryption says where the configuration of encryption at rest is.
+type Encryption struct {
+	// Flag is the value of the API server's flag, which is a path in its container. Path is the file on the machine.
+	Flag string `json:"flag"`
+	Path string `json:"path"`
+}
+
+// Contents is everything in a backup but etcd's snapshot.
+type Contents struct {
+	Description
+	// PKI has the certificates and keys that all control planes share, by their path in kubeadm's folder.
+	PKI map[string]credential.Secret
+	// EncryptionFile is the file of Description.Encryption.
+	EncryptionFile credential.Secret
+}
+
+// suffix ends the names of backups.
+const suffix = ".tar.gz.age"
+
+// stamp is the form of the time in such a name. It has no colon, which scp and rclone would take for a host.
+const stamp = "20060102T150405Z"
+
+// Name returns the usual name of the backup's file. Names of one cluster sort by time.
+func (d Description) Name() string {
+	return d.Cluster + "_" + d.Time.UTC().Format(stamp) + "_" + d.Node + suffix
+}
+
+// Identity reads the key that opens the backups of a cluster.
+func Identity(key credential.Secret) (*age.X25519Identity, error) {
+	return age.ParseX25519Identity(string(key.Reveal()))
+}

@@ -1,0 +1,98 @@
+package backup
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+func nameOn(day int) string {
+	return Description{Cluster: "k8s", Node: "cp1", Time: time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)}.Name()
+}
+
+func writeText(w io.Writer) error {
+	_, err := io.WriteString(w, "whole")
+	return err
+}
+
+// has demands that a folder has exactly these files, hidden ones included.
+func has(t *testing.T, f Folder, want ...string) {
+	t.Helper()
+	entries, err := os.ReadDir(string(f))
+	must(t, err)
+	var names []string
+	for _, e := range entries {
+		names = append(names, e.Name())
+	}
+	if strings.Join(names, " ") != strings.Join(want, " ") {
+		t.Errorf("the folder has %v, want %v", names, want)
+	}
+}
+
+func TestFolderKeepsTheNewest(t *testing.T) {
+	f := Folder(t.TempDir())
+	for _, name := range []string{"mine" + suffix, "." + nameOn(1) + ".PART"} {
+		must(t, os.WriteFile(filepath.Join(string(f), name), nil, 0o600))
+	}
+	for day := 11; day <= 15; day++ {
+		_, err := f.Add(nameOn(day), 3, writeText)
+		must(t, err)
+	}
+	has(t, f, nameOn(13), nameOn(14), nameOn(15), "mine"+suffix)
+	if _, err := f.Add(nameOn(16), 3, func(w io.Writer) error { return errors.Join(writeText(w), errSnapshot) }); err == nil {
+		t.Error("a failure is not reported")
+	}
+	has(t, f, nameOn(13), nameOn(14), nameOn(15), "mine"+suffix)
+	path, err := f.Add(nameOn(2), 3, writeText) // the clock went back
+	must(t, err)
+	has(t, f, nameOn(2), nameOn(14), nameOn(15), "mine"+suffix)
+	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
+		t.Errorf("the backup: %v, %v", info, err)
+	}
+}
+
+func TestKilledWhileWriting(t *testing.T) {
+	const variable = "MUSTER_TEST_FOLDER"
+	if f := Folder(os.Getenv(variable)); f != "" {
+		_, err := f.Lock()
+		must(t, err)
+		_, err = f.Add(nameOn(2), 1, func(w io.Writer) error {
+			fmt.Println(writeText(w))
+			time.Sleep(time.Minute)
+			return nil
+		})
+		t.Fatalf("nobody has killed this process: %v", err)
+	}
+	f := Folder(t.TempDir())
+	_, err := f.Add(nameOn(1), 1, writeText)
+	must(t, err)
+	child := exec.Command(os.Args[0], "-test.run=^TestKilledWhileWriting$")
+	child.Env = append(os.Environ(), variable+"="+string(f))
+	out, err := child.StdoutPipe()
+	must(t, err)
+	must(t, child.Start())
+	if line, err := bufio.NewReader(out).ReadString('\n'); line != "<nil>\n" {
+		t.Errorf("the child says %q, %v", line, err)
+	}
+	if _, err := f.Lock(); err == nil {
+		t.Error("two programs have the lock")
+	}
+	must(t, child.Process.Kill())
+	_ = child.Wait() // it was killed
+	if kept, err := f.List(); err != nil || len(kept) != 1 || filepath.Base(kept[0].Path) != nameOn(1) {
+		t.Errorf("after the kill: %v, %v", kept, err)
+	}
+	unlock, err := f.Lock()
+	must(t, err)
+	defer unlock()
+	_, err = f.Add(nameOn(3), 2, writeText)
+	must(t, err)
+	has(t, f, nameOn(1), nameOn(3))
+}

@@ -1,0 +1,173 @@
+package backup
+
+import (
+	"archive/tar"
+	"bufio"
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strings"
+
+	"filippo.io/age"
+
+	"muster/internal/secrets/credential"
+)
+
+// Why Read refuses a file.
+var (
+	ErrForeign  = errors.New("this is not a backup: it is not encrypted with age")
+	ErrOtherKey = errors.New("this backup is of another cluster: the key of this one does not open it")
+	ErrDamaged  = errors.New("this backup is cut short or damaged")
+	ErrForged   = errors.New("no control plane of this cluster has signed this backup")
+	ErrNewer    = errors.New("a newer release of Muster made this backup: use a newer gen")
+)
+
+// Limits for what is read into memory, which is all but the snapshot.
+const (
+	maxEntry   = 1 << 20
+	maxEntries = 64
+)
+
+// ageIntro begins every file of age.
+const ageIntro = "age-encryption.org/v1"
+
+// LooksLike reports whether a file begins as a backup does.
+func LooksLike(r *bufio.Reader) bool {
+	start, _ := r.Peek(len(ageIntro)) // a shorter file is none
+	return string(start) == ageIntro
+}
+
+// Trust says whose backups are accepted: those that a control plane of Cluster has signed.
+type Trust struct {
+	Cluster string
+	// CA is the rendezvous CA.
+	CA *x509.Certificate
+}
+
+// Read reads a whole backup and checks it. It writes etcd's snapshot to snapshot meanwhile. That must not be used
+// unless Read succeeds.
+func Read(r io.Reader, identity age.Identity, trust Trust, snapshot io.Writer) (Contents, error) {
+	buffered := bufio.NewReader(r)
+	if _, err := buffered.Peek(1); err != nil && err != io.EOF {
+		return Contents{}, err
+	}
+	if !LooksLike(buffered) {
+		return Contents{}, ErrForeign
+	}
+	entries, sums, err := unpack(buffered, identity, snapshot)
+	switch {
+	case errors.As(err, new(*age.NoIdentityMatchError)):
+		return Contents{}, ErrOtherKey
+	case errors.As(err, new(*fs.PathError)): // a disk failed, and not the backup
+		return Contents{}, err
+	case err != nil:
+		return Contents{}, ErrDamaged // the libraries' errors may quote the contents
+	}
+	signer, ok := trust.signer(sums, entries)
+	if !ok {
+		return Contents{}, ErrForged
+	}
+	return contentsOf(entries, signer, trust.Cluster)
+}
+
+// unpack returns the entries but the snapshot, and the digests of all entries that are to be signed.
+func unpack(r io.Reader, identity age.Identity, snapshot io.Writer) (entries map[string][]byte, sums []byte, err error) {
+	plain, err := age.Decrypt(r, identity)
+	if err != nil {
+		return nil, nil, err
+	}
+	unpacked, err := gzip.NewReader(plain)
+	if err != nil {
+		return nil, nil, err
+	}
+	entries = map[string][]byte{}
+	for archive := tar.NewReader(unpacked); ; {
+		header, err := archive.Next()
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		name, sum := header.Name, sha256.New()
+		if _, twice := entries[name]; twice || len(entries) == maxEntries || name != snapshotEntry && header.Size > maxEntry {
+			return nil, nil, ErrDamaged
+		}
+		var data []byte
+		if name == snapshotEntry {
+			_, err = io.Copy(io.MultiWriter(snapshot, sum), &checkedSnapshot{from: archive, size: header.Size, sum: sha256.New()})
+		} else {
+			data, err = io.ReadAll(io.TeeReader(archive, sum))
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		entries[name] = data
+		if name != sumsEntry && name != signerEntry && name != signatureEntry {
+			sums = appendSum(sums, sum.Sum(nil), name)
+		}
+	}
+	// gzip and age check their ends only when these are read.
+	if n, err := io.Copy(io.Discard, io.LimitReader(unpacked, maxEntry)); err != nil || n == maxEntry {
+		return nil, nil, errors.Join(ErrDamaged, err)
+	}
+	return entries, sums, nil
+}
+
+// signer returns the name of the control plane that has signed the digests.
+func (t Trust) signer(sums []byte, entries map[string][]byte) (string, bool) {
+	block, _ := pem.Decode(entries[signerEntry])
+	if block == nil || !bytes.Equal(sums, entries[sumsEntry]) {
+		return "", false
+	}
+	certificate, err := x509.ParseCertificate(block.Bytes)
+	if err != nil || certificate.CheckSignatureFrom(t.CA) != nil ||
+		certificate.CheckSignature(x509.ECDSAWithSHA256, sums, entries[signatureEntry]) != nil {
+		return "", false
+	}
+	id, err := credential.FromCertificate(certificate, t.Cluster)
+	return id.Name, err == nil && id.Role == credential.ControlPlane
+}
+
+// contentsOf ignores entries that it does not know, because later releases may add some.
+func contentsOf(entries map[string][]byte, signer, cluster string) (Contents, error) {
+	c := Contents{PKI: map[string]credential.Secret{}, EncryptionFile: credential.NewSecret(entries[encryptionEntry])}
+	err := json.Unmarshal(entries[descriptionEntry], &c.Description)
+	_, hasSnapshot := entries[snapshotEntry]
+	switch {
+	case c.Format > Format:
+		return Contents{}, ErrNewer
+	case err != nil || !hasSnapshot:
+		return Contents{}, ErrDamaged
+	case c.Node != signer || c.Cluster != cluster:
+		return Contents{}, fmt.Errorf("%w as its own", ErrForged)
+	}
+	for name, data := range entries {
+		if below, ok := strings.CutPrefix(name, pkiFolder); ok {
+			c.PKI[below] = credential.NewSecret(data)
+		}
+	}
+	return c, nil
+}
+
+// FileKey returns the key of one backup, which opens no other. r is the beginning of its file.
+func FileKey(r io.Reader, identity age.Identity) (credential.Secret, error) {
+	header, err := age.ExtractHeader(r)
+	if err != nil {
+		return credential.Secret{}, ErrDamaged
+	}
+	key, err := age.DecryptHeader(header, identity)
+	return credential.NewSecret(key), err
+}
+
+// OfFileKey returns the identity that opens the backup with this FileKey.
+func OfFileKey(key credential.Secret) age.Identity {
+	return age.NewInjectedFileKeyIdentity(key.Reveal())
+}

@@ -1,0 +1,38 @@
+package backup
+
+import "time"
+
+// Files in the documents of control planes. They are not a part of the rendezvous' configuration, because programs of
+// earlier releases refuse unknown keys there.
+const (
+	// SettingsPath has the Settings. It is missing if the spec switches the timer off, and on machines of earlier releases.
+	SettingsPath = "/etc/muster/rendezvous/backup.json"
+	// MarkPath has the Mark. Only gen restore writes documents with it.
+	MarkPath = "/etc/muster/rendezvous/restore.json"
+)
+
+// Settings say how a control plane makes backups by itself.
+type Settings struct {
+	// Recipient is the public key for which backups are encrypted.
+	Recipient string `json:"recipient"`
+	// EveryHours is the time between two backups, and Keep the number of those that stay on the machine.
+	EveryHours int `json:"everyHours"`
+	Keep       int `json:"keep"`
+	// Command is a command of bash that copies a backup off the machine. {} stands for the file.
+	Command string `json:"command,omitempty"`
+}
+
+// Mark makes a blank control plane wait for one backup. Such a machine never makes an empty cluster.
+type Mark struct {
+	// SHA256 and Size are those of the backup's file.
+	SHA256 string `json:"sha256"`
+	Size   int64  `json:"size"`
+	// Began is the time at which the restore began, in seconds since 1970. It tells the restored cluster from the lost
+	// one, and from those of other restores.
+	Began int64 `json:"began"`
+	// PeerURL is where other members reach this machine's etcd. It differs from one document to the next.
+	PeerURL string `json:"peerURL"`
+}
+
+// Time returns Began as a time.
+func (m Mark) Time() time.Time { return time.Unix(m.Began, 0) }

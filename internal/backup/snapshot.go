@@ -1,0 +1,35 @@
+package backup
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"hash"
+	"io"
+)
+
+// errSnapshot says that a snapshot is not whole.
+var errSnapshot = errors.New("etcd's snapshot is cut short or damaged")
+
+// checkedSnapshot passes etcd's snapshot on. A snapshot ends with the SHA-256 of all that is before it. If that does
+// not fit, the reader ends with errSnapshot.
+type checkedSnapshot struct {
+	from io.Reader
+	size int64
+
+	read int64
+	sum  hash.Hash
+	end  []byte
+}
+
+func (s *checkedSnapshot) Read(p []byte) (int, error) {
+	n, err := s.from.Read(p)
+	data := max(0, min(int64(n), s.size-sha256.Size-s.read))
+	s.sum.Write(p[:data])
+	s.end = append(s.end, p[data:n]...)
+	s.read += int64(n)
+	if s.read > s.size || err == io.EOF && !bytes.Equal(s.end, s.sum.Sum(nil)) {
+		return 0, errSnapshot
+	}
+	return n, err
+}

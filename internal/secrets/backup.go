@@ -1,0 +1,55 @@
+package secrets
+
+import (
+	"strings"
+
+	"muster/internal/secrets/credential"
+)
+
+// purposeBackup is a part of the promise of derivationSalt: with another one no backup could be opened any more.
+const purposeBackup = "backup key"
+
+// BackupKey derives the key that opens the cluster's backups, as the text that age reads. Control planes have only its
+// public half.
+func (a *Authority) BackupKey() credential.Secret {
+	const x25519Size = 32
+	key := a.bundle.derive(x25519Size, a.cluster, purposeBackup)
+	return credential.NewSecret([]byte(strings.ToUpper(bech32("age-secret-key-", key))))
+}
+
+// bech32 encodes data as BIP 173 says. The library of age reads this form, and writes it only for random keys.
+func bech32(prefix string, data []byte) string {
+	var groups []byte // of five bits
+	held, bits := 0, 0
+	for _, b := range data {
+		held = held<<8&0xfff | int(b)
+		for bits += 8; bits >= 5; bits -= 5 {
+			groups = append(groups, byte(held>>(bits-5)&31))
+		}
+	}
+	if bits > 0 {
+		groups = append(groups, byte(held<<(5-bits)&31))
+	}
+	var high, low []byte
+	for _, c := range []byte(prefix) {
+		high, low = append(high, c>>5), append(low, c&31)
+	}
+	sum := uint32(1)
+	for _, part := range [][]byte{high, {0}, low, groups, make([]byte, 6)} {
+		for _, group := range part {
+			top := sum >> 25
+			sum = sum&0x1ffffff<<5 ^ uint32(group)
+			for i, generator := range []uint32{0x3b6a57b2, 0x26508e6d, 0x1ea119fa, 0x3d4233dd, 0x2a1462b3} {
+				sum ^= generator * (top >> i & 1)
+			}
+		}
+	}
+	for i := range 6 {
+		groups = append(groups, byte((sum^1)>>(5*(5-i))&31))
+	}
+	text := []byte(prefix + "1")
+	for _, group := range groups {
+		text = append(text, "qpzry9x8gf2tvdw0s3jn54khce6mua7l"[group])
+	}
+	return string(text)
+}
