@@ -10,17 +10,18 @@ RENDEZVOUS_ARCHITECTURES := amd64 arm64
 RENDEZVOUS_DIR := build/rendezvous
 RENDEZVOUS_EMBEDDED := internal/rendezvous/binaries/builds
 # Both compilers have Debian's names. The one for this machine's own architecture is in the package gcc.
-RENDEZVOUS_PACKAGES := gcc binutils gzip util-linux debian-archive-keyring \
+RENDEZVOUS_PACKAGES := gcc binutils gzip libdeflate-tools util-linux debian-archive-keyring \
 	$(patsubst %,gcc-%-linux-gnu,$(filter-out $(subst _,-,$(shell uname -m)),x86-64 aarch64))
 
 # The size limits of mk/rendezvous-check.sh are met without HTTP/2, which neither curl's requests nor control planes
-# need, and without inlining outside the runtime. Together they would add 1.2 MB to 12.2, and 0.6 to 5.3 compressed.
+# need, and without inlining outside the runtime. Together they would add 1.2 MB, and 0.6 MB compressed. Functions
+# that are aligned to 8 bytes save another 160 kB, and libdeflate packs 180 kB tighter than gzip.
 RENDEZVOUS_TAGS := libsqlite3,netgo,osusergo,nethttpomithttp2
 RENDEZVOUS_GCFLAGS := -gcflags=all=-l -gcflags=runtime= -gcflags=internal/runtime/...=
 RENDEZVOUS_LIBS := -ldqlite -lsqlite3 -luv -llz4 -lxxhash -lpthread -ldl -lrt -lm
 # --no-warnings: the linker warns of dlopen, getaddrinfo and similar functions in static binaries. Nothing here calls
 # them, because addresses are IP addresses and users are ids.
-RENDEZVOUS_LDFLAGS := -s -w -linkmode external -extldflags "-static -Wl,--gc-sections -Wl,--no-warnings"
+RENDEZVOUS_LDFLAGS := -s -w -funcalign=8 -linkmode external -extldflags "-static -Wl,--gc-sections -Wl,--no-warnings"
 
 # Go would take these variables from the caller's environment. They are set here, so that everybody's build has the
 # same bytes.
@@ -92,4 +93,4 @@ bin/rendezvous-%: $(RENDEZVOUS_DIR)/%/rendezvous
 	@mkdir -p $(@D)
 	@cmp --silent $< $@ || install -m 0755 $< $@
 	@embedded=$(RENDEZVOUS_EMBEDDED)/rendezvous-$*.gz; gzip --test $$embedded 2>/dev/null && gzip --decompress --stdout $$embedded | cmp --silent - $< || \
-		{ gzip --best --no-name --stdout $< >$$embedded.new && mv $$embedded.new $$embedded; }
+		{ libdeflate-gzip -12 -c <$< >$$embedded.new && mv $$embedded.new $$embedded; }

@@ -30,6 +30,8 @@ type machine struct {
 	cfg     config.Config
 	kubeadm []string
 	out     io.Writer
+	// prepare runs before kubeadm, if it is set.
+	prepare func() error
 }
 
 func newMachine(cfg config.Config, kubeadm []string, out io.Writer) *machine {
@@ -79,6 +81,11 @@ func (m *machine) Reset(ctx context.Context) error {
 // images that it pulled. The end of kubeadm is recorded for good after that, and a CA that a power cut emptied would
 // be the end of the cluster.
 func (m *machine) Run(ctx context.Context) error {
+	if m.prepare != nil {
+		if err := m.prepare(); err != nil {
+			return err
+		}
+	}
 	if err := m.run(ctx, m.kubeadm); err != nil {
 		return err
 	}
@@ -168,11 +175,7 @@ func machineID() (string, error) {
 	return hex.EncodeToString(sum[:16]), nil
 }
 
-func newAgent(cfg config.Config, clock clock, kubeadm []string, out io.Writer) (*agent.Agent, error) {
-	creds, err := load(cfg)
-	if err != nil {
-		return nil, err
-	}
+func newAgent(cfg config.Config, creds credentials, clock clock, m *machine) (*agent.Agent, error) {
 	api, err := creds.client(cfg)
 	if err != nil {
 		return nil, err
@@ -185,28 +188,22 @@ func newAgent(cfg config.Config, clock clock, kubeadm []string, out io.Writer) (
 	if _, err := rand.Read(run); err != nil {
 		return nil, fmt.Errorf("no randomness for this run: %w", err)
 	}
-	return &agent.Agent{API: api, Machine: newMachine(cfg, kubeadm, out), Node: cfg.Node, MachineID: id,
+	return &agent.Agent{API: api, Machine: m, Node: cfg.Node, MachineID: id,
 		Run: hex.EncodeToString(run), Sleep: clock.sleep}, nil
 }
 
 func runInit(ctx context.Context, cfg config.Config, clock clock, kubeadm []string, out io.Writer) error {
-	a, err := newAgent(cfg, clock, kubeadm, out)
-	if err != nil {
+	return withAgent(ctx, cfg, clock, kubeadm, false, out, func(a *agent.Agent) error {
+		outcome, err := a.Init(ctx)
+		if err == nil && outcome == agent.Join {
+			err = errJoin
+		}
 		return err
-	}
-	outcome, err := a.Init(ctx)
-	if err == nil && outcome == agent.Join {
-		err = errJoin
-	}
-	return err
+	})
 }
 
 func runJoin(ctx context.Context, cfg config.Config, clock clock, kubeadm []string, out io.Writer) error {
-	a, err := newAgent(cfg, clock, kubeadm, out)
-	if err != nil {
-		return err
-	}
-	return a.Join(ctx)
+	return withAgent(ctx, cfg, clock, kubeadm, true, out, func(a *agent.Agent) error { return a.Join(ctx) })
 }
 
 func progress(ctx context.Context, cfg config.Config, args []string) error {

@@ -31,6 +31,7 @@ const usage = `usage: rendezvous COMMAND [--config FILE] ...
   join -- KUBEADM...       join as a further control plane: certificates, discovery file, kubeadm join under the join lease
   progress STEP [ERROR]    tell the rendezvous, and whoever looks at status, what this node does
   status [--json]          show all nodes, steps and errors
+  backup [--due]           write a backup into /var/lib/muster/backups and copy it; --due: only if the last one is old
   version                  print the version, its commit and the commit's date
 
 The file is ` + config.Path + ` unless --config names another. docs/rendezvous-api.md describes the service.
@@ -95,9 +96,12 @@ func command(ctx context.Context, args []string, clock clock, stdout, stderr io.
 	flags := flag.NewFlagSet(args[0], flag.ContinueOnError)
 	flags.SetOutput(io.Discard)
 	file := flags.String("config", config.Path, "")
-	asJSON := false
-	if args[0] == "status" {
+	var asJSON, onlyDue bool
+	switch args[0] {
+	case "status":
 		flags.BoolVar(&asJSON, "json", false, "")
+	case "backup":
+		flags.BoolVar(&onlyDue, "due", false, "")
 	}
 	if err := flags.Parse(args[1:]); errors.Is(err, flag.ErrHelp) {
 		return err
@@ -115,6 +119,7 @@ func command(ctx context.Context, args []string, clock clock, stdout, stderr io.
 		"join":     {1, 1 << 10, func(cfg config.Config) error { return runJoin(ctx, cfg, clock, rest, stdout) }},
 		"progress": {1, 2, func(cfg config.Config) error { return progress(ctx, cfg, rest) }},
 		"status":   {0, 0, func(cfg config.Config) error { return status(ctx, cfg, asJSON, stdout) }},
+		"backup":   {0, 0, func(cfg config.Config) error { return keepBackup(ctx, cfg, onlyDue, stdout) }},
 	}
 	c, ok := commands[args[0]]
 	if !ok || len(rest) < c.least || len(rest) > c.most {

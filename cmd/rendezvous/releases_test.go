@@ -5,9 +5,12 @@ package main
 import (
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"muster/internal/rendezvous"
 )
 
 // eachRelease runs a test with each earlier release. folder is where make builds its program.
@@ -53,6 +56,13 @@ func testNewMachinesAtOldCluster(t *testing.T, folder string) {
 	operator := s.client(old...)
 	s.must(operator.RevokeNode(t.Context(), "w2"), operator.Reopen(t.Context(), "w2", true), operator.Reopen(t.Context(), "w1", true),
 		operator.RevokePool(t.Context(), "p"))
+	_, health := operator.Health(t.Context())
+	_, access := operator.Access(t.Context(), rendezvous.AccessRequest{User: "alice"})
+	for _, err := range []error{health, access, operator.Backup(t.Context(), rendezvous.BackupRequest{}, io.Discard)} {
+		if !rendezvous.LacksCall(err) {
+			t.Errorf("gen would not say how to bring the newer program: %v", err)
+		}
+	}
 	s.eventually(patience, "what was decided", func() error {
 		report, err := operator.Status(t.Context())
 		states := map[string]string{}

@@ -18,7 +18,6 @@ import (
 	"muster/internal/rendezvous/config"
 	"muster/internal/rendezvous/durable"
 	"muster/internal/rendezvous/formation"
-	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/rendezvous/server"
 )
 
@@ -78,16 +77,24 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 		}
 		return creds.peer(cfg, config.ControlPlane{Name: p.Name, Address: host}) // its ports are those of the cluster
 	}
+	plane := newPlane(cfg, creds, stderr)
+	mark, err := plane.Mark()
+	if err != nil {
+		return nil, err
+	}
 	store := &formation.LateStore{}
 	n.service = &rendezvous.Service{
 		Name: cfg.Cluster, Store: store, Log: n.log, TokenTTL: cfg.TTL(), EnrolEvery: time.Second, Now: clock.now,
-		Cluster: &kubernetes.Cluster{AdminConf: cfg.AdminConf, PKI: cfg.PKI, Etcd: cfg.Etcd, Joined: machine.joined},
+		Cluster: plane.Cluster,
+	}
+	if mark.SHA256 != "" {
+		n.service.RestoredNodes = restoredNodes(cfg)
 	}
 	n.formation, err = formation.New(formation.Config{
 		Self: cfg.Node, Address: cfg.Raft(cfg.Self()), ControlPlanes: planes, Reach: reach,
 		Dir: cfg.DataDir, Founded: cfg.DataDir + ".founded", Known: cfg.DataDir + ".known", Revoked: n.revoked.Has,
-		RevokedFile: cfg.DataDir + revokedSuffix,
-		Engine:      n.engine, Service: n.service, Store: store, InCluster: machine.inCluster, Log: n.log, Say: machine.Say,
+		RevokedFile: cfg.DataDir + revokedSuffix, Restored: mark.Began,
+		Engine: n.engine, Service: n.service, Store: store, InCluster: machine.inCluster, Log: n.log, Say: machine.Say,
 	})
 	if err != nil {
 		return nil, err
@@ -107,7 +114,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 	}
 	n.server = server.New(server.Config{
 		Cluster: cfg.Cluster, Service: n.service, Formation: n.formation, Revoked: n.revoked.Has, Certificate: creds.pair,
-		CA: creds.ca, Log: n.log,
+		CA: creds.ca, Plane: plane, Log: n.log,
 	})
 	return n, nil
 }

@@ -15,6 +15,8 @@ type Membership struct {
 	Known map[string]string `json:"known,omitempty"`
 	// InCluster is true if the machine is a control plane of a running Kubernetes cluster.
 	InCluster bool `json:"inCluster,omitempty"`
+	// Restored is the time of the restore for which the machine's document was written, in seconds since 1970.
+	Restored int64 `json:"restored,omitempty"`
 }
 
 // Admission is a control plane's request to become a member of a store.

@@ -1,6 +1,7 @@
 package rendezvous
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 )
@@ -14,6 +15,15 @@ const (
 // SeeAPI is the end of the message with which a control plane refuses a call or a body that it does not know. It is
 // the same in every release, because BetweenReleases looks for it.
 const SeeAPI = ": see docs/rendezvous-api.md"
+
+// NoSuchCall is the refusal of a call that a control plane does not know. Its text is the same in every release.
+func NoSuchCall() *Error { return Errorf(CodeNotFound, "there is no such call"+SeeAPI) }
+
+// LacksCall reports whether an error is NoSuchCall.
+func LacksCall(err error) bool {
+	var e *Error
+	return errors.As(err, &e) && e.Code == CodeNotFound && strings.HasPrefix(e.Message, NoSuchCall().Message)
+}
 
 // BetweenReleases adds the releases of server and client to a refusal that comes from their difference. theirs is the
 // value of the answer's ReleaseHeader.

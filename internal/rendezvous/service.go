@@ -33,6 +33,9 @@ type Service struct {
 	Cluster Cluster
 	// Members are the members of the store.
 	Members Members
+	// RestoredNodes is set on a machine with a document of gen restore. It returns the nodes of the cluster that the
+	// control plane with this name has restored, and whose init is not committed yet.
+	RestoredNodes func(ctx context.Context, restorer string) (map[string]Role, error)
 	// Log gets one line for each decision, without secrets.
 	Log *slog.Logger
 	// Now is the clock, time.Now if nil. Leases use only its monotonic part.

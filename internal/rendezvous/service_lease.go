@@ -48,6 +48,9 @@ func (s *Service) CommitInit(ctx context.Context, id Identity, held Held) (Lease
 	if err := s.checkControlPlane(ctx, id, nil); err != nil {
 		return Lease{}, err
 	}
+	if err := s.closeRestored(ctx, id.Name); err != nil {
+		return Lease{}, err
+	}
 	lease, err := update(ctx, s.Store, keyInit, func(l *Lease, _ int64) (bool, error) { return l.Commit(held, s.now()) })
 	s.decided("init commit", id, err, slog.Int64("epoch", held.Epoch))
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 // WriteTable writes the report for people: one line for each node, in the order of the report, then one for each pool.
 func (r StatusReport) WriteTable(w io.Writer) error {
 	var b strings.Builder
-	fmt.Fprintf(&b, "cluster %s: %s\n", r.Cluster, r.summary())
+	fmt.Fprintf(&b, "cluster %s: %s\n", r.Cluster, r.Summary())
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tSTEP\tSINCE\tNOTE")
 	for _, n := range r.Nodes {
@@ -20,7 +20,7 @@ func (r StatusReport) WriteTable(w io.Writer) error {
 		if note == "" {
 			note = cmp.Or(n.Refused, r.Remarks[n.Name])
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.Role, n.State(), n.Step, age(r.Now, n.Since), note)
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.Role, n.State(), n.Step, Age(r.Now, n.Since), note)
 	}
 	for _, p := range r.Pools {
 		fmt.Fprintf(t, "%s\tpool\t%s\tmachines: %d\t\t\n", p.Name, p.State(), len(p.Members))
@@ -32,7 +32,8 @@ func (r StatusReport) WriteTable(w io.Writer) error {
 	return err
 }
 
-func (r StatusReport) summary() string {
+// Summary says in one line how far the cluster is.
+func (r StatusReport) Summary() string {
 	switch {
 	case r.Trouble != "":
 		return r.Trouble
@@ -48,9 +49,9 @@ func (r StatusReport) summary() string {
 	return "no control plane has begun kubeadm init yet"
 }
 
-// age is the rounded time between since and now. The two may come from different clocks, so a time that is still to
+// Age is the rounded time between since and now. The two may come from different clocks, so a time that is still to
 // come counts as now.
-func age(now, since time.Time) string {
+func Age(now, since time.Time) string {
 	if since.IsZero() {
 		return ""
 	}

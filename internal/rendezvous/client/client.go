@@ -172,6 +172,11 @@ func (c *Client) ask(ctx context.Context, method, server, path string, body []by
 		return nil, unreached(server, err)
 	}
 	defer func() { _ = response.Body.Close() }() // it is read to its end, so an error of Close means nothing
+	return read(server, response)
+}
+
+// read returns the body of an answer, or the error in it.
+func read(server string, response *http.Response) ([]byte, error) {
 	data, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer+1))
 	switch {
 	case err != nil:

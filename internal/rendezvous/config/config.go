@@ -82,9 +82,13 @@ const Path = "/etc/muster/rendezvous/config.json"
 const AddressesPath = "/etc/muster/rendezvous/addresses.json"
 
 // Addresses returns the path of the file with the workers' addresses. It is in the folder of the certificates.
-func (c Config) Addresses() string { return c.beside(AddressesPath) }
+func (c Config) Addresses() string { return c.Beside(AddressesPath) }
 
-func (c Config) beside(path string) string {
+// Backups returns the folder of this machine's backups. It is next to the folder of the store.
+func (c Config) Backups() string { return filepath.Join(filepath.Dir(c.DataDir), "backups") }
+
+// Beside returns where a further file of the document is on this machine: in the folder of the certificates.
+func (c Config) Beside(path string) string {
 	return filepath.Join(filepath.Dir(c.CA), filepath.Base(path))
 }
 

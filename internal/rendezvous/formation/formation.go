@@ -94,7 +94,9 @@ type Config struct {
 	// InCluster reports whether this machine is a control plane of a running Kubernetes cluster, and returns the
 	// cluster's init.
 	InCluster func() (rendezvous.Commit, bool)
-	Log       *slog.Logger
+	// Restored is that of rendezvous.Membership.
+	Restored int64
+	Log      *slog.Logger
 	// Say shows a line to people.
 	Say func(text string)
 }
@@ -312,11 +314,7 @@ func (f *Formation) choose(ctx context.Context) error {
 	if err := durable.ReadJSON(f.Founded, &before); err != nil {
 		return err
 	}
-	self, err := f.Membership(ctx)
-	if err != nil {
-		return err
-	}
-	answers := f.ask(ctx)
+	self, answers := f.self(), f.ask(ctx)
 	verdict := f.known().order.Decide(self, before, slices.Collect(maps.Values(answers)), f.revoked)
 	switch verdict.Decision {
 	case rendezvous.Found:
@@ -365,6 +363,7 @@ func (f *Formation) ask(ctx context.Context) map[string]rendezvous.Membership {
 		})
 	}
 	group.Wait()
+	rendezvous.WithoutLost(f.self(), answers)
 	return answers
 }
 
@@ -389,13 +388,16 @@ func (f *Formation) tend(ctx context.Context) error {
 }
 
 // Membership says which store this control plane holds. A member that waits until it is admitted holds none yet.
-func (f *Formation) Membership(context.Context) (rendezvous.Membership, error) {
+func (f *Formation) Membership(context.Context) (rendezvous.Membership, error) { return f.self(), nil }
+
+func (f *Formation) self() rendezvous.Membership {
 	s := f.current()
 	_, running := f.InCluster()
 	holds := s.ID != 0 && s.Phase != joining
-	m := rendezvous.Membership{Node: f.Self, Holds: holds, Confirmed: s.Confirmed, InCluster: running, Known: f.unrevoked()}
+	m := rendezvous.Membership{Node: f.Self, Holds: holds, Confirmed: s.Confirmed, InCluster: running, Known: f.unrevoked(),
+		Restored: f.Restored}
 	if holds {
 		m.UID = s.UID
 	}
-	return m, nil
+	return m
 }

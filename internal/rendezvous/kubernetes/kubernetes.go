@@ -124,6 +124,7 @@ func parseKubeconfig(data []byte) (kubeconfig, error) {
 type access struct {
 	server string
 	ca     []byte
+	own    *x509.Certificate
 	http   *http.Client
 }
 
@@ -156,7 +157,7 @@ func (c *Cluster) access() (access, error) {
 	if err != nil {
 		return access{}, fmt.Errorf("%s: %w", c.AdminConf, err)
 	}
-	return access{server: config[keyServer], ca: ca, http: client}, nil
+	return access{server: config[keyServer], ca: ca, own: pair.Leaf, http: client}, nil
 }
 
 func httpClient(ca []byte, pair tls.Certificate) (*http.Client, error) {
@@ -398,29 +399,35 @@ func (c *Cluster) DeleteNode(ctx context.Context, name, uid string) error {
 // uses until Kubernetes 1.16, has only the second one.
 var gateways = []string{"/v3", "/v3beta"}
 
-// etcd calls etcd's JSON gateway with kubeadm's certificate for health checks.
+// etcd calls etcd's JSON gateway.
 func (c *Cluster) etcd(ctx context.Context, path string, body, out any) error {
+	client, address, err := c.etcdClient()
+	if err != nil {
+		return err
+	}
+	_, err = call(ctx, client, http.MethodPost, address+path, plainJSON, body, out)
+	return err
+}
+
+// etcdClient returns a client with kubeadm's certificate for health checks, and the URL of this machine's etcd.
+func (c *Cluster) etcdClient() (*http.Client, string, error) {
 	if !c.Joined() {
-		return rendezvous.ErrNoCluster
+		return nil, "", rendezvous.ErrNoCluster
 	}
 	folder := filepath.Join(c.PKI, "etcd")
 	ca, err := readFile(filepath.Join(folder, "ca.crt"))
 	if errors.Is(err, fs.ErrNotExist) {
-		return rendezvous.ErrNoCluster
+		return nil, "", rendezvous.ErrNoCluster
 	}
 	if err != nil {
-		return err
+		return nil, "", err
 	}
 	pair, err := tls.LoadX509KeyPair(filepath.Join(folder, "healthcheck-client.crt"), filepath.Join(folder, "healthcheck-client.key"))
 	if err != nil {
-		return fmt.Errorf("etcd's client certificate: %w", err)
+		return nil, "", fmt.Errorf("etcd's client certificate: %w", err)
 	}
 	client, err := httpClient(ca, pair)
-	if err != nil {
-		return err
-	}
-	_, err = call(ctx, client, http.MethodPost, cmp.Or(c.Etcd, "https://127.0.0.1:2379")+path, plainJSON, body, out)
-	return err
+	return client, cmp.Or(c.Etcd, "https://127.0.0.1:2379"), err
 }
 
 type etcdMember struct {
@@ -487,18 +494,27 @@ var Shared = []string{
 
 // Certificates implements rendezvous.Cluster. The stream is one JSON object with the names and contents of the files.
 func (c *Cluster) Certificates(_ context.Context, w io.Writer) error {
+	files, err := c.SharedFiles()
+	if err != nil {
+		return err
+	}
+	return json.NewEncoder(w).Encode(files)
+}
+
+// SharedFiles returns the contents of the Shared files.
+func (c *Cluster) SharedFiles() (map[string][]byte, error) {
 	if !c.Joined() {
-		return rendezvous.ErrNoCluster
+		return nil, rendezvous.ErrNoCluster
 	}
 	files := map[string][]byte{}
 	for _, name := range Shared {
 		data, err := readFile(filepath.Join(c.PKI, filepath.FromSlash(name)))
 		if err != nil {
-			return fmt.Errorf("the shared certificates: %w", err)
+			return nil, fmt.Errorf("the shared certificates: %w", err)
 		}
 		files[name] = data
 	}
-	return json.NewEncoder(w).Encode(files)
+	return files, nil
 }
 
 // Unpack reads the stream of Certificates, and calls save for each file. It refuses a stream that does not have

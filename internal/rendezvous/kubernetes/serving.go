@@ -2,9 +2,7 @@ package kubernetes
 
 import (
 	"context"
-	"crypto/x509"
 	"encoding/json"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
@@ -202,18 +200,9 @@ func (c *Cluster) APIServer() (rendezvous.APIServer, error) {
 	if err != nil {
 		return api, fmt.Errorf("%s: %w", c.AdminConf, err)
 	}
-	path := filepath.Join(c.PKI, "apiserver.crt")
-	data, err := readFile(path)
+	certificate, err := readCertificate(filepath.Join(c.PKI, "apiserver.crt"))
 	if err != nil {
 		return api, fmt.Errorf("the API server's certificate: %w", err)
-	}
-	block, _ := pem.Decode(data)
-	if block == nil {
-		return api, fmt.Errorf("%s: no certificate in PEM", path)
-	}
-	certificate, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
-		return api, fmt.Errorf("%s: %w", path, err)
 	}
 	for _, ip := range certificate.IPAddresses {
 		address, _ := netip.AddrFromSlice(ip) // never fails: crypto/x509 accepts only 4 or 16 bytes

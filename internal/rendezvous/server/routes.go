@@ -53,16 +53,19 @@ func (s *Server) routes() http.Handler {
 	handle("POST /v1/certificates", s.certificates)
 	handle("POST /v1/operator/reopen", s.reopen)
 	handle("POST /v1/operator/revoke", s.revoke)
+	handle("POST /v1/operator/access", s.access)
+	mux.Handle("POST /v1/operator/backup", s.streaming(s.backup))
+	mux.Handle("POST /v1/operator/restore", s.streaming(s.restore))
 	handle("GET /v1/membership", s.membership)
 	handle("POST /v1/membership/admit", s.admit)
 	handle("POST /v1/membership/confirm", s.confirm)
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		s.fail(w, r, rendezvous.Errorf(rendezvous.CodeNotFound, "there is no such call"+rendezvous.SeeAPI))
+		s.fail(w, r, rendezvous.NoSuchCall())
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		// ServeMux would answer such a path with a redirect, and the client might send its credential once more.
 		if r.URL.RawPath != "" || path.Clean(r.URL.Path) != r.URL.Path || strings.Contains(r.URL.Path, "\\") {
-			s.fail(w, r, rendezvous.Errorf(rendezvous.CodeNotFound, "there is no such call"+rendezvous.SeeAPI))
+			s.fail(w, r, rendezvous.NoSuchCall())
 			return
 		}
 		mux.ServeHTTP(w, r)
@@ -257,6 +260,9 @@ func operate(r request, node func(context.Context, rendezvous.Identity, rendezvo
 func (s *Server) status(r request) (any, error) {
 	if r.id.Role == credential.Worker {
 		return nil, rendezvous.Errorf(rendezvous.CodeForbidden, "this call is for control planes and the operator")
+	}
+	if r.URL.Query().Get("of") == "machine" {
+		return rendezvous.HealthAnswer{Machine: new(s.Plane.Health(r.Context()))}, nil
 	}
 	return s.Service.Status(r.Context())
 }

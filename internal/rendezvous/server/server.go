@@ -51,6 +51,7 @@ type Config struct {
 	Cluster   string
 	Service   *rendezvous.Service
 	Formation Formation
+	Plane     Plane
 	// Revoked reports whether a control plane is revoked. It may learn that a moment late. If it is nil, none is
 	// revoked.
 	Revoked func(name string) bool

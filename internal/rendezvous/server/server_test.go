@@ -33,6 +33,7 @@ import (
 	"muster/internal/secrets"
 	"muster/internal/secrets/credential"
 	"muster/test/clustertest"
+	"muster/test/planetest"
 )
 
 const (
@@ -51,6 +52,7 @@ type site struct {
 	service   *rendezvous.Service
 	log       *logBuffer
 	formation *formation
+	own       struct{ server.Plane } // only tests of its calls set it
 }
 
 type logBuffer struct {
@@ -164,6 +166,7 @@ func openOn(t *testing.T, listener net.Listener) *site {
 	}
 	srv := server.New(server.Config{
 		Cluster: "k8s", Service: s.service, Formation: s.formation, Certificate: s.plane("cp0"), CA: s.ca, Log: logger,
+		Plane: &s.own,
 	})
 	s.address = listener.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -530,6 +533,7 @@ func TestClientGoesToTheNextServer(t *testing.T) {
 // Each role may make only its own calls.
 func TestWhoMayCallWhat(t *testing.T) {
 	s := open(t)
+	s.own.Plane = planetest.New(t, s.authority, "cp0").Plane
 	operator, plane := s.operator(), s.plane("cp1")
 	callers := map[string]struct {
 		http   *http.Client
@@ -557,6 +561,10 @@ func TestWhoMayCallWhat(t *testing.T) {
 		{"POST", "/v1/operator/reopen", `{"pool":"none"}`, "operator"},
 		{"POST", "/v1/operator/revoke", `{"node":"somebody"}`, "operator"},
 		{"POST", "/v1/operator/revoke", `{"pool":"some"}`, "operator"},
+		{"GET", "/v1/status?of=machine", "", "plane operator"},
+		{"POST", "/v1/operator/access", `{"user":"alice"}`, "operator"},
+		{"POST", "/v1/operator/backup", `{"recipient":"none"}`, "operator"},
+		{"POST", "/v1/operator/restore", "", "operator"},
 	}
 	for _, c := range calls {
 		for name, caller := range callers {

@@ -1,0 +1,38 @@
+package main
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"time"
+
+	"muster/internal/rendezvous/config"
+	"muster/internal/rendezvous/kubernetes"
+	"muster/internal/rendezvous/operator"
+)
+
+// newPlane returns what this control plane does without the store.
+func newPlane(cfg config.Config, creds credentials, out io.Writer) *operator.Plane {
+	return &operator.Plane{Config: cfg, Cluster: clusterOf(cfg, newMachine(cfg, nil, out).joined), CA: creds.ca, Credential: creds.pair,
+		Log: slog.New(slog.NewTextHandler(out, nil)), Now: time.Now}
+}
+
+func clusterOf(cfg config.Config, joined func() bool) *kubernetes.Cluster {
+	return &kubernetes.Cluster{AdminConf: cfg.AdminConf, PKI: cfg.PKI, Etcd: cfg.Etcd, Joined: joined}
+}
+
+// commandPatience limits the command that copies a backup. The next backup waits for it.
+const commandPatience = 3 * time.Hour
+
+// keepBackup makes a backup on this machine. It needs no running service.
+func keepBackup(ctx context.Context, cfg config.Config, onlyDue bool, out io.Writer) error {
+	creds, err := load(cfg)
+	if err != nil {
+		return err
+	}
+	return newPlane(cfg, creds, out).KeepBackup(ctx, onlyDue, func(ctx context.Context, command string) error {
+		ctx, cancel := context.WithTimeout(ctx, commandPatience)
+		defer cancel()
+		return newMachine(cfg, nil, out).run(ctx, []string{"/bin/bash", "-ec", "set -o pipefail\n" + command})
+	})
+}

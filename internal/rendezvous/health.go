@@ -1,0 +1,63 @@
+package rendezvous
+
+import "time"
+
+// Health is what one control plane sees by itself, without the store.
+type Health struct {
+	Node string `json:"node"`
+	// InCluster is true if kubeadm has ended on this machine. Without it only Restore is set.
+	InCluster bool `json:"inCluster"`
+	// Restore is set if the machine's document was written by gen restore.
+	Restore RestoreHealth `json:"restore,omitzero"`
+	Backups BackupHealth  `json:"backups,omitzero"`
+	// Certificate is the one of kubeadm's certificates that ends first.
+	Certificate CertificateHealth `json:"certificate,omitzero"`
+	Etcd        EtcdHealth        `json:"etcd,omitzero"`
+	// Ready says of each Node object whether it is Ready. It is nil if the API does not answer.
+	Ready map[string]bool `json:"ready,omitempty"`
+	// Problems say what could not be found out.
+	Problems []string `json:"problems,omitempty"`
+	// Now is the time on this machine.
+	Now time.Time `json:"now"`
+}
+
+// HealthAnswer is the answer to a request for Health. Earlier releases answer with a StatusReport, which has no such key.
+type HealthAnswer struct {
+	Machine *Health `json:"machine"`
+}
+
+// RestoreHealth says how far a machine is with a restore.
+type RestoreHealth struct {
+	// Began is that of backup.Mark.
+	Began int64 `json:"began"`
+	// Waits is true until the machine has the backup.
+	Waits bool `json:"waits"`
+}
+
+// BackupHealth is about the backups that a control plane makes by itself.
+type BackupHealth struct {
+	// EveryHours is 0 if it makes none.
+	EveryHours int       `json:"everyHours"`
+	Last       time.Time `json:"last,omitzero"`
+	// Copied is true if the spec's command has copied the last backup off the machine.
+	Copied bool `json:"copied"`
+	// Failure says why the last run failed.
+	Failure string `json:"failure,omitempty"`
+}
+
+// CertificateHealth names a certificate and its end.
+type CertificateHealth struct {
+	File string    `json:"file"`
+	Ends time.Time `json:"ends"`
+}
+
+// EtcdHealth is what the machine's member of etcd says about itself.
+type EtcdHealth struct {
+	Version string `json:"version"`
+	// Size is that of the database in bytes. At Quota etcd refuses writes. Before 3.6 it does not tell its quota.
+	Size   int64 `json:"size"`
+	Quota  int64 `json:"quota,omitempty"`
+	Leader bool  `json:"hasLeader"`
+	// Alarms are such as NOSPACE and CORRUPT.
+	Alarms []string `json:"alarms,omitempty"`
+}

@@ -1,0 +1,103 @@
+package kubernetes
+
+import (
+	"context"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/http"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"muster/internal/rendezvous"
+)
+
+// Ready says of each Node object whether it is Ready. It asks for the table of kubectl get nodes, because the objects
+// of a large cluster have many megabytes.
+func (c *Cluster) Ready(ctx context.Context) (map[string]bool, error) {
+	var table struct {
+		Rows []struct {
+			Cells []any `json:"cells"` // the name, then such as "Ready,SchedulingDisabled"
+		} `json:"rows"`
+	}
+	if err := c.api(ctx, http.MethodGet, "/api/v1/nodes?includeObject=None", "application/json;as=Table;g=meta.k8s.io;v=v1", nil,
+		&table); err != nil {
+		return nil, fmt.Errorf("the API server does not answer: %w", err)
+	}
+	ready := map[string]bool{}
+	for _, row := range table.Rows {
+		if len(row.Cells) > 1 {
+			ready[fmt.Sprint(row.Cells[0])] = slices.Contains(strings.Split(fmt.Sprint(row.Cells[1]), ","), "Ready")
+		}
+	}
+	return ready, nil
+}
+
+// SilentSince returns the nodes whose kubelets have not renewed their Lease since a time, by their own clocks.
+func (c *Cluster) SilentSince(ctx context.Context, since time.Time) (names []string, err error) {
+	var list struct {
+		Items []struct {
+			Metadata struct{ Name string }
+			Spec     struct{ RenewTime time.Time }
+		}
+	}
+	err = c.api(ctx, http.MethodGet, "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases", plainJSON, nil, &list)
+	for _, lease := range list.Items {
+		if lease.Spec.RenewTime.Before(since) {
+			names = append(names, lease.Metadata.Name)
+		}
+	}
+	return names, err
+}
+
+// ownCertificates are those that kubeadm makes in the PKI folder.
+var ownCertificates = []string{"apiserver.crt", "apiserver-etcd-client.crt", "apiserver-kubelet-client.crt", "front-proxy-client.crt",
+	"etcd/server.crt", "etcd/peer.crt", "etcd/healthcheck-client.crt", "ca.crt", "front-proxy-ca.crt", "etcd/ca.crt"}
+
+// FirstEnding returns the certificate that ends first, of kubeadm's own and that in admin.conf.
+func (c *Cluster) FirstEnding() (rendezvous.CertificateHealth, error) {
+	a, err := c.access()
+	if err != nil {
+		return rendezvous.CertificateHealth{}, err
+	}
+	first := rendezvous.CertificateHealth{File: filepath.Base(c.AdminConf), Ends: a.own.NotAfter}
+	for _, name := range ownCertificates {
+		certificate, err := readCertificate(filepath.Join(c.PKI, name))
+		if errors.Is(err, fs.ErrNotExist) { // people may have left out a phase of kubeadm
+			continue
+		}
+		if err != nil {
+			return first, err
+		}
+		if certificate.NotAfter.Before(first.Ends) {
+			first = rendezvous.CertificateHealth{File: name, Ends: certificate.NotAfter}
+		}
+	}
+	return first, nil
+}
+
+func readCertificate(path string) (*x509.Certificate, error) {
+	data, err := readFile(path)
+	if err != nil {
+		return nil, err
+	}
+	block, _ := pem.Decode(data)
+	if block == nil {
+		return nil, fmt.Errorf("%s: no certificate in PEM", path)
+	}
+	certificate, err := x509.ParseCertificate(block.Bytes)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", path, err)
+	}
+	return certificate, nil
+}
+
+// Endpoint returns HOST:PORT of the API and the cluster's CA, as admin.conf has them.
+func (c *Cluster) Endpoint() (endpoint string, ca []byte, err error) {
+	a, err := c.access()
+	return strings.TrimPrefix(a.server, "https://"), a.ca, err
+}

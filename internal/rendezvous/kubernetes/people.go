@@ -1,0 +1,123 @@
+package kubernetes
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+const (
+	rbac     = "rbac.authorization.k8s.io"
+	bindings = "/apis/" + rbac + "/v1/clusterrolebindings"
+)
+
+// Bind makes a ClusterRoleBinding that lets a group administer the cluster, unless one with this name exists. It
+// returns the groups of the binding that exists afterwards.
+func (c *Cluster) Bind(ctx context.Context, name, group string) ([]string, error) {
+	type object = map[string]any
+	var binding struct {
+		Subjects []struct{ Kind, Name string } `json:"subjects"`
+	}
+	err := c.api(ctx, http.MethodPost, bindings, plainJSON, object{
+		"apiVersion": rbac + "/v1", "kind": "ClusterRoleBinding",
+		"metadata": object{"name": name, "labels": object{"app.kubernetes.io/managed-by": "muster"}},
+		"roleRef":  object{"apiGroup": rbac, "kind": "ClusterRole", "name": "cluster-admin"},
+		"subjects": []object{{"apiGroup": rbac, "kind": "Group", "name": group}},
+	}, &binding)
+	if isStatus(err, http.StatusConflict) {
+		err = c.api(ctx, http.MethodGet, bindings+"/"+url.PathEscape(name), plainJSON, nil, &binding)
+	}
+	var groups []string
+	for _, s := range binding.Subjects {
+		if s.Kind == "Group" {
+			groups = append(groups, s.Name)
+		}
+	}
+	return groups, err
+}
+
+// Unbind deletes a ClusterRoleBinding, and reports whether there was one.
+func (c *Cluster) Unbind(ctx context.Context, name string) (bool, error) {
+	err := c.api(ctx, http.MethodDelete, bindings+"/"+url.PathEscape(name), plainJSON, nil, nil)
+	if isStatus(err, http.StatusNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// ErrNotSigned says that a request was approved, and that Kubernetes did not sign it.
+var ErrNotSigned = errors.New("the request was approved, and kube-controller-manager has not signed it")
+
+// signPatience is how long Sign waits for kube-controller-manager. A new leader takes over after 15 seconds.
+const signPatience = 20 * time.Second
+
+// Sign returns a client certificate for a request that the caller has checked, in PEM. Kubernetes signs it, so the
+// cluster's audit log has it. Before 1.22 Kubernetes cannot limit the life, so Sign uses the CA's key itself there.
+func (c *Cluster) Sign(ctx context.Context, request *x509.CertificateRequest, life time.Duration) ([]byte, error) {
+	version, err := c.Version(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var minor int
+	if _, err := fmt.Sscanf(version, "v1.%d", &minor); err != nil {
+		return nil, fmt.Errorf("the API server's version is %.40q", version)
+	}
+	if minor < 22 {
+		return c.signItself(ctx, request, life)
+	}
+	type object = map[string]any
+	name := "muster-" + strings.ToLower(rand.Text()[:10])
+	path, made := signingRequests(certificatesV1)+"/"+name, object{}
+	if err := c.api(ctx, http.MethodPost, signingRequests(certificatesV1), plainJSON, object{
+		"apiVersion": certificatesV1, "kind": "CertificateSigningRequest", "metadata": object{"name": name},
+		"spec": object{
+			"request":    pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request.Raw}),
+			"signerName": "kubernetes.io/kube-apiserver-client", "usages": []string{"digital signature", "client auth"},
+			"expirationSeconds": int(life.Seconds()),
+		},
+	}, &made); err != nil {
+		return nil, err
+	}
+	made["status"] = object{"conditions": []object{{"type": "Approved", "status": "True", "reason": "MusterOperator",
+		"message": "gen kubeconfig asked for " + request.Subject.CommonName + " with the cluster's secrets."}}}
+	if err := c.api(ctx, http.MethodPut, path+"/approval", plainJSON, made, nil); err != nil {
+		return nil, err
+	}
+	for begin := time.Now(); time.Since(begin) < signPatience; time.Sleep(200 * time.Millisecond) {
+		var now struct {
+			Status struct {
+				Certificate []byte `json:"certificate"`
+			} `json:"status"`
+		}
+		if err := c.api(ctx, http.MethodGet, path, plainJSON, nil, &now); err != nil || len(now.Status.Certificate) > 0 {
+			return now.Status.Certificate, err
+		}
+	}
+	return nil, ErrNotSigned
+}
+
+// signItself signs as kubeadm kubeconfig user does.
+func (c *Cluster) signItself(ctx context.Context, request *x509.CertificateRequest, life time.Duration) ([]byte, error) {
+	now, err := c.now(ctx)
+	if err != nil {
+		return nil, err
+	}
+	ca, err := tls.LoadX509KeyPair(filepath.Join(c.PKI, "ca.crt"), filepath.Join(c.PKI, "ca.key"))
+	if err != nil {
+		return nil, fmt.Errorf("the cluster's CA: %w", err)
+	}
+	der, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
+		RawSubject: request.RawSubject, NotBefore: now.Add(-5 * time.Minute), NotAfter: now.Add(life), BasicConstraintsValid: true,
+		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth},
+	}, ca.Leaf, request.PublicKey, ca.PrivateKey)
+	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), err
+}

@@ -1,0 +1,123 @@
+package kubernetes
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"time"
+
+	"muster/internal/rendezvous"
+)
+
+// EtcdHealth asks this machine's member of etcd about itself. It answers also without a leader.
+func (c *Cluster) EtcdHealth(ctx context.Context) (rendezvous.EtcdHealth, error) {
+	health, _, err := c.etcdHealth(ctx)
+	return health, err
+}
+
+func (c *Cluster) etcdHealth(ctx context.Context) (health rendezvous.EtcdHealth, gateway string, err error) {
+	var status struct {
+		Version string   `json:"version"`
+		Size    int64    `json:"dbSize,string"`
+		Quota   int64    `json:"dbSizeQuota,string"`
+		Leader  uint64   `json:"leader,string"`
+		Errors  []string `json:"errors"` // such as "memberID:1 alarm:NOSPACE "
+	}
+	for _, gateway = range gateways {
+		if err = c.etcd(ctx, gateway+"/maintenance/status", map[string]any{}, &status); !isStatus(err, http.StatusNotFound) {
+			break
+		}
+	}
+	if err != nil {
+		return health, "", fmt.Errorf("etcd does not answer: %w", err)
+	}
+	health = rendezvous.EtcdHealth{Version: status.Version, Size: status.Size, Quota: status.Quota, Leader: status.Leader != 0}
+	for _, text := range status.Errors {
+		if _, alarm, found := strings.Cut(text, "alarm:"); found {
+			health.Alarms = append(health.Alarms, strings.TrimSpace(alarm))
+		}
+	}
+	return health, gateway, nil
+}
+
+// snapshotSilence is how long etcd may send nothing of a snapshot. The whole one may take as long as it needs.
+const snapshotSilence = time.Minute
+
+// Snapshot is a snapshot of etcd while it arrives. Its bytes are those of the file of etcdctl snapshot save.
+type Snapshot struct {
+	// Size is in bytes, and Etcd is what the member said just before.
+	Size int64
+	Etcd rendezvous.EtcdHealth
+
+	body    io.Closer
+	parts   *json.Decoder
+	silence *time.Timer
+	rest    []byte
+}
+
+// Snapshot begins a snapshot of this machine's member of etcd. The caller has to close it.
+func (c *Cluster) Snapshot(ctx context.Context) (*Snapshot, error) {
+	health, gateway, err := c.etcdHealth(ctx)
+	if err != nil {
+		return nil, err
+	}
+	client, address, err := c.etcdClient()
+	if err != nil {
+		return nil, err
+	}
+	client.Timeout = 0
+	ctx, cancel := context.WithCancelCause(ctx)
+	s := &Snapshot{Etcd: health, silence: time.AfterFunc(snapshotSilence, func() { cancel(errors.New("etcd has stopped sending")) })}
+	response, err := send(ctx, client, http.MethodPost, address+gateway+"/maintenance/snapshot", plainJSON, map[string]any{})
+	if err != nil {
+		return nil, fmt.Errorf("etcd's snapshot: %w", err)
+	}
+	s.body, s.parts = response.Body, json.NewDecoder(response.Body)
+	remaining, err := s.next()
+	if err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	s.Size = int64(len(s.rest)) + remaining + sha256.Size // etcd does not count the digest that it sends last
+	return s, nil
+}
+
+// next reads one part, and returns the number of bytes that etcd has still to send.
+func (s *Snapshot) next() (remaining int64, err error) {
+	var part struct {
+		Result *struct {
+			Blob      []byte `json:"blob"`
+			Remaining int64  `json:"remaining_bytes,string"`
+		} `json:"result"`
+	}
+	s.silence.Reset(snapshotSilence)
+	defer s.silence.Stop()
+	switch err := s.parts.Decode(&part); {
+	case err == io.EOF:
+		return 0, err
+	case err != nil:
+		return 0, fmt.Errorf("etcd's snapshot broke off: %w", err)
+	case part.Result == nil:
+		return 0, errors.New("etcd's snapshot broke off: its log says why")
+	}
+	s.rest = part.Result.Blob
+	return part.Result.Remaining, nil
+}
+
+func (s *Snapshot) Read(p []byte) (int, error) {
+	for len(s.rest) == 0 {
+		if _, err := s.next(); err != nil {
+			return 0, err
+		}
+	}
+	n := copy(p, s.rest)
+	s.rest = s.rest[n:]
+	return n, nil
+}
+
+// Close ends the snapshot. It does no harm to etcd if the snapshot was not read to its end.
+func (s *Snapshot) Close() error { return s.body.Close() }

@@ -1,0 +1,54 @@
+package rendezvous
+
+import (
+	"regexp"
+	"time"
+)
+
+// AccessLife is how long the certificate in a person's kubeconfig lasts.
+const AccessLife = 30 * 24 * time.Hour
+
+// AccessPrefix begins a person's name in Kubernetes, and the name of their ClusterRoleBinding. It keeps the names of
+// Kubernetes' own users out.
+const AccessPrefix = "muster:"
+
+// AccessRequest gives a person the rights of an administrator, or ends them.
+type AccessRequest struct {
+	// User is the person's name, without AccessPrefix.
+	User string `json:"user"`
+	// Request is a request for a certificate in PEM. Its subject has the user's name in Kubernetes and Access.Group. So a
+	// client first calls without it, to learn the group.
+	Request string `json:"request,omitempty"`
+	// Revoke deletes the person's ClusterRoleBinding.
+	Revoke bool `json:"revoke,omitempty"`
+}
+
+// Access is the answer to an AccessRequest.
+type Access struct {
+	// Group is the subject of the person's ClusterRoleBinding. Each new binding has another one, so certificates from before a
+	// revocation stay worthless when the person gets new rights.
+	Group string `json:"group,omitempty"`
+	// CA is the cluster's CA, and Certificate the person's, in PEM.
+	CA          string `json:"ca,omitempty"`
+	Certificate string `json:"certificate,omitempty"`
+}
+
+var userPattern = regexp.MustCompile(`^[a-z0-9][a-z0-9._@-]{0,44}$`)
+
+// CheckUser refuses what cannot be the name of a person. With prefix and suffix it has to fit the 64 characters of a
+// certificate's subject.
+func CheckUser(name string) error {
+	if !userPattern.MatchString(name) {
+		return Errorf(CodeInvalid, "user %.64q: write up to 45 lower-case letters, digits and . _ @ -, such as alice", name)
+	}
+	return nil
+}
+
+// BackupRequest asks a control plane for a new backup.
+type BackupRequest struct {
+	// Recipient is the public key of age for which the backup is encrypted.
+	Recipient string `json:"recipient"`
+}
+
+// FileKeyHeader has the key of the backup that is sent for a restore, in base64. It opens no other backup.
+const FileKeyHeader = "Muster-File-Key"

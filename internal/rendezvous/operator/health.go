@@ -1,0 +1,77 @@
+package operator
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"muster/internal/backup"
+	"muster/internal/rendezvous"
+)
+
+// healthPatience is how long Health waits for etcd and the API server. People ask when these are in trouble.
+const healthPatience = 5 * time.Second
+
+// Health returns what this machine sees.
+func (p *Plane) Health(ctx context.Context) rendezvous.Health {
+	h := rendezvous.Health{Node: p.Config.Node, InCluster: p.Cluster.Joined(), Now: p.Now()}
+	note := func(errs ...error) {
+		for _, err := range errs {
+			if err != nil {
+				h.Problems = append(h.Problems, err.Error())
+			}
+		}
+	}
+	mark, err := p.Mark()
+	note(err)
+	if mark.SHA256 != "" {
+		h.Restore = rendezvous.RestoreHealth{Began: mark.Began, Waits: p.Waits()}
+	}
+	if !h.InCluster {
+		return h
+	}
+	ctx, cancel := context.WithTimeout(ctx, healthPatience)
+	defer cancel()
+	var asking sync.WaitGroup
+	var ofEtcd, ofAPI, ofBackups, ofCertificates error
+	asking.Go(func() { h.Etcd, ofEtcd = p.Cluster.EtcdHealth(ctx) })
+	asking.Go(func() { h.Ready, ofAPI = p.ready(ctx, mark) })
+	h.Backups, ofBackups = p.backupHealth()
+	h.Certificate, ofCertificates = p.Cluster.FirstEnding()
+	asking.Wait()
+	note(ofEtcd, ofAPI, ofBackups, ofCertificates)
+	return h
+}
+
+// ready says which nodes are Ready. For a minute after a restore Kubernetes says what the backup says, also of machines
+// that are lost. So in a restored cluster a kubelet must have been heard of since.
+func (p *Plane) ready(ctx context.Context, mark backup.Mark) (map[string]bool, error) {
+	ready, err := p.Cluster.Ready(ctx)
+	if err != nil || mark.SHA256 == "" {
+		return ready, err
+	}
+	silent, err := p.Cluster.SilentSince(ctx, mark.Time())
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range silent {
+		if ready[name] {
+			ready[name] = false
+		}
+	}
+	return ready, nil
+}
+
+func (p *Plane) backupHealth() (h rendezvous.BackupHealth, err error) {
+	s, err := p.settings()
+	if err != nil {
+		return h, err
+	}
+	last, err := p.lastBackup()
+	if err != nil {
+		return h, err
+	}
+	notes, err := p.folder().Notes()
+	return rendezvous.BackupHealth{EveryHours: s.EveryHours, Last: last.Time, Copied: last.Path != "" && notes.Copied == last.Path,
+		Failure: notes.Failure}, err
+}

@@ -1,0 +1,126 @@
+package operator
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"muster/internal/backup"
+	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/durable"
+	"muster/internal/rendezvous/etcddata"
+	"muster/internal/rendezvous/kubernetes"
+	"muster/internal/secrets/credential"
+)
+
+// The backup of a restore stays on the disk until kubeadm has ended, so that the machine goes on after a power cut. It
+// is encrypted as it came. Its key is written first, so a machine that has the file has both.
+func (p *Plane) restoreFolder() string { return p.Config.DataDir + ".restore" }
+func (p *Plane) restoreFile() string   { return filepath.Join(p.restoreFolder(), "backup.age") }
+func (p *Plane) restoreKey() string    { return filepath.Join(p.restoreFolder(), "key") }
+
+// Waits reports whether a machine with a Mark still needs its backup.
+func (p *Plane) Waits() bool {
+	_, err := os.Stat(p.restoreFile())
+	return err != nil && !p.Cluster.Joined()
+}
+
+// Restore takes the backup that this machine's document waits for. If the machine has it already, nothing changes.
+func (p *Plane) Restore(key credential.Secret, r io.Reader) error {
+	return p.alone(func() error {
+		mark, err := p.Mark()
+		switch {
+		case err != nil:
+			return err
+		case mark.SHA256 == "" || p.Cluster.Joined():
+			return rendezvous.Errorf(rendezvous.CodeForbidden, "%s waits for no backup: only a blank machine with a document of "+
+				"gen restore does", p.Config.Node)
+		case !p.Waits():
+			return nil
+		}
+		return durable.Write(p.restoreFile(), func(file *os.File) error {
+			sum := sha256.New()
+			_, err := backup.Read(io.TeeReader(io.LimitReader(r, mark.Size), io.MultiWriter(file, sum)), backup.OfFileKey(key), p.trust(),
+				io.Discard)
+			if errors.As(err, new(*os.PathError)) {
+				return err
+			}
+			if err != nil || hex.EncodeToString(sum.Sum(nil)) != mark.SHA256 {
+				return rendezvous.Errorf(rendezvous.CodeInvalid, "this is not the whole backup that %s waits for", p.Config.Node)
+			}
+			p.Log.Info("backup sent by the operator", "sha256", mark.SHA256)
+			return durable.Replace(p.restoreKey(), key.Reveal())
+		})
+	})
+}
+
+func (p *Plane) trust() backup.Trust { return backup.Trust{Cluster: p.Config.Cluster, CA: p.CA} }
+
+// open reads the backup that the machine got, and writes the file of encryption at rest to its place. That file may be
+// newer than the one in the document.
+func (p *Plane) open(snapshot io.Writer) (backup.Contents, error) {
+	key, err := os.ReadFile(p.restoreKey())
+	if err != nil {
+		return backup.Contents{}, err
+	}
+	file, err := os.Open(p.restoreFile())
+	if err != nil {
+		return backup.Contents{}, err
+	}
+	defer file.Close()
+	c, err := backup.Read(file, backup.OfFileKey(credential.NewSecret(key)), p.trust(), snapshot)
+	if err != nil {
+		return c, fmt.Errorf("%s: %w", file.Name(), err)
+	}
+	if c.Encryption.Path == "" {
+		return c, nil
+	}
+	if have, _ := os.ReadFile(c.Encryption.Path); bytes.Equal(have, c.EncryptionFile.Reveal()) {
+		return c, nil // with the owner and the mode of the spec
+	}
+	return c, durable.Replace(c.Encryption.Path, c.EncryptionFile.Reveal())
+}
+
+// BeforeInit puts the backup where kubeadm init finds it: the shared certificates, and etcd's data.
+func (p *Plane) BeforeInit(mark backup.Mark, etcdFolder string) error {
+	var c backup.Contents
+	if err := etcddata.Restore(etcdFolder, p.Config.Node, mark.PeerURL, mark.Time(), func(w io.Writer) (err error) {
+		c, err = p.open(w)
+		return err
+	}); err != nil {
+		return err
+	}
+	for _, name := range kubernetes.Shared {
+		data := c.PKI[name].Reveal()
+		if len(data) == 0 {
+			return fmt.Errorf("the backup has no %s", name)
+		}
+		if err := durable.Replace(filepath.Join(p.Config.PKI, name), data); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// BeforeJoin makes sure that the cluster whose certificates the machine got is that of the backup. A blank control plane
+// with an ordinary document may have made an empty one.
+func (p *Plane) BeforeJoin() error {
+	c, err := p.open(io.Discard)
+	if err != nil {
+		return err
+	}
+	got, err := os.ReadFile(filepath.Join(p.Config.PKI, "sa.pub")) // the spec may bring the same CA to both clusters
+	if err == nil && !bytes.Equal(got, c.PKI["sa.pub"].Reveal()) {
+		err = errors.New("the cluster that runs is not that of the backup: switch all control planes off, and boot them blank " +
+			"with the documents of gen restore")
+	}
+	return err
+}
+
+// Forget removes the backup and its key, when kubeadm has ended.
+func (p *Plane) Forget() error { return os.RemoveAll(p.restoreFolder()) }

@@ -1,0 +1,77 @@
+package rendezvous_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+	"muster/test/clustertest"
+)
+
+func TestWithoutLost(t *testing.T) {
+	type m = rendezvous.Membership
+	old, blank := m{Holds: true, UID: "old", InCluster: true}, m{}
+	marked, restored := m{Restored: 5}, m{Holds: true, UID: "new", Restored: 5}
+	later := m{Holds: true, UID: "new", InCluster: true} // it joined the restored cluster with an ordinary document
+	for what, c := range map[string]struct {
+		self    m
+		answers []m
+		want    string
+	}{
+		"no restore":                                    {blank, []m{old, later, blank}, "abc"},
+		"a blank machine of the restore":                {marked, []m{old, marked, blank}, "bc"},
+		"a member of the restored store":                {restored, []m{old, later}, "b"},
+		"a machine that is reinstalled later":           {blank, []m{old, restored, later}, "bc"},
+		"the second restore":                            {m{Restored: 6}, []m{old, restored, later}, ""},
+		"a restored machine that has lost its store":    {m{Restored: 5, InCluster: true}, []m{later, later}, "ab"},
+		"a stray document of a restore changes nothing": {old, []m{old, marked}, "ab"},
+	} {
+		answers := map[string]m{}
+		for i, a := range c.answers {
+			answers[string(rune('a'+i))] = a
+		}
+		rendezvous.WithoutLost(c.self, answers)
+		if got := strings.Join(slices.Sorted(maps.Keys(answers)), ""); got != c.want {
+			t.Errorf("%s: %q count, want %q", what, got, c.want)
+		}
+	}
+}
+
+// The documents of machines that had joined stay worth nothing after a restore.
+func TestRestoreClosesEnrolments(t *testing.T) {
+	ctx, failure := t.Context(), errors.New("no answer")
+	s := &rendezvous.Service{Store: rendezvous.NewMemoryStore(), Cluster: clustertest.Certain(clustertest.New("")),
+		Log: slog.New(slog.DiscardHandler), ControlPlanes: func() rendezvous.ControlPlanes { return []string{"cp1", "cp2"} },
+		RestoredNodes: func(context.Context, string) (map[string]rendezvous.Role, error) {
+			return map[string]rendezvous.Role{"cp1": credential.ControlPlane, "cp2": credential.ControlPlane,
+				"gone": credential.ControlPlane,
+				"w1":   credential.Worker}, failure
+		}}
+	id, run := rendezvous.Identity{Role: credential.ControlPlane, Name: "cp1"}, strings.Repeat("a", 32)
+	err := errors.Join(s.Form(ctx, "u", "cp1"), s.Progress(ctx, rendezvous.Identity{Role: credential.Worker, Name: "w1"},
+		rendezvous.Report{Step: "somebody with its document"}))
+	lease, refused := s.AcquireInit(ctx, id, rendezvous.Ask{Machine: run, Run: run, Attempt: 1})
+	if err != nil || refused != nil {
+		t.Fatal(err, refused)
+	}
+	held := rendezvous.Held{Run: run, Epoch: lease.Epoch}
+	if _, err := s.CommitInit(ctx, id, held); rendezvous.CodeOf(err) != rendezvous.CodeUnavailable {
+		t.Errorf("a commit without the nodes: %v", err)
+	}
+	failure = nil
+	_, err = s.CommitInit(ctx, id, held)
+	report, unread := s.Status(ctx)
+	var states []string
+	for _, n := range report.Nodes {
+		states = append(states, n.Name+" "+n.State())
+	}
+	if err != nil || unread != nil || strings.Join(states, ", ") != "cp1 joined, gone joined, w1 joined" {
+		t.Errorf("%v, %v, %v", states, err, unread)
+	}
+}

@@ -1,0 +1,125 @@
+package server
+
+import (
+	"context"
+	"encoding/base64"
+	"io"
+	"net/http"
+	"time"
+
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+	"muster/internal/version"
+)
+
+// Plane is what a control plane does without the store. Package operator has the real one.
+type Plane interface {
+	// Access gives a person the rights of an administrator, or ends them.
+	Access(ctx context.Context, asked rendezvous.AccessRequest) (rendezvous.Access, error)
+	// Backup writes a new backup.
+	Backup(ctx context.Context, asked rendezvous.BackupRequest, w io.Writer) error
+	// Restore takes the backup that this machine waits for, and its key. It reads no more than that backup has.
+	Restore(key credential.Secret, r io.Reader) error
+	// Health returns what this machine sees by itself.
+	Health(ctx context.Context) rendezvous.Health
+}
+
+// streamSilence is how long a backup may make no progress on its way. The whole one may take as long as it needs.
+const streamSilence = time.Minute
+
+func onlyOperator(id rendezvous.Identity) error {
+	if id.Role != credential.Operator {
+		return rendezvous.Errorf(rendezvous.CodeForbidden, "this call is for the operator")
+	}
+	return nil
+}
+
+func (s *Server) access(r request) (any, error) {
+	if err := onlyOperator(r.id); err != nil {
+		return nil, err
+	}
+	body, err := decode[rendezvous.AccessRequest](r)
+	if err != nil {
+		return nil, err
+	}
+	return s.Plane.Access(r.Context(), body)
+}
+
+// streaming is endpoint for the operator's calls whose body or answer is a backup. h answers by itself, unless it fails.
+func (s *Server) streaming(h func(*stream, request) error) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		id, err := s.identify(r)
+		if err == nil {
+			err = onlyOperator(id)
+		}
+		both := &stream{w: w, r: r}
+		if err == nil {
+			err = h(both, request{r, id})
+		}
+		switch {
+		case err != nil && both.sending:
+			s.Log.Warn("a call broke off", "call", r.URL.Path, "error", err)
+			panic(http.ErrAbortHandler) // cuts the connection, so that the client cannot take this for the end
+		case err != nil:
+			s.fail(w, r, err)
+		case both.sending:
+			s.answers.count(http.StatusOK)
+		default:
+			s.send(w, r, http.StatusOK, nil)
+		}
+	})
+}
+
+func (s *Server) backup(to *stream, r request) error {
+	r.Body = http.MaxBytesReader(to.w, r.Body, rendezvous.MaxBody)
+	body, err := decode[rendezvous.BackupRequest](r)
+	if err != nil {
+		return err
+	}
+	return s.Plane.Backup(r.Context(), body, to)
+}
+
+func (s *Server) restore(from *stream, r request) error {
+	key, err := base64.StdEncoding.DecodeString(r.Header.Get(rendezvous.FileKeyHeader))
+	if err != nil || len(key) == 0 {
+		return rendezvous.Errorf(rendezvous.CodeInvalid, "%s: the key of the backup is expected, in base64", rendezvous.FileKeyHeader)
+	}
+	return s.Plane.Restore(credential.NewSecret(key), from)
+}
+
+// stream reads a request's body and writes its answer, with deadlines that move with the data.
+type stream struct {
+	w       http.ResponseWriter
+	r       *http.Request
+	sending bool
+}
+
+func (s *stream) Read(p []byte) (int, error) {
+	connection, deadline := http.NewResponseController(s.w), time.Now().Add(streamSilence)
+	if err := connection.SetReadDeadline(deadline); err != nil {
+		return 0, err
+	}
+	// The answer comes after the last byte, and after the disk has taken all of them.
+	if err := connection.SetWriteDeadline(deadline.Add(writeTimeout)); err != nil {
+		return 0, err
+	}
+	return s.r.Body.Read(p)
+}
+
+func (s *stream) Write(p []byte) (int, error) {
+	if !s.sending {
+		s.sending = true
+		s.w.Header().Set("Cache-Control", "no-store")
+		s.w.Header().Set(rendezvous.ReleaseHeader, version.Current().Version)
+		s.w.Header().Set("Content-Type", "application/octet-stream")
+	}
+	connection := http.NewResponseController(s.w)
+	if err := connection.SetWriteDeadline(time.Now().Add(streamSilence)); err != nil {
+		return 0, err
+	}
+	n, err := s.w.Write(p)
+	if err == nil {
+		err = connection.Flush() // so that the client can tell an answer that broke off from none
+	}
+	return n, err
+}
