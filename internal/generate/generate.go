@@ -138,7 +138,7 @@ func read(path string, options Options, beside bool, problems *problem.List) (*g
 		g.measureAhead()
 	}
 	g.Cluster.Validate(facts, problems)
-	g.Input = plan.Input{Cluster: g.Cluster, Profiles: loaded, ReadFile: g.readFile}
+	g.Input = plan.Input{Cluster: g.Cluster, Profiles: loaded, ReadFile: g.readFile, Restore: options.Restore}
 	return g, nil
 }
 

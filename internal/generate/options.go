@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"muster/internal/backup"
 	"muster/internal/secrets"
 )
 
@@ -25,6 +26,8 @@ type Options struct {
 	// Now is the time. Without it there are no notices about versions that are no longer supported. Documents do not
 	// depend on it.
 	Now time.Time
+	// Restore is set for the documents of gen restore, with which control planes wait for a backup.
+	Restore *backup.Mark
 	// Progress may be nil. Several goroutines call it with the number of documents that are done, and of all.
 	Progress func(done, all int)
 }

@@ -45,7 +45,7 @@ func (m *machine) planKubeadm() {
 		documents := []object{m.initConfiguration(), m.clusterConfiguration(), m.kubeletConfiguration()}
 		if !m.withoutProxyProgram() {
 			documents = append(documents, m.proxyConfiguration())
-		} else if !m.version.SkipsPhasesInConfig() {
+		} else if !m.version.SkipsPhasesInConfig() && m.Restore == nil { // planRestore skips more
 			m.conf.setList("INIT_FLAGS", []string{"--skip-phases=" + proxyPhase})
 		}
 		m.addDocument(InitFile, documents...)
@@ -65,7 +65,7 @@ func (m *machine) addDocument(path string, objects ...object) {
 	for _, o := range objects {
 		kind := o["kind"].(string)
 		patched, own := m.patched(o)
-		patched = m.withMounts(m.withPatchFolder(patched, kind), kind)
+		patched = m.withRestore(m.withMounts(m.withPatchFolder(patched, kind), kind), kind)
 		if kind != "KubeletConfiguration" { // planKubeletConfig has all of that
 			m.noteDocument(readerOf(kind), path, patched, own)
 		}

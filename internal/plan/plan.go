@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"muster/internal/backup"
 	"muster/internal/kube"
 	"muster/internal/layout"
 	"muster/internal/node"
@@ -33,6 +34,8 @@ type Input struct {
 	ReadFile func(name string) ([]byte, error)
 	// Rendezvous has what machines need to join.
 	Rendezvous Rendezvous
+	// Restore is set if the control planes are to wait for a backup, and bring its cluster back.
+	Restore *backup.Mark
 	// Only is the index of the one target to plan. nil means all.
 	Only *int
 }
@@ -175,6 +178,8 @@ func (m *machine) build() node.Config {
 	m.planShutdown()
 	m.planRenewal()
 	m.planRendezvous()
+	m.planBackups()
+	m.planRestore()
 	m.planCNI()
 	m.planAddons()
 	m.planImages()
@@ -202,7 +207,8 @@ func (m *machine) addFile(f node.File) {
 // on the machine, with two exceptions: muster's own settings, which people have to compare, and rules of sudo, which
 // always have such a mode.
 func Secret(path string, mode fs.FileMode) bool {
-	return mode&0o004 == 0 && path != ConfFile && path != InitFile && path != joinFile && !strings.HasPrefix(path, sudoersFolder)
+	own := []string{ConfFile, InitFile, joinFile, backup.SettingsPath}
+	return mode&0o004 == 0 && !slices.Contains(own, path) && !strings.HasPrefix(path, sudoersFolder)
 }
 
 // refuseTaken reports whether a path has a file already, which is a problem. If muster or the profile writes a file

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strconv"
 
+	"muster/internal/backup"
 	"muster/internal/decode"
 	"muster/internal/node"
 	"muster/internal/rendezvous"
@@ -46,6 +47,9 @@ const CAFile = rendezvousFolder + "/ca.crt"
 func FromSecrets(path string, line []byte) bool {
 	if path == ConfFile {
 		return bytes.HasPrefix(line, []byte(notBefore+"="))
+	}
+	if path == backup.SettingsPath {
+		return bytes.Contains(line, []byte(`"recipient":`))
 	}
 	return slices.Contains([]string{CAFile, certificateFile, keyFile, grantFile}, path)
 }

@@ -63,6 +63,7 @@ const excludingLabel = "node.kubernetes.io/exclude-from-external-load-balancers"
 func (m *machine) conditions() map[string]bool {
 	manager, installs := m.profile.Packages.Manager.V, !m.Packages.Preinstalled.V
 	plane, acts := m.IsControlPlane(), !m.Cluster.Spec.Kubernetes.DryRun.V
+	founds := acts && plane && m.Restore == nil // a backup has the pod network and the add-ons, as they were last
 	selinux := or(m.System.SELinux, m.profile.Defaults.SELinux).V
 	_, keepsAway := m.Labels.Get(excludingLabel)
 	conditions := map[string]bool{
@@ -89,9 +90,9 @@ func (m *machine) conditions() map[string]bool {
 		"bootstrap/dry-run":        !acts && m.isFirst(),
 		"bootstrap/token-cleanup":  acts && plane,
 		"bootstrap/load-balancers": acts && plane && m.Taints.Set && len(m.Taints.Items) == 0 && !keepsAway,
-		"bootstrap/cni":            acts && plane && !m.Cluster.Spec.CNI.None.Known() && len(m.Cluster.Spec.CNI.Releases()) == 0,
-		"bootstrap/network-charts": acts && plane && len(m.Cluster.Spec.CNI.Releases()) > 0,
-		"bootstrap/addons":         acts && plane && len(m.Cluster.Spec.Manifests.Items)+len(m.Cluster.Spec.Charts.Items) > 0,
+		"bootstrap/cni":            founds && !m.Cluster.Spec.CNI.None.Known() && len(m.Cluster.Spec.CNI.Releases()) == 0,
+		"bootstrap/network-charts": founds && len(m.Cluster.Spec.CNI.Releases()) > 0,
+		"bootstrap/addons":         founds && len(m.Cluster.Spec.Manifests.Items)+len(m.Cluster.Spec.Charts.Items) > 0,
 		"bootstrap/kubeconfig":     acts && plane,
 		"verify/nodes":             acts && plane,
 		"verify/kubelet":           acts && !plane,

@@ -21,6 +21,8 @@ const (
 	DefaultTokenTTL        = "15m"
 	DefaultRendezvousPort  = 7443
 	DefaultRaftPort        = 7444
+	DefaultBackupHours     = 12
+	DefaultBackupsKept     = 5
 	DefaultFlannelVersion  = "v0.28.4"
 	DefaultFlannelBackend  = "vxlan"
 )
@@ -38,6 +40,8 @@ func (c *Cluster) Default(facts Facts) {
 	set(&s.Rendezvous.Delivery, "spec.rendezvous.delivery", "embed")
 	set(&s.Rendezvous.Port, "spec.rendezvous.port", DefaultRendezvousPort)
 	set(&s.Rendezvous.RaftPort, "spec.rendezvous.raftPort", DefaultRaftPort)
+	set(&s.Backup.EveryHours, "spec.backup.everyHours", DefaultBackupHours)
+	set(&s.Backup.Keep, "spec.backup.keep", DefaultBackupsKept)
 	set(&s.Platform, "spec.platform", "none")
 	set(&s.Architecture, "spec.architecture", "amd64")
 	set(&s.System.Swap, "spec.system.swap", "disabled")

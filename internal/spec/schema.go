@@ -89,6 +89,8 @@ type Spec struct {
 	Helm Helm `yaml:"helm" example:"{url: \"https://mirror.example.com/helm-v4.3.1-linux-amd64.tar.gz\", sha256: 0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b}"`
 	// PXE makes gen write the files with which machines boot over the network.
 	PXE PXE `yaml:"pxe" example:"{baseURL: http://192.0.2.1:8080}"`
+	// Backup configures the backups that each control plane writes by itself, encrypted, into /var/lib/muster/backups.
+	Backup Backup `yaml:"backup" example:"{command: \"rclone copy {} s3:backups\"}"`
 	// Check tests the finished cluster, and says where gen need not check the spec.
 	Check Check `yaml:"check" example:"{nginx: {image: nginx:1.28-alpine}}"`
 	// ControlPlane has the settings for all control planes. They win over the settings of the cluster.
@@ -365,6 +367,18 @@ type Rendezvous struct {
 	Port Value[int] `yaml:"port" min:"1" max:"65535" outside:"there is no port %d" usual:"7443" example:"7443"`
 	// RaftPort is the port on which the control planes replicate the data of the rendezvous.
 	RaftPort Value[int] `yaml:"raftPort" min:"1" max:"65535" outside:"there is no port %d" usual:"7444" example:"7444"`
+}
+
+// Backup configures the backups that each control plane writes by itself.
+type Backup struct {
+	At
+	// Command copies a backup off the machine. bash runs it as root, with the backup's path in place of {}. If it fails, it
+	// is tried again every hour. Without it the backups are lost with the machines.
+	Command Value[string] `yaml:"command" example:"\"rclone copy {} s3:backups\"" text:"lines"`
+	// EveryHours is the time between two backups of one control plane.
+	EveryHours Value[int] `yaml:"everyHours" min:"1" max:"8760" outside:"there cannot be %d hours between two backups" usual:"12" example:"12"`
+	// Keep is the number of backups that stay on each control plane. With 0 it writes none by itself.
+	Keep Value[int] `yaml:"keep" min:"0" max:"1000" outside:"a machine cannot keep %d backups" usual:"5" example:"5"`
 }
 
 // CNI chooses the pod network. By default it is flannel.

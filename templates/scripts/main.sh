@@ -70,7 +70,7 @@ report() {
   say "  what to do: $ADVICE"
   say "  tried again in $delay s; the whole output: $log"
   status "$LABEL: failed: $TITLE. What to do: $ADVICE"
-  tell "$LABEL" "$TITLE: $(tail -n 1 "$log")" 9>&- &
+  tell "$LABEL" "$TITLE: $(tail -n 1 "$log"); what to do: $ADVICE" 9>&- &
 }
 
 # run_until_done: runs the step whose functions were defined last.

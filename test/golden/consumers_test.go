@@ -5,11 +5,14 @@ package golden_test
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
+	"muster/internal/backup"
 	"muster/internal/generate"
 	"muster/internal/plan"
+	"muster/internal/problem"
 	"muster/test/consumer"
 )
 
@@ -27,6 +30,26 @@ func TestConsumers(t *testing.T) {
 				t.Run("systemd", func(t *testing.T) { systemd(t, m, files) })
 				t.Run("shellcheck", func(t *testing.T) { scripts(t, m, files) })
 			})
+		}
+	}
+}
+
+// TestConsumersOfRestore: kubeadm accepts the documents of gen restore, with each version of its configuration.
+func TestConsumersOfRestore(t *testing.T) {
+	for _, name := range []string{"tutorial-centos7-docker", "kubeadm-v1beta3", "no-kube-proxy", "tutorial-flatcar-containerd"} {
+		options := generate.ForTests()
+		options.Restore = &backup.Mark{SHA256: "digest", Size: 1, Began: 1}
+		var problems problem.List
+		result, err := generate.FromFile(filepath.Join(name, "cluster.yaml"), options, &problems)
+		if err != nil || problems.Failed() {
+			t.Fatal(err, problems.Sorted())
+		}
+		files := filesOf(result, result.Machines[0])
+		kubeadm(t, result, files)
+		all := string(files["files"+plan.InitFile]) + string(files["files"+plan.ConfFile])
+		if !strings.Contains(all, "DirAvailable--var-lib-etcd") || !regexp.MustCompile(`- addon\n|--skip-phases=addon'`).MatchString(all) ||
+			!strings.Contains(string(files["files"+backup.MarkPath]), ":2380") {
+			t.Errorf("%s: kubeadm would not go on with restored data:\n%s", name, all)
 		}
 	}
 }

@@ -25,6 +25,7 @@ func TestWhoImportsWhat(t *testing.T) {
 		"github.com/coreos/butane/":         "muster/internal/render/ignition",
 		"github.com/coreos/ignition/":       "muster/internal/render/ignition",
 		"github.com/canonical/go-dqlite/":   "muster/internal/rendezvous/dqlite",
+		"go.etcd.io/bbolt":                  "muster/internal/rendezvous/etcddata",
 		"muster/internal/rendezvous/dqlite": "muster/cmd/rendezvous",
 	}
 	found := map[string]bool{}

@@ -66,6 +66,16 @@ const gzipHeader = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff"
 // Gzip returns contents compressed with gzip.
 func Gzip(contents []byte) []byte { return gzipParts([][]byte{contents}) }
 
+// TightGzip is like Gzip. It takes several times as long, and saves one byte in a hundred.
+func TightGzip(contents []byte) []byte {
+	compressed := bytes.NewBufferString(gzipHeader)
+	w, err := stdflate.NewWriter(compressed, stdflate.BestCompression)
+	neverFails(err)
+	_, err = w.Write(contents)
+	neverFails(errors.Join(err, w.Close()))
+	return append(compressed.Bytes(), gzipTrailer(contents)...)
+}
+
 // ownCodes is the size from which a part of a text gains from codes of its own, which take up to a hundred bytes.
 const ownCodes = 1 << 10
 

@@ -3,6 +3,7 @@ apiVersion: muster/v1
 kind: Cluster
 metadata: {name: hatches}
 spec:
+  backup: {command: "rclone copy {} s3:backups", everyHours: 6, keep: 8}
   profile: debian12-containerd
   kubernetes:
     version: v1.34.4
