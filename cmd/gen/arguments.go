@@ -45,7 +45,7 @@ func noArguments(c *cobra.Command, args []string) error {
 var otherCommands = map[string]string{
 	"generate": "gen", "render": "gen", "build": "gen", "create": "gen", "make": "gen", "template": "gen",
 	"validate": "check", "verify": "check", "lint": "check", "new": "init", "example": "init", "plan": "diff",
-	"images": "list", "packages": "list", "urls": "list", "man": "help",
+	"images": "list", "packages": "list", "urls": "list", "man": "help", "snapshot": "backup", "recover": "restore",
 }
 
 // What people expect of gen because another tool has a command for it.
@@ -54,11 +54,11 @@ const (
 		"its own document, which gen -spec cluster.yaml -out out/ renders"
 	byKubeadm = "gen changes no machine that runs. Upgrade Kubernetes with kubeadm, as docs/upgrade.md describes; " +
 		"for a newer gen see docs/install.md"
-	onControlPlane = "gen has no credentials for Kubernetes. A control plane has the file, and docs/operate.md says how to copy it"
-	bySpec         = "add the machine to the spec, run gen -spec cluster.yaml -out out/, and boot it with its document: it joins by itself"
-	byKubectl      = "docs/operate.md says how to take a machine out of the cluster with kubectl. gen revoke takes back the credential " +
+	byKubeconfig = "gen kubeconfig writes the configuration for kubectl"
+	bySpec       = "add the machine to the spec, run gen -spec cluster.yaml -out out/, and boot it with its document: it joins by itself"
+	byKubectl    = "docs/operate.md says how to take a machine out of the cluster with kubectl. gen revoke takes back the credential " +
 		"of its document"
-	byHand = "docs/operate.md has the commands for backups and certificates, and docs/repair.md those for restoring etcd"
+	byHand = "gen status shows when the certificates end, and docs/operate.md says how to renew them"
 	byPage = "gen status shows what a machine waits for, and docs/repair.md says what to do about it"
 )
 
@@ -67,10 +67,10 @@ var notOfGen = map[string]string{
 	"apply": atFirstBoot, "deploy": atFirstBoot, "install": atFirstBoot, "up": atFirstBoot, "run": atFirstBoot, "start": atFirstBoot,
 	"boot": atFirstBoot, "provision": atFirstBoot, "bootstrap": atFirstBoot, "sync": atFirstBoot,
 	"upgrade": byKubeadm, "update": byKubeadm,
-	"kubeconfig": onControlPlane, "kubectl": onControlPlane, "config": onControlPlane,
+	"kubectl": byKubeconfig, "config": byKubeconfig,
 	"join": bySpec, "add": bySpec, "scale": bySpec, "token": bySpec,
 	"remove": byKubectl, "delete": byKubectl, "destroy": byKubectl, "reset": byKubectl, "drain": byKubectl,
-	"backup": byHand, "snapshot": byHand, "restore": byHand, "certs": byHand, "certificates": byHand, "renew": byHand,
+	"certs": byHand, "certificates": byHand, "renew": byHand,
 	"logs": byPage, "debug": byPage, "repair": byPage, "ssh": byPage,
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/backup"
 	"muster/internal/diff"
 	"muster/internal/generate"
 	"muster/internal/layout"
@@ -57,7 +58,11 @@ type options struct {
 	profile                    string // to check instead of a spec
 	strict                     bool
 	specNamed                  bool // by the flag
+	via                        []string
+	timeout                    time.Duration
+	reportedOnce               bool // warnings about the spec are not printed again
 	stdout, stderr             io.Writer
+	mark                       *backup.Mark // for the documents of gen restore
 	release                    version.Release
 	now                        func() time.Time
 	// program returns the control planes' program for an architecture, which gen carries.
@@ -144,7 +149,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 	o.specFlags(root)
 	root.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
 	root.AddCommand(o.check(), o.profiles(), o.init(), o.diff(), o.explain(), o.list(), o.pin(), o.status(), o.reopen(), o.revoke(),
-		o.schema(), o.rendezvous(), o.version(), o.licenses())
+		o.kubeconfig(), o.backup(), o.restore(), o.schema(), o.rendezvous(), o.version(), o.licenses())
 	for _, c := range root.Commands() {
 		c.DisableFlagsInUseLine = true
 	}
@@ -217,7 +222,7 @@ func (o *options) generate(ctx context.Context) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
-	result, written, err := o.write(ctx)
+	result, written, err := o.write(ctx, nil, o.lookBack)
 	if errors.Is(err, context.Canceled) {
 		err = fmt.Errorf("interrupted, %s is as it was: %w", o.out, err)
 	}
@@ -296,8 +301,10 @@ func (o *options) finish() error {
 	return err
 }
 
-// write generates everything from the spec and writes it into the output folder.
-func (o *options) write(ctx context.Context) (*generate.Result, outdir.Result, error) {
+// write generates everything from the spec and writes it into the output folder. mark is for the documents of a restore.
+// look sees the documents before they are written.
+func (o *options) write(ctx context.Context, mark *backup.Mark,
+	look func(*generate.Result, *problem.List) error) (*generate.Result, outdir.Result, error) {
 	if o.out == "" {
 		return nil, outdir.Result{}, wrongUsage("-out names no folder")
 	}
@@ -306,10 +313,17 @@ func (o *options) write(ctx context.Context) (*generate.Result, outdir.Result, e
 	}
 	var bundle *secrets.Bundle
 	var fresh bool
-	result, err := o.read(ctx, func() (_ *secrets.Bundle, err error) {
+	marked := *o
+	marked.mark = mark
+	result, err := marked.read(ctx, func() (_ *secrets.Bundle, err error) {
 		bundle, fresh, err = o.secretsToKeep()
 		return bundle, err
-	}, o.program, o.lookBack)
+	}, o.program, func(result *generate.Result, problems *problem.List) error {
+		if result.SpecIn(o.out) {
+			return o.holdsSpec()
+		}
+		return look(result, problems)
+	})
 	if err == nil && fresh {
 		err = o.keep(bundle)
 	}
@@ -330,12 +344,13 @@ func (o *options) origin(r *generate.Result) *outdir.Origin {
 // lookBack compares the new documents with those in the output folder. If the new ones threaten the cluster of the
 // old ones, it warns. It is not an error, because the old ones may never have booted.
 func (o *options) lookBack(result *generate.Result, problems *problem.List) error {
-	if result.SpecIn(o.out) {
-		return o.holdsSpec()
-	}
 	manifest, err := o.sameCluster(result)
 	if err != nil {
 		return err
+	}
+	if markIn(o.out).SHA256 != "" {
+		problems.Warnf(problem.At{}, "run gen restore again, unless the cluster is back", "%s held the documents of a restore that is "+
+			"not finished: blank control planes with the new ones make an empty cluster", o.out)
 	}
 	if made := manifest.Origin; made != nil && o.release.OlderThan(made.Gen) {
 		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: "+
@@ -424,7 +439,7 @@ func (o *options) read(ctx context.Context, bundle func() (*secrets.Bundle, erro
 	return o.reported(func(problems *problem.List) (*generate.Result, error) {
 		defer bar.clear()
 		result, err := generate.FromFile(o.spec, generate.Options{Context: ctx, Secrets: bundle, Program: program,
-			ProgramUnknown: o.incomplete(), Now: o.now(), Progress: bar.of("documents")}, problems)
+			ProgramUnknown: o.incomplete(), Restore: o.mark, Now: o.now(), Progress: bar.of("documents")}, problems)
 		if err == nil && !problems.Failed() && look != nil {
 			err = look(result, problems)
 		}
@@ -463,6 +478,9 @@ func (o *options) reported(read func(*problem.List) (*generate.Result, error)) (
 
 // print writes the problems: as text for people on stderr, as JSON for editors on stdout.
 func (o *options) print(problems *problem.List, sources map[string][]byte) error {
+	if o.reportedOnce && !problems.Failed() && !o.strict {
+		return nil
+	}
 	found := problems.Sorted()
 	if o.format == "json" {
 		return problem.JSON(o.stdout, found)

@@ -1,81 +1,19 @@
 package main
 
 import (
-	"bytes"
 	"context"
-	"crypto/x509"
-	"encoding/pem"
-	"errors"
 	"fmt"
-	"io"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/generate"
 	"muster/internal/layout"
 	"muster/internal/problem"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/client"
-	"muster/internal/secrets"
-	"muster/internal/secrets/credential"
 	"muster/internal/spec"
 )
-
-// Only the commands below talk to a running cluster: to its rendezvous, as the operator.
-
-func (o *options) status() *cobra.Command {
-	c := &cobra.Command{
-		Use:   "status -spec cluster.yaml",
-		Short: "Ask the cluster's rendezvous how far each machine of the spec has come",
-		Long: `status asks the rendezvous on the control planes how far each machine has come: its step, since when, and what failed
-last. It also lists machines of the spec that have not called yet. It needs the secrets bundle that the documents
-were made with.
-
-Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane answered, or anything else.`,
-		Args: noArguments,
-		RunE: func(c *cobra.Command, _ []string) error { return o.showStatus(c.Context()) },
-	}
-	o.specFlags(c)
-	c.Flags().Lookup("format").Usage = "how the status is written: text or json"
-	return c
-}
-
-func (o *options) showStatus(ctx context.Context) error {
-	api, cluster, err := o.aside().operator()
-	if err != nil {
-		return err
-	}
-	defer api.Close()
-	report, err := api.Status(ctx)
-	if err != nil {
-		return err
-	}
-	report.Nodes = append(report.Nodes, unheard(cluster, report.Nodes)...)
-	if o.format == "json" {
-		return o.encode(report)
-	}
-	var table bytes.Buffer
-	if err := report.WriteTable(&table); err != nil {
-		return err
-	}
-	_, err = io.WriteString(o.stdout, o.fitting(table.String()))
-	return err
-}
-
-// unheard returns the nodes of the spec that the rendezvous does not know.
-func unheard(cluster *spec.Cluster, known []rendezvous.Node) []rendezvous.Node {
-	var out []rendezvous.Node
-	for _, n := range cluster.Spec.Nodes.Items {
-		if !slices.ContainsFunc(known, func(k rendezvous.Node) bool { return k.Name == n.Name.V }) {
-			out = append(out, rendezvous.Node{Name: n.Name.V, Role: credential.Role(n.Role.V), Step: "not heard of yet"})
-		}
-	}
-	return out
-}
 
 func (o *options) reopen() *cobra.Command {
 	force := false
@@ -96,7 +34,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 			return o.operate(c.Context(), args, "reopened", node, (*client.Client).ReopenPool)
 		},
 	}
-	o.specFlags(c)
+	o.clusterFlags(c)
 	c.Flags().BoolVar(&force, "force", false, "take a node out of the cluster although it is Ready")
 	return c
 }
@@ -118,7 +56,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 			return o.operate(c.Context(), args, revoked, (*client.Client).RevokeNode, (*client.Client).RevokePool)
 		},
 	}
-	o.specFlags(c)
+	o.clusterFlags(c)
 	return c
 }
 
@@ -133,11 +71,12 @@ func (o *options) operate(ctx context.Context, args []string, did string, node, 
 	if len(args) != 1 {
 		return wrongUsage("name one node or pool, not %d", len(args))
 	}
-	api, cluster, err := o.operator()
+	r, err := o.connect()
 	if err != nil {
 		return err
 	}
-	defer api.Close()
+	defer r.close()
+	api, cluster := r.any, r.Cluster
 	report, err := api.Status(ctx)
 	if err != nil {
 		return err
@@ -219,48 +158,4 @@ func subjectOf(argument string, cluster *spec.Cluster, report rendezvous.StatusR
 	return subject{}, fmt.Errorf("neither the spec nor the rendezvous knows a node or pool %s%s (one that left the spec before "+
 		"a machine came with its document: write %s or %s)",
 		argument, meant, layout.Machine(false, argument), layout.Machine(true, argument))
-}
-
-// operator returns a client of the cluster's rendezvous with the operator's credential, and the spec.
-func (o *options) operator() (*client.Client, *spec.Cluster, error) {
-	result, err := o.reported(func(problems *problem.List) (*generate.Result, error) { return generate.Read(o.spec, problems) })
-	if err != nil {
-		return nil, nil, err
-	}
-	bundle, err := secrets.Load(o.secretsFile())
-	if err != nil {
-		return nil, nil, fmt.Errorf("the secrets bundle that the cluster was made with is needed: %w", err)
-	}
-	cluster := result.Cluster
-	authority, err := bundle.Authority(cluster.Metadata.Name.V)
-	if err != nil {
-		return nil, nil, err
-	}
-	names := map[string]bool{}
-	cfg := client.Config{Cluster: cluster.Metadata.Name.V, Accept: func(name string) error {
-		if !names[name] {
-			return fmt.Errorf("the control plane %s, which answers, is not in the spec", name)
-		}
-		return nil
-	}}
-	for _, n := range cluster.ControlPlanes() {
-		names[n.Name.V] = true
-		cfg.Servers = append(cfg.Servers, net.JoinHostPort(n.Address.V.String(), strconv.Itoa(cluster.Spec.Rendezvous.Port.V)))
-	}
-	block, _ := pem.Decode(authority.Certificate())
-	if block == nil {
-		return nil, nil, errors.New("the rendezvous CA is not PEM")
-	}
-	if cfg.CA, err = x509.ParseCertificate(block.Bytes); err != nil {
-		return nil, nil, err
-	}
-	pair, err := authority.Operator()
-	if err != nil {
-		return nil, nil, err
-	}
-	if cfg.Certificate, err = pair.TLS(); err != nil {
-		return nil, nil, err
-	}
-	api, err := client.New(cfg)
-	return api, cluster, err
 }

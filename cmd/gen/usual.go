@@ -84,6 +84,9 @@ func (o *options) command(words ...string) string {
 	if o.secrets != "" {
 		words = append(words, "-secrets", o.secrets)
 	}
+	if len(o.via) > 0 {
+		words = append(words, "-via", strings.Join(o.via, ","))
+	}
 	line := self()
 	for _, w := range words {
 		line += " " + terminal.Word(w)
@@ -118,10 +121,12 @@ func (o *options) whatNext(r *generate.Result) {
 	}
 	fmt.Fprintf(o.stderr, "gen: next, %s. ", o.howToBoot(r))
 	if behindQEMU(r) {
-		fmt.Fprintln(o.stderr, "Its console shows how far it is.")
+		fmt.Fprintf(o.stderr, "If QEMU forwards the ports 6443 and 7443, this shows how far it is:\n  %s\n",
+			o.command("status", "-wait", "-via", "127.0.0.1"))
 		return
 	}
-	fmt.Fprintf(o.stderr, "From a computer that reaches the control planes, this shows how far they are:\n  %s\n", o.command("status"))
+	fmt.Fprintf(o.stderr, "From a computer that reaches the control planes, this shows how far they are:\n  %s\n", o.command("status",
+		"-wait"))
 }
 
 // losesFirewall reports whether a machine switches its firewall off although the spec does not say so.
@@ -136,18 +141,22 @@ func (o *options) howToBoot(r *generate.Result) string {
 			filepath.Join(o.out, layout.PXE))
 	}
 	first := r.Machines[0]
+	if len(r.Machines) == 1 {
+		return fmt.Sprintf("boot the machine with its document: %s gets %s", first.Config.Name, o.documentOf(first))
+	}
+	return fmt.Sprintf("boot each machine with its own document, in any order: %s gets %s", first.Config.Name, o.documentOf(first))
+}
+
+// documentOf names the file that a machine boots with, and how it gets it.
+func (o *options) documentOf(m plan.Machine) string {
 	document, how := layout.Seed, "as a disk or CD of its own"
 	switch {
-	case first.Profile.Format.V == render.Ignition:
+	case m.Profile.Format.V == render.Ignition:
 		document, how = render.IgnitionConfig, "as its Ignition config"
-	case first.Config.Pool, first.Config.UserDataLimit > 0 && first.Target.Platform.V != "proxmox": // whose limit is that of a snippet
+	case m.Config.Pool, m.Config.UserDataLimit > 0 && m.Target.Platform.V != "proxmox": // whose limit is that of a snippet
 		document, how = render.UserData, "as its user data"
 	}
-	document = filepath.Join(o.out, first.Folder(), document)
-	if len(r.Machines) == 1 {
-		return fmt.Sprintf("boot the machine with its document: %s gets %s %s", first.Config.Name, document, how)
-	}
-	return fmt.Sprintf("boot each machine with its own document, in any order: %s gets %s %s", first.Config.Name, document, how)
+	return filepath.Join(o.out, m.Folder(), document) + " " + how
 }
 
 // behindQEMU reports whether the only machine has the address that QEMU's user network gives. Nothing reaches that from outside.

@@ -2,6 +2,7 @@
 package terminal
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -9,6 +10,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"golang.org/x/term"
 )
 
 // The escapes of colours. Reset ends each of them.
@@ -31,6 +34,18 @@ func Is(w io.Writer) bool {
 	}
 	info, err := f.Stat()
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
+}
+
+// Size returns the function that measures w in columns and lines, or nil if w is no terminal that can be drawn on.
+func Size(w io.Writer) func() (columns, lines int) {
+	f, ok := w.(*os.File)
+	if !ok || !term.IsTerminal(int(f.Fd())) || os.Getenv("TERM") == "dumb" {
+		return nil
+	}
+	return func() (int, int) {
+		columns, lines, _ := term.GetSize(int(f.Fd())) // a serial console tells none
+		return cmp.Or(max(columns, 0), 80), cmp.Or(max(lines, 0), 24)
+	}
 }
 
 // Colors reports whether to write to w in colours: to a terminal, unless its user wants none.

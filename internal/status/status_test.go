@@ -1,0 +1,141 @@
+package status
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+)
+
+var (
+	now   = time.Date(2027, 1, 2, 3, 4, 5, 0, time.UTC)
+	names = []string{"cp1", "cp2", "w1"}
+)
+
+func blank() View {
+	return View{StatusReport: rendezvous.StatusReport{Cluster: "k8s", Now: now, Nodes: []rendezvous.Node{
+		{Name: "cp1", Role: credential.ControlPlane, Step: Unheard}, {Name: "cp2", Role: credential.ControlPlane, Step: Unheard},
+		{Name: "w1", Role: credential.Worker, Step: Unheard},
+	}}, ControlPlanes: []rendezvous.Health{{Node: "cp1"}}, Silent: map[string]string{"cp2": "no answer"}}
+}
+
+func unchanged(text string) string { return text }
+
+func TestLogHasALineForEachChange(t *testing.T) {
+	var log strings.Builder
+	w, v := &Watch{Out: &log, Fit: unchanged}, blank()
+	fails := func(try int) func() {
+		return func() { v.Nodes[2].Error = fmt.Sprintf("joining: \x1b[2Jtimeout %d; what to do: see journalctl", try) }
+	}
+	var news []bool
+	for _, change := range []func(){
+		func() {},
+		func() { v.Now = now.Add(time.Minute) },
+		func() {
+			v.Silent, v.Store.UID, v.Init.Holder, v.Init.Epoch = nil, "u", "cp1", 1
+			v.Nodes[0].Step, v.Nodes[0].Since = "kubeadm init", now
+		},
+		func() {
+			v.Init.Committed, v.Nodes[2].Step = &rendezvous.Commit{Node: "cp1"}, "joining"
+			v.Nodes[0].Close(now)
+			v.ControlPlanes[0].Ready = map[string]bool{"cp1": true, "cp2": true} // cp2 is left of the time before a restore
+		},
+		fails(1), fails(2),
+	} {
+		change()
+		news = append(news, w.Show(now, v, v.Machines(names)))
+	}
+	const want = `03:04:05 cluster k8s: the control planes are still forming their store
+03:04:05 cp1: not heard of yet; waits for cp2
+03:04:05 cp2: not heard of yet
+03:04:05 w1: not heard of yet; waits for cp2
+03:04:05 cluster k8s: kubeadm init is running on cp1 (epoch 1)
+03:04:05 cp1: kubeadm init (for 1m)
+03:04:05 cp2: not heard of yet; waits for cp1, which runs kubeadm init
+03:04:05 w1: not heard of yet; waits for cp1, which runs kubeadm init
+03:04:05 cluster k8s: made by cp1
+03:04:05 cp1: Ready
+03:04:05 cp2: not heard of yet
+03:04:05 w1: joining
+03:04:05 w1: joining; last error: joining: �[2Jtimeout 1; what to do: see journalctl
+03:04:05 w1: joining; last error: joining: �[2Jtimeout 2; what to do: see journalctl
+`
+	if diff := cmp.Diff(want, log.String()); diff != "" {
+		t.Error(diff)
+	}
+	if diff := cmp.Diff([]bool{true, false, true, true, true, false}, news); diff != "" {
+		t.Errorf("time that passes and an error that repeats are no news:\n%s", diff)
+	}
+}
+
+func TestTerminalIsRedrawn(t *testing.T) {
+	var screen strings.Builder
+	w, v := &Watch{Out: &screen, Fit: unchanged, Size: func() (int, int) { return 70, 24 }}, blank()
+	v.Nodes[2].Error = strings.Repeat("long ", 10) + "error; what to do: wait"
+	const table = `cluster k8s: 0 of 3 Ready; the control planes are still forming their store
+NAME  ROLE           READY  STEP              SINCE  WAITS FOR
+cp1   control-plane  no     not heard of yet         cp2
+cp2   control-plane  no     not heard of yet
+w1    worker         no     not heard of yet         cp2
+w1: last error: long long long long long long long long long long error; what to do: wait
+`
+	w.Show(now, v, v.Machines(names))
+	w.Show(now, v, v.Machines(names))
+	if diff := cmp.Diff(table+"\x1b[8A\r\x1b[J"+table, screen.String()); diff != "" { // two of its lines take two rows
+		t.Error(diff)
+	}
+	many := crowd(500)
+	screen.Reset()
+	w.Show(now, v, many)
+	if text := screen.String(); w.drawn >= 24 || !strings.Contains(text, "w499") || !strings.Contains(text, "and 499 more") {
+		t.Errorf("%d lines:\n%s", w.drawn, text)
+	}
+}
+
+// crowd returns machines of which only the last is not Ready.
+func crowd(n int) (all []Machine) {
+	for i := range n {
+		all = append(all, Machine{Name: fmt.Sprint("w", i), Ready: i < n-1})
+	}
+	return all
+}
+
+func TestHealth(t *testing.T) {
+	v := blank()
+	v.Init.Committed = &rendezvous.Commit{}
+	ends := func(days int) rendezvous.CertificateHealth {
+		return rendezvous.CertificateHealth{File: "apiserver.crt", Ends: now.AddDate(0, 0, days)}
+	}
+	v.ControlPlanes = []rendezvous.Health{
+		{Node: "a", Backups: rendezvous.BackupHealth{EveryHours: 12, Last: now.Add(-3 * time.Hour), Copied: true}, Certificate: ends(300),
+			Etcd: rendezvous.EtcdHealth{Version: "3.6.5", Size: 5 << 20, Quota: 2 << 30, Leader: true}},
+		{Node: "b", Backups: rendezvous.BackupHealth{EveryHours: 12, Last: now.Add(-72 * time.Hour)}, Certificate: ends(3),
+			Etcd: rendezvous.EtcdHealth{Version: "3.5.16", Size: 2 << 30, Alarms: []string{"NOSPACE", "NOSPACE"}}},
+		{Node: "c", Backups: rendezvous.BackupHealth{EveryHours: 12, Failure: "no space"}, Certificate: ends(-1),
+			Problems: []string{"no etcd"}},
+	}
+	for i := range v.ControlPlanes {
+		v.ControlPlanes[i].InCluster, v.ControlPlanes[i].Now = true, now
+	}
+	const want = `CONTROL PLANE  LAST BACKUP                   CERTIFICATES END     ETCD
+a              3h0m ago, copied              2027-10-29, in 300d  5.0 MiB of 2.0 GiB, no alarm
+b              3d ago, only on this machine  2027-01-05, in 3d    2.0 GiB, alarm NOSPACE
+c              none yet                      2027-01-01, ended    no answer
+b: a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there
+b: the cluster stops when apiserver.crt ends: see "Renewing certificates" in docs/operate.md
+b: etcd has no leader: switch a majority of the control planes on
+b: etcd refuses writes until its alarm is cleared: docs/repair.md has the steps
+c: no etcd
+c: the last run for backups failed: no space
+c: the cluster stops when apiserver.crt ends: see "Renewing certificates" in docs/operate.md
+cp2: no answer
+`
+	if diff := cmp.Diff(want, v.Health()); diff != "" {
+		t.Error(diff)
+	}
+}
