@@ -157,13 +157,12 @@ var anyMinor = regexp.MustCompile(`v1\.[0-9]+`)
 
 var anyVersion = regexp.MustCompile(`version: v\S+`)
 
-// The README's commands: gen init, QEMU with the machine's medium, and kubectl over SSH. The disk is not Debian's own
+// The README's commands: gen init, QEMU with the machine's medium, gen status, gen kubeconfig and kubectl. The disk is not Debian's own
 // image, and has an older Kubernetes already, because an emulated processor takes too long to install it. V_FirstScreen
 // installs it.
 func TestK_FirstScreen(t *testing.T) {
 	home := t.TempDir()
 	spec := initSingle(t, home)
-	key := filepath.Join(home, ".ssh/id_ed25519")
 	version, err := exec.Command(build+"/bin/kubeadm", "version", "-o", "short").Output()
 	must(t, err)
 	text := anyVersion.ReplaceAllString(spec, "version: "+strings.TrimSpace(string(version)))
@@ -178,11 +177,15 @@ func TestK_FirstScreen(t *testing.T) {
 	qemu := exec.Command("qemu-system-x86_64", append(strings.Fields(command)[1:], v.emulated()...)...)
 	qemu.Dir = c.dir
 	v.start(qemu)
-	v.done()
-
-	ssh := exec.Command("ssh", append([]string{"-F", "none", "-i", key, "-o", "BatchMode=yes", "-o", "StrictHostKeyChecking=no",
-		"-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR"}, append(readmeCommand(t, "ssh")[1:], "-o", "wide")...)...)
-	nodes, err := ssh.Output()
+	for _, begins := range []string{"bin/gen status -wait", "bin/gen kubeconfig -via"} {
+		args := readmeCommand(t, begins)[1:]
+		if args[0] == "status" {
+			args = append(args, "-timeout", slow.String())
+		}
+		t.Logf("%s", c.operator(0, args...))
+	}
+	kubectl := strings.Join(readmeCommand(t, "kubectl --kubeconfig")[1:], " ")
+	nodes, err := exec.Command(c.system.kubectl, strings.Fields(strings.Replace(kubectl, "~", c.dir, 1)+" -o wide")...).Output()
 	must(t, err)
 	t.Logf("%s", nodes)
 	node := strings.Fields(strings.Split(string(nodes), "\n")[1])
@@ -202,7 +205,8 @@ func readmeCommand(t testing.TB, begins string) []string {
 	text := strings.ReplaceAll(string(readme), "\\\n", " ")
 	for line := range strings.Lines(text) {
 		if strings.HasPrefix(line, begins+" ") {
-			return strings.Fields(line)
+			command, _, _ := strings.Cut(line, " # ")
+			return strings.Fields(command)
 		}
 	}
 	t.Fatalf("the README has no command %s", begins)
