@@ -118,14 +118,15 @@ func (p *Profile) Pinned() []string {
 	}
 	general, _ := p.Binaries.Get(everyVersion)
 	for _, version := range releases() {
-		if len(general.Items) > 0 && p.fits(version) && !slices.Contains(all, version.String()) && hasDigests(general.Items, version) {
+		if len(general.Items) > 0 && p.Fits(version) && !slices.Contains(all, version.String()) && hasDigests(general.Items, version) {
 			all = append(all, version.String())
 		}
 	}
 	return all
 }
 
-func (p *Profile) fits(version kube.Version) bool {
+// Fits reports whether a version of Kubernetes is in the range of the profile.
+func (p *Profile) Fits(version kube.Version) bool {
 	return version.Fits(kube.MinorOf(p.Kubernetes.Min.V), kube.MinorOf(p.Kubernetes.Max.V))
 }
 
@@ -154,7 +155,7 @@ func WithoutDigests(there []string) []string {
 		data, _ := Builtin.ReadFile(name + ".yaml") // it is there
 		p := Read(data, name+".yaml", &problem.List{})
 		for _, v := range newest {
-			if p.Binaries.Set && p.fits(v) && !slices.Contains(p.Pinned(), v.String()) {
+			if p.Binaries.Set && p.Fits(v) && !slices.Contains(p.Pinned(), v.String()) {
 				lines = append(lines, fmt.Sprintf("%s has no digests of %s: make digests adds them, if a later release lists them already",
 					name, v))
 			}

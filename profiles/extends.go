@@ -8,7 +8,6 @@ import (
 
 	"muster/internal/decode"
 	"muster/internal/problem"
-	"muster/internal/spec"
 )
 
 // MergeKey makes files add up by path.
@@ -76,7 +75,7 @@ func Resolve(data []byte, file string, problems *problem.List) *Text {
 		}
 		layers = append(layers, next)
 		t.Files[next.Name] = next.Text
-		t.builtin[next.Name] = !spec.ProfileIsPath(h.Extends.V)
+		t.builtin[next.Name] = !IsPath(h.Extends.V)
 	}
 	if found && len(layers) == 1 {
 		return t
@@ -103,11 +102,11 @@ func base(extends text, file string, above []decode.File, problems *problem.List
 	}
 	name := extends.V
 	next, data, err := Find(name)
-	if spec.ProfileIsPath(name) {
-		next = spec.Beside(file, name)
+	if IsPath(name) {
+		next = Beside(file, name)
 		data, err = os.ReadFile(next)
 	}
-	advice, path := spec.LooksLikePath(name)
+	advice, path := LooksLikePath(name)
 	same := slices.IndexFunc(above, func(f decode.File) bool { return f.Name == next })
 	switch {
 	case err == nil && same < 0:
@@ -116,12 +115,12 @@ func base(extends text, file string, above []decode.File, problems *problem.List
 		return decode.File{Name: "built-in " + next, Text: data}, true
 	case err == nil:
 		return refuse("extend another profile, or write the keys out", "%s extends this file in turn", name)
-	case spec.ProfileIsPath(name):
+	case IsPath(name):
 		return refuse("name a built-in profile, or a file by its path from this one", "the profile cannot be read: %v", err)
 	case path:
 		return refuse(advice, "a profile's path starts with ./, ../ or /")
 	default:
-		return refuse(spec.OtherProfile(name, AllNames()), "there is no profile %q", name)
+		return refuse(Instead(name, AllNames()), "there is no profile %q", name)
 	}
 }
 

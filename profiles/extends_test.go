@@ -9,7 +9,6 @@ import (
 
 	"muster/internal/decode"
 	"muster/internal/problem"
-	"muster/internal/spec"
 )
 
 // resolved reads mine.yaml among some files, and returns its text with the problems, one a line.
@@ -134,7 +133,7 @@ func TestExtendsReportsAtTheLine(t *testing.T) {
 		"no name": {"extends: [a]\n", "", "mine.yaml:1:10: extends: a string is expected here, not a list; write for example extends: " +
 			"debian12-containerd"},
 		"an unknown key, and an unknown profile": {"extends: suse\nmodulse: []\n", "",
-			`mine.yaml:1:10: extends: there is no profile "suse"; ` + spec.OtherProfile("suse", AllNames()) +
+			`mine.yaml:1:10: extends: there is no profile "suse"; ` + Instead("suse", AllNames()) +
 				"\nmine.yaml:2:1: modulse: unknown key; did you mean modules?"},
 		"a mistake in the other file": {"extends: ./other.yaml\n", head + "runtime: dokcer\n",
 			`other.yaml:3:10: runtime: "dokcer" is not known here; did you mean docker? It may be containerd, docker, crio`},

@@ -366,6 +366,22 @@ func (p *Profile) Newest() (newest kube.Version) {
 	return newest
 }
 
+// InstallsKubernetes reports whether the profile has packages or binaries of Kubernetes.
+func (p *Profile) InstallsKubernetes() bool {
+	return len(p.Packages.Kubernetes.Items)+len(p.Binaries.Entries) > 0
+}
+
+// OldKernel reports whether the system has Red Hat's Linux 3.10, by a setting that only this kernel has.
+func (p *Profile) OldKernel() bool {
+	_, has := p.Sysctl.Get("fs.may_detach_mounts")
+	return has
+}
+
+// NetworkManager reports whether cloud-init configures NetworkManager. That program writes resolv.conf itself.
+func (p *Profile) NetworkManager() bool {
+	return p.NetworkRenderer.V == "sysconfig" || p.NetworkRenderer.V == "network-manager"
+}
+
 // Brings returns the names of everything that the profile brings to a machine.
 func (p *Profile) Brings() []string {
 	names := slices.Concat(decode.Strings(p.Packages.OnImage), decode.Strings(p.Packages.Base), decode.Strings(p.Packages.Runtime),

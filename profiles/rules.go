@@ -220,7 +220,7 @@ func ruleConfigVersion(p *Profile, problems *problem.List) {
 func ruleInstallsKubernetes(p *Profile, problems *problem.List) {
 	names, binaries := p.Packages.Kubernetes, p.Binaries
 	unread := names.Known() && !names.Set || binaries.Known() && !binaries.Set
-	if p.Extends.Known() || unread || len(names.Items)+len(binaries.Entries) > 0 {
+	if p.Extends.Known() || unread || p.InstallsKubernetes() {
 		return
 	}
 	at := problem.At{Path: "packages.kubernetes", Line: p.Line, Column: p.Column}

@@ -95,7 +95,7 @@ func startingProfile() string { return profileLine.FindStringSubmatch(startingSp
 // withProfile sets the built-in profile of a starting spec, the newest version of Kubernetes that fits it, and the name
 // of its network card.
 func withProfile(text, name string) (string, error) {
-	if spec.ProfileIsPath(name) {
+	if profiles.IsPath(name) {
 		return "", wrongUsage("%s is a file: name the built-in profile that it extends, and then write profile: %[1]s into the spec", name)
 	}
 	p, _, err := builtinProfile(name)
@@ -138,7 +138,7 @@ func (o *options) askForProfile(in *bufio.Scanner) string {
 		if _, _, err := profiles.Find(name); name == "" || err == nil {
 			return name
 		}
-		fmt.Fprintf(o.stderr, "There is no profile %q; %s\n", name, spec.OtherProfile(name, profiles.AllNames()))
+		fmt.Fprintf(o.stderr, "There is no profile %q; %s\n", name, profiles.Instead(name, profiles.AllNames()))
 	}
 }
 

@@ -12,7 +12,6 @@ import (
 
 	"muster/internal/kube"
 	"muster/internal/problem"
-	"muster/internal/spec"
 	"muster/profiles"
 )
 
@@ -68,9 +67,9 @@ func (o *options) listProfiles() error {
 func builtinProfile(name string) (*profiles.Profile, []byte, error) {
 	file, data, err := profiles.Find(name)
 	if errors.Is(err, fs.ErrNotExist) {
-		advice, path := spec.LooksLikePath(name)
+		advice, path := profiles.LooksLikePath(name)
 		if !path {
-			advice = spec.OtherProfile(name, profiles.AllNames())
+			advice = profiles.Instead(name, profiles.AllNames())
 		}
 		return nil, nil, wrongUsage("there is no profile %q; %s", name, advice)
 	}
@@ -107,7 +106,7 @@ func (o *options) ownProfile(file string) (*profiles.Profile, []byte, error) {
 // showProfile prints a profile's file as it is, or with a version in place of its placeholders.
 func (o *options) showProfile(name, text string) error {
 	read := builtinProfile
-	if spec.ProfileIsPath(name) {
+	if profiles.IsPath(name) {
 		read = o.ownProfile
 	}
 	p, data, err := read(name)

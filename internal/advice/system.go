@@ -46,12 +46,10 @@ func networkUnits(m plan.Machine) []string {
 	otherNetwork := func(p spec.Value[string]) bool {
 		return strings.HasPrefix(p.V, "ifupdown") || strings.HasPrefix(p.V, "network-manager")
 	}
-	_, oldKernel := m.Profile.Sysctl.Get("fs.may_detach_mounts")
-	renderer := m.Profile.NetworkRenderer.V
 	switch {
-	case oldKernel: // CentOS 7 has network.service as well, and guides switch NetworkManager off
+	case m.Profile.OldKernel(): // CentOS 7 has network.service as well, and guides switch NetworkManager off
 		return nil
-	case renderer == "sysconfig" || renderer == "network-manager":
+	case m.Profile.NetworkManager():
 		return []string{"NetworkManager.service"}
 	case slices.ContainsFunc(m.Target.Files.Items, func(f spec.File) bool { return asksOwnServer(f.Path.V) }) ||
 		slices.ContainsFunc(m.Target.Commands.Before.Items, func(c spec.Value[string]) bool { return asksOwnServer(c.V) }):

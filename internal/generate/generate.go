@@ -18,7 +18,6 @@ import (
 
 	"muster/internal/advice"
 	"muster/internal/decode"
-	"muster/internal/kube"
 	"muster/internal/node"
 	"muster/internal/outdir"
 	"muster/internal/plan"
@@ -186,7 +185,7 @@ func (g *generator) profiles() map[string]*profiles.Profile {
 // profile reads one profile. It leaves an unknown built-in name to the validator, which proposes the right one.
 func (g *generator) profile(name spec.Value[string]) *profiles.Profile {
 	file, data, err := profiles.Find(name.V)
-	if spec.ProfileIsPath(name.V) {
+	if profiles.IsPath(name.V) {
 		file = spec.Beside(g.path, name.V)
 		data, err = os.ReadFile(file)
 	} else if errors.Is(err, fs.ErrNotExist) {
@@ -216,47 +215,9 @@ func (g *generator) readFile(name string) ([]byte, error) {
 func factsOf(loaded map[string]*profiles.Profile) spec.Facts {
 	facts := spec.Facts{Builtin: profiles.AllNames(), Profiles: map[string]spec.ProfileFacts{}}
 	for name, p := range loaded {
-		runtime := plan.RuntimeOf(p)
-		// Where cloud-init configures NetworkManager, that program itself writes resolv.conf.
-		networkManager := p.NetworkRenderer.V == "sysconfig" || p.NetworkRenderer.V == "network-manager"
-		_, oldKernel := p.Sysctl.Get("fs.may_detach_mounts") // a setting that only Linux 3.10 has
-		f := spec.ProfileFacts{
-			OldKernel: oldKernel,
-			SELinux:   p.Defaults.SELinux.V, Format: p.Format.V, KeepsRoutes: p.Format.V == "ignition" ||
-				p.NetworkRenderer.V == "netplan", LacksResolved: networkManager, Runtime: runtime.Name, Socket: runtime.Socket,
-			LacksKubernetes: len(p.Packages.Kubernetes.Items)+len(p.Binaries.Entries) == 0,
-			PackageManager:  p.Packages.Manager.V,
-			FirewallManager: p.Firewall.Manager.V,
-			LacksModules:    decode.Strings(p.LacksModules), LacksPackages: map[string]string{},
-			ScriptsDir: p.Paths.Scripts.V, ReadOnly: decode.Strings(p.Paths.ReadOnly), Groups: decode.Strings(p.Groups),
-			DefaultVersion: p.Kubernetes.Default.V, NewestVersion: p.Newest().String(),
-			MinMinor: kube.MinorOf(p.Kubernetes.Min.V), MaxMinor: kube.MinorOf(p.Kubernetes.Max.V),
-			PinnedVersions: p.Pinned(), Programs: programsOf(p), Keepalived: map[string]spec.Extension{},
-		}
-		for _, source := range p.Keepalived.Sources.Entries {
-			extension := p.Extension(source.Key)
-			f.Keepalived[source.Key] = spec.Extension{URL: extension.URL, Digest: extension.Digest}
-		}
-		for _, lack := range p.Packages.Lacks.Entries {
-			f.LacksPackages[lack.Key] = lack.Value.V
-		}
-		facts.Profiles[name] = f
+		facts.Profiles[name] = spec.FactsOf(p, plan.RuntimeOf(p).Socket)
 	}
 	return facts
-}
-
-// programsOf returns which programs machines with a profile fetch.
-func programsOf(p *profiles.Profile) func(kube.Version, string) (map[string]string, bool) {
-	return func(version kube.Version, architecture string) (map[string]string, bool) {
-		fetched, complete := p.Fetched(version, architecture)
-		digests := map[string]string{}
-		for _, program := range fetched {
-			if program.URL != "" {
-				digests[program.URL] = program.OrInRelease().Digest
-			}
-		}
-		return digests, complete
-	}
 }
 
 // SpecIn reports whether a file that was read is in a folder. Such a folder cannot have the documents.

@@ -55,7 +55,7 @@ const ownNetworkFile = "write the settings as network, or add commands: {before:
 // Rule: With cloud-init, no file has settings that the system reads only when it starts, unless a command applies
 // them. cloud-init writes files later, so nothing reads them at the first start (a warning).
 func ruleFileLate(v *validator, t Target) {
-	if v.facts.Profiles[t.Profile.V].Format != "cloud-init" {
+	if v.profile(t).Format.V != "cloud-init" {
 		return
 	}
 	for _, file := range t.Files.Items {

@@ -291,7 +291,7 @@ func ruleClusterDNS(v *validator, t Target) {
 func ruleResolvConf(v *validator, t Target) { // Source: getHostDNSConfig in pkg/kubelet/network/dns
 	setting := v.kubeletSetting(t, "resolvConf")
 	file, _ := setting.V.(string)
-	resolved := inTree(file, "/run/systemd/resolve") && !v.facts.Profiles[t.Profile.V].LacksResolved
+	resolved := inTree(file, "/run/systemd/resolve") && !v.profile(t).NetworkManager()
 	usual := file == "" || file == "/etc/resolv.conf" || resolved
 	if !usual && !v.hasFile(t, file) {
 		v.warnf(setting.At, "leave it out: kubeadm finds the right file", "no pod starts on %s, because it has no %s", t.Name.V, file)

@@ -83,9 +83,8 @@ func (v *validator) isSocketOf(t Target, socket string) bool {
 	plain := func(socket string) string {
 		return strings.TrimPrefix(strings.TrimPrefix(socket, "unix://"), "/var")
 	}
-	profile := v.facts.Profiles[t.Profile.V]
-	own := cmp.Or(t.Kubernetes.CRISocket.V, profile.Socket)
-	if !t.Kubernetes.CRISocket.Set && profile.Runtime == "docker" && v.versionKnown && v.version.HasDockershim() {
+	own := cmp.Or(t.Kubernetes.CRISocket.V, v.facts.Profiles[t.Profile.V].Socket)
+	if !t.Kubernetes.CRISocket.Set && v.profile(t).Runtime.Name.V == "docker" && v.versionKnown && v.version.HasDockershim() {
 		own = kube.DockershimSocket
 	}
 	return own == "" || plain(socket) == plain(own)

@@ -159,7 +159,7 @@ func ruleRegistryLogin(v *validator, t Target) {
 // Rule: The runtime has the mirrors and CAs of registries. Docker has mirrors of Docker Hub only, without a path, and always checks
 // Docker Hub's own certificate with the CAs of the system. CRI-O asks a mirror only below /v2/.
 func ruleMirrorOfRuntime(v *validator, t Target) {
-	runtime := v.facts.Profiles[t.Profile.V].Runtime
+	runtime := v.profile(t).Runtime.Name.V
 	for _, r := range t.Registries.Entries {
 		hub := RegistryName(r.Key) == DockerHub
 		for at, set := range map[At]bool{r.Value.CA.At: r.Value.CA.Set, r.Value.Insecure.At: r.Value.Insecure.V} {
@@ -198,7 +198,7 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 
 // Rule: With Docker a mirror has no login of its own. Docker gives it that of docker.io (a warning).
 func ruleMirrorLoginOfDocker(v *validator, t Target) {
-	if v.facts.Profiles[t.Profile.V].Runtime != "docker" {
+	if v.profile(t).Runtime.Name.V != "docker" {
 		return
 	}
 	mirrors := slices.Clone(t.Docker.RegistryMirrors.Items)

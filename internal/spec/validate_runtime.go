@@ -52,7 +52,7 @@ func ruleInsecureDockerHub(v *validator, t Target) {
 
 // Rule: images.preload is only for containerd and Docker. CRI-O has no program that loads an archive.
 func rulePreloadOfRuntime(v *validator, t Target) {
-	if preload := t.Images.Preload; len(preload.Items) > 0 && v.facts.Profiles[t.Profile.V].Runtime == "crio" {
+	if preload := t.Images.Preload; len(preload.Items) > 0 && v.profile(t).Runtime.Name.V == "crio" {
 		v.errorf(preload.At, "serve the images from a registry, which kubernetes.imageRepository or crio.registryMirrors names, "+
 			"or take a profile with containerd", "CRI-O of %s cannot load archives", t.Name.V)
 	}
@@ -109,17 +109,14 @@ var DockerKeys = map[string]string{
 
 // Rule: The block of a container runtime is only for profiles with that runtime.
 func ruleRuntimeOfProfile(v *validator, t Target) {
-	profile, known := v.facts.Profiles[t.Profile.V]
-	if !known {
-		return
-	}
+	runtime := v.profile(t).Runtime.Name
 	for _, block := range []struct {
 		runtime string
 		At
 	}{{"docker", t.Docker.At}, {"containerd", t.Containerd.At}, {"crio", t.CRIO.At}} {
-		if block.Known() && profile.Runtime != block.runtime {
-			v.errorf(block.At, "write "+profile.Runtime+", or take another profile", "the profile %s of %s uses %s", t.Profile.V,
-				t.Name.V, profile.Runtime)
+		if block.Known() && runtime.Set && runtime.V != block.runtime {
+			v.errorf(block.At, "write "+runtime.V+", or take another profile", "the profile %s of %s uses %s", t.Profile.V, t.Name.V,
+				runtime.V)
 		}
 	}
 }

@@ -18,66 +18,43 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/rogpeppe/go-internal/txtar"
+
 	"muster/internal/decode"
-	"muster/internal/kube"
 	"muster/internal/problem"
+	"muster/profiles"
 	"muster/test/cases"
 )
 
 var update = flag.Bool("update", false, "rewrite the files in testdata that tests compare with")
 
-// testFacts returns profiles of every kind: with packages and binaries, with Docker, containerd and CRI-O, with and
-// without a firewall.
+// testFacts returns the profiles of testdata/profiles.txt. They are no built-in ones, so that the cases stay as they are when those get
+// newer versions and digests.
 func testFacts() Facts {
-	groups := []string{"adm", "systemd-journal"}
-	return Facts{
-		Builtin: []string{"centos7-docker", "debian12-containerd", "flatcar-containerd"},
-		Profiles: map[string]ProfileFacts{
-			"centos7-docker": {OldKernel: true, LacksResolved: true, Format: "cloud-init", Runtime: "docker",
-				PackageManager:  "yum",
-				FirewallManager: "firewalld", Groups: groups,
-				ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.17.4", MinMinor: 15, MaxMinor: 23},
-			"debian12-containerd": {Format: "cloud-init", KeepsRoutes: true, Runtime: "containerd",
-				Socket:       "/run/containerd/containerd.sock",
-				LacksModules: []string{"vrf"}, LacksPackages: map[string]string{"netcat": "netcat-openbsd", "nvidia-driver": ""},
-				PackageManager: "apt", Groups: append([]string{"www-data", "nogroup"}, groups...),
-				ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.34.4", MinMinor: 24, MaxMinor: 35},
-			"./containerd2.yaml": {Format: "cloud-init", KeepsRoutes: true, Runtime: "containerd",
-
-				PackageManager: "apt", Groups: groups,
-				ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.34.4", MinMinor: 24, MaxMinor: 37},
-			"./new.yaml": {Format: "cloud-init", KeepsRoutes: true, Runtime: "containerd", PackageManager: "apt", Groups: groups,
-				ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.34.4", MinMinor: 24, MaxMinor: 38},
-			"./closed.yaml": {Format: "cloud-init", KeepsRoutes: true, Runtime: "containerd", PackageManager: "apt", Groups: groups,
-				ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.34.4", MinMinor: 24, MaxMinor: 37},
-			"./docker.yaml": {Format: "cloud-init", KeepsRoutes: true, Runtime: "docker", PackageManager: "apt", Groups: groups,
-				ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.34.4", MinMinor: 24, MaxMinor: 37},
-			"./cri-dockerd.yaml": {Format: "cloud-init", KeepsRoutes: true, Runtime: "docker",
-				PackageManager: "apt", Groups: groups,
-				ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.34.4", MinMinor: 24, MaxMinor: 37},
-			"./crio.yaml": {Format: "cloud-init", KeepsRoutes: true, Runtime: "crio", PackageManager: "apt", Groups: groups,
-				ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.34.4", MinMinor: 24, MaxMinor: 37},
-			"flatcar-containerd": {SELinux: "permissive", Format: "ignition", KeepsRoutes: true, Runtime: "containerd",
-				Groups:     groups,
-				ScriptsDir: "/srv/scripts", ReadOnly: []string{"/usr", "/bin"}, DefaultVersion: "v1.34.4", MinMinor: 24,
-				MaxMinor: 37, PinnedVersions: []string{"v1.33.9", "v1.34.2", "v1.34.4"},
-				Keepalived: map[string]Extension{"amd64": {URL: "https://example.com/keepalived.raw"}},
-				Programs: func(version kube.Version, architecture string) (map[string]string, bool) {
-					url := version.Fill("https://dl.k8s.io/v{version}/" + architecture + "/kubeadm")
-					return map[string]string{url: map[string]string{"v1.34.4": "known"}[version.String()]}, version.Minor > 30
-				}},
-			"./bare.yaml": {Format: "cloud-init", KeepsRoutes: true, Runtime: "containerd", PackageManager: "apt", Groups: groups,
-				ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.34.4", MinMinor: 24, MaxMinor: 37, LacksKubernetes: true},
-			"./supported.yaml": {Format: "cloud-init", KeepsRoutes: true, Runtime: "containerd", PackageManager: "apt", Groups: groups,
-				ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.34.4", NewestVersion: "v1.37.3", MinMinor: 24, MaxMinor: 37},
-		},
-		ReadFile: readTestFile,
-		Now:      time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC),
-	}
+	return Facts{Builtin: []string{"centos7-docker", "debian12-containerd", "flatcar-containerd"}, Profiles: testProfiles(),
+		ReadFile: readTestFile}
 }
+
+var testProfiles = sync.OnceValue(func() map[string]ProfileFacts {
+	archive, err := txtar.ParseFile("testdata/profiles.txt")
+	if err != nil {
+		panic(err)
+	}
+	all := map[string]ProfileFacts{}
+	for _, file := range archive.Files {
+		var p profiles.Profile
+		var problems problem.List
+		if decode.IntoPart(&p, file.Data, &problems); problems.Failed() {
+			panic(problems.Sorted()[0].String())
+		}
+		all[file.Name] = FactsOf(&p, p.Runtime.Socket.V)
+	}
+	return all
+})
 
 // readTestFile plays a folder with every file that a test names, except those called missing. A file has an object of
 // Kubernetes, unless its name says otherwise.
@@ -202,8 +179,12 @@ func check(text string) []problem.Problem {
 	problems := &problem.List{File: "c.yaml"}
 	var c Cluster
 	decode.Into(&c, []byte(text), problems)
-	c.Default(testFacts())
-	c.Validate(testFacts(), problems)
+	facts := testFacts()
+	if strings.Contains(text, "./supported.yaml") { // the other cases are about versions of any age
+		facts.Now = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
+	}
+	c.Default(facts)
+	c.Validate(facts, problems)
 	return problems.Sorted()
 }
 

@@ -115,20 +115,20 @@ func rulePasswordHash(v *validator, s Scope) {
 // list. cloud-init makes any other group, and Ignition does not. The group of a later user is refused, because it
 // would already exist when that user is made.
 func ruleGroupMade(v *validator, t Target) {
-	profile, there := v.facts.Profiles[t.Profile.V], map[string]bool{}
+	groups, there := decode.Strings(v.profile(t).Groups), map[string]bool{}
 	for i, user := range t.Users.Items {
 		for _, group := range user.Groups.Items {
 			later := slices.ContainsFunc(t.Users.Items[i+1:], func(u User) bool { return u.Name.V == group.V })
 			switch {
-			case !group.Set || there[group.V] || slices.Contains(profile.Groups, group.V):
+			case !group.Set || there[group.V] || slices.Contains(groups, group.V):
 			case group.V == user.Name.V:
 				v.errorf(group.At, "leave it out", "%s is in the group of the same name anyway", group.V)
 			case later:
 				v.errorf(group.At, "write the user "+group.V+" before "+user.Name.V,
 					"the group %s comes with the user of that name, who is made later", group.V)
-			case profile.Format == "ignition":
+			case v.profile(t).Format.V == "ignition":
 				v.programErrorf(group.At, fmt.Sprintf(`write one of %s, or commands: {before: ["groupadd --force %s; usermod --append `+
-					`--groups %s %s"]}`, strings.Join(profile.Groups, ", "), group.V, group.V, user.Name.V),
+					`--groups %s %s"]}`, strings.Join(groups, ", "), group.V, group.V, user.Name.V),
 					"%s has no group %s, and Ignition makes none", t.Profile.V, group.V)
 			}
 		}
@@ -232,7 +232,7 @@ func (v *validator) warnLine(f File, line int, instead, message string) {
 func ruleHashOfSystem(v *validator, t Target) {
 	for _, user := range t.Users.Items {
 		hash := user.PasswordHash.V.Reveal()
-		if v.facts.Profiles[t.Profile.V].OldKernel && (strings.HasPrefix(hash, "$y$") || strings.HasPrefix(hash, "$2")) {
+		if v.profile(t).OldKernel() && (strings.HasPrefix(hash, "$y$") || strings.HasPrefix(hash, "$2")) {
 			v.warnf(user.PasswordHash.At, "write the output of mkpasswd -m sha-512, in quotes",
 				"the system of %s cannot read this kind of hash", t.Name.V)
 		}
@@ -332,7 +332,7 @@ func ruleUserNew(v *validator, t Target) {
 		name := user.Name
 		if slices.Contains(systemUsers, name.V) {
 			v.programErrorf(name.At, "write another name", "%s is an account of the operating system", name.V)
-		} else if name.V != "root" && slices.Contains(v.facts.Profiles[t.Profile.V].Groups, name.V) {
+		} else if name.V != "root" && slices.Contains(decode.Strings(v.profile(t).Groups), name.V) {
 			v.programErrorf(name.At, "write another name", "%s is a group of the operating system of %s, and a new user needs a new "+
 				"group of the same name", name.V, t.Name.V)
 		}
@@ -354,7 +354,7 @@ func ruleSudoPassword(v *validator, t Target) {
 		}
 		for _, group := range user.Groups.Items {
 			if (group.V == "sudo" || group.V == "wheel") && !own && !user.Sudo.Known() &&
-				v.facts.Profiles[t.Profile.V].Format == "cloud-init" {
+				v.profile(t).Format.V == "cloud-init" {
 				v.warnf(group.At, "write sudo: ALL=(ALL) NOPASSWD:ALL at the user", asks, user.Name.V)
 			}
 		}

@@ -11,29 +11,22 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"muster/internal/decode"
-	"muster/internal/kube"
 	"muster/internal/problem"
 	"muster/internal/spec"
+	"muster/profiles"
 )
 
-// facts are profiles of every kind, as the rules see them.
-var facts = spec.Facts{
-	Builtin: []string{"centos7-docker", "debian12-containerd", "debian12-crio"},
-	Profiles: map[string]spec.ProfileFacts{
-		"centos7-docker": {Format: "cloud-init", Runtime: "docker", PackageManager: "yum", FirewallManager: "firewalld",
-			ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.17.4", MinMinor: 15, MaxMinor: 23},
-		"debian12-containerd": {Format: "cloud-init", KeepsRoutes: true, Runtime: "containerd", PackageManager: "apt",
-			FirewallManager: "firewalld",
-			ScriptsDir:      "/usr/local/lib/muster", DefaultVersion: "v1.34.4", MinMinor: 24, MaxMinor: 35, Programs: fetched},
-		"debian12-crio": {Format: "cloud-init", KeepsRoutes: true, Runtime: "crio", PackageManager: "apt",
-			ScriptsDir: "/usr/local/lib/muster", DefaultVersion: "v1.34.4", MinMinor: 30, MaxMinor: 37},
-	},
-}
-
-// fetched are the programs that the example of kubernetes.digests is about.
-func fetched(kube.Version, string) (digests map[string]string, complete bool) {
-	return map[string]string{"https://dl.k8s.io/release/v1.36.4/bin/linux/amd64/kubeadm": strings.Repeat("0", 64)}, true
-}
+// facts are built-in profiles with each container runtime.
+var facts = func() spec.Facts {
+	all := spec.Facts{Builtin: profiles.AllNames(), Profiles: map[string]spec.ProfileFacts{}}
+	for _, name := range []string{"centos7-docker", "debian12-containerd", "debian12-crio", "flatcar-containerd"} {
+		file, data, _ := profiles.Find(name) // a missing one makes the examples fail
+		p := profiles.Read(data, file, &problem.List{})
+		p.Firewall.Manager.Default("firewalld") // for the examples with firewall: ports
+		all.Profiles[name] = spec.FactsOf(p, "")
+	}
+	return all
+}()
 
 // base is what the examples are put into.
 const base = `
@@ -141,6 +134,9 @@ func (m *model) example(t *testing.T, f field, at place) example {
 		parsed["profile"], parsed["kubernetes"] = "centos7-docker", map[string]any{"version": "v1.17.4"}
 	case "crio":
 		parsed["profile"] = "debian12-crio"
+	}
+	if below == "kubernetes.digests" { // its example is a program that these machines fetch
+		parsed["profile"], parsed["kubernetes"] = "flatcar-containerd", map[string]any{"version": "v1.36.4"}
 	}
 	e.put(t, m, e.tree, m.blocks[0], strings.Split(key.full, "."), "")
 	return e

@@ -1,0 +1,152 @@
+package spec
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"muster/internal/kube"
+	"muster/profiles"
+)
+
+// The rules of this file are about the version of Kubernetes, and the programs that machines fetch for it.
+var (
+	versionTargetRules  = []func(*validator, Target){ruleVersionOfProfile, ruleProgramDigests}
+	versionClusterRules = []func(*validator){ruleVersion, ruleDigests, ruleVersionNew, ruleSupported}
+)
+
+// Rule: kubernetes.version is a version that this muster knows.
+func ruleVersion(v *validator) {
+	version := v.Spec.Kubernetes.Version
+	read, err := kube.Parse(version.V)
+	if err == nil || !version.Set {
+		return
+	}
+	what, instead, _ := strings.Cut(err.Error(), ": ")
+	if profile := v.facts.Profiles[v.foundingProfile()].Profile; profile != nil {
+		spelled, pinned := kube.Spelled(version.V), profile.Pinned()
+		meant, unspelled := kube.Parse(spelled)
+		switch {
+		case read != kube.Version{}: // the text is a version, but an unknown one
+			instead = writeVersion(profile)
+		case unspelled == nil && profile.Fits(meant) && (len(pinned) == 0 || slices.Contains(pinned, spelled)):
+			instead = "write " + spelled
+		default:
+			instead = "write it as vMAJOR.MINOR.PATCH, such as " + profile.Kubernetes.Default.V
+		}
+	}
+	v.errorf(version.At, instead, "%s", what)
+}
+
+// Rule: The Kubernetes version fits each machine's profile.
+func ruleVersionOfProfile(v *validator, t Target) {
+	profile := v.profile(t)
+	if profile == noProfile || !v.versionKnown || profile.Fits(v.version) {
+		return
+	}
+	at := v.Spec.Kubernetes.Version.At
+	if founding := v.facts.Profiles[v.foundingProfile()].Profile; founding != nil && founding.Fits(v.version) {
+		at = t.Profile.At // the version fits the cluster, so this profile is the mistake
+	}
+	instead := writeVersion(profile)
+	if !v.version.Known() {
+		instead += fmt.Sprintf("; to try this one, write a profile {extends: %s, name: mine, description: my own, "+
+			"kubernetes: {max: %q}}", t.Profile.V, v.version.MinorNumber())
+	}
+	v.errorf(at, instead, "the profile %s does not fit %s", t.Profile.V, v.version)
+}
+
+// writeVersion returns the advice to write a version that fits a profile.
+func writeVersion(p *profiles.Profile) string {
+	if pinned := newestPinned(p); pinned != "" {
+		return "write " + pinned + ", or take another profile"
+	}
+	return fmt.Sprintf("write a version from v%s to v%s, or take another profile", p.Kubernetes.Min.V, p.Kubernetes.Max.V)
+}
+
+// newestPinned lists the newest patch of each minor version whose digests are known. It returns "" for a profile with packages.
+func newestPinned(p *profiles.Profile) string {
+	newest := map[int]kube.Version{}
+	for _, text := range p.Pinned() {
+		if version, err := kube.Parse(text); err == nil && version.Compare(newest[version.Minor]) > 0 {
+			newest[version.Minor] = version
+		}
+	}
+	var all []string
+	for _, minor := range slices.Sorted(maps.Keys(newest)) {
+		all = append(all, newest[minor].String())
+	}
+	return strings.Join(all, " or ")
+}
+
+// Rule: muster knows the minor version of Kubernetes. A newer one gets what the newest known one gets (a warning).
+func ruleVersionNew(v *validator) {
+	if v.versionKnown && !v.version.Known() {
+		v.warnf(v.Spec.Kubernetes.Version.At, "use a newer gen, or read what changed in "+v.version.MinorNumber(),
+			"this gen does not know Kubernetes %s, and treats it like 1.%d", v.version.MinorNumber(), kube.NewestMinor)
+	}
+}
+
+// Rule: muster or kubernetes.digests has the digest of each program that a machine fetches.
+func ruleProgramDigests(v *validator, t Target) {
+	profile, at := v.profile(t), v.Spec.Kubernetes.Version.At
+	if !v.versionKnown || !profile.Fits(v.version) || t.Packages.Preinstalled.V || v.answered(at) {
+		return
+	}
+	programs, complete := profile.Fetched(v.version, t.Architecture.V)
+	var missing, ways []string
+	for _, program := range programs {
+		if _, given := v.Spec.Kubernetes.Digests.Get(program.URL); !given && program.URL != "" && program.OrInRelease().Digest == "" {
+			missing = append(missing, program.URL)
+		}
+	}
+	if complete && len(missing) == 0 {
+		return
+	}
+	if pinned := newestPinned(profile); pinned != "" {
+		ways = append(ways, "write "+pinned)
+	}
+	if complete {
+		slices.Sort(missing)
+		ways = append(ways, "add those of "+strings.Join(missing, " and ")+" to kubernetes.digests, as gen pin prints them")
+	}
+	v.errorf(at, strings.Join(ways, ", or "), "the profile %s has no digests of the programs of %s", t.Profile.V, v.version)
+}
+
+// Rule: kubernetes.digests has only programs that some machine fetches.
+func ruleDigests(v *validator) {
+	for _, e := range v.Spec.Kubernetes.Digests.Entries {
+		fetches := func(t Target) bool {
+			programs, _ := v.profile(t).Fetched(v.version, t.Architecture.V)
+			fetched := slices.ContainsFunc(programs, func(p profiles.Program) bool { return p.URL == e.Key })
+			return (fetched || v.fetchesKeepalived(t, e.Key)) && !t.Packages.Preinstalled.V
+		}
+		if v.versionKnown && !slices.ContainsFunc(v.targets, fetches) {
+			v.errorf(e.At, "leave it out, or correct the address", "no machine fetches this program for %s", v.version)
+		}
+	}
+}
+
+// Rule: The Kubernetes project still supports the version, if the profiles fit a version that it supports (a notice).
+func ruleSupported(v *validator) {
+	if v.facts.Now.IsZero() || !v.versionKnown || v.version.Supported(v.facts.Now) || v.problems.Failed() {
+		return
+	}
+	used := map[*profiles.Profile]bool{}
+	for _, t := range v.targets {
+		used[v.profile(t)] = true
+	}
+	var all []kube.Version
+	for profile := range used {
+		all = append(all, profile.Newest())
+	}
+	if len(all) == 0 {
+		return
+	}
+	if newest := slices.MinFunc(all, kube.Version.Compare); newest.Supported(v.facts.Now) {
+		v.noticef(v.Spec.Kubernetes.Version.At,
+			"write "+newest.String()+" for a new cluster; docs/upgrade.md says how to upgrade one that runs",
+			"Kubernetes %s has had no security fixes since %s", v.version.MinorNumber(), v.version.SupportEnds())
+	}
+}
