@@ -73,7 +73,7 @@ func linkName(t spec.Target) string {
 	if t.Node == nil || !t.Network.Known() {
 		return ""
 	}
-	return cmp.Or(t.Network.Interface.V, "lan0")
+	return t.Network.Card()
 }
 
 // placeLink gives the machine's own address to its interface: the bond or VLAN of that name, or else a card. Cards

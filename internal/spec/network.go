@@ -1,12 +1,16 @@
 package spec
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math/bits"
 	"net/netip"
 	"regexp"
 	"strconv"
 )
+
+// Card returns the name of the interface with the node's address. A card that is found by its mac alone gets the name lan0.
+func (n Network) Card() string { return cmp.Or(n.Interface.V, "lan0") }
 
 // maxNodePrefix is the longest prefix of a network that has an address of its own and one for broadcasts.
 const maxNodePrefix = 30

@@ -91,7 +91,7 @@ func ruleInterfaceInBond(v *validator, t Target) {
 // Rule: ethernets does not have the card of network.interface, whose settings are in network itself.
 func ruleCardTwice(v *validator, t Target) {
 	n := t.Network
-	own := cmp.Or(n.Interface.V, "lan0") // the name that package plan gives to a card that is found by its mac
+	own := n.Card()
 	for _, card := range n.Ethernets.Entries {
 		if card.Key == own && t.Node != nil {
 			v.errorf(card.At, "write its settings in network itself, and its hardware address as the node's mac",
@@ -190,7 +190,7 @@ func (v *validator) checkDefined(t Target, name Value[string]) {
 			instead += ", and " + fmt.Sprintf(bond, on[1])
 		}
 		v.errorf(name.At, instead, "%s has no VLAN %s", t.Name.V, name.V)
-	case t.Node.MAC.Set && name.V == cmp.Or(n.Interface.V, "lan0"): // the card of this address gets the name
+	case t.Node.MAC.Set && name.V == n.Card(): // the card of this address gets the name
 	case short != nil:
 		v.errorf(name.At, fmt.Sprintf(vlan, name.V, short[1], "ens33")+", with the name of its card", "%s has no VLAN %s", t.Name.V, name.V)
 	case virtualName.MatchString(name.V):
