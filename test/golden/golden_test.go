@@ -149,6 +149,8 @@ func TestWorkersOfLargeClustersAreSmall(t *testing.T) {
 
 // packed are the first bytes of documents that are compressed.
 var packed = []string{"\x1f\x8b", "MIME-Version: 1.0\nContent-Type: application/gzip\n",
+	"MIME-Version: 1.0\nContent-Type: multipart/mixed; boundary=\"muster\"\n\n" +
+		"--muster\nMIME-Version: 1.0\nContent-Type: application/gzip\n",
 	`{"ignition":{"config":{"replace":{"compression":"gzip"`}
 
 // logins finds the logins of registries: as containerd's configuration has them, and as HTTP and the login files of runtimes do.
