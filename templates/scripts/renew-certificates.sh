@@ -245,7 +245,7 @@ renew() {
     echo "this machine's API server does not answer: going on without a turn"
     alone=yes
   else
-    fail "the API server does not answer, and the clock is not synchronised. If $(day "$(date +%s)") is right, run: $0 now"
+    fail "the API server does not answer, and the clock is not synchronised. If $(day "$(date +%s)") is right, run: bash $0 now"
   fi
   trap clean_up EXIT
   if [[ $1 == now || $due ]]; then
