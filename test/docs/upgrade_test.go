@@ -6,12 +6,15 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
 
 // TestUpgradeWithApt runs the commands of docs/upgrade.md for Debian with the real apt and dpkg, in a root of their own. The packages are
 // empty, and have the names and versions of Kubernetes and CRI-O. sudo runs its arguments; other programs only note that they were called.
+// Muster's files are those of a golden case with a proxy, ignored checks and settings of the kubelet.
 func TestUpgradeWithApt(t *testing.T) {
 	text, err := os.ReadFile(filepath.Join(root, "docs/upgrade.md"))
 	if err != nil {
@@ -20,11 +23,16 @@ func TestUpgradeWithApt(t *testing.T) {
 	_, section, _ := strings.Cut(string(text), "\n## Debian and Ubuntu\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	blocks := strings.Split(section, "```\n")
-	if len(blocks) != 5 {
-		t.Fatalf("the section has %d blocks of commands, not 2", len(blocks)/2)
+	if len(blocks) != 7 {
+		t.Fatalf("the section has %d blocks of commands, not 3", len(blocks)/2)
 	}
 	folder := t.TempDir()
-	commands := strings.ReplaceAll(blocks[1]+blocks[3], "/etc/apt/", folder+"/etc/apt/")
+	machine, err := filepath.Abs(filepath.Join(root, "test/golden/escape-hatches/out/nodes/deb-worker/files"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	commands := strings.NewReplacer("/etc/apt/", folder+"/etc/apt/", "/etc/muster/", machine+"/etc/muster/").
+		Replace(blocks[1] + blocks[5] + blocks[3]) // CRI-O comes between kubeadm and the kubelet
 	out, err := exec.Command("bash", "-c", aptRoot+commands+aptResult, "bash", folder).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -34,15 +42,27 @@ func TestUpgradeWithApt(t *testing.T) {
 hold kubeadm 1.37.3-1.1
 hold kubectl 1.37.3-1.1
 hold kubelet 1.37.3-1.1
-kubeadm upgrade apply v1.37.3
-kubectl drain k8s-master --ignore-daemonsets --delete-emptydir-data
+kubeadm upgrade apply --yes v1.37.3 --ignore-preflight-errors=NumCPU --ignore-preflight-errors=Mem ` +
+		`--ignore-preflight-errors=Swap --patches=/etc/muster/patches
+with the proxy http://proxy.example.com:3128
+systemctl restart crio
 systemctl daemon-reload
 systemctl restart kubelet
-kubectl uncordon k8s-master
-systemctl restart crio
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s\nall output:\n%s", got, want, out)
+	}
+}
+
+// TestUpgradeIsTheSameEverywhere: the other systems call kubeadm with the lines that the tests run for Debian.
+func TestUpgradeIsTheSameEverywhere(t *testing.T) {
+	text, err := os.ReadFile(filepath.Join(root, "docs/upgrade.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	calls := regexp.MustCompile(`(?m)^flags=.*\n.*\n.*\n`).FindAllString(strings.ReplaceAll(string(text), `PATH=/opt/bin:\$PATH `, ""), -1)
+	if len(calls) != 3 || len(slices.Compact(slices.Clone(calls))) != 1 {
+		t.Errorf("the page calls kubeadm in these ways: %q", calls)
 	}
 }
 
@@ -79,9 +99,9 @@ Dpkg::Options { "--root=$1"; "--force-not-root"; };
 CONF
 export APT_CONFIG=$1/apt.conf
 sudo() { "$@"; }
-calls=$1/calls
-kubeadm() { echo "kubeadm $*" >>"$calls"; }
-kubectl() { echo "kubectl $*" >>"$calls"; }
+export calls=$1/calls
+kubeadm() { echo "kubeadm $*" && echo "with the proxy $(printenv HTTPS_PROXY)"; } >>"$calls"
+export -f kubeadm
 systemctl() { echo "systemctl $*" >>"$calls"; }
 apt-get update
 apt-get install -y 'kubeadm=1.36.1-*' 'kubelet=1.36.1-*' 'kubectl=1.36.1-*' 'cri-o=1.36.1-*'
