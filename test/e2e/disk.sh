@@ -7,6 +7,7 @@
 #   test/e2e/disk.sh build/e2e/root build/e2e/layer build/e2e/disk systemd-timesyncd
 #
 # The target folder gets disk.raw, a sparse ext4 without partitions, and the kernel and initrd that lie on it as well.
+# Most cases give these two to QEMU. grub.img is the core of the disk's GRUB, which QEMU can start in their place.
 set -euo pipefail
 
 usage='usage: disk.sh ROOT LAYER TARGET_FOLDER [PACKAGE...]'
@@ -51,9 +52,22 @@ install_packages() {
   mirror=$("${0%/*}"/../tools/debian-mirror.sh)
   echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror bookworm main" >"$tree/etc/apt/sources.list"
   "${apt[@]}" update
-  "${apt[@]}" --no-install-recommends -o DPkg::Options::=--force-unsafe-io install linux-image-cloud-amd64 initramfs-tools zstd "$@"
+  "${apt[@]}" --no-install-recommends -o DPkg::Options::=--force-unsafe-io install linux-image-cloud-amd64 initramfs-tools zstd \
+    grub-pc-bin grub2-common "$@"
   "${apt[@]}" clean
   rm -rf "$tree"/var/lib/apt/lists/*
+}
+
+# update-grub cannot run in here, because it looks for the device of the root. So the first grub.cfg is written by hand, with the
+# arguments that update-grub takes from /etc/default/grub on the machine.
+install_grub() {
+  local arguments='console=ttyS0 mitigations=off tsc=reliable'
+  mkdir -p "$tree/boot/grub"
+  cp -r "$tree/usr/lib/grub/i386-pc" "$tree/boot/grub/"
+  printf '%s\n' GRUB_TIMEOUT=0 GRUB_TERMINAL=console "GRUB_CMDLINE_LINUX=\"$arguments\"" GRUB_CMDLINE_LINUX_DEFAULT=consoleblank=0 \
+    >"$tree/etc/default/grub"
+  printf '%s\n' "linux /vmlinuz root=LABEL=root rw $arguments consoleblank=0" 'initrd /initrd.img' boot >"$tree/boot/grub/grub.cfg"
+  chroot "$tree" grub-mkimage --format=i386-pc --prefix='(hd0)/boot/grub' biosdisk ext2 >"$target.new/grub.img"
 }
 
 # By the machine's own containerd.
@@ -80,6 +94,7 @@ rm "$tree/etc/systemd/system/container-host.service" "$tree/etc/systemd/system/s
 mount_kernels
 {
   install_packages "${@:4}"
+  install_grub
   cp -a "$layer/." "$tree/"
   if [ -e "$tree/usr/bin/containerd" ]; then import_images; fi
 } >"$log" 2>&1

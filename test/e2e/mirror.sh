@@ -5,6 +5,8 @@
 #
 #   [SUITE=trixie] test/e2e/mirror.sh build/e2e/root build/e2e/layer build/e2e/bin/cni build/e2e/mirror [PACKAGE...]
 #
+# With OLDER=FOLDER, a layer with another version of Kubernetes, that version gets the repository kubernetes-older, with the same key.
+#
 # Debian's repository also gets the packages that the caller names, with those that they depend on and ROOT does not have.
 #
 # The target folder gets kubernetes and debian for a web server, each with Release.key and FINGERPRINT; and image, which is
@@ -26,25 +28,31 @@ mkdir -p "$target.new"/{kubernetes,debian,image/etc/apt/keyrings,scratch}
 target=$(realpath "$target.new")
 work=$target/scratch
 
-# package NAME VERSION DEPENDS: its files lie in work/NAME.
+# package REPOSITORY NAME VERSION DEPENDS: its files lie in work/NAME.
 package() {
-  mkdir -p "$work/$1/DEBIAN"
-  printf '%s\n' "Package: $1" "Version: $2" 'Architecture: amd64' 'Maintainer: Muster <muster@example.org>' \
-    "Description: $1, made for tests" ${3:+"Depends: $3"} >"$work/$1/DEBIAN/control"
-  dpkg-deb --root-owner-group -Zgzip -z1 --build "$work/$1" "$target/kubernetes/$1_$2_amd64.deb" >/dev/null
+  mkdir -p "$work/$2/DEBIAN" "$target/$1"
+  printf '%s\n' "Package: $2" "Version: $3" 'Architecture: amd64' 'Maintainer: Muster <muster@example.org>' \
+    "Description: $2, made for tests" ${4:+"Depends: $4"} >"$work/$2/DEBIAN/control"
+  dpkg-deb --root-owner-group -Zgzip -z1 --build "$work/$2" "$target/$1/$2_$3_amd64.deb" >/dev/null
 }
 
-version=$("$layer/usr/bin/kubeadm" version -o short)
-version=${version#v}-1.1
-for name in kubeadm kubelet kubectl; do install -D -m 755 "$layer/usr/bin/$name" "$work/$name/usr/bin/$name"; done
-mkdir -p "$work"/{kubelet,kubeadm}/usr/lib/systemd/system "$work/kubernetes-cni/opt/cni/bin"
-cp "$layer/usr/lib/systemd/system/kubelet.service" "$work/kubelet/usr/lib/systemd/system/"
-cp -r "$layer/usr/lib/systemd/system/kubelet.service.d" "$work/kubeadm/usr/lib/systemd/system/"
-install -m 755 "$cni"/{bridge,loopback,host-local,portmap} "$work/kubernetes-cni/opt/cni/bin"
-package kubernetes-cni 1.8.0-1.1 ''
-package kubelet "$version" 'kubernetes-cni'
-package kubectl "$version" ''
-package kubeadm "$version" 'kubelet, kubectl'
+# package_kubernetes REPOSITORY LAYER
+package_kubernetes() {
+  local name version
+  version=$("$2/usr/bin/kubeadm" version -o short)
+  version=${version#v}-1.1
+  for name in kubeadm kubelet kubectl; do install -D -m 755 "$2/usr/bin/$name" "$work/$name/usr/bin/$name"; done
+  mkdir -p "$work"/{kubelet,kubeadm}/usr/lib/systemd/system "$work/kubernetes-cni/opt/cni/bin"
+  cp "$2/usr/lib/systemd/system/kubelet.service" "$work/kubelet/usr/lib/systemd/system/"
+  cp -r "$2/usr/lib/systemd/system/kubelet.service.d" "$work/kubeadm/usr/lib/systemd/system/"
+  install -m 755 "$cni"/{bridge,loopback,host-local,portmap} "$work/kubernetes-cni/opt/cni/bin"
+  package "$1" kubernetes-cni 1.8.0-1.1 ''
+  package "$1" kubelet "$version" 'kubernetes-cni'
+  package "$1" kubectl "$version" ''
+  package "$1" kubeadm "$version" 'kubelet, kubectl'
+}
+package_kubernetes kubernetes "$layer"
+if [ -n "${OLDER:-}" ]; then package_kubernetes kubernetes-older "$OLDER"; fi
 
 # Apt decides what ROOT lacks. The time service is of the same release as the rest of systemd there, or it could not be installed.
 "$(dirname "$0")"/../tools/apt-suite.sh "${SUITE:-bookworm}" "$work/apt"
@@ -60,7 +68,7 @@ for file in "$target"/debian/*.deb; do # their versions can have a tilde, which 
   mv "$file" "$target/debian/$(dpkg-deb --field "$file" Package).deb"
 done
 
-# sign FOLDER: makes a repository of the packages in it.
+# sign FOLDER KEY: makes a repository of the packages in it. A key is made when its name comes first.
 sign() (
   cd "$1"
   for file in *.deb; do
@@ -69,15 +77,18 @@ sign() (
   done >Packages
   printf 'Suite: %s\nDate: %s\nSHA256:\n %s %s Packages\n' "${1##*/}" "$(date --utc --rfc-email)" \
     "$(sha256sum Packages | cut -d' ' -f1)" "$(stat --format %s Packages)" >Release
-  export GNUPGHOME=$work/${1##*/}
-  mkdir -m 700 "$GNUPGHOME"
-  gpg --batch --quiet --passphrase '' --quick-generate-key "Muster's tests: ${1##*/}" rsa3072 sign never
+  export GNUPGHOME=$work/$2
+  if [ ! -e "$GNUPGHOME" ]; then
+    mkdir -m 700 "$GNUPGHOME"
+    gpg --batch --quiet --passphrase '' --quick-generate-key "Muster's tests: $2" rsa3072 sign never
+  fi
   gpg --export --armor >Release.key
   gpg --with-colons --fingerprint | awk -F: '/^fpr/ {print $10; exit}' >FINGERPRINT
   gpg --batch --quiet --clearsign --output InRelease Release
 )
-sign "$target/kubernetes"
-sign "$target/debian"
+sign "$target/kubernetes" kubernetes
+if [ -n "${OLDER:-}" ]; then sign "$target/kubernetes-older" kubernetes; fi
+sign "$target/debian" debian
 cp "$target/debian/Release.key" "$target/image/etc/apt/keyrings/mirror.asc"
 echo "deb [signed-by=/etc/apt/keyrings/mirror.asc] https://mirror.example.com/debian /" >"$target/image/etc/apt/sources.list"
 

@@ -89,6 +89,7 @@ type vm struct {
 	*machine
 	c    *cluster
 	more []string // parts that not every machine has, as arguments of QEMU
+	grub bool     // QEMU starts the disk's GRUB, and not its kernel
 }
 
 // newVM makes a machine of c.
@@ -141,9 +142,12 @@ func (v *vm) start(qemu *exec.Cmd) {
 // make the emulation slower.
 func (v *vm) emulated() []string {
 	disk := absolute(v.system.whole.disk)
-	return []string{"-accel", "tcg,thread=multi,tb-size=1024", "-cpu", "max,la57=off",
-		"-kernel", disk + "/vmlinuz", "-initrd", disk + "/initrd.img",
-		"-append", "root=LABEL=root rw console=ttyS0 mitigations=off tsc=reliable" + v.system.whole.kernel}
+	processor := []string{"-accel", "tcg,thread=multi,tb-size=1024", "-cpu", "max,la57=off"}
+	if v.grub {
+		return append(processor, "-kernel", disk+"/grub.img")
+	}
+	return append(processor, "-kernel", disk+"/vmlinuz", "-initrd", disk+"/initrd.img",
+		"-append", "root=LABEL=root rw console=ttyS0 mitigations=off tsc=reliable"+v.system.whole.kernel)
 }
 
 // qemu returns the arguments for the machine's parts.

@@ -9,6 +9,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"crypto/sha256"
+	"debug/elf"
 	"encoding/hex"
 	"encoding/json"
 	"flag"
@@ -19,6 +20,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -159,7 +161,11 @@ func write(path string, programs folders, base []byte, images []image) error {
 			return fmt.Errorf("%s: %w", i.reference, err)
 		}
 		layers := [][]byte{own}
-		if i.based {
+		linked, err := needsLoader(programs, i)
+		if err != nil {
+			return fmt.Errorf("%s: %w", i.reference, err)
+		}
+		if i.based || linked {
 			layers = [][]byte{base, own}
 		}
 		entry, err := addImage(w, i, layers, written)
@@ -179,6 +185,21 @@ func write(path string, programs folders, base []byte, images []image) error {
 		return err
 	}
 	return os.WriteFile(path, archive.Bytes(), 0o644)
+}
+
+// needsLoader reports whether a program of the image is linked dynamically. It then needs the C library of the base.
+func needsLoader(from folders, i image) (bool, error) {
+	for _, name := range i.programs {
+		program, err := elf.Open(from.find(name))
+		if err != nil {
+			return false, err
+		}
+		program.Close()
+		if slices.ContainsFunc(program.Progs, func(p *elf.Prog) bool { return p.Type == elf.PT_INTERP }) {
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 // addImage adds an image's layers, those that are not in the archive yet, and its configuration; it returns its entry of the manifest.

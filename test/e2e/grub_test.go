@@ -1,0 +1,62 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A whole machine with GRUB restarts once for system.kernelArguments, and then runs with them next to those of its image. Its first boot
+// goes on until kubeadm runs.
+func TestK_KernelArguments(t *testing.T) {
+	c := newCluster(t, "machine.yaml")
+	c.edit("system: {", "system: {kernelArguments: [transparent_hugepage=never, consoleblank=600, nosmt], ")
+	v := newVM(c, "machine")
+	v.grub = true
+	v.letIn()
+	serveTime(t, gateway)
+	v.boot()
+	c.wait(slow, "the machine restarts", func() string { // QEMU ends then
+		if slices.ContainsFunc(v.stepsDone(), func(s step) bool { return s.name == "prepare kernel-arguments" }) {
+			t.Fatal("the step is done without a restart")
+		}
+		if v.running() {
+			return "it is still on"
+		}
+		return ""
+	})
+	if missing := v.hasSaid("kernel-arguments: restarting") + v.hasSaid("reboot: Restarting system"); missing != "" {
+		t.Fatalf("the machine is off, and %s", missing)
+	}
+	v.boot()
+	c.wait(slow, "the first boot goes on", func() string {
+		if !v.running() {
+			t.Fatalf("the machine has restarted again; see %s", v.kept)
+		}
+		return v.hasSaid("this node runs kubeadm init")
+	})
+	for _, look := range []look{
+		{"cat /proc/cmdline", `^BOOT_IMAGE=.* tsc=reliable consoleblank=0 transparent_hugepage=never consoleblank=600 nosmt\n$`},
+		{"cat /sys/module/kernel/parameters/consoleblank", `^600\n$`}, // the spec wins over the image
+		{"cat /run/cloud-init/result.json", `"errors": \[\]`},
+		{"systemctl list-units --state=failed --plain --no-legend", `^$`},
+	} {
+		if is := v.tell(look.command); !regexp.MustCompile(look.want).MatchString(is) {
+			t.Errorf("%s says %q, not %s", look.command, is, look.want)
+		}
+	}
+	console, err := os.ReadFile(filepath.Join(v.kept, "console"))
+	must(t, err)
+	starts := regexp.MustCompile(`Kernel command line: .*`).FindAllString(string(console), -1)
+	if len(starts) != 2 || strings.Contains(starts[0], "nosmt") {
+		t.Errorf("the kernel has started with %q", starts)
+	}
+	c.table()
+	c.noWarnings()
+	c.result = result{Profiles: []string{}, Kubernetes: strings.TrimSpace(v.tell("kubeadm version -o short")), Seconds: []int{}}
+}
