@@ -175,6 +175,7 @@ func (r *running) askAll(ctx context.Context) []answer {
 func (r *running) first(planes []plane, what string, do func(plane) error) error {
 	var failures []string
 	var earlier []plane
+	answered := false
 	for _, p := range planes {
 		err := do(p)
 		var refusal *rendezvous.Error
@@ -185,13 +186,14 @@ func (r *running) first(planes []plane, what string, do func(plane) error) error
 			return err
 		case refusal.Code == rendezvous.CodeUnavailable || refusal.Code == rendezvous.CodeInternal:
 			failures = append(failures, "  "+refusal.Message)
+			answered = answered || !errors.As(err, new(*net.OpError))
 		default:
 			return errors.New(refusal.Message)
 		}
 	}
 	if len(earlier) > 0 {
 		failures = append(failures, "  "+r.bringProgram(earlier[0]))
-	} else {
+	} else if !answered {
 		failures = append(failures,
 			"If this computer reaches the control planes at other addresses than those of the spec, name them with -via")
 	}

@@ -54,7 +54,7 @@ type CertificateHealth struct {
 // EtcdHealth is what the machine's member of etcd says about itself.
 type EtcdHealth struct {
 	Version string `json:"version"`
-	// Size is that of the database in bytes. At Quota etcd refuses writes. Before 3.6 it does not tell its quota.
+	// Size is that of the database in bytes. At Quota etcd refuses writes. It is 0 if etcd does not tell it.
 	Size   int64 `json:"size"`
 	Quota  int64 `json:"quota,omitempty"`
 	Leader bool  `json:"hasLeader"`

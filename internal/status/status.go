@@ -4,6 +4,7 @@ package status
 
 import (
 	"cmp"
+	"errors"
 	"maps"
 	"slices"
 	"strings"
@@ -102,7 +103,11 @@ func (v View) waitsFor(n rendezvous.Node, apiAnswers bool) (whom, advice string)
 
 // Summary is one line about the whole cluster.
 func (v View) Summary() string {
-	if v.Failure != nil {
+	var refusal *rendezvous.Error
+	switch {
+	case errors.As(v.Failure, &refusal):
+		return refusal.Message
+	case v.Failure != nil:
 		return v.Failure.Error()
 	}
 	return v.StatusReport.Summary()
