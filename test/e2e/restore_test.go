@@ -133,7 +133,7 @@ func TestW_RestoreThree(t *testing.T) {
 		}
 		return "its log does not say so"
 	})
-	c.nginxAnswers(1)
+	c.wait(patience, "the new ones and the worker are Ready", func() string { return c.notReady([]string{"cp1", "cp2", "w1"}) })
 
 	c.lose("cp3")
 	restore = c.startOperator("restore", file) // it goes on
@@ -141,6 +141,7 @@ func TestW_RestoreThree(t *testing.T) {
 	c.boot("cp3")
 	t.Logf("%s", restore.end(0))
 	c.ready(all...)
+	c.nginxAnswers(1)
 	c.oneInit()
 	c.machine("cp1").cut(t) // the other two are a majority only if all three are members of one etcd
 	c.wait(patience, "the cluster works without cp1", func() string {
