@@ -2,6 +2,7 @@ package advice
 
 import (
 	"net/netip"
+	"slices"
 
 	"muster/internal/plan"
 )
@@ -21,8 +22,11 @@ func ruleOpenToAll(c *checker, m plan.Machine) {
 	if n == nil || m.Target.System.Firewall.Set || m.Profile.Defaults.Firewall.V != "disabled" || len(firewall.Services.Items) == 0 {
 		return
 	}
-	address := n.Address.V.Parsed
-	if !address.IsGlobalUnicast() || address.IsPrivate() || shared.Contains(address) || starting.Contains(address) {
+	addresses := []netip.Addr{n.Address.V.Parsed, n.Address.V.IPv6}
+	public := slices.IndexFunc(addresses, func(a netip.Addr) bool {
+		return a.IsGlobalUnicast() && !a.IsPrivate() && !shared.Contains(a) && !starting.Contains(a)
+	})
+	if public < 0 {
 		return
 	}
 	instead := "write system: {firewall: keep}, and let only the ports through that docs/operate.md lists"
@@ -32,5 +36,5 @@ func ruleOpenToAll(c *checker, m plan.Machine) {
 	at := n.Address.At
 	at.Path = "spec.system.firewall" // so that all machines give one warning
 	c.warn(at, instead+"; or write {firewall: disabled}, if a firewall in front of the machines protects them",
-		"%s has the public address %s, and switches its firewall off", m.Config.Name, n.Address.V)
+		"%s has the public address %s, and switches its firewall off", m.Config.Name, addresses[public])
 }

@@ -3,7 +3,6 @@ package decode
 import (
 	"errors"
 	"fmt"
-	"io"
 	"net/netip"
 	"strings"
 	"time"
@@ -53,12 +52,14 @@ func Parse[T any](text string) Text[T] {
 }
 
 // parser is a *Text.
-type parser interface{ parse(text string) }
+type parser interface {
+	parse(text string)
+	written() string
+}
 
 func (t *Text[T]) parse(text string) { *t = Parse[T](text) }
 
-// Format prints the whole text, also of a pair, for Part.Scalar.
-func (t *Text[T]) Format(f fmt.State, _ rune) { _, _ = io.WriteString(f, t.text) }
+func (t *Text[T]) written() string { return t.text }
 
 // String is the text as it was written, or the IPv4 part of a pair.
 func (t Text[T]) String() string { return t.Parts()[0] }

@@ -1,7 +1,6 @@
 package decode
 
 import (
-	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -33,7 +32,7 @@ func (p Part) Scalar() (value any, set bool) {
 	}
 	v := of.view()
 	if text, ok := v.contents.(parser); ok {
-		return fmt.Sprint(text), *v.set
+		return text.written(), *v.set
 	}
 	return reflect.ValueOf(v.contents).Elem().Interface(), *v.set
 }

@@ -141,11 +141,16 @@ func (w *walker) text(v *decode.Value[string], tag reflect.StructTag) {
 	}
 }
 
-// parsed makes a leaf of a text that stands for something else.
+// parsed makes a leaf of a text that stands for something else. A pair stays one, with other values in both parts.
 func parsed[T any](w *walker, v *decode.Value[decode.Text[T]]) {
-	if v.Set {
-		w.add(v.At, v.V.String(), put(&v.V, decode.Parse[T](w.others(v.V.String())[0])))
+	if !v.Set {
+		return
 	}
+	var others []string
+	for _, part := range v.V.Parts() {
+		others = append(others, w.others(part)[0])
+	}
+	w.add(v.At, v.V.Whole(), put(&v.V, decode.Parse[T](strings.Join(others, ","))))
 }
 
 // textLines makes a leaf of each line. Its place is its own line where the file writes the text as a block.

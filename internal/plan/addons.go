@@ -98,6 +98,9 @@ func (m *machine) leaveInterfaces() {
 		name, interfaces = "cilium", []string{"cilium_*", "lxc*"}
 	case cni.Calico.Known():
 		name, interfaces = "calico", []string{"cali*", "vxlan.calico"}
+		if m.Cluster.DualStack() {
+			interfaces = append(interfaces, "vxlan-v6.calico")
+		}
 	default:
 		return
 	}

@@ -159,3 +159,13 @@ func TestDualStackCharts(t *testing.T) {
 		}
 	}
 }
+
+// TestDualStackTunnel: networkd and NetworkManager leave Calico's tunnel for IPv6 alone.
+func TestDualStackTunnel(t *testing.T) {
+	machines, _ := planned(t, dualStack+"  cni: {calico: {}}\n")
+	for _, file := range []string{"/etc/systemd/network/05-muster-calico.network", "/etc/NetworkManager/conf.d/zz-muster-calico.conf"} {
+		if text := contentsOf(t, machines[1], file); !strings.Contains(text, "vxlan-v6.calico") {
+			t.Errorf("%s is\n%s", file, text)
+		}
+	}
+}

@@ -2,7 +2,6 @@ package spec
 
 import (
 	"fmt"
-	"maps"
 	"net/netip"
 	"strings"
 
@@ -10,16 +9,6 @@ import (
 )
 
 // This file has the forms of values that may have IPv6 too. Most are pairs: IPv4, a comma, and IPv6.
-
-func init() {
-	maps.Copy(Forms, map[string]Form{
-		"ownAddresses":   pair(ipv4Expression, reachableMistake, ipv6AddressMistake, "fd00:31::130"),
-		"gateways":       pair(ipv4Expression, ipv4Mistake, ipv6GatewayMistake, "fe80::1"),
-		"podSubnets":     pair(ipv4Expression+`/[0-9]{1,2}`, networkMistake, ipv6NetworkMistake, "fd00:10:244::/56"),
-		"serviceSubnets": pair(ipv4Expression+`/[0-9]{1,2}`, serviceSubnetMistake, ipv6ServicesMistake, "fd00:10:96::/112"),
-		"anyAddress":     {`^[0-9A-Fa-f:.]+$`, anyAddressMistake},
-	})
-}
 
 const ipv4Expression = `([0-9]{1,3}\.){3}[0-9]{1,3}`
 

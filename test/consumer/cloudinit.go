@@ -139,10 +139,10 @@ func NetConvert(tb testing.TB, networkConfig []byte, renderer string) map[string
 }
 
 // netConvertNotices are messages that net-convert may print: what it read and wrote, and that netplan deprecates
-// gateway4. Documents keep gateway4, because the sysconfig and ENI renderers of cloud-init 19.4 read the default
+// gateway4 and gateway6. Documents keep them, because the sysconfig and ENI renderers of cloud-init 19.4 read the default
 // gateway nowhere else.
 var netConvertNotices = regexp.MustCompile("^(Read input format .*|Wrote output format .*|\\*\\* \\(generate:\\d+\\): WARNING " +
-	"\\*\\*: [0-9:.]+: `gateway4` has been deprecated, use default routes instead\\.|See the 'Default routes' section of the " +
+	"\\*\\*: [0-9:.]+: `gateway[46]` has been deprecated, use default routes instead\\.|See the 'Default routes' section of the " +
 	"documentation for more details\\.)?$")
 
 func onlyNetConvertNotices(stderr string) bool {
