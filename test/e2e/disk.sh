@@ -59,14 +59,15 @@ install_packages() {
 }
 
 # update-grub cannot run in here, because it looks for the device of the root. So the first grub.cfg is written by hand, with the
-# arguments that update-grub takes from /etc/default/grub on the machine.
+# arguments that update-grub takes from /etc/default/grub on the machine. It writes ro before them, and this root has no fstab that
+# would make it writable later.
 install_grub() {
-  local arguments='console=ttyS0 mitigations=off tsc=reliable'
+  local arguments='rw console=ttyS0 mitigations=off tsc=reliable'
   mkdir -p "$tree/boot/grub"
   cp -r "$tree/usr/lib/grub/i386-pc" "$tree/boot/grub/"
   printf '%s\n' GRUB_TIMEOUT=0 GRUB_TERMINAL=console "GRUB_CMDLINE_LINUX=\"$arguments\"" GRUB_CMDLINE_LINUX_DEFAULT=consoleblank=0 \
     >"$tree/etc/default/grub"
-  printf '%s\n' "linux /vmlinuz root=LABEL=root rw $arguments consoleblank=0" 'initrd /initrd.img' boot >"$tree/boot/grub/grub.cfg"
+  printf '%s\n' "linux /vmlinuz root=LABEL=root $arguments consoleblank=0" 'initrd /initrd.img' boot >"$tree/boot/grub/grub.cfg"
   chroot "$tree" grub-mkimage --format=i386-pc --prefix='(hd0)/boot/grub' biosdisk ext2 >"$target.new/grub.img"
 }
 

@@ -36,7 +36,7 @@ func TestK_KernelArguments(t *testing.T) {
 	v.boot()
 	c.wait(slow, "the first boot goes on", func() string {
 		if !v.running() {
-			t.Fatalf("the machine has restarted again; see %s", v.kept)
+			t.Fatalf("the machine has restarted again, or is off; see %s", v.kept)
 		}
 		return v.hasSaid("this node runs kubeadm init")
 	})
