@@ -140,15 +140,15 @@ func (o *options) follow(ctx context.Context, r *running, names []string, each f
 	watch.Size = terminal.Size(watch.Out)
 	for changed := time.Now(); ; {
 		view, answers := r.look(ctx)
+		machines := view.Machines(names)
+		if watch.Show(o.now(), view, machines) {
+			changed = time.Now()
+		}
 		before := time.Now()
 		if err := each(watch, answers); err != nil {
 			return view, err
 		}
 		changed = changed.Add(time.Since(before)) // sending a backup is no waiting
-		machines := view.Machines(names)
-		if watch.Show(o.now(), view, machines) {
-			changed = time.Now()
-		}
 		if !slices.ContainsFunc(machines, func(m status.Machine) bool { return !m.Ready }) {
 			return view, nil
 		}
