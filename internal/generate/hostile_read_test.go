@@ -24,6 +24,7 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"gopkg.in/yaml.v3"
 
+	"muster/internal/backup"
 	"muster/internal/node"
 	"muster/internal/outdir"
 	"muster/internal/plan"
@@ -90,6 +91,9 @@ func (a atoms) file(f node.File) error {
 		return nil // derived, with its certificate
 	case path.Base(f.Path) == "grant":
 		return a.grant(text)
+	case f.Path == backup.SettingsPath:
+		derived := func(line []byte) bool { return plan.FromSecrets(f.Path, line) }
+		return a.tree(bytes.Join(slices.DeleteFunc(slices.Collect(bytes.Lines(f.Contents)), derived), nil), json.Unmarshal)
 	case path.Ext(f.Path) == ".yaml":
 		return a.yaml(f.Contents)
 	case path.Ext(f.Path) == ".json":
