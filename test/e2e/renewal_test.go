@@ -151,6 +151,6 @@ func (a aging) usesNew(name string, since time.Time) {
 			a.t.Errorf("port %s of %s shows a certificate with %v that ends on %v", port, name, shown.PublicKeyAlgorithm, shown.NotAfter)
 		}
 	}
-	a.shell(name, "written=$(stat -c %Y /etc/kubernetes/scheduler.conf)\nstarts=$("+startTimes+")\n"+
+	a.shell(name, "written=$(sudo stat -c %Y /etc/kubernetes/scheduler.conf)\nstarts=$("+startTimes+")\n"+
 		`echo "$written: $starts"; for start in $starts; do ((start >= written - 1)); done`)
 }
