@@ -15,6 +15,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"muster/internal/rendezvous"
@@ -200,6 +201,14 @@ func unreached(server string, err error) error {
 	text := strings.TrimSpace(err.Error())
 	if i := strings.LastIndex(text, "\": "); i >= 0 {
 		text = text[i+3:]
+	}
+	// One cause has one text, so that gen status -wait does not print each try. The port at this end is another one each time.
+	var network *net.OpError
+	switch {
+	case errors.Is(err, io.EOF), errors.Is(err, syscall.ECONNRESET), errors.Is(err, syscall.EPIPE):
+		text = "it closes the connection without an answer"
+	case errors.As(err, &network) && network.Source != nil:
+		text = network.Err.Error()
 	}
 	return rendezvous.Caused(rendezvous.CodeUnavailable, err, "%s cannot be reached: %s", server, text)
 }
