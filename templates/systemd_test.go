@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"syscall"
 	"testing"
 	"time"
@@ -37,6 +38,8 @@ StandardError=file:/output
 		hostScript, "host", chrootFolder(m.t), group)
 	host.Dir = m.base
 	host.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	runtime.LockOSThread() // the machine is killed if the thread that started it ends, and other tests end the threads that they lock
+	defer runtime.UnlockOSThread()
 	if out, err := host.CombinedOutput(); err != nil {
 		m.t.Fatalf("systemd-nspawn: %v\n%s", err, out)
 	}
