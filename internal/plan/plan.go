@@ -188,6 +188,7 @@ func (m *machine) build() node.Config {
 	m.addExtraFiles()
 	m.planPatchFolders()
 	m.addExtraUnits()
+	m.enableDefaultInstances()
 	m.planLaterUnits()
 	m.planCommands()
 	m.planScripts()

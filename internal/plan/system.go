@@ -26,11 +26,18 @@ func (m *machine) planSystem() {
 // proxyFile has the proxies with a user and password for the container runtime.
 const proxyFile = etcFolder + "/proxy.env"
 
+// No name of SOCKS 5 fits all programs. apt knows only socks5h, and programs built with older releases of Go, such as Debian 12's
+// containerd, only socks5. In both cases the proxy looks up names.
+var (
+	socksForScripts = strings.NewReplacer("socks5://", "socks5h://")
+	socksForRuntime = strings.NewReplacer("socks5h://", "socks5://")
+)
+
 // planProxy gives the HTTP proxy to the scripts, and to the runtime, which pulls the images.
 func (m *machine) planProxy() {
 	p := m.System.Proxy
-	m.conf.set("HTTP_PROXY", p.HTTP.V)
-	m.conf.set("HTTPS_PROXY", p.HTTPS.V)
+	m.conf.set("HTTP_PROXY", socksForScripts.Replace(p.HTTP.V))
+	m.conf.set("HTTPS_PROXY", socksForScripts.Replace(p.HTTPS.V))
 	if !p.HTTP.Set && !p.HTTPS.Set {
 		return
 	}
@@ -40,7 +47,7 @@ func (m *machine) planProxy() {
 	var b, logins strings.Builder
 	b.WriteString("[Service]\n")
 	for _, e := range []struct{ name, value string }{{"HTTP_PROXY", p.HTTP.V}, {"HTTPS_PROXY", p.HTTPS.V}, {"NO_PROXY", runtime}} {
-		switch {
+		switch e.value = socksForRuntime.Replace(e.value); {
 		case e.value == "":
 		case strings.Contains(e.value, "@"): // everybody can read a drop-in
 			fmt.Fprintf(&logins, "%s=%q\n", e.name, e.value)

@@ -54,3 +54,15 @@ func dropInsOf(u spec.Unit) (all []node.DropIn) {
 	}
 	return all
 }
+
+// enableDefaultInstances enables the instance that an enabled template names, as systemctl enable does. The template's own name would
+// not do: systemctl start refuses it, and Ignition does not read DefaultInstance.
+func (m *machine) enableDefaultInstances() {
+	for _, u := range m.Units.Items {
+		if instance := u.DefaultInstance(); instance != "" && u.Enabled.V {
+			template := slices.IndexFunc(m.config.Units, func(known node.Unit) bool { return known.Name == u.Name.V })
+			m.config.Units[template].Enabled = nil
+			m.addUnit(node.Unit{Name: instance, Enabled: new(true), At: u.At})
+		}
+	}
+}

@@ -15,7 +15,7 @@ func (m *machine) addUsers() {
 	var homes []string
 	for _, u := range m.Users.Items {
 		m.config.Users = append(m.config.Users, node.User{
-			Name: u.Name.V, PasswordHash: u.PasswordHash.V.Reveal(), SSHAuthorizedKeys: decode.Strings(u.SSHAuthorizedKeys),
+			Name: u.Name.V, PasswordHash: u.Password(), SSHAuthorizedKeys: decode.Strings(u.SSHAuthorizedKeys),
 			Groups: decode.Strings(u.Groups), Shell: "/bin/bash", At: u.At,
 		})
 		if u.Sudo.Set {
@@ -35,7 +35,7 @@ func (m *machine) addUsers() {
 func (m *machine) passwordUsers() []string {
 	var names []string
 	for _, u := range m.Users.Items {
-		if u.PasswordHash.Known() && m.profile.Format.V == "cloud-init" {
+		if u.Password() != "" && m.profile.Format.V == "cloud-init" {
 			names = append(names, u.Name.V)
 		}
 	}

@@ -90,26 +90,23 @@ func mirrorMistake(text string) (what, instead string) {
 // endedByPassword matches a URL whose user or password has a character that ends them for every program.
 var endedByPassword = regexp.MustCompile(`^https?://[^/?#]*[/?#][^/]*@`)
 
-// proxyMistake is for the URL of a proxy. Its messages show no password.
+// proxyMistake is for the URL of a proxy. Its messages show no password. containerd and apt do not speak SOCKS 4.
 func proxyMistake(text string) (what, instead string) {
-	if endedByPassword.MatchString(text) {
+	web := socksScheme.ReplaceAllString(text, "http://")
+	if endedByPassword.MatchString(web) {
 		return "a #, / or ? in the user or password ends the name of the server", "write %23 for #, %2F for / and %3F for ?"
 	}
-	u, err := url.Parse(text)
+	u, err := url.Parse(web)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
-		instead = "write it like http://proxy.example.com:3128"
-		if whole := "http://" + text; !strings.Contains(text, "://") {
-			if what, _ := proxyMistake(whole); what == "" && !strings.Contains(whole, "@") {
-				instead = "write " + whole
-			}
-		}
-		return "this is not an http or https URL", instead
+		return "this is not an http, https or socks5 URL", "write it like http://proxy.example.com:3128"
 	}
-	if what, instead = urlMistake(text); what == "" && (strings.Trim(u.Path, "/") != "" || u.RawQuery != "") {
-		return "a proxy has no path and no query", "write " + u.Scheme + "://" + u.Host
+	if strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
+		return "a proxy has no path and no query", "write it without what follows the host and port"
 	}
-	return what, instead
+	return urlMistake(web)
 }
+
+var socksScheme = regexp.MustCompile(`^socks5h?://`)
 
 var noProxyName = regexp.MustCompile(`^(\*|(\*?\.)?[A-Za-z0-9_]([A-Za-z0-9._-]*[A-Za-z0-9_])?(:[0-9]{1,5})?)$`)
 

@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"cmp"
 	"fmt"
 	"iter"
 	"path"
@@ -98,10 +99,26 @@ func ruleFlagName(v *validator, t Target) {
 // Rule: extraArgs have no flag that another field of the spec, muster or kubeadm sets, unless it has the same value.
 func ruleFlagOwned(v *validator, t Target) {
 	for program, arg := range v.flags(t) {
-		if instead, owned := reserved()[program+"/"+arg.Key]; owned && !v.writtenAnyway(program+"/"+arg.Key, arg.Value.V) {
+		flag, value := program+"/"+arg.Key, arg.Value.V
+		instead, owned := reserved()[flag]
+		if owned && (program == "kubelet" || t.IsControlPlane()) && !v.writtenAnyway(flag, value) && !t.getsAnyway(flag, value) {
 			v.errorf(arg.At, instead, "%s's flag %s cannot be set here", strings.Replace(program, "kubelet", "the kubelet", 1), arg.Key)
 		}
 	}
+}
+
+// getsAnyway is writtenAnyway for flags whose values differ between nodes.
+func (t Target) getsAnyway(flag, value string) bool {
+	if t.Node == nil || value == "" {
+		return false
+	}
+	return value == map[string]string{
+		"kubelet/hostname-override":        t.Name.V,
+		"kubelet/node-ip":                  t.Node.Address.V.Whole(),
+		"etcd/name":                        t.Name.V,
+		"kube-apiserver/advertise-address": cmp.Or(t.Kubernetes.APIServer.AdvertiseAddress.V, t.Node.Address.V).String(),
+		"kube-apiserver/secure-port":       strconv.Itoa(t.Kubernetes.APIServer.BindPort.V),
+	}[flag]
 }
 
 // Rule: A flag exists in the Kubernetes version. Otherwise its program does not start.

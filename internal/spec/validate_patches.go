@@ -111,7 +111,7 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		"KubeProxyConfiguration.apiVersion":         "kubeproxy.config.k8s.io/v1alpha1",
 		"KubeProxyConfiguration.mode":               k.Proxy.Mode.V,
 		"KubeProxyConfiguration.clusterCIDR":        k.Networking.PodSubnet.V.Whole(),
-		"KubeProxyConfiguration.ipvs.scheduler":     cmp.Or(k.Proxy.Scheduler.V, "rr"), // kube-proxy's default
+		"KubeProxyConfiguration.ipvs.scheduler":     k.Proxy.Scheduler.V,
 		"ClusterConfiguration.etcd.local.dataDir":   "/var/lib/etcd",
 		"ClusterConfiguration.certificatesDir":      k.CertificatesDir.V,
 		"ClusterConfiguration.clusterName":          k.ClusterName.V,
@@ -157,6 +157,8 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		return v.versionKnown && value == v.version.ConfigAPI()
 	case value == "" && kind == "KubeProxyConfiguration": // as in the ConfigMap of every cluster: kube-proxy takes its default
 		return inside != "mode" || k.Proxy.Mode.V == "iptables"
+	case key == "KubeProxyConfiguration.ipvs.scheduler" && !k.Proxy.Scheduler.Set: // muster writes none then
+		return true
 	case key == "kubelet/fail-swap-on":
 		return !slices.ContainsFunc(v.targets, func(t Target) bool { return value != strconv.FormatBool(t.System.Swap.V != "keep") })
 	case key == "ClusterConfiguration.apiServer.certSANs":

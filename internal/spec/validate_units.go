@@ -27,6 +27,25 @@ func (u Unit) texts() []Value[string] {
 	return texts
 }
 
+// DefaultInstance returns the unit that systemctl enables in the place of a template, or "" if there is none.
+func (u Unit) DefaultInstance() string {
+	name, kind, template := strings.Cut(u.Name.V, "@.")
+	instance, section := "", ""
+	for _, text := range u.texts() {
+		for _, line := range JoinedLines(text.V, "#;") {
+			if key, value, _ := strings.Cut(line, "="); line[0] == '[' {
+				section = line
+			} else if section == "[Install]" && strings.TrimSpace(key) == "DefaultInstance" {
+				instance = strings.TrimSpace(value)
+			}
+		}
+	}
+	if whole := name + "@" + instance + "." + kind; template && instance != "" && unitName.MatchString(whole) {
+		return whole
+	}
+	return ""
+}
+
 // Rule: An entry of units changes something about the unit. One that masks the unit changes nothing else. The names of units that
 // start with muster, and of drop-ins with muster in them, are muster's own.
 func ruleUnitEntry(v *validator, s Scope) {
@@ -50,7 +69,8 @@ func ruleUnitEntry(v *validator, s Scope) {
 }
 
 // Rule: systemd takes a unit. It begins with a section, such as [Unit], and so do its drop-ins. A mount, automount or swap unit has
-// the name of its path. A unit that is enabled has an [Install] section that says when it starts, and is no template.
+// the name of its path. A unit that is enabled has an [Install] section that says when it starts, and is no template
+// without a DefaultInstance.
 func ruleUnitAccepted(v *validator, s Scope) {
 	for _, unit := range s.Units.Items {
 		for _, text := range unit.texts() {
@@ -65,8 +85,9 @@ func ruleUnitAccepted(v *validator, s Scope) {
 					"systemd does not accept this name for the unit of %s", its[1])
 			}
 		}
-		if name, kind, template := strings.Cut(unit.Name.V, "@."); unit.Enabled.V && template {
-			v.errorf(unit.Enabled.At, "name an instance, such as "+name+"@1."+kind, "%s is a template and cannot be enabled", unit.Name.V)
+		if name, kind, template := strings.Cut(unit.Name.V, "@."); unit.Enabled.V && template && unit.DefaultInstance() == "" {
+			v.errorf(unit.Enabled.At, "name an instance, such as "+name+"@1."+kind+", or write DefaultInstance= in [Install]",
+				"%s is a template and cannot be enabled", unit.Name.V)
 		}
 		if unit.Enabled.V && unit.Contents.Set && !node.Installable(unit.Contents.V) {
 			v.errorf(unit.Contents.At, "add [Install] with for example WantedBy=multi-user.target",

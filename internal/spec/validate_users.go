@@ -97,10 +97,24 @@ func ruleSSHKey(v *validator, s Scope) {
 // cryptHash matches the hashes of crypt(3) that the supported systems accept: SHA-512, SHA-256, yescrypt and bcrypt.
 var cryptHash = regexp.MustCompile(`^(\$[56]\$(rounds=[0-9]{4,9}\$)?[A-Za-z0-9./]{1,` +
 	`16}\$([A-Za-z0-9./]{43}|[A-Za-z0-9./]{86})|\$y\$[A-Za-z0-9./]+\$[A-Za-z0-9./]{1,` +
-	`86}\$[A-Za-z0-9./]{43}|\$2[aby]\$[0-9]{2}\$[A-Za-z0-9./]{53})$`)
+	`86}\$[A-Za-z0-9./]{43}|\$2[aby]\$[0-9]{2}\$[A-Za-z0-9./]{53})$|` + lockedHash.String())
 
-// Rule: passwordHash is a crypt(3) hash. A password itself, and a hash by MD5 or DES, are refused, and the message
-// does not show them.
+// lockedHash matches what tools write into /etc/shadow so that no password fits (shadow(5)): *, !, !!, *LK*, *LOCK*, and a hash
+// behind an exclamation mark. Any other text that begins so may be a password.
+var lockedHash = regexp.MustCompile(`^([!*]+|!*\*[A-Z]+\*|!+\$[0-9a-z]+\$[A-Za-z0-9./$=]+)$`)
+
+func (u User) locked() bool { return lockedHash.MatchString(u.PasswordHash.V.Reveal()) }
+
+// Password returns the hash with which the user logs in. It returns "" if there is none, or a locked one.
+func (u User) Password() string {
+	if u.locked() {
+		return ""
+	}
+	return u.PasswordHash.V.Reveal()
+}
+
+// Rule: passwordHash is a crypt(3) hash, or a locked one such as "*". A password itself, and a hash by MD5 or DES, are refused,
+// and the message does not show them.
 func rulePasswordHash(v *validator, s Scope) {
 	for _, user := range s.Users.Items {
 		hash := user.PasswordHash
@@ -231,7 +245,7 @@ func (v *validator) warnLine(f File, line int, instead, message string) {
 // Rule: The system can read a passwordHash. CentOS 7 knows only SHA-256 and SHA-512 (a warning).
 func ruleHashOfSystem(v *validator, t Target) {
 	for _, user := range t.Users.Items {
-		hash := user.PasswordHash.V.Reveal()
+		hash := user.Password()
 		if v.profile(t).OldKernel() && (strings.HasPrefix(hash, "$y$") || strings.HasPrefix(hash, "$2")) {
 			v.warnf(user.PasswordHash.At, "write the output of mkpasswd -m sha-512, in quotes",
 				"the system of %s cannot read this kind of hash", t.Name.V)
@@ -243,7 +257,7 @@ func ruleHashOfSystem(v *validator, t Target) {
 // warning).
 func rulePasswordOnly(v *validator, t Target) {
 	for _, user := range t.Users.Items {
-		if user.PasswordHash.Set && !v.failed[user.PasswordHash.Path] && !user.SSHAuthorizedKeys.Known() && user.Name.Set &&
+		if user.Password() != "" && !v.failed[user.PasswordHash.Path] && !user.SSHAuthorizedKeys.Known() && user.Name.Set &&
 			user.Name.V != "root" {
 			v.warnf(user.Name.At, `write sshAuthorizedKeys: ["ssh-ed25519 ..."] as well`,
 				"%s can log in at the console only: the SSH servers of cloud images accept no passwords", user.Name.V)
@@ -322,7 +336,7 @@ func (t Target) ownsSomething(user string) bool {
 // is reported already.
 func (v *validator) logsIn(u User) bool {
 	keys := u.SSHAuthorizedKeys
-	return len(keys.Items) > 0 || keys.Known() && !keys.Set || u.PasswordHash.Known() || v.unread[u.Path]
+	return len(keys.Items) > 0 || keys.Known() && !keys.Set || u.PasswordHash.Known() && !u.locked() || v.unread[u.Path]
 }
 
 // Rule: A user's name is new. It is not that of an account of every system, or of a group of this one: useradd makes no user then,
@@ -345,7 +359,7 @@ func ruleSudoPassword(v *validator, t Target) {
 	own := slices.ContainsFunc(t.Files.Items, func(f File) bool { return f.Inside("/etc/sudoers.d") }) // it may have the rule
 	for _, user := range t.Users.Items {
 		const asks = "sudo will ask %s for a password, and this user has none"
-		if user.PasswordHash.Known() || len(user.SSHAuthorizedKeys.Items) == 0 || user.Name.V == "root" {
+		if user.PasswordHash.Known() && !user.locked() || len(user.SSHAuthorizedKeys.Items) == 0 || user.Name.V == "root" {
 			continue
 		}
 		if user.Sudo.Set && !strings.Contains(user.Sudo.V, "NOPASSWD") {
