@@ -60,5 +60,6 @@ $(TUTORIAL)/disk/.stamp: $(TUTORIAL)/.stamp test/e2e/disk.sh $(call rebuild_if_g
 	@touch $@
 
 .PHONY: bench-boot
-bench-boot: e2e-tutorial-build ## time the tutorial's cluster from power-on to Ready, next to a plain script on the same machines
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.run '^$$' -test.bench '^BenchmarkBoot$$' -test.benchtime 1x -test.count 3 -test.timeout 2h
+# BOOT=WithoutRouter runs only the second benchmark, which needs nothing of the tutorial's machines.
+bench-boot: e2e-build $(if $(BOOT),,e2e-tutorial-build) ## time clusters from power-on to Ready: next to a plain script, and next to machines that wait for a router
+	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)' -test.benchtime 1x -test.count 3 -test.timeout 2h

@@ -1,5 +1,5 @@
 # Debian packages that the tests need on the machine itself. None of them runs a service: keepalived's one does nothing without a
-# configuration. cloud-init, containerd and netplan are not here: the tests use them in build/chroot-debian12 (see tools.mk), because
+# configuration, and that of nftables is off. cloud-init, containerd and netplan are not here: the tests use them in build/chroot-debian12 (see tools.mk), because
 # installed they would take part in the machine's own next boot.
 
 TEST_PACKAGES := \
@@ -11,7 +11,7 @@ TEST_PACKAGES := \
 	rpm createrepo-c \
 	libcurl3-nss nss-plugin-pem \
 	cloud-image-utils cpio qemu-system-x86 qemu-utils ipxe-qemu binutils-x86-64-linux-gnu \
-	e2fsprogs mount openssh-client keepalived age
+	e2fsprogs mount openssh-client keepalived age nftables ethtool dnsmasq-base
 
 .PHONY: test-deps
 test-deps: ## install the Debian packages that the tests need, when missing

@@ -7,7 +7,7 @@ networkCard: null
 groups: [adm, audio, cdrom, dialout, disk, floppy, kmem, lock, lp, mail, man, nobody, systemd-journal, systemd-network, tape, tty, users, utmp,
   video, wheel]
 # Images have no firewall; what is open is a matter of security groups.
-firewall: null
+firewall: {services: null, manager: nftables}
 defaults: {firewall: keep}
 packages:
   # Neither curl nor gnupg2: images have curl-minimal and gnupg2-minimal, which cannot be installed with them.

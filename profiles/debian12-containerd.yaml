@@ -31,6 +31,7 @@ time:
     openntpd: {service: openntpd.service}
 firewall:
   services: [ufw.service, nftables.service, firewalld.service]
+  manager: nftables
 modules: [overlay, br_netfilter]
 # It comes with zfs-dkms of contrib.
 lacksModules: [zfs]

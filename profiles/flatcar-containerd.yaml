@@ -22,6 +22,7 @@ sysctl:
   net.bridge.bridge-nf-call-ip6tables: "1"
   net.bridge.bridge-nf-call-iptables: "1"
   net.ipv4.ip_forward: "1"
+firewall: {manager: nftables}
 defaults: {selinux: permissive, firewall: disabled}
 # kubeadm's default folder lies under /usr.
 kubeletArgs: {volume-plugin-dir: /opt/libexec/kubernetes/kubelet-plugins/volume/exec/}

@@ -190,10 +190,10 @@ type Firewall struct {
 	decode.At
 	// Services are stopped and disabled with system.firewall: disabled.
 	Services list[text] `yaml:"services" example:"[firewalld.service]"`
-	// Manager opens ports with system.firewall: ports, and its package is then installed. Without a manager that
-	// setting is an error.
-	// On Debian and Ubuntu leave it out of the image: there it and cloud-init wait for each other, and a machine may start without network.
-	Manager text `yaml:"manager" enum:"firewalld" example:"firewalld"`
+	// Manager filters packets with system.firewall: ports, and its package is then installed. Without a manager that
+	// setting is an error. With nftables muster loads a table of its own, and switches services off. On Debian and Ubuntu leave
+	// firewalld out of the image: there it and cloud-init wait for each other, and a machine may start without network.
+	Manager text `yaml:"manager" enum:"firewalld,nftables" example:"firewalld"`
 }
 
 // Packages are what the package manager installs.

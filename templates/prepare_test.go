@@ -264,6 +264,21 @@ func TestFirewall(t *testing.T) {
 			fewCuts: true,
 		}.run(t)
 	})
+	t.Run("table", func(t *testing.T) {
+		exercise{
+			phase: "prepare", steps: []string{"firewall-table"},
+			setup: func(m *machine) {
+				m.unit("muster-firewall.service", "/etc/muster/firewall.nft")
+				m.write("etc/muster/firewall.nft", "table inet muster\n", 0o644)
+			},
+			check: func(t *testing.T, m *machine) {
+				if got := m.readRun("active/muster-firewall.service"); got != "table inet muster\n" ||
+					!m.exists("etc/systemd/system/multi-user.target.wants/muster-firewall.service") {
+					t.Errorf("the unit has loaded %q, or would not start after a reboot", got)
+				}
+			},
+		}.run(t)
+	})
 	t.Run("ports", func(t *testing.T) {
 		exercise{
 			phase: "prepare", steps: []string{"firewall-ports"},

@@ -31,7 +31,7 @@ func ruleOpenToAll(c *checker, m plan.Machine) {
 	}
 	instead := "write system: {firewall: keep}, and let only the ports through that docs/operate.md lists"
 	if firewall.Manager.Set {
-		instead = "write system: {firewall: ports}, which opens only the cluster's ports"
+		instead = "write system: {firewall: ports, firewallTrusted: [NETWORK OF THE MACHINES]}"
 	}
 	at := n.Address.At
 	at.Path = "spec.system.firewall" // so that all machines give one warning

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"muster/internal/decode"
+	"muster/internal/spec"
 )
 
 // firewall returns what happens to the firewall: disabled, ports or keep.
@@ -32,37 +33,83 @@ const letIPv6BetweenPods = `sed -i --follow-symlinks -e '$a IPv6_rpfilter=no' -e
 
 // planFirewall notes what the scripts do with the firewall (S3).
 func (m *machine) planFirewall() {
-	own := m.System.FirewallPorts
-	if m.firewall() != "ports" && len(own.Items) > 0 {
-		m.problems.Warnf(own.At, "write firewall: ports as well, or leave firewallPorts out", "muster opens no ports with firewall: %s",
-			m.firewall())
+	for key, list := range map[string]spec.List[spec.Value[string]]{
+		"firewallPorts": m.System.FirewallPorts, "firewallTrusted": m.System.FirewallTrusted,
+	} {
+		if m.firewall() != "ports" && len(list.Items) > 0 {
+			m.problems.Warnf(list.At, "write firewall: ports as well, or leave "+key+" out", "muster opens no ports with firewall: %s",
+				m.firewall())
+		}
 	}
-	switch m.firewall() {
-	case "disabled":
+	if m.stopsFirewalls() {
 		m.conf.setList("FIREWALL_SERVICES", decode.Strings(m.profile.Firewall.Services))
-	case "ports":
-		var ports, protocols []string
-		seen := map[string]bool{}
-		for _, opening := range append(m.firewallPorts(), decode.Strings(own)...) {
-			switch {
-			case seen[opening]:
-			case strings.Contains(opening, "/"):
-				ports = append(ports, opening)
-			default:
-				protocols = append(protocols, opening)
-			}
-			seen[opening] = true
+	}
+	switch m.firewallManager() {
+	case "firewalld":
+		m.planFirewalld(m.openings())
+	case "nftables":
+		m.planNftables(m.openings())
+	}
+}
+
+// firewallManager returns the program that lets only the cluster's ports in, or "" if the machine needs none.
+func (m *machine) firewallManager() string {
+	if m.firewall() != "ports" {
+		return ""
+	}
+	return m.profile.Firewall.Manager.V
+}
+
+// stopsFirewalls reports whether the image's firewalls are switched off. Next to muster's own table they would still drop packets.
+func (m *machine) stopsFirewalls() bool {
+	return m.firewall() == "disabled" || m.firewallManager() == "nftables"
+}
+
+// openings are what a firewall lets in besides SSH: ports as PORT/PROTOCOL, whole protocols, and everything from some networks.
+type openings struct{ ports, protocols, sources []string }
+
+func (m *machine) openings() openings {
+	o := openings{sources: m.ownNetworks()}
+	open := m.firewallPorts()
+	if trusted := decode.Strings(m.System.FirewallTrusted); len(trusted) > 0 {
+		open, o.sources = m.portsForPeople(), append(o.sources, trusted...)
+	}
+	seen := map[string]bool{}
+	for _, opening := range append(open, decode.Strings(m.System.FirewallPorts)...) {
+		switch {
+		case seen[opening]:
+		case strings.Contains(opening, "/"):
+			o.ports = append(o.ports, opening)
+		default:
+			o.protocols = append(o.protocols, opening)
 		}
-		m.conf.setList("FIREWALL_PORTS", ports)
-		m.conf.setList("FIREWALL_PROTOCOLS", protocols)
-		m.conf.setList("FIREWALL_SOURCES", m.ownNetworks())
-		if m.Cluster.DualStack() {
-			m.commandsBefore = append(m.commandsBefore, letIPv6BetweenPods)
-		}
-		if m.Cluster.Spec.Kubernetes.Proxy.Mode.V == "none" {
-			m.commandsBefore = append(m.commandsBefore, letIntoPods)
+		seen[opening] = true
+	}
+	return o
+}
+
+func (m *machine) planFirewalld(o openings) {
+	m.conf.setList("FIREWALL_PORTS", o.ports)
+	m.conf.setList("FIREWALL_PROTOCOLS", o.protocols)
+	m.conf.setList("FIREWALL_SOURCES", o.sources)
+	if m.Cluster.DualStack() {
+		m.commandsBefore = append(m.commandsBefore, letIPv6BetweenPods)
+	}
+	if m.Cluster.Spec.Kubernetes.Proxy.Mode.V == "none" {
+		m.commandsBefore = append(m.commandsBefore, letIntoPods)
+	}
+}
+
+// portsForPeople returns those of firewallPorts that are not only for the cluster's machines: the ports of services, of the API, and
+// of gen's commands.
+func (m *machine) portsForPeople() []string {
+	ports := []string{m.nodePorts() + "/tcp", m.nodePorts() + "/udp"}
+	if m.IsControlPlane() {
+		for _, port := range []int{m.Kubernetes.APIServer.BindPort.V, m.Cluster.Spec.Rendezvous.Port.V} {
+			ports = append(ports, fmt.Sprintf("%d/tcp", port))
 		}
 	}
+	return ports
 }
 
 // firewallPorts returns the ports that other machines of the cluster have to reach, as firewalld writes them, and

@@ -82,8 +82,8 @@ func (m *machine) notePackages(install bool) {
 	if _, clock := m.clock(); clock != "" {
 		base = append(base, clock)
 	}
-	if m.firewall() == "ports" {
-		base = append(base, m.profile.Firewall.Manager.V)
+	if manager := m.firewallManager(); manager != "" && m.profile.Packages.Manager.Set {
+		base = append(base, manager)
 	}
 	if m.hasVirtualIP() && m.profile.Packages.Manager.Set {
 		base = append(base, keepalived)

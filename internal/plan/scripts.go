@@ -69,8 +69,11 @@ func (m *machine) conditions() map[string]bool {
 	conditions := map[string]bool{
 		"prepare/passwords":        len(m.passwordUsers()) > 0,
 		"prepare/swap":             m.System.Swap.V == "disabled",
-		"prepare/firewall":         m.firewall() == "disabled",
-		"prepare/firewall-ports":   m.firewall() == "ports",
+		"prepare/firewall":         m.stopsFirewalls(),
+		"prepare/firewall-ports":   m.firewallManager() == "firewalld",
+		"prepare/firewall-table":   m.firewallManager() == "nftables",
+		"prepare/offload":          len(m.System.Offload.Items) > 0,
+		"prepare/mounts":           len(m.System.Mounts.Items) > 0,
 		"prepare/selinux":          selinux != "enforcing" && selinux != "",
 		"prepare/kernel-modules":   installs && manager == "yum" && m.profile.Packages.KernelModules.Set,
 		"prepare/kernel-arguments": m.profile.Format.V == "cloud-init" && len(m.System.KernelArguments.Items) > 0,

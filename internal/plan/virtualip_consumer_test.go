@@ -12,13 +12,10 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
-	"runtime"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 const virtualIP = "10.99.0.100"
@@ -154,17 +151,9 @@ func (h *host) cutPower() {
 // startAPI starts a server in place of the API server.
 func (h *host) startAPI() {
 	h.t.Helper()
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	own, err := os.Open("/proc/thread-self/ns/net")
-	must(h.t, err)
-	defer own.Close()
-	other, err := os.Open("/run/netns/" + h.namespace)
-	must(h.t, err)
-	defer other.Close()
-	must(h.t, unix.Setns(int(other.Fd()), unix.CLONE_NEWNET))
-	listener, err := net.Listen("tcp4", ":6443")
-	must(h.t, unix.Setns(int(own.Fd()), unix.CLONE_NEWNET))
+	var listener net.Listener
+	var err error
+	h.inside(func() { listener, err = net.Listen("tcp4", ":6443") })
 	must(h.t, err)
 	h.api = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/readyz" {

@@ -104,7 +104,7 @@ type Spec struct {
 }
 
 // Machine has the settings that can be written for the cluster, a role, a node or a pool. Blocks and maps are merged
-// key by key, files by path, and units and users by name. Any other list replaces the wider one.
+// key by key, files and mounts by path, and units and users by name. Any other list replaces the wider one.
 type Machine struct {
 	// Profile is the operating system and container runtime: the name of a built-in profile, or a path that starts
 	// with ./ or ../ or / and ends in .yaml.
@@ -698,13 +698,17 @@ type System struct {
 	// SELinux is the mode of SELinux, also after a restart. It has no effect on a system without SELinux. By default
 	// the profile decides it.
 	SELinux Value[string] `yaml:"selinux" enum:"disabled,permissive,enforcing" example:"disabled"`
-	// Firewall is what happens to the system's firewall: disabled switches it off, ports opens the cluster's ports in
-	// it, and keep leaves it as it is. By default the profile decides it.
+	// Firewall is what happens to the system's firewall: disabled switches it off, ports lets in only SSH and the cluster's
+	// ports, and keep leaves it as it is. By default the profile decides it.
 	Firewall Value[string] `yaml:"firewall" enum:"disabled,ports,keep" example:"disabled"`
 	// FirewallPorts are further ports to open with firewall: ports, as PORT/PROTOCOL or FIRST-LAST/PROTOCOL. muster knows
 	// the ports of Kubernetes and of the pod network, also those that the values of its chart choose. It does not know
 	// those of add-ons and of a pod network from manifests.
 	FirewallPorts List[Value[string]] `yaml:"firewallPorts" pattern:"firewallPort" example:"[9100/tcp]"`
+	// FirewallTrusted are networks from which firewall: ports lets in everything. All machines have to be in them, because others
+	// then reach only SSH, the API, the rendezvous, the ports of services and firewallPorts, and not etcd, the kubelet or the pod
+	// network.
+	FirewallTrusted List[Value[string]] `yaml:"firewallTrusted" pattern:"anyNetwork" once:"network" example:"[192.168.31.0/24]"`
 	// Swap is what happens to swap: disabled switches it off, also after a restart. With keep it stays, and kubeadm
 	// and the kubelet are told to accept it.
 	Swap Value[string] `yaml:"swap" enum:"disabled,keep" reserves:"kubelet/fail-swap-on" example:"disabled"`
@@ -718,6 +722,11 @@ type System struct {
 	// KernelArguments are further arguments of the kernel, also after a restart. If the kernel runs without one of them, the
 	// machine restarts once before it joins. A machine that boots over the network into memory gets them from its PXE script.
 	KernelArguments List[Value[string]] `yaml:"kernelArguments" pattern:"kernelArgument" example:"[console=ttyS0]"`
+	// Mounts are file systems of further disks and of servers, merged by path. They are mounted when the packages are
+	// installed, before the container runtime and the kubelet use them, and at every later boot.
+	Mounts List[FileSystem] `yaml:"mounts" example:"[{path: /var/lib/etcd, device: /dev/disk/by-id/virtio-etcd, fsType: ext4, format: true}]"`
+	// Offload switches features of network interfaces on and off, as ethtool -K does, whenever such an interface appears.
+	Offload List[Offload] `yaml:"offload" example:"[{interfaces: [ens33], features: {tx-checksum-ip-generic: false}}]"`
 	// Timezone is the time zone, by its name in the tz database.
 	Timezone Value[string] `yaml:"timezone" pattern:"timezoneName" example:"Asia/Shanghai"`
 	// Hosts are lines of /etc/hosts for machines that are not nodes, such as a registry that no DNS server knows.
@@ -727,6 +736,32 @@ type System struct {
 	NTP NTP `yaml:"ntp" example:"{servers: [ntp.aliyun.com]}"`
 	// Proxy is the HTTP proxy for package sources, downloads and the container runtime.
 	Proxy HTTPProxy `yaml:"proxy" example:"{http: \"http://proxy.example.com:3128\", https: \"http://proxy.example.com:3128\"}"`
+}
+
+// FileSystem is a file system that the machine mounts. It becomes a line of /etc/fstab.
+type FileSystem struct {
+	At
+	// Path is the folder at which it is mounted. What the folder had before is hidden.
+	Path Value[string] `yaml:"path" required:"true" pattern:"absolutePath" once:"mount" example:"/var/lib/etcd"`
+	// Device is what is mounted: a device, LABEL=NAME, UUID=ID, or a folder of a server such as nas:/media. Take a name below
+	// /dev/disk/by-id for a disk, because /dev/sdb may be another disk after a restart.
+	Device Value[string] `yaml:"device" required:"true" pattern:"mountDevice" example:"/dev/disk/by-id/virtio-etcd"`
+	// FSType is the kind of file system, such as ext4, xfs or nfs. If it needs a package, write that under packages.extra.
+	FSType Value[string] `yaml:"fsType" required:"true" pattern:"mountType" example:"ext4"`
+	// Options are the options of mount.
+	Options List[Value[string]] `yaml:"options" pattern:"mountOption" example:"[noatime]"`
+	// Format makes the file system at the first boot if the device is blank. A device with any file system or partition table
+	// stays as it is.
+	Format Value[bool] `yaml:"format" example:"true"`
+}
+
+// Offload has features of network interfaces.
+type Offload struct {
+	At
+	// Interfaces are their names. They may be those of the pod network, such as flannel.1.
+	Interfaces List[Value[string]] `yaml:"interfaces" required:"true" pattern:"offloadName" nonEmpty:"true" example:"[ens33]"`
+	// Features are on with true and off with false. Their names are those that ethtool -K takes.
+	Features Map[Value[bool]] `yaml:"features" required:"true" keys:"offloadName" example:"{tx-checksum-ip-generic: false}"`
 }
 
 // Host is a machine that is not a node of the cluster.
@@ -907,6 +942,9 @@ func (u User) MergeKey() string { return u.Name.V }
 
 // MergeKey returns the path, by which lists of files are merged.
 func (f File) MergeKey() string { return f.Path.V }
+
+// MergeKey returns the path, by which lists of file systems are merged.
+func (f FileSystem) MergeKey() string { return f.Path.V }
 
 // MergeKey returns the name, by which lists of units are merged.
 func (u Unit) MergeKey() string { return u.Name.V }

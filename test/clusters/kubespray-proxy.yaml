@@ -13,6 +13,7 @@ spec:
     firewall: disabled
     ntp: {servers: [cn.pool.ntp.org, ntp1.aliyun.com, ntp2.aliyun.com]}
     proxy: {http: "http://10.114.21.101:7890", https: "http://10.114.21.101:7890", no: [10.0.0.0/8, .corp.example.com]}
+    offload: [{interfaces: [eth0, eth1], features: {tx-checksum-ip-generic: false}}]
   network:
     interface: eth1
     netmask: 255.255.240.0
@@ -21,19 +22,6 @@ spec:
   registries:
     quay.io: {mirrors: ["http://harbor.corp.example.com"]}
     harbor.corp.example.com: {username: robot, password: only-for-tests}
-  units:
-    - name: offload.service
-      enabled: true
-      contents: |
-        [Unit]
-        Description=Switch off a faulty checksum offload
-        After=network.target
-        [Service]
-        Type=oneshot
-        ExecStart=/usr/sbin/ethtool -K eth0 tx-checksum-ip-generic off
-        ExecStart=/usr/sbin/ethtool -K eth1 tx-checksum-ip-generic off
-        [Install]
-        WantedBy=multi-user.target
   users: [{name: ops, sshAuthorizedKeys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJwYlhYw+VDxNE0yDVQpzWiH+Brmiso3vaREitflcnY9 ops@example.com"], sudo: "ALL=(ALL) NOPASSWD:ALL", kubeconfig: true}]
   nodes:
     - {name: k8s-1, role: control-plane, address: 10.114.24.101}

@@ -30,6 +30,29 @@ func BenchmarkBoot(b *testing.B) {
 	fmt.Printf("Muster took %.2f times as long as the script.\n", ready["muster"].Seconds()/ready["script"].Seconds())
 }
 
+// BenchmarkBootWithoutRouter boots Debian 12 with a static network and no router of IPv6: as gen writes it, and then without the setting
+// that keeps networkd from waiting for one. It prints the seconds until the control plane's first step is done, and until all are Ready.
+func BenchmarkBootWithoutRouter(b *testing.B) {
+	for _, way := range []string{"muster", "waiting"} {
+		b.Run(way, func(b *testing.B) {
+			for b.Loop() {
+				c := newCluster(b, debian)
+				if way == "waiting" {
+					for _, name := range three {
+						run(b, "sed", "-i", "/ignore-carrier:/d", filepath.Join(c.dir, "out/nodes", name, "network-config"))
+					}
+				}
+				c.boot(three...)
+				c.wait(patience, "all nodes are Ready", func() string { return c.notReady(three) })
+				master := c.machine("k8s-master")
+				b.ReportMetric(master.stepsDone()[0].at.Seconds(), "1-start")
+				b.ReportMetric(c.readySince().Sub(master.booted).Seconds(), "ready")
+			}
+			b.ReportMetric(0, "ns/op")
+		})
+	}
+}
+
 // parts are the parts of a first boot, with the steps that end each of them for Muster and for the script.
 var parts = []struct{ name, muster, script string }{
 	{"1-start", "prepare swap", "script start"},

@@ -48,6 +48,28 @@ var withFirewalld = system{
 // withCilium boots the tutorial's shape with Cilium and more settings.
 func withCilium(t *testing.T, settings string) {
 	t.Helper()
+	spec := ciliumSpec(t)
+	spec["spec"] = merge(spec["spec"], parse(t, settings))
+	c := clusterOf(t, encode(t, spec))
+	c.boot(three...)
+	c.ready(three...)
+	if proxies := c.mustKubectl("get", "daemonsets", "--namespace=kube-system", "-o", "name"); proxies != "daemonset.apps/cilium\n" {
+		t.Errorf("there is more than Cilium: %s", proxies)
+	}
+	c.nginx(2)
+	c.podsReachEachOther()
+	c.restart((*machine).stop, three...)
+	c.ready(three...)
+	c.nginxAnswers(2)
+	c.podsReachEachOther()
+	c.table()
+	c.oneInit()
+	c.noWarnings()
+}
+
+// ciliumSpec returns the tutorial's shape with Cilium, and serves what its machines fetch.
+func ciliumSpec(t *testing.T) map[string]any {
+	t.Helper()
 	const served = build + "/cilium/served"
 	serve(t, served)
 	source := func(pattern string) string {
@@ -61,7 +83,7 @@ func withCilium(t *testing.T, settings string) {
 	spec := parse(t, withRecipes(t, debian, ""))
 	remove(t, spec["spec"], "cni")
 	remove(t, spec["spec"], "kubernetes.patches.KubeProxyConfiguration")
-	spec["spec"] = merge(merge(spec["spec"], parse(t, fmt.Sprintf(`
+	spec["spec"] = merge(spec["spec"], parse(t, fmt.Sprintf(`
 kubernetes:
   proxy: {mode: none}
   # Cilium's images are large, and the machines share the host's disk.
@@ -80,22 +102,8 @@ cni: {cilium: {chart: %[3]s, values: {
   securityContext: {capabilities: { # as in the chart, without SYS_RESOURCE, which a container may not have
     ciliumAgent: [CHOWN, KILL, NET_ADMIN, NET_RAW, IPC_LOCK, SYS_MODULE, SYS_ADMIN, DAC_OVERRIDE, FOWNER, SETGID, SETUID, SYSLOG],
     cleanCiliumState: [NET_ADMIN, SYS_MODULE, SYS_ADMIN]}}}}}
-`, source("helm.tar.gz"), source("cilium.tar"), source("cilium-*.tgz")))), parse(t, settings))
-	c := clusterOf(t, encode(t, spec))
-	c.boot(three...)
-	c.ready(three...)
-	if proxies := c.mustKubectl("get", "daemonsets", "--namespace=kube-system", "-o", "name"); proxies != "daemonset.apps/cilium\n" {
-		t.Errorf("there is more than Cilium: %s", proxies)
-	}
-	c.nginx(2)
-	c.podsReachEachOther()
-	c.restart((*machine).stop, three...)
-	c.ready(three...)
-	c.nginxAnswers(2)
-	c.podsReachEachOther()
-	c.table()
-	c.oneInit()
-	c.noWarnings()
+`, source("helm.tar.gz"), source("cilium.tar"), source("cilium-*.tgz"))))
+	return spec
 }
 
 // podsReachEachOther waits until each pod of nginx gets answers from every one by its own address, and from all of them by

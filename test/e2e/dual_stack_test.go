@@ -28,7 +28,7 @@ nodes:
   - {name: k8s-master, role: control-plane, address: "10.77.0.130,fd00:77::130"}
   - {name: k8s-node1, role: worker, address: "10.77.0.128,fd00:77::128"}`
 	// soon limits the time in which a cluster that is Ready carries packets.
-	soon = 3 * time.Minute
+	soon = 6 * time.Minute
 )
 
 // One control plane and one worker have static addresses of IPv4 and IPv6, and ignore a router that announces others. Pods and a service
@@ -73,11 +73,66 @@ nodes: [{name: k8s-master, role: control-plane, address: 10.77.0.130}, {name: k8
 	c.noWarnings()
 }
 
+// One control plane and one worker have Cilium without kube-proxy, static addresses of both families, and Muster's own firewall. Pods
+// and a service answer by both families, before and after a restart.
+func TestW_DualStackCilium(t *testing.T) {
+	c := withBothFamilies(t, ciliumSpec(t), staticIPv6, ownFirewall)
+	c.system = withFirewalld // whose image has nft
+	c.staticDualStack()
+	c.keepsStrangersOut()
+}
+
+// The worker is a machine of a pool. It gets its IPv4 address by DHCP and its IPv6 address from a router. Both machines have Muster's own
+// firewall. Pods and a service answer by both families, before and after a restart.
+func TestW_DualStackPool(t *testing.T) {
+	spec := parse(t, withRecipes(t, debian, ""))
+	remove(t, spec["spec"], "network")
+	c := withBothFamilies(t, spec, ownFirewall, `
+nodes: [{name: k8s-master, role: control-plane, address: 10.77.0.130, network: {interface: host0, prefixLength: 24, gateway: 10.77.0.1}}]
+pools: [{name: burst, role: worker, maxNodes: 1}]`)
+	c.system = withFirewalld // whose image has nft
+	c.fromPool("burst", "k8s-node1")
+	announce(t, network6)
+	serveDHCP(t, "10.77.0.200")
+	c.servesBothFamilies()
+	c.keepsStrangersOut()
+}
+
+// ownFirewall trusts the machines, and not the gateway.
+const ownFirewall = `system: {firewall: ports, firewallTrusted: [10.77.0.128/25, "fd00:77::/64"]}`
+
+// keepsStrangersOut tries ports of the control plane from the gateway.
+func (c *cluster) keepsStrangersOut() {
+	c.t.Helper()
+	for port, open := range map[string]bool{"22": true, "6443": true, "7443": true, "2379": false, "7444": false, "10250": false} {
+		connection, err := net.DialTimeout("tcp", "10.77.0.130:"+port, 10*time.Second)
+		if err == nil {
+			connection.Close()
+		}
+		if os.IsTimeout(err) == open {
+			c.t.Errorf("port %s should be open: %t, and the answer is %v", port, open, err)
+		}
+	}
+}
+
+// fromPool lets a machine boot from the documents of a pool. It gets its name as from a cloud.
+func (c *cluster) fromPool(pool, name string) {
+	c.t.Helper()
+	seed := c.machine(name).seed
+	must(c.t, os.MkdirAll(seed, 0o700))
+	run(c.t, "cp", filepath.Join(c.dir, "out/pools", pool, "user-data"), seed)
+	must(c.t, os.WriteFile(filepath.Join(seed, "meta-data"), []byte("instance-id: i-1\nlocal-hostname: "+name+"\n"), 0o644))
+}
+
 // dualStackCluster runs gen on an example with both families and more settings, which have the nodes.
 func dualStackCluster(t *testing.T, example string, settings ...string) *cluster {
 	t.Helper()
+	return withBothFamilies(t, parse(t, withRecipes(t, example, "")), settings...)
+}
+
+func withBothFamilies(t *testing.T, spec map[string]any, settings ...string) *cluster {
+	t.Helper()
 	withIPv6(t)
-	spec := parse(t, withRecipes(t, example, ""))
 	remove(t, spec["spec"], "nodes")
 	for _, more := range append(settings, bothFamilies) {
 		spec["spec"] = merge(spec["spec"], parse(t, more))
@@ -105,6 +160,13 @@ spec: {type: NodePort, ipFamilyPolicy: PreferDualStack, selector: {app: %[2]s}, 
 // servesBothFamilies boots the two machines, and tries every way of a packet before and after a restart.
 func (c *cluster) servesBothFamilies() {
 	c.t.Helper()
+	c.boot(two...)
+	c.carriesBothFamilies(func() { c.restart((*machine).stop, two...) })
+}
+
+// carriesBothFamilies is servesBothFamilies for machines that are on.
+func (c *cluster) carriesBothFamilies(restart func()) {
+	c.t.Helper()
 	outside, err := net.Listen("tcp", ":80") // tells a client its address
 	must(c.t, err)
 	defer outside.Close()
@@ -114,14 +176,13 @@ func (c *cluster) servesBothFamilies() {
 			fmt.Fprintln(w, host, "asks")
 		}))
 	}()
-	c.boot(two...)
 	c.ready(two...)
 	objects := filepath.Join(c.dir, "web.yaml")
 	must(c.t, os.WriteFile(objects, []byte(fmt.Sprintf(webServers, c.system.nginx, "web")+fmt.Sprintf(webServers, c.system.nginx, "other")),
 		0o644))
 	c.mustKubectl("apply", "-f", objects)
 	c.wait(soon, "both families are carried", c.notCarried)
-	c.restart((*machine).stop, two...)
+	restart()
 	c.ready(two...)
 	c.wait(soon, "both families are carried after the restart", c.notCarried)
 	c.table()

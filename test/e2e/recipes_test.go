@@ -53,7 +53,8 @@ func TestV_Recipes(t *testing.T) {
 	}
 }
 
-// A whole machine has disks of their own for etcd and containerd, and a second card. It finds them again after a restart.
+// A whole machine has disks of their own for etcd and containerd, and a second card. It switches a feature of flannel's interface off.
+// All that holds after a restart too.
 func TestV_DisksAndCards(t *testing.T) {
 	images := build + "/layer/opt/images"
 	serve(t, images)
@@ -62,7 +63,7 @@ func TestV_DisksAndCards(t *testing.T) {
 	}
 	c := clusterOf(t, withRecipes(t, "machine.yaml", fmt.Sprintf("spec:\n  images: {preload: [%s, %s]}\n"+
 		"  network: {ethernets: {enp0s7: {dhcp4: true}}}\n", archive("node.tar"), archive("control-plane.tar")),
-		"Disks of their own for etcd and containerd"))
+		"Disks of their own for etcd and containerd", "A card whose offload is faulty"))
 	v := newVM(c, "machine")
 	v.letIn()
 	serveTime(t, gateway)
@@ -76,6 +77,8 @@ func TestV_DisksAndCards(t *testing.T) {
 		{"findmnt -no SOURCE,FSTYPE /var/lib/etcd && readlink -f /dev/disk/by-id/virtio-etcd", `^(/dev/vd.) +ext4\n/dev/vd.\n$`},
 		{"findmnt -no FSTYPE /var/lib/containerd", `^ext4\n$`},
 		{"sudo ls /var/lib/etcd /var/lib/containerd", `(?s)io\.containerd.*member`},
+		{"/usr/sbin/ethtool -k flannel.1", `tx-checksum-ip-generic: off\n`},
+		{"systemctl show --property=Requires kubelet containerd", `(?s)var-lib-etcd\.mount.*var-lib-containerd\.mount`},
 		{"ip -4 -o address show enp0s7", `inet 10\.0\.2\.15/24`},
 	}
 	v.boot()

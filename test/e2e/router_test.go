@@ -6,6 +6,8 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"os/exec"
+	"path/filepath"
 	"syscall"
 	"testing"
 	"time"
@@ -19,6 +21,19 @@ func withIPv6(t testing.TB) {
 	t.Helper()
 	run(t, "ip", "address", "add", gateway6+"/64", "dev", bridge, "nodad")
 	t.Cleanup(func() { run(t, "ip", "address", "delete", gateway6+"/64", "dev", bridge) })
+}
+
+// serveDHCP gives one address to whoever asks at the bridge, until the case ends.
+func serveDHCP(t testing.TB, address string) {
+	t.Helper()
+	server := exec.Command("dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--interface="+bridge, "--bind-interfaces",
+		"--dhcp-authoritative", "--dhcp-range="+address+","+address, "--dhcp-option=option:dns-server,"+gateway,
+		"--dhcp-leasefile="+filepath.Join(t.TempDir(), "leases"))
+	must(t, server.Start())
+	t.Cleanup(func() {
+		must(t, server.Process.Kill())
+		_ = server.Wait() // it says that it was killed
+	})
 }
 
 // announce lets the gateway say twice a second that it is a router, and that machines may choose addresses in a network.

@@ -167,14 +167,20 @@ func (v *vm) qemu() []string {
 		"-device", "virtio-blk-pci,drive=seed,addr=5")
 }
 
-// stop presses the power button and waits until the machine is off.
-func (v *vm) stop() {
+// order gives a command to QEMU. The caller closes the connection when QEMU has acted.
+func (v *vm) order(command string) net.Conn {
 	v.c.t.Helper()
 	monitor, err := net.Dial("unix", v.file("monitor"))
 	must(v.c.t, err)
-	defer monitor.Close()
-	_, err = monitor.Write([]byte("system_powerdown\n"))
+	_, err = monitor.Write([]byte(command + "\n"))
 	must(v.c.t, err)
+	return monitor
+}
+
+// stop presses the power button and waits until the machine is off.
+func (v *vm) stop() {
+	v.c.t.Helper()
+	defer v.order("system_powerdown").Close()
 	select {
 	case <-v.ended:
 		v.host = nil

@@ -39,6 +39,10 @@ spec:
     swap: keep
     sysctl: {vm.max_map_count: "262144"}
     modules: [nvme_tcp]
+    mounts:
+      - {path: /var/lib/containerd, device: /dev/disk/by-id/virtio-containerd, fsType: ext4, format: true}
+      - {path: /srv/media, device: "nas.example.com:/media", fsType: nfs, options: [ro]}
+    offload: [{interfaces: [eth0, vxlan.calico], features: {tx-checksum-ip-generic: false}}]
     timezone: Europe/Berlin
     hosts: [{address: 10.0.0.5, names: [harbor.example.com, harbor]}]
     ntp: {servers: [ntp1.example.com, 192.0.2.123]}

@@ -1,4 +1,4 @@
-# A firewall whose ports follow the settings of Cilium, with one more for an add-on.
+# A firewall whose ports follow the settings of Cilium, with one more for an add-on: with firewalld, and with nftables and trusted networks.
 apiVersion: muster/v1
 kind: Cluster
 metadata: {name: ports}
@@ -10,3 +10,4 @@ spec:
   nodes:
     - {name: cp1, role: control-plane, address: 10.0.0.11}
     - {name: w1, role: worker, address: 10.0.0.21}
+    - {name: w2, role: worker, address: 10.0.0.22, profile: flatcar-containerd, system: {firewallTrusted: [10.0.0.0/24]}}

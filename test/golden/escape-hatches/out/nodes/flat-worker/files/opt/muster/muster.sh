@@ -4,6 +4,8 @@ prepare_binaries
 prepare_modules
 prepare_sysctl
 prepare_clock
+prepare_offload
+prepare_mounts
 prepare_downloads
 prepare_runtime-containerd
 prepare_images

@@ -5,6 +5,8 @@ prepare_packages-apt
 prepare_modules
 prepare_sysctl
 prepare_clock
+prepare_offload
+prepare_mounts
 prepare_downloads
 prepare_units-off
 prepare_units

@@ -1,0 +1,36 @@
+package plan
+
+import (
+	"fmt"
+	"strings"
+)
+
+const offloadRule = `ACTION=="add|move", SUBSYSTEM=="net", KERNEL=="%[1]s", RUN+="/usr/sbin/ethtool -K %[1]s%[2]s"` + "\n"
+
+// planOffload lets udev call ethtool whenever an interface appears or gets its name. So it also holds for the interfaces of the pod
+// network, and with every program that sets up networks. The step prepare/offload does the same for those that are there already.
+func (m *machine) planOffload() {
+	var rules strings.Builder
+	var calls []string
+	for _, o := range m.System.Offload.Items {
+		features := ""
+		for _, f := range o.Features.Entries {
+			state := "off"
+			if f.Value.V {
+				state = "on"
+			}
+			features += " " + f.Key + " " + state
+		}
+		if features == "" {
+			m.problems.Errorf(o.Features.At, "write one, such as {tx-checksum-ip-generic: false}", "there is no feature")
+		}
+		for _, name := range o.Interfaces.Items {
+			calls = append(calls, name.V+features)
+			fmt.Fprintf(&rules, offloadRule, name.V, features)
+		}
+	}
+	if len(calls) > 0 {
+		m.addText("/etc/udev/rules.d/90-muster-offload.rules", rules.String(), m.System.Offload.At)
+		m.conf.setList("OFFLOAD", calls)
+	}
+}

@@ -1,0 +1,15 @@
+prepare_swap
+prepare_selinux
+prepare_firewall
+prepare_time
+prepare_binaries
+prepare_modules
+prepare_sysctl
+prepare_clock
+prepare_firewall-table
+prepare_runtime-containerd
+prepare_kubelet
+bootstrap_worker
+bootstrap_finish
+verify_kubelet
+verify_done
