@@ -54,46 +54,38 @@ func ruleContainerdKey(c *checker, m plan.Machine) {
 	version := fmt.Sprint(decode.Inside(config.Own, "version"))
 	var check func(value any, path []string)
 	check = func(value any, path []string) {
-		settings, _ := value.(map[string]any)
-		for _, key := range slices.Sorted(maps.Keys(settings)) {
+		for key, inner := range spec.InOrder(value) {
 			below := append(slices.Clip(path), key)
 			parent := strings.Join(append([]string{version}, path...), " ")
 			right, known := containerdKeys()[parent+" "+key]
 			switch {
-			case known && typeName(settings[key]) != right:
-				c.refuse(config.Where(below...), "write "+right, "%s is %s, and containerd does not start with it", key,
-					typeName(settings[key]))
+			case known && typeName(inner) != right:
+				c.refuse(config.Where(below...), "write "+right, "%s is %s, and containerd does not start with it", key, typeName(inner))
 			case !known && (len(path) == 0 || !slices.Contains(namedByUser, path[len(path)-1])):
-				if near := problem.Nearest(key, containerdKeysIn(parent)); near != "" && !isContainerdKey(key) {
+				if near := meantKey(parent, key); near != "" {
 					c.warn(config.Where(below...), "did you mean "+near+"?", "containerd ignores the key %s", key)
 				}
 			default:
-				check(settings[key], below)
+				check(inner, below)
 			}
 		}
 	}
 	check(config.Value, nil)
 }
 
-// isContainerdKey reports whether any mapping has a key: then it may be there in a later containerd, too.
-func isContainerdKey(key string) bool {
-	for path := range containerdKeys() {
-		if strings.HasSuffix(path, " "+key) {
-			return true
+// meantKey returns the key of a mapping that an unknown one probably means. It returns "" for a key that any other mapping has,
+// because a later containerd may have it here too.
+func meantKey(mapping, unknown string) string {
+	var keys []string
+	for _, path := range slices.Sorted(maps.Keys(containerdKeys())) {
+		if strings.HasSuffix(path, " "+unknown) {
+			return ""
 		}
-	}
-	return false
-}
-
-// containerdKeysIn returns the keys of a mapping.
-func containerdKeysIn(mapping string) (keys []string) {
-	for path := range containerdKeys() {
 		if key, in := strings.CutPrefix(path, mapping+" "); in && !strings.Contains(key, " ") {
 			keys = append(keys, key)
 		}
 	}
-	slices.Sort(keys)
-	return keys
+	return problem.Nearest(unknown, keys)
 }
 
 // typeName returns the type of a value in the words of the tables.
@@ -143,7 +135,7 @@ func rulePluginName(c *checker, m plan.Machine) {
 			c.refuse(at, instead, "containerd has no plugin %q", name)
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(mappingIn(config.Value, "plugins"))) {
+	for name := range spec.InOrder(config.Value, "plugins") {
 		check(name, config.Where("plugins", name))
 	}
 	disabled, _ := decode.Inside(config.Value, "disabled_plugins").([]any)
@@ -175,7 +167,7 @@ func rulePluginOfVersion(c *checker, m plan.Machine) {
 		}
 		return
 	}
-	for _, key := range slices.Sorted(maps.Keys(mappingIn(config.Value, "plugins", plan.CRIWhole))) {
+	for key := range spec.InOrder(config.Value, "plugins", plan.CRIWhole) {
 		if !slices.Contains(streamingKeys, key) {
 			c.refuse(config.Where("plugins", plan.CRIWhole, key),
 				"write it below "+plan.CRIRuntime+", or below "+plan.CRIImages+" if it is about images",
@@ -190,16 +182,11 @@ func ruleRegistryTLS(c *checker, m plan.Machine) {
 	config := changed(m, "containerd")
 	for _, plugin := range []string{plan.CRIWhole, plan.CRIImages} {
 		path := []string{"plugins", plugin, "registry", "configs"}
-		configs := mappingIn(config.Value, path...)
-		for _, registry := range slices.Sorted(maps.Keys(configs)) {
-			if decode.Inside(configs[registry], "tls") == nil {
-				continue
+		for registry, settings := range spec.InOrder(config.Value, path...) {
+			if decode.Inside(settings, "tls") != nil {
+				c.refuse(config.Where(append(path, registry, "tls")...), "leave it out, and write ca or insecure under registries",
+					"containerd does not accept tls here")
 			}
-			instead := "write files: [{path: " + spec.RegistryFolder + "/HOST/hosts.toml, ...}]"
-			if list := m.Target.Containerd.ListWith(registry); list != "" {
-				instead = "leave it out; containerd." + list + " already say how to reach " + registry
-			}
-			c.refuse(config.Where(append(path, registry, "tls")...), instead, "containerd does not accept tls here")
 		}
 	}
 }
@@ -211,7 +198,7 @@ func ruleRuntimes(c *checker, m plan.Machine) {
 	config := changed(m, "containerd")
 	path := []string{"plugins", criPlugin(config), "containerd"}
 	runtimes := mappingIn(config.Value, append(path, "runtimes")...)
-	for _, name := range slices.Sorted(maps.Keys(runtimes)) {
+	for name := range spec.InOrder(runtimes) {
 		kind, typed := decode.Inside(runtimes[name], "runtime_type").(string)
 		at := config.Where(append(path, "runtimes", name)...)
 		switch {

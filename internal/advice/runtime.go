@@ -2,7 +2,6 @@ package advice
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -68,7 +67,7 @@ func ruleRuntimeKept(c *checker, m plan.Machine) {
 	config := changed(m, m.Runtime.Name)
 	var check func(path []string)
 	check = func(path []string) {
-		for _, key := range slices.Sorted(maps.Keys(mappingIn(config.Own, path...))) {
+		for key := range spec.InOrder(config.Own, path...) {
 			below := append(slices.Clip(path), key)
 			switch {
 			case slices.Contains(dockerDefaults, key):

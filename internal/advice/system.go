@@ -12,7 +12,7 @@ import (
 )
 
 // systemRules are about units, commands and mounts that take away what the machine needs.
-var systemRules = []func(*checker, plan.Machine){ruleUnitNeeded, ruleUnitOfSystem, ruleUnitReplaces, ruleMountOverSystem,
+var systemRules = []func(*checker, plan.Machine){ruleUnitNeeded, ruleMountOverSystem,
 	ruleCommandStops, ruleCommandOverwrites}
 
 // nodeUnits returns the units without which a machine is no node.
@@ -20,25 +20,25 @@ func nodeUnits(m plan.Machine) []string {
 	return slices.Concat([]string{"kubelet.service", m.Runtime.Service}, m.Runtime.Needs)
 }
 
-// Rule: The kubelet and the container runtime are neither masked nor disabled.
+// Rule: The kubelet and the container runtime are neither masked nor disabled. Neither are the units that set up the machine's network
+// and find names (a warning).
 func ruleUnitNeeded(c *checker, m plan.Machine) {
 	for _, unit := range m.Target.Units.Items {
-		off := unit.Mask
-		if !unit.Mask.V {
-			off = unit.Enabled
+		name, off := unit.Name.V, unit.Enabled.At
+		if unit.Mask.V {
+			off = unit.Mask.At
 		}
-		if !isOff(unit) || !slices.Contains(nodeUnits(m), unit.Name.V) {
-			continue
+		switch {
+		case !unit.Mask.V && (unit.Enabled.V || !unit.Enabled.Set):
+		case slices.Contains(nodeUnits(m), name):
+			c.refuse(off, "leave it out, and the unit too if it has nothing else",
+				"a node of the cluster does not come up without %s", name)
+		case slices.Contains(networkUnits(m), name):
+			c.warn(unit.Name.At, "leave it out", "%s has no network, or finds no names, without %s after the next start", m.Config.Name,
+				name)
 		}
-		instead := "leave the unit out"
-		if unit.Contents.Known() || unit.DropIns.Known() {
-			instead = "leave it out"
-		}
-		c.refuse(off.At, instead, "a node of the cluster does not come up without %s", unit.Name.V)
 	}
 }
-
-func isOff(unit spec.Unit) bool { return unit.Mask.V || unit.Enabled.Set && !unit.Enabled.V }
 
 // networkUnits returns the units that set up a machine's network and find names.
 func networkUnits(m plan.Machine) []string {
@@ -58,40 +58,6 @@ func networkUnits(m plan.Machine) []string {
 		return []string{"systemd-resolved.service"}
 	default:
 		return []string{"systemd-resolved.service", "systemd-networkd.service"}
-	}
-}
-
-// Rule: The units that set up the machine's network and find names are neither masked nor disabled (a warning).
-func ruleUnitOfSystem(c *checker, m plan.Machine) {
-	for _, unit := range m.Target.Units.Items {
-		if isOff(unit) && slices.Contains(networkUnits(m), unit.Name.V) {
-			c.warn(unit.Name.At, "leave it out", "%s has no network, or finds no names, without %s after the next start", m.Config.Name,
-				unit.Name.V)
-		}
-	}
-}
-
-// ownConfig finds the configuration file that containerd is started with.
-var ownConfig = regexp.MustCompile(`^ExecStart\s*=.*containerd\s.*(?:--config|-c)[ =](\S+)`)
-
-// Rule: A drop-in does not take away what the kubelet and the container runtime are started with: kubeadm's own drop-in,
-// and the configuration that muster writes (a warning).
-func ruleUnitReplaces(c *checker, m plan.Machine) {
-	for _, unit := range m.Target.Units.Items {
-		for _, dropIn := range unit.DropIns.Items {
-			if unit.Name.V == "kubelet.service" && dropIn.Name.V == "10-kubeadm.conf" &&
-				!strings.Contains(dropIn.Contents.V, "KUBELET_KUBECONFIG_ARGS") {
-				c.warn(dropIn.Name.At, "write another name, such as 20-own.conf",
-					"it replaces kubeadm's file of this name, without which the kubelet of %s does not find the cluster", m.Config.Name)
-			}
-			for i, line := range spec.JoinedLines(dropIn.Contents.V, "#;") {
-				config := ownConfig.FindStringSubmatch(line)
-				if unit.Name.V == m.Runtime.Service && m.Runtime.Name == "containerd" && config != nil && config[1] != m.Runtime.Config {
-					c.warn(dropIn.Contents.LineAt(i), "leave it out, and write settings as containerd.config",
-						"containerd of %s does not read muster's configuration then", m.Config.Name)
-				}
-			}
-		}
 	}
 }
 
@@ -120,18 +86,13 @@ func ruleMountOverSystem(c *checker, m plan.Machine) {
 // Rule: No command disables or masks the kubelet, the container runtime, or the units that set up the machine's network
 // and find names (a warning).
 func ruleCommandStops(c *checker, m plan.Machine) {
-	for _, command := range slices.Concat(m.Target.Commands.Before.Items, m.Target.Commands.After.Items) {
-		if !strings.Contains(command.V, "systemctl") {
-			continue
-		}
-		needed := slices.Concat(nodeUnits(m), networkUnits(m))
-		for _, call := range shell.Calls(command.V) {
-			words := call.Words()
-			if call.Name != "systemctl" || len(words) < 2 || words[0] != "disable" && words[0] != "mask" {
+	for _, command := range m.Target.Commands.All() {
+		for _, words := range shell.Calls(command.V, "systemctl") {
+			if len(words) == 0 || words[0] != "disable" && words[0] != "mask" {
 				continue
 			}
-			for _, unit := range words[1:] {
-				if slices.Contains(needed, unit) || slices.Contains(needed, unit+".service") {
+			for _, unit := range slices.Concat(nodeUnits(m), networkUnits(m)) {
+				if slices.Contains(words, unit) || slices.Contains(words, strings.TrimSuffix(unit, ".service")) {
 					c.warn(command.At, "leave it out", "a node of the cluster does not come up without %s", unit)
 				}
 			}
@@ -141,7 +102,7 @@ func ruleCommandStops(c *checker, m plan.Machine) {
 
 // Rule: No command writes the container runtime's configuration, as guides do. muster has written it already (a warning).
 func ruleCommandOverwrites(c *checker, m plan.Machine) {
-	for _, command := range slices.Concat(m.Target.Commands.Before.Items, m.Target.Commands.After.Items) {
+	for _, command := range m.Target.Commands.All() {
 		if !strings.Contains(command.V, m.Runtime.Config) { // most commands do not name it
 			continue
 		}

@@ -20,8 +20,8 @@ type Words struct {
 	Anywhere Hints
 	// In are the words of single structures. They also count in the structures that these are inlined into.
 	In map[reflect.Type]Hints
-	// all has the hints of of, and own those of ownOf, for the structures that were asked for.
-	all, own map[reflect.Type]Hints
+	// merged has what hints has returned.
+	merged map[wordsOf]Hints
 	// load returns the words when the first of them is asked for: a file without mistakes needs none.
 	load func() Words
 }
@@ -52,36 +52,29 @@ type Hints struct {
 }
 
 // of returns the words that count in a structure.
-func (w *Words) of(t reflect.Type) Hints {
-	all, known := w.loaded().all[t]
-	if !known {
-		all = newHints()
+func (w *Words) of(t reflect.Type) Hints { return w.hints(wordsOf{t, true}) }
+
+// wordsOf names the words of a structure, with or without those that count anywhere.
+type wordsOf struct {
+	structure reflect.Type
+	anywhere  bool
+}
+
+func (w *Words) hints(of wordsOf) Hints {
+	all, known := w.loaded().merged[of]
+	if known {
+		return all
+	}
+	all = Hints{Meant: map[string]string{}, Instead: map[string]string{}, Refused: map[string]string{}, Wraps: map[string]string{}}
+	if of.anywhere {
 		all.add(w.Anywhere)
-		w.add(&all, t)
-		if w.all == nil {
-			w.all = map[reflect.Type]Hints{}
-		}
-		w.all[t] = all
 	}
+	w.add(&all, of.structure)
+	if w.merged == nil {
+		w.merged = map[wordsOf]Hints{}
+	}
+	w.merged[of] = all
 	return all
-}
-
-// ownOf returns the words of a structure without those that count anywhere.
-func (w *Words) ownOf(t reflect.Type) Hints {
-	own, known := w.loaded().own[t]
-	if !known {
-		own = newHints()
-		w.add(&own, t)
-		if w.own == nil {
-			w.own = map[reflect.Type]Hints{}
-		}
-		w.own[t] = own
-	}
-	return own
-}
-
-func newHints() Hints {
-	return Hints{Meant: map[string]string{}, Instead: map[string]string{}, Refused: map[string]string{}, Wraps: map[string]string{}}
 }
 
 // add adds the words of the structures that are inlined into one, and then its own.
@@ -248,22 +241,14 @@ func (d *decoder) wrapped(key, value *yaml.Node, path string) {
 // around it. It returns "" if several blocks are as near and have different answers.
 func (d *decoder) elsewhere(spelling string) string {
 	for _, around := range slices.Backward(d.around) {
-		for level := []spot{around}; len(level) > 0; {
-			answers := map[string]bool{}
-			var below []spot
-			for _, at := range level {
-				if answer := at.answer(spelling); answer != "" {
-					answers[answer] = true
-				}
-				below = append(below, at.below()...)
-			}
-			if len(answers) > 0 {
-				if len(answers) > 1 {
-					return ""
-				}
-				return slices.Collect(maps.Keys(answers))[0]
-			}
-			level = below
+		answers := nearest(around, func(at spot) (string, bool) {
+			answer := at.answer(spelling)
+			return answer, answer != ""
+		})
+		if answers = slices.Compact(answers); len(answers) == 1 {
+			return answers[0]
+		} else if len(answers) > 1 {
+			break
 		}
 	}
 	return ""
@@ -271,7 +256,7 @@ func (d *decoder) elsewhere(spelling string) string {
 
 // answer is what a structure's own words say about a word, for a reader who is elsewhere.
 func (s spot) answer(spelling string) string {
-	hints := s.words.ownOf(s.structure)
+	hints := s.words.hints(wordsOf{s.structure, false})
 	if meant := hints.Meant[spelling]; meant != "" {
 		if at, ok := s.follow(strings.Split(meant, ".")); ok {
 			return "write it as " + JoinPath(at.path, at.key())
@@ -316,7 +301,7 @@ func (s spot) key() string { return s.keys[len(s.keys)-1] }
 // structures around it. It returns the nearest places, and of these only the ones that fit the value if any does.
 func (d *decoder) find(wanted string, value *yaml.Node) (found []spot, inside bool) {
 	for i := len(d.around) - 1; i >= 0; i-- {
-		found = d.around[i].nearest(strings.Split(wanted, "."))
+		found = nearest(d.around[i], func(at spot) (spot, bool) { return at.follow(strings.Split(wanted, ".")) })
 		for j := range found {
 			found[j].fits = takes(found[j].field.Type, value)
 		}
@@ -371,13 +356,12 @@ func either(words []string) string {
 	return strings.Join(words[:last], ", ") + " or " + words[last]
 }
 
-// nearest returns the places in or below a structure that can have a path of keys: those with the fewest keys before
-// them.
-func (s spot) nearest(keys []string) (found []spot) {
+// nearest returns what look finds in a structure, or else in those below it that have the fewest keys before them.
+func nearest[T any](s spot, look func(spot) (T, bool)) (found []T) {
 	for level := []spot{s}; len(level) > 0 && len(found) == 0; {
 		var below []spot
 		for _, at := range level {
-			if hit, ok := at.follow(keys); ok {
+			if hit, ok := look(at); ok {
 				found = append(found, hit)
 			}
 			below = append(below, at.below()...)

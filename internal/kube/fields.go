@@ -55,21 +55,6 @@ func (v Version) HasField(path string) bool {
 	return fields()[path] != "" && (v.Minor == 0 || laterFields()[path] <= v.Minor) // 0 is a version that is not known
 }
 
-// FieldSince is the minor version from which a document has a key that it lacks in this version; empty if no later one has it.
-func (v Version) FieldSince(document, key string) string {
-	if since := laterFields()[document+"."+key]; since > v.Minor {
-		return Version{Major: v.Major, Minor: since}.MinorNumber()
-	}
-	api, inside, ofKubeadm := strings.Cut(document, "/")
-	for minor := v.Minor + 1; ofKubeadm && minor <= fieldsMinor; minor++ {
-		later := strings.TrimPrefix(Version{Major: v.Major, Minor: minor}.ConfigAPI(), "kubeadm.k8s.io/")
-		if later != api && fields()[later+"/"+inside+"."+key] != "" {
-			return Version{Major: v.Major, Minor: minor}.MinorNumber()
-		}
-	}
-	return ""
-}
-
 // FieldNames are the keys of the mapping at a path, sorted.
 func FieldNames(path string) []string {
 	var names []string

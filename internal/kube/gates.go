@@ -94,15 +94,6 @@ func (v Version) Gate(name string) (gate Gate, known bool) {
 	return v.in(gates()[name])
 }
 
-// GateSince is the first minor version with a feature gate, as 1.MINOR, if the version is older.
-func (v Version) GateSince(name string) (minor string, later bool) {
-	changes := gates()[name]
-	if len(changes) == 0 || v.atLeast(changes[0].minor) {
-		return "", false
-	}
-	return "1." + strconv.Itoa(changes[0].minor), true
-}
-
 // Gates are the names of the version's feature gates, sorted.
 func (v Version) Gates() []string { return v.names(gates()) }
 
@@ -124,9 +115,6 @@ func (v Version) Serves(api, kind string) (known, always bool) {
 	return known, served.On
 }
 
-// HadKind reports whether an API has a kind of objects in any version.
-func HadKind(api, kind string) bool { return len(kinds()[api+"/"+kind]) > 0 }
-
 // OwnGroup reports whether an API, such as apps/v1, is in a group that Kubernetes itself has or had. Other groups come
 // with definitions of their own.
 func OwnGroup(api string) bool {
@@ -142,14 +130,11 @@ func OwnGroup(api string) bool {
 	return false
 }
 
-// APIsOf are the APIs in which the version's kube-apiserver always has a kind, the newest first.
+// APIsOf are the APIs in which the version's kube-apiserver always has a kind, sorted.
 func (v Version) APIsOf(kind string) (all []string) {
 	for _, name := range v.Kinds() {
-		api, last := path.Split(name)
-		if api = strings.TrimSuffix(api, "/"); last == kind {
-			if _, always := v.Serves(api, kind); always {
-				all = append(all, api)
-			}
+		if served, _ := v.in(kinds()[name]); served.On && path.Base(name) == kind {
+			all = append(all, path.Dir(name))
 		}
 	}
 	return all

@@ -3,12 +3,12 @@
 package kube
 
 import (
-	"cmp"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/mod/semver"
 )
 
 // Version is a release of Kubernetes.
@@ -82,13 +82,7 @@ func (v Version) Fill(text string) string {
 }
 
 // Compare orders versions by their age.
-func (v Version) Compare(other Version) int {
-	if v.Candidate == "" || other.Candidate == "" { // the release is newer than its candidates
-		other.Candidate, v.Candidate = v.Candidate, other.Candidate
-	}
-	return cmp.Or(cmp.Compare(v.Major, other.Major), cmp.Compare(v.Minor, other.Minor), cmp.Compare(v.Patch, other.Patch),
-		cmp.Compare(v.Candidate, other.Candidate))
-}
+func (v Version) Compare(other Version) int { return semver.Compare(v.String(), other.String()) }
 
 func (v Version) atLeast(minor int) bool { return v.Minor >= minor }
 
@@ -173,17 +167,16 @@ var pauseVersions = []struct {
 	minor int
 	tag   string
 }{{36, "3.10.2"}, {34, "3.10.1"}, {31, "3.10"}, {26, "3.9"}, {25, "3.8"}, {24, "3.7"}, {23, "3.6"}, {22, "3.5"}, {21, "3.4.1"},
-	{18, "3.2"}, {15, "3.1"}}
+	{18, "3.2"}}
 
 // PauseImage is the sandbox image from a repository; the runtime has to name the same one as kubeadm.
 func (v Version) PauseImage(repository string) string {
-	i := slices.IndexFunc(pauseVersions, func(p struct {
-		minor int
-		tag   string
-	}) bool {
-		return v.atLeast(p.minor)
-	})
-	return repository + "/pause:" + pauseVersions[i].tag
+	for _, pause := range pauseVersions {
+		if v.atLeast(pause.minor) {
+			return repository + "/pause:" + pause.tag
+		}
+	}
+	return repository + "/pause:3.1"
 }
 
 // KubeletFlagSetsCgroupDriver reports whether the kubelet's --cgroup-driver is the usual way: from 1.24 on the flag is
@@ -237,16 +230,8 @@ UnversionedKubeletConfigMap 23:on 26:gone
 UpgradeAddonsBeforeControlPlane 28:on 31:gone
 WaitForAllControlPlaneComponents 30:on 35:gone`)
 
-// IsFeatureGate reports whether kubeadm of any version has a feature gate of this name.
-func IsFeatureGate(name string) bool { return featureGates[name] != nil }
-
 // FeatureGates are the feature gates that kubeadm takes, sorted.
 func (v Version) FeatureGates() []string { return v.names(featureGates) }
-
-// AwaitsFeatureGate reports whether only later versions have a feature gate.
-func (v Version) AwaitsFeatureGate(name string) bool {
-	return IsFeatureGate(name) && !v.atLeast(featureGates[name][0].minor)
-}
 
 // MinorOf is the minor of a version written as MAJOR.MINOR; 0 for anything else.
 func MinorOf(text string) int {

@@ -2,43 +2,28 @@ package shell
 
 import (
 	"fmt"
-	"strings"
 	"testing"
 )
 
-// TestCalls: each text may run these programs.
+// TestCalls: each text may run systemctl with these arguments.
 func TestCalls(t *testing.T) {
 	for text, want := range map[string]string{
-		`sudo -u root /sbin/reboot -f`:                           "reboot[-f]",
-		`DEBIAN_FRONTEND=x timeout -k 5 30s apt-get install a`:   "apt-get[install a]",
-		`sh -c "sleep 5; reboot" &`:                              "sleep[5] reboot[]",
-		`bash -ec 'exec systemctl --force reboot'`:               "systemctl[--force reboot]",
-		`update-grub && reboot`:                                  "update-grub[] reboot[]",
-		`[ -e /x ] && reboot`:                                    "[[-e /x ]] reboot[]",
-		`[[ -e /x ]] && reboot`:                                  "reboot[]",
-		`command -v dnf && dnf -y upgrade`:                       "command[-v dnf] dnf[-y upgrade]",
-		`systemctl is-active -q a && reboot`:                     "systemctl[is-active -q a] reboot[]",
-		`apt-get update || true`:                                 "apt-get[update] true[]",
-		`if grep -q a /b; then reboot; else halt; fi`:            "grep[-q a /b] reboot[] halt[]",
-		`for i in 1 2; do a $i; done`:                            "a[]",
-		`while ! a; do sleep 1; done; b`:                         "a[] sleep[1] b[]",
-		`f() { reboot; }; f`:                                     "reboot[] f[]",
-		`echo "reboot now"; # reboot`:                            "echo[reboot now]",
-		`\reboot`:                                                "reboot[]",
-		`a $(b "c d")`:                                           "a[] b[c d]",
-		`eval "a; b"`:                                            "a[] b[]",
-		"cat >/etc/a <<'EOF'\nreboot\nEOF":                       "cat[]",
-		`systemd-run --on-active=60 --unit later systemctl halt`: "systemctl[halt]",
-		`su - admin -c 'kubectl get pods'`:                       "kubectl[get pods]",
-		`reboot; echo it's done`:                                 "",
-		`if [ -e /x ]; then`:                                     "",
+		`sudo -u root /bin/systemctl --now disable a`:          "[[disable a]]",
+		`A=x timeout -k 5 30s systemctl stop "a" 'b' c$d`:      "[[stop a b c]]",
+		`sh -c "sleep 5; systemctl reboot" &`:                  "[[reboot]]",
+		`su - admin -c 'exec systemctl --force reboot'`:        "[[reboot]]",
+		`if a; then systemctl reboot; else systemctl halt; fi`: "[[reboot] [halt]]",
+		`f() { systemctl halt; }; a $(systemctl show b)`:       "[[halt] [show b]]",
+		`command -v systemctl && echo systemctl halt`:          "[]",
+		`echo "systemctl halt"; # systemctl halt`:              "[]",
+		"cat >/etc/a <<'EOF'\nsystemctl halt\nEOF":             "[]",
+		`systemctl halt; echo it's done`:                       "[]",
+		`sudo "a b" && "c d"`:                                  "[]",
+		`sh -c "a\ b" && sh -c '"a b"'`:                        "[]",
+		`a\ b`:                                                 "[]",
 	} {
-		var got []string
-		for _, call := range Calls(text) {
-			got = append(got, fmt.Sprintf("%s[%s]", call.Name, strings.TrimSpace(strings.Join(call.Args, " "))))
-		}
-		if all := strings.Join(got, " "); all != want {
-			t.Errorf("%s\n got %s\nwant %s", text, all, want)
+		if got := fmt.Sprint(Calls(text, "systemctl")); got != want {
+			t.Errorf("%s\n got %s\nwant %s", text, got, want)
 		}
 	}
 }

@@ -1,5 +1,10 @@
 package spec
 
+import (
+	"cmp"
+	"slices"
+)
+
 // Release is a chart that Helm installs or upgrades under a name.
 type Release struct {
 	At
@@ -45,14 +50,6 @@ func ciliumChart(version, digest string) []Release {
 		Chart: knownChart("https://helm.cilium.io/cilium-" + version + ".tgz"), SHA256: digest}}
 }
 
-func versionsOf(releases []networkRelease) []string {
-	var versions []string
-	for _, r := range releases {
-		versions = append(versions, r.version)
-	}
-	return versions
-}
-
 // Releases returns what Helm installs for the pod network. Flannel and manifests need no chart.
 func (c CNI) Releases() []Release {
 	switch {
@@ -74,45 +71,29 @@ func (c CNI) Releases() []Release {
 // releases returns the charts of a version, or of the newest one if none is chosen. A chart of the user's replaces
 // all of them.
 func (n NetworkChart) releases(at At, version string, known []networkRelease) []Release {
-	charts := known[0].charts
-	for _, r := range known {
-		if r.version == version {
-			charts = r.charts
-		}
-	}
-	last := charts[len(charts)-1]
+	chosen := slices.IndexFunc(known, func(r networkRelease) bool { return r.version == version })
+	charts := slices.Clone(known[max(chosen, 0)].charts)
 	if n.Chart.Set {
-		last.Chart, last.SHA256 = n.Chart, n.SHA256.V
-		charts = nil
+		charts = charts[len(charts)-1:]
+		charts[0].Chart, charts[0].SHA256 = n.Chart, n.SHA256.V
 	}
-	last.At, last.Values = at, n.Values
-	out := append([]Release{}, charts[:max(0, len(charts)-1)]...)
-	for i := range out {
-		out[i].At = at
+	for i := range charts {
+		charts[i].At = at
 	}
-	return append(out, last)
+	charts[len(charts)-1].Values = n.Values
+	return charts
 }
 
 // Releases returns what Helm installs as add-ons.
-func (s Spec) Releases() []Release {
-	var out []Release
+func (s Spec) Releases() (out []Release) {
 	for _, c := range s.Charts.Items {
-		namespace := c.Namespace.V
-		if namespace == "" {
-			namespace = "default"
-		}
-		out = append(out, Release{c.At, c.Name.V, namespace, c.Chart, c.SHA256.V, c.Values})
+		out = append(out, Release{c.At, c.Name.V, cmp.Or(c.Namespace.V, "default"), c.Chart, c.SHA256.V, c.Values})
 	}
 	return out
 }
 
-// HelmVersion is the release of Helm that control planes fetch. It supports the minor version of Kubernetes that it is
-// built with, and the three before.
-const (
-	HelmVersion   = "v4.3.1"
-	OldestForHelm = 34
-	NewestForHelm = 37
-)
+// HelmVersion is the release of Helm that control planes fetch.
+const HelmVersion = "v4.3.1"
 
 var helmDigests = map[string]string{
 	"amd64": "0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b",

@@ -22,36 +22,18 @@ type Facts struct {
 	Now time.Time
 }
 
-// ProfileFacts is a profile for the rules, which read the profile itself. The other fields are what several rules derive from it.
+// ProfileFacts is a profile for the rules, which read the profile itself.
 type ProfileFacts struct {
 	Profile *profiles.Profile
 	// Socket is where the kubelet finds the container runtime. Package plan knows the default of each runtime.
 	Socket string
-	// Format is cloud-init or ignition.
-	Format string
-	// KeepsRoutes is true if the metric and on-link of a route reach the machine: see networkRenderer of profiles.
-	KeepsRoutes bool
-	// OldKernel is true for Red Hat's Linux 3.10.
-	OldKernel bool
-	// PackageManager is apt or yum. It is empty if machines fetch programs in place of packages.
-	PackageManager string
 	// DefaultVersion is the Kubernetes version if the spec sets none.
 	DefaultVersion string
-	// Keepalived has the URLs of the system extension with keepalived, by architecture, if machines do not install it as a package.
-	// The digest is empty if it is not known.
-	Keepalived map[string]Extension
 }
 
 // FactsOf returns the facts of a profile whose container runtime has a socket.
 func FactsOf(p *profiles.Profile, socket string) ProfileFacts {
-	facts := ProfileFacts{Profile: p, Socket: socket, Format: p.Format.V, PackageManager: p.Packages.Manager.V,
-		KeepsRoutes: p.Format.V == "ignition" || p.NetworkRenderer.V == "netplan",
-		OldKernel:   p.OldKernel(), DefaultVersion: p.Kubernetes.Default.V, Keepalived: map[string]Extension{}}
-	for _, source := range p.Keepalived.Sources.Entries {
-		extension := p.Extension(source.Key)
-		facts.Keepalived[source.Key] = Extension{URL: extension.URL, Digest: extension.Digest}
-	}
-	return facts
+	return ProfileFacts{Profile: p, Socket: socket, DefaultVersion: p.Kubernetes.Default.V}
 }
 
 // noProfile stands for a profile that is unknown, or could not be read.

@@ -56,27 +56,16 @@ func netmaskMistake(text string) (what, instead string) {
 	if mask.Err != nil {
 		return mask.Err.Error(), "write it like {example}"
 	}
-	if _, ok := maskBits(mask.Parsed); !ok {
-		return text + " is not a netmask: its bits are not ones followed by zeros", "did you mean " + nearestMask(text) + "?"
+	if _, ok := maskBits(mask.Parsed); ok {
+		return "", ""
 	}
-	return "", ""
-}
-
-// nearestMask returns the netmask that differs from a text in the fewest characters. Among several it returns the
-// most common one, which is first in the list.
-func nearestMask(text string) string {
-	best, bestCost := "", len(text)*4
+	var masks []string // the most common ones first, because the first of the nearest is taken
 	for _, length := range []int{24, 16, 8, 23, 22, 21, 20, 25, 26, 27, 28, 29, 30, 19, 18, 17, 15, 14, 13, 12, 11, 10, 9, 31, 32} {
-		mask := maskOf(length)
-		if cost := problem.Distance(text, mask); cost < bestCost {
-			best, bestCost = mask, cost
-		}
+		masks = append(masks, net.IP(net.CIDRMask(length, 32)).String())
 	}
-	return best
+	near := slices.MinFunc(masks, func(a, b string) int { return problem.Distance(text, a) - problem.Distance(text, b) })
+	return text + " is not a netmask: its bits are not ones followed by zeros", "did you mean " + near + "?"
 }
-
-// maskOf returns the netmask of a prefix length.
-func maskOf(length int) string { return net.IP(net.CIDRMask(length, 32)).String() }
 
 // prefixMistake is for an IPv4 address with its prefix length.
 func prefixMistake(text string) (what, instead string) {
@@ -139,53 +128,31 @@ func macMistake(text string) (what, instead string) {
 
 var interfaceName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,14}$`)
 
-// maxInterfaceName is Linux's IFNAMSIZ, without the zero at its end.
-const maxInterfaceName = 15
-
 // otherMAC matches a hardware address as Linux, Windows, Cisco and hypervisors write it.
 var otherMAC = regexp.MustCompile(`^[0-9A-Fa-f]{2}([:-]?[0-9A-Fa-f]{2}){5}$|^[0-9A-Fa-f]{4}(\.[0-9A-Fa-f]{4}){2}$`)
-
-// macOf returns a hardware address in Linux's form, or "" for any other text.
-func macOf(text string) string {
-	if !otherMAC.MatchString(text) {
-		return ""
-	}
-	digits := strings.NewReplacer(":", "", "-", "", ".", "").Replace(strings.ToLower(text))
-	return strings.Join([]string{digits[:2], digits[2:4], digits[4:6], digits[6:8], digits[8:10], digits[10:]}, ":")
-}
 
 // asShown is the advice for a name that Linux refuses.
 const asShown = "write the name that ip link shows, such as ens33"
 
 // ownCardMistake is for network.interface.
 func ownCardMistake(name string) (what, instead string) {
-	return interfaceMistake(name, "leave it out, and write mac: %q at the node", asShown)
+	return interfaceMistake(name, "leave it out, and write mac at the node")
 }
 
 // linkMistake is for the names of other cards, VLANs and bonds.
 func linkMistake(name string) (what, instead string) {
-	return interfaceMistake(name, "write a name such as lan1, and ethernets: {lan1: {match: {macaddress: %q}}} in network",
-		"write a name such as {example}")
+	return interfaceMistake(name, "write a name such as lan1, and ethernets: {lan1: {match: {macaddress: ...}}} in network")
 }
 
 // interfaceMistake is for the name of a network interface, in Linux and in all files that muster writes. byMAC is the advice
-// for a hardware address, and usual the one for other texts.
-func interfaceMistake(name, byMAC, usual string) (what, instead string) {
-	first, _, marked := strings.Cut(name, "@")
-	card, _, alias := strings.Cut(name, ":")
+// for a hardware address.
+func interfaceMistake(name, byMAC string) (what, instead string) {
 	switch {
-	case macOf(name) != "":
-		return name + " is a card's hardware address, and not its name", fmt.Sprintf(byMAC, macOf(name))
-	case strings.Count(name, ".") == 3 && ipv4Like(name):
-		return name + " is an address, and not a card's name", usual
-	case marked && interfaceName.MatchString(first):
-		return "ip link shows the name before the @", "write " + first
-	case alias && interfaceName.MatchString(card):
-		return name + " is only an alias", "write " + card + ", and the further address under addresses"
-	case len(name) > maxInterfaceName:
-		return fmt.Sprintf("an interface's name has at most %d characters, this has %d", maxInterfaceName, len(name)), usual
-	case strings.Trim(name, "0123456789.") == "" || !interfaceName.MatchString(name): // systemd refuses names without letters
-		return fmt.Sprintf("%q is not an interface name", name), usual
+	case otherMAC.MatchString(name):
+		return name + " is a card's hardware address, and not its name", byMAC
+	case strings.Trim(name, "0123456789.") == "" || !interfaceName.MatchString(name):
+		return fmt.Sprintf("%.70q is not an interface name", name), // systemd refuses names without letters
+			"write at most 15 characters, such as {example}: what ip link shows before any @ or colon"
 	default:
 		return "", ""
 	}

@@ -5,7 +5,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"muster/internal/problem"
@@ -43,44 +42,30 @@ func isSubdomain(name string) bool {
 
 // subdomainMistake is for the names of Kubernetes' objects: DNS-1123 subdomains.
 func subdomainMistake(name string) (what, instead string) {
-	lower, bare := strings.ToLower(name), strings.Trim(name, ".")
-	dashed := strings.ReplaceAll(lower, "_", "-")
-	long := slices.IndexFunc(strings.Split(name, "."), func(label string) bool { return len(label) > maxLabel })
-	switch {
-	case isSubdomain(name):
+	if isSubdomain(name) {
 		return "", ""
-	case len(name) > maxSubdomain:
-		return fmt.Sprintf("a DNS name has at most %d characters, this has %d", maxSubdomain, len(name)), "write a shorter name"
-	case long >= 0:
-		label := strings.Split(name, ".")[long]
-		return fmt.Sprintf("a part of a DNS name has at most %d characters, %.20s... has %d", maxLabel, label,
-			len(label)), "write a shorter name"
-	case isSubdomain(lower):
-		return "a DNS name has no upper case letters", "write " + lower
-	case isSubdomain(dashed):
-		return "a DNS name has no underscores", "write " + dashed
-	case isSubdomain(bare):
-		return "a DNS name neither starts nor ends with a dot here", "write " + bare
-	default:
-		return fmt.Sprintf("%q is not a DNS name", name),
-			"write lower case letters, digits and dashes, with a letter or digit at both ends"
 	}
+	return fmt.Sprintf("%.70q is not a DNS name", name), nameLike(name, "_",
+		"write parts of at most 63 lower case letters, digits and dashes, with a letter or digit at both ends, and at most 253 in all")
 }
-
-// wordBreaks finds what separates the words of a name that was made for people.
-var wordBreaks = regexp.MustCompile(`[ ._-]+`)
 
 // labelMistake is subdomainMistake for a name without dots.
 func labelMistake(name string) (what, instead string) {
-	if isSubdomain(name) && strings.Contains(name, ".") {
-		return "this name has no dots", "write " + strings.ReplaceAll(name, ".", "-")
+	if isSubdomain(name) && !strings.Contains(name, ".") {
+		return "", ""
 	}
-	what, instead = subdomainMistake(name)
-	dashed := strings.Trim(wordBreaks.ReplaceAllString(strings.ToLower(name), "-"), "-")
-	if what != "" && len(dashed) <= maxLabel && dnsLabel.MatchString(dashed) {
-		instead = "write " + dashed
+	return fmt.Sprintf("%.70q is not a DNS name without dots", name), nameLike(name, "_ .",
+		"write at most 63 lower case letters, digits and dashes, with a letter or digit at both ends")
+}
+
+// nameLike returns the advice to write a name in lower case, with dashes in the place of some characters. If that is no DNS name
+// either, it returns another advice.
+func nameLike(name, breaks, otherwise string) string {
+	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return strings.ContainsRune(breaks, r) })
+	if meant := strings.Trim(strings.Join(words, "-"), ".-"); isSubdomain(meant) {
+		return "write " + meant
 	}
-	return what, instead
+	return otherwise
 }
 
 // itself are the names for the machine itself in each machine's /etc/hosts.
@@ -182,74 +167,33 @@ func sysctlKeyMistake(key string) (what, instead string) {
 // socketPath matches the path of a socket, with or without unix://.
 var socketPath = regexp.MustCompile(`^(unix://)?(/[A-Za-z0-9._-]*[A-Za-z0-9_-])+$`)
 
-var octalMode = regexp.MustCompile(`^0?[0-7]{3}$|^[0-7]{4}$`)
+var octalMode = regexp.MustCompile(`^[0-7]{4}$`)
 
-// modeMistake is for a file's mode: four octal digits.
+// modeMistake is for a file's mode. Three digits may be octal, or decimal as in Ignition, so the advice proposes neither.
 func modeMistake(mode string) (what, instead string) {
-	octal, isOctal := strings.CutPrefix(mode, "0o") // as in YAML 1.2
-	switch {
-	case octalMode.MatchString(mode) && len(mode) == 4:
+	if octalMode.MatchString(mode) {
 		return "", ""
-	case isOctal && octalMode.MatchString(octal):
-		return "a mode has four digits", fmt.Sprintf(`write "%04s"`, octal)
-	case decimalMode(mode) != "":
-		return "a mode is octal, and " + mode + " is decimal", `write "` + decimalMode(mode) + `"`
-	case octalMode.MatchString(mode):
-		return "a mode has four digits", `write "0` + mode + `"`
-	default:
-		return fmt.Sprintf("%.20q is not a mode", mode), `write four octal digits in quotes, such as "0644"`
 	}
-}
-
-// decimalMode returns the octal digits of a mode that is written as Ignition has it, such as 420 for 0644. It returns
-// "" if the mode can be octal: then nobody has a permission that the owner lacks.
-func decimalMode(mode string) string {
-	if decimal, err := strconv.Atoi(mode); err == nil && len(mode) == 3 && decimal <= 0o777 {
-		octal, err := strconv.ParseInt(mode, 8, 0)
-		if owner := octal >> 6; err != nil || (octal>>3|octal)&7&^owner != 0 {
-			return fmt.Sprintf("%04o", decimal)
-		}
-	}
-	return ""
+	return fmt.Sprintf("%.20q is not a mode", mode), `write four octal digits in quotes, such as "0644"`
 }
 
 // timezoneName matches the form of a time zone's name, for editors.
 var timezoneName = regexp.MustCompile(`^[A-Z][A-Za-z0-9_+-]*(/[A-Z][A-Za-z0-9_+-]*){0,2}$`)
 
-// timezoneMistake is for names of the tz database, such as Asia/Shanghai or UTC.
+// timezoneMistake is for names of the tz database, such as Asia/Shanghai or UTC. It looks for a misspelt city only, because two
+// short names in the same area always look similar. Short names are often abbreviations such as CEST.
 func timezoneMistake(name string) (what, instead string) {
 	if slices.Contains(timezones, name) {
 		return "", ""
 	}
-	instead = "write Area/City, such as Asia/Shanghai, or UTC"
-	if near := nearestTimezone(name); near != "" {
-		instead = "did you mean " + near + "?"
-	}
-	return fmt.Sprintf("%.70q is not a name in the tz database", name), instead
-}
-
-// shortestCity is the length of the shortest name that may be a misspelt city. Shorter names are abbreviations such
-// as CEST and PST.
-const shortestCity = 5
-
-// nearestTimezone returns the time zone that was probably meant. It compares only the cities, because two short names
-// in the same area always look similar.
-func nearestTimezone(name string) string {
 	var cities []string
 	for _, zone := range timezones {
 		cities = append(cities, path.Base(zone))
-		if strings.EqualFold(zone, name) {
-			return zone
-		}
 	}
-	if i := slices.IndexFunc(cities, func(city string) bool { return strings.EqualFold(city, name) }); i >= 0 {
-		return timezones[i]
+	instead = "write Area/City, such as Asia/Shanghai, or UTC"
+	i := slices.Index(cities, problem.Nearest(path.Base(name), cities))
+	if i >= 0 && (len(name) > 4 || strings.EqualFold(name, cities[i])) {
+		instead = "did you mean " + timezones[i] + "?"
 	}
-	if len(name) < shortestCity {
-		return ""
-	}
-	if city := problem.Nearest(path.Base(name), cities); city != "" {
-		return timezones[slices.Index(cities, city)]
-	}
-	return ""
+	return fmt.Sprintf("%.70q is not a name in the tz database", name), instead
 }

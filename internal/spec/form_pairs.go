@@ -16,38 +16,26 @@ const ipv4Expression = `([0-9]{1,3}\.){3}[0-9]{1,3}`
 // and {ipv6} in the advice of six stands for it.
 func pair(expression string, four, six func(string) (what, instead string), example string) Form {
 	return Form{`^` + expression + `(,[0-9A-Fa-f:.]+(/[0-9]{1,3})?)?$`, func(text string) (what, instead string) {
-		parts, both := strings.Split(strings.ReplaceAll(text, " ", ""), ","), `write it like "{example},`+example+`"`
-		looksLikeIPv6 := func(i int) bool { return strings.Count(parts[i], ":") > 1 }
-		switch {
-		case len(parts) == 1 && looksLikeIPv6(0):
-			return "IPv6 alone is not supported", both
-		case len(parts) == 1:
-			return four(text)
-		case len(parts) > 2 || looksLikeIPv6(0) == looksLikeIPv6(1):
-			return "a comma is for one value of IPv4 and one of IPv6", `write one value, or two like "{example},` + example + `"`
-		case looksLikeIPv6(0):
-			return "IPv4 comes first", fmt.Sprintf("write %.90q", parts[1]+","+parts[0])
-		case strings.Contains(text, " "):
-			return "a pair has no spaces", fmt.Sprintf("write %.90q", parts[0]+","+parts[1])
+		first, second, both := strings.Cut(text, ",")
+		switch like := `write it like "{example},` + example + `"`; {
+		case !both && strings.Count(first, ":") > 1:
+			return "IPv6 alone is not supported", like
+		case both && (strings.Contains(first, ":") || strings.Count(second, ":") < 2 || strings.ContainsAny(text[len(first)+1:], ", ")):
+			return "a pair is one value of IPv4, a comma and one of IPv6, without spaces", like
 		}
-		if what, instead = four(parts[0]); what != "" {
+		if what, instead = four(first); what != "" || !both {
 			return what, instead
 		}
-		what, instead = six(parts[1])
+		what, instead = six(second)
 		return what, strings.ReplaceAll(instead, "{ipv6}", example)
 	}}
 }
 
 // ipv6AddressMistake is for an IPv6 address that other machines can reach.
 func ipv6AddressMistake(text string) (what, instead string) {
-	address, err := netip.ParseAddr(text)
-	switch prefix, _ := netip.ParsePrefix(text); {
-	case prefix.IsValid():
-		return "an address is expected here, without a prefix length", "write " + prefix.Addr().String() + "; its network is a /64"
-	case address.Zone() != "":
-		return "the name of a card does not belong to the address", "write " + address.WithZone("").String()
-	case err != nil || !decode.IsIPv6(address):
-		return fmt.Sprintf("%.50q is not an IPv6 address", text), "write one such as {ipv6}"
+	switch address, _ := netip.ParseAddr(text); {
+	case !decode.IsIPv6(address):
+		return fmt.Sprintf("%.50q is not an IPv6 address", text), "write one such as {ipv6}, without a card and without /64"
 	case !address.IsGlobalUnicast():
 		return "pods and other networks cannot reach " + text, "write an address of the machines' network, such as {ipv6}"
 	default:

@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"fmt"
 	"net/netip"
 	"net/url"
 	"path"
@@ -26,14 +25,10 @@ func urlMistake(text string) (what, instead string) {
 		return "the URL holds characters that a file or shell reads as something else", "percent-encode them"
 	case u.Fragment != "":
 		return "a fragment (#...) is never sent to a server", "write it without #..."
-	}
-	if what, instead := addressMistake(u.Hostname()); what != "" {
-		return what, instead
-	}
-	if port := u.Port(); port != "" && !validPort(port) {
+	case u.Port() != "" && !validPort(u.Port()):
 		return "the URL has no port from 1 to 65535", "write a port, or leave it out"
 	}
-	return "", ""
+	return addressMistake(u.Hostname())
 }
 
 // addressMistake is for an address, or a name that machines can look up.
@@ -66,17 +61,10 @@ func timeServerMistake(host string) (what, instead string) {
 
 // baseURLMistake is for a URL to which muster adds paths.
 func baseURLMistake(text string) (what, instead string) {
-	what, instead = urlMistake(text)
-	switch {
-	case what != "":
-		return what, instead
-	case strings.Contains(text, "?"):
-		return "muster adds paths to it", "write it without ?..."
-	case strings.HasSuffix(text, "/"):
-		return "muster adds paths that start with a slash", "write it without the slash at its end"
-	default:
-		return "", ""
+	if what, instead = urlMistake(text); what == "" && (strings.Contains(text, "?") || strings.HasSuffix(text, "/")) {
+		return "muster adds paths that start with a slash", "write it without ?... and without a slash at its end"
 	}
+	return what, instead
 }
 
 // mirrorMistake is for the URL of a registry's mirror.
@@ -115,14 +103,8 @@ func pastProxyMistake(text string) (what, instead string) {
 	if _, err := netip.ParsePrefix(text); err == nil || validIP(text) || noProxyName.MatchString(text) {
 		return "", ""
 	}
-	instead = "write one name, address or network per entry, such as .example.com"
-	if several := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || r == ' ' }); len(several) > 1 {
-		instead = fmt.Sprintf("write %d entries", len(several))
-	}
-	if strings.Contains(text, "@") { // a password may be in front of it
-		return "this is not a name, address or network", instead
-	}
-	return fmt.Sprintf("%.70q is not a name, address or network", text), instead
+	return "this is not a name, address or network", // the text may have a password
+		"write one name, address or network per entry, such as .example.com"
 }
 
 // localFileMistake is for the path of a file next to the spec.

@@ -71,25 +71,16 @@ func stars(value []byte) []byte {
 	}, value)
 }
 
+// quoted matches a value in quotes. Without the closing quote it takes the rest of the text.
+var quoted = regexp.MustCompile(`(?s)^\s*("(\\.?|[^"\\])*"?|'(''|[^'])*'?)`)
+
 // valueLength returns how many bytes after a key belong to its value: up to the closing quote, up to the end of the
 // entry in a flow mapping, or up to the next line that is not indented more than the key.
 func valueLength(text []byte, inFlow bool, column int) int {
-	begin := len(text) - len(bytes.TrimLeft(text, " \t\r\n"))
-	if begin == len(text) {
-		return begin
+	if value := quoted.Find(text); value != nil {
+		return len(value)
 	}
-	if quote := text[begin]; quote == '"' || quote == '\'' {
-		for i := begin + 1; i < len(text); i++ {
-			switch {
-			case text[i] == '\\' && quote == '"', text[i] == quote && quote == '\'' && i+1 < len(text) && text[i+1] == quote:
-				i++
-			case text[i] == quote:
-				return i + 1
-			}
-		}
-		return len(text)
-	}
-	if text[begin] == '{' {
+	if bytes.HasPrefix(bytes.TrimLeft(text, " \t\r\n"), []byte("{")) {
 		return flowLength(text)
 	}
 	if inFlow {

@@ -2,8 +2,7 @@ package spec
 
 import (
 	"cmp"
-	"encoding/binary"
-	"math/bits"
+	"net"
 	"net/netip"
 	"regexp"
 	"strconv"
@@ -11,9 +10,6 @@ import (
 
 // Card returns the name of the interface with the node's address. A card that is found by its mac alone gets the name lan0.
 func (n Network) Card() string { return cmp.Or(n.Interface.V, "lan0") }
-
-// maxNodePrefix is the longest prefix of a network that has an address of its own and one for broadcasts.
-const maxNodePrefix = 30
 
 // Bits returns the prefix length of the node's network, from netmask or prefixLength. ok is false if neither is set,
 // or if the value is wrong.
@@ -26,13 +22,8 @@ func (n Network) Bits() (length int, ok bool) {
 
 // maskBits returns the number of ones in a mask. ok is false if there are none, or if a one follows a zero.
 func maskBits(mask netip.Addr) (length int, ok bool) {
-	if !mask.IsValid() {
-		return 0, false
-	}
-	four := mask.As4()
-	word := binary.BigEndian.Uint32(four[:])
-	length = bits.LeadingZeros32(^word)
-	return length, word != 0 && bits.TrailingZeros32(word) == 32-length
+	length, _ = net.IPMask(mask.AsSlice()).Size()
+	return length, length > 0
 }
 
 // Static reports whether the block sets an address: it then has a mask or a gateway. Without both the interface uses
@@ -87,12 +78,9 @@ func (t Target) HasCloudProvider() bool {
 	return provider.V == "external"
 }
 
-// broadcast returns the last address of a network.
-func broadcast(network netip.Prefix) netip.Addr {
-	four := network.Masked().Addr().As4()
-	word := binary.BigEndian.Uint32(four[:]) | ^uint32(0)>>network.Bits()
-	binary.BigEndian.PutUint32(four[:], word)
-	return netip.AddrFrom4(four)
+// isEdge reports whether an address is the first or the last one of a network, which no machine has. A /31 or /32 has no such ones.
+func isEdge(network netip.Prefix, a netip.Addr) bool {
+	return network.Bits() <= 30 && network.Contains(a) && !(network.Contains(a.Prev()) && network.Contains(a.Next()))
 }
 
 var ipv4Numbers = regexp.MustCompile(`^([0-9]+|0[xX][0-9a-fA-F]*)(\.([0-9]+|0[xX][0-9a-fA-F]*)){0,3}$`)

@@ -36,7 +36,7 @@ func TestSSHKeys(t *testing.T) {
 		}
 		for i := 1; i < len(encoded); i++ {
 			cut := kind + " " + encoded[:i]
-			if what, _ := sshKeyMistake(cut + " a@b"); what != "the key after "+kind+" is cut or changed" {
+			if what, _ := sshKeyMistake(cut + " a@b"); what != "this is not a whole SSH public key" {
 				t.Errorf("%q is taken, or refused for %q", cut, what)
 			}
 		}

@@ -7,7 +7,7 @@ import (
 	"strings"
 )
 
-var addonClusterRules = []func(*validator){ruleChartName, ruleHelmVersion, ruleNetworkChart, ruleCalicoCRDs, ruleProxyNone}
+var addonClusterRules = []func(*validator){ruleChartName, ruleNetworkChart, ruleCalicoCRDs, ruleProxyNone}
 
 // longestRelease is the largest length of a release's name in Helm.
 const longestRelease = 53
@@ -32,40 +32,32 @@ func ruleChartName(v *validator) {
 	}
 }
 
-// Rule: Helm supports the Kubernetes version (a warning).
-func ruleHelmVersion(v *validator) {
-	at := v.Spec.Charts.At
-	for _, network := range v.Spec.CNI.Releases() {
-		at = network.At
-	}
-	if !at.Known() || v.Spec.Helm.Known() || !v.versionKnown || v.version.Between(OldestForHelm, NewestForHelm) {
-		return
-	}
-	v.warnf(at, "name a fitting release of Helm: helm: {url: ..., sha256: ...}", "Helm %s supports Kubernetes 1.%d to 1.%d, not %s",
-		HelmVersion, OldestForHelm, NewestForHelm, v.version)
-}
-
 // Rule: The version of a pod network is one whose chart muster knows.
 func ruleNetworkChart(v *validator) {
-	check := func(version Value[string], known []string) {
+	check := func(version Value[string], releases []networkRelease) {
+		var known []string
+		for _, r := range releases {
+			known = append(known, r.version)
+		}
 		if version.Set && !slices.Contains(known, version.V) {
 			v.errorf(version.At, "write "+strings.Join(known, " or ")+", or chart and sha256", "muster does not know the chart of %.40q",
 				version.V)
 		}
 	}
-	check(v.Spec.CNI.Cilium.Version, versionsOf(cilium))
-	check(v.Spec.CNI.Calico.Version, versionsOf(calico))
+	check(v.Spec.CNI.Cilium.Version, cilium)
+	check(v.Spec.CNI.Calico.Version, calico)
 }
 
 // versionOfChart finds the version in the file name that helm package gives to a chart.
 var versionOfChart = regexp.MustCompile(`-v?(\d+)\.(\d+)\.\d+[^/]*\.tgz$`)
 
-// Rule: If chart is Calico 3.32 or later, crds has the chart with Calico's resources.
+// Rule: If chart is Calico 3.32 or later, crds has the chart with Calico's resources. Only the chart's file name tells its
+// release (a warning).
 func ruleCalicoCRDs(v *validator) {
 	calico := v.Spec.CNI.Calico
 	version := versionOfChart.FindStringSubmatch(calico.Chart.V)
 	if version != nil && version[1] >= "3" && !calico.Before(32) && !calico.CRDs.Known() {
-		v.programErrorf(calico.Chart.At, "also write crds, with the chart crd.projectcalico.org.v1 of the same release",
+		v.warnf(calico.Chart.At, "also write crds, with the chart crd.projectcalico.org.v1 of the same release",
 			"this chart lacks Calico's resources: from 3.32 on they have a chart of their own")
 	}
 }

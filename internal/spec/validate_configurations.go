@@ -214,7 +214,7 @@ func (v *validator) checkConfiguration(program string, part Free, document strin
 			document = kind
 		}
 		v.checkNeeded(program, part, value, document)
-		for _, key := range slices.Sorted(maps.Keys(value)) {
+		for key := range InOrder(value) {
 			if key == "apiVersion" && value["kind"] == "EncryptionConfig" {
 				continue // the old name has the version v1
 			}

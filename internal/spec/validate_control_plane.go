@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -11,7 +10,7 @@ import (
 )
 
 var (
-	controlPlaneTargetRules  = []func(*validator, Target){ruleEndpointItself, ruleStaticPodAdmin, rulePodRoom}
+	controlPlaneTargetRules  = []func(*validator, Target){ruleEndpointItself, ruleStaticPodAdmin}
 	controlPlaneClusterRules = []func(*validator){ruleEndpointFound, ruleSomePods, ruleWaitEnds}
 )
 
@@ -65,26 +64,12 @@ func ruleEndpointFound(v *validator) {
 			without = append(without, t.Name.V)
 		}
 	}
-	domain, why := v.Spec.Kubernetes.Networking.DNSDomain.V, ""
-	switch {
-	case len(without) == 0:
-		return
-	case len(without) < len(v.targets):
-		why = "only other machines have it in their hosts"
-	case strings.HasPrefix(host, "api.") && strings.HasSuffix(host, ".muster"):
-		why = "they know this cluster as " + OwnEndpointHost(v.Spec.Kubernetes.ClusterName.V)
-	case inDomain(host, domain):
-		why = "only pods find names of " + domain
-	case strings.HasPrefix("kubernetes.default.svc.", host+"."):
-		why = "only pods find this name"
-	case strings.HasSuffix(host, ".invalid"), !strings.Contains(host, "."):
-		why = "it is not a name that DNS servers have"
-	default:
-		return
+	unserved := !strings.Contains(host, ".") || inDomain(host, "muster") || inDomain(host, "invalid") ||
+		inDomain(host, v.Spec.Kubernetes.Networking.DNSDomain.V) || strings.HasPrefix("kubernetes.default.svc.", host+".")
+	if len(without) > 0 && (unserved || len(without) < len(v.targets)) {
+		v.warnf(endpoint.At, "leave it out, or write spec.system.hosts: [{address: ADDRESS, names: ["+host+"]}] with your balancer's "+
+			"address, unless a DNS server of yours knows the name", "%s may not find %s", problem.Names(without), host)
 	}
-	v.warnf(endpoint.At, fmt.Sprintf("leave it out, or write spec.system.hosts: [{address: ADDRESS, names: [%s]}] with your balancer's "+
-		"address, unless a DNS server of yours knows the name", host),
-		"%s may not find %s: %s", problem.Names(without), host, why)
 }
 
 // Rule: From Kubernetes 1.29 on no static pod uses admin.conf, as kube-vip does. That file has no rights until
@@ -113,36 +98,6 @@ func (v *validator) contentsOf(file File) string {
 	return string(data)
 }
 
-// usualPods is the kubelet's default for maxPods.
-const usualPods = 110
-
-// Rule: With flannel and Cilium a node has an address for each pod that it may run. Three addresses of its part of podSubnet are
-// not for pods (a warning).
-func rulePodRoom(v *validator, t Target) {
-	flag, length := v.nodeMask()
-	setting := v.kubeletSetting(t, "maxPods")
-	pods, told := setting.V.(int64)
-	if !told {
-		pods, setting.At = usualPods, flag.Value.At
-	}
-	if !v.Spec.CNI.UsesNodeNetworks() || !v.cutsPodSubnet() || length < 1 || length > 30 || v.failed[flag.Value.Path] && flag.Known() {
-		return
-	}
-	if room := int64(1)<<(32-length) - 3; pods > room {
-		wider := length
-		for wider > 1 && int64(1)<<(32-wider)-3 < pods {
-			wider--
-		}
-		instead := fmt.Sprintf("write controllerManager: {extraArgs: {%s: \"%d\"}} under spec.kubernetes", v.version.NodeMaskFlag(), wider)
-		if subnet := v.Spec.Kubernetes.Networking.PodSubnet.V.Parsed; subnet.IsValid() &&
-			v.mostNodes() > 1<<max(wider-subnet.Bits(), 0) {
-			instead += ", and a larger podSubnet"
-		}
-		v.warnf(setting.At, instead+fmt.Sprintf(", or at most %d pods", room),
-			"%s may run %d pods and has addresses for %d: its part of podSubnet is a /%d", t.Name.V, pods, room, length)
-	}
-}
-
 // takesPods reports whether a machine runs pods without tolerations.
 func (t Target) takesPods() bool {
 	if !t.Taints.Known() && !t.Taints.Set {
@@ -167,26 +122,16 @@ func ruleSomePods(v *validator) {
 	v.noticef(At{Path: "spec.controlPlane.taints"}, instead, "no machine runs ordinary pods: all have taints")
 }
 
-// Rule: Add-ons and the check with nginx do not wait for ever. They need a ready node, so a pod network under cni, and the
-// check needs the controller of an external cloud provider too (a warning).
+// Rule: Add-ons and the check with nginx do not wait for ever. They need a ready node, so a pod network under cni (a warning).
 func ruleWaitEnds(v *validator) {
-	nginx, addons := v.Spec.Check.Nginx.At, len(v.Spec.Manifests.Items)+len(v.Spec.Charts.Items)
-	waiting := v.Spec.Manifests.At.Or(v.Spec.Charts.At).Or(nginx)
-	external, without := false, true // without anything else that may install a pod network
-	for _, t := range v.targets {
-		provider, _ := t.Kubernetes.Kubelet.ExtraArgs.Get("cloud-provider")
-		external = external || provider.V == "external"
-		inCNI := func(f File) bool { return inTree(f.Path.V, "/etc/cni") }
-		byCommand := addons == 0 && len(t.Commands.After.Items) > 0 // these commands run after the add-ons
-		without = without && !byCommand && !slices.ContainsFunc(t.Files.Items, inCNI)
+	addons := len(v.Spec.Manifests.Items) + len(v.Spec.Charts.Items)
+	mayInstall := func(t Target) bool { // commands run after the add-ons
+		return addons == 0 && len(t.Commands.After.Items) > 0 ||
+			slices.ContainsFunc(t.Files.Items, func(f File) bool { return f.Inside("/etc/cni") })
 	}
-	switch {
-	case !without || !waiting.Known():
-	case v.Spec.CNI.None.Known():
+	waiting := v.Spec.Manifests.At.Or(v.Spec.Charts.At).Or(v.Spec.Check.Nginx.At)
+	if waiting.Known() && v.Spec.CNI.None.Known() && !slices.ContainsFunc(v.targets, mayInstall) {
 		v.warnf(waiting, "write the pod network under cni, as its chart (cilium: {chart: ...}) or as manifests: [...]",
 			"this waits for a ready node, and no node is ready before somebody installs a pod network")
-	case external && nginx.Known() && addons == 0:
-		v.warnf(nginx, "install it with manifests or charts, or leave the check out",
-			"the check does not end before somebody installs the controller of the cloud")
 	}
 }

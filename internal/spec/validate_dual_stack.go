@@ -2,7 +2,6 @@ package spec
 
 import (
 	"fmt"
-	"math/bits"
 	"strings"
 )
 
@@ -60,7 +59,7 @@ func ruleDualStackVersions(v *validator) {
 		v.programErrorf(flannel.At, "write "+DefaultFlannelVersion, "podSubnet has IPv6, and flannel %s has none", flannel.V)
 	}
 	for _, t := range v.targets {
-		if v.facts.Profiles[t.Profile.V].OldKernel {
+		if v.profile(t).OldKernel() {
 			v.programErrorf(pods.At, "take the profile of a current system, or leave IPv6 out", "muster sets up no IPv6 with profile %s",
 				t.Profile.V)
 		}
@@ -71,53 +70,13 @@ func ruleDualStackVersions(v *validator) {
 	}
 }
 
-// Rule: The IPv6 network of podSubnet has a part for each node and for each machine of the pools. A part is a /64, or as large as
-// node-cidr-mask-size-ipv6 says. There are at most 65,536 parts.
-func ruleIPv6PodSubnetSize(v *validator) {
-	if !v.DualStack() || !v.cutsPodSubnet() {
-		return
-	}
-	subnet, length, nodes := v.Spec.Kubernetes.Networking.PodSubnet, v.IPv6NodeMask(), v.mostNodes()
-	prefix, more := subnet.V.IPv6, bits.Len(uint(max(nodes, 1)-1)) // the bits that number the nodes
-	switch flag, _ := v.Spec.Kubernetes.ControllerManager.ExtraArgs.Get(nodeMaskFlag6); {
-	case length < 1 || length > 128:
-		v.errorf(flag.At, `write a number such as "64"`, "%.40q is not a prefix length", flag.V)
-	case length-prefix.Bits() > widestSpan:
-		v.errorf(subnet.At, fmt.Sprintf("write a network of at most a /%d", length-widestSpan),
-			"%s has more than 65536 parts of a /%d, one for each node", prefix, length)
-	case length-prefix.Bits() < more:
-		instead := fmt.Sprintf("write a network of at least a /%d", length-more)
-		if smaller := prefix.Bits() + widestSpan; smaller <= 120 { // which has 256 addresses
-			instead += fmt.Sprintf(`, or controllerManager: {extraArgs: {%s: "%d"}}`, nodeMaskFlag6, smaller)
-		}
-		v.errorf(subnet.At, instead, "each node needs a /%d: %s is too small, because the cluster may have %d nodes", length, prefix, nodes)
-	}
-}
-
-// Rule: No two nodes have the same IPv6 address.
-func ruleIPv6AddressTwice(v *validator) {
-	first := map[string]string{}
-	for _, n := range v.Spec.Nodes.Items {
-		address := n.Address.V.IPv6.String()
-		if other, taken := first[address]; taken {
-			v.errorf(n.Address.At, "write another address", "%s has the address %s already", other, address)
-		} else if n.Address.V.IPv6.IsValid() {
-			first[address] = n.Address.Path
-		}
-	}
-}
-
 // Rule: A node with a gateway for IPv6 has an IPv6 address of its own. The gateway is in the /64 of that address, or it is link-local.
-// Without a static network the machine has to get its IPv6 address from elsewhere (a notice).
 func ruleIPv6Gateway(v *validator, t Target) {
 	if t.Node == nil || !t.Node.Address.Set || v.failed[t.Node.Address.Path] || v.failed[t.Network.Gateway.Path] {
 		return
 	}
 	at, own, gateway := t.Node.Address.At, t.IPv6Address(), t.Network.Gateway.V.IPv6
 	switch {
-	case own.IsValid() && !t.Network.Static() && v.DualStack():
-		v.noticef(below(v.Spec.At, "network"), "write a static network to set them here, or leave them out to take what routers announce",
-			"without a static network DHCP or a router has to give the nodes exactly their IPv6 addresses")
 	case !gateway.IsValid():
 	case !own.IsValid():
 		v.errorf(t.Network.Gateway.At, "write the nodes' IPv6 addresses after a comma, or leave this gateway out to follow what routers "+

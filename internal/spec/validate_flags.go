@@ -18,8 +18,8 @@ import (
 
 var (
 	flagTargetRules  = []func(*validator, Target){ruleFlagName, ruleFlagOwned, ruleFlagKnown, ruleFlagValue, ruleFlagKind}
-	flagClusterRules = []func(*validator){ruleComponentFlagNeeded, ruleFlagCertificate, rulePluginNeeded, ruleControllerNeeded,
-		ruleAnonymousAuth, ruleServerAuthorizes, ruleServerAPIs}
+	flagClusterRules = []func(*validator){ruleComponentFlagNeeded, ruleFlagCertificate, ruleControllerNeeded,
+		ruleAnonymousAuth, ruleServerAPIs}
 )
 
 // component is a program of the control plane, with the flags that the spec gives it.
@@ -46,23 +46,6 @@ var flagName = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?$`)
 // camelCase finds the capital letters inside a key of the kubelet's configuration: maxPods is the flag max-pods.
 var camelCase = regexp.MustCompile(`([a-z0-9])([A-Z])`)
 
-// flagMistake returns why a key of extraArgs is not the name of a flag, and which flag is probably meant.
-func flagMistake(key string) (what, meant string) {
-	name, _, valued := strings.Cut(key, "=")
-	meant = camelCase.ReplaceAllString(strings.TrimLeft(name, "-"), "$1-$2")
-	meant = strings.ReplaceAll(strings.ToLower(meant), "_", "-")
-	switch {
-	case flagName.MatchString(key):
-		return "", ""
-	case !flagName.MatchString(meant):
-		return fmt.Sprintf("%.70q is not a flag", key), ""
-	case valued:
-		return "a flag's name has no =", meant
-	default:
-		return "flags are named in lower case with single dashes, and none in front", meant
-	}
-}
-
 // flags yields each flag that the spec gives to the programs of a machine, and to those of the control plane.
 func (v *validator) flags(t Target) iter.Seq2[string, Entry[Value[string]]] {
 	return func(yield func(string, Entry[Value[string]]) bool) {
@@ -79,20 +62,16 @@ func (v *validator) flags(t Target) iter.Seq2[string, Entry[Value[string]]] {
 // Rule: Each key of extraArgs is the name of a flag.
 func ruleFlagName(v *validator, t Target) {
 	for program, arg := range v.flags(t) {
-		what, meant := flagMistake(arg.Key)
-		instead, ours := reserved()[program+"/"+meant]
-		switch {
-		case what == "":
+		if flagName.MatchString(arg.Key) {
 			continue
-		case meant == "":
-			instead = "write the flag's name without dashes in front"
-		case ours:
-		case strings.Contains(arg.Key, "="):
-			instead = "write " + meant + ": and the value"
-		default:
-			instead = "write " + meant
 		}
-		v.errorf(arg.At, instead, "%s", what)
+		name, _, _ := strings.Cut(strings.TrimLeft(arg.Key, "-"), "=")
+		meant := strings.ReplaceAll(strings.ToLower(camelCase.ReplaceAllString(name, "$1-$2")), "_", "-")
+		if !flagName.MatchString(meant) {
+			meant = "the name alone"
+		}
+		v.errorf(arg.At, cmp.Or(reserved()[program+"/"+meant], "write "+meant),
+			"flags are named in lower case with single dashes, with none in front and without =")
 	}
 }
 
@@ -203,15 +182,6 @@ func ruleFlagKind(v *validator, t Target) {
 	}
 }
 
-// Rule: With authorization-mode, kube-apiserver lets nodes and administrators in: by Node and RBAC, or by one that decides about
-// everybody.
-func ruleServerAuthorizes(v *validator) {
-	if modes, set := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("authorization-mode"); set && !letsNodesJoin(strings.Split(modes.V, ",")) {
-		v.programErrorf(modes.At, `write "Node,RBAC", or leave it out`,
-			"no node can join: kube-apiserver needs both Node and RBAC for that")
-	}
-}
-
 func letsNodesJoin(modes []string) bool {
 	has := func(mode string) bool { return slices.Contains(modes, mode) }
 	return has("Node") && has("RBAC") || has("Webhook") || has("ABAC") || has("AlwaysAllow")
@@ -243,12 +213,22 @@ func ruleServerAPIs(v *validator) {
 	}
 }
 
-// Rule: No flag switches off what machines need to join and what pods need: bootstrap tokens, privileged pods such as kube-proxy, some
-// requests at once and, with flannel, a network for each node.
+// Rule: No flag switches off what machines need to join and what pods need: bootstrap tokens, the authorizers Node and RBAC, the
+// creation of objects, tokens of service accounts, privileged pods such as kube-proxy and, with flannel, a network for each node.
 func ruleComponentFlagNeeded(v *validator) {
 	k := v.Spec.Kubernetes
 	if tokens, _ := k.APIServer.ExtraArgs.Get("enable-bootstrap-token-auth"); switchedOff(tokens) {
 		v.programErrorf(tokens.At, "leave it out", "no machine can join without bootstrap tokens")
+	}
+	if modes, set := k.APIServer.ExtraArgs.Get("authorization-mode"); set && !letsNodesJoin(textsOf(modes.V)) {
+		v.programErrorf(modes.At, `write "Node,RBAC", or leave it out`,
+			"no node can join: kube-apiserver needs both Node and RBAC for that")
+	}
+	if on, _ := k.APIServer.ExtraArgs.Get("enable-admission-plugins"); slices.Contains(textsOf(on.V), "AlwaysDeny") {
+		v.programErrorf(on.At, "leave AlwaysDeny out", "kube-apiserver would refuse every request to create something")
+	}
+	if off, _ := k.APIServer.ExtraArgs.Get("disable-admission-plugins"); slices.Contains(textsOf(off.V), "ServiceAccount") {
+		v.programErrorf(off.At, "leave ServiceAccount out", "pods would get no token, so kube-proxy and the pod network never start")
 	}
 	if privileged, _ := k.APIServer.ExtraArgs.Get("allow-privileged"); switchedOff(privileged) && k.Proxy.Mode.V != "none" {
 		v.programErrorf(privileged.At, "leave it out", "kube-apiserver would refuse the pods of kube-proxy")
@@ -256,28 +236,6 @@ func ruleComponentFlagNeeded(v *validator) {
 	if networks, _ := k.ControllerManager.ExtraArgs.Get("allocate-node-cidrs"); switchedOff(networks) && v.Spec.CNI.UsesFlannel() {
 		v.programErrorf(networks.At, "leave it out, or choose another pod network under cni",
 			"flannel needs a network for each node, and kube-controller-manager would not give it one")
-	}
-}
-
-// Rule: The admission plugins of the API server let it create pods, and give them the token of their service account.
-// PodSecurityPolicy needs a policy in the manifests of the pod network (a warning).
-func rulePluginNeeded(v *validator) {
-	args := v.Spec.Kubernetes.APIServer.ExtraArgs
-	enabled, _ := args.Get("enable-admission-plugins")
-	disabled, _ := args.Get("disable-admission-plugins")
-	policy := func(o object) bool {
-		return o.kind == "PodSecurityPolicy" && strings.HasPrefix(o.manifest.Path, "spec.cni.")
-	}
-	switch plugins := strings.Split(enabled.V, ","); {
-	case slices.Contains(plugins, "AlwaysDeny"):
-		v.programErrorf(enabled.At, "leave AlwaysDeny out", "kube-apiserver would refuse every request to create something")
-	case slices.Contains(plugins, "PodSecurityPolicy") && slices.Contains(v.version.AdmissionPlugins(), "PodSecurityPolicy") &&
-		!slices.ContainsFunc(v.objects(), policy):
-		v.warnf(enabled.At, "leave PodSecurityPolicy out, or write policies and their roles under cni: {manifests: [...]}",
-			"no pod starts without a policy, so the pod network never comes up")
-	}
-	if slices.Contains(strings.Split(disabled.V, ","), "ServiceAccount") {
-		v.programErrorf(disabled.At, "leave ServiceAccount out", "pods would get no token, so kube-proxy and the pod network never start")
 	}
 }
 
@@ -328,12 +286,8 @@ func ruleControllerNeeded(v *validator) { // Source: IsControllerEnabled in k8s.
 	flag, set := v.Spec.Kubernetes.ControllerManager.ExtraArgs.Get("controllers")
 	list := strings.Split(flag.V, ",")
 	needed := neededControllers
-	ownCloud := func(t Target) bool { // whose controller may give nodes their networks
-		provider, _ := t.Kubernetes.Kubelet.ExtraArgs.Get("cloud-provider")
-		return provider.V == "external"
-	}
-	if (v.Spec.CNI.UsesFlannel() || v.Spec.CNI.Cilium.Known()) && !slices.ContainsFunc(v.targets, ownCloud) {
-		// The pod network takes each node's part of podSubnet.
+	if (v.Spec.CNI.UsesFlannel() || v.Spec.CNI.Cilium.Known()) && !slices.ContainsFunc(v.targets, Target.HasCloudProvider) {
+		// The pod network takes each node's part of podSubnet, and no controller of a cloud gives it one.
 		needed = append(slices.Clip(needed), [2]string{"nodeipam", "node-ipam-controller"})
 	}
 	for _, names := range needed {
@@ -374,8 +328,7 @@ func ruleAnonymousAuth(v *validator) {
 func (v *validator) patchesPods() bool {
 	return slices.ContainsFunc(v.targets, func(t Target) bool {
 		patch, _ := t.Kubernetes.Patches.Get("InitConfiguration")
-		reached, _ := decode.Follow(patch.V, []string{"patches", "directory"})
-		return t.IsControlPlane() && len(reached) == 2
+		return t.IsControlPlane() && patch.Text("patches", "directory") != ""
 	})
 }
 

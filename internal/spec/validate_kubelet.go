@@ -2,7 +2,6 @@ package spec
 
 import (
 	"fmt"
-	"maps"
 	"net/netip"
 	"path"
 	"regexp"
@@ -15,8 +14,7 @@ import (
 )
 
 var kubeletTargetRules = []func(*validator, Target){ruleKubeletAmount, ruleEvictionGrace, ruleKubeletFile,
-	ruleCredentialProvider, ruleKubeletHealth, ruleKubeletAddress, ruleKubeletRunsControlPlane, ruleKubeletTaint, ruleClusterDNS,
-	ruleResolvConf}
+	ruleCredentialProvider, ruleKubeletHealth, ruleKubeletAddress, ruleKubeletRunsControlPlane, ruleKubeletTaint, ruleClusterDNS}
 
 // kubeletSetting returns a setting of a machine's kubelet, as kubeletSettings finds it.
 func (c *Cluster) kubeletSetting(t Target, key string) Free { return c.kubeletSettings(t)(key) }
@@ -137,9 +135,8 @@ func ruleKubeletAmount(v *validator, t Target) {
 	for _, kind := range kubeletAmounts {
 		for _, key := range kind.settings {
 			setting := v.kubeletSetting(t, key)
-			amounts, _ := setting.V.(map[string]any)
-			for _, resource := range slices.Sorted(maps.Keys(amounts)) {
-				amount, text := amounts[resource].(string)
+			for resource, value := range InOrder(setting.V) {
+				amount, text := value.(string)
 				if at := placeIn(setting, resource); !slices.Contains(kind.resources, resource) {
 					v.tableErrorf(at, v.oneOf(resource, kind.resources), "the kubelet knows no resource %q in %s", resource, key)
 				} else if text && !kind.takes(amount) {
@@ -153,57 +150,51 @@ func ruleKubeletAmount(v *validator, t Target) {
 // Rule: A soft eviction threshold has a grace period. Without it the kubelet does not start.
 func ruleEvictionGrace(v *validator, t Target) {
 	soft := v.kubeletSetting(t, "evictionSoft")
-	thresholds, _ := soft.V.(map[string]any)
 	periods, _ := v.kubeletSetting(t, "evictionSoftGracePeriod").V.(map[string]any)
-	for _, signal := range slices.Sorted(maps.Keys(thresholds)) {
-		if thresholds[signal] != nil && periods[signal] == nil {
+	for signal, threshold := range InOrder(soft.V) {
+		if threshold != nil && periods[signal] == nil {
 			v.programErrorf(placeIn(soft, signal), fmt.Sprintf("write evictionSoftGracePeriod: {%s: 1m30s} as well", signal),
 				"the kubelet does not start: %s has no grace period", signal)
 		}
 	}
 }
 
-// kubeletFiles are the kubelet's settings with the path of a file that it reads when it starts.
-var kubeletFiles = []string{"authentication.x509.clientCAFile", "tlsCertFile", "tlsPrivateKeyFile"}
+// kubeletFiles are the kubelet's settings with the path of a file without which it does not start, or starts no pods. Source of the
+// last one: getHostDNSConfig in pkg/kubelet/network/dns.
+var kubeletFiles = []string{"authentication.x509.clientCAFile", "tlsCertFile", "tlsPrivateKeyFile", "resolvConf"}
 
-// Rule: A file that the kubelet reads when it starts is on the machine (a warning).
+// Rule: A file that the kubelet needs is on the machine (a warning).
 func ruleKubeletFile(v *validator, t Target) {
-	var named []Value[string]
 	for _, key := range kubeletFiles {
-		if file, _ := v.kubeletSetting(t, key).V.(string); file != "" {
-			named = append(named, Value[string]{At: v.kubeletSetting(t, key).At, V: file})
-		}
-	}
-	if config, set := t.Kubernetes.Kubelet.ExtraArgs.Get("image-credential-provider-config"); set {
-		named = append(named, config)
-	}
-	for _, file := range named {
-		if !v.hasFile(t, file.V) {
-			v.warnf(file.At, "write it under files, unless the image of "+t.Name.V+" has it",
-				"the kubelet of %s does not start without %s", t.Name.V, file.V)
+		setting := v.kubeletSetting(t, key)
+		resolved := inTree(setting.Text(), "/run/systemd/resolve") && !v.profile(t).NetworkManager()
+		if setting.Text() != "/etc/resolv.conf" && !resolved {
+			v.checkKubeletFile(t, setting.At, setting.Text())
 		}
 	}
 }
 
-// Rule: The kubelet can read the configuration of its credential providers. Otherwise it does not start (a warning for a program of theirs
-// that is not there).
-func ruleCredentialProvider(v *validator, t Target) { // Source: RegisterCredentialProviderPlugins in pkg/credentialprovider/plugin
-	args := t.Kubernetes.Kubelet.ExtraArgs
-	config, configured := args.Get("image-credential-provider-config")
-	folder, _ := args.Get("image-credential-provider-bin-dir")
-	if !configured || !v.versionKnown || !v.version.Between(24, kube.NewestMinor) { // earlier versions need a feature gate
-		return
+func (v *validator) checkKubeletFile(t Target, at At, file string) {
+	if !v.hasFile(t, file) {
+		v.warnf(at, "leave it out, or write the file under files, unless the image has it", "the kubelet of %s starts no pods without %s",
+			t.Name.V, file)
 	}
+}
+
+// Rule: The kubelet can read the configuration of its credential providers. Otherwise it does not start (a warning for a file or
+// program that is not there).
+func ruleCredentialProvider(v *validator, t Target) { // Source: RegisterCredentialProviderPlugins in pkg/credentialprovider/plugin
+	config, _ := t.Kubernetes.Kubelet.ExtraArgs.Get("image-credential-provider-config")
+	folder, _ := t.Kubernetes.Kubelet.ExtraArgs.Get("image-credential-provider-bin-dir")
+	v.checkKubeletFile(t, config.At, config.V)
 	for _, file := range t.Files.Items {
-		if file.Path.V != config.V {
+		if !config.Set || file.Path.V != config.V || !v.versionKnown || v.version.Between(0, 23) { // these need a feature gate
 			continue
 		}
 		whole := v.checkFile("the kubelet", "its flag image-credential-provider-config", []string{"CredentialProviderConfig"}, file, t)
 		for _, provider := range whole.Below("providers").Items() {
-			name := provider.Text("name")
-			if program := path.Join(folder.V, name); name != "" && folder.V != "" && !v.hasFile(t, program) {
-				v.warnf(folder.At, "write it under files, unless the image of "+t.Name.V+" has it",
-					"the kubelet of %s does not start without %s", t.Name.V, program)
+			if name := provider.Text("name"); name != "" {
+				v.checkKubeletFile(t, folder.At, path.Join(folder.V, name))
 			}
 		}
 	}
@@ -259,41 +250,22 @@ func ruleKubeletRunsControlPlane(v *validator, t Target) {
 	}
 }
 
-// Rule: The kubelet tells pods the address of the cluster's DNS, which is the tenth of serviceSubnet. Another address is
-// that of a cache on the machine itself, which is link-local, or is in a manifest or file (a warning).
+// Rule: The kubelet tells pods the address of the cluster's DNS, which is the tenth of serviceSubnet. Another address is that of a
+// cache on the machine itself, which is link-local, or one that an add-on or a file may bring (a warning).
 func ruleClusterDNS(v *validator, t Target) {
-	setting := v.kubeletSetting(t, "clusterDNS")
-	subnet := v.Spec.Kubernetes.Networking.ServiceSubnet.V.Parsed
-	if !subnet.IsValid() || v.mayDefine() {
+	setting, s := v.kubeletSetting(t, "clusterDNS"), v.Spec
+	own := s.Kubernetes.Networking.ServiceSubnet.V.Parsed.Masked().Addr()
+	if !own.IsValid() || !s.CNI.UsesFlannel() || s.Manifests.Known() || s.Charts.Known() {
 		return
 	}
-	own := subnet.Masked().Addr()
 	for range 10 {
 		own = own.Next()
 	}
 	for _, address := range textsOf(setting.V) {
-		named := func(file Value[string]) bool {
-			data, _ := v.facts.ReadFile(file.V)
-			return strings.Contains(string(data), address)
+		named := func(f File) bool { return strings.Contains(v.contentsOf(f), address) }
+		if a, _ := netip.ParseAddr(address); a != own && !a.IsLinkLocalUnicast() && !slices.ContainsFunc(t.Files.Items, named) {
+			v.warnf(setting.At, "leave it out, or name the manifest of what answers there",
+				"pods on %s would ask %s for names, and the cluster's DNS is at %s", t.Name.V, address, own)
 		}
-		cache, _ := netip.ParseAddr(address)
-		if address == own.String() || cache.IsLinkLocalUnicast() || v.facts.ReadFile == nil ||
-			slices.ContainsFunc(v.manifestFiles(), named) ||
-			slices.ContainsFunc(t.Files.Items, func(f File) bool { return strings.Contains(v.contentsOf(f), address) }) {
-			continue
-		}
-		v.warnf(setting.At, "leave it out, or name the manifest of what answers there",
-			"pods on %s would ask %s for names, and the cluster's DNS is at %s", t.Name.V, address, own)
-	}
-}
-
-// Rule: The machine has the file of DNS servers that the kubelet gives to pods. No pod starts without it (a warning).
-func ruleResolvConf(v *validator, t Target) { // Source: getHostDNSConfig in pkg/kubelet/network/dns
-	setting := v.kubeletSetting(t, "resolvConf")
-	file, _ := setting.V.(string)
-	resolved := inTree(file, "/run/systemd/resolve") && !v.profile(t).NetworkManager()
-	usual := file == "" || file == "/etc/resolv.conf" || resolved
-	if !usual && !v.hasFile(t, file) {
-		v.warnf(setting.At, "leave it out: kubeadm finds the right file", "no pod starts on %s, because it has no %s", t.Name.V, file)
 	}
 }

@@ -3,7 +3,6 @@ package spec
 import (
 	"cmp"
 	"maps"
-	"slices"
 	"strings"
 	"sync"
 
@@ -145,13 +144,11 @@ func ruleKubeletTwice(v *validator, t Target) {
 
 // leaves returns the paths of all values that are not mappings, sorted.
 func leaves(part any) (all [][]string) {
-	mapping, _ := part.(map[string]any)
-	for _, key := range slices.Sorted(maps.Keys(mapping)) {
-		below := leaves(mapping[key])
-		if _, deeper := mapping[key].(map[string]any); !deeper {
-			below = [][]string{nil}
+	for key, value := range InOrder(part) {
+		if _, deeper := value.(map[string]any); !deeper {
+			all = append(all, []string{key})
 		}
-		for _, path := range below {
+		for _, path := range leaves(value) {
 			all = append(all, append([]string{key}, path...))
 		}
 	}

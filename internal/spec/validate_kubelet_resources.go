@@ -2,9 +2,7 @@ package spec
 
 import (
 	"fmt"
-	"maps"
 	"math"
-	"path"
 	"slices"
 	"strings"
 
@@ -12,8 +10,8 @@ import (
 	"muster/internal/kube"
 )
 
-// The rules of this file are about how the kubelet shares out a machine's CPUs, memory and cgroups.
-var kubeletResourceRules = []func(*validator, Target){rulePolicyOption, ruleReservedMemory, ruleReservedCgroup}
+// The rules of this file are about how the kubelet shares out a machine's CPUs and memory.
+var kubeletResourceRules = []func(*validator, Target){rulePolicyOption, ruleReservedMemory}
 
 // Rule: The kubelet of the Kubernetes version has each option of its CPU manager and topology manager. Otherwise it does not start.
 func rulePolicyOption(v *validator, t Target) {
@@ -29,7 +27,7 @@ func rulePolicyOption(v *validator, t Target) {
 				known = append(known, name)
 			}
 		}
-		for _, name := range slices.Sorted(maps.Keys(written)) {
+		for name := range InOrder(written) {
 			if !slices.Contains(known, name) {
 				v.tableErrorf(placeIn(options, name), v.oneOf(name, known),
 					"the kubelet of %s does not start with the option %.40q in %s", v.version, name, key)
@@ -72,28 +70,5 @@ func ruleReservedMemory(v *validator, t Target) { // Source: validateReservedMem
 		v.programErrorf(setting.At, fmt.Sprintf("write %vMi in all: kubeReserved, systemReserved and evictionHard (100Mi by default) "+
 			"together", needed/(1<<20)), "the kubelet of %s does not start: reservedMemory has %vMi of memory in all",
 			t.Name.V, given/(1<<20))
-	}
-}
-
-// Rule: A cgroup whose limits the kubelet enforces is there before the kubelet starts: /system.slice, or one that a unit uses (a
-// warning).
-func ruleReservedCgroup(v *validator, t Target) { // Source: enforceExistingCgroup in pkg/kubelet/cm
-	enforced := textsOf(v.kubeletSetting(t, "enforceNodeAllocatable").V)
-	for key, word := range map[string]string{"kubeReservedCgroup": "kube-reserved", "systemReservedCgroup": "system-reserved"} {
-		setting := v.kubeletSetting(t, key)
-		group, _ := setting.V.(string)
-		slice := strings.TrimSuffix(path.Base(group), ".slice") + ".slice" // as the kubelet reads the name
-		names := func(text Value[string]) bool { return strings.Contains(text.V, slice) }
-		if group == "" || !slices.Contains(enforced, word) && !slices.Contains(enforced, word+"-compressible") ||
-			slices.Contains([]string{"/.slice", "-.slice", "system.slice", "user.slice", "machine.slice"}, slice) || t.mayWrite(slice) ||
-			slices.ContainsFunc(t.Units.Items, func(u Unit) bool { return u.Name.V == slice || slices.ContainsFunc(u.texts(), names) }) ||
-			slices.ContainsFunc(t.Files.Items, func(f File) bool {
-				return strings.Contains(f.Path.V, slice) || strings.Contains(v.contentsOf(f), slice)
-			}) {
-			continue
-		}
-		v.warnf(setting.At, "write /system.slice, leave "+word+" out of enforceNodeAllocatable, or write a unit that runs in "+slice+
-			" from the start",
-			"the kubelet of %s does not start: no program runs in %s, so that cgroup is missing", t.Name.V, slice)
 	}
 }

@@ -11,14 +11,12 @@ import (
 	"strings"
 
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 var (
 	networkScopeRules   = []func(*validator, Scope){ruleBondMembers, ruleLinkName, ruleNameserverAnswers}
-	networkClusterRules = []func(*validator){ruleBothFamilies, ruleDualStackVersions, ruleIPv6PodSubnetSize, ruleIPv6AddressTwice,
-		ruleNodeMask, rulePodSubnetSize, ruleNetworksApart}
-	networkTargetRules = []func(*validator, Target){ruleLinkWhole, ruleInterfaceInBond, ruleCardTwice, ruleCardInBond, ruleLinkDefined,
+	networkClusterRules = []func(*validator){ruleBothFamilies, ruleDualStackVersions, ruleNodeMask, rulePodSubnetSize, ruleNetworksApart}
+	networkTargetRules  = []func(*validator, Target){ruleLinkWhole, ruleInterfaceInBond, ruleCardInBond, ruleLinkDefined,
 		ruleNetworkOfCloud, ruleLACPRate}
 )
 
@@ -28,7 +26,7 @@ var (
 func ruleNetworkOfCloud(v *validator, t Target) {
 	const lost = "%s sets up the network of its machines itself, and this block does not reach %s"
 	switch {
-	case t.Node == nil || !t.Network.Known() || v.facts.Profiles[t.Profile.V].Format != "cloud-init":
+	case t.Node == nil || !t.Network.Known() || v.profile(t).Format.V != "cloud-init":
 	case Platforms[t.Platform.V].onlyUserData:
 		v.errorf(t.Network.At, "leave it out, or write it only for machines that are elsewhere", lost, t.Platform.V, t.Name.V)
 	case t.Platform.V == "openstack" && v.Spec.Rendezvous.Delivery.V != "media":
@@ -69,55 +67,42 @@ func checkWhole[T any](v *validator, t Target, links func(Network) Map[T]) {
 
 // Rule: network.interface is not a card that a bond joins, but the bond itself, which has the node's address.
 func ruleInterfaceInBond(v *validator, t Target) {
-	name := t.Network.Interface
-	if t.Node == nil || !name.Set {
+	name, bond := t.Network.Interface, t.bondOf(t.Network.Interface.V)
+	if t.Node == nil || !name.Set || !bond.Known() {
 		return
 	}
-	for _, bond := range t.Network.Bonds.Entries {
-		joins := func(member Value[string]) bool { return member.V == name.V }
-		if !slices.ContainsFunc(bond.Value.Interfaces.Items, joins) {
-			continue
-		}
-		at := name.At
-		// If fewer machines have the bond than the interface, the interface is right for the others.
-		block := decode.ParentPath(decode.ParentPath(decode.ParentPath(bond.Value.Interfaces.Path)))
-		if scopeRank(block) > scopeRank(at.Path) {
-			at = At{Path: block + ".interface"}
-		}
-		v.errorf(at, "write interface: "+bond.Key, "%s belongs to the bond %s, which has the node's address", name.V, bond.Key)
+	// If fewer machines have the bond than the interface, the interface is right for the others.
+	block := decode.ParentPath(decode.ParentPath(decode.ParentPath(bond.Value.Interfaces.Path)))
+	if scopeRank(block) > scopeRank(name.Path) {
+		name.At = At{Path: block + ".interface"}
 	}
+	v.errorf(name.At, "write interface: "+bond.Key, "%s belongs to the bond %s, which has the node's address", name.V, bond.Key)
 }
 
-// Rule: ethernets does not have the card of network.interface, whose settings are in network itself.
-func ruleCardTwice(v *validator, t Target) {
-	n := t.Network
-	own := n.Card()
-	for _, card := range n.Ethernets.Entries {
-		if card.Key == own && t.Node != nil {
-			v.errorf(card.At, "write its settings in network itself, and its hardware address as the node's mac",
-				"%s is the card of network.interface", own)
-		}
-	}
-}
-
-// Rule: A card of ethernets that a bond joins has no address, DHCP or routes. These belong to the bond.
+// Rule: ethernets does not have the card of network.interface, whose settings are in network itself. A card that a bond joins has no
+// address, DHCP or routes. These belong to the bond.
 func ruleCardInBond(v *validator, t Target) {
-	for _, bond := range t.Network.Bonds.Entries {
-		for _, member := range bond.Value.Interfaces.Items {
-			card, is := t.Network.Ethernets.Get(member.V)
-			if !is || t.Node == nil {
-				continue
-			}
-			at := cmp.Or(card.Addresses.At, card.Routes.At)
-			if card.DHCP4.V {
-				at = card.DHCP4.At
-			}
-			if card.DHCP4.V || len(card.Addresses.Items) > 0 || len(card.Routes.Items) > 0 {
-				v.errorf(at, "leave it out; the bond's addresses and routes belong in bonds."+bond.Key, "the bond %s joins %s",
-					bond.Key, member.V)
-			}
+	for _, entry := range t.Network.Ethernets.Entries {
+		switch card := entry.Value; {
+		case t.Node == nil:
+		case entry.Key == t.Network.Card():
+			v.errorf(entry.At, "write its settings in network itself, and its hardware address as the node's mac",
+				"%s is the card of network.interface", entry.Key)
+		case t.bondOf(entry.Key).Known() && (card.DHCP4.V || len(card.Addresses.Items) > 0 || len(card.Routes.Items) > 0):
+			v.errorf(entry.At, "write addresses and routes at the bond, and no dhcp4", "the bond %s joins %s", t.bondOf(entry.Key).Key,
+				entry.Key)
 		}
 	}
+}
+
+// bondOf returns the bond that joins a card. It is not known if there is none.
+func (t Target) bondOf(card string) Entry[Bond] {
+	for _, bond := range t.Network.Bonds.Entries {
+		if slices.Contains(decode.Strings(bond.Value.Interfaces), card) {
+			return bond
+		}
+	}
+	return Entry[Bond]{}
 }
 
 // Rule: What network names as an interface is a card, or one of its bonds and vlans. A bond joins only cards, and a VLAN is on a card
@@ -166,36 +151,25 @@ var (
 		`([sodvbuiX][0-9]+|c[0-9a-f.]+|x[0-9a-f]{12}|a[a-z0-9]+i[0-9a-f]+)([a-z]+[0-9]+)*$|` +
 		`^(eth|wlan|usb|wwan|ib|em|host|venet|hsn|hsi|swp|rename|oob_net|tmfifo_net|p|pf)[0-9]+(_[0-9]+)?$|^(wan|lan[1-9])$|` +
 		`^p[0-9]+p[0-9]+(_[0-9]+)?$`)
-	shortVLAN = regexp.MustCompile(`^vlan\.?([1-9][0-9]{0,3})$`)
-	vlanName  = regexp.MustCompile(`^(.+)\.([1-9][0-9]{0,3})$`)
+	vlanName = regexp.MustCompile(`^(.+)\.([1-9][0-9]{0,3})$`)
 )
 
-// checkDefined refuses the name of a bond, a VLAN or another interface that is not a card, if the spec does not
-// define it. The advice says what to define.
+// checkDefined refuses the name of a bond, a VLAN or another interface that is not a card, if the spec does not define it.
 func (v *validator) checkDefined(t Target, name Value[string]) {
-	n := t.Network
-	_, isBond := n.Bonds.Get(name.V)
-	_, isVLAN := n.VLANs.Get(name.V)
-	if !name.Set || isBond || isVLAN {
-		return
-	}
-	const bond = "%s: {interfaces: [ens33, ens34], parameters: {mode: active-backup}} in network.bonds, with its own cards"
-	const vlan = "write %s: {id: %s, link: %s} in network.vlans"
-	switch on, short := vlanName.FindStringSubmatch(name.V), shortVLAN.FindStringSubmatch(name.V); {
+	_, isBond := t.Network.Bonds.Get(name.V)
+	_, isVLAN := t.Network.VLANs.Get(name.V)
+	switch on := vlanName.FindStringSubmatch(name.V); {
+	case !name.Set || isBond || isVLAN:
 	case bondName.MatchString(name.V):
-		v.errorf(name.At, "write "+fmt.Sprintf(bond, name.V), "%s has no bond %s", t.Name.V, name.V)
+		v.errorf(name.At, "write "+name.V+": {interfaces: [ens33, ens34], parameters: {mode: active-backup}} in network.bonds, with its "+
+			"own cards", "%s has no bond %s", t.Name.V, name.V)
 	case on != nil:
-		instead := fmt.Sprintf(vlan, name.V, on[2], on[1])
-		if _, is := n.Bonds.Get(on[1]); !is && bondName.MatchString(on[1]) {
-			instead += ", and " + fmt.Sprintf(bond, on[1])
-		}
-		v.errorf(name.At, instead, "%s has no VLAN %s", t.Name.V, name.V)
-	case t.Node.MAC.Set && name.V == n.Card(): // the card of this address gets the name
-	case short != nil:
-		v.errorf(name.At, fmt.Sprintf(vlan, name.V, short[1], "ens33")+", with the name of its card", "%s has no VLAN %s", t.Name.V, name.V)
+		v.errorf(name.At, fmt.Sprintf("write %s: {id: %s, link: %s} in network.vlans", name.V, on[2], on[1]), "%s has no VLAN %s",
+			t.Name.V, name.V)
+	case t.Node.MAC.Set && name.V == t.Network.Card(): // the card of this address gets the name
 	case virtualName.MatchString(name.V):
-		v.errorf(name.At, "write the name of the machine's card, such as enp1s0, or leave it out and write the node's mac; "+
-			"muster makes bonds and VLANs, but no bridges", "%s is not a card, and nothing makes it on %s", name.V, t.Name.V)
+		v.errorf(name.At, "write the name of a card, such as enp1s0, or of an entry of network.vlans or network.bonds; muster makes no "+
+			"bridges", "%s is not a card, and nothing makes it on %s", name.V, t.Name.V)
 	default:
 		v.checkCard(t, name)
 	}
@@ -203,40 +177,16 @@ func (v *validator) checkDefined(t Target, name Value[string]) {
 
 // checkCard warns about a name that no card has by itself, if nothing in the spec gives it to a card.
 func (v *validator) checkCard(t Target, name Value[string]) {
-	n := t.Network
-	_, listed := n.Ethernets.Get(name.V)
+	_, listed := t.Network.Ethernets.Get(name.V)
 	given := func(f File) bool { // a .link file or a rule of udev
-		return (inTree(f.Path.V, "/etc/systemd/network") || inTree(f.Path.V, "/etc/udev/rules.d")) &&
-			strings.Contains(v.contentsOf(f), name.V)
+		return (f.Inside("/etc/systemd/network") || f.Inside("/etc/udev/rules.d")) && strings.Contains(v.contentsOf(f), name.V)
 	}
-	if cardName.MatchString(name.V) || listed && !strings.HasPrefix(name.Path, n.Ethernets.Path) ||
+	if cardName.MatchString(name.V) || listed && !strings.HasPrefix(name.Path, t.Network.Ethernets.Path) ||
 		slices.ContainsFunc(t.Files.Items, given) {
 		return
 	}
-	instead := asShown
-	if near := problem.Nearest(name.V, linkNames(n)); near != "" && near != name.V {
-		instead = "did you mean " + near + "?"
-	} else if name.Path == n.Interface.Path {
-		instead += ", or the node's mac, whose card then gets this name"
-	} else {
-		instead += ", or " + fmt.Sprintf("ethernets: {%s: {match: {macaddress: ...}}} in network", name.V)
-	}
-	v.warnf(name.At, instead, "Linux gives no card of %s the name %s, and the spec does not either", t.Name.V, name.V)
-}
-
-// linkNames returns the names of the bonds, VLANs and further cards in a network block.
-func linkNames(n Network) []string {
-	var names []string
-	for _, bond := range n.Bonds.Entries {
-		names = append(names, bond.Key)
-	}
-	for _, vlan := range n.VLANs.Entries {
-		names = append(names, vlan.Key)
-	}
-	for _, card := range n.Ethernets.Entries {
-		names = append(names, card.Key)
-	}
-	return names
+	v.warnf(name.At, asShown+", or give a card this name: by the node's mac, or by match under ethernets",
+		"Linux gives no card of %s the name %s, and the spec does not either", t.Name.V, name.V)
 }
 
 // Rule: A bond has lacp-rate only with mode 802.3ad. With another mode NetworkManager refuses the whole bond (a
@@ -253,34 +203,32 @@ func ruleLACPRate(v *validator, t Target) {
 // Rule: No two entries of ethernets, vlans and bonds have the same name.
 func ruleLinkName(v *validator, s Scope) {
 	seen := map[string]string{}
-	claim := func(at At, name, kind string) {
-		if seen[name] != "" {
-			v.errorf(at, "write another name", "%s has the name %s already", seen[name], name)
+	for _, link := range allLinks(s.Network)[1:] {
+		if seen[link.name] != "" {
+			v.errorf(link.At, "write another name", "%s has the name %s already", seen[link.name], link.name)
 		}
-		seen[name] = kind
-	}
-	for _, bond := range s.Network.Bonds.Entries {
-		claim(bond.At, bond.Key, "a bond")
-	}
-	for _, card := range s.Network.Ethernets.Entries {
-		claim(card.At, card.Key, "a card")
-	}
-	for _, vlan := range s.Network.VLANs.Entries {
-		claim(vlan.At, vlan.Key, "a VLAN")
+		seen[link.name] = link.kind
 	}
 }
 
-// allLinks returns the settings of all interfaces in a network block. The first are those of network.interface.
-func allLinks(n Network) []LinkSettings {
-	all := []LinkSettings{n.LinkSettings}
-	for _, vlan := range n.VLANs.Entries {
-		all = append(all, vlan.Value.LinkSettings)
-	}
+// link is an interface in a network block.
+type link struct {
+	At
+	name, kind string
+	LinkSettings
+}
+
+// allLinks returns all of them. The first has the settings of network.interface, whose name may be that of a later one.
+func allLinks(n Network) []link {
+	all := []link{{name: n.Interface.V, LinkSettings: n.LinkSettings}}
 	for _, bond := range n.Bonds.Entries {
-		all = append(all, bond.Value.LinkSettings)
+		all = append(all, link{bond.At, bond.Key, "a bond", bond.Value.LinkSettings})
 	}
 	for _, card := range n.Ethernets.Entries {
-		all = append(all, card.Value.LinkSettings)
+		all = append(all, link{card.At, card.Key, "a card", card.Value.LinkSettings})
+	}
+	for _, vlan := range n.VLANs.Entries {
+		all = append(all, link{vlan.At, vlan.Key, "a VLAN", vlan.Value.LinkSettings})
 	}
 	return all
 }
@@ -291,11 +239,6 @@ func furtherAddresses(n Network) (all []Value[Prefix]) {
 		all = append(all, link.Addresses.Items...)
 	}
 	return all
-}
-
-// isDefault reports whether the route is a default route.
-func (r Route) isDefault() bool {
-	return isDefaultRoute(r.To.V.String())
 }
 
 // routes returns all routes in a network block.
@@ -340,9 +283,6 @@ func ruleNameserverAnswers(v *validator, s Scope) {
 // defaultNodeMask is the prefix length of the part of podSubnet that the controller-manager gives to each node,
 // unless a flag sets another. kubeadm expects the same.
 const defaultNodeMask = 24
-
-// smallestNodeMask is the smallest part that an advice proposes. It has addresses for a dozen pods.
-const smallestNodeMask = 28
 
 // nodeMaskFlags are the flags that set this length. The one for IPv4 is newer.
 var nodeMaskFlags = []string{"node-cidr-mask-size", "node-cidr-mask-size-ipv4"}
@@ -474,37 +414,39 @@ func (v *validator) nodeNetworks() []block {
 	return all
 }
 
-// Rule: podSubnet has a part for each node and for each machine of the pools. A part is a /24, or as large as node-cidr-mask-size
-// says. There are at most 65,536 parts. Kubernetes 1.21 and 1.22 take no podSubnet smaller than a /24, unless the feature gate
-// IPv6DualStack is off: they have no flag for smaller parts that both kubeadm and the controller-manager accept.
+// Rule: Each network of podSubnet has a part for each node and for each machine of the pools. A part is a /24, with IPv6 a /64, or as
+// large as node-cidr-mask-size says. There are at most 65,536 parts. Kubernetes 1.21 and 1.22 take no podSubnet smaller than a /24,
+// unless the feature gate IPv6DualStack is off: they have no flag for smaller parts that both kubeadm and the controller-manager accept.
 func rulePodSubnetSize(v *validator) {
 	subnet := v.Spec.Kubernetes.Networking.PodSubnet
-	prefix, nodes := subnet.V.Parsed, v.mostNodes()
 	flag, length := v.nodeMask()
 	gate, set := v.Spec.Kubernetes.FeatureGates.Get("IPv6DualStack")
-	if !prefix.IsValid() || v.failed[flag.Value.Path] && flag.Known() || !v.cutsPodSubnet() {
+	if !subnet.V.Parsed.IsValid() || v.failed[flag.Value.Path] && flag.Known() || !v.cutsPodSubnet() {
 		return
 	}
-	room := 0
-	if prefix.Bits() <= length {
-		room = 1 << (length - prefix.Bits())
-	}
-	more := bits.Len(uint(nodes - 1)) // the bits that number the nodes
-	smaller := prefix.Bits() + more
-	switch {
-	case prefix.Bits() > defaultNodeMask && v.versionKnown && v.version.Between(21, 22) && (!set || gate.V):
+	if subnet.V.Parsed.Bits() > defaultNodeMask && v.versionKnown && v.version.Between(21, 22) && (!set || gate.V) {
 		v.errorf(subnet.At, fmt.Sprintf("write a network of at least a /%d", defaultNodeMask),
-			"kubeadm of %s takes no podSubnet as small as %s", v.version, prefix)
-	case length-prefix.Bits() > widestSpan:
-		v.errorf(subnet.At, fmt.Sprintf("write a network of at most a /%d", length-widestSpan),
-			"%s has more than 65536 parts of a /%d, one for each node", prefix, length)
-	case nodes > room:
-		at, instead := subnet.At, fmt.Sprintf("write a network of at least a /%d", length-more)
-		if flag.Known() && smaller <= smallestNodeMask {
-			at, instead = flag.Value.At, fmt.Sprintf("write \"%d\" or more, or a larger network as networking.podSubnet", smaller)
-		} else if smaller <= smallestNodeMask {
-			instead += fmt.Sprintf(", or controllerManager: {extraArgs: {%s: \"%d\"}}", v.version.NodeMaskFlag(), smaller)
-		}
-		v.errorf(at, instead, "each node needs a /%d: %s has room for %d, and the cluster may have %d nodes", length, prefix, room, nodes)
+			"kubeadm of %s takes no podSubnet as small as %s", v.version, subnet.V.Parsed)
+	}
+	v.checkParts(subnet.V.Parsed, length, v.version.NodeMaskFlag())
+	switch flag, _ := v.Spec.Kubernetes.ControllerManager.ExtraArgs.Get(nodeMaskFlag6); {
+	case !v.DualStack():
+	case v.IPv6NodeMask() < 1 || v.IPv6NodeMask() > 128:
+		v.errorf(flag.At, `write a number such as "64"`, "%.40q is not a prefix length", flag.V)
+	default:
+		v.checkParts(subnet.V.IPv6, v.IPv6NodeMask(), nodeMaskFlag6)
+	}
+}
+
+// checkParts refuses a network of podSubnet that has too few or too many parts of a prefix length. flag sets that length.
+func (v *validator) checkParts(network netip.Prefix, length int, flag string) {
+	at, nodes := v.Spec.Kubernetes.Networking.PodSubnet.At, v.mostNodes()
+	switch span, needed := length-network.Bits(), bits.Len(uint(max(nodes, 1)-1)); { // the bits that number the parts, and the nodes
+	case span > widestSpan:
+		v.errorf(at, fmt.Sprintf("write a network of at most a /%d", length-widestSpan),
+			"%s has more than 65536 parts of a /%d, one for each node", network, length)
+	case span < needed:
+		v.errorf(at, fmt.Sprintf("write a network of at least a /%d, or smaller parts with %s in controllerManager.extraArgs",
+			length-needed, flag), "each node needs a /%d: %s is too small, because the cluster may have %d nodes", length, network, nodes)
 	}
 }

@@ -2,7 +2,6 @@ package spec
 
 import (
 	"bytes"
-	"slices"
 	"strings"
 
 	"muster/internal/decode"
@@ -21,27 +20,19 @@ type object struct {
 	api, kind string
 }
 
-// manifestFiles returns the manifests next to the spec.
-func (v *validator) manifestFiles() []Value[string] {
-	files := slices.Clone(v.Spec.CNI.Manifests.Items)
-	for _, manifest := range v.Spec.Manifests.Items {
-		files = append(files, manifest.File)
-	}
-	return files
-}
-
 // readObjects returns the objects of all manifests that can be read. Other rules report the rest.
 func (v *validator) readObjects() (all []object) {
-	for _, manifest := range v.manifestFiles() {
-		if v.facts.ReadFile == nil || !manifest.Set || v.failed[manifest.Path] {
+	for _, manifest := range v.sources() {
+		if manifest.what != "manifest" ||
+			isURL(manifest.name.V) || v.facts.ReadFile == nil || !manifest.name.Set || v.failed[manifest.name.Path] {
 			continue
 		}
-		data, _ := v.facts.ReadFile(manifest.V)
+		data, _ := v.facts.ReadFile(manifest.name.V)
 		line := 0
 		for _, document := range bytes.Split(data, []byte("\n---")) {
 			var whole Free
 			decode.Into(&whole, document, &problem.List{})
-			all = append(all, objectsIn(whole, manifest, At{Line: whole.Line + line, Column: 1})...)
+			all = append(all, objectsIn(whole, manifest.name, At{Line: whole.Line + line, Column: 1})...)
 			line += bytes.Count(document, []byte("\n")) + 1
 		}
 	}
@@ -71,36 +62,12 @@ func ruleObjectKind(v *validator) {
 		if !v.versionKnown || always || known && config.V != "" || !kube.OwnGroup(o.api) {
 			continue
 		}
-		instead := "take a release of the manifest that is for Kubernetes " + v.version.MinorNumber()
-		other := v.version.APIsOf(o.kind)
-		switch near := problem.Nearest(o.kind, v.kindsIn(o.api)); {
-		case len(other) > 0 && !kube.HadKind(o.api, o.kind):
-			instead = "write apiVersion: " + other[0]
-		case len(other) > 0: // its keys may be others
-			instead += ", or write the object as one of " + other[0]
-		case near != "" && !kube.HadKind(o.api, o.kind):
-			instead = "did you mean " + near + "?"
-		default:
-			instead += ", or leave the object out"
+		instead := "correct the kind, or take a release of the manifest that is for Kubernetes " + v.version.MinorNumber()
+		if other := v.version.APIsOf(o.kind); len(other) > 0 {
+			instead = "write the object as one of " + other[0] + ", or take a release of the manifest that does"
 		}
 		v.problems.Add(problem.Problem{File: Beside(v.problems.File, o.manifest.V), At: o.At, Instead: instead,
 			Severity: v.tableSeverity(), Accept: o.manifest.Path,
 			Message: "Kubernetes " + v.version.MinorNumber() + " has no " + o.kind + " in " + o.api})
 	}
-}
-
-// kindsIn returns the kinds of objects in an API.
-func (v *validator) kindsIn(api string) (kinds []string) {
-	for _, name := range v.version.Kinds() {
-		if kind, inside := strings.CutPrefix(name, api+"/"); inside {
-			kinds = append(kinds, kind)
-		}
-	}
-	return kinds
-}
-
-// mayDefine reports whether the spec installs things whose objects gen does not see.
-func (v *validator) mayDefine() bool {
-	return len(v.Spec.CNI.Releases())+len(v.Spec.Charts.Items) > 0 ||
-		slices.ContainsFunc(v.Spec.Manifests.Items, func(m Manifest) bool { return m.URL.Known() })
 }

@@ -205,36 +205,22 @@ func (v *validator) checkFields(part Free, document string) {
 	if v.failed[part.Path] || kind == "any" {
 		return
 	}
-	switch value := part.V.(type) {
-	case nil: // removes the key
-	case map[string]any:
-		if kind != "map" && kind != "mapping" {
-			v.reportKind(part, kind)
-			return
+	if !ofKind(part.V, kind) {
+		v.programErrorf(part.At, fieldKinds[kind].instead, "%s is expected here", fieldKinds[kind].noun)
+		return
+	}
+	for key := range InOrder(part.V) {
+		switch inner := part.Below(key); {
+		case kind == "map":
+			v.checkFields(inner, document+".*")
+		case v.version.HasField(document + "." + key):
+			v.checkFields(inner, document+"."+key)
+		default:
+			v.reportField(inner.At, key, document)
 		}
-		for _, key := range slices.Sorted(maps.Keys(value)) {
-			inner, below := part.Below(key), document+"."+key
-			if kind == "map" {
-				below = document + ".*"
-			}
-			if !v.version.HasField(below) {
-				v.reportField(inner.At, key, document)
-			} else {
-				v.checkFields(inner, below)
-			}
-		}
-	case []any:
-		if kind != "list" {
-			v.reportKind(part, kind)
-			return
-		}
-		for _, item := range part.Items() {
-			v.checkFields(item, document+"[]")
-		}
-	default:
-		if !ofKind(value, kind) {
-			v.reportKind(part, kind)
-		}
+	}
+	for _, item := range part.Items() {
+		v.checkFields(item, document+"[]")
 	}
 }
 
@@ -247,27 +233,18 @@ var movedFields = map[string]string{
 // reportField warns about a key that a document does not have. kubeadm, the kubelet and kube-proxy go on without it, and files
 // that have worked for years have such keys.
 func (v *validator) reportField(at At, key, document string) {
-	kind, _, _ := strings.Cut(document[strings.Index(document, "/")+1:], ".")
-	effect := ""
-	if slices.Contains(patchKinds, kind) {
-		effect = ", so it has no effect"
+	inside := document[strings.Index(document, "/")+1:]
+	instead := cmp.Or(movedFields[document+"."+key], leaveOut)
+	if near := problem.Nearest(key, kube.FieldNames(document)); near != "" && near != key {
+		instead = cmp.Or(reserved()[inside+"."+near], "did you mean "+near+"?") // do not propose a key that is refused
 	}
-	if since := v.version.FieldSince(document, key); since != "" {
-		v.warnf(at, "leave it out, or write a version of "+since+" or later", "%s has no key %q before Kubernetes %s%s",
-			documentName(document), key, since, effect)
-		return
+	where := "in Kubernetes " + v.version.MinorNumber()
+	if kind, _, _ := strings.Cut(inside, "."); !v.version.KnowsFields() {
+		where, instead = "in the versions that this muster knows", instead+" (unless "+v.version.MinorNumber()+" has it)"
+	} else if slices.Contains(patchKinds, kind) {
+		where += ", so it has no effect"
 	}
-	instead := movedFields[document+"."+key]
-	if near := problem.Nearest(key, kube.FieldNames(document)); instead == "" && near != "" {
-		meant := document[strings.Index(document, "/")+1:] + "." + near
-		instead = cmp.Or(reserved()[meant], "did you mean "+near+"?") // do not propose a key that is refused
-	}
-	if v.version.KnowsFields() {
-		v.warnf(at, cmp.Or(instead, "leave it out"), "%s has no key %q%s", documentName(document), key, effect)
-	} else {
-		v.warnf(at, cmp.Or(instead, "leave it out, unless "+v.version.MinorNumber()+" has it"),
-			"%s has no key %q in the versions that this muster knows", documentName(document), key)
-	}
+	v.warnf(at, instead, "%s has no key %q %s", documentName(document), key, where)
 }
 
 // documentName returns the name of a part of a document for messages: its kind, and the keys below.
@@ -279,9 +256,13 @@ func documentName(document string) string {
 	return strings.TrimRight(inside, "[].*") + " of " + kind
 }
 
-// ofKind reports whether a scalar has the type that a field wants.
+// ofKind reports whether a value has the type that a field wants.
 func ofKind(value any, kind string) bool {
 	switch value := value.(type) {
+	case map[string]any:
+		return kind == "map" || kind == "mapping"
+	case []any:
+		return kind == "list"
 	case string:
 		_, err := time.ParseDuration(value)
 		return kind == "text" || kind == "duration" && err == nil
@@ -291,32 +272,15 @@ func ofKind(value any, kind string) bool {
 		return kind == "integer" || kind == "number"
 	case float64:
 		return kind == "number" || kind == "integer" && value == math.Trunc(value)
-	default:
+	default: // null removes the key
 		return true
 	}
 }
 
 // fieldKinds has, for each type of field, what messages call it and the advice for a wrong value.
 var fieldKinds = map[string]struct{ noun, instead string }{
-	"text": {"a string", "write it in quotes"}, "boolean": {"true or false", "write one of the two, without quotes"},
-	"integer": {"a whole number", "write it without quotes"}, "number": {"a number", "write it without quotes"},
+	"text": {"a string", "write one value, in quotes"}, "boolean": {"true or false", "write one of the two, without quotes"},
+	"integer": {"a whole number", "write digits alone, without quotes"}, "number": {"a number", "write it without quotes and unit"},
 	"duration": {"a duration", "write it with its unit, such as 10s"}, "list": {"a list", "write [...] around what is here"},
 	"map": {"a mapping", "write keys with their values"}, "mapping": {"a mapping", "write the keys that differ"},
-}
-
-// reportKind reports a value of the wrong type.
-func (v *validator) reportKind(part Free, kind string) {
-	meant := fieldKinds[kind]
-	switch value := part.V.(type) {
-	case string:
-		if _, err := strconv.ParseFloat(value, 64); err != nil && (kind == "integer" || kind == "number") {
-			meant.instead = "write digits alone"
-		}
-	case map[string]any, []any:
-		meant.instead = "write one value"
-	}
-	if kind == "list" {
-		meant.instead = fieldKinds[kind].instead
-	}
-	v.programErrorf(part.At, meant.instead, "%s is expected here", meant.noun)
 }

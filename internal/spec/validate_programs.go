@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"muster/internal/decode"
 	"muster/internal/kube"
 	"muster/internal/problem"
 )
@@ -207,9 +206,7 @@ func (v *validator) checkGates(at At, program string, gates, others map[string]s
 			continue
 		}
 		near := problem.Nearest(name, v.version.Gates())
-		if minor, later := v.version.GateSince(name); later {
-			instead = append(instead, fmt.Sprintf("leave out %s, which %s brings", name, minor))
-		} else if near == "" || kube.HadGate(name) {
+		if near == "" || kube.HadGate(name) {
 			gone = append(gone, fmt.Sprintf("%.70s", name))
 		} else {
 			instead = append(instead, fmt.Sprintf("write %s in place of %.70s", near, name))
@@ -281,10 +278,8 @@ func gatesOf(args Map[Value[string]]) map[string]string {
 
 // patchedGates returns the feature gates in a patch.
 func patchedGates(patch any) map[string]string {
-	value := decode.Inside(patch, "featureGates")
-	set, _ := value.(map[string]any)
 	gates := map[string]string{}
-	for name, value := range set {
+	for name, value := range InOrder(patch, "featureGates") {
 		if value != nil {
 			gates[name] = fmt.Sprint(value)
 		}

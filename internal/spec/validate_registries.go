@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"net/netip"
 	"net/url"
 	"slices"
 	"strings"
@@ -9,12 +8,11 @@ import (
 
 var (
 	registryScopeRules  = []func(*validator, Scope){ruleRegistryName, ruleMirrorTwice, rulePasswordText}
-	registryTargetRules = []func(*validator, Target){ruleRegistryTwice, ruleRegistryFiles, ruleRegistryLogin, ruleMirrorOfRuntime,
-		ruleMirrorLoginOfDocker}
+	registryTargetRules = []func(*validator, Target){ruleRegistryTwice, ruleRegistryFiles, ruleRegistryLogin, ruleMirrorOfRuntime}
 )
 
 // Rule: The name of a registry is that with which its images begin: HOST or HOST:PORT, and [ADDRESS] for IPv6. A registry is in
-// registries once. Without a dot or a port it is no registry in the names of images (a warning).
+// registries once.
 func ruleRegistryName(v *validator, s Scope) {
 	seen := map[string]string{}
 	for _, r := range s.Registries.Entries {
@@ -31,37 +29,20 @@ func ruleRegistryName(v *validator, s Scope) {
 			v.errorf(r.At, "keep one of the two", "%s and %s are the same registry", first, r.Key)
 		}
 		seen[name] = r.Key
-		if mirrors := r.Value.Mirrors; len(mirrors.Items) > 0 && !inImageNames(name) {
-			v.warnf(r.At, "write the whole name, such as "+name+".example.com", "images whose names begin with %s/ are Docker Hub's", r.Key)
-		}
 	}
 }
 
 // registryMistake returns why a text is not the name of a registry, and what to write instead.
 func registryMistake(text string) (what, instead string) {
-	_, bare, scheme := strings.Cut(text, "://")
-	if !scheme {
-		bare = text
-	}
-	if strings.Contains(bare, "@") {
+	_, port, _ := strings.Cut(text[strings.LastIndex(text, "]")+1:], ":")
+	switch {
+	case strings.Contains(text, "@"):
 		return "the name of a registry has no user or password", "write username and password below its name under registries"
-	}
-	host, project, path := strings.Cut(bare, "/")
-	_, port, _ := strings.Cut(host[strings.LastIndex(host, "]")+1:], ":")
-	_, notIPv6 := netip.ParseAddr(text)
-	switch right := registryName.MatchString(host) && (port == "" || validPort(port)); {
 	case slices.Contains([]string{"mirrors", "config", "configs"}, text): // as k3s and Talos have them
 		return "the names of registries belong here", "write for example registries: {docker.io: {mirrors: [https://mirror.example.com]}}"
-	case scheme && right:
-		return "the name of a registry has no scheme", "write " + RegistryName(host)
-	case path && right && project != "":
-		return "settings hold for a whole registry, not for a part of it", "write " + RegistryName(host)
-	case path && right:
-		return "the name of a registry has no slash", "write " + RegistryName(host)
-	case notIPv6 == nil && strings.Contains(text, ":"):
-		return "an IPv6 address is in brackets", `write "[` + strings.ToLower(text) + `]"`
-	case !right || len(text) > 253:
-		return "this is not the name of a registry", "write HOST or HOST:PORT, such as registry.example.com:5000"
+	case !registryName.MatchString(text) || port != "" && !validPort(port) || len(text) > maxSubdomain:
+		return "this is not the name of a registry",
+			"write HOST or HOST:PORT, such as registry.example.com:5000: without a scheme or a path, and IPv6 in brackets"
 	default:
 		return "", ""
 	}
@@ -192,23 +173,6 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 			v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host, "Docker takes no path in a mirror")
 		case runtime == "crio" && !strings.HasPrefix(u.Path, "/v2/"):
 			v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host+"/v2/..., or the host alone", "CRI-O asks a mirror only below /v2/")
-		}
-	}
-}
-
-// Rule: With Docker a mirror has no login of its own. Docker gives it that of docker.io (a warning).
-func ruleMirrorLoginOfDocker(v *validator, t Target) {
-	if v.profile(t).Runtime.Name.V != "docker" {
-		return
-	}
-	mirrors := slices.Clone(t.Docker.RegistryMirrors.Items)
-	for _, r := range t.Registries.Entries {
-		mirrors = append(mirrors, r.Value.Mirrors.Items...)
-	}
-	for _, mirror := range mirrors {
-		if name, its, known := t.RegistryAt(mirror.V); known && its.Username.Known() {
-			v.warnf(mirror.At, "let the mirror answer without a login, or take a profile with containerd or CRI-O",
-				"Docker of %s does not log in to mirrors: it gives %s the login of docker.io, if there is one", t.Name.V, name)
 		}
 	}
 }

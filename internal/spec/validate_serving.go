@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// The rules of this file are about where the programs of the control plane and the kubelet listen.
+// The rules of this file are about where the programs of the control plane listen.
 var (
-	servingTargetRules  = []func(*validator, Target){ruleServerListens, ruleEtcdListens, ruleRotation}
+	servingTargetRules  = []func(*validator, Target){ruleServerListens, ruleEtcdListens}
 	servingClusterRules = []func(*validator){ruleProbePort}
 )
 
@@ -71,12 +71,5 @@ func ruleEtcdListens(v *validator, t Target) {
 			v.programErrorf(listen.At, instead,
 				"the other control planes do not reach etcd on %s: it does not listen at https://%s:%s", t.Name.V, t.Name.V, port)
 		}
-	}
-}
-
-// Rule: The kubelet renews its certificate. It ends after a year, and the node then drops out of the cluster (a warning).
-func ruleRotation(v *validator, t Target) {
-	if renews := v.kubeletSetting(t, "rotateCertificates"); renews.V == false {
-		v.warnf(renews.At, "leave it out", "the kubelet's certificate ends after a year, and %s then drops out of the cluster", t.Name.V)
 	}
 }

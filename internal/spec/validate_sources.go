@@ -8,8 +8,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"io"
-	"net/netip"
-	"net/url"
 	"path"
 	"regexp"
 	"slices"
@@ -28,31 +26,13 @@ var sourceClusterRules = []func(*validator){ruleSourceDigest, ruleSourceRead}
 // sha256Hex is a SHA-256 in lower case.
 var sha256Hex = regexp.MustCompile(`^[0-9a-f]{64}$`)
 
-// urlForms are the forms of fields with a URL.
-var urlForms = strings.Fields("httpURL repositoryURL baseURL proxyURL mirrorURL fileOrURL chart")
+// urlForms are the forms of fields with a URL, except that of proxies.
+var urlForms = strings.Fields("httpURL repositoryURL baseURL mirrorURL fileOrURL chart")
 
-// githubPage finds the page on which GitHub shows a file.
-var githubPage = regexp.MustCompile(`^https://github\.com/([^/]+/[^/]+)/blob/(.+)$`)
-
-// Rule: A URL has no user and password, except that of a proxy. It leads from a machine to the file that is meant (a warning).
-// Mirrors of registries may be on the machine itself, as those of Spegel and Dragonfly are.
+// Rule: A URL has no user and password, except that of a proxy.
 func ruleURL(v *validator, s stringValue) {
-	if !slices.Contains(urlForms, s.form) || !isURL(s.text) || s.isKey {
-		return
-	}
-	if s.form != "proxyURL" && login.MatchString(s.text) {
+	if slices.Contains(urlForms, s.form) && !s.isKey && login.MatchString(s.text) {
 		v.programErrorf(s.At, withoutTheLogin, "a URL with a user or password would be in files that everybody reads")
-	}
-	u, err := url.Parse(s.text)
-	if err != nil || s.form == "mirrorURL" {
-		return
-	}
-	if ip, err := netip.ParseAddr(u.Hostname()); u.Hostname() == "localhost" || err == nil && ip.IsLoopback() {
-		v.warnf(s.At, "write the address by which machines reach the computer that serves it", "at %s a machine finds only itself",
-			u.Hostname())
-	}
-	if page := githubPage.FindStringSubmatch(s.text); page != nil {
-		v.warnf(s.At, "write https://raw.githubusercontent.com/"+page[1]+"/"+page[2], "this is the address of a page that shows the file")
 	}
 }
 

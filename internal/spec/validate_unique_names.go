@@ -50,7 +50,7 @@ func ruleMACTwice(v *validator) {
 		for _, card := range t.Network.Ethernets.Entries {
 			// The node's own card may belong to a bond. Then mac and match find the same card.
 			own := card.Value.Match.MACAddress
-			if t.Node != nil && own.Set && (own.V != t.Node.MAC.V || !t.joins(card.Key)) {
+			if t.Node != nil && own.Set && (own.V != t.Node.MAC.V || !t.bondOf(card.Key).Known()) {
 				addresses.claim(v.errorf, own.At, "MAC address", own.V)
 			}
 		}
@@ -66,6 +66,9 @@ func ruleAddressTwice(v *validator) {
 	addresses := owners{}
 	for _, n := range v.Spec.Nodes.Items {
 		if address := n.Address.V.Parsed; address.IsValid() {
+			addresses.claim(v.errorf, n.Address.At, "address", address.String())
+		}
+		if address := n.Address.V.IPv6; address.IsValid() {
 			addresses.claim(v.errorf, n.Address.At, "address", address.String())
 		}
 	}

@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"encoding/base64"
 	"fmt"
 	"path"
 	"regexp"
@@ -18,7 +17,7 @@ var userRules = []func(*validator, Scope){ruleSSHKey, rulePasswordHash, ruleSudo
 
 var userTargetRules = []func(*validator, Target){ruleUserNew, ruleGroupMade, ruleSudoPassword, rulePasswordOnly, ruleHashOfSystem}
 
-var userClusterRules = []func(*validator){ruleNobodyLogsIn, ruleUserLogsIn}
+var userClusterRules = []func(*validator){ruleNobodyLogsIn}
 
 // accountName is a name that useradd accepts on every distribution: letters, digits, dots, dashes and underscores, but not
 // digits alone. Source: lib/chkname.c of shadow. Debian's useradd takes more.
@@ -53,31 +52,16 @@ var sshKeyTypes = []string{
 
 // sshKeyMistake returns why a line is not a public key, and what to write. The line may have options before the key.
 func sshKeyMistake(line string) (what, instead string) {
-	const whole = "paste the whole line of the .pub file"
-	fields := strings.Fields(line)
-	if strings.Contains(line, "PRIVATE KEY") {
+	switch key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(line)); {
+	case strings.Contains(line, "PRIVATE KEY"):
 		return "this is a private key", "paste the .pub file, and make a new key: this one is no longer private"
-	}
-	at := slices.IndexFunc(fields, func(f string) bool { return slices.Contains(sshKeyTypes, f) })
-	switch {
-	case slices.Contains(fields, "ssh-dss"):
+	case slices.Contains(strings.Fields(line), "ssh-dss"):
 		return "OpenSSH no longer takes DSA keys", "make an ssh-ed25519 key"
-	case at < 0:
-		return "this is not an SSH public key", whole + ", which starts with " + sshKeyTypes[0] + " or another type"
-	case at+1 >= len(fields):
-		return "the key itself is missing after its type", whole
+	case err != nil || !slices.Contains(sshKeyTypes, key.Type()) || !slices.Contains(strings.Fields(line), key.Type()):
+		return "this is not a whole SSH public key", "paste the whole line of the .pub file, which starts with ssh-ed25519 or another type"
+	default:
+		return "", ""
 	}
-	blob, err := base64.StdEncoding.DecodeString(fields[at+1])
-	if err != nil || !holdsKey(blob, fields[at]) {
-		return "the key after " + fields[at] + " is cut or changed", whole
-	}
-	return "", ""
-}
-
-// holdsKey reports whether a blob is exactly one public key of a type.
-func holdsKey(blob []byte, keyType string) bool {
-	key, err := ssh.ParsePublicKey(blob)
-	return err == nil && key.Type() == keyType
 }
 
 // Rule: An SSH key is a whole public key.
@@ -287,49 +271,14 @@ func (v *validator) workersOnly(s Scope) bool {
 
 // Rule: Somebody can log in to at least one machine, unless the platform gives it a key (a warning).
 func ruleNobodyLogsIn(v *validator) {
-	if slices.ContainsFunc(v.targets, v.letsIn) {
-		return
+	letsIn := func(t Target) bool {
+		return Platforms[t.Platform.V].givesKey || slices.ContainsFunc(t.Users.Items, v.logsIn)
 	}
 	unread := func(s Scope) bool { return s.Users.Known() && !s.Users.Set }
-	if len(v.targets) == 0 || slices.ContainsFunc(v.scopes, unread) {
-		return
+	if len(v.targets) > 0 && !slices.ContainsFunc(v.targets, letsIn) && !slices.ContainsFunc(v.scopes, unread) {
+		v.warnf(below(v.Spec.At, "users"), `write users: [{name: admin, sshAuthorizedKeys: ["ssh-ed25519 ..."], sudo: "ALL=(ALL) `+
+			`NOPASSWD:ALL", kubeconfig: true}]`, "nobody can log in to any of these machines")
 	}
-	v.warnf(below(v.Spec.At, "users"), `write users: [{name: admin, sshAuthorizedKeys: ["ssh-ed25519 ..."], sudo: "ALL=(ALL) `+
-		`NOPASSWD:ALL", kubeconfig: true}]`,
-		"nobody can log in to any of these machines")
-}
-
-// letsIn reports whether somebody can log in to a machine, as far as the spec shows.
-func (v *validator) letsIn(t Target) bool {
-	return Platforms[t.Platform.V].givesKey || slices.ContainsFunc(t.Users.Items, v.logsIn)
-}
-
-// Rule: If some user can log in, all users can. Exceptions are users that own a file or have a group for others, and
-// machines that get a key from their platform (a warning).
-func ruleUserLogsIn(v *validator) {
-	if !slices.ContainsFunc(v.targets, v.letsIn) {
-		return // ruleNobodyLogsIn warns about this
-	}
-	for _, t := range v.targets {
-		for _, user := range t.Users.Items {
-			switch {
-			case v.logsIn(user) || Platforms[t.Platform.V].givesKey || t.ownsSomething(user.Name.V):
-			case user.Name.Set && !someBelow(v.failed, user.Path):
-				v.warnf(user.Name.At, `write sshAuthorizedKeys: ["ssh-ed25519 ..."] or a passwordHash, or leave the user out`,
-					"%s has neither a key nor a password, and cannot log in to %s", user.Name.V, t.Name.V)
-			}
-		}
-	}
-}
-
-// ownsSomething reports whether a user owns a file of the machine, or has a group that other users are in.
-func (t Target) ownsSomething(user string) bool {
-	file := func(f File) bool {
-		owner, group, _ := strings.Cut(f.Owner.V, ":")
-		return owner == user || group == user
-	}
-	group := func(u User) bool { return slices.Contains(decode.Strings(u.Groups), user) }
-	return slices.ContainsFunc(t.Files.Items, file) || slices.ContainsFunc(t.Users.Items, group)
 }
 
 // logsIn reports whether a user has a key or a password. A key or password that could not be read counts, because it
@@ -373,4 +322,10 @@ func ruleSudoPassword(v *validator, t Target) {
 			}
 		}
 	}
+}
+
+// IsSSHKey reports whether a line is a public key that sshAuthorizedKeys accepts.
+func IsSSHKey(line string) bool {
+	mistake, _ := sshKeyMistake(line)
+	return mistake == ""
 }

@@ -11,10 +11,6 @@ import (
 var virtualIPRules = []func(*validator){ruleVirtualIPMoves, ruleVirtualIPFree, ruleVirtualIPNetwork,
 	ruleVirtualIPEndpoint, ruleVirtualIPListens, ruleVirtualIPProgram}
 
-// balancers are the load balancers of platforms whose network sends packets only to addresses that it gave to a machine itself.
-var balancers = map[string]string{"ec2": "a Network Load Balancer", "gce": "a Network Load Balancer", "azure": "an Azure Load Balancer",
-	"hetzner": "a Hetzner Load Balancer", "digitalocean": "a DigitalOcean Load Balancer"}
-
 // defaultVirtualIP makes virtualIP the endpoint. If the endpoint is a name for it, the API servers' certificate gets the address as well.
 func (k *Kubernetes) defaultVirtualIP(port string) {
 	address, text, sans := k.VirtualIP, k.VirtualIP.V.String(), &k.APIServer.CertSANs
@@ -33,8 +29,8 @@ func (k *Kubernetes) defaultVirtualIP(port string) {
 func ruleVirtualIPMoves(v *validator) {
 	address := v.Spec.Kubernetes.VirtualIP
 	for _, t := range v.targets {
-		if balancer, cloud := balancers[t.Platform.V]; address.Set && t.IsControlPlane() && cloud {
-			v.errorf(address.At, "put "+balancer+" in front of the control planes, and write controlPlaneEndpoint: "+
+		if address.Set && t.IsControlPlane() && Platforms[t.Platform.V].onlyUserData {
+			v.errorf(address.At, "put a load balancer of the cloud in front of the control planes, and write controlPlaneEndpoint: "+
 				"ADDRESS in place of virtualIP", "no address moves between machines on %s by itself", t.Platform.V)
 		}
 	}
@@ -76,10 +72,10 @@ func ruleVirtualIPNetwork(v *validator) {
 		}
 		inside := func(p netip.Prefix) bool { return p.Contains(ip) }
 		switch {
-		case !own.Contains(ip) && !slices.ContainsFunc(routedLinks(t.Network)[0].addresses, inside):
+		case !slices.ContainsFunc(t.networksOn(t.Network.Interface.V), inside):
 			v.errorf(address.At, "write a free address of "+own.Masked().String(), "%s is outside the network %s of %s",
 				ip, own.Masked(), t.Name.V)
-		case own.Bits() <= maxNodePrefix && (ip == own.Masked().Addr() || ip == broadcast(own)):
+		case isEdge(own, ip):
 			v.errorf(address.At, "write an address inside the network", "%s is the network or broadcast address of %s", ip, own.Masked())
 		}
 	}
@@ -130,12 +126,9 @@ func ruleVirtualIPListens(v *validator) {
 	}
 }
 
-// Extension is a file that machines fetch. Its digest is empty if it is not known.
-type Extension struct{ URL, Digest string }
-
 // fetchesKeepalived reports whether a machine fetches keepalived from a URL.
 func (v *validator) fetchesKeepalived(t Target, url string) bool {
-	return v.Spec.Kubernetes.VirtualIP.Set && t.IsControlPlane() && v.facts.Profiles[t.Profile.V].Keepalived[t.Architecture.V].URL == url
+	return v.Spec.Kubernetes.VirtualIP.Set && t.IsControlPlane() && v.profile(t).Extension(t.Architecture.V).URL == url
 }
 
 // Rule: With virtualIP each control plane gets keepalived: as a package, or as a system extension whose digest muster or
@@ -143,11 +136,11 @@ func (v *validator) fetchesKeepalived(t Target, url string) bool {
 func ruleVirtualIPProgram(v *validator) {
 	address := v.Spec.Kubernetes.VirtualIP
 	for _, t := range v.targets {
-		profile, known := v.facts.Profiles[t.Profile.V]
-		if !address.Set || !t.IsControlPlane() || !known || profile.PackageManager != "" || t.Packages.Preinstalled.V {
+		profile := v.profile(t)
+		if !address.Set || !t.IsControlPlane() || profile == noProfile || profile.Packages.Manager.Set || t.Packages.Preinstalled.V {
 			continue
 		}
-		extension := profile.Keepalived[t.Architecture.V]
+		extension := profile.Extension(t.Architecture.V)
 		if extension.URL == "" {
 			v.errorf(address.At, "take another profile for the control planes, or add keepalived in a profile of your own",
 				"the profile %s has no keepalived for %s", t.Profile.V, t.Architecture.V)

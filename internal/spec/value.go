@@ -1,7 +1,10 @@
 package spec
 
 import (
+	"iter"
+	"maps"
 	"net/netip"
+	"slices"
 	"time"
 
 	"muster/internal/decode"
@@ -30,3 +33,15 @@ type (
 	// Free is a part whose keys are defined by another project.
 	Free = decode.Free
 )
+
+// InOrder yields the keys and values of a mapping inside a free part, sorted by key. It yields nothing if anything else is there.
+func InOrder(part any, keys ...string) iter.Seq2[string, any] {
+	return func(yield func(string, any) bool) {
+		mapping, _ := decode.Inside(part, keys...).(map[string]any)
+		for _, key := range slices.Sorted(maps.Keys(mapping)) {
+			if !yield(key, mapping[key]) {
+				return
+			}
+		}
+	}
+}
