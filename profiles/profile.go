@@ -86,7 +86,7 @@ type Profile struct {
 	// need Linux 5.10, or 4.18 of Enterprise Linux 8.
 	LacksBPF flag `yaml:"lacksBPF" example:"true"`
 	// LacksVRRP3 is whether the system's keepalived sends wrong messages with version 3 of VRRP, as releases before 1.3.6 do.
-	// kubernetes.virtualIP then moves a second later.
+	// If other control planes have a newer one, kubernetes.virtualIP moves two seconds later.
 	LacksVRRP3 flag `yaml:"lacksVRRP3" example:"true"`
 	// Sysctl are kernel settings that Kubernetes needs.
 	Sysctl table[text] `yaml:"sysctl" required:"true" example:"{net.ipv4.ip_forward: \"1\"}"`

@@ -4,12 +4,10 @@ import (
 	"fmt"
 	"net"
 	"path"
-	"slices"
 	"strconv"
 	"strings"
 
 	"muster/internal/node"
-	"muster/internal/spec"
 	"muster/templates"
 )
 
@@ -25,6 +23,18 @@ const (
 // hasVirtualIP reports whether the machine may get kubernetes.virtualIP.
 func (m *machine) hasVirtualIP() bool {
 	return m.IsControlPlane() && m.Cluster.Spec.Kubernetes.VirtualIP.Set
+}
+
+// oldKeepaliveds returns how many control planes have keepalived before 1.3.6. With version 3 of VRRP its checksums are not those of
+// later releases. And it computes each over the one before, so that only its first, third and fifth peer get a right one. Source:
+// vrrp_send_adv of 1.3.5.
+func (m *machine) oldKeepaliveds() (count int) {
+	for _, t := range m.targets {
+		if t.IsControlPlane() && m.Profiles[t.Profile.V].LacksVRRP3.V {
+			count++
+		}
+	}
+	return count
 }
 
 // planVirtualIP writes keepalived's configuration. The machines talk to each other by unicast, so that clusters in one network do not
@@ -51,8 +61,11 @@ func (m *machine) planVirtualIP() {
 	if len(peers) == 0 { // without a peer keepalived would use multicast
 		peers = []string{"127.0.0.1"}
 	}
-	version, interval := 3, "0.5"
-	if slices.ContainsFunc(m.targets, func(t spec.Target) bool { return t.IsControlPlane() && m.Profiles[t.Profile.V].LacksVRRP3.V }) {
+	version, interval, between := 3, "0.5", "\n    "
+	switch old := m.oldKeepaliveds(); {
+	case old == len(m.names.controlPlanes):
+		between += "127.0.0.1" + between // every second message has a wrong checksum, and goes to nobody
+	case old > 0:
 		version, interval = 2, "1" // which has only whole seconds
 	}
 	check := strings.Join(append([]string{"/bin/bash", script, "check", m.names.endpointPort}, servers...), " ")
@@ -87,7 +100,7 @@ vrrp_instance api {
     api
   }
 }
-`, version, check, keepalivedCard, priority, interval, m.Node.Address.V, strings.Join(peers, "\n    "), k.VirtualIP.V)
+`, version, check, keepalivedCard, priority, interval, m.Node.Address.V, strings.Join(peers, between), k.VirtualIP.V)
 	m.addText(KeepalivedConfig, text, k.VirtualIP.At)
 	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.VirtualIP(), Template: "scripts/virtual-ip.sh", At: k.VirtualIP.At})
 	start := ""
@@ -108,9 +121,9 @@ WantedBy=multi-user.target
 	}
 	m.addUnit(node.Unit{Name: keepalived + ".service", At: k.VirtualIP.At, DropIns: []node.DropIn{{
 		Name: "20-muster.conf", Contents: fmt.Sprintf(`[Service]
-%sExecStartPre=/bin/bash %s start %s %s
+%sExecStartPre=/bin/bash %s start %s %s %s
 Restart=always
 RestartSec=1
 StartLimitInterval=0
-`, start, script, m.Node.Address.V, keepalivedCard)}}})
+`, start, script, m.Node.Address.V, keepalivedCard, k.VirtualIP.V)}}})
 }

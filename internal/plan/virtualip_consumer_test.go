@@ -108,7 +108,7 @@ func (h *host) boot() {
 		mount -t tmpfs tmpfs /run
 		mount --bind "$0/etc/keepalived" /etc/keepalived
 		mount --bind "$0/usr/local" /usr/local
-		/bin/bash /usr/local/lib/muster/virtual-ip.sh start "$1" `+keepalivedCard+`
+		/bin/bash /usr/local/lib/muster/virtual-ip.sh start "$1" `+keepalivedCard+" "+virtualIP+`
 		exec keepalived --dont-fork --log-console`, h.root, h.address)
 	h.daemon.Stdout, h.daemon.Stderr = log, log
 	h.daemon.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

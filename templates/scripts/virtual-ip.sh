@@ -1,8 +1,9 @@
 # shellcheck shell=bash
 # keepalived and its unit run this script on control planes with kubernetes.virtualIP.
 #
-# virtual-ip.sh start ADDRESS FILE: writes the name of the network card with the machine's own address into a part of
-# keepalived's configuration. keepalived cannot find the card by itself.
+# virtual-ip.sh start ADDRESS FILE VIRTUAL_IP: writes the name of the network card with the machine's own address into a part of
+# keepalived's configuration. keepalived cannot find the card by itself. It also gives up the virtual IP, which keepalived 1.3.5
+# leaves on the card if it was killed.
 # virtual-ip.sh check PORT OTHER...: fails if this machine has to leave the virtual IP to another one: its own API server
 # does not answer on the port, and that of another control plane does.
 
@@ -20,6 +21,7 @@ start)
   read -r _ card _ < <(ip -o -4 address show to "$2")
   if [[ ! $card ]]; then echo "no network card has the address $2 yet" && exit 1; fi
   echo "interface $card" >"$3"
+  ip address flush dev "$card" to "$4/32"
   # SELinux lets keepalived's scripts connect only with this switch.
   if [[ -e /sys/fs/selinux/enforce ]]; then setsebool keepalived_connect_any on || :; fi
   ;;

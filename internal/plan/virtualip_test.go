@@ -1,0 +1,34 @@
+package plan
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestOldKeepalived: CentOS 7's keepalived sends twice a second too, unless it has to talk to a newer one.
+func TestOldKeepalived(t *testing.T) {
+	const text = `apiVersion: muster/v1
+kind: Cluster
+metadata: {name: k8s}
+spec:
+  profile: centos7-docker
+  kubernetes: {virtualIP: 10.0.0.100}
+  nodes:
+    - {name: cp1, role: control-plane, address: 10.0.0.1}
+    - {name: cp2, role: control-plane, address: 10.0.0.2}
+    - {name: cp3, role: control-plane, address: 10.0.0.3}
+`
+	for more, wanted := range map[string][]string{
+		"": {"vrrp_version 3 ", "advert_int 0.5 ", "{ 10.0.0.2 127.0.0.1 10.0.0.3 }"},
+		"    - {name: cp4, role: control-plane, address: 10.0.0.4, profile: debian12-docker}\n": {
+			"vrrp_version 2 ", "advert_int 1 ", "{ 10.0.0.2 10.0.0.3 10.0.0.4 }"},
+	} {
+		machines, _ := planned(t, text+more)
+		config := strings.Join(strings.Fields(fileOf(machines[0], KeepalivedConfig)), " ")
+		for _, want := range wanted {
+			if !strings.Contains(config, want) {
+				t.Errorf("there is no %q in %s", want, config)
+			}
+		}
+	}
+}
