@@ -13,6 +13,7 @@ target=${2:?usage: base.sh FOLDER_OF_THE_MODULE TARGET_FOLDER}
 
 # What compiles programs for this machine, and not for the kernel, is four fifths of clang's packages.
 rm -rf "$target"/usr/{include,lib/gcc,lib/llvm-19/lib/clang} "$target"/usr/lib/*/*.a
+mkdir -p "$target/usr/local/bin" # no package has it
 ln -s ../../lib/llvm-19/bin/clang "$target/usr/local/bin/clang"
 mkdir -p "$target/var/lib/cilium"
 cp -r --no-preserve=ownership,mode "$module/bpf" "$target/var/lib/cilium/"
