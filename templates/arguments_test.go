@@ -59,6 +59,31 @@ func TestKernelArguments(t *testing.T) {
 	}
 }
 
+// A Raspberry Pi has no GRUB. Its arguments are in a file that people also edit on Windows, and that Debian writes anew with each kernel.
+func TestKernelArgumentsOfRaspberryPi(t *testing.T) {
+	t.Parallel()
+	exercise{
+		phase: "prepare", steps: []string{"kernel-arguments"}, conf: twoArguments + "BOOT_LOADER=update-grub\n",
+		setup: func(m *machine) {
+			withGRUB(m)
+			m.write("boot/firmware/cmdline.txt", "root=LABEL=RASPIROOT console=ttyS0 rootwait\r\n", 0o755)
+			m.write("etc/default/raspi-firmware", "", 0o644)
+			m.write("usr/local/sbin/sleep", strings.Replace(restarting, "/boot/cmdline", "/boot/firmware/cmdline.txt", 1), 0o755)
+		},
+		check: func(t *testing.T, m *machine) {
+			for file, want := range map[string]string{
+				"boot/firmware/cmdline.txt":       "root=LABEL=RASPIROOT console=ttyS0 rootwait mitigations=off\n",
+				"etc/default/raspi-extra-cmdline": "console=ttyS0 mitigations=off\n",
+			} {
+				if got := m.read(file); got != want {
+					t.Errorf("%s has %q, want %q", file, got, want)
+				}
+			}
+		},
+		differs: []string{"/var/lib/muster/arguments"},
+	}.run(t)
+}
+
 // A machine that runs with its arguments does not restart, and one whose boot loader does not give them to the kernel restarts only once.
 func TestKernelArgumentsOfTheImage(t *testing.T) {
 	t.Parallel()

@@ -137,6 +137,9 @@ func mountMachine(base, lower, run string) error {
 	// What the boot loader gave the kernel.
 	arguments, err := os.ReadFile(filepath.Join(disk, "upper/boot/cmdline"))
 	if err != nil {
+		arguments, err = os.ReadFile(filepath.Join(disk, "upper/boot/firmware/cmdline.txt")) // of a Raspberry Pi
+	}
+	if err != nil {
 		arguments = []byte("BOOT_IMAGE=/vmlinuz root=/dev/vda1 console=tty0\n")
 	}
 	failed = append(failed, os.WriteFile(filepath.Join(run, "proc-cmdline"), arguments, 0o644))
