@@ -75,12 +75,14 @@ func ruleFlagName(v *validator, t Target) {
 	}
 }
 
-// Rule: extraArgs have no flag that another field of the spec, muster or kubeadm sets, unless it has the same value.
+// Rule: extraArgs have no flag that another field of the spec, muster or kubeadm sets, unless it has the same value. The
+// kubelet's flags for labels and taints may take the place of these fields.
 func ruleFlagOwned(v *validator, t Target) {
 	for program, arg := range v.flags(t) {
 		flag, value := program+"/"+arg.Key, arg.Value.V
 		instead, owned := reserved()[flag]
-		if owned && (program == "kubelet" || t.IsControlPlane()) && !v.writtenAnyway(flag, value) && !t.getsAnyway(flag, value) {
+		if owned && (program == "kubelet" || t.IsControlPlane()) && !v.writtenAnyway(flag, value) && !t.getsAnyway(flag, value) &&
+			!t.replacesField(flag, value) {
 			v.errorf(arg.At, instead, "%s's flag %s cannot be set here", strings.Replace(program, "kubelet", "the kubelet", 1), arg.Key)
 		}
 	}
@@ -98,6 +100,21 @@ func (t Target) getsAnyway(flag, value string) bool {
 		"kube-apiserver/advertise-address": cmp.Or(t.Kubernetes.APIServer.AdvertiseAddress.V, t.Node.Address.V).String(),
 		"kube-apiserver/secure-port":       strconv.Itoa(t.Kubernetes.APIServer.BindPort.V),
 	}[flag]
+}
+
+// replacesField reports whether a flag has labels or taints with which the kubelet starts, for a machine without that field. A control
+// plane has kubeadm's own taint.
+func (t Target) replacesField(flag, value string) bool {
+	labels := flag == "kubelet/node-labels" && len(t.Labels.Entries) == 0
+	taints := flag == "kubelet/register-with-taints" && !t.Taints.Set && !t.IsControlPlane()
+	return (labels || taints) && !slices.ContainsFunc(strings.Split(value, ","), func(entry string) bool {
+		pair, effect, hasEffect := strings.Cut(entry, ":")
+		key, text, hasValue := strings.Cut(pair, "=")
+		wrongKey, _ := qualifiedMistake(key)
+		wrongValue, _ := labelValueMistake(text)
+		return wrongKey+wrongValue != "" || labels && (hasEffect || !hasValue || !KubeletSets(key)) ||
+			taints && !slices.Contains(taintEffects, effect)
+	})
 }
 
 // Rule: A flag exists in the Kubernetes version. Otherwise its program does not start.

@@ -97,6 +97,8 @@ func textsOf(value any) []string {
 	}
 }
 
+var taintEffects = []string{"NoSchedule", "PreferNoSchedule", "NoExecute"}
+
 // Rule: A taint in the kubelet's configuration has a key and an effect that Kubernetes takes. Otherwise the node does not
 // join.
 func ruleKubeletTaint(v *validator, t Target) {
@@ -106,8 +108,9 @@ func ruleKubeletTaint(v *validator, t Target) {
 		if what, instead := qualifiedMistake(key); what != "" {
 			v.programErrorf(taints.At, instead, "%s does not join: %s", t.Name.V, what)
 		}
-		if effects := []string{"NoSchedule", "PreferNoSchedule", "NoExecute"}; !slices.Contains(effects, effect) {
-			v.programErrorf(taints.At, v.oneOf(effect, effects), "%s does not join: %.40q is not the effect of a taint", t.Name.V, effect)
+		if !slices.Contains(taintEffects, effect) {
+			v.programErrorf(taints.At, v.oneOf(effect, taintEffects),
+				"%s does not join: %.40q is not the effect of a taint", t.Name.V, effect)
 		}
 	}
 }

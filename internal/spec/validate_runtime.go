@@ -3,9 +3,8 @@ package spec
 import (
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
-
-	"muster/internal/decode"
 )
 
 var (
@@ -67,25 +66,16 @@ func ruleRegistryFile(v *validator, t Target) {
 	for _, file := range t.Files.Items {
 		inside, below := strings.CutPrefix(file.Path.V, RegistryFolder+"/")
 		registry, _, _ := strings.Cut(inside, "/")
-		if list := t.Containerd.ListWith(registry); below && list != "" {
+		same := func(insecure Value[string]) bool {
+			host, port, err := net.SplitHostPort(insecure.V)
+			return registry == insecure.V || err == nil && registry == host+"_"+port+"_" // containerd looks in this folder first
+		}
+		mirrored := registry == DockerHub && len(t.Containerd.RegistryMirrors.Items) > 0
+		if below && (mirrored || slices.ContainsFunc(t.Containerd.InsecureRegistries.Items, same)) {
 			v.errorf(file.Path.At, "keep one of the two; a hosts.toml of yours may name mirrors, a CA and skip_verify",
-				"containerd.%s of %s already say how to reach %s", list, t.Name.V, registry)
+				"containerd's registryMirrors or insecureRegistries of %s already say how to reach %s", t.Name.V, registry)
 		}
 	}
-}
-
-// ListWith returns the name of the list that has a registry, or "". The name may be that of its folder.
-func (c Containerd) ListWith(registry string) string {
-	for _, insecure := range decode.Strings(c.InsecureRegistries) {
-		host, port, err := net.SplitHostPort(insecure)
-		if registry == insecure || err == nil && registry == host+"_"+port+"_" { // containerd looks in this folder first
-			return "insecureRegistries"
-		}
-	}
-	if registry == DockerHub && len(c.RegistryMirrors.Items) > 0 {
-		return "registryMirrors"
-	}
-	return ""
 }
 
 // hostsFile is the advice for settings of a registry, except its login.
