@@ -51,3 +51,12 @@ func TestDefaultInstance(t *testing.T) {
 		t.Errorf("Ignition: the units are %+v", machines[0].Config.Units)
 	}
 }
+
+// TestSecurePort: kubeadm's probes and the endpoint follow the flag.
+func TestSecurePort(t *testing.T) {
+	machines, _ := planned(t, small+`  kubernetes: {apiServer: {extraArgs: {secure-port: "8443"}}}`+"\n")
+	if text := contentsOf(t, machines[0], "/etc/muster/kubeadm-init.yaml"); !strings.Contains(text, "bindPort: 8443") ||
+		!strings.Contains(text, "api.k8s.muster:8443") {
+		t.Errorf("kubeadm gets\n%s", text)
+	}
+}

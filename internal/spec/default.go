@@ -71,7 +71,7 @@ func (c *Cluster) defaultKubernetes(facts Facts) {
 	set(&k.Networking.PodSubnet, "spec.kubernetes.networking.podSubnet", decode.Parse[netip.Prefix](DefaultPodSubnet))
 	set(&k.Networking.ServiceSubnet, "spec.kubernetes.networking.serviceSubnet", decode.Parse[netip.Prefix](DefaultServiceSubnet))
 	set(&k.Networking.DNSDomain, "spec.kubernetes.networking.dnsDomain", DefaultDNSDomain)
-	set(&k.APIServer.BindPort, "spec.kubernetes.apiServer.bindPort", DefaultBindPort)
+	k.defaultBindPort()
 	set(&k.BootstrapToken.TTL, "spec.kubernetes.bootstrapToken.ttl", decode.Parse[time.Duration](DefaultTokenTTL))
 }
 
@@ -151,9 +151,11 @@ func (c CNI) UsesFlannel() bool {
 	return c.Flannel.Known() || !c.Cilium.Known() && !c.Calico.Known() && !c.Manifests.Known() && !c.None.Known()
 }
 
-// UsesNodeNetworks reports whether each node's pods have addresses from the part of podSubnet that Kubernetes gives the node.
-func (c CNI) UsesNodeNetworks() bool {
-	cilium := decode.Inside(c.Cilium.Values.V, "ipam", "mode")
-	calico := decode.Inside(c.Calico.Values.V, "installation", "cni", "ipam", "type")
-	return c.UsesFlannel() || c.Cilium.Known() && (cilium == nil || cilium == "kubernetes") || c.Calico.Known() && calico == "HostLocal"
+// defaultBindPort follows the flag secure-port, because kubeadm probes the API server at bindPort whatever its flags say.
+func (k *Kubernetes) defaultBindPort() {
+	port := DefaultBindPort
+	if flag, _ := k.APIServer.ExtraArgs.Get("secure-port"); validPort(flag.V) {
+		port, _ = strconv.Atoi(flag.V)
+	}
+	set(&k.APIServer.BindPort, "spec.kubernetes.apiServer.bindPort", port)
 }

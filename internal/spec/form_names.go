@@ -169,14 +169,6 @@ var socketPath = regexp.MustCompile(`^(unix://)?(/[A-Za-z0-9._-]*[A-Za-z0-9_-])+
 
 var octalMode = regexp.MustCompile(`^[0-7]{4}$`)
 
-// modeMistake is for a file's mode. Three digits may be octal, or decimal as in Ignition, so the advice proposes neither.
-func modeMistake(mode string) (what, instead string) {
-	if octalMode.MatchString(mode) {
-		return "", ""
-	}
-	return fmt.Sprintf("%.20q is not a mode", mode), `write four octal digits in quotes, such as "0644"`
-}
-
 // timezoneName matches the form of a time zone's name, for editors.
 var timezoneName = regexp.MustCompile(`^[A-Z][A-Za-z0-9_+-]*(/[A-Z][A-Za-z0-9_+-]*){0,2}$`)
 

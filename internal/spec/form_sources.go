@@ -151,3 +151,33 @@ func chartMistake(text string) (what, instead string) {
 	}
 	return fileOrURLMistake(text)
 }
+
+// registryPath matches HOST[:PORT][/PATH]: imageRepository, or the name of an image without its tag.
+var registryPath = regexp.MustCompile(`^[a-z0-9]([a-z0-9.-]*[a-z0-9])?(:[0-9]{1,5})?(/[a-z0-9]+([._-]+[a-z0-9]+)*)*$`)
+
+// repositoryMistake is for what the names of images begin with. Its message shows no text, which may have a password.
+func repositoryMistake(text string) (what, instead string) {
+	if registryPath.MatchString(text) {
+		return "", ""
+	}
+	return "the name of images is in lower case, and has no scheme, login, tag, digest or slash at its end", "write it like {example}"
+}
+
+// imageNameMistake is for an image whose tag comes from elsewhere. Without a path, what looks like a port is a tag.
+func imageNameMistake(text string) (what, instead string) {
+	if strings.Contains(text, ":") && !strings.Contains(text, "/") {
+		return "a tag does not belong here", "write it like {example}"
+	}
+	return repositoryMistake(text)
+}
+
+// taggedImage matches an image's name with its tag, its digest or both.
+var taggedImage = regexp.MustCompile(`^(.+?)(:[A-Za-z0-9_][A-Za-z0-9._-]{0,127})?(@sha256:[0-9a-f]{64})?$`)
+
+// taggedImageMistake is for an image with a tag or digest. Without them it can change at any time.
+func taggedImageMistake(text string) (what, instead string) {
+	if m := taggedImage.FindStringSubmatch(text); m == nil || !registryPath.MatchString(m[1]) || m[2]+m[3] == "" {
+		return "an image has a name in lower case, a tag or digest, and no scheme or login", "write it like {example}"
+	}
+	return "", ""
+}

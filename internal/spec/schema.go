@@ -10,6 +10,7 @@
 //   - keys: the name of the form of a map's keys. words is the name of a list in Words with all keys that are allowed;
 //   - once: what the string is called, if a list has it only once;
 //   - nonEmpty:"true": the list needs an item;
+//   - tabs:"true": the string is one line, and may have tabs;
 //   - text:"lines" for a string of several lines, and text:"any" for one that may have every character;
 //   - empty:"true": the string may be empty;
 //   - owns: flags of programs (PROGRAM/FLAG) and keys of kubeadm's documents (KIND.KEY) that mean the same as the
@@ -206,7 +207,7 @@ type Kubernetes struct {
 	// without packages of Kubernetes fetch programs, and muster knows the digests of many releases.
 	Digests Map[Value[string]] `yaml:"digests" keys:"httpURL" pattern:"sha256Hex" example:"{\"https://dl.k8s.io/release/v1.36.4/bin/linux/amd64/kubeadm\": 10d054585907f2c8bb823c84f6a66b3bd2a474c3d795475f04e9a44f78650fe6}"`
 	// ClusterName is the cluster's name in kubeconfigs. By default it is metadata.name.
-	ClusterName Value[string] `yaml:"clusterName" pattern:"contextName" reserves:"kube-controller-manager/cluster-name etcd/initial-cluster-token ClusterConfiguration.clusterName" example:"k8s"`
+	ClusterName Value[string] `yaml:"clusterName" pattern:"contextName" reserves:"etcd/initial-cluster-token ClusterConfiguration.clusterName" example:"k8s"`
 	// ImageRepository is the registry that the control plane's images and the pause image come from.
 	ImageRepository Value[string] `yaml:"imageRepository" pattern:"registryPath" reserves:"ClusterConfiguration.imageRepository" example:"registry.aliyuncs.com/google_containers"`
 	// ControlPlaneEndpoint is the stable HOST or HOST:PORT of the API servers, such as that of your load balancer.
@@ -310,7 +311,7 @@ type LocalAPIEndpoint struct {
 	At
 	// AdvertiseAddress is the IP address that the API server tells others. By default it is the node's address.
 	AdvertiseAddress Value[Address] `yaml:"advertiseAddress" pattern:"ownAddress" reserves:"kube-apiserver/advertise-address" example:"192.168.31.130"`
-	// BindPort is the port on which the API server listens.
+	// BindPort is the port on which the API server listens. By default it is that of the flag secure-port, or 6443.
 	BindPort Value[int] `yaml:"bindPort" min:"1" max:"65535" outside:"there is no port %d" reserves:"kube-apiserver/secure-port" usual:"6443" example:"6443"`
 }
 
@@ -483,9 +484,9 @@ type Flannel struct {
 	// Backend is how packets get from one machine to another.
 	Backend Value[string] `yaml:"backend" enum:"vxlan,host-gw,wireguard" example:"vxlan"`
 	// Image is flannel's image without a tag.
-	Image Value[string] `yaml:"image" example:"ghcr.io/flannel-io/flannel"`
+	Image Value[string] `yaml:"image" pattern:"imageName" example:"ghcr.io/flannel-io/flannel"`
 	// CNIPluginImage is the image of flannel's CNI plugin, with its tag.
-	CNIPluginImage Value[string] `yaml:"cniPluginImage" example:"ghcr.io/flannel-io/flannel-cni-plugin:v1.8.0-flannel1"`
+	CNIPluginImage Value[string] `yaml:"cniPluginImage" pattern:"taggedImage" example:"ghcr.io/flannel-io/flannel-cni-plugin:v1.8.0-flannel1"`
 }
 
 // PXE makes gen write the files with which machines boot over the network.
@@ -510,7 +511,7 @@ type Check struct {
 type NginxCheck struct {
 	At
 	// Image is the web server's image.
-	Image Value[string] `yaml:"image" required:"true" example:"nginx:1.28-alpine"`
+	Image Value[string] `yaml:"image" required:"true" pattern:"taggedImage" example:"nginx:1.28-alpine"`
 }
 
 // Registry has the settings for one registry.
@@ -715,7 +716,7 @@ type System struct {
 	// Sysctl are further kernel settings. Their keys have dots. A dot inside an interface's name is written as a
 	// slash, as in net.ipv4.conf.bond0/100.rp_filter. muster loads the modules for settings of connection tracking
 	// (net.netfilter) and ipvs (net.ipv4.vs). If another setting needs a module, write that under modules.
-	Sysctl Map[Value[string]] `yaml:"sysctl" keys:"sysctlKey" example:"{vm.max_map_count: \"262144\"}"`
+	Sysctl Map[Value[string]] `yaml:"sysctl" keys:"sysctlKey" tabs:"true" example:"{vm.max_map_count: \"262144\"}"`
 	// Modules are further kernel modules, which are loaded at every boot. At the first boot they are loaded after the
 	// packages are installed, because a package may bring them.
 	Modules List[Value[string]] `yaml:"modules" pattern:"moduleName" once:"module" example:"[nvme_tcp]"`
@@ -783,7 +784,7 @@ type NTP struct {
 // HTTPProxy has the addresses of the HTTP proxy.
 type HTTPProxy struct {
 	At
-	// HTTP is the URL of the proxy for http addresses.
+	// HTTP is the URL of the proxy for http addresses. Its scheme is http, https, socks5 or socks5h.
 	HTTP Value[string] `yaml:"http" pattern:"proxyURL" example:"http://proxy.example.com:3128"`
 	// HTTPS is the URL of the proxy for https addresses. For most proxies it is an http URL.
 	HTTPS Value[string] `yaml:"https" pattern:"proxyURL" example:"http://proxy.example.com:3128"`
@@ -799,13 +800,14 @@ type User struct {
 	// Name is the login name.
 	Name Value[string] `yaml:"name" required:"true" pattern:"loginName" once:"user" example:"admin"`
 	// SSHAuthorizedKeys are lines for ~/.ssh/authorized_keys.
-	SSHAuthorizedKeys List[Value[string]] `yaml:"sshAuthorizedKeys" example:"[ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIB8Ht8Z3j6yDWPBHQtOp/R9rjWvfMYo3MSA/K6q8D86r admin@example.com]"`
-	// PasswordHash is a crypt(3) hash, as mkpasswd prints it. Without it the user cannot log in with a password.
+	SSHAuthorizedKeys List[Value[string]] `yaml:"sshAuthorizedKeys" pattern:"sshKey" example:"[ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIB8Ht8Z3j6yDWPBHQtOp/R9rjWvfMYo3MSA/K6q8D86r admin@example.com]"`
+	// PasswordHash is a crypt(3) hash, as mkpasswd prints it. Without it, or with a locked one such as "*" or "!", the
+	// user cannot log in with a password.
 	PasswordHash Value[decode.Secret] `yaml:"passwordHash" pattern:"cryptHash" example:"$6$rounds=4096$testsalt$QF8VjRZLCkOcrGhg0vX5i1p3s1Vn8E7V2e3Vx2E5ItzB8T6v0r8Jx1N9c7QYb3m5cW0nO4kqS1p6lY2dF8aZb."`
 	// Groups are further groups. cloud-init makes missing groups, and Ignition does not.
 	Groups List[Value[string]] `yaml:"groups" pattern:"loginName" once:"group" example:"[systemd-journal]"`
 	// Sudo is a sudoers rule without the user's name.
-	Sudo Value[string] `yaml:"sudo" pattern:"sudoRule" example:"ALL=(ALL) NOPASSWD:ALL"`
+	Sudo Value[string] `yaml:"sudo" pattern:"sudoRule" tabs:"true" example:"ALL=(ALL) NOPASSWD:ALL"`
 	// Kubeconfig copies the admin kubeconfig into the user's home folder on control planes.
 	Kubeconfig Value[bool] `yaml:"kubeconfig" example:"true"`
 }
@@ -882,7 +884,7 @@ type Unit struct {
 	Contents Value[string] `yaml:"contents" example:"\"[Service]\\nExecStart=/usr/bin/true\\n\"" text:"lines"`
 	// Enabled is whether the unit starts at boot. Without it the unit stays as it is. A unit without contents may
 	// come with a package. With cloud-init it is therefore enabled, or disabled and stopped, after the packages are
-	// installed.
+	// installed. For a template, the DefaultInstance in its contents is enabled.
 	Enabled Value[bool] `yaml:"enabled" example:"true"`
 	// Mask prevents every start of the unit.
 	Mask Value[bool] `yaml:"mask" example:"false"`

@@ -111,7 +111,7 @@ func (v *validator) checkFile(program, reader string, kinds []string, file File,
 	}
 	if unread.Failed() {
 		if at, what, instead := decode.ManifestMistake([]byte(v.contentsOf(file))); what != "" && len(kinds) > 0 &&
-			hasText.MatchString(v.contentsOf(file)) { // ruleConfigurationEmpty reports an empty one
+			hasText.MatchString(v.contentsOf(file)) { // some programs start with an empty file
 			var mistake problem.List
 			mistake.Errorf(at, instead, "%s does not start: %s", program, what)
 			v.addFrom(file, &mistake, problem.Error)

@@ -94,7 +94,7 @@ func (v *validator) contentsOf(file File) string {
 	if !file.Source.Set || strings.Contains(file.Source.V, "://") || v.facts.ReadFile == nil {
 		return file.Contents.V
 	}
-	data, _ := v.facts.ReadFile(file.Source.V) // ruleFileRead reports what cannot be read
+	data, _ := v.facts.ReadFile(file.Source.V) // ruleSourceRead reports what cannot be read
 	return string(data)
 }
 

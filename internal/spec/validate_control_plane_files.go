@@ -8,12 +8,10 @@ import (
 	"strings"
 
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 // The rules of this file are about the files that control plane programs read when they start.
-var controlPlaneFileRules = []func(*validator){ruleComponentFileThere, ruleConfigurationEmpty,
-	ruleComponentFilePath, ruleFileInConfig, ruleSchedulerConfig}
+var controlPlaneFileRules = []func(*validator){ruleComponentFileThere, ruleComponentFilePath, ruleFileInConfig, ruleSchedulerConfig}
 
 // readsFile reports whether a flag of a control plane program names a file which the program reads when it starts.
 func readsFile(flag string) bool {
@@ -64,31 +62,26 @@ func ruleComponentFilePath(v *validator) {
 func ruleComponentFileThere(v *validator) {
 	for _, c := range v.components() {
 		for _, arg := range c.args.Entries {
-			_, ofKubeadm := flagCertificates[c.name+"/"+arg.Key] // ruleFlagCertificate reports another file
-			if c.block == "" || !readsFile(arg.Key) || v.patchesPods() || ofKubeadm && v.warned[arg.At.Path] {
+			if c.block == "" || !readsFile(arg.Key) || v.patchesPods() {
 				continue
 			}
 			for _, file := range pairOf(arg.Value.V) { // tls-sni-cert-key names a certificate and its key
-				place := v.onMachine(c.block, file)
-				var without []string
 				for _, t := range v.targets {
-					if t.IsControlPlane() && !v.hasFile(t, place) {
-						without = append(without, t.Name.V)
-					}
-				}
-				if len(without) > 0 && !v.answered(arg.Value.At) {
-					instead := fmt.Sprintf("write controlPlane: {files: [{path: %s, source: ./%s}]}", place, path.Base(place))
-					if v.seesItself(c, file) {
-						instead += ", unless their image has it"
-					} else {
-						instead += "; if their image has it, " + extraVolume(c.block, "name: "+arg.Key+", hostPath: "+file+
-							", mountPath: "+file+", pathType: File, readOnly: true")
-					}
-					v.problems.Warnf(arg.Value.At, instead, "%s does not start on %s: its flag %s names %s, which is not there", c.name,
-						problem.Names(without), arg.Key, place)
+					v.checkFileThere(c, t, arg.Value.At, "its flag "+arg.Key, file)
 				}
 			}
 		}
+	}
+}
+
+// checkFileThere warns if a control plane lacks a file that a flag or configuration names by its path in the program's container.
+func (v *validator) checkFileThere(c component, t Target, at At, namer, file string) {
+	if place := v.onMachine(c.block, file); t.IsControlPlane() && !v.hasFile(t, place) {
+		instead := fmt.Sprintf("write controlPlane: {files: [{path: %s, source: ./%s}]}", place, path.Base(place))
+		if !v.seesItself(c, file) {
+			instead += "; if their image has it, mount it with " + c.block + ".extraVolumes in the patch of ClusterConfiguration"
+		}
+		v.warnf(at, instead, "%s does not start on %s: %s names %s, which is not there", c.name, t.Name.V, namer, place)
 	}
 }
 
@@ -130,27 +123,8 @@ func (t Target) mayWrite(file string) bool {
 		slices.ContainsFunc(t.Units.Items, func(u Unit) bool { return named(u.Contents) })
 }
 
-// neverEmpty matches the flags whose file has to have contents. Programs start with an empty file for other flags, such
-// as token-auth-file and tracing-config-file. Source: the answers of Kubernetes 1.17 and 1.35.
-var neverEmpty = regexp.MustCompile(`^(config|audit-policy-file|encryption-provider-config|` +
-	`(admission-control|egress-selector)-config-file|` +
-	`auth(entication|orization)-(config|(token-)?webhook-config-file)|(requestheader-)?client-ca-file|service-account-key-file|` +
-	`tls-cert-file)$`)
-
 // hasText finds a line that is not a comment.
 var hasText = regexp.MustCompile(`(?m)^\s*[^#\s]`)
-
-// Rule: A configuration file or certificate that a flag of a control plane program names is not empty. Otherwise the
-// program does not start (a warning).
-func ruleConfigurationEmpty(v *validator) {
-	v.configs(func(c component, flag string, file File, t Target) {
-		text := v.contentsOf(file)
-		known := text != "" || !file.Source.Set // ruleFileRead reports an empty source
-		if known && neverEmpty.MatchString(flag) && !hasText.MatchString(text) && !t.mayWrite(file.Path.V) {
-			v.warnf(file.Path.At, "write its contents", "%s does not start: its flag %s names this file, which is empty", c.name, flag)
-		}
-	})
-}
 
 // namedInConfig finds the files that the configuration of a program names.
 var namedInConfig = regexp.MustCompile(`\b(kubeconfig|kubeConfigFile|path|certificate-authority|client-certificate|client-key)"?:\s*["']?` +
@@ -178,24 +152,13 @@ func (v *validator) namedIn(config File, at string) (files, sockets []string) {
 }
 
 // Rule: A file that the configuration of a control plane program names is there too. Admission plugins and webhooks have such
-// files. The program reaches the sockets that its configuration names (a warning).
+// files (a warning).
 func ruleFileInConfig(v *validator) {
 	v.configs(func(c component, flag string, config File, t Target) {
 		place, _ := c.args.Get(flag)
-		file := place.V
-		files, sockets := v.namedIn(config, file)
-		for _, socket := range sockets {
-			if !v.sees(c, socket) {
-				v.warnf(place.At, "let its program make it in a folder of its own, such as "+path.Join("/run", c.name, path.Base(socket)),
-					"%s does not reach %s, which %s names: its container does not see that folder", c.name, socket, file)
-			}
-		}
+		files, _ := v.namedIn(config, place.V)
 		for _, inner := range files {
-			if !v.hasFile(t, v.onMachine(c.block, inner)) {
-				v.warnf(place.At, "write controlPlane: {files: [{path: "+v.onMachine(c.block, inner)+", source: ./"+path.Base(inner)+
-					"}]}, unless the image has it", "%s does not start on %s: %s names %s, which is not there", c.name, t.Name.V, file,
-					inner)
-			}
+			v.checkFileThere(c, t, place.At, place.V, inner)
 		}
 	})
 }

@@ -16,8 +16,9 @@ import (
 var kubeletTargetRules = []func(*validator, Target){ruleKubeletAmount, ruleEvictionGrace, ruleKubeletFile,
 	ruleCredentialProvider, ruleKubeletHealth, ruleKubeletAddress, ruleKubeletRunsControlPlane, ruleKubeletTaint, ruleClusterDNS}
 
-// kubeletSetting returns a setting of a machine's kubelet, as kubeletSettings finds it.
-func (c *Cluster) kubeletSetting(t Target, key string) Free { return c.kubeletSettings(t)(key) }
+// KubeletSetting returns a setting of a machine's kubelet by its key in KubeletConfiguration, wherever the spec has it. V is nil if
+// the kubelet's default holds.
+func (c *Cluster) KubeletSetting(t Target, key string) Free { return c.kubeletSettings(t)(key) }
 
 // kubeletSettings returns a function that finds a setting of a machine's kubelet: in its field, in its flag, or else in the kubelet's
 // configuration. The value of a flag is converted to what the configuration would have.
@@ -49,7 +50,7 @@ func (c *Cluster) kubeletSettings(t Target) func(key string) Free {
 
 // AsksServingCertificate reports whether a machine's kubelet asks the cluster's CA for its serving certificate.
 func (c *Cluster) AsksServingCertificate(t Target) bool {
-	return c.kubeletSetting(t, "serverTLSBootstrap").V == true
+	return c.KubeletSetting(t, "serverTLSBootstrap").V == true
 }
 
 // flagValue converts the value of a flag to a number, a boolean, or a map for pairs such as cpu=500m,memory<1Gi.
@@ -102,7 +103,7 @@ var taintEffects = []string{"NoSchedule", "PreferNoSchedule", "NoExecute"}
 // Rule: A taint in the kubelet's configuration has a key and an effect that Kubernetes takes. Otherwise the node does not
 // join.
 func ruleKubeletTaint(v *validator, t Target) {
-	taints := v.kubeletSetting(t, "registerWithTaints")
+	taints := v.KubeletSetting(t, "registerWithTaints")
 	for _, taint := range taints.Items() {
 		key, effect := taint.Text("key"), taint.Text("effect")
 		if what, instead := qualifiedMistake(key); what != "" {
@@ -137,7 +138,7 @@ var kubeletAmounts = []struct {
 func ruleKubeletAmount(v *validator, t Target) {
 	for _, kind := range kubeletAmounts {
 		for _, key := range kind.settings {
-			setting := v.kubeletSetting(t, key)
+			setting := v.KubeletSetting(t, key)
 			for resource, value := range InOrder(setting.V) {
 				amount, text := value.(string)
 				if at := placeIn(setting, resource); !slices.Contains(kind.resources, resource) {
@@ -152,8 +153,8 @@ func ruleKubeletAmount(v *validator, t Target) {
 
 // Rule: A soft eviction threshold has a grace period. Without it the kubelet does not start.
 func ruleEvictionGrace(v *validator, t Target) {
-	soft := v.kubeletSetting(t, "evictionSoft")
-	periods, _ := v.kubeletSetting(t, "evictionSoftGracePeriod").V.(map[string]any)
+	soft := v.KubeletSetting(t, "evictionSoft")
+	periods, _ := v.KubeletSetting(t, "evictionSoftGracePeriod").V.(map[string]any)
 	for signal, threshold := range InOrder(soft.V) {
 		if threshold != nil && periods[signal] == nil {
 			v.programErrorf(placeIn(soft, signal), fmt.Sprintf("write evictionSoftGracePeriod: {%s: 1m30s} as well", signal),
@@ -169,7 +170,7 @@ var kubeletFiles = []string{"authentication.x509.clientCAFile", "tlsCertFile", "
 // Rule: A file that the kubelet needs is on the machine (a warning).
 func ruleKubeletFile(v *validator, t Target) {
 	for _, key := range kubeletFiles {
-		setting := v.kubeletSetting(t, key)
+		setting := v.KubeletSetting(t, key)
 		resolved := inTree(setting.Text(), "/run/systemd/resolve") && !v.profile(t).NetworkManager()
 		if setting.Text() != "/etc/resolv.conf" && !resolved {
 			v.checkKubeletFile(t, setting.At, setting.Text())
@@ -205,7 +206,7 @@ func ruleCredentialProvider(v *validator, t Target) { // Source: RegisterCredent
 
 // Rule: The kubelet answers where kubeadm asks for its health. Otherwise kubeadm waits in vain.
 func ruleKubeletHealth(v *validator, t Target) {
-	port, address := v.kubeletSetting(t, "healthzPort"), v.kubeletSetting(t, "healthzBindAddress")
+	port, address := v.KubeletSetting(t, "healthzPort"), v.KubeletSetting(t, "healthzBindAddress")
 	// elsewhere reports whether kubeadm does not learn of a setting.
 	elsewhere := func(setting Free) bool {
 		return setting.V != nil && v.versionKnown && (setting.Keys == nil || !v.version.ReadsHealthzPort())
@@ -220,7 +221,7 @@ func ruleKubeletHealth(v *validator, t Target) {
 
 // Rule: The kubelet does not listen at the address of another node. It does not start without an address that its machine has.
 func ruleKubeletAddress(v *validator, t Target) {
-	setting := v.kubeletSetting(t, "address")
+	setting := v.KubeletSetting(t, "address")
 	listen, err := netip.ParseAddr(setting.Text())
 	if err != nil || t.Node != nil && t.Node.Address.V.Parsed == listen {
 		return
@@ -243,7 +244,7 @@ func ruleKubeletRunsControlPlane(v *validator, t Target) {
 	if !t.IsControlPlane() {
 		return
 	}
-	pods, register := v.kubeletSetting(t, "staticPodPath"), v.kubeletSetting(t, "registerNode")
+	pods, register := v.KubeletSetting(t, "staticPodPath"), v.KubeletSetting(t, "registerNode")
 	if folder, _ := pods.V.(string); folder != "" && path.Clean(folder) != manifestsDir {
 		v.programErrorf(pods.At, "leave it out, and write your own pods as files below "+manifestsDir,
 			"the kubelet would not start the control plane, whose pods are in %s", manifestsDir)
@@ -256,7 +257,7 @@ func ruleKubeletRunsControlPlane(v *validator, t Target) {
 // Rule: The kubelet tells pods the address of the cluster's DNS, which is the tenth of serviceSubnet. Another address is that of a
 // cache on the machine itself, which is link-local, or one that an add-on or a file may bring (a warning).
 func ruleClusterDNS(v *validator, t Target) {
-	setting, s := v.kubeletSetting(t, "clusterDNS"), v.Spec
+	setting, s := v.KubeletSetting(t, "clusterDNS"), v.Spec
 	own := s.Kubernetes.Networking.ServiceSubnet.V.Parsed.Masked().Addr()
 	if !own.IsValid() || !s.CNI.UsesFlannel() || s.Manifests.Known() || s.Charts.Known() {
 		return

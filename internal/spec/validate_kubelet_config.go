@@ -70,7 +70,7 @@ func ruleKubeletConfigOwned(v *validator, s Scope) {
 
 // Rule: The kubelet finds the container runtime at the socket in its configuration.
 func ruleKubeletSocket(v *validator, t Target) {
-	setting := v.kubeletSetting(t, "containerRuntimeEndpoint")
+	setting := v.KubeletSetting(t, "containerRuntimeEndpoint")
 	if socket, _ := setting.V.(string); socket != "" && !v.isSocketOf(t, socket) {
 		v.programErrorf(setting.At, "leave it out, or write it as kubernetes.criSocket",
 			"the container runtime of %s is not at this socket", t.Name.V)
@@ -91,7 +91,7 @@ func (v *validator) isSocketOf(t Target, socket string) bool {
 
 // Rule: A machine that keeps its swap has no failSwapOn: true, with which its kubelet does not start.
 func ruleKubeletSwap(v *validator, t Target) {
-	if setting := v.kubeletSetting(t, "failSwapOn"); setting.V == true && t.System.Swap.V == "keep" {
+	if setting := v.KubeletSetting(t, "failSwapOn"); setting.V == true && t.System.Swap.V == "keep" {
 		v.programErrorf(setting.At, "leave it out, or write system: {swap: disabled}", "%s keeps its swap, and its kubelet would not start",
 			t.Name.V)
 	}

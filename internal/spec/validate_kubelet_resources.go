@@ -16,7 +16,7 @@ var kubeletResourceRules = []func(*validator, Target){rulePolicyOption, ruleRese
 // Rule: The kubelet of the Kubernetes version has each option of its CPU manager and topology manager. Otherwise it does not start.
 func rulePolicyOption(v *validator, t Target) {
 	for _, key := range []string{"cpuManagerPolicyOptions", "topologyManagerPolicyOptions"} {
-		options := v.kubeletSetting(t, key)
+		options := v.KubeletSetting(t, key)
 		written, _ := options.V.(map[string]any)
 		if !v.versionKnown || len(written) == 0 {
 			continue
@@ -39,10 +39,10 @@ func rulePolicyOption(v *validator, t Target) {
 // Rule: With the static memory manager, reservedMemory is in all as much as kubeReserved, systemReserved and evictionHard. Otherwise
 // the kubelet does not start.
 func ruleReservedMemory(v *validator, t Target) { // Source: validateReservedMemory in pkg/kubelet/cm/memorymanager
-	setting := v.kubeletSetting(t, "reservedMemory")
+	setting := v.KubeletSetting(t, "reservedMemory")
 	list, _ := setting.V.([]any)
 	_, without := t.Kubernetes.Kubelet.ExtraArgs.Get("experimental-allocatable-ignore-eviction")
-	if v.kubeletSetting(t, "memoryManagerPolicy").V != "Static" || len(list) == 0 || without {
+	if v.KubeletSetting(t, "memoryManagerPolicy").V != "Static" || len(list) == 0 || without {
 		return
 	}
 	var given, needed float64
@@ -57,9 +57,9 @@ func ruleReservedMemory(v *validator, t Target) { // Source: validateReservedMem
 		}
 	}
 	for key, resource := range map[string]string{"kubeReserved": "memory", "systemReserved": "memory", "evictionHard": "memory.available"} {
-		amounts, written := v.kubeletSetting(t, key).V.(map[string]any)
+		amounts, written := v.KubeletSetting(t, key).V.(map[string]any)
 		amount := amounts[resource]
-		if key == "evictionHard" && (!written || amount == nil && v.kubeletSetting(t, "mergeDefaultEvictionSettings").V == true) {
+		if key == "evictionHard" && (!written || amount == nil && v.KubeletSetting(t, "mergeDefaultEvictionSettings").V == true) {
 			amount = "100Mi"
 		}
 		if amount != nil && !add(&needed, amount) { // such as a percentage

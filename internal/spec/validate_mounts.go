@@ -9,32 +9,7 @@ import (
 	"muster/internal/kube"
 )
 
-var mountClusterRules = []func(*validator){ruleVolume, ruleAuditLog}
-
-// Rule: The API server can write its audit log to the machine. The log's folder is mounted by itself, unless extraVolumes of the
-// patch of ClusterConfiguration or kubeadm mount it read-only (a warning).
-func ruleAuditLog(v *validator) {
-	server := v.components()[0]
-	log, _ := server.args.Get("audit-log-path")
-	if !path.IsAbs(log.V) || inTree(log.V, "/dev") || v.patchesPods() {
-		return // - is the standard output
-	}
-	volume, mounted := v.volume(server.block, log.V)
-	switch {
-	case mounted && volume.Below("readOnly").V == true:
-		v.warnf(log.At, "leave readOnly out of the volume", "kube-apiserver does not start: %s is mounted read-only",
-			volume.Text("mountPath"))
-	case mounted:
-	case path.Dir(log.V) == "/" || v.seesItself(server, log.V):
-		v.warnf(log.At, "write a file in a folder of its own, such as /var/log/kubernetes/audit.log",
-			"kube-apiserver's container cannot keep a log at %s", log.V)
-	}
-}
-
-// extraVolume returns the advice to mount a volume into a program's container.
-func extraVolume(block, volume string) string {
-	return "write spec.kubernetes.patches: {ClusterConfiguration: {" + block + ": {extraVolumes: [{" + volume + "}]}}}"
-}
+var mountClusterRules = []func(*validator){ruleVolume}
 
 // kubeadmMounts are folders and files that kubeadm mounts into the container of a program, by the program's block in
 // ClusterConfiguration. certificatesDir comes in addition. Some of them do not exist on every machine. Source:
@@ -49,13 +24,8 @@ var kubeadmMounts = map[string][]string{
 var caFolders = []string{"/etc/ssl/certs", "/etc/pki", "/etc/ca-certificates", "/usr/share/ca-certificates",
 	"/usr/local/share/ca-certificates"}
 
-// sees reports whether a program's container has a file of the machine. It returns true for a text that is not an
-// absolute path.
-func (v *validator) sees(c component, file string) bool {
-	return v.seesItself(c, file) || slices.ContainsFunc(v.mounts(c), func(m Mount) bool { return inTree(file, m.Path) })
-}
-
-// seesItself is sees without what is mounted for the program's flags.
+// seesItself reports whether a program's container has a file of the machine without what is mounted for the program's flags. It
+// returns true for a text that is not an absolute path.
 func (v *validator) seesItself(c component, file string) bool {
 	folders := append([]string{"/dev"}, kubeadmMounts[c.block]...)
 	if c.block != "scheduler" {

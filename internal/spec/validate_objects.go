@@ -57,7 +57,7 @@ func objectsIn(value Free, manifest Value[string], at At) (all []object) {
 // Rule: The API server of the Kubernetes version has the kind of each object in a manifest, in the object's apiVersion.
 func ruleObjectKind(v *validator) {
 	config, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("runtime-config")
-	for _, o := range v.objects() {
+	for _, o := range v.readObjects() {
 		known, always := v.version.Serves(o.api, o.kind)
 		if !v.versionKnown || always || known && config.V != "" || !kube.OwnGroup(o.api) {
 			continue

@@ -135,7 +135,6 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		"kube-apiserver/service-cluster-ip-range":          k.Networking.ServiceSubnet.V.Whole(),
 		"kube-controller-manager/service-cluster-ip-range": k.Networking.ServiceSubnet.V.Whole(),
 		"kube-controller-manager/cluster-cidr":             k.Networking.PodSubnet.V.Whole(),
-		"kube-controller-manager/cluster-name":             k.ClusterName.V,
 	}
 	if planes := v.ControlPlanes(); len(planes) == 1 { // no other machine reads this document
 		written["InitConfiguration.nodeRegistration.name"] = planes[0].Name.V

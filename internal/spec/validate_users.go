@@ -13,7 +13,7 @@ import (
 	"muster/internal/problem"
 )
 
-var userRules = []func(*validator, Scope){ruleSSHKey, rulePasswordHash, ruleSudo, ruleSudoersFile, ruleRootUser, ruleKubeconfig}
+var userRules = []func(*validator, Scope){rulePasswordHash, ruleSudo, ruleSudoersFile, ruleRootUser, ruleKubeconfig}
 
 var userTargetRules = []func(*validator, Target){ruleUserNew, ruleGroupMade, ruleSudoPassword, rulePasswordOnly, ruleHashOfSystem}
 
@@ -61,20 +61,6 @@ func sshKeyMistake(line string) (what, instead string) {
 		return "this is not a whole SSH public key", "paste the whole line of the .pub file, which starts with ssh-ed25519 or another type"
 	default:
 		return "", ""
-	}
-}
-
-// Rule: An SSH key is a whole public key.
-func ruleSSHKey(v *validator, s Scope) {
-	for _, user := range s.Users.Items {
-		for _, key := range user.SSHAuthorizedKeys.Items {
-			if !key.Set {
-				continue
-			}
-			if what, instead := sshKeyMistake(key.V); what != "" {
-				v.errorf(key.At, instead, "%s", what)
-			}
-		}
 	}
 }
 
@@ -136,7 +122,7 @@ func ruleGroupMade(v *validator, t Target) {
 
 var (
 	// sudoRule matches WHERE=(AS) COMMANDS of sudoers(5), without the user's name. sudoAs finds the part in parentheses.
-	sudoRule = regexp.MustCompile(`^[^\s=()][^=()]*= ?(\([^()]+\) ?)?\S.*$`)
+	sudoRule = regexp.MustCompile(`^[^\s=()][^=()]*=\s*(\([^()]+\)\s*)?\S.*$`)
 	sudoAs   = regexp.MustCompile(`\([^()]*\)`)
 	// sudoWhose matches a rule that starts with a user or group, as in /etc/sudoers. Machines are separated by commas.
 	sudoWhose = regexp.MustCompile(`^[%+#A-Za-z0-9_][^\s,=()]*\s+[^\s,=()][^=()]*=`)
