@@ -63,10 +63,11 @@ func TestKernelArguments(t *testing.T) {
 func TestKernelArgumentsOfRaspberryPi(t *testing.T) {
 	t.Parallel()
 	exercise{
-		phase: "prepare", steps: []string{"kernel-arguments"}, conf: twoArguments + "BOOT_LOADER=update-grub\n",
+		phase: "prepare", steps: []string{"raspberry-pi", "kernel-arguments"}, conf: twoArguments + "BOOT_LOADER=update-grub\n",
 		setup: func(m *machine) {
 			withGRUB(m)
 			m.write("boot/firmware/cmdline.txt", "root=LABEL=RASPIROOT console=ttyS0 rootwait\r\n", 0o755)
+			m.outside("bin/update-grub", "#!/bin/sh\nexit 127\n")
 			m.write("etc/default/raspi-firmware", "", 0o644)
 			m.write("usr/local/sbin/sleep", strings.Replace(restarting, "/boot/cmdline", "/boot/firmware/cmdline.txt", 1), 0o755)
 		},
@@ -80,7 +81,7 @@ func TestKernelArgumentsOfRaspberryPi(t *testing.T) {
 				}
 			}
 		},
-		differs: []string{"/var/lib/muster/arguments"},
+		differs: []string{"/var/lib/muster/arguments"}, // a cut before it was written is a restart too
 	}.run(t)
 }
 

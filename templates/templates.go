@@ -54,6 +54,7 @@ var Steps = []Step{
 	{"prepare", "packages-yum", "packages by yum, not preinstalled"},
 	{"prepare", "binaries", "profiles with binaries in place of packages"},
 	{"prepare", "preinstalled", "packages.preinstalled"},
+	{"prepare", "raspberry-pi", "arm64 with update-grub, system.kernelArguments"},
 	{"prepare", "kernel-arguments", "cloud-init, system.kernelArguments"},
 	{"prepare", "modules", "every machine"},
 	{"prepare", "sysctl", "every machine"},

@@ -66,6 +66,7 @@ func (m *machine) conditions() map[string]bool {
 	founds := acts && plane && m.Restore == nil // a backup has the pod network and the add-ons, as they were last
 	selinux := or(m.System.SELinux, m.profile.Defaults.SELinux).V
 	_, keepsAway := m.Labels.Get(excludingLabel)
+	arguments := m.profile.Format.V == "cloud-init" && len(m.System.KernelArguments.Items) > 0
 	conditions := map[string]bool{
 		"prepare/passwords":        len(m.passwordUsers()) > 0,
 		"prepare/swap":             m.System.Swap.V == "disabled",
@@ -76,7 +77,8 @@ func (m *machine) conditions() map[string]bool {
 		"prepare/mounts":           len(m.System.Mounts.Items) > 0,
 		"prepare/selinux":          selinux != "enforcing" && selinux != "",
 		"prepare/kernel-modules":   installs && manager == "yum" && m.profile.Packages.KernelModules.Set,
-		"prepare/kernel-arguments": m.profile.Format.V == "cloud-init" && len(m.System.KernelArguments.Items) > 0,
+		"prepare/kernel-arguments": arguments,
+		"prepare/raspberry-pi":     arguments && m.Architecture.V == "arm64" && m.profile.BootLoader.V == "update-grub",
 		"prepare/binaries":         installs && (m.profile.Binaries.Set || m.profile.Programs.Set),
 		"prepare/preinstalled":     !installs,
 		"prepare/docker-layers":    m.runtime.Name == "docker",

@@ -45,6 +45,7 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"system: {firewall: ports}", "+prepare_firewall-table", "", "", plain},
 		{"system: {firewall: ports}", "-prepare_firewall +prepare_firewall-ports", "", "",
 			func(p *profiles.Profile) { p.Firewall.Manager.V = "firewalld" }},
+		{"system: {kernelArguments: [nosmt]}\n  architecture: arm64", "+prepare_raspberry-pi +prepare_kernel-arguments", "", "", plain},
 		{"system: {offload: [{interfaces: [eth0], features: {tx: false}}]}", "+prepare_offload", "", "", plain},
 		{"system: {mounts: [{path: /srv, device: /dev/sdb, fsType: xfs}]}", "+prepare_mounts", "", "", plain},
 		{"packages: {preinstalled: true}", "-prepare_packages-apt +prepare_preinstalled", "", "", plain},

@@ -169,7 +169,7 @@ func (c *cluster) carriesBothFamilies(restart func()) {
 	c.t.Helper()
 	outside, err := net.Listen("tcp", ":80") // tells a client its address
 	must(c.t, err)
-	defer outside.Close()
+	c.t.Cleanup(func() { outside.Close() })
 	go func() {
 		_ = http.Serve(outside, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { // it ends with the listener
 			host, _, _ := net.SplitHostPort(r.RemoteAddr)
