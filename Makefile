@@ -18,11 +18,11 @@ build: go rendezvous notices ## build bin/gen, which carries the control planes'
 example: build ## render the tutorial's cluster into out/
 	bin/gen -spec examples/tutorial/cluster.yaml -out out/
 
+# As a part of go test, go vet reads all libraries once and not twice. With GOGC the compiler and the tests take memory in place of time.
 .PHONY: check
-check: go ## format, go vet, and all tests that need only Go (some minutes)
+check: go ## format, go vet, and all tests that need only Go (under three minutes)
 	$(check_format)
-	go vet ./...
-	go test ./...
+	GOGC=400 go test -vet=all ./...
 
 .PHONY: test
 test: check test-deps build tools vet ## install what the tests need and run them

@@ -8,7 +8,7 @@ import (
 
 var mergeClusterRules = []func(*validator){ruleIdle}
 
-// Rule: Do not write an empty block, map, files, units or users to remove what the cluster defines: it has no effect (a
+// Rule: Do not write an empty block, map, files, mounts, units or users to remove what the cluster defines: it has no effect (a
 // warning).
 func ruleIdle(v *validator) {
 	check := func(wide, narrow Scope) {
