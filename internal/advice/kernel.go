@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/decode"
 	"muster/internal/plan"
 	"muster/internal/problem"
 	"muster/internal/spec"
@@ -13,7 +14,7 @@ import (
 
 // kernelRules are about files, units and commands of the spec that take away what Kubernetes needs of the kernel and the
 // network.
-var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleRulesetStays}
+var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleRulesetStays, ruleCgroupVersion, ruleAnnouncedAddress}
 
 // saying is a text of the spec that does something on the machine.
 type saying struct {
@@ -89,6 +90,46 @@ func ruleRulesetStays(c *checker, m plan.Machine) {
 		if found := flushed.FindString(s.text); found != "" && !s.early && (loaded || s.file != "/etc/nftables.conf") {
 			c.warn(s.at, "delete only tables or chains of your own",
 				"%q also deletes the rules of kube-proxy and of the pod network, and services stop", strings.TrimRight(found, " ;&|\n"))
+		}
+	}
+}
+
+// oldCgroups finds arguments of the kernel that bring back version 1 of cgroups.
+var oldCgroups = regexp.MustCompile(`\bsystemd\.unified_cgroup_hierarchy=(0|no|false|off)\b|\bsystemd\.legacy_systemd_cgroup_controller\b`)
+
+// Rule: The kernel has cgroups of version 2 from Kubernetes 1.35 on, unless the kubelet's failCgroupV1 is false (a warning).
+func ruleCgroupVersion(c *checker, m plan.Machine) {
+	if !m.Version.RefusesCgroupV1() || decode.Inside(document(m, "kubelet").Value, "failCgroupV1") == false {
+		return
+	}
+	for _, s := range sayings(m) {
+		if found := oldCgroups.FindString(s.text); found != "" {
+			c.warn(s.at, "leave it out, or write kubernetes: {kubelet: {config: {failCgroupV1: false}}}",
+				"the kubelet does not start with cgroup v1, which %s switches on", found)
+		}
+	}
+}
+
+var (
+	// announces finds the configuration of keepalived and of kube-vip that moves an address by telling the other machines of the
+	// network. asksCloud finds what moves it by other means.
+	announces = regexp.MustCompile(`(?m)^\s*virtual_ipaddress\b|\bvip_arp\b`)
+	asksCloud = regexp.MustCompile(`\bnotify(_master)?\b`)
+	// deafClouds do not pass on such announcements.
+	deafClouds = []string{"ec2", "gce", "azure", "digitalocean", "hetzner"}
+)
+
+// Rule: No address of keepalived or kube-vip moves between machines of a cloud that does not pass on their announcements (a
+// warning).
+func ruleAnnouncedAddress(c *checker, m plan.Machine) {
+	platform := m.Target.Platform.V
+	if !slices.Contains(deafClouds, platform) {
+		return
+	}
+	for _, s := range sayings(m) {
+		if announces.MatchString(s.text) && !asksCloud.MatchString(s.text) {
+			c.warn(s.at, "take a load balancer of the cloud, or a script (notify_master) that moves the address with the cloud's API",
+				"the address does not move: %s does not pass on what keepalived and kube-vip announce", platform)
 		}
 	}
 }

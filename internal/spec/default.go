@@ -159,3 +159,10 @@ func (k *Kubernetes) defaultBindPort() {
 	}
 	set(&k.APIServer.BindPort, "spec.kubernetes.apiServer.bindPort", port)
 }
+
+// UsesNodeNetworks reports whether each node's pods have addresses from the part of podSubnet that Kubernetes gives the node.
+func (c CNI) UsesNodeNetworks() bool {
+	cilium := decode.Inside(c.Cilium.Values.V, "ipam", "mode")
+	calico := decode.Inside(c.Calico.Values.V, "installation", "cni", "ipam", "type")
+	return c.UsesFlannel() || c.Cilium.Known() && (cilium == nil || cilium == "kubernetes") || c.Calico.Known() && calico == "HostLocal"
+}

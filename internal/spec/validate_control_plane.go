@@ -1,6 +1,7 @@
 package spec
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 	"strings"
@@ -10,7 +11,7 @@ import (
 )
 
 var (
-	controlPlaneTargetRules  = []func(*validator, Target){ruleEndpointItself, ruleStaticPodAdmin}
+	controlPlaneTargetRules  = []func(*validator, Target){ruleEndpointItself, ruleStaticPodAdmin, rulePodRoom}
 	controlPlaneClusterRules = []func(*validator){ruleEndpointFound, ruleSomePods, ruleWaitEnds}
 )
 
@@ -133,5 +134,35 @@ func ruleWaitEnds(v *validator) {
 	if waiting.Known() && v.Spec.CNI.None.Known() && !slices.ContainsFunc(v.targets, mayInstall) {
 		v.warnf(waiting, "write the pod network under cni, as its chart (cilium: {chart: ...}) or as manifests: [...]",
 			"this waits for a ready node, and no node is ready before somebody installs a pod network")
+	}
+}
+
+// usualPods is the kubelet's default for maxPods.
+const usualPods = 110
+
+// Rule: With flannel and Cilium a node has an address for each pod that it may run. Three addresses of its part of podSubnet are
+// not for pods (a warning).
+func rulePodRoom(v *validator, t Target) {
+	flag, length := v.nodeMask()
+	setting := v.KubeletSetting(t, "maxPods")
+	pods, told := setting.V.(int64)
+	if !told {
+		pods, setting.At = usualPods, flag.Value.At
+	}
+	if !v.Spec.CNI.UsesNodeNetworks() || !v.cutsPodSubnet() || length < 1 || length > 30 || v.failed[flag.Value.Path] && flag.Known() {
+		return
+	}
+	if room := int64(1)<<(32-length) - 3; pods > room {
+		wider := length
+		for wider > 1 && int64(1)<<(32-wider)-3 < pods {
+			wider--
+		}
+		instead := fmt.Sprintf("write controllerManager: {extraArgs: {%s: \"%d\"}} under spec.kubernetes", v.version.NodeMaskFlag(), wider)
+		if subnet := v.Spec.Kubernetes.Networking.PodSubnet.V.Parsed; subnet.IsValid() &&
+			v.mostNodes() > 1<<max(wider-subnet.Bits(), 0) {
+			instead += ", and a larger podSubnet"
+		}
+		v.warnf(setting.At, instead+fmt.Sprintf(", or at most %d pods", room),
+			"%s may run %d pods and has addresses for %d: its part of podSubnet is a /%d", t.Name.V, pods, room, length)
 	}
 }

@@ -1,11 +1,13 @@
 package spec
 
 import (
+	"cmp"
 	"regexp"
 	"slices"
+	"strconv"
 )
 
-var fileNameRules = []func(*validator, Target){ruleFileLate}
+var fileNameRules = []func(*validator, Target){ruleFileLate, ruleFileGuarded}
 
 // startFiles are files that the system reads only when it starts, with the field of the spec that has their settings
 // and the programs that also read them. The first start is over when cloud-init writes files: cloud-init.service
@@ -65,6 +67,35 @@ func ruleFileLate(v *validator, t Target) {
 			if inTree(file.Path.V, late.path) && !slices.ContainsFunc(t.Commands.All(), applied) {
 				v.warnf(file.Path.At, late.instead, "nothing reads %s at the first start of %s, because cloud-init writes it later",
 					file.Path.V, t.Name.V)
+			}
+		}
+	}
+}
+
+// guardedFiles are files that their readers ignore if other users have permissions for them: any, or that to write.
+var guardedFiles = []struct {
+	reader      string
+	paths       *regexp.Regexp
+	mask        int64
+	mode, other string
+}{
+	{"NetworkManager", regexp.MustCompile(`^/etc/NetworkManager/system-connections/`), 0o077, "0600", "read"},
+	// Enterprise Linux lets the group ssh_keys read them.
+	{"the SSH server", regexp.MustCompile(`^/etc/ssh/ssh_host_[a-z0-9]+_key$`), 0o037, "0600", "read"},
+	{"the SSH server", regexp.MustCompile(`/\.ssh/authorized_keys$`), 0o022, "0600", "write"},
+	{"sudo", regexp.MustCompile(`^/etc/sudoers\.d/`), 0o022, "0440", "write"},
+	{"cron", regexp.MustCompile(`^/etc/cron\.d/`), 0o022, "0644", "write"},
+}
+
+// Rule: A file with logins, rights or commands of root has a mode that keeps other users out. Its reader ignores it
+// otherwise (a warning).
+func ruleFileGuarded(v *validator, t Target) {
+	for _, file := range t.Files.Items {
+		mode, err := strconv.ParseInt(cmp.Or(file.Mode.V, "0644"), 8, 0)
+		for _, guarded := range guardedFiles {
+			if err == nil && guarded.paths.MatchString(file.Path.V) && mode&guarded.mask != 0 {
+				v.warnf(cmp.Or(file.Mode.At, below(file.At, "mode")), `write mode: "`+guarded.mode+`"`,
+					"%s ignores %s, because other users can %s it", guarded.reader, file.Path.V, guarded.other)
 			}
 		}
 	}

@@ -7,9 +7,9 @@ import (
 	"strings"
 )
 
-// The rules of this file are about where the programs of the control plane listen.
+// The rules of this file are about where the programs of the control plane and the kubelet listen.
 var (
-	servingTargetRules  = []func(*validator, Target){ruleServerListens, ruleEtcdListens}
+	servingTargetRules  = []func(*validator, Target){ruleServerListens, ruleEtcdListens, ruleRotation}
 	servingClusterRules = []func(*validator){ruleProbePort}
 )
 
@@ -71,5 +71,12 @@ func ruleEtcdListens(v *validator, t Target) {
 			v.programErrorf(listen.At, instead,
 				"the other control planes do not reach etcd on %s: it does not listen at https://%s:%s", t.Name.V, t.Name.V, port)
 		}
+	}
+}
+
+// Rule: The kubelet renews its certificate. It ends after a year, and the node then drops out of the cluster (a warning).
+func ruleRotation(v *validator, t Target) {
+	if renews := v.KubeletSetting(t, "rotateCertificates"); renews.V == false {
+		v.warnf(renews.At, "leave it out", "the kubelet's certificate ends after a year, and %s then drops out of the cluster", t.Name.V)
 	}
 }

@@ -72,6 +72,8 @@ func readTestFile(name string) ([]byte, error) {
 		return os.ReadFile("testdata/registries/ca.crt")
 	case strings.HasSuffix(name, "password.txt"):
 		return []byte("only-for-tests\n"), nil
+	case strings.Contains(name, "latin1"):
+		return []byte("gr\xfc\xdfe\n"), nil
 	case strings.Contains(name, "binary"):
 		return []byte("\x30\x82\x01\x02"), nil
 	case strings.HasSuffix(name, "-1.0.0.tgz"):
@@ -255,7 +257,7 @@ func lines(problems []problem.Problem) (out []string) {
 
 // broadRules check the cluster as a whole, and find more in the cases of other rules. They run only in their own
 // cases.
-var broadRules = []string{"ruleSomePods", "ruleComponentFileThere"}
+var broadRules = []string{"ruleSomePods", "rulePodRoom", "ruleComponentFileThere"}
 
 // withoutBroad removes these rules, except one, and returns the function that puts them back.
 func withoutBroad(except string) (putBack func()) {

@@ -17,7 +17,7 @@ var userRules = []func(*validator, Scope){rulePasswordHash, ruleSudo, ruleSudoer
 
 var userTargetRules = []func(*validator, Target){ruleUserNew, ruleGroupMade, ruleSudoPassword, rulePasswordOnly, ruleHashOfSystem}
 
-var userClusterRules = []func(*validator){ruleNobodyLogsIn}
+var userClusterRules = []func(*validator){ruleNobodyLogsIn, ruleUserLogsIn}
 
 // accountName is a name that useradd accepts on every distribution: letters, digits, dots, dashes and underscores, but not
 // digits alone. Source: lib/chkname.c of shadow. Debian's useradd takes more.
@@ -257,11 +257,8 @@ func (v *validator) workersOnly(s Scope) bool {
 
 // Rule: Somebody can log in to at least one machine, unless the platform gives it a key (a warning).
 func ruleNobodyLogsIn(v *validator) {
-	letsIn := func(t Target) bool {
-		return Platforms[t.Platform.V].givesKey || slices.ContainsFunc(t.Users.Items, v.logsIn)
-	}
 	unread := func(s Scope) bool { return s.Users.Known() && !s.Users.Set }
-	if len(v.targets) > 0 && !slices.ContainsFunc(v.targets, letsIn) && !slices.ContainsFunc(v.scopes, unread) {
+	if len(v.targets) > 0 && !slices.ContainsFunc(v.targets, v.letsIn) && !slices.ContainsFunc(v.scopes, unread) {
 		v.warnf(below(v.Spec.At, "users"), `write users: [{name: admin, sshAuthorizedKeys: ["ssh-ed25519 ..."], sudo: "ALL=(ALL) `+
 			`NOPASSWD:ALL", kubeconfig: true}]`, "nobody can log in to any of these machines")
 	}
@@ -314,4 +311,37 @@ func ruleSudoPassword(v *validator, t Target) {
 func IsSSHKey(line string) bool {
 	mistake, _ := sshKeyMistake(line)
 	return mistake == ""
+}
+
+// Rule: If some user can log in, all users can. Exceptions are users that own a file or have a group for others, and
+// machines that get a key from their platform (a warning).
+func ruleUserLogsIn(v *validator) {
+	if !slices.ContainsFunc(v.targets, v.letsIn) {
+		return // ruleNobodyLogsIn warns about this
+	}
+	for _, t := range v.targets {
+		for _, user := range t.Users.Items {
+			switch {
+			case v.logsIn(user) || Platforms[t.Platform.V].givesKey || t.ownsSomething(user.Name.V):
+			case user.Name.Set && !someBelow(v.failed, user.Path):
+				v.warnf(user.Name.At, `write sshAuthorizedKeys: ["ssh-ed25519 ..."] or a passwordHash, or leave the user out`,
+					"%s has neither a key nor a password, and cannot log in to %s", user.Name.V, t.Name.V)
+			}
+		}
+	}
+}
+
+// ownsSomething reports whether a user owns a file of the machine, or has a group that other users are in.
+func (t Target) ownsSomething(user string) bool {
+	file := func(f File) bool {
+		owner, group, _ := strings.Cut(f.Owner.V, ":")
+		return owner == user || group == user
+	}
+	group := func(u User) bool { return slices.Contains(decode.Strings(u.Groups), user) }
+	return slices.ContainsFunc(t.Files.Items, file) || slices.ContainsFunc(t.Users.Items, group)
+}
+
+// letsIn reports whether somebody can log in to a machine, as far as the spec shows.
+func (v *validator) letsIn(t Target) bool {
+	return Platforms[t.Platform.V].givesKey || slices.ContainsFunc(t.Users.Items, v.logsIn)
 }
