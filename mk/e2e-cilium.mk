@@ -4,7 +4,7 @@
 #
 #   bin         Cilium's programs, each with the name of its package
 #   base        what the agent's image has besides them
-#   firewalld   the disk of a machine before its first boot, with firewalld
+#   firewalld   the disk of a machine before its first boot, with firewalld and nft
 #   served      the archive of container images and the chart, as a web server has to serve them
 
 CILIUM := $(E2E)/cilium
@@ -31,8 +31,8 @@ $(eval $(call e2e_result,cilium-base,$(CILIUM)/base,test/e2e/base.sh test/e2e/ci
 
 # firewalld is off in the image, as after an installation at the first boot. Debian's firewalld and cloud-init wait for each other if
 # both start with the machine, and systemd then starts the network too early now and then.
-$(eval $(call e2e_result,root-firewalld,$(CILIUM)/firewalld,test/e2e/root.sh $(shell find test/e2e/machine -type f),firewalld off,\
-	$(E2E_ROOT) test/e2e/root.sh $(CILIUM)/firewalld containerd runc firewalld && \
+$(eval $(call e2e_result,root-firewalld,$(CILIUM)/firewalld,test/e2e/root.sh $(shell find test/e2e/machine -type f),firewalld off nftables,\
+	$(E2E_ROOT) test/e2e/root.sh $(CILIUM)/firewalld containerd runc firewalld nftables && \
 	$(E2E_ROOT) systemctl --root=$(CILIUM)/firewalld --quiet disable firewalld.service))
 
 e2e-cilium-build: e2e-build $(CILIUM)/.served $(call e2e_stamps,root-firewalld)
