@@ -41,7 +41,7 @@ spec:
     modules: [nvme_tcp]
     mounts:
       - {path: /var/lib/containerd, device: /dev/disk/by-id/virtio-containerd, fsType: ext4, format: true}
-      - {path: /srv/media, device: "nas.example.com:/media", fsType: nfs, options: [ro]}
+      - {path: /srv/media, device: "nas.example.com:/media", fsType: nfs, options: [nconnect=4]}
     offload: [{interfaces: [eth0, vxlan.calico], features: {tx-checksum-ip-generic: false}}]
     timezone: Europe/Berlin
     hosts: [{address: 10.0.0.5, names: [harbor.example.com, harbor]}]
