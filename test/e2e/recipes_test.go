@@ -83,12 +83,12 @@ func TestV_DisksAndCards(t *testing.T) {
 	}
 	v.boot()
 	v.ready()
+	c.nginx(1) // so flannel runs
 	v.isWhole(looks...)
-	c.nginx(1)
 	v.reboot()
 	v.ready()
-	v.isWhole(looks...)
 	c.nginxAnswers(1)
+	v.isWhole(looks...)
 	v.stop()
 }
 
