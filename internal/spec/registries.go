@@ -102,24 +102,45 @@ func passwordIn(data []byte) (password decode.Secret, what, instead string) {
 // Certificates returns the certificates in a file as PEM, without texts and keys around them. The file is PEM or DER. If it has
 // none, Certificates returns why, and what to write instead.
 func Certificates(data []byte) (certificates []byte, what, instead string) {
+	const convert = "name the CA's certificate, as PEM or DER"
 	data = bytes.TrimPrefix(decode.UTF8(data), []byte("\ufeff"))
-	var der []byte
-	block, rest := pem.Decode(data)
-	if block == nil {
-		der = data
-	}
-	for ; block != nil; block, rest = pem.Decode(rest) {
-		if strings.HasSuffix(block.Type, "CERTIFICATE") { // a TRUSTED one has OpenSSL's own data behind it, and cannot be parsed
-			der = append(der, block.Bytes...)
+	var other string
+	for rest := data; ; {
+		var block *pem.Block
+		if block, rest = pem.Decode(rest); block == nil {
+			break
 		}
+		der := block.Bytes
+		switch block.Type {
+		case "CERTIFICATE", "X509 CERTIFICATE":
+		case "TRUSTED CERTIFICATE": // of openssl, with its own data behind the certificate
+			return nil, "has a certificate in a format of OpenSSL alone", "convert it: openssl x509 -in FILE -out NEW.crt"
+		default:
+			other = block.Type
+			continue
+		}
+		if _, err := x509.ParseCertificate(der); err != nil {
+			return nil, "has a damaged certificate", "copy it again, from its first line to its last"
+		}
+		certificates = append(certificates, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})...)
 	}
-	found, err := x509.ParseCertificates(der)
-	if err != nil || len(found) == 0 {
-		return nil, "has no certificate, or a damaged one", "name the CA's whole certificate, as PEM or DER; openssl x509 and " +
-			"openssl pkcs7 -print_certs convert other formats"
+	if certificates != nil {
+		return certificates, "", ""
 	}
-	for _, c := range found {
-		certificates = append(certificates, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+	if found, err := x509.ParseCertificates(data); err == nil && len(found) > 0 {
+		for _, c := range found {
+			certificates = append(certificates, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.Raw})...)
+		}
+		return certificates, "", ""
 	}
-	return certificates, "", ""
+	switch {
+	case other == "PKCS7":
+		return nil, "is a PKCS #7 bundle", "convert it: openssl pkcs7 -print_certs -in FILE -out NEW.crt"
+	case other != "":
+		return nil, "has no certificate, but a " + strings.ToLower(other), convert
+	case bytes.Contains(data, []byte("-----BEGIN CERTIFICATE")):
+		return nil, "has a damaged certificate", "copy it again, from its first line to its last"
+	default:
+		return nil, "has no certificate", convert
+	}
 }

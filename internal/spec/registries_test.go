@@ -48,12 +48,13 @@ func TestCertificateFiles(t *testing.T) {
 	if got, _, _ := Certificates(slices.Concat(text, text)); !bytes.Equal(got, slices.Concat(text, text)) {
 		t.Errorf("two certificates became %s", got)
 	}
-	for name, file := range map[string][]byte{
-		"a key": key, "a page": []byte("<html>"), "cut": text[:200], "PKCS #7": pem.EncodeToMemory(&pem.Block{Type: "PKCS7"}),
-		"with OpenSSL's own data": pem.EncodeToMemory(&pem.Block{Type: "TRUSTED CERTIFICATE", Bytes: append(block.Bytes, 0x30, 0)}),
+	for want, file := range map[string][]byte{
+		"has no certificate, but a private key": key, "has no certificate": []byte("<html>"), "has a damaged certificate": text[:200],
+		"is a PKCS #7 bundle":                            pem.EncodeToMemory(&pem.Block{Type: "PKCS7"}),
+		"has a certificate in a format of OpenSSL alone": bytes.ReplaceAll(text, []byte("CERTIFICATE"), []byte("TRUSTED CERTIFICATE")),
 	} {
-		if got, what, instead := Certificates(file); what == "" || instead == "" || got != nil {
-			t.Errorf("%s: got %s", name, got)
+		if got, what, instead := Certificates(file); what != want || instead == "" || got != nil {
+			t.Errorf("want %q, got %q", want, what)
 		}
 	}
 }
