@@ -1,6 +1,7 @@
 package advice
 
 import (
+	"cmp"
 	"path"
 	"regexp"
 	"slices"
@@ -12,7 +13,7 @@ import (
 )
 
 // systemRules are about units, commands and mounts that take away what the machine needs.
-var systemRules = []func(*checker, plan.Machine){ruleUnitNeeded, ruleMountOverSystem,
+var systemRules = []func(*checker, plan.Machine){ruleUnitNeeded, ruleMountOverSystem, ruleFileSystemHides,
 	ruleCommandStops, ruleCommandOverwrites}
 
 // nodeUnits returns the units without which a machine is no node.
@@ -66,21 +67,61 @@ var mountFolder = regexp.MustCompile(`(?m)^\s*Where\s*=\s*(/[^%\n]*?)\s*$`)
 
 // Rule: No unit mounts a disk over the system's own folders, or over those with muster's files, which it hides (a warning).
 func ruleMountOverSystem(c *checker, m plan.Machine) {
-	needed := []string{"/usr/bin", "/etc/muster", m.Profile.Paths.Scripts.V}
-	if m.Profile.Format.V == "cloud-init" { // which starts the unit when the system already runs
-		needed = append(needed, "/var/lib/muster", "/var/lib/systemd")
-	}
+	needed := systemFolders(m, m.Profile.Format.V == "cloud-init") // which starts the unit when the system already runs
 	for _, unit := range m.Target.Units.Items {
 		folder := mountFolder.FindStringSubmatch(unit.Contents.V)
 		if folder == nil || path.Ext(unit.Name.V) != ".mount" || folder[1] == "/" {
 			continue
 		}
-		hidden := func(p string) bool { return strings.HasPrefix(p+"/", path.Clean(folder[1])+"/") }
-		if i := slices.IndexFunc(needed, hidden); i >= 0 {
+		if hidden := firstInside(folder[1], needed); hidden != "" {
 			c.warn(unit.Contents.At, "mount a folder below it, such as /var/lib/containerd, or put the disk into the image",
-				"this hides %s, without which %s does not come up", needed[i], m.Config.Name)
+				"this hides %s, without which %s does not come up", hidden, m.Config.Name)
 		}
 	}
+}
+
+// Rule: No entry of mounts hides the system's own folders, a user's home, or a file of the document. All of them are there before it
+// is mounted.
+func ruleFileSystemHides(c *checker, m plan.Machine) {
+	if len(m.Target.System.Mounts.Items) == 0 {
+		return
+	}
+	needed := append(systemFolders(m, true), "/run/muster", m.Profile.Paths.CNIBin.V, cmp.Or(m.Profile.Paths.Bin.V, "/usr/local/bin"))
+	for _, f := range m.Config.Files {
+		needed = append(needed, f.Path)
+	}
+	for _, u := range m.Config.Users {
+		needed = append(needed, "/home/"+u.Name)
+	}
+	for _, archive := range m.Target.Images.Preload.Items {
+		needed = append(needed, archive.Path.V)
+	}
+	for _, f := range m.Target.System.Mounts.Items {
+		if hidden := firstInside(f.Path.V, needed); hidden != "" && !c.reported[f.Path.Path] {
+			c.reported[f.Path.Path] = true
+			c.problems.Errorf(f.Path.At, "mount it at a folder that has nothing yet, such as /var/lib/containerd",
+				"this hides %s, which is there before the file system is mounted", hidden)
+		}
+	}
+}
+
+// systemFolders returns folders that a machine needs. running adds those that get their files when the system runs.
+func systemFolders(m plan.Machine, running bool) []string {
+	folders := []string{"/usr/bin", "/etc/muster", m.Profile.Paths.Scripts.V}
+	if running {
+		folders = append(folders, "/var/lib/muster", "/var/lib/systemd")
+	}
+	return folders
+}
+
+// firstInside returns the first of some paths that is a folder or is in it, or "".
+func firstInside(folder string, paths []string) string {
+	for _, p := range paths {
+		if strings.HasPrefix(p+"/", path.Clean(folder)+"/") {
+			return p
+		}
+	}
+	return ""
 }
 
 // Rule: No command disables or masks the kubelet, the container runtime, or the units that set up the machine's network

@@ -21,10 +21,6 @@ func (m *machine) planFileSystems() {
 	slices.SortFunc(mounts, func(a, b spec.FileSystem) int { return strings.Compare(a.Path.V, b.Path.V) }) // a folder before those in it
 	var lines, blank []string
 	for _, f := range mounts {
-		if hidden := m.hiddenBy(f.Path.V); hidden != "" {
-			m.problems.Errorf(f.Path.At, "mount it at a folder that has nothing yet, such as /var/lib/containerd or /srv/data",
-				"the file system would hide %s, which is there before it is mounted", hidden)
-		}
 		options := append(decode.Strings(f.Options), "nofail", "x-systemd.before=kubelet.service")
 		check := 0
 		if strings.HasPrefix(f.Device.V, "/dev/") || strings.Contains(f.Device.V, "=") {
@@ -58,24 +54,4 @@ func (m *machine) runtimeRoots() []string {
 		}
 	}
 	return roots
-}
-
-// hiddenBy returns something in a folder that the first boot needs, or "".
-func (m *machine) hiddenBy(folder string) string {
-	needed := []string{"/var/lib/muster", "/usr/bin", "/run/muster", ConfFile, m.scriptPath(), m.programPath(), m.cniBin()}
-	for _, f := range m.config.Files {
-		needed = append(needed, f.Path)
-	}
-	for _, u := range m.Users.Items {
-		needed = append(needed, "/home/"+u.Name.V)
-	}
-	for _, archive := range m.Images.Preload.Items {
-		needed = append(needed, archive.Path.V)
-	}
-	for _, name := range needed {
-		if name == folder || strings.HasPrefix(name, folder+"/") {
-			return name
-		}
-	}
-	return ""
 }

@@ -32,15 +32,3 @@ func TestFileSystems(t *testing.T) {
 		}
 	}
 }
-
-// TestFileSystemHides: a file system is refused at a folder with something that the first boot needs.
-func TestFileSystemHides(t *testing.T) {
-	for folder, hidden := range map[string]string{"/var/lib": "/var/lib/muster", "/opt": "/opt/cni/bin", "/home": "/home/admin",
-		"/srv/data": "/srv/data/README", "/srv/dat": "", "/var/lib/kubelet": "", "/opt/local-path-provisioner": ""} {
-		_, problems := planned(t, small+"  users: [{name: admin}]\n  files: [{path: /srv/data/README, contents: text}]\n"+
-			"  system: {mounts: [{path: "+folder+", device: /dev/sdb, fsType: ext4}]}\n")
-		if said := fmt.Sprint(problems); hidden == "" && len(problems) > 0 || hidden != "" && !strings.Contains(said, "hide "+hidden+",") {
-			t.Errorf("%s: %s", folder, said)
-		}
-	}
-}

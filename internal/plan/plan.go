@@ -148,8 +148,8 @@ const (
 	modulesFile = "/etc/modules-load.d/kubernetes.conf"
 )
 
-// build plans the machine part by part. The order matters: planFileSystems looks at the files of earlier parts,
-// planLaterUnits changes their units, and planScripts needs what it finds.
+// build plans the machine part by part. The order matters: planLaterUnits changes the units of earlier parts, and
+// planScripts needs what it finds.
 func (m *machine) build() node.Config {
 	platform := spec.Platforms[m.Platform.V]
 	m.config = node.Config{
