@@ -53,14 +53,10 @@ func ipv6GatewayMistake(text string) (what, instead string) {
 
 // ipv6NetworkMistake is for an IPv6 network, which has no bits after its prefix.
 func ipv6NetworkMistake(text string) (what, instead string) {
-	switch network, err := netip.ParsePrefix(text); {
-	case err != nil || !decode.IsIPv6(network.Addr()) || !network.Addr().IsGlobalUnicast():
+	if network, err := netip.ParsePrefix(text); err != nil || !decode.IsIPv6(network.Addr()) || !network.Addr().IsGlobalUnicast() {
 		return fmt.Sprintf("%.50q is not an IPv6 network for pods or services", text), "write one such as {ipv6}"
-	case network != network.Masked():
-		return text + " has bits set after its prefix", "write " + network.Masked().String()
-	default:
-		return "", ""
 	}
+	return hostBitsMistake(text)
 }
 
 // ipv6ServicesMistake is for the IPv6 network of services. kubeadm takes at most 20 bits of addresses, and at least 10 addresses.
@@ -84,4 +80,21 @@ func anyAddressMistake(text string) (what, instead string) {
 	default:
 		return "", ""
 	}
+}
+
+// anyNetworkMistake is for one network of either family.
+func anyNetworkMistake(text string) (what, instead string) {
+	if network, err := netip.ParsePrefix(text); err != nil || network.Addr().Is4In6() {
+		return fmt.Sprintf("%.50q is not a network", text),
+			"write it like 192.168.31.0/24 or fd00:31::/64, and one address like 192.0.2.7/32"
+	}
+	return hostBitsMistake(text)
+}
+
+// hostBitsMistake is for a network that can be parsed. It has no bits after its prefix.
+func hostBitsMistake(text string) (what, instead string) {
+	if network, _ := netip.ParsePrefix(text); network != network.Masked() {
+		return text + " has bits set after its prefix", "write " + network.Masked().String()
+	}
+	return "", ""
 }

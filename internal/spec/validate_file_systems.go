@@ -1,0 +1,38 @@
+package spec
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+)
+
+var fileSystemRules = []func(*validator, Scope){ruleFormatsDevice}
+
+// fstabWord matches a field of /etc/fstab: it has no space, and begins neither a comment nor an option of a command.
+var fstabWord = regexp.MustCompile(`^[A-Za-z0-9_/\[][!-~]*$`)
+
+// secretOption finds the options in which SMB and Ceph take a password.
+var secretOption = regexp.MustCompile(`(^|[, ])((pass|password2?|secret)=|user(name)?=[^,]*%)`)
+
+// mountOptionMistake is for one option of mount.
+func mountOptionMistake(text string) (what, instead string) {
+	switch {
+	case secretOption.MatchString(text):
+		return "everybody on the machine could read this password in /etc/fstab",
+			`write it into a file with mode: "0600" under files, and name that with credentials=PATH, or secretfile=PATH for Ceph`
+	case !fstabWord.MatchString(text) || strings.Contains(text, ","):
+		return fmt.Sprintf("%.70q is not an option of mount", text), "write one option per entry, such as noatime"
+	}
+	return "", ""
+}
+
+// Rule: An entry of mounts with format: true names a device below /dev. A blank disk has no label, and a server makes its
+// file systems itself.
+func ruleFormatsDevice(v *validator, s Scope) {
+	for _, f := range s.System.Mounts.Items {
+		if f.Format.V && f.Device.Set && !v.failed[f.Device.Path] && !strings.HasPrefix(f.Device.V, "/dev/") {
+			v.errorf(f.Device.At, "write a device such as /dev/disk/by-id/virtio-data, or leave format out",
+				"%s is not a device that can be formatted", f.Device.V)
+		}
+	}
+}
