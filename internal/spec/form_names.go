@@ -54,8 +54,8 @@ func labelMistake(name string) (what, instead string) {
 	if isSubdomain(name) && !strings.Contains(name, ".") {
 		return "", ""
 	}
-	return fmt.Sprintf("%.70q is not a DNS name without dots", name), nameLike(name, "_ .",
-		"write at most 63 lower case letters, digits and dashes, with a letter or digit at both ends")
+	return fmt.Sprintf("%.70q is not a name of at most 63 lower case letters, digits and dashes", name),
+		nameLike(name, "_ .", "write at most 63 lower case letters, digits and dashes, with a letter or digit at both ends")
 }
 
 // nameLike returns the advice to write a name in lower case, with dashes in the place of some characters. If that is no DNS name

@@ -31,7 +31,8 @@ func mountOptionMistake(text string) (what, instead string) {
 func ruleFormatsDevice(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
 		if f.Format.V && f.Device.Set && !v.failed[f.Device.Path] && !strings.HasPrefix(f.Device.V, "/dev/") {
-			v.errorf(f.Device.At, "write a device such as /dev/disk/by-id/virtio-data, or leave format out",
+			v.errorf(f.Device.At,
+				"write a device such as /dev/disk/by-id/virtio-data; if the file system exists already, leave format out",
 				"%s is not a device that can be formatted", f.Device.V)
 		}
 	}
