@@ -7,29 +7,10 @@ import (
 	"net"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"testing"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
-
-// inside runs a function in the machine's network. Sockets that it makes stay there.
-func (h *host) inside(f func()) {
-	h.t.Helper()
-	runtime.LockOSThread()
-	defer runtime.UnlockOSThread()
-	own, err := os.Open("/proc/thread-self/ns/net")
-	must(h.t, err)
-	defer own.Close()
-	other, err := os.Open("/run/netns/" + h.namespace)
-	must(h.t, err)
-	defer other.Close()
-	must(h.t, unix.Setns(int(other.Fd()), unix.CLONE_NEWNET))
-	defer func() { must(h.t, unix.Setns(int(own.Fd()), unix.CLONE_NEWNET)) }()
-	f()
-}
 
 // reaches reports whether the machine can connect to a port of another one, which listens there.
 func (h *host) reaches(other *host, address string, port int, limit time.Duration) (reached bool) {

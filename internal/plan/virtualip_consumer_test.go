@@ -12,10 +12,13 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
+
+	"golang.org/x/sys/unix"
 )
 
 const virtualIP = "10.99.0.100"
@@ -146,6 +149,22 @@ func (h *host) cutPower() {
 	h.kill()
 	h.stopAPI()
 	_ = exec.Command("ip", "-n", h.namespace, "address", "delete", virtualIP+"/32", "dev", "lan0").Run()
+}
+
+// inside runs a function in the machine's network. Sockets that it makes stay there.
+func (h *host) inside(f func()) {
+	h.t.Helper()
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	own, err := os.Open("/proc/thread-self/ns/net")
+	must(h.t, err)
+	defer own.Close()
+	other, err := os.Open("/run/netns/" + h.namespace)
+	must(h.t, err)
+	defer other.Close()
+	must(h.t, unix.Setns(int(other.Fd()), unix.CLONE_NEWNET))
+	defer func() { must(h.t, unix.Setns(int(own.Fd()), unix.CLONE_NEWNET)) }()
+	f()
 }
 
 // startAPI starts a server in place of the API server.

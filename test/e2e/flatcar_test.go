@@ -54,8 +54,6 @@ func TestT_IgnitionInInitramfs(t *testing.T) {
 	if missing := v.hasSaid("ignition: done after"); missing != "" {
 		t.Error(missing)
 	}
-	must(t, os.MkdirAll(v.path("var/lib/muster"), 0o755))
-	must(t, os.WriteFile(v.path("var/lib/muster/done"), nil, 0o600)) // the disk cannot be read while the machine is on
 	c.ready(three...)
 	c.works()
 }

@@ -40,8 +40,6 @@ nodes:
 	c.boot("k8s-master")
 	v.boot()
 	v.done()
-	must(t, os.MkdirAll(v.path("var/lib/muster"), 0o755))
-	must(t, os.WriteFile(v.path("var/lib/muster/done"), nil, 0o600)) // the disk cannot be read while the machine is on
 	c.carriesBothFamilies(v.reboot)
 
 	const active = "cat /sys/class/net/bond0/bonding/active_slave"

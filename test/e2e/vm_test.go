@@ -225,6 +225,9 @@ func (v *vm) done() {
 		}
 		return ""
 	})
+	// The cluster looks for this file, and the machine's own disk cannot be read while it is on.
+	must(v.c.t, os.MkdirAll(v.path("var/lib/muster"), 0o755))
+	must(v.c.t, os.WriteFile(v.path("var/lib/muster/done"), nil, 0o600))
 }
 
 // ready waits until the machine is done, and Kubernetes says that its node is Ready.
