@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -174,6 +175,27 @@ echo "etcd's manifest is not synced"
 exit 3
 `)
 	m.mustRun("bootstrap")
+}
+
+// If kubeadm fails, the rendezvous is told the cause, and not the hints that kubeadm prints after it.
+func TestCauseOfKubeadmIsTold(t *testing.T) {
+	t.Parallel()
+	for version := range kubeadms {
+		for document, cause := range map[string]string{"init": `: ERROR \S+: \S`, "none": `: (error: )?unable to read config from `} {
+			t.Run(version+"/"+document, func(t *testing.T) {
+				t.Parallel()
+				m := newMachine(t, []string{"bootstrap/dry-run"}, initConf+"KUBEADM_INIT=/etc/muster/"+document+".yaml\n")
+				m.realKubeadm(version, "usr/local/sbin/kubeadm")
+				m.write("etc/muster/rendezvous/config.json", "{}", 0o600)
+				out, err := m.run(nil, "/bin/bash", "-c", network+"MUSTER_RETRY=9999 /bin/bash "+runner+` bootstrap &
+until grep -qs 'what to do' /standin/told; do sleep 0.1 && kill -0 $! || exit; done
+kill $!`)
+				if told := m.readOutside("told"); err != nil || !regexp.MustCompile("founding a cluster"+cause).MatchString(told) {
+					t.Errorf("the rendezvous was told %q: %v\n%s", told, err, out)
+				}
+			})
+		}
+	}
 }
 
 // compareScript is run with the path of a kubeadm. It makes the same calls as the first-boot scripts, on the files

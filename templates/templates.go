@@ -166,6 +166,8 @@ var libraries = []struct {
 	{"scripts/addons.sh", []string{"bootstrap/network-charts", "bootstrap/addons"}},
 	{"scripts/layers.sh", []string{"prepare/docker-layers"}},
 	{"scripts/runtime.sh", []string{"prepare/runtime-containerd", "prepare/runtime-docker", "prepare/runtime-crio"}},
+	{"scripts/control-plane.sh", []string{"bootstrap/control-plane", "bootstrap/dry-run", "bootstrap/token-cleanup",
+		"bootstrap/load-balancers", "bootstrap/cni", "bootstrap/network-charts", "bootstrap/addons", "verify/nodes", "verify/nginx"}},
 	{"scripts/commands.sh", []string{"prepare/commands-before", "bootstrap/commands-after"}},
 }
 

@@ -93,10 +93,10 @@ func (m *machine) Run(ctx context.Context) error {
 	return nil
 }
 
-// tailSize is in bytes. The rendezvous keeps rendezvous.MaxText bytes of the last line.
+// tailSize is in bytes. The rendezvous keeps rendezvous.MaxText bytes of the cause.
 const tailSize = 4096
 
-// tail keeps the last line that a command writes to stderr, for the node's status.
+// tail keeps the end of what a command writes to stderr, for the node's status.
 type tail struct {
 	to   io.Writer
 	last []byte
@@ -110,9 +110,17 @@ func (t *tail) Write(p []byte) (int, error) {
 	return t.to.Write(p)
 }
 
-func (t *tail) line() string {
-	lines := bytes.Split(bytes.TrimSpace(t.last), []byte("\n"))
-	return string(lines[len(lines)-1])
+// cause returns the line that says why kubeadm failed: its first failed check, or else the last line before its hint at the stack
+// trace. kubeadm_once in lib.sh does the same for workers.
+func (t *tail) cause() string {
+	text, _, _ := strings.Cut(string(t.last), "\nTo see the stack")
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	for _, line := range lines {
+		if strings.Contains(line, "[ERROR ") {
+			return strings.TrimSpace(line)
+		}
+	}
+	return lines[len(lines)-1]
 }
 
 // outputPatience is how long run waits for output after the command has ended. A child in a process group of its own
@@ -136,7 +144,7 @@ func (m *machine) run(ctx context.Context, argv []string) error {
 		return ctx.Err()
 	}
 	if err != nil {
-		return fmt.Errorf("%s: %w: %s", strings.Join(argv[:min(2, len(argv))], " "), err, said.line())
+		return fmt.Errorf("%s: %w: %s", strings.Join(argv[:min(2, len(argv))], " "), err, said.cause())
 	}
 	return nil
 }

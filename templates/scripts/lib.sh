@@ -17,6 +17,7 @@ load_conf() {
   if [[ $HTTP_PROXY ]]; then export HTTP_PROXY http_proxy=$HTTP_PROXY; fi
   if [[ $HTTPS_PROXY ]]; then export HTTPS_PROXY https_proxy=$HTTPS_PROXY; fi
   if [[ $NO_PROXY ]]; then export NO_PROXY no_proxy=$NO_PROXY; fi
+  # shellcheck disable=SC2034 # the steps use ADMIN
   ADMIN=/etc/kubernetes/admin.conf GRANT=/etc/muster/rendezvous/grant
 }
 
@@ -198,15 +199,9 @@ set_sysctl() {
 # folder may be a link.
 keep_files() {
   if [[ -e $STATE/kept ]]; then return; fi
-  own_etcd
+  [[ $ROLE == worker ]] || own_etcd
   (umask 077 && tar -cPf "$STATE/kept.new" -T <(find "$CERTIFICATES_DIR/." /etc/kubernetes/manifests/. /var/lib/kubelet/. -maxdepth 0))
   put "$STATE/kept.new" "$STATE/kept"
-}
-
-# own_etcd: notes that etcd's folder is empty before kubeadm runs. Data that are there after a power cut are then from
-# the interrupted run, and may be deleted. If the folder is a disk of its own, it may have lost+found.
-own_etcd() {
-  if [[ $ROLE != worker && ! $(find /var/lib/etcd/. -mindepth 1 -maxdepth 1 ! -name lost+found 2>/dev/null) ]]; then commit etcd.ours; fi
 }
 
 # undo_kubeadm: undoes an interrupted kubeadm, because kubeadm cannot continue, and puts the user's files back. Whether
@@ -218,7 +213,8 @@ undo_kubeadm() {
   if ! recorded etcd.ours; then skip=(--skip-phases remove-etcd-member); fi
   kubeadm reset -f --cri-socket "$CRI_SOCKET" --cert-dir "$CERTIFICATES_DIR" "${skip[@]}" || return
   if [[ -d /var/lib/etcd ]] && recorded etcd.ours; then find /var/lib/etcd/. -mindepth 1 -delete || return; fi
-  tar -xPf "$STATE/kept" && own_etcd
+  tar -xPf "$STATE/kept" || return
+  [[ $ROLE == worker ]] || own_etcd
 }
 
 # kubeadm_done init|join: checks that kubeadm has ended, and that the copies of keep_files, which may be secret, are
@@ -236,7 +232,9 @@ kubeadm_once() {
       keep_files
       commit "$1.started"
     fi
-    kubeadm "$@"
+    # gen status shows the step's last line. So the cause is said again, because kubeadm prints hints after it.
+    # shellcheck disable=SC2154,SC2005 # log is the runner's, and this output goes there too
+    kubeadm "$@" || { echo "$(grep -m1 '\[ERROR ' "$log" || sed '/^To see the/Q' "$log" | tail -n 1)"; return 1; }
     sync
     commit "$1.done"
   fi
@@ -286,5 +284,3 @@ tell() {
     timeout 60 rendezvous progress "$1" "$error"
   fi &>/dev/null
 }
-
-kubectl_admin() { kubectl --kubeconfig "$ADMIN" --request-timeout 30s "$@"; }
