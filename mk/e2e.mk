@@ -88,5 +88,5 @@ e2e-build: $(KUBE_ROUTER)/kube-router.tar $(E2E)/.stamps/mirror
 # The disk of the machine under QEMU: root and layer, a kernel, and the images in containerd's store. The layer is
 # newer than the root.
 $(E2E)/.stamps/disk: $(E2E)/.stamps/layer test/e2e/disk.sh $(call rebuild_if_gone,$(E2E)/disk)
-	$(E2E_ROOT) test/e2e/disk.sh $(E2E)/root $(E2E)/layer $(E2E)/disk systemd-timesyncd
+	$(E2E_ROOT) test/e2e/disk.sh $(E2E)/root $(E2E)/layer $(E2E)/disk systemd-timesyncd nftables
 	@touch $@

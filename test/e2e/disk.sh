@@ -4,7 +4,7 @@
 # take an emulated machine minutes. A root without containerd keeps the archives, for the runtime that the machine
 # installs. Must run as root.
 #
-#   test/e2e/disk.sh build/e2e/root build/e2e/layer build/e2e/disk systemd-timesyncd
+#   test/e2e/disk.sh build/e2e/root build/e2e/layer build/e2e/disk systemd-timesyncd nftables
 #
 # The target folder gets disk.raw, a sparse ext4 without partitions, and the kernel and initrd that lie on it as well.
 # Most cases give these two to QEMU. grub.img is the core of the disk's GRUB, which QEMU can start in their place.

@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -12,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -27,6 +29,8 @@ network: {gateway: "10.77.0.1,fd00:77::1"}
 nodes:
   - {name: k8s-master, role: control-plane, address: "10.77.0.130,fd00:77::130"}
   - {name: k8s-node1, role: worker, address: "10.77.0.128,fd00:77::128"}`
+	announcedIPv6 = `
+nodes: [{name: k8s-master, role: control-plane, address: 10.77.0.130}, {name: k8s-node1, role: worker, address: 10.77.0.128}]`
 	// soon limits the time in which a cluster that is Ready carries packets.
 	soon = 6 * time.Minute
 )
@@ -65,9 +69,7 @@ func TestW_DualStackAnnounced(t *testing.T) {
 	must(t, os.MkdirAll(folder, 0o755))
 	must(t, os.WriteFile(filepath.Join(folder, firewalldProfile),
 		[]byte("extends: debian12-containerd\nname: debian12-firewalld\nfirewall: {manager: firewalld}\n"), 0o644))
-	c := dualStackCluster(t, debian, "profile: "+firewalldProfile+`
-system: {firewall: ports}
-nodes: [{name: k8s-master, role: control-plane, address: 10.77.0.130}, {name: k8s-node1, role: worker, address: 10.77.0.128}]`)
+	c := dualStackCluster(t, debian, "profile: "+firewalldProfile, "system: {firewall: ports}", announcedIPv6)
 	announce(t, network6)
 	c.servesBothFamilies()
 	c.noWarnings()
@@ -98,6 +100,24 @@ pools: [{name: burst, role: worker, maxNodes: 1}]`)
 	c.keepsStrangersOut()
 }
 
+// A whole machine serves both families by ipvs, behind Muster's own firewall. Pods and a service answer, before and after a restart.
+func TestW_DualStackIPVS(t *testing.T) {
+	c := withBothFamilies(t, parse(t, withRecipes(t, "machine.yaml", "")), `
+system: {firewall: ports}
+network: {gateway: "10.77.0.1,fd00:77::1"}
+nodes: [{name: machine, role: control-plane, address: "`+address+`,fd00:77::140"}]`)
+	v := newVM(c, "machine")
+	v.letIn()
+	serveTime(t, gateway)
+	v.boot()
+	v.ready()
+	c.carriesBothFamilies(v.reboot)
+	v.servesByIPVS()
+	if table := v.tell("sudo ipvsadm -Ln"); !strings.Contains(table, "TCP  [fd00:10:96::") {
+		t.Errorf("ipvs has no service of IPv6:\n%s", table)
+	}
+}
+
 // ownFirewall trusts the machines, and not the gateway.
 const ownFirewall = `system: {firewall: ports, firewallTrusted: [10.77.0.128/25, "fd00:77::/64"]}`
 
@@ -109,7 +129,7 @@ func (c *cluster) keepsStrangersOut() {
 		if err == nil {
 			connection.Close()
 		}
-		if os.IsTimeout(err) == open {
+		if closed := os.IsTimeout(err) || errors.Is(err, syscall.EHOSTUNREACH); closed == open { // firewalld answers that it is forbidden
 			c.t.Errorf("port %s should be open: %t, and the answer is %v", port, open, err)
 		}
 	}
@@ -176,14 +196,18 @@ func (c *cluster) carriesBothFamilies(restart func()) {
 			fmt.Fprintln(w, host, "asks")
 		}))
 	}()
-	c.ready(two...)
+	var all []string
+	for _, m := range c.machines {
+		all = append(all, m.name)
+	}
+	c.ready(all...)
 	objects := filepath.Join(c.dir, "web.yaml")
 	must(c.t, os.WriteFile(objects, []byte(fmt.Sprintf(webServers, c.system.nginx, "web")+fmt.Sprintf(webServers, c.system.nginx, "other")),
 		0o644))
 	c.mustKubectl("apply", "-f", objects)
 	c.wait(soon, "both families are carried", c.notCarried)
 	restart()
-	c.ready(two...)
+	c.ready(all...)
 	c.wait(soon, "both families are carried after the restart", c.notCarried)
 	c.table()
 	c.oneInit()
@@ -218,7 +242,7 @@ func (c *cluster) notCarried() string {
 		return err.Error()
 	}
 	pods, err := c.list("{.spec.nodeName}", "{.status.podIPs[*].ip}", "pods")
-	if err != nil || len(pods) != 2*len(two) {
+	if err != nil || len(pods) != 2*len(c.machines) {
 		return fmt.Sprint("the pods are ", pods, err)
 	}
 	services, err := c.list("none", "{.spec.clusterIPs[*]}", "services", "--field-selector=metadata.name=web")
@@ -226,7 +250,10 @@ func (c *cluster) notCarried() string {
 		return err.Error()
 	}
 	clients := slices.DeleteFunc(slices.Clone(pods), func(p withAddresses) bool { return !strings.HasPrefix(p.name, "web-") })
-	servers := []string{clients[0].name, clients[1].name}
+	var servers []string
+	for _, pod := range clients {
+		servers = append(servers, pod.name)
+	}
 	port := c.mustKubectl("get", "service", "web", "-o", "jsonpath={.spec.ports[0].nodePort}")
 	for family, outside := range []string{gateway, gateway6} {
 		for _, client := range clients {
@@ -259,13 +286,13 @@ func (m *machine) ip(t testing.TB, args ...string) string {
 	pids, err := membersOf(groupOfAll + "/" + m.name)
 	must(t, err)
 	for _, pid := range pids {
-		if name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); string(name) == "systemd-network\n" { // others may have ended
+		if name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); string(name) == "systemd-journal\n" { // others may have ended
 			out, err := exec.Command("nsenter", append([]string{"--net", "--target", strconv.Itoa(pid), "ip"}, args...)...).Output()
 			must(t, err)
 			return string(out)
 		}
 	}
-	t.Fatalf("systemd-networkd does not run on %s", m.name)
+	t.Fatalf("systemd-journald does not run on %s", m.name)
 	return ""
 }
 

@@ -72,6 +72,8 @@ var systems = map[string]system{
 	containerd2Profile:    withContainerd2,
 	firewalldProfile:      withFirewalld,
 	keepalivedProfile:     withKeepalived,
+	networkManagerProfile: withNetworkManager,
+	coreOSProfile:         likeCoreOS,
 }
 
 var profile = regexp.MustCompile(`(?m)^  profile: (\S+)`)
