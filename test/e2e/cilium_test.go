@@ -5,7 +5,6 @@ package e2e
 import (
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,24 +25,17 @@ func TestY_CiliumNative(t *testing.T) {
 
 // The same with firewalld on all machines, in which only the cluster's ports are open.
 func TestY_CiliumFirewall(t *testing.T) {
-	folder := filepath.Join(runs, t.Name()) // of the spec
-	must(t, os.MkdirAll(folder, 0o755))
-	must(t, os.WriteFile(filepath.Join(folder, firewalldProfile), []byte(`extends: debian12-containerd
+	besideSpec(t, firewalldProfile, `extends: debian12-containerd
 name: debian12-firewalld
 description: Debian 12 with firewalld
 firewall: {manager: firewalld}
-`), 0o644))
+`)
 	withCilium(t, "{profile: "+firewalldProfile+", system: {firewall: ports}}")
 }
 
 const firewalldProfile = "./debian12-firewalld.yaml"
 
-var withFirewalld = system{
-	layers:  []string{build + "/layer", build + "/cilium/firewalld"},
-	folders: []string{"containerd", "kubelet", "etcd"},
-	kubectl: build + "/bin/kubectl",
-	nginx:   "nginx:1.28-alpine",
-}
+var withFirewalld = debianWith(build + "/cilium/firewalld")
 
 // withCilium boots the tutorial's shape with Cilium and more settings.
 func withCilium(t *testing.T, settings string) {

@@ -66,6 +66,14 @@ func clusterOf(t testing.TB, text string) *cluster {
 	return c
 }
 
+// besideSpec writes a file that the case's spec names, before gen runs.
+func besideSpec(t testing.TB, name, text string) {
+	t.Helper()
+	folder := filepath.Join(runs, t.Name())
+	must(t, os.MkdirAll(folder, 0o755))
+	must(t, os.WriteFile(filepath.Join(folder, name), []byte(text), 0o644))
+}
+
 func (c *cluster) spec() string { return filepath.Join(c.dir, "cluster.yaml") }
 
 func (c *cluster) writeSpec(text string) {

@@ -3,8 +3,6 @@
 package e2e
 
 import (
-	"os"
-	"path/filepath"
 	"slices"
 	"testing"
 )
@@ -22,13 +20,11 @@ func TestX_Debian13(t *testing.T) {
 // The machines of Debian 13 have containerd 2 in the place of Debian's own. Two of them have the built-in profile, with
 // version 2 of config.toml, and one has a profile with version 3.
 func TestX_Debian13Containerd2(t *testing.T) {
-	folder := filepath.Join(runs, t.Name()) // of the spec
-	must(t, os.MkdirAll(folder, 0o755))
-	must(t, os.WriteFile(filepath.Join(folder, containerd2Profile), []byte(`extends: debian13-containerd
+	besideSpec(t, containerd2Profile, `extends: debian13-containerd
 name: debian13-containerd2
 description: Debian 13 with containerd 2
 containerd: {configVersion: 3}
-`), 0o644))
+`)
 	c := newCluster(t, debian13)
 	c.edit("k8s-node2, role: worker", "k8s-node2, role: worker, profile: "+containerd2Profile+
 		", containerd: {config: {plugins: {io.containerd.cri.v1.runtime: {restrict_oom_score_adj: true}}}}")

@@ -65,10 +65,7 @@ func (c *cluster) staticDualStack() {
 // One control plane and one worker get their IPv6 addresses from a router, and have firewalld with only the cluster's ports open. Pods and
 // a service answer by both families, before and after a restart.
 func TestW_DualStackAnnounced(t *testing.T) {
-	folder := filepath.Join(runs, t.Name()) // of the spec
-	must(t, os.MkdirAll(folder, 0o755))
-	must(t, os.WriteFile(filepath.Join(folder, firewalldProfile),
-		[]byte("extends: debian12-containerd\nname: debian12-firewalld\nfirewall: {manager: firewalld}\n"), 0o644))
+	besideSpec(t, firewalldProfile, "extends: debian12-containerd\nname: debian12-firewalld\nfirewall: {manager: firewalld}\n")
 	c := dualStackCluster(t, debian, "profile: "+firewalldProfile, "system: {firewall: ports}", announcedIPv6)
 	announce(t, network6)
 	c.servesBothFamilies()

@@ -16,29 +16,17 @@ const (
 	coreOSProfile         = "./fcos-containerd.yaml"
 )
 
-var withNetworkManager = system{
-	layers:  []string{build + "/layer", build + "/network-manager/root"},
-	folders: []string{"containerd", "kubelet", "etcd"},
-	kubectl: build + "/bin/kubectl",
-	nginx:   "nginx:1.28-alpine",
-}
+var withNetworkManager = debianWith(build + "/network-manager/root")
 
-var likeCoreOS = system{
-	layers:   []string{build + "/network-manager/ignition"},
-	folders:  []string{"containerd", "kubelet", "etcd"},
-	kubectl:  build + "/bin/kubectl",
-	nginx:    "nginx:1.28-alpine",
-	served:   build + "/flatcar/programs",
-	ignition: true,
-}
+var likeCoreOS = inFlatcarsShape(build+"/network-manager/ignition", whole{})
 
 // cloud-init writes NetworkManager's files, as on Enterprise Linux 10, and firewalld trusts only the machines. The IPv6 addresses are
 // static in one cluster, and come from a router in another. Pods and a service answer by both families, before and after a restart.
 func TestW_NetworkManager(t *testing.T) {
-	own := builtinProfile(t, "el9-containerd")["files"]
+	files := builtinProfile(t, "el9-containerd")["files"] // they keep NetworkManager away from the pod network
 	staticAndAnnounced(t, debian, networkManagerProfile, map[string]any{
 		"extends": "debian12-containerd", "name": "debian12-network-manager", "networkRenderer": "network-manager",
-		"firewall": map[string]any{"manager": "firewalld"}, "files": own,
+		"firewall": map[string]any{"manager": "firewalld"}, "files": files,
 	})
 }
 
@@ -62,9 +50,7 @@ func builtinProfile(t testing.TB, name string) map[string]any {
 func staticAndAnnounced(t *testing.T, example, file string, profile map[string]any) {
 	t.Helper()
 	with := func(t *testing.T, nodes string) *cluster {
-		folder := filepath.Join(runs, t.Name()) // of the spec
-		must(t, os.MkdirAll(folder, 0o755))
-		must(t, os.WriteFile(filepath.Join(folder, file), []byte(encode(t, profile)), 0o644))
+		besideSpec(t, file, encode(t, profile))
 		return dualStackCluster(t, example, "profile: "+file, nodes, ownFirewall)
 	}
 	t.Run("static", func(t *testing.T) {

@@ -59,21 +59,30 @@ var systems = map[string]system{
 			{"rpm -q kubelet", `^kubelet-1\.17\.4-0\.x86_64\n$`},
 		}},
 	},
-	flatcarProfile: {
-		layers:   []string{build + "/flatcar/root"},
-		folders:  []string{"containerd", "kubelet", "etcd"},
-		kubectl:  build + "/bin/kubectl",
-		nginx:    "nginx:1.28-alpine",
-		served:   build + "/flatcar/programs",
-		ignition: true,
-		whole:    whole{disk: build + "/flatcar/disk"},
-	},
+	flatcarProfile:        inFlatcarsShape(build+"/flatcar/root", whole{disk: build + "/flatcar/disk"}),
 	"debian13-containerd": withContainerd1,
 	containerd2Profile:    withContainerd2,
 	firewalldProfile:      withFirewalld,
 	keepalivedProfile:     withKeepalived,
 	networkManagerProfile: withNetworkManager,
 	coreOSProfile:         likeCoreOS,
+}
+
+// debianWith returns Debian 12 with containerd, from a root that has other packages too.
+func debianWith(root string) system {
+	return system{
+		layers:  []string{build + "/layer", root},
+		folders: []string{"containerd", "kubelet", "etcd"},
+		kubectl: build + "/bin/kubectl",
+		nginx:   "nginx:1.28-alpine",
+	}
+}
+
+// inFlatcarsShape returns the system of a root that flatcar/root.sh has made. Its machines fetch Kubernetes themselves.
+func inFlatcarsShape(root string, w whole) system {
+	s := debianWith(root)
+	s.layers, s.served, s.ignition, s.whole = []string{root}, build+"/flatcar/programs", true, w
+	return s
 }
 
 var profile = regexp.MustCompile(`(?m)^  profile: (\S+)`)

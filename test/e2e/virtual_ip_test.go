@@ -24,22 +24,15 @@ const (
 	absence = 3 * time.Second
 )
 
-var withKeepalived = system{
-	layers:  []string{build + "/layer", build + "/virtual-ip/root"},
-	folders: []string{"containerd", "kubelet", "etcd"},
-	kubectl: build + "/bin/kubectl",
-	nginx:   "nginx:1.28-alpine",
-}
+var withKeepalived = debianWith(build + "/virtual-ip/root")
 
 // Three control planes become a cluster through an address that moves between them. Then the machine that has the address loses its
 // power, is paused, and loses its API server. Each time another machine answers soon, and two never have the address for long.
 func TestZ_VirtualIP(t *testing.T) {
-	folder := filepath.Join(runs, t.Name()) // of the spec
-	must(t, os.MkdirAll(folder, 0o755))
-	must(t, os.WriteFile(filepath.Join(folder, keepalivedProfile), []byte(`extends: debian12-containerd
+	besideSpec(t, keepalivedProfile, `extends: debian12-containerd
 name: debian12-keepalived
 description: Debian 12 with keepalived
-`), 0o644))
+`)
 	c := newCluster(t, "virtual-ip.yaml")
 	planes := []string{"cp1", "cp2", "cp3"}
 	c.boot(planes...)
