@@ -54,7 +54,9 @@ END
 cat >/run/kubeadm <<'END'
 #!/bin/bash
 echo "kubeadm $*" >>/run/ran
-if [[ ! -e /run/failed ]]; then touch /run/failed && echo "a line" >&2 && echo "no image" >&2 && exit 1; fi
+if [[ -e /run/failed ]]; then exit; fi
+touch /run/failed
+printf '%s\n' "a line" "no image" "To see the stack trace of this error execute with --v=5 or higher" >&2 && exit 1
 END
 chmod +x /run/kubeadm
 if [[ $1 == /real/* ]]; then "$1" serve &>/run/served & fi
