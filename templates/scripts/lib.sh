@@ -196,7 +196,7 @@ set_sysctl() {
 
 # keep_files: saves the files that the user has put into three folders, such as a CA, static pods or a registry's
 # login. kubeadm reset empties these folders, and undo_kubeadm puts the files back. The names end in /. because a
-# folder may be a link.
+# folder may be a link. Only control planes have own_etcd, from control-plane.sh.
 keep_files() {
   if [[ -e $STATE/kept ]]; then return; fi
   [[ $ROLE == worker ]] || own_etcd
@@ -232,7 +232,8 @@ kubeadm_once() {
       keep_files
       commit "$1.started"
     fi
-    # gen status shows the step's last line. So the cause is said again, because kubeadm prints hints after it.
+    # gen status shows the step's last line, and kubeadm ends with hints. So the cause is printed again: kubeadm's first failed
+    # check, or else the line before "To see the stack trace".
     # shellcheck disable=SC2154,SC2005 # log is the runner's, and this output goes there too
     kubeadm "$@" || { echo "$(grep -m1 '\[ERROR ' "$log" || sed '/^To see the/Q' "$log" | tail -n 1)"; return 1; }
     sync
