@@ -28,13 +28,18 @@ func cases(t *testing.T) []string {
 	return folders
 }
 
+// secretsOf returns a copy of a case's secrets, because git does not keep the mode that secrets.Load asks for.
+func secretsOf(t *testing.T, folder string) string {
+	t.Helper()
+	file := filepath.Join(t.TempDir(), "cluster.secrets")
+	must(t, os.WriteFile(file, []byte(read(t, filepath.Join(folder, "cluster.secrets"))), 0o600))
+	return file
+}
+
 // written runs gen on a released spec, into a copy of the output folder of that time, and returns that folder.
 func written(t *testing.T, folder string) string {
 	t.Helper()
-	bundle, err := os.ReadFile(filepath.Join(folder, "cluster.secrets"))
-	must(t, err)
-	file := filepath.Join(t.TempDir(), "cluster.secrets")
-	must(t, os.WriteFile(file, bundle, 0o600)) // git does not keep the mode that secrets.Load asks for
+	file := secretsOf(t, folder)
 	out := filepath.Join(t.TempDir(), "out")
 	must(t, os.CopyFS(out, os.DirFS(filepath.Join(folder, "out"))))
 	must(t, os.WriteFile(filepath.Join(out, "notes-of-the-user"), nil, 0o644))

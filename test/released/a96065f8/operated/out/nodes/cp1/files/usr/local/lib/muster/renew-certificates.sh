@@ -1,0 +1,286 @@
+#!/bin/bash
+# muster-renew-certificates.timer runs this script every hour on control planes with kubernetes.renewCertificates.
+#
+# renew-certificates.sh: renews kubeadm's certificates if their end is near, and restarts the programs that use them.
+# renew-certificates.sh now: does so at once, as if the end were very near.
+# renew-certificates.sh finish: gives the new files their names, if a power cut came in between. It runs before the kubelet.
+#
+# A renewal has three stages, and goes on with the one that it was in:
+#   1. kubeadm writes new files next to the old ones. Then $state/written exists.
+#   2. The new files get the names of the old ones. Then $state/written is renamed to $state/restarting.
+#   3. The programs restart. Then $state/restarting is deleted.
+set -eo pipefail
+# shellcheck source=/dev/null
+. /etc/muster/node.conf
+export LC_ALL=C PATH=${BIN_DIR:+$BIN_DIR:}/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+unset HTTPS_PROXY https_proxy
+umask 077
+pki=${CERTIFICATES_DIR:-/etc/kubernetes/pki} admin=/etc/kubernetes/admin.conf manifests=/etc/kubernetes/manifests
+state=/var/lib/muster/renewal lease=muster-renew-certificates mark=muster-certificates-renewed
+# In seconds: the longest wait for a program, the pause between two checks, and how long a control plane may keep its turn.
+patience=${MUSTER_WAIT:-300} pause=${MUSTER_POLL:-5} turn=1800
+
+fail() { echo "$*" >&2 && exit 1; }
+
+# save FILE...: sync of coreutils before 8.24 ignores the names with a message, and syncs everything.
+save() { sync "$@" 2>/dev/null; }
+
+# note NAME TEXT: writes a file into $state, which a power cut leaves whole or not at all.
+note() { echo "$2" >"$state/new" && save "$state/new" && mv -fT "$state/new" "$state/$1" && save "$state" "${state%/*}"; }
+
+# wait_for SECONDS COMMAND...: repeats the command until it succeeds.
+wait_for() {
+  local end=$((SECONDS + $1))
+  until "${@:2}"; do
+    ((SECONDS < end)) || return 1
+    sleep "$pause"
+  done
+}
+
+# add CA FILE...: adds files that the CA signs to $files. kubeadm renews only what exists, and nothing without the CA's key.
+add() {
+  local file
+  for file in "${@:2}"; do
+    if [[ -f $pki/$1.key && -f $file ]]; then files+=("$file"); fi
+  done
+}
+files=()
+add ca "$pki"/{apiserver,apiserver-kubelet-client}.{crt,key} /etc/kubernetes/{admin,super-admin,controller-manager,scheduler}.conf
+add front-proxy-ca "$pki"/front-proxy-client.{crt,key}
+add etcd/ca "$pki"/{apiserver-etcd-client,etcd/server,etcd/peer,etcd/healthcheck-client}.{crt,key}
+
+# read_dates FILE: sets $begins and $ends, in seconds since 1970, for the first certificate in a file of PEM or in a kubeconfig. Not every
+# system has openssl. The two dates are the first ones in the certificate: a tag, a length, the digits and Z (RFC 5280, 4.1.2.5).
+read_dates() {
+  local text all=() digits
+  if [[ ${1##*/} == *.conf* ]]; then text=$(sed -n 's/^ *client-certificate-data: //p' "$1" | base64 -d); else text=$(<"$1"); fi
+  text=${text#*-----BEGIN CERTIFICATE-----}
+  for digits in $(base64 -di <<<"${text%%-----*}" | grep -aoE $'\x17\r[0-9]{12}Z|\x18\x0f[0-9]{14}Z' | tr -cd '0-9\n'); do
+    if ((${#digits} == 12)); then digits=20$digits; fi
+    all+=("$(date -u -d "${digits:0:8} ${digits:8:2}:${digits:10:2}:${digits:12:2}" +%s)")
+  done
+  ((${#all[@]} >= 2)) || fail "$1 has no certificate that can be read"
+  begins=${all[0]} ends=${all[1]}
+}
+
+# look SUFFIX FILE...: sets $due if a certificate is in its last 30 days, or in the last third of a shorter life. It sets $urgent if half
+# of that time has passed too. $first is the earliest end.
+look() {
+  local file near now
+  due="" urgent="" first="" now=$(date +%s)
+  for file in "${@:2}"; do
+    if [[ $file == *.key ]]; then continue; fi
+    read_dates "$file$1"
+    near=$(((ends - begins) / 3 < 30 * 86400 ? (ends - begins) / 3 : 30 * 86400))
+    if ((ends - now <= near)); then due=$file; fi
+    if ((ends - now <= near / 2)); then urgent=$file; fi
+    if ((ends <= ${first:-ends})); then first=$ends; fi
+  done
+}
+
+day() { date -u -d "@$1" '+%F %R UTC'; }
+
+# api ARGUMENT...: runs kubectl with this machine's own API server, which answers only while this machine's etcd does.
+api() {
+  local host port
+  host=$(sed -n 's/^ *- --advertise-address=//p' "$manifests/kube-apiserver.yaml" | tail -n 1)
+  port=$(sed -n 's/^ *- --secure-port=//p' "$manifests/kube-apiserver.yaml" | tail -n 1)
+  if [[ $host == *:* ]]; then host=[$host]; fi
+  kubectl --kubeconfig "$admin" --server "https://$host:$port" --cache-dir /run/muster/kubectl --request-timeout 20s -n kube-system "$@"
+}
+
+answers() { api get --raw /healthz &>/dev/null; }
+
+# take_turn: takes the Lease that only one control plane has at a time, or says in $obstacle why not. If two ask at once, the API server
+# refuses one: create because the Lease exists, and replace because its resourceVersion has changed.
+take_turn() {
+  local found version holder since verb=create
+  obstacle="kubeadm runs on this machine"
+  if grep -qsx kubeadm /proc/[0-9]*/comm; then return 1; fi
+  obstacle="the API server gives no turn"
+  found=$(api get lease "$lease" --ignore-not-found -o 'jsonpath={.metadata.resourceVersion} {.spec.holderIdentity} {.spec.renewTime}') ||
+    return
+  read -r version holder since <<<"$found"
+  if [[ $version ]]; then verb=replace; fi
+  if [[ $since && $holder != "$NODE_NAME" ]] && (($(date +%s) < $(date -d "$since" +%s) + turn)); then
+    obstacle="it is the turn of $holder" && return 1
+  fi
+  if [[ ! $urgent ]]; then
+    found=$(api get pods -l tier=control-plane -o "jsonpath={range .items[*]}{.metadata.name} $ready{'\n'}{end}") || return
+    found=$(awk '$2 != "True" {printf " %s", $1}' <<<"$found")
+    if [[ $found ]]; then obstacle="these pods are not ready:$found" && return 1; fi
+  fi
+  printf '{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"name":"%s","resourceVersion":"%s"},"spec":%s}' "$lease" \
+    "$version" "{\"holderIdentity\":\"$NODE_NAME\",\"leaseDurationSeconds\":$turn,\"renewTime\":\"$(date -u +%FT%T.000000Z)\"}" |
+    api "$verb" --validate=false -f - >/dev/null
+}
+ready='{.status.conditions[?(@.type=="Ready")].status}'
+
+# end_turn: if this fails, the turn ends by its time.
+end_turn() {
+  if [[ $(api get lease "$lease" -o 'jsonpath={.spec.holderIdentity}') == "$NODE_NAME" ]]; then api delete lease "$lease" >/dev/null; fi
+}
+
+# write_new: kubeadm overwrites files in place and does not sync them. So it runs with mounts of its own, which show it a copy of each file
+# under the name of the original. kubeadm itself says its version, because the machine may have been upgraded since its first boot.
+write_new() {
+  local file said certs=(certs)
+  if [[ $(kubeadm version -o short) == v1.1[0-9].* ]]; then certs=(alpha certs); fi
+  for file in "${files[@]}"; do cp -p --remove-destination "$file" "$file.muster-new"; done
+  # shellcheck disable=SC2016 # the inner shell expands them
+  said=$(unshare --mount sh -ec 'mount --make-rprivate /; while [ "$1" != -- ]; do mount --bind "$1.muster-new" "$1"; shift; done; '\
+'shift; exec "$@"' sh "${files[@]}" -- kubeadm "${certs[@]}" renew all --cert-dir "$pki" 2>&1) || fail "kubeadm failed: $said"
+  echo "$said"
+  if [[ $said == *'Falling back to default configuration'* && ! $urgent ]]; then
+    fail "nothing is changed: kubeadm could not read the cluster's settings for certificates"
+  fi
+  look .muster-new "${files[@]}"
+  if [[ $due ]]; then fail "nothing is changed: kubeadm did not renew $due"; fi
+  save "${files[@]/%/.muster-new}" "$pki" /etc/kubernetes
+  note written "$(date -u +%FT%TZ)"
+}
+
+# rename_new: a key and its certificate are two files, so only a run to the end leaves all pairs whole.
+rename_new() {
+  local file
+  {
+    flock 8 # the kubelet may start meanwhile
+    if [[ ! -e $state/written ]]; then return; fi
+    for file in "${files[@]}"; do
+      if [[ -e $file.muster-new ]]; then mv -fT "$file.muster-new" "$file"; fi
+    done
+    save "${files[@]%/*}"
+    mv -fT "$state/written" "$state/restarting"
+    save "$state"
+  } 8>>"$state/rename.lock"
+}
+
+# restart PROGRAM: the kubelet makes a static pod anew when its manifest changes, with every runtime. It ignores names with a dot first.
+restart() {
+  local new=$manifests/.$1.muster-new
+  if grep -qF "$stamp" "$manifests/$1.yaml"; then return; fi
+  echo "restarting $1"
+  cp -p "$manifests/$1.yaml" "$new"
+  kubectl patch --local=true -f "$manifests/$1.yaml" --type merge -p "{\"metadata\":{\"annotations\":{\"$mark\":\"$stamp\"}}}" \
+    -o yaml >"$new"
+  save "$new"
+  mv -fT "$new" "$manifests/$1.yaml"
+  save "$manifests"
+}
+
+restarted() { [[ $(api get pod "$1-$NODE_NAME" -o "jsonpath={.metadata.annotations.$mark} $ready" 2>&1) == "$stamp True" ]] && answers; }
+
+# restart_all: without an API server that answers, nothing shows that a program is back, so all restart before the first wait.
+restart_all() {
+  local program programs=()
+  stamp=$(<"$state/restarting")
+  for program in etcd kube-apiserver kube-controller-manager kube-scheduler; do
+    if [[ -e $manifests/$program.yaml ]]; then programs+=("$program"); fi
+  done
+  if [[ $alone ]]; then for program in "${programs[@]}"; do restart "$program"; done; fi
+  for program in "${programs[@]}"; do
+    restart "$program"
+    wait_for "$patience" restarted "$program" ||
+      fail "$program is not ready after $patience s: see journalctl -u kubelet, and /var/log/pods. The next run goes on from here"
+  done
+  rm "$state/restarting"
+  save "$state"
+}
+
+digest() { printf %s "${1##* }" | sha256sum; }
+
+# update_copy USER: puts the present certificate and key into the user's kubeconfig, where it has a key that admin.conf had before. All
+# else in the file stays. The user reads and writes it, because root would follow a link that the user has put there.
+update_copy() {
+  local home lines i changed=""
+  home=$(getent passwd "$1" | cut -d: -f6) || return 0 # the user was deleted
+  if [[ ! -f $home/.kube/config ]]; then return; fi
+  lines=$(timeout 60 runuser -u "$1" -- cat "$home/.kube/config") || return
+  mapfile -t lines < <(printf '%s\n' "$lines")
+  for i in "${!lines[@]}"; do
+    if [[ ${lines[i]} == *' client-key-data: '* && ${lines[i]##* } != "$key" && ${lines[i - 1]} == *' client-certificate-data: '* ]] &&
+      grep -qxF "$(digest "${lines[i]}")" "$state/admin-keys"; then
+      lines[i - 1]="${lines[i - 1]% *} $certificate" lines[i]="${lines[i]% *} $key" changed=yes
+    fi
+  done
+  if [[ ! $changed ]]; then return; fi
+  # shellcheck disable=SC2016 # the inner shell expands them
+  printf '%s\n' "${lines[@]}" | timeout 60 runuser -u "$1" -- sh -ec 'umask 077; file=$(readlink -f "$1"); cat >"$file.muster-new"; '\
+'sync "$file.muster-new" 2>/dev/null; mv -fT "$file.muster-new" "$file"; sync "${file%/*}" 2>/dev/null' sh "$home/.kube/config" || return
+  echo "the kubeconfig of $1 has the new certificate"
+}
+
+# update_copies: admin.conf also changes with each upgrade. $state/admin-keys has the digests of all keys that it has had.
+update_copies() {
+  local user key certificate sum known failed=""
+  key=$(sed -n 's/^ *client-key-data: //p' "$admin") certificate=$(sed -n 's/^ *client-certificate-data: //p' "$admin")
+  [[ $key && $certificate ]] || fail "$admin has no certificate and key"
+  sum=$(digest "$key")
+  if grep -qsxF "$sum" "$state/copied"; then return; fi
+  known=$(grep -svxF "$sum" "$state/admin-keys" || :)
+  note admin-keys "$known${known:+$'\n'}$sum"
+  for user in root "${KUBECONFIG_USERS[@]}"; do update_copy "$user" || failed+=" $user"; done
+  if [[ $failed ]]; then trouble="these users keep an old kubeconfig:$failed"; else note copied "$sum"; fi
+}
+
+# clock_is_right: certificates from a wrong clock are of no use when it is right again. In a container the clock is the host's.
+clock_is_right() {
+  systemd-detect-virt --container --quiet || timedatectl | grep -E '(NTP|System clock) synchronized: yes' >/dev/null
+}
+
+clean_up() {
+  if [[ ! -e $state/written ]]; then rm -f "${files[@]/%/.muster-new}"; fi
+  if [[ ! $alone ]]; then end_turn || :; fi
+}
+
+# renew MODE: while there is time, a control plane waits until all are well, because etcd may need each member then. When the end is very
+# near it waits only for its turn, and for nothing if its API server does not answer.
+renew() {
+  if [[ $1 == now || -e $state/restarting ]]; then urgent=yes; fi
+  if wait_for "$patience" answers; then
+    wait_for $((4 * patience)) take_turn || fail "the certificates end on $(day "$first"), and the renewal has to wait: $obstacle"
+  elif [[ ! $urgent ]]; then
+    fail "the certificates end on $(day "$first"), and the renewal has to wait: this machine's API server does not answer"
+  elif [[ $1 == now || -e $state/restarting ]] || clock_is_right; then
+    echo "this machine's API server does not answer: going on without a turn"
+    alone=yes
+  else
+    fail "the API server does not answer, and the clock is not synchronised. If $(day "$(date +%s)") is right, run: bash $0 now"
+  fi
+  trap clean_up EXIT
+  if [[ $1 == now || $due ]]; then
+    write_new
+    rename_new
+    update_copies
+  fi
+  restart_all
+}
+
+case ${1:-} in
+finish)
+  if [[ -e $state/written ]]; then rename_new; fi
+  exit
+  ;;
+now | '') ;;
+*) echo "usage: $0 [now]" >&2 && exit 2 ;;
+esac
+[[ -e /var/lib/muster/bootstrap.done && -e $admin ]] || fail "this machine is not a control plane of a cluster"
+((${#files[@]})) || fail "no certificate can be renewed: $pki has no key of a CA"
+mkdir -p "$state"
+exec 9>>"$state/lock"
+flock 9
+alone="" trouble=""
+rename_new
+update_copies
+look "" "${files[@]}"
+if [[ $due || ${1:-} || -e $state/restarting ]]; then
+  renew "${1:-}"
+  look "" "${files[@]}"
+fi
+echo "the certificates are good until $(day "$first")"
+for ca in "$pki"/{ca,front-proxy-ca,etcd/ca}.crt; do
+  if [[ ! -e $ca ]]; then continue; fi
+  read_dates "$ca"
+  if ((ends < first)); then trouble="$ca ends before that, on $(day "$ends"), and kubeadm renews no CA"; fi
+done
+if [[ $trouble ]]; then fail "$trouble"; fi

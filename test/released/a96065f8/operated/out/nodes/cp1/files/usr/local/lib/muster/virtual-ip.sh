@@ -1,0 +1,33 @@
+# shellcheck shell=bash
+# keepalived and its unit run this script on control planes with kubernetes.virtualIP.
+#
+# virtual-ip.sh start ADDRESS FILE VIRTUAL_IP: writes the name of the network card with the machine's own address into a part of
+# keepalived's configuration. keepalived cannot find the card by itself. It also gives up the virtual IP, which keepalived 1.3.5
+# leaves on the card if it was killed.
+# virtual-ip.sh check PORT OTHER...: fails if this machine has to leave the virtual IP to another one: its own API server
+# does not answer on the port, and that of another control plane does.
+
+# answers SECONDS HOST:PORT: checks that an API server is ready. It may refuse to tell that to strangers.
+answers() {
+  local code
+  code=$(curl -sk --noproxy '*' -m "$1" -o /dev/null -w '%{http_code}' "https://$2/readyz")
+  [[ $code == 200 || $code == 401 || $code == 403 ]]
+}
+
+case $1 in
+start)
+  # It is in a system extension, which not every system takes into use by itself.
+  if ! command -v keepalived >/dev/null; then systemd-sysext refresh; fi
+  read -r _ card _ < <(ip -o -4 address show to "$2")
+  if [[ ! $card ]]; then echo "no network card has the address $2 yet" && exit 1; fi
+  echo "interface $card" >"$3"
+  ip address flush dev "$card" to "$4/32"
+  # SELinux lets keepalived's scripts connect only with this switch.
+  if [[ -e /sys/fs/selinux/enforce ]]; then setsebool keepalived_connect_any on || :; fi
+  ;;
+check)
+  # A busy API server may need some time, and one that has ended refuses at once.
+  if answers 3 "127.0.0.1:$2"; then exit 0; fi
+  if read -r _ < <(for other in "${@:3}"; do { answers 2 "$other" && echo ready; } & done; wait); then exit 1; fi
+  ;;
+esac
