@@ -14,7 +14,7 @@ CILIUM_VERSION := $(shell sed -n 's|.*$(CILIUM_MODULE) v||p' test/e2e/cilium/go.
 .PHONY: e2e-cilium e2e-cilium-build
 e2e-cilium: CASES = ^TestY_
 e2e-cilium: e2e-cilium-build ## boot clusters with Cilium and without kube-proxy (CASES=TestY_CiliumNative: one case of it)
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '$(CASES)'
+	$(e2e_cases)
 
 e2e-all: e2e-cilium-build
 

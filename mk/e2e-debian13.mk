@@ -14,7 +14,7 @@ debian13_build = GOWORK=off GOFLAGS= CGO_ENABLED=0 go -C $(1) build -mod=readonl
 .PHONY: e2e-debian13 e2e-debian13-build
 e2e-debian13: CASES = ^TestX_
 e2e-debian13: e2e-debian13-build ## boot clusters of Debian 13 with Kubernetes 1.37, on containerd 1.7 and on containerd 2
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '$(CASES)'
+	$(e2e_cases)
 
 e2e-all: e2e-debian13-build
 

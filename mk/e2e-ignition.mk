@@ -13,7 +13,7 @@ FLATCAR := $(E2E)/flatcar
 .PHONY: e2e-ignition e2e-ignition-build
 e2e-ignition: CASES = ^Test[QRST]_
 e2e-ignition: e2e-ignition-build ## boot clusters of machines that Ignition set up (CASES=TestQ_: one case of it)
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '$(CASES)'
+	$(e2e_cases)
 
 e2e-ignition-build: e2e-build $(FLATCAR)/.programs $(FLATCAR)/.root $(FLATCAR)/.disk $(FLATCAR)/initramfs.img
 

@@ -11,7 +11,7 @@ NETWORK_MANAGER := $(E2E)/network-manager
 .PHONY: e2e-network-manager e2e-network-manager-build
 e2e-network-manager: CASES = ^TestW_NetworkManager
 e2e-network-manager: e2e-network-manager-build ## boot clusters with IPv4 and IPv6 whose machines have NetworkManager
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '$(CASES)'
+	$(e2e_cases)
 
 e2e-all: e2e-network-manager-build
 # The spec's digests of images are those in Flatcar's root.

@@ -11,7 +11,7 @@ README := $(E2E)/readme
 .PHONY: e2e-readme e2e-readme-build
 e2e-readme: CASES = ^TestV_FirstScreen
 e2e-readme: e2e-readme-build ## boot the README's spec as gen init writes it, and install everything at first boot
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '$(CASES)'
+	$(e2e_cases)
 
 e2e-all: e2e-readme-build
 e2e-readme-build: e2e-harness $(README)/.mirror

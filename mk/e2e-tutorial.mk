@@ -14,10 +14,10 @@ TUTORIAL_KUBERNETES := $(E2E)/kubernetes-v1.17.4
 .PHONY: e2e-tutorial e2e-tutorial-vm e2e-tutorial-build
 e2e-tutorial: CASES = ^TestL_
 e2e-tutorial: e2e-tutorial-build ## boot the tutorial's own cluster: packages by yum, Docker, Kubernetes 1.17.4 (CASES=TestM_: another case of it)
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '$(CASES)'
+	$(e2e_cases)
 
 e2e-tutorial-vm: e2e-tutorial-build $(TUTORIAL)/disk/.stamp ## boot one whole machine of the tutorial's profile under QEMU, in ipvs mode
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '^TestK_WholeCentOS7'
+	$(e2e_cases) -test.run '^TestK_WholeCentOS7'
 
 e2e-tutorial-build: e2e-harness $(TUTORIAL)/.stamp
 
@@ -62,4 +62,4 @@ $(TUTORIAL)/disk/.stamp: $(TUTORIAL)/.stamp test/e2e/disk.sh $(call rebuild_if_g
 .PHONY: bench-boot
 # BOOT=WithoutRouter runs only the second benchmark, which needs nothing of the tutorial's machines.
 bench-boot: e2e-build $(if $(BOOT),,e2e-tutorial-build) ## time clusters from power-on to Ready: next to a plain script, and next to machines that wait for a router
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)' -test.benchtime 1x -test.count 3 -test.timeout 2h
+	$(e2e_cases) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)' -test.benchtime 1x -test.count 3 -test.timeout 2h

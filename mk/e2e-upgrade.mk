@@ -12,7 +12,7 @@ UPGRADE_FROM := 1.34.3
 .PHONY: e2e-upgrade e2e-upgrade-build
 e2e-upgrade: CASES = ^TestW_Upgrade
 e2e-upgrade: e2e-upgrade-build ## upgrade three control planes and a worker as docs/upgrade.md says, and let them renew their certificates
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '$(CASES)'
+	$(e2e_cases)
 
 e2e-all: e2e-upgrade-build
 e2e-upgrade-build: e2e-harness $(UPGRADE)/.mirror

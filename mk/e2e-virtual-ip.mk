@@ -8,7 +8,7 @@ VIRTUAL_IP := $(E2E)/virtual-ip
 .PHONY: e2e-virtual-ip e2e-virtual-ip-build
 e2e-virtual-ip: CASES = ^TestZ_
 e2e-virtual-ip: e2e-virtual-ip-build ## boot three control planes with kubernetes.virtualIP, and take the address away from one after the other
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '$(CASES)'
+	$(e2e_cases)
 
 e2e-all: e2e-virtual-ip-build
 e2e-virtual-ip-build: e2e-build

@@ -11,17 +11,19 @@ E2E_ROOT := $(if $(filter-out 0,$(shell id -u)),sudo)
 E2E_STAMPS :=
 # Which cases e2e-all runs: `make e2e-all CASES=TestC_` for one.
 CASES ?= .
+# The recipe that runs the cases. A flag that follows it replaces the same flag here.
+e2e_cases = cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '$(CASES)'
 
 .PHONY: e2e e2e-vm e2e-all e2e-build e2e-harness
 e2e: CASES = ^TestA_
 e2e: e2e-build ## boot the tutorial's cluster from blank machines, and wait until it is Ready (CASES=TestU_: another case)
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '$(CASES)'
+	$(e2e_cases)
 
 e2e-vm: e2e-build $(E2E)/.stamps/disk ## boot whole machines under QEMU: that of the README's first screen, and one in ipvs mode
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 4h -test.run '^TestK_(FirstScreen|WholeMachine)'
+	$(e2e_cases) -test.run '^TestK_(FirstScreen|WholeMachine)'
 
 e2e-all: e2e-build $(E2E)/.stamps/disk e2e-tutorial-build $(E2E)/centos7/disk/.stamp e2e-ignition-build ## as the other e2e targets, with late, killed, lost and reinstalled machines too (hours)
-	cd test/e2e && $(E2E_ROOT) ../../$(E2E)/e2e.test -test.v -test.timeout 12h -test.run '$(CASES)'
+	$(e2e_cases) -test.timeout 12h
 
 e2e-build: e2e-harness $(E2E)/.stamps/layer
 
