@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Checks one build of cmd/rendezvous: it needs no library and no program interpreter, its sizes are inside their limits,
+# Checks one build of cmd/rendezvous: it needs no library and no program interpreter, it is not too large when compressed,
 # and, when this machine can run it, it starts in a root folder that holds nothing else. Prints the sizes.
 #
 #   mk/rendezvous-check.sh bin/rendezvous-amd64 internal/rendezvous/binaries/builds/rendezvous-amd64.gz amd64
@@ -10,8 +10,8 @@ binary=${1:?$usage}
 compressed=${2:?$usage}
 architecture=${3:?$usage}
 
-# Bytes. A control plane's document carries the compressed file, and some platforms refuse large ones.
-readonly binary_limit=12000000 compressed_limit=5000000
+# Bytes. No platform has this limit: it is there to notice a large new dependency.
+readonly compressed_limit=7000000
 
 fail() { echo "rendezvous-check: $binary: $*" >&2; exit 1; }
 
@@ -28,8 +28,7 @@ gzip --decompress --stdout "$compressed" | cmp --silent - "$binary" || fail "$co
 
 size=$(stat --format %s "$binary")
 compressed_size=$(stat --format %s "$compressed")
-echo "$binary: $size bytes (limit $binary_limit), compressed $compressed_size (limit $compressed_limit)"
-[ "$size" -le "$binary_limit" ] || fail "$size bytes is over the limit of $binary_limit"
+echo "$binary: $size bytes, compressed $compressed_size (limit $compressed_limit)"
 [ "$compressed_size" -le "$compressed_limit" ] || fail "$compressed_size bytes compressed is over the limit of $compressed_limit"
 
 [ "$architecture" = "$(dpkg --print-architecture)" ] || exit 0

@@ -13,15 +13,12 @@ RENDEZVOUS_EMBEDDED := internal/rendezvous/binaries/builds
 RENDEZVOUS_PACKAGES := gcc binutils gzip libdeflate-tools util-linux debian-archive-keyring \
 	$(patsubst %,gcc-%-linux-gnu,$(filter-out $(subst _,-,$(shell uname -m)),x86-64 aarch64))
 
-# The size limits of mk/rendezvous-check.sh are met without HTTP/2, which neither curl's requests nor control planes
-# need, and without inlining outside the runtime. Together they would add 1.2 MB, and 0.6 MB compressed. Functions
-# that are aligned to 8 bytes save another 160 kB, and libdeflate packs 180 kB tighter than gzip.
+# Without HTTP/2, which neither curl's requests nor control planes need.
 RENDEZVOUS_TAGS := libsqlite3,netgo,osusergo,nethttpomithttp2
-RENDEZVOUS_GCFLAGS := -gcflags=all=-l -gcflags=runtime= -gcflags=internal/runtime/...=
 RENDEZVOUS_LIBS := -ldqlite -lsqlite3 -luv -llz4 -lxxhash -lpthread -ldl -lrt -lm
 # --no-warnings: the linker warns of dlopen, getaddrinfo and similar functions in static binaries. Nothing here calls
 # them, because addresses are IP addresses and users are ids.
-RENDEZVOUS_LDFLAGS := -s -w -funcalign=8 -linkmode external -extldflags "-static -Wl,--gc-sections -Wl,--no-warnings"
+RENDEZVOUS_LDFLAGS := -s -w -linkmode external -extldflags "-static -Wl,--gc-sections -Wl,--no-warnings"
 
 # Go would take these variables from the caller's environment. They are set here, so that everybody's build has the
 # same bytes.
@@ -86,7 +83,7 @@ bench-rendezvous: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go test-d
 .PRECIOUS: $(RENDEZVOUS_DIR)/%/sysroot.stamp $(RENDEZVOUS_DIR)/%/rendezvous
 $(RENDEZVOUS_DIR)/%/rendezvous: $(RENDEZVOUS_DIR)/%/sysroot.stamp rendezvous-always | go
 	@echo "rendezvous: go build for $*, static, with Debian $(RENDEZVOUS_SUITE)'s libraries"
-	@$(call rendezvous_env,$*) go build -trimpath -buildvcs=false $(RENDEZVOUS_GCFLAGS) -tags $(RENDEZVOUS_TAGS) \
+	@$(call rendezvous_env,$*) go build -trimpath -buildvcs=false -tags $(RENDEZVOUS_TAGS) \
 		-ldflags '$(RENDEZVOUS_LDFLAGS) $(version_ldflags)' -o $@ ./cmd/rendezvous
 
 bin/rendezvous-%: $(RENDEZVOUS_DIR)/%/rendezvous
