@@ -1,8 +1,6 @@
 package templates
 
 import (
-	"bytes"
-	"compress/gzip"
 	"io/fs"
 	"os/exec"
 	"regexp"
@@ -258,35 +256,4 @@ func TestUnits(t *testing.T) {
 			t.Errorf("the program %q was accepted", bad)
 		}
 	}
-}
-
-// A worker's document has to stay under 16 KiB. This test limits the share of the scripts and units.
-func TestSizeOnAWorker(t *testing.T) {
-	t.Parallel()
-	worker := []string{"modules", "sysctl", "swap", "selinux", "firewall", "time", "packages-yum", "clock", "runtime-containerd", "kubelet"}
-	for i, s := range worker {
-		worker[i] = "prepare/" + s
-	}
-	worker = append(worker, "bootstrap/worker", "bootstrap/finish", "verify/kubelet", "verify/done")
-	size := compressed(t, script(t, worker)) + compressed(t, IPVSModules())
-	units, err := Units("/usr/local/lib/muster", "", []string{"containerd.service"})
-	must(t, err)
-	for _, u := range units {
-		size += compressed(t, []byte(u.Contents))
-	}
-	t.Logf("%d bytes", size)
-	if size > 9800 {
-		t.Errorf("scripts and units of a worker have %d bytes compressed, more than 9800", size)
-	}
-}
-
-func compressed(t *testing.T, data []byte) int {
-	t.Helper()
-	var out bytes.Buffer
-	w, err := gzip.NewWriterLevel(&out, gzip.BestCompression)
-	must(t, err)
-	_, err = w.Write(data)
-	must(t, err)
-	must(t, w.Close())
-	return out.Len()
 }

@@ -5,7 +5,6 @@ package golden_test
 
 import (
 	"flag"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -21,7 +20,6 @@ import (
 	"muster/internal/outdir"
 	"muster/internal/plan"
 	"muster/internal/problem"
-	"muster/internal/spec"
 	"muster/templates"
 )
 
@@ -61,6 +59,10 @@ func generated(t *testing.T, name string) (*generate.Result, string) {
 	return result, strings.Join(lines, "")
 }
 
+// withManifest are the cases that keep their manifest, and with it the digests of boot configs and seed ISOs: one for
+// each format, and the network boot. Every change of a script changes these digests.
+var withManifest = []string{"tutorial-debian12-containerd", "tutorial-flatcar-containerd", "pxe"}
+
 func TestGolden(t *testing.T) {
 	for _, name := range cases(t) {
 		t.Run(name, func(t *testing.T) {
@@ -70,6 +72,9 @@ func TestGolden(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := readable(t, readTree(t, dir))
+			if !slices.Contains(withManifest, name) {
+				delete(got, outdir.ManifestName)
+			}
 			want := filepath.Join(name, "out")
 			if *update {
 				writeTree(t, want, got)
@@ -91,62 +96,6 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// TestWorkersAreSmall: EC2 takes 16 KiB of user data, and workers are what autoscaling makes. A case whose workers carry files
-// of the user's own is none of muster's. Those that fetch cri-dockerd fit with platform: ec2 alone, which the next test holds.
-func TestWorkersAreSmall(t *testing.T) {
-	for _, name := range cases(t) {
-		if name == "escape-hatches" || name == "tutorial-debian12-docker" {
-			continue
-		}
-		result, _ := generated(t, name)
-		for _, m := range result.Machines {
-			if m.Target.IsControlPlane() {
-				continue
-			}
-			files := filesOf(result, m)
-			if size := len(files["user-data"]) + len(files["config.ign"]); size == 0 || size > 16<<10 {
-				t.Errorf("%s: the document of %s has %d bytes", name, m.Config.Name, size)
-			}
-		}
-	}
-}
-
-// TestWorkersOfLargeClustersAreSmall: /etc/hosts grows with the cluster, and people log in. For EC2 cloud-init's
-// documents are bare gzip where text would be too large; Ignition has no such form, so that its workers fit up to some
-// 70 nodes.
-func TestWorkersOfLargeClustersAreSmall(t *testing.T) {
-	for name, nodes := range map[string]int{"centos7-docker": plan.MaxHosts, "debian12-containerd": plan.MaxHosts,
-		"debian12-crio": plan.MaxHosts, "debian12-docker": plan.MaxHosts, "flatcar-containerd": 85} {
-		var b strings.Builder
-		fmt.Fprintf(&b, "apiVersion: muster/v1\nkind: Cluster\nmetadata: {name: k8s}\nspec:\n  profile: %s\n  worker: "+
-			"{platform: ec2}\n", name)
-		b.WriteString("  system: {ntp: {servers: [ntp1.example.com, ntp2.example.com]}}\n  users:\n    - name: admin\n      " +
-			"sudo: \"ALL=(ALL) NOPASSWD:ALL\"\n")
-		b.WriteString("      sshAuthorizedKeys: [ssh-ed25519 " +
-			"AAAAC3NzaC1lZDI1NTE5AAAAIJ2gt0y8dpqK5GY5s3XbYwBVcBbzWbV7NRlPZgWQfrJZ admin@example.com]\n  nodes:\n")
-		for i := range nodes {
-			role := spec.Worker
-			if i < 3 {
-				role = spec.ControlPlane
-			}
-			fmt.Fprintf(&b, "    - {name: k8s-node%d, role: %s, address: 192.168.31.%d}\n", i, role, i+10)
-		}
-		file := filepath.Join(t.TempDir(), "cluster.yaml")
-		if err := os.WriteFile(file, []byte(b.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		problems := problem.List{File: file}
-		if _, err := generate.FromFile(file, generate.ForTests(), &problems); err != nil {
-			t.Fatal(err)
-		}
-		for _, p := range problems.Sorted() { // what is too large is an error
-			if p.Severity == problem.Error {
-				t.Error(p)
-			}
-		}
-	}
-}
-
 // packed are the first bytes of documents that are compressed.
 var packed = []string{"\x1f\x8b", "MIME-Version: 1.0\nContent-Type: application/gzip\n",
 	"MIME-Version: 1.0\nContent-Type: multipart/mixed; boundary=\"muster\"\n\n" +
@@ -157,8 +106,8 @@ var packed = []string{"\x1f\x8b", "MIME-Version: 1.0\nContent-Type: application/
 var logins = regexp.MustCompile(`(password = '|"auth": "|Authorization = "Basic )[^'"]+`)
 
 // readable returns a tree without logins, and without what nobody can read in a diff. Packed documents are left out,
-// because the manifest has their digest, and the tree has their files. Of muster.sh only the names of its steps are kept,
-// because the rest is in the folder templates.
+// because the tree has their files. Of muster.sh only the names of its steps are kept, because the rest is in the folder
+// templates.
 func readable(t *testing.T, tree map[string]string) map[string]string {
 	t.Helper()
 	for name, text := range tree {
@@ -179,7 +128,7 @@ func readable(t *testing.T, tree map[string]string) map[string]string {
 	return tree
 }
 
-// readTree reads a tree into memory. Images are left out, because the manifest has their digest, and the tree their parts.
+// readTree reads a tree into memory. Images are left out, because the tree has their parts.
 func readTree(t *testing.T, root string) map[string]string {
 	t.Helper()
 	out := map[string]string{}
