@@ -17,8 +17,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/backup"
+	"muster/internal/durable"
 	"muster/internal/rendezvous"
-	"muster/internal/rendezvous/durable"
 	"muster/internal/status"
 	"muster/internal/terminal"
 )

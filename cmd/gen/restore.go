@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/backup"
+	"muster/internal/durable"
 	"muster/internal/generate"
 	"muster/internal/kube"
 	"muster/internal/kubeconfig"
@@ -21,7 +22,6 @@ import (
 	"muster/internal/node"
 	"muster/internal/problem"
 	"muster/internal/rendezvous"
-	"muster/internal/rendezvous/durable"
 	"muster/internal/spec"
 	"muster/internal/status"
 )

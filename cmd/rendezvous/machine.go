@@ -17,11 +17,11 @@ import (
 	"syscall"
 	"time"
 
+	"muster/internal/durable"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/agent"
 	"muster/internal/rendezvous/client"
 	"muster/internal/rendezvous/config"
-	"muster/internal/rendezvous/durable"
 	"muster/internal/rendezvous/kubernetes"
 )
 

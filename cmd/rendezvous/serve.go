@@ -13,10 +13,10 @@ import (
 	"sync"
 	"time"
 
+	"muster/internal/durable"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/agent"
 	"muster/internal/rendezvous/config"
-	"muster/internal/rendezvous/durable"
 	"muster/internal/rendezvous/formation"
 	"muster/internal/rendezvous/server"
 )

@@ -13,7 +13,7 @@ import (
 	"syscall"
 	"time"
 
-	"muster/internal/rendezvous/durable"
+	"muster/internal/durable"
 )
 
 // Folder is where a control plane keeps its backups. What it notes about them is next to the folder, so that people can

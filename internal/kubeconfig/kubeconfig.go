@@ -17,7 +17,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"muster/internal/decode"
-	"muster/internal/rendezvous/durable"
+	"muster/internal/durable"
 	"muster/internal/secrets/credential"
 )
 

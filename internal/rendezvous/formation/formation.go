@@ -20,8 +20,8 @@ import (
 	"sync"
 	"time"
 
+	"muster/internal/durable"
 	"muster/internal/rendezvous"
-	"muster/internal/rendezvous/durable"
 )
 
 // Engine runs this machine's member of the replicated store. Package dqlite has the real one.

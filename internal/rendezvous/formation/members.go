@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
+	"muster/internal/durable"
 	"muster/internal/rendezvous"
-	"muster/internal/rendezvous/durable"
 )
 
 // watch keeps the lists of members and of control planes up to date. If this machine was removed from the members, it

@@ -7,8 +7,8 @@ import (
 	"net/netip"
 	"slices"
 
+	"muster/internal/durable"
 	"muster/internal/rendezvous"
-	"muster/internal/rendezvous/durable"
 )
 
 // planes are the control planes that this machine knows: first those of its document, in the order of the spec, then

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"muster/internal/durable"
 	"muster/internal/rendezvous"
-	"muster/internal/rendezvous/durable"
 )
 
 const (

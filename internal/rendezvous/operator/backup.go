@@ -2,18 +2,15 @@ package operator
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"strings"
 	"time"
 
 	"filippo.io/age"
 
 	"muster/internal/backup"
 	"muster/internal/rendezvous"
-	"muster/internal/rendezvous/durable"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/secrets/credential"
 	"muster/internal/version"
@@ -75,94 +72,4 @@ func (p *Plane) collect(ctx context.Context) (c backup.Contents, snapshot *kuber
 	}
 	c.Etcd, c.Leaderless = snapshot.Etcd.Version, !snapshot.Etcd.Leader
 	return c, snapshot, nil
-}
-
-func (p *Plane) folder() backup.Folder { return backup.Folder(p.Config.Backups()) }
-
-// settings returns the zero value if the machine's document has none.
-func (p *Plane) settings() (backup.Settings, error) {
-	var s backup.Settings
-	err := durable.ReadJSON(p.Config.Beside(backup.SettingsPath), &s)
-	return s, err
-}
-
-// Run runs a command of bash.
-type Run func(ctx context.Context, command string) error
-
-// KeepBackup makes a backup in this machine's folder, and lets the spec's command copy it. With onlyDue it makes none if
-// the last one is young enough, and only repeats a copy that failed. The timer calls it like that every hour.
-func (p *Plane) KeepBackup(ctx context.Context, onlyDue bool, run Run) error {
-	s, err := p.settings()
-	if err != nil {
-		return err
-	}
-	if s.Recipient == "" {
-		return fmt.Errorf("%s is missing: docs/backup.md says how a cluster that runs gets it", p.Config.Beside(backup.SettingsPath))
-	}
-	unlock, err := p.folder().Lock()
-	if err != nil {
-		return err
-	}
-	defer unlock()
-	was, _ := p.folder().Notes() // damaged notes must not keep a backup from being made
-	notes := backup.Notes{Copied: was.Copied}
-	newest, err := p.addBackup(ctx, s, onlyDue)
-	if s.Command != "" && newest != "" && newest != notes.Copied {
-		if failed := run(ctx, strings.ReplaceAll(s.Command, "{}", newest)); failed != nil {
-			err = errors.Join(err, fmt.Errorf("backup.command failed: %w", failed))
-		} else {
-			notes.Copied = newest
-			p.Log.Info("backup copied", "file", newest)
-		}
-	}
-	if err != nil {
-		notes.Failure = err.Error()
-	}
-	if notes == was {
-		return err
-	}
-	return errors.Join(err, p.folder().Note(notes))
-}
-
-// dueEarlier is half the time between two runs of the timer. Without it each backup would come an hour late.
-const dueEarlier = 30 * time.Minute
-
-// addBackup returns the path of the newest backup, also with an error if there is an older one.
-func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) (newest string, err error) {
-	last, err := p.lastBackup()
-	if newest = last.Path; err != nil || onlyDue && p.Now().Sub(last.Time) < time.Duration(s.EveryHours)*time.Hour-dueEarlier {
-		return newest, err
-	}
-	recipient, err := age.ParseX25519Recipient(s.Recipient)
-	if err != nil {
-		return newest, err
-	}
-	contents, snapshot, err := p.collect(ctx)
-	if err != nil {
-		return newest, err
-	}
-	defer snapshot.Close()
-	if contents.Leaderless && onlyDue {
-		// A member that is cut off, or is left of a lost cluster, would pass its old data off as the newest backup.
-		return newest, errors.New("etcd has no leader here, so its data may be old; gen backup takes them all the same")
-	}
-	path, err := p.folder().Add(contents.Name(), s.Keep, func(w io.Writer) error {
-		return backup.Write(w, recipient, p.Credential, contents, snapshot, snapshot.Size)
-	})
-	if path == "" {
-		return newest, err
-	}
-	p.Log.Info("backup written", "file", path)
-	return path, err
-}
-
-// lastBackup returns the newest backup, or the zero value. It leaves out those from a clock that was ahead.
-func (p *Plane) lastBackup() (last backup.Kept, err error) {
-	kept, err := p.folder().List()
-	for _, k := range kept {
-		if !k.Time.After(p.Now()) {
-			last = k
-		}
-	}
-	return last, err
 }

@@ -61,17 +61,3 @@ func (p *Plane) ready(ctx context.Context, mark backup.Mark) (map[string]bool, e
 	}
 	return ready, nil
 }
-
-func (p *Plane) backupHealth() (h rendezvous.BackupHealth, err error) {
-	s, err := p.settings()
-	if err != nil {
-		return h, err
-	}
-	last, err := p.lastBackup()
-	if err != nil {
-		return h, err
-	}
-	notes, err := p.folder().Notes()
-	return rendezvous.BackupHealth{EveryHours: s.EveryHours, Last: last.Time, Copied: last.Path != "" && notes.Copied == last.Path,
-		Failure: notes.Failure}, err
-}

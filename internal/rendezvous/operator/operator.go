@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"muster/internal/backup"
+	"muster/internal/durable"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/config"
-	"muster/internal/rendezvous/durable"
 	"muster/internal/rendezvous/kubernetes"
 )
 

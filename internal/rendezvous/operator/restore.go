@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 
 	"muster/internal/backup"
+	"muster/internal/durable"
 	"muster/internal/rendezvous"
-	"muster/internal/rendezvous/durable"
 	"muster/internal/rendezvous/etcddata"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/secrets/credential"

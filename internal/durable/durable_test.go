@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/rendezvous/durable"
+	"muster/internal/durable"
 )
 
 func TestReplace(t *testing.T) {
