@@ -11,6 +11,7 @@ import (
 	"muster/internal/generate"
 	"muster/internal/kube"
 	"muster/internal/problem"
+	"muster/internal/project"
 	"muster/profiles"
 )
 
@@ -72,7 +73,7 @@ func offerCompletions(c *cobra.Command) {
 
 // completeMachines offers the nodes and pools of the spec. A spec with mistakes offers those that can be read.
 func (o *options) completeMachines(c *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	if len(args) > 0 || o.findSpec(c) != nil || isOpenFile(o.spec) || o.spec == standardInput {
+	if len(args) > 0 || o.findSpec(c) != nil || project.IsOpenFile(o.spec) || o.spec == standardInput {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	result, err := generate.Read(o.spec, &problem.List{})

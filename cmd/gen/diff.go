@@ -1,15 +1,12 @@
 package main
 
 import (
-	"context"
-	"encoding/json"
 	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/diff"
-	"muster/internal/generate"
 	"muster/internal/terminal"
 )
 
@@ -44,10 +41,7 @@ func (o *options) showDiff(full bool, machine []string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := o.sameCluster(result); err != nil {
-		return err
-	}
-	report, err := diff.Of(o.out, result.Tree, result.Machines, *o.origin(result))
+	report, err := o.project().Compare(result)
 	if err != nil {
 		return err
 	}
@@ -86,29 +80,4 @@ func (o *options) showDiff(full bool, machine []string) error {
 	}
 	fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", o.out, count(result))
 	return nil
-}
-
-// readAside reads the spec like read, for commands whose stdout carries their result. Problems go to stderr.
-func (o *options) readAside() (*generate.Result, error) {
-	if err := o.finish(); err != nil {
-		return nil, err
-	}
-	return o.aside().read(context.Background(), o.secretsOfDocuments, o.programToLookAt, nil)
-}
-
-// aside returns options that print problems as text on stderr, whatever the format.
-func (o *options) aside() *options {
-	aside := *o
-	if o.format == "json" {
-		aside.format = "text"
-	}
-	return &aside
-}
-
-// encode writes the result in a format for programs.
-func (o *options) encode(value any) error {
-	enc := json.NewEncoder(o.stdout)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
-	return enc.Encode(value)
 }

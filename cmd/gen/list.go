@@ -52,7 +52,10 @@ What gen cannot know, such as the images in a chart, it says on stderr, with a c
 			return o.completeMachines(c, nil, word)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			result, err := o.aside().read(c.Context(), o.lookAtSecrets, o.programToLookAt, nil)
+			result, err := o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
+				r, err := o.project().Check(c.Context(), problems)
+				return r.Result, err
+			})
 			if err != nil {
 				return err
 			}

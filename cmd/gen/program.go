@@ -3,14 +3,9 @@ package main
 import (
 	"bytes"
 	"compress/gzip"
-	"errors"
 	"io"
-	"math/rand/v2"
 
 	"github.com/spf13/cobra"
-
-	"muster/internal/diff"
-	"muster/internal/rendezvous/binaries"
 )
 
 func (o *options) rendezvous() *cobra.Command {
@@ -44,42 +39,4 @@ machines by themselves. For a running control plane, or for a server from which 
 			return err
 		},
 	}
-}
-
-// incomplete reports whether gen was built by Go alone, without the control planes' program. Such a gen can read a
-// spec and an output folder.
-func (o *options) incomplete() bool {
-	_, err := o.program("amd64")
-	return errors.Is(err, binaries.ErrNotBuilt)
-}
-
-// programToLookAt is for commands that write nothing. If gen carries no program, they use the one in the documents of
-// the output folder, so they show the same differences as a complete gen. Without such documents they use a stand-in.
-func (o *options) programToLookAt(architecture string) ([]byte, error) {
-	program, err := o.program(architecture)
-	if !errors.Is(err, binaries.ErrNotBuilt) {
-		return program, err
-	}
-	if o.out != "" {
-		if program := diff.Program(o.out, architecture); program != nil {
-			return program, nil
-		}
-	}
-	return standIn()
-}
-
-// usualSize is the size of the packed program in bytes. Some platforms limit the size of documents, so the stand-in
-// has to be as large.
-const usualSize = 4_600_000
-
-// standIn returns noise in place of a program.
-func standIn() ([]byte, error) {
-	var packed bytes.Buffer
-	w, err := gzip.NewWriterLevel(&packed, gzip.NoCompression)
-	if err != nil {
-		return nil, err
-	}
-	_, err = io.CopyN(w, rand.NewChaCha8([32]byte{}), usualSize)
-	err = errors.Join(err, w.Close())
-	return packed.Bytes(), err
 }

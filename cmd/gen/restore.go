@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -14,13 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/backup"
-	"muster/internal/durable"
 	"muster/internal/generate"
 	"muster/internal/kube"
 	"muster/internal/kubeconfig"
-	"muster/internal/layout"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/internal/rendezvous"
 	"muster/internal/spec"
 	"muster/internal/status"
@@ -81,15 +77,13 @@ func (r *restoration) run(ctx context.Context) error {
 		return err
 	}
 	r.mark = backup.Mark{SHA256: r.backup.sha256, Size: r.backup.size, Began: o.now().Unix()}
-	if begun := markIn(o.out); begun.SHA256 == r.mark.SHA256 {
+	if begun := o.project().Mark(); begun.SHA256 == r.mark.SHA256 {
 		r.mark = begun
 	}
 	if err := r.refuseRunning(ctx, r.askAll(ctx)); err != nil {
 		return err
 	}
-	result, _, err := o.write(ctx, &r.mark, func(result *generate.Result, problems *problem.List) error {
-		return errors.Join(r.checkFolder(result, problems), r.checkEncryption(result))
-	})
+	result, err := o.writeRestore(ctx, &r.mark, r.checkEncryption)
 	if err != nil {
 		return err
 	}
@@ -103,7 +97,7 @@ func (r *restoration) run(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("%w\nThe restore is not finished. The same command goes on with it", err)
 	}
-	if _, _, err := o.write(ctx, nil, r.checkFolder); err != nil {
+	if _, err := o.writeRestore(ctx, nil, nil); err != nil {
 		return err
 	}
 	fmt.Fprintf(o.stderr, "gen: %s is back, and %s has the ordinary documents again. What is left to do:\n", r.Metadata.Name.V, o.out)
@@ -112,17 +106,6 @@ func (r *restoration) run(ctx context.Context) error {
 	}
 	return nil
 }
-
-// markIn returns the mark in the documents of an output folder, or the zero value.
-func markIn(out string) (mark backup.Mark) {
-	files, _ := filepath.Glob(filepath.Join(globEscaper.Replace(out), layout.Machine(false, "*"), layout.Embedded(backup.MarkPath)))
-	if len(files) > 0 {
-		_ = durable.ReadJSON(files[0], &mark) // a file that cannot be read is no mark, and is replaced
-	}
-	return mark
-}
-
-var globEscaper = strings.NewReplacer("[", "[[]", "*", "[*]", "?", "[?]")
 
 func (r *restoration) checkSpec() error {
 	k := r.Spec.Kubernetes
@@ -135,12 +118,6 @@ func (r *restoration) checkSpec() error {
 		return errors.New("with kubernetes.dryRun no machine restores anything: leave it out")
 	}
 	return nil
-}
-
-// checkFolder refuses to replace the documents of another cluster.
-func (r *restoration) checkFolder(result *generate.Result, _ *problem.List) error {
-	_, err := r.o.sameCluster(result)
-	return err
 }
 
 // checkEncryption refuses documents whose API server could not read the Secrets of the backup. The control planes take the

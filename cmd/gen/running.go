@@ -15,8 +15,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/backup"
-	"muster/internal/generate"
-	"muster/internal/problem"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/client"
 	"muster/internal/secrets"
@@ -57,13 +55,13 @@ func (o *options) clusterFlags(c *cobra.Command) {
 
 // connect reads the spec and its secrets. It opens no connection yet.
 func (o *options) connect() (*running, error) {
-	result, err := o.reported(func(problems *problem.List) (*generate.Result, error) { return generate.Read(o.spec, problems) })
+	result, err := o.reported(o.project().Read)
 	if err != nil {
 		return nil, err
 	}
-	bundle, err := secrets.Load(o.secretsFile())
+	bundle, err := o.project().Bundle(result.Cluster)
 	if err != nil {
-		return nil, fmt.Errorf("the secrets bundle that the cluster was made with is needed: %w", err)
+		return nil, err
 	}
 	r := &running{Cluster: result.Cluster}
 	if r.authority, err = bundle.Authority(r.Metadata.Name.V); err != nil {

@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"muster/internal/backup"
+	"muster/internal/project"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/server"
 	"muster/internal/secrets"
@@ -243,7 +244,7 @@ func TestRestore(t *testing.T) {
 		"  check: {accept: [spec]}\n"), 0o644))
 	d.gen(3, `cp1 \(10.0.0.1\) gets out/nodes/cp1/seed.iso.*The same command goes on`, "restore",
 		"file", "-timeout", "20ms")
-	mark := markIn("out")
+	mark := (&project.Project{Out: "out"}).Mark()
 	blank := planetest.New(t, d.authority, "cp1")
 	blank.Joined.Store(false)
 	blank.WriteJSON(backup.MarkPath, mark)
@@ -260,7 +261,7 @@ func TestRestore(t *testing.T) {
 	}
 	d.join()
 	d.gen(0, `k8s is back, and out has the ordinary documents again`, "restore", "file")
-	if markIn("out") != (backup.Mark{}) {
+	if (&project.Project{Out: "out"}).Mark() != (backup.Mark{}) {
 		t.Error("the documents still wait for a backup")
 	}
 	d.gen(3, `cp1 answers`, "restore", "file")

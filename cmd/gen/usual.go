@@ -18,6 +18,7 @@ import (
 	"muster/internal/layout"
 	"muster/internal/outdir"
 	"muster/internal/plan"
+	"muster/internal/project"
 	"muster/internal/render"
 	"muster/internal/terminal"
 )
@@ -25,8 +26,8 @@ import (
 // Where a command finds its spec if no flag names one.
 const (
 	specVariable  = "MUSTER_SPEC"
-	usualSpec     = "cluster.yaml"
-	standardInput = "-"
+	usualSpec     = project.UsualSpec
+	standardInput = project.StandardInput
 )
 
 // findSpec finds the spec for a command that reads one.

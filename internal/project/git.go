@@ -1,43 +1,36 @@
-package main
+package project
 
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
-
-	"muster/internal/generate"
 )
 
-// keepOutOfGit prints the lines that keep the secrets bundle and the documents out of a git repository. It prints none
-// for what git ignores, nor for what somebody has added on purpose. first is true if the folder had no documents.
-func (o *options) keepOutOfGit(ctx context.Context, r *generate.Result, first bool) {
-	lines := map[string][]string{} // by the top folder of a repository
-	for _, secret := range []struct{ path, inside string }{{o.secretsFile(), ""}, {o.out, r.Tree[0].Path}} {
+// unignored returns the lines that keep the secrets and the boot configs out of a git repository. It returns none for
+// what git ignores, nor for what somebody has added on purpose.
+func (p *Project) unignored(ctx context.Context, w Written) map[string][]string {
+	lines := map[string][]string{}
+	for _, secret := range []struct{ path, inside string }{{p.SecretsFile(), ""}, {p.Out, w.Tree[0].Path}} {
 		full, err := filepath.Abs(secret.path)
 		if err != nil {
 			continue
 		}
 		top := repositoryOf(full)
 		below, err := filepath.Rel(top, full)
-		if top == "" || err != nil || !isExposed(ctx, top, below, secret.inside, first) {
+		if top == "" || err != nil || !isExposed(ctx, top, below, secret.inside, w.First) {
 			continue
 		}
 		line := "/" + gitSpecial.Replace(filepath.ToSlash(below))
 		if secret.inside != "" {
 			line += "/"
 		}
-		lines[top] = append(lines[top], line)
+		file := filepath.Join(top, ".gitignore")
+		lines[file] = append(lines[file], line)
 	}
-	for _, top := range slices.Sorted(maps.Keys(lines)) {
-		fmt.Fprintf(o.stderr, "gen: git would add credentials of the cluster to the repository. Unless nobody else reads it, write into "+
-			"%s:\n  %s\n", filepath.Join(top, ".gitignore"), strings.Join(lines[top], "\n  "))
-	}
+	return lines
 }
 
 // gitSpecial escapes what has a meaning in a line of .gitignore.

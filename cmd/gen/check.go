@@ -1,0 +1,76 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"muster/internal/generate"
+	"muster/internal/problem"
+)
+
+func (o *options) check() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "check -spec cluster.yaml | -profile mine.yaml",
+		Short: "Report every problem of a spec or a profile, and write nothing",
+		Long: `check reports every problem of a spec, and writes nothing. With -profile it checks a profile of your own, by itself:
+
+  gen check -spec cluster.yaml
+  gen check -profile mine.yaml`,
+		Args: noArguments,
+		RunE: func(c *cobra.Command, _ []string) error {
+			if c.Flags().Changed("profile") {
+				return o.checkProfile(true)
+			}
+			warned := false
+			result, err := o.reported(func(problems *problem.List) (*generate.Result, error) {
+				r, err := o.project().Check(c.Context(), problems)
+				warned = problems.Count(problem.Warning) > 0
+				return r.Result, err
+			})
+			if err == nil && !warned {
+				o.good(o.spec, ": "+count(result))
+			}
+			return err
+		},
+	}
+	o.specFlags(c)
+	c.Flags().StringVar(&o.profile, "profile", "", "check this profile instead: a file, a built-in one's name, or - for standard input")
+	return c
+}
+
+// checkProfile checks a profile without a spec, and says so if it is good and aloud is true.
+func (o *options) checkProfile(aloud bool) error {
+	if o.profile == "" {
+		return wrongUsage("no profile is named")
+	}
+	if _, err := os.Stat(o.profile); errors.Is(err, fs.ErrNotExist) && o.profile != standardInput &&
+		!strings.ContainsAny(o.profile, "./") {
+		if _, _, err := builtinProfile(o.profile); err != nil {
+			return err
+		}
+	}
+	_, err := o.reported(func(problems *problem.List) (*generate.Result, error) {
+		result, err := generate.CheckProfile(o.profile, problems)
+		aloud = aloud && problems.Count(problem.Warning) == 0
+		return result, err
+	})
+	if err == nil && aloud {
+		o.good(o.profile, "")
+	}
+	return err
+}
+
+// good says that a check found nothing. Whoever reads JSON sees an empty list.
+func (o *options) good(file, contents string) {
+	if file == standardInput {
+		file = "standard input"
+	}
+	if o.format == "text" {
+		fmt.Fprintf(o.stderr, "gen: %s is good%s\n", file, contents)
+	}
+}

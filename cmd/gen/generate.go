@@ -1,0 +1,119 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/signal"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+
+	"muster/internal/backup"
+	"muster/internal/generate"
+	"muster/internal/layout"
+	"muster/internal/problem"
+	"muster/internal/project"
+)
+
+// generate is the main job. An interrupt leaves the output folder as it was and no other files. A second interrupt
+// ends gen at once.
+func (o *options) generate(ctx context.Context) error {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	context.AfterFunc(ctx, stop)
+	var w project.Written
+	result, err := o.reported(func(problems *problem.List) (_ *generate.Result, err error) {
+		w, err = o.project().Write(ctx, problems)
+		return o.finished(w.Rendered), err
+	})
+	if w.NewSecrets {
+		fmt.Fprintf(o.stderr, "gen: created %s: keep it as long as the cluster, show it to nobody, and keep it out of version "+
+			"control; every credential comes from it\n", o.project().SecretsFile())
+	}
+	if errors.Is(err, context.Canceled) {
+		err = fmt.Errorf("interrupted, %s is as it was: %w", o.out, err)
+	}
+	if err != nil {
+		return err
+	}
+	o.tellOfFolder(w)
+	written := w.Files
+	if len(written.Added)+len(written.Changed)+len(written.Removed)+len(written.Modes) == 0 {
+		fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", o.out, count(result))
+		return nil
+	}
+	modes := ""
+	if n := len(written.Modes); n > 0 {
+		modes = fmt.Sprintf(", %d with other permissions", n)
+	}
+	fmt.Fprintf(o.stderr, "gen: wrote %s: %s; %s added, %d changed, %d removed%s\n", o.out, count(result),
+		number(len(written.Added), "file"), len(written.Changed), len(written.Removed), modes)
+	if w.First {
+		o.whatNext(result)
+	}
+	return nil
+}
+
+// tellOfFolder says what a write has met in the output folder and around it.
+func (o *options) tellOfFolder(w project.Written) {
+	for _, name := range w.Files.EditedByHand {
+		if path.Base(name) == layout.Seed { // a git repository may leave it out, and the folder then has that of another branch
+			continue
+		}
+		became := "replaced; say it in the spec instead (files, units, patches)"
+		if slices.Contains(w.Files.Removed, name) {
+			became = "removed, since the spec makes no such file any more"
+		}
+		fmt.Fprintf(o.stderr, "gen: %s had been edited by hand and was %s\n", filepath.Join(o.out, name), became)
+	}
+	for _, name := range w.Strangers {
+		fmt.Fprintf(o.stderr, "gen: the spec has no machine for %s, which may hold credentials: "+
+			"remove it, if you do not keep files of your own there\n", name)
+	}
+	if left := w.Leftovers; len(left) > 0 {
+		fmt.Fprintf(o.stderr, "gen: an earlier version of gen was killed while it wrote %s, and left %s, where credentials can be: "+
+			"remove that, after a look for files that you saved in %s at the time\n", o.out, strings.Join(left, ", "), o.out)
+	}
+	if w.Files.Open {
+		fmt.Fprintf(o.stderr, "gen: other users could read the documents in %s, which hold secrets: now only you can\n", o.out)
+	}
+	for _, file := range slices.Sorted(maps.Keys(w.Unignored)) {
+		fmt.Fprintf(o.stderr, "gen: git would add credentials of the cluster to the repository. Unless nobody else reads it, write into "+
+			"%s:\n  %s\n", file, strings.Join(w.Unignored[file], "\n  "))
+	}
+}
+
+// writeRestore writes the boot configs that begin a restore, or without a mark those that end it.
+func (o *options) writeRestore(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error) (*generate.Result, error) {
+	return o.reported(func(problems *problem.List) (*generate.Result, error) {
+		w, err := o.project().WriteRestore(ctx, mark, check, problems)
+		return o.finished(w.Rendered), err
+	})
+}
+
+// finished says if the work of a killed run was completed, and returns the result.
+func (o *options) finished(r project.Rendered) *generate.Result {
+	if r.Finished {
+		o.bar.clear()
+		fmt.Fprintf(o.stderr, "gen: an earlier run was killed while it wrote %s: the files that it had not put in place "+
+			"yet now are\n", o.out)
+	}
+	return r.Result
+}
+
+func count(r *generate.Result) string {
+	return number(len(r.Cluster.Spec.Nodes.Items), "node") + ", " + number(len(r.Cluster.Spec.Pools.Items), "pool")
+}
+
+// number is "1 node" or "2 nodes".
+func number(n int, what string) string {
+	if n != 1 {
+		what += "s"
+	}
+	return fmt.Sprintf("%d %s", n, what)
+}

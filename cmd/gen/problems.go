@@ -1,0 +1,106 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"muster/internal/generate"
+	"muster/internal/problem"
+	"muster/internal/project"
+	"muster/internal/spec"
+	"muster/internal/terminal"
+)
+
+// reported calls read, which reads the spec, and prints its problems.
+func (o *options) reported(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
+	if o.spec == "" && o.profile == "" {
+		return nil, wrongUsage("no spec is named")
+	}
+	if o.format != "text" && o.format != "json" {
+		return nil, wrongUsage("-format is text or json, not %q", o.format)
+	}
+	var problems problem.List
+	result, err := read(&problems)
+	o.bar.clear()
+	if errors.As(err, new(project.UsageError)) {
+		return nil, usageError{err}
+	}
+	if errors.Is(err, errProblems) {
+		err = nil // they are printed below
+	}
+	if other := otherEnding(o.spec); other != "" && errors.Is(err, fs.ErrNotExist) && result == nil {
+		err = fmt.Errorf("%w; there is %s", err, other)
+	}
+	if err != nil && o.format == "json" { // a program that reads JSON does not look at stderr
+		problems.Errorf(problem.At{}, "", "%v", err)
+	}
+	var sources map[string][]byte
+	if result != nil { // the spec was read
+		sources = result.Sources
+	}
+	if err := errors.Join(err, o.print(&problems, sources)); err != nil {
+		return nil, err
+	}
+	if problems.Failed() || o.strict && problems.Count(problem.Warning) > 0 {
+		return nil, errProblems
+	}
+	return result, nil
+}
+
+// print writes the problems: as text for people on stderr, as JSON for editors on stdout.
+func (o *options) print(problems *problem.List, sources map[string][]byte) error {
+	if o.reportedOnce && !problems.Failed() && !o.strict {
+		return nil
+	}
+	found := problems.Sorted()
+	if o.format == "json" {
+		return problem.JSON(o.stdout, found)
+	}
+	if err := problem.Print(o.stderr, found, o.style(sources)); err != nil {
+		return err
+	}
+	if errs, warnings := problems.Count(problem.Error), problems.Count(problem.Warning); errs+warnings > 0 {
+		fmt.Fprintf(o.stderr, "gen: %s, %s\n", number(errs, "error"), number(warnings, "warning"))
+	}
+	return nil
+}
+
+// style makes problems quote the lines of the sources, without secrets.
+func (o *options) style(sources map[string][]byte) problem.Style {
+	if !terminal.Is(o.stderr) {
+		return problem.Style{}
+	}
+	style := problem.Style{Source: map[string][]byte{}, Color: terminal.Colors(o.stderr)}
+	for name, text := range sources {
+		style.Source[name] = spec.Hide(text)
+	}
+	return style
+}
+
+// readAside renders for a look at the output folder, for commands whose stdout carries their result.
+func (o *options) readAside() (*generate.Result, error) {
+	return o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
+		r, err := o.project().Preview(context.Background(), problems)
+		return o.finished(r), err
+	})
+}
+
+// aside returns options that print problems as text on stderr, whatever the format.
+func (o *options) aside() *options {
+	aside := *o
+	if o.format == "json" {
+		aside.format = "text"
+	}
+	return &aside
+}
+
+// encode writes the result in a format for programs.
+func (o *options) encode(value any) error {
+	enc := json.NewEncoder(o.stdout)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", "  ")
+	return enc.Encode(value)
+}

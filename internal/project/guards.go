@@ -1,0 +1,104 @@
+package project
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"muster/internal/backup"
+	"muster/internal/diff"
+	"muster/internal/durable"
+	"muster/internal/generate"
+	"muster/internal/layout"
+	"muster/internal/outdir"
+	"muster/internal/plan"
+	"muster/internal/problem"
+)
+
+// lookBack compares the new documents with those in the output folder. If the new ones threaten the cluster of the
+// old ones, it warns. It is not an error, because the old ones may never have booted.
+func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, problems *problem.List) {
+	if p.Mark().SHA256 != "" {
+		problems.Warnf(problem.At{}, "run gen restore again, unless the cluster is back", "%s held the documents of a restore that is "+
+			"not finished: blank control planes with the new ones make an empty cluster", p.Out)
+	}
+	if made := manifest.Origin; made != nil && p.Release.OlderThan(made.Gen) {
+		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: "+
+			"it takes back what later releases changed in documents", p.Out, made.Gen.Version, p.Release.Version)
+	}
+	for _, warning := range diff.Warnings(p.Out, manifest, result.Machines) {
+		problems.Warnf(problem.At{}, "", "%s holds the documents of a cluster that may run: %s", p.Out, warning)
+	}
+}
+
+// sameCluster refuses to replace the documents of another cluster. Credentials and instance-ids hold the cluster's
+// name, and machines trust the CA of one secrets bundle only, so running machines would not accept the new documents.
+// It returns the manifest of the folder.
+func (p *Project) sameCluster(result *generate.Result) (outdir.Manifest, error) {
+	manifest, err := outdir.Read(p.Out)
+	if errors.Is(err, fs.ErrNotExist) {
+		return manifest, nil // there are none
+	}
+	if err != nil {
+		return manifest, err
+	}
+	is := result.Cluster.Metadata.Name.V
+	if was := clusterIn(p.Out, manifest); was != "" && was != is {
+		return manifest, fmt.Errorf("%s holds the documents of the cluster %s, and metadata.name is %s now, which no machine "+
+			"that runs would belong to: write metadata: {name: %s} again; for a new cluster choose another -out, or move %s elsewhere",
+			p.Out, was, is, was, p.Out)
+	}
+	authority, err := result.Input.Rendezvous.Secrets.Authority(is)
+	if err != nil {
+		return manifest, err
+	}
+	if ca := authorityIn(manifest); ca != "" && ca != fmt.Sprintf("%x", sha256.Sum256(authority.Certificate())) {
+		return manifest, fmt.Errorf("%s holds the documents of another cluster, made with another secrets bundle than %s: "+
+			"choose this cluster's own -out; if it is this one, name its bundle with -secrets",
+			p.Out, p.SecretsFile())
+	}
+	return manifest, nil
+}
+
+// clusterIn returns the name of the cluster whose documents are in a folder, or "" if no document tells it.
+func clusterIn(folder string, manifest outdir.Manifest) string {
+	for _, entry := range manifest.Files {
+		if on, embedded := layout.OnMachine(entry.Path); !embedded || on != plan.ConfFile {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(folder, filepath.FromSlash(entry.Path)))
+		if name := plan.ClusterOf(string(text)); err == nil && name != "" {
+			return name
+		}
+	}
+	return ""
+}
+
+// authorityIn returns the digest of the CA that the documents were made with, or "" if no document tells it.
+func authorityIn(manifest outdir.Manifest) string {
+	for _, entry := range manifest.Files {
+		if on, embedded := layout.OnMachine(entry.Path); embedded && on == plan.CAFile {
+			return entry.SHA256
+		}
+	}
+	return ""
+}
+
+func (p *Project) holdsSpec() error {
+	return fmt.Errorf("-out %s holds the spec itself: choose a folder of its own", p.Out)
+}
+
+// Mark returns the mark of the unfinished restore whose boot configs are in the output folder, or the zero value.
+func (p *Project) Mark() (mark backup.Mark) {
+	files, _ := filepath.Glob(filepath.Join(globEscaper.Replace(p.Out), layout.Machine(false, "*"), layout.Embedded(backup.MarkPath)))
+	if len(files) > 0 {
+		_ = durable.ReadJSON(files[0], &mark) // a file that cannot be read is no mark, and is replaced
+	}
+	return mark
+}
+
+var globEscaper = strings.NewReplacer("[", "[[]", "*", "[*]", "?", "[?]")
