@@ -2,28 +2,19 @@ package main
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/user"
 	"path/filepath"
-	"slices"
-	"strconv"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/kubeconfig"
+	"muster/internal/operate"
 	"muster/internal/rendezvous"
-	"muster/internal/secrets/credential"
 	"muster/internal/spec"
 	"muster/internal/terminal"
 )
@@ -94,11 +85,8 @@ func (o *options) revokeAccess(ctx context.Context, a access) error {
 	if err != nil {
 		return err
 	}
-	defer r.close()
-	if err := r.first(r.planes, "end the rights", func(p plane) error {
-		_, err := p.Access(ctx, rendezvous.AccessRequest{User: name, Revoke: true})
-		return err
-	}); err != nil {
+	defer r.Close()
+	if err := r.RevokeAccess(ctx, name); err != nil {
 		return err
 	}
 	fmt.Fprintf(o.stderr, "gen: %s has no rights any more. Accounts and bindings that they made meanwhile are still there\n", name)
@@ -117,7 +105,7 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 		return err
 	}
 	if a.server != "" {
-		if _, a.server, err = withPort(a.server, spec.DefaultBindPort); err != nil {
+		if _, a.server, err = operate.WithPort(a.server, spec.DefaultBindPort); err != nil {
 			return wrongUsage("-server: %v", err)
 		}
 	}
@@ -125,27 +113,23 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 	if err != nil {
 		return err
 	}
-	defer r.close()
-	entry := kubeconfig.Entry{Name: a.user + "@" + r.Spec.Kubernetes.ClusterName.V}
+	defer r.Close()
 	if a.file == "" {
 		if a.file, err = usualKubeconfig(r.Metadata.Name.V, a.merge); err != nil {
 			return err
 		}
 	}
-	if err := kubeconfig.Check(a.file, entry.Name, a.merge); errors.Is(err, kubeconfig.ErrOthers) {
+	if err := kubeconfig.Check(a.file, r.ContextName(a.user), a.merge); errors.Is(err, kubeconfig.ErrOthers) {
 		return fmt.Errorf("%w: add to it with -merge, or name another file", err)
 	} else if err != nil {
 		return err
 	}
-	if err := r.first(r.planes, "sign your key", func(p plane) error { return sign(ctx, p, a.user, &entry) }); err != nil {
+	entry, passedOver, err := r.Kubeconfig(ctx, a.user, a.server)
+	if err != nil {
 		return err
 	}
-	addresses := []string{a.server}
-	if a.server == "" {
-		addresses = r.apiAddresses()
-	}
-	if err := o.chooseServer(ctx, &entry, addresses); err != nil {
-		return err
+	for _, failure := range passedOver {
+		fmt.Fprintf(o.stderr, "gen: passed over %s\n", failure)
 	}
 	saved, err := kubeconfig.Save(a.file, entry, a.merge)
 	if err != nil {
@@ -181,66 +165,4 @@ func kubectlFor(file string, saved kubeconfig.Saved) string {
 		command += " --context " + terminal.Word(saved.Context)
 	}
 	return command
-}
-
-// sign makes a key, and lets a control plane sign it. The key stays on this computer.
-func sign(ctx context.Context, p plane, name string, entry *kubeconfig.Entry) error {
-	granted, err := p.Access(ctx, rendezvous.AccessRequest{User: name})
-	if err != nil {
-		return err
-	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		return err
-	}
-	request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
-		Subject: pkix.Name{CommonName: rendezvous.AccessPrefix + name, Organization: []string{granted.Group}}}, key)
-	if err != nil {
-		return err
-	}
-	text := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request}))
-	if granted, err = p.Access(ctx, rendezvous.AccessRequest{User: name, Request: text}); err != nil {
-		return err
-	}
-	encoded, err := x509.MarshalECPrivateKey(key)
-	entry.CA, entry.Credential = []byte(granted.CA), credential.KeyPair{Certificate: []byte(granted.Certificate),
-		Key: credential.NewSecret(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: encoded}))}
-	return err
-}
-
-// apiAddresses returns HOST:PORT of the API, the best first. The endpoint outlives single control planes. Muster's own
-// name for it is left out, because only the machines know it.
-func (r *running) apiAddresses() (all []string) {
-	k := r.Spec.Kubernetes
-	if host, _, _ := net.SplitHostPort(k.ControlPlaneEndpoint.V); host != spec.OwnEndpointHost(k.ClusterName.V) {
-		all = append(all, k.ControlPlaneEndpoint.V)
-	}
-	for _, p := range r.planes {
-		for _, t := range r.Targets() {
-			address := net.JoinHostPort(p.host, strconv.Itoa(t.Kubernetes.APIServer.BindPort.V))
-			if t.IsControlPlane() && (p.node == nil || p.node.Name.V == t.Name.V) && !slices.Contains(all, address) {
-				all = append(all, address)
-			}
-		}
-	}
-	return all
-}
-
-// chooseServer gives the entry the first address at which it works.
-func (o *options) chooseServer(ctx context.Context, entry *kubeconfig.Entry, addresses []string) (err error) {
-	var failures []string
-	for _, address := range addresses {
-		if entry.Server, err = kubeconfig.Reach(ctx, address, entry.CA); err == nil {
-			err = entry.Try(ctx)
-		}
-		if err == nil {
-			for _, failure := range failures {
-				fmt.Fprintf(o.stderr, "gen: passed over %s\n", failure)
-			}
-			return nil
-		}
-		failures = append(failures, fmt.Sprintf("%s: %v", address, err))
-	}
-	return fmt.Errorf("kubectl would not work from this computer, so no file is written:\n  %s\nOpen the port of the API for this "+
-		"computer, or name an address that it reaches with -server HOST:PORT", strings.Join(failures, "\n  "))
 }

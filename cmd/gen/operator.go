@@ -1,18 +1,11 @@
 package main
 
 import (
-	"context"
 	"fmt"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/layout"
-	"muster/internal/problem"
-	"muster/internal/rendezvous"
-	"muster/internal/rendezvous/client"
-	"muster/internal/spec"
+	"muster/internal/operate"
 )
 
 func (o *options) reopen() *cobra.Command {
@@ -30,8 +23,13 @@ machines can join with its document again.
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous refused or did not answer, or nobody knows the name.`,
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
-			node := func(api *client.Client, ctx context.Context, name string) error { return api.Reopen(ctx, name, force) }
-			return o.operate(c.Context(), args, "reopened", node, (*client.Client).ReopenPool)
+			return o.about(args, func(r *operate.Cluster) error {
+				meant, err := r.Reopen(c.Context(), args[0], force)
+				if err == nil {
+					fmt.Fprintf(o.stderr, "gen: %s is reopened\n", meant)
+				}
+				return err
+			})
 		},
 	}
 	o.clusterFlags(c)
@@ -53,21 +51,26 @@ folder, as gen diff does: nodes/NODE or pools/POOL.
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous refused or did not answer, or nobody knows the name.`,
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
-			return o.operate(c.Context(), args, revoked, (*client.Client).RevokeNode, (*client.Client).RevokePool)
+			return o.about(args, func(r *operate.Cluster) error {
+				meant, err := r.Revoke(c.Context(), args[0])
+				if err != nil {
+					return err
+				}
+				fmt.Fprintf(o.stderr, "gen: %s is revoked\n", meant)
+				if meant.IsControlPlane(r.Cluster) {
+					fmt.Fprintf(o.stderr, "gen: take %s out of the spec and run gen before further machines boot: whoever has its key "+
+						"can still answer them at its address\n", meant.Name)
+				}
+				return nil
+			})
 		},
 	}
 	o.clusterFlags(c)
 	return c
 }
 
-// revoked is what gen revoke did.
-const revoked = "revoked"
-
-// operation is a call of the rendezvous about one node or one pool.
-type operation func(api *client.Client, ctx context.Context, name string) error
-
-// operate calls the rendezvous about one node or one pool.
-func (o *options) operate(ctx context.Context, args []string, did string, node, pool operation) error {
+// about connects for a command about one node or one pool.
+func (o *options) about(args []string, do func(*operate.Cluster) error) error {
 	if len(args) != 1 {
 		return wrongUsage("name one node or pool, not %d", len(args))
 	}
@@ -75,87 +78,6 @@ func (o *options) operate(ctx context.Context, args []string, did string, node, 
 	if err != nil {
 		return err
 	}
-	defer r.close()
-	api, cluster := r.any, r.Cluster
-	report, err := api.Status(ctx)
-	if err != nil {
-		return err
-	}
-	meant, err := subjectOf(args[0], cluster, report)
-	if err != nil {
-		return err
-	}
-	do := node
-	if meant.pool {
-		do = pool
-	}
-	if err := do(api, ctx, meant.name); err != nil {
-		return err
-	}
-	fmt.Fprintf(o.stderr, "gen: %s is %s\n", meant, did)
-	if did == revoked && meant.isControlPlane(cluster) {
-		fmt.Fprintf(o.stderr, "gen: take %s out of the spec and run gen before further machines boot: whoever has its key can still "+
-			"answer them at its address\n", meant.name)
-	}
-	return nil
-}
-
-// subject is the node or pool that an operator means.
-type subject struct {
-	name string
-	pool bool
-}
-
-func (s subject) String() string {
-	if s.pool {
-		return "pool " + s.name
-	}
-	return "node " + s.name
-}
-
-// isControlPlane reports whether the subject is a control plane of the spec.
-func (s subject) isControlPlane(cluster *spec.Cluster) bool {
-	return !s.pool && slices.ContainsFunc(cluster.ControlPlanes(), func(n *spec.Node) bool { return n.Name.V == s.name })
-}
-
-// subjectOf finds the node or pool that an operator means: by its folder in the output, or by a name that the spec or
-// the rendezvous knows. The rendezvous would accept any other name too, and nothing would happen.
-func subjectOf(argument string, cluster *spec.Cluster, report rendezvous.StatusReport) (subject, error) {
-	for _, pool := range []bool{false, true} {
-		if name, isFolder := strings.CutPrefix(argument, layout.Machine(pool, "")); isFolder {
-			return subject{name, pool}, nil
-		}
-	}
-	known := map[subject]bool{}
-	for _, t := range cluster.Targets() {
-		known[subject{t.Name.V, t.Pool != nil}] = true
-	}
-	for _, n := range report.Nodes {
-		known[subject{n.Name, false}] = true
-	}
-	for _, p := range report.Pools {
-		known[subject{p.Name, true}] = true
-	}
-	node, pool := subject{argument, false}, subject{argument, true}
-	switch {
-	case known[node] && known[pool]:
-		return subject{}, fmt.Errorf("%s is the name of a node and of a pool: write %s or %s", argument,
-			layout.Machine(false, argument), layout.Machine(true, argument))
-	case known[node]:
-		return node, nil
-	case known[pool]:
-		return pool, nil
-	}
-	var names []string
-	for s := range known {
-		names = append(names, s.name)
-	}
-	slices.Sort(names)
-	meant := ""
-	if near := problem.Nearest(argument, names); near != "" {
-		meant = fmt.Sprintf(", did you mean %s?", near)
-	}
-	return subject{}, fmt.Errorf("neither the spec nor the rendezvous knows a node or pool %s%s (one that left the spec before "+
-		"a machine came with its document: write %s or %s)",
-		argument, meant, layout.Machine(false, argument), layout.Machine(true, argument))
+	defer r.Close()
+	return do(r)
 }

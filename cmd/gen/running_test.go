@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"muster/internal/backup"
+	"muster/internal/operate"
 	"muster/internal/project"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/server"
@@ -32,7 +33,7 @@ import (
 	"muster/test/planetest"
 )
 
-func init() { askEvery = 10 * time.Millisecond }
+func init() { operate.AskEvery = 10 * time.Millisecond }
 
 // desk is the operator's computer. The control plane cp1 is a real rendezvous with a store in memory, and gen reaches it
 // with -via. Every address that gen connects to is one of this test.

@@ -6,15 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/rendezvous"
-	"muster/internal/secrets/credential"
-	"muster/internal/status"
-	"muster/internal/terminal"
+	"muster/internal/operate"
 )
 
 // usualTimeout is longer than the ten minutes after which a lease passes on.
@@ -44,7 +40,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane a
 			if err != nil {
 				return err
 			}
-			defer r.close()
+			defer r.Close()
 			if wait {
 				return o.waitForAll(c.Context(), r)
 			}
@@ -62,8 +58,8 @@ func (o *options) timeoutFlag(c *cobra.Command) {
 	c.Flags().DurationVar(&o.timeout, "timeout", usualTimeout, "give up after this time without any change, such as 90s or 1h; 0 is never")
 }
 
-func (o *options) showStatus(ctx context.Context, r *running) error {
-	view, _ := r.look(ctx)
+func (o *options) showStatus(ctx context.Context, r *operate.Cluster) error {
+	view := r.Look(ctx)
 	switch {
 	case view.Failure != nil && o.format == "json":
 		return view.Failure
@@ -81,46 +77,8 @@ func (o *options) showStatus(ctx context.Context, r *running) error {
 	return errors.Join(view.Failure, err)
 }
 
-// look asks for the report of the store, and each control plane for its health.
-func (r *running) look(ctx context.Context) (status.View, []answer) {
-	asked := make(chan []answer)
-	go func() { asked <- r.askAll(ctx) }()
-	view := status.View{Silent: map[string]string{}}
-	view.StatusReport, view.Failure = r.any.Status(ctx)
-	view.Cluster = r.Metadata.Name.V
-	for _, n := range r.Spec.Nodes.Items {
-		if i := slices.IndexFunc(view.Nodes, func(k rendezvous.Node) bool { return k.Name == n.Name.V }); i < 0 {
-			view.Nodes = append(view.Nodes, rendezvous.Node{Name: n.Name.V, Role: credential.Role(n.Role.V), Step: status.Unheard})
-		}
-	}
-	answers := <-asked
-	for _, a := range answers {
-		var refusal *rendezvous.Error
-		switch {
-		case a.err == nil:
-			view.ControlPlanes = append(view.ControlPlanes, a.health)
-		case rendezvous.LacksCall(a.err):
-			view.Silent[a.String()] = "it runs the program of an earlier release, which makes no backups and tells no more; see " +
-				`"A new program for running control planes" in docs/upgrade.md`
-		case errors.As(a.err, &refusal):
-			view.Silent[a.String()] = refusal.Message
-		}
-	}
-	return view, answers
-}
-
-// waitForAll returns when every node of the spec is Ready.
-func (o *options) waitForAll(ctx context.Context, r *running) error {
-	var names []string
-	for _, n := range r.Spec.Nodes.Items {
-		names = append(names, n.Name.V)
-	}
-	view, err := o.follow(ctx, r, names, func(_ *status.Watch, answers []answer) error {
-		if slices.ContainsFunc(answers, func(a answer) bool { return !rendezvous.LacksCall(a.err) }) {
-			return nil
-		}
-		return fmt.Errorf("no control plane can say which machines are Ready:\n  %s", r.bringProgram(answers[0].plane))
-	})
+func (o *options) waitForAll(ctx context.Context, r *operate.Cluster) error {
+	view, err := r.WaitReady(ctx, o.waiting())
 	if err != nil {
 		return err
 	}
@@ -130,38 +88,3 @@ func (o *options) waitForAll(ctx context.Context, r *running) error {
 	fmt.Fprintf(o.stderr, "gen: every machine is Ready. This gives you kubectl:\n  %s\n", o.command("kubeconfig"))
 	return nil
 }
-
-// follow shows the machines with these names until all are Ready. It calls each after every round of questions.
-func (o *options) follow(ctx context.Context, r *running, names []string, each func(*status.Watch, []answer) error) (status.View, error) {
-	watch := &status.Watch{Out: o.stdout, Fit: o.fitting}
-	if o.format == "json" {
-		watch.Out = o.stderr
-	}
-	watch.Size = terminal.Size(watch.Out)
-	for changed := time.Now(); ; {
-		view, answers := r.look(ctx)
-		machines := view.Machines(names)
-		if watch.Show(o.now(), view, machines) {
-			changed = time.Now()
-		}
-		before := time.Now()
-		if err := each(watch, answers); err != nil {
-			return view, err
-		}
-		changed = changed.Add(time.Since(before)) // sending a backup is no waiting
-		if !slices.ContainsFunc(machines, func(m status.Machine) bool { return !m.Ready }) {
-			return view, nil
-		}
-		if o.timeout > 0 && time.Since(changed) >= o.timeout {
-			return view, fmt.Errorf("nothing has changed for %s (-timeout); %s\n%s", o.timeout, view.Summary(), status.Stuck(machines))
-		}
-		select {
-		case <-ctx.Done():
-			return view, ctx.Err()
-		case <-time.After(askEvery):
-		}
-	}
-}
-
-// askEvery is the pause between two rounds of questions.
-var askEvery = 2 * time.Second

@@ -1,4 +1,4 @@
-package main
+package operate
 
 import (
 	"os"
@@ -45,7 +45,7 @@ spec:
 		if err != nil && !strings.Contains(err.Error(), want) || err == nil && meant.String() != want {
 			t.Errorf("%s: %v, %v, want %s", argument, meant, err, want)
 		}
-		if is := meant.isControlPlane(result.Cluster); is != (argument == "cp1") {
+		if is := meant.IsControlPlane(result.Cluster); is != (argument == "cp1") {
 			t.Errorf("%s is a control plane of the spec: %v", argument, is)
 		}
 	}

@@ -1,0 +1,101 @@
+package operate
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/elliptic"
+	"crypto/rand"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/kubeconfig"
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+	"muster/internal/spec"
+)
+
+// Kubeconfig makes a person an administrator, and returns an entry for kubectl that was tried from this computer. server
+// is HOST:PORT of the API. If it is empty, the first address that works is taken, and passedOver says why earlier ones did not.
+func (c *Cluster) Kubeconfig(ctx context.Context, user, server string) (entry kubeconfig.Entry, passedOver []string, err error) {
+	entry.Name = c.ContextName(user)
+	if err := c.first(c.planes, "sign your key", func(p plane) error { return sign(ctx, p, user, &entry) }); err != nil {
+		return entry, nil, err
+	}
+	addresses := []string{server}
+	if server == "" {
+		addresses = c.apiAddresses()
+	}
+	for _, address := range addresses {
+		if entry.Server, err = kubeconfig.Reach(ctx, address, entry.CA); err == nil {
+			err = entry.Try(ctx)
+		}
+		if err == nil {
+			return entry, passedOver, nil
+		}
+		passedOver = append(passedOver, fmt.Sprintf("%s: %v", address, err))
+	}
+	return entry, nil, fmt.Errorf("kubectl would not work from this computer, so no file is written:\n  %s\nOpen the port of the API "+
+		"for this computer, or name an address that it reaches with -server HOST:PORT", strings.Join(passedOver, "\n  "))
+}
+
+// ContextName returns the name of a person's entry in a kubeconfig.
+func (c *Cluster) ContextName(user string) string {
+	return user + "@" + c.Spec.Kubernetes.ClusterName.V
+}
+
+// RevokeAccess deletes a person's ClusterRoleBinding.
+func (c *Cluster) RevokeAccess(ctx context.Context, user string) error {
+	return c.first(c.planes, "end the rights", func(p plane) error {
+		_, err := p.Access(ctx, rendezvous.AccessRequest{User: user, Revoke: true})
+		return err
+	})
+}
+
+// sign makes a key, and lets a control plane sign it. The key stays on this computer.
+func sign(ctx context.Context, p plane, name string, entry *kubeconfig.Entry) error {
+	granted, err := p.Access(ctx, rendezvous.AccessRequest{User: name})
+	if err != nil {
+		return err
+	}
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	if err != nil {
+		return err
+	}
+	request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{
+		Subject: pkix.Name{CommonName: rendezvous.AccessPrefix + name, Organization: []string{granted.Group}}}, key)
+	if err != nil {
+		return err
+	}
+	text := string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: request}))
+	if granted, err = p.Access(ctx, rendezvous.AccessRequest{User: name, Request: text}); err != nil {
+		return err
+	}
+	encoded, err := x509.MarshalECPrivateKey(key)
+	entry.CA, entry.Credential = []byte(granted.CA), credential.KeyPair{Certificate: []byte(granted.Certificate),
+		Key: credential.NewSecret(pem.EncodeToMemory(&pem.Block{Type: "EC PRIVATE KEY", Bytes: encoded}))}
+	return err
+}
+
+// apiAddresses returns HOST:PORT of the API, the best first. The endpoint outlives single control planes. Muster's own
+// name for it is left out, because only the machines know it.
+func (c *Cluster) apiAddresses() (all []string) {
+	k := c.Spec.Kubernetes
+	if host, _, _ := net.SplitHostPort(k.ControlPlaneEndpoint.V); host != spec.OwnEndpointHost(k.ClusterName.V) {
+		all = append(all, k.ControlPlaneEndpoint.V)
+	}
+	for _, p := range c.planes {
+		for _, t := range c.Targets() {
+			address := net.JoinHostPort(p.host, strconv.Itoa(t.Kubernetes.APIServer.BindPort.V))
+			if t.IsControlPlane() && (p.node == nil || p.node.Name.V == t.Name.V) && !slices.Contains(all, address) {
+				all = append(all, address)
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,99 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+	"muster/internal/status"
+)
+
+// Look returns what the control planes say now.
+func (c *Cluster) Look(ctx context.Context) status.View {
+	view, _ := c.look(ctx)
+	return view
+}
+
+// look asks for the report of the store, and each control plane for its health.
+func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
+	asked := make(chan []answer)
+	go func() { asked <- c.askAll(ctx) }()
+	view := status.View{Silent: map[string]string{}}
+	view.StatusReport, view.Failure = c.any.Status(ctx)
+	view.Cluster = c.Metadata.Name.V
+	for _, n := range c.Spec.Nodes.Items {
+		if i := slices.IndexFunc(view.Nodes, func(k rendezvous.Node) bool { return k.Name == n.Name.V }); i < 0 {
+			view.Nodes = append(view.Nodes, rendezvous.Node{Name: n.Name.V, Role: credential.Role(n.Role.V), Step: status.Unheard})
+		}
+	}
+	answers := <-asked
+	for _, a := range answers {
+		var refusal *rendezvous.Error
+		switch {
+		case a.err == nil:
+			view.ControlPlanes = append(view.ControlPlanes, a.health)
+		case rendezvous.LacksCall(a.err):
+			view.Silent[a.String()] = "it runs the program of an earlier release, which makes no backups and tells no more; see " +
+				`"A new program for running control planes" in docs/upgrade.md`
+		case errors.As(a.err, &refusal):
+			view.Silent[a.String()] = refusal.Message
+		}
+	}
+	return view, answers
+}
+
+// Waiting says how machines are followed.
+type Waiting struct {
+	// Watch shows them.
+	Watch *status.Watch
+	// Timeout is how long nothing may change. 0 is for ever.
+	Timeout time.Duration
+}
+
+// AskEvery is the pause between two rounds of questions. Tests shorten it.
+var AskEvery = 2 * time.Second
+
+// WaitReady returns when every node of the spec is Ready.
+func (c *Cluster) WaitReady(ctx context.Context, w Waiting) (status.View, error) {
+	var names []string
+	for _, n := range c.Spec.Nodes.Items {
+		names = append(names, n.Name.V)
+	}
+	return c.follow(ctx, w, names, func(answers []answer) error {
+		if slices.ContainsFunc(answers, func(a answer) bool { return !rendezvous.LacksCall(a.err) }) {
+			return nil
+		}
+		return fmt.Errorf("no control plane can say which machines are Ready:\n  %s", c.bringProgram(answers[0].plane))
+	})
+}
+
+// follow shows the machines with these names until all are Ready. It calls each after every round of questions.
+func (c *Cluster) follow(ctx context.Context, w Waiting, names []string, each func([]answer) error) (status.View, error) {
+	for changed := time.Now(); ; {
+		view, answers := c.look(ctx)
+		machines := view.Machines(names)
+		if w.Watch.Show(c.options.Now(), view, machines) {
+			changed = time.Now()
+		}
+		before := time.Now()
+		if err := each(answers); err != nil {
+			return view, err
+		}
+		changed = changed.Add(time.Since(before)) // sending a backup is no waiting
+		if !slices.ContainsFunc(machines, func(m status.Machine) bool { return !m.Ready }) {
+			return view, nil
+		}
+		if w.Timeout > 0 && time.Since(changed) >= w.Timeout {
+			return view, fmt.Errorf("nothing has changed for %s (-timeout); %s\n%s", w.Timeout, view.Summary(), status.Stuck(machines))
+		}
+		select {
+		case <-ctx.Done():
+			return view, ctx.Err()
+		case <-time.After(AskEvery):
+		}
+	}
+}
