@@ -3,20 +3,19 @@
 package kubeconfig
 
 import (
-	"bytes"
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"time"
 
 	"gopkg.in/yaml.v3"
 
-	"muster/internal/decode"
 	"muster/internal/durable"
 	"muster/internal/secrets/credential"
 )
@@ -36,13 +35,16 @@ type Saved struct {
 	Context string
 	// Current is true if kubectl uses the context unless it is told otherwise.
 	Current bool
+	// Former is the path of a copy of the old file, if that was for a cluster with another CA.
+	Former string
 }
 
 // ErrOthers says that a file has more than the entry, which only a merge keeps.
 var ErrOthers = errors.New("it has other contents, which would be lost")
 
 // Save writes the entry into a file with mode 0600, or leaves the file as it is. With merge, everything else in the file
-// stays. Without it, Save replaces only a file with nothing but an entry of this name.
+// stays. Without it, Save replaces only a file with nothing but an entry of this name. If the file is one of the list
+// in KUBECONFIG, every name and the current context of that list keep their meaning.
 func Save(path string, e Entry, merge bool) (Saved, error) {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return Saved{}, err
@@ -57,15 +59,39 @@ func Save(path string, e Entry, merge bool) (Saved, error) {
 	} else if _, err := os.Readlink(path); err == nil {
 		return Saved{}, fmt.Errorf("%s is a link that leads nowhere: remove it, or name another file", path)
 	}
-	file, err := load(path, e.Name, merge)
+	f, err := load(path, e.Name, merge)
 	if err != nil {
 		return Saved{}, err
 	}
-	text, saved, err := file.with(e)
-	if err != nil {
-		return Saved{}, err
+	former := ""
+	if names := f.names(); !merge && len(names) == 1 {
+		e.Name = names[0]
+		if ca := f.caOf(e.Name); ca != encoded(e.CA) {
+			former = fmt.Sprintf("%s.%.4x", path, sha256.Sum256([]byte(ca)))
+			f.list("cluster").Content, f.list("user").Content = nil, nil // the context stays, it may have a namespace
+		}
 	}
-	return saved, durable.Replace(path, text)
+	text, saved, err := f.with(e)
+	if err != nil {
+		return Saved{}, fmt.Errorf("%s: %w", path, err)
+	}
+	if saved.Former = former; former != "" {
+		if err := write(former, f.was, path); err != nil {
+			return Saved{}, err
+		}
+	}
+	return saved, write(path, text, path)
+}
+
+// write replaces a file, and gives it the owner of the file like, if that exists.
+func write(path string, text []byte, like string) error {
+	return durable.Write(path, func(file *os.File) error {
+		if err := keepOwner(file, like); err != nil {
+			return fmt.Errorf("%s belongs to another user, who could not read it afterwards: run this as that user: %w", like, err)
+		}
+		_, err := file.Write(text)
+		return err
+	})
 }
 
 // Check returns the error that Save would have because of what is in the file now.
@@ -93,165 +119,106 @@ func lock(path string) (unlock func(), err error) {
 	}
 }
 
-// document is a kubeconfig as a tree, which keeps comments, order and keys that are unknown here.
-type document struct{ *yaml.Node }
-
 // maxFile is in bytes. A cluster takes some 6 KB.
 const maxFile = 16 << 20
 
-// load returns the document that the entry is to be added to.
-func load(path, name string, merge bool) (document, error) {
+// file is the kubeconfig that gets the entry.
+type file struct {
+	document
+	was []byte
+	// listed are the other files that kubectl reads together with this one.
+	listed []document
+}
+
+func load(path, name string, merge bool) (f file, err error) {
 	if info, err := os.Stat(path); err == nil && (!info.Mode().IsRegular() || info.Size() > maxFile) {
-		return document{}, fmt.Errorf("%s is no kubeconfig: name a file", path)
+		return f, fmt.Errorf("%s is no kubeconfig: name a file", path)
 	}
-	text, err := os.ReadFile(path)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return document{}, err
+	if f.was, err = os.ReadFile(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return f, err
 	}
-	d, err := parse(text)
-	switch {
-	case err != nil:
-		return d, fmt.Errorf("%s: %w: mend it, or name another file", path, err)
-	case merge:
-		return d, nil
+	if f.document, err = parse(f.was); err != nil {
+		return f, fmt.Errorf("%s: %w: mend it, or name another file", path, err)
 	}
+	own := regexp.MustCompile(`^` + regexp.QuoteMeta(name) + `(-[0-9]+)?$`)
+	if names := f.names(); !merge && (len(names) > 1 || len(names) == 1 && !own.MatchString(names[0])) {
+		return f, fmt.Errorf("%s: %w", path, ErrOthers)
+	}
+	f.listed, err = listedWith(path)
+	return f, err
+}
+
+var encoded = base64.StdEncoding.EncodeToString
+
+func (f file) caOf(name string) string {
+	return textAt(f.find("cluster", name), "cluster", "certificate-authority-data")
+}
+
+// mayTake reports whether a name is free, or is that of an earlier entry for the cluster with this CA. In a list the
+// first file with a name wins, so a name of another file is never added.
+func (f file) mayTake(name, ca string) bool {
 	for _, kind := range kinds {
-		if slices.ContainsFunc(d.list(kind).Content, func(item *yaml.Node) bool { return textAt(item, "name") != name }) {
-			return d, fmt.Errorf("%s: %w", path, ErrOthers)
+		if f.find(kind, name) == nil && slices.ContainsFunc(f.listed, func(d document) bool { return d.find(kind, name) != nil }) {
+			return false
 		}
 	}
-	if context := d.find("context", name); context != nil { // it may have a namespace
-		d.list("cluster").Content, d.list("user").Content = nil, nil
-	}
-	return d, nil
-}
-
-// kinds are what a kubeconfig has lists of.
-var kinds = []string{"cluster", "user", "context"}
-
-func parse(text []byte) (document, error) {
-	var root yaml.Node
-	decoder := yaml.NewDecoder(bytes.NewReader(bytes.ReplaceAll(decode.UTF8(text), []byte("\r\n"), []byte("\n"))))
-	if err := decoder.Decode(&root); err != nil && err != io.EOF {
-		return document{}, errors.New("it is not YAML") // the parser's error may quote a key
-	}
-	var more any
-	if err := decoder.Decode(&more); more != nil || err != nil && err != io.EOF {
-		return document{}, errors.New("it has several documents, and kubectl reads only the first")
-	}
-	if len(root.Content) == 0 || root.Content[0].Tag == "!!null" {
-		return parse(append(bytes.TrimSpace(commentsOf(text)), "\napiVersion: v1\nkind: Config\n"...))
-	}
-	d := document{&root}
-	kind := textAt(root.Content[0], "kind")
-	if root.Content[0].Kind != yaml.MappingNode || kind != "Config" && (kind != "" || child(root.Content[0], "clusters") == nil) ||
-		slices.ContainsFunc(kinds, func(kind string) bool { return d.list(kind).Kind != yaml.SequenceNode }) {
-		return d, errors.New("it is no kubeconfig")
-	}
-	return d, nil
-}
-
-// commentsOf returns the lines of a text that are comments.
-func commentsOf(text []byte) (comments []byte) {
-	for line := range bytes.Lines(decode.UTF8(text)) {
-		if bytes.HasPrefix(line, []byte("#")) {
-			comments = append(comments, line...)
-		}
-	}
-	return comments
-}
-
-// child returns the value of a key of a mapping, or nil.
-func child(mapping *yaml.Node, key string) *yaml.Node {
-	for i := 0; mapping != nil && mapping.Kind == yaml.MappingNode && i+1 < len(mapping.Content); i += 2 {
-		if mapping.Content[i].Value == key {
-			return mapping.Content[i+1]
-		}
-	}
-	return nil
-}
-
-// textAt returns the text below some keys, or "".
-func textAt(n *yaml.Node, keys ...string) string {
-	for _, key := range keys {
-		if n = child(n, key); n == nil {
-			return ""
-		}
-	}
-	return n.Value
-}
-
-// top returns the value of a key of the document, which is added if it is missing.
-func (d document) top(key string) *yaml.Node {
-	mapping := d.Content[0]
-	if child(mapping, key) == nil {
-		mapping.Content = append(mapping.Content, &yaml.Node{Kind: yaml.ScalarNode, Value: key}, &yaml.Node{Kind: yaml.ScalarNode,
-			Tag: "!!null"})
-	}
-	return child(mapping, key)
-}
-
-// list returns the list of a kind. kubectl writes null for an empty one.
-func (d document) list(kind string) *yaml.Node {
-	list := d.top(kind + "s")
-	if list.Tag == "!!null" || list.Kind == yaml.SequenceNode && len(list.Content) == 0 {
-		*list = yaml.Node{Kind: yaml.SequenceNode}
-	}
-	return list
-}
-
-func (d document) find(kind, name string) *yaml.Node {
-	for _, item := range d.list(kind).Content {
-		if textAt(item, "name") == name {
-			return item
-		}
-	}
-	return nil
-}
-
-// mayTake reports whether a name is free, or is that of an earlier entry for the cluster with this CA.
-func (d document) mayTake(name, ca string) bool {
-	cluster, user, context := d.find("cluster", name), d.find("user", name), d.find("context", name)
+	context := f.find("context", name)
 	if context != nil && (textAt(context, "context", "cluster") != name || textAt(context, "context", "user") != name) {
 		return false
 	}
-	return cluster == nil && user == nil || textAt(cluster, "cluster", "certificate-authority-data") == ca
+	return f.find("cluster", name) == nil && f.find("user", name) == nil || f.caOf(name) == ca
 }
 
-// with returns the text of the document with the entry.
-func (d document) with(e Entry) ([]byte, Saved, error) {
-	data := base64.StdEncoding.EncodeToString
-	name := e.Name
-	for n := 2; !d.mayTake(name, data(e.CA)); n++ {
+// mayBeCurrent reports whether there is no current context and no other context. People with several clusters may have
+// chosen to have no current one.
+func (f file) mayBeCurrent(name string) bool {
+	return !slices.ContainsFunc(append(f.listed, f.document), func(d document) bool {
+		return textAt(d.Content[0], "current-context") != "" ||
+			slices.ContainsFunc(d.list("context").Content, func(item *yaml.Node) bool { return textAt(item, "name") != name })
+	})
+}
+
+// with returns the text of the file with the entry. What people have added to an earlier entry stays.
+func (f file) with(e Entry) ([]byte, Saved, error) {
+	name, key := e.Name, encoded(e.Credential.Key.Reveal())
+	for n := 2; !f.mayTake(name, encoded(e.CA)); n++ {
 		name = fmt.Sprintf("%s-%d", e.Name, n)
 	}
-	values := map[string]map[string]string{
-		"cluster": {"server": "https://" + e.Server.Address, "certificate-authority-data": data(e.CA)},
-		"user":    {"client-certificate-data": data(e.Credential.Certificate), "client-key-data": data(e.Credential.Key.Reveal())},
-		"context": {"cluster": name, "user": name},
-	}
-	if e.Server.Name != "" {
-		values["cluster"]["tls-server-name"] = e.Server.Name
+	values := map[string][][2]string{
+		"cluster": {{"certificate-authority-data", encoded(e.CA)}, {"server", "https://" + e.Server.Address},
+			{"tls-server-name", e.Server.Name}},
+		// kubectl refuses a user that has both the data and a path.
+		"user": {{"client-certificate-data", encoded(e.Credential.Certificate)}, {"client-key-data", key}, {"client-certificate", ""},
+			{"client-key", ""}},
+		"context": {{"cluster", name}, {"user", name}},
 	}
 	for _, kind := range kinds {
-		var item yaml.Node
-		if err := item.Encode(map[string]any{"name": name, kind: values[kind]}); err != nil {
-			return nil, Saved{}, err
+		item := f.find(kind, name)
+		if item == nil {
+			item = &yaml.Node{}
+			if err := item.Encode(map[string]any{"name": name, kind: nil}); err != nil {
+				return nil, Saved{}, err
+			}
+			f.list(kind).Content = append(f.list(kind).Content, item)
+		} else if kind == "context" {
+			continue
 		}
-		switch old := d.find(kind, name); {
-		case old == nil:
-			d.list(kind).Content = append(d.list(kind).Content, &item)
-		case kind != "context": // that may have a namespace
-			old.Content = item.Content
+		mapping := editable(valueOf(editable(item), kind))
+		for _, v := range values[kind] {
+			set(mapping, v[0], v[1])
 		}
 	}
-	current := d.top("current-context")
-	if current.Value == "" || current.Tag == "!!null" {
-		*current = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: name}
+	if f.mayBeCurrent(name) {
+		set(f.Content[0], "current-context", name)
 	}
-	var text bytes.Buffer
-	encoder := yaml.NewEncoder(&text)
-	encoder.SetIndent(2)
-	err := errors.Join(encoder.Encode(d.Node), encoder.Close())
-	return text.Bytes(), Saved{Context: name, Current: current.Value == name}, err
+	text, err := f.text()
+	if err != nil {
+		return nil, Saved{}, err
+	}
+	d, err := parse(text)
+	if err != nil || textAt(d.find("user", name), "user", "client-key-data") != key {
+		return nil, Saved{}, fmt.Errorf("kubectl could not read it after the change: remove the YAML anchors from the entry %s, "+
+			"or name another file", name)
+	}
+	return text, Saved{Context: name, Current: textAt(d.Content[0], "current-context") == name}, nil
 }

@@ -149,6 +149,112 @@ func TestSameNameOtherCluster(t *testing.T) {
 		"mine") {
 		t.Errorf("%+v, %v:\n%s", saved, err, text)
 	}
+	if saved.Former == "" || !strings.Contains(read(t, saved.Former), "a2V5") {
+		t.Errorf("the other cluster's file is not kept: %+v", saved)
+	}
+	if saved, err := Save(path, entry("alice@k8s", "other", "newer"), false); err != nil || saved.Former != "" {
+		t.Errorf("a renewal: %+v, %v", saved, err)
+	}
+}
+
+func TestRenewalKeepsWhatPeopleAdded(t *testing.T) {
+	for _, merge := range []bool{false, true} {
+		path, first := fileWith(t, ""), entry("alice@k8s", "ca", "old")
+		first.Server = Server{Address: "10.0.0.2:6443", Name: "kubernetes"}
+		_, err := Save(path, first, merge)
+		must(t, err)
+		must(t, os.WriteFile(path, []byte(strings.NewReplacer(
+			"      server:", "      proxy-url: socks5://127.0.0.1:1080 # from home\n      server:",
+			"      client-key-data: b2xk", "      as: read-only\n      client-key: old.key",
+			"Y3J0", "Y3J0 # monthly").Replace(read(t, path))), 0o600))
+		_, err = Save(path, entry("alice@k8s", "ca", "key"), merge)
+		must(t, err)
+		for text, want := range map[string]bool{"proxy-url": true, "# from home": true, "as: read-only": true, "# monthly": true,
+			"a2V5": true, "10.0.0.1": true, "tls-server-name": false, "old.key": false} {
+			if strings.Contains(read(t, path), text) != want {
+				t.Errorf("%q should be there: %v, in\n%s", text, want, read(t, path))
+			}
+		}
+	}
+}
+
+func TestAnchors(t *testing.T) {
+	const clusters = `kind: Config
+clusters:
+  - {name: work, cluster: &work {server: "https://work", certificate-authority-data: Y2E=}}
+  - {name: alice@k8s, cluster: *work}
+`
+	path := fileWith(t, clusters+`users:
+  - {name: alice@k8s, user: &mine {client-certificate-data: Y3J0, client-key-data: &key b2xk}}
+  - {name: careful, user: {<<: *mine, as: read-only}}
+  - {name: third, user: {client-key-data: *key}}
+`)
+	for range 2 {
+		saved, err := Save(path, entry("alice@k8s", "ca", "key"), true)
+		must(t, err)
+		var got struct {
+			Clusters []struct{ Cluster map[string]string }
+			Users    []struct{ User map[string]string }
+		}
+		must(t, yaml.Unmarshal([]byte(read(t, path)), &got))
+		if saved.Context != "alice@k8s" || got.Clusters[0].Cluster["server"] != "https://work" ||
+			got.Clusters[1].Cluster["server"] != "https://10.0.0.1:6443" || got.Users[1].User["client-key-data"] != "a2V5" ||
+			got.Users[1].User["as"] != "read-only" || strings.Contains(read(t, path), "!!") {
+			t.Errorf("%+v:\n%s", saved, read(t, path))
+		}
+	}
+	text := clusters + "users: [{name: alice@k8s, user: {client-key: &key a.key}}, {name: b, user: {client-key: *key}}]\n"
+	path = fileWith(t, text)
+	if _, err := Save(path, entry("alice@k8s", "ca", "key"), true); err == nil || read(t, path) != text {
+		t.Errorf("an anchor that is in use is removed: %v\n%s", err, read(t, path))
+	}
+}
+
+// staging returns a file of another cluster.
+func staging(t *testing.T, name string) string {
+	return fileWith(t, strings.ReplaceAll(`current-context: NAME
+clusters: [{name: NAME, cluster: {server: "https://127.0.0.3:6443"}}]
+users: [{name: NAME, user: {token: made-for-a-test}}]
+contexts: [{name: NAME, context: {cluster: NAME, user: NAME}}]
+`, "NAME", name))
+}
+
+func setList(t *testing.T, files ...string) {
+	t.Setenv("KUBECONFIG", strings.Join(files, string(os.PathListSeparator)))
+}
+
+func TestListKeepsItsMeaning(t *testing.T) {
+	for other, want := range map[string]string{"staging": "alice@k8s", "alice@k8s": "alice@k8s-2"} {
+		for _, merge := range []bool{false, true} {
+			folder, link := t.TempDir(), filepath.Join(t.TempDir(), "link")
+			must(t, os.Symlink(folder, link))
+			path := filepath.Join(folder, "config")
+			setList(t, filepath.Join(link, "config"), "", os.DevNull, path+".missing", fileWith(t, ""), staging(t, other))
+			for range 2 {
+				saved, err := Save(path, entry("alice@k8s", "ca", "key"), merge)
+				if err != nil || saved != (Saved{Context: want}) || strings.Contains(read(t, path), "current-context") {
+					t.Errorf("next to %s: %+v, %v:\n%s", other, saved, err, read(t, path))
+				}
+			}
+		}
+	}
+	path := fileWith(t, "")
+	setList(t, path, fileWith(t, "users: [{token: hidden\n"))
+	if err := Check(path, "alice@k8s", true); err == nil || strings.Contains(err.Error(), "hidden") {
+		t.Errorf("with a file that cannot be read: %v", err)
+	}
+	setList(t, staging(t, "alice@k8s"))
+	saved, err := Save(path, entry("alice@k8s", "ca", "key"), true)
+	if err != nil || saved != (Saved{Context: "alice@k8s", Current: true}) {
+		t.Errorf("outside the list: %+v, %v", saved, err)
+	}
+}
+
+func TestNoCurrentContextIsAChoice(t *testing.T) {
+	path := fileWith(t, strings.Replace(others, "current-context: work\n", "", 1))
+	if saved, err := Save(path, entry("alice@k8s", "ca", "key"), true); err != nil || saved.Current {
+		t.Errorf("%+v, %v", saved, err)
+	}
 }
 
 func TestNothingIsLost(t *testing.T) {
@@ -214,7 +320,7 @@ func FuzzMerge(f *testing.F) {
 		if err != nil {
 			return
 		}
-		out, saved, err := d.with(entry("alice@k8s", "ca", "key"))
+		out, saved, err := file{document: d}.with(entry("alice@k8s", "ca", "key"))
 		if err != nil {
 			return
 		}

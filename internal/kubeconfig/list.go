@@ -1,0 +1,50 @@
+package kubeconfig
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"gopkg.in/yaml.v3"
+)
+
+// listedWith returns the other files of KUBECONFIG, if that list has this one. It takes what kubectl takes: a file may
+// be missing or empty, need not say its kind, and only its first YAML document counts.
+func listedWith(path string) (others []document, err error) {
+	list := filepath.SplitList(os.Getenv("KUBECONFIG"))
+	isOwn := func(listed string) bool { return resolved(listed) == resolved(path) }
+	if !slices.ContainsFunc(list, isOwn) {
+		return nil, nil
+	}
+	for _, listed := range slices.DeleteFunc(list, isOwn) {
+		if info, err := os.Stat(listed); errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
+			continue
+		}
+		var root yaml.Node
+		text, err := os.ReadFile(listed)
+		if err == nil && yaml.Unmarshal(text, &root) != nil {
+			err = fmt.Errorf("%s is not YAML", listed) // the parser's error may quote a key
+		}
+		if err != nil {
+			return nil, fmt.Errorf("the names in a file of KUBECONFIG are not known: %w: mend it, or take it out of the list", err)
+		}
+		if len(root.Content) > 0 && root.Content[0].Kind == yaml.MappingNode {
+			others = append(others, document{&root})
+		}
+	}
+	return others, nil
+}
+
+// resolved returns an absolute path without links. The file need not exist.
+func resolved(path string) string {
+	if absolute, err := filepath.Abs(path); err == nil {
+		path = absolute
+	}
+	if target, err := filepath.EvalSymlinks(path); err == nil || filepath.Dir(path) == path {
+		return target
+	}
+	return filepath.Join(resolved(filepath.Dir(path)), filepath.Base(path))
+}
