@@ -30,14 +30,14 @@ type pinned struct {
 func (o *options) pin() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "pin -spec cluster.yaml",
-		Short: "Fetch what the spec names by URL without a digest, and print the digests to write into it",
-		Long: `pin fetches each chart, manifest, program, file and archive that the spec names by URL without its SHA-256. It prints
-what to write into the spec, with the place of the URL:
+		Short: "Download each URL of the spec that has no SHA-256, and print the checksums to add",
+		Long: `pin downloads each Helm chart, manifest, binary, file and image archive that the spec names by URL without its SHA-256.
+It prints the line to add to the spec, with the place of the URL:
 
   cluster.yaml:12:7: spec.charts[0].sha256: write sha256: 0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b
 
-Machines then accept only the file that you have now. Compare the digest with that of its publisher, if there is one.
-pin changes no file.`,
+Machines then accept only the file that is there now. Compare the checksum with its publisher's, if there is one.
+pin follows no redirect from https to http, and changes no file.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)

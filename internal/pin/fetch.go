@@ -22,8 +22,9 @@ import (
 
 // Fetcher fetches files to learn their digests. It keeps none of them.
 type Fetcher struct {
-	// Answer is how long a server may take until it answers, and until more of a file comes.
+	// Answer is how long a server may take until it answers, and for each Least bytes of a file.
 	Answer time.Duration
+	Least  int
 	// Size is the largest file, in bytes.
 	Size int64
 	// AtOnce is the number of files that are fetched at the same time.
@@ -32,8 +33,9 @@ type Fetcher struct {
 	Progress func(done, all int)
 }
 
-// Usual has the limits of gen pin. An archive of all images of a cluster has some gigabytes.
-var Usual = Fetcher{Answer: 30 * time.Second, Size: 32 << 30, AtOnce: 4}
+// Usual has the limits of gen pin. An archive of all images of a cluster has some gigabytes. Machines also give up
+// below 1,000 bytes a second.
+var Usual = Fetcher{Answer: 30 * time.Second, Least: 30_000, Size: 32 << 30, AtOnce: 4}
 
 // Found is the answer for one URL.
 type Found struct {
@@ -48,7 +50,7 @@ func (f Fetcher) Digests(ctx context.Context, urls []string) map[string]Found {
 		ResponseHeaderTimeout: f.Answer, DisableCompression: true, // the digest is that of the file as it was sent
 	}
 	defer transport.CloseIdleConnections()
-	client := &http.Client{Transport: transport}
+	client := &http.Client{Transport: transport, CheckRedirect: checkRedirect}
 	found := map[string]Found{}
 	var access sync.Mutex
 	var fetching errgroup.Group
@@ -70,20 +72,37 @@ func (f Fetcher) Digests(ctx context.Context, urls []string) map[string]Found {
 	return found
 }
 
-// errStalled ends a transfer in which nothing comes any more.
-var errStalled = errors.New("nothing more came")
+// errRedirect says why a redirect is not followed.
+var errRedirect = errors.New("the server redirects")
+
+// checkRedirect keeps a download that began with TLS on TLS, because its digest is trusted from then on.
+func checkRedirect(next *http.Request, before []*http.Request) error {
+	switch {
+	case before[0].URL.Scheme == "https" && next.URL.Scheme != "https":
+		return fmt.Errorf("%w to http://%s, without TLS: take the digest from the file's publisher", errRedirect, next.URL.Host)
+	case len(before) >= 10:
+		return fmt.Errorf("%w more than 10 times", errRedirect)
+	}
+	return nil
+}
+
+// errStalled ends a transfer that has stopped or only drips.
+var errStalled = errors.New("the download stalled")
 
 func (f Fetcher) digest(ctx context.Context, client *http.Client, address string) (string, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {
-		return "", errors.New("this is no address")
+		return "", errors.New("this is no URL")
 	}
 	response, err := client.Do(request)
 	if err != nil {
 		if outer := new(url.Error); errors.As(err, &outer) { // it repeats the address
 			err = outer.Err
+		}
+		if errors.Is(err, errRedirect) {
+			return "", err
 		}
 		return "", fmt.Errorf("no answer: %w", err)
 	}
@@ -93,14 +112,16 @@ func (f Fetcher) digest(ctx context.Context, client *http.Client, address string
 	}
 	kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
 	if ending := path.Ext(request.URL.Path); kind == "text/html" && !strings.HasPrefix(ending, ".htm") {
-		return "", errors.New("the server answers with a web page: write the address of the file itself")
+		return "", errors.New("the server answers with a web page: write the URL of the file itself")
 	}
 	sum := sha256.New()
 	stalled := time.AfterFunc(f.Answer, func() { cancel(errStalled) })
 	defer stalled.Stop()
+	came := 0
 	size, err := io.Copy(sum, io.LimitReader(reader(func(p []byte) (int, error) {
 		n, err := response.Body.Read(p)
-		if n > 0 {
+		if came += n; n > 0 && came >= f.Least {
+			came = 0
 			stalled.Reset(f.Answer)
 		}
 		return n, err

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
+	"encoding/pem"
 	"fmt"
 	"net"
 	"net/http"
@@ -139,6 +140,13 @@ func TestDigests(t *testing.T) {
 		_ = http.NewResponseController(w).Flush()
 		<-stop
 	})
+	mux.HandleFunc("/drips", func(w http.ResponseWriter, r *http.Request) {
+		for ; r.Context().Err() == nil; time.Sleep(10 * time.Millisecond) {
+			_, _ = w.Write([]byte("."))
+			_ = http.NewResponseController(w).Flush()
+		}
+	})
+	mux.Handle("/circle", http.RedirectHandler("/circle", http.StatusFound))
 	mux.HandleFunc("/silent", func(http.ResponseWriter, *http.Request) { <-stop })
 	server := httptest.NewServer(mux)
 	defer server.Close()
@@ -153,14 +161,15 @@ func TestDigests(t *testing.T) {
 		server.URL + "/good": sum([]byte("good")), server.URL + "/moved": sum([]byte("good")), server.URL + "/packed": sum(packed.Bytes()),
 		server.URL + "/large": "larger than 1000 bytes", server.URL + "/empty": "the file is empty", server.URL + "/page": "a web page",
 		server.URL + "/none": "the server answers 404 Not Found", server.URL + "/cut": "only 4 bytes came",
-		server.URL + "/stalls": "nothing more came after 4 bytes", server.URL + "/silent": "no answer",
+		server.URL + "/stalls": "stalled after 4 bytes", server.URL + "/silent": "no answer",
+		server.URL + "/drips": "stalled after", server.URL + "/circle": "more than 10 times",
 		"http://" + closed.Addr().String() + "/a": "no answer: ",
 	}
 	urls := []string{server.URL + "/good"}
 	for u := range want {
 		urls = append(urls, u)
 	}
-	fetcher := pin.Fetcher{Answer: time.Second, Size: 1000, AtOnce: 3}
+	fetcher := pin.Fetcher{Answer: time.Second, Least: 500, Size: 1000, AtOnce: 3}
 	found := fetcher.Digests(context.Background(), urls)
 	for u, text := range want {
 		got := found[u].Digest
@@ -173,5 +182,27 @@ func TestDigests(t *testing.T) {
 	}
 	if n := asked.Load(); n != 2 { // by itself, and as /moved
 		t.Errorf("/good was fetched %d times", n)
+	}
+}
+
+// No other test here may use TLS, because Go reads the system's CAs only once.
+func TestRedirectKeepsTLS(t *testing.T) {
+	file := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("kind: Anything")) })
+	plain, mux := httptest.NewServer(file), http.NewServeMux()
+	defer plain.Close()
+	mux.Handle("/file", file)
+	mux.Handle("/stays", http.RedirectHandler("/file", http.StatusFound))
+	mux.Handle("/leaves", http.RedirectHandler(plain.URL+"/file", http.StatusFound))
+	secure := httptest.NewTLSServer(mux)
+	defer secure.Close()
+	ca := filepath.Join(t.TempDir(), "ca.crt")
+	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: secure.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("SSL_CERT_FILE", ca)
+	stays, leaves := secure.URL+"/stays", secure.URL+"/leaves"
+	found := pin.Usual.Digests(t.Context(), []string{stays, leaves})
+	if found[stays].Err != nil || found[leaves].Digest != "" || !strings.Contains(fmt.Sprint(found[leaves].Err), "without TLS") {
+		t.Errorf("found %v", found)
 	}
 }
