@@ -2,7 +2,6 @@ package profiles
 
 import (
 	"bytes"
-	"os"
 	"regexp"
 	"slices"
 
@@ -57,6 +56,11 @@ func headerOf(data []byte) header {
 // Resolve merges a profile with those that it extends. It returns nil after it reported an error, as far as that can be told without
 // the merged text: Parse finds the others.
 func Resolve(data []byte, file string, problems *problem.List) *Text {
+	return ResolveWith(decode.ReadFile, data, file, problems)
+}
+
+// ResolveWith is Resolve for files that read returns.
+func ResolveWith(read decode.ReadFunc, data []byte, file string, problems *problem.List) *Text {
 	t := &Text{Data: data, Files: map[string][]byte{file: data}, file: file, builtin: map[string]bool{}}
 	layers := []decode.File{{Name: file, Text: data}}
 	found := true
@@ -69,7 +73,7 @@ func Resolve(data []byte, file string, problems *problem.List) *Text {
 		if last.Part = h.Extends.Known(); !last.Part {
 			break
 		}
-		next, ok := base(h.Extends, last.Name, layers, problems)
+		next, ok := base(read, h.Extends, last.Name, layers, problems)
 		if found = ok; !found {
 			break
 		}
@@ -90,7 +94,7 @@ func Resolve(data []byte, file string, problems *problem.List) *Text {
 }
 
 // base reads the profile that another one extends.
-func base(extends text, file string, above []decode.File, problems *problem.List) (decode.File, bool) {
+func base(read decode.ReadFunc, extends text, file string, above []decode.File, problems *problem.List) (decode.File, bool) {
 	refuse := func(instead, format string, args ...any) (decode.File, bool) {
 		own := problem.List{File: file}
 		own.Errorf(extends.At, instead, format, args...)
@@ -104,7 +108,7 @@ func base(extends text, file string, above []decode.File, problems *problem.List
 	next, data, err := Find(name)
 	if IsPath(name) {
 		next = Beside(file, name)
-		data, err = os.ReadFile(next)
+		data, err = read(next, decode.MaxSize)
 	}
 	advice, path := LooksLikePath(name)
 	same := slices.IndexFunc(above, func(f decode.File) bool { return f.Name == next })

@@ -21,9 +21,6 @@ import (
 	"muster/internal/problem"
 )
 
-// MaxSize is the largest file that is read, in bytes. A thousand nodes need less than a tenth of it.
-const MaxSize = 16 << 20
-
 // Into reads one strict YAML document into a struct that is made of this package's values, and keeps the place of every
 // value. It reports everything that is wrong with the shape: YAML that does not parse, unknown, repeated and missing keys,
 // values of the wrong type or outside their enumeration. target gets all that could be read, so that rules of meaning can be
@@ -99,12 +96,16 @@ func adviceOf(target any) (advice Advice, ownFormat bool) {
 // parse returns the root of the only document in data, or nil after reporting why there is none.
 func (d *decoder) parse(data []byte) *yaml.Node {
 	if len(data) > MaxSize {
-		d.problems.Errorf(At{Line: 1, Column: 1}, d.advice.TooLarge, "the file holds %d bytes, more than %d", len(data), MaxSize)
+		d.problems.Errorf(At{Line: 1, Column: 1}, d.advice.TooLarge, "%v", TooLargeError{int64(len(data)), MaxSize})
 		return nil
 	}
 	data = UTF8(data)
 	if at, what, instead := badCharacter(data); what != "" {
 		d.problems.Errorf(at, instead, "%s", what)
+		return nil
+	}
+	if at, found := deepAhead(data); found {
+		d.problems.Add(tooDeep(at))
 		return nil
 	}
 	d.data = data
@@ -116,6 +117,10 @@ func (d *decoder) parse(data []byte) *yaml.Node {
 		return nil
 	case err != nil:
 		d.problems.Add(syntaxProblem(err, data, d.advice.Foreign))
+		return nil
+	}
+	if at, found := deepNode(&document, 0); found {
+		d.problems.Add(tooDeep(at))
 		return nil
 	}
 	if tool := toolOf(document.Content[0]); tool != "" && d.ownFormat {

@@ -451,8 +451,7 @@ func TestAdvice(t *testing.T) {
 
 func TestTooLargeFile(t *testing.T) {
 	_, got := read("name: " + strings.Repeat("a", decode.MaxSize))
-	want := []string{fmt.Sprintf("1:1 : the file holds %d bytes, more than %d; split it into several files", decode.MaxSize+6,
-		decode.MaxSize)}
+	want := []string{fmt.Sprintf("1:1 : the file has %d bytes, and the limit is 16 MiB; split it into several files", decode.MaxSize+6)}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"gopkg.in/yaml.v3"
+
+	"muster/internal/problem"
 )
 
 // ManifestMistake returns the first reason why kubectl could not read a file as a manifest of Kubernetes: documents
@@ -17,14 +19,17 @@ func ManifestMistake(data []byte) (at At, what, instead string) {
 	const objects = "name a file of objects that kubectl apply takes; an address that does not exist is often answered by a " +
 		"page that says so"
 	if isJSON(data) {
+		if at, found := deepAhead(data); found {
+			p := tooDeep(at)
+			return at, p.Message, p.Instead
+		}
 		return At{}, "", ""
 	}
 	some := false
 	line := 0 // lines before the document
 	for _, document := range documents(data) {
-		var root yaml.Node
-		if err := yaml.Unmarshal(document, &root); err != nil {
-			p := syntaxProblem(err, document, objects)
+		root, p := parseDocument(document, objects)
+		if root == nil {
 			return At{Line: p.Line + line, Column: p.Column}, p.Message, p.Instead
 		}
 		if len(root.Content) > 0 && root.Content[0].Tag != "!!null" { // else it holds comments at most
@@ -46,6 +51,21 @@ func ManifestMistake(data []byte) (at At, what, instead string) {
 		return At{Line: 1, Column: 1}, "there is no object in this file", objects
 	}
 	return At{}, "", ""
+}
+
+// parseDocument returns the tree of one document of a manifest, or nil and the reason.
+func parseDocument(document []byte, foreign string) (*yaml.Node, problem.Problem) {
+	if at, found := deepAhead(document); found {
+		return nil, tooDeep(at)
+	}
+	var root yaml.Node
+	if err := yaml.Unmarshal(document, &root); err != nil {
+		return nil, syntaxProblem(err, document, foreign)
+	}
+	if at, found := deepNode(&root, 0); found {
+		return nil, tooDeep(at)
+	}
+	return &root, problem.Problem{}
 }
 
 // Objects returns the mappings of a file with several documents, as a JSON decoder would return them. It passes over

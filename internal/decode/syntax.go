@@ -28,6 +28,9 @@ var iniFile = regexp.MustCompile(`^\s*([#;].*\s+)*(\[[A-Za-z0-9_.:-]+\]|[A-Za-z0
 
 // syntaxProblem turns yaml.v3's error into a problem. foreign is the advice about a file of another kind.
 func syntaxProblem(err error, data []byte, foreign string) problem.Problem {
+	if at, found := deepError(err); found {
+		return tooDeep(at)
+	}
 	if iniFile.Match(data) {
 		return problem.Problem{At: At{Line: 1, Column: 1}, Message: "this is not YAML: it looks like an INI file, such as an " +
 			"inventory of Ansible", Instead: foreign}

@@ -12,6 +12,7 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 	"gopkg.in/yaml.v3"
 
+	"muster/internal/decode"
 	"muster/internal/outdir"
 	"muster/internal/problem"
 	"muster/profiles"
@@ -206,7 +207,7 @@ func FuzzCheckProfile(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, data []byte) {
 		var problems problem.List
-		readProfile(data, "mine.yaml", &problems, (*profiles.Profile).CheckAll)
+		readProfile(decode.ReadFile, data, "mine.yaml", &problems, (*profiles.Profile).CheckAll)
 		for _, found := range problems.Sorted() {
 			if found.File == "" || found.Line < 1 || found.Column < 1 || found.Message == "" {
 				t.Errorf("a problem without a place: %+v", found)

@@ -1,4 +1,4 @@
-// Package generate owns the way from a spec file to the tree of out/. It reads the files that the spec names, runs
+// Package generate owns the way from a spec to the tree of out/. It reads the files that the spec names, runs
 // the stages in order, and packages the documents. It writes nothing and prints nothing.
 package generate
 
@@ -8,10 +8,8 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -47,15 +45,20 @@ func (r Result) Format(f fmt.State, _ rune) {
 	_, _ = fmt.Fprintf(f, "%d machines, %d files", len(r.Machines), len(r.Tree))
 }
 
-// FromFile runs all stages on the spec at path, or on standard input for "-". For standard input, files that the spec
-// names are in the current folder. problems gets the faults of the spec. The error is for everything else, for
-// example a file that cannot be read. Result is complete only if there is neither.
-func FromFile(path string, options Options, problems *problem.List) (*Result, error) {
-	g, err := read(path, options, true, problems)
-	if err != nil {
-		return nil, err
-	}
-	err = g.run()
+// Source is a spec, and the way to the files that it names.
+type Source struct {
+	// Name is what problems call the spec. The paths in the spec start from its folder.
+	Name string
+	Text []byte
+	// ReadFile gets such a path, joined with that folder.
+	ReadFile decode.ReadFunc
+}
+
+// From runs all stages on a spec. problems gets the faults of the spec. The error is for everything else, for example
+// secrets that cannot be read. Result is complete only if there is neither.
+func From(source Source, options Options, problems *problem.List) (*Result, error) {
+	g := read(source, options, true, problems)
+	err := g.run()
 	g.accepted.Report(problems, err == nil && !problems.Failed())
 	return &g.Result, err
 }
@@ -106,25 +109,12 @@ func (g *generator) digest() string {
 	return hex.EncodeToString(all.Sum(nil))
 }
 
-// Read is the first half of FromFile: it returns the validated spec with its defaults. It does not look at the files
-// next to the spec, which may be elsewhere by now. Result has no machines and no tree.
-func Read(path string, problems *problem.List) (*Result, error) {
-	g, err := read(path, Options{}, false, problems)
-	if err != nil {
-		return nil, err
-	}
-	return &g.Result, nil
-}
-
-func read(path string, options Options, beside bool, problems *problem.List) (*generator, error) {
+// read decodes and validates a spec. Without beside it does not look at the files that the spec names, except profiles.
+func read(source Source, options Options, beside bool, problems *problem.List) *generator {
+	path, data := source.Name, decode.UTF8(source.Text)
 	problems.File = path
-	data, err := readInput(path)
-	if err != nil {
-		return nil, fmt.Errorf("the spec cannot be read: %w", err)
-	}
-	data = decode.UTF8(data)
 	g := &generator{
-		path: path, problems: problems, options: options, programs: map[string]node.Program{},
+		path: path, read: source.ReadFile, problems: problems, options: options, programs: map[string]node.Program{},
 		Result: Result{Cluster: &spec.Cluster{}, Sources: map[string][]byte{path: data}, Profiles: map[string]*profiles.Text{}},
 	}
 	decode.Into(g.Cluster, data, problems)
@@ -138,21 +128,14 @@ func read(path string, options Options, beside bool, problems *problem.List) (*g
 	}
 	g.Cluster.Validate(facts, problems)
 	g.Input = plan.Input{Cluster: g.Cluster, Profiles: loaded, ReadFile: g.readFile, Restore: options.Restore}
-	return g, nil
-}
-
-// readInput reads a file, or standard input for "-".
-func readInput(path string) ([]byte, error) {
-	if path == "-" {
-		return io.ReadAll(os.Stdin)
-	}
-	return os.ReadFile(path)
+	return g
 }
 
 // generator is one run.
 type generator struct {
 	Result
 	path     string
+	read     decode.ReadFunc
 	problems *problem.List
 	// accepted silences problems of which the user knows better.
 	accepted *spec.Accepted
@@ -187,7 +170,7 @@ func (g *generator) profile(name spec.Value[string]) *profiles.Profile {
 	file, data, err := profiles.Find(name.V)
 	if profiles.IsPath(name.V) {
 		file = spec.Beside(g.path, name.V)
-		data, err = os.ReadFile(file)
+		data, err = g.read(file, decode.MaxSize)
 	} else if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -196,7 +179,7 @@ func (g *generator) profile(name spec.Value[string]) *profiles.Profile {
 		return nil
 	}
 	data = decode.UTF8(data)
-	p, text := readProfile(data, file, g.problems, (*profiles.Profile).Check)
+	p, text := readProfile(g.read, data, file, g.problems, (*profiles.Profile).Check)
 	if text != nil {
 		g.Profiles[name.V] = text
 		maps.Copy(g.Sources, text.Files)
@@ -207,7 +190,9 @@ func (g *generator) profile(name spec.Value[string]) *profiles.Profile {
 
 // readFile reads a file next to the spec, once in a run.
 func (g *generator) readFile(name string) ([]byte, error) {
-	read, _ := g.beside.LoadOrStore(name, sync.OnceValues(func() ([]byte, error) { return os.ReadFile(spec.Beside(g.path, name)) }))
+	read, _ := g.beside.LoadOrStore(name, sync.OnceValues(func() ([]byte, error) {
+		return g.read(spec.Beside(g.path, name), decode.MaxSourceSize)
+	}))
 	return read.(func() ([]byte, error))()
 }
 

@@ -23,10 +23,13 @@ func CheckProfile(name string, problems *problem.List) (*Result, error) {
 		file = name
 		data, err = readInput(name)
 	}
+	if refusedAsLarge(name, err, "name the file of a profile", problems) {
+		return &Result{}, nil
+	}
 	if err != nil {
 		return nil, fmt.Errorf("the profile cannot be read: %w", err)
 	}
-	_, text := readProfile(data, file, problems, (*profiles.Profile).CheckAll)
+	_, text := readProfile(decode.ReadFile, data, file, problems, (*profiles.Profile).CheckAll)
 	if text == nil {
 		return &Result{Sources: map[string][]byte{file: data}}, nil
 	}
@@ -35,12 +38,12 @@ func CheckProfile(name string, problems *problem.List) (*Result, error) {
 
 // readProfile reads a profile with those that it extends. It applies the spec's rules to what a spec can say too, and
 // the profile's own rules. It returns nil if there is an error.
-func readProfile(data []byte, file string, problems *problem.List,
+func readProfile(read decode.ReadFunc, data []byte, file string, problems *problem.List,
 	check func(*profiles.Profile, *problem.List)) (*profiles.Profile, *profiles.Text) {
 	var own problem.List
 	rules := []func(*profiles.Profile, *problem.List){check, plan.CheckRuntime, checkButane,
 		func(p *profiles.Profile, found *problem.List) { spec.ValidateProfile(inSpec(p), found) }}
-	text := profiles.Resolve(data, file, &own)
+	text := profiles.ResolveWith(read, data, file, &own)
 	var p *profiles.Profile
 	if text != nil {
 		p = text.Parse(&own, rules...)

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/decode"
 	"muster/internal/problem"
 	"muster/profiles"
 )
@@ -62,7 +63,7 @@ func TestProfilesKeepTheRulesOfSpecs(t *testing.T) {
 			t.Fatalf("%s: the profile does not hold %q", name, c.old)
 		}
 		var problems problem.List
-		p, _ := readProfile([]byte(text), "mine.yaml", &problems, (*profiles.Profile).CheckAll)
+		p, _ := readProfile(decode.ReadFile, []byte(text), "mine.yaml", &problems, (*profiles.Profile).CheckAll)
 		var got []string
 		for _, found := range problems.Sorted() {
 			got = append(got, found.Text())
@@ -80,7 +81,7 @@ func TestProfilesKeepTheRulesOfSpecs(t *testing.T) {
 			t.Fatal(err)
 		}
 		var problems problem.List
-		if readProfile(data, name, &problems, (*profiles.Profile).CheckAll); len(problems.Sorted()) > 0 {
+		if readProfile(decode.ReadFile, data, name, &problems, (*profiles.Profile).CheckAll); len(problems.Sorted()) > 0 {
 			t.Errorf("%s: problems are %v", name, problems.Sorted())
 		}
 	}
@@ -95,7 +96,7 @@ func TestWhatAProfileBrings(t *testing.T) {
   units: [{name: unit.service, enabled: true}],
   programs: [{path: /opt/other, sources: {}}], binaries: {v1.35.12: [{path: /opt/program, sources: {}}]}}`
 	var problems problem.List
-	p, _ := readProfile([]byte(text), "mine.yaml", &problems, (*profiles.Profile).Check)
+	p, _ := readProfile(decode.ReadFile, []byte(text), "mine.yaml", &problems, (*profiles.Profile).Check)
 	if p == nil {
 		t.Fatalf("problems are %v", problems.Sorted())
 	}

@@ -144,6 +144,9 @@ func (f *folder) loadManifest() (Manifest, []byte, error) {
 	if !info.Mode().IsRegular() {
 		return Manifest{}, nil, f.refuseManifest(errors.New("is not a file"))
 	}
+	if info.Size() > maxManifest {
+		return Manifest{}, nil, f.refuseManifest(fmt.Errorf("has %d bytes, and the limit is %d MiB", info.Size(), maxManifest>>20))
+	}
 	raw, err := os.ReadFile(name)
 	if err != nil {
 		return Manifest{}, nil, f.fail("read", ManifestName, err)
@@ -154,6 +157,9 @@ func (f *folder) loadManifest() (Manifest, []byte, error) {
 	}
 	return m, raw, nil
 }
+
+// maxManifest is the size of the largest manifest that is read, in bytes. That of 5,000 nodes has about a tenth of it.
+const maxManifest = 256 << 20
 
 func (f *folder) refuseManifest(why error) error {
 	if errors.Is(why, errNewer) {

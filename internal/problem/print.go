@@ -31,11 +31,11 @@ func (s Severity) color() string {
 	}
 }
 
-// Print writes problems for a person, in the order given. Control characters of a message or of a source line never reach
-// the terminal. The error is that of w.
+// Print writes problems for a person, in the order given. A mistake that is repeated at many places is one message. Control
+// characters of a message or of a source line never reach the terminal. The error is that of w.
 func Print(w io.Writer, problems []Problem, style Style) error {
 	var out bytes.Buffer
-	for _, p := range problems {
+	for _, p := range fold(problems) {
 		line := terminal.Masked(p.String())
 		if style.Color {
 			line = terminal.Masked(p.place()) + ": " + p.Severity.color() + p.Severity.String() + terminal.Reset + ": " +

@@ -132,6 +132,8 @@ type List struct {
 	adding    sync.Mutex
 	problems  []Problem
 	seen      map[Problem]bool
+	// weak has the paths of weak problems, so that Add need not search all problems for each new one.
+	weak map[string]bool
 }
 
 // Add records p once: the same mistake met again on another way (a value that every node inherits) stays one problem.
@@ -149,11 +151,13 @@ func (l *List) Add(p Problem) bool {
 		return true
 	}
 	if l.seen == nil {
-		l.seen = map[Problem]bool{}
+		l.seen, l.weak = map[Problem]bool{}, map[string]bool{}
 	}
 	l.seen[p] = true
 	weaker := func(other Problem) bool { return other.Weak && other.File == p.File && other.Path == p.Path }
-	if p.Severity == Error && !p.Weak {
+	if p.Weak {
+		l.weak[p.Path] = true
+	} else if p.Severity == Error && l.weak[p.Path] {
 		l.problems = slices.DeleteFunc(l.problems, weaker)
 	}
 	l.problems = append(l.problems, p)

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
+	"fmt"
 	"io"
 	"path"
 	"regexp"
@@ -120,7 +121,11 @@ func (v *validator) readBeside(name Value[string], what string) (data []byte, re
 	}
 	data, err := v.facts.ReadFile(name.V)
 	if err != nil {
-		v.errorf(name.At, "name a file next to the spec", "the %s cannot be read: %v", what, err)
+		instead := "name a file next to the spec"
+		if errors.As(err, new(decode.TooLargeError)) && what == "file" {
+			instead = "let machines fetch it: write its URL as source, and its sha256"
+		}
+		v.errorf(name.At, instead, "the %s cannot be read: %v", what, err)
 	}
 	return data, err == nil
 }
@@ -159,15 +164,21 @@ func (v *validator) checkChart(name Value[string], data []byte) {
 	}
 }
 
+// maxChart is the most that Helm unpacks of a chart, in bytes: MaxDecompressedChartSize of its loader.
+const maxChart = 100 << 20
+
 // readChart returns the header of a packed chart, which is an archive with FOLDER/Chart.yaml.
 func readChart(data []byte) (header chartHeader, err error) {
 	unpacked, err := gzip.NewReader(bytes.NewReader(data))
 	if err != nil {
 		return header, errors.New("it is not packed by gzip")
 	}
-	for files := tar.NewReader(unpacked); ; {
+	limited := &io.LimitedReader{R: unpacked, N: maxChart}
+	for files := tar.NewReader(limited); ; {
 		file, err := files.Next()
 		switch {
+		case limited.N == 0:
+			return header, fmt.Errorf("it unpacks to more than %d MiB, which Helm refuses", maxChart>>20)
 		case errors.Is(err, io.EOF):
 			return header, errors.New("it has no Chart.yaml")
 		case err != nil:

@@ -1,0 +1,52 @@
+package generate
+
+import (
+	"errors"
+	"fmt"
+	"os"
+
+	"muster/internal/decode"
+	"muster/internal/problem"
+	"muster/internal/spec"
+)
+
+// FromFile is From for the spec at path, or on standard input for "-". For standard input, files that the spec names
+// are in the current folder.
+func FromFile(path string, options Options, problems *problem.List) (*Result, error) {
+	return withFile(path, problems, func(source Source) (*Result, error) { return From(source, options, problems) })
+}
+
+// Read is the first half of FromFile: it returns the validated spec with its defaults. It does not look at the files
+// next to the spec, which may be elsewhere by now. Result has no machines and no tree.
+func Read(path string, problems *problem.List) (*Result, error) {
+	return withFile(path, problems, func(source Source) (*Result, error) { return &read(source, Options{}, false, problems).Result, nil })
+}
+
+// withFile calls run with the spec at path, unless that cannot be read.
+func withFile(path string, problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
+	text, err := readInput(path)
+	if refusedAsLarge(path, err, spec.Cluster{}.Advice().TooLarge, problems) {
+		return &Result{Cluster: &spec.Cluster{}}, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the spec cannot be read: %w", err)
+	}
+	return run(Source{Name: path, Text: text, ReadFile: decode.ReadFile})
+}
+
+// readInput reads a spec or a profile from a file, or from standard input for "-".
+func readInput(path string) ([]byte, error) {
+	if path == "-" {
+		return decode.ReadOpen(os.Stdin, decode.MaxSize)
+	}
+	return decode.ReadFile(path, decode.MaxSize)
+}
+
+// refusedAsLarge reports whether err says that a file is too large. That is a problem of the file, at its beginning.
+func refusedAsLarge(path string, err error, instead string, problems *problem.List) bool {
+	if !errors.As(err, new(decode.TooLargeError)) {
+		return false
+	}
+	problems.Add(problem.Problem{File: path, At: problem.At{Line: 1, Column: 1}, Message: err.Error(), Instead: instead})
+	return true
+}
