@@ -1,8 +1,8 @@
-# docs/spec.md, docs/rules.md and internal/spec/schema.json are made from the spec's own comments, tags, defaults and
-# rules. A test fails if they are not current.
+# The references, the JSON Schemas, and the lists of rules and of end-to-end cases are made from comments, tags, defaults
+# and results. A test fails if they are not current.
 
 .PHONY: docs
-docs: go ## rewrite docs/spec.md and the JSON Schema after a change of the spec
+docs: go ## rewrite the references, the JSON Schemas, and the lists of rules and cases
 	go run ./internal/specdoc
 
 # FROM is the file roles/kubespray_defaults/vars/main/checksums.yml of https://github.com/kubernetes-sigs/kubespray.

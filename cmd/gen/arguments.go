@@ -56,10 +56,10 @@ const (
 		"for a newer gen see docs/install.md"
 	byKubeconfig = "gen kubeconfig writes the configuration for kubectl"
 	bySpec       = "add the machine to the spec, run gen -spec cluster.yaml -out out/, and boot it with its document: it joins by itself"
-	byKubectl    = "docs/operate.md says how to take a machine out of the cluster with kubectl. gen revoke takes back the credential " +
-		"of its document"
-	byHand = "gen status shows when the certificates end, and docs/operate.md says how to renew them"
-	byPage = "gen status shows what a machine waits for, and docs/repair.md says what to do about it"
+	byKubectl    = "docs/nodes.md says how to take a machine out of the cluster with kubectl. gen revoke revokes the credential " +
+		"in its boot config"
+	byHand = "gen status shows when the certificates expire, and docs/upgrade.md says how to renew them"
+	byPage = "gen status shows what a machine waits for, and docs/troubleshooting.md says what to do about it"
 )
 
 // notOfGen answers words for what gen does not do, with the way to do it.

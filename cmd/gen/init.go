@@ -115,7 +115,7 @@ func firewallComment(p *profiles.Profile) string {
 	if p.Defaults.Firewall.V != "disabled" || len(p.Firewall.Services.Items) == 0 {
 		return ""
 	}
-	setting, meaning := "keep", "docs/operate.md lists the ports to open"
+	setting, meaning := "keep", "docs/networking.md lists the ports to open"
 	if p.Firewall.Manager.Set {
 		setting, meaning = "ports", "with it they open the cluster's ports"
 	}

@@ -377,7 +377,7 @@ func TestDamagedFounder(t *testing.T) {
 }
 
 // TestNewSecrets: after the secrets file was stolen, the rendezvous of a running cluster gets new credentials
-// (docs/repair.md). The old ones then open nothing.
+// (docs/troubleshooting.md). The old ones then open nothing.
 func TestNewSecrets(t *testing.T) {
 	s := newSite(t, 3)
 	for _, p := range s.planes {

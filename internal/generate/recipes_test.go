@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -28,25 +29,30 @@ spec:
     - {name: w1, role: worker, address: 192.168.31.133}
 `
 
-// TestRecipes: gen reports no problem in the specs of docs/recipes.md.
+// TestRecipes: gen reports no problem in the first part of a spec that each section of these pages shows.
 func TestRecipes(t *testing.T) {
-	page, err := os.ReadFile("../../docs/recipes.md")
-	if err != nil {
-		t.Fatal(err)
+	var sections []string
+	for _, name := range []string{"recipes.md", "networking.md", "air-gapped.md", "clouds.md"} {
+		page, err := os.ReadFile("../../docs/" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		sections = append(sections, strings.Split(string(page), "\n## ")[1:]...)
+	}
+	const begins = "```yaml\nspec:\n"
+	sections = slices.DeleteFunc(sections, func(section string) bool { return !strings.Contains(section, begins) })
+	if len(sections) < 20 {
+		t.Errorf("only %d recipes were found", len(sections))
 	}
 	certificate, err := os.ReadFile("../spec/testdata/registries/ca.crt")
 	if err != nil {
 		t.Fatal(err)
 	}
-	sections := strings.Split(string(page), "\n## ")[1:]
 	for _, section := range sections {
 		title, text, _ := strings.Cut(section, "\n")
 		t.Run(title, func(t *testing.T) {
-			_, block, found := strings.Cut(text, "```yaml\nspec:\n")
-			block, _, ended := strings.Cut(block, "```\n")
-			if !found || !ended {
-				t.Fatal("there is no block of YAML that begins with spec:")
-			}
+			_, block, _ := strings.Cut(text, begins)
+			block, _, _ = strings.Cut(block, "```\n")
 			folder := t.TempDir()
 			for name, contents := range map[string]string{
 				"cluster.yaml": recipesBase + block,

@@ -31,12 +31,12 @@ func generate(project fs.FS) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	support, err := supportPage(project)
+	cases, err := casesPage(project)
 	if err != nil {
 		return nil, err
 	}
 	return map[string][]byte{
-		schemaFile: schema, docFile: m.markdown(), rulesFile: m.rulesPage(), supportFile: support,
+		schemaFile: schema, docFile: m.markdown(), rulesFile: m.rulesPage(), casesFile: cases,
 		profileSchemaFile: profileSchema, profileFile: profile,
 	}, nil
 }

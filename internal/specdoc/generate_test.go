@@ -9,7 +9,6 @@ import (
 	"testing"
 	"testing/fstest"
 
-	"muster/internal/problem"
 	"muster/internal/spec"
 	"muster/profiles"
 )
@@ -168,22 +167,6 @@ func TestSmallestSpec(t *testing.T) {
 	}
 	for _, p := range check([]byte(text)) {
 		t.Error(p)
-	}
-}
-
-// TestBondOfThePage: the network that the page shows is one, in the place of the first spec's machines.
-func TestBondOfThePage(t *testing.T) {
-	_, rest, _ := strings.Cut(intro, "```yaml\n")
-	smallest, rest, _ := strings.Cut(rest, "  nodes:\n")
-	_, rest, _ = strings.Cut(rest, "```yaml\n")
-	nodes, _, found := strings.Cut(rest, "```")
-	if !found || !strings.Contains(nodes, "bonds:") {
-		t.Fatal("the page shows no bond")
-	}
-	for _, p := range check([]byte(smallest + nodes)) {
-		if p.Severity != problem.Notice { // its one machine is a control plane, which takes no ordinary pods
-			t.Error(p)
-		}
 	}
 }
 

@@ -1,7 +1,8 @@
-// Command specdoc writes what is made of the spec's and the profiles' own source: docs/spec.md, docs/rules.md and
-// docs/profile.md for people, and the JSON Schemas of both for editors. Field comments, struct tags, the comments of the rules, and the
-// defaults are the only place where any of it is written down, so no file can tell something else than gen does. docs/support.md is
-// made of test results. specdoc reads Go source and runs the defaults; it never reads a spec, and gen does not contain it.
+// Command specdoc writes what is made of the spec's and the profiles' own source: docs/spec.md, docs/profile.md and the
+// list of rules for people, and the JSON Schemas for editors. Field comments, struct tags, the comments of the rules,
+// and the defaults are the only place where any of it is written down, so no file can tell something else than gen
+// does. The list of end-to-end cases is made of their comments and results. specdoc reads Go source and runs the
+// defaults; it never reads a spec, and gen does not contain it.
 //
 // Run it from the project's folder, or as make docs.
 package main
@@ -15,11 +16,11 @@ import (
 const (
 	schemaFile  = "internal/spec/schema.json"
 	docFile     = "docs/spec.md"
-	rulesFile   = "docs/rules.md"
+	rulesFile   = "internal/spec/RULES.md"
 	profileFile = "docs/profile.md"
 
 	profileSchemaFile = "profiles/schema.json"
-	supportFile       = "docs/support.md"
+	casesFile         = resultsFolder + "/README.md"
 )
 
 func main() {

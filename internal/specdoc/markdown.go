@@ -284,7 +284,7 @@ func (m *model) rulesPage() []byte {
 	}
 	fmt.Fprintf(&out, "<!-- Made by make docs from internal/spec and internal/advice. Change the comments there, not this file. -->\n\n"+
 		"# Rules\n\n"+
-		"`gen check` tests a spec against the types of [spec.md](spec.md) and these %d rules. "+
+		"`gen check` tests a spec against the types of [the spec](../../docs/spec.md) and these %d rules. "+
 		"It reports each mistake once, with its line.\n", count)
 	for _, a := range m.areas {
 		fmt.Fprintf(&out, "\n## %s\n\n", a.title)

@@ -44,7 +44,6 @@ func TestPlatformLimits(t *testing.T) {
 	if got := told("spec.md", limitInPhrase, 2, 1); !maps.Equal(got, limits) {
 		t.Errorf("spec.md says %v, want %v", got, limits)
 	}
-	delete(limits, "proxmox") // no cloud; spec.md has its limit
 	if got := told("clouds.md", limitRow, 1, 2); !maps.Equal(got, limits) {
 		t.Errorf("clouds.md says %v, want %v", got, limits)
 	}

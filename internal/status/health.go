@@ -103,13 +103,13 @@ func notesOf(h rendezvous.Health) []string {
 		notes = append(notes, "a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there")
 	}
 	if c := h.Certificate; !c.Ends.IsZero() && c.Ends.Sub(h.Now) < soon {
-		notes = append(notes, fmt.Sprintf("the cluster stops when %s ends: see \"Renewing certificates\" in docs/operate.md", c.File))
+		notes = append(notes, fmt.Sprintf("the cluster stops when %s ends: see docs/upgrade.md, \"Certificates\"", c.File))
 	}
 	if h.Etcd.Version != "" && !h.Etcd.Leader {
 		notes = append(notes, "etcd has no leader: switch a majority of the control planes on")
 	}
 	if len(h.Etcd.Alarms) > 0 {
-		notes = append(notes, "etcd refuses writes until its alarm is cleared: docs/repair.md has the steps")
+		notes = append(notes, "etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps")
 	}
 	return notes
 }

@@ -127,12 +127,12 @@ a              3h0m ago, copied              2027-10-29, in 300d  5.0 MiB of 2.0
 b              3d ago, only on this machine  2027-01-05, in 3d    2.0 GiB, alarm NOSPACE
 c              none yet                      2027-01-01, ended    no answer
 b: a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there
-b: the cluster stops when apiserver.crt ends: see "Renewing certificates" in docs/operate.md
+b: the cluster stops when apiserver.crt ends: see docs/upgrade.md, "Certificates"
 b: etcd has no leader: switch a majority of the control planes on
-b: etcd refuses writes until its alarm is cleared: docs/repair.md has the steps
+b: etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps
 c: no etcd
 c: the last run for backups failed: no space
-c: the cluster stops when apiserver.crt ends: see "Renewing certificates" in docs/operate.md
+c: the cluster stops when apiserver.crt ends: see docs/upgrade.md, "Certificates"
 cp2: no answer
 `
 	if diff := cmp.Diff(want, v.Health()); diff != "" {

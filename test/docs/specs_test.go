@@ -16,20 +16,12 @@ var wholeSpec = regexp.MustCompile("(?s)```yaml\n(apiVersion: muster/v1\n.*?)```
 // TestSpecs: gen accepts each whole spec of the README and the pages, without a warning. The documents are made too, so they fit into
 // what the platform takes.
 func TestSpecs(t *testing.T) {
-	pages, err := filepath.Glob(filepath.Join(root, "docs/*.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	found := 0
-	for _, page := range append(pages, filepath.Join(root, "README.md")) {
-		text, err := os.ReadFile(page)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, spec := range wholeSpec.FindAllSubmatch(text, -1) {
+	for _, page := range manual(t) {
+		for _, spec := range wholeSpec.FindAllStringSubmatch(read(t, page), -1) {
 			found++
 			file := filepath.Join(t.TempDir(), "cluster.yaml")
-			if err := os.WriteFile(file, spec[1], 0o600); err != nil {
+			if err := os.WriteFile(file, []byte(spec[1]), 0o600); err != nil {
 				t.Fatal(err)
 			}
 			var problems problem.List
@@ -37,7 +29,7 @@ func TestSpecs(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, p := range problems.Sorted() {
-				t.Errorf("%s: %s", filepath.Base(page), p)
+				t.Errorf("%s: %s", page, p)
 			}
 		}
 	}

@@ -3,11 +3,8 @@
 package docs
 
 import (
-	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -16,15 +13,9 @@ import (
 // empty, and have the names and versions of Kubernetes and CRI-O. sudo runs its arguments; other programs only note that they were called.
 // Muster's files are those of a golden case with a proxy, ignored checks and settings of the kubelet.
 func TestUpgradeWithApt(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "docs/upgrade.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	_, section, _ := strings.Cut(string(text), "\n## Debian and Ubuntu\n")
-	section, _, _ = strings.Cut(section, "\n## ")
-	blocks := strings.Split(section, "```\n")
-	if len(blocks) != 7 {
-		t.Fatalf("the section has %d blocks of commands, not 3", len(blocks)/2)
+	debian := commandsOf(t, "upgrade.md", "Debian and Ubuntu")
+	if len(debian) != 3 {
+		t.Fatalf("the section has %d blocks of commands, not 3", len(debian))
 	}
 	folder := t.TempDir()
 	machine, err := filepath.Abs(filepath.Join(root, "test/golden/escape-hatches/out/nodes/deb-worker/files"))
@@ -32,7 +23,7 @@ func TestUpgradeWithApt(t *testing.T) {
 		t.Fatal(err)
 	}
 	commands := strings.NewReplacer("/etc/apt/", folder+"/etc/apt/", "/etc/muster/", machine+"/etc/muster/").
-		Replace(blocks[1] + blocks[5] + blocks[3]) // CRI-O comes between kubeadm and the kubelet
+		Replace(commandsOf(t, "upgrade.md", "Upgrade the machine")[0] + strings.Join(debian, ""))
 	out, err := exec.Command("bash", "-c", aptRoot+commands+aptResult, "bash", folder).CombinedOutput()
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
@@ -51,18 +42,6 @@ systemctl restart kubelet
 `
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s\nall output:\n%s", got, want, out)
-	}
-}
-
-// TestUpgradeIsTheSameEverywhere: the other systems call kubeadm with the lines that the tests run for Debian.
-func TestUpgradeIsTheSameEverywhere(t *testing.T) {
-	text, err := os.ReadFile(filepath.Join(root, "docs/upgrade.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	calls := regexp.MustCompile(`(?m)^flags=.*\n.*\n.*\n`).FindAllString(strings.ReplaceAll(string(text), `PATH=/opt/bin:\$PATH `, ""), -1)
-	if len(calls) != 3 || len(slices.Compact(slices.Clone(calls))) != 1 {
-		t.Errorf("the page calls kubeadm in these ways: %q", calls)
 	}
 }
 

@@ -23,7 +23,7 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// Recipes of docs/recipes.md, as they stand there, in one cluster: an audit log, encrypted secrets, kubelet settings by machine, and a
+// Recipes of the docs, as they stand there, in one cluster: an audit log, encrypted secrets, kubelet settings by machine, and a
 // registry with a certificate of its own.
 func TestV_Recipes(t *testing.T) {
 	folder := filepath.Join(runs, t.Name()) // of the spec
@@ -98,7 +98,7 @@ func TestV_WithoutInternet(t *testing.T) {
 	folder := filepath.Join(runs, t.Name()) // of the spec
 	must(t, os.MkdirAll(folder, 0o755))
 	const nginx = "spec: {check: {nginx: {image: \"nginx:1.28-alpine\"}}}" // the test deploys it too, so it has to be listed
-	spec := parse(t, withRecipes(t, debian, nginx, "Without the internet", "A proxy with a certificate of its own"))
+	spec := parse(t, withRecipes(t, debian, nginx, "Air-gapped (offline) installation", "A proxy with its own CA"))
 	// There is a certificate, and no proxy. The example's machines have packages and images before their first boot.
 	for _, unused := range []string{"system.proxy", "packages.preinstalled", "images", "controlPlane.images"} {
 		remove(t, spec["spec"], unused)
@@ -211,7 +211,7 @@ func copyImages(t testing.TB, target string, names []string, archives ...string)
 	must(t, archive.Close())
 }
 
-// withRecipes is a spec of examples/e2e with more settings, and with recipes of docs/recipes.md.
+// withRecipes is a spec of examples/e2e with more settings, and with recipes of the docs.
 func withRecipes(t testing.TB, example, more string, titles ...string) string {
 	t.Helper()
 	text, err := os.ReadFile("../../examples/e2e/" + example)
@@ -289,12 +289,16 @@ func (c *cluster) kubeletSettings() {
 	}
 }
 
-// recipe returns the blocks of YAML of a section of docs/recipes.md.
+// recipe returns the blocks of YAML of a section of the pages with recipes.
 func recipe(t testing.TB, title string) []string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/recipes.md")
-	must(t, err)
-	_, text, found := strings.Cut(string(page), "\n## "+title+"\n")
+	var pages []byte
+	for _, name := range []string{"recipes.md", "networking.md", "air-gapped.md"} {
+		page, err := os.ReadFile("../../docs/" + name)
+		must(t, err)
+		pages = append(append(pages, page...), "\n## \n"...)
+	}
+	_, text, found := strings.Cut(string(pages), "\n## "+title+"\n")
 	text, _, _ = strings.Cut(text, "\n## ")
 	var blocks []string
 	for _, part := range strings.Split(text, "```yaml\n")[1:] {
@@ -302,7 +306,7 @@ func recipe(t testing.TB, title string) []string {
 		blocks = append(blocks, block)
 	}
 	if !found || len(blocks) == 0 {
-		t.Fatalf("docs/recipes.md has no recipe %q", title)
+		t.Fatalf("the docs have no recipe %q", title)
 	}
 	return blocks
 }

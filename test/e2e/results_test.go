@@ -17,7 +17,7 @@ import (
 )
 
 // resultsFolder has one file for each case, about the last run that passed as a whole. The files are committed, and
-// docs/support.md is made from them.
+// test/results/README.md is made from them.
 const resultsFolder = "../results"
 
 // result is the content of such a file.

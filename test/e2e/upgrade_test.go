@@ -131,8 +131,8 @@ func readUpgradePage(t testing.TB) upgradePage {
 	page, err := os.ReadFile("../../docs/upgrade.md")
 	must(t, err)
 	blocks := func(title string, want int) (commands []string) {
-		_, section, _ := strings.Cut(string(page), "\n## "+title+"\n")
-		section, _, _ = strings.Cut(section, "\n## ")
+		_, section, _ := strings.Cut(string(page), "## "+title+"\n")
+		section, _, _ = strings.Cut(section, "\n##")
 		for i, part := range strings.Split(section, "```\n") {
 			if i%2 == 1 {
 				commands = append(commands, part)
@@ -143,8 +143,9 @@ func readUpgradePage(t testing.TB) upgradePage {
 		}
 		return commands
 	}
-	debian := blocks("Debian and Ubuntu", 3) // the last one is for CRI-O
-	return upgradePage{blocks("Drain the machine", 1)[0], debian[0] + debian[1], blocks("Let pods return", 1)[0]}
+	debian := blocks("Debian and Ubuntu", 3) // the second one is for CRI-O
+	upgrade := blocks("Upgrade the machine", 1)[0] + debian[0] + debian[2]
+	return upgradePage{blocks("Drain the machine", 1)[0], upgrade, blocks("Uncordon the machine", 1)[0]}
 }
 
 // with gives other values to the variables that commands set in lines of their own, as a reader of the page does.

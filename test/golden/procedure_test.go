@@ -15,7 +15,7 @@ import (
 	"muster/internal/spec"
 )
 
-// claim is one row of docs/procedure.md: of each group of alternatives, one has to be in the document.
+// claim is one row of procedure.md: of each group of alternatives, one has to be in the document.
 type claim struct {
 	step, on     string
 	alternatives [][]string
@@ -23,9 +23,9 @@ type claim struct {
 
 var claimed = regexp.MustCompile("`((?:file|step|unit|document):[^`]+)`")
 
-// claims reads the table of docs/procedure.md.
+// claims reads the table of procedure.md.
 func claims(t *testing.T) []claim {
-	text, err := os.ReadFile("../../docs/procedure.md")
+	text, err := os.ReadFile("procedure.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -57,9 +57,9 @@ var kubeadmParameters = []string{
 
 var fieldName = regexp.MustCompile("`([^`]+)`")
 
-// TestParameters: each flag of S16 has its row in docs/procedure.md, and the fields named there are fields of the spec.
+// TestParameters: each flag of S16 has its row in docs/how-it-works.md, and the fields named there are fields of the spec.
 func TestParameters(t *testing.T) {
-	text, err := os.ReadFile("../../docs/procedure.md")
+	text, err := os.ReadFile("../../docs/how-it-works.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -69,21 +69,21 @@ func TestParameters(t *testing.T) {
 	for line := range strings.Lines(table) {
 		cells := strings.Split(line, "|")
 		if len(cells) != 4 {
-			t.Fatalf("docs/procedure.md: no row of two cells: %s", line)
+			t.Fatalf("docs/how-it-works.md: no row of two cells: %s", line)
 		}
 		flags = append(flags, strings.TrimSpace(cells[1]))
 		fields := fieldName.FindAllStringSubmatch(cells[2], -1)
 		if len(fields) == 0 && !strings.HasPrefix(cells[2], " none: ") {
-			t.Errorf("docs/procedure.md: %s leads to no field", cells[1])
+			t.Errorf("docs/how-it-works.md: %s leads to no field", cells[1])
 		}
 		for _, f := range fields {
 			if !isField(t, f[1]) {
-				t.Errorf("docs/procedure.md: %s leads to %s, which the spec does not have", cells[1], f[1])
+				t.Errorf("docs/how-it-works.md: %s leads to %s, which the spec does not have", cells[1], f[1])
 			}
 		}
 	}
 	if diff := cmp.Diff(kubeadmParameters, flags); diff != "" {
-		t.Errorf("docs/procedure.md has other flags than S16:\n%s", diff)
+		t.Errorf("docs/how-it-works.md has other flags than S16:\n%s", diff)
 	}
 }
 
@@ -131,7 +131,7 @@ func TestProcedure(t *testing.T) {
 	for n := 1; n <= 21; n++ {
 		step := fmt.Sprintf("S%d", n)
 		if !slices.ContainsFunc(all, func(c claim) bool { return c.step == step }) {
-			t.Errorf("docs/procedure.md does not map %s", step)
+			t.Errorf("procedure.md does not map %s", step)
 		}
 	}
 	for _, name := range []string{"tutorial-centos7-docker", "tutorial-debian12-containerd", "tutorial-debian12-crio",
@@ -154,7 +154,7 @@ func TestProcedure(t *testing.T) {
 	}
 }
 
-// contents are the tokens of docs/procedure.md that hold for a machine.
+// contents are the tokens of procedure.md that hold for a machine.
 func contents(files map[string][]byte, m plan.Machine) map[string]bool {
 	has := map[string]bool{}
 	for name := range files {

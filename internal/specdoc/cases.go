@@ -1,0 +1,115 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+)
+
+const (
+	resultsFolder = "test/results" // what `make test-long` keeps of its cases
+	casesFolder   = "test/e2e"
+)
+
+const casesIntro = `<!-- Made by make docs from the comments in test/e2e and the results in this folder. -->
+
+# End-to-end cases
+
+[The tests' README](../README.md#end-to-end-cases) says what the machines are. Each result has its commit and date. Times are from
+the first start of the last machine until all nodes are Ready, on two cores without KVM. They are no benchmarks: the
+longer ones were measured next to other work.
+
+| Case | What happens | Profiles | Ready after |
+|---|---|---|---|
+`
+
+// result is what a case of test/e2e keeps of its last run.
+type result struct {
+	Profiles   []string `json:"profiles"`
+	Kubernetes string   `json:"kubernetes"`
+	Seconds    []int    `json:"seconds"`
+}
+
+// readResults reads the results by the names of their cases.
+func readResults(project fs.FS) (map[string]result, error) {
+	files, err := fs.Glob(project, resultsFolder+"/*.json")
+	if err != nil {
+		return nil, err
+	}
+	results := map[string]result{}
+	for _, file := range files {
+		data, err := fs.ReadFile(project, file)
+		if err != nil {
+			return nil, err
+		}
+		var r result
+		if err := json.Unmarshal(data, &r); err != nil {
+			return nil, fmt.Errorf("%s: %w", file, err)
+		}
+		results[strings.TrimSuffix(file[len(resultsFolder)+1:], ".json")] = r
+	}
+	return results, nil
+}
+
+// casesPage lists the tests of test/e2e that have a result, each with its comment.
+func casesPage(project fs.FS) ([]byte, error) {
+	results, err := readResults(project)
+	if err != nil {
+		return nil, err
+	}
+	files, err := fs.Glob(project, casesFolder+"/*_test.go")
+	if err != nil {
+		return nil, err
+	}
+	var rows []string
+	left := maps.Clone(results)
+	for _, file := range files {
+		data, err := fs.ReadFile(project, file)
+		if err != nil {
+			return nil, err
+		}
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, data, parser.ParseComments)
+		if err != nil {
+			return nil, err
+		}
+		for _, declaration := range parsed.Decls {
+			test, ok := declaration.(*ast.FuncDecl)
+			if !ok {
+				continue
+			}
+			name, isTest := strings.CutPrefix(test.Name.Name, "Test")
+			if _, ran := results[name]; !isTest || !ran {
+				continue
+			}
+			what := strings.Join(strings.Fields(test.Doc.Text()), " ")
+			if what == "" {
+				return nil, fmt.Errorf("%s: %s has no comment that says what happens in it", file, test.Name.Name)
+			}
+			rows = append(rows, fmt.Sprintf("| %s | %s | %s |\n", name, escape(what), results[name]))
+			delete(left, name)
+		}
+	}
+	for name := range left {
+		return nil, fmt.Errorf("%s/%s.json is the result of no case: remove it", resultsFolder, name)
+	}
+	slices.Sort(rows)
+	return []byte(casesIntro + strings.Join(rows, "")), nil
+}
+
+// String is the result's part of a row.
+func (r result) String() string {
+	after := "passed"
+	if n := len(r.Seconds); n > 0 {
+		after = fmt.Sprintf("%d s", r.Seconds[0])
+		if n > 1 {
+			after = fmt.Sprintf("%d to %d s", r.Seconds[0], r.Seconds[n-1])
+		}
+	}
+	return strings.Join(r.Profiles, ", ") + " | " + after
+}
