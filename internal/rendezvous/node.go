@@ -32,7 +32,7 @@ type Node struct {
 	// Step is what the node does, and Since when that began, by the clock of the control plane that was told.
 	Step  string    `json:"step,omitempty"`
 	Since time.Time `json:"since,omitzero"`
-	// Error is the error that the node reported with the step.
+	// Error is the error that the node reported last. It stays while the node tries again.
 	Error string `json:"error,omitempty"`
 	// Refused is the last refusal that the operator should see, such as a second machine with the same name.
 	Refused string `json:"refused,omitempty"`
@@ -114,6 +114,7 @@ func (n *Node) Claim(id Identity, name string, c Claim, before NodeObject, token
 		return err
 	}
 	if n.Machine != "" && n.Machine != c.Machine {
+		n.Error = "" // it was the other machine's
 		n.Refused = clip("claimed by a second machine at " + now.UTC().Format(time.RFC3339) +
 			": if nobody reinstalled it, its document was copied")
 	}
@@ -126,7 +127,7 @@ func (n *Node) Claim(id Identity, name string, c Claim, before NodeObject, token
 		n.From = Origin{Machine: c.Machine, Address: id.Addresses[0]}
 	}
 	n.Tokens = appendNew(n.Tokens, token)
-	n.setStep("joining", "", now)
+	n.setStep("joining", n.Error, now)
 	return nil
 }
 

@@ -275,7 +275,7 @@ func (s *Service) checkOpen(ctx context.Context, name string) error {
 func (s *Service) noteStep(ctx context.Context, id Identity, step string) {
 	_, err := update(ctx, s.Store, nodePrefix+id.Name, func(n *Node, _ int64) (bool, error) {
 		n.Name, n.Role = id.Name, id.Role
-		return true, n.Progress(step, "", s.now())
+		return true, n.Progress(step, n.Error, s.now())
 	})
 	if err != nil {
 		s.Log.Warn("the step of a node was not noted", "node", id.Name, "step", step, "error", err)
