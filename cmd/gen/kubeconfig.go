@@ -29,13 +29,14 @@ func (o *options) kubeconfig() *cobra.Command {
 	var a access
 	c := &cobra.Command{
 		Use:   "kubeconfig -spec cluster.yaml [-merge] [FILE]",
-		Short: "Give kubectl on this computer the rights of an administrator, for 30 days",
-		Long: `kubeconfig makes a key on this computer, lets the cluster sign it for 30 days, and writes a configuration for kubectl:
-FILE, by default ~/.kube/CLUSTER.kubeconfig. With -merge it adds a context to FILE, by default ~/.kube/config, and
-leaves all others as they are. Run it again before the 30 days are over.
+		Short: "Write a kubeconfig with cluster-admin rights, valid for 30 days",
+		Long: `kubeconfig makes a key on this computer, gets a client certificate for 30 days from the cluster, and writes a kubeconfig:
+FILE, by default ~/.kube/CLUSTER.kubeconfig. With -merge it adds a context to FILE, by default ~/.kube/config. Other
+contexts and the current one stay as they are, also across a list in KUBECONFIG. Run it again before the certificate
+expires; what you have added to the entry stays.
 
-Each person is the user muster:NAME, with a ClusterRoleBinding of that name. -revoke deletes it, which ends the rights
-of all their files for good:
+Each person is the user muster:NAME, and is cluster-admin through a ClusterRoleBinding of that name. -revoke deletes it,
+which takes these rights from all kubeconfigs that they have:
 
   gen kubeconfig -merge
   gen kubeconfig -user bob bob.kubeconfig
@@ -57,10 +58,10 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the cluster refuse
 		},
 	}
 	o.clusterFlags(c)
-	c.Flags().StringVar(&a.user, "user", "", "the person's name (default: your login name)")
-	c.Flags().BoolVar(&a.merge, "merge", false, "add a context to a file with other clusters")
+	c.Flags().StringVar(&a.user, "user", "", "the user name (default: your login name)")
+	c.Flags().BoolVar(&a.merge, "merge", false, "add a context to a kubeconfig with other clusters")
 	c.Flags().StringVar(&a.server, "server", "", "HOST:PORT at which kubectl reaches the API (default: the endpoint, or a control plane)")
-	c.Flags().StringVar(&a.revoke, "revoke", "", "end the rights of the person with this name")
+	c.Flags().StringVar(&a.revoke, "revoke", "", "delete the ClusterRoleBinding of the user with this name")
 	return c
 }
 
@@ -89,7 +90,9 @@ func (o *options) revokeAccess(ctx context.Context, a access) error {
 	if err := r.RevokeAccess(ctx, name); err != nil {
 		return err
 	}
-	fmt.Fprintf(o.stderr, "gen: %s has no rights any more. Accounts and bindings that they made meanwhile are still there\n", name)
+	fmt.Fprintf(o.stderr, "gen: %[1]s has no rights any more through the ClusterRoleBinding muster:%[1]s.\n"+
+		"For 30 days at most their certificates still log in as the user muster:%[1]s, so bind nothing to it.\n"+
+		"Accounts and bindings that they made meanwhile are still there\n", name)
 	return nil
 }
 
@@ -134,6 +137,9 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 	saved, err := kubeconfig.Save(a.file, entry, a.merge)
 	if err != nil {
 		return err
+	}
+	if saved.Former != "" {
+		fmt.Fprintf(o.stderr, "gen: %s was for a cluster with another CA. The old file is now %s\n", a.file, saved.Former)
 	}
 	pair, err := entry.Credential.TLS()
 	if err != nil {

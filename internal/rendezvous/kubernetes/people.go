@@ -13,6 +13,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"muster/internal/rendezvous"
 )
 
 const (
@@ -45,13 +47,25 @@ func (c *Cluster) Bind(ctx context.Context, name, group string) ([]string, error
 	return groups, err
 }
 
-// Unbind deletes a ClusterRoleBinding, and reports whether there was one.
+// Unbind deletes a ClusterRoleBinding, and reports whether there was one. It fails if the binding is still there
+// afterwards, because a binding that waits for a finalizer still gives its rights.
 func (c *Cluster) Unbind(ctx context.Context, name string) (bool, error) {
-	err := c.api(ctx, http.MethodDelete, bindings+"/"+url.PathEscape(name), plainJSON, nil, nil)
+	path := bindings + "/" + url.PathEscape(name)
+	err := c.api(ctx, http.MethodDelete, path, plainJSON, nil, nil)
 	if isStatus(err, http.StatusNotFound) {
 		return false, nil
+	} else if err != nil {
+		return false, err
 	}
-	return err == nil, err
+	var left struct{ Metadata struct{ Finalizers []string } }
+	if err = c.api(ctx, http.MethodGet, path, plainJSON, nil, &left); err == nil {
+		return true, rendezvous.Errorf(rendezvous.CodeForbidden, "the ClusterRoleBinding %[1]s is still there and gives its rights. It "+
+			`has the finalizers %[2]q; this removes them: kubectl patch clusterrolebinding %[1]s -p '{"metadata":{"finalizers":null}}'`,
+			name, left.Metadata.Finalizers)
+	} else if isStatus(err, http.StatusNotFound) {
+		err = nil
+	}
+	return true, err
 }
 
 // ErrNotSigned says that a request was approved, and that Kubernetes did not sign it.
