@@ -16,47 +16,103 @@ import (
 	"muster/internal/durable"
 )
 
-// Folder is where a control plane keeps its backups. What it notes about them is next to the folder, so that people can
-// copy all of it.
+// Folder is where a control plane keeps its backups. It may be on a server, with the backups of other machines, and of
+// a lost one that had the same names. So only the files that this machine has listed count, and only those are removed.
+// The list, the notes and the lock are next to the folder, on the machine's own disk.
 type Folder string
 
-// Kept is one backup in a Folder.
+// Kept is one of this machine's backups.
 type Kept struct {
-	Path string
-	Time time.Time
+	Path string    `json:"path"`
+	Time time.Time `json:"time"`
+	// Recipient is the key that it is encrypted for. It is not known of the backups of earlier releases.
+	Recipient string `json:"recipient,omitempty"`
 }
 
-// List returns the backups, the oldest first. Files with other names are people's own.
+func (f Folder) listPath() string { return string(f) + ".own.json" }
+
+// listed returns the list, and whether there is one. A damaged list counts as none, so that backups go on.
+func (f Folder) listed() (all []Kept, found bool) {
+	if durable.ReadJSON(f.listPath(), &all) != nil {
+		return nil, false
+	}
+	return all, all != nil
+}
+
+// split tells the backups that are in the folder from those that are not.
+func split(all []Kept) (present, absent []Kept, err error) {
+	for _, k := range all {
+		switch _, err := os.Lstat(k.Path); {
+		case err == nil:
+			present = append(present, k)
+		case errors.Is(err, fs.ErrNotExist):
+			absent = append(absent, k)
+		default:
+			return nil, nil, err
+		}
+	}
+	return present, absent, nil
+}
+
+// List returns this machine's backups in the order in which they were made, whatever the clock said.
 func (f Folder) List() ([]Kept, error) {
-	entries, err := os.ReadDir(string(f))
-	if errors.Is(err, fs.ErrNotExist) {
+	all, _ := f.listed()
+	present, _, err := split(all)
+	return present, err
+}
+
+// Unlisted returns the backups that an earlier release has made here, if there is no list yet. They have this machine's
+// names, are on the same file system as the file setUp, and are younger than it. On a server they could be anybody's.
+func (f Folder) Unlisted(cluster, node, setUp string) (all []Kept, err error) {
+	var mark, folder syscall.Stat_t
+	if _, found := f.listed(); found || syscall.Stat(setUp, &mark) != nil || syscall.Stat(string(f), &folder) != nil ||
+		mark.Dev != folder.Dev {
 		return nil, nil
 	}
-	var all []Kept
+	entries, err := os.ReadDir(string(f)) // sorted by name, and so by time
 	for _, e := range entries {
-		parts := strings.Split(e.Name(), "_")
-		if len(parts) != 3 || !strings.HasSuffix(e.Name(), suffix) || strings.HasPrefix(e.Name(), ".") {
-			continue
-		}
-		if made, err := time.Parse(stamp, parts[1]); err == nil {
-			all = append(all, Kept{filepath.Join(string(f), e.Name()), made})
+		d, named := describedBy(e.Name())
+		if named && d.Cluster == cluster && d.Node == node && d.Time.Unix() >= int64(mark.Mtim.Sec) {
+			all = append(all, Kept{Path: filepath.Join(string(f), e.Name()), Time: d.Time})
 		}
 	}
-	slices.SortFunc(all, func(a, b Kept) int { return a.Time.Compare(b.Time) })
 	return all, err
 }
 
-// Lock keeps other programs from adding backups until unlock is called.
+// Adopt begins the list with the result of Unlisted. The caller has the Lock.
+func (f Folder) Adopt(unlisted []Kept) error {
+	if _, found := f.listed(); found {
+		return nil
+	}
+	return f.writeList(unlisted)
+}
+
+func (f Folder) writeList(all []Kept) error {
+	return durable.WriteJSON(f.listPath(), append([]Kept{}, all...))
+}
+
+// describedBy is the reverse of Description.Name.
+func describedBy(name string) (d Description, named bool) {
+	parts := strings.Split(strings.TrimSuffix(name, suffix), "_")
+	if len(parts) != 3 {
+		return d, false
+	}
+	made, err := time.Parse(stamp, parts[1])
+	d = Description{Cluster: parts[0], Time: made, Node: parts[2]}
+	return d, err == nil && d.Name() == name
+}
+
+// Lock keeps other programs on this machine from adding backups until unlock is called.
 func (f Folder) Lock() (unlock func(), err error) {
 	if err := os.MkdirAll(string(f), 0o700); err != nil {
 		return nil, err
 	}
-	folder, err := os.Open(string(f))
+	lock, err := os.OpenFile(string(f)+".lock", os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	unlock = func() { _ = folder.Close() } // nothing was written
-	if err := syscall.Flock(int(folder.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
+	unlock = func() { _ = lock.Close() } // nothing was written
+	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
 		unlock()
 		return nil, fmt.Errorf("another backup is being made in %s: %w", f, err)
 	}
@@ -67,29 +123,46 @@ func (f Folder) Lock() (unlock func(), err error) {
 // add a file of 64 MB to its log.
 const Reserve = 256 << 20
 
-// Add adds a backup, and then removes the oldest ones until keep are left. If it fails, the folder is as it was. The
-// caller has the Lock.
-func (f Folder) Add(name string, keep int, write func(io.Writer) error) (string, error) {
-	older, err := f.List()
+// maxAbsent is how many backups stay in the list although their files are not there. They come back if the folder was
+// only not mounted.
+const maxAbsent = 100
+
+// Add adds a backup, and then removes those that were made first until keep are left. If it fails, the folder is as it
+// was. The caller has the Lock.
+func (f Folder) Add(d Description, recipient string, keep int, write func(io.Writer) error) (string, error) {
+	added := Kept{Path: filepath.Join(string(f), d.Name()), Time: d.Time, Recipient: recipient}
+	all, _ := f.listed()
+	older := slices.DeleteFunc(slices.Clone(all), func(k Kept) bool { return k.Path == added.Path })
+	if _, err := os.Lstat(added.Path); err == nil && len(older) == len(all) {
+		return "", fmt.Errorf("%s is there already, and this machine has not made it", added.Path)
+	}
+	present, absent, err := split(older)
 	if err != nil {
 		return "", err
 	}
-	parts, _ := filepath.Glob(filepath.Join(string(f), ".*"+suffix+".*")) // of killed runs, see durable.Write
+	parts, _ := filepath.Glob(filepath.Join(string(f), "."+d.Cluster+"_*_"+d.Node+suffix+".*")) // of killed runs, see durable.Write
 	for _, part := range parts {
 		if err := os.Remove(part); err != nil {
 			return "", err
 		}
 	}
-	path := filepath.Join(string(f), name)
-	if err := durable.Write(path, func(file *os.File) error { return write(sparing{file}) }); err != nil {
+	// It is listed first, so that a power cut leaves no backup that nobody removes.
+	if err := f.writeList(append(older, added)); err != nil {
 		return "", err
 	}
-	// The new one stays also if the clock went back.
-	older = slices.DeleteFunc(older, func(k Kept) bool { return k.Path == path })
-	for _, k := range older[:max(0, len(older)-max(0, keep-1))] {
-		err = cmp.Or(err, os.Remove(k.Path))
+	if err := durable.Write(added.Path, func(file *os.File) error { return write(sparing{file}) }); err != nil {
+		return "", cmp.Or(err, f.writeList(all))
 	}
-	return path, err
+	gone := absent[:max(0, len(absent)-maxAbsent)]
+	for _, k := range present[:max(0, len(present)-max(0, keep-1))] {
+		if failed := os.Remove(k.Path); failed != nil {
+			err = cmp.Or(err, failed)
+		} else {
+			gone = append(gone, k)
+		}
+	}
+	left := slices.DeleteFunc(older, func(k Kept) bool { return slices.Contains(gone, k) })
+	return added.Path, errors.Join(err, f.writeList(append(left, added)))
 }
 
 // sparing is a file that leaves Reserve free.

@@ -13,9 +13,11 @@ import (
 	"time"
 )
 
-func nameOn(day int) string {
-	return Description{Cluster: "k8s", Node: "cp1", Time: time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)}.Name()
+func madeOn(day int) Description {
+	return Description{Cluster: "k8s", Node: "cp1", Time: time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)}
 }
+
+func nameOn(day int) string { return madeOn(day).Name() }
 
 func writeText(w io.Writer) error {
 	_, err := io.WriteString(w, "whole")
@@ -42,15 +44,15 @@ func TestFolderKeepsTheNewest(t *testing.T) {
 		must(t, os.WriteFile(filepath.Join(string(f), name), nil, 0o600))
 	}
 	for day := 11; day <= 15; day++ {
-		_, err := f.Add(nameOn(day), 3, writeText)
+		_, err := f.Add(madeOn(day), "", 3, writeText)
 		must(t, err)
 	}
 	has(t, f, nameOn(13), nameOn(14), nameOn(15), "mine"+suffix)
-	if _, err := f.Add(nameOn(16), 3, func(w io.Writer) error { return errors.Join(writeText(w), errSnapshot) }); err == nil {
+	if _, err := f.Add(madeOn(16), "", 3, func(w io.Writer) error { return errors.Join(writeText(w), errSnapshot) }); err == nil {
 		t.Error("a failure is not reported")
 	}
 	has(t, f, nameOn(13), nameOn(14), nameOn(15), "mine"+suffix)
-	path, err := f.Add(nameOn(2), 3, writeText) // the clock went back
+	path, err := f.Add(madeOn(2), "", 3, writeText) // the clock went back
 	must(t, err)
 	has(t, f, nameOn(2), nameOn(14), nameOn(15), "mine"+suffix)
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
@@ -58,12 +60,41 @@ func TestFolderKeepsTheNewest(t *testing.T) {
 	}
 }
 
+// Another machine may be writing its backup, or have the same names and make one in the same second.
+func TestSharedFolder(t *testing.T) {
+	f, part := Folder(t.TempDir()), ".k8s_20270101T000000Z_cp2"+suffix+".PART"
+	for _, name := range []string{nameOn(1), part} {
+		must(t, os.WriteFile(filepath.Join(string(f), name), nil, 0o600))
+	}
+	if _, err := f.Add(madeOn(1), "", 1, writeText); err == nil {
+		t.Error("the other machine's backup is replaced")
+	}
+	_, err := f.Add(madeOn(2), "", 1, writeText)
+	must(t, err)
+	has(t, f, part, nameOn(1), nameOn(2))
+}
+
+func TestFolderThatWasNotMounted(t *testing.T) {
+	f, away := Folder(t.TempDir()), filepath.Join(t.TempDir(), "away")
+	add := func(day int) {
+		_, err := f.Add(madeOn(day), "", 2, writeText)
+		must(t, err)
+	}
+	add(1)
+	add(2)
+	must(t, os.Rename(string(f), away))
+	add(3)
+	must(t, errors.Join(os.RemoveAll(string(f)), os.Rename(away, string(f))))
+	add(4)
+	has(t, f, nameOn(2), nameOn(4))
+}
+
 func TestKilledWhileWriting(t *testing.T) {
 	const variable = "MUSTER_TEST_FOLDER"
 	if f := Folder(os.Getenv(variable)); f != "" {
 		_, err := f.Lock()
 		must(t, err)
-		_, err = f.Add(nameOn(2), 1, func(w io.Writer) error {
+		_, err = f.Add(madeOn(2), "", 1, func(w io.Writer) error {
 			fmt.Println(writeText(w))
 			time.Sleep(time.Minute)
 			return nil
@@ -71,7 +102,7 @@ func TestKilledWhileWriting(t *testing.T) {
 		t.Fatalf("nobody has killed this process: %v", err)
 	}
 	f := Folder(t.TempDir())
-	_, err := f.Add(nameOn(1), 1, writeText)
+	_, err := f.Add(madeOn(1), "", 1, writeText)
 	must(t, err)
 	child := exec.Command(os.Args[0], "-test.run=^TestKilledWhileWriting$")
 	child.Env = append(os.Environ(), variable+"="+string(f))
@@ -92,7 +123,7 @@ func TestKilledWhileWriting(t *testing.T) {
 	unlock, err := f.Lock()
 	must(t, err)
 	defer unlock()
-	_, err = f.Add(nameOn(3), 2, writeText)
+	_, err = f.Add(madeOn(3), "", 2, writeText)
 	must(t, err)
 	has(t, f, nameOn(1), nameOn(3))
 }

@@ -1,6 +1,9 @@
 package backup
 
-import "time"
+import (
+	"regexp"
+	"time"
+)
 
 // Files in the documents of control planes. They are not a part of the rendezvous' configuration, because programs of
 // earlier releases refuse unknown keys there.
@@ -20,6 +23,20 @@ type Settings struct {
 	Keep       int `json:"keep"`
 	// Command is a command of bash that copies a backup off the machine. {} stands for the file.
 	Command string `json:"command,omitempty"`
+}
+
+// placeholder matches {}, and as a whole the action of find that has a {} of its own.
+var placeholder = regexp.MustCompile(`\s-(exec|execdir|ok|okdir)\s(?s:.*?)(\\;|';'|";"|\{\}['"]?\s+\+)|\{\}`)
+
+// CommandFor returns the Command for one backup. The path gets no quotes, because the command may have its own around
+// {}. It needs none: it is made of the names of the cluster and of the node, never of what is in the folder.
+func (s Settings) CommandFor(path string) string {
+	return placeholder.ReplaceAllStringFunc(s.Command, func(found string) string {
+		if found == "{}" {
+			return path
+		}
+		return found
+	})
 }
 
 // Mark makes a blank control plane wait for one backup. Such a machine never makes an empty cluster.

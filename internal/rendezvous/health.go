@@ -12,7 +12,9 @@ type Health struct {
 	Backups BackupHealth  `json:"backups,omitzero"`
 	// Certificate is the one of kubeadm's certificates that ends first.
 	Certificate CertificateHealth `json:"certificate,omitzero"`
-	Etcd        EtcdHealth        `json:"etcd,omitzero"`
+	// CA is the one of the cluster's CAs that expires first. Earlier releases do not send it.
+	CA   CertificateHealth `json:"ca,omitzero"`
+	Etcd EtcdHealth        `json:"etcd,omitzero"`
 	// Ready says of each Node object whether it is Ready. It is nil if the API does not answer.
 	Ready map[string]bool `json:"ready,omitempty"`
 	// Problems say what could not be found out.

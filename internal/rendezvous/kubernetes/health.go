@@ -54,30 +54,36 @@ func (c *Cluster) SilentSince(ctx context.Context, since time.Time) (names []str
 	return names, err
 }
 
-// ownCertificates are those that kubeadm makes in the PKI folder.
-var ownCertificates = []string{"apiserver.crt", "apiserver-etcd-client.crt", "apiserver-kubelet-client.crt", "front-proxy-client.crt",
-	"etcd/server.crt", "etcd/peer.crt", "etcd/healthcheck-client.crt", "ca.crt", "front-proxy-ca.crt", "etcd/ca.crt"}
+// The certificates that kubeadm makes in the PKI folder.
+var (
+	ownCertificates = []string{"apiserver.crt", "apiserver-etcd-client.crt", "apiserver-kubelet-client.crt", "front-proxy-client.crt",
+		"etcd/server.crt", "etcd/peer.crt", "etcd/healthcheck-client.crt"}
+	ownCAs = []string{"ca.crt", "front-proxy-ca.crt", "etcd/ca.crt"}
+)
 
-// FirstEnding returns the certificate that ends first, of kubeadm's own and that in admin.conf.
-func (c *Cluster) FirstEnding() (rendezvous.CertificateHealth, error) {
+// FirstEnding returns the certificate that expires first, of kubeadm's own and that in admin.conf, and the CA that does.
+func (c *Cluster) FirstEnding() (first, ca rendezvous.CertificateHealth, err error) {
 	a, err := c.access()
 	if err != nil {
-		return rendezvous.CertificateHealth{}, err
+		return first, ca, err
 	}
-	first := rendezvous.CertificateHealth{File: filepath.Base(c.AdminConf), Ends: a.own.NotAfter}
-	for _, name := range ownCertificates {
+	first = rendezvous.CertificateHealth{File: filepath.Base(c.AdminConf), Ends: a.own.NotAfter}
+	for _, name := range slices.Concat(ownCertificates, ownCAs) {
 		certificate, err := readCertificate(filepath.Join(c.PKI, name))
 		if errors.Is(err, fs.ErrNotExist) { // people may have left out a phase of kubeadm
 			continue
 		}
 		if err != nil {
-			return first, err
+			return first, ca, err
 		}
 		if certificate.NotAfter.Before(first.Ends) {
 			first = rendezvous.CertificateHealth{File: name, Ends: certificate.NotAfter}
 		}
+		if slices.Contains(ownCAs, name) && (ca.File == "" || certificate.NotAfter.Before(ca.Ends)) {
+			ca = rendezvous.CertificateHealth{File: name, Ends: certificate.NotAfter}
+		}
 	}
-	return first, nil
+	return first, ca, nil
 }
 
 func readCertificate(path string) (*x509.Certificate, error) {

@@ -37,7 +37,7 @@ func (p *Plane) Health(ctx context.Context) rendezvous.Health {
 	asking.Go(func() { h.Etcd, ofEtcd = p.Cluster.EtcdHealth(ctx) })
 	asking.Go(func() { h.Ready, ofAPI = p.ready(ctx, mark) })
 	h.Backups, ofBackups = p.backupHealth()
-	h.Certificate, ofCertificates = p.Cluster.FirstEnding()
+	h.Certificate, h.CA, ofCertificates = p.Cluster.FirstEnding()
 	asking.Wait()
 	note(ofEtcd, ofAPI, ofBackups, ofCertificates)
 	return h

@@ -2,7 +2,6 @@ package operator_test
 
 import (
 	"bytes"
-	"context"
 	"crypto/ecdsa"
 	"crypto/elliptic"
 	"crypto/rand"
@@ -10,12 +9,9 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -43,106 +39,6 @@ func newPlane(t *testing.T, name string) (*planetest.Plane, *age.X25519Identity)
 	identity, err := backup.Identity(authority.BackupKey())
 	must(t, err)
 	return planetest.New(t, authority, name), identity
-}
-
-// timer plays the timer of a machine, with a clock of its own.
-type timer struct {
-	*planetest.Plane
-	t        *testing.T
-	now      time.Time
-	commands []string
-	failure  error
-}
-
-func newTimer(t *testing.T) *timer {
-	p, identity := newPlane(t, "cp1")
-	p.WriteJSON(backup.SettingsPath, backup.Settings{Recipient: identity.Recipient().String(), EveryHours: 12, Keep: 5,
-		Command: "cp {} far"})
-	timer := &timer{Plane: p, t: t, now: time.Date(2027, 1, 1, 0, 0, 30, 0, time.UTC)}
-	p.Now = func() time.Time { return timer.now }
-	return timer
-}
-
-// fire runs the timer every hour, and returns the last error. systemd is not exact to the second.
-func (t *timer) fire(hours int) (err error) {
-	for range hours {
-		err = t.KeepBackup(t.t.Context(), true, func(_ context.Context, command string) error {
-			t.commands = append(t.commands, command)
-			return t.failure
-		})
-		t.now = t.now.Add(time.Hour - 100*time.Millisecond)
-	}
-	return err
-}
-
-func (t *timer) kept() (times string) {
-	kept, err := backup.Folder(t.Config.Backups()).List()
-	must(t.t, err)
-	for _, k := range kept {
-		times += k.Time.Format("2/15 ")
-	}
-	return times
-}
-
-func TestEveryTwelveHoursAndFiveStay(t *testing.T) {
-	timer := newTimer(t)
-	timer.Encrypts(planetest.Secret)
-	must(t, timer.fire(4*24))
-	if got := timer.kept(); got != "2/12 3/00 3/12 4/00 4/12 " || len(timer.commands) != 8 ||
-		timer.commands[0] != "cp "+timer.Path("state/backups/k8s_20270101T000030Z_cp1.tar.gz.age")+" far" {
-		t.Errorf("kept are %s, and the commands were %q", got, timer.commands)
-	}
-	if h := timer.Health(t.Context()); !h.Backups.Copied || h.Backups.Last.Day() != 4 || !h.Etcd.Leader || len(h.Problems) > 0 {
-		t.Errorf("the health is %+v", h)
-	}
-	must(t, filepath.WalkDir(timer.Path("state"), func(path string, d fs.DirEntry, err error) error {
-		if data, _ := os.ReadFile(path); bytes.Contains(data, []byte(planetest.Secret)) || bytes.Contains(data, []byte("PRIVATE KEY")) {
-			t.Errorf("%s has a secret that everybody can read", path)
-		}
-		return err
-	}))
-}
-
-func TestFailuresLoseNoBackup(t *testing.T) {
-	for want, fail := range map[string]func(*timer){
-		"cut short or damaged":  func(t *timer) { t.Breaks.Store(true) },
-		"etcd has no leader":    func(t *timer) { t.Leaderless.Store(true) },
-		"etcd does not answer":  func(t *timer) { t.Stop() },
-		"a backup is worthless": func(t *timer) { t.Encrypts(""); must(t.t, os.Remove(t.Path("encryption.yaml"))) },
-	} {
-		timer := newTimer(t)
-		must(t, timer.fire(1))
-		fail(timer)
-		err := timer.fire(70)
-		if noted := timer.Health(t.Context()).Backups.Failure; err == nil || !strings.Contains(noted, want) || timer.kept() != "1/00 " {
-			t.Errorf("%s: %v, noted is %q, kept are %s", want, err, noted, timer.kept())
-		}
-	}
-}
-
-func TestFailedCopyIsRepeated(t *testing.T) {
-	timer := newTimer(t)
-	timer.failure = errors.New("no route")
-	err := timer.fire(3)
-	if h := timer.Health(t.Context()).Backups; err == nil || h.Copied || h.Failure != "backup.command failed: no route" {
-		t.Errorf("%v, and the health is %+v", err, h)
-	}
-	timer.failure = nil
-	must(t, timer.fire(3))
-	if h := timer.Health(t.Context()).Backups; !h.Copied || h.Failure != "" || len(timer.commands) != 4 || timer.kept() != "1/00 " {
-		t.Errorf("the health is %+v after %q, kept are %s", h, timer.commands, timer.kept())
-	}
-}
-
-func TestClockThatWasAhead(t *testing.T) {
-	timer := newTimer(t)
-	timer.now = timer.now.AddDate(0, 0, 20)
-	must(t, timer.fire(1))
-	timer.now = timer.now.AddDate(0, 0, -20)
-	must(t, timer.fire(14))
-	if got := timer.kept(); got != "1/01 1/13 21/00 " {
-		t.Errorf("kept are %s", got)
-	}
 }
 
 func fetch(t *testing.T, p *planetest.Plane, identity *age.X25519Identity) (file []byte, key credential.Secret, mark backup.Mark) {

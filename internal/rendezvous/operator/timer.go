@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"strings"
 	"time"
 
 	"filippo.io/age"
@@ -46,7 +45,7 @@ func (p *Plane) KeepBackup(ctx context.Context, onlyDue bool, run Run) error {
 	notes := backup.Notes{Copied: was.Copied}
 	newest, err := p.addBackup(ctx, s, onlyDue)
 	if s.Command != "" && newest != "" && newest != notes.Copied {
-		if failed := run(ctx, strings.ReplaceAll(s.Command, "{}", newest)); failed != nil {
+		if failed := run(ctx, s.CommandFor(newest)); failed != nil {
 			err = errors.Join(err, fmt.Errorf("backup.command failed: %w", failed))
 		} else {
 			notes.Copied = newest
@@ -67,8 +66,16 @@ const dueEarlier = 30 * time.Minute
 
 // addBackup returns the path of the newest backup, also with an error if there is an older one.
 func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) (newest string, err error) {
-	last, err := p.lastBackup()
-	if newest = last.Path; err != nil || onlyDue && p.Now().Sub(last.Time) < time.Duration(s.EveryHours)*time.Hour-dueEarlier {
+	unlisted, err := p.unlisted()
+	if err == nil {
+		err = p.folder().Adopt(unlisted)
+	}
+	if err != nil {
+		return "", err
+	}
+	last, err := p.lastBackup(s)
+	young := p.Now().Sub(last.Time) < time.Duration(s.EveryHours)*time.Hour-dueEarlier
+	if newest = last.Path; err != nil || onlyDue && young && last.Recipient == s.Recipient {
 		return newest, err
 	}
 	recipient, err := age.ParseX25519Recipient(s.Recipient)
@@ -84,7 +91,7 @@ func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) 
 		// A member that is cut off, or is left of a lost cluster, would pass its old data off as the newest backup.
 		return newest, errors.New("etcd has no leader here, so its data may be old; gen backup takes them all the same")
 	}
-	path, err := p.folder().Add(contents.Name(), s.Keep, func(w io.Writer) error {
+	path, err := p.folder().Add(contents.Description, s.Recipient, s.Keep, func(w io.Writer) error {
 		return backup.Write(w, recipient, p.Credential, contents, snapshot, snapshot.Size)
 	})
 	if path == "" {
@@ -94,15 +101,21 @@ func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) 
 	return path, err
 }
 
-// lastBackup returns the newest backup, or the zero value. It leaves out those from a clock that was ahead.
-func (p *Plane) lastBackup() (last backup.Kept, err error) {
+func (p *Plane) unlisted() ([]backup.Kept, error) {
+	return p.folder().Unlisted(p.Config.Cluster, p.Config.Node, p.Config.Done)
+}
+
+// lastBackup returns the last backup, or the zero value. It leaves out those from a clock that was ahead, and those
+// that only former secrets open.
+func (p *Plane) lastBackup(s backup.Settings) (last backup.Kept, err error) {
+	unlisted, unread := p.unlisted()
 	kept, err := p.folder().List()
-	for _, k := range kept {
-		if !k.Time.After(p.Now()) {
+	for _, k := range append(unlisted, kept...) {
+		if !k.Time.After(p.Now()) && (k.Recipient == s.Recipient || k.Recipient == "" || s.Recipient == "") {
 			last = k
 		}
 	}
-	return last, err
+	return last, errors.Join(unread, err)
 }
 
 func (p *Plane) backupHealth() (h rendezvous.BackupHealth, err error) {
@@ -110,7 +123,7 @@ func (p *Plane) backupHealth() (h rendezvous.BackupHealth, err error) {
 	if err != nil {
 		return h, err
 	}
-	last, err := p.lastBackup()
+	last, err := p.lastBackup(s)
 	if err != nil {
 		return h, err
 	}
