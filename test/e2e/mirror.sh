@@ -8,6 +8,7 @@
 # With OLDER=FOLDER, a layer with another version of Kubernetes, that version gets the repository kubernetes-older, with the same key.
 #
 # Debian's repository also gets the packages that the caller names, with those that they depend on and ROOT does not have.
+# With ADDED=FOLDER it gets the packages in that folder too.
 #
 # The target folder gets kubernetes and debian for a web server, each with Release.key and FINGERPRINT; and image, which is
 # to be laid over ROOT, with the mirror as the image's own package source.
@@ -67,6 +68,7 @@ sed -n 's/^Inst \([^ ]*\) .*(\([^ ]*\) .*/\1=\2/p' "$work/plan" | (cd "$target/d
 for file in "$target"/debian/*.deb; do # their versions can have a tilde, which apt encodes twice
   mv "$file" "$target/debian/$(dpkg-deb --field "$file" Package).deb"
 done
+if [ -n "${ADDED:-}" ]; then cp "$ADDED"/*.deb "$target/debian"; fi
 
 # sign FOLDER KEY: makes a repository of the packages in it. A key is made when its name comes first.
 sign() (

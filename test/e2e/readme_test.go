@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -42,26 +43,15 @@ const (
 // sites, so the key of the packages is the test's.
 func TestV_FirstScreen(t *testing.T) {
 	const mirrored = build + "/readme/mirror"
-	folder := filepath.Join(runs, t.Name(), "image")
-	trusted := filepath.Join(folder, "usr/local/share/ca-certificates/test.crt")
-	must(t, os.MkdirAll(filepath.Dir(trusted), 0o755))
-	files := http.NewServeMux()
-	packages := http.FileServer(http.Dir(mirrored))
-	files.Handle("/", packages)
-	files.HandleFunc("/core:/stable:/", func(w http.ResponseWriter, r *http.Request) { // of pkgs.k8s.io
-		_, file, _ := strings.Cut(r.URL.Path, "/deb/")
-		r.URL.Path = "/kubernetes/" + file
-		packages.ServeHTTP(w, r)
-	})
-	images := build + "/debian13/layer/opt/images"
-	serveMirror(t, gateway+":443", trusted, files, images+"/node.tar", images+"/control-plane.tar")
-	serveNames(t, gateway)
-	trustIn(t, folder, build+"/readme/root", trusted)
-
+	image := serveSites(t, mirrored, build+"/debian13/layer", build+"/readme/root")
 	text := initSingle(t, t.TempDir())
 	version := strings.TrimPrefix(anyVersion.FindString(text), "version: ")
-	c := clusterOf(t, encode(t, inContainer(t, text, mirrored)))
-	c.system.layers = []string{folder, mirrored + "/image", build + "/readme/root"}
+	const address = "address: 10.0.2.15"
+	if !strings.Contains(text, address) {
+		t.Fatalf("gen init writes no %s: %s", address, text)
+	}
+	c := clusterOf(t, encode(t, inContainer(t, strings.Replace(text, address, "address: 10.77.0.130", 1), mirrored)))
+	c.system.layers = []string{image, mirrored + "/image", build + "/readme/root"}
 	c.system.kubectl = withContainerd1.kubectl
 	c.boot("k8s")
 	c.ready("k8s")
@@ -73,14 +63,32 @@ func TestV_FirstScreen(t *testing.T) {
 	c.works()
 }
 
+// serveSites answers for all sites with the packages of a mirror and the images of a layer. It returns a folder to be laid over
+// root, with which machines trust the server.
+func serveSites(t testing.TB, mirrored, layer, root string) string {
+	t.Helper()
+	folder := filepath.Join(runs, t.Name(), "image")
+	trusted := filepath.Join(folder, "usr/local/share/ca-certificates/test.crt")
+	must(t, os.MkdirAll(filepath.Dir(trusted), 0o755))
+	files := http.NewServeMux()
+	packages := http.FileServer(http.Dir(mirrored))
+	files.Handle("/", packages)
+	files.HandleFunc("/core:/stable:/", func(w http.ResponseWriter, r *http.Request) { // of pkgs.k8s.io
+		_, file, _ := strings.Cut(r.URL.Path, "/deb/")
+		r.URL.Path = "/kubernetes/" + file
+		packages.ServeHTTP(w, r)
+	})
+	images := layer + "/opt/images"
+	serveMirror(t, gateway+":443", trusted, files, images+"/node.tar", images+"/control-plane.tar")
+	serveNames(t, gateway)
+	trustIn(t, folder, root, trusted)
+	return folder
+}
+
 // inContainer adds to the spec of gen init what examples/e2e/tutorial.yaml has for containers, and the key of the test's
 // packages.
 func inContainer(t testing.TB, text, mirrored string) map[string]any {
 	t.Helper()
-	const address = "address: 10.0.2.15"
-	if !strings.Contains(text, address) {
-		t.Fatalf("gen init writes no %s: %s", address, text)
-	}
 	example, err := os.ReadFile("../../examples/e2e/" + debian)
 	must(t, err)
 	container := parse(t, string(example))
@@ -91,7 +99,7 @@ func inContainer(t testing.TB, text, mirrored string) map[string]any {
 	}
 	fingerprint, err := os.ReadFile(mirrored + "/kubernetes/FINGERPRINT")
 	must(t, err)
-	spec := merge(parse(t, strings.Replace(text, address, "address: 10.77.0.130", 1)), container)
+	spec := merge(parse(t, text), container)
 	minor := anyMinor.FindString(text)
 	return merge(spec, parse(t, fmt.Sprintf("spec: {packages: {source: repositories, repositories: [{name: kubernetes, suite: /, "+
 		"baseURL: \"https://pkgs.k8s.io/core:/stable:/%[1]s/deb/\", "+
@@ -99,12 +107,18 @@ func inContainer(t testing.TB, text, mirrored string) map[string]any {
 		minor, strings.TrimSpace(string(fingerprint))))).(map[string]any)
 }
 
-// initSingle returns the spec that the README's command writes for a user with a new SSH key in a home folder.
+// initSingle returns the spec of the README's command.
 func initSingle(t testing.TB, home string) string {
+	t.Helper()
+	return genInit(t, home, readmeCommand(t, "bin/gen init")[2:5]...)
+}
+
+// genInit returns the spec that gen init writes for a user with a new SSH key in a home folder.
+func genInit(t testing.TB, home string, flags ...string) string {
 	t.Helper()
 	must(t, os.Mkdir(filepath.Join(home, ".ssh"), 0o700))
 	run(t, "ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", filepath.Join(home, ".ssh/id_ed25519"))
-	init := exec.Command(build+"/gen", append(readmeCommand(t, "bin/gen init")[1:5], "-")...)
+	init := exec.Command(build+"/gen", slices.Concat([]string{"init"}, flags, []string{"-"})...)
 	init.Env = append(os.Environ(), "HOME="+home)
 	spec, err := init.Output()
 	must(t, err)

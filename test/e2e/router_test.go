@@ -23,11 +23,11 @@ func withIPv6(t testing.TB) {
 	t.Cleanup(func() { run(t, "ip", "address", "delete", gateway6+"/64", "dev", bridge) })
 }
 
-// serveDHCP gives one address to whoever asks at the bridge, until the case ends.
-func serveDHCP(t testing.TB, address string) {
+// serveDHCP gives the addresses of a range, or a single one, to whoever asks at the bridge, until the case ends.
+func serveDHCP(t testing.TB, addresses ...string) {
 	t.Helper()
 	server := exec.Command("dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--port=0", "--interface="+bridge, "--bind-interfaces",
-		"--dhcp-authoritative", "--dhcp-range="+address+","+address, "--dhcp-option=option:dns-server,"+gateway,
+		"--dhcp-authoritative", "--dhcp-range="+addresses[0]+","+addresses[len(addresses)-1], "--dhcp-option=option:dns-server,"+gateway,
 		"--dhcp-leasefile="+filepath.Join(t.TempDir(), "leases"))
 	must(t, server.Start())
 	t.Cleanup(func() {
