@@ -25,8 +25,10 @@ func (v View) Health() string {
 			notes = append(notes, h.Node+": "+note)
 		}
 	}
-	if v.Init.Committed != nil { // before that, the table of machines says enough
-		for _, name := range slices.Sorted(maps.Keys(v.Silent)) {
+	for _, name := range slices.Sorted(maps.Keys(v.Silent)) {
+		if v.refuses(name) {
+			notes = append(notes, name+": "+notListening)
+		} else if v.Init.Committed != nil { // before that, the table of machines says enough
 			notes = append(notes, name+": "+v.Silent[name])
 		}
 	}
@@ -91,19 +93,33 @@ func Size(bytes int64) string {
 	return fmt.Sprintf("%d KiB", (bytes+1023)>>10)
 }
 
-// soon is the time before the end of a certificate from which people are told.
-const soon = 30 * 24 * time.Hour
+// The times before a certificate expires from which people are told. A new CA has to reach every machine and client.
+const (
+	soon   = 30 * 24 * time.Hour
+	soonCA = 365 * 24 * time.Hour
+)
 
 func notesOf(h rendezvous.Health) []string {
 	notes := slices.Clone(h.Problems)
 	b := h.Backups
 	if b.Failure != "" {
 		notes = append(notes, "the last run for backups failed: "+strings.ReplaceAll(b.Failure, "\n", "; "))
-	} else if b.EveryHours > 0 && !b.Last.IsZero() && h.Now.Sub(b.Last) > time.Duration(b.EveryHours+2)*time.Hour {
+	} else if b.EveryHours > 0 && b.Last.IsZero() {
+		notes = append(notes, "it has no backup yet: one comes after its first boot, or else see systemctl status muster-backup there")
+	} else if b.EveryHours > 0 && h.Now.Sub(b.Last) > time.Duration(b.EveryHours+2)*time.Hour {
 		notes = append(notes, "a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there")
 	}
-	if c := h.Certificate; !c.Ends.IsZero() && c.Ends.Sub(h.Now) < soon {
-		notes = append(notes, fmt.Sprintf("the cluster stops when %s ends: see docs/upgrade.md, \"Certificates\"", c.File))
+	ca := h.CA
+	if strings.HasSuffix(h.Certificate.File, "ca.crt") { // earlier releases name a CA only here
+		ca = h.Certificate
+	}
+	if !ca.Ends.IsZero() && ca.Ends.Sub(h.Now) < soonCA {
+		notes = append(notes, fmt.Sprintf("the cluster stops when the CA %s expires on %s. No renewal or upgrade replaces it, and backups "+
+			`have the same one: see "Manual Rotation of CA Certificates" in Kubernetes' documentation`, ca.File,
+			ca.Ends.UTC().Format(time.DateOnly)))
+	}
+	if c := h.Certificate; c != ca && !c.Ends.IsZero() && c.Ends.Sub(h.Now) < soon {
+		notes = append(notes, fmt.Sprintf("the cluster stops when %s expires: see docs/upgrade.md, \"Certificates\"", c.File))
 	}
 	if h.Etcd.Version != "" && !h.Etcd.Leader {
 		notes = append(notes, "etcd has no leader: switch a majority of the control planes on")

@@ -28,6 +28,19 @@ type View struct {
 // Unheard is the step of a machine that has not called the rendezvous.
 const Unheard = "not heard of yet"
 
+// preparing is the step of a control plane that refuses connections before it has called the rendezvous.
+const preparing = "on, preparing"
+
+// refuses reports whether a control plane refuses connections, in the words of Unix or of Windows. It is on then: a
+// machine that is off does not answer at all.
+func (v View) refuses(name string) bool {
+	return strings.Contains(v.Silent[name], "connection refused") || strings.Contains(v.Silent[name], "actively refused")
+}
+
+// notListening says what to do about a control plane that refuses connections.
+const notListening = "the machine is on, but its rendezvous does not listen, which starts after the packages are installed: " +
+	"see its console, or journalctl -u muster-prepare -u muster-rendezvous there"
+
 // Machine is how far one machine is.
 type Machine struct {
 	Name string
@@ -57,6 +70,9 @@ func (v View) Machines(names []string) []Machine {
 	for i, name := range names {
 		n := nodes[name]
 		m := Machine{Name: name, Role: n.Role, Step: n.Step, Since: rendezvous.Age(v.Now, n.Since)}
+		if n.Step == Unheard && v.refuses(name) {
+			m.Step = preparing
+		}
 		// A restored cluster has the Node of a control plane before that has joined anew. A worker may have joined by hand.
 		if m.Ready = ready[name] && (n.Closed || n.Role == credential.Worker); !m.Ready {
 			m.WaitsFor, m.Advice = v.waitsFor(n, ready != nil)
@@ -85,8 +101,12 @@ func (v View) waitsFor(n rendezvous.Node, apiAnswers bool) (whom, advice string)
 	case n.Closed:
 		return "its kubelet and the pod network", "see kubectl describe node " + n.Name +
 			"; if the machine was reinstalled, run `gen reopen " + n.Name + "`"
+	case v.refuses(n.Name):
+		return "", notListening
 	case v.Silent[n.Name] != "" || n.Role == credential.Worker && n.Step == Unheard && v.Init.Committed != nil:
-		return "", "switch it on with its document, or see its console"
+		return "", "switch it on with its user-data, or see its console"
+	case v.Store.UID == "" && len(silent) > 0 && !slices.ContainsFunc(silent, func(name string) bool { return !v.refuses(name) }):
+		return problem.Names(silent), "see the consoles of the control planes, which are on"
 	case v.Store.UID == "" && len(silent) > 0:
 		return problem.Names(silent), "switch on the first control plane of the spec, and a majority of all"
 	case v.Store.UID == "":

@@ -2,7 +2,9 @@ package status
 
 import (
 	"fmt"
+	"net"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -127,15 +129,50 @@ a              3h0m ago, copied              2027-10-29, in 300d  5.0 MiB of 2.0
 b              3d ago, only on this machine  2027-01-05, in 3d    2.0 GiB, alarm NOSPACE
 c              none yet                      2027-01-01, ended    no answer
 b: a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there
-b: the cluster stops when apiserver.crt ends: see docs/upgrade.md, "Certificates"
+b: the cluster stops when apiserver.crt expires: see docs/upgrade.md, "Certificates"
 b: etcd has no leader: switch a majority of the control planes on
 b: etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps
 c: no etcd
 c: the last run for backups failed: no space
-c: the cluster stops when apiserver.crt ends: see docs/upgrade.md, "Certificates"
+c: the cluster stops when apiserver.crt expires: see docs/upgrade.md, "Certificates"
 cp2: no answer
 `
 	if diff := cmp.Diff(want, v.Health()); diff != "" {
 		t.Error(diff)
+	}
+}
+
+func TestNotesOnBackupsAndCAs(t *testing.T) {
+	in := func(file string, days int) rendezvous.CertificateHealth {
+		return rendezvous.CertificateHealth{File: file, Ends: now.AddDate(0, 0, days)}
+	}
+	for want, h := range map[string]rendezvous.Health{
+		"":                          {Certificate: in("apiserver.crt", 200), CA: in("ca.crt", 400)},
+		"no backup yet":             {Backups: rendezvous.BackupHealth{EveryHours: 12}},
+		"CA ca.crt expires on 2027": {Certificate: in("apiserver.crt", 200), CA: in("ca.crt", 300)},
+		"CA etcd/ca.crt expires":    {Certificate: in("etcd/ca.crt", 3)}, // of an earlier release
+	} {
+		h.Now = now
+		if notes := notesOf(h); len(notes) != min(1, len(want)) || !strings.Contains(fmt.Sprint(notes), want) {
+			t.Errorf("the notes are %q, want %q", notes, want)
+		}
+	}
+}
+
+// A control plane that still installs its packages refuses connections.
+func TestMachineThatIsOnIsNotCalledOff(t *testing.T) {
+	v := blank()
+	v.Silent["cp2"] = "10.0.0.2:7443 cannot be reached: " + (&net.OpError{Op: "dial", Net: "tcp", Err: syscall.ECONNREFUSED}).Error()
+	for _, text := range []string{Stuck(v.Machines(names)), v.Health()} {
+		if !strings.Contains(text, "the machine is on") || strings.Contains(text, "switch") {
+			t.Errorf("while it refuses connections:\n%s", text)
+		}
+	}
+	if step := v.Machines(names)[1].Step; step != "on, preparing" {
+		t.Errorf("its step is %q", step)
+	}
+	v.Silent["cp2"] = "10.0.0.2:7443 cannot be reached: dial tcp: connect: no route to host"
+	if text := Stuck(v.Machines(names)) + v.Health(); !strings.Contains(text, "switch it on") || strings.Contains(text, "is on") {
+		t.Errorf("while it is off:\n%s", text)
 	}
 }
