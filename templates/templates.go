@@ -3,8 +3,8 @@
 // knows a spec or a profile.
 //
 // Each step has its own file here, with comments. A machine gets one file, muster.sh, with its steps and without
-// comments and indentation. Thirty small files would not compress well, and a worker's document has to stay under 16
-// KiB.
+// comments and indentation. Thirty small files would not compress well, and a boot config that is too large for its
+// platform has to fetch the script.
 package templates
 
 import (
@@ -153,7 +153,7 @@ func join(steps []Step) ([]Line, error) {
 }
 
 // libraries are files with functions that only some steps use. A machine without these steps does not get them,
-// because a worker's document has no room to spare.
+// so that its boot config can stay complete. Split no further: one that grows too large fetches its scripts.
 var libraries = []struct {
 	file  string
 	steps []string
@@ -236,6 +236,7 @@ var Variables = []string{
 	"APPLY_FLAGS[]", "ARCHITECTURE", "BINARY_DIGESTS[]", "BINARY_EXTRACT[]", "BINARY_PATHS[]", "BINARY_URLS[]", "BIN_DIR", "BOOT_LOADER",
 	"CERTIFICATES_DIR", "CLUSTER", "COMMANDS_AFTER[]", "COMMANDS_BEFORE[]", "CRI_SOCKET", "CURL_ARGS[]",
 	"DOWNLOAD_MODES[]", "DOWNLOAD_OWNERS[]", "DOWNLOAD_PATHS[]", "DOWNLOAD_SHA256[]", "DOWNLOAD_URLS[]", "DRY_RUN", "ENDPOINT",
+	"FILES_URL",
 	"FIREWALL_PORTS[]", "FIREWALL_PROTOCOLS[]", "FIREWALL_SERVICES[]", "FIREWALL_SOURCES[]", "HELM_SHA256", "HELM_URL",
 	"HTTPS_PROXY", "HTTP_PROXY",
 	"IMAGE_PATHS[]", "IMAGE_SHA256[]", "IMAGE_URLS[]", "INIT_FLAGS[]", "IPVS", "IPVS_SCRIPT",

@@ -45,6 +45,7 @@ func (o *options) generate(ctx context.Context) error {
 	written := w.Files
 	if len(written.Added)+len(written.Changed)+len(written.Removed)+len(written.Modes) == 0 {
 		fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", o.out, count(result))
+		o.tellUploads(result)
 		return nil
 	}
 	modes := ""
@@ -53,10 +54,28 @@ func (o *options) generate(ctx context.Context) error {
 	}
 	fmt.Fprintf(o.stderr, "gen: wrote %s: %s; %s added, %d changed, %d removed%s\n", o.out, count(result),
 		number(len(written.Added), "file"), len(written.Changed), len(written.Removed), modes)
+	o.tellUploads(result)
 	if w.First {
 		o.whatNext(result)
 	}
 	return nil
+}
+
+// tellUploads names the files that machines fetch from the user's server. gen cannot know what is there, so each run does.
+func (o *options) tellUploads(r *generate.Result) {
+	var files []string
+	for _, u := range r.Uploads() {
+		if layout.IsFetched(u.Path) {
+			files = append(files, filepath.Join(o.out, u.Path)+" to "+u.URL)
+			continue
+		}
+		fmt.Fprintf(o.stderr, "gen: control planes fetch their program from %s: serve the one in %s there\n", u.URL,
+			filepath.Join(o.out, layout.Served))
+	}
+	if len(files) > 0 {
+		fmt.Fprintf(o.stderr, "gen: %s. Before machines boot, copy these files to your server. Delete none there, because earlier "+
+			"boot configs fetch them:\n  %s\n", r.Fetching(), strings.Join(files, "\n  "))
+	}
 }
 
 // tellOfFolder says what a write has met in the output folder and around it.
@@ -90,10 +109,14 @@ func (o *options) tellOfFolder(w project.Written) {
 
 // writeRestore writes the boot configs that begin a restore, or without a mark those that end it.
 func (o *options) writeRestore(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error) (*generate.Result, error) {
-	return o.reported(func(problems *problem.List) (*generate.Result, error) {
+	result, err := o.reported(func(problems *problem.List) (*generate.Result, error) {
 		w, err := o.project().WriteRestore(ctx, mark, check, problems)
 		return o.finished(w.Rendered), err
 	})
+	if err == nil { // control planes that restore have another script
+		o.tellUploads(result)
+	}
+	return result, err
 }
 
 // finished says if the work of a killed run was completed, and returns the result.

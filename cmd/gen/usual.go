@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -112,10 +111,6 @@ func (o *options) fitting(text string) string {
 func (o *options) whatNext(r *generate.Result) {
 	if len(r.Machines) == 0 || r.Cluster.Spec.Kubernetes.DryRun.V {
 		return
-	}
-	if r.Cluster.Spec.Rendezvous.Delivery.V == "url" {
-		fmt.Fprintf(o.stderr, "gen: control planes fetch their program from %s: serve the one in %s there\n",
-			r.Cluster.Spec.Rendezvous.URL.V, filepath.Join(o.out, path.Dir(layout.Program("any"))))
 	}
 	if slices.ContainsFunc(r.Machines, losesFirewall) {
 		fmt.Fprintln(o.stderr, "gen: machines switch their own firewall off at their first boot, unless the spec has system.firewall")

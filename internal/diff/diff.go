@@ -260,6 +260,10 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 		f.Note = "the image of " + machine + "'s documents"
 	case isProgram:
 		f.Note = "the program that control planes fetch"
+	case layout.IsFetched(f.Path) && f.Change == Removed:
+		f.Note = "leave it on the server: earlier boot configs fetch it"
+	case layout.IsFetched(f.Path):
+		f.Note = "a file that machines fetch by its digest; it is compared in their folders"
 	case !isText(old) || !isText(wanted):
 		f.Note = "not a text"
 	case f.Change == Added && machine != "" && !c.known[machine]:

@@ -45,7 +45,7 @@ func (c *comparison) document(f *File) error {
 		f.Note = "the system that installs " + machine + ", whose own documents are compared in that folder"
 		return nil
 	}
-	c.clusterWide[folder] = compareClusterWide(old, wanted)
+	c.clusterWide[folder] = compareClusterWide(withFetched(old, folder, c.onDisk), withFetched(wanted, folder, c.inTree))
 	describedOld, describedWanted := old, wanted
 	if path.Base(f.Path) == render.UserData {
 		describedOld.Network, describedWanted.Network = nil, nil // a text of its own, that is compared line by line
@@ -59,6 +59,26 @@ func (c *comparison) document(f *File) error {
 		}
 	}
 	return nil
+}
+
+// withFetched returns a configuration in which the files that the machine fetches take the place of their list. Their
+// contents are those of the copies in the machine's folder. If a copy is missing or was edited, its digest stands for it.
+func withFetched(cfg node.Config, folder string, read func(string) ([]byte, error)) node.Config {
+	i := slices.IndexFunc(cfg.Files, func(f node.File) bool { return f.Path == plan.FetchList })
+	if i < 0 {
+		return cfg
+	}
+	digests := plan.FetchedPaths(cfg.Files[i].Contents)
+	cfg.Files = slices.Delete(slices.Clone(cfg.Files), i, i+1)
+	for _, name := range slices.Sorted(maps.Keys(digests)) {
+		data, err := read(folder + "/" + layout.Embedded(name))
+		f := node.File{Path: name, Contents: data}
+		if err != nil || plan.Digest(f) != digests[name] {
+			f.Contents = []byte(digests[name])
+		}
+		cfg.Files = append(cfg.Files, f)
+	}
+	return cfg
 }
 
 // isServedCopy reports whether a served file is a copy of one in a machine's own folder.

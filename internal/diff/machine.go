@@ -59,6 +59,8 @@ const (
 	goneServed     = "gone from the spec: it need not be served any more"
 	servedPrograms = "serve the program in it at rendezvous.url before a control plane boots: each takes only the one that " +
 		"its document was made with"
+	servedFiles = "copy its new files to the server before a machine boots, and delete none there: earlier boot configs fetch them"
+	goneFiles   = "nothing to upload; leave its old files on the server: earlier boot configs fetch them"
 )
 
 // Machine is what the changes mean for one node or pool, or for a folder that is served to them.
@@ -93,8 +95,8 @@ func (c *comparison) machinesMean() {
 			c.mean(folder, Gone, strings.ReplaceAll(c.gone(folder, abandoned), "FOLDER", folder))
 		}
 	}
-	c.served(layout.PXE, meanings[ServeAgain])
-	c.served(path.Dir(layout.Program("")), servedPrograms)
+	c.served(layout.PXE, meanings[ServeAgain], goneServed)
+	c.uploads()
 }
 
 func (c *comparison) mean(folder string, effect Effect, meaning string) {
@@ -132,15 +134,36 @@ func (c *comparison) gone(folder string, abandoned bool) string {
 }
 
 // served adds what the changes mean for a served folder.
-func (c *comparison) served(folder, meaning string) {
+func (c *comparison) served(folder, meaning, gone string) {
 	inside := func(name string) bool { return strings.HasPrefix(name, folder+"/") }
 	switch {
 	case !slices.ContainsFunc(c.report.Files, func(f File) bool { return inside(f.Path) && c.isNews(f) }):
 	case slices.ContainsFunc(slices.Collect(maps.Keys(c.wanted)), inside):
 		c.mean(folder, ServeAgain, meaning)
 	default:
-		c.mean(folder, Gone, goneServed)
+		c.mean(folder, Gone, gone)
 	}
+}
+
+// uploads adds what the changes mean for the folder that people upload.
+func (c *comparison) uploads() {
+	var program, added, removed bool
+	for _, f := range c.report.Files {
+		_, isProgram := layout.Architecture(f.Path)
+		program = program || isProgram && f.Change != Removed && c.isNews(f)
+		added = added || layout.IsFetched(f.Path) && f.Change != Removed && c.isNews(f)
+		removed = removed || layout.IsFetched(f.Path) && f.Change == Removed
+	}
+	meaning, gone := servedPrograms, goneServed
+	switch {
+	case program && (added || removed):
+		meaning += "; " + servedFiles
+	case added:
+		meaning = servedFiles
+	case removed:
+		meaning, gone = goneFiles, goneFiles
+	}
+	c.served(layout.Served, meaning, gone)
 }
 
 // effect compares what the machine boots with: the files in its folder, and those that are served to it. It ignores

@@ -32,7 +32,7 @@ func (e *explainer) document(name string, data []byte) error {
 
 // encoded is a document of a machine.
 func encoded(m plan.Machine, name string) (data []byte, there bool, err error) {
-	cfg := m.Config
+	cfg := m.Config.Carried()
 	if name != render.UserData {
 		cfg.Files = nil // the others hold none of them, and compressing them takes the most time
 	}
@@ -50,8 +50,13 @@ func encoded(m plan.Machine, name string) (data []byte, there bool, err error) {
 func (e *explainer) carries(name string) {
 	for _, f := range e.Tree {
 		machine, rest := layout.Split(f.Path)
-		_, embedded := layout.OnMachine(f.Path)
-		if machine == e.out.Machine.Folder && (name == layout.Seed) != embedded && rest != name {
+		path, embedded := layout.OnMachine(f.Path)
+		if machine != e.out.Machine.Folder || (name == layout.Seed) == embedded || rest == name {
+			continue
+		}
+		if file, _ := fileOf(e.machine.Config, path); file.Fetched {
+			e.out.Notes = append(e.out.Notes, "it has no room for "+path+", which the machine fetches: "+layout.Fetched(plan.Digest(file)))
+		} else {
 			e.out.Carries = append(e.out.Carries, f.Path)
 		}
 	}

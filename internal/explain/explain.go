@@ -188,7 +188,8 @@ type explainer struct {
 }
 
 func (e *explainer) explain(data []byte) error {
-	folder, rest := layout.Split(e.out.File)
+	name := e.copyOf(e.out.File)
+	folder, rest := layout.Split(name)
 	e.index = slices.IndexFunc(e.Machines, func(m plan.Machine) bool { return m.Folder() == folder })
 	if e.index < 0 {
 		return e.served()
@@ -198,10 +199,22 @@ func (e *explainer) explain(data []byte) error {
 		Folder: folder, Where: e.place(e.machine.Config.At),
 		Profile: e.machine.Target.Profile.V, ProfileWhere: e.place(e.machine.Target.Profile.At),
 	}
-	if path, embedded := layout.OnMachine(e.out.File); embedded {
+	if path, embedded := layout.OnMachine(name); embedded {
 		return e.embedded(path, e.out.Line)
 	}
 	return e.document(rest, data)
+}
+
+// copyOf returns the first machine's copy of a file that machines fetch by its digest. It returns other names as they are.
+func (e *explainer) copyOf(name string) string {
+	for _, m := range e.Machines {
+		for _, f := range m.Fetched() {
+			if layout.Fetched(plan.Digest(f)) == name {
+				return m.Folder() + "/" + layout.Embedded(f.Path)
+			}
+		}
+	}
+	return name
 }
 
 // place is a place in the spec.
@@ -221,6 +234,10 @@ func (e *explainer) embedded(path string, line int) error {
 		return fmt.Errorf("%s: the plan has no file %s; that is a mistake of gen's, please report it", e.out.File, path)
 	}
 	e.out.Machine.Path = path
+	if file.Fetched {
+		e.out.Notes = append(e.out.Notes,
+			"the boot config has no room for it, so the machine fetches it: "+layout.Fetched(plan.Digest(file)))
+	}
 	if file.Secret {
 		e.out.Notes = append(e.out.Notes, "the file is secret, so nothing of it is shown")
 	} else {

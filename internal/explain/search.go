@@ -247,7 +247,11 @@ func (s *search) planned(round []int, way int) (data []byte, there bool, err err
 	if s.machine.Config.Pool {
 		index += len(cluster.Spec.Nodes.Items) - s.nodes()
 	}
-	return s.view(s.Replan(cluster, s.profiles, index))
+	m := s.Replan(cluster, s.profiles, index)
+	if len(s.machine.Fetched()) > 0 {
+		m = m.Fetching(cluster)
+	}
+	return s.view(m)
 }
 
 // nodes is the number of the machines that are no pools; those come first.

@@ -27,28 +27,23 @@ func (g *generator) documents() error {
 	}
 	var large oversizes
 	boot := netboot.New(g.Cluster.Spec.PXE.BaseURL, encodeAs, g.problems)
-	for i, m := range g.Machines {
-		doc, err := encoded[i].doc, encoded[i].err
+	for i := range g.Machines {
+		g.Machines[i] = encoded[i].machine
+		m, doc, err := g.Machines[i], encoded[i].doc, encoded[i].err
 		if err != nil {
 			if !g.blame(err) {
 				return fmt.Errorf("the document of %s: %w", m.Config.Name, err)
 			}
 			continue
 		}
-		large.check(m, len(doc.Files[0].Data))
+		large.check(m, len(doc.Files[0].Data), encoded[i].lacksFolder)
 		g.Tree = append(g.Tree, encoded[i].files...)
 		if err := boot.Add(m, doc); err != nil {
 			return fmt.Errorf("the network boot of %s: %w", m.Config.Name, err)
 		}
 	}
-	for _, o := range large {
-		if o.platform == "proxmox" { // whose machines may as well boot from seed.iso, which has no limit
-			g.problems.Noticef(o.At, "%s, and a snippet of Proxmox takes %d: give the machines seed.iso as a CD, or %s", o, o.limit,
-				o.smaller())
-			continue
-		}
-		g.problems.Errorf(o.At, o.smaller(), "%s, and %s takes %d", o, o.platform, o.limit)
-	}
+	large.report(g.Cluster.Spec.Rendezvous, g.problems)
+	g.addFetched()
 	if err := g.addServedPrograms(); err != nil {
 		return fmt.Errorf("the program to be served: %w", err)
 	}
@@ -64,7 +59,11 @@ func (g *generator) documents() error {
 
 // encoded is the result for one machine.
 type encoded struct {
-	doc render.Document
+	// machine is the planned one, or its copy that fetches files.
+	machine plan.Machine
+	doc     render.Document
+	// lacksFolder is true if the machine has to fetch files, and the spec does not say from where.
+	lacksFolder bool
 	// files are in the machine's folder.
 	files []outdir.File
 	err   error
@@ -96,14 +95,29 @@ func (g *generator) encode() ([]encoded, error) {
 	return out, ctx.Err()
 }
 
-func (g *generator) encodeOne(m plan.Machine) (e encoded) {
-	if e.doc, e.err = encodeAs(m, m.Config); e.err == nil {
-		e.files, e.err = g.filesOf(m, e.doc)
+// encodeOne encodes a machine. If the result is too large for its platform, the machine fetches Muster's own files.
+func (g *generator) encodeOne(m plan.Machine) encoded {
+	e := encoded{machine: m}
+	if e.doc, e.err = encodeAs(m, m.Config); e.err != nil {
+		return e
 	}
+	if !fits(m, len(e.doc.Files[0].Data)) && !bootsFromSeed(m) {
+		fetching := m.Fetching(g.Cluster)
+		doc, err := encodeAs(fetching, fetching.Config)
+		if err != nil {
+			e.err = err
+			return e
+		}
+		e.lacksFolder = g.Cluster.Spec.Rendezvous.Folder() == ""
+		if !e.lacksFolder || !fits(m, len(doc.Files[0].Data)) { // the problem then has the size that counts
+			e.machine, e.doc = fetching, doc
+		}
+	}
+	e.files, e.err = g.filesOf(e.machine, e.doc)
 	return e
 }
 
-// filesOf returns the document, its medium, and every embedded file as text, so that people can review a change.
+// filesOf returns the document, its medium, and every file of the machine as text, so that people can review a change.
 func (g *generator) filesOf(m plan.Machine, doc render.Document) ([]outdir.File, error) {
 	var all []outdir.File
 	add := func(name string, pieces ...[]byte) {
@@ -133,7 +147,7 @@ func (g *generator) filesOf(m plan.Machine, doc render.Document) ([]outdir.File,
 // encodeAs encodes a configuration in the format of a machine's profile.
 func encodeAs(m plan.Machine, cfg node.Config) (render.Document, error) {
 	butane := render.Butane{Variant: m.Profile.Butane.Variant.V, Version: m.Profile.Butane.Version.V}
-	return render.Encode(m.Profile.Format.V, butane, cfg)
+	return render.Encode(m.Profile.Format.V, butane, cfg.Carried())
 }
 
 func (g *generator) add(name string, pieces ...[]byte) {

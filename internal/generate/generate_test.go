@@ -206,7 +206,7 @@ func TestProgramByURL(t *testing.T) {
 		switch {
 		case c.instead != "":
 			if len(problems) != 1 || problems[0].Severity != problem.Error || problems[0].Path != "spec.rendezvous.sha256" ||
-				problems[0].Instead != c.instead {
+				!strings.HasPrefix(problems[0].Instead, c.instead) {
 				t.Errorf("%s: problems are %v", name, problems)
 			}
 		case len(problems) > 0:
@@ -227,25 +227,21 @@ func TestProgramByURL(t *testing.T) {
 // others as text. If it does not fit, the advice says what helps.
 func TestPlatformsTakeDocuments(t *testing.T) {
 	const gzip, message = "\x1f\x8b", "MIME-Version: 1.0\nContent-Type: application/gzip\n"
-	const elsewhere = "write platform: none, and give ec2 user data that fetches the document from a URL which nobody else can read "
 	files := "files: [{path: /opt/x, contents: " + noise(20000) + "}]\n  nodes:"
 	for name, c := range map[string]struct{ old, new, begins, instead string }{
-		"ec2":       {"", "", gzip, ""},
+		"ec2":       {"nodes:", "files: [{path: /opt/x, contents: " + noise(7000) + "}]\n  nodes:", gzip, ""},
 		"openstack": {"ec2", "openstack", message, ""},
-		"ec2, Ignition": {"debian12", "flatcar", "",
-			"nothing in it can be left out: " + elsewhere + "(ignition.config.replace)"},
-		"ec2, with a file": {"nodes:", files, "", "move large files to a URL (files[].source with sha256); or " +
-			elsewhere + "(#include)"},
+		"ec2, with a file": {"nodes:", files, "", "move large files and manifests to a URL (source with sha256), or leave something out: " +
+			"the largest parts are /opt/x ("},
 		"ec2, with the rendezvous": {delivery, "{delivery: embed}", "",
 			"let control planes fetch the rendezvous (rendezvous: {delivery: url, url: " +
-				"\"https://files.example.com/rendezvous-amd64\"}, where you serve rendezvous/rendezvous-amd64 of the output " +
-				"folder); or " + elsewhere + "(#include)"},
+				"\"https://files.example.com/rendezvous-amd64\"}, where you serve rendezvous/rendezvous-amd64 of the output folder)"},
 	} {
 		result, problems := run(t, strings.Replace(small, c.old, c.new, 1))
 		problems = slices.DeleteFunc(problems, func(p problem.Problem) bool { return p.Severity != problem.Error })
 		switch {
 		case c.instead != "":
-			if len(problems) != 1 || problems[0].Path != "spec.platform" || problems[0].Instead != c.instead {
+			if len(problems) != 1 || problems[0].Path != "spec.platform" || !strings.HasPrefix(problems[0].Instead, c.instead) {
 				t.Errorf("%s: problems are %v, want one that says\n%s", name, problems, c.instead)
 			}
 		case len(problems) > 0:

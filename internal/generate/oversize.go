@@ -9,9 +9,18 @@ import (
 	"muster/internal/layout"
 	"muster/internal/plan"
 	"muster/internal/problem"
-	"muster/internal/render"
+	"muster/internal/render/payload"
 	"muster/internal/spec"
 )
+
+// fits reports whether a machine's platform takes a boot config of a size.
+func fits(m plan.Machine, size int) bool {
+	return m.Config.UserDataLimit == 0 || size <= m.Config.UserDataLimit
+}
+
+// bootsFromSeed reports whether a machine may as well boot from seed.iso, which has no limit. Its boot config stays
+// complete, so that it needs no server.
+func bootsFromSeed(m plan.Machine) bool { return m.Target.Platform.V == "proxmox" }
 
 // oversize are the documents that a platform refuses, by the place in the spec that names the platform.
 type oversize struct {
@@ -21,13 +30,15 @@ type oversize struct {
 	machines []plan.Machine
 	// largest is in bytes.
 	largest int
+	// lacksFolder is true if a machine has to fetch Muster's own files, and the spec does not say from where.
+	lacksFolder bool
 }
 
 type oversizes []*oversize
 
 // check adds a machine whose document is too large.
-func (o *oversizes) check(m plan.Machine, size int) {
-	if m.Config.UserDataLimit == 0 || size <= m.Config.UserDataLimit {
+func (o *oversizes) check(m plan.Machine, size int, lacksFolder bool) {
+	if fits(m, size) {
 		return
 	}
 	at := m.Target.Platform.At.Or(m.Config.At)
@@ -38,6 +49,19 @@ func (o *oversizes) check(m plan.Machine, size int) {
 	}
 	found := (*o)[i]
 	found.machines, found.largest = append(found.machines, m), max(found.largest, size)
+	found.lacksFolder = found.lacksFolder || lacksFolder
+}
+
+// report adds a problem for each platform.
+func (o oversizes) report(r spec.Rendezvous, problems *problem.List) {
+	for _, large := range o {
+		if bootsFromSeed(large.machines[0]) {
+			problems.Noticef(large.At, "%s, and a snippet of Proxmox takes %d: give the machines seed.iso as a CD, or %s", large,
+				large.limit, large.smaller(r))
+			continue
+		}
+		problems.Errorf(large.At, large.smaller(r), "%s, and %s takes %d", large, large.platform, large.limit)
+	}
 }
 
 // String says which documents are too large, and how large they are.
@@ -52,32 +76,56 @@ func (o *oversize) String() string {
 	return fmt.Sprintf("the documents of %s have up to %d bytes", problem.Names(names), o.largest)
 }
 
-// smaller says what can be left out of documents, and what to do if that is not enough.
-func (o *oversize) smaller() string {
-	var ways []string
+// smaller says how the documents come to fit.
+func (o *oversize) smaller(r spec.Rendezvous) string {
 	if i := slices.IndexFunc(o.machines, func(m plan.Machine) bool { return len(m.Config.Programs) > 0 }); i >= 0 {
 		served := layout.Program(o.machines[i].Target.Architecture.V)
-		ways = append(ways, fmt.Sprintf("let control planes fetch the rendezvous (rendezvous: {delivery: url, url: "+
-			"\"https://files.example.com/%s\"}, where you serve %s of the output folder)",
-			path.Base(served), served))
+		return fmt.Sprintf("let control planes fetch the rendezvous (rendezvous: {delivery: url, url: "+
+			"\"https://files.example.com/%s\"}, where you serve %s of the output folder)", path.Base(served), served)
 	}
-	fetched := func(f spec.File) bool { return strings.Contains(f.Source.V, "://") }
-	if slices.ContainsFunc(o.machines, func(m plan.Machine) bool {
-		return slices.ContainsFunc(m.Target.Files.Items, func(f spec.File) bool { return !fetched(f) })
-	}) {
-		ways = append(ways, "move large files to a URL (files[].source with sha256)")
-	}
-	var fetching []string
-	for _, m := range o.machines {
-		way := map[string]string{render.CloudInit: "#include", render.Ignition: "ignition.config.replace"}[m.Profile.Format.V]
-		if !slices.Contains(fetching, way) {
-			fetching = append(fetching, way)
+	var ways []string
+	if o.lacksFolder {
+		line := `filesURL: "https://files.example.com/muster"`
+		if r.At.Known() {
+			line += " below rendezvous"
+		} else {
+			line = "rendezvous: {" + line + "}"
 		}
+		ways = append(ways, "let the machines fetch Muster's scripts: write "+line+", and serve "+layout.Served+
+			"/ of the output folder there")
 	}
-	elsewhere := "write platform: none, and give " + o.platform +
-		" user data that fetches the document from a URL which nobody else can read (" + strings.Join(fetching, ", ") + ")"
-	if len(ways) == 0 {
-		return "nothing in it can be left out: " + elsewhere
+	// A machine that would fit if it had a folder to fetch from is still the complete one.
+	if i := slices.IndexFunc(o.machines, func(m plan.Machine) bool { return len(m.Fetched()) > 0 || bootsFromSeed(m) }); i >= 0 {
+		ways = append(ways, "move large files and manifests to a URL (source with sha256), or leave something out: "+
+			"the largest parts are "+largestParts(o.machines[i]))
 	}
-	return strings.Join(ways, ", and ") + "; or " + elsewhere
+	return strings.Join(ways, "; also ")
+}
+
+// largestParts names the three parts that take the most room in a machine's boot config.
+func largestParts(m plan.Machine) string {
+	type part struct {
+		name string
+		size int
+	}
+	var parts []part
+	add := func(name string, text []byte) { parts = append(parts, part{name, len(payload.Gzip(text))}) }
+	files := m.Config.Carried().Files
+	for _, u := range m.Config.Units {
+		files = append(files, u.Files()...)
+	}
+	for _, f := range files {
+		add(f.Path, f.Contents)
+	}
+	var keys []string
+	for _, u := range m.Config.Users {
+		keys = append(keys, u.SSHAuthorizedKeys...)
+	}
+	add("the SSH keys", []byte(strings.Join(keys, "\n")))
+	slices.SortStableFunc(parts, func(a, b part) int { return b.size - a.size })
+	var names []string
+	for _, p := range parts[:min(3, len(parts))] {
+		names = append(names, fmt.Sprintf("%s (%d bytes compressed)", p.name, p.size))
+	}
+	return problem.Names(names)
 }

@@ -8,6 +8,8 @@ import "strings"
 const (
 	// PXE is the folder that is served for a network boot.
 	PXE = "pxe"
+	// Served is the folder that people upload: the rendezvous, and the files that boot configs have no room for.
+	Served = "rendezvous"
 	// Seed is the boot medium in a machine's folder.
 	Seed = "seed.iso"
 	// Files is the folder in a machine's folder with the files that its document embeds.
@@ -17,7 +19,7 @@ const (
 const (
 	nodes    = "nodes"
 	pools    = "pools"
-	programs = "rendezvous/rendezvous-"
+	programs = Served + "/rendezvous-"
 )
 
 // Machine is the folder of a node or a pool.
@@ -56,4 +58,12 @@ func Program(architecture string) string { return programs + architecture }
 // Architecture returns the architecture of the rendezvous program at a path.
 func Architecture(file string) (architecture string, isProgram bool) {
 	return strings.CutPrefix(file, programs)
+}
+
+// Fetched returns the path of a file that machines fetch by its digest.
+func Fetched(digest string) string { return Served + "/" + digest }
+
+// IsFetched reports whether machines fetch the file at a path by its digest.
+func IsFetched(file string) bool {
+	return strings.HasPrefix(file, Served+"/") && !strings.HasPrefix(file, programs)
 }

@@ -86,7 +86,7 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 }
 
 // isServed has the settings with addresses of what gen itself writes.
-var isServed = map[string]bool{"RENDEZVOUS_URL": true}
+var isServed = map[string]bool{"RENDEZVOUS_URL": true, "FILES_URL": true}
 
 // set has words that are not empty, and addresses that are on no image.
 type set map[string]bool

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net/netip"
 	"regexp"
+	"slices"
 
 	"muster/internal/problem"
 )
@@ -49,6 +50,12 @@ type Config struct {
 	At problem.At
 }
 
+// Carried returns the part of the configuration that is in the boot config: all but the fetched files.
+func (c Config) Carried() Config {
+	c.Files = slices.DeleteFunc(slices.Clone(c.Files), func(f File) bool { return f.Fetched })
+	return c
+}
+
 // File is one file on the machine. Folders above it are made as needed (root:root, 0755).
 type File struct {
 	// Path is absolute and clean.
@@ -64,6 +71,8 @@ type File struct {
 	// Source is the file next to the spec that the contents were read from, as the spec names it. It is empty for all
 	// others.
 	Source string
+	// Fetched is true if the machine fetches the file at its first boot. The boot config leaves it out.
+	Fetched bool
 	// At is the line of the spec that caused the file. It is unknown for files that every machine gets.
 	At problem.At
 }

@@ -364,6 +364,10 @@ type Rendezvous struct {
 	// SHA256 is the digest of the program, if delivery is url. By default it is that of the program that gen writes.
 	// Set it to be told when a new gen brings a new program that you have to serve: gen then fails.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
+	// FilesURL is the URL at which you serve the folder rendezvous/ of the output. A machine whose boot config is too
+	// large for its platform fetches Muster's scripts from there. By default it is the folder of url, unless url has a
+	// query.
+	FilesURL Value[string] `yaml:"filesURL" pattern:"baseURL" example:"https://files.example.com/muster"`
 	// Port is the HTTPS port of the rendezvous.
 	Port Value[int] `yaml:"port" min:"1" max:"65535" outside:"there is no port %d" usual:"7443" example:"7443"`
 	// RaftPort is the port on which the control planes replicate the data of the rendezvous.

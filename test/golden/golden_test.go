@@ -17,6 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"muster/internal/generate"
+	"muster/internal/layout"
 	"muster/internal/outdir"
 	"muster/internal/plan"
 	"muster/internal/problem"
@@ -105,9 +106,11 @@ var packed = []string{"\x1f\x8b", "MIME-Version: 1.0\nContent-Type: application/
 // logins finds the logins of registries: as containerd's configuration has them, and as HTTP and the login files of runtimes do.
 var logins = regexp.MustCompile(`(password = '|"auth": "|Authorization = "Basic )[^'"]+`)
 
+var digests = regexp.MustCompile(`(?m)^[0-9a-f]{64}`)
+
 // readable returns a tree without logins, and without what nobody can read in a diff. Packed documents are left out,
 // because the tree has their files. Of muster.sh only the names of its steps are kept, because the rest is in the folder
-// templates.
+// templates. Digests of fetched files are left out too, because every change of a script changes them.
 func readable(t *testing.T, tree map[string]string) map[string]string {
 	t.Helper()
 	for name, text := range tree {
@@ -116,6 +119,10 @@ func readable(t *testing.T, tree map[string]string) map[string]string {
 		switch {
 		case document && slices.ContainsFunc(packed, func(start string) bool { return strings.HasPrefix(text, start) }):
 			delete(tree, name)
+		case layout.IsFetched(name):
+			delete(tree, name)
+		case strings.HasSuffix(name, plan.FetchList):
+			tree[name] = digests.ReplaceAllString(text, "(digest)")
 		case strings.HasSuffix(name, "/muster.sh"):
 			if _, err := templates.Origins([]byte(text)); err != nil {
 				t.Errorf("%s: %v", name, err)

@@ -13,9 +13,7 @@ import (
 
 // refusedNow has the specs that a release accepted and today's gen refuses, each with the reason. The only good reason is that the
 // machines of such a spec did not come up.
-var refusedNow = map[string]string{
-	"9495d7a0/ec2.yaml": "its control plane's user-data is larger than EC2 takes",
-}
+var refusedNow = map[string]string{}
 
 // TestSpecsStayAccepted: NAME/specs.tar.gz has the examples and golden specs of a release, with the files that they name. Examples
 // whose profile only the end-to-end tests write are left out. NAME/*.yaml are further specs that the release accepted.

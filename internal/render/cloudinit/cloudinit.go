@@ -79,9 +79,6 @@ func encodeConfiguration(cfg node.Config) ([]byte, error) {
 	compressed := payload.Gzip(readable)
 	switch packed := pack(compressed); {
 	case cfg.TakesBinary && len(packed) > cfg.UserDataLimit && len(cfg.Programs) == 0: // a program makes a MIME message, which is text
-		if len(compressed) > cfg.UserDataLimit {
-			return payload.TightGzip(readable), nil
-		}
 		return compressed, nil
 	case len(packed) < len(readable):
 		return packed, nil

@@ -16,7 +16,6 @@ package ignition
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -75,10 +74,6 @@ func Encode(kind Butane, cfg node.Config, refused *problem.List) ([]byte, error)
 	if err != nil || refused.Failed() || len(readable) <= payload.Limit || len(cfg.Programs) > 0 {
 		return readable, err
 	}
-	// The large script comes first, because compression finds what files have in common only within 32 KiB.
-	cfg.Files = slices.SortedStableFunc(slices.Values(cfg.Files), func(a, b node.File) int {
-		return cmp.Compare(len(b.Contents), len(a.Contents))
-	})
 	doc, from = document(cfg, network, plainFiles)
 	whole, err := encode(kind, doc, from, nil, refused)
 	if err != nil || refused.Failed() {
@@ -95,8 +90,7 @@ func Encode(kind Butane, cfg node.Config, refused *problem.List) ([]byte, error)
 // than compressing files one by one, because machines' files resemble each other and base64 is paid for once.
 func pack(document []byte) butane.Config {
 	var doc butane.Config
-	files := bytes.SplitAfter(document, []byte(`,"overwrite":true,`)) // which follows the contents of each file
-	doc.Ignition.Config.Replace = butane.Resource{Source: new(base64URL + payload.GzipBase64(files...)), Compression: new(gzipCompression)}
+	doc.Ignition.Config.Replace = butane.Resource{Source: new(base64URL + payload.GzipBase64(document)), Compression: new(gzipCompression)}
 	return doc
 }
 

@@ -64,38 +64,15 @@ var writers = sync.Pool{New: func() any {
 const gzipHeader = "\x1f\x8b\x08\x00\x00\x00\x00\x00\x00\xff"
 
 // Gzip returns contents compressed with gzip.
-func Gzip(contents []byte) []byte { return gzipParts([][]byte{contents}) }
-
-// TightGzip is like Gzip. It takes several times as long, and saves one byte in a hundred.
-func TightGzip(contents []byte) []byte {
-	compressed := bytes.NewBufferString(gzipHeader)
-	w, err := stdflate.NewWriter(compressed, stdflate.BestCompression)
-	neverFails(err)
-	_, err = w.Write(contents)
-	neverFails(errors.Join(err, w.Close()))
-	return append(compressed.Bytes(), gzipTrailer(contents)...)
-}
-
-// ownCodes is the size from which a part of a text gains from codes of its own, which take up to a hundred bytes.
-const ownCodes = 1 << 10
-
-// gzipParts compresses parts as one text.
-func gzipParts(parts [][]byte) []byte {
-	contents := bytes.Join(parts, nil)
+func Gzip(contents []byte) []byte {
 	var compressed bytes.Buffer
 	compressed.Grow(len(contents)/2 + 64)
 	compressed.WriteString(gzipHeader)
 	w := writers.Get().(*flate.Writer)
 	defer writers.Put(w)
 	w.Reset(&compressed)
-	for i, part := range parts {
-		_, err := w.Write(part)
-		neverFails(err)
-		if len(part) >= ownCodes && i < len(parts)-1 {
-			neverFails(w.Flush())
-		}
-	}
-	neverFails(w.Close())
+	_, err := w.Write(contents)
+	neverFails(errors.Join(err, w.Close()))
 	compressed.Write(gzipTrailer(contents))
 	return compressed.Bytes()
 }
@@ -106,9 +83,8 @@ func gzipTrailer(contents []byte) []byte {
 	return binary.LittleEndian.AppendUint32(trailer, uint32(len(contents)))
 }
 
-// GzipBase64 returns contents compressed with gzip and in standard base64 on one line. Contents in parts, such as
-// files, become smaller if the parts differ.
-func GzipBase64(parts ...[]byte) string { return Base64(gzipParts(parts)) }
+// GzipBase64 returns contents compressed with gzip and in standard base64 on one line.
+func GzipBase64(contents []byte) string { return Base64(Gzip(contents)) }
 
 // neverFails panics on errors that only a fault in this program could cause, because a buffer in memory accepts
 // everything.

@@ -1,0 +1,66 @@
+package generate
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/layout"
+	"muster/internal/plan"
+	"muster/internal/problem"
+	"muster/internal/spec"
+)
+
+// Upload is a file of the tree that machines fetch from the user's server.
+type Upload struct {
+	// Path is in the tree. URL has no login.
+	Path, URL string
+}
+
+// Uploads returns the files that have to be on the server before machines boot: the rendezvous, and what boot configs
+// have no room for.
+func (r *Result) Uploads() []Upload {
+	var all []Upload
+	rendezvous := r.Cluster.Spec.Rendezvous
+	for _, f := range r.Tree {
+		url := rendezvous.URL.V
+		if layout.IsFetched(f.Path) {
+			url = rendezvous.Folder() + strings.TrimPrefix(f.Path, layout.Served)
+		} else if _, isProgram := layout.Architecture(f.Path); !isProgram {
+			continue
+		}
+		all = append(all, Upload{f.Path, string(spec.HideLogins([]byte(url)))})
+	}
+	return all
+}
+
+// Fetching says which machines fetch Muster's scripts, and why. It returns "" if none does.
+func (r *Result) Fetching() string {
+	var names, platforms []string
+	for _, m := range r.Machines {
+		if len(m.Fetched()) == 0 {
+			continue
+		}
+		names = append(names, m.Config.Name)
+		if !slices.Contains(platforms, m.Target.Platform.V) {
+			platforms = append(platforms, m.Target.Platform.V)
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("on %s the boot config of %s has no room for Muster's scripts", problem.Names(platforms), problem.Names(names))
+}
+
+// addFetched adds the files that machines fetch, each once.
+func (g *generator) addFetched() {
+	added := map[string]bool{}
+	for _, m := range g.Machines {
+		for _, f := range m.Fetched() {
+			if name := layout.Fetched(plan.Digest(f)); !added[name] {
+				added[name] = true
+				g.add(name, f.Contents)
+			}
+		}
+	}
+}

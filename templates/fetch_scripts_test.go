@@ -1,0 +1,94 @@
+//go:build consumers
+
+package templates
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// fetching makes a machine that fetches two files. The script takes the place of muster.sh, which exercises run.
+func fetching(m *machine) {
+	m.write(scriptsFolder+"/muster.sh", string(FetchScripts()), 0o755)
+	m.write("etc/muster/fetch.list", digest("script")+" 0755 /opt/new folder/a.sh\n"+digest("manifest")+" 0644 /etc/muster/b.yaml\n", 0o644)
+	m.outside("www/files/"+digest("script"), "script")
+	m.outside("www/files/"+digest("manifest"), "manifest")
+}
+
+func hasFetched(t *testing.T, m *machine) {
+	t.Helper()
+	if m.read("opt/new folder/a.sh") != "script" || m.mode("opt/new folder/a.sh") != 0o755 || m.read("etc/muster/b.yaml") != "manifest" ||
+		m.mode("etc/muster/b.yaml") != 0o644 || !m.exists(Fetched) {
+		t.Error("the files are not as the list says, or the note is missing")
+	}
+}
+
+const filesURL = "FILES_URL=http://127.0.0.1/files\n"
+
+func TestFetchScripts(t *testing.T) {
+	t.Parallel()
+	exercise{conf: filesURL, setup: fetching, check: hasFetched}.run(t)
+}
+
+// A missing and a wrong file are both named on the console, without the URL's login, until they are right.
+func TestFetchScriptsWaitsForTheUpload(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "FILES_URL=http://user:test-password@127.0.0.1/files\n")
+	fetching(m)
+	must(t, os.Remove(filepath.Join(m.base, "standin/www/files", digest("script"))))
+	m.outside("www/files/"+digest("manifest"), "another manifest")
+	missing := "FAILED: /opt/new folder/a.sh from http://127.0.0.1/files/" + digest("script") + ": curl: (22) "
+	wrong := "FAILED: /etc/muster/b.yaml from http://127.0.0.1/files/" + digest("manifest") +
+		": the server sends a file with another digest"
+	p := m.start([]string{"MUSTER_RETRY=1"}, "/bin/bash", runner)
+	p.waitFor(t, missing, wrong, "what to do: copy the files")
+	if m.exists("etc/muster/b.yaml") || m.exists(Fetched) {
+		t.Error("a wrong file was taken")
+	}
+	m.outside("www/files/"+digest("script"), "script")
+	m.outside("www/files/"+digest("manifest"), "manifest")
+	out, err := p.wait()
+	must(t, err)
+	hasFetched(t, m)
+	if console := m.readOutside("console"); !strings.Contains(console, missing) || !strings.Contains(console, wrong) ||
+		strings.Contains(console+out, "test-password") {
+		t.Errorf("the console has\n%s", console)
+	}
+}
+
+// A later boot needs no server, and keeps what commands have changed. The list of another boot config counts.
+func TestFetchScriptsAtLaterBoots(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, filesURL)
+	fetching(m)
+	m.mustRun("")
+	must(t, os.RemoveAll(filepath.Join(m.base, "standin/www/files")))
+	m.write("etc/muster/b.yaml", "changed", 0o644)
+	if m.mustRun(""); m.read("etc/muster/b.yaml") != "changed" {
+		t.Error("a change was undone")
+	}
+	m.write("etc/muster/fetch.list", digest("script")+" 0755 /opt/new folder/a.sh\n"+digest("new")+" 0644 /etc/muster/b.yaml\n", 0o644)
+	m.outside("www/files/"+digest("new"), "new")
+	if m.mustRun(""); m.read("etc/muster/b.yaml") != "new" {
+		t.Error("the file of the old list is still there")
+	}
+}
+
+// The machine's web server also answers as a proxy. No name can be looked up on the machine, and port 1 is closed.
+func TestFetchScriptsByProxy(t *testing.T) {
+	t.Parallel()
+	for _, conf := range []string{"FILES_URL=http://files.invalid/files HTTP_PROXY=http://127.0.0.1:80\n",
+		filesURL + "HTTP_PROXY=http://127.0.0.1:1 NO_PROXY=127.0.0.1\n"} {
+		m := newMachine(t, nil, conf)
+		fetching(m)
+		p := m.start([]string{"MUSTER_RETRY=1"}, "/bin/bash", runner)
+		if p.waitFor(t, "muster: fetch: "); strings.Contains(p.out.String(), "FAILED") {
+			t.Fatalf("%s%s", conf, p.out)
+		}
+		_, err := p.wait()
+		must(t, err)
+		hasFetched(t, m)
+	}
+}
