@@ -282,10 +282,12 @@ func TestFirewall(t *testing.T) {
 	t.Run("ports", func(t *testing.T) {
 		exercise{
 			phase: "prepare", steps: []string{"firewall-ports"},
-			conf:  "FIREWALL_PORTS=(6443/tcp 30000-32767/udp) FIREWALL_PROTOCOLS=(esp) FIREWALL_SOURCES=(10.244.0.0/16)\n",
+			conf: "FIREWALL_PORTS=(6443/tcp 30000-32767/udp) FIREWALL_PROTOCOLS=(esp) FIREWALL_SOURCES=(10.244.0.0/16)\n" +
+				"FIREWALL_RULES=('rule protocol value=112 accept')\n",
 			setup: func(m *machine) { m.unit("firewalld.service", "") },
 			check: func(t *testing.T, m *machine) {
-				const want = "public port=6443/tcp\npublic port=30000-32767/udp\npublic protocol=esp\ntrusted source=10.244.0.0/16\n"
+				const want = "public port=6443/tcp\npublic port=30000-32767/udp\npublic protocol=esp\ntrusted source=10.244.0.0/16\n" +
+					"public rich-rule=rule protocol value=112 accept\n"
 				if got := m.read("etc/firewalld.rules"); got != want {
 					t.Errorf("permanent rules are %q, not %q", got, want)
 				}

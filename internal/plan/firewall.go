@@ -92,6 +92,11 @@ func (m *machine) planFirewalld(o openings) {
 	m.conf.setList("FIREWALL_PORTS", o.ports)
 	m.conf.setList("FIREWALL_PROTOCOLS", o.protocols)
 	m.conf.setList("FIREWALL_SOURCES", o.sources)
+	var rules []string
+	for _, sender := range m.vrrpSenders() {
+		rules = append(rules, fmt.Sprintf("rule family=ipv4 source address=%s protocol value=%s accept", sender, vrrp))
+	}
+	m.conf.setList("FIREWALL_RULES", rules)
 	if m.Cluster.DualStack() {
 		m.commandsBefore = append(m.commandsBefore, letIPv6BetweenPods)
 	}
@@ -127,9 +132,6 @@ func (m *machine) firewallPorts() []string {
 		ports = append(ports, fmt.Sprintf("%d/tcp", m.Kubernetes.APIServer.BindPort.V), "2379-2380/tcp", "10257/tcp", "10259/tcp",
 			fmt.Sprintf("%d/tcp", r.Port.V), fmt.Sprintf("%d/tcp", r.RaftPort.V))
 		ports = append(ports, m.etcdMetricsPorts()...)
-		if m.hasVirtualIP() {
-			ports = append(ports, "112") // VRRP, which firewalld 0.6 knows by its number only
-		}
 	}
 	ports = append(ports, m.proxyPorts("metricsBindAddress", "127.0.0.1", "10249")...)
 	if f := m.Cluster.Spec.CNI.Flannel; f.Version.Set {

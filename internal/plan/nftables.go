@@ -20,7 +20,13 @@ delete table inet muster
 table inet muster {
   chain input {
     type filter hook input priority 10; policy drop;
-    ct state established,related accept
+`)
+	if senders := m.vrrpSenders(); len(senders) > 0 {
+		// Neither pods nor trusted networks may talk to keepalived. The multicast address is left to other VRRP routers.
+		fmt.Fprintf(&b, "    meta l4proto %s ip saddr { %s } accept\n", vrrp, strings.Join(senders, ", "))
+		fmt.Fprintf(&b, "    meta l4proto %s ip daddr != 224.0.0.18 drop\n", vrrp)
+	}
+	b.WriteString(`    ct state established,related accept
     iif lo accept
     meta l4proto { icmp, ipv6-icmp } accept
     ip6 daddr fe80::/64 udp dport 546 accept

@@ -29,6 +29,14 @@ func (h *host) reaches(other *host, address string, port int, limit time.Duratio
 	return reached
 }
 
+// load gives rules to the machine's nft.
+func (h *host) load(rules string) {
+	h.t.Helper()
+	file := filepath.Join(h.t.TempDir(), "rules.nft")
+	must(h.t, os.WriteFile(file, []byte(rules), 0o644))
+	run(h.t, "ip", "netns", "exec", h.namespace, "nft", "-f", file)
+}
+
 // TestNftables: the real nft loads the table of firewall: ports. It lets in what it should by both families, and leaves other tables.
 func TestNftables(t *testing.T) {
 	all := hosts(t, virtualIPSpec(1), 2)
@@ -45,9 +53,7 @@ func TestNftables(t *testing.T) {
 		planned, _ := planned(t, small+"  kubernetes: {networking: {serviceSubnet: 10.96.0.0/16}}\n"+
 			"  cni: {cilium: {values: {encryption: {enabled: true, type: ipsec}}}}\n"+
 			"  system: {firewall: ports, firewallPorts: [9100/tcp, 9000-9001/sctp, 9002/dccp]"+trusted+"}\n")
-		file := filepath.Join(t.TempDir(), "firewall.nft")
-		must(t, os.WriteFile(file, []byte(fileOf(planned[0], firewallFile)), 0o644))
-		nft("-f", file) // the second table replaces the first
+		plane.load(fileOf(planned[0], firewallFile)) // the second table replaces the first
 		for _, address := range []string{"10.99.0.1", "fd00:99::1"} {
 			want := func(from *host, open bool, ports ...int) {
 				limit := map[bool]time.Duration{true: time.Minute, false: 300 * time.Millisecond}[open]
@@ -69,4 +75,32 @@ func TestNftables(t *testing.T) {
 		}
 	}
 	nft("list", "table", "ip", "kube-proxy")
+}
+
+// TestVRRPOnlyFromControlPlanes: the table lets no other machine talk to keepalived, not even one of a trusted network.
+func TestVRRPOnlyFromControlPlanes(t *testing.T) {
+	all := hosts(t, virtualIPSpec(2), 1)
+	plane, peer, worker := all[0], all[1], all[2]
+	for _, trusted := range []string{"", ", firewallTrusted: [10.99.0.0/24]"} {
+		machines, _ := planned(t, virtualIPSpec(2)+"  system: {firewall: ports"+trusted+"}\n")
+		plane.load(fileOf(machines[0], firewallFile))
+		var listener net.PacketConn
+		var err error
+		plane.inside(func() { listener, err = net.ListenPacket("ip4:"+vrrp, plane.address) })
+		must(t, err)
+		defer listener.Close()
+		for from, limit := range map[*host]time.Duration{peer: time.Minute, worker: 300 * time.Millisecond} {
+			from.inside(func() {
+				connection, err := net.Dial("ip4:"+vrrp, plane.address)
+				must(t, err)
+				defer connection.Close()
+				_, err = connection.Write([]byte("advertisement"))
+				must(t, err)
+			})
+			must(t, listener.SetDeadline(time.Now().Add(limit)))
+			if _, _, err := listener.ReadFrom(make([]byte, 100)); (err == nil) != (from == peer) {
+				t.Errorf("%s: VRRP from %s: %v", trusted, from.address, err)
+			}
+		}
+	}
 }

@@ -25,6 +25,21 @@ func (m *machine) hasVirtualIP() bool {
 	return m.IsControlPlane() && m.Cluster.Spec.Kubernetes.VirtualIP.Set
 }
 
+// vrrp is the IP protocol of keepalived's messages. firewalld 0.6 knows it by its number only.
+const vrrp = "112"
+
+// vrrpSenders returns the addresses from which the machine takes keepalived's messages, or none if it has no keepalived.
+func (m *machine) vrrpSenders() []string {
+	if !m.hasVirtualIP() {
+		return nil
+	}
+	var senders []string
+	for _, n := range m.names.controlPlanes {
+		senders = append(senders, n.Address.V.String())
+	}
+	return senders
+}
+
 // oldKeepaliveds returns how many control planes have keepalived before 1.3.6. With version 3 of VRRP its checksums are not those of
 // later releases. And it computes each over the one before, so that only its first, third and fifth peer get a right one. Source:
 // vrrp_send_adv of 1.3.5.
@@ -68,9 +83,12 @@ func (m *machine) planVirtualIP() {
 	case old > 0:
 		version, interval = 2, "1" // which has only whole seconds
 	}
-	check := strings.Join(append([]string{"/bin/bash", script, "check", m.names.endpointPort}, servers...), " ")
+	// From 2.3 on keepalived runs without the check if a folder in the program's path is a link, as /bin is, and /opt on
+	// Fedora CoreOS. Source: check_security in lib/notify.c of 2.3.3.
+	check := strings.Join(append([]string{"/usr/bin/bash", script, "check", m.names.endpointPort}, servers...), " ")
 	text := fmt.Sprintf(`global_defs {
   vrrp_version %d
+  vrrp_check_unicast_src
   enable_script_security
   script_user root
 }

@@ -316,3 +316,20 @@ func TestVirtualIPAlone(t *testing.T) {
 		t.Errorf("%s", log)
 	}
 }
+
+// TestVirtualIPIgnoresStrangers: a machine that is no control plane of the spec announces a higher priority, and the address stays.
+func TestVirtualIPIgnoresStrangers(t *testing.T) {
+	all := hosts(t, virtualIPSpec(1), 1)
+	plane, stranger := all[0], all[1]
+	configure(t, []*host{stranger, stranger}, virtualIPSpec(2)) // it gets the files of cp2
+	run(t, "sed", "-i", "s/priority .*/priority 254/", filepath.Join(stranger.root, KeepalivedConfig))
+	plane.boot()
+	settled(t, all, "the control plane is on")
+	stranger.boot()
+	settled(t, all[1:], "the stranger announces itself")
+	log, err := os.ReadFile(filepath.Join(plane.root, "log"))
+	must(t, err)
+	if !plane.holds() || !strings.Contains(string(log), stranger.address+" not a unicast peer") {
+		t.Errorf("the control plane has given up the address, or has not heard the stranger:\n%s", log)
+	}
+}

@@ -32,3 +32,24 @@ spec:
 		}
 	}
 }
+
+// TestVirtualIPSettings: with every keepalived the check's program has no link among its folders, and only control planes are heard.
+func TestVirtualIPSettings(t *testing.T) {
+	for _, profile := range []string{"centos7-docker", "el9-containerd", "debian13-containerd", "fcos-containerd"} {
+		machines, _ := planned(t, strings.Replace(threeMachines, "el9-containerd", profile, 1)+
+			"    - {name: cp2, role: control-plane, address: 10.0.0.4}\n  kubernetes: {virtualIP: 10.0.0.100}\n")
+		for _, want := range []string{`script "/usr/bin/bash /`, "\n  vrrp_check_unicast_src\n"} {
+			if config := fileOf(machines[0], KeepalivedConfig); !strings.Contains(config, want) {
+				t.Errorf("%s: there is no %q in %s", profile, want, config)
+			}
+		}
+		if machines[0].Profile.Firewall.Manager.V != "firewalld" {
+			continue // TestVRRPOnlyFromControlPlanes loads the table
+		}
+		const rules = "FIREWALL_RULES=('rule family=ipv4 source address=10.0.0.1 protocol value=112 accept' " +
+			"'rule family=ipv4 source address=10.0.0.4 protocol value=112 accept')"
+		if conf := contentsOf(t, machines[0], ConfFile); !strings.Contains(conf, rules) || strings.Contains(conf, "FIREWALL_PROTOCOLS") {
+			t.Errorf("%s: VRRP is not open to exactly the control planes:\n%s", profile, conf)
+		}
+	}
+}

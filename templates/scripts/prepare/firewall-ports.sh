@@ -9,7 +9,8 @@ step "opening the firewall's ports" "see systemctl status firewalld.service, and
 ports() {
   local item when
   for when in --permanent ''; do
-    for item in "${FIREWALL_PORTS[@]/#/port=}" "${FIREWALL_PROTOCOLS[@]/#/protocol=}" "${FIREWALL_SOURCES[@]/#/source=}"; do
+    for item in "${FIREWALL_PORTS[@]/#/port=}" "${FIREWALL_PROTOCOLS[@]/#/protocol=}" "${FIREWALL_SOURCES[@]/#/source=}" \
+      "${FIREWALL_RULES[@]/#/rich-rule=}"; do
       set -- "$1" ${when:+"$when"}
       if [[ $item == source=* ]]; then set -- "$@" --zone=trusted; fi
       firewall-cmd --quiet "${@:2}" "--query-$item" && continue
