@@ -1,6 +1,10 @@
 // Package decode reads strict YAML into Go structs and keeps the place of every value, so that a problem that any
 // later stage finds is reported at the line that caused it. It is the only package that imports a YAML reader for
 // input. It knows neither the spec nor the profiles that it reads; their types add what only they know (see Into).
+//
+// YAML notices wrong indentation only lines later. So where a syntax error has no better explanation, the package
+// indents one of the last lines like its neighbours, or adds a space after a colon, and parses again, up to 42 times.
+// If that helps, it reports this line. It blames only lines whose indentation is rare in the file.
 package decode
 
 import (

@@ -2,6 +2,9 @@
 // file of out/, or one line of it, comes from. Nothing on the way forward keeps books for it: it plans the machine again
 // with one value changed at a time, and looks whether the file changes. So it is exact about what plays a part, and says
 // nothing of how. It writes nothing, and never shows what is secret.
+//
+// It changes each value in place, and restores it also after an error. A fresh copy of the spec for each plan would
+// take a minute for a hundred nodes.
 package explain
 
 import (

@@ -1,6 +1,9 @@
 // Package mirror lists what the machines of a cluster fetch at their first boot, so that a mirror for sites without the
 // internet can be filled from it. It reads what the machines read: their settings, kubeadm's configuration and the
 // manifests.
+//
+// A list that is made from the spec would have to repeat every decision of the plan, and would forget the next one.
+// So whatever a step fetches has to be named in node.conf.
 package mirror
 
 import (

@@ -1,6 +1,10 @@
 // Package netboot decides what machines boot over the network and which files are served to them. It fills a
 // machine's values into the texts of its profile's pxe block, and makes the documents of a system that installs
 // another. Package pxe makes the files. netboot writes nothing.
+//
+// Placeholders are replaced without quoting, so that a profile's script can have them inside or outside of double
+// quotes. Rules of the spec keep the values harmless: a disk is a path below /dev of letters, digits and ._:+-, and
+// pxe.baseURL has no quotes, blanks, backslashes, $ or backquotes. A new placeholder needs such a rule.
 package netboot
 
 import (

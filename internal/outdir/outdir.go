@@ -13,6 +13,10 @@
 // files. If it is interrupted later, the next call of any function finishes step 3. It needs only the folder for that.
 //
 // The package must not know what the files mean, and must not print.
+//
+// Temporary names hold a digest of the folder's path, so that cleaning up removes only what gen made there. A folder
+// that is moved after a killed run keeps them. All syncs use files that were opened before the run wrote, because
+// Linux reports a lost write only once, and only to files that were open then.
 package outdir
 
 import (

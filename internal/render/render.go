@@ -5,6 +5,9 @@
 //
 // A configuration is either in the document exactly, or refused with the place in the spec. Nothing is dropped,
 // changed or replaced.
+//
+// check.go has its own expressions for the names of units, drop-ins and users, because names also come from profiles
+// and from muster itself. A few names that the spec takes, such as -.slice, are refused only here.
 package render
 
 import (

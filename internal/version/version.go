@@ -1,5 +1,8 @@
 // Package version tells which release of Muster a program is. The answer is the same for every way to build it: from a
 // clone, from a source archive, by Go alone or by make.
+//
+// It has three sources, because Go alone records nothing in a git worktree, and refuses to look into a clone of
+// another user: Go's record, archived.txt, which git archive fills in, and what make gives the linker.
 package version
 
 import (

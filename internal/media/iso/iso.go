@@ -3,6 +3,9 @@
 // It takes names, modes and bytes, and returns bytes. It must not know the cluster spec or a node's configuration,
 // open a file, read the clock or use randomness. So the same input gives the same image on every machine and on every
 // day.
+//
+// That is why no library does it: both Go libraries write the current time into the image, and one has neither Rock
+// Ridge nor Joliet names.
 package iso
 
 import (
