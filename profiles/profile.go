@@ -16,7 +16,7 @@ import (
 	"muster/internal/problem"
 )
 
-// Builtin holds the profiles that muster brings.
+// Builtin holds the profiles that Muster brings.
 //
 //go:embed *.yaml
 var Builtin embed.FS
@@ -39,22 +39,22 @@ type Profile struct {
 	// Extends is a profile that this one is like: a built-in one by its name, or a file by its path from this one. Only
 	// what differs is written here.
 	Extends text `yaml:"extends" own:"true" example:"debian12-containerd"`
-	// Name is the profile's name; of those that muster brings, also that of the file.
+	// Name is the profile's name; of those that Muster brings, also that of the file.
 	Name text `yaml:"name" required:"true" example:"debian12-containerd"`
-	// Aliases are other names by which muster finds a profile that it brings: several systems can share one.
+	// Aliases are other names by which Muster finds a profile that it brings: several systems can share one.
 	Aliases list[text] `yaml:"aliases" own:"true" example:"[rocky9-containerd]"`
 	// Description is one line for gen profiles.
 	Description text `yaml:"description" required:"true" example:"Debian 12 with containerd"`
-	// Format is the kind of document that the operating system boots with.
+	// Format is the kind of boot config that the operating system boots with.
 	Format text `yaml:"format" required:"true" enum:"cloud-init,ignition" example:"cloud-init"`
-	// Butane is the variant and version of Butane that makes the Ignition document.
+	// Butane is the variant and version of Butane that makes the Ignition config.
 	Butane Butane `yaml:"butane" example:"{variant: flatcar, version: 1.1.0}"`
 	// NetworkRenderer is what the system's cloud-init writes the network for, by cloud-init's own name. All but
 	// netplan lose a part of it: a route's metric, and how DHCP is held back. Write networkd if the system has it.
-	// Otherwise a card that is found by its MAC loses its name, and its network, at the next boot. Without a value it
+	// Otherwise a NIC that is found by its MAC loses its name, and its network, at the next boot. Without a value it
 	// may be any of them.
 	NetworkRenderer text `yaml:"networkRenderer" enum:"netplan,sysconfig,eni,network-manager,networkd" example:"netplan"`
-	// NetworkCard is the name of the first network card, if it is the same in all cloud images of the system. gen init
+	// NetworkCard is the name of the first NIC, if it is the same in all cloud images of the system. gen init
 	// writes it into the spec.
 	NetworkCard text `yaml:"networkCard" example:"eth0"`
 	// Runtime is the container runtime: its name, such as containerd, or a block that also says what differs from the usual.
@@ -82,7 +82,7 @@ type Profile struct {
 	// LacksModules are kernel modules that the operating system's own kernel does not have, although a setting of the
 	// spec may need them.
 	LacksModules list[text] `yaml:"lacksModules" example:"[wireguard]"`
-	// LacksBPF is whether the operating system's own kernel is too old for the programs of pod networks such as Cilium. They
+	// LacksBPF is whether the operating system's own kernel is too old for the eBPF programs of CNI plugins such as Cilium. They
 	// need Linux 5.10, or 4.18 of Enterprise Linux 8.
 	LacksBPF flag `yaml:"lacksBPF" example:"true"`
 	// LacksVRRP3 is whether the system's keepalived sends wrong messages with version 3 of VRRP, as releases before 1.3.6 do.
@@ -92,8 +92,8 @@ type Profile struct {
 	Sysctl table[text] `yaml:"sysctl" required:"true" example:"{net.ipv4.ip_forward: \"1\"}"`
 	// Packages are what the package manager installs.
 	Packages Packages `yaml:"packages" example:"{manager: apt}"`
-	// Binaries are programs that are fetched instead of packages, by Kubernetes version. v{version} stands for every version that is not
-	// listed itself and whose digests muster knows or the spec gives.
+	// Binaries are fetched instead of packages, by Kubernetes version. v{version} stands for every version that is not
+	// listed itself and whose digests Muster knows or the spec gives.
 	Binaries table[list[Binary]] `yaml:"binaries" example:"{v1.34.4: []}"`
 	// Programs are fetched for every Kubernetes version, in addition to packages or binaries.
 	Programs list[Binary] `yaml:"programs" example:"[]"`
@@ -149,9 +149,9 @@ type Containerd struct {
 // Paths are folders and files of the operating system.
 type Paths struct {
 	decode.At
-	// Scripts is the folder of muster's own scripts.
+	// Scripts is the folder of Muster's own scripts.
 	Scripts text `yaml:"scripts" required:"true" pattern:"programFolder" example:"/usr/local/lib/muster"`
-	// Bin is a folder that is put in front of PATH, for systems whose programs are fetched.
+	// Bin is a folder that is put in front of PATH, for systems whose binaries are fetched.
 	Bin text `yaml:"bin" pattern:"programFolder" example:"/opt/bin"`
 	// KubeletEnvironment is the file that kubeadm's drop-in for the kubelet reads KUBELET_EXTRA_ARGS from.
 	KubeletEnvironment text `yaml:"kubeletEnvironment" required:"true" example:"/etc/default/kubelet"`
@@ -191,7 +191,7 @@ type Firewall struct {
 	// Services are stopped and disabled with system.firewall: disabled.
 	Services list[text] `yaml:"services" example:"[firewalld.service]"`
 	// Manager filters packets with system.firewall: ports, and its package is then installed. Without a manager that
-	// setting is an error. With nftables muster loads a table of its own, and switches services off. On Debian and Ubuntu leave
+	// setting is an error. With nftables Muster loads a table of its own, and switches services off. On Debian and Ubuntu leave
 	// firewalld out of the image: there it and cloud-init wait for each other, and a machine may start without network.
 	Manager text `yaml:"manager" enum:"firewalld,nftables" example:"firewalld"`
 }
@@ -233,7 +233,7 @@ type Repository struct {
 	// the name of one of the operating system's own files it replaces that file, such as by a vault for an old
 	// release.
 	File text `yaml:"file" example:"CentOS-Base"`
-	// BaseURL is the address of the source.
+	// BaseURL is the URL of the source.
 	BaseURL text `yaml:"baseURL" required:"true" example:"https://pkgs.k8s.io/core:/stable:/v{minor}/deb/"`
 	// Suite is apt's suite, or / for a source without suites.
 	Suite text `yaml:"suite" example:"/"`
@@ -248,29 +248,29 @@ type Repository struct {
 // GPGKey is a signing key. It is fetched, or is on the image, and is accepted only with its fingerprint.
 type GPGKey struct {
 	decode.At
-	// URL is the address of the key. file:///PATH names one that the image has.
+	// URL is the URL of the key. file:///PATH names one that the image has.
 	URL text `yaml:"url" required:"true" example:"https://pkgs.k8s.io/core:/stable:/v{minor}/deb/Release.key"`
 	// Fingerprint is the key's fingerprint, in 40 hexadecimal digits.
 	Fingerprint text `yaml:"fingerprint" required:"true" pattern:"fingerprint" example:"DE15B14486CD377B9E876E1A234654DA9A296436"`
 }
 
-// Binary is a program, or an archive of programs, that is fetched with a digest for each architecture.
+// Binary is a binary, or an archive of binaries, that is fetched with a digest for each architecture.
 type Binary struct {
 	decode.At
-	// Path is the path of the program. With extract it is the folder that an archive (.tar.gz) is unpacked into.
+	// Path is the path of the binary. With extract it is the folder that an archive (.tar.gz) is unpacked into.
 	Path text `yaml:"path" required:"true" example:"/opt/bin/kubeadm"`
 	// Extract unpacks an archive.
 	Extract flag `yaml:"extract" example:"true"`
-	// Sources are the addresses of the program, by architecture.
+	// Sources are the URLs of the binary, by architecture.
 	Sources table[Source] `yaml:"sources" required:"true" example:"{amd64: {url: https://dl.k8s.io/release/v1.34.4/bin/linux/amd64/kubeadm, sha256: b967f1fa0e36621c402d38bb560eb4a943954d5cf5a00e5150842f6f5da73455}}"`
 }
 
-// Source is the address of a program for one architecture.
+// Source is the URL of a binary for one architecture.
 type Source struct {
 	decode.At
-	// URL is the address.
+	// URL is where machines fetch it.
 	URL text `yaml:"url" required:"true" example:"https://dl.k8s.io/release/v1.34.4/bin/linux/amd64/kubeadm"`
-	// SHA256 is the digest of the file at that address, in hexadecimal. Muster knows those of many releases of Kubernetes, crictl, CNI
+	// SHA256 is the digest of the file at that URL, in hexadecimal. Muster knows those of many releases of Kubernetes, crictl, CNI
 	// plugins and cri-dockerd; for others it has to be given.
 	SHA256 text `yaml:"sha256" pattern:"digest" example:"b967f1fa0e36621c402d38bb560eb4a943954d5cf5a00e5150842f6f5da73455"`
 }
@@ -321,8 +321,8 @@ type DropIn struct {
 }
 
 // PXE is how machines boot over the network. Its texts may hold {assets}, the URL of the folder of kernels, initrds and
-// images; {documents}, the URL of the folder of the machine's own documents; {disk}, the node's disk; and in args {config}, the
-// URL of the Ignition document, {instance}, cloud-init's instance-id, and {hostname}, the machine's host name: the node's
+// images; {documents}, the URL of the folder of the machine's own boot configs; {disk}, the node's disk; and in args {config}, the
+// URL of the Ignition config, {instance}, cloud-init's instance-id, and {hostname}, the machine's host name: the node's
 // name, or the pool's name and the machine's MAC address. None of them holds a blank, a quote or another character that a shell,
 // a unit or a kernel's command line reads as something else.
 type PXE struct {
@@ -346,10 +346,10 @@ type NetBoot struct {
 	Source text `yaml:"source" required:"true" example:"the release's page"`
 	// Args are the kernel's arguments, one for each item.
 	Args list[text] `yaml:"args" example:"[\"ignition.config.url={config}\"]"`
-	// Files are files in the document of a system that installs. That system finds the machine's own documents in
+	// Files are files in the boot config of a system that installs. That system finds the machine's own boot configs in
 	// /etc/muster/install, with their names in out/.
 	Files list[File] `yaml:"files" example:"[{path: /usr/local/lib/muster/install.sh, contents: \"\"}]"`
-	// Units are units in the document of a system that installs. The first one is started.
+	// Units are units in the boot config of a system that installs. The first one is started.
 	Units list[Unit] `yaml:"units" example:"[{name: install.service, enabled: true}]"`
 }
 

@@ -8,7 +8,7 @@ import (
 // Runtime is the container runtime. What a profile leaves out is as the runtime's own packages have it.
 type Runtime struct {
 	decode.At
-	// Name chooses what muster writes for the runtime and how it works with it.
+	// Name chooses what Muster writes for the runtime and how it works with it.
 	Name text `yaml:"name" required:"true" alone:"true" enum:"containerd,docker,crio" example:"containerd"`
 	// Service is the runtime's systemd unit.
 	Service text `yaml:"service" example:"containerd.service"`
@@ -16,7 +16,7 @@ type Runtime struct {
 	Program text `yaml:"program" example:"containerd"`
 	// Socket is the path of the socket on which the kubelet reaches the runtime. Docker's is that of cri-dockerd.
 	Socket text `yaml:"socket" example:"/run/containerd/containerd.sock"`
-	// Config is the path of the configuration file that muster writes, and that the service reads.
+	// Config is the path of the configuration file that Muster writes, and that the service reads.
 	Config text `yaml:"config" example:"/etc/containerd/config.toml"`
 	// Needs are further units without which the runtime does not work. As with its service, a spec cannot disable them.
 	Needs list[text] `yaml:"needs" example:"[docker.socket, containerd.service]"`

@@ -27,16 +27,12 @@ func generate(project fs.FS) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	profile, err := ofProfiles.profilePage(project)
-	if err != nil {
-		return nil, err
-	}
 	cases, err := casesPage(project)
 	if err != nil {
 		return nil, err
 	}
 	return map[string][]byte{
-		schemaFile: schema, docFile: m.markdown(), rulesFile: m.rulesPage(), casesFile: cases,
-		profileSchemaFile: profileSchema, profileFile: profile,
+		schemaFile: schema, docFile: m.specPage(), rulesFile: rulesPage(m, ofProfiles), casesFile: cases,
+		profileSchemaFile: profileSchema, profileFile: ofProfiles.profilePage(m),
 	}, nil
 }

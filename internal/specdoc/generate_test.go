@@ -130,7 +130,7 @@ func TestStaleTagsAreRefused(t *testing.T) {
 // TestPageIsWhole: every block and field of the source is on the page of the spec, and every rule on its own.
 func TestPageIsWhole(t *testing.T) {
 	m := testModel(t)
-	page := string(m.markdown())
+	page := string(m.specPage())
 	fields := 0
 	for _, b := range m.blocks {
 		if !strings.Contains(page, "\n## "+escape(m.title(b))+"\n") {
@@ -138,12 +138,14 @@ func TestPageIsWhole(t *testing.T) {
 		}
 		for _, f := range b.fields {
 			fields++
-			if !strings.Contains(page, "| "+escape(f.doc)+" | "+code(f.key+": "+f.example)+" |\n") {
+			_, section, _ := strings.Cut(page, "\n## "+escape(m.title(b))+"\n")
+			section, _, _ = strings.Cut(section, "\n## ")
+			if !strings.Contains(section, code(f.key)) || f.shape.leaf().kind != blockOf && !strings.Contains(page, escape(f.doc)) {
 				t.Errorf("%s is not on the page", f.owner)
 			}
 		}
 	}
-	page = string(m.rulesPage())
+	page = string(rulesPage(m, m))
 	rules := 0
 	for _, a := range m.areas {
 		for _, rule := range a.rules {
@@ -158,23 +160,11 @@ func TestPageIsWhole(t *testing.T) {
 	}
 }
 
-// TestSmallestSpec: the spec that the page opens with is one.
-func TestSmallestSpec(t *testing.T) {
-	_, rest, _ := strings.Cut(intro, "```yaml\n")
-	text, _, found := strings.Cut(rest, "```")
-	if !found {
-		t.Fatal("the page opens with no spec")
-	}
-	for _, p := range check([]byte(text)) {
-		t.Error(p)
-	}
-}
-
 var pageLink = regexp.MustCompile(`\]\(#([^)]+)\)`)
 
 // TestLinksLead: every link of the page leads to a heading of it, and no two headings share an anchor.
 func TestLinksLead(t *testing.T) {
-	page := string(testModel(t).markdown())
+	page := string(testModel(t).specPage())
 	anchors := map[string]bool{}
 	for line := range strings.Lines(page) {
 		heading, ok := strings.CutPrefix(strings.TrimRight(line, "\n"), "## ")

@@ -1,39 +1,18 @@
 package main
 
 import (
-	_ "embed"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"unicode"
 )
 
-// intro is the text of the page before its tables.
-//
-//go:embed intro.md
-var intro string
-
 // titles are the headings of blocks that are in several scopes or whose path tells nothing.
 var titles = map[string]string{
 	"Cluster": "The file",
 	"Profile": "The file",
-	"Machine": "Settings of the cluster, a role, a node or a pool",
-	"Scope":   "Settings of a role, a node or a pool",
-}
-
-// markdown is the page for people.
-func (m *model) markdown() []byte {
-	var out strings.Builder
-	out.WriteString(intro)
-	out.WriteString("\n## Contents\n\n")
-	for _, b := range m.blocks {
-		fmt.Fprintf(&out, "- %s\n", m.link(b))
-	}
-	for _, b := range m.blocks {
-		m.section(&out, b)
-	}
-	return []byte(out.String())
+	"Machine": "Machine settings",
+	"Scope":   "Role, node and pool settings",
 }
 
 // title is the heading of a block: the path, or the paths, that it is at.
@@ -42,6 +21,9 @@ func (m *model) title(b *block) string {
 		return title
 	}
 	title := strings.Join(paths(b), ", ")
+	if strings.HasSuffix(title, "[]") || len(paths(b)) > 2 { // the other places link to it
+		title = paths(b)[0]
+	}
 	for _, other := range m.blocks {
 		if other != b && slices.Equal(paths(other), paths(b)) {
 			return title + " (" + joinScopes(scopes(b), "and") + ")"
@@ -109,34 +91,8 @@ func escape(text string) string {
 	return strings.NewReplacer("<", "&lt;", ">", "&gt;", "[", `\[`, "]", `\]`, "|", `\|`, "*", `\*`, "_", `\_`).Replace(text)
 }
 
-// code is text in a table's cell as it would be typed.
-func code(text string) string { return "`" + strings.ReplaceAll(text, "|", `\|`) + "`" }
-
-func (m *model) section(out *strings.Builder, b *block) {
-	fmt.Fprintf(out, "\n## %s\n\n%s\n", escape(m.title(b)), escape(b.doc))
-	for _, inner := range b.inlined {
-		fmt.Fprintf(out, "\nAlso all keys of %s.\n", m.link(inner))
-	}
-	if rule := choiceText(b.choice); rule != "" {
-		fmt.Fprintf(out, "\n%s\n", rule)
-	}
-	if len(b.fields) > 0 {
-		out.WriteString("\n| Key | Type | Default | Where | Meaning | Example |\n|---|---|---|---|---|---|\n")
-		for _, f := range b.fields {
-			m.row(out, b, f)
-		}
-	}
-	if len(b.refused) > 0 {
-		out.WriteString("\nThese keys do not exist:\n\n")
-		keys := map[string][]string{} // by the reason
-		for _, key := range slices.Sorted(maps.Keys(b.refused)) {
-			keys[b.refused[key]] = append(keys[b.refused[key]], key)
-		}
-		for _, reason := range slices.Sorted(maps.Keys(keys)) {
-			fmt.Fprintf(out, "- %s: %s\n", codes(keys[reason], "and"), escape(reason))
-		}
-	}
-}
+// code is text as it would be typed.
+func code(text string) string { return "`" + text + "`" }
 
 func choiceText(c choice) string {
 	switch {
@@ -158,60 +114,6 @@ func codes(words []string, last string) string {
 		return quoted[0]
 	}
 	return strings.Join(quoted[:len(quoted)-1], ", ") + " " + last + " " + quoted[len(quoted)-1]
-}
-
-func (m *model) row(out *strings.Builder, b *block, f field) {
-	fmt.Fprintf(out, "| %s | %s | %s | %s | %s | %s |\n",
-		code(f.key), m.typeText(f, f.shape, false), m.defaultText(b, f), m.whereText(b, f), escape(f.doc), code(f.key+": "+f.example))
-}
-
-// typeText names a type in a user's words; several asks for the plural.
-func (m *model) typeText(f field, s shape, several bool) string {
-	plural := ""
-	if several {
-		plural = "s"
-	}
-	switch s.kind {
-	case list:
-		return "list" + plural + " of " + m.typeText(f, *s.item, true)
-	case table:
-		return "map" + plural + " of names to " + m.typeText(f, *s.item, true)
-	case number:
-		return "number" + plural + rangeText(f.constraint)
-	case boolean:
-		return "boolean" + plural
-	case free:
-		return "anything"
-	case blockOf:
-		return fmt.Sprintf("[block%s](#%s)", plural, anchor(m.title(m.block(s.structure))))
-	}
-	if len(f.enum) > 0 {
-		return codes(f.enum, "or")
-	}
-	return "string" + plural
-}
-
-func rangeText(c constraint) string {
-	if c.max == 0 {
-		return ""
-	}
-	return fmt.Sprintf(", %d to %d", c.min, c.max)
-}
-
-func (m *model) defaultText(b *block, f field) string {
-	value, ok := m.defaultOf(b, f)
-	switch {
-	case f.atOnce:
-		return "**required**"
-	case f.required:
-		return "**required**; you may write it at the cluster, the role or the node"
-	case !ok:
-		return ""
-	case value.computed:
-		return "*computed*"
-	default:
-		return code(fmt.Sprint(value.value))
-	}
 }
 
 // whereText lists the scopes of a key; in a block that is at several paths they may differ from one to the next.
@@ -263,6 +165,8 @@ func (m *model) scopesOf(b *block, key place) []scope {
 	return slices.DeleteFunc(slices.Clone(all), func(s scope) bool { return !slices.Contains(scopes(b), s) })
 }
 
+const everywhere = "everywhere"
+
 // where names scopes, by those that are missing where they are few.
 func where(said []scope) string {
 	if !slices.Contains(said, ofCluster) || len(said) == 1 {
@@ -270,27 +174,30 @@ func where(said []scope) string {
 	}
 	missing := slices.DeleteFunc(slices.Clone(machineScopes), func(s scope) bool { return slices.Contains(said, s) })
 	if len(missing) == 0 {
-		return "everywhere"
+		return everywhere
 	}
-	return "everywhere but " + joinScopes(missing, "and")
+	return everywhere + " but " + joinScopes(missing, "and")
 }
 
-// rulesPage lists what gen check looks at, in the words of the rules' comments.
-func (m *model) rulesPage() []byte {
+// rulesPage lists what gen check looks at in specs and in profiles, in the words of the rules' comments.
+func rulesPage(ofSpec, ofProfiles *model) []byte {
 	var out strings.Builder
-	count := 0
-	for _, a := range m.areas {
-		count += len(a.rules)
-	}
-	fmt.Fprintf(&out, "<!-- Made by make docs from internal/spec and internal/advice. Change the comments there, not this file. -->\n\n"+
-		"# Rules\n\n"+
-		"`gen check` tests a spec against the types of [the spec](../../docs/spec.md) and these %d rules. "+
-		"It reports each mistake once, with its line.\n", count)
-	for _, a := range m.areas {
-		fmt.Fprintf(&out, "\n## %s\n\n", a.title)
-		for _, rule := range a.rules {
+	out.WriteString("<!-- Made by make docs from the comments of the rules. Change them there, not in this file. -->\n\n# Rules\n\n" +
+		"`gen check` tests a spec against the types of [the spec](../../docs/spec.md) and these rules of `internal/spec` and\n" +
+		"`internal/advice`. It reports each mistake once, with its line.\n")
+	list := func(rules []string) {
+		for _, rule := range rules {
 			fmt.Fprintf(&out, "- %s\n", escape(rule))
 		}
+	}
+	for _, a := range ofSpec.areas {
+		fmt.Fprintf(&out, "\n## %s\n\n", a.title)
+		list(a.rules)
+	}
+	out.WriteString("\n## Profile files\n\n`gen check -profile` applies the rules for system settings, package sources, files and units, " +
+		"and these of `profiles`:\n\n")
+	for _, a := range ofProfiles.areas {
+		list(a.rules)
 	}
 	return []byte(out.String())
 }

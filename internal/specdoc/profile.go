@@ -2,12 +2,9 @@ package main
 
 import (
 	_ "embed"
-	"errors"
-	"fmt"
 	"io/fs"
 	"maps"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -15,7 +12,7 @@ import (
 	"muster/profiles"
 )
 
-// profileIntro is the text of the profiles' page before its tables.
+// profileIntro is the text of the profiles' page before its keys.
 //
 //go:embed profile.md
 var profileIntro string
@@ -33,38 +30,14 @@ func readProfiles(project fs.FS) (*model, error) {
 	return m, err
 }
 
-// exampleName is a place for the text of an example.
-var exampleName = regexp.MustCompile(`\{\{([a-z0-9-]+\.yaml)\}\}`)
-
-// profilePage is the page about profiles, for people.
-func (m *model) profilePage(project fs.FS) ([]byte, error) {
-	var out strings.Builder
-	var missing error
-	out.WriteString(exampleName.ReplaceAllStringFunc(profileIntro, func(found string) string {
-		text, err := fs.ReadFile(project, "examples/profiles/"+exampleName.FindStringSubmatch(found)[1])
-		missing = errors.Join(missing, err)
-		return "```yaml\n" + string(text) + "```"
-	}))
-	for _, b := range m.blocks {
-		fmt.Fprintf(&out, "\n## %s\n\n%s\n\n| Key | Type | Meaning | Example |\n|---|---|---|---|\n", escape(m.title(b)), escape(b.doc))
-		for _, f := range b.fields {
-			meaning := escape(f.doc)
-			if f.required {
-				meaning = "**Required.** " + meaning
-			}
-			fmt.Fprintf(&out, "| %s | %s | %s | %s |\n", code(f.key), m.typeText(f, f.shape, false), meaning, code(f.key+": "+f.example))
-		}
+// profilePage is the page about profiles, for people. It links to the spec's page for keys that mean the same there.
+func (m *model) profilePage(ofSpec *model) []byte {
+	known := map[meaning]string{}
+	ofSpec.reference(known)
+	for key, link := range known {
+		known[key] = strings.Replace(strings.Replace(link, "(#", "(spec.md#", 1), "[", "[the spec's ", 1)
 	}
-	out.WriteString(
-		"\n## Rules\n\n`gen check -profile` also looks for these mistakes, and for those that a spec's system settings, package sources, " +
-			"files and\nunits can have.\n\n",
-	)
-	for _, a := range m.areas {
-		for _, rule := range a.rules {
-			fmt.Fprintf(&out, "- %s\n", escape(rule))
-		}
-	}
-	return []byte(out.String()), missing
+	return []byte(profileIntro + m.reference(known))
 }
 
 // profileSchema describes a profile's file to an editor: a whole one, or one that extends another and so is a part.
