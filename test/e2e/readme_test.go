@@ -110,7 +110,7 @@ func inContainer(t testing.TB, text, mirrored string) map[string]any {
 // initSingle returns the spec of the README's command.
 func initSingle(t testing.TB, home string) string {
 	t.Helper()
-	return genInit(t, home, readmeCommand(t, "bin/gen init")[2:5]...)
+	return genInit(t, home, readmeCommand(t, "gen init")[2:5]...)
 }
 
 // genInit returns the spec that gen init writes for a user with a new SSH key in a home folder.
@@ -187,11 +187,11 @@ func TestK_FirstScreen(t *testing.T) {
 	v := newVM(c, "k8s")
 	must(t, os.Symlink(v.file("disk.qcow2"), filepath.Join(c.dir, "k8s.qcow2")))
 	serveTime(t, "127.0.0.1") // which the machine sees as 10.0.2.2
-	command := strings.Replace(strings.Join(readmeCommand(t, "qemu-system-x86_64"), " "), " -enable-kvm", "", 1)
+	command := strings.Replace(strings.Join(readmeCommand(t, "qemu-system-x86_64"), " "), " -enable-kvm -cpu host", "", 1)
 	qemu := exec.Command("qemu-system-x86_64", append(strings.Fields(command)[1:], v.emulated()...)...)
 	qemu.Dir = c.dir
 	v.start(qemu)
-	for _, begins := range []string{"bin/gen status -wait", "bin/gen kubeconfig -via"} {
+	for _, begins := range []string{"gen status -wait", "gen kubeconfig -via"} {
 		args := readmeCommand(t, begins)[1:]
 		if args[0] == "status" {
 			args = append(args, "-timeout", slow.String())
