@@ -12,25 +12,35 @@ import (
 )
 
 func (o *options) backup() *cobra.Command {
-	key, check := false, false
+	var key, check, replace bool
+	var signer string
 	c := &cobra.Command{
 		Use:   "backup -spec cluster.yaml FILE",
 		Short: "Fetch a new, encrypted backup of the cluster",
-		Long: `backup lets a control plane make a backup, checks it, and writes it to FILE. If FILE is a folder, the backup gets a name
-with its time there. It has etcd's snapshot, the cluster's keys and the keys of encryption at rest. Only the secrets
-bundle opens it, so keep a copy of that in another place. gen restore brings the cluster back from it.
+		Long: `backup has a control plane take a backup, verifies it, and writes it to FILE. If FILE is a folder, the name gets a
+timestamp. A backup has etcd's snapshot, the cluster's CAs and keys, the keys of encryption at rest, and what was revoked.
+Only cluster.secrets decrypts it, so keep a copy of that elsewhere. gen restore brings the cluster back from it.
 
-With -check it only checks a backup that you have. With -key it prints the key with which age opens all backups:
+It replaces only an older backup of the same cluster. Otherwise FILE stays, the new backup is written next to it, and the
+exit code is 3. -replace overrides that.
 
+-check verifies a backup that you have, down to the pages of its database. -key prints the age key of all backups:
+
+  gen backup backups/
   gen backup k8s.tar.gz.age
   gen backup -check k8s.tar.gz.age
   gen backup -key | age -d -i - k8s.tar.gz.age | tar -tz
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane made one, the file is refused, or anything else.`,
 		Args: func(c *cobra.Command, args []string) error {
-			if key && (check || len(args) > 0) {
+			switch {
+			case key && (check || len(args) > 0):
 				return wrongUsage("-key takes no file")
-			} else if key {
+			case replace && (key || check):
+				return wrongUsage("-replace is for fetching a backup")
+			case signer != "" && !check:
+				return wrongUsage("-signer is for -check")
+			case key:
 				return nil
 			}
 			return arguments(1, 1, "one file")(c, args)
@@ -49,37 +59,50 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane m
 				_, err = fmt.Fprintf(o.stdout, "%s\n", r.BackupKey().Reveal())
 				return err
 			case check:
-				b, err := o.openBackup(r, args[0])
+				b, err := o.openBackup(r, args[0], signer)
 				if err != nil {
 					return err
 				}
 				return b.Close()
 			}
-			return o.fetchBackup(c.Context(), r, args[0])
+			return o.fetchBackup(c.Context(), r, args[0], replace)
 		},
 	}
 	o.clusterFlags(c)
 	c.Flags().BoolVar(&check, "check", false, "check FILE, and fetch nothing")
 	c.Flags().BoolVar(&key, "key", false, "print the key that opens the cluster's backups")
+	c.Flags().BoolVar(&replace, "replace", false, "replace FILE although it may still be needed")
+	signerFlag(c, &signer)
 	return c
 }
 
-func (o *options) fetchBackup(ctx context.Context, r *operate.Cluster, path string) error {
-	b, err := r.FetchBackup(ctx, path)
+func signerFlag(c *cobra.Command, name *string) {
+	c.Flags().StringVar(name, "signer", "", "trust a backup that this control plane has signed, although it is not in the spec")
+}
+
+func (o *options) fetchBackup(ctx context.Context, r *operate.Cluster, path string, replace bool) error {
+	b, err := r.FetchBackup(ctx, path, replace)
 	if errors.Is(err, operate.ErrNoFile) {
 		return usageError{err}
 	}
 	if err == nil {
-		fmt.Fprintf(o.stderr, "gen: wrote %s: %s\n", b.Path, b)
+		o.describe("wrote "+b.Path, b)
 	}
 	return err
 }
 
 // openBackup checks a backup, and says what it is. The caller has to close it.
-func (o *options) openBackup(r *operate.Cluster, path string) (operate.Backup, error) {
-	b, err := r.OpenBackup(path)
+func (o *options) openBackup(r *operate.Cluster, path, signer string) (operate.Backup, error) {
+	b, err := r.OpenBackup(path, signer)
 	if err == nil {
-		fmt.Fprintf(o.stderr, "gen: %s is good: %s\n", path, b)
+		o.describe(path+" is good", b)
 	}
 	return b, err
+}
+
+func (o *options) describe(verdict string, b operate.Backup) {
+	fmt.Fprintf(o.stderr, "gen: %s: %s\n", verdict, b)
+	for _, warning := range b.Warnings {
+		fmt.Fprintf(o.stderr, "gen: warning: %s\n", warning)
+	}
 }

@@ -12,13 +12,13 @@ func (o *options) reopen() *cobra.Command {
 	force := false
 	c := &cobra.Command{
 		Use:   "reopen -spec cluster.yaml NODE|POOL",
-		Short: "Let a machine with the document of NODE join once more, after it was reinstalled",
-		Long: `reopen lets a machine that was reinstalled join once more with its document. First it removes what the cluster still has
+		Short: "Let a machine with the boot config of NODE join again, after it was reinstalled",
+		Long: `reopen lets a machine that was reinstalled join once more with its boot config. First it removes what the cluster still has
 of the node: its tokens, its Node object and, for a control plane, its members of etcd and of the rendezvous' store. No
 other node is touched. A node that is Ready is refused: switch the machine off first.
 
 NODE is a name of the spec, or the name that a machine of a pool has in the cluster. POOL is a pool that was revoked:
-machines can join with its document again.
+machines can join with its boot config again. In a restored cluster, reopen also admits a control plane that is added later.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous refused or did not answer, or nobody knows the name.`,
 		ValidArgsFunction: o.completeMachines,
@@ -40,12 +40,12 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 func (o *options) revoke() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "revoke -spec cluster.yaml NODE|POOL",
-		Short: "Take the credential of a node or pool back, when its document has leaked",
-		Long: `revoke takes back the credential of one node or one pool: no machine joins with it any more, until gen reopen. A node
+		Short: "Revoke the credential of a node or pool whose boot config has leaked",
+		Long: `revoke invalidates the credential of one node or one pool: no machine joins with it any more, until gen reopen. A node
 that has joined stays in the cluster until kubectl delete node; a control plane also leaves the store of the rendezvous.
 No other node is touched.
 
-A node or pool that has left the spec is still known by its name if a machine came with its document. Else name it by its
+A node or pool that has left the spec is still known by its name if a machine came with its boot config. Else name it by its
 folder, as gen diff does: nodes/NODE or pools/POOL.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous refused or did not answer, or nobody knows the name.`,

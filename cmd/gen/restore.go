@@ -11,15 +11,19 @@ import (
 )
 
 func (o *options) restore() *cobra.Command {
+	var signer string
 	c := &cobra.Command{
 		Use:   "restore -spec cluster.yaml -out out/ FILE",
 		Short: "Bring a cluster back from a backup, when all its control planes are lost",
-		Long: `restore checks the backup in FILE, and writes documents with which blank control planes wait for it. It says which
-machines to boot, sends them the backup, and follows them until they are Ready. Then it writes the ordinary documents
+		Long: `restore verifies the backup in FILE, and writes boot configs with which blank control planes wait for it. It says which
+machines to boot, sends them the backup, and follows them until they are Ready. Then it writes the ordinary boot configs
 again. Workers that survived come back by themselves. Everything that changed after the backup is lost.
 
-It refuses while a control plane of the cluster answers, and a backup of another cluster or minor version. If it is
-interrupted, run it again: it goes on.
+What was revoked stays revoked. The restored cluster takes only the control planes that are in the spec now, and later ones
+after gen reopen NAME.
+
+It refuses to run while the old cluster answers. It refuses a backup that is damaged, of another cluster or minor version,
+or signed by a control plane that is neither in the spec nor named by -signer. If it is interrupted, run it again.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 it refused, nothing changed for the time of -timeout, or
 anything else.`,
@@ -34,7 +38,7 @@ anything else.`,
 			}
 			defer r.Close()
 			o.reportedOnce = true
-			b, err := o.openBackup(r, args[0])
+			b, err := o.openBackup(r, args[0], signer)
 			if err != nil {
 				return err
 			}
@@ -44,6 +48,7 @@ anything else.`,
 	}
 	o.clusterFlags(c)
 	o.timeoutFlag(c)
+	signerFlag(c, &signer)
 	c.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
 	return c
 }
@@ -55,7 +60,7 @@ func (o *options) restoreFrom(ctx context.Context, r *operate.Cluster, b operate
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(o.stderr, "gen: %s is back, and %s has the ordinary documents again. What is left to do:\n", r.Metadata.Name.V, o.out)
+	fmt.Fprintf(o.stderr, "gen: %s is back, and %s has the ordinary boot configs again. What is left to do:\n", r.Metadata.Name.V, o.out)
 	for _, line := range left {
 		fmt.Fprintf(o.stderr, "  - %s\n", line)
 	}
@@ -63,7 +68,8 @@ func (o *options) restoreFrom(ctx context.Context, r *operate.Cluster, b operate
 }
 
 func (o *options) askForBoot(result *generate.Result) {
-	fmt.Fprintf(o.stderr, "gen: wrote %s. Keep the old control planes off for good. Boot these with blank disks, in any order:\n", o.out)
+	fmt.Fprintf(o.stderr, "gen: wrote %s. Keep the old control planes off for good, and their disks until the restore has ended. "+
+		"Boot these with blank disks, in any order:\n", o.out)
 	for _, m := range result.Machines {
 		if m.Target.IsControlPlane() {
 			fmt.Fprintf(o.stderr, "  %s (%s) gets %s\n", m.Config.Name, m.Target.Node.Address.V, o.documentOf(m))

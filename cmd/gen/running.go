@@ -13,7 +13,7 @@ import (
 // clusterFlags are the flags of every command that talks to a running cluster.
 func (o *options) clusterFlags(c *cobra.Command) {
 	o.specFlags(c)
-	c.Flags().StringSliceVar(&o.via, "via", nil, "reach the control planes at these addresses, HOST or HOST:PORT with commas between, "+
+	c.Flags().StringSliceVar(&o.via, "via", nil, "reach the control planes at this comma-separated list of HOST or HOST:PORT, "+
 		"such as 127.0.0.1 for a forwarded port (default: those of the spec)")
 }
 

@@ -212,7 +212,7 @@ func TestBackup(t *testing.T) {
 	}
 	d.plane.Breaks.Store(false)
 	d.plane.Leaderless.Store(true)
-	d.gen(0, `had no leader`, "backup", "file")
+	d.gen(0, `had no leader`, "backup", "last")
 }
 
 func TestRestore(t *testing.T) {
@@ -261,7 +261,8 @@ func TestRestore(t *testing.T) {
 		t.Errorf("gen would take the mark away without a word:\n%s", &out)
 	}
 	d.join()
-	d.gen(0, `k8s is back, and out has the ordinary documents again`, "restore", "file")
+	d.gen(0, `k8s is back, and out has the ordinary boot configs again.*repeat every gen revoke, because this backup has no list`,
+		"restore", "file")
 	if (&project.Project{Out: "out"}).Mark() != (backup.Mark{}) {
 		t.Error("the documents still wait for a backup")
 	}

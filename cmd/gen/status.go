@@ -22,9 +22,8 @@ func (o *options) status() *cobra.Command {
 		Use:   "status -spec cluster.yaml [-wait]",
 		Short: "Ask the cluster's rendezvous how far each machine of the spec has come",
 		Long: `status asks the rendezvous on the control planes how far each machine has come: its step, since when, and what failed
-last. It also lists machines of the spec that have not called yet. Of each control plane it shows the age of the last
-backup, the end of its certificates, and etcd's size and alarm. It needs the secrets bundle that the documents
-were made with.
+last. It also lists machines of the spec that have not called yet. For each control plane it shows the age of the last
+backup, when its certificates expire, and etcd's size and alarms. It needs the secrets that the boot configs were made with.
 
 With -wait it goes on until every node of the spec is Ready; it does not wait for pools. On a terminal it redraws a
 table, and elsewhere it prints a line for each change.

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"time"
 
+	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/config"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/rendezvous/operator"
@@ -13,8 +14,16 @@ import (
 
 // newPlane returns what this control plane does without the store.
 func newPlane(cfg config.Config, creds credentials, out io.Writer) *operator.Plane {
+	log := slog.New(slog.NewTextHandler(out, nil))
 	return &operator.Plane{Config: cfg, Cluster: clusterOf(cfg, newMachine(cfg, nil, out).joined), CA: creds.ca, Credential: creds.pair,
-		Log: slog.New(slog.NewTextHandler(out, nil)), Now: time.Now}
+		Log: log, Now: time.Now, Revocations: func(context.Context) *rendezvous.Revocations {
+			revoked, err := loadRevocations(cfg, log)
+			if err != nil {
+				log.Warn("the backup has no list of what is revoked", "error", err)
+				return nil
+			}
+			return revoked.Last()
+		}}
 }
 
 func clusterOf(cfg config.Config, joined func() bool) *kubernetes.Cluster {

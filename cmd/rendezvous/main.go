@@ -20,7 +20,6 @@ import (
 
 	"muster/internal/rendezvous/client"
 	"muster/internal/rendezvous/config"
-	"muster/internal/rendezvous/formation"
 	"muster/internal/version"
 )
 
@@ -162,7 +161,7 @@ func load(cfg config.Config) (credentials, error) {
 // because somebody with their key could answer at their address.
 func (c credentials) client(cfg config.Config) (*client.Client, error) {
 	accept := func(name string) error {
-		revoked, err := formation.LoadRevocations(cfg.DataDir+revokedSuffix, slog.New(slog.DiscardHandler))
+		revoked, err := loadRevocations(cfg, slog.New(slog.DiscardHandler))
 		if err != nil {
 			return err
 		}

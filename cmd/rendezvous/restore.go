@@ -3,11 +3,14 @@ package main
 import (
 	"context"
 	"io"
+	"log/slog"
 	"time"
 
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/agent"
 	"muster/internal/rendezvous/config"
+	"muster/internal/rendezvous/formation"
+	"muster/internal/rendezvous/operator"
 )
 
 // etcdFolder is where kubeadm's etcd has its data. The spec cannot change it.
@@ -55,6 +58,24 @@ func withAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm []st
 		return err
 	}
 	return plane.Forget()
+}
+
+// loadRevocations returns whom this machine refuses. From its first second on, a machine of a restore talks only to the
+// control planes of its own user-data.
+func loadRevocations(cfg config.Config, log *slog.Logger) (*formation.Revocations, error) {
+	revoked, err := formation.LoadRevocations(cfg.DataDir+revokedSuffix, log)
+	if err != nil {
+		return nil, err
+	}
+	mark, err := (&operator.Plane{Config: cfg}).Mark()
+	if mark.SHA256 != "" && !newMachine(cfg, nil, io.Discard).joined() {
+		var own []string
+		for _, p := range cfg.ControlPlanes {
+			own = append(own, p.Name)
+		}
+		revoked.AdmitOnly(own)
+	}
+	return revoked, err
 }
 
 // restoredNodes returns rendezvous.Service.RestoredNodes. Only the machine that ran kubeadm init can ask its cluster

@@ -60,7 +60,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 	machine := newMachine(cfg, nil, stderr)
 	// This comes before anything listens, because the list in the store can be read only when its members have found
 	// each other.
-	if n.revoked, err = formation.LoadRevocations(cfg.DataDir+revokedSuffix, n.log); err != nil {
+	if n.revoked, err = loadRevocations(cfg, n.log); err != nil {
 		return nil, err
 	}
 	if n.engine, err = newEngine(cfg, creds, n.revoked.Has, n.log); err != nil {
@@ -88,8 +88,9 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 		Cluster: plane.Cluster,
 	}
 	if mark.SHA256 != "" {
-		n.service.RestoredNodes = restoredNodes(cfg)
+		n.service.RestoredNodes, n.service.RestoredRevocations = restoredNodes(cfg), plane.RestoredRevocations
 	}
+	plane.Revocations = n.revocations
 	n.formation, err = formation.New(formation.Config{
 		Self: cfg.Node, Address: cfg.Raft(cfg.Self()), ControlPlanes: planes, Reach: reach,
 		Dir: cfg.DataDir, Founded: cfg.DataDir + ".founded", Known: cfg.DataDir + ".known", Revoked: n.revoked.Has,
@@ -113,10 +114,23 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 		return addresses
 	}
 	n.server = server.New(server.Config{
-		Cluster: cfg.Cluster, Service: n.service, Formation: n.formation, Revoked: n.revoked.Has, Certificate: creds.pair,
-		CA: creds.ca, Plane: plane, Log: n.log,
+		Cluster: cfg.Cluster, Service: n.service, Formation: n.formation, Revoked: n.revoked.Has, Unadmitted: n.revoked.Unadmitted,
+		Certificate: creds.pair, CA: creds.ca, Plane: plane, Log: n.log,
 	})
 	return n, nil
+}
+
+// storePatience is how long a backup waits for the store, which may have no quorum.
+const storePatience = 3 * time.Second
+
+// revocations asks the store first, so that a backup has what was revoked a moment before it.
+func (n *node) revocations(ctx context.Context) *rendezvous.Revocations {
+	ctx, cancel := context.WithTimeout(ctx, storePatience)
+	defer cancel()
+	if standing, err := n.service.Standing(ctx); err == nil {
+		return &standing.Revocations
+	}
+	return n.revoked.Last()
 }
 
 // run starts all parts and stops them in order: first no more requests, then the store.

@@ -7,6 +7,8 @@
 package backup
 
 import (
+	"regexp"
+	"slices"
 	"time"
 
 	"filippo.io/age"
@@ -41,11 +43,41 @@ type Description struct {
 	Etcd       string `json:"etcd"`
 	// Leaderless is true if the machine's etcd had no leader. Other members may have had newer data then.
 	Leaderless bool `json:"leaderless,omitempty"`
+	// Alarms are those of etcd, such as NOSPACE and CORRUPT, and EtcdCluster is its cluster ID, which a restore changes.
+	Alarms      []string `json:"alarms,omitempty"`
+	EtcdCluster string   `json:"etcdCluster,omitempty"`
 	// Endpoint is HOST:PORT of the API, and Addresses are those of the control planes in the machine's document.
 	Endpoint  string   `json:"endpoint"`
 	Addresses []string `json:"addresses"`
 	// Encryption is set if the API server encrypts at rest.
 	Encryption Encryption `json:"encryption,omitzero"`
+	Networks   Networks   `json:"networks,omitzero"`
+	// Revoked is nil if it is not known what was revoked, as in the backups of earlier releases.
+	Revoked *Revoked `json:"revoked,omitempty"`
+}
+
+// Doubt says why the data may be old or wrong, or is empty. Such a backup must not take the place of another one.
+func (d Description) Doubt() string {
+	switch {
+	case slices.Contains(d.Alarms, "CORRUPT"):
+		return "etcd had the alarm CORRUPT, so its data may be wrong"
+	case d.Leaderless:
+		return "etcd had no leader, so other control planes may have had newer data"
+	}
+	return ""
+}
+
+// Networks are the cluster's networks as kubeadm's configuration writes them. What is not known is empty.
+type Networks struct {
+	PodSubnet     string `json:"podSubnet,omitempty"`
+	ServiceSubnet string `json:"serviceSubnet,omitempty"`
+	DNSDomain     string `json:"dnsDomain,omitempty"`
+}
+
+// Revoked has the names of the nodes and pools whose credentials were revoked.
+type Revoked struct {
+	Nodes []string `json:"nodes,omitempty"`
+	Pools []string `json:"pools,omitempty"`
 }
 
 // Encryption says where the configuration of encryption at rest is.
@@ -62,6 +94,8 @@ type Contents struct {
 	PKI map[string]credential.Secret
 	// EncryptionFile is the file of Description.Encryption.
 	EncryptionFile credential.Secret
+	// Revision is etcd's latest revision. Read finds it in the snapshot, and Write ignores it.
+	Revision int64
 }
 
 // suffix ends the names of backups.
@@ -74,6 +108,11 @@ const stamp = "20060102T150405Z"
 func (d Description) Name() string {
 	return d.Cluster + "_" + d.Time.UTC().Format(stamp) + "_" + d.Node + suffix
 }
+
+var usualName = regexp.MustCompile(`^.+_\d{8}T\d{6}Z_.+` + regexp.QuoteMeta(suffix) + `$`)
+
+// IsName reports whether a file's name has the form of Description.Name.
+func IsName(name string) bool { return usualName.MatchString(name) }
 
 // Identity reads the key that opens the backups of a cluster.
 func Identity(key credential.Secret) (*age.X25519Identity, error) {

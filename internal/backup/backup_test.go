@@ -4,6 +4,7 @@ import (
 	"archive/tar"
 	"bytes"
 	"compress/gzip"
+	cryptorand "crypto/rand"
 	"crypto/sha256"
 	"crypto/tls"
 	"crypto/x509"
@@ -11,6 +12,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -20,6 +22,7 @@ import (
 
 	"muster/internal/secrets"
 	"muster/internal/secrets/credential"
+	"muster/test/etcdtest"
 )
 
 func must(t testing.TB, err error) {
@@ -63,10 +66,14 @@ var sample = Contents{
 	EncryptionFile: credential.NewSecret([]byte("a test's configuration")),
 }
 
-// snapshotOf returns random data with their digest at the end, like a snapshot of etcd.
-func snapshotOf(size int) []byte {
-	data := make([]byte, size)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(data) // never fails
+// snapshotOf returns a snapshot of etcd with one random value of this size.
+func snapshotOf(t testing.TB, size int) []byte {
+	value := make([]byte, size)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(value) // never fails
+	return withDigest(etcdtest.Database(t, 1, value))
+}
+
+func withDigest(data []byte) []byte {
 	sum := sha256.Sum256(data)
 	return append(data, sum[:]...)
 }
@@ -79,7 +86,7 @@ func written(t testing.TB, k keys, signer tls.Certificate, snapshot []byte) []by
 }
 
 func TestWhatIsWrittenIsRead(t *testing.T) {
-	k, snapshot := keysOf(t, "k8s"), snapshotOf(200_000)
+	k, snapshot := keysOf(t, "k8s"), snapshotOf(t, 200_000)
 	file := written(t, k, k.signer, snapshot)
 	own, err := FileKey(bytes.NewReader(file), k.identity)
 	must(t, err)
@@ -88,7 +95,7 @@ func TestWhatIsWrittenIsRead(t *testing.T) {
 		c, err := Read(bytes.NewReader(file), identity, k.trust, &got)
 		must(t, err)
 		if !bytes.Equal(got.Bytes(), snapshot) || c.Name() != "k8s_20270102T030405Z_cp1.tar.gz.age" || c.Encryption != sample.Encryption ||
-			len(c.PKI) != 2 || string(c.PKI["etcd/ca.key"].Reveal()) != "another one" ||
+			len(c.PKI) != 2 || c.Revision != 1 || string(c.PKI["etcd/ca.key"].Reveal()) != "another one" ||
 			string(c.EncryptionFile.Reveal()) != "a test's configuration" {
 			t.Errorf("another backup is read: %+v", c)
 		}
@@ -107,7 +114,7 @@ func TestKeyStays(t *testing.T) {
 
 func TestEveryCutAndEveryChangeIsRefused(t *testing.T) {
 	k := keysOf(t, "k8s")
-	file := written(t, k, k.signer, snapshotOf(100))
+	file := written(t, k, k.signer, snapshotOf(t, 100))
 	for i := range file {
 		changed := slices.Clone(file)
 		changed[i] ^= 1
@@ -154,7 +161,7 @@ func encrypted(t testing.TB, k keys, entries []byte) []byte {
 }
 
 func TestRefusals(t *testing.T) {
-	k, other, snapshot := keysOf(t, "k8s"), keysOf(t, "other"), snapshotOf(100)
+	k, other, snapshot := keysOf(t, "k8s"), keysOf(t, "other"), snapshotOf(t, 100)
 	good := written(t, k, k.signer, snapshot)
 	signerOf := func(pair credential.KeyPair, err error) tls.Certificate {
 		must(t, err)
@@ -170,6 +177,10 @@ func TestRefusals(t *testing.T) {
 			return was
 		}, more...)
 	}
+	bundle, _, err := secrets.LoadOrNew(filepath.Join(t.TempDir(), "none"), cryptorand.Reader, time.Now())
+	must(t, err)
+	namesake, err := bundle.Authority("k8s")
+	must(t, err)
 	for what, c := range map[string]struct {
 		file []byte
 		want error
@@ -182,11 +193,12 @@ func TestRefusals(t *testing.T) {
 		"of another cluster":        {written(t, other, other.signer, snapshot), ErrOtherKey},
 		"signed in another cluster": {written(t, k, other.signer, snapshot), ErrForged},
 		"signed by the operator":    {written(t, k, signerOf(k.Operator()), snapshot), ErrForged},
+		"signed with other secrets": {written(t, k, signerOf(namesake.ControlPlane("cp1", nil)), snapshot), ErrForged},
 		"in another's name":         {written(t, k, signerOf(k.ControlPlane("cp2", nil)), snapshot), ErrForged},
 		"with a stolen certificate": {written(t, k, tls.Certificate{Certificate: k.signer.Certificate, PrivateKey: other.signer.PrivateKey},
 			snapshot), ErrForged},
 		"another key in it":   {with("pki/ca.key", []byte("mine")), ErrForged},
-		"another snapshot":    {with(snapshotEntry, snapshotOf(50)), ErrForged},
+		"another snapshot":    {with(snapshotEntry, snapshotOf(t, 50)), ErrForged},
 		"an entry is missing": {with(encryptionEntry, nil), ErrForged},
 		"without signature":   {with(signatureEntry, nil), ErrForged},
 		"one more entry":      {with("", nil, "pki/sa.key"), ErrForged},
@@ -203,8 +215,26 @@ func TestRefusals(t *testing.T) {
 	}
 }
 
+// The operator's certificate is from the CA too, so the backup is in its name.
+func TestOnlyControlPlanesSign(t *testing.T) {
+	k, snapshot := keysOf(t, "k8s"), snapshotOf(t, 100)
+	pair, err := k.Operator()
+	must(t, err)
+	signer, err := pair.TLS()
+	must(t, err)
+	id, err := credential.FromCertificate(signer.Leaf, "k8s")
+	must(t, err)
+	c := sample
+	c.Node = id.Name
+	var file bytes.Buffer
+	must(t, Write(&file, k.identity.Recipient(), signer, c, bytes.NewReader(snapshot), int64(len(snapshot))))
+	if _, err := Read(&file, k.identity, k.trust, io.Discard); !errors.Is(err, ErrForged) {
+		t.Errorf("a backup that the operator has signed as its own: %v", err)
+	}
+}
+
 func TestBrokenSnapshotGivesNoBackup(t *testing.T) {
-	k, good := keysOf(t, "k8s"), snapshotOf(100_000)
+	k, good := keysOf(t, "k8s"), snapshotOf(t, 100_000)
 	changed := slices.Clone(good)
 	changed[7]++
 	for what, snapshot := range map[string][]byte{"cut": good[:len(good)-32], "changed": changed, "longer": append(good, 0), "empty": nil} {
@@ -222,7 +252,7 @@ func FuzzRead(f *testing.F) {
 	var entries bytes.Buffer
 	a := &archive{tar: tar.NewWriter(&entries)}
 	a.addBytes(descriptionEntry, []byte(`{"cluster": "k8s"}`))
-	a.addBytes(snapshotEntry, snapshotOf(10))
+	a.addBytes(snapshotEntry, snapshotOf(f, 10))
 	a.addBytes(sumsEntry, a.sums)
 	a.addBytes(signerEntry, k.Certificate())
 	must(f, a.tar.Close())

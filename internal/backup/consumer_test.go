@@ -16,7 +16,7 @@ import (
 // Without gen, people open a backup and check it with age, tar, sha256sum and openssl.
 func TestByHand(t *testing.T) {
 	k, folder := keysOf(t, "k8s"), t.TempDir()
-	must(t, os.WriteFile(filepath.Join(folder, "file"), written(t, k, k.signer, snapshotOf(100_000)), 0o600))
+	must(t, os.WriteFile(filepath.Join(folder, "file"), written(t, k, k.signer, snapshotOf(t, 100_000)), 0o600))
 	must(t, os.WriteFile(filepath.Join(folder, "ca.crt"), k.Certificate(), 0o600))
 	shell := exec.Command("bash", "-ec", `set -o pipefail; age -d -i - file | tar -xz; sha256sum -c SHA256SUMS
 openssl verify -CAfile ca.crt signer.crt

@@ -25,6 +25,7 @@ var (
 	ErrForeign  = errors.New("this is not a backup: it is not encrypted with age")
 	ErrOtherKey = errors.New("this backup is of another cluster: the key of this one does not open it")
 	ErrDamaged  = errors.New("this backup is cut short or damaged")
+	ErrDatabase = errors.New("etcd's database in this backup is damaged")
 	ErrForged   = errors.New("no control plane of this cluster has signed this backup")
 	ErrNewer    = errors.New("a newer release of Muster made this backup: use a newer gen")
 )
@@ -51,8 +52,8 @@ type Trust struct {
 	CA *x509.Certificate
 }
 
-// Read reads a whole backup and checks it. It writes etcd's snapshot to snapshot meanwhile. That must not be used
-// unless Read succeeds.
+// Read reads a whole backup, checks it, and walks its database. It writes etcd's snapshot to snapshot meanwhile. That
+// must not be used unless Read succeeds. With ErrDatabase the Contents are returned too, and are signed.
 func Read(r io.Reader, identity age.Identity, trust Trust, snapshot io.Writer) (Contents, error) {
 	buffered := bufio.NewReader(r)
 	if _, err := buffered.Peek(1); err != nil && err != io.EOF {
@@ -61,7 +62,8 @@ func Read(r io.Reader, identity age.Identity, trust Trust, snapshot io.Writer) (
 	if !LooksLike(buffered) {
 		return Contents{}, ErrForeign
 	}
-	entries, sums, err := unpack(buffered, identity, snapshot)
+	var db database
+	entries, sums, err := unpack(buffered, identity, io.MultiWriter(snapshot, &db))
 	switch {
 	case errors.As(err, new(*age.NoIdentityMatchError)):
 		return Contents{}, ErrOtherKey
@@ -74,7 +76,11 @@ func Read(r io.Reader, identity age.Identity, trust Trust, snapshot io.Writer) (
 	if !ok {
 		return Contents{}, ErrForged
 	}
-	return contentsOf(entries, signer, trust.Cluster)
+	c, err := contentsOf(entries, signer, trust.Cluster)
+	if err == nil {
+		c.Revision, err = db.check()
+	}
+	return c, err
 }
 
 // unpack returns the entries but the snapshot, and the digests of all entries that are to be signed.

@@ -49,6 +49,9 @@ type Mark struct {
 	Began int64 `json:"began"`
 	// PeerURL is where other members reach this machine's etcd. It differs from one document to the next.
 	PeerURL string `json:"peerURL"`
+	// Encryption has the backup's Flag, and the Path that the spec gives this flag on the machine. The backup's file of
+	// encryption at rest is written there, and nowhere else.
+	Encryption Encryption `json:"encryption,omitzero"`
 }
 
 // Time returns Began as a time.

@@ -21,7 +21,8 @@ import (
 )
 
 // Write writes a backup that only the owner of recipient can open. signer is the credential of this control plane. If
-// Write fails, what it has written cannot be opened.
+// Write fails, what it has written cannot be opened, except after ErrDatabase: that backup is whole, so
+// that its reader learns the cause too.
 func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Contents, snapshot io.Reader, size int64) error {
 	key, ok := signer.PrivateKey.(crypto.Signer)
 	if !ok {
@@ -45,7 +46,8 @@ func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Conte
 	if c.Encryption.Path != "" {
 		a.addBytes(encryptionEntry, c.EncryptionFile.Reveal())
 	}
-	a.add(snapshotEntry, &checkedSnapshot{from: snapshot, size: size, sum: sha256.New()}, size)
+	var db database
+	a.add(snapshotEntry, &checkedSnapshot{from: io.TeeReader(snapshot, &db), size: size, sum: sha256.New()}, size)
 	if a.err != nil {
 		return a.err
 	}
@@ -62,7 +64,11 @@ func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Conte
 			a.err = layer.Close()
 		}
 	}
-	return a.err
+	if a.err != nil {
+		return a.err
+	}
+	_, err = db.check()
+	return err
 }
 
 // archive writes entries, and collects their digests as sha256sum prints them. After an error it does nothing.

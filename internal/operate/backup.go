@@ -1,116 +1,108 @@
 package operate
 
 import (
-	"bufio"
-	"context"
 	"crypto/sha256"
+	"crypto/x509"
 	"encoding/hex"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"muster/internal/backup"
-	"muster/internal/durable"
-	"muster/internal/rendezvous"
+	"muster/internal/layout"
+	"muster/internal/problem"
 	"muster/internal/secrets/credential"
 	"muster/internal/status"
 	"muster/internal/terminal"
 )
 
-// ErrNoFile says that a backup cannot be fetched to such a place.
-var ErrNoFile = errors.New("name a file for the backup, so that it can be checked")
-
 // BackupKey returns the key of age that opens all backups of the cluster.
 func (c *Cluster) BackupKey() credential.Secret { return c.authority.BackupKey() }
 
-// FetchBackup lets a control plane make a backup, checks it, and writes it to a file or into a folder.
-func (c *Cluster) FetchBackup(ctx context.Context, path string) (b Backup, err error) {
-	if info, err := os.Stat(path); err == nil && info.IsDir() || path != "" && os.IsPathSeparator(path[len(path)-1]) {
-		path = filepath.Join(path, backup.Description{Cluster: c.Metadata.Name.V, Time: c.options.Now(), Node: "fetched"}.Name())
-	}
-	if target, err := filepath.EvalSymlinks(path); err == nil {
-		path = target // the link stays
-	}
-	if err := mayReplace(path); err != nil {
-		return b, err
-	}
-	identity, err := backup.Identity(c.authority.BackupKey())
-	if err != nil {
-		return b, err
-	}
-	// A member of etcd without a leader may have old data, so it is asked last.
-	answers := c.askAll(ctx)
-	var led, others []plane
-	for _, a := range answers {
-		if a.health.Etcd.Leader {
-			led = append(led, a.plane)
-		} else {
-			others = append(others, a.plane)
-		}
-	}
-	if err := c.first(slices.Concat(led, others), "make a backup", func(p plane) error {
-		return durable.Write(path, func(file *os.File) error {
-			if err := p.Backup(ctx, rendezvous.BackupRequest{Recipient: identity.Recipient().String()}, file); err != nil {
-				return err
-			}
-			b, err = c.checkBackup(file)
-			return err
-		})
-	}); err != nil {
-		return b, fmt.Errorf("%s is not written: %w", path, err)
-	}
-	b.Path = path
-	return b, nil
-}
-
-// mayReplace refuses a file that is no backup, because its name is probably a mistake.
-func mayReplace(path string) error {
-	info, err := os.Stat(path)
-	switch {
-	case path == "-" || path == "" || err == nil && !info.Mode().IsRegular():
-		return ErrNoFile
-	case errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0:
-		return nil
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	if !backup.LooksLike(bufio.NewReader(file)) {
-		return fmt.Errorf("%s is there already, and is no backup: name another file", path)
-	}
-	return nil
-}
-
-// Backup is a backup that is whole, and that a control plane of the cluster has signed.
+// Backup is a backup that is whole, that a control plane of the cluster has signed, and whose database was walked.
 type Backup struct {
 	backup.Contents
-	Path   string
+	Path string
+	// Warnings are what people should know before they rely on it.
+	Warnings []string
+
 	file   *os.File
 	sha256 string
 	size   int64
 }
 
+// String says what the backup is, and in further lines what tells it and its cluster from others.
 func (b Backup) String() string {
-	text := fmt.Sprintf("a backup of %s with Kubernetes %s, made by %s at %s (%s)", b.Cluster, terminal.Masked(b.Kubernetes), b.Node,
-		b.Time.Local().Format(time.DateTime+" MST"), status.Size(b.size))
-	if b.Leaderless {
-		text += ". Its etcd had no leader, so other control planes may have had newer data"
+	first := fmt.Sprintf("a backup of %s with Kubernetes %s, made by %s at %s (%s)", b.Cluster, b.Kubernetes, b.Node, moment(b.Time),
+		status.Size(b.size))
+	if doubt := b.Doubt(); doubt != "" {
+		first += ". Its " + doubt
 	}
-	return text
+	etcd := fmt.Sprintf("revision %d", b.Revision)
+	if b.EtcdCluster != "" {
+		etcd += ", cluster ID " + b.EtcdCluster
+	}
+	if len(b.Alarms) > 0 {
+		etcd += ", alarm " + strings.Join(b.Alarms, " ")
+	}
+	lines := []string{first, "  cluster:  " + b.origin(), "  etcd:     " + etcd, "  revoked:  " + b.revoked(), "  SHA-256:  " + b.sha256}
+	for i, line := range lines {
+		lines[i] = terminal.Masked(line)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func moment(t time.Time) string { return t.Local().Format(time.DateTime + " MST") }
+
+// origin tells two clusters apart that were made from one spec. The spec may bring the CA, but kubeadm init always
+// makes the key of service accounts.
+func (b Backup) origin() string {
+	ca := "no CA"
+	if block, _ := pem.Decode(b.PKI["ca.crt"].Reveal()); block != nil {
+		if certificate, err := x509.ParseCertificate(block.Bytes); err == nil {
+			ca = fmt.Sprintf("CA %.8x of %s", sha256.Sum256(block.Bytes), moment(certificate.NotBefore))
+		}
+	}
+	return fmt.Sprintf("%s, service account key %.8x", ca, sha256.Sum256(b.PKI["sa.pub"].Reveal()))
+}
+
+func (b Backup) sameCluster(other Backup) bool {
+	return slices.Equal(b.PKI["sa.pub"].Reveal(), other.PKI["sa.pub"].Reveal())
+}
+
+func (b Backup) revoked() string {
+	if b.Revoked == nil {
+		return "not recorded"
+	}
+	var names []string
+	for _, name := range b.Revoked.Nodes {
+		names = append(names, layout.Machine(false, name))
+	}
+	for _, name := range b.Revoked.Pools {
+		names = append(names, layout.Machine(true, name))
+	}
+	if len(names) == 0 {
+		return "nothing"
+	}
+	return problem.Names(names)
 }
 
 func (b Backup) reader() io.Reader { return io.NewSectionReader(b.file, 0, b.size) }
 
+// Close closes the file of a backup that OpenBackup has returned.
+func (b Backup) Close() error { return b.file.Close() }
+
+// clocksDiffer is how far two clocks may be apart without a warning.
+const clocksDiffer = 10 * time.Minute
+
 // checkBackup reads a whole backup. Nothing of it is written anywhere.
 func (c *Cluster) checkBackup(file *os.File) (b Backup, err error) {
-	identity, err := backup.Identity(c.authority.BackupKey())
+	identity, err := backup.Identity(c.BackupKey())
 	if err != nil {
 		return b, err
 	}
@@ -121,32 +113,37 @@ func (c *Cluster) checkBackup(file *os.File) (b Backup, err error) {
 	if !info.Mode().IsRegular() {
 		return b, errors.New("name the file of one backup")
 	}
-	b.file, b.size = file, info.Size()
+	b.Path, b.file, b.size = file.Name(), file, info.Size()
 	sum := sha256.New()
 	b.Contents, err = backup.Read(io.TeeReader(b.reader(), sum), identity, c.trust, io.Discard)
 	b.sha256 = hex.EncodeToString(sum.Sum(nil))
+	if b.Time.Sub(c.options.Now()) > clocksDiffer {
+		b.Warnings = append(b.Warnings, "its time is in the future: the clock of "+b.Node+" or of this computer is wrong, or it is forged")
+	}
 	return b, err
 }
 
-// Close closes the file of a backup that OpenBackup has returned.
-func (b Backup) Close() error { return b.file.Close() }
-
-// OpenBackup checks a backup. The caller has to close it.
-func (c *Cluster) OpenBackup(path string) (Backup, error) {
+// OpenBackup checks a backup. Its signer has to be a control plane of the spec, or have the name signer. The caller has
+// to close the backup.
+func (c *Cluster) OpenBackup(path, signer string) (Backup, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return Backup{}, err
 	}
 	b, err := c.checkBackup(file)
 	switch {
-	case err == nil:
-		b.Path = path
+	case err == nil && (b.Node == signer || slices.Contains(c.planeNames(), b.Node)):
 		return b, nil
+	case err == nil:
+		err = fmt.Errorf("its signer %s is no control plane of the spec, and whoever has that machine's user-data can forge a backup "+
+			"with any time. If that never leaked, add -signer %[1]s. The file says it is %s", b.Node, b)
 	case errors.Is(err, backup.ErrOtherKey):
 		err = fmt.Errorf("%w; the key comes from %s and metadata.name, so both have to be those of the backup's cluster", err,
 			c.options.Secrets)
 	case errors.Is(err, backup.ErrDamaged):
 		err = fmt.Errorf("%w: copy it again, as binary data, or take another one", err)
+	case errors.Is(err, backup.ErrDatabase):
+		err = fmt.Errorf("%w. It was so on %s already: take a backup of another control plane, or an older one", err, b.Node)
 	}
 	return b, errors.Join(fmt.Errorf("%s: %w", path, err), file.Close())
 }

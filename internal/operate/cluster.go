@@ -217,5 +217,5 @@ func (c *Cluster) bringProgram(p plane) string {
     %s rendezvous %s >rendezvous && scp rendezvous %s@%s:
     ssh %[4]s@%[5]s 'sudo install rendezvous $(ls /usr/local/bin/rendezvous /opt/bin/rendezvous 2>/dev/null) && `+
 		`sudo systemctl restart muster-rendezvous'
-  docs/upgrade.md has more, under "A new program for running control planes"`, p, c.options.Self, architecture, login, p.host)
+  See docs/upgrade.md, "Update the rendezvous"`, p, c.options.Self, architecture, login, p.host)
 }

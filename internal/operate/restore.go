@@ -3,21 +3,24 @@ package operate
 import (
 	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
-	"sync"
 
 	"muster/internal/backup"
 	"muster/internal/generate"
 	"muster/internal/kube"
-	"muster/internal/kubeconfig"
 	"muster/internal/node"
+	"muster/internal/plan"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/client"
 	"muster/internal/spec"
 	"muster/internal/status"
+	"muster/internal/terminal"
 )
 
 // Restoring is what a restore needs from its caller.
@@ -55,6 +58,7 @@ func (c *Cluster) Restore(ctx context.Context, with Restoring) (leftToDo []strin
 	if r.Begun.SHA256 == r.mark.SHA256 {
 		r.mark = r.Begun
 	}
+	r.mark.Encryption = backup.Encryption{Flag: r.Backup.Encryption.Flag} // the plan adds each machine's path
 	if err := r.refuseRunning(ctx, c.askAll(ctx)); err != nil {
 		return nil, err
 	}
@@ -62,6 +66,7 @@ func (c *Cluster) Restore(ctx context.Context, with Restoring) (leftToDo []strin
 	if err != nil {
 		return nil, err
 	}
+	r.warn(result)
 	r.Boot(result)
 	view, err := c.follow(ctx, r.Waiting, c.planeNames(), func(answers []answer) error { return r.send(ctx, answers) })
 	if err != nil {
@@ -83,10 +88,37 @@ func (r *restoration) checkSpec() error {
 	if k.DryRun.V {
 		return errors.New("with kubernetes.dryRun no machine restores anything: leave it out")
 	}
+	for _, name := range r.planeNames() {
+		if revoked := r.Backup.Revoked; revoked != nil && slices.Contains(revoked.Nodes, name) {
+			return fmt.Errorf("the control plane %s was revoked, and would get the same credential again: take it out of the spec, or "+
+				"give it another name", name)
+		}
+	}
 	return nil
 }
 
-// checkEncryption refuses documents whose API server could not read the Secrets of the backup. The control planes take the
+// warn says what people should know before the machines boot. The networks are no reason to refuse, because patches may
+// change them.
+func (r *restoration) warn(result *generate.Result) {
+	was, is := r.Backup.Networks, r.Spec.Kubernetes.Networking
+	for _, n := range [][3]string{
+		{"podSubnet", was.PodSubnet, strings.Join(is.PodSubnet.V.Parts(), ",")},
+		{"serviceSubnet", was.ServiceSubnet, strings.Join(is.ServiceSubnet.V.Parts(), ",")},
+		{"dnsDomain", was.DNSDomain, is.DNSDomain.V},
+	} {
+		if n[1] != "" && n[1] != n[2] {
+			r.Say(fmt.Sprintf("warning: kubernetes.networking.%s is %s in the backup and %s in the spec, so the control planes will "+
+				"not fit the restored objects: write the backup's value, and run this again before they boot", n[0], n[1], n[2]))
+		}
+	}
+	if slices.ContainsFunc(result.Machines, func(m plan.Machine) bool {
+		return m.Target.IsControlPlane() && len(m.Target.Commands.After.Items) > 0
+	}) {
+		r.Say("commands.after run again on the control planes, with MUSTER_RESTORED=true")
+	}
+}
+
+// checkEncryption refuses user-data whose API server could not read the Secrets of the backup. The control planes take the
 // file itself from the backup.
 func (r *restoration) checkEncryption(result *generate.Result) error {
 	e := r.Backup.Encryption
@@ -95,25 +127,39 @@ func (r *restoration) checkEncryption(result *generate.Result) error {
 		if e.Flag == "" || !m.Target.IsControlPlane() {
 			continue
 		}
-		if !slices.ContainsFunc(m.Config.Files, func(f node.File) bool {
-			return bytes.Contains(f.Contents, []byte("encryption-provider-config")) && bytes.Contains(f.Contents, []byte(e.Flag))
-		}) {
+		var own backup.Mark
+		if err := json.Unmarshal(contentsOf(m, backup.MarkPath), &own); err != nil {
+			return fmt.Errorf("the mark of %s: %w", m.Config.Name, err)
+		}
+		if own.Encryption.Path == "" {
 			return fmt.Errorf("the backup's Secrets are encrypted at rest with %s, and the spec does not tell the API server of that "+
 				"file: add it as docs/recipes.md says under \"Secrets encrypted at rest\". This takes the file out of the backup:\n  %s",
-				e.Flag, extract)
+				terminal.Masked(e.Flag), extract)
 		}
-		if slices.ContainsFunc(m.Config.Files, func(f node.File) bool {
-			return f.Path == e.Path && !bytes.Equal(f.Contents, r.Backup.EncryptionFile.Reveal())
-		}) {
-			r.Say(fmt.Sprintf("the spec has another %s than the backup. The restored control planes take that of the backup. "+
-				"Put it into the spec before you add further ones:\n  %s", e.Path, extract))
-			break
+		if given := contentsOf(m, own.Encryption.Path); given != nil && !bytes.Equal(given, r.Backup.EncryptionFile.Reveal()) {
+			r.sayOnce("the spec has another %s than the backup. The restored control planes take that of the backup. Put it into the "+
+				"spec before you add further ones: %s", own.Encryption.Path, extract)
 		}
 	}
 	return nil
 }
 
-// ours reports whether a machine has booted with a document of this restore.
+// contentsOf returns one of a machine's files, or nil.
+func contentsOf(m plan.Machine, path string) []byte {
+	if i := slices.IndexFunc(m.Config.Files, func(f node.File) bool { return f.Path == path }); i >= 0 {
+		return m.Config.Files[i].Contents
+	}
+	return nil
+}
+
+func (r *restoration) sayOnce(format string, args ...any) {
+	if line := fmt.Sprintf(format, args...); !r.said[line] {
+		r.said[line] = true
+		r.Say(line)
+	}
+}
+
+// ours reports whether a machine has booted with the user-data of this restore.
 func (r *restoration) ours(a answer) bool {
 	return a.err == nil && a.health.Restore.Began == r.mark.Began
 }
@@ -123,47 +169,70 @@ func (r *restoration) foreign(a answer) bool {
 	return a.err == nil && !r.ours(a) || rendezvous.LacksCall(a.err)
 }
 
-// refuseRunning returns an error if a cluster answers before any machine has the backup. It also asks at the addresses
-// that the control planes had at the time of the backup.
+const secondCluster = "A restore is for a cluster whose control planes are all lost, and a second cluster would fight with the " +
+	"first. If you want to go back to the backup, switch all control planes off first. If only some are lost, see " +
+	`docs/troubleshooting.md, "Quorum is lost"`
+
+// refuseRunning returns an error if a cluster answers this computer before any machine has the backup.
 func (r *restoration) refuseRunning(ctx context.Context, answers []answer) error {
 	if r.sent = r.sent || slices.ContainsFunc(answers, func(a answer) bool { return r.ours(a) && !a.health.Restore.Waits }); r.sent {
 		return nil
 	}
-	const advice = "A restore is for a cluster whose control planes are all lost, and a second cluster would fight with the first. If " +
-		"you want to go back to the backup, switch all control planes off first. docs/repair.md says what to do if only some are lost"
 	if i := slices.IndexFunc(answers, r.foreign); i >= 0 {
-		return fmt.Errorf("%s answers, and has not booted with a document of this restore. %s", answers[i].plane, advice)
+		return fmt.Errorf("%s answers, and has not booted with the user-data of this restore. %s", answers[i].plane, secondCluster)
 	}
-	addresses := r.apiAddresses()
-	_, port, _ := net.SplitHostPort(r.Backup.Endpoint)
-	for _, old := range r.Backup.Addresses {
-		if address := net.JoinHostPort(old, port); len(r.options.Via) == 0 && !slices.Contains(addresses, address) {
-			addresses = append(addresses, address)
-		}
-	}
-	silence := make([]error, len(addresses))
-	var asking sync.WaitGroup
-	for i, address := range addresses {
-		asking.Go(func() { _, silence[i] = kubeconfig.Reach(ctx, address, r.Backup.PKI["ca.crt"].Reveal()) })
-	}
-	asking.Wait()
-	if i := slices.Index(silence, nil); i >= 0 {
-		return fmt.Errorf("the API of the cluster answers at %s. %s", addresses[i], advice)
+	lost := r.lostCluster()
+	if found := client.FindAPI(ctx, append(r.apiAddresses(), lost.Addresses...), []byte(lost.CA)); found != "" {
+		return fmt.Errorf("the API of the cluster answers at %s. %s", found, secondCluster)
 	}
 	return nil
 }
 
-// send gives the backup to each machine that waits for it. Any of them can then restore it, and the others join.
-func (r *restoration) send(ctx context.Context, answers []answer) error {
-	sayOnce := func(format string, args ...any) {
-		if line := fmt.Sprintf(format, args...); !r.said[line] {
-			r.said[line] = true
-			r.Say(line)
+// lostCluster says how the API of the backup's cluster is known, and where it was.
+func (r *restoration) lostCluster() rendezvous.ProbeRequest {
+	lost := rendezvous.ProbeRequest{CA: string(r.Backup.PKI["ca.crt"].Reveal())}
+	host, endpointPort, _ := net.SplitHostPort(r.Backup.Endpoint)
+	if port, err := strconv.Atoi(endpointPort); err == nil {
+		lost.Ports = append(lost.Ports, port)
+		if host != spec.OwnEndpointHost(r.Spec.Kubernetes.ClusterName.V) {
+			lost.Addresses = append(lost.Addresses, r.Backup.Endpoint)
 		}
 	}
+	for _, t := range r.Targets() {
+		if port := t.Kubernetes.APIServer.BindPort.V; t.IsControlPlane() && !slices.Contains(lost.Ports, port) {
+			lost.Ports = append(lost.Ports, port)
+		}
+	}
+	for _, address := range r.Backup.Addresses {
+		for _, port := range lost.Ports {
+			lost.Addresses = append(lost.Addresses, net.JoinHostPort(address, strconv.Itoa(port)))
+		}
+	}
+	return lost
+}
+
+// refuseHeard returns an error if a machine that waits hears the lost cluster. Behind a forwarded port or a firewall this
+// computer cannot.
+func (r *restoration) refuseHeard(ctx context.Context, a answer) error {
+	if r.sent {
+		return nil
+	}
+	probe, err := a.Probe(ctx, r.lostCluster())
+	switch {
+	case rendezvous.LacksCall(err):
+		r.sayOnce("%s has the rendezvous of an earlier release, so only this computer has looked for the old cluster", a.health.Node)
+		return nil
+	case probe.Found != "":
+		return fmt.Errorf("the API of the cluster answers %s at %s. %s", a.health.Node, terminal.Masked(probe.Found), secondCluster)
+	}
+	return err
+}
+
+// send gives the backup to each machine that waits for it. Any of them can then restore it, and the others join.
+func (r *restoration) send(ctx context.Context, answers []answer) error {
 	for _, a := range answers {
 		if r.foreign(a) {
-			sayOnce("the machine at %s has an ordinary document or an old disk: switch it off, and boot it blank with its new document",
+			r.sayOnce("the machine at %s has ordinary user-data or an old disk: switch it off, and boot it blank with its new user-data",
 				a.host)
 		}
 		if !r.ours(a) || !a.health.Restore.Waits {
@@ -180,12 +249,15 @@ func (r *restoration) send(ctx context.Context, answers []answer) error {
 		if err != nil {
 			return err
 		}
-		switch err := a.Restore(ctx, key, r.Backup.reader()); {
+		if err = r.refuseHeard(ctx, a); err == nil {
+			err = a.Restore(ctx, key, r.Backup.reader())
+		}
+		switch {
 		case err == nil:
 			r.sent = true
 			r.Say(a.health.Node + " has the backup")
 		case rendezvous.CodeOf(err) == rendezvous.CodeUnavailable:
-			sayOnce("sending the backup is tried again: %v", err)
+			r.sayOnce("sending the backup is tried again: %v", err)
 		default:
 			return err
 		}
@@ -194,10 +266,15 @@ func (r *restoration) send(ctx context.Context, answers []answer) error {
 }
 
 func (r *restoration) leftToDo(view status.View) []string {
+	revoke := "repeat every gen revoke, because this backup has no list of them"
+	if r.Backup.Revoked != nil {
+		revoke = "repeat every gen revoke since " + moment(r.Backup.Time)
+	}
 	lines := []string{
 		"see the workers come back: " + r.options.Command("status", "-wait"),
 		"for each worker that was lost too, before it boots blank: " + r.options.Command("reopen", "NAME"),
-		"repeat every gen revoke, and take back again the rights and tokens that were taken back after the backup",
+		revoke + ", and revoke again the rights and tokens that were revoked after the backup",
+		"for each control plane that you add from now on: " + r.options.Command("reopen", "NAME"),
 	}
 	var gone []string
 	for _, n := range view.Nodes {

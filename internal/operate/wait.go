@@ -30,6 +30,11 @@ func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 			view.Nodes = append(view.Nodes, rendezvous.Node{Name: n.Name.V, Role: credential.Role(n.Role.V), Step: status.Unheard})
 		}
 	}
+	for i, n := range view.Nodes {
+		if view.Admitted.Refuses(n.Name) && slices.Contains(c.planeNames(), n.Name) && !n.Revoked {
+			view.Nodes[i].Error = "the cluster was restored without it; what to do: `gen reopen " + n.Name + "` admits it"
+		}
+	}
 	answers := <-asked
 	for _, a := range answers {
 		var refusal *rendezvous.Error
@@ -38,7 +43,7 @@ func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 			view.ControlPlanes = append(view.ControlPlanes, a.health)
 		case rendezvous.LacksCall(a.err):
 			view.Silent[a.String()] = "it runs the program of an earlier release, which makes no backups and tells no more; see " +
-				`"A new program for running control planes" in docs/upgrade.md`
+				`docs/upgrade.md, "Update the rendezvous"`
 		case errors.As(a.err, &refusal):
 			view.Silent[a.String()] = refusal.Message
 		}

@@ -2,6 +2,8 @@ package plan
 
 import (
 	"net"
+	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,10 +23,67 @@ func (m *machine) planRestore() {
 	}
 	mark := *m.Restore
 	mark.PeerURL = "https://" + net.JoinHostPort(m.localAPIEndpoint()["advertiseAddress"].(string), "2380") // as kubeadm makes it
+	mark.Encryption.Path = m.encryptionFile(mark.Encryption.Flag)
 	m.addJSON(node.File{Path: backup.MarkPath, Mode: 0o644}, mark)
 	if !m.version.SkipsPhasesInConfig() {
 		m.conf.setList("INIT_FLAGS", []string{"--skip-phases=" + addonPhase})
 	}
+}
+
+// encryptionFlag matches the API server's flag in kubeadm's configuration, in a static pod and in a patch.
+var encryptionFlag = regexp.MustCompile(`encryption-provider-config[\s"',:=-]+(?:value["':\s]+)?(/[^\s"',\]}]+)`)
+
+// encryptionFile returns the file on the machine that the API server reads for this value of encryption-provider-config.
+// It returns "" unless the machine's files give the flag this value.
+func (m *machine) encryptionFile(flag string) string {
+	named, inner, file := false, "", flag
+	mount := func(at, from any) {
+		mountPath, _ := at.(string)
+		hostPath, _ := from.(string)
+		mountPath = strings.TrimRight(mountPath, "/")
+		if hostPath != "" && len(mountPath) > len(inner) && strings.HasPrefix(flag+"/", mountPath+"/") {
+			inner, file = mountPath, path.Join(hostPath, strings.TrimPrefix(flag, mountPath))
+		}
+	}
+	for _, f := range m.config.Files {
+		for _, match := range encryptionFlag.FindAllSubmatch(f.Contents, -1) {
+			named = named || string(match[1]) == flag
+		}
+		if f.Path != InitFile && !strings.HasPrefix(path.Base(f.Path), "kube-apiserver") { // the name of kubeadm's patches
+			continue
+		}
+		for _, o := range decode.Objects(f.Contents) {
+			for _, volume := range itemsAt(o, "apiServer", "extraVolumes") {
+				mount(decode.Inside(volume, "mountPath"), decode.Inside(volume, "hostPath"))
+			}
+			for _, container := range itemsAt(o, "spec", "containers") {
+				for _, use := range itemsAt(container, "volumeMounts") {
+					mount(decode.Inside(use, "mountPath"), hostPathOf(use, itemsAt(o, "spec", "volumes")))
+				}
+			}
+		}
+	}
+	if !named {
+		return ""
+	}
+	return file
+}
+
+// hostPathOf returns what a container's volumeMount mounts of the machine, or "".
+func hostPathOf(use any, volumes []any) string {
+	name, _ := decode.Inside(use, "name").(string)
+	below, _ := decode.Inside(use, "subPath").(string)
+	for _, volume := range volumes {
+		if folder, ok := decode.Inside(volume, "hostPath", "path").(string); ok && decode.Inside(volume, "name") == name {
+			return path.Join(folder, below)
+		}
+	}
+	return ""
+}
+
+func itemsAt(document any, keys ...string) []any {
+	items, _ := decode.Inside(document, keys...).([]any)
+	return items
 }
 
 // withRestore lets kubeadm init go on with restored data.

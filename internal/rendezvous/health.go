@@ -60,6 +60,8 @@ type EtcdHealth struct {
 	Size   int64 `json:"size"`
 	Quota  int64 `json:"quota,omitempty"`
 	Leader bool  `json:"hasLeader"`
+	// ClusterID is in hexadecimal, as etcdctl shows it.
+	ClusterID string `json:"clusterID,omitempty"`
 	// Alarms are such as NOSPACE and CORRUPT.
 	Alarms []string `json:"alarms,omitempty"`
 }

@@ -50,5 +50,21 @@ type BackupRequest struct {
 	Recipient string `json:"recipient"`
 }
 
+// ProbeRequest asks a control plane that waits for a backup whether the lost cluster still runs. The machine is in the
+// cluster's network, which the operator's computer may not be.
+type ProbeRequest struct {
+	// CA is the cluster's CA in PEM.
+	CA string `json:"ca"`
+	// Addresses are HOST:PORT at which the API was. The machine adds the control planes of its user-data, with each of Ports.
+	Addresses []string `json:"addresses"`
+	Ports     []int    `json:"ports"`
+}
+
+// Probe is the answer to a ProbeRequest.
+type Probe struct {
+	// Found is HOST:PORT at which the cluster's API answers, or empty.
+	Found string `json:"found,omitempty"`
+}
+
 // FileKeyHeader has the key of the backup that is sent for a restore, in base64. It opens no other backup.
 const FileKeyHeader = "Muster-File-Key"

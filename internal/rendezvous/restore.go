@@ -26,17 +26,71 @@ func WithoutLost(self Membership, answers map[string]Membership) {
 	})
 }
 
-// closeRestored closes the enrolment of the nodes in a cluster that a control plane has just restored, so that their
-// documents stay worth nothing. The control planes of the spec stay open, because they join anew. This is done before
-// the init is committed, and nobody can enrol until then.
-func (s *Service) closeRestored(ctx context.Context, restorer string) error {
+// restoring reports whether this machine has the user-data of a restore whose init is not committed yet.
+func (s *Service) restoring(ctx context.Context) (bool, error) {
 	if s.RestoredNodes == nil || s.knowsCommitted() {
-		return nil
+		return false, nil
+	}
+	_, err := s.Committed(ctx)
+	if CodeOf(err) == CodeWaiting {
+		return true, nil
+	}
+	return false, err
+}
+
+// closeRestored writes down whose credentials do not count in a cluster that a control plane has just restored. This is
+// done before the init is committed, and nobody can enrol until then.
+func (s *Service) closeRestored(ctx context.Context, restorer string) error {
+	if restoring, err := s.restoring(ctx); !restoring {
+		return err
 	}
 	nodes, err := s.RestoredNodes(ctx, restorer)
 	if err != nil {
 		return clusterError(err)
 	}
+	revoked, err := s.RestoredRevocations()
+	if err != nil {
+		return err
+	}
+	if err := s.closeNodes(ctx, nodes); err != nil {
+		return err
+	}
+	if err := s.revokeAgain(ctx, revoked); err != nil {
+		return err
+	}
+	_, err = update(ctx, s.Store, keyAdmitted, func(r *admittedRecord, version int64) (bool, error) {
+		r.ControlPlanes = Admitted(s.ControlPlanes())
+		return version == 0, nil
+	})
+	return err
+}
+
+func (s *Service) revokeAgain(ctx context.Context, revoked Revocations) error {
+	for _, name := range revoked.Nodes {
+		if _, err := update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {
+			write := !n.Revoked
+			n.Name = name
+			n.Revoke(s.now())
+			return write, nil
+		}); err != nil {
+			return err
+		}
+	}
+	for _, name := range revoked.Pools {
+		if _, err := update(ctx, s.Store, poolPrefix+name, func(p *PoolRecord, _ int64) (bool, error) {
+			write := !p.Revoked
+			p.Name, p.Revoked = name, true
+			return write, nil
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// closeNodes closes the enrolment of the restored nodes, so that their user-data stays worth nothing. The control planes
+// of the spec stay open, because they join anew.
+func (s *Service) closeNodes(ctx context.Context, nodes map[string]Role) error {
 	for name, role := range nodes {
 		if slices.Contains(s.ControlPlanes(), name) {
 			continue

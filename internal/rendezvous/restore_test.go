@@ -52,10 +52,9 @@ func TestRestoreClosesEnrolments(t *testing.T) {
 			return map[string]rendezvous.Role{"cp1": credential.ControlPlane, "cp2": credential.ControlPlane,
 				"gone": credential.ControlPlane,
 				"w1":   credential.Worker}, failure
-		}}
+		}, RestoredRevocations: func() (none rendezvous.Revocations, _ error) { return none, nil }}
 	id, run := rendezvous.Identity{Role: credential.ControlPlane, Name: "cp1"}, strings.Repeat("a", 32)
-	err := errors.Join(s.Form(ctx, "u", "cp1"), s.Progress(ctx, rendezvous.Identity{Role: credential.Worker, Name: "w1"},
-		rendezvous.Report{Step: "somebody with its document"}))
+	err := s.Form(ctx, "u", "cp1")
 	lease, refused := s.AcquireInit(ctx, id, rendezvous.Ask{Machine: run, Run: run, Attempt: 1})
 	if err != nil || refused != nil {
 		t.Fatal(err, refused)

@@ -36,6 +36,8 @@ type Service struct {
 	// RestoredNodes is set on a machine with a document of gen restore. It returns the nodes of the cluster that the
 	// control plane with this name has restored, and whose init is not committed yet.
 	RestoredNodes func(ctx context.Context, restorer string) (map[string]Role, error)
+	// RestoredRevocations is set with RestoredNodes. It returns those in the backup that this machine has got.
+	RestoredRevocations func() (Revocations, error)
 	// Log gets one line for each decision, without secrets.
 	Log *slog.Logger
 	// Now is the clock, time.Now if nil. Leases use only its monotonic part.
@@ -393,6 +395,8 @@ type StatusReport struct {
 	Nodes   []Node      `json:"nodes"`
 	// Pools are the pools that have had a machine, or that were revoked.
 	Pools []PoolRecord `json:"pools"`
+	// Admitted is set in a restored cluster.
+	Admitted Admitted `json:"admitted,omitempty"`
 	// Remarks say what people should know about the machines of control planes, by name.
 	Remarks map[string]string `json:"remarks,omitempty"`
 	// Trouble says what is wrong with the store of the control plane that answers.
@@ -421,6 +425,9 @@ func (s *Service) Status(ctx context.Context) (StatusReport, error) {
 		return report, err
 	}
 	if report.Pools, err = list[PoolRecord](ctx, s.Store, poolPrefix); err != nil {
+		return report, err
+	}
+	if report.Admitted, err = s.admitted(ctx); err != nil {
 		return report, err
 	}
 	if report.Remarks, err = s.texts(ctx, remarkPrefix); err != nil {

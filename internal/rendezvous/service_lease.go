@@ -258,7 +258,7 @@ func (s *Service) checkControlPlane(ctx context.Context, id Identity, malformed 
 		return Errorf(CodeForbidden, "a machine of pool %s has the name %s; `gen reopen %s` takes it out of the cluster",
 			node.Pool, id.Name, id.Name)
 	}
-	return nil
+	return s.CheckAdmitted(ctx, id.Name)
 }
 
 // checkOpen returns an error if the enrolment of a node is closed, or its credential revoked.

@@ -380,6 +380,11 @@ func (s *Service) Progress(ctx context.Context, id Identity, report Report) erro
 	if err := s.checkPool(ctx, id); err != nil {
 		return err
 	}
+	if id.Role == credential.Worker && s.RestoredNodes != nil {
+		if _, err := s.Committed(ctx); err != nil {
+			return err // until then a restore does not know who was revoked
+		}
+	}
 	_, err = update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {
 		if id.Pool != nil || n.Pool != "" {
 			if err := checkMachineOf(*n, id, name, report.Claim); err != nil {
@@ -398,9 +403,14 @@ func (s *Service) Progress(ctx context.Context, id Identity, report Report) erro
 // Reopen lets a machine enrol once more with the credential of a node. It first removes what the node has in the
 // cluster: its tokens, its Node object and, for a control plane, its members of etcd and of the store. So it works
 // only on a control plane that is in the cluster. It refuses a node that is Ready, because the operator has probably
-// typed a wrong name. force removes such a node too.
+// typed a wrong name. force removes such a node too. In a restored cluster it also admits the name as a control plane's.
 func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bool) error {
 	node, err := s.nodeToReopen(ctx, id, name)
+	if CodeOf(err) == CodeNotFound {
+		if added, err := s.admit(ctx, name); added || err != nil {
+			return err
+		}
+	}
 	if err != nil {
 		return err
 	}
@@ -446,6 +456,12 @@ func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bo
 	s.decided("reopened by the operator", Identity{Name: name}, err)
 	if err != nil {
 		return err
+	}
+	// A worker that is reinstalled needs no admission. One that becomes a control plane is reopened once more.
+	if node.Role != credential.Worker || node.State() == "open" {
+		if _, err := s.admit(ctx, name); err != nil {
+			return err
+		}
 	}
 	return s.denyServing(ctx, name)
 }

@@ -48,8 +48,10 @@ const (
 	keyCluster = "cluster"
 	keyInit    = "lease/init"
 	keyJoin    = "lease/join"
-	nodePrefix = "node/"
-	poolPrefix = "pool/"
+	// The record of keyAdmitted exists only in a restored cluster. Earlier releases do not read it.
+	keyAdmitted = "admitted"
+	nodePrefix  = "node/"
+	poolPrefix  = "pool/"
 	// Records under memberPrefix say where each member of the store listens.
 	memberPrefix = "member/"
 	// Records under remarkPrefix say what people should know about a member's machine. The first release does not read

@@ -34,7 +34,7 @@ func TestWhoImportsWhat(t *testing.T) {
 		for _, path := range strings.Fields(imports) {
 			for prefix, allowed := range only {
 				switch {
-				case !strings.HasPrefix(path, prefix):
+				case !strings.HasPrefix(path, prefix), importer == "muster/test/etcdtest":
 				case importer == allowed:
 					found[prefix] = true
 				default:

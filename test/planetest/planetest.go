@@ -4,6 +4,7 @@
 package planetest
 
 import (
+	"context"
 	"crypto/sha256"
 	"crypto/x509"
 	"encoding/json"
@@ -25,11 +26,13 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/config"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/rendezvous/operator"
 	"muster/internal/secrets"
 	"muster/test/clustertest"
+	"muster/test/etcdtest"
 )
 
 // Plane is a control plane of the cluster k8s.
@@ -39,8 +42,10 @@ type Plane struct {
 	// Dir has its files, and API is HOST:PORT of its API server.
 	Dir, API string
 	// Stop switches the API server and etcd off.
-	Stop                       func()
-	Joined, Leaderless, Breaks atomic.Bool
+	Stop                                func()
+	Joined, Leaderless, Corrupt, Breaks atomic.Bool
+	// Revoked is what the machine knows to be revoked.
+	Revoked atomic.Pointer[rendezvous.Revocations]
 
 	t        testing.TB
 	mu       sync.Mutex
@@ -52,11 +57,14 @@ type Plane struct {
 // Secret is in etcd's data, and must be readable nowhere else.
 const Secret = "a-secret-made-only-for-tests"
 
+// Revision is the latest one in the database that a Plane begins with.
+const Revision = 100
+
 // New makes a control plane that has joined, with Kubernetes 1.21.
 func New(t testing.TB, authority *secrets.Authority, name string) *Plane {
 	t.Helper()
 	p := &Plane{t: t, Dir: t.TempDir(), ready: map[string]bool{}, bindings: map[string]json.RawMessage{}}
-	p.SetDatabase(slices.Repeat([]byte(Secret), 5000))
+	p.SetDatabase(etcdtest.Database(t, Revision, slices.Repeat([]byte(Secret), 50)))
 	var err error
 	p.Certificates, err = clustertest.NewCertificates(net.IPv4(127, 0, 0, 1))
 	p.must(err)
@@ -81,7 +89,8 @@ func New(t testing.TB, authority *secrets.Authority, name string) *Plane {
 	p.must(p.Certificates.WritePKI(cfg.PKI))
 	p.Joined.Store(true)
 	p.Plane = &operator.Plane{Config: cfg, Log: slog.New(slog.DiscardHandler), Now: time.Now,
-		Cluster: &kubernetes.Cluster{AdminConf: cfg.AdminConf, PKI: cfg.PKI, Etcd: cfg.Etcd, Joined: p.Joined.Load}}
+		Revocations: func(context.Context) *rendezvous.Revocations { return p.Revoked.Load() },
+		Cluster:     &kubernetes.Cluster{AdminConf: cfg.AdminConf, PKI: cfg.PKI, Etcd: cfg.Etcd, Joined: p.Joined.Load}}
 	block, _ := pem.Decode(authority.Certificate())
 	p.CA, err = x509.ParseCertificate(block.Bytes)
 	p.must(err)
@@ -131,7 +140,8 @@ func (p *Plane) SetDatabase(data []byte) {
 	p.database = data
 }
 
-// SetReady makes a Node object, or changes it. The kubelet of a node with the name "lost" has been silent for years.
+// SetReady makes a Node object, or changes it. The kubelet of a node with the name "lost" has been silent for years,
+// and that of "renewing" has just renewed its Lease.
 func (p *Plane) SetReady(node string, ready bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -155,7 +165,8 @@ func (p *Plane) handler() http.Handler {
 	handle("GET /api/v1/nodes", p.nodes)
 	handle("GET /apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases", func(*http.Request) (int, any) {
 		return http.StatusOK, object{"items": []object{{"metadata": object{"name": "lost"},
-			"spec": object{"renewTime": "2020-01-01T00:00:00.000000Z"}}}}
+			"spec": object{"renewTime": "2020-01-01T00:00:00.000000Z"}},
+			{"metadata": object{"name": "renewing"}, "spec": object{"renewTime": time.Now()}}}}
 	})
 	handle("GET /api/v1/namespaces/kube-system", p.authorise)
 	const bindings = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
@@ -163,6 +174,10 @@ func (p *Plane) handler() http.Handler {
 	handle(bindings+"/{name}", p.binding)
 	handle("POST /v3/maintenance/status", func(*http.Request) (int, any) {
 		status := object{"version": "3.4.13", "dbSize": strconv.Itoa(len(p.database))}
+		status["header"] = object{"cluster_id": "3735928559"}
+		if p.Corrupt.Load() {
+			status["errors"] = []string{"memberID:1 alarm:CORRUPT "}
+		}
 		if !p.Leaderless.Load() {
 			status["leader"] = "18446744073709551615"
 		}

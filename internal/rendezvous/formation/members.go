@@ -113,6 +113,9 @@ func (f *Formation) refuseRevoked(ctx context.Context, node string) error {
 	if err == nil && revoked {
 		err = rendezvous.Errorf(rendezvous.CodeRevoked, "the credential of %s is revoked", node)
 	}
+	if err == nil {
+		err = f.Service.CheckAdmitted(ctx, node)
+	}
 	return err
 }
 

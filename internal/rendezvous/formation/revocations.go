@@ -3,6 +3,8 @@ package formation
 import (
 	"context"
 	"log/slog"
+	"os"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -32,6 +34,11 @@ type Revocations struct {
 	written bool     // the file has the refused nodes
 	failing bool     // the file could not be written
 	known   map[string]revocation
+	// standing is what the store said last, or nil. It has a file of its own, because earlier releases read the other.
+	standing *rendezvous.Standing
+	noted    *rendezvous.Standing // what that file has
+	unnoted  bool                 // that file could not be written
+	admitted rendezvous.Admitted
 }
 
 // revocation is what is known of a node that is revoked in the store.
@@ -41,19 +48,53 @@ type revocation struct {
 	why     string    // why it could not be removed
 }
 
-// LoadRevocations reads the file of the last start.
+// LoadRevocations reads the files of the last start. People who remove file remove all that this machine refuses.
 func LoadRevocations(file string, log *slog.Logger) (*Revocations, error) {
 	r := &Revocations{file: file, log: log}
 	err := durable.ReadJSON(file, &r.refused)
 	slices.Sort(r.refused)
+	if _, missing := os.Stat(file); err == nil && missing == nil {
+		err = durable.ReadJSON(r.standingFile(), &r.noted)
+	}
+	if r.standing = r.noted; r.standing != nil {
+		r.admitted = r.standing.Admitted
+	}
 	return r, err
 }
 
-// Has reports whether this machine refuses a node.
+func (r *Revocations) standingFile() string { return r.file + ".json" }
+
+// AdmitOnly refuses all other control planes until the store says who is admitted. A restore begins like this.
+func (r *Revocations) AdmitOnly(names []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.standing == nil {
+		r.admitted = names
+	}
+}
+
+// Unadmitted reports whether this machine refuses a control plane only because the cluster was restored without it.
+func (r *Revocations) Unadmitted(name string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return !r.has(name) && r.admitted.Refuses(name)
+}
+
+// Last returns what the store said last, or nil if this machine has never read it.
+func (r *Revocations) Last() *rendezvous.Revocations {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.standing == nil {
+		return nil
+	}
+	return &r.standing.Revocations
+}
+
+// Has reports whether this machine refuses a control plane.
 func (r *Revocations) Has(name string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.has(name)
+	return r.has(name) || r.admitted.Refuses(name)
 }
 
 func (r *Revocations) has(name string) bool {
@@ -66,13 +107,9 @@ func (r *Revocations) has(name string) bool {
 // reason that there is no leader.
 func (r *Revocations) Watch(ctx context.Context, service *rendezvous.Service, refused func()) {
 	for {
-		err := service.Whole(ctx)
-		var names []string
-		if err == nil {
-			names, err = service.RevokedNodes(ctx)
-		}
-		if err == nil {
-			r.see(names)
+		if standing, err := service.Standing(ctx); err == nil {
+			r.see(standing.Nodes)
+			r.keep(standing)
 		}
 		r.refuse()
 		refused()
@@ -80,6 +117,23 @@ func (r *Revocations) Watch(ctx context.Context, service *rendezvous.Service, re
 			return
 		}
 	}
+}
+
+// keep takes over the Standing, and writes it down for backups and for the next start.
+func (r *Revocations) keep(standing rendezvous.Standing) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.standing, r.admitted = &standing, standing.Admitted
+	if reflect.DeepEqual(r.standing, r.noted) {
+		return
+	}
+	err := durable.WriteJSON(r.standingFile(), standing)
+	if err == nil {
+		r.noted = r.standing
+	} else if !r.unnoted {
+		r.log.Warn("the revocations cannot be saved: the timer's backups have an older list", "error", err)
+	}
+	r.unnoted = err != nil
 }
 
 // see takes over the list from the store.

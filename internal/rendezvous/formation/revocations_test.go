@@ -175,3 +175,29 @@ func TestRevokedAndGone(t *testing.T) {
 		}
 	})
 }
+
+func TestAdmittedStayAfterARestart(t *testing.T) {
+	file := filepath.Join(t.TempDir(), "data.revoked")
+	r := loadRevocations(t, file)
+	r.keep(rendezvous.Standing{Admitted: rendezvous.Admitted{"cp1", "cp4"}})
+	r.revoke("cp7")
+	r = loadRevocations(t, file)
+	r.AdmitOnly([]string{"cp1"})
+	if r.Has("cp4") || !r.Has("cp8") || !r.Unadmitted("cp8") || r.Unadmitted("cp7") {
+		t.Errorf("admitted are %v", r.admitted)
+	}
+	if err := os.Remove(file); err != nil || loadRevocations(t, file).Has("cp8") {
+		t.Errorf("cp8 is refused although the file was removed: %v", err)
+	}
+}
+
+// A machine that has just joined has not read the list yet, so Admit asks the store.
+func TestStoreOfARestoreTakesNoOtherMember(t *testing.T) {
+	f := &Formation{Config: Config{Service: &rendezvous.Service{Store: rendezvous.NewMemoryStore(),
+		ControlPlanes: func() rendezvous.ControlPlanes { return []string{"cp1", "cp2"} },
+		RestoredNodes: func(context.Context, string) (map[string]rendezvous.Role, error) { return nil, nil }}}}
+	if own, other := f.refuseRevoked(t.Context(), "cp2"), f.refuseRevoked(t.Context(), "cp7"); own != nil ||
+		rendezvous.CodeOf(other) != rendezvous.CodeRevoked {
+		t.Errorf("cp2: %v, cp7: %v", own, other)
+	}
+}

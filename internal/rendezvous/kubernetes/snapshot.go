@@ -22,6 +22,9 @@ func (c *Cluster) EtcdHealth(ctx context.Context) (rendezvous.EtcdHealth, error)
 
 func (c *Cluster) etcdHealth(ctx context.Context) (health rendezvous.EtcdHealth, gateway string, err error) {
 	var status struct {
+		Header struct {
+			Cluster uint64 `json:"cluster_id,string"`
+		} `json:"header"`
 		Version string   `json:"version"`
 		Size    int64    `json:"dbSize,string"`
 		Quota   int64    `json:"dbSizeQuota,string"`
@@ -36,7 +39,8 @@ func (c *Cluster) etcdHealth(ctx context.Context) (health rendezvous.EtcdHealth,
 	if err != nil {
 		return health, "", fmt.Errorf("etcd does not answer: %w", err)
 	}
-	health = rendezvous.EtcdHealth{Version: status.Version, Size: status.Size, Quota: status.Quota, Leader: status.Leader != 0}
+	health = rendezvous.EtcdHealth{Version: status.Version, Size: status.Size, Quota: status.Quota, Leader: status.Leader != 0,
+		ClusterID: fmt.Sprintf("%x", status.Header.Cluster)}
 	for _, text := range status.Errors {
 		if _, alarm, found := strings.Cut(text, "alarm:"); found {
 			health.Alarms = append(health.Alarms, strings.TrimSpace(alarm))

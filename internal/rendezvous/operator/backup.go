@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -29,7 +30,12 @@ func (p *Plane) Backup(ctx context.Context, asked rendezvous.BackupRequest, w io
 		}
 		defer snapshot.Close()
 		p.Log.Info("backup fetched by the operator", "recipient", recipient, "bytes", snapshot.Size)
-		return backup.Write(w, recipient, p.Credential, contents, snapshot, snapshot.Size)
+		err = backup.Write(w, recipient, p.Credential, contents, snapshot, snapshot.Size)
+		if errors.Is(err, backup.ErrDatabase) {
+			p.Log.Warn("the backup is worthless", "why", err)
+			return nil // the operator finds the same, and can say it
+		}
+		return err
 	})
 }
 
@@ -67,9 +73,12 @@ func (p *Plane) collect(ctx context.Context) (c backup.Contents, snapshot *kuber
 		c.Encryption = backup.Encryption{Flag: manifest.EncryptionFlag, Path: manifest.EncryptionFile}
 		c.EncryptionFile = credential.NewSecret(data)
 	}
+	c.Networks.PodSubnet, c.Networks.ServiceSubnet, c.Networks.DNSDomain = p.Cluster.Networks()
+	c.Revoked = (*backup.Revoked)(p.Revocations(ctx))
 	if snapshot, err = p.Cluster.Snapshot(ctx); err != nil {
 		return c, nil, err
 	}
 	c.Etcd, c.Leaderless = snapshot.Etcd.Version, !snapshot.Etcd.Leader
+	c.Alarms, c.EtcdCluster = snapshot.Etcd.Alarms, snapshot.Etcd.ClusterID
 	return c, snapshot, nil
 }

@@ -58,7 +58,8 @@ func testEtcd(t *testing.T, minor string) {
 	first.until("maintenance/status", "{}", "no leader")
 	trust := backup.Trust{Cluster: "k8s", CA: old.CA}
 	last, _, _ := fetch(t, old, identity)
-	if c, err := backup.Read(bytes.NewReader(last), identity, trust, io.Discard); !c.Leaderless {
+	if c, err := backup.Read(bytes.NewReader(last), identity, trust, io.Discard); err != nil || !c.Leaderless ||
+		c.Revision != was.Revision || !slices.Contains(c.Alarms, "NOSPACE") || len(c.EtcdCluster) < 10 {
 		t.Errorf("a backup without a leader: %+v, %v", c.Description, err)
 	}
 	var part bytes.Buffer
@@ -108,6 +109,11 @@ func testEtcd(t *testing.T, minor string) {
 	added.until("kv/range", keyValue("kept", ""), text("before"))
 	if a, b := restored.header(), added.header(); a != b {
 		t.Errorf("the members differ: %+v and %+v", a, b)
+	}
+	old.Cluster.Etcd = added.client
+	again, _, _ := fetch(t, old, identity)
+	if c, err := backup.Read(bytes.NewReader(again), identity, trust, io.Discard); err != nil || c.Revision != added.header().Revision {
+		t.Errorf("a backup of the restored cluster has the revision %d: %v", c.Revision, err)
 	}
 }
 

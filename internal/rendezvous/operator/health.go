@@ -2,6 +2,7 @@ package operator
 
 import (
 	"context"
+	"os"
 	"sync"
 	"time"
 
@@ -50,7 +51,7 @@ func (p *Plane) ready(ctx context.Context, mark backup.Mark) (map[string]bool, e
 	if err != nil || mark.SHA256 == "" {
 		return ready, err
 	}
-	silent, err := p.Cluster.SilentSince(ctx, mark.Time())
+	silent, err := p.Cluster.SilentSince(ctx, p.began(mark))
 	if err != nil {
 		return nil, err
 	}
@@ -60,4 +61,13 @@ func (p *Plane) ready(ctx context.Context, mark backup.Mark) (map[string]bool, e
 		}
 	}
 	return ready, nil
+}
+
+// began returns when the restore began. The mark's time is from the operator's clock. If that is ahead, the first boot
+// of this machine counts, which wrote the mark's file.
+func (p *Plane) began(mark backup.Mark) time.Time {
+	if info, err := os.Stat(p.Config.Beside(backup.MarkPath)); err == nil && mark.Time().After(p.Now()) {
+		return info.ModTime()
+	}
+	return mark.Time()
 }

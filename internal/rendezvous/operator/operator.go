@@ -4,6 +4,7 @@
 package operator
 
 import (
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -27,6 +28,8 @@ type Plane struct {
 	Credential tls.Certificate
 	Log        *slog.Logger
 	Now        func() time.Time
+	// Revocations returns what is revoked, or nil if this machine does not know.
+	Revocations func(context.Context) *rendezvous.Revocations
 
 	// streaming is held while a backup is sent or received.
 	streaming sync.Mutex

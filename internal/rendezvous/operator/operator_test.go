@@ -65,6 +65,7 @@ func TestOnlyTheBackupOfTheMarkIsTaken(t *testing.T) {
 	}
 	blank.Joined.Store(false)
 	refuses("without a mark", rendezvous.CodeForbidden, key, file)
+	mark.Encryption.Path = blank.Path("encryption.yaml")
 	blank.WriteJSON(backup.MarkPath, mark)
 	refuses("another backup", rendezvous.CodeInvalid, otherKey, other)
 	refuses("another key", rendezvous.CodeInvalid, otherKey, file)
@@ -80,13 +81,13 @@ func TestOnlyTheBackupOfTheMarkIsTaken(t *testing.T) {
 	if blank.Waits() {
 		t.Error("it still waits")
 	}
-	old.Write("encryption.yaml", []byte("the document's"))
+	blank.Write("encryption.yaml", []byte("the document's"))
 	if err := blank.BeforeJoin(); err == nil || !strings.Contains(err.Error(), "not that of the backup") {
 		t.Errorf("before it joins another cluster: %v", err)
 	}
 	blank.Write("pki/sa.pub", old.Certificates.Client.Key)
 	must(t, blank.BeforeJoin())
-	if text, _ := os.ReadFile(old.Path("encryption.yaml")); string(text) != "the backup's" {
+	if text, _ := os.ReadFile(blank.Path("encryption.yaml")); string(text) != "the backup's" {
 		t.Errorf("the file of encryption at rest is %s", text)
 	}
 }

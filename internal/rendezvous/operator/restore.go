@@ -2,17 +2,21 @@ package operator
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 
 	"muster/internal/backup"
 	"muster/internal/durable"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/client"
 	"muster/internal/rendezvous/etcddata"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/secrets/credential"
@@ -23,6 +27,30 @@ import (
 func (p *Plane) restoreFolder() string { return p.Config.DataDir + ".restore" }
 func (p *Plane) restoreFile() string   { return filepath.Join(p.restoreFolder(), "backup.age") }
 func (p *Plane) restoreKey() string    { return filepath.Join(p.restoreFolder(), "key") }
+
+// restoreRevoked has the backup's revocations, so that the commit need not read the whole backup again.
+func (p *Plane) restoreRevoked() string { return filepath.Join(p.restoreFolder(), "revoked.json") }
+
+// RestoredRevocations returns those of the backup that the machine got.
+func (p *Plane) RestoredRevocations() (revoked rendezvous.Revocations, err error) {
+	err = durable.ReadJSON(p.restoreRevoked(), &revoked)
+	return revoked, err
+}
+
+// Probe looks for the API of the lost cluster. It finds nothing once this machine has the backup, because the API that
+// answers may then be the restored one.
+func (p *Plane) Probe(ctx context.Context, asked rendezvous.ProbeRequest) (rendezvous.Probe, error) {
+	if mark, err := p.Mark(); err != nil || mark.SHA256 == "" || !p.Waits() {
+		return rendezvous.Probe{}, p.unavailable(err)
+	}
+	addresses := asked.Addresses
+	for _, port := range asked.Ports {
+		for _, plane := range p.Config.ControlPlanes {
+			addresses = append(addresses, net.JoinHostPort(plane.Address, strconv.Itoa(port)))
+		}
+	}
+	return rendezvous.Probe{Found: client.FindAPI(ctx, addresses, []byte(asked.CA))}, nil
+}
 
 // Waits reports whether a machine with a Mark still needs its backup.
 func (p *Plane) Waits() bool {
@@ -45,7 +73,7 @@ func (p *Plane) Restore(key credential.Secret, r io.Reader) error {
 		}
 		return durable.Write(p.restoreFile(), func(file *os.File) error {
 			sum := sha256.New()
-			_, err := backup.Read(io.TeeReader(io.LimitReader(r, mark.Size), io.MultiWriter(file, sum)), backup.OfFileKey(key), p.trust(),
+			c, err := backup.Read(io.TeeReader(io.LimitReader(r, mark.Size), io.MultiWriter(file, sum)), backup.OfFileKey(key), p.trust(),
 				io.Discard)
 			if errors.As(err, new(*os.PathError)) {
 				return err
@@ -54,7 +82,7 @@ func (p *Plane) Restore(key credential.Secret, r io.Reader) error {
 				return rendezvous.Errorf(rendezvous.CodeInvalid, "this is not the whole backup that %s waits for", p.Config.Node)
 			}
 			p.Log.Info("backup sent by the operator", "sha256", mark.SHA256)
-			return durable.Replace(p.restoreKey(), key.Reveal())
+			return errors.Join(durable.WriteJSON(p.restoreRevoked(), c.Revoked), durable.Replace(p.restoreKey(), key.Reveal()))
 		})
 	})
 }
@@ -62,8 +90,12 @@ func (p *Plane) Restore(key credential.Secret, r io.Reader) error {
 func (p *Plane) trust() backup.Trust { return backup.Trust{Cluster: p.Config.Cluster, CA: p.CA} }
 
 // open reads the backup that the machine got, and writes the file of encryption at rest to its place. That file may be
-// newer than the one in the document.
+// newer than the one in the user-data. The place is that of the mark, because the backup's signer could name any.
 func (p *Plane) open(snapshot io.Writer) (backup.Contents, error) {
+	mark, err := p.Mark()
+	if err != nil {
+		return backup.Contents{}, err
+	}
 	key, err := os.ReadFile(p.restoreKey())
 	if err != nil {
 		return backup.Contents{}, err
@@ -77,13 +109,14 @@ func (p *Plane) open(snapshot io.Writer) (backup.Contents, error) {
 	if err != nil {
 		return c, fmt.Errorf("%s: %w", file.Name(), err)
 	}
-	if c.Encryption.Path == "" {
+	place := mark.Encryption.Path
+	if place == "" {
 		return c, nil
 	}
-	if have, _ := os.ReadFile(c.Encryption.Path); bytes.Equal(have, c.EncryptionFile.Reveal()) {
+	if have, _ := os.ReadFile(place); bytes.Equal(have, c.EncryptionFile.Reveal()) {
 		return c, nil // with the owner and the mode of the spec
 	}
-	return c, durable.Replace(c.Encryption.Path, c.EncryptionFile.Reveal())
+	return c, durable.Replace(place, c.EncryptionFile.Reveal())
 }
 
 // BeforeInit puts the backup where kubeadm init finds it: the shared certificates, and etcd's data.

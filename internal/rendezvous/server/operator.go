@@ -20,6 +20,8 @@ type Plane interface {
 	Backup(ctx context.Context, asked rendezvous.BackupRequest, w io.Writer) error
 	// Restore takes the backup that this machine waits for, and its key. It reads no more than that backup has.
 	Restore(key credential.Secret, r io.Reader) error
+	// Probe looks for the API of the cluster whose backup this machine waits for.
+	Probe(ctx context.Context, asked rendezvous.ProbeRequest) (rendezvous.Probe, error)
 	// Health returns what this machine sees by itself.
 	Health(ctx context.Context) rendezvous.Health
 }
@@ -43,6 +45,17 @@ func (s *Server) access(r request) (any, error) {
 		return nil, err
 	}
 	return s.Plane.Access(r.Context(), body)
+}
+
+func (s *Server) probe(r request) (any, error) {
+	if err := onlyOperator(r.id); err != nil {
+		return nil, err
+	}
+	body, err := decode[rendezvous.ProbeRequest](r)
+	if err != nil {
+		return nil, err
+	}
+	return s.Plane.Probe(r.Context(), body)
 }
 
 // streaming is endpoint for the operator's calls whose body or answer is a backup. h answers by itself, unless it fails.

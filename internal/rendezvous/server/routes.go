@@ -54,6 +54,7 @@ func (s *Server) routes() http.Handler {
 	handle("POST /v1/operator/reopen", s.reopen)
 	handle("POST /v1/operator/revoke", s.revoke)
 	handle("POST /v1/operator/access", s.access)
+	handle("POST /v1/operator/probe", s.probe)
 	mux.Handle("POST /v1/operator/backup", s.streaming(s.backup))
 	mux.Handle("POST /v1/operator/restore", s.streaming(s.restore))
 	handle("GET /v1/membership", s.membership)
@@ -145,13 +146,19 @@ func (s *Server) certified(r *http.Request, certificate *x509.Certificate) (rend
 	if err != nil {
 		return id, rendezvous.Errorf(rendezvous.CodeUnauthenticated, "%v", err)
 	}
-	if id.Role == credential.ControlPlane && s.Revoked != nil && s.Revoked(id.Name) {
+	if id.Role != credential.ControlPlane {
+		return id, nil
+	}
+	id.Addresses = append(id.Addresses, from(r)...)
+	switch {
+	case s.Revoked == nil || !s.Revoked(id.Name):
+		return id, nil
+	case s.Unadmitted == nil || !s.Unadmitted(id.Name):
 		return id, rendezvous.Revoked(id.Name)
+	case r.URL.Path == "/v1/membership" && s.Service.MayLook(r.Context(), id.Name):
+		return id, nil
 	}
-	if id.Role == credential.ControlPlane {
-		id.Addresses = append(id.Addresses, from(r)...)
-	}
-	return id, nil
+	return id, rendezvous.NotAdmitted(id.Name)
 }
 
 func fromHere(r *http.Request) bool {

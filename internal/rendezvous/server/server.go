@@ -55,6 +55,8 @@ type Config struct {
 	// Revoked reports whether a control plane is revoked. It may learn that a moment late. If it is nil, none is
 	// revoked.
 	Revoked func(name string) bool
+	// Unadmitted reports whether Revoked is true only because the cluster was restored without that one. It may be nil.
+	Unadmitted func(name string) bool
 	// Certificate is this control plane's certificate.
 	Certificate tls.Certificate
 	// CA is the rendezvous CA, which all credentials come from.

@@ -166,7 +166,7 @@ func openOn(t *testing.T, listener net.Listener) *site {
 	}
 	srv := server.New(server.Config{
 		Cluster: "k8s", Service: s.service, Formation: s.formation, Certificate: s.plane("cp0"), CA: s.ca, Log: logger,
-		Plane: &s.own,
+		Plane: &s.own, Revoked: isStranger, Unadmitted: isStranger,
 	})
 	s.address = listener.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -565,6 +565,7 @@ func TestWhoMayCallWhat(t *testing.T) {
 		{"POST", "/v1/operator/access", `{"user":"alice"}`, "operator"},
 		{"POST", "/v1/operator/backup", `{"recipient":"none"}`, "operator"},
 		{"POST", "/v1/operator/restore", "", "operator"},
+		{"POST", "/v1/operator/probe", "{}", "operator"},
 	}
 	for _, c := range calls {
 		for name, caller := range callers {
@@ -580,6 +581,26 @@ func TestWhoMayCallWhat(t *testing.T) {
 	if len(s.formation.admitted) != 1 || s.formation.admitted[0].Node != "cp1" {
 		t.Errorf("admitted are %+v: want cp1, the name in the credential", s.formation.admitted)
 	}
+}
+
+func isStranger(name string) bool { return strings.HasPrefix(name, "stranger") }
+
+// A control plane that a restored cluster has not admitted only learns that there is a store, unless it is revoked.
+func TestUnadmittedControlPlaneOnlyLooks(t *testing.T) {
+	s := open(t)
+	stranger := s.plane("stranger")
+	h := s.http(&stranger, nil)
+	look := call{by: h, method: "GET", path: "/v1/membership"}
+	if a, err := s.ask(look); err != nil || a.status != http.StatusOK {
+		t.Errorf("it would make a cluster of its own: %+v, %v", a, err)
+	}
+	s.want(call{by: h, method: "GET", path: "/v1/status"}, http.StatusForbidden, rendezvous.CodeRevoked)
+	s.want(call{by: h, path: "/v1/membership/admit", body: `{"uid":"u","id":1,"address":"a:1"}`}, http.StatusForbidden,
+		rendezvous.CodeRevoked)
+	if err := s.client(s.operator()).RevokeNode(t.Context(), "stranger"); err != nil {
+		t.Fatal(err)
+	}
+	s.want(look, http.StatusForbidden, rendezvous.CodeRevoked)
 }
 
 func TestWorkerAsksForMore(t *testing.T) {

@@ -1,0 +1,195 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"filippo.io/age"
+
+	"muster/internal/backup"
+	"muster/internal/rendezvous"
+	"muster/test/etcdtest"
+	"muster/test/planetest"
+)
+
+// makes writes a backup as a control plane makes it, without gen.
+func (d *desk) makes(p *planetest.Plane, file string) {
+	d.t.Helper()
+	identity, err := backup.Identity(d.authority.BackupKey())
+	d.must(err)
+	var made bytes.Buffer
+	d.must(p.Backup(d.t.Context(), rendezvous.BackupRequest{Recipient: identity.Recipient().String()}, &made))
+	d.must(os.WriteFile(file, made.Bytes(), 0o600))
+}
+
+func (d *desk) setRevision(revision int) {
+	d.plane.SetDatabase(etcdtest.Database(d.t, revision, make([]byte, 300)))
+}
+
+func (d *desk) damage() {
+	d.plane.SetDatabase(etcdtest.Damaged(etcdtest.Database(d.t, 200, make([]byte, 300)), 20))
+}
+
+func TestNightlyBackupReplacesItsFile(t *testing.T) {
+	d := newDesk(t)
+	d.must(os.WriteFile("file", nil, 0o600))
+	d.must(os.Symlink("file", "link"))
+	for _, revision := range []int{100, 100, 101, 5000} {
+		d.setRevision(revision)
+		d.gen(0, `wrote file`, "backup", "link")
+		d.gen(0, fmt.Sprintf(`revision %d,`, revision), "backup", "-check", "file")
+	}
+	d.damage()
+	d.makes(d.plane, "file")
+	d.setRevision(5001)
+	d.gen(0, `wrote file`, "backup", "file")
+	if left, _ := filepath.Glob("*.age"); len(left) > 0 {
+		t.Errorf("%v is left", left)
+	}
+}
+
+func TestBackupThatIsNeededIsNotReplaced(t *testing.T) {
+	d := newDesk(t)
+	for _, c := range []struct {
+		why    string
+		change func()
+	}{
+		{"of another cluster .* may be an empty one", func() { d.makes(planetest.New(t, d.authority, "cp1"), "file") }},
+		{"etcd had no leader", func() { d.plane.Leaderless.Store(true) }},
+		{"etcd had the alarm CORRUPT", func() { d.plane.Corrupt.Store(true) }},
+		{"newer data, up to etcd's revision 100", func() { d.setRevision(99) }},
+		{"cannot be read.*cut short", func() { d.must(os.Truncate("file", 1000)) }},
+		{"key of this cluster does not open it", func() {
+			other, err := age.GenerateX25519Identity()
+			d.must(err)
+			var file bytes.Buffer
+			w, err := age.Encrypt(&file, other.Recipient())
+			d.must(err)
+			d.must(w.Close())
+			d.must(os.WriteFile("file", file.Bytes(), 0o600))
+		}},
+	} {
+		d.plane.Leaderless.Store(false)
+		d.plane.Corrupt.Store(false)
+		d.setRevision(100)
+		d.makes(d.plane, "file")
+		c.change()
+		before := d.read("file")
+		said := d.gen(3, `file is not replaced: [^\n]*`+c.why+`.*add -replace`, "backup", "file")
+		if d.read("file") != before {
+			t.Errorf("%s: the file is replaced", c.why)
+		}
+		d.gen(0, `is good`, "backup", "-check", regexp.MustCompile(`The new backup is in (\S+):`).FindStringSubmatch(said)[1])
+		if d.gen(0, `wrote file`, "backup", "-replace", "file"); d.read("file") == before {
+			t.Errorf("%s: -replace leaves the file", c.why)
+		}
+	}
+}
+
+// The link leads to a disk that is not mounted at the moment.
+func TestFileThatCannotBeReadIsNotReplaced(t *testing.T) {
+	d := newDesk(t)
+	d.must(os.Symlink("nas/file", "link"))
+	d.gen(3, `link is not replaced: it cannot be read.*The new backup is in k8s_`, "backup", "link")
+	if _, err := os.Readlink("link"); err != nil {
+		t.Error(err)
+	}
+}
+
+// Somebody means gen backup -check FILE, and forgets -check.
+func TestBackupWithATimeInItsNameIsNotReplaced(t *testing.T) {
+	const file = "k8s_20261201T030405Z_cp1.tar.gz.age"
+	d := newDesk(t)
+	d.gen(0, `wrote `+file, "backup", file)
+	before := d.read(file)
+	if d.gen(3, `backup -check `+file+`.*-replace`, "backup", file); d.read(file) != before {
+		t.Error("the file is replaced")
+	}
+	d.gen(0, `wrote `+file, "backup", "-replace", file)
+	d.gen(2, `-replace is for fetching`, "backup", "-replace", "-check", file)
+}
+
+func TestBackupsInAFolderAllStay(t *testing.T) {
+	d := newDesk(t)
+	for range 2 {
+		d.runs = 0 // within one second
+		if said := d.gen(0, `wrote far/`, "backup", "far/"); strings.Contains(said, "warning: keep") {
+			t.Error(said)
+		}
+	}
+	d.off()
+	d.boot(planetest.New(t, d.authority, "cp1"))
+	d.gen(0, `warning: keep far/k8s_\S+: it is of another cluster`, "backup", "far")
+	if all, _ := filepath.Glob("far/*"); len(all) != 3 {
+		t.Errorf("the folder has %v", all)
+	}
+}
+
+func TestDamagedDatabaseIsNotCalledGood(t *testing.T) {
+	d := newDesk(t)
+	d.gen(0, ``, "backup", "file")
+	before := d.read("file")
+	d.damage()
+	d.gen(3, `file is not written.*the backup of cp1 is not kept: etcd's database in this backup is damaged`, "backup", "-replace", "file")
+	if left, _ := filepath.Glob("*.age"); d.read("file") != before || len(left) > 0 {
+		t.Errorf("the good backup is lost, or %v is left", left)
+	}
+	d.makes(d.plane, "damaged")
+	d.gen(3, `database in this backup is damaged: page \d+.*an older one`, "backup", "-check", "damaged")
+	d.gen(3, `database in this backup is damaged`, "restore", "damaged")
+}
+
+func TestSoundMemberMakesTheBackup(t *testing.T) {
+	d := newDesk(t)
+	first, firstAddress := d.plane, d.address
+	d.address = "127.0.0.1:0"
+	d.boot(planetest.New(t, d.authority, "cp1"))
+	d.setRevision(777)
+	d.address = firstAddress + "," + d.address
+	first.Corrupt.Store(true)
+	d.gen(0, `revision 777`, "backup", "file")
+	first.Corrupt.Store(false)
+	d.plane = first
+	d.damage()
+	d.gen(0, `revision 777.*warning: the backup of cp1 is not kept`, "backup", "file")
+}
+
+func TestCheckTellsBackupsApart(t *testing.T) {
+	d := newDesk(t)
+	d.plane.Revoked.Store(&rendezvous.Revocations{Nodes: []string{"cp7"}, Pools: []string{"spot"}})
+	d.makes(d.plane, "one")
+	d.makes(planetest.New(t, d.authority, "cp1"), "other")
+	cluster := regexp.MustCompile(`cluster: +CA (\w{16}) of 20.*, service account key (\w{16})\n`)
+	one := cluster.FindStringSubmatch(d.gen(0, fmt.Sprintf(`revision 100, cluster ID deadbeef\n.*nodes/cp7 and pools/spot\n.*%x\n`,
+		sha256.Sum256([]byte(d.read("one")))), "backup", "-check", "one"))
+	other := cluster.FindStringSubmatch(d.gen(0, `revoked: +not recorded`, "backup", "-check", "other"))
+	if one == nil || other == nil || one[1] == other[1] || one[2] == other[2] {
+		t.Errorf("two clusters are %q and %q", one, other)
+	}
+}
+
+// The signer is in no spec any more. It chooses the time, the keys and the data.
+func TestSignerOutsideTheSpecIsNotCalledGood(t *testing.T) {
+	d := newDesk(t)
+	removed := planetest.New(t, d.authority, "removed")
+	removed.Now = func() time.Time { return d.options(io.Discard).now().AddDate(1, 0, 0) }
+	d.makes(removed, "file")
+	d.gen(3, `its signer removed is no control plane of the spec.*add -signer removed`, "backup", "-check", "file")
+	d.gen(3, `add -signer removed`, "restore", "-signer", "cp1", "file")
+	d.gen(0, `file is good.*warning: its time is in the future`, "backup", "-check", "-signer", "removed", "file")
+	d.gen(3, `file is good.*cp1 answers`, "restore", "-signer", "removed", "file")
+	d.plane.Now = d.options(io.Discard).now
+	if said := d.gen(0, ``, "backup", "own"); strings.Contains(said, "future") {
+		t.Error(said)
+	}
+}

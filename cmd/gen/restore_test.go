@@ -1,0 +1,118 @@
+//go:build linux
+
+package main
+
+import (
+	"crypto/tls"
+	"net"
+	"os"
+	"strings"
+	"testing"
+
+	"muster/internal/backup"
+	"muster/internal/project"
+	"muster/internal/rendezvous"
+	"muster/test/planetest"
+)
+
+// lose switches the cluster off.
+func (d *desk) lose() {
+	d.off()
+	d.plane.Stop()
+}
+
+func (d *desk) addToSpec(text string) {
+	d.must(os.WriteFile("cluster.yaml", []byte(d.read("cluster.yaml")+text), 0o644))
+}
+
+func (d *desk) mark() backup.Mark { return (&project.Project{Out: "out"}).Mark() }
+
+// The old cluster answers at the address that the backup names, and -via leads elsewhere.
+func TestViaDoesNotHideTheOldCluster(t *testing.T) {
+	d := newDesk(t)
+	d.gen(0, ``, "backup", "file")
+	listener, err := net.Listen("tcp", "127.0.0.2:0")
+	d.must(err)
+	d.must(listener.Close())
+	d.address = listener.Addr().String()
+	d.gen(3, `the API of the cluster answers at `+d.plane.API, "restore", "file", "-timeout", "20ms")
+}
+
+// The old cluster is at an address that only the new machine tries.
+func TestWaitingMachineLooksForTheOldCluster(t *testing.T) {
+	d := newDesk(t)
+	d.gen(0, ``, "backup", "file")
+	d.lose()
+	d.gen(3, `Boot these`, "restore", "file", "-timeout", "20ms")
+	hidden := strings.Replace(d.plane.API, "127.0.0.1", "127.0.0.2", 1)
+	old, err := tls.Listen("tcp", hidden, d.plane.Certificates.TLS())
+	d.must(err)
+	defer old.Close()
+	go func() {
+		for connection, err := old.Accept(); err == nil; connection, err = old.Accept() {
+			_ = connection.(*tls.Conn).Handshake() // the machine judges it
+			_ = connection.Close()
+		}
+	}()
+	blank := planetest.New(t, d.authority, "cp1")
+	blank.Joined.Store(false)
+	blank.Config.ControlPlanes[0].Address = "127.0.0.2"
+	blank.WriteJSON(backup.MarkPath, d.mark())
+	d.boot(blank)
+	if d.gen(3, `the API of the cluster answers cp1 at `+hidden, "restore", "file", "-timeout", "20ms"); !blank.Waits() {
+		t.Fatal("the machine has the backup")
+	}
+	d.must(old.Close())
+	d.gen(3, `cp1 has the backup`, "restore", "file", "-timeout", "20ms")
+}
+
+func TestRevokedControlPlaneIsNotRestored(t *testing.T) {
+	d := newDesk(t)
+	d.plane.Revoked.Store(&rendezvous.Revocations{Nodes: []string{"cp1"}})
+	d.gen(0, ``, "backup", "file")
+	d.lose()
+	d.gen(3, `cp1 was revoked.*take it out of the spec`, "restore", "file", "-timeout", "20ms")
+}
+
+func TestRestoreWarnsBeforeMachinesBoot(t *testing.T) {
+	d := newDesk(t)
+	d.plane.Write("manifests/kube-controller-manager.yaml", []byte("    - --cluster-cidr=10.244.0.0/16\n"))
+	d.plane.Write("manifests/kube-apiserver.yaml", []byte("    - --service-cluster-ip-range=10.100.0.0/16\n"+
+		"    image: example.com/kube-apiserver:v1.21.14\n"))
+	d.gen(0, ``, "backup", "file")
+	d.lose()
+	d.addToSpec("  commands: {after: [\"true\"]}\n")
+	said := d.gen(3, `serviceSubnet is 10.100.0.0/16 in the backup and 10.96.0.0/12 in the spec.*commands.after run again.*Boot these`,
+		"restore", "file", "-timeout", "20ms")
+	if strings.Contains(said, "podSubnet") || strings.Contains(said, "dnsDomain") {
+		t.Error(said)
+	}
+}
+
+// The backup's signer chooses the flag and the path of the file of encryption at rest.
+func TestSpecChoosesThePlaceOfTheEncryptionFile(t *testing.T) {
+	d := newDesk(t)
+	says := func(flag, file string) {
+		d.plane.Write("forged", []byte("made only for tests"))
+		d.plane.Write("manifests/kube-apiserver.yaml", []byte("    - --encryption-provider-config="+flag+"\n"+
+			"    image: example.com/kube-apiserver:v1.21.14\n    - {name: v, mountPath: "+flag+"}\n"+
+			"    - {name: v, hostPath: {path: "+d.plane.Path("forged")+"}}\n"))
+		d.makes(d.plane, file)
+	}
+	says("/keys/config.yaml", "file")
+	says("/keys", "part")
+	d.lose()
+	for want, volumes := range map[string]string{
+		"/keys/config.yaml":     "",
+		"/etc/keys/config.yaml": "{name: keys, hostPath: /etc/keys, mountPath: /keys}",
+	} {
+		d.setSpec("v1.21.14", "encryption-provider-config: /keys/config.yaml")
+		d.must(os.WriteFile("cluster.yaml", []byte(strings.Replace(d.read("cluster.yaml"), "kubernetes: {",
+			"kubernetes: {patches: {ClusterConfiguration: {apiServer: {extraVolumes: ["+volumes+"]}}}, ", 1)), 0o644))
+		d.addToSpec("  check: {accept: [spec]}\n")
+		if d.gen(3, `Boot these`, "restore", "file", "-timeout", "20ms"); d.mark().Encryption.Path != want {
+			t.Errorf("the mark has %+v, want %s", d.mark().Encryption, want)
+		}
+	}
+	d.gen(3, `the spec does not tell the API server of that file`, "restore", "part", "-timeout", "20ms")
+}

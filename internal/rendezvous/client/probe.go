@@ -1,0 +1,53 @@
+package client
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"net"
+	"slices"
+	"sync"
+
+	"muster/internal/rendezvous"
+)
+
+// Probe lets a control plane that waits for a backup look for the API of the lost cluster.
+func (c *Client) Probe(ctx context.Context, asked rendezvous.ProbeRequest) (rendezvous.Probe, error) {
+	return post[rendezvous.Probe](ctx, c, "/v1/operator/probe", asked)
+}
+
+// FindAPI returns the first of these HOST:PORT at which a server has a certificate from this CA, or "". It sends nothing
+// but the handshake of TLS. Names and dates do not count, because such a cluster can still hold a VIP.
+func FindAPI(ctx context.Context, addresses []string, ca []byte) string {
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: dialTimeout}, Config: &tls.Config{
+		InsecureSkipVerify: true, // VerifyConnection checks the issuer
+		VerifyConnection: func(state tls.ConnectionState) error {
+			own := state.PeerCertificates[0]
+			for rest := ca; ; {
+				var block *pem.Block
+				if block, rest = pem.Decode(rest); block == nil {
+					return errors.New("the certificate is from another CA")
+				}
+				if issuer, err := x509.ParseCertificate(block.Bytes); err == nil && own.CheckSignatureFrom(issuer) == nil {
+					return nil
+				}
+			}
+		},
+	}}
+	found := make([]bool, len(addresses))
+	var asking sync.WaitGroup
+	for i, address := range addresses {
+		asking.Go(func() {
+			if connection, err := dialer.DialContext(ctx, "tcp", address); err == nil {
+				found[i], _ = true, connection.Close()
+			}
+		})
+	}
+	asking.Wait()
+	if i := slices.Index(found, true); i >= 0 {
+		return addresses[i]
+	}
+	return ""
+}
