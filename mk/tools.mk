@@ -1,6 +1,6 @@
 # The programs that read our documents on machines. test/consumer runs them in tests. They are built from pinned
-# Go modules (go.mod and go.sum in test/tools/<module>), or unpacked from Debian packages, into build/tools and
-# build/chroot-debian12.
+# Go modules (go.mod and go.sum in test/tools/<module>), or unpacked from Debian packages, into build/tools,
+# build/chroot-debian12 and build/chroot-debian13.
 #
 # The name of a tool's stamp has the digest of its sources. So `make tools` does nothing if nothing changed, and a new
 # release replaces the old program.
@@ -74,3 +74,5 @@ $(eval $(call script_tool,dockerd,$(TOOLS)/dockerd,test/tools/dockerd.sh,\
 	test/tools/dockerd.sh build/apt/trixie $(TOOLS)))
 $(eval $(call script_tool,chroot-debian12,build/chroot-debian12,test/tools/chroot-debian12.sh,\
 	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-debian12.sh build/chroot-debian12))
+$(eval $(call script_tool,chroot-debian13,build/chroot-debian13,test/tools/chroot-newer.sh,\
+	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-newer.sh trixie build/chroot-debian13))

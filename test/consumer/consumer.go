@@ -1,9 +1,9 @@
 // Package consumer is for tests only. It gives what Muster writes to the programs that read it on a node: kubeadm,
 // cloud-init, Ignition's own engine, butane, dockerd, containerd, systemd and shellcheck. Each exported function runs
 // one such program. It fails the test with the program's whole output if the program refuses the document or warns,
-// because nobody reads a warning on a node.
+// because nobody reads a warning on a node. The methods of Release run the programs of a newer Debian.
 //
-// The programs come from `make tools` (build/tools, build/chroot-debian12) and `make test-deps`. If one is missing,
+// The programs come from `make tools` (build/tools, build/chroot-*) and `make test-deps`. If one is missing,
 // the test fails and is never skipped. They run as root in namespaces of their own and never change the machine. So a
 // test that calls one has the build tag consumers. Only JSONSchema needs no program.
 //

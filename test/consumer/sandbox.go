@@ -1,6 +1,7 @@
 package consumer
 
 import (
+	"cmp"
 	"context"
 	_ "embed"
 	"os"
@@ -22,6 +23,8 @@ var unshareFlags = []string{"--mount", "--propagation", "private", "--pid", "--f
 // sandbox is a Debian 12 machine made of build/chroot-debian12 under an overlay. What a program writes goes to Root
 // and nowhere else.
 type sandbox struct {
+	// Release is a newer Debian that takes the place of Debian 12.
+	Release Release
 	// Root is the overlay's upper folder, with only what differs from the plain Debian 12. If it is empty, a
 	// temporary folder is used.
 	Root string
@@ -59,7 +62,7 @@ func (s sandbox) run(tb testing.TB, argv ...string) (result, string) {
 	}
 
 	upper, work := overlayDirs(tb, root)
-	lower := built(tb, "chroot-debian12")
+	lower := built(tb, "chroot-"+cmp.Or(string(s.Release), "debian12"))
 	if s.Layer != "" {
 		lower = built(tb, "tools", s.Layer) + ":" + lower
 	}
