@@ -67,6 +67,10 @@ func (o *options) showDiff(full bool, machine []string) error {
 	for _, w := range report.Warnings {
 		fmt.Fprintf(o.stderr, "gen: warning: %s\n", terminal.Escaped(w))
 	}
+	if report.Cause == nil && report.Differs() {
+		fmt.Fprintf(o.stderr, "gen: %s has no earlier run, so every machine counts as new, and nothing warns of harm to a cluster "+
+			"that runs: render the spec as it was into that folder first\n", o.out)
+	}
 	if report.Open {
 		fmt.Fprintf(o.stderr, "gen: other users can read the documents in %s, which hold secrets: gen sets that right, and so "+
 			"does chmod -R u=rwX,go= %s\n", o.out, terminal.Word(o.out))

@@ -14,10 +14,6 @@ import (
 	"muster/internal/explain"
 	"muster/internal/generate"
 	"muster/internal/outdir"
-	"muster/internal/plan"
-	"muster/internal/problem"
-	"muster/internal/spec"
-	"muster/profiles"
 )
 
 func (o *options) explain() *cobra.Command {
@@ -81,15 +77,7 @@ func (o *options) inTree(file string) string {
 }
 
 func (o *options) explainInput(r *generate.Result) explain.Input {
-	return explain.Input{
-		Spec: o.spec, Sources: r.Sources, Profiles: r.Profiles, Machines: r.Machines, Tree: r.Tree,
-		Replan: func(c *spec.Cluster, loaded map[string]*profiles.Profile, index int) plan.Machine {
-			var ignored problem.List // of values that gen made up
-			again := r.Input
-			again.Cluster, again.Profiles, again.Only = c, loaded, &index
-			return plan.Build(again, &ignored)[0]
-		},
-	}
+	return explain.Input{Spec: o.spec, Sources: r.Sources, Profiles: r.Profiles, Machines: r.Machines, Tree: r.Tree, Replan: r.Replan}
 }
 
 // warnIfStale warns if a file is not what the spec gives now, because its lines may have moved.

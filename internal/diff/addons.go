@@ -29,9 +29,9 @@ func (c *comparison) commands() []string {
 			continue
 		}
 		local := func(file string) string { return terminal.Word(path.Join(c.dir, m.Folder(), layout.Embedded(file))) }
-		source := a.URL
-		if source == "" {
-			source = local(a.File)
+		source := local(a.File)
+		if a.URL != "" {
+			source = terminal.Word(a.URL)
 		}
 		command := "kubectl apply -f " + source
 		if bytes.Contains(c.wanted[conf], []byte("--server-side")) {
@@ -55,12 +55,15 @@ func (c *comparison) changed(folder, file string) bool {
 	})
 }
 
-// commands prints the last lines of both forms.
-func (p *printer) commands(all []string) {
-	if len(all) > 0 {
+// forRunning prints the last lines of both forms: what to do for a cluster that runs.
+func (p *printer) forRunning(r *Report) {
+	if r.Upgrade != "" {
+		p.line("", r.Upgrade)
+	}
+	if len(r.Commands) > 0 {
 		p.line("", "a cluster that runs does not change by itself; after gen has written the folder, run:")
 	}
-	for _, command := range all {
+	for _, command := range r.Commands {
 		p.line("", "  "+command)
 	}
 }

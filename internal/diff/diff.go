@@ -37,7 +37,10 @@ type Report struct {
 	// Machines are the nodes and pools of the spec in its order, then those that only the folder has, then folders
 	// that are served.
 	Machines []Machine `json:"machines"`
-	// Commands bring new charts and manifests to a running cluster, after gen has written the folder.
+	// Upgrade names the two versions of Kubernetes, if a running cluster can get from one to the other.
+	Upgrade string `json:"upgrade,omitempty"`
+	// Commands bring new charts and manifests to a running cluster, after gen has written the folder. There are none
+	// if it cannot take one of the changes.
 	Commands []string `json:"commands,omitempty"`
 	// Warnings are those of the function Warnings.
 	Warnings []string `json:"warnings,omitempty"`
@@ -114,8 +117,11 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 	if errRead == nil && c.report.Differs() {
 		c.report.Cause = causeOf(written.Origin, now)
 	}
-	c.machinesMean()
-	c.report.Commands = c.commands()
+	harmful := len(c.cannotTake()) > 0
+	c.machinesMean(harmful)
+	if !harmful {
+		c.report.Upgrade, c.report.Commands = c.upgrade(), c.commands()
+	}
 	c.report.Warnings = c.warnings()
 	return &c.report, nil
 }

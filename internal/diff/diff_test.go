@@ -512,7 +512,7 @@ func TestAnotherCluster(t *testing.T) {
 		for _, m := range r.Machines {
 			if m.Effect == diff.AnotherCluster {
 				founders = append(founders, m.Folder)
-				if !regexp.MustCompile("^founds another cluster.*" + c.warning).MatchString(m.Meaning) {
+				if !regexp.MustCompile("^would start a second cluster.*" + c.warning).MatchString(m.Meaning) {
 					t.Errorf("%s: %s", m.Folder, m.Meaning)
 				}
 			}

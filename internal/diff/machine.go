@@ -45,6 +45,8 @@ const (
 		"cluster is made: " + changeRunning
 	// After an update of gen nothing has to be done in a running cluster.
 	keepRunning = "one that runs keeps its own, and need not be changed"
+	// Some changes would break a running cluster, and a warning says why.
+	leaveRunning = "one that runs cannot take it"
 )
 
 // What Gone means. FOLDER stands for the machine's folder, which gen revoke accepts as a name.
@@ -73,11 +75,11 @@ type Machine struct {
 }
 
 // machinesMean adds what the changes mean for each machine and for each served folder.
-func (c *comparison) machinesMean() {
+func (c *comparison) machinesMean(harmful bool) {
 	abandoned, other := c.abandoned(), c.otherCluster()
 	for _, m := range c.machines {
 		if other != "" && m.Target.IsControlPlane() && !c.wasControlPlane(m.Folder()) {
-			c.mean(m.Folder(), AnotherCluster, "founds "+other)
+			c.mean(m.Folder(), AnotherCluster, "would start "+other)
 			continue
 		}
 		effect := c.effect(m)
@@ -85,7 +87,9 @@ func (c *comparison) machinesMean() {
 		if effect == NextFirstBoot && c.clusterWide[m.Folder()].differs {
 			meaning += alsoClusterWide
 		}
-		if c.report.Cause.onlyGen() {
+		if harmful {
+			meaning = strings.Replace(meaning, changeRunning, leaveRunning, 1)
+		} else if c.report.Cause.onlyGen() {
 			meaning = strings.Replace(meaning, changeRunning, keepRunning, 1)
 		}
 		c.mean(m.Folder(), effect, meaning)
@@ -225,5 +229,5 @@ func takeClusterWide(cfg *node.Config) map[string]string {
 // isNews reports whether a file would differ from what gen wrote last. A missing file is no news, because a git
 // repository may leave out images.
 func (c *comparison) isNews(f File) bool {
-	return f.Change != Added || f.New.SHA256 != c.written[f.Path]
+	return f.Change != Added || version(c.wanted[f.Path]).SHA256 != c.written[f.Path] // a secret file has no New
 }

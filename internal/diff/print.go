@@ -24,7 +24,7 @@ func Print(w io.Writer, r *Report, color bool) error {
 		p.file(f)
 	}
 	p.machines(r.Machines)
-	p.commands(r.Commands)
+	p.forRunning(r)
 	_, err := w.Write(p.out.Bytes())
 	return err
 }

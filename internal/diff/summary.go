@@ -52,7 +52,7 @@ func Summary(w io.Writer, r *Report, color bool) error {
 			p.line("", f.Path+": "+f.Note)
 		}
 	}
-	p.commands(r.Commands)
+	p.forRunning(r)
 	_, err := w.Write(p.out.Bytes())
 	return err
 }

@@ -25,16 +25,16 @@ func Warnings(dir string, written outdir.Manifest, machines []plan.Machine) []st
 }
 
 func (c *comparison) warnings() []string {
-	var all []string
+	all := append(c.cannotTake(), c.keptLabels()...)
 	if other := c.otherCluster(); other != "" {
-		all = append(all, "the new control planes found "+other)
+		all = append(all, "the new control planes would start "+other)
 	}
 	if names := c.unknownToHolders(); len(names) > 0 {
 		all = append(all, fmt.Sprintf("control planes that run do not know %s, so two machines would have the virtual IP at once; "+
-			"bring them their new keepalived.conf before %s boots, as docs/operate.md says under \"Adding a control plane\"",
+			"bring them their new keepalived.conf before %s boots, as docs/nodes.md says under \"Add a control plane\"",
 			problem.Names(names), names[0]))
 	}
-	was, is := c.meetingBefore(), c.meetingNow()
+	was, is := meetingOf(c.planeBefore()), meetingOf(c.planeNow())
 	if was.port == 0 || is.port == 0 { // no cluster was made yet, or none will be: a dry run
 		return all
 	}
@@ -88,33 +88,41 @@ type meeting struct {
 	port     int    // of the rendezvous; 0 where there is none
 }
 
-// meetingBefore reads it from the folder, whose documents are all from one run.
-func (c *comparison) meetingBefore() meeting {
+// files returns the contents of one machine's files by their paths on it.
+type files func(onMachine string) ([]byte, error)
+
+// planeBefore returns the files of a control plane in the folder, whose documents are all from one run.
+func (c *comparison) planeBefore() files {
 	for _, folder := range slices.Sorted(maps.Keys(c.known)) {
 		if c.wasControlPlane(folder) {
-			return meetingOf(func(name string) ([]byte, error) { return c.onDisk(path.Join(folder, layout.Embedded(name))) })
+			return func(name string) ([]byte, error) { return c.onDisk(path.Join(folder, layout.Embedded(name))) }
 		}
 	}
-	return meeting{}
+	return filesOf(plan.Machine{})
 }
 
-func (c *comparison) meetingNow() meeting {
+// planeNow returns the files of a control plane of the spec.
+func (c *comparison) planeNow() files {
 	for _, m := range c.machines {
 		if m.Target.IsControlPlane() {
-			return meetingOf(func(name string) ([]byte, error) {
-				i := slices.IndexFunc(m.Config.Files, func(f node.File) bool { return f.Path == name })
-				if i < 0 {
-					return nil, fs.ErrNotExist
-				}
-				return m.Config.Files[i].Contents, nil
-			})
+			return filesOf(m)
 		}
 	}
-	return meeting{}
+	return filesOf(plan.Machine{})
+}
+
+func filesOf(m plan.Machine) files {
+	return func(name string) ([]byte, error) {
+		i := slices.IndexFunc(m.Config.Files, func(f node.File) bool { return f.Path == name })
+		if i < 0 {
+			return nil, fs.ErrNotExist
+		}
+		return m.Config.Files[i].Contents, nil
+	}
 }
 
 // meetingOf reads it from the files of a control plane. What cannot be read is left empty.
-func meetingOf(read func(onMachine string) ([]byte, error)) meeting {
+func meetingOf(read files) meeting {
 	var served config.Config
 	if text, err := read(config.Path); err != nil || json.Unmarshal(text, &served) != nil {
 		return meeting{}
@@ -129,7 +137,7 @@ func meetingOf(read func(onMachine string) ([]byte, error)) meeting {
 // knows of none. It waits for an old control plane, unless it is new itself and the new ones alone are a majority.
 func (c *comparison) otherCluster() string {
 	if c.abandoned() {
-		return "another cluster: the spec keeps no control plane of the old one; write one of them into it again, until a new " +
+		return "a second cluster: the spec keeps no control plane of the old one; write one of them into it again, until a new " +
 			"one has joined"
 	}
 	var old, added, ahead []string
@@ -148,7 +156,7 @@ func (c *comparison) otherCluster() string {
 	if len(old) == 0 || len(ahead) == 0 || len(added) <= len(old) {
 		return ""
 	}
-	return fmt.Sprintf("another cluster if %s cannot be reached at first boot: most control planes of the spec are new, and so "+
+	return fmt.Sprintf("a second cluster if %s cannot be reached at first boot: most control planes of the spec are new, and so "+
 		"is the first; write %s behind %s in the spec",
 		problem.Names(old), problem.Names(ahead), old[0])
 }

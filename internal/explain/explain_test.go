@@ -10,10 +10,7 @@ import (
 
 	"muster/internal/explain"
 	"muster/internal/generate"
-	"muster/internal/plan"
 	"muster/internal/problem"
-	"muster/internal/spec"
-	"muster/profiles"
 )
 
 const goldens = "../../test/golden"
@@ -26,14 +23,7 @@ func input(t testing.TB, path string) explain.Input {
 	if err != nil || problems.Failed() {
 		t.Fatal(err, problems.Sorted())
 	}
-	return explain.Input{
-		Spec: path, Sources: r.Sources, Profiles: r.Profiles, Machines: r.Machines, Tree: r.Tree,
-		Replan: func(c *spec.Cluster, loaded map[string]*profiles.Profile, index int) plan.Machine {
-			again := r.Input
-			again.Cluster, again.Profiles, again.Only = c, loaded, &index
-			return plan.Build(again, &problem.List{})[0]
-		},
-	}
+	return explain.Input{Spec: path, Sources: r.Sources, Profiles: r.Profiles, Machines: r.Machines, Tree: r.Tree, Replan: r.Replan}
 }
 
 func golden(t *testing.T, name string) explain.Input {

@@ -45,6 +45,14 @@ func (r Result) Format(f fmt.State, _ rune) {
 	_, _ = fmt.Fprintf(f, "%d machines, %d files", len(r.Machines), len(r.Tree))
 }
 
+// Replan plans one machine again, for a changed cluster and changed profiles. It reports no problems, because gen explain
+// makes these values up.
+func (r *Result) Replan(c *spec.Cluster, loaded map[string]*profiles.Profile, index int) plan.Machine {
+	again := r.Input
+	again.Cluster, again.Profiles, again.Only = c, loaded, &index
+	return plan.Build(again, &problem.List{})[0]
+}
+
 // Source is a spec, and the way to the files that it names.
 type Source struct {
 	// Name is what problems call the spec. The paths in the spec start from its folder.

@@ -202,8 +202,8 @@ func TestSecretFiles(t *testing.T) {
   pools: [{name: p, role: worker, maxNodes: 2, containerd: {config: {a: {password: b}}}}]
 `)
 	want := map[string]string{
-		"cp1": keyFile + " /etc/muster/manifests/00-m.yaml", "w1": grantFile + " /etc/a /etc/b",
-		"p": "/etc/containerd/config.toml " + grantFile,
+		"cp1": keyFile + " /etc/muster/manifests/00-m.yaml", "w1": GrantFile + " /etc/a /etc/b",
+		"p": "/etc/containerd/config.toml " + GrantFile,
 	}
 	for _, m := range machines {
 		var secret []string

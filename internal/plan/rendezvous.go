@@ -35,8 +35,8 @@ const (
 	rendezvousFolder = etcFolder + "/rendezvous"
 	certificateFile  = rendezvousFolder + "/node.crt"
 	keyFile          = rendezvousFolder + "/node.key"
-	// grantFile is read by curl -K, so that the grant is never on a command line.
-	grantFile = rendezvousFolder + "/grant"
+	// GrantFile is read by curl -K, so that the grant is never on a command line.
+	GrantFile = rendezvousFolder + "/grant"
 )
 
 // CAFile is the path on machines of the certificate by which they recognize the rendezvous. It depends on the secrets
@@ -51,7 +51,7 @@ func FromSecrets(path string, line []byte) bool {
 	if path == backup.SettingsPath {
 		return bytes.Contains(line, []byte(`"recipient":`))
 	}
-	return slices.Contains([]string{CAFile, certificateFile, keyFile, grantFile}, path)
+	return slices.Contains([]string{CAFile, certificateFile, keyFile, GrantFile}, path)
 }
 
 // notBefore is the setting with the time at which the secrets bundle was made. A clock that shows an earlier time is
@@ -90,7 +90,7 @@ func (m *machine) addRendezvousClient() error {
 		}
 		text = fmt.Appendf(text, "header = \"%s: %s\"\n", credential.LabelsHeader, signed)
 	}
-	m.addFile(node.File{Path: grantFile, Mode: 0o600, Contents: text})
+	m.addFile(node.File{Path: GrantFile, Mode: 0o600, Contents: text})
 	m.conf.setList("CURL_ARGS", decode.Strings(m.profile.CurlArgs))
 	var servers []string
 	for _, n := range m.names.controlPlanes {

@@ -99,7 +99,7 @@ func TestLabelsOfWorkers(t *testing.T) {
 	for i, want := range []map[string]string{nil, {spec.WorkerLabel: "true", "topology.kubernetes.io/rack": "r1"},
 		{"node-role.kubernetes.io/spot": ""}} {
 		headers := map[string]string{}
-		for _, h := range header.FindAllStringSubmatch(contentsOf(t, machines[i+1], grantFile), -1) {
+		for _, h := range header.FindAllStringSubmatch(contentsOf(t, machines[i+1], GrantFile), -1) {
 			headers[h[1]] = h[2]
 		}
 		id, err := credential.VerifyGrant(ca, "k8s", strings.TrimPrefix(headers["Authorization"], "Bearer "))

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"strings"
 )
 
 // LabelsHeader is the HTTP header in which a worker sends the labels that the spec gives to it and that a kubelet may not set. They
@@ -51,4 +52,16 @@ func VerifyLabels(ca *x509.Certificate, id Identity, header string) (map[string]
 		return nil, ErrLabels
 	}
 	return text.Labels, nil
+}
+
+// LabelsIn returns the labels that a worker's file of headers asks for. It does not check their signature, so it is for
+// messages only.
+func LabelsIn(headers []byte) map[string]string {
+	_, value, _ := strings.Cut(string(headers), LabelsHeader+": ")
+	signed, _, _ := strings.Cut(value, ".")
+	var text labelsText
+	if payload, err := decodeGrantPart(signed); err != nil || json.Unmarshal(payload, &text) != nil {
+		return nil
+	}
+	return text.Labels
 }
