@@ -11,7 +11,7 @@
 FLATCAR := $(E2E)/flatcar
 
 .PHONY: e2e-ignition e2e-ignition-build
-e2e-ignition: CASES = ^Test[QRST]_
+e2e-ignition: CASES = ^Test([QRST]_|FetchedScripts)
 e2e-ignition: e2e-ignition-build ## boot clusters of machines that Ignition set up (CASES=TestQ_: one case of it)
 	$(e2e_cases)
 
