@@ -61,10 +61,10 @@ func run(gen, butane string) error {
 	return nil
 }
 
-// sizes prints how large documents are: a worker's beside EC2's limit, a control plane's by delivery.
+// sizes prints how large documents are, by the delivery of the rendezvous.
 func sizes(gen, folder string) error {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "\nPROFILE\tDELIVERY\tCONTROL PLANE\tWORKER\tEC2'S LIMIT")
+	fmt.Fprintln(table, "\nPROFILE\tDELIVERY\tCONTROL PLANE\tWORKER")
 	for _, c := range []struct{ profile, delivery, document string }{
 		{"debian12-containerd", "embed", "user-data"}, {"debian12-containerd", "media", "user-data"},
 		{"debian12-containerd", "url", "user-data"},
@@ -94,7 +94,7 @@ func sizes(gen, folder string) error {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(table, "%s\t%s\t%d\t%d\t%d\n", c.profile, c.delivery, plane.Size(), worker.Size(), 16<<10)
+		fmt.Fprintf(table, "%s\t%s\t%d\t%d\n", c.profile, c.delivery, plane.Size(), worker.Size())
 	}
 	return table.Flush()
 }
