@@ -14,6 +14,8 @@ var (
 	heading = regexp.MustCompile(`(?m)^#+ +(.+)$`)
 	fence   = regexp.MustCompile("(?ms)^ *```.*?^ *```$")
 	dropped = regexp.MustCompile(`[^\p{L}\p{N} _-]`)
+	// installed matches what mk/share.sh copies.
+	installed = regexp.MustCompile(`^(README\.md$|docs/|examples/)`)
 )
 
 // manual returns the README and the pages of docs, by their paths in the repository.
@@ -77,6 +79,9 @@ func TestLinks(t *testing.T) {
 			target := page
 			if file != "" {
 				target = filepath.Join(filepath.Dir(page), file)
+			}
+			if slices.Contains(manual(t), page) && !installed.MatchString(target) {
+				t.Errorf("%s: %s is not installed with the docs; name the file without a link", page, found[1])
 			}
 			isAnchor := func(title string) bool {
 				return strings.ReplaceAll(dropped.ReplaceAllString(title, ""), " ", "-") == anchor

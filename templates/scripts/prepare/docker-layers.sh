@@ -3,7 +3,8 @@ step "checking Docker's images" "see journalctl -u $RUNTIME_SERVICE"
 
 # Docker syncs its records, but not the layers that it unpacks. After a power cut a layer may be a folder of empty
 # files, and Docker never notices that. So if the machine restarts during its first boot, this step restores the
-# records that keep_layers has copied. Later images are loaded or pulled again.
+# records that keep_layers has copied. Later images are loaded or pulled again. To remove images would not do: the
+# layers of an image that was being loaded belong to none yet, and Docker would use them again.
 done_already() { [[ -e $RUN/layers ]]; }
 
 run_step() {
