@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
 	"filippo.io/age"
@@ -87,11 +88,15 @@ func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) 
 		return newest, err
 	}
 	defer snapshot.Close()
-	if contents.Leaderless && onlyDue {
-		// A member that is cut off, or is left of a lost cluster, would pass its old data off as the newest backup.
-		return newest, errors.New("etcd has no leader here, so its data may be old; gen backup takes them all the same")
+	// A member that is damaged, cut off, or left of a lost cluster must not push good backups out.
+	keep := s.Keep
+	if doubt := contents.Doubt(); doubt != "" && onlyDue {
+		return newest, fmt.Errorf("%s; the timer makes no such backup, gen backup takes it all the same", doubt)
+	} else if doubt != "" {
+		p.Log.Warn("no older backup is removed", "reason", doubt)
+		keep = math.MaxInt
 	}
-	path, err := p.folder().Add(contents.Description, s.Recipient, s.Keep, func(w io.Writer) error {
+	path, err := p.folder().Add(contents.Description, s.Recipient, keep, func(w io.Writer) error {
 		return backup.Write(w, recipient, p.Credential, contents, snapshot, snapshot.Size)
 	})
 	if path == "" {

@@ -83,6 +83,7 @@ func TestFailuresLoseNoBackup(t *testing.T) {
 	for want, fail := range map[string]func(*timer){
 		"cut short or damaged":  func(t *timer) { t.Breaks.Store(true) },
 		"no leader":             func(t *timer) { t.Leaderless.Store(true) },
+		"CORRUPT":               func(t *timer) { t.Corrupt.Store(true) },
 		"etcd does not answer":  func(t *timer) { t.Stop() },
 		"a backup is worthless": func(t *timer) { t.Encrypts(""); must(t.t, os.Remove(t.Path("encryption.yaml"))) },
 	} {
@@ -238,6 +239,15 @@ func TestNewKeyMakesABackupDue(t *testing.T) {
 
 func bash(ctx context.Context, command string) error {
 	return exec.CommandContext(ctx, "/bin/bash", "-ec", command).Run()
+}
+
+func TestBackupsByHandOfACorruptMemberRemoveNone(t *testing.T) {
+	timer := newTimer(t)
+	must(t, timer.fire(60))
+	good := namesIn(t, timer.Config.Backups())
+	timer.Corrupt.Store(true)
+	must(t, timer.KeepBackup(t.Context(), false, func(context.Context, string) error { return nil }))
+	timer.wantFiles(good, 1)
 }
 
 // Each command leaves exactly the new backup at the other end, and in the machine's folder.
