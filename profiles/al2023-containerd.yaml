@@ -6,6 +6,7 @@ networkRenderer: networkd
 networkCard: null
 groups: [adm, audio, cdrom, dialout, disk, floppy, kmem, lock, lp, mail, man, nobody, systemd-journal, systemd-network, tape, tty, users, utmp,
   video, wheel]
+otherGroups: [input, kvm, mem, render, screen, sgx, ssh_keys, stapdev, stapsys, stapusr, sys, utempter]
 # Images have no firewall; what is open is a matter of security groups.
 firewall: {services: null, manager: nftables}
 defaults: {firewall: keep}

@@ -16,6 +16,7 @@ paths:
   cniBin: /opt/cni/bin
 # From setup and systemd.
 groups: [adm, audio, cdrom, dialout, disk, floppy, kmem, lock, lp, mail, man, mem, nobody, systemd-journal, systemd-network, tape, tty, users, utmp, video, wheel]
+otherGroups: [cgred, input, postdrop, ssh_keys, sys, utempter]
 time: {service: chronyd.service, kind: chrony, config: /etc/chrony.conf}
 firewall:
   services: [firewalld.service, iptables.service, ip6tables.service]

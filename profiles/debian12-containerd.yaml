@@ -17,6 +17,7 @@ paths:
 # From base-passwd and systemd.
 groups: [adm, audio, backup, cdrom, dialout, dip, disk, floppy, kmem, mail, man, nogroup, operator, plugdev, proxy, shadow, src, staff, sudo, systemd-journal,
   systemd-network, tape, tty, users, utmp, video, www-data]
+otherGroups: [_ssh, clock, crontab, fax, input, kvm, netdev, rdma, render, sasl, sgx, ssh, ssl-cert, voice]
 time:
   service: systemd-timesyncd.service
   kind: timesyncd

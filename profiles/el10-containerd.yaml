@@ -5,6 +5,8 @@ aliases: [rocky10-containerd, alma10-containerd, centos10-containerd, rhel10-con
 description: Enterprise Linux 10 (Rocky, Alma, CentOS Stream, RHEL) with containerd.io and packages from pkgs.k8s.io (cloud-init)
 # There are no ifcfg files any more.
 networkRenderer: network-manager
+# The images of RHEL and CentOS Stream no longer start with net.ifnames=0. Those of Alma do.
+networkCard: null
 packages:
   # Cloud images lack br_netfilter and modules of iptables, which are in this package.
   kernelModules: kernel-modules-extra

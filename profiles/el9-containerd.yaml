@@ -5,6 +5,7 @@ description: Enterprise Linux 9 (Rocky, Alma, CentOS Stream, RHEL) with containe
 format: cloud-init
 # EL9's cloud-init prefers ifcfg files, which its NetworkManager reads.
 networkRenderer: sysconfig
+deprecatesGateway: true
 # Cloud images start with net.ifnames=0.
 networkCard: eth0
 runtime: containerd
@@ -17,6 +18,7 @@ paths:
   cniBin: /opt/cni/bin
 # From setup and systemd.
 groups: [adm, audio, cdrom, dialout, disk, floppy, kmem, lock, lp, mail, man, nobody, systemd-journal, tape, tty, users, utmp, video, wheel]
+otherGroups: [clock, input, kvm, mem, printadmin, render, sgx, ssh_keys, sys, utempter]
 time: {service: chronyd.service, kind: chrony, config: /etc/chrony.conf, package: chrony}
 firewall:
   services: [firewalld.service, nftables.service]

@@ -8,8 +8,12 @@ kubernetes: {default: v1.37.3}
 paths:
   # /usr/local is a link to /var/usrlocal, which can be written.
   readOnly: [/usr/bin, /usr/etc, /usr/include, /usr/lib, /usr/lib64, /usr/libexec, /usr/sbin, /usr/share, /bin, /sbin, /lib, /lib64]
+  # All but /boot, /etc, /run, /tmp, /usr and /var are links into /var or /run.
+  topFolders: [/boot, /etc, /home, /media, /mnt, /opt, /root, /run, /srv, /tmp, /usr, /var]
 groups: [adm, audio, cdrom, dialout, disk, docker, kmem, sudo, systemd-journal, tape, tty, users, utmp, video, wheel]
-time: {service: chronyd.service, kind: chrony, config: /etc/chrony.conf}
+# etc-group-members of the manifest.
+localGroups: [adm, docker, sudo, systemd-journal, wheel]
+time: {service: chronyd.service, kind: chrony, config: /etc/chrony.conf, rivals: null}
 files:
   - {path: /etc/systemd/network/05-muster-pods.network, contents: null}
   - {path: /etc/fstab, contents: null} # for Flatcar's initramfs

@@ -16,7 +16,14 @@ paths:
   readOnly: [/usr, /bin, /sbin, /lib, /lib64]
 # From /usr/share/baselayout/group. Ignition makes no groups, so users can be in no others.
 groups: [adm, audio, dialout, disk, docker, kvm, portage, sudo, systemd-journal, systemd-network, systemd-resolve, tty, users, utmp, video, wheel]
-time: {service: systemd-timesyncd.service, kind: timesyncd, config: /etc/systemd/timesyncd.conf.d/muster.conf}
+# scripts/flatcar-tmpfiles of baselayout copies these.
+localGroups: [docker, sudo, systemd-journal, wheel]
+time:
+  service: systemd-timesyncd.service
+  kind: timesyncd
+  config: /etc/systemd/timesyncd.conf.d/muster.conf
+  # The images for EC2 and Google start it, and it stops systemd-timesyncd.
+  rivals: [ntpd.service]
 modules: [overlay, br_netfilter]
 sysctl:
   net.bridge.bridge-nf-call-ip6tables: "1"

@@ -54,6 +54,12 @@ type Profile struct {
 	// Otherwise a NIC that is found by its MAC loses its name, and its network, at the next boot. Without a value it
 	// may be any of them.
 	NetworkRenderer text `yaml:"networkRenderer" enum:"netplan,sysconfig,eni,network-manager,networkd" example:"netplan"`
+	// DeprecatesGateway is whether images may have cloud-init 23.4 or later, whose status is "degraded" if network-config has gateway4 or
+	// gateway6. Gateways are then written as default routes, as they always are for netplan.
+	DeprecatesGateway flag `yaml:"deprecatesGateway" example:"true"`
+	// NetworkInInitramfs is whether the initramfs asks DHCP before cloud-init runs, which then cannot rename a NIC. With netplan a step
+	// of the first boot renames the NICs that are found by their MAC address.
+	NetworkInInitramfs flag `yaml:"networkInInitramfs" example:"true"`
 	// NetworkCard is the name of the first NIC, if it is the same in all cloud images of the system. gen init
 	// writes it into the spec.
 	NetworkCard text `yaml:"networkCard" example:"eth0"`
@@ -73,6 +79,14 @@ type Profile struct {
 	Paths Paths `yaml:"paths" required:"true" example:"{scripts: /usr/local/lib/muster}"`
 	// Groups are the usual groups that every image has, to which users and files may belong.
 	Groups list[text] `yaml:"groups" example:"[adm, systemd-journal]"`
+	// OtherGroups are further groups that images may have. A user with the name of one of these, or of groups, gets no group of that
+	// name, which useradd could not make. The user's primary group is then users.
+	OtherGroups list[text] `yaml:"otherGroups" example:"[kvm, netdev]"`
+	// LocalGroups are those of groups that are in /etc/group, if the others are in a file below /usr. useradd does not find those, so a
+	// command of the first boot adds users to them.
+	LocalGroups list[text] `yaml:"localGroups" example:"[sudo, wheel]"`
+	// SudoRS is whether sudo is sudo-rs, which does not take all rules of the original.
+	SudoRS flag `yaml:"sudoRS" example:"true"`
 	// Time is the clock's service.
 	Time Time `yaml:"time" required:"true" example:"{service: systemd-timesyncd.service, kind: timesyncd}"`
 	// Firewall says which firewalls the operating system may have.
@@ -161,6 +175,8 @@ type Paths struct {
 	CNIBin text `yaml:"cniBin" required:"true" example:"/opt/cni/bin"`
 	// ReadOnly are folders that cannot be written to, and links into them.
 	ReadOnly list[text] `yaml:"readOnly" example:"[/usr]"`
+	// TopFolders are the folders in / below which files and mounts can be, if nothing new can be made in / itself.
+	TopFolders list[text] `yaml:"topFolders" example:"[/etc, /var]"`
 }
 
 // Time is the clock's service.
@@ -171,6 +187,8 @@ type Time struct {
 	// Others are services that cannot be installed together with that one, by package. If a spec has such a package,
 	// its service is used instead.
 	Others table[TimeService] `yaml:"others" example:"{chrony: {service: chrony.service, kind: chrony, config: /etc/chrony/chrony.conf}}"`
+	// Rivals are units that some images start in place of the service. They are masked if a spec names time servers.
+	Rivals list[text] `yaml:"rivals" example:"[ntpd.service]"`
 }
 
 // TimeService is a service that sets the clock.
@@ -380,6 +398,11 @@ func (p *Profile) OldKernel() bool {
 // NetworkManager reports whether cloud-init configures NetworkManager. That program writes resolv.conf itself.
 func (p *Profile) NetworkManager() bool {
 	return p.NetworkRenderer.V == "sysconfig" || p.NetworkRenderer.V == "network-manager"
+}
+
+// MayHaveGroup reports whether some image has a group.
+func (p *Profile) MayHaveGroup(name string) bool {
+	return slices.Contains(decode.Strings(p.Groups), name) || slices.Contains(decode.Strings(p.OtherGroups), name)
 }
 
 // Brings returns the names of everything that the profile brings to a machine.

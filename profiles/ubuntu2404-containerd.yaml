@@ -5,6 +5,10 @@ description: Ubuntu 24.04 with containerd 2.2 and packages from pkgs.k8s.io (clo
 runtimeVersion: "2.2"
 # Its apt takes the signatures of older versions' package sources.
 kubernetes: {min: "1.30"}
+# Those of Debian, and admin, which livecd-rootfs adds to cloud images.
+groups: [adm, admin, audio, backup, cdrom, dialout, dip, disk, floppy, kmem, mail, man, nogroup, operator, plugdev, proxy, shadow, src, staff, sudo,
+  systemd-journal, systemd-network, tape, tty, users, utmp, video, www-data]
+otherGroups: [_ssh, clock, crontab, fax, input, kvm, lxd, netdev, rdma, render, sasl, sgx, ssh, ssl-cert, voice]
 # They are in linux-modules-extra, which cloud images do not have.
 lacksModules: [nvme_tcp, nvme_fabrics, drbd, uio_pci_generic, vrf]
 packages:

@@ -4,6 +4,17 @@ name: ubuntu2604-containerd
 description: Ubuntu 26.04 with its own containerd and packages from pkgs.k8s.io (cloud-init)
 runtimeVersion: null
 kubernetes: {min: "1.35"}
+networkInInitramfs: true
+sudoRS: true
+# Images have chrony, and those of clouds have their own time source in its configuration.
+time:
+  service: chrony.service
+  kind: chrony
+  config: /etc/chrony/chrony.conf
+  package: chrony
+  others:
+    chrony: null
+    systemd-timesyncd: {service: systemd-timesyncd.service, kind: timesyncd, config: /etc/systemd/timesyncd.conf.d/muster.conf}
 # Its linux-modules has them all.
 lacksModules: null
 packages:

@@ -45,6 +45,8 @@ func (s Step) ID() string { return s.Phase + "/" + s.Name }
 // because a package may bring a module. muster-modules.service has loaded the modules of the image before.
 var Steps = []Step{
 	{"prepare", "passwords", "cloud-init, users with a passwordHash"},
+	{"prepare", "nic-names", "networkInInitramfs in the profile, NICs that are found by their MAC address"},
+	{"prepare", "network-manager", "cloud-init with NetworkManager, settings that it loses"},
 	{"prepare", "swap", "system.swap: disabled"},
 	{"prepare", "selinux", "system.selinux: disabled or permissive"},
 	{"prepare", "firewall", "system.firewall: disabled, or ports with nftables"},
@@ -245,6 +247,7 @@ var Variables = []string{
 	"KUBECONFIG_USERS[]",
 	"KUBERNETES_VERSION",
 	"MANIFESTS[]", "MODULES[]", "MOUNTS[]", "MOUNTS_FORMAT[]",
+	"NETWORK_SETTINGS[]", "NIC_NAMES[]",
 	"NGINX_IMAGE", "NODES[]", "NODE_NAME", "NOT_BEFORE", "NO_PROXY", "OFFLOAD[]",
 	"PACKAGES_BASE[]", "PACKAGES_EXTRA[]", "PACKAGES_HOLD[]", "PACKAGES_KUBERNETES[]", "PACKAGES_RUNTIME[]", "PASSWORD_USERS[]",
 	"RENDEZVOUS[]", "RENDEZVOUS_MEDIUM", "RENDEZVOUS_PROGRAM", "RENDEZVOUS_SHA256", "RENDEZVOUS_URL", "ROLE",

@@ -27,7 +27,7 @@ DRY_RUN=false APPLY_FLAGS=() CERTIFICATES_DIR=/etc/kubernetes/pki FIREWALL_SOURC
 RENDEZVOUS=(10.0.0.1:7443 10.0.0.2:7443) CURL_ARGS=() RENDEZVOUS_MEDIUM= RENDEZVOUS_PROGRAM=/usr/local/bin/rendezvous
 RENDEZVOUS_SHA256= RENDEZVOUS_URL= FILES_URL= HELM_URL= HELM_SHA256= ADDONS_OF_NETWORK= ADDON_NAMES=() ADDON_NAMESPACES=()
 ADDON_FILES=() ADDON_URLS=() ADDON_SHA256=() ADDON_VALUES=() INIT_FLAGS=() PASSWORD_USERS=()
-MOUNTS=() MOUNTS_FORMAT=() OFFLOAD=()
+MOUNTS=() MOUNTS_FORMAT=() OFFLOAD=() NETWORK_SETTINGS=() NIC_NAMES=()
 `
 
 func script(t *testing.T, names []string) []byte {
@@ -170,7 +170,7 @@ func TestVariables(t *testing.T) {
 	t.Parallel()
 	// Script writes STEPS, and the others are bash's own.
 	used, made := map[string]bool{}, map[string]bool{"BASH_COMMAND": true, "BASHPID": true, "SECONDS": true, "STEPS": true,
-		"HOSTNAME": true}
+		"HOSTNAME": true, "BASH_REMATCH": true}
 	for _, text := range sourceFiles(t) {
 		for line := range strings.Lines(string(text)) {
 			if strings.HasPrefix(strings.TrimSpace(line), "#") {

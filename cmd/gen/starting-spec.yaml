@@ -16,7 +16,7 @@ spec:
   cni:
     flannel: {}                     # or manifests: [./calico.yaml], or none: {}
   network:                          # leave the whole block out for DHCP
-    # The card's name: eth0 in cloud images of Rocky, Alma, CentOS and RHEL. In others it depends on the hypervisor: enp1s0 libvirt,
+    # The card's name: eth0 in cloud images of Enterprise Linux 9 and Alma 10. In others it depends on the hypervisor: enp1s0 libvirt,
     # ens18 Proxmox, ens192 VMware. If you do not know it, leave interface out and give each node its mac.
     interface: enp1s0
     netmask: 255.255.255.0

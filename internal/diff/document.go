@@ -242,6 +242,9 @@ func describeUser(line printf, u node.User) {
 		password = "a password"
 	}
 	line("user %s shell %s with %s", u.Name, u.Shell, password)
+	if u.NoOwnGroup {
+		line("user %s has no group of that name", u.Name)
+	}
 	for _, g := range u.Groups {
 		line("user %s group %s", u.Name, g)
 	}
@@ -254,6 +257,9 @@ func describeNetwork(line printf, n node.Network) {
 	for _, e := range n.Ethernets {
 		if e.MAC != "" {
 			line("ethernet %s mac %s", e.Name, e.MAC)
+		}
+		if e.NamedLater {
+			line("ethernet %s is named by the first boot", e.Name)
 		}
 		describeLink(line, "ethernet "+e.Name, e.Link)
 	}

@@ -45,6 +45,8 @@ type Config struct {
 	TakesBinary bool
 	// Netplan is true if the machine's cloud-init passes the network to netplan unchanged, and does not convert it.
 	Netplan bool
+	// GatewayAsRoute is true if network-config has gateways as default routes, because its readers deprecate gateway4 and gateway6.
+	GatewayAsRoute bool
 
 	// At is the place of the node or pool in the spec.
 	At problem.At
@@ -136,8 +138,10 @@ type User struct {
 	PasswordHash      string
 	SSHAuthorizedKeys []string
 	Groups            []string
-	Shell             string
-	At                problem.At
+	// NoOwnGroup is true if no group with the user's name is made. The primary group is then useradd's default.
+	NoOwnGroup bool
+	Shell      string
+	At         problem.At
 }
 
 // Network is the machine's static network in netplan's terms. With a nil Network the machine uses DHCP.
@@ -190,10 +194,24 @@ type Link struct {
 	At  problem.At
 }
 
+// TakeDefaultRoute removes the first route that says no more than a gateway, and returns that gateway, if there is one. unspecified is
+// 0.0.0.0 or ::. The array behind Routes is not changed.
+func (l *Link) TakeDefaultRoute(unspecified netip.Addr) (gateway netip.Addr) {
+	for i, r := range l.Routes {
+		if r.To == netip.PrefixFrom(unspecified, 0) && r.Metric == 0 && !r.OnLink {
+			l.Routes = slices.Concat(l.Routes[:i], l.Routes[i+1:])
+			return r.Via
+		}
+	}
+	return netip.Addr{}
+}
+
 // Ethernet is a physical interface, found by its name or, if set, by its MAC address (lower case, colons).
 type Ethernet struct {
 	Link
 	MAC string
+	// NamedLater is true if the interface is set up under the name that it has, and a script renames it. Only netplan can do that.
+	NamedLater bool
 }
 
 // Bond joins several interfaces.

@@ -1,9 +1,12 @@
 package plan
 
 import (
+	"slices"
 	"strings"
 
 	"muster/internal/decode"
+	"muster/internal/node"
+	"muster/internal/spec"
 	"muster/profiles"
 )
 
@@ -53,6 +56,12 @@ func (m *machine) planClock() {
 	}
 	m.conf.set("TIME_CONFIG", clock.Config.V)
 	m.addText(clock.Config.V, text, m.System.NTP.Servers.At)
+	for _, rival := range decode.Strings(m.profile.Time.Rivals) {
+		own := slices.ContainsFunc(m.Units.Items, func(u spec.Unit) bool { return u.Name.V == rival })
+		if !own && rival != clock.Service.V {
+			m.addUnit(node.Unit{Name: rival, Mask: true, At: m.System.NTP.Servers.At})
+		}
+	}
 }
 
 // checkClockRuns refuses to switch off the service that the first boot starts and waits for. Without time servers the

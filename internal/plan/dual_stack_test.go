@@ -67,7 +67,8 @@ func TestDualStackLinks(t *testing.T) {
 	const vlan = bond + ", vlans: {vlan5: {id: 5, link: bond0}}"
 	wanted := []string{"[10.0.0.1/24 fd00::1/64] fe80::1", "[10.0.0.2/24 fd00::2/64] invalid IP", "[10.0.0.3/24] invalid IP"}
 	for name, network := range map[string]string{"eth0": "mtu: 1500", "bond0": bond, "vlan5": vlan} {
-		machines, problems := planned(t, strings.Replace(dualStack, "interface: eth0", "interface: "+name+", "+network, 1))
+		text := strings.Replace(dualStack, "el9-", "el10-", 1) // where network-config can have the gateway
+		machines, problems := planned(t, strings.Replace(text, "interface: eth0", "interface: "+name+", "+network, 1))
 		if len(problems) > 0 {
 			t.Fatal(problems)
 		}

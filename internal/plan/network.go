@@ -37,8 +37,10 @@ func (m *machine) planNetwork() {
 	}
 	waitForNoRouter(network)
 	m.planNetworkd(network)
+	m.planNetworkManager(network)
+	m.planNICNames(network.Ethernets)
+	m.checkVLANNames(network.VLANs)
 	m.config.Network = network
-	m.keepNames(network.Ethernets)
 }
 
 // nameservers returns those of IPv4 first. NetworkManager has a list for each family, and so all systems get the same order.
@@ -50,21 +52,6 @@ func nameservers(n spec.Network) []netip.Addr {
 	}
 	slices.SortStableFunc(all, func(a, b netip.Addr) int { return cmp.Compare(a.BitLen(), b.BitLen()) })
 	return all
-}
-
-// keepNames lets udev name the cards that are found by their MAC address, at every boot. cloud-init renames them too,
-// but only until the machine is in the cluster, because it is switched off then. Its files for networkd expect the
-// new names, and do not set them.
-func (m *machine) keepNames(ethernets []node.Ethernet) {
-	if m.profile.Format.V != "cloud-init" || m.profile.NetworkRenderer.V != "networkd" {
-		return
-	}
-	for _, e := range ethernets {
-		if e.MAC != "" {
-			m.addText("/etc/systemd/network/30-muster-"+e.Name+".link",
-				"[Match]\nPermanentMACAddress="+e.MAC+"\nKind=!*\n\n[Link]\nName="+e.Name+"\n", e.At)
-		}
-	}
 }
 
 // linkName returns the name of the interface with the machine's own address, or "" without a network block. A card

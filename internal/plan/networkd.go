@@ -57,7 +57,7 @@ func defaultRoute(l node.Link) []node.Route {
 	return nil
 }
 
-// networkdFile returns the .network file of a card. The card has its name already: see keepNames.
+// networkdFile returns the .network file of a card. The card has its name already: see planNICNames.
 func networkdFile(card node.Ethernet) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "[Match]\nName=%s\n", card.Name)

@@ -131,6 +131,8 @@ type machine struct {
 	enabledLast []string
 	// commandsBefore and commandsAfter run before and after kubeadm: the spec's commands, and some of muster's.
 	commandsBefore, commandsAfter []string
+	// nicNames and networkSettings are the work of the steps nic-names and network-manager.
+	nicNames, networkSettings []string
 }
 
 // Paths on every machine. etcFolder has credentials and settings. runFolder is empty after each boot.
@@ -159,6 +161,7 @@ func (m *machine) build() node.Config {
 		UserDataLimit: platform.UserDataLimit, TakesBinary: platform.TakesBinary,
 		Netplan: m.profile.NetworkRenderer.V == "netplan",
 	}
+	m.config.GatewayAsRoute = m.config.Netplan || m.profile.DeprecatesGateway.V
 	if m.Node != nil {
 		m.config.Hostname = m.Name.V
 	}

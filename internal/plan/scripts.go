@@ -69,6 +69,8 @@ func (m *machine) conditions() map[string]bool {
 	arguments := m.profile.Format.V == "cloud-init" && len(m.System.KernelArguments.Items) > 0
 	conditions := map[string]bool{
 		"prepare/passwords":        len(m.passwordUsers()) > 0,
+		"prepare/nic-names":        len(m.nicNames) > 0,
+		"prepare/network-manager":  len(m.networkSettings) > 0,
 		"prepare/swap":             m.System.Swap.V == "disabled",
 		"prepare/firewall":         m.stopsFirewalls(),
 		"prepare/firewall-ports":   m.firewallManager() == "firewalld",

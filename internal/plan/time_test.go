@@ -77,3 +77,41 @@ func TestTimeServiceThatCannotSetTheClock(t *testing.T) {
 		}
 	}
 }
+
+// TestTimeServiceOfUbuntu2604: the image's chrony stays, with the time source that a cloud has put into its configuration.
+func TestTimeServiceOfUbuntu2604(t *testing.T) {
+	const config = "/etc/chrony/chrony.conf"
+	m := plannedWith(t, "ubuntu2604-containerd", "")
+	if conf := fileOf(m, ConfFile); !strings.Contains(conf, "\nTIME_SERVICE=chrony.service\n") || strings.Contains(conf, "timesyncd") ||
+		fileOf(m, config) != "" {
+		t.Errorf("chrony is replaced, or its configuration:\n%s", conf)
+	}
+	m = plannedWith(t, "ubuntu2604-containerd", "  system: {ntp: {servers: [ntp.example.com]}}\n  packages: {extra: [chrony]}")
+	if got := fileOf(m, config); !strings.HasPrefix(got, "server ntp.example.com iburst\n") {
+		t.Errorf("%s is\n%s", config, got)
+	}
+	m = plannedWith(t, "ubuntu2604-containerd", "  packages: {extra: [systemd-timesyncd]}")
+	if conf := fileOf(m, ConfFile); strings.Contains(conf, "chrony") {
+		t.Errorf("two time services are wanted:\n%s", conf)
+	}
+}
+
+// TestRivalTimeService: Flatcar's images for clouds start ntpd, which would stop the service that asks the spec's servers.
+func TestRivalTimeService(t *testing.T) {
+	const servers = "  system: {ntp: {servers: [ntp.example.com]}}"
+	for _, c := range []struct {
+		profile, more string
+		want          bool
+	}{
+		{"flatcar-containerd", servers, true}, {"flatcar-containerd", "", false}, {"fcos-containerd", servers, false},
+		{"flatcar-containerd", servers + "\n  units: [{name: ntpd.service, enabled: true}]", false},
+	} {
+		masked := false
+		for _, u := range plannedWith(t, c.profile, c.more).Config.Units {
+			masked = masked || u.Name == "ntpd.service" && u.Mask
+		}
+		if masked != c.want {
+			t.Errorf("%s with %s: ntpd is masked: %v", c.profile, c.more, masked)
+		}
+	}
+}

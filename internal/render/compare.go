@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/netip"
 	"reflect"
 	"slices"
 
@@ -63,6 +64,9 @@ func carriedNetwork(n node.Network) *node.Network {
 
 func carriedLink(l *node.Link) {
 	l.At = problem.At{}
+	if !l.Gateway.IsValid() { // network-config may write both alike
+		l.Gateway = l.TakeDefaultRoute(netip.IPv4Unspecified())
+	}
 	l.Addresses, l.Routes, l.Nameservers, l.Search = some(l.Addresses), some(slices.Clone(l.Routes)), some(l.Nameservers), some(l.Search)
 	for i := range l.Routes {
 		l.Routes[i].At = problem.At{}

@@ -217,6 +217,24 @@ func TestCloudInitMakesGroups(t *testing.T) {
 	}
 }
 
+// TestUserWithNameOfGroup: useradd makes a user although the image has a group of that name, and the users after that one. The user
+// is not in that group.
+func TestUserWithNameOfGroup(t *testing.T) {
+	cfg := small()
+	cfg.Users = []node.User{{Name: "staff", NoOwnGroup: true, SSHAuthorizedKeys: []string{sshKey}}, {Name: "second"}}
+	cloud, ign := t.TempDir(), t.TempDir()
+	consumer.CloudInitApply(t, data(t, mustEncode(t, render.CloudInit, render.Butane{}, cfg), render.UserData), cloud)
+	consumer.IgnitionApply(t, data(t, mustEncode(t, render.Ignition, flatcar, cfg), render.IgnitionConfig), ign)
+	for _, root := range []string{cloud, ign} {
+		if got, want := inRoot(t, root, "sh", "-c", "id -Gn staff; id -Gn second"), "users\nsecond\n"; got != want {
+			t.Errorf("the groups are %q, want %q", got, want)
+		}
+		if got := accountsOf(t, root).user(t, root, cfg.Users[0]); !strings.Contains(got, sshKey) {
+			t.Errorf("the user has no key: %s", got)
+		}
+	}
+}
+
 func shell(of string) string {
 	if of == "" {
 		return "default"

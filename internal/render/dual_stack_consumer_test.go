@@ -13,6 +13,24 @@ import (
 	"muster/test/consumer"
 )
 
+// TestRenderersTakeDefaultRoutes: a gateway that is written as a route becomes the default route.
+func TestRenderersTakeDefaultRoutes(t *testing.T) {
+	cfg := sample()
+	cfg.GatewayAsRoute = true
+	config := data(t, mustEncode(t, render.CloudInit, render.Butane{}, cfg), render.NetworkConfig)
+	networkd := netplan(t, config, "networkd")["10-netplan-ens33.network"]
+	ifcfg := consumer.NetConvert(t, config, "sysconfig")["etc/sysconfig/network-scripts/ifcfg-ens33"]
+	keyfile := consumer.NetConvert(t, config, "network-manager")["etc/NetworkManager/system-connections/cloud-init-ens33.nmconnection"]
+	for want, text := range map[string]string{
+		"[Route]\nDestination=0.0.0.0/0\nGateway=192.168.31.2\n": networkd, "[Route]\nDestination=::/0\nGateway=fe80::1\n": networkd,
+		"\nGATEWAY=192.168.31.2\n": ifcfg, "\nroute1=0.0.0.0/0,192.168.31.2\n": keyfile,
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("want %q in\n%s", want, text)
+		}
+	}
+}
+
 // TestRenderersTakeBothFamilies: cloud-init and netplan write both addresses and both gateways for a card, a bond and a VLAN.
 func TestRenderersTakeBothFamilies(t *testing.T) {
 	own := node.Link{

@@ -57,3 +57,19 @@ func TestSudoersFile(t *testing.T) {
 		}
 	}
 }
+
+// TestSudoRS: a rule is reported if visudo -c of sudo-rs 0.2.15 refuses it.
+func TestSudoRS(t *testing.T) {
+	for rule, want := range map[string]string{
+		"ALL=(ALL) NOPASSWD:ALL": "", "ALL=(ALL) NOPASSWD: /bin/j -u *": "", "ALL=(ALL) NOPASSWD: /bin/j*, /bin/k [a-z] a=b": "",
+		"ALL=(ALL) CWD=* NOPASSWD:SETENV:NOEXEC: ALL": "", "web1=(root, a) NOPASSWD:/bin/j MAIL": "",
+		"ALL=(ALL) NOPASSWD: /bin/j -u kube*": "kube*", "ALL=(ALL) NOPASSWD:/bin/j * x": "*", "ALL=(ALL) /bin/a, /bin/j a?": "a?",
+		"ALL=(ALL) NOPASSWD: sudoedit /etc/*": "/etc/*", "ALL=(ALL) /bin/j ^a$": "^a$", "ALL=(ALL) ^/bin/j$": "^/bin/j$",
+		"ALL=(ALL) sha224:d14a /bin/j": "sha224:d14a", "ALL=(ALL) NOPASSWD:LOG_INPUT: ALL": "NOPASSWD:LOG_INPUT:",
+		"ALL=(ALL) TIMEOUT=10 ALL": "TIMEOUT=10", "10.0.0.0/8=(ALL) ALL": "10.0.0.0/8", "a web*=(ALL) ALL": "web*",
+	} {
+		if got := unreadBySudoRS(rule); got != want {
+			t.Errorf("%s: sudo-rs cannot read %q, want %q", rule, got, want)
+		}
+	}
+}

@@ -15,7 +15,8 @@ import (
 
 var userRules = []func(*validator, Scope){rulePasswordHash, ruleSudo, ruleSudoersFile, ruleRootUser, ruleKubeconfig}
 
-var userTargetRules = []func(*validator, Target){ruleUserNew, ruleGroupMade, ruleSudoPassword, rulePasswordOnly, ruleHashOfSystem}
+var userTargetRules = []func(*validator, Target){ruleUserNew, ruleGroupMade, ruleSudoPassword, rulePasswordOnly, ruleHashOfSystem,
+	ruleSudoRS}
 
 var userClusterRules = []func(*validator){ruleNobodyLogsIn, ruleUserLogsIn}
 
@@ -105,6 +106,7 @@ func ruleGroupMade(v *validator, t Target) {
 			later := slices.ContainsFunc(t.Users.Items[i+1:], func(u User) bool { return u.Name.V == group.V })
 			switch {
 			case !group.Set || there[group.V] || slices.Contains(groups, group.V):
+			case group.V == user.Name.V && v.profile(t).MayHaveGroup(group.V): // the user has no group of their own
 			case group.V == user.Name.V:
 				v.errorf(group.At, "leave it out", "%s is in the group of the same name anyway", group.V)
 			case later:
@@ -186,7 +188,7 @@ var sudoSetting = regexp.MustCompile(`^([#@]|Defaults|(User|Runas|Host|Cmnd|Cmd)
 // others (a warning).
 func ruleSudoersFile(v *validator, s Scope) {
 	for _, file := range s.Files.Items {
-		if !inTree(file.Path.V, "/etc/sudoers.d") || strings.Contains(path.Base(file.Path.V), ".") { // sudo skips such a file
+		if !readBySudo(file) {
 			continue
 		}
 		for i, line := range JoinedLines(v.contentsOf(file), "#") {
@@ -201,6 +203,69 @@ func ruleSudoersFile(v *validator, s Scope) {
 			}
 		}
 	}
+}
+
+// Rule: Where sudo is sudo-rs, it can read the rules. It takes no wildcard in the arguments of a command but a last *, no regular
+// expression, no digest, no address for a host, and only some options (a warning).
+func ruleSudoRS(v *validator, t Target) {
+	const original = "/usr/bin/sudo.ws"
+	const instead = `write the rule without it, or switch to the original sudo with commands: {before: ["update-alternatives --set sudo ` +
+		original + `"]}`
+	switched := slices.ContainsFunc(t.Commands.All(), func(c Value[string]) bool { return strings.Contains(c.V, original) })
+	if !v.profile(t).SudoRS.V || switched {
+		return
+	}
+	says := func(word string) string {
+		return fmt.Sprintf("%s has sudo-rs, which cannot read %.70q", t.Profile.V, word)
+	}
+	for _, user := range t.Users.Items {
+		if word := unreadBySudoRS(user.Sudo.V); word != "" {
+			v.warnf(user.Sudo.At, instead, "%s", says(word))
+		}
+	}
+	for _, file := range t.Files.Items {
+		if !readBySudo(file) {
+			continue
+		}
+		for i, line := range JoinedLines(v.contentsOf(file), "#") {
+			line = strings.TrimSpace(line)
+			if word := unreadBySudoRS(line); word != "" && !strings.HasPrefix(line, "#") && !strings.HasPrefix(line, "Defaults") {
+				v.warnLine(file, i, instead, says(word))
+			}
+		}
+	}
+}
+
+var (
+	// sudoRSOption matches the options, tags and digests that visudo of sudo-rs 0.2.15 refuses, and sudoRSHost the hosts.
+	sudoRSOption = regexp.MustCompile(`\b(sha(224|256|384|512):|(CHROOT|ROLE|TYPE|TIMEOUT|NOTBEFORE|NOTAFTER)=|` +
+		`(NO)?(MAIL|FOLLOW|LOG_INPUT|LOG_OUTPUT)\b|INTERCEPT\b)`)
+	sudoRSHost = regexp.MustCompile(`[^ ,]*[*?][^ ,]*|\b([0-9]+\.){3}[0-9]+[^ ,]*`)
+)
+
+// unreadBySudoRS returns the first word of a rule or an alias that sudo-rs refuses, or "".
+func unreadBySudoRS(rule string) string {
+	hosts, commands, _ := strings.Cut(plainSudo(rule), "=")
+	if host := sudoRSHost.FindString(hosts); host != "" {
+		return host
+	}
+	for _, command := range strings.Split(commands, ",") {
+		arguments := false
+		words := strings.Fields(command)
+		for i, word := range words {
+			wild := arguments && strings.ContainsAny(word, "*?") && (word != "*" || i < len(words)-1)
+			if wild || strings.HasPrefix(word, "^") || !arguments && sudoRSOption.MatchString(word) {
+				return word
+			}
+			arguments = arguments || strings.Contains(word, "/") || strings.HasSuffix(word, "sudoedit")
+		}
+	}
+	return ""
+}
+
+// readBySudo reports whether a file has rules of sudo, which skips files with a dot in their names.
+func readBySudo(f File) bool {
+	return f.Inside("/etc/sudoers.d") && !strings.Contains(path.Base(f.Path.V), ".")
 }
 
 // warnLine reports a warning about a line of a file, counted from 0: in the spec, or in the file next to it.
@@ -271,16 +336,18 @@ func (v *validator) logsIn(u User) bool {
 	return len(keys.Items) > 0 || keys.Known() && !keys.Set || u.PasswordHash.Known() && !u.locked() || v.unread[u.Path]
 }
 
-// Rule: A user's name is new. It is not that of an account of every system, or of a group of this one: useradd makes no user then,
-// and cloud-init does not make the users after it either.
+// groupAccounts are accounts that systems have next to a group of the same name.
+var groupAccounts = []string{"adm", "backup", "lp", "man", "portage", "proxy", "systemd-network", "systemd-resolve", "www-data"}
+
+// Rule: A user's name is not that of a system account, which nobody can log in to.
 func ruleUserNew(v *validator, t Target) {
 	for _, user := range t.Users.Items {
 		name := user.Name
 		if slices.Contains(systemUsers, name.V) {
 			v.programErrorf(name.At, "write another name", "%s is an account of the operating system", name.V)
-		} else if name.V != "root" && slices.Contains(decode.Strings(v.profile(t).Groups), name.V) {
-			v.programErrorf(name.At, "write another name", "%s is a group of the operating system of %s, and a new user needs a new "+
-				"group of the same name", name.V, t.Name.V)
+		} else if slices.Contains(groupAccounts, name.V) && slices.Contains(decode.Strings(v.profile(t).Groups), name.V) {
+			v.programErrorf(name.At, "write another name", "%s is a system group of %s, and usually a system account too", name.V,
+				t.Profile.V)
 		}
 	}
 }

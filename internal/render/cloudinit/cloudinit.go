@@ -58,7 +58,7 @@ func Encode(cfg node.Config, refused *problem.List) (Documents, error) {
 		return Documents{}, fmt.Errorf("meta-data: %w", err)
 	}
 	if cfg.Network != nil {
-		if docs.NetworkConfig, err = marshal(networkConfigOf(*cfg.Network)); err != nil {
+		if docs.NetworkConfig, err = marshal(networkConfigOf(*cfg.Network, cfg.GatewayAsRoute)); err != nil {
 			return Documents{}, fmt.Errorf("network-config: %w", err)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"strconv"
 
 	"muster/internal/node"
 )
@@ -17,8 +18,8 @@ type networkConfig struct {
 	VLANs     map[text]vlan     `yaml:"vlans,omitempty"`
 }
 
-// link has gateway4 and gateway6, which newer releases deprecate, because the sysconfig and ENI renderers of 19.4
-// ignore a default route in routes. Those of 22.4 write ::/0 as ::/64.
+// link has its gateways either as gateway4 and gateway6, which newer releases deprecate, or as the first of its routes. Before
+// 23.1 cloud-init's own renderers cannot write a route to ::/0.
 type link struct {
 	DHCP4         bool         `yaml:"dhcp4,omitempty"`
 	Overrides     *overrides   `yaml:"dhcp4-overrides,omitempty"`
@@ -42,7 +43,7 @@ type overrides struct {
 type ethernet struct {
 	Match *match `yaml:"match,omitempty"`
 	// SetName gives the interface this name. The ENI and sysconfig renderers write the name into their files whatever
-	// the MAC matches.
+	// the MAC matches. netplan does not need it.
 	SetName text `yaml:"set-name,omitempty"`
 	link    `yaml:",inline"`
 }
@@ -71,8 +72,9 @@ type bond struct {
 }
 
 type bondParameters struct {
-	Mode               text `yaml:"mode"`
-	MIIMonitorInterval int  `yaml:"mii-monitor-interval,omitempty"` // milliseconds
+	Mode text `yaml:"mode"`
+	// MIIMonitorInterval is in milliseconds. It is a string, as cloud-init's schema demands. Earlier releases of gen wrote a number.
+	MIIMonitorInterval any  `yaml:"mii-monitor-interval,omitempty"`
 	LACPRate           text `yaml:"lacp-rate,omitempty"`
 	TransmitHashPolicy text `yaml:"transmit-hash-policy,omitempty"`
 }
@@ -83,28 +85,32 @@ type vlan struct {
 	link `yaml:",inline"`
 }
 
-func networkConfigOf(n node.Network) networkConfig {
+func networkConfigOf(n node.Network, gatewayAsRoute bool) networkConfig {
 	doc := networkConfig{Version: 2, Ethernets: map[text]ethernet{}, Bonds: map[text]bond{}, VLANs: map[text]vlan{}}
 	for _, e := range n.Ethernets {
-		out := ethernet{link: linkOf(e.Link)}
+		out := ethernet{link: linkOf(e.Link, gatewayAsRoute)}
 		if e.MAC != "" {
-			out.Match, out.SetName = &match{MACAddress: text(e.MAC)}, text(e.Name)
+			out.Match = &match{MACAddress: text(e.MAC)}
+			if !e.NamedLater {
+				out.SetName = text(e.Name)
+			}
 		}
 		doc.Ethernets[text(e.Name)] = out
 	}
 	for _, b := range n.Bonds {
-		doc.Bonds[text(b.Name)] = bond{Interfaces: texts(b.Interfaces), link: linkOf(b.Link), Parameters: bondParameters{
-			Mode: text(b.Mode), MIIMonitorInterval: b.MIIMonitorMillis, LACPRate: text(b.LACPRate),
-			TransmitHashPolicy: text(b.TransmitHash),
-		}}
+		parameters := bondParameters{Mode: text(b.Mode), LACPRate: text(b.LACPRate), TransmitHashPolicy: text(b.TransmitHash)}
+		if b.MIIMonitorMillis != 0 {
+			parameters.MIIMonitorInterval = text(strconv.Itoa(b.MIIMonitorMillis))
+		}
+		doc.Bonds[text(b.Name)] = bond{Interfaces: texts(b.Interfaces), link: linkOf(b.Link, gatewayAsRoute), Parameters: parameters}
 	}
 	for _, v := range n.VLANs {
-		doc.VLANs[text(v.Name)] = vlan{ID: v.ID, Link: text(v.Parent), link: linkOf(v.Link)}
+		doc.VLANs[text(v.Name)] = vlan{ID: v.ID, Link: text(v.Parent), link: linkOf(v.Link, gatewayAsRoute)}
 	}
 	return doc
 }
 
-func linkOf(l node.Link) link {
+func linkOf(l node.Link, gatewayAsRoute bool) link {
 	out := link{DHCP4: l.DHCP4, Optional: l.Optional, IgnoreCarrier: l.WithoutCarrier, MTU: l.MTU}
 	if l.DHCPMetric != 0 || l.DHCPWithoutDNS {
 		out.Overrides = &overrides{RouteMetric: l.DHCPMetric}
@@ -115,11 +121,19 @@ func linkOf(l node.Link) link {
 	for _, a := range l.Addresses {
 		out.Addresses = append(out.Addresses, text(a.String()))
 	}
-	if l.Gateway.IsValid() {
-		out.Gateway4 = text(l.Gateway.String())
+	gateway := func(address netip.Addr, key *text, everything text) {
+		switch {
+		case !address.IsValid():
+		case gatewayAsRoute:
+			out.Routes = append(out.Routes, route{To: everything, Via: text(address.String())})
+		default:
+			*key = text(address.String())
+		}
 	}
+	gateway(l.Gateway, &out.Gateway4, "0.0.0.0/0")
+	gateway(l.Gateway6, &out.Gateway6, "::/0")
 	if l.Gateway6.IsValid() {
-		out.Gateway6, out.AcceptRA = text(l.Gateway6.String()), new(false)
+		out.AcceptRA = new(false)
 	}
 	for _, r := range l.Routes {
 		out.Routes = append(out.Routes, route{To: text(r.To.String()), Via: text(r.Via.String()), Metric: r.Metric, OnLink: r.OnLink})
@@ -147,8 +161,8 @@ func (doc networkConfig) network() (*node.Network, error) {
 		}
 		out := node.Ethernet{Link: l}
 		if e.Match != nil {
-			out.MAC = string(e.Match.MACAddress)
-			if e.SetName != name {
+			out.MAC, out.NamedLater = string(e.Match.MACAddress), e.SetName == ""
+			if e.SetName != name && !out.NamedLater {
 				return nil, fmt.Errorf("interface %s is renamed to %s", name, e.SetName)
 			}
 		}
@@ -159,8 +173,14 @@ func (doc networkConfig) network() (*node.Network, error) {
 		if err != nil {
 			return nil, err
 		}
+		interval := 0
+		if written := b.Parameters.MIIMonitorInterval; written != nil {
+			if interval, err = strconv.Atoi(fmt.Sprint(written)); err != nil {
+				return nil, fmt.Errorf("interface %s: mii-monitor-interval: %w", name, err)
+			}
+		}
 		n.Bonds = append(n.Bonds, node.Bond{Link: l, Interfaces: textStrings(b.Interfaces), Mode: string(b.Parameters.Mode),
-			MIIMonitorMillis: b.Parameters.MIIMonitorInterval, LACPRate: string(b.Parameters.LACPRate),
+			MIIMonitorMillis: interval, LACPRate: string(b.Parameters.LACPRate),
 			TransmitHash: string(b.Parameters.TransmitHashPolicy)})
 	}
 	for name, v := range doc.VLANs {
@@ -189,11 +209,18 @@ func (l link) read(name text) (node.Link, error) {
 	if l.Gateway6 != "" {
 		out.Gateway6 = p.addr(l.Gateway6)
 	}
-	if ignores := l.AcceptRA != nil && !*l.AcceptRA; ignores != (l.Gateway6 != "") {
-		p.keep(errors.New("gateway6 and accept-ra: false belong together"))
-	}
 	for _, r := range l.Routes {
 		out.Routes = append(out.Routes, node.Route{To: p.prefix(r.To), Via: p.addr(r.Via), Metric: r.Metric, OnLink: r.OnLink})
+	}
+	ignoresRouters := l.AcceptRA != nil && !*l.AcceptRA
+	if !out.Gateway.IsValid() {
+		out.Gateway = out.TakeDefaultRoute(netip.IPv4Unspecified())
+	}
+	if !out.Gateway6.IsValid() && ignoresRouters {
+		out.Gateway6 = out.TakeDefaultRoute(netip.IPv6Unspecified())
+	}
+	if ignoresRouters != out.Gateway6.IsValid() {
+		p.keep(errors.New("a gateway for IPv6 and accept-ra: false belong together"))
 	}
 	if l.Nameservers != nil {
 		out.Search = textStrings(l.Nameservers.Search)

@@ -195,7 +195,7 @@ func (doc userData) users() ([]node.User, error) {
 		}
 		all = append(all, node.User{Name: string(u.Name), PasswordHash: string(u.HashedPasswd),
 			SSHAuthorizedKeys: textStrings(u.SSHAuthorizedKeys),
-			Groups:            textStrings(u.Groups), Shell: string(u.Shell)})
+			Groups:            textStrings(u.Groups), NoOwnGroup: u.NoUserGroup, Shell: string(u.Shell)})
 	}
 	return all, nil
 }

@@ -90,6 +90,7 @@ type user struct {
 	Name              text   `yaml:"name"`
 	SSHAuthorizedKeys []text `yaml:"ssh_authorized_keys,omitempty"`
 	Groups            []text `yaml:"groups,omitempty"`
+	NoUserGroup       bool   `yaml:"no_user_group,omitempty"`
 	Shell             text   `yaml:"shell,omitempty"`
 	// HashedPasswd is used instead of passwd, because only this one is set again if a cut left a user without a
 	// password.
@@ -264,6 +265,7 @@ func usersOf(all []node.User) []user {
 			Name:              text(u.Name),
 			SSHAuthorizedKeys: texts(u.SSHAuthorizedKeys),
 			Groups:            texts(u.Groups),
+			NoUserGroup:       u.NoOwnGroup,
 			Shell:             text(u.Shell),
 			HashedPasswd:      text(u.PasswordHash),
 			LockPasswd:        u.PasswordHash == "",

@@ -339,6 +339,9 @@ func user(u node.User) butane.PasswdUser {
 	for _, group := range u.Groups {
 		out.Groups = append(out.Groups, butane.Group(group))
 	}
+	if u.NoOwnGroup {
+		out.NoUserGroup = new(true)
+	}
 	if u.Shell != "" {
 		out.Shell = &u.Shell
 	}

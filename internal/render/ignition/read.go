@@ -176,7 +176,8 @@ func readUnit(u types.Unit) node.Unit {
 }
 
 func readUser(u types.PasswdUser) node.User {
-	out := node.User{Name: u.Name, PasswordHash: or(u.PasswordHash, ""), Shell: or(u.Shell, "")}
+	out := node.User{Name: u.Name, PasswordHash: or(u.PasswordHash, ""), Shell: or(u.Shell, ""),
+		NoOwnGroup: u.NoUserGroup != nil && *u.NoUserGroup}
 	for _, key := range u.SSHAuthorizedKeys {
 		out.SSHAuthorizedKeys = append(out.SSHAuthorizedKeys, string(key))
 	}

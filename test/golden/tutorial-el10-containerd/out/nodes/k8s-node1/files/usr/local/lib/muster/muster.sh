@@ -1,3 +1,4 @@
+prepare_network-manager
 prepare_swap
 prepare_selinux
 prepare_firewall

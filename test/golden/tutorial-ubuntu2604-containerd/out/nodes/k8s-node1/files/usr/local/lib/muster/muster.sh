@@ -1,3 +1,4 @@
+prepare_nic-names
 prepare_swap
 prepare_selinux
 prepare_firewall
