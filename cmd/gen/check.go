@@ -26,12 +26,15 @@ func (o *options) check() *cobra.Command {
 			if c.Flags().Changed("profile") {
 				return o.checkProfile(true)
 			}
-			warned := false
+			warned, unchecked := false, false
 			result, err := o.reported(func(problems *problem.List) (*generate.Result, error) {
 				r, err := o.project().Check(c.Context(), problems)
-				warned = problems.Count(problem.Warning) > 0
+				warned, unchecked = problems.Count(problem.Warning) > 0, r.WithoutSecrets
 				return r.Result, err
 			})
+			if err == nil && unchecked && result.Cluster.Spec.SecretsFingerprint.Set && o.format == "text" {
+				fmt.Fprintf(o.stderr, "gen: %s is not at hand, so secretsFingerprint was not compared\n", o.secretsFile())
+			}
 			if err == nil && !warned {
 				o.good(o.spec, ": "+count(result))
 			}

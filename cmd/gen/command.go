@@ -58,13 +58,14 @@ type options struct {
 func (o *options) project() *project.Project {
 	if o.opened == nil {
 		o.opened = &project.Project{Spec: o.spec, Secrets: o.secrets, Out: o.out, Strict: o.strict, Release: o.release, Now: o.now,
-			Program: o.program, Progress: func(stage string, done, all int) { o.bar.of(stage)(done, all) }}
+			Program: o.program, Progress: func(stage string, done, all int) { o.bar.of(stage)(done, all) },
+			SecretsOfVariable: os.Getenv(project.SecretsVariable)}
 	}
 	return o.opened
 }
 
 // secretsFile is what messages call the secrets.
-func (o *options) secretsFile() string { return o.project().SecretsFile() }
+func (o *options) secretsFile() string { return o.project().SecretsName() }
 
 // run is the whole program, without the process around it.
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
@@ -115,7 +116,7 @@ func (o *options) execute(ctx context.Context, args []string) error {
 		root.SetArgs(args)
 		command, err = root.ExecuteContextC(ctx)
 	}
-	if errors.As(err, new(usageError)) {
+	if errors.As(err, new(usageError)) || errors.As(err, new(project.UsageError)) {
 		usage, path := strings.TrimPrefix(command.UseLine(), "gen"), strings.TrimPrefix(command.CommandPath(), "gen")
 		err = usageError{fmt.Errorf("%w (usage: %s%s; %s%s -help tells more)", err, self(), usage, self(), path)}
 	}
@@ -130,6 +131,8 @@ func (o *options) root() *cobra.Command {
 machine boots with. Files are replaced when all new ones are written: a run that fails leaves the old ones.
 
 Without -spec all commands take the spec that the environment variable MUSTER_SPEC names, or else cluster.yaml.
+Without -secrets they take the secrets that MUSTER_SECRETS names, or else those next to the spec. If there are none,
+gen makes them, and with them a new cluster. gen secrets -help says how to rule that out.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 		Args:          noArguments,
@@ -146,8 +149,8 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 	root.PersistentFlags().BoolP("help", "h", false, "show help")
 	o.specFlags(root)
 	root.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
-	root.AddCommand(o.check(), o.profiles(), o.init(), o.diff(), o.explain(), o.list(), o.pin(), o.status(), o.reopen(), o.revoke(),
-		o.kubeconfig(), o.backup(), o.restore(), o.schema(), o.rendezvous(), o.version(), o.licenses())
+	root.AddCommand(o.check(), o.profiles(), o.init(), o.ensureSecrets(), o.diff(), o.explain(), o.list(), o.pin(), o.status(),
+		o.reopen(), o.revoke(), o.kubeconfig(), o.backup(), o.restore(), o.schema(), o.rendezvous(), o.version(), o.licenses())
 	for _, c := range root.Commands() {
 		c.DisableFlagsInUseLine = true
 	}
@@ -178,11 +181,16 @@ func refuseArguments(root *cobra.Command) {
 	}
 }
 
-// specFlags are the flags of every command that reads a spec.
+// specFlags are the flags of every command that reports on a spec.
 func (o *options) specFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.spec, "spec", "", "the cluster spec, - for standard input (default: $"+specVariable+", else "+usualSpec+")")
+	o.fileFlags(c)
 	c.Flags().BoolVar(&o.strict, "strict", false, "let warnings fail the run")
-	c.Flags().StringVar(&o.secrets, "secrets", "", "the secrets bundle (default: the spec's name with .secrets in place of .yaml)")
 	c.Flags().StringVar(&o.format, "format", "text", "how problems are printed: text or json")
+}
+
+// fileFlags name the spec and its secrets.
+func (o *options) fileFlags(c *cobra.Command) {
+	c.Flags().StringVar(&o.spec, "spec", "", "the cluster spec, - for standard input (default: $"+specVariable+", else "+usualSpec+")")
+	c.Flags().StringVar(&o.secrets, "secrets", "", secretsUsage)
 	_ = c.MarkFlagFilename("spec", "yaml", "yml") // the flag is defined above
 }

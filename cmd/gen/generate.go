@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/signal"
 	"path"
@@ -31,9 +30,9 @@ func (o *options) generate(ctx context.Context) error {
 		w, err = o.project().Write(ctx, problems)
 		return o.finished(w.Rendered), err
 	})
-	if w.NewSecrets {
-		fmt.Fprintf(o.stderr, "gen: created %s: keep it as long as the cluster, show it to nobody, and keep it out of version "+
-			"control; every credential comes from it\n", o.project().SecretsFile())
+	if w.Secrets.New {
+		o.tellNewSecrets(w.Secrets)
+		fmt.Fprintln(o.stderr, fingerprintLine(w.Secrets))
 	}
 	if errors.Is(err, context.Canceled) {
 		err = fmt.Errorf("interrupted, %s is as it was: %w", o.out, err)
@@ -101,10 +100,7 @@ func (o *options) tellOfFolder(w project.Written) {
 	if w.Files.Open {
 		fmt.Fprintf(o.stderr, "gen: other users could read the documents in %s, which hold secrets: now only you can\n", o.out)
 	}
-	for _, file := range slices.Sorted(maps.Keys(w.Unignored)) {
-		fmt.Fprintf(o.stderr, "gen: git would add credentials of the cluster to the repository. Unless nobody else reads it, write into "+
-			"%s:\n  %s\n", file, strings.Join(w.Unignored[file], "\n  "))
-	}
+	o.tellUnignored(w.Secrets)
 }
 
 // writeRestore writes the boot configs that begin a restore, or without a mark those that end it.

@@ -26,7 +26,7 @@ func (o *options) reported(read func(*problem.List) (*generate.Result, error)) (
 	result, err := read(&problems)
 	o.bar.clear()
 	if errors.As(err, new(project.UsageError)) {
-		return nil, usageError{err}
+		return nil, err
 	}
 	if errors.Is(err, errProblems) {
 		err = nil // they are printed below

@@ -81,7 +81,9 @@ func (o *options) command(words ...string) string {
 	if o.specNamed {
 		words = append(words, "-spec", o.spec)
 	}
-	if o.secrets != "" {
+	if project.IsOpenFile(o.secrets) { // the next command gets another pipe
+		words = append(words, "-secrets", standardInput)
+	} else if o.secrets != "" {
 		words = append(words, "-secrets", o.secrets)
 	}
 	if len(o.via) > 0 {

@@ -388,9 +388,9 @@ func TestNewSecrets(t *testing.T) {
 	for _, p := range s.planes {
 		p.setDown(true)
 	}
-	bundle, fresh, err := secrets.LoadOrNew(filepath.Join(t.TempDir(), "cluster.secrets"), rand.Reader, time.Now())
+	bundle, err := secrets.New(rand.Reader, time.Now())
 	s.must(err)
-	if s.authority, err = bundle.Authority("k8s"); err != nil || !fresh {
+	if s.authority, err = bundle.Authority("k8s"); err != nil {
 		t.Fatal(err)
 	}
 	for _, p := range s.planes {

@@ -4,5 +4,5 @@ package durable
 
 import "os"
 
-// create makes a file with mode 0600, and returns the function that gives it its path.
-func create(path string) (*os.File, func() error, error) { return createNamed(path) }
+// create makes a file with mode 0600, and returns the function that links it to a path in the folder of hidden.
+func create(hidden string) (*os.File, func(path string) error, error) { return createNamed(hidden) }

@@ -29,20 +29,9 @@ func Write(path string, fill func(*os.File) error) error {
 	if err := makeFolder(folder); err != nil {
 		return err
 	}
-	hidden := filepath.Join(folder, "."+filepath.Base(path)+"."+rand.Text()[:10])
-	file, name, err := create(hidden)
-	if err != nil {
-		return err
-	}
+	hidden := hiddenName(path)
 	defer func() { _ = os.Remove(hidden) }() // fails after the rename, because the name is gone
-	err = fill(file)
-	if err == nil {
-		err = file.Sync()
-	}
-	if err == nil {
-		err = name()
-	}
-	if err := errors.Join(err, file.Close()); err != nil {
+	if err := writeAs(hidden, hidden, fill); err != nil {
 		return err
 	}
 	if err := os.Rename(hidden, path); err != nil {
@@ -51,10 +40,51 @@ func Write(path string, fill func(*os.File) error) error {
 	return syncFolder(folder)
 }
 
-// createNamed is create for a file that has its name from the start.
-func createNamed(path string) (*os.File, func() error, error) {
-	file, err := os.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
-	return file, func() error { return nil }, err
+// Create writes a new file with mode 0600 into a folder that exists. The file appears whole and on the disk, or not at
+// all. It replaces nothing and follows no symlink: if the name is taken, the error wraps fs.ErrExist.
+func Create(path string, data []byte) error {
+	hidden := hiddenName(path)
+	err := writeAs(path, hidden, func(file *os.File) error {
+		_, err := file.Write(data)
+		return errors.Join(err, file.Chmod(0o600)) // a umask may take rights from the owner too
+	})
+	_ = os.Remove(hidden) // it need not be there
+	if err != nil {
+		return err
+	}
+	return syncFolder(filepath.Dir(path))
+}
+
+func hiddenName(path string) string {
+	return filepath.Join(filepath.Dir(path), "."+filepath.Base(path)+"."+rand.Text()[:10])
+}
+
+// writeAs fills a new file, and links it to path when it is on the disk. If the file needs a name before that, it gets the
+// name hidden, which the caller removes.
+func writeAs(path, hidden string, fill func(*os.File) error) error {
+	file, link, err := create(hidden)
+	if err != nil {
+		return err
+	}
+	err = fill(file)
+	if err == nil {
+		err = file.Sync()
+	}
+	if err == nil {
+		err = link(path)
+	}
+	return errors.Join(err, file.Close())
+}
+
+// createNamed is create for a file that has the name hidden from the start.
+func createNamed(hidden string) (*os.File, func(path string) error, error) {
+	file, err := os.OpenFile(hidden, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+	return file, func(path string) error {
+		if path == hidden {
+			return nil
+		}
+		return os.Link(hidden, path)
+	}, err
 }
 
 // makeFolder makes a folder and its parents so that they survive a power cut.

@@ -3,24 +3,31 @@ package project
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 )
 
+// exposable is a file with credentials, or a folder with such a file inside.
+type exposable struct{ path, inside string }
+
 // unignored returns the lines that keep the secrets and the boot configs out of a git repository. It returns none for
-// what git ignores, nor for what somebody has added on purpose.
-func (p *Project) unignored(ctx context.Context, w Written) map[string][]string {
+// what git ignores, nor for what somebody has added on purpose. Without an answer of git it returns them if first is true.
+func unignored(ctx context.Context, first bool, all ...exposable) map[string][]string {
 	lines := map[string][]string{}
-	for _, secret := range []struct{ path, inside string }{{p.SecretsFile(), ""}, {p.Out, w.Tree[0].Path}} {
+	for _, secret := range all {
+		if info, err := os.Stat(secret.path); err != nil || info.Mode()&fs.ModeNamedPipe != 0 { // git adds no pipe
+			continue
+		}
 		full, err := filepath.Abs(secret.path)
 		if err != nil {
 			continue
 		}
 		top := repositoryOf(full)
 		below, err := filepath.Rel(top, full)
-		if top == "" || err != nil || !isExposed(ctx, top, below, secret.inside, w.First) {
+		if top == "" || err != nil || !isExposed(ctx, top, below, secret.inside, first) {
 			continue
 		}
 		line := "/" + gitSpecial.Replace(filepath.ToSlash(below))

@@ -11,6 +11,7 @@ import (
 	"muster/internal/generate"
 	"muster/internal/outdir"
 	"muster/internal/problem"
+	"muster/internal/secrets"
 	"muster/internal/version"
 )
 
@@ -34,8 +35,9 @@ func (e UsageError) Error() string { return string(e) }
 type Project struct {
 	// Spec is the spec's file, or StandardInput.
 	Spec string
-	// Secrets is the file of the secrets. If it is empty, they are next to the spec.
-	Secrets string
+	// Secrets is the file of the secrets, a pipe or StandardInput. If it is empty, SecretsOfVariable counts, which is the
+	// value of SecretsVariable. Without both the secrets are next to the spec.
+	Secrets, SecretsOfVariable string
 	// Out is the output folder.
 	Out string
 	// Strict makes warnings count as errors.
@@ -47,6 +49,8 @@ type Project struct {
 	Program func(architecture string) ([]byte, error)
 	// Progress may be nil. Several goroutines call it with what is counted, how many are done, and how many there are.
 	Progress func(stage string, done, all int)
+
+	loaded *loaded
 }
 
 // Rendered is a spec with its boot configs, which are only in memory.
@@ -54,18 +58,24 @@ type Rendered struct {
 	*generate.Result
 	// Finished is true if an earlier run was killed while it wrote the output folder, and this one completed that.
 	Finished bool
+	// WithoutSecrets is true if the secrets were not at hand, so the credentials in the boot configs are worthless.
+	WithoutSecrets bool
 }
 
 // Read returns the validated spec with its defaults, and renders nothing.
 func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
+	if err := p.checkNames(); err != nil {
+		return nil, err
+	}
 	result, err := generate.Read(p.Spec, problems)
 	return result, p.verdict(problems, err)
 }
 
-// Check renders to find all problems. It works without the secrets, so the credentials in its result may be worthless.
+// Check renders to find all problems. It works without the secrets, as in a fresh clone. If the spec has a
+// fingerprint, secrets that are there must have it, and those that are named must be there.
 func (p *Project) Check(ctx context.Context, problems *problem.List) (r Rendered, err error) {
-	r.Result, err = p.render(ctx, generate.Options{Secrets: p.secretsToCheck, Program: p.programToLookAt}, problems)
-	return r, p.verdict(problems, err)
+	r.Result, err = p.render(ctx, p.secretsToCheck, generate.Options{Program: p.programToLookAt}, problems)
+	return p.looked(r, problems, err)
 }
 
 // Preview renders what Write would write, for a look at the output folder.
@@ -73,21 +83,45 @@ func (p *Project) Preview(ctx context.Context, problems *problem.List) (r Render
 	if r.Finished, err = p.finish(); err != nil {
 		return r, err
 	}
-	r.Result, err = p.render(ctx, generate.Options{Secrets: p.secretsOfFolder, Program: p.programToLookAt}, problems)
+	r.Result, err = p.render(ctx, p.secretsOfFolder, generate.Options{Program: p.programToLookAt}, problems)
+	return p.looked(r, problems, err)
+}
+
+// looked ends a run that writes nothing.
+func (p *Project) looked(r Rendered, problems *problem.List, err error) (Rendered, error) {
+	if r.WithoutSecrets = p.lacksSecrets(); err == nil && r.WithoutSecrets && p.namedBy() != "" {
+		err = p.demand(r.Cluster)
+	}
 	return r, p.verdict(problems, err)
 }
 
-// Compare says what writing the result of Preview would change. Like Write, it refuses the folder of another cluster.
+// Compare says what writing the result of Preview would change. It refuses what Write would refuse: the folder of
+// another cluster, and a spec whose secrets are missing.
 func (p *Project) Compare(result *generate.Result) (*diff.Report, error) {
+	if p.lacksSecrets() {
+		if err := p.demand(result.Cluster); err != nil {
+			return nil, err
+		}
+	}
 	if _, err := p.sameCluster(result); err != nil {
 		return nil, err
 	}
 	return diff.Of(p.Out, result.Tree, result.Machines, *p.origin(result))
 }
 
-func (p *Project) render(ctx context.Context, options generate.Options, problems *problem.List) (*generate.Result, error) {
+// render runs all stages with the secrets that bundle returns, and refuses others than the spec names.
+func (p *Project) render(ctx context.Context, bundle func(context.Context) (*secrets.Bundle, error), options generate.Options,
+	problems *problem.List) (*generate.Result, error) {
+	if err := p.checkNames(); err != nil {
+		return nil, err
+	}
+	options.Secrets = func() (*secrets.Bundle, error) { return bundle(ctx) }
 	options.Context, options.Now, options.ProgramUnknown, options.Progress = ctx, p.Now(), p.lacksProgram(), p.stage("boot configs")
-	return generate.FromFile(p.Spec, options, problems)
+	result, err := generate.FromFile(p.Spec, options, problems)
+	if err == nil {
+		err = p.match(result.Cluster)
+	}
+	return result, err
 }
 
 // verdict returns err, or else ErrProblems if the problems end the run.

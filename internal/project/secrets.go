@@ -1,25 +1,30 @@
 package project
 
 import (
-	"crypto/rand"
+	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"strings"
 
-	"muster/internal/generate"
 	"muster/internal/outdir"
 	"muster/internal/secrets"
 	"muster/internal/spec"
+	"muster/internal/terminal"
 )
 
-// SecretsFile returns the bundle's file: next to the spec, unless the flag names another. For a spec from standard
-// input it is next to where cluster.yaml would be.
+// SecretsVariable is the environment variable that names the file of the secrets.
+const SecretsVariable = "MUSTER_SECRETS"
+
+// SecretsFile returns where the secrets are read: a file, a pipe or StandardInput.
 func (p *Project) SecretsFile() string {
-	if p.Secrets != "" {
-		return p.Secrets
-	}
+	return cmp.Or(p.Secrets, p.SecretsOfVariable, p.usualSecrets())
+}
+
+// usualSecrets is next to the spec. For a spec from standard input it is next to where cluster.yaml would be.
+func (p *Project) usualSecrets() string {
 	file := p.Spec
 	if file == StandardInput {
 		file = UsualSpec
@@ -32,90 +37,180 @@ func (p *Project) SecretsFile() string {
 	return file + ".secrets"
 }
 
-// noBundle reports whether the bundle has no file yet. A bundle that cannot be read at the moment, for example on a
-// disk that is not mounted, is an error.
-func (p *Project) noBundle() (bool, error) {
-	file := p.SecretsFile()
-	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
-		return false, nil
+// SecretsName is what messages call the secrets.
+func (p *Project) SecretsName() string {
+	if isStandardInput(p.SecretsFile()) {
+		return "standard input"
 	}
-	if _, err := os.Lstat(file); err == nil {
-		return false, fmt.Errorf("%s is a symlink that leads nowhere: bring back what it leads to; for a new cluster name the "+
-			"file itself with -secrets", file)
-	}
-	return true, nil
+	return p.SecretsFile()
 }
 
-// secretsToKeep is for Write. It never replaces one: new credentials
-// would give the documents to another cluster, and no running machine would talk to it. A fresh bundle is not in a
-// file yet. keep writes it when the documents have no errors.
-func (p *Project) secretsToKeep() (bundle *secrets.Bundle, fresh bool, err error) {
-	if p.Secrets == "" && IsOpenFile(p.Spec) {
-		return nil, false, fmt.Errorf("the secrets bundle cannot be kept beside %s: name a file with -secrets", p.Spec)
-	}
-	none, err := p.noBundle()
-	if none {
-		err = p.canHaveNew()
-	}
-	if err != nil {
-		return nil, false, err
-	}
-	return secrets.LoadOrNew(p.SecretsFile(), rand.Reader, p.Now())
-}
-
-// canHaveNew refuses to make a new bundle if Write would later refuse the folder, if the folder would contain the
-// bundle, or if the folder has documents that were made with another bundle.
-func (p *Project) canHaveNew() error {
-	if _, inside := generate.InFolder(p.Spec, p.Out); inside {
-		return p.holdsSpec()
-	}
-	if _, inside := generate.InFolder(p.SecretsFile(), p.Out); inside {
-		return fmt.Errorf("the secrets bundle cannot be kept in %s, which is for documents: name a file elsewhere with -secrets", p.Out)
-	}
-	switch _, err := outdir.Read(p.Out); {
-	case errors.Is(err, fs.ErrNotExist):
-		return nil
-	case err != nil:
-		return err
-	}
-	return p.bundleGone()
-}
-
-// keep writes a fresh bundle to its file.
-func (p *Project) keep(bundle *secrets.Bundle) error {
-	file := p.SecretsFile()
-	err := bundle.Create(file)
-	if errors.Is(err, fs.ErrExist) {
-		return fmt.Errorf("%s was made by another run meanwhile: run gen again", file)
-	}
-	return err
+func isStandardInput(name string) bool {
+	return name == StandardInput || name == "/dev/stdin" || name == "/dev/fd/0" || name == "/proc/self/fd/0"
 }
 
 // IsOpenFile reports whether a name is a file that this process has open, such as a shell's <(…). Nothing can be
-// written next to it.
+// written next to it, and the name means nothing to another process.
 func IsOpenFile(name string) bool {
 	return name == "/dev/stdin" || strings.HasPrefix(name, "/dev/fd/") || strings.HasPrefix(name, "/proc/")
 }
 
-// secretsToCheck is for commands that only read the spec. If this user can read no bundle, the public one is enough to
-// check the documents' form.
-func (p *Project) secretsToCheck() (*secrets.Bundle, error) {
-	bundle, err := secrets.Load(p.SecretsFile())
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+// checkNames refuses names of spec and secrets that cannot work. It comes before any message has these names.
+func (p *Project) checkNames() error {
+	switch {
+	case secrets.IsBundle(p.SecretsFile()):
+		return UsageError(fmt.Sprintf(`%s takes the name of a file, and got the secrets themselves: pipe them in, as in `+
+			`printenv VARIABLE | gen -secrets -`, p.namedBy()))
+	case isStandardInput(p.Spec) && isStandardInput(p.SecretsFile()):
+		return UsageError("standard input cannot bring both the spec and the secrets: name a file for one, or write -secrets <(COMMAND)")
+	}
+	return nil
+}
+
+// namedBy returns what has named the secrets, or "" if they are the usual ones.
+func (p *Project) namedBy() string {
+	switch {
+	case p.Secrets != "":
+		return "-secrets"
+	case p.SecretsOfVariable != "":
+		return SecretsVariable
+	}
+	return ""
+}
+
+// loaded is the outcome of reading the secrets.
+type loaded struct {
+	bundle *secrets.Bundle
+	err    error
+}
+
+// load reads the secrets once, because a pipe gives them only once. The error wraps fs.ErrNotExist only if nothing has
+// their name. A pipe may keep it waiting until ctx ends.
+func (p *Project) load(ctx context.Context) (*secrets.Bundle, error) {
+	if p.loaded == nil {
+		file, done := p.SecretsFile(), make(chan loaded, 1)
+		go func() {
+			bundle, err := readSecrets(file)
+			done <- loaded{bundle, err}
+		}()
+		select {
+		case outcome := <-done:
+			p.loaded = &outcome
+		case <-ctx.Done():
+			p.loaded = &loaded{err: ctx.Err()}
+		}
+	}
+	return p.loaded.bundle, p.loaded.err
+}
+
+var errDangling = errors.New("is a symlink that leads nowhere: bring back what it leads to; for a new cluster name the file itself " +
+	"with -secrets")
+
+func readSecrets(file string) (*secrets.Bundle, error) {
+	if isStandardInput(file) {
+		return readStandardInput()
+	}
+	bundle, err := secrets.Load(file)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return bundle, err
+	}
+	if IsOpenFile(file) {
+		return nil, fmt.Errorf("%s is not open; sudo, for one, closes such files: pipe the secrets into -secrets - instead", file)
+	}
+	if _, err := os.Readlink(file); err == nil { // for example to a disk that is not mounted
+		return nil, fmt.Errorf("%s %w", file, errDangling)
+	}
+	return nil, err
+}
+
+// readStandardInput asks for no owner and mode: whoever redirects a file has chosen to trust it.
+func readStandardInput() (bundle *secrets.Bundle, err error) {
+	if terminal.Is(os.Stdin) {
+		err = errors.New("it is neither a pipe nor a file: write COMMAND | gen -secrets -, or gen -secrets - <FILE")
+	} else if bundle, err = secrets.Read(os.Stdin); err == nil {
+		return bundle, nil
+	}
+	if _, statErr := os.Stat(StandardInput); statErr == nil { // earlier releases took the dash for the name of a file
+		err = fmt.Errorf("%w; for the file that is called - write -secrets ./-", err)
+	}
+	return nil, fmt.Errorf("the secrets on standard input: %w", err)
+}
+
+// Bundle returns the secrets of a cluster that exists. It never makes any, and refuses others than the spec names.
+func (p *Project) Bundle(cluster *spec.Cluster) (*secrets.Bundle, error) {
+	bundle, err := p.bundle(context.Background())
+	if err == nil {
+		err = p.match(cluster)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return bundle, nil
+}
+
+func (p *Project) bundle(ctx context.Context) (*secrets.Bundle, error) {
+	if err := p.checkNames(); err != nil {
+		return nil, err
+	}
+	bundle, err := p.load(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("the secrets bundle that the cluster was made with is needed: %w", err)
+	}
+	return bundle, nil
+}
+
+// match refuses secrets that were read and are not those that the spec names.
+func (p *Project) match(cluster *spec.Cluster) error {
+	want := cluster.Spec.SecretsFingerprint
+	if !want.Set || p.loaded == nil || p.loaded.bundle == nil || p.loaded.bundle.Fingerprint() == want.V {
+		return nil
+	}
+	return fmt.Errorf("%s has the secrets of another cluster: their fingerprint is %s, and %s names %s. Name this cluster's own with "+
+		"-secrets or %s; only for a new cluster remove that line", p.SecretsName(), p.loaded.bundle.Fingerprint(), p.fingerprintAt(cluster),
+		want.V, SecretsVariable)
+}
+
+// demand is for secrets that could not be read. It returns an error if the spec says that they exist.
+func (p *Project) demand(cluster *spec.Cluster) error {
+	if !cluster.Spec.SecretsFingerprint.Set {
+		return nil
+	}
+	if !errors.Is(p.loaded.err, fs.ErrNotExist) {
+		return p.loaded.err
+	}
+	return fmt.Errorf("%s is not there, and %s says that this cluster has secrets: bring them back, or name them with -secrets or %s; "+
+		"only for a new cluster remove that line", p.SecretsFile(), p.fingerprintAt(cluster), SecretsVariable)
+}
+
+func (p *Project) fingerprintAt(cluster *spec.Cluster) string {
+	return fmt.Sprintf("spec.secretsFingerprint (%s:%d)", p.Spec, cluster.Spec.SecretsFingerprint.At.Line)
+}
+
+// loadNamed is load for a run that may do without the secrets, or make them. The environment names only those that exist.
+func (p *Project) loadNamed(ctx context.Context) (*secrets.Bundle, error) {
+	bundle, err := p.load(ctx)
+	if errors.Is(err, fs.ErrNotExist) && p.namedBy() == SecretsVariable {
+		return nil, fmt.Errorf("%s names %s, which is not there: correct the name, or make the secrets of a new cluster with gen secrets",
+			SecretsVariable, p.SecretsFile())
+	}
+	return bundle, err
+}
+
+// secretsToCheck returns the public bundle if this user can read no other. It is enough to check the form of boot configs.
+func (p *Project) secretsToCheck(ctx context.Context) (*secrets.Bundle, error) {
+	bundle, err := p.loadNamed(ctx)
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, errDangling) {
 		return secrets.Test(), nil
 	}
 	return bundle, err
 }
 
-// secretsOfFolder is for commands that read the output folder. With a bundle other than that of its documents,
-// every credential would seem to change.
-func (p *Project) secretsOfFolder() (*secrets.Bundle, error) {
-	none, err := p.noBundle()
-	if err != nil {
-		return nil, err
-	}
-	if !none {
-		return secrets.Load(p.SecretsFile())
+// secretsOfFolder is for a look at the output folder. With a bundle other than that of its boot configs, every
+// credential would seem to change.
+func (p *Project) secretsOfFolder(ctx context.Context) (*secrets.Bundle, error) {
+	bundle, err := p.loadNamed(ctx)
+	if !errors.Is(err, fs.ErrNotExist) {
+		return bundle, err
 	}
 	if _, err := outdir.Read(p.Out); err == nil {
 		return nil, p.bundleGone()
@@ -123,18 +218,11 @@ func (p *Project) secretsOfFolder() (*secrets.Bundle, error) {
 	return secrets.Test(), nil
 }
 
-// bundleGone is the error if documents exist and their bundle does not.
+// lacksSecrets reports whether a run has done without the stored secrets.
+func (p *Project) lacksSecrets() bool { return p.loaded != nil && p.loaded.bundle == nil }
+
+// bundleGone is the error if boot configs exist and their bundle does not.
 func (p *Project) bundleGone() error {
 	return fmt.Errorf("%s is not there, and the documents in %s were made with a secrets bundle: bring it back, or name it with "+
-		"-secrets; for a new cluster choose another -out, or move %s elsewhere",
-		p.SecretsFile(), p.Out, p.Out)
-}
-
-// Bundle returns the secrets of a cluster that exists. It never makes any.
-func (p *Project) Bundle(*spec.Cluster) (*secrets.Bundle, error) {
-	bundle, err := secrets.Load(p.SecretsFile())
-	if err != nil {
-		return nil, fmt.Errorf("the secrets bundle that the cluster was made with is needed: %w", err)
-	}
-	return bundle, nil
+		"-secrets; for a new cluster choose another -out, or move %s elsewhere", p.SecretsFile(), p.Out, p.Out)
 }

@@ -2,6 +2,8 @@ package project
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -14,44 +16,44 @@ import (
 	"muster/internal/secrets"
 )
 
-// Written is what a write did. Finished and NewSecrets are also set if it failed later.
+// Written is what a write did. Finished and Secrets are also set if it failed later.
 type Written struct {
 	Rendered
 	Files outdir.Result
-	// NewSecrets is true if the secrets were made and stored, so this is a new cluster.
-	NewSecrets bool
+	// Secrets is set if the secrets are new. Its Unignored is always set, and has the output folder too.
+	Secrets Kept
 	// First is true if the folder had no boot configs.
 	First bool
 	// Strangers are folders in nodes/ and pools/ whose machine is not in the spec. A checkout in git can bring them back.
 	Strangers []string
 	// Leftovers are what an earlier version of gen left when it was killed.
 	Leftovers []string
-	// Unignored are the lines that keep the secrets and the output folder out of git, by the .gitignore that lacks them.
-	Unignored map[string][]string
 }
 
 // Write renders the spec into the output folder, and makes the secrets of a new cluster. It refuses a folder that holds
 // the spec, or the boot configs of another cluster or of other secrets. It warns if the new boot configs threaten the
 // cluster of the old ones. If it refuses, or ctx ends, the folder stays as it was.
 func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, error) {
-	var bundle *secrets.Bundle
-	var fresh bool
-	w, err := p.prepare(ctx, generate.Options{Secrets: func() (_ *secrets.Bundle, err error) {
-		bundle, fresh, err = p.secretsToKeep()
+	var fresh *secrets.Bundle
+	w, err := p.prepare(ctx, func(ctx context.Context) (*secrets.Bundle, error) {
+		bundle, err := p.loadNamed(ctx)
+		if errors.Is(err, fs.ErrNotExist) {
+			fresh, err = p.newSecrets() // stored only if the boot configs have no errors
+			return fresh, err
+		}
 		return bundle, err
-	}}, problems, func(result *generate.Result, manifest outdir.Manifest) error {
+	}, nil, problems, func(result *generate.Result, manifest outdir.Manifest) error {
 		p.lookBack(result, manifest, problems)
 		return nil
 	})
-	if err == nil && fresh {
-		err = p.keep(bundle)
-		w.NewSecrets = err == nil
+	if err == nil && fresh != nil {
+		w.Secrets, err = p.keep(fresh, w.Cluster)
 	}
 	if err == nil {
 		err = p.store(ctx, &w)
 	}
 	if err == nil && len(w.Tree) > 0 {
-		w.Unignored = p.unignored(ctx, w)
+		w.Secrets.Unignored = unignored(ctx, w.First, exposable{path: p.SecretsFile()}, exposable{p.Out, w.Tree[0].Path})
 	}
 	return w, err
 }
@@ -60,13 +62,12 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 // one it writes the ordinary boot configs, which ends the restore. check may be nil. Otherwise it can refuse the result.
 func (p *Project) WriteRestore(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error,
 	problems *problem.List) (Written, error) {
-	w, err := p.prepare(ctx, generate.Options{Secrets: func() (*secrets.Bundle, error) { return p.Bundle(nil) }, Restore: mark},
-		problems, func(result *generate.Result, _ outdir.Manifest) error {
-			if check == nil {
-				return nil
-			}
-			return check(result)
-		})
+	w, err := p.prepare(ctx, p.bundle, mark, problems, func(result *generate.Result, _ outdir.Manifest) error {
+		if check == nil {
+			return nil
+		}
+		return check(result)
+	})
 	if err == nil {
 		err = p.store(ctx, &w)
 	}
@@ -74,16 +75,16 @@ func (p *Project) WriteRestore(ctx context.Context, mark *backup.Mark, check fun
 }
 
 // prepare renders, and applies the guards of every write. look then sees the result and the manifest of the folder.
-func (p *Project) prepare(ctx context.Context, options generate.Options, problems *problem.List,
-	look func(*generate.Result, outdir.Manifest) error) (w Written, err error) {
+func (p *Project) prepare(ctx context.Context, bundle func(context.Context) (*secrets.Bundle, error), mark *backup.Mark,
+	problems *problem.List, look func(*generate.Result, outdir.Manifest) error) (w Written, err error) {
 	if p.Out == "" {
 		return w, UsageError("-out names no folder")
 	}
 	if w.Finished, err = p.finish(); err != nil {
 		return w, err
 	}
-	options.Program = p.Program
-	if w.Result, err = p.render(ctx, options, problems); err != nil || problems.Failed() {
+	options := generate.Options{Program: p.Program, Restore: mark}
+	if w.Result, err = p.render(ctx, bundle, options, problems); err != nil || problems.Failed() {
 		return w, p.verdict(problems, err)
 	}
 	if w.SpecIn(p.Out) {

@@ -7,8 +7,10 @@ import (
 	"crypto/x509"
 	"encoding/hex"
 	"encoding/pem"
+	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"net/netip"
 	"path/filepath"
@@ -22,7 +24,7 @@ import (
 // testBundle is a bundle with a seed of one repeated byte; 0 is the public one.
 func testBundle(t *testing.T, seed byte) *Bundle {
 	t.Helper()
-	b, err := newBundle(bytes.NewReader(bytes.Repeat([]byte{seed}, seedSize)), testNow)
+	b, err := New(bytes.NewReader(bytes.Repeat([]byte{seed}, seedSize)), testNow)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -132,10 +134,13 @@ func TestDerivationIsForEver(t *testing.T) {
 
 // loadOrCreate is what a run does that finds nothing wrong.
 func loadOrCreate(path string, random io.Reader, now time.Time) (b *Bundle, fresh bool, err error) {
-	if b, fresh, err = LoadOrNew(path, random, now); fresh {
-		err = b.Create(path)
+	if b, err = Load(path); !errors.Is(err, fs.ErrNotExist) {
+		return b, false, err
 	}
-	return b, fresh, err
+	if b, err = New(random, now); err != nil {
+		return nil, false, err
+	}
+	return b, true, b.Create(path)
 }
 
 func TestSameBundleSameBytes(t *testing.T) {

@@ -8,13 +8,19 @@ package secrets
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
+	"slices"
+	"strings"
 	"time"
 
+	yaml "muster/internal/decode"
 	"muster/internal/secrets/credential"
 )
 
@@ -39,7 +45,8 @@ func (b *Bundle) Format(f fmt.State, _ rune) {
 // MarshalJSON fails with credential.ErrSecret: the only encoding of a bundle is its file.
 func (b *Bundle) MarshalJSON() ([]byte, error) { return nil, credential.ErrSecret }
 
-func newBundle(random io.Reader, now time.Time) (*Bundle, error) {
+// New makes a bundle, which is in no file yet. The seed comes from random.
+func New(random io.Reader, now time.Time) (*Bundle, error) {
 	seed := make([]byte, seedSize)
 	if _, err := io.ReadFull(random, seed); err != nil {
 		return nil, fmt.Errorf("no randomness for a secrets bundle: %w", err)
@@ -63,6 +70,8 @@ var (
 	ErrTestBundle = errors.New("this is the public test bundle, it protects nothing: name another file, and gen will create a bundle there")
 	errForeign    = errors.New("this is not a secrets bundle: restore it from a backup, or name another file")
 	errTruncated  = errors.New("the secrets bundle is cut short: restore it from a backup, or name another file")
+	errEmpty      = errors.New("it is empty: if a command should have written the secrets there, look at what that command says")
+	errNotJSON    = errors.New("these secrets are not JSON, as gen wrote them: if SOPS converted them, decrypt with --output-type json")
 	errNewer      = errors.New("a newer gen made this secrets bundle: use a newer gen")
 	errDamaged    = errors.New("the secrets bundle was edited or damaged (its checksum differs): restore it from a backup")
 )
@@ -111,6 +120,26 @@ func (b *Bundle) checksum() string {
 	return hex.EncodeToString(b.derive(checksumSize, "", "checksum", b.created.Format(time.RFC3339)))
 }
 
+// fingerprintSize is in bytes.
+const fingerprintSize = 10
+
+// Fingerprint tells bundles apart, and is public: like every key it is derived for its own purpose, so nothing else
+// follows from it. Specs have it, so it never changes. It covers the time of creation, which is in the CA's certificate.
+// With its colons no YAML reader takes it for a number, and it does not look like a token.
+func (b *Bundle) Fingerprint() string {
+	var groups []string
+	for pair := range slices.Chunk(b.derive(fingerprintSize, "", "fingerprint", b.created.Format(time.RFC3339)), 2) {
+		groups = append(groups, hex.EncodeToString(pair))
+	}
+	return strings.Join(groups, ":")
+}
+
+// IsBundle reports whether a text that should name a file has a bundle itself, also as base64, and must not be shown.
+func IsBundle(text string) bool {
+	decoded, _ := base64.StdEncoding.DecodeString(strings.ReplaceAll(text, " ", "")) // as much as can be decoded
+	return strings.Contains(text+string(decoded), `"seed"`)
+}
+
 func (b *Bundle) encode() ([]byte, error) {
 	note := noteReal
 	if b.IsTest() {
@@ -127,14 +156,36 @@ func (b *Bundle) encode() ([]byte, error) {
 	return append(text, '\n'), err
 }
 
+// plainText returns a file as UTF-8. Windows' shells and editors may have saved it as UTF-16 or with a byte order mark.
+func plainText(saved []byte) []byte { return bytes.TrimPrefix(yaml.UTF8(saved), []byte("\ufeff")) }
+
 // decode reads a bundle's file; no error of it repeats a part of the file.
-func decode(text []byte) (*Bundle, error) {
+func decode(saved []byte) (*Bundle, error) {
+	text := plainText(saved)
+	if len(saved) > maxFileSize {
+		return nil, cmp.Or(refuseEncrypted(text), errForeign)
+	}
+	b, err := unmarshal(text)
+	if err != nil {
+		return nil, cmp.Or(refuseEncrypted(text), err)
+	}
+	return b, nil
+}
+
+// converted matches the kind of a bundle as YAML and as dotenv.
+var converted = regexp.MustCompile(`(?m)^kind(: |=)` + fileKind)
+
+func unmarshal(text []byte) (*Bundle, error) {
 	var f file
 	err := json.Unmarshal(text, &f)
 	switch whole := json.NewDecoder(bytes.NewReader(text)).Decode(&json.RawMessage{}); {
-	case errors.Is(whole, io.ErrUnexpectedEOF) || errors.Is(whole, io.EOF):
+	case errors.Is(whole, io.EOF):
+		return nil, errEmpty
+	case errors.Is(whole, io.ErrUnexpectedEOF):
 		return nil, errTruncated
-	case err != nil || len(text) > maxFileSize || f.Kind != fileKind:
+	case err != nil && converted.Match(text):
+		return nil, errNotJSON
+	case err != nil || f.Kind != fileKind:
 		return nil, errForeign
 	case f.APIVersion != fileAPIVersion:
 		return nil, errNewer

@@ -81,17 +81,6 @@ func TestCreatedFileIsForPeopleToo(t *testing.T) {
 	}
 }
 
-// TestNewIsInNoFile: a run that ends early leaves nothing.
-func TestNewIsInNoFile(t *testing.T) {
-	folder := t.TempDir()
-	if _, fresh, err := LoadOrNew(filepath.Join(folder, "cluster.secrets"), rand.Reader, testNow); err != nil || !fresh {
-		t.Fatalf("fresh = %v, %v", fresh, err)
-	}
-	if entries, err := os.ReadDir(folder); err != nil || len(entries) != 0 {
-		t.Errorf("left %v, %v", entries, err)
-	}
-}
-
 func TestOneOfRunsAtOnceCreates(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "cluster.secrets")
 	const runs = 32
@@ -205,7 +194,8 @@ func TestLoadRefusesAnotherOwner(t *testing.T) {
 		t.Errorf("own file: %v", err)
 	}
 	info.Sys().(*syscall.Stat_t).Uid++
-	if err := checkAccess(path, info); err == nil || !strings.Contains(err.Error(), "chown") {
+	if err := checkAccess(path, info); err == nil || !strings.Contains(err.Error(), "chown") ||
+		!strings.Contains(err.Error(), "-secrets - <") {
 		t.Errorf("another's file: %v", err)
 	}
 }
@@ -234,8 +224,9 @@ func TestLoadRefusesForeignAndDamagedFiles(t *testing.T) {
 		text string
 		want error
 	}{
-		"empty":           {"", errTruncated},
+		"empty":           {"", errEmpty},
 		"a spec":          {"apiVersion: muster/v1\nkind: Cluster\n", errForeign},
+		"as YAML":         {"apiVersion: muster/v1\nkind: SecretsBundle\n", errNotJSON},
 		"cut short":       {string(good[:len(good)/2]), errTruncated},
 		"twice":           {string(good) + string(good), errForeign},
 		"huge":            {string(good) + strings.Repeat(" ", 1<<20), errForeign},

@@ -28,7 +28,8 @@ func FuzzDecode(f *testing.F) {
 		for _, tried := range [][]byte{text, fitting(text)} {
 			b, err := decode(tried)
 			if err != nil {
-				if !slices.Contains([]error{errForeign, errTruncated, errNewer, errDamaged, ErrTestBundle}, err) {
+				if !slices.Contains([]error{errForeign, errEmpty, errNotJSON, errTruncated, errNewer, errDamaged, ErrTestBundle}, err) &&
+					err != refuseEncrypted(plainText(tried)) {
 					t.Errorf("%q: an error of its own: %v", tried, err)
 				}
 				continue

@@ -32,6 +32,7 @@ func subjects(t *testing.T) map[string]any {
 		"secrets.Authority":     a,
 		"secrets.file":          file{APIVersion: fileAPIVersion, Kind: fileKind, Seed: seedText{b.seed}},
 		"secrets.seedText":      seedText{b.seed},
+		"secrets.encrypted":     nil, // constant texts
 		"credential.Secret":     b.seed,
 		"credential.KeyPair":    pair,
 		"credential.Identity":   credential.Identity{Cluster: "k8s", Role: credential.Worker, Name: "n", Serial: "1"},

@@ -73,6 +73,9 @@ type Spec struct {
 	At
 	// Machine has the settings that can also be written for a role, a node or a pool.
 	Machine `yaml:",inline"`
+	// SecretsFingerprint names the cluster's secrets. It is public, and gen secrets prints it. With it gen makes no
+	// secrets and takes no others, so nobody starts a second cluster by accident.
+	SecretsFingerprint Value[string] `yaml:"secretsFingerprint" pattern:"secretsFingerprint" example:"3f9a:12bc:77d0:e1f4:08c5"`
 	// Kubernetes configures Kubernetes.
 	Kubernetes Kubernetes `yaml:"kubernetes" example:"{version: v1.34.4}"`
 	// Rendezvous configures the small service on the control planes through which machines join.

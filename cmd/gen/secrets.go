@@ -1,0 +1,93 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"muster/internal/problem"
+	"muster/internal/project"
+	"muster/internal/terminal"
+)
+
+const secretsUsage = "the secrets: a file, a pipe, or - for standard input (default: $" + project.SecretsVariable +
+	", else the spec's name with .secrets in place of .yaml)"
+
+func (o *options) ensureSecrets() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "secrets -spec cluster.yaml",
+		Short: "Make the secrets of a new cluster and nothing else, and print their fingerprint for the spec",
+		Long: `secrets makes the file from which every credential of a cluster is derived. It never replaces a file. For new and for
+existing secrets it prints a line to write under spec:
+
+  secretsFingerprint: 3f9a:12bc:77d0:e1f4:08c5
+
+The fingerprint is public, so commit it. With it gen makes no secrets and takes no others, so a fresh clone or a mistyped name
+cannot start a second cluster. With -secrets or MUSTER_SECRETS this command needs no spec.
+
+Secrets from a pipe touch no disk:
+
+  sops -d cluster.secrets.sops | gen -secrets - -out out/`,
+		Args: noArguments,
+		// Secrets that are named need no spec.
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+			err := o.findSpec(c)
+			if err != nil && (o.secrets != "" || os.Getenv(project.SecretsVariable) != "") {
+				o.spec, err = "", nil
+			}
+			return err
+		},
+		RunE: func(c *cobra.Command, _ []string) error {
+			o.out = "" // the default of other commands, which may be another cluster's folder
+			var problems problem.List
+			k, read, err := o.project().EnsureSecrets(c.Context(), &problems)
+			if errors.Is(err, errProblems) {
+				err = errors.Join(o.print(&problems, read.Sources), err)
+			}
+			if err != nil {
+				return err
+			}
+			switch {
+			case k.New:
+				o.tellNewSecrets(k)
+			case k.InSpec:
+				fmt.Fprintf(o.stderr, "gen: %s has the secrets that the spec names:\n", o.secretsFile())
+			default:
+				fmt.Fprintf(o.stderr, "gen: %s has secrets already, and nothing was written. %s\n", o.secretsFile(), commitFingerprint)
+			}
+			_, err = fmt.Fprintln(o.stdout, fingerprintLine(k))
+			o.tellUnignored(k)
+			return err
+		},
+	}
+	o.fileFlags(c)
+	return c
+}
+
+const commitFingerprint = "Write this public line under spec and commit it, so that nobody makes a second cluster by accident:"
+
+func fingerprintLine(k project.Kept) string { return "  secretsFingerprint: " + k.Fingerprint }
+
+// tellNewSecrets ends with the sentence that leads to the fingerprint.
+func (o *options) tellNewSecrets(k project.Kept) {
+	fmt.Fprintf(o.stderr, "gen: created %s: keep it as long as the cluster, show it to nobody, and keep it out of version "+
+		"control; every credential comes from it\n", o.secretsFile())
+	meant := "its own secrets"
+	if len(k.Similar) > 0 {
+		meant += " (did you mean " + terminal.Escaped(strings.Join(k.Similar, " or ")) + "?)"
+	}
+	fmt.Fprintf(o.stderr, "gen: these secrets are of a NEW cluster. Machines of an existing cluster need %s\ngen: %s\n", meant,
+		commitFingerprint)
+}
+
+func (o *options) tellUnignored(k project.Kept) {
+	for _, file := range slices.Sorted(maps.Keys(k.Unignored)) {
+		fmt.Fprintf(o.stderr, "gen: git would add credentials of the cluster to the repository. Unless nobody else reads it, write into "+
+			"%s:\n  %s\n", file, strings.Join(k.Unignored[file], "\n  "))
+	}
+}

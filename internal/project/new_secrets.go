@@ -1,0 +1,129 @@
+package project
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"muster/internal/generate"
+	"muster/internal/outdir"
+	"muster/internal/problem"
+	"muster/internal/secrets"
+	"muster/internal/spec"
+)
+
+// Kept describes the secrets of a project, and has nothing secret.
+type Kept struct {
+	Fingerprint string
+	// InSpec is true if the spec has the fingerprint.
+	InSpec bool
+	// New is true if the secrets were made and stored just now, so this is a new cluster.
+	New bool
+	// Similar are files that may have been meant in place of new secrets.
+	Similar []string
+	// Unignored are the lines that keep credentials out of git, by the .gitignore that lacks them.
+	Unignored map[string][]string
+}
+
+// EnsureSecrets makes the secrets if there are none, and writes nothing else. Spec may be empty if the secrets are named. The
+// problems of the spec count only if secrets would be made, because a spec with errors may hide a fingerprint.
+func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k Kept, read *generate.Result, err error) {
+	if err := p.checkNames(); err != nil {
+		return k, nil, err
+	}
+	cluster, found := &spec.Cluster{}, &problem.List{}
+	bundle, loadErr := p.load(ctx)
+	if errors.Is(loadErr, fs.ErrNotExist) {
+		found = problems
+	} else if loadErr != nil {
+		return k, nil, loadErr
+	}
+	if p.Spec != "" {
+		if read, err = generate.Read(p.Spec, found); err != nil {
+			return k, nil, err
+		}
+		cluster = read.Cluster
+	}
+	if bundle != nil {
+		return Kept{Fingerprint: bundle.Fingerprint(), InSpec: cluster.Spec.SecretsFingerprint.Set}, read, p.match(cluster)
+	}
+	if problems.Failed() {
+		return k, read, ErrProblems
+	}
+	if bundle, err = p.newSecrets(); err != nil {
+		return k, read, err
+	}
+	if k, err = p.keep(bundle, cluster); err == nil {
+		k.Unignored = unignored(ctx, true, exposable{path: p.SecretsFile()})
+	}
+	return k, read, err
+}
+
+// newSecrets returns a bundle that is in no file yet. It refuses if the output folder would be refused later, would hold
+// the bundle, or has boot configs that were made with another bundle.
+func (p *Project) newSecrets() (*secrets.Bundle, error) {
+	if p.namedBy() == "" && IsOpenFile(p.Spec) {
+		return nil, fmt.Errorf("the secrets bundle cannot be kept beside %s: name a file with -secrets", p.Spec)
+	}
+	if p.Out == "" {
+		return secrets.New(rand.Reader, p.Now())
+	}
+	if _, inside := generate.InFolder(p.Spec, p.Out); inside {
+		return nil, p.holdsSpec()
+	}
+	if _, inside := generate.InFolder(p.SecretsFile(), p.Out); inside {
+		return nil, fmt.Errorf("the secrets bundle cannot be kept in %s, which is for documents: name a file elsewhere with -secrets",
+			p.Out)
+	}
+	switch _, err := outdir.Read(p.Out); {
+	case err == nil:
+		return nil, p.bundleGone()
+	case !errors.Is(err, fs.ErrNotExist):
+		return nil, err
+	}
+	return secrets.New(rand.Reader, p.Now())
+}
+
+// keep stores a new bundle, unless the spec names other secrets. It never replaces a file: new credentials would give
+// the boot configs to another cluster, and no running machine would talk to it.
+func (p *Project) keep(bundle *secrets.Bundle, cluster *spec.Cluster) (Kept, error) {
+	if err := p.demand(cluster); err != nil {
+		return Kept{}, err
+	}
+	similar := p.similar()
+	err := bundle.Create(p.SecretsFile())
+	if errors.Is(err, fs.ErrExist) {
+		return Kept{}, fmt.Errorf("%s was made by another run meanwhile: run gen again", p.SecretsFile())
+	}
+	if err != nil {
+		return Kept{}, err
+	}
+	p.loaded = &loaded{bundle: bundle}
+	return Kept{Fingerprint: bundle.Fingerprint(), New: true, Similar: similar}, nil
+}
+
+// similar returns the files that the user may have meant: the spec's usual secrets, an encrypted copy such as
+// cluster.secrets.age or cluster.sops.secrets, and secrets whose name differs by a typing mistake.
+func (p *Project) similar() (files []string) {
+	if _, err := os.Stat(p.usualSecrets()); err == nil && p.Spec != "" {
+		files = append(files, filepath.Clean(p.usualSecrets()))
+	}
+	folder, name := filepath.Split(p.SecretsFile())
+	stem, _, _ := strings.Cut(name, ".")
+	entries, _ := os.ReadDir(filepath.Clean(folder)) // a folder may be closed to listing
+	for _, e := range entries {
+		other, file := e.Name(), filepath.Join(folder, e.Name())
+		otherStem, ending, _ := strings.Cut(other, ".")
+		if strings.Contains(ending, "secrets") && !slices.Contains(files, file) &&
+			(otherStem == stem || problem.Nearest(stem, []string{otherStem}) != "") {
+			files = append(files, file)
+		}
+	}
+	return files
+}
