@@ -25,6 +25,15 @@ func hasFetched(t *testing.T, m *machine) {
 	}
 }
 
+// fetchAtOnce boots the machine, and fails if the script wants to try again.
+func fetchAtOnce(t *testing.T, m *machine) {
+	t.Helper()
+	m.write("usr/local/sbin/sleep", "#!/bin/sh\nkill $PPID\n", 0o755)
+	if out, err := m.run(nil, "/bin/bash", "-c", `/bin/bash "$0"; exit`, runner); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+}
+
 const filesURL = "FILES_URL=http://127.0.0.1/files\n"
 
 func TestFetchScripts(t *testing.T) {
@@ -63,15 +72,15 @@ func TestFetchScriptsAtLaterBoots(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, nil, filesURL)
 	fetching(m)
-	m.mustRun("")
+	fetchAtOnce(t, m)
 	must(t, os.RemoveAll(filepath.Join(m.base, "standin/www/files")))
 	m.write("etc/muster/b.yaml", "changed", 0o644)
-	if m.mustRun(""); m.read("etc/muster/b.yaml") != "changed" {
+	if fetchAtOnce(t, m); m.read("etc/muster/b.yaml") != "changed" {
 		t.Error("a change was undone")
 	}
 	m.write("etc/muster/fetch.list", digest("script")+" 0755 /opt/new folder/a.sh\n"+digest("new")+" 0644 /etc/muster/b.yaml\n", 0o644)
 	m.outside("www/files/"+digest("new"), "new")
-	if m.mustRun(""); m.read("etc/muster/b.yaml") != "new" {
+	if fetchAtOnce(t, m); m.read("etc/muster/b.yaml") != "new" {
 		t.Error("the file of the old list is still there")
 	}
 }
@@ -83,12 +92,7 @@ func TestFetchScriptsByProxy(t *testing.T) {
 		filesURL + "HTTP_PROXY=http://127.0.0.1:1 NO_PROXY=127.0.0.1\n"} {
 		m := newMachine(t, nil, conf)
 		fetching(m)
-		p := m.start([]string{"MUSTER_RETRY=1"}, "/bin/bash", runner)
-		if p.waitFor(t, "muster: fetch: "); strings.Contains(p.out.String(), "FAILED") {
-			t.Fatalf("%s%s", conf, p.out)
-		}
-		_, err := p.wait()
-		must(t, err)
+		fetchAtOnce(t, m)
 		hasFetched(t, m)
 	}
 }
