@@ -52,7 +52,10 @@ files:
   # Flatcar's initramfs takes away the flag of the first boot before anything has synced what Ignition wrote. A machine that then
   # loses its power would have empty files for good. So the initramfs mounts this overlay after Ignition, and unmounts it before the
   # partition with the flag: the kernel then syncs the file system below. Nothing here needs that partition, which a machine without
-  # a disk does not have. docs/decisions.md says why swap.target wants the overlay.
+  # a disk does not have. Nothing else in a config makes an initramfs sync in time: the mount option sync would need a kernel
+  # argument, which restarts each new machine once more and slows its disk for good. swap.target wants the overlay, because
+  # initrd-fs.target is wanted again when systemd leaves the initramfs. systemd then has to start and stop the overlay at once, and
+  # sometimes leaves the flag's partition mounted. Each later start mounts the overlay too.
   - path: /etc/fstab
     contents: |
       overlay /opt/muster.sync overlay x-initrd.mount,x-systemd.wanted-by=swap.target,x-systemd.requires=initrd-setup-root.service,x-systemd.after=sysroot-boot.service,x-systemd.before=initrd-cleanup.service,x-systemd.before=initrd-switch-root.target,lowerdir=/sysroot/usr,upperdir=/sysroot/opt/muster,workdir=/sysroot/opt/muster.sync 0 0

@@ -1,10 +1,3 @@
-// Package templates has the scripts and systemd units of the first boot: the steps, and the runner that runs them. The
-// scripts are the same for all machines. What differs is in /etc/muster/node.conf, which the plan writes. Nothing here
-// knows a spec or a profile.
-//
-// Each step has its own file here, with comments. A machine gets one file, muster.sh, with its steps and without
-// comments and indentation. Thirty small files would not compress well, and a boot config that is too large for its
-// platform has to fetch the script.
 package templates
 
 import (

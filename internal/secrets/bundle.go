@@ -4,6 +4,9 @@
 //
 // It runs on the operator's machine. Nothing that runs on a node may import it: what a node needs in order to verify
 // is in package credential. It must not print, log or put into an error what it holds.
+//
+// On Linux a bundle is written as a file without a name, which then gets its name, so a killed run leaves no copy of
+// the seed. Other systems use a temporary name.
 package secrets
 
 import (
