@@ -31,42 +31,129 @@ func TestMounts(t *testing.T) {
 	}.run(t)
 }
 
+// formatConf lets the step format /dev/data, and mountData runs it and says what is mounted then.
+const (
+	formatConf = "MOUNTS=('/dev/data /var/lib/etcd ext4 noatime,nofail 0 2') MOUNTS_FORMAT=(/dev/data)\n"
+	mountData  = `
+/bin/bash $0 prepare && echo $(findmnt -no FSTYPE /var/lib/etcd) has ["$(ls /var/lib/etcd | xargs)"]`
+	// withData and eraseStart are commands for the image $0.
+	withData   = `mkdir -p "$0.d/member" && mkfs.ext4 -q -d "$0.d" "$0"`
+	eraseStart = ` && dd if=/dev/zero of="$0" conv=notrunc count=1 bs=`
+)
+
+// newImage returns a disk image after a command has prepared it.
+func newImage(t *testing.T, prepare string) string {
+	t.Helper()
+	image := filepath.Join(t.TempDir(), "disk")
+	shell(t, `truncate -s 32M "$0" && `+prepare, image)
+	return image
+}
+
+// plug returns the command that gives a machine a loop device as /dev/data. The device is detached when the test ends.
+func plug(t *testing.T, device string) string {
+	t.Helper()
+	t.Cleanup(func() { shell(t, `losetup --detach "$0"`, device) })
+	return "mknod /dev/data b " + shell(t, `stat -c '0x%t 0x%T' "$0"`, device)
+}
+
 // The real wipefs, mkfs and mount get a disk with several contents. Only a blank one is formatted.
 func TestMountsFormat(t *testing.T) {
 	t.Parallel()
-	const conf = "MOUNTS=('/dev/data /var/lib/etcd ext4 noatime,nofail 0 2') MOUNTS_FORMAT=(/dev/data)\n"
+	const damaged = "/dev/data has data behind an erased first block, and is not formatted"
 	for _, c := range []struct {
-		name, prepare string // a command for the disk $0
-		fstab         string
-		want          string
-		untouched     bool
+		name, prepare     string // a command for the disk $0
+		fstab, formatting string
+		want              string
+		untouched         bool
 	}{
 		{name: "blank", prepare: "true", want: "ext4 has []"},
-		{name: "with data", prepare: `mkdir -p "$0.d/member" && mkfs.ext4 -q -d "$0.d" "$0"`, want: "ext4 has [lost+found member]"},
+		{name: "new and encrypted", prepare: `yes noise | head -c 32M >"$0"`, want: "ext4 has []"},
+		{name: "wiped", prepare: withData + ` && wipefs --all "$0"`, want: "ext4 has []"},
+		{name: "with data", prepare: withData, want: "ext4 has [lost+found member]"},
 		{name: "with partitions", prepare: `printf '\125\252' | dd of="$0" bs=1 seek=510 conv=notrunc`, want: "wrong fs type",
 			untouched: true},
 		{name: "with swap", prepare: `mkswap "$0"`, want: "wrong fs type", untouched: true},
+		{name: "without its first block", prepare: withData + eraseStart + "4k", want: damaged, untouched: true},
+		{name: "without its partition table", prepare: `mkfs.ext4 -q -E offset=1048576 "$0" 16M`, want: damaged, untouched: true},
+		{name: "given up", prepare: withData + eraseStart + "4M", want: "ext4 has []"},
+		{name: "half formatted", prepare: withData + eraseStart + "4k", formatting: "/dev/data", want: "ext4 has []"},
+		{name: "another one half formatted", prepare: withData + eraseStart + "4k", formatting: "/dev/other", want: damaged,
+			untouched: true},
+		{name: "without a size", prepare: `truncate -s 0 "$0"`, want: "/dev/data has no size yet"},
 		{name: "missing", want: "/dev/data: probing initialization failed: No such file"},
 		{name: "taken", prepare: "true", fstab: "LABEL=other /var/lib/etcd ext4 defaults 0 0\n", untouched: true,
 			want: "the image mounts something else at /var/lib/etcd"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			m := newMachine(t, []string{"prepare/mounts"}, conf)
+			m := newMachine(t, []string{"prepare/mounts"}, formatConf)
 			m.write("etc/fstab", c.fstab, 0o644)
-			plug, image, before := "", filepath.Join(t.TempDir(), "disk"), ""
-			if c.prepare != "" {
-				shell(t, `truncate -s 32M "$0" && `+c.prepare, image)
-				device := shell(t, `losetup --find --show "$0"`, image)
-				t.Cleanup(func() { shell(t, `losetup --detach "$0"`, device) })
-				plug, before = "mknod /dev/data b "+shell(t, `stat -c '0x%t 0x%T' "$0"`, device), shell(t, `sha256sum "$0"`, image)
+			if c.formatting != "" {
+				m.write("var/lib/muster/formatting", c.formatting+"\n", 0o644)
 			}
-			p := m.start([]string{"MUSTER_RETRY=60"}, "/bin/bash", "-c", plug+`
-				/bin/bash $0 prepare && echo $(findmnt -no FSTYPE /var/lib/etcd) has ["$(ls /var/lib/etcd | xargs)"]`, runner)
-			p.waitFor(t, c.want)
+			var command, image, before string
+			if c.prepare != "" {
+				image = newImage(t, c.prepare)
+				command, before = plug(t, shell(t, `losetup --find --show "$0" 2>/dev/null`, image)), shell(t, `sha256sum "$0"`, image)
+			}
+			m.start([]string{"MUSTER_RETRY=60"}, "/bin/bash", "-c", command+mountData, runner).waitFor(t, c.want)
 			if c.untouched && shell(t, `sha256sum "$0"`, image) != before {
 				t.Error("the disk was changed")
 			}
+			if c.want == "ext4 has []" && m.exists("var/lib/muster/formatting") {
+				t.Error("the machine would take the disk for half formatted later")
+			}
 		})
+	}
+}
+
+// A disk with data is not formatted if its reads fail, although its writes work.
+func TestMountsUnreadableDisk(t *testing.T) {
+	t.Parallel()
+	for _, c := range []struct{ name, first, want string }{
+		{"all the time", ": >/standin/failing", "/dev/data cannot be read, so it is not formatted"},
+		{"only while wipefs reads", `
+wipefs() { : >/standin/failing; /usr/sbin/wipefs "$@"; set -- $?; rm /standin/failing; return $1; }
+export -f wipefs`, "ext4 has [lost+found member]"},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := newMachine(t, []string{"prepare/mounts"}, formatConf)
+			image := newImage(t, withData)
+			disk := newFlakyDisk(t, image, filepath.Join(m.base, "standin/failing"))
+			m.start([]string{"MUSTER_RETRY=60"}, "/bin/bash", "-c", plug(t, disk.device)+"\n"+c.first+mountData, runner).waitFor(t, c.want)
+			if files := shell(t, `debugfs -R ls "$0"`, image); !strings.Contains(files, "member") || disk.failed.Load() == 0 {
+				t.Errorf("%d reads failed, and the disk has: %s", disk.failed.Load(), files)
+			}
+		})
+	}
+}
+
+// The source of a bind mount is made on its disk, and not below the disk's folder while the disk is missing.
+func TestMountsBind(t *testing.T) {
+	t.Parallel()
+	const conf = `MOUNTS=('/dev/data /bulk ext4 nofail 0 2' '/bulk/my\040images /var/lib/containerd none bind,nofail 0 0'
+'/srv/self /srv/self none rbind,nofail 0 0')` + "\n"
+	m := newMachine(t, []string{"prepare/mounts"}, conf)
+	m.start([]string{"MUSTER_RETRY=60"}, "/bin/bash", runner, "prepare").
+		waitFor(t, "/dev/data is not there, so nothing is mounted at /bulk")
+	if m.exists("bulk/my images") {
+		t.Error("the source was made on the root disk")
+	}
+	m = newMachine(t, []string{"prepare/mounts"}, conf)
+	disk := plug(t, shell(t, `losetup --find --show "$0"`, newImage(t, withData)))
+	m.start([]string{"MUSTER_RETRY=60"}, "/bin/bash", "-c", disk+`
+/bin/bash $0 prepare && touch /var/lib/containerd/layer /srv/self/file && echo the disk has /bulk/*/layer`, runner).
+		waitFor(t, "the disk has /bulk/my images/layer")
+}
+
+// Nothing is written below a mount's folder while its file system is missing.
+func TestMountsMissingLater(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"prepare/mounts"}, "MOUNTS=('tmpfs /srv/vault tmpfs nofail 0 0')\n")
+	if out, err := m.run(nil, "/bin/bash", "-c", "/bin/bash $0 prepare && cp /etc/hostname /srv/vault/", runner); err != nil {
+		t.Fatalf("%v: %s", err, out)
+	}
+	if out, err := m.run(nil, "/bin/cp", "/etc/hostname", "/srv/vault/"); err == nil || !strings.Contains(out, "Operation not permitted") {
+		t.Errorf("in a boot without the file system: %v: %s", err, out)
 	}
 }
 

@@ -25,19 +25,19 @@ func (m *machine) planBackups() {
 	}
 	settings := backup.Settings{Recipient: identity.Recipient().String(), EveryHours: b.EveryHours.V, Keep: b.Keep.V}
 	if b.Command.Set {
-		settings.Command = m.commandPrelude() + b.Command.V
+		settings.Command = m.commandPrelude() + m.requireMounts(b.Command.V) + b.Command.V
 	}
 	m.addJSON(node.File{Path: backup.SettingsPath, Mode: 0o600, At: b.At}, settings)
 	m.addUnit(node.Unit{Name: "muster-backup.service", At: b.At, Contents: fmt.Sprintf(`[Unit]
 After=muster-bootstrap.service
-ConditionPathExists=%s
+%sConditionPathExists=%s
 
 [Service]
 Type=oneshot
 User=root
 ExecStart=%s backup --due
 LimitCORE=0
-`, templates.SetUp, m.programPath())})
+`, m.wantMounts(), templates.SetUp, m.programPath())})
 	m.addUnit(node.Unit{Name: "muster-backup.timer", At: b.At, Enabled: new(true), Contents: `[Timer]
 OnActiveSec=2min
 OnCalendar=hourly

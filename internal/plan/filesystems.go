@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -14,16 +15,15 @@ import (
 // people can log in. The runtime and the kubelet then stay off if their own data are on that disk, and do not begin anew in the empty
 // folder below it.
 func (m *machine) planFileSystems() {
-	mounts := slices.Clone(m.System.Mounts.Items)
+	mounts := inMountOrder(m.System.Mounts.Items)
 	if len(mounts) == 0 {
 		return
 	}
-	slices.SortFunc(mounts, func(a, b spec.FileSystem) int { return strings.Compare(a.Path.V, b.Path.V) }) // a folder before those in it
 	var lines, blank []string
 	for _, f := range mounts {
 		options := append(decode.Strings(f.Options), "nofail", "x-systemd.before=kubelet.service")
 		check := 0
-		if strings.HasPrefix(f.Device.V, "/dev/") || strings.Contains(f.Device.V, "=") {
+		if !hasOption(f, "bind", "rbind") && (strings.HasPrefix(f.Device.V, "/dev/") || strings.Contains(f.Device.V, "=")) {
 			check = 2 // by fsck, after the root file system
 		}
 		folder := strings.ReplaceAll(f.Path.V, `\`, `\134`)
@@ -42,6 +42,68 @@ func (m *machine) planFileSystems() {
 	for _, service := range m.runtime.services() {
 		needs(service, strings.Join(append([]string{"/var/lib/containerd /var/lib/docker /var/lib/containers"}, m.runtimeRoots()...), " "))
 	}
+}
+
+func hasOption(f spec.FileSystem, options ...string) bool {
+	return slices.ContainsFunc(decode.Strings(f.Options), func(option string) bool { return slices.Contains(options, option) })
+}
+
+// inMountOrder returns file systems by path, and bind mounts last. But each one comes after those that have its folder, or the folder
+// or image that it mounts.
+func inMountOrder(mounts []spec.FileSystem) (ordered []spec.FileSystem) {
+	mounts = slices.SortedFunc(slices.Values(mounts), func(a, b spec.FileSystem) int { return strings.Compare(a.Path.V, b.Path.V) })
+	seen := map[string]bool{}
+	var add func(spec.FileSystem)
+	add = func(f spec.FileSystem) {
+		if seen[f.Path.V] {
+			return
+		}
+		seen[f.Path.V] = true
+		for _, outer := range mounts {
+			if strings.HasPrefix(f.Path.V, outer.Path.V+"/") || strings.HasPrefix(f.Device.V+"/", outer.Path.V+"/") {
+				add(outer)
+			}
+		}
+		ordered = append(ordered, f)
+	}
+	for _, binds := range []bool{false, true} {
+		for _, f := range mounts {
+			if hasOption(f, "bind", "rbind") == binds {
+				add(f)
+			}
+		}
+	}
+	return ordered
+}
+
+// mountedAtBoot returns the file systems that are meant to be there all the time.
+func (m *machine) mountedAtBoot() []spec.FileSystem {
+	return slices.DeleteFunc(inMountOrder(m.System.Mounts.Items), func(f spec.FileSystem) bool { return hasOption(f, "noauto") })
+}
+
+// wantMounts returns lines for a unit's [Unit], with which each of its starts tries again to mount what is missing. The unit also
+// runs if that fails.
+func (m *machine) wantMounts() string {
+	var units []string
+	for _, f := range m.mountedAtBoot() {
+		units = append(units, spec.EscapePath(f.Path.V)+".mount")
+	}
+	if len(units) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("Wants=%[1]s\nAfter=%[1]s\n", strings.Join(units, " "))
+}
+
+// requireMounts returns lines of bash that fail unless the file systems that a command names are mounted. They try to mount them
+// first, because systemd has another name for a mount whose path has a link, such as /mnt on Fedora CoreOS.
+func (m *machine) requireMounts(command string) (lines string) {
+	for _, f := range m.mountedAtBoot() {
+		if regexp.MustCompile(`(^|[\s"'=>])` + regexp.QuoteMeta(f.Path.V) + `($|[\s"'/;&|)])`).MatchString(command) {
+			lines += fmt.Sprintf("mountpoint -q %[1]s || { mount %[1]s && mountpoint -q %[1]s; } ||\n"+
+				"  { echo %[1]s is not mounted >&2; exit 1; }\n", quote(f.Path.V))
+		}
+	}
+	return lines
 }
 
 // runtimeRoots returns the folders to which the spec moves the runtime's data.

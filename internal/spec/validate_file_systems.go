@@ -26,14 +26,21 @@ func mountOptionMistake(text string) (what, instead string) {
 	return "", ""
 }
 
+// countedDisk matches the names that the kernel gives to disks in the order in which it finds them.
+var countedDisk = regexp.MustCompile(`^/dev/((sd|vd)[a-z]+|nvme[0-9]+n[0-9]+p?|mmcblk[0-9]+p?)[0-9]*$`)
+
 // Rule: An entry of mounts with format: true names a device below /dev. A blank disk has no label, and a server makes its
-// file systems itself.
+// file systems itself. A name such as /dev/sdb can be that of another disk at the next boot (a warning).
 func ruleFormatsDevice(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
 		if f.Format.V && f.Device.Set && !v.failed[f.Device.Path] && !strings.HasPrefix(f.Device.V, "/dev/") {
 			v.errorf(f.Device.At,
 				"write a device such as /dev/disk/by-id/virtio-data; if the file system exists already, leave format out",
 				"%s is not a device that can be formatted", f.Device.V)
+		}
+		if f.Format.V && countedDisk.MatchString(f.Device.V) {
+			v.warnf(f.Device.At, "write its name below /dev/disk/by-id or /dev/disk/by-path",
+				"%s can be another disk at each boot, so the wrong one may be formatted or mounted", f.Device.V)
 		}
 	}
 }

@@ -80,8 +80,8 @@ func ruleUnitAccepted(v *validator, s Scope) {
 		}
 		suffix := path.Ext(unit.Name.V)
 		if own := unitPath[suffix]; own != nil {
-			if its := own.FindStringSubmatch(unit.Contents.V); its != nil && escapePath(its[1])+suffix != unit.Name.V {
-				v.programErrorf(unit.Name.At, "write '"+escapePath(its[1])+suffix+"', in single quotes",
+			if its := own.FindStringSubmatch(unit.Contents.V); its != nil && EscapePath(its[1])+suffix != unit.Name.V {
+				v.programErrorf(unit.Name.At, "write '"+EscapePath(its[1])+suffix+"', in single quotes",
 					"systemd does not accept this name for the unit of %s", its[1])
 			}
 		}
@@ -106,8 +106,8 @@ var (
 	unitPath = map[string]*regexp.Regexp{".mount": mountFolder, ".automount": mountFolder, ".swap": swapDevice}
 )
 
-// escapePath returns a path as systemd writes it in the names of units.
-func escapePath(p string) string {
+// EscapePath returns a path as systemd writes it in the names of units.
+func EscapePath(p string) string {
 	p = strings.Trim(path.Clean(p), "/")
 	if p == "" {
 		return "-"
