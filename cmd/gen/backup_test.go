@@ -58,6 +58,35 @@ func TestNightlyBackupReplacesItsFile(t *testing.T) {
 	}
 }
 
+// A release wrote this backup, without the fields that came later.
+func TestReleasedBackupIsGoodRestoredAndReplaced(t *testing.T) {
+	const released = "../../test/released/a96065f8/operated/"
+	dir := t.TempDir()
+	files, _ := filepath.Glob(released + "*.age")
+	for from, to := range map[string]string{released + "cluster.secrets": "cluster.secrets", files[0]: "file"} {
+		if data, err := os.ReadFile(from); err != nil || os.WriteFile(filepath.Join(dir, to), data, 0o600) != nil {
+			t.Fatalf("%s is not copied: %v", from, err)
+		}
+	}
+	d := deskIn(t, dir)
+	d.gen(0, `file is good.*revision \d+\n +revoked: +not recorded`, "backup", "-check", "file")
+
+	file := d.read("file")
+	identity, err := backup.Identity(d.authority.BackupKey())
+	d.must(err)
+	key, err := backup.FileKey(strings.NewReader(file), identity)
+	d.must(err)
+	mark := backup.Mark{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(file))), Size: int64(len(file))}
+	blank := planetest.New(t, d.authority, "cp1")
+	blank.Joined.Store(false)
+	blank.WriteJSON(backup.MarkPath, mark)
+	d.must(blank.Restore(key, strings.NewReader(file)))
+	d.must(blank.BeforeInit(mark, t.TempDir()))
+
+	d.plane.Write("pki/sa.pub", []byte(d.read(blank.Path("pki/sa.pub"))))
+	d.gen(0, `wrote file`, "backup", "file")
+}
+
 func TestBackupThatIsNeededIsNotReplaced(t *testing.T) {
 	d := newDesk(t)
 	for _, c := range []struct {

@@ -48,8 +48,11 @@ type desk struct {
 	runs      time.Duration // each run of gen has another time
 }
 
-func newDesk(t *testing.T) *desk {
-	d := &desk{t: t, dir: t.TempDir()}
+func newDesk(t *testing.T) *desk { return deskIn(t, t.TempDir()) }
+
+// deskIn takes the secrets in a folder, if it has some.
+func deskIn(t *testing.T, dir string) *desk {
+	d := &desk{t: t, dir: dir}
 	t.Setenv("HOME", d.dir)
 	t.Setenv("KUBECONFIG", "")
 	t.Chdir(d.dir)

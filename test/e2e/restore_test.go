@@ -103,7 +103,7 @@ func TestW_RestoreThree(t *testing.T) {
 	c.lose("cp1", "cp2")
 	// Without a majority of etcd or of the store there is still a backup to be had.
 	c.wait(patience, "etcd has lost its leader", func() string {
-		if said := c.operator(0, "backup", filepath.Join(c.dir, "last.age")); !strings.Contains(said, "had no leader") {
+		if said := c.operator(0, "backup", c.dir); !strings.Contains(said, "had no leader") {
 			return said
 		}
 		return ""
@@ -116,7 +116,7 @@ func TestW_RestoreThree(t *testing.T) {
 	c.boot("cp1")
 	restore.waitFor("cp1 has the backup")
 	c.boot("cp3", "cp2") // the old one is there before the new ones have a store
-	restore.waitFor("the machine at 10.77.0.13 has an ordinary document or an old disk")
+	restore.waitFor("the machine at 10.77.0.13 has ordinary user-data or an old disk")
 	restore.waitFor("cp1: Ready")
 	restore.waitFor("cp2: Ready")
 	restore.kill()
