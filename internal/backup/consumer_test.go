@@ -35,10 +35,10 @@ func TestFullDisk(t *testing.T) {
 	f := Folder(t.TempDir())
 	must(t, syscall.Mount("tmpfs", string(f), "tmpfs", 0, "size=260m"))
 	defer func() { must(t, syscall.Unmount(string(f), 0)) }()
-	_, err := f.Add(nameOn(1), 1, writeText)
+	_, err := f.Add(madeOn(1), "", 1, writeText)
 	must(t, err)
 	size := 0
-	_, err = f.Add(nameOn(2), 1, func(w io.Writer) error {
+	_, err = f.Add(madeOn(2), "", 1, func(w io.Writer) error {
 		for ; ; size += 64 << 10 {
 			if _, err := w.Write(make([]byte, 64<<10)); err != nil {
 				return err
