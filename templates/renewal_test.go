@@ -150,6 +150,12 @@ func (m *machine) renew(arguments string) (string, error) {
 	return m.run([]string{"MUSTER_WAIT=1"}, "/bin/bash", "-c", withRoute+renewalScript+" "+arguments)
 }
 
+// synchronised sets what the machine says about its clock.
+func (m *machine) synchronised(is bool) {
+	m.write("opt/bin/systemd-detect-virt", "#!/bin/sh\nexit 1\n", 0o755)
+	m.write("opt/bin/timedatectl", fmt.Sprintf("#!/bin/sh\n%t && echo 'NTP synchronized: yes'\n", is), 0o755)
+}
+
 var clientData = regexp.MustCompile(`client-certificate-data: (\S+)\n +client-key-data: (\S+)`)
 
 // certificates checks that each certificate fits its key and its CA, and returns how many of them last for another 300 days.
@@ -247,17 +253,19 @@ func TestRenewalWaits(t *testing.T) {
 		says       string
 		successful bool
 	}{
-		"the end is far":         {year, 31 * day, "", "", "are good until", true},
-		"a short life":           {9 * day, 4 * day, "", "", "are good until", true},
-		"late in a short life":   {9 * day, 2 * day, "cluster/down", "", "API server does not answer", false},
-		"a pod is not ready":     {year, 29 * day, "cluster/unready", "etcd-node2", "not ready: etcd-node2", false},
-		"another has the turn":   {year, day, "cluster/lease", "node2 " + time.Now().UTC().Format(time.RFC3339), "turn of node2", false},
-		"no settings":            {year, 29 * day, "", "", "could not read the cluster's settings", false},
-		"the clock may be wrong": {year, -day, "cluster/down", "", "the clock is not synchronised", false},
+		"the end is far":          {year, 31 * day, "", "", "are good until", true},
+		"a short life":            {9 * day, 4 * day, "", "", "are good until", true},
+		"late in a short life":    {9 * day, 2 * day, "cluster/down", "", "API server does not answer", false},
+		"a pod is not ready":      {year, 29 * day, "cluster/unready", "etcd-node2", "not ready: etcd-node2", false},
+		"another has the turn":    {year, day, "cluster/lease", "node2 " + time.Now().UTC().Format(time.RFC3339), "turn of node2", false},
+		"no settings":             {year, 29 * day, "", "", "could not read the cluster's settings", false},
+		"the clock may be wrong":  {year, -day, "cluster/down", "", "the clock is not synchronised", false},
+		"the clock may be ahead":  {year, 29 * day, "", "", "the clock is not synchronised", false},
+		"the clock may be behind": {year, year + day, "", "", "not valid yet, and the clock is not synchronised", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := agedPlane(t, layer, c.life, c.left)
-			m.write("opt/bin/systemd-detect-virt", "#!/bin/sh\nexit 1\n", 0o755)
+			m.synchronised(!strings.Contains(c.says, "clock"))
 			if c.file != "" {
 				m.outside(c.file, c.text)
 			}
@@ -279,7 +287,7 @@ func TestRenewalWaits(t *testing.T) {
 func TestRenewalAfterTheEnd(t *testing.T) {
 	t.Parallel()
 	m := agedPlane(t, kubeadmLayer(t, "v1.35"), 365*day, -day)
-	m.write("opt/bin/timedatectl", "#!/bin/sh\necho 'NTP synchronized: yes'\n", 0o755)
+	m.synchronised(true)
 	m.outside("cluster/down", "")
 	if out, err := m.renew(""); err == nil || !strings.Contains(out, "etcd is not ready") {
 		t.Errorf("it does not say that the programs stay away: %v\n%s", err, out)
@@ -288,6 +296,77 @@ func TestRenewalAfterTheEnd(t *testing.T) {
 	must(t, os.Remove(filepath.Join(m.base, "standin/cluster/down")))
 	if out, err := m.renew(""); err != nil || strings.Count(m.readOutside("log"), "restart ") != len(programsInOrder) {
 		t.Errorf("the next run failed, or restarted programs again: %v\n%s", err, out)
+	}
+}
+
+// A clock that was ahead has left certificates that are not valid yet. The first boot is stuck after kubeadm.
+func TestRenewalAfterAClockThatWasAhead(t *testing.T) {
+	t.Parallel()
+	m := agedPlane(t, kubeadmLayer(t, "v1.22"), 100*day, 120*day)
+	must(t, os.Rename(m.path(SetUp), m.path("var/lib/muster/join.done")))
+	m.synchronised(true)
+	if out, err := m.renew(""); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	m.wantRenewed(t)
+}
+
+// A kubelet's certificate may expire before the others. It is in a file that the kubelet rotates, or in kubelet.conf.
+func TestRenewalOfTheKubelet(t *testing.T) {
+	t.Parallel()
+	const conf, current = "etc/kubernetes/kubelet.conf", "var/lib/kubelet/pki/kubelet-client-current.pem"
+	const dated = "var/lib/kubelet/pki/kubelet-client-2026-01-02-03-04-05.pem"
+	for minor, file := range map[string]string{"v1.17": dated, "v1.22": conf, "v1.35": dated} {
+		t.Run(minor, func(t *testing.T) {
+			m := agedPlane(t, kubeadmLayer(t, minor), 365*day, 200*day)
+			m.write("opt/bin/systemctl", "#!/bin/sh\n[ $1 = restart ] && echo \"$*\" >>/standin/log\n", 0o755)
+			ca, err := tls.LoadX509KeyPair(m.path(renewalPKI+"ca.crt"), m.path(renewalPKI+"ca.key"))
+			must(t, err)
+			give := func(left time.Duration) {
+				certificate, key := certify(t, "system:node:node1", &ca, 365*day, left)
+				text := kubeconfigWith("ca", certificate, key)
+				if file == dated {
+					m.write(dated, string(certificate)+string(key), 0o600)
+					text = clientData.ReplaceAllString(text, "client-certificate: /"+current+"\n    client-key: /"+current)
+				}
+				m.write(conf, text, 0o600)
+			}
+			m.write(dated, "", 0o600)
+			must(t, os.Symlink("/"+dated, m.path(current)))
+			for left, says := range map[time.Duration]string{40 * day: "good until", -day: "the clock is not synchronised"} {
+				give(left)
+				m.synchronised(left > 0)
+				before := m.read(file)
+				if out, _ := m.renew(""); !strings.Contains(out, says) || m.read(file) != before {
+					t.Errorf("with %v left, %s has changed or it does not say %q:\n%s", left, file, says, out)
+				}
+			}
+			give(-day)
+			m.synchronised(true)
+			rest := clientData.ReplaceAllString(m.read(conf), "")
+			for range 2 {
+				if out, err := m.renew(""); err != nil {
+					t.Fatalf("%v\n%s", err, out)
+				}
+			}
+			text := []byte(m.read(file))
+			if found := clientData.FindStringSubmatch(string(text)); found != nil {
+				certificate, _ := base64.StdEncoding.DecodeString(found[1]) // the pair is refused below
+				key, _ := base64.StdEncoding.DecodeString(found[2])
+				text = append(certificate, key...)
+			}
+			pair, err := tls.X509KeyPair(text, text)
+			must(t, err)
+			must(t, pair.Leaf.CheckSignatureFrom(ca.Leaf))
+			if pair.Leaf.Subject.String() != "CN=system:node:node1,O=system:nodes" || time.Until(pair.Leaf.NotAfter) < 300*day {
+				t.Errorf("the certificate is for %s until %s", pair.Leaf.Subject, pair.Leaf.NotAfter)
+			}
+			m.wantLink(t, current, "/"+dated)
+			if log := m.readOutside("log"); log != "restart --no-block kubelet\n" || m.mode(file) != 0o600 ||
+				clientData.ReplaceAllString(m.read(conf), "") != rest {
+				t.Errorf("the restarts are %q, the mode is %o, or more of kubelet.conf has changed", log, m.mode(file))
+			}
+		})
 	}
 }
 

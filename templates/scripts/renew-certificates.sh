@@ -5,6 +5,8 @@
 # renew-certificates.sh now: does so at once, as if the end were very near.
 # renew-certificates.sh finish: gives the new files their names, if a power cut came in between. It runs before the kubelet.
 #
+# It also gives the kubelet a new client certificate, if the machine was off until the kubelet could no longer rotate its own.
+#
 # A renewal has three stages, and goes on with the one that it was in:
 #   1. kubeadm writes new files next to the old ones. Then $state/written exists.
 #   2. The new files get the names of the old ones. Then $state/written is renamed to $state/restarting.
@@ -64,16 +66,18 @@ read_dates() {
 }
 
 # look SUFFIX FILE...: sets $due if a certificate is in its last 30 days, or in the last third of a shorter life. It sets $urgent if half
-# of that time has passed too. $first is the earliest end.
+# of that time has passed too. A clock that was ahead leaves certificates that are not valid yet: they set both, and $early. $first is
+# the earliest end.
 look() {
   local file near now
-  due="" urgent="" first="" now=$(date +%s)
+  due="" urgent="" early="" first="" now=$(date +%s)
   for file in "${@:2}"; do
     if [[ $file == *.key ]]; then continue; fi
     read_dates "$file$1"
     near=$(((ends - begins) / 3 < 30 * 86400 ? (ends - begins) / 3 : 30 * 86400))
     if ((ends - now <= near)); then due=$file; fi
     if ((ends - now <= near / 2)); then urgent=$file; fi
+    if ((begins > now)); then due=$file urgent=$file early=$file; fi
     if ((ends <= ${first:-ends})); then first=$ends; fi
   done
 }
@@ -233,19 +237,65 @@ clean_up() {
   if [[ ! $alone ]]; then end_turn || :; fi
 }
 
+unsure_of_clock() { echo "$1, and the clock is not synchronised. If $(day "$(date +%s)") is right, run: bash $0 now"; }
+
+# lasts FILE: checks the kubelet's certificate. A kubelet that runs rotates it within nine tenths of its life.
+lasts() (
+  read_dates "$1"
+  now=$(date +%s)
+  ((begins <= now && ends - now > (ends - begins) / 20))
+)
+
+# renew_kubelet MODE: with an expired certificate the kubelet does not start, and so no static pod does. kubeadm makes a new kubelet.conf
+# in a /run of its own, where it cannot stumble over the sockets of two runtimes. The certificate and key go to where the old ones are,
+# so that rotation goes on. A kubelet.conf that is not in kubeadm's form is left alone.
+renew_kubelet() {
+  local conf=/etc/kubernetes/kubelet.conf file key_file made certificate key
+  if [[ ! -f $pki/ca.key ]] || ! grep -qsE '^ *client-key(-data)?: ' "$conf"; then return 0; fi
+  file=$(sed -n 's/^ *client-certificate: //p' "$conf") key_file=$(sed -n 's/^ *client-key: //p' "$conf")
+  if [[ $file != "$key_file" || $file == [!/]* ]] || lasts "${file:=$conf}"; then return; fi
+  if [[ $1 != now ]]; then
+    wait_for "$patience" clock_is_right || { trouble=$(unsure_of_clock "the kubelet needs a new certificate") && return; }
+    if lasts "$file"; then return; fi
+  fi
+  made=$(unshare --mount sh -ec 'mount --make-rprivate /; mount -t tmpfs none /run; "$@" >&2; cat /run/kubelet.conf' sh \
+    kubeadm init phase kubeconfig kubelet --kubeconfig-dir /run --cert-dir "$pki" --node-name "$NODE_NAME" \
+    --kubernetes-version "$(kubeadm version -o short)") || { trouble="kubeadm made no certificate for the kubelet" && return; }
+  certificate=$(sed -n 's/^ *client-certificate-data: //p' <<<"$made") key=$(sed -n 's/^ *client-key-data: //p' <<<"$made")
+  file=$(readlink -m "$file") # the kubelet rotates only a link
+  mkdir -p "${file%/*}"
+  if [[ $key_file ]]; then
+    base64 -d <<<"$certificate"
+    base64 -d <<<"$key"
+  else
+    sed -f <(printf 's|^\\( *client-%s-data: \\).*|\\1%s|\n' certificate "$certificate" key "$key") "$file"
+  fi >"$file.muster-new"
+  save "$file.muster-new"
+  mv -fT "$file.muster-new" "$file"
+  save "${file%/*}"
+  echo "the kubelet has a new certificate: restarting it"
+  systemctl restart --no-block kubelet
+}
+
 # renew MODE: while there is time, a control plane waits until all are well, because etcd may need each member then. When the end is very
-# near it waits only for its turn, and for nothing if its API server does not answer.
+# near it waits only for its turn, and for nothing if its API server does not answer. It needs a synchronised clock, unless the end is very
+# near and the API server still takes the old certificates.
 renew() {
-  if [[ $1 == now || -e $state/restarting ]]; then urgent=yes; fi
-  if wait_for "$patience" answers; then
-    wait_for $((4 * patience)) take_turn || fail "the certificates end on $(day "$first"), and the renewal has to wait: $obstacle"
-  elif [[ ! $urgent ]]; then
-    fail "the certificates end on $(day "$first"), and the renewal has to wait: this machine's API server does not answer"
-  elif [[ $1 == now || -e $state/restarting ]] || clock_is_right; then
-    echo "this machine's API server does not answer: going on without a turn"
+  local forced="" silent=""
+  if [[ $1 == now || -e $state/restarting ]]; then forced=yes; fi
+  wait_for "$patience" answers || silent="this machine's API server does not answer"
+  look "" "${files[@]}" # the clock may have been set meanwhile
+  if [[ $forced ]]; then urgent=yes; elif [[ ! $due ]]; then return; fi
+  if [[ $silent && ! $urgent ]]; then fail "the certificates end on $(day "$first"), and the renewal has to wait: $silent"; fi
+  if [[ ! $forced && ($silent || $early || ! $urgent) ]] && ! clock_is_right; then
+    if [[ $early ]]; then fail "$(unsure_of_clock "$early is not valid yet")"; fi
+    fail "$(unsure_of_clock "${silent:-the certificates end on $(day "$first")}")"
+  fi
+  if [[ $silent ]]; then
+    echo "$silent: going on without a turn"
     alone=yes
   else
-    fail "the API server does not answer, and the clock is not synchronised. If $(day "$(date +%s)") is right, run: bash $0 now"
+    wait_for $((4 * patience)) take_turn || fail "the certificates end on $(day "$first"), and the renewal has to wait: $obstacle"
   fi
   trap clean_up EXIT
   if [[ $1 == now || $due ]]; then
@@ -264,7 +314,8 @@ finish)
 now | '') ;;
 *) echo "usage: $0 [now]" >&2 && exit 2 ;;
 esac
-[[ -e /var/lib/muster/bootstrap.done && -e $admin ]] || fail "this machine is not a control plane of a cluster"
+[[ -e $admin && (-e ${state%/*}/init.done || -e ${state%/*}/join.done || -e ${state%/*}/bootstrap.done) ]] ||
+  fail "this machine is not a control plane of a cluster"
 ((${#files[@]})) || fail "no certificate can be renewed: $pki has no key of a CA"
 mkdir -p "$state"
 exec 9>>"$state/lock"
@@ -272,6 +323,7 @@ flock 9
 alone="" trouble=""
 rename_new
 update_copies
+renew_kubelet "${1:-}"
 look "" "${files[@]}"
 if [[ $due || ${1:-} || -e $state/restarting ]]; then
   renew "${1:-}"
