@@ -380,7 +380,7 @@ type Rendezvous struct {
 // Backup configures the backups that each control plane writes by itself.
 type Backup struct {
 	At
-	// Command copies a backup off the machine. bash runs it as root, with the backup's path in place of {}. If it fails, it
+	// Command copies a backup off the machine. bash runs it as root, with the backup's path as {} and $BACKUP. If it fails, it
 	// is tried again every hour. Without it the backups are lost with the machines.
 	Command Value[string] `yaml:"command" example:"\"rclone copy {} s3:backups\"" text:"lines"`
 	// EveryHours is the time between two backups of one control plane.
@@ -913,7 +913,7 @@ type Commands struct {
 	At
 	// Before are commands that run before kubeadm, after the container runtime has started.
 	Before List[Value[string]] `yaml:"before" example:"[udevadm settle]" text:"lines"`
-	// After are commands that run after kubeadm has finished.
+	// After are commands that run after kubeadm has finished. In a restore, control planes have MUSTER_RESTORED=true.
 	After List[Value[string]] `yaml:"after" example:"[touch /etc/joined]" text:"lines"`
 }
 
