@@ -11,8 +11,18 @@ help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z][a-z0-9-]*:.*## / { printf "%-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST) | sort
 
 .PHONY: build
-build: go rendezvous notices ## build bin/gen, which carries the control planes' program
-	CGO_ENABLED=0 go build -trimpath -buildvcs=false -ldflags '$(version_ldflags)' -o bin/gen ./cmd/gen
+build: debian go rendezvous notices ## build bin/gen, which carries the control planes' program
+	CGO_ENABLED=0 $(GEN_OS:%=GOOS=%) $(GEN_ARCH:%=GOARCH=%) go build -trimpath -buildvcs=false -ldflags '$(version_ldflags)' -o bin/gen ./cmd/gen
+
+# The rendezvous is linked with Debian's libraries, which apt fetches.
+.PHONY: debian
+debian:
+	@command -v apt-get >/dev/null || { echo "make build needs Debian 12 or later, and this system has no apt-get." \
+		"With Docker or Podman, this builds bin/gen for this computer: make build-in-container" >&2; exit 1; }
+
+.PHONY: build-in-container
+build-in-container: ## build bin/gen on a system that is not Debian, such as macOS, with Docker or Podman
+	@mk/container.sh
 
 .PHONY: example
 example: build ## render the tutorial's cluster into out/

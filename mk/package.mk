@@ -7,13 +7,13 @@ PACKAGE := build/package
 PREFIX ?= /usr/local
 DESTDIR ?=
 
-# version_ldflags make the linker write the commit into a program.
-version_ldflags = -X "muster/internal/version.stamped=$(shell mk/version.sh)"
+# version_ldflags make the linker write the commit into a program. A container has no clone, and gets it as GEN_STAMP.
+version_ldflags = -X "muster/internal/version.stamped=$(or $(GEN_STAMP),$(shell mk/version.sh))"
 
 # The digests of everything that is there.
 package_sums = cd $(PACKAGE) && sha256sum muster* >SHA256SUMS
 
-.PHONY: notices install package package-sources test-package
+.PHONY: notices install uninstall package package-sources test-package
 notices: rendezvous | go
 	@mk/notices.sh $(RENDEZVOUS_DIR)/$(rendezvous_host)/notices >bin/notices
 	@gzip --best --no-name --stdout bin/notices >$(RENDEZVOUS_EMBEDDED)/notices.gz.new
@@ -22,8 +22,10 @@ notices: rendezvous | go
 
 install: build ## install gen below PREFIX (/usr/local), with its man pages and completions
 	mk/share.sh $(PACKAGE)/install
-	install -D -m 0755 bin/gen '$(DESTDIR)$(PREFIX)/bin/gen'
-	cp -r --no-preserve=ownership $(PACKAGE)/install/share '$(DESTDIR)$(PREFIX)/'
+	@mk/install.sh install '$(DESTDIR)$(PREFIX)' bin/gen $(PACKAGE)/install
+
+uninstall: ## remove what make install has put below PREFIX
+	@mk/install.sh uninstall '$(DESTDIR)$(PREFIX)'
 
 package: build ## make the packages of a release in build/package: archives, deb, rpm and checksums
 	VERSION_LDFLAGS='$(version_ldflags)' mk/package.sh $(PACKAGE)

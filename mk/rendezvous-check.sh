@@ -35,7 +35,9 @@ echo "$binary: $size bytes, compressed $compressed_size (limit $compressed_limit
 empty=$(mktemp -d)
 trap 'rm -rf "$empty"' EXIT
 install -m 0755 "$binary" "$empty/rendezvous"
-unshare --map-root-user --root="$empty" /rendezvous --help >"$empty/output" 2>&1 || {
+enter=(unshare --map-root-user --root="$empty")
+if [ "$(id -u)" = 0 ] && ! unshare --map-root-user true 2>/dev/null; then enter=(chroot "$empty"); fi # as in a container
+"${enter[@]}" /rendezvous --help >"$empty/output" 2>&1 || {
   cat "$empty/output" >&2
   fail "does not start in an empty root folder"
 }

@@ -26,7 +26,7 @@ rendezvous_env = PATH="$(CURDIR)/$(RENDEZVOUS_DIR)/$(1)/bin:$$PATH" CC=rendezvou
 	GOFLAGS= GOWORK=off CGO_CPPFLAGS= CGO_CFLAGS="-O2 -g0 -DMUSTER_SYSROOT_$$(sha256sum <$(RENDEZVOUS_DIR)/$(1)/packages | cut -c1-16)" \
 	CGO_LDFLAGS="$(RENDEZVOUS_LIBS)"
 
-rendezvous_host := $(shell dpkg --print-architecture)
+rendezvous_host := $(shell dpkg --print-architecture 2>/dev/null)
 
 .PHONY: rendezvous rendezvous-deps rendezvous-always test-rendezvous test-schedules bench-rendezvous
 rendezvous: $(RENDEZVOUS_ARCHITECTURES:%=bin/rendezvous-%) ## build the control planes' static binary for amd64 and arm64, and the copies that gen embeds
