@@ -51,8 +51,8 @@ func (o *options) showDiff(full bool, machine []string) error {
 		}
 		return wrongUsage("neither the spec nor %s has a node or pool %q", o.out, machine[0])
 	}
-	for i, m := range report.Machines { // the commands have to name this spec
-		report.Machines[i].Meaning = strings.ReplaceAll(m.Meaning, "gen revoke "+m.Folder, o.command("revoke", m.Folder))
+	for i, m := range report.Machines {
+		report.Machines[i].Meaning = o.meaning(m)
 	}
 	if o.format == "json" {
 		err = o.encode(report)
@@ -84,4 +84,9 @@ func (o *options) showDiff(full bool, machine []string) error {
 	}
 	fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", o.out, count(result))
 	return nil
+}
+
+// meaning is what a change means for a machine, with commands that name this spec.
+func (o *options) meaning(m diff.Machine) string {
+	return strings.ReplaceAll(m.Meaning, "gen revoke "+m.Folder, o.command("revoke", m.Folder))
 }

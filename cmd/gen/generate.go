@@ -17,6 +17,7 @@ import (
 	"muster/internal/layout"
 	"muster/internal/problem"
 	"muster/internal/project"
+	"muster/internal/terminal"
 )
 
 // generate is the main job. An interrupt leaves the output folder as it was and no other files. A second interrupt
@@ -53,6 +54,9 @@ func (o *options) generate(ctx context.Context) error {
 	}
 	fmt.Fprintf(o.stderr, "gen: wrote %s: %s; %s added, %d changed, %d removed%s\n", o.out, count(result),
 		number(len(written.Added), "file"), len(written.Changed), len(written.Removed), modes)
+	for _, m := range w.Left {
+		fmt.Fprintf(o.stderr, "gen: %s is %s\n", terminal.Escaped(m.Folder), terminal.Escaped(o.meaning(m)))
+	}
 	o.tellUploads(result)
 	if w.First {
 		o.whatNext(result)

@@ -94,11 +94,7 @@ func (c *comparison) machinesMean(harmful bool) {
 		}
 		c.mean(m.Folder(), effect, meaning)
 	}
-	for _, folder := range slices.Sorted(maps.Keys(c.known)) {
-		if folder != "" && !c.wantsMachine(folder) {
-			c.mean(folder, Gone, strings.ReplaceAll(c.gone(folder, abandoned), "FOLDER", folder))
-		}
-	}
+	c.left(abandoned)
 	c.served(layout.PXE, meanings[ServeAgain], goneServed)
 	c.uploads()
 }

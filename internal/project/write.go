@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 
 	"muster/internal/backup"
+	"muster/internal/diff"
 	"muster/internal/generate"
 	"muster/internal/layout"
 	"muster/internal/outdir"
@@ -24,6 +25,8 @@ type Written struct {
 	Secrets Kept
 	// First is true if the folder had no boot configs.
 	First bool
+	// Left are the nodes and pools whose boot configs Write has removed. Their credentials stay valid.
+	Left []diff.Machine
 	// Strangers are folders in nodes/ and pools/ whose machine is not in the spec. A checkout in git can bring them back.
 	Strangers []string
 	// Leftovers are what an earlier version of gen left when it was killed.
@@ -35,6 +38,7 @@ type Written struct {
 // cluster of the old ones. If it refuses, or ctx ends, the folder stays as it was.
 func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, error) {
 	var fresh *secrets.Bundle
+	var left []diff.Machine
 	w, err := p.prepare(ctx, func(ctx context.Context) (*secrets.Bundle, error) {
 		bundle, err := p.loadNamed(ctx)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -44,8 +48,10 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 		return bundle, err
 	}, nil, problems, func(result *generate.Result, manifest outdir.Manifest) error {
 		p.lookBack(result, manifest, problems)
+		left = diff.Left(p.Out, manifest, result.Machines)
 		return nil
 	})
+	w.Left = left
 	if err == nil && fresh != nil {
 		w.Secrets, err = p.keep(fresh, w.Cluster)
 	}

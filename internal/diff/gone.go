@@ -1,0 +1,30 @@
+package diff
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"muster/internal/outdir"
+	"muster/internal/plan"
+)
+
+// Left returns the nodes and pools that the folder dir has and the spec has no more, with what to do about each. Their
+// credentials stay valid when gen removes their boot configs.
+func Left(dir string, written outdir.Manifest, machines []plan.Machine) []Machine {
+	c := newComparison(dir, nil, machines, written)
+	c.left(c.abandoned())
+	return c.report.Machines
+}
+
+func (c *comparison) left(abandoned bool) {
+	wanted := map[string]bool{"": true} // files of no machine
+	for _, m := range c.machines {
+		wanted[m.Folder()] = true
+	}
+	for _, folder := range slices.Sorted(maps.Keys(c.known)) {
+		if !wanted[folder] {
+			c.mean(folder, Gone, strings.ReplaceAll(c.gone(folder, abandoned), "FOLDER", folder))
+		}
+	}
+}
