@@ -9,6 +9,7 @@ import (
 	"muster/internal/layout"
 	"muster/internal/plan"
 	"muster/internal/problem"
+	"muster/internal/render"
 	"muster/internal/render/payload"
 	"muster/internal/spec"
 )
@@ -55,9 +56,14 @@ func (o *oversizes) check(m plan.Machine, size int, lacksFolder bool) {
 // report adds a problem for each platform.
 func (o oversizes) report(r spec.Rendezvous, problems *problem.List) {
 	for _, large := range o {
-		if bootsFromSeed(large.machines[0]) {
-			problems.Noticef(large.At, "%s, and a snippet of Proxmox takes %d: give the machines seed.iso as a CD, or %s", large,
-				large.limit, large.smaller(r))
+		if first := large.machines[0]; bootsFromSeed(first) {
+			instead := "attach seed.iso as a CD"
+			if first.Profile.Format.V == render.Ignition { // it has no seed.iso
+				instead = large.smaller(r)
+			} else if len(first.Config.Programs) > 0 {
+				instead += ", and write rendezvous: {delivery: media}"
+			}
+			problems.Noticef(large.At, "%s, too many for a Proxmox snippet: %s", large, instead)
 			continue
 		}
 		problems.Errorf(large.At, large.smaller(r), "%s, and %s takes %d", large, large.platform, large.limit)
