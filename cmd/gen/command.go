@@ -12,7 +12,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/project"
-	"muster/internal/rendezvous/binaries"
 	"muster/internal/version"
 )
 
@@ -66,12 +65,6 @@ func (o *options) project() *project.Project {
 
 // secretsFile is what messages call the secrets.
 func (o *options) secretsFile() string { return o.project().SecretsName() }
-
-// run is the whole program, without the process around it.
-func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	o := &options{stdout: stdout, stderr: stderr, program: binaries.Get, release: version.Current(), now: time.Now}
-	return o.run(ctx, args)
-}
 
 // run returns the exit code.
 func (o *options) run(ctx context.Context, args []string) int {

@@ -1,12 +1,36 @@
-// Command gen reads one cluster spec and writes, per role and per node, the document that each machine boots with.
+// Command gen reads one cluster spec and writes, per role and per node, the user-data or Ignition config that each
+// machine boots with.
 package main
 
 import (
 	"context"
+	"fmt"
+	"io"
 	"os"
+	"time"
+
+	"muster/internal/fault"
+	"muster/internal/rendezvous/binaries"
+	"muster/internal/version"
 )
 
 func main() {
 	askForLargePages()
-	os.Exit(run(context.Background(), os.Args[1:], os.Stdout, os.Stderr))
+	newOptions(os.Stdout, os.Stderr).main()
+}
+
+func newOptions(stdout, stderr io.Writer) *options {
+	return &options{stdout: stdout, stderr: stderr, program: binaries.Get, release: version.Current(), now: time.Now}
+}
+
+// main runs gen as the process, and ends it.
+func (o *options) main() {
+	fault.Handle(func(what string) {
+		o.bar.clear()
+		fmt.Fprintf(o.stderr, "gen: internal error: this is gen's own fault. Please report it with your command and the next line:\n"+
+			"gen: %s, in gen %s\n", what, o.release)
+		os.Exit(exitOther)
+	})
+	defer fault.Catch()
+	os.Exit(o.run(context.Background(), os.Args[1:]))
 }

@@ -9,12 +9,14 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"io"
 	"os"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"muster/internal/project"
 	"muster/internal/rendezvous/binaries"
 	"muster/internal/version"
 )
@@ -23,18 +25,35 @@ var update = flag.Bool("update", false, "rewrite what the scripts expect")
 
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
-		"gen":        func() { os.Exit(released("").run(context.Background(), os.Args[1:])) },
-		"gen-v1.2.0": func() { os.Exit(released("v1.2.0").run(context.Background(), os.Args[1:])) },
-		"gen-v1.3.0": func() { os.Exit(released("v1.3.0").run(context.Background(), os.Args[1:])) },
+		"gen":        func() { released("").main() },
+		"gen-v1.2.0": func() { released("v1.2.0").main() },
+		"gen-v1.3.0": func() { released("v1.3.0").main() },
+		"gen-with-panic": func() {
+			o := released("")
+			o.now = func() time.Time { panic("hunter2") }
+			o.main()
+		},
+		// Only goroutines that make boot configs report to the progress bar.
+		"gen-with-panic-in-goroutine": func() {
+			o := released("")
+			o.opened = &project.Project{Spec: "cluster.yaml", Out: "out", Now: o.now, Program: o.program,
+				Progress: func(_ string, done, _ int) { _ = []int{}[done] }}
+			o.main()
+		},
 		// gen as go build makes it in a clone in which make has not run.
 		"incomplete-gen": func() {
 			o := released("")
 			o.program = func(architecture string) ([]byte, error) {
 				return nil, fmt.Errorf("%w (%s)", binaries.ErrNotBuilt, architecture)
 			}
-			os.Exit(o.run(context.Background(), os.Args[1:]))
+			o.main()
 		},
 	})
+}
+
+// run is gen without the process around it.
+func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	return newOptions(stdout, stderr).run(ctx, args)
 }
 
 // program returns the header of an ELF file in place of the control planes' program. The real one has megabytes, and

@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"muster/internal/fault"
 	"muster/internal/layout"
 	"muster/internal/media/iso"
 	"muster/internal/netboot"
@@ -84,6 +85,7 @@ func (g *generator) encode() ([]encoded, error) {
 			break
 		}
 		all.Go(func() error {
+			defer fault.Catch()
 			out[i] = g.encodeOne(m)
 			if g.options.Progress != nil {
 				g.options.Progress(int(done.Add(1)), len(out))

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"muster/internal/fault"
 	"muster/internal/layout"
 	"muster/internal/node"
 	"muster/internal/plan"
@@ -26,7 +27,10 @@ func (g *generator) rendezvous() (plan.Rendezvous, error) {
 func (g *generator) measureAhead() {
 	for _, t := range g.Cluster.Targets() {
 		if t.IsControlPlane() {
-			go g.program(t.Architecture.V) // a later call returns the error
+			go func() {
+				defer fault.Catch()
+				_, _ = g.program(t.Architecture.V) // a later call returns the error
+			}()
 		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"muster/internal/backup"
+	"muster/internal/fault"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/client"
 	"muster/internal/secrets"
@@ -165,6 +166,7 @@ func (c *Cluster) askAll(ctx context.Context) []answer {
 	var asking sync.WaitGroup
 	for i, p := range c.planes {
 		asking.Go(func() {
+			defer fault.Catch()
 			health, err := p.Health(ctx)
 			answers[i] = answer{p, health, err}
 		})

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"muster/internal/fault"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
 	"muster/internal/status"
@@ -21,7 +22,10 @@ func (c *Cluster) Look(ctx context.Context) status.View {
 // look asks for the report of the store, and each control plane for its health.
 func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 	asked := make(chan []answer)
-	go func() { asked <- c.askAll(ctx) }()
+	go func() {
+		defer fault.Catch()
+		asked <- c.askAll(ctx)
+	}()
 	view := status.View{Silent: map[string]string{}}
 	view.StatusReport, view.Failure = c.any.Status(ctx)
 	view.Cluster = c.Metadata.Name.V

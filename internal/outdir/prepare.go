@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
+
+	"muster/internal/fault"
 )
 
 // prepare writes new and changed files under temporary names, and then .muster-run. Everything is on the disk when it
@@ -39,7 +41,10 @@ func (f *folder) prepare(inv *inventory, want *tree) error {
 		return err
 	}
 	manifest := make(chan []byte, 1)
-	go func() { manifest <- encodeManifest(want.entries, want.origin) }() // while this goroutine waits for the disk
+	go func() { // while this goroutine waits for the disk
+		defer fault.Catch()
+		manifest <- encodeManifest(want.entries, want.origin)
+	}()
 	if err := f.sync("."); err != nil {
 		return err
 	}
@@ -108,7 +113,10 @@ func (f *folder) writeAll(inv *inventory, want *tree) error {
 	blocks := slices.Collect(slices.Chunk(files, blockSize))
 	err := parallel(f.Context, len(blocks), workers, func(block int) error {
 		if workers > 1 && len(f.disks) > 0 && block%syncEvery == syncEvery-1 { // without disks, a sync goes through the whole folder
-			syncs.Go(func() error { return f.sync(".") })
+			syncs.Go(func() error {
+				defer fault.Catch()
+				return f.sync(".")
+			})
 		}
 		for _, i := range blocks[block] {
 			file := want.files[i]

@@ -13,6 +13,8 @@ import (
 	"strings"
 
 	"golang.org/x/sync/errgroup"
+
+	"muster/internal/fault"
 )
 
 // tree is what a run wants in the folder.
@@ -108,6 +110,7 @@ func parallel(ctx context.Context, n, workers int, f func(i int) error) error {
 	group.SetLimit(workers)
 	for i := 0; i < n && failed.Err() == nil; i++ {
 		group.Go(func() error {
+			defer fault.Catch()
 			if failed.Err() != nil {
 				return nil
 			}

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"muster/internal/fault"
 )
 
 // Fetcher fetches files to learn their digests. It keeps none of them.
@@ -58,6 +60,7 @@ func (f Fetcher) Digests(ctx context.Context, urls []string) map[string]Found {
 	urls = slices.Compact(slices.Sorted(slices.Values(urls)))
 	for _, u := range urls {
 		fetching.Go(func() error {
+			defer fault.Catch()
 			digest, err := f.digest(ctx, client, u)
 			access.Lock()
 			defer access.Unlock()

@@ -14,6 +14,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"muster/internal/backup"
+	"muster/internal/fault"
 	"muster/internal/kube"
 	"muster/internal/layout"
 	"muster/internal/node"
@@ -85,6 +86,7 @@ func Build(in Input, problems *problem.List) []Machine {
 	plans.SetLimit(runtime.GOMAXPROCS(0))
 	for i, target := range targets {
 		plans.Go(func() error {
+			defer fault.Catch()
 			profile := in.Profiles[target.Profile.V]
 			m := &machine{shared: all, Target: target, profile: profile, runtime: RuntimeOf(profile)}
 			config := m.build()

@@ -9,6 +9,7 @@ import (
 	"os"
 	"strings"
 
+	"muster/internal/fault"
 	"muster/internal/outdir"
 	"muster/internal/secrets"
 	"muster/internal/spec"
@@ -90,6 +91,7 @@ func (p *Project) load(ctx context.Context) (*secrets.Bundle, error) {
 	if p.loaded == nil {
 		file, done := p.SecretsFile(), make(chan loaded, 1)
 		go func() {
+			defer fault.Catch()
 			bundle, err := readSecrets(file)
 			done <- loaded{bundle, err}
 		}()

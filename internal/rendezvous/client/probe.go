@@ -10,6 +10,7 @@ import (
 	"slices"
 	"sync"
 
+	"muster/internal/fault"
 	"muster/internal/rendezvous"
 )
 
@@ -40,6 +41,7 @@ func FindAPI(ctx context.Context, addresses []string, ca []byte) string {
 	var asking sync.WaitGroup
 	for i, address := range addresses {
 		asking.Go(func() {
+			defer fault.Catch()
 			if connection, err := dialer.DialContext(ctx, "tcp", address); err == nil {
 				found[i], _ = true, connection.Close()
 			}
