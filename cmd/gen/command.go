@@ -103,8 +103,7 @@ func (o *options) execute(ctx context.Context, args []string) error {
 		root.SetOut(o.stderr)
 		return errors.Join(root.Help(), errHelp)
 	}
-	args, err := normalise(root, args)
-	command := root
+	args, command, err := normalise(root, args)
 	if err == nil {
 		root.SetArgs(args)
 		command, err = root.ExecuteContextC(ctx)

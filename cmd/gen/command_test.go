@@ -36,7 +36,8 @@ func TestAdviceNamesTheSpec(t *testing.T) {
 // TestAskForProfile: gen asks again until it gets an existing name, or none.
 func TestAskForProfile(t *testing.T) {
 	for typed, want := range map[string]string{"": "", "\n": "", "suse\n rocky9-containerd \n": "rocky9-containerd", "suse\n": "",
-		"rokcy9-containerd\n": ""} {
+		"rokcy9-containerd\n": "", "2\n": "centos7-docker", "0\n99\n": "", "Ubuntu2404\n": "ubuntu2404-containerd",
+		"rocky9\n": "rocky9-containerd", "debian12\n": "", "debian12\ndebian12-d\n": "debian12-docker"} {
 		var said strings.Builder
 		o := options{stderr: &said}
 		if got := o.askForProfile(bufio.NewScanner(strings.NewReader(typed))); got != want {
@@ -46,7 +47,7 @@ func TestAskForProfile(t *testing.T) {
 			t.Errorf("%q: gen says %q", typed, said.String())
 		}
 		if strings.Contains(said.String(), "no profile \"suse\"") != strings.Contains(typed, "suse") ||
-			!strings.Contains(said.String(), "Debian 12 with containerd") {
+			!strings.Contains(said.String(), "   2  centos7-docker * ") {
 			t.Errorf("%q: gen says %q", typed, said.String())
 		}
 	}

@@ -25,7 +25,7 @@ func isCompletion(args []string) bool {
 // not start like the typed word. So a word with one dash gets answers with one dash.
 func (o *options) answerCompletion(ctx context.Context, root *cobra.Command, args []string) error {
 	words, last := args[1:len(args)-1], args[len(args)-1]
-	if normal, err := normalise(root, words); err == nil {
+	if normal, _, err := normalise(root, words); err == nil {
 		words = normal // else cobra itself finds the mistake, and offers nothing
 	}
 	oneDash := strings.HasPrefix(last, "-") && !strings.HasPrefix(last, "--")

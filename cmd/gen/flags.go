@@ -13,14 +13,14 @@ import (
 )
 
 // normalise turns -spec into --spec, because pflag reads a single dash as several one-letter flags. A word behind a
-// flag that takes a value is that value, and stays as it is.
-func normalise(root *cobra.Command, args []string) ([]string, error) {
+// flag that takes a value is that value, and stays as it is. It also returns the command, as far as it has come.
+func normalise(root *cobra.Command, args []string) ([]string, *cobra.Command, error) {
 	known, command := flagsOf(root), root
 	out := make([]string, 0, len(args))
 	for i := 0; i < len(args); i++ {
 		arg := args[i]
 		if arg == "--" {
-			return append(out, args[i:]...), nil
+			return append(out, args[i:]...), command, nil
 		}
 		if !strings.HasPrefix(arg, "-") || arg == "-" || arg == "-h" {
 			out = append(out, arg)
@@ -32,7 +32,7 @@ func normalise(root *cobra.Command, args []string) ([]string, error) {
 		name, _, hasValue := strings.Cut(strings.TrimLeft(arg, "-"), "=")
 		flag, ok := known[name]
 		if !ok {
-			return nil, unknownFlag(arg, name, known)
+			return nil, command, unknownFlag(arg, name, flagsOf(command))
 		}
 		if own := command.Flags().Lookup(name); own != nil {
 			flag = own
@@ -43,21 +43,24 @@ func normalise(root *cobra.Command, args []string) ([]string, error) {
 			out = append(out, args[i])
 		}
 	}
-	return out, nil
+	return out, command, nil
 }
 
 // otherFlags are what people type for a flag that has another name here.
 var otherFlags = map[string]string{
 	"o": "out", "output": "out", "outdir": "out",
 	"f": "spec", "file": "spec", "filename": "spec", "c": "spec", "config": "spec", "s": "spec",
-	"v": "version", "json": "format",
+	"v": "version", "json": "format", "architecture": "arch",
 }
 
 // wrongFlag says in gen's own words what is wrong with a flag, because cobra writes flags with two dashes.
-func wrongFlag(_ *cobra.Command, err error) error {
+func wrongFlag(c *cobra.Command, err error) error {
 	var missing *pflag.ValueRequiredError
 	var invalid *pflag.InvalidValueError
+	var foreign *pflag.NotExistError
 	switch {
+	case errors.As(err, &foreign): // normalise knows it from another command
+		return wrongUsage("%s has no flag -%s", c.CommandPath(), foreign.GetSpecifiedName())
 	case errors.As(err, &missing):
 		return wrongUsage("-%s needs a value behind it", missing.GetFlag().Name)
 	case errors.As(err, &invalid) && invalid.GetFlag().Value.Type() == "bool":
@@ -80,7 +83,7 @@ func unknownFlag(arg, name string, known map[string]*pflag.Flag) error {
 	}
 	slices.Sort(names)
 	near := problem.Nearest(name, names)
-	if near = cmp.Or(otherFlags[name], otherFlags[near], near); near != "" {
+	if near = cmp.Or(otherFlags[name], otherFlags[near], near); known[near] != nil {
 		return wrongUsage("unknown flag %s, did you mean -%s?", typed, near)
 	}
 	return wrongUsage("unknown flag %s", typed)
@@ -91,6 +94,7 @@ func flagsOf(c *cobra.Command) map[string]*pflag.Flag {
 	known := map[string]*pflag.Flag{}
 	add := func(f *pflag.Flag) { known[f.Name] = f }
 	c.Flags().VisitAll(add)
+	c.Root().PersistentFlags().VisitAll(add)
 	c.PersistentFlags().VisitAll(add)
 	for _, sub := range c.Commands() {
 		for name, f := range flagsOf(sub) {

@@ -23,7 +23,7 @@ func FuzzNormalise(f *testing.F) {
 		args := strings.Split(line, "\x00")
 		root := (&options{stdout: io.Discard, stderr: io.Discard}).root()
 		root.InitDefaultCompletionCmd()
-		got, err := normalise(root, args)
+		got, _, err := normalise(root, args)
 		if err != nil {
 			if !errors.As(err, new(usageError)) {
 				t.Errorf("%q: an error that is no wrong usage: %v", args, err)
@@ -39,7 +39,7 @@ func FuzzNormalise(f *testing.F) {
 				t.Errorf("%q becomes %q", args[i], word)
 			}
 		}
-		again, err := normalise(root, got)
+		again, _, err := normalise(root, got)
 		if err != nil || !slices.Equal(again, got) {
 			t.Errorf("%q becomes %q, and that %q, %v", args, got, again, err)
 		}

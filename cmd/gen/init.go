@@ -3,72 +3,48 @@ package main
 import (
 	"bufio"
 	"cmp"
-	_ "embed"
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/spec"
+	"muster/internal/starter"
 	"muster/internal/terminal"
 	"muster/profiles"
 )
 
-// Commented specs that gen accepts as they are. A test checks that.
-var (
-	//go:embed starting-spec.yaml
-	startingSpec string
-	// startingMachine is for one machine, with the address that QEMU's user network gives it.
-	//go:embed starting-machine.yaml
-	startingMachine string
-)
-
 func (o *options) init() *cobra.Command {
-	single, profile := false, ""
+	var choices starter.Choices
 	c := &cobra.Command{
-		Use:   "init [FILE]",
+		Use:   "init [-profile NAME] [-platform NAME] [-arch arm64] [-single] [FILE]",
 		Short: "Write a commented spec to start from: to FILE, which must not exist yet, or to standard output (no FILE, or -)",
 		Long: "Write a commented spec to start from: to FILE, which must not exist yet, or to standard output.\n\n" +
 			"It has the newest version of Kubernetes that the profile fits. Its user admin gets your public SSH keys (~/.ssh/*.pub).\n" +
+			"With -platform it has that platform's NIC name, and a delivery of the rendezvous binary that fits its limit for user-data.\n" +
 			"On a terminal gen asks for the profile, and for a key if there is none.",
 		Args: arguments(0, 1, "one file"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			text := startingSpec
-			if single {
-				text = startingMachine
-			}
-			keys, in := ownKeys(), bufio.NewScanner(os.Stdin)
-			asks := terminal.Is(os.Stdin) && terminal.Is(o.stderr)
-			if asks && profile == "" {
-				profile = o.askForProfile(in)
-			}
-			text, err := withProfile(text, cmp.Or(profile, startingProfile()))
-			if err != nil {
+			if err := o.complete(&choices); err != nil {
 				return err
 			}
-			if asks && len(keys) == 0 {
-				keys = o.askForKey(in)
-			}
-			if len(keys) > 0 {
-				text = withUser(text, keys)
-			}
+			text := starter.Spec(choices)
 			if len(args) == 0 || args[0] == standardInput {
-				_, err = fmt.Fprint(o.stdout, text)
+				_, err := fmt.Fprint(o.stdout, text)
 				return err
 			}
 			if err := writeNew(args[0], []byte(text)); err != nil {
 				return err
 			}
 			o.spec, o.specNamed = args[0], args[0] != unnamedSpec()
-			if single {
-				fmt.Fprintf(o.stderr, "gen: wrote %s. This makes the machine's document:\n  %s -spec %s\n",
+			if choices.Single && choices.Platform == "" {
+				fmt.Fprintf(o.stderr, "gen: wrote %s. This makes the machine's boot config:\n  %s -spec %s\n",
 					args[0], self(), terminal.Word(args[0]))
 				return nil
 			}
@@ -76,90 +52,82 @@ func (o *options) init() *cobra.Command {
 			return nil
 		},
 	}
-	c.Flags().BoolVar(&single, "single", false, "a cluster of one machine, such as a VM on your own computer")
-	c.Flags().StringVar(&profile, "profile", "", "the machines' system: a built-in profile (default: "+startingProfile()+")")
+	c.Flags().BoolVar(&choices.Single, "single", false, "a cluster of one machine, such as a VM on your own computer")
+	c.Flags().StringVar(&choices.Name, "profile", "", "the machines' system: a built-in profile (default: "+starter.Suggested()+")")
+	c.Flags().StringVar(&choices.Platform, "platform", "", "where the machines run: "+strings.Join(platforms, ", "))
+	c.Flags().StringVar(&choices.Architecture, "arch", "", "the machines' processors: amd64 (the default) or arm64")
+	for flag, words := range map[string][]string{"platform": platforms, "arch": {"amd64", "arm64"}} {
+		_ = c.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
+	}
 	return c
 }
 
-var (
-	profileLine = regexp.MustCompile(`(?m)^  profile: (\S+) +`)
-	versionLine = regexp.MustCompile(`(?m)^    version: \S+$`)
-	cardLine    = regexp.MustCompile(`(?m)^    interface: \S+$`)
-	// firewallLine waits for what the profile does with the system's firewall.
-	firewallLine = regexp.MustCompile(`(?m)^  # system: .*\n`)
-)
+var platforms = slices.Sorted(maps.Keys(spec.Platforms))
 
-// startingProfile is that of the starting specs.
-func startingProfile() string { return profileLine.FindStringSubmatch(startingSpec)[1] }
+// architectures also has the names that uname -m prints.
+var architectures = map[string]string{"": "", "amd64": "amd64", "x86_64": "amd64", "arm64": "arm64", "aarch64": "arm64"}
 
-// withProfile sets the built-in profile of a starting spec, the newest version of Kubernetes that fits it, and the name
-// of its network card.
-func withProfile(text, name string) (string, error) {
-	if profiles.IsPath(name) {
-		return "", wrongUsage("%s is a file: name the built-in profile that it extends, and then write profile: %[1]s into the spec", name)
+// complete checks the flags of gen init, and on a terminal asks for what they leave open.
+func (o *options) complete(c *starter.Choices) (err error) {
+	architecture, known := architectures[strings.ToLower(c.Architecture)]
+	switch platform := strings.ToLower(c.Platform); {
+	case !known:
+		return wrongUsage("-arch is amd64 or arm64, not %q", c.Architecture)
+	case platform != "" && !slices.Contains(platforms, platform):
+		return wrongUsage("-platform is one of %s, not %q", strings.Join(platforms, ", "), c.Platform)
+	case profiles.IsPath(c.Name):
+		return wrongUsage("%s is a file: name the built-in profile that it extends, and then write profile: %[1]s into the spec", c.Name)
+	default:
+		c.Platform, c.Architecture = platform, architecture
 	}
-	p, _, err := builtinProfile(name)
-	if err != nil {
-		return "", err
+	in, asks := bufio.NewScanner(os.Stdin), terminal.Is(os.Stdin) && terminal.Is(o.stderr)
+	if asks && c.Name == "" {
+		c.Name = o.askForProfile(in)
 	}
-	text = profileLine.ReplaceAllLiteralString(text, fmt.Sprintf("  profile: %-24s ", name))
-	if p.NetworkCard.Set {
-		text = cardLine.ReplaceAllLiteralString(text, "    interface: "+p.NetworkCard.V)
+	c.Name = cmp.Or(c.Name, starter.Suggested())
+	if c.Profile, _, err = builtinProfile(c.Name); err != nil {
+		return err
 	}
-	text = firewallLine.ReplaceAllLiteralString(text, firewallComment(p))
-	return versionLine.ReplaceAllLiteralString(text, "    version: "+p.Newest().String()), nil
+	if !c.HasPackages() {
+		return wrongUsage("%s has no packages for %s: choose another profile", c.Name, c.Architecture)
+	}
+	if why := starter.NoUpgrade(c.Profile); why != "" {
+		fmt.Fprintf(o.stderr, "gen: machines with %s have to be replaced for the next upgrade: %s. Those with %s need not\n", c.Name, why,
+			starter.Suggested())
+	}
+	if c.Keys = starter.OwnKeys(); asks && len(c.Keys) == 0 {
+		c.Keys = o.askForKey(in)
+	}
+	return nil
 }
 
-// firewallComment says that machines switch their firewall off, if they do, and what to write instead.
-func firewallComment(p *profiles.Profile) string {
-	if p.Defaults.Firewall.V != "disabled" || len(p.Firewall.Services.Items) == 0 {
-		return ""
-	}
-	setting, meaning := "keep", "docs/networking.md lists the ports to open"
-	if p.Firewall.Manager.Set {
-		setting, meaning = "ports", "with it they open the cluster's ports"
-	}
-	return fmt.Sprintf("  # %-31s # without this line machines switch their firewall off; %s\n", "system: {firewall: "+setting+"}", meaning)
-}
-
-// askForProfile asks until it gets the name of a built-in profile, or nothing.
+// askForProfile asks until it gets one built-in profile, or nothing.
 func (o *options) askForProfile(in *bufio.Scanner) string {
-	for _, name := range profiles.Names(profiles.Builtin) {
+	for i, name := range profiles.Names(profiles.Builtin) {
 		if p, _, err := builtinProfile(name); err == nil {
-			fmt.Fprintf(o.stderr, "  %-24s %s\n", name, p.Description.V)
+			if starter.NoUpgrade(p) != "" {
+				name += " *"
+			}
+			fmt.Fprintf(o.stderr, "  %2d  %-24s %s\n", i+1, name, p.Description.V)
 		}
 	}
+	fmt.Fprintln(o.stderr, "   *  cannot take the next upgrade of Kubernetes")
 	for {
-		fmt.Fprintf(o.stderr, "Which of these systems do the machines have? Type its name, or press Enter for %s: ", startingProfile())
-		if !in.Scan() {
+		fmt.Fprintf(o.stderr, "Which system do the machines have? Type its number or how its name begins, or press Enter for %s: ",
+			starter.Suggested())
+		if !in.Scan() || strings.TrimSpace(in.Text()) == "" {
 			return ""
 		}
-		name := strings.TrimSpace(in.Text())
-		if _, _, err := profiles.Find(name); name == "" || err == nil {
-			return name
-		}
-		fmt.Fprintf(o.stderr, "There is no profile %q; %s\n", name, profiles.Instead(name, profiles.AllNames()))
-	}
-}
-
-// ownKeys returns the public SSH keys of whoever runs gen.
-func ownKeys() []string {
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return nil
-	}
-	files, _ := filepath.Glob(filepath.Join(home, ".ssh", "*.pub")) // the pattern is well formed
-	var keys []string
-	for _, file := range files {
-		data, err := os.ReadFile(file)
-		if err != nil {
-			continue
-		}
-		if key := strings.TrimSpace(string(data)); spec.IsSSHKey(key) && !slices.Contains(keys, key) {
-			keys = append(keys, key)
+		answer := strings.TrimSpace(in.Text())
+		switch meant := starter.Meant(answer); len(meant) {
+		case 1:
+			return meant[0]
+		case 0:
+			fmt.Fprintf(o.stderr, "There is no profile %q; %s\n", answer, profiles.Instead(answer, profiles.AllNames()))
+		default:
+			fmt.Fprintf(o.stderr, "That can be %s\n", strings.Join(meant, " or "))
 		}
 	}
-	return keys
 }
 
 // askForKey asks until it gets a public key, or nothing.
@@ -178,23 +146,6 @@ func (o *options) askForKey(in *bufio.Scanner) []string {
 		}
 		fmt.Fprintln(o.stderr, "That is not a public key. ssh-keygen -t ed25519 makes one, and ~/.ssh/id_ed25519.pub holds it.")
 	}
-}
-
-var (
-	commentedUser = regexp.MustCompile(`(?m)^  # users:.*\n(  #   .*\n)+`)
-	exampleKeys   = regexp.MustCompile(`sshAuthorizedKeys: .*`)
-)
-
-// withUser uncomments the user in a starting spec and adds the keys.
-func withUser(text string, keys []string) string {
-	return commentedUser.ReplaceAllStringFunc(text, func(block string) string {
-		block = strings.ReplaceAll("\n"+block, "\n  # ", "\n  ")[1:]
-		list := "sshAuthorizedKeys:"
-		for _, key := range keys {
-			list += "\n        - " + strconv.Quote(key)
-		}
-		return exampleKeys.ReplaceAllLiteralString(block, list)
-	})
 }
 
 // writeNew writes a file that must not exist yet.

@@ -12,6 +12,7 @@ import (
 
 	"muster/internal/kube"
 	"muster/internal/problem"
+	"muster/internal/terminal"
 	"muster/profiles"
 )
 
@@ -23,8 +24,8 @@ func (o *options) profiles() *cobra.Command {
 all that it extends, as a file to start a profile of your own from; NAME may also be the path of your own, such as ./mine.yaml. With
 a VERSION of Kubernetes as well, it shows the packages and addresses that machines of that version would use.
 
-DEFAULT is the version of Kubernetes for a spec that names none, and stays the same for clusters that run. NEWEST is the newest version that
-the profile fits: gen init writes it into a new spec. SUPPORTED UNTIL is the day on which the Kubernetes project ends its support of that.
+IF UNSET is the version of Kubernetes for a spec without kubernetes.version. It never changes, because clusters run with it. GEN INIT
+is the newest version that the profile fits, which gen init writes. SUPPORTED UNTIL is the day on which Kubernetes ends its support of that.
 
   gen profiles
   gen profiles debian12-containerd >mine.yaml
@@ -51,16 +52,24 @@ the profile fits: gen init writes it into a new spec. SUPPORTED UNTIL is the day
 
 func (o *options) listProfiles() error {
 	w := tabwriter.NewWriter(o.stdout, 0, 4, 2, ' ', 0)
-	fmt.Fprintln(w, "NAME\tFORMAT\tRUNTIME\tKUBERNETES\tDEFAULT\tNEWEST\tSUPPORTED UNTIL\tDESCRIPTION")
-	for _, name := range profiles.Names(profiles.Builtin) {
+	fmt.Fprintln(w, "NAME\tFORMAT\tRUNTIME\tKUBERNETES\tIF UNSET\tGEN INIT\tSUPPORTED UNTIL\tDESCRIPTION")
+	for _, name := range profiles.AllNames() {
 		p, _, err := builtinProfile(name)
 		if err != nil {
 			return err
 		}
+		description := p.Description.V
+		if name != p.Name.V {
+			description = "an alias of " + p.Name.V
+		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s-%s\t%s\t%s\t%s\t%s\n", name, p.Format.V, p.Runtime.Name.V, p.Kubernetes.Min.V, p.Kubernetes.Max.V,
-			p.Kubernetes.Default.V, p.Newest(), p.Newest().SupportEnds(), p.Description.V)
+			p.Kubernetes.Default.V, p.Newest(), p.Newest().SupportEnds(), description)
 	}
-	return w.Flush()
+	err := w.Flush()
+	if terminal.Is(o.stdout) {
+		fmt.Fprintln(o.stdout, "\nIF UNSET is for specs without kubernetes.version. A new spec gets the version below GEN INIT.")
+	}
+	return err
 }
 
 // builtinProfile returns a built-in profile and its text, with all that it extends.

@@ -12,6 +12,9 @@ type Platform struct {
 	givesKey bool
 }
 
+// IsCloud reports whether the platform sets a machine up by itself: it gives it the owner's SSH key, and a network.
+func (p Platform) IsCloud() bool { return p.givesKey }
+
 // Platforms has a row for each word of the field platform. The limits are those in the platforms' documentation:
 // OpenStack takes 65,535 bytes after base64, vSphere (guestinfo) 64 KiB after base64 with the two characters before
 // it, and the others count before base64. GCE's limit is for a metadata value, and Proxmox's for a snippet.

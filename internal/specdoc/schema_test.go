@@ -16,7 +16,7 @@ import (
 // at every place where it may be.
 func TestSchemaTakesGoodSpecs(t *testing.T) {
 	documents := map[string][]byte{}
-	for _, pattern := range []string{"test/golden/*/cluster.yaml", "examples/*/cluster.yaml", "cmd/gen/starting-spec.yaml"} {
+	for _, pattern := range []string{"test/golden/*/cluster.yaml", "examples/*/cluster.yaml", "internal/starter/starting-spec.yaml"} {
 		names, err := filepath.Glob("../../" + pattern)
 		if err != nil || len(names) == 0 {
 			t.Fatalf("no file is called %s", pattern)

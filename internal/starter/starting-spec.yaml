@@ -5,10 +5,12 @@ kind: Cluster
 metadata:
   name: k8s                         # part of every machine's identity: choose it once
 spec:
-  profile: debian12-containerd      # gen profiles lists what there is
+  profile: ubuntu2404-containerd    # gen profiles lists what there is
   # platform: libvirt               # none, ec2, openstack, gce, azure, hetzner, digitalocean, vsphere, proxmox, libvirt, metal
+  # architecture: arm64             # the default is amd64
+  # secretsFingerprint:             # gen prints it with new secrets; with it nobody makes a second cluster by accident
   kubernetes:
-    version: v1.35.12
+    version: v1.37.3
     # controlPlaneEndpoint: k8s.example.com:6443   # your own balancer; without one, /etc/hosts does it
     networking:
       podSubnet: 10.244.0.0/16
@@ -16,7 +18,7 @@ spec:
   cni:
     flannel: {}                     # or manifests: [./calico.yaml], or none: {}
   network:                          # leave the whole block out for DHCP
-    # The card's name: eth0 in cloud images of Enterprise Linux 9 and Alma 10. In others it depends on the hypervisor: enp1s0 libvirt,
+    # The NIC's name: eth0 in cloud images of Enterprise Linux 9 and Alma 10. In others it depends on the hypervisor: enp1s0 libvirt,
     # ens18 Proxmox, ens192 VMware. If you do not know it, leave interface out and give each node its mac.
     interface: enp1s0
     netmask: 255.255.255.0

@@ -5,9 +5,12 @@ kind: Cluster
 metadata:
   name: k8s                         # part of every machine's identity: choose it once
 spec:
-  profile: debian12-containerd      # gen profiles lists what there is
+  profile: ubuntu2404-containerd    # gen profiles lists what there is
+  # platform: libvirt               # none, ec2, openstack, gce, azure, hetzner, digitalocean, vsphere, proxmox, libvirt, metal
+  # architecture: arm64             # the default is amd64
+  # secretsFingerprint:             # gen prints it with new secrets; with it nobody makes a second cluster by accident
   kubernetes:
-    version: v1.35.12
+    version: v1.37.3
     networking:
       podSubnet: 10.244.0.0/16
       serviceSubnet: 10.96.0.0/12

@@ -1,0 +1,185 @@
+// Package starter makes the commented specs that gen init writes.
+package starter
+
+import (
+	"cmp"
+	_ "embed"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/kube"
+	"muster/internal/spec"
+	"muster/profiles"
+)
+
+// Specs that gen accepts as they are. Spec changes their lines, and so keeps their comments.
+var (
+	//go:embed starting-spec.yaml
+	threeMachines string
+	// oneMachine has the address that QEMU's user network gives.
+	//go:embed starting-machine.yaml
+	oneMachine string
+)
+
+var (
+	profileLine  = regexp.MustCompile(`(?m)^  profile: (\S+) +`)
+	versionLine  = regexp.MustCompile(`(?m)^    version: \S+$`)
+	platformLine = regexp.MustCompile(`(?m)^  # platform: .*\n`)
+	archLine     = regexp.MustCompile(`(?m)^  # architecture: .*\n`)
+	firewallLine = regexp.MustCompile(`(?m)^  # system: .*\n`)
+	networkBlock = regexp.MustCompile(`(?m)^  network:.*\n(    .*\n)+`)
+	nicLine      = regexp.MustCompile(`(?m)^    interface: \S+$`)
+	nicLines     = regexp.MustCompile(`(?m)^(    #.*\n)+    interface: \S+\n`)
+	nodeAddress  = regexp.MustCompile(`address: 192\.0\.2\.(\d\d)\}`)
+	userBlock    = regexp.MustCompile(`(?m)^  # users:.*\n(  #   .*\n)+`)
+	exampleKeys  = regexp.MustCompile(`sshAuthorizedKeys: .*`)
+)
+
+// Suggested is the profile for whoever chooses none. It can take the next upgrade of Kubernetes.
+func Suggested() string { return profileLine.FindStringSubmatch(threeMachines)[1] }
+
+// Choices are what a starting spec is made for.
+type Choices struct {
+	// Name is the name or an alias of Profile, which is a built-in one.
+	Name    string
+	Profile *profiles.Profile
+	// Platform and Architecture are words of the spec, or empty.
+	Platform, Architecture string
+	Single                 bool
+	// Keys are public SSH keys. Without any the user stays a comment.
+	Keys []string
+}
+
+// HasPackages reports whether the profile's sources have packages for the architecture.
+func (c Choices) HasPackages() bool {
+	only := c.Profile.Packages.Architectures.Items
+	for _, architecture := range only {
+		if architecture.V == cmp.Or(c.Architecture, "amd64") {
+			return true
+		}
+	}
+	return len(only) == 0
+}
+
+// hypervisorNICs are the names that systemd gives the first NIC of a VM with the hypervisor's defaults.
+var hypervisorNICs = map[string]string{"libvirt": "enp1s0", "proxmox": "ens18", "vsphere": "ens192"}
+
+// Spec returns a spec with the newest version of Kubernetes that the profile fits.
+func Spec(c Choices) string {
+	text := threeMachines
+	if c.Single {
+		text = oneMachine
+	}
+	text = profileLine.ReplaceAllLiteralString(text, fmt.Sprintf("  profile: %-24s ", c.Name))
+	text = versionLine.ReplaceAllLiteralString(text, "    version: "+c.Profile.Newest().String())
+	text = firewallLine.ReplaceAllLiteralString(text, firewallComment(c.Profile))
+	if c.Platform != "" {
+		text = platformLine.ReplaceAllLiteralString(text, "  platform: "+c.Platform+"\n"+c.delivery())
+	}
+	if c.Architecture != "" {
+		text = archLine.ReplaceAllLiteralString(text, "  architecture: "+c.Architecture+"\n")
+	}
+	switch nic := cmp.Or(c.Profile.NetworkCard.V, hypervisorNICs[c.Platform]); {
+	case spec.Platforms[c.Platform].IsCloud():
+		text = networkBlock.ReplaceAllLiteralString(text, "") // the cloud sets up the network
+	case c.Platform == "metal": // a NIC's name depends on its slot
+		text = nicLines.ReplaceAllLiteralString(text, "    # The NIC is the one with the node's mac.\n")
+		text = nodeAddress.ReplaceAllString(text, `address: 192.0.2.$1, mac: "00:00:5e:00:53:$1"}`) // RFC 7042: for examples
+	case nic != "":
+		text = nicLine.ReplaceAllLiteralString(text, "    interface: "+nic)
+	}
+	if len(c.Keys) > 0 {
+		text = withUser(text, c.Keys)
+	}
+	return text
+}
+
+// delivery returns the lines that take the rendezvous out of a boot config that would be too large for the platform.
+func (c Choices) delivery() string {
+	switch {
+	case spec.Platforms[c.Platform].UserDataLimit == 0:
+		return ""
+	case c.Platform == "proxmox" && c.Profile.Format.V == "cloud-init":
+		return "  rendezvous: {delivery: media}     # control planes take the rendezvous binary from their seed.iso\n"
+	}
+	return fmt.Sprintf("  rendezvous:                       # control planes download it: serve out/rendezvous/, and write its URL here\n"+
+		"    delivery: url\n    url: https://files.example.com/rendezvous-%s\n", cmp.Or(c.Architecture, "amd64"))
+}
+
+// firewallComment says that machines switch their firewall off, if they do, and what to write instead.
+func firewallComment(p *profiles.Profile) string {
+	if p.Defaults.Firewall.V != "disabled" || len(p.Firewall.Services.Items) == 0 {
+		return ""
+	}
+	setting, meaning := "keep", "docs/networking.md lists the ports to open"
+	if p.Firewall.Manager.Set {
+		setting, meaning = "ports", "with it they open the cluster's ports"
+	}
+	return fmt.Sprintf("  # %-31s # without this line machines switch their firewall off; %s\n", "system: {firewall: "+setting+"}", meaning)
+}
+
+// withUser uncomments the user and adds the keys.
+func withUser(text string, keys []string) string {
+	return userBlock.ReplaceAllStringFunc(text, func(block string) string {
+		block = strings.ReplaceAll("\n"+block, "\n  # ", "\n  ")[1:]
+		list := "sshAuthorizedKeys:"
+		for _, key := range keys {
+			list += "\n        - " + strconv.Quote(key)
+		}
+		return exampleKeys.ReplaceAllLiteralString(block, list)
+	})
+}
+
+// lastWithContainerd1 is the last minor version that supports containerd 1.x (app/preflight/checks.go of kubeadm 1.37).
+const lastWithContainerd1 = 37
+
+// NoUpgrade says why a cluster of a starting spec cannot take the next upgrade of Kubernetes, or returns "" if it can.
+func NoUpgrade(p *profiles.Profile) string {
+	last := kube.MinorOf(p.Kubernetes.Max.V)
+	switch {
+	case p.Runtime.Name.V == "containerd" && strings.HasPrefix(p.RuntimeVersion.V, "1.") && last >= lastWithContainerd1:
+		return fmt.Sprintf("Kubernetes ends its support of containerd %s with 1.%d", p.RuntimeVersion.V, lastWithContainerd1+1)
+	case last < kube.NewestMinor:
+		return "it fits Kubernetes only up to " + p.Kubernetes.Max.V
+	}
+	return ""
+}
+
+// OwnKeys returns the public SSH keys of whoever runs gen.
+func OwnKeys() []string {
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return nil
+	}
+	files, _ := filepath.Glob(filepath.Join(home, ".ssh", "*.pub")) // the pattern is well formed
+	var keys []string
+	for _, file := range files {
+		data, err := os.ReadFile(file)
+		if err != nil {
+			continue
+		}
+		if key := strings.TrimSpace(string(data)); spec.IsSSHKey(key) && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+		}
+	}
+	return keys
+}
+
+// Meant returns the profiles that an answer to the numbered list of profiles.Names can mean: by its number, its whole
+// name, or the beginning of a name or an alias.
+func Meant(answer string) []string {
+	listed, all := profiles.Names(profiles.Builtin), profiles.AllNames()
+	answer = strings.ToLower(answer)
+	if n, err := strconv.Atoi(answer); err == nil && n >= 1 && n <= len(listed) {
+		return listed[n-1 : n]
+	}
+	if slices.Contains(all, answer) {
+		return []string{answer}
+	}
+	return slices.DeleteFunc(all, func(name string) bool { return !strings.HasPrefix(name, answer) })
+}
