@@ -1,7 +1,10 @@
 // Package plan turns a checked spec and its profiles into a description of each machine that does not depend on a
 // format: its files, units, users and network. It decides what a document has, and package render how it is written.
-// The result depends only on the arguments. S1 to S21 in comments are rows of docs/procedure.md: the steps of the
+// The result depends only on the arguments. S1 to S21 in comments are rows of test/golden/procedure.md: the steps of the
 // tutorial that muster replaces.
+//
+// A file of the spec in /etc/systemd/system that everybody may read is planned as a unit or drop-in, with the mode
+// 0644. Most user-data brings its units that way, and boot configs carry units apart from files.
 package plan
 
 import (
