@@ -7,12 +7,10 @@ import (
 
 	"muster/internal/backup"
 	"muster/internal/node"
-	"muster/templates"
 )
 
 // planBackups lets a control plane write backups by itself. The timer fires every hour, and the program knows whether
-// one is due. So a failure is soon mended, and restarts of the machine push no older backup out. The first run waits for
-// the end of the first boot.
+// one is due. So a failure is soon mended, and restarts of the machine push no older backup out.
 func (m *machine) planBackups() {
 	b := m.Cluster.Spec.Backup
 	if m.programPath() == "" || b.Keep.V == 0 {
@@ -25,19 +23,19 @@ func (m *machine) planBackups() {
 	}
 	settings := backup.Settings{Recipient: identity.Recipient().String(), EveryHours: b.EveryHours.V, Keep: b.Keep.V}
 	if b.Command.Set {
-		settings.Command = m.commandPrelude() + m.requireMounts(b.Command.V) + b.Command.V
+		settings.Command = m.commandPrelude() + m.requireMounts(b.Command.V) + nameBackup(b.Command.V) + b.Command.V
 	}
 	m.addJSON(node.File{Path: backup.SettingsPath, Mode: 0o600, At: b.At}, settings)
 	m.addUnit(node.Unit{Name: "muster-backup.service", At: b.At, Contents: fmt.Sprintf(`[Unit]
-After=muster-bootstrap.service
-%sConditionPathExists=%s
-
+After=muster-prepare.service
+%s
 [Service]
 Type=oneshot
 User=root
+%s
 ExecStart=%s backup --due
 LimitCORE=0
-`, m.wantMounts(), templates.SetUp, m.programPath())})
+`, m.wantMounts(), afterFirstBoot, m.programPath())})
 	m.addUnit(node.Unit{Name: "muster-backup.timer", At: b.At, Enabled: new(true), Contents: `[Timer]
 OnActiveSec=2min
 OnCalendar=hourly
@@ -45,6 +43,14 @@ OnCalendar=hourly
 [Install]
 WantedBy=timers.target
 `})
+}
+
+// nameBackup sets $BACKUP for a command that names it. It does so by {}, which the rendezvous of every release replaces.
+func nameBackup(command string) string {
+	if strings.Contains(command, "$BACKUP") || strings.Contains(command, "${BACKUP") {
+		return "export BACKUP={}\n"
+	}
+	return ""
 }
 
 // commandPrelude gives the spec's command for backups the programs and the proxy that its other commands have.

@@ -46,3 +46,18 @@ func TestBackupCommandHasTheProxy(t *testing.T) {
 		}
 	}
 }
+
+func TestCommandHasTheBackupAsAVariable(t *testing.T) {
+	for command, want := range map[string]string{
+		`printf %s $BACKUP`: "/b/file", `sh -c 'printf %s ${BACKUP}'`: "/b/file", `BACKUP=own; printf %s $BACKUP{}`: "own/b/file",
+	} {
+		machines, _ := planned(t, small+"  backup:\n    command: |\n      "+command+"\n")
+		var s backup.Settings
+		if err := json.Unmarshal([]byte(fileOf(machines[0], backup.SettingsPath)), &s); err != nil {
+			t.Fatal(err)
+		}
+		if out, err := exec.Command("/bin/bash", "-ec", s.CommandFor("/b/file")).CombinedOutput(); err != nil || string(out) != want {
+			t.Errorf("%s prints %q, %v", command, out, err)
+		}
+	}
+}

@@ -10,8 +10,13 @@ import (
 // renewal is the name of the service that renews certificates, and of its timer.
 const renewal = "muster-renew-certificates"
 
+// afterFirstBoot is a line for the services of timers. It waits until the first boot has ended, so that the first backup has
+// the add-ons. But a step may fail for ever in a cluster that works, so it waits 15 minutes at most after kubeadm has ended.
+const afterFirstBoot = "ExecStartPre=/bin/sh -c 'until [ -e " + templates.SetUp + " ] || " +
+	"find /var/lib/muster/init.done /var/lib/muster/join.done -mmin +15 2>/dev/null | grep -q .; do sleep 5; done'"
+
 // planRenewal lets a control plane renew kubeadm's certificates before they end. The timer also fires soon after each start, so that a
-// renewal goes on after a power cut. At the first boot that run waits for muster-bootstrap.service, and then learns which key the users'
+// renewal goes on after a power cut. At the first boot that run waits for its end, and then learns which key the users'
 // copies of admin.conf have. The kubelet starts even if its drop-in fails.
 func (m *machine) planRenewal() {
 	k := m.Cluster.Spec.Kubernetes
@@ -23,13 +28,12 @@ func (m *machine) planRenewal() {
 		At: at})
 	m.addUnit(node.Unit{Name: renewal + ".service", At: at, Contents: `[Unit]
 Description=Muster: renew the certificates of this control plane if their end is near
-After=muster-bootstrap.service kubelet.service time-sync.target
-ConditionPathExists=` + templates.SetUp + `
+After=muster-prepare.service kubelet.service time-sync.target
 
 [Service]
 Type=oneshot
-ExecStart=/bin/bash ` + script + `
-TimeoutStartSec=1h
+` + afterFirstBoot + `
+ExecStart=/usr/bin/timeout 1h /bin/bash ` + script + `
 LimitCORE=0
 `})
 	m.addUnit(node.Unit{Name: renewal + ".timer", At: at, Enabled: new(true), Contents: `[Unit]
