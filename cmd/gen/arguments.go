@@ -50,12 +50,12 @@ var otherCommands = map[string]string{
 
 // What people expect of gen because another tool has a command for it.
 const (
-	atFirstBoot = "machines read their documents at their first boot, and gen connects to none to change it. Boot each machine with " +
-		"its own document, which gen -spec cluster.yaml -out out/ renders"
+	atFirstBoot = "machines read their user-data at their first boot, and gen connects to none to change it. Boot each machine with " +
+		"its own boot config, which gen -spec cluster.yaml -out out/ renders"
 	byKubeadm = "gen changes no machine that runs. Upgrade Kubernetes with kubeadm, as docs/upgrade.md describes; " +
 		"for a newer gen see docs/install.md"
 	byKubeconfig = "gen kubeconfig writes the configuration for kubectl"
-	bySpec       = "add the machine to the spec, run gen -spec cluster.yaml -out out/, and boot it with its document: it joins by itself"
+	bySpec       = "add the machine to the spec, run gen -spec cluster.yaml -out out/, and boot it with its user-data: it joins by itself"
 	byKubectl    = "docs/nodes.md says how to take a machine out of the cluster with kubectl. gen revoke revokes the credential " +
 		"in its boot config"
 	byHand = "gen status shows when the certificates expire, and docs/upgrade.md says how to renew them"

@@ -118,13 +118,13 @@ func (o *options) execute(ctx context.Context, args []string) error {
 func (o *options) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "gen -spec cluster.yaml -out out/",
-		Short: "Render the documents that a cluster's machines boot with",
-		Long: `gen reads one cluster spec and renders, per role and per node, the cloud-init or Ignition document that each
+		Short: "Render the cloud-init user-data and Ignition configs of a kubeadm cluster",
+		Long: `gen reads one cluster spec and renders, per role and per node, the cloud-init user-data or Ignition config that each
 machine boots with. Files are replaced when all new ones are written: a run that fails leaves the old ones.
 
 Without -spec all commands take the spec that the environment variable MUSTER_SPEC names, or else cluster.yaml.
-Without -secrets they take the secrets that MUSTER_SECRETS names, or else those next to the spec. If there are none,
-gen makes them, and with them a new cluster. gen secrets -help says how to rule that out.
+Without -secrets they take the secrets that MUSTER_SECRETS names, or else those next to the spec. If these are missing,
+gen makes new ones, for a new cluster. gen secrets -help says how to rule that out.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 		Args:          noArguments,

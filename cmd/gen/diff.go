@@ -20,7 +20,7 @@ func (o *options) diff() *cobra.Command {
 		Short: "Show what gen would change in the output folder and what that means for each machine, and write nothing",
 		Long: `diff says whether the spec or gen changed, what a run of gen would change in the output folder, and what that means for
 each machine. Machines with the same changes share one line. With -full, or the name of a node or pool, it shows each file
-and the lines that differ, also inside the files that documents embed. It writes nothing. It never shows passwords of users
+and the lines that differ, also inside the files of boot configs. It writes nothing. It never shows passwords of users
 or files that only some users may read on the machine; it does show commands and patches of the spec.
 
 Exit codes: 0 nothing would change, 1 something would, or the spec has problems, 2 wrong usage, 3 anything else.`,

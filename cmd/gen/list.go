@@ -21,19 +21,19 @@ import (
 var lists = []cobra.Completion{
 	cobra.CompletionWithDesc("images", "container images"),
 	cobra.CompletionWithDesc("packages", "packages, with their versions"),
-	cobra.CompletionWithDesc("urls", "keys, programs, charts, manifests and other files"),
+	cobra.CompletionWithDesc("urls", "keys, binaries, charts, manifests and other files"),
 }
 
 func (o *options) list() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "list images|packages|urls -spec cluster.yaml [NODE|POOL...]",
 		Short: "Print what the machines fetch at their first boot, one a line, to fill a mirror from it",
-		Long: `list prints what the machines of a spec fetch at their first boot, one a line, so that a mirror for a site without
-the internet can be filled from it. With names of nodes or pools it prints only what these need.
+		Long: `list prints what the machines of a spec fetch at their first boot, one a line, so that a mirror for an air-gapped
+site can be filled from it. With names of nodes or pools it prints only what these need.
 
-  gen list images      container images: Kubernetes', the pod network's, those of add-ons and of the check
+  gen list images      container images: Kubernetes', the CNI plugin's, those of add-ons and of the check
   gen list packages    packages as apt-get or yum take them, with the versions of Kubernetes; they have dependencies
-  gen list urls        files: keys of package sources, programs, archives of images, charts and manifests
+  gen list urls        files: keys of package sources, binaries, archives of images, charts and manifests
 
 What gen cannot know, such as the images in a chart, it says on stderr, with a command that lists it.`,
 		Args: func(_ *cobra.Command, args []string) error {

@@ -11,8 +11,8 @@ import (
 func (o *options) rendezvous() *cobra.Command {
 	return &cobra.Command{
 		Use:   "rendezvous amd64|arm64 >FILE",
-		Short: "Write the program that control planes run for machines that join",
-		Long: `rendezvous writes the control planes' program for one architecture to standard output. Documents bring it to new
+		Short: "Write the rendezvous binary, which control planes run for machines that join",
+		Long: `rendezvous writes the control planes' binary for one architecture to standard output. Boot configs bring it to new
 machines by themselves. For a running control plane, or for a server from which machines fetch it:
 
   gen rendezvous amd64 >rendezvous-amd64`,

@@ -81,7 +81,7 @@ func (o *options) tellNewSecrets(k project.Kept) {
 	if len(k.Similar) > 0 {
 		meant += " (did you mean " + terminal.Escaped(strings.Join(k.Similar, " or ")) + "?)"
 	}
-	fmt.Fprintf(o.stderr, "gen: these secrets are of a NEW cluster. Machines of an existing cluster need %s\ngen: %s\n", meant,
+	fmt.Fprintf(o.stderr, "gen: these secrets are of a NEW cluster. An existing cluster needs %s\ngen: %s\n", meant,
 		commitFingerprint)
 }
 
