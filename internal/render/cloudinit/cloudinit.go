@@ -1,24 +1,3 @@
-// Package cloudinit owns the three documents of a machine that boots with cloud-init: user-data, meta-data and
-// network-config. It makes them from the neutral configuration, and reads them back by the rules of cloud-init's own
-// reader, from 19.4 under Python 2.7 (CentOS 7) to today's. It knows nothing of specs, profiles and boot media, and
-// decides nothing that the configuration leaves open.
-//
-// The machine does this, in this order:
-//
-//  0. At every boot until the machine is done, programs install themselves. They are separate parts of user-data, because
-//     YAML's reader would need seconds for them. See boothook.
-//  1. At every boot until the machine is done, bootcmd repairs what a power cut left. If cloud-init did not write the
-//     network's files, it restarts the machine. If runcmd did not finish, it makes cloud-init repeat the modules below.
-//     cloud-init would not do that by itself: it marks a module as run before it runs the module, and syncs nothing.
-//  2. write_files writes the files and the units. All belong to root, because there are no users yet.
-//  3. The static hostname is set, then the users are made.
-//  4. runcmd gives files to their owners, reloads systemd, sets the units' states, syncs the disk, and starts the first
-//     unit. It enables that unit last, so a machine that has it enabled has everything before it.
-//
-// A configuration of more than payload.Limit bytes is compressed as a whole: see pack.
-//
-// A machine without a static network has no network-config. cloud-init then asks DHCP on its first interface, which is safer
-// than any name of an interface that we could write.
 package cloudinit
 
 import (
