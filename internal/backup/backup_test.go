@@ -12,7 +12,6 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -177,7 +176,7 @@ func TestRefusals(t *testing.T) {
 			return was
 		}, more...)
 	}
-	bundle, _, err := secrets.LoadOrNew(filepath.Join(t.TempDir(), "none"), cryptorand.Reader, time.Now())
+	bundle, err := secrets.New(cryptorand.Reader, time.Now())
 	must(t, err)
 	namesake, err := bundle.Authority("k8s")
 	must(t, err)
