@@ -1,8 +1,9 @@
 package plan
 
 import (
-	"regexp"
 	"strings"
+
+	"muster/internal/shell"
 )
 
 // conf has the settings that the scripts on a machine read: bash assignments, in the order in which they are set. The
@@ -17,7 +18,7 @@ func (c *conf) set(name, value string) {
 	if value == "" {
 		return
 	}
-	c.lines = append(c.lines, name+"="+quote(value))
+	c.lines = append(c.lines, name+"="+shell.Word(value))
 }
 
 // setBool assigns true or false.
@@ -36,23 +37,11 @@ func (c *conf) setList(name string, values []string) {
 	}
 	quoted := make([]string, len(values))
 	for i, v := range values {
-		quoted[i] = quote(v)
+		quoted[i] = shell.Word(v)
 	}
 	c.lines = append(c.lines, name+"=("+strings.Join(quoted, " ")+")")
 }
 
 func (c *conf) bytes() []byte {
 	return []byte("# Written by muster; read by bash.\n" + strings.Join(c.lines, "\n") + "\n")
-}
-
-// safe matches text that bash reads as one word without quotes, in every place of an assignment.
-var safe = regexp.MustCompile(`^[A-Za-z0-9_./][A-Za-z0-9_./:-]*$`)
-
-// quote returns any text without NUL as one word of bash. Every value that goes into a shell script passes through
-// here.
-func quote(text string) string {
-	if safe.MatchString(text) {
-		return text
-	}
-	return "'" + strings.ReplaceAll(text, "'", `'\''`) + "'"
 }

@@ -8,7 +8,7 @@ import (
 // TestQuote gives hostile text to bash and wants the same text back.
 func TestQuote(t *testing.T) {
 	for _, text := range []string{"", "plain", "a b", "it's", "''", `\`, "$HOME", "`id`", "$(id)", "a\nb", "\t", "!x", "~", "*",
-		"-n", "a=b", "#x", "{a,b}", "日本語", "\r\n", "a:~", "'\\''"} {
+		"-n", "a=b", "a+=b", "@a,%b", "[1]=b", "#x", "{a,b}", "日本語", "\r\n", "a:~", "'\\''"} {
 		var c conf
 		c.set("V", text)
 		c.setList("L", []string{text, "end"})

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"muster/internal/node"
+	"muster/internal/shell"
 	"muster/internal/spec"
 	"muster/templates"
 )
@@ -42,7 +43,7 @@ func (m Machine) Fetching(c *spec.Cluster) Machine {
 	for i, f := range files {
 		switch {
 		case f.Path == ConfFile:
-			files[i].Contents = fmt.Appendf(slices.Clip(f.Contents), "FILES_URL=%s\n", quote(c.Spec.Rendezvous.Folder()))
+			files[i].Contents = fmt.Appendf(slices.Clip(f.Contents), "FILES_URL=%s\n", shell.Word(c.Spec.Rendezvous.Folder()))
 		case f.Template != "" || f.Path == manifests+"/flannel.yaml":
 			files[i].Fetched = true
 			list += fmt.Sprintf("%s %04o %s\n", Digest(f), f.Mode.Perm(), f.Path)

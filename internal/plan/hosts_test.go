@@ -17,7 +17,7 @@ func TestHostsOfNoNode(t *testing.T) {
 		"\n10.0.0.5 harbor.example.com harbor\n10.0.0.6 mirror\n") {
 		t.Errorf("/etc/hosts is\n%s", hosts)
 	}
-	if conf := contentsOf(t, machines[0], ConfFile); !strings.Contains(conf, ",harbor.example.com,harbor,mirror'\n") {
+	if conf := contentsOf(t, machines[0], ConfFile); !strings.Contains(conf, ",harbor.example.com,harbor,mirror\n") {
 		t.Errorf("the proxy is asked for the hosts:\n%s", conf)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"muster/internal/decode"
+	"muster/internal/shell"
 	"muster/internal/spec"
 )
 
@@ -51,7 +52,8 @@ func (m *machine) planMountedFolders() {
 	for _, block := range []string{"apiServer", "controllerManager", "scheduler"} {
 		for _, mount := range mounts[block] {
 			if mount.Missing {
-				m.commandsBefore = append(m.commandsBefore, fmt.Sprintf("test -d %[1]s || install -d -m 0700 %[1]s", quote(mount.Path)))
+				m.commandsBefore = append(m.commandsBefore,
+					fmt.Sprintf("test -d %[1]s || install -d -m 0700 %[1]s", shell.Word(mount.Path)))
 			}
 		}
 	}

@@ -36,8 +36,8 @@ func TestControlPlanesReachAllKubelets(t *testing.T) {
 		}
 		machines, _ := planned(t, text+c.more+proxy)
 		for i, want := range []string{own + c.plane, own + c.worker} {
-			_, got, _ := strings.Cut(contentsOf(t, machines[i], ConfFile), "NO_PROXY='")
-			if got, _, _ = strings.Cut(got, "'"); got != want {
+			_, got, _ := strings.Cut(contentsOf(t, machines[i], ConfFile), "\nNO_PROXY=")
+			if got, _, _ = strings.Cut(got, "\n"); strings.Trim(got, "'") != want {
 				t.Errorf("%s: %s goes without proxy to\n%s, want\n%s", name, machines[i].Config.Name, got, want)
 			}
 		}

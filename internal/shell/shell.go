@@ -1,4 +1,4 @@
-// Package shell says how a text runs a program in bash. It runs nothing.
+// Package shell quotes words for a shell, and says how a text runs a program in bash. It runs nothing.
 package shell
 
 import (

@@ -87,13 +87,13 @@ for unit; do
 done
 systemctl mask "$@"`
 
-// shell returns a command that runs a script with arguments. name is the shell's name for itself in its messages.
-func shell(script, name string, args ...string) command {
+// shellCommand returns a command that runs a script with arguments. name is the shell's name for itself in its messages.
+func shellCommand(script, name string, args ...string) command {
 	return append(command{"sh", "-c", text(script), text(name)}, texts(args)...)
 }
 
 func repairCommand(cfg node.Config, written string) command {
-	return shell(repairScript, "repair", append([]string{cfg.Done, cfg.Start, written}, networkArgs(cfg.Network)...)...)
+	return shellCommand(repairScript, "repair", append([]string{cfg.Done, cfg.Start, written}, networkArgs(cfg.Network)...)...)
 }
 
 // addresses returns the static addresses that a machine needs, without prefix lengths and separated by blanks.
@@ -153,17 +153,17 @@ func startCommands(cfg node.Config, files []diskFile, written string) []command 
 	}
 	all := append([]command{{"set", "-e"}}, chownCommands(files)...)
 	if len(off) > 0 {
-		all = append(all, shell(disableScript, "disable", off...))
+		all = append(all, shellCommand(disableScript, "disable", off...))
 	}
 	if stop := slices.Concat(off, masked); len(stop) > 0 {
-		all = append(all, shell(stopScript, "stop", stop...))
+		all = append(all, shellCommand(stopScript, "stop", stop...))
 	}
 	if len(masked) > 0 {
-		all = append(all, shell(maskScript, "mask", masked...))
+		all = append(all, shellCommand(maskScript, "mask", masked...))
 	}
 	on = append(on, cfg.Start)
 	return append(all,
-		shell(writtenScript, "written", cfg.Done, written),
+		shellCommand(writtenScript, "written", cfg.Done, written),
 		append(command{"systemctl", "enable"}, texts(on)...),
 		append(command{"systemctl", "start", "--no-block"}, texts(on)...))
 }
@@ -201,7 +201,7 @@ type boot struct {
 // which the commands would do something else.
 func readBoot(bootCmd, runCmd []command) (boot, error) {
 	b := boot{owners: map[string]string{}}
-	repair := shell(repairScript, "repair")
+	repair := shellCommand(repairScript, "repair")
 	if len(bootCmd) != 1 || !hasPrefix(bootCmd[0], repair) || len(bootCmd[0]) != len(repair)+5 {
 		return boot{}, fmt.Errorf("bootcmd is not the repair of a cut write")
 	}
@@ -212,10 +212,10 @@ func readBoot(bootCmd, runCmd []command) (boot, error) {
 		prefix command
 		into   *[]string
 	}{
-		{shell(disableScript, "disable"), &b.off},
-		{shell(stopScript, "stop"), &stopped},
-		{shell(maskScript, "mask"), &b.masked},
-		{shell(writtenScript, "written"), &written},
+		{shellCommand(disableScript, "disable"), &b.off},
+		{shellCommand(stopScript, "stop"), &stopped},
+		{shellCommand(maskScript, "mask"), &b.masked},
+		{shellCommand(writtenScript, "written"), &written},
 		{command{"systemctl", "enable"}, &b.on},
 		{command{"systemctl", "start", "--no-block"}, &started},
 	}

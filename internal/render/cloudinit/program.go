@@ -12,6 +12,7 @@ import (
 
 	"muster/internal/node"
 	"muster/internal/render/payload"
+	"muster/internal/shell"
 )
 
 // programHead and programBody are a boothook, a script that cloud-init runs at every boot before it reads its
@@ -68,8 +69,8 @@ var boothooks payload.Cache[boothook]
 
 // boothookOf returns the boothook of a program. done is the machine's file of that name.
 func boothookOf(p node.Program, done string) boothook {
-	head := fmt.Appendf(nil, "%sfile=%s\nmode=%04o\ndigest=%s\ndone=%s\n%s", programHead, quote(p.Path), p.Mode.Perm(), p.SHA256,
-		quote(done), programBody)
+	head := fmt.Appendf(nil, "%sfile=%s\nmode=%04o\ndigest=%s\ndone=%s\n%s", programHead, shell.Quote(p.Path), p.Mode.Perm(), p.SHA256,
+		shell.Quote(done), programBody)
 	made, _ := boothooks.Get(head, func() (boothook, error) { return newBoothook(head, p.Gzip), nil })
 	if !bytes.Equal(made.gzip, p.Gzip) { // the same program, compressed in another way
 		return newBoothook(head, p.Gzip)
@@ -121,11 +122,7 @@ func readBoothook(text []byte) (node.Program, error) {
 	return p, nil
 }
 
-// quote returns one word for a shell. The boothook is the only script with values in its text. All others get them as
-// arguments.
-func quote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
-
-// unquote is the inverse of quote.
+// unquote is the inverse of shell.Quote.
 func unquote(quoted string) string {
 	word := strings.TrimSuffix(strings.TrimPrefix(quoted, "'"), "'")
 	return strings.ReplaceAll(word, `'\''`, "'")
