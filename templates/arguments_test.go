@@ -28,7 +28,7 @@ var argumentMachines = map[string]struct{ conf, want string }{
 func withGRUB(m *machine) {
 	if strings.Contains(m.read("etc/muster/node.conf"), "update-grub") {
 		m.write("etc/default/grub", "GRUB_CMDLINE_LINUX_DEFAULT=quiet\n", 0o644)
-		m.write("etc/default/grub.d/99-muster.cfg", "GRUB_CMDLINE_LINUX_DEFAULT=\"$GRUB_CMDLINE_LINUX_DEFAULT console=ttyS0 "+
+		m.write("etc/default/grub.d/zz-muster.cfg", "GRUB_CMDLINE_LINUX_DEFAULT=\"$GRUB_CMDLINE_LINUX_DEFAULT console=ttyS0 "+
 			"mitigations=off\"\n", 0o644)
 		m.write("etc/default/grub.d/50-cloud.cfg", "GRUB_CMDLINE_LINUX_DEFAULT=\"quiet console=tty0\"\n", 0o644)
 	}

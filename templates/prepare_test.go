@@ -234,6 +234,22 @@ func TestSELinux(t *testing.T) {
 	}
 }
 
+// A permissive machine is made to enforce, now and after a restart. One whose kernel runs without SELinux stays as it is.
+func TestSELinuxEnforcing(t *testing.T) {
+	t.Parallel()
+	for before, want := range map[string]string{
+		"echo 0 >/sys/fs/selinux/enforce": "SELINUX=enforcing\n1\n",
+		"rm /sys/fs/selinux/enforce":      "nothing is enforced\nmuster: prepare 1/1 selinux: nothing to do\nSELINUX=permissive\n",
+	} {
+		m := newMachine(t, []string{"prepare/selinux"}, "SELINUX=enforcing\n")
+		m.write("etc/selinux/config", "SELINUX=permissive\n", 0o644)
+		out, _ := m.run(nil, "/bin/bash", "-c", before+"; /bin/bash $0 prepare; cat /etc/selinux/config /sys/fs/selinux/enforce", runner)
+		if !strings.Contains(out, want) {
+			t.Errorf("after %s:\n%s", before, out)
+		}
+	}
+}
+
 // The steps have nothing to do on a machine without SELinux, firewall and swap. A unit without [Install] is ignored,
 // because it cannot be disabled.
 func TestNothingToChange(t *testing.T) {

@@ -14,7 +14,8 @@ import (
 
 // kernelRules are about files, units and commands of the spec that take away what Kubernetes needs of the kernel and the
 // network.
-var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleRulesetStays, ruleCgroupVersion, ruleAnnouncedAddress}
+var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleRulesetStays, ruleCgroupVersion, ruleNamingScheme,
+	ruleAnnouncedAddress}
 
 // saying is a text of the spec that does something on the machine.
 type saying struct {
@@ -106,6 +107,36 @@ func ruleCgroupVersion(c *checker, m plan.Machine) {
 		if found := oldCgroups.FindString(s.text); found != "" {
 			c.warn(s.at, "leave it out, or write kubernetes: {kubelet: {config: {failCgroupV1: false}}}",
 				"the kubelet does not start with cgroup v1, which %s switches on", found)
+		}
+	}
+}
+
+var (
+	// kernelName and udevName match the names of NICs with net.ifnames=0, and without it.
+	kernelName = regexp.MustCompile(`^eth[0-9]+$`)
+	udevName   = regexp.MustCompile(`^en([opsPXadcu][0-9]|x[0-9a-f]{12})`)
+)
+
+// Rule: With net.ifnames in kernelArguments, a NIC is found by its mac, or by a name that it has before and after the restart. With
+// cloud-init the restart comes after the packages, which need the network (a warning).
+func ruleNamingScheme(c *checker, m plan.Machine) {
+	argument := m.Target.System.KernelArgument("net.ifnames")
+	if !argument.Set || m.Config.Network == nil {
+		return
+	}
+	const instead = "give the node its mac and leave network.interface out (match.macaddress for further NICs), " +
+		"or put the argument into the image"
+	off := slices.Contains([]string{"0", "no", "false", "off", "n", "f"}, argument.V)
+	offInImage := kernelName.MatchString(m.Profile.NetworkCard.V)
+	for _, nic := range m.Config.Network.Ethernets {
+		byKernel := kernelName.MatchString(nic.Name)
+		switch {
+		case nic.MAC != "" || !byKernel && !udevName.MatchString(nic.Name):
+		case byKernel != off:
+			c.warn(argument.At, instead, "with this argument %s has no NIC %s", m.Config.Name, nic.Name)
+		case m.Profile.Format.V == "cloud-init" && off != offInImage:
+			c.warn(argument.At, instead, "%s has a NIC %s only after the restart for this argument, and needs it before, for the packages",
+				m.Config.Name, nic.Name)
 		}
 	}
 }

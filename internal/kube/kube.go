@@ -114,6 +114,9 @@ func (v Version) ArgsAreLists() bool { return v.atLeast(31) }
 // DryRunInConfig reports whether InitConfiguration and JoinConfiguration have dryRun; before that it is a flag.
 func (v Version) DryRunInConfig() bool { return v.atLeast(31) }
 
+// PatchesInConfig reports whether kubeadm's configuration names a folder with patches of the static pods (v1beta3).
+func (v Version) PatchesInConfig() bool { return v.atLeast(22) }
+
 // PatchesKubelet reports whether kubeadm's patch files may change the kubelet's configuration (1.25).
 func (v Version) PatchesKubelet() bool { return v.atLeast(25) }
 

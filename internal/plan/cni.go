@@ -194,6 +194,9 @@ func (m *machine) flannelDaemonSet() object {
 			host("xtables-lock", "/run/xtables.lock", "FileOrCreate"),
 		},
 	}
+	if m.anyConfines() { // it writes into folders of the machine
+		pod["securityContext"] = object{"seLinuxOptions": object{"type": "spc_t"}}
+	}
 	if m.version.ForbidsCriticalPods() {
 		delete(pod, "priorityClassName")
 	}

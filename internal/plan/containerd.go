@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"io/fs"
+	"net"
 	"slices"
 	"strings"
 
@@ -99,85 +100,138 @@ func (m *machine) containerdConfig() map[string]any {
 	}
 	cni := map[string]any{"bin_dir": m.profile.Paths.CNIBin.V, "conf_dir": "/etc/cni/net.d"}
 	registry := map[string]any{"config_path": spec.RegistryFolder}
+	runtime := map[string]any{"containerd": runc, "cni": cni}
+	if m.confines(m.Target) {
+		runtime["enable_selinux"] = true
+	}
 	if m.profile.Containerd.ConfigVersion.V >= 3 {
 		cni["bin_dirs"] = []any{cni["bin_dir"]}
 		delete(cni, "bin_dir")
 		return map[string]any{"version": int64(3), "plugins": map[string]any{
 			CRIImages:  map[string]any{"pinned_images": map[string]any{"sandbox": pause}, "registry": registry},
-			CRIRuntime: map[string]any{"containerd": runc, "cni": cni},
+			CRIRuntime: runtime,
 		}}
 	}
-	return map[string]any{"version": int64(2), "plugins": map[string]any{
-		CRIWhole: map[string]any{"sandbox_image": pause, "registry": registry, "containerd": runc, "cni": cni},
-	}}
+	runtime["sandbox_image"], runtime["registry"] = pause, registry
+	return map[string]any{"version": int64(2), "plugins": map[string]any{CRIWhole: runtime}}
 }
 
-// addHostsFiles writes a hosts.toml for each registry that containerd does not reach by its name alone.
+// hostsFile is what the hosts.toml of one registry says.
+type hostsFile struct {
+	registry string
+	// mirrors are asked first. own are URLs of the registry itself, if its name is not enough.
+	mirrors, own []string
+	// ownMirrors is true if the mirrors for all registries are not for this one.
+	ownMirrors bool
+	at         problem.At
+}
+
+// addHostsFiles writes a hosts.toml for each registry that containerd does not reach by its name alone. containerd reads only one
+// file for a registry, so the mirrors for all registries are also in each file that has none.
 func (m *machine) addHostsFiles(registries []registry) {
-	type hostsFile struct {
-		registry string
-		hosts    []string
-		at       problem.At
-	}
-	var files []hostsFile
-	add := func(registry string, hosts []string, at problem.At) {
-		if i := slices.IndexFunc(files, func(f hostsFile) bool { return f.registry == registry }); i >= 0 {
-			files[i].hosts = append(files[i].hosts, hosts...)
-			return
+	var files []*hostsFile
+	fileOf := func(registry string, at problem.At) *hostsFile {
+		if i := slices.IndexFunc(files, func(f *hostsFile) bool { return f.registry == registry }); i >= 0 {
+			return files[i]
 		}
-		files = append(files, hostsFile{registry, hosts, at})
+		files = append(files, &hostsFile{registry: registry, at: at})
+		return files[len(files)-1]
 	}
 	without := func(registry string) []string { return []string{"https://" + registry, "http://" + registry} }
 	if mirrors := m.mirrorsOf(m.Containerd.RegistryLists); len(mirrors) > 0 {
-		add(spec.DockerHub, mirrors, m.Containerd.RegistryMirrors.At)
+		f := fileOf(spec.DockerHub, m.Containerd.RegistryMirrors.At)
+		f.mirrors, f.ownMirrors = mirrors, true
 	}
 	for _, r := range m.Containerd.InsecureRegistries.Items {
-		add(r.V, without(r.V), r.At)
+		fileOf(r.V, r.At).own = without(r.V)
+	}
+	var forAll []string
+	if i := slices.IndexFunc(registries, func(r registry) bool { return r.name == spec.AllRegistries }); i >= 0 {
+		forAll = registries[i].mirrors
 	}
 	for _, r := range registries {
-		hosts := r.mirrors
-		if r.insecure {
-			hosts = append(hosts, without(hostOf(r.name))...)
+		leavesOut := r.ownMirrors && len(forAll) > 0
+		if len(r.mirrors) == 0 && !leavesOut && !r.insecure && r.ca == nil && (!r.hasLogin() || m.reachesOtherwise(r.name)) {
+			continue
 		}
-		if len(hosts) > 0 || r.ca != nil {
-			add(r.name, hosts, r.at)
+		f := fileOf(r.name, r.at)
+		f.mirrors, f.ownMirrors = append(f.mirrors, r.mirrors...), f.ownMirrors || r.ownMirrors
+		if r.insecure {
+			f.own = without(hostOf(r.name))
 		}
 	}
 	for _, f := range files {
-		m.addHostsFile(f.registry, f.hosts, registries, f.at)
+		isMirror := func(mirror string) bool { name, _, _ := m.RegistryAt(mirror); return name == f.registry }
+		if !f.ownMirrors && !slices.ContainsFunc(forAll, isMirror) {
+			f.mirrors = forAll
+		}
+		m.addHostsFile(*f, registries)
 	}
 }
+
+// reachesOtherwise reports whether a hosts.toml would take away what containerd does for a registry without one: it reads files of the
+// spec, and it also tries http for the machine itself.
+func (m *machine) reachesOtherwise(registry string) bool {
+	folders, host := []string{registry, defaultHosts}, registry
+	if name, port, err := net.SplitHostPort(registry); err == nil {
+		folders, host = append(folders, name+"_"+port+"_"), name
+	}
+	return loopback(host) || slices.ContainsFunc(m.Files.Items, func(f spec.File) bool {
+		folder, _, _ := strings.Cut(strings.TrimPrefix(f.Path.V, spec.RegistryFolder+"/"), "/")
+		return slices.Contains(folders, folder)
+	})
+}
+
+// defaultHosts is the folder that containerd reads for registries without one of their own, from 1.6.17 on.
+const defaultHosts = "_default"
 
 // addHostsFile writes the hosts.toml of one registry without a TOML encoder, which would sort the hosts. containerd asks them in
 // the order of the file, and the registry itself last. The rules accept only URLs and host names, so quotes are enough.
 //
 // A mirror's login is a header, because containerd sends a mirror the login of a pod if the kubelet has one for the registry.
-// The login in config.toml is for mirrors that want a token.
-func (m *machine) addHostsFile(name string, hosts []string, registries []registry, at problem.At) {
+// The login in config.toml is for mirrors that want a token, and for the registry itself. containerd is going to drop that
+// setting (RELEASES.md says 2.4). So the registry is listed once more with the header, after a try that lets a pod's login win.
+func (m *machine) addHostsFile(f hostsFile, registries []registry) {
 	var b strings.Builder
-	fmt.Fprintf(&b, "server = %q\n", "https://"+hostOf(name))
-	if i := slices.IndexFunc(registries, func(r registry) bool { return r.name == name && r.ca != nil }); i >= 0 {
-		fmt.Fprintf(&b, "ca = %q\n", caFile(spec.RegistryFolder, registries[i]))
+	folder, server := defaultHosts, "https://"+hostOf(f.registry)
+	var own registry
+	if i := slices.IndexFunc(registries, func(r registry) bool { return r.name == f.registry }); i >= 0 {
+		own = registries[i]
+	}
+	if f.registry != spec.AllRegistries {
+		folder = f.registry
+		fmt.Fprintf(&b, "server = %q\n", server)
+	}
+	if own.ca != nil {
+		fmt.Fprintf(&b, "ca = %q\n", caFile(spec.RegistryFolder, own))
+	}
+	hosts := slices.Concat(f.mirrors, f.own)
+	m.warnOfKeys(f.at, hosts...)
+	withLogin := server + "/v2" // another name for the same URL
+	if own.hasLogin() && (m.profile.Containerd.ConfigVersion.V >= 3 || !strings.Contains(server, "[")) {
+		hosts = append(hosts, server, withLogin)
 	}
 	mode := fs.FileMode(0o644)
-	m.warnOfKeys(at, hosts...)
-	for _, h := range hosts {
+	for i, h := range hosts {
+		if slices.Contains(hosts[:i], h) {
+			continue
+		}
 		fmt.Fprintf(&b, "\n[host.%q]\n  capabilities = [\"pull\", \"resolve\"]\n", h)
 		if strings.Contains(h, "/v2/") { // containerd would add another /v2 behind what follows
 			b.WriteString("  override_path = true\n")
 		}
-		r, known := m.registryAt(registries, h)
+		r, _ := m.registryAt(registries, h)
 		if strings.HasPrefix(h, "https://") && (r.insecure || uncheckedRegistry(m.Containerd.RegistryLists, h)) {
 			b.WriteString("  skip_verify = true\n")
 		} else if r.ca != nil {
 			fmt.Fprintf(&b, "  ca = %q\n", caFile(spec.RegistryFolder, r))
 		}
-		if known && r.hasLogin() && r.name != name {
+		if r.hasLogin() && (r.name != f.registry || h == withLogin) {
 			fmt.Fprintf(&b, "  header = {Authorization = \"Basic %s\"}\n", r.basic())
 			mode = 0o600
 		}
 	}
-	m.addFile(node.File{Path: spec.RegistryFolder + "/" + name + "/hosts.toml", Mode: mode, Contents: []byte(b.String()), At: at})
+	m.addFile(node.File{Path: spec.RegistryFolder + "/" + folder + "/hosts.toml", Mode: mode, Contents: []byte(b.String()), At: f.at})
 }
 
 // uncheckedRegistry reports whether the certificate at a URL is not checked, because its host is one of insecureRegistries.

@@ -81,6 +81,10 @@ func (m *machine) crioMirrors(urls []string, registries []registry) (mirrors []a
 	for _, mirror := range urls {
 		scheme, location, _ := strings.Cut(mirror, "://")
 		location = strings.Replace(strings.TrimRight(location, "/"), "/v2/", "/", 1)
+		if repository := spec.ParseMirror(mirror).Repository; repository != "" {
+			host, _, _ := strings.Cut(location, "/")
+			location = host + "/" + repository
+		}
 		r, _ := m.registryAt(registries, mirror)
 		mirrors = append(mirrors, map[string]any{"location": strings.TrimSuffix(location, "/v2"),
 			"insecure": scheme == "http" || r.insecure || uncheckedRegistry(m.CRIO.RegistryLists, mirror)})

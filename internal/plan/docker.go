@@ -31,6 +31,12 @@ func (m *machine) planDocker() {
 			insecure = append(insecure, r.name)
 		}
 	}
+	for i, mirror := range mirrors {
+		mirrors[i] = strings.TrimSuffix(mirror, "/v2") // which Docker adds
+	}
+	if m.confines(m.Target) {
+		daemon["selinux-enabled"] = true
+	}
 	if len(mirrors) > 0 {
 		daemon["registry-mirrors"] = mirrors
 	}

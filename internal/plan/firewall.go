@@ -34,7 +34,7 @@ const letIPv6BetweenPods = `sed -i --follow-symlinks -e '$a IPv6_rpfilter=no' -e
 // planFirewall notes what the scripts do with the firewall (S3).
 func (m *machine) planFirewall() {
 	for key, list := range map[string]spec.List[spec.Value[string]]{
-		"firewallPorts": m.System.FirewallPorts, "firewallTrusted": m.System.FirewallTrusted,
+		"firewallPorts": m.System.FirewallPorts, "firewallTrusted": m.System.FirewallTrusted, "firewallFrom": m.System.FirewallFrom,
 	} {
 		if m.firewall() != "ports" && len(list.Items) > 0 {
 			m.problems.Warnf(list.At, "write firewall: ports as well, or leave "+key+" out", "muster opens no ports with firewall: %s",
@@ -44,12 +44,18 @@ func (m *machine) planFirewall() {
 	if m.stopsFirewalls() {
 		m.conf.setList("FIREWALL_SERVICES", decode.Strings(m.profile.Firewall.Services))
 	}
-	switch m.firewallManager() {
-	case "firewalld":
+	if m.firewallManager() == "firewalld" {
 		m.planFirewalld(m.openings())
-	case "nftables":
-		m.planNftables(m.openings())
 	}
+	if m.loadsTable() {
+		m.planNftables()
+	}
+}
+
+// loadsTable reports whether the machine has muster's table for nftables. Next to firewalld it is only for firewallFrom: firewalld
+// lets in every packet whose destination kube-proxy has changed, before it looks at any rule.
+func (m *machine) loadsTable() bool {
+	return m.firewallManager() == "nftables" || m.firewallManager() == "firewalld" && len(m.System.FirewallFrom.Items) > 0
 }
 
 // firewallManager returns the program that lets only the cluster's ports in, or "" if the machine needs none.

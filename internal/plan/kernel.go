@@ -110,6 +110,13 @@ func (m *machine) sysctl() map[string]string {
 				"the kubelet of %s does not start: with protectKernelDefaults it wants %s = %s", m.Name.V, e.Key, value)
 		}
 	}
+	if off := m.System.KernelArgument("ipv6.disable"); off.Set && off.V != "0" {
+		if m.Cluster.DualStack() {
+			m.problems.Errorf(off.At, "leave it out, or leave IPv6 out of podSubnet", "podSubnet has IPv6, and this kernel has none")
+		}
+		// Such a kernel does not have these settings.
+		maps.DeleteFunc(settings, func(key, _ string) bool { return strings.HasPrefix(strings.ReplaceAll(key, "/", "."), "net.ipv6.") })
+	}
 	return settings
 }
 

@@ -2,6 +2,9 @@ package plan
 
 import (
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -69,5 +72,40 @@ func TestProtectedKernel(t *testing.T) {
 	_, problems = planned(t, fmt.Sprintf(protects, "0"))
 	if len(problems) != 1 || !strings.Contains(problems[0].Message, "kernel.panic = 10") {
 		t.Errorf("another value gives %v", problems)
+	}
+}
+
+// TestKernelWithoutIPv6: a kernel without IPv6 gets none of its settings, which it could never take, and no cluster that needs IPv6.
+func TestKernelWithoutIPv6(t *testing.T) {
+	const settings = `sysctl: {net.ipv6.conf.all.disable_ipv6: "1", net.ipv6.conf.eth0.accept_ra: "0", vm.swappiness: "1"}`
+	for arguments, kept := range map[string]int{"ipv6.disable=1": 0, "ipv6.disable=1, ipv6.disable=0": 2, "ipv6.disable_ipv6=1": 2} {
+		machines, problems := planned(t, small+"  system: {kernelArguments: ["+arguments+"], "+settings+"}\n")
+		got := fileOf(machines[0], SysctlFile)
+		if len(problems) > 0 || strings.Count(got, "net.ipv6.") != kept || !strings.Contains(got, "vm.swappiness") {
+			t.Errorf("%s: %v\n%s", arguments, problems, got)
+		}
+	}
+	_, problems := planned(t, strings.Replace(dualStack, "firewall: ports", "kernelArguments: [ipv6.disable=1]", 1))
+	if len(problems) != 1 || !strings.Contains(problems[0].String(), "kernelArguments[0]: podSubnet has IPv6, and this kernel has none") {
+		t.Errorf("dual-stack: %v", problems)
+	}
+}
+
+// TestArgumentsComeLast: no file of an image takes the arguments away. The loop is that of Debian's grub-mkconfig.
+func TestArgumentsComeLast(t *testing.T) {
+	machines, _ := planned(t, small+"  system: {kernelArguments: [transparent_hugepage=never]}\n")
+	folder := t.TempDir()
+	files := map[string]string{filepath.Base(grubArguments): fileOf(machines[0], grubArguments)}
+	for _, name := range []string{"50-cloudimg-settings.cfg", "99-vendor.cfg", "hetzner.cfg", "kdump-tools.cfg", "xen.cfg"} {
+		files[name] = "GRUB_CMDLINE_LINUX_DEFAULT=console=ttyS0\n"
+	}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	out, err := exec.Command("sh", "-c", `for x in "$0"/*.cfg; do . "$x"; done; echo "$GRUB_CMDLINE_LINUX_DEFAULT"`, folder).Output()
+	if string(out) != "console=ttyS0 transparent_hugepage=never\n" {
+		t.Errorf("the kernel gets %q (%v)", out, err)
 	}
 }

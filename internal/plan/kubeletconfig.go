@@ -55,10 +55,10 @@ func (m *machine) patchFolder(kind string) string {
 	return cmp.Or(folder, ownPatches)
 }
 
-// withPatchFolder adds the folder with the patch of kubelet.config to a document of kubeadm.
+// withPatchFolder adds the folder with the patches of kubelet.config and for SELinux to a document of kubeadm.
 func (m *machine) withPatchFolder(document any, kind string) any {
-	if kind != "InitConfiguration" && kind != "JoinConfiguration" || !m.version.PatchesKubelet() ||
-		len(m.Kubernetes.Kubelet.ConfigFields()) == 0 {
+	ofKubelet := m.version.PatchesKubelet() && len(m.Kubernetes.Kubelet.ConfigFields()) > 0
+	if kind != "InitConfiguration" && kind != "JoinConfiguration" || !ofKubelet && !m.exemptsControlPlane() {
 		return document
 	}
 	return decode.Patch(document, object{"patches": object{"directory": m.patchFolder(kind)}})

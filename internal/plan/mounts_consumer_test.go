@@ -23,7 +23,7 @@ func TestKubeadmMountsFiles(t *testing.T) {
 		if len(problems) > 0 {
 			t.Fatal(problems)
 		}
-		pods := consumer.KubeadmPods(t, release, []byte(contentsOf(t, machines[0], InitFile)))
+		pods := consumer.KubeadmPods(t, release, []byte(contentsOf(t, machines[0], InitFile)), nil)
 		for name, want := range map[string][]string{
 			"kube-apiserver.yaml": {"/etc/audit", "/etc/kubernetes/pki", "/etc/ssl/certs", "/var/log/kubernetes"},
 			"kube-scheduler.yaml": {"/etc/kubernetes/scheduler.conf", "/etc/kubernetes/scheduler.yaml"},

@@ -2,51 +2,31 @@ package plan
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
+	"muster/internal/decode"
 	"muster/internal/node"
 )
 
 // firewallFile has muster's table for nftables. The step prepare/firewall-table names it too.
 const firewallFile = etcFolder + "/firewall.nft"
 
-// planNftables writes a table that drops what comes to the machine itself and is not among the openings. It leaves all other tables
-// alone, and does not filter what the machine forwards: that is for kube-proxy and the pod network. The file's first two lines
-// remove an earlier table, also if there is none. Port 546 is for DHCPv6.
-func (m *machine) planNftables(o openings) {
+// planNftables writes muster's table and the unit that loads it. It leaves all other tables alone, and does not filter what the machine
+// forwards: that is for kube-proxy and the pod network. The file's first two lines remove an earlier table, also if there is none.
+func (m *machine) planNftables() {
 	var b strings.Builder
-	b.WriteString(`table inet muster
-delete table inet muster
-table inet muster {
-  chain input {
-    type filter hook input priority 10; policy drop;
-`)
-	if senders := m.vrrpSenders(); len(senders) > 0 {
-		// Neither pods nor trusted networks may talk to keepalived. The multicast address is left to other VRRP routers.
-		fmt.Fprintf(&b, "    meta l4proto %s ip saddr { %s } accept\n", vrrp, strings.Join(senders, ", "))
-		fmt.Fprintf(&b, "    meta l4proto %s ip daddr != 224.0.0.18 drop\n", vrrp)
+	chain := func(name string, rules []string) {
+		fmt.Fprintf(&b, "  chain %s {\n    %s\n  }\n", name, strings.Join(rules, "\n    "))
 	}
-	b.WriteString(`    ct state established,related accept
-    iif lo accept
-    meta l4proto { icmp, ipv6-icmp } accept
-    ip6 daddr fe80::/64 udp dport 546 accept
-    tcp dport 22 accept
-`)
-	for _, source := range o.sources {
-		family := "ip"
-		if strings.Contains(source, ":") {
-			family = "ip6"
-		}
-		fmt.Fprintf(&b, "    %s saddr %s accept\n", family, source)
+	b.WriteString("table inet muster\ndelete table inet muster\ntable inet muster {\n")
+	if len(m.System.FirewallFrom.Items) > 0 {
+		chain("prerouting", m.preroutingRules())
 	}
-	for _, opening := range o.ports {
-		port, protocol, _ := strings.Cut(opening, "/")
-		fmt.Fprintf(&b, "    %s dport %s accept\n", protocol, port)
+	if m.firewallManager() == "nftables" {
+		chain("input", m.inputRules())
 	}
-	for _, protocol := range o.protocols {
-		fmt.Fprintf(&b, "    meta l4proto %s accept\n", protocol)
-	}
-	b.WriteString("  }\n}\n")
+	b.WriteString("}\n")
 	at := m.System.Firewall.At
 	m.addText(firewallFile, b.String(), at)
 	// It starts before the network. nftables.service comes first, because its usual file removes all tables.
@@ -67,4 +47,85 @@ ExecStop=-/usr/sbin/nft delete table inet muster
 [Install]
 WantedBy=multi-user.target
 `})
+	// A machine whose table did not load stays NotReady, and starts no pods. One whose unit was stopped on purpose does.
+	m.addUnit(node.Unit{Name: "kubelet.service", At: at, DropIns: []node.DropIn{{Name: "20-muster-firewall.conf", Contents: `[Unit]
+After=muster-firewall.service
+
+[Service]
+ExecStartPre=/bin/sh -c 'if systemctl is-failed --quiet muster-firewall; then echo muster-firewall.service has failed; exit 1; fi'
+`}}})
+}
+
+// inputRules drop what comes to the machine itself and is not among the openings. Port 546 is for DHCPv6. A packet whose destination was
+// changed is for a service whose pod has hostNetwork.
+func (m *machine) inputRules() []string {
+	o, priority := m.openings(), 10
+	if m.usesIPVS() {
+		priority = 110 // the addresses of services are the machine's own then, and ipvs takes their packets away at 99
+	}
+	rules := []string{fmt.Sprintf("type filter hook input priority %d; policy drop;", priority)}
+	if senders := m.vrrpSenders(); len(senders) > 0 {
+		// Neither pods nor trusted networks may talk to keepalived. The multicast address is left to other VRRP routers.
+		rules = append(rules, fmt.Sprintf("meta l4proto %s ip saddr { %s } accept", vrrp, strings.Join(senders, ", ")),
+			fmt.Sprintf("meta l4proto %s ip daddr != 224.0.0.18 drop", vrrp))
+	}
+	rules = append(rules, "ct state established,related accept", "ct status dnat accept", "iif lo accept",
+		"meta l4proto { icmp, ipv6-icmp } accept", "ip6 daddr fe80::/64 udp dport 546 accept", "tcp dport 22 accept")
+	rules = slices.Concat(rules, byNetwork("saddr", o.sources, "accept"), byPort("", o.ports, "accept"))
+	for _, protocol := range o.protocols {
+		rules = append(rules, "meta l4proto "+protocol+" accept")
+	}
+	if m.usesIPVS() {
+		rules = append(rules, m.changedByIPVS()...)
+	}
+	return rules
+}
+
+// changedByIPVS lets in what ipvs has passed to a pod with hostNetwork on this machine. ipvs does not mark such a
+// connection as kube-proxy's other modes do. It began at a NodePort, or at another address than the machine's, which is
+// not known for a machine of a pool.
+func (m *machine) changedByIPVS() []string {
+	rules := []string{"meta l4proto { tcp, udp } ct original proto-dst " + m.nodePorts() + " accept"}
+	if m.Node != nil && m.Node.Address.Set {
+		for _, address := range m.Node.Address.V.Parts() {
+			rules = append(rules, fmt.Sprintf("%[1]s daddr %[2]s ct original %[1]s daddr != %[2]s accept", familyOf(address), address))
+		}
+	}
+	return rules
+}
+
+// preroutingRules keep SSH, the API, the rendezvous and NodePorts from all but firewallFrom and the trusted networks. They run after
+// connection tracking (-200), and before kube-proxy changes the destination (-100): packets for NodePorts never come to the chain input.
+// A neighbour could also reach the API by a route to its service.
+func (m *machine) preroutingRules() []string {
+	return slices.Concat(
+		[]string{"type filter hook prerouting priority -150; policy accept;", "ct state established,related accept", "iif lo accept"},
+		byNetwork("saddr", append(m.openings().sources, decode.Strings(m.System.FirewallFrom)...), "accept"),
+		byNetwork("daddr", m.ownNetworks(), "drop"),
+		byPort("", decode.Strings(m.System.FirewallPorts), "accept"),
+		byPort("fib daddr type local ", append([]string{"22/tcp"}, m.portsForPeople()...), "drop"))
+}
+
+// byNetwork returns a rule for each network. side is saddr or daddr.
+func byNetwork(side string, networks []string, verdict string) (rules []string) {
+	for _, network := range networks {
+		rules = append(rules, fmt.Sprintf("%s %s %s %s", familyOf(network), side, network, verdict))
+	}
+	return rules
+}
+
+// byPort returns a rule for each PORT/PROTOCOL, which begins with a further condition.
+func byPort(condition string, ports []string, verdict string) (rules []string) {
+	for _, opening := range ports {
+		port, protocol, _ := strings.Cut(opening, "/")
+		rules = append(rules, fmt.Sprintf("%s%s dport %s %s", condition, protocol, port, verdict))
+	}
+	return rules
+}
+
+func familyOf(address string) string {
+	if strings.Contains(address, ":") {
+		return "ip6"
+	}
+	return "ip"
 }

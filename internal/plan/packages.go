@@ -85,6 +85,9 @@ func (m *machine) notePackages(install bool) {
 	if manager := m.firewallManager(); manager != "" && m.profile.Packages.Manager.Set {
 		base = append(base, manager)
 	}
+	if m.firewallManager() == "firewalld" && m.loadsTable() && m.profile.Packages.Manager.Set {
+		base = append(base, "nftables")
+	}
 	if m.hasVirtualIP() && m.profile.Packages.Manager.Set {
 		base = append(base, keepalived)
 	}
@@ -237,6 +240,9 @@ func (m *machine) planBinaries() {
 	var paths, extract, urls, digests []string
 	programs, _ := m.profile.Fetched(m.version, m.Architecture.V) // the rules refuse a version without Kubernetes' programs
 	if extension := m.profile.Extension(m.Architecture.V); m.hasVirtualIP() && extension.URL != "" {
+		if m.unpacksKeepalived() {
+			extension.Path = keepalivedImage
+		}
 		programs = append(programs, extension)
 	}
 	if m.Packages.Preinstalled.V {

@@ -17,8 +17,9 @@ import (
 type registry struct {
 	// name is how the names of its images begin.
 	name string
-	// mirrors are URLs.
-	mirrors []string
+	// mirrors are URLs at which the names of images are appended. ownMirrors is true if the spec has a list, also an empty one.
+	mirrors    []string
+	ownMirrors bool
 	// ca has certificates as PEM.
 	ca       []byte
 	insecure bool
@@ -31,9 +32,9 @@ type registry struct {
 func (m *machine) knownRegistries() []registry {
 	var all []registry
 	for _, e := range m.Registries.Entries {
-		r := registry{name: spec.RegistryName(e.Key), insecure: e.Value.Insecure.V, at: e.At}
+		r := registry{name: spec.RegistryName(e.Key), ownMirrors: e.Value.Mirrors.Set, insecure: e.Value.Insecure.V, at: e.At}
 		for _, mirror := range decode.Strings(e.Value.Mirrors) {
-			r.mirrors = append(r.mirrors, m.asNamed(spec.MirrorURL(mirror).String()))
+			r.mirrors = append(r.mirrors, m.asNamed(spec.ParseMirror(mirror).URL.String()))
 		}
 		if e.Value.CA.Set {
 			data, err := m.ReadFile(e.Value.CA.V)
@@ -48,10 +49,13 @@ func (m *machine) knownRegistries() []registry {
 	return all
 }
 
-// mirrorsOf returns the registryMirrors of a runtime.
+// mirrorsOf returns the registryMirrors of a runtime. Only those of Nexus and Artifactory get another path.
 func (m *machine) mirrorsOf(lists spec.RegistryLists) []string {
 	mirrors := decode.Strings(lists.RegistryMirrors)
 	for i := range mirrors {
+		if mirror := spec.ParseMirror(mirrors[i]); mirror.Repository != "" {
+			mirrors[i] = mirror.URL.String()
+		}
 		mirrors[i] = m.asNamed(mirrors[i])
 	}
 	return mirrors

@@ -20,10 +20,11 @@ const testLogin = "puller:only-for-tests"
 // unit, and not among the values that rules look at and may print.
 func TestPasswordsAreForRootAlone(t *testing.T) {
 	for profile, files := range map[string]string{
-		"debian12-containerd": "/etc/containerd/config.toml /etc/containerd/certs.d/docker.io/hosts.toml",
-		"debian12-crio":       "/etc/crio/registry-logins.json",
-		"debian12-docker":     "/var/lib/kubelet/config.json",
-		"centos7-docker":      "/var/lib/kubelet/config.json",
+		"debian12-containerd": "/etc/containerd/config.toml /etc/containerd/certs.d/docker.io/hosts.toml " +
+			"/etc/containerd/certs.d/harbor.example.com/hosts.toml",
+		"debian12-crio":   "/etc/crio/registry-logins.json",
+		"debian12-docker": "/var/lib/kubelet/config.json",
+		"centos7-docker":  "/var/lib/kubelet/config.json",
 	} {
 		machines, problems := planned(t, strings.Replace(small, "debian12-containerd", profile, 1)+`  registries:
     docker.io: {mirrors: ["https://harbor.example.com"]}
@@ -121,6 +122,11 @@ func TestOlderListsWithRegistries(t *testing.T) {
 
 [host."http://old.example.com"]
   capabilities = ["pull", "resolve"]
+
+[host."https://old.example.com/v2"]
+  capabilities = ["pull", "resolve"]
+  skip_verify = true
+  header = {Authorization = "Basic ` + base64.StdEncoding.EncodeToString([]byte(testLogin)) + `"}
 `} {
 		if diff := cmp.Diff(want, contentsOf(t, machines[0], "/etc/containerd/certs.d/"+name+"/hosts.toml")); diff != "" {
 			t.Errorf("%s differs (-want +got):\n%s", name, diff)
@@ -190,6 +196,53 @@ func TestOddLogins(t *testing.T) {
 			if got != "puller:"+password {
 				t.Errorf("%s: the login is %q, not that with %q", file, got, password)
 			}
+		}
+	}
+}
+
+// TestMirrorsOfProducts: each runtime gets the URL that a product shows in the form in which it asks that product. "-" stands for a path
+// that the rules refuse for the runtime.
+func TestMirrorsOfProducts(t *testing.T) {
+	for _, c := range []struct{ shown, containerd, crio, docker string }{
+		{"/repository/image-cache", "/repository/image-cache/v2", "/image-cache", "/repository/image-cache"},
+		{"/repository/image-cache/v2/", "/repository/image-cache/v2", "/image-cache", "/repository/image-cache"},
+		{"/nexus3/repository/hub/", "/nexus3/repository/hub/v2", "/hub", "/nexus3/repository/hub"},
+		{"/artifactory/remote/", "/artifactory/api/docker/remote/v2", "/remote", "/artifactory/api/docker/remote"},
+		{"/artifactory/api/docker/remote", "/artifactory/api/docker/remote/v2", "/remote", "/artifactory/api/docker/remote"},
+		{"/artifactory/api/oci/remote/v2", "/artifactory/api/oci/remote/v2", "/remote", "/artifactory/api/oci/remote"},
+		{"/ui/repos/tree/General/remote", "/artifactory/api/docker/remote/v2", "/remote", "/artifactory/api/docker/remote"},
+		{"/dockerhub", "/v2/dockerhub", "/dockerhub", "-"},
+		{"/repository", "/v2/repository", "/repository", "-"},
+		{"/artifactory", "/v2/artifactory", "/artifactory", "-"},
+		{"/team/repository/hub", "/v2/team/repository/hub", "/team/repository/hub", "-"},
+		{"/v2/repository/hub", "/v2/repository/hub", "/repository/hub", "-"},
+		{"/repository/v2", "/repository/v2", "-", "/repository"},
+	} {
+		for _, r := range []struct{ runtime, path, file, form string }{
+			{"containerd", c.containerd, "/etc/containerd/certs.d/docker.io/hosts.toml", `[host."https://cache.example.com%s"]`},
+			{"crio", c.crio, crioRegistries, "location = 'cache.example.com%s'"},
+			{"docker", c.docker, "/etc/docker/daemon.json", `"https://cache.example.com%s"`},
+		} {
+			machines, _ := planned(t, strings.Replace(small, "debian12-containerd", "debian12-"+r.runtime, 1)+
+				`  registries: {docker.io: {mirrors: ["https://cache.example.com`+c.shown+`"]}}`)
+			if got, want := fileOf(machines[0], r.file), fmt.Sprintf(r.form, r.path); r.path != "-" && !strings.Contains(got, want) {
+				t.Errorf("%s: %s lacks %s:\n%s", c.shown, r.file, want, got)
+			}
+		}
+	}
+}
+
+// TestLoginKeepsOwnHostsFiles: a login alone writes no hosts.toml where that would hide a file of the spec, or end http for localhost.
+func TestLoginKeepsOwnHostsFiles(t *testing.T) {
+	for _, c := range []struct{ registry, file string }{
+		{"r.example.com", "r.example.com/hosts.toml"}, {"r.example.com", "r.example.com/client.cert"},
+		{"r.example.com:5000", "r.example.com_5000_/hosts.toml"}, {"r.example.com", "_default/hosts.toml"},
+		{"localhost:5000", "other/hosts.toml"},
+	} {
+		machines, problems := planned(t, small+fmt.Sprintf("  registries: {%q: {username: a, password: only-for-tests}}\n"+
+			"  files: [{path: /etc/containerd/certs.d/%s, contents: own}]\n", c.registry, c.file))
+		if got := fileOf(machines[0], "/etc/containerd/certs.d/"+c.registry+"/hosts.toml"); len(problems) > 0 || len(got) > len("own\n") {
+			t.Errorf("%v: %v\n%s", c, problems, got)
 		}
 	}
 }

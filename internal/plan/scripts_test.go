@@ -38,7 +38,7 @@ func TestConditionsOfSteps(t *testing.T) {
 	}{
 		{"", "", "", "", plain},
 		{"system: {swap: keep}", "-prepare_swap", "", "", plain},
-		{"system: {selinux: enforcing}", "-prepare_selinux", "", "", plain},
+		{"system: {selinux: enforcing}", "", "", "", plain},
 		{"system: {selinux: permissive}", "", "", "", plain},
 		{"", "-prepare_selinux", "", "", func(p *profiles.Profile) { p.Defaults.SELinux.V, p.Defaults.SELinux.Set = "", false }},
 		{"system: {firewall: keep}", "-prepare_firewall", "", "", plain},

@@ -14,8 +14,7 @@ import (
 // planSystem notes what the scripts set up in the operating system (S3, S4, S6), and writes the files for the clock
 // and the proxy.
 func (m *machine) planSystem() {
-	selinux := or(m.System.SELinux, m.profile.Defaults.SELinux)
-	m.conf.set("SELINUX", selinux.V)
+	m.planSELinux()
 	m.planFirewall()
 	m.planNodeAddresses()
 	m.conf.set("TIMEZONE", m.System.Timezone.V)
@@ -134,7 +133,7 @@ func (m *machine) registries() []string {
 	for _, r := range m.Registries.Entries {
 		out = append(out, registryHost(spec.RegistryName(r.Key)))
 		for _, mirror := range decode.Strings(r.Value.Mirrors) {
-			out = append(out, registryHost(spec.MirrorURL(mirror).Host))
+			out = append(out, registryHost(spec.ParseMirror(mirror).URL.Host))
 		}
 	}
 	s := m.Cluster.Spec

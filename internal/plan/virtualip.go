@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"net"
 	"path"
@@ -18,11 +19,19 @@ const (
 	KeepalivedConfig = "/etc/keepalived/keepalived.conf"
 	// keepalivedCard is the part that says which network card has the machine's address. It is written at each start.
 	keepalivedCard = "/etc/keepalived/muster-card.conf"
+	// keepalivedImage is the system extension if it is unpacked, in a folder from which systemd takes none into use.
+	keepalivedImage = "/var/lib/muster/keepalived.raw"
 )
 
 // hasVirtualIP reports whether the machine may get kubernetes.virtualIP.
 func (m *machine) hasVirtualIP() bool {
 	return m.IsControlPlane() && m.Cluster.Spec.Kubernetes.VirtualIP.Set
+}
+
+// unpacksKeepalived reports whether keepalived is copied out of its system extension. The extension has no labels of SELinux, and
+// would lie over /usr/bin and /usr/lib, which confined programs then cannot enter.
+func (m *machine) unpacksKeepalived() bool {
+	return m.enforces(m.Target) && !m.profile.Packages.Manager.Set && !m.Packages.Preinstalled.V
 }
 
 // vrrp is the IP protocol of keepalived's messages. firewalld 0.6 knows it by its number only.
@@ -121,10 +130,15 @@ vrrp_instance api {
 `, version, check, keepalivedCard, priority, interval, m.Node.Address.V, strings.Join(peers, between), k.VirtualIP.V)
 	m.addText(KeepalivedConfig, text, k.VirtualIP.At)
 	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.VirtualIP(), Template: "scripts/virtual-ip.sh", At: k.VirtualIP.At})
-	start := ""
+	start, arguments := "", []string{m.Node.Address.V.String(), keepalivedCard, k.VirtualIP.V.String()}
 	if !m.profile.Packages.Manager.Set {
+		program := "/usr/bin/keepalived"
+		if m.unpacksKeepalived() {
+			program = path.Join(cmp.Or(m.profile.Paths.Bin.V, "/usr/local/bin"), keepalived)
+			arguments = append(arguments, keepalivedImage, program)
+		}
 		// The extension's own unit is for keepalived in the background, and a drop-in of the extension for any unit of this name.
-		start = "Type=simple\nExecStart=\nExecStart=/usr/bin/keepalived --dont-fork\n"
+		start = "Type=simple\nExecStart=\nExecStart=" + program + " --dont-fork\n"
 		m.addUnit(node.Unit{Name: keepalived + ".service", At: k.VirtualIP.At, Contents: `[Unit]
 Description=keepalived, which gives a control plane the address of the API
 Wants=network-online.target
@@ -139,9 +153,9 @@ WantedBy=multi-user.target
 	}
 	m.addUnit(node.Unit{Name: keepalived + ".service", At: k.VirtualIP.At, DropIns: []node.DropIn{{
 		Name: "20-muster.conf", Contents: fmt.Sprintf(`[Service]
-%sExecStartPre=/bin/bash %s start %s %s %s
+%sExecStartPre=/bin/bash %s start %s
 Restart=always
 RestartSec=1
 StartLimitInterval=0
-`, start, script, m.Node.Address.V, keepalivedCard, k.VirtualIP.V)}}})
+`, start, script, strings.Join(arguments, " "))}}})
 }

@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"syscall"
@@ -331,5 +332,35 @@ func TestVirtualIPIgnoresStrangers(t *testing.T) {
 	must(t, err)
 	if !plane.holds() || !strings.Contains(string(log), stranger.address+" not a unicast peer") {
 		t.Errorf("the control plane has given up the address, or has not heard the stranger:\n%s", log)
+	}
+}
+
+// TestKeepalivedIsUnpacked: where SELinux enforces, the extension is kept where systemd does not lay it over /usr, and the unit's own
+// commands copy keepalived out of it.
+func TestKeepalivedIsUnpacked(t *testing.T) {
+	h := hosts(t, virtualIPSpec(1), 0)[0]
+	machines, _ := planned(t, strings.Replace(virtualIPSpec(1), "debian12", "fcos", 1)+"  system: {selinux: enforcing}\n")
+	if conf := fileOf(machines[0], ConfFile); strings.Contains(conf, "/etc/extensions") || !strings.Contains(conf, keepalivedImage) {
+		t.Errorf("the extension is fetched to another place:\n%s", conf)
+	}
+	var commands []string
+	for _, u := range machines[0].Config.Units {
+		for _, d := range u.DropIns {
+			if u.Name == "keepalived.service" {
+				commands = regexp.MustCompile(`(?s)ExecStart=(/.*?)\n.*ExecStartPre=(.*?)\n`).FindStringSubmatch(d.Contents)
+			}
+		}
+	}
+	if commands == nil {
+		t.Fatal("keepalived's unit has no commands")
+	}
+	out := run(t, "ip", "netns", "exec", h.namespace, "unshare", "--mount", "sh", "-ec", `
+		for folder in /opt /var/lib /etc/keepalived; do mount -t tmpfs tmpfs $folder; done
+		install -D "$0/usr/local/lib/muster/virtual-ip.sh" /opt/muster/virtual-ip.sh
+		install -D "$(command -v keepalived)" /var/lib/muster/extension/usr/bin/keepalived
+		mkfs.ext4 -q -d /var/lib/muster/extension `+keepalivedImage+` 16M
+		`+commands[2]+"\n"+commands[2]+"\n"+commands[1]+" --version", h.root)
+	if !strings.Contains(out, "Keepalived v") || !strings.HasPrefix(commands[1], "/opt/bin/") {
+		t.Errorf("%s: %s", commands[1], out)
 	}
 }

@@ -52,21 +52,6 @@ func (s Scope) RegistryAt(address string) (name string, found Registry, known bo
 	return "", Registry{}, false
 }
 
-// MirrorURL returns the URL that a runtime asks for a mirror. Every registry serves its images below /v2/, so the path of
-// a project comes after that. A URL that has /v2 in its path is asked exactly there.
-func MirrorURL(text string) *url.URL {
-	u, err := url.Parse(text)
-	if err != nil {
-		return &url.URL{} // the rules refuse it
-	}
-	u.Host = strings.TrimSuffix(strings.ToLower(u.Host), map[string]string{"https": ":443", "http": ":80"}[u.Scheme])
-	u.Path, u.RawPath = strings.TrimRight(u.Path, "/"), ""
-	if u.Path != "" && !slices.Contains(strings.Split(u.Path, "/"), "v2") {
-		u.Path = "/v2" + u.Path
-	}
-	return u
-}
-
 // Login returns the user and password of a registry. readFile reads a file next to the spec. Without a login, or with one that
 // the rules refuse, both are empty.
 func (r Registry) Login(readFile func(string) ([]byte, error)) (user string, password decode.Secret) {

@@ -123,8 +123,8 @@ type Machine struct {
 	// Architecture is the machine's processor architecture, by Debian's name for it. It decides which builds of
 	// programs the machine gets, such as that of the rendezvous.
 	Architecture Value[string] `yaml:"architecture" enum:"amd64,arm64" example:"arm64"`
-	// Registries has settings for registries, by the name with which their images begin. They hold for all pulls: those
-	// of kubeadm and of the kubelet, and that of the pause image. A mirror's CA and login are at the mirror's own name.
+	// Registries has settings for all pulls, by the name with which a registry's images begin. A mirror's CA and login are at
+	// its own name. With containerd, "*" has the mirrors of all registries that have none of their own.
 	Registries Map[Registry] `yaml:"registries" keys:"registryName" example:"{docker.io: {mirrors: [\"https://harbor.example.com/dockerhub\"]}}"`
 	// Docker configures Docker, in profiles that use it.
 	Docker Docker `yaml:"docker" example:"{registryMirrors: [\"http://hub-mirror.c.163.com\"]}"`
@@ -524,9 +524,8 @@ type NginxCheck struct {
 // Registry has the settings for one registry.
 type Registry struct {
 	At
-	// Mirrors are URLs that are asked before the registry itself, in the order of the list. A path is that of a
-	// project, as in the names of the mirror's own images: https://harbor.example.com/dockerhub for the mirror of which
-	// harbor.example.com/dockerhub/library/nginx is an image. Docker has mirrors of docker.io only, without a path.
+	// Mirrors are URLs that are asked in order before the registry itself, as Harbor, Nexus or Artifactory show them. A
+	// URL with /v2 in its path is asked exactly there. Docker mirrors only docker.io.
 	Mirrors List[Value[string]] `yaml:"mirrors" pattern:"mirrorURL" example:"[\"https://harbor.example.com/dockerhub\"]"`
 	// CA is a file next to the spec with the certificate of the CA that signed the registry's own, in PEM or DER.
 	// Machines trust it for this registry only.
@@ -703,8 +702,8 @@ type BondParameters struct {
 // System configures the operating system.
 type System struct {
 	At
-	// SELinux is the mode of SELinux, also after a restart. It has no effect on a system without SELinux. By default
-	// the profile decides it.
+	// SELinux is the mode of SELinux. With enforcing the runtime also confines containers. It has no effect on a kernel that
+	// runs without SELinux. By default the profile decides it.
 	SELinux Value[string] `yaml:"selinux" enum:"disabled,permissive,enforcing" example:"disabled"`
 	// Firewall is what happens to the system's firewall: disabled switches it off, ports lets in only SSH and the cluster's
 	// ports, and keep leaves it as it is. By default the profile decides it.
@@ -717,6 +716,9 @@ type System struct {
 	// then reach only SSH, the API, the rendezvous, the ports of services and firewallPorts, and not etcd, the kubelet or the pod
 	// network.
 	FirewallTrusted List[Value[string]] `yaml:"firewallTrusted" pattern:"anyNetwork" once:"network" example:"[192.168.31.0/24]"`
+	// FirewallFrom are the only networks, besides firewallTrusted, that reach SSH, the API, the rendezvous and NodePorts.
+	// firewallPorts stay open to all.
+	FirewallFrom List[Value[string]] `yaml:"firewallFrom" pattern:"anyNetwork" once:"network" example:"[203.0.113.0/24]"`
 	// Swap is what happens to swap: disabled switches it off, also after a restart. With keep it stays, and kubeadm
 	// and the kubelet are told to accept it.
 	Swap Value[string] `yaml:"swap" enum:"disabled,keep" reserves:"kubelet/fail-swap-on" example:"disabled"`
@@ -758,7 +760,7 @@ type FileSystem struct {
 	FSType Value[string] `yaml:"fsType" required:"true" pattern:"mountType" example:"ext4"`
 	// Options are the options of mount.
 	Options List[Value[string]] `yaml:"options" pattern:"mountOption" example:"[noatime]"`
-	// Format makes the file system at the first boot if the device is blank. A device with any file system or partition table
+	// Format makes the file system at the first boot if the device is blank. A device with a signature that wipefs knows
 	// stays as it is.
 	Format Value[bool] `yaml:"format" example:"true"`
 }

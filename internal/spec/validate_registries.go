@@ -3,19 +3,29 @@ package spec
 import (
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 )
 
 var (
 	registryScopeRules  = []func(*validator, Scope){ruleRegistryName, ruleMirrorTwice, rulePasswordText}
-	registryTargetRules = []func(*validator, Target){ruleRegistryTwice, ruleRegistryFiles, ruleRegistryLogin, ruleMirrorOfRuntime}
+	registryTargetRules = []func(*validator, Target){ruleRegistryTwice, ruleRegistryFiles, ruleRegistryLogin, ruleLoginProtected,
+		ruleMirrorOfRuntime}
 )
 
 // Rule: The name of a registry is that with which its images begin: HOST or HOST:PORT, and [ADDRESS] for IPv6. A registry is in
-// registries once.
+// registries once. "*" has only mirrors.
 func ruleRegistryName(v *validator, s Scope) {
 	seen := map[string]string{}
 	for _, r := range s.Registries.Entries {
+		if r.Key == AllRegistries {
+			for _, at := range []At{r.Value.CA.At, r.Value.Insecure.At, r.Value.Username.At.Or(r.Value.Password.At)} {
+				if at.Known() {
+					v.errorf(at, "write it under the name of the mirror, or of the registry that it is for", `"*" has only mirrors`)
+				}
+			}
+			continue
+		}
 		if what, instead := registryMistake(r.Key); what != "" {
 			at := r.At
 			if strings.Contains(r.Key, "@") { // the path would show a password
@@ -53,7 +63,7 @@ func ruleMirrorTwice(v *validator, s Scope) {
 	for _, r := range s.Registries.Entries {
 		seen := map[string]bool{}
 		for _, mirror := range r.Value.Mirrors.Items {
-			u := MirrorURL(mirror.V)
+			u := ParseMirror(mirror.V).URL
 			if u.User != nil {
 				v.errorf(mirror.At, "write username and password under registries: {"+RegistryName(u.Host)+": ...}",
 					"a mirror's login is at its own name")
@@ -127,6 +137,7 @@ func ruleRegistryLogin(v *validator, t Target) {
 	for _, r := range t.Registries.Entries {
 		user, password := r.Value.Username, r.Value.Password
 		switch {
+		case r.Key == AllRegistries:
 		case user.Known() && !password.Known():
 			v.errorf(user.At, "write password: {source: ./FILE} as well", "a login needs a password")
 		case password.Known() && !user.Known():
@@ -137,8 +148,29 @@ func ruleRegistryLogin(v *validator, t Target) {
 	}
 }
 
-// Rule: The runtime has the mirrors and CAs of registries. Docker has mirrors of Docker Hub only, without a path, and always checks
-// Docker Hub's own certificate with the CAs of the system. CRI-O asks a mirror only below /v2/.
+// Rule: A login goes only to a registry whose certificate is checked (a warning).
+func ruleLoginProtected(v *validator, t Target) {
+	lists := t.registryLists()[v.profile(t).Runtime.Name.V]
+	mirrors := slices.Clone(lists.RegistryMirrors.Items)
+	for _, r := range t.Registries.Entries {
+		mirrors = append(mirrors, r.Value.Mirrors.Items...)
+		listed := func(insecure Value[string]) bool { return RegistryName(insecure.V) == RegistryName(r.Key) }
+		unchecked := r.Value.Insecure.V || slices.ContainsFunc(lists.InsecureRegistries.Items, listed)
+		if r.Key != AllRegistries && r.Value.Username.Set && unchecked {
+			v.warnf(r.Value.Username.At, "write the registry's ca in place of insecure, or take a login that can only pull",
+				"others in the network can get the password, because the certificate of %s is not checked", r.Key)
+		}
+	}
+	for _, mirror := range mirrors {
+		if name, r, _ := t.RegistryAt(mirror.V); strings.HasPrefix(mirror.V, "http://") && r.Username.Set && !r.Insecure.V {
+			v.warnf(mirror.At, "write https://, or take a login that can only pull", "the password for %s is sent unencrypted", name)
+		}
+	}
+}
+
+// Rule: The runtime has the mirrors and CAs of registries. Only containerd has mirrors for "*". Docker has mirrors of Docker Hub only,
+// with no path before version 24 and never with one after /v2, and it checks Docker Hub's own certificate with the CAs of the system.
+// CRI-O asks a mirror only below /v2/, where Nexus answers only with path-based routing (a warning).
 func ruleMirrorOfRuntime(v *validator, t Target) {
 	runtime := v.profile(t).Runtime.Name.V
 	for _, r := range t.Registries.Entries {
@@ -150,29 +182,61 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 			}
 		}
 		for _, mirror := range r.Value.Mirrors.Items {
-			u := MirrorURL(mirror.V)
-			switch path := strings.TrimPrefix(u.Path, "/v2"); {
+			switch {
 			case !mirror.Set:
+			case r.Key == AllRegistries && (runtime == "docker" || runtime == "crio"):
+				v.errorf(r.Value.Mirrors.At, `write the names of the registries in place of "*", or take a profile with containerd`,
+					"the runtime of %s has no mirror for all registries", t.Name.V)
 			case runtime == "docker" && !hub:
 				v.errorf(r.Value.Mirrors.At, "leave it out and name the images as the mirror does, or take a profile with "+
 					"containerd or CRI-O",
 					"Docker of %s has mirrors of docker.io only, and none of %s", t.Name.V, r.Key)
-			case runtime == "docker" && path != "":
-				v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host+" if the mirror serves docker.io there, or take a profile "+
-					"with containerd or CRI-O", "Docker of %s takes no path in a mirror", t.Name.V)
-			case runtime == "crio" && slices.Contains(strings.Split(path, "/"), "v2"):
-				v.programErrorf(mirror.At, "write the path as in the names of the mirror's own images",
-					"CRI-O of %s asks a mirror only below /v2/", t.Name.V)
+			default:
+				v.checkMirrorPath(t, mirror)
 			}
 		}
 	}
-	for _, mirror := range t.registryLists()[runtime].RegistryMirrors.Items { // the runtime gets these as they are
+	for _, mirror := range t.registryLists()[runtime].RegistryMirrors.Items { // the runtime gets other paths as they are
 		switch u, err := url.Parse(mirror.V); {
 		case err != nil || strings.Trim(u.Path, "/") == "":
-		case runtime == "docker":
-			v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host, "Docker takes no path in a mirror")
+		case ParseMirror(mirror.V).Repository != "":
+			v.checkMirrorPath(t, mirror)
+		case runtime == "docker" && v.oldDocker(t):
+			v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host, "Docker before version 24 takes no path in a mirror")
 		case runtime == "crio" && !strings.HasPrefix(u.Path, "/v2/"):
 			v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host+"/v2/..., or the host alone", "CRI-O asks a mirror only below /v2/")
 		}
 	}
+}
+
+// checkMirrorPath reports a path at which the machine's runtime cannot ask a mirror.
+func (v *validator) checkMirrorPath(t Target, text Value[string]) {
+	runtime, mirror := v.profile(t).Runtime.Name.V, ParseMirror(text.V)
+	host := mirror.URL.Scheme + "://" + mirror.URL.Host
+	project, belowV2 := mirror.Project()
+	prefix, beforeV2 := strings.CutSuffix(mirror.URL.Path, "/v2")
+	switch {
+	case runtime == "docker" && prefix != "" && !beforeV2:
+		v.programErrorf(text.At, "write "+host+" if the mirror serves docker.io there, or take a profile with containerd or CRI-O",
+			"Docker of %s asks no project of a mirror", t.Name.V)
+	case runtime == "docker" && prefix != "" && v.oldDocker(t):
+		v.programErrorf(text.At, "write the port or subdomain that the mirror has for this repository, or take a profile with "+
+			"containerd, CRI-O or Docker 24",
+			"Docker %s of %s does not start with a path in a mirror", v.profile(t).RuntimeVersion.V, t.Name.V)
+	case runtime == "crio" && !belowV2:
+		v.programErrorf(text.At, "write the path as in the names of the mirror's own images",
+			"CRI-O of %s asks a mirror only below /v2/", t.Name.V)
+	case runtime == "crio" && nexusPath.MatchString(mirror.URL.Path):
+		v.warnf(text.At, "switch that on (Nexus 3.83) and write "+host+project+", or write the port of the repository's connector",
+			"CRI-O of %s asks at /v2%s, where Nexus answers only with path-based routing", t.Name.V, project)
+	case harborPage.MatchString(project):
+		v.warnf(text.At, "write "+host+"/PROJECT, with the name of the project", "this is a page of Harbor, which serves no images")
+	}
+}
+
+// oldDocker reports whether the profile says that its Docker refuses a path in a mirror. Source: pull request 46944 of moby.
+func (v *validator) oldDocker(t Target) bool {
+	text, _, _ := strings.Cut(v.profile(t).RuntimeVersion.V, ".")
+	major, err := strconv.Atoi(text)
+	return err == nil && major < 24
 }

@@ -147,8 +147,8 @@ func ruleVirtualIPProgram(v *validator) {
 			return
 		}
 		if _, given := v.Spec.Kubernetes.Digests.Get(extension.URL); !given && extension.Digest == "" {
-			v.errorf(address.At, fmt.Sprintf("write digests: {%q: DIGEST} under spec.kubernetes, as gen pin prints it; "+
-				"SHA256SUMS in the same folder has it too", extension.URL),
+			v.errorf(address.At, fmt.Sprintf("run gen pin, which fetches the file, and write what it prints under "+
+				"spec.kubernetes: digests: {%q: DIGEST}; SHA256SUMS in the same folder has it too", extension.URL),
 				"muster does not know the digest of keepalived's system extension for %s", t.Name.V)
 		}
 	}

@@ -96,6 +96,8 @@ run_step() {
     mountpoint -q "$folder" || mount "$folder"
     # With nofail, mount also succeeds if the device is not there. Later lines may be about folders on it.
     mountpoint -q "$folder" || { echo "$device is not there, so nothing is mounted at $folder" && return 1; }
+    # A new file system has no label. Some kinds, such as NFS, take none.
+    if [[ $SELINUX == enforcing && -e /sys/fs/selinux/enforce ]]; then restorecon "$folder" || :; fi
   done
   if [[ $(ls -A /var/lib/etcd 2>/dev/null) == lost+found ]]; then rmdir /var/lib/etcd/lost+found; fi
 }

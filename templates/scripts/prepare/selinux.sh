@@ -2,11 +2,15 @@
 step "setting SELinux to $SELINUX" "see getenforce and /etc/selinux/config"
 
 # No reboot is needed, because permissive has the same effect as disabled until the next boot. Without SELinux the step
-# does nothing.
-SELINUX_FILE=/etc/selinux/config
+# does nothing. Neither does it make a kernel enforce that runs without SELinux, because files have no labels there.
+SELINUX_FILE=/etc/selinux/config ENFORCE=/sys/fs/selinux/enforce
+
+# wanted: prints what $ENFORCE has to say.
+wanted() { if [[ $SELINUX == enforcing ]]; then echo 1; else echo 0; fi; }
 
 done_already() {
-  if [[ -r /sys/fs/selinux/enforce && $(</sys/fs/selinux/enforce) == 1 ]]; then return 1; fi
+  if [[ $SELINUX == enforcing && ! -r $ENFORCE ]]; then say "$LABEL: this kernel runs without SELinux: nothing is enforced" && return; fi
+  if [[ -r $ENFORCE && $(<"$ENFORCE") != "$(wanted)" ]]; then return 1; fi
   [[ ! -f $SELINUX_FILE ]] || grep -q "^SELINUX=$SELINUX\$" "$SELINUX_FILE"
 }
 
@@ -14,5 +18,5 @@ run_step() {
   if [[ -f $SELINUX_FILE ]]; then
     { grep -v '^SELINUX=' "$SELINUX_FILE" || :; echo "SELINUX=$SELINUX"; } | atomic_write "$SELINUX_FILE"
   fi
-  if [[ -r /sys/fs/selinux/enforce && $(</sys/fs/selinux/enforce) == 1 ]]; then setenforce 0; fi
+  if [[ -r $ENFORCE && $(<"$ENFORCE") != "$(wanted)" ]]; then setenforce "$(wanted)"; fi
 }
