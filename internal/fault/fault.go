@@ -40,7 +40,8 @@ func describe(value any) string {
 // shownPlaces is how many calls a report has.
 const shownPlaces = 3
 
-// places returns the line that panicked, and Muster's own lines that led there. Go's traceback would also have arguments.
+// places returns the line that panicked, and Muster's own lines that led there. Go's traceback would also have
+// arguments.
 func places() string {
 	calls := make([]uintptr, 256)
 	frames := runtime.CallersFrames(calls[:runtime.Callers(3, calls)]) // without Callers, places and Catch

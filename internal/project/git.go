@@ -14,7 +14,8 @@ import (
 type exposable struct{ path, inside string }
 
 // unignored returns the lines that keep the secrets and the boot configs out of a git repository. It returns none for
-// what git ignores, nor for what somebody has added on purpose. Without an answer of git it returns them if first is true.
+// what git ignores, nor for what somebody has added on purpose. Without an answer of git it returns them if first is
+// true.
 func unignored(ctx context.Context, first bool, all ...exposable) map[string][]string {
 	lines := map[string][]string{}
 	for _, secret := range all {
@@ -43,8 +44,8 @@ func unignored(ctx context.Context, first bool, all ...exposable) map[string][]s
 // gitSpecial escapes what has a meaning in a line of .gitignore.
 var gitSpecial = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, " ", `\ `)
 
-// repositoryOf returns the top folder of the git repository around a file or folder, or "" if there is none. A folder that is
-// a repository by itself has none around it, because somebody made it one on purpose.
+// repositoryOf returns the top folder of the git repository around a file or folder, or "" if there is none. A folder
+// that is a repository by itself has none around it, because somebody made it one on purpose.
 func repositoryOf(path string) string {
 	if _, err := os.Lstat(filepath.Join(path, ".git")); err == nil {
 		return ""
@@ -59,8 +60,8 @@ func repositoryOf(path string) string {
 	}
 }
 
-// isExposed reports whether git neither ignores nor tracks a file, or a folder with a file inside. If git does not answer, for
-// example because it is not installed, that is unknown, and otherwise is returned.
+// isExposed reports whether git neither ignores nor tracks a file, or a folder with a file inside. If git does not
+// answer, for example because it is not installed, that is unknown, and otherwise is returned.
 func isExposed(ctx context.Context, top, path, inside string, otherwise bool) bool {
 	git := func(args ...string) ([]byte, error) {
 		return exec.CommandContext(ctx, "git", append([]string{"-C", top}, args...)...).Output()

@@ -31,8 +31,9 @@ type Kept struct {
 	Unignored map[string][]string
 }
 
-// EnsureSecrets makes the secrets if there are none, and writes nothing else. Spec may be empty if the secrets are named. The
-// problems of the spec count only if secrets would be made, because a spec with errors may hide a fingerprint.
+// EnsureSecrets makes the secrets if there are none, and writes nothing else. Spec may be empty if the secrets are
+// named. The problems of the spec count only if secrets would be made, because a spec with errors may hide a
+// fingerprint.
 func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k Kept, read *generate.Result, err error) {
 	if err := p.checkNames(); err != nil {
 		return k, nil, err
@@ -65,8 +66,8 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 	return k, read, err
 }
 
-// newSecrets returns a bundle that is in no file yet. It refuses if the output folder would be refused later, would hold
-// the bundle, or has boot configs that were made with another bundle.
+// newSecrets returns a bundle that is in no file yet. It refuses if the output folder would be refused later, would
+// hold the bundle, or has boot configs that were made with another bundle.
 func (p *Project) newSecrets() (*secrets.Bundle, error) {
 	if p.namedBy() == "" && IsOpenFile(p.Spec) {
 		return nil, fmt.Errorf("the secrets bundle cannot be kept beside %s: name a file with -secrets", p.Spec)

@@ -35,8 +35,8 @@ func (e UsageError) Error() string { return string(e) }
 type Project struct {
 	// Spec is the spec's file, or StandardInput.
 	Spec string
-	// Secrets is the file of the secrets, a pipe or StandardInput. If it is empty, SecretsOfVariable counts, which is the
-	// value of SecretsVariable. Without both the secrets are next to the spec.
+	// Secrets is the file of the secrets, a pipe or StandardInput. If it is empty, SecretsOfVariable counts, which is
+	// the value of SecretsVariable. Without both the secrets are next to the spec.
 	Secrets, SecretsOfVariable string
 	// Out is the output folder.
 	Out string

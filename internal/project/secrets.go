@@ -188,7 +188,8 @@ func (p *Project) fingerprintAt(cluster *spec.Cluster) string {
 	return fmt.Sprintf("spec.secretsFingerprint (%s:%d)", p.Spec, cluster.Spec.SecretsFingerprint.At.Line)
 }
 
-// loadNamed is load for a run that may do without the secrets, or make them. The environment names only those that exist.
+// loadNamed is load for a run that may do without the secrets, or make them. The environment names only those that
+// exist.
 func (p *Project) loadNamed(ctx context.Context) (*secrets.Bundle, error) {
 	bundle, err := p.load(ctx)
 	if errors.Is(err, fs.ErrNotExist) && p.namedBy() == SecretsVariable {
@@ -198,7 +199,8 @@ func (p *Project) loadNamed(ctx context.Context) (*secrets.Bundle, error) {
 	return bundle, err
 }
 
-// secretsToCheck returns the public bundle if this user can read no other. It is enough to check the form of boot configs.
+// secretsToCheck returns the public bundle if this user can read no other. It is enough to check the form of boot
+// configs.
 func (p *Project) secretsToCheck(ctx context.Context) (*secrets.Bundle, error) {
 	bundle, err := p.loadNamed(ctx)
 	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || errors.Is(err, errDangling) {

@@ -27,7 +27,8 @@ type Written struct {
 	First bool
 	// Left are the nodes and pools whose boot configs Write has removed. Their credentials stay valid.
 	Left []diff.Machine
-	// Strangers are folders in nodes/ and pools/ whose machine is not in the spec. A checkout in git can bring them back.
+	// Strangers are folders in nodes/ and pools/ whose machine is not in the spec. A checkout in git can bring them
+	// back.
 	Strangers []string
 	// Leftovers are what an earlier version of gen left when it was killed.
 	Leftovers []string
@@ -64,8 +65,9 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 	return w, err
 }
 
-// WriteRestore is Write for a restore, and never makes secrets. With a mark, control planes wait for that backup. Without
-// one it writes the ordinary boot configs, which ends the restore. check may be nil. Otherwise it can refuse the result.
+// WriteRestore is Write for a restore, and never makes secrets. With a mark, control planes wait for that backup.
+// Without one it writes the ordinary boot configs, which ends the restore. check may be nil. Otherwise it can refuse
+// the result.
 func (p *Project) WriteRestore(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error,
 	problems *problem.List) (Written, error) {
 	w, err := p.prepare(ctx, p.bundle, mark, problems, func(result *generate.Result, _ outdir.Manifest) error {

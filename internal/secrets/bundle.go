@@ -127,8 +127,8 @@ func (b *Bundle) checksum() string {
 const fingerprintSize = 10
 
 // Fingerprint tells bundles apart, and is public: like every key it is derived for its own purpose, so nothing else
-// follows from it. Specs have it, so it never changes. It covers the time of creation, which is in the CA's certificate.
-// With its colons no YAML reader takes it for a number, and it does not look like a token.
+// follows from it. Specs have it, so it never changes. It covers the time of creation, which is in the CA's
+// certificate. With its colons no YAML reader takes it for a number, and it does not look like a token.
 func (b *Bundle) Fingerprint() string {
 	var groups []string
 	for pair := range slices.Chunk(b.derive(fingerprintSize, "", "fingerprint", b.created.Format(time.RFC3339)), 2) {

@@ -15,7 +15,8 @@ import (
 	"time"
 )
 
-// Git gives such files the mode 0644, which must not hide what they are. Many recipients make them larger than a bundle.
+// Git gives such files the mode 0644, which must not hide what they are. Many recipients make them larger than a
+// bundle.
 func TestEncryptedFilesAreNamed(t *testing.T) {
 	for file, program := range map[string]string{"sops.binary": "SOPS", "sops.json": "SOPS", "sops.yaml": "SOPS", "sops.env": "SOPS",
 		"age.binary": "age", "age.armored": "age"} {
