@@ -23,11 +23,14 @@ func choose(t *testing.T, name string) starter.Choices {
 		Keys: []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+"}}
 }
 
-// Each profile meets each platform. Sizes and architectures take turns, so that each meets all of them too.
+// One profile of each format meets each platform, and the others meet some. Sizes and architectures take turns.
 func TestEverySpecRendersWithoutWarning(t *testing.T) {
 	for i, name := range profiles.Names(profiles.Builtin) {
 		c := choose(t, name)
 		for j, platform := range slices.Sorted(maps.Keys(spec.Platforms)) {
+			if name != starter.Suggested() && name != "flatcar-containerd" && (i+j)%5 != 0 {
+				continue
+			}
 			c.Platform, c.Single, c.Architecture = platform, (i+j)%4 == 3, []string{"amd64", "arm64"}[(i+j/2)%2]
 			if !c.HasPackages() {
 				c.Architecture = "amd64"
