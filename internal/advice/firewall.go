@@ -29,7 +29,7 @@ func ruleOpenToAll(c *checker, m plan.Machine) {
 	if public < 0 {
 		return
 	}
-	instead := "write system: {firewall: keep}, and let only the ports through that docs/operate.md lists"
+	instead := "write system: {firewall: keep}, and let only the ports through that docs/networking.md lists"
 	if firewall.Manager.Set {
 		instead = "write system: {firewall: ports, firewallTrusted: [NETWORK OF THE MACHINES]}"
 	}

@@ -1,5 +1,10 @@
 // Package kube owns what each Kubernetes version needs. Every difference between versions is a named question here, so
 // that no other package compares versions; the answers come from the sources of the releases named beside them.
+//
+// Facts are text files that tests make from Kubernetes' sources, because the types themselves would bring its modules
+// into gen. fields.txt comes from three releases, which have every key of the versions between them. pairs.txt has
+// the settings that need or exclude each other, and limits.txt single ones, so that a new release changes a line and
+// no function. README.md says how to add a version.
 package kube
 
 import (

@@ -134,8 +134,7 @@ const (
 	ownMember = "leave it out; kubeadm writes each control plane's own"
 	// ownEtcdDisk says how to keep etcd's data on another disk. etcd's pod sees only this folder of the machine. What
 	// etcd writes elsewhere is lost with its container.
-	ownEtcdDisk = "leave it out, and mount a disk of its own at /var/lib/etcd; with ext4 also take lost+found away: " +
-		"commands: {before: [\"rm -df /var/lib/etcd/lost+found\"]}"
+	ownEtcdDisk = "leave it out, and mount a disk of its own at /var/lib/etcd with system.mounts"
 	// noExternalEtcd says why only kubeadm's etcd works: the rendezvous gives etcd's CA to control planes that join,
 	// and removes the member of a control plane that leaves the cluster.
 	noExternalEtcd = "leave it out; the rendezvous adds and removes control planes together with the etcd that kubeadm runs on them, " +

@@ -177,7 +177,7 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 		hub := RegistryName(r.Key) == DockerHub
 		for at, set := range map[At]bool{r.Value.CA.At: r.Value.CA.Set, r.Value.Insecure.At: r.Value.Insecure.V} {
 			if runtime == "docker" && hub && set {
-				v.programErrorf(at, "leave it out, and see docs/recipes.md, \"A proxy with a certificate of its own\"",
+				v.programErrorf(at, "leave it out, and see docs/air-gapped.md, \"A proxy with its own CA\"",
 					"Docker of %s checks Docker Hub's certificate with the CAs of the system alone", t.Name.V)
 			}
 		}

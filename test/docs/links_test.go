@@ -17,14 +17,6 @@ const root = "../.."
 // named matches a page that the program, a comment or a template names, and the heading behind it, if there is one.
 var named = regexp.MustCompile(`\bdocs/([a-z-]+\.md)(?:, \\?"([^"\\]+)\\?")?`)
 
-// moving are the files that still name a page by its former name.
-var moving = []string{
-	"cmd/gen/restore.go", "internal/operate/restore.go", "internal/diff/warnings.go", "internal/plan/plan.go",
-	"internal/advice/firewall.go",
-	"internal/spec/testdata/rules.txt", "internal/spec/validate_registries.go", "internal/spec/validate_system.go",
-	"profiles/debian12-containerd.yaml",
-}
-
 // TestNamedPages: messages and comments name pages that exist, and headings that are in them.
 func TestNamedPages(t *testing.T) {
 	found := 0
@@ -34,7 +26,7 @@ func TestNamedPages(t *testing.T) {
 				return err
 			}
 			text, err := os.ReadFile(path)
-			if err != nil || slices.Contains(moving, strings.TrimPrefix(path, root+"/")) {
+			if err != nil {
 				return err
 			}
 			for _, page := range named.FindAllStringSubmatch(joined(string(text)), -1) {
