@@ -17,6 +17,7 @@ note_packages() { commit "${MARK##*/}" "$(known_packages)"; }
 run_yum() {
   local id
   if ! yum -y --setopt=obsoletes=0 --disableexcludes=all "$@"; then
+    remove_old_kernels
     # rpm has copies of the keys, and takes no others with the same fingerprints.
     drop_expired_keys "${log:-}" || for id in "${KEY_FINGERPRINTS[@],,}"; do rpm -e --allmatches "gpg-pubkey-${id: -8}"; done || :
     return 1
@@ -24,6 +25,25 @@ run_yum() {
   find /etc -name '*.rpmorig' -cnewer "$MARK" | while read -r file; do mv -fT "$file" "${file%.*}"; done
   sync
   note_packages
+}
+
+# remove_old_kernels: iptables-nft of Enterprise Linux 10.1 needs the modules of every installed kernel, and sources drop those of old
+# ones. If that is why yum has failed, the kernels that do not run and lack their modules are removed for the next try.
+remove_old_kernels() {
+  local release
+  if [[ ! $KERNEL_MODULES ]] || ! grep -Eq "(requires|nothing provides) .*$KERNEL_MODULES" "${log:-}"; then return; fi
+  if ! rpm -q "$KERNEL_MODULES-$(uname -r)" >/dev/null; then return; fi
+  for release in $(rpm -qa --qf '%{VERSION}-%{RELEASE}.%{ARCH}\n' kernel kernel-core | sort -u); do
+    if rpm -q "$KERNEL_MODULES-$release" >/dev/null || yum -q list "$KERNEL_MODULES-$release" &>/dev/null; then continue; fi
+    say "$LABEL: removing the kernel $release, for which there is no $KERNEL_MODULES any more"
+    yum -y --setopt=clean_requirements_on_remove=0 remove "kernel-$release" "kernel-core-$release" && sync
+  done
+}
+
+# accept_yum_keys: a lean image has dnf without gpg. That package comes from the system's own sources, whose keys the image has.
+accept_yum_keys() {
+  if ! keys_in_place && ! command -v gpg >/dev/null; then run_yum install gnupg2; fi
+  accept_keys
 }
 
 # repair: a killed yum can leave locks in the package database, so that every query hangs. It can also leave packages

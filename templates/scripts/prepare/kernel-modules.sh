@@ -16,7 +16,7 @@ run_step() {
   local running
   running=$(uname -r)
   if [[ -e $MARK ]]; then repair; else note_packages; fi
-  accept_keys # the spec can name other sources for the system's own packages
+  accept_yum_keys # the spec can name other sources for the system's own packages
   if yum -q list --disableexcludes=all "$KERNEL_MODULES-$running"; then
     run_yum install "$KERNEL_MODULES-$running"
     rm -f "$MARK"

@@ -50,7 +50,7 @@ done_already() {
 
 run_step() {
   if [[ -e $MARK ]]; then repair; else note_packages; fi
-  accept_keys
+  accept_yum_keys
   rpm --import "${KEY_FILES[@]}" || : # or else yum imports them, which takes longer
   # There are few runs of yum, because each reads all package lists. The spec's own packages come last, because they
   # may be names that the others provide.
