@@ -15,6 +15,7 @@ packages:
   base: [conntrack-tools, ethtool, iptables-nft, ipvsadm, socat, tar]
   lacks: {htop: null, screen: null}
   runtime: [containerd, runc]
+  imageSources: [amazonlinux]
   repositories:
     - {name: docker-ce, baseURL: null}
 files:

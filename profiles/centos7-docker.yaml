@@ -40,6 +40,7 @@ packages:
   kubernetes: ["kubelet-{version}-0", "kubeadm-{version}-0", "kubectl-{version}-0"]
   # Those of aarch64 lie elsewhere (centos-vault/altarch) and are signed with another key.
   architectures: [amd64]
+  imageSources: [base, extras]
   repositories:
     - name: base
       file: CentOS-Base

@@ -51,6 +51,7 @@ packages:
   # The part behind the dash counts the packaging and starts with the version: 1.34.11-1.1.
   kubernetes: ["kubelet={version}-*", "kubeadm={version}-*", "kubectl={version}-*"]
   hold: [kubelet, kubeadm, kubectl]
+  imageSources: [debian, debian-security]
   repositories:
     - name: kubernetes
       baseURL: https://pkgs.k8s.io/core:/stable:/v{minor}/deb/

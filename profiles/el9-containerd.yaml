@@ -39,6 +39,7 @@ packages:
   runtime: [containerd.io]
   # The part behind the second dash counts the packaging: 1.35.12-150500.1.1.
   kubernetes: ["kubelet-{version}-*", "kubeadm-{version}-*", "kubectl-{version}-*"]
+  imageSources: [baseos, appstream]
   repositories:
     - name: docker-ce
       baseURL: https://download.docker.com/linux/centos/9/$basearch/stable/

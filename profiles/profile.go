@@ -238,6 +238,9 @@ type Packages struct {
 	Hold list[text] `yaml:"hold" example:"[kubelet, kubeadm, kubectl]"`
 	// Repositories are the package sources.
 	Repositories list[Repository] `yaml:"repositories" example:"[]"`
+	// ImageSources are the names of the system's own package sources. If a spec has repositories with all these names, and no source of
+	// the profile is left, they are a mirror of the system, and the sources that the image has are switched off.
+	ImageSources list[text] `yaml:"imageSources" example:"[baseos, appstream]"`
 	// Architectures are those that the repositories have packages for. By default they are all that a spec can name.
 	Architectures list[text] `yaml:"architectures" example:"[amd64]"`
 }
@@ -398,6 +401,11 @@ func (p *Profile) OldKernel() bool {
 // NetworkManager reports whether cloud-init configures NetworkManager. That program writes resolv.conf itself.
 func (p *Profile) NetworkManager() bool {
 	return p.NetworkRenderer.V == "sysconfig" || p.NetworkRenderer.V == "network-manager"
+}
+
+// IsImageSource reports whether a name is that of one of the system's own package sources, in any letter case.
+func (p *Profile) IsImageSource(name string) bool {
+	return slices.ContainsFunc(p.Packages.ImageSources.Items, func(source text) bool { return strings.EqualFold(source.V, name) })
 }
 
 // MayHaveGroup reports whether some image has a group.

@@ -15,6 +15,7 @@ packages:
   # Of ubuntu-server, in the manifest of the cloud image.
   onImage: [git, jq, multipath-tools, open-iscsi, software-properties-common]
   lacks: null
+  imageSources: [ubuntu, ubuntu-updates, ubuntu-security]
 files:
   # Ubuntu restarts services after an upgrade of a library that they use. Its daily upgrade would end kubeadm in the middle.
   - path: /etc/needrestart/conf.d/muster.conf

@@ -30,6 +30,7 @@ var yumRPMs = map[string][]rpmPackage{
 		{name: "ipset", version: "7.5-1.el7"},
 		{name: "container-selinux", version: "2.119.2-1.el7", head: "Epoch: 2", config: "/etc/selinux/example.conf"},
 		{name: "nfs-utils", version: "1.3.0-0.68.el7", config: "/etc/nfs.conf", replaces: true},
+		{name: "gnupg2", version: "2.4.5-2.el10"},
 		{name: "vim-enhanced", version: "7.4.629-8.el7", head: "Provides: vim = 7.4"},
 	},
 	"kernels": {
@@ -37,6 +38,7 @@ var yumRPMs = map[string][]rpmPackage{
 		{name: "kernel-modules-extra", version: "6.12.0-1.el10"},
 		{name: "kernel-modules-extra", version: "6.12.1-1.el10", head: "Requires: kernel = 6.12.1-1.el10"},
 		{name: "iptables-nft", version: "1.8.11-9.el10", head: "Requires: kernel-modules-extra"},
+		{name: "iptables-matched", version: "1-1", head: "Requires: (kernel-modules-extra = 6.11.0-9.el10 if kernel = 6.11.0-9.el10)"},
 	},
 	"docker": {
 		{name: "docker-ce", version: "20.10.24-3.el7", head: dockerNeeds, cuts: true},
@@ -461,6 +463,79 @@ func TestKernelModules(t *testing.T) {
 		m.start(nil, "/bin/bash", runner, "prepare").waitFor(t,
 			"this machine restarted for a newer kernel and runs 6.11.0-9.el10.noarch", "FAILED at try 1")
 	})
+}
+
+// A package that needs the modules of every installed kernel is installed after the restart, without the old kernel. No other failure
+// removes a kernel, and none removes the one that runs.
+func TestOldKernelWithoutModules(t *testing.T) {
+	t.Parallel()
+	conf, setup := yumMachine(t)
+	for _, c := range []struct {
+		wanted, running string
+		removed         bool
+	}{
+		{"iptables-matched", "6.12.1-1.el10.noarch", true}, {"no-such-package", "6.12.1-1.el10.noarch", false},
+		{"iptables-matched", "6.11.0-9.el10.noarch", false},
+	} {
+		m := newMachine(t, []string{"prepare/packages-yum"}, conf+"KERNEL_MODULES=kernel-modules-extra PACKAGES_BASE=("+c.wanted+")\n"+
+			"PACKAGES_RUNTIME=() PACKAGES_KUBERNETES=() PACKAGES_EXTRA=()\n")
+		setup(m)
+		m.write("usr/local/sbin/uname", bootKernel(c.running), 0o755)
+		const restarted = "rpm -i --nosignature /standin/www/kernels/kernel-*6.12.1.rpm && exec /bin/bash $0 prepare"
+		p := m.start(nil, "/bin/bash", "-c", restarted, runner)
+		if !c.removed {
+			if p.waitFor(t, "FAILED at try 1"); strings.Contains(p.out.String(), "removing the kernel") {
+				t.Errorf("%v: a kernel was removed:\n%s", c, p.out)
+			}
+			continue
+		}
+		if out, err := p.wait(); err != nil || !strings.Contains(out, "removing the kernel 6.11.0-9.el10.noarch") {
+			t.Fatalf("%v\n%s", err, out)
+		}
+		m.wantPackages(t, "kernel 6.12.1-1.el10", "kernel-modules-extra 6.12.1-1.el10", "iptables-matched 1-1")
+	}
+}
+
+// On an image without gpg, the step installs it from the image's own source before it checks the other keys.
+func TestYumWithoutGPG(t *testing.T) {
+	t.Parallel()
+	conf, setup := yumMachine(t)
+	m := newMachine(t, []string{"prepare/packages-yum"}, conf+"PACKAGES_RUNTIME=() PACKAGES_EXTRA=()\n")
+	setup(m)
+	m.write("etc/yum.repos.d/base.repo", "[base]\nbaseurl=http://127.0.0.1/base/\ngpgcheck=0\n", 0o644)
+	m.write("usr/local/sbin/yum", "#!/bin/bash\n/usr/bin/yum \"$@\" || exit\n"+
+		"[[ ! -e /opt/packages/gnupg2 ]] || cp /opt/gpg /usr/bin/\n", 0o755)
+	if out, err := m.run(nil, "/bin/bash", "-c", "mv /usr/bin/gpg /opt/ && timeout 200 /bin/bash $0 prepare", runner); err != nil ||
+		strings.Contains(out, "FAILED") {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	m.wantPackages(t, "gnupg2 2.4.5-2.el10", "kubelet 1.17.4-0")
+}
+
+// A stock image has sources that an air-gapped site cannot reach, one with the ID of the mirror's. dnf installs from the mirror.
+func TestImageSourcesOff(t *testing.T) {
+	t.Parallel()
+	conf, setup := yumMachine(t)
+	const stock = "[base]\nbaseurl=http://127.0.0.1/gone/\n\n[extras]\nbaseurl=http://127.0.0.1/gone/\nskip_if_unavailable=0\n"
+	conf += "SOURCES_OFF=('/etc/yum.repos.d/*.repo' /etc/none) SOURCES_KEPT=(/etc/yum.repos.d/{base,kubernetes}.repo)\n" +
+		"PACKAGES_RUNTIME=() PACKAGES_EXTRA=(vim)\n"
+	e := exercise{
+		phase: "prepare", steps: []string{"image-sources"}, conf: conf,
+		setup: func(m *machine) {
+			setup(m)
+			m.write("etc/yum.repos.d/almalinux.repo", stock, 0o644)
+		},
+		check: func(t *testing.T, m *machine) {
+			if got := m.read("var/lib/muster/image-sources/almalinux.repo"); got != stock {
+				t.Errorf("the image's file is kept as %q", got)
+			}
+		},
+	}
+	e.run(t)
+	e.steps = append(e.steps, "packages-yum")
+	m := e.machine(t)
+	m.mustRun("prepare")
+	m.wantPackages(t, "vim-enhanced 7.4.629-8.el7", "kubelet 1.17.4-0")
 }
 
 // restarts are programs of a machine that restarts within one run of the step. It then runs the newest kernel that is

@@ -44,6 +44,7 @@ var Steps = []Step{
 	{"prepare", "selinux", "system.selinux, or its default in the profile"},
 	{"prepare", "firewall", "system.firewall: disabled, or ports with nftables"},
 	{"prepare", "time", "every machine whose image has the time service"},
+	{"prepare", "image-sources", "packages.repositories with a mirror of the system"},
 	{"prepare", "packages-apt", "packages by apt, not preinstalled"},
 	{"prepare", "kernel-modules", "packages by yum, and packages.kernelModules in the profile"},
 	{"prepare", "packages-yum", "packages by yum, not preinstalled"},
@@ -121,6 +122,9 @@ func textOf(lines []Line) []byte {
 	return out.Bytes()
 }
 
+// header tells those who read the script on a machine how to find its sources.
+const header = "# gen made this file from its templates, without their comments. gen explain FILE:LINE says where a line comes from."
+
 // stepList is the beginning of the line with the names of the script's steps.
 const stepList = "STEPS=("
 
@@ -129,7 +133,7 @@ func (s Step) label() string { return s.Phase + "_" + s.Name }
 
 // join makes a script from its templates.
 func join(steps []Step) ([]Line, error) {
-	lines := []Line{{Text: "#!/bin/bash"}, {Text: "# gen made this file from its templates, without their comments."}}
+	lines := []Line{{Text: "#!/bin/bash"}, {Text: header}}
 	for _, file := range librariesOf(steps) {
 		lines = append(lines, codeOf(file)...)
 	}
@@ -244,7 +248,7 @@ var Variables = []string{
 	"NGINX_IMAGE", "NODES[]", "NODE_NAME", "NOT_BEFORE", "NO_PROXY", "OFFLOAD[]",
 	"PACKAGES_BASE[]", "PACKAGES_EXTRA[]", "PACKAGES_HOLD[]", "PACKAGES_KUBERNETES[]", "PACKAGES_RUNTIME[]", "PASSWORD_USERS[]",
 	"RENDEZVOUS[]", "RENDEZVOUS_MEDIUM", "RENDEZVOUS_PROGRAM", "RENDEZVOUS_SHA256", "RENDEZVOUS_URL", "ROLE",
-	"RUNTIME", "RUNTIME_CONFIG", "RUNTIME_PROGRAM", "RUNTIME_SERVICE",
+	"RUNTIME", "RUNTIME_CONFIG", "RUNTIME_PROGRAM", "RUNTIME_SERVICE", "SOURCES_KEPT[]", "SOURCES_OFF[]",
 	"SELINUX", "SYSCTL_FILE", "TIMEZONE", "TIME_CONFIG", "TIME_SERVICE", "UNITS_DISABLED[]", "UNITS_ENABLED[]",
 }
 

@@ -72,7 +72,7 @@ func (o *options) askForBoot(result *generate.Result) {
 		"Boot these with blank disks, in any order:\n", o.out)
 	for _, m := range result.Machines {
 		if m.Target.IsControlPlane() {
-			fmt.Fprintf(o.stderr, "  %s (%s) gets %s\n", m.Config.Name, m.Target.Node.Address.V, o.documentOf(m))
+			fmt.Fprintf(o.stderr, "  %s (%s) gets %s\n", m.Config.Name, m.Target.Node.Address.V, o.documentOf(result, m))
 		}
 	}
 }

@@ -149,6 +149,9 @@ func TestNetBoot(t *testing.T) {
 		if got := s.requests(); !slices.Equal(got, want) {
 			t.Errorf("the machine asked for %q, want %q", got, want)
 		}
+		if want := " BOOTIF=01-52-54-00-aa-aa-aa"; !strings.Contains(line, want) { // and not the NIC of the spec, which has no server
+			t.Errorf("the command line %q has no%s", line, want)
+		}
 		cloudInit(t, s, line, "nodes/live1", "metal.live1", "live1")
 	})
 	t.Run("the installer of Flatcar", func(t *testing.T) {

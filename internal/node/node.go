@@ -45,6 +45,8 @@ type Config struct {
 	TakesBinary bool
 	// Netplan is true if the machine's cloud-init passes the network to netplan unchanged, and does not convert it.
 	Netplan bool
+	// NetworkInMetaData is true if meta-data has the network too, for a platform that passes no network-config.
+	NetworkInMetaData bool
 	// GatewayAsRoute is true if network-config has gateways as default routes, because its readers deprecate gateway4 and gateway6.
 	GatewayAsRoute bool
 

@@ -2,6 +2,9 @@ package plan
 
 import (
 	"fmt"
+	"maps"
+	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -39,6 +42,9 @@ func (s *shared) deriveCalico() {
 		v.set(int64(mtu-s.calicoHeader()), calicoNetwork("mtu")...)
 	}
 	s.deriveCalicoDataplane()
+	if v.get(calicoNetwork("linuxDataplane")...) == "BPF" {
+		s.deriveCalicoInterfaces()
+	}
 	if v.needsNoBGP() { // each node would wait for another one at port 179
 		v.set("Disabled", calicoNetwork("bgp")...)
 	}
@@ -65,6 +71,40 @@ func (s *shared) deriveCalicoDataplane() {
 		}
 		v.set("Nftables", dataplane...)
 	}
+}
+
+// calicoInterfaces are the interfaces to which Felix attaches its eBPF programs by default. Before 3.30 its own tunnels are listed too.
+// Source: BPFDataIfacePattern in felix/config/config_params.go of 3.29 to 3.32.
+const (
+	calicoInterfaces       = `(en|wl|ww|sl|ib)[Popsx].*|(eth|wlan|wwan|bond).*`
+	calicoTunnelInterfaces = `tunl0$|vxlan.calico$|vxlan-v6.calico$|wireguard.cali$|wg-v6.cali$`
+)
+
+var knownToCalico = regexp.MustCompile(`^(` + calicoInterfaces + `)`)
+
+// deriveCalicoInterfaces adds the interfaces of the spec that Felix would ignore, such as lan0 and vlan31. Nothing would serve
+// NodePorts and load balancers there.
+func (s *shared) deriveCalicoInterfaces() {
+	others := map[string]bool{}
+	for _, t := range s.targets {
+		if t.Node == nil || !t.Network.Known() {
+			continue
+		}
+		for _, name := range t.InterfaceNames() {
+			if !knownToCalico.MatchString(name) {
+				others[regexp.QuoteMeta(name)+"$"] = true
+			}
+		}
+	}
+	if len(others) == 0 {
+		return
+	}
+	parts := []string{calicoInterfaces}
+	if s.Cluster.Spec.CNI.Calico.Before(30) {
+		parts = append(parts, calicoTunnelInterfaces)
+	}
+	parts = append(parts, slices.Sorted(maps.Keys(others))...)
+	s.chart.set(object{"enabled": true, "bpfDataIfacePattern": "^(" + strings.Join(parts, "|") + ")"}, "defaultFelixConfiguration")
 }
 
 // givesAddresses reports whether Calico itself gives pods their addresses. With other plugins the operator refuses VXLAN.

@@ -23,11 +23,12 @@ type object = map[string]any
 // planKubelet writes the file that kubeadm's drop-in for the kubelet reads (S14). Only KUBELET_EXTRA_ARGS has an
 // effect. The other lines are the tutorial's, for people who look for them.
 func (m *machine) planKubelet() {
+	const unread = "# No program reads what follows: kubeadm's configuration has the real settings.\n"
 	args, cgroup := "", ""
 	if m.version.KubeletFlagSetsCgroupDriver() {
 		args, cgroup = "--cgroup-driver=systemd", "KUBELET_CGROUP_ARGS=\"--cgroup-driver=systemd\"\n"
 	}
-	text := fmt.Sprintf("KUBELET_EXTRA_ARGS=%q\n%sKUBE_PROXY_MODE=%q\n", args, cgroup, m.Cluster.Spec.Kubernetes.Proxy.Mode.V)
+	text := fmt.Sprintf("KUBELET_EXTRA_ARGS=%q\n%sKUBE_PROXY_MODE=%q\n", args, unread+cgroup, m.Cluster.Spec.Kubernetes.Proxy.Mode.V)
 	m.addText(m.profile.Paths.KubeletEnvironment.V, text, m.Kubernetes.Kubelet.At)
 }
 

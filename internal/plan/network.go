@@ -41,6 +41,7 @@ func (m *machine) planNetwork() {
 	m.planNICNames(network.Ethernets)
 	m.checkVLANNames(network.VLANs)
 	m.config.Network = network
+	m.config.NetworkInMetaData = m.profile.Format.V == "cloud-init" && spec.Platforms[m.Platform.V].NetworkInMetaData
 }
 
 // nameservers returns those of IPv4 first. NetworkManager has a list for each family, and so all systems get the same order.

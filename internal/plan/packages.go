@@ -16,6 +16,7 @@ type repository struct {
 	name, file, url, suite string
 	components, exclude    []string
 	keys                   []gpgKey
+	ofSpec                 bool
 	at                     problem.At
 }
 
@@ -25,6 +26,8 @@ type gpgKey struct{ url, fingerprint, file string }
 type packageManager struct {
 	// keys is the folder for the keys that sign packages.
 	keys string
+	// sources are the patterns of the files with package sources.
+	sources []string
 	// addSources writes the package sources.
 	addSources func(*machine, []repository)
 }
@@ -32,8 +35,9 @@ type packageManager struct {
 // packageManagers has all package managers that muster implements, by their names in profiles. Each also has a step
 // prepare/packages-NAME.
 var packageManagers = map[string]packageManager{
-	"apt": {"/etc/apt/keyrings", (*machine).addAptSources},
-	"yum": {"/etc/pki/rpm-gpg", (*machine).addYumSources},
+	"apt": {"/etc/apt/keyrings", []string{"/etc/apt/sources.list", "/etc/apt/sources.list.d/*.list", "/etc/apt/sources.list.d/*.sources"},
+		(*machine).addAptSources},
+	"yum": {"/etc/pki/rpm-gpg", []string{"/etc/yum.repos.d/*.repo"}, (*machine).addYumSources},
 }
 
 // planPackages writes the package sources (S12) and notes what is installed from them (S9, S11, S13).
@@ -55,7 +59,46 @@ func (m *machine) planPackages() {
 	m.notePackages(true)
 	if manager := m.profile.Packages.Manager; manager.Set {
 		packageManagers[manager.V].addSources(m, repositories)
+		if m.mirrorsSystem = m.isMirror(repositories); m.mirrorsSystem {
+			m.noteImageSources(packageManagers[manager.V].sources)
+		}
 	}
+}
+
+// isMirror reports whether the package sources take the place of the image's: they are all from the spec, and some have the names of the
+// system's own.
+func (m *machine) isMirror(repositories []repository) bool {
+	system := map[string]bool{}
+	for _, r := range repositories {
+		if !r.ofSpec {
+			return false
+		}
+		if m.profile.IsImageSource(r.name) {
+			system[strings.ToLower(r.name)] = true
+		}
+	}
+	return len(system) > 0 && len(system) == len(m.profile.Packages.ImageSources.Items)
+}
+
+// noteImageSources notes where the image has package sources, and which files there come with the boot config and stay.
+func (m *machine) noteImageSources(patterns []string) {
+	var paths []string
+	for _, f := range m.config.Files {
+		paths = append(paths, f.Path)
+	}
+	for _, f := range m.profile.Files.Items {
+		paths = append(paths, f.Path.V)
+	}
+	for _, f := range m.Files.Items {
+		paths = append(paths, f.Path.V)
+	}
+	m.conf.setList("SOURCES_OFF", patterns)
+	m.conf.setList("SOURCES_KEPT", slices.DeleteFunc(paths, func(file string) bool {
+		return !slices.ContainsFunc(patterns, func(pattern string) bool {
+			matches, _ := path.Match(pattern, file) // the patterns are well formed
+			return matches
+		})
+	}))
 }
 
 func (m *machine) noteKeys(keys []gpgKey) {
@@ -169,7 +212,7 @@ func (m *machine) repositories() []repository {
 	}
 	for _, r := range ofSpec {
 		repo := repository{name: r.Name.V, file: r.Name.V, url: r.BaseURL.V, suite: r.Suite.V,
-			components: decode.Strings(r.Components), at: r.At}
+			components: decode.Strings(r.Components), ofSpec: true, at: r.At}
 		for _, k := range r.GPGKeys.Items {
 			repo.keys = append(repo.keys, m.key(len(repo.keys), repo.name, k.URL.V, k.Fingerprint.V))
 		}
@@ -187,15 +230,18 @@ func (m *machine) key(i int, name, url, fingerprint string) gpgKey {
 // addAptSources writes one file per source, in apt's one-line form.
 func (m *machine) addAptSources(repositories []repository) {
 	for _, r := range repositories {
-		option := "trusted=yes"
-		if m.Packages.GPGCheck.V {
-			option = "signed-by=" + strings.Join(keyFiles(r), ",")
+		option := "" // a mirror of the system is signed with the keys that the image has
+		switch {
+		case !m.Packages.GPGCheck.V:
+			option = "[trusted=yes] "
+		case len(r.keys) > 0:
+			option = "[signed-by=" + strings.Join(keyFiles(r), ",") + "] "
 		}
 		suite := r.suite
 		if suite == "" {
 			suite = "/"
 		}
-		line := strings.TrimRight(fmt.Sprintf("deb [%s] %s %s %s", option, r.url, suite, strings.Join(r.components, " ")), " ")
+		line := strings.TrimRight(fmt.Sprintf("deb %s%s %s %s", option, r.url, suite, strings.Join(r.components, " ")), " ")
 		m.addText("/etc/apt/sources.list.d/"+r.file+".list", line+"\n", r.at)
 	}
 }

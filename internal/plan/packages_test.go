@@ -228,3 +228,35 @@ func TestUnitsOfOthers(t *testing.T) {
 		t.Errorf("the settings are\n%s", conf)
 	}
 }
+
+// TestMirrorOfTheSystem: the image's package sources are switched off only if the spec has all that a machine needs.
+func TestMirrorOfTheSystem(t *testing.T) {
+	const yum, apt = "/etc/yum.repos.d/", "/etc/apt/sources.list.d/"
+	for _, c := range []struct{ profile, source, names, kept string }{
+		{"el9-containerd", "repositories", "baseos appstream", yum + "baseos.repo " + yum + "appstream.repo " + yum + "own.repo"},
+		{"el10-containerd", "profile", "BaseOS AppStream docker-ce kubernetes", yum + "BaseOS.repo " + yum + "AppStream.repo " + yum +
+			"docker-ce.repo " + yum + "kubernetes.repo " + yum + "own.repo"},
+		{"el9-containerd", "profile", "baseos appstream", ""},
+		{"el9-containerd", "repositories", "baseos kubernetes", ""},
+		{"debian13-containerd", "repositories", "debian kubernetes", ""},
+		{"debian13-containerd", "repositories", "ubuntu ubuntu-security", ""},
+		{"ubuntu2604-containerd", "repositories", "ubuntu ubuntu-updates ubuntu-security",
+			apt + "ubuntu.list " + apt + "ubuntu-updates.list " + apt + "ubuntu-security.list"},
+	} {
+		var sources []string
+		for _, name := range strings.Fields(c.names) {
+			sources = append(sources, "{name: "+name+", baseURL: \"http://mirror.example.com/\"}")
+		}
+		m := plannedWith(t, c.profile, "  files: [{path: "+yum+"own.repo, contents: x}]\n  packages: {source: "+c.source+
+			", repositories: ["+strings.Join(sources, ", ")+"]}")
+		_, kept, _ := strings.Cut(fileOf(m, ConfFile), "\nSOURCES_KEPT=(")
+		kept, _, _ = strings.Cut(kept, ")\n")
+		step := strings.Contains(fileOf(m, "/usr/local/lib/muster/muster.sh"), "prepare_image-sources")
+		if kept != c.kept || step != (kept != "") {
+			t.Errorf("%v: the machine has the step: %v, and keeps %s", c, step, kept)
+		}
+		if got := fileOf(m, "/etc/apt/sources.list.d/ubuntu.list"); got != "" && got != "deb http://mirror.example.com/ /\n" {
+			t.Errorf("%v: apt does not use the keys of the image for %q", c, got)
+		}
+	}
+}

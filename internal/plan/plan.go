@@ -138,6 +138,8 @@ type machine struct {
 	commandsBefore, commandsAfter []string
 	// nicNames and networkSettings are the work of the steps nic-names and network-manager.
 	nicNames, networkSettings []string
+	// mirrorsSystem is true if the spec's package sources take the place of the image's.
+	mirrorsSystem bool
 }
 
 // Paths on every machine. etcFolder has credentials and settings. runFolder is empty after each boot.

@@ -78,6 +78,7 @@ func (m *machine) conditions() map[string]bool {
 		"prepare/offload":          len(m.System.Offload.Items) > 0,
 		"prepare/mounts":           len(m.System.Mounts.Items) > 0,
 		"prepare/selinux":          selinux != "",
+		"prepare/image-sources":    m.mirrorsSystem,
 		"prepare/kernel-modules":   installs && manager == "yum" && m.profile.Packages.KernelModules.Set,
 		"prepare/kernel-arguments": arguments,
 		"prepare/raspberry-pi":     arguments && m.Architecture.V == "arm64" && m.profile.BootLoader.V == "update-grub",

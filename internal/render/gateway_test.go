@@ -5,6 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+	"gopkg.in/yaml.v3"
+
 	"muster/internal/node"
 	"muster/internal/render"
 )
@@ -39,5 +42,23 @@ func TestIntervalAsNumber(t *testing.T) {
 	check(t, err)
 	if got := read.Network.Bonds[0].MIIMonitorMillis; got != 250 {
 		t.Errorf("the interval is %d, want 250", got)
+	}
+}
+
+// TestNetworkInMetaData: cloud-init's data source for VMware takes the network only from the key network of meta-data.
+func TestNetworkInMetaData(t *testing.T) {
+	cfg := sample()
+	cfg.NetworkInMetaData = true
+	doc := mustEncode(t, render.CloudInit, render.Butane{}, cfg)
+	var meta struct{ Network map[string]any }
+	var network map[string]any
+	check(t, yaml.Unmarshal(data(t, doc, render.MetaData), &meta))
+	check(t, yaml.Unmarshal(data(t, doc, render.NetworkConfig), &network))
+	if diff := cmp.Diff(network, meta.Network); diff != "" {
+		t.Errorf("meta-data has another network: %s", diff)
+	}
+	doc.Files[1].Data = []byte(strings.Replace(string(doc.Files[1].Data), "192.168.31.128", "192.168.31.129", 1))
+	if _, err := render.ReadBack(render.CloudInit, doc); err == nil {
+		t.Error("two different networks are read as one")
 	}
 }

@@ -56,7 +56,8 @@ func (c CNI) Releases() []Release {
 	case c.Cilium.Known():
 		return c.Cilium.releases(c.Cilium.At, c.Cilium.Version.V, cilium)
 	case c.Calico.Known():
-		releases := c.Calico.releases(c.Calico.At, c.Calico.Version.V, calico)
+		chart := NetworkChart{Chart: c.Calico.Chart, SHA256: c.Calico.SHA256, Values: c.Calico.Values}
+		releases := chart.releases(c.Calico.At, c.Calico.Version.V, calico)
 		if crds := c.Calico.CRDs; crds.Chart.Known() {
 			releases = []Release{
 				{At: crds.At, Name: "calico-crds", Namespace: calicoNamespace, Chart: crds.Chart, SHA256: crds.SHA256.V},

@@ -11,6 +11,17 @@ import (
 // Card returns the name of the interface with the node's address. A card that is found by its mac alone gets the name lan0.
 func (n Network) Card() string { return cmp.Or(n.Interface.V, "lan0") }
 
+// InterfaceNames returns the names of a node's interfaces, without the NICs that a bond joins.
+func (t Target) InterfaceNames() []string {
+	names := []string{t.Network.Card()}
+	for _, l := range allLinks(t.Network)[1:] {
+		if l.name != names[0] && !t.bondOf(l.name).Known() {
+			names = append(names, l.name)
+		}
+	}
+	return names
+}
+
 // Bits returns the prefix length of the node's network, from netmask or prefixLength. ok is false if neither is set,
 // or if the value is wrong.
 func (n Network) Bits() (length int, ok bool) {

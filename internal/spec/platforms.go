@@ -6,6 +6,10 @@ type Platform struct {
 	UserDataLimit int
 	// TakesBinary is true if user data can be any bytes, and not only text.
 	TakesBinary bool
+	// NetworkInMetaData is true if cloud-init reads the network from meta-data there, unless the machine boots from its seed ISO.
+	NetworkInMetaData bool
+	// privateWithoutIPv6 is true if a machine has IPv6 only on its public NIC, and a private network is on another one.
+	privateWithoutIPv6 bool
 	// onlyUserData is true if the platform gives a machine user data, but no medium of the user's.
 	onlyUserData bool
 	// givesKey is true if the platform gives a machine the SSH key that its owner has chosen there.
@@ -24,9 +28,9 @@ var Platforms = map[string]Platform{
 	"openstack":    {UserDataLimit: 65535 / 4 * 3, givesKey: true},
 	"gce":          {UserDataLimit: 256 << 10, onlyUserData: true, givesKey: true},
 	"azure":        {UserDataLimit: 65535, onlyUserData: true, givesKey: true},
-	"hetzner":      {UserDataLimit: 32 << 10, onlyUserData: true, givesKey: true},
-	"digitalocean": {UserDataLimit: 64 << 10, onlyUserData: true, givesKey: true},
-	"vsphere":      {UserDataLimit: 65535 / 4 * 3},
+	"hetzner":      {UserDataLimit: 32 << 10, onlyUserData: true, givesKey: true, privateWithoutIPv6: true},
+	"digitalocean": {UserDataLimit: 64 << 10, onlyUserData: true, givesKey: true, privateWithoutIPv6: true},
+	"vsphere":      {UserDataLimit: 65535 / 4 * 3, NetworkInMetaData: true},
 	"proxmox":      {UserDataLimit: 1 << 20},
 	"libvirt":      {},
 	"metal":        {},

@@ -44,7 +44,7 @@ func ruleBothFamilies(v *validator) {
 	}
 }
 
-// Rule: IPv6 needs Kubernetes 1.23, and 1.29 if a node with an address has an external cloud provider. It needs flannel v0.15.0, and a
+// Rule: IPv6 needs Kubernetes 1.23, and 1.29 if a node with an address has an external cloud provider. It needs flannel v0.27.4, and a
 // newer system than CentOS 7.
 func ruleDualStackVersions(v *validator) {
 	if !v.DualStack() {
@@ -55,8 +55,9 @@ func ruleDualStackVersions(v *validator) {
 		v.programErrorf(pods.At, "write a newer version, or leave IPv6 out", "IPv4 and IPv6 together need Kubernetes 1.23, and this is %s",
 			v.version)
 	}
-	if v.flannelBefore(15) {
-		v.programErrorf(flannel.At, "write "+DefaultFlannelVersion, "podSubnet has IPv6, and flannel %s has none", flannel.V)
+	if v.flannelBefore(27, 4) { // given a node's IPv4 address, they look for no other: LookupExtIface in pkg/ipmatch
+		v.programErrorf(flannel.At, "write "+DefaultFlannelVersion, "podSubnet has IPv6, and flannel finds the IPv6 address of a node "+
+			"only from v0.27.4 on")
 	}
 	for _, t := range v.targets {
 		if v.profile(t).OldKernel() {
@@ -67,6 +68,21 @@ func ruleDualStackVersions(v *validator) {
 			v.programErrorf(pods.At, "write a newer version, or leave IPv6 out",
 				"with an external cloud provider the kubelet takes two addresses from Kubernetes 1.29 on, and this is %s", v.version)
 		}
+	}
+}
+
+// Rule: On hetzner and digitalocean a node of a dual-stack cluster has its public IPv4 address, because private networks have no IPv6
+// there. flannel takes both addresses from one NIC, and so does a node whose IPv6 address is not in the spec (a warning).
+func ruleIPv6OnOtherNIC(v *validator, t Target) {
+	if !v.DualStack() || t.Node == nil || !Platforms[t.Platform.V].privateWithoutIPv6 || !t.Node.Address.V.Parsed.IsPrivate() {
+		return
+	}
+	const says = "the NIC of the private network has no IPv6 on %s, and %s looks for the IPv6 address of %s there"
+	const instead = "write the public IPv4 address, or leave IPv6 out, or write both addresses at each node and cni: {cilium: {}}"
+	if v.Spec.CNI.Flannel.Version.Set {
+		v.warnf(t.Node.Address.At, instead, says, t.Platform.V, "flannel", t.Name.V)
+	} else if !t.IPv6Address().IsValid() {
+		v.warnf(t.Node.Address.At, "write its IPv6 address after a comma", says, t.Platform.V, "the first boot", t.Name.V)
 	}
 }
 

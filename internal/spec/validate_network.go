@@ -17,7 +17,7 @@ var (
 	networkScopeRules   = []func(*validator, Scope){ruleBondMembers, ruleLinkName, ruleNameserverAnswers}
 	networkClusterRules = []func(*validator){ruleBothFamilies, ruleDualStackVersions, ruleNodeMask, rulePodSubnetSize, ruleNetworksApart}
 	networkTargetRules  = []func(*validator, Target){ruleLinkWhole, ruleInterfaceInBond, ruleCardInBond, ruleLinkDefined,
-		ruleNetworkOfCloud, ruleLACPRate}
+		ruleNetworkOfCloud, ruleLACPRate, ruleIPv6OnOtherNIC}
 )
 
 // Rule: With cloud-init, a node on ec2, gce, azure, hetzner or digitalocean has no network block, because these

@@ -53,6 +53,7 @@ var siblings = map[string]map[string]any{
 	"Manifest.SHA256":      {"file": nil, "url": "https://files.example.com/metallb.yaml"},
 	"Chart.SHA256":         {"chart": "https://files.example.com/ingress-nginx-4.15.1.tgz"},
 	"NetworkChart.SHA256":  {"chart": "https://files.example.com/cilium-1.20.2.tgz"},
+	"Calico.SHA256":        {"chart": "https://files.example.com/tigera-operator-v3.32.1.tgz", "crds": "./crds.tgz"},
 	"CRDChart.SHA256":      {"chart": "https://files.example.com/crd.projectcalico.org.v1-v3.32.2.tgz"},
 	"LinkSettings.Routes":  {"addresses": []any{"10.1.0.5/24"}},
 	"Packages.Source": {"repositories": []any{map[string]any{"name": "a", "baseURL": "https://mirror.example.com/a/"}},

@@ -190,7 +190,7 @@ func (m Machine) Problems() []error {
 				"parameter an item, without them", arg)
 		}
 	}
-	if n := max(m.commandLineSize(m.Args), m.commandLineSize(m.MatchboxArgs)); n > commandLineLimit {
+	if n := max(m.commandLineSize(withBootNIC(m.Args)), m.commandLineSize(m.MatchboxArgs)); n > commandLineLimit {
 		refuse("the kernel's command line has %d bytes, and a kernel takes %d; shorten the profile's arguments", n, commandLineLimit)
 	}
 	return out

@@ -1,6 +1,9 @@
 package pxe
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // A machine tries again for ever if its script is missing or its kernel cannot be fetched. So whoever adds the
 // machine to the spec, or starts the server, does not have to walk to it. The prompts below name the keys and times.
@@ -46,7 +49,7 @@ func (t Tree) script(m Machine) []byte {
 		"echo muster: " + kind + m.Name + " boots " + m.Kernel,
 		// iPXE would also hand over to the kernel what an earlier try fetched.
 		"imgfree",
-		"kernel " + t.AssetsURL() + "/" + m.Kernel + " " + strings.Join(m.commandLine(m.Args), " ") + " || goto failed",
+		"kernel " + t.AssetsURL() + "/" + m.Kernel + " " + strings.Join(m.commandLine(withBootNIC(m.Args)), " ") + " || goto failed",
 	}
 	for _, initrd := range m.Initrds {
 		out = append(out, "initrd "+t.AssetsURL()+"/"+initrd+" || goto failed")
@@ -60,6 +63,18 @@ func (t Tree) script(m Machine) []byte {
 		"prompt --key s --timeout 15000 Press s for a shell && shell ||",
 		"goto start",
 	)...)
+}
+
+// bootNIC names the NIC through which iPXE has fetched the script, in the way of PXELINUX. It need not be the one in the spec.
+const bootNIC = "BOOTIF=01-${netX/mac:hexhyp}"
+
+// withBootNIC adds bootNIC for an initramfs that would take the first NIC that any DHCP server answers.
+func withBootNIC(args []string) []string {
+	named := slices.ContainsFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "BOOTIF=") })
+	if named || !slices.Contains(args, "ip=dhcp") {
+		return args
+	}
+	return append(slices.Clone(args), bootNIC)
 }
 
 func lines(l ...string) []byte { return []byte(strings.Join(l, "\n") + "\n") }

@@ -33,13 +33,18 @@ func Encode(cfg node.Config, refused *problem.List) (Documents, error) {
 		return Documents{}, fmt.Errorf("user-data: %w", err)
 	}
 	docs.UserData = slices.Concat(withPrograms(configuration, cfg.Programs, cfg.Done)...)
-	if docs.MetaData, err = marshal(metaData{InstanceID: text(cfg.InstanceID), LocalHostname: text(cfg.Hostname)}); err != nil {
-		return Documents{}, fmt.Errorf("meta-data: %w", err)
-	}
+	meta := metaData{InstanceID: text(cfg.InstanceID), LocalHostname: text(cfg.Hostname)}
 	if cfg.Network != nil {
-		if docs.NetworkConfig, err = marshal(networkConfigOf(*cfg.Network, cfg.GatewayAsRoute)); err != nil {
+		network := networkConfigOf(*cfg.Network, cfg.GatewayAsRoute)
+		if docs.NetworkConfig, err = marshal(network); err != nil {
 			return Documents{}, fmt.Errorf("network-config: %w", err)
 		}
+		if cfg.NetworkInMetaData {
+			meta.Network = &network
+		}
+	}
+	if docs.MetaData, err = marshal(meta); err != nil {
+		return Documents{}, fmt.Errorf("meta-data: %w", err)
 	}
 	return docs, nil
 }

@@ -49,6 +49,11 @@ func Read(docs Documents) (node.Config, error) {
 		return node.Config{}, fmt.Errorf("meta-data: local-hostname %q is not user-data's hostname %q", meta.LocalHostname, cfg.Hostname)
 	}
 	cfg.InstanceID = string(meta.InstanceID)
+	if cfg.NetworkInMetaData = meta.Network != nil; cfg.NetworkInMetaData {
+		if same, err := marshal(meta.Network); err != nil || !bytes.Equal(same, docs.NetworkConfig) {
+			return node.Config{}, cmp.Or(err, errors.New("meta-data has another network than network-config"))
+		}
+	}
 	if docs.NetworkConfig != nil {
 		var network networkConfig
 		if err := unmarshal(docs.NetworkConfig, &network); err != nil {

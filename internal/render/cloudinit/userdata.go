@@ -125,6 +125,8 @@ func (u *user) UnmarshalYAML(n *yaml.Node) error {
 type metaData struct {
 	InstanceID    text `yaml:"instance-id"`
 	LocalHostname text `yaml:"local-hostname,omitempty"`
+	// Network is for the data source VMware, which reads guestinfo. NoCloud ignores it.
+	Network *networkConfig `yaml:"network,omitempty"`
 }
 
 func userDataOf(cfg node.Config) userData {

@@ -12,7 +12,8 @@ spec:
   packages:
     source: repositories
     repositories:
-      - {name: all, baseURL: "https://mirror.example.com/el7/", gpgKeys: [{url: "https://mirror.example.com/key.asc", fingerprint: 3749E1BA95A86CE054546ED2F09C394C3E1BA8D5}]}
+      - {name: base, baseURL: "https://mirror.example.com/el7/", gpgKeys: [{url: "https://mirror.example.com/key.asc", fingerprint: 3749E1BA95A86CE054546ED2F09C394C3E1BA8D5}]}
+      - {name: extras, baseURL: "https://mirror.example.com/el7-extras/", gpgKeys: [{url: "https://mirror.example.com/key.asc", fingerprint: 3749E1BA95A86CE054546ED2F09C394C3E1BA8D5}]}
   nodes:
     - {name: cp1, role: control-plane, address: 10.3.0.11}
     - {name: w1, role: worker, address: 10.3.0.21, system: {firewall: disabled}, network: {ethernets: {eth1: {mtu: 9000, addresses: [10.30.0.21/24]}, eth2: {dhcp4: true}}}}

@@ -1,5 +1,6 @@
 prepare_selinux
 prepare_time
+prepare_image-sources
 prepare_packages-yum
 prepare_modules
 prepare_sysctl

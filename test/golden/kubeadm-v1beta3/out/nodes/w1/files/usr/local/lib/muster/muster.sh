@@ -1,6 +1,7 @@
 prepare_selinux
 prepare_firewall
 prepare_time
+prepare_image-sources
 prepare_packages-yum
 prepare_modules
 prepare_sysctl

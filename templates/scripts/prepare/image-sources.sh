@@ -1,0 +1,20 @@
+# shellcheck shell=bash
+step "switching off the package sources of the image" "their files must be writable: ${SOURCES_OFF[*]}"
+
+# The spec has a mirror of the system. SOURCES_OFF are the patterns of files with package sources, and SOURCES_KEPT those of the boot
+# config. Each other file is copied to $STATE, and replaced by a comment: an upgrade of its package would bring back a missing one.
+
+done_already() { recorded image-sources.off; }
+
+run_step() {
+  local pattern file copy
+  for pattern in "${SOURCES_OFF[@]}"; do
+    for file in $pattern; do
+      if [[ ! -s $file || " ${SOURCES_KEPT[*]} " == *" $file "* ]]; then continue; fi
+      copy=$STATE/image-sources/${file##*/}
+      if [[ ! -e $copy ]]; then atomic_write "$copy" 600 <"$file"; fi
+      atomic_write "$file" <<<"# Muster has switched these sources off, because the spec has a mirror. They are kept in $copy."
+    done
+  done
+  commit image-sources.off
+}
