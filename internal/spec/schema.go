@@ -1,25 +1,3 @@
-// Package spec has the types of the cluster spec, its defaults, and the rules that a spec has to meet. Package decode
-// reads a file into these types and keeps the place of every value. This package knows of profiles only what Facts
-// tells it, and nothing of documents.
-//
-// A field's struct tags say everything about the field. Package decode explains its own tags. The others are
-//
-//   - min and max: the bounds of a number. outside is the message about a number beyond them, and usual is a good
-//     value for the advice;
-//   - pattern: the name of the form of a string, of each item of a list, or of each value of a map. Forms has them all;
-//   - keys: the name of the form of a map's keys. words is the name of a list in Words with all keys that are allowed;
-//   - once: what the string is called, if a list has it only once;
-//   - nonEmpty:"true": the list needs an item;
-//   - tabs:"true": the string is one line, and may have tabs;
-//   - text:"lines" for a string of several lines, and text:"any" for one that may have every character;
-//   - empty:"true": the string may be empty;
-//   - owns: flags of programs (PROGRAM/FLAG) and keys of kubeadm's documents (KIND.KEY) that mean the same as the
-//     field. A machine may get the setting by only one of them. The KIND * means both InitConfiguration and
-//     JoinConfiguration. RUNTIME:KEY is a key in the configuration of a container runtime;
-//   - reserves: flags and keys that are refused everywhere, because muster sets them from the field.
-//
-// The tags of a struct are at its field At: oneOf lists keys of which exactly one has to be there, and atMostOne keys
-// of which only one may be there.
 package spec
 
 import "muster/internal/decode"
@@ -64,7 +42,7 @@ func (Cluster) Advice() decode.Advice {
 type Metadata struct {
 	At
 	// Name is the cluster's name: a DNS-1123 label. You cannot change it later, because it is a part of each
-	// machine's credentials and instance-id. gen does not replace the documents of a cluster with another name.
+	// machine's credentials and instance-id. gen does not replace the boot configs of a cluster with another name.
 	Name Value[string] `yaml:"name" required:"true" pattern:"dnsLabel" example:"k8s"`
 }
 
@@ -80,14 +58,14 @@ type Spec struct {
 	Kubernetes Kubernetes `yaml:"kubernetes" example:"{version: v1.34.4}"`
 	// Rendezvous configures the small service on the control planes through which machines join.
 	Rendezvous Rendezvous `yaml:"rendezvous" example:"{delivery: embed}"`
-	// CNI chooses the pod network: flannel, cilium, calico, manifests or none. By default it is flannel.
+	// CNI chooses the CNI plugin: flannel, cilium, calico, manifests or none. By default it is flannel.
 	CNI CNI `yaml:"cni" example:"{flannel: {version: v0.28.4}}"`
 	// Manifests are add-ons: files of Kubernetes objects. The machine that runs kubeadm init applies them when the
 	// first node is Ready. gen does not apply them to a cluster that already runs.
 	Manifests List[Manifest] `yaml:"manifests" example:"[./metallb.yaml]"`
 	// Charts are add-ons that Helm installs after the manifests, in the order of the list. A manifest that needs a
 	// chart is applied again after it. You can upgrade charts with Helm later, under the same release names.
-	Charts List[Chart] `yaml:"charts" example:"[{name: ingress-nginx, namespace: ingress, chart: ./ingress-nginx-4.15.1.tgz}]"`
+	Charts List[Chart] `yaml:"charts" example:"[{name: traefik, namespace: ingress, chart: ./traefik.tgz}]"`
 	// Helm is the archive from which control planes get Helm, which installs charts. By default it comes from
 	// get.helm.sh.
 	Helm Helm `yaml:"helm" example:"{url: \"https://mirror.example.com/helm-v4.3.1-linux-amd64.tar.gz\", sha256: 0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b}"`
@@ -103,7 +81,7 @@ type Spec struct {
 	Worker Scope `yaml:"worker" example:"{packages: {extra: [nfs-common]}}"`
 	// Nodes are the machines that have a name of their own.
 	Nodes List[Node] `yaml:"nodes" nonEmpty:"true" example:"[{name: k8s-master, role: control-plane, address: 192.168.31.130}]"`
-	// Pools are groups of machines that boot from the same document.
+	// Pools are groups of machines that boot from the same boot config.
 	Pools List[Pool] `yaml:"pools" example:"[{name: burst, role: worker, maxNodes: 10}]"`
 }
 
@@ -113,15 +91,10 @@ type Machine struct {
 	// Profile is the operating system and container runtime: the name of a built-in profile, or a path that starts
 	// with ./ or ../ or / and ends in .yaml.
 	Profile Value[string] `yaml:"profile" pattern:"profileOrPath" example:"debian12-containerd"`
-	// Platform is where the machines run. It limits the size of a document: 16 KiB on ec2, 32 KiB on hetzner, 48 KiB
-	// on openstack and vsphere, 64 KiB on azure and digitalocean, 256 KiB on gce, 1 MiB on proxmox in a snippet, and no
-	// limit elsewhere. A document with the rendezvous program in it is larger than each of these limits. With delivery
-	// url the documents of control planes fit everywhere but on ec2. There most of them fit with cloud-init, as
-	// user-data of compressed bytes (aws ec2 run-instances --user-data fileb://user-data), and gen says so if one does
-	// not.
+	// Platform is where the machines run. It limits the size of a boot config, as docs/clouds.md, "Size limits", lists.
 	Platform Value[string] `yaml:"platform" enum:"none,ec2,openstack,gce,azure,hetzner,digitalocean,vsphere,proxmox,libvirt,metal" example:"libvirt"`
 	// Architecture is the machine's processor architecture, by Debian's name for it. It decides which builds of
-	// programs the machine gets, such as that of the rendezvous.
+	// binaries the machine gets, such as that of the rendezvous.
 	Architecture Value[string] `yaml:"architecture" enum:"amd64,arm64" example:"arm64"`
 	// Registries has settings for all pulls, by the name with which a registry's images begin. A mirror's CA and login are at
 	// its own name. With containerd, "*" has the mirrors of all registries that have none of their own.
@@ -132,8 +105,8 @@ type Machine struct {
 	Containerd Containerd `yaml:"containerd" example:"{registryMirrors: [\"https://mirror.example.com\"]}"`
 	// CRIO configures CRI-O, in profiles that use it.
 	CRIO CRIO `yaml:"crio" example:"{registryMirrors: [\"https://mirror.example.com\"]}"`
-	// Network configures the machine's network cards. Without it the machine uses DHCP. On ec2, gce, azure,
-	// hetzner, digitalocean and openstack it needs Ignition, because cloud-init does not read it from user data.
+	// Network configures the machine's NICs. Without it the machine uses DHCP. On ec2, gce, azure,
+	// hetzner, digitalocean and openstack it needs Ignition, because cloud-init does not read it from user-data.
 	Network Network `yaml:"network" example:"{interface: ens33, netmask: 255.255.255.0, gateway: 192.168.31.2}"`
 	// System configures the operating system.
 	System System `yaml:"system" example:"{selinux: disabled}"`
@@ -177,21 +150,21 @@ type Node struct {
 	Address Value[Address] `yaml:"address" pattern:"ownAddresses" reserves:"kubelet/node-ip" example:"192.168.31.130"`
 	// Aliases are further names of the machine in every machine's /etc/hosts.
 	Aliases List[Value[string]] `yaml:"aliases" pattern:"hostsName" example:"[master]"`
-	// MAC is the hardware address of the machine's network card. The card is found by it, and then gets the name in
+	// MAC is the hardware address of the machine's NIC. The NIC is found by it, and then gets the name in
 	// network.interface, or lan0. The machine's PXE script is found by it too.
 	MAC Value[string] `yaml:"mac" pattern:"macAddress" example:"52:54:00:12:34:56"`
 	// Disk is the device to which an installer writes the operating system.
 	Disk Value[string] `yaml:"disk" pattern:"devicePath" example:"/dev/vda"`
 }
 
-// Pool is a group of machines that boot from the same document.
+// Pool is a group of machines that boot from the same boot config.
 type Pool struct {
 	Scope `yaml:",inline"`
 	// Name is the pool's name: a DNS-1123 label.
 	Name Value[string] `yaml:"name" required:"true" pattern:"dnsLabel" example:"burst"`
 	// Role is the role of the machines in the cluster. Control planes cannot be in a pool.
 	Role Value[string] `yaml:"role" required:"true" enum:"worker" example:"worker"`
-	// MaxNodes is the number of machines that may join with the pool's document. Kubernetes supports clusters of up
+	// MaxNodes is the number of machines that may join with the pool's boot config. Kubernetes supports clusters of up
 	// to 5000 nodes.
 	MaxNodes Value[int] `yaml:"maxNodes" required:"true" min:"1" max:"5000" outside:"%d machines cannot join" example:"10"`
 	// JoinUntil is the time after which no further machine may join, in the format of RFC 3339.
@@ -206,27 +179,27 @@ type Kubernetes struct {
 	// Version is the Kubernetes version, as vMAJOR.MINOR.PATCH. By default it is that of the first control plane's
 	// profile.
 	Version Value[string] `yaml:"version" pattern:"versionPattern" reserves:"ClusterConfiguration.kubernetesVersion" example:"v1.34.4"`
-	// Digests are the SHA-256 digests of programs, by the URL that machines fetch the program from. Only systems
-	// without packages of Kubernetes fetch programs, and muster knows the digests of many releases.
+	// Digests are the SHA-256 digests of binaries, by the URL that machines fetch the binary from. Only systems
+	// without packages of Kubernetes fetch binaries, and Muster knows the digests of many releases.
 	Digests Map[Value[string]] `yaml:"digests" keys:"httpURL" pattern:"sha256Hex" example:"{\"https://dl.k8s.io/release/v1.36.4/bin/linux/amd64/kubeadm\": 10d054585907f2c8bb823c84f6a66b3bd2a474c3d795475f04e9a44f78650fe6}"`
 	// ClusterName is the cluster's name in kubeconfigs. By default it is metadata.name.
 	ClusterName Value[string] `yaml:"clusterName" pattern:"contextName" reserves:"etcd/initial-cluster-token ClusterConfiguration.clusterName" example:"k8s"`
 	// ImageRepository is the registry that the control plane's images and the pause image come from.
 	ImageRepository Value[string] `yaml:"imageRepository" pattern:"registryPath" reserves:"ClusterConfiguration.imageRepository" example:"registry.aliyuncs.com/google_containers"`
 	// ControlPlaneEndpoint is the stable HOST or HOST:PORT of the API servers, such as that of your load balancer.
-	// The balancer has to pass connections on to the control planes already at their first boot. By default the
+	// The load balancer has to pass connections on to the control planes already at their first boot. By default the
 	// endpoint is api.<clusterName>.muster, which every machine has in /etc/hosts.
 	ControlPlaneEndpoint Value[string] `yaml:"controlPlaneEndpoint" reserves:"ClusterConfiguration.controlPlaneEndpoint" example:"k8s.example.com:6443"`
-	// VirtualIP is an IPv4 address that moves between the control planes: keepalived gives it to one whose API server
+	// VirtualIP is a floating IPv4 address (VIP) of the control planes: keepalived gives it to one whose API server
 	// answers. It has to be a free address in the network of the control planes. It becomes the controlPlaneEndpoint, unless
 	// you write a name for it there, and the API servers' certificates have it.
 	VirtualIP Value[Address] `yaml:"virtualIP" pattern:"ownAddress" example:"192.168.31.100"`
 	// CertificatesDir is the folder in which kubeadm keeps certificates on a control plane.
 	CertificatesDir Value[string] `yaml:"certificatesDir" pattern:"absolutePath" reserves:"ClusterConfiguration.certificatesDir" example:"/etc/kubernetes/pki"`
-	// RenewCertificates makes each control plane renew kubeadm's certificates by itself before they end, and restart the
-	// programs that use them. Without it they end a year after the first boot or the last upgrade.
+	// RenewCertificates makes each control plane renew kubeadm's certificates by itself before they expire, and restart the
+	// components that use them. Without it they expire a year after the first boot or the last upgrade.
 	RenewCertificates Value[bool] `yaml:"renewCertificates" example:"true"`
-	// FeatureGates are feature gates of kubeadm itself. Those of other programs go into their extraArgs.
+	// FeatureGates are feature gates of kubeadm itself. Those of the components go into their extraArgs.
 	FeatureGates Map[Value[bool]] `yaml:"featureGates" reserves:"ClusterConfiguration.featureGates" example:"{ControlPlaneKubeletLocalMode: true}"`
 	// DryRun makes kubeadm print what it would do, and change nothing. The machines never become a cluster then.
 	DryRun Value[bool] `yaml:"dryRun" reserves:"*.dryRun" example:"false"`
@@ -244,7 +217,7 @@ type Kubernetes struct {
 	Proxy Proxy `yaml:"proxy" example:"{mode: ipvs}"`
 	// BootstrapToken limits the life of the tokens with which machines join.
 	BootstrapToken BootstrapToken `yaml:"bootstrapToken" example:"{ttl: 15m}"`
-	// Patches are JSON merge patches (RFC 7396) over the documents that muster writes for kubeadm, by kind. Those of
+	// Patches are JSON merge patches (RFC 7396) over the configuration that Muster writes for kubeadm, by kind. Those of
 	// ClusterConfiguration, KubeletConfiguration and KubeProxyConfiguration hold for the whole cluster. The control
 	// plane that runs kubeadm init reads InitConfiguration, and all other machines read JoinConfiguration.
 	Patches Map[Free] `yaml:"patches" words:"patchKinds" example:"{KubeletConfiguration: {maxPods: 200}}"`
@@ -256,7 +229,7 @@ type MachineKubernetes struct {
 	Registration `yaml:",inline"`
 	// APIServer sets the address and port of a control plane's API server.
 	APIServer LocalAPIEndpoint `yaml:"apiServer" reserves:"InitConfiguration.localAPIEndpoint JoinConfiguration.controlPlane" example:"{bindPort: 6443}"`
-	// Patches are JSON merge patches over the documents that muster writes for kubeadm on these machines. The control
+	// Patches are JSON merge patches over the configuration that Muster writes for kubeadm on these machines. The control
 	// plane that runs kubeadm init reads InitConfiguration, and all other machines read JoinConfiguration.
 	Patches Map[Free] `yaml:"patches" words:"machinePatchKinds" example:"{JoinConfiguration: {timeouts: {tlsBootstrap: 10m0s}}}"`
 }
@@ -290,7 +263,7 @@ type Kubelet struct {
 type Networking struct {
 	At
 	// PodSubnet is the IPv4 network from which pods get their addresses. An IPv6 network after a comma gives the cluster
-	// both families (dual-stack): "10.244.0.0/16,fd00:10:244::/56". Each node gets a /64 of it.
+	// IPv4 and IPv6 (dual-stack): "10.244.0.0/16,fd00:10:244::/56". Each node gets a /64 of it.
 	PodSubnet Value[Prefix] `yaml:"podSubnet" pattern:"podSubnets" reserves:"kube-controller-manager/cluster-cidr KubeProxyConfiguration.clusterCIDR" example:"10.244.0.0/16"`
 	// ServiceSubnet is the IPv4 network from which services get their addresses. If podSubnet has IPv6, an IPv6 network
 	// follows after a comma here too: "10.96.0.0/12,fd00:10:96::/112".
@@ -305,7 +278,7 @@ type APIServer struct {
 	// CertSANs are further names and addresses in the API server's certificate.
 	CertSANs List[Value[string]] `yaml:"certSANs" reserves:"ClusterConfiguration.apiServer.certSANs" example:"[k8s.example.com]"`
 	// ExtraArgs are further flags, by name without dashes in front. A flag that Kubernetes has removed, or never had,
-	// is refused. A file that a flag names is mounted into the program's container, if all control planes have it.
+	// is refused. A file that a flag names is mounted into the component's pod, if all control planes have it.
 	ExtraArgs Map[Value[string]] `yaml:"extraArgs" keys:"flagName" reserves:"ClusterConfiguration.apiServer.extraArgs" example:"{profiling: \"false\"}" empty:"true"`
 }
 
@@ -322,7 +295,7 @@ type LocalAPIEndpoint struct {
 type Component struct {
 	At
 	// ExtraArgs are further flags, by name without dashes in front. A flag that Kubernetes has removed, or never had,
-	// is refused. A file that a flag names is mounted into the program's container, if all control planes have it.
+	// is refused. A file that a flag names is mounted into the component's pod, if all control planes have it.
 	ExtraArgs Map[Value[string]] `yaml:"extraArgs" keys:"flagName" reserves:"ClusterConfiguration.{block}.extraArgs" example:"{v: \"2\"}" empty:"true"`
 }
 
@@ -339,7 +312,7 @@ type Proxy struct {
 	At
 	// Mode is how kube-proxy sends connections to services. By default it is ipvs, and from Kubernetes 1.35 on, which
 	// deprecates ipvs, it is nftables. nftables needs Kubernetes 1.31 or later. With none there is no kube-proxy, and
-	// the pod network has to do its work.
+	// the CNI plugin has to do its work.
 	Mode Value[string] `yaml:"mode" enum:"ipvs,iptables,nftables,none" reserves:"KubeProxyConfiguration.mode" example:"ipvs"`
 	// Scheduler is how ipvs chooses a pod for each connection.
 	Scheduler Value[string] `yaml:"scheduler" enum:"rr,wrr,lc,wlc,lblc,lblcr,sh,dh,sed,nq,mh" reserves:"KubeProxyConfiguration.ipvs.scheduler" example:"rr"`
@@ -358,14 +331,14 @@ type BootstrapToken struct {
 // Rendezvous configures the small service on the control planes through which machines join.
 type Rendezvous struct {
 	At
-	// Delivery is how control planes get the rendezvous program: in their document, as a file on the boot medium, or
+	// Delivery is how control planes get the rendezvous binary: in their boot config, as a file on the seed ISO, or
 	// from a URL.
 	Delivery Value[string] `yaml:"delivery" enum:"embed,media,url" example:"embed"`
-	// URL is the address from which control planes fetch the program, if delivery is url. gen writes the program into
+	// URL is the URL from which control planes fetch the binary, if delivery is url. gen writes the binary into
 	// the folder rendezvous/ of its output, and you serve it.
 	URL Value[string] `yaml:"url" pattern:"httpURL" example:"https://files.example.com/rendezvous-amd64"`
-	// SHA256 is the digest of the program, if delivery is url. By default it is that of the program that gen writes.
-	// Set it to be told when a new gen brings a new program that you have to serve: gen then fails.
+	// SHA256 is the digest of the binary, if delivery is url. By default it is that of the binary that gen writes.
+	// Set it to be told when a new gen brings a new binary that you have to serve: gen then fails.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
 	// FilesURL is the URL at which you serve the folder rendezvous/ of the output. A machine whose boot config is too
 	// large for its platform fetches Muster's scripts from there. By default it is the folder of url, unless url has a
@@ -389,7 +362,7 @@ type Backup struct {
 	Keep Value[int] `yaml:"keep" min:"0" max:"1000" outside:"a machine cannot keep %d backups" usual:"5" example:"5"`
 }
 
-// CNI chooses the pod network. By default it is flannel.
+// CNI chooses the CNI plugin. By default it is flannel.
 type CNI struct {
 	At `atMostOne:"flannel,cilium,calico,manifests,none"`
 	// Flannel installs flannel.
@@ -398,26 +371,26 @@ type CNI struct {
 	Cilium Cilium `yaml:"cilium" example:"{version: 1.20.2}"`
 	// Calico installs the chart of Calico's operator.
 	Calico Calico `yaml:"calico" example:"{version: v3.32.1}"`
-	// Manifests are files next to the spec with the Kubernetes objects of another pod network.
+	// Manifests are files next to the spec with the Kubernetes objects of another CNI plugin.
 	Manifests List[Value[string]] `yaml:"manifests" pattern:"localFile" nonEmpty:"true" example:"[./calico.yaml]"`
-	// None installs no pod network. The nodes stay NotReady until you install one.
+	// None installs no CNI plugin. The nodes stay NotReady until you install one.
 	None Empty `yaml:"none" example:"{}"`
 }
 
-// Cilium installs Cilium with Helm. muster sets the values of the chart that follow from the spec: the pod network,
+// Cilium installs Cilium with Helm. Muster sets the values of the chart that follow from the spec: the pod network,
 // the address of the API server, and whether Cilium replaces kube-proxy.
 type Cilium struct {
 	At `atMostOne:"version,chart"`
-	// Version is a release whose chart muster knows by its digest. By default it is the newest of them.
+	// Version is a release whose chart Muster knows by its digest. By default it is the newest of them.
 	Version      Value[string] `yaml:"version" example:"1.20.2"`
 	NetworkChart `yaml:",inline"`
 }
 
-// Calico installs Calico's operator with Helm. muster sets the values of the chart that follow from the spec: the pod
+// Calico installs Calico's operator with Helm. Muster sets the values of the chart that follow from the spec: the pod
 // network, how nodes find their address, and the address of the API server if there is no kube-proxy.
 type Calico struct {
 	At `atMostOne:"version,chart"`
-	// Version is a release whose charts muster knows by their digests. By default it is the newest of them.
+	// Version is a release whose charts Muster knows by their digests. By default it is the newest of them.
 	Version Value[string] `yaml:"version" example:"v3.32.1"`
 	// Chart is used in place of the operator's chart that Muster knows: a file next to the spec, or a URL with its sha256.
 	Chart Value[string] `yaml:"chart" pattern:"chart" example:"./tigera-operator-v3.31.2.tgz"`
@@ -425,12 +398,12 @@ type Calico struct {
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"563f75f29bdbb13dde13a1d51244b96f42b4fe0eef5be763fb55fa9756f31c93"`
 	// Values are further values for the chart.
 	Values Free `yaml:"values" example:"{whisker: {enabled: false}}"`
-	// CRDs is the chart with the definitions of Calico's resources. If you set chart to Calico 3.32 or later, set
+	// CRDs is the chart with the CRDs of Calico. If you set chart to Calico 3.32 or later, set
 	// this too.
 	CRDs CRDChart `yaml:"crds" example:"./crd.projectcalico.org.v1-v3.32.2.tgz"`
 }
 
-// CRDChart is the chart with the resources of a pod network. You can write the path of a chart in place of the block.
+// CRDChart is the chart with the CRDs of a CNI plugin. You can write the path of a chart in place of the block.
 type CRDChart struct {
 	At
 	// Chart is a file next to the spec, or a URL with its sha256.
@@ -439,12 +412,12 @@ type CRDChart struct {
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"0fa7fa4fc7df7942f6a2472d7ac52a26929b6864c9f3563034e2284c6fcce6f0"`
 }
 
-// NetworkChart is the chart of a pod network.
+// NetworkChart is the chart of a CNI plugin.
 type NetworkChart struct {
-	// Chart is used in place of the chart that muster knows: a file next to the spec, or a URL with its sha256.
-	Chart Value[string] `yaml:"chart" pattern:"chart" example:"./cilium-1.20.2.tgz"`
+	// Chart is used in place of the chart that Muster knows: a file next to the spec, or a URL with its sha256.
+	Chart Value[string] `yaml:"chart" pattern:"chart" example:"./chart.tgz"`
 	// SHA256 is the chart's digest. A chart from a URL needs it.
-	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"b2afd87b7f75f875f92a14559f14f59b7babbb479d968e3fd625a20bf30ec20e"`
+	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"`
 	// Values are further values for the chart.
 	Values Free `yaml:"values" example:"{resources: {requests: {memory: 256Mi}}}"`
 }
@@ -454,7 +427,7 @@ type Manifest struct {
 	At `oneOf:"file,url"`
 	// File is the path of a file next to the spec.
 	File Value[string] `yaml:"file" alone:"true" pattern:"manifestFile" example:"./metallb.yaml"`
-	// URL is the address from which the machine fetches the manifest. The manifest then takes no room in documents.
+	// URL is the URL from which the machine fetches the manifest. The manifest then takes no room in boot configs.
 	URL Value[string] `yaml:"url" pattern:"httpURL" example:"https://files.example.com/metallb.yaml"`
 	// SHA256 is the manifest's digest. A manifest from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
@@ -464,22 +437,22 @@ type Manifest struct {
 type Chart struct {
 	At
 	// Name is the name of Helm's release.
-	Name Value[string] `yaml:"name" required:"true" pattern:"dnsLabel" example:"ingress-nginx"`
+	Name Value[string] `yaml:"name" required:"true" pattern:"dnsLabel" example:"traefik"`
 	// Namespace is the namespace of the release, which is made if it does not exist. Without it the release is in the
 	// namespace default.
 	Namespace Value[string] `yaml:"namespace" pattern:"dnsLabel" example:"ingress"`
 	// Chart is the packed chart: a file next to the spec, or a URL with its sha256.
-	Chart Value[string] `yaml:"chart" pattern:"chart" required:"true" example:"./ingress-nginx-4.15.1.tgz"`
+	Chart Value[string] `yaml:"chart" pattern:"chart" required:"true" example:"./traefik.tgz"`
 	// SHA256 is the chart's digest. A chart from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
 	// Values are values for the chart.
-	Values Free `yaml:"values" example:"{controller: {kind: DaemonSet}}"`
+	Values Free `yaml:"values" example:"{deployment: {kind: DaemonSet}}"`
 }
 
 // Helm is the program that installs charts.
 type Helm struct {
 	At
-	// URL is the address of Helm's release archive for the architecture of the control planes.
+	// URL is the URL of Helm's release archive for the architecture of the control planes.
 	URL Value[string] `yaml:"url" required:"true" pattern:"httpURL" example:"https://mirror.example.com/helm-v4.3.1-linux-amd64.tar.gz"`
 	// SHA256 is the archive's digest.
 	SHA256 Value[string] `yaml:"sha256" required:"true" missing:"write the digest that gen pin prints, or sha256sum of the archive" pattern:"sha256Hex" example:"0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b"`
@@ -539,7 +512,7 @@ type Registry struct {
 	Insecure Value[bool] `yaml:"insecure" example:"true"`
 	// Username is the name with which machines log in to the registry.
 	Username Value[string] `yaml:"username" example:"puller"`
-	// Password is the password or token for username. It is in the document of each machine, and there in files that
+	// Password is the password or token for username. It is in the boot config of each machine, and there in files that
 	// only root may read.
 	Password Password `yaml:"password" example:"{source: ./puller.txt}"`
 }
@@ -557,7 +530,7 @@ type Password struct {
 type Docker struct {
 	At
 	RegistryLists `yaml:",inline"`
-	// Daemon is a JSON merge patch over the daemon.json that muster writes.
+	// Daemon is a JSON merge patch over the daemon.json that Muster writes.
 	Daemon Free `yaml:"daemon" example:"{log-opts: {max-size: 10m}}"`
 }
 
@@ -565,7 +538,7 @@ type Docker struct {
 type Containerd struct {
 	At
 	RegistryLists `yaml:",inline"`
-	// Config is a JSON merge patch over the config.toml that muster writes.
+	// Config is a JSON merge patch over the config.toml that Muster writes.
 	Config Free `yaml:"config" example:"{oom_score: -999}"`
 }
 
@@ -573,7 +546,7 @@ type Containerd struct {
 type CRIO struct {
 	At
 	RegistryLists `yaml:",inline"`
-	// Config is a JSON merge patch over the file that muster adds to crio.conf.d.
+	// Config is a JSON merge patch over the file that Muster adds to crio.conf.d.
 	Config Free `yaml:"config" example:"{crio: {runtime: {pids_limit: 4096}}}"`
 }
 
@@ -588,14 +561,14 @@ type RegistryLists struct {
 	InsecureRegistries List[Value[string]] `yaml:"insecureRegistries" pattern:"registryOrNetwork" once:"registry" reserves:"docker:insecure-registries crio:crio.image.insecure_registries" example:"[registry.example.com:5000]"`
 }
 
-// Network configures a machine's network cards.
+// Network configures a machine's NICs.
 type Network struct {
 	At `atMostOne:"netmask,prefixLength"`
-	// Interface is the name of the machine's network card. In cloud images of Rocky, Alma, CentOS and RHEL it is eth0.
+	// Interface is the name of the machine's NIC. In cloud images of Rocky, Alma, CentOS and RHEL it is eth0.
 	// In others it is often enp1s0 with libvirt, ens18 with Proxmox and ens192 with VMware. If you do not know the name,
-	// leave it out and give each node its mac. The card is then found by its mac and renamed to lan0, and a VLAN on it has
+	// leave it out and give each node its mac. The NIC is then found by its mac and renamed to lan0, and a VLAN on it has
 	// link: lan0. Interface can also be the name of one of vlans or bonds, which then gets the node's address, the
-	// gateway and the other settings of this block. Write further cards under ethernets. muster makes no bridges.
+	// gateway and the other settings of this block. Write further NICs under ethernets. Muster makes no bridges.
 	Interface Value[string] `yaml:"interface" pattern:"interfaceName" example:"ens33"`
 	// Netmask is the mask of the node's network, in dotted form.
 	Netmask Value[Address] `yaml:"netmask" pattern:"netmask" example:"255.255.255.0"`
@@ -611,46 +584,46 @@ type Network struct {
 	// Search are DNS search domains.
 	Search       List[Value[string]] `yaml:"search" pattern:"searchName" example:"[example.com]"`
 	LinkSettings `yaml:",inline"`
-	// Ethernets are the machine's further network cards, by name.
+	// Ethernets are the machine's further NICs, by name.
 	Ethernets Map[Ethernet] `yaml:"ethernets" keys:"linkName" example:"{ens34: {addresses: [10.20.0.5/24]}}"`
-	// VLANs are tagged interfaces on a card or a bond, by name.
+	// VLANs are tagged interfaces on a NIC or a bond, by name.
 	VLANs Map[VLAN] `yaml:"vlans" keys:"linkName" example:"{vlan10: {id: 10, link: ens33, addresses: [10.10.0.5/24]}}"`
-	// Bonds are interfaces that join several cards, by name.
+	// Bonds are interfaces that join several NICs, by name.
 	Bonds Map[Bond] `yaml:"bonds" keys:"linkName" example:"{bond0: {interfaces: [ens33, ens34], parameters: {mode: active-backup}}}"`
 }
 
-// Ethernet is a further network card, with the keys of netplan. The node's address and gateway stay at
+// Ethernet is a further NIC, with the keys of netplan. The node's address and gateway stay at
 // network.interface, which Kubernetes uses.
 type Ethernet struct {
 	At
-	// Match finds the card by its hardware address and gives it the name of this entry. Choose a name that no card
-	// has at first, such as lan1. Without match the entry has the card's own name.
+	// Match finds the NIC by its hardware address and gives it the name of this entry. Choose a name that no NIC
+	// has at first, such as lan1. Without match the entry has the NIC's own name.
 	Match Match `yaml:"match" example:"{macaddress: \"52:54:00:12:34:57\"}"`
-	// DHCP4 makes the card use DHCP. network.interface comes first: default routes that this card gets from DHCP have
+	// DHCP4 makes the NIC use DHCP. network.interface comes first: default routes that this NIC gets from DHCP have
 	// the metric 2000. Its nameservers from DHCP are used only if network has a static address and no nameservers. It
 	// needs Ignition or netplan, as the metric of a route does.
 	DHCP4 Value[bool] `yaml:"dhcp4" example:"true"`
-	// Optional lets the machine start without waiting for the card. It needs Ignition or netplan, as the metric of a
+	// Optional lets the machine start without waiting for the NIC. It needs Ignition or netplan, as the metric of a
 	// route does.
 	Optional     Value[bool] `yaml:"optional" example:"true"`
 	LinkSettings `yaml:",inline"`
 }
 
-// LinkSettings has the settings that cards, VLANs and bonds have in common.
+// LinkSettings has the settings that NICs, VLANs and bonds have in common.
 type LinkSettings struct {
 	// Addresses are addresses of the interface, with prefix length. Those in network are further ones, in addition to
 	// the node's address.
 	Addresses List[Value[Prefix]] `yaml:"addresses" pattern:"ipv4Prefix" example:"[10.1.0.5/24]"`
 	// Routes are static routes through the interface.
 	Routes List[Route] `yaml:"routes" example:"[{to: 10.2.0.0/16, via: 10.1.0.1}]"`
-	// MTU is the size of the largest packet on the interface, in bytes. Most Ethernet cards take up to 9000.
+	// MTU is the size of the largest packet on the interface, in bytes. Most Ethernet NICs take up to 9000.
 	MTU Value[int] `yaml:"mtu" min:"576" max:"65535" usual:"1500" outside:"an MTU of %d bytes does not work" example:"1450"`
 }
 
-// Match finds a network card.
+// Match finds a NIC.
 type Match struct {
 	At
-	// MACAddress is the card's hardware address.
+	// MACAddress is the NIC's hardware address.
 	MACAddress Value[string] `yaml:"macaddress" required:"true" pattern:"macAddress" example:"52:54:00:12:34:57"`
 }
 
@@ -675,16 +648,16 @@ type VLAN struct {
 	At
 	// ID is the VLAN tag, 1 to 4094.
 	ID Value[int] `yaml:"id" required:"merged" min:"1" max:"4094" outside:"a VLAN has no tag %d" example:"10"`
-	// Link is the card or bond that carries the VLAN.
+	// Link is the NIC or bond that carries the VLAN.
 	Link         Value[string] `yaml:"link" required:"merged" pattern:"linkName" example:"ens33"`
 	LinkSettings `yaml:",inline"`
 }
 
-// Bond joins several cards into one interface, with the keys of netplan. Write what all nodes have in common for the
+// Bond joins several NICs into one interface, with the keys of netplan. Write what all nodes have in common for the
 // cluster or a role, and the rest, such as addresses, at each node.
 type Bond struct {
 	At
-	// Interfaces are the names of the cards.
+	// Interfaces are the names of the NICs.
 	Interfaces List[Value[string]] `yaml:"interfaces" required:"merged" pattern:"linkName" nonEmpty:"true" example:"[ens33, ens34]"`
 	// Parameters are the bond's settings.
 	Parameters   BondParameters `yaml:"parameters" required:"merged" example:"{mode: active-backup}"`
@@ -700,7 +673,7 @@ type BondParameters struct {
 	MIIMonitorInterval Value[int] `yaml:"mii-monitor-interval" max:"60000" usual:"100" outside:"a link check every %d ms does not work" example:"100"`
 	// LACPRate is how often the other side sends LACP packets.
 	LACPRate Value[string] `yaml:"lacp-rate" enum:"slow,fast" example:"fast"`
-	// TransmitHashPolicy is how the bond chooses a card for each packet.
+	// TransmitHashPolicy is how the bond chooses a NIC for each packet.
 	TransmitHashPolicy Value[string] `yaml:"transmit-hash-policy" enum:"layer2,layer3+4,layer2+3,encap2+3,encap3+4" example:"layer3+4"`
 }
 
@@ -713,9 +686,9 @@ type System struct {
 	// Firewall is what happens to the system's firewall: disabled switches it off, ports lets in only SSH and the cluster's
 	// ports, and keep leaves it as it is. By default the profile decides it.
 	Firewall Value[string] `yaml:"firewall" enum:"disabled,ports,keep" example:"disabled"`
-	// FirewallPorts are further ports to open with firewall: ports, as PORT/PROTOCOL or FIRST-LAST/PROTOCOL. muster knows
-	// the ports of Kubernetes and of the pod network, also those that the values of its chart choose. It does not know
-	// those of add-ons and of a pod network from manifests.
+	// FirewallPorts are further ports to open with firewall: ports, as PORT/PROTOCOL or FIRST-LAST/PROTOCOL. Muster knows
+	// the ports of Kubernetes and of the CNI plugin, also those that the values of its chart choose. It does not know
+	// those of add-ons and of a CNI plugin from manifests.
 	FirewallPorts List[Value[string]] `yaml:"firewallPorts" pattern:"firewallPort" example:"[9100/tcp]"`
 	// FirewallTrusted are networks from which firewall: ports lets in everything. All machines have to be in them, because others
 	// then reach only SSH, the API, the rendezvous, the ports of services and firewallPorts, and not etcd, the kubelet or the pod
@@ -728,7 +701,7 @@ type System struct {
 	// and the kubelet are told to accept it.
 	Swap Value[string] `yaml:"swap" enum:"disabled,keep" reserves:"kubelet/fail-swap-on" example:"disabled"`
 	// Sysctl are further kernel settings. Their keys have dots. A dot inside an interface's name is written as a
-	// slash, as in net.ipv4.conf.bond0/100.rp_filter. muster loads the modules for settings of connection tracking
+	// slash, as in net.ipv4.conf.bond0/100.rp_filter. Muster loads the modules for settings of connection tracking
 	// (net.netfilter) and ipvs (net.ipv4.vs). If another setting needs a module, write that under modules.
 	Sysctl Map[Value[string]] `yaml:"sysctl" keys:"sysctlKey" tabs:"true" example:"{vm.max_map_count: \"262144\"}"`
 	// Modules are further kernel modules, which are loaded at every boot. At the first boot they are loaded after the
@@ -753,7 +726,7 @@ type System struct {
 	Proxy HTTPProxy `yaml:"proxy" example:"{http: \"http://proxy.example.com:3128\", https: \"http://proxy.example.com:3128\"}"`
 }
 
-// FileSystem is a file system that the machine mounts. It becomes a line of /etc/fstab.
+// FileSystem is a file system that the machine mounts. Each becomes a line of /etc/fstab.
 type FileSystem struct {
 	At
 	// Path is the folder at which it is mounted. What the folder had before is hidden.
@@ -773,7 +746,7 @@ type FileSystem struct {
 // Offload has features of network interfaces.
 type Offload struct {
 	At
-	// Interfaces are their names. They may be those of the pod network, such as flannel.1.
+	// Interfaces are their names. They may be those of the CNI plugin, such as flannel.1.
 	Interfaces List[Value[string]] `yaml:"interfaces" required:"true" pattern:"offloadName" nonEmpty:"true" example:"[ens33]"`
 	// Features are on with true and off with false. Their names are those that ethtool -K takes.
 	Features Map[Value[bool]] `yaml:"features" required:"true" keys:"offloadName" example:"{tx-checksum-ip-generic: false}"`
@@ -851,7 +824,7 @@ type Repository struct {
 	At
 	// Name is the identifier of the source, and the name of its file.
 	Name Value[string] `yaml:"name" required:"true" pattern:"sourceName" once:"source" example:"kubernetes"`
-	// BaseURL is the address of the source.
+	// BaseURL is the URL of the source.
 	BaseURL Value[string] `yaml:"baseURL" required:"true" pattern:"repositoryURL" example:"https://mirror.example.com/kubernetes/"`
 	// Suite is the suite of a deb source: a name, or a path that ends in /. By default it is /.
 	Suite Value[string] `yaml:"suite" pattern:"suiteName" example:"/"`
@@ -864,7 +837,7 @@ type Repository struct {
 // GPGKey is a signing key. Machines fetch it at their first boot, and accept it only with this fingerprint.
 type GPGKey struct {
 	At
-	// URL is the address of the key.
+	// URL is the URL of the key.
 	URL Value[string] `yaml:"url" required:"true" pattern:"httpURL" example:"https://mirror.example.com/key.asc"`
 	// Fingerprint is the key's whole fingerprint, 40 hexadecimal digits.
 	Fingerprint Value[string] `yaml:"fingerprint" required:"true" pattern:"fingerprint" example:"DE15B14486CD377B9E876E1A234654DA9A296436"`
@@ -936,7 +909,7 @@ type Archive struct {
 	At `oneOf:"path,url"`
 	// Path is the archive's path on the machine.
 	Path Value[string] `yaml:"path" pattern:"absolutePath" example:"/opt/images/flannel.tar"`
-	// URL is the address from which the machine fetches the archive.
+	// URL is the URL from which the machine fetches the archive.
 	URL Value[string] `yaml:"url" pattern:"httpURL" example:"https://files.example.com/flannel.tar"`
 	// SHA256 is the archive's digest.
 	SHA256 Value[string] `yaml:"sha256" required:"true" missing:"write the digest that gen pin prints, or sha256sum of the archive" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`

@@ -51,7 +51,7 @@ var siblings = map[string]map[string]any{
 	"Archive.URL":          {"path": nil},
 	"Manifest.URL":         {"file": nil, "sha256": strings.Repeat("0", 64)},
 	"Manifest.SHA256":      {"file": nil, "url": "https://files.example.com/metallb.yaml"},
-	"Chart.SHA256":         {"chart": "https://files.example.com/ingress-nginx-4.15.1.tgz"},
+	"Chart.SHA256":         {"chart": "https://files.example.com/traefik.tgz"},
 	"NetworkChart.SHA256":  {"chart": "https://files.example.com/cilium-1.20.2.tgz"},
 	"Calico.SHA256":        {"chart": "https://files.example.com/tigera-operator-v3.32.1.tgz", "crds": "./crds.tgz"},
 	"CRDChart.SHA256":      {"chart": "https://files.example.com/crd.projectcalico.org.v1-v3.32.2.tgz"},
