@@ -7,11 +7,11 @@
 set -euo pipefail
 
 usage='usage: rendezvous-released.sh [--copy] COMMIT [FOLDER]'
-# archive COMMIT: the first release has no internal/version.
+# archive COMMIT: the first releases lack some of the packages.
 archive() {
-  local version
-  version=$(git ls-tree -d --name-only "$1" internal/version)
-  git archive --format=tar "$1" go.mod go.sum cmd/rendezvous internal/rendezvous internal/secrets/credential ${version:+"$version"} \
+  local later
+  mapfile -t later < <(git ls-tree -d --name-only "$1" internal/version internal/backup)
+  git archive --format=tar "$1" go.mod go.sum cmd/rendezvous internal/rendezvous internal/secrets/credential "${later[@]}" \
     templates/scripts/lib.sh templates/scripts/bootstrap/worker.sh
 }
 

@@ -15,7 +15,7 @@ import (
 
 // eachRelease runs a test with each earlier release. folder is where make builds its program.
 func eachRelease(t *testing.T, test func(t *testing.T, folder string)) {
-	for _, commit := range []string{"adb4383", "9495d7a0"} {
+	for _, commit := range []string{"adb4383", "9495d7a0", "a96065f8"} {
 		t.Run(commit, func(t *testing.T) { test(t, "../../build/rendezvous/released/"+commit) })
 	}
 }
@@ -58,7 +58,12 @@ func testNewMachinesAtOldCluster(t *testing.T, folder string) {
 		operator.RevokePool(t.Context(), "p"))
 	_, health := operator.Health(t.Context())
 	_, access := operator.Access(t.Context(), rendezvous.AccessRequest{User: "alice"})
-	for _, err := range []error{health, access, operator.Backup(t.Context(), rendezvous.BackupRequest{}, io.Discard)} {
+	lacking := []error{health, access, operator.Backup(t.Context(), rendezvous.BackupRequest{}, io.Discard)}
+	if filepath.Base(folder) == "a96065f8" { // the first release with these calls
+		s.must(health)
+		lacking = nil
+	}
+	for _, err := range lacking {
 		if !rendezvous.LacksCall(err) {
 			t.Errorf("gen would not say how to bring the newer program: %v", err)
 		}
