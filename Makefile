@@ -28,23 +28,28 @@ build-in-container: ## build bin/gen on a system that is not Debian, such as mac
 example: build ## render the tutorial's cluster into out/
 	bin/gen -spec examples/tutorial/cluster.yaml -out out/
 
-# As a part of go test, go vet reads all libraries once and not twice. With GOGC the compiler and the tests take memory in place of time.
+# With this the compiler, staticcheck and the tests take memory in place of time.
+lazy_gc := GOGC=400 GOMEMLIMIT=3GiB
+
+# As a part of go test, go vet reads all libraries once and not twice.
 .PHONY: check
 check: go ## format, go vet, and all tests that need only Go (under three minutes)
 	$(check_format)
-	GOGC=400 go test -vet=all ./...
+	$(lazy_gc) go test -vet=all ./...
 
+# The tests of make check are among those with the tag, so they run once.
 .PHONY: test
-test: check test-deps build tools vet ## install what the tests need and run them
-	go test -tags consumers -timeout 60m ./...
-	$(MAKE) --no-print-directory test-rendezvous
+test: test-deps build vet tools ## install what the tests need and run them
+	$(lazy_gc) go test -tags consumers -timeout 60m ./...
+	$(lazy_gc) $(MAKE) --no-print-directory test-rendezvous
 
 .PHONY: test-long
-test-long: test-deps go build tools ## the rendezvous under 500 random schedules, and every end-to-end case (hours)
+test-long: check test-deps go build tools ## the rendezvous under 500 random schedules, and every end-to-end case (hours)
 	$(MAKE) --no-print-directory test-rendezvous
 	$(MAKE) --no-print-directory test-schedules SCHEDULES=500
 	$(MAKE) --no-print-directory test-package
 	$(MAKE) --no-print-directory e2e-all
+	go test -timeout 1h ./test/golden -run '^TestPairs$$' -args -partners 1000
 	MUSTER_TEST_EVERY_CUT=yes go test -tags consumers -timeout 4h ./templates
 	go test -tags consumers ./templates -run '^TestKubectlStandIn$$' -args -kubernetes $(CURDIR)/build/e2e/bin
 	go test -tags e2e -timeout 2h ./test/charts -run '^(TestCilium|TestCalicoOperator)$$' -args -kubernetes $(CURDIR)/build/e2e/bin
@@ -64,9 +69,9 @@ bench: test-deps build tools ## time and memory of gen beside cp -r and beside t
 
 check_format = @unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
 	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted"; exit 1; }
-staticcheck := go tool -modfile=test/tools/lint/go.mod staticcheck -checks inherit,-ST1005
+staticcheck = $(lazy_gc) "$$(go -C $(CURDIR) tool -modfile=test/tools/lint/go.mod -n staticcheck)" -checks inherit,-ST1005
 # system_packages have files for single operating systems.
-system_packages := ./cmd/gen ./internal/outdir ./internal/secrets
+system_packages := ./cmd/gen ./internal/durable ./internal/kubeconfig ./internal/outdir ./internal/secrets
 # own_modules have code of ours and a go.mod of their own.
 own_modules := test/e2e/coredns test/e2e/flannel
 
@@ -76,14 +81,19 @@ vet: go $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp ## check formatting, 
 	@test/tools/install-missing.sh shellcheck
 	mk/lint.sh
 	go mod tidy -diff
-	go vet -tags consumers ./...
+	$(lazy_gc) go vet ./...
+	$(lazy_gc) go vet -tags consumers ./...
 	go vet -tags e2e ./test/e2e ./test/charts ./internal/rendezvous/kubernetes
 	$(staticcheck) -tags consumers,e2e ./...
-	checker="$$(go tool -modfile=test/tools/lint/go.mod -n staticcheck) -checks inherit,-ST1005"; \
-	for os in darwin windows; do GOOS=$$os $$checker $(system_packages) || exit; done; \
-	for module in $(own_modules); do (cd $$module && GOWORK=off $$checker ./...) || exit; done
+	for os in darwin windows; do GOOS=$$os $(staticcheck) $(system_packages) || exit; done
 	$(call rendezvous_env,$(rendezvous_host)) go vet -tags $(RENDEZVOUS_TAGS) ./internal/rendezvous/... ./cmd/rendezvous
 	$(call rendezvous_env,$(rendezvous_host)) $(staticcheck) -tags $(RENDEZVOUS_TAGS) ./internal/rendezvous/... ./cmd/rendezvous
+
+# This compiles CoreDNS and flannel, as the end-to-end tests do, so it runs with them.
+.PHONY: vet-e2e
+e2e-all: vet-e2e
+vet-e2e: go ## run go vet and staticcheck on the modules of the end-to-end tests
+	for module in $(own_modules); do (cd $$module && GOWORK=off go vet ./... && GOWORK=off $(staticcheck) ./...) || exit; done
 
 .PHONY: golden
 golden: go ## rewrite test/golden after a change that is meant

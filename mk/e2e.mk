@@ -43,7 +43,7 @@ endef
 # $(call e2e_stamps,NAMES): what to depend on for these results.
 e2e_stamps = $(foreach name,$(1),$(filter $(E2E)/.stamps/$(name)@%,$(E2E_STAMPS)))
 
-# $(call e2e_program,NAME,MODULE FOLDER,MAIN PACKAGE,LDFLAGS): a static program. The build flags are those of tools.mk, whose kubeadm is half of these.
+# $(call e2e_program,NAME,MODULE FOLDER,MAIN PACKAGE,LDFLAGS): a static program.
 e2e_program = $(call e2e_result,$(notdir $(1)),$(E2E)/bin/$(1),$(wildcard test/e2e/$(2)/go.mod test/e2e/$(2)/go.sum test/e2e/$(2)/*.go),$(3) $(4),\
 	GOWORK=off GOFLAGS= CGO_ENABLED=0 go -C test/e2e/$(2) build -mod=readonly -buildvcs=false -ldflags '$(4)' -o '$(CURDIR)/$(E2E)/bin/$(1)' $(3))
 

@@ -16,7 +16,7 @@ var neededConsumer = regexp.MustCompile(`\bconsumer\.([A-IK-QS-Z]\w*)|build/(too
 func TestConsumersHaveTheirTag(t *testing.T) {
 	for file, want := range map[string]string{
 		"../../.ci/run":  `(?m)^make test$`,
-		"../../Makefile": `(?m)^test: .*\n\tgo test -tags consumers .*\./\.\.\.$`,
+		"../../Makefile": `(?m)^test: .*\n\t.*go test -tags consumers .*\./\.\.\.$`,
 	} {
 		text, err := os.ReadFile(file)
 		if err != nil || !regexp.MustCompile(want).Match(text) {
