@@ -100,7 +100,7 @@ func repairCommand(cfg node.Config, written string) command {
 func addresses(n *node.Network) string {
 	var all []string
 	if n != nil {
-		for _, l := range links(*n) {
+		for _, l := range n.Links() {
 			for _, a := range l.Addresses {
 				if !l.Optional { // without a cable it has none
 					all = append(all, a.Addr().String())
@@ -116,8 +116,8 @@ func addresses(n *node.Network) string {
 // DHCP.
 func networkArgs(n *node.Network) []string {
 	own := ""
-	differs := func(l node.Link) bool { return len(l.Addresses) > 0 || l.DHCPMetric != 0 || l.DHCPWithoutDNS }
-	if n != nil && slices.ContainsFunc(links(*n), differs) {
+	differs := func(l *node.Link) bool { return len(l.Addresses) > 0 || l.DHCPMetric != 0 || l.DHCPWithoutDNS }
+	if n != nil && slices.ContainsFunc(n.Links(), differs) {
 		own = "own"
 	}
 	return []string{addresses(n), own}

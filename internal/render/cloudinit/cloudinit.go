@@ -88,8 +88,8 @@ func refuse(cfg node.Config, refused *problem.List) {
 	if cfg.Network == nil || cfg.Netplan {
 		return
 	}
-	for _, l := range links(*cfg.Network) {
-		refuseLink(l, refused)
+	for _, l := range cfg.Network.Links() {
+		refuseLink(*l, refused)
 	}
 }
 
@@ -142,21 +142,6 @@ func diskFiles(cfg node.Config) []diskFile {
 
 // root is the owner and group of a file that names no others.
 const root = "root"
-
-// links returns the common part of all interfaces.
-func links(n node.Network) []node.Link {
-	var all []node.Link
-	for _, e := range n.Ethernets {
-		all = append(all, e.Link)
-	}
-	for _, b := range n.Bonds {
-		all = append(all, b.Link)
-	}
-	for _, v := range n.VLANs {
-		all = append(all, v.Link)
-	}
-	return all
-}
 
 // marshal writes YAML with an indentation of two.
 func marshal(document any) ([]byte, error) {
