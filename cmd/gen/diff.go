@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/diff"
+	"muster/internal/shell"
 	"muster/internal/terminal"
 )
 
@@ -73,7 +74,7 @@ func (o *options) showDiff(full bool, machine []string) error {
 	}
 	if report.Open {
 		fmt.Fprintf(o.stderr, "gen: other users can read the documents in %s, which hold secrets: gen sets that right, and so "+
-			"does chmod -R u=rwX,go= %s\n", o.out, terminal.Word(o.out))
+			"does chmod -R u=rwX,go= %s\n", o.out, shell.Word(o.out))
 	}
 	if report.Differs() {
 		if !full && len(machine) == 0 && o.format == "text" {

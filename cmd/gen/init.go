@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/shell"
 	"muster/internal/spec"
 	"muster/internal/starter"
 	"muster/internal/terminal"
@@ -45,7 +46,7 @@ func (o *options) init() *cobra.Command {
 			o.spec, o.specNamed = args[0], args[0] != unnamedSpec()
 			if choices.Single && choices.Platform == "" {
 				fmt.Fprintf(o.stderr, "gen: wrote %s. This makes the machine's boot config:\n  %s -spec %s\n",
-					args[0], self(), terminal.Word(args[0]))
+					args[0], self(), shell.Word(args[0]))
 				return nil
 			}
 			fmt.Fprintf(o.stderr, "gen: wrote %s: fill in your machines, and then run\n  %s\n", args[0], o.command("check"))

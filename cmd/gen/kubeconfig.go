@@ -15,8 +15,8 @@ import (
 	"muster/internal/kubeconfig"
 	"muster/internal/operate"
 	"muster/internal/rendezvous"
+	"muster/internal/shell"
 	"muster/internal/spec"
-	"muster/internal/terminal"
 )
 
 // access are the flags and the argument of gen kubeconfig.
@@ -165,10 +165,10 @@ func usualKubeconfig(cluster string, merge bool) (string, error) {
 func kubectlFor(file string, saved kubeconfig.Saved) string {
 	command := "kubectl"
 	if usual, _ := usualKubeconfig("", true); file != usual || os.Getenv("KUBECONFIG") != "" {
-		command += " --kubeconfig " + terminal.Word(file)
+		command += " --kubeconfig " + shell.Word(file)
 	}
 	if !saved.Current {
-		command += " --context " + terminal.Word(saved.Context)
+		command += " --context " + shell.Word(saved.Context)
 	}
 	return command
 }

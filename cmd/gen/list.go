@@ -14,7 +14,7 @@ import (
 	"muster/internal/mirror"
 	"muster/internal/plan"
 	"muster/internal/problem"
-	"muster/internal/terminal"
+	"muster/internal/shell"
 )
 
 // lists are what gen list prints.
@@ -137,7 +137,7 @@ func (o *options) tellUnknown(what string, found mirror.List, r *generate.Result
 			}
 		}
 		for _, manifest := range found.Manifests {
-			say("the images of a manifest are not in this list. This shows them:\n  curl -fsSL %s | grep image:", terminal.Word(manifest))
+			say("the images of a manifest are not in this list. This shows them:\n  curl -fsSL %s | grep image:", shell.Word(manifest))
 		}
 	}
 }
@@ -149,9 +149,9 @@ const usualOut = "out"
 func template(chart plan.Addon, machines []plan.Machine) string {
 	i := slices.IndexFunc(machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() })
 	local := func(file string) string {
-		return terminal.Word(filepath.Join(usualOut, machines[i].Folder(), layout.Embedded(file)))
+		return shell.Word(filepath.Join(usualOut, machines[i].Folder(), layout.Embedded(file)))
 	}
-	source := terminal.Word(chart.URL)
+	source := shell.Word(chart.URL)
 	if chart.URL == "" {
 		source = local(chart.File)
 	}

@@ -19,8 +19,8 @@ import (
 	"muster/internal/plan"
 	"muster/internal/project"
 	"muster/internal/render"
+	"muster/internal/shell"
 	"muster/internal/spec"
-	"muster/internal/terminal"
 )
 
 // Where a command finds its spec if no flag names one.
@@ -72,7 +72,7 @@ func unnamedSpec() string { return cmp.Or(os.Getenv(specVariable), usualSpec) }
 // self is what to type to run this program again.
 func self() string {
 	if called := os.Args[0]; strings.ContainsRune(called, filepath.Separator) {
-		return terminal.Word(called)
+		return shell.Word(called)
 	}
 	return "gen"
 }
@@ -92,7 +92,7 @@ func (o *options) command(words ...string) string {
 	}
 	line := self()
 	for _, w := range words {
-		line += " " + terminal.Word(w)
+		line += " " + shell.Word(w)
 	}
 	return line
 }

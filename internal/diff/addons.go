@@ -7,7 +7,7 @@ import (
 
 	"muster/internal/layout"
 	"muster/internal/plan"
-	"muster/internal/terminal"
+	"muster/internal/shell"
 )
 
 // commands returns what people have to run for charts and manifests that are new or changed, because machines install
@@ -28,10 +28,10 @@ func (c *comparison) commands() []string {
 		if !c.changed(m.Folder(), a.File) && !c.changed(m.Folder(), a.Values) && bytes.Contains(before, []byte(a.SHA256)) {
 			continue
 		}
-		local := func(file string) string { return terminal.Word(path.Join(c.dir, m.Folder(), layout.Embedded(file))) }
+		local := func(file string) string { return shell.Word(path.Join(c.dir, m.Folder(), layout.Embedded(file))) }
 		source := local(a.File)
 		if a.URL != "" {
-			source = terminal.Word(a.URL)
+			source = shell.Word(a.URL)
 		}
 		command := "kubectl apply -f " + source
 		if bytes.Contains(c.wanted[conf], []byte("--server-side")) {

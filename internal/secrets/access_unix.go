@@ -9,7 +9,7 @@ import (
 	"os"
 	"syscall"
 
-	"muster/internal/terminal"
+	"muster/internal/shell"
 )
 
 // checkAccess refuses a bundle that somebody else can read, or could have put there. A pipe keeps nothing, so its mode
@@ -19,7 +19,7 @@ func checkAccess(path string, info fs.FileInfo) error {
 	if !ok {
 		return errors.New("the owner cannot be determined")
 	}
-	otherwise := "; where you cannot, as on a read-only mount, write -secrets - <" + terminal.Word(path)
+	otherwise := "; where you cannot, as on a read-only mount, write -secrets - <" + shell.Word(path)
 	if user := os.Geteuid(); int(stat.Uid) != user && !(isPipe(info) && stat.Uid == 0) {
 		return fmt.Errorf("belongs to user %d and gen runs as user %d: run gen as the owner, or chown the file if you trust "+
 			"what is in it%s", stat.Uid, user, otherwise)
