@@ -32,6 +32,8 @@ type machine struct {
 	out     io.Writer
 	// prepare runs before kubeadm, if it is set.
 	prepare func() error
+	// founds is true if kubeadm runs init.
+	founds bool
 }
 
 func newMachine(cfg config.Config, kubeadm []string, out io.Writer) *machine {
@@ -83,6 +85,11 @@ func (m *machine) Reset(ctx context.Context) error {
 func (m *machine) Run(ctx context.Context) error {
 	if m.prepare != nil {
 		if err := m.prepare(); err != nil {
+			return err
+		}
+	}
+	if m.founds && m.cfg.EncryptSecrets { // after prepare, which brings the key of a backup
+		if err := kubernetes.MakeEncryption(m.cfg.PKI); err != nil {
 			return err
 		}
 	}

@@ -25,6 +25,7 @@ func withAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm []st
 		return err
 	}
 	m := newMachine(cfg, kubeadm, out)
+	m.founds = !joins
 	a, err := newAgent(cfg, creds, clock, m)
 	if err != nil {
 		return err

@@ -113,6 +113,18 @@ func (v Version) ConfigAPI() string {
 	}
 }
 
+// PodSecurityAPI returns the apiVersion of PodSecurityConfiguration, or "" before that admission plugin is on by default.
+func (v Version) PodSecurityAPI() string {
+	switch {
+	case v.atLeast(25):
+		return "pod-security.admission.config.k8s.io/v1"
+	case v.atLeast(23):
+		return "pod-security.admission.config.k8s.io/v1beta1"
+	default:
+		return ""
+	}
+}
+
 // ArgsAreLists reports whether extraArgs are lists of name and value (v1beta4) instead of maps.
 func (v Version) ArgsAreLists() bool { return v.atLeast(31) }
 

@@ -54,6 +54,9 @@ func (m *machine) planCNI() {
 		image = m.Cluster.Spec.Check.Nginx.Image.V
 	}
 	m.conf.set("NGINX_IMAGE", image)
+	if image != "" && limitsPods(m.Cluster) { // nginx runs as root, which other namespaces may forbid
+		m.conf.set("NGINX_NAMESPACE", "kube-system")
+	}
 }
 
 // checkBackend warns if the profile's kernel lacks the module for flannel's backend, which has the name of the

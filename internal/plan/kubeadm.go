@@ -262,6 +262,9 @@ func (m *machine) clusterConfiguration() object {
 	if k.ImageRepository.Set {
 		o["imageRepository"] = k.ImageRepository.V
 	}
+	if k.DNSImageRepository.Set {
+		o["dns"] = object{"imageRepository": k.DNSImageRepository.V}
+	}
 	o["networking"] = object{"podSubnet": k.Networking.PodSubnet.V.Whole(), "serviceSubnet": k.Networking.ServiceSubnet.V.Whole(),
 		"dnsDomain": k.Networking.DNSDomain.V}
 	if k.FeatureGates.Set {

@@ -173,7 +173,7 @@ func (m *machine) rendezvousConfig() config.Config {
 	r, k := m.Cluster.Spec.Rendezvous, m.Cluster.Spec.Kubernetes
 	c := config.Config{
 		Cluster: m.Cluster.Metadata.Name.V, Node: m.Name.V, Port: r.Port.V, RaftPort: r.RaftPort.V,
-		Reset: []string{"/bin/bash", m.scriptPath(), "reset"},
+		Reset: []string{"/bin/bash", m.scriptPath(), "reset"}, EncryptSecrets: k.EncryptSecrets.V,
 	}
 	if ttl := k.BootstrapToken.TTL.V; ttl.Parsed < rendezvous.MaxTokenTTL { // MaxTokenTTL is the program's default
 		c.TokenTTL = ttl.String()

@@ -186,6 +186,8 @@ type Kubernetes struct {
 	ClusterName Value[string] `yaml:"clusterName" pattern:"contextName" reserves:"etcd/initial-cluster-token ClusterConfiguration.clusterName" example:"k8s"`
 	// ImageRepository is the registry that the control plane's images and the pause image come from.
 	ImageRepository Value[string] `yaml:"imageRepository" pattern:"registryPath" reserves:"ClusterConfiguration.imageRepository" example:"registry.aliyuncs.com/google_containers"`
+	// DNSImageRepository takes the place of imageRepository for CoreDNS, whose path differs in many mirrors.
+	DNSImageRepository Value[string] `yaml:"dnsImageRepository" pattern:"registryPath" owns:"ClusterConfiguration.dns.imageRepository" example:"nexus.example.com/coredns"`
 	// ControlPlaneEndpoint is the stable HOST or HOST:PORT of the API servers, such as that of your load balancer.
 	// The load balancer has to pass connections on to the control planes already at their first boot. By default the
 	// endpoint is api.<clusterName>.muster, which every machine has in /etc/hosts.
@@ -199,6 +201,13 @@ type Kubernetes struct {
 	// RenewCertificates makes each control plane renew kubeadm's certificates by itself before they expire, and restart the
 	// components that use them. Without it they expire a year after the first boot or the last upgrade.
 	RenewCertificates Value[bool] `yaml:"renewCertificates" example:"true"`
+	// EncryptSecrets encrypts Secrets at rest. The cluster makes the key: it is in backups, and in no boot config.
+	EncryptSecrets Value[bool] `yaml:"encryptSecrets" example:"true"`
+	// Audit makes the API servers write an audit log. A level alone is short for {level: LEVEL}.
+	Audit Audit `yaml:"audit" example:"Metadata"`
+	// PodSecurity sets the Pod Security Standard of namespaces that have no label for it. A level alone is short for
+	// {enforce: LEVEL}.
+	PodSecurity PodSecurity `yaml:"podSecurity" example:"baseline"`
 	// FeatureGates are feature gates of kubeadm itself. Those of the components go into their extraArgs.
 	FeatureGates Map[Value[bool]] `yaml:"featureGates" reserves:"ClusterConfiguration.featureGates" example:"{ControlPlaneKubeletLocalMode: true}"`
 	// DryRun makes kubeadm print what it would do, and change nothing. The machines never become a cluster then.
@@ -221,6 +230,28 @@ type Kubernetes struct {
 	// ClusterConfiguration, KubeletConfiguration and KubeProxyConfiguration hold for the whole cluster. The control
 	// plane that runs kubeadm init reads InitConfiguration, and all other machines read JoinConfiguration.
 	Patches Map[Free] `yaml:"patches" words:"patchKinds" example:"{KubeletConfiguration: {maxPods: 200}}"`
+}
+
+// Audit configures the audit log.
+type Audit struct {
+	At `atMostOne:"level,policy"`
+	// Level is how much of each request is logged. For Secrets, ConfigMaps and tokens it is always Metadata.
+	Level Value[string] `yaml:"level" alone:"true" enum:"Metadata,Request,RequestResponse" example:"Metadata"`
+	// Policy is an audit policy of your own, in a file next to the spec.
+	Policy Value[string] `yaml:"policy" pattern:"localFile" example:"./audit-policy.yaml"`
+}
+
+// PodSecurity configures the admission plugin PodSecurity.
+type PodSecurity struct {
+	At
+	// Enforce is the level that pods have to meet.
+	Enforce Value[string] `yaml:"enforce" required:"true" alone:"true" enum:"privileged,baseline,restricted" example:"baseline"`
+	// Warn is the level below which kubectl warns. By default it is that of enforce.
+	Warn Value[string] `yaml:"warn" enum:"privileged,baseline,restricted" example:"restricted"`
+	// Audit is the level below which the audit log notes a pod. By default it is that of enforce.
+	Audit Value[string] `yaml:"audit" enum:"privileged,baseline,restricted" example:"restricted"`
+	// ExemptNamespaces are not checked. kube-system never is.
+	ExemptNamespaces List[Value[string]] `yaml:"exemptNamespaces" pattern:"dnsLabel" example:"[metallb-system]"`
 }
 
 // MachineKubernetes configures Kubernetes on the machines of a role, node or pool.

@@ -11,7 +11,8 @@ import (
 )
 
 // The rules of this file are about the files that control plane programs read when they start.
-var controlPlaneFileRules = []func(*validator){ruleComponentFileThere, ruleComponentFilePath, ruleFileInConfig, ruleSchedulerConfig}
+var controlPlaneFileRules = []func(*validator){ruleAPIServerFields, ruleComponentFileThere, ruleComponentFilePath, ruleFileInConfig,
+	ruleSchedulerConfig}
 
 // readsFile reports whether a flag of a control plane program names a file which the program reads when it starts.
 func readsFile(flag string) bool {
@@ -103,6 +104,7 @@ var kubeconfigs = []string{"admin.conf", "super-admin.conf", "kubelet.conf", "bo
 // hasFile reports whether a machine may have a file when kubeadm runs. The image may bring it.
 func (v *validator) hasFile(t Target, file string) bool {
 	return !path.IsAbs(file) || v.madeByKubeadm(file) || t.mayWrite(file) ||
+		v.Spec.Kubernetes.EncryptSecrets.V && file == v.Spec.Kubernetes.encryptionPath() ||
 		path.Dir(file) == "/etc/kubernetes" && slices.Contains(kubeconfigs, path.Base(file)) ||
 		slices.ContainsFunc(imageFolders, func(folder string) bool { return inTree(file, folder) }) ||
 		slices.ContainsFunc(t.Files.Items, func(f File) bool { return f.Path.V == file })

@@ -10,7 +10,7 @@ spec:
     controlPlaneEndpoint: 10.70.1.4:6443
     imageRepository: nexus.example.com:8122
     networking: {podSubnet: 172.16.0.0/16}
-    patches: {ClusterConfiguration: {dns: {imageRepository: "nexus.example.com:8122/coredns"}}}
+    dnsImageRepository: nexus.example.com:8122/coredns
   cni:
     flannel: {image: "nexus.example.com:8122/flannel/flannel", cniPluginImage: "nexus.example.com:8122/flannel/flannel-cni-plugin:v1.8.0-flannel1"}
   system: {hosts: [{address: 10.70.1.5, names: [nexus.example.com]}]}

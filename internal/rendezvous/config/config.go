@@ -44,6 +44,8 @@ type Config struct {
 	// AdminConf is kubeadm's admin.conf, and PKI its folder of certificates.
 	AdminConf string `json:"adminConf,omitempty"`
 	PKI       string `json:"pki,omitempty"`
+	// EncryptSecrets lets this machine make the key of encryption at rest, if it runs kubeadm init.
+	EncryptSecrets bool `json:"encryptSecrets,omitempty"`
 	// Done is a file that exists when this machine has joined the cluster.
 	Done string `json:"done,omitempty"`
 	// Kubelet is the configuration of this machine's kubelet.

@@ -498,6 +498,11 @@ func (c *Cluster) Certificates(_ context.Context, w io.Writer) error {
 	if err != nil {
 		return err
 	}
+	if key, err := os.ReadFile(filepath.Join(c.PKI, EncryptionFile)); err == nil {
+		files[EncryptionFile] = key
+	} else if !errors.Is(err, os.ErrNotExist) {
+		return fmt.Errorf("the key of encryption at rest: %w", err)
+	}
 	return json.NewEncoder(w).Encode(files)
 }
 
@@ -518,7 +523,8 @@ func (c *Cluster) SharedFiles() (map[string][]byte, error) {
 }
 
 // Unpack reads the stream of Certificates, and calls save for each file. It refuses a stream that does not have
-// exactly the shared files. It calls save only after it has read everything, so a stream that was cut leaves no files.
+// exactly the shared files, with or without EncryptionFile. It calls save only after it has read everything, so a
+// stream that was cut leaves no files.
 func Unpack(r io.Reader, save func(name string, data []byte) error) error {
 	var files map[string][]byte
 	if err := json.NewDecoder(io.LimitReader(r, maxAnswer)).Decode(&files); err != nil {
@@ -529,10 +535,14 @@ func Unpack(r io.Reader, save func(name string, data []byte) error) error {
 			return fmt.Errorf("the shared certificates: %s is missing", name)
 		}
 	}
-	if len(files) != len(Shared) {
+	names := Shared
+	if len(files[EncryptionFile]) > 0 {
+		names = append([]string{EncryptionFile}, Shared...)
+	}
+	if len(files) != len(names) {
 		return errors.New("the shared certificates: the stream has other files too")
 	}
-	for _, name := range Shared {
+	for _, name := range names {
 		if err := save(name, files[name]); err != nil {
 			return err
 		}

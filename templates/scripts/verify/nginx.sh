@@ -1,13 +1,15 @@
 # shellcheck shell=bash
 step "checking the cluster with nginx" \
-  "see kubectl --kubeconfig $ADMIN describe pods -l app=muster-check: a node must take pods, and pull $NGINX_IMAGE"
+  "see kubectl --kubeconfig $ADMIN describe pods -A -l app=muster-check: a node must take pods, and pull $NGINX_IMAGE"
+
+kubectl_check() { kubectl_admin ${NGINX_NAMESPACE:+--namespace "$NGINX_NAMESPACE"} "$@"; }
 
 # Only the control plane that ran kubeadm init does this check.
 done_already() {
   local left
   if recorded join.done; then return; fi
   grep -qs '^ok$' "$STATE/check.txt" || return
-  left=$(kubectl_admin get deployment,service muster-check --ignore-not-found -o name) && [[ -z $left ]]
+  left=$(kubectl_check get deployment,service muster-check --ignore-not-found -o name) && [[ -z $left ]]
 }
 
 # deployment: prints a Deployment with an ordinary pod, which runs where users' pods run. The image needs no escaping,
@@ -40,14 +42,15 @@ pages() {
 
 run_step() {
   local port
-  kubectl_admin get deployment muster-check >/dev/null || deployment | kubectl_admin create -f -
-  kubectl_admin get service muster-check >/dev/null ||
-    kubectl_admin expose deployment muster-check --port=80 --target-port=80 --type=NodePort
-  kubectl --kubeconfig "$ADMIN" rollout status deployment muster-check --timeout="${WAIT}s"
-  port=$(kubectl_admin get service muster-check -o 'jsonpath={.spec.ports[0].nodePort}')
+  kubectl_check get deployment muster-check >/dev/null || deployment | kubectl_check create -f -
+  kubectl_check get service muster-check >/dev/null ||
+    kubectl_check expose deployment muster-check --port=80 --target-port=80 --type=NodePort
+  kubectl --kubeconfig "$ADMIN" ${NGINX_NAMESPACE:+--namespace "$NGINX_NAMESPACE"} \
+    rollout status deployment muster-check --timeout="${WAIT}s"
+  port=$(kubectl_check get service muster-check -o 'jsonpath={.spec.ports[0].nodePort}')
   pages "$port" | atomic_write "$STATE/check.txt"
   while read -r line; do say "$LABEL: $line"; done <"$STATE/check.txt"
   # The output ends with the failed nodes, because gen status shows the last line.
   if grep ' failed$' "$STATE/check.txt" | paste -sd,; then return 1; fi
-  kubectl_admin delete deployment,service muster-check
+  kubectl_check delete deployment,service muster-check
 }

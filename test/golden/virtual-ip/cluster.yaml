@@ -4,7 +4,7 @@ kind: Cluster
 metadata: {name: moving}
 spec:
   profile: rocky9-containerd
-  kubernetes: {virtualIP: 10.0.0.100, controlPlaneEndpoint: k8s.example.com}
+  kubernetes: {virtualIP: 10.0.0.100, controlPlaneEndpoint: k8s.example.com, encryptSecrets: true, audit: Metadata, podSecurity: baseline}
   system: {firewall: ports, hosts: [{address: 10.0.0.100, names: [k8s.example.com]}]}
   users: [{name: admin, sshAuthorizedKeys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ you@example.com]}]
   nodes:

@@ -9,6 +9,7 @@ prepare_firewall-ports
 prepare_runtime-containerd
 prepare_virtual-ip
 prepare_kubelet
+prepare_commands-before
 bootstrap_control-plane
 bootstrap_token-cleanup
 bootstrap_cni
