@@ -26,11 +26,14 @@ func TestSpecsForTodaysSystems(t *testing.T) {
 		// says is a part of the only error or warning. Without one, has is in a file whose path begins with file, and lacks in none.
 		says, file, has, lacks string
 	}{
-		"admin on Ubuntu":   {profile: "ubuntu2404", user: "name: admin", file: "users", has: "NoOwnGroup:true"},
-		"admin on Debian":   {profile: "debian13", user: "name: admin", file: "users", has: "NoOwnGroup:false"},
-		"in its own group":  {profile: "ubuntu2204", user: "name: lxd, groups: [lxd]", file: "users", has: "NoOwnGroup:true"},
-		"docker on Flatcar": {profile: "flatcar", user: "name: docker", file: "users", has: "NoOwnGroup:true"},
-		"groups below /usr": {profile: "fcos", user: "name: ops, groups: [dialout, wheel]", file: "users", has: "Groups:[wheel]"},
+		"admin on Ubuntu":         {profile: "ubuntu2404", user: "name: admin", file: "users", has: "NoOwnGroup:true"},
+		"admin on Debian":         {profile: "debian13", user: "name: admin", file: "users", has: "NoOwnGroup:false"},
+		"in its own group":        {profile: "ubuntu2204", user: "name: lxd, groups: [lxd]", file: "users", has: "NoOwnGroup:true"},
+		"docker on Flatcar":       {profile: "flatcar", user: "name: docker", file: "users", has: "NoOwnGroup:true"},
+		"groups below /usr":       {profile: "fcos", user: "name: ops, groups: [dialout, wheel]", file: "users", has: "Groups:[wheel]"},
+		"a group with an account": {profile: "debian13", user: "name: games", says: "many systems have an account games"},
+		"only a group":            {profile: "debian13", user: "name: operator", file: "users", has: "NoOwnGroup:true"},
+		"certificates in /":       {profile: "fcos", spec: "kubernetes: {certificatesDir: /pki}", says: "write /var/pki"},
 		"a NIC that is up": {profile: "ubuntu2604", spec: static + "}", node: mac, file: "nodes/cp1/network-config",
 			has: `macaddress: "52:54:00:4a:00:11"`, lacks: "set-name"},
 		"a folder in /": {profile: "fcos", spec: "files: [{path: /backup/README, contents: a}]", says: "write /var/backup/README"},

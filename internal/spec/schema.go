@@ -595,7 +595,7 @@ type RegistryLists struct {
 // Network configures a machine's NICs.
 type Network struct {
 	At `atMostOne:"netmask,prefixLength"`
-	// Interface is the name of the machine's NIC. In cloud images of Rocky, Alma, CentOS and RHEL it is eth0.
+	// Interface is the name of the machine's NIC. In cloud images of Enterprise Linux 9 and Alma 10 it is eth0.
 	// In others it is often enp1s0 with libvirt, ens18 with Proxmox and ens192 with VMware. If you do not know the name,
 	// leave it out and give each node its mac. The NIC is then found by its mac and renamed to lan0, and a VLAN on it has
 	// link: lan0. Interface can also be the name of one of vlans or bonds, which then gets the node's address, the
@@ -838,7 +838,7 @@ type Packages struct {
 	// defines.
 	Source Value[string] `yaml:"source" enum:"profile,repositories" example:"repositories"`
 	// Repositories are further package sources. One with the name, or the file name, of a source of the profile
-	// replaces that source.
+	// replaces that source. A mirror of the system also replaces the image's: see docs/air-gapped.md.
 	Repositories List[Repository] `yaml:"repositories" example:"[{name: kubernetes, baseURL: \"https://mirror.example.com/kubernetes/\", gpgKeys: [{url: \"https://mirror.example.com/key.asc\", fingerprint: DE15B14486CD377B9E876E1A234654DA9A296436}]}]"`
 	// GPGCheck is whether the signatures of packages are checked.
 	GPGCheck Value[bool] `yaml:"gpgCheck" example:"true"`
@@ -861,7 +861,7 @@ type Repository struct {
 	Suite Value[string] `yaml:"suite" pattern:"suiteName" example:"/"`
 	// Components are a deb source's components.
 	Components List[Value[string]] `yaml:"components" pattern:"componentName" example:"[main]"`
-	// GPGKeys are the keys that sign the source.
+	// GPGKeys are the keys that sign the source. A mirror of the system for apt needs none.
 	GPGKeys List[GPGKey] `yaml:"gpgKeys" example:"[{url: \"https://mirror.example.com/key.asc\", fingerprint: DE15B14486CD377B9E876E1A234654DA9A296436}]"`
 }
 

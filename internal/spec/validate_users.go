@@ -339,7 +339,11 @@ func (v *validator) logsIn(u User) bool {
 // groupAccounts are accounts that systems have next to a group of the same name.
 var groupAccounts = []string{"adm", "backup", "lp", "man", "portage", "proxy", "systemd-network", "systemd-resolve", "www-data"}
 
-// Rule: A user's name is not that of a system account, which nobody can log in to.
+// usualAccounts are further accounts without a shell, which only some systems have.
+var usualAccounts = []string{"_apt", "_chrony", "chrony", "dbus", "ftp", "games", "halt", "irc", "landscape", "list", "lp", "messagebus",
+	"news", "operator", "polkitd", "shutdown", "sys", "syslog", "systemd-timesync", "tcpdump", "tss", "uucp", "uuidd"}
+
+// Rule: A user's name is not that of a system account, which nobody can log in to (a warning if only some systems have it).
 func ruleUserNew(v *validator, t Target) {
 	for _, user := range t.Users.Items {
 		name := user.Name
@@ -348,6 +352,8 @@ func ruleUserNew(v *validator, t Target) {
 		} else if slices.Contains(groupAccounts, name.V) && slices.Contains(decode.Strings(v.profile(t).Groups), name.V) {
 			v.programErrorf(name.At, "write another name", "%s is a system group of %s, and usually a system account too", name.V,
 				t.Profile.V)
+		} else if slices.Contains(usualAccounts, name.V) && !v.profile(t).MayHaveGroup(name.V) && v.logsIn(user) {
+			v.warnf(name.At, "write another name", "many systems have an account %s, which has no shell", name.V)
 		}
 	}
 }

@@ -57,6 +57,7 @@ func TestNICAndDelivery(t *testing.T) {
 		{"ubuntu2404-containerd", "proxmox", "\n    interface: ens18\n", "delivery: url"},
 		{"ubuntu2404-containerd", "vsphere", "\n    interface: ens192\n", "delivery: media"},
 		{"centos7-docker", "proxmox", "\n    interface: eth0\n", "delivery: url"},
+		{"el10-containerd", "proxmox", "\n    interface: ens18\n", "interface: eth0"},
 		{"centos7-docker", "metal", `address: 192.0.2.13, mac: "00:00:5e:00:53:13"}`, "interface:"},
 		{"flatcar-containerd", "ec2", "delivery: url", "network:"},
 	} {
