@@ -54,11 +54,12 @@ type Profile struct {
 	// Otherwise a NIC that is found by its MAC loses its name, and its network, at the next boot. Without a value it
 	// may be any of them.
 	NetworkRenderer text `yaml:"networkRenderer" enum:"netplan,sysconfig,eni,network-manager,networkd" example:"netplan"`
-	// DeprecatesGateway is whether images may have cloud-init 23.4 or later, whose status is "degraded" if network-config has gateway4 or
-	// gateway6. Gateways are then written as default routes, as they always are for netplan.
+	// DeprecatesGateway is whether images may have cloud-init 23.4 or later, whose status is "degraded" if
+	// network-config has gateway4 or gateway6. Gateways are then written as default routes, as they always are for
+	// netplan.
 	DeprecatesGateway flag `yaml:"deprecatesGateway" example:"true"`
-	// NetworkInInitramfs is whether the initramfs asks DHCP before cloud-init runs, which then cannot rename a NIC. With netplan a step
-	// of the first boot renames the NICs that are found by their MAC address.
+	// NetworkInInitramfs is whether the initramfs asks DHCP before cloud-init runs, which then cannot rename a NIC.
+	// With netplan a step of the first boot renames the NICs that are found by their MAC address.
 	NetworkInInitramfs flag `yaml:"networkInInitramfs" example:"true"`
 	// NetworkCard is the name of the first NIC, if it is the same in all cloud images of the system. gen init
 	// writes it into the spec.
@@ -79,11 +80,11 @@ type Profile struct {
 	Paths Paths `yaml:"paths" required:"true" example:"{scripts: /usr/local/lib/muster}"`
 	// Groups are the usual groups that every image has, to which users and files may belong.
 	Groups list[text] `yaml:"groups" example:"[adm, systemd-journal]"`
-	// OtherGroups are further groups that images may have. A user with the name of one of these, or of groups, gets no group of that
-	// name, which useradd could not make. The user's primary group is then users.
+	// OtherGroups are further groups that images may have. A user with the name of one of these, or of groups, gets no
+	// group of that name, which useradd could not make. The user's primary group is then users.
 	OtherGroups list[text] `yaml:"otherGroups" example:"[kvm, netdev]"`
-	// LocalGroups are those of groups that are in /etc/group, if the others are in a file below /usr. useradd does not find those, so a
-	// command of the first boot adds users to them.
+	// LocalGroups are those of groups that are in /etc/group, if the others are in a file below /usr. useradd does not
+	// find those, so a command of the first boot adds users to them.
 	LocalGroups list[text] `yaml:"localGroups" example:"[sudo, wheel]"`
 	// SudoRS is whether sudo is sudo-rs, which does not take all rules of the original.
 	SudoRS flag `yaml:"sudoRS" example:"true"`
@@ -238,8 +239,9 @@ type Packages struct {
 	Hold list[text] `yaml:"hold" example:"[kubelet, kubeadm, kubectl]"`
 	// Repositories are the package sources.
 	Repositories list[Repository] `yaml:"repositories" example:"[]"`
-	// ImageSources are the names of the system's own package sources. If a spec has repositories with all these names, and no source of
-	// the profile is left, they are a mirror of the system, and the sources that the image has are switched off.
+	// ImageSources are the names of the system's own package sources. If a spec has repositories with all these names,
+	// and no source of the profile is left, they are a mirror of the system, and the sources that the image has are
+	// switched off.
 	ImageSources list[text] `yaml:"imageSources" example:"[baseos, appstream]"`
 	// Architectures are those that the repositories have packages for. By default they are all that a spec can name.
 	Architectures list[text] `yaml:"architectures" example:"[amd64]"`

@@ -10,8 +10,9 @@ import (
 	"testing"
 )
 
-// The real ip renames NICs that are up and have an address: two that swap their names, one whose name another NIC has, and one whose
-// name is its alternative name. The real netplan then writes the files by which udev gives these names at later boots.
+// The real ip renames NICs that are up and have an address: two that swap their names, one whose name another NIC has,
+// and one whose name is its alternative name. The real netplan then writes the files by which udev gives these names
+// at later boots.
 func TestNICNames(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, []string{"prepare/nic-names"}, "NIC_NAMES=('eth1 02:00:00:00:00:01' 'eth0 02:00:00:00:00:02' "+
@@ -48,7 +49,8 @@ cat /run/systemd/network/10-netplan-{lan0,absent}.link`
 	}
 }
 
-// The real NetworkManager changes the routes of an active connection, and takes the options of a bond that is not active.
+// The real NetworkManager changes the routes of an active connection, and takes the options of a bond that is not
+// active.
 func TestSettingsOfNetworkManager(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()

@@ -465,8 +465,8 @@ func TestKernelModules(t *testing.T) {
 	})
 }
 
-// A package that needs the modules of every installed kernel is installed after the restart, without the old kernel. No other failure
-// removes a kernel, and none removes the one that runs.
+// A package that needs the modules of every installed kernel is installed after the restart, without the old kernel.
+// No other failure removes a kernel, and none removes the one that runs.
 func TestOldKernelWithoutModules(t *testing.T) {
 	t.Parallel()
 	conf, setup := yumMachine(t)
@@ -512,7 +512,8 @@ func TestYumWithoutGPG(t *testing.T) {
 	m.wantPackages(t, "gnupg2 2.4.5-2.el10", "kubelet 1.17.4-0")
 }
 
-// A stock image has sources that an air-gapped site cannot reach, one with the ID of the mirror's. dnf installs from the mirror.
+// A stock image has sources that an air-gapped site cannot reach, one with the ID of the mirror's. dnf installs from
+// the mirror.
 func TestImageSourcesOff(t *testing.T) {
 	t.Parallel()
 	conf, setup := yumMachine(t)

@@ -11,7 +11,8 @@ import (
 	"muster/internal/problem"
 )
 
-// TestSpecsForTodaysSystems renders small specs that need a special value or word on some system, CNI plugin or platform.
+// TestSpecsForTodaysSystems renders small specs that need a special value or word on some system, CNI plugin or
+// platform.
 func TestSpecsForTodaysSystems(t *testing.T) {
 	const (
 		static = "network: {prefixLength: 24, gateway: 10.40.0.1, nameservers: [10.40.0.1]"
@@ -23,7 +24,8 @@ func TestSpecsForTodaysSystems(t *testing.T) {
 	)
 	for name, c := range map[string]struct {
 		profile, spec, node, user string
-		// says is a part of the only error or warning. Without one, has is in a file whose path begins with file, and lacks in none.
+		// says is a part of the only error or warning. Without one, has is in a file whose path begins with file, and
+		// lacks in none.
 		says, file, has, lacks string
 	}{
 		"admin on Ubuntu":         {profile: "ubuntu2404", user: "name: admin", file: "users", has: "NoOwnGroup:true"},

@@ -47,7 +47,8 @@ type Config struct {
 	Netplan bool
 	// NetworkInMetaData is true if meta-data has the network too, for a platform that passes no network-config.
 	NetworkInMetaData bool
-	// GatewayAsRoute is true if network-config has gateways as default routes, because its readers deprecate gateway4 and gateway6.
+	// GatewayAsRoute is true if network-config has gateways as default routes, because its readers deprecate gateway4
+	// and gateway6.
 	GatewayAsRoute bool
 
 	// At is the place of the node or pool in the spec.
@@ -196,8 +197,8 @@ type Link struct {
 	At  problem.At
 }
 
-// TakeDefaultRoute removes the first route that says no more than a gateway, and returns that gateway, if there is one. unspecified is
-// 0.0.0.0 or ::. The array behind Routes is not changed.
+// TakeDefaultRoute removes the first route that says no more than a gateway, and returns that gateway, if there is
+// one. unspecified is 0.0.0.0 or ::. The array behind Routes is not changed.
 func (l *Link) TakeDefaultRoute(unspecified netip.Addr) (gateway netip.Addr) {
 	for i, r := range l.Routes {
 		if r.To == netip.PrefixFrom(unspecified, 0) && r.Metric == 0 && !r.OnLink {
@@ -212,7 +213,8 @@ func (l *Link) TakeDefaultRoute(unspecified netip.Addr) (gateway netip.Addr) {
 type Ethernet struct {
 	Link
 	MAC string
-	// NamedLater is true if the interface is set up under the name that it has, and a script renames it. Only netplan can do that.
+	// NamedLater is true if the interface is set up under the name that it has, and a script renames it. Only netplan
+	// can do that.
 	NamedLater bool
 }
 

@@ -73,8 +73,8 @@ func (s *shared) deriveCalicoDataplane() {
 	}
 }
 
-// calicoInterfaces are the interfaces to which Felix attaches its eBPF programs by default. Before 3.30 its own tunnels are listed too.
-// Source: BPFDataIfacePattern in felix/config/config_params.go of 3.29 to 3.32.
+// calicoInterfaces are the interfaces to which Felix attaches its eBPF programs by default. Before 3.30 its own
+// tunnels are listed too. Source: BPFDataIfacePattern in felix/config/config_params.go of 3.29 to 3.32.
 const (
 	calicoInterfaces       = `(en|wl|ww|sl|ib)[Popsx].*|(eth|wlan|wwan|bond).*`
 	calicoTunnelInterfaces = `tunl0$|vxlan.calico$|vxlan-v6.calico$|wireguard.cali$|wg-v6.cali$`
@@ -82,8 +82,8 @@ const (
 
 var knownToCalico = regexp.MustCompile(`^(` + calicoInterfaces + `)`)
 
-// deriveCalicoInterfaces adds the interfaces of the spec that Felix would ignore, such as lan0 and vlan31. Nothing would serve
-// NodePorts and load balancers there.
+// deriveCalicoInterfaces adds the interfaces of the spec that Felix would ignore, such as lan0 and vlan31. Nothing
+// would serve NodePorts and load balancers there.
 func (s *shared) deriveCalicoInterfaces() {
 	others := map[string]bool{}
 	for _, t := range s.targets {

@@ -10,11 +10,12 @@ import (
 	"muster/internal/node"
 )
 
-// This file makes up for what cloud-init loses when it sets up a network. planNetworkd does the same for systemd-networkd.
+// This file makes up for what cloud-init loses when it sets up a network. planNetworkd does the same for
+// systemd-networkd.
 
-// planNICNames sees to it that NICs which are found by their MAC address have their names, at every boot. cloud-init renames
-// them only until the machine is in the cluster, because it is switched off then. Its files for netplan and sysconfig also tell
-// udev the names. Those for networkd and NetworkManager do not.
+// planNICNames sees to it that NICs which are found by their MAC address have their names, at every boot. cloud-init
+// renames them only until the machine is in the cluster, because it is switched off then. Its files for netplan and
+// sysconfig also tell udev the names. Those for networkd and NetworkManager do not.
 func (m *machine) planNICNames(ethernets []node.Ethernet) {
 	if m.profile.Format.V != "cloud-init" {
 		return
@@ -35,9 +36,10 @@ func (m *machine) planNICNames(ethernets []node.Ethernet) {
 
 // planNetworkManager notes the settings that the step network-manager makes with nmcli.
 //
-//   - cloud-init's renderer network-manager loses the metric of DHCP before 26.2, and two settings of bonds in 26.2 too.
-//   - No way to write an IPv6 gateway fits all releases of the renderer sysconfig. They deprecate gateway6 from 22.4 on. From a
-//     route to ::/0, 22.2 to 22.4 make one to ::/64, and 21.1 fails without writing any file.
+//   - cloud-init's renderer network-manager loses the metric of DHCP before 26.2, and two settings of bonds in 26.2
+//     too.
+//   - No way to write an IPv6 gateway fits all releases of the renderer sysconfig. They deprecate gateway6 from 22.4
+//     on. From a route to ::/0, 22.2 to 22.4 make one to ::/64, and 21.1 fails without writing any file.
 func (m *machine) planNetworkManager(network *node.Network) {
 	if m.profile.Format.V != "cloud-init" {
 		return
@@ -80,11 +82,12 @@ func lostBondOptions(b node.Bond) string {
 	return strings.Join(options, ",")
 }
 
-// numberedVLAN finds the ID in the name of a VLAN, as the readers of ifcfg files do: make_vlan_setting in nms-ifcfg-rh-reader.c of
-// NetworkManager 1.52.
+// numberedVLAN finds the ID in the name of a VLAN, as the readers of ifcfg files do: make_vlan_setting in
+// nms-ifcfg-rh-reader.c of NetworkManager 1.52.
 var numberedVLAN = regexp.MustCompile(`^(?:vlan|[^.]*\.)([0-9]+)$`)
 
-// checkVLANNames refuses a VLAN that would get another ID, or none. For systems with yum the renderer sysconfig writes no VLAN_ID.
+// checkVLANNames refuses a VLAN that would get another ID, or none. For systems with yum the renderer sysconfig writes
+// no VLAN_ID.
 func (m *machine) checkVLANNames(vlans []node.VLAN) {
 	if m.profile.NetworkRenderer.V != "sysconfig" || m.profile.Packages.Manager.V != "yum" {
 		return

@@ -65,8 +65,8 @@ func (m *machine) planPackages() {
 	}
 }
 
-// isMirror reports whether the package sources take the place of the image's: they are all from the spec, and some have the names of the
-// system's own.
+// isMirror reports whether the package sources take the place of the image's: they are all from the spec, and some
+// have the names of the system's own.
 func (m *machine) isMirror(repositories []repository) bool {
 	system := map[string]bool{}
 	for _, r := range repositories {
@@ -80,7 +80,8 @@ func (m *machine) isMirror(repositories []repository) bool {
 	return len(system) > 0 && len(system) == len(m.profile.Packages.ImageSources.Items)
 }
 
-// noteImageSources notes where the image has package sources, and which files there come with the boot config and stay.
+// noteImageSources notes where the image has package sources, and which files there come with the boot config and
+// stay.
 func (m *machine) noteImageSources(patterns []string) {
 	var paths []string
 	for _, f := range m.config.Files {

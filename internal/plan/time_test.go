@@ -78,7 +78,8 @@ func TestTimeServiceThatCannotSetTheClock(t *testing.T) {
 	}
 }
 
-// TestTimeServiceOfUbuntu2604: the image's chrony stays, with the time source that a cloud has put into its configuration.
+// TestTimeServiceOfUbuntu2604: the image's chrony stays, with the time source that a cloud has put into its
+// configuration.
 func TestTimeServiceOfUbuntu2604(t *testing.T) {
 	const config = "/etc/chrony/chrony.conf"
 	m := plannedWith(t, "ubuntu2604-containerd", "")
@@ -96,7 +97,8 @@ func TestTimeServiceOfUbuntu2604(t *testing.T) {
 	}
 }
 
-// TestRivalTimeService: Flatcar's images for clouds start ntpd, which would stop the service that asks the spec's servers.
+// TestRivalTimeService: Flatcar's images for clouds start ntpd, which would stop the service that asks the spec's
+// servers.
 func TestRivalTimeService(t *testing.T) {
 	const servers = "  system: {ntp: {servers: [ntp.example.com]}}"
 	for _, c := range []struct {

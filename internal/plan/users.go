@@ -34,17 +34,17 @@ func (m *machine) addUsers() {
 	m.conf.setList("PASSWORD_USERS", m.passwordUsers())
 }
 
-// groupTaken reports whether a user gets no group of the same name, because the image has one. useradd would make no user then. The
-// image's group is not used in its place: it may have rights, as admin has in sudoers. If only some images have the group, and a
-// file needs it, the spec is taken to be for the others.
+// groupTaken reports whether a user gets no group of the same name, because the image has one. useradd would make no
+// user then. The image's group is not used in its place: it may have rights, as admin has in sudoers. If only some
+// images have the group, and a file needs it, the spec is taken to be for the others.
 func (m *machine) groupTaken(user string) bool {
 	needed := slices.ContainsFunc(m.Files.Items, func(f spec.File) bool { return strings.HasSuffix(f.Owner.V, ":"+user) })
 	certain := slices.Contains(decode.Strings(m.profile.Groups), user)
 	return user != "root" && (certain || m.profile.MayHaveGroup(user) && !needed)
 }
 
-// planGroups returns the groups that useradd gives a user. It sees only /etc/group. So a group of the system that is listed elsewhere
-// is copied there by a command, which also adds the user.
+// planGroups returns the groups that useradd gives a user. It sees only /etc/group. So a group of the system that is
+// listed elsewhere is copied there by a command, which also adds the user.
 func (m *machine) planGroups(u spec.User) (groups []string) {
 	all, local := decode.Strings(m.profile.Groups), decode.Strings(m.profile.LocalGroups)
 	for _, group := range decode.Strings(u.Groups) {

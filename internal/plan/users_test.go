@@ -8,7 +8,8 @@ import (
 	"muster/internal/decode"
 )
 
-// plannedWith returns the plan of the small spec's machine with another profile and further lines. It must have no problems.
+// plannedWith returns the plan of the small spec's machine with another profile and further lines. It must have no
+// problems.
 func plannedWith(t *testing.T, profile, more string) Machine {
 	t.Helper()
 	machines, problems := planned(t, strings.Replace(small, "debian12-containerd", profile, 1)+more+"\n")
@@ -39,7 +40,8 @@ func TestUserWithNameOfGroup(t *testing.T) {
 	}
 }
 
-// TestGroupsBelowUsr: Ignition's useradd fails for a group that is not in /etc/group, and the machine then does not boot.
+// TestGroupsBelowUsr: Ignition's useradd fails for a group that is not in /etc/group, and the machine then does not
+// boot.
 func TestGroupsBelowUsr(t *testing.T) {
 	for profile, want := range map[string]struct{ atOnce, later string }{
 		"flatcar-containerd":  {"first wheel", "adm video"},

@@ -217,8 +217,8 @@ func TestCloudInitMakesGroups(t *testing.T) {
 	}
 }
 
-// TestUserWithNameOfGroup: useradd makes a user although the image has a group of that name, and the users after that one. The user
-// is not in that group.
+// TestUserWithNameOfGroup: useradd makes a user although the image has a group of that name, and the users after that
+// one. The user is not in that group.
 func TestUserWithNameOfGroup(t *testing.T) {
 	cfg := small()
 	cfg.Users = []node.User{{Name: "staff", NoOwnGroup: true, SSHAuthorizedKeys: []string{sshKey}}, {Name: "second"}}

@@ -12,7 +12,8 @@ import (
 	"muster/internal/render"
 )
 
-// TestGatewaysAsRoutes: network-config has nothing that today's cloud-init deprecates or finds invalid. Encode reads it back.
+// TestGatewaysAsRoutes: network-config has nothing that today's cloud-init deprecates or finds invalid. Encode reads
+// it back.
 func TestGatewaysAsRoutes(t *testing.T) {
 	cfg := sample()
 	cfg.GatewayAsRoute = true

@@ -6,9 +6,11 @@ type Platform struct {
 	UserDataLimit int
 	// TakesBinary is true if user data can be any bytes, and not only text.
 	TakesBinary bool
-	// NetworkInMetaData is true if cloud-init reads the network from meta-data there, unless the machine boots from its seed ISO.
+	// NetworkInMetaData is true if cloud-init reads the network from meta-data there, unless the machine boots from
+	// its seed ISO.
 	NetworkInMetaData bool
-	// privateWithoutIPv6 is true if a machine has IPv6 only on its public NIC, and a private network is on another one.
+	// privateWithoutIPv6 is true if a machine has IPv6 only on its public NIC, and a private network is on another
+	// one.
 	privateWithoutIPv6 bool
 	// onlyUserData is true if the platform gives a machine user data, but no medium of the user's.
 	onlyUserData bool

@@ -423,7 +423,8 @@ type Calico struct {
 	At `atMostOne:"version,chart"`
 	// Version is a release whose charts Muster knows by their digests. By default it is the newest of them.
 	Version Value[string] `yaml:"version" example:"v3.32.1"`
-	// Chart is used in place of the operator's chart that Muster knows: a file next to the spec, or a URL with its sha256.
+	// Chart is used in place of the operator's chart that Muster knows: a file next to the spec, or a URL with its
+	// sha256.
 	Chart Value[string] `yaml:"chart" pattern:"chart" example:"./tigera-operator-v3.31.2.tgz"`
 	// SHA256 is the chart's digest. A chart from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"563f75f29bdbb13dde13a1d51244b96f42b4fe0eef5be763fb55fa9756f31c93"`

@@ -44,8 +44,8 @@ func ruleBothFamilies(v *validator) {
 	}
 }
 
-// Rule: IPv6 needs Kubernetes 1.23, and 1.29 if a node with an address has an external cloud provider. It needs flannel v0.27.4, and a
-// newer system than CentOS 7.
+// Rule: IPv6 needs Kubernetes 1.23, and 1.29 if a node with an address has an external cloud provider. It needs
+// flannel v0.27.4, and a newer system than CentOS 7.
 func ruleDualStackVersions(v *validator) {
 	if !v.DualStack() {
 		return
@@ -71,8 +71,9 @@ func ruleDualStackVersions(v *validator) {
 	}
 }
 
-// Rule: On hetzner and digitalocean a node of a dual-stack cluster has its public IPv4 address, because private networks have no IPv6
-// there. flannel takes both addresses from one NIC, and so does a node whose IPv6 address is not in the spec (a warning).
+// Rule: On hetzner and digitalocean a node of a dual-stack cluster has its public IPv4 address, because private
+// networks have no IPv6 there. flannel takes both addresses from one NIC, and so does a node whose IPv6 address is not
+// in the spec (a warning).
 func ruleIPv6OnOtherNIC(v *validator, t Target) {
 	if !v.DualStack() || t.Node == nil || !Platforms[t.Platform.V].privateWithoutIPv6 || !t.Node.Address.V.Parsed.IsPrivate() {
 		return

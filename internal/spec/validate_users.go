@@ -205,8 +205,8 @@ func ruleSudoersFile(v *validator, s Scope) {
 	}
 }
 
-// Rule: Where sudo is sudo-rs, it can read the rules. It takes no wildcard in the arguments of a command but a last *, no regular
-// expression, no digest, no address for a host, and only some options (a warning).
+// Rule: Where sudo is sudo-rs, it can read the rules. It takes no wildcard in the arguments of a command but a last *,
+// no regular expression, no digest, no address for a host, and only some options (a warning).
 func ruleSudoRS(v *validator, t Target) {
 	const original = "/usr/bin/sudo.ws"
 	const instead = `write the rule without it, or switch to the original sudo with commands: {before: ["update-alternatives --set sudo ` +
@@ -237,7 +237,8 @@ func ruleSudoRS(v *validator, t Target) {
 }
 
 var (
-	// sudoRSOption matches the options, tags and digests that visudo of sudo-rs 0.2.15 refuses, and sudoRSHost the hosts.
+	// sudoRSOption matches the options, tags and digests that visudo of sudo-rs 0.2.15 refuses, and sudoRSHost the
+	// hosts.
 	sudoRSOption = regexp.MustCompile(`\b(sha(224|256|384|512):|(CHROOT|ROLE|TYPE|TIMEOUT|NOTBEFORE|NOTAFTER)=|` +
 		`(NO)?(MAIL|FOLLOW|LOG_INPUT|LOG_OUTPUT)\b|INTERCEPT\b)`)
 	sudoRSHost = regexp.MustCompile(`[^ ,]*[*?][^ ,]*|\b([0-9]+\.){3}[0-9]+[^ ,]*`)
@@ -343,7 +344,8 @@ var groupAccounts = []string{"adm", "backup", "lp", "man", "portage", "proxy", "
 var usualAccounts = []string{"_apt", "_chrony", "chrony", "dbus", "ftp", "games", "halt", "irc", "landscape", "list", "lp", "messagebus",
 	"news", "operator", "polkitd", "shutdown", "sys", "syslog", "systemd-timesync", "tcpdump", "tss", "uucp", "uuidd"}
 
-// Rule: A user's name is not that of a system account, which nobody can log in to (a warning if only some systems have it).
+// Rule: A user's name is not that of a system account, which nobody can log in to (a warning if only some systems have
+// it).
 func ruleUserNew(v *validator, t Target) {
 	for _, user := range t.Users.Items {
 		name := user.Name

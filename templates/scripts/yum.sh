@@ -27,8 +27,9 @@ run_yum() {
   note_packages
 }
 
-# remove_old_kernels: iptables-nft of Enterprise Linux 10.1 needs the modules of every installed kernel, and sources drop those of old
-# ones. If that is why yum has failed, the kernels that do not run and lack their modules are removed for the next try.
+# remove_old_kernels: iptables-nft of Enterprise Linux 10.1 needs the modules of every installed kernel, and sources
+# drop those of old ones. If that is why yum has failed, the kernels that do not run and lack their modules are removed
+# for the next try.
 remove_old_kernels() {
   local release
   if [[ ! $KERNEL_MODULES ]] || ! grep -Eq "(requires|nothing provides) .*$KERNEL_MODULES" "${log:-}"; then return; fi
@@ -40,7 +41,8 @@ remove_old_kernels() {
   done
 }
 
-# accept_yum_keys: a lean image has dnf without gpg. That package comes from the system's own sources, whose keys the image has.
+# accept_yum_keys: a lean image has dnf without gpg. That package comes from the system's own sources, whose keys the
+# image has.
 accept_yum_keys() {
   if ! keys_in_place && ! command -v gpg >/dev/null; then run_yum install gnupg2; fi
   accept_keys

@@ -65,7 +65,8 @@ func (t Tree) script(m Machine) []byte {
 	)...)
 }
 
-// bootNIC names the NIC through which iPXE has fetched the script, in the way of PXELINUX. It need not be the one in the spec.
+// bootNIC names the NIC through which iPXE has fetched the script, in the way of PXELINUX. It need not be the one in
+// the spec.
 const bootNIC = "BOOTIF=01-${netX/mac:hexhyp}"
 
 // withBootNIC adds bootNIC for an initramfs that would take the first NIC that any DHCP server answers.

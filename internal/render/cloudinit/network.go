@@ -18,8 +18,8 @@ type networkConfig struct {
 	VLANs     map[text]vlan     `yaml:"vlans,omitempty"`
 }
 
-// link has its gateways either as gateway4 and gateway6, which newer releases deprecate, or as the first of its routes. Before
-// 23.1 cloud-init's own renderers cannot write a route to ::/0.
+// link has its gateways either as gateway4 and gateway6, which newer releases deprecate, or as the first of its
+// routes. Before 23.1 cloud-init's own renderers cannot write a route to ::/0.
 type link struct {
 	DHCP4         bool         `yaml:"dhcp4,omitempty"`
 	Overrides     *overrides   `yaml:"dhcp4-overrides,omitempty"`
@@ -73,7 +73,8 @@ type bond struct {
 
 type bondParameters struct {
 	Mode text `yaml:"mode"`
-	// MIIMonitorInterval is in milliseconds. It is a string, as cloud-init's schema demands. Earlier releases of gen wrote a number.
+	// MIIMonitorInterval is in milliseconds. It is a string, as cloud-init's schema demands. Earlier releases of gen
+	// wrote a number.
 	MIIMonitorInterval any  `yaml:"mii-monitor-interval,omitempty"`
 	LACPRate           text `yaml:"lacp-rate,omitempty"`
 	TransmitHashPolicy text `yaml:"transmit-hash-policy,omitempty"`

@@ -1,8 +1,9 @@
 # shellcheck shell=bash
 step "switching off the package sources of the image" "their files must be writable: ${SOURCES_OFF[*]}"
 
-# The spec has a mirror of the system. SOURCES_OFF are the patterns of files with package sources, and SOURCES_KEPT those of the boot
-# config. Each other file is copied to $STATE, and replaced by a comment: an upgrade of its package would bring back a missing one.
+# The spec has a mirror of the system. SOURCES_OFF are the patterns of files with package sources, and SOURCES_KEPT
+# those of the boot config. Each other file is copied to $STATE, and replaced by a comment: an upgrade of its package
+# would bring back a missing one.
 
 done_already() { recorded image-sources.off; }
 

@@ -3,7 +3,8 @@ step "giving NetworkManager the settings that cloud-init loses" "see nmcli devic
 
 # Each of NETWORK_SETTINGS is an interface, and the arguments of nmcli connection modify for it.
 
-# connection_of INTERFACE: prints the UUID of its connection. One without a cable is not active, and is found by cloud-init's name for it.
+# connection_of INTERFACE: prints the UUID of its connection. One without a cable is not active, and is found by
+# cloud-init's name for it.
 connection_of() {
   local active
   active=$(nmcli -g GENERAL.CON-PATH device show "$1" 2>/dev/null) || :

@@ -1,11 +1,13 @@
 # shellcheck shell=bash
 step "naming network interfaces" "ip link shows the names and MAC addresses of this machine, and netplan get those that it expects"
 
-# cloud-init does not rename a NIC that the initramfs has brought up. So network-config finds NICs by their MAC address alone, and
-# this step gives them their names. At later boots udev does that, by $NAMES. Each of NIC_NAMES is a name and a MAC address.
+# cloud-init does not rename a NIC that the initramfs has brought up. So network-config finds NICs by their MAC address
+# alone, and this step gives them their names. At later boots udev does that, by $NAMES. Each of NIC_NAMES is a name
+# and a MAC address.
 NAMES=/etc/netplan/60-muster-names.yaml
 
-# nic_with MAC: prints the name of a NIC. Bonds, VLANs and bridges share the address of a NIC, and the NICs in a bond share one.
+# nic_with MAC: prints the name of a NIC. Bonds, VLANs and bridges share the address of a NIC, and the NICs in a bond
+# share one.
 nic_with() {
   local name rest virtual='\\ +(vlan|bond|bridge) ' own='(permaddr|perm_hwaddr) ([0-9a-f:]+)' current='(link/ether) ([0-9a-f:]+)'
   while read -r _ name rest; do
@@ -14,7 +16,8 @@ nic_with() {
   done < <(ip -oneline -details link show)
 }
 
-# rename_nic NAME NEW: a NIC that has the new name gets another one, as it does from cloud-init. An alternative name is removed.
+# rename_nic NAME NEW: a NIC that has the new name gets another one, as it does from cloud-init. An alternative name is
+# removed.
 rename_nic() {
   local index holder
   read -r index holder _ < <(ip -oneline link show dev "$2" 2>/dev/null) || :
