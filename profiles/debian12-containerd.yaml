@@ -107,7 +107,12 @@ pxe:
             echo "muster: {disk} is missing, nothing was written"
             exit 1
           fi
-          if [ -n "$(wipefs --noheadings "$disk")" ]; then
+          # wipefs takes a disk whose reads fail for a blank one, so it gets a copy of its beginning too.
+          if ! head -c 9M "$disk" >/run/muster-disk || ! found=$(wipefs --noheadings "$disk" /run/muster-disk); then
+            echo "muster: {disk} cannot be read, nothing was written"
+            exit 1
+          fi
+          if [ -n "$found" ]; then
             echo "muster: {disk} is not blank, nothing was written; boot from it, or free it with wipefs --all"
             exit 1
           fi

@@ -171,8 +171,10 @@ pxe:
           StandardError=journal+console
           # Only a blank disk is written to. A try that fails leaves it blank again: flatcar-install wipes it, which fails without a HOME.
           Environment=HOME=/root
-          ExecStart=/bin/bash -c 'if ! found=$$(wipefs --noheadings "{disk}") || [ -n "$$found" ]; then \
-            echo "muster: {disk} is missing or not blank, nothing was written; boot from it, or free it with wipefs --all"; exit 1; fi'
+          # wipefs takes a disk whose reads fail for a blank one, so it gets a copy of its beginning too.
+          ExecStart=/bin/bash -c 'if ! head -c 9M "{disk}" >/run/muster-disk || \
+            ! found=$$(wipefs --noheadings "{disk}" /run/muster-disk) || [ -n "$$found" ]; then \
+            echo "muster: {disk} is missing, unreadable or not blank, nothing was written; boot from it, or free it with wipefs --all"; exit 1; fi'
           ExecStart=/usr/bin/flatcar-install -d {disk} -b {assets}/flatcar -i /etc/muster/install/config.ign
           ExecStart=/usr/bin/systemctl --no-block reboot
           Restart=on-failure

@@ -3,8 +3,10 @@
 package templates
 
 import (
+	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 )
@@ -106,14 +108,17 @@ func TestMountsFormat(t *testing.T) {
 	}
 }
 
+// failsForWipefs are commands after which the reads of a flakyDisk fail just while wipefs runs.
+const failsForWipefs = `
+wipefs() { : >/standin/failing; /usr/sbin/wipefs "$@"; set -- $?; rm /standin/failing; return $1; }
+export -f wipefs`
+
 // A disk with data is not formatted if its reads fail, although its writes work.
 func TestMountsUnreadableDisk(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ name, first, want string }{
 		{"all the time", ": >/standin/failing", "/dev/data cannot be read, so it is not formatted"},
-		{"only while wipefs reads", `
-wipefs() { : >/standin/failing; /usr/sbin/wipefs "$@"; set -- $?; rm /standin/failing; return $1; }
-export -f wipefs`, "ext4 has [lost+found member]"},
+		{"only while wipefs reads", failsForWipefs, "ext4 has [lost+found member]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			m := newMachine(t, []string{"prepare/mounts"}, formatConf)
@@ -165,4 +170,26 @@ func shell(t *testing.T, command, argument string) string {
 		t.Fatalf("%s: %v\n%s", command, err, out)
 	}
 	return strings.TrimSpace(string(out))
+}
+
+// The manual's recipe replaces the file system of a cloud's ephemeral disk, which is mounted, and does so only once.
+func TestRecipeWipesOnce(t *testing.T) {
+	t.Parallel()
+	page, err := os.ReadFile("../docs/recipes.md")
+	must(t, err)
+	_, recipe, _ := strings.Cut(string(page), "name: wipe-ephemeral.service")
+	recipe, _, _ = strings.Cut(recipe, "[Install]")
+	unit := "unit() {\n"
+	for _, line := range regexp.MustCompile(`(ConditionPathExists|ExecStart)=-?(.*)`).FindAllStringSubmatch(recipe, -1) {
+		unit += map[string]string{"ConditionPathExists": "test -e "}[line[1]] + line[2] + " || return 0\n"
+	}
+	m := newMachine(t, []string{"prepare/mounts"}, "MOUNTS=('LABEL=scratch /var/lib/containerd ext4 nofail 0 2')\n")
+	m.write("etc/fstab", "/dev/data /mnt auto defaults,nofail,comment=cloudconfig 0 2\n", 0o644)
+	disk := plug(t, shell(t, `losetup --find --show "$0"`, newImage(t, withData+` && e2label "$0" ephemeral0`)))
+	m.start([]string{"MUSTER_RETRY=60"}, "/bin/bash", "-ec", disk+"\n"+unit+`}
+udev() { rm -rf /dev/disk; mkdir -p /dev/disk/by-label; ln -s ../../data "/dev/disk/by-label/$(e2label /dev/data)"; }
+udev; mount /mnt; unit
+udev; /bin/bash $0 prepare; touch /var/lib/containerd/layer; umount /var/lib/containerd
+unit; mount -a
+echo the disk has [$(ls /var/lib/containerd)] and /mnt [$(ls /mnt)]`, runner).waitFor(t, "the disk has [layer lost+found] and /mnt []")
 }
