@@ -79,3 +79,9 @@ $(eval $(call script_tool,chroot-debian12,build/chroot-debian12,test/tools/chroo
 	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-debian12.sh build/chroot-debian12))
 $(eval $(call script_tool,chroot-debian13,build/chroot-debian13,test/tools/chroot-newer.sh,\
 	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-newer.sh trixie build/chroot-debian13))
+
+# Unstable changes daily, so its root is made anew each time, and CI does not run this.
+.PHONY: test-unstable
+test-unstable: go tools ## hand the golden cases to Debian unstable's cloud-init, netplan, NetworkManager, keepalived, nft and sudo-rs
+	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-newer.sh sid build/chroot-unstable
+	go test -tags consumers -count 1 -timeout 60m ./test/consumer ./test/golden -run '^TestNewer' -args -release unstable
