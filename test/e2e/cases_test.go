@@ -299,16 +299,14 @@ func TestJ_PodNetwork(t *testing.T) {
 	c.table()
 }
 
-// noWarnings fails if cloud-init warned about the documents. That netplan of Debian 13 prefers routes to gateway4 is known:
-// package render/cloudinit has the reason for gateway4.
+// noWarnings fails if cloud-init warned about the documents.
 func (c *cluster) noWarnings() {
 	c.t.Helper()
 	for _, m := range c.machines {
 		console, err := os.ReadFile(filepath.Join(m.kept, "console"))
 		must(c.t, err)
 		for line := range strings.Lines(string(console)) {
-			if strings.Contains(line, "cloud-init[") && (strings.Contains(line, "WARNING") || strings.Contains(line, "ERROR")) &&
-				!strings.Contains(line, "`gateway4` has been deprecated") {
+			if strings.Contains(line, "cloud-init[") && (strings.Contains(line, "WARNING") || strings.Contains(line, "ERROR")) {
 				c.t.Errorf("%s: %s", m.name, line)
 			}
 		}

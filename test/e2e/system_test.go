@@ -66,6 +66,10 @@ var systems = map[string]system{
 	keepalivedProfile:     withKeepalived,
 	networkManagerProfile: withNetworkManager,
 	coreOSProfile:         likeCoreOS,
+
+	"ubuntu2404-containerd": inUbuntusShape("24.04"),
+	"ubuntu2604-containerd": inUbuntusShape("26.04"),
+	keepalived23Profile:     withKeepalived23,
 }
 
 // debianWith returns Debian 12 with containerd, from a root that has other packages too.
