@@ -12,8 +12,9 @@ import (
 	"testing"
 )
 
-// flakyDisk is a loop device whose reads fail with EIO while a file exists, as those of iSCSI do while a path comes up. Its writes
-// always work. Behind the device is a FUSE file system that is one file. The messages are those of linux/fuse.h, version 7.26.
+// flakyDisk is a loop device whose reads fail with EIO while a file exists, as those of iSCSI do while a path comes
+// up. Its writes always work. Behind the device is a FUSE file system that is one file. The messages are those of
+// linux/fuse.h, version 7.26.
 type flakyDisk struct {
 	device  string
 	image   *os.File

@@ -11,8 +11,8 @@ import (
 	"testing"
 )
 
-// inFolder runs commands as a step does, after the functions of some libraries. What these keep in /var/lib is in the folder, so no
-// root is needed.
+// inFolder runs commands as a step does, after the functions of some libraries. What these keep in /var/lib is in the
+// folder, so no root is needed.
 func inFolder(t *testing.T, folder, commands string, libraries ...string) (string, error) {
 	t.Helper()
 	var text string

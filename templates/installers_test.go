@@ -10,8 +10,8 @@ import (
 	"testing"
 )
 
-// The network installers of the profiles go on only with a disk that is blank and can be read. Their checks run here because this
-// package has machines with disks.
+// The network installers of the profiles go on only with a disk that is blank and can be read. Their checks run here
+// because this package has machines with disks.
 func TestInstallersNeedABlankDisk(t *testing.T) {
 	t.Parallel()
 	const inUnit = `(?s)ExecStart=/bin/bash -c '(if ! head.*?; fi)'`

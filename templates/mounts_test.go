@@ -78,7 +78,6 @@ func TestMountsFormat(t *testing.T) {
 		{name: "without its first block", prepare: withData + eraseStart + "4k", want: damaged, untouched: true},
 		{name: "without its partition table", prepare: `mkfs.ext4 -q -E offset=1048576 "$0" 16M`, want: damaged, untouched: true},
 		{name: "given up", prepare: withData + eraseStart + "4M", want: "ext4 has []"},
-		{name: "half formatted", prepare: withData + eraseStart + "4k", formatting: "/dev/data", want: "ext4 has []"},
 		{name: "another one half formatted", prepare: withData + eraseStart + "4k", formatting: "/dev/other", want: damaged,
 			untouched: true},
 		{name: "without a size", prepare: `truncate -s 0 "$0"`, want: "/dev/data has no size yet"},
@@ -106,6 +105,17 @@ func TestMountsFormat(t *testing.T) {
 			}
 		})
 	}
+}
+
+// What an interrupted mkfs has left looks like a damaged file system. The next try formats it all the same.
+func TestMountsInterruptedFormat(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"prepare/mounts"}, formatConf)
+	m.write("usr/local/sbin/mkfs.ext4", `#!/bin/sh
+rm "$0" && /usr/sbin/mkfs.ext4 "$@" && dd if=/dev/zero of=/dev/data bs=4k count=1 conv=fsync
+exit 1`, 0o755)
+	disk := plug(t, shell(t, `losetup --find --show "$0"`, newImage(t, "true")))
+	m.start(nil, "/bin/bash", "-c", disk+mountData, runner).waitFor(t, "FAILED at try 1", "ext4 has []")
 }
 
 // failsForWipefs are commands after which the reads of a flakyDisk fail just while wipefs runs.

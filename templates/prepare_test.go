@@ -234,7 +234,8 @@ func TestSELinux(t *testing.T) {
 	}
 }
 
-// A permissive machine is made to enforce, now and after a restart. One whose kernel runs without SELinux stays as it is.
+// A permissive machine is made to enforce, now and after a restart. One whose kernel runs without SELinux stays as it
+// is.
 func TestSELinuxEnforcing(t *testing.T) {
 	t.Parallel()
 	for before, want := range map[string]string{

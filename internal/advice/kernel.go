@@ -117,8 +117,8 @@ var (
 	udevName   = regexp.MustCompile(`^en([opsPXadcu][0-9]|x[0-9a-f]{12})`)
 )
 
-// Rule: With net.ifnames in kernelArguments, a NIC is found by its mac, or by a name that it has before and after the restart. With
-// cloud-init the restart comes after the packages, which need the network (a warning).
+// Rule: With net.ifnames in kernelArguments, a NIC is found by its mac, or by a name that it has before and after the
+// restart. With cloud-init the restart comes after the packages, which need the network (a warning).
 func ruleNamingScheme(c *checker, m plan.Machine) {
 	argument := m.Target.System.KernelArgument("net.ifnames")
 	if !argument.Set || m.Config.Network == nil {

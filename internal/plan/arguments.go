@@ -6,8 +6,9 @@ import (
 	"muster/internal/decode"
 )
 
-// grubArguments is the last file that grub-mkconfig of Debian reads, also after those of images that have no number, such as
-// hetzner.cfg. GRUB_CMDLINE_LINUX_DEFAULT comes last on the kernel's command line, where it wins over the image's own arguments.
+// grubArguments is the last file that grub-mkconfig of Debian reads, also after those of images that have no number,
+// such as hetzner.cfg. GRUB_CMDLINE_LINUX_DEFAULT comes last on the kernel's command line, where it wins over the
+// image's own arguments.
 const grubArguments = "/etc/default/grub.d/zz-muster.cfg"
 
 // planArguments gives the kernel its arguments. Ignition gives them to the boot loader and restarts the machine before anything else.

@@ -126,8 +126,8 @@ type hostsFile struct {
 	at         problem.At
 }
 
-// addHostsFiles writes a hosts.toml for each registry that containerd does not reach by its name alone. containerd reads only one
-// file for a registry, so the mirrors for all registries are also in each file that has none.
+// addHostsFiles writes a hosts.toml for each registry that containerd does not reach by its name alone. containerd
+// reads only one file for a registry, so the mirrors for all registries are also in each file that has none.
 func (m *machine) addHostsFiles(registries []registry) {
 	var files []*hostsFile
 	fileOf := func(registry string, at problem.At) *hostsFile {
@@ -169,8 +169,8 @@ func (m *machine) addHostsFiles(registries []registry) {
 	}
 }
 
-// reachesOtherwise reports whether a hosts.toml would take away what containerd does for a registry without one: it reads files of the
-// spec, and it also tries http for the machine itself.
+// reachesOtherwise reports whether a hosts.toml would take away what containerd does for a registry without one: it
+// reads files of the spec, and it also tries http for the machine itself.
 func (m *machine) reachesOtherwise(registry string) bool {
 	folders, host := []string{registry, defaultHosts}, registry
 	if name, port, err := net.SplitHostPort(registry); err == nil {
@@ -189,8 +189,9 @@ const defaultHosts = "_default"
 // the order of the file, and the registry itself last. The rules accept only URLs and host names, so quotes are enough.
 //
 // A mirror's login is a header, because containerd sends a mirror the login of a pod if the kubelet has one for the registry.
-// The login in config.toml is for mirrors that want a token, and for the registry itself. containerd is going to drop that
-// setting (RELEASES.md says 2.4). So the registry is listed once more with the header, after a try that lets a pod's login win.
+// The login in config.toml is for mirrors that want a token, and for the registry itself. containerd is going to drop
+// that setting (RELEASES.md says 2.4). So the registry is listed once more with the header, after a try that lets a
+// pod's login win.
 func (m *machine) addHostsFile(f hostsFile, registries []registry) {
 	var b strings.Builder
 	folder, server := defaultHosts, "https://"+hostOf(f.registry)

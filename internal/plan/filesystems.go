@@ -49,8 +49,8 @@ func hasOption(f spec.FileSystem, options ...string) bool {
 	return slices.ContainsFunc(decode.Strings(f.Options), func(option string) bool { return slices.Contains(options, option) })
 }
 
-// inMountOrder returns file systems by path, and bind mounts last. But each one comes after those that have its folder, or the folder
-// or image that it mounts.
+// inMountOrder returns file systems by path, and bind mounts last. But each one comes after those that have its
+// folder, or the folder or image that it mounts.
 func inMountOrder(mounts []spec.FileSystem) (ordered []spec.FileSystem) {
 	mounts = slices.SortedFunc(slices.Values(mounts), func(a, b spec.FileSystem) int { return strings.Compare(a.Path.V, b.Path.V) })
 	seen := map[string]bool{}
@@ -82,8 +82,8 @@ func (m *machine) mountedAtBoot() []spec.FileSystem {
 	return slices.DeleteFunc(inMountOrder(m.System.Mounts.Items), func(f spec.FileSystem) bool { return hasOption(f, "noauto") })
 }
 
-// wantMounts returns lines for a unit's [Unit], with which each of its starts tries again to mount what is missing. The unit also
-// runs if that fails.
+// wantMounts returns lines for a unit's [Unit], with which each of its starts tries again to mount what is missing.
+// The unit also runs if that fails.
 func (m *machine) wantMounts() string {
 	var units []string
 	for _, f := range m.mountedAtBoot() {
@@ -95,8 +95,8 @@ func (m *machine) wantMounts() string {
 	return fmt.Sprintf("Wants=%[1]s\nAfter=%[1]s\n", strings.Join(units, " "))
 }
 
-// requireMounts returns lines of bash that fail unless the file systems that a command names are mounted. They try to mount them
-// first, because systemd has another name for a mount whose path has a link, such as /mnt on Fedora CoreOS.
+// requireMounts returns lines of bash that fail unless the file systems that a command names are mounted. They try to
+// mount them first, because systemd has another name for a mount whose path has a link, such as /mnt on Fedora CoreOS.
 func (m *machine) requireMounts(command string) (lines string) {
 	for _, f := range m.mountedAtBoot() {
 		if regexp.MustCompile(`(^|[\s"'=>])` + regexp.QuoteMeta(f.Path.V) + `($|[\s"'/;&|)])`).MatchString(command) {

@@ -58,7 +58,8 @@ func TestMountOrder(t *testing.T) {
 	}
 }
 
-// TestBackupNeedsItsMount: the command for backups runs only if the file system that it names is mounted, and tries to mount it.
+// TestBackupNeedsItsMount: the command for backups runs only if the file system that it names is mounted, and tries to
+// mount it.
 func TestBackupNeedsItsMount(t *testing.T) {
 	for _, c := range []struct{ command, mount, want string }{
 		{"echo copied to /srv/off-site/", "false", "/srv/off-site is not mounted\n"},

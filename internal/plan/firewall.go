@@ -52,8 +52,8 @@ func (m *machine) planFirewall() {
 	}
 }
 
-// loadsTable reports whether the machine has muster's table for nftables. Next to firewalld it is only for firewallFrom: firewalld
-// lets in every packet whose destination kube-proxy has changed, before it looks at any rule.
+// loadsTable reports whether the machine has muster's table for nftables. Next to firewalld it is only for
+// firewallFrom: firewalld lets in every packet whose destination kube-proxy has changed, before it looks at any rule.
 func (m *machine) loadsTable() bool {
 	return m.firewallManager() == "nftables" || m.firewallManager() == "firewalld" && len(m.System.FirewallFrom.Items) > 0
 }

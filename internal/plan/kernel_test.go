@@ -75,7 +75,8 @@ func TestProtectedKernel(t *testing.T) {
 	}
 }
 
-// TestKernelWithoutIPv6: a kernel without IPv6 gets none of its settings, which it could never take, and no cluster that needs IPv6.
+// TestKernelWithoutIPv6: a kernel without IPv6 gets none of its settings, which it could never take, and no cluster
+// that needs IPv6.
 func TestKernelWithoutIPv6(t *testing.T) {
 	const settings = `sysctl: {net.ipv6.conf.all.disable_ipv6: "1", net.ipv6.conf.eth0.accept_ra: "0", vm.swappiness: "1"}`
 	for arguments, kept := range map[string]int{"ipv6.disable=1": 0, "ipv6.disable=1, ipv6.disable=0": 2, "ipv6.disable_ipv6=1": 2} {

@@ -12,8 +12,9 @@ import (
 // firewallFile has muster's table for nftables. The step prepare/firewall-table names it too.
 const firewallFile = etcFolder + "/firewall.nft"
 
-// planNftables writes muster's table and the unit that loads it. It leaves all other tables alone, and does not filter what the machine
-// forwards: that is for kube-proxy and the pod network. The file's first two lines remove an earlier table, also if there is none.
+// planNftables writes muster's table and the unit that loads it. It leaves all other tables alone, and does not filter
+// what the machine forwards: that is for kube-proxy and the pod network. The file's first two lines remove an earlier
+// table, also if there is none.
 func (m *machine) planNftables() {
 	var b strings.Builder
 	chain := func(name string, rules []string) {
@@ -47,7 +48,8 @@ ExecStop=-/usr/sbin/nft delete table inet muster
 [Install]
 WantedBy=multi-user.target
 `})
-	// A machine whose table did not load stays NotReady, and starts no pods. One whose unit was stopped on purpose does.
+	// A machine whose table did not load stays NotReady, and starts no pods. One whose unit was stopped on purpose
+	// does.
 	m.addUnit(node.Unit{Name: "kubelet.service", At: at, DropIns: []node.DropIn{{Name: "20-muster-firewall.conf", Contents: `[Unit]
 After=muster-firewall.service
 
@@ -56,8 +58,8 @@ ExecStartPre=/bin/sh -c 'if systemctl is-failed --quiet muster-firewall; then ec
 `}}})
 }
 
-// inputRules drop what comes to the machine itself and is not among the openings. Port 546 is for DHCPv6. A packet whose destination was
-// changed is for a service whose pod has hostNetwork.
+// inputRules drop what comes to the machine itself and is not among the openings. Port 546 is for DHCPv6. A packet
+// whose destination was changed is for a service whose pod has hostNetwork.
 func (m *machine) inputRules() []string {
 	o, priority := m.openings(), 10
 	if m.usesIPVS() {
@@ -65,7 +67,8 @@ func (m *machine) inputRules() []string {
 	}
 	rules := []string{fmt.Sprintf("type filter hook input priority %d; policy drop;", priority)}
 	if senders := m.vrrpSenders(); len(senders) > 0 {
-		// Neither pods nor trusted networks may talk to keepalived. The multicast address is left to other VRRP routers.
+		// Neither pods nor trusted networks may talk to keepalived. The multicast address is left to other VRRP
+		// routers.
 		rules = append(rules, fmt.Sprintf("meta l4proto %s ip saddr { %s } accept", vrrp, strings.Join(senders, ", ")),
 			fmt.Sprintf("meta l4proto %s ip daddr != 224.0.0.18 drop", vrrp))
 	}
@@ -94,9 +97,9 @@ func (m *machine) changedByIPVS() []string {
 	return rules
 }
 
-// preroutingRules keep SSH, the API, the rendezvous and NodePorts from all but firewallFrom and the trusted networks. They run after
-// connection tracking (-200), and before kube-proxy changes the destination (-100): packets for NodePorts never come to the chain input.
-// A neighbour could also reach the API by a route to its service.
+// preroutingRules keep SSH, the API, the rendezvous and NodePorts from all but firewallFrom and the trusted networks.
+// They run after connection tracking (-200), and before kube-proxy changes the destination (-100): packets for
+// NodePorts never come to the chain input. A neighbour could also reach the API by a route to its service.
 func (m *machine) preroutingRules() []string {
 	return slices.Concat(
 		[]string{"type filter hook prerouting priority -150; policy accept;", "ct state established,related accept", "iif lo accept"},

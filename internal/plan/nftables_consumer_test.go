@@ -107,7 +107,8 @@ func TestVRRPOnlyFromControlPlanes(t *testing.T) {
 	}
 }
 
-// serves makes the machine do what kube-proxy does for a service: it changes the destination of what comes to an address and port.
+// serves makes the machine do what kube-proxy does for a service: it changes the destination of what comes to an
+// address and port.
 func (h *host) serves(service, pod string) {
 	h.t.Helper()
 	address, port, err := net.SplitHostPort(service)
@@ -137,7 +138,8 @@ func (h *host) reachesService(service string, other *host, pod string, expected 
 // servicesApart keeps the network of services away from that of the machines.
 const servicesApart = "networking: {serviceSubnet: 10.96.0.0/16}"
 
-// TestServiceOfHostNetwork: a pod with hostNetwork is reached through its NodePort and its load balancer, and not at its own port.
+// TestServiceOfHostNetwork: a pod with hostNetwork is reached through its NodePort and its load balancer, and not at
+// its own port.
 func TestServiceOfHostNetwork(t *testing.T) {
 	all := hosts(t, virtualIPSpec(1), 1)
 	plane, client := all[0], all[1]
@@ -160,8 +162,8 @@ func TestServiceOfHostNetwork(t *testing.T) {
 	}
 }
 
-// TestFirewallFrom: only some networks reach SSH, the API and NodePorts, with the whole table and with the part that is loaded
-// next to firewalld. Everybody reaches firewallPorts.
+// TestFirewallFrom: only some networks reach SSH, the API and NodePorts, with the whole table and with the part that
+// is loaded next to firewalld. Everybody reaches firewallPorts.
 func TestFirewallFrom(t *testing.T) {
 	all := hosts(t, virtualIPSpec(1), 3)
 	plane, worker, office, stranger := all[0], all[1], all[2], all[3]

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestTableComesAfterIPVS: ipvs takes the packets for services at priority 99 of the hook input, so the table must not drop them before.
+// TestTableComesAfterIPVS: ipvs takes the packets for services at priority 99 of the hook input, so the table must not
+// drop them before.
 func TestTableComesAfterIPVS(t *testing.T) {
 	for mode, want := range map[string]string{"iptables": "hook input priority 10;", "ipvs": "hook input priority 110;"} {
 		machines, _ := planned(t, small+"  kubernetes: {proxy: {mode: "+mode+"}}\n  system: {firewall: ports}\n")

@@ -17,7 +17,8 @@ import (
 type registry struct {
 	// name is how the names of its images begin.
 	name string
-	// mirrors are URLs at which the names of images are appended. ownMirrors is true if the spec has a list, also an empty one.
+	// mirrors are URLs at which the names of images are appended. ownMirrors is true if the spec has a list, also an
+	// empty one.
 	mirrors    []string
 	ownMirrors bool
 	// ca has certificates as PEM.

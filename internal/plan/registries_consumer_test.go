@@ -139,8 +139,9 @@ self.example.com/app:1: pulled; self.example.com to ""
 	}
 }
 
-// TestPullsFromProducts: real runtimes find the images of Nexus, Artifactory and Harbor by the URLs that these show. The test's registry
-// takes all between the first part of a path and /manifests for the name of an image, so hub/v2/app is at /repository/hub/v2/app.
+// TestPullsFromProducts: real runtimes find the images of Nexus, Artifactory and Harbor by the URLs that these show.
+// The test's registry takes all between the first part of a path and /manifests for the name of an image, so
+// hub/v2/app is at /repository/hub/v2/app.
 func TestPullsFromProducts(t *testing.T) {
 	const registries = `  registries:
     a.example.org: {mirrors: ["https://cache.example.com/repository/hub/"]}
@@ -164,8 +165,8 @@ func TestPullsFromProducts(t *testing.T) {
 	}
 }
 
-// TestPullsFromOneMirror: the mirror of "*" serves each registry without mirrors of its own, with its CA and login. What it lacks comes
-// from the registry.
+// TestPullsFromOneMirror: the mirror of "*" serves each registry without mirrors of its own, with its CA and login.
+// What it lacks comes from the registry.
 func TestPullsFromOneMirror(t *testing.T) {
 	m, ca := withCA(t, small+`  registries:
     "*": {mirrors: ["https://all.example.com"]}
@@ -201,7 +202,8 @@ localhost:5000/org/rare:1: pulled; all.example.com to "puller", localhost:5000 t
 	}
 }
 
-// TestLoginsWithoutConfigs: a containerd that no longer reads the logins in config.toml still has them, and a pod's own one still wins.
+// TestLoginsWithoutConfigs: a containerd that no longer reads the logins in config.toml still has them, and a pod's
+// own one still wins.
 func TestLoginsWithoutConfigs(t *testing.T) {
 	m, ca := withCA(t, small+`  containerd: {config: {plugins: {io.containerd.grpc.v1.cri: {registry: {configs: null}}}}}
   registries:

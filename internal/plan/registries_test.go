@@ -200,8 +200,8 @@ func TestOddLogins(t *testing.T) {
 	}
 }
 
-// TestMirrorsOfProducts: each runtime gets the URL that a product shows in the form in which it asks that product. "-" stands for a path
-// that the rules refuse for the runtime.
+// TestMirrorsOfProducts: each runtime gets the URL that a product shows in the form in which it asks that product. "-"
+// stands for a path that the rules refuse for the runtime.
 func TestMirrorsOfProducts(t *testing.T) {
 	for _, c := range []struct{ shown, containerd, crio, docker string }{
 		{"/repository/image-cache", "/repository/image-cache/v2", "/image-cache", "/repository/image-cache"},
@@ -232,7 +232,8 @@ func TestMirrorsOfProducts(t *testing.T) {
 	}
 }
 
-// TestLoginKeepsOwnHostsFiles: a login alone writes no hosts.toml where that would hide a file of the spec, or end http for localhost.
+// TestLoginKeepsOwnHostsFiles: a login alone writes no hosts.toml where that would hide a file of the spec, or end
+// http for localhost.
 func TestLoginKeepsOwnHostsFiles(t *testing.T) {
 	for _, c := range []struct{ registry, file string }{
 		{"r.example.com", "r.example.com/hosts.toml"}, {"r.example.com", "r.example.com/client.cert"},

@@ -9,7 +9,8 @@ import (
 	"muster/test/consumer"
 )
 
-// TestKubeadmExemptsControlPlane: the oldest and the newest kubeadm apply the patches for SELinux, and keep their own seccomp profile.
+// TestKubeadmExemptsControlPlane: the oldest and the newest kubeadm apply the patches for SELinux, and keep their own
+// seccomp profile.
 func TestKubeadmExemptsControlPlane(t *testing.T) {
 	for _, release := range []string{"v1.22", "v1.35"} {
 		machines, _ := planned(t, small+"  system: {selinux: enforcing}\n  kubernetes: {version: "+release+".4}\n")

@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestSELinuxEnforcing: the runtime confines containers exactly where the pods that need the machine's files are exempted.
+// TestSELinuxEnforcing: the runtime confines containers exactly where the pods that need the machine's files are
+// exempted.
 func TestSELinuxEnforcing(t *testing.T) {
 	const (
 		containerd = "/etc/containerd/config.toml enable_selinux = true"

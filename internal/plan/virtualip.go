@@ -28,8 +28,8 @@ func (m *machine) hasVirtualIP() bool {
 	return m.IsControlPlane() && m.Cluster.Spec.Kubernetes.VirtualIP.Set
 }
 
-// unpacksKeepalived reports whether keepalived is copied out of its system extension. The extension has no labels of SELinux, and
-// would lie over /usr/bin and /usr/lib, which confined programs then cannot enter.
+// unpacksKeepalived reports whether keepalived is copied out of its system extension. The extension has no labels of
+// SELinux, and would lie over /usr/bin and /usr/lib, which confined programs then cannot enter.
 func (m *machine) unpacksKeepalived() bool {
 	return m.enforces(m.Target) && !m.profile.Packages.Manager.Set && !m.Packages.Preinstalled.V
 }
@@ -37,7 +37,8 @@ func (m *machine) unpacksKeepalived() bool {
 // vrrp is the IP protocol of keepalived's messages. firewalld 0.6 knows it by its number only.
 const vrrp = "112"
 
-// vrrpSenders returns the addresses from which the machine takes keepalived's messages, or none if it has no keepalived.
+// vrrpSenders returns the addresses from which the machine takes keepalived's messages, or none if it has no
+// keepalived.
 func (m *machine) vrrpSenders() []string {
 	if !m.hasVirtualIP() {
 		return nil
@@ -92,8 +93,8 @@ func (m *machine) planVirtualIP() {
 	case old > 0:
 		version, interval = 2, "1" // which has only whole seconds
 	}
-	// From 2.3 on keepalived runs without the check if a folder in the program's path is a link, as /bin is, and /opt on
-	// Fedora CoreOS. Source: check_security in lib/notify.c of 2.3.3.
+	// From 2.3 on keepalived runs without the check if a folder in the program's path is a link, as /bin is, and /opt
+	// on Fedora CoreOS. Source: check_security in lib/notify.c of 2.3.3.
 	check := strings.Join(append([]string{"/usr/bin/bash", script, "check", m.names.endpointPort}, servers...), " ")
 	text := fmt.Sprintf(`global_defs {
   vrrp_version %d

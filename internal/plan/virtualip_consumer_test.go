@@ -318,7 +318,8 @@ func TestVirtualIPAlone(t *testing.T) {
 	}
 }
 
-// TestVirtualIPIgnoresStrangers: a machine that is no control plane of the spec announces a higher priority, and the address stays.
+// TestVirtualIPIgnoresStrangers: a machine that is no control plane of the spec announces a higher priority, and the
+// address stays.
 func TestVirtualIPIgnoresStrangers(t *testing.T) {
 	all := hosts(t, virtualIPSpec(1), 1)
 	plane, stranger := all[0], all[1]
@@ -335,8 +336,8 @@ func TestVirtualIPIgnoresStrangers(t *testing.T) {
 	}
 }
 
-// TestKeepalivedIsUnpacked: where SELinux enforces, the extension is kept where systemd does not lay it over /usr, and the unit's own
-// commands copy keepalived out of it.
+// TestKeepalivedIsUnpacked: where SELinux enforces, the extension is kept where systemd does not lay it over /usr, and
+// the unit's own commands copy keepalived out of it.
 func TestKeepalivedIsUnpacked(t *testing.T) {
 	h := hosts(t, virtualIPSpec(1), 0)[0]
 	machines, _ := planned(t, strings.Replace(virtualIPSpec(1), "debian12", "fcos", 1)+"  system: {selinux: enforcing}\n")

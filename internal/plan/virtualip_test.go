@@ -33,7 +33,8 @@ spec:
 	}
 }
 
-// TestVirtualIPSettings: with every keepalived the check's program has no link among its folders, and only control planes are heard.
+// TestVirtualIPSettings: with every keepalived the check's program has no link among its folders, and only control
+// planes are heard.
 func TestVirtualIPSettings(t *testing.T) {
 	for _, profile := range []string{"centos7-docker", "el9-containerd", "debian13-containerd", "fcos-containerd"} {
 		machines, _ := planned(t, strings.Replace(threeMachines, "el9-containerd", profile, 1)+

@@ -14,13 +14,15 @@ var (
 	// nexusPath matches the path that Nexus shows for a repository, also below the usual context paths. Source: "Docker
 	// Registry" in Sonatype's manual.
 	nexusPath = regexp.MustCompile(`^((?:/nexus[0-9]*)?/repository/([^/]+))(?:/v2)?$`)
-	// artifactoryPath matches the paths that Artifactory has for a repository: that of its API, of its files and of its pages.
+	// artifactoryPath matches the paths that Artifactory has for a repository: that of its API, of its files and of
+	// its pages.
 	artifactoryPath = regexp.MustCompile(`^/(?:artifactory(?:/api/(?:docker|oci))?|ui/native|ui/repos/tree/General)/([^/]+)(?:/v2)?$`)
 	// harborPage matches the path of a project's page in Harbor, which has the project's number and not its name.
 	harborPage = regexp.MustCompile(`^/harbor/projects/[0-9]+(/|$)`)
 )
 
-// Mirror is a mirror of a registry. The registry API begins with /v2, and products differ in where the repository's name goes.
+// Mirror is a mirror of a registry. The registry API begins with /v2, and products differ in where the repository's
+// name goes.
 type Mirror struct {
 	// URL is where the names of images are appended, or the host alone.
 	URL *url.URL
@@ -29,8 +31,8 @@ type Mirror struct {
 	Repository string
 }
 
-// ParseMirror reads the URL of a mirror. A path is that of a repository of Nexus or Artifactory, or else that of a project, which
-// comes after /v2. Any other URL that has /v2 in its path is asked exactly there.
+// ParseMirror reads the URL of a mirror. A path is that of a repository of Nexus or Artifactory, or else that of a
+// project, which comes after /v2. Any other URL that has /v2 in its path is asked exactly there.
 func ParseMirror(text string) Mirror {
 	u, err := url.Parse(text)
 	if err != nil {
@@ -52,8 +54,8 @@ func ParseMirror(text string) Mirror {
 	return mirror
 }
 
-// Project returns what comes between the host and the name of an image, for runtimes that ask only below /v2/. It is empty, or
-// begins with a slash. found is false if the mirror serves nothing there.
+// Project returns what comes between the host and the name of an image, for runtimes that ask only below /v2/. It is
+// empty, or begins with a slash. found is false if the mirror serves nothing there.
 func (m Mirror) Project() (project string, found bool) {
 	if m.Repository != "" {
 		return "/" + m.Repository, true

@@ -96,8 +96,8 @@ type Machine struct {
 	// Architecture is the machine's processor architecture, by Debian's name for it. It decides which builds of
 	// binaries the machine gets, such as that of the rendezvous.
 	Architecture Value[string] `yaml:"architecture" enum:"amd64,arm64" example:"arm64"`
-	// Registries has settings for all pulls, by the name with which a registry's images begin. A mirror's CA and login are at
-	// its own name. With containerd, "*" has the mirrors of all registries that have none of their own.
+	// Registries has settings for all pulls, by the name with which a registry's images begin. A mirror's CA and login
+	// are at its own name. With containerd, "*" has the mirrors of all registries that have none of their own.
 	Registries Map[Registry] `yaml:"registries" keys:"registryName" example:"{docker.io: {mirrors: [\"https://harbor.example.com/dockerhub\"]}}"`
 	// Docker configures Docker, in profiles that use it.
 	Docker Docker `yaml:"docker" example:"{registryMirrors: [\"http://hub-mirror.c.163.com\"]}"`
@@ -712,8 +712,8 @@ type BondParameters struct {
 // System configures the operating system.
 type System struct {
 	At
-	// SELinux is the mode of SELinux. With enforcing the runtime also confines containers. It has no effect on a kernel that
-	// runs without SELinux. By default the profile decides it.
+	// SELinux is the mode of SELinux. With enforcing the runtime also confines containers. It has no effect on a
+	// kernel that runs without SELinux. By default the profile decides it.
 	SELinux Value[string] `yaml:"selinux" enum:"disabled,permissive,enforcing" example:"disabled"`
 	// Firewall is what happens to the system's firewall: disabled switches it off, ports lets in only SSH and the cluster's
 	// ports, and keep leaves it as it is. By default the profile decides it.
@@ -726,8 +726,8 @@ type System struct {
 	// then reach only SSH, the API, the rendezvous, the ports of services and firewallPorts, and not etcd, the kubelet or the pod
 	// network.
 	FirewallTrusted List[Value[string]] `yaml:"firewallTrusted" pattern:"anyNetwork" once:"network" example:"[192.168.31.0/24]"`
-	// FirewallFrom are the only networks, besides firewallTrusted, that reach SSH, the API, the rendezvous and NodePorts.
-	// firewallPorts stay open to all.
+	// FirewallFrom are the only networks, besides firewallTrusted, that reach SSH, the API, the rendezvous and
+	// NodePorts. firewallPorts stay open to all.
 	FirewallFrom List[Value[string]] `yaml:"firewallFrom" pattern:"anyNetwork" once:"network" example:"[203.0.113.0/24]"`
 	// Swap is what happens to swap: disabled switches it off, also after a restart. With keep it stays, and kubeadm
 	// and the kubelet are told to accept it.
@@ -770,7 +770,8 @@ type FileSystem struct {
 	FSType Value[string] `yaml:"fsType" required:"true" pattern:"mountType" example:"ext4"`
 	// Options are the options of mount.
 	Options List[Value[string]] `yaml:"options" pattern:"mountOption" example:"[noatime]"`
-	// Format makes the file system at the first boot if the device is blank. A device with a signature that wipefs knows
+	// Format makes the file system at the first boot if the device is blank. A device with a signature that wipefs
+	// knows
 	// stays as it is.
 	Format Value[bool] `yaml:"format" example:"true"`
 }

@@ -168,9 +168,10 @@ func ruleLoginProtected(v *validator, t Target) {
 	}
 }
 
-// Rule: The runtime has the mirrors and CAs of registries. Only containerd has mirrors for "*". Docker has mirrors of Docker Hub only,
-// with no path before version 24 and never with one after /v2, and it checks Docker Hub's own certificate with the CAs of the system.
-// CRI-O asks a mirror only below /v2/, where Nexus answers only with path-based routing (a warning).
+// Rule: The runtime has the mirrors and CAs of registries. Only containerd has mirrors for "*". Docker has mirrors of
+// Docker Hub only, with no path before version 24 and never with one after /v2, and it checks Docker Hub's own
+// certificate with the CAs of the system. CRI-O asks a mirror only below /v2/, where Nexus answers only with
+// path-based routing (a warning).
 func ruleMirrorOfRuntime(v *validator, t Target) {
 	runtime := v.profile(t).Runtime.Name.V
 	for _, r := range t.Registries.Entries {
@@ -234,7 +235,8 @@ func (v *validator) checkMirrorPath(t Target, text Value[string]) {
 	}
 }
 
-// oldDocker reports whether the profile says that its Docker refuses a path in a mirror. Source: pull request 46944 of moby.
+// oldDocker reports whether the profile says that its Docker refuses a path in a mirror. Source: pull request 46944 of
+// moby.
 func (v *validator) oldDocker(t Target) bool {
 	text, _, _ := strings.Cut(v.profile(t).RuntimeVersion.V, ".")
 	major, err := strconv.Atoi(text)

@@ -6,8 +6,8 @@ step "mounting file systems" "see lsblk -f and /etc/fstab: the device has to be 
 # in_fstab LINE: checks that /etc/fstab has the line.
 in_fstab() { grep -qsxF -- "$1" /etc/fstab; }
 
-# copy_ends DEVICE FILE: copies both ends of a device, where all signatures are, into a sparse file of the same size. wipefs takes
-# a device whose reads fail for a blank one, and dd does not.
+# copy_ends DEVICE FILE: copies both ends of a device, where all signatures are, into a sparse file of the same size.
+# wipefs takes a device whose reads fail for a blank one, and dd does not.
 copy_ends() {
   local size skip
   size=$(blockdev --getsize64 "$1")
@@ -23,9 +23,9 @@ copy_ends() {
 # zeros BYTES FILE: checks that a file begins with that many bytes of zero.
 zeros() { cmp -s -n "$1" "$2" /dev/zero; }
 
-# format DEVICE TYPE: makes a file system if the device has no signature that wipefs knows. Data behind a first block of zeros are
-# what is left of a file system that fsck may repair, or of an interrupted mkfs. A new disk need not be zero: encrypted ones
-# read as noise. Without -F an old mke2fs asks whether a whole disk is meant.
+# format DEVICE TYPE: makes a file system if the device has no signature that wipefs knows. Data behind a first block
+# of zeros are what is left of a file system that fsck may repair, or of an interrupted mkfs. A new disk need not be
+# zero: encrypted ones read as noise. Without -F an old mke2fs asks whether a whole disk is meant.
 format() {
   local found sure=() copy=$RUN/disk
   found=$(wipefs "$1")
@@ -46,8 +46,8 @@ format() {
   rm "$STATE/formatting"
 }
 
-# make_folders DEVICE FOLDER OPTIONS: makes the folder, and the source of a bind mount. The folder becomes immutable, so that nothing
-# is written to the disk below it while the file system is missing.
+# make_folders DEVICE FOLDER OPTIONS: makes the folder, and the source of a bind mount. The folder becomes immutable,
+# so that nothing is written to the disk below it while the file system is missing.
 make_folders() {
   local source
   printf -v source %b "$1"

@@ -1,9 +1,10 @@
 # shellcheck shell=bash
 # keepalived and its unit run this script on control planes with kubernetes.virtualIP.
 #
-# virtual-ip.sh start ADDRESS FILE VIRTUAL_IP [EXTENSION BINARY]: writes the name of the network card with the machine's own address
-# into a part of keepalived's configuration. keepalived cannot find the card by itself. It also gives up the virtual IP, which
-# keepalived 1.3.5 leaves on the card if it was killed. With EXTENSION it first copies keepalived out of that image.
+# virtual-ip.sh start ADDRESS FILE VIRTUAL_IP [EXTENSION BINARY]: writes the name of the network card with the
+# machine's own address into a part of keepalived's configuration. keepalived cannot find the card by itself. It also
+# gives up the virtual IP, which keepalived 1.3.5 leaves on the card if it was killed. With EXTENSION it first copies
+# keepalived out of that image.
 # virtual-ip.sh check PORT OTHER...: fails if this machine has to leave the virtual IP to another one: its own API server
 # does not answer on the port, and that of another control plane does.
 
@@ -19,6 +20,7 @@ start)
   if [[ $5 ]]; then
     # shellcheck disable=SC2016 # for that shell, whose mount ends with it
     unshare --mount sh -ec 'mount -o ro "$0" /mnt && install -D /mnt/usr/bin/keepalived "$1"' "$5" "$6" || exit
+    restorecon "$6" || : # systemd starts only a file with the label of a binary
   elif ! command -v keepalived >/dev/null; then
     systemd-sysext refresh # it is in a system extension, which not every system takes into use by itself
   fi
