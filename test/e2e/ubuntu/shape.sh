@@ -11,7 +11,7 @@ disk=${2:?$usage}
 here=$(dirname "$0")
 
 cp -r --no-preserve=ownership "$here/all/." "$disk/"
-# Of livecd-rootfs, live-build/ubuntu-cpc/hooks.d/chroot/025-create-groups.chroot, and of the package lxd-installer.
+# Ubuntu's cloud images have these groups. useradd refuses a user with the name of one.
 for group in admin netdev lxd; do chroot "$disk" groupadd --force --system "$group"; done
 printf '%s\n' 'Defaults env_reset' 'Defaults secure_path="/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/snap/bin"' \
   'Defaults use_pty' 'root ALL=(ALL:ALL) ALL' '%admin ALL=(ALL) ALL' '%sudo ALL=(ALL:ALL) ALL' '@includedir /etc/sudoers.d' \
