@@ -46,7 +46,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane m
 			return arguments(1, 1, "one file")(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			if key && terminal.Size(o.stdout) != nil {
+			if key && terminal.Shows(o.stdout) {
 				return wrongUsage("the key opens every backup, so it is not shown on a terminal: hand it to age with | age -d -i - FILE")
 			}
 			r, err := o.aside().connect()

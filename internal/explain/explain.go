@@ -115,7 +115,13 @@ func Of(in Input, file string, line int) (*Explanation, error) {
 		return nil, fmt.Errorf("%s has no line %d: it has %d", file, line, lines)
 	}
 	e := &explainer{Input: in, out: &Explanation{File: file, Line: line, Values: []Value{}}}
-	return e.out, e.explain(data)
+	err = e.explain(data)
+	for _, values := range [][]Value{e.out.Values, e.out.Existence} {
+		for i, v := range values {
+			values[i].Value = string(spec.HideLogins([]byte(v.Value)))
+		}
+	}
+	return e.out, err
 }
 
 func (in Input) find(file string) ([]byte, error) {

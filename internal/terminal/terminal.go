@@ -35,14 +35,19 @@ func Is(w io.Writer) bool {
 	return err == nil && info.Mode()&os.ModeCharDevice != 0
 }
 
+// Shows reports whether people see what is written to w, whatever their terminal can do. Is also counts /dev/null.
+func Shows(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
 // Size returns the function that measures w in columns and lines, or nil if w is no terminal that can be drawn on.
 func Size(w io.Writer) func() (columns, lines int) {
-	f, ok := w.(*os.File)
-	if !ok || !term.IsTerminal(int(f.Fd())) || os.Getenv("TERM") == "dumb" {
+	if !Shows(w) || os.Getenv("TERM") == "dumb" {
 		return nil
 	}
 	return func() (int, int) {
-		columns, lines, _ := term.GetSize(int(f.Fd())) // a serial console tells none
+		columns, lines, _ := term.GetSize(int(w.(*os.File).Fd())) // a serial console tells none
 		return cmp.Or(max(columns, 0), 80), cmp.Or(max(lines, 0), 24)
 	}
 }

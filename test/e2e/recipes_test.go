@@ -5,8 +5,6 @@ package e2e
 import (
 	"archive/tar"
 	"bytes"
-	"crypto/rand"
-	"encoding/base64"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -31,10 +29,6 @@ func TestV_Recipes(t *testing.T) {
 	const registry = gateway + ":8443"
 	text := withRecipes(t, debian, fmt.Sprintf("spec: {registries: {%q: {ca: ./example-ca.crt}}}\n", registry), "An audit log",
 		"Secrets encrypted at rest", "Kubelet settings by machine")
-	key := make([]byte, 32)
-	_, _ = rand.Read(key) // never fails
-	encryption := strings.Replace(recipe(t, "Secrets encrypted at rest")[1], "KEY", base64.StdEncoding.EncodeToString(key), 1)
-	must(t, os.WriteFile(filepath.Join(folder, "encryption.yaml"), []byte(encryption), 0o600))
 	serveMirror(t, registry, filepath.Join(folder, "example-ca.crt"), http.NotFoundHandler(), build+"/layer/opt/images/node.tar")
 
 	c := clusterOf(t, text)
@@ -46,7 +40,7 @@ func TestV_Recipes(t *testing.T) {
 	c.mustKubectl("rollout", "status", "deployment/own", "--timeout=5m", "--request-timeout=0")
 	c.encryptsSecrets()
 	c.kubeletSettings()
-	audit, err := os.ReadFile(c.machine("k8s-master").path("var/log/kubernetes/audit.log"))
+	audit, err := os.ReadFile(c.machine("k8s-master").path("var/log/kubernetes/audit/audit.log"))
 	must(t, err)
 	if !bytes.Contains(audit, []byte(`"resource":"secrets","namespace":"default","name":"hidden"`)) {
 		t.Error("the audit log does not say that the secret was made")
@@ -63,7 +57,7 @@ func TestV_DisksAndCards(t *testing.T) {
 	}
 	c := clusterOf(t, withRecipes(t, "machine.yaml", fmt.Sprintf("spec:\n  images: {preload: [%s, %s]}\n"+
 		"  network: {ethernets: {enp0s7: {dhcp4: true}}}\n", archive("node.tar"), archive("control-plane.tar")),
-		"Disks of their own for etcd and containerd", "A card whose offload is faulty"))
+		"Separate disks for etcd and containerd", "Checksum offload"))
 	v := newVM(c, "machine")
 	v.letIn()
 	serveTime(t, gateway)
