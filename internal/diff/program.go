@@ -18,6 +18,9 @@ var machineTypes = map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.E
 
 // Program returns the control planes' program for an architecture, packed with gzip, as the documents in the folder
 // dir have it. It looks in the documents, on the boot media and in the served folder, and returns nil if none has it.
+//
+// It serves a gen that was built by Go alone. The program's digest and bytes are in several of a control plane's files,
+// so without it gen diff could not tell that such a folder is up to date, and would end with 1.
 func Program(dir, architecture string) []byte {
 	written, err := outdir.Read(dir)
 	if err != nil {
