@@ -135,6 +135,7 @@ func TestLines(t *testing.T) {
 		}},
 		{tutorial, "nodes/k8s-node1/network-config", "192.168.31.2\"", []string{
 			"spec spec.network.gateway = 192.168.31.2 @ *",
+			"profile networkRenderer = sysconfig @ sysconfig", // it decides whether the gateway is written as a route
 		}},
 		{hatches, "nodes/deb-cp/files/etc/muster/kubeadm-init.yaml", "maxPerCore", []string{
 			"spec spec.kubernetes.proxy.mode = iptables @ *", // without kube-proxy there is no such document

@@ -73,7 +73,7 @@ var harmless = map[string]string{
 	"spec.Repository.GPGKeys":        "public keys", "spec.Kubernetes.BootstrapToken": "how long it lives",
 	"profiles.Repository.GPGKeys": "public keys",
 	"node.Bond.TransmitHash":      "how packets are spread", "spec.BondParameters.TransmitHashPolicy": "how packets are spread",
-	"node.File.Secret": "whether it is one",
+	"node.File.Secret": "whether it is one", "spec.Spec.SecretsFingerprint": "a public digest",
 }
 
 // TestSecretFieldsHaveSecretTypes walks the types of all roots: a field that is called like a secret has a type that

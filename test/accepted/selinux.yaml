@@ -3,7 +3,6 @@ apiVersion: muster/v1
 kind: Cluster
 metadata: {name: k8s}
 spec:
-  check: {accept: [spec.system.selinux]}
   users: [{name: ops, sshAuthorizedKeys: ["ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJwYlhYw+VDxNE0yDVQpzWiH+Brmiso3vaREitflcnY9 ops@example.com"]}]
   profile: el9-containerd
   system: {selinux: enforcing}

@@ -4,8 +4,10 @@
 package released_test
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -62,6 +64,8 @@ func written(t *testing.T, folder string) string {
 	return out
 }
 
+var recipient = regexp.MustCompile(`"age1\w+"`)
+
 // Machines that run keep talking to machines that are made later, and documents that have not booted yet are let in: every credential of
 // every machine stays the same to the byte.
 func TestCredentialsStay(t *testing.T) {
@@ -77,7 +81,11 @@ func TestCredentialsStay(t *testing.T) {
 				}
 				seen++
 				name := strings.TrimPrefix(file, filepath.Join(folder, "out"))
-				if is, was := read(t, filepath.Join(out, name)), read(t, file); is != was {
+				is, was := read(t, filepath.Join(out, name)), read(t, file)
+				if filepath.Base(file) == "backup.json" { // settings, but for the public key
+					is, was = recipient.FindString(is), cmp.Or(recipient.FindString(was), "none")
+				}
+				if is != was {
 					t.Errorf("%s is another one than the release made", name)
 				}
 			}

@@ -7,6 +7,7 @@ spec:
   kubernetes: {virtualIP: 10.0.0.100, controlPlaneEndpoint: k8s.example.com, encryptSecrets: true, audit: Metadata, podSecurity: baseline}
   system: {firewall: ports, hosts: [{address: 10.0.0.100, names: [k8s.example.com]}]}
   users: [{name: admin, sshAuthorizedKeys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ you@example.com]}]
+  check: {nginx: {image: "nginx:1.28-alpine"}}
   nodes:
     - {name: cp1, role: control-plane, address: 10.0.0.11}
     - {name: cp2, role: control-plane, address: 10.0.0.12}

@@ -16,4 +16,5 @@ bootstrap_cni
 bootstrap_kubeconfig
 bootstrap_finish
 verify_nodes
+verify_nginx
 verify_done
