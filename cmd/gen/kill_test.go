@@ -193,7 +193,7 @@ func (p *place) kill(random *rand.Rand, spec string, writing bool, longest time.
 // TestCutAndObstructed runs gen, and kills it or puts something in its way.
 func TestCutAndObstructed(t *testing.T) {
 	gen := filepath.Join(t.TempDir(), "gen")
-	if out, err := exec.Command("go", "build", "-o", gen, ".").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", gen, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
 	for name, test := range map[string]func(*testing.T, string){

@@ -17,6 +17,7 @@ import (
 	"path"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -51,6 +52,9 @@ func (a atoms) without(b atoms) []string {
 	return out
 }
 
+// mountUnits matches lines with the names of mount units, in which each odd character of a path is escaped.
+var mountUnits = regexp.MustCompile(`(?m)^(After|Wants)=([\w.:\\-]+\.mount ?)+\n`)
+
 // plannedAtoms splits plans. It returns node.conf as it is, because bash has to read that.
 func plannedAtoms(machines []plan.Machine) (atoms, [][]byte, error) {
 	a := atoms{}
@@ -70,6 +74,7 @@ func plannedAtoms(machines []plan.Machine) (atoms, [][]byte, error) {
 			}
 		}
 		for _, u := range c.Units {
+			u.Contents = mountUnits.ReplaceAllString(u.Contents, "")
 			a.unit(u)
 		}
 		c.Files, c.Units = nil, nil

@@ -349,7 +349,7 @@ func quoted(text string) string {
 func (b *base) checked(text string, loaded map[string]*profiles.Profile) *generator {
 	problems := &problem.List{File: filepath.Join(b.folder, "cluster.yaml")}
 	g := &generator{
-		path: problems.File, problems: problems, options: ForTests(), programs: map[string]node.Program{},
+		path: problems.File, read: decode.ReadFile, problems: problems, options: ForTests(), programs: map[string]node.Program{},
 		Result: Result{Cluster: &spec.Cluster{}, Sources: map[string][]byte{}, Profiles: map[string]*profiles.Text{}},
 	}
 	decode.Into(g.Cluster, []byte(text), problems)
@@ -363,8 +363,8 @@ func (b *base) checked(text string, loaded map[string]*profiles.Profile) *genera
 	return g
 }
 
-// planned reads, validates and plans a text. The files of a network boot are made from the documents, so only then
-// documents are made.
+// planned reads, validates and plans a text. Documents are made only if they decide more: the files of a network
+// boot, and what a machine fetches.
 func (b *base) planned(text string, loaded map[string]*profiles.Profile) (*generator, error) {
 	g := b.checked(text, loaded)
 	if g.problems.Failed() {
@@ -375,7 +375,7 @@ func (b *base) planned(text string, loaded map[string]*profiles.Profile) (*gener
 		return g, err
 	}
 	g.Machines = plan.Build(g.Input, g.problems)
-	if g.problems.Failed() || !g.Cluster.Spec.PXE.BaseURL.Set {
+	if s := g.Cluster.Spec; g.problems.Failed() || !s.PXE.BaseURL.Set && !s.Rendezvous.FilesURL.Set {
 		return g, nil
 	}
 	return g, g.documents()

@@ -4,7 +4,7 @@ kind: Cluster
 metadata: {name: hostile-charts}
 spec:
   profile: debian12-crio
-  kubernetes: {version: v1.35.12}
+  kubernetes: {version: v1.35.12, audit: {level: Request}, dnsImageRepository: mirror.example.com/dns}
   crio: {config: {x-first: plain, x-more: {x-list: ["first one"]}}}
   cni: {cilium: {chart: "https://mirror.example.com/cilium-1.20.2.tgz", sha256: b2afd87b7f75f875f92a14559f14f59b7babbb479d968e3fd625a20bf30ec20e, values: {x-first: plain, x-more: {x-list: ["first one"]}}}}
   helm: {url: "https://mirror.example.com/helm.tar.gz", sha256: 0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b}
