@@ -4,12 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/decode"
 	"muster/internal/kube"
 	"muster/internal/problem"
 	"muster/internal/terminal"
@@ -99,7 +99,7 @@ func builtinProfile(name string) (*profiles.Profile, []byte, error) {
 
 // ownProfile returns the profile in a file, and its text with all that it extends. It prints the profile's problems.
 func (o *options) ownProfile(file string) (*profiles.Profile, []byte, error) {
-	data, err := os.ReadFile(file)
+	data, err := decode.ReadFile(file, decode.MaxSize)
 	if err != nil {
 		return nil, nil, wrongUsage("the profile cannot be read: %v", err)
 	}
