@@ -63,10 +63,14 @@ func newPlace(t *testing.T, gen string) *place {
 // filled returns a place in which gen has written both specs, the small one last.
 func filled(t *testing.T, gen string) *place {
 	t.Helper()
-	p := newPlace(t, gen)
+	return newPlace(t, gen).fill()
+}
+
+func (p *place) fill() *place {
+	p.t.Helper()
 	for i, spec := range p.specs {
 		p.mustRun(spec)
-		p.trees[i] = snapshot(t, p.path("out"))
+		p.trees[i] = snapshot(p.t, p.path("out"))
 	}
 	return p
 }
@@ -252,10 +256,18 @@ func killed(t *testing.T, gen string) {
 
 // interrupted interrupts gen while it replaces one tree by another. gen ends by itself, and says which tree is there.
 func interrupted(t *testing.T, gen string) {
-	p := filled(t, gen)
-	p.mustRun(p.specs[1])
+	// On a busy machine gen writes a small tree before this test has its turn again.
+	p, many := newPlace(t, gen), large
+	for i := range 20 {
+		many += fmt.Sprintf("    - {name: more%d, role: worker, address: 10.8.1.%[1]d}\n", i+1)
+	}
+	if err := os.WriteFile(p.path(p.specs[0]), []byte(many), 0o644); err != nil {
+		t.Fatal(err)
+	}
+	p.fill()
+	const runs = 14
 	stopped := 0
-	for i := range 40 {
+	for i := range runs {
 		cmd := exec.Command(gen, p.args(p.specs[0])...)
 		var said bytes.Buffer
 		cmd.Stderr = &said
@@ -267,7 +279,7 @@ func interrupted(t *testing.T, gen string) {
 		for !p.working() && len(ended) == 0 {
 			time.Sleep(100 * time.Microsecond)
 		}
-		time.Sleep(time.Duration(i) * 500 * time.Microsecond)
+		time.Sleep(time.Duration(i*i) * time.Millisecond)
 		signalled := cmd.Process.Signal(os.Interrupt)
 		switch err := <-ended; {
 		case p.which() == 0 && (err == nil || strings.Contains(said.String(), "gen: wrote ")): // too late; it may even be about to end
@@ -282,7 +294,7 @@ func interrupted(t *testing.T, gen string) {
 		}
 		p.mustRun(p.specs[1])
 	}
-	t.Logf("%d of 40 runs were stopped", stopped)
+	t.Logf("%d of %d runs were stopped", stopped, runs)
 	if stopped == 0 {
 		t.Error("the test proves nothing")
 	}
