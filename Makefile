@@ -33,7 +33,7 @@ lazy_gc := GOGC=400 GOMEMLIMIT=3GiB
 
 # As a part of go test, go vet reads all libraries once and not twice.
 .PHONY: check
-check: go ## format, go vet, and all tests that need only Go (under three minutes)
+check: go ## format, go vet, and all tests that need only Go
 	$(check_format)
 	$(lazy_gc) go test -vet=all ./...
 

@@ -47,7 +47,8 @@ func TestConsumersOfRestore(t *testing.T) {
 		files := filesOf(result, result.Machines[0])
 		kubeadm(t, result, files)
 		all := string(files["files"+plan.InitFile]) + string(files["files"+plan.ConfFile])
-		if !strings.Contains(all, "DirAvailable--var-lib-etcd") || !regexp.MustCompile(`- addon\n|--skip-phases=addon'`).MatchString(all) ||
+		if !strings.Contains(all, "DirAvailable--var-lib-etcd") ||
+			!regexp.MustCompile(`- addon\n|--skip-phases=addon\)`).MatchString(all) ||
 			!strings.Contains(string(files["files"+backup.MarkPath]), ":2380") {
 			t.Errorf("%s: kubeadm would not go on with restored data:\n%s", name, all)
 		}
@@ -88,6 +89,12 @@ func onDisk(t *testing.T, m plan.Machine, root string) {
 	for _, f := range m.Config.Files {
 		path := filepath.Join(root, f.Path)
 		data, err := os.ReadFile(path)
+		if f.Fetched {
+			if err == nil {
+				t.Errorf("%s is fetched, and the boot config has it too", f.Path)
+			}
+			continue
+		}
 		if err != nil {
 			t.Error(err)
 			continue
