@@ -1,0 +1,38 @@
+# Whole machines that boot a cloud image, as those of gen up and gen serve do. They run the Kubernetes of e2e.mk.
+#
+# Needs the targets and functions of e2e.mk. Below build/e2e/cloud are
+#
+#   root            the packages of Debian 13's "generic" image
+#   plain.qcow2     a cloud image of that root, for BIOS and for UEFI with Secure Boot
+#   mirror          the package sources with what such an image lacks
+#   prepared.qcow2  the same image with those packages and the container images, which the cases boot
+
+CLOUD := $(E2E)/cloud
+# Another image of Debian 13 for these cases, by its absolute path. It gets everything from the mirror at its first boot.
+CLOUD_IMAGE ?=
+e2e_cases += -cloud-image '$(CLOUD_IMAGE)'
+
+.PHONY: e2e-cloud e2e-cloud-build e2e-cloud-images e2e-cloud-deps
+e2e-cloud: CASES = ^TestUp$$
+e2e-cloud: e2e-cloud-build ## take two machines to Ready with gen up, from a cloud image (CLOUD_IMAGE=FILE: another one of Debian 13)
+	$(e2e_cases)
+
+e2e-all: e2e-cloud-build
+e2e-cloud-build: e2e-harness e2e-cloud-images
+e2e-cloud-images: $(CLOUD)/plain.qcow2 $(CLOUD)/prepared.qcow2
+
+e2e-cloud-deps:
+	@test/tools/install-missing.sh fdisk mtools
+
+$(eval $(call e2e_result,root-cloud,$(CLOUD)/root,test/e2e/cloud/root.sh,,$(E2E_ROOT) test/e2e/cloud/root.sh $(CLOUD)/root))
+
+CLOUD_PACKAGES := containerd runc conntrack ebtables gpg ipset ipvsadm tzdata tzdata-legacy
+$(CLOUD)/.mirror: $(E2E)/.stamps/layer $(call e2e_stamps,root-cloud) test/e2e/mirror.sh $(call rebuild_if_gone,$(CLOUD)/mirror)
+	$(E2E_ROOT) env SUITE=trixie test/e2e/mirror.sh $(CLOUD)/root $(E2E)/layer $(E2E)/bin/cni $(CLOUD)/mirror $(CLOUD_PACKAGES)
+	@touch $@
+
+$(CLOUD)/plain.qcow2: $(call e2e_stamps,root-cloud) test/e2e/cloud/image.sh | e2e-cloud-deps
+	$(E2E_ROOT) test/e2e/cloud/image.sh $(CLOUD)/root $@
+
+$(CLOUD)/prepared.qcow2: $(CLOUD)/.mirror test/e2e/cloud/image.sh | e2e-cloud-deps
+	$(E2E_ROOT) test/e2e/cloud/image.sh $(CLOUD)/root $@ $(CLOUD)/mirror $(E2E)/layer

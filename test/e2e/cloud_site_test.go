@@ -1,0 +1,147 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"cmp"
+	"crypto/sha512"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+)
+
+const (
+	cloud        = build + "/cloud" // what mk/e2e-cloud.mk made
+	cloudProfile = "debian13-containerd"
+)
+
+var otherCloudImage = flag.String("cloud-image", "", "an image of Debian 13 for the cases with a cloud image, in place of the prepared one")
+
+// cloudSite plays the internet for machines that boot a cloud image, and for the gen that fetches this image. All its
+// servers are at the address gateway: time, DNS that gives this address for every name, and https with packages, container
+// images and the image of cloudProfile.
+type cloudSite struct {
+	t         testing.TB
+	image     string         // the file that stands for the profile's official image
+	prepared  bool           // it has Kubernetes and the container images already
+	authority string         // the file with the CA of the site; gen trusts it by SSL_CERT_FILE
+	files     *http.ServeMux // of https, for a case that serves more
+}
+
+// serveCloud serves until the case ends. Programs that the case starts use the site's DNS too.
+func serveCloud(t testing.TB) *cloudSite {
+	t.Helper()
+	folder := filepath.Join(runs, t.Name())
+	must(t, os.MkdirAll(folder, 0o755))
+	s := &cloudSite{t: t, image: cmp.Or(*otherCloudImage, cloud+"/prepared.qcow2"), prepared: *otherCloudImage == "",
+		authority: absolute(filepath.Join(folder, "site-ca.crt")), files: http.NewServeMux()}
+	_, err := os.Stat(s.image)
+	must(t, err)
+
+	s.files.Handle("/", http.FileServer(http.Dir(cloud+"/mirror")))
+	s.files.Handle("/debian-security/", http.StripPrefix("/debian-security", http.FileServer(http.Dir(cloud+"/mirror/debian"))))
+	s.serveImage("/images/cloud/trixie/latest/", "debian-13-generic-amd64.qcow2")
+	images := build + "/layer/opt/images"
+	serveMirror(t, gateway+":443", s.authority, s.files, images+"/node.tar", images+"/control-plane.tar")
+	serveTime(t, gateway)
+	serveNames(t, gateway)
+
+	resolver := filepath.Join(folder, "resolv.conf")
+	must(t, os.WriteFile(resolver, []byte("nameserver "+gateway+"\n"), 0o644))
+	must(t, syscall.Mount(resolver, "/etc/resolv.conf", "", syscall.MS_BIND, "")) // in the mount namespace of the cases
+	t.Cleanup(func() { must(t, syscall.Unmount("/etc/resolv.conf", syscall.MNT_DETACH)) })
+	return s
+}
+
+// serveImage serves the image as Debian does, next to a file with its checksum.
+func (s *cloudSite) serveImage(folder, name string) {
+	checksum := sync.OnceValues(func() ([]byte, error) {
+		file, err := os.Open(s.image)
+		if err != nil {
+			return nil, err
+		}
+		defer file.Close()
+		sum := sha512.New()
+		_, err = io.Copy(sum, file)
+		return sum.Sum(nil), err
+	})
+	s.files.HandleFunc(folder+name, func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, s.image) })
+	s.files.HandleFunc(folder+"SHA512SUMS", func(w http.ResponseWriter, _ *http.Request) {
+		sum, err := checksum()
+		if err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+			return
+		}
+		fmt.Fprintf(w, "%x  %s\n", sum, name)
+	})
+}
+
+// forEmulation is what an emulated processor needs; examples/e2e/machine.yaml says why. Two such machines on a busy host
+// also miss the heartbeats of their nodes.
+const forEmulation = `spec:
+  kubernetes:
+    controllerManager: {extraArgs: {leader-elect: "false", node-monitor-grace-period: 5m}}
+    scheduler: {extraArgs: {leader-elect: "false"}}
+    patches:
+      InitConfiguration:
+        timeouts: {controlPlaneComponentHealthCheck: 30m, kubeletHealthCheck: 15m, kubernetesAPICall: 10m, tlsBootstrap: 30m}
+        patches: {directory: /etc/kubeadm}
+      JoinConfiguration:
+        timeouts: {kubeletHealthCheck: 15m, kubernetesAPICall: 10m, tlsBootstrap: 30m, discovery: 15m}
+      ClusterConfiguration: {encryptionAlgorithm: ECDSA-P256}
+  files:
+    - path: /etc/kubeadm/kube-apiserver.yaml
+      contents: "spec: {containers: [{name: kube-apiserver, livenessProbe: {failureThreshold: 90}}]}\n"
+    - path: /etc/kubeadm/etcd.yaml
+      contents: "spec: {containers: [{name: etcd, livenessProbe: {failureThreshold: 90}}]}\n"
+`
+
+// fromMirror takes the server, the fingerprint of Kubernetes' key, and the key of the system's packages. That key is a
+// file because the image has no gpg to check a fingerprint with.
+const fromMirror = `spec:
+  packages:
+    source: repositories
+    repositories:
+      - {name: debian, suite: /, baseURL: "https://%[1]s/debian/"}
+      - {name: debian-security, suite: /, baseURL: "https://%[1]s/debian-security/"}
+      - name: kubernetes
+        suite: /
+        baseURL: https://%[1]s/kubernetes/
+        gpgKeys: [{url: "https://%[1]s/kubernetes/Release.key", fingerprint: %[2]q}]
+  files:
+    - {path: /etc/apt/trusted.gpg.d/mirror.asc, contents: %[3]q}
+`
+
+// complete adds to a spec of cloudProfile what its machines need at this site. Their gateway has to route to the site, and
+// their DNS server has to be the site's or to ask it.
+func (s *cloudSite) complete(text string) string {
+	t := s.t
+	t.Helper()
+	read := func(name string) string {
+		contents, err := os.ReadFile(name)
+		must(t, err)
+		return string(contents)
+	}
+	version, err := exec.Command(build+"/bin/kubeadm", "version", "-o", "short").Output()
+	must(t, err)
+	spec := merge(parse(t, text), parse(t, forEmulation))
+	spec = merge(spec, parse(t, fmt.Sprintf("spec: {kubernetes: {version: %s}, system: {ntp: {servers: [%s]}}}",
+		strings.TrimSpace(string(version)), gateway)))
+	if s.prepared {
+		return encode(t, merge(spec, parse(t, "spec: {packages: {preinstalled: true}}")))
+	}
+	spec = merge(spec, parse(t, fmt.Sprintf(fromMirror, mirror, strings.TrimSpace(read(cloud+"/mirror/kubernetes/FINGERPRINT")),
+		read(cloud+"/mirror/debian/Release.key"))))
+	trust := parse(t, strings.Replace(recipe(t, "A proxy with its own CA")[0], "source: ./proxy-ca.crt",
+		fmt.Sprintf("contents: %q", read(s.authority)), 1))
+	remove(t, trust, "spec.system") // there is a certificate, and no proxy
+	return encode(t, merge(spec, trust))
+}
