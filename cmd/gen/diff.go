@@ -7,6 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/diff"
+	"muster/internal/problem"
 	"muster/internal/shell"
 	"muster/internal/terminal"
 )
@@ -67,6 +68,10 @@ func (o *options) showDiff(full bool, machine []string) error {
 	}
 	for _, w := range report.Warnings {
 		fmt.Fprintf(o.stderr, "gen: warning: %s\n", terminal.Escaped(w))
+	}
+	if names := report.Rerendered(); len(names) > 0 {
+		fmt.Fprintf(o.stderr, "gen: the boot config of %s changes: do not let Terraform or another tool replace running machines "+
+			"for that; see docs/terraform.md, \"Keep running machines\"\n", problem.Names(names))
 	}
 	if report.Cause == nil && report.Differs() {
 		fmt.Fprintf(o.stderr, "gen: %s has no earlier run, so every machine counts as new, and nothing warns of harm to a cluster "+

@@ -90,11 +90,11 @@ type Version struct {
 	SHA256 string `json:"sha256"`
 }
 
-// Of compares the tree of a spec with the folder dir. now is what the tree was made from. The error is for a folder
-// that gen would refuse or that cannot be read.
+// Of compares the tree of a spec with the folder dir. now is what the tree was made from, and listing is what its
+// manifest would list. The error is for a folder that gen would refuse or that cannot be read.
 //
 // Permissions do not count, because a git repository does not keep them.
-func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Origin) (*Report, error) {
+func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Origin, listing outdir.Listing) (*Report, error) {
 	result, err := outdir.Compare(dir, tree)
 	if err != nil {
 		return nil, err
@@ -114,6 +114,7 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 	}
 	slices.SortFunc(c.report.Files, func(a, b File) int { return strings.Compare(rank(a.Path), rank(b.Path)) })
 	c.manifest()
+	c.listing(written.Listing, listing)
 	if errRead == nil && c.report.Differs() {
 		c.report.Cause = causeOf(written.Origin, now)
 	}

@@ -67,7 +67,7 @@ func written(t *testing.T) string {
 
 func compared(t *testing.T, dir string, r *generate.Result) *diff.Report {
 	t.Helper()
-	report, err := diff.Of(dir, r.Tree, r.Machines, outdir.Origin{})
+	report, err := diff.Of(dir, r.Tree, r.Machines, outdir.Origin{}, outdir.Listing{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -261,7 +261,7 @@ func TestSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	tree, machines := secret("two")
-	hidden, err := diff.Of(dir, tree, machines, outdir.Origin{})
+	hidden, err := diff.Of(dir, tree, machines, outdir.Origin{}, outdir.Listing{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -635,7 +635,8 @@ func TestUpdate(t *testing.T) {
 	// A changed flag of the API server plays a change that another release makes.
 	next := generated(t, "kubernetes: {", "kubernetes: {apiServer: {extraArgs: {audit-log-path: /var/log/audit.log}}, ")
 	for spec, want := range map[string]string{"the same": "need not be changed", "another": "kubeadm and kubectl"} {
-		r, err := diff.Of(dir, next.Tree, next.Machines, outdir.Origin{Gen: version.Release{Version: "v1.3.0"}, SpecSHA256: spec})
+		now := outdir.Origin{Gen: version.Release{Version: "v1.3.0"}, SpecSHA256: spec}
+		r, err := diff.Of(dir, next.Tree, next.Machines, now, outdir.Listing{})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -34,6 +34,8 @@ type Result struct {
 	Input plan.Input
 	// SpecSHA256 is a digest of the spec and of the files that it names. It does not depend on where these files are.
 	SpecSHA256 string
+	// SpecFileSHA256 is the digest of the spec as it was saved, as sha256sum prints it.
+	SpecFileSHA256 string
 	// Sources are the files that were read, by the name that problems show. The printer quotes them.
 	Sources map[string][]byte
 	// Profiles are the texts of the profiles, by their name in the spec.
@@ -67,6 +69,7 @@ type Source struct {
 func From(source Source, options Options, problems *problem.List) (*Result, error) {
 	g := read(source, options, true, problems)
 	err := g.run()
+	g.SpecFileSHA256 = fmt.Sprintf("%x", sha256.Sum256(source.Text))
 	g.accepted.Report(problems, err == nil && !problems.Failed())
 	return &g.Result, err
 }

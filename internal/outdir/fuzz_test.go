@@ -32,7 +32,7 @@ func FuzzManifest(f *testing.F) {
 				t.Errorf("a manifest owns %q", e.Path)
 			}
 		}
-		again, err := parseManifest(encodeManifest(m.Files, m.Origin))
+		again, err := parseManifest(encodeManifest(m))
 		if err != nil || len(again.Files) != len(m.Files) || len(m.Files) > 0 && !reflect.DeepEqual(again.Files, m.Files) {
 			t.Errorf("%+v is %+v, %v when it is read again", m.Files, again.Files, err)
 		}

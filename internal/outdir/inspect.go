@@ -220,6 +220,6 @@ func compare(inv *inventory, want *tree) Result {
 		}
 	}
 	res.Written = !inv.private || len(res.Unchanged) != len(want.files) ||
-		!bytes.Equal(inv.manifest, encodeManifest(want.entries, want.origin))
+		!bytes.Equal(inv.manifest, encodeManifest(want.manifest()))
 	return res
 }

@@ -28,9 +28,10 @@ type Manifest struct {
 	Generator     string  `json:"generator"` // always "muster"
 	FormatVersion int     `json:"formatVersion"`
 	Files         []Entry `json:"files"` // every file but manifest.json itself, sorted by path
-	// Origin comes last. The first release reads this format too, and reads only what is before the files of a
-	// manifest that git has merged. Origin is nil in manifests of that release and in merged ones.
+	// All further fields come after Files. The first release reads this format too, and reads only what is before the
+	// files of a manifest that git has merged. They are empty in manifests of earlier releases and in merged ones.
 	Origin *Origin `json:"origin,omitempty"`
+	Listing
 }
 
 // Origin is what a tree was made from.
@@ -38,6 +39,8 @@ type Origin struct {
 	Gen version.Release `json:"gen"`
 	// SpecSHA256 is a digest of the spec and the files that it names.
 	SpecSHA256 string `json:"specSHA256"`
+	// SpecFileSHA256 is the digest of the spec's bytes alone, which other tools can compute.
+	SpecFileSHA256 string `json:"specFileSHA256,omitempty"`
 }
 
 // Entry is one file of a Manifest.
@@ -47,16 +50,16 @@ type Entry struct {
 	SHA256 string `json:"sha256"` // empty as long as git's marks of a conflict are in the manifest
 }
 
-func newManifest(entries []Entry, origin *Origin) Manifest {
-	return Manifest{Generator: generatorName, FormatVersion: manifestVersion, Files: entries, Origin: origin}
+func (t *tree) manifest() Manifest {
+	return Manifest{Generator: generatorName, FormatVersion: manifestVersion, Files: t.entries, Origin: t.origin, Listing: t.listing}
 }
 
-func encodeManifest(entries []Entry, origin *Origin) []byte {
-	buf := bytes.NewBuffer(make([]byte, 0, 256*len(entries)))
+func encodeManifest(m Manifest) []byte {
+	buf := bytes.NewBuffer(make([]byte, 0, 256*len(m.Files)))
 	enc := json.NewEncoder(buf)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
-	if err := enc.Encode(newManifest(entries, origin)); err != nil {
+	if err := enc.Encode(m); err != nil {
 		panic(fmt.Sprintf("outdir: %v", err)) // text and numbers into memory
 	}
 	return buf.Bytes()

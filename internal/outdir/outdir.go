@@ -38,6 +38,8 @@ type Options struct {
 	Op func(op, path string) error
 	// Origin may be nil. It says what the files were made from, and the manifest keeps it.
 	Origin *Origin
+	// Listing may be empty. The manifest keeps it.
+	Listing Listing
 	// Progress may be nil. Several goroutines call it with the number of files that are written, and of all that have
 	// to be.
 	Progress func(done, all int)
@@ -68,7 +70,7 @@ func Write(dir string, files []File, options Options) (Result, error) {
 	if err != nil {
 		return Result{}, fmt.Errorf("cannot write %s: %w", dir, err)
 	}
-	want.origin = options.Origin
+	want.origin, want.listing = options.Origin, options.Listing
 	f, err := open(dir, options)
 	if err != nil {
 		return Result{}, err
@@ -92,11 +94,11 @@ func Write(dir string, files []File, options Options) (Result, error) {
 	if err := f.prepare(found, want); err != nil {
 		return Result{}, errors.Join(err, f.clean())
 	}
-	return result, f.finish(found.last, newManifest(want.entries, want.origin))
+	return result, f.finish(found.last, want.manifest())
 }
 
 // Compare reports what a Write of the same files would do, and its errors, without writing. Result.Written is true if
-// a Write would change any file. Another origin does not count.
+// a Write would change any file. Another origin or listing does not count.
 func Compare(dir string, files []File) (Result, error) {
 	want, err := newTree(files)
 	if err != nil {
@@ -110,7 +112,7 @@ func Compare(dir string, files []File) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	want.origin = found.last.Origin
+	want.origin, want.listing = found.last.Origin, found.last.Listing
 	return compare(found, want), nil
 }
 

@@ -43,7 +43,7 @@ func (f *folder) prepare(inv *inventory, want *tree) error {
 	manifest := make(chan []byte, 1)
 	go func() { // while this goroutine waits for the disk
 		defer fault.Catch()
-		manifest <- encodeManifest(want.entries, want.origin)
+		manifest <- encodeManifest(want.manifest())
 	}()
 	if err := f.sync("."); err != nil {
 		return err

@@ -24,6 +24,7 @@ type tree struct {
 	index   map[string]int
 	folders map[string]bool // every folder that files need, without the root
 	origin  *Origin
+	listing Listing
 }
 
 // newTree checks the files' paths and derives the rest of the tree. It reports all bad paths at once.

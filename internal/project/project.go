@@ -106,7 +106,7 @@ func (p *Project) Compare(result *generate.Result) (*diff.Report, error) {
 	if _, err := p.sameCluster(result); err != nil {
 		return nil, err
 	}
-	return diff.Of(p.Out, result.Tree, result.Machines, *p.origin(result))
+	return diff.Of(p.Out, result.Tree, result.Machines, *p.origin(result), result.Listing())
 }
 
 // render runs all stages with the secrets that bundle returns, and refuses others than the spec names.
@@ -151,5 +151,5 @@ func (p *Project) finish() (bool, error) {
 
 // origin is what the boot configs are made from.
 func (p *Project) origin(r *generate.Result) *outdir.Origin {
-	return &outdir.Origin{Gen: p.Release, SpecSHA256: r.SpecSHA256}
+	return &outdir.Origin{Gen: p.Release, SpecSHA256: r.SpecSHA256, SpecFileSHA256: r.SpecFileSHA256}
 }

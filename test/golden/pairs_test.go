@@ -77,7 +77,7 @@ func ofOneCluster(t *testing.T, name string) *generate.Result {
 }
 
 func testPair(t *testing.T, dir string, was, is *generate.Result, random *rand.Rand) {
-	report, err := diff.Of(dir, is.Tree, is.Machines, outdir.Origin{})
+	report, err := diff.Of(dir, is.Tree, is.Machines, outdir.Origin{}, outdir.Listing{})
 	if err != nil {
 		t.Fatal(err)
 	}

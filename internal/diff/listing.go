@@ -1,0 +1,39 @@
+package diff
+
+import (
+	"path"
+	"reflect"
+
+	"muster/internal/outdir"
+)
+
+// listing reports a change of the manifest's list of machines that no other file shows, such as the MAC address of a
+// node with DHCP.
+func (c *comparison) listing(written, wanted outdir.Listing) {
+	note := "its list of machines would change"
+	switch {
+	case len(c.written) == 0, reflect.DeepEqual(written, wanted):
+		return
+	case written.Machines == nil:
+		note = "has no list of machines yet, which Terraform and other tools read: gen adds it"
+	case c.report.Differs():
+		return
+	}
+	for _, f := range c.report.Files {
+		if f.Path == outdir.ManifestName {
+			return
+		}
+	}
+	c.report.Files = append(c.report.Files, File{Path: outdir.ManifestName, Change: Changed, Note: note})
+}
+
+// Rerendered returns the names of the nodes and pools that stay in the spec and get another boot config. Tools that
+// create machines take that for a reason to replace them.
+func (r *Report) Rerendered() (names []string) {
+	for _, m := range r.Machines {
+		if m.Effect == NextFirstBoot || m.Effect == NextCluster {
+			names = append(names, path.Base(m.Folder))
+		}
+	}
+	return names
+}

@@ -1,0 +1,75 @@
+package generate
+
+import (
+	"net/netip"
+	"slices"
+	"unicode/utf8"
+
+	"muster/internal/layout"
+	"muster/internal/outdir"
+	"muster/internal/plan"
+	"muster/internal/render"
+)
+
+// Listing describes the cluster and its machines for the manifest. It has no secret.
+func (r *Result) Listing() outdir.Listing {
+	files := map[string]outdir.File{}
+	for _, f := range r.Tree {
+		if _, embedded := layout.OnMachine(f.Path); !embedded {
+			files[f.Path] = f
+		}
+	}
+	s := &r.Cluster.Spec
+	cluster := &outdir.Cluster{
+		Name: r.Cluster.Metadata.Name.V, VirtualIP: addressOrNil(s.Kubernetes.VirtualIP.V.Parsed), Ports: []int{s.Rendezvous.Port.V},
+	}
+	machines := make(map[string]outdir.Machine, len(r.Machines))
+	for _, m := range r.Machines {
+		machines[m.Config.Name] = listed(m, files)
+		if m.Target.IsControlPlane() {
+			cluster.Ports = append(cluster.Ports, m.Target.Kubernetes.APIServer.BindPort.V)
+		}
+	}
+	slices.Sort(cluster.Ports)
+	cluster.Ports = slices.Compact(cluster.Ports)
+	return outdir.Listing{Cluster: cluster, Machines: machines}
+}
+
+// listed describes one machine. files are those of the tree, by path.
+func listed(m plan.Machine, files map[string]outdir.File) outdir.Machine {
+	pathOf := func(name string) *string { return orNil(files[m.Folder()+"/"+name].Path) }
+	t := m.Target
+	l := outdir.Machine{
+		Role: t.Role.V, Architecture: t.Architecture.V, Profile: t.Profile.V, Platform: t.Platform.V, Format: m.Profile.Format.V,
+		Encoding: "text", BootConfig: m.Folder() + "/" + render.UserData,
+		MetaData: pathOf(render.MetaData), NetworkConfig: pathOf(render.NetworkConfig), SeedISO: pathOf(layout.Seed),
+	}
+	if l.Format == render.Ignition {
+		l.BootConfig = m.Folder() + "/" + render.IgnitionConfig
+	}
+	if !utf8.Valid(files[l.BootConfig].Bytes()) { // gzip's first two bytes are never UTF-8
+		l.Encoding = "gzip"
+	}
+	if t.Pool != nil {
+		l.Kind, l.MaxNodes = "pool", orNil(t.Pool.MaxNodes.V)
+		return l
+	}
+	address := t.Node.Address.V
+	l.Kind, l.Address, l.IPv6Address, l.MAC = "node", addressOrNil(address.Parsed), addressOrNil(address.IPv6), orNil(t.Node.MAC.V)
+	return l
+}
+
+func orNil[T comparable](value T) *T {
+	var zero T
+	if value == zero {
+		return nil
+	}
+	return &value
+}
+
+func addressOrNil(a netip.Addr) *string {
+	if !a.IsValid() {
+		return nil
+	}
+	return orNil(a.String())
+}
