@@ -8,7 +8,6 @@ import (
 	"strings"
 	"text/tabwriter"
 	"time"
-	"unicode/utf8"
 
 	"muster/internal/terminal"
 )
@@ -21,9 +20,9 @@ type Watch struct {
 	// Fit rewrites a text before it is shown.
 	Fit func(string) string
 
-	last  map[string]string // the last line of each machine, and of the cluster
-	seen  map[string]bool
-	drawn int // lines on the terminal
+	last map[string]string // the last line of each machine, and of the cluster
+	seen map[string]bool
+	live terminal.Live
 }
 
 var numbers = regexp.MustCompile(`[0-9]+`)
@@ -79,21 +78,13 @@ func (w *Watch) clean(line string) string { return terminal.Masked(w.Fit(line)) 
 
 // Say prints a line that stays. On a terminal the next table comes below it.
 func (w *Watch) Say(to io.Writer, line string) {
-	w.erase()
+	w.live.Erase()
 	fmt.Fprintln(to, w.clean(line))
 }
 
-func (w *Watch) erase() {
-	if w.drawn > 0 {
-		fmt.Fprintf(w.Out, "\x1b[%dA\r\x1b[J", w.drawn)
-	}
-	w.drawn = 0
-}
-
-// draw replaces the table. It stays lower than the terminal, because what has scrolled away cannot be replaced. If there
-// are too many machines for that, those that are not Ready come first.
+// draw replaces the table. If the terminal is too low for all machines, those that are not Ready come first.
 func (w *Watch) draw(v View, machines []Machine) {
-	columns, room := w.Size()
+	_, room := w.Size()
 	ready := 0
 	var rows, troubles []Machine
 	for _, m := range machines {
@@ -124,20 +115,8 @@ func (w *Watch) draw(v View, machines []Machine) {
 	for _, m := range troubles {
 		fmt.Fprintf(&text, "%s: %s\n", m.Name, m.trouble())
 	}
-	var screen strings.Builder
-	height := 0
-	for line := range strings.Lines(text.String()) {
-		line = w.clean(strings.TrimRight(line, " \n"))
-		needs := max(1, (utf8.RuneCountInString(line)+columns-1)/columns)
-		if height+needs >= room {
-			break
-		}
-		height += needs
-		screen.WriteString(line + "\n")
-	}
-	w.erase()
-	fmt.Fprint(w.Out, screen.String())
-	w.drawn = height
+	w.live.Out, w.live.Size = w.Out, w.Size
+	w.live.Draw(w.Fit(text.String()))
 }
 
 // Stuck says of each machine that is not Ready where it is, and what to do.
