@@ -35,3 +35,12 @@ files:
 
       [Link]
       Unmanaged=yes
+image:
+  sources:
+    amd64:
+      url: https://cdn.amazonlinux.com/al2023/os-images/latest/kvm/al2023-kvm-*-x86_64.xfs.gpt.qcow2
+      checksums: https://cdn.amazonlinux.com/al2023/os-images/latest/kvm/SHA256SUMS
+    arm64:
+      url: https://cdn.amazonlinux.com/al2023/os-images/latest/kvm-arm64/al2023-kvm-*-arm64.xfs.gpt.qcow2
+      checksums: https://cdn.amazonlinux.com/al2023/os-images/latest/kvm-arm64/SHA256SUMS
+  aliases: null

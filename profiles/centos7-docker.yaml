@@ -75,6 +75,11 @@ files:
     contents: |
       [keyfile]
       unmanaged-devices=interface-name:kube-ipvs0;interface-name:cni0;interface-name:flannel*;interface-name:veth*
+image:
+  sources:
+    amd64:
+      url: https://cloud.centos.org/centos/7/images/CentOS-7-x86_64-GenericCloud-2009.qcow2
+      checksums: https://cloud.centos.org/centos/7/images/sha256sum.txt
 pxe:
   # A system that lives in memory, for pools and for nodes without a disk.
   boot:

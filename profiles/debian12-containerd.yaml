@@ -76,6 +76,15 @@ files:
 
       [Link]
       Unmanaged=yes
+# generic has the kernel with all drivers, and genericcloud does not.
+image:
+  sources:
+    amd64:
+      url: https://cloud.debian.org/images/cloud/bookworm/latest/debian-12-generic-amd64.qcow2
+      checksums: https://cloud.debian.org/images/cloud/bookworm/latest/SHA512SUMS
+    arm64:
+      url: https://cloud.debian.org/images/cloud/bookworm/latest/debian-12-generic-arm64.qcow2
+      checksums: https://cloud.debian.org/images/cloud/bookworm/latest/SHA512SUMS
 pxe:
   # A system that lives in memory, for pools and for nodes without a disk. With nocloud in place of nocloud-net, Debian 12's cloud-init
   # does not look at http URLs. i= lets later boots of a system that keeps its state do without the server.

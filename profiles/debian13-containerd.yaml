@@ -9,5 +9,13 @@ packages:
   lacks: {ntp: ntpsec, ntpdate: ntpsec-ntpdate, software-properties-common: "", neofetch: "", mlocate: plocate, policykit-1: polkitd}
   # tzdata-legacy has the old names of time zones (US/Pacific), which a spec may use.
   base: [ca-certificates, conntrack, curl, ebtables, ethtool, gpg, ipset, iptables, ipvsadm, kmod, socat, tzdata, tzdata-legacy]
+image:
+  sources:
+    amd64:
+      url: https://cloud.debian.org/images/cloud/trixie/latest/debian-13-generic-amd64.qcow2
+      checksums: https://cloud.debian.org/images/cloud/trixie/latest/SHA512SUMS
+    arm64:
+      url: https://cloud.debian.org/images/cloud/trixie/latest/debian-13-generic-arm64.qcow2
+      checksums: https://cloud.debian.org/images/cloud/trixie/latest/SHA512SUMS
 # The files for a network boot have the names of Debian 12.
 pxe: null

@@ -14,3 +14,26 @@ packages:
     - name: docker-ce
       baseURL: https://download.docker.com/linux/centos/10/$basearch/stable/
       gpgKeys: [{url: "https://download.docker.com/linux/centos/gpg", fingerprint: 060A61C51B558A7F742B77AAC52FEB6B621E9F35}]
+image:
+  sources:
+    amd64:
+      url: https://dl.rockylinux.org/pub/rocky/10/images/x86_64/Rocky-10-GenericCloud-Base.latest.x86_64.qcow2
+      checksums: https://dl.rockylinux.org/pub/rocky/10/images/x86_64/Rocky-10-GenericCloud-Base.latest.x86_64.qcow2.CHECKSUM
+    arm64:
+      url: https://dl.rockylinux.org/pub/rocky/10/images/aarch64/Rocky-10-GenericCloud-Base.latest.aarch64.qcow2
+      checksums: https://dl.rockylinux.org/pub/rocky/10/images/aarch64/Rocky-10-GenericCloud-Base.latest.aarch64.qcow2.CHECKSUM
+  aliases:
+    alma:
+      amd64:
+        url: https://repo.almalinux.org/almalinux/10/cloud/x86_64/images/AlmaLinux-10-GenericCloud-latest.x86_64.qcow2
+        checksums: https://repo.almalinux.org/almalinux/10/cloud/x86_64/images/CHECKSUM
+      arm64:
+        url: https://repo.almalinux.org/almalinux/10/cloud/aarch64/images/AlmaLinux-10-GenericCloud-latest.aarch64.qcow2
+        checksums: https://repo.almalinux.org/almalinux/10/cloud/aarch64/images/CHECKSUM
+    centos:
+      amd64:
+        url: https://cloud.centos.org/centos/10-stream/x86_64/images/CentOS-Stream-GenericCloud-10-latest.x86_64.qcow2
+        checksums: https://cloud.centos.org/centos/10-stream/x86_64/images/CentOS-Stream-GenericCloud-10-latest.x86_64.qcow2.SHA256SUM
+      arm64:
+        url: https://cloud.centos.org/centos/10-stream/aarch64/images/CentOS-Stream-GenericCloud-10-latest.aarch64.qcow2
+        checksums: https://cloud.centos.org/centos/10-stream/aarch64/images/CentOS-Stream-GenericCloud-10-latest.aarch64.qcow2.SHA256SUM

@@ -57,3 +57,28 @@ files:
     contents: |
       [keyfile]
       unmanaged-devices=interface-name:kube-ipvs0;interface-name:cni0;interface-name:flannel*;interface-name:veth*
+image:
+  sources:
+    amd64:
+      url: https://dl.rockylinux.org/pub/rocky/9/images/x86_64/Rocky-9-GenericCloud.latest.x86_64.qcow2
+      checksums: https://dl.rockylinux.org/pub/rocky/9/images/x86_64/Rocky-9-GenericCloud.latest.x86_64.qcow2.CHECKSUM
+    arm64:
+      url: https://dl.rockylinux.org/pub/rocky/9/images/aarch64/Rocky-9-GenericCloud.latest.aarch64.qcow2
+      checksums: https://dl.rockylinux.org/pub/rocky/9/images/aarch64/Rocky-9-GenericCloud.latest.aarch64.qcow2.CHECKSUM
+  aliases:
+    alma:
+      amd64:
+        url: https://repo.almalinux.org/almalinux/9/cloud/x86_64/images/AlmaLinux-9-GenericCloud-latest.x86_64.qcow2
+        checksums: https://repo.almalinux.org/almalinux/9/cloud/x86_64/images/CHECKSUM
+      arm64:
+        url: https://repo.almalinux.org/almalinux/9/cloud/aarch64/images/AlmaLinux-9-GenericCloud-latest.aarch64.qcow2
+        checksums: https://repo.almalinux.org/almalinux/9/cloud/aarch64/images/CHECKSUM
+    centos:
+      amd64:
+        url: https://cloud.centos.org/centos/9-stream/x86_64/images/CentOS-Stream-GenericCloud-9-latest.x86_64.qcow2
+        checksums: https://cloud.centos.org/centos/9-stream/x86_64/images/CentOS-Stream-GenericCloud-9-latest.x86_64.qcow2.SHA256SUM
+      arm64:
+        url: https://cloud.centos.org/centos/9-stream/aarch64/images/CentOS-Stream-GenericCloud-9-latest.aarch64.qcow2
+        checksums: https://cloud.centos.org/centos/9-stream/aarch64/images/CentOS-Stream-GenericCloud-9-latest.aarch64.qcow2.SHA256SUM
+    # Red Hat asks for a login.
+    rhel: {}

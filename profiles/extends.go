@@ -29,6 +29,8 @@ type Text struct {
 	// builtin are the files that muster brings, and extends is where the profile's own file names the next one.
 	builtin map[string]bool
 	extends decode.At
+	// alias is the name by which the user's files extend a built-in one.
+	alias string
 }
 
 // Origin is where a place of the text was written.
@@ -79,7 +81,9 @@ func ResolveWith(read decode.ReadFunc, data []byte, file string, problems *probl
 		}
 		layers = append(layers, next)
 		t.Files[next.Name] = next.Text
-		t.builtin[next.Name] = !IsPath(h.Extends.V)
+		if t.builtin[next.Name] = !IsPath(h.Extends.V); t.builtin[next.Name] && t.alias == "" {
+			t.alias = h.Extends.V
+		}
 	}
 	if found && len(layers) == 1 {
 		return t
@@ -133,6 +137,7 @@ func (t *Text) Parse(problems *problem.List, rules ...func(*Profile, *problem.Li
 	own := problem.List{File: t.file}
 	p := &Profile{}
 	decode.Into(p, t.Data, &own)
+	p.calledBy(t.alias, func(s ImageSource) bool { return !t.builtin[t.Origin(s.URL.At).File] })
 	p.hold(rules, &own)
 	for _, found := range own.Sorted() {
 		origin := t.Origin(found.At)

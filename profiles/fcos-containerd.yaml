@@ -59,6 +59,14 @@ units:
           EnvironmentFile=-/etc/default/kubelet
           ExecStart=
           ExecStart=/opt/bin/kubelet $KUBELET_KUBECONFIG_ARGS $KUBELET_CONFIG_ARGS $KUBELET_KUBEADM_ARGS $KUBELET_EXTRA_ARGS
+image:
+  sources:
+    amd64:
+      url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/*/x86_64/fedora-coreos-*-qemu.x86_64.qcow2.xz
+      checksums: https://builds.coreos.fedoraproject.org/streams/stable.json
+    arm64:
+      url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/*/aarch64/fedora-coreos-*-qemu.aarch64.qcow2.xz
+      checksums: https://builds.coreos.fedoraproject.org/streams/stable.json
 pxe:
   boot:
     kernel: fcos/kernel

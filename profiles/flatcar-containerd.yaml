@@ -140,6 +140,14 @@ keepalived:
   sources:
     amd64: {url: "https://github.com/flatcar/sysext-bakery/releases/download/keepalived-v2.3.1/keepalived-v2.3.1-x86-64.raw"}
     arm64: {url: "https://github.com/flatcar/sysext-bakery/releases/download/keepalived-v2.3.1/keepalived-v2.3.1-arm64.raw"}
+image:
+  sources:
+    amd64:
+      url: https://stable.release.flatcar-linux.net/amd64-usr/current/flatcar_production_qemu_image.img
+      checksums: https://stable.release.flatcar-linux.net/amd64-usr/current/flatcar_production_qemu_image.img.DIGESTS
+    arm64:
+      url: https://stable.release.flatcar-linux.net/arm64-usr/current/flatcar_production_qemu_uefi_image.img
+      checksums: https://stable.release.flatcar-linux.net/arm64-usr/current/flatcar_production_qemu_uefi_image.img.DIGESTS
 pxe:
   # Flatcar in memory, for pools and for nodes without a disk.
   boot:

@@ -130,6 +130,8 @@ type Profile struct {
 	Files list[File] `yaml:"files" example:"[{path: /etc/crictl.yaml, contents: \"\"}]"`
 	// Units are units and drop-ins that every machine of the profile gets.
 	Units list[Unit] `yaml:"units" example:"[{name: kubelet.service, enabled: true}]"`
+	// Image is the cloud image that gen up boots and gen serve installs. Without it they need -image.
+	Image Image `yaml:"image" example:"{sources: {amd64: {url: https://images.example.com/os.qcow2, checksums: https://images.example.com/SHA256SUMS}}}"`
 	// PXE says how machines boot over the network. Without it they cannot.
 	PXE PXE `yaml:"pxe" example:"{boot: {kernel: flatcar/flatcar_production_pxe.vmlinuz, source: the release's page}}"`
 }

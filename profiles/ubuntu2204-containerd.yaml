@@ -8,3 +8,11 @@ time:
 packages:
   # tzdata has the old names of time zones as well.
   base: [ca-certificates, conntrack, curl, ebtables, ethtool, gpg, ipset, iptables, ipvsadm, kmod, socat, tzdata]
+image:
+  sources:
+    amd64:
+      url: https://cloud-images.ubuntu.com/releases/jammy/release/ubuntu-22.04-server-cloudimg-amd64.img
+      checksums: https://cloud-images.ubuntu.com/releases/jammy/release/SHA256SUMS
+    arm64:
+      url: https://cloud-images.ubuntu.com/releases/jammy/release/ubuntu-22.04-server-cloudimg-arm64.img
+      checksums: https://cloud-images.ubuntu.com/releases/jammy/release/SHA256SUMS

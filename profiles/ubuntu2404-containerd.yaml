@@ -21,3 +21,11 @@ files:
   - path: /etc/needrestart/conf.d/muster.conf
     contents: |
       $nrconf{override_rc}->{qr(^muster-)} = 0;
+image:
+  sources:
+    amd64:
+      url: https://cloud-images.ubuntu.com/releases/noble/release/ubuntu-24.04-server-cloudimg-amd64.img
+      checksums: https://cloud-images.ubuntu.com/releases/noble/release/SHA256SUMS
+    arm64:
+      url: https://cloud-images.ubuntu.com/releases/noble/release/ubuntu-24.04-server-cloudimg-arm64.img
+      checksums: https://cloud-images.ubuntu.com/releases/noble/release/SHA256SUMS

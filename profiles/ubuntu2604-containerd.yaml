@@ -20,3 +20,11 @@ lacksModules: null
 packages:
   # containerd is only a name that this package provides. It brings runc.
   runtime: [containerd-stable]
+image:
+  sources:
+    amd64:
+      url: https://cloud-images.ubuntu.com/releases/resolute/release/ubuntu-26.04-server-cloudimg-amd64.img
+      checksums: https://cloud-images.ubuntu.com/releases/resolute/release/SHA256SUMS
+    arm64:
+      url: https://cloud-images.ubuntu.com/releases/resolute/release/ubuntu-26.04-server-cloudimg-arm64.img
+      checksums: https://cloud-images.ubuntu.com/releases/resolute/release/SHA256SUMS

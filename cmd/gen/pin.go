@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/download"
 	"muster/internal/generate"
 	"muster/internal/pin"
 	"muster/internal/problem"
@@ -69,7 +70,7 @@ func (o *options) printPins(ctx context.Context) error {
 	}
 	all, failed := []pinned{}, 0
 	for _, m := range missing {
-		p := pinned{File: o.spec, Line: m.At.Line, Column: m.At.Column, Path: m.At.Path, URL: pin.Shown(m.URL)}
+		p := pinned{File: o.spec, Line: m.At.Line, Column: m.At.Column, Path: m.At.Path, URL: download.Shown(m.URL)}
 		if answer := found[m.URL]; answer.Err != nil {
 			p.Error = answer.Err.Error()
 			failed++

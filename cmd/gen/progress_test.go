@@ -26,3 +26,18 @@ func TestProgress(t *testing.T) {
 		t.Errorf("drew %q, want %q", out.String(), want)
 	}
 }
+
+// A download has a bar on a terminal, and a line now and then elsewhere.
+func TestProgressOfADownload(t *testing.T) {
+	var out bytes.Buffer
+	long := time.Now().Add(-time.Minute)
+	for _, p := range []*progress{{w: &out, begin: long}, {log: &out, logged: long}} {
+		p.bytes("os\x1b.img", 100<<20, 300<<20)
+		p.bytes("os\x1b.img", 300<<20, 300<<20)
+	}
+	want := "\r\x1b[Kgen: os\ufffd.img [" + strings.Repeat("#", 10) + strings.Repeat(".", 20) + "] 100 of 300 MiB\r\x1b[K" +
+		"gen: os\ufffd.img: 100 of 300 MiB\n"
+	if out.String() != want {
+		t.Errorf("drew %q, want %q", out.String(), want)
+	}
+}

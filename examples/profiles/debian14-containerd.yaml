@@ -6,3 +6,11 @@ description: Debian 14 (testing) with containerd 2.1 and packages from pkgs.k8s.
 kubernetes: {min: "1.35", max: "1.37", default: v1.37.3}
 # containerd config default | grep ^version
 containerd: {configVersion: 3}
+image:
+  sources:
+    amd64:
+      url: https://cloud.debian.org/images/cloud/forky/daily/latest/debian-14-generic-amd64-daily.qcow2
+      checksums: https://cloud.debian.org/images/cloud/forky/daily/latest/SHA512SUMS
+    arm64:
+      url: https://cloud.debian.org/images/cloud/forky/daily/latest/debian-14-generic-arm64-daily.qcow2
+      checksums: https://cloud.debian.org/images/cloud/forky/daily/latest/SHA512SUMS

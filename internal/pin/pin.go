@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"muster/internal/decode"
+	"muster/internal/download"
 	"muster/internal/generate"
 	"muster/internal/kube"
 	"muster/internal/problem"
@@ -125,9 +126,9 @@ func (m Missing) Line(digest string) string {
 	digest = quoted(digest)
 	switch m.Kind {
 	case Manifest:
-		return "{url: " + quoted(Shown(m.URL)) + ", sha256: " + digest + "}"
+		return "{url: " + quoted(download.Shown(m.URL)) + ", sha256: " + digest + "}"
 	case Chart:
-		return "{chart: " + quoted(Shown(m.URL)) + ", sha256: " + digest + "}"
+		return "{chart: " + quoted(download.Shown(m.URL)) + ", sha256: " + digest + "}"
 	case Program:
 		return `"` + m.URL + `": ` + digest
 	default:

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/download"
 	"muster/internal/generate"
 	"muster/internal/pin"
 	"muster/internal/problem"
@@ -169,7 +170,7 @@ func TestDigests(t *testing.T) {
 	for u := range want {
 		urls = append(urls, u)
 	}
-	fetcher := pin.Fetcher{Answer: time.Second, Least: 500, Size: 1000, AtOnce: 3}
+	fetcher := pin.Fetcher{Client: download.Client{Answer: time.Second, Least: 500}, Size: 1000, AtOnce: 3}
 	found := fetcher.Digests(context.Background(), urls)
 	for u, text := range want {
 		got := found[u].Digest

@@ -94,7 +94,8 @@ w1: last error: long long long long long long long long long long error; what to
 	many := crowd(500)
 	screen.Reset()
 	w.Show(now, v, many)
-	if text := screen.String(); strings.Count(text, "\n") >= 24 || !strings.Contains(text, "w499") || !strings.Contains(text, "and 499 more") {
+	if text := screen.String(); strings.Count(text, "\n") >= 24 ||
+		!strings.Contains(text, "w499") || !strings.Contains(text, "and 499 more") {
 		t.Error(text)
 	}
 }

@@ -63,6 +63,7 @@ func TestWhoImportsWhat(t *testing.T) {
 var layers = []struct{ what, packages string }{
 	{"basics", "durable fault layout problem shell terminal version yamltext"},
 	{"texts and facts", "decode kube"},
+	{"files from the network", "download"},
 	{"what runs on machines: credentials and formats", "secrets/credential backup rendezvous"},
 	{"what runs on machines: the rendezvous", `rendezvous/agent rendezvous/client rendezvous/config rendezvous/dqlite rendezvous/etcddata
 		rendezvous/formation rendezvous/kubernetes rendezvous/limit rendezvous/operator rendezvous/server`},
@@ -74,7 +75,7 @@ var layers = []struct{ what, packages string }{
 	{"the plan", "plan"},
 	{"readers of plans", "advice diff explain mirror netboot"},
 	{"the way from a spec to its files", "generate"},
-	{"parts of single commands", "kubeconfig pin starter status"},
+	{"parts of single commands", "kubeconfig osimage pin starter status"},
 	{"what commands call", "operate project"},
 	{"commands", "/cmd/gen specdoc"},
 }

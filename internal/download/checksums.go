@@ -1,0 +1,115 @@
+package download
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+)
+
+// Source is a file whose publisher may replace it.
+type Source struct {
+	// URL may have * in its last name, for a version that the list of checksums fills in.
+	URL string
+	// Checksums is the URL of a list of checksums: the output of sha256sum or sha512sum, with or without --tag, or
+	// the stream metadata of Fedora CoreOS, which has the whole URL too.
+	Checksums string
+	// SHA256 takes the place of that list.
+	SHA256 string
+}
+
+// Get returns the path of what a source has today, and the file's own name.
+func (c *Cache) Get(ctx context.Context, s Source) (path, name string, err error) {
+	found := listed{url: s.URL, digest: s.SHA256}
+	if s.SHA256 == "" {
+		list, err := c.Index(ctx, s.Checksums)
+		if err != nil {
+			return "", "", err
+		}
+		if found, err = s.find(list); err != nil {
+			return "", "", err
+		}
+	}
+	path, err = c.File(ctx, found.url, found.digest)
+	return path, Name(found.url), err
+}
+
+// listed is one file of a list. Only stream metadata has its URL.
+type listed struct{ name, url, digest string }
+
+func (s Source) find(list []byte) (listed, error) {
+	pattern := Name(s.URL)
+	wild := strings.Contains(pattern, "*")
+	all := parseList(list)
+	found := map[string]listed{}
+	for name, l := range all {
+		matches, _ := path.Match(strings.NewReplacer(`[`, `\[`, `?`, `\?`, `\`, `\\`).Replace(pattern), name) // that is well formed
+		// The list of a single file may call "latest" by its version.
+		if matches || !wild && len(all) == 1 && strings.HasPrefix(s.Checksums, s.URL+".") {
+			found[name] = l
+		}
+	}
+	names := slices.Sorted(maps.Keys(found))
+	switch {
+	case len(names) == 0:
+		return listed{}, fmt.Errorf("%s has no SHA-256 or SHA-512 digest of %s", Shown(s.Checksums), pattern)
+	case len(names) > 1:
+		return listed{}, fmt.Errorf("%s has several files like %s: %q and %q", Shown(s.Checksums), pattern, names[0], names[1])
+	}
+	l := found[names[0]]
+	switch {
+	case l.url != "":
+	case wild:
+		l.url = s.URL[:strings.LastIndexByte(s.URL, '/')+1] + l.name
+	default:
+		l.url = s.URL
+	}
+	return l, nil
+}
+
+var (
+	plainLine  = regexp.MustCompile(`^([0-9a-fA-F]+)\s+\*?(\S.*)$`)
+	taggedLine = regexp.MustCompile(`^SHA2?-?(?:256|512) ?\((.+)\) ?= ?([0-9a-fA-F]+)$`)
+)
+
+// parseList returns the files of a list by their last names. It passes over other digests, comments and signatures.
+func parseList(list []byte) map[string]listed {
+	all := map[string]listed{}
+	add := func(l listed) {
+		if hashOf(l.digest) != nil {
+			all[l.name] = l
+		}
+	}
+	list = decode.UTF8(list)
+	var stream any
+	if json.Unmarshal(list, &stream) == nil {
+		eachArtifact(stream, add)
+		return all
+	}
+	for line := range strings.Lines(strings.TrimPrefix(string(list), "\ufeff")) {
+		line = strings.TrimSpace(line)
+		if m := plainLine.FindStringSubmatch(line); m != nil {
+			add(listed{name: path.Base(m[2]), digest: m[1]})
+		} else if m := taggedLine.FindStringSubmatch(line); m != nil {
+			add(listed{name: path.Base(m[1]), digest: m[2]})
+		}
+	}
+	return all
+}
+
+func eachArtifact(value any, add func(listed)) {
+	object, _ := value.(map[string]any)
+	location, _ := object["location"].(string)
+	if digest, _ := object["sha256"].(string); location != "" {
+		add(listed{name: Name(location), url: location, digest: digest})
+	}
+	for _, key := range slices.Sorted(maps.Keys(object)) {
+		eachArtifact(object[key], add)
+	}
+}

@@ -1,0 +1,174 @@
+package download
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"net"
+	"net/http"
+	"net/url"
+	"path"
+	"strings"
+	"time"
+)
+
+// Client asks web servers, through the proxy of the environment. It gives up on a server that stalls.
+type Client struct {
+	// Answer is how long a server may take until it answers, and for each Least bytes of a file.
+	Answer time.Duration
+	Least  int
+}
+
+// UsualClient gives up below 1,000 bytes a second, as machines do.
+var UsualClient = Client{Answer: 30 * time.Second, Least: 30_000}
+
+// Request is what a Client asks for.
+type Request struct {
+	URL string
+	// From is the first byte that is wanted. The server may send the whole file nevertheless.
+	From int64
+	// Checked is true if a digest will check the file. Otherwise a download that began with TLS has to stay on TLS.
+	Checked bool
+}
+
+// Body is the answer to a Request. The caller closes it.
+type Body struct {
+	// From is the place of its first byte in the file. Size is that of the whole file, or 0 if the server does not say it.
+	From, Size int64
+
+	ctx     context.Context
+	client  Client
+	from    io.Reader
+	stalled *time.Timer
+	end     func()
+	came    int64
+	lately  int
+}
+
+var (
+	errRedirect = errors.New("the server redirects")
+	errStalled  = errors.New("the download stalled")
+	// errNoAnswer is also for a server that is out of order.
+	errNoAnswer = errors.New("no answer")
+)
+
+// Open returns the file at a URL. Its errors do not repeat the URL, which may have a password.
+func (c Client) Open(outer context.Context, r Request) (*Body, error) {
+	transport := &http.Transport{
+		Proxy: http.ProxyFromEnvironment, DialContext: (&net.Dialer{Timeout: c.Answer}).DialContext, TLSHandshakeTimeout: c.Answer,
+		ResponseHeaderTimeout: c.Answer, DisableKeepAlives: true, DisableCompression: true, // a digest is that of the file as it is sent
+	}
+	ctx, cancel := context.WithCancelCause(outer)
+	response, err := ask(ctx, &http.Client{Transport: transport, CheckRedirect: r.checkRedirect}, r)
+	if err != nil {
+		cancel(nil)
+		return nil, err
+	}
+	b := &Body{Size: max(response.ContentLength, 0), ctx: ctx, client: c, from: response.Body,
+		stalled: time.AfterFunc(c.Answer, func() { cancel(errStalled) })}
+	b.end = func() {
+		b.stalled.Stop()
+		_ = response.Body.Close() // it was only read
+		cancel(nil)
+	}
+	kind, _, _ := mime.ParseMediaType(response.Header.Get("Content-Type"))
+	var last int64
+	switch status := response.StatusCode; {
+	case r.From > 0 && status == http.StatusPartialContent:
+		_, err := fmt.Sscanf(response.Header.Get("Content-Range"), "bytes %d-%d/%d", &b.From, &last, &b.Size)
+		if err == nil && b.From == r.From {
+			return b, nil
+		}
+		fallthrough
+	case r.From > 0 && status == http.StatusRequestedRangeNotSatisfiable:
+		b.end()
+		return c.Open(outer, Request{URL: r.URL, Checked: r.Checked})
+	case status >= http.StatusInternalServerError:
+		err = outOfOrder(response.Status)
+	case status != http.StatusOK:
+		err = fmt.Errorf("the server answers %s", response.Status)
+	case kind == "text/html" && !strings.HasPrefix(path.Ext(Name(r.URL)), ".htm"):
+		err = errors.New("the server answers with a web page: write the URL of the file itself")
+	default:
+		return b, nil
+	}
+	b.end()
+	return nil, err
+}
+
+// outOfOrder is the status of a server, or of a proxy, that cannot answer now.
+type outOfOrder string
+
+func (s outOfOrder) Error() string      { return "the server answers " + string(s) }
+func (outOfOrder) Is(target error) bool { return target == errNoAnswer }
+
+func ask(ctx context.Context, client *http.Client, r Request) (*http.Response, error) {
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.URL, nil)
+	if err != nil {
+		return nil, errors.New("this is no URL")
+	}
+	if r.From > 0 {
+		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", r.From))
+	}
+	response, err := client.Do(request)
+	if outer := new(url.Error); errors.As(err, &outer) { // it repeats the address
+		err = outer.Err
+	}
+	if err != nil && !errors.Is(err, errRedirect) {
+		err = fmt.Errorf("%w: %w", errNoAnswer, err)
+	}
+	return response, err
+}
+
+func (r Request) checkRedirect(next *http.Request, before []*http.Request) error {
+	switch {
+	case !r.Checked && before[0].URL.Scheme == "https" && next.URL.Scheme != "https":
+		return fmt.Errorf("%w to http://%s, without TLS: take the digest from the file's publisher", errRedirect, next.URL.Host)
+	case len(before) >= 10:
+		return fmt.Errorf("%w more than 10 times", errRedirect)
+	}
+	return nil
+}
+
+func (b *Body) Read(p []byte) (int, error) {
+	n, err := b.from.Read(p)
+	b.came += int64(n)
+	if b.lately += n; n > 0 && b.lately >= b.client.Least {
+		b.lately = 0
+		b.stalled.Reset(b.client.Answer)
+	}
+	switch {
+	case err == nil || err == io.EOF:
+		return n, err
+	case errors.Is(context.Cause(b.ctx), errStalled):
+		return n, broken{fmt.Errorf("%w after %d bytes, for %s", errStalled, b.From+b.came, b.client.Answer)}
+	}
+	return n, broken{fmt.Errorf("only %d bytes came: %w", b.From+b.came, err)}
+}
+
+// broken is the error of a download that has begun.
+type broken struct{ error }
+
+// Close ends the download.
+func (b *Body) Close() error {
+	b.end()
+	return nil
+}
+
+// Shown returns a URL without its password.
+func Shown(address string) string {
+	if u, err := url.Parse(address); err == nil && u.User != nil {
+		return u.Redacted()
+	}
+	return address
+}
+
+// Name returns the last name in the path of a URL.
+func Name(address string) string {
+	if u, err := url.Parse(address); err == nil {
+		address = u.Path
+	}
+	return path.Base(address)
+}

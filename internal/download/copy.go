@@ -1,0 +1,142 @@
+package download
+
+import (
+	"bufio"
+	"bytes"
+	"compress/bzip2"
+	"compress/gzip"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"github.com/ulikunitz/xz"
+)
+
+// Own returns the path of a copy of the user's file, which stays as it is when that file changes.
+func (c *Cache) Own(ctx context.Context, name string) (string, error) {
+	file, size, err := openRegular(name)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = file.Close() }()
+	short := filepath.Base(name)
+	digest, err := c.digest(ctx, file, short, sha256.New())
+	if err != nil {
+		return "", err
+	}
+	return c.keep(ctx, digest, short, func(part *os.File) error {
+		err := writeFrom(part, 0, c.counted(ctx, file, "copying "+short, 0, size))
+		if err == nil {
+			err = c.check(ctx, part, short, digest)
+		}
+		if errors.Is(err, errDigest) {
+			err = fmt.Errorf("%s has changed while it was read: stop what writes to it", name)
+		}
+		return discard(part, err)
+	})
+}
+
+// packers are known by the first bytes of their files.
+var packers = []struct {
+	magic string
+	open  func(io.Reader) (io.Reader, error)
+}{
+	{"\xfd7zXZ\x00", func(r io.Reader) (io.Reader, error) { return xz.NewReader(r) }},
+	{"\x1f\x8b\x08", func(r io.Reader) (io.Reader, error) { return gzip.NewReader(r) }},
+	{"BZh", func(r io.Reader) (io.Reader, error) { return bzip2.NewReader(r), nil }},
+}
+
+// Unpacked returns the path of what a kept file of xz, gzip or bzip2 holds. Of any other file it returns its own path.
+func (c *Cache) Unpacked(ctx context.Context, path string) (string, error) {
+	file, size, err := openRegular(path)
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = file.Close() }()
+	head := make([]byte, 8)
+	if _, err := file.ReadAt(head, 0); err != nil && err != io.EOF {
+		return "", err
+	}
+	for _, packer := range packers {
+		if !bytes.HasPrefix(head, []byte(packer.magic)) {
+			continue
+		}
+		return c.keep(ctx, filepath.Base(path)+".unpacked", "an unpacked file", func(part *os.File) error {
+			unpacked, err := packer.open(bufio.NewReaderSize(c.counted(ctx, file, "unpacking", 0, size), 1<<20))
+			if err == nil {
+				err = writeFrom(part, 0, unpacked)
+			}
+			if err != nil {
+				err = fmt.Errorf("cannot unpack it: %w", err)
+			}
+			return discard(part, err)
+		})
+	}
+	return path, nil
+}
+
+// discard empties a part after an error, if no later run can go on with it.
+func discard(part *os.File, err error) error {
+	if err != nil {
+		return errors.Join(err, part.Truncate(0))
+	}
+	return nil
+}
+
+// openRegular looks before it opens, because opening a pipe would wait.
+func openRegular(name string) (*os.File, int64, error) {
+	info, err := os.Stat(name)
+	if err != nil {
+		return nil, 0, err
+	}
+	if !info.Mode().IsRegular() {
+		return nil, 0, fmt.Errorf("%s is not a regular file", name)
+	}
+	file, err := os.Open(name)
+	return file, info.Size(), err
+}
+
+// writeFrom replaces the end of a file. Zeros become holes, because a raw image is mostly empty. After an error the file
+// ends with the last byte that came.
+func writeFrom(file *os.File, at int64, from io.Reader) error {
+	if err := file.Truncate(at); err != nil {
+		return err
+	}
+	block, zeros := make([]byte, 64<<10), make([]byte, 64<<10)
+	for at <= maxFile {
+		n, err := from.Read(block)
+		if !bytes.Equal(block[:n], zeros[:n]) {
+			if _, err := file.WriteAt(block[:n], at); err != nil {
+				return fmt.Errorf("%w; make room there, or name another folder with %s", err, FolderVariable)
+			}
+		}
+		if at += int64(n); err == io.EOF {
+			return file.Truncate(at)
+		} else if err != nil {
+			return errors.Join(err, file.Truncate(at))
+		}
+	}
+	return discard(file, fmt.Errorf("it is larger than %d GiB", maxFile>>30))
+}
+
+// counted reports the progress of reading, and ends it with ctx.
+func (c *Cache) counted(ctx context.Context, from io.Reader, name string, done, all int64) io.Reader {
+	return reader(func(p []byte) (int, error) {
+		if err := ctx.Err(); err != nil {
+			return 0, err
+		}
+		n, err := from.Read(p)
+		if done += int64(n); c.Progress != nil {
+			c.Progress(name, done, all)
+		}
+		return n, err
+	})
+}
+
+type reader func([]byte) (int, error)
+
+func (r reader) Read(p []byte) (int, error) { return r(p) }

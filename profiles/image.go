@@ -1,0 +1,48 @@
+package profiles
+
+import (
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+)
+
+// Image is the official cloud image of the system.
+type Image struct {
+	decode.At
+	// Sources are its URLs, by architecture.
+	Sources table[ImageSource] `yaml:"sources" example:"{amd64: {url: https://images.example.com/os.qcow2, checksums: https://images.example.com/SHA256SUMS}}"`
+	// Aliases have the sources for those of the profile's aliases that begin with a key.
+	Aliases table[table[ImageSource]] `yaml:"aliases" example:"{rhel: {}}"`
+}
+
+// ImageSource is a file that gen fetches and checks.
+type ImageSource struct {
+	decode.At
+	// URL is that of the file, which may be packed by xz, gzip or bzip2. A * in its last name is filled in from checksums.
+	URL text `yaml:"url" required:"true" example:"https://images.example.com/os.qcow2"`
+	// Checksums is the URL of its SHA-256 or SHA-512 digest: a list of checksums, or Fedora CoreOS's stream metadata.
+	Checksums text `yaml:"checksums" example:"https://images.example.com/SHA256SUMS"`
+	// SHA256 is the digest of a file that never changes, in place of checksums.
+	SHA256 text `yaml:"sha256" pattern:"digest" example:"b967f1fa0e36621c402d38bb560eb4a943954d5cf5a00e5150842f6f5da73455"`
+}
+
+// CalledBy gives a profile the image of the name by which a spec has found it: Alma's for alma9-containerd.
+func (p *Profile) CalledBy(name string) { p.calledBy(name, func(ImageSource) bool { return false }) }
+
+// calledBy keeps the sources that are the user's own.
+func (p *Profile) calledBy(name string, own func(ImageSource) bool) {
+	for _, alias := range p.Image.Aliases.Entries {
+		if !strings.HasPrefix(name, alias.Key) {
+			continue
+		}
+		sources := p.Image.Sources
+		sources.Entries = slices.DeleteFunc(slices.Clone(sources.Entries), func(e decode.Entry[ImageSource]) bool { return !own(e.Value) })
+		for _, e := range alias.Value.Entries {
+			if _, has := sources.Get(e.Key); !has {
+				sources.Entries = append(sources.Entries, e)
+			}
+		}
+		p.Image.Sources = sources
+	}
+}
