@@ -60,6 +60,38 @@ func TestStepIsFollowed(t *testing.T) {
 	p.waitFor(t, "\npulled\nmuster: prepare 1/1 commands-before: done")
 }
 
+// A long step says again and again on the console how far it is, and shows nothing else of its output.
+func TestLongStepSpeaks(t *testing.T) {
+	t.Parallel()
+	const secret = "abcdef.0123456789abcdef" // made for this test
+	for step, c := range map[string]struct{ conf, program, prints, want string }{
+		"prepare/commands-before": {"COMMANDS_BEFORE=(: slow)", "slow", "[user] password " + secret, ": command 2 of commands.before"},
+		"prepare/packages-apt": {"PACKAGES_EXTRA=(a)", "apt-get", "Get:1 http://u:" + secret + "@mirror a\nUnpacking a (1) ...",
+			": Unpacking a"},
+		"bootstrap/dry-run": {"", "kubeadm", "[preflight] Running\n[bootstrap-token] Using token: " + secret + "\n" + secret,
+			": [bootstrap-token] Using token"},
+		"bootstrap/control-plane": {"", "rendezvous", "muster: rendezvous: waiting: node2 holds the lease",
+			": rendezvous: waiting: node2 holds the lease"},
+		"verify/nodes":   {"NODES=(node1)", "", "", ": waiting for these to be ready: the API server"},
+		"prepare/images": {"IMAGE_SHA256=(0a) IMAGE_URLS=(http://mirror/a)", "curl", secret, ""},
+	} {
+		t.Run(step, func(t *testing.T) {
+			t.Parallel()
+			m := newMachine(t, []string{step}, c.conf+" BIN_DIR=/opt/bin\n")
+			if c.program != "" {
+				m.write("opt/bin/"+c.program, "#!/bin/sh\necho '"+c.prints+"'; exec sleep 1000\n", 0o755)
+			}
+			phase, _, _ := strings.Cut(step, "/")
+			p := m.start([]string{"MUSTER_MINUTE=0.2"}, "/bin/bash", runner, phase)
+			p.waitFor(t, " MiB on disk)"+c.want+"\n")
+			p.waitFor(t, p.out.String()+"muster: ") // and once more
+			if console := m.readOutside("console"); !strings.Contains(console, ": still ") || strings.Contains(console, "abcdef") {
+				t.Errorf("the console has:\n%s", console)
+			}
+		})
+	}
+}
+
 // The pauses between tries are 5, 10, 20, … s, at most 300 s. A stand-in of sleep skips them.
 func TestBackOff(t *testing.T) {
 	t.Parallel()

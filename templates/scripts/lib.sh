@@ -8,6 +8,9 @@
 STATE=/var/lib/muster RUN=/run/muster ISSUE=/etc/issue.d/muster.issue
 # In seconds: how long a step waits before it fails, and the pause between two checks.
 WAIT=${MUSTER_WAIT:-300} POLL=${MUSTER_POLL:-2}
+# Matches kubeadm's phase and the plain words after it. A token or a key is no such word.
+# shellcheck disable=SC2034 # the steps use it
+PHASES='^\[[a-z-]+\]( [A-Za-z]+\>){,7}'
 
 load_conf() {
   # shellcheck source=/dev/null
@@ -39,6 +42,8 @@ waiting() {
   waited=$*
   say "$LABEL: waiting for $*"
   status "waiting for $*"
+  # shellcheck disable=SC2154 # log is the runner's
+  echo "waiting for $*" >"$log.waits"
 }
 
 # wait_for COMMAND...: repeats the command until it succeeds, for $WAIT seconds at most.
@@ -234,7 +239,7 @@ kubeadm_once() {
     fi
     # gen status shows the step's last line, and kubeadm ends with hints. So the cause is printed again: kubeadm's first failed
     # check, or else the line before "To see the stack trace".
-    # shellcheck disable=SC2154,SC2005 # log is the runner's, and this output goes there too
+    # shellcheck disable=SC2005 # this output goes to the log too
     kubeadm "$@" || { echo "$(grep -m1 '\[ERROR ' "$log" || sed '/^To see the/Q' "$log" | tail -n 1)"; return 1; }
     sync
     commit "$1.done"

@@ -35,12 +35,27 @@ child="" rc=0
 trap 'kill ${child:+"$child"} 2>/dev/null; exit 143' TERM INT
 
 # step TITLE ADVICE: each step calls this first. The advice says what people can do if the step fails.
-step() { TITLE=$1 ADVICE=$2; }
+step() { TITLE=$1 ADVICE=$2 PATTERN=''; }
+
+# shows PATTERN [FILE]: names the words in the step's output, or in a file, that show its progress. They must not have
+# a secret.
+shows() { PATTERN=$1 OUTPUT=${2:-$log}; }
+
+# still: says every minute what the step does, or waits for, until standard input ends. Downloads print nothing, so
+# they show only in the use of the disk.
+still() {
+  local now
+  while read -rt "${MUSTER_MINUTE:-60}"; (($? > 128)); do
+    now=$(grep -Eaos "$PATTERN" "$OUTPUT" | tail -n 1)
+    if [[ -e $log.waits && ! ($now && $OUTPUT -nt $log.waits) ]]; then now=$(<"$log.waits"); fi
+    say "$LABEL: still $TITLE ($((SECONDS - begin)) s, $(df -m --output=used "$STATE" | tr -cd 0-9) MiB on disk)${now:+: $now}"
+  done
+}
 
 # in_step CHECK|RUN: runs done_already or run_step in a shell of its own, so that variables of a step do not reach the
 # next one. The result is in $rc. Never call it in a condition, because bash would then ignore set -e in it. It runs in
 # the background, because only then does the runner act on a signal at once. tail copies the output to the journal
-# meanwhile.
+# meanwhile, and its end is that of the input of still.
 in_step() {
   (
     set -eE
@@ -54,7 +69,7 @@ in_step() {
     fi
   ) >>"$log" 2>&1 </dev/null 9>&- &
   child=$!
-  if [[ $1 == RUN ]]; then tail -f -s.1 -n+1 --pid=$child "$log" 9>&- & fi
+  if [[ $1 == RUN ]]; then tail -f -s.1 -n+1 --pid=$child "$log" 9>&- 4> >(still) & fi
   local follower=$!
   wait "$child"
   rc=$?

@@ -5,6 +5,9 @@
 # the last run was interrupted.
 MARK=$STATE/packages.started
 
+# shellcheck disable=SC2034 # the steps use it
+YUM_PROGRESS='^Downloading [Pp]ackages|(Installing|Verifying) +: [^ ]+'
+
 # known_packages: prints a line for each installed package. It leaves out the keys of package sources, which are
 # packages for rpm, but not for yum.
 known_packages() { rpm -qa --qf '%{INSTALLTIME} %{NAME} %{EPOCHNUM} %{VERSION} %{RELEASE} %{ARCH}\n' | grep -v ' gpg-pubkey '; }

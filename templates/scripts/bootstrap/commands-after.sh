@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 step "running the spec's commands after kubeadm" "the command of commands.after is run again unchanged: repair what it needs"
+shows '^command [0-9]+ of commands.after$'
 
 done_already() { commands_done after "${COMMANDS_AFTER[@]}"; }
 

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 step "founding or joining the cluster through the rendezvous" \
   "see rendezvous status; journalctl -u muster-rendezvous -u kubelet; containers of kube-system. It waits for a majority of control planes"
+shows "$PHASES|rendezvous: .*" # the console has shown these lines already
 
 # Each control plane has the configurations for init and join. The rendezvous' lease decides which one runs kubeadm
 # init.

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 step "joining the cluster through the rendezvous" \
   "see gen status, or rendezvous status on a control plane; journalctl -u kubelet; $ENDPOINT must answer"
+shows "$PHASES"
 
 # forget deletes the credential after the join is reported, so without it there is nothing left to do.
 done_already() { kubeadm_done join && [[ ! -e $GRANT ]]; }

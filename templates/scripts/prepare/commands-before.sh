@@ -1,5 +1,6 @@
 # shellcheck shell=bash
 step "running the spec's commands before kubeadm" "the command of commands.before is run again unchanged: repair what it needs"
+shows '^command [0-9]+ of commands.before$'
 
 done_already() { commands_done before "${COMMANDS_BEFORE[@]}"; }
 

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 step "installing packages with apt" \
   "the package sources must be reachable (system.proxy) and hold the versions that the spec asks for; see apt-get update, apt-cache policy"
+shows '^(Get:[0-9]+|(Unpacking|Setting up) [^ ]+)' "$RUN/packages.out"
 
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 # This file exists while packages are installed. If it exists at the start of the step, the last run was interrupted.

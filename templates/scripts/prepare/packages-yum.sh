@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 step "installing packages with yum" \
   "the package sources must be reachable (system.proxy) and hold the versions that the spec asks for; see yum list --showduplicates"
+shows "$YUM_PROGRESS"
 
 WANTED=("${PACKAGES_BASE[@]}" "${PACKAGES_RUNTIME[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}")
 

@@ -1,0 +1,45 @@
+#!/bin/bash
+# Fetches Muster's own files, for which the boot config has no room. Each line of the list has a SHA-256, a mode and a path.
+# shellcheck source=/dev/null
+. /etc/muster/node.conf || exit
+list=$(</etc/muster/fetch.list) || exit
+note=/var/lib/muster/fetched delay=${MUSTER_RETRY:-5}
+export ${HTTP_PROXY:+"http_proxy=$HTTP_PROXY"} ${HTTPS_PROXY:+"https_proxy=$HTTPS_PROXY"} ${NO_PROXY:+"no_proxy=$NO_PROXY"} LC_ALL=C
+shown=$(printf %s "$FILES_URL" | sed 's|//[^/]*@|//|')
+
+say() {
+  echo "muster: fetch: $*"
+  { echo "muster: fetch: $*" >>/dev/console; } 2>/dev/null
+}
+
+whole() { [[ -f $1 && $(sha256sum <"$1") == "$digest  -" ]]; }
+
+# download: the URL may have a login, so it is on no command line. A file gets its name when it is whole and on the disk.
+download() {
+  mkdir -p "${file%/*}/" && printf 'url = "%s"\n' "$FILES_URL/$digest" |
+    curl -gfsSL -K - --connect-timeout 20 -m 120 --max-filesize 10000000 -H 'Cache-Control: no-cache' -o "$new" || return
+  whole "$new" || { echo "the server sends a file with another digest" && return 1; }
+  chmod "$mode" "$new" && sync && mv -fT "$new" "$file"
+}
+
+# After the note the files belong to the machine, because the spec's commands may change them.
+noted() { [[ -f $note && $(<"$note") == "$list" ]]; }
+
+while :; do
+  failed=
+  while read -r digest mode file; do
+    new=$file.muster-new
+    if { noted && [[ -f $file ]]; } || whole "$file" || why=$(download 2>&1); then continue; fi
+    rm -f "$new"
+    say "FAILED: $file from $shown/$digest: $(tr -cd ' -~' <<<"$why")"
+    failed=yes
+  done <<<"$list"
+  [[ $failed ]] || break
+  advice="copy the files of that name from rendezvous/ of gen's output to that URL, which this machine must reach"
+  command -v curl >/dev/null || advice="boot an image that has curl"
+  say "  what to do: $advice; tried again in $delay s"
+  sleep "$delay"
+  delay=$((delay * 2 > 60 ? 60 : delay * 2))
+done
+noted && exit
+sync && mkdir -p "${note%/*}" && echo "$list" >"$note" && sync && say "done"
