@@ -11,7 +11,7 @@ TEST_PACKAGES := \
 	rpm createrepo-c \
 	libcurl3-nss nss-plugin-pem \
 	cloud-image-utils cpio qemu-system-x86 qemu-utils ipxe-qemu binutils-x86-64-linux-gnu \
-	e2fsprogs mount openssh-client keepalived age nftables ethtool dnsmasq-base
+	e2fsprogs fdisk mount openssh-client keepalived age nftables ethtool dnsmasq-base
 
 .PHONY: test-deps
 test-deps: ## install the Debian packages that the tests need, when missing

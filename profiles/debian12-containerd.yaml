@@ -126,32 +126,28 @@ pxe:
             exit 1
           fi
 
-          # A try that fails leaves the disk blank, for the next one.
-          mounted=
-          clean() {
-            [ -z "$mounted" ] || umount "$mounted" || true
-            wipefs --all --force --quiet "$disk"
-            echo "muster: {disk} could not be written, it is blank again"
-          }
-          trap clean ERR
+          # The image's first MiB, with the partition table, is written last. So the disk stays blank for the next try if this one
+          # fails or loses power.
+          work=$(mktemp --directory)
+          mkdir "$work/root"
+          trap 'umount --quiet "$work/root" || true; echo "muster: {disk} could not be written"' ERR
 
           echo "muster: writing the image to {disk}"
-          curl --fail --silent --show-error --retry 5 "{assets}/debian12/disk.raw.gz" | gzip --decompress | dd of="$disk" bs=4M conv=fsync status=none
-          udevadm settle
-          blockdev --rereadpt "$disk"
-          udevadm settle
+          curl --fail --silent --show-error --retry 5 "{assets}/debian12/disk.raw.gz" | gzip --decompress | {
+            dd of="$work/start" bs=1M count=1 iflag=fullblock status=none
+            dd of="$disk" bs=1M seek=1 iflag=fullblock conv=fsync status=none
+          }
 
           # The root file system is the largest partition.
-          root=$(lsblk --raw --noheadings --paths --bytes --output SIZE,TYPE,NAME "$disk" | awk '$2 == "part"' | sort --numeric-sort | tail --lines=1 | cut --delimiter=' ' --fields=3)
-          folder=$(mktemp --directory)
-          mount "$root" "$folder"
-          mounted=$folder
-          test -d "$mounted/etc/cloud"
-          install --directory --mode=0700 "$mounted/var/lib/cloud/seed" "$mounted/var/lib/cloud/seed/nocloud"
-          cp /etc/muster/install/* "$mounted/var/lib/cloud/seed/nocloud/"
-          umount "$mounted"
-          mounted=
-          sync
+          truncate --reference="$disk" "$work/start"
+          root=$(partx --raw --noheadings --output SECTORS,START "$work/start" | sort --numeric-sort | tail --lines=1)
+          mount --options "loop,offset=$((${root#* } * 512)),sizelimit=$((${root% *} * 512))" "$disk" "$work/root"
+          test -d "$work/root/etc/cloud"
+          install --directory --mode=0700 "$work/root/var/lib/cloud/seed" "$work/root/var/lib/cloud/seed/nocloud"
+          cp /etc/muster/install/* "$work/root/var/lib/cloud/seed/nocloud/"
+          umount "$work/root"
+          dd if="$work/start" of="$disk" bs=4K skip=1 seek=1 count=255 conv=fsync status=none
+          dd if="$work/start" of="$disk" bs=4K count=1 conv=fsync status=none
           echo "muster: {disk} is written, booting from it"
           systemctl --no-block reboot
     units:
