@@ -1,0 +1,111 @@
+package installer
+
+import (
+	"fmt"
+	"net"
+	"net/url"
+	"path"
+	"strings"
+)
+
+// Folder begins the names of all files that machines boot. Debian's signed GRUB has it built in.
+const Folder = "debian-installer/"
+
+// Boot is what a machine does when it boots from the network.
+type Boot struct {
+	// URL is the base of the script's calls, of letters, digits and ._:/- only. GRUB loads the kernel and the initrds
+	// from the root of the same server.
+	URL string
+	// Disk starts the installed system, and not the installer.
+	Disk bool
+}
+
+func (s *System) folder() string { return Folder + s.architecture + "/" }
+
+// BootFile returns the name that DHCP gives to the firmware: that of shim or PXELINUX. Without UEFI arm64 has none.
+func (s *System) BootFile(uefi bool) string {
+	switch {
+	case uefi:
+		return s.folder() + "bootnet" + architectures[s.architecture].efi + ".efi"
+	case s.files["pxelinux.0"] != nil:
+		return s.folder() + "pxelinux.0"
+	}
+	return ""
+}
+
+// File returns a file for TFTP or HTTP. For the config of one machine it calls boot with the address of the NIC that
+// boots. Boot loaders try several names that do not exist.
+func (s *System) File(name string, boot func(mac net.HardwareAddr) (Boot, bool)) (data []byte, found bool) {
+	name, found = strings.CutPrefix(path.Clean("/"+strings.ReplaceAll(name, `\`, "/")), "/"+s.folder())
+	if !found {
+		return nil, false
+	}
+	if name == "grub/grub.cfg" {
+		return []byte("source $prefix/machine/$net_default_mac\n"), true
+	}
+	for prefix, config := range map[string]func(Boot, net.HardwareAddr) string{"grub/machine/": s.grub, "pxelinux.cfg/01-": s.pxelinux} {
+		if rest, is := strings.CutPrefix(name, prefix); is {
+			if mac, err := net.ParseMAC(rest); err == nil {
+				if b, known := boot(mac); known {
+					return []byte(config(b, mac)), true
+				}
+			}
+		}
+	}
+	data, found = s.files[name]
+	return data, found
+}
+
+// arguments make Debian's init start the script, and not its menus.
+func (s *System) arguments(b Boot, mac net.HardwareAddr) string {
+	return fmt.Sprintf("init=/muster muster.url=%s muster.mac=%s quiet printk.devkmsg=on panic=10%s",
+		b.URL, mac, architectures[s.architecture].consoles)
+}
+
+// grubDisk starts a boot loader itself, because after GRUB's exit some firmware opens its setup. It prefers the disk
+// with the seed ISO to a stick that is left in the machine, and a system's own shim to the one in EFI/BOOT, which would
+// change the boot order.
+const grubDisk = `echo "muster: this machine is installed, and starts its disk"
+function start {
+  for loader in "$@"; do
+    if [ -f "$loader" ]; then
+      regexp --set=root '^\((.*)\)' "$loader"
+      if chainloader "$loader"; then boot; fi
+    fi
+  done
+}
+for part in (hd*,gpt*); do
+  set label=
+  probe --set=label --label $part
+  if [ "$label" = cidata ]; then regexp --set=disk '^\((hd[0-9]+),' $part; fi
+done
+if [ -n "$disk" ]; then start ($disk,gpt*)/[eE][fF][iI]/*/shim{efi}.efi ($disk,gpt*)/EFI/BOOT/BOOT{efi}.EFI; fi
+start (hd*,gpt*)/EFI/BOOT/BOOT{efi}.EFI
+echo "muster: no disk has a boot loader; gen serve -reinstall NODE installs this machine again"
+sleep 30
+reboot
+`
+
+// grub restarts the machine if a download breaks off, so that it does not wait at a prompt.
+func (s *System) grub(b Boot, mac net.HardwareAddr) string {
+	base, err := url.Parse(b.URL)
+	if b.Disk || err != nil {
+		return strings.ReplaceAll(grubDisk, "{efi}", architectures[s.architecture].efi)
+	}
+	return fmt.Sprintf(`echo "muster: loading the installer"
+if linux %[1]slinux %[2]s; then
+  if initrd %[1]sinitrd.gz %[1]smuster.cpio; then boot; fi
+fi
+sleep 10
+reboot
+`, "(http,"+base.Host+")/"+s.folder(), s.arguments(b, mac))
+}
+
+// pxelinux loads by TFTP, because only some NICs' ROMs know HTTP. After a failure it tries its default again.
+func (s *System) pxelinux(b Boot, mac net.HardwareAddr) string {
+	const head = "DEFAULT muster\nTIMEOUT 50\nLABEL muster\n"
+	if b.Disk {
+		return "SAY muster: this machine is installed, and starts its disk\n" + head + "LOCALBOOT 0\n"
+	}
+	return "SAY muster: loading the installer\n" + head + "KERNEL linux\nINITRD initrd.gz,muster.cpio\nAPPEND " + s.arguments(b, mac) + "\n"
+}

@@ -1,0 +1,125 @@
+package installer
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/md5"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+)
+
+const (
+	// maxPiece is what a machine holds in its memory.
+	maxPiece = 16 * mib
+	// blockSize is what a disk writes at once. The first block decides whether the firmware boots from the disk.
+	blockSize = 4096
+	// oldSignatures is the part at the end of a disk that is erased.
+	oldSignatures = 8 * mib
+)
+
+// mark is the first block of a disk while it is being written. No firmware boots from it. Later releases have to know
+// it too.
+var mark = padded([]byte("Muster is writing this disk. It has no data, and gen serve writes it again.\n"), blockSize)
+
+// piece is a part of a disk. Its digest finds faults of the network, the memory and the disk. It comes by the same way
+// as the piece, so a stronger and slower one would not stop an attacker either.
+type piece struct {
+	at, size int64
+	digest   [md5.Size]byte
+	// source has the bytes, from sourceAt on. It is nil for zeros.
+	source   io.ReaderAt
+	sourceAt int64
+}
+
+var digestOfZeros = sync.OnceValue(func() [md5.Size]byte { return md5.Sum(make([]byte, maxPiece)) })
+
+func zeros(at, size int64) piece {
+	if size == maxPiece {
+		return piece{at: at, size: size, digest: digestOfZeros()}
+	}
+	return piece{at: at, size: size, digest: md5.Sum(make([]byte, size))}
+}
+
+func padded(data []byte, unit int) []byte {
+	return slices.Concat(data, make([]byte, (unit-len(data)%unit)%unit))
+}
+
+// Plan is what one machine writes.
+type Plan struct {
+	// ID is random, and a part of the pieces' URLs. One of the pieces is the seed ISO, so ID is a secret.
+	ID     string
+	pieces []piece
+}
+
+// diskGUID says whose installation a disk has: its first half is of the cluster and the node, and the second of the
+// request to reinstall. Later releases have to compute the same.
+func (j Job) diskGUID() []byte {
+	node, request := sha256.Sum256([]byte("muster disk\x00"+j.Cluster+"\x00"+j.Node)), sha256.Sum256([]byte(j.Reinstall))
+	guid := slices.Concat(node[:8], request[:8])
+	guid[7], guid[8] = guid[7]&0x0f|0x80, guid[8]&0x3f|0x80 // version 8 of RFC 9562
+	return guid
+}
+
+// room is the size of the smallest disk: the image, the seed and the backup table, each in whole MiB.
+func (j Job) room() int64 { return (j.Image.end+mib-1)/mib*mib + j.seedRoom() + mib }
+
+func (j Job) seedRoom() int64 { return (int64(len(j.Seed))/mib + 1) * mib }
+
+// newPlan puts the seed at the end of the disk, so that the root partition can grow up to it. The disk cannot boot from
+// the first piece on, until the last.
+func newPlan(j Job, diskSize int64) *Plan {
+	seedAt := diskSize/mib*mib - mib - j.seedRoom()
+	guid := j.diskGUID()
+	seedGUID := sha256.Sum256(guid)
+	head, tail := fitTable(j.Image.head, diskSize, guid, partition{kind: linuxType, guid: string(seedGUID[:16]),
+		first: uint64(seedAt / sector), last: uint64((seedAt+j.seedRoom())/sector - 1)})
+
+	p := &Plan{ID: rand.Text()}
+	add := func(at int64, data []byte) {
+		for part := range slices.Chunk(data, maxPiece) {
+			p.pieces = append(p.pieces, piece{at, int64(len(part)), md5.Sum(part), bytes.NewReader(part), 0})
+			at += int64(len(part))
+		}
+	}
+	add(0, mark)
+	erased := min(oldSignatures, diskSize-mib)
+	p.pieces = append(p.pieces, zeros(diskSize-erased, erased), zeros(blockSize, mib-blockSize))
+	p.pieces = append(p.pieces, j.Image.body...)
+	add(seedAt, padded(j.Seed, sector))
+	add(diskSize-mib, tail)
+	add(blockSize, head[blockSize:])
+	add(0, head[:blockSize])
+	return p
+}
+
+// Piece returns the body for the call piece/ID/N.
+func (p *Plan) Piece(n int) (body io.Reader, size int64, ok bool) {
+	if n < 0 || n >= len(p.pieces) || p.pieces[n].source == nil {
+		return nil, 0, false
+	}
+	piece := p.pieces[n]
+	// Small reads would unpack a cluster of qcow2 several times. The struct keeps io.Copy from going past the buffer.
+	return struct{ io.Reader }{bufio.NewReaderSize(io.NewSectionReader(piece.source, piece.sourceAt, piece.size), mib)}, piece.size, true
+}
+
+// Percent returns how much is done when the machine asks for a piece.
+func (p *Plan) Percent(n int) int { return 100 * min(max(n, 0), len(p.pieces)) / len(p.pieces) }
+
+func (p *Plan) lines(disk Disk) []string {
+	lines := []string{"disk " + disk.Device}
+	for n, piece := range p.pieces {
+		if n > 0 && p.Percent(n)/10 > p.Percent(n-1)/10 {
+			lines = append(lines, say(fmt.Sprintf("%d%% written", p.Percent(n))))
+		}
+		verb := "zeros"
+		if piece.source != nil {
+			verb = fmt.Sprintf("piece piece/%s/%d", p.ID, n)
+		}
+		lines = append(lines, fmt.Sprintf("%s %d %d %x", verb, piece.at, piece.size, piece.digest))
+	}
+	return lines
+}

@@ -1,0 +1,181 @@
+package installer
+
+import (
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// MaxReport is the size of the largest report, which is enough for 150 disks.
+const MaxReport = 1 << 20
+
+// Report is what a machine says about itself. All its texts are short and printable ASCII.
+type Report struct {
+	// Architecture is amd64 or arm64.
+	Architecture, Product string
+	UEFI, SecureBoot      bool
+	NICs                  []NIC
+	Disks                 []Disk
+	// failed says why writing has failed since the machine was switched on.
+	failed string
+	// variables are those of UEFI, without their attributes.
+	variables map[string][]byte
+}
+
+// NIC has the name of its kernel module as Driver, which is empty if the driver is a part of the kernel.
+type NIC struct{ Name, MAC, Driver string }
+
+// Disk is a whole disk.
+type Disk struct {
+	Device, Model, Serial string
+	Size                  int64
+	// Links are its names below /dev/disk.
+	Links []string
+
+	sector               int64
+	removable, protected bool
+	// driver is the module of its controller, and signature what blkid finds.
+	driver, signature string
+	// content is "blank", "data" or "unreadable", and at the place of the last two in MiB.
+	content, at string
+	head        []byte
+}
+
+// Name returns the name for the spec: if possible one that is the same at every boot.
+func (d Disk) Name() string {
+	for _, pattern := range []*regexp.Regexp{linkBySerial, linkByID, linkByPath} {
+		if i := slices.IndexFunc(d.Links, pattern.MatchString); i >= 0 {
+			return d.Links[i]
+		}
+	}
+	return d.Device
+}
+
+func (d Disk) String() string {
+	facts := []string{d.Model, "serial " + d.Serial, inUnits(d.Size)}
+	facts = slices.DeleteFunc(facts, func(fact string) bool { return fact == "" || fact == "serial " })
+	return d.Device + " (" + strings.Join(facts, ", ") + ")"
+}
+
+func inUnits(size int64) string {
+	if size < 10<<30 {
+		return fmt.Sprintf("%d MiB", size>>20)
+	}
+	return fmt.Sprintf("%d GiB", size>>30)
+}
+
+// Names of disks, with only the characters that the spec takes.
+var (
+	kernelName   = regexp.MustCompile(`^/dev/[a-z][a-z0-9]*$`)
+	linkBySerial = regexp.MustCompile(`^/dev/disk/by-id/(ata|nvme|virtio|mmc)-[A-Z0-9][-\w.:+]*$`)
+	linkByID     = regexp.MustCompile(`^/dev/disk/by-id/[-\w.:+]+$`)
+	linkByPath   = regexp.MustCompile(`^/dev/disk/by-path/[-\w.:+]+$`)
+)
+
+// printable makes a text fit for one line of a terminal.
+func printable(text string, limit int) string {
+	text = strings.Map(func(r rune) rune {
+		if r < ' ' || r > '~' {
+			return '?'
+		}
+		return r
+	}, strings.Join(strings.Fields(text), " "))
+	return text[:min(len(text), limit)]
+}
+
+// ParseReport reads the lines of install.sh, each a key and a value. Those after "disk" are about that disk.
+func ParseReport(body []byte) (*Report, error) {
+	text, whole := strings.CutSuffix(string(body), "\nend\n")
+	if !whole || len(body) > MaxReport {
+		return nil, errors.New("the report is cut off or too long")
+	}
+	r := &Report{variables: map[string][]byte{}}
+	for line := range strings.SplitSeq(text, "\n") {
+		key, value, _ := strings.Cut(line, " ")
+		if !r.take(key, value) && (len(r.Disks) == 0 || !r.Disks[len(r.Disks)-1].take(key, value)) {
+			return nil, fmt.Errorf("the report has a wrong line: %s", printable(line, 60))
+		}
+	}
+	for i, d := range r.Disks {
+		if d.Size <= 0 || d.sector <= 0 || d.Size%d.sector != 0 || d.content == "" || !kernelName.MatchString(d.Device) ||
+			slices.ContainsFunc(r.Disks[:i], func(other Disk) bool { return other.Device == d.Device }) {
+			return nil, fmt.Errorf("the report does not describe the disk %s", d.Device)
+		}
+		slices.Sort(d.Links)
+	}
+	if r.Architecture == "" {
+		return nil, errors.New("the report names no known architecture")
+	}
+	r.SecureBoot = string(r.variables["SecureBoot"]) == "\x01"
+	return r, nil
+}
+
+func (r *Report) take(key, value string) bool {
+	text := printable(value, 200)
+	switch key {
+	case "architecture":
+		for name, facts := range architectures {
+			if facts.machine == text {
+				r.Architecture = name
+			}
+		}
+	case "product":
+		r.Product = text
+	case "uefi":
+		r.UEFI = true
+	case "failed":
+		r.failed = cmp.Or(text, "writing has failed")
+	case "variable":
+		name, encoded, _ := strings.Cut(value, " ")
+		data, err := base64.StdEncoding.DecodeString(encoded)
+		r.variables[name] = data[min(len(data), 4):]
+		return err == nil
+	case "nic":
+		words := append(strings.Fields(text), "", "", "")
+		r.NICs = append(r.NICs, NIC{words[0], words[1], words[2]})
+		return len(r.NICs) <= 1000
+	case "disk":
+		r.Disks = append(r.Disks, Disk{Device: text})
+		return len(r.Disks) <= 1000
+	default:
+		return false
+	}
+	return true
+}
+
+func (d *Disk) take(key, value string) bool {
+	var err error
+	switch text := printable(value, 200); key {
+	case "size":
+		d.Size, err = strconv.ParseInt(text, 10, 60)
+	case "sector":
+		d.sector, err = strconv.ParseInt(text, 10, 32)
+	case "model":
+		d.Model = text
+	case "serial":
+		d.Serial = text
+	case "link":
+		d.Links = append(d.Links, text)
+	case "removable":
+		d.removable = true
+	case "protected":
+		d.protected = true
+	case "driver":
+		d.driver = text
+	case "signature":
+		d.signature = text
+	case "content":
+		d.content, d.at, _ = strings.Cut(text, " ")
+		return slices.Contains([]string{"blank", "data", "unreadable"}, d.content)
+	case "head":
+		d.head, err = base64.StdEncoding.DecodeString(value)
+	default:
+		return false
+	}
+	return err == nil
+}

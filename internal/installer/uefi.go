@@ -1,0 +1,127 @@
+package installer
+
+import (
+	"bytes"
+	"debug/pe"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// loader is a UEFI program of an image.
+type loader struct {
+	path   string
+	signed bool
+	// generations are those of its section .sbat, by component. See SBAT.md of shim.
+	generations map[string]int
+}
+
+// readLoaders returns the program that the firmware has to start, and the GRUB next to it. That is a system's own shim
+// if there is one. It returns nothing if the partition has no program for the architecture.
+func readLoaders(esp io.ReaderAt, ending string) (loaders []loader, err error) {
+	f, err := openFAT(esp)
+	if err != nil {
+		return nil, err
+	}
+	efi, err := f.open(f.root, "efi")
+	if err != nil {
+		return nil, err
+	}
+	for _, first := range []string{"shim", "boot", "grub"} {
+		for _, entry := range fatEntries(efi) {
+			folder, err := f.open(efi, entry.name)
+			if err != nil {
+				return nil, err
+			}
+			for _, name := range slices.Compact([]string{first + ending + ".efi", "grub" + ending + ".efi"}) {
+				data, err := f.open(folder, name)
+				if err != nil {
+					return nil, err
+				}
+				if !entry.folder || data == nil {
+					break
+				}
+				loaders = append(loaders, readLoader(`\EFI\`+entry.name+`\`+name, data))
+			}
+			if loaders != nil {
+				return loaders, nil
+			}
+		}
+	}
+	return nil, nil
+}
+
+func readLoader(path string, data []byte) loader {
+	l := loader{path: path}
+	file, err := pe.NewFile(bytes.NewReader(data))
+	if err != nil {
+		// debug/pe refuses some programs that firmware starts. What is not known is no reason for a refusal.
+		l.signed = true
+		return l
+	}
+	if header, is := file.OptionalHeader.(*pe.OptionalHeader64); is {
+		l.signed = header.DataDirectory[pe.IMAGE_DIRECTORY_ENTRY_SECURITY].Size > 0
+	}
+	if section := file.Section(".sbat"); section != nil {
+		text, _ := section.Data()
+		l.generations = generations(text)
+	}
+	return l
+}
+
+// generations reads lines that begin with a component and its generation.
+func generations(text []byte) map[string]int {
+	all := map[string]int{}
+	for line := range strings.Lines(strings.ReplaceAll(string(text), "\x00", "")) {
+		fields := append(strings.Split(strings.TrimSpace(line), ","), "")
+		if n, err := strconv.Atoi(fields[1]); err == nil {
+			all[fields[0]] = n
+		}
+	}
+	return all
+}
+
+const entryName = "Muster"
+
+// bootEntry returns the lines that give the firmware an entry for the disk, and start that next. It becomes the first,
+// unless the machine boots from the network first: that order stays, so that reinstalling needs no visit.
+func bootEntry(r *Report, esp partition, path string) (lines []string) {
+	const active, hardDrive, filePath, end = 1, "\x04\x01\x2a\x00", "\x04\x04", "\x7f\xff\x04\x00"
+	device := le.AppendUint64(le.AppendUint64(le.AppendUint32([]byte(hardDrive), uint32(esp.number)), esp.first), esp.last-esp.first+1)
+	device = append(device, esp.guid+"\x02\x02"+filePath...)
+	device = append(append(le.AppendUint16(device, uint16(4+len(wide(path)))), wide(path)...), end...)
+	option := slices.Concat(le.AppendUint16(le.AppendUint32(nil, active), uint16(len(device))), wide(entryName), device)
+
+	number := -1
+	for n := range 0x1000 {
+		old, taken := r.variables[fmt.Sprintf("Boot%04X", n)]
+		if ours := bytes.HasPrefix(old[min(len(old), 6):], wide(entryName)); ours || !taken && number < 0 {
+			if number = n; ours {
+				break
+			}
+		}
+	}
+	if number < 0 {
+		return nil
+	}
+	own := le.AppendUint16(nil, uint16(number))
+	old := r.variables["BootOrder"]
+	order := slices.DeleteFunc(slices.Collect(slices.Chunk(old, 2)), func(n []byte) bool { return bytes.Equal(n, own) })
+	place := 0
+	if len(order) > 0 && bytes.HasPrefix(old, order[0]) && bytes.Equal(order[0], r.variables["BootCurrent"]) {
+		place = 1
+	}
+	set := func(name string, value []byte) string {
+		const lasting = "\x07\x00\x00\x00" // non-volatile, for the firmware and for the system
+		return "variable " + name + " " + base64.StdEncoding.EncodeToString(append([]byte(lasting), value...))
+	}
+	lines = []string{set(fmt.Sprintf("Boot%04X", number), option), set("BootNext", own)}
+	// An order that could not be read is not replaced.
+	if len(order) > 0 {
+		lines = append(lines, set("BootOrder", slices.Concat(slices.Insert(order, place, own)...)))
+	}
+	return lines
+}
