@@ -5,7 +5,8 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-mapfile -t files < <(git ls-files --cached --others --exclude-standard -- ':!test/golden/*/out/*' ':!test/released/*/*')
+mapfile -t files < <(git ls-files --cached --others --exclude-standard -- \
+  ':!test/golden/*/out/*' ':!test/golden/*/golden/*' ':!test/released/*/*')
 scripts=() code=() failed=0
 for file in "${files[@]}"; do
   if [[ ! -f $file || -L $file ]]; then continue; fi

@@ -21,6 +21,7 @@ const (
 	exitProblems = 1 // the spec has problems
 	exitUsage    = 2
 	exitOther    = 3
+	exitOutdated = 4 // golden files differ
 )
 
 // errProblems ends a run whose problems have been printed.
@@ -75,6 +76,8 @@ func (o *options) run(ctx context.Context, args []string) int {
 		return exitGood
 	case errors.Is(err, errProblems):
 		return exitProblems
+	case errors.Is(err, errOutdated):
+		return exitOutdated
 	case errors.Is(err, errHelp):
 		return exitUsage
 	case errors.As(err, new(usageError)):
@@ -143,6 +146,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 	root.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
 	root.AddCommand(o.check(), o.profiles(), o.init(), o.ensureSecrets(), o.diff(), o.explain(), o.list(), o.pin(), o.status(),
 		o.reopen(), o.revoke(), o.kubeconfig(), o.backup(), o.restore(), o.schema(), o.rendezvous(), o.version(), o.licenses())
+	root.AddCommand(o.golden())
 	for _, c := range root.Commands() {
 		c.DisableFlagsInUseLine = true
 	}

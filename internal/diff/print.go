@@ -29,6 +29,16 @@ func Print(w io.Writer, r *Report, color bool) error {
 	return err
 }
 
+// PrintUnified writes a unified diff like those of Print.
+func PrintUnified(w io.Writer, text string, color bool) error {
+	p := printer{color: color}
+	for line := range strings.Lines(text) {
+		p.line(lineColor(line), strings.TrimSuffix(line, "\n"))
+	}
+	_, err := w.Write(p.out.Bytes())
+	return err
+}
+
 type printer struct {
 	out   bytes.Buffer
 	color bool

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
+	"path"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -20,6 +21,7 @@ import (
 	"muster/internal/outdir"
 	"muster/internal/plan"
 	"muster/internal/problem"
+	"muster/internal/redact"
 	"muster/internal/spec"
 	"muster/profiles"
 )
@@ -70,7 +72,7 @@ func From(source Source, options Options, problems *problem.List) (*Result, erro
 	g := read(source, options, true, problems)
 	err := g.run()
 	g.SpecFileSHA256 = fmt.Sprintf("%x", sha256.Sum256(source.Text))
-	g.accepted.Report(problems, err == nil && !problems.Failed())
+	g.accepted.Report(problems, err == nil && !problems.Failed() && len(g.withheld) == 0)
 	return &g.Result, err
 }
 
@@ -85,8 +87,10 @@ func (g *generator) run() (err error) {
 	if g.Input.Rendezvous, err = g.rendezvous(); err != nil {
 		return err
 	}
-	if g.Machines = plan.Build(g.Input, g.problems); !g.problems.Failed() {
-		advice.Check(g.Machines, g.problems)
+	if g.options.Redacted {
+		g.planRedacted()
+	} else {
+		g.plan()
 	}
 	if g.problems.Failed() {
 		return nil
@@ -94,6 +98,12 @@ func (g *generator) run() (err error) {
 	err = g.documents()
 	g.SpecSHA256 = g.digest()
 	return err
+}
+
+func (g *generator) plan() {
+	if g.Machines = plan.Build(g.Input, g.problems); !g.problems.Failed() {
+		advice.Check(g.Machines, g.problems)
+	}
 }
 
 // digest is the digest of everything that the user wrote. Built-in profiles belong to gen.
@@ -133,6 +143,9 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 	facts := factsOf(loaded)
 	g.accepted = g.Cluster.Accept(problems)
 	g.Cluster.Default(facts)
+	if options.Redacted {
+		g.withheld = redact.Sources(g.Cluster)
+	}
 	if beside {
 		facts.ReadFile, facts.Now = g.readFile, options.Now
 		g.measureAhead()
@@ -156,6 +169,8 @@ type generator struct {
 	measuring sync.Mutex
 	// beside are the files that the spec names. Rules and plans get the same contents.
 	beside sync.Map
+	// withheld are those of them that are not read, because they are secret.
+	withheld map[string]bool
 }
 
 // profiles reads every profile that a target names. If a profile cannot be read, that is a problem at the line that
@@ -201,6 +216,9 @@ func (g *generator) profile(name spec.Value[string]) *profiles.Profile {
 
 // readFile reads a file next to the spec, once in a run.
 func (g *generator) readFile(name string) ([]byte, error) {
+	if g.withheld[path.Clean(name)] {
+		return nil, spec.ErrWithheld
+	}
 	read, _ := g.beside.LoadOrStore(name, sync.OnceValues(func() ([]byte, error) {
 		return g.read(spec.Beside(g.path, name), decode.MaxSourceSize)
 	}))

@@ -23,6 +23,9 @@ type Options struct {
 	Program func(architecture string) ([]byte, error)
 	// ProgramUnknown is true if Program returns something else of about the same size. Its digest then means nothing.
 	ProgramUnknown bool
+	// Redacted makes boot configs with placeholders for the spec's secrets, and reads no file that is secret as a whole.
+	// Such boot configs are only for reading.
+	Redacted bool
 	// Now is the time. Without it there are no notices about versions that are no longer supported. Documents do not
 	// depend on it.
 	Now time.Time

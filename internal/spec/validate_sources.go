@@ -120,7 +120,7 @@ func (v *validator) readBeside(name Value[string], what string) (data []byte, re
 		return nil, false
 	}
 	data, err := v.facts.ReadFile(name.V)
-	if err != nil {
+	if err != nil && !errors.Is(err, ErrWithheld) {
 		instead := "name a file next to the spec"
 		if errors.As(err, new(decode.TooLargeError)) && what == "file" {
 			instead = "let machines fetch it: write its URL as source, and its sha256"
@@ -129,6 +129,9 @@ func (v *validator) readBeside(name Value[string], what string) (data []byte, re
 	}
 	return data, err == nil
 }
+
+// ErrWithheld is the answer of Facts.ReadFile for a file that the rules are not to look at.
+var ErrWithheld = errors.New("it is secret, and is not read")
 
 // checkManifest reports a file next to the spec that kubectl could not apply.
 func (v *validator) checkManifest(manifest Value[string], data []byte) {

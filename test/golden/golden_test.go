@@ -1,12 +1,16 @@
-// Package golden_test pins what gen writes: each folder here has a cluster.yaml, and next to it the tree of out/ in a form
-// that people can read. Run with -update after a change that is meant, and read the diff: it is what machines will do
-// differently.
+// Package golden_test pins what gen writes: each folder here has a cluster.yaml, what gen golden makes of it in golden/,
+// and a few real files in out/. Run with -update after a change that is meant, and read the diff: it is what machines
+// will do differently.
 package golden_test
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"flag"
+	"fmt"
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"reflect"
 	"regexp"
@@ -17,7 +21,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"muster/internal/generate"
-	"muster/internal/layout"
+	"muster/internal/golden"
 	"muster/internal/outdir"
 	"muster/internal/plan"
 	"muster/internal/problem"
@@ -60,25 +64,17 @@ func generated(t *testing.T, name string) (*generate.Result, string) {
 	return result, strings.Join(lines, "")
 }
 
-// withManifest are the cases that keep their manifest, and with it the digests of boot configs and seed ISOs: one for
-// each format, and the network boot. Every change of a script changes these digests.
-var withManifest = []string{"tutorial-debian12-containerd", "tutorial-flatcar-containerd", "pxe"}
-
+// TestGolden compares each case with its warnings, its golden files, and what is pinned next to them.
 func TestGolden(t *testing.T) {
 	for _, name := range cases(t) {
 		t.Run(name, func(t *testing.T) {
 			result, problems := generated(t, name)
-			dir := filepath.Join(t.TempDir(), "out")
-			if _, err := outdir.Write(dir, result.Tree, outdir.Options{}); err != nil {
-				t.Fatal(err)
-			}
-			got := readable(t, readTree(t, dir))
-			if !slices.Contains(withManifest, name) {
-				delete(got, outdir.ManifestName)
-			}
-			want := filepath.Join(name, "out")
+			files, folder, got := goldenFiles(t, name), filepath.Join(name, "golden"), pinned(t, name, result)
 			if *update {
-				writeTree(t, want, got)
+				writeTree(t, filepath.Join(name, "out"), got)
+				if _, err := files.Write(folder); err != nil {
+					t.Fatal(err)
+				}
 				if err := os.WriteFile(filepath.Join(name, "problems.txt"), []byte(problems), 0o644); err != nil {
 					t.Fatal(err)
 				}
@@ -90,49 +86,89 @@ func TestGolden(t *testing.T) {
 			if diff := cmp.Diff(string(warned), problems); diff != "" {
 				t.Errorf("the warnings and notices differ (-want +got):\n%s", diff)
 			}
-			if diff := cmp.Diff(readTree(t, want), got); diff != "" {
-				t.Errorf("the tree differs; if it is meant, run make golden and read the diff (-want +got):\n%s", diff)
+			changes, err := files.Compare(folder)
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, c := range changes {
+				t.Errorf("a golden file differs; if it is meant, run make golden and read the diff:\n%s", c.Diff(folder))
+			}
+			if diff := cmp.Diff(readTree(t, filepath.Join(name, "out")), got); diff != "" {
+				t.Errorf("out/ differs; if it is meant, run make golden and read the diff (-want +got):\n%s", diff)
 			}
 		})
 	}
 }
 
-// packed are the first bytes of documents that are compressed.
+// goldenFiles returns what gen golden writes for a case, without the parts of muster.sh, which are in the folder templates.
+func goldenFiles(t *testing.T, name string) golden.Files {
+	t.Helper()
+	var problems problem.List
+	result, err := generate.FromFile(filepath.Join(name, "cluster.yaml"), golden.Options(generate.ForTests().Program), &problems)
+	if err != nil || problems.Failed() {
+		t.Fatal(err, problems.Sorted())
+	}
+	files, err := golden.Of(result)
+	if err != nil {
+		t.Fatal(err)
+	}
+	delete(files.Texts, golden.Scripts)
+	return files
+}
+
+// withManifest are the cases that keep their manifest, and with it the digests of boot configs and seed ISOs: one for
+// each format, and the network boot. Every change of a script changes these digests.
+var withManifest = []string{"tutorial-debian12-containerd", "tutorial-flatcar-containerd", "pxe"}
+
+// samples matches the files that tests of other packages read, after the name of their case.
+var samples = regexp.MustCompile(`/files/etc/muster/rendezvous/config\.json$|^escape-hatches/nodes/deb-worker/files/etc/muster/|` +
+	`^tutorial-debian12-containerd/nodes/k8s-(master|node1)/files/etc/muster/rendezvous/`)
+
+// packed are the first bytes of boot configs that are compressed.
 var packed = []string{"\x1f\x8b", "MIME-Version: 1.0\nContent-Type: application/gzip\n",
 	"MIME-Version: 1.0\nContent-Type: multipart/mixed; boundary=\"muster\"\n\n" +
 		"--muster\nMIME-Version: 1.0\nContent-Type: application/gzip\n",
 	`{"ignition":{"config":{"replace":{"compression":"gzip"`}
 
-// logins finds the logins of registries: as containerd's configuration has them, and as HTTP and the login files of runtimes do.
-var logins = regexp.MustCompile(`(password = '|"auth": "|Authorization = "Basic )[^'"]+`)
-
-var digests = regexp.MustCompile(`(?m)^[0-9a-f]{64}`)
-
-// readable returns a tree without logins, and without what nobody can read in a diff. Packed documents are left out,
-// because the tree has their files. Of muster.sh only the names of its steps are kept, because the rest is in the folder
-// templates. Digests of fetched files are left out too, because every change of a script changes them.
-func readable(t *testing.T, tree map[string]string) map[string]string {
+// pinned returns what golden files do not show of the real output: the samples, the boot configs that are not packed, and
+// hidden.sha256 with a digest of each credential and secret file. These come from the public secrets of tests.
+func pinned(t *testing.T, name string, result *generate.Result) map[string]string {
 	t.Helper()
-	for name, text := range tree {
-		tree[name] = logins.ReplaceAllString(text, "${1}(left out)")
-		document := strings.HasSuffix(name, "/user-data") || strings.HasSuffix(name, ".ign")
-		switch {
-		case document && slices.ContainsFunc(packed, func(start string) bool { return strings.HasPrefix(text, start) }):
-			delete(tree, name)
-		case layout.IsFetched(name):
-			delete(tree, name)
-		case strings.HasSuffix(name, plan.FetchList):
-			tree[name] = digests.ReplaceAllString(text, "(digest)")
-		case strings.HasSuffix(name, "/muster.sh"):
-			if _, err := templates.Origins([]byte(text)); err != nil {
-				t.Errorf("%s: %v", name, err)
+	dir := filepath.Join(t.TempDir(), "out")
+	if _, err := outdir.Write(dir, result.Tree, outdir.Options{}); err != nil {
+		t.Fatal(err)
+	}
+	all, kept := readTree(t, dir), map[string]string{}
+	for file, text := range all {
+		bootConfig := strings.HasSuffix(file, "/user-data") || strings.HasSuffix(file, ".ign")
+		if bootConfig && !slices.ContainsFunc(packed, func(start string) bool { return strings.HasPrefix(text, start) }) {
+			for _, next := range []string{path.Base(file), "meta-data", "network-config"} {
+				if text, there := all[path.Join(path.Dir(file), next)]; there {
+					kept[path.Join(path.Dir(file), next)] = text
+				}
 			}
-			_, steps, _ := strings.Cut(text, "\nSTEPS=(")
-			steps, _, _ = strings.Cut(steps, ")")
-			tree[name] = strings.ReplaceAll(steps, " ", "\n") + "\n"
+		}
+		if samples.MatchString(name+"/"+file) || file == outdir.ManifestName && slices.Contains(withManifest, name) {
+			kept[file] = text
 		}
 	}
-	return tree
+	for _, m := range result.Machines {
+		for _, f := range m.Config.Files {
+			var hidden []byte
+			for line := range bytes.Lines(f.Contents) {
+				if f.Secret || plan.FromSecrets(f.Path, line) {
+					hidden = append(hidden, line...)
+				}
+			}
+			if hidden != nil {
+				kept["hidden.sha256"] += fmt.Sprintf("%.8x %s %s\n", sha256.Sum256(hidden), m.Folder(), f.Path)
+			}
+			if _, err := templates.Origins(f.Contents); path.Base(f.Path) == "muster.sh" && err != nil {
+				t.Errorf("muster.sh of %s: %v", m.Folder(), err)
+			}
+		}
+	}
+	return kept
 }
 
 // readTree reads a tree into memory. Images are left out, because the tree has their parts.

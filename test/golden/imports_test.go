@@ -73,9 +73,9 @@ var layers = []struct{ what, packages string }{
 	{"what gen carries and is given", "/profiles /templates rendezvous/binaries secrets"},
 	{"the spec", "spec"},
 	{"the plan", "plan"},
-	{"readers of plans", "advice diff explain mirror netboot"},
+	{"readers of plans", "advice diff explain mirror netboot redact"},
 	{"the way from a spec to its files", "generate"},
-	{"parts of single commands", "kubeconfig osimage pin starter status"},
+	{"parts of single commands", "golden kubeconfig osimage pin starter status"},
 	{"what commands call", "operate project"},
 	{"commands", "/cmd/gen specdoc"},
 }

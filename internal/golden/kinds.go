@@ -1,0 +1,221 @@
+package golden
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/diff"
+)
+
+// generalize puts variables in the place of each machine's own values, so that machines of a kind have the same lines. A line
+// that another machine has too is not the machine's own: all have its line of /etc/hosts. A lone control plane stays as it is,
+// because its name is often that of the cluster.
+func generalize(machines []machine) {
+	users, planes := map[section]int{}, 0
+	for _, m := range machines {
+		if m.Target.IsControlPlane() {
+			planes++
+		}
+		for title, text := range m.sections {
+			for _, line := range slices.Compact(slices.Sorted(strings.Lines(text))) {
+				users[section{title, line}]++
+			}
+		}
+	}
+	for i, m := range machines {
+		if planes == 1 && m.Target.IsControlPlane() {
+			continue
+		}
+		variables := m.variables()
+		if last := variables[len(variables)-1]; last.name == "mac" {
+			variables = append(variables, variable{"mac with dashes", strings.ReplaceAll(last.value, ":", "-")})
+		}
+		general := sections{}
+		for title, text := range m.sections {
+			var out strings.Builder
+			for line := range strings.Lines(text) {
+				if users[section{title, line}] == 1 {
+					line = withVariables(line, variables)
+				}
+				out.WriteString(line)
+			}
+			if !strings.HasPrefix(title, "file ") && strings.Contains(title, "/") {
+				title = withVariables(title, variables)
+			}
+			general[title] = out.String()
+		}
+		machines[i].sections = general
+	}
+}
+
+// withVariables replaces the values that are whole words, outside of placeholders.
+func withVariables(line string, variables []variable) string {
+	inWord := func(at int) bool {
+		return at >= 0 && at < len(line) && ('0' <= line[at] && line[at] <= '9' || 'a' <= line[at]|0x20 && line[at]|0x20 <= 'z')
+	}
+	var out strings.Builder
+	for at := 0; at < len(line); {
+		rest := line[at:]
+		piece, length := rest[:1], 1
+		if strings.HasPrefix(rest, "<<") && strings.Contains(rest, ">>") {
+			length = strings.Index(rest, ">>")
+			piece = rest[:length]
+		}
+		for _, v := range variables {
+			if strings.HasPrefix(rest, v.value) && len(v.value) >= length && !inWord(at-1) && !inWord(at+len(v.value)) {
+				piece, length = "<<"+v.name+">>", len(v.value)
+			}
+		}
+		out.WriteString(piece)
+		at += length
+	}
+	return out.String()
+}
+
+// kind is the machines of one role and profile.
+type kind struct {
+	file     string
+	machines []machine
+}
+
+// kindsOf returns the kinds in the order of the spec.
+func kindsOf(machines []machine) (kinds []kind) {
+	for _, m := range machines {
+		file := m.file()
+		i := slices.IndexFunc(kinds, func(k kind) bool { return k.file == file })
+		if i < 0 {
+			i, kinds = len(kinds), append(kinds, kind{file: file})
+		}
+		kinds[i].machines = append(kinds[i].machines, m)
+	}
+	return kinds
+}
+
+const absent = "<<absent>>\n"
+
+// text has each section as most machines have it, and after it how the others differ. first has the file that shows a
+// section; a later kind only names that file.
+func (k kind) text(first map[section]string) string {
+	versions := map[string][]string{}
+	for _, m := range k.machines {
+		for title, text := range m.sections {
+			versions[title] = append(versions[title], text)
+		}
+	}
+	var out strings.Builder
+	for _, title := range slices.Sorted(maps.Keys(versions)) {
+		usual, isUsual := section{title: title}, 2*len(versions[title]) > len(k.machines)
+		if isUsual {
+			usual.text = mostHave(versions[title])
+			if file, shown := first[usual]; shown {
+				fmt.Fprintf(&out, "%s: as in %s\n", title, file)
+			} else {
+				first[usual] = k.file
+				out.WriteString(usual.String())
+			}
+		}
+		var changes []string
+		names := map[string][]string{}
+		for _, m := range k.machines {
+			text, has := m.sections[title]
+			if has == isUsual && text == usual.text {
+				continue
+			}
+			change := absent
+			if has {
+				change = difference(usual.text, text)
+			}
+			if names[change] == nil {
+				changes = append(changes, change)
+			}
+			names[change] = append(names[change], m.Config.Name)
+		}
+		for _, change := range changes {
+			out.WriteString(section{"on " + strings.Join(names[change], ", ") + ": " + title, change}.String())
+		}
+	}
+	return out.String()
+}
+
+// mostHave returns the lines that more than half of the texts have, in the order of the first text that has the most of them.
+// No single text would do: everything would change with the machine that has it.
+func mostHave(texts []string) string {
+	if !slices.ContainsFunc(texts, func(text string) bool { return text != texts[0] }) {
+		return texts[0]
+	}
+	type occurrence struct {
+		line string
+		nth  int
+	}
+	users, split := map[occurrence]int{}, make([][]occurrence, len(texts))
+	for i, text := range texts {
+		seen := map[string]int{}
+		for line := range strings.Lines(text) {
+			seen[line]++
+			split[i] = append(split[i], occurrence{line, seen[line]})
+			users[occurrence{line, seen[line]}]++
+		}
+	}
+	var best []occurrence
+	for _, lines := range split {
+		if lines = slices.DeleteFunc(lines, func(o occurrence) bool { return 2*users[o] <= len(texts) }); len(lines) > len(best) {
+			best = lines
+		}
+	}
+	var out strings.Builder
+	for _, o := range best {
+		out.WriteString(o.line)
+	}
+	return out.String()
+}
+
+// difference returns the lines that own adds to usual and lacks. It has no line numbers, which would change for all machines
+// when usual grows: a change names the line of usual at which it is.
+func difference(usual, own string) string {
+	lines := slices.Collect(strings.Lines(usual))
+	var out strings.Builder
+	at, inHunk, inChange := 0, false, false
+	for line := range strings.Lines(string(diff.Diff("", []byte(usual), "", []byte(own)))) {
+		switch {
+		case line[0] == '@':
+			at, inHunk, inChange = hunkStart(line), true, false
+		case !inHunk:
+		case line[0] == ' ':
+			at, inChange = at+1, false
+		default:
+			if !inChange && len(lines) > 0 {
+				out.WriteString(place(lines, at))
+			}
+			if inChange = true; line[0] == '-' {
+				at++
+			}
+			out.WriteString(line)
+		}
+	}
+	return out.String()
+}
+
+// hunkStart returns the index of the first old line of a hunk, from its header.
+func hunkStart(header string) int {
+	var number int
+	_, _ = fmt.Sscanf(header, "@@ -%d", &number) // the header is our library's
+	return max(number-1, 0)
+}
+
+func place(lines []string, at int) string {
+	if at == len(lines) {
+		return "@ the end\n"
+	}
+	earlier := 0
+	for _, line := range lines[:at] {
+		if line == lines[at] {
+			earlier++
+		}
+	}
+	if earlier > 0 {
+		return fmt.Sprintf("@ line %q, number %d of these\n", strings.TrimSuffix(lines[at], "\n"), earlier+1)
+	}
+	return fmt.Sprintf("@ line %q\n", strings.TrimSuffix(lines[at], "\n"))
+}

@@ -1,0 +1,183 @@
+package redact
+
+import (
+	"maps"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"muster/internal/decode"
+	"muster/internal/yamltext"
+)
+
+// secretWords are the endings of names whose values are secret. The last ones are in presigned URLs.
+const secretWords = `(?i:password|passwd|passphrase|(?:\b|_)pass|secret|token|credential|authorization|key-data|\bauth|` +
+	`(?:api|access|secret|private|account|encryption|license|auth|client|preshared)[_-]?key|\bpsk|signature|\bsig)`
+
+var (
+	secretName = regexp.MustCompile(secretWords + `$`)
+	// publicName matches the names that end like secret ones, and are followed by the name of a Secret, by sudo's
+	// commands, or by the sources of nsswitch.conf.
+	publicName = regexp.MustCompile(`(?i:existing\w*secret|pullsecret)\W*$|^(?i:(?:no)?passwd):`)
+
+	// harmless matches what is no secret under any name: nothing, a switch, or the use of a shell's variable or command.
+	harmless = regexp.MustCompile(`^["']?(?:(?i:true|false|yes|no|null)?|\$\{?[A-Z_][A-Z0-9_]*\}?)["']?$|^"?\$\(`)
+
+	// In each of settings the first group is a name with what follows it, and the second one is the value.
+	settings = []*regexp.Regexp{
+		// NAME = VALUE and NAME: VALUE on a line of their own. Without quotes the value may have blanks.
+		regexp.MustCompile(`(?m)^[ \t#-]*(["']?[\w.-]*` + secretWords + `["']?(?:[ \t]+=[ \t]*|:[ \t]+))(` +
+			quoted + `|[^\s{\[|>][^\r\n]*)`),
+		regexp.MustCompile(`([\w.-]*` + secretWords + `(?:["']?[ \t]*=[ \t]*|["']:[ \t]*|:[ \t]+)` +
+			`(?:(?:Bearer|Basic|token) )?)(` + word + `)`),
+		regexp.MustCompile(`(?:^|\s)(--[\w-]*` + secretWords + `[ \t]+)(` + quoted + `|[^\s"'|&;<>-][^\s"']*)`),
+		regexp.MustCompile(`\bcurl\b.*\s((?:-u|--user)[ =]?)(` + word + `)`),
+		regexp.MustCompile(`(://)([^/\s"']+)@`),
+		regexp.MustCompile(`(?s)(-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----)(.*?)(?:-----END |$)`),
+		regexp.MustCompile(`()(\$(?:1|2[abxy]|5|6|7|g?y|apr1)\$[\w./$=]{20,}|AGE-SECRET-KEY-1\w+)`),
+	}
+	// block matches the start of a secret in several lines of YAML.
+	block = regexp.MustCompile(`^([ \t-]*)["']?[\w.-]*` + secretWords + `["']?:[ \t]+[|>]`)
+)
+
+const (
+	quoted = `"(?:\\.|[^"\\\n])*"|'(?:''|[^'\n])*'`
+	word   = quoted + `|[^\s"'{\[|>&][^\s"'&]*`
+)
+
+func isHarmless(value string) bool { return harmless.MatchString(strings.TrimSpace(value)) }
+
+// Text returns a command, a URL or the contents of a file without what looks like a secret: the data of Kubernetes'
+// Secrets, values with a name such as password or token, logins in URLs, private keys, and password hashes. What is not
+// text stays as it is.
+func Text(text string) string {
+	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
+		return text
+	}
+	if strings.Contains(text, "apiVersion") {
+		text = manifest(text)
+	}
+	text = blocks(text)
+	for _, setting := range settings {
+		var out strings.Builder
+		done := 0
+		for _, at := range setting.FindAllStringSubmatchIndex(text, -1) {
+			name, value := text[at[2]:at[3]], text[at[4]:at[5]]
+			if !publicName.MatchString(name) && !isHarmless(value) && strings.Trim(value, `"',}]`) != Mark {
+				out.WriteString(text[done:at[4]] + Mark)
+				done = at[5]
+			}
+		}
+		text = out.String() + text[done:]
+	}
+	return text
+}
+
+// blocks replaces the lines of YAML's block scalars that have a secret name.
+func blocks(text string) string {
+	var out strings.Builder
+	depth := -1 // of the name, while its lines are left out
+	for line := range strings.Lines(text) {
+		if rest := strings.TrimLeft(line, " \t\r\n"); depth >= 0 && (rest == "" || len(line)-len(rest) > depth) {
+			continue
+		}
+		depth = -1
+		if start := block.FindStringSubmatch(line); start != nil {
+			depth, line = len(start[1]), start[0][:len(start[0])-1]+Mark+"\n"
+		}
+		out.WriteString(line)
+	}
+	return out.String()
+}
+
+// manifest encodes Kubernetes objects anew if they have secrets. Otherwise it changes only their line ends, which mean
+// nothing in YAML, and which git chooses by the operating system.
+func manifest(text string) string {
+	objects := decode.Objects([]byte(text))
+	if !slices.ContainsFunc(objects, func(o map[string]any) bool { return o["apiVersion"] != nil && o["kind"] != nil }) {
+		return text
+	}
+	var was, is []any
+	for _, o := range objects {
+		was, is = append(was, o), append(is, tree(o, false))
+	}
+	if reflect.DeepEqual(was, is) {
+		return strings.ReplaceAll(text, "\r\n", "\n")
+	}
+	encoded, err := yamltext.Marshal(is...)
+	if err != nil {
+		return Mark + "\n"
+	}
+	return string(encoded)
+}
+
+// tree returns a copy of decoded YAML without secrets. With secret, value has a secret name.
+func tree(value any, secret bool) any {
+	switch v := value.(type) {
+	case map[string]any:
+		return mapping(v)
+	case map[any]any: // some key is a number
+		out := maps.Clone(v)
+		for key, inner := range v {
+			name, _ := key.(string)
+			out[key] = tree(inner, isSecretName(name))
+		}
+		return out
+	case []any:
+		out := slices.Clone(v)
+		for i, item := range v {
+			out[i] = tree(item, secret)
+			if i > 0 && isFlagOfSecret(v[i-1]) {
+				out[i] = tree(item, true)
+			}
+		}
+		return out
+	case string:
+		if !secret || v == "" {
+			return Text(v)
+		}
+	case bool, nil:
+		return v
+	}
+	if secret {
+		return Mark
+	}
+	return value
+}
+
+func mapping(m map[string]any) map[string]any {
+	out := maps.Clone(m)
+	name, _ := m["name"].(string) // of a container's variable
+	for key, inner := range m {
+		if m["kind"] == "Secret" && (key == "data" || key == "stringData") {
+			out[key] = keysOnly(inner)
+		} else {
+			out[key] = tree(inner, isSecretName(key) || key == "value" && isSecretName(name))
+		}
+	}
+	return out
+}
+
+func keysOnly(data any) any {
+	m, isMapping := data.(map[string]any)
+	if !isMapping {
+		return Mark
+	}
+	out := map[string]any{}
+	for key := range m {
+		out[key] = Mark
+	}
+	return out
+}
+
+func isSecretName(name string) bool {
+	return secretName.MatchString(name) && !publicName.MatchString(name)
+}
+
+// isFlagOfSecret reports whether the next item of a container's arguments is secret.
+func isFlagOfSecret(item any) bool {
+	flag, _ := item.(string)
+	return strings.HasPrefix(flag, "-") && !strings.Contains(flag, "=") && isSecretName(flag)
+}

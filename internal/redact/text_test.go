@@ -1,0 +1,64 @@
+package redact
+
+import (
+	"strings"
+	"testing"
+)
+
+// In each text the secret is between « and ». All of them are made up.
+func TestText(t *testing.T) {
+	for _, marked := range []string{
+		"password: «two words»\nport: 80\n",
+		"  - name: key1\n    secret: «/c2VjcmV0IGlzIHNlY3VyZQ==»\n",
+		"keys: [{name: key1, secret: «c2VjcmV0,» more: 1}]\n",
+		"[auth]\n  password = «'it''s'»\n",
+		`{"auths": {"a": {"auth": «"YTpi"», "email": "a@example.com"}}}`,
+		"client-key-data: «LS0t»\nclient-certificate-data: LS0t\n",
+		"token: «|\n  one\n\n  two»\nnext: 1\n",
+		"AWS_SECRET_ACCESS_KEY=«abc/def» DB_PASS=«\"a b\"» run",
+		"mount -o username=a,password=«b» x",
+		"tailscale up --auth-key «tskey-1» --ssh",
+		"register --password=«x» --org 1",
+		`curl -H "Authorization: Bearer «abc»" -u «me:pw» https://example.com`,
+		"https://«me:p@ss»@example.com/a@b",
+		"https://example.com/f?X-Amz-Date=1&X-Amz-Signature=«abc»&sig=«def»",
+		"-----BEGIN EC PRIVATE KEY-----«\nabc\n»-----END EC PRIVATE KEY-----\n",
+		"usermod -p '«$6$salt$QF8VjRZLCkOcrGhg0vX5i1p3s1Vn8E7V2»' a",
+		"«AGE-SECRET-KEY-1ABC»\n",
+
+		"admin ALL=(ALL) NOPASSWD: ALL\n", "passwd: files\n", "existingSecret: grafana\n", "automountServiceAccountToken: false\n",
+		"secret:\n  secretName: tls\n", "run --token-file /etc/token --bypass 1", `login --password "$PASSWORD" --token=$(cat f)`,
+		"PasswordAuthentication no\n", "\xff\x00password=x",
+	} {
+		text, want := strings.NewReplacer("«", "", "»", "").Replace(marked), marked
+		for strings.Contains(want, "«") {
+			want = want[:strings.Index(want, "«")] + Mark + want[strings.Index(want, "»")+len("»"):]
+		}
+		if got := Text(text); got != want {
+			t.Errorf("%q gives\n%q, want\n%q", text, got, want)
+		}
+	}
+}
+
+func TestManifest(t *testing.T) {
+	got := Text(`# hidden
+apiVersion: v1
+kind: List
+items:
+  - {apiVersion: v1, kind: Secret, metadata: {name: shown1}, data: {tls.crt: hidden}}
+---
+apiVersion: v1
+kind: Pod
+spec:
+  containers:
+    - args: [--password, hidden, --port, shown2, --token=hidden]
+      env: [{name: DB_PASSWORD, value: hidden}, {name: COLOR, value: shown3}]
+`)
+	if strings.Contains(got, "hidden") || strings.Count(got, "shown") != 3 || !strings.Contains(got, "tls.crt: REDACTED") {
+		t.Errorf("got\n%s", got)
+	}
+	const plain = "# a comment\napiVersion: v1\nkind: Namespace\n"
+	if got := Text(strings.ReplaceAll(plain, "\n", "\r\n")); got != plain {
+		t.Errorf("a manifest with Windows' line ends gives %q", got)
+	}
+}

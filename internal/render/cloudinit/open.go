@@ -1,0 +1,46 @@
+package cloudinit
+
+import (
+	"bytes"
+	"io/fs"
+
+	"muster/internal/node"
+)
+
+// Open takes user-data apart for people to read. The outline is the unpacked configuration without write_files, and after it
+// each boothook without its program. The digest of the files is left out of it, because it changes with every one of them.
+func Open(userData []byte) (outline []byte, files []node.File, err error) {
+	configuration, programs, err := splitPrograms(userData)
+	if err == nil {
+		configuration, err = unpack(configuration)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	doc, err := readUserData(configuration)
+	if err != nil {
+		return nil, nil, err
+	}
+	b, err := readBoot(doc.BootCmd, doc.RunCmd)
+	if err != nil {
+		return nil, nil, err
+	}
+	written, err := doc.files(b)
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, f := range written {
+		files = append(files, node.File{Path: f.path, Mode: fs.FileMode(f.mode), Owner: f.owner, Group: f.group, Contents: f.contents})
+	}
+	doc.WriteFiles = nil
+	if outline, err = doc.marshal(); err != nil {
+		return nil, nil, err
+	}
+	outline = bytes.Replace(outline, []byte("write_files:\n"), nil, 1)
+	outline = bytes.ReplaceAll(outline, []byte(b.digest), []byte("DIGEST"))
+	for _, p := range programs {
+		head, _, _ := bytes.Cut(boothookOf(p, b.done).text, []byte(programBody))
+		outline = append(append(append(outline, "#cloud-boothook\n"...), head...), programBody...)
+	}
+	return outline, files, nil
+}

@@ -1,0 +1,64 @@
+package ignition
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"io/fs"
+
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/node"
+)
+
+// Open takes a document apart for people to read. The outline is the unpacked document as YAML, without files and the
+// texts of units. These are in files, where a program has its digest for contents.
+func Open(document []byte) (outline []byte, files []node.File, err error) {
+	parsed, err := parse(document)
+	if packed := parsed.Ignition.Config.Replace; err == nil && packed.Source != nil {
+		if document, err = read(packed); err == nil {
+			parsed, err = parse(document)
+		}
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, f := range parsed.Storage.Files {
+		var file node.File
+		if digest := f.Contents.Verification.Hash; digest != nil {
+			file = node.File{Path: f.Path, Mode: fs.FileMode(*f.Mode), Contents: []byte(*digest + "\n")}
+		} else if file, err = readFile(f); err != nil {
+			return nil, nil, err
+		}
+		files = append(files, file)
+	}
+	for _, u := range parsed.Systemd.Units {
+		files = append(files, readUnit(u).Files()...)
+	}
+	var tree map[string]any
+	if err := json.Unmarshal(document, &tree); err != nil {
+		return nil, nil, err
+	}
+	storage, _ := tree["storage"].(map[string]any)
+	delete(storage, "files")
+	dropContents(tree["systemd"])
+	var out bytes.Buffer
+	e := yaml.NewEncoder(&out)
+	e.SetIndent(2)
+	err = errors.Join(e.Encode(tree), e.Close())
+	return out.Bytes(), files, err
+}
+
+func dropContents(value any) {
+	switch v := value.(type) {
+	case []any:
+		for _, item := range v {
+			dropContents(item)
+		}
+	case map[string]any:
+		delete(v, "contents")
+		for _, inner := range v {
+			dropContents(inner)
+		}
+	}
+}

@@ -1,2 +1,0 @@
-controller:
-  kind: DaemonSet

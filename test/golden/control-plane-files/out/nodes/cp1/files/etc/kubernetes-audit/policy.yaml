@@ -1,3 +1,0 @@
-apiVersion: audit.k8s.io/v1
-kind: Policy
-rules: [{level: Metadata}]

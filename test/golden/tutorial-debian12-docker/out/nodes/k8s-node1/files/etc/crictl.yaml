@@ -1,2 +1,0 @@
-runtime-endpoint: unix:///var/run/cri-dockerd.sock
-image-endpoint: unix:///var/run/cri-dockerd.sock
