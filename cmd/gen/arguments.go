@@ -46,6 +46,7 @@ var otherCommands = map[string]string{
 	"generate": "gen", "render": "gen", "build": "gen", "create": "gen", "make": "gen", "template": "gen",
 	"validate": "check", "verify": "check", "lint": "check", "new": "init", "example": "init", "plan": "diff",
 	"images": "list", "packages": "list", "urls": "list", "man": "help", "snapshot": "backup", "recover": "restore",
+	"run": "up", "start": "up", "boot": "up", "stop": "down", "halt": "down", "shell": "ssh", "login": "ssh",
 }
 
 // What people expect of gen because another tool has a command for it.
@@ -64,14 +65,14 @@ const (
 
 // notOfGen answers words for what gen does not do, with the way to do it.
 var notOfGen = map[string]string{
-	"apply": atFirstBoot, "deploy": atFirstBoot, "install": atFirstBoot, "up": atFirstBoot, "run": atFirstBoot, "start": atFirstBoot,
-	"boot": atFirstBoot, "provision": atFirstBoot, "bootstrap": atFirstBoot, "sync": atFirstBoot,
+	"apply": atFirstBoot, "deploy": atFirstBoot, "install": atFirstBoot,
+	"provision": atFirstBoot, "bootstrap": atFirstBoot, "sync": atFirstBoot,
 	"upgrade": byKubeadm, "update": byKubeadm,
 	"kubectl": byKubeconfig, "config": byKubeconfig,
 	"join": bySpec, "add": bySpec, "scale": bySpec, "token": bySpec,
 	"remove": byKubectl, "delete": byKubectl, "destroy": byKubectl, "reset": byKubectl, "drain": byKubectl,
 	"certs": byHand, "certificates": byHand, "renew": byHand,
-	"logs": byPage, "debug": byPage, "repair": byPage, "ssh": byPage,
+	"logs": byPage, "debug": byPage, "repair": byPage,
 }
 
 // isSpec tells by its name that a file may be a spec.

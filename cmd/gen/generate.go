@@ -26,8 +26,17 @@ func (o *options) generate(ctx context.Context) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
+	result, first, err := o.write(ctx)
+	if first {
+		o.whatNext(result)
+	}
+	return err
+}
+
+// write renders into the output folder, and says what it did. first is true if the folder had no boot configs.
+func (o *options) write(ctx context.Context) (result *generate.Result, first bool, err error) {
 	var w project.Written
-	result, err := o.reported(func(problems *problem.List) (_ *generate.Result, err error) {
+	result, err = o.reported(func(problems *problem.List) (_ *generate.Result, err error) {
 		w, err = o.project().Write(ctx, problems)
 		return o.finished(w.Rendered), err
 	})
@@ -39,14 +48,14 @@ func (o *options) generate(ctx context.Context) error {
 		err = fmt.Errorf("interrupted, %s is as it was: %w", o.out, err)
 	}
 	if err != nil {
-		return err
+		return nil, false, err
 	}
 	o.tellOfFolder(w)
 	written := w.Files
 	if len(written.Added)+len(written.Changed)+len(written.Removed)+len(written.Modes) == 0 {
 		fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", o.out, count(result))
 		o.tellUploads(result)
-		return nil
+		return result, false, nil
 	}
 	modes := ""
 	if n := len(written.Modes); n > 0 {
@@ -58,10 +67,7 @@ func (o *options) generate(ctx context.Context) error {
 		fmt.Fprintf(o.stderr, "gen: %s is %s\n", terminal.Escaped(m.Folder), terminal.Escaped(o.meaning(m)))
 	}
 	o.tellUploads(result)
-	if w.First {
-		o.whatNext(result)
-	}
-	return nil
+	return result, w.First, nil
 }
 
 // tellUploads names the files that machines fetch from the user's server. gen cannot know what is there, so each run does.

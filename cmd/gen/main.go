@@ -12,9 +12,11 @@ import (
 	"muster/internal/fault"
 	"muster/internal/rendezvous/binaries"
 	"muster/internal/version"
+	"muster/internal/vm"
 )
 
 func main() {
+	vm.ServeIfAsked()
 	askForLargePages()
 	newOptions(os.Stdout, os.Stderr).main()
 }

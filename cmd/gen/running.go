@@ -5,16 +5,18 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/generate"
 	"muster/internal/operate"
 	"muster/internal/status"
 	"muster/internal/terminal"
+	"muster/internal/vm"
 )
 
 // clusterFlags are the flags of every command that talks to a running cluster.
 func (o *options) clusterFlags(c *cobra.Command) {
 	o.specFlags(c)
 	c.Flags().StringSliceVar(&o.via, "via", nil, "reach the control planes at this comma-separated list of HOST or HOST:PORT, "+
-		"such as 127.0.0.1 for a forwarded port (default: those of the spec)")
+		"such as 127.0.0.1 for a forwarded port (default: those of gen up, else those of the spec)")
 }
 
 // connect reads the spec and its secrets. It opens no connection yet.
@@ -23,11 +25,38 @@ func (o *options) connect() (*operate.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
+	return o.connectTo(result, o.localMachines(result))
+}
+
+// localMachines returns the cluster's virtual machines if they run, and -via names no others. Real machines may have
+// the same spec, so it says which are meant.
+func (o *options) localMachines(result *generate.Result) operate.Local {
+	if len(o.via) > 0 {
+		return nil
+	}
+	machines, secrets, err := o.machinesOf(result)
+	if err != nil { // without a home folder there are none, and connectTo reports missing secrets
+		return nil
+	}
+	switch err := machines.Load(secrets); {
+	case errors.Is(err, vm.ErrOtherSecrets):
+	case err != nil:
+		o.say("warning: " + err.Error())
+	case machines.Reachable():
+		o.say("asking the virtual machines of gen up; -via names other machines")
+		return machines
+	case machines.Exists():
+		o.say("asking at the spec's addresses, because the virtual machines are down; " + o.command("up") + " starts them")
+	}
+	return nil
+}
+
+func (o *options) connectTo(result *generate.Result, local operate.Local) (*operate.Cluster, error) {
 	bundle, err := o.project().Bundle(result.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	r, err := operate.Connect(result.Cluster, bundle, operate.Options{Via: o.via, Self: self(), Command: o.command,
+	r, err := operate.Connect(result.Cluster, bundle, operate.Options{Via: o.via, Local: local, Self: self(), Command: o.command,
 		Secrets: o.secretsFile(), Now: o.now})
 	if errors.Is(err, operate.ErrAddress) {
 		return nil, wrongUsage("-via: %v", err)

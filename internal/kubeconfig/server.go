@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
+	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"time"
@@ -52,33 +54,70 @@ func (s Server) shake(ctx context.Context, ca []byte) error {
 	return err
 }
 
-// rightsPatience is how long Try waits until the API server has seen a new ClusterRoleBinding.
+// rightsPatience is how long a request waits until the API server has seen a new ClusterRoleBinding.
 const rightsPatience = 5 * time.Second
 
 // Try does what kubectl would do with the entry: it reads something that only somebody with rights may read.
 func (e Entry) Try(ctx context.Context) error {
+	_, err := e.get(ctx, "/api/v1/namespaces/kube-system")
+	return err
+}
+
+// ReadyNodes returns the nodes that are Ready, each with the time at which its kubelet last said so.
+func (e Entry) ReadyNodes(ctx context.Context) (map[string]time.Time, error) {
+	var nodes struct {
+		Items []struct {
+			Metadata struct{ Name string }
+			Status   struct {
+				Conditions []struct {
+					Type, Status      string
+					LastHeartbeatTime time.Time
+				}
+			}
+		}
+	}
+	body, err := e.get(ctx, "/api/v1/nodes")
+	if err == nil {
+		err = json.Unmarshal(body, &nodes)
+	}
+	ready := map[string]time.Time{}
+	for _, n := range nodes.Items {
+		for _, c := range n.Status.Conditions {
+			if c.Type == "Ready" && c.Status == "True" {
+				ready[n.Metadata.Name] = c.LastHeartbeatTime
+			}
+		}
+	}
+	return ready, err
+}
+
+// maxAnswer has room for some thousand nodes.
+const maxAnswer = 64 << 20
+
+func (e Entry) get(ctx context.Context, path string) ([]byte, error) {
 	pair, err := e.Credential.TLS()
 	if err != nil {
-		return err
+		return nil, err
 	}
 	config := e.Server.tls(e.CA)
 	config.Certificates = []tls.Certificate{pair}
 	client := http.Client{Timeout: 10 * time.Second, Transport: &http.Transport{TLSClientConfig: config, DisableKeepAlives: true}}
 	for begin := time.Now(); ; time.Sleep(200 * time.Millisecond) {
-		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+e.Server.Address+"/api/v1/namespaces/kube-system", nil)
+		request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+e.Server.Address+path, nil)
 		if err != nil {
-			return err
+			return nil, err
 		}
 		response, err := client.Do(request)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		_ = response.Body.Close() // only the status counts
+		body, err := io.ReadAll(io.LimitReader(response.Body, maxAnswer))
+		_ = response.Body.Close() // it was only read
 		switch {
 		case response.StatusCode == http.StatusOK:
-			return nil
+			return body, err
 		case response.StatusCode != http.StatusForbidden || time.Since(begin) > rightsPatience:
-			return fmt.Errorf("the API server answers %s", response.Status)
+			return nil, fmt.Errorf("the API server answers %s", response.Status)
 		}
 	}
 }

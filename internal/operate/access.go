@@ -85,6 +85,9 @@ func sign(ctx context.Context, p plane, name string, entry *kubeconfig.Entry) er
 // apiAddresses returns HOST:PORT of the API, the best first. The endpoint outlives single control planes. Muster's own
 // name for it is left out, because only the machines know it.
 func (c *Cluster) apiAddresses() (all []string) {
+	if c.options.Local != nil {
+		return []string{c.options.Local.API()}
+	}
 	k := c.Spec.Kubernetes
 	if host, _, _ := net.SplitHostPort(k.ControlPlaneEndpoint.V); host != spec.OwnEndpointHost(k.ClusterName.V) {
 		all = append(all, k.ControlPlaneEndpoint.V)

@@ -28,6 +28,8 @@ import (
 type Options struct {
 	// Via are HOST or HOST:PORT of the control planes. If it is empty, the spec's addresses are used.
 	Via []string
+	// Local takes the place of Via and of the spec's addresses, unless it is nil.
+	Local Local
 	// Self is what to type to run gen, and Command what to type for one of its commands about this cluster.
 	Self    string
 	Command func(words ...string) string
@@ -77,8 +79,16 @@ func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, options Options) (_ 
 	}
 	c.trust = backup.Trust{Cluster: cfg.Cluster, CA: cfg.CA}
 	nodes, addresses := c.ControlPlanes(), options.Via
+	if options.Local != nil {
+		nodes = slices.DeleteFunc(nodes, func(n *spec.Node) bool { return options.Local.Rendezvous(n.Name.V) == "" })
+		if len(nodes) == 0 {
+			return nil, fmt.Errorf("no control plane of the spec has a virtual machine: %s makes them", options.Command("up"))
+		}
+	}
 	for _, n := range nodes {
-		if len(options.Via) == 0 {
+		if options.Local != nil {
+			addresses = append(addresses, options.Local.Rendezvous(n.Name.V))
+		} else if len(options.Via) == 0 {
 			addresses = append(addresses, n.Address.V.String())
 		}
 	}
@@ -146,6 +156,13 @@ func (c *Cluster) Close() {
 	}
 }
 
+func (c *Cluster) nodeNames() (names []string) {
+	for _, n := range c.Spec.Nodes.Items {
+		names = append(names, n.Name.V)
+	}
+	return names
+}
+
 func (c *Cluster) planeNames() (names []string) {
 	for _, n := range c.ControlPlanes() {
 		names = append(names, n.Name.V)
@@ -197,6 +214,8 @@ func (c *Cluster) first(planes []plane, what string, do func(plane) error) error
 	}
 	if len(earlier) > 0 {
 		failures = append(failures, "  "+c.bringProgram(earlier[0]))
+	} else if c.options.Local != nil {
+		failures = append(failures, c.options.Command("status")+" shows how far the virtual machines are")
 	} else if !answered {
 		failures = append(failures,
 			"If this computer reaches the control planes at other addresses than those of the spec, name them with -via")

@@ -68,7 +68,7 @@ func (c *Cluster) Restore(ctx context.Context, with Restoring) (leftToDo []strin
 	}
 	r.warn(result)
 	r.Boot(result)
-	view, err := c.follow(ctx, r.Waiting, c.planeNames(), func(answers []answer) error { return r.send(ctx, answers) })
+	view, err := c.follow(ctx, r.Waiting, c.planeNames(), nil, func(answers []answer) error { return r.send(ctx, answers) })
 	if err != nil {
 		return nil, fmt.Errorf("%w\nThe restore is not finished. The same command goes on with it", err)
 	}

@@ -52,6 +52,9 @@ func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 			view.Silent[a.String()] = refusal.Message
 		}
 	}
+	if c.options.Local != nil {
+		c.addLocal(&view, answers)
+	}
 	return view, answers
 }
 
@@ -68,11 +71,7 @@ var AskEvery = 2 * time.Second
 
 // WaitReady returns when every node of the spec is Ready.
 func (c *Cluster) WaitReady(ctx context.Context, w Waiting) (status.View, error) {
-	var names []string
-	for _, n := range c.Spec.Nodes.Items {
-		names = append(names, n.Name.V)
-	}
-	return c.follow(ctx, w, names, func(answers []answer) error {
+	return c.follow(ctx, w, c.nodeNames(), nil, func(answers []answer) error {
 		if slices.ContainsFunc(answers, func(a answer) bool { return !rendezvous.LacksCall(a.err) }) {
 			return nil
 		}
@@ -80,11 +79,18 @@ func (c *Cluster) WaitReady(ctx context.Context, w Waiting) (status.View, error)
 	})
 }
 
-// follow shows the machines with these names until all are Ready. It calls each after every round of questions.
-func (c *Cluster) follow(ctx context.Context, w Waiting, names []string, each func([]answer) error) (status.View, error) {
+// follow shows the machines with these names until all are Ready. It calls each after every round of questions. If
+// correct is not nil, it may change the machines before they are shown.
+func (c *Cluster) follow(ctx context.Context, w Waiting, names []string, correct func([]status.Machine) error,
+	each func([]answer) error) (status.View, error) {
 	for changed := time.Now(); ; {
 		view, answers := c.look(ctx)
 		machines := view.Machines(names)
+		if correct != nil {
+			if err := correct(machines); err != nil {
+				return view, err
+			}
+		}
 		if w.Watch.Show(c.options.Now(), view, machines) {
 			changed = time.Now()
 		}

@@ -38,7 +38,7 @@ func (w *Watch) Show(now time.Time, v View, machines []Machine) (news bool) {
 			return
 		}
 		w.last[name] = step + rest
-		key := name + " " + step + numbers.ReplaceAllString(rest, "0") // times and counts of tries
+		key := name + " " + numbers.ReplaceAllString(step+rest, "0") // times and counts of tries
 		news, w.seen[key] = news || !w.seen[key], true
 		if w.Size == nil {
 			fmt.Fprintln(w.Out, w.clean(fmt.Sprintf("%s %s: %s%s%s", now.Format(time.TimeOnly), name, step, since, rest)))

@@ -75,8 +75,8 @@ var layers = []struct{ what, packages string }{
 	{"the plan", "plan"},
 	{"readers of plans", "advice diff explain mirror netboot redact"},
 	{"the way from a spec to its files", "generate"},
-	{"parts of single commands", "golden kubeconfig osimage pin starter status"},
-	{"what commands call", "operate project"},
+	{"parts of single commands", "golden kubeconfig osimage pin starter status vmnet"},
+	{"what commands call", "operate project vm"},
 	{"commands", "/cmd/gen specdoc"},
 }
 

@@ -1,0 +1,104 @@
+package operate
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"slices"
+	"syscall"
+	"time"
+
+	"muster/internal/kubeconfig"
+	"muster/internal/status"
+)
+
+// Local is the virtual machines of gen up. This computer reaches them at forwarded ports, and can see their consoles.
+type Local interface {
+	// API and Rendezvous return HOST:PORT. The latter is empty for a node that has no port.
+	API() string
+	Rendezvous(node string) string
+	// Started is the zero time if a node is off.
+	Started(node string) time.Time
+	// Doing is the step on a node's console, and a failure with "; what to do: ". Both may be empty.
+	Doing(node string) (step, failure string)
+}
+
+// errSilent replaces the error of a forwarded port, which takes each connection and closes it if the guest does not.
+var errSilent = errors.New("no control plane answers yet")
+
+// addLocal adds to a view what this computer knows better than the cluster.
+func (c *Cluster) addLocal(view *status.View, answers []answer) {
+	local, closed := c.options.Local, 0
+	for _, a := range answers {
+		if isClosed(a.err) {
+			closed++
+			if view.Silent[a.String()] = "connection refused"; local.Started(a.String()).IsZero() {
+				view.Silent[a.String()] = "it is switched off"
+			}
+		}
+	}
+	if view.Failure != nil && closed == len(answers) {
+		view.Failure = errSilent
+	}
+	for i, n := range view.Nodes {
+		switch {
+		case !slices.Contains(c.nodeNames(), n.Name):
+		case local.Started(n.Name).IsZero():
+			view.Nodes[i].Step, view.Nodes[i].Error = "off", "it is switched off; what to do: "+c.options.Command("up")+" starts it"
+			for _, h := range view.ControlPlanes {
+				delete(h.Ready, n.Name)
+			}
+		case n.Step == status.Unheard:
+			step, failure := local.Doing(n.Name)
+			view.Nodes[i].Step, view.Nodes[i].Error = cmp.Or(step, "booting"), cmp.Or(n.Error, failure)
+		}
+	}
+}
+
+// isClosed reports whether a call failed without an answer, and not for example at a certificate.
+func isClosed(err error) bool {
+	var network net.Error
+	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
+		errors.As(err, &network) && network.Timeout()
+}
+
+// WaitUsable waits until every virtual machine is Ready, and returns an entry for kubectl. For a minute after a
+// restart Kubernetes still says what a node was before, so a node counts only if its kubelet has reported since its
+// start.
+func (c *Cluster) WaitUsable(ctx context.Context, w Waiting, user string) (entry kubeconfig.Entry, err error) {
+	names, local := c.nodeNames(), c.options.Local
+	_, err = c.follow(ctx, w, names, func(machines []status.Machine) error {
+		if i := slices.IndexFunc(names, func(name string) bool { return local.Started(name).IsZero() }); i >= 0 {
+			return fmt.Errorf("%s has gone off: %s shows its last lines, and %s starts it again", names[i],
+				c.options.Command("console", names[i]), c.options.Command("up"))
+		}
+		if !slices.ContainsFunc(machines, func(m status.Machine) bool { return m.Ready }) {
+			return nil
+		}
+		var failure error
+		var reported map[string]time.Time
+		if entry.Server.Address == "" {
+			var signed kubeconfig.Entry
+			if signed, _, failure = c.Kubeconfig(ctx, user, ""); failure == nil {
+				entry = signed
+			}
+		}
+		if failure == nil {
+			reported, failure = entry.ReadyNodes(ctx)
+		}
+		for i, m := range machines {
+			if m.Ready && !reported[m.Name].After(local.Started(m.Name)) {
+				machines[i] = status.Machine{Name: m.Name, Role: m.Role, Step: "starting", WaitsFor: "its kubelet",
+					Advice: "see its console"}
+				if failure != nil {
+					machines[i].WaitsFor, machines[i].Advice = "the API server", "see "+c.options.Command("kubeconfig")+" for the cause"
+				}
+			}
+		}
+		return nil
+	}, func([]answer) error { return nil })
+	return entry, err
+}

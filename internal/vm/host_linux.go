@@ -1,0 +1,59 @@
+package vm
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strconv"
+
+	"golang.org/x/sys/unix"
+
+	"muster/internal/decode"
+)
+
+// kvmCreateVM is KVM_CREATE_VM of linux/kvm.h.
+const kvmCreateVM = 0xae01
+
+var (
+	virtualisation = regexp.MustCompile(`(?m)^flags\s*:.* (vmx|svm)\b`)
+	memAvailable   = regexp.MustCompile(`(?m)^MemAvailable: +(\d+) kB`)
+)
+
+func (h Host) proc(name string) []byte {
+	text, _ := decode.ReadFile(filepath.Join(h.Root, "proc", name), 16<<20) // without it nothing is concluded
+	return text
+}
+
+// accelerator returns kvm if it works. That the device exists says nothing: containers have one without a driver.
+func (h Host) accelerator() (string, error) {
+	if cpu := h.proc("cpuinfo"); h.Architecture == "amd64" && len(cpu) > 0 && !virtualisation.Match(cpu) {
+		return "", errors.New("the processor offers no virtualisation for KVM; switch VT-x or AMD-V on in the firmware, or nested " +
+			"virtualisation in the hypervisor")
+	}
+	device, err := os.OpenFile(filepath.Join(h.Root, "dev/kvm"), os.O_RDWR, 0)
+	switch {
+	case errors.Is(err, fs.ErrPermission):
+		return "", errors.New("you may not use /dev/kvm; run sudo usermod -aG kvm $USER, and log in again")
+	case err != nil:
+		return "", fmt.Errorf("KVM is not there (%w); load the module kvm, or give the container the device", err)
+	}
+	defer device.Close()
+	machine, err := unix.IoctlRetInt(int(device.Fd()), kvmCreateVM)
+	if err != nil {
+		return "", fmt.Errorf("/dev/kvm exists, but makes no machine (%w); another hypervisor, such as VirtualBox, may run", err)
+	}
+	return "kvm", unix.Close(machine)
+}
+
+// freeMemory is in MiB, and 0 if it is not known.
+func (h Host) freeMemory() int {
+	found := memAvailable.FindSubmatch(h.proc("meminfo"))
+	if found == nil {
+		return 0
+	}
+	kib, _ := strconv.ParseInt(string(found[1]), 10, 64) // it has only digits
+	return int(kib >> 10)
+}

@@ -1,0 +1,99 @@
+//go:build unix
+
+package vm
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"os/exec"
+	"strconv"
+	"syscall"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+var errLocked = unix.EWOULDBLOCK
+
+// lockFile locks a file or folder until the result is closed, and does not wait.
+func lockFile(path string) (*os.File, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
+		f.Close()
+		return nil, err
+	}
+	locked, errStat := f.Stat()
+	if named, err := os.Stat(path); err != nil || errStat != nil || !os.SameFile(locked, named) {
+		f.Close()
+		return nil, fs.ErrNotExist // it was removed since it was opened
+	}
+	return f, nil
+}
+
+// holdPIDFile does what QEMU's -pidfile does. The lock ends with the process, or when the result is closed.
+func holdPIDFile(path string) (*os.File, error) {
+	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)
+	if err != nil {
+		return nil, err
+	}
+	if err = unix.FcntlFlock(f.Fd(), unix.F_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}); err == nil {
+		_, err = f.WriteString(strconv.Itoa(os.Getpid()) + "\n")
+	}
+	return f, err
+}
+
+// holder asks the kernel which process has the lock on a pid file. pid is not positive for a process that this one
+// cannot see. If the kernel does not answer, the file counts as held.
+func holder(f *os.File) (pid int, held bool) {
+	lock := unix.Flock_t{Type: unix.F_WRLCK}
+	if unix.FcntlFlock(f.Fd(), unix.F_GETLK, &lock) != nil {
+		return 0, true
+	}
+	return int(lock.Pid), lock.Type != unix.F_UNLCK
+}
+
+// runs reports whether the process of a pid file runs.
+func runs(path string) bool {
+	f, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	_, held := holder(f)
+	return held
+}
+
+// end ends the process of a pid file. It never reads the number in the file, which another process may have by now.
+func end(path string) error {
+	f, err := os.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer f.Close()
+	for _, signal := range []unix.Signal{unix.SIGTERM, unix.SIGKILL} {
+		for begin, sent := time.Now(), false; time.Since(begin) < 10*time.Second; time.Sleep(poll) {
+			switch pid, held := holder(f); {
+			case !held:
+				return nil
+			case pid <= 0:
+				return fmt.Errorf("the process of %s runs in another container or on another computer: run gen there", path)
+			case !sent:
+				_, sent = unix.Kill(pid, signal), true // it may just have ended
+			}
+		}
+	}
+	return fmt.Errorf("the process of %s does not end", path)
+}
+
+// detach keeps a process from the signals of gen's terminal.
+func detach(c *exec.Cmd) { c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} }
+
+// become replaces gen by another binary.
+func become(binary string, args []string) error { return unix.Exec(binary, args, os.Environ()) }

@@ -1,0 +1,131 @@
+package vm
+
+import (
+	"bufio"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"regexp"
+	"strconv"
+	"time"
+)
+
+// guestSocket is the descriptor at which QEMU gets its connection to the switch. Before 7.2 it cannot connect by
+// itself.
+const guestSocket = "3"
+
+// arguments returns QEMU's command line. QEMU runs in the machine's folder, so no path has a comma to escape.
+func (e emulator) arguments(cluster string, m Machine) []string {
+	board, cpu, accelerator := "q35", "host", e.accelerator
+	if m.Architecture == "arm64" {
+		board = "virt,gic-version=max"
+	}
+	switch {
+	case accelerator == "hvf" && m.Architecture == "arm64":
+		board = "virt"
+	case accelerator == "hvf":
+		cpu = "host,-pdpe1gb" // guests crash with pages of 1 GiB
+	case accelerator == "tcg" && m.Architecture == "arm64":
+		cpu = "max,pauth-impdef=on,sve=off" // these two and la57 make emulation much slower
+	case accelerator == "tcg":
+		cpu = "max,la57=off"
+	}
+	if accelerator == "tcg" {
+		accelerator += ",tb-size=512"
+	}
+	args := []string{"-name", cluster + "." + m.Name, "-uuid", m.UUID, "-pidfile", pidFile, "-nodefaults", "-no-user-config",
+		"-display", "none", "-machine", board, "-accel", accelerator, "-cpu", cpu, "-smp", strconv.Itoa(m.CPUs),
+		"-m", strconv.Itoa(m.Memory), "-qmp", "unix:" + qmpSocket + ",server=on,wait=off",
+		"-chardev", "socket,id=console,path=" + consoleSocket + ",server=on,wait=off,logfile=" + consoleLog, "-serial", "chardev:console",
+		"-netdev", "socket,id=lan,fd=" + guestSocket}
+	if e.firmware != "" {
+		args = append(args, "-bios", e.firmware)
+	}
+	bus, place, _ := placeOf(m.NIC, m.Architecture)
+	args = append(append(args, bus...), "-device", "virtio-net-pci,netdev=lan,romfile=,mac="+m.MAC+place)
+	disk := func(id, drive, device string) {
+		args = append(args, "-drive", "if=none,id="+id+","+drive, "-device", "virtio-blk-pci,drive="+id+device)
+	}
+	disk("root", "format=qcow2,discard=unmap,file="+diskFile, ",bootindex=0")
+	for i, serial := range m.Serials {
+		disk("data"+strconv.Itoa(i), "format=qcow2,discard=unmap,file="+dataFile(serial), ",serial="+serial)
+	}
+	if m.Ignition { // upstream's Ignition reads the first key, and Flatcar's the second
+		args = append(args, "-fw_cfg", "name=opt/com.coreos/config,file="+fwCfgFile,
+			"-fw_cfg", "name=opt/org.flatcar-linux/config,file="+fwCfgFile)
+	} else {
+		disk("seed", "format=raw,readonly=on,file="+seedFile, "")
+	}
+	return append(args, "-device", "virtio-rng-pci")
+}
+
+func dataFile(serial string) string { return "disk-" + serial + ".qcow2" }
+
+var predictable = regexp.MustCompile(`^en(?:p([1-9]|1[0-6])s0|p0s([1-9]|[12][0-9]|30)|s([1-9][0-9]{0,2})|o([1-9][0-9]{0,2}))$`)
+
+// placeOf returns where a NIC has to be so that systemd gives it a name (systemd.net-naming-scheme(7)): the arguments
+// for its bus, and the end of its own. Without a name it is where libvirt puts it.
+func placeOf(name, architecture string) (bus []string, place string, possible bool) {
+	if name == "" {
+		name = "enp1s0"
+	}
+	found := predictable.FindStringSubmatch(name)
+	if found == nil {
+		return nil, "", false
+	}
+	port := func(number int, more string) {
+		bus = append(bus, "-device", fmt.Sprintf("pcie-root-port,id=port%d,chassis=%[1]d%s", number, more))
+		place = fmt.Sprintf(",bus=port%d", number)
+	}
+	switch onBus, device, slot, onBoard := found[1], found[2], found[3], found[4]; {
+	case onBus != "":
+		last, _ := strconv.Atoi(onBus) // it has only digits
+		for i := range last {
+			port(i+1, "")
+		}
+	case device != "":
+		number, _ := strconv.Atoi(device)
+		place = fmt.Sprintf(",addr=%#x", number)
+	case slot != "":
+		if architecture == "amd64" { // or the slot gets its number from ACPI
+			bus = []string{"-global", "ICH9-LPC.acpi-pci-hotplug-with-bridge-support=off"}
+		}
+		port(1, ",slot="+slot)
+	case architecture == "amd64":
+		port(1, "")
+		place += ",acpi-index=" + onBoard
+	default:
+		return nil, "", false
+	}
+	return bus, place, true
+}
+
+// order gives commands to the QEMU at a QMP socket. Without any it only makes sure that QEMU has set its machine up.
+func order(socket string, commands ...string) error {
+	monitor, err := net.DialTimeout("unix", socket, time.Second)
+	if err != nil {
+		return err
+	}
+	defer monitor.Close()
+	_ = monitor.SetDeadline(time.Now().Add(5 * time.Second)) // a socket takes it
+	answers := json.NewDecoder(bufio.NewReader(monitor))
+	for _, command := range append([]string{"qmp_capabilities"}, commands...) {
+		if err := json.NewEncoder(monitor).Encode(map[string]string{"execute": command}); err != nil {
+			return err
+		}
+		var answer struct {
+			Return json.RawMessage
+			Error  *struct{ Desc string }
+		}
+		for answer.Return == nil { // the greeting and events come in between
+			if err := answers.Decode(&answer); err != nil {
+				return err
+			}
+			if answer.Error != nil {
+				return errors.New(answer.Error.Desc)
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,257 @@
+// Package vm runs the nodes of a spec as virtual machines on this computer, for gen up and gen down. It drives QEMU
+// directly. Each machine is a detached QEMU, and one detached gen holds their network.
+//
+// A cluster's state is one folder:
+//
+//	cluster.json     whose machines these are, their network and ports
+//	kubeconfig
+//	network/         pid, log, and the sockets control and switch
+//	machines/NODE/   machine.json, disks, the boot config, pid, logs, and the sockets qmp and console
+//
+// No file says what runs. A process runs if it holds the lock on its file pid, and the kernel names that process.
+package vm
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"muster/internal/durable"
+	"muster/internal/osimage"
+	"muster/internal/vmnet"
+)
+
+// StateVariable names the folder that has a folder for each cluster.
+const StateVariable = "MUSTER_STATE"
+
+const (
+	clusterFile    = "cluster.json"
+	kubeconfigFile = "kubeconfig"
+	networkFolder  = "network"
+	machinesFolder = "machines"
+
+	machineFile   = "machine.json"
+	pidFile       = "pid"
+	imageFile     = "image"
+	diskFile      = "disk.qcow2"
+	seedFile      = "seed.iso"
+	ignitionFile  = "config.ign"
+	fwCfgFile     = "fw_cfg.ign"
+	consoleLog    = "console.log"
+	qemuLog       = "qemu.log"
+	consoleSocket = "console"
+	qmpSocket     = "qmp"
+)
+
+// poll is the pause between two looks at a process.
+const poll = 50 * time.Millisecond
+
+// Machine is what a virtual machine was made as. Only Memory and CPUs change afterwards.
+type Machine struct {
+	Name, Role, Profile, Architecture string
+	Address                           netip.Addr
+	// The rendezvous tells machines apart by their UUID.
+	MAC, UUID string
+	// NIC is the name that the NIC has to get from its place on the bus, or empty.
+	NIC string
+	// Servers are the addresses at which it expects DNS or NTP.
+	Servers []netip.Addr
+	// Serials name its further disks.
+	Serials  []string
+	Ignition bool
+	// Digest is the SHA-512 of its boot config.
+	Digest string
+	// User can log in with an SSH key. It may be empty.
+	User  string
+	Image osimage.Image
+	// Memory is in MiB.
+	Memory, CPUs int
+}
+
+// state is cluster.json.
+type state struct {
+	// Secrets is the fingerprint of the cluster's secrets, and Spec the file that the machines were last started from.
+	Secrets, Spec string
+	Subnet        netip.Prefix
+	Gateway       netip.Addr
+	// Ports are those on 127.0.0.1 that gen has chosen, by their purpose.
+	Ports    map[string]uint16
+	Forwards []Forward
+}
+
+// Cluster is the virtual machines of one cluster. There may be none.
+type Cluster struct {
+	Name, Folder string
+	// Say gets a line for the user, and Command returns what to type for a command of gen about this cluster.
+	Say     func(text string)
+	Command func(words ...string) string
+
+	state state
+}
+
+// Find returns the cluster with a name. It reads nothing.
+func Find(name string) (*Cluster, error) {
+	root := os.Getenv(StateVariable)
+	if root == "" {
+		home, err := os.UserHomeDir()
+		if err != nil && os.Getenv("XDG_STATE_HOME") == "" {
+			return nil, fmt.Errorf("you have no home folder: set %s to a folder for virtual machines", StateVariable)
+		}
+		root = filepath.Join(cmp.Or(os.Getenv("XDG_STATE_HOME"), filepath.Join(home, ".local", "state")), "muster")
+	}
+	if !filepath.IsLocal(name) || strings.ContainsAny(name, `/\.`) {
+		return nil, fmt.Errorf("%q is no name of a cluster: write the metadata.name of its spec", name)
+	}
+	folder, err := filepath.Abs(filepath.Join(root, name))
+	return &Cluster{Name: name, Folder: folder}, err
+}
+
+func (c *Cluster) path(names ...string) string {
+	return filepath.Join(append([]string{c.Folder}, names...)...)
+}
+
+func (c *Cluster) file(node, name string) string { return c.path(machinesFolder, node, name) }
+
+// Kubeconfig is the file that gen up writes. It is not in ~/.kube, which may have that of real machines of the spec.
+func (c *Cluster) Kubeconfig() string { return c.path(kubeconfigFile) }
+
+// Nodes returns the names of the machines that exist.
+func (c *Cluster) Nodes() (names []string, err error) {
+	entries, err := os.ReadDir(c.path(machinesFolder))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
+// ErrOtherSecrets is a part of the error for machines that have the cluster's name and belong to another one.
+var ErrOtherSecrets = errors.New("other secrets")
+
+// Load reads the state, and refuses machines that were not made with the secrets of this fingerprint.
+func (c *Cluster) Load(fingerprint string) error {
+	c.state = state{}
+	nodes, err := c.Nodes()
+	if err != nil || len(nodes) == 0 {
+		return err
+	}
+	way := fmt.Sprintf("gen down -cluster %s -delete deletes them with their disks", c.Name)
+	if err := durable.ReadJSON(c.path(clusterFile), &c.state); err != nil || c.state.Secrets == "" {
+		return fmt.Errorf("nothing says whose the virtual machines in %s are (%w): %s", c.Folder,
+			cmp.Or(err, errors.New(clusterFile+" is missing")), way)
+	}
+	if c.state.Secrets != fingerprint {
+		return fmt.Errorf("this computer has virtual machines of a cluster %s with %w, made from %s. To keep both, give this one another "+
+			"metadata.name, or set %s to another folder. Otherwise %s", c.Name, ErrOtherSecrets, c.state.Spec, StateVariable, way)
+	}
+	return nil
+}
+
+// machine reads what a machine was made as.
+func (c *Cluster) machine(name string) (m Machine, err error) {
+	if err := c.exists(name); err != nil {
+		return m, err
+	}
+	if err := durable.ReadJSON(c.file(name, machineFile), &m); err != nil || m.Name != name {
+		return m, fmt.Errorf("the virtual machine %s is damaged (%w): %s deletes it with its disk", name,
+			cmp.Or(err, errors.New(machineFile+" is missing")), c.Command("down", "-delete", name))
+	}
+	return m, nil
+}
+
+func (c *Cluster) exists(name string) error {
+	nodes, err := c.Nodes()
+	switch {
+	case err != nil || slices.Contains(nodes, name):
+		return err
+	case len(nodes) == 0:
+		return fmt.Errorf("%s has no virtual machines on this computer: %s makes them", c.Name, c.Command("up"))
+	}
+	return fmt.Errorf("there is no virtual machine %q: name one of %s", name, strings.Join(nodes, ", "))
+}
+
+// Started returns when a machine was switched on, or the zero time if it is off.
+func (c *Cluster) Started(node string) time.Time {
+	if info, err := os.Stat(c.file(node, pidFile)); err == nil && runs(c.file(node, pidFile)) {
+		return info.ModTime()
+	}
+	return time.Time{}
+}
+
+func (c *Cluster) running(nodes []string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !runs(c.file(node, pidFile)) })
+}
+
+// Exists reports whether Load has found machines.
+func (c *Cluster) Exists() bool { return c.state.Secrets != "" }
+
+// Reachable reports whether the forwarded ports are open.
+func (c *Cluster) Reachable() bool { return runs(c.path(networkFolder, pidFile)) }
+
+// API is HOST:PORT at which this computer reaches an API server.
+func (c *Cluster) API() string { return c.local(apiPort).String() }
+
+// Rendezvous is HOST:PORT at which this computer reaches the rendezvous of a control plane. It is empty for a node
+// that gen up has not seen.
+func (c *Cluster) Rendezvous(node string) string {
+	if at := c.local(rendezvousPort + node); at.Port() != 0 {
+		return at.String()
+	}
+	return ""
+}
+
+func (c *Cluster) local(purpose string) netip.AddrPort {
+	return netip.AddrPortFrom(vmnet.Loopback, c.state.Ports[purpose])
+}
+
+// lock makes the folder, and waits until no other gen changes the cluster. unlock removes what serves no machine.
+func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
+	for said := false; ctx.Err() == nil; time.Sleep(poll) {
+		if err := os.MkdirAll(c.Folder, 0o700); err != nil {
+			return nil, fmt.Errorf("%w: set %s to a folder that you may write", err, StateVariable)
+		}
+		folder, err := lockFile(c.Folder)
+		switch {
+		case err == nil:
+			return func() error { return errors.Join(c.tidy(), folder.Close()) }, nil
+		case !errors.Is(err, errLocked) && !errors.Is(err, fs.ErrNotExist):
+			return nil, err
+		case !said:
+			c.Say("waiting for another gen that starts or stops " + c.Name)
+			said = true
+		}
+	}
+	return nil, ctx.Err()
+}
+
+// tidy ends the network if no machine runs, and removes the state if none exists. Files of other names stay.
+func (c *Cluster) tidy() error {
+	nodes, err := c.Nodes()
+	if err != nil || len(c.running(nodes)) > 0 {
+		return err
+	}
+	if err := c.stopNetwork(); err != nil || len(nodes) > 0 {
+		return err
+	}
+	own := []string{networkFolder + "/" + networkLog, networkFolder, machinesFolder}
+	if _, err := os.Stat(c.path(clusterFile)); err == nil {
+		own = append(own, kubeconfigFile, clusterFile)
+		_ = os.RemoveAll(c.path(machinesFolder, unfinished)) // it has nothing that was ever booted
+	}
+	for _, name := range append(own, ".") {
+		_ = os.Remove(c.path(name)) // it may be missing, or have the user's files
+	}
+	return nil
+}

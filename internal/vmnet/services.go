@@ -1,0 +1,149 @@
+package vmnet
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"net"
+	"net/http"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/containers/gvisor-tap-vsock/pkg/services/dns"
+	"github.com/inetaf/tcpproxy"
+	"gvisor.dev/gvisor/pkg/tcpip/adapters/gonet"
+	"gvisor.dev/gvisor/pkg/tcpip/network/ipv4"
+)
+
+// FilePort is the gateway's port for HTTP.
+const FilePort = 7445
+
+// Loopback is the only address at which the host listens.
+var Loopback = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+
+// How long a guest may take to accept a connection. The first round is short, so that a guest that is off does not
+// hold up a client for which another guest would do.
+const (
+	quickDial = 500 * time.Millisecond
+	slowDial  = 5 * time.Second
+)
+
+func (n *Network) listenUDP(at netip.AddrPort) (*gonet.UDPConn, error) {
+	address := full(at)
+	return gonet.DialUDP(n.stack, &address, nil, ipv4.ProtocolNumber)
+}
+
+func (n *Network) listenTCP(at netip.AddrPort) (net.Listener, error) {
+	if at.Addr() == Loopback {
+		return net.Listen("tcp4", at.String())
+	}
+	return gonet.ListenTCP(n.stack, full(at), ipv4.ProtocolNumber)
+}
+
+// current returns the last Config. Its maps are never changed.
+func (n *Network) current() Config {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.config
+}
+
+// resolver is the host's, with the network's own names.
+type resolver struct {
+	*net.Resolver
+	network *Network
+}
+
+func (r resolver) LookupIPAddr(ctx context.Context, name string) ([]net.IPAddr, error) {
+	if address, known := r.network.current().Names[strings.ToLower(strings.TrimSuffix(name, "."))]; known {
+		return []net.IPAddr{{IP: address.AsSlice()}}, nil
+	}
+	return r.Resolver.LookupIPAddr(ctx, name)
+}
+
+func (n *Network) serveDNS(address netip.Addr) error {
+	at := netip.AddrPortFrom(address, 53)
+	packets, errUDP := n.listenUDP(at)
+	streams, errTCP := n.listenTCP(at)
+	if err := errors.Join(errUDP, errTCP); err != nil {
+		return err
+	}
+	server, err := dns.NewWithUpstreamResolver(packets, streams, nil, resolver{net.DefaultResolver, n})
+	if err == nil {
+		background(server.Serve)
+		background(server.ServeTCP)
+	}
+	return err
+}
+
+// serveTime answers NTP with the host's clock (RFC 5905).
+func (n *Network) serveTime(address netip.Addr) error {
+	const size, since1900 = 48, 2208988800
+	server, err := n.listenUDP(netip.AddrPortFrom(address, 123))
+	if err != nil {
+		return err
+	}
+	background(func() error {
+		for request := make([]byte, mtu); ; {
+			length, from, err := server.ReadFrom(request)
+			if err != nil || length < size {
+				continue // an error is that of an earlier answer
+			}
+			now := time.Now()
+			stamp := binary.BigEndian.AppendUint64(nil, uint64(now.Unix()+since1900)<<32|uint64(now.Nanosecond())<<32/1e9)
+			head := []byte{request[0]&0x38 | 4, 1, request[2], 0xec} // the client's version, a server; stratum, poll, precision
+			answer := slices.Concat(head, make([]byte, 8), []byte("LOCL"), stamp, request[40:size], stamp, stamp)
+			_, _ = server.WriteTo(answer, from) // the client asks again
+		}
+	})
+	return nil
+}
+
+func (n *Network) serveFiles() error {
+	listener, err := n.listenTCP(netip.AddrPortFrom(n.config.Gateway, FilePort))
+	if err != nil {
+		return err
+	}
+	server := http.Server{ReadHeaderTimeout: time.Minute, Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if file, known := n.current().Files[r.URL.Path]; known {
+			http.ServeFile(w, r, file)
+		} else {
+			http.NotFound(w, r)
+		}
+	})}
+	background(func() error { return server.Serve(listener) })
+	return nil
+}
+
+// listen opens the ports that are not open yet. The caller has the lock.
+func (n *Network) listen(forwards map[netip.AddrPort][]netip.AddrPort) error {
+	for at := range forwards {
+		if n.listeners[at] != nil {
+			continue
+		}
+		listener, err := n.listenTCP(at)
+		if err != nil {
+			return err
+		}
+		n.listeners[at] = listener
+		proxy := tcpproxy.DialProxy{DialTimeout: -1, OnDialError: func(client net.Conn, _ error) { _ = client.Close() },
+			DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) { return n.dial(ctx, n.current().Forwards[at]) }}
+		background(func() error { return accept(listener, proxy.HandleConn) })
+	}
+	return nil
+}
+
+// dial connects to the first target that takes the connection.
+func (n *Network) dial(ctx context.Context, targets []netip.AddrPort) (net.Conn, error) {
+	for _, patience := range []time.Duration{quickDial, slowDial} {
+		for _, target := range targets {
+			ctx, cancel := context.WithTimeout(ctx, patience)
+			guest, err := gonet.DialContextTCP(ctx, n.stack, full(target), ipv4.ProtocolNumber)
+			if cancel(); err == nil {
+				return guest, nil
+			}
+		}
+	}
+	return nil, errors.New("no guest takes the connection")
+}
