@@ -1,0 +1,136 @@
+//go:build e2e
+
+package docs
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"gopkg.in/yaml.v3"
+)
+
+var (
+	ciTools = flag.String("ci-tools", "", "folder with sops and actionlint, which make test-ci-job fetches")
+	ciGen   = flag.String("ci-gen", "", "a complete gen")
+)
+
+// ciRepository makes a user's repository, and the files on their server. Its password is only for this test.
+const ciRepository = `mkdir -p ~/tools/muster/bin ~/k8s && cd ~/k8s
+cp "$(command -v gen)" ~/tools/muster/bin && cp "$(command -v sops)" ~/tools && tar -C ~/tools -cf - muster | gzip -1 >~/tools/muster.tar.gz
+git init -q -b main && git config --global user.name Test && git config --global user.email test@example.com
+echo only-for-this-test >puller.txt
+printf '#!/bin/sh\nrm -rf ~/delivered && cp -r "$1" ~/delivered\n' >deliver.sh && chmod +x deliver.sh
+fingerprint=$(gen secrets -secrets cluster.secrets)
+cat >cluster.yaml <<END
+apiVersion: muster/v1
+kind: Cluster
+metadata: {name: k8s}
+spec:
+  profile: debian12-containerd
+$fingerprint
+  registries: {harbor.example.com: {username: puller, password: {source: ./puller.txt}}}
+  users: [{name: ops, sshAuthorizedKeys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ you]}]
+  nodes:
+    - {name: cp1, role: control-plane, address: 10.0.0.11}
+    - {name: w1, role: worker, address: 10.0.0.21}
+END
+`
+
+// TestCIJob runs the commands and the workflow of docs/git-and-ci.md with the real git, age and sops. GitHub's runner is played: each job
+// gets a fresh clone, and only the system's PATH. The user's server is a folder.
+func TestCIJob(t *testing.T) {
+	const page, title = "git-and-ci.md", "A CI job with SOPS"
+	home := t.TempDir()
+	bash := func(folder, script string, env ...string) (string, int) {
+		t.Helper()
+		command := exec.Command("bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", script)
+		command.Dir, command.Env = folder, append([]string{"HOME=" + home}, env...)
+		out, err := command.CombinedOutput()
+		if command.ProcessState == nil {
+			t.Fatal(err)
+		}
+		return string(out), command.ProcessState.ExitCode()
+	}
+	user := func(script string) string {
+		t.Helper()
+		out, code := bash(home, "[ ! -d k8s ] || cd k8s\n"+script, "PATH="+filepath.Dir(*ciGen)+":"+*ciTools+":"+os.Getenv("PATH"))
+		if code != 0 {
+			t.Fatalf("exit code %d:\n%s\n%s", code, script, out)
+		}
+		return out
+	}
+	user(ciRepository)
+	user(commandsOf(t, page, title)[0])
+	user(`if git grep -e only-for-this-test -e "$(jq -r .seed cluster.secrets)" -e 'PRIVATE KEY'; then exit 1; fi`)
+
+	_, workflow, _ := strings.Cut(read(t, "docs/"+page), "## "+title+"\n")
+	_, workflow, _ = strings.Cut(workflow, "```yaml\n")
+	workflow, _, _ = strings.Cut(workflow, "```")
+	user("actionlint - <<'END'\n" + workflow + "END")
+	var parsed struct {
+		Jobs map[string]struct {
+			Steps []struct {
+				If, Run string
+				Env     map[string]string
+			}
+		}
+	}
+	if err := yaml.Unmarshal([]byte(workflow), &parsed); err != nil {
+		t.Fatal(err)
+	}
+	job := func(event, key string, wantCode int, wantText string) {
+		t.Helper()
+		clone, temporary, said, code := t.TempDir(), t.TempDir(), "", 0
+		user("git clone -q . " + clone)
+		for _, step := range parsed.Jobs["cluster"].Steps {
+			if code != 0 || step.If != "" && step.If != "github.event_name == '"+event+"'" {
+				continue
+			}
+			added, _ := os.ReadFile(temporary + "/path") // no step has written it at first
+			env := []string{"PATH=" + strings.ReplaceAll(string(added), "\n", ":") + "/usr/bin:/bin", "RUNNER_TEMP=" + temporary,
+				"GITHUB_WORKSPACE=" + clone, "GITHUB_PATH=" + temporary + "/path"}
+			for name, value := range step.Env {
+				env = append(env, name+"="+strings.ReplaceAll(value, "${{ secrets.SOPS_AGE_KEY }}", key))
+			}
+			var out string
+			out, code = bash(clone, strings.ReplaceAll(step.Run, "https://files.example.com", "file://"+home), env...)
+			said += out
+		}
+		if code != wantCode || !strings.Contains(said, wantText) || strings.Contains(said, "only-for-this-test") {
+			t.Fatalf("%s: exit code %d, want %d and %q:\n%s", event, code, wantCode, wantText, said)
+		}
+		if left := user("git -C " + clone + " status --porcelain --ignored"); left != "" {
+			t.Errorf("%s: the job has left\n%s", event, left)
+		}
+	}
+
+	key := user("cat ~/ci.key")
+	job("pull_request", "", 0, "golden is up to date")
+	for range 2 {
+		job("push", key, 0, "wrote out/")
+		user("gen -out out/ && diff -r out ~/delivered")
+	}
+	job("push", user("age-keygen 2>/dev/null"), 128, "Failed to get the data key")
+
+	user(`echo '    - {name: w2, role: worker, address: 10.0.0.22}' >>cluster.yaml && git commit -qam 'Add a worker'`)
+	job("pull_request", "", 4, "+  10.0.0.22 w2\n")
+	command, shown, _ := strings.Cut(commandsOf(t, page, "Golden files")[0], "\n")
+	if got := user("exec 2>/dev/null\n" + strings.TrimPrefix(command, "$ ") + " || true"); got != shown {
+		t.Errorf("the page shows\n%s\nand gen prints\n%s", shown, got)
+	}
+	user("gen golden && git commit -qam 'Update the golden files'")
+	job("pull_request", "", 0, "golden is up to date")
+
+	// The commands for a review warn of a change that a running cluster cannot take.
+	review := commandsOf(t, page, "Review a change")[1]
+	user(`git update-ref refs/remotes/origin/main HEAD && echo '  kubernetes: {networking: {dnsDomain: other.local}}' >>cluster.yaml`)
+	for range 2 {
+		if said := user(strings.TrimSuffix(review, "\n") + " || [ $? = 1 ]"); !strings.Contains(said, "warning: ") {
+			t.Errorf("no warning:\n%s", said)
+		}
+	}
+}
