@@ -206,6 +206,9 @@ func (g *generator) profile(name spec.Value[string]) *profiles.Profile {
 	}
 	data = decode.UTF8(data)
 	p, text := readProfile(g.read, data, file, g.problems, (*profiles.Profile).Check)
+	if p != nil {
+		p.CalledBy(name.V)
+	}
 	if text != nil {
 		g.Profiles[name.V] = text
 		maps.Copy(g.Sources, text.Files)
