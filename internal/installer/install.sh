@@ -58,7 +58,7 @@ report_disk() {
   line size $size
   line sector "$(cat "$1/queue/logical_block_size")"
   line model "$(cat "$1/device/model" "$1/device/name")"
-  line serial "$(sed -n 's/^ID_SERIAL\(_SHORT\)\{0,1\}=//p' $WORK/udev | tail -n 1)"
+  line serial "$({ sed -n 's/^ID_SERIAL_SHORT=//p' $WORK/udev && sed -n 's/^ID_SERIAL=//p' $WORK/udev; } | head -n 1)"
   for link in $(udevadm info -q symlink -n "$disk"); do line link "/dev/$link"; done
   case $(cat "$1/removable"):$(cat "$1/device/type"):$path in 1:* | *:SD:* | */usb*) line removable yes ;; esac
   if [ "$(cat "$1/ro")" = 1 ]; then line protected yes; fi

@@ -64,7 +64,7 @@ func (s *System) arguments(b Boot, mac net.HardwareAddr) string {
 
 // grubDisk starts a boot loader itself, because after GRUB's exit some firmware opens its setup. It prefers the disk
 // with the seed ISO to a stick that is left in the machine, and a system's own shim to the one in EFI/BOOT, which would
-// change the boot order.
+// change the boot order. Firmware that hides its disks during a network boot gets the exit, and tries its next entry.
 const grubDisk = `echo "muster: this machine is installed, and starts its disk"
 function start {
   for loader in "$@"; do
@@ -74,16 +74,14 @@ function start {
     fi
   done
 }
-for part in (hd*,gpt*); do
-  set label=
-  probe --set=label --label $part
-  if [ "$label" = cidata ]; then regexp --set=disk '^\((hd[0-9]+),' $part; fi
-done
-if [ -n "$disk" ]; then start ($disk,gpt*)/[eE][fF][iI]/*/shim{efi}.efi ($disk,gpt*)/EFI/BOOT/BOOT{efi}.EFI; fi
+if search --no-floppy --set=seed --label cidata; then
+  regexp --set=disk '^(hd[0-9]+),' "$seed"
+  start ($disk,gpt*)/EFI/*/shim{efi}.efi ($disk,gpt*)/EFI/BOOT/BOOT{efi}.EFI
+fi
 start (hd*,gpt*)/EFI/BOOT/BOOT{efi}.EFI
 echo "muster: no disk has a boot loader; gen serve -reinstall NODE installs this machine again"
-sleep 30
-reboot
+sleep 10
+exit 1
 `
 
 // grub restarts the machine if a download breaks off, so that it does not wait at a prompt.
