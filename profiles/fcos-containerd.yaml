@@ -105,3 +105,24 @@ pxe:
 
           [Install]
           WantedBy=multi-user.target
+  downloads:
+    amd64:
+      fcos/kernel:
+        url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/*/x86_64/fedora-coreos-*-live-kernel*x86_64
+        checksums: https://builds.coreos.fedoraproject.org/streams/stable.json
+      fcos/initramfs.img:
+        url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/*/x86_64/fedora-coreos-*-live-initramfs.x86_64.img
+        checksums: https://builds.coreos.fedoraproject.org/streams/stable.json
+      fcos/rootfs.img:
+        url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/*/x86_64/fedora-coreos-*-live-rootfs.x86_64.img
+        checksums: https://builds.coreos.fedoraproject.org/streams/stable.json
+    arm64:
+      fcos/kernel:
+        url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/*/aarch64/fedora-coreos-*-live-kernel*aarch64
+        checksums: https://builds.coreos.fedoraproject.org/streams/stable.json
+      fcos/initramfs.img:
+        url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/*/aarch64/fedora-coreos-*-live-initramfs.aarch64.img
+        checksums: https://builds.coreos.fedoraproject.org/streams/stable.json
+      fcos/rootfs.img:
+        url: https://builds.coreos.fedoraproject.org/prod/streams/stable/builds/*/aarch64/fedora-coreos-*-live-rootfs.aarch64.img
+        checksums: https://builds.coreos.fedoraproject.org/streams/stable.json

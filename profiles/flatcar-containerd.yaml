@@ -190,3 +190,28 @@ pxe:
 
           [Install]
           WantedBy=multi-user.target
+  downloads:
+    amd64:
+      flatcar/flatcar_production_pxe.vmlinuz:
+        url: https://stable.release.flatcar-linux.net/amd64-usr/current/flatcar_production_pxe.vmlinuz
+        checksums: https://stable.release.flatcar-linux.net/amd64-usr/current/flatcar_production_pxe.vmlinuz.DIGESTS
+      flatcar/flatcar_production_pxe_image.cpio.gz:
+        url: https://stable.release.flatcar-linux.net/amd64-usr/current/flatcar_production_pxe_image.cpio.gz
+        checksums: https://stable.release.flatcar-linux.net/amd64-usr/current/flatcar_production_pxe_image.cpio.gz.DIGESTS
+      flatcar/VERSION/flatcar_production_image.bin.bz2:
+        url: https://stable.release.flatcar-linux.net/amd64-usr/current/flatcar_production_image.bin.bz2
+        checksums: https://stable.release.flatcar-linux.net/amd64-usr/current/flatcar_production_image.bin.bz2.DIGESTS
+      flatcar/VERSION/flatcar_production_image.bin.bz2.sig:
+        url: https://stable.release.flatcar-linux.net/amd64-usr/current/flatcar_production_image.bin.bz2.sig
+    arm64:
+      flatcar/flatcar_production_pxe.vmlinuz:
+        url: https://stable.release.flatcar-linux.net/arm64-usr/current/flatcar_production_pxe.vmlinuz
+        checksums: https://stable.release.flatcar-linux.net/arm64-usr/current/flatcar_production_pxe.vmlinuz.DIGESTS
+      flatcar/flatcar_production_pxe_image.cpio.gz:
+        url: https://stable.release.flatcar-linux.net/arm64-usr/current/flatcar_production_pxe_image.cpio.gz
+        checksums: https://stable.release.flatcar-linux.net/arm64-usr/current/flatcar_production_pxe_image.cpio.gz.DIGESTS
+      flatcar/VERSION/flatcar_production_image.bin.bz2:
+        url: https://stable.release.flatcar-linux.net/arm64-usr/current/flatcar_production_image.bin.bz2
+        checksums: https://stable.release.flatcar-linux.net/arm64-usr/current/flatcar_production_image.bin.bz2.DIGESTS
+      flatcar/VERSION/flatcar_production_image.bin.bz2.sig:
+        url: https://stable.release.flatcar-linux.net/arm64-usr/current/flatcar_production_image.bin.bz2.sig

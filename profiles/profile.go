@@ -356,6 +356,9 @@ type PXE struct {
 	Boot NetBoot `yaml:"boot" example:"{kernel: flatcar/flatcar_production_pxe.vmlinuz, source: the release's page}"`
 	// Install is for nodes with a disk: it runs a system from the network that writes the operating system to that disk.
 	Install NetBoot `yaml:"install" example:"{kernel: flatcar/flatcar_production_pxe.vmlinuz, source: the release's page}"`
+	// Downloads say where gen serve gets the kernels, initrds and assets, by architecture and then by path. A .sig file
+	// needs no digest. gen serve takes files that are not listed from out/pxe/assets.
+	Downloads table[table[ImageSource]] `yaml:"downloads" example:"{amd64: {os/kernel: {url: https://images.example.com/kernel, checksums: https://images.example.com/SHA256SUMS}}}"`
 }
 
 // NetBoot is what a machine boots over the network.

@@ -147,7 +147,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 	root.AddCommand(o.check(), o.profiles(), o.init(), o.ensureSecrets(), o.diff(), o.explain(), o.list(), o.pin(), o.status(),
 		o.reopen(), o.revoke(), o.kubeconfig(), o.backup(), o.restore(), o.schema(), o.rendezvous(), o.version(), o.licenses())
 	root.AddCommand(o.golden())
-	root.AddCommand(o.up(), o.down(), o.ssh(), o.console())
+	root.AddCommand(o.up(), o.down(), o.ssh(), o.console(), o.serve())
 	for _, c := range root.Commands() {
 		c.DisableFlagsInUseLine = true
 	}

@@ -63,7 +63,7 @@ func TestWhoImportsWhat(t *testing.T) {
 var layers = []struct{ what, packages string }{
 	{"basics", "durable fault layout problem shell terminal version yamltext"},
 	{"texts and facts", "decode kube"},
-	{"files from the network", "download"},
+	{"files from the network", "debian download"},
 	{"what runs on machines: credentials and formats", "secrets/credential backup rendezvous"},
 	{"what runs on machines: the rendezvous", `rendezvous/agent rendezvous/client rendezvous/config rendezvous/dqlite rendezvous/etcddata
 		rendezvous/formation rendezvous/kubernetes rendezvous/limit rendezvous/operator rendezvous/server`},
@@ -75,8 +75,8 @@ var layers = []struct{ what, packages string }{
 	{"the plan", "plan"},
 	{"readers of plans", "advice diff explain mirror netboot redact"},
 	{"the way from a spec to its files", "generate"},
-	{"parts of single commands", "golden kubeconfig osimage pin starter status vmnet"},
-	{"what commands call", "operate project vm"},
+	{"parts of single commands", "golden installer kubeconfig osimage pin starter status vmnet"},
+	{"what commands call", "operate project serve vm"},
 	{"commands", "/cmd/gen specdoc"},
 }
 

@@ -1,0 +1,121 @@
+#!/bin/bash
+# Runs around the installer of a system that gen serve has booted: it chooses the disk, and tells gen how far the machine is.
+#
+# A mark near the end of the disk says that this node is being written to it. So after a power cut the disk counts as
+# blank, unless a partition has grown over the mark, as it does when the system has run.
+set -uo pipefail
+
+server='' node='' cluster='' wanted='' mounts=()
+# shellcheck source=/dev/null
+. "${MUSTER_ROOT-}/etc/muster/guard.conf"
+chosen=${MUSTER_ROOT-}/run/muster-guard
+
+# tell EVENT TEXT prints gen's answer.
+tell() {
+  [ -z "$2" ] || echo "muster: $2" >&2
+  curl --fail --silent --show-error --max-time 120 --data-raw "$2" "$server/tell/$1"
+}
+
+# refuse CAUSE WAY_OUT
+refuse() {
+  tell failed "$1"$'\n'"$2" >/dev/null
+  exit 1
+}
+
+# column DISK NAME
+column() { lsblk --nodeps --noheadings --bytes --output "$2" "$1" | sed 's/^ *//; s/ *$//'; }
+
+described() { echo "$1 ($(column "$1" MODEL), serial $(column "$1" SERIAL), $(($(column "$1" SIZE) >> 30)) GiB)"; }
+
+# mark_sector DISK is 64 MiB before the end, in sectors of 512 bytes.
+mark_sector() { echo $(($(column "$1" SIZE) / 512 - 131072)); }
+
+mark_of() { dd if="$1" skip="$(mark_sector "$1")" count=1 status=none | tr -d '\0'; }
+
+mark() { printf '%s' "$2 $cluster $node" | dd of="$1" seek="$(mark_sector "$1")" conv=notrunc,sync,fsync status=none; }
+
+# state_of DISK prints unreadable, blank, begun, written or used.
+state_of() {
+  local data found mark last
+  # wipefs takes a disk whose reads fail for a blank one, and also one with data that has no signature.
+  if ! data=$(head -c 9M "$1" | tr -d '\0\377' | wc -c) || ! found=$(wipefs --noheadings "$1") || ! mark=$(mark_of "$1"); then
+    echo unreadable
+  elif [ "$data$found" = 0 ]; then
+    echo blank
+  elif [ "$mark" = "begun $cluster $node" ]; then
+    last=$(partx --noheadings --output END - "$1" 2>/dev/null | sort --numeric-sort | tail --lines=1)
+    if ((last < $(mark_sector "$1"))); then echo begun; else echo written; fi
+  elif [ "$mark" = "written $cluster $node" ] && [ -n "$found" ]; then
+    echo written
+  else
+    echo used
+  fi
+}
+
+# fixed_disks leaves out those that the spec mounts.
+fixed_disks() {
+  local name type removable protected size mount
+  while read -r name type removable protected size; do
+    for mount in "${mounts[@]}"; do
+      [ "$(readlink -f "$mount")" != "$name" ] || continue 2
+    done
+    if [[ $type$removable$protected == disk00 && $size -gt 0 && $name != /dev/zram* ]]; then echo "$name"; fi
+  done < <(lsblk --nodeps --noheadings --paths --bytes --output NAME,TYPE,RM,RO,SIZE)
+}
+
+# last_words UNIT leaves out the server's URL, which is secret.
+last_words() { journalctl --unit "$1" --output cat --lines 6 | sed "s|$server||g" | tr '\n' ' ' | tail -c 600; }
+
+restart() {
+  until tell written "the disk is written, booting from it" >/dev/null; do sleep 5; done
+  systemctl --no-block reboot
+}
+
+before() {
+  local leave all=() ours=() blank=() each state target list='' event=writing
+  rm -f "$chosen"
+  leave=$(tell asking "") || exit 1
+  if [ -n "$wanted" ]; then
+    all=("$(readlink -f "$wanted")")
+    [ "$(column "$wanted" TYPE 2>/dev/null)" = disk ] ||
+      refuse "it has no disk $wanted" "write one of these as its disk: $(fixed_disks | xargs)"
+  else
+    mapfile -t all < <(fixed_disks)
+  fi
+  for each in "${all[@]}"; do
+    state=$(state_of "$each")
+    list+="${list:+; }$(described "$each") is $state"
+    case $state in
+      begun | written) ours+=("$each") ;;
+      blank) blank+=("$each") ;;
+    esac
+  done
+  if ((${#ours[@]})); then all=("${ours[@]}"); elif [ "$leave" != erase ]; then all=("${blank[@]}"); fi
+  ((${#all[@]} < 2)) || refuse "several disks could take the system: $list" "write one of them as its disk"
+  ((${#all[@]})) || refuse "it has no blank disk${list:+: $list}" "-reinstall $node erases a disk that can be read"
+  target=${all[0]}
+  case $(state_of "$target"),$leave in
+    unreadable,*) refuse "$(described "$target") cannot be read" "replace it, or write another as its disk" ;;
+    used,erase | written,erase) event=erasing ;;
+    written,*) restart; exit 1 ;; # and the installer does not run
+    used,* | *,installed) refuse "it is installed already" "-reinstall $node installs it anew" ;;
+  esac
+  tell "$event" "$(described "$target")" >/dev/null || exit 1
+  if ! wipefs --all --force --quiet "$target" || ! mark "$target" begun; then
+    refuse "$(described "$target") cannot be written" "replace it, or write another as its disk"
+  fi
+  echo "MUSTER_DISK=$target" >"$chosen"
+}
+
+case $1 in
+  before) before ;;
+  after)
+    # On a small disk the image reaches the mark's place.
+    [ "$(mark_of "$MUSTER_DISK")" != "begun $cluster $node" ] || mark "$MUSTER_DISK" written
+    rm -f "$chosen"
+    restart
+    ;;
+  stopped)
+    [ ! -e "$chosen" ] || refuse "its installer failed: $(last_words "$2")" "see its console; it tries again"
+    ;;
+esac

@@ -1,0 +1,141 @@
+package serve
+
+import (
+	"fmt"
+	"net"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/insomniacslk/dhcp/dhcpv4"
+	"github.com/insomniacslk/dhcp/iana"
+)
+
+// firmware is what boots a machine.
+type firmware struct {
+	architecture string
+	uefi, http   bool
+}
+
+// firmwares are by the values of DHCP's option 93. RFC 4578 swapped 7 and 9, so machines send either.
+var firmwares = map[iana.Arch]firmware{
+	0: {"amd64", false, false}, 7: {"amd64", true, false}, 9: {"amd64", true, false}, 11: {"arm64", true, false},
+	16: {"amd64", true, true}, 19: {"arm64", true, true},
+}
+
+func (f firmware) String() string {
+	switch {
+	case f.architecture == "":
+		return "firmware that is neither amd64 nor arm64"
+	case f.uefi:
+		return f.architecture + ", UEFI"
+	}
+	return f.architecture + ", BIOS"
+}
+
+// stranger is a machine that wants to boot from the network, and is not in the spec.
+type stranger struct {
+	mac      string
+	firmware firmware
+	heard    time.Time
+}
+
+const mostStrangers = 100
+
+// serveDHCP answers on port 67, or if direct on port 4011, where firmware asks once more when it has its IP address.
+func (s *Server) serveDHCP(port net.PacketConn, direct bool) error {
+	packet := make([]byte, 4096)
+	for {
+		n, to, err := port.ReadFrom(packet)
+		if err != nil {
+			return err
+		}
+		if !direct {
+			to = &net.UDPAddr{IP: net.IPv4bcast, Port: dhcpv4.ClientPort}
+		}
+		if answer := s.answerDHCP(packet[:n], direct); answer != nil {
+			_, _ = port.WriteTo(answer, to) // the link may be down for a moment, and the machine asks again
+		}
+	}
+}
+
+// answerDHCP says what to boot, and never gives an IP address. It returns nil for all that is not its business.
+func (s *Server) answerDHCP(packet []byte, direct bool) []byte {
+	request, err := dhcpv4.FromBytes(packet)
+	if err != nil || request.OpCode != dhcpv4.OpcodeBootRequest || len(request.ClientHWAddr) != 6 ||
+		!request.GatewayIPAddr.IsUnspecified() { // a relay has brought it from another network
+		return nil
+	}
+	asks, answers := dhcpv4.MessageTypeDiscover, dhcpv4.MessageTypeOffer
+	if direct {
+		asks, answers = dhcpv4.MessageTypeRequest, dhcpv4.MessageTypeAck
+	}
+	class, _, _ := strings.Cut(request.ClassIdentifier(), ":")
+	if request.MessageType() != asks || class != "PXEClient" && class != "HTTPClient" {
+		return nil
+	}
+	f := firmwares[append(request.ClientArch(), 0)[0]]
+	file := s.bootFile(request.ClientHWAddr.String(), f, isIPXE(request))
+	if file == "" {
+		return nil
+	}
+	if f.http {
+		file = s.Link.url("/" + file)
+	}
+	own := net.IP(s.Link.Address.Addr().AsSlice())
+	answer, err := dhcpv4.NewReplyFromRequest(request, dhcpv4.WithMessageType(answers), dhcpv4.WithServerIP(own),
+		dhcpv4.WithOption(dhcpv4.OptServerIdentifier(own)), dhcpv4.WithOption(dhcpv4.OptClassIdentifier(class)),
+		dhcpv4.WithOptionCopied(request, dhcpv4.OptionClientMachineIdentifier))
+	if err != nil {
+		return nil
+	}
+	answer.BootFileName = file // also in the offer, where GRUB looks
+	if !f.uefi {               // some UEFI firmware ignores an offer with this option
+		const discoveryControl, bootThisFile, end = 6, 8, 255
+		answer.UpdateOption(dhcpv4.OptGeneric(dhcpv4.OptionVendorSpecificInformation, []byte{discoveryControl, 1, bootThisFile, end}))
+	}
+	return answer.ToBytes()
+}
+
+// isIPXE reports whether an iPXE asks that can fetch a kernel by HTTP and start it. That of some NICs cannot.
+func isIPXE(request *dhcpv4.DHCPv4) bool {
+	const hasHTTP, hasBzImage, hasEFI = 19, 24, 36
+	features := dhcpv4.Options{}
+	_ = features.FromBytes(request.Options.Get(dhcpv4.OptionEtherboot)) // what it could read counts
+	return features[hasHTTP] != nil && (features[hasBzImage] != nil || features[hasEFI] != nil)
+}
+
+// bootFile returns what a machine boots first, or "" if it gets no answer.
+func (s *Server) bootFile(mac string, f firmware, ipxe bool) string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m := s.find(mac)
+	if m == nil {
+		if i := slices.IndexFunc(s.strangers, func(known stranger) bool { return known.mac == mac }); i >= 0 {
+			s.strangers[i].heard = s.Now()
+		} else {
+			s.strangers = append(s.strangers[max(0, len(s.strangers)+1-mostStrangers):], stranger{mac, f, s.Now()})
+		}
+		return ""
+	}
+	if f.architecture != m.architecture() {
+		m.trouble, m.advice = fmt.Sprintf("it has %s, and the spec says %s", f, m.architecture()), "give it that architecture in the spec"
+		if f.architecture == "" {
+			m.advice = "switch its firmware to 64-bit UEFI or to BIOS"
+		}
+		return ""
+	}
+	if m.hardware == "" {
+		m.hardware = f.String()
+	}
+	m.reach(offered, s.Now())
+	switch {
+	case !m.usesIPXE():
+		return s.loaders[f.architecture].BootFile(f.uefi)
+	case ipxe:
+		return ipxeScript
+	case f.uefi:
+		return ipxeUEFI[f.architecture]
+	}
+	return ipxeBIOS
+}

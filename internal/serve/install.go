@@ -1,0 +1,170 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+
+	"muster/internal/installer"
+)
+
+// serveReport tells the installer what to do with the machine that it has found.
+func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *machine) {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		http.Error(w, "the report is too large, or broke off", http.StatusBadRequest)
+		return
+	}
+	report, err := installer.ParseReport(body)
+	s.mu.Lock()
+	before := *m.record
+	if err != nil {
+		m.trouble, m.advice = "its report cannot be read: "+err.Error(), "restart the machine, so that it boots this gen's installer"
+	}
+	s.mu.Unlock()
+	if err != nil {
+		http.Error(w, "the report cannot be read", http.StatusBadRequest)
+		return
+	}
+	job := installer.Job{Cluster: s.Bundle.Fingerprint(), Node: m.name, MAC: m.mac, Disk: m.Target.Node.Disk.V, Image: m.image,
+		Seed: m.seed.Bytes(), Installed: before.Installed, Reinstall: before.Reinstall}
+	for _, mount := range m.Target.System.Mounts.Items {
+		job.Mounts = append(job.Mounts, mount.Device.V)
+	}
+	decision := installer.Decide(job, report)
+	if decision.Plan != nil {
+		s.reopen(r.Context(), m)
+	}
+	if !s.decided(m, before, report, decision) {
+		http.Error(w, "ask again", http.StatusServiceUnavailable)
+		return
+	}
+	serveData(w, r, decision.Answer(), true)
+}
+
+// decided records a decision, and reports whether the machine may hear it.
+func (s *Server) decided(m *machine, before record, report *installer.Report, d installer.Decision) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m.hardware = firmware{architecture: m.architecture(), uefi: report.UEFI}.String()
+	if report.SecureBoot {
+		m.hardware += " with Secure Boot"
+	}
+	if report.Product != "" {
+		m.hardware = fmt.Sprintf("%.60s, %s", report.Product, m.hardware)
+	}
+	switch {
+	case *m.record != before:
+		return false
+	case d.Finished:
+		return s.finish(m)
+	case d.Refusal != nil:
+		m.reach(checking, s.Now())
+		m.plan, m.trouble, m.advice = nil, d.Refusal.Cause, d.Refusal.WayOut
+		return true
+	case !s.begin(m, d.Disk.String(), d.Erases):
+		return false
+	}
+	m.plan = d.Plan
+	return true
+}
+
+// begin records that a disk is about to be written. The caller holds the lock.
+func (s *Server) begin(m *machine, disk string, erases bool) bool {
+	if !m.due() || !s.store(m, record{Begun: true, Reinstall: m.Reinstall}) {
+		return false
+	}
+	if erases {
+		s.notice("%s: erasing %s", m.name, disk)
+	}
+	m.reach(writing, s.Now())
+	m.detail, m.trouble, m.advice = disk, "", ""
+	address := m.Target.Node.Address.V.Parsed
+	if _, static := m.Target.StaticAddress(); !static && address.IsValid() && m.address.IsValid() && address != m.address {
+		s.notice("%s has got %s by DHCP, and the cluster will look for it at %s: reserve that address for %s at your DHCP server",
+			m.name, m.address, address, m.mac)
+	}
+	return true
+}
+
+// reopen takes a node whose disk is about to be erased out of the cluster, or else the rendezvous would refuse the new system.
+func (s *Server) reopen(ctx context.Context, m *machine) {
+	s.mu.Lock()
+	node, asked := s.known(m.name), m.Reinstall != ""
+	s.mu.Unlock()
+	if !asked || node.Revoked || !node.Closed && node.Machine == "" {
+		return
+	}
+	_, err := s.Cluster.Reopen(ctx, m.name, true)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err != nil {
+		s.notice("%s cannot join again until `gen reopen %[1]s` succeeds: %v", m.name, err)
+	} else {
+		s.notice("%s is taken out of the cluster, and may join again", m.name)
+	}
+}
+
+// servePiece sends a part of the disk. One part has the user-data, so only the newest plan of this machine counts.
+func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *machine, name string) {
+	s.mu.Lock()
+	plan := m.plan
+	s.mu.Unlock()
+	if plan == nil {
+		http.NotFound(w, r)
+		return
+	}
+	number, ofPlan := strings.CutPrefix(name, "piece/"+plan.ID+"/")
+	n, err := strconv.Atoi(number)
+	if !ofPlan || err != nil {
+		http.NotFound(w, r)
+		return
+	}
+	piece, size, found := plan.Piece(n)
+	if !found {
+		http.NotFound(w, r)
+		return
+	}
+	s.mu.Lock()
+	m.percent, m.moved = plan.Percent(n), s.Now()
+	s.mu.Unlock()
+	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
+	_, _ = io.Copy(w, piece) // the machine checks each piece, and reports what it did not get
+}
+
+// serveEvent hears the script that guards a system's own installer. The text of an event is a disk, or a cause and a way out.
+func (s *Server) serveEvent(w http.ResponseWriter, r *http.Request, m *machine, event string) {
+	body, err := io.ReadAll(io.LimitReader(r.Body, 1000))
+	text, advice, _ := strings.Cut(strings.ReplaceAll(string(body), m.ticket, "..."), "\n")
+	if err == nil && (event == "writing" || event == "erasing") {
+		s.reopen(r.Context(), m)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	answer, heard := "ok", err == nil
+	switch {
+	case !heard:
+	case event == "asking" && m.Reinstall != "":
+		answer = "erase"
+	case event == "asking" && m.Installed:
+		answer = "installed"
+	case event == "asking":
+	case event == "writing", event == "erasing" && m.Reinstall != "":
+		heard = s.begin(m, text, event == "erasing")
+	case event == "written":
+		heard = s.finish(m)
+	case event == "failed":
+		m.reach(checking, s.Now())
+		m.trouble, m.advice = text, advice
+	default:
+		heard = false
+	}
+	if !heard {
+		http.Error(w, "ask again", http.StatusConflict)
+		return
+	}
+	serveData(w, r, []byte(answer), true)
+}

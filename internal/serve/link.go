@@ -1,0 +1,86 @@
+package serve
+
+import (
+	"fmt"
+	"net"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"muster/internal/spec"
+)
+
+// Link is the one network on which machines are answered.
+type Link struct {
+	// Name is that of the interface, Address this computer's on it, and Port that of HTTP.
+	Name    string
+	Address netip.Prefix
+	Port    uint16
+	// Neighbour returns the MAC address behind an IP address of the link, or "".
+	Neighbour func(netip.Addr) string
+}
+
+func (l Link) String() string { return fmt.Sprintf("%s (%s)", l.Name, l.Address) }
+
+func (l Link) url(path string) string {
+	return "http://" + netip.AddrPortFrom(l.Address.Addr(), l.Port).String() + path
+}
+
+// FindLink returns the interface with a name, or without a name the one that is in the network of the spec's nodes.
+func FindLink(name string, port uint16, cluster *spec.Cluster) (Link, error) {
+	interfaces, err := net.Interfaces()
+	if err != nil {
+		return Link{}, err
+	}
+	var links []Link
+	for _, i := range interfaces {
+		addresses, _ := i.Addrs() // it has just gone
+		for _, address := range addresses {
+			prefix, err := netip.ParsePrefix(address.String())
+			if err == nil && prefix.Addr().Is4() && i.Flags&net.FlagUp != 0 && i.Flags&net.FlagBroadcast != 0 {
+				links = append(links, Link{i.Name, prefix, port, func(ip netip.Addr) string { return neighbour(i.Name, ip) }})
+			}
+		}
+	}
+	return chooseLink(links, name, cluster)
+}
+
+func chooseLink(links []Link, name string, cluster *spec.Cluster) (Link, error) {
+	var named, near []Link
+	all := []string{}
+	for _, l := range links {
+		if all = append(all, l.String()); name != "" && l.Name != name {
+			continue
+		}
+		named = append(named, l)
+		if slices.ContainsFunc(cluster.Spec.Nodes.Items, func(n spec.Node) bool { return l.Address.Contains(n.Address.V.Parsed) }) {
+			near = append(near, l)
+		}
+	}
+	has := "this computer has " + strings.Join(all, ", ")
+	switch {
+	case len(links) == 0:
+		return Link{}, fmt.Errorf("no interface is up with an IPv4 address: connect this computer to the machines' network")
+	case len(named) == 0:
+		return Link{}, wrongUsage("-interface: %q is not up with an IPv4 address; %s", name, has)
+	case name != "":
+		return append(near, named...)[0], nil
+	case len(near) == 0:
+		return Link{}, wrongUsage("no interface is in the network of the spec's nodes: name the machines' one with -interface; %s", has)
+	case near[0].Name != near[len(near)-1].Name:
+		return Link{}, wrongUsage("several interfaces are in the network of the spec's nodes: name one with -interface; %s", has)
+	}
+	return near[0], nil
+}
+
+// inARPTable finds an IP address in the text of /proc/net/arp.
+func inARPTable(table, device string, ip netip.Addr) string {
+	const incomplete = "0x0"
+	wanted := ip.String()
+	for line := range strings.Lines(table) {
+		if f := strings.Fields(line); len(f) == 6 && f[0] == wanted && f[5] == device && f[2] != incomplete {
+			return f[3]
+		}
+	}
+	return ""
+}
