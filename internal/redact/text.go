@@ -1,12 +1,17 @@
 package redact
 
 import (
+	"encoding/json"
+	"errors"
+	"io"
 	"maps"
 	"reflect"
 	"regexp"
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"gopkg.in/yaml.v3"
 
 	"muster/internal/decode"
 	"muster/internal/yamltext"
@@ -34,12 +39,16 @@ var (
 			`(?:(?:Bearer|Basic|token) )?)(` + word + `)`),
 		regexp.MustCompile(`(?:^|\s)(--[\w-]*` + secretWords + `[ \t]+)(` + quoted + `|[^\s"'|&;<>-][^\s"']*)`),
 		regexp.MustCompile(`\bcurl\b.*\s((?:-u|--user)[ =]?)(` + word + `)`),
-		regexp.MustCompile(`(://)([^/\s"']+)@`),
+		regexp.MustCompile(`(://)([^/\s"]+)@`),
+		regexp.MustCompile(`(--from-literal[= ]["']?[\w.-]+=)(` + word + `)`),
 		regexp.MustCompile(`(?s)(-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----)(.*?)(?:-----END |$)`),
 		regexp.MustCompile(`()(\$(?:1|2[abxy]|5|6|7|g?y|apr1)\$[\w./$=]{20,}|AGE-SECRET-KEY-1\w+)`),
 	}
 	// block matches the start of a secret in several lines of YAML.
-	block = regexp.MustCompile(`^([ \t-]*)["']?[\w.-]*` + secretWords + `["']?:[ \t]+[|>]`)
+	block = regexp.MustCompile(`^(([ \t-]*)["']?[\w.-]*` + secretWords + `["']?:)[ \t]+[|>]`)
+	// secretKind and secretData find a Secret in a text that is no manifest, such as a command's here-document.
+	secretKind = regexp.MustCompile(`\bkind: ["']?Secret\b`)
+	secretData = regexp.MustCompile(`^(([ \t]*)(?:stringData|data):)`)
 )
 
 const (
@@ -56,10 +65,12 @@ func Text(text string) string {
 	if !utf8.ValidString(text) || strings.ContainsRune(text, 0) {
 		return text
 	}
-	if strings.Contains(text, "apiVersion") {
-		text = manifest(text)
+	if objects := objectsIn(text); objects != nil {
+		text = manifest(text, objects)
+	} else if secretKind.MatchString(text) {
+		text = blocks(text, secretData)
 	}
-	text = blocks(text)
+	text = blocks(text, block)
 	for _, setting := range settings {
 		var out strings.Builder
 		done := 0
@@ -75,8 +86,9 @@ func Text(text string) string {
 	return text
 }
 
-// blocks replaces the lines of YAML's block scalars that have a secret name.
-func blocks(text string) string {
+// blocks replaces each value of YAML whose first line matches. The groups of first are the line up to the value, and its
+// indentation.
+func blocks(text string, first *regexp.Regexp) string {
 	var out strings.Builder
 	depth := -1 // of the name, while its lines are left out
 	for line := range strings.Lines(text) {
@@ -84,21 +96,42 @@ func blocks(text string) string {
 			continue
 		}
 		depth = -1
-		if start := block.FindStringSubmatch(line); start != nil {
-			depth, line = len(start[1]), start[0][:len(start[0])-1]+Mark+"\n"
+		if start := first.FindStringSubmatch(line); start != nil {
+			depth, line = len(start[2]), start[1]+" "+Mark+"\n"
 		}
 		out.WriteString(line)
 	}
 	return out.String()
 }
 
+// objectsIn returns the objects of a text that is a manifest from its first line to its last, or nil.
+func objectsIn(text string) (objects []map[string]any) {
+	if !strings.Contains(text, "apiVersion") {
+		return nil
+	}
+	if _, mistake, _ := decode.ManifestMistake([]byte(text)); mistake != "" {
+		return nil
+	}
+	next := yaml.NewDecoder(strings.NewReader(text)).Decode
+	if strings.HasPrefix(strings.TrimLeft(text, "{ \t\r\n"), `"`) && !strings.Contains(text, "\n---") { // objects may follow each other
+		next = json.NewDecoder(strings.NewReader(text)).Decode
+	}
+	for {
+		var object map[string]any
+		switch err := next(&object); {
+		case errors.Is(err, io.EOF):
+			return objects
+		case err != nil:
+			return nil
+		case object != nil:
+			objects = append(objects, object)
+		}
+	}
+}
+
 // manifest encodes Kubernetes objects anew if they have secrets. Otherwise it changes only their line ends, which mean
 // nothing in YAML, and which git chooses by the operating system.
-func manifest(text string) string {
-	objects := decode.Objects([]byte(text))
-	if !slices.ContainsFunc(objects, func(o map[string]any) bool { return o["apiVersion"] != nil && o["kind"] != nil }) {
-		return text
-	}
+func manifest(text string, objects []map[string]any) string {
 	var was, is []any
 	for _, o := range objects {
 		was, is = append(was, o), append(is, tree(o, false))

@@ -20,7 +20,9 @@ func TestText(t *testing.T) {
 		"tailscale up --auth-key «tskey-1» --ssh",
 		"register --password=«x» --org 1",
 		`curl -H "Authorization: Bearer «abc»" -u «me:pw» https://example.com`,
-		"https://«me:p@ss»@example.com/a@b",
+		"https://«me:p@ss»@example.com/a@b", "http://«me:it's»@proxy:3128",
+		"kubectl create secret generic a --from-literal=one=«1» --from-literal two=«'2 3'»",
+		"kubectl apply -f - <<END\n---\napiVersion: v1\nkind: Secret\nmetadata: {name: a}\nstringData: «\n  a: b»\n---\nEND\necho done\n",
 		"https://example.com/f?X-Amz-Date=1&X-Amz-Signature=«abc»&sig=«def»",
 		"-----BEGIN EC PRIVATE KEY-----«\nabc\n»-----END EC PRIVATE KEY-----\n",
 		"usermod -p '«$6$salt$QF8VjRZLCkOcrGhg0vX5i1p3s1Vn8E7V2»' a",
@@ -49,6 +51,7 @@ items:
 ---
 apiVersion: v1
 kind: Pod
+metadata: {name: a}
 spec:
   containers:
     - args: [--password, hidden, --port, shown2, --token=hidden]
@@ -57,7 +60,15 @@ spec:
 	if strings.Contains(got, "hidden") || strings.Count(got, "shown") != 3 || !strings.Contains(got, "tls.crt: REDACTED") {
 		t.Errorf("got\n%s", got)
 	}
-	const plain = "# a comment\napiVersion: v1\nkind: Namespace\n"
+	for _, text := range []string{
+		`{"apiVersion": "v1", "kind": "Namespace", "a": "shown"} {"apiVersion": "v1", "kind": "Secret", "data": {"a": "hidden"}}`,
+		"apiVersion: v1\nkind: Secret\ntype: shown\ntype: twice\ndata:\n  a: hidden\n",
+	} {
+		if got := Text(text); strings.Contains(got, "hidden") || !strings.Contains(got, "shown") {
+			t.Errorf("got\n%s", got)
+		}
+	}
+	const plain = "# a comment\napiVersion: v1\nkind: Namespace\nmetadata: {name: a}\n"
 	if got := Text(strings.ReplaceAll(plain, "\n", "\r\n")); got != plain {
 		t.Errorf("a manifest with Windows' line ends gives %q", got)
 	}

@@ -52,7 +52,7 @@ func Hide(source []byte) []byte {
 }
 
 // login finds the user and password in a URL.
-var login = regexp.MustCompile(`://[^/\s@"']+@`)
+var login = regexp.MustCompile(`://[^/\s"]+@`)
 
 // HideLogins returns a text with a star for each character of the users and passwords in its URLs.
 func HideLogins(text []byte) []byte {

@@ -13,6 +13,7 @@ func TestHide(t *testing.T) {
 		"users: [{name: a, passwordHash: hunter2}]\n",
 		"users: [{name: a, passwordHash: hunter2, sudo: \"true\"}, {name: b, passwordHash: \"hunter2, x}\" , shell: /bin/sh}]\n",
 		"users: [{passwordHash: hunter2, name: a}]",
+		"proxy: {http: \"http://me:hunter2's@hunter2@proxy:3128\"}",
 		"users: [{\"passwordHash\": 'hunter2 ''hunter2', name: a}]",
 		"users: [{name: a, passwordHash:\n  hunter2, groups: [x]}]\n",
 		"users:\n  - name: a\n    passwordHash: hunter2, hunter2 # hunter2\n    sudo: x\n",
