@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -31,6 +32,8 @@ type Boot struct {
 	Seed map[string][]byte
 	// Renderer is what cloud-init writes the network for, by cloud-init's own name.
 	Renderer string
+	// Keep are the absolute paths of files that Booted has to have.
+	Keep []string
 }
 
 // Booted is what a Boot left.
@@ -40,6 +43,8 @@ type Booted struct {
 	Complaints string
 	// Keyfiles are the connections that cloud-init wrote for NetworkManager, by their file's name.
 	Keyfiles map[string]string
+	// Kept are the files of Boot.Keep that exist, by their path without the first slash.
+	Kept map[string]string
 }
 
 // CloudInitStatus runs the four stages of cloud-init for each machine, and then `cloud-init status`. The stages check
@@ -51,6 +56,7 @@ func (r Release) CloudInitStatus(tb testing.TB, boots ...Boot) []Booted {
 	box := sandbox{Release: r, Files: map[string][]byte{"status.py": []byte(statusScript)}}
 	for i, boot := range boots {
 		box.Files[fmt.Sprintf("machines/%d/renderer", i)] = []byte(boot.Renderer)
+		box.Files[fmt.Sprintf("machines/%d/keep", i)] = []byte(strings.Join(boot.Keep, "\n"))
 		for name, content := range boot.Seed {
 			box.Files[fmt.Sprintf("machines/%d/seed/%s", i, name)] = content
 		}
@@ -64,7 +70,8 @@ func (r Release) CloudInitStatus(tb testing.TB, boots ...Boot) []Booted {
 		machine := filepath.Join(folder, "machines", strconv.Itoa(i))
 		complaints, err := os.ReadFile(filepath.Join(machine, "complaints"))
 		mustDo(tb, err)
-		all = append(all, Booted{string(complaints), readTree(tb, filepath.Join(machine, "files"))})
+		keyfiles, kept := readTree(tb, filepath.Join(machine, "files")), readTree(tb, filepath.Join(machine, "kept"))
+		all = append(all, Booted{string(complaints), keyfiles, kept})
 	}
 	return all
 }

@@ -1,5 +1,5 @@
-# Boots each folder of /run/consumer/machines with cloud-init's four stages, and then asks `cloud-init status`. A folder has seed/ and
-# `renderer`. It gets `complaints`, and files/ with what cloud-init wrote for NetworkManager.
+# Boots each folder of /run/consumer/machines with cloud-init's four stages, and then asks `cloud-init status`. A folder has seed/,
+# `renderer` and `keep`. It gets `complaints`, files/ with what cloud-init wrote for NetworkManager, and kept/ with the files in `keep`.
 #
 # cloud-init is imported once. Each machine is a fork with a disk and a network of its own, and each stage a fork of that.
 import glob
@@ -105,7 +105,9 @@ def plug_in():
     macs = ["52:54:00:00:00:01"]
     if os.path.exists(HERE + "/seed/network-config"):
         with open(HERE + "/seed/network-config") as f:
-            macs = [nic["match"]["macaddress"] for nic in yaml.safe_load(f).get("ethernets", {}).values() if "match" in nic]
+            network = yaml.safe_load(f)
+        macs = [nic["match"]["macaddress"] for nic in network.get("ethernets", {}).values() if "match" in nic]
+        macs += [nic["mac_address"] for nic in network.get("config", []) if "mac_address" in nic]  # version 1
     for i, mac in enumerate(macs):
         sh('ip link add "ens$1" address "$2" type veth peer name "veth$1"', str(90 + i), mac)
 
@@ -143,6 +145,10 @@ def boot(folder):
     os.mkdir(HERE + "/files")
     for keyfile in glob.glob("/etc/NetworkManager/system-connections/*"):
         shutil.copy(keyfile, HERE + "/files")
+    os.mkdir(HERE + "/kept")
+    with open(HERE + "/keep") as f:
+        for path in filter(os.path.exists, f.read().splitlines()):
+            sh('cp --parents "$1" "$2"', path, HERE + "/kept")
 
 
 for name in ["sources.DataSourceNoCloud", "distros.rocky", "distros.amazon",
