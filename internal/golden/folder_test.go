@@ -1,0 +1,74 @@
+package golden
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+func TestWrite(t *testing.T) {
+	const kind = "worker.a.txt"
+	own := Cluster{"k8s", "aaaa"}
+	files := Files{own, map[string]string{Machines: own.header() + "new\n"}}
+	written := files.Texts[Machines]
+	for name, c := range map[string]struct {
+		before, after map[string]string
+		refusal       string
+	}{
+		"only hidden files": {before: map[string]string{".gitkeep": ""}, after: map[string]string{".gitkeep": "", Machines: written}},
+		"a kind is gone, and others' files stay": {
+			before: map[string]string{kind: own.header(), "copy.txt": own.header(), "worker.notes.txt": "mine\n"},
+			after:  map[string]string{Machines: written, "copy.txt": own.header(), "worker.notes.txt": "mine\n"}},
+		"a merge conflict about the name": {
+			before: map[string]string{Machines: "<<<<<<< HEAD\n" + Cluster{Name: "old"}.header() + "=======\n" + own.header()},
+			after:  map[string]string{Machines: written}},
+		"the spec has got its fingerprint": {before: map[string]string{Machines: Cluster{Name: "k8s"}.header()},
+			after: map[string]string{Machines: written}},
+		"Windows has saved it": {before: map[string]string{Machines: "\ufeff" + strings.ReplaceAll(written, "\n", "\r\n")}},
+		"another folder":       {before: map[string]string{"cluster.yaml": ""}, refusal: "has other files, such as cluster.yaml"},
+		"a file of that name":  {before: map[string]string{Machines: "mine\n"}, refusal: "has other files"},
+		"another name":         {before: map[string]string{kind: Cluster{Name: "old"}.header()}, refusal: "of the cluster old,"},
+		"other secrets":        {before: map[string]string{Machines: Cluster{"k8s", "bbbb"}.header()}, refusal: "k8s (bbbb)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			folder := t.TempDir()
+			for name, text := range c.before {
+				if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o644); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if _, err := files.Write(folder); (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+				t.Errorf("got the error %v, want %q", err, c.refusal)
+			}
+			got, want := map[string]string{}, c.after
+			if want == nil {
+				want = c.before
+			}
+			entries, _ := os.ReadDir(folder) // the comparison fails without them
+			for _, e := range entries {
+				text, _ := os.ReadFile(filepath.Join(folder, e.Name()))
+				got[e.Name()] = string(text)
+			}
+			if diff := cmp.Diff(want, got); diff != "" {
+				t.Errorf("the folder (-want +got):\n%s", diff)
+			}
+		})
+	}
+}
+
+func TestWriteRefusesASymlink(t *testing.T) {
+	folder, own := t.TempDir(), Cluster{Name: "k8s"}
+	files := Files{own, map[string]string{Machines: own.header()}}
+	if _, err := files.Write(folder); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.Symlink(Machines, filepath.Join(folder, Scripts)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := files.Write(folder); err == nil || !strings.Contains(err.Error(), "is not a regular file") {
+		t.Errorf("got the error %v", err)
+	}
+}
