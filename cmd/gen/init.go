@@ -45,8 +45,8 @@ func (o *options) init() *cobra.Command {
 			}
 			o.spec, o.specNamed = args[0], args[0] != unnamedSpec()
 			if choices.Single && choices.Platform == "" {
-				fmt.Fprintf(o.stderr, "gen: wrote %s. This makes the machine's boot config:\n  %s -spec %s\n",
-					args[0], self(), shell.Word(args[0]))
+				fmt.Fprintf(o.stderr, "gen: wrote %s. This makes the machine's boot config:\n  %s -spec %s\n"+
+					"This also boots it on this computer:\n  %s\n", args[0], self(), shell.Word(args[0]), o.command("up"))
 				return nil
 			}
 			fmt.Fprintf(o.stderr, "gen: wrote %s: fill in your machines, and then run\n  %s\n", args[0], o.command("check"))

@@ -19,11 +19,15 @@ import (
 	"muster/internal/project"
 	"muster/internal/rendezvous/binaries"
 	"muster/internal/version"
+	"muster/internal/vm"
+	"muster/test/qemutest"
 )
 
 var update = flag.Bool("update", false, "rewrite what the scripts expect")
 
 func TestMain(m *testing.M) {
+	qemutest.RunIfAsked()
+	vm.ServeIfAsked()
 	testscript.Main(m, map[string]func(){
 		"gen":        func() { released("").main() },
 		"gen-v1.2.0": func() { released("v1.2.0").main() },

@@ -24,6 +24,9 @@ import (
 	"muster/profiles"
 )
 
+// thisHost is replaced by tests.
+var thisHost = vm.ThisHost()
+
 func (o *options) up() *cobra.Command {
 	var start vm.Start
 	var memory, cpus, disk, forwards []string
@@ -127,7 +130,7 @@ func (o *options) bringUp(ctx context.Context, start vm.Start, timeoutNamed bool
 	if err != nil {
 		return err
 	}
-	start.Host, start.Secrets = vm.ThisHost(), secrets
+	start.Host, start.Secrets = thisHost, secrets
 	start.Spec, _ = filepath.Abs(o.spec) // it is only for messages
 	start.Image = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
 		cache, err := o.downloads()

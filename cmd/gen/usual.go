@@ -120,8 +120,7 @@ func (o *options) whatNext(r *generate.Result) {
 	}
 	fmt.Fprintf(o.stderr, "gen: next, %s. ", o.howToBoot(r))
 	if behindQEMU(r) {
-		fmt.Fprintf(o.stderr, "If QEMU forwards the ports 6443 and 7443, this shows how far it is:\n  %s\n",
-			o.command("status", "-wait", "-via", "127.0.0.1"))
+		fmt.Fprintf(o.stderr, "This does so on this computer:\n  %s\n", o.command("up"))
 		return
 	}
 	fmt.Fprintf(o.stderr, "From a computer that reaches the control planes, this shows how far they are:\n  %s\n", o.command("status",

@@ -10,7 +10,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
 
 	"muster/internal/decode"
 	"muster/internal/generate"
@@ -52,7 +51,7 @@ func Fit(r *generate.Result, problems *problem.List) *Wish {
 		derived := sha256.Sum256([]byte(r.Cluster.Metadata.Name.V + "/" + t.Name.V))
 		n := wished{plan: m, Machine: Machine{Name: t.Name.V, Role: t.Role.V, Profile: t.Profile.V, Address: t.Node.Address.V.Parsed,
 			Architecture: cmp.Or(t.Architecture.V, "amd64"), Ignition: m.Profile.Format.V == render.Ignition,
-			MAC: cmp.Or(strings.ToLower(t.Node.MAC.V), net.HardwareAddr(append([]byte{0x52, 0x54}, derived[:4]...)).String())}}
+			MAC: cmp.Or(t.Node.MAC.V, net.HardwareAddr(append([]byte{0x52, 0x54}, derived[:4]...)).String())}}
 		name := layout.Seed
 		if n.Ignition {
 			name = render.IgnitionConfig

@@ -127,7 +127,7 @@ func (c *Cluster) choosePorts(w *Wish, open []uint16) error {
 		}
 	}
 	reserved := slices.Concat(wanted, s.ports(), c.portsOfOthers())
-	next := uint16(20000 + crc32.ChecksumIEEE([]byte(c.Folder))%100*100) // below the ports that systems hand out
+	next := c.firstPort()
 	for _, purpose := range purposes {
 		old := s.Ports[purpose]
 		if old != 0 && usable(old) == nil {
@@ -144,6 +144,11 @@ func (c *Cluster) choosePorts(w *Wish, open []uint16) error {
 		s.Ports[purpose], reserved = next, append(reserved, next)
 	}
 	return nil
+}
+
+// firstPort is below the ports that systems hand out. It differs for most clusters, which may start at the same time.
+func (c *Cluster) firstPort() uint16 {
+	return uint16(20000 + crc32.ChecksumIEEE([]byte(c.Folder))%100*100)
 }
 
 func keyOf(ports map[string]uint16, port uint16) string {

@@ -51,6 +51,7 @@ type Plane struct {
 	mu       sync.Mutex
 	database []byte
 	ready    map[string]bool
+	reported map[string]time.Time
 	bindings map[string]json.RawMessage
 }
 
@@ -63,7 +64,7 @@ const Revision = 100
 // New makes a control plane that has joined, with Kubernetes 1.21.
 func New(t testing.TB, authority *secrets.Authority, name string) *Plane {
 	t.Helper()
-	p := &Plane{t: t, Dir: t.TempDir(), ready: map[string]bool{}, bindings: map[string]json.RawMessage{}}
+	p := &Plane{t: t, Dir: t.TempDir(), ready: map[string]bool{}, reported: map[string]time.Time{}, bindings: map[string]json.RawMessage{}}
 	p.SetDatabase(etcdtest.Database(t, Revision, slices.Repeat([]byte(Secret), 50)))
 	var err error
 	p.Certificates, err = clustertest.NewCertificates(net.IPv4(127, 0, 0, 1))
@@ -145,7 +146,7 @@ func (p *Plane) SetDatabase(data []byte) {
 func (p *Plane) SetReady(node string, ready bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.ready[node] = ready
+	p.ready[node], p.reported[node] = ready, time.Now()
 }
 
 type object = map[string]any
@@ -188,11 +189,13 @@ func (p *Plane) handler() http.Handler {
 }
 
 func (p *Plane) nodes(*http.Request) (int, any) {
-	var rows []object
+	var rows, items []object
 	for name, ready := range p.ready {
 		rows = append(rows, object{"cells": []string{name, map[bool]string{true: "Ready,SchedulingDisabled", false: "NotReady"}[ready]}})
+		items = append(items, object{"metadata": object{"name": name}, "status": object{"conditions": []object{{"type": "Ready",
+			"status": map[bool]string{true: "True", false: "False"}[ready], "lastHeartbeatTime": p.reported[name]}}}})
 	}
-	return http.StatusOK, object{"rows": rows}
+	return http.StatusOK, object{"rows": rows, "items": items} // as a table and as a list
 }
 
 type binding struct {

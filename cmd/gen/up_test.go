@@ -1,0 +1,138 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"io"
+	"net"
+	"net/netip"
+	"os"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"muster/internal/vm"
+	"muster/test/qemutest"
+)
+
+// withMachines returns a desk whose control plane is behind a stand-in for QEMU, and a gen without -via.
+func withMachines(t *testing.T) (*desk, func(code int, pattern string, args ...string) string) {
+	d := newDesk(t)
+	state, err := os.MkdirTemp("", "up") // the name of a test would make the sockets' paths too long
+	d.must(err)
+	t.Setenv(vm.StateVariable, state)
+	t.Setenv("MUSTER_CACHE", d.dir+"/cache")
+	host := thisHost
+	thisHost = vm.Host{OS: "linux", Architecture: "amd64", Root: state} // which has no KVM
+	t.Cleanup(func() {
+		d.options(io.Discard).run(context.Background(), []string{"down", "-cluster", "k8s", "-delete"})
+		thisHost = host
+		d.must(os.Remove(state))
+	})
+	_, text, _ := net.SplitHostPort(d.plane.API)
+	port, _ := strconv.Atoi(text)
+	qemutest.QEMU{Addresses: map[string]netip.Addr{"cp1": netip.MustParseAddr("10.0.0.1")},
+		Ports:   map[uint16]string{7443: d.address, uint16(port): d.plane.API},
+		Console: "\x1b[2Jmuster: prepare 3/9 installing\r\n"}.Install(t)
+	d.must(os.WriteFile("image.raw", append(make([]byte, 510), 0x55, 0xaa), 0o644))
+	return d, func(code int, pattern string, args ...string) string {
+		t.Helper()
+		var out bytes.Buffer
+		if got := d.options(&out).run(t.Context(), args); got != code || !regexp.MustCompile("(?s)"+pattern).Match(out.Bytes()) {
+			t.Fatalf("gen %s ends with %d, want %d and %q:\n%s", strings.Join(args, " "), got, code, pattern, &out)
+		}
+		return out.String()
+	}
+}
+
+func TestUp(t *testing.T) {
+	d, gen := withMachines(t)
+	secrets := d.read("cluster.secrets")
+	gen(0, `k8s has no virtual machines`, "down")
+	gen(3, `k8s has no virtual machines on this computer: \S*gen\S* up makes them`, "console", "cp1")
+	gen(2, `-memory: write 4G`, "up", "-memory", "4096")
+	gen(3, `has to emulate.*started cp1.*started w1.*w1: prepare 3/9 installing.*nothing has changed.*The machines go on`,
+		"up", "-image", "image.raw", "-timeout", "50ms")
+	gen(0, "^muster: prepare 3/9 installing\n$", "console", "w1")
+
+	report := func() {
+		d.plane.SetReady("cp1", true)
+		d.plane.SetReady("w1", true)
+	}
+	report()
+	said := gen(0, `cp1: Ready.*k8s is Ready: 2 nodes. Try it:\n  kubectl --kubeconfig \S+ get nodes\n$`, "up")
+	file := regexp.MustCompile(`--kubeconfig (\S+)`).FindStringSubmatch(said)[1]
+	server := regexp.MustCompile(`server: https://127.0.0.1:2\d+\n`).FindString(d.read(file))
+	if _, err := os.Stat(".kube"); err == nil || server == "" {
+		t.Errorf("gen up has written into ~/.kube, or the server is wrong: %q", server)
+	}
+	gen(0, `asking the virtual machines.*cp1 +control-plane +joined`, "status")
+	gen(0, `wrote file: a backup of k8s`, "backup", "file")
+	gen(0, `alice administers k8s at `+strings.TrimSpace(strings.TrimPrefix(server, "server: https://")), "kubeconfig", "-user", "alice")
+	if strings.Contains(d.gen(0, `cp1 +control-plane`, "status"), "virtual machines") {
+		t.Error("-via does not win")
+	}
+
+	gen(0, `switched off w1`, "down", "w1")
+	gen(3, `w1: off;.*it is switched off; what to do: \S+ up starts it`, "status", "-wait", "-timeout", "50ms")
+	gen(0, `switched off cp1 and w1`, "down")
+	gen(0, `because the virtual machines are down`, "backup", "-check", "file")
+	// Kubernetes still says Ready, but no kubelet has reported since the start.
+	gen(3, `cp1: starting; waits for its kubelet.*nothing has changed`, "up", "-timeout", "50ms")
+	time.AfterFunc(50*time.Millisecond, report)
+	gen(0, `k8s is Ready`, "up")
+	if !strings.Contains(d.read(file), server) {
+		t.Error("the API server has another port, so earlier kubeconfigs do not work")
+	}
+
+	d.off()
+	gen(3, `cp1: the machine is on, but its rendezvous does not listen.*no control plane answers yet`, "status")
+	gen(0, `deleted w1. A new machine of that name joins only after \S+ reopen`, "down", "-delete", "w1")
+	gen(0, `deleted cp1\n$`, "down", "-delete")
+	if _, err := os.Stat(file); err == nil || d.read("cluster.secrets") != secrets {
+		t.Error("the kubeconfig is left, or the secrets have changed")
+	}
+}
+
+func TestUpEndsWhenMachineGoesOff(t *testing.T) {
+	d, gen := withMachines(t)
+	gen(3, `nothing has changed`, "up", "-image", "image.raw", "-timeout", "1ms")
+	o := d.options(io.Discard)
+	o.spec, o.bar = "cluster.yaml", newProgress(io.Discard)
+	machines, _, err := o.ownMachines()
+	d.must(err)
+	result, err := o.reported(o.project().Read)
+	d.must(err)
+	r, err := o.connectTo(result, machines)
+	d.must(err)
+	defer r.Close()
+	gen(0, `switched off w1`, "down", "w1")
+	o.timeout = time.Second
+	if _, err := r.WaitUsable(t.Context(), o.waiting(), "alice"); err == nil || !strings.Contains(err.Error(), "w1 has gone off") {
+		t.Error(err)
+	}
+}
+
+func TestUpWithOtherSecrets(t *testing.T) {
+	d, gen := withMachines(t)
+	gen(3, `nothing has changed`, "up", "-image", "image.raw", "-timeout", "1ms")
+	spec := d.read("cluster.yaml")
+	t.Chdir(t.TempDir())
+	gen(2, `there is no cluster.yaml here`, "up")
+	d.must(os.WriteFile("cluster.yaml", []byte(spec), 0o644))
+	gen(3, `down -cluster NAME stops the machines`, "down")
+	for _, args := range [][]string{{"up"}, {"down", "-delete"}, {"ssh", "cp1"}, {"console", "cp1"}} {
+		gen(3, `virtual machines of a cluster k8s with other secrets, made from `+d.dir+`/cluster.yaml`, args...)
+	}
+	if said := gen(0, ``, "backup", "-key"); strings.Contains(said, "virtual machines") {
+		t.Error("gen takes the machines of another cluster for its own")
+	}
+	d.must(os.WriteFile("cluster.yaml", []byte(strings.Replace(spec, "bindPort", "bindPorts", 1)), 0o644))
+	gen(1, `down -cluster NAME stops the machines`, "down")
+	gen(2, `name a spec or a cluster`, "down", "-cluster", "k8s", "-spec", "cluster.yaml")
+	gen(0, `switched off cp1 and w1`, "down", "-cluster", "k8s")
+}
