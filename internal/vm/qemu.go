@@ -25,7 +25,7 @@ func (e emulator) arguments(cluster string, m Machine) []string {
 	case accelerator == "hvf" && m.Architecture == "arm64":
 		board = "virt"
 	case accelerator == "hvf":
-		cpu = "host,-pdpe1gb" // guests crash with pages of 1 GiB
+		cpu = "host,-pdpe1gb" // as Lima does on Macs with Intel's processors
 	case accelerator == "tcg" && m.Architecture == "arm64":
 		cpu = "max,pauth-impdef=on,sve=off" // these two and la57 make emulation much slower
 	case accelerator == "tcg":

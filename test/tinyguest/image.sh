@@ -15,7 +15,7 @@ root=$work/root tree=$work/tree disk=$work/disk
 
 mmdebstrap --quiet --mode=root --variant=extract --architectures="$architecture" --aptopt='Acquire::Languages "none"' \
   --include="busybox-static,dropbear-bin,udev,systemd-boot-efi,linux-image-cloud-$architecture" trixie "$root" \
-  "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] ${DEBIAN_MIRROR:-http://deb.debian.org/debian} trixie main"
+  "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $("$here"/../tools/debian-mirror.sh) trixie main"
 
 mkdir -p "$tree"/{bin,lib,modules,etc/dropbear,dev,proc,sys,run,root,disk}
 ln -s lib "$tree/lib64"
