@@ -31,13 +31,15 @@ const suite = "trixie"
 //go:embed keys.asc
 var keys []byte
 
-// Archive is a mirror of Debian. Several goroutines may use it at once.
+// Archive is a mirror of Debian. It reads the index once, so all its packages fit together. It is for one goroutine.
 type Archive struct {
 	Cache *download.Cache
 	// Mirror is the URL of the folder that has dists and pool. Without it, that is UsualMirror.
 	Mirror string
 	// Keyring is a file with the keys of a mirror that signs its own index. Without it, only Debian's keys count.
 	Keyring string
+
+	signed []byte
 }
 
 func (a *Archive) url(path string) string {
@@ -87,12 +89,13 @@ func (a *Archive) release(ctx context.Context) ([]byte, error) {
 
 // find returns the URL and the digest of a package.
 func (a *Archive) find(ctx context.Context, architecture, name string) (address, digest string, err error) {
-	release, err := a.release(ctx)
-	if err != nil {
-		return "", "", err
+	if a.signed == nil {
+		if a.signed, err = a.release(ctx); err != nil {
+			return "", "", err
+		}
 	}
 	list := "main/binary-" + architecture + "/Packages.xz"
-	listed := regexp.MustCompile(`(?m)^ ([0-9a-f]{64}) +[0-9]+ ` + regexp.QuoteMeta(list) + `$`).FindSubmatch(release)
+	listed := regexp.MustCompile(`(?m)^ ([0-9a-f]{64}) +[0-9]+ ` + regexp.QuoteMeta(list) + `$`).FindSubmatch(a.signed)
 	if listed == nil {
 		return "", "", fmt.Errorf("%s has no %s: name a mirror with packages for %s", download.Shown(a.url("")), list, architecture)
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/debian"
 	"muster/test/debiantest"
 )
 
@@ -31,6 +32,7 @@ func TestFiles(t *testing.T) {
 	check(`.*\.efi|.*\.kpxe`, both)
 	// Without the mirror the cache does, also if what was unpacked is damaged.
 	m.Server.Close()
+	m.Archive = &debian.Archive{Cache: m.Archive.Cache, Mirror: m.Archive.Mirror, Keyring: m.Archive.Keyring}
 	check(`.*\.efi|.*\.kpxe`, both)
 	kept, _ := filepath.Glob(m.Archive.Cache.Folder + "/debian/*")
 	if len(kept) != 1 || os.Truncate(kept[0], 20) != nil {

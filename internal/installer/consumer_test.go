@@ -87,7 +87,7 @@ func inScript(t *testing.T, commands string) string {
 	// The shell may run BusyBox's own wget whatever PATH says.
 	text := fmt.Sprintf("%s\nWORK=%s\nsay() { echo \"$*\"; }\nwget() { %s --no-proxy \"$@\"; }\n%s\n",
 		functions, work, must(exec.LookPath("wget")), commands)
-	tinyimage.Run(t, "sh", "-c", `for name in base64 cmp dd head md5sum seq tr wc; do ln -s "$(command -v busybox)" "$0/$name"; done`,
+	tinyimage.Run(t, "sh", "-c", `for name in base64 dd head md5sum seq tr wc; do ln -s "$(command -v busybox)" "$0/$name"; done`,
 		work)
 	return strings.TrimSpace(tinyimage.Run(t, "env", "PATH="+work+":"+os.Getenv("PATH"), "busybox", "sh", "-c", text))
 }
@@ -183,9 +183,9 @@ func TestWhatIsBlank(t *testing.T) {
 		"*data without a signature at 2040 MiB": data(2040 * mib),
 		"*data without a signature at 1024 MiB": data(1 << 30),
 		"*data without a signature at 257 MiB":  data(257 * mib),
-		"*data without a signature at 0 MiB": func(path string) {
-			tinyimage.Run(t, "mkfs.ext4", "-q", "-E", "lazy_journal_init", path, "16M")
-			tinyimage.Patch(t, path, 0, make([]byte, blockSize))
+		"*data without a signature at 129 MiB": func(path string) {
+			tinyimage.Run(t, "mkfs.ext4", "-q", "-b", "4096", "-O", "^has_journal", "-E", "offset=1048576", path, "600M")
+			tinyimage.Patch(t, path, 0, make([]byte, 10*mib))
 		},
 	} {
 		path := tinyimage.Sparse(t, size)

@@ -5,6 +5,8 @@
 
 MIB=1048576 WORK=/tmp VARIABLES=/sys/firmware/efi/efivars
 GLOBAL=8be4df61-93ca-11d2-aa0d-00e098032b8c SHIM=605dab50-e046-4300-abb6-3dd810dd8b23
+# The digests of a MiB.
+ZEROS=b6d81b360a5672d80c27430f39153e2c ONES=2fdd6851b32ae931637d4845c037b550
 
 # say TEXT: writes to the kernel's log, which goes to the screen and to the serial console.
 say() { printf '<2>muster: %s\n' "$*" >/dev/kmsg; }
@@ -22,22 +24,16 @@ module() { basename "$(readlink "$1/driver/module")"; }
 read_disk() { dd if="$1" bs=$MIB skip="$2" count="$3" iflag=direct,skip_bytes,count_bytes 2>/dev/null; }
 
 # content DISK SIZE: prints "blank", or "data" or "unreadable" with the place in MiB. It reads 8 MiB at both ends, where
-# partition tables, RAID, LVM and ZFS have their signatures, the places of Ceph's spare labels, and 15 places between.
-# Erased flash may read as ones. blkid is not enough: it takes a disk whose reads fail for one without a signature.
+# partition tables, RAID, LVM and ZFS have their signatures, the places of ext4's spare superblocks and Ceph's spare
+# labels, and 15 places between. Erased flash may read as ones. blkid is not enough: it finds nothing if reads fail.
 content() {
-  local size=$(($2 / MIB)) at length
-  head -c $MIB /dev/zero >$WORK/zeros
-  tr '\0' '\377' <$WORK/zeros >$WORK/ones
-  for at in $(seq 0 7) $(seq $((size - 8)) $size) 1024 10240 102400 1024000 $(seq $((size / 16)) $((size / 16 + 1)) $size); do
-    length=$(($2 - at * MIB))
-    if [ "$at" -lt 0 ] || [ $length -le 0 ]; then continue; fi
-    if [ $length -gt $MIB ]; then length=$MIB; fi
-    if ! read_disk "$1" $((at * MIB)) $length >$WORK/sample || [ "$(wc -c <$WORK/sample)" != $length ]; then
-      echo "unreadable $at" && return
-    fi
-    if ! cmp -s -n $length $WORK/sample $WORK/zeros && ! cmp -s -n $length $WORK/sample $WORK/ones; then
-      echo "data $at" && return
-    fi
+  local size=$(($2 / MIB)) spares="128 129 1152 1153 1024 10240 102400 1024000" at from
+  for at in $(seq 0 7) $(seq $((size - 8)) $size) $spares $(seq $((size / 16)) $((size / 16 + 1)) $size); do
+    if [ "$at" -lt 0 ] || [ "$at" -gt $size ]; then continue; fi
+    from=$((at < size ? at * MIB : $2 - MIB))
+    case $(read_disk "$1" $from $MIB | md5sum) in "$ZEROS "* | "$ONES "*) continue ;; esac
+    if [ "$(read_disk "$1" $from $MIB | wc -c)" = $MIB ]; then echo "data $at"; else echo "unreadable $at"; fi
+    return
   done
   echo blank
 }
@@ -172,12 +168,11 @@ main() {
   while :; do
     settle
     report >$WORK/report 2>/dev/null
-    if ! ask report $WORK/answer --post-file=$WORK/report || [ "$(tail -n 1 $WORK/answer)" != end ]; then
+    until ask report $WORK/answer --post-file=$WORK/report && [ "$(tail -n 1 $WORK/answer)" = end ]; do
       news "gen serve does not answer at $(echo "$url" | cut -d / -f 3); still asking"
-      sleep 2
-    elif ! follow <$WORK/answer; then
-      say "${failed:-a piece did not arrive; asking gen serve again}"
-    fi
+      sleep 5
+    done
+    follow <$WORK/answer || say "${failed:-a piece did not arrive; asking gen serve again}"
   done
 }
 

@@ -41,7 +41,7 @@ func (s *System) File(name string, boot func(mac net.HardwareAddr) (Boot, bool))
 		return nil, false
 	}
 	if name == "grub/grub.cfg" {
-		return []byte("source $prefix/machine/$net_default_mac\n"), true
+		return []byte(grubFirst), true
 	}
 	for prefix, config := range map[string]func(Boot, net.HardwareAddr) string{"grub/machine/": s.grub, "pxelinux.cfg/01-": s.pxelinux} {
 		if rest, is := strings.CutPrefix(name, prefix); is {
@@ -61,6 +61,9 @@ func (s *System) arguments(b Boot, mac net.HardwareAddr) string {
 	return fmt.Sprintf("init=/muster muster.url=%s muster.mac=%s quiet printk.devkmsg=on panic=10%s",
 		b.URL, mac, architectures[s.architecture].consoles)
 }
+
+// grubFirst asks again after a download has broken off, so that the machine outlasts a restart of the server.
+const grubFirst = "while true; do\n  source $prefix/machine/$net_default_mac\n  sleep 5\ndone\n"
 
 // grubDisk starts a boot loader itself, because after GRUB's exit some firmware opens its setup. It prefers the disk
 // with the seed ISO to a stick that is left in the machine, and a system's own shim to the one in EFI/BOOT, which would
@@ -84,7 +87,6 @@ sleep 10
 exit 1
 `
 
-// grub restarts the machine if a download breaks off, so that it does not wait at a prompt.
 func (s *System) grub(b Boot, mac net.HardwareAddr) string {
 	base, err := url.Parse(b.URL)
 	if b.Disk || err != nil {
@@ -94,8 +96,6 @@ func (s *System) grub(b Boot, mac net.HardwareAddr) string {
 if linux %[1]slinux %[2]s; then
   if initrd %[1]sinitrd.gz %[1]smuster.cpio; then boot; fi
 fi
-sleep 10
-reboot
 `, "(http,"+base.Host+")/"+s.folder(), s.arguments(b, mac))
 }
 

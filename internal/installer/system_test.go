@@ -50,7 +50,7 @@ func TestBootFiles(t *testing.T) {
 		s.BootFile(true): "shim", s.BootFile(false): "PXELINUX", folder + "/grubx64.efi": "GRUB", folder + "ldlinux.c32": "ldlinux",
 		`debian-installer\amd64\linux`:               "kernel",
 		folder + "muster.cpio":                       "070701*muster\x00*#!/bin/sh*/ata/ahci.ko.xz\x00*AHCI*TRAILER!!!*",
-		folder + "grub/grub.cfg":                     "source $prefix/machine/$net_default_mac\n",
+		folder + "grub/grub.cfg":                     "*source $prefix/machine/$net_default_mac\n*",
 		folder + "grub/machine/" + testMAC:           "*linux (http,10.0.0.1:7480)" + folder + "linux " + arguments + " *",
 		folder + "pxelinux.cfg/01-52-54-00-12-34-00": "*APPEND " + arguments + " *",
 		folder + "grub/machine/52:54:00:12:34:01":    "*chainloader*",

@@ -1,0 +1,170 @@
+//go:build e2e
+
+package netboot
+
+import (
+	"bytes"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"muster/test/tinyimage"
+)
+
+const diskSize = 128 << 20
+
+func drive(id, path string) string { return " -drive if=none,format=raw,id=" + id + ",file=" + path }
+
+// usedDisk returns a disk with a file system, and a function that checks that no byte of it has changed.
+func usedDisk(t *testing.T) (path string, unchanged func()) {
+	path = tinyimage.Sparse(t, diskSize)
+	tinyimage.Run(t, "mkfs.ext4", "-q", path)
+	before := must(os.ReadFile(path))
+	return path, func() {
+		t.Helper()
+		if !bytes.Equal(before, must(os.ReadFile(path))) {
+			t.Fatal("the used disk has changed")
+		}
+	}
+}
+
+// hasNode checks the partition table, and that the seed ISO is the one that gen has rendered.
+func (s *site) hasNode(disk string) {
+	s.t.Helper()
+	if out := tinyimage.Run(s.t, "sgdisk", "-v", "-p", disk); !strings.Contains(out, "No problems found") || !strings.Contains(out,
+		"cidata") {
+		s.t.Error(out)
+	}
+	if !bytes.Contains(must(os.ReadFile(disk)), must(os.ReadFile(s.folder+"/out/nodes/n1/seed.iso"))) {
+		s.t.Error("the disk lacks the seed ISO")
+	}
+}
+
+// A BIOS machine has two NICs, a blank SATA disk and a used one, and boots from the network first. Its power fails
+// while it writes, and in its second try gen is killed. It ends up starting the blank disk, and the used one is as before.
+func TestBIOS(t *testing.T) {
+	s := newSite(t)
+	image := tinyimage.Image{BIOS: true, RootMiB: 64, Root: bytes.Repeat([]byte("root"), 16<<20)}.Write(t)
+	blank := tinyimage.Sparse(t, diskSize)
+	used, unchanged := usedDisk(t)
+	machine := "-machine q35,graphics=off -netdev tap,id=tap1,ifname=tap1,script=no,downscript=no " +
+		"-device virtio-net-pci,netdev=tap1,mac=" + otherMAC + " -device virtio-net-pci,netdev=tap0,bootindex=1,mac=" + mac +
+		drive("used", used) + " -device ide-hd,bus=ide.0,drive=used,serial=USED" +
+		drive("blank", blank) + ",throttling.bps-write=6000000 -device ide-hd,bus=ide.1,drive=blank,serial=BLANK,bootindex=2"
+	s.serve(image, "")
+	console := s.boot(machine)
+	console.says(`muster: installing n1 on /dev/sd. \(QEMU HARDDISK, serial BLANK, 128 MiB\)`)
+	console.says(`muster: 3\d% written`)
+	console.kill()
+	if found := tinyimage.Run(t, "wipefs", blank); found != "" || !bytes.Contains(must(os.ReadFile(blank)), []byte("rootroot")) {
+		t.Fatalf("the power did not fail in the middle: %s", found)
+	}
+
+	console = s.boot(machine)
+	console.says(`muster: 2\d% written`)
+	s.gen.kill()
+	console.says("muster: gen serve does not answer")
+	s.serve(image, "")
+	console.says("muster: n1 is installed on /dev/sd.*BLANK")
+	console.says("muster: this machine is installed")
+	console.says(tinyimage.StartedByBIOS)
+	s.hasNode(blank)
+	unchanged()
+}
+
+// A machine with Secure Boot has a used NVMe disk and one with 4K sectors. In one boot it is refused for five reasons,
+// and then reinstalled. It starts its new UEFI entry, and after that the same disk by way of the network.
+func TestSecureBoot(t *testing.T) {
+	s := newSite(t)
+	good, revoked, lacking := s.image(), s.image(), s.image()
+	const grub = "EFI/BOOT/grubx64.efi"
+	revoked.ESP[grub] = regexp.MustCompile(`\ngrub,\d,`).ReplaceAll(good.ESP[grub], []byte("\ngrub,4,"))
+	good.Root = []byte("\x00nvme.ko\x00virtio_net.file=drivers/net/virtio_net\x00")
+	lacking.Root = []byte("\x00nvme.ko\x00e1000.file=drivers/net/e1000\x00")
+	image := good.Write(t)
+	used, unchanged := usedDisk(t)
+	const usedName, largeName = "/dev/disk/by-id/nvme-QEMU_NVMe_Ctrl_USED", "/dev/disk/by-id/nvme-QEMU_NVMe_Ctrl_LARGE"
+
+	s.serve(revoked.Write(t), usedName)
+	console := s.boot(s.uefi(true) + "-device virtio-net-pci,netdev=tap0,romfile=,bootindex=1,mac=" + mac +
+		drive("used", used) + " -device nvme,drive=used,serial=USED,bootindex=2" +
+		drive("large", tinyimage.Sparse(t,
+			diskSize)) + " -device nvme,drive=large,serial=LARGE,logical_block_size=4096,physical_block_size=4096")
+	refused := func(pattern string) {
+		t.Helper()
+		console.says("muster: .*" + pattern)
+		s.gen.says("n1: .*" + pattern)
+		unchanged()
+	}
+	refused(`grubx64.efi .* is revoked: it has SBAT generation grub,4, and this machine demands \d.*Secure Boot off`)
+	s.serve(lacking.Write(t), usedName)
+	refused("lacks the driver virtio_net, which the NIC " + mac + " needs")
+	s.serve(image, "")
+	refused(`serial LARGE, 128 MiB\) has sectors of 4096 bytes`)
+	s.serve(image, "/dev/sda")
+	refused("there is no disk /dev/sda: .*" + largeName + " .* is blank")
+	s.serve(image, usedName)
+	refused(`serial USED, 128 MiB\) is not blank: it has ext4.*gen serve -reinstall n1`)
+
+	s.serve(image, usedName, "-reinstall", "n1")
+	s.gen.says(`n1: erasing /dev/nvme.n1 \(QEMU NVMe Ctrl, serial USED`)
+	console.says("muster: n1 is installed on")
+	console.says(`starting Boot.... "Muster"`)
+	console.says(startedByUEFI)
+	console.says("muster: this machine is installed")
+	console.says(startedByUEFI)
+	s.hasNode(used)
+}
+
+// A UEFI machine boots by HTTP, next to a router that names a boot file in option 67. It has a blank virtio disk, a
+// blank USB stick, and a disk whose reads fail. gen is killed while GRUB loads the installer.
+func TestHTTPBoot(t *testing.T) {
+	s := newSite(t, "--dhcp-option-force=67,routers.efi")
+	blank, faults := tinyimage.Sparse(t, diskSize), s.folder+"/faults"
+	must(0, os.WriteFile(faults, []byte("[inject-error]\nevent = \"read_aio\"\nerrno = \"5\"\nsector = \"8192\"\n"), 0o600))
+	image := s.image().Write(t)
+	s.serve(image, "/dev/disk/by-id/virtio-BROKEN")
+	console := s.boot(s.uefi(false) + "-fw_cfg name=opt/org.tianocore/IPv4PXESupport,string=n " +
+		"-fw_cfg name=opt/org.tianocore/IPv6PXESupport,string=n -device virtio-net-pci,netdev=tap0,romfile=,bootindex=2,mac=" + mac +
+		drive("broken", "blkdebug:"+faults+":"+tinyimage.Sparse(t, diskSize)) + " -device virtio-blk-pci,drive=broken,serial=BROKEN" +
+		drive("blank", blank) + " -device virtio-blk-pci,drive=blank,serial=BLANK,bootindex=1" +
+		drive("stick", tinyimage.Sparse(t, diskSize)) + " -device qemu-xhci -device usb-storage,drive=stick")
+	console.says("URI: http://10.78.0.2")
+	s.gen.says("n1: loads the installer")
+	s.gen.kill()
+	console.says("error: ")
+	s.serve(image, "/dev/disk/by-id/virtio-BROKEN")
+	console.says(`muster: /dev/vd. \(serial BROKEN, 128 MiB\) cannot be read at 4 MiB`)
+	s.serve(image, "")
+	console.says("muster: n1 is installed on /dev/vd.*BLANK")
+	console.says(startedByUEFI)
+	s.hasNode(blank)
+}
+
+// A router that names a boot file in the BOOTP header leads shim astray, and gen says so.
+func TestRouterWithBootFile(t *testing.T) {
+	s := newSite(t, "--dhcp-boot=routers.efi")
+	s.serve(s.image().Write(t), "")
+	console := s.boot(s.uefi(true) + "-device virtio-net-pci,netdev=tap0,romfile=,bootindex=1,mac=" + mac)
+	console.says("Unable to fetch TFTP image")
+	console.kill()
+	s.gen.says("n1: .*boot file.*router")
+}
+
+// An arm64 machine installs its SCSI disk, starts it, and starts it again by way of the network.
+func TestARM64(t *testing.T) {
+	s := newSite(t)
+	s.architecture = "arm64"
+	blank := tinyimage.Sparse(t, diskSize)
+	s.serve(s.image().Write(t), "")
+	tinyimage.Run(t, "cp", "/usr/share/AAVMF/AAVMF_VARS.fd", s.folder+"/variables")
+	console := s.boot("-machine virt -drive if=pflash,format=raw,readonly=on,file=/usr/share/AAVMF/AAVMF_CODE.fd " +
+		"-drive if=pflash,format=raw,file=" + s.folder + "/variables -device virtio-net-pci,netdev=tap0,romfile=,bootindex=1,mac=" + mac +
+		drive("blank", blank) + " -device virtio-scsi-pci -device scsi-hd,drive=blank,serial=BLANK,bootindex=2")
+	console.says("muster: n1 is installed on /dev/sda")
+	console.says(startedByUEFI)
+	console.says("muster: this machine is installed")
+	console.says(startedByUEFI)
+	s.hasNode(blank)
+}
