@@ -1,7 +1,7 @@
 # Muster. `make` lists the targets. What a target needs of the machine it installs by package name.
 
 include mk/go.mk mk/test-deps.mk mk/tools.mk mk/docs.mk mk/rendezvous.mk mk/e2e.mk mk/e2e-tutorial.mk mk/e2e-ignition.mk mk/e2e-debian13.mk mk/e2e-cilium.mk mk/e2e-readme.mk mk/e2e-virtual-ip.mk mk/e2e-upgrade.mk mk/e2e-network-manager.mk mk/e2e-shapes.mk mk/e2e-cloud.mk mk/terraform.mk mk/package.mk
-include mk/ci-job.mk mk/tiny-guests.mk
+include mk/ci-job.mk mk/tiny-guests.mk mk/netboot.mk
 
 SHELL := /bin/bash
 .SHELLFLAGS := -o pipefail -c
@@ -52,6 +52,7 @@ test-long: check test-deps go build tools ## the rendezvous under 500 random sch
 	$(MAKE) --no-print-directory test-unstable
 	$(MAKE) --no-print-directory test-guests
 	$(MAKE) --no-print-directory test-terraform
+	$(MAKE) --no-print-directory test-netboot
 	$(MAKE) --no-print-directory e2e-all
 	go test -timeout 1h ./test/golden -run '^TestPairs$$' -args -partners 1000
 	MUSTER_TEST_EVERY_CUT=yes go test -tags consumers -timeout 4h ./templates
@@ -87,7 +88,7 @@ vet: go $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp ## check formatting, 
 	go mod tidy -diff
 	$(lazy_gc) go vet ./...
 	$(lazy_gc) go vet -tags consumers ./...
-	go vet -tags e2e ./test/e2e ./test/charts ./test/terraform ./internal/rendezvous/kubernetes
+	go vet -tags e2e ./test/e2e ./test/netboot ./test/charts ./test/terraform ./internal/rendezvous/kubernetes
 	$(staticcheck) -tags consumers,e2e ./...
 	for os in darwin windows; do GOOS=$$os $(staticcheck) $(system_packages) || exit; done
 	$(call rendezvous_env,$(rendezvous_host)) go vet -tags $(RENDEZVOUS_TAGS) ./internal/rendezvous/... ./cmd/rendezvous
