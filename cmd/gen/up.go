@@ -69,7 +69,7 @@ Exit codes: 0 good, 1 the spec has problems or cannot run here, 2 wrong usage, 3
 			return err
 		},
 	}
-	o.specFlags(c)
+	o.fileFlags(c)
 	o.timeoutFlag(c)
 	c.Flags().Lookup("timeout").Usage += "; three times as long under emulation"
 	c.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
@@ -237,7 +237,7 @@ If the spec has errors, or it or its secrets are gone, name the cluster with -cl
 			case !stop.Delete:
 				o.say(fmt.Sprintf("switched off %s; %s brings %s back", problem.Names(nodes), o.command("up"), machines.Name))
 			case left:
-				o.say(fmt.Sprintf("deleted %s. A new machine of that name joins only after %s", problem.Names(nodes),
+				o.say(fmt.Sprintf("deleted %s. If one had joined, run %s before you make it anew", problem.Names(nodes),
 					o.command("reopen", "NODE")))
 			default:
 				o.say("deleted " + problem.Names(nodes))

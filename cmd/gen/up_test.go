@@ -91,7 +91,7 @@ func TestUp(t *testing.T) {
 
 	d.off()
 	gen(3, `cp1: the machine is on, but its rendezvous does not listen.*no control plane answers yet`, "status")
-	gen(0, `deleted w1. A new machine of that name joins only after \S+ reopen`, "down", "-delete", "w1")
+	gen(0, `deleted w1. If one had joined, run \S+ reopen`, "down", "-delete", "w1")
 	gen(0, `deleted cp1\n$`, "down", "-delete")
 	if _, err := os.Stat(file); err == nil || d.read("cluster.secrets") != secrets {
 		t.Error("the kubeconfig is left, or the secrets have changed")
@@ -114,6 +114,18 @@ func TestUpEndsWhenMachineGoesOff(t *testing.T) {
 	o.timeout = time.Second
 	if _, err := r.WaitUsable(t.Context(), o.waiting(), "alice"); err == nil || !strings.Contains(err.Error(), "w1 has gone off") {
 		t.Error(err)
+	}
+}
+
+func TestUpKeepsBootConfigsOfRestore(t *testing.T) {
+	d, gen := withMachines(t)
+	d.gen(0, ``, "backup", "file")
+	d.lose()
+	d.gen(3, `Boot these`, "restore", "file", "-timeout", "1ms")
+	begun := d.mark()
+	gen(3, `started cp1`, "up", "-image", "image.raw", "-timeout", "1ms")
+	if d.mark() != begun || d.read(os.Getenv(vm.StateVariable)+"/k8s/machines/cp1/seed.iso") != d.read("out/nodes/cp1/seed.iso") {
+		t.Error("cp1 would make a new cluster, and not wait for the backup")
 	}
 }
 

@@ -71,6 +71,10 @@ func Fit(r *generate.Result, problems *problem.List) *Wish {
 				n.Servers = append(n.Servers, address)
 			}
 		}
+		if r.Cluster.DualStack() && !(t.Network.Static() && t.IPv6Address().IsValid()) {
+			problems.Errorf(t.Name.At, "write a static network, and each node's IPv6 address after its address",
+				"under gen up no router gives %s an IPv6 address", t.Name.V)
+		}
 		n.fitNIC(problems)
 		n.fitDisks(problems)
 		w.fitSubnet(t, problems)

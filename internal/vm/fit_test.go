@@ -40,6 +40,13 @@ func TestFit(t *testing.T) {
 	}
 }
 
+func TestDualStackNeedsAddresses(t *testing.T) {
+	_, said := fit(t, static+`
+kubernetes: {networking: {podSubnet: "10.244.0.0/16,fd00:1::/56", serviceSubnet: "10.96.0.0/12,fd00:2::/112"}}`,
+		`{name: cp, role: control-plane, address: "192.0.2.11,fd00:3::11"}`, w1)
+	says(t, said, "^error: under gen up no router gives w1 an IPv6 address[^\n]*\n$")
+}
+
 func configOf(t *testing.T, w *Wish) (*desk, vmnet.Config) {
 	t.Helper()
 	d := newDesk(t)
@@ -90,11 +97,11 @@ func TestCommandLines(t *testing.T) {
 			" -serial chardev:console -netdev socket,id=lan,fd=3 "
 	const devices = "-device pcie-root-port,id=port1,chassis=1 -device virtio-net-pci,netdev=lan,romfile=,mac=M,bus=port1 " +
 		"-drive if=none,id=root,format=qcow2,discard=unmap,file=disk.qcow2 -device virtio-blk-pci,drive=root,bootindex=0 " +
-		"-drive if=none,id=seed,format=raw,readonly=on,file=seed.iso -device virtio-blk-pci,drive=seed -device virtio-rng-pci"
+		"-drive if=none,id=seed,format=raw,readonly=on,file=seed.iso -device virtio-blk-pci,drive=seed "
 	m := Machine{Name: "cp", UUID: "U", MAC: "M", CPUs: 2, Memory: 3072}
 	for _, c := range []struct{ accelerator, architecture, firmware, want string }{
 		{"kvm", "amd64", "", "q35 -accel kvm -cpu host" + after},
-		{"hvf", "amd64", "", "q35 -accel hvf -cpu host,-pdpe1gb" + after},
+		{"hvf", "amd64", "", "q35 -accel hvf -cpu host,-pdpe1gb,-avx512vl" + after},
 		{"tcg", "amd64", "", "q35 -accel tcg,tb-size=512 -cpu max,la57=off" + after},
 		{"kvm", "arm64", "F", "virt,gic-version=max -accel kvm -cpu host" + after + "-bios F "},
 		{"hvf", "arm64", "F", "virt -accel hvf -cpu host" + after + "-bios F "},
@@ -102,7 +109,8 @@ func TestCommandLines(t *testing.T) {
 	} {
 		m.Architecture = c.architecture
 		got := strings.Join(emulator{accelerator: c.accelerator, firmware: c.firmware}.arguments("k8s", m), " ")
-		if want := before + c.want + devices; got != want {
+		screen := map[string]string{"amd64": "-device VGA "}[c.architecture]
+		if want := before + c.want + devices + screen + "-device virtio-rng-pci"; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}

@@ -119,8 +119,7 @@ func (c *Cluster) shown(node string, most int64) string {
 }
 
 // dead are lines after which a machine does nothing more by itself.
-var dead = regexp.MustCompile(`Kernel panic - .*|You are in emergency mode|Entering emergency mode|No bootable device|` +
-	`UEFI Interactive Shell`)
+var dead = regexp.MustCompile(`Kernel panic - .*|You are in emergency mode|Entering emergency mode|UEFI Interactive Shell`)
 
 // stepWidth leaves room for the other columns of a table.
 const stepWidth = 60

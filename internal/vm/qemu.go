@@ -25,7 +25,7 @@ func (e emulator) arguments(cluster string, m Machine) []string {
 	case accelerator == "hvf" && m.Architecture == "arm64":
 		board = "virt"
 	case accelerator == "hvf":
-		cpu = "host,-pdpe1gb" // as Lima does on Macs with Intel's processors
+		cpu = "host,-pdpe1gb,-avx512vl" // as Lima does on Macs with Intel's processors
 	case accelerator == "tcg" && m.Architecture == "arm64":
 		cpu = "max,pauth-impdef=on,sve=off" // these two and la57 make emulation much slower
 	case accelerator == "tcg":
@@ -56,6 +56,9 @@ func (e emulator) arguments(cluster string, m Machine) []string {
 			"-fw_cfg", "name=opt/org.flatcar-linux/config,file="+fwCfgFile)
 	} else {
 		disk("seed", "format=raw,readonly=on,file="+seedFile, "")
+	}
+	if m.Architecture == "amd64" { // nobody sees it, but the GRUB of Debian's images draws on a screen
+		args = append(args, "-device", "VGA")
 	}
 	return append(args, "-device", "virtio-rng-pci")
 }

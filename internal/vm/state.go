@@ -247,7 +247,9 @@ func (c *Cluster) tidy() error {
 	}
 	own := []string{networkFolder + "/" + networkLog, networkFolder, machinesFolder}
 	if _, err := os.Stat(c.path(clusterFile)); err == nil {
-		own = append(own, kubeconfigFile, clusterFile)
+		// With a new CA the former kubeconfig stays under such a name.
+		former, _ := fs.Glob(os.DirFS(c.Folder), kubeconfigFile+"."+strings.Repeat("[0-9a-f]", 8))
+		own = append(append(own, former...), kubeconfigFile, clusterFile)
 		_ = os.RemoveAll(c.path(machinesFolder, unfinished)) // it has nothing that was ever booted
 	}
 	for _, name := range append(own, ".") {

@@ -102,6 +102,7 @@ func TestDailyUse(t *testing.T) {
 	d.down(Stop{Nodes: []string{"w1"}, Delete: true})
 	says(t, answer(ports[sshPort+"cp"])+d.read("cp", diskFile), "^cpwork$")
 
+	d.write("state/k8s/kubeconfig.0123abcd", "")
 	d.down(Stop{Secrets: "ours", Delete: true})
 	says(t, reached(), "^closed closed closed$")
 	d.leavesNothing()

@@ -32,7 +32,7 @@ type QEMU struct {
 	Failure string
 	// Deaf ignores the power button.
 	Deaf bool
-	// Console is what each machine shows.
+	// Console is what each machine shows. It echoes what is typed.
 	Console string
 	// Addresses are those of the guests, by node. Port 22 of a guest answers with the node's name.
 	Addresses map[string]netip.Addr
@@ -115,6 +115,13 @@ func (q QEMU) run(args []string) {
 			})
 		}
 	}
+	console, err := net.Listen("unix", "console")
+	must(err)
+	go func() {
+		for client, err := console.Accept(); err == nil; client, err = console.Accept() {
+			_, _ = io.Copy(client, client)
+		}
+	}()
 	monitor, err := net.Listen("unix", "qmp")
 	must(err)
 	time.AfterFunc(10*time.Minute, func() { os.Exit(1) }) // after a test that was killed
