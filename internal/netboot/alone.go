@@ -62,7 +62,10 @@ func Alone(m plan.Machine, doc render.Document, base, cluster string, encode Enc
 var guardScript string
 
 // guardUnit gives the installer's commands the chosen disk. systemd reads the file anew for each command.
-const guardUnit = `[Service]
+const guardUnit = `[Unit]
+Description=Install the system for gen serve
+
+[Service]
 EnvironmentFile=-/run/muster-guard
 ExecStartPre=/bin/bash /etc/muster/guard.sh before
 ExecStart=/bin/bash /etc/muster/guard.sh after

@@ -64,7 +64,7 @@ fixed_disks() {
 }
 
 # last_words UNIT leaves out the server's URL, which is secret.
-last_words() { journalctl --unit "$1" --output cat --lines 6 | sed "s|$server||g" | tr '\n' ' ' | tail -c 600; }
+last_words() { journalctl --unit "$1" --output cat --lines 4 | sed "s|$server||g" | tr '\n' ' ' | tail -c 600; }
 
 restart() {
   until tell written "the disk is written, booting from it" >/dev/null; do sleep 5; done

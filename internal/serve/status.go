@@ -121,6 +121,7 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 	case m.mac == "":
 		row.Detail = "it has no mac in the spec, so it is not installed from here"
 	case row.Trouble != "":
+		row.Step = "cannot go on"
 	case m.phase == running:
 		if s.Now().Sub(m.moved) > 15*time.Minute && (m.Target.IsControlPlane() || s.view.Failure == nil) {
 			row.Trouble, row.Advice = "it has not called the rendezvous", "see its console; -reinstall "+m.name+" installs it anew"

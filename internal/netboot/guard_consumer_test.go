@@ -1,0 +1,132 @@
+//go:build consumers
+
+package netboot
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"os/exec"
+	"path"
+	"strings"
+	"testing"
+
+	"muster/test/tinyimage"
+)
+
+// standIns make the files of $MUSTER_ROOT/dev the machine's only disks. The names with stick are removable.
+const standIns = `lsblk() {
+  local disk=${*: -1}
+  case $* in
+    *NAME,*) for disk in "$MUSTER_ROOT"/dev/*; do echo "$disk disk $([[ $disk == *stick ]] && echo 1 || echo 0) 0 104857600"; done ;;
+    *SIZE*) echo 104857600 ;;
+    *TYPE*) [ -e "$disk" ] && echo disk ;;
+    *) echo "${disk##*/}" ;;
+  esac
+}
+systemctl() { echo "$*" >>"$MUSTER_ROOT/restarted"; }
+journalctl() { echo "cannot fetch $server/assets"; }
+disk() { truncate --size=100M "dev/$1"; }
+table() { echo "label: gpt
+start=1MiB, size=${2:-10}MiB" | sfdisk --quiet --no-reread --no-tell-kernel "dev/$1"; }
+marked() { printf %s "$2" | dd of="dev/$1" seek=73728 conv=notrunc status=none; }
+`
+
+// guardedMachine runs the guard with the real wipefs, partx and curl.
+type guardedMachine struct {
+	t          *testing.T
+	root, told string
+}
+
+func newGuarded(t *testing.T, disks, settings, leave string) *guardedMachine {
+	m := &guardedMachine{t: t, root: t.TempDir()}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		text, _ := io.ReadAll(r.Body)
+		if event := path.Base(r.URL.Path); event != "asking" {
+			m.told += strings.ReplaceAll(fmt.Sprintf("%s: %s\n", event, text), m.root, "")
+		}
+		if leave == "gone" && path.Base(r.URL.Path) != "asking" {
+			w.WriteHeader(http.StatusConflict)
+		}
+		_, _ = io.WriteString(w, leave)
+	}))
+	t.Cleanup(server.Close)
+	m.shell("mkdir -p dev run etc/muster; " + disks)
+	settings = strings.ReplaceAll(settings, "/dev", m.root+"/dev")
+	conf := fmt.Sprintf("server=%s/ticket node=n1 cluster=c1 %s\n%s", server.URL, settings, standIns)
+	if err := os.WriteFile(m.root+"/etc/muster/guard.conf", []byte(conf), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return m
+}
+
+func (m *guardedMachine) shell(commands string) string {
+	return tinyimage.Run(m.t, "bash", "-ec", standIns+`cd "$0"; `+commands, m.root)
+}
+
+// run reports whether the guard lets the unit go on.
+func (m *guardedMachine) run(words ...string) bool {
+	command := exec.Command("bash", append([]string{"-c", guardScript, "guard"}, words...)...)
+	chosen, _ := os.ReadFile(m.root + "/run/muster-guard")
+	command.Env = append(os.Environ(), "MUSTER_ROOT="+m.root, "no_proxy=*", strings.TrimSpace(string(chosen)))
+	return command.Run() == nil
+}
+
+func TestGuardChoosesTheDisk(t *testing.T) {
+	for _, c := range []struct{ name, disks, settings, leave, want string }{
+		{"one blank", "disk a; table a; disk b; disk stick", "", "ok", "writing: /dev/b (b, serial b"},
+		{"two blank", "disk a; disk b", "", "ok", "failed: several disks"},
+		{"one for a mount", "disk a; disk b", "mounts=(LABEL=x /dev/a)", "ok", "writing: /dev/b"},
+		{"named", "disk a; disk b", "wanted=/dev/b", "ok", "writing: /dev/b"},
+		{"named and absent", "disk a", "wanted=/dev/b", "erase", "failed: it has no disk /dev/b\nwrite one of these as its disk: /dev/a"},
+		{"named and used", "disk a; disk b; table b", "wanted=/dev/b", "ok", "is used\n-reinstall n1"},
+		{"data without a signature", "disk a; echo x | dd of=dev/a seek=9000 conv=notrunc", "", "ok", "is used"},
+		{"unreadable", "mkdir dev/a", "", "erase", "cannot be read"},
+		{"installed", "disk a", "", "installed", "failed: it is installed already"},
+		{"erased", "disk a; table a", "", "erase", "erasing: /dev/a"},
+		{"one of two to erase", "disk a; table a; disk b", "", "erase", "failed: several disks"},
+		{"its own to erase", "disk a; table a; disk b; table b; marked b 'written c1 n1'", "", "erase", "erasing: /dev/b"},
+		{"cut off", "disk a; disk b; table b; marked b 'begun c1 n1'", "", "ok", "writing: /dev/b"},
+		{"cut off as another node", "disk a; table a; marked a 'begun c1 n2'", "", "ok", "is used"},
+		{"cut off, and has run", "disk a; table a 90; marked a 'begun c1 n1'", "", "ok", "written: "},
+		{"written", "disk a; table a; marked a 'written c1 n1'", "", "ok", "written: "},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			m := newGuarded(t, c.disks, c.settings, c.leave)
+			const changes = "stat --format=%n%y dev/*"
+			before := m.shell(changes)
+			writes := strings.HasPrefix(c.want, "writing") || strings.HasPrefix(c.want, "erasing")
+			if goesOn := m.run("before"); goesOn != writes || !strings.Contains(m.told, c.want) || (before != m.shell(changes)) != writes {
+				t.Errorf("goes on: %t, and has told %q; want %q", goesOn, m.told, c.want)
+			}
+			if writes && m.shell(`. run/muster-guard; wipefs "$MUSTER_DISK"`) != "" {
+				t.Error("the installer would refuse the disk")
+			}
+		})
+	}
+}
+
+func TestGuardAroundTheInstaller(t *testing.T) {
+	m := newGuarded(t, "disk a; table a", "", "erase")
+	m.run("before")
+	m.run("stopped", "muster-install.service")
+	m.run("before")
+	m.shell("table a")
+	if !m.run("after") || !m.run("stopped", "muster-install.service") {
+		t.Error("the unit fails")
+	}
+	const want = "erasing: /dev/a (a, serial a, 0 GiB)\nfailed: its installer failed: cannot fetch /assets \n" +
+		"see its console; it tries again\n" +
+		"writing: /dev/a (a, serial a, 0 GiB)\nwritten: the disk is written, booting from it\n"
+	if m.told != want {
+		t.Errorf("it has told %q", m.told)
+	}
+	m.shell("grep -q 'written c1 n1' dev/a; grep -qx -e '--no-block reboot' restarted")
+
+	m = newGuarded(t, "disk a", "", "gone")
+	if m.run("before") || m.shell("tr -d '\\0' <dev/a") != "" {
+		t.Error("the disk is written although gen has not noted that")
+	}
+}
