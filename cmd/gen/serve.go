@@ -120,7 +120,9 @@ func (o *options) install(ctx context.Context, flags serving) error {
 	}
 	flags.archive.Cache.From = flags.from
 	err = server.Fetch(ctx, &flags.archive)
-	if o.bar.clear(); err != nil {
+	if o.bar.clear(); ctx.Err() != nil {
+		return errors.New("interrupted; the next gen serve goes on with the downloads")
+	} else if err != nil {
 		return err
 	}
 	fmt.Fprintf(o.stderr, "gen: answering on %s. Let the machines boot from the network, and watch them at http://%s\n", flags.Link,

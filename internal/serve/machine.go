@@ -173,7 +173,7 @@ func (s *Server) see(view status.View) {
 	for i, joined := range view.Machines(s.names()) {
 		m := s.machines[i]
 		switch {
-		case m.Config.Pool:
+		case m.Config.Pool, !m.due():
 		case m.Begun && joined.Ready && s.Now().Sub(m.moved) > staysReady,
 			!m.Begun && m.Reinstall == "" && (joined.Ready || s.known(m.name).Closed):
 			s.finish(m)

@@ -5,8 +5,8 @@
 package serve
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"net/http"
@@ -61,10 +61,9 @@ func (p *Ports) Close() {
 	}
 }
 
-// Run serves until every node is Ready, or with Keep until ctx ends. It calls show twice a second, and closes the ports.
-func (s *Server) Run(ctx context.Context, ports *Ports, show func(Status)) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
+// Run serves until every node is Ready, or with Keep until outer ends. It calls show twice a second, and closes the ports.
+func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) error {
+	ctx, cancel := context.WithCancelCause(outer)
 	start := func(what string, serve func() error) {
 		go func() {
 			defer fault.Catch()
@@ -95,10 +94,7 @@ func (s *Server) Run(ctx context.Context, ports *Ports, show func(Status)) error
 			return nil
 		}
 		if !sleep(ctx, operate.AskEvery/4) {
-			if errors.Is(context.Cause(ctx), context.Canceled) {
-				return context.Canceled
-			}
-			return context.Cause(ctx)
+			return cmp.Or(outer.Err(), context.Cause(ctx))
 		}
 	}
 }
