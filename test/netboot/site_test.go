@@ -31,7 +31,7 @@ var (
 
 const insideVariable = "MUSTER_NETBOOT_INSIDE"
 
-// TestMain fetches the installer, and runs the cases in namespaces without a way out, which end with it.
+// TestMain fetches the installer and iPXE, and runs the cases in namespaces without a way out, which end with it.
 func TestMain(m *testing.M) {
 	if os.Getenv(insideVariable) != "" {
 		os.Exit(m.Run())
@@ -40,6 +40,10 @@ func TestMain(m *testing.M) {
 	_, err := fetch(context.Background(), "amd64")
 	if err == nil {
 		_, err = fetch(context.Background(), "arm64")
+	}
+	if err == nil {
+		archive := &debian.Archive{Cache: &download.Cache{Folder: *folder + "/cache"}, Mirror: *mirror}
+		_, err = archive.Files(context.Background(), "amd64", "ipxe", ".*kpxe")
 	}
 	if err == nil {
 		runtime.LockOSThread() // the child is killed when the thread that started it ends
