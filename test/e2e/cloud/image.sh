@@ -39,10 +39,20 @@ slow+=' systemd.default_device_timeout_sec=1200 systemd.default_timeout_start_se
 
 inside() { env -i PATH=/usr/sbin:/usr/bin DEBIAN_FRONTEND=noninteractive chroot "$tree" "$@"; }
 
-# prepare: the services that it masks only do housekeeping.
+# spare_work leaves out what costs an emulated machine a minute, and has nothing to do with a cluster: housekeeping, caches that are up
+# to date, a host key with RSA, and AppArmor's profiles for desktop programs. containerd loads its own profile.
+spare_work() {
+  inside systemctl --root=/ mask apparmor.service apt-daily.timer apt-daily-upgrade.timer apt-listchanges.timer man-db.timer \
+    fstrim.timer e2scrub_all.timer e2scrub_reap.service dpkg-db-backup.timer unattended-upgrades.service
+  inside ldconfig
+  # The file system keeps whole seconds, and systemd compares these times with that of /usr.
+  touch --date='1 minute' "$tree"/{etc,var}/.updated
+  echo 'ssh_genkeytypes: [ed25519]' >"$tree/etc/cloud/cloud.cfg.d/90_slow.cfg"
+  printf 'blacklist %s\n' pcspkr floppy kvm_amd kvm_intel i2c_i801 lpc_ich >"$tree/etc/modprobe.d/slow.conf"
+}
+
 prepare() {
   local containerd archive try
-  mount -t proc proc "$tree/proc"
   mount -t sysfs -o ro sysfs "$tree/sys"
   mount -t tmpfs tmpfs "$tree/run"
   mkdir "$tree"/run/{mirror,images}
@@ -50,8 +60,6 @@ prepare() {
   mount --bind -o ro "$layer/opt/images" "$tree/run/images"
   inside sh -c 'dpkg --force-unsafe-io --install /run/mirror/*/*.deb'
   inside apt-mark hold kubelet kubeadm kubectl
-  inside systemctl --root=/ mask apt-daily.timer apt-daily-upgrade.timer apt-listchanges.timer man-db.timer fstrim.timer \
-    e2scrub_all.timer e2scrub_reap.service dpkg-db-backup.timer unattended-upgrades.service
 
   # containerd cannot keep its snapshots on an overlay.
   mkdir -p "$work/containerd" "$tree/var/lib/containerd"
@@ -65,7 +73,7 @@ prepare() {
   for archive in "$tree"/run/images/*.tar; do inside ctr --namespace k8s.io images import "${archive#"$tree"}"; done
   kill "$containerd"
   wait "$containerd"
-  umount --recursive "$tree"/{run,sys,proc}
+  umount --recursive "$tree"/{run,sys}
 }
 
 # configure_grub: update-grub looks for the device of the root, so the first grub.cfg is written here, with the same arguments.
@@ -127,7 +135,10 @@ exec 3>&2 # the trap may run while the output goes to the log
 trap ended EXIT
 trap 'exit 1' INT TERM
 {
+  mount -t proc proc "$tree/proc"
   if [ -n "$mirror" ]; then prepare; fi
+  spare_work
+  umount "$tree/proc"
   printf '%s\n' "PARTUUID=$root_partition / ext4 rw,discard,errors=remount-ro,x-systemd.growfs 0 1" \
     "PARTUUID=$efi_partition /boot/efi vfat defaults,umask=077 0 2" >"$tree/etc/fstab"
   mkdir -p "$tree/etc/default/grub.d"
