@@ -21,9 +21,12 @@ import (
 const (
 	cloud        = build + "/cloud" // what mk/e2e-cloud.mk made
 	cloudProfile = "debian13-containerd"
+
+	plainImage    = cloud + "/plain.qcow2"
+	preparedImage = cloud + "/prepared.qcow2"
 )
 
-var otherCloudImage = flag.String("cloud-image", "", "an image of Debian 13 for the cases with a cloud image, in place of the prepared one")
+var otherCloudImage = flag.String("cloud-image", "", "an image of Debian 13 for the cases with a cloud image, in place of the tests' own")
 
 // cloudSite plays the internet for machines that boot a cloud image, and for the gen that fetches this image. All its
 // servers are at the address gateway: time, DNS that gives this address for every name, and https with packages, container
@@ -39,9 +42,14 @@ type cloudSite struct {
 // serveCloud serves until the case ends. Programs that the case starts use the site's DNS too.
 func serveCloud(t testing.TB) *cloudSite {
 	t.Helper()
+	return serveCloudWith(t, cmp.Or(*otherCloudImage, preparedImage))
+}
+
+func serveCloudWith(t testing.TB, image string) *cloudSite {
+	t.Helper()
 	folder := filepath.Join(runs, t.Name())
 	must(t, os.MkdirAll(folder, 0o755))
-	s := &cloudSite{t: t, image: cmp.Or(*otherCloudImage, cloud+"/prepared.qcow2"), prepared: *otherCloudImage == "",
+	s := &cloudSite{t: t, image: image, prepared: image == preparedImage,
 		authority: absolute(filepath.Join(folder, "site-ca.crt")), files: http.NewServeMux()}
 	_, err := os.Stat(s.image)
 	must(t, err)
