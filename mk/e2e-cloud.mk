@@ -6,6 +6,7 @@
 #   plain.qcow2     a cloud image of that root, for BIOS and for UEFI with Secure Boot
 #   mirror          the package sources with what such an image lacks
 #   prepared.qcow2  the same image with those packages and the container images, which the cases boot
+#   libvirt         to be laid over root: libvirt and virt-install
 
 CLOUD := $(E2E)/cloud
 # Another image of Debian 13 for these cases, by its absolute path. It gets everything from the mirror at its first boot.
@@ -16,6 +17,13 @@ e2e_cases += -cloud-image '$(CLOUD_IMAGE)'
 e2e-cloud: CASES = ^TestUp$$
 e2e-cloud: e2e-cloud-build ## take two machines to Ready with gen up, from a cloud image (CLOUD_IMAGE=FILE: another one of Debian 13)
 	$(e2e_cases)
+
+# It builds only gen and the test, and needs no root.
+.PHONY: e2e-official
+PROFILES ?= all
+e2e-official: e2e-harness ## the same with the official image of each profile, or of PROFILES="NAME ..."; needs the internet and KVM
+	@test/tools/install-missing.sh qemu-system-x86 qemu-utils ovmf openssh-client iproute2 $(if $(shell command -v kubectl),,kubernetes-client)
+	cd test/e2e && ../../$(E2E)/e2e.test -test.v -test.timeout 12h -test.run '^TestUp$$' -official '$(PROFILES)'
 
 e2e-all: e2e-cloud-build
 e2e-cloud-build: e2e-harness e2e-cloud-images
@@ -36,3 +44,15 @@ $(CLOUD)/plain.qcow2: $(call e2e_stamps,root-cloud) test/e2e/cloud/image.sh | e2
 
 $(CLOUD)/prepared.qcow2: $(CLOUD)/.mirror test/e2e/cloud/image.sh | e2e-cloud-deps
 	$(E2E_ROOT) test/e2e/cloud/image.sh $(CLOUD)/root $@ $(CLOUD)/mirror $(E2E)/layer
+
+.PHONY: e2e-libvirt e2e-libvirt-build
+e2e-libvirt: CASES = ^TestLibvirt$$
+e2e-libvirt: e2e-libvirt-build ## run the commands of docs/virtual-machines.md with Debian 13's libvirt
+	$(e2e_cases)
+
+e2e-all: e2e-libvirt-build
+e2e-libvirt-build: e2e-harness $(CLOUD)/plain.qcow2 $(CLOUD)/.mirror $(CLOUD)/.libvirt
+
+$(CLOUD)/.libvirt: $(call e2e_stamps,root-cloud) test/e2e/install.sh $(call rebuild_if_gone,$(CLOUD)/libvirt)
+	$(E2E_ROOT) env SUITE=trixie test/e2e/install.sh $(CLOUD)/root $(CLOUD)/libvirt libvirt-daemon-system virtinst
+	@touch $@

@@ -19,8 +19,8 @@ e2e: CASES = ^TestA_
 e2e: e2e-build ## boot the tutorial's cluster from blank machines, and wait until it is Ready (CASES=TestU_: another case)
 	$(e2e_cases)
 
-e2e-vm: e2e-build $(E2E)/.stamps/disk ## boot whole machines under QEMU: that of the README's first screen, and one in ipvs mode
-	$(e2e_cases) -test.run '^TestK_(FirstScreen|WholeMachine)'
+e2e-vm: e2e-build $(E2E)/.stamps/disk ## boot a whole machine under QEMU, in ipvs mode
+	$(e2e_cases) -test.run '^TestK_WholeMachine'
 
 e2e-all: e2e-build $(E2E)/.stamps/disk e2e-tutorial-build $(E2E)/centos7/disk/.stamp e2e-ignition-build ## as the other e2e targets, with late, killed, lost and reinstalled machines too (hours)
 	$(e2e_cases) -test.timeout 12h

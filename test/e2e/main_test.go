@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -24,8 +25,11 @@ const (
 
 // TestMain runs the cases in a child with process, mount and network namespaces of its own. If the child ends in any
 // way, the kernel removes all machines, mounts and interfaces. Only the control groups and the host's kernel settings
-// have to be restored.
+// have to be restored. With official images a case needs the internet, and so gets no namespaces.
 func TestMain(m *testing.M) {
+	if flag.Parse(); *official != "" {
+		os.Exit(m.Run())
+	}
 	if os.Getenv(insideVariable) == "" {
 		os.Exit(outside())
 	}

@@ -14,28 +14,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
-)
-
-// Additions to the spec of the README's first screen. An emulated processor is slow, as examples/e2e/machine.yaml
-// says, and the disk has what the machine would fetch.
-const (
-	forSlow = `    controllerManager: {extraArgs: {leader-elect: "false"}}
-    scheduler: {extraArgs: {leader-elect: "false"}}
-    patches:
-      InitConfiguration:
-        timeouts: {controlPlaneComponentHealthCheck: 30m, kubeletHealthCheck: 15m, kubernetesAPICall: 10m, tlsBootstrap: 30m}
-        patches: {directory: /etc/kubeadm}
-      ClusterConfiguration: {encryptionAlgorithm: ECDSA-P256}
-`
-	forOffline = `  packages: {preinstalled: true}
-  system: {ntp: {servers: [10.0.2.2]}}
-  files:
-    - path: /etc/kubeadm/kube-apiserver.yaml
-      contents: "spec: {containers: [{name: kube-apiserver, livenessProbe: {failureThreshold: 90}}]}\n"
-    - path: /etc/kubeadm/etcd.yaml
-      contents: "spec: {containers: [{name: etcd, livenessProbe: {failureThreshold: 90}}]}\n"
-`
 )
 
 // The README's spec as gen init writes it, on a machine that is a container and has only Debian. At its first boot it
@@ -171,46 +149,6 @@ var anyMinor = regexp.MustCompile(`v1\.[0-9]+`)
 
 var anyVersion = regexp.MustCompile(`version: v\S+`)
 
-// The README's commands: gen init, QEMU with the machine's medium, gen status, gen kubeconfig and kubectl. The disk is not Debian's own
-// image, and has an older Kubernetes already, because an emulated processor takes too long to install it. V_FirstScreen
-// installs it.
-func TestK_FirstScreen(t *testing.T) {
-	home := t.TempDir()
-	spec := initSingle(t, home)
-	version, err := exec.Command(build+"/bin/kubeadm", "version", "-o", "short").Output()
-	must(t, err)
-	text := anyVersion.ReplaceAllString(spec, "version: "+strings.TrimSpace(string(version)))
-	text = strings.Replace(text, "  kubernetes:\n", "  kubernetes:\n"+forSlow, 1)
-	text = strings.Replace(text, "\nspec:\n", "\nspec:\n"+forOffline, 1)
-
-	c := clusterOf(t, text)
-	v := newVM(c, "k8s")
-	must(t, os.Symlink(v.file("disk.qcow2"), filepath.Join(c.dir, "k8s.qcow2")))
-	serveTime(t, "127.0.0.1") // which the machine sees as 10.0.2.2
-	command := strings.Replace(strings.Join(readmeCommand(t, "qemu-system-x86_64"), " "), " -enable-kvm -cpu host", "", 1)
-	qemu := exec.Command("qemu-system-x86_64", append(strings.Fields(command)[1:], v.emulated()...)...)
-	qemu.Dir = c.dir
-	v.start(qemu)
-	for _, begins := range []string{"gen status -wait", "gen kubeconfig -via"} {
-		args := readmeCommand(t, begins)[1:]
-		if args[0] == "status" {
-			args = append(args, "-timeout", slow.String())
-		}
-		t.Logf("%s", c.operator(0, args...))
-	}
-	kubectl := strings.Join(readmeCommand(t, "kubectl --kubeconfig")[1:], " ")
-	nodes, err := exec.Command(c.system.kubectl, strings.Fields(strings.Replace(kubectl, "~", c.dir, 1)+" -o wide")...).Output()
-	must(t, err)
-	t.Logf("%s", nodes)
-	node := strings.Fields(strings.Split(string(nodes), "\n")[1])
-	if node[0] != "k8s" || node[1] != "Ready" {
-		t.Fatal("the node is not Ready")
-	}
-	c.noWarnings()
-	c.result = result{Profiles: []string{"debian12-containerd"}, Kubernetes: node[4],
-		Runtime: strings.Replace(node[len(node)-1], "://", " ", 1), Seconds: []int{int(time.Since(v.booted).Seconds())}}
-}
-
 // readmeCommand returns the words of the README's first command that begins like this.
 func readmeCommand(t testing.TB, begins string) []string {
 	t.Helper()
@@ -218,7 +156,7 @@ func readmeCommand(t testing.TB, begins string) []string {
 	must(t, err)
 	text := strings.ReplaceAll(string(readme), "\\\n", " ")
 	for line := range strings.Lines(text) {
-		if strings.HasPrefix(line, begins+" ") {
+		if strings.HasPrefix(strings.TrimSuffix(line, "\n")+" ", begins+" ") {
 			command, _, _ := strings.Cut(line, " # ")
 			return strings.Fields(command)
 		}
