@@ -69,7 +69,7 @@ var programFolder = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+$`)
 func rulePath(p *Profile, problems *problem.List) {
 	for _, v := range []text{p.Paths.Scripts, p.Paths.Bin} {
 		if v.Set && !programFolder.MatchString(v.V) {
-			problems.Errorf(v.At, "write an absolute path of letters, digits, and . _ - /", "%q is not a folder for programs", v.V)
+			problems.Errorf(v.At, "write an absolute path of letters, digits, and . _ - /", "%q is not a folder for binaries", v.V)
 		}
 	}
 	all := append([]text{p.Paths.KubeletEnvironment, p.Paths.IPVSModules, p.Paths.CNIBin, p.Time.Config}, p.Paths.ReadOnly.Items...)

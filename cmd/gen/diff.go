@@ -78,7 +78,7 @@ func (o *options) showDiff(full bool, machine []string) error {
 			"that runs: render the spec as it was into that folder first\n", o.out)
 	}
 	if report.Open {
-		fmt.Fprintf(o.stderr, "gen: other users can read the documents in %s, which hold secrets: gen sets that right, and so "+
+		fmt.Fprintf(o.stderr, "gen: other users can read the boot configs in %s, which hold secrets: gen sets that right, and so "+
 			"does chmod -R u=rwX,go= %s\n", o.out, shell.Word(o.out))
 	}
 	if report.Differs() {

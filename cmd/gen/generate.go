@@ -78,7 +78,7 @@ func (o *options) tellUploads(r *generate.Result) {
 			files = append(files, filepath.Join(o.out, u.Path)+" to "+u.URL)
 			continue
 		}
-		fmt.Fprintf(o.stderr, "gen: control planes fetch their program from %s: serve the one in %s there\n", u.URL,
+		fmt.Fprintf(o.stderr, "gen: control planes fetch the rendezvous binary from %s: serve the one in %s there\n", u.URL,
 			filepath.Join(o.out, layout.Served))
 	}
 	if len(files) > 0 {
@@ -108,7 +108,7 @@ func (o *options) tellOfFolder(w project.Written) {
 			"remove that, after a look for files that you saved in %s at the time\n", o.out, strings.Join(left, ", "), o.out)
 	}
 	if w.Files.Open {
-		fmt.Fprintf(o.stderr, "gen: other users could read the documents in %s, which hold secrets: now only you can\n", o.out)
+		fmt.Fprintf(o.stderr, "gen: other users could read the boot configs in %s, which hold secrets: now only you can\n", o.out)
 	}
 	o.tellUnignored(w.Secrets)
 }

@@ -511,7 +511,7 @@ func noRight(t *testing.T, gen string) {
 		t.Errorf("gen check ends with %d: %s", code, said)
 	}
 	code, said = asNobody(append([]string{"diff"}, p.args("small.yaml")...)...)
-	p.refused(code, said, "k8s.secrets: permission denied: run gen as the user that the secrets bundle belongs to")
+	p.refused(code, said, "k8s.secrets: permission denied: run gen as the user that the secrets file belongs to")
 }
 
 // symlinkAsOut: if out is a symlink, a run writes into its target.

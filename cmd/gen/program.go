@@ -25,7 +25,7 @@ machines by themselves. For a running control plane, or for a server from which 
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			if args[0] != "amd64" && args[0] != "arm64" {
-				return wrongUsage("there is no program for %q: write amd64 or arm64", args[0])
+				return wrongUsage("there is no rendezvous binary for %q: write amd64 or arm64", args[0])
 			}
 			packed, err := o.program(args[0])
 			if err != nil {

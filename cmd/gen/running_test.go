@@ -288,8 +288,9 @@ func TestEarlierRelease(t *testing.T) {
 	d.gen(0, ``, "backup", "file")
 	d.address = old.Listener.Addr().String()
 	for _, command := range [][]string{{"kubeconfig"}, {"backup", "file"}, {"status", "-wait"}} {
-		d.gen(3, `cp1 runs the program of an earlier release.* rendezvous amd64 >rendezvous && scp rendezvous admin@127.0.0.1:`, command...)
+		d.gen(3, `cp1 runs the rendezvous of an earlier release.* rendezvous amd64 >rendezvous && scp rendezvous admin@127.0.0.1:`,
+			command...)
 	}
-	d.gen(0, `made by cp1.*cp1: it runs the program of an earlier release`, "status")
+	d.gen(0, `made by cp1.*cp1: it runs the rendezvous of an earlier release`, "status")
 	d.gen(3, `cp1 answers`, "restore", "file")
 }

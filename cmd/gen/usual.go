@@ -141,9 +141,9 @@ func (o *options) howToBoot(r *generate.Result) string {
 	first := r.Machines[0]
 	document := o.documentOf(r, first)
 	if len(r.Machines) == 1 {
-		return fmt.Sprintf("boot the machine with its document: %s gets %s", first.Config.Name, document)
+		return fmt.Sprintf("boot the machine with its boot config: %s gets %s", first.Config.Name, document)
 	}
-	return fmt.Sprintf("boot each machine with its own document, in any order: %s gets %s", first.Config.Name, document)
+	return fmt.Sprintf("boot each machine with its own boot config, in any order: %s gets %s", first.Config.Name, document)
 }
 
 // documentOf names the file that a machine boots with, and how it gets it.
@@ -153,13 +153,13 @@ func (o *options) documentOf(r *generate.Result, m plan.Machine) string {
 	case m.Profile.Format.V == render.Ignition:
 		document, how = render.IgnitionConfig, "as its Ignition config"
 	case m.Config.Pool:
-		document, how = render.UserData, "as its user data"
+		document, how = render.UserData, "as its user-data"
 	case m.Config.UserDataLimit == 0, m.Target.Platform.V == "proxmox": // whose limit is that of a snippet
 	case r.Cluster.Spec.Rendezvous.Delivery.V == "media": // only the seed ISO has the rendezvous
 	case spec.Platforms[m.Target.Platform.V].NetworkInMetaData:
 		document, how = render.UserData, "as guestinfo.userdata, and "+render.MetaData+" next to it as guestinfo.metadata"
 	default:
-		document, how = render.UserData, "as its user data"
+		document, how = render.UserData, "as its user-data"
 	}
 	return filepath.Join(o.out, m.Folder(), document) + " " + how
 }

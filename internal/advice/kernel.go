@@ -90,7 +90,7 @@ func ruleRulesetStays(c *checker, m plan.Machine) {
 	for _, s := range all {
 		if found := flushed.FindString(s.text); found != "" && !s.early && (loaded || s.file != "/etc/nftables.conf") {
 			c.warn(s.at, "delete only tables or chains of your own",
-				"%q also deletes the rules of kube-proxy and of the pod network, and services stop", strings.TrimRight(found, " ;&|\n"))
+				"%q also deletes the rules of kube-proxy and of the CNI plugin, and services stop", strings.TrimRight(found, " ;&|\n"))
 		}
 	}
 }

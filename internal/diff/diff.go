@@ -264,9 +264,9 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 	case isDocument(f.Path):
 		return c.document(f)
 	case f.Path == path.Join(machine, layout.Seed): // what a user calls so lies in files/
-		f.Note = "the image of " + machine + "'s documents"
+		f.Note = "the seed ISO with the boot config of " + machine
 	case isProgram:
-		f.Note = "the program that control planes fetch"
+		f.Note = "the rendezvous binary that control planes fetch"
 	case layout.IsFetched(f.Path) && f.Change == Removed:
 		f.Note = "leave it on the server: earlier boot configs fetch it"
 	case layout.IsFetched(f.Path):

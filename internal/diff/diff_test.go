@@ -591,7 +591,7 @@ func TestUnknownToKeepalived(t *testing.T) {
 func TestClusterWide(t *testing.T) {
 	const kubernetes, nodes, master = "kubernetes: {", "  nodes:", "address: 192.168.31.130"
 	const audit = "kubernetes: {apiServer: {extraArgs: {audit-log-path: /var/log/audit.log}}, "
-	const also = "; the cluster-wide part (kubeadm-init.yaml, the network plugin's manifests) only when a cluster is made: " +
+	const also = "; the cluster-wide part (kubeadm-init.yaml, the CNI plugin's manifests) only when a cluster is made: " +
 		"change one that runs"
 	served := []string{nodes, "  pxe: {baseURL: \"http://192.168.31.2\"}\n  nodes:", master,
 		master + ", mac: \"52:54:00:12:34:56\", profile: flatcar-containerd, users: []"}

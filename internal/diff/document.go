@@ -24,7 +24,7 @@ func (c *comparison) document(f *File) error {
 	machine, _ := layout.Split(name)
 	switch {
 	case served && (machine == "" || f.Change != Changed || c.isServedCopy(f.Path)):
-		f.Note = "a document, or a copy of one, that is served over the network; what it carries is compared in the machine's own folder"
+		f.Note = "a boot config, or a copy of one, that is served over the network; what it carries is compared in the machine's own folder"
 		return nil
 	case f.Change != Changed:
 		f.Note = "what it carries lies in " + path.Join(machine, layout.Files)
@@ -33,16 +33,16 @@ func (c *comparison) document(f *File) error {
 	folder := path.Dir(f.Path)
 	old, err := c.before(folder)
 	if err != nil {
-		f.Note = fmt.Sprintf("the old document cannot be read: it was edited, or written by another gen (%v)", err)
+		f.Note = fmt.Sprintf("the old boot config cannot be read: it was edited, or written by another gen (%v)", err)
 		return nil
 	}
 	wanted, err := c.config(folder, c.inTree)
 	if err != nil {
-		return fmt.Errorf("%s: the new document cannot be read back: %w", f.Path, err)
+		return fmt.Errorf("%s: the new boot config cannot be read back: %w", f.Path, err)
 	}
 	if served {
 		f.Words = append(differingLines(describe(old), describe(wanted)), embeddedLines(old, wanted)...)
-		f.Note = "the system that installs " + machine + ", whose own documents are compared in that folder"
+		f.Note = "the system that installs " + machine + ", whose own boot config is compared in that folder"
 		return nil
 	}
 	c.clusterWide[folder] = compareClusterWide(withFetched(old, folder, c.onDisk), withFetched(wanted, folder, c.inTree))

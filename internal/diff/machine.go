@@ -33,7 +33,7 @@ var meanings = map[Effect]string{
 	Nothing:       "nothing: what it boots with stays the same",
 	NextFirstBoot: "takes effect at its next first boot; a machine that has booted already stays as it is",
 	NextCluster:   "takes effect only when a cluster is made, not when a control plane joins one: " + changeRunning,
-	New:           "new: it joins when it boots with its document",
+	New:           "new: it joins when it boots with its boot config",
 	ServeAgain:    "serve the folder again; machines that boot over the network from then on get it",
 }
 
@@ -41,7 +41,7 @@ var meanings = map[Effect]string{
 // one.
 const (
 	changeRunning   = "change one that runs with kubeadm and kubectl"
-	alsoClusterWide = "; the cluster-wide part (kubeadm-init.yaml, the network plugin's manifests) only when a " +
+	alsoClusterWide = "; the cluster-wide part (kubeadm-init.yaml, the CNI plugin's manifests) only when a " +
 		"cluster is made: " + changeRunning
 	// After an update of gen nothing has to be done in a running cluster.
 	keepRunning = "one that runs keeps its own, and need not be changed"
@@ -57,10 +57,10 @@ const (
 		"kubeadm reset on it, delete its Node, run gen revoke FOLDER while it is on, and wipe it"
 	goneAllPlanes = "gone from the spec, which keeps no control plane of the cluster: without them the cluster is lost, so " +
 		"leave its machine alone"
-	gonePool       = "gone from the spec: its machines stay as they are, and its document still lets others join until gen revoke FOLDER"
+	gonePool       = "gone from the spec: its machines stay as they are, and its boot config still lets others join until gen revoke FOLDER"
 	goneServed     = "gone from the spec: it need not be served any more"
-	servedPrograms = "serve the program in it at rendezvous.url before a control plane boots: each takes only the one that " +
-		"its document was made with"
+	servedPrograms = "serve the binary in it at rendezvous.url before a control plane boots: each takes only the one that " +
+		"its boot config was made with"
 	servedFiles = "copy its new files to the server before a machine boots, and delete none there: earlier boot configs fetch them"
 	goneFiles   = "nothing to upload; leave its old files on the server: earlier boot configs fetch them"
 )

@@ -87,7 +87,7 @@ func (r *Report) parts() map[string][]string {
 	}
 	for machine, names := range all {
 		if len(names) == 0 {
-			all[machine] = []string{"its document"}
+			all[machine] = []string{"its boot config"}
 		}
 	}
 	return all
@@ -175,7 +175,7 @@ func (g *group) when() string {
 		return "which changes nothing that boots"
 	}
 	if !one && g.effect == New {
-		return "new: each joins when it boots with its document"
+		return "new: each joins when it boots with its boot config"
 	}
 	return strings.ReplaceAll(g.meaning, "FOLDER", g.folders[0])
 }

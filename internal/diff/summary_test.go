@@ -42,8 +42,8 @@ func TestSummary(t *testing.T) {
 	mixed.Files = append(mixed.Files, diff.File{Path: "nodes/w008/files/etc/motd", Change: diff.Added},
 		diff.File{Path: "nodes/w007/files/etc/motd", Change: diff.Removed, ByHand: "edited"})
 	mixed.Machines = append(mixed.Machines,
-		diff.Machine{Folder: "nodes/new", Effect: diff.New, Meaning: "new: it joins when it boots with its document"},
-		diff.Machine{Folder: "nodes/newer", Effect: diff.New, Meaning: "new: it joins when it boots with its document"},
+		diff.Machine{Folder: "nodes/new", Effect: diff.New, Meaning: "new: it joins when it boots with its boot config"},
+		diff.Machine{Folder: "nodes/newer", Effect: diff.New, Meaning: "new: it joins when it boots with its boot config"},
 		diff.Machine{Folder: "nodes/same", Effect: diff.Nothing, Meaning: "nothing"},
 		diff.Machine{Folder: "pools/gpu", Effect: diff.Gone, Meaning: "gone: until gen revoke pools/gpu"},
 		diff.Machine{Folder: "nodes/w9", Effect: diff.Gone, Meaning: "gone: until gen revoke nodes/w9"},
@@ -52,7 +52,7 @@ func TestSummary(t *testing.T) {
 7 machines (w000, w001, w002, w003, w004 and 2 more): /etc/hosts, at their next first boot
 w007: /etc/hosts, /etc/motd (edited by hand), at its next first boot
 w008: /etc/hosts, /etc/motd, at its next first boot
-new and newer: new: each joins when it boots with its document
+new and newer: new: each joins when it boots with its boot config
 pool gpu: gone: until gen revoke pools/gpu
 w9: gone: until gen revoke nodes/w9
 pxe: serve the folder again

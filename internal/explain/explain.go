@@ -292,7 +292,7 @@ func (e *explainer) bundled(f node.File, line int) {
 	if len(made) == 0 {
 		return
 	}
-	note := "made from the secrets bundle"
+	note := "made from the cluster's secrets"
 	if line == 0 {
 		note += lineText(made)
 	}
@@ -344,7 +344,7 @@ func (e *explainer) served() error {
 
 // program explains the rendezvous that control planes of an architecture fetch.
 func (e *explainer) program(cluster *spec.Cluster, architecture string) {
-	e.out.Notes = append(e.out.Notes, "the program that this gen carries, to be served under spec.rendezvous.url")
+	e.out.Notes = append(e.out.Notes, "the rendezvous binary that this gen carries, to be served under spec.rendezvous.url")
 	e.exists(cluster.Spec.Rendezvous.Delivery)
 	for _, m := range e.Machines {
 		if m.Target.IsControlPlane() && m.Target.Architecture.V == architecture {
@@ -366,7 +366,7 @@ func (e *explainer) exists(v decode.Value[string]) {
 func (e *explainer) networkBoot(cluster *spec.Cluster) {
 	e.out.Notes = append(e.out.Notes,
 		"made for a network boot of spec.pxe.baseURL, the mac and disk of the node, and the pxe block of its profile; the "+
-			"documents are those of the machine's own folder")
+			"boot configs are those of the machine's own folder")
 	base := cluster.Spec.PXE.BaseURL
 	e.out.Values = append(e.out.Values, Value{Kind: FromSpec, Where: e.place(base.At), Value: base.V})
 	for _, m := range e.Machines {

@@ -253,9 +253,9 @@ func TestOrigins(t *testing.T) {
 			"from file  " + goldens + "/escape-hatches/cni.yaml:2\n", nothing},
 		{hatches, "nodes/deb-worker/files/etc/example/beside.bin", 0, "from file  " + goldens + "/escape-hatches/beside.bin\n", nothing},
 		{hatches, "nodes/deb-worker/files/etc/motd", 1, "only here", "from file"},
-		{hatches, "nodes/deb-worker/files/etc/muster/rendezvous/ca.crt", 1, "made from the secrets bundle\n", nothing},
-		{hatches, "nodes/deb-cp/files/etc/muster/rendezvous/node.key", 0, "made from the secrets bundle  → lines 1-5\n", nothing},
-		{hatches, "nodes/deb-worker/files/etc/muster/rendezvous/grant", 0, "made from the secrets bundle  → line 1\n", nothing},
+		{hatches, "nodes/deb-worker/files/etc/muster/rendezvous/ca.crt", 1, "made from the cluster's secrets\n", nothing},
+		{hatches, "nodes/deb-cp/files/etc/muster/rendezvous/node.key", 0, "made from the cluster's secrets  → lines 1-5\n", nothing},
+		{hatches, "nodes/deb-worker/files/etc/muster/rendezvous/grant", 0, "made from the cluster's secrets  → line 1\n", nothing},
 		{"tutorial-centos7-docker", "nodes/k8s-node1/files/etc/docker/daemon.json", 1, "exists by", nothing},
 		{"tutorial-centos7-docker", "nodes/k8s-node1/files/etc/hosts", 1, nothing, "every spec"},
 	} {
@@ -275,7 +275,7 @@ func TestOrigins(t *testing.T) {
 	n := lineWith(t, in, conf, "NOT_BEFORE=")
 	for _, line := range []int{n, n - 1} {
 		e, err := explain.Of(in, conf, line)
-		if err != nil || strings.Contains(fmt.Sprint(e.Notes), "secrets bundle") != (line == n) {
+		if err != nil || strings.Contains(fmt.Sprint(e.Notes), "cluster's secrets") != (line == n) {
 			t.Errorf("line %d: %v, notes %q", line, err, e.Notes)
 		}
 	}
@@ -290,7 +290,7 @@ func TestServed(t *testing.T) {
 	}
 	want := "[exists spec.rendezvous.delivery = url @ url exists spec.architecture = arm64 @ arm64]"
 	if got := fmt.Sprint(summary(in, e)); got != want || len(e.Notes) != 1 ||
-		!strings.Contains(e.Notes[0], "the program that this gen carries") {
+		!strings.Contains(e.Notes[0], "the rendezvous binary that this gen carries") {
 		t.Errorf("got %s, want %s; notes %q", got, want, e.Notes)
 	}
 	in = golden(t, "pxe")

@@ -33,7 +33,7 @@ func (g *generator) documents() error {
 		m, doc, err := g.Machines[i], encoded[i].doc, encoded[i].err
 		if err != nil {
 			if !g.blame(err) {
-				return fmt.Errorf("the document of %s: %w", m.Config.Name, err)
+				return fmt.Errorf("the boot config of %s: %w", m.Config.Name, err)
 			}
 			continue
 		}
@@ -46,7 +46,7 @@ func (g *generator) documents() error {
 	large.report(g.Cluster.Spec.Rendezvous, g.problems)
 	g.addFetched()
 	if err := g.addServedPrograms(); err != nil {
-		return fmt.Errorf("the program to be served: %w", err)
+		return fmt.Errorf("the rendezvous binary to be served: %w", err)
 	}
 	served, err := boot.Files()
 	if err != nil {

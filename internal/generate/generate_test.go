@@ -266,9 +266,9 @@ func TestTooLargeForOnePlatform(t *testing.T) {
 		return b.String()
 	}
 	for n, want := range map[int]string{
-		0: "the document of cp1 has ",
-		2: "the documents of cp1, cp2 and cp3 have up to ",
-		6: "the documents of cp1, cp2, cp3, cp4, cp5 and 2 more have up to ",
+		0: "the boot config of cp1 has ",
+		2: "the boot configs of cp1, cp2 and cp3 have up to ",
+		6: "the boot configs of cp1, cp2, cp3, cp4, cp5 and 2 more have up to ",
 	} {
 		text := strings.NewReplacer(delivery, "{delivery: embed}", "nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}",
 			"nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}, "+more(n)).Replace(small)

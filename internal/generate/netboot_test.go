@@ -198,8 +198,8 @@ func TestNetBootRefusals(t *testing.T) {
 		line       int
 		want       string
 	}{
-		{"base URL", strings.Replace(spec, "192.0.2.1:8080", "192.0.2.1:8080/a;b", 1), nil, 8, "the base URL stands in iPXE scripts"},
-		{"percent", strings.Replace(spec, "192.0.2.1:8080", "192.0.2.1:8080/%41", 1), nil, 8, "the base URL stands in iPXE scripts"},
+		{"base URL", strings.Replace(spec, "192.0.2.1:8080", "192.0.2.1:8080/a;b", 1), nil, 8, "the base URL is used in iPXE scripts"},
+		{"percent", strings.Replace(spec, "192.0.2.1:8080", "192.0.2.1:8080/%41", 1), nil, 8, "the base URL is used in iPXE scripts"},
 		{"static network in memory", strings.Replace(spec, `"52:54:00:12:34:57"}`,
 			`"52:54:00:12:34:57", address: 192.0.2.12, network: {prefixLength: 24}}`, 1), nil, 11,
 			"the network of live1 is the one that DHCP gives for the boot"},

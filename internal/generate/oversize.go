@@ -77,9 +77,9 @@ func (o *oversize) String() string {
 		names = append(names, m.Config.Name)
 	}
 	if len(names) == 1 {
-		return fmt.Sprintf("the document of %s has %d bytes", names[0], o.largest)
+		return fmt.Sprintf("the boot config of %s has %d bytes", names[0], o.largest)
 	}
-	return fmt.Sprintf("the documents of %s have up to %d bytes", problem.Names(names), o.largest)
+	return fmt.Sprintf("the boot configs of %s have up to %d bytes", problem.Names(names), o.largest)
 }
 
 // smaller says how the documents come to fit.

@@ -94,7 +94,7 @@ func (g *generator) addServedPrograms() error {
 		if r.SHA256.Set && !g.options.ProgramUnknown && program.SHA256 != r.SHA256.V {
 			g.problems.Errorf(r.SHA256.At, "write "+program.SHA256+" or leave it out, and serve "+layout.Program(architecture.V)+
 				" of the output folder",
-				"the program that this gen carries for %s has another digest", architecture.V)
+				"the rendezvous binary that this gen carries for %s has another digest", architecture.V)
 		}
 	}
 	return nil

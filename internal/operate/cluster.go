@@ -234,7 +234,7 @@ func (c *Cluster) bringProgram(p plane) string {
 			}
 		}
 	}
-	return fmt.Sprintf(`%s runs the program of an earlier release, which cannot do this. Bring it the newer one; the cluster is not touched:
+	return fmt.Sprintf(`%s runs the rendezvous of an earlier release, which cannot do this. Bring it the new one; the cluster keeps running:
     %s rendezvous %s >rendezvous && scp rendezvous %s@%s:
     ssh %[4]s@%[5]s 'sudo install rendezvous $(ls /usr/local/bin/rendezvous /opt/bin/rendezvous 2>/dev/null) && `+
 		`sudo systemctl restart muster-rendezvous'

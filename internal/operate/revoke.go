@@ -101,6 +101,6 @@ func subjectOf(argument string, cluster *spec.Cluster, report rendezvous.StatusR
 		meant = fmt.Sprintf(", did you mean %s?", near)
 	}
 	return Subject{}, fmt.Errorf("neither the spec nor the rendezvous knows a node or pool %s%s (one that left the spec before "+
-		"a machine came with its document: write %s or %s)",
+		"a machine came with its boot config: write %s or %s)",
 		argument, meant, layout.Machine(false, argument), layout.Machine(true, argument))
 }

@@ -46,7 +46,7 @@ func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 		case a.err == nil:
 			view.ControlPlanes = append(view.ControlPlanes, a.health)
 		case rendezvous.LacksCall(a.err):
-			view.Silent[a.String()] = "it runs the program of an earlier release, which makes no backups and tells no more; see " +
+			view.Silent[a.String()] = "it runs the rendezvous of an earlier release, which makes no backups and tells no more; see " +
 				`docs/upgrade.md, "Update the rendezvous"`
 		case errors.As(a.err, &refusal):
 			view.Silent[a.String()] = refusal.Message

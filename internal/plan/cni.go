@@ -84,7 +84,7 @@ func checkCNIBin(in Input, targets []spec.Target, problems *problem.List) {
 	first := in.Profiles[targets[0].Profile.V]
 	for _, t := range targets {
 		if bin := in.Profiles[t.Profile.V].Paths.CNIBin.V; bin != first.Paths.CNIBin.V {
-			problems.Errorf(t.Profile.At, "take profiles whose paths.cniBin agree, or a pod network from manifests",
+			problems.Errorf(t.Profile.At, "take profiles whose paths.cniBin agree, or a CNI plugin from manifests",
 				"profile %s has CNI plugins in %s, and profile %s in %s", t.Profile.V, bin, first.Name.V, first.Paths.CNIBin.V)
 		}
 	}

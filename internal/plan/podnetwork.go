@@ -53,7 +53,7 @@ func (s *shared) checkBPF(at problem.At, instead string) {
 	for _, t := range s.targets {
 		if p := s.Profiles[t.Profile.V]; p.LacksBPF.V {
 			s.problems.Warnf(at, instead+", unless your image has Linux 5.10 or later",
-				"the kernel of profile %s is too old for this pod network", p.Name.V)
+				"the kernel of profile %s is too old for this CNI plugin", p.Name.V)
 		}
 	}
 }

@@ -248,7 +248,7 @@ func TestOldValuesOfCilium(t *testing.T) {
 
 // TestOldSystems: pod networks that an old kernel or an old Kubernetes cannot run are reported.
 func TestOldSystems(t *testing.T) {
-	const kernel = "warning: spec.cni.%s: the kernel of profile centos7-docker is too old for this pod network"
+	const kernel = "warning: spec.cni.%s: the kernel of profile centos7-docker is too old for this CNI plugin"
 	for more, want := range map[string][]string{
 		"cni: {cilium: {}}\n  kubernetes: {version: v1.23.17}": {fmt.Sprintf(kernel, "cilium")},
 		"cni: {cilium: {}}\n  kubernetes: {version: v1.17.4}": {

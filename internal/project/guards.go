@@ -23,15 +23,15 @@ import (
 // old ones, it warns. It is not an error, because the old ones may never have booted.
 func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, problems *problem.List) {
 	if p.Mark().SHA256 != "" {
-		problems.Warnf(problem.At{}, "run gen restore again, unless the cluster is back", "%s held the documents of a restore that is "+
+		problems.Warnf(problem.At{}, "run gen restore again, unless the cluster is back", "%s held the boot configs of a restore that is "+
 			"not finished: blank control planes with the new ones make an empty cluster", p.Out)
 	}
 	if made := manifest.Origin; made != nil && p.Release.OlderThan(made.Gen) {
 		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: "+
-			"it takes back what later releases changed in documents", p.Out, made.Gen.Version, p.Release.Version)
+			"it undoes what later releases changed in boot configs", p.Out, made.Gen.Version, p.Release.Version)
 	}
 	for _, warning := range diff.Warnings(p.Out, manifest, result.Machines) {
-		problems.Warnf(problem.At{}, "", "%s holds the documents of a cluster that may run: %s", p.Out, warning)
+		problems.Warnf(problem.At{}, "", "%s holds the boot configs of a cluster that may run: %s", p.Out, warning)
 	}
 }
 
@@ -48,7 +48,7 @@ func (p *Project) sameCluster(result *generate.Result) (outdir.Manifest, error) 
 	}
 	is := result.Cluster.Metadata.Name.V
 	if was := clusterIn(p.Out, manifest); was != "" && was != is {
-		return manifest, fmt.Errorf("%s holds the documents of the cluster %s, and metadata.name is %s now, which no machine "+
+		return manifest, fmt.Errorf("%s holds the boot configs of the cluster %s, and metadata.name is %s now, which no machine "+
 			"that runs would belong to: write metadata: {name: %s} again; for a new cluster choose another -out, or move %s elsewhere",
 			p.Out, was, is, was, p.Out)
 	}
@@ -57,8 +57,8 @@ func (p *Project) sameCluster(result *generate.Result) (outdir.Manifest, error) 
 		return manifest, err
 	}
 	if ca := authorityIn(manifest); ca != "" && ca != fmt.Sprintf("%x", sha256.Sum256(authority.Certificate())) {
-		return manifest, fmt.Errorf("%s holds the documents of another cluster, made with another secrets bundle than %s: "+
-			"choose this cluster's own -out; if it is this one, name its bundle with -secrets",
+		return manifest, fmt.Errorf("%s holds the boot configs of another cluster, made with other secrets than %s: "+
+			"choose this cluster's own -out; if it is this one, name its secrets file with -secrets",
 			p.Out, p.SecretsFile())
 	}
 	return manifest, nil

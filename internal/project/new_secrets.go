@@ -70,7 +70,7 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 // hold the bundle, or has boot configs that were made with another bundle.
 func (p *Project) newSecrets() (*secrets.Bundle, error) {
 	if p.namedBy() == "" && IsOpenFile(p.Spec) {
-		return nil, fmt.Errorf("the secrets bundle cannot be kept beside %s: name a file with -secrets", p.Spec)
+		return nil, fmt.Errorf("the secrets file cannot be kept next to %s: name a file with -secrets", p.Spec)
 	}
 	if p.Out == "" {
 		return secrets.New(rand.Reader, p.Now())
@@ -79,7 +79,7 @@ func (p *Project) newSecrets() (*secrets.Bundle, error) {
 		return nil, p.holdsSpec()
 	}
 	if _, inside := generate.InFolder(p.SecretsFile(), p.Out); inside {
-		return nil, fmt.Errorf("the secrets bundle cannot be kept in %s, which is for documents: name a file elsewhere with -secrets",
+		return nil, fmt.Errorf("the secrets file cannot be kept in %s, which is for boot configs: name a file elsewhere with -secrets",
 			p.Out)
 	}
 	switch _, err := outdir.Read(p.Out); {

@@ -156,7 +156,7 @@ func (p *Project) bundle(ctx context.Context) (*secrets.Bundle, error) {
 	}
 	bundle, err := p.load(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("the secrets bundle that the cluster was made with is needed: %w", err)
+		return nil, fmt.Errorf("the secrets file that the cluster was made with is needed: %w", err)
 	}
 	return bundle, nil
 }
@@ -227,6 +227,6 @@ func (p *Project) lacksSecrets() bool { return p.loaded != nil && p.loaded.bundl
 
 // bundleGone is the error if boot configs exist and their bundle does not.
 func (p *Project) bundleGone() error {
-	return fmt.Errorf("%s is not there, and the documents in %s were made with a secrets bundle: bring it back, or name it with "+
+	return fmt.Errorf("%s is not there, and the boot configs in %s were made with a secrets file: bring it back, or name it with "+
 		"-secrets; for a new cluster choose another -out, or move %s elsewhere", p.SecretsFile(), p.Out, p.Out)
 }

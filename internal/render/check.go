@@ -49,7 +49,7 @@ func check(cfg node.Config, refused *problem.List) {
 		refused.Errorf(cfg.At, "use letters, digits, hyphens and dots, 64 at most", "%q is not a hostname", cfg.Hostname)
 	}
 	if !cleanPath(cfg.Done) {
-		refused.Errorf(cfg.At, "name a file by its absolute path", "%q cannot be the file that stands when all is done", cfg.Done)
+		refused.Errorf(cfg.At, "name a file by its absolute path", "%q cannot be the file that marks the end of the first boot", cfg.Done)
 	}
 	checkFiles(cfg, refused)
 	checkUnits(cfg, refused)
@@ -134,20 +134,20 @@ func checkMode(p string, mode fs.FileMode, at problem.At, refused *problem.List)
 // one. It also refuses a digest in capitals, because machines compare the text.
 func checkProgram(p node.Program, refused *problem.List) {
 	if p.Size <= 0 || p.Size > payload.ProgramLimit {
-		refused.Errorf(p.At, "deliver it by media or url", "%s: a program of %d bytes is none or is more than the %d that a "+
-			"document carries", p.Path, p.Size, payload.ProgramLimit)
+		refused.Errorf(p.At, "deliver it by media or url", "%s: a binary of %d bytes is none or is more than the %d that a "+
+			"boot config carries", p.Path, p.Size, payload.ProgramLimit)
 		return
 	}
 	digest, size, err := payload.Measure(p.Gzip, p.Size)
 	switch {
 	case err != nil:
-		refused.Errorf(p.At, "compress it with gzip again", "%s: the program cannot be unpacked: %v", p.Path, err)
+		refused.Errorf(p.At, "compress it with gzip again", "%s: the binary cannot be unpacked: %v", p.Path, err)
 	case size != p.Size:
-		refused.Errorf(p.At, "give the size before compression", "%s: the program has %d bytes when unpacked, not %d", p.Path, size,
+		refused.Errorf(p.At, "give the size before compression", "%s: the binary has %d bytes when unpacked, not %d", p.Path, size,
 			p.Size)
 	case digest != p.SHA256:
 		refused.Errorf(p.At, "give the digest before compression, in lower case",
-			"%s: the program's SHA-256 is %s when unpacked, not %q", p.Path, digest, p.SHA256)
+			"%s: the binary's SHA-256 is %s when unpacked, not %q", p.Path, digest, p.SHA256)
 	}
 }
 
@@ -165,7 +165,7 @@ func checkUnits(cfg node.Config, refused *problem.List) {
 		checkUnit(u, u.Name == cfg.Start, refused)
 	}
 	if i := slices.IndexFunc(cfg.Units, func(u node.Unit) bool { return u.Name == cfg.Start }); i < 0 || cfg.Units[i].Contents == "" {
-		refused.Errorf(cfg.At, "add it to the units", "the first unit, %q, is not written by the document", cfg.Start)
+		refused.Errorf(cfg.At, "add it to the units", "the first unit, %q, is not written by the boot config", cfg.Start)
 	}
 }
 

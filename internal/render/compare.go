@@ -85,7 +85,7 @@ func some[T any](list []T) []T {
 func differences(meant, read node.Config) []string {
 	var all []string
 	if meant.InstanceID != read.InstanceID || meant.Hostname != read.Hostname || meant.Start != read.Start || meant.Done != read.Done {
-		all = append(all, "the instance-id, the hostname, the first unit or the file that stands when all is done")
+		all = append(all, "the instance-id, the hostname, the first unit or the file that marks the end of the first boot")
 	}
 	all = append(all, compare("file", meant.Files, read.Files, func(f node.File) string { return f.Path }, sameFile)...)
 	all = append(all, compare("program", meant.Programs, read.Programs, func(p node.Program) string { return p.Path }, equal)...)

@@ -29,7 +29,7 @@ func compared() node.Config {
 
 // TestDifferences: every difference between a document and its configuration is found and named.
 func TestDifferences(t *testing.T) {
-	const head = "the instance-id, the hostname, the first unit or the file that stands when all is done"
+	const head = "the instance-id, the hostname, the first unit or the file that marks the end of the first boot"
 	for want, changes := range map[string][]func(*node.Config){
 		head: {
 			func(c *node.Config) { c.InstanceID = "b" }, func(c *node.Config) { c.Hostname = "b" },

@@ -118,7 +118,7 @@ func TestProgramIsRefused(t *testing.T) {
 		"digest with a newline": {func(p *node.Program) { p.SHA256 += "\nid" }, "SHA-256"},
 		"size too small":        {func(p *node.Program) { p.Size-- }, "holds more than 4999 bytes"},
 		"size too large":        {func(p *node.Program) { p.Size++ }, "has 5000 bytes when unpacked, not 5001"},
-		"no size":               {func(p *node.Program) { p.Size = 0 }, "program of 0 bytes"},
+		"no size":               {func(p *node.Program) { p.Size = 0 }, "binary of 0 bytes"},
 		"no program":            {func(p *node.Program) { p.Gzip = nil }, "cannot be unpacked"},
 		"cut":                   {func(p *node.Program) { p.Gzip = p.Gzip[:len(p.Gzip)-9] }, "cannot be unpacked"},
 		"damaged checksum": {func(p *node.Program) {

@@ -33,7 +33,7 @@ var refusals = map[string]struct {
 	"hostname of a pool":        {everyKind, changed(func(c *node.Config) { c.Pool = true }), "all its machines"},
 	"hostname with a newline":   {everyKind, changed(func(c *node.Config) { c.Hostname = "a\nb" }), `"a\nb" is not a hostname`},
 	"hostname of 65":            {everyKind, changed(func(c *node.Config) { c.Hostname = strings.Repeat("a", 65) }), "is not a hostname"},
-	"no done file":              {everyKind, changed(func(c *node.Config) { c.Done = "" }), "when all is done"},
+	"no done file":              {everyKind, changed(func(c *node.Config) { c.Done = "" }), "the end of the first boot"},
 	"start that is not there":   {everyKind, changed(func(c *node.Config) { c.Start = "other.target" }), "other.target"},
 	"no start":                  {everyKind, changed(func(c *node.Config) { c.Start = "" }), "first unit"},
 	"file with a newline":       {everyKind, withFile(node.File{Path: "/etc/a\nb"}), `"/etc/a\nb"`},

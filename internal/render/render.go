@@ -98,10 +98,10 @@ func Encode(format string, butane Butane, cfg node.Config) (Document, error) {
 	}
 	read, err := ReadBack(format, doc)
 	if err != nil {
-		return Document{}, fmt.Errorf("%s: reading the document back: %w", cfg.Name, err)
+		return Document{}, fmt.Errorf("%s: reading the boot config back: %w", cfg.Name, err)
 	}
 	if differing := differences(carried(format, cfg), carried(format, read)); len(differing) > 0 {
-		return Document{}, fmt.Errorf("%s: the %s document does not say what was meant: %s", cfg.Name, format,
+		return Document{}, fmt.Errorf("%s: the %s boot config does not say what was meant: %s", cfg.Name, format,
 			strings.Join(differing, ", "))
 	}
 	return doc, nil

@@ -52,7 +52,7 @@ func (b *Bundle) MarshalJSON() ([]byte, error) { return nil, credential.ErrSecre
 func New(random io.Reader, now time.Time) (*Bundle, error) {
 	seed := make([]byte, seedSize)
 	if _, err := io.ReadFull(random, seed); err != nil {
-		return nil, fmt.Errorf("no randomness for a secrets bundle: %w", err)
+		return nil, fmt.Errorf("no randomness for the secrets: %w", err)
 	}
 	return &Bundle{seed: credential.NewSecret(seed), created: now.UTC().Truncate(time.Second)}, nil
 }
@@ -70,13 +70,13 @@ func (b *Bundle) IsTest() bool { return string(b.seed.Reveal()) == string(Test()
 // The errors of a bundle's contents; those of its file are in file.go.
 var (
 	// ErrTestBundle is Load's error for the test bundle.
-	ErrTestBundle = errors.New("this is the public test bundle, it protects nothing: name another file, and gen will create a bundle there")
-	errForeign    = errors.New("this is not a secrets bundle: restore it from a backup, or name another file")
-	errTruncated  = errors.New("the secrets bundle is cut short: restore it from a backup, or name another file")
+	ErrTestBundle = errors.New("this is the public secrets file of tests, it protects nothing: name another file, and gen will create it")
+	errForeign    = errors.New("this is not a secrets file: restore it from a backup, or name another file")
+	errTruncated  = errors.New("the secrets file is cut short: restore it from a backup, or name another file")
 	errEmpty      = errors.New("it is empty: if a command should have written the secrets there, look at what that command says")
 	errNotJSON    = errors.New("these secrets are not JSON, as gen wrote them: if SOPS converted them, decrypt with --output-type json")
-	errNewer      = errors.New("a newer gen made this secrets bundle: use a newer gen")
-	errDamaged    = errors.New("the secrets bundle was edited or damaged (its checksum differs): restore it from a backup")
+	errNewer      = errors.New("a newer gen made this secrets file: use a newer gen")
+	errDamaged    = errors.New("the secrets file was edited or damaged (its checksum differs): restore it from a backup")
 )
 
 // file is the bundle's file: JSON, so that the standard library reads and writes it.

@@ -44,5 +44,5 @@ func firstKey(candidate func(attempt int) []byte) (*ecdsa.PrivateKey, error) {
 			return key, nil
 		}
 	}
-	return nil, errors.New("no private key can be derived from this secrets bundle: create another one")
+	return nil, errors.New("no private key can be derived from this secrets file: create another one")
 }

@@ -20,7 +20,7 @@ const maxFileSize = 4096
 func Load(path string) (*Bundle, error) {
 	f, err := os.Open(path)
 	if errors.Is(err, fs.ErrPermission) {
-		return nil, fmt.Errorf("%w: run gen as the user that the secrets bundle belongs to", err)
+		return nil, fmt.Errorf("%w: run gen as the user that the secrets file belongs to", err)
 	}
 	if err != nil {
 		return nil, err // names the path
@@ -31,7 +31,7 @@ func Load(path string) (*Bundle, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() && !isPipe(info) {
-		return nil, fmt.Errorf("%s: is neither a regular file nor a pipe: name the bundle's file itself", path)
+		return nil, fmt.Errorf("%s: is neither a regular file nor a pipe: name the secrets file itself", path)
 	}
 	b, err := Read(f)
 	// Git keeps neither owner nor mode, and these two kinds of files have nothing that a mode would protect.

@@ -149,7 +149,7 @@ func linkMistake(name string) (what, instead string) {
 func interfaceMistake(name, byMAC string) (what, instead string) {
 	switch {
 	case otherMAC.MatchString(name):
-		return name + " is a card's hardware address, and not its name", byMAC
+		return name + " is a NIC's MAC address, and not its name", byMAC
 	case strings.Trim(name, "0123456789.") == "" || !interfaceName.MatchString(name):
 		return fmt.Sprintf("%.70q is not an interface name", name), // systemd refuses names without letters
 			"write at most 15 characters, such as {example}: what ip link shows before any @ or colon"

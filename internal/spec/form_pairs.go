@@ -35,7 +35,7 @@ func pair(expression string, four, six func(string) (what, instead string), exam
 func ipv6AddressMistake(text string) (what, instead string) {
 	switch address, _ := netip.ParseAddr(text); {
 	case !decode.IsIPv6(address):
-		return fmt.Sprintf("%.50q is not an IPv6 address", text), "write one such as {ipv6}, without a card and without /64"
+		return fmt.Sprintf("%.50q is not an IPv6 address", text), "write one such as {ipv6}, without an interface and without /64"
 	case !address.IsGlobalUnicast():
 		return "pods and other networks cannot reach " + text, "write an address of the machines' network, such as {ipv6}"
 	default:
@@ -76,7 +76,7 @@ func anyAddressMistake(text string) (what, instead string) {
 	case strings.Count(text, ":") < 2:
 		return ipv4Mistake(text)
 	case !decode.IsIPv6(address):
-		return fmt.Sprintf("%.50q is not an IPv6 address", text), "write one such as fd00:31::53, without brackets, port or card"
+		return fmt.Sprintf("%.50q is not an IPv6 address", text), "write one such as fd00:31::53, without brackets, port or interface"
 	default:
 		return "", ""
 	}

@@ -22,7 +22,7 @@ func ruleNetworkWhole(v *validator, t Target) {
 	}
 	n, address, instead := t.Network, below(t.Node.At, "address"), "write interface: ens33 here, or the node's mac"
 	if len(n.Ethernets.Entries) > 0 {
-		instead += "; ethernets is for further cards, so the card with the node's address does not belong there"
+		instead += "; ethernets is for further NICs, so the NIC with the node's address does not belong there"
 	}
 	needs := func(there bool, at At, what, instead string) {
 		if !there {

@@ -114,7 +114,7 @@ func ruleSomePods(v *validator) {
 	}
 	const instead = "write controlPlane: {taints: []} to let pods run on control planes, or add a worker"
 	if nginx := v.Spec.Check.Nginx; nginx.Known() {
-		v.warnf(nginx.At, instead, "no machine runs ordinary pods, so the check never ends")
+		v.warnf(nginx.At, instead, "no machine runs ordinary pods, so the check never finishes")
 		return
 	}
 	if v.problems.Failed() {
@@ -132,8 +132,8 @@ func ruleWaitEnds(v *validator) {
 	}
 	waiting := v.Spec.Manifests.At.Or(v.Spec.Charts.At).Or(v.Spec.Check.Nginx.At)
 	if waiting.Known() && v.Spec.CNI.None.Known() && !slices.ContainsFunc(v.targets, mayInstall) {
-		v.warnf(waiting, "write the pod network under cni, as its chart (cilium: {chart: ...}) or as manifests: [...]",
-			"this waits for a ready node, and no node is ready before somebody installs a pod network")
+		v.warnf(waiting, "write the CNI plugin under cni, as its chart (cilium: {chart: ...}) or as manifests: [...]",
+			"this waits for a ready node, and no node is ready before somebody installs a CNI plugin")
 	}
 }
 

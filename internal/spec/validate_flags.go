@@ -245,13 +245,13 @@ func ruleComponentFlagNeeded(v *validator) {
 		v.programErrorf(on.At, "leave AlwaysDeny out", "kube-apiserver would refuse every request to create something")
 	}
 	if off, _ := k.APIServer.ExtraArgs.Get("disable-admission-plugins"); slices.Contains(textsOf(off.V), "ServiceAccount") {
-		v.programErrorf(off.At, "leave ServiceAccount out", "pods would get no token, so kube-proxy and the pod network never start")
+		v.programErrorf(off.At, "leave ServiceAccount out", "pods would get no token, so kube-proxy and the CNI plugin never start")
 	}
 	if privileged, _ := k.APIServer.ExtraArgs.Get("allow-privileged"); switchedOff(privileged) && k.Proxy.Mode.V != "none" {
 		v.programErrorf(privileged.At, "leave it out", "kube-apiserver would refuse the pods of kube-proxy")
 	}
 	if networks, _ := k.ControllerManager.ExtraArgs.Get("allocate-node-cidrs"); switchedOff(networks) && v.Spec.CNI.UsesFlannel() {
-		v.programErrorf(networks.At, "leave it out, or choose another pod network under cni",
+		v.programErrorf(networks.At, "leave it out, or choose another CNI plugin under cni",
 			"flannel needs a network for each node, and kube-controller-manager would not give it one")
 	}
 }

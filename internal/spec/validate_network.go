@@ -87,7 +87,7 @@ func ruleCardInBond(v *validator, t Target) {
 		case t.Node == nil:
 		case entry.Key == t.Network.Card():
 			v.errorf(entry.At, "write its settings in network itself, and its hardware address as the node's mac",
-				"%s is the card of network.interface", entry.Key)
+				"%s is the NIC of network.interface", entry.Key)
 		case t.bondOf(entry.Key).Known() && (card.DHCP4.V || len(card.Addresses.Items) > 0 || len(card.Routes.Items) > 0):
 			v.errorf(entry.At, "write addresses and routes at the bond, and no dhcp4", "the bond %s joins %s", t.bondOf(entry.Key).Key,
 				entry.Key)
@@ -122,14 +122,14 @@ func ruleLinkDefined(v *validator, t Target) {
 	for _, vlan := range n.VLANs.Entries {
 		link := vlan.Value.Link
 		if _, isVLAN := n.VLANs.Get(link.V); isVLAN {
-			v.errorf(link.At, "write the name of a card or of a bond", "muster makes no VLAN on a VLAN, and %s is one", link.V)
+			v.errorf(link.At, "write the name of a NIC or of a bond", "muster makes no VLAN on a VLAN, and %s is one", link.V)
 		}
 		v.checkDefined(t, link)
 	}
 	for _, bond := range n.Bonds.Entries {
 		for _, member := range bond.Value.Interfaces.Items {
 			if virtualName.MatchString(member.V) {
-				v.errorf(member.At, "write the names of cards, such as ens33", "%s is not a card, and %s joins cards alone", member.V,
+				v.errorf(member.At, "write the names of NICs, such as ens33", "%s is not a NIC, and %s joins only NICs", member.V,
 					bond.Key)
 			} else if _, card := n.Ethernets.Get(member.V); !card && member.Set {
 				v.checkCard(t, member)
@@ -162,14 +162,14 @@ func (v *validator) checkDefined(t Target, name Value[string]) {
 	case !name.Set || isBond || isVLAN:
 	case bondName.MatchString(name.V):
 		v.errorf(name.At, "write "+name.V+": {interfaces: [ens33, ens34], parameters: {mode: active-backup}} in network.bonds, with its "+
-			"own cards", "%s has no bond %s", t.Name.V, name.V)
+			"own NICs", "%s has no bond %s", t.Name.V, name.V)
 	case on != nil:
 		v.errorf(name.At, fmt.Sprintf("write %s: {id: %s, link: %s} in network.vlans", name.V, on[2], on[1]), "%s has no VLAN %s",
 			t.Name.V, name.V)
 	case t.Node.MAC.Set && name.V == t.Network.Card(): // the card of this address gets the name
 	case virtualName.MatchString(name.V):
-		v.errorf(name.At, "write the name of a card, such as enp1s0, or of an entry of network.vlans or network.bonds; muster makes no "+
-			"bridges", "%s is not a card, and nothing makes it on %s", name.V, t.Name.V)
+		v.errorf(name.At, "write the name of a NIC, such as enp1s0, or of an entry of network.vlans or network.bonds; muster makes no "+
+			"bridges", "%s is not a NIC, and nothing makes it on %s", name.V, t.Name.V)
 	default:
 		v.checkCard(t, name)
 	}
@@ -185,8 +185,8 @@ func (v *validator) checkCard(t Target, name Value[string]) {
 		slices.ContainsFunc(t.Files.Items, given) {
 		return
 	}
-	v.warnf(name.At, asShown+", or give a card this name: by the node's mac, or by match under ethernets",
-		"Linux gives no card of %s the name %s, and the spec does not either", t.Name.V, name.V)
+	v.warnf(name.At, asShown+", or give a NIC this name: by the node's mac, or by match under ethernets",
+		"Linux gives no NIC of %s the name %s, and the spec does not either", t.Name.V, name.V)
 }
 
 // Rule: A bond has lacp-rate only with mode 802.3ad. With another mode NetworkManager refuses the whole bond (a
@@ -225,7 +225,7 @@ func allLinks(n Network) []link {
 		all = append(all, link{bond.At, bond.Key, "a bond", bond.Value.LinkSettings})
 	}
 	for _, card := range n.Ethernets.Entries {
-		all = append(all, link{card.At, card.Key, "a card", card.Value.LinkSettings})
+		all = append(all, link{card.At, card.Key, "a NIC", card.Value.LinkSettings})
 	}
 	for _, vlan := range n.VLANs.Entries {
 		all = append(all, link{vlan.At, vlan.Key, "a VLAN", vlan.Value.LinkSettings})

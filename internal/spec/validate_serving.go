@@ -77,6 +77,6 @@ func ruleEtcdListens(v *validator, t Target) {
 // Rule: The kubelet renews its certificate. It ends after a year, and the node then drops out of the cluster (a warning).
 func ruleRotation(v *validator, t Target) {
 	if renews := v.KubeletSetting(t, "rotateCertificates"); renews.V == false {
-		v.warnf(renews.At, "leave it out", "the kubelet's certificate ends after a year, and %s then drops out of the cluster", t.Name.V)
+		v.warnf(renews.At, "leave it out", "the kubelet's certificate expires after a year, and %s then drops out of the cluster", t.Name.V)
 	}
 }

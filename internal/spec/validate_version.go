@@ -111,7 +111,7 @@ func ruleProgramDigests(v *validator, t Target) {
 		slices.Sort(missing)
 		ways = append(ways, "add those of "+strings.Join(missing, " and ")+" to kubernetes.digests, as gen pin prints them")
 	}
-	v.errorf(at, strings.Join(ways, ", or "), "the profile %s has no digests of the programs of %s", t.Profile.V, v.version)
+	v.errorf(at, strings.Join(ways, ", or "), "the profile %s has no digests of the binaries of %s", t.Profile.V, v.version)
 }
 
 // Rule: kubernetes.digests has only programs that some machine fetches.
@@ -123,7 +123,7 @@ func ruleDigests(v *validator) {
 			return (fetched || v.fetchesKeepalived(t, e.Key)) && !t.Packages.Preinstalled.V
 		}
 		if v.versionKnown && !slices.ContainsFunc(v.targets, fetches) {
-			v.errorf(e.At, "leave it out, or correct the address", "no machine fetches this program for %s", v.version)
+			v.errorf(e.At, "leave it out, or correct the address", "no machine fetches this binary for %s", v.version)
 		}
 	}
 }

@@ -95,11 +95,11 @@ func (v View) waitsFor(n rendezvous.Node, apiAnswers bool) (whom, advice string)
 	case n.Revoked:
 		return "you", "its credential is revoked: `gen reopen " + n.Name + "` takes that back"
 	case own >= 0 && v.ControlPlanes[own].Restore.Waits:
-		return "the backup", "run gen restore with the backup that its document was written for"
+		return "the backup", "run gen restore with the backup that its boot config was written for"
 	case n.Closed && !apiAnswers:
 		return "the API server", "see journalctl -u kubelet and /var/log/pods on a control plane"
 	case n.Closed:
-		return "its kubelet and the pod network", "see kubectl describe node " + n.Name +
+		return "its kubelet and the CNI plugin", "see kubectl describe node " + n.Name +
 			"; if the machine was reinstalled, run `gen reopen " + n.Name + "`"
 	case v.refuses(n.Name):
 		return "", notListening

@@ -41,7 +41,7 @@ func (t Tree) matchbox(m Machine) ([]File, error) {
 	}
 	at := slices.IndexFunc(m.Documents, func(d File) bool { return d.Name == m.Ignition })
 	if at < 0 {
-		return nil, fmt.Errorf("the Ignition document %q is not among the documents", m.Ignition)
+		return nil, fmt.Errorf("the Ignition config %q is not among the boot configs", m.Ignition)
 	}
 	boot := matchboxBoot{Kernel: "/assets/" + m.Kernel, Initrd: []string{}, Args: m.commandLine(m.MatchboxArgs)}
 	for _, initrd := range m.Initrds {

@@ -153,7 +153,7 @@ const OwnMAC = "${net0/mac:hexhyp}"
 // CheckBaseURL returns why a base URL cannot be in scripts and command lines.
 func CheckBaseURL(base string) error {
 	if !plainBase.MatchString(base) {
-		return errors.New("the base URL stands in iPXE scripts, kernel command lines and shell scripts; write it with letters, " +
+		return errors.New("the base URL is used in iPXE scripts, kernel command lines and shell scripts; write it with letters, " +
 			"digits and . : / - _ ~ only")
 	}
 	return nil

@@ -165,10 +165,10 @@ func TestRefusals(t *testing.T) {
 		want   string
 		change func(*Tree)
 	}{
-		{"the base URL stands in", func(p *Tree) { p.BaseURL = "http://h/a;b" }},
-		{"the base URL stands in", func(p *Tree) { p.BaseURL = "http://h/" }},
-		{"the base URL stands in", func(p *Tree) { p.BaseURL = "tftp://h" }},
-		{"the base URL stands in", func(p *Tree) { p.BaseURL = "http://h/\nshell" }},
+		{"the base URL is used in", func(p *Tree) { p.BaseURL = "http://h/a;b" }},
+		{"the base URL is used in", func(p *Tree) { p.BaseURL = "http://h/" }},
+		{"the base URL is used in", func(p *Tree) { p.BaseURL = "tftp://h" }},
+		{"the base URL is used in", func(p *Tree) { p.BaseURL = "http://h/\nshell" }},
 		{`"N1" is not a DNS name`, func(p *Tree) { p.Machines[0].Name = "N1" }},
 		{`n1: "52-54-00-12-34-56" is not a MAC`, func(p *Tree) { p.Machines[0].MAC = "52-54-00-12-34-56" }},
 		{`n1: "" is not a MAC`, func(p *Tree) { p.Machines[0].MAC = "" }},
@@ -188,7 +188,7 @@ func TestRefusals(t *testing.T) {
 		}},
 		{"n2.example.com: the kernel's " +
 			"command line has", func(p *Tree) { p.Machines[1].MatchboxArgs = []string{strings.Repeat("a", 2048)} }},
-		{"n2.example.com: the Ignition document", func(p *Tree) { p.Machines[1].Ignition = "other.ign" }},
+		{"n2.example.com: the Ignition config", func(p *Tree) { p.Machines[1].Ignition = "other.ign" }},
 	} {
 		p := cluster()
 		c.change(&p)

@@ -23,7 +23,7 @@ var builds embed.FS
 var architectures = []string{"amd64", "arm64"}
 
 // ErrNotBuilt says that gen was compiled without the rendezvous for an architecture.
-var ErrNotBuilt = errors.New("this gen is incomplete: it was built without the program for control planes")
+var ErrNotBuilt = errors.New("this gen is incomplete: it was built without the rendezvous binary for control planes")
 
 // Get returns the rendezvous for an architecture (a GOARCH value), packed with gzip. The error wraps ErrNotBuilt if
 // `make rendezvous` had not run before gen was compiled.
@@ -55,7 +55,7 @@ func get(folder fs.FS, architecture string) ([]byte, error) {
 	}
 	compressed, err := fs.ReadFile(folder, "builds/rendezvous-"+architecture+".gz")
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("%w (%s), so it cannot make documents, only check, explain and diff; for a complete one run "+
+		return nil, fmt.Errorf("%w (%s), so it cannot make boot configs, only check, explain and diff; for a complete one run "+
 			"make build in Muster's source, which makes bin/gen, or install a package of a release", ErrNotBuilt, architecture)
 	}
 	return compressed, err
