@@ -66,6 +66,6 @@ func TestPageInBrowser(t *testing.T) {
 		s.machines[2].percent = 62
 		still := httptest.NewServer(http.HandlerFunc(s.servePage))
 		defer still.Close()
-		chromium(t, "--window-size=1000,810", "--hide-scrollbars", "--screenshot="+*picture, still.URL)
+		chromium(t, "--window-size=1000,860", "--hide-scrollbars", "--screenshot="+*picture, still.URL)
 	}
 }
