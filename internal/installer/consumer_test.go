@@ -98,7 +98,8 @@ func look(t *testing.T, path string) *Report {
 	size := must(os.Stat(path)).Size()
 	return parsed(t, disk("sda", fmt.Sprint("size ", size), inScript(t, fmt.Sprintf(`disk=%s
 line signature "$(signature $disk)"
-line content "$(content $disk %d)"; line head "$(read_disk $disk 0 4096 | base64 -w 0)"`, path, size))))
+line content "$(content $disk %d)"; line head "$(read_disk $disk 0 4096 | base64 -w 0)"
+line tail "$(read_disk $disk $((%[2]d - 512)) 512 | base64 -w 0)"`, path, size))))
 }
 
 func TestWrittenDisks(t *testing.T) {
@@ -168,6 +169,38 @@ func TestCutAfterEveryPiece(t *testing.T) {
 			if bootable := string(part(t, target, 510, 2)) == "\x55\xaa"; bootable != last {
 				t.Errorf("request %q, after piece %d: bootable is %v", j.Reinstall, n, bootable)
 			}
+		}
+	}
+}
+
+func TestImageWithMBR(t *testing.T) {
+	raw := tinyimage.Sparse(t, 3*mib)
+	_, err := open(t, raw)
+	if !strings.Contains(fmt.Sprint(err), "it has no partitions") {
+		t.Errorf("got %v", err)
+	}
+	partition := func(path, lines string) {
+		tinyimage.Run(t, "sh", "-c", `echo "$1" | sfdisk --quiet --no-reread --no-tell-kernel "$0"`, path, lines)
+	}
+	partition(raw, "start=2048, bootable")
+	tinyimage.Patch(t, raw, 0, noise(atDiskSignature))
+	j, target := jobOf(must(open(t, raw))), tinyimage.Sparse(t, 3<<40)
+	p := Decide(j, look(t, target)).Plan
+	for n := range p.pieces {
+		apply(t, p, n, target)
+	}
+	const seedAt = 1<<32 - 4096
+	if dump := tinyimage.Run(t, "sfdisk", "--dump", target); !matches(dump, fmt.Sprint("*4096, type=83, bootable\n*", seedAt,
+		",* 2048, *")) ||
+		!bytes.Equal(part(t, target, seedAt*sector, int64(len(j.Seed))), j.Seed) {
+		t.Errorf("the seed is not at the end of what an MBR counts:\n%s", dump)
+	}
+	for _, c := range [][2]string{
+		{fmt.Sprint("start=2048, size=1000000\nstart=", seedAt, ", size=2048"), "finished /dev/sda"}, // the root has grown
+		{"start=2048, size=1000000", "*is not blank: it has dos*"},                                   // another system has the disk
+	} {
+		if partition(target, c[0]); !matches(outcome(Decide(j, look(t, target))), c[1]) {
+			t.Errorf("with %q the outcome is not %q", c[0], c[1])
 		}
 	}
 }
@@ -295,7 +328,7 @@ func TestImagesThatCannotBeInstalled(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
-	for want, at := range map[string]int64{"it has no GPT*": sector, "its partition table is damaged*": 2*sector + 32,
+	for want, at := range map[string]int64{"its partition table is damaged or*": sector, "its partition table is damaged*": 2*sector + 32,
 		"its EFI system partition cannot be read*": 2*mib + 11} {
 		raw := tinyimage.Image{}.Write(t)
 		tinyimage.Patch(t, raw, at, make([]byte, 4))

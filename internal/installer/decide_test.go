@@ -23,12 +23,10 @@ func testImage() *Image {
 	le.PutUint32(head[sector+atEntryCount:], 128)
 	le.PutUint32(head[sector+atEntrySize:], entrySize)
 	copy(head[2*sector:], le.AppendUint64(le.AppendUint64([]byte(espType+"0123456789abcdef"), 2048), 4095))
-	i := &Image{name: "os.qcow2", architecture: "amd64", head: head, end: 2 * mib, body: []piece{zeros(mib, mib)}, bios: true,
+	return &Image{gpt: true, name: "os.qcow2", architecture: "amd64", head: head, end: 2 * mib, body: []piece{zeros(mib, mib)}, bios: true,
 		loaders: []loader{{`\EFI\os\shimx64.efi`, true, map[string]int{"shim": 4}}, {`\EFI\os\grubx64.efi`, true,
 			map[string]int{"grub": 4}}},
 		drivers: drivers{map[string]bool{"e1000e": true, "ahci": true, "nvme": true}, map[string]bool{"virtio_net": true}}}
-	i.table, _ = readTable(head)
-	return i
 }
 
 func testJob() Job {
@@ -215,6 +213,9 @@ func TestWhatStaysOnDisks(t *testing.T) {
 	got := string(bytes.TrimRight(mark, "\x00"))
 	if got != "Muster is writing this disk. It has no data, and gen serve writes it again.\n" {
 		t.Errorf("the mark is %q", got)
+	}
+	if receiptStart != "Muster wrote this disk.\n" {
+		t.Errorf("the receipt begins with %q", receiptStart)
 	}
 }
 

@@ -30,9 +30,7 @@ func (d Disk) state() string {
 
 // isOn reports whether a disk has a whole installation of the node, and whether the job's request has made it.
 func (j Job) isOn(d Disk) (node, request bool) {
-	t, found := readTable(d.head)
-	guid := j.diskGUID()
-	return found && bytes.HasPrefix(t.header[atDiskGUID:], guid[:8]), found && bytes.HasPrefix(t.header[atDiskGUID:], guid)
+	return bytes.HasPrefix(d.guid(), j.diskGUID()[:8]), bytes.Equal(d.guid(), j.diskGUID())
 }
 
 func (j Job) hasNode(d Disk) bool { node, _ := j.isOn(d); return node }
@@ -127,8 +125,7 @@ func (j Job) checkDisk(d Disk, all []Disk) *Refusal {
 
 // sharesPartitions reports whether a disk has a copy of the image. Kernels find their root by IDs that both would have.
 func (i *Image) sharesPartitions(d Disk) bool {
-	t, _ := readTable(d.head)
-	return slices.ContainsFunc(t.partitions(), func(theirs partition) bool {
-		return slices.ContainsFunc(i.table.partitions(), func(ours partition) bool { return ours.guid == theirs.guid })
+	return slices.ContainsFunc(partitionsOf(d.head), func(theirs partition) bool {
+		return slices.ContainsFunc(partitionsOf(i.head), func(ours partition) bool { return ours.guid == theirs.guid })
 	})
 }

@@ -6,7 +6,7 @@ import (
 )
 
 // drivers are the kernel modules of an image. They are found in its raw bytes, so its file system does not matter:
-// ext4, XFS and Btrfs have a file's name as it is in its folder. A mistake can only add a name, and so refuses nothing.
+// ext4, XFS and Btrfs have a file's name as it is in its folder. A name too many refuses nothing.
 type drivers struct {
 	files, builtIn map[string]bool
 }

@@ -96,7 +96,7 @@ func fitTable(imageHead []byte, diskSize int64, diskGUID []byte, seed partition)
 	seal(backup, last, 1)
 
 	// A protective MBR covers the whole disk, as far as it can count. A hybrid one has more records, and stays.
-	if records := head[446:510]; records[4] == 0xee && isZero(records[16:]) {
+	if records := head[atRecords : sector-2]; records[4] == 0xee && isZero(records[recordSize:]) {
 		le.PutUint32(records[12:], uint32(min(last, 1<<32-1)))
 	}
 	return head, tail

@@ -22,10 +22,10 @@ type Image struct {
 	file               *os.File
 	disk               io.ReaderAt
 	// head is the first MiB. body is the rest, up to end, where the last partition ends.
-	head  []byte
-	body  []piece
-	end   int64
-	table table
+	head []byte
+	body []piece
+	end  int64
+	gpt  bool
 
 	bios    bool
 	loaders []loader
@@ -83,16 +83,17 @@ func (i *Image) readTable(size int64) (err error) {
 	if i.head, err = readAt(i.disk, 0, mib); err != nil {
 		return err
 	}
-	var found bool
-	if i.table, found = readTable(i.head); !found {
-		return errors.New(`it has no GPT: take an image that has one, or see docs/bare-metal.md, "USB sticks"`)
+	if len(partitionsOf(i.head)) == 0 {
+		return errors.New("it has no partitions: take the system's cloud image")
 	}
+	t, gpt := readTable(i.head)
 	damaged := errors.New("its partition table is damaged or full: get the image again, or take another")
-	if crc32.ChecksumIEEE(i.table.entries) != le.Uint32(i.table.header[atEntriesCRC:]) || i.table.freeEntry() == nil {
+	if !gpt && freeRecord(i.head) == nil ||
+		gpt && (crc32.ChecksumIEEE(t.entries) != le.Uint32(t.header[atEntriesCRC:]) || t.freeEntry() == nil) {
 		return damaged
 	}
-	i.end = mib
-	for _, p := range i.table.partitions() {
+	i.gpt, i.end = gpt, mib
+	for _, p := range partitionsOf(i.head) {
 		if p.first > p.last || p.last >= uint64(size/sector) {
 			return damaged
 		}
@@ -100,7 +101,7 @@ func (i *Image) readTable(size int64) (err error) {
 	}
 	// parted puts 75 bytes of code that boots nothing into a new MBR.
 	i.bios = i.architecture == "amd64" && !isZero(i.head[80:440])
-	if esp, found := i.table.esp(); found {
+	if esp, found := t.esp(); found {
 		part := io.NewSectionReader(i.disk, int64(esp.first)*sector, int64(esp.last-esp.first+1)*sector)
 		if i.loaders, err = readLoaders(part, architectures[i.architecture].efi); err != nil {
 			return fmt.Errorf("its EFI system partition cannot be read: %w; get the image again, or take another", err)

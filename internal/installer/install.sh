@@ -63,6 +63,7 @@ report_disk() {
   line signature "$(signature "$disk")"
   line content "$(content "$disk" $size)"
   line head "$(read_disk "$disk" 0 4096 | base64 -w 0)"
+  line tail "$(read_disk "$disk" $((size - 512)) 512 | base64 -w 0)"
 }
 
 report() {

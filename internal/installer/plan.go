@@ -72,11 +72,20 @@ func (j Job) seedRoom() int64 { return (int64(len(j.Seed))/mib + 1) * mib }
 // newPlan puts the seed at the end of the disk, so that the root partition can grow up to it. The disk cannot boot from
 // the first piece on, until the last.
 func newPlan(j Job, diskSize int64) *Plan {
-	seedAt := diskSize/mib*mib - mib - j.seedRoom()
+	usable := diskSize / mib * mib
+	if !j.Image.gpt {
+		usable = min(usable, mbrLimit)
+	}
+	seedAt := usable - mib - j.seedRoom()
 	guid := j.diskGUID()
 	seedGUID := sha256.Sum256(guid)
-	head, tail := fitTable(j.Image.head, diskSize, guid, partition{kind: linuxType, guid: string(seedGUID[:16]),
-		first: uint64(seedAt / sector), last: uint64((seedAt+j.seedRoom())/sector - 1)})
+	seed := partition{kind: linuxType, guid: string(seedGUID[:16]), first: uint64(seedAt / sector), last: uint64((usable-mib)/sector - 1)}
+	var head, tail []byte
+	if j.Image.gpt {
+		head, tail = fitTable(j.Image.head, diskSize, guid, seed)
+	} else {
+		head, tail = fitMBR(j.Image.head, guid, seed)
+	}
 
 	p := &Plan{ID: rand.Text()}
 	add := func(at int64, data []byte) {

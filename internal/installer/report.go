@@ -43,7 +43,8 @@ type Disk struct {
 	driver, signature string
 	// content is "blank", "data" or "unreadable", and at the place of the last two in MiB.
 	content, at string
-	head        []byte
+	// head is the first block, and tail the last sector.
+	head, tail []byte
 }
 
 // Name returns the name for the spec: if possible one that is the same at every boot.
@@ -172,6 +173,8 @@ func (d *Disk) take(key, value string) bool {
 	case "content":
 		d.content, d.at, _ = strings.Cut(text, " ")
 		return slices.Contains([]string{"blank", "data", "unreadable"}, d.content)
+	case "tail":
+		d.tail, err = base64.StdEncoding.DecodeString(value)
 	case "head":
 		d.head, err = base64.StdEncoding.DecodeString(value)
 	default:

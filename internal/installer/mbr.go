@@ -1,0 +1,64 @@
+package installer
+
+import (
+	"bytes"
+	"slices"
+)
+
+// Images of old systems, such as CentOS 7, have only an MBR, and boot only by BIOS.
+const (
+	atDiskSignature, atRecords, recordSize = 440, 446, 16
+	// mbrLimit is how far an MBR can count.
+	mbrLimit = 1 << 32 * sector
+	// receiptStart begins the last sector of such a disk, which goes on with what a GPT has as its GUID, and with the
+	// seed's first sector. Later releases have to know it too.
+	receiptStart = "Muster wrote this disk.\n"
+)
+
+// partitionsOf returns the partitions of a GPT or an MBR.
+func partitionsOf(head []byte) (all []partition) {
+	if t, found := readTable(head); found || len(head) < sector || string(head[sector-2:sector]) != "\x55\xaa" {
+		return t.partitions()
+	}
+	for n := range 4 {
+		record := head[atRecords+n*recordSize:]
+		if first := uint64(le.Uint32(record[8:])); record[4] != 0 {
+			all = append(all, partition{n + 1, string(record[4:5]), string(head[atDiskSignature:][:4]), first,
+				first + uint64(le.Uint32(record[12:])) - 1})
+		}
+	}
+	return all
+}
+
+// freeRecord returns nil if the MBR is full, or only protects a GPT.
+func freeRecord(head []byte) (free []byte) {
+	for record := range slices.Chunk(head[atRecords:sector-2], recordSize) {
+		if record[4] == 0xee {
+			return nil
+		} else if record[4] == 0 && free == nil {
+			free = record
+		}
+	}
+	return free
+}
+
+// fitMBR is fitTable for an image without a GPT.
+func fitMBR(imageHead, diskGUID []byte, seed partition) (head, tail []byte) {
+	const linuxByLBA = "\x00\xfe\xff\xff\x83\xfe\xff\xff"
+	head, tail = bytes.Clone(imageHead), make([]byte, mib)
+	copy(freeRecord(head), le.AppendUint32(le.AppendUint32([]byte(linuxByLBA), uint32(seed.first)), uint32(seed.last-seed.first+1)))
+	copy(tail[mib-sector:], le.AppendUint64(append([]byte(receiptStart), diskGUID...), seed.first))
+	return head, tail
+}
+
+// guid returns that of the disk's GPT or receipt. A receipt counts as long as the MBR has the seed's partition.
+func (d Disk) guid() []byte {
+	if t, found := readTable(d.head); found {
+		return t.header[atDiskGUID:][:16]
+	}
+	if rest, found := bytes.CutPrefix(d.tail, []byte(receiptStart)); found && len(rest) >= 24 &&
+		slices.ContainsFunc(partitionsOf(d.head), func(p partition) bool { return p.first == le.Uint64(rest[16:]) }) {
+		return rest[:16]
+	}
+	return nil
+}
