@@ -1,6 +1,6 @@
 # Muster. `make` lists the targets. What a target needs of the machine it installs by package name.
 
-include mk/go.mk mk/test-deps.mk mk/tools.mk mk/docs.mk mk/rendezvous.mk mk/e2e.mk mk/e2e-tutorial.mk mk/e2e-ignition.mk mk/e2e-debian13.mk mk/e2e-cilium.mk mk/e2e-readme.mk mk/e2e-virtual-ip.mk mk/e2e-upgrade.mk mk/e2e-network-manager.mk mk/e2e-shapes.mk mk/e2e-cloud.mk mk/terraform.mk mk/package.mk
+include mk/go.mk mk/test-deps.mk mk/tools.mk mk/docs.mk mk/rendezvous.mk mk/e2e.mk mk/e2e-tutorial.mk mk/e2e-ignition.mk mk/e2e-debian13.mk mk/e2e-cilium.mk mk/e2e-readme.mk mk/e2e-virtual-ip.mk mk/e2e-upgrade.mk mk/e2e-network-manager.mk mk/e2e-shapes.mk mk/e2e-cloud.mk mk/e2e-serve.mk mk/terraform.mk mk/package.mk
 include mk/ci-job.mk mk/tiny-guests.mk mk/netboot.mk
 
 SHELL := /bin/bash

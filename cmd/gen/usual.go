@@ -125,6 +125,9 @@ func (o *options) whatNext(r *generate.Result) {
 	}
 	fmt.Fprintf(o.stderr, "From a computer that reaches the control planes, this shows how far they are:\n  %s\n", o.command("status",
 		"-wait"))
+	if node := r.Machines[0].Target.Node; node != nil && node.MAC.Set {
+		fmt.Fprintf(o.stderr, "gen: sudo %s does both for blank machines that boot from the network\n", o.command("serve"))
+	}
 }
 
 // losesFirewall reports whether a machine switches its firewall off although the spec does not say so.
