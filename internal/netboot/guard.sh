@@ -78,7 +78,7 @@ before() {
   if [ -n "$wanted" ]; then
     all=("$(readlink -f "$wanted")")
     [ "$(column "$wanted" TYPE 2>/dev/null)" = disk ] ||
-      refuse "it has no disk $wanted" "write one of these as its disk: $(fixed_disks | xargs)"
+      refuse "it has no disk $wanted" "write one of these as its disk, and restart gen and the machine: $(fixed_disks | xargs)"
   else
     mapfile -t all < <(fixed_disks)
   fi
@@ -91,7 +91,7 @@ before() {
     esac
   done
   if ((${#ours[@]})); then all=("${ours[@]}"); elif [ "$leave" != erase ]; then all=("${blank[@]}"); fi
-  ((${#all[@]} < 2)) || refuse "several disks could take the system: $list" "write one of them as its disk"
+  ((${#all[@]} < 2)) || refuse "several disks could take the system: $list" "write one as its disk, and restart gen and the machine"
   ((${#all[@]})) || refuse "it has no blank disk${list:+: $list}" "-reinstall $node erases a disk that can be read"
   target=${all[0]}
   case $(state_of "$target"),$leave in

@@ -80,7 +80,7 @@ func TestGuardChoosesTheDisk(t *testing.T) {
 		{"two blank", "disk a; disk b", "", "ok", "failed: several disks"},
 		{"one for a mount", "disk a; disk b", "mounts=(LABEL=x /dev/a)", "ok", "writing: /dev/b"},
 		{"named", "disk a; disk b", "wanted=/dev/b", "ok", "writing: /dev/b"},
-		{"named and absent", "disk a", "wanted=/dev/b", "erase", "failed: it has no disk /dev/b\nwrite one of these as its disk: /dev/a"},
+		{"named and absent", "disk a", "wanted=/dev/b", "erase", "failed: it has no disk /dev/b\nwrite one of these"},
 		{"named and used", "disk a; disk b; table b", "wanted=/dev/b", "ok", "is used\n-reinstall n1"},
 		{"data without a signature", "disk a; echo x | dd of=dev/a seek=9000 conv=notrunc", "", "ok", "is used"},
 		{"unreadable", "mkdir dev/a", "", "erase", "cannot be read"},

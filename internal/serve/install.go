@@ -93,9 +93,12 @@ func (s *Server) begin(m *machine, disk string, erases bool) bool {
 // reopen takes a node whose disk is about to be erased out of the cluster, or else the rendezvous would refuse the new system.
 func (s *Server) reopen(ctx context.Context, m *machine) {
 	s.mu.Lock()
-	node, asked := s.known(m.name), m.Reinstall != ""
+	asked := m.Reinstall != ""
 	s.mu.Unlock()
-	if !asked || node.Revoked || !node.Closed && node.Machine == "" {
+	if !asked {
+		return
+	}
+	if node := nodeOf(s.Cluster.Look(ctx), m.name); node.Revoked || !node.Closed && node.Machine == "" {
 		return
 	}
 	_, err := s.Cluster.Reopen(ctx, m.name, true)

@@ -114,7 +114,7 @@ func TestReinstall(t *testing.T) {
 	}
 
 	must(t, s.start(reinstall("w1")))
-	s.see(readyView("cp", "w1"))
+	s.cluster.view = readyView("cp", "w1")
 	must(t, m.write())
 	s.see(readyView("cp", "w1")) // asked before the node was taken out
 	has(t, s.cluster.reopened, "[w1 true]")
@@ -130,7 +130,7 @@ func TestReinstall(t *testing.T) {
 func TestReinstallThatWasCutOff(t *testing.T) {
 	s := newSite(t, head+worker, reinstall("w1"))
 	s.cluster.refusal = errors.New("no quorum")
-	s.see(readyView("cp", "w1"))
+	s.cluster.view = readyView("cp", "w1")
 	s.machine(w1).report()
 	has(t, s.status(true).Notices, "w1 cannot join again until `gen reopen w1` succeeds: no quorum")
 	must(t, s.start())
@@ -146,11 +146,12 @@ func TestReinstallThatWasCutOff(t *testing.T) {
 	}
 }
 
-func TestRevokedNodeStaysRevoked(t *testing.T) {
+// A node is not reopened if it was revoked, or if nobody has asked to reinstall it.
+func TestWhoIsNotReopened(t *testing.T) {
 	s := newSite(t, head+worker, reinstall("w1"))
-	view := readyView("w1")
-	view.Nodes[0].Revoked = true
-	s.see(view)
+	s.cluster.view = readyView("cp", "w1")
+	s.cluster.view.Nodes[1].Revoked = true
+	must(t, s.machine(cp).install())
 	if must(t, s.machine(w1).install()); s.cluster.reopened != nil {
 		t.Error(s.cluster.reopened)
 	}
@@ -265,7 +266,7 @@ func TestOwnInstaller(t *testing.T) {
 	has(t, text, "sanboot")
 
 	must(t, s.start(reinstall("cp")))
-	s.see(readyView("cp"))
+	s.cluster.view = readyView("cp")
 	tells("asking", "", "erase")
 	tells("erasing", "/dev/sda", "ok")
 	has(t, s.cluster.reopened, "[cp true]")

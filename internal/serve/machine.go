@@ -175,7 +175,7 @@ func (s *Server) see(view status.View) {
 		switch {
 		case m.Config.Pool, !m.due():
 		case m.Begun && joined.Ready && s.Now().Sub(m.moved) > staysReady,
-			!m.Begun && m.Reinstall == "" && (joined.Ready || s.known(m.name).Closed):
+			!m.Begun && m.Reinstall == "" && (joined.Ready || nodeOf(view, m.name).Closed):
 			s.finish(m)
 		}
 	}
@@ -188,10 +188,9 @@ func (s *Server) names() (names []string) {
 	return names
 }
 
-// known returns what the rendezvous said last of a node.
-func (s *Server) known(name string) rendezvous.Node {
-	if i := slices.IndexFunc(s.view.Nodes, func(n rendezvous.Node) bool { return n.Name == name }); i >= 0 {
-		return s.view.Nodes[i]
+func nodeOf(view status.View, name string) rendezvous.Node {
+	if i := slices.IndexFunc(view.Nodes, func(n rendezvous.Node) bool { return n.Name == name }); i >= 0 {
+		return view.Nodes[i]
 	}
 	return rendezvous.Node{}
 }
