@@ -7,6 +7,7 @@ import (
 	"compress/gzip"
 	"encoding/base64"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"regexp"
@@ -14,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/installer"
 	"muster/internal/rendezvous"
 )
 
@@ -44,6 +46,7 @@ func TestUserDataGoesToOneMachineOnce(t *testing.T) {
 			s.refuses(other, path)
 		}
 	}
+	s.refuses(cp, "/installer/1")
 	s.refuses(w1, "/config/"+macOf(cp))
 	s.refuses(unknown, "/shim.efi")
 	s.refuses(cp, strings.TrimSuffix(paths[0], "0")+"99")
@@ -166,6 +169,13 @@ func TestJoinedNodesAreInstalled(t *testing.T) {
 	}
 }
 
+func TestDecisionThatIsOutOfDate(t *testing.T) {
+	s := newSite(t, head, reinstall("cp"))
+	if s.decided(s.machines[0], record{}, &installer.Report{}, installer.Decision{Finished: true}) || s.bootsDisk(cp) {
+		t.Error("a decision about an earlier state counts")
+	}
+}
+
 func TestState(t *testing.T) {
 	s := newSite(t, head)
 	must(t, s.machine(cp).install())
@@ -282,6 +292,12 @@ func TestPools(t *testing.T) {
 	s.see(readyView("burst-52-54-00-00-01-07"))
 	has(t, s.rowOf("burst-52-54-00-00-01-07"), "Ready:true")
 	s.refuses(member, s.base(member)+"/tell/written", "")
+	s.targets[1].prefixes = []string{"02"}
+	for i := range mostShown {
+		if s.bootFile(fmt.Sprintf("02:00:00:00:%02x:%02x", i>>8, i&255), firmwares[0], true) == "" || len(s.machines) > mostShown {
+			t.Fatalf("machine %d gets no answer, or takes memory", i)
+		}
+	}
 	s = newSite(t, flatcar)
 	s.refuses(member, "/muster.ipxe")
 	has(t, s.status(true).Notices, "-pool burst=PREFIX")
