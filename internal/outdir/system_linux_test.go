@@ -108,7 +108,7 @@ func TestFailedWriteToTheDisk(t *testing.T) {
 			if c.disk == "." {
 				must(t, os.Remove(filepath.Join(out, "lost+found")))
 			} else {
-				put(t, filepath.Join(out, ManifestName), string(encodeManifest(nil, nil)))
+				put(t, filepath.Join(out, ManifestName), string(encodeManifest(new(tree).manifest())))
 			}
 			mustWrite(t, out, text("nodes/a", "old"))
 
