@@ -143,7 +143,7 @@ follow() {
 connect() {
   local path
   until path=$(grep -lx "$mac" /sys/class/net/*/address | head -n 1) && [ "$path" ]; do
-    news "the installer has no driver for the NIC $mac: boot from another NIC, or see \"USB sticks\" in docs/bare-metal.md"
+    news "the installer has no driver for the NIC $mac: boot from another NIC, or see docs/bare-metal.md, \"USB sticks\""
     sleep 5
   done
   path=${path%/address}

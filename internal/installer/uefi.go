@@ -31,7 +31,7 @@ func readLoaders(esp io.ReaderAt, ending string) (loaders []loader, err error) {
 		return nil, err
 	}
 	for _, first := range []string{"shim", "boot", "grub"} {
-		for _, entry := range fatEntries(efi) {
+		for _, entry := range slices.DeleteFunc(fatEntries(efi), func(e fatEntry) bool { return !e.folder }) {
 			folder, err := f.open(efi, entry.name)
 			if err != nil {
 				return nil, err
@@ -41,7 +41,7 @@ func readLoaders(esp io.ReaderAt, ending string) (loaders []loader, err error) {
 				if err != nil {
 					return nil, err
 				}
-				if !entry.folder || data == nil {
+				if data == nil {
 					break
 				}
 				loaders = append(loaders, readLoader(`\EFI\`+entry.name+`\`+name, data))
