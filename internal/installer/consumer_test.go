@@ -19,6 +19,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"muster/internal/media/iso"
@@ -230,6 +231,33 @@ func TestWhatIsBlank(t *testing.T) {
 	short := tinyimage.Sparse(t, 3*mib)
 	if got := inScript(t, fmt.Sprintf("content %s %d; content /no/disk %[2]d", short, 9*mib)); got != "unreadable 3\nunreadable 0" {
 		t.Errorf("disks whose reads fail: %q", got)
+	}
+}
+
+// If the script ends, the kernel panics.
+func TestMachineWithoutDisks(t *testing.T) {
+	if got := inScript(t, "report_disk $WORK/block/*; echo still running"); got != "still running" {
+		t.Error(got)
+	}
+}
+
+func TestScriptTakesOnlyWholeAnswers(t *testing.T) {
+	var calls atomic.Int32
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch n := calls.Add(1); {
+		case n == 1:
+			must(io.WriteString(w, "restart\n"))
+		case n == 3 && r.URL.Path == "/report" && string(must(io.ReadAll(r.Body))) == "lines\n":
+			must(w.Write(Wait("not *yet*")))
+		default:
+			http.Error(w, "end", http.StatusBadRequest)
+		}
+	}))
+	defer server.Close()
+	got := inScript(t, "url="+server.URL+`; sleep() { :; }; echo lines >$WORK/report
+send_report && follow <$WORK/answer; send_report || echo given up`)
+	if !matches(got, "gen serve does not answer at 127.0.0.1:*; still asking\nnot *\ngen serve does not answer *\ngiven up") {
+		t.Error(got)
 	}
 }
 

@@ -46,9 +46,10 @@ signature() {
 
 report_disk() {
   local disk=/dev/${1##*/} size path link
+  if [ ! -e "$1/device" ] || [ ! -b "$disk" ]; then return; fi
   size=$(($(cat "$1/size") * 512)) path=$(realpath "$1")
   case $disk in /dev/sr* | /dev/fd* | /dev/mtd* | /dev/mmcblk*boot*) return ;; esac
-  if [ ! -e "$1/device" ] || [ ! -b "$disk" ] || [ $size = 0 ]; then return; fi
+  if [ $size = 0 ]; then return; fi
   udevadm info -q property -n "$disk" >$WORK/udev
   line disk "$disk"
   line size $size
@@ -78,7 +79,7 @@ report() {
   for path in /sys/class/net/*; do
     if [ -e "$path/device" ]; then line nic "${path##*/} $(cat "$path/address") $(module "$path/device")"; fi
   done
-  for path in /sys/block/*; do report_disk "$path"; done
+  for path in /sys/block/*; do (report_disk "$path"); done # a disk that goes away must not end this shell
   if [ "$failed" ]; then line failed "$failed"; fi
   echo end
 }
@@ -159,6 +160,16 @@ settle() {
   while udevadm settle; [ "$before" != "$(echo /sys/block/*)" ]; do before=$(echo /sys/block/*) && sleep 3; done
 }
 
+# send_report: gets an answer. It gives up after a minute, because the report may be what is wrong.
+send_report() {
+  for _ in $(seq 12); do
+    if ask report $WORK/answer --post-file=$WORK/report && [ "$(tail -n 1 $WORK/answer)" = end ]; then return; fi
+    news "gen serve does not answer at $(echo "$url" | cut -d / -f 3); still asking"
+    sleep 5
+  done
+  return 1
+}
+
 main() {
   export PATH=/usr/sbin:/usr/bin
   url=$(sed 's/.*muster\.url=\([^ ]*\).*/\1/' /proc/cmdline) mac=$(sed 's/.*muster\.mac=\([^ ]*\).*/\1/' /proc/cmdline)
@@ -169,11 +180,7 @@ main() {
   while :; do
     settle
     report >$WORK/report 2>/dev/null
-    until ask report $WORK/answer --post-file=$WORK/report && [ "$(tail -n 1 $WORK/answer)" = end ]; do
-      news "gen serve does not answer at $(echo "$url" | cut -d / -f 3); still asking"
-      sleep 5
-    done
-    follow <$WORK/answer || say "${failed:-a piece did not arrive; asking gen serve again}"
+    if send_report; then follow <$WORK/answer || say "${failed:-a piece did not arrive; asking gen serve again}"; fi
   done
 }
 

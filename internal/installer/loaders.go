@@ -63,6 +63,7 @@ func (s *System) arguments(b Boot, mac net.HardwareAddr) string {
 }
 
 // grubFirst asks again after a download has broken off, so that the machine outlasts a restart of the server.
+// After a UEFI HTTP boot that does not help: GRUB then takes a truncated download for a whole one.
 const grubFirst = "while true; do\n  source $prefix/machine/$net_default_mac\n  sleep 5\ndone\n"
 
 // grubDisk starts a boot loader itself, because after GRUB's exit some firmware opens its setup. It prefers the disk

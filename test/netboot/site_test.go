@@ -101,6 +101,9 @@ func (p *program) kill() {
 
 var escapes = regexp.MustCompile("\x1b[[(][0-9;?=]*[a-zA-Z]|\r")
 
+// crashed matches the last words of firmware and kernels, after which QEMU keeps a processor busy.
+var crashed = regexp.MustCompile(`Exception Type|Synchronous Exception|Kernel panic`)
+
 // says waits for a pattern in what the program prints after the last match.
 func (p *program) says(pattern string) {
 	p.t.Helper()
@@ -112,7 +115,7 @@ func (p *program) says(pattern string) {
 			p.read += at[1]
 			return
 		}
-		if ended || time.Since(began) > 15*time.Minute {
+		if ended || crashed.Match(text) || time.Since(began) > 15*time.Minute {
 			p.t.Fatalf("%s does not have %q:\n%s", p.log, pattern, escapes.ReplaceAll(text[max(0, len(text)-3000):], nil))
 		}
 		select {
