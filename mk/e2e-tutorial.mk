@@ -60,6 +60,7 @@ $(TUTORIAL)/disk/.stamp: $(TUTORIAL)/.stamp test/e2e/disk.sh $(call rebuild_if_g
 	@touch $@
 
 .PHONY: bench-boot
-# BOOT=WithoutRouter runs only the second benchmark, which needs nothing of the tutorial's machines.
-bench-boot: e2e-build $(if $(BOOT),,e2e-tutorial-build) ## time clusters from power-on to Ready: next to a plain script, and next to machines that wait for a router
-	$(e2e_cases) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)' -test.benchtime 1x -test.count 3 -test.timeout 2h
+# BOOT=WithoutRouter runs only the second benchmark, which needs nothing of the tutorial's machines. ROUNDS=1 runs each way once.
+ROUNDS ?= 3
+bench-boot: e2e-build $(if $(BOOT),,e2e-tutorial-build) ## time clusters from power-on to Ready: next to a baked image, a plain script, and machines that wait for a router
+	$(e2e_cases) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)' -test.benchtime 1x -test.count $(ROUNDS) -test.timeout 2h

@@ -4,6 +4,7 @@ package templates
 
 import (
 	"bufio"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -56,7 +57,25 @@ func serve(folder string) error {
 	if err := os.WriteFile(filepath.Join(folder, ".ready"), nil, 0o644); err != nil {
 		return err
 	}
-	return http.Serve(listener, http.FileServer(http.Dir(folder)))
+	return http.Serve(listener, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// A folder with the file .login wants the USER:PASSWORD in it.
+		login, err := os.ReadFile(filepath.Join(folder, filepath.Dir(r.URL.Path), ".login"))
+		if user, password, _ := r.BasicAuth(); err == nil && user+":"+password != string(login) {
+			w.Header().Set("WWW-Authenticate", `Basic realm="tests"`)
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		// It is also a proxy for the same files, which wants the login in .proxy.
+		login, _ = os.ReadFile(filepath.Join(folder, ".proxy"))
+		if r.URL.IsAbs() && r.Header.Get("Proxy-Authorization") != "Basic "+base64.StdEncoding.EncodeToString(login) {
+			w.WriteHeader(http.StatusProxyAuthRequired)
+			return
+		}
+		if strings.Contains(r.URL.Path, "/manifests/") { // of a registry
+			w.Header().Set("Content-Type", "application/vnd.docker.distribution.manifest.v2+json")
+		}
+		http.FileServer(http.Dir(folder)).ServeHTTP(w, r)
+	}))
 }
 
 // bootMachine boots the machine in the folder base. Its files are Debian 12 (lower) with an overlay, and run is its

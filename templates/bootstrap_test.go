@@ -60,11 +60,12 @@ func TestInit(t *testing.T) {
 func TestAfterInit(t *testing.T) {
 	t.Parallel()
 	exercise{
-		phase: "bootstrap", steps: []string{"token-cleanup", "load-balancers", "cni", "kubeconfig"}, conf: initConf,
+		phase: "bootstrap", steps: []string{"cni", "token-cleanup", "load-balancers", "kubeconfig"}, conf: initConf,
 		setup: func(m *machine) {
 			controlPlane(m)
 			m.write("etc/kubernetes/admin.conf", "admin of the cluster\n", 0o600)
 			m.write("etc/kubernetes/manifests/kube-apiserver.yaml", "", 0o600)
+			m.write("var/lib/muster/init.done", "done\n", 0o644)
 			m.outside("cluster/tokens/bootstrap-token-first1", InitTokenDescription+"\n")
 			m.outside("cluster/tokens/bootstrap-token-other1", "for node7\n")
 			m.outside("cluster/nodes/node1", "node1=False\n")

@@ -11,8 +11,9 @@ import (
 func TestShellcheck(t *testing.T) {
 	t.Parallel()
 	scripts := sourceFiles(t)
-	if len(scripts) != len(Steps)+17 {
-		t.Errorf("%d scripts for %d steps, ten libraries, the runner, and six that run by themselves", len(scripts), len(Steps))
+	if len(scripts) != len(Steps)+25 {
+		t.Errorf("%d scripts for %d steps, four of images, 13 libraries, two main parts, and six that run by themselves",
+			len(scripts), len(Steps))
 	}
 	scripts["muster.sh"] = script(t, stepNames())
 	consumer.Shellcheck(t, scripts)

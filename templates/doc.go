@@ -6,6 +6,9 @@
 // comments and indentation. Thirty small files would not compress well, and a boot config that is too large for its
 // platform has to fetch the script.
 //
+// The script of gen image is made in the same way: of steps of the first boot, those in scripts/image, and image.sh in
+// place of main.sh.
+//
 // A machine has no tool for JSON before its packages are installed, so tell in lib.sh, claim in worker.sh and
 // deployment in nginx.sh put it together from texts. No value there may need an escape: node names are DNS-1123
 // labels, the machine-id is hexadecimal, image names have no quote or backslash, and tell removes other characters

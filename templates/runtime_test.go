@@ -173,15 +173,29 @@ func TestRuntimeDoesNotAnswer(t *testing.T) {
 
 func TestPreinstalled(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t, []string{"prepare/preinstalled"}, "ROLE=control-plane KUBERNETES_VERSION=v1.34.4\n")
+	m := newMachine(t, []string{"prepare/preinstalled"}, "ROLE=control-plane KUBERNETES_VERSION=v1.34.4 PROGRAMS=(keepalived)\n")
 	m.unit("containerd.service", "")
 	m.write("usr/local/bin/kubelet", "#!/bin/sh\necho Kubernetes v1.33.1\n", 0o755)
 	p := m.start(nil, "/bin/bash", runner, "prepare")
-	p.waitFor(t, "| kubelet.service is missing", "what to do: the spec says packages.preinstalled")
+	p.waitFor(t, "| kubelet.service is missing", "| keepalived is missing", "what to do: the spec says packages.preinstalled")
+	p.write(t, "usr/sbin/keepalived", "", 0o755)
 	p.write(t, "usr/lib/systemd/system/kubelet.service", "", 0o644)
 	p.waitFor(t, "| kubelet is Kubernetes v1.33.1, not v1.34.4")
 	p.write(t, "usr/local/bin/kubelet", "#!/bin/sh\necho Kubernetes v1.34.4\n", 0o755)
 	if out, err := p.wait(); err != nil {
 		t.Errorf("the step fails although nothing is missing: %v\n%s", err, out)
+	}
+}
+
+func TestPreinstalledPackages(t *testing.T) {
+	t.Parallel()
+	_, withRPMs := yumMachine(t)
+	for manager, has := range map[string]string{"apt": "bash awk", "yum": "ipset"} {
+		m := newMachine(t, []string{"prepare/preinstalled-" + manager}, "PACKAGES_EXTRA=("+has+" $(cat /standin/more))\n")
+		withRPMs(m)
+		m.outside("more", "")
+		m.mustRun("prepare")
+		m.outside("more", "tmux")
+		m.start(nil, "/bin/bash", runner, "prepare").waitFor(t, "FAILED", "tmux")
 	}
 }

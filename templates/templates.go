@@ -42,7 +42,7 @@ var Steps = []Step{
 	{"prepare", "network-manager", "cloud-init with NetworkManager, settings that it loses"},
 	{"prepare", "swap", "system.swap: disabled"},
 	{"prepare", "selinux", "system.selinux, or its default in the profile"},
-	{"prepare", "firewall", "system.firewall: disabled, or ports with nftables"},
+	{"prepare", "firewall", "images with a firewall; system.firewall: disabled, or ports with nftables"},
 	{"prepare", "time", "every machine whose image has the time service"},
 	{"prepare", "image-sources", "packages.repositories with a mirror of the system"},
 	{"prepare", "packages-apt", "packages by apt, not preinstalled"},
@@ -50,6 +50,8 @@ var Steps = []Step{
 	{"prepare", "packages-yum", "packages by yum, not preinstalled"},
 	{"prepare", "binaries", "profiles with binaries in place of packages"},
 	{"prepare", "preinstalled", "packages.preinstalled"},
+	{"prepare", "preinstalled-apt", "packages.preinstalled with packages.extra, by apt"},
+	{"prepare", "preinstalled-yum", "packages.preinstalled with packages.extra, by yum"},
 	{"prepare", "raspberry-pi", "arm64 with update-grub, system.kernelArguments"},
 	{"prepare", "kernel-arguments", "cloud-init, system.kernelArguments"},
 	{"prepare", "modules", "every machine"},
@@ -71,12 +73,13 @@ var Steps = []Step{
 	{"prepare", "images", "images.preload"},
 	{"prepare", "kubelet", "every machine"},
 	{"prepare", "commands-before", "commands.before"},
+	{"prepare", "pull-ahead", "machines without images.preload, unless their platform has no room for it"},
 	{"bootstrap", "control-plane", "control planes"},
 	{"bootstrap", "worker", "workers"},
 	{"bootstrap", "dry-run", "the first control plane, with kubernetes.dryRun"},
+	{"bootstrap", "cni", "control planes with manifests"},
 	{"bootstrap", "token-cleanup", "control planes"},
 	{"bootstrap", "load-balancers", "control planes with taints: [], unless a label keeps load balancers away"},
-	{"bootstrap", "cni", "control planes with manifests"},
 	{"bootstrap", "network-charts", "control planes with cilium or calico"},
 	{"bootstrap", "kubeconfig", "control planes"},
 	{"bootstrap", "addons", "control planes with manifests or charts"},
@@ -133,7 +136,12 @@ func (s Step) label() string { return s.Phase + "_" + s.Name }
 
 // join makes a script from its templates.
 func join(steps []Step) ([]Line, error) {
-	lines := []Line{{Text: "#!/bin/bash"}, {Text: header}}
+	lines, err := defining(steps)
+	return slices.Concat([]Line{{Text: "#!/bin/bash"}, {Text: header}}, lines, codeOf("scripts/main.sh")), err
+}
+
+// defining returns the lines that define the steps, and all functions that are needed to run them.
+func defining(steps []Step) (lines []Line, err error) {
 	for _, file := range librariesOf(steps) {
 		lines = append(lines, codeOf(file)...)
 	}
@@ -148,7 +156,7 @@ func join(steps []Step) ([]Line, error) {
 		labels = append(labels, s.label())
 	}
 	lines = append(lines, Line{Text: "esac"}, Line{Text: "}"}, Line{Text: stepList + strings.Join(labels, " ") + ")"})
-	return append(lines, codeOf("scripts/main.sh")...), nil
+	return append(lines, codeOf("scripts/runner.sh")...), nil
 }
 
 // libraries are files with functions that only some steps use. A machine without these steps does not get them,
@@ -158,7 +166,8 @@ var libraries = []struct {
 	steps []string
 }{
 	{"scripts/keys.sh", []string{"prepare/packages-apt", "prepare/packages-yum", "prepare/kernel-modules"}},
-	{"scripts/yum.sh", []string{"prepare/packages-yum", "prepare/kernel-modules"}},
+	{"scripts/apt.sh", []string{"prepare/packages-apt", "prepare/preinstalled-apt"}},
+	{"scripts/yum.sh", []string{"prepare/packages-yum", "prepare/kernel-modules", "prepare/preinstalled-yum"}},
 	{"scripts/arguments.sh", []string{"prepare/kernel-arguments"}},
 	{"scripts/fetch.sh", []string{"prepare/binaries", "prepare/downloads", "prepare/rendezvous", "prepare/images",
 		"bootstrap/network-charts", "bootstrap/addons"}},
@@ -167,6 +176,7 @@ var libraries = []struct {
 	{"scripts/runtime.sh", []string{"prepare/runtime-containerd", "prepare/runtime-docker", "prepare/runtime-crio"}},
 	{"scripts/control-plane.sh", []string{"bootstrap/control-plane", "bootstrap/dry-run", "bootstrap/token-cleanup",
 		"bootstrap/load-balancers", "bootstrap/cni", "bootstrap/network-charts", "bootstrap/addons", "verify/nodes", "verify/nginx"}},
+	{"scripts/bake.sh", []string{"image/clean"}},
 	{"scripts/commands.sh", []string{"prepare/commands-before", "bootstrap/commands-after"}},
 }
 
@@ -247,6 +257,7 @@ var Variables = []string{
 	"NETWORK_SETTINGS[]", "NIC_NAMES[]",
 	"NGINX_IMAGE", "NGINX_NAMESPACE", "NODES[]", "NODE_NAME", "NOT_BEFORE", "NO_PROXY", "OFFLOAD[]",
 	"PACKAGES_BASE[]", "PACKAGES_EXTRA[]", "PACKAGES_HOLD[]", "PACKAGES_KUBERNETES[]", "PACKAGES_RUNTIME[]", "PASSWORD_USERS[]",
+	"PROGRAMS[]", "NEEDED_IMAGES[]",
 	"RENDEZVOUS[]", "RENDEZVOUS_MEDIUM", "RENDEZVOUS_PROGRAM", "RENDEZVOUS_SHA256", "RENDEZVOUS_URL", "ROLE",
 	"RUNTIME", "RUNTIME_CONFIG", "RUNTIME_PROGRAM", "RUNTIME_SERVICE", "SOURCES_KEPT[]", "SOURCES_OFF[]",
 	"SELINUX", "SYSCTL_FILE", "TIMEZONE", "TIME_CONFIG", "TIME_SERVICE", "UNITS_DISABLED[]", "UNITS_ENABLED[]",

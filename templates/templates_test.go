@@ -27,7 +27,7 @@ DRY_RUN=false APPLY_FLAGS=() CERTIFICATES_DIR=/etc/kubernetes/pki FIREWALL_SOURC
 RENDEZVOUS=(10.0.0.1:7443 10.0.0.2:7443) CURL_ARGS=() RENDEZVOUS_MEDIUM= RENDEZVOUS_PROGRAM=/usr/local/bin/rendezvous
 RENDEZVOUS_SHA256= RENDEZVOUS_URL= FILES_URL= HELM_URL= HELM_SHA256= ADDONS_OF_NETWORK= ADDON_NAMES=() ADDON_NAMESPACES=()
 ADDON_FILES=() ADDON_URLS=() ADDON_SHA256=() ADDON_VALUES=() INIT_FLAGS=() PASSWORD_USERS=()
-MOUNTS=() MOUNTS_FORMAT=() OFFLOAD=() SOURCES_KEPT=() SOURCES_OFF=() NETWORK_SETTINGS=() NIC_NAMES=()
+MOUNTS=() MOUNTS_FORMAT=() OFFLOAD=() SOURCES_KEPT=() SOURCES_OFF=() NETWORK_SETTINGS=() NIC_NAMES=() PROGRAMS=() NEEDED_IMAGES=()
 `
 
 func script(t *testing.T, names []string) []byte {
@@ -170,7 +170,7 @@ func TestVariables(t *testing.T) {
 	t.Parallel()
 	// Script writes STEPS, and the others are bash's own.
 	used, made := map[string]bool{}, map[string]bool{"BASH_COMMAND": true, "BASHPID": true, "SECONDS": true, "STEPS": true,
-		"HOSTNAME": true, "BASH_REMATCH": true}
+		"HOSTNAME": true, "EUID": true, "BASH_REMATCH": true}
 	for _, text := range sourceFiles(t) {
 		for line := range strings.Lines(string(text)) {
 			if strings.HasPrefix(strings.TrimSpace(line), "#") {
@@ -184,18 +184,22 @@ func TestVariables(t *testing.T) {
 			}
 		}
 	}
+	// The scripts set defaults for the first two, and that of an image has its own values for the others.
+	setToo := []string{"NODE_NAME", "CERTIFICATES_DIR", "CRI_SOCKET", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"}
 	var got []string
 	for name := range used {
-		if !made[name] || slices.Contains([]string{"NODE_NAME", "CERTIFICATES_DIR"}, name) { // the scripts set defaults for these two
+		if !made[name] || slices.Contains(setToo, name) {
 			got = append(got, name)
 		}
 	}
 	var want []string
-	for _, v := range Variables {
+	for _, v := range slices.Concat(Variables, ImageVariables) {
 		want = append(want, strings.TrimSuffix(v, "[]"))
 	}
 	// Tests set these to shorten waits.
 	want = append(want, "MUSTER_WAIT", "MUSTER_ADDRESS_WAIT", "MUSTER_POLL", "MUSTER_RETRY", "MUSTER_SPEED", "MUSTER_MINUTE")
+	// The script of an image has SECRETS, and reads the others from its environment.
+	want = append(want, "SECRETS", "MUSTER_FILES", "MUSTER_PULL", "MUSTER_SKIP", "SUDO_USER")
 	slices.Sort(got)
 	slices.Sort(want)
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -144,7 +144,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 	root.PersistentFlags().BoolP("help", "h", false, "show help")
 	o.specFlags(root)
 	root.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
-	root.AddCommand(o.check(), o.profiles(), o.init(), o.ensureSecrets(), o.diff(), o.explain(), o.list(), o.pin(), o.status(),
+	root.AddCommand(o.check(), o.profiles(), o.init(), o.ensureSecrets(), o.diff(), o.explain(), o.list(), o.image(), o.pin(), o.status(),
 		o.reopen(), o.revoke(), o.kubeconfig(), o.backup(), o.restore(), o.schema(), o.rendezvous(), o.version(), o.licenses())
 	root.AddCommand(o.golden())
 	root.AddCommand(o.up(), o.down(), o.ssh(), o.console(), o.serve())

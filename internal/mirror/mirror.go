@@ -42,7 +42,7 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 	images, packages, urls, sources, manifests := set{}, set{}, set{}, set{}, set{}
 	charts := map[string]plan.Addon{}
 	for _, m := range machines {
-		settings := settingsOf(m)
+		settings := Settings(m)
 		packages.add(packagesOf(m, settings)...)
 		for _, name := range decode.Strings(m.Target.Packages.Extra) {
 			if strings.Contains(name, "://") {
@@ -64,7 +64,7 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 		if !m.Target.IsControlPlane() {
 			continue
 		}
-		settings := settingsOf(m)
+		settings := Settings(m)
 		images.add(settings["NGINX_IMAGE"]...)
 		of := version.ImagesFor(clusterConfiguration(m))
 		images.add(of.Everywhere...)
@@ -133,8 +133,8 @@ func sourcesOf(m plan.Machine) (all []string) {
 	return all
 }
 
-// settingsOf returns the settings that the scripts on a machine read. A string is a list with one item.
-func settingsOf(m plan.Machine) map[string][]string {
+// Settings returns the settings that the scripts on a machine read. A string is a list with one item.
+func Settings(m plan.Machine) map[string][]string {
 	all := map[string][]string{}
 	file, err := syntax.NewParser(syntax.Variant(syntax.LangBash)).Parse(strings.NewReader(string(contents(m, plan.ConfFile))), "")
 	if err != nil {

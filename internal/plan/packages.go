@@ -32,8 +32,8 @@ type packageManager struct {
 	addSources func(*machine, []repository)
 }
 
-// packageManagers has all package managers that muster implements, by their names in profiles. Each also has a step
-// prepare/packages-NAME.
+// packageManagers has all package managers that muster implements, by their names in profiles. Each also has the steps
+// prepare/packages-NAME and prepare/preinstalled-NAME.
 var packageManagers = map[string]packageManager{
 	"apt": {"/etc/apt/keyrings", []string{"/etc/apt/sources.list", "/etc/apt/sources.list.d/*.list", "/etc/apt/sources.list.d/*.sources"},
 		(*machine).addAptSources},
@@ -45,6 +45,7 @@ func (m *machine) planPackages() {
 	if m.Packages.Preinstalled.V {
 		m.noteKeys(nil)
 		m.notePackages(false)
+		m.notePrograms()
 		return
 	}
 	repositories := m.repositories()
@@ -144,11 +145,25 @@ func (m *machine) notePackages(install bool) {
 		{"PACKAGES_KUBERNETES", m.fill(decode.Strings(p.Kubernetes))}, {"PACKAGES_HOLD", decode.Strings(p.Hold)},
 		{"PACKAGES_EXTRA", extra},
 	} {
-		if !install {
+		if !install && l.name != "PACKAGES_EXTRA" { // the first boot checks these
 			l.items = nil
 		}
 		m.conf.setList(l.name, l.items)
 	}
+}
+
+// notePrograms notes the binaries that a preinstalled image needs for this spec, so that the first boot names a missing one early.
+// The spec's files may bring one later, and a system without packages has keepalived in an extension.
+func (m *machine) notePrograms() {
+	var names []string
+	for name, needed := range map[string]bool{keepalived: m.hasVirtualIP() && m.profile.Packages.Manager.Set, "nft": m.loadsTable(),
+		"firewall-cmd": m.firewallManager() == "firewalld"} {
+		if needed && !slices.ContainsFunc(m.Files.Items, func(f spec.File) bool { return path.Base(f.Path.V) == name }) {
+			names = append(names, name)
+		}
+	}
+	slices.Sort(names)
+	m.conf.setList("PROGRAMS", names)
 }
 
 // extraPackages returns the spec's own packages. others are groups of yum, and URLs of packages: rpm cannot say later whether they

@@ -193,6 +193,7 @@ func (m *machine) build() node.Config {
 	m.planCNI()
 	m.planAddons()
 	m.planImages()
+	m.planPulls()
 	m.addUsers()
 	m.addProfileExtras()
 	m.addExtraFiles()

@@ -72,7 +72,7 @@ func (m *machine) conditions() map[string]bool {
 		"prepare/nic-names":        len(m.nicNames) > 0,
 		"prepare/network-manager":  len(m.networkSettings) > 0,
 		"prepare/swap":             m.System.Swap.V == "disabled",
-		"prepare/firewall":         m.stopsFirewalls(),
+		"prepare/firewall":         m.stopsFirewalls() && len(m.profile.Firewall.Services.Items) > 0,
 		"prepare/firewall-ports":   m.firewallManager() == "firewalld",
 		"prepare/firewall-table":   m.loadsTable(),
 		"prepare/offload":          len(m.System.Offload.Items) > 0,
@@ -91,6 +91,7 @@ func (m *machine) conditions() map[string]bool {
 		"prepare/units-off":        len(m.disabledLater) > 0,
 		"prepare/units":            len(m.enabledLater) > 0,
 		"prepare/commands-before":  len(m.commandsBefore) > 0,
+		"prepare/pull-ahead":       m.pullsAhead(),
 		"bootstrap/commands-after": len(m.commandsAfter) > 0,
 		"prepare/rendezvous":       acts && plane && m.Cluster.Spec.Rendezvous.Delivery.V != "embed",
 		"bootstrap/control-plane":  acts && plane,
@@ -108,6 +109,7 @@ func (m *machine) conditions() map[string]bool {
 	}
 	for name := range packageManagers {
 		conditions["prepare/packages-"+name] = installs && manager == name
+		conditions["prepare/preinstalled-"+name] = !installs && manager == name && len(m.Packages.Extra.Items) > 0
 	}
 	for _, r := range runtimes {
 		conditions["prepare/runtime-"+r.Name] = r.Name == m.runtime.Name

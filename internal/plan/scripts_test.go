@@ -24,7 +24,7 @@ func TestConditionsOfSteps(t *testing.T) {
 	const (
 		always = "prepare_modules prepare_sysctl prepare_time prepare_clock prepare_runtime-containerd " +
 			"prepare_kubelet bootstrap_finish verify_done"
-		both   = "prepare_swap prepare_selinux prepare_firewall prepare_packages-apt"
+		both   = "prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead"
 		plane  = "bootstrap_control-plane bootstrap_token-cleanup bootstrap_cni bootstrap_kubeconfig verify_nodes"
 		worker = "bootstrap_worker verify_kubelet"
 	)
@@ -52,9 +52,13 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"", "-prepare_packages-apt +prepare_packages-yum", "", "", func(p *profiles.Profile) { p.Packages.Manager.V = "yum" }},
 		{"", "-prepare_runtime-containerd +prepare_runtime-docker +prepare_docker-layers", "", "",
 			func(p *profiles.Profile) { p.Runtime.Name.V = "docker" }},
-		{"profile: flatcar-containerd", "-prepare_packages-apt +prepare_binaries", "", "", plain},
-		{"profile: flatcar-containerd\n  packages: {preinstalled: true}", "-prepare_packages-apt +prepare_preinstalled", "", "", plain},
-		{"images: {preload: [{path: /opt/a.tar, sha256: \"0\"}]}", "+prepare_images", "", "", plain},
+		{"profile: flatcar-containerd", "-prepare_packages-apt -prepare_firewall +prepare_binaries", "", "", plain},
+		{"profile: flatcar-containerd\n  packages: {preinstalled: true}",
+			"-prepare_packages-apt -prepare_firewall +prepare_preinstalled", "", "", plain},
+		{"images: {preload: [{path: /opt/a.tar, sha256: \"0\"}]}", "+prepare_images -prepare_pull-ahead", "", "", plain},
+		{"platform: ec2\n  rendezvous: {delivery: media}", "", "+prepare_rendezvous", "-prepare_pull-ahead", plain},
+		{"packages: {preinstalled: true, extra: [a]}",
+			"-prepare_packages-apt +prepare_preinstalled +prepare_preinstalled-apt", "", "", plain},
 		{"files: [{path: /opt/a, source: \"http://files.example.com/a\", sha256: \"0\"}]", "+prepare_downloads", "", "", plain},
 		{"files: [{path: /opt/a, source: ./a}]", "", "", "", plain},
 		{"units: [{name: fstrim.timer, enabled: true}]", "+prepare_units", "", "", plain},
@@ -65,7 +69,7 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"units: [{name: a.service, enabled: false, contents: \"[Install]\"}]", "", "", "", plain},
 		{"units: [{name: a.service, enabled: true, contents: \"[Install]\"}]", "", "", "", plain},
 		{"units: [{name: fstrim.timer, enabled: true}]\n  profile: flatcar-containerd",
-			"-prepare_packages-apt +prepare_binaries", "", "", plain},
+			"-prepare_packages-apt -prepare_firewall +prepare_binaries", "", "", plain},
 		{"commands: {before: [\"true\"]}", "+prepare_commands-before", "", "", plain},
 		{"commands: {after: [\"true\"]}", "+bootstrap_commands-after", "", "", plain},
 		{"packages: {extra: [\"@development\"]}", "+prepare_commands-before", "", "", plain},
@@ -74,7 +78,7 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"rendezvous: {delivery: url, url: \"https://files.example.com/r\", sha256: \"0\"}", "", "+prepare_rendezvous", "", plain},
 		{"cni: {none: {}}", "", "-bootstrap_cni", "", plain},
 		{"check: {nginx: {image: \"nginx:1.28\"}}", "", "+verify_nginx", "", plain},
-		{"kubernetes: {dryRun: true}\n  check: {nginx: {image: \"nginx:1.28\"}}\n  rendezvous: {delivery: media}", "",
+		{"kubernetes: {dryRun: true}\n  check: {nginx: {image: \"nginx:1.28\"}}\n  rendezvous: {delivery: media}", "-prepare_pull-ahead",
 			"+bootstrap_dry-run -bootstrap_control-plane -bootstrap_token-cleanup -bootstrap_cni -bootstrap_kubeconfig " +
 				"-verify_nodes", "-bootstrap_worker -verify_kubelet", plain},
 	} {
@@ -131,6 +135,29 @@ func TestDryRunOnOneMachine(t *testing.T) {
 	for i, want := range []bool{true, false} {
 		if got := slices.Contains(stepsOf(t, machines[i]), "bootstrap_dry-run"); got != want {
 			t.Errorf("%s runs kubeadm init --dry-run: %v, want %v", machines[i].Config.Name, got, want)
+		}
+	}
+}
+
+// A preinstalled image is asked for what the spec needs, and only control planes pull their own images.
+func TestProgramsAndPulls(t *testing.T) {
+	machines, problems := planned(t, small+`    - {name: w1, role: worker, address: 10.0.0.2}
+  kubernetes: {version: v1.35.12, virtualIP: 10.0.0.9, imageRepository: mirror.example.com}
+  packages: {preinstalled: true}
+  system: {firewall: ports}
+`, func(*profiles.Profile) {})
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	for i, wants := range [][]string{
+		{"\nPROGRAMS=(keepalived nft)\n", "\nNEEDED_IMAGES=(mirror.example.com/etcd:"},
+		{"\nPROGRAMS=(nft)\n",
+			"\nNEEDED_IMAGES=(mirror.example.com/pause:3.10.1 mirror.example.com/kube-proxy:v1.35.12 ghcr.io/flannel-io/"},
+	} {
+		for _, want := range wants {
+			if got := contentsOf(t, machines[i], ConfFile); !strings.Contains(got, want) {
+				t.Errorf("%s has no %q:\n%s", machines[i].Config.Name, want, got)
+			}
 		}
 	}
 }

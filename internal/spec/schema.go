@@ -845,7 +845,7 @@ type Packages struct {
 	// GPGCheck is whether the signatures of packages are checked.
 	GPGCheck Value[bool] `yaml:"gpgCheck" example:"true"`
 	// Preinstalled says that the image already has the container runtime and Kubernetes. Nothing is installed then,
-	// and the first boot checks that everything is there.
+	// and the first boot checks that everything is there, extra too.
 	Preinstalled Value[bool] `yaml:"preinstalled" example:"false"`
 	// Extra are further packages. yum also takes groups, such as "@development", and URLs of packages. A package that sets the
 	// clock, such as chrony, replaces the profile's time service.

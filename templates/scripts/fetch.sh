@@ -1,8 +1,12 @@
 # shellcheck shell=bash
 # For the steps that download files with a known digest.
 
-# digest_is DIGEST FILE: its length says whether it is a SHA-256 or a SHA-512.
-digest_is() { [[ -f $2 ]] && echo "$1  $2" | "sha$((${#1} * 4))sum" -c --status -; }
+# digest_is DIGEST FILE: its length says whether it is a SHA-256 or a SHA-512. OpenSSL is five times as fast as Debian
+# 12's coreutils, but not every image has it.
+digest_is() {
+  local sha=sha$((${#1} * 4))
+  [[ -f $2 && $(openssl "$sha" -r <"$2" 2>/dev/null || "${sha}sum" <"$2") == "${1,,} "* ]]
+}
 
 # fetch URL DIGEST FILE [MODE]: downloads a file. An interrupted download continues where it stopped. The digest is in
 # the name of the partial file, so that another download never continues it.

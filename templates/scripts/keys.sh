@@ -1,18 +1,20 @@
 # shellcheck shell=bash
 # For the steps that install packages: the keys of package sources.
 
-# keys_in_place: checks that all key files exist. That is enough, because accept_keys writes only complete and checked
-# files.
+# has_key INDEX: checks that the key's file exists. That is enough, because accept_keys writes only complete and checked
+# files. But a baked image may be older than the spec, so it has a record of each file's fingerprint.
+has_key() { [[ -s ${KEY_FILES[$1]} ]] && ! grep -qsv "${KEY_FINGERPRINTS[$1]}" "$STATE/keys/${KEY_FILES[$1]##*/}"; }
+
 keys_in_place() {
-  local file
-  for file in "${KEY_FILES[@]}"; do [[ -s $file ]] || return; done
+  local i
+  for i in "${!KEY_FILES[@]}"; do has_key "$i" || return; done
 }
 
 # accept_keys: downloads the keys. From each download it takes only the key with the known fingerprint.
 accept_keys() {
   local i home gpg
   for i in "${!KEY_FILES[@]}"; do
-    if [[ -s ${KEY_FILES[i]} ]]; then continue; fi
+    if has_key "$i"; then continue; fi
     home=$(mktemp -d -p "$RUN")
     gpg=(gpg --homedir "$home" --batch --no-tty --quiet)
     get "$home/fetched" "${KEY_URLS[i]}"
@@ -27,7 +29,7 @@ accept_keys() {
     "${gpg[@]}" --export "${KEY_FINGERPRINTS[i]}" >"${KEY_FILES[i]}.muster-new"
     chmod 644 "${KEY_FILES[i]}.muster-new"
     put "${KEY_FILES[i]}.muster-new" "${KEY_FILES[i]}"
-    rm -rf "$home"
+    rm -rf "$home" "$STATE/keys/${KEY_FILES[i]##*/}"
   done
 }
 

@@ -12,9 +12,10 @@ WAIT=${MUSTER_WAIT:-300} POLL=${MUSTER_POLL:-2}
 # shellcheck disable=SC2034 # the steps use it
 PHASES='^\[[a-z-]+\]( [A-Za-z]+\>){,7}'
 
+# load_conf FILE: reads the machine's settings.
 load_conf() {
   # shellcheck source=/dev/null
-  . /etc/muster/node.conf || return
+  . "$1" || return
   NODE_NAME=${NODE_NAME:-${HOSTNAME,,}} CERTIFICATES_DIR=${CERTIFICATES_DIR:-/etc/kubernetes/pki}
   export PATH=${BIN_DIR:+$BIN_DIR:}/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
   if [[ $HTTP_PROXY ]]; then export HTTP_PROXY http_proxy=$HTTP_PROXY; fi
@@ -31,9 +32,11 @@ say() {
 }
 
 # status TEXT: shows a line on the login screen. agetty 2.35 and later read it from the folder of $ISSUE. Backslashes
-# are removed, because agetty would expand them.
+# are removed, because agetty would expand them. The file is not synced, because that would wait for all that the steps
+# have written, and the next boot writes it again.
 status() {
-  atomic_write "$ISSUE" <<<"muster: $NODE_NAME: ${*//\\/}" && { agetty --reload 2>/dev/null || :; }
+  local line="muster: $NODE_NAME: ${*//\\/}"
+  grep -qsxF "$line" "$ISSUE" || { mkdir -p "${ISSUE%/*}" && echo "$line" >"$ISSUE" && { agetty --reload 2>/dev/null || :; }; }
 }
 
 # waiting TEXT: says what a step waits for. It shows the same text only once.

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# For the two steps that install packages with yum.
+# For the steps that install packages with yum, or look at them.
 
 # This file exists while packages are installed, and lists the complete ones. If it exists at the start of the step,
 # the last run was interrupted.
@@ -11,6 +11,31 @@ YUM_PROGRESS='^Downloading [Pp]ackages|(Installing|Verifying) +: [^ ]+'
 # known_packages: prints a line for each installed package. It leaves out the keys of package sources, which are
 # packages for rpm, but not for yum.
 known_packages() { rpm -qa --qf '%{INSTALLTIME} %{NAME} %{EPOCHNUM} %{VERSION} %{RELEASE} %{ARCH}\n' | grep -v ' gpg-pubkey '; }
+
+# find_missing PACKAGE...: sets $missing to the packages that are not installed. A package may be written in any form
+# that yum install accepts: a name, also with version, release, epoch or architecture, a pattern of these
+# (buildPkgRefDict in yum 3.4.3), or a name or file that a package provides.
+find_missing() {
+  local name epoch version release arch form forms=() others=() answer
+  while read -r _ name epoch version release arch; do
+    for form in "$name" "$name-$version" "$name-$version-$release" "$name-$epoch:$version" "$name-$epoch:$version-$release"; do
+      forms+=("$form" "$form.$arch" "$epoch:$form.$arch")
+    done
+  done < <(known_packages)
+  missing=()
+  for name; do
+    # shellcheck disable=SC2053 # the right side is a pattern
+    for form in "${forms[@]}"; do if [[ $form == $name ]]; then continue 2; fi; done
+    others+=("$name")
+  done
+  if ((${#others[@]} == 0)); then return; fi
+  # One call for all, because each takes a while. It says "no package provides NAME", "file NAME is not owned by any
+  # package" or "file NAME: No such file or directory".
+  answer=$(rpm -q --whatprovides "${others[@]}" 2>&1)$'\n' || :
+  for name in "${others[@]}"; do
+    if [[ $answer == *" provides $name"$'\n'* || $answer == *"file $name"[\ :]* ]]; then missing+=("$name"); fi
+  done
+}
 
 note_packages() { commit "${MARK##*/}" "$(known_packages)"; }
 

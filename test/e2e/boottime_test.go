@@ -7,27 +7,30 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 )
 
-// BenchmarkBoot boots the tutorial's cluster from blank machines to Ready, first from Muster's documents and then by
-// a script with the tutorial's commands. `make bench-boot` prints the seconds of each part, and their ratio.
+// BenchmarkBoot boots the tutorial's cluster from blank machines to Ready, in three ways: from Muster's user-data,
+// from the same with an image of gen image, and by a script with the tutorial's commands. `make bench-boot` prints the
+// seconds of each part, and their ratios. The baking is not counted.
 func BenchmarkBoot(b *testing.B) {
-	ready := map[string]time.Duration{}
-	for _, way := range []string{"muster", "script"} {
+	ready := map[string]time.Duration{} // of all rounds
+	for _, way := range []string{"muster", "baked", "script"} {
 		b.Run(way, func(b *testing.B) {
 			for b.Loop() {
 				took := bootTime(b, way)
 				for part, t := range took {
 					b.ReportMetric(t.Seconds(), part)
 				}
-				ready[way] = took["ready"]
+				ready[way] += took["ready"]
 			}
 			b.ReportMetric(0, "ns/op") // all of it says more
 		})
 	}
-	fmt.Printf("Muster took %.2f times as long as the script.\n", ready["muster"].Seconds()/ready["script"].Seconds())
+	fmt.Printf("Muster took %.2f times as long as the script, and %.2f times with a baked image.\n",
+		ready["muster"].Seconds()/ready["script"].Seconds(), ready["baked"].Seconds()/ready["script"].Seconds())
 }
 
 // BenchmarkBootWithoutRouter boots Debian 12 with a static network and no router of IPv6: as gen writes it, and then without the setting
@@ -66,11 +69,15 @@ var parts = []struct{ name, muster, script string }{
 func bootTime(b *testing.B, way string) map[string]time.Duration {
 	b.Helper()
 	c := newCluster(b, centos7)
-	if way == "script" {
+	switch way {
+	case "baked":
+		c.bake(three...)
+	case "script":
 		for _, name := range three {
 			c.writeScript(name)
 		}
 	}
+	syscall.Sync() // or else the machines would wait for what was written before they started
 	c.boot(three...)
 	master := c.machine("k8s-master")
 	c.wait(patience, "all nodes are Ready", func() string { return c.notReady(three) })

@@ -280,17 +280,23 @@ func (c *cluster) notCarried() string {
 // ip runs ip in the network of a machine that is on.
 func (m *machine) ip(t testing.TB, args ...string) string {
 	t.Helper()
+	out, err := exec.Command("nsenter", append([]string{"--net", "--target", strconv.Itoa(m.journald(t)), "ip"}, args...)...).Output()
+	must(t, err)
+	return string(out)
+}
+
+// journald returns the id of a process that is in all namespaces of a machine that is on.
+func (m *machine) journald(t testing.TB) int {
+	t.Helper()
 	pids, err := membersOf(groupOfAll + "/" + m.name)
 	must(t, err)
 	for _, pid := range pids {
 		if name, _ := os.ReadFile(fmt.Sprintf("/proc/%d/comm", pid)); string(name) == "systemd-journal\n" { // others may have ended
-			out, err := exec.Command("nsenter", append([]string{"--net", "--target", strconv.Itoa(pid), "ip"}, args...)...).Output()
-			must(t, err)
-			return string(out)
+			return pid
 		}
 	}
 	t.Fatalf("systemd-journald does not run on %s", m.name)
-	return ""
+	return 0
 }
 
 // A machine with a static IPv4 network does not wait for a router of IPv6, at its first start and at the next one. If a router announces

@@ -89,6 +89,15 @@ func TestV_DisksAndCards(t *testing.T) {
 // Machines without the internet take packages, keys and images from a mirror, whose certificate comes from an authority of
 // its own. The mirror has what gen lists for the spec, and nothing else.
 func TestV_WithoutInternet(t *testing.T) {
+	c, _ := clusterWithMirror(t)
+	c.boot(three...)
+	c.ready(three...)
+	c.works()
+}
+
+// clusterWithMirror returns a cluster whose machines have no Kubernetes and no images, and a function that stops their mirror.
+func clusterWithMirror(t *testing.T) (c *cluster, stop func()) {
+	t.Helper()
 	folder := filepath.Join(runs, t.Name()) // of the spec
 	must(t, os.MkdirAll(folder, 0o755))
 	const nginx = "spec: {check: {nginx: {image: \"nginx:1.28-alpine\"}}}" // the test deploys it too, so it has to be listed
@@ -113,13 +122,11 @@ func TestV_WithoutInternet(t *testing.T) {
 	}
 	images := filepath.Join(folder, "listed.tar")
 	copyImages(t, images, list("images"), build+"/layer/opt/images/node.tar", build+"/layer/opt/images/control-plane.tar")
-	serveMirror(t, gateway+":443", authority, listedFiles(t, build+"/mirror", list("packages"), list("urls")), images)
+	stop = serveMirror(t, gateway+":443", authority, listedFiles(t, build+"/mirror", list("packages"), list("urls")), images)
 
-	c := clusterOf(t, text)
+	c = clusterOf(t, text)
 	c.system.layers = []string{build + "/mirror/image", build + "/root"}
-	c.boot(three...)
-	c.ready(three...)
-	c.works()
+	return c, stop
 }
 
 // listedFiles serves the package sources in a folder. Of their packages and keys it has only those that are listed, and packages

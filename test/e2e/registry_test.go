@@ -31,7 +31,7 @@ const mirror = "mirror.example.com"
 
 // serveMirror serves files by https at an address of the machines' network and, as a registry does, the images of archives. Only the file
 // authority vouches for its certificate.
-func serveMirror(t testing.TB, address, authority string, files http.Handler, archives ...string) {
+func serveMirror(t testing.TB, address, authority string, files http.Handler, archives ...string) (stop func()) {
 	t.Helper()
 	certificate, text := makeAuthority(t)
 	must(t, os.WriteFile(authority, text, 0o644))
@@ -42,7 +42,9 @@ func serveMirror(t testing.TB, address, authority string, files http.Handler, ar
 	handler.Handle("/v2/", registryOf(t, archives...))
 	server := &http.Server{Handler: handler}
 	go func() { _ = server.Serve(listener) }() // it ends with the case
-	t.Cleanup(func() { server.Close() })
+	stop = func() { server.Close() }
+	t.Cleanup(stop)
+	return stop
 }
 
 // makeAuthority makes an authority, and a certificate of it for the mirror and for the sites that it can stand for.

@@ -73,7 +73,7 @@ var layers = []struct{ what, packages string }{
 	{"what gen carries and is given", "/profiles /templates rendezvous/binaries secrets"},
 	{"the spec", "spec"},
 	{"the plan", "plan"},
-	{"readers of plans", "advice diff explain mirror netboot redact"},
+	{"readers of plans", "advice bake diff explain mirror netboot redact"},
 	{"the way from a spec to its files", "generate"},
 	{"parts of single commands", "golden installer kubeconfig osimage pin starter status vmnet"},
 	{"what commands call", "operate project serve vm"},

@@ -173,6 +173,9 @@ func contents(files map[string][]byte, m plan.Machine) map[string]bool {
 	for _, s := range regexp.MustCompile(`(?m)^(prepare|bootstrap|verify)_([a-z-]+)\)$`).FindAllStringSubmatch(script, -1) {
 		has["step:"+s[1]+"/"+s[2]] = true
 	}
+	if len(m.Profile.Firewall.Services.Items) == 0 { // there is nothing to switch off
+		has["step:prepare/firewall"] = true
+	}
 	// The networkd file of an Ignition document comes from its encoder, not from the plan.
 	if m.Config.Network != nil && m.Profile.Format.V == "ignition" {
 		has["file:/etc/systemd/network/20-muster-"+m.Config.Network.Ethernets[0].Name+".network"] = true

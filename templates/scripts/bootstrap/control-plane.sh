@@ -32,6 +32,11 @@ restart_soon() {
   printf '[Service]\nRestartSec=1\nStartLimitInterval=0\n' >/run/systemd/system/kubelet.service.d/muster.conf
 }
 
+# await_store: the service has started a moment ago. If rendezvous init came before its store, it would pause for two seconds.
+await_store() {
+  if systemctl is-active --quiet muster-rendezvous.service; then POLL=0.1 WAIT=2 wait_for timeout 1 rendezvous status &>/dev/null || :; fi
+}
+
 run_step() {
   local rc=0 shell=$BASHPID
   restart_soon
@@ -40,6 +45,7 @@ run_step() {
     commit kubeadm.started
   fi
   if ! recorded init.done && ! recorded join.done; then
+    await_store
     rendezvous init -- kubeadm init --config "$KUBEADM_INIT" --skip-token-print "${KUBEADM_FLAGS[@]}" "${INIT_FLAGS[@]}" || rc=$?
     case $rc in
     0) commit init.done ;;

@@ -6,11 +6,20 @@ done_already() {
   for sum in "${IMAGE_SHA256[@]}"; do recorded "images/$sum" || return; done
 }
 
+list_images() {
+  if [[ $RUNTIME == docker ]]; then docker images -q --no-trunc; else ctr --address "${CRI_SOCKET#unix://}" -n k8s.io images ls -q; fi
+}
+
+# baked SUM: checks that the machine's disk image was baked with the archive, and that the runtime has what it had then.
+# A mount or another configuration may hide that.
+baked() { [[ -s $STATE/baked/$1 ]] && ! grep -vxFf <(list_images) "$STATE/baked/$1" >/dev/null; }
+
 run_step() {
   local i sum archive
   for i in "${!IMAGE_SHA256[@]}"; do
     sum=${IMAGE_SHA256[i]} archive=${IMAGE_PATHS[i]}
     if recorded "images/$sum"; then continue; fi
+    if baked "$sum"; then commit "images/$sum" && continue; fi
     if [[ $archive ]]; then
       digest_is "$sum" "$archive" || { echo "$archive is missing, or its SHA-256 is not $sum" && return 1; }
     else
@@ -24,7 +33,11 @@ run_step() {
     esac
     rm -f "$STATE/images/$sum.tar"
     sync
-    if [[ $RUNTIME == docker ]]; then keep_layers; fi
+    if [[ $BAKES ]]; then
+      commit "baked/$sum" "$(list_images)"
+    elif [[ $RUNTIME == docker ]]; then
+      keep_layers
+    fi
     commit "images/$sum"
   done
 }

@@ -3,7 +3,7 @@ step "checking the preinstalled programs" \
   "the spec says packages.preinstalled: put what is missing into the image, or take that line out"
 
 done_already() {
-  local name rc=0 names=(kubeadm kubelet "$RUNTIME_PROGRAM")
+  local name rc=0 names=(kubeadm kubelet "$RUNTIME_PROGRAM" "${PROGRAMS[@]}")
   if [[ $ROLE == control-plane ]]; then names+=(kubectl); fi
   for name in "${names[@]}"; do
     command -v "$name" >/dev/null || { echo "$name is missing" && rc=1; }

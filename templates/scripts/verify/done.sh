@@ -14,6 +14,7 @@ run_step() {
     if recorded init.done; then result="$NODE_NAME: the dry run of kubeadm succeeded, and changed nothing"; fi
   fi
   status "$result"
+  sync "$ISSUE" "${ISSUE%/*}" 2>/dev/null
   commit "done" "$result"
   say "$result"
 }

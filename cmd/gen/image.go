@@ -1,0 +1,87 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"muster/internal/bake"
+	"muster/internal/generate"
+	"muster/internal/mirror"
+	"muster/internal/problem"
+)
+
+func (o *options) image() *cobra.Command {
+	var folder string
+	c := &cobra.Command{
+		Use:   "image -spec cluster.yaml [-out image/] [NODE|POOL...]",
+		Short: "Write the scripts that bake machine images, for Packer, virt-customize or a chroot",
+		Long: `image writes one script for each profile and architecture of a spec, or of the named nodes and pools. Run it as
+root in a blank machine or a chroot. It installs the packages that all these machines need, pulls their container
+images, and cleans the system for cloning. Machines boot from the image with their usual user-data, and skip what is there.
+
+The scripts have no secret, and gen needs none to write them. See docs/images.md.`,
+		Args:              cobra.ArbitraryArgs,
+		ValidArgsFunction: o.completeMachines,
+		RunE: func(c *cobra.Command, args []string) error {
+			if folder == "" {
+				return wrongUsage("-out names no folder")
+			}
+			result, err := o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
+				r, err := o.project().Check(c.Context(), problems)
+				return r.Result, err
+			})
+			if err != nil {
+				return err
+			}
+			return o.writeImageScripts(folder, result, args)
+		},
+	}
+	o.specFlags(c)
+	c.Flags().StringVar(&folder, "out", "image", "folder to write")
+	return c
+}
+
+func (o *options) writeImageScripts(folder string, result *generate.Result, names []string) error {
+	say := func(format string, args ...any) { fmt.Fprintf(o.stderr, "gen: "+format+"\n", args...) }
+	machines, err := named(result.Machines, names)
+	if err != nil {
+		return err
+	}
+	scripts, without, err := bake.Scripts(machines, result.Machines)
+	if err != nil {
+		return err
+	}
+	ignition := fmt.Errorf("no script for %s: Ignition runs only at the first start of the vendor's image, and that has the "+
+		`container runtime already. Boot it as it is, with a mirror nearby: docs/images.md, "Limits"`, strings.Join(without, ", "))
+	if len(scripts) == 0 {
+		return ignition
+	}
+	if err := bake.Write(folder, scripts); err != nil {
+		return err
+	}
+	for _, s := range scripts {
+		const most = 5
+		if more := len(s.Machines) - most; more > 1 {
+			s.Machines = append(s.Machines[:most], fmt.Sprintf("and %d more", more))
+		}
+		say("wrote %s, for %s", filepath.Join(folder, s.Name), strings.Join(s.Machines, ", "))
+		for _, note := range s.Notes {
+			say("  %s", note)
+		}
+	}
+	if len(without) > 0 {
+		say("%v", ignition)
+	}
+	found := mirror.Of(machines[0].Version, machines, result.Machines)
+	for _, chart := range found.Charts {
+		say("to bake the images of the chart %s too, run the script with their names in MUSTER_PULL. When gen has written %s, this "+
+			"shows them:\n  %s", chart.Name, usualOut, template(chart, result.Machines))
+	}
+	if len(found.Manifests) > 0 {
+		say("to bake the images of manifests with a URL too, run the script with their names in MUSTER_PULL")
+	}
+	return nil
+}

@@ -1,0 +1,112 @@
+package bake
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	"github.com/pelletier/go-toml/v2"
+
+	"muster/internal/decode"
+	"muster/internal/plan"
+	"muster/internal/spec"
+)
+
+// runtimeConfig returns the configuration of a machine's runtime, which may have secrets.
+func runtimeConfig(m plan.Machine) (config map[string]any) {
+	for _, f := range m.Config.Files {
+		if f.Path != m.Runtime.Config {
+			continue
+		}
+		if m.Runtime.Name == "docker" {
+			_ = json.Unmarshal(f.Contents, &config) // the plan has encoded it
+		} else {
+			_ = toml.Unmarshal(f.Contents, &config)
+		}
+	}
+	return config
+}
+
+// dataRoot returns the folder in which a machine's runtime keeps its images.
+func dataRoot(m plan.Machine) string {
+	root, _ := runtimeConfig(m)[map[string]string{"docker": "data-root", "containerd": "root"}[m.Runtime.Name]].(string)
+	return cmp.Or(root, "/var/lib/"+m.Runtime.Name)
+}
+
+// configureRuntime writes the configuration with which the runtime pulls: where the images lie, and where they come
+// from. It names each key that it takes, because the spec may have put a secret under any other.
+func (i *image) configureRuntime() error {
+	config := runtimeConfig(i.model)
+	i.settings["DATA_ROOT"] = []string{dataRoot(i.model)}
+	if i.model.Runtime.Name != "docker" {
+		plugins := map[string]any{}
+		for _, name := range []string{plan.CRIWhole, plan.CRIImages} {
+			if cri, _ := decode.Inside(config, "plugins", name).(map[string]any); cri["registry"] != nil {
+				plugins[name] = i.containerdImages(cri)
+			}
+		}
+		config = only(config, "version", "root")
+		config["plugins"] = plugins
+		text, err := toml.Marshal(config)
+		i.settings["RUNTIME_SETTINGS"] = []string{string(text)}
+		return err
+	}
+	auths := map[string]any{}
+	for _, r := range i.model.Target.Registries.Entries {
+		if name := spec.RegistryName(r.Key); r.Value.Username.Set {
+			key := name
+			if name == spec.DockerHub {
+				key = "https://index.docker.io/v1/" // as docker login writes it
+			}
+			auths[key] = map[string]string{"auth": basicMark(name)}
+		}
+	}
+	for name, value := range map[string]any{"DOCKER_LOGINS": map[string]any{"auths": auths}, "RUNTIME_SETTINGS": only(config, "data-root",
+		"storage-driver", "storage-opts", "selinux-enabled", "userns-remap", "registry-mirrors", "insecure-registries")} {
+		text, err := json.Marshal(value)
+		if err != nil {
+			return err
+		}
+		i.settings[name] = []string{string(text)}
+	}
+	return nil
+}
+
+// containerdImages returns the settings about images of a CRI plugin. Other snapshotters than overlayfs and native need
+// a disk or a service, so the machines unpack the images for these.
+func (i *image) containerdImages(cri map[string]any) map[string]any {
+	all, _ := cri["registry"].(map[string]any)
+	registry, configs := only(all, "config_path", "mirrors"), map[string]any{}
+	known, _ := all["configs"].(map[string]any)
+	for _, host := range slices.Sorted(maps.Keys(known)) {
+		config, _ := known[host].(map[string]any)
+		own := only(config, "tls")
+		if config["auth"] != nil {
+			own["auth"] = map[string]any{"auth": basicMark(host)}
+		}
+		configs[host] = own
+	}
+	if len(configs) > 0 {
+		registry["configs"] = configs
+	}
+	kept := map[string]any{"registry": registry}
+	if cri["snapshotter"] == "native" {
+		kept["snapshotter"] = "native"
+	}
+	if decode.Inside(cri, "containerd", "snapshotter") == "native" {
+		kept["containerd"] = map[string]any{"snapshotter": "native"}
+	}
+	return kept
+}
+
+// only returns a copy of a map with some of its keys.
+func only(all map[string]any, keys ...string) map[string]any {
+	some := map[string]any{}
+	for _, key := range keys {
+		if value, has := all[key]; has {
+			some[key] = value
+		}
+	}
+	return some
+}

@@ -1,0 +1,39 @@
+package plan
+
+import (
+	"slices"
+	"strings"
+
+	"muster/internal/spec"
+)
+
+// pullsAhead reports whether the machine pulls container images while it waits for kubeadm init. With images.preload it
+// probably has them. On EC2 a worker's boot config has no room for their names.
+func (m *machine) pullsAhead() bool {
+	limit := spec.Platforms[m.Platform.V].UserDataLimit
+	tight := limit > 0 && limit <= 16<<10 && !m.IsControlPlane()
+	return !tight && len(m.Images.Preload.Items) == 0 && !m.Cluster.Spec.Kubernetes.DryRun.V
+}
+
+// planPulls notes the images without which the node does not become Ready. kubeadm pulls etcd's last, so here it comes
+// first. Of the CNI plugins only flannel's images are known.
+func (m *machine) planPulls() {
+	if !m.pullsAhead() {
+		return
+	}
+	patched, _ := m.patched(m.clusterConfiguration())
+	cluster, _ := patched.(object)
+	of := m.version.ImagesFor(cluster)
+	var images []string
+	if m.IsControlPlane() {
+		images = of.ControlPlane
+		slices.Reverse(images)
+	}
+	// CoreDNS runs on two nodes only.
+	images = append(images, slices.DeleteFunc(of.Everywhere, func(image string) bool { return strings.Contains(image, "/coredns:") })...)
+	if f := m.Cluster.Spec.CNI.Flannel; f.Version.Set {
+		own := flannelImages(f)
+		images = append(images, own.plugin, own.flannel)
+	}
+	m.conf.setList("NEEDED_IMAGES", images)
+}

@@ -1,0 +1,68 @@
+# shellcheck shell=bash
+# Bakes an image: runs all steps once, on a machine that has booted or in a chroot. Unlike the first boot it gives up,
+# because a pipeline waits for it.
+set -o pipefail
+export LC_ALL=C
+umask 022
+exec 3>&1
+# shellcheck disable=SC2034 # the steps read BAKES
+RUN=/run/muster-image BAKES=yes
+
+# There is no console, login screen or rendezvous.
+say() { echo "muster: $*" >&3; }
+status() { :; }
+tell() { :; }
+
+# The running kernel may be the host's. What counts is the newest one of the image, which a container's does not have.
+kernels() { find /lib/modules/ -mindepth 2 -maxdepth 2 -name vmlinuz -printf '%h\n' 2>/dev/null | sed 's|.*/||' | sort -V; }
+uname() { if [[ $1 == -r && $(kernels) ]]; then kernels | tail -n 1; else command uname "$@"; fi; }
+in_container() { [[ ! $(kernels) ]]; }
+
+refuse() { echo "muster: nothing was changed: $*" >&2 && exit 1; }
+
+# unset_secrets: names the variables for what the spec has, and this script has not. Each of SECRETS is a name and its
+# meaning.
+unset_secrets() {
+  local secret name
+  for secret in "${SECRETS[@]}"; do
+    name=${secret%% *}
+    if [[ ! ${!name} ]]; then say "  $name is not set: ${secret#* }"; fi
+  done
+}
+
+# shellcheck disable=SC2154 # the variables are the runner's
+report() {
+  say "$LABEL: FAILED at try $try of 3 (exit $rc): $TITLE"
+  say "  what to do: $ADVICE"
+  unset_secrets
+  if ((try == 3)); then say "the image is not ready. The script goes on here when it is run again" && exit 1; fi
+}
+
+((EUID == 0)) || refuse "run this script as root, in the machine or chroot that becomes the image"
+for sign in /etc/muster/node.conf "$STATE/bootstrap.done" /etc/kubernetes/{kubelet,admin}.conf /var/lib/{kubelet/pods,etcd/member}; do
+  [[ ! -e $sign ]] || refuse "this machine is a node of a cluster, or has begun to become one: it has $sign. Bake a blank machine"
+done
+[[ -d /etc/cloud ]] || refuse "this system has no cloud-init, so its clones would not read their user-data. Begin with a cloud image"
+[[ -e /proc/self/fd/1 && -e /dev/fd/1 ]] || refuse "mount /proc, /sys and /dev in the chroot first"
+
+# A proxy in the environment, also an empty one, takes the place of the spec's.
+if [[ ${http_proxy+y}${https_proxy+y}${HTTP_PROXY+y}${HTTPS_PROXY+y} ]]; then
+  HTTP_PROXY=${http_proxy-$HTTP_PROXY} HTTPS_PROXY=${https_proxy-$HTTPS_PROXY} NO_PROXY=${no_proxy-$NO_PROXY}
+else
+  proxy_settings
+fi
+settings
+load_conf /dev/null
+is=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
+[[ $is == "$ARCHITECTURE" ]] || refuse "this machine is $is, and the script is for $ARCHITECTURE"
+# shellcheck disable=SC2034 # the steps use it
+CRI_SOCKET=$RUN/runtime.sock
+export DOCKER_HOST=unix://$RUN/runtime.sock DOCKER_CONFIG=$RUN/client
+
+mkdir -p "$STATE" && exec 9<"$STATE" || exit
+flock -n 9 || refuse "this script runs already"
+tidy() { end_runtime && give_back && rm -rf --one-file-system "$RUN"; }
+tidy && mkdir -m 0700 "$RUN" || exit # after a run that was killed
+trap 'tidy || exit 1' EXIT
+run_steps ''
+say "the image is ready for Kubernetes $KUBERNETES_VERSION. Switch the machine off: its next start makes a clone of it"
