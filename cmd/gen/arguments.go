@@ -58,7 +58,7 @@ const (
 	byKubeconfig = "gen kubeconfig writes the configuration for kubectl"
 	bySpec       = "add the machine to the spec, run gen -spec cluster.yaml -out out/, and boot it with its user-data: it joins by itself"
 	byKubectl    = "docs/nodes.md says how to take a machine out of the cluster with kubectl. gen revoke revokes the credential " +
-		"in its boot config"
+		"in its boot config. gen down -delete deletes the virtual machines of gen up"
 	byHand = "gen status shows when the certificates expire, and docs/upgrade.md says how to renew them"
 	byPage = "gen status shows what a machine waits for, and docs/troubleshooting.md says what to do about it"
 )

@@ -217,7 +217,10 @@ If the spec has errors, or it or its secrets are gone, name the cluster with -cl
 			} else if name != "" {
 				return nil
 			}
-			return o.findSpec(c)
+			if err := o.findSpec(c); err != nil {
+				return wrongUsage("there is no %s here: write -spec FILE, or -cluster NAME", o.spec)
+			}
+			return nil
 		},
 		RunE: func(c *cobra.Command, nodes []string) (err error) {
 			var machines *vm.Cluster

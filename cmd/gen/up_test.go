@@ -135,6 +135,7 @@ func TestUpWithOtherSecrets(t *testing.T) {
 	spec := d.read("cluster.yaml")
 	t.Chdir(t.TempDir())
 	gen(2, `there is no cluster.yaml here`, "up")
+	gen(2, `or -cluster NAME`, "down")
 	d.must(os.WriteFile("cluster.yaml", []byte(spec), 0o644))
 	gen(3, `down -cluster NAME stops the machines`, "down")
 	for _, args := range [][]string{{"up"}, {"down", "-delete"}, {"ssh", "cp1"}, {"console", "cp1"}} {

@@ -129,6 +129,7 @@ func TestGuestsGetIgnitionConfigsAndNICNames(t *testing.T) {
 			d.in("cp", `cd /sys/firmware/qemu_fw_cfg/by_name/opt && cmp */config/raw &&
 				wget -qO- $(grep -o 'http[^"]*' com.coreos/config/raw) | sha512sum`,
 				fmt.Sprintf("^%x ", sha512.Sum512(w.nodes[0].bootConfig)))
+			says(t, d.down(Stop{Patience: UsualPatience}), "^shutting down cp\n$")
 		})
 	}
 }
