@@ -164,6 +164,7 @@ pxe:
       From one release's folder at https://stable.release.flatcar-linux.net/amd64-usr/
       VERSION stands for the release, such as 4230.2.3
     args: [flatcar.first_boot=1, "ignition.config.url={config}"]
+    tableFirst: true
     units:
       - name: muster-install.service
         contents: |

@@ -78,8 +78,8 @@ var reboot = regexp.MustCompile(`(?m)^ExecStart=\S*systemctl .*reboot\n`)
 // guarded returns a copy of a node whose profile's installer has the guard around it.
 func guarded(m plan.Machine, base, cluster string) plan.Machine {
 	node, profile := *m.Target.Node, *m.Profile
-	settings := fmt.Sprintf("server=%s\nnode=%s\ncluster=%s\nwanted=%s\nmounts=(", shell.Word(base), shell.Word(m.Config.Name),
-		shell.Word(cluster), shell.Word(node.Disk.V))
+	settings := fmt.Sprintf("server=%s\nnode=%s\ncluster=%s\nwanted=%s\naside=%t\nmounts=(", shell.Word(base),
+		shell.Word(m.Config.Name), shell.Word(cluster), shell.Word(node.Disk.V), profile.PXE.Install.TableFirst.V)
 	for _, mount := range m.Target.System.Mounts.Items {
 		settings += " " + shell.Word(mount.Device.V)
 	}

@@ -5,7 +5,7 @@
 # blank, unless a partition has grown over the mark, as it does when the system has run.
 set -uo pipefail
 
-server='' node='' cluster='' wanted='' mounts=()
+server='' node='' cluster='' wanted='' aside=false mounts=()
 # shellcheck source=/dev/null
 . "${MUSTER_ROOT-}/etc/muster/guard.conf"
 chosen=${MUSTER_ROOT-}/run/muster-guard
@@ -34,6 +34,8 @@ mark_of() { dd if="$1" skip="$(mark_sector "$1")" count=1 status=none | tr -d '\
 
 mark() { printf '%s' "$2 $cluster $node" | dd of="$1" seek="$(mark_sector "$1")" conv=notrunc,sync,fsync status=none; }
 
+last_sector() { partx --noheadings --output END - "$1" 2>/dev/null | sort --numeric-sort | tail --lines=1; }
+
 # state_of DISK prints unreadable, blank, begun, written or used.
 state_of() {
   local data found mark last
@@ -43,7 +45,7 @@ state_of() {
   elif [ "$data$found" = 0 ]; then
     echo blank
   elif [ "$mark" = "begun $cluster $node" ]; then
-    last=$(partx --noheadings --output END - "$1" 2>/dev/null | sort --numeric-sort | tail --lines=1)
+    last=$(last_sector "$1")
     if ((last < $(mark_sector "$1"))); then echo begun; else echo written; fi
   elif [ "$mark" = "written $cluster $node" ] && [ -n "$found" ]; then
     echo written
@@ -104,18 +106,40 @@ before() {
   if ! wipefs --all --force --quiet "$target" || ! mark "$target" begun; then
     refuse "$(described "$target") cannot be written" "replace it, or write another as its disk"
   fi
-  echo "MUSTER_DISK=$target" >"$chosen"
+  each=$target
+  if $aside; then # the firmware finds no partition table one MiB into the disk
+    each=$(losetup --find --show --partscan --offset 1M --sizelimit $((($(mark_sector "$target") - 2048) * 512)) "$target") ||
+      refuse "its system has no loop device" "see its console"
+  fi
+  printf 'MUSTER_DISK=%s\nMUSTER_TARGET=%s\n' "$each" "$target" >"$chosen"
+  wipefs --all --force --quiet "$each"
+}
+
+# move_into_place moves the image down by one MiB, with room for the backup GPT, and writes its first MiB last.
+move_into_place() {
+  local last disk=$MUSTER_TARGET copy=(dd bs=1M iflag=fullblock 'conv=notrunc,fsync' status=none)
+  last=$(last_sector "$MUSTER_DISK") && ((last > 0)) && blockdev --flushbufs "$MUSTER_DISK" &&
+    last=$((last / 2048 + 16)) && (((last + 2) * 2048 <= $(mark_sector "$disk"))) &&
+    "${copy[@]}" if="$disk" skip=1 count=1 of="$chosen.head" &&
+    "${copy[@]}" if="$disk" skip=2 count="$last" of="$disk" seek=1 &&
+    "${copy[@]}" if="$chosen.head" of="$disk"
 }
 
 case $1 in
   before) before ;;
   after)
+    if $aside && ! move_into_place; then
+      echo "muster: the image cannot be moved into place; $MUSTER_TARGET may be too small"
+      exit 1
+    fi
     # On a small disk the image reaches the mark's place.
-    [ "$(mark_of "$MUSTER_DISK")" != "begun $cluster $node" ] || mark "$MUSTER_DISK" written
+    [ "$(mark_of "$MUSTER_TARGET")" != "begun $cluster $node" ] || mark "$MUSTER_TARGET" written
+    if $aside; then losetup --detach "$MUSTER_DISK"; fi
     rm -f "$chosen"
     restart
     ;;
   stopped)
+    if $aside && [ -e "$chosen" ]; then losetup --detach "$MUSTER_DISK"; fi
     [ ! -e "$chosen" ] || refuse "its installer failed: $(last_words "$2")" "see its console; it tries again"
     ;;
 esac

@@ -70,7 +70,7 @@ func (m *guardedMachine) shell(commands string) string {
 func (m *guardedMachine) run(words ...string) bool {
 	command := exec.Command("bash", append([]string{"-c", guardScript, "guard"}, words...)...)
 	chosen, _ := os.ReadFile(m.root + "/run/muster-guard")
-	command.Env = append(os.Environ(), "MUSTER_ROOT="+m.root, "no_proxy=*", strings.TrimSpace(string(chosen)))
+	command.Env = append(append(os.Environ(), "MUSTER_ROOT="+m.root, "no_proxy=*"), strings.Fields(string(chosen))...)
 	return command.Run() == nil
 }
 
@@ -128,5 +128,29 @@ func TestGuardAroundTheInstaller(t *testing.T) {
 	m = newGuarded(t, "disk a", "", "gone")
 	if m.run("before") || m.shell("tr -d '\\0' <dev/a") != "" {
 		t.Error("the disk is written although gen has not noted that")
+	}
+}
+
+// An installer that writes the partition table first leaves the disk without one. The power then fails before each
+// copy in turn: a disk with a table has the whole image, and one without is installed at the next boot.
+func TestGuardWritesTheTableLast(t *testing.T) {
+	image := tinyimage.Image{BIOS: true, RootMiB: 3, Root: []byte(strings.Repeat("0123456789", 300_000))}.Write(t)
+	const cutPower = `dd() { [[ $1 != bs=1M ]] || ((++copies != $(<"$MUSTER_ROOT/cut"))) || exit 9; command dd "$@"; }`
+	m := newGuarded(t, "disk a", "aside=true copies=0; "+cutPower, "ok")
+	t.Cleanup(func() { m.run("stopped", "unit") })
+	for cut := 1; ; cut++ {
+		if !m.run("before") {
+			t.Fatalf("after cut %d: %s", cut-1, m.told)
+		}
+		m.shell(fmt.Sprintf(`echo %d >cut; . run/muster-guard; [ -z "$(wipefs $MUSTER_DISK)" ]; dd if=%s of=$MUSTER_DISK bs=1M`,
+			cut, image))
+		if m.run("after") {
+			m.shell(fmt.Sprintf("[ %d = 4 ]; cmp -n $(stat -c %%s %[2]s) %[2]s dev/a; grep -q 'written c1 n1' dev/a", cut, image))
+			return
+		}
+		m.run("stopped", "unit")
+		if found := m.shell("wipefs dev/a"); found != "" || cut > 3 {
+			t.Fatalf("after cut %d the disk has %q", cut, found)
+		}
 	}
 }
