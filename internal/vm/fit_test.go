@@ -102,10 +102,10 @@ func TestCommandLines(t *testing.T) {
 	for _, c := range []struct{ accelerator, architecture, firmware, want string }{
 		{"kvm", "amd64", "", "q35 -accel kvm -cpu host" + after},
 		{"hvf", "amd64", "", "q35 -accel hvf -cpu host,-pdpe1gb,-avx512vl" + after},
-		{"tcg", "amd64", "", "q35 -accel tcg,tb-size=512 -cpu max,la57=off" + after},
+		{"tcg", "amd64", "", "q35 -accel tcg,tb-size=2048 -cpu max,la57=off" + after},
 		{"kvm", "arm64", "F", "virt,gic-version=max -accel kvm -cpu host" + after + "-bios F "},
 		{"hvf", "arm64", "F", "virt -accel hvf -cpu host" + after + "-bios F "},
-		{"tcg", "arm64", "F", "virt,gic-version=max -accel tcg,tb-size=512 -cpu max,pauth-impdef=on,sve=off" + after + "-bios F "},
+		{"tcg", "arm64", "F", "virt,gic-version=max -accel tcg,tb-size=2048 -cpu max,pauth-impdef=on,sve=off" + after + "-bios F "},
 	} {
 		m.Architecture = c.architecture
 		got := strings.Join(emulator{accelerator: c.accelerator, firmware: c.firmware}.arguments("k8s", m), " ")

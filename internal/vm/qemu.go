@@ -32,7 +32,9 @@ func (e emulator) arguments(cluster string, m Machine) []string {
 		cpu = "max,la57=off"
 	}
 	if accelerator == "tcg" {
-		accelerator += ",tb-size=512"
+		// A control plane's translated code does not fit into less, and QEMU drops all of it when the buffer is full. Only
+		// the used part takes memory.
+		accelerator += ",tb-size=2048"
 	}
 	args := []string{"-name", cluster + "." + m.Name, "-uuid", m.UUID, "-pidfile", pidFile, "-nodefaults", "-no-user-config",
 		"-display", "none", "-machine", board, "-accel", accelerator, "-cpu", cpu, "-smp", strconv.Itoa(m.CPUs),

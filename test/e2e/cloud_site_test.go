@@ -100,10 +100,10 @@ const forEmulation = `spec:
     scheduler: {extraArgs: {leader-elect: "false"}}
     patches:
       InitConfiguration:
-        timeouts: {controlPlaneComponentHealthCheck: 30m, kubeletHealthCheck: 15m, kubernetesAPICall: 10m, tlsBootstrap: 30m}
+        timeouts: {controlPlaneComponentHealthCheck: 30m, kubeletHealthCheck: 15m, kubernetesAPICall: 30m, tlsBootstrap: 30m}
         patches: {directory: /etc/kubeadm}
       JoinConfiguration:
-        timeouts: {kubeletHealthCheck: 15m, kubernetesAPICall: 10m, tlsBootstrap: 30m, discovery: 15m}
+        timeouts: {kubeletHealthCheck: 15m, kubernetesAPICall: 30m, tlsBootstrap: 30m, discovery: 15m}
       ClusterConfiguration: {encryptionAlgorithm: ECDSA-P256}
   files:
     - path: /etc/kubeadm/kube-apiserver.yaml
