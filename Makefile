@@ -76,7 +76,7 @@ check_format = @unformatted=$$(gofmt -l $$(git ls-files --cached --others --excl
 	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted"; exit 1; }
 staticcheck = $(lazy_gc) "$$(go -C $(CURDIR) tool -modfile=test/tools/lint/go.mod -n staticcheck)" -checks inherit,-ST1005
 # system_packages have files for single operating systems.
-system_packages := ./cmd/gen ./internal/durable ./internal/kubeconfig ./internal/outdir ./internal/secrets
+system_packages := ./cmd/gen $(addprefix ./internal/,durable kubeconfig outdir secrets serve vm)
 # own_modules have code of ours and a go.mod of their own.
 own_modules := test/e2e/coredns test/e2e/flannel
 
