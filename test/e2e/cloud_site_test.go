@@ -93,7 +93,7 @@ func (s *cloudSite) serveImage(folder, name string) {
 }
 
 // forEmulation is what an emulated processor needs; examples/e2e/machine.yaml says why. Two such machines on a busy host
-// also miss the heartbeats of their nodes.
+// also miss the heartbeats of their nodes, and have more memory to spare than time for collecting garbage.
 const forEmulation = `spec:
   kubernetes:
     controllerManager: {extraArgs: {leader-elect: "false", node-monitor-grace-period: 5m}}
@@ -107,9 +107,9 @@ const forEmulation = `spec:
       ClusterConfiguration: {encryptionAlgorithm: ECDSA-P256}
   files:
     - path: /etc/kubeadm/kube-apiserver.yaml
-      contents: "spec: {containers: [{name: kube-apiserver, livenessProbe: {failureThreshold: 90}}]}\n"
+      contents: "spec: {containers: [{name: kube-apiserver, livenessProbe: {failureThreshold: 90}, env: [{name: GOGC, value: '300'}]}]}\n"
     - path: /etc/kubeadm/etcd.yaml
-      contents: "spec: {containers: [{name: etcd, livenessProbe: {failureThreshold: 90}}]}\n"
+      contents: "spec: {containers: [{name: etcd, livenessProbe: {failureThreshold: 90}, env: [{name: GOGC, value: '300'}]}]}\n"
 `
 
 // fromMirror takes the server, the fingerprint of Kubernetes' key, and the key of the system's packages. That key is a
