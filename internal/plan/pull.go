@@ -15,8 +15,8 @@ func (m *machine) pullsAhead() bool {
 	return !tight && len(m.Images.Preload.Items) == 0 && !m.Cluster.Spec.Kubernetes.DryRun.V
 }
 
-// planPulls notes the images without which the node does not become Ready. kubeadm pulls etcd's last, so here it comes
-// first. Of the CNI plugins only flannel's images are known.
+// planPulls notes the images of Kubernetes that the node runs. kubeadm pulls etcd's last, so here it comes first. The CNI
+// plugin's are left out, because a new version of it must not change the boot configs of workers.
 func (m *machine) planPulls() {
 	if !m.pullsAhead() {
 		return
@@ -31,9 +31,5 @@ func (m *machine) planPulls() {
 	}
 	// CoreDNS runs on two nodes only.
 	images = append(images, slices.DeleteFunc(of.Everywhere, func(image string) bool { return strings.Contains(image, "/coredns:") })...)
-	if f := m.Cluster.Spec.CNI.Flannel; f.Version.Set {
-		own := flannelImages(f)
-		images = append(images, own.plugin, own.flannel)
-	}
 	m.conf.setList("NEEDED_IMAGES", images)
 }

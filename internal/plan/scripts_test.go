@@ -152,7 +152,7 @@ func TestProgramsAndPulls(t *testing.T) {
 	for i, wants := range [][]string{
 		{"\nPROGRAMS=(keepalived nft)\n", "\nNEEDED_IMAGES=(mirror.example.com/etcd:"},
 		{"\nPROGRAMS=(nft)\n",
-			"\nNEEDED_IMAGES=(mirror.example.com/pause:3.10.1 mirror.example.com/kube-proxy:v1.35.12 ghcr.io/flannel-io/"},
+			"\nNEEDED_IMAGES=(mirror.example.com/pause:3.10.1 mirror.example.com/kube-proxy:v1.35.12)\n"},
 	} {
 		for _, want := range wants {
 			if got := contentsOf(t, machines[i], ConfFile); !strings.Contains(got, want) {
