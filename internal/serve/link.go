@@ -72,15 +72,3 @@ func chooseLink(links []Link, name string, cluster *spec.Cluster) (Link, error) 
 	}
 	return near[0], nil
 }
-
-// inARPTable finds an IP address in the text of /proc/net/arp.
-func inARPTable(table, device string, ip netip.Addr) string {
-	const incomplete = "0x0"
-	wanted := ip.String()
-	for line := range strings.Lines(table) {
-		if f := strings.Fields(line); len(f) == 6 && f[0] == wanted && f[5] == device && f[2] != incomplete {
-			return f[3]
-		}
-	}
-	return ""
-}

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/user"
 	"strconv"
+	"strings"
 	"syscall"
 )
 
@@ -87,4 +88,16 @@ func onDevice(name string, shared bool) *net.ListenConfig {
 func neighbour(device string, ip netip.Addr) string {
 	table, _ := os.ReadFile("/proc/net/arp") // then no machine is known
 	return inARPTable(string(table), device, ip)
+}
+
+// inARPTable finds an IP address in the text of /proc/net/arp.
+func inARPTable(table, device string, ip netip.Addr) string {
+	const incomplete = "0x0"
+	wanted := ip.String()
+	for line := range strings.Lines(table) {
+		if f := strings.Fields(line); len(f) == 6 && f[0] == wanted && f[5] == device && f[2] != incomplete {
+			return f[3]
+		}
+	}
+	return ""
 }
