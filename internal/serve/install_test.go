@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"encoding/base64"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -232,6 +233,9 @@ func (s *site) ignition(from, path string) string {
 	must(s.t, err)
 	config, err := io.ReadAll(unpacked)
 	must(s.t, err)
+	if !json.Valid(config) { // only single files are packed
+		return text
+	}
 	return string(config)
 }
 
