@@ -65,9 +65,9 @@ func serve(folder string) error {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
-		// It is also a proxy for the same files, which wants the login in .proxy.
-		login, _ = os.ReadFile(filepath.Join(folder, ".proxy"))
-		if r.URL.IsAbs() && r.Header.Get("Proxy-Authorization") != "Basic "+base64.StdEncoding.EncodeToString(login) {
+		// It is also a proxy for the same files, which wants the login in .proxy if there is one.
+		login, err = os.ReadFile(filepath.Join(folder, ".proxy"))
+		if err == nil && r.URL.IsAbs() && r.Header.Get("Proxy-Authorization") != "Basic "+base64.StdEncoding.EncodeToString(login) {
 			w.WriteHeader(http.StatusProxyAuthRequired)
 			return
 		}

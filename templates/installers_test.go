@@ -15,7 +15,7 @@ import (
 func TestInstallersNeedABlankDisk(t *testing.T) {
 	t.Parallel()
 	const inUnit = `(?s)ExecStart=/bin/bash -c '(if ! head.*?; fi)'`
-	const inScript = `(?s)(disk=\$\(readlink.*?)# A try that fails`
+	const inScript = `(?s)(disk=\$\(readlink.*?)# The image's first MiB`
 	for profile, check := range map[string]string{"debian12": inScript, "flatcar": inUnit, "fcos": inUnit} {
 		text, err := os.ReadFile("../profiles/" + profile + "-containerd.yaml")
 		must(t, err)

@@ -16,4 +16,4 @@ spec:
   nodes:
     - {name: k8s-master, role: control-plane, address: 192.168.31.130, aliases: [master]}
     - {name: k8s-node1,  role: worker,        address: 192.168.31.128, aliases: [node1]}
-    - {name: k8s-node2,  role: worker,        address: 192.168.31.129, aliases: [node2], packages: {preinstalled: true}}
+    - {name: k8s-node2,  role: worker,        address: 192.168.31.129, aliases: [node2], packages: {preinstalled: true}, system: {firewall: ports}}
