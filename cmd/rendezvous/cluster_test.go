@@ -681,7 +681,7 @@ mount -t tmpfs tmpfs /run; mount -t tmpfs tmpfs /mnt; mkdir -p /mnt/u /mnt/w /ru
 mount -t overlay overlay -o lowerdir=/etc,upperdir=/mnt/u,workdir=/mnt/w /etc
 mkdir -p /etc/muster; cp -r "$1"/etc/. /etc/muster; mount --bind "$1/var" /var/lib
 mkdir -p /var/lib/muster /var/lib/cloud/instances/i-1; echo grant >/var/lib/cloud/instances/i-1/user-data.txt
-. "$2/lib.sh"; POLL=0.3; step() { ADVICE=$2; }
+. "$2/lib.sh"; POLL=0.3 log=/run/muster/step.log; step() { ADVICE=$2; }; shows() { :; }
 . /etc/muster/node.conf; GRANT=/etc/muster/rendezvous/grant PATH=$1/bin:$PATH; exec 3>&1
 . "$2/bootstrap/worker.sh"
 until done_already; do (set -eE; run_step) || sleep 0.5; done
