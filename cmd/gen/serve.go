@@ -63,8 +63,8 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 stopped before the
 	f.BoolVar(&flags.Keep, "keep", false, "go on when the cluster is Ready")
 	f.StringVar(&flags.Image, "image", "", "write this qcow2 or raw image in place of the profile's official one")
 	f.StringVar(&flags.from, "from", "", "take all downloads from this folder, in place of the network")
-	f.StringVar(&flags.archive.Mirror, "debian-mirror", debian.UsualMirror, "the mirror of Debian that has the installer's parts and iPXE")
-	f.StringVar(&flags.archive.Keyring, "debian-keyring", "", "file with the keys of a mirror that signs its own index")
+	f.StringVar(&flags.archive.Mirror, "mirror", debian.UsualMirror, "the mirror of Debian that has the installer's parts and iPXE")
+	f.StringVar(&flags.archive.Keyring, "keyring", "", "file with the keys of a mirror that signs its own index")
 	return c
 }
 

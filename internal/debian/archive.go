@@ -79,7 +79,7 @@ func (a *Archive) release(ctx context.Context) ([]byte, error) {
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s is not signed by %s: %w; check this computer's clock, or name another mirror",
-			download.Shown(address), cmp.Or(a.Keyring, "Debian"), err)
+			download.Shown(address), cmp.Or(a.Keyring, "Debian's archive"), err)
 	}
 	if !bytes.Contains(append([]byte("\n"), block.Plaintext...), []byte("\nCodename: "+suite+"\n")) {
 		return nil, fmt.Errorf("%s is the index of another release than %s: name another mirror", download.Shown(address), suite)

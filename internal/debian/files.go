@@ -28,7 +28,7 @@ func (a *Archive) Files(ctx context.Context, architecture, name, pattern string)
 		return nil, err
 	}
 	var files map[string][]byte
-	kept := filepath.Join(a.Cache.Folder, "debian", fmt.Sprintf("%x", sha256.Sum256([]byte(digest+pattern))))
+	kept := filepath.Join(a.Cache.Folder, "packages", fmt.Sprintf("%x", sha256.Sum256([]byte(digest+pattern))))
 	if file, err := os.Open(kept); err == nil {
 		err = gob.NewDecoder(file).Decode(&files)
 		if _ = file.Close(); err == nil {

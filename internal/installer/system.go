@@ -53,7 +53,7 @@ func Fetch(ctx context.Context, archive *debian.Archive, architecture string) (*
 	if !known {
 		return nil, fmt.Errorf("there is no installer for %s, only for amd64 and arm64", architecture)
 	}
-	name := "debian-installer-13-netboot-" + architecture
+	name := fmt.Sprintf("debian-installer-13-netboot-%s", architecture)
 	files, err := archive.Files(ctx, architecture, name,
 		`.*/text/debian-installer/\w+/(linux|initrd\.gz|\w+\.efi|pxelinux\.0|boot-screens/ldlinux\.c32)`)
 	if err != nil {

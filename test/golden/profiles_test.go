@@ -22,11 +22,8 @@ var (
 )
 
 // knowers may name one all the same: the Ignition encoder, whose variants of Butane are called after systems and come
-// from the profile; what plays a system for tests; what makes the documentation; and the reader of Debian's archive.
-var knowers = []string{"../../internal/render/ignition", "../../internal/consumer", "../../internal/specdoc", "../../internal/debian"}
-
-// ofInstaller are the package and the flags of the one installer, which is made of Debian's parts whatever it installs.
-var ofInstaller = []string{`"debian-installer-13-netboot-"`, `"debian-mirror"`, `"debian-keyring"`}
+// from the profile; what plays a system for tests; and what makes the documentation.
+var knowers = []string{"../../internal/render/ignition", "../../internal/consumer", "../../internal/specdoc"}
 
 // TestNoCodeKnowsADistribution: a new profile is one new file, so neither the scripts nor the code may decide by the name of an operating
 // system. Comments and messages may name one.
@@ -81,7 +78,7 @@ func checkStrings(t *testing.T, file string) {
 		case *ast.Field:
 			tags[n.Tag] = true
 		case *ast.BasicLit:
-			if n.Kind == token.STRING && !tags[n] && decision.MatchString(n.Value) && !slices.Contains(ofInstaller, n.Value) {
+			if n.Kind == token.STRING && !tags[n] && decision.MatchString(n.Value) {
 				t.Errorf("%s: a string names a distribution: %s", set.Position(n.Pos()), n.Value)
 			}
 		}

@@ -44,7 +44,7 @@ spec:
   pools:
     - {name: burst, role: worker, maxNodes: 2, system: {kernelArguments: [earlyprintk=ttyS0]}}
 `, nodeMAC))
-	cmd := exec.Command(*genPath, append([]string{"serve", "-from", ".", "-debian-mirror", *mirror}, more...)...)
+	cmd := exec.Command(*genPath, append([]string{"serve", "-from", ".", "-mirror", *mirror}, more...)...)
 	cmd.Dir, cmd.Env = s.folder, []string{"HOME=" + s.folder, "MUSTER_CACHE=" + *folder + "/cache"}
 	s.gen = start(s.t, "gen", cmd)
 	s.gen.says("answering on br0")

@@ -176,7 +176,7 @@ spec:
   nodes:
     - {name: n1, role: control-plane, address: 10.78.0.10, architecture: %s, mac: "%s"%s}
 `, s.architecture, mac, disk), 0o600))
-	cmd := exec.Command(*genPath, append([]string{"serve", "-spec", "cluster.yaml", "-image", image, "-debian-mirror", *mirror},
+	cmd := exec.Command(*genPath, append([]string{"serve", "-spec", "cluster.yaml", "-image", image, "-mirror", *mirror},
 		more...)...)
 	cmd.Dir = s.folder
 	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + s.folder, "MUSTER_STATE=" + s.folder + "/state",
