@@ -7,6 +7,8 @@
 #   mirror          the package sources with what such an image lacks
 #   prepared.qcow2  the same image with those packages and the container images, which the cases boot
 #   libvirt         to be laid over root: libvirt and virt-install
+#   guestfs         to be laid over root: virt-customize
+#   packer          Packer, and its plugin for QEMU
 
 CLOUD := $(E2E)/cloud
 # Another image of Debian 13 for these cases, by its absolute path. It gets everything from the mirror at its first boot.
@@ -55,4 +57,20 @@ e2e-libvirt-build: e2e-harness $(CLOUD)/plain.qcow2 $(CLOUD)/.mirror $(CLOUD)/.l
 
 $(CLOUD)/.libvirt: $(call e2e_stamps,root-cloud) test/e2e/install.sh $(call rebuild_if_gone,$(CLOUD)/libvirt)
 	$(E2E_ROOT) env SUITE=trixie test/e2e/install.sh $(CLOUD)/root $(CLOUD)/libvirt libvirt-daemon-system virtinst
+	@touch $@
+
+.PHONY: e2e-bake e2e-bake-build
+e2e-bake: CASES = ^Test(Packer|VirtCustomize)$$
+e2e-bake: e2e-bake-build ## run the commands of docs/images.md with Packer and virt-customize (needs micromamba)
+	$(e2e_cases)
+
+e2e-all: e2e-bake-build
+e2e-bake-build: e2e-harness $(CLOUD)/plain.qcow2 $(CLOUD)/.mirror $(CLOUD)/.guestfs $(CLOUD)/.packer
+
+$(CLOUD)/.guestfs: $(call e2e_stamps,root-cloud) test/e2e/install.sh $(call rebuild_if_gone,$(CLOUD)/guestfs)
+	$(E2E_ROOT) env SUITE=trixie test/e2e/install.sh $(CLOUD)/root $(CLOUD)/guestfs guestfs-tools
+	@touch $@
+
+$(CLOUD)/.packer: test/tools/packer.sh $(call rebuild_if_gone,$(CLOUD)/packer) | test-deps go
+	test/tools/packer.sh $(CLOUD)/packer
 	@touch $@

@@ -20,15 +20,17 @@ import (
 // gets its address and installs its packages. A second run changes no disk. Without its ISO the machine starts with the
 // same address and NIC name. The workers stay off, because their processors would be emulated too.
 func TestLibvirt(t *testing.T) {
+	const page = "virtual-machines.md"
 	site := serveCloudWith(t, cmp.Or(*otherCloudImage, plainImage))
 	h := newLibvirtHost(t, site)
 	h.run("ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519")
-	spec := anyKey.ReplaceAllString(pageBlock(t, "1. Write the spec", "yaml"), strings.TrimSpace(h.run("cat ~/.ssh/id_ed25519.pub")))
+	key := strings.TrimSpace(h.run("cat ~/.ssh/id_ed25519.pub"))
+	spec := anyKey.ReplaceAllString(pageBlock(t, page, "1. Write the spec", "yaml"), key)
 	must(t, os.WriteFile(h.path("home/reader/cluster.yaml"), []byte(site.complete(spec)), 0o644))
-	render, _, _ := strings.Cut(strings.TrimPrefix(pageBlock(t, "2. Render", ""), "$ "), "\n")
+	render, _, _ := strings.Cut(strings.TrimPrefix(pageBlock(t, page, "2. Render", ""), "$ "), "\n")
 	h.run(render)
 
-	boot := pageBlock(t, "3. Boot the machines", "")
+	boot := pageBlock(t, page, "3. Boot the machines", "")
 	h.run(boot)
 	h.run("sudo virsh destroy k8s-node1 && sudo virsh destroy k8s-node2")
 	console := h.console("k8s-master")
@@ -55,7 +57,7 @@ func TestLibvirt(t *testing.T) {
 
 	// A machine that is off keeps its ISO in the drive, and would not start without the file.
 	h.run("sudo virsh start k8s-node1 --paused")
-	h.run(pageBlock(t, "5. Eject the ISOs", "") + "sudo virsh start k8s-node2 --paused")
+	h.run(pageBlock(t, page, "5. Eject the ISOs", "") + "sudo virsh start k8s-node2 --paused")
 	if left := h.run("sudo ls /var/lib/libvirt/images | grep iso"); left != "k8s-node2.iso\n" {
 		t.Errorf("these ISOs are left: %s", left)
 	}
@@ -81,17 +83,17 @@ var (
 	anyFailure = regexp.MustCompile(`(?m)^error: .*|muster: .*: FAILED at try.*`)
 )
 
-// pageBlock returns the first block of code in a section of the page on virtual machines.
-func pageBlock(t testing.TB, title, language string) string {
+// pageBlock returns the first block of code in a section of a page of the manual.
+func pageBlock(t testing.TB, page, title, language string) string {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/virtual-machines.md")
+	text, err := os.ReadFile("../../docs/" + page)
 	must(t, err)
-	_, section, _ := strings.Cut(string(page), "\n### "+title+"\n")
+	_, section, _ := strings.Cut(string(text), "## "+title+"\n")
 	section, _, _ = strings.Cut(section, "\n##")
 	_, block, _ := strings.Cut(section, "\n```"+language+"\n")
 	block, _, found := strings.Cut(block, "\n```\n")
 	if !found {
-		t.Fatalf("the page has no block under %q", title)
+		t.Fatalf("%s has no block under %q", page, title)
 	}
 	return block + "\n"
 }
