@@ -40,8 +40,11 @@ func (s *System) File(name string, boot func(mac net.HardwareAddr) (Boot, bool))
 	if !found {
 		return nil, false
 	}
-	if name == "grub/grub.cfg" {
+	switch name {
+	case "grub/grub.cfg":
 		return []byte(grubFirst), true
+	case "grub/boot/" + s.run:
+		return []byte("boot\n"), true
 	}
 	for prefix, config := range map[string]func(Boot, net.HardwareAddr) string{"grub/machine/": s.grub, "pxelinux.cfg/01-": s.pxelinux} {
 		if rest, is := strings.CutPrefix(name, prefix); is {
@@ -63,7 +66,6 @@ func (s *System) arguments(b Boot, mac net.HardwareAddr) string {
 }
 
 // grubFirst asks again after a download has broken off, so that the machine outlasts a restart of the server.
-// After a UEFI HTTP boot that does not help: GRUB then takes a truncated download for a whole one.
 const grubFirst = "while true; do\n  source $prefix/machine/$net_default_mac\n  sleep 5\ndone\n"
 
 // grubDisk starts a boot loader itself, because after GRUB's exit some firmware opens its setup. It prefers the disk
@@ -88,6 +90,8 @@ sleep 10
 exit 1
 `
 
+// grub fetches the command to boot last, by a name that only this run of the server knows. After a UEFI HTTP boot GRUB
+// takes a truncated download for a whole one, and would start half a kernel if the server had ended meanwhile.
 func (s *System) grub(b Boot, mac net.HardwareAddr) string {
 	base, err := url.Parse(b.URL)
 	if b.Disk || err != nil {
@@ -95,9 +99,9 @@ func (s *System) grub(b Boot, mac net.HardwareAddr) string {
 	}
 	return fmt.Sprintf(`echo "muster: loading the installer"
 if linux %[1]slinux %[2]s; then
-  if initrd %[1]sinitrd.gz %[1]smuster.cpio; then boot; fi
+  if initrd %[1]sinitrd.gz %[1]smuster.cpio; then source $prefix/boot/%[3]s; fi
 fi
-`, "(http,"+base.Host+")/"+s.folder(), s.arguments(b, mac))
+`, "(http,"+base.Host+")/"+s.folder(), s.arguments(b, mac), s.run)
 }
 
 // pxelinux loads by TFTP, because only some NICs' ROMs know HTTP. After a failure it tries its default again.

@@ -12,6 +12,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"crypto/rand"
 	_ "embed"
 	"errors"
 	"fmt"
@@ -45,6 +46,8 @@ const diskModules = `(drivers/(ata/.*|nvme/(common/.*|host/nvme(-core)?)|block/(
 type System struct {
 	architecture string
 	files        map[string][]byte
+	// run differs each time that the server starts.
+	run string
 }
 
 // Fetch gets the boot loaders, the kernel and its modules. It takes them from packages, which every mirror has.
@@ -59,7 +62,7 @@ func Fetch(ctx context.Context, archive *debian.Archive, architecture string) (*
 	if err != nil {
 		return nil, err
 	}
-	s := &System{architecture, map[string][]byte{}}
+	s := &System{architecture, map[string][]byte{}, rand.Text()}
 	for name, data := range files {
 		s.files[path.Base(name)] = data
 	}

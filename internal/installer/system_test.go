@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -63,6 +64,13 @@ func TestBootFiles(t *testing.T) {
 		if got := file(name); !matches(got, want) {
 			t.Errorf("%s is %.300q, want %q", name, got, want)
 		}
+	}
+	boot := folder + "grub" + regexp.MustCompile(`/boot/\w+`).FindString(file(folder+"grub/machine/"+testMAC))
+	if file(boot) != "boot\n" {
+		t.Errorf("%s is %q", boot, file(boot))
+	}
+	if s, _ = fetched(t, "kernel"); file(boot) != "not found" {
+		t.Error("after a restart of the server GRUB may boot what it has loaded before")
 	}
 	if strings.Contains(file(folder+"muster.cpio"), "lpfc") || len(file(folder+"initrd.gz"))%4 != 0 {
 		t.Error("the second initrd has a driver for shared disks, or the first ends where the kernel finds no second")

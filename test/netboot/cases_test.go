@@ -118,7 +118,7 @@ func TestSecureBoot(t *testing.T) {
 }
 
 // A UEFI machine boots by HTTP, next to a router that names a boot file in option 67. It has a blank virtio disk, a
-// blank USB stick, and a disk whose reads fail.
+// blank USB stick, and a disk whose reads fail. gen is killed while GRUB loads the kernel.
 func TestHTTPBoot(t *testing.T) {
 	s := newSite(t, "--dhcp-option-force=67,routers.efi")
 	blank, faults := tinyimage.Sparse(t, diskSize), s.folder+"/faults"
@@ -131,6 +131,11 @@ func TestHTTPBoot(t *testing.T) {
 		drive("blank", blank) + " -device virtio-blk-pci,drive=blank,serial=BLANK,bootindex=1" +
 		drive("stick", tinyimage.Sparse(t, diskSize)) + " -device qemu-xhci -device usb-storage,drive=stick")
 	console.says("URI: http://10.78.0.2")
+	s.gen.says("n1: loads the installer")
+	s.gen.kill()
+	console.says("error: ")
+	s.serve(image, "/dev/disk/by-id/virtio-BROKEN")
+	console.says("muster: loading the installer")
 	console.says(`muster: /dev/vd. \(serial BROKEN, 128 MiB\) cannot be read at 4 MiB`)
 	s.serve(image, "")
 	console.says("muster: n1 is installed on /dev/vd.*BLANK")
