@@ -82,6 +82,8 @@ pxe:
     assets: [fcos/rootfs.img]
     source: The live kernel, initramfs and rootfs of one release, from https://fedoraproject.org/coreos/download
     args: ["coreos.live.rootfs_url={assets}/fcos/rootfs.img", ignition.firstboot, ignition.platform.id=metal, "ignition.config.url={config}"]
+    # coreos-installer adds the Ignition config after the partition table (0.26.0, write_disk in src/install.rs).
+    tableFirst: true
     units:
       - name: muster-install.service
         contents: |

@@ -379,8 +379,8 @@ type NetBoot struct {
 	Files list[File] `yaml:"files" example:"[{path: /usr/local/lib/muster/install.sh, contents: \"\"}]"`
 	// Units are units in the boot config of a system that installs. The first one is started.
 	Units list[Unit] `yaml:"units" example:"[{name: install.service, enabled: true}]"`
-	// TableFirst is true if the installer writes an image from its beginning, so that a power cut leaves a disk that
-	// boots and fails. gen serve then gives it a loop device, and moves the finished image into place.
+	// TableFirst is true if the installer writes the partition table before it is done, so that a power cut leaves a
+	// disk that boots and fails. gen serve then gives it a loop device, and moves the finished image into place.
 	TableFirst flag `yaml:"tableFirst" example:"true"`
 }
 

@@ -108,7 +108,8 @@ before() {
   fi
   each=$target
   if $aside; then # the firmware finds no partition table one MiB into the disk
-    each=$(losetup --find --show --partscan --offset 1M --sizelimit $((($(mark_sector "$target") - 2048) * 512)) "$target") ||
+    each=$(losetup --find --show --partscan --sector-size "$(column "$target" LOG-SEC)" --offset 1M \
+      --sizelimit $((($(mark_sector "$target") - 2048) * 512)) "$target") ||
       refuse "its system has no loop device" "see its console"
   fi
   printf 'MUSTER_DISK=%s\nMUSTER_TARGET=%s\n' "$each" "$target" >"$chosen"

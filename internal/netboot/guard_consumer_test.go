@@ -22,6 +22,7 @@ const standIns = `lsblk() {
   case $* in
     *NAME,*) for disk in "$MUSTER_ROOT"/dev/*; do echo "$disk disk $([[ $disk == *stick ]] && echo 1 || echo 0) 0 104857600"; done ;;
     *SIZE*) echo 104857600 ;;
+    *LOG-SEC*) [[ $disk == *4k ]] && echo 4096 || echo 512 ;;
     *TYPE*) [ -e "$disk" ] && echo disk ;;
     *) echo "${disk##*/}" ;;
   esac
@@ -153,4 +154,22 @@ func TestGuardWritesTheTableLast(t *testing.T) {
 			t.Fatalf("after cut %d the disk has %q", cut, found)
 		}
 	}
+}
+
+// coreos-installer chooses its image by the size of the sectors, so the loop device must have those of the disk.
+func TestGuardKeepsTheSectorSize(t *testing.T) {
+	m := newGuarded(t, "disk 4k", "aside=true", "ok")
+	t.Cleanup(func() { m.run("stopped", "unit") })
+	if !m.run("before") {
+		t.Fatal(m.told)
+	}
+	m.shell(`. run/muster-guard; [ "$(blockdev --getss $MUSTER_DISK)" = 4096 ]
+echo "label: gpt
+start=1MiB, size=40MiB" | sfdisk --quiet --no-reread --no-tell-kernel $MUSTER_DISK
+echo its-last-words | dd of=$MUSTER_DISK bs=4K seek=$((41 * 256 - 1)) conv=sync,fsync status=none`)
+	if !m.run("after") {
+		t.Fatal(m.told)
+	}
+	m.shell(`[ "$(dd if=dev/4k bs=8 skip=512 count=1 status=none)" = "EFI PART" ]
+dd if=dev/4k bs=4K skip=$((41 * 256 - 1)) count=1 status=none | grep -qa its-last-words`)
 }
