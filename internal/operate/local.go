@@ -54,6 +54,8 @@ func (c *Cluster) addLocal(view *status.View, answers []answer) {
 		case n.Step == status.Unheard:
 			step, failure := local.Doing(n.Name)
 			view.Nodes[i].Step, view.Nodes[i].Error = cmp.Or(step, "booting"), cmp.Or(n.Error, failure)
+		case n.Closed && n.Error == "" && n.Since.Before(local.Started(n.Name)): // the step is one of its first boot
+			view.Nodes[i].Step, view.Nodes[i].Since = "restarted", local.Started(n.Name)
 		}
 	}
 }
