@@ -1,4 +1,4 @@
-# The tutorial's three machines: CentOS 7, Docker, Kubernetes 1.17.4, ipvs and flannel, from mirrors in China.
+# The tutorial's three machines: CentOS 7, Docker, Kubernetes 1.17.4, ipvs and flannel, from mirrors in China. Its versions are retired: begin with gen init.
 apiVersion: muster/v1
 kind: Cluster
 metadata: {name: k8s}

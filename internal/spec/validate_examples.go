@@ -14,7 +14,7 @@ func ruleExampleAddress(v *validator) {
 		for _, network := range examples {
 			if address := n.Address.V.Parsed; address.IsValid() && network.Contains(address) {
 				v.noticef(n.Address.At, "write the addresses of your machines, and their network",
-					"%s is an address for examples, which no machine has", n.Address.V)
+					"%s is an address for examples, fit only for gen up", n.Address.V)
 				return
 			}
 		}

@@ -35,7 +35,7 @@ func (v View) Health() string {
 	var text strings.Builder
 	if len(rows) > 0 {
 		t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-		fmt.Fprintf(t, "CONTROL PLANE\tLAST BACKUP\tCERTIFICATES END\tETCD\n%s\n", strings.Join(rows, "\n"))
+		fmt.Fprintf(t, "CONTROL PLANE\tLAST BACKUP\tCERTIFICATES EXPIRE\tETCD\n%s\n", strings.Join(rows, "\n"))
 		_ = t.Flush() // a Builder never fails
 	}
 	for _, note := range notes {
@@ -63,7 +63,7 @@ func certificateCell(h rendezvous.Health) string {
 	case ends.IsZero():
 		return "unknown"
 	case ends.Before(h.Now):
-		return ends.UTC().Format(time.DateOnly) + ", ended"
+		return ends.UTC().Format(time.DateOnly) + ", expired"
 	}
 	return fmt.Sprintf("%s, in %dd", ends.UTC().Format(time.DateOnly), int(ends.Sub(h.Now).Hours()/24))
 }
@@ -122,7 +122,7 @@ func notesOf(h rendezvous.Health) []string {
 		notes = append(notes, fmt.Sprintf("the cluster stops when %s expires: see docs/upgrade.md, \"Certificates\"", c.File))
 	}
 	if h.Etcd.Version != "" && !h.Etcd.Leader {
-		notes = append(notes, "etcd has no leader: switch a majority of the control planes on")
+		notes = append(notes, "etcd has no quorum: switch more than half of the control planes on")
 	}
 	if len(h.Etcd.Alarms) > 0 {
 		notes = append(notes, "etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps")
