@@ -4,7 +4,9 @@ package templates
 
 import (
 	"encoding/json"
+	"errors"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -53,6 +55,30 @@ func TestWaitForDaemonSets(t *testing.T) {
 	p.waitFor(t, "muster: verify 1/1 nodes: waiting for these to be ready: kube-system/kube-proxy kube-flannel/kube-flannel-ds\n")
 	m.outside("cluster/daemonsets", "kube-system/kube-proxy 3 2\nkube-flannel/kube-flannel-ds 3 2\nmonitoring/exporter 3 0\n")
 	if out, err := p.wait(); err != nil || strings.Contains(out, "FAILED") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// A pod that restarts just after the step has seen it run is no failure of the step.
+func TestWaitForPodThatRestarts(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"verify/nodes"}, initConf+"NODES=(node1 node2)\n")
+	founded(m)
+	// Each look reads a pipe, which is replaced while it is open. The third look and all later ones find a file.
+	looks := exec.CommandContext(t.Context(), "bash", "-ec", `mkfifo daemonsets second; echo kube-system/kube-proxy 2 1 >third; echo
+{ mv second daemonsets; cat third; } >daemonsets
+{ mv third daemonsets; echo kube-system/kube-proxy 2 2; } >daemonsets`)
+	looks.Dir = filepath.Join(m.base, "standin/cluster")
+	made, err := looks.StdoutPipe()
+	if err := errors.Join(err, looks.Start()); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := made.Read(make([]byte, 1)); err != nil {
+		t.Fatal(err)
+	}
+	p := m.start(nil, "/bin/bash", runner, "verify")
+	p.waitFor(t, "muster: verify 1/1 nodes: done")
+	if out, err := p.wait(); errors.Join(err, looks.Wait()) != nil || strings.Contains(out, "FAILED") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -24,7 +24,8 @@ missing() {
   echo "${names[*]}"
 }
 
-done_already() { [[ -z $(missing) ]]; }
+# Once is enough: on a young cluster a pod may restart between two looks.
+done_already() { [[ -e $RUN/ready || -z $(missing) ]]; }
 
 # Other machines may boot at any time, so the step waits and does not fail.
 run_step() {
@@ -35,4 +36,5 @@ run_step() {
     sleep "$POLL"
     names=$(missing)
   done
+  : >"$RUN/ready"
 }
