@@ -66,7 +66,16 @@ func (s *System) arguments(b Boot, mac net.HardwareAddr) string {
 }
 
 // grubFirst asks again after a download has broken off, so that the machine outlasts a restart of the server.
-const grubFirst = "while true; do\n  source $prefix/machine/$net_default_mac\n  sleep 5\ndone\n"
+// After a UEFI HTTP boot GRUB uses the firmware's HTTP client, which never recovers from that. So it then gives the
+// server a minute to come back, and restarts the machine.
+const grubFirst = `while true; do
+  for try in 1 2 3 4 5 6 7 8 9 10 11 12; do
+    source $prefix/machine/$net_default_mac
+    sleep 5
+  done
+  if regexp '^\(?http' "$root$prefix"; then reboot; fi
+done
+`
 
 // grubDisk starts a boot loader itself, because after GRUB's exit some firmware opens its setup. It prefers the disk
 // with the seed ISO to a stick that is left in the machine, and a system's own shim to the one in EFI/BOOT, which would

@@ -21,7 +21,7 @@ const standIns = `lsblk() {
   local disk=${*: -1}
   case $* in
     *NAME,*) for disk in "$MUSTER_ROOT"/dev/*; do echo "$disk disk $([[ $disk == *stick ]] && echo 1 || echo 0) 0 104857600"; done ;;
-    *SIZE*) echo 104857600 ;;
+    *SIZE*) echo "${bytes:-104857600}" ;;
     *LOG-SEC*) [[ $disk == *4k ]] && echo 4096 || echo 512 ;;
     *TYPE*) [ -e "$disk" ] && echo disk ;;
     *) echo "${disk##*/}" ;;
@@ -158,7 +158,7 @@ func TestGuardWritesTheTableLast(t *testing.T) {
 
 // coreos-installer chooses its image by the size of the sectors, so the loop device must have those of the disk.
 func TestGuardKeepsTheSectorSize(t *testing.T) {
-	m := newGuarded(t, "disk 4k", "aside=true", "ok")
+	m := newGuarded(t, "truncate --size=200M dev/4k", "aside=true bytes=209715200", "ok")
 	t.Cleanup(func() { m.run("stopped", "unit") })
 	if !m.run("before") {
 		t.Fatal(m.told)

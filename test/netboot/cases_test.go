@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"muster/test/tinyimage"
 )
@@ -39,6 +40,15 @@ func (s *site) hasNode(disk string) {
 	if !bytes.Contains(must(os.ReadFile(disk)), must(os.ReadFile(s.folder+"/out/nodes/n1/seed.iso"))) {
 		s.t.Error("the disk lacks the seed ISO")
 	}
+}
+
+// killWhileGRUBLoads ends gen in the middle of the kernel or an initrd.
+func (s *site) killWhileGRUBLoads(console *program) {
+	s.t.Helper()
+	console.says("muster: loading the installer")
+	time.Sleep(time.Second)
+	s.gen.kill()
+	console.says("error: ")
 }
 
 // A BIOS machine has two NICs, a blank SATA disk and a used one, and boots from the network first. Its power fails
@@ -73,8 +83,9 @@ func TestBIOS(t *testing.T) {
 	unchanged()
 }
 
-// A machine with Secure Boot has a used NVMe disk and one with 4K sectors. In one boot it is refused for five reasons,
-// and then reinstalled. It starts its new UEFI entry, and after that the same disk by way of the network.
+// A machine with Secure Boot has a used NVMe disk and one with 4K sectors. In one boot it outlasts a restart of gen
+// in GRUB, is refused for five reasons, and is then reinstalled. It starts its new UEFI entry, and after that the same
+// disk by way of the network.
 func TestSecureBoot(t *testing.T) {
 	s := newSite(t)
 	good, revoked, lacking := s.image(), s.image(), s.image()
@@ -91,6 +102,8 @@ func TestSecureBoot(t *testing.T) {
 		drive("used", used) + " -device nvme,drive=used,serial=USED,bootindex=2" +
 		drive("large", tinyimage.Sparse(t,
 			diskSize)) + " -device nvme,drive=large,serial=LARGE,logical_block_size=4096,physical_block_size=4096")
+	s.killWhileGRUBLoads(console)
+	s.serve(revoked.Write(t), usedName)
 	refused := func(pattern string) {
 		t.Helper()
 		console.says("muster: .*" + pattern)
@@ -131,11 +144,9 @@ func TestHTTPBoot(t *testing.T) {
 		drive("blank", blank) + " -device virtio-blk-pci,drive=blank,serial=BLANK,bootindex=1" +
 		drive("stick", tinyimage.Sparse(t, diskSize)) + " -device qemu-xhci -device usb-storage,drive=stick")
 	console.says("URI: http://10.78.0.2")
-	s.gen.says("n1: loads the installer")
-	s.gen.kill()
-	console.says("error: ")
+	s.killWhileGRUBLoads(console)
 	s.serve(image, "/dev/disk/by-id/virtio-BROKEN")
-	console.says("muster: loading the installer")
+	console.says("URI: http://10.78.0.2")
 	console.says(`muster: /dev/vd. \(serial BROKEN, 128 MiB\) cannot be read at 4 MiB`)
 	s.serve(image, "")
 	console.says("muster: n1 is installed on /dev/vd.*BLANK")
