@@ -27,7 +27,7 @@ func withMachines(t *testing.T) (*desk, func(code int, pattern string, args ...s
 	t.Setenv(vm.StateVariable, state)
 	t.Setenv("MUSTER_CACHE", d.dir+"/cache")
 	host := thisHost
-	thisHost = vm.Host{OS: "linux", Architecture: "amd64", Root: state} // which has no KVM
+	thisHost = vm.Host{OS: "linux", Architecture: "amd64", Root: state, CPUs: 8} // which has no KVM
 	t.Cleanup(func() {
 		d.options(io.Discard).run(context.Background(), []string{"down", "-cluster", "k8s", "-delete"})
 		thisHost = host

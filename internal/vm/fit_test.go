@@ -136,7 +136,7 @@ func TestWhyKVMDoesNotWork(t *testing.T) {
 	must(t, os.WriteFile(filepath.Join(homebrew, "edk2-aarch64-code.fd"), nil, 0o600))
 	says(t, why("arm64"), "^tcg: this computer is amd64; write architecture: amd64.*edk2-aarch64-code.fd$")
 	t.Setenv("PATH", "")
-	_, err := Host{"darwin", "arm64", d.start.Host.Root}.emulator(t.Context(), "arm64")
+	_, err := Host{"darwin", "arm64", d.start.Host.Root, 8}.emulator(t.Context(), "arm64")
 	says(t, err, "qemu-system-aarch64 is not in PATH: run brew install qemu")
 }
 

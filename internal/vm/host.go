@@ -19,10 +19,11 @@ type Host struct {
 	OS, Architecture string
 	// Root has /dev, /proc and /usr.
 	Root string
+	CPUs int
 }
 
 // ThisHost returns the computer that gen runs on.
-func ThisHost() Host { return Host{runtime.GOOS, runtime.GOARCH, "/"} }
+func ThisHost() Host { return Host{runtime.GOOS, runtime.GOARCH, "/", runtime.NumCPU()} }
 
 // emulator is a QEMU for one architecture, as this host can run it.
 type emulator struct {

@@ -209,6 +209,11 @@ func (s *starting) checkHost(ctx context.Context) (err error) {
 		if !slices.Contains(s.stranded, m.Name) { // which gives its memory back first
 			needed += m.Memory
 		}
+		// Emulated CPUs that share a real one spend most of their time waiting for each other.
+		if m.Role != spec.ControlPlane && slices.Contains(s.fresh, m) && s.emulators[m.Architecture].whySlow != "" &&
+			usualCPUs*len(s.machines) > s.Host.CPUs {
+			m.CPUs = cmp.Or(s.CPUs.of(m), 1)
+		}
 		if m.Role == spec.ControlPlane && slices.Contains(s.fresh, m) && (m.Memory < kubeadmMemory || m.CPUs < 2) {
 			s.Say(fmt.Sprintf("warning: kubeadm refuses a control plane with less than 2G or 2 CPUs, such as %s", m.Name))
 		}
