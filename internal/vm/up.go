@@ -332,6 +332,10 @@ func (s *starting) boot(m *Machine) error {
 	if err := launch(qemu, folder, qemuLog, func() error { return order(s.file(m.Name, qmpSocket)) }); err != nil {
 		return fmt.Errorf("QEMU does not start %s: %w", m.Name, err)
 	}
-	s.Say(fmt.Sprintf("started %s at %s: %d CPUs, %s, %s", m.Name, m.Address, m.CPUs, mebibytes(m.Memory), m.Image.Name))
+	cpus := fmt.Sprintf("%d CPUs", m.CPUs)
+	if m.CPUs == 1 {
+		cpus = "1 CPU"
+	}
+	s.Say(fmt.Sprintf("started %s at %s: %s, %s, %s", m.Name, m.Address, cpus, mebibytes(m.Memory), m.Image.Name))
 	return nil
 }

@@ -347,3 +347,17 @@ func TestDoing(t *testing.T) {
 		says(t, step+"|"+failure, want)
 	}
 }
+
+func TestEmulatedWorkersOnFewCPUs(t *testing.T) {
+	guests.Install(t)
+	for _, c := range []struct {
+		host  int
+		asked Sizes
+		want  string
+	}{{2, nil, "1 CPU,"}, {4, nil, "2 CPUs"}, {2, Sizes{"worker": 2}, "2 CPUs"}} {
+		t.Run(fmt.Sprint(c.host, c.asked), func(t *testing.T) {
+			said := newDesk(t).mustUp(wish(t, static, cp, w1), func(s *Start) { s.Host.CPUs, s.CPUs = c.host, c.asked })
+			says(t, said, `started cp at \S+ 2 CPUs.*started w1 at \S+ `+c.want)
+		})
+	}
+}
