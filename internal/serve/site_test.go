@@ -238,7 +238,10 @@ func (s *site) machine(ip string) *blankMachine { return &blankMachine{ip: ip, a
 func (m *blankMachine) report() (int, string) {
 	content := "content blank"
 	if m.used || m.head != nil {
-		content = "signature gpt\ncontent data 0\nhead " + base64.StdEncoding.EncodeToString(m.head)
+		content = "content data 0\nhead " + base64.StdEncoding.EncodeToString(m.head)
+	}
+	if m.used || bytes.Contains(m.head, []byte("EFI PART")) {
+		content += "\nsignature gpt"
 	}
 	return m.ask(m.ip, "/installer/report", "architecture x86_64\nproduct Example Box\ndisk /dev/sda\nsize 21474836480\nsector 512\n"+
 		"model Disk\nserial S1\n"+content+"\nend\n")
