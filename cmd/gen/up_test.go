@@ -21,7 +21,10 @@ import (
 
 // withMachines returns a desk whose control plane is behind a stand-in for QEMU, and a gen without -via.
 func withMachines(t *testing.T) (*desk, func(code int, pattern string, args ...string) string) {
-	d := newDesk(t)
+	return withMachinesAt(t, newDesk(t))
+}
+
+func withMachinesAt(t *testing.T, d *desk) (*desk, func(code int, pattern string, args ...string) string) {
 	state, err := os.MkdirTemp("", "up") // the name of a test would make the sockets' paths too long
 	d.must(err)
 	t.Setenv(vm.StateVariable, state)

@@ -1,0 +1,62 @@
+//go:build linux
+
+package main
+
+import (
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"muster/internal/vm"
+)
+
+// copyReleasedUp copies a folder of what gen up of a035e59e left, and gives the files back the modes that git does not
+// keep.
+func copyReleasedUp(t *testing.T) string {
+	t.Helper()
+	to := t.TempDir()
+	if err := os.CopyFS(to, os.DirFS("../../test/released/a035e59e/up")); err != nil {
+		t.Fatal(err)
+	}
+	err := filepath.WalkDir(to, func(path string, e fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		if e.IsDir() {
+			return os.Chmod(path, 0o700)
+		}
+		return os.Chmod(path, 0o600)
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return to
+}
+
+// withReleasedMachines is withMachines for the machines cp1 and w1 of a035e59e, which are off.
+func withReleasedMachines(t *testing.T) (*desk, func(code int, pattern string, args ...string) string) {
+	d, gen := withMachinesAt(t, deskIn(t, copyReleasedUp(t)))
+	d.must(os.Rename("state/k8s", filepath.Join(os.Getenv(vm.StateVariable), "k8s")))
+	return d, gen
+}
+
+func TestUpKeepsMachinesOfRelease(t *testing.T) {
+	d, gen := withReleasedMachines(t)
+	folder := filepath.Join(os.Getenv(vm.StateVariable), "k8s")
+	seed := d.read(folder + "/machines/cp1/seed.iso")
+	gen(3, `started cp1.*started w1 at 10.0.0.2: 2 CPUs, 1 GiB`, "up", "-timeout", "1ms")
+	d.plane.SetReady("cp1", true)
+	d.plane.SetReady("w1", true)
+	gen(0, `k8s is Ready`, "up")
+	gen(0, `cp1 +control-plane +joined`, "status")
+	gen(0, `muster: prepare 3/9`, "console", "w1")
+	gen(0, `switched off cp1 and w1`, "down")
+	if d.read(folder+"/machines/cp1/seed.iso") != seed {
+		t.Error("cp1 has another boot config")
+	}
+	gen(0, `deleted cp1 and w1`, "down", "-delete")
+	if _, err := os.Stat(folder); err == nil {
+		t.Error("the folder is left")
+	}
+}
