@@ -52,7 +52,7 @@ $(RENDEZVOUS_DIR)/%/sysroot.stamp: mk/rendezvous-sysroot.sh $(RENDEZVOUS_DIR)/ap
 	@touch $@
 
 # The programs of earlier releases, which the tests run together with today's.
-RENDEZVOUS_RELEASED := $(patsubst %,$(RENDEZVOUS_DIR)/released/%/rendezvous,adb4383 9495d7a0 a96065f8)
+RENDEZVOUS_RELEASED := $(patsubst %,$(RENDEZVOUS_DIR)/released/%/rendezvous,adb4383 9495d7a0 a96065f8 a035e59e)
 $(RENDEZVOUS_RELEASED): $(RENDEZVOUS_DIR)/released/%/rendezvous: mk/rendezvous-released.sh | $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp go
 	@mk/rendezvous-released.sh $* $(@D)/source
 	@$(call rendezvous_env,$(rendezvous_host)) go build -C $(@D)/source -trimpath -buildvcs=false -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' \

@@ -15,7 +15,7 @@ import (
 
 // eachRelease runs a test with each earlier release. folder is where make builds its program.
 func eachRelease(t *testing.T, test func(t *testing.T, folder string)) {
-	for _, commit := range []string{"adb4383", "9495d7a0", "a96065f8"} {
+	for _, commit := range []string{"adb4383", "9495d7a0", "a96065f8", "a035e59e"} {
 		t.Run(commit, func(t *testing.T) { test(t, "../../build/rendezvous/released/"+commit) })
 	}
 }
@@ -59,7 +59,7 @@ func testNewMachinesAtOldCluster(t *testing.T, folder string) {
 	_, health := operator.Health(t.Context())
 	_, access := operator.Access(t.Context(), rendezvous.AccessRequest{User: "alice"})
 	lacking := []error{health, access, operator.Backup(t.Context(), rendezvous.BackupRequest{}, io.Discard)}
-	if filepath.Base(folder) == "a96065f8" { // the first release with these calls
+	if release := filepath.Base(folder); release != "adb4383" && release != "9495d7a0" { // these two lack the calls
 		s.must(health)
 		lacking = nil
 	}

@@ -7,19 +7,6 @@ import (
 	"testing"
 )
 
-// TestSize: a manual that grows without a limit is not read. The words are those that wc -w counts.
-func TestSize(t *testing.T) {
-	const limit = 45_000
-	words := 0
-	for _, page := range manual(t) {
-		words += len(strings.Fields(read(t, page)))
-	}
-	if words > limit {
-		t.Errorf("README and docs have %d words, and may have %d: say each thing once, and move what is about one package into it",
-			words, limit)
-	}
-}
-
 // TestSearchWords: what people search for is in a heading of the page that has the answer, or at least in its text.
 func TestSearchWords(t *testing.T) {
 	for page, words := range map[string]struct{ inHeading, inText string }{

@@ -1,0 +1,16 @@
+apiVersion: kubeadm.k8s.io/v1beta4
+controlPlane:
+  localAPIEndpoint:
+    advertiseAddress: "10.1.0.11"
+    bindPort: 6443
+discovery:
+  file:
+    kubeConfigPath: /run/muster/discovery.conf
+kind: JoinConfiguration
+nodeRegistration:
+  criSocket: unix:///run/containerd/containerd.sock
+  imagePullPolicy: IfNotPresent
+  kubeletExtraArgs:
+    - name: node-ip
+      value: "10.1.0.11"
+  name: cp1

@@ -1,0 +1,14 @@
+apiVersion: kubeadm.k8s.io/v1beta4
+discovery:
+  file:
+    kubeConfigPath: /run/muster/discovery.conf
+kind: JoinConfiguration
+nodeRegistration:
+  criSocket: unix:///run/containerd/containerd.sock
+  imagePullPolicy: IfNotPresent
+  kubeletExtraArgs:
+    - name: node-ip
+      value: "10.1.0.22"
+    - name: volume-plugin-dir
+      value: /opt/libexec/kubernetes/kubelet-plugins/volume/exec/
+  name: w2

@@ -1,0 +1,40 @@
+package released_test
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"muster/internal/problem"
+	"muster/internal/project"
+)
+
+// The golden files of a release are replaced in place: today's gen knows them for its own, and leaves none of them behind.
+func TestGoldenFilesAreTakenOver(t *testing.T) {
+	folders := glob(t, ".", "*/*/golden")
+	if len(folders) == 0 {
+		t.Fatal("no released golden files")
+	}
+	for _, released := range folders {
+		t.Run(released, func(t *testing.T) {
+			work := t.TempDir()
+			must(t, os.CopyFS(work, os.DirFS(filepath.Dir(released))))
+			folder := filepath.Join(work, "golden")
+			before := glob(t, folder, "*")
+
+			p := project.Project{Spec: filepath.Join(work, "cluster.yaml"), Now: time.Now}
+			var problems problem.List
+			files, _, err := p.Golden(t.Context(), &problems)
+			must(t, err)
+			_, err = files.Write(folder)
+			must(t, err)
+
+			for _, file := range before {
+				if read(t, file) != files.Texts[filepath.Base(file)] {
+					t.Errorf("%s is not today's golden file of that name", filepath.Base(file))
+				}
+			}
+		})
+	}
+}
