@@ -22,7 +22,8 @@ timestamp. A backup has etcd's snapshot, the cluster's CAs and keys, the keys of
 Only cluster.secrets decrypts it, so keep a copy of that elsewhere. gen restore brings the cluster back from it.
 
 It replaces only an older backup of the same cluster. Otherwise FILE stays, the new backup is written next to it, and the
-exit code is 3. -replace overrides that.
+exit code is 3. If the cluster was restored since FILE was made, FILE is kept under a name with its time, and the exit code
+is 0. -replace overrides both.
 
 -check verifies a backup that you have, down to the pages of its database. -key prints the age key of all backups:
 
@@ -31,7 +32,8 @@ exit code is 3. -replace overrides that.
   gen backup -check k8s.tar.gz.age
   gen backup -key | age -d -i - k8s.tar.gz.age | tar -tz
 
-Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane made one, the file is refused, or anything else.`,
+Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane made one, the file is refused, -check finds
+etcd's alarm CORRUPT, or anything else.`,
 		Args: func(c *cobra.Command, args []string) error {
 			switch {
 			case key && (check || len(args) > 0):
@@ -63,7 +65,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane m
 				if err != nil {
 					return err
 				}
-				return b.Close()
+				return errors.Join(b.CheckAlarms(), b.Close())
 			}
 			return o.fetchBackup(c.Context(), r, args[0], replace)
 		},
@@ -94,10 +96,15 @@ func (o *options) fetchBackup(ctx context.Context, r *operate.Cluster, path stri
 // openBackup checks a backup, and says what it is. The caller has to close it.
 func (o *options) openBackup(r *operate.Cluster, path, signer string) (operate.Backup, error) {
 	b, err := r.OpenBackup(path, signer)
-	if err == nil {
+	switch {
+	case err != nil:
+		return b, err
+	case b.Suspect():
+		o.describe(path+" is whole, but its data may be damaged", b)
+	default:
 		o.describe(path+" is good", b)
 	}
-	return b, err
+	return b, nil
 }
 
 func (o *options) describe(verdict string, b operate.Backup) {

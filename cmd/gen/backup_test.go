@@ -118,11 +118,76 @@ func TestBackupThatIsNeededIsNotReplaced(t *testing.T) {
 		if d.read("file") != before {
 			t.Errorf("%s: the file is replaced", c.why)
 		}
-		d.gen(0, `is good`, "backup", "-check", regexp.MustCompile(`The new backup is in (\S+):`).FindStringSubmatch(said)[1])
+		fresh := regexp.MustCompile(`The new backup is in (\S+):`).FindStringSubmatch(said)[1]
+		if d.plane.Corrupt.Load() {
+			d.gen(3, `is whole, but its data may be damaged.*alarm CORRUPT.*keep an older backup`, "backup", "-check", fresh)
+		} else {
+			d.gen(0, `is good`, "backup", "-check", fresh)
+		}
 		if d.gen(0, `wrote file`, "backup", "-replace", "file"); d.read("file") == before {
 			t.Errorf("%s: -replace leaves the file", c.why)
 		}
 	}
+}
+
+// restoreFrom lets a blank machine restore a backup, and gives its database to the control plane that answers.
+func (d *desk) restoreFrom(name string) {
+	d.t.Helper()
+	file := d.read(name)
+	identity, err := backup.Identity(d.authority.BackupKey())
+	d.must(err)
+	key, err := backup.FileKey(strings.NewReader(file), identity)
+	d.must(err)
+	mark := backup.Mark{SHA256: fmt.Sprintf("%x", sha256.Sum256([]byte(file))), Size: int64(len(file)), Began: time.Now().Unix()}
+	blank := planetest.New(d.t, d.authority, "cp1")
+	blank.Joined.Store(false)
+	blank.WriteJSON(backup.MarkPath, mark)
+	d.must(blank.Restore(key, strings.NewReader(file)))
+	etcd := d.t.TempDir()
+	d.must(blank.BeforeInit(mark, etcd))
+	d.plane.SetDatabase([]byte(d.read(filepath.Join(etcd, "member/snap/db"))))
+}
+
+// The nightly file is of Friday, and may be the only copy of what the cluster has lost since.
+func TestNightlyBackupKeepsWhatTheNewOneLacks(t *testing.T) {
+	large := bytes.Repeat([]byte("object"), 2000)
+	for _, c := range []struct {
+		name, why string
+		change    func(*desk)
+	}{
+		{"a restore", "the cluster was restored since", func(d *desk) { d.restoreFrom("monday") }},
+		{"another cluster ID", "the cluster was restored since", func(d *desk) {
+			d.plane.Restored.Store(true)
+			d.setRevision(600)
+		}},
+		{"a page of zeros", "its database has no pages of zeros", func(d *desk) {
+			d.plane.SetDatabase(etcdtest.Database(d.t, 501, append(large, make([]byte, 2*etcdtest.PageSize)...)))
+		}},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			d := newDesk(t)
+			d.makes(d.plane, "monday")
+			d.setRevision(500)
+			d.gen(0, `wrote nightly`, "backup", "nightly")
+			d.gen(0, `wrote far/`, "backup", "far/")
+			friday := d.read("nightly")
+			c.change(d)
+			d.gen(0, `warning: keep far/k8s_\S+: `+c.why, "backup", "far/")
+			d.gen(0, `wrote nightly.*warning: the former nightly is kept as k8s_\S+: `+c.why, "backup", "nightly")
+			d.gen(0, `wrote nightly`, "backup", "nightly")
+			kept, _ := filepath.Glob("*.age")
+			if len(kept) != 1 || d.read(kept[0]) != friday || d.read("nightly") == friday {
+				t.Errorf("after two nights %v are kept", kept)
+			}
+		})
+	}
+}
+
+func TestPagesOfZerosAreNotCalledGood(t *testing.T) {
+	d := newDesk(t)
+	d.plane.SetDatabase(etcdtest.Database(t, 5, make([]byte, 3*etcdtest.PageSize)))
+	d.gen(0, `wrote file.*warning: .*pages of zeros`, "backup", "file")
+	d.gen(0, `file is whole, but its data may be damaged.*warning: .*pages of zeros`, "backup", "-check", "file")
 }
 
 // The link leads to a disk that is not mounted at the moment.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"muster/internal/backup"
 	"muster/internal/project"
@@ -87,6 +88,29 @@ func TestRestoreWarnsBeforeMachinesBoot(t *testing.T) {
 	if strings.Contains(said, "podSubnet") || strings.Contains(said, "dnsDomain") {
 		t.Error(said)
 	}
+}
+
+func TestRestoreNamesALaterBackup(t *testing.T) {
+	d := newDesk(t)
+	for day, file := range []string{"monday", "tuesday", "nightly"} {
+		d.plane.Now = func() time.Time { return time.Date(2026, 6, 1+day, 12, 0, 0, 0, time.UTC) }
+		d.makes(d.plane, file)
+	}
+	d.lose()
+	d.gen(3, `warning: nightly is a later backup, of 2026-06-0.*Boot these`, "restore", "monday", "-timeout", "20ms")
+	said := d.gen(3, `Boot these`, "restore", "nightly", "-timeout", "20ms")
+	if strings.Contains(said, "later backup") {
+		t.Error(said)
+	}
+}
+
+// It may be the only backup that is left.
+func TestBackupWithTheAlarmCorruptIsRestored(t *testing.T) {
+	d := newDesk(t)
+	d.plane.Corrupt.Store(true)
+	d.makes(d.plane, "file")
+	d.lose()
+	d.gen(3, `its data may be damaged.*alarm CORRUPT.*Boot these`, "restore", "file", "-timeout", "20ms")
 }
 
 // The backup's signer chooses the flag and the path of the file of encryption at rest.

@@ -7,6 +7,8 @@
 package backup
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"regexp"
 	"slices"
 	"time"
@@ -56,10 +58,13 @@ type Description struct {
 	Revoked *Revoked `json:"revoked,omitempty"`
 }
 
+// Corrupt reports whether etcd had found that its members have different data.
+func (d Description) Corrupt() bool { return slices.Contains(d.Alarms, "CORRUPT") }
+
 // Doubt says why the data may be old or wrong, or is empty. Such a backup must not take the place of another one.
 func (d Description) Doubt() string {
 	switch {
-	case slices.Contains(d.Alarms, "CORRUPT"):
+	case d.Corrupt():
 		return "etcd had the alarm CORRUPT, so its data may be wrong"
 	case d.Leaderless:
 		return "etcd had no leader, so other control planes may have had newer data"
@@ -96,6 +101,17 @@ type Contents struct {
 	EncryptionFile credential.Secret
 	// Revision is etcd's latest revision. Read finds it in the snapshot, and Write ignores it.
 	Revision int64
+	// ZeroedPages counts the pages of zeros inside values, which Read finds. They are damage, or somebody's binary data.
+	ZeroedPages int
+}
+
+// History tells the lives of a cluster apart, in which etcd counts its revisions. A restore changes etcd's cluster ID. A
+// new cluster at the same address has the same ID, but another key of service accounts. It is empty if the ID is not known.
+func (c Contents) History() string {
+	if c.EtcdCluster == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s/%.8x", c.EtcdCluster, sha256.Sum256(c.PKI["sa.pub"].Reveal()))
 }
 
 // suffix ends the names of backups.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math"
+	"slices"
 )
 
 // The file format of bbolt, in which etcd keeps its data. Source: internal/common of go.etcd.io/bbolt 1.4.3.
@@ -29,8 +30,8 @@ var le = binary.LittleEndian
 // panics or faults at damage, in goroutines of its own.
 //
 // The pages come in the order of the file, and only the end shows which are in use. So Write keeps the outline of all
-// that looks like a node of a tree, and check walks these outlines. Pages have no checksums, so damage inside a value
-// is not found.
+// that looks like a node of a tree, and check walks these outlines. Pages have no checksums, so the only damage
+// that shows inside a value is a page of zeros.
 type database struct {
 	meta
 	// window has the bytes from the page with the id next on.
@@ -40,7 +41,9 @@ type database struct {
 	free   []uint64
 	// freeRead is true if the list of free pages was where the meta page says.
 	freeRead bool
-	err      error
+	// zeroed is the number of pages of zeros inside values. check sets it.
+	zeroed int
+	err    error
 }
 
 // meta is a meta page. Each database has two, of which the later one counts.
@@ -49,6 +52,8 @@ type meta struct{ pageSize, root, freelist, pages, transaction uint64 }
 // outline is what the walk needs of a node.
 type outline struct {
 	pages       uint64
+	size        uint64 // of what is used of these pages, in bytes
+	zeroed      int    // pages
 	first, last []byte // keys; nil if it is empty
 	// below are the nodes below a branch, and buckets are those in a leaf.
 	below, buckets []link
@@ -128,8 +133,22 @@ func (d *database) readNode(data []byte, pages uint64) {
 	if d.next == d.freelist {
 		d.readFreelist(data, pages)
 	} else if o := parseNode(data, false); o != nil {
-		o.pages, d.nodes[d.next] = pages, o
+		o.pages = pages
+		o.zeroed = zeroedPages(data[:o.size], int(d.pageSize))
+		d.nodes[d.next] = o
 	}
+}
+
+// zeroedPages counts the pages of a node that have only zeros. The last page may have only the last bytes of a value,
+// and the objects of Kubernetes end with a zero or two.
+func zeroedPages(node []byte, pageSize int) (count int) {
+	const telling = 8
+	for page := range slices.Chunk(node, pageSize) {
+		if len(page) >= telling && len(bytes.TrimLeft(page, "\x00")) == 0 {
+			count++
+		}
+	}
+	return count
 }
 
 // readFreelist counts the list's own pages as free, because no node may have them either.
@@ -192,6 +211,7 @@ func parseNode(data []byte, inline bool) *outline {
 		}
 	}
 	o.first, o.last = bytes.Clone(o.first), bytes.Clone(o.last)
+	o.size = end
 	return o
 }
 
@@ -215,6 +235,7 @@ func (d *database) check() (revision int64, err error) {
 	if err := w.visit(link{page: d.root}, "", nil, nil, 0); err != nil {
 		return 0, err
 	}
+	d.zeroed = w.zeroed
 	last, hasKeys := w.lastKeys["/key"]
 	if _, hasMeta := w.lastKeys["/meta"]; !hasKeys || !hasMeta {
 		return 0, damaged("it has no keys of etcd")
@@ -231,6 +252,7 @@ type walk struct {
 	taken []bool // by page
 	// lastKeys has the highest key of each bucket, by its path.
 	lastKeys map[string][]byte
+	zeroed   int
 }
 
 // visit checks a node and all below it. Its keys have to be from low on, and below high unless that is nil.
@@ -252,6 +274,7 @@ func (w *walk) visit(to link, bucket string, low, high []byte, depth int) error 
 		w.taken[page] = true
 	}
 	w.lastKeys[bucket] = o.last
+	w.zeroed += o.zeroed
 	for i, child := range o.below {
 		next := high
 		if i+1 < len(o.below) {

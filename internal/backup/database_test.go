@@ -136,3 +136,22 @@ func FuzzDatabase(f *testing.F) {
 		}
 	})
 }
+
+// Large objects take several pages, of which only the first one has a header.
+func TestZeroedPageInsideAValueIsCounted(t *testing.T) {
+	value := append(bytes.Repeat([]byte("object"), 2000), "\x1a\x00\x22\x00"...)
+	sound := etcdtest.Database(t, 20, value)
+	for page := -1; page < len(sound)/etcdtest.PageSize; page++ {
+		data := slices.Clone(sound)
+		if page >= 0 {
+			clear(data[page*etcdtest.PageSize:][:etcdtest.PageSize])
+		}
+		var d database
+		_, _ = d.Write(data) // never fails
+		_, err := d.check()
+		lost := bytes.Count(data, value) < bytes.Count(sound, value)
+		if err == nil && (d.zeroed > 0) != lost {
+			t.Errorf("without page %d a value is lost: %t; %d pages are counted", page, lost, d.zeroed)
+		}
+	}
+}

@@ -27,6 +27,8 @@ type Kept struct {
 	Time time.Time `json:"time"`
 	// Recipient is the key that it is encrypted for. It is not known of the backups of earlier releases.
 	Recipient string `json:"recipient,omitempty"`
+	// History is that of its Contents. It is not known of the backups of earlier releases either.
+	History string `json:"history,omitempty"`
 }
 
 func (f Folder) listPath() string { return string(f) + ".own.json" }
@@ -127,10 +129,10 @@ const Reserve = 256 << 20
 // only not mounted.
 const maxAbsent = 100
 
-// Add adds a backup, and then removes those that were made first until keep are left. If it fails, the folder is as it
-// was. The caller has the Lock.
-func (f Folder) Add(d Description, recipient string, keep int, write func(io.Writer) error) (string, error) {
-	added := Kept{Path: filepath.Join(string(f), d.Name()), Time: d.Time, Recipient: recipient}
+// Add adds a backup, and then removes those that were made first until keep are left. The last one of each other history
+// stays, and does not count. If Add fails, the folder is as it was. The caller has the Lock.
+func (f Folder) Add(c Contents, recipient string, keep int, write func(io.Writer) error) (string, error) {
+	added := Kept{Path: filepath.Join(string(f), c.Name()), Time: c.Time, Recipient: recipient, History: c.History()}
 	all, _ := f.listed()
 	older := slices.DeleteFunc(slices.Clone(all), func(k Kept) bool { return k.Path == added.Path })
 	if _, err := os.Lstat(added.Path); err == nil && len(older) == len(all) {
@@ -140,7 +142,7 @@ func (f Folder) Add(d Description, recipient string, keep int, write func(io.Wri
 	if err != nil {
 		return "", err
 	}
-	parts, _ := filepath.Glob(filepath.Join(string(f), "."+d.Cluster+"_*_"+d.Node+suffix+".*")) // of killed runs, see durable.Write
+	parts, _ := filepath.Glob(filepath.Join(string(f), "."+c.Cluster+"_*_"+c.Node+suffix+".*")) // of killed runs, see durable.Write
 	for _, part := range parts {
 		if err := os.Remove(part); err != nil {
 			return "", err
@@ -154,7 +156,8 @@ func (f Folder) Add(d Description, recipient string, keep int, write func(io.Wri
 		return "", cmp.Or(err, f.writeList(all))
 	}
 	gone := absent[:max(0, len(absent)-maxAbsent)]
-	for _, k := range present[:max(0, len(present)-max(0, keep-1))] {
+	counted := replaceable(present, added.History)
+	for _, k := range counted[:max(0, len(counted)-max(0, keep-1))] {
 		if failed := os.Remove(k.Path); failed != nil {
 			err = cmp.Or(err, failed)
 		} else {
@@ -163,6 +166,18 @@ func (f Folder) Add(d Description, recipient string, keep int, write func(io.Wri
 	}
 	left := slices.DeleteFunc(older, func(k Kept) bool { return slices.Contains(gone, k) })
 	return added.Path, errors.Join(err, f.writeList(append(left, added)))
+}
+
+// replaceable returns the backups whose place a new one of this history may take. After a restore, the last backup from
+// before it has data that the cluster has lost.
+func replaceable(present []Kept, history string) []Kept {
+	last := map[string]Kept{}
+	for _, k := range present {
+		last[k.History] = k
+	}
+	return slices.DeleteFunc(slices.Clone(present), func(k Kept) bool {
+		return k.History != "" && k.History != history && k == last[k.History]
+	})
 }
 
 // sparing is a file that leaves Reserve free.

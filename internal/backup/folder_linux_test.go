@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-func madeOn(day int) Description {
-	return Description{Cluster: "k8s", Node: "cp1", Time: time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)}
+func madeOn(day int) Contents {
+	return Contents{Description: Description{Cluster: "k8s", Node: "cp1", Time: time.Date(2027, 1, day, 0, 0, 0, 0, time.UTC)}}
 }
 
 func nameOn(day int) string { return madeOn(day).Name() }
@@ -57,6 +57,24 @@ func TestFolderKeepsTheNewest(t *testing.T) {
 	has(t, f, nameOn(2), nameOn(14), nameOn(15), "mine"+suffix)
 	if info, err := os.Stat(path); err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("the backup: %v, %v", info, err)
+	}
+}
+
+// The release a035e59e wrote this list. Its backups have no history, and go one by one.
+func TestListOfAnEarlierRelease(t *testing.T) {
+	f := Folder(t.TempDir())
+	list, err := os.ReadFile("../../test/released/a035e59e/control-plane/backups.own.json")
+	must(t, err)
+	must(t, os.WriteFile(f.listPath(), []byte(strings.ReplaceAll(string(list), "/var/lib/muster/backups", string(f))), 0o600))
+	for day := 1; day <= 2; day++ {
+		must(t, os.WriteFile(filepath.Join(string(f), nameOn(day)), nil, 0o600))
+	}
+	for day := 3; day <= 4; day++ {
+		c := madeOn(day)
+		c.EtcdCluster = "deadbeef"
+		_, err := f.Add(c, "", 2, writeText)
+		must(t, err)
+		has(t, f, nameOn(day-1), nameOn(day))
 	}
 }
 

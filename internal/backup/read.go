@@ -77,10 +77,34 @@ func Read(r io.Reader, identity age.Identity, trust Trust, snapshot io.Writer) (
 		return Contents{}, ErrForged
 	}
 	c, err := contentsOf(entries, signer, trust.Cluster)
-	if err == nil {
-		c.Revision, err = db.check()
+	if err != nil {
+		return c, err
 	}
+	c.Revision, err = db.check()
+	c.ZeroedPages = db.zeroed
 	return c, err
+}
+
+// Peek reads only what a backup says of itself at its beginning. Nothing of that is checked.
+func Peek(r io.Reader, identity age.Identity) (Description, error) {
+	plain, err := age.Decrypt(io.LimitReader(r, maxEntry), identity)
+	if err != nil {
+		return Description{}, ErrOtherKey
+	}
+	unpacked, err := gzip.NewReader(plain)
+	if err != nil {
+		return Description{}, ErrDamaged
+	}
+	archive := tar.NewReader(unpacked)
+	header, err := archive.Next()
+	if err != nil || header.Name != descriptionEntry {
+		return Description{}, ErrDamaged
+	}
+	var d Description
+	if err := json.NewDecoder(io.LimitReader(archive, maxEntry)).Decode(&d); err != nil {
+		return Description{}, ErrDamaged
+	}
+	return d, nil
 }
 
 // unpack returns the entries but the snapshot, and the digests of all entries that are to be signed.

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -75,6 +76,21 @@ func (b Backup) sameCluster(other Backup) bool {
 	return slices.Equal(b.PKI["sa.pub"].Reveal(), other.PKI["sa.pub"].Reveal())
 }
 
+// restoreStep is less than a restore adds to the revision, and more than a cluster writes between two backups.
+const restoreStep = 500_000_000
+
+// precedesRestoreOf reports whether the cluster of a later backup was restored since this one. Their revisions then say
+// nothing about which has the later data. Earlier releases do not write etcd's cluster ID, so the step counts too.
+func (b Backup) precedesRestoreOf(later Backup) bool {
+	if b.EtcdCluster != "" && later.EtcdCluster != "" && b.EtcdCluster != later.EtcdCluster {
+		return true
+	}
+	return later.Revision-b.Revision > restoreStep
+}
+
+// Suspect reports whether the backup is whole, but may have wrong data.
+func (b Backup) Suspect() bool { return b.Corrupt() || b.ZeroedPages > 0 }
+
 func (b Backup) revoked() string {
 	if b.Revoked == nil {
 		return "not recorded"
@@ -120,7 +136,47 @@ func (c *Cluster) checkBackup(file *os.File) (b Backup, err error) {
 	if b.Time.Sub(c.options.Now()) > clocksDiffer {
 		b.Warnings = append(b.Warnings, "its time is in the future: the clock of "+b.Node+" or of this computer is wrong, or it is forged")
 	}
+	if b.ZeroedPages > 0 {
+		b.Warnings = append(b.Warnings, fmt.Sprintf("etcd's database has pages of zeros inside its objects (%d). Unless these are your "+
+			"own binary data, the disk of %s has lost them: keep an older backup, or one of another control plane", b.ZeroedPages, b.Node))
+	}
 	return b, err
+}
+
+// CheckAlarms returns an error if etcd itself had found that the backup's data may be wrong.
+func (b Backup) CheckAlarms() error {
+	if !b.Corrupt() {
+		return nil
+	}
+	return fmt.Errorf("%s: %s: keep an older backup, or one of another control plane. gen restore takes this one all the same",
+		b.Path, b.Doubt())
+}
+
+// latestNextTo returns the path and the time of the cluster's latest backup in the folder of b. It is only for a
+// warning, so it passes over what it cannot read.
+func (c *Cluster) latestNextTo(b Backup) (path string, made time.Time) {
+	path, made = b.Path, b.Time
+	identity, err := backup.Identity(c.BackupKey())
+	if err != nil {
+		return path, made
+	}
+	folder := filepath.Dir(b.Path)
+	entries, _ := os.ReadDir(folder)
+	for _, e := range entries {
+		if !e.Type().IsRegular() {
+			continue
+		}
+		file, err := os.Open(filepath.Join(folder, e.Name()))
+		if err != nil {
+			continue
+		}
+		d, err := backup.Peek(file, identity)
+		_ = file.Close() // it was only read
+		if err == nil && d.Time.After(made) {
+			path, made = file.Name(), d.Time
+		}
+	}
+	return path, made
 }
 
 // OpenBackup checks a backup. Its signer has to be a control plane of the spec, or have the name signer. The caller has

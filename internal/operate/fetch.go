@@ -22,7 +22,7 @@ var ErrNoFile = errors.New("name a file for the backup, so that it can be checke
 
 // FetchBackup lets a control plane make a backup, checks it, and writes it to a file or into a folder. Unless replace is
 // set, it replaces only an older backup of the same cluster. If it leaves the file as it is, the new backup is next to
-// it, and the error says so.
+// it, and the error says so. An older backup that has data which the new one lacks gets a name with its time.
 func (c *Cluster) FetchBackup(ctx context.Context, path string, replace bool) (Backup, error) {
 	if info, err := os.Stat(path); err == nil && info.IsDir() || path != "" && os.IsPathSeparator(path[len(path)-1]) {
 		return c.fetchInto(ctx, path)
@@ -33,14 +33,14 @@ func (c *Cluster) FetchBackup(ctx context.Context, path string, replace bool) (B
 	if target, err := filepath.EvalSymlinks(path); err == nil {
 		path = target // the link stays
 	}
-	b, err := c.fetch(ctx, c.freeName(filepath.Dir(path), filepath.Base(path)))
+	b, err := c.fetch(ctx, c.freeName(filepath.Dir(path), filepath.Base(path), c.options.Now()))
 	if err != nil {
 		return b, fmt.Errorf("%s is not written: %w", path, err)
 	}
 	if !replace {
-		if loss := c.loss(path, b); loss != "" {
-			return b, fmt.Errorf("%s is not replaced: %s. If you do not need it any more, add -replace.\nThe new backup is in %s: %s",
-				path, loss, b.Path, b)
+		if err := c.makeRoom(path, &b); err != nil {
+			return b, fmt.Errorf("%s is not replaced: %w. If you do not need it any more, add -replace.\nThe new backup is in %s: %s",
+				path, err, b.Path, b)
 		}
 	}
 	if err := durable.Rename(b.Path, path); err != nil {
@@ -50,10 +50,28 @@ func (c *Cluster) FetchBackup(ctx context.Context, path string, replace bool) (B
 	return b, nil
 }
 
+// makeRoom returns an error unless a fresh backup may get the name of a file. If that file is still needed, it is renamed.
+func (c *Cluster) makeRoom(path string, fresh *Backup) error {
+	lost := c.loss(path, *fresh)
+	switch {
+	case lost.why == "":
+		return nil
+	case lost.made.IsZero():
+		return errors.New(lost.why)
+	}
+	kept := c.freeName(filepath.Dir(path), filepath.Base(path), lost.made)
+	if err := durable.Rename(path, kept); err != nil {
+		return fmt.Errorf("%s, and it cannot be renamed: %w", lost.why, err)
+	}
+	fresh.Warnings = append(fresh.Warnings, fmt.Sprintf("the former %s is kept as %s: %s", path, kept, lost.why))
+	return nil
+}
+
 // fetchInto replaces nothing. But people restore the newest file of a folder, and delete the older ones.
 func (c *Cluster) fetchInto(ctx context.Context, folder string) (Backup, error) {
 	entries, _ := os.ReadDir(folder) // it need not be there yet
-	path, before := c.freeName(folder, ""), ""
+	path := c.freeName(folder, "", c.options.Now())
+	var before string
 	for _, e := range entries {
 		if backup.IsName(e.Name()) && strings.HasPrefix(e.Name(), c.Metadata.Name.V+"_") {
 			before = filepath.Join(folder, e.Name())
@@ -64,16 +82,16 @@ func (c *Cluster) fetchInto(ctx context.Context, folder string) (Backup, error) 
 		return b, fmt.Errorf("%s is not written: %w", path, err)
 	}
 	if before != "" {
-		if loss := c.loss(before, b); loss != "" {
-			b.Warnings = append(b.Warnings, fmt.Sprintf("keep %s: %s", before, loss))
+		if lost := c.loss(before, b); lost.why != "" {
+			b.Warnings = append(b.Warnings, fmt.Sprintf("keep %s: %s", before, lost.why))
 		}
 	}
 	return b, nil
 }
 
-// freeName returns a path in a folder with a name that has the time, and that is neither a file's nor reserved.
-func (c *Cluster) freeName(folder, reserved string) string {
-	for at := c.options.Now(); ; at = at.Add(time.Second) {
+// freeName returns a path in a folder with a name that has about this time, and that is neither a file's nor reserved.
+func (c *Cluster) freeName(folder, reserved string, at time.Time) string {
+	for ; ; at = at.Add(time.Second) {
 		name := backup.Description{Cluster: c.Metadata.Name.V, Time: at, Node: "fetched"}.Name()
 		if _, err := os.Lstat(filepath.Join(folder, name)); err != nil && name != reserved {
 			return filepath.Join(folder, name)
@@ -105,32 +123,48 @@ func (c *Cluster) checkName(path string, replace bool) error {
 	return nil
 }
 
-// loss says what would be lost if a new backup took the place of a file, or is empty.
-func (c *Cluster) loss(path string, fresh Backup) string {
+// loss is what would be lost if a new backup took the place of a file.
+type loss struct {
+	// why is empty if nothing would be lost.
+	why string
+	// made is the time of the old backup. It is set only if the new one is the right one for the name all the same.
+	made time.Time
+}
+
+func (c *Cluster) loss(path string, fresh Backup) loss {
 	if info, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Mode().IsRegular() && info.Size() == 0 {
-		return ""
+		return loss{}
 	}
-	var old Backup
-	file, err := os.Open(path)
-	if err == nil {
-		defer file.Close()
-		old, err = c.checkBackup(file)
-	}
+	old, err := c.checkFile(path)
 	switch {
 	case errors.Is(err, backup.ErrOtherKey):
-		return "the key of this cluster does not open it, so it is another cluster's backup or some other file of age"
+		return loss{why: "the key of this cluster does not open it, so it is another cluster's backup or some other file of age"}
 	case err != nil && !errors.Is(err, backup.ErrDatabase):
-		return fmt.Sprintf("it cannot be read, so what it has is not known (%v)", err)
+		return loss{why: fmt.Sprintf("it cannot be read, so what it has is not known (%v)", err)}
 	case !old.sameCluster(fresh):
-		return fmt.Sprintf("it is of another cluster (%s). The one that answers may be an empty one that blank machines have made",
-			old.origin())
+		return loss{why: fmt.Sprintf("it is of another cluster (%s). The one that answers may be an empty one that blank machines "+
+			"have made", old.origin())}
 	case fresh.Doubt() != "":
-		return "the new backup's " + fresh.Doubt()
+		return loss{why: "the new backup's " + fresh.Doubt()}
 	case old.Revision > fresh.Revision:
-		return fmt.Sprintf("it has newer data, up to etcd's revision %d. The cluster that answers may be one that a restore has "+
-			"replaced", old.Revision)
+		return loss{why: fmt.Sprintf("it has newer data, up to etcd's revision %d. The cluster that answers may be one that a restore "+
+			"has replaced", old.Revision)}
+	case old.precedesRestoreOf(fresh):
+		return loss{why: "the cluster was restored since, so it may be the only copy of data that the restore has undone", made: old.Time}
+	case err == nil && old.ZeroedPages == 0 && fresh.ZeroedPages > 0:
+		return loss{why: "its database has no pages of zeros, and that of the new backup has", made: old.Time}
 	}
-	return ""
+	return loss{}
+}
+
+// checkFile is checkBackup for a file that is not needed afterwards.
+func (c *Cluster) checkFile(path string) (Backup, error) {
+	file, err := os.Open(path)
+	if err != nil {
+		return Backup{}, err
+	}
+	defer file.Close()
+	return c.checkBackup(file)
 }
 
 // fetch writes a new backup to a path that has no file. It asks members of etcd last whose data may be old or wrong.

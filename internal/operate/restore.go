@@ -18,6 +18,7 @@ import (
 	"muster/internal/plan"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/client"
+	"muster/internal/shell"
 	"muster/internal/spec"
 	"muster/internal/status"
 	"muster/internal/terminal"
@@ -100,6 +101,10 @@ func (r *restoration) checkSpec() error {
 // warn says what people should know before the machines boot. The networks are no reason to refuse, because patches may
 // change them.
 func (r *restoration) warn(result *generate.Result) {
+	if path, made := r.latestNextTo(r.Backup); path != r.Backup.Path {
+		r.Say(fmt.Sprintf("warning: %s is a later backup, of %s. If you meant that one, run this again with it before the machines boot",
+			terminal.Masked(path), moment(made)))
+	}
 	was, is := r.Backup.Networks, r.Spec.Kubernetes.Networking
 	for _, n := range [][3]string{
 		{"podSubnet", was.PodSubnet, strings.Join(is.PodSubnet.V.Parts(), ",")},
@@ -122,7 +127,9 @@ func (r *restoration) warn(result *generate.Result) {
 // file itself from the backup.
 func (r *restoration) checkEncryption(result *generate.Result) error {
 	e := r.Backup.Encryption
-	extract := fmt.Sprintf("%s | age -d -i - %s | tar -xz encryption.yaml", r.options.Command("backup", "-key"), r.Backup.Path)
+	// With -k, tar leaves a file of that name, which may be the user's only copy of another key.
+	extract := fmt.Sprintf("%s | age -d -i - %s | tar -xzk encryption.yaml", r.options.Command("backup", "-key"),
+		shell.Word(r.Backup.Path))
 	for _, m := range result.Machines {
 		if e.Flag == "" || !m.Target.IsControlPlane() {
 			continue

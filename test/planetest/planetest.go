@@ -44,6 +44,8 @@ type Plane struct {
 	// Stop switches the API server and etcd off.
 	Stop                                func()
 	Joined, Leaderless, Corrupt, Breaks atomic.Bool
+	// Restored gives etcd another cluster ID.
+	Restored atomic.Bool
 	// Revoked is what the machine knows to be revoked.
 	Revoked atomic.Pointer[rendezvous.Revocations]
 
@@ -176,6 +178,9 @@ func (p *Plane) handler() http.Handler {
 	handle("POST /v3/maintenance/status", func(*http.Request) (int, any) {
 		status := object{"version": "3.4.13", "dbSize": strconv.Itoa(len(p.database))}
 		status["header"] = object{"cluster_id": "3735928559"}
+		if p.Restored.Load() {
+			status["header"] = object{"cluster_id": "4277009102"}
+		}
 		if p.Corrupt.Load() {
 			status["errors"] = []string{"memberID:1 alarm:CORRUPT "}
 		}

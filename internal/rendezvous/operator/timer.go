@@ -96,7 +96,7 @@ func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) 
 		p.Log.Warn("no older backup is removed", "reason", doubt)
 		keep = math.MaxInt
 	}
-	path, err := p.folder().Add(contents.Description, s.Recipient, keep, func(w io.Writer) error {
+	path, err := p.folder().Add(contents, s.Recipient, keep, func(w io.Writer) error {
 		return backup.Write(w, recipient, p.Credential, contents, snapshot, snapshot.Size)
 	})
 	if path == "" {

@@ -79,6 +79,22 @@ func TestEveryTwelveHoursAndFiveStay(t *testing.T) {
 	}))
 }
 
+// People restore an old backup by hand, or make a new cluster on this machine. Its folder stays.
+func TestLastBackupBeforeARestoreStays(t *testing.T) {
+	timer := newTimer(t)
+	must(t, timer.fire(2*24))
+	timer.Restored.Store(true)
+	must(t, timer.fire(3*24))
+	if got := timer.kept(); got != "2/12 3/12 4/00 4/12 5/00 5/12 " {
+		t.Errorf("after a restore are kept %s", got)
+	}
+	timer.Write("pki/sa.pub", []byte("of a new cluster"))
+	must(t, timer.fire(3*24))
+	if got := timer.kept(); got != "2/12 5/12 6/12 7/00 7/12 8/00 8/12 " {
+		t.Errorf("in a new cluster are kept %s", got)
+	}
+}
+
 func TestFailuresLoseNoBackup(t *testing.T) {
 	for want, fail := range map[string]func(*timer){
 		"cut short or damaged":  func(t *timer) { t.Breaks.Store(true) },
