@@ -22,6 +22,11 @@ case $1 in
 install)
   gen=${3:?$usage} folder=${4:?$usage}
   files=$({ echo bin/gen && echo "$list" && (cd "$folder" && find share ! -type d); } | LC_ALL=C sort)
+  # An older build wrote no list. Go writes the name of the main package into every binary.
+  if [ -e "$prefix/bin/gen" ] && [ ! -e "$prefix/$list" ] && ! grep -qF muster/cmd/gen "$prefix/bin/gen"; then
+    echo "install: $prefix/bin/gen is another program, so nothing was installed. Move it away, or name another PREFIX." >&2
+    exit 1
+  fi
   install -D -m 0755 "$gen" "$prefix/bin/gen"
   cp -r --no-preserve=ownership "$folder/share" "$prefix/"
   if [ -e "$prefix/$list" ]; then # what only an earlier version had

@@ -57,6 +57,9 @@ func TestInstallAndUninstall(t *testing.T) {
 	has(t, prefix, "bin/gen", theirs)
 
 	install := []string{"mk/install.sh", "install", prefix, built + "/gen", built}
+	run(t, "../..", false, "is another program", install...)
+	has(t, prefix, "bin/gen", theirs)
+	write(t, filepath.Join(prefix, "bin/gen"), "an older build of muster/cmd/gen")
 	run(t, "../..", true, "installed "+prefix+"/bin/gen", install...)
 	if err := os.Rename(built+"/share/doc/muster/docs/old page.md", built+"/share/doc/muster/docs/new.md"); err != nil {
 		t.Fatal(err)
