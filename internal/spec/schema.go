@@ -770,9 +770,8 @@ type FileSystem struct {
 	FSType Value[string] `yaml:"fsType" required:"true" pattern:"mountType" example:"ext4"`
 	// Options are the options of mount.
 	Options List[Value[string]] `yaml:"options" pattern:"mountOption" example:"[noatime]"`
-	// Format makes the file system at the first boot if the device is blank. A device with a signature that wipefs
-	// knows
-	// stays as it is.
+	// Format makes the file system at the first boot if the device is unused. A device with a signature that wipefs
+	// knows stays as it is, and so does one with data behind a damaged start.
 	Format Value[bool] `yaml:"format" example:"true"`
 }
 
@@ -926,7 +925,8 @@ type Commands struct {
 	At
 	// Before are commands that run before kubeadm, after the container runtime has started.
 	Before List[Value[string]] `yaml:"before" example:"[udevadm settle]" text:"lines"`
-	// After are commands that run after kubeadm has finished. In a restore, control planes have MUSTER_RESTORED=true.
+	// After are commands that run after kubeadm has finished. The control plane that has made a new cluster has
+	// MUSTER_NEW_CLUSTER=true. In a restore, control planes have MUSTER_RESTORED=true.
 	After List[Value[string]] `yaml:"after" example:"[touch /etc/joined]" text:"lines"`
 }
 
