@@ -118,12 +118,12 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 	if errRead == nil && c.report.Differs() {
 		c.report.Cause = causeOf(written.Origin, now)
 	}
-	harmful := len(c.cannotTake()) > 0
+	harmful := len(c.change.cannotTake()) > 0
 	c.machinesMean(harmful)
 	if !harmful {
-		c.report.Upgrade, c.report.Commands = c.upgrade(), c.commands()
+		c.report.Upgrade, c.report.Commands = c.change.upgrade(), c.commands()
 	}
-	c.report.Warnings = c.warnings()
+	c.report.Warnings = c.change.warnings()
 	return &c.report, nil
 }
 
@@ -155,6 +155,7 @@ type comparison struct {
 	}
 	// clusterWide is what differs in the documents of control planes about the whole cluster, by folder.
 	clusterWide map[string]clusterWide
+	change      change
 	report      Report
 }
 
@@ -179,6 +180,7 @@ func newComparison(dir string, tree []outdir.File, machines []plan.Machine, writ
 			}
 		}
 	}
+	c.change = change{clusterOf(c.writtenMembers()), clusterOf(plannedMembers(machines))}
 	return c
 }
 

@@ -13,7 +13,7 @@ import (
 // credentials stay valid when gen removes their boot configs.
 func Left(dir string, written outdir.Manifest, machines []plan.Machine) []Machine {
 	c := newComparison(dir, nil, machines, written)
-	c.left(c.abandoned())
+	c.left(c.change.abandoned())
 	return c.report.Machines
 }
 

@@ -10,22 +10,21 @@ import (
 	"muster/internal/layout"
 	"muster/internal/plan"
 	"muster/internal/problem"
-	"muster/internal/secrets/credential"
 )
 
 // upgradePage is where people read how a cluster that runs gets another version.
 const upgradePage = "docs/upgrade.md"
 
-// lasting returns what the folder and the new spec say about the things that a cluster keeps for good. ok is false if
-// the folder has no control plane that can be read.
-func (c *comparison) lasting() (was, is plan.Lasting, ok bool) {
-	was, before := plan.LastingOf(c.planeBefore())
-	is, now := plan.LastingOf(c.planeNow())
+// lasting returns what the old and the new boot configs say about the things that a cluster keeps for good. ok is false
+// if there was no control plane that can be read.
+func (c change) lasting() (was, is plan.Lasting, ok bool) {
+	was, before := plan.LastingOf(c.before.read)
+	is, now := plan.LastingOf(c.now.read)
 	return was, is, before && now
 }
 
 // cannotTake returns a warning for each change that would break a cluster that runs.
-func (c *comparison) cannotTake() (all []string) {
+func (c change) cannotTake() (all []string) {
 	was, is, ok := c.lasting()
 	if !ok {
 		return nil
@@ -39,11 +38,16 @@ func (c *comparison) cannotTake() (all []string) {
 	changed("podSubnet", was.PodSubnet, is.PodSubnet, "its nodes keep their parts of the old network")
 	changed("serviceSubnet", was.ServiceSubnet, is.ServiceSubnet, "its Services and its API certificate keep the old addresses")
 	changed("dnsDomain", was.DNSDomain, is.DNSDomain, "its kubelets and its API certificate keep the old domain")
+	changed("certificatesDir", was.CertificatesDir, is.CertificatesDir, "kubeadm on a new control plane looks in the old folder")
+	changed("etcd", was.Etcd, is.Etcd, "its data stay where they are")
+	all = append(all, c.movedPlanes()...)
 	inBoth := func(name string) bool { return slices.Contains(is.CNI, name) }
-	if !slices.ContainsFunc(was.CNI, inBoth) {
+	switch {
+	case was.CNIUnknown || is.CNIUnknown:
+	case !slices.ContainsFunc(was.CNI, inBoth):
 		changed("the CNI plugin", cniName(was.CNI), cniName(is.CNI), "nothing removes the plugin that it has, and a second one would "+
 			"cut its pods off")
-	} else if was.Backend != "" && is.Backend != "" {
+	case was.Backend != "" && is.Backend != "":
 		changed("flannel's backend", was.Backend, is.Backend, "nodes with different backends do not reach each other's pods")
 	}
 	versions := fmt.Sprintf("Kubernetes was %s and is %s now", was.Version, is.Version)
@@ -59,13 +63,39 @@ func (c *comparison) cannotTake() (all []string) {
 	return all
 }
 
+// movedPlanes warns of control planes that keep their name and get another IP address. The members of etcd and of the
+// rendezvous' store, and the certificates, have the old one.
+func (c change) movedPlanes() []string {
+	was, is := meetingOf(c.before).addresses, meetingOf(c.now).addresses
+	var moves []string
+	stays := false
+	for _, m := range c.now.planes {
+		switch old, now := was[m.Name], is[m.Name]; {
+		case old == "" || now == "":
+		case old == now:
+			stays = true
+		default:
+			moves = append(moves, fmt.Sprintf("%s was %s and is %s now", m.Name, old, now))
+		}
+	}
+	if len(moves) == 0 {
+		return nil
+	}
+	way := `make a backup and restore it on blank machines, as docs/backup.md says under "Restore"`
+	if stays {
+		way = `replace one machine at a time, as docs/nodes.md says under "Replace a control plane"`
+	}
+	return []string{fmt.Sprintf("the address of %s, which a control plane that runs cannot take: etcd and its certificates keep the "+
+		"old one; write it as it was, or %s", strings.Join(moves, ", that of "), way)}
+}
+
 // cniName is what people call the plugin with these workloads.
 func cniName(workloads []string) string {
 	return strings.Replace(problem.Names(workloads), "kube-flannel-ds", "flannel", 1)
 }
 
 // upgrade says what another version of Kubernetes means. It is empty if the version stays.
-func (c *comparison) upgrade() string {
+func (c change) upgrade() string {
 	was, is, ok := c.lasting()
 	if !ok || was.Version == is.Version {
 		return ""
@@ -76,18 +106,18 @@ func (c *comparison) upgrade() string {
 
 // keptLabels warns of pools that lose a label which a control plane sets. The signature on the old labels stays valid
 // for as long as the pool has its name.
-func (c *comparison) keptLabels() (all []string) {
-	for _, m := range c.machines {
-		if !m.Config.Pool {
-			continue
-		}
-		old, _ := c.onDisk(m.Folder() + "/" + layout.Embedded(plan.GrantFile)) // a new pool has none
-		wanted, _ := filesOf(m)(plan.GrantFile)                                // nor has a dry run
-		lost, is := credential.LabelsIn(old), credential.LabelsIn(wanted)
-		maps.DeleteFunc(lost, func(key, value string) bool { now, has := is[key]; return has && now == value })
-		if len(lost) > 0 && len(wanted) > 0 {
+func (c change) keptLabels() (all []string) {
+	for _, m := range c.now.pools {
+		old, _ := named(c.before.pools, m.Name) // a new pool has no labels to lose
+		lost := maps.Clone(old.Labels)
+		maps.DeleteFunc(lost, func(key, value string) bool {
+			now, has := m.Labels[key]
+			return has && now == value
+		})
+		if len(lost) > 0 && m.Labels != nil {
 			all = append(all, fmt.Sprintf("a machine with the old boot config of pool %s still gets the label %s; to end that, give "+
-				"the pool a new name, and run gen revoke %s", m.Config.Name, problem.Names(slices.Sorted(maps.Keys(lost))), m.Folder()))
+				"the pool a new name, and run gen revoke %s", m.Name, problem.Names(slices.Sorted(maps.Keys(lost))),
+				layout.Machine(true, m.Name)))
 		}
 	}
 	return all

@@ -76,7 +76,7 @@ type Machine struct {
 
 // machinesMean adds what the changes mean for each machine and for each served folder.
 func (c *comparison) machinesMean(harmful bool) {
-	abandoned, other := c.abandoned(), c.otherCluster()
+	abandoned, other := c.change.abandoned(), c.change.otherCluster()
 	for _, m := range c.machines {
 		if other != "" && m.Target.IsControlPlane() && !c.wasControlPlane(m.Folder()) {
 			c.mean(m.Folder(), AnotherCluster, "would start "+other)
@@ -110,13 +110,6 @@ func (c *comparison) wantsMachine(folder string) bool {
 // wasControlPlane reports whether the folder has a control plane's document for a machine.
 func (c *comparison) wasControlPlane(folder string) bool {
 	return c.written[folder+"/"+layout.Embedded(plan.InitFile)] != ""
-}
-
-// abandoned reports whether the folder has control planes, and the new spec has none of them. The new control planes
-// would know nobody of the cluster.
-func (c *comparison) abandoned() bool {
-	kept := slices.ContainsFunc(c.machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() && c.wasControlPlane(m.Folder()) })
-	return !kept && slices.ContainsFunc(slices.Collect(maps.Keys(c.known)), c.wasControlPlane)
 }
 
 // gone says what happens to a machine or pool that has left the spec.

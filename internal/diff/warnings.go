@@ -3,14 +3,8 @@ package diff
 import (
 	"encoding/json"
 	"fmt"
-	"io/fs"
-	"maps"
-	"path"
-	"slices"
 	"strings"
 
-	"muster/internal/layout"
-	"muster/internal/node"
 	"muster/internal/outdir"
 	"muster/internal/plan"
 	"muster/internal/problem"
@@ -18,23 +12,39 @@ import (
 	"muster/internal/spec"
 )
 
-// Warnings are dangers for the cluster that was made with the documents in the folder dir, if machines boot with the
-// new ones. gen has to look before it writes, because the old documents are gone afterwards.
+// Warnings are the Dangers for the cluster that was made with the boot configs in the folder dir. gen has to look before
+// it writes, because the old boot configs are gone afterwards.
 func Warnings(dir string, written outdir.Manifest, machines []plan.Machine) []string {
-	return newComparison(dir, nil, machines, written).warnings()
+	return newComparison(dir, nil, machines, written).change.warnings()
 }
 
-func (c *comparison) warnings() []string {
-	all := append(c.cannotTake(), c.keptLabels()...)
+// Dangers returns what threatens a cluster that was made with the boot configs of before, if machines boot with those of
+// now. The members of now are in the order of the spec. This is the one list of such changes: gen, gen diff and
+// gen golden all warn of it.
+func Dangers(before, now []Member) []string {
+	return change{clusterOf(before), clusterOf(now)}.warnings()
+}
+
+// change leads from a cluster that may run to the one of the spec.
+type change struct{ before, now cluster }
+
+func (c change) warnings() []string {
+	all := c.cannotTake()
+	all = append(all, c.componentFiles()...)
+	all = append(all, c.keptLabels()...)
 	if other := c.otherCluster(); other != "" {
 		all = append(all, "the new control planes would start "+other)
+	} else if gone := c.gonePlanes(); 2*len(gone) > len(c.before.planes) {
+		all = append(all, fmt.Sprintf("the spec no longer has %s, which are most of the control planes: the cluster loses quorum if "+
+			"their machines go at once; take out one at a time, as docs/nodes.md says under \"Remove a control plane\"",
+			problem.Names(gone)))
 	}
 	if names := c.unknownToHolders(); len(names) > 0 {
 		all = append(all, fmt.Sprintf("control planes that run do not know %s, so two machines would have the virtual IP at once; "+
 			"bring them their new keepalived.conf before %s boots, as docs/nodes.md says under \"Add a control plane\"",
 			problem.Names(names), names[0]))
 	}
-	was, is := meetingOf(c.planeBefore()), meetingOf(c.planeNow())
+	was, is := meetingOf(c.before), meetingOf(c.now)
 	if was.port == 0 || is.port == 0 { // no cluster was made yet, or none will be: a dry run
 		return all
 	}
@@ -54,15 +64,15 @@ func (c *comparison) warnings() []string {
 }
 
 // unknownToHolders returns the control planes that are added to others with kubernetes.virtualIP.
-func (c *comparison) unknownToHolders() (added []string) {
+func (c change) unknownToHolders() (added []string) {
 	others := false
-	for _, m := range c.machines {
-		has := func(f node.File) bool { return f.Path == plan.KeepalivedConfig }
+	for _, m := range c.now.planes {
+		old, _ := named(c.before.planes, m.Name)
 		switch {
-		case c.written[m.Folder()+"/"+layout.Embedded(plan.KeepalivedConfig)] != "":
+		case old.has(plan.KeepalivedConfig):
 			others = true
-		case slices.ContainsFunc(m.Config.Files, has):
-			added = append(added, m.Config.Name)
+		case m.has(plan.KeepalivedConfig):
+			added = append(added, m.Name)
 		}
 	}
 	if !others {
@@ -86,71 +96,59 @@ func endpointInSpec(endpoint string) string {
 type meeting struct {
 	endpoint string // of the API servers
 	port     int    // of the rendezvous; 0 where there is none
-}
-
-// files returns the contents of one machine's files by their paths on it.
-type files func(onMachine string) ([]byte, error)
-
-// planeBefore returns the files of a control plane in the folder, whose documents are all from one run.
-func (c *comparison) planeBefore() files {
-	for _, folder := range slices.Sorted(maps.Keys(c.known)) {
-		if c.wasControlPlane(folder) {
-			return func(name string) ([]byte, error) { return c.onDisk(path.Join(folder, layout.Embedded(name))) }
-		}
-	}
-	return filesOf(plan.Machine{})
-}
-
-// planeNow returns the files of a control plane of the spec.
-func (c *comparison) planeNow() files {
-	for _, m := range c.machines {
-		if m.Target.IsControlPlane() {
-			return filesOf(m)
-		}
-	}
-	return filesOf(plan.Machine{})
-}
-
-func filesOf(m plan.Machine) files {
-	return func(name string) ([]byte, error) {
-		i := slices.IndexFunc(m.Config.Files, func(f node.File) bool { return f.Path == name })
-		if i < 0 {
-			return nil, fs.ErrNotExist
-		}
-		return m.Config.Files[i].Contents, nil
-	}
+	// addresses are the IP addresses of the control planes, by their names.
+	addresses map[string]string
 }
 
 // meetingOf reads it from the files of a control plane. What cannot be read is left empty.
-func meetingOf(read files) meeting {
+func meetingOf(c cluster) meeting {
 	var served config.Config
-	if text, err := read(config.Path); err != nil || json.Unmarshal(text, &served) != nil {
+	text, err := c.read(config.Path)
+	if err != nil || json.Unmarshal(text, &served) != nil {
 		return meeting{}
 	}
 	served.Default()
-	conf, _ := read(plan.ConfFile)
-	return meeting{endpoint: plan.EndpointOf(string(conf)), port: served.Port}
+	conf, _ := c.read(plan.ConfFile)
+	m := meeting{endpoint: plan.EndpointOf(string(conf)), port: served.Port, addresses: map[string]string{}}
+	for _, plane := range served.ControlPlanes {
+		m.addresses[plane.Name] = fmt.Sprint(plane.Address)
+	}
+	return m
+}
+
+// gonePlanes returns the control planes that the spec no longer has as such.
+func (c change) gonePlanes() (names []string) {
+	for _, m := range c.before.planes {
+		if _, kept := named(c.now.planes, m.Name); !kept {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// abandoned reports whether there were control planes, and the spec has none of them. The new control planes would know
+// nobody of the cluster.
+func (c change) abandoned() bool {
+	return len(c.before.planes) > 0 && len(c.gonePlanes()) == len(c.before.planes)
 }
 
 // otherCluster says when and why the new control planes would make another cluster, and what to write instead. It is
 // empty if they would not. The first control plane of the spec makes a cluster when a majority, itself included,
 // knows of none. It waits for an old control plane, unless it is new itself and the new ones alone are a majority.
-func (c *comparison) otherCluster() string {
+func (c change) otherCluster() string {
 	if c.abandoned() {
 		return "a second cluster: the spec keeps no control plane of the old one; write one of them into it again, until a new " +
 			"one has joined"
 	}
 	var old, added, ahead []string
-	for _, m := range c.machines {
-		switch {
-		case !m.Target.IsControlPlane():
-		case c.wasControlPlane(m.Folder()):
-			old = append(old, m.Config.Name)
-		default:
-			added = append(added, m.Config.Name)
-			if len(old) == 0 {
-				ahead = append(ahead, m.Config.Name)
-			}
+	for _, m := range c.now.planes {
+		if _, kept := named(c.before.planes, m.Name); kept {
+			old = append(old, m.Name)
+			continue
+		}
+		added = append(added, m.Name)
+		if len(old) == 0 {
+			ahead = append(ahead, m.Name)
 		}
 	}
 	if len(old) == 0 || len(ahead) == 0 || len(added) <= len(old) {

@@ -1,7 +1,9 @@
 package plan
 
 import (
+	"cmp"
 	"encoding/json"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -16,11 +18,28 @@ import (
 type Lasting struct {
 	Version                             kube.Version
 	PodSubnet, ServiceSubnet, DNSDomain string
+	CertificatesDir                     string
+	// Etcd is "external" or "local".
+	Etcd string
+	// Needs are the files and folders that the control plane's components read on each control plane. One that joins takes
+	// these paths from the cluster, and the contents from its own boot config.
+	Needs []Need
 	// CNI names the CNI plugin by the DaemonSets and Deployments in its manifests, or by its chart. It is empty if the spec
 	// installs none.
 	CNI []string
+	// CNIUnknown is true if a manifest of the plugin has no objects, as a redacted one in golden files.
+	CNIUnknown bool
 	// Backend is flannel's.
 	Backend string
+}
+
+// Need is a path on control planes that ClusterConfiguration names.
+type Need struct {
+	// Component is its block in ClusterConfiguration, such as apiServer.
+	Component string
+	// Flag names the file. It is empty for a volume.
+	Flag string
+	Path string
 }
 
 // LastingOf reads it from the files of a control plane, which any release may have written. It reports whether these
@@ -35,8 +54,7 @@ func LastingOf(read func(onMachine string) ([]byte, error)) (l Lasting, ok bool)
 	l.Version = version
 	for _, object := range decode.Objects(init) {
 		if c := (decode.Free{V: object}); c.Text("kind") == "ClusterConfiguration" {
-			l.PodSubnet, l.ServiceSubnet = c.Text("networking", "podSubnet"), c.Text("networking", "serviceSubnet")
-			l.DNSDomain = c.Text("networking", "dnsDomain")
+			l.addConfiguration(c)
 		}
 	}
 	names := listSetting(string(conf), "ADDON_NAMES")
@@ -48,13 +66,80 @@ func LastingOf(read func(onMachine string) ([]byte, error)) (l Lasting, ok bool)
 		if err != nil {
 			return l, false
 		}
-		for _, object := range decode.Objects(text) {
+		objects := decode.Objects(text)
+		l.CNIUnknown = l.CNIUnknown || len(objects) == 0
+		for _, object := range objects {
 			l.addObject(decode.Free{V: object})
 		}
 	}
 	slices.Sort(l.CNI)
 	return l, true
 }
+
+// addConfiguration takes what a ClusterConfiguration says.
+func (l *Lasting) addConfiguration(c decode.Free) {
+	l.PodSubnet = c.Text("networking", "podSubnet")
+	l.ServiceSubnet = c.Text("networking", "serviceSubnet")
+	l.DNSDomain = c.Text("networking", "dnsDomain")
+	l.CertificatesDir = path.Clean(cmp.Or(c.Text("certificatesDir"), "/etc/kubernetes/pki"))
+	l.Etcd = "local"
+	if decode.Inside(c.V, "etcd", "external") != nil {
+		l.Etcd = "external"
+	}
+	for _, key := range []string{"caFile", "certFile", "keyFile"} {
+		if file := c.Text("etcd", "external", key); file != "" {
+			l.Needs = append(l.Needs, Need{"etcd.external", key, file})
+		}
+	}
+	for _, component := range []string{"apiServer", "controllerManager", "scheduler"} {
+		l.addComponent(component, c.Below(component))
+	}
+}
+
+// addComponent takes the paths in a component's flags, and the volumes without which the kubelet does not start it.
+func (l *Lasting) addComponent(component string, block decode.Free) {
+	volumes := block.Below("extraVolumes").Items()
+	for _, flag := range flagsIn(block.Below("extraArgs")) {
+		files, _, _ := strings.Cut(flag.value, ":") // as in CERTIFICATE,KEY:NAMES
+		for file := range strings.SplitSeq(files, ",") {
+			if path.IsAbs(file) {
+				l.Needs = append(l.Needs, Need{component, flag.name, onHost(path.Clean(file), volumes)})
+			}
+		}
+	}
+	for _, volume := range volumes {
+		if kind := volume.Text("pathType"); kind == "File" || kind == "Directory" {
+			l.Needs = append(l.Needs, Need{component, "", path.Clean(volume.Text("hostPath"))})
+		}
+	}
+}
+
+type componentFlag struct{ name, value string }
+
+// flagsIn returns the entries of extraArgs, which is a list from kubeadm's v1beta4 on, and a map before.
+func flagsIn(args decode.Free) (flags []componentFlag) {
+	for _, item := range args.Items() {
+		flags = append(flags, componentFlag{item.Text("name"), item.Text("value")})
+	}
+	byName, _ := args.V.(map[string]any)
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		flags = append(flags, componentFlag{name, args.Text(name)})
+	}
+	return flags
+}
+
+// onHost returns the path on the machine of a file in a component's container.
+func onHost(file string, volumes []decode.Free) string {
+	for _, volume := range volumes {
+		if below, inside := strings.CutPrefix(file+"/", path.Clean(volume.Text("mountPath"))+"/"); inside {
+			return path.Join(volume.Text("hostPath"), below)
+		}
+	}
+	return file
+}
+
+// DownloadsOf returns the paths of the files that a machine fetches from URLs of the spec, from the text of its ConfFile.
+func DownloadsOf(conf string) []string { return listSetting(conf, "DOWNLOAD_PATHS") }
 
 // addObject takes what an object in a manifest of the CNI plugin says.
 func (l *Lasting) addObject(o decode.Free) {

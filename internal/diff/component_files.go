@@ -1,0 +1,101 @@
+package diff
+
+import (
+	"bytes"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/plan"
+)
+
+// sharedKeys are the flags whose files have to be the same on all control planes, with what happens otherwise.
+var sharedKeys = map[string]string{
+	"encryption-provider-config":       "the two cannot read each other's encrypted Secrets",
+	"service-account-key-file":         "the two refuse each other's tokens of service accounts",
+	"service-account-signing-key-file": "the two refuse each other's tokens of service accounts",
+	"service-account-private-key-file": "the two refuse each other's tokens of service accounts",
+}
+
+// componentFiles warns of files of the running control plane's components that leave the boot configs, and of keys that
+// change. A control plane that joins takes flags and volumes from the cluster, and the files from its boot config. So
+// the harm may show months later.
+func (c change) componentFiles() (all []string) {
+	was, _, ok := c.lasting()
+	if !ok {
+		return nil
+	}
+	var told []string
+	for _, need := range was.Needs {
+		if slices.ContainsFunc(told, func(file string) bool { return isAtOrBelow(file, need.Path) }) {
+			continue
+		}
+		warning := c.lostFile(need)
+		if warning == "" {
+			warning = c.changedKey(need)
+		}
+		if warning != "" {
+			all = append(all, warning)
+			told = append(told, need.Path)
+		}
+	}
+	return all
+}
+
+func (c change) lostFile(need plan.Need) string {
+	lacks := func(m Member) bool { return !m.brings(need.Path) }
+	if slices.ContainsFunc(c.before.planes, lacks) { // it comes from kubeadm, the image or a command
+		return ""
+	}
+	i := slices.IndexFunc(c.now.planes, lacks)
+	if i < 0 {
+		return ""
+	}
+	use := "a volume"
+	if need.Flag != "" {
+		use = need.Flag
+	}
+	return fmt.Sprintf("%s is no longer in the boot config of %s, but a cluster that runs keeps it as %s of %s: the next control "+
+		"plane that joins does not come up; keep the file under controlPlane.files, or first take the setting out of the cluster "+
+		"(the ConfigMap kubeadm-config, and the static pods)", need.Path, c.now.planes[i].Name, use, need.Component)
+}
+
+func (c change) changedKey(need plan.Need) string {
+	harm, shared := sharedKeys[need.Flag]
+	if !shared {
+		return ""
+	}
+	for _, m := range c.now.planes {
+		old, kept := named(c.before.planes, m.Name)
+		if !kept {
+			old = c.before.planes[0]
+		}
+		was, _ := old.Read(need.Path) // what is not known is not compared
+		is, _ := m.Read(need.Path)
+		if len(was) > 0 && len(is) > 0 && !sayTheSame(was, is) {
+			return fmt.Sprintf("%s (%s) changes, but control planes that run keep the old one: when another one joins, %s; write it "+
+				"as it was, or first put the new file on each control plane that runs, and keep the old key in it", need.Path,
+				need.Flag, harm)
+		}
+	}
+	return ""
+}
+
+// sayTheSame reports whether two files differ at most in white space or, if they are YAML, in comments and layout.
+func sayTheSame(a, b []byte) bool {
+	if objects := decode.Objects(a); len(objects) > 0 {
+		return reflect.DeepEqual(objects, decode.Objects(b))
+	}
+	return slices.EqualFunc(bytes.Fields(a), bytes.Fields(b), bytes.Equal)
+}
+
+// brings reports whether the boot config gives the machine a file, or some file in a folder.
+func (m Member) brings(place string) bool {
+	conf, _ := m.Read(plan.ConfFile) // without it nothing is fetched
+	files := slices.Concat(m.Files, plan.DownloadsOf(string(conf)))
+	return slices.ContainsFunc(files, func(file string) bool { return isAtOrBelow(file, place) })
+}
+
+func isAtOrBelow(file, place string) bool { return strings.HasPrefix(file+"/", place+"/") }
