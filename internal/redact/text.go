@@ -19,7 +19,8 @@ import (
 
 // secretWords are the endings of names whose values are secret. The last ones are in presigned URLs.
 const secretWords = `(?i:password|passwd|passphrase|(?:\b|_)pass|secret|token|credential|authorization|key-data|\bauth|` +
-	`(?:api|access|secret|private|account|encryption|license|auth|client|preshared)[_-]?key|\bpsk|signature|\bsig)`
+	`(?:api|app|application|access|secret|private|account|encryption|license|auth|client|preshared|activation|setup|routing|` +
+	`integration|master|signing)[_-]?key|(?:\b|_)pwd|\btls\.key|\bpsk|signature|\bsig)`
 
 var (
 	secretName = regexp.MustCompile(secretWords + `$`)
@@ -39,6 +40,20 @@ var (
 			`(?:(?:Bearer|Basic|token) )?)(` + word + `)`),
 		regexp.MustCompile(`(?:^|\s)(--[\w-]*` + secretWords + `[ \t]+)(` + quoted + `|[^\s"'|&;<>-][^\s"']*)`),
 		regexp.MustCompile(`\bcurl\b.*\s((?:-u|--user)[ =]?)(` + word + `)`),
+		regexp.MustCompile(`\b(?:docker|podman|nerdctl|buildah|skopeo|crane|oras|registry|az) login\b[^|;&\n]*?\s(-p[ =]?)(` + word + `)`),
+		regexp.MustCompile(`\b(sshpass[ \t]+-p[ \t]*)(` + word + `)`),
+		regexp.MustCompile(`\b((?:pro|ua)[ \t]+attach(?:[ \t]+--[\w-]+)*[ \t]+)(` + quoted + `|\w+)`),
+		// What is piped or fed into a program that reads a password.
+		regexp.MustCompile(`\b((?:echo|printf)(?:[ \t]+(?:-[ne]+|["']?%s(?:\\n)?["']?))*[ \t]+)(` + word + `)[ \t]*\|[^|;&\n]*` +
+			readsPassword),
+		regexp.MustCompile(readsPassword + `[^|;&\n]*(<<<[ \t]*)(` + word + `)`),
+		// The login of apt's auth.conf and of .netrc, a key of Ceph or Azure, and a community of SNMP.
+		regexp.MustCompile(`(?m)(?:^[ \t]*|\b(?:machine|login)[ \t]+\S+[ \t]+)(password[ \t]+)([^\s=:]\S*)(?:[ \t]*\r?$|[ \t]+login\b)`),
+		regexp.MustCompile(`(?m)^[ \t]*(key[ \t]*=[ \t]*)([A-Za-z0-9+/]{30,}=*)[ \t]*\r?$`),
+		regexp.MustCompile(`(?m)^[ \t]*(r[ow]community6?[ \t]+)(\S+)`),
+		// Webhooks and package repositories whose path is the secret.
+		regexp.MustCompile(`(hooks\.slack\.com/\w+/|discord(?:app)?\.com/api/webhooks/|\.webhook\.office\.com/)([\w/@-]+)`),
+		regexp.MustCompile(`(dl\.cloudsmith\.io/)(\w{12,})/`),
 		regexp.MustCompile(`(://)([^/\s"]+)@`),
 		regexp.MustCompile(`(--from-literal[= ]["']?[\w.-]+=)(` + word + `)`),
 		regexp.MustCompile(`(?s)(-----BEGIN [A-Z ]*PRIVATE KEY[A-Z ]*-----)(.*?)(?:-----END |$)`),
@@ -54,6 +69,8 @@ var (
 const (
 	quoted = `"(?:\\.|[^"\\\n])*"|'(?:''|[^'\n])*'`
 	word   = quoted + `|[^\s"'{\[|>&][^\s"'&]*`
+	// readsPassword matches the commands that take a password on their standard input.
+	readsPassword = `(?:--password-stdin|\bchpasswd|\bpasswd[ \t]+--stdin)\b`
 )
 
 func isHarmless(value string) bool { return harmless.MatchString(strings.TrimSpace(value)) }
@@ -186,6 +203,10 @@ func mapping(m map[string]any) map[string]any {
 	for key, inner := range m {
 		if m["kind"] == "Secret" && (key == "data" || key == "stringData") {
 			out[key] = keysOnly(inner)
+		} else if values, isMapping := inner.(map[string]any); isMapping && key == "secret" && values["extra"] != nil {
+			values = mapping(values) // as in the values of Argo CD's chart
+			values["extra"] = keysOnly(values["extra"])
+			out[key] = values
 		} else {
 			out[key] = tree(inner, isSecretName(key) || key == "value" && isSecretName(name))
 		}

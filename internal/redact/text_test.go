@@ -1,6 +1,7 @@
 package redact
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -27,9 +28,18 @@ func TestText(t *testing.T) {
 		"-----BEGIN EC PRIVATE KEY-----«\nabc\n»-----END EC PRIVATE KEY-----\n",
 		"usermod -p '«$6$salt$QF8VjRZLCkOcrGhg0vX5i1p3s1Vn8E7V2»' a",
 		"«AGE-SECRET-KEY-1ABC»\n",
+		"docker login -u a -p «x1» example.com", "echo «'x 1'» | docker login --password-stdin -u a", "echo «root:x1» | sudo chpasswd",
+		"printf '%s' «x1» | helm registry login --password-stdin", "chpasswd <<< «root:x1»", "sshpass -p «x1» ssh -p 22 a",
+		"subscription-manager register --activationkey «x1» --org 1", "netbird up --setup-key «x1»", "pro attach «C1x»",
+		"appKey: «x1»\n", "DB_PWD=«x1»", "routing_key: «x1»\n", "tls.key: «x1»\n",
+		"machine a.example.com login me password «x1»\n", "machine a.example.com\nlogin me\npassword «x1»\n",
+		"[client.admin]\n\tkey = «AQAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA==»\n", "rocommunity «x1» 10.0.0.0/8\n",
+		"url: https://hooks.slack.com/services/«T0/B0/x1»\n", "https://dl.cloudsmith.io/«aaaaaaaaaaaaaaaa»/org/repo/deb",
 
 		"admin ALL=(ALL) NOPASSWD: ALL\n", "passwd: files\n", "existingSecret: grafana\n", "automountServiceAccountToken: false\n",
 		"secret:\n  secretName: tls\n", "run --token-file /etc/token --bypass 1", `login --password "$PASSWORD" --token=$(cat f)`,
+		"password required pam_unix.so\n", "docker login a && docker run -p 80:80 b", "echo a | tee b", "key = name\n",
+		"https://dl.cloudsmith.io/public/org/repo/deb", `echo "$PASSWORD" | docker login --password-stdin`,
 		"PasswordAuthentication no\n", "\xff\x00password=x",
 	} {
 		text, want := strings.NewReplacer("«", "", "»", "").Replace(marked), marked
@@ -39,6 +49,13 @@ func TestText(t *testing.T) {
 		if got := Text(text); got != want {
 			t.Errorf("%q gives\n%q, want\n%q", text, got, want)
 		}
+	}
+}
+
+func TestExtraSecretsInValues(t *testing.T) {
+	got := fmt.Sprint(tree(map[string]any{"secret": map[string]any{"name": "shown", "extra": map[string]any{"any": "hidden"}}}, false))
+	if strings.Contains(got, "hidden") || !strings.Contains(got, "shown") {
+		t.Errorf("got %s", got)
 	}
 }
 
