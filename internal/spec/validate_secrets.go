@@ -1,0 +1,68 @@
+package spec
+
+import (
+	"net/url"
+	"regexp"
+	"strings"
+
+	"muster/internal/decode"
+)
+
+// The rules of this file are about secrets that only say where the secret is. gen diff and golden files hide secrets, so
+// nobody would see that mistake later.
+var secretClusterRules = []func(*validator){ruleSecretReference}
+
+var (
+	// pathOfSecret needs a folder or an ending, because a password in base64 can begin with a slash.
+	pathOfSecret = regexp.MustCompile(`^(@?(\.\.?|~)[/\\]|@?/[a-z]+/|file:|[A-Z]:\\)[\w./\\ -]+$|` +
+		`^[\w./-]+\.(txt|pass|passwd|password|pw|secret|token|key|sops|age|env)$`)
+	// variableOfSecret matches what shells, templates, CI systems and secret stores replace.
+	variableOfSecret = regexp.MustCompile(`^(\$[A-Z_][A-Z0-9_]*|\$\{.+\}|\$\(.+\)|\{\{.+\}\}|%[A-Z_]+%|\$env:\w+|` +
+		`ENC\[.+\]|(op|ref\+\w+)://.+)$`)
+)
+
+const noVariables = "looks like a variable, and gen replaces none: machines get these very characters"
+
+// Rule: A password, the login of a proxy, or the text of a private file is not a path or a variable, which gen would take as it
+// is (a warning).
+func ruleSecretReference(v *validator) {
+	decode.Walk(v.Cluster, func(p decode.Part) bool {
+		switch value := p.Value.(type) {
+		case *Value[decode.Secret]: // a hash of such a form has an error already
+			v.checkSecretText(value.At, value.V.Reveal(), "password: {source: ./FILE}")
+		case *File:
+			if isPrivateMode(value.Mode.V) {
+				v.checkSecretText(value.Contents.At, value.Contents.V, "source: ./FILE in the place of contents")
+			}
+		case *Value[string]:
+			if p.Tag.Get("pattern") == "proxyURL" && hasVariableAsLogin(value.V) {
+				v.warnf(value.At, "write the login itself, with %24 for a $ in it", "the login %s", noVariables)
+			}
+		}
+		return true
+	})
+}
+
+func (v *validator) checkSecretText(at At, text, withSource string) {
+	text = strings.TrimSpace(text)
+	switch {
+	case variableOfSecret.MatchString(text):
+		v.warnf(at, "put the secret into a file that git ignores, and write "+withSource, "this %s", noVariables)
+	case pathOfSecret.MatchString(text):
+		v.warnf(at, "to read the file, write "+withSource, "this looks like a path, and machines get the path itself as the secret")
+	}
+}
+
+// isPrivateMode reports whether an octal mode does not let everybody read.
+func isPrivateMode(mode string) bool {
+	return mode != "" && strings.Contains("0123", mode[len(mode)-1:])
+}
+
+func hasVariableAsLogin(proxy string) bool {
+	u, err := url.Parse(proxy)
+	if err != nil || !strings.Contains(proxy, "$") {
+		return false
+	}
+	password, _ := u.User.Password()
+	return variableOfSecret.MatchString(password) || variableOfSecret.MatchString(u.User.Username())
+}
