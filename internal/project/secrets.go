@@ -163,6 +163,9 @@ func (p *Project) bundle(ctx context.Context) (*secrets.Bundle, error) {
 
 // match refuses secrets that were read and are not those that the spec names.
 func (p *Project) match(cluster *spec.Cluster) error {
+	if err := p.refuseTwoClusters(cluster); err != nil {
+		return err
+	}
 	want := cluster.Spec.SecretsFingerprint
 	if !want.Set || p.loaded == nil || p.loaded.bundle == nil || p.loaded.bundle.Fingerprint() == want.V {
 		return nil

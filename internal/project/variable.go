@@ -1,0 +1,48 @@
+package project
+
+import (
+	"fmt"
+	"os"
+
+	"muster/internal/secrets"
+	"muster/internal/shell"
+	"muster/internal/spec"
+)
+
+// FromVariable reports whether SecretsVariable names the secrets, which the command line does not show.
+func (p *Project) FromVariable() bool { return p.namedBy() == SecretsVariable }
+
+// refuseTwoClusters refuses the secrets of the environment if others are next to the spec, and no fingerprint says which
+// are meant. The shell may still have the variable of another cluster.
+func (p *Project) refuseTwoClusters(cluster *spec.Cluster) error {
+	if !p.FromVariable() || p.Spec == "" || cluster.Spec.SecretsFingerprint.Set || p.loaded == nil || p.loaded.bundle == nil {
+		return nil
+	}
+	usual := p.usualSecrets()
+	own := fingerprintOf(usual)
+	if own == "" || own == p.loaded.bundle.Fingerprint() {
+		return nil
+	}
+	return fmt.Errorf("%s names %s, and %s next to the spec has the secrets of another cluster: run unset %[1]s, or choose with "+
+		"-secrets %[4]s; the spec's secretsFingerprint, which gen secrets prints, settles it for good",
+		SecretsVariable, p.SecretsName(), usual, shell.Word(usual))
+}
+
+// fingerprintOf returns "" for what is no file with secrets, such as an encrypted copy. The mode does not matter, because
+// these secrets are not used.
+func fingerprintOf(file string) string {
+	info, err := os.Stat(file)
+	if err != nil || !info.Mode().IsRegular() { // a pipe would block
+		return ""
+	}
+	f, err := os.Open(file)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	bundle, err := secrets.Read(f)
+	if err != nil {
+		return ""
+	}
+	return bundle.Fingerprint()
+}
