@@ -50,6 +50,9 @@ func (o *options) write(ctx context.Context) (result *generate.Result, first boo
 	if err != nil {
 		return nil, false, err
 	}
+	if w.First && o.project().FromVariable() {
+		fmt.Fprintf(o.stderr, "gen: the credentials in %s come from %s, which %s names\n", o.out, o.secretsFile(), project.SecretsVariable)
+	}
 	o.tellOfFolder(w)
 	written := w.Files
 	if len(written.Added)+len(written.Changed)+len(written.Removed)+len(written.Modes) == 0 {
@@ -110,7 +113,7 @@ func (o *options) tellOfFolder(w project.Written) {
 	if w.Files.Open {
 		fmt.Fprintf(o.stderr, "gen: other users could read the boot configs in %s, which hold secrets: now only you can\n", o.out)
 	}
-	o.tellUnignored(w.Secrets)
+	o.tellUnignored(w.Secrets.Unignored)
 }
 
 // writeRestore writes the boot configs that begin a restore, or without a mark those that end it.

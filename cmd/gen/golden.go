@@ -4,15 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/diff"
 	"muster/internal/generate"
-	"muster/internal/golden"
 	"muster/internal/problem"
+	"muster/internal/project"
 	"muster/internal/shell"
 	"muster/internal/terminal"
 )
@@ -26,8 +25,9 @@ func (o *options) golden() *cobra.Command {
 		Use:   "golden -spec cluster.yaml -out golden/ [-check]",
 		Short: "Write the output as golden files, which are readable and have no secrets, or compare with them",
 		Long: `golden writes what machines get as a few text files to commit, so that a pull request shows what a new spec or a new gen
-changes. It needs no secrets and makes none. Credentials, passwords, and files that not everybody may read on the machine
-are REDACTED. In other text it knows a secret only by its form or name: read the files before their first commit.
+changes. It needs no secrets and makes none. Credentials, passwords, files that git ignores, and files that not everybody
+may read on the machine are REDACTED. In other text it knows a secret only by its form or name: read the files before
+their first commit. It warns of changes that the cluster of the old golden files cannot take, and -strict stops there.
 It replaces only golden files of the same cluster. With -check it writes nothing, and prints the difference.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else, 4 with -check the golden files differ.`,
@@ -46,29 +46,40 @@ func (o *options) writeGolden(ctx context.Context, folder string, check bool) er
 	if folder == "" {
 		return wrongUsage("-out names no folder")
 	}
-	var files golden.Files
-	result, err := o.reported(func(problems *problem.List) (result *generate.Result, err error) {
-		files, result, err = o.project().Golden(ctx, problems)
-		return result, err
+	var g project.Golden
+	result, err := o.reported(func(problems *problem.List) (_ *generate.Result, err error) {
+		g, err = o.project().Golden(ctx, folder, problems)
+		return g.Result, err
 	})
+	again := o.goldenCommand(folder)
+	if errors.Is(err, errProblems) && g.Dangerous {
+		fmt.Fprintf(o.stderr, "gen: -strict stops at a change that threatens a running cluster. If it is meant, run %s; for CI see "+
+			"docs/git-and-ci.md, \"A change that is meant\"\n", again)
+	}
 	if err != nil {
 		return err
 	}
-	act := files.Write
-	if check {
-		act = files.Compare
-	}
-	changes, err := act(folder)
+	o.tellUnignored(g.Unignored)
 	switch {
-	case err != nil:
-		return err
-	case len(changes) == 0:
+	case len(g.Changes) == 0:
 		fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", folder, count(result))
 		return nil
-	case !check:
-		fmt.Fprintf(o.stderr, "gen: wrote %s: %s; %s changed\n", folder, count(result), number(len(changes), "file"))
-		return nil
+	case check:
+		return o.showGolden(g, folder)
 	}
+	changes, err := g.Files.Write(folder)
+	if err != nil {
+		return err
+	}
+	if len(result.FilesRead) > 0 {
+		fmt.Fprintf(o.stderr, "gen: the golden files show what is in %s\n", terminal.Escaped(strings.Join(result.FilesRead, ", ")))
+	}
+	fmt.Fprintf(o.stderr, "gen: wrote %s: %s; %s changed\n", folder, count(result), number(len(changes), "file"))
+	return nil
+}
+
+// goldenCommand is what to type to write the golden files.
+func (o *options) goldenCommand(folder string) string {
 	again := self() + " golden"
 	if o.specNamed {
 		again += " -spec " + shell.Word(o.spec)
@@ -76,7 +87,13 @@ func (o *options) writeGolden(ctx context.Context, folder string, check bool) er
 	if folder != "golden" {
 		again += " -out " + shell.Word(folder)
 	}
-	if len(changes) == len(files.Texts) && !slices.ContainsFunc(changes, func(c golden.Change) bool { return c.Old != "" }) {
+	return again
+}
+
+// showGolden prints how the golden files differ.
+func (o *options) showGolden(g project.Golden, folder string) error {
+	again, changes := o.goldenCommand(folder), g.Changes
+	if g.Files.IsFirst(changes) {
 		fmt.Fprintf(o.stderr, "gen: %s has no golden files: run %s, and commit them\n", folder, again)
 		return errOutdated
 	}

@@ -46,6 +46,9 @@ The scripts have no secret, and gen needs none to write them. See docs/images.md
 
 func (o *options) writeImageScripts(folder string, result *generate.Result, names []string) error {
 	say := func(format string, args ...any) { fmt.Fprintf(o.stderr, "gen: "+format+"\n", args...) }
+	if ca := result.MissingCA(); ca != "" {
+		return fmt.Errorf("the scripts need the registry's CA %s, which is not at hand: bring it, or commit it, since it is public", ca)
+	}
 	machines, err := named(result.Machines, names)
 	if err != nil {
 		return err

@@ -61,7 +61,7 @@ Secrets from a pipe touch no disk:
 				fmt.Fprintf(o.stderr, "gen: %s has secrets already, and nothing was written. %s\n", o.secretsFile(), commitFingerprint)
 			}
 			_, err = fmt.Fprintln(o.stdout, fingerprintLine(k))
-			o.tellUnignored(k)
+			o.tellUnignored(k.Unignored)
 			return err
 		},
 	}
@@ -85,9 +85,9 @@ func (o *options) tellNewSecrets(k project.Kept) {
 		commitFingerprint)
 }
 
-func (o *options) tellUnignored(k project.Kept) {
-	for _, file := range slices.Sorted(maps.Keys(k.Unignored)) {
+func (o *options) tellUnignored(lines map[string][]string) {
+	for _, file := range slices.Sorted(maps.Keys(lines)) {
 		fmt.Fprintf(o.stderr, "gen: git would add credentials of the cluster to the repository. Unless nobody else reads it, write into "+
-			"%s:\n  %s\n", file, strings.Join(k.Unignored[file], "\n  "))
+			"%s:\n  %s\n", file, strings.Join(lines[file], "\n  "))
 	}
 }

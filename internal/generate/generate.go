@@ -10,12 +10,10 @@ import (
 	"fmt"
 	"io/fs"
 	"maps"
-	"path"
 	"path/filepath"
 	"slices"
 	"sync"
 
-	"muster/internal/advice"
 	"muster/internal/decode"
 	"muster/internal/node"
 	"muster/internal/outdir"
@@ -42,6 +40,9 @@ type Result struct {
 	Sources map[string][]byte
 	// Profiles are the texts of the profiles, by their name in the spec.
 	Profiles map[string]*profiles.Text
+	// FilesRead and FilesWithheld are the other files that the spec names, by their names there: those that the run has
+	// read, and those that it did without.
+	FilesRead, FilesWithheld []string
 }
 
 // Format prints a summary without the spec's text, which may have a password's hash.
@@ -72,7 +73,7 @@ func From(source Source, options Options, problems *problem.List) (*Result, erro
 	g := read(source, options, true, problems)
 	err := g.run()
 	g.SpecFileSHA256 = fmt.Sprintf("%x", sha256.Sum256(source.Text))
-	g.accepted.Report(problems, err == nil && !problems.Failed() && len(g.withheld) == 0)
+	g.accepted.Report(problems, err == nil && !problems.Failed() && len(g.FilesWithheld) == 0)
 	return &g.Result, err
 }
 
@@ -87,10 +88,11 @@ func (g *generator) run() (err error) {
 	if g.Input.Rendezvous, err = g.rendezvous(); err != nil {
 		return err
 	}
-	if g.options.Redacted {
-		g.planRedacted()
-	} else {
-		g.plan()
+	g.plan()
+	if g.options.Redacted && !g.problems.Failed() {
+		if err := g.planRedacted(); err != nil {
+			return err
+		}
 	}
 	if g.problems.Failed() {
 		return nil
@@ -101,8 +103,9 @@ func (g *generator) run() (err error) {
 }
 
 func (g *generator) plan() {
-	if g.Machines = plan.Build(g.Input, g.problems); !g.problems.Failed() {
-		advice.Check(g.Machines, g.problems)
+	g.Machines = plan.Build(g.Input, g.problems)
+	if !g.problems.Failed() {
+		g.advise()
 	}
 }
 
@@ -110,7 +113,7 @@ func (g *generator) plan() {
 func (g *generator) digest() string {
 	parts := map[string][]byte{}
 	for name, text := range g.Sources {
-		if builtin, err := profiles.Builtin.ReadFile(name); err == nil && bytes.Equal(builtin, text) {
+		if isBuiltin(name, text) {
 			continue
 		}
 		below, err := filepath.Rel(filepath.Dir(g.path), name)
@@ -119,15 +122,20 @@ func (g *generator) digest() string {
 		}
 		parts["source "+below] = text
 	}
-	g.beside.Range(func(name, _ any) bool {
-		parts["file "+name.(string)], _ = g.readFile(name.(string)) // one that cannot be read is a problem of the spec
-		return true
-	})
+	for _, name := range g.namesRead() {
+		parts["file "+name], _ = g.readFile(name) // one that cannot be read is a problem of the spec
+	}
 	all := sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(parts)) {
 		fmt.Fprintf(all, "%q %x\n", name, sha256.Sum256(parts[name]))
 	}
 	return hex.EncodeToString(all.Sum(nil))
+}
+
+// isBuiltin reports whether one of Sources is a built-in profile.
+func isBuiltin(name string, text []byte) bool {
+	builtin, err := profiles.Builtin.ReadFile(name)
+	return err == nil && bytes.Equal(builtin, text)
 }
 
 // read decodes and validates a spec. Without beside it does not look at the files that the spec names, except profiles.
@@ -142,16 +150,18 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 	loaded := g.profiles()
 	facts := factsOf(loaded)
 	g.accepted = g.Cluster.Accept(problems)
-	g.Cluster.Default(facts)
 	if options.Redacted {
-		g.withheld = redact.Sources(g.Cluster)
+		g.refuseKeptOutProfiles()
 	}
+	g.Cluster.Default(facts)
+	g.secretFiles = redact.Sources(g.Cluster)
 	if beside {
 		facts.ReadFile, facts.Now = g.readFile, options.Now
 		g.measureAhead()
 	}
 	g.Cluster.Validate(facts, problems)
-	g.Input = plan.Input{Cluster: g.Cluster, Profiles: loaded, ReadFile: g.readFile, Restore: options.Restore}
+	g.accountForFiles()
+	g.Input = plan.Input{Cluster: g.Cluster, Profiles: loaded, ReadFile: g.readForPlan, Restore: options.Restore}
 	return g
 }
 
@@ -169,8 +179,10 @@ type generator struct {
 	measuring sync.Mutex
 	// beside are the files that the spec names. Rules and plans get the same contents.
 	beside sync.Map
-	// withheld are those of them that are not read, because they are secret.
-	withheld map[string]bool
+	// secretFiles are the clean names of those that are secret by their field or mode.
+	secretFiles map[string]bool
+	// withheldAt are the places in the spec that name a file which the run does without.
+	withheldAt []problem.At
 }
 
 // profiles reads every profile that a target names. If a profile cannot be read, that is a problem at the line that
@@ -215,17 +227,6 @@ func (g *generator) profile(name spec.Value[string]) *profiles.Profile {
 	}
 	g.Sources[file] = data
 	return p
-}
-
-// readFile reads a file next to the spec, once in a run.
-func (g *generator) readFile(name string) ([]byte, error) {
-	if g.withheld[path.Clean(name)] {
-		return nil, spec.ErrWithheld
-	}
-	read, _ := g.beside.LoadOrStore(name, sync.OnceValues(func() ([]byte, error) {
-		return g.read(spec.Beside(g.path, name), decode.MaxSourceSize)
-	}))
-	return read.(func() ([]byte, error))()
 }
 
 // factsOf returns what the validator needs to know of the profiles.

@@ -26,6 +26,12 @@ type Options struct {
 	// Redacted makes boot configs with placeholders for the spec's secrets, and reads no file that is secret as a whole.
 	// Such boot configs are only for reading.
 	Redacted bool
+	// SecretFilesOptional lets the run go on without the secret files that are not at hand, as in a fresh clone. Its boot
+	// configs then have placeholders, and must not be written.
+	SecretFilesOptional bool
+	// KeptOut may be nil. It says why people keep a file out of git, or returns "". Such a file is secret as a whole. It
+	// gets the path that Source.ReadFile gets.
+	KeptOut func(file string) (why string)
 	// Now is the time. Without it there are no notices about versions that are no longer supported. Documents do not
 	// depend on it.
 	Now time.Time

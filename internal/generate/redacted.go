@@ -1,19 +1,25 @@
 package generate
 
 import (
-	"path"
+	"bytes"
 
 	"muster/internal/plan"
 	"muster/internal/redact"
 	"muster/profiles"
 )
 
-// planRedacted plans the machines from the spec without its secrets. Advice would find fault with the placeholders, so it
-// sees the spec as it is, and only if no file is withheld.
-func (g *generator) planRedacted() {
-	if len(g.withheld) == 0 {
-		if g.plan(); g.problems.Failed() {
-			return
+// planRedacted plans the machines again, from the spec without its secrets. Advice would find fault with the placeholders,
+// so it has seen the first plans.
+func (g *generator) planRedacted() error {
+	// Plans leave out a CA that is no certificate, so another one stands in until they are made.
+	authority, err := g.Input.Rendezvous.Secrets.Authority("withheld")
+	if err != nil {
+		return err
+	}
+	standIns := map[string][]byte{}
+	for _, name := range g.FilesWithheld {
+		if g.isCA(name) {
+			standIns[name] = authority.Certificate()
 		}
 	}
 	redact.Values(g.Cluster)
@@ -23,14 +29,22 @@ func (g *generator) planRedacted() {
 		}
 	}
 	g.Input.ReadFile = func(name string) ([]byte, error) {
-		if g.withheld[path.Clean(name)] {
-			return []byte(redact.Mark + "\n"), nil
+		if certificate, isCA := standIns[name]; isCA {
+			return certificate, nil
 		}
-		data, err := g.readFile(name)
+		data, err := g.readForPlan(name)
 		return []byte(redact.Text(string(data))), err
 	}
 	g.Machines = plan.Build(g.Input, g.problems)
+	certificate := authority.Certificate()
 	for i := range g.Machines {
 		redact.Files(&g.Machines[i])
+		files := g.Machines[i].Config.Files
+		for j := range files {
+			if bytes.Equal(files[j].Contents, certificate) {
+				files[j].Contents = []byte(redact.Mark + "\n")
+			}
+		}
 	}
+	return nil
 }

@@ -69,6 +69,9 @@ func (f Files) Write(folder string) ([]Change, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := f.refuseOthers(folder, changes); err != nil {
+		return nil, err
+	}
 	if err := os.MkdirAll(folder, 0o777); err != nil {
 		return nil, err
 	}
@@ -88,6 +91,22 @@ func (f Files) Write(folder string) ([]Change, error) {
 		}
 	}
 	return changes, nil
+}
+
+// refuseOthers refuses to replace a file of the user's that has the name of a new golden file. A golden file that has
+// lost its header is still known, because every folder has it or Machines lists it.
+func (f Files) refuseOthers(folder string, changes []Change) error {
+	list := f.Texts[Machines]
+	if i := slices.IndexFunc(changes, func(c Change) bool { return c.Name == Machines }); i >= 0 {
+		list = changes[i].Old
+	}
+	for _, c := range changes {
+		known := c.Name == Machines || c.Name == Scripts || strings.Contains(list, "\n"+c.Name+":")
+		if !known && strings.TrimSpace(c.Old) != "" && !headers.MatchString(c.Old) {
+			return fmt.Errorf("%s is not from gen golden, which needs that name now: move it elsewhere", filepath.Join(folder, c.Name))
+		}
+	}
+	return nil
 }
 
 // read returns the golden files in a folder.

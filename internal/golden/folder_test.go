@@ -59,6 +59,28 @@ func TestWrite(t *testing.T) {
 	}
 }
 
+func TestWriteSparesAFileWithTheNameOfANewOne(t *testing.T) {
+	const kind = "worker.a.txt"
+	folder, own := t.TempDir(), Cluster{Name: "k8s"}
+	files := Files{own, map[string]string{Machines: own.header() + kind + ": name=w\n", kind: own.header()}}
+	if _, err := files.Write(folder); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range []string{kind, Served} {
+		if err := os.WriteFile(filepath.Join(folder, name), []byte("mine\n"), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if changes, err := files.Write(folder); err != nil || len(changes) != 1 {
+		t.Errorf("a damaged golden file is not written anew: %v, %v", changes, err)
+	}
+	files.Texts[Served] = own.header()
+	_, err := files.Write(folder)
+	if text, _ := os.ReadFile(filepath.Join(folder, Served)); err == nil || string(text) != "mine\n" {
+		t.Errorf("got the error %v, and the file has %q", err, text)
+	}
+}
+
 func TestWriteRefusesASymlink(t *testing.T) {
 	folder, own := t.TempDir(), Cluster{Name: "k8s"}
 	files := Files{own, map[string]string{Machines: own.header()}}

@@ -2,12 +2,12 @@ package project
 
 import (
 	"context"
-	"errors"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
+
+	"muster/internal/generate"
 )
 
 // exposable is a file with credentials, or a folder with such a file inside.
@@ -41,6 +41,15 @@ func unignored(ctx context.Context, first bool, all ...exposable) map[string][]s
 	return lines
 }
 
+// secretFiles returns the files that the spec names as secret. Of a symlink git stores only where it leads.
+func (p *Project) secretFiles(r *generate.Result) (all []exposable) {
+	for _, file := range r.SecretFiles(p.Spec) {
+		ways := waysTo(file)
+		all = append(all, exposable{path: ways[len(ways)-1]})
+	}
+	return all
+}
+
 // gitSpecial escapes what has a meaning in a line of .gitignore.
 var gitSpecial = strings.NewReplacer(`\`, `\\`, "*", `\*`, "?", `\?`, "[", `\[`, " ", `\ `)
 
@@ -50,6 +59,11 @@ func repositoryOf(path string) string {
 	if _, err := os.Lstat(filepath.Join(path, ".git")); err == nil {
 		return ""
 	}
+	return repositoryAround(path)
+}
+
+// repositoryAround returns the top folder of the nearest git repository above a file or folder, or "".
+func repositoryAround(path string) string {
 	for folder := filepath.Dir(path); ; folder = filepath.Dir(folder) {
 		if _, err := os.Lstat(filepath.Join(folder, ".git")); err == nil {
 			return folder
@@ -63,13 +77,11 @@ func repositoryOf(path string) string {
 // isExposed reports whether git neither ignores nor tracks a file, or a folder with a file inside. If git does not
 // answer, for example because it is not installed, that is unknown, and otherwise is returned.
 func isExposed(ctx context.Context, top, path, inside string, otherwise bool) bool {
-	git := func(args ...string) ([]byte, error) {
-		return exec.CommandContext(ctx, "git", append([]string{"-C", top}, args...)...).Output()
-	}
-	_, err := git("check-ignore", "--quiet", "--", filepath.Join(path, inside))
-	if exit, answered := errors.AsType[*exec.ExitError](err); err != nil && (!answered || exit.ExitCode() != 1) {
+	question := "./" + filepath.ToSlash(filepath.Join(path, inside)) + "\x00"
+	ignored, err := git(ctx, top, question, "check-ignore", "-z", "--stdin")
+	if err != nil {
 		return otherwise
 	}
-	tracked, _ := git("--literal-pathspecs", "ls-files", "--", path)
-	return err != nil && len(tracked) == 0
+	tracked, _ := git(ctx, top, "", "--literal-pathspecs", "ls-files", "-z", "--", path)
+	return len(ignored) == 0 && strings.Join(tracked, "") == ""
 }

@@ -2,6 +2,7 @@ package project
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"muster/internal/generate"
@@ -9,14 +10,56 @@ import (
 	"muster/internal/problem"
 )
 
-// Golden returns the golden files of the spec. It looks at neither the secrets nor the output folder.
-func (p *Project) Golden(ctx context.Context, problems *problem.List) (files golden.Files, result *generate.Result, err error) {
+// Golden is the golden files of a spec, compared with those in a folder.
+type Golden struct {
+	*generate.Result
+	Files   golden.Files
+	Changes []golden.Change
+	// Dangerous is true if a cluster that runs cannot take one of the changes. The problems say which.
+	Dangerous bool
+	// Unignored are the lines that keep the spec's secret files out of git, by the .gitignore that lacks them.
+	Unignored map[string][]string
+}
+
+// Golden compares the golden files of the spec with a folder, and warns of changes that a running cluster cannot take. It
+// writes nothing, and looks at neither the secrets, the output folder, nor a file that is kept out of git.
+func (p *Project) Golden(ctx context.Context, folder string, problems *problem.List) (g Golden, err error) {
+	keeper := newKeeper(ctx, p.Spec)
 	program := sync.OnceValues(standIn)
 	options := golden.Options(func(string) ([]byte, error) { return program() })
-	options.Context, options.Now, options.Progress = ctx, p.Now(), p.stage("boot configs")
-	result, err = generate.FromFile(p.Spec, options, problems)
-	if err = p.verdict(problems, err); err == nil {
-		files, err = golden.Of(result)
+	options.Context = ctx
+	options.Now = p.Now()
+	options.Progress = p.stage("boot configs")
+	options.KeptOut = keeper.why
+	g.Result, err = generate.FromFile(p.Spec, options, problems)
+	if err != nil {
+		return g, err
 	}
-	return files, result, err
+	keeper.explain(problems)
+	if problems.Failed() {
+		return g, ErrProblems
+	}
+	if g.Files, err = golden.Of(g.Result); err != nil {
+		return g, err
+	}
+	changes, err := g.Files.Compare(folder)
+	if err != nil {
+		return g, err
+	}
+	if keeper.unanswered != nil && len(changes) > 0 { // golden files that stay as they are give nothing away
+		return g, fmt.Errorf("%s differs, and is neither written nor shown, because %w", folder, keeper.unanswered)
+	}
+	g.Changes = changes
+	for _, file := range keeper.unshared {
+		problems.Noticef(problem.At{}, "git ignores %s on this computer only: list it in .gitignore too, or other clones miss it", file)
+	}
+	if p.Spec != StandardInput && !IsOpenFile(p.Spec) && keeper.why(p.Spec) != "" {
+		problems.Noticef(problem.At{}, "the spec is kept out of git, and golden files show what it says: read them before you commit them")
+	}
+	for _, danger := range g.Files.Dangers(changes) {
+		g.Dangerous = true
+		problems.Warnf(problem.At{}, "", "%s describes a cluster that may run: %s", folder, danger)
+	}
+	g.Unignored = unignored(ctx, false, p.secretFiles(g.Result)...)
+	return g, p.verdict(problems, nil)
 }

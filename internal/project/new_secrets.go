@@ -60,10 +60,15 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 	if bundle, err = p.newSecrets(); err != nil {
 		return k, read, err
 	}
-	if k, err = p.keep(bundle, cluster); err == nil {
-		k.Unignored = unignored(ctx, true, exposable{path: p.SecretsFile()})
+	if k, err = p.keep(bundle, cluster); err != nil {
+		return k, read, err
 	}
-	return k, read, err
+	all := []exposable{{path: p.SecretsFile()}}
+	if read != nil {
+		all = append(all, p.secretFiles(read)...)
+	}
+	k.Unignored = unignored(ctx, true, all...)
+	return k, read, nil
 }
 
 // newSecrets returns a bundle that is in no file yet. It refuses if the output folder would be refused later, would

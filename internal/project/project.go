@@ -71,10 +71,14 @@ func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
 	return result, p.verdict(problems, err)
 }
 
-// Check renders to find all problems. It works without the secrets, as in a fresh clone. If the spec has a
-// fingerprint, secrets that are there must have it, and those that are named must be there.
+// Check renders to find all problems. It works without the secrets and the spec's secret files, as in a fresh
+// clone, so its boot configs must not be written. If the spec has a fingerprint, secrets that are there must have
+// it, and those that are named must be there.
 func (p *Project) Check(ctx context.Context, problems *problem.List) (r Rendered, err error) {
-	r.Result, err = p.render(ctx, p.secretsToCheck, generate.Options{Program: p.programToLookAt}, problems)
+	keeper := newKeeper(ctx, p.Spec)
+	options := generate.Options{Program: p.programToLookAt, SecretFilesOptional: true, KeptOut: keeper.why}
+	r.Result, err = p.render(ctx, p.secretsToCheck, options, problems)
+	keeper.explain(problems)
 	return p.looked(r, problems, err)
 }
 
@@ -89,7 +93,8 @@ func (p *Project) Preview(ctx context.Context, problems *problem.List) (r Render
 
 // looked ends a run that writes nothing.
 func (p *Project) looked(r Rendered, problems *problem.List, err error) (Rendered, error) {
-	if r.WithoutSecrets = p.lacksSecrets(); err == nil && r.WithoutSecrets && p.namedBy() != "" {
+	r.WithoutSecrets = p.lacksSecrets()
+	if err == nil && r.WithoutSecrets && p.namedBy() != "" {
 		err = p.demand(r.Cluster)
 	}
 	return r, p.verdict(problems, err)
@@ -116,7 +121,10 @@ func (p *Project) render(ctx context.Context, bundle func(context.Context) (*sec
 		return nil, err
 	}
 	options.Secrets = func() (*secrets.Bundle, error) { return bundle(ctx) }
-	options.Context, options.Now, options.ProgramUnknown, options.Progress = ctx, p.Now(), p.lacksProgram(), p.stage("boot configs")
+	options.Context = ctx
+	options.Now = p.Now()
+	options.ProgramUnknown = p.lacksProgram()
+	options.Progress = p.stage("boot configs")
 	result, err := generate.FromFile(p.Spec, options, problems)
 	if err == nil {
 		err = p.match(result.Cluster)

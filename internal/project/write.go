@@ -60,7 +60,8 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 		err = p.store(ctx, &w)
 	}
 	if err == nil && len(w.Tree) > 0 {
-		w.Secrets.Unignored = unignored(ctx, w.First, exposable{path: p.SecretsFile()}, exposable{p.Out, w.Tree[0].Path})
+		all := []exposable{{path: p.SecretsFile()}, {p.Out, w.Tree[0].Path}}
+		w.Secrets.Unignored = unignored(ctx, w.First, append(all, p.secretFiles(w.Result)...)...)
 	}
 	return w, err
 }

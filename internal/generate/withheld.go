@@ -1,0 +1,192 @@
+package generate
+
+import (
+	"errors"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+	"sync"
+
+	"muster/internal/advice"
+	"muster/internal/decode"
+	"muster/internal/problem"
+	"muster/internal/redact"
+	"muster/internal/spec"
+	"muster/profiles"
+)
+
+// namedFile is a file that the spec names, as this run sees it.
+type namedFile struct {
+	data []byte
+	err  error
+	// withheld says why the run does without the file. It is empty if the run does not.
+	withheld string
+}
+
+// named reads a file next to the spec, once in a run. Rules and plans get every such file from here, so a new field with a
+// file is withheld like the others.
+func (g *generator) named(name string) namedFile {
+	read, _ := g.beside.LoadOrStore(name, sync.OnceValue(func() namedFile {
+		if g.options.Redacted {
+			if why := g.secrecy(name); why != "" {
+				return namedFile{err: spec.ErrWithheld, withheld: why}
+			}
+		}
+		data, err := g.read(spec.Beside(g.path, name), decode.MaxSourceSize)
+		lacking := errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
+		if lacking && g.options.SecretFilesOptional {
+			if why := g.secrecy(name); why != "" {
+				return namedFile{err: spec.ErrWithheld, withheld: why}
+			}
+		}
+		return namedFile{data: data, err: err}
+	}))
+	return read.(func() namedFile)()
+}
+
+// secrecy says why a file is secret as a whole, or returns "".
+func (g *generator) secrecy(name string) string {
+	if g.secretFiles[path.Clean(name)] {
+		return "it is secret"
+	}
+	return g.keptOut(spec.Beside(g.path, name))
+}
+
+func (g *generator) keptOut(file string) string {
+	if g.options.KeptOut == nil {
+		return ""
+	}
+	return g.options.KeptOut(file)
+}
+
+// readFile is how the rules read a file. They do not look at one that is withheld.
+func (g *generator) readFile(name string) ([]byte, error) {
+	file := g.named(name)
+	return file.data, file.err
+}
+
+// readForPlan returns a placeholder for a file that is withheld.
+func (g *generator) readForPlan(name string) ([]byte, error) {
+	file := g.named(name)
+	if file.withheld != "" {
+		return []byte(redact.Mark + "\n"), nil
+	}
+	return file.data, file.err
+}
+
+// namesRead returns the names of the files that rules or plans have asked for, sorted.
+func (g *generator) namesRead() (names []string) {
+	for name := range g.beside.Range {
+		names = append(names, name.(string))
+	}
+	slices.Sort(names)
+	return names
+}
+
+// placesOf returns the places in the spec that name a file.
+func (g *generator) placesOf(name string) (places []problem.At) {
+	decode.Walk(g.Cluster, func(p decode.Part) bool {
+		if v, isText := p.Value.(*spec.Value[string]); isText && v.V == name && isFileField(p) {
+			places = append(places, v.At)
+		}
+		return true
+	})
+	return places
+}
+
+func isFileField(p decode.Part) bool {
+	return slices.Contains([]string{"localFile", "fileOrURL", "manifestFile", "chart"}, p.Tag.Get("pattern"))
+}
+
+// accountForFiles tells of each file that the run does without, and lists the files in the result. It follows the rules,
+// which ask for every file.
+func (g *generator) accountForFiles() {
+	for _, name := range g.namesRead() {
+		why := g.named(name).withheld
+		if why == "" {
+			g.FilesRead = append(g.FilesRead, name)
+			continue
+		}
+		g.FilesWithheld = append(g.FilesWithheld, name)
+		places := g.placesOf(name)
+		g.withheldAt = append(g.withheldAt, places...)
+		var at problem.At
+		if len(places) > 0 {
+			at = places[0]
+		}
+		if g.options.Redacted {
+			g.problems.Noticef(at, "%s is not read, because %s: golden files have %s in its place", name, why, redact.Mark)
+		} else {
+			g.problems.Noticef(at, "%s is not at hand, and %s: gen goes on without what is in it, but needs it for boot configs", name, why)
+		}
+	}
+}
+
+// advise checks the plans. It drops what advice says about withheld files, of which it sees only placeholders.
+func (g *generator) advise() {
+	accepted := g.problems.Accepted
+	defer func() { g.problems.Accepted = accepted }()
+	g.problems.Accepted = func(place string) (string, bool) {
+		name, silenced := accepted(place)
+		return name, silenced || g.isAboutWithheld(place)
+	}
+	advice.Check(g.Machines, g.problems)
+}
+
+func (g *generator) isAboutWithheld(place string) bool {
+	return slices.ContainsFunc(g.withheldAt, func(at problem.At) bool {
+		return strings.HasPrefix(place+".", strings.TrimSuffix(at.Path, ".source")+".")
+	})
+}
+
+// refuseKeptOutProfiles is for golden files. They show what a profile says, and no placeholder can stand for one.
+func (g *generator) refuseKeptOutProfiles() {
+	asked := map[string]bool{}
+	for _, t := range g.Cluster.Targets() {
+		name := t.Profile
+		text := g.Profiles[name.V]
+		if asked[name.V] || text == nil || !profiles.IsPath(name.V) {
+			continue
+		}
+		asked[name.V] = true
+		for file, data := range text.Files {
+			if isBuiltin(strings.TrimPrefix(file, "built-in "), data) {
+				continue
+			}
+			if why := g.keptOut(file); why != "" {
+				g.problems.ProgramErrorf(name.At, "commit the profile, and move its secrets to files of the spec",
+					"golden files would show what %s says, although %s", file, why)
+			}
+		}
+	}
+}
+
+// SecretFiles returns the paths of the files that the spec names as secret: passwords, and sources of private files.
+func (r *Result) SecretFiles(specFile string) (files []string) {
+	for name := range redact.Sources(r.Cluster) {
+		files = append(files, spec.Beside(specFile, name))
+	}
+	slices.Sort(files)
+	return files
+}
+
+// MissingCA returns the name of a registry's CA that the run did without, or "".
+func (r *Result) MissingCA() string {
+	for _, name := range r.FilesWithheld {
+		if r.isCA(name) {
+			return name
+		}
+	}
+	return ""
+}
+
+func (r *Result) isCA(name string) (is bool) {
+	decode.Walk(r.Cluster, func(p decode.Part) bool {
+		if registry, isRegistry := p.Value.(*spec.Registry); isRegistry && registry.CA.V == name {
+			is = true
+		}
+		return !is
+	})
+	return is
+}

@@ -1,0 +1,195 @@
+package project
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"muster/internal/problem"
+)
+
+// keeper asks git which files people keep out of the repository of a spec. The answers do not depend on whether a file
+// is there, so a fresh clone gets the same ones.
+type keeper struct {
+	ctx context.Context
+	// top is the repository's top folder without symlinks, or "" if the spec is in none.
+	top string
+
+	mutex sync.Mutex
+	// unanswered is the first question that git did not answer.
+	unanswered error
+	// unshared are the files that git ignores by a rule which clones do not get.
+	unshared []string
+}
+
+func newKeeper(ctx context.Context, specFile string) *keeper {
+	ways := waysTo(filepath.Dir(specFile))
+	return &keeper{ctx: ctx, top: repositoryAround(filepath.Join(ways[len(ways)-1], "spec"))}
+}
+
+// why says why a file is not in the repository as plain text. It returns "" if it is or will be there, and if git does
+// not answer, which sets unanswered.
+func (k *keeper) why(file string) string {
+	k.mutex.Lock()
+	defer k.mutex.Unlock()
+	ways := waysTo(file)
+	for _, way := range ways {
+		why, err := k.ask(file, way)
+		if err != nil && k.unanswered == nil {
+			k.unanswered = fmt.Errorf("git cannot tell whether it ignores %s: %w", file, err)
+		}
+		if why != "" {
+			return why
+		}
+	}
+	if k.top != "" && !isBelow(ways[len(ways)-1], k.top) {
+		return "it is outside of the git repository"
+	}
+	return ""
+}
+
+// explain says that git did not answer, which may be why a file that a clone lacks is an error.
+func (k *keeper) explain(problems *problem.List) {
+	if k.unanswered != nil && problems.Failed() {
+		problems.Noticef(problem.At{}, "%v", k.unanswered)
+	}
+}
+
+// ask is about one of the ways to a file. A repository inside the spec's may be ignored as a whole.
+func (k *keeper) ask(file, way string) (string, error) {
+	if k.top != "" && !isBelow(way, k.top) {
+		return "", nil
+	}
+	if repositoryAround(way) == "" {
+		return k.askWithoutRepository(file, way)
+	}
+	for top := repositoryAround(way); top != ""; top = repositoryAround(way) {
+		why, err := k.askRepository(file, way, top)
+		if why != "" || err != nil || k.top == "" || top == k.top {
+			return why, err
+		}
+		way = top
+	}
+	return "", nil
+}
+
+// askWithoutRepository heeds .gitignore before git init has run, and in an archive of a repository.
+func (k *keeper) askWithoutRepository(file, way string) (string, error) {
+	home, _ := os.UserHomeDir() // its .gitignore is no project's
+	top := ""
+	for folder := filepath.Dir(way); folder != filepath.Dir(folder) && folder != home; folder = filepath.Dir(folder) {
+		if _, err := os.Stat(filepath.Join(folder, ".gitignore")); err == nil {
+			top = folder
+		}
+	}
+	if top == "" {
+		return "", nil
+	}
+	empty, err := os.MkdirTemp("", "muster-git-")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(empty)
+	if _, err := git(k.ctx, empty, "", "--git-dir="+empty, "init", "--quiet", "--bare"); err != nil {
+		return "", err
+	}
+	return k.askRepository(file, way, top, "--git-dir="+empty, "--work-tree="+top)
+}
+
+func (k *keeper) askRepository(file, way, top string, options ...string) (string, error) {
+	below, err := filepath.Rel(top, way)
+	if err != nil {
+		return "", err
+	}
+	below = filepath.ToSlash(below)
+	if strings.HasPrefix(below, ".git/") {
+		return "it is in git's own folder", nil
+	}
+	question := "./" + below + "\x00" // a colon at the start would have a meaning
+	rule, err := git(k.ctx, top, question, append(options, "check-ignore", "--verbose", "-z", "--stdin")...)
+	if err != nil {
+		return "", err
+	}
+	if len(rule) > 2 && !strings.HasPrefix(rule[2], "!") { // its file, its line and its pattern
+		if filepath.IsAbs(rule[0]) || filepath.Base(rule[0]) != ".gitignore" {
+			k.unshared = append(k.unshared, file)
+		}
+		return "git ignores it", nil
+	}
+	filter, err := git(k.ctx, top, question, append(options, "check-attr", "-z", "--stdin", "filter")...)
+	if err != nil {
+		return "", err
+	}
+	// git-crypt, transcrypt and their like encrypt what git stores.
+	if len(filter) > 2 && !slices.Contains([]string{"unspecified", "unset", "set", "lfs"}, filter[2]) {
+		return "git stores it through the filter " + filter[2], nil
+	}
+	return "", nil
+}
+
+// git returns the fields of git's answer. The exit code 1 is an empty answer.
+func git(ctx context.Context, folder, input string, args ...string) ([]string, error) {
+	command := exec.CommandContext(ctx, "git", append([]string{"-C", folder}, args...)...)
+	command.Stdin = strings.NewReader(input)
+	out, err := command.Output()
+	exit, ran := errors.AsType[*exec.ExitError](err)
+	switch {
+	case err == nil:
+		return strings.Split(string(out), "\x00"), nil
+	case !ran:
+		return nil, fmt.Errorf("%w: install git", err)
+	case exit.ExitCode() == 1 && len(exit.Stderr) == 0:
+		return nil, nil
+	default:
+		return nil, fmt.Errorf("%w: %s", err, bytes.Join(bytes.Fields(exit.Stderr), []byte(" ")))
+	}
+}
+
+// maxLinks is the most symlinks that Linux follows in one path.
+const maxLinks = 40
+
+// waysTo returns each symlink on the way to a file, and last the file itself, as absolute paths without other symlinks.
+// The file need not be there.
+func waysTo(file string) (ways []string) {
+	if !filepath.IsAbs(file) {
+		here, _ := os.Getwd() // without it the file cannot be read either
+		if physical, err := filepath.EvalSymlinks(here); err == nil {
+			here = physical
+		}
+		file = here + string(filepath.Separator) + file
+	}
+	at, rest := fromRoot(file)
+	for len(rest) > 0 {
+		next := filepath.Join(at, rest[0])
+		rest = rest[1:]
+		target, err := os.Readlink(next)
+		if err != nil || len(ways) == maxLinks {
+			at = next
+			continue
+		}
+		ways = append(ways, next)
+		steps := strings.Split(filepath.ToSlash(target), "/")
+		if filepath.IsAbs(target) {
+			at, steps = fromRoot(target)
+		}
+		rest = append(steps, rest...)
+	}
+	return append(ways, at)
+}
+
+func fromRoot(absolute string) (root string, steps []string) {
+	volume := filepath.VolumeName(absolute)
+	return volume + string(filepath.Separator), strings.Split(filepath.ToSlash(absolute[len(volume):]), "/")
+}
+
+func isBelow(file, folder string) bool {
+	below, err := filepath.Rel(folder, file)
+	return err == nil && below != "." && filepath.IsLocal(below)
+}
