@@ -84,7 +84,8 @@ func TestCIJob(t *testing.T) {
 	}
 	job := func(event, key string, wantCode int, wantText string) {
 		t.Helper()
-		clone, temporary, said, code := t.TempDir(), t.TempDir(), "", 0
+		clone, temporary := t.TempDir(), t.TempDir()
+		said, code := "", 0
 		user("git clone -q . " + clone)
 		for _, step := range parsed.Jobs["cluster"].Steps {
 			if code != 0 || step.If != "" && step.If != "github.event_name == '"+event+"'" {
@@ -125,11 +126,35 @@ func TestCIJob(t *testing.T) {
 	user("gen golden && git commit -qam 'Update the golden files'")
 	job("pull_request", "", 0, "golden is up to date")
 
-	// The commands for a review warn of a change that a running cluster cannot take.
+	job("push", key, 0, "wrote out/")
+
+	// The job stops at what the cluster cannot take: before the golden files are rewritten, after that, and at the next push too.
+	for change, warning := range map[string]string{
+		`sed -i s/cp1/cp9/ cluster.yaml`:                                              "a second cluster",
+		`echo '  kubernetes: {networking: {podSubnet: 10.50.0.0/16}}' >>cluster.yaml`: "podSubnet was",
+		`echo '  kubernetes: {version: v1.35.11}' >>cluster.yaml`:                     "a downgrade",
+	} {
+		user(change + " && git commit -qam 'Change the spec'")
+		job("pull_request", "", 1, warning)
+		user("gen golden && git commit -qam 'Update the golden files'")
+		job("pull_request", "", 1, warning)
+		user("git commit -q --allow-empty -m 'Something else'")
+		job("push", key, 1, warning)
+		user("git reset -q --hard delivered")
+	}
+
+	// A change that is meant goes through, and the next one stops again.
+	user("sed -i s/cp1/cp9/ cluster.yaml\n" + commandsOf(t, page, "A change that is meant")[0])
+	job("pull_request", "", 0, "golden is up to date")
+	job("push", key, 0, "wrote out/")
+	user("test -d ~/delivered/nodes/cp9 && sed -i s/cp9/cp8/ cluster.yaml && gen golden && git commit -qam 'Rename it again'")
+	job("push", key, 1, "a second cluster")
+
+	// The commands for a review work in a fresh clone, and warn of a change that a running cluster cannot take.
 	review := commandsOf(t, page, "Review a change")[1]
-	user(`git update-ref refs/remotes/origin/main HEAD && echo '  kubernetes: {networking: {dnsDomain: other.local}}' >>cluster.yaml`)
+	user(`git clone -q . ~/colleague && echo '  kubernetes: {networking: {dnsDomain: other.local}}' >>~/colleague/cluster.yaml`)
 	for range 2 {
-		if said := user(strings.TrimSuffix(review, "\n") + " || [ $? = 1 ]"); !strings.Contains(said, "warning: ") {
+		if said := user("cd ~/colleague\n" + review); !strings.Contains(said, "dnsDomain was") {
 			t.Errorf("no warning:\n%s", said)
 		}
 	}
