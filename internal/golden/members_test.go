@@ -123,7 +123,7 @@ func TestDangers(t *testing.T) {
 
 // A control plane's files come back as they were planned, from variables, other kinds' texts and the lines that differ.
 func TestMembersHaveThePlannedFiles(t *testing.T) {
-	const odd = `  files: [{path: "/etc/a (b)", contents: "a \n\n<<name>>\r\nk8s\n\n"}, {path: /etc/c, contents: "no end"}]` + "\n"
+	const odd = `  files: [{path: /etc/a, contents: "a \n\n<<name>>\r\nk8s\n\n"}, {path: /etc/c, contents: "no end"}]` + "\n"
 	result := rendered(t, odd+threePlanes+"    - {name: d, role: control-plane, address: 10.0.0.5, files: [{path: /etc/d, contents: d}]}\n",
 		usual())
 	files, err := Of(result)

@@ -1,7 +1,6 @@
 package spec
 
 import (
-	"net/url"
 	"regexp"
 	"strings"
 
@@ -21,10 +20,7 @@ var (
 		`ENC\[.+\]|(op|ref\+\w+)://.+)$`)
 )
 
-const noVariables = "looks like a variable, and gen replaces none: machines get these very characters"
-
-// Rule: A password, the login of a proxy, or the text of a private file is not a path or a variable, which gen would take as it
-// is (a warning).
+// Rule: A password, or the text of a private file, is not a path or a variable, which gen would take as it is (a warning).
 func ruleSecretReference(v *validator) {
 	decode.Walk(v.Cluster, func(p decode.Part) bool {
 		switch value := p.Value.(type) {
@@ -33,10 +29,6 @@ func ruleSecretReference(v *validator) {
 		case *File:
 			if isPrivateMode(value.Mode.V) {
 				v.checkSecretText(value.Contents.At, value.Contents.V, "source: ./FILE in the place of contents")
-			}
-		case *Value[string]:
-			if p.Tag.Get("pattern") == "proxyURL" && hasVariableAsLogin(value.V) {
-				v.warnf(value.At, "write the login itself, with %24 for a $ in it", "the login %s", noVariables)
 			}
 		}
 		return true
@@ -47,7 +39,8 @@ func (v *validator) checkSecretText(at At, text, withSource string) {
 	text = strings.TrimSpace(text)
 	switch {
 	case variableOfSecret.MatchString(text):
-		v.warnf(at, "put the secret into a file that git ignores, and write "+withSource, "this %s", noVariables)
+		v.warnf(at, "put the secret into a file that git ignores, and write "+withSource,
+			"this looks like a variable, and gen replaces none: machines get these very characters")
 	case pathOfSecret.MatchString(text):
 		v.warnf(at, "to read the file, write "+withSource, "this looks like a path, and machines get the path itself as the secret")
 	}
@@ -56,13 +49,4 @@ func (v *validator) checkSecretText(at At, text, withSource string) {
 // isPrivateMode reports whether an octal mode does not let everybody read.
 func isPrivateMode(mode string) bool {
 	return mode != "" && strings.Contains("0123", mode[len(mode)-1:])
-}
-
-func hasVariableAsLogin(proxy string) bool {
-	u, err := url.Parse(proxy)
-	if err != nil || !strings.Contains(proxy, "$") {
-		return false
-	}
-	password, _ := u.User.Password()
-	return variableOfSecret.MatchString(password) || variableOfSecret.MatchString(u.User.Username())
 }
