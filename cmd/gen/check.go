@@ -32,13 +32,16 @@ func (o *options) check() *cobra.Command {
 				warned, unchecked = problems.Count(problem.Warning) > 0, r.WithoutSecrets
 				return r.Result, err
 			})
-			if err == nil && unchecked && result.Cluster.Spec.SecretsFingerprint.Set && o.format == "text" {
+			if err != nil {
+				return err
+			}
+			if unchecked && result.Cluster.Spec.SecretsFingerprint.Set && o.format == "text" {
 				fmt.Fprintf(o.stderr, "gen: %s is not at hand, so secretsFingerprint was not compared\n", o.secretsFile())
 			}
-			if err == nil && !warned {
+			if !warned {
 				o.good(o.spec, ": "+count(result))
 			}
-			return err
+			return nil
 		},
 	}
 	o.specFlags(c)

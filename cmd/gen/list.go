@@ -68,7 +68,15 @@ What gen cannot know, such as the images in a chart, it says on stderr, with a c
 				return err
 			}
 			found := mirror.Of(version, machines, result.Machines)
-			lines := map[string][]string{"images": found.Images, "packages": found.Packages, "urls": found.URLs}[args[0]]
+			var lines []string
+			switch args[0] {
+			case "images":
+				lines = found.Images
+			case "packages":
+				lines = found.Packages
+			case "urls":
+				lines = found.URLs
+			}
 			o.tellUnknown(args[0], found, result, version)
 			if o.format == "json" {
 				return o.encode(append([]string{}, lines...))

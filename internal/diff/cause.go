@@ -27,7 +27,9 @@ func causeOf(before *outdir.Origin, now outdir.Origin) *Cause {
 		c.Meaning = "an earlier gen made this folder, and did not write down from which spec: the spec may have changed as well"
 		return c
 	}
-	c.Was, c.Gen, c.Spec = before.Gen.Version, before.Gen != now.Gen, before.SpecSHA256 != now.SpecSHA256
+	c.Was = before.Gen.Version
+	c.Gen = before.Gen != now.Gen
+	c.Spec = before.SpecSHA256 != now.SpecSHA256
 	update := fmt.Sprintf("gen (%s, now %s)", before.Gen.Version, now.Gen.Version)
 	if before.Gen.Version == now.Gen.Version {
 		update = "gen (another build of " + now.Gen.Version + ")"

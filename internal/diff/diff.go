@@ -262,7 +262,9 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 	_, isProgram := layout.Architecture(f.Path)
 	switch {
 	case embedded && (c.secret[onMachine] || f.Change != Added && c.wasSecret(f.Change, machine, onMachine)):
-		f.Note, f.Old, f.New = "secret content differs", nil, nil
+		f.Note = "secret content differs"
+		f.Old = nil
+		f.New = nil
 	case isDocument(f.Path):
 		return c.document(f)
 	case f.Path == path.Join(machine, layout.Seed): // what a user calls so lies in files/

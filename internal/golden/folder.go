@@ -76,12 +76,14 @@ func (f Files) Write(folder string) ([]Change, error) {
 		return nil, err
 	}
 	for _, c := range changes {
-		if file := filepath.Join(folder, c.Name); c.New != "" {
-			if err := durable.Replace(file, []byte(c.New)); err != nil {
-				return nil, err
-			}
-			_ = os.Chmod(file, 0o644) // some file systems have no modes
+		if c.New == "" {
+			continue
 		}
+		file := filepath.Join(folder, c.Name)
+		if err := durable.Replace(file, []byte(c.New)); err != nil {
+			return nil, err
+		}
+		_ = os.Chmod(file, 0o644) // some file systems have no modes
 	}
 	for _, c := range changes { // last, so that a run that is killed leaves a folder that is known as ours
 		if c.New == "" {
@@ -117,7 +119,9 @@ func (f Files) read(folder string) (map[string]string, error) {
 	} else if err != nil {
 		return nil, fmt.Errorf("the golden files cannot be read: %w", err)
 	}
-	texts, ours, stranger := map[string]string{}, false, ""
+	texts := map[string]string{}
+	ours := false
+	stranger := ""
 	for _, e := range entries {
 		name, file := e.Name(), filepath.Join(folder, e.Name())
 		if stranger == "" && !strings.HasPrefix(name, ".") {
@@ -142,7 +146,8 @@ func (f Files) read(folder string) (map[string]string, error) {
 			return nil, fmt.Errorf("%s has the golden files of the cluster %s, and this is %s: give each cluster its own -out; "+
 				"if that cluster is no more, remove the folder", folder, writers[0], f.Cluster)
 		}
-		if ours = ours || len(writers) > 0; len(writers) > 0 || f.Texts[name] != "" {
+		ours = ours || len(writers) > 0
+		if len(writers) > 0 || f.Texts[name] != "" {
 			texts[name] = strings.TrimRight(text, "\n") + "\n"
 		}
 	}

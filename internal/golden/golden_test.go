@@ -79,7 +79,10 @@ func TestAddingAWorkerChangesFewLines(t *testing.T) {
 			func(int) string { return ", disk: /dev/sda, profile: flatcar-containerd" }, 6},
 		{"to two zones of one size", static, 1, 20, func(i int) string { return fmt.Sprintf(", labels: {zone: z%d}", i%2) }, 16},
 		{"unlike all others", static, 1, 20, func(i int) string {
-			return map[int]string{0: ", kubernetes: {kubelet: {extraArgs: {max-pods: '20'}}}"}[i]
+			if i > 0 {
+				return ""
+			}
+			return ", kubernetes: {kubelet: {extraArgs: {max-pods: '20'}}}"
 		}, 9},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -86,7 +86,8 @@ func kindsOf(machines []machine) (kinds []kind) {
 		file := m.file()
 		i := slices.IndexFunc(kinds, func(k kind) bool { return k.file == file })
 		if i < 0 {
-			i, kinds = len(kinds), append(kinds, kind{file: file})
+			i = len(kinds)
+			kinds = append(kinds, kind{file: file})
 		}
 		kinds[i].machines = append(kinds[i].machines, m)
 	}
@@ -176,19 +177,24 @@ func mostHave(texts []string) string {
 func difference(usual, own string) string {
 	lines := slices.Collect(strings.Lines(usual))
 	var out strings.Builder
-	at, inHunk, inChange := 0, false, false
+	var at int
+	var inHunk, inChange bool
 	for line := range strings.Lines(string(diff.Diff("", []byte(usual), "", []byte(own)))) {
 		switch {
 		case line[0] == '@':
-			at, inHunk, inChange = hunkStart(line), true, false
+			at = hunkStart(line)
+			inHunk = true
+			inChange = false
 		case !inHunk:
 		case line[0] == ' ':
-			at, inChange = at+1, false
+			at++
+			inChange = false
 		default:
 			if !inChange && len(lines) > 0 {
 				out.WriteString(place(lines, at))
 			}
-			if inChange = true; line[0] == '-' {
+			inChange = true
+			if line[0] == '-' {
 				at++
 			}
 			out.WriteString(line)

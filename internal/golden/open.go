@@ -51,7 +51,8 @@ func newOpener(r *generate.Result) (*opener, error) {
 			add(program.SHA256, "<<digest of the rendezvous>>")
 		}
 		for _, e := range m.Target.Registries.Entries {
-			if login := e.Value.Username.V + ":" + redact.Mark; e.Value.Username.Set {
+			if e.Value.Username.Set {
+				login := e.Value.Username.V + ":" + redact.Mark
 				add(base64.StdEncoding.EncodeToString([]byte(login)), "<<base64 of "+oneLine(login)+">>")
 			}
 		}
@@ -99,7 +100,8 @@ func (o *opener) machine(m plan.Machine, files []outdir.File) (sections, error) 
 	for _, f := range files {
 		title, isOwn := strings.CutPrefix(f.Path, m.Folder()+"/")
 		data := f.Bytes()
-		if s[title] = copyOf(data); s[title] != "" {
+		s[title] = copyOf(data)
+		if s[title] != "" {
 			continue
 		}
 		name, prefix := title, ""
@@ -209,8 +211,10 @@ func (o *opener) script(text []byte) string {
 		for ; len(lines) > 0 && lines[0].File == file; lines = lines[1:] {
 			part += lines[0].Text + "\n"
 		}
-		if part = escape(part); file != "" {
-			o.scripts[file], part = part, "<<"+file+">>\n"
+		part = escape(part)
+		if file != "" {
+			o.scripts[file] = part
+			part = "<<" + file + ">>\n"
 		}
 		outline.WriteString(part)
 	}

@@ -91,7 +91,8 @@ func TestFailureOfEveryOperation(t *testing.T) {
 				out := s.stage(t, t.TempDir())
 				i := 0
 				res, err := Write(out, newFiles, Options{Op: func(string, string) error {
-					if i++; i-1 == n {
+					i++
+					if i-1 == n {
 						return errInjected
 					}
 					return nil
@@ -127,7 +128,8 @@ func TestCancelAtEveryOperation(t *testing.T) {
 				ctx, end := context.WithCancel(t.Context())
 				i := 0
 				res, err := Write(out, newFiles, Options{Context: ctx, Op: func(string, string) error {
-					if i++; i-1 == n {
+					i++
+					if i-1 == n {
 						end()
 					}
 					return nil

@@ -558,7 +558,8 @@ func TestFolderThatIsReplacedAfterAKill(t *testing.T) {
 			next := []File{text("nodes/a/user-data", "A2")}
 			n := 0
 			_, err := Write(out, next, Options{Op: func(op, path string) error {
-				if n++; op == "rename" || op == "remove" {
+				n++
+				if op == "rename" || op == "remove" {
 					return errInjected
 				}
 				return nil

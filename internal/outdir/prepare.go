@@ -128,7 +128,8 @@ func (f *folder) writeAll(inv *inventory, want *tree) error {
 			if err := f.write(name, file); err != nil {
 				return err
 			}
-			if n := int(done.Add(1)); f.Progress != nil {
+			n := int(done.Add(1))
+			if f.Progress != nil {
 				f.Progress(n, len(files))
 			}
 		}
@@ -173,14 +174,18 @@ func (f *folder) write(name string, file File) error {
 	err := f.do("create", file.Path, func() (err error) {
 		to, err = create(f.in(name))
 		if errors.Is(err, fs.ErrExist) { // see writeAll
-			if err = os.Remove(f.in(name)); err == nil {
-				to, err = create(f.in(name))
+			if err := os.Remove(f.in(name)); err != nil {
+				return err
 			}
+			to, err = create(f.in(name))
 		}
-		if err == nil && f.masked {
-			err = to.Chmod(fileMode)
+		if err != nil {
+			return err
 		}
-		return err
+		if f.masked {
+			return to.Chmod(fileMode)
+		}
+		return nil
 	})
 	if err != nil {
 		return err

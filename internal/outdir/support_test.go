@@ -134,7 +134,8 @@ var errInjected = errors.New("injected failure")
 func cutAt(n int) func(op, path string) error {
 	i := 0
 	return func(string, string) error {
-		if i++; i > n {
+		i++
+		if i > n {
 			return errInjected
 		}
 		return nil

@@ -126,10 +126,10 @@ func (p *Project) render(ctx context.Context, bundle func(context.Context) (*sec
 	options.ProgramUnknown = p.lacksProgram()
 	options.Progress = p.stage("boot configs")
 	result, err := generate.FromFile(p.Spec, options, problems)
-	if err == nil {
-		err = p.match(result.Cluster)
+	if err != nil {
+		return result, err
 	}
-	return result, err
+	return result, p.match(result.Cluster)
 }
 
 // verdict returns err, or else ErrProblems if the problems end the run.

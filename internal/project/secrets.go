@@ -141,10 +141,10 @@ func readStandardInput() (bundle *secrets.Bundle, err error) {
 // Bundle returns the secrets of a cluster that exists. It never makes any, and refuses others than the spec names.
 func (p *Project) Bundle(cluster *spec.Cluster) (*secrets.Bundle, error) {
 	bundle, err := p.bundle(context.Background())
-	if err == nil {
-		err = p.match(cluster)
-	}
 	if err != nil {
+		return nil, err
+	}
+	if err := p.match(cluster); err != nil {
 		return nil, err
 	}
 	return bundle, nil

@@ -53,17 +53,22 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 		return nil
 	})
 	w.Left = left
-	if err == nil && fresh != nil {
-		w.Secrets, err = p.keep(fresh, w.Cluster)
+	if err != nil {
+		return w, err
 	}
-	if err == nil {
-		err = p.store(ctx, &w)
+	if fresh != nil {
+		if w.Secrets, err = p.keep(fresh, w.Cluster); err != nil {
+			return w, err
+		}
 	}
-	if err == nil && len(w.Tree) > 0 {
+	if err := p.store(ctx, &w); err != nil {
+		return w, err
+	}
+	if len(w.Tree) > 0 {
 		all := []exposable{{path: p.SecretsFile()}, {p.Out, w.Tree[0].Path}}
 		w.Secrets.Unignored = unignored(ctx, w.First, append(all, p.secretFiles(w.Result)...)...)
 	}
-	return w, err
+	return w, nil
 }
 
 // WriteRestore is Write for a restore, and never makes secrets. With a mark, control planes wait for that backup.
@@ -77,9 +82,10 @@ func (p *Project) WriteRestore(ctx context.Context, mark *backup.Mark, check fun
 		}
 		return check(result)
 	})
-	if err == nil {
-		err = p.store(ctx, &w)
+	if err != nil {
+		return w, err
 	}
+	err = p.store(ctx, &w)
 	return w, err
 }
 
@@ -100,10 +106,10 @@ func (p *Project) prepare(ctx context.Context, bundle func(context.Context) (*se
 		return w, p.holdsSpec()
 	}
 	manifest, err := p.sameCluster(w.Result)
-	if err == nil {
-		err = look(w.Result, manifest)
+	if err != nil {
+		return w, err
 	}
-	return w, p.verdict(problems, err)
+	return w, p.verdict(problems, look(w.Result, manifest))
 }
 
 // store writes what prepare has accepted.
@@ -113,7 +119,9 @@ func (p *Project) store(ctx context.Context, w *Written) (err error) {
 	if err != nil {
 		return err
 	}
-	w.First, w.Strangers, w.Leftovers = len(w.Files.Added) == len(w.Tree), p.strangers(w.Result), outdir.Leftovers(p.Out)
+	w.First = len(w.Files.Added) == len(w.Tree)
+	w.Strangers = p.strangers(w.Result)
+	w.Leftovers = outdir.Leftovers(p.Out)
 	return nil
 }
 

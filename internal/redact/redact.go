@@ -70,7 +70,8 @@ func Values(root any) {
 		case *spec.Value[decode.Secret]:
 			v.V = decode.NewSecret(Mark)
 		case *spec.Value[string]:
-			if v.V = Text(v.V); isSecretFlag(p.Keys) && !isHarmless(v.V) {
+			v.V = Text(v.V)
+			if isSecretFlag(p.Keys) && !isHarmless(v.V) {
 				v.V = Mark
 			}
 		case *spec.Free:
