@@ -56,8 +56,3 @@ install_addons() {
   done
   return $left
 }
-
-# somebody_ready: checks whether any node is Ready.
-somebody_ready() {
-  kubectl_admin get nodes -o 'jsonpath={.items[*].status.conditions[?(@.type=="Ready")].status}' | grep -w True >/dev/null
-}

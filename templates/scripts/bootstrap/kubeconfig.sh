@@ -13,11 +13,14 @@ done_already() {
   done
 }
 
-# Each user writes the file. If root did, it could follow a link that a user has put there.
+# Each user writes the file. If root did, it could follow a link that a user has put there. Another kubeconfig
+# stays as config.~1~, because the home folder may be on a server.
+# shellcheck disable=SC2016 # the inner shell expands it
 run_step() {
   local user
   for user in "${USERS[@]}"; do
     HOME=$(home_of "$user") runuser -u "$user" -- bash -c 'umask 077 && mkdir -p ~/.kube && cd ~/.kube && '\
-'cat >config.muster-new && sync config.muster-new && mv -fT config.muster-new config' <"$ADMIN"
+'cat >config.muster-new && sync config.muster-new && keep=none && { cmp -s config.muster-new config || keep=numbered; } && '\
+'mv -fT --backup=$keep config.muster-new config' <"$ADMIN"
   done
 }

@@ -17,6 +17,7 @@ define_kinds() {
 }
 
 run_step() {
+  if has_network; then return; fi
   define_kinds &
   wait $! || echo "some manifests of add-ons cannot be read yet: the pod network does not wait for them"
   install_addons 0 "$ADDONS_OF_NETWORK"

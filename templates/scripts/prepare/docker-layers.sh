@@ -8,7 +8,7 @@ step "checking Docker's images" "see journalctl -u $RUNTIME_SERVICE"
 done_already() { [[ -e $RUN/layers ]]; }
 
 run_step() {
-  local records layer
+  local records known layer
   if [[ -e $STATE/layers ]]; then
     systemctl stop kubelet.service || :
     docker ps -aq --filter label=io.kubernetes.pod.name | xargs -r docker rm -f || : # with live-restore they go on without Docker
@@ -18,9 +18,10 @@ run_step() {
     tar -xPf "$STATE/layers"
     # Layers without a record are removed. Most storage drivers have a folder for each layer, in their own folder or
     # one level deeper. On old kernels rm cannot remove a layer of btrfs, and only empties it.
+    known=$(find "$records" -path '*/layerdb/*-id' -exec cat {} +)
     find "${records%/image/*}/${records##*/}" -maxdepth 2 -type d -regextype posix-extended -regex '.*/[0-9a-f]{64}(-init)?' -prune -print |
       while IFS= read -r layer; do
-        grep -rqF --include='*-id' "${layer##*/}" "$records/layerdb" || rm -rf "$layer" || :
+        [[ $known == *"${layer##*/}"* ]] || rm -rf "$layer" || :
       done
     systemctl start "$RUNTIME_SERVICE"
     systemctl start --no-block kubelet.service || :

@@ -13,7 +13,10 @@ run_step() {
     for file in $pattern; do
       if [[ ! -s $file || " ${SOURCES_KEPT[*]} " == *" $file "* ]]; then continue; fi
       copy=$STATE/image-sources/${file##*/}
-      if [[ ! -e $copy ]]; then atomic_write "$copy" 600 <"$file"; fi
+      if [[ ! -e $copy ]]; then
+        install -D -m 600 "$file" "$copy.new" # atomic_write would take a read that fails for the end of the file
+        put "$copy.new" "$copy"
+      fi
       atomic_write "$file" <<<"# Muster has switched these sources off, because the spec has a mirror. They are kept in $copy."
     done
   done

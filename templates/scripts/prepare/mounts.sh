@@ -20,21 +20,36 @@ copy_ends() {
   done
 }
 
-# zeros BYTES FILE: checks that a file begins with that many bytes of zero.
-zeros() { cmp -s -n "$1" "$2" /dev/zero; }
+# noise FILE: checks that both ends are like those of a new encrypted disk. In 8 MiB of noise about 128 zeros follow
+# another zero. A single sector of zeros has 511 of them, and every file system has such sectors.
+noise() { (($({ head -c 4M "$1" && tail -c 4M "$1"; } | tr -s '\0' | wc -c) > (8 << 20) - 400)); }
 
-# format DEVICE TYPE: makes a file system if the device has no signature that wipefs knows. Data behind a first block
-# of zeros are what is left of a file system that fsck may repair, or of an interrupted mkfs. A new disk need not be
-# zero: encrypted ones read as noise. Without -F an old mke2fs asks whether a whole disk is meant.
+# wiped FILE: checks that the first sector with data is a superblock that lacks only its magic number, as after wipefs.
+# Damage takes whole sectors, and leaves no such superblock. The pattern gets the sector's number, counted from 1, and
+# its bytes in hexadecimal:
+#   1  a magic number at the start (XFS, LUKS, FAT) or after three bytes (NTFS), or a table of partitions
+#   2  the label of LVM
+#   3  ext2 to ext4, by the state after its magic number; swap and F2FS, by their version
+wiped() {
+  [[ $(od -An -v -tx1 -w512 -N1536 "$1" | tr -d ' ' | grep -nm1 '[^0]') =~ $WIPED ]]
+}
+WIPED='^(1:(00|.{6}0{16}|.{892}(80|00+[^0])).*0000$|2:4c4142454c|3:(.{112}00000[0-3]000[1-3]00|(0{8})?01000))'
+
+# unused FILE: checks that a disk without a signature is new, or that people have given its data up.
+unused() { cmp -s -n $((4 << 20)) "$1" /dev/zero || noise "$1" || wiped "$1"; }
+
+# format DEVICE TYPE: makes a file system if the device has no signature that wipefs knows, and is unused. Everything
+# else may be a file system or a volume with a damaged start, which its tools can repair. What an interrupted mkfs has
+# left looks the same, so that is written down. Without -F an old mke2fs asks whether a whole disk is meant.
 format() {
   local found sure=() copy=$RUN/disk
   found=$(wipefs "$1")
   if [[ $found ]]; then return; fi
   copy_ends "$1" "$copy"
   found=$(wipefs "$copy")
-  if [[ ! $found ]] && zeros 4096 "$copy" && ! zeros $((4 << 20)) "$copy" && ! recorded formatting "$1"; then
-    echo "$1 has data behind an erased first block, and is not formatted. Repair it with fsck, or give its data up:" \
-      "dd if=/dev/zero of=$1 bs=1M count=4"
+  if [[ ! $found ]] && ! unused "$copy" && ! recorded formatting "$1"; then
+    echo "$1 has data behind an erased first block, and is not formatted. Repair it with fsck or the tools of its volume," \
+      "or give its data up: dd if=/dev/zero of=$1 bs=1M count=4"
     return 1
   fi
   rm "$copy"

@@ -15,8 +15,10 @@ done_already() {
 }
 
 run_step() {
+  local text
   if [[ -f $SELINUX_FILE ]]; then
-    { grep -v '^SELINUX=' "$SELINUX_FILE" || :; echo "SELINUX=$SELINUX"; } | atomic_write "$SELINUX_FILE"
+    text=$(sed '/^SELINUX=/d' "$SELINUX_FILE") # in a pipe, a read that fails would lose the other settings
+    atomic_write "$SELINUX_FILE" <<<"${text:+$text$'\n'}SELINUX=$SELINUX"
   fi
   if [[ -r $ENFORCE && $(<"$ENFORCE") != "$(wanted)" ]]; then setenforce "$(wanted)"; fi
 }

@@ -32,8 +32,11 @@ done_already() {
 }
 
 run_step() {
-  local unit
-  if grep -Eqs "$SWAP_LINE" /etc/fstab; then sed -E "/$SWAP_LINE/s/^/#/" /etc/fstab | atomic_write /etc/fstab "$(stat -c %a /etc/fstab)"; fi
+  local unit text
+  if grep -Eqs "$SWAP_LINE" /etc/fstab; then
+    text=$(sed -E "/$SWAP_LINE/s/^/#/" /etc/fstab) # in a pipe, a read that fails would empty the file
+    atomic_write /etc/fstab "$(stat -c %a /etc/fstab)" <<<"$text"
+  fi
   systemctl daemon-reload
   for unit in $(swap_units | sort -u); do
     # This may fail: a swap can have two names, and systemd forgets the second one when the swap is off. If a swap
