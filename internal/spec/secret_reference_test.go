@@ -6,7 +6,8 @@ import "testing"
 func TestWhatLooksLikeAReferenceToASecret(t *testing.T) {
 	refers := func(text string) bool { return pathOfSecret.MatchString(text) || variableOfSecret.MatchString(text) }
 	for _, text := range []string{"./puller.txt", "../secrets/pw", "~/.pw", "/run/secrets/pw", "puller.txt", `.\puller.txt`, "file:///pw",
-		"${PASSWORD}", "${password:-a}", "$PASSWORD", "$(cat pw)", "${{ secrets.PW }}", "{{ .password }}", "%PASSWORD%", "ENC[AES256_GCM,data:a]"} {
+		"${PASSWORD}", "${password:-a}", "$PASSWORD", "$(cat pw)", "${{ secrets.PW }}", "{{ .password }}",
+		"%PASSWORD%", "ENC[AES256_GCM,data:a]"} {
 		if !refers(text) {
 			t.Errorf("%s passes as a password", text)
 		}

@@ -132,7 +132,7 @@ func TestCIJob(t *testing.T) {
 	for change, warning := range map[string]string{
 		`sed -i s/cp1/cp9/ cluster.yaml`:                                              "a second cluster",
 		`echo '  kubernetes: {networking: {podSubnet: 10.50.0.0/16}}' >>cluster.yaml`: "podSubnet was",
-		`echo '  kubernetes: {version: v1.35.11}' >>cluster.yaml`:                     "a downgrade",
+		`echo '  kubernetes: {version: v1.34.4}' >>cluster.yaml`:                      "a downgrade",
 	} {
 		user(change + " && git commit -qam 'Change the spec'")
 		job("pull_request", "", 1, warning)
