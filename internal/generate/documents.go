@@ -169,13 +169,13 @@ func (g *generator) blame(err error) bool {
 }
 
 // seed returns the NoCloud medium of a node that boots with cloud-init.
-func (g *generator) seed(m plan.Machine, doc render.Document) ([][]byte, error) {
+func (r *Result) seed(m plan.Machine, doc render.Document) ([][]byte, error) {
 	var files []iso.File
 	for _, f := range doc.Files {
 		files = append(files, iso.File{Name: f.Name, Mode: 0o600, Data: f.Data})
 	}
-	if m.Target.IsControlPlane() && g.Cluster.Spec.Rendezvous.Delivery.V == "media" && !g.Cluster.Spec.Kubernetes.DryRun.V {
-		program, err := g.program(m.Target.Architecture.V)
+	if m.Target.IsControlPlane() && r.Cluster.Spec.Rendezvous.Delivery.V == "media" && !r.Cluster.Spec.Kubernetes.DryRun.V {
+		program, err := r.Input.Rendezvous.Program(m.Target.Architecture.V)
 		if err != nil {
 			return nil, err
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,14 +25,39 @@ func (m *machine) planNICNames(ethernets []node.Ethernet) {
 		switch renderer := m.profile.NetworkRenderer.V; {
 		case e.MAC == "":
 		case renderer == "networkd", renderer == "network-manager":
-			m.addText("/etc/systemd/network/30-muster-"+e.Name+".link",
-				"[Match]\nPermanentMACAddress="+e.MAC+"\nKind=!*\n\n[Link]\nName="+e.Name+"\n", e.At)
+			m.addFile(nameFile(e))
 		case renderer == "netplan" && m.profile.NetworkInInitramfs.V:
 			ethernets[i].NamedLater = true
 			m.nicNames = append(m.nicNames, e.Name+" "+e.MAC)
 		}
 	}
 	m.conf.setList("NIC_NAMES", m.nicNames)
+}
+
+// nameFile tells udev the name of a NIC.
+func nameFile(e node.Ethernet) node.File {
+	return node.File{Path: "/etc/systemd/network/30-muster-" + e.Name + ".link", Mode: 0o644, At: e.At,
+		Contents: []byte("[Match]\nPermanentMACAddress=" + e.MAC + "\nKind=!*\n\n[Link]\nName=" + e.Name + "\n")}
+}
+
+// WithDHCPByMAC returns the configuration of a node without a network block, in which the NIC with the node's MAC address
+// asks DHCP. Without a network-config cloud-init takes the first NIC by name, which may have no cable.
+//
+// The NIC keeps its name, which the spec may use, if netplan or a recent cloud-init finds it by its address
+// (handle_ethernets in cloudinit/net/network_state.py). Older renderers need a name.
+func (m Machine) WithDHCPByMAC() node.Config {
+	mac := m.Target.Node.MAC
+	nic := node.Ethernet{Link: node.Link{Name: m.Target.Network.Card(), DHCP4: true, At: mac.At}, MAC: strings.ToLower(mac.V)}
+	cfg := m.Config
+	renderer := m.Profile.NetworkRenderer.V
+	switch {
+	case cfg.Netplan, m.Profile.DeprecatesGateway.V && renderer != "networkd":
+		nic.NamedLater = true
+	case renderer == "networkd", renderer == "network-manager":
+		cfg.Files = append(slices.Clone(cfg.Files), nameFile(nic))
+	}
+	cfg.Network = &node.Network{Ethernets: []node.Ethernet{nic}}
+	return cfg
 }
 
 // planNetworkManager notes the settings that the step network-manager makes with nmcli.
