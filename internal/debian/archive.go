@@ -12,7 +12,6 @@ import (
 	"fmt"
 	"os"
 	"regexp"
-	"strings"
 
 	"github.com/ProtonMail/go-crypto/openpgp"
 	"github.com/ProtonMail/go-crypto/openpgp/clearsign"
@@ -21,10 +20,10 @@ import (
 	"muster/internal/download"
 )
 
-// UsualMirror is Debian's own.
-const UsualMirror = "https://deb.debian.org/debian"
-
-const suite = "trixie"
+const (
+	suite     = "trixie"
+	inRelease = "dists/" + suite + "/InRelease"
+)
 
 // keys are debian-archive-trixie-automatic and -stable of the package debian-archive-keyring.
 //
@@ -34,23 +33,33 @@ var keys []byte
 // Archive is a mirror of Debian. It reads the index once, so all its packages fit together. It is for one goroutine.
 type Archive struct {
 	Cache *download.Cache
-	// Mirror is the URL of the folder that has dists and pool. Without it, that is UsualMirror.
+	// Mirror is the URL of the folder that has dists and pool. Without it, that is Debian's archive in the sources
+	// below Apt, and at last the cache alone.
 	Mirror string
+	// Apt is AptFolder, or empty.
+	Apt string
 	// Keyring is a file with the keys of a mirror that signs its own index. Without it, only Debian's keys count.
 	Keyring string
 
+	// mirror is the one that has the index signed. It is empty if that is from the cache.
+	mirror string
 	signed []byte
 }
 
-func (a *Archive) url(path string) string {
-	return strings.TrimRight(cmp.Or(a.Mirror, UsualMirror), "/") + "/" + path
+func (a *Archive) keyring() (openpgp.EntityList, error) {
+	ring, err := readKeyring(a.Keyring)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the keys in %s: %w", a.Keyring, err)
+	}
+	return ring, nil
 }
 
-func (a *Archive) keyring() (openpgp.EntityList, error) {
+// readKeyring returns Debian's keys if no file is named.
+func readKeyring(file string) (_ openpgp.EntityList, err error) {
 	data := keys
-	if a.Keyring != "" {
-		var err error
-		if data, err = decode.ReadFile(a.Keyring, 16<<20); err != nil {
+	if file != "" {
+		data, err = decode.ReadFile(file, 16<<20)
+		if err != nil {
 			return nil, err
 		}
 	}
@@ -60,49 +69,60 @@ func (a *Archive) keyring() (openpgp.EntityList, error) {
 	return openpgp.ReadKeyRing(bytes.NewReader(data))
 }
 
-// release returns the signed part of InRelease.
-func (a *Archive) release(ctx context.Context) ([]byte, error) {
+// release returns the signed part of a mirror's InRelease.
+func (a *Archive) release(ctx context.Context, mirror string) ([]byte, error) {
 	ring, err := a.keyring()
 	if err != nil {
-		return nil, fmt.Errorf("cannot read the keys in %s: %w", a.Keyring, err)
+		return nil, err
 	}
-	address := a.url("dists/" + suite + "/InRelease")
+	address := below(mirror, inRelease)
 	data, err := a.Cache.Index(ctx, address)
 	if err != nil {
 		return nil, err
 	}
+	return a.verify(ring, data, download.Shown(address))
+}
+
+// verify returns the signed part of an InRelease with a name.
+func (a *Archive) verify(ring openpgp.EntityList, data []byte, name string) ([]byte, error) {
+	err := errors.New("it has no signature")
 	block, _ := clearsign.Decode(data)
-	if block == nil {
-		err = errors.New("it has no signature")
-	} else {
+	if block != nil {
 		_, err = block.VerifySignature(ring, nil)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%s is not signed by %s: %w; check this computer's clock, or name another mirror",
-			download.Shown(address), cmp.Or(a.Keyring, "Debian's archive"), err)
+		return nil, fmt.Errorf("%s is not signed by %s: %w; check this computer's clock, or name another mirror with -mirror, "+
+			"or its own keys with -keyring", name, cmp.Or(a.Keyring, "Debian's archive"), err)
 	}
 	if !bytes.Contains(append([]byte("\n"), block.Plaintext...), []byte("\nCodename: "+suite+"\n")) {
-		return nil, fmt.Errorf("%s is the index of another release than %s: name another mirror", download.Shown(address), suite)
+		return nil, fmt.Errorf("%s is the index of another release than %s: name another mirror with -mirror", name, suite)
 	}
 	return block.Plaintext, nil
 }
 
-// find returns the URL and the digest of a package.
+// lists matches the digests in InRelease of the lists of packages, for a pattern of architectures.
+func lists(architectures string) *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^ ([0-9a-f]{64}) +[0-9]+ main/binary-` + architectures + `/Packages\.xz$`)
+}
+
+// find returns the path in the archive and the digest of a package.
 func (a *Archive) find(ctx context.Context, architecture, name string) (address, digest string, err error) {
 	if a.signed == nil {
-		if a.signed, err = a.release(ctx); err != nil {
+		err = a.open(ctx)
+		if err != nil {
 			return "", "", err
 		}
 	}
 	list := "main/binary-" + architecture + "/Packages.xz"
-	listed := regexp.MustCompile(`(?m)^ ([0-9a-f]{64}) +[0-9]+ ` + regexp.QuoteMeta(list) + `$`).FindSubmatch(a.signed)
+	listed := lists(regexp.QuoteMeta(architecture)).FindSubmatch(a.signed)
 	if listed == nil {
-		return "", "", fmt.Errorf("%s has no %s: name a mirror with packages for %s", download.Shown(a.url("")), list, architecture)
+		return "", "", fmt.Errorf("%s has no %s: name a mirror with packages for %s with -mirror", a.name(), list, architecture)
 	}
-	path, err := a.Cache.File(ctx, a.url("dists/"+suite+"/"+list), string(listed[1]))
-	if err == nil {
-		path, err = a.Cache.Unpacked(ctx, path)
+	path, err := a.file(ctx, "dists/"+suite+"/"+list, string(listed[1]))
+	if err != nil {
+		return "", "", err
 	}
+	path, err = a.Cache.Unpacked(ctx, path)
 	if err != nil {
 		return "", "", err
 	}
@@ -114,11 +134,13 @@ func (a *Archive) find(ctx context.Context, architecture, name string) (address,
 	lines, inside := bufio.NewScanner(file), false
 	lines.Buffer(nil, 4<<20)
 	for lines.Scan() {
-		switch key, value, _ := bytes.Cut(lines.Bytes(), []byte(": ")); {
+		key, value, _ := bytes.Cut(lines.Bytes(), []byte(": "))
+		switch {
 		case string(key) == "Package":
-			inside, address, digest = string(value) == name, "", ""
+			inside = string(value) == name
+			address, digest = "", ""
 		case inside && string(key) == "Filename":
-			address = a.url(string(value))
+			address = string(value)
 		case inside && string(key) == "SHA256":
 			digest = string(value)
 		}
@@ -127,5 +149,5 @@ func (a *Archive) find(ctx context.Context, architecture, name string) (address,
 		}
 	}
 	return "", "", cmp.Or(lines.Err(),
-		fmt.Errorf("%s has no package %s for %s: name a complete mirror", download.Shown(a.url("")), name, architecture))
+		fmt.Errorf("%s has no package %s for %s: name a complete mirror with -mirror", a.name(), name, architecture))
 }

@@ -27,25 +27,33 @@ func (a *Archive) Files(ctx context.Context, architecture, name, pattern string)
 	if err != nil {
 		return nil, err
 	}
-	var files map[string][]byte
 	kept := filepath.Join(a.Cache.Folder, "packages", fmt.Sprintf("%x", sha256.Sum256([]byte(digest+pattern))))
-	if file, err := os.Open(kept); err == nil {
-		err = gob.NewDecoder(file).Decode(&files)
-		if _ = file.Close(); err == nil {
-			return files, nil
-		}
+	files, err := readKept(kept)
+	if err == nil {
+		return files, nil
 	}
-	deb, err := a.Cache.File(ctx, address, digest)
+	deb, err := a.file(ctx, address, digest)
 	if err != nil {
 		return nil, err
 	}
-	if files, err = a.unpack(ctx, deb, name, regexp.MustCompile("^(?:"+pattern+")$")); err != nil {
+	files, err = a.unpack(ctx, deb, name, regexp.MustCompile("^(?:"+pattern+")$"))
+	if err != nil {
 		return nil, fmt.Errorf("cannot unpack Debian's package %s: %w", name, err)
 	}
 	if len(files) == 0 {
 		return nil, fmt.Errorf("Debian's package %s has no file %s: look for a newer gen", name, pattern)
 	}
 	return files, durable.Write(kept, func(file *os.File) error { return gob.NewEncoder(file).Encode(files) })
+}
+
+func readKept(name string) (files map[string][]byte, err error) {
+	file, err := os.Open(name)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = file.Close() }()
+	err = gob.NewDecoder(file).Decode(&files)
+	return files, err
 }
 
 func (a *Archive) unpack(ctx context.Context, deb, name string, wanted *regexp.Regexp) (map[string][]byte, error) {
@@ -72,9 +80,13 @@ func (a *Archive) unpack(ctx context.Context, deb, name string, wanted *regexp.R
 		if err == io.EOF {
 			return files, nil
 		}
-		if err == nil && header.Typeflag == tar.TypeReg && wanted.MatchString(path.Clean(header.Name)) {
-			files[path.Clean(header.Name)], err = io.ReadAll(archive)
+		if err != nil {
+			return nil, err
 		}
+		if header.Typeflag != tar.TypeReg || !wanted.MatchString(path.Clean(header.Name)) {
+			continue
+		}
+		files[path.Clean(header.Name)], err = io.ReadAll(archive)
 		if err != nil {
 			return nil, err
 		}
@@ -91,7 +103,8 @@ func member(file io.ReaderAt, name string) (*io.SectionReader, error) {
 		if errRead != nil || err != nil {
 			return nil, fmt.Errorf("it has no %s", name)
 		}
-		if at += int64(len(header)); strings.TrimRight(string(header[:16]), "/ ") == name {
+		at += int64(len(header))
+		if strings.TrimRight(string(header[:16]), "/ ") == name {
 			return io.NewSectionReader(file, at, int64(size)), nil
 		}
 		at += int64(size + size%2)

@@ -53,7 +53,8 @@ func (s *Server) serveDHCP(port net.PacketConn, direct bool) error {
 		if !direct {
 			to = &net.UDPAddr{IP: net.IPv4bcast, Port: dhcpv4.ClientPort}
 		}
-		if answer := s.answerDHCP(packet[:n], direct); answer != nil {
+		answer := s.answerDHCP(packet[:n], direct)
+		if answer != nil {
 			_, _ = port.WriteTo(answer, to) // the link may be down for a moment, and the machine asks again
 		}
 	}
@@ -97,6 +98,20 @@ func (s *Server) answerDHCP(packet []byte, direct bool) []byte {
 	return answer.ToBytes()
 }
 
+// leavesAlone reports whether a machine gets no answer, so that its firmware goes on to its disk as it does without gen.
+// Debian's shim could revoke the boot loader of a node that works, and some BIOSes hang when PXELINUX returns to them. So
+// gen's boot loaders start only a system that this run has written, and so has checked. The caller holds the lock.
+func (s *Server) leavesAlone(m *machine, f firmware) bool {
+	if m.due() {
+		return !m.sentAway.IsZero() && s.Now().Sub(m.sentAway) < staysAway
+	}
+	if m.fresh && !m.Joined && (f.uefi || m.usesIPXE()) {
+		return false
+	}
+	m.detail = "it asked for a network boot, and was left to start its disk; -reinstall " + m.name + " installs it anew"
+	return true
+}
+
 // isIPXE reports whether an iPXE asks that can fetch a kernel by HTTP and start it. That of some NICs cannot.
 func isIPXE(request *dhcpv4.DHCPv4) bool {
 	const hasHTTP, hasBzImage, hasEFI = 19, 24, 36
@@ -111,7 +126,8 @@ func (s *Server) bootFile(mac string, f firmware, ipxe bool) string {
 	defer s.mu.Unlock()
 	m := s.find(mac)
 	if m == nil {
-		if i := slices.IndexFunc(s.strangers, func(known stranger) bool { return known.mac == mac }); i >= 0 {
+		i := slices.IndexFunc(s.strangers, func(known stranger) bool { return known.mac == mac })
+		if i >= 0 {
 			s.strangers[i].heard = s.Now()
 		} else {
 			s.strangers = append(s.strangers[max(0, len(s.strangers)+1-mostStrangers):], stranger{mac, f, s.Now()})
@@ -119,7 +135,7 @@ func (s *Server) bootFile(mac string, f firmware, ipxe bool) string {
 		return ""
 	}
 	if f.architecture != m.architecture() {
-		m.trouble, m.advice = fmt.Sprintf("it has %s, and the spec says %s", f, m.architecture()), "give it that architecture in the spec"
+		m.stop(fmt.Sprintf("it has %s, and the spec says %s", f, m.architecture()), "give it that architecture in the spec")
 		if f.architecture == "" {
 			m.advice = "switch its firmware to 64-bit UEFI or to BIOS"
 		}
@@ -127,6 +143,9 @@ func (s *Server) bootFile(mac string, f firmware, ipxe bool) string {
 	}
 	if m.hardware == "" {
 		m.hardware = f.String()
+	}
+	if s.leavesAlone(m, f) {
+		return ""
 	}
 	m.reach(offered, s.Now())
 	switch {

@@ -1,12 +1,12 @@
 package serve
 
 import (
-	"context"
 	"fmt"
 	"io"
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"muster/internal/installer"
 )
@@ -22,7 +22,7 @@ func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *machine)
 	s.mu.Lock()
 	before := *m.record
 	if err != nil {
-		m.trouble, m.advice = "its report cannot be read: "+err.Error(), "restart the machine, so that it boots this gen's installer"
+		m.stop("its report cannot be read: "+err.Error(), "restart the machine, so that it boots this gen's installer")
 	}
 	s.mu.Unlock()
 	if err != nil {
@@ -36,13 +36,40 @@ func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *machine)
 	}
 	decision := installer.Decide(job, report)
 	if decision.Plan != nil {
-		s.reopen(r.Context(), m)
+		refusal := s.leave(r.Context(), m, decision.Erases)
+		if refusal != nil {
+			decision = installer.Decision{Refusal: refusal}
+		}
 	}
 	if !s.decided(m, before, report, decision) {
 		http.Error(w, "ask again", http.StatusServiceUnavailable)
 		return
 	}
+	if decision.Refusal != nil && s.sendsAway(m) {
+		serveData(w, r, []byte("say nothing was written; restarting, so that this machine starts its own system\nrestart\nend\n"), true)
+		return
+	}
 	serveData(w, r, decision.Answer(), true)
+}
+
+// A machine that is refused for mostRefused restarts, because it may be a server that is needed. For staysAway it gets no
+// answer, so that its firmware goes on to its disk.
+const mostRefused, staysAway = 15 * time.Minute, 15 * time.Minute
+
+// sendsAway notes a refusal, and reports whether the machine has waited long enough.
+func (s *Server) sendsAway(m *machine) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if m.refused.IsZero() {
+		m.refused = s.Now()
+	}
+	if s.Now().Sub(m.refused) < mostRefused {
+		return false
+	}
+	m.refused = time.Time{}
+	m.sentAway = s.Now()
+	m.detail = "it was refused for 15 minutes, and has restarted; when the cause is gone, start gen serve again and restart the machine"
+	return true
 }
 
 // decided records a decision, and reports whether the machine may hear it.
@@ -63,7 +90,8 @@ func (s *Server) decided(m *machine, before record, report *installer.Report, d 
 		return s.finish(m)
 	case d.Refusal != nil:
 		m.reach(checking, s.Now())
-		m.plan, m.trouble, m.advice = nil, d.Refusal.Cause, d.Refusal.WayOut
+		m.plan = nil
+		m.stop(d.Refusal.Cause, d.Refusal.WayOut)
 		return true
 	case !s.begin(m, d.Disk.String(), d.Erases):
 		return false
@@ -74,41 +102,28 @@ func (s *Server) decided(m *machine, before record, report *installer.Report, d 
 
 // begin records that a disk is about to be written. The caller holds the lock.
 func (s *Server) begin(m *machine, disk string, erases bool) bool {
-	if !m.due() || !s.store(m, record{Begun: true, Reinstall: m.Reinstall}) {
+	r := *m.record
+	r.Left = m.left || r.Begun && r.Left
+	r.Installed = false
+	r.Joined = false
+	r.Begun = true
+	r.Written = m.digest
+	if !m.due() || !s.store(m, r) {
 		return false
 	}
 	if erases {
 		s.notice("%s: erasing %s", m.name, disk)
 	}
 	m.reach(writing, s.Now())
-	m.detail, m.trouble, m.advice = disk, "", ""
+	m.detail = disk
+	m.stop("", "")
 	address := m.Target.Node.Address.V.Parsed
-	if _, static := m.Target.StaticAddress(); !static && address.IsValid() && m.address.IsValid() && address != m.address {
+	_, static := m.Target.StaticAddress()
+	if !static && address.IsValid() && m.address.IsValid() && address != m.address {
 		s.notice("%s has got %s by DHCP, and the cluster will look for it at %s: reserve that address for %s at your DHCP server",
 			m.name, m.address, address, m.mac)
 	}
 	return true
-}
-
-// reopen takes a node whose disk is about to be erased out of the cluster, or else the rendezvous would refuse the new system.
-func (s *Server) reopen(ctx context.Context, m *machine) {
-	s.mu.Lock()
-	asked := m.Reinstall != ""
-	s.mu.Unlock()
-	if !asked {
-		return
-	}
-	if node := nodeOf(s.Cluster.Look(ctx), m.name); node.Revoked || !node.Closed && node.Machine == "" {
-		return
-	}
-	_, err := s.Cluster.Reopen(ctx, m.name, true)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err != nil {
-		s.notice("%s cannot join again until `gen reopen %[1]s` succeeds: %v", m.name, err)
-	} else {
-		s.notice("%s is taken out of the cluster, and may join again", m.name)
-	}
 }
 
 // servePiece sends a part of the disk. One part has the user-data, so only the newest plan of this machine counts.
@@ -132,7 +147,8 @@ func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *machine, 
 		return
 	}
 	s.mu.Lock()
-	m.percent, m.moved = plan.Percent(n), s.Now()
+	m.percent = plan.Percent(n)
+	m.moved = s.Now()
 	s.mu.Unlock()
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	_, _ = io.Copy(w, piece) // the machine checks each piece, and reports what it did not get
@@ -143,7 +159,14 @@ func (s *Server) serveEvent(w http.ResponseWriter, r *http.Request, m *machine, 
 	body, err := io.ReadAll(io.LimitReader(r.Body, 1000))
 	text, advice, _ := strings.Cut(strings.ReplaceAll(string(body), m.ticket, "..."), "\n")
 	if err == nil && (event == "writing" || event == "erasing") {
-		s.reopen(r.Context(), m)
+		refusal := s.leave(r.Context(), m, event == "erasing")
+		if refusal != nil {
+			s.mu.Lock()
+			m.stop(refusal.Cause, refusal.WayOut)
+			s.mu.Unlock()
+			http.Error(w, "ask again", http.StatusConflict)
+			return
+		}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -107,6 +107,7 @@ func TestReinstall(t *testing.T) {
 		t.Error("one request erases twice, or reopens a node that never joined")
 	}
 
+	must(t, s.start())
 	must(t, s.start(reinstall("w1")))
 	s.see(readyView("cp", "w1"))
 	if s.bootsDisk(w1) || s.status(false).Done {

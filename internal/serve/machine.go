@@ -1,15 +1,13 @@
 package serve
 
 import (
-	"crypto/rand"
+	"context"
 	"fmt"
 	"net/netip"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"muster/internal/durable"
 	"muster/internal/installer"
 	"muster/internal/rendezvous"
 	"muster/internal/status"
@@ -44,20 +42,34 @@ type machine struct {
 	detail, trouble, advice string
 	percent                 int
 	plan                    *installer.Plan
+	// left is true if the last try to take the node out of the cluster has found it out.
+	left bool
+	// fresh is true if this run has installed the machine, and interrupted if the last one has left its request undone.
+	fresh, interrupted bool
+	// refused is since when the installer is refused, and sentAway when it was told to restart for that reason.
+	refused, sentAway time.Time
 }
 
-// record is what outlasts a run of gen.
-type record struct {
-	// Installed is true when the node has its user-data on its disk. It then gets it no more.
-	Installed bool `json:"installed,omitempty"`
-	// Begun is true from the first write until then.
-	Begun bool `json:"begun,omitempty"`
-	// Reinstall tells one request to erase the disk from the next.
-	Reinstall string `json:"reinstall,omitempty"`
+func (m *machine) stop(trouble, advice string) {
+	m.trouble = trouble
+	m.advice = advice
 }
 
-// due reports whether the machine gets an installer and its user-data.
-func (r record) due() bool { return !r.Installed || r.Reinstall != "" }
+// enter begins a phase, and forgets what was known of the last one.
+func (m *machine) enter(p phase, now time.Time) {
+	m.phase = p
+	m.since = now
+	m.detail = ""
+	m.percent = 0
+	m.refused = time.Time{}
+	m.stop("", "")
+}
+
+// changed reports whether the disk has another boot config than the spec gives now.
+func (m *machine) changed() bool { return m.Installed && m.Written != "" && m.Written != m.digest }
+
+// outdated reports whether the node may never join, because it has an earlier boot config.
+func (m *machine) outdated() bool { return m.changed() && !m.Joined }
 
 // reach notes a step of the boot. Firmware that fails begins again and again, and the place where it stops stays in view.
 func (m *machine) reach(p phase, now time.Time) {
@@ -65,22 +77,23 @@ func (m *machine) reach(p phase, now time.Time) {
 		return
 	}
 	if p != m.phase {
-		m.phase, m.since, m.detail, m.trouble, m.advice, m.percent = p, now, "", "", "", 0
+		m.enter(p, now)
 	}
 	m.moved = now
 }
 
 func (s *Server) add(m *machine) {
 	m.record = &record{}
-	if s.machines = append(s.machines, m); m.mac != "" {
+	s.machines = append(s.machines, m)
+	if m.mac != "" {
 		s.byMAC[m.mac] = m
 	}
 }
 
 // find returns the machine with a MAC address, or nil. The caller holds the lock.
 func (s *Server) find(mac string) *machine {
-	if m := s.byMAC[mac]; m != nil {
-		return m
+	if known := s.byMAC[mac]; known != nil {
+		return known
 	}
 	for _, t := range s.targets {
 		if !slices.ContainsFunc(t.prefixes, func(prefix string) bool { return strings.HasPrefix(mac, prefix) }) {
@@ -100,65 +113,70 @@ const mostShown = 5000
 
 // notice keeps a line for people, which stays when the table changes. The caller holds the lock.
 func (s *Server) notice(format string, args ...any) {
-	if line := fmt.Sprintf(format, args...); len(s.notices) < mostShown && !slices.Contains(s.notices, line) {
+	line := fmt.Sprintf(format, args...)
+	if len(s.notices) < mostShown && !slices.Contains(s.notices, line) {
 		s.notices = append(s.notices, line)
 	}
 }
 
-// load reads the records. A request to erase a disk holds only in a run that names its node.
-func (s *Server) load() error {
-	s.stateFile = filepath.Join(s.State, "serve-"+strings.ReplaceAll(s.Bundle.Fingerprint(), ":", "")+".json")
-	var stored map[string]record
-	if err := durable.ReadJSON(s.stateFile, &stored); err != nil {
-		return fmt.Errorf("%w; it says which machines are installed. If you remove it, they boot the installer once more, "+
-			"which leaves their disks as they are", err)
-	}
-	s.records = map[string]*record{}
-	for key, r := range stored {
-		s.records[key] = &r
-	}
-	for _, name := range s.Reinstall {
-		if !slices.ContainsFunc(s.machines, func(m *machine) bool { return m.name == name && m.mac != "" }) {
-			return wrongUsage("-reinstall: the spec has no node %q with a mac", name)
-		}
+// takeStock asks the cluster before any machine is answered, because nodes join while gen does not run. Then it decides
+// which nodes are erased.
+func (s *Server) takeStock(ctx context.Context) error {
+	view := s.Cluster.Look(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
 	}
 	for _, m := range s.machines {
-		key := m.name + " " + m.mac
-		*m.record, s.records[key] = stored[key], m.record
-		if !slices.Contains(s.Reinstall, m.name) {
-			m.Reinstall = ""
-		} else if m.Reinstall == "" {
-			m.Reinstall = rand.Text()
+		m.moved = s.Now()
+	}
+	s.see(view)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	err := s.checkSecrets(view)
+	if err != nil {
+		return err
+	}
+	err = s.takeRequests()
+	if err != nil {
+		return err
+	}
+	s.warnOfControlPlanes()
+	var changed []string
+	for _, m := range s.machines {
+		if m.due() {
+			m.phase = off
+			continue
 		}
-		if m.moved = s.Now(); !m.due() {
-			m.phase = running
+		m.phase = running
+		if m.changed() && m.Joined {
+			changed = append(changed, m.name)
 		}
 	}
-	return durable.WriteJSON(s.stateFile, s.records)
-}
-
-// store puts a machine's record on the disk, and reports whether it is there. The caller holds the lock.
-func (s *Server) store(m *machine, r record) bool {
-	before := *m.record
-	if *m.record = r; r == before {
-		return true
+	if changed != nil {
+		s.notice("the spec or gen has changed since these nodes were installed, and gen serve changes no node that has joined: %s; "+
+			"see docs/nodes.md", strings.Join(changed, ", "))
 	}
-	if err := durable.WriteJSON(s.stateFile, s.records); err != nil {
-		*m.record, m.trouble, m.advice = before, "gen cannot note how far it is: "+err.Error(), "mend that, and it goes on"
-		return false
-	}
-	return true
+	return nil
 }
 
 // finish records that a node has its user-data. The caller holds the lock.
 func (s *Server) finish(m *machine) bool {
-	if !s.store(m, record{Installed: true}) {
+	r := *m.record
+	if r.Begun || r.Reinstall != "" { // else a postponed request stays
+		r.Reinstall = ""
+		r.Postponed = ""
+	}
+	r.Installed = true
+	r.Begun = false
+	if !s.store(m, r) {
 		return false
 	}
 	if m.phase != running {
-		m.phase, m.since, m.detail = running, s.Now(), ""
+		m.enter(running, s.Now())
+		m.fresh = true
 	}
-	m.plan, m.trouble, m.advice = nil, "", ""
+	m.plan = nil
+	m.stop("", "")
 	return true
 }
 
@@ -172,11 +190,20 @@ func (s *Server) see(view status.View) {
 	s.view = view
 	for i, joined := range view.Machines(s.names()) {
 		m := s.machines[i]
+		isIn := joined.Ready || nodeOf(view, m.name).Closed
 		switch {
-		case m.Config.Pool, !m.due():
-		case m.Begun && joined.Ready && s.Now().Sub(m.moved) > staysReady,
-			!m.Begun && m.Reinstall == "" && (joined.Ready || nodeOf(view, m.name).Closed):
-			s.finish(m)
+		case m.Config.Pool, !isIn:
+		case m.Begun: // the cluster may still have the system that was there before
+			if joined.Ready && s.Now().Sub(m.moved) > staysReady {
+				s.finish(m)
+			}
+		default:
+			r := *m.record
+			r.Installed = true
+			r.Joined = true
+			if s.store(m, r) && !m.due() && m.phase != running {
+				s.finish(m)
+			}
 		}
 	}
 }
@@ -189,7 +216,8 @@ func (s *Server) names() (names []string) {
 }
 
 func nodeOf(view status.View, name string) rendezvous.Node {
-	if i := slices.IndexFunc(view.Nodes, func(n rendezvous.Node) bool { return n.Name == name }); i >= 0 {
+	i := slices.IndexFunc(view.Nodes, func(n rendezvous.Node) bool { return n.Name == name })
+	if i >= 0 {
 		return view.Nodes[i]
 	}
 	return rendezvous.Node{}

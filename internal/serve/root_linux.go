@@ -42,46 +42,66 @@ func ActAsUser() (string, error) {
 }
 
 // Open opens the ports, and then gives root up for good if ActAsUser has put it aside.
-func Open(l Link) (_ *Ports, err error) {
-	uid, ports := os.Geteuid(), &Ports{}
+func Open(l Link) (*Ports, error) {
+	uid := os.Geteuid()
 	_ = syscall.Setresuid(-1, 0, -1) // without sudo this fails, and a capability may do
-	defer func() {
-		if err = errors.Join(err, syscall.Setresuid(uid, uid, uid)); err != nil {
-			ports.Close()
-		}
-	}()
+	ports := &Ports{}
+	errOpen := ports.open(l)
+	errLeave := syscall.Setresuid(uid, uid, uid)
+	err := errors.Join(errOpen, errLeave)
+	if err != nil {
+		ports.Close()
+		return nil, err
+	}
+	return ports, nil
+}
+
+func (p *Ports) open(l Link) (err error) {
+	const stopOther = "stop the program that has this port, such as dnsmasq or another gen serve; sudo ss -lunp names it"
+	const otherPort = "name another port with -port"
 	at := func(port uint16) string { return netip.AddrPortFrom(l.Address.Addr(), port).String() }
-	ctx, alone, shared := context.Background(), onDevice(l.Name, false), onDevice(l.Name, true)
+	ctx := context.Background()
+	alone := onDevice(l.Name, false)
 	// This socket gets only broadcasts, so it takes nothing away from a DHCP server on this computer.
-	if ports.DHCP, err = shared.ListenPacket(ctx, "udp4", "255.255.255.255:67"); err == nil {
-		ports.PXE, err = alone.ListenPacket(ctx, "udp4", at(4011))
+	p.DHCP, err = onDevice(l.Name, true).ListenPacket(ctx, "udp4", "255.255.255.255:67")
+	if err != nil {
+		return ifInUse(err, stopOther)
 	}
-	if err == nil {
-		ports.TFTP, err = alone.ListenPacket(ctx, "udp4", at(69))
+	p.PXE, err = alone.ListenPacket(ctx, "udp4", at(4011))
+	if err != nil {
+		return ifInUse(err, stopOther)
 	}
+	p.TFTP, err = alone.ListenPacket(ctx, "udp4", at(69))
+	if err != nil {
+		return ifInUse(err, stopOther)
+	}
+	p.HTTP, err = alone.Listen(ctx, "tcp4", at(l.Port))
+	if err != nil {
+		return ifInUse(err, otherPort)
+	}
+	p.Page, err = net.Listen("tcp4", fmt.Sprintf("127.0.0.1:%d", l.Port))
+	return ifInUse(err, otherPort)
+}
+
+func ifInUse(err error, wayOut string) error {
 	if errors.Is(err, syscall.EADDRINUSE) {
-		return nil, fmt.Errorf("%w: stop the program that has this port, such as dnsmasq or another gen serve; sudo ss -lunp names it", err)
+		return fmt.Errorf("%w: %s", err, wayOut)
 	}
-	if err == nil {
-		ports.HTTP, err = alone.Listen(ctx, "tcp4", at(l.Port))
-	}
-	if err == nil {
-		ports.Page, err = net.Listen("tcp4", fmt.Sprintf("127.0.0.1:%d", l.Port))
-	}
-	if errors.Is(err, syscall.EADDRINUSE) {
-		err = fmt.Errorf("%w: name another port with -port", err)
-	}
-	return ports, err
+	return err
 }
 
 func onDevice(name string, shared bool) *net.ListenConfig {
-	return &net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) (err error) {
-		errControl := c.Control(func(fd uintptr) {
-			if err = syscall.BindToDevice(int(fd), name); err == nil && shared {
-				err = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
-			}
-		})
-		return errors.Join(errControl, err)
+	set := func(fd int) error {
+		err := syscall.BindToDevice(fd, name)
+		if err != nil || !shared {
+			return err
+		}
+		return syscall.SetsockoptInt(fd, syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1)
+	}
+	return &net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
+		var errSet error
+		errControl := c.Control(func(fd uintptr) { errSet = set(int(fd)) })
+		return errors.Join(errControl, errSet)
 	}}
 }
 

@@ -42,6 +42,7 @@ type Server struct {
 	records   map[string]*record
 	view      status.View
 	notices   []string
+	drained   int                // how many notices the terminal has got
 	busy      map[netip.Addr]int // transfers and connections
 	watched   time.Time          // when a browser asked last
 }
@@ -91,7 +92,7 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 		show(now)
 		if now.Done && !s.Keep {
 			s.letPageSee(ctx)
-			return nil
+			return s.endRequests()
 		}
 		if !sleep(ctx, operate.AskEvery/4) {
 			return cmp.Or(outer.Err(), context.Cause(ctx))
@@ -125,7 +126,8 @@ const mostAtOnce = 32
 func (s *Server) count(peer netip.Addr, change int) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.busy[peer] += change; s.busy[peer] == 0 {
+	s.busy[peer] += change
+	if s.busy[peer] == 0 {
 		delete(s.busy, peer)
 	}
 	return s.busy[peer] <= mostAtOnce
@@ -136,7 +138,8 @@ func (s *Server) webServer(handle http.HandlerFunc) *http.Server {
 	return &http.Server{
 		Handler: handle, ReadTimeout: 2 * time.Minute, MaxHeaderBytes: 16 << 10,
 		ConnState: func(c net.Conn, state http.ConnState) {
-			switch peer := addressOf(c.RemoteAddr().String()); {
+			peer := addressOf(c.RemoteAddr().String())
+			switch {
 			case state == http.StateNew && !s.count(peer, 1):
 				_ = c.Close() // the server then counts it out
 			case state == http.StateClosed:

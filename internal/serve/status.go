@@ -21,7 +21,7 @@ type Status struct {
 	// Ready counts the rows that are, and Done is true if every node of the spec is.
 	Ready int
 	Done  bool
-	// Notices are new since the last Status.
+	// Notices are those that the terminal has not shown yet, or for the page all.
 	Notices []string
 }
 
@@ -64,7 +64,7 @@ var phases = map[phase]struct {
 	running: {stage: 4, step: "starts its system"},
 }
 
-// status returns what there is to see. With drain it hands the notices over.
+// status returns what there is to see. With drain it has only the new notices.
 func (s *Server) status(drain bool) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -83,11 +83,13 @@ func (s *Server) status(drain bool) Status {
 	for _, x := range s.strangers {
 		all.Strangers = append(all.Strangers, Stranger{x.mac, x.firmware.String(), rendezvous.Age(s.Now(), x.heard), s.lineFor(x)})
 	}
+	notices := s.notices
 	if drain {
-		for _, line := range s.notices {
-			all.Notices = append(all.Notices, plain(line))
-		}
-		s.notices = nil
+		notices = notices[s.drained:]
+		s.drained = len(s.notices)
+	}
+	for _, line := range notices {
+		all.Notices = append(all.Notices, plain(line))
 	}
 	return all
 }
@@ -133,6 +135,13 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 		}
 		words := strings.NewReplacer("{mac}", m.mac, "{link}", s.Link.Name, "{port}", fmt.Sprint(s.Link.Port), "{loader}", loader)
 		row.Trouble, row.Advice = words.Replace(p.trouble), words.Replace(p.advice)
+	}
+	if m.phase == running && m.outdated() {
+		row.Trouble = "its disk has an earlier boot config: the spec or gen has changed since it was installed, and it has not joined"
+		row.Advice = "if it needs the change, `gen serve -reinstall " + m.name + "` erases it and installs it anew"
+		if joined.Error != "" {
+			row.Trouble = joined.Error + "; " + row.Trouble
+		}
 	}
 	if m.phase == off && m.Reinstall != "" {
 		row.Detail = "its disk is erased when it boots from the network"

@@ -2,6 +2,7 @@ package serve
 
 import (
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"net"
@@ -50,6 +51,8 @@ type target struct {
 	plan.Machine
 	// prefixes are the beginnings of a pool's MAC addresses.
 	prefixes []string
+	// digest is that of a node's boot config.
+	digest string
 	// A node with cloud-init has image and seed.
 	image *installer.Image
 	seed  outdir.File
@@ -126,15 +129,25 @@ func New(options Options, problems *problem.List) (*Server, error) {
 // prepare finds a target's boot config.
 func (s *Server) prepare(t *target, problems *problem.List) (err error) {
 	if !t.Config.Pool && t.Profile.Format.V == render.CloudInit {
-		t.seed = s.Result.Tree[slices.IndexFunc(s.Result.Tree, func(f outdir.File) bool { return f.Path == t.Folder()+"/"+layout.Seed })]
-		return nil
+		t.seed, err = s.Result.ServedSeed(t.Machine)
+		t.digest = digestOf(t.seed)
+		return err
 	}
+	t.digest = digestOf(s.Result.File(t.Machine, render.IgnitionConfig))
 	t.ticket = s.Bundle.Ticket(s.Result.Cluster.Metadata.Name.V, t.Folder(), t.mac())
 	t.boot, err = generate.Served(t.Machine, s.Link.url("/"+t.ticket), s.Bundle.Fingerprint(), problems)
 	return err
 }
 
-// Fetch gets and checks all that machines will ask for.
+func digestOf(f outdir.File) string {
+	sum := sha256.New()
+	for _, piece := range f.Pieces {
+		sum.Write(piece)
+	}
+	return fmt.Sprintf("%x", sum.Sum(nil))
+}
+
+// Fetch gets and checks all that machines will ask for, and finds out how far the cluster is.
 func (s *Server) Fetch(ctx context.Context, archive *debian.Archive) error {
 	images, assets := map[string]*installer.Image{}, map[string]asset{}
 	kinds := map[string]bool{}
@@ -158,7 +171,7 @@ func (s *Server) Fetch(ctx context.Context, archive *debian.Archive) error {
 			return fmt.Errorf("%s (%s): %w", t.Config.Name, t.system(), err)
 		}
 	}
-	return nil
+	return s.takeStock(ctx)
 }
 
 func (t *target) system() string { return t.Target.Profile.V + " for " + t.architecture() }

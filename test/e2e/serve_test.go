@@ -18,7 +18,9 @@ import (
 	"time"
 )
 
-// Somebody runs sudo gen serve without a flag, beside a router with a DHCP server. A blank control plane with UEFI and
+const debianMirror = "https://" + gateway + "/debian"
+
+// Somebody runs sudo gen serve with a mirror, beside a router with a DHCP server. A blank control plane with UEFI and
 // Secure Boot, and a blank worker with BIOS that always boots from the network first, become a Ready cluster. gen has
 // given up root by then, all files are the user's, and a second run finds nothing to do.
 func TestServe(t *testing.T) {
@@ -36,14 +38,14 @@ func TestServe(t *testing.T) {
 	if *otherCloudImage == "" { // the committed result is that of the tests' own image
 		t.Cleanup(u.keepResult)
 	}
-	if out, err := u.try("gen serve"); err == nil || !strings.Contains(out, "write sudo "+u.file("bin/gen")+" serve") {
+	if out, err := u.try("gen serve -mirror " + debianMirror); err == nil || !strings.Contains(out, "write sudo "+u.file("bin/gen")+" serve") {
 		t.Errorf("without root it has to name the command that works: %v", err)
 	}
 	u.run("rm -r out cluster.secrets")
 	run(t, "chown", "-R", fmt.Sprint(id, ":", id), u.dir)
 
 	var begin time.Time
-	page := ""
+	page, leftAlone := "", false
 	u.sudoServe(func(pid int, line string) {
 		switch {
 		case strings.HasPrefix(line, "gen: answering on "+bridge):
@@ -51,6 +53,8 @@ func TestServe(t *testing.T) {
 			begin = time.Now()
 			u.blankMachine("k8s-master", "52:54:00:77:00:0b", true)
 			u.blankMachine("k8s-node1", "52:54:00:77:00:0c", false)
+		case strings.Contains(line, "k8s-node1: ") && strings.Contains(line, "was left to start its disk"):
+			leftAlone = true
 		case strings.Contains(line, "k8s-master: starts its system"):
 			page = u.run("curl --silent --noproxy '*' http://127.0.0.1:7480/ | grep amd64")
 		}
@@ -80,8 +84,8 @@ func TestServe(t *testing.T) {
 			t.Errorf("%s: its root has to fill the disk, and Secure Boot has to be %s", address, secureBoot)
 		}
 	}
-	if console, err := os.ReadFile(filepath.Join(u.kept, "k8s-node1.log")); !strings.Contains(string(console), "starts its disk") {
-		t.Errorf("the worker did not come to its disk by way of the network: %v", err)
+	if !leftAlone {
+		t.Error("the worker did not ask for a network boot before it started its disk")
 	}
 	u.sudoServe(func(int, string) {})
 }
@@ -119,7 +123,7 @@ func (u *user) sudoServe(heard func(pid int, line string)) {
 	t := u.t
 	t.Helper()
 	rootHome := t.TempDir()
-	gen := exec.Command(u.file("bin/gen"), "serve")
+	gen := exec.Command(u.file("bin/gen"), "serve", "-mirror", debianMirror)
 	gen.Dir, gen.Env = u.dir, []string{"HOME=" + rootHome, "PATH=/usr/sbin:/usr/bin", "USER=root", "SUDO_USER=reader",
 		fmt.Sprint("SUDO_UID=", u.account.Uid), fmt.Sprint("SUDO_GID=", u.account.Gid), "SSL_CERT_FILE=" + u.file("ca.crt")}
 	output, err := gen.StdoutPipe()

@@ -77,7 +77,7 @@ func TestBIOS(t *testing.T) {
 	console.says("muster: gen serve does not answer")
 	s.serve(image, "")
 	console.says("muster: n1 is installed on /dev/sd.*BLANK")
-	console.says("muster: this machine is installed")
+	s.gen.says("n1: .*was left to start its disk")
 	console.says(tinyimage.StartedByBIOS)
 	s.hasNode(blank)
 	unchanged()

@@ -26,7 +26,7 @@ import (
 var (
 	genPath = flag.String("gen", "", "the gen to test")
 	folder  = flag.String("folder", "", "where downloads and the logs of the last run stay")
-	mirror  = flag.String("mirror", debian.UsualMirror, "a mirror of Debian")
+	mirror  = flag.String("mirror", "", "a mirror of Debian; test/tools/debian-mirror.sh prints that of apt")
 )
 
 const insideVariable = "MUSTER_NETBOOT_INSIDE"

@@ -1,0 +1,165 @@
+package debian
+
+import (
+	"cmp"
+	"errors"
+	"io/fs"
+	"net/url"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// AptFolder has the settings of this computer's apt.
+const AptFolder = "/etc/apt"
+
+// source is an entry of sources.list(5).
+type source struct{ uris, suites, components []string }
+
+// aptMirrors returns the URLs in the sources of apt that look like Debian's archive, the likeliest first. Only the
+// signature proves that one is. The error names the files that could not be read.
+func aptMirrors(folder string) (mirrors []string, unread error) {
+	if folder == "" {
+		return nil, nil
+	}
+	files := []string{filepath.Join(folder, "sources.list")}
+	parts := filepath.Join(folder, "sources.list.d")
+	entries, err := os.ReadDir(parts)
+	if !errors.Is(err, fs.ErrNotExist) {
+		unread = err
+	}
+	for _, entry := range entries {
+		files = append(files, filepath.Join(parts, entry.Name()))
+	}
+	for _, file := range files {
+		sources, err := readSources(file)
+		unread = errors.Join(unread, err)
+		for _, s := range sources {
+			found, err := s.mirrors()
+			unread = errors.Join(unread, err)
+			for _, mirror := range found {
+				if !slices.Contains(mirrors, mirror) {
+					mirrors = append(mirrors, mirror)
+				}
+			}
+		}
+	}
+	// Debian's mirrors have the archive at /debian, and others mostly have theirs below a folder.
+	slices.SortStableFunc(mirrors, func(a, b string) int { return cmp.Compare(rank(a), rank(b)) })
+	return mirrors, unread
+}
+
+func rank(mirror string) int {
+	u, err := url.Parse(mirror)
+	if err == nil && u.Path == "/debian" {
+		return 0
+	}
+	return 1
+}
+
+// readLines returns the lines of a file without comments. A file that is not there has none.
+func readLines(file string) (lines []string, err error) {
+	data, err := os.ReadFile(file)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for line := range strings.Lines(strings.TrimPrefix(string(data), "\ufeff")) {
+		if strings.HasPrefix(line, "#") { // it ends no stanza
+			continue
+		}
+		line, _, _ = strings.Cut(line, "#")
+		lines = append(lines, strings.TrimRight(line, " \t\r\n"))
+	}
+	return lines, err
+}
+
+func readSources(file string) ([]source, error) {
+	ending := filepath.Ext(file)
+	if ending != ".list" && ending != ".sources" {
+		return nil, nil
+	}
+	lines, err := readLines(file)
+	if ending == ".list" {
+		return oneLineSources(lines), err
+	}
+	return deb822Sources(lines), err
+}
+
+// oneLineSources reads: deb [OPTIONS] URI SUITE COMPONENT...
+func oneLineSources(lines []string) (sources []source) {
+	for _, line := range lines {
+		words := strings.Fields(line)
+		if len(words) < 4 || words[0] != "deb" {
+			continue
+		}
+		words = words[1:]
+		if strings.HasPrefix(words[0], "[") {
+			_, rest, _ := strings.Cut(line, "]")
+			words = strings.Fields(rest)
+		}
+		if len(words) >= 3 {
+			sources = append(sources, source{words[:1], words[1:2], words[2:]})
+		}
+	}
+	return sources
+}
+
+func deb822Sources(lines []string) (sources []source) {
+	fields, key := map[string][]string{}, ""
+	for _, line := range append(lines, "") {
+		switch {
+		case line == "":
+			enabled := strings.ToLower(strings.Join(fields["enabled"], " "))
+			if slices.Contains(fields["types"], "deb") && !slices.Contains([]string{"no", "false", "off", "0"}, enabled) {
+				sources = append(sources, source{fields["uris"], fields["suites"], fields["components"]})
+			}
+			fields = map[string][]string{}
+		case line[0] == ' ', line[0] == '\t':
+			fields[key] = append(fields[key], strings.Fields(line)...)
+		default:
+			name, value, _ := strings.Cut(line, ":")
+			key = strings.ToLower(name)
+			fields[key] = strings.Fields(value)
+		}
+	}
+	return sources
+}
+
+var codenames = []string{"buster", "bullseye", "bookworm", suite, "forky", "duke", "sid"}
+
+// mirrors returns the URLs of a source that can be Debian's archive. Many other archives have a suite "stable" too.
+func (s source) mirrors() (mirrors []string, unread error) {
+	if !slices.Contains(s.components, "main") {
+		return nil, nil
+	}
+	hasCodename := slices.ContainsFunc(s.suites, func(name string) bool { return slices.Contains(codenames, name) })
+	for _, uri := range s.uris {
+		urls, err := resolve(uri)
+		unread = errors.Join(unread, err)
+		for _, mirror := range urls {
+			mirror = strings.TrimRight(mirror, "/")
+			isHTTP := strings.HasPrefix(mirror, "http://") || strings.HasPrefix(mirror, "https://")
+			if isHTTP && (hasCodename || strings.HasSuffix(mirror, "/debian")) {
+				mirrors = append(mirrors, mirror)
+			}
+		}
+	}
+	return mirrors, unread
+}
+
+// resolve returns the URI itself, or the URIs in the list of apt-transport-mirror(1) that it names.
+func resolve(uri string) (uris []string, err error) {
+	file, isList := strings.CutPrefix(uri, "mirror+file:")
+	if !isList {
+		return []string{uri}, nil
+	}
+	lines, err := readLines(filepath.Clean(file))
+	for _, line := range lines {
+		words := strings.Fields(line)
+		if len(words) > 0 {
+			uris = append(uris, words[0])
+		}
+	}
+	return uris, err
+}
