@@ -48,7 +48,8 @@ func (s *Server) bootData(m *machine, name string) (data []byte, found bool) {
 	due := m.due()
 	s.mu.Unlock()
 	reached := loaded
-	switch name = cleaned(name); {
+	name = cleaned(name)
+	switch {
 	case !m.usesIPXE():
 		if path.Base(name) == "linux" {
 			reached = starting
@@ -60,9 +61,11 @@ func (s *Server) bootData(m *machine, name string) (data []byte, found bool) {
 	case name != ipxeScript:
 		data, found = s.ipxe[name]
 	case due:
-		data, found, reached = m.boot.Script, true, configured
+		data, found = m.boot.Script, true
+		reached = configured
 	default:
-		data, found, reached = []byte(ipxeToDisk), true, configured
+		data, found = []byte(ipxeToDisk), true
+		reached = configured
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -142,11 +142,13 @@ func TestReinstallThatWasCutOff(t *testing.T) {
 	view := readyView("cp", "w1")
 	view.ControlPlanes[0].Ready["w1"] = false
 	s.now = s.now.Add(time.Hour)
-	if s.see(view); s.bootsDisk(w1) {
+	s.see(view)
+	if s.bootsDisk(w1) {
 		t.Error("the machine is sent to its half-written disk")
 	}
 	s.now = s.now.Add(time.Hour)
-	if s.see(readyView("cp", "w1")); !s.bootsDisk(w1) {
+	s.see(readyView("cp", "w1"))
+	if !s.bootsDisk(w1) {
 		t.Error("a node that has come up without its last report is not installed")
 	}
 }
@@ -157,7 +159,8 @@ func TestWhoIsNotReopened(t *testing.T) {
 	s.cluster.view = readyView("cp", "w1")
 	s.cluster.view.Nodes[1].Revoked = true
 	must(t, s.machine(cp).install())
-	if must(t, s.machine(w1).install()); s.cluster.reopened != nil {
+	must(t, s.machine(w1).install())
+	if s.cluster.reopened != nil {
 		t.Error(s.cluster.reopened)
 	}
 }
@@ -166,7 +169,8 @@ func TestJoinedNodesAreInstalled(t *testing.T) {
 	s := newSite(t, head+worker)
 	view := readyView()
 	view.Nodes = []rendezvous.Node{{Name: "cp", Closed: true}}
-	if s.see(view); !s.bootsDisk(cp) || s.bootsDisk(w1) {
+	s.see(view)
+	if !s.bootsDisk(cp) || s.bootsDisk(w1) {
 		t.Error("the nodes' state does not follow the rendezvous")
 	}
 }
@@ -182,14 +186,17 @@ func TestState(t *testing.T) {
 	s := newSite(t, head)
 	must(t, s.machine(cp).install())
 	info, err := os.Stat(s.stateFile)
-	if must(t, err); info.Mode() != 0o600 {
+	must(t, err)
+	if info.Mode() != 0o600 {
 		t.Error(info.Mode())
 	}
 	moved := resultOf(t, strings.Replace(head, macOf(cp), macOf(w1), 1))
-	if must(t, s.start(func(o *Options) { o.Result = moved })); s.bootsDisk(w1) {
+	must(t, s.start(func(o *Options) { o.Result = moved }))
+	if s.bootsDisk(w1) {
 		t.Error("another machine inherits the node's state")
 	}
-	if must(t, s.start(func(o *Options) { o.Result = resultOf(t, head) })); !s.bootsDisk(cp) {
+	must(t, s.start(func(o *Options) { o.Result = resultOf(t, head) }))
+	if !s.bootsDisk(cp) {
 		t.Error("a run with another spec has lost the node's state")
 	}
 
@@ -208,7 +215,8 @@ func TestAddressByDHCP(t *testing.T) {
 	s.machine(cp).report()
 	has(t, s.status(true).Notices, "cp has got 127.0.0.2 by DHCP, and the cluster will look for it at 192.168.31.130")
 	s = newSite(t, head)
-	if s.machine(cp).report(); s.status(true).Notices != nil {
+	s.machine(cp).report()
+	if s.status(true).Notices != nil {
 		t.Error("a static address needs no reservation")
 	}
 }

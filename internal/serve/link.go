@@ -49,7 +49,8 @@ func chooseLink(links []Link, name string, cluster *spec.Cluster) (Link, error) 
 	var named, near []Link
 	all := []string{}
 	for _, l := range links {
-		if all = append(all, l.String()); name != "" && l.Name != name {
+		all = append(all, l.String())
+		if name != "" && l.Name != name {
 			continue
 		}
 		named = append(named, l)

@@ -21,7 +21,8 @@ func ActAsUser() (string, error) {
 	if os.Geteuid() != 0 || errUser != nil || errGroup != nil || uid == 0 {
 		return "", nil
 	}
-	name, home, groups := os.Getenv("SUDO_USER"), os.Getenv("SUDO_HOME"), []int{gid}
+	name, home := os.Getenv("SUDO_USER"), os.Getenv("SUDO_HOME")
+	groups := []int{gid}
 	if u, err := user.LookupId(strconv.Itoa(uid)); err == nil { // without cgo it finds no users of LDAP
 		name, home = u.Username, u.HomeDir
 		ids, _ := u.GroupIds() // the first group is enough for the user's own files

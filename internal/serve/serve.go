@@ -71,7 +71,9 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 			cancel(fmt.Errorf("%s has stopped: %w", what, serve()))
 		}()
 	}
-	files, page, tftp := s.webServer(s.serveHTTP), s.webServer(s.servePage), s.tftpServer()
+	files := s.webServer(s.serveHTTP)
+	page := s.webServer(s.servePage)
+	tftp := s.tftpServer()
 	defer func() {
 		cancel(nil)
 		_, _ = files.Close(), page.Close() // they end all connections

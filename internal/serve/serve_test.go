@@ -78,7 +78,7 @@ func (r *runningSite) dial(from string) (net.Conn, error) {
 func (r *runningSite) overHTTP(from, path string, body ...string) (int, string) {
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true,
 		DialContext: func(context.Context, string, string) (net.Conn, error) { return r.dial(from) }}}
-	request, _ := http.NewRequest(map[bool]string{true: "POST", false: "GET"}[body != nil], "http://gen"+path,
+	request, _ := http.NewRequest(methodFor(body), "http://gen"+path,
 		strings.NewReader(strings.Join(body, "")))
 	answer, err := client.Do(request)
 	if err != nil {
@@ -96,7 +96,10 @@ func (r *runningSite) tftp(from, request string) (string, error) {
 		return "", err
 	}
 	defer port.Close()
-	send, to, packet, file := []byte(request), r.ports.TFTP.LocalAddr(), make([]byte, 2000), ""
+	send := []byte(request)
+	to := r.ports.TFTP.LocalAddr()
+	packet := make([]byte, 2000)
+	file := ""
 	for last := false; ; {
 		if _, err := port.WriteTo(send, to); err != nil || last {
 			return file, err
@@ -106,11 +109,13 @@ func (r *runningSite) tftp(from, request string) (string, error) {
 		if err != nil {
 			continue
 		}
-		if to = server; packet[1] != 3 {
+		to = server
+		if packet[1] != 3 {
 			return string(packet[2:n]), nil
 		}
 		if !bytes.Equal(send[2:], packet[2:4]) {
-			file, last = file+string(packet[4:n]), n < 516
+			file += string(packet[4:n])
+			last = n < 516
 		}
 		send = []byte{0, 4, packet[2], packet[3]}
 	}
@@ -217,7 +222,8 @@ func TestBadPacketsAndSlowClients(t *testing.T) {
 	if n, err := io.Copy(io.Discard, stalled); n < int64(len(largeFile)) {
 		t.Errorf("the slow reader gets %d bytes: %v", n, err)
 	}
-	if r.stop(); !errors.Is(<-r.ended, context.Canceled) {
+	r.stop()
+	if !errors.Is(<-r.ended, context.Canceled) {
 		t.Error("the end is taken for Ready")
 	}
 }

@@ -170,7 +170,10 @@ type fakeLoaders struct{}
 var largeFile = make([]byte, 32<<20)
 
 func (fakeLoaders) BootFile(uefi bool) string {
-	return map[bool]string{true: "shim.efi", false: "pxelinux.0"}[uefi]
+	if uefi {
+		return "shim.efi"
+	}
+	return "pxelinux.0"
 }
 
 func (fakeLoaders) File(name string, boot func(net.HardwareAddr) (installer.Boot, bool)) ([]byte, bool) {
@@ -214,9 +217,16 @@ func readyView(names ...string) status.View {
 	return view
 }
 
+func methodFor(body []string) string {
+	if body != nil {
+		return "POST"
+	}
+	return "GET"
+}
+
 // ask makes a request from an IP address: a POST if there is a body.
 func (s *site) ask(from, path string, body ...string) (int, string) {
-	r := httptest.NewRequest(map[bool]string{true: "POST", false: "GET"}[body != nil], "/", strings.NewReader(strings.Join(body, "")))
+	r := httptest.NewRequest(methodFor(body), "/", strings.NewReader(strings.Join(body, "")))
 	r.URL.Path, r.RemoteAddr = path, from+":1234"
 	w := httptest.NewRecorder()
 	s.serveHTTP(w, r)
@@ -269,7 +279,8 @@ func (m *blankMachine) write() error {
 		if code != 200 {
 			return fmt.Errorf("%s: %d", path, code)
 		}
-		if m.all = append(m.all, piece...); offsets[i] == "0" {
+		m.all = append(m.all, piece...)
+		if offsets[i] == "0" {
 			m.head = []byte(piece[:min(len(piece), 4096)])
 		}
 	}

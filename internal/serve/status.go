@@ -74,7 +74,8 @@ func (s *Server) status(drain bool) Status {
 		for _, text := range []*string{&row.Hardware, &row.Step, &row.Detail, &row.Trouble, &row.Advice} {
 			*text = plain(*text)
 		}
-		if all.Rows = append(all.Rows, row); row.Ready {
+		all.Rows = append(all.Rows, row)
+		if row.Ready {
 			all.Ready++
 		} else if !s.machines[i].Config.Pool {
 			all.Done = false
@@ -109,12 +110,19 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 	if m.phase == writing && m.usesIPXE() { // it tells no progress
 		p.patience = 30 * time.Minute
 	}
-	switch silent := joined.Step == "" || joined.Step == status.Unheard; {
+	silent := joined.Step == "" || joined.Step == status.Unheard
+	switch {
 	case joined.Ready && m.phase == running:
-		row.Ready, row.Stage, row.Step, row.Since, row.Detail = true, len(stages), "Ready", "", ""
+		row.Ready = true
+		row.Stage = len(stages)
+		row.Step = "Ready"
+		row.Since, row.Detail = "", ""
 	case !silent && (m.phase == running || m.mac == ""):
-		row.Stage, row.Step, row.Since = phases[running].stage, joined.Step, cmp.Or(joined.Since, row.Since)
-		if row.Detail = ""; joined.WaitsFor != "" {
+		row.Stage = phases[running].stage
+		row.Step = joined.Step
+		row.Since = cmp.Or(joined.Since, row.Since)
+		row.Detail = ""
+		if joined.WaitsFor != "" {
 			row.Detail = "waits for " + joined.WaitsFor
 		}
 		if joined.Error != "" {
@@ -184,7 +192,8 @@ func (s *Screen) Show(now Status) {
 	}
 	seen := map[string]string{}
 	changed := func(name, line string) {
-		if seen[name] = line; s.last[name] != line {
+		seen[name] = line
+		if s.last[name] != line {
 			fmt.Fprintf(s.Out, "%s %s: %s\n", s.Now().Format(time.TimeOnly), name, s.Fit(line))
 		}
 	}

@@ -30,7 +30,8 @@ func TestWhereItStopped(t *testing.T) {
 		{asks, "UDP ports 69 and 4011"},
 		{func() { must(t, s.machine(cp).install()) }, "it has not called the rendezvous"},
 	} {
-		if c.do(); s.rowOf("cp").Trouble != "" {
+		c.do()
+		if s.rowOf("cp").Trouble != "" {
 			t.Errorf("too early: %+v", s.rowOf("cp"))
 		}
 		s.now = s.now.Add(20 * time.Minute)

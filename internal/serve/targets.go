@@ -105,7 +105,8 @@ func New(options Options, problems *problem.List) (*Server, error) {
 		if !macPrefix.MatchString(prefix) {
 			return nil, wrongUsage("-pool: write %s=PREFIX with the first bytes of the MAC addresses, such as %[1]s=52:54:01", name)
 		}
-		prefixes[name], s.Keep = append(prefixes[name], prefix), true // its machines need the server at every start
+		prefixes[name] = append(prefixes[name], prefix)
+		s.Keep = true // its machines need the server at every start
 	}
 	for _, m := range s.Result.Machines {
 		t := &target{Machine: m}
@@ -177,16 +178,23 @@ func (s *Server) Fetch(ctx context.Context, archive *debian.Archive) error {
 func (t *target) system() string { return t.Target.Profile.V + " for " + t.architecture() }
 
 func (s *Server) fetchImage(ctx context.Context, archive *debian.Archive, t *target, known map[string]*installer.Image) error {
-	if t.image = known[t.system()]; t.image != nil {
+	t.image = known[t.system()]
+	if t.image != nil {
 		return nil
 	}
 	image, err := osimage.Get(ctx, archive.Cache, t.Profile, t.architecture(), s.Image)
-	if err == nil {
-		t.image, err = installer.OpenImage(ctx, image, t.architecture())
+	if err != nil {
+		return err
 	}
-	if known[t.system()] = t.image; err == nil && s.loaders[t.architecture()] == nil {
-		s.loaders[t.architecture()], err = installer.Fetch(ctx, archive, t.architecture())
+	t.image, err = installer.OpenImage(ctx, image, t.architecture())
+	if err != nil {
+		return err
 	}
+	known[t.system()] = t.image
+	if s.loaders[t.architecture()] != nil {
+		return nil
+	}
+	s.loaders[t.architecture()], err = installer.Fetch(ctx, archive, t.architecture())
 	return err
 }
 
@@ -212,7 +220,8 @@ func (s *Server) fetchAssets(ctx context.Context, archive *debian.Archive, t *ta
 		if err != nil {
 			return err
 		}
-		t.assets[name], known[source.URL.V] = a, a
+		t.assets[name] = a
+		known[source.URL.V] = a
 	}
 	if s.ipxe == nil {
 		s.ipxe, err = archive.Files(ctx, t.architecture(), "ipxe", ipxeBIOS+"|"+ipxeUEFI["amd64"]+"|"+ipxeUEFI["arm64"])
