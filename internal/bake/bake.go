@@ -49,7 +49,8 @@ func Scripts(machines, all []plan.Machine) (scripts []Script, without []string, 
 			s.Machines = append(s.Machines, m.Config.Name)
 		}
 		i := imageOf(group, mirror.Of(first.Version, group, all).Images)
-		if s.Text, err = i.script(); err != nil {
+		s.Text, err = i.script()
+		if err != nil {
 			return nil, nil, fmt.Errorf("%s: %w", s.Name, err)
 		}
 		s.Notes = i.notes
@@ -65,7 +66,8 @@ func groups(machines []plan.Machine) (all [][]plan.Machine) {
 			return group[0].Target.Profile.V == m.Target.Profile.V && group[0].Target.Architecture.V == m.Target.Architecture.V
 		})
 		if i < 0 {
-			i, all = len(all), append(all, nil)
+			i = len(all)
+			all = append(all, nil)
 		}
 		all[i] = append(all[i], m)
 	}

@@ -58,9 +58,11 @@ var packageLists = []string{"PACKAGES_BASE", "PACKAGES_RUNTIME", "PACKAGES_KUBER
 // choosePackages keeps the packages that all machines install. Another one could start a service on machines that
 // never asked for it, or conflict with theirs. keepalived is an exception: it does nothing without its configuration.
 func (i *image) choosePackages(machines []plan.Machine) {
-	wanted, later := map[string]int{}, []string{}
+	wanted := map[string]int{}
+	var later []string
 	for _, m := range machines {
-		settings, own := mirror.Settings(m), []string{}
+		settings := mirror.Settings(m)
+		var own []string
 		for _, list := range packageLists {
 			own = append(own, settings[list]...)
 		}
@@ -81,7 +83,8 @@ func (i *image) choosePackages(machines []plan.Machine) {
 			later[n] = shown(name)
 		}
 	}
-	if slices.Sort(later); len(later) > 0 {
+	slices.Sort(later)
+	if len(later) > 0 {
 		i.note("the first boot installs %s: the image has only the packages that all its machines install by name",
 			strings.Join(slices.Compact(later), ", "))
 	}
@@ -99,12 +102,17 @@ func (i *image) chooseArchives(machines []plan.Machine) {
 			case a.Path.Set && isUsers(m, a.Path.V):
 				later = append(later, a.Path.V)
 			case !slices.Contains(digests, a.SHA256.V):
-				paths, urls, digests = append(paths, a.Path.V), append(urls, a.URL.V), append(digests, a.SHA256.V)
+				paths = append(paths, a.Path.V)
+				urls = append(urls, a.URL.V)
+				digests = append(digests, a.SHA256.V)
 			}
 		}
 	}
-	i.settings["IMAGE_PATHS"], i.settings["IMAGE_URLS"], i.settings["IMAGE_SHA256"] = paths, urls, digests
-	if slices.Sort(later); len(later) > 0 {
+	i.settings["IMAGE_PATHS"] = paths
+	i.settings["IMAGE_URLS"] = urls
+	i.settings["IMAGE_SHA256"] = digests
+	slices.Sort(later)
+	if len(later) > 0 {
 		i.note("the first boot loads %s, which the spec's files bring", strings.Join(slices.Compact(later), ", "))
 	}
 	if len(hidden) > 0 {
@@ -131,11 +139,13 @@ func (i *image) chooseFiles() {
 		switch trusted := below(f.Path, trustFolders...); {
 		case !trusted && !below(f.Path, packageFolders...) && !below(f.Path, registryFolders...):
 		case trusted || path.Ext(f.Path) == ".crt":
-			if f.Contents, _, _ = spec.Certificates(f.Contents); f.Contents == nil {
+			f.Contents, _, _ = spec.Certificates(f.Contents)
+			if f.Contents == nil {
 				left = append(left, f.Path)
 				continue
 			}
-			if i.files = append(i.files, f); trusted {
+			i.files = append(i.files, f)
+			if trusted {
 				i.settings["TRUSTS"] = []string{"yes"}
 			}
 		case publicKeys.Match(f.Contents):

@@ -30,7 +30,13 @@ func runtimeConfig(m plan.Machine) (config map[string]any) {
 
 // dataRoot returns the folder in which a machine's runtime keeps its images.
 func dataRoot(m plan.Machine) string {
-	root, _ := runtimeConfig(m)[map[string]string{"docker": "data-root", "containerd": "root"}[m.Runtime.Name]].(string)
+	var root string
+	switch m.Runtime.Name {
+	case "docker":
+		root, _ = runtimeConfig(m)["data-root"].(string)
+	case "containerd":
+		root, _ = runtimeConfig(m)["root"].(string)
+	}
 	return cmp.Or(root, "/var/lib/"+m.Runtime.Name)
 }
 
@@ -54,7 +60,8 @@ func (i *image) configureRuntime() error {
 	}
 	auths := map[string]any{}
 	for _, r := range i.model.Target.Registries.Entries {
-		if name := spec.RegistryName(r.Key); r.Value.Username.Set {
+		if r.Value.Username.Set {
+			name := spec.RegistryName(r.Key)
 			key := name
 			if name == spec.DockerHub {
 				key = "https://index.docker.io/v1/" // as docker login writes it
@@ -77,7 +84,8 @@ func (i *image) configureRuntime() error {
 // a disk or a service, so the machines unpack the images for these.
 func (i *image) containerdImages(cri map[string]any) map[string]any {
 	all, _ := cri["registry"].(map[string]any)
-	registry, configs := only(all, "config_path", "mirrors"), map[string]any{}
+	registry := only(all, "config_path", "mirrors")
+	configs := map[string]any{}
 	known, _ := all["configs"].(map[string]any)
 	for _, host := range slices.Sorted(maps.Keys(known)) {
 		config, _ := known[host].(map[string]any)

@@ -44,22 +44,30 @@ func (i *image) word(text string) string {
 			break
 		}
 		part := secret.FindStringSubmatch(text)
-		marked, scheme, login, host, file, query := part[1], part[2], part[3], part[4], part[5], part[6]
-		plain, text = plain+text[:at[0]]+scheme, text[at[1]:]
+		marked := part[1]
+		scheme := part[2]
+		login := part[3]
+		host := part[4]
+		file := part[5]
+		query := part[6]
+		plain += text[:at[0]] + scheme
+		text = text[at[1]:]
 		if marked != "" {
 			add(`"$(basic ` + i.login(marked) + `)"`)
 		}
 		if login != "" {
 			add(`"$(in_url ` + i.login(host) + `)"`)
 		}
-		if plain += host + file; query == "" || file == "/pks/lookup" { // a key server's query names a public key
+		plain += host + file
+		if query == "" || file == "/pks/lookup" { // a key server's query names a public key
 			plain += query
 			continue
 		}
 		name := i.variable("MUSTER_QUERY_", path.Base(host+file), "what follows the ? of "+scheme+host+file)
 		add(`"${` + name + `:+?$` + name + `}"`)
 	}
-	if plain += text; b.Len() == 0 {
+	plain += text
+	if b.Len() == 0 {
 		return shell.Word(plain)
 	}
 	add("")
@@ -68,7 +76,8 @@ func (i *image) word(text string) string {
 
 // login returns the variable with the login at a host.
 func (i *image) login(host string) string {
-	if host = strings.TrimSuffix(host, ":443"); host == "registry-1.docker.io" {
+	host = strings.TrimSuffix(host, ":443")
+	if host == "registry-1.docker.io" {
 		host = "docker.io"
 	}
 	return i.variable("MUSTER_LOGIN_", host, "USER:PASSWORD for "+host)

@@ -141,7 +141,9 @@ func (a *aws) network(action, id string, form url.Values) string {
 		return xml("return", "true")
 	case "AuthorizeSecurityGroupIngress", "AuthorizeSecurityGroupEgress":
 		of := func(key string) string { return get("IpPermissions.1." + key) }
-		out, from, port := strings.HasSuffix(action, "Egress"), of("IpRanges.1.CidrIp"), of("ToPort")
+		out := strings.HasSuffix(action, "Egress")
+		from := of("IpRanges.1.CidrIp")
+		port := of("ToPort")
 		rule := []string{"securityGroupRuleId", "sgr-" + id, "groupId", get("GroupId"),
 			"isEgress", fmt.Sprint(out), "ipProtocol", of("IpProtocol")}
 		if port != "" {
@@ -149,7 +151,10 @@ func (a *aws) network(action, id string, form url.Values) string {
 		}
 		if from == "" {
 			rule = append(rule, "referencedGroupInfo", xml("groupId", of("Groups.1.GroupId")))
-		} else if rule = append(rule, "cidrIpv4", from); !out {
+		} else {
+			rule = append(rule, "cidrIpv4", from)
+		}
+		if from != "" && !out {
 			a.open = append(a.open, from+" "+port)
 		}
 		return xml("securityGroupRuleSet", xml("item", a.add("SecurityGroupRules", rule...)))

@@ -151,7 +151,8 @@ func (e example) checkPlatform(c *checkout, p *platform) {
 	if e.public {
 		open = []string{adminNetwork + " 22", adminNetwork + " 6443", adminNetwork + " 7443"}
 	}
-	if slices.Sort(p.open); !slices.Equal(p.open, open) {
+	slices.Sort(p.open)
+	if !slices.Equal(p.open, open) {
 		c.t.Errorf("the firewall lets in %q, want %q", p.open, open)
 	}
 }

@@ -66,7 +66,8 @@ func mockNeutron(m mock) map[string]object {
 		switch key(r) {
 		case "port":
 			ip := first(o["fixed_ips"])
-			if o["asked"] = ip["ip_address"]; o["asked"] == nil {
+			o["asked"] = ip["ip_address"]
+			if o["asked"] == nil {
 				ip["ip_address"] = fmt.Sprint("10.0.1.", 128+len(made))
 			}
 		case "subnet":

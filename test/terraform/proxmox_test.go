@@ -97,7 +97,9 @@ func newProxmox(c *checkout, p *platform) *proxmox {
 
 // create keeps a VM's settings as Proxmox returns them.
 func (host *proxmox) create(c *checkout, r *http.Request) {
-	id, name, vm := r.FormValue("vmid"), r.FormValue("name"), object{}
+	id := r.FormValue("vmid")
+	name := r.FormValue("name")
+	vm := object{}
 	for key := range r.Form {
 		vm[key] = r.FormValue(key)
 		if number, err := strconv.Atoi(r.FormValue(key)); err == nil {

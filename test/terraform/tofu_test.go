@@ -27,7 +27,9 @@ func TestMain(m *testing.M) {
 	if os.Getenv(isolated) == "" {
 		inside := []string{"--map-root-user", "--net", "sh", "-ec", `ip link set lo up; exec "$0" "$@"`}
 		again := exec.Command("unshare", append(inside, os.Args...)...)
-		again.Env, again.Stdout, again.Stderr = append(os.Environ(), isolated+"=yes"), os.Stdout, os.Stderr
+		again.Env = append(os.Environ(), isolated+"=yes")
+		again.Stdout = os.Stdout
+		again.Stderr = os.Stderr
 		if err := again.Run(); err != nil {
 			fmt.Fprintln(os.Stderr, "the tests in their network namespace:", err)
 			os.Exit(1)
