@@ -11,8 +11,8 @@ import (
 func TestShellcheck(t *testing.T) {
 	t.Parallel()
 	scripts := sourceFiles(t)
-	if len(scripts) != len(Steps)+25 {
-		t.Errorf("%d scripts for %d steps, four of images, 13 libraries, two main parts, and six that run by themselves",
+	if len(scripts) != len(Steps)+27 {
+		t.Errorf("%d scripts for %d steps, four of images, 15 libraries, two main parts, and six that run by themselves",
 			len(scripts), len(Steps))
 	}
 	scripts["muster.sh"] = script(t, stepNames())

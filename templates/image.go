@@ -1,7 +1,5 @@
 package templates
 
-import "slices"
-
 // ImageSteps are the steps that bake an image, in the order in which they run. Those of the phase prepare find
 // nothing to do when a machine of the image boots.
 var ImageSteps = []Step{
@@ -25,5 +23,8 @@ var ImageVariables = []string{"DATA_ROOT", "HOSTS[]", "RUNTIME_SETTINGS", "DOCKE
 // file.
 func ImageScript(steps []Step) ([]byte, error) {
 	lines, err := defining(steps)
-	return textOf(slices.Concat(lines, codeOf("scripts/image.sh"))), err
+	for _, file := range []string{"scripts/image/erased.sh", "scripts/image/in-use.sh", "scripts/image.sh"} {
+		lines = append(lines, codeOf(file)...)
+	}
+	return textOf(lines), err
 }

@@ -13,8 +13,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/google/go-cmp/cmp"
 )
 
 // These machines have no running systemd, so they are baked as a chroot is.
@@ -156,9 +154,15 @@ func TestImageOfArchives(t *testing.T) {
 			m := newMachine(t, c.steps, conf)
 			m.serve(c.service)
 			m.write(c.config, c.text, 0o644)
-			serve := func() { m.outside("www/a", a); m.outside("www/b", b) }
+			serve := func() {
+				m.outside("www/a", a)
+				m.outside("www/b", b)
+			}
 			serve()
-			settings := map[string]string{"docker": "{}", "containerd": "version = 2"}[c.name]
+			settings := "version = 2"
+			if c.name == "docker" {
+				settings = "{}"
+			}
 			m.bakes([]string{"runtime", "images", "pull"},
 				conf+"RUNTIME_SETTINGS='"+settings+"' DOCKER_LOGINS={} NEEDED_IMAGES=(example.org/a:1)\n", "")
 			m.bake()
@@ -217,7 +221,11 @@ plugins."io.containerd.grpc.v1.cri".registry.configs."registry.test".auth.auth =
 		DOCKER_LOGINS='{"auths": {"registry.test": {"auth": "'$(basic LOGIN)'"}}}'`} {
 		t.Run(runtime, func(t *testing.T) {
 			m := newMachine(t, nil, "")
-			m.serve(map[bool]service{false: containerd, true: docker}[runtime == "docker"])
+			if runtime == "docker" {
+				m.serve(docker)
+			} else {
+				m.serve(containerd)
+			}
 			if runtime == "containerd 2" {
 				program, err := os.ReadFile("../build/tools/containerd")
 				must(t, err)
@@ -252,38 +260,5 @@ plugins."io.containerd.grpc.v1.cri".registry.configs."registry.test".auth.auth =
 				}
 			}
 		})
-	}
-}
-
-// The script changes nothing on a node, on a machine of another architecture, or on one without cloud-init.
-func TestImageIsRefused(t *testing.T) {
-	t.Parallel()
-	for _, c := range []struct{ file, conf, before, want string }{
-		{file: "etc/muster/node.conf", want: "it has /etc/muster/node.conf"},
-		{file: "etc/kubernetes/kubelet.conf", want: "is a node of a cluster"},
-		{file: "var/lib/etcd/member/snap/db", want: "is a node of a cluster"},
-		{conf: "ARCHITECTURE=riscv64\n", want: "the script is for riscv64"},
-		{before: "mount -t tmpfs none /etc;", want: "has no cloud-init"},
-		{before: "umount -l /proc;", want: "mount /proc"},
-		{before: "setpriv --reuid 1000", want: "as root"},
-		{before: "flock /var/lib/muster", want: "runs already"},
-	} {
-		m := newMachine(t, nil, "")
-		m.bakes(nil, c.conf, "")
-		m.write("etc/ssh/ssh_host_rsa_key", "only for tests", 0o600)
-		m.write("var/lib/muster/own", "", 0o644)
-		if c.file != "" {
-			m.write(c.file, "", 0o644)
-		}
-		_, err := m.run(nil, "/bin/true") // a boot makes files of its own
-		must(t, err)
-		before := m.tree()
-		out, err := m.run(nil, "/bin/bash", "-c", c.before+" /bin/bash "+bakeScript)
-		if err == nil || !strings.Contains(out, "nothing was changed: ") || !strings.Contains(out, c.want) {
-			t.Errorf("the script does not refuse with %q: %v\n%s", c.want, err, out)
-		}
-		if diff := cmp.Diff(before, m.tree()); diff != "" {
-			t.Errorf("%s, and yet:\n%s", c.want, diff)
-		}
 	}
 }

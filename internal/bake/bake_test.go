@@ -185,3 +185,47 @@ func TestWriteReplacesOnlyItsOwnFiles(t *testing.T) {
 		}
 	}
 }
+
+// No text of a profile becomes a command, whether it is in a comment, a setting or a file of the script.
+func TestTextOfAProfileStaysText(t *testing.T) {
+	t.Chdir(t.TempDir())
+	const text = `$(touch ran)';touch ran;'\"; touch ran;\"` + "`touch ran`"
+	for _, setting := range []string{
+		`name: "mine\ntouch ran #%s"`,
+		`name: mine, description: "\ntouch ran #%s"`,
+		`name: mine, packages: {base: ["a%s"]}`,
+		`name: mine, packages: {hold: ["a%s"]}`,
+		`name: mine, packages: {imageSources: ["/etc/a%s"]}`,
+		`name: mine, time: {service: "a%s.service"}`,
+		`name: mine, files: [{path: /etc/apt/a, contents: "\ntouch ran\nhttps://a:b@example.com/a%s?b"}]`,
+	} {
+		profile := "{extends: debian13-containerd, " + fmt.Sprintf(setting, text) + "}"
+		read := func(string, int64) ([]byte, error) { return []byte(profile), nil }
+		spec := begin + "  profile: ./mine.yaml\n  nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}]\n"
+		var problems problem.List
+		source := generate.Source{Name: "cluster.yaml", Text: []byte(spec), ReadFile: read}
+		result, err := generate.From(source, generate.ForTests(), &problems)
+		if err != nil || problems.Failed() {
+			t.Errorf("%s: %v %v", setting, err, problems.Sorted())
+			continue
+		}
+		scripts, _, err := Scripts(result.Machines, result.Machines)
+		if err != nil {
+			t.Fatal(err)
+		}
+		valuesOf(t, scripts[0])
+		if os.Remove("ran") == nil {
+			t.Errorf("the text has run: %s", setting)
+		}
+	}
+}
+
+// Another shell would read the script wrongly, so it stops before its first command.
+func TestScriptNeedsBash(t *testing.T) {
+	scripts, _ := scriptsOf(t, begin+"  profile: debian13-containerd\n  nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}]\n")
+	head, _, _ := strings.Cut(string(scripts[0].Text), "settings() {")
+	out, err := exec.Command("bash", "-c", "unset BASH_VERSION\n"+head).CombinedOutput()
+	if err == nil || !strings.Contains(string(out), "run this script with bash") {
+		t.Errorf("%v: %s", err, out)
+	}
+}

@@ -33,7 +33,8 @@ func (i *image) script() ([]byte, error) {
 		if path.Base(f.Path) == "hosts.toml" {
 			text = withoutHeaders(text)
 		}
-		word, mode := i.word(text), "644"
+		word := i.word(text)
+		mode := "644"
 		if word != shell.Word(text) { // it gets a secret
 			mode = "600"
 		}
@@ -46,8 +47,10 @@ func (i *image) script() ([]byte, error) {
 		settings += "\n" + shell.Quote(s)
 	}
 	steps, err := templates.ImageScript(i.steps())
+	// %q keeps the profile's name in the line of its comment.
 	return fmt.Appendf(nil, `%sIt has no secret.
-# Run it as root in a blank machine or chroot, which becomes an image for %s: see docs/images.md.
+# Run it as root in a blank machine or chroot, which becomes an image for %q: see docs/images.md.
+# It ERASES that system's SSH keys, identity, network settings and logs, so never run it on a server. --help says more.
 [ -n "${BASH_VERSION:-}" ] || { echo "muster: nothing was changed: run this script with bash" >&2; exit 1; }
 set +o posix
 settings() {

@@ -18,7 +18,23 @@ kernels() { find /lib/modules/ -mindepth 2 -maxdepth 2 -name vmlinuz -printf '%h
 uname() { if [[ $1 == -r && $(kernels) ]]; then kernels | tail -n 1; else command uname "$@"; fi; }
 in_container() { [[ ! $(kernels) ]]; }
 
-refuse() { echo "muster: nothing was changed: $*" >&2 && exit 1; }
+# refuse TEXT [EXIT CODE]: ends the script, also if the text cannot be written.
+refuse() {
+  echo "muster: nothing was changed: $1" >&2
+  exit "${2:-1}"
+}
+
+usage() {
+  printf '%s\n' "Usage: bash ${0##*/} [--erase-this-machine]" "" \
+    "Turns the machine or chroot in which it runs into an image for Kubernetes nodes. Run it as root, in a blank system." \
+    "It installs packages and pulls container images. Then it ERASES the SSH host keys, the machine-id, the hostname," \
+    "cloud-init's state and network settings, all logs, and the authorized_keys of root and of the user who ran sudo." "" \
+    "On a machine that shows signs of use, it lists what it would erase, and stops. It always refuses a node of a cluster." "" \
+    "  --erase-this-machine   go on although the machine shows signs of use" \
+    "  -h, --help             print this help, and change nothing" "" \
+    "Environment: MUSTER_PULL names further container images, MUSTER_SKIP those to leave out, and MUSTER_FILES a folder" \
+    "with files for this run only. Muster's docs/images.md also explains the variables for logins and proxies."
+}
 
 # unset_secrets: names the variables for what the spec has, and this script has not. Each of SECRETS is a name and its
 # meaning.
@@ -37,6 +53,18 @@ report() {
   unset_secrets
   if ((try == 3)); then say "the image is not ready. The script goes on here when it is run again" && exit 1; fi
 }
+
+told_to_erase=
+for argument; do
+  case $argument in
+  -h | -help | --help | help)
+    usage
+    exit 0
+    ;;
+  --erase-this-machine) told_to_erase=yes ;;
+  *) refuse "this script does not know the argument $(printf %q "$argument"). --help lists its arguments" 2 ;;
+  esac
+done
 
 ((EUID == 0)) || refuse "run this script as root, in the machine or chroot that becomes the image"
 for sign in /etc/muster/node.conf "$STATE/bootstrap.done" /etc/kubernetes/{kubelet,admin}.conf /var/lib/{kubelet/pods,etcd/member}; do
@@ -59,8 +87,12 @@ is=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
 CRI_SOCKET=$RUN/runtime.sock
 export DOCKER_HOST=unix://$RUN/runtime.sock DOCKER_CONFIG=$RUN/client
 
+signs=$(signs_of_use)
+if [[ $signs && ! $told_to_erase ]] && ! built_by_packer; then refuse_used "$signs"; fi
+
 mkdir -p "$STATE" && exec 9<"$STATE" || exit
 flock -n 9 || refuse "this script runs already"
+if [[ ! $signs && ! -e $BEGUN ]]; then : >"$BEGUN"; fi
 tidy() { end_runtime && give_back && rm -rf --one-file-system "$RUN"; }
 tidy && mkdir -m 0700 "$RUN" || exit # after a run that was killed
 trap 'tidy || exit 1' EXIT

@@ -1,0 +1,259 @@
+//go:build consumers
+
+package templates
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+)
+
+// Commands that the cases of these tests are made of.
+const (
+	runBake = "bash " + bakeScript
+	// hasBooted makes a machine look as if its systemd ran. Without it the machine is a chroot.
+	hasBooted = "mkdir -p /run/systemd/system; "
+	// isOld gives a machine an identity from last year.
+	isOld = "touch -d '400 days ago' /etc/machine-id /etc/ssh/ssh_host_*; "
+	// isUpForLong makes the kernel say that it has run for three years.
+	isUpForLong = "echo '99999999.00 1.00' >/run/uptime; mount --bind /run/uptime /proc/uptime; "
+	hasSSHKey   = "echo '-----BEGIN OPENSSH PRIVATE KEY----- (only for tests)' >/home/ops/.ssh/work; "
+	// helpers has put FILE TEXT, and runs NAME UID, which starts a process with that name.
+	helpers = `put() { mkdir -p "${1%/*}" && echo "$2" >"$1"; }
+		runs() { cp /bin/sleep "/tmp/$1"; setpriv --reuid "$2" "/tmp/$1" 100 & until grep -qx "${1:0:15}" /proc/$!/comm; do :; done; }
+		`
+)
+
+// builderFiles are what a machine has after somebody has started it, logged in as ops, and set it up.
+var builderFiles = map[string]string{
+	"etc/passwd": "root:x:0:0::/root:/bin/bash\nops:x:1000:1000::/home/ops:/bin/bash\n" +
+		"eve:x:1001:1001::/srv/eve:/bin/bash\n",
+	"etc/machine-id":                 "0123456789abcdef0123456789abcdef\n",
+	"etc/ssh/ssh_host_rsa_key":       "only for tests",
+	"etc/netplan/50-cloud-init.yaml": "network: {}",
+	"root/.ssh/authorized_keys":      "of root",
+	"root/.bash_history":             "apt-get update",
+	"home/ops/.ssh/authorized_keys":  "of ops",
+	"home/ops/.ssh/known_hosts":      "a laptop",
+	"home/ops/.bash_history":         "sudo -i",
+	"home/ops/values.yaml":           "apiVersion: v1",
+	"srv/eve/.ssh/authorized_keys":   "of eve",
+	"var/log/auth.log":               "Accepted publickey for ops",
+	"var/lib/cloud/instances/a/sem":  "",
+	"var/lib/muster/own":             "",
+}
+
+// newBuilder returns a machine that was started today to become an image, and has the script.
+func newBuilder(t *testing.T, conf string) *machine {
+	m := newMachine(t, nil, "")
+	m.bakes(nil, conf, "")
+	for name, text := range builderFiles {
+		m.write(name, text, 0o644)
+	}
+	return m
+}
+
+// shell runs commands as root, as ops would with sudo. The last word keeps bash from becoming the last command.
+func (m *machine) shell(commands string) (string, error) {
+	return m.run([]string{"SUDO_USER=ops", "SUDO_UID=1000"}, "/bin/bash", "-c", helpers+commands+"\nexit")
+}
+
+// wantUntouched runs commands that must leave the disk as it is, after those of setup. Both run in one boot.
+func (m *machine) wantUntouched(setup, commands string) (string, error) {
+	m.t.Helper()
+	_, err := m.shell(setup + "true") // this and a boot make files of their own
+	must(m.t, err)
+	before := m.tree()
+	out, err := m.shell(setup + commands)
+	if diff := cmp.Diff(before, m.tree()); diff != "" {
+		m.t.Errorf("the script has changed the machine:\n%s\n%s", out, diff)
+	}
+	return out, err
+}
+
+func wantTexts(t *testing.T, out string, texts ...string) {
+	t.Helper()
+	for _, text := range texts {
+		if !strings.Contains(out, text) {
+			t.Errorf("the script does not say %q:\n%s", text, out)
+		}
+	}
+}
+
+func TestImageArguments(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ command, want string }{
+		"help":             {runBake + " --help", "--erase-this-machine   go on although"},
+		"short help":       {runBake + " -h", "ERASES"},
+		"help of a user":   {"setpriv --reuid 1000 " + runBake + " --help", "Usage: bash bake.sh"},
+		"help comes first": {runBake + " --erase-this-machine --help", "Usage: "},
+		"unknown flag":     {runBake + " --dry-run; [[ $? == 2 ]]", "does not know the argument --dry-run"},
+		"unknown word":     {runBake + " --erase-this-machine /mnt/image; [[ $? == 2 ]]", "does not know the argument /mnt/image"},
+		"closed output":    {runBake + " --version 2>&-; [[ $? == 2 ]]", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, err := newBuilder(t, "").wantUntouched(hasBooted, c.command)
+			if err != nil {
+				t.Errorf("wrong exit code: %v", err)
+			}
+			wantTexts(t, out, c.want)
+		})
+	}
+}
+
+// The script changes nothing on a node or where it cannot work, even if it is told to erase the machine.
+func TestImageIsRefused(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ setup, conf, before, want string }{
+		"user-data":     {setup: "put /etc/muster/node.conf;", want: "it has /etc/muster/node.conf"},
+		"set up":        {setup: "put /var/lib/muster/bootstrap.done;", want: "is a node of a cluster"},
+		"kubelet":       {setup: "put /etc/kubernetes/kubelet.conf;", want: "is a node of a cluster"},
+		"control plane": {setup: "put /etc/kubernetes/admin.conf;", want: "is a node of a cluster"},
+		"pods":          {setup: "put /var/lib/kubelet/pods/a;", want: "is a node of a cluster"},
+		"etcd":          {setup: "put /var/lib/etcd/member/snap/db;", want: "is a node of a cluster"},
+		"architecture":  {conf: "ARCHITECTURE=riscv64\n", want: "the script is for riscv64"},
+		"no cloud-init": {before: "mount -t tmpfs none /etc;", want: "has no cloud-init"},
+		"no proc":       {before: "umount -l /proc;", want: "mount /proc"},
+		"user":          {before: "setpriv --reuid 1000", want: "as root"},
+		"twice":         {before: "flock /var/lib/muster", want: "runs already"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, err := newBuilder(t, c.conf).wantUntouched(c.setup, c.before+" "+runBake+" --erase-this-machine")
+			if err == nil {
+				t.Error("the script succeeds")
+			}
+			wantTexts(t, out, "nothing was changed: ", c.want)
+		})
+	}
+}
+
+func TestImageStopsAtSignsOfUse(t *testing.T) {
+	t.Parallel()
+	const spec = "'apiVersion: muster/v1'; "
+	for name, c := range map[string]struct{ setup, before, want string }{
+		"restarted server": {setup: hasBooted + isOld + "rm -f /var/log/auth.log; ", want: "has had its machine-id"},
+		"disk of a server": {setup: isOld, want: "has had its machine-id and SSH host keys since"},
+		"uptime":           {setup: hasBooted + isUpForLong, want: "has been running for"},
+		"old failed run": {setup: isOld + "touch -d '30 days ago' /var/lib/muster/image-begun; ",
+			want: "has had its machine-id"},
+		"SSH key":             {setup: hasSSHKey, want: "private SSH key: /home/ops/.ssh/work"},
+		"key after a failure": {setup: hasSSHKey + "touch /var/lib/muster/image-begun; ", want: "private SSH key"},
+		"kubeconfig":          {setup: "put /home/of-ldap/.kube/config a; ", want: "credentials: /home/of-ldap/.kube/config"},
+		"two people":          {setup: "put /srv/eve/.zsh_history ls; ", want: "in each of /home/ops /srv/eve"},
+		"stopped containers":  {setup: "put /var/lib/docker/containers/a/config; ", want: "it has containers"},
+		"spec in a home":      {setup: hasBooted + "put /home/ops/k8s/cluster.yaml " + spec, want: "it has /home/ops/k8s/cluster.yaml"},
+		"secrets": {setup: hasBooted + `put /root/cluster.secrets '  "apiVersion": "muster/v1",'; `,
+			want: "it has /root/cluster.secrets"},
+		"spec next to the script": {setup: hasBooted + "put /opt/k8s/a.yml " + spec +
+			"install -D " + bakeScript + " /opt/k8s/image/a.sh; ",
+			before: "bash /opt/k8s/image/a.sh #", want: "it has /opt/k8s/a.yml"},
+		"containers":       {setup: hasBooted, before: "runs containerd-shim-runc-v2 0;", want: "containers run on it"},
+		"virtual machines": {setup: hasBooted, before: "runs qemu-system-x86_64 0;", want: "virtual machines run on it"},
+		"database":         {setup: hasBooted, before: "runs postgres 105;", want: "a database runs on it: postgres"},
+		"other user":       {setup: hasBooted, before: "runs zsh 1001;", want: "another user is working on it: eve"},
+		"null builder":     {setup: hasSSHKey, before: "PACKER_BUILDER_TYPE=null", want: "private SSH key"},
+		"host of Packer": {setup: hasSSHKey, want: "private SSH key",
+			before: "cp /bin/bash /tmp/packer; /tmp/packer -c 'PACKER_BUILDER_TYPE=qemu " + runBake + "; exit' #"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, err := newBuilder(t, "").wantUntouched(c.setup, c.before+" "+runBake)
+			if err == nil {
+				t.Error("the script succeeds")
+			}
+			wantTexts(t, out, "nothing was changed: ", c.want, "\n  /etc/ssh/ssh_host_rsa_key\n", "--erase-this-machine")
+		})
+	}
+}
+
+func TestImageOfABuildMachine(t *testing.T) {
+	t.Parallel()
+	const oldLog = "touch -d '400 days ago' /var/log/auth.log; "
+	for name, commands := range map[string]string{
+		"made by hand, twice": hasBooted + "runs bash 1000; runs nginx 33; runs containerd 0; " + runBake + " && " + runBake,
+		"new host keys":       hasBooted + isOld + "touch /etc/ssh/ssh_host_*; " + runBake,
+		"new machine-id":      hasBooted + isOld + "touch /etc/machine-id; " + runBake,
+		"old image":           isOld + oldLog + runBake,
+		"chroot on a server":  isUpForLong + "runs postgres 105; runs zsh 1001; put /root/a.yaml 'apiVersion: muster/v1'; " + runBake,
+		"chroot with its host's run": hasBooted + isUpForLong +
+			"mount -t tmpfs none /proc/1; ln -s /tmp /proc/1/root; " +
+			"echo '1 (systemd)' {3..22} >/proc/1/stat; " + runBake,
+		"shared folder": hasBooted + "put /tmp/k8s/a.yaml 'apiVersion: muster/v1'; " +
+			"install -D " + bakeScript + " /tmp/k8s/image/a.sh; bash /tmp/k8s/image/a.sh",
+		"days after a failure": hasBooted + "! MUSTER_FILES=/missing " + runBake + " && " + isOld + isUpForLong + runBake,
+		"Packer":               hasBooted + isOld + hasSSHKey + "PACKER_BUILDER_TYPE=qemu " + runBake,
+		"Packer with sudo":     isOld + "PACKER_BUILDER_TYPE=lxd sh -c 'env -u PACKER_BUILDER_TYPE " + runBake + "; exit'",
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newBuilder(t, "")
+			out, err := m.shell(commands)
+			if err != nil || m.read("etc/machine-id") != "" || m.exists("var/lib/muster/image-begun") {
+				t.Errorf("the machine was not baked: %v\n%s", err, out)
+			}
+		})
+	}
+}
+
+// A server that is told to go on loses the files that the script has listed, and no others.
+func TestImageErasesWhatItLists(t *testing.T) {
+	t.Parallel()
+	m := newBuilder(t, "")
+	// A run that was told to go on, and has failed, does not speak for the next one.
+	listed, err := m.shell(hasBooted + isOld + "MUSTER_FILES=/missing " + runBake + " --erase-this-machine &>/dev/null; " + runBake)
+	if err == nil {
+		t.Fatalf("the script does not stop:\n%s", listed)
+	}
+	out, err := m.shell(hasBooted + runBake + " --erase-this-machine")
+	if err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	wantTexts(t, listed, "/root/.ssh/authorized_keys", "/home/ops/.ssh/authorized_keys", "/etc/netplan/50-cloud-init.yaml")
+	folders := map[string]string{"var/log/auth.log": "var/log", "var/lib/cloud/instances/a/sem": "var/lib/cloud/instances"}
+	for name, text := range builderFiles {
+		if name == "var/lib/muster/own" { // the script's own folder
+			continue
+		}
+		erased := !m.exists(name) || m.read(name) != text
+		if folder, inFolder := folders[name]; inFolder {
+			name = folder
+		}
+		if isListed := strings.Contains(listed, " /"+name+"\n"); isListed != erased {
+			t.Errorf("/%s is listed: %t, and erased: %t", name, isListed, erased)
+		}
+	}
+}
+
+// In a chroot some things are the host's: mounts, processes, and the user who ran sudo.
+func TestImageSparesTheHost(t *testing.T) {
+	t.Parallel()
+	m := newBuilder(t, "")
+	theirs := []string{"machine-id", "seed/user-data", "logs/syslog"}
+	for _, name := range theirs {
+		m.outside("host/"+name, "of the host")
+	}
+	m.write("etc/sysconfig/network-scripts/ifcfg-own", "written by hand", 0o644)
+	out, err := m.shell(`set -e
+		lend() { mkdir -p "$2" && mount --bind "/standin/host/$1" "$2"; }
+		mount --bind /standin/host/machine-id /etc/machine-id
+		lend seed /var/lib/cloud/seed/nocloud
+		lend logs /var/log/host
+		mkdir -p /var/lib/dbus && ln -sf /etc/machine-id /var/lib/dbus/machine-id
+		runs other 0
+		put /run/muster-image/pid $! # the id of an earlier run's runtime is now that of another process
+		` + runBake + `
+		grep -q '^State:.[SR]' /proc/$!/status
+		[[ -L /var/lib/dbus/machine-id ]]`)
+	if err != nil {
+		t.Errorf("%v\n%s", err, out)
+	}
+	for _, name := range theirs {
+		if m.outsideIfThere("host/"+name) != "of the host" {
+			t.Errorf("the script has erased the host's %s", name)
+		}
+	}
+	for _, name := range []string{"root/.ssh/authorized_keys", "etc/sysconfig/network-scripts/ifcfg-own"} {
+		if !m.exists(name) {
+			t.Errorf("the script has erased /%s", name)
+		}
+	}
+}
