@@ -67,12 +67,14 @@ type platform struct {
 	machines map[string]machine
 	// open has "NETWORK PORT" for each firewall rule that lets something in from outside of the cluster.
 	open []string
+	// off is the name of a machine that its owner has switched off.
+	off string
 }
 
 // machine has either an address or a MAC, whichever the platform is told.
 type machine struct{ BootsFrom, Address, MAC, NetworkConfig string }
 
-// TestExamples goes through a cluster's life: apply, add a worker, destroy.
+// TestExamples goes through a cluster's life: apply, add a worker, plan to destroy.
 func TestExamples(t *testing.T) {
 	for _, name := range exampleNames(t) {
 		t.Run(name, func(t *testing.T) {
@@ -105,13 +107,17 @@ func TestExamples(t *testing.T) {
 				t.Errorf("a new worker plans %q, want %q\n%s", changes, e.added, text)
 			}
 			c.wantNoSecret("the plan for a new worker", text, secrets)
+			c.tofu("state", "rm", "terraform_data.control_plane")
 			c.wantNoSecret("the plan to destroy", c.tofu("plan", "-destroy", "-refresh=false"), secrets)
 
 			// The check above can fail.
 			guarded := c.read("main.tf")
 			c.write("main.tf", regexp.MustCompile(`(?m)^ *ignore_changes.*$`).ReplaceAllString(guarded, ""))
 			text, changes = c.plan("-refresh=false")
-			if !slices.ContainsFunc(changes, func(change string) bool { return strings.Contains(change, "k8s-cp1") }) {
+			touchesControlPlane := func(change string) bool {
+				return strings.Contains(change, "k8s-cp1") && !strings.Contains(change, "terraform_data.control_plane")
+			}
+			if !slices.ContainsFunc(changes, touchesControlPlane) {
 				t.Errorf("without ignore_changes the control plane stays too: %q", changes)
 			}
 			c.wantNoSecret("the plan without ignore_changes", text, secrets)
@@ -226,7 +232,7 @@ func (c *checkout) wantNoSecret(what, text string, secrets []string) {
 var (
 	libvirtProvider  = regexp.MustCompile(`(?ms)^(terraform|provider "libvirt") \{$.*?^\}$`)
 	libvirtResource  = regexp.MustCompile(`(?ms)^resource "(libvirt_\w+)" "(\w+)" \{\n( *for_each .*?\n)?(.*?)(^  lifecycle \{.*?)?^\}$`)
-	libvirtReference = regexp.MustCompile(`\b(libvirt_\w+)\.(\w+)(\[each\.key\])?\.(path|name)\b`)
+	libvirtReference = regexp.MustCompile(`\b(libvirt_\w+)\.(\w+)(\[each\.key\])?\.(path|name|id|uuid)\b`)
 )
 
 // useStandIns turns each resource of libvirt into a terraform_data that any change replaces, because the tests do not

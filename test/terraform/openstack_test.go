@@ -46,7 +46,13 @@ func startOpenStack(c *checkout, p *platform) {
 		}
 		return object{"server": made[name]}
 	})
-	m.on("GET /compute/servers/{id}", 200, func(r *http.Request, _ object) any { return object{"server": made[r.PathValue("id")]} })
+	m.on("GET /compute/servers/{id}", 200, func(r *http.Request, _ object) any {
+		server := made[r.PathValue("id")]
+		if server["name"] == p.off {
+			server["status"] = "SHUTOFF"
+		}
+		return object{"server": server}
+	})
 	m.on("GET /compute/servers/{id}/tags", 200, always(object{"tags": []any{}}))
 }
 

@@ -39,7 +39,7 @@ func newProxmox(c *checkout, p *platform) *proxmox {
 	on("GET", "/storage/local", is(object{"storage": "local", "path": "/var/lib/vz", "content": "iso,import,snippets"}))
 	on("GET", "/nodes/pve/tasks/{task}/status", is(object{"status": "stopped", "exitstatus": "OK"}))
 	on("GET", "/nodes/pve/tasks/{task}/log", is([]any{}))
-	on("GET", "/nodes/pve/query-url-metadata", is(object{"filename": "image.img", "size": 5}))
+	on("GET", "/nodes/{host}/query-url-metadata", is(object{"filename": "image.img", "size": 5}))
 	on("GET", "/nodes/pve/storage/local-lvm/content/{volume}", is(object{"format": "raw"}))
 	on("POST", "/nodes/pve/storage/local/download-url", func(r *http.Request) any {
 		host.files["local:"+r.FormValue("content")+"/"+r.FormValue("filename")] = "image"
@@ -78,15 +78,38 @@ func newProxmox(c *checkout, p *platform) *proxmox {
 		}
 		return all
 	})
-	on("POST", "/nodes/pve/qemu", func(r *http.Request) any { host.create(c, r); return task })
+	on("POST", "/nodes/pve/qemu", func(r *http.Request) any {
+		host.create(c, r)
+		return task
+	})
 	on("GET", "/nodes/pve/qemu/{id}/config", func(r *http.Request) any { return host.vms[r.PathValue("id")] })
 	on("PUT", "/nodes/pve/qemu/{id}/resize", func(r *http.Request) any {
 		vm := host.vms[r.PathValue("id")]
 		vm["scsi0"] = strings.Replace(vm["scsi0"].(string), "size=3G", "size="+r.FormValue("size"), 1)
 		return task
 	})
-	on("POST", "/nodes/pve/qemu/{id}/status/start", is(task))
-	on("GET", "/nodes/pve/qemu/{id}/status/current", is(object{"status": "running"}))
+	on("PUT", "/nodes/pve/qemu/{id}/config", func(r *http.Request) any {
+		for _, key := range []string{"memory", "cores"} {
+			number, err := strconv.Atoi(r.FormValue(key))
+			if err == nil {
+				host.vms[r.PathValue("id")][key] = number
+			}
+		}
+		return nil
+	})
+	isOff := func(r *http.Request) bool { return host.vms[r.PathValue("id")]["name"] == p.off }
+	on("POST", "/nodes/pve/qemu/{id}/status/start", func(r *http.Request) any {
+		if isOff(r) {
+			c.t.Errorf("%s was switched off, and is started", p.off)
+		}
+		return task
+	})
+	on("GET", "/nodes/pve/qemu/{id}/status/current", func(r *http.Request) any {
+		if isOff(r) {
+			return object{"status": "stopped"}
+		}
+		return object{"status": "running"}
+	})
 
 	api := httptest.NewTLSServer(host)
 	c.t.Cleanup(api.Close)

@@ -27,7 +27,7 @@ variable "region" {
 }
 
 variable "instance_types" {
-  description = "By the architecture in the spec"
+  description = "For new machines, by the architecture in the spec"
   type        = map(string)
   default     = { amd64 = "t3.medium", arm64 = "t4g.medium" }
 }
@@ -129,9 +129,9 @@ resource "aws_instance" "node" {
     http_put_response_hop_limit = 1
   }
 
-  # New user-data would stop and start the machine, and a newer image would replace it.
+  # New user-data or another type would stop and start the machine. Another image or address would replace it.
   lifecycle {
-    ignore_changes = [user_data_base64, ami]
+    ignore_changes = [user_data_base64, instance_type, ami, private_ip]
   }
 }
 
@@ -170,6 +170,25 @@ resource "aws_autoscaling_group" "pool" {
   launch_template {
     id      = aws_launch_template.pool[each.key].id
     version = "$Latest"
+  }
+}
+
+# Refuses every plan that would delete or replace a control plane, for whatever reason. To allow that for one of them:
+#
+#   tofu state rm 'terraform_data.control_plane["NAME"]'
+resource "terraform_data" "control_plane" {
+  for_each         = { for name, m in local.nodes : name => m if m.role == "control-plane" }
+  triggers_replace = [aws_instance.node[each.key].id, aws_security_group.cluster.id, aws_subnet.cluster["pools"].id]
+
+  lifecycle {
+    prevent_destroy = true
+  }
+}
+
+check "sizes" {
+  assert {
+    condition     = alltrue([for name, m in local.nodes : aws_instance.node[name].instance_type == var.instance_types[m.architecture]])
+    error_message = "Only new machines get the instance type that you have set, because a change would switch off all machines at once. Resize or replace them one at a time: see docs/terraform.md."
   }
 }
 

@@ -22,13 +22,13 @@ variable "ssh_key" {
 }
 
 variable "location" {
-  description = "In the network zone eu-central"
+  description = "For new machines, in the network zone eu-central"
   type        = string
   default     = "nbg1"
 }
 
 variable "server_types" {
-  description = "By the architecture in the spec"
+  description = "For new machines, by the architecture in the spec"
   type        = map(string)
   default     = { amd64 = "cx23", arm64 = "cax11" }
 }
@@ -83,9 +83,28 @@ resource "hcloud_server" "node" {
     alias_ips = []
   }
 
-  # Each of these would replace the server.
+  # Another type would switch the server off, another address would cut it off, and each of the others would replace it.
   lifecycle {
-    ignore_changes = [user_data, image, ssh_keys]
+    ignore_changes = [user_data, server_type, network, image, ssh_keys, location]
+  }
+}
+
+# Refuses every plan that would delete or replace a control plane, for whatever reason. To allow that for one of them:
+#
+#   tofu state rm 'terraform_data.control_plane["NAME"]'
+resource "terraform_data" "control_plane" {
+  for_each         = { for name, m in local.manifest.machines : name => m if m.role == "control-plane" }
+  triggers_replace = [hcloud_server.node[each.key].id, hcloud_network_subnet.nodes.id]
+
+  lifecycle {
+    prevent_destroy = true
+  }
+}
+
+check "sizes" {
+  assert {
+    condition     = alltrue([for name, m in local.manifest.machines : hcloud_server.node[name].server_type == var.server_types[m.architecture]])
+    error_message = "Only new machines get the server type that you have set, because a change would switch off all machines at once. Resize or replace them one at a time: see docs/terraform.md."
   }
 }
 

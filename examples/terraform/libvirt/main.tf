@@ -43,7 +43,7 @@ resource "libvirt_volume" "image" {
 
   # All disks are based on this file, so it must never be replaced.
   lifecycle {
-    ignore_changes = [create]
+    ignore_changes = all
   }
 }
 
@@ -55,6 +55,11 @@ resource "libvirt_volume" "disk" {
   capacity      = 20 * 1024 * 1024 * 1024
   target        = { format = { type = "qcow2" } }
   backing_store = { path = libvirt_volume.image.path, format = { type = "qcow2" } }
+
+  # Any change would replace the disk with an empty one.
+  lifecycle {
+    ignore_changes = all
+  }
 }
 
 resource "libvirt_volume" "seed" {
@@ -63,9 +68,9 @@ resource "libvirt_volume" "seed" {
   pool     = var.storage_pool
   create   = { content = { url = abspath("${local.out}/${each.value.seedISO}") } }
 
-  # The path differs in each checkout.
+  # The path differs in each checkout, and a domain does not start without its ISO.
   lifecycle {
-    ignore_changes = [create]
+    ignore_changes = all
   }
 }
 
@@ -102,6 +107,23 @@ resource "libvirt_domain" "machine" {
       mac    = each.value.mac == null ? null : { address = each.value.mac }
     }]
     consoles = [{ target = { type = "serial" } }]
+  }
+
+  # The provider stops a domain for every change. So the settings above are for new machines: change others with virsh.
+  lifecycle {
+    ignore_changes = all
+  }
+}
+
+# Refuses every plan that would delete or replace a control plane, for whatever reason. To allow that for one of them:
+#
+#   tofu state rm 'terraform_data.control_plane["NAME"]'
+resource "terraform_data" "control_plane" {
+  for_each         = { for name, m in local.manifest.machines : name => m if m.role == "control-plane" }
+  triggers_replace = [libvirt_domain.machine[each.key].uuid, libvirt_volume.disk[each.key].id, libvirt_volume.image.id, libvirt_network.cluster.id]
+
+  lifecycle {
+    prevent_destroy = true
   }
 }
 

@@ -27,7 +27,7 @@ variable "image" {
 }
 
 variable "flavor" {
-  description = "The name of a flavor with at least 2 CPUs, 4 GiB of memory and a disk of 20 GB"
+  description = "The name of a flavor with at least 2 CPUs, 4 GiB of memory and a disk of 20 GB, for new machines"
   type        = string
 }
 
@@ -107,6 +107,7 @@ resource "openstack_networking_secgroup_rule_v2" "admin" {
   port_range_max    = each.value[1]
 }
 
+# To build a machine anew, give -replace both its port and its instance.
 resource "openstack_networking_port_v2" "machine" {
   for_each           = local.machines
   name               = each.key
@@ -123,6 +124,11 @@ resource "openstack_networking_port_v2" "machine" {
     content {
       ip_address = allowed_address_pairs.value
     }
+  }
+
+  # Another address would cut the machine off.
+  lifecycle {
+    ignore_changes = [fixed_ip]
   }
 }
 
@@ -143,9 +149,29 @@ resource "openstack_compute_instance_v2" "machine" {
     port = openstack_networking_port_v2.machine[each.key].id
   }
 
-  # New user-data would replace the machine, and another image would rebuild it.
+  # New user-data would replace the machine, another image would rebuild it, and another flavor would restart it.
+  # A machine that you have switched off stays off.
   lifecycle {
-    ignore_changes = [user_data, image_name]
+    ignore_changes = [user_data, image_name, flavor_name, power_state]
+  }
+}
+
+# Refuses every plan that would delete or replace a control plane, for whatever reason. To allow that for one of them:
+#
+#   tofu state rm 'terraform_data.control_plane["NAME"]'
+resource "terraform_data" "control_plane" {
+  for_each         = { for name, m in local.nodes : name => m if m.role == "control-plane" }
+  triggers_replace = [openstack_compute_instance_v2.machine[each.key].id, openstack_networking_subnet_v2.cluster.id]
+
+  lifecycle {
+    prevent_destroy = true
+  }
+}
+
+check "sizes" {
+  assert {
+    condition     = alltrue([for m in openstack_compute_instance_v2.machine : m.flavor_name == var.flavor])
+    error_message = "Only new machines get the flavor that you have set, because a change would switch off all machines at once. Resize or replace them one at a time: see docs/terraform.md."
   }
 }
 

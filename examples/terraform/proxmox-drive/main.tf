@@ -75,6 +75,7 @@ resource "proxmox_virtual_environment_file" "user_data" {
   node_name    = var.host
   datastore_id = var.file_storage
   content_type = "snippets"
+  overwrite    = false # the file may be another cluster's
 
   source_file {
     path      = "${local.out}/${each.value.bootConfig}"
@@ -82,8 +83,9 @@ resource "proxmox_virtual_environment_file" "user_data" {
     file_name = "${local.cluster.name}-${each.key}-user-data"
   }
 
+  # A VM does not start without its snippets, so they stay as long as the VM.
   lifecycle {
-    ignore_changes = [source_file]
+    ignore_changes = all
   }
 }
 
@@ -93,10 +95,15 @@ resource "proxmox_virtual_environment_file" "meta_data" {
   node_name    = var.host
   datastore_id = var.file_storage
   content_type = "snippets"
+  overwrite    = false # the file may be another cluster's
 
   source_raw {
     data      = yamlencode({ instance-id = "${local.cluster.name}-${each.key}", local-hostname = each.key })
     file_name = "${local.cluster.name}-${each.key}-meta-data"
+  }
+
+  lifecycle {
+    ignore_changes = all
   }
 }
 
@@ -105,6 +112,7 @@ resource "proxmox_virtual_environment_file" "network_config" {
   node_name    = var.host
   datastore_id = var.file_storage
   content_type = "snippets"
+  overwrite    = false # the file may be another cluster's
 
   source_raw {
     data      = file("${local.out}/${each.value.networkConfig}")
@@ -112,7 +120,7 @@ resource "proxmox_virtual_environment_file" "network_config" {
   }
 
   lifecycle {
-    ignore_changes = [source_raw]
+    ignore_changes = all
   }
 }
 
@@ -122,6 +130,9 @@ resource "proxmox_virtual_environment_vm" "machine" {
   node_name       = var.host
   boot_order      = ["scsi0"]
   stop_on_destroy = true
+
+  # Without this line, more memory or cores would cut the power of all machines at once. They wait for your restart.
+  reboot_after_update = false
 
   cpu {
     cores = 2
@@ -163,8 +174,22 @@ resource "proxmox_virtual_environment_vm" "machine" {
   }
 
   # A new snippet would replace the VM. You may change the image for later machines.
+  # Another host would replace the VM, another storage would stop it, and another bridge or MAC address would cut it off.
+  # A VM that you have switched off stays off.
   lifecycle {
-    ignore_changes = [initialization, disk[0].import_from]
+    ignore_changes = [initialization, disk[0].import_from, node_name, disk[0].datastore_id, network_device, started]
+  }
+}
+
+# Refuses every plan that would delete or replace a control plane, for whatever reason. To allow that for one of them:
+#
+#   tofu state rm 'terraform_data.control_plane["NAME"]'
+resource "terraform_data" "control_plane" {
+  for_each         = { for name, m in local.nodes : name => m if m.role == "control-plane" }
+  triggers_replace = [proxmox_virtual_environment_vm.machine[each.key].id]
+
+  lifecycle {
+    prevent_destroy = true
   }
 }
 

@@ -56,6 +56,7 @@ resource "proxmox_virtual_environment_file" "seed" {
   node_name    = var.host
   datastore_id = var.file_storage
   content_type = "iso"
+  overwrite    = false # the file may be another cluster's
 
   source_file {
     path      = "${local.out}/${each.value.seedISO}"
@@ -63,8 +64,9 @@ resource "proxmox_virtual_environment_file" "seed" {
     file_name = "${local.cluster.name}-${each.key}.iso"
   }
 
+  # A VM does not start without its ISO, so the file stays as long as the VM.
   lifecycle {
-    ignore_changes = [source_file]
+    ignore_changes = all
   }
 }
 
@@ -74,6 +76,9 @@ resource "proxmox_virtual_environment_vm" "machine" {
   node_name       = var.host
   boot_order      = ["scsi0"]
   stop_on_destroy = true
+
+  # Without this line, more memory or cores would cut the power of all machines at once. They wait for your restart.
+  reboot_after_update = false
 
   cpu {
     cores = 2
@@ -104,8 +109,22 @@ resource "proxmox_virtual_environment_vm" "machine" {
   }
 
   # You may eject the ISO after the first boot, and change the image for later machines.
+  # Another host would replace the VM, another storage would stop it, and another bridge or MAC address would cut it off.
+  # A VM that you have switched off stays off.
   lifecycle {
-    ignore_changes = [cdrom, disk[0].import_from]
+    ignore_changes = [cdrom, disk[0].import_from, node_name, disk[0].datastore_id, network_device, started]
+  }
+}
+
+# Refuses every plan that would delete or replace a control plane, for whatever reason. To allow that for one of them:
+#
+#   tofu state rm 'terraform_data.control_plane["NAME"]'
+resource "terraform_data" "control_plane" {
+  for_each         = { for name, m in local.manifest.machines : name => m if m.role == "control-plane" }
+  triggers_replace = [proxmox_virtual_environment_vm.machine[each.key].id]
+
+  lifecycle {
+    prevent_destroy = true
   }
 }
 

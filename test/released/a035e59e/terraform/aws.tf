@@ -1,0 +1,188 @@
+# A cluster on EC2, in a VPC of its own. Each pool is an Auto Scaling group. Credentials come from the usual AWS settings.
+#
+#   gen -spec cluster.yaml -out out/ && tofu init && tofu apply
+#
+# docs/terraform.md explains the rest.
+
+terraform {
+  required_version = ">= 1.5"
+  required_providers {
+    aws = { source = "hashicorp/aws", version = "~> 6.46" }
+  }
+}
+
+provider "aws" {
+  region = var.region
+}
+
+variable "admin_networks" {
+  description = "Networks that may reach SSH, the API server and the rendezvous, such as [\"203.0.113.7/32\"]"
+  type        = set(string)
+}
+
+variable "region" {
+  description = "The machines are in its zone a"
+  type        = string
+  default     = "eu-central-1"
+}
+
+variable "instance_types" {
+  description = "By the architecture in the spec"
+  type        = map(string)
+  default     = { amd64 = "t3.medium", arm64 = "t4g.medium" }
+}
+
+variable "pool_sizes" {
+  description = "The number of machines in each pool"
+  type        = map(number)
+  default     = { burst = 1 }
+}
+
+locals {
+  out      = "${path.module}/out"
+  manifest = jsondecode(file("${local.out}/manifest.json"))
+  cluster  = local.manifest.cluster
+  nodes    = { for name, m in local.manifest.machines : name => m if m.kind == "node" }
+  pools    = { for name, m in local.manifest.machines : name => m if m.kind == "pool" }
+}
+
+data "aws_ami" "ubuntu" {
+  for_each    = toset([for m in local.manifest.machines : m.architecture])
+  owners      = ["099720109477"] # Canonical
+  most_recent = true
+
+  filter {
+    name   = "name"
+    values = ["ubuntu/images/hvm-ssd-gp3/ubuntu-noble-24.04-${each.key}-server-*"]
+  }
+}
+
+resource "aws_vpc" "cluster" {
+  cidr_block = "10.0.0.0/16"
+  tags       = { Name = local.cluster.name }
+}
+
+# The spec's addresses are from 10.0.1.4 to 10.0.1.254. Pools have their own subnet, so that they never take a node's address.
+resource "aws_subnet" "cluster" {
+  for_each                = { nodes = "10.0.1.0/24", pools = "10.0.16.0/20" }
+  vpc_id                  = aws_vpc.cluster.id
+  cidr_block              = each.value
+  availability_zone       = "${var.region}a"
+  map_public_ip_on_launch = true
+}
+
+resource "aws_internet_gateway" "cluster" {
+  vpc_id = aws_vpc.cluster.id
+}
+
+resource "aws_route" "internet" {
+  route_table_id         = aws_vpc.cluster.main_route_table_id
+  destination_cidr_block = "0.0.0.0/0"
+  gateway_id             = aws_internet_gateway.cluster.id
+}
+
+resource "aws_security_group" "cluster" {
+  name   = local.cluster.name
+  vpc_id = aws_vpc.cluster.id
+}
+
+resource "aws_vpc_security_group_ingress_rule" "machines" {
+  security_group_id            = aws_security_group.cluster.id
+  referenced_security_group_id = aws_security_group.cluster.id
+  ip_protocol                  = "-1"
+}
+
+resource "aws_vpc_security_group_ingress_rule" "admin" {
+  for_each          = { for pair in setproduct(var.admin_networks, concat([22], local.cluster.ports)) : join(" ", pair) => pair }
+  security_group_id = aws_security_group.cluster.id
+  cidr_ipv4         = each.value[0]
+  ip_protocol       = "tcp"
+  from_port         = each.value[1]
+  to_port           = each.value[1]
+}
+
+resource "aws_vpc_security_group_egress_rule" "internet" {
+  security_group_id = aws_security_group.cluster.id
+  cidr_ipv4         = "0.0.0.0/0"
+  ip_protocol       = "-1"
+}
+
+resource "aws_instance" "node" {
+  for_each               = local.nodes
+  ami                    = data.aws_ami.ubuntu[each.value.architecture].id
+  instance_type          = var.instance_types[each.value.architecture]
+  subnet_id              = aws_subnet.cluster["nodes"].id
+  private_ip             = each.value.address
+  vpc_security_group_ids = [aws_security_group.cluster.id]
+  user_data_base64       = sensitive(filebase64("${local.out}/${each.value.bootConfig}")) # it may be gzip, which file() refuses
+  tags                   = { Name = each.key }
+
+  root_block_device {
+    volume_size = 20
+    volume_type = "gp3"
+    encrypted   = true
+  }
+
+  # One hop keeps pods from reading the user-data.
+  metadata_options {
+    http_tokens                 = "required"
+    http_put_response_hop_limit = 1
+  }
+
+  # New user-data would stop and start the machine, and a newer image would replace it.
+  lifecycle {
+    ignore_changes = [user_data_base64, ami]
+  }
+}
+
+# The template follows the spec. Only machines that start later get its new version.
+resource "aws_launch_template" "pool" {
+  for_each               = local.pools
+  name                   = "${local.cluster.name}-${each.key}"
+  image_id               = data.aws_ami.ubuntu[each.value.architecture].id
+  instance_type          = var.instance_types[each.value.architecture]
+  vpc_security_group_ids = [aws_security_group.cluster.id]
+  user_data              = sensitive(filebase64("${local.out}/${each.value.bootConfig}"))
+
+  block_device_mappings {
+    device_name = data.aws_ami.ubuntu[each.value.architecture].root_device_name
+    ebs {
+      volume_size = 20
+      volume_type = "gp3"
+      encrypted   = true
+    }
+  }
+
+  metadata_options {
+    http_tokens                 = "required"
+    http_put_response_hop_limit = 1
+  }
+}
+
+resource "aws_autoscaling_group" "pool" {
+  for_each            = local.pools
+  name                = "${local.cluster.name}-${each.key}"
+  min_size            = 0
+  desired_capacity    = var.pool_sizes[each.key]
+  max_size            = each.value.maxNodes
+  vpc_zone_identifier = [aws_subnet.cluster["pools"].id]
+
+  launch_template {
+    id      = aws_launch_template.pool[each.key].id
+    version = "$Latest"
+  }
+}
+
+output "via" {
+  description = "For gen status -via and gen kubeconfig -via"
+  value       = join(",", [for name, m in local.nodes : aws_instance.node[name].public_ip if m.role == "control-plane"])
+
+  precondition {
+    condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
+    error_message = "cluster.yaml has changed since gen wrote out/: run gen again."
+  }
+  precondition {
+    condition     = alltrue([for name, m in local.pools : var.pool_sizes[name] <= m.maxNodes])
+    error_message = "A pool is larger than its maxNodes, so some machines could not join: raise maxNodes in cluster.yaml."
+  }
+}

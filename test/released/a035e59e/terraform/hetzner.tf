@@ -1,0 +1,104 @@
+# A cluster in the Hetzner Cloud. Machines talk over a private network, and have public addresses for the way out. Set HCLOUD_TOKEN.
+#
+#   gen -spec cluster.yaml -out out/ && tofu init && tofu apply
+#
+# docs/terraform.md explains the rest.
+
+terraform {
+  required_version = ">= 1.5"
+  required_providers {
+    hcloud = { source = "hetznercloud/hcloud", version = "~> 1.68" }
+  }
+}
+
+variable "admin_networks" {
+  description = "Networks that may reach SSH, the API server and the rendezvous, such as [\"203.0.113.7/32\"]"
+  type        = set(string)
+}
+
+variable "ssh_key" {
+  description = "The name of an SSH key in the project. Without one, Hetzner sets a password for root"
+  type        = string
+}
+
+variable "location" {
+  description = "In the network zone eu-central"
+  type        = string
+  default     = "nbg1"
+}
+
+variable "server_types" {
+  description = "By the architecture in the spec"
+  type        = map(string)
+  default     = { amd64 = "cx23", arm64 = "cax11" }
+}
+
+locals {
+  out      = "${path.module}/out"
+  manifest = jsondecode(file("${local.out}/manifest.json"))
+  cluster  = local.manifest.cluster
+}
+
+resource "hcloud_network" "cluster" {
+  name     = local.cluster.name
+  ip_range = "10.0.0.0/16"
+}
+
+# The spec's addresses are in this subnet.
+resource "hcloud_network_subnet" "nodes" {
+  network_id   = hcloud_network.cluster.id
+  type         = "cloud"
+  network_zone = "eu-central"
+  ip_range     = "10.0.1.0/24"
+}
+
+# It filters the public addresses only, so machines need no rule to reach each other.
+resource "hcloud_firewall" "cluster" {
+  name = local.cluster.name
+
+  dynamic "rule" {
+    for_each = concat([22], local.cluster.ports)
+    content {
+      direction  = "in"
+      protocol   = "tcp"
+      port       = rule.value
+      source_ips = var.admin_networks
+    }
+  }
+}
+
+resource "hcloud_server" "node" {
+  for_each     = local.manifest.machines
+  name         = each.key
+  image        = "ubuntu-24.04"
+  server_type  = var.server_types[each.value.architecture]
+  location     = var.location
+  ssh_keys     = [var.ssh_key]
+  firewall_ids = [hcloud_firewall.cluster.id]
+  user_data    = sensitive(file("${local.out}/${each.value.bootConfig}"))
+
+  network {
+    subnet_id = hcloud_network_subnet.nodes.id
+    ip        = each.value.address
+    alias_ips = []
+  }
+
+  # Each of these would replace the server.
+  lifecycle {
+    ignore_changes = [user_data, image, ssh_keys]
+  }
+}
+
+output "via" {
+  description = "For gen status -via and gen kubeconfig -via"
+  value       = join(",", [for name, m in local.manifest.machines : hcloud_server.node[name].ipv4_address if m.role == "control-plane"])
+
+  precondition {
+    condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
+    error_message = "cluster.yaml has changed since gen wrote out/: run gen again."
+  }
+  precondition {
+    condition     = alltrue([for m in local.manifest.machines : m.address != null])
+    error_message = "Without an address a machine would use its public one, which the firewall closes: list each under nodes, with an address."
+  }
+}

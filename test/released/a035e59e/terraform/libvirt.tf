@@ -1,0 +1,120 @@
+# A cluster on libvirt, in a NAT network of its own, with a seed ISO for each machine.
+#
+#   gen -spec cluster.yaml -out out/ && tofu init && tofu apply
+#
+# docs/terraform.md explains the rest.
+
+terraform {
+  required_version = ">= 1.5"
+  required_providers {
+    libvirt = { source = "dmacvicar/libvirt", version = "~> 0.9.7" }
+  }
+}
+
+provider "libvirt" {
+  uri = "qemu:///system"
+}
+
+variable "storage_pool" {
+  description = "A storage pool that exists"
+  type        = string
+  default     = "default"
+}
+
+locals {
+  out      = "${path.module}/out"
+  manifest = jsondecode(file("${local.out}/manifest.json"))
+  cluster  = local.manifest.cluster
+}
+
+# It has no DHCP, so nothing takes the spec's addresses.
+resource "libvirt_network" "cluster" {
+  name      = local.cluster.name
+  autostart = true
+  forward   = { mode = "nat" }
+  ips       = [{ address = "192.168.130.1", netmask = "255.255.255.0" }]
+}
+
+resource "libvirt_volume" "image" {
+  name   = "${local.cluster.name}-image.qcow2"
+  pool   = var.storage_pool
+  target = { format = { type = "qcow2" } }
+  create = { content = { url = "https://cloud-images.ubuntu.com/releases/noble/release/ubuntu-24.04-server-cloudimg-amd64.img" } }
+
+  # All disks are based on this file, so it must never be replaced.
+  lifecycle {
+    ignore_changes = [create]
+  }
+}
+
+# To build a machine anew, give -replace its disk, its seed and its domain.
+resource "libvirt_volume" "disk" {
+  for_each      = local.manifest.machines
+  name          = "${local.cluster.name}-${each.key}.qcow2"
+  pool          = var.storage_pool
+  capacity      = 20 * 1024 * 1024 * 1024
+  target        = { format = { type = "qcow2" } }
+  backing_store = { path = libvirt_volume.image.path, format = { type = "qcow2" } }
+}
+
+resource "libvirt_volume" "seed" {
+  for_each = local.manifest.machines
+  name     = "${local.cluster.name}-${each.key}.iso"
+  pool     = var.storage_pool
+  create   = { content = { url = abspath("${local.out}/${each.value.seedISO}") } }
+
+  # The path differs in each checkout.
+  lifecycle {
+    ignore_changes = [create]
+  }
+}
+
+resource "libvirt_domain" "machine" {
+  for_each    = local.manifest.machines
+  name        = each.key
+  type        = "kvm"
+  vcpu        = 2
+  memory      = 4096
+  memory_unit = "MiB"
+  cpu         = { mode = "host-passthrough" }
+  os          = { type = "hvm", type_arch = "x86_64", type_machine = "q35" }
+  features    = { acpi = true }
+  autostart   = true
+  running     = true
+
+  # Disks are named by file, because AppArmor's rules do not follow a volume's name.
+  devices = {
+    disks = [
+      {
+        source = { file = { file = libvirt_volume.disk[each.key].path } }
+        driver = { type = "qcow2" }
+        target = { dev = "vda", bus = "virtio" }
+      },
+      {
+        device = "cdrom"
+        source = { file = { file = libvirt_volume.seed[each.key].path } }
+        target = { dev = "sda", bus = "sata" }
+      },
+    ]
+    interfaces = [{
+      source = { network = { network = libvirt_network.cluster.name } }
+      model  = { type = "virtio" }
+      mac    = each.value.mac == null ? null : { address = each.value.mac }
+    }]
+    consoles = [{ target = { type = "serial" } }]
+  }
+}
+
+output "addresses" {
+  description = "The nodes' IP addresses"
+  value       = { for name, m in local.manifest.machines : name => m.address }
+
+  precondition {
+    condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
+    error_message = "cluster.yaml has changed since gen wrote out/: run gen again."
+  }
+  precondition {
+    condition     = alltrue([for m in local.manifest.machines : m.seedISO != null])
+    error_message = "Pools and Ignition profiles have no seed ISO: list each machine under nodes, with a cloud-init profile."
+  }
+}

@@ -1,0 +1,124 @@
+# A cluster on Proxmox VE 8.4 or later, with a seed ISO for each machine. It needs no SSH. Set PROXMOX_VE_ENDPOINT and PROXMOX_VE_API_TOKEN.
+#
+#   gen -spec cluster.yaml -out out/ && tofu init && tofu apply
+#
+# docs/terraform.md explains the rest.
+
+terraform {
+  required_version = ">= 1.5"
+  required_providers {
+    proxmox = { source = "bpg/proxmox", version = "~> 0.111.1" }
+  }
+}
+
+variable "host" {
+  description = "The Proxmox node"
+  type        = string
+  default     = "pve"
+}
+
+variable "disk_storage" {
+  description = "The storage for the machines' disks"
+  type        = string
+  default     = "local-lvm"
+}
+
+variable "bridge" {
+  description = "The bridge of the spec's network"
+  type        = string
+  default     = "vmbr0"
+}
+
+variable "file_storage" {
+  description = "A storage with the content types iso and import"
+  type        = string
+  default     = "local"
+}
+
+locals {
+  out      = "${path.module}/out"
+  manifest = jsondecode(file("${local.out}/manifest.json"))
+  cluster  = local.manifest.cluster
+}
+
+resource "proxmox_download_file" "image" {
+  node_name    = var.host
+  datastore_id = var.file_storage
+  content_type = "import"
+  url          = "https://cloud-images.ubuntu.com/releases/noble/release/ubuntu-24.04-server-cloudimg-amd64.img"
+  file_name    = "${local.cluster.name}-image.qcow2"
+  overwrite    = false
+}
+
+# To build a machine anew, give -replace both its seed and its VM.
+resource "proxmox_virtual_environment_file" "seed" {
+  for_each     = local.manifest.machines
+  node_name    = var.host
+  datastore_id = var.file_storage
+  content_type = "iso"
+
+  source_file {
+    path      = "${local.out}/${each.value.seedISO}"
+    checksum  = filesha256("${local.out}/${each.value.seedISO}")
+    file_name = "${local.cluster.name}-${each.key}.iso"
+  }
+
+  lifecycle {
+    ignore_changes = [source_file]
+  }
+}
+
+resource "proxmox_virtual_environment_vm" "machine" {
+  for_each        = local.manifest.machines
+  name            = each.key
+  node_name       = var.host
+  boot_order      = ["scsi0"]
+  stop_on_destroy = true
+
+  cpu {
+    cores = 2
+    type  = "host" # the default is too old for Enterprise Linux and Calico
+  }
+
+  memory {
+    dedicated = 4096
+  }
+
+  disk {
+    interface    = "scsi0"
+    datastore_id = var.disk_storage
+    import_from  = proxmox_download_file.image.id
+    size         = 20
+  }
+
+  network_device {
+    bridge      = var.bridge
+    mac_address = each.value.mac == null ? null : upper(each.value.mac)
+  }
+
+  serial_device {}
+
+  cdrom {
+    interface = "ide2"
+    file_id   = proxmox_virtual_environment_file.seed[each.key].id
+  }
+
+  # You may eject the ISO after the first boot, and change the image for later machines.
+  lifecycle {
+    ignore_changes = [cdrom, disk[0].import_from]
+  }
+}
+
+output "addresses" {
+  description = "The nodes' IP addresses"
+  value       = { for name, m in local.manifest.machines : name => m.address }
+
+  precondition {
+    condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
+    error_message = "cluster.yaml has changed since gen wrote out/: run gen again."
+  }
+  precondition {
+    condition     = alltrue([for m in local.manifest.machines : m.seedISO != null])
+    error_message = "Pools and Ignition profiles have no seed ISO: list each machine under nodes, with a cloud-init profile."
+  }
+}
