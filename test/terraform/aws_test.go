@@ -223,6 +223,8 @@ func (a *aws) pools(action, id string, form url.Values) string {
 				"volumeSize", of(disk+"Ebs.VolumeSize"), "volumeType", of(disk+"Ebs.VolumeType"), "encrypted", of(disk+"Ebs.Encrypted")))))
 		return xml("launchTemplate", a.add("LaunchTemplates", "launchTemplateId", "lt-"+id, "launchTemplateName", get("LaunchTemplateName"),
 			"latestVersionNumber", "1", "defaultVersionNumber", "1"))
+	case "CreateLaunchTemplateVersion": // the mock keeps the first version, so each plan makes another one
+		return xml("launchTemplateVersion", xml("launchTemplateId", get("LaunchTemplateId"), "versionNumber", "2"))
 	case "CreateAutoScalingGroup":
 		return a.add("groups", "member", xml("AutoScalingGroupName", get("AutoScalingGroupName"), "MinSize", get("MinSize"),
 			"MaxSize", get("MaxSize"), "DesiredCapacity", get("DesiredCapacity"), "VPCZoneIdentifier", get("VPCZoneIdentifier"),
