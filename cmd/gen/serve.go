@@ -58,7 +58,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 stopped before the
 	f.BoolVar(&run.Keep, "keep", false, "go on when the cluster is Ready")
 	f.StringVar(&run.Image, "image", "", "write this qcow2 or raw image in place of the profile's official one")
 	f.StringVar(&from, "from", "", "take all downloads from this folder, in place of the network")
-	f.StringVar(&run.Archive.Mirror, "mirror", "", "URL of a mirror of Debian, for the installer and iPXE (default: the one in apt's sources)")
+	f.StringVar(&run.Archive.Mirror, "mirror", "", "URL of the Debian mirror with the installer (default: that of apt)")
 	f.StringVar(&run.Archive.Keyring, "keyring", "", "file with the keys of a mirror that signs its own index")
 	return c
 }
