@@ -200,7 +200,8 @@ func TestImageWithMBR(t *testing.T) {
 		{fmt.Sprint("start=2048, size=1000000\nstart=", seedAt, ", size=2048"), "finished /dev/sda"}, // the root has grown
 		{"start=2048, size=1000000", "*is not blank: it has dos*"},                                   // another system has the disk
 	} {
-		if partition(target, c[0]); !matches(outcome(Decide(j, look(t, target))), c[1]) {
+		partition(target, c[0])
+		if !matches(outcome(Decide(j, look(t, target))), c[1]) {
 			t.Errorf("with %q the outcome is not %q", c[0], c[1])
 		}
 	}

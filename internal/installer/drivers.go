@@ -17,9 +17,10 @@ func (d drivers) scan(data []byte) {
 	for mark, names := range map[string]map[string]bool{".ko": d.files, ".file=drivers/": d.builtIn} {
 		for rest := data; ; {
 			before, after, found := bytes.Cut(rest, []byte(mark))
-			if rest = after; !found {
+			if !found {
 				break
 			}
+			rest = after
 			start := len(before)
 			for start > max(0, len(before)-64) && strings.IndexByte(moduleLetters, before[start-1]) >= 0 {
 				start--

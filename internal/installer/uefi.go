@@ -98,10 +98,12 @@ func bootEntry(r *Report, esp partition, path string) (lines []string) {
 	number := -1
 	for n := range 0x1000 {
 		old, taken := r.variables[fmt.Sprintf("Boot%04X", n)]
-		if ours := bytes.HasPrefix(old[min(len(old), 6):], wide(entryName)); ours || !taken && number < 0 {
-			if number = n; ours {
-				break
-			}
+		if bytes.HasPrefix(old[min(len(old), 6):], wide(entryName)) {
+			number = n
+			break
+		}
+		if !taken && number < 0 {
+			number = n
 		}
 	}
 	if number < 0 {

@@ -71,7 +71,8 @@ func TestIPXE(t *testing.T) {
 				status       int
 			}{{"GET", "/nodes/n1/config.ign", 200}, {"POST", "/tell/written", 200}, {"GET", "/nodes/n1/config.ign", 404}} {
 				answer := must(new(http.Transport).RoundTrip(must(http.NewRequest(step.method, base+step.path, nil))))
-				if answer.Body.Close(); answer.StatusCode != step.status {
+				must(0, answer.Body.Close())
+				if answer.StatusCode != step.status {
 					t.Fatalf("%s: %s", step.path, answer.Status)
 				}
 			}

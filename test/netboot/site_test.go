@@ -37,25 +37,28 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	flag.Parse()
-	_, err := fetch(context.Background(), "amd64")
-	if err == nil {
-		_, err = fetch(context.Background(), "arm64")
-	}
-	if err == nil {
-		archive := &debian.Archive{Cache: &download.Cache{Folder: *folder + "/cache"}, Mirror: *mirror}
-		_, err = archive.Files(context.Background(), "amd64", "ipxe", ".*kpxe")
-	}
-	if err == nil {
-		runtime.LockOSThread() // the child is killed when the thread that started it ends
-		child := exec.Command("/proc/self/exe", os.Args[1:]...)
-		child.Env, child.Stdout, child.Stderr = append(os.Environ(), insideVariable+"=1"), os.Stdout, os.Stderr
-		child.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL}
-		err = child.Run()
-	}
-	if err != nil {
+	if err := runInside(); err != nil {
 		fmt.Fprintln(os.Stderr, "netboot:", err)
 		os.Exit(1)
 	}
+}
+
+func runInside() error {
+	for _, architecture := range []string{"amd64", "arm64"} {
+		if _, err := fetch(context.Background(), architecture); err != nil {
+			return err
+		}
+	}
+	archive := &debian.Archive{Cache: &download.Cache{Folder: *folder + "/cache"}, Mirror: *mirror}
+	if _, err := archive.Files(context.Background(), "amd64", "ipxe", ".*kpxe"); err != nil {
+		return err
+	}
+	runtime.LockOSThread() // the child is killed when the thread that started it ends
+	child := exec.Command("/proc/self/exe", os.Args[1:]...)
+	child.Env = append(os.Environ(), insideVariable+"=1")
+	child.Stdout, child.Stderr = os.Stdout, os.Stderr
+	child.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWNET | syscall.CLONE_NEWPID, Pdeathsig: syscall.SIGKILL}
+	return child.Run()
 }
 
 func fetch(ctx context.Context, architecture string) (*installer.System, error) {
@@ -83,7 +86,8 @@ func start(t *testing.T, name string, cmd *exec.Cmd) *program {
 	t.Helper()
 	p := &program{t: t, cmd: cmd, log: filepath.Join(*folder, t.Name(), name+".log"), done: make(chan struct{})}
 	log := must(os.OpenFile(p.log, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644))
-	p.read, cmd.Stdout, cmd.Stderr = int(must(log.Stat()).Size()), log, log
+	p.read = int(must(log.Stat()).Size())
+	cmd.Stdout, cmd.Stderr = log, log
 	must(0, cmd.Start())
 	go func() {
 		_, _ = cmd.Wait(), log.Close()
@@ -188,7 +192,10 @@ spec:
 // boot switches the machine on, with the options of QEMU in a text.
 func (s *site) boot(options string) *program {
 	s.t.Helper()
-	qemu := map[string]string{"amd64": "qemu-system-x86_64 -cpu qemu64", "arm64": "qemu-system-aarch64 -cpu cortex-a72"}[s.architecture]
+	qemu := "qemu-system-x86_64 -cpu qemu64"
+	if s.architecture == "arm64" {
+		qemu = "qemu-system-aarch64 -cpu cortex-a72"
+	}
 	words := strings.Fields(qemu + " -accel tcg -m 768 -nodefaults -display none -serial stdio " +
 		"-netdev tap,id=tap0,ifname=tap0,script=no,downscript=no " + options)
 	return start(s.t, "console", exec.Command(words[0], words[1:]...))
@@ -210,7 +217,11 @@ const startedByUEFI = "the tiny image has started by UEFI"
 
 // image returns a tiny image with the installer's own signed shim and GRUB.
 func (s *site) image() tinyimage.Image {
-	system, ending := must(fetch(s.t.Context(), s.architecture)), map[string]string{"amd64": "x64", "arm64": "aa64"}[s.architecture]
+	system := must(fetch(s.t.Context(), s.architecture))
+	ending := "x64"
+	if s.architecture == "arm64" {
+		ending = "aa64"
+	}
 	file := func(name string) []byte {
 		data, _ := system.File(installer.Folder+s.architecture+"/"+name, func(net.HardwareAddr) (b installer.Boot, known bool) { return })
 		return data
