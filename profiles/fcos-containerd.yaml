@@ -84,6 +84,7 @@ pxe:
     args: ["coreos.live.rootfs_url={assets}/fcos/rootfs.img", ignition.firstboot, ignition.platform.id=metal, "ignition.config.url={config}"]
     # coreos-installer adds the Ignition config after the partition table (0.26.0, write_disk in src/install.rs).
     tableFirst: true
+    labels: [boot, root, EFI-SYSTEM]
     units:
       - name: muster-install.service
         contents: |

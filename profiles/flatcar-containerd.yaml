@@ -165,6 +165,7 @@ pxe:
       VERSION stands for the release, such as 4230.2.3
     args: [flatcar.first_boot=1, "ignition.config.url={config}"]
     tableFirst: true
+    labels: [ROOT, OEM, EFI-SYSTEM]
     units:
       - name: muster-install.service
         contents: |

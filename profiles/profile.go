@@ -382,6 +382,9 @@ type NetBoot struct {
 	// TableFirst is true if the installer writes the partition table before it is done, so that a power cut leaves a
 	// disk that boots and fails. gen serve then gives it a loop device, and moves the finished image into place.
 	TableFirst flag `yaml:"tableFirst" example:"true"`
+	// Labels are those of the file systems by which the installed system boots. Nothing is installed while another
+	// disk of the machine has one of them. gen serve also knows the node's earlier system by them.
+	Labels list[text] `yaml:"labels" example:"[boot, root]"`
 }
 
 // Newest is the newest version of Kubernetes that the profile fits, and for which it has binaries if it fetches these.

@@ -6,12 +6,11 @@ import (
 	"muster/internal/problem"
 )
 
-// Served returns what gen serve has at a base URL for a machine of a Result that boots through iPXE. cluster tells its
-// cluster from others.
-func Served(m plan.Machine, base, cluster string, problems *problem.List) (netboot.Served, error) {
+// Served returns what gen serve has at a base URL for a machine of a Result that boots through iPXE.
+func Served(m plan.Machine, base string, problems *problem.List) (netboot.Served, error) {
 	doc, err := encodeAs(m, m.Config)
 	if err != nil {
 		return netboot.Served{}, err
 	}
-	return netboot.Alone(m, doc, base, cluster, encodeAs, problems)
+	return netboot.Alone(m, doc, base, encodeAs, problems)
 }

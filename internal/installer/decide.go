@@ -1,6 +1,7 @@
 package installer
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,13 +14,19 @@ type Job struct {
 	Cluster, Node string
 	// MAC and Disk are those of the spec. Disk may be empty.
 	MAC, Disk string
-	// Mounts are the devices of the node's mounts, which are not chosen if Disk is empty.
+	// Mounts are the devices of the node's mounts. A disk that one of them names is never written.
 	Mounts []string
+	// Image is nil for a system with an installer of its own. Labels are those by which such a system boots.
 	Image  *Image
+	Labels []string
 	// Seed is the node's seed ISO.
 	Seed []byte
 	// Installed says that the node has got its user-data. Without Reinstall it does not get it again.
 	Installed bool
+	// Begun says that a disk has been written for the node, and was not finished.
+	Begun bool
+	// Known is the disk of the last decision that had a plan, was Finished or was Offered. It may be zero.
+	Known Identity
 	// Reinstall allows erasing a disk. It is a random text that stays the same until a decision is Finished, so that
 	// one request erases no installation that it has made itself.
 	Reinstall string
@@ -41,7 +48,9 @@ type Decision struct {
 	Disk     Disk
 	// Erases says that Disk is not blank.
 	Erases bool
-	lines  []string
+	// Offered says that the refusal advises to erase Disk. That advice works once Disk is Job.Known.
+	Offered bool
+	lines   []string
 }
 
 // Answer returns the body for the call report.
@@ -63,27 +72,64 @@ func Decide(j Job, r *Report) Decision {
 	if r.failed != "" {
 		return Decision{Refusal: refuse("replace the disk or check its cable, and restart the machine", "%s", r.failed)}
 	}
-	for _, d := range r.Disks {
+	disks := j.recognize(r.Disks)
+	for _, d := range disks {
 		if node, request := j.isOn(d); node && (request || j.Reinstall == "") {
 			return finished(j, r, d)
 		}
 	}
 	if j.Installed && j.Reinstall == "" {
-		return Decision{Refusal: refuse(j.reinstall()+" installs it again", "%s was installed, and no disk of this machine has it", j.Node)}
+		return Decision{Refusal: j.refuseInstalled(r, disks)}
 	}
-	disk, refusal := j.choose(r.Disks)
-	if refusal == nil {
-		refusal = j.checkMachine(r)
+	disk, refusal := j.pick(r, disks)
+	if refusal != nil {
+		return Decision{Refusal: refusal}
 	}
-	if refusal == nil {
-		refusal = j.checkDisk(disk, r.Disks)
+	switch {
+	case disk.free(), j.Reinstall != "" && j.isMeant(disk, disks):
+	case j.isMeant(disk, disks):
+		return Decision{Refusal: j.adviseErasing(disk)}
+	case j.Reinstall == "" && !j.Begun && isUnique(disk, disks):
+		return Decision{Refusal: j.adviseErasing(disk), Disk: disk, Offered: true}
+	default:
+		return Decision{Refusal: j.demandName(disk)}
 	}
-	d := Decision{Refusal: refusal, Disk: disk, Erases: refusal == nil && !disk.free()}
-	if refusal == nil {
+	d := Decision{Disk: disk, Erases: !disk.free()}
+	if j.Image == nil {
+		d.Plan = handOver(j, disk)
+	} else {
 		d.Plan = newPlan(j, disk.Size)
-		d.lines = append([]string{say(fmt.Sprintf("installing %s on %s", j.Node, disk))}, d.Plan.lines(disk)...)
 	}
+	d.lines = append([]string{say(fmt.Sprintf("installing %s on %s", j.Node, disk))}, d.Plan.lines(disk)...)
 	return d
+}
+
+// pick finds the disk and checks all but whether it is blank, so that nobody gives data up for a disk that is useless.
+func (j Job) pick(r *Report, disks []Disk) (Disk, *Refusal) {
+	disk, refusal := j.choose(disks)
+	if refusal != nil {
+		return Disk{}, refusal
+	}
+	if disk.protected {
+		return Disk{}, refuse(anotherDisk, "%s is write-protected", disk)
+	}
+	return disk, cmp.Or(j.checkMounts(disk, disks), j.checkFit(r, disk), j.checkRivals(disk, disks))
+}
+
+// refuseInstalled says what a request to reinstall would do to the disks that are left.
+func (j Job) refuseInstalled(r *Report, disks []Disk) *Refusal {
+	lost := j.Node + " was installed, and no disk of this machine has it"
+	disk, refusal := j.pick(r, disks)
+	switch {
+	case refusal != nil:
+	case disk.free():
+		return refuse(fmt.Sprintf("%s installs it again on %s, which is blank", j.reinstall(), disk), "%s", lost)
+	case j.isMeant(disk, disks):
+		refusal = j.adviseErasing(disk)
+	default:
+		refusal = j.demandName(disk)
+	}
+	return refuse(refusal.WayOut, "%s; %s", lost, refusal.Cause)
 }
 
 func (j Job) reinstall() string { return "gen serve -reinstall " + j.Node }
@@ -91,11 +137,36 @@ func (j Job) reinstall() string { return "gen serve -reinstall " + j.Node }
 func finished(j Job, r *Report, disk Disk) Decision {
 	d := Decision{Finished: true, Disk: disk}
 	t, _ := readTable(disk.head)
-	if esp, found := t.esp(); found && r.UEFI && len(j.Image.loaders) > 0 {
+	if esp, found := t.esp(); found && r.UEFI && j.Image != nil && len(j.Image.loaders) > 0 {
 		d.lines = bootEntry(r, esp, j.Image.loaders[0].path)
 	}
 	d.lines = append(d.lines, say(fmt.Sprintf("%s is installed on %s; restarting", j.Node, disk)), "restart")
 	return d
+}
+
+// checkFit finds out whether the system would run on the machine and the disk. A system's own installer knows that
+// itself.
+func (j Job) checkFit(r *Report, d Disk) *Refusal {
+	i := j.Image
+	if i == nil && d.Size < 2*noteFromEnd {
+		return refuse(anotherDisk, "%s is too small for a system", d)
+	}
+	if i == nil {
+		return nil
+	}
+	if refusal := j.checkMachine(r); refusal != nil {
+		return refusal
+	}
+	switch {
+	case d.sector != sector:
+		return refuse(anotherDisk+", or format this one with sectors of 512 bytes (nvme format, sg_format)",
+			"%s has sectors of %d bytes, and %s boots only with 512", d, d.sector, i.name)
+	case d.Size < j.room():
+		return refuse(anotherDisk, "%s is too small: %s needs %d MiB", d, i.name, j.room()/mib)
+	case i.drivers.lack(d.driver):
+		return refuse(fullKernel+", or "+anotherDisk, "%s lacks the driver %s, which %s needs", i.name, d.driver, d)
+	}
+	return nil
 }
 
 // checkMachine finds out whether the image would boot and reach the network.
@@ -135,4 +206,7 @@ func (j Job) checkMachine(r *Report) *Refusal {
 	return nil
 }
 
-const fullKernel = "take a system whose image has all drivers, such as Debian's generic one"
+const (
+	fullKernel  = "take a system whose image has all drivers, such as Debian's generic one"
+	anotherDisk = "name another disk in the spec"
+)

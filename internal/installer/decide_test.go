@@ -96,7 +96,13 @@ func TestDecide(t *testing.T) {
 	}
 	named := func(name string) func(*Job) { return func(j *Job) { j.Disk = name } }
 	again := func(name string) func(*Job) {
-		return func(j *Job) { j.Disk, j.Reinstall, j.Installed = name, "request", true }
+		return func(j *Job) {
+			j.Disk, j.Reinstall = name, "request"
+			j.Installed = true
+		}
+	}
+	known := func(then func(*Job)) func(*Job) {
+		return func(j *Job) { j.Known = Identity{"sda1", 20 << 30}; then(j) }
 	}
 	mounts := func(device string, then func(*Job)) func(*Job) {
 		return func(j *Job) { j.Mounts = []string{device}; then(j) }
@@ -117,19 +123,20 @@ func TestDecide(t *testing.T) {
 		{"two blank", disk("sda") + disk("sdb"), nil, "several disks could take the system: " + byID +
 			" (M, serial sda1, 20 GiB) is blank; /dev/disk/by-id/ata-M_sdb1 * => write one of them as disk of n1 in the spec"},
 		{"two blank, one for a mount", disk("sda") + disk("sdb"), mounts(byID, named("")), "writes /dev/sdb"},
-		{"the blank one is for a mount", disk("sda"), mounts(byID+"-part1", named("")), "no fixed disk is blank and free of mounts: *"},
+		{"the blank one is for a mount", disk("sda"), mounts(byID+"-part1", named("")), "system.mounts names every disk: *"},
 		{"only a stick", disk("sda", "removable yes"), nil, "no fixed disk * is blank, and is removable => write one *spec"},
+		{"only a volume of a SAN", disk("sda", "shared yes"), nil, "no fixed disk * is blank, and is in a storage network => *"},
 		{"a named stick", disk("sda", "removable yes"), named("/dev/sda"), "writes /dev/sda"},
 		{"named by ID", disk("sda") + disk("sdb"), named(byID), "writes /dev/sda"},
 		{"named and absent", disk("sda"), named("/dev/vda"), "there is no disk /dev/vda: " + byID + " *"},
 		{"named twice", disk("sda") + disk("sdb", "link "+byID), named(byID), "several disks are " + byID + "*by-path*"},
 		{"no disk", "", nil, "the installer finds no disk => *AHCI*"},
-		{"used", used("sda"), nil, sda + " is not blank: it has LVM2_member => gen serve -reinstall n1 erases it"},
+		{"used", used("sda"), nil, sda + " is not blank: it has LVM2_member => gen serve -reinstall n1 erases " + sda},
 		{"named and used", used("sda") + disk("sdb"), named("/dev/sda"), sda + " is not blank*"},
 		{"all used", used("sda") + used("sdb"), nil, "no fixed disk is blank* => *spec, and erase it with gen serve -reinstall n1"},
 		{"a signature between the samples", disk("sda", "signature zfs_member"), nil, "*it has zfs_member*"},
 		{"data behind zeros", disk("sda", "content data 1024"), nil, "*it has data without a signature at 1024 MiB => *-reinstall n1*"},
-		{"unreadable", disk("sda", "content unreadable 7"), nil, sda + " cannot be read at 7 MiB => gen serve -reinstall n1 erases it"},
+		{"unreadable", disk("sda", "content unreadable 7"), nil, sda + " cannot be read at 7 MiB => gen serve -reinstall n1 erases " + sda},
 		{"write-protected", disk("sda", "protected yes"), named(byID), sda + " is write-protected => *"},
 		{"4K", used("sda", "sector 4096"), again(""),
 			sda + " has sectors of 4096 bytes, and os.qcow2 boots only with 512 => *nvme format*"},
@@ -148,14 +155,14 @@ func TestDecide(t *testing.T) {
 			"n1 was installed, * => *-reinstall n1 *"},
 		{"a failed write", "failed /dev/sda cannot be written\n" + installed("sda", nil), nil, "/dev/sda cannot be written => replace *"},
 
-		{"reinstall", used("sda"), again(""), "erases /dev/sda"},
-		{"reinstall by the kernel's name", used("sda"), again("/dev/sda"), "erases /dev/sda"},
-		{"reinstall what cannot be read", disk("sda", "content unreadable 0"), again(""), "erases /dev/sda"},
+		{"reinstall the known disk", used("sda") + used("sdb"), known(again("")), "erases /dev/sda"},
+		{"reinstall by the kernel's name", used("sda"), known(again("/dev/sda")), "erases /dev/sda"},
+		{"reinstall what cannot be read", disk("sda", "content unreadable 0"), known(again("")), "erases /dev/sda"},
 		{"reinstall takes the node's disk", disk("sda") + used("sdb") + installed("sdc", nil), again(""), "erases /dev/sdc"},
 		{"reinstall the node's disk by the kernel's name", installed("sda", nil) + used("sdb"), again("/dev/sda"), "erases /dev/sda"},
-		{"reinstall does not guess", used("sda") + used("sdb"), again(""), "no fixed disk is blank* => *in the spec"},
-		{"reinstall and a mount by label", used("sda"), mounts("LABEL=data", again("")), "no fixed disk is blank*"},
-		{"reinstall after names have changed", used("sda") + used("sdb"), again("/dev/sda"), "/dev/sda can be another disk at each boot*"},
+		{"reinstall does not guess", used("sda") + used("sdb"), again(""), "no fixed disk is blank* => *in the spec, and erase*"},
+		{"reinstall and a mount by label", used("sda"), mounts("LABEL=data", again("")), "*nothing shows that it is*"},
+		{"reinstall after names have changed", used("sda") + used("sdb"), again("/dev/sda"), "*nothing shows that it is*"},
 		{"reinstall by ID", used("sda") + used("sdb"), again(byID), "erases /dev/sda"},
 		{"reinstall next to the old system", disk("sda") + installed("sdb", func(j *Job) { j.Image.head[2*sector+16]++ }), again(byID),
 			"/dev/sdb * has an earlier installation*"},
@@ -252,6 +259,7 @@ func TestWrongReports(t *testing.T) {
 		nil, []byte("architecture x86_64\n"), []byte("architecture riscv64\nend\n"), reportText("size 512\n"), reportText("color red\n"),
 		reportText(strings.Replace(disk("sda"), "content blank\n", "", 1)), reportText(disk("sda", "content ")),
 		reportText(disk("sda", "size -512")), reportText(disk("sda", "size 513")), reportText(disk("sda", "sector 0")),
+		reportText(disk("sda", "holds COLOR red")),
 		reportText(disk("sda", "head ?")), reportText(disk("sda") + disk("sda")), reportText(disk("../etc/passwd")),
 		reportText("product " + strings.Repeat("x", MaxReport) + "\n"),
 	} {

@@ -2,6 +2,7 @@ package installer
 
 import (
 	"bytes"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -30,17 +31,15 @@ func (d Disk) state() string {
 
 // isOn reports whether a disk has a whole installation of the node, and whether the job's request has made it.
 func (j Job) isOn(d Disk) (node, request bool) {
+	if node, request = j.isNotedOn(d); node {
+		return node, request
+	}
 	return bytes.HasPrefix(d.guid(), j.diskGUID()[:8]), bytes.Equal(d.guid(), j.diskGUID())
 }
 
-func (j Job) hasNode(d Disk) bool { node, _ := j.isOn(d); return node }
-
-// mounts also counts a mount of one of the disk's partitions.
-func (j Job) mounts(d Disk) bool {
-	return slices.ContainsFunc(j.Mounts, func(device string) bool {
-		whole, _, _ := strings.Cut(device, "-part")
-		return d.is(whole)
-	})
+func (j Job) hasNode(d Disk) bool {
+	node, _ := j.isOn(d)
+	return node
 }
 
 func filter(disks []Disk, keep func(Disk) bool) []Disk {
@@ -55,18 +54,20 @@ func list(disks []Disk) string {
 		if d.removable {
 			text += ", and is removable"
 		}
+		if d.shared {
+			text += ", and is in a storage network"
+		}
 		all = append(all, text)
 	}
 	return strings.Join(all, "; ")
 }
 
-// choose finds the disk that the spec means. checkDisk says whether it may be written.
+// choose finds the disk that the spec means, or the only one that is left. That alone allows no erasing: see isMeant.
 func (j Job) choose(disks []Disk) (Disk, *Refusal) {
 	nameOne := "write one of them as disk of " + j.Node + " in the spec"
 	if len(disks) == 0 {
 		return Disk{}, refuse("connect one; set a controller to AHCI, or make a volume on it", "the installer finds no disk")
 	}
-	fixed := filter(disks, func(d Disk) bool { return !d.removable && !d.protected && !j.mounts(d) })
 	if j.Disk != "" {
 		named := filter(disks, func(d Disk) bool { return d.is(j.Disk) })
 		switch {
@@ -74,58 +75,65 @@ func (j Job) choose(disks []Disk) (Disk, *Refusal) {
 			return Disk{}, refuse(nameOne, "there is no disk %s: %s", j.Disk, list(disks))
 		case len(named) > 1:
 			return Disk{}, refuse("write its name below /dev/disk/by-path as disk", "several disks are %s: %s", j.Disk, list(named))
-		case j.Reinstall != "" && len(disks) > 1 && kernelName.MatchString(j.Disk) && !named[0].free() && !j.hasNode(named[0]):
-			return Disk{}, refuse(nameOne, "%s can be another disk at each boot, so it is not erased: %s", j.Disk, list(disks))
 		}
 		return named[0], nil
 	}
-	for _, candidates := range [][]Disk{filter(fixed, j.hasNode), filter(fixed, Disk.marked), filter(fixed, Disk.free)} {
+	// If a mount names the node's own disk, the refusal is about that mount, and no other disk takes its place.
+	if own := filter(disks, j.hasNode); len(own) == 1 && j.mountOf(own[0], disks) != "" {
+		return own[0], nil
+	}
+	unmounted := filter(disks, func(d Disk) bool { return j.mountOf(d, disks) == "" })
+	fixed := filter(unmounted, func(d Disk) bool { return !d.removable && !d.shared && !d.protected })
+	known := func(d Disk) bool { return j.isKnown(d, disks) }
+	for _, keep := range []func(Disk) bool{j.hasNode, Disk.marked, Disk.free, known} {
+		candidates := filter(fixed, keep)
 		if len(candidates) == 1 {
 			return candidates[0], nil
-		} else if len(candidates) > 1 {
+		}
+		if len(candidates) > 1 {
 			return Disk{}, refuse(nameOne, "several disks could take the system: %s", list(candidates))
 		}
 	}
-	// A mount by another name, such as a label, may mean any disk that has data.
-	if len(fixed) == 1 && (j.Reinstall == "" || len(j.Mounts) == len(filter(disks, j.mounts))) {
+	switch {
+	case len(fixed) == 1:
 		return fixed[0], nil
-	}
-	if j.Reinstall == "" && !slices.ContainsFunc(disks, Disk.free) {
+	case len(unmounted) == 0:
+		return Disk{}, refuse("connect a disk for the system, or correct system.mounts", "system.mounts names every disk: %s", list(disks))
+	case !slices.ContainsFunc(unmounted, Disk.free):
 		nameOne += ", and erase it with " + j.reinstall()
 	}
-	return Disk{}, refuse(nameOne, "no fixed disk is blank and free of mounts: %s", list(disks))
+	return Disk{}, refuse(nameOne, "no fixed disk is blank and free of mounts: %s", list(unmounted))
 }
 
-// checkDisk asks last whether the disk is blank, so that nobody gives data up for a disk that cannot be used.
-func (j Job) checkDisk(d Disk, all []Disk) *Refusal {
-	const another = "name another disk in the spec"
-	i := j.Image
-	switch {
-	case d.protected:
-		return refuse(another, "%s is write-protected", d)
-	case d.sector != sector:
-		return refuse(another+", or format this one with sectors of 512 bytes (nvme format, sg_format)",
-			"%s has sectors of %d bytes, and %s boots only with 512", d, d.sector, i.name)
-	case d.Size < j.room():
-		return refuse(another, "%s is too small: %s needs %d MiB", d, i.name, j.room()/mib)
-	case i.drivers.lack(d.driver):
-		return refuse(fullKernel+", or "+another, "%s lacks the driver %s, which %s needs", i.name, d.driver, d)
-	}
-	for _, other := range all {
-		if other.Device != d.Device && (j.hasNode(other) || i.sharesPartitions(other)) {
-			return refuse("take it out, or write disk: "+other.Name()+" and erase it with "+j.reinstall(),
-				"%s has an earlier installation, which the machine could start in place of the one on %s", other, d.Device)
-		}
-	}
-	if !d.free() && j.Reinstall == "" {
-		return refuse(j.reinstall()+" erases it", "%s %s", d, d.state())
-	}
-	return nil
+// lastingName matches the names that mean the same disk at every boot.
+var lastingName = regexp.MustCompile(`^/dev/disk/by-(id|path|uuid|label)/`)
+
+// isMeant reports whether there is proof that a request to reinstall means this disk. To be the only disk is none, and
+// neither is a kernel's name: when the system's disk has died, a data disk has both.
+func (j Job) isMeant(d Disk, all []Disk) bool {
+	return j.hasNode(d) || j.isKnown(d, all) || lastingName.MatchString(j.Disk)
 }
 
-// sharesPartitions reports whether a disk has a copy of the image. Kernels find their root by IDs that both would have.
-func (i *Image) sharesPartitions(d Disk) bool {
-	return slices.ContainsFunc(partitionsOf(d.head), func(theirs partition) bool {
-		return slices.ContainsFunc(partitionsOf(i.head), func(ours partition) bool { return ours.guid == theirs.guid })
-	})
+func (j Job) isKnown(d Disk, all []Disk) bool { return d.Identity() == j.Known && isUnique(d, all) }
+
+// isUnique reports whether a disk has an identity, and no other has the same.
+func isUnique(d Disk, all []Disk) bool {
+	return d.Serial != "" && len(filter(all, func(other Disk) bool { return other.Identity() == d.Identity() })) == 1
+}
+
+func (j Job) adviseErasing(d Disk) *Refusal {
+	return refuse(j.reinstall()+" erases "+d.String(), "%s %s", d, d.state())
+}
+
+// demandName refuses a disk with data that may be anybody's.
+func (j Job) demandName(d Disk) *Refusal {
+	wayOut := "connect a blank disk; or, only if the data on this one may be lost, " + j.nameAndErase(d)
+	return refuse(wayOut, "%s %s, and nothing shows that it is the system disk of %s", d, d.state(), j.Node)
+}
+
+func (j Job) nameAndErase(d Disk) string {
+	if !lastingName.MatchString(d.Name()) {
+		return "fill it with zeros from a live system, because it has no name below /dev/disk"
+	}
+	return "write disk: " + d.Name() + " and erase it with " + j.reinstall()
 }

@@ -3,8 +3,10 @@ package installer
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 	"unicode/utf16"
 )
 
@@ -31,6 +33,7 @@ type partition struct {
 	number      int
 	kind, guid  string
 	first, last uint64
+	name        string
 }
 
 // readTable finds the table in the first bytes of a disk, with as many entries as these hold.
@@ -49,7 +52,8 @@ func readTable(head []byte) (t table, found bool) {
 func (t table) partitions() (all []partition) {
 	for i := range len(t.entries) / entrySize {
 		if e := t.entries[i*entrySize:]; !isZero(e[:16]) {
-			all = append(all, partition{i + 1, string(e[:16]), string(e[16:32]), le.Uint64(e[32:]), le.Uint64(e[40:])})
+			all = append(all, partition{i + 1, string(e[:16]), string(e[16:32]), le.Uint64(e[32:]), le.Uint64(e[40:]),
+				narrow(e[56:entrySize])})
 		}
 	}
 	return all
@@ -82,7 +86,7 @@ func fitTable(imageHead []byte, diskSize int64, diskGUID []byte, seed partition)
 	last := uint64(diskSize/sector - 1)
 	entrySectors := (len(t.entries) + sector - 1) / sector
 	entry := le.AppendUint64(le.AppendUint64([]byte(seed.kind+seed.guid), seed.first), seed.last)
-	entry = append(le.AppendUint64(entry, 0), wide("cidata")...)
+	entry = append(le.AppendUint64(entry, 0), wide(seedLabel)...)
 	copy(t.freeEntry(), append(entry, make([]byte, entrySize)...))
 	copy(t.header[atDiskGUID:], diskGUID)
 	le.PutUint64(t.header[atLastLBA:], last-uint64(entrySectors)-1)
@@ -116,6 +120,21 @@ func wide(text string) (out []byte) {
 		out = le.AppendUint16(out, unit)
 	}
 	return out
+}
+
+// narrow reads what wide has written.
+func narrow(data []byte) string {
+	var units []uint16
+	for unit := range slices.Chunk(data, 2) {
+		units = append(units, le.Uint16(unit))
+	}
+	text, _, _ := strings.Cut(string(utf16.Decode(units)), "\x00")
+	return text
+}
+
+// guidText returns a GUID of a GPT as programs print it.
+func guidText(guid []byte) string {
+	return fmt.Sprintf("%08x-%04x-%04x-%x-%x", le.Uint32(guid), le.Uint16(guid[4:]), le.Uint16(guid[6:]), guid[8:10], guid[10:16])
 }
 
 func isZero(data []byte) bool { return bytes.Count(data, []byte{0}) == len(data) }

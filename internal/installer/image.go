@@ -26,6 +26,8 @@ type Image struct {
 	body []piece
 	end  int64
 	gpt  bool
+	// names are the labels and UUIDs of its file systems, as fstab has them.
+	names []string
 
 	bios    bool
 	loaders []loader
@@ -49,19 +51,24 @@ func OpenImage(ctx context.Context, from osimage.Image, architecture string) (*I
 		return nil, err
 	}
 	i := &Image{name: from.Name, architecture: architecture, file: file, disk: file}
-	if from.Format == osimage.QCOW2 {
-		i.disk, err = openQCOW2(file)
-	}
-	if err == nil {
-		err = i.readTable(from.Size)
-	}
-	if err == nil {
-		err = i.readBody(ctx)
-	}
-	if err != nil {
+	if err := i.read(ctx, from); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s cannot be installed: %w", from.Name, err), file.Close())
 	}
 	return i, nil
+}
+
+func (i *Image) read(ctx context.Context, from osimage.Image) error {
+	if from.Format == osimage.QCOW2 {
+		disk, err := openQCOW2(i.file)
+		if err != nil {
+			return err
+		}
+		i.disk = disk
+	}
+	if err := i.readTable(from.Size); err != nil {
+		return err
+	}
+	return i.readBody(ctx)
 }
 
 func openQCOW2(file io.ReaderAt) (io.ReaderAt, error) {
@@ -98,6 +105,7 @@ func (i *Image) readTable(size int64) (err error) {
 			return damaged
 		}
 		i.end = max(i.end, int64(p.last+1)*sector)
+		i.names = append(i.names, fileSystemNames(io.NewSectionReader(i.disk, int64(p.first)*sector, int64(p.last-p.first+1)*sector))...)
 	}
 	// parted puts 75 bytes of code that boots nothing into a new MBR.
 	i.bios = i.architecture == "amd64" && !isZero(i.head[80:440])

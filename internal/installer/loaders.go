@@ -18,6 +18,8 @@ type Boot struct {
 	URL string
 	// Disk starts the installed system, and not the installer.
 	Disk bool
+	// SeedID is what the function of that name returns for the node.
+	SeedID string
 }
 
 func (s *System) folder() string { return Folder + s.architecture + "/" }
@@ -77,9 +79,11 @@ const grubFirst = `while true; do
 done
 `
 
-// grubDisk starts a boot loader itself, because after GRUB's exit some firmware opens its setup. It prefers the disk
-// with the seed ISO to a stick that is left in the machine, and a system's own shim to the one in EFI/BOOT, which would
-// change the boot order. Firmware that hides its disks during a network boot gets the exit, and tries its next entry.
+// grubDisk starts a boot loader itself, because after GRUB's exit some firmware opens its setup. It takes the disk
+// whose seed has the node's ID, or else the only one with a seed: after a reinstallation by the first release the
+// ID is another. Among the seeds of strangers it does not guess. It prefers a system's own shim to the one in
+// EFI/BOOT, which would change the boot order. Firmware that hides its disks during a network boot gets the exit,
+// and tries its next entry.
 const grubDisk = `echo "muster: this machine is installed, and starts its disk"
 function start {
   for loader in "$@"; do
@@ -89,12 +93,25 @@ function start {
     fi
   done
 }
-if search --no-floppy --set=seed --label cidata; then
-  regexp --set=disk '^(hd[0-9]+),' "$seed"
+set own=
+set seed=
+set several=
+for partition in (hd*,gpt*); do
+  if [ -f "$partition/meta-data" ]; then
+    probe --set=id --part-uuid "$partition"
+    if [ "$id" = "{seed}" ]; then set own="$partition"; fi
+    if [ -n "$seed" ]; then set several=yes; fi
+    set seed="$partition"
+  fi
+done
+if [ -z "$own" -a -z "$several" ]; then set own="$seed"; fi
+if [ -n "$own" ]; then
+  regexp --set=disk '^\((hd[0-9]+),' "$own"
   start ($disk,gpt*)/EFI/*/shim{efi}.efi ($disk,gpt*)/EFI/BOOT/BOOT{efi}.EFI
+elif [ -z "$seed" ]; then
+  start (hd*,gpt*)/EFI/BOOT/BOOT{efi}.EFI
 fi
-start (hd*,gpt*)/EFI/BOOT/BOOT{efi}.EFI
-echo "muster: no disk has a boot loader; gen serve -reinstall NODE installs this machine again"
+echo "muster: the boot loader of this node is not found, so the firmware tries its next entry"
 sleep 10
 exit 1
 `
@@ -104,7 +121,7 @@ exit 1
 func (s *System) grub(b Boot, mac net.HardwareAddr) string {
 	base, err := url.Parse(b.URL)
 	if b.Disk || err != nil {
-		return strings.ReplaceAll(grubDisk, "{efi}", architectures[s.architecture].efi)
+		return strings.NewReplacer("{efi}", architectures[s.architecture].efi, "{seed}", b.SeedID).Replace(grubDisk)
 	}
 	return fmt.Sprintf(`echo "muster: loading the installer"
 if linux %[1]slinux %[2]s; then

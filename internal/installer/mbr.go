@@ -17,14 +17,16 @@ const (
 
 // partitionsOf returns the partitions of a GPT or an MBR.
 func partitionsOf(head []byte) (all []partition) {
-	if t, found := readTable(head); found || len(head) < sector || string(head[sector-2:sector]) != "\x55\xaa" {
+	t, found := readTable(head)
+	if found || len(head) < sector || string(head[sector-2:sector]) != "\x55\xaa" {
 		return t.partitions()
 	}
 	for n := range 4 {
 		record := head[atRecords+n*recordSize:]
-		if first := uint64(le.Uint32(record[8:])); record[4] != 0 {
+		first := uint64(le.Uint32(record[8:]))
+		if record[4] != 0 {
 			all = append(all, partition{n + 1, string(record[4:5]), string(head[atDiskSignature:][:4]), first,
-				first + uint64(le.Uint32(record[12:])) - 1})
+				first + uint64(le.Uint32(record[12:])) - 1, ""})
 		}
 	}
 	return all

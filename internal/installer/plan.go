@@ -53,6 +53,8 @@ type Plan struct {
 	// ID is random, and a part of the pieces' URLs. One of the pieces is the seed ISO, so ID is a secret.
 	ID     string
 	pieces []piece
+	// handsOver says that the system's own installer writes the rest.
+	handsOver bool
 }
 
 // diskGUID says whose installation a disk has: its first half is of the cluster and the node, and the second of the
@@ -62,6 +64,18 @@ func (j Job) diskGUID() []byte {
 	guid := slices.Concat(node[:8], request[:8])
 	guid[7], guid[8] = guid[7]&0x0f|0x80, guid[8]&0x3f|0x80 // version 8 of RFC 9562
 	return guid
+}
+
+// seedGUID is that of the seed's partition. GRUB finds the node's disk by it, so it is the same for every request.
+func (j Job) seedGUID() []byte {
+	j.Reinstall = ""
+	sum := sha256.Sum256(j.diskGUID())
+	return sum[:16]
+}
+
+// SeedID returns Boot.SeedID for a node.
+func SeedID(cluster, node string) string {
+	return guidText(Job{Cluster: cluster, Node: node}.seedGUID())
 }
 
 // room is the size of the smallest disk: the image, the seed and the backup table, each in whole MiB.
@@ -78,8 +92,7 @@ func newPlan(j Job, diskSize int64) *Plan {
 	}
 	seedAt := usable - mib - j.seedRoom()
 	guid := j.diskGUID()
-	seedGUID := sha256.Sum256(guid)
-	seed := partition{kind: linuxType, guid: string(seedGUID[:16]), first: uint64(seedAt / sector), last: uint64((usable-mib)/sector - 1)}
+	seed := partition{kind: linuxType, guid: string(j.seedGUID()), first: uint64(seedAt / sector), last: uint64((usable-mib)/sector - 1)}
 	var head, tail []byte
 	if j.Image.gpt {
 		head, tail = fitTable(j.Image.head, diskSize, guid, seed)
@@ -87,22 +100,29 @@ func newPlan(j Job, diskSize int64) *Plan {
 		head, tail = fitMBR(j.Image.head, guid, seed)
 	}
 
+	p := beginPlan(diskSize)
+	p.pieces = append(p.pieces, j.Image.body...)
+	p.add(seedAt, padded(j.Seed, sector))
+	p.add(diskSize-mib, tail)
+	p.add(blockSize, head[blockSize:])
+	p.add(0, head[:blockSize])
+	return p
+}
+
+// beginPlan marks a disk, and erases the signatures at both of its ends.
+func beginPlan(diskSize int64) *Plan {
 	p := &Plan{ID: rand.Text()}
-	add := func(at int64, data []byte) {
-		for part := range slices.Chunk(data, maxPiece) {
-			p.pieces = append(p.pieces, piece{at, int64(len(part)), md5.Sum(part), bytes.NewReader(part), 0})
-			at += int64(len(part))
-		}
-	}
-	add(0, mark)
+	p.add(0, mark)
 	erased := min(oldSignatures, diskSize-mib)
 	p.pieces = append(p.pieces, zeros(diskSize-erased, erased), zeros(blockSize, mib-blockSize))
-	p.pieces = append(p.pieces, j.Image.body...)
-	add(seedAt, padded(j.Seed, sector))
-	add(diskSize-mib, tail)
-	add(blockSize, head[blockSize:])
-	add(0, head[:blockSize])
 	return p
+}
+
+func (p *Plan) add(at int64, data []byte) {
+	for part := range slices.Chunk(data, maxPiece) {
+		p.pieces = append(p.pieces, piece{at, int64(len(part)), md5.Sum(part), bytes.NewReader(part), 0})
+		at += int64(len(part))
+	}
 }
 
 // Piece returns the body for the call piece/ID/N.
@@ -116,7 +136,12 @@ func (p *Plan) Piece(n int) (body io.Reader, size int64, ok bool) {
 }
 
 // Percent returns how much is done when the machine asks for a piece.
-func (p *Plan) Percent(n int) int { return 100 * min(max(n, 0), len(p.pieces)) / len(p.pieces) }
+func (p *Plan) Percent(n int) int {
+	if p.handsOver {
+		return 0
+	}
+	return 100 * min(max(n, 0), len(p.pieces)) / len(p.pieces)
+}
 
 func (p *Plan) lines(disk Disk) []string {
 	lines := []string{"disk " + disk.Device}
@@ -129,6 +154,9 @@ func (p *Plan) lines(disk Disk) []string {
 			verb = fmt.Sprintf("piece piece/%s/%d", p.ID, n)
 		}
 		lines = append(lines, fmt.Sprintf("%s %d %d %x", verb, piece.at, piece.size, piece.digest))
+	}
+	if p.handsOver {
+		lines = append(lines, "install")
 	}
 	return lines
 }

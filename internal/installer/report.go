@@ -14,7 +14,7 @@ import (
 // MaxReport is the size of the largest report, which is enough for 150 disks.
 const MaxReport = 1 << 20
 
-// Report is what a machine says about itself. All its texts are short and printable ASCII.
+// Report is what a machine says about itself. All its exported texts are short and printable ASCII.
 type Report struct {
 	// Architecture is amd64 or arm64.
 	Architecture, Product string
@@ -39,12 +39,30 @@ type Disk struct {
 
 	sector               int64
 	removable, protected bool
+	// shared says that the disk is reached over a storage network, so other machines may use it.
+	shared bool
+	// holds are the names of what is on the disk and its partitions, as fstab has them, and TYPE=ext4 and the like.
+	holds []string
 	// driver is the module of its controller, and signature what blkid finds.
 	driver, signature string
 	// content is "blank", "data" or "unreadable", and at the place of the last two in MiB.
 	content, at string
-	// head is the first block, and tail the last sector.
-	head, tail []byte
+	// head is the first block, and tail the last sector. note is the sector of noteFromEnd.
+	head, tail, note []byte
+}
+
+// Identity finds a disk again, whatever is on it. The size tells namespaces of NVMe apart, which share a serial.
+type Identity struct {
+	Serial string `json:"serial"`
+	Size   int64  `json:"size"`
+}
+
+// Identity is zero for a disk without a serial.
+func (d Disk) Identity() Identity {
+	if d.Serial == "" {
+		return Identity{}
+	}
+	return Identity{d.Serial, d.Size}
 }
 
 // Name returns the name for the spec: if possible one that is the same at every boot.
@@ -89,7 +107,7 @@ func printable(text string, limit int) string {
 	return text[:min(len(text), limit)]
 }
 
-// ParseReport reads the lines of install.sh, each a key and a value. Those after "disk" are about that disk.
+// ParseReport reads the lines of disks.sh, each a key and a value. Those after "disk" are about that disk.
 func ParseReport(body []byte) (*Report, error) {
 	text, whole := strings.CutSuffix(string(body), "\nend\n")
 	if !whole || len(body) > MaxReport {
@@ -149,9 +167,15 @@ func (r *Report) take(key, value string) bool {
 	return true
 }
 
+// tags are fstab's words for those of blkid -o udev.
+var tags = map[string]string{
+	"FS_TYPE": "TYPE", "FS_LABEL_ENC": "LABEL", "FS_UUID_ENC": "UUID", "PART_ENTRY_NAME": "PARTLABEL", "PART_ENTRY_UUID": "PARTUUID",
+}
+
 func (d *Disk) take(key, value string) bool {
 	var err error
-	switch text := printable(value, 200); key {
+	text := printable(value, 200)
+	switch key {
 	case "size":
 		d.Size, err = strconv.ParseInt(text, 10, 60)
 	case "sector":
@@ -164,6 +188,14 @@ func (d *Disk) take(key, value string) bool {
 		d.Links = append(d.Links, text)
 	case "removable":
 		d.removable = true
+	case "shared":
+		d.shared = true
+	case "holds":
+		key, name, _ := strings.Cut(value, " ")
+		d.holds = append(d.holds, tags[key]+"="+unescape(name))
+		return tags[key] != ""
+	case "note":
+		d.note, err = base64.StdEncoding.DecodeString(value)
 	case "protected":
 		d.protected = true
 	case "driver":

@@ -5,6 +5,8 @@
 // GET piece/ID/N gets Plan.Piece. After the last piece, and after any failure, the script reports again. All that
 // Decide has to know about earlier tries is on the disk, so the script and the server may stop at any moment.
 //
+// A system with an installer of its own makes the same calls from netboot's guard, so Decide chooses all disks.
+//
 // The package has no sockets and no state. Several goroutines may use its values at once.
 package installer
 
@@ -23,10 +25,13 @@ import (
 	"slices"
 
 	"muster/internal/debian"
+	"muster/internal/netboot"
 )
 
 //go:embed install.sh
-var script []byte
+var installScript string
+
+var script = []byte(netboot.DiskFunctions + installScript)
 
 // architectures have the ending of the names of UEFI programs, and the kernel's consoles. On arm64 the firmware names
 // the console.

@@ -39,7 +39,7 @@ func TestBootFiles(t *testing.T) {
 	}
 	file := func(name string) string {
 		data, found := s.File(name, func(mac net.HardwareAddr) (Boot, bool) {
-			return Boot{URL: "http://10.0.0.1:7480/installer", Disk: mac[5] == 1}, mac[5] < 2
+			return Boot{URL: "http://10.0.0.1:7480/installer", Disk: mac[5] == 1, SeedID: "its-seed"}, mac[5] < 2
 		})
 		if !found {
 			return "not found"
@@ -54,7 +54,7 @@ func TestBootFiles(t *testing.T) {
 		folder + "grub/grub.cfg":                     "*source $prefix/machine/$net_default_mac\n*",
 		folder + "grub/machine/" + testMAC:           "*linux (http,10.0.0.1:7480)" + folder + "linux " + arguments + " *",
 		folder + "pxelinux.cfg/01-52-54-00-12-34-00": "*APPEND " + arguments + " *",
-		folder + "grub/machine/52:54:00:12:34:01":    "*chainloader*",
+		folder + "grub/machine/52:54:00:12:34:01":    "*chainloader*its-seed*",
 		folder + "pxelinux.cfg/01-52-54-00-12-34-01": "*LOCALBOOT*",
 		folder + "grub/machine/52:54:00:12:34:02":    "not found",
 		folder + "pxelinux.cfg/01-x":                 "not found",
@@ -69,7 +69,8 @@ func TestBootFiles(t *testing.T) {
 	if file(boot) != "boot\n" {
 		t.Errorf("%s is %q", boot, file(boot))
 	}
-	if s, _ = fetched(t, "kernel"); file(boot) != "not found" {
+	s, _ = fetched(t, "kernel")
+	if file(boot) != "not found" {
 		t.Error("after a restart of the server GRUB may boot what it has loaded before")
 	}
 	if strings.Contains(file(folder+"muster.cpio"), "lpfc") || len(file(folder+"initrd.gz"))%4 != 0 {

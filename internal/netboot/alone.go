@@ -4,7 +4,6 @@ import (
 	_ "embed"
 	"fmt"
 	"regexp"
-	"slices"
 	"strings"
 
 	"muster/internal/decode"
@@ -13,7 +12,6 @@ import (
 	"muster/internal/problem"
 	"muster/internal/render"
 	"muster/internal/shell"
-	"muster/profiles"
 )
 
 // Served is what gen serve has for one node or pool.
@@ -27,8 +25,8 @@ type Served struct {
 }
 
 // Alone returns the files of one machine, which has a base URL of its own. A node is always installed. A script runs
-// before and after the profile's installer: it chooses the disk, and tells the server how far the machine is.
-func Alone(m plan.Machine, doc render.Document, base, cluster string, encode Encode, problems *problem.List) (Served, error) {
+// before and after the profile's installer: it lets the server choose the disk, and says how far the machine is.
+func Alone(m plan.Machine, doc render.Document, base string, encode Encode, problems *problem.List) (Served, error) {
 	way, key := m.Profile.PXE.Boot, "pxe.boot"
 	if !m.Config.Pool {
 		way, key = m.Profile.PXE.Install, "pxe.install"
@@ -39,11 +37,13 @@ func Alone(m plan.Machine, doc render.Document, base, cluster string, encode Enc
 		return Served{}, nil
 	}
 	if !m.Config.Pool {
-		m = guarded(m, base, cluster)
+		m = guarded(m, base)
 	}
 	p := New(value(base), encode, problems)
+	p.guarded = true
 	err := p.Add(m, doc)
-	if p.report(); err != nil || problems.Failed() {
+	p.report()
+	if err != nil || problems.Failed() {
 		return Served{}, err
 	}
 	files, err := p.tree.Files()
@@ -58,8 +58,16 @@ func Alone(m plan.Machine, doc render.Document, base, cluster string, encode Enc
 	return served, err
 }
 
+// DiskFunctions is the part of the scripts that is the same for all systems: it reports disks, and writes pieces.
+//
+//go:embed disks.sh
+var DiskFunctions string
+
 //go:embed guard.sh
 var guardScript string
+
+// Guard is the script that runs around a system's own installer.
+func Guard() string { return DiskFunctions + guardScript }
 
 // guardUnit gives the installer's commands the chosen disk. systemd reads the file anew for each command.
 const guardUnit = `[Unit]
@@ -76,22 +84,12 @@ ExecStopPost=/bin/bash /etc/muster/guard.sh stopped %n
 var reboot = regexp.MustCompile(`(?m)^ExecStart=\S*systemctl .*reboot\n`)
 
 // guarded returns a copy of a node whose profile's installer has the guard around it.
-func guarded(m plan.Machine, base, cluster string) plan.Machine {
+func guarded(m plan.Machine, base string) plan.Machine {
 	node, profile := *m.Target.Node, *m.Profile
-	settings := fmt.Sprintf("server=%s\nnode=%s\ncluster=%s\nwanted=%s\naside=%t\nmounts=(", shell.Word(base),
-		shell.Word(m.Config.Name), shell.Word(cluster), shell.Word(node.Disk.V), profile.PXE.Install.TableFirst.V)
-	for _, mount := range m.Target.System.Mounts.Items {
-		settings += " " + shell.Word(mount.Device.V)
-	}
-	install := &profile.PXE.Install
-	install.Files.Items = append(slices.Clone(install.Files.Items),
-		profiles.File{Path: value("/etc/muster/guard.sh"), Contents: value(guardScript)},
-		profiles.File{Path: value("/etc/muster/guard.conf"), Mode: value("0600"), Contents: value(settings + ")\n")})
-	if install.Units.Items = slices.Clone(install.Units.Items); len(install.Units.Items) > 0 {
-		unit := &install.Units.Items[0]
-		unit.Contents.V = reboot.ReplaceAllString(unit.Contents.V, "")
-		unit.DropIns.Items = append(slices.Clone(unit.DropIns.Items),
-			profiles.DropIn{Name: value("guard.conf"), Contents: value(guardUnit)})
+	settings := fmt.Sprintf("server=%s\naside=%t\n", shell.Word(base), profile.PXE.Install.TableFirst.V)
+	profile.PXE.Install = withScript(profile.PXE.Install, "guard", Guard(), settings, guardUnit)
+	if units := profile.PXE.Install.Units.Items; len(units) > 0 {
+		units[0].Contents.V = reboot.ReplaceAllString(units[0].Contents.V, "")
 	}
 	node.Disk = value("${MUSTER_DISK}")
 	m.Target.Node, m.Profile = &node, &profile

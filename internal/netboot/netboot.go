@@ -38,6 +38,8 @@ type Plan struct {
 	tree     pxe.Tree
 	// booting are the machines of tree, with the assets of each.
 	booting []booting
+	// guarded says that gen serve chooses the disks.
+	guarded bool
 }
 
 type booting struct {
@@ -183,8 +185,10 @@ func (p *Plan) way(m plan.Machine) (profiles.NetBoot, bool) {
 	case !installs(m) && !boot.Known():
 		p.errorf(m, m.Config.At, "write disk: /dev/vda, or leave mac out there",
 			"profile %s only installs over the network, and there is no disk for "+theirs, profile.V)
-	case installs(m):
+	case installs(m) && p.guarded:
 		return install, true
+	case installs(m):
+		return checked(m, install), true
 	default:
 		return boot, true
 	}

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/installer"
 	"muster/internal/operate"
 	"muster/internal/secrets"
 )
@@ -117,7 +118,7 @@ func TestInstalledFromAnEarlierSpec(t *testing.T) {
 func TestIgnitionFromAnEarlierSpec(t *testing.T) {
 	s := newSite(t, flatcar)
 	s.mu.Lock()
-	written := s.begin(s.machines[0], "/dev/sda", false) && s.finish(s.machines[0])
+	written := s.begin(s.machines[0], installer.Disk{Device: "/dev/sda"}, false) && s.finish(s.machines[0])
 	s.mu.Unlock()
 	must(t, s.start(func(o *Options) { o.Link.Port++ }))
 	if !written || s.rowOf("cp").Trouble != "" {

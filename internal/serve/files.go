@@ -56,7 +56,8 @@ func (s *Server) bootData(m *machine, name string) (data []byte, found bool) {
 		}
 		data, found = s.loaders[m.architecture()].File(name, func(mac net.HardwareAddr) (installer.Boot, bool) {
 			reached = configured
-			return installer.Boot{URL: s.Link.url(calls), Disk: !due}, mac.String() == m.mac
+			seed := installer.SeedID(s.Bundle.Fingerprint(), m.name)
+			return installer.Boot{URL: s.Link.url(calls), Disk: !due, SeedID: seed}, mac.String() == m.mac
 		})
 	case name != ipxeScript:
 		data, found = s.ipxe[name]
@@ -73,7 +74,7 @@ func (s *Server) bootData(m *machine, name string) (data []byte, found bool) {
 		m.reach(reached, s.Now())
 	}
 	if found && !due && reached == configured {
-		m.detail = "it booted from the network and was sent to its disk; -reinstall " + m.name + " installs it anew"
+		m.detail = "it booted from the network and was sent to its disk; " + m.reinstallAdvice()
 	}
 	return data, found
 }
@@ -169,6 +170,10 @@ func (s *Server) serveTicket(w http.ResponseWriter, r *http.Request, t *target, 
 	switch event, isEvent := strings.CutPrefix(name, "tell/"); {
 	case isEvent && r.Method == http.MethodPost && !t.Config.Pool:
 		s.serveEvent(w, r, m, event)
+	case name == "report" && r.Method == http.MethodPost && !t.Config.Pool:
+		s.serveReport(w, r, m)
+	case strings.HasPrefix(name, "piece/"):
+		s.servePiece(w, r, m, name)
 	case isAsset && a.file != "":
 		http.ServeFile(w, r, a.file)
 	case isAsset:

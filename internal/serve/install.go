@@ -29,12 +29,7 @@ func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *machine)
 		http.Error(w, "the report cannot be read", http.StatusBadRequest)
 		return
 	}
-	job := installer.Job{Cluster: s.Bundle.Fingerprint(), Node: m.name, MAC: m.mac, Disk: m.Target.Node.Disk.V, Image: m.image,
-		Seed: m.seed.Bytes(), Installed: before.Installed, Reinstall: before.Reinstall}
-	for _, mount := range m.Target.System.Mounts.Items {
-		job.Mounts = append(job.Mounts, mount.Device.V)
-	}
-	decision := installer.Decide(job, report)
+	decision := installer.Decide(s.job(m, before), report)
 	if decision.Plan != nil {
 		refusal := s.leave(r.Context(), m, decision.Erases)
 		if refusal != nil {
@@ -87,13 +82,15 @@ func (s *Server) decided(m *machine, before record, report *installer.Report, d 
 	case *m.record != before:
 		return false
 	case d.Finished:
-		return s.finish(m)
+		return s.noteDisk(m, d) && s.finish(m)
+	case d.Offered && !s.noteDisk(m, d):
+		return false
 	case d.Refusal != nil:
 		m.reach(checking, s.Now())
 		m.plan = nil
 		m.stop(d.Refusal.Cause, d.Refusal.WayOut)
 		return true
-	case !s.begin(m, d.Disk.String(), d.Erases):
+	case !s.begin(m, d.Disk, d.Erases):
 		return false
 	}
 	m.plan = d.Plan
@@ -101,13 +98,15 @@ func (s *Server) decided(m *machine, before record, report *installer.Report, d 
 }
 
 // begin records that a disk is about to be written. The caller holds the lock.
-func (s *Server) begin(m *machine, disk string, erases bool) bool {
+func (s *Server) begin(m *machine, disk installer.Disk, erases bool) bool {
 	r := *m.record
 	r.Left = m.left || r.Begun && r.Left
 	r.Installed = false
 	r.Joined = false
 	r.Begun = true
 	r.Written = m.digest
+	r.Disk = disk.Identity()
+	r.Offered = installer.Identity{}
 	if !m.due() || !s.store(m, r) {
 		return false
 	}
@@ -115,7 +114,7 @@ func (s *Server) begin(m *machine, disk string, erases bool) bool {
 		s.notice("%s: erasing %s", m.name, disk)
 	}
 	m.reach(writing, s.Now())
-	m.detail = disk
+	m.detail = disk.String()
 	m.stop("", "")
 	address := m.Target.Node.Address.V.Parsed
 	_, static := m.Target.StaticAddress()
@@ -152,45 +151,4 @@ func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *machine, 
 	s.mu.Unlock()
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
 	_, _ = io.Copy(w, piece) // the machine checks each piece, and reports what it did not get
-}
-
-// serveEvent hears the script that guards a system's own installer. The text of an event is a disk, or a cause and a way out.
-func (s *Server) serveEvent(w http.ResponseWriter, r *http.Request, m *machine, event string) {
-	body, err := io.ReadAll(io.LimitReader(r.Body, 1000))
-	text, advice, _ := strings.Cut(strings.ReplaceAll(string(body), m.ticket, "..."), "\n")
-	if err == nil && (event == "writing" || event == "erasing") {
-		refusal := s.leave(r.Context(), m, event == "erasing")
-		if refusal != nil {
-			s.mu.Lock()
-			m.stop(refusal.Cause, refusal.WayOut)
-			s.mu.Unlock()
-			http.Error(w, "ask again", http.StatusConflict)
-			return
-		}
-	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	answer, heard := "ok", err == nil
-	switch {
-	case !heard:
-	case event == "asking" && m.Reinstall != "":
-		answer = "erase"
-	case event == "asking" && m.Installed:
-		answer = "installed"
-	case event == "asking":
-	case event == "writing", event == "erasing" && m.Reinstall != "":
-		heard = s.begin(m, text, event == "erasing")
-	case event == "written":
-		heard = s.finish(m)
-	case event == "failed":
-		m.reach(checking, s.Now())
-		m.trouble, m.advice = text, advice
-	default:
-		heard = false
-	}
-	if !heard {
-		http.Error(w, "ask again", http.StatusConflict)
-		return
-	}
-	serveData(w, r, []byte(answer), true)
 }

@@ -276,22 +276,24 @@ func TestOwnInstaller(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", event, got, want)
 		}
 	}
-	tells("asking", "", "ok")
+	s.refuses(cp, base+"/tell/asking", "")
+	has(t, s.rowOf("cp"), "restart the machine")
+	guard := s.guarded(cp, base)
 	tells("failed", "no disk\nbuy one", "ok")
 	has(t, s.rowOf("cp"), "Trouble:no disk Advice:buy one")
-	tells("writing", "/dev/sda", "ok")
+	must(t, guard.write())
 	must(t, s.start())
 	tells("written", "", "ok")
 	s.refuses(cp, config)
 	s.refuses(cp, base+"/tell/writing", "/dev/sda")
-	tells("asking", "", "installed")
+	has(t, s.guarded(cp, base).write(), "cp was installed")
 	_, text = s.ask(cp, "/muster.ipxe")
 	has(t, text, "sanboot")
 
 	must(t, s.start(reinstall("cp")))
 	s.cluster.view = readyView("cp")
-	tells("asking", "", "erase")
-	tells("erasing", "/dev/sda", "ok")
+	guard.used, guard.head = true, nil
+	must(t, guard.write())
 	has(t, s.cluster.reopened, "[cp true]")
 }
 

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"muster/internal/durable"
+	"muster/internal/installer"
 )
 
 // record is what outlasts a run of gen. All fields may be missing in the file of an earlier release.
@@ -19,6 +20,9 @@ type record struct {
 	Begun bool `json:"begun,omitempty"`
 	// Written is the digest of the boot config on the disk.
 	Written string `json:"written,omitempty"`
+	// Disk is the one that the node was written to. Offered is one that gen has advised to erase before that.
+	Disk    installer.Identity `json:"disk,omitzero"`
+	Offered installer.Identity `json:"offered,omitzero"`
 	// Joined is true once gen has seen that the installed system is in the cluster.
 	Joined bool `json:"joined,omitempty"`
 	// Left is true if gen has seen that the system before this one was out of the cluster.

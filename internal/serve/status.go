@@ -134,7 +134,7 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 		row.Step = "cannot go on"
 	case m.phase == running:
 		if s.Now().Sub(m.moved) > 15*time.Minute && (m.Target.IsControlPlane() || s.view.Failure == nil) {
-			row.Trouble, row.Advice = "it has not called the rendezvous", "see its console; -reinstall "+m.name+" installs it anew"
+			row.Trouble, row.Advice = "it has not called the rendezvous", "see its console; "+m.reinstallAdvice()
 		}
 	case s.Now().Sub(m.moved) > p.patience:
 		loader := "with Secure Boot, let the firmware trust Microsoft's third-party UEFI CA"
@@ -146,7 +146,7 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 	}
 	if m.phase == running && m.outdated() {
 		row.Trouble = "its disk has an earlier boot config: the spec or gen has changed since it was installed, and it has not joined"
-		row.Advice = "if it needs the change, `gen serve -reinstall " + m.name + "` erases it and installs it anew"
+		row.Advice = "if it needs the change, " + m.reinstallAdvice()
 		if joined.Error != "" {
 			row.Trouble = joined.Error + "; " + row.Trouble
 		}

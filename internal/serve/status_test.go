@@ -81,7 +81,7 @@ func TestScreen(t *testing.T) {
 		t.Fatal(out.String())
 	}
 	for i, want := range []string{"12:00:42 cp: Ready", "w1: kubeadm join", "%; /dev/sda (Disk, serial S1, 20 GiB)",
-		"; what to do: gen serve -reinstall w3 erases it", "w4: not heard of yet", `mac: "52:54:00:00:00:fa"`} {
+		"; what to do: gen serve -reinstall w3 erases /dev/sda", "w4: not heard of yet", `mac: "52:54:00:00:00:fa"`} {
 		has(t, lines[i], want)
 	}
 	for lines, want := range map[int]string{24: "\ncp    52:54:00:00:00:02  Ready", 8: "and 1 more\nw3: /dev/sda"} {

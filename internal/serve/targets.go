@@ -136,7 +136,7 @@ func (s *Server) prepare(t *target, problems *problem.List) (err error) {
 	}
 	t.digest = digestOf(s.Result.File(t.Machine, render.IgnitionConfig))
 	t.ticket = s.Bundle.Ticket(s.Result.Cluster.Metadata.Name.V, t.Folder(), t.mac())
-	t.boot, err = generate.Served(t.Machine, s.Link.url("/"+t.ticket), s.Bundle.Fingerprint(), problems)
+	t.boot, err = generate.Served(t.Machine, s.Link.url("/"+t.ticket), problems)
 	return err
 }
 

@@ -4,12 +4,16 @@ package netboot
 
 import (
 	"bytes"
+	"fmt"
+	"net"
 	"os"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"muster/internal/installer"
+	"muster/internal/media/iso"
 	"muster/test/tinyimage"
 )
 
@@ -17,10 +21,11 @@ const diskSize = 128 << 20
 
 func drive(id, path string) string { return " -drive if=none,format=raw,id=" + id + ",file=" + path }
 
-// usedDisk returns a disk with a file system, and a function that checks that no byte of it has changed.
+// usedDisk returns a disk whose partition has a file system, and a function that checks that no byte of it has changed.
 func usedDisk(t *testing.T) (path string, unchanged func()) {
 	path = tinyimage.Sparse(t, diskSize)
-	tinyimage.Run(t, "mkfs.ext4", "-q", path)
+	tinyimage.Run(t, "sgdisk", "--new=1:1M:+100M", path)
+	tinyimage.Run(t, "mkfs.ext4", "-q", "-F", "-L", "data", "-E", "offset=1048576", path, "100M")
 	before := must(os.ReadFile(path))
 	return path, func() {
 		t.Helper()
@@ -51,8 +56,10 @@ func (s *site) killWhileGRUBLoads(console *program) {
 	console.says("error: ")
 }
 
-// A BIOS machine has two NICs, a blank SATA disk and a used one, and boots from the network first. Its power fails
-// while it writes, and in its second try gen is killed. It ends up starting the blank disk, and the used one is as before.
+// A BIOS machine has two NICs, a blank SATA disk and a used one, and boots from the network first. It is refused
+// while the spec names the used disk both for the system and, by a partition's label, for a mount. Its power fails
+// while it writes, and in its second try gen is killed. It ends up starting the blank disk, and the used one is as
+// before.
 func TestBIOS(t *testing.T) {
 	s := newSite(t)
 	image := tinyimage.Image{BIOS: true, RootMiB: 64, Root: bytes.Repeat([]byte("root"), 16<<20)}.Write(t)
@@ -62,8 +69,11 @@ func TestBIOS(t *testing.T) {
 		"-device virtio-net-pci,netdev=tap1,mac=" + otherMAC + " -device virtio-net-pci,netdev=tap0,bootindex=1,mac=" + mac +
 		drive("used", used) + " -device ide-hd,bus=ide.0,drive=used,serial=USED" +
 		drive("blank", blank) + ",throttling.bps-write=6000000 -device ide-hd,bus=ide.1,drive=blank,serial=BLANK,bootindex=2"
-	s.serve(image, "")
+	s.serve(image, "/dev/disk/by-id/ata-QEMU_HARDDISK_USED, system: {mounts: [{path: /data, device: LABEL=data, fsType: ext4}]}",
+		"-reinstall", "n1")
 	console := s.boot(machine)
+	console.says(`muster: .*serial USED, 128 MiB\) is never written, because system.mounts names it as LABEL=data`)
+	s.serve(image, "")
 	console.says(`muster: installing n1 on /dev/sd. \(QEMU HARDDISK, serial BLANK, 128 MiB\)`)
 	console.says(`muster: 3\d% written`)
 	console.kill()
@@ -88,7 +98,9 @@ func TestBIOS(t *testing.T) {
 // disk by way of the network.
 func TestSecureBoot(t *testing.T) {
 	s := newSite(t)
-	good, revoked, lacking := s.image(), s.image(), s.image()
+	good := s.image()
+	revoked := s.image()
+	lacking := s.image()
 	const grub = "EFI/BOOT/grubx64.efi"
 	revoked.ESP[grub] = regexp.MustCompile(`\ngrub,\d,`).ReplaceAll(good.ESP[grub], []byte("\ngrub,4,"))
 	good.Root = []byte("\x00nvme.ko\x00virtio_net.file=drivers/net/virtio_net\x00")
@@ -118,7 +130,7 @@ func TestSecureBoot(t *testing.T) {
 	s.serve(image, "/dev/sda")
 	refused("there is no disk /dev/sda: .*" + largeName + " .* is blank")
 	s.serve(image, usedName)
-	refused(`serial USED, 128 MiB\) is not blank: it has ext4.*gen serve -reinstall n1`)
+	refused(`serial USED, 128 MiB\) is not blank: it has gpt.*gen serve -reinstall n1`)
 
 	s.serve(image, usedName, "-reinstall", "n1")
 	s.gen.says(`n1: erasing /dev/nvme.n1 \(QEMU NVMe Ctrl, serial USED`)
@@ -179,4 +191,39 @@ func TestARM64(t *testing.T) {
 	console.says("muster: this machine is installed")
 	console.says(startedByUEFI)
 	s.hasNode(blank)
+}
+
+// The script that sends an installed machine to its disk runs in the real GRUB, next to the disk of another cluster.
+func TestGRUBFindsTheNodesDisk(t *testing.T) {
+	own, earlier := installer.SeedID("k8s", "n1"), installer.SeedID("earlier", "n1")
+	other := installer.SeedID("other", "n1")
+	for name, c := range map[string]struct {
+		seeds []string
+		want  string
+	}{
+		"behind a stranger":     {[]string{other, own, earlier}, "started " + own},
+		"the only seed":         {[]string{earlier}, "started " + earlier},
+		"only strangers' seeds": {[]string{other, earlier}, "the boot loader of this node is not found"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newSite(t)
+			config := installer.Folder + "amd64/grub/grub.cfg"
+			script, _ := must(fetch(t.Context(), "amd64")).File(installer.Folder+"amd64/grub/machine/"+mac,
+				func(net.HardwareAddr) (installer.Boot, bool) { return installer.Boot{Disk: true, SeedID: own}, true })
+			first := s.image()
+			first.ESP[config] = script
+			machine := s.uefi(false) + drive("first", first.Write(t)) + " -device virtio-blk-pci,drive=first,bootindex=1"
+			for n, id := range c.seeds {
+				image := s.image()
+				image.ESP[config] = []byte("echo started " + id + "\nhalt\n")
+				image.Root = bytes.Join(must(iso.Image("cidata", []iso.File{{Name: "meta-data", Mode: 0o600, Data: []byte("{}")}})), nil)
+				disk := image.Write(t)
+				tinyimage.Run(t, "sgdisk", "--partition-guid=1:"+id, disk)
+				machine += drive(fmt.Sprint("d", n), disk) + fmt.Sprintf(" -device virtio-blk-pci,drive=d%d,bootindex=%d", n, n+2)
+			}
+			console := s.boot(machine)
+			console.says("muster: this machine is installed")
+			console.says(c.want)
+		})
+	}
 }

@@ -1,0 +1,35 @@
+package generate
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"muster/internal/render"
+)
+
+func TestInstallersOfOutPXECheckTheirDisk(t *testing.T) {
+	const mount = `disk: /dev/vda, system: {mounts: [{path: /data, device: /dev/disk/by-id/virtio-data, fsType: ext4}]}`
+	tree, _ := generated(t, strings.Replace(fmt.Sprintf(metal, "http://192.0.2.1:8080"), "disk: /dev/vda", mount, 1), nil)
+	for _, c := range []struct{ name, format, want string }{
+		{"cp1", render.CloudInit, "wanted=/dev/vda\nmounts=(/dev/disk/by-id/virtio-data)\nlabels=(cidata CIDATA)\n"},
+		{"flat1", render.Ignition, "wanted=/dev/sda\nmounts=()\nlabels=(ROOT OEM EFI-SYSTEM)\n"},
+	} {
+		var served render.Document
+		for _, file := range []string{render.UserData, render.MetaData, render.IgnitionConfig} {
+			served.Files = append(served.Files, render.File{Name: file, Data: tree["pxe/nodes/"+c.name+"/"+file]})
+		}
+		installer, err := render.ReadBack(c.format, served)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var all string
+		for _, f := range installer.Files {
+			all += string(f.Contents)
+		}
+		all += fmt.Sprint(installer.Units)
+		if !strings.Contains(all, c.want) || !strings.Contains(all, "ExecStartPre=/bin/bash /etc/muster/check-disk.sh") {
+			t.Errorf("the installer of %s lacks its check with %q", c.name, c.want)
+		}
+	}
+}

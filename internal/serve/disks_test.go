@@ -1,0 +1,79 @@
+//go:build linux
+
+package serve
+
+import (
+	"strings"
+	"testing"
+)
+
+// guarded returns a machine whose system has its own installer, and makes its calls below its ticket.
+func (s *site) guarded(ip, base string) *blankMachine {
+	return &blankMachine{ip: ip, ask: func(from, path string, body ...string) (int, string) {
+		return s.ask(from, base+strings.TrimPrefix(path, calls), body...)
+	}}
+}
+
+// withSerial returns the machine as it is when its only disk is a used one with that serial.
+func (m *blankMachine) withSerial(serial string) *blankMachine {
+	return &blankMachine{ip: m.ip, used: true, ask: func(from, path string, body ...string) (int, string) {
+		for i := range body {
+			body[i] = strings.Replace(body[i], "serial S1\n", "serial "+serial+"\n", 1)
+		}
+		return m.ask(from, path, body...)
+	}}
+}
+
+func TestRecordKnowsTheSystemDisk(t *testing.T) {
+	s := newSite(t, head+worker)
+	must(t, s.machine(w1).install())
+	s.bootsDisk(w1)
+	has(t, s.rowOf("w1"), "erases the disk that has its system (serial S1)")
+	has(t, s.machine(w1).withSerial("CEPH").write(), "nothing shows that it is the system disk of w1")
+	must(t, s.start(reinstall("w1")))
+	has(t, s.machine(w1).withSerial("CEPH").write(), "nothing shows that it is the system disk of w1")
+	must(t, s.machine(w1).withSerial("S1").write())
+}
+
+func TestOnlyTheDiskOfTheAdviceIsErased(t *testing.T) {
+	s := newSite(t, head+worker, reinstall("w1"))
+	for range 2 {
+		has(t, s.machine(w1).withSerial("OLD").write(), "nothing shows")
+	}
+	must(t, s.start())
+	has(t, s.machine(w1).withSerial("OLD").write(), "-reinstall w1 erases /dev/sda (Disk, serial OLD, 20 GiB)")
+	must(t, s.start(reinstall("w1")))
+	has(t, s.machine(w1).withSerial("OTHER").write(), "nothing shows")
+	must(t, s.machine(w1).withSerial("OLD").write())
+}
+
+// Without its state gen takes a node for new until the cluster answers.
+func TestAdviceEndsWhenTheNodeHasJoined(t *testing.T) {
+	s := newSite(t, head+worker)
+	has(t, s.machine(w1).withSerial("CEPH").write(), "-reinstall w1 erases")
+	s.see(readyView("cp", "w1"))
+	must(t, s.start(reinstall("w1")))
+	has(t, s.machine(w1).withSerial("CEPH").write(), "nothing shows")
+}
+
+func TestReleasedRecordsHaveNoSerial(t *testing.T) {
+	s, machines := releasedSite(t, reinstall("installed"))
+	has(t, machines["installed"].withSerial("CEPH").write(), "nothing shows")
+	must(t, machines["installed"].install())
+	machines["joined"].report()
+	if disk := s.byMAC[macOf(machines["joined"].ip)].Disk; disk.Serial != "S1" {
+		t.Errorf("the record of a node whose system was found has the disk %v", disk)
+	}
+}
+
+func TestMountsAndLabelsReachTheDecision(t *testing.T) {
+	const mount = `, system: {mounts: [{path: /data, device: LABEL=data, fsType: xfs, options: [logdev=/dev/sda1]}]}}`
+	s := newSite(t, head+strings.Replace(worker, "}", mount, 1))
+	has(t, s.machine(w1).write(), "system.mounts names every disk")
+
+	s = newSite(t, flatcar)
+	const blank = "size 21474836480\nsector 512\ncontent blank\n"
+	_, answer := s.ask(cp, s.base(cp)+"/report", "architecture x86_64\ndisk /dev/sda\n"+blank+"disk /dev/sdb\n"+blank+
+		"signature gpt\nholds FS_LABEL_ENC ROOT\nend\n")
+	has(t, answer, "has a file system with LABEL=ROOT")
+}
