@@ -9,6 +9,7 @@ import (
 
 	"muster/internal/operate"
 	"muster/internal/terminal"
+	"muster/internal/vm/local"
 )
 
 func (o *options) backup() *cobra.Command {
@@ -32,6 +33,8 @@ is 0. -replace overrides both.
   gen backup -check k8s.tar.gz.age
   gen backup -key | age -d -i - k8s.tar.gz.age | tar -tz
 
+It means the real cluster, also if the spec has virtual machines of gen up. -local means these, which have another key.
+
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane made one, the file is refused, -check finds
 etcd's alarm CORRUPT, or anything else.`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -51,7 +54,7 @@ etcd's alarm CORRUPT, or anything else.`,
 			if key && terminal.Shows(o.stdout) {
 				return wrongUsage("the key opens every backup, so it is not shown on a terminal: hand it to age with | age -d -i - FILE")
 			}
-			r, err := o.aside().connect()
+			r, err := o.aside().connectForBackup(!key && !check)
 			if err != nil {
 				return err
 			}
@@ -78,6 +81,14 @@ etcd's alarm CORRUPT, or anything else.`,
 	return c
 }
 
+// connectForBackup means the real cluster unless -local is given, so that a nightly job outlasts somebody's gen up.
+func (o *options) connectForBackup(fetches bool) (*operate.Cluster, error) {
+	if fetches {
+		return o.connectToChange(local.Real)
+	}
+	return o.openKeys()
+}
+
 func signerFlag(c *cobra.Command, name *string) {
 	c.Flags().StringVar(name, "signer", "", "trust a backup that this control plane has signed, although it is not in the spec")
 }
@@ -98,7 +109,7 @@ func (o *options) openBackup(r *operate.Cluster, path, signer string) (operate.B
 	b, err := r.OpenBackup(path, signer)
 	switch {
 	case err != nil:
-		return b, err
+		return b, o.withOwner(r, path, err)
 	case b.Suspect():
 		o.describe(path+" is whole, but its data may be damaged", b)
 	default:

@@ -43,6 +43,7 @@ type options struct {
 	strict                     bool
 	specNamed                  bool // by the flag
 	via                        []string
+	target                     *target
 	timeout                    time.Duration
 	reportedOnce               bool // warnings about the spec are not printed again
 	stdout, stderr             io.Writer
@@ -119,6 +120,7 @@ func (o *options) execute(ctx context.Context, args []string) error {
 }
 
 func (o *options) root() *cobra.Command {
+	o.target = &target{}
 	root := &cobra.Command{
 		Use:   "gen -spec cluster.yaml -out out/",
 		Short: "Render the cloud-init user-data and Ignition configs of a kubeadm cluster",

@@ -17,6 +17,7 @@ import (
 	"muster/internal/rendezvous"
 	"muster/internal/shell"
 	"muster/internal/spec"
+	"muster/internal/vm/local"
 )
 
 // access are the flags and the argument of gen kubeconfig.
@@ -41,6 +42,9 @@ which takes these rights from all kubeconfigs that they have:
   gen kubeconfig -merge
   gen kubeconfig -user bob bob.kubeconfig
   gen kubeconfig -revoke bob
+
+If the spec has virtual machines of gen up, the kubeconfig is for these, and its file and context have CLUSTER.local in
+their names. -real means the real cluster. -revoke then needs -real or -local.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the cluster refused or did not answer, or anything else.`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -82,7 +86,7 @@ func (o *options) revokeAccess(ctx context.Context, a access) error {
 	if err != nil {
 		return err
 	}
-	r, err := o.connect()
+	r, err := o.connectToChange(local.Unnamed)
 	if err != nil {
 		return err
 	}
@@ -112,17 +116,22 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 			return wrongUsage("-server: %v", err)
 		}
 	}
-	r, err := o.connect()
+	r, err := o.connectToChange(local.Virtual)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+	suffix := ""
+	if r.IsLocal() { // the real cluster keeps its file and its context
+		suffix = ".local"
+	}
 	if a.file == "" {
-		if a.file, err = usualKubeconfig(r.Metadata.Name.V, a.merge); err != nil {
+		a.file, err = usualKubeconfig(r.Metadata.Name.V+suffix, a.merge)
+		if err != nil {
 			return err
 		}
 	}
-	if err := kubeconfig.Check(a.file, r.ContextName(a.user), a.merge); errors.Is(err, kubeconfig.ErrOthers) {
+	if err := kubeconfig.Check(a.file, r.ContextName(a.user)+suffix, a.merge); errors.Is(err, kubeconfig.ErrOthers) {
 		return fmt.Errorf("%w: add to it with -merge, or name another file", err)
 	} else if err != nil {
 		return err
@@ -134,6 +143,7 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 	for _, failure := range passedOver {
 		fmt.Fprintf(o.stderr, "gen: passed over %s\n", failure)
 	}
+	entry.Name += suffix
 	saved, err := kubeconfig.Save(a.file, entry, a.merge)
 	if err != nil {
 		return err

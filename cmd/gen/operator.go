@@ -6,6 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/operate"
+	"muster/internal/vm/local"
 )
 
 func (o *options) reopen() *cobra.Command {
@@ -20,10 +21,12 @@ other node is touched. A node that is Ready is refused: switch the machine off f
 NODE is a name of the spec, or the name that a machine of a pool has in the cluster. POOL is a pool that was revoked:
 machines can join with its boot config again. In a restored cluster, reopen also admits a control plane that is added later.
 
+If the spec has virtual machines of gen up, it means these, whether they run or not. -real means the real cluster.
+
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous refused or did not answer, or nobody knows the name.`,
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
-			return o.about(args, func(r *operate.Cluster) error {
+			return o.about(args, local.Virtual, func(r *operate.Cluster) error {
 				meant, err := r.Reopen(c.Context(), args[0], force)
 				if err == nil {
 					fmt.Fprintf(o.stderr, "gen: %s is reopened\n", meant)
@@ -48,10 +51,12 @@ No other node is touched.
 A node or pool that has left the spec is still known by its name if a machine came with its boot config. Else name it by its
 folder, as gen diff does: nodes/NODE or pools/POOL.
 
+If the spec has virtual machines of gen up, it needs -real or -local.
+
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous refused or did not answer, or nobody knows the name.`,
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
-			return o.about(args, func(r *operate.Cluster) error {
+			return o.about(args, local.Unnamed, func(r *operate.Cluster) error {
 				meant, err := r.Revoke(c.Context(), args[0])
 				if err != nil {
 					return err
@@ -70,11 +75,11 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 }
 
 // about connects for a command about one node or one pool.
-func (o *options) about(args []string, do func(*operate.Cluster) error) error {
+func (o *options) about(args []string, usual local.Target, do func(*operate.Cluster) error) error {
 	if len(args) != 1 {
 		return wrongUsage("name one node or pool, not %d", len(args))
 	}
-	r, err := o.connect()
+	r, err := o.connectToChange(usual)
 	if err != nil {
 		return err
 	}

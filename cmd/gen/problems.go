@@ -40,6 +40,7 @@ func (o *options) reported(read func(*problem.List) (*generate.Result, error)) (
 	var sources map[string][]byte
 	if result != nil { // the spec was read
 		sources = result.Sources
+		o.noteCluster(result)
 	}
 	if err := errors.Join(err, o.print(&problems, sources)); err != nil {
 		return nil, err

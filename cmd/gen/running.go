@@ -2,66 +2,228 @@ package main
 
 import (
 	"errors"
+	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/backup"
 	"muster/internal/generate"
 	"muster/internal/operate"
 	"muster/internal/status"
 	"muster/internal/terminal"
 	"muster/internal/vm"
+	"muster/internal/vm/local"
 )
+
+// target says which cluster of the spec a run is about: the virtual machines of gen up, or the real ones. Copies of the
+// options share it.
+type target struct {
+	// local and real are the flags.
+	local, real bool
+	chosen      local.Target
+	// cluster is the name in the spec, when that has been read.
+	cluster string
+	// changed names the cluster in the last line of a command that has changed it.
+	changed string
+}
+
+// connecting are the commands that have -local and -real.
+var connecting = []string{"status", "kubeconfig", "backup", "restore", "reopen", "revoke"}
 
 // clusterFlags are the flags of every command that talks to a running cluster.
 func (o *options) clusterFlags(c *cobra.Command) {
 	o.specFlags(c)
-	c.Flags().StringSliceVar(&o.via, "via", nil, "reach the control planes at this comma-separated list of HOST or HOST:PORT, "+
-		"such as 127.0.0.1 for a forwarded port (default: those of gen up, else those of the spec)")
+	c.Flags().StringSliceVar(&o.via, "via", nil, "reach the real control planes at this comma-separated list of HOST or HOST:PORT, "+
+		"such as 127.0.0.1 for a forwarded port (default: the addresses of the spec)")
+	if !slices.Contains(connecting, c.Name()) {
+		return
+	}
+	c.Flags().BoolVar(&o.target.local, "local", false, "mean the virtual machines of gen up")
+	c.Flags().BoolVar(&o.target.real, "real", false, "mean the real cluster, although the spec has virtual machines of gen up")
+	c.PostRun = func(*cobra.Command, []string) {
+		if o.target.changed != "" {
+			o.say(o.target.changed)
+		}
+	}
 }
 
-// connect reads the spec and its secrets. It opens no connection yet.
-func (o *options) connect() (*operate.Cluster, error) {
+func (o *options) noteCluster(result *generate.Result) {
+	if o.target != nil && result.Cluster != nil {
+		o.target.cluster = result.Cluster.Metadata.Name.V
+	}
+}
+
+// targetFlag returns the flag with which another command means the same cluster as this run, or "" if it needs none.
+func (o *options) targetFlag(words []string) string {
+	t := o.target
+	switch {
+	case t == nil || len(words) == 0 || !slices.Contains(connecting, words[0]) || slices.Contains(words, "-real") || len(o.via) > 0:
+		return ""
+	case t.chosen == local.Virtual:
+		return "-local"
+	case t.real || hasMachines(t.cluster):
+		return "-real"
+	}
+	return ""
+}
+
+// hasMachines reports whether this computer may have virtual machines of a cluster with a name.
+func hasMachines(name string) bool {
+	machines, err := vm.Find(name)
+	if err != nil {
+		return false
+	}
+	nodes, err := machines.Nodes()
+	return err != nil || len(nodes) > 0
+}
+
+// namedTarget returns the cluster that the flags name.
+func (o *options) namedTarget() (local.Target, error) {
+	named := o.target.real || len(o.via) > 0
+	switch {
+	case o.target.local && named:
+		return local.Unnamed, wrongUsage("-local is for the virtual machines, and -real and -via are for the real cluster: write one of them")
+	case o.target.local:
+		return local.Virtual, nil
+	case named:
+		return local.Real, nil
+	}
+	return local.Unnamed, nil
+}
+
+// choose reads the spec and its secrets, and decides which cluster the command is about. usual applies if the spec has
+// virtual machines and no flag names a cluster. The machines are nil for the real cluster.
+func (o *options) choose(usual local.Target) (*generate.Result, *vm.Cluster, error) {
+	named, err := o.namedTarget()
+	if err != nil {
+		return nil, nil, err
+	}
 	result, err := o.reported(o.project().Read)
+	if err != nil {
+		return nil, nil, err
+	}
+	bundle, err := o.project().Bundle(result.Cluster)
+	if err != nil {
+		return nil, nil, err
+	}
+	machines, err := o.machinesNamed(result.Cluster.Metadata.Name.V)
+	if err != nil && named == local.Virtual {
+		return nil, nil, err
+	}
+	if err != nil { // without a home folder there are none
+		return result, nil, nil
+	}
+	o.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named, usual)
+	if err != nil {
+		return nil, nil, err
+	}
+	if o.target.chosen == local.Virtual {
+		return result, machines, nil
+	}
+	if named == local.Unnamed && machines.Exists() {
+		o.say("this is about the real cluster; -local means the virtual machines of gen up")
+	}
+	return result, nil, nil
+}
+
+// connect returns the cluster that a command is about. It opens no connection yet.
+func (o *options) connect(usual local.Target) (*operate.Cluster, error) {
+	result, machines, err := o.choose(usual)
+	if errors.Is(err, local.ErrUnnamed) {
+		return nil, wrongUsage("%v: add -real for the real cluster, or -local for the virtual machines", err)
+	}
 	if err != nil {
 		return nil, err
 	}
-	return o.connectTo(result, o.localMachines(result))
+	r, err := o.connectTo(result, machines)
+	if err != nil || machines == nil {
+		return r, err
+	}
+	if !o.target.local {
+		o.say("asking the virtual machines of gen up; -real means the real cluster")
+	}
+	local.WarnIfShared(machines)
+	return r, nil
 }
 
-// localMachines returns the cluster's virtual machines if they run, and -via names no others. Real machines may have
-// the same spec, so it says which are meant.
-func (o *options) localMachines(result *generate.Result) operate.Local {
-	if len(o.via) > 0 {
-		return nil
+// connectToChange is connect for a command whose last line names the cluster.
+func (o *options) connectToChange(usual local.Target) (*operate.Cluster, error) {
+	r, err := o.connect(usual)
+	if err == nil {
+		o.target.changed = "done in " + r.Place()
 	}
-	machines, secrets, err := o.machinesOf(result)
-	if err != nil { // without a home folder there are none, and connectTo reports missing secrets
-		return nil
-	}
-	switch err := machines.Load(secrets); {
-	case errors.Is(err, vm.ErrOtherSecrets):
-	case err != nil:
-		o.say("warning: " + err.Error())
-	case machines.Reachable():
-		o.say("asking the virtual machines of gen up; -via names other machines")
-		return machines
-	case machines.Exists():
-		o.say("asking at the spec's addresses, because the virtual machines are down; " + o.command("up") + " starts them")
-	}
-	return nil
+	return r, err
 }
 
-func (o *options) connectTo(result *generate.Result, local operate.Local) (*operate.Cluster, error) {
+// connectToRestore returns the real cluster. The virtual machines are restored by gen up, which makes them.
+func (o *options) connectToRestore(file string) (*operate.Cluster, error) {
+	result, machines, err := o.choose(local.Unnamed)
+	if errors.Is(err, local.ErrUnnamed) || machines != nil {
+		return nil, wrongUsage("%s restores new virtual machines, and %s the real cluster", o.command("up", "-restore", file),
+			o.command("restore", file, "-real"))
+	}
+	if err != nil {
+		return nil, err
+	}
+	r, err := o.connectTo(result, nil)
+	if err == nil {
+		o.target.changed = "done in " + r.Place()
+	}
+	return r, err
+}
+
+// openKeys returns a cluster that is only good for opening its backups, so its machines need not exist.
+func (o *options) openKeys() (*operate.Cluster, error) {
+	result, machines, err := o.choose(local.Real)
+	if err != nil {
+		return nil, err
+	}
+	if machines == nil {
+		return o.connectTo(result, nil)
+	}
 	bundle, err := o.project().Bundle(result.Cluster)
 	if err != nil {
 		return nil, err
 	}
-	r, err := operate.Connect(result.Cluster, bundle, operate.Options{Via: o.via, Local: local, Self: self(), Command: o.command,
-		Secrets: o.secretsFile(), Now: o.now})
+	return operate.Connect(result.Cluster, local.Secrets(machines, bundle), o.operating())
+}
+
+// withOwner adds to the error of a backup that does not open that it belongs to the spec's other cluster, if it does.
+func (o *options) withOwner(r *operate.Cluster, path string, failure error) error {
+	bundle, err := o.project().Bundle(r.Cluster)
+	if err != nil || !errors.Is(failure, backup.ErrOtherKey) {
+		return failure
+	}
+	switch local.OwnerOf(path, r.Cluster, bundle) {
+	case local.Virtual:
+		return fmt.Errorf("%s is a backup of the virtual machines of gen up, and not of the real cluster: %s makes them from it", path,
+			o.command("up", "-restore", path))
+	case local.Real:
+		return fmt.Errorf("%s is a backup of the real cluster, and not of the virtual machines of gen up: %s checks it", path,
+			o.command("backup", "-check", path, "-real"))
+	}
+	return failure
+}
+
+// connectTo returns the cluster of the virtual machines, or the real one if they are nil.
+func (o *options) connectTo(result *generate.Result, machines *vm.Cluster) (*operate.Cluster, error) {
+	bundle, err := o.project().Bundle(result.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	if machines != nil {
+		return local.Connect(result.Cluster, bundle, machines, o.operating())
+	}
+	r, err := operate.Connect(result.Cluster, bundle, o.operating())
 	if errors.Is(err, operate.ErrAddress) {
 		return nil, wrongUsage("-via: %v", err)
 	}
 	return r, err
+}
+
+func (o *options) operating() operate.Options {
+	return operate.Options{Via: o.via, Self: self(), Command: o.command, Secrets: o.secretsFile(), Now: o.now}
 }
 
 // waiting shows machines on standard output, unless that is for JSON.

@@ -11,6 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/operate"
+	"muster/internal/status"
+	"muster/internal/vm/local"
 )
 
 // usualTimeout is longer than the ten minutes after which a lease passes on.
@@ -28,6 +30,8 @@ backup, when its certificates expire, and etcd's size and alarms. It needs the s
 With -wait it goes on until every node of the spec is Ready; it does not wait for pools. On a terminal it redraws a
 table, and elsewhere it prints a line for each change.
 
+If the spec has virtual machines of gen up, it asks these. -real asks the real cluster.
+
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane answered, nothing changed for the time of
 -timeout, or anything else.`,
 		Args: noArguments,
@@ -35,7 +39,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane a
 			if c.Flags().Changed("timeout") && !wait {
 				return wrongUsage("-timeout is for -wait")
 			}
-			r, err := o.aside().connect()
+			r, err := o.aside().connect(local.Virtual)
 			if err != nil {
 				return err
 			}
@@ -63,7 +67,7 @@ func (o *options) showStatus(ctx context.Context, r *operate.Cluster) error {
 	case view.Failure != nil && o.format == "json":
 		return view.Failure
 	case o.format == "json":
-		return o.encode(view)
+		return o.encodeStatus(r, view)
 	}
 	var table bytes.Buffer
 	if view.Failure == nil {
@@ -76,13 +80,21 @@ func (o *options) showStatus(ctx context.Context, r *operate.Cluster) error {
 	return errors.Join(view.Failure, err)
 }
 
+// encodeStatus marks the cluster of gen up, because a program does not read the line on standard error.
+func (o *options) encodeStatus(r *operate.Cluster, view status.View) error {
+	return o.encode(struct {
+		status.View
+		Local bool `json:"local,omitempty"`
+	}{view, r.IsLocal()})
+}
+
 func (o *options) waitForAll(ctx context.Context, r *operate.Cluster) error {
 	view, err := r.WaitReady(ctx, o.waiting())
 	if err != nil {
 		return err
 	}
 	if o.format == "json" {
-		return o.encode(view)
+		return o.encodeStatus(r, view)
 	}
 	fmt.Fprintf(o.stderr, "gen: every machine is Ready. This gives you kubectl:\n  %s\n", o.command("kubeconfig"))
 	return nil

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -12,29 +13,60 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/backup"
 	"muster/internal/generate"
-	"muster/internal/kubeconfig"
+	"muster/internal/operate"
 	"muster/internal/osimage"
 	"muster/internal/problem"
-	"muster/internal/shell"
+	"muster/internal/project"
 	"muster/internal/starter"
 	"muster/internal/terminal"
 	"muster/internal/vm"
+	"muster/internal/vm/local"
 	"muster/profiles"
 )
 
 // thisHost is replaced by tests.
 var thisHost = vm.ThisHost()
 
+// upFlags are the flags of gen up.
+type upFlags struct {
+	local.Config
+	memory, cpus, disk, forwards []string
+}
+
+func (f *upFlags) parse() (err error) {
+	f.Start.Memory, err = vm.ParseSizes(f.memory)
+	if err != nil {
+		return wrongUsage("-memory: %v", err)
+	}
+	f.Start.CPUs, err = vm.ParseCounts(f.cpus)
+	if err != nil {
+		return wrongUsage("-cpus: %v", err)
+	}
+	f.Start.Disk, err = vm.ParseSizes(f.disk)
+	if err != nil {
+		return wrongUsage("-disk: %v", err)
+	}
+	f.Start.Forwards, err = vm.ParseForwards(f.forwards)
+	if err != nil {
+		return wrongUsage("-forward: %v", err)
+	}
+	if f.Signer != "" && f.Backup == "" {
+		return wrongUsage("-signer is for -restore")
+	}
+	return nil
+}
+
 func (o *options) up() *cobra.Command {
-	var start vm.Start
-	var memory, cpus, disk, forwards []string
+	var flags upFlags
 	c := &cobra.Command{
 		Use:   "up [-spec cluster.yaml] [-image FILE] [-forward 8080:30080]",
 		Short: "Run the spec's nodes as virtual machines on this computer, until they are Ready",
 		Long: `up renders the spec, fetches the profile's official image, boots each node under QEMU, and waits until all are Ready. It
 needs no root. The machines have the spec's addresses in a network of their own, and go on when gen ends.
+
+They are a cluster of their own, with secrets that are derived from the spec's, and out/ does not change. backup.command and
+network mounts are left out unless you add -real-storage. -restore makes new machines from a backup of the real cluster.
 
 Run it again after gen down, or to start a node that you have added. It never replaces a disk, so a machine keeps the boot
 config of its first start. -memory, -cpus and -forward are remembered. Sizes can be for a role or a node:
@@ -42,43 +74,47 @@ config of its first start. -memory, -cpus and -forward are remembered. Sizes can
   gen up -memory 4G,worker=8G -cpus k8s-node1=4
   gen up -forward 8080:30080,8443:k8s-node1:443
 
-Disks are in $MUSTER_STATE, else in ~/.local/state/muster.
+Disks and boot configs are in $MUSTER_STATE, else in ~/.local/state/muster.
 
 Exit codes: 0 good, 1 the spec has problems or cannot run here, 2 wrong usage, 3 anything else.`,
 		Args:              noArguments,
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return o.offerSpec(c) },
 		RunE: func(c *cobra.Command, _ []string) error {
-			var errs [4]error
-			start.Memory, errs[0] = vm.ParseSizes(memory)
-			start.CPUs, errs[1] = vm.ParseCounts(cpus)
-			start.Disk, errs[2] = vm.ParseSizes(disk)
-			start.Forwards, errs[3] = vm.ParseForwards(forwards)
-			for i, flag := range []string{"memory", "cpus", "disk", "forward"} {
-				if errs[i] != nil {
-					return wrongUsage("-%s: %v", flag, errs[i])
-				}
+			if err := flags.parse(); err != nil {
+				return err
 			}
 			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			context.AfterFunc(ctx, stop)
-			err := o.bringUp(ctx, start, c.Flags().Changed("timeout"))
-			if o.bar.clear(); err != nil && ctx.Err() != nil {
+			o.target.chosen = local.Virtual
+			ready, err := local.Up(ctx, o.upConfig(flags.Config, c.Flags().Changed("timeout")))
+			o.bar.clear()
+			if err != nil && ctx.Err() != nil {
 				return fmt.Errorf("interrupted. Machines that were started go on: %s continues, and %s stops them", o.command("up"),
 					o.command("down"))
 			}
-			return err
+			if err != nil {
+				return err
+			}
+			o.say(fmt.Sprintf("%s is Ready: %s. Try it:\n  %s get nodes", ready.Name, number(ready.Nodes, "node"),
+				kubectlFor(ready.Kubeconfig, ready.Saved)))
+			return nil
 		},
 	}
 	o.fileFlags(c)
 	o.timeoutFlag(c)
 	c.Flags().Lookup("timeout").Usage += "; three times as long under emulation"
-	c.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
-	c.Flags().StringVar(&start.OwnImage, "image", "", "a qcow2 or raw cloud image for new machines (default: the profile's official one)")
-	c.Flags().StringSliceVar(&memory, "memory", nil, "memory of each machine (default: control-plane=3G,worker=2G)")
-	c.Flags().StringSliceVar(&cpus, "cpus", nil, "CPUs of each machine (default: 2; 1 for emulated workers if this computer has too few)")
-	c.Flags().StringSliceVar(&disk, "disk", nil, "size to which each disk of a new machine can grow (default: 20G)")
-	c.Flags().StringSliceVar(&forwards, "forward", nil, "TCP ports of 127.0.0.1 to forward: PORT:NODEPORT, PORT:NODE:PORT, "+
+	c.Flags().StringVar(&o.out, "out", usualOut, "the real cluster's output folder, which is only read")
+	c.Flags().StringVar(&flags.Start.OwnImage, "image", "", "a qcow2 or raw cloud image for new machines (default: the profile's official one)")
+	c.Flags().StringSliceVar(&flags.memory, "memory", nil, "memory of each machine (default: control-plane=3G,worker=2G)")
+	c.Flags().StringSliceVar(&flags.cpus, "cpus", nil,
+		"CPUs of each machine (default: 2; 1 for emulated workers if this computer has too few)")
+	c.Flags().StringSliceVar(&flags.disk, "disk", nil, "size to which each disk of a new machine can grow (default: 20G)")
+	c.Flags().StringSliceVar(&flags.forwards, "forward", nil, "TCP ports of 127.0.0.1 to forward: PORT:NODEPORT, PORT:NODE:PORT, "+
 		"PORT:ADDRESS:PORT or none")
+	c.Flags().BoolVar(&flags.RealStorage, "real-storage", false, "let new machines run backup.command and mount the spec's servers")
+	c.Flags().StringVar(&flags.Backup, "restore", "", "make the cluster from this backup, with new CAs")
+	signerFlag(c, &flags.Signer)
 	return c
 }
 
@@ -98,69 +134,54 @@ func (o *options) offerSpec(c *cobra.Command) error {
 	if runtime.GOARCH == "arm64" {
 		choices.Architecture = runtime.GOARCH
 	}
-	err := o.complete(&choices)
-	if err == nil {
-		err = writeNew(o.spec, []byte(starter.Spec(choices)))
+	if err := o.complete(&choices); err != nil {
+		return err
 	}
-	if err == nil {
-		o.say("wrote " + o.spec)
+	if err := writeNew(o.spec, []byte(starter.Spec(choices))); err != nil {
+		return err
 	}
-	return err
+	o.say("wrote " + o.spec)
+	return nil
 }
 
-func (o *options) bringUp(ctx context.Context, start vm.Start, timeoutNamed bool) error {
-	var result *generate.Result
-	var err error
-	if mark := o.project().Mark(); mark != (backup.Mark{}) { // gen restore waits for these machines
-		result, err = o.writeRestore(ctx, &mark, nil)
-	} else {
-		result, _, err = o.write(ctx)
-	}
-	if err != nil {
-		return err
-	}
-	var wish *vm.Wish
-	if _, err := o.reported(func(problems *problem.List) (*generate.Result, error) {
-		wish = vm.Fit(result, problems)
-		return result, nil
-	}); err != nil {
-		return err
-	}
-	machines, secrets, err := o.machinesOf(result)
-	if err != nil {
-		return err
-	}
-	start.Host, start.Secrets = thisHost, secrets
-	start.Spec, _ = filepath.Abs(o.spec) // it is only for messages
-	start.Image = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
+// upConfig adds this computer and the messages to the flags.
+func (o *options) upConfig(config local.Config, timeoutNamed bool) local.Config {
+	config.Project = o.project()
+	config.Options = o.operating()
+	config.Find = o.machinesNamed
+	config.Start.Host = thisHost
+	config.Start.Spec, _ = filepath.Abs(o.spec) // it is only for messages
+	config.Start.Image = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
 		cache, err := o.downloads()
 		if err != nil {
 			return osimage.Image{}, err
 		}
 		return osimage.Get(ctx, cache, p, architecture, own)
 	}
-	emulated, err := machines.Up(ctx, wish, start)
-	if err != nil {
-		return err
+	config.Report = func(render func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
+		result, err := o.reported(render)
+		o.reportedOnce = true
+		return result, err
 	}
-	if emulated && !timeoutNamed {
-		o.timeout *= 3
+	config.NewSecrets = func(kept project.Kept) {
+		o.tellNewSecrets(kept)
+		fmt.Fprintln(o.stderr, fingerprintLine(kept))
+		o.tellUnignored(kept.Unignored)
 	}
-	r, err := o.connectTo(result, machines)
-	if err != nil {
-		return err
+	config.Stored = func(result *generate.Result, folder string) {
+		o.bar.clear()
+		there := *o
+		there.out = folder
+		there.tellUploads(result)
 	}
-	defer r.Close()
-	entry, err := r.WaitUsable(ctx, o.waiting(), "local")
-	if err != nil {
-		return fmt.Errorf("%w\nThe machines go on: %s shows one, and %s stops them", err, o.command("console", "NODE"), o.command("down"))
+	config.Waiting = func(emulated bool) operate.Waiting {
+		waiting := o.waiting()
+		if emulated && !timeoutNamed {
+			waiting.Timeout *= 3
+		}
+		return waiting
 	}
-	if _, err := kubeconfig.Save(machines.Kubeconfig(), entry, false); err != nil {
-		return err
-	}
-	o.say(fmt.Sprintf("%s is Ready: %s. Try it:\n  kubectl --kubeconfig %s get nodes", machines.Name,
-		number(len(result.Cluster.Spec.Nodes.Items), "node"), shell.Word(machines.Kubeconfig())))
-	return nil
+	return config
 }
 
 func (o *options) say(text string) {
@@ -170,33 +191,49 @@ func (o *options) say(text string) {
 
 func (o *options) machinesNamed(name string) (*vm.Cluster, error) {
 	machines, err := vm.Find(name)
-	if err == nil {
-		machines.Say, machines.Command = o.say, o.command
+	if err != nil {
+		return nil, err
 	}
-	return machines, err
+	machines.Say = o.say
+	machines.Command = o.command
+	return machines, nil
 }
 
-// machinesOf returns the virtual machines that have the spec's name, and the fingerprint that they must have.
-func (o *options) machinesOf(result *generate.Result) (*vm.Cluster, string, error) {
+// ownMachines reads the spec without its warnings, and returns its virtual machines and the fingerprint of its secrets.
+func (o *options) ownMachines() (machines *vm.Cluster, secrets string, err error) {
+	o.reportedOnce = true
+	o.format = "text"
+	result, err := o.reported(o.project().Read)
+	if err != nil {
+		return nil, "", err
+	}
 	bundle, err := o.project().Bundle(result.Cluster)
 	if err != nil {
 		return nil, "", err
 	}
-	machines, err := o.machinesNamed(result.Cluster.Metadata.Name.V)
-	return machines, bundle.Fingerprint(), err
+	machines, err = o.machinesNamed(result.Cluster.Metadata.Name.V)
+	if err != nil {
+		return nil, "", err
+	}
+	return machines, bundle.Fingerprint(), machines.Load(bundle.Fingerprint())
 }
 
-// ownMachines reads the spec without its warnings, and returns its virtual machines.
-func (o *options) ownMachines() (machines *vm.Cluster, secrets string, err error) {
-	o.reportedOnce, o.format = true, "text"
-	result, err := o.reported(o.project().Read)
-	if err == nil {
-		machines, secrets, err = o.machinesOf(result)
+// machinesToStop returns the machines of the cluster with a name, or else those of the spec.
+func (o *options) machinesToStop(name string) (machines *vm.Cluster, secrets string, err error) {
+	if name == "" {
+		machines, secrets, err = o.ownMachines()
+		if err != nil && machines == nil {
+			o.say("without a spec and its secrets, " + self() + " down -cluster NAME stops the machines")
+		}
+		return machines, secrets, err
 	}
-	if err == nil {
-		err = machines.Load(secrets)
+	machines, err = o.machinesNamed(name)
+	if err != nil {
+		return nil, "", err
 	}
-	return machines, secrets, err
+	o.spec = cmp.Or(machines.Spec(), "FILE") // for hints: the spec in this folder may be another cluster's
+	o.specNamed = true
+	return machines, "", nil
 }
 
 func (o *options) down() *cobra.Command {
@@ -212,9 +249,13 @@ With -delete it cuts their power and deletes their disks. The spec, the secrets,
 If the spec has errors, or it or its secrets are gone, name the cluster with -cluster.`,
 		ValidArgsFunction: o.completeMachines,
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
-			if name != "" && c.Flags().Changed("spec") {
+			if c.Flags().Changed("cluster") && name == "" { // as from a variable that is not set
+				return wrongUsage("-cluster names no cluster")
+			}
+			if name != "" && (c.Flags().Changed("spec") || c.Flags().Changed("secrets")) {
 				return wrongUsage("name a spec or a cluster, not both")
-			} else if name != "" {
+			}
+			if name != "" {
 				return nil
 			}
 			if err := o.findSpec(c); err != nil {
@@ -222,30 +263,31 @@ If the spec has errors, or it or its secrets are gone, name the cluster with -cl
 			}
 			return nil
 		},
-		RunE: func(c *cobra.Command, nodes []string) (err error) {
-			var machines *vm.Cluster
-			if stop.Nodes = nodes; name != "" {
-				machines, err = o.machinesNamed(name)
-			} else if machines, stop.Secrets, err = o.ownMachines(); err != nil && machines == nil {
-				o.say("without a spec and its secrets, " + self() + " down -cluster NAME stops the machines")
-			}
+		RunE: func(c *cobra.Command, nodes []string) error {
+			o.target.chosen = local.Virtual
+			machines, secrets, err := o.machinesToStop(name)
 			if err != nil {
 				return err
 			}
+			stop.Secrets = secrets
+			stop.Nodes = nodes
 			nodes, left, err := machines.Down(c.Context(), stop)
+			if err != nil {
+				return err
+			}
+			which := fmt.Sprintf("%s among the virtual machines of %s", problem.Names(nodes), machines.Name)
 			switch {
-			case err != nil:
 			case len(nodes) == 0:
 				o.say(machines.Name + " has no virtual machines on this computer")
 			case !stop.Delete:
-				o.say(fmt.Sprintf("switched off %s; %s brings %s back", problem.Names(nodes), o.command("up"), machines.Name))
+				o.say(fmt.Sprintf("switched off %s; %s starts them", which, o.command("up")))
 			case left:
-				o.say(fmt.Sprintf("deleted %s. If one had joined, run %s before you make it anew", problem.Names(nodes),
+				o.say(fmt.Sprintf("deleted %s. If one had joined, %s lets it join again, while a control plane runs", which,
 					o.command("reopen", "NODE")))
 			default:
-				o.say("deleted " + problem.Names(nodes))
+				o.say("deleted " + which)
 			}
-			return err
+			return nil
 		},
 	}
 	o.fileFlags(c)

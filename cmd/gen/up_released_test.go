@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"muster/internal/vm"
@@ -45,11 +46,16 @@ func TestUpKeepsMachinesOfRelease(t *testing.T) {
 	d, gen := withReleasedMachines(t)
 	folder := filepath.Join(os.Getenv(vm.StateVariable), "k8s")
 	seed := d.read(folder + "/machines/cp1/seed.iso")
-	gen(3, `started cp1.*started w1 at 10.0.0.2: 2 CPUs, 1 GiB`, "up", "-timeout", "1ms")
+	gen(3, `older gen made these .* real cluster's credentials.* down -delete && \S+ up\n.*started cp1.*started w1 at 10.0.0.2: 2 CPUs, 1 GiB`, "up", "-timeout", "1ms")
 	d.plane.SetReady("cp1", true)
 	d.plane.SetReady("w1", true)
 	gen(0, `k8s is Ready`, "up")
-	gen(0, `cp1 +control-plane +joined`, "status")
+	gen(0, `real cluster's credentials.*cp1 +control-plane +joined`, "status")
+	gen(0, `deleted w1`, "down", "-delete", "w1")
+	gen(3, `started w1`, "up", "-timeout", "1ms")
+	if d.read(folder+"/boot-configs/"+caOfW1) != d.read("out/"+caOfW1) {
+		t.Error("a new node cannot join the machines that exist")
+	}
 	gen(0, `muster: prepare 3/9`, "console", "w1")
 	gen(0, `switched off cp1 and w1`, "down")
 	if d.read(folder+"/machines/cp1/seed.iso") != seed {
@@ -58,5 +64,9 @@ func TestUpKeepsMachinesOfRelease(t *testing.T) {
 	gen(0, `deleted cp1 and w1`, "down", "-delete")
 	if _, err := os.Stat(folder); err == nil {
 		t.Error("the folder is left")
+	}
+	said := gen(3, `started cp1`, "up", "-image", "image.raw", "-timeout", "1ms")
+	if strings.Contains(said, "older gen") || d.read(folder+"/boot-configs/"+caOfW1) == d.read("out/"+caOfW1) {
+		t.Errorf("the advice gives no cluster of its own:\n%s", said)
 	}
 }

@@ -15,13 +15,29 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/secrets"
 	"muster/internal/vm"
+	"muster/test/planetest"
 	"muster/test/qemutest"
 )
 
-// withMachines returns a desk whose control plane is behind a stand-in for QEMU, and a gen without -via.
+// withMachines returns a desk whose control plane is that of gen up, behind a stand-in for QEMU, and a gen without -via.
 func withMachines(t *testing.T) (*desk, func(code int, pattern string, args ...string) string) {
-	return withMachinesAt(t, newDesk(t))
+	d := newDesk(t)
+	d.becomeLocal()
+	d.join()
+	return withMachinesAt(t, d)
+}
+
+// becomeLocal replaces the control plane by a new one that has the secrets of gen up.
+func (d *desk) becomeLocal() {
+	bundle, err := secrets.Load("cluster.secrets")
+	d.must(err)
+	d.authority, err = bundle.Local().Authority("k8s")
+	d.must(err)
+	d.off()
+	d.boot(planetest.New(d.t, d.authority, "cp1"))
+	d.setSpec("v1.21.14", "")
 }
 
 func withMachinesAt(t *testing.T, d *desk) (*desk, func(code int, pattern string, args ...string) string) {
@@ -74,16 +90,14 @@ func TestUp(t *testing.T) {
 		t.Errorf("gen up has written into ~/.kube, or the server is wrong: %q", server)
 	}
 	gen(0, `asking the virtual machines.*cp1 +control-plane +joined`, "status")
-	gen(0, `wrote file: a backup of k8s`, "backup", "file")
+	gen(0, `wrote file: a backup of k8s`, "backup", "-local", "file")
 	gen(0, `alice administers k8s at `+strings.TrimSpace(strings.TrimPrefix(server, "server: https://")), "kubeconfig", "-user", "alice")
-	if strings.Contains(d.gen(0, `cp1 +control-plane`, "status"), "virtual machines") {
-		t.Error("-via does not win")
-	}
+	gen(0, `"local": true`, "status", "-format", "json")
 
 	gen(0, `switched off w1`, "down", "w1")
 	gen(3, `w1: off;.*it is switched off; what to do: \S+ up starts it`, "status", "-wait", "-timeout", "50ms")
 	gen(0, `switched off cp1 and w1`, "down")
-	gen(0, `because the virtual machines are down`, "backup", "-check", "file")
+	gen(0, `file is good`, "backup", "-local", "-check", "file")
 	// Kubernetes still says Ready, but no kubelet has reported since the start.
 	gen(3, `cp1: starting; waits for its kubelet.*nothing has changed`, "up", "-timeout", "50ms")
 	time.AfterFunc(50*time.Millisecond, report)
@@ -94,8 +108,8 @@ func TestUp(t *testing.T) {
 
 	d.off()
 	gen(3, `cp1: the machine is on, but its rendezvous does not listen.*no control plane answers yet`, "status")
-	gen(0, `deleted w1. If one had joined, run \S+ reopen`, "down", "-delete", "w1")
-	gen(0, `deleted cp1\n$`, "down", "-delete")
+	gen(0, `deleted w1 among the virtual machines of k8s. If one had joined, \S+ reopen NODE -local`, "down", "-delete", "w1")
+	gen(0, `deleted cp1 among the virtual machines of k8s\n$`, "down", "-delete")
 	if _, err := os.Stat(file); err == nil || d.read("cluster.secrets") != secrets {
 		t.Error("the kubeconfig is left, or the secrets have changed")
 	}
@@ -105,7 +119,8 @@ func TestUpEndsWhenMachineGoesOff(t *testing.T) {
 	d, gen := withMachines(t)
 	gen(3, `nothing has changed`, "up", "-image", "image.raw", "-timeout", "1ms")
 	o := d.options(io.Discard)
-	o.spec, o.bar = "cluster.yaml", newProgress(io.Discard)
+	o.spec = "cluster.yaml"
+	o.bar = newProgress(io.Discard)
 	machines, _, err := o.ownMachines()
 	d.must(err)
 	result, err := o.reported(o.project().Read)
@@ -117,18 +132,6 @@ func TestUpEndsWhenMachineGoesOff(t *testing.T) {
 	o.timeout = time.Second
 	if _, err := r.WaitUsable(t.Context(), o.waiting(), "alice"); err == nil || !strings.Contains(err.Error(), "w1 has gone off") {
 		t.Error(err)
-	}
-}
-
-func TestUpKeepsBootConfigsOfRestore(t *testing.T) {
-	d, gen := withMachines(t)
-	d.gen(0, ``, "backup", "file")
-	d.lose()
-	d.gen(3, `Boot these`, "restore", "file", "-timeout", "1ms")
-	begun := d.mark()
-	gen(3, `started cp1`, "up", "-image", "image.raw", "-timeout", "1ms")
-	if d.mark() != begun || d.read(os.Getenv(vm.StateVariable)+"/k8s/machines/cp1/seed.iso") != d.read("out/nodes/cp1/seed.iso") {
-		t.Error("cp1 would make a new cluster, and not wait for the backup")
 	}
 }
 
@@ -147,8 +150,10 @@ func TestUpWithOtherSecrets(t *testing.T) {
 	if said := gen(0, ``, "backup", "-key"); strings.Contains(said, "virtual machines") {
 		t.Error("gen takes the machines of another cluster for its own")
 	}
+	gen(3, `with other secrets`, "reopen", "w1", "-local")
 	d.must(os.WriteFile("cluster.yaml", []byte(strings.Replace(spec, "bindPort", "bindPorts", 1)), 0o644))
 	gen(1, `down -cluster NAME stops the machines`, "down")
 	gen(2, `name a spec or a cluster`, "down", "-cluster", "k8s", "-spec", "cluster.yaml")
-	gen(0, `switched off cp1 and w1`, "down", "-cluster", "k8s")
+	gen(2, `-cluster names no cluster`, "down", "-cluster", "", "-delete")
+	gen(0, `switched off cp1 and w1 .* up -spec `+d.dir+`/cluster.yaml starts them`, "down", "-cluster", "k8s")
 }

@@ -79,6 +79,9 @@ func self() string {
 
 // command is what to type for another command about the same cluster.
 func (o *options) command(words ...string) string {
+	if flag := o.targetFlag(words); flag != "" {
+		words = append(words, flag)
+	}
 	if o.specNamed {
 		words = append(words, "-spec", o.spec)
 	}

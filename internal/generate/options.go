@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"muster/internal/backup"
+	"muster/internal/problem"
 	"muster/internal/secrets"
+	"muster/internal/spec"
 )
 
 // Options are what a run needs in addition to the spec.
@@ -37,6 +39,8 @@ type Options struct {
 	Now time.Time
 	// Restore is set for the documents of gen restore, with which control planes wait for a backup.
 	Restore *backup.Mark
+	// Edit may be nil. It changes a spec that the rules have accepted, before any machine is planned.
+	Edit func(*spec.Cluster, *problem.List)
 	// Progress may be nil. Several goroutines call it with the number of documents that are done, and of all.
 	Progress func(done, all int)
 }

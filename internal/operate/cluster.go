@@ -148,6 +148,21 @@ func (c *Cluster) clientConfig() (cfg client.Config, err error) {
 	return cfg, err
 }
 
+// IsLocal reports whether the cluster is that of gen up.
+func (c *Cluster) IsLocal() bool { return c.options.Local != nil }
+
+// Place tells the real cluster from that of gen up, for people.
+func (c *Cluster) Place() string {
+	if c.IsLocal() {
+		return "the virtual machines of gen up for " + c.Metadata.Name.V + ", not in the real cluster"
+	}
+	var hosts []string
+	for _, p := range c.planes {
+		hosts = append(hosts, p.host)
+	}
+	return "the real cluster " + c.Metadata.Name.V + " at " + strings.Join(hosts, ", ")
+}
+
 // Close closes idle connections.
 func (c *Cluster) Close() {
 	c.any.Close()

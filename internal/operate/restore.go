@@ -51,15 +51,10 @@ type restoration struct {
 // Restore brings the cluster back on blank control planes, and returns what people have still to do. It refuses while the
 // old cluster answers. If it is interrupted, it can be called again.
 func (c *Cluster) Restore(ctx context.Context, with Restoring) (leftToDo []string, err error) {
-	r := &restoration{Cluster: c, Restoring: with, said: map[string]bool{}}
-	if err := r.checkSpec(); err != nil {
+	r, err := c.newRestoration(with)
+	if err != nil {
 		return nil, err
 	}
-	r.mark = backup.Mark{SHA256: r.Backup.sha256, Size: r.Backup.size, Began: c.options.Now().Unix()}
-	if r.Begun.SHA256 == r.mark.SHA256 {
-		r.mark = r.Begun
-	}
-	r.mark.Encryption = backup.Encryption{Flag: r.Backup.Encryption.Flag} // the plan adds each machine's path
 	if err := r.refuseRunning(ctx, c.askAll(ctx)); err != nil {
 		return nil, err
 	}
@@ -77,6 +72,20 @@ func (c *Cluster) Restore(ctx context.Context, with Restoring) (leftToDo []strin
 		return nil, err
 	}
 	return r.leftToDo(view), nil
+}
+
+// newRestoration checks the spec against the backup, and chooses the mark.
+func (c *Cluster) newRestoration(with Restoring) (*restoration, error) {
+	r := &restoration{Cluster: c, Restoring: with, said: map[string]bool{}}
+	if err := r.checkSpec(); err != nil {
+		return nil, err
+	}
+	r.mark = backup.Mark{SHA256: r.Backup.sha256, Size: r.Backup.size, Began: c.options.Now().Unix()}
+	if r.Begun.SHA256 == r.mark.SHA256 {
+		r.mark = r.Begun
+	}
+	r.mark.Encryption = backup.Encryption{Flag: r.Backup.Encryption.Flag} // the plan adds each machine's path
+	return r, nil
 }
 
 func (r *restoration) checkSpec() error {

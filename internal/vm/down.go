@@ -1,13 +1,14 @@
 package vm
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
+	"muster/internal/durable"
 	"muster/internal/problem"
 )
 
@@ -37,25 +38,62 @@ func (c *Cluster) Down(ctx context.Context, s Stop) (nodes []string, left bool, 
 		return nil, false, err
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
-	if nodes, err = c.Nodes(); err == nil && s.Secrets != "" {
-		err = c.Load(s.Secrets)
-	}
-	for _, name := range s.Nodes {
-		err, nodes = cmp.Or(err, c.exists(name)), s.Nodes
+	nodes, err = c.named(s)
+	if err != nil {
+		return nil, false, err
 	}
 	if s.Delete {
 		s.Patience = 0
 	}
-	if err == nil {
-		err = c.shutDown(ctx, nodes, s.Patience)
+	if err := c.shutDown(ctx, nodes, s.Patience); err != nil {
+		return nil, false, err
 	}
-	for _, name := range nodes {
-		if err == nil && s.Delete {
-			err = os.RemoveAll(c.file(name, ""))
+	if s.Delete {
+		for _, name := range nodes {
+			if err := c.delete(name); err != nil {
+				return nil, false, err
+			}
 		}
 	}
-	rest, _ := c.Nodes() // it was read above
+	rest, err := c.Nodes()
 	return nodes, len(rest) > 0, err
+}
+
+// named returns the machines that are to be stopped. It refuses those of other secrets, and names that no machine has.
+func (c *Cluster) named(s Stop) ([]string, error) {
+	if s.Secrets != "" {
+		if err := c.Load(s.Secrets); err != nil {
+			return nil, err
+		}
+	}
+	if len(s.Nodes) == 0 {
+		return c.Nodes()
+	}
+	for _, name := range s.Nodes {
+		if err := c.exists(name); err != nil {
+			return nil, err
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(s.Nodes))), nil
+}
+
+// delete removes a machine, which goes whole or not at all.
+func (c *Cluster) delete(name string) error {
+	s, written := c.saved()
+	m, err := c.machine(name)
+	if written && err == nil && s.keepInside(m.Address) { // earlier releases have not noted it
+		if err := durable.WriteJSON(c.path(clusterFile), s); err != nil {
+			return err
+		}
+	}
+	trash := c.path(machinesFolder, unfinished)
+	if err := os.RemoveAll(trash); err != nil {
+		return err
+	}
+	if err := os.Rename(c.path(machinesFolder, name), trash); err != nil {
+		return err
+	}
+	return os.RemoveAll(trash)
 }
 
 // shutDown presses the power button of machines, and cuts the power of those that still run after some time.

@@ -42,6 +42,7 @@ func Fit(r *generate.Result, problems *problem.List) *Wish {
 	if dry := r.Cluster.Spec.Kubernetes.DryRun; dry.V {
 		problems.Errorf(dry.At, "leave it out", "with dryRun the machines of gen up would never be Ready")
 	}
+	noticeOwnCode(r.Cluster, problems)
 	for _, m := range r.Machines {
 		t := m.Target
 		if t.Node == nil {
@@ -77,6 +78,8 @@ func Fit(r *generate.Result, problems *problem.List) *Wish {
 		}
 		n.fitNIC(problems)
 		n.fitDisks(problems)
+		n.fitStorage(r.Cluster, problems)
+		n.Restored = r.Input.Restore != nil && t.IsControlPlane()
 		w.fitSubnet(t, problems)
 		w.nodes = append(w.nodes, n)
 	}

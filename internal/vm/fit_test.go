@@ -31,7 +31,7 @@ func TestFit(t *testing.T) {
 		{mount("device: /dev/sdb, fsType: ext4, format: true"), w1, "error: .*no file system on /dev/sdb"},
 		{mount("device: /dev/disk/by-id/virtio-data, fsType: ext4"), w1, "error: .*no file system on /dev/disk"},
 		{mount("device: /dev/disk/by-id/virtio-data, fsType: ext4, format: true"), w1, "^$"},
-		{mount("device: \"nas:/media\", fsType: nfs"), w1, "^$"},
+		{mount("device: \"nas:/media\", fsType: nfs"), w1, "^notice: the virtual machines mount nas:/media"},
 		{"pools: [{name: burst, role: worker, maxNodes: 3}]", w1, "^notice: gen up starts no machine of the pool burst"},
 		{"kubernetes: {dryRun: true}", w1, "error: with dryRun"},
 	} {

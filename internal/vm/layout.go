@@ -179,15 +179,40 @@ func (c *Cluster) portsOfOthers() (all []uint16) {
 	return all
 }
 
+// remember adds today's addresses to all that the cluster ever had.
+func (s *state) remember(w *Wish, machines []*Machine, others []netip.Addr) {
+	k := w.cluster.Spec.Kubernetes
+	for _, subnet := range []netip.Prefix{k.Networking.PodSubnet.V.Parsed, k.Networking.ServiceSubnet.V.Parsed} {
+		if !slices.Contains(s.Inside, subnet) {
+			s.Inside = append(s.Inside, subnet)
+		}
+	}
+	for _, address := range slices.Concat(w.addresses(), others) {
+		s.keepInside(address)
+	}
+	for _, m := range machines {
+		s.keepInside(m.Address)
+	}
+	if !slices.Contains(s.Endpoints, k.ControlPlaneEndpoint.V) {
+		s.Endpoints = append(s.Endpoints, k.ControlPlaneEndpoint.V)
+	}
+}
+
+// keepInside reports whether the address is new.
+func (s *state) keepInside(address netip.Addr) bool {
+	alone := netip.PrefixFrom(address, address.BitLen())
+	if slices.Contains(s.Inside, alone) {
+		return false
+	}
+	s.Inside = append(s.Inside, alone)
+	return true
+}
+
 // config tells the network about all machines that exist or are about to.
 func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
 	k := w.cluster.Spec.Kubernetes
 	config := vmnet.Config{Subnet: c.state.Subnet, Gateway: c.state.Gateway, Leases: map[string]netip.Addr{}, Files: map[string]string{},
-		Forwards: map[netip.AddrPort][]netip.AddrPort{},
-		Inside:   []netip.Prefix{k.Networking.PodSubnet.V.Parsed, k.Networking.ServiceSubnet.V.Parsed}}
-	for _, address := range w.addresses() {
-		config.Inside = append(config.Inside, netip.PrefixFrom(address, 32))
-	}
+		Forwards: map[netip.AddrPort][]netip.AddrPort{}, Names: map[string]netip.Addr{}, Inside: c.state.Inside}
 	addressOf := map[string]netip.Addr{}
 	for _, m := range machines {
 		addressOf[m.Name], config.Leases[m.MAC], config.Servers = m.Address, m.Address, append(config.Servers, m.Servers...)
@@ -205,7 +230,9 @@ func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
 	if config.Forwards[c.local(apiPort)] = api; k.VirtualIP.Set { // it is where an API server is healthy
 		config.Forwards[c.local(apiPort)] = append([]netip.AddrPort{netip.AddrPortFrom(k.VirtualIP.V.Parsed, api[0].Port())}, api...)
 	}
-	w.standInForEndpoint(&config, api)
+	for _, endpoint := range c.state.Endpoints {
+		w.standInForEndpoint(&config, endpoint, api)
+	}
 	for _, f := range c.state.Forwards {
 		at := netip.AddrPortFrom(vmnet.Loopback, f.Port)
 		for _, n := range w.nodes {
@@ -226,9 +253,9 @@ func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
 
 // standInForEndpoint lets the gateway be the DNS record and the load balancer of a controlPlaneEndpoint. The real ones
 // lead to real machines.
-func (w *Wish) standInForEndpoint(config *vmnet.Config, api []netip.AddrPort) {
+func (w *Wish) standInForEndpoint(config *vmnet.Config, endpoint string, api []netip.AddrPort) {
 	k := w.cluster.Spec.Kubernetes
-	host, portText, _ := net.SplitHostPort(k.ControlPlaneEndpoint.V) // defaulted and validated
+	host, portText, _ := net.SplitHostPort(endpoint) // defaulted and validated
 	port, _ := strconv.ParseUint(portText, 10, 16)
 	if host == spec.OwnEndpointHost(k.ClusterName.V) {
 		return
@@ -243,9 +270,9 @@ func (w *Wish) standInForEndpoint(config *vmnet.Config, api []netip.AddrPort) {
 	}
 	if !address.IsValid() {
 		address = cmp.Or(k.VirtualIP.V.Parsed, config.Gateway)
-		config.Names = map[string]netip.Addr{strings.ToLower(host): address}
+		config.Names[strings.ToLower(host)] = address
 	}
-	if address.Is4() && address.IsGlobalUnicast() && !slices.Contains(w.addresses(), address) {
+	if address.Is4() && address.IsGlobalUnicast() && !slices.Contains(config.Inside, netip.PrefixFrom(address, 32)) {
 		config.Forwards[netip.AddrPortFrom(address, uint16(port))] = api
 	}
 }

@@ -5,6 +5,8 @@
 //
 //	cluster.json     whose machines these are, their network and ports
 //	kubeconfig
+//	boot-configs/    the spec as it was last rendered for these machines
+//	restoring.age    the backup of a restore that is not finished
 //	network/         pid, log, and the sockets control and switch
 //	machines/NODE/   machine.json, disks, the boot config, pid, logs, and the sockets qmp and console
 //
@@ -24,6 +26,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/backup"
 	"muster/internal/durable"
 	"muster/internal/osimage"
 	"muster/internal/vmnet"
@@ -37,6 +40,8 @@ const (
 	kubeconfigFile = "kubeconfig"
 	networkFolder  = "network"
 	machinesFolder = "machines"
+	configsFolder  = "boot-configs"
+	restoreFile    = "restoring.age"
 
 	machineFile   = "machine.json"
 	pidFile       = "pid"
@@ -69,6 +74,10 @@ type Machine struct {
 	Ignition bool
 	// Digest is the SHA-512 of its boot config.
 	Digest string
+	// Restored is true if its boot config waited for a backup.
+	Restored bool `json:",omitempty"`
+	// RealStorage is the storage that it shares with real machines.
+	RealStorage []string `json:",omitempty"`
 	// User can log in with an SSH key. It may be empty.
 	User  string
 	Image osimage.Image
@@ -78,13 +87,27 @@ type Machine struct {
 
 // state is cluster.json.
 type state struct {
-	// Secrets is the fingerprint of the cluster's secrets, and Spec the file that the machines were last started from.
+	// Secrets is the fingerprint of the spec's secrets, and Spec the file that the machines were last started from.
 	Secrets, Spec string
-	Subnet        netip.Prefix
-	Gateway       netip.Addr
+	// Derived is true if the machines have secrets of their own. Those of earlier releases have the spec's.
+	Derived bool
+	Subnet  netip.Prefix
+	Gateway netip.Addr
 	// Ports are those on 127.0.0.1 that gen has chosen, by their purpose.
 	Ports    map[string]uint16
 	Forwards []Forward
+	// Inside are all addresses that the cluster ever had, and Endpoints its controlPlaneEndpoints. Machines keep them in
+	// their boot configs, and on the host's network they lead to real machines.
+	Inside    []netip.Prefix
+	Endpoints []string
+	Restore   Restore `json:",omitzero"`
+}
+
+// Restore says from which backup the cluster was made.
+type Restore struct {
+	// Source is the digest of the user's file, and Mark describes its copy in the cluster's folder.
+	Source string
+	Mark   backup.Mark
 }
 
 // Cluster is the virtual machines of one cluster. There may be none.
@@ -123,6 +146,33 @@ func (c *Cluster) file(node, name string) string { return c.path(machinesFolder,
 // Kubeconfig is the file that gen up writes. It is not in ~/.kube, which may have that of real machines of the spec.
 func (c *Cluster) Kubeconfig() string { return c.path(kubeconfigFile) }
 
+// BootConfigs is the folder into which gen up renders.
+func (c *Cluster) BootConfigs() string { return c.path(configsFolder) }
+
+// RestoreFile is the backup that the control planes get. It is there until EndRestore.
+func (c *Cluster) RestoreFile() string { return c.path(restoreFile) }
+
+// Restore returns the zero value unless Load has found machines that were made from a backup.
+func (c *Cluster) Restore() (r Restore, unfinished bool) {
+	_, err := os.Stat(c.RestoreFile())
+	return c.state.Restore, c.state.Restore != Restore{} && !errors.Is(err, fs.ErrNotExist)
+}
+
+// EndRestore removes the copy of the backup.
+func (c *Cluster) EndRestore() error {
+	if err := os.Remove(c.RestoreFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	_ = os.Remove(c.Folder) // it is empty only if no machine was made
+	return nil
+}
+
+// Spec returns the file that the machines were last started from, or "" if that is not known.
+func (c *Cluster) Spec() string {
+	s, _ := c.saved()
+	return s.Spec
+}
+
 // Nodes returns the names of the machines that exist.
 func (c *Cluster) Nodes() (names []string, err error) {
 	entries, err := os.ReadDir(c.path(machinesFolder))
@@ -130,11 +180,23 @@ func (c *Cluster) Nodes() (names []string, err error) {
 		return nil, nil
 	}
 	for _, e := range entries {
-		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") {
+		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") && c.isMachine(e.Name()) {
 			names = append(names, e.Name())
 		}
 	}
 	return names, err
+}
+
+// isMachine tells a machine, which may be damaged, from a folder of the user. Every machine is made with three files,
+// and one alone may be a coincidence.
+func (c *Cluster) isMachine(name string) bool {
+	found := 0
+	for _, file := range []string{machineFile, diskFile, imageFile} {
+		if _, err := os.Lstat(c.file(name, file)); !errors.Is(err, fs.ErrNotExist) {
+			found++
+		}
+	}
+	return found >= 2
 }
 
 // ErrOtherSecrets is a part of the error for machines that have the cluster's name and belong to another one.
@@ -148,14 +210,16 @@ func (c *Cluster) Load(fingerprint string) error {
 		return err
 	}
 	way := fmt.Sprintf("gen down -cluster %s -delete deletes them with their disks", c.Name)
-	if err := durable.ReadJSON(c.path(clusterFile), &c.state); err != nil || c.state.Secrets == "" {
+	var s state
+	if err := durable.ReadJSON(c.path(clusterFile), &s); err != nil || s.Secrets == "" {
 		return fmt.Errorf("nothing says whose the virtual machines in %s are (%w): %s", c.Folder,
 			cmp.Or(err, errors.New(clusterFile+" is missing")), way)
 	}
-	if c.state.Secrets != fingerprint {
+	if s.Secrets != fingerprint {
 		return fmt.Errorf("this computer has virtual machines of a cluster %s with %w, made from %s. To keep both, give this one another "+
-			"metadata.name, or set %s to another folder. Otherwise %s", c.Name, ErrOtherSecrets, c.state.Spec, StateVariable, way)
+			"metadata.name, or set %s to another folder. Otherwise %s", c.Name, ErrOtherSecrets, s.Spec, StateVariable, way)
 	}
+	c.state = s
 	return nil
 }
 
@@ -197,6 +261,9 @@ func (c *Cluster) running(nodes []string) []string {
 // Exists reports whether Load has found machines.
 func (c *Cluster) Exists() bool { return c.state.Secrets != "" }
 
+// SharesSecrets reports whether Load has found machines of an earlier release, which have the real cluster's secrets.
+func (c *Cluster) SharesSecrets() bool { return c.Exists() && !c.state.Derived }
+
 // Reachable reports whether the forwarded ports are open.
 func (c *Cluster) Reachable() bool { return runs(c.path(networkFolder, pidFile)) }
 
@@ -225,7 +292,8 @@ func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 		folder, err := lockFile(c.Folder)
 		switch {
 		case err == nil:
-			return func() error { return errors.Join(c.tidy(), folder.Close()) }, nil
+			nodes, _ := c.Nodes() // the caller reads them again, and reports an error
+			return func() error { return errors.Join(c.tidy(len(nodes) > 0), folder.Close()) }, nil
 		case !errors.Is(err, errLocked) && !errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		case !said:
@@ -234,26 +302,4 @@ func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 		}
 	}
 	return nil, ctx.Err()
-}
-
-// tidy ends the network if no machine runs, and removes the state if none exists. Files of other names stay.
-func (c *Cluster) tidy() error {
-	nodes, err := c.Nodes()
-	if err != nil || len(c.running(nodes)) > 0 {
-		return err
-	}
-	if err := c.stopNetwork(); err != nil || len(nodes) > 0 {
-		return err
-	}
-	own := []string{networkFolder + "/" + networkLog, networkFolder, machinesFolder}
-	if _, err := os.Stat(c.path(clusterFile)); err == nil {
-		// With a new CA the former kubeconfig stays under such a name.
-		former, _ := fs.Glob(os.DirFS(c.Folder), kubeconfigFile+"."+strings.Repeat("[0-9a-f]", 8))
-		own = append(append(own, former...), kubeconfigFile, clusterFile)
-		_ = os.RemoveAll(c.path(machinesFolder, unfinished)) // it has nothing that was ever booted
-	}
-	for _, name := range append(own, ".") {
-		_ = os.Remove(c.path(name)) // it may be missing, or have the user's files
-	}
-	return nil
 }

@@ -6,8 +6,9 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"maps"
+	"io/fs"
 	"net"
+	"net/netip"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -36,14 +37,22 @@ const (
 // longestSocket is the length of a socket's path that macOS takes. Linux takes four bytes more.
 const longestSocket = 103
 
-// unfinished is the folder in which a machine is made.
+// unfinished is the folder in which a machine is made, and in which it is deleted.
 const unfinished = ".new"
 
 // Start says how machines are started.
 type Start struct {
 	Host Host
-	// Secrets is the fingerprint of the cluster's secrets, and Spec the spec's file.
+	// Secrets is the fingerprint of the spec's secrets, and Spec the spec's file.
 	Secrets, Spec string
+	// SharedSecrets is true if the boot configs were made with these secrets, and not with derived ones.
+	SharedSecrets bool
+	// RealAddresses are those of real machines, which the spec may lack.
+	RealAddresses []netip.Addr
+	// Restoring is set while a restore is not finished. Only control planes are made and started then.
+	Restoring Restore
+	// Store writes the boot configs into a folder. It is called when nothing is refused any more.
+	Store func(folder string) error
 	// Machines keep Memory and CPUs for later starts. Disk is for new ones.
 	Memory, CPUs, Disk Sizes
 	// Forwards replace those of the last start, unless they are nil.
@@ -75,38 +84,70 @@ func (c *Cluster) Up(ctx context.Context, w *Wish, start Start) (emulated bool, 
 	}
 	defer func() { err = errors.Join(err, unlock()) }()
 	s := &starting{Cluster: c, Start: start, wish: w, emulators: map[string]emulator{}}
+	if err := s.run(ctx); err != nil {
+		return false, err
+	}
+	for _, e := range s.emulators {
+		if e.whySlow != "" {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+func (s *starting) run(ctx context.Context) error {
 	config, err := s.check(ctx)
-	if err == nil {
-		err = s.fetchImages(ctx)
+	if err != nil {
+		return err
 	}
-	if err == nil && len(s.stranded) > 0 {
-		c.Say("the process with the network has ended, so these machines have to restart: " + problem.Names(s.stranded))
-		err = c.shutDown(ctx, s.stranded, UsualPatience)
+	if err := s.fetchImages(ctx); err != nil {
+		return err
 	}
-	if err == nil {
-		err = c.applyNetwork(config)
+	if err := durable.WriteJSON(s.path(clusterFile), s.state); err != nil {
+		return err
 	}
-	if err == nil {
-		err = durable.WriteJSON(c.path(clusterFile), c.state)
+	if err := s.Store(s.BootConfigs()); err != nil {
+		return err
+	}
+	if len(s.stranded) > 0 {
+		s.Say("the process with the network has ended, so these machines have to restart: " + problem.Names(s.stranded))
+		if err := s.shutDown(ctx, s.stranded, UsualPatience); err != nil {
+			return err
+		}
+	}
+	if err := s.applyNetwork(config); err != nil {
+		return err
+	}
+	if s.Restoring != (Restore{}) { // a worker cannot join while the backup's Node has its name
+		isWorker := func(m *Machine) bool { return m.Role != spec.ControlPlane }
+		s.machines = slices.DeleteFunc(s.machines, isWorker)
+		s.off = slices.DeleteFunc(s.off, isWorker)
 	}
 	for _, m := range s.machines {
-		if err == nil && slices.Contains(s.fresh, m) {
-			err = s.create(ctx, m)
-		} else if err == nil {
-			err = durable.WriteJSON(c.file(m.Name, machineFile), m)
+		if err := s.save(ctx, m); err != nil {
+			return err
 		}
 	}
 	for _, m := range s.off {
-		if err = cmp.Or(err, ctx.Err()); err == nil {
-			err = s.boot(m)
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if err := s.boot(m); err != nil {
+			return err
 		}
 	}
-	for _, f := range c.state.Forwards {
-		if err == nil {
-			c.Say(f.String())
-		}
+	for _, f := range s.state.Forwards {
+		s.Say(f.String())
 	}
-	return slices.ContainsFunc(slices.Collect(maps.Values(s.emulators)), func(e emulator) bool { return e.whySlow != "" }), err
+	return nil
+}
+
+// save makes a new machine, or keeps the sizes of one that exists.
+func (s *starting) save(ctx context.Context, m *Machine) error {
+	if slices.Contains(s.fresh, m) {
+		return s.create(ctx, m)
+	}
+	return durable.WriteJSON(s.file(m.Name, machineFile), m)
 }
 
 // check decides what is to be done, and changes nothing.
@@ -114,11 +155,17 @@ func (s *starting) check(ctx context.Context) (config vmnet.Config, err error) {
 	if err := cmp.Or(s.Load(s.Secrets), s.Memory.check(s.wish), s.CPUs.check(s.wish), s.Disk.check(s.wish)); err != nil {
 		return config, err
 	}
+	if s.SharesSecrets() != s.SharedSecrets {
+		return config, fmt.Errorf("another gen has made or deleted the machines meanwhile: run %s again", s.Command("up"))
+	}
 	var open []uint16
 	if s.Reachable() {
 		open = s.state.ports()
 	}
-	s.state.Secrets, s.state.Spec = s.Secrets, s.Spec
+	s.state.Secrets = s.Secrets
+	s.state.Spec = s.Start.Spec
+	s.state.Derived = !s.SharedSecrets
+	s.state.Restore = cmp.Or(s.Restoring, s.state.Restore)
 	if s.state.Ports == nil {
 		s.state.Ports = map[string]uint16{}
 	}
@@ -128,13 +175,38 @@ func (s *starting) check(ctx context.Context) (config vmnet.Config, err error) {
 	if err := s.compare(); err != nil {
 		return config, err
 	}
+	if err := s.checkFolder(); err != nil {
+		return config, err
+	}
 	if err := s.checkHost(ctx); err != nil {
 		return config, err
 	}
-	if err := cmp.Or(s.chooseNetwork(s.wish, s.machines), s.choosePorts(s.wish, open)); err != nil {
+	if err := s.chooseNetwork(s.wish, s.machines); err != nil {
 		return config, err
 	}
+	if err := s.choosePorts(s.wish, open); err != nil {
+		return config, err
+	}
+	s.state.remember(s.wish, s.machines, s.RealAddresses)
 	return s.config(s.wish, s.machines)
+}
+
+// checkFolder refuses to replace the user's files, which the cluster's folder may have.
+func (s *starting) checkFolder() error {
+	var needed []string
+	if _, written := s.saved(); !written {
+		needed = append(needed, s.path(clusterFile), s.path(networkFolder), s.BootConfigs())
+	}
+	for _, m := range s.fresh {
+		needed = append(needed, s.file(m.Name, ""))
+	}
+	for _, path := range needed {
+		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
+			return fmt.Errorf("gen up needs the name %s, and does not know what has it: move that elsewhere, or set %s to another folder",
+				path, StateVariable)
+		}
+	}
+	return nil
 }
 
 // compare sorts the machines that exist and the nodes of the spec.
@@ -159,7 +231,9 @@ func (s *starting) compare() error {
 		case n.Role != m.Role || n.Architecture != m.Architecture || cmp.Or(n.Address, m.Address) != m.Address:
 			return fmt.Errorf("%s was made as a %s for %s at %s, and the spec now says otherwise: undo that, or delete the "+
 				"machine with %s", name, m.Role, m.Architecture, m.Address, s.Command("down", "-delete", name))
-		case n.Digest != m.Digest:
+		case len(m.RealStorage) > 0 && len(n.RealStorage) == 0:
+			s.warnOfStorage(&m)
+		case n.Digest != m.Digest && n.Restored == m.Restored:
 			changed = append(changed, name)
 		}
 	}
@@ -173,8 +247,13 @@ func (s *starting) compare() error {
 		if i >= 0 {
 			m = s.machines[i]
 		} else {
-			m.Memory, m.CPUs = map[bool]int{true: controlPlaneMemory, false: workerMemory}[m.Role == spec.ControlPlane], usualCPUs
-			s.machines, s.fresh = append(s.machines, m), append(s.fresh, m)
+			m.CPUs = usualCPUs
+			m.Memory = workerMemory
+			if m.Role == spec.ControlPlane {
+				m.Memory = controlPlaneMemory
+			}
+			s.machines = append(s.machines, m)
+			s.fresh = append(s.fresh, m)
 		}
 		was := *m
 		m.Memory, m.CPUs = cmp.Or(s.Memory.of(m), m.Memory), cmp.Or(s.CPUs.of(m), m.CPUs)

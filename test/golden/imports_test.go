@@ -76,7 +76,7 @@ var layers = []struct{ what, packages string }{
 	{"readers of plans", "advice bake diff explain mirror netboot redact"},
 	{"the way from a spec to its files", "generate"},
 	{"parts of single commands", "golden installer kubeconfig osimage pin starter status vmnet"},
-	{"what commands call", "operate project serve vm"},
+	{"what commands call", "operate project serve vm vm/local"},
 	{"commands", "/cmd/gen specdoc"},
 }
 

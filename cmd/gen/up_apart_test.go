@@ -1,0 +1,300 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"context"
+	"io/fs"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"muster/internal/backup"
+	"muster/internal/durable"
+	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/kubernetes"
+	"muster/internal/secrets"
+	"muster/internal/vm"
+	"muster/test/clustertest"
+)
+
+const caOfW1 = "nodes/w1/files/etc/muster/rendezvous/ca.crt"
+
+var startOnly = []string{"up", "-image", "image.raw", "-timeout", "1ms"}
+
+// inOwnNetwork runs the test again in a network namespace without a way out, which has the address. It reports whether
+// this is that run.
+func inOwnNetwork(t *testing.T, address string) bool {
+	if os.Getenv("IN_OWN_NETWORK") != "" {
+		return true
+	}
+	if exec.Command("unshare", "--map-root-user", "--net", "ip", "link").Run() != nil {
+		t.Skip("no network namespace can be made")
+	}
+	const script = `ip link set lo up && ip address add "$0/32" dev lo && exec "$@"`
+	again := exec.Command("unshare", "--map-root-user", "--net", "sh", "-c", script, address, os.Args[0], "-test.run", "^"+t.Name()+"$")
+	again.Env = append(os.Environ(), "IN_OWN_NETWORK=yes")
+	if said, err := again.CombinedOutput(); err != nil {
+		t.Errorf("%s", said)
+	}
+	return false
+}
+
+func stateFile(name string) string { return filepath.Join(os.Getenv(vm.StateVariable), "k8s", name) }
+
+// filesIn returns the names and contents of all files below a folder.
+func (d *desk) filesIn(folder string) string {
+	var all strings.Builder
+	d.must(filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
+		if err == nil && !e.IsDir() {
+			all.WriteString(path + "\n" + d.read(path))
+		}
+		return err
+	}))
+	return all.String()
+}
+
+type anyMembers struct{}
+
+func (anyMembers) CanRemove(string) error               { return nil }
+func (anyMembers) Remove(context.Context, string) error { return nil }
+
+// runKubernetes gives the control plane a cluster, which revoke and reopen need.
+func (d *desk) runKubernetes() *clustertest.Kubernetes {
+	k := clustertest.New("k8s")
+	k.Init("cp1")
+	d.service.Cluster = clustertest.Certain(k)
+	d.service.Members = anyMembers{}
+	return k
+}
+
+func TestTargetDoesNotDependOnWhatRuns(t *testing.T) {
+	if !inOwnNetwork(t, "10.0.0.1") {
+		return
+	}
+	d, gen := withMachines(t)
+	d.runKubernetes()
+	realPlane, err := net.Listen("tcp", "10.0.0.1:7443")
+	d.must(err)
+	defer realPlane.Close()
+	var calls atomic.Int32
+	go func() {
+		for {
+			c, err := realPlane.Accept()
+			if err != nil {
+				return
+			}
+			calls.Add(1)
+			c.Close()
+		}
+	}()
+	check := func(commands map[string]bool) {
+		t.Helper()
+		for command, wantReal := range commands {
+			var said bytes.Buffer
+			d.options(&said).run(t.Context(), strings.Fields(command))
+			if called := calls.Swap(0) > 0; called != wantReal {
+				t.Errorf("gen %s has called the real control plane: %v\n%s", command, called, &said)
+			}
+		}
+	}
+	withMachines := map[string]bool{"reopen w1": false, "reopen -force w1": false, "revoke w1": false, "revoke -local w1": false,
+		"kubeconfig -user bob": false, "kubeconfig -revoke bob": false, "status": false, "backup -local mine/": false,
+		"backup nightly/": true, "status -real": true, "revoke -real w1": true, "reopen -via 10.0.0.1 w1": true}
+	gen(3, `started w1`, startOnly...)
+	check(withMachines)
+	gen(0, `switched off`, "down")
+	check(withMachines)
+	gen(0, `deleted w1.* reopen NODE -local`, "down", "-delete", "w1")
+	check(withMachines)
+	gen(3, `the virtual machines of k8s are off: \S+ up starts them`, "reopen", "w1")
+	d.must(os.WriteFile(stateFile("cluster.json"), []byte("{"), 0o600))
+	check(withMachines)
+	gen(0, `deleted cp1`, "down", "-cluster", "k8s", "-delete")
+	check(map[string]bool{"reopen -local w1": false, "status -local": false, "reopen w1": true, "revoke w1": true, "status": true})
+}
+
+func TestChangesNameTheirCluster(t *testing.T) {
+	d, gen := withMachines(t)
+	d.runKubernetes()
+	gen(3, `started w1`, startOnly...)
+	const last = `\ngen: done in the virtual machines of gen up for k8s, not in the real cluster\n$`
+	gen(0, `wrote \S+/.kube/k8s.local.kubeconfig.*`+last, "kubeconfig", "-user", "bob")
+	if !strings.Contains(d.read(".kube/k8s.local.kubeconfig"), "name: bob@k8s.local\n") {
+		t.Error("the context has the name of the real cluster's")
+	}
+	gen(2, `add -real for the real cluster, or -local`, "revoke", "w1")
+	gen(2, `add -real for the real cluster, or -local`, "kubeconfig", "-revoke", "bob")
+	gen(2, `up -restore file restores new virtual machines, and \S+ restore file -real the real`, "restore", "file")
+	gen(2, `write one of them`, "revoke", "w1", "-local", "-via", d.address)
+	gen(0, `node w1 is revoked`+last, "revoke", "w1", "-local")
+	gen(3, "`\\S+ reopen w1 -local`", "status", "-wait", "-timeout", "1ms")
+	gen(0, `node w1 is reopened`+last, "reopen", "w1")
+	gen(0, `no rights any more.*`+last, "kubeconfig", "-revoke", "bob", "-local")
+	gen(0, `wrote file.*`+last, "backup", "file", "-local")
+
+	// Advice about the real cluster leads there, although it has virtual machines.
+	gen(0, ` status -wait -real\n`, "-out", "second")
+	d.must(os.WriteFile("cluster.yaml", []byte(strings.Replace(d.read("cluster.yaml"), "name: w1", "name: w2", 1)), 0o644))
+	gen(0, ` revoke nodes/w1 -real`, "-out", "out")
+}
+
+func TestRealClusterIsNamedToo(t *testing.T) {
+	d := newDesk(t)
+	d.runKubernetes()
+	d.gen(0, `node w1 is revoked\ngen: done in the real cluster k8s at 127.0.0.1\n$`, "revoke", "w1")
+}
+
+// The spec of gen init has addresses that no real machine has.
+func TestExampleSpecNeedsNoFlag(t *testing.T) {
+	if !inOwnNetwork(t, "192.0.2.1") {
+		return
+	}
+	d, gen := withMachines(t)
+	d.must(os.WriteFile("cluster.yaml", []byte(strings.ReplaceAll(d.read("cluster.yaml"), "10.0.0.", "192.0.2.")), 0o644))
+	gen(3, `started w1`, startOnly...)
+	gen(0, `switched off`, "down")
+	gen(3, `virtual machines of k8s are off`, "backup", "file")
+	gen(3, `virtual machines of k8s are off`, "revoke", "w1")
+}
+
+func TestClustersRefuseEachOther(t *testing.T) {
+	d := newDesk(t)
+	bundle, err := secrets.Load("cluster.secrets")
+	d.must(err)
+	d.gen(0, ``, "backup", "real.age")
+	_, gen := withMachinesAt(t, d)
+	d.addToSpec("  secretsFingerprint: " + bundle.Fingerprint() + "\n")
+	gen(3, `started cp1`, startOnly...)
+	gen(3, `certificate`, "status") // the real control plane is behind the forwarded port
+	if d.read(stateFile("boot-configs/"+caOfW1)) == d.read("out/"+caOfW1) {
+		t.Error("the virtual machines trust the real cluster's CA")
+	}
+	d.becomeLocal()
+	d.join()
+	d.gen(3, `certificate`, "status")
+	gen(0, `wrote local.age`, "backup", "-local", "local.age")
+	gen(3, `real.age is a backup of the real cluster, and not of the virtual`, "backup", "-local", "-check", "real.age")
+	gen(0, `deleted`, "down", "-delete")
+	gen(3, `local.age is a backup of the virtual machines of gen up`, "backup", "-check", "local.age")
+	d.gen(3, `local.age is a backup of the virtual machines of gen up`, "restore", "local.age")
+	gen(0, `local.age is good`, "backup", "-local", "-check", "local.age")
+}
+
+// Terraform makes and destroys real machines by out/manifest.json.
+func TestUpLeavesOutAlone(t *testing.T) {
+	d, gen := withMachines(t)
+	before := d.filesIn("out")
+	small := strings.Replace(d.read("cluster.yaml"), ", {name: w1, role: worker, address: 10.0.0.2}", "", 1)
+	d.must(os.WriteFile("small.yaml", []byte(small), 0o644))
+	said := gen(3, `started cp1`, append(startOnly, "-spec", "small.yaml", "-secrets", "cluster.secrets")...)
+	if d.filesIn("out") != before || strings.Contains(said, "revoke") {
+		t.Errorf("gen up has changed the list of the real machines, or asks to revoke one:\n%s", said)
+	}
+	if !strings.Contains(d.read(stateFile("cluster.json")), `"10.0.0.2/32"`) {
+		t.Error("the machines can reach the real w1")
+	}
+}
+
+func TestUpReachesRealStorageOnlyOnRequest(t *testing.T) {
+	d, gen := withMachines(t)
+	d.addToSpec(`  backup: {command: "rclone copy {} s3:backups"}
+  worker: {system: {mounts: [{device: "192.0.2.50:/export", path: /srv/data, fsType: nfs}]}}
+`)
+	reaches := func() (found []string) {
+		seeds := d.filesIn(stateFile("boot-configs"))
+		for _, word := range []string{"s3:backups", "192.0.2.50"} {
+			if strings.Contains(seeds, word) {
+				found = append(found, word)
+			}
+		}
+		return found
+	}
+	gen(3, `leaves backup.command out.*does not mount 192.0.2.50:/export.*started w1`, startOnly...)
+	if found := reaches(); len(found) > 0 {
+		t.Errorf("the machines have %q", found)
+	}
+	gen(0, `deleted`, "down", "-delete")
+	gen(3, `machines run backup.command.*machines mount 192.0.2.50:/export`, append(startOnly, "-real-storage")...)
+	if found := reaches(); len(found) != 2 {
+		t.Errorf("the machines have %q", found)
+	}
+	gen(3, `cp1 was made with -real-storage, and goes on using backup.command`, "up", "-timeout", "1ms")
+}
+
+func TestUpRestoresRealBackupWithNewKeys(t *testing.T) {
+	d := newDesk(t)
+	d.gen(0, ``, "backup", "real.age")
+	realPlane := d.plane
+	before := d.filesIn("out") + d.read("real.age")
+	d.becomeLocal()
+	d.plane.Joined.Store(false)
+	d.off()
+	_, gen := withMachinesAt(t, d)
+	d.must(os.WriteFile("cut.age", []byte(d.read("real.age")[:1000]), 0o600))
+	gen(3, `cut short`, append(startOnly, "-restore", "cut.age")...)
+	said := gen(3, `has the backup's Secrets.*started cp1.*restore is not finished`, append(startOnly, "-restore", "real.age")...)
+	if strings.Contains(said, "started w1") {
+		t.Error("w1 boots while the backup's Node has its name")
+	}
+	var mark backup.Mark
+	d.must(durable.ReadJSON(stateFile("boot-configs/nodes/cp1/files"+backup.MarkPath), &mark))
+	d.plane.WriteJSON(backup.MarkPath, mark)
+	d.boot(d.plane)
+	gen(3, `cp1 has the backup`, "up", "-timeout", "1ms")
+
+	var pki []string
+	for _, name := range kubernetes.Shared {
+		pki = append(pki, "pki/"+name)
+	}
+	kept := map[string]string{}
+	for _, name := range pki {
+		kept[name] = d.read(d.plane.Path(name))
+	}
+	mark.PeerURL = "https://127.0.0.1:2380"
+	d.must(d.plane.BeforeInit(mark, t.TempDir()+"/etcd"))
+	for _, name := range pki {
+		if restored := d.read(d.plane.Path(name)); restored == d.read(realPlane.Path(name)) || restored == kept[name] {
+			t.Errorf("%s is not a new one", name)
+		}
+		d.plane.Write(name, []byte(kept[name])) // the stand-in for the API server has these
+	}
+
+	d.join()
+	cluster := d.runKubernetes()
+	cluster.SetNode("w1", rendezvous.NodeObject{UID: "of the backup", Ready: true})
+	gen(0, ``, "revoke", "-local", "w1") // so that the store knows w1, as after a real restore
+	said = gen(3, `cp1: Ready.*started w1.*w1: reopened`, "up", "-restore", "real.age", "-timeout", "1ms")
+	if _, err := os.Stat(stateFile("restoring.age")); err == nil || strings.Contains(said, "boot config of") {
+		t.Errorf("the copy of the backup is left, or a boot config seems to have changed:\n%s", said)
+	}
+	if slices.Contains(cluster.NodeNames(), "w1") {
+		t.Error("the backup's Node keeps the blank w1 out")
+	}
+	gen(3, `restored from real.age already`, "up", "-restore", "real.age", "-timeout", "1ms")
+	gen(0, ``, "backup", "-local", "other.age")
+	gen(3, `a restore needs blank machines`, "up", "-restore", "other.age")
+	if d.filesIn("out")+d.read("real.age") != before {
+		t.Error("out/ or the backup has changed")
+	}
+}
+
+func TestUpKeepsOtherContextsOfItsKubeconfig(t *testing.T) {
+	d, gen := withMachines(t)
+	gen(3, `started w1`, startOnly...)
+	gen(0, ``, "kubeconfig", "-user", "bob", "-merge", stateFile("kubeconfig"))
+	d.plane.SetReady("cp1", true)
+	d.plane.SetReady("w1", true)
+	gen(0, `--context local@k8s get nodes`, "up")
+	gen(0, `deleted`, "down", "-delete")
+	if !strings.Contains(d.read(stateFile("kubeconfig")), "bob@k8s") {
+		t.Error("the other context is lost")
+	}
+	d.must(os.RemoveAll(stateFile("")))
+}

@@ -1,0 +1,131 @@
+package operate
+
+import (
+	"context"
+	"crypto/rand"
+	"crypto/rsa"
+	"crypto/x509"
+	"crypto/x509/pkix"
+	"encoding/pem"
+	"io"
+	"os"
+	"time"
+
+	"muster/internal/backup"
+	"muster/internal/durable"
+	"muster/internal/fault"
+	"muster/internal/secrets/credential"
+)
+
+// Digest is the SHA-256 of the backup's file.
+func (b Backup) Digest() string { return b.sha256 }
+
+// BeginRestore does the first steps of Restore: it checks the spec against the backup, and calls Write. It opens no
+// connection, so it works before the virtual machines exist. Restore goes on from the mark that it returns.
+func (c *Cluster) BeginRestore(ctx context.Context, with Restoring) (backup.Mark, error) {
+	r, err := c.newRestoration(with)
+	if err != nil {
+		return backup.Mark{}, err
+	}
+	_, err = r.Write(ctx, &r.mark, r.checkEncryption)
+	return r.mark, err
+}
+
+// Adopt writes a copy of a backup of the cluster from, which only c can restore. The copy has the same objects. It has
+// new CAs and a new key for service accounts, so that nothing that c issues is valid in the other cluster. It has none
+// of that cluster's addresses, so that a restore calls none of them.
+func (c *Cluster) Adopt(from *Cluster, b Backup, path string) error {
+	theirs, err := backup.Identity(from.BackupKey())
+	if err != nil {
+		return err
+	}
+	ours, err := backup.Identity(c.BackupKey())
+	if err != nil {
+		return err
+	}
+	contents := b.Contents
+	contents.Node = c.planeNames()[0]
+	contents.Endpoint = ""
+	contents.Addresses = nil
+	contents.PKI, err = newPKI(c.options.Now())
+	if err != nil {
+		return err
+	}
+	pair, err := c.authority.ControlPlane(contents.Node, nil)
+	if err != nil {
+		return err
+	}
+	signer, err := pair.TLS()
+	if err != nil {
+		return err
+	}
+	// The snapshot is read twice, because its size comes first, and no disk may have it unencrypted.
+	var size counter
+	if _, err := backup.Read(b.reader(), theirs, from.trust, &size); err != nil {
+		return err
+	}
+	snapshot, into := io.Pipe()
+	defer snapshot.Close()
+	go func() {
+		defer fault.Catch()
+		_, err := backup.Read(b.reader(), theirs, from.trust, into)
+		into.CloseWithError(err)
+	}()
+	return durable.Write(path, func(file *os.File) error {
+		return backup.Write(file, ours.Recipient(), signer, contents, snapshot, int64(size))
+	})
+}
+
+// counter counts the bytes that are written to it.
+type counter int64
+
+func (c *counter) Write(data []byte) (int, error) {
+	*c += counter(len(data))
+	return len(data), nil
+}
+
+// newPKI makes the files that control planes share, as kubeadm init does (cmd/kubeadm/app/phases/certs/certlist.go).
+func newPKI(now time.Time) (map[string]credential.Secret, error) {
+	files := map[string]credential.Secret{}
+	add := func(name, kind string, der []byte) {
+		files[name] = credential.NewSecret(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+	}
+	newKey := func(name string) (*rsa.PrivateKey, error) {
+		key, err := rsa.GenerateKey(rand.Reader, 2048)
+		if err != nil {
+			return nil, err
+		}
+		add(name+".key", "RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(key))
+		return key, nil
+	}
+	for name, commonName := range map[string]string{"ca": "kubernetes", "front-proxy-ca": "front-proxy-ca", "etcd/ca": "etcd-ca"} {
+		key, err := newKey(name)
+		if err != nil {
+			return nil, err
+		}
+		template := &x509.Certificate{
+			Subject:               pkix.Name{CommonName: commonName},
+			DNSNames:              []string{commonName},
+			NotBefore:             now.AddDate(0, 0, -1), // a guest's clock may be behind
+			NotAfter:              now.AddDate(10, 0, 0),
+			KeyUsage:              x509.KeyUsageKeyEncipherment | x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
+			BasicConstraintsValid: true,
+			IsCA:                  true,
+		}
+		certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
+		if err != nil {
+			return nil, err
+		}
+		add(name+".crt", "CERTIFICATE", certificate)
+	}
+	key, err := newKey("sa")
+	if err != nil {
+		return nil, err
+	}
+	public, err := x509.MarshalPKIXPublicKey(key.Public())
+	if err != nil {
+		return nil, err
+	}
+	add("sa.pub", "PUBLIC KEY", public)
+	return files, nil
+}

@@ -1,0 +1,91 @@
+package project
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"net/netip"
+
+	"muster/internal/backup"
+	"muster/internal/generate"
+	"muster/internal/outdir"
+	"muster/internal/problem"
+	"muster/internal/secrets"
+	"muster/internal/spec"
+)
+
+// Local says how the boot configs of gen up differ from those of the real machines.
+type Local struct {
+	// Edit changes the validated spec.
+	Edit func(*spec.Cluster, *problem.List)
+	// Secrets gets the project's secrets, and returns those of the virtual machines. It is called after Edit.
+	Secrets func(*secrets.Bundle) (*secrets.Bundle, error)
+	// Restore is set if the control planes wait for a backup.
+	Restore *backup.Mark
+	// NewCluster allows to make the project's secrets if there are none.
+	NewCluster bool
+}
+
+// RenderLocal renders the boot configs of gen up in memory. It never changes the output folder. Kept is set if it has
+// made the project's secrets.
+func (p *Project) RenderLocal(ctx context.Context, local Local, problems *problem.List) (*generate.Result, Kept, error) {
+	var fresh *secrets.Bundle
+	bundle := func(ctx context.Context) (*secrets.Bundle, error) {
+		load := p.bundle
+		if local.NewCluster {
+			load = p.loadNamed
+		}
+		own, err := load(ctx)
+		if local.NewCluster && errors.Is(err, fs.ErrNotExist) {
+			fresh, err = p.newSecrets() // stored only if the boot configs have no errors
+			own = fresh
+		}
+		if err != nil {
+			return nil, err
+		}
+		return local.Secrets(own)
+	}
+	result, err := p.render(ctx, bundle, generate.Options{Program: p.Program, Restore: local.Restore, Edit: local.Edit}, problems)
+	err = p.verdict(problems, err)
+	if err != nil || fresh == nil {
+		return result, Kept{}, err
+	}
+	kept, err := p.keep(fresh, result.Cluster)
+	if err != nil {
+		return result, Kept{}, err
+	}
+	kept.Unignored = unignored(ctx, true, append([]exposable{{path: p.SecretsFile()}}, p.secretFiles(result)...)...)
+	return result, kept, nil
+}
+
+// StoreLocal writes the result of RenderLocal into a folder that belongs to gen up.
+func (p *Project) StoreLocal(ctx context.Context, result *generate.Result, folder string) error {
+	if _, err := outdir.Finish(folder); err != nil {
+		return err
+	}
+	options := outdir.Options{Context: ctx, Origin: p.origin(result), Listing: result.Listing(), Progress: p.stage("files")}
+	_, err := outdir.Write(folder, result.Tree, options)
+	return err
+}
+
+// RealAddresses returns the IP addresses that the output folder gives to the machines of a cluster. A smaller copy of
+// the spec does not have them all.
+func (p *Project) RealAddresses(cluster string) (all []netip.Addr) {
+	manifest, err := outdir.Read(p.Out)
+	if err != nil || manifest.Cluster == nil || manifest.Cluster.Name != cluster {
+		return nil // gen up needs no output folder
+	}
+	texts := []*string{manifest.Cluster.VirtualIP}
+	for _, m := range manifest.Machines {
+		texts = append(texts, m.Address)
+	}
+	for _, text := range texts {
+		if text == nil {
+			continue
+		}
+		if address, err := netip.ParseAddr(*text); err == nil {
+			all = append(all, address)
+		}
+	}
+	return all
+}
