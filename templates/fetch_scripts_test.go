@@ -75,12 +75,14 @@ func TestFetchScriptsAtLaterBoots(t *testing.T) {
 	fetchAtOnce(t, m)
 	must(t, os.RemoveAll(filepath.Join(m.base, "standin/www/files")))
 	m.write("etc/muster/b.yaml", "changed", 0o644)
-	if fetchAtOnce(t, m); m.read("etc/muster/b.yaml") != "changed" {
+	fetchAtOnce(t, m)
+	if m.read("etc/muster/b.yaml") != "changed" {
 		t.Error("a change was undone")
 	}
 	m.write("etc/muster/fetch.list", digest("script")+" 0755 /opt/new folder/a.sh\n"+digest("new")+" 0644 /etc/muster/b.yaml\n", 0o644)
 	m.outside("www/files/"+digest("new"), "new")
-	if fetchAtOnce(t, m); m.read("etc/muster/b.yaml") != "new" {
+	fetchAtOnce(t, m)
+	if m.read("etc/muster/b.yaml") != "new" {
 		t.Error("the file of the old list is still there")
 	}
 }

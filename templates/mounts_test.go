@@ -191,7 +191,10 @@ func TestRecipeWipesOnce(t *testing.T) {
 	recipe, _, _ = strings.Cut(recipe, "[Install]")
 	unit := "unit() {\n"
 	for _, line := range regexp.MustCompile(`(ConditionPathExists|ExecStart)=-?(.*)`).FindAllStringSubmatch(recipe, -1) {
-		unit += map[string]string{"ConditionPathExists": "test -e "}[line[1]] + line[2] + " || return 0\n"
+		if line[1] == "ConditionPathExists" {
+			unit += "test -e "
+		}
+		unit += line[2] + " || return 0\n"
 	}
 	m := newMachine(t, []string{"prepare/mounts"}, "MOUNTS=('LABEL=scratch /var/lib/containerd ext4 nofail 0 2')\n")
 	m.write("etc/fstab", "/dev/data /mnt auto defaults,nofail,comment=cloudconfig 0 2\n", 0o644)

@@ -88,7 +88,11 @@ func (p rpmPackage) spec() string {
 	files := "/opt/packages/" + file + "\n"
 	install := fmt.Sprintf("mkdir -p %%{buildroot}/opt/packages\necho %s-%s >%%{buildroot}/opt/packages/%s\n", p.name, p.version, file)
 	if p.config != "" {
-		files += map[bool]string{false: "%config(noreplace) ", true: "%config "}[p.replaces] + p.config + "\n"
+		directive := "%config(noreplace) "
+		if p.replaces {
+			directive = "%config "
+		}
+		files += directive + p.config + "\n"
 		install += fmt.Sprintf("mkdir -p %%{buildroot}%s\necho of-the-package >%%{buildroot}%s\n", filepath.Dir(p.config), p.config)
 	}
 	return text + "%install\n" + install + "%files\n" + files
@@ -484,7 +488,8 @@ func TestOldKernelWithoutModules(t *testing.T) {
 		const restarted = "rpm -i --nosignature /standin/www/kernels/kernel-*6.12.1.rpm && exec /bin/bash $0 prepare"
 		p := m.start(nil, "/bin/bash", "-c", restarted, runner)
 		if !c.removed {
-			if p.waitFor(t, "FAILED at try 1"); strings.Contains(p.out.String(), "removing the kernel") {
+			p.waitFor(t, "FAILED at try 1")
+			if strings.Contains(p.out.String(), "removing the kernel") {
 				t.Errorf("%v: a kernel was removed:\n%s", c, p.out)
 			}
 			continue

@@ -437,7 +437,8 @@ func TestDownloadIsChangedLater(t *testing.T) {
 	m.outside("www/file", "good")
 	m.mustRun("prepare")
 	m.write("srv/file", "filled in", 0o755)
-	if m.mustRun("prepare"); m.read("srv/file") != "filled in" || m.mode("srv/file") != 0o755 {
+	m.mustRun("prepare")
+	if m.read("srv/file") != "filled in" || m.mode("srv/file") != 0o755 {
 		t.Errorf("the file was fetched again: %q", m.read("srv/file"))
 	}
 }
@@ -522,8 +523,11 @@ func TestCommands(t *testing.T) {
 					if m.read("srv/two") != "a \n" || !m.exists("srv/three") {
 						t.Error("the commands did not run in order")
 					}
-					if want := map[string]string{"prepare": "",
-						"bootstrap": "/etc/kubernetes/admin.conf\n"}[phase]; m.read("srv/four") != want {
+					want := ""
+					if phase == "bootstrap" {
+						want = "/etc/kubernetes/admin.conf\n"
+					}
+					if m.read("srv/four") != want {
 						t.Errorf("KUBECONFIG was %q, not %q", m.read("srv/four"), want)
 					}
 				},

@@ -414,7 +414,8 @@ func TestRenewalWithPowerCuts(t *testing.T) {
 				}
 				switch n := m.certificates(t); n {
 				case 0:
-					if old++; old%8 != 0 && os.Getenv(everyCut) == "" { // kubeadm needs seconds for its keys
+					old++
+					if old%8 != 0 && os.Getenv(everyCut) == "" { // kubeadm needs seconds for its keys
 						continue
 					}
 				case len(signers):
@@ -423,11 +424,13 @@ func TestRenewalWithPowerCuts(t *testing.T) {
 					t.Fatalf("cut before %s: %d certificates are new", c.command, n)
 				}
 				out, err := m.renew("")
-				if m.wantRenewed(t); err != nil || t.Failed() {
+				m.wantRenewed(t)
+				if err != nil || t.Failed() {
 					t.Fatalf("cut before %s, then: %v\n%s", c.command, err, out)
 				}
 			}
-			if t.Logf("%d cuts left old certificates, and %d new ones", old, renewed); old == 0 || renewed < len(programsInOrder) {
+			t.Logf("%d cuts left old certificates, and %d new ones", old, renewed)
+			if old == 0 || renewed < len(programsInOrder) {
 				t.Error("these are too few")
 			}
 		})

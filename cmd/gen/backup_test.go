@@ -124,7 +124,8 @@ func TestBackupThatIsNeededIsNotReplaced(t *testing.T) {
 		} else {
 			d.gen(0, `is good`, "backup", "-check", fresh)
 		}
-		if d.gen(0, `wrote file`, "backup", "-replace", "file"); d.read("file") == before {
+		d.gen(0, `wrote file`, "backup", "-replace", "file")
+		if d.read("file") == before {
 			t.Errorf("%s: -replace leaves the file", c.why)
 		}
 	}
@@ -206,7 +207,8 @@ func TestBackupWithATimeInItsNameIsNotReplaced(t *testing.T) {
 	d := newDesk(t)
 	d.gen(0, `wrote `+file, "backup", file)
 	before := d.read(file)
-	if d.gen(3, `backup -check `+file+`.*-replace`, "backup", file); d.read(file) != before {
+	d.gen(3, `backup -check `+file+`.*-replace`, "backup", file)
+	if d.read(file) != before {
 		t.Error("the file is replaced")
 	}
 	d.gen(0, `wrote `+file, "backup", "-replace", file)

@@ -60,7 +60,8 @@ func TestWaitingMachineLooksForTheOldCluster(t *testing.T) {
 	blank.Config.ControlPlanes[0].Address = "127.0.0.2"
 	blank.WriteJSON(backup.MarkPath, d.mark())
 	d.boot(blank)
-	if d.gen(3, `the API of the cluster answers cp1 at `+hidden, "restore", "file", "-timeout", "20ms"); !blank.Waits() {
+	d.gen(3, `the API of the cluster answers cp1 at `+hidden, "restore", "file", "-timeout", "20ms")
+	if !blank.Waits() {
 		t.Fatal("the machine has the backup")
 	}
 	d.must(old.Close())
@@ -134,7 +135,8 @@ func TestSpecChoosesThePlaceOfTheEncryptionFile(t *testing.T) {
 		d.must(os.WriteFile("cluster.yaml", []byte(strings.Replace(d.read("cluster.yaml"), "kubernetes: {",
 			"kubernetes: {patches: {ClusterConfiguration: {apiServer: {extraVolumes: ["+volumes+"]}}}, ", 1)), 0o644))
 		d.addToSpec("  check: {accept: [spec]}\n")
-		if d.gen(3, `Boot these`, "restore", "file", "-timeout", "20ms"); d.mark().Encryption.Path != want {
+		d.gen(3, `Boot these`, "restore", "file", "-timeout", "20ms")
+		if d.mark().Encryption.Path != want {
 			t.Errorf("the mark has %+v, want %s", d.mark().Encryption, want)
 		}
 	}

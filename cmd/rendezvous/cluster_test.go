@@ -314,24 +314,27 @@ func (s *site) loseDisk(rng *rand.Rand) {
 // isMember looks at the state file of the machine.
 func (p *plane) isMember() error {
 	var state struct{ Phase string }
+	if err := p.readMembership(&state); err != nil {
+		return err
+	}
+	if state.Phase != "member" {
+		return fmt.Errorf("%s is %s", p.name, state.Phase)
+	}
+	return nil
+}
+
+func (p *plane) readMembership(state any) error {
 	data, err := os.ReadFile(p.file("data/membership.json"))
-	if err == nil {
-		err = json.Unmarshal(data, &state)
+	if err != nil {
+		return err
 	}
-	if err == nil && state.Phase != "member" {
-		err = fmt.Errorf("%s is %s", p.name, state.Phase)
-	}
-	return err
+	return json.Unmarshal(data, state)
 }
 
 func (s *site) members(want int) error {
 	for _, p := range s.planes {
 		var state struct{ Members []struct{ ID uint64 } }
-		data, err := os.ReadFile(p.file("data/membership.json"))
-		if err == nil {
-			err = json.Unmarshal(data, &state)
-		}
-		if err != nil {
+		if err := p.readMembership(&state); err != nil {
 			return err
 		}
 		if len(state.Members) != want {
@@ -617,12 +620,9 @@ func TestOperator(t *testing.T) {
 	})
 	s.eventually(patience, "the store without it", func() error {
 		var state struct{ Members []struct{ Address string } }
-		data, err := os.ReadFile(s.planes[0].file("data/membership.json"))
-		if err == nil {
-			err = json.Unmarshal(data, &state)
-		}
+		err := s.planes[0].readMembership(&state)
 		if err != nil || len(state.Members) != 2 {
-			return fmt.Errorf("the members are %s, %v", data, err)
+			return fmt.Errorf("the members are %v, %v", state.Members, err)
 		}
 		return nil
 	})

@@ -43,7 +43,9 @@ func (e *dqliteEngine) Exists() (bool, error) { return dqlite.Exists(e.cfg.Dir) 
 // Start implements formation.Engine.
 func (e *dqliteEngine) Start(id uint64, uid string, peers []string) (rendezvous.Store, error) {
 	cfg := e.cfg
-	cfg.ID, cfg.UID, cfg.Peers = id, uid, peers
+	cfg.ID = id
+	cfg.UID = uid
+	cfg.Peers = peers
 	n, err := dqlite.Start(cfg)
 	if err != nil {
 		return nil, err

@@ -187,10 +187,11 @@ func (s *site) storm(b *testing.B, workers int, call string, want int) []time.Du
 		group.Go(func() {
 			name := fmt.Sprintf("w%d", i)
 			grant, err := s.authority.WorkerGrant(name)
-			if err == nil {
-				err = s.askAs(grant, name, s.address(100+i%25), call, want)
-			}
 			if err != nil {
+				b.Errorf("worker %d: %v", i, err)
+				return
+			}
+			if err := s.askAs(grant, name, s.address(100+i%25), call, want); err != nil {
 				b.Errorf("worker %d: %v", i, err)
 			}
 			took[i] = time.Since(begin)

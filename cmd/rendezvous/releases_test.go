@@ -24,10 +24,10 @@ func eachRelease(t *testing.T, test func(t *testing.T, folder string)) {
 func runReleased(t *testing.T, folder string, planes ...*plane) {
 	t.Helper()
 	program, err := filepath.Abs(filepath.Join(folder, "rendezvous"))
-	if err == nil {
-		_, err = os.Stat(program)
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := os.Stat(program); err != nil {
 		t.Fatalf("the rendezvous of an earlier release is missing: run make test-rendezvous (%v)", err)
 	}
 	for _, p := range planes {

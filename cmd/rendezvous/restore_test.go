@@ -55,7 +55,9 @@ func TestRestoreBeginsWithItsOwnControlPlanes(t *testing.T) {
 }
 
 func TestBackupsKnowWhatIsRevoked(t *testing.T) {
-	cfg, ctx, operator := configIn(t.TempDir()), t.Context(), rendezvous.Identity{Role: "operator"}
+	cfg := configIn(t.TempDir())
+	ctx := t.Context()
+	operator := rendezvous.Identity{Role: "operator"}
 	n := &node{revoked: refusedAt(t, cfg), service: &rendezvous.Service{Store: rendezvous.NewMemoryStore(), Members: noMembers{},
 		Cluster: clustertest.Certain(clustertest.New("")), Log: slog.New(slog.DiscardHandler)}}
 	timer := newPlane(cfg, credentials{}, io.Discard)

@@ -79,7 +79,9 @@ func TestMain(m *testing.M) {
 
 func moveInside() int {
 	cmd := exec.Command("unshare", append([]string{"--net", "--mount", "--propagation", "private", os.Args[0]}, os.Args[1:]...)...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.Stdin = os.Stdin
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
 	cmd.Env = append(os.Environ(), insideVariable+"=1")
 	err := cmd.Run()
 	var exit *exec.ExitError
@@ -230,7 +232,9 @@ func (s *site) serveKubernetes() {
 
 // kubeadmStep is what kubeadm does to the cluster, step by step.
 func (s *site) kubeadmStep(w http.ResponseWriter, r *http.Request) {
-	node, id, argument := r.FormValue("node"), r.FormValue("cluster"), r.FormValue("argument")
+	node := r.FormValue("node")
+	id := r.FormValue("cluster")
+	argument := r.FormValue("argument")
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := s.clusters[id]
@@ -272,7 +276,12 @@ func (s *site) kubeadmStep(w http.ResponseWriter, r *http.Request) {
 
 // fakeKubeadm is init|join|worker|reset NODE ADDRESS FOLDER CONTROL DISCOVERY.
 func fakeKubeadm(args []string) error {
-	verb, node, address, folder, control, discovery := args[0], args[1], args[2], args[3], args[4], args[5]
+	verb := args[0]
+	node := args[1]
+	address := args[2]
+	folder := args[3]
+	control := args[4]
+	discovery := args[5]
 	if verb == "reset" {
 		return os.RemoveAll(folder)
 	}
@@ -314,9 +323,10 @@ func fakeKubeadm(args []string) error {
 		Users    []struct{ User struct{ Token string } }
 	}
 	data, err := os.ReadFile(discovery)
-	if err == nil {
-		err = json.Unmarshal(data, &conf)
+	if err != nil {
+		return fmt.Errorf("kubeadm %s: the discovery file cannot be read: %w", verb, err)
 	}
+	err = json.Unmarshal(data, &conf)
 	if err != nil || len(conf.Users) != 1 || len(conf.Clusters) != 1 {
 		return fmt.Errorf("kubeadm %s: the discovery file cannot be read: %w", verb, err)
 	}

@@ -73,7 +73,9 @@ func (p *plane) said(text string) error {
 // comes back keeps its store, does not join the other one, and says so. Both founders had the same id and address.
 func TestTwoStoresKeepApart(t *testing.T) {
 	s := newSite(t, 3)
-	founder, back, third := s.planes[0], s.planes[1], s.planes[2]
+	founder := s.planes[0]
+	back := s.planes[1]
+	third := s.planes[2]
 	founder.power()
 	back.power()
 	s.joined(founder, back)

@@ -160,7 +160,9 @@ func encrypted(t testing.TB, k keys, entries []byte) []byte {
 }
 
 func TestRefusals(t *testing.T) {
-	k, other, snapshot := keysOf(t, "k8s"), keysOf(t, "other"), snapshotOf(t, 100)
+	k := keysOf(t, "k8s")
+	other := keysOf(t, "other")
+	snapshot := snapshotOf(t, 100)
 	good := written(t, k, k.signer, snapshot)
 	signerOf := func(pair credential.KeyPair, err error) tls.Certificate {
 		must(t, err)

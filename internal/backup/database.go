@@ -182,9 +182,13 @@ func parseNode(data []byte, inline bool) *outline {
 	for i := range count {
 		at := headerSize + i*elementSize
 		field := func(n uint64) uint64 { return uint64(le.Uint32(data[at+4*n:])) }
-		offset, keySize, valueSize := field(0), field(1), uint64(0)
+		offset := field(0)
+		keySize := field(1)
+		valueSize := uint64(0)
 		if kind == leafPage {
-			offset, keySize, valueSize = field(1), field(2), field(3)
+			offset = field(1)
+			keySize = field(2)
+			valueSize = field(3)
 		}
 		if at+offset != end || keySize == 0 || end+keySize+valueSize > uint64(len(data)) {
 			return nil

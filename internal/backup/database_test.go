@@ -28,7 +28,9 @@ func walked(data []byte, part int) (int64, error) {
 // used returns a database after each round of writes and compactions. It has freed pages, values of several pages, and
 // values that are databases themselves.
 func used(t *testing.T, freelist bool, rounds int, each func(data []byte, revision int)) {
-	random, db, revision := rand.New(rand.NewPCG(1, 2)), etcdtest.Open(t, freelist), 0
+	random := rand.New(rand.NewPCG(1, 2))
+	db := etcdtest.Open(t, freelist)
+	revision := 0
 	values := etcdtest.Database(t, 30, make([]byte, 1000))
 	for range rounds {
 		must(t, db.Update(func(tx *bbolt.Tx) (err error) {

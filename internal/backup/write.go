@@ -59,13 +59,13 @@ func Write(w io.Writer, recipient age.Recipient, signer tls.Certificate, c Conte
 	a.addBytes(sumsEntry, a.sums)
 	a.addBytes(signerEntry, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: signer.Certificate[0]}))
 	a.addBytes(signatureEntry, signature)
-	for _, layer := range []io.Closer{a.tar, packed, encrypted} {
-		if a.err == nil {
-			a.err = layer.Close()
-		}
-	}
 	if a.err != nil {
 		return a.err
+	}
+	for _, layer := range []io.Closer{a.tar, packed, encrypted} {
+		if err := layer.Close(); err != nil {
+			return err
+		}
 	}
 	_, err = db.check()
 	return err
@@ -84,9 +84,10 @@ func (a *archive) addBytes(name string, data []byte) {
 }
 
 func (a *archive) add(name string, from io.Reader, size int64) {
-	if a.err == nil {
-		a.err = a.tar.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: size, ModTime: a.time})
+	if a.err != nil {
+		return
 	}
+	a.err = a.tar.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: size, ModTime: a.time})
 	if a.err != nil {
 		return
 	}

@@ -225,16 +225,23 @@ func (c *Cache) keep(ctx context.Context, key, name string, fill func(part *os.F
 	if err != nil {
 		return "", err
 	}
-	if err = fill(part); err == nil {
-		err = errors.Join(part.Chmod(0o400), part.Sync())
-	}
-	if err = errors.Join(err, part.Close()); err == nil {
+	err = complete(part, fill)
+	err = errors.Join(err, part.Close())
+	if err == nil {
 		return path, durable.Rename(partial, path)
 	}
 	if info, errStat := os.Stat(partial); errStat == nil && info.Size() == 0 {
 		_ = os.Remove(partial) // it only takes no room
 	}
 	return "", err
+}
+
+// complete fills a part, and leaves it read-only on the disk.
+func complete(part *os.File, fill func(part *os.File) error) error {
+	if err := fill(part); err != nil {
+		return err
+	}
+	return errors.Join(part.Chmod(0o400), part.Sync())
 }
 
 func (c *Cache) notice(format string, args ...any) {

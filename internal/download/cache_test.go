@@ -133,7 +133,10 @@ func TestADownloadGoesOnAfterABreak(t *testing.T) {
 			s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) {
 				if n > 0 {
 					c.later(n, w, r)
-				} else if cut(w, c.first); c.stalls {
+					return
+				}
+				cut(w, c.first)
+				if c.stalls {
 					<-r.Context().Done()
 				}
 			})
@@ -257,7 +260,8 @@ func TestAFolderInPlaceOfTheNetwork(t *testing.T) {
 
 func TestANewReleaseLeavesTheOldFile(t *testing.T) {
 	s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) {
-		if release := content[n/2:]; Name(r.URL.Path) == "SHA256SUMS" {
+		release := content[n/2:]
+		if Name(r.URL.Path) == "SHA256SUMS" {
 			fmt.Fprintln(w, sum256(release), "*os.img")
 		} else {
 			_, _ = w.Write(release)

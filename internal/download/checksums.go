@@ -106,7 +106,8 @@ func parseList(list []byte) map[string]listed {
 func eachArtifact(value any, add func(listed)) {
 	object, _ := value.(map[string]any)
 	location, _ := object["location"].(string)
-	if digest, _ := object["sha256"].(string); location != "" {
+	digest, _ := object["sha256"].(string)
+	if location != "" {
 		add(listed{name: Name(location), url: location, digest: digest})
 	}
 	for _, key := range slices.Sorted(maps.Keys(object)) {

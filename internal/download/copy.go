@@ -29,10 +29,10 @@ func (c *Cache) Own(ctx context.Context, name string) (string, error) {
 		return "", err
 	}
 	return c.keep(ctx, digest, short, func(part *os.File) error {
-		err := writeFrom(part, 0, c.counted(ctx, file, "copying "+short, 0, size))
-		if err == nil {
-			err = c.check(ctx, part, short, digest)
+		if err := writeFrom(part, 0, c.counted(ctx, file, "copying "+short, 0, size)); err != nil {
+			return discard(part, err)
 		}
+		err := c.check(ctx, part, short, digest)
 		if errors.Is(err, errDigest) {
 			err = fmt.Errorf("%s has changed while it was read: stop what writes to it", name)
 		}
@@ -67,13 +67,13 @@ func (c *Cache) Unpacked(ctx context.Context, path string) (string, error) {
 		}
 		return c.keep(ctx, filepath.Base(path)+".unpacked", "an unpacked file", func(part *os.File) error {
 			unpacked, err := packer.open(bufio.NewReaderSize(c.counted(ctx, file, "unpacking", 0, size), 1<<20))
-			if err == nil {
-				err = writeFrom(part, 0, unpacked)
-			}
 			if err != nil {
-				err = fmt.Errorf("cannot unpack it: %w", err)
+				return discard(part, fmt.Errorf("cannot unpack it: %w", err))
 			}
-			return discard(part, err)
+			if err := writeFrom(part, 0, unpacked); err != nil {
+				return discard(part, fmt.Errorf("cannot unpack it: %w", err))
+			}
+			return nil
 		})
 	}
 	return path, nil
@@ -114,9 +114,11 @@ func writeFrom(file *os.File, at int64, from io.Reader) error {
 				return fmt.Errorf("%w; make room there, or name another folder with %s", err, FolderVariable)
 			}
 		}
-		if at += int64(n); err == io.EOF {
+		at += int64(n)
+		if err == io.EOF {
 			return file.Truncate(at)
-		} else if err != nil {
+		}
+		if err != nil {
 			return errors.Join(err, file.Truncate(at))
 		}
 	}
@@ -130,7 +132,8 @@ func (c *Cache) counted(ctx context.Context, from io.Reader, name string, done, 
 			return 0, err
 		}
 		n, err := from.Read(p)
-		if done += int64(n); c.Progress != nil {
+		done += int64(n)
+		if c.Progress != nil {
 			c.Progress(name, done, all)
 		}
 		return n, err

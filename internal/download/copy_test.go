@@ -51,9 +51,13 @@ func TestUnpacked(t *testing.T) {
 		cache := &Cache{Folder: t.TempDir()}
 		path, err := cache.Own(t.Context(), write(t, filepath.Join(t.TempDir(), "os"), c.packed))
 		isFile(t, path, err, c.packed)
-		if path, err = cache.Unpacked(t.Context(), path); c.want != nil {
+		path, err = cache.Unpacked(t.Context(), path)
+		if c.want != nil {
 			isFile(t, path, err, c.want)
-		} else if fails(t, err, "cannot unpack it"); len(cache.has("*/*")) != 1 {
+			continue
+		}
+		fails(t, err, "cannot unpack it")
+		if len(cache.has("*/*")) != 1 {
 			t.Errorf("the cache has %q", cache.has("*/*"))
 		}
 	}

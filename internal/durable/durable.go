@@ -61,19 +61,19 @@ func hiddenName(path string) string {
 
 // writeAs fills a new file, and links it to path when it is on the disk. If the file needs a name before that, it gets the
 // name hidden, which the caller removes.
-func writeAs(path, hidden string, fill func(*os.File) error) error {
+func writeAs(path, hidden string, fill func(*os.File) error) (err error) {
 	file, link, err := create(hidden)
 	if err != nil {
 		return err
 	}
-	err = fill(file)
-	if err == nil {
-		err = file.Sync()
+	defer func() { err = errors.Join(err, file.Close()) }()
+	if err := fill(file); err != nil {
+		return err
 	}
-	if err == nil {
-		err = link(path)
+	if err := file.Sync(); err != nil {
+		return err
 	}
-	return errors.Join(err, file.Close())
+	return link(path)
 }
 
 // createNamed is create for a file that has the name hidden from the start.

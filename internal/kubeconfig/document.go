@@ -105,7 +105,11 @@ func editable(n *yaml.Node) *yaml.Node {
 func set(mapping *yaml.Node, key, text string) {
 	if text != "" {
 		n := valueOf(mapping, key)
-		n.Kind, n.Tag, n.Value, n.Alias, n.Content = yaml.ScalarNode, "!!str", text, nil, nil
+		n.Kind = yaml.ScalarNode
+		n.Tag = "!!str"
+		n.Value = text
+		n.Alias = nil
+		n.Content = nil
 	} else if i := slices.Index(mapping.Content, child(mapping, key)); i > 0 {
 		mapping.Content = slices.Delete(mapping.Content, i-1, i+1)
 	}

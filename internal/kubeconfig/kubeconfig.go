@@ -75,7 +75,8 @@ func Save(path string, e Entry, merge bool) (Saved, error) {
 	if err != nil {
 		return Saved{}, fmt.Errorf("%s: %w", path, err)
 	}
-	if saved.Former = former; former != "" {
+	saved.Former = former
+	if former != "" {
 		if err := write(former, f.was, path); err != nil {
 			return Saved{}, err
 		}

@@ -77,8 +77,11 @@ func (e Entry) ReadyNodes(ctx context.Context) (map[string]time.Time, error) {
 		}
 	}
 	body, err := e.get(ctx, "/api/v1/nodes")
-	if err == nil {
-		err = json.Unmarshal(body, &nodes)
+	if err != nil {
+		return nil, err
+	}
+	if err := json.Unmarshal(body, &nodes); err != nil {
+		return nil, err
 	}
 	ready := map[string]time.Time{}
 	for _, n := range nodes.Items {
@@ -88,7 +91,7 @@ func (e Entry) ReadyNodes(ctx context.Context) (map[string]time.Time, error) {
 			}
 		}
 	}
-	return ready, err
+	return ready, nil
 }
 
 // maxAnswer has room for some thousand nodes.

@@ -129,7 +129,9 @@ func (c *Cluster) checkBackup(file *os.File) (b Backup, err error) {
 	if !info.Mode().IsRegular() {
 		return b, errors.New("name the file of one backup")
 	}
-	b.Path, b.file, b.size = file.Name(), file, info.Size()
+	b.Path = file.Name()
+	b.file = file
+	b.size = info.Size()
 	sum := sha256.New()
 	b.Contents, err = backup.Read(io.TeeReader(b.reader(), sum), identity, c.trust, io.Discard)
 	b.sha256 = hex.EncodeToString(sum.Sum(nil))

@@ -177,7 +177,9 @@ func (c *Cluster) fetch(ctx context.Context, path string) (b Backup, err error) 
 	alarms := map[plane][]string{}
 	for _, a := range c.askAll(ctx) {
 		etcd := a.health.Etcd
-		if alarms[a.plane] = etcd.Alarms; (backup.Description{Leaderless: !etcd.Leader, Alarms: etcd.Alarms}).Doubt() == "" {
+		alarms[a.plane] = etcd.Alarms
+		member := backup.Description{Leaderless: !etcd.Leader, Alarms: etcd.Alarms}
+		if member.Doubt() == "" {
 			sound = append(sound, a.plane)
 		} else {
 			others = append(others, a.plane)

@@ -105,8 +105,8 @@ func programs(read *generate.Result) (all []Missing) {
 			continue
 		}
 		fetched, _ := profile.Fetched(version, t.Architecture.V)
-		if extension := profile.Extension(t.Architecture.V); t.IsControlPlane() && kubernetes.VirtualIP.Set {
-			fetched = append(fetched, extension)
+		if t.IsControlPlane() && kubernetes.VirtualIP.Set {
+			fetched = append(fetched, profile.Extension(t.Architecture.V))
 		}
 		for _, program := range fetched {
 			_, given := kubernetes.Digests.Get(program.URL)

@@ -100,7 +100,10 @@ func (l *Lease) Acquire(ask Ask, silent time.Duration, now time.Time) error {
 
 func (l *Lease) grant(ask Ask, now time.Time) {
 	l.Epoch++
-	l.Holder, l.Machine, l.Run, l.Attempt = ask.Node, ask.Machine, ask.Run, ask.Attempt
+	l.Holder = ask.Node
+	l.Machine = ask.Machine
+	l.Run = ask.Run
+	l.Attempt = ask.Attempt
 	l.Renewals, l.Since = 0, now
 }
 
@@ -161,7 +164,11 @@ func (l *Lease) Release(h Held) bool {
 		return false
 	}
 	l.Leftover = appendNew(l.Leftover, l.Holder)
-	l.Holder, l.Machine, l.Run, l.Attempt, l.Renewals = "", "", "", 0, 0
+	l.Holder = ""
+	l.Machine = ""
+	l.Run = ""
+	l.Attempt = 0
+	l.Renewals = 0
 	return true
 }
 

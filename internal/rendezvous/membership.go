@@ -97,7 +97,9 @@ func (c ControlPlanes) Decide(self Membership, foundedBefore bool, answers []Mem
 		return Verdict{Decision: Join, From: best}
 	}
 	verdict := Verdict{Decision: Wait}
-	founder, running, empty := "", false, 0
+	founder := ""
+	running := false
+	empty := 0
 	for _, name := range c {
 		if revoked(name) {
 			foundedBefore = true

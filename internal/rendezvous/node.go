@@ -122,7 +122,9 @@ func (n *Node) Claim(id Identity, name string, c Claim, before NodeObject, token
 		n.Baseline = before // only at the first claim: at a later one the machine may have joined already
 		n.Refused = ""
 	}
-	n.Pool, n.Serial, n.Machine = poolOf(id), id.Serial, c.Machine
+	n.Pool = poolOf(id)
+	n.Serial = id.Serial
+	n.Machine = c.Machine
 	if len(id.Addresses) > 0 {
 		n.From = Origin{Machine: c.Machine, Address: id.Addresses[0]}
 	}
@@ -165,7 +167,9 @@ func (n *Node) Progress(step, failure string, now time.Time) error {
 
 func (n *Node) setStep(step, failure string, now time.Time) {
 	if n.Step != step || n.Error != failure || n.Since.IsZero() {
-		n.Step, n.Error, n.Since = step, failure, now
+		n.Step = step
+		n.Error = failure
+		n.Since = now
 	}
 }
 
@@ -186,8 +190,14 @@ func (n *Node) Reopen(now time.Time) {
 	if !n.Closed && !n.Revoked && n.Machine == "" {
 		return // a repeated call
 	}
-	n.Closed, n.Revoked, n.Machine, n.Serial, n.Refused = false, false, "", "", ""
-	n.Pool, n.Baseline, n.From = "", NodeObject{}, Origin{}
+	n.Closed = false
+	n.Revoked = false
+	n.Machine = ""
+	n.Serial = ""
+	n.Refused = ""
+	n.Pool = ""
+	n.Baseline = NodeObject{}
+	n.From = Origin{}
 	n.Reopened++
 	n.setStep("reopened", "", now)
 }

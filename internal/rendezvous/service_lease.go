@@ -59,7 +59,9 @@ func (s *Service) CommitInit(ctx context.Context, id Identity, held Held) (Lease
 	s.KnowCommitted()
 	// The node that made the cluster has joined it. If this write fails, the node calls CommitInit again.
 	_, err = update(ctx, s.Store, nodePrefix+id.Name, func(n *Node, _ int64) (bool, error) {
-		n.Name, n.Role, n.Serial = id.Name, id.Role, id.Serial
+		n.Name = id.Name
+		n.Role = id.Role
+		n.Serial = id.Serial
 		n.Machine = lease.Committed.Machine
 		n.Close(s.now())
 		return true, nil
@@ -87,9 +89,11 @@ func (s *Service) AcquireJoin(ctx context.Context, id Identity, ask Ask) (Lease,
 	lease, err := update(ctx, s.Store, keyJoin, func(l *Lease, version int64) (bool, error) {
 		return true, l.Acquire(ask, s.silent(keyJoin, version), s.now())
 	})
-	if err == nil {
-		lease, err = s.removeUnfinished(ctx, id, lease)
+	if err != nil {
+		s.decided("join lease", id, err, slog.Int64("epoch", lease.Epoch))
+		return lease, err
 	}
+	lease, err = s.removeUnfinished(ctx, id, lease)
 	s.decided("join lease", id, err, slog.Int64("epoch", lease.Epoch))
 	if err == nil {
 		s.noteStep(ctx, id, "kubeadm join")

@@ -151,7 +151,8 @@ func ask(machine, run string, attempt int64) rendezvous.Ask {
 // acquireInit and acquireJoin do what the agent does: if the answer shows another epoch, they ask again with that one.
 func (s *scene) acquireInit(id rendezvous.Identity, a rendezvous.Ask) (rendezvous.Lease, error) {
 	l, err := s.AcquireInit(s.t.Context(), id, a)
-	if a.Seen = epochOf(err); rendezvous.CodeOf(err) == rendezvous.CodeConflict {
+	a.Seen = epochOf(err)
+	if rendezvous.CodeOf(err) == rendezvous.CodeConflict {
 		return s.AcquireInit(s.t.Context(), id, a)
 	}
 	return l, err
@@ -159,7 +160,8 @@ func (s *scene) acquireInit(id rendezvous.Identity, a rendezvous.Ask) (rendezvou
 
 func (s *scene) acquireJoin(id rendezvous.Identity, a rendezvous.Ask) (rendezvous.Lease, error) {
 	l, err := s.AcquireJoin(s.t.Context(), id, a)
-	if a.Seen = epochOf(err); rendezvous.CodeOf(err) == rendezvous.CodeConflict {
+	a.Seen = epochOf(err)
+	if rendezvous.CodeOf(err) == rendezvous.CodeConflict {
 		return s.AcquireJoin(s.t.Context(), id, a)
 	}
 	return l, err
@@ -495,7 +497,8 @@ func TestPausedRequestRemovesNoJoiningMember(t *testing.T) {
 	var joining string
 	looks := 0
 	s.Cluster = interrupted{Cluster: s.Cluster, onMembers: func() {
-		if looks++; looks != 2 { // the first call is made before the lease is granted
+		looks++
+		if looks != 2 { // the first call is made before the lease is granted
 			return
 		}
 		s.must(s.acquireJoin(plane("cp1"), ask(machine2, run2, 2)))
@@ -1465,7 +1468,8 @@ func TestRoleOfAWorker(t *testing.T) {
 		if err := s.k.JoinWorker("w", token, secret); err != nil {
 			t.Fatal(err)
 		}
-		if err := s.Done(t.Context(), worker("w"), claim1); c.want != "" {
+		err := s.Done(t.Context(), worker("w"), claim1)
+		if c.want != "" {
 			wantCode(t, "without a label", err, c.want)
 		} else if err != nil {
 			t.Error(err)

@@ -273,7 +273,8 @@ type fenced struct {
 }
 
 func (f *fenced) AcquireInit(ctx context.Context, ask rendezvous.Ask) (rendezvous.Lease, error) {
-	if f.requests++; f.requests == 1 {
+	f.requests++
+	if f.requests == 1 {
 		return rendezvous.Lease{Epoch: 1, Holder: "cp1"}, nil
 	}
 	return f.committed.AcquireInit(ctx, ask)

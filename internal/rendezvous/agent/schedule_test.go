@@ -248,9 +248,10 @@ func (a api) Certificates(ctx context.Context, h rendezvous.Held, w io.Writer) e
 		err := s.Certificates(ctx, a.id(), h, &b)
 		return b.String(), err
 	})
-	if err == nil {
-		_, err = io.WriteString(w, data)
+	if err != nil {
+		return err
 	}
+	_, err = io.WriteString(w, data)
 	return err
 }
 
@@ -299,7 +300,10 @@ func (m *machine) Say(text string) {
 func (m *machine) Reset(context.Context) error {
 	m.w.mu.Lock()
 	defer m.w.mu.Unlock()
-	m.half, m.cluster, m.certs, m.token = false, nil, "", ""
+	m.half = false
+	m.cluster = nil
+	m.certs = ""
+	m.token = ""
 	return nil
 }
 
@@ -543,7 +547,9 @@ func (w *world) worker(ctx context.Context, name string, pool bool) error {
 	id := rendezvous.Identity{Cluster: "c", Role: credential.Worker, Name: name}
 	claim := rendezvous.Claim{Machine: w.hex()}
 	if pool {
-		id.Name, id.Pool, claim.Name = "pool", &credential.Pool{MaxNodes: 1}, name
+		id.Name = "pool"
+		id.Pool = &credential.Pool{MaxNodes: 1}
+		claim.Name = name
 		if err := m.misnamed(ctx, id, claim); err != nil {
 			return err
 		}

@@ -64,7 +64,9 @@ func (c *Client) stream(ctx context.Context, path string, header http.Header, bo
 	}
 	request.Header = header
 	transport := c.http.Transport.(*http.Transport).Clone()
-	transport.ResponseHeaderTimeout, transport.ExpectContinueTimeout, transport.DisableKeepAlives = 0, callTimeout, true
+	transport.ResponseHeaderTimeout = 0
+	transport.ExpectContinueTimeout = callTimeout
+	transport.DisableKeepAlives = true
 	response, err := (&http.Client{Transport: transport, CheckRedirect: c.http.CheckRedirect}).Do(request)
 	if err != nil {
 		return unreached(server, err)

@@ -21,7 +21,8 @@ type exhausted struct {
 }
 
 func (e *exhausted) Accept() (net.Conn, error) {
-	if e.refuse--; e.refuse >= 0 {
+	e.refuse--
+	if e.refuse >= 0 {
 		return nil, &net.OpError{Op: "accept", Err: syscall.EMFILE}
 	}
 	conn, err := e.Listener.Accept()

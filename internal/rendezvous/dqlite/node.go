@@ -135,10 +135,10 @@ func (n *Node) start() error {
 	n.node, err = dqlite.New(n.cfg.ID, n.cfg.Address, n.cfg.Dir,
 		dqlite.WithBindAddress(n.local), dqlite.WithDialFunc(n.links.dialRaft), dqlite.WithNetworkLatency(latency),
 		dqlite.WithSnapshotParams(dqlite.SnapshotParams{Threshold: snapshotEvery, Trailing: snapshotEvery}))
-	if err == nil {
-		err = n.startRaft()
-	}
 	if err != nil {
+		return errors.Join(fmt.Errorf("start the store: %w", err), listener.Close())
+	}
+	if err := n.startRaft(); err != nil {
 		return errors.Join(fmt.Errorf("start the store: %w", err), listener.Close())
 	}
 	n.nodes = client.NewInmemNodeStore()

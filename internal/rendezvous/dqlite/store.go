@@ -53,11 +53,14 @@ func (s *Store) retry(ctx context.Context, do func(context.Context) error) error
 	ctx, cancel := context.WithTimeout(ctx, opTimeout)
 	defer cancel()
 	pause := 5 * time.Millisecond
-	for {
-		err := s.create(ctx)
-		if err == nil {
-			err = do(ctx)
+	try := func() error {
+		if err := s.create(ctx); err != nil {
+			return err
 		}
+		return do(ctx)
+	}
+	for {
+		err := try()
 		if err == nil || errors.Is(err, rendezvous.ErrConflict) {
 			return err
 		}

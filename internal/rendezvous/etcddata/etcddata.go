@@ -64,19 +64,20 @@ func Restore(folder, name, peerURL string, began time.Time, fill func(io.Writer)
 }
 
 // writeDatabase writes the snapshot without the digest at its end.
-func writeDatabase(path string, fill func(io.Writer) error) error {
+func writeDatabase(path string, fill func(io.Writer) error) (err error) {
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
-	var size int64
-	if err = fill(file); err == nil {
-		size, err = file.Seek(0, io.SeekCurrent)
+	defer func() { err = errors.Join(err, file.Close()) }()
+	if err := fill(file); err != nil {
+		return err
 	}
-	if err == nil {
-		err = file.Truncate(size - sha256.Size)
+	size, err := file.Seek(0, io.SeekCurrent)
+	if err != nil {
+		return err
 	}
-	return errors.Join(err, file.Close())
+	return file.Truncate(size - sha256.Size)
 }
 
 // replaceOthers removes the old members and their alarms, and sets how far the log is applied. With the old position

@@ -1266,9 +1266,11 @@ func (h *host) empty() {
 func (h *host) uncommit() {
 	store := h.holds().store
 	record, err := store.Get(context.Background(), "lease/init")
-	if err == nil {
-		_, err = store.Put(context.Background(), "lease/init", []byte(`{"epoch":1,"holder":"cp0"}`), record.Version)
+	if err != nil {
+		h.w.t.Error(err)
+		return
 	}
+	_, err = store.Put(context.Background(), "lease/init", []byte(`{"epoch":1,"holder":"cp0"}`), record.Version)
 	if err != nil {
 		h.w.t.Error(err)
 	}

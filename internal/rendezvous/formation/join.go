@@ -49,7 +49,9 @@ func (f *Formation) join(ctx context.Context, s state) error {
 //
 // If this control plane still wants to join a store that nobody else has, it says whose answer it waits for.
 func (f *Formation) giveUpUnneeded(ctx context.Context, s state, answers map[string]rendezvous.Membership) error {
-	same, confirmed, theirs := false, false, false
+	same := false
+	confirmed := false
+	theirs := false
 	_, ours := f.InCluster()
 	for name, a := range answers {
 		switch {

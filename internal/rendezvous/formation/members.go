@@ -110,13 +110,13 @@ func (f *Formation) Admit(ctx context.Context, a rendezvous.Admission) error {
 
 func (f *Formation) refuseRevoked(ctx context.Context, node string) error {
 	revoked, err := f.Service.Revoked(ctx, node)
-	if err == nil && revoked {
-		err = rendezvous.Errorf(rendezvous.CodeRevoked, "the credential of %s is revoked", node)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = f.Service.CheckAdmitted(ctx, node)
+	if revoked {
+		return rendezvous.Errorf(rendezvous.CodeRevoked, "the credential of %s is revoked", node)
 	}
-	return err
+	return f.Service.CheckAdmitted(ctx, node)
 }
 
 // Confirm promises that this machine never gives up the store with this uid by itself. A founder first writes the file

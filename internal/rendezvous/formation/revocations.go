@@ -177,7 +177,9 @@ func (r *Revocations) refuse() {
 		slices.Sort(names)
 		names = slices.Compact(names)
 	}
-	r.refused, r.written, r.failing = names, err == nil, err != nil
+	r.refused = names
+	r.written = err == nil
+	r.failing = err != nil
 }
 
 // Remove removes the members of revoked nodes until ctx ends, if the call that revoked them did not.

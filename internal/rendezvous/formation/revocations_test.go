@@ -65,7 +65,8 @@ func TestRevocationsOnABadDisk(t *testing.T) {
 	if err := os.Mkdir(file, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if r.revoke("cp1"); !r.Has("cp1") {
+	r.revoke("cp1")
+	if !r.Has("cp1") {
 		t.Error("cp1 is not revoked")
 	}
 	if _, err := LoadRevocations(file, nil); err == nil {
@@ -73,7 +74,8 @@ func TestRevocationsOnABadDisk(t *testing.T) {
 	}
 	// Other control planes may let cp1 vote only if this one will remember that after a restart.
 	for range 2 {
-		if r.revoke(); !slices.Equal(r.refused, []string{"cp1"}) {
+		r.revoke()
+		if !slices.Equal(r.refused, []string{"cp1"}) {
 			t.Errorf("revoked are %v", r.refused)
 		}
 	}
@@ -83,7 +85,8 @@ func TestRevocationsOnABadDisk(t *testing.T) {
 	if err := os.Remove(file); err != nil {
 		t.Fatal(err)
 	}
-	if r.revoke("cp1"); !loadRevocations(t, file).Has("cp1") {
+	r.revoke("cp1")
+	if !loadRevocations(t, file).Has("cp1") {
 		t.Error("after a restart cp1 is not revoked")
 	}
 }
@@ -98,7 +101,8 @@ func TestRemovals(t *testing.T) {
 			t.Fatal(err)
 		}
 		r.see([]string{"cp1", "cp2"})
-		if r.refuse(); r.Has("cp1") || len(r.due()) != 0 {
+		r.refuse()
+		if r.Has("cp1") || len(r.due()) != 0 {
 			t.Errorf("at once cp1 is refused: %v, and %v removed", r.Has("cp1"), r.due())
 		}
 		time.Sleep(revocationsEvery)
@@ -112,17 +116,20 @@ func TestRemovals(t *testing.T) {
 		if strings.Count(log.String(), "no leader") != 1 {
 			t.Errorf("the log is\n%s", log.String())
 		}
-		if r.refuse(); !r.Has("cp1") || r.Has("cp2") || !slices.Equal(r.due(), []string{"cp2"}) {
+		r.refuse()
+		if !r.Has("cp1") || r.Has("cp2") || !slices.Equal(r.due(), []string{"cp2"}) {
 			t.Errorf("refused are cp1 %v and cp2 %v, and %v is removed", r.Has("cp1"), r.Has("cp2"), r.due())
 		}
 		time.Sleep(removalPatience)
-		if r.refuse(); !r.Has("cp2") {
+		r.refuse()
+		if !r.Has("cp2") {
 			t.Error("cp2 holds it up, and is not refused")
 		}
 		r.see([]string{"cp2"})
 		r.refuse()
 		r.see([]string{"cp1", "cp2"})
-		if r.refuse(); r.Has("cp1") {
+		r.refuse()
+		if r.Has("cp1") {
 			t.Error("cp1 was reopened and revoked again, and is refused before it is removed")
 		}
 	})

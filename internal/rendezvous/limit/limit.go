@@ -56,7 +56,8 @@ func (l *Listener) leave(host string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open--
-	if l.hosts[host]--; l.hosts[host] == 0 {
+	l.hosts[host]--
+	if l.hosts[host] == 0 {
 		delete(l.hosts, host)
 	}
 }

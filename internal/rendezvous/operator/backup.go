@@ -49,7 +49,10 @@ func (p *Plane) collect(ctx context.Context) (c backup.Contents, snapshot *kuber
 	for name, data := range shared {
 		c.PKI[name] = credential.NewSecret(data)
 	}
-	c.Cluster, c.Node, c.Time, c.Muster = p.Config.Cluster, p.Config.Node, p.Now().UTC().Truncate(time.Second), version.Current().Version
+	c.Cluster = p.Config.Cluster
+	c.Node = p.Config.Node
+	c.Time = p.Now().UTC().Truncate(time.Second)
+	c.Muster = version.Current().Version
 	for _, plane := range p.Config.ControlPlanes {
 		c.Addresses = append(c.Addresses, plane.Address)
 	}

@@ -23,7 +23,8 @@ func TestRestoreKeepsDataToItself(t *testing.T) {
 			return err
 		}
 		info, err := entry.Info()
-		if files++; err == nil && info.Mode().Perm()&0o077 != 0 {
+		files++
+		if err == nil && info.Mode().Perm()&0o077 != 0 {
 			t.Errorf("%s has mode %v", path, info.Mode())
 		}
 		return err

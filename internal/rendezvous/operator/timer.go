@@ -68,15 +68,16 @@ const dueEarlier = 30 * time.Minute
 // addBackup returns the path of the newest backup, also with an error if there is an older one.
 func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) (newest string, err error) {
 	unlisted, err := p.unlisted()
-	if err == nil {
-		err = p.folder().Adopt(unlisted)
-	}
 	if err != nil {
+		return "", err
+	}
+	if err := p.folder().Adopt(unlisted); err != nil {
 		return "", err
 	}
 	last, err := p.lastBackup(s)
 	young := p.Now().Sub(last.Time) < time.Duration(s.EveryHours)*time.Hour-dueEarlier
-	if newest = last.Path; err != nil || onlyDue && young && last.Recipient == s.Recipient {
+	newest = last.Path
+	if err != nil || onlyDue && young && last.Recipient == s.Recipient {
 		return newest, err
 	}
 	recipient, err := age.ParseX25519Recipient(s.Recipient)

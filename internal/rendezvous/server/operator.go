@@ -62,13 +62,16 @@ func (s *Server) probe(r request) (any, error) {
 func (s *Server) streaming(h func(*stream, request) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, err := s.identify(r)
-		if err == nil {
-			err = onlyOperator(id)
+		if err != nil {
+			s.fail(w, r, err)
+			return
+		}
+		if err := onlyOperator(id); err != nil {
+			s.fail(w, r, err)
+			return
 		}
 		both := &stream{w: w, r: r}
-		if err == nil {
-			err = h(both, request{r, id})
-		}
+		err = h(both, request{r, id})
 		switch {
 		case err != nil && both.sending:
 			s.Log.Warn("a call broke off", "call", r.URL.Path, "error", err)
@@ -131,8 +134,8 @@ func (s *stream) Write(p []byte) (int, error) {
 		return 0, err
 	}
 	n, err := s.w.Write(p)
-	if err == nil {
-		err = connection.Flush() // so that the client can tell an answer that broke off from none
+	if err != nil {
+		return n, err
 	}
-	return n, err
+	return n, connection.Flush() // so that the client can tell an answer that broke off from none
 }

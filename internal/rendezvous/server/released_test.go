@@ -51,7 +51,9 @@ func testReleasedRequests(t *testing.T, lines []string) {
 			continue
 		}
 		words := append(strings.SplitN(line, " ", 5), "")
-		who, request, status := words[0], call{method: words[1], path: words[2], body: words[4]}, words[3]
+		who := words[0]
+		request := call{method: words[1], path: words[2], body: words[4]}
+		status := words[3]
 		switch {
 		case who == "operator":
 			certificate := s.operator()

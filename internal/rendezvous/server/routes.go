@@ -166,16 +166,22 @@ func fromHere(r *http.Request) bool {
 	return ip != nil && ip.IsLoopback()
 }
 
+// decodeOnly reads a JSON value that nothing follows.
+func decodeOnly(body io.Reader, value any) error {
+	d := json.NewDecoder(body)
+	if err := d.Decode(value); err != nil {
+		return err
+	}
+	if _, more := d.Token(); more != io.EOF {
+		return errors.New("there is more text after the object")
+	}
+	return nil
+}
+
 // decode reads one JSON object. It ignores unknown keys, because later releases may send more of them.
 func decode[T any](r request) (T, error) {
 	var value T
-	d := json.NewDecoder(r.Body)
-	err := d.Decode(&value)
-	if err == nil {
-		if _, more := d.Token(); more != io.EOF {
-			err = errors.New("there is more text after the object")
-		}
-	}
+	err := decodeOnly(r.Body, &value)
 	var large *http.MaxBytesError
 	switch {
 	case errors.As(err, &large):
