@@ -1,0 +1,49 @@
+//go:build unix
+
+package project_test
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"muster/internal/problem"
+	"muster/internal/project"
+)
+
+func TestWriteLeavesTheFolderOfAClusterAlone(t *testing.T) {
+	for want, change := range map[string]func(t *testing.T, p *project.Project, spec string){
+		"metadata.name is lab now": func(t *testing.T, p *project.Project, spec string) {
+			must(t, os.WriteFile(p.Spec, []byte(strings.Replace(spec, "k8s", "lab", 1)), 0o600))
+		},
+		"made with other secrets": func(t *testing.T, p *project.Project, _ string) {
+			other := project.Project{Secrets: filepath.Join(t.TempDir(), "other.secrets"), Now: p.Now}
+			_, _, err := other.EnsureSecrets(t.Context(), &problem.List{})
+			must(t, err)
+			p.Secrets = other.Secrets
+		},
+		"holds the spec itself": func(t *testing.T, p *project.Project, spec string) {
+			p.Secrets = p.SecretsFile()
+			p.Spec = filepath.Join(p.Out, "cluster.yaml")
+			must(t, os.WriteFile(p.Spec, []byte(spec), 0o600))
+		},
+		"the secrets file cannot be kept in": func(_ *testing.T, p *project.Project, _ string) {
+			p.Secrets = filepath.Join(p.Out, "new.secrets")
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			p := fresh(t)
+			first := p
+			_, err := first.Write(t.Context(), &problem.List{})
+			must(t, err)
+			spec, err := os.ReadFile(p.Spec)
+			must(t, err)
+			change(t, &p, string(spec))
+			w, err := p.Write(t.Context(), &problem.List{})
+			if err == nil || !strings.Contains(err.Error(), want) || w.Files.Written {
+				t.Errorf("got the error %v", err)
+			}
+		})
+	}
+}
