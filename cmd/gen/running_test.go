@@ -259,7 +259,8 @@ func TestRestore(t *testing.T) {
 		t.Fatal("the machine still waits")
 	}
 	var out bytes.Buffer
-	if d.options(&out).run(t.Context(), []string{"-out", "out", "-strict"}); !strings.Contains(out.String(),
+	d.options(&out).run(t.Context(), []string{"-out", "out", "-strict"})
+	if !strings.Contains(out.String(),
 		"restore that is not finished") {
 		t.Errorf("gen would take the mark away without a word:\n%s", &out)
 	}

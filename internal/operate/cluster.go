@@ -101,7 +101,8 @@ func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, options Options) (_ 
 		if len(options.Via) == 0 || len(nodes) == 1 {
 			p.node = nodes[min(i, len(nodes)-1)]
 		}
-		one.Servers, cfg.Servers = []string{address}, append(cfg.Servers, address)
+		one.Servers = []string{address}
+		cfg.Servers = append(cfg.Servers, address)
 		if p.Client, err = client.New(one); err != nil {
 			return nil, err
 		}

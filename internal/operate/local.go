@@ -35,7 +35,8 @@ func (c *Cluster) addLocal(view *status.View, answers []answer) {
 	for _, a := range answers {
 		if isClosed(a.err) {
 			closed++
-			if view.Silent[a.String()] = "connection refused"; local.Started(a.String()).IsZero() {
+			view.Silent[a.String()] = "connection refused"
+			if local.Started(a.String()).IsZero() {
 				view.Silent[a.String()] = "it is switched off"
 			}
 		}

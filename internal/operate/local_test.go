@@ -29,7 +29,8 @@ func TestStepsOfAnEarlierBootAreNotShown(t *testing.T) {
 	} {
 		n.Name = "n1"
 		view := status.View{StatusReport: rendezvous.StatusReport{Nodes: []rendezvous.Node{n}}}
-		if c.addLocal(&view, nil); view.Nodes[0].Step != want {
+		c.addLocal(&view, nil)
+		if view.Nodes[0].Step != want {
 			t.Errorf("%+v is shown as %q, want %q", n, view.Nodes[0].Step, want)
 		}
 	}

@@ -34,7 +34,8 @@ func parse(words []string, form *regexp.Regexp, example string) (Sizes, error) {
 		if found == nil {
 			return nil, fmt.Errorf("write %s, worker=%[1]s or NODE=%[1]s, not %q", example, word)
 		}
-		if sizes[found[1]], _ = strconv.Atoi(found[2]); strings.EqualFold(found[3], "G") { // it has only digits
+		sizes[found[1]], _ = strconv.Atoi(found[2]) // it has only digits
+		if strings.EqualFold(found[3], "G") {
 			sizes[found[1]] <<= 10
 		}
 	}

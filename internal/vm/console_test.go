@@ -41,7 +41,8 @@ func TestConsoleOnTerminal(t *testing.T) {
 	must(t, err)
 	says(t, screen, "^booted\r\ntop\x03$")
 	fmt.Fprint(keyboard, "\x1d")
-	if must(t, <-left); !cooked() {
+	must(t, <-left)
+	if !cooked() {
 		t.Error("the terminal stays raw")
 	}
 }

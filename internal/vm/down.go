@@ -107,7 +107,8 @@ func (c *Cluster) shutDown(ctx context.Context, nodes []string, patience time.Du
 				}
 				pressed = time.Now()
 			}
-			if time.Sleep(poll); ctx.Err() != nil {
+			time.Sleep(poll)
+			if ctx.Err() != nil {
 				return ctx.Err()
 			}
 		}

@@ -109,7 +109,10 @@ func TestCommandLines(t *testing.T) {
 	} {
 		m.Architecture = c.architecture
 		got := strings.Join(emulator{accelerator: c.accelerator, firmware: c.firmware}.arguments("k8s", m), " ")
-		screen := map[string]string{"amd64": "-device VGA "}[c.architecture]
+		screen := ""
+		if c.architecture == "amd64" {
+			screen = "-device VGA "
+		}
 		if want := before + c.want + devices + screen + "-device virtio-rng-pci"; got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}

@@ -71,7 +71,12 @@ func TestGuestsShareANetwork(t *testing.T) {
 		defer l.Close()
 		go func() {
 			_ = http.Serve(l, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-				fmt.Fprint(w, map[string]string{"/": "outside", "/large": large}[r.URL.Path])
+				switch r.URL.Path {
+				case "/":
+					fmt.Fprint(w, "outside")
+				case "/large":
+					fmt.Fprint(w, large)
+				}
 			}))
 		}()
 	}

@@ -59,7 +59,8 @@ func (c *Cluster) chooseNetwork(w *Wish, machines []*Machine) error {
 			return fmt.Errorf("%s and %s would both have %s: write another address, or delete the machine that you no longer need with %s",
 				other, m.Name, m.Address, c.Command("down", "-delete", "NODE"))
 		}
-		owners[m.Address], used = m.Name, append(used, m.Address)
+		owners[m.Address] = m.Name
+		used = append(used, m.Address)
 	}
 	for _, n := range w.nodes {
 		if system := n.plan.Target.System; len(system.FirewallFrom.Items) > 0 && !slices.ContainsFunc(
@@ -105,10 +106,10 @@ func (c *Cluster) choosePorts(w *Wish, open []uint16) error {
 			return nil
 		}
 		listener, err := net.Listen("tcp4", netip.AddrPortFrom(vmnet.Loopback, port).String())
-		if err == nil {
-			err = listener.Close()
+		if err != nil {
+			return err
 		}
-		return err
+		return listener.Close()
 	}
 	s := &c.state
 	var wanted []uint16
@@ -122,7 +123,8 @@ func (c *Cluster) choosePorts(w *Wish, open []uint16) error {
 	}
 	purposes := []string{apiPort}
 	for _, n := range w.nodes {
-		if purposes = append(purposes, sshPort+n.Name); n.Role == spec.ControlPlane {
+		purposes = append(purposes, sshPort+n.Name)
+		if n.Role == spec.ControlPlane {
 			purposes = append(purposes, rendezvousPort+n.Name)
 		}
 	}
@@ -141,7 +143,8 @@ func (c *Cluster) choosePorts(w *Wish, open []uint16) error {
 		if old != 0 {
 			c.Say(fmt.Sprintf("port %d is taken, so %s is now at %d", old, purpose, next))
 		}
-		s.Ports[purpose], reserved = next, append(reserved, next)
+		s.Ports[purpose] = next
+		reserved = append(reserved, next)
 	}
 	return nil
 }
@@ -215,19 +218,24 @@ func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
 		Forwards: map[netip.AddrPort][]netip.AddrPort{}, Names: map[string]netip.Addr{}, Inside: c.state.Inside}
 	addressOf := map[string]netip.Addr{}
 	for _, m := range machines {
-		addressOf[m.Name], config.Leases[m.MAC], config.Servers = m.Address, m.Address, append(config.Servers, m.Servers...)
-		if config.Forwards[c.local(sshPort+m.Name)] = []netip.AddrPort{netip.AddrPortFrom(m.Address, 22)}; m.Ignition {
+		addressOf[m.Name] = m.Address
+		config.Leases[m.MAC] = m.Address
+		config.Servers = append(config.Servers, m.Servers...)
+		config.Forwards[c.local(sshPort+m.Name)] = []netip.AddrPort{netip.AddrPortFrom(m.Address, 22)}
+		if m.Ignition {
 			config.Files["/"+m.Digest] = c.file(m.Name, ignitionFile)
 		}
 	}
 	var api []netip.AddrPort
 	for _, n := range w.nodes {
-		if at := func(port int) netip.AddrPort { return netip.AddrPortFrom(n.Address, uint16(port)) }; n.Role == spec.ControlPlane {
+		at := func(port int) netip.AddrPort { return netip.AddrPortFrom(n.Address, uint16(port)) }
+		if n.Role == spec.ControlPlane {
 			api = append(api, at(n.plan.Target.Kubernetes.APIServer.BindPort.V))
 			config.Forwards[c.local(rendezvousPort+n.Name)] = []netip.AddrPort{at(w.cluster.Spec.Rendezvous.Port.V)}
 		}
 	}
-	if config.Forwards[c.local(apiPort)] = api; k.VirtualIP.Set { // it is where an API server is healthy
+	config.Forwards[c.local(apiPort)] = api
+	if k.VirtualIP.Set { // it is where an API server is healthy
 		config.Forwards[c.local(apiPort)] = append([]netip.AddrPort{netip.AddrPortFrom(k.VirtualIP.V.Parsed, api[0].Port())}, api...)
 	}
 	for _, endpoint := range c.state.Endpoints {

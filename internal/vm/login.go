@@ -147,7 +147,8 @@ func (c *Cluster) Doing(node string) (step, failure string) {
 			failure += ";" + said[1:]
 		case strings.HasPrefix(said, " "):
 		default:
-			if step = said; strings.Contains(said, ": done (") {
+			step = said
+			if strings.Contains(said, ": done (") {
 				failure = ""
 			}
 		}

@@ -94,28 +94,40 @@ func (c *Cluster) applyNetwork(config vmnet.Config) error {
 		}
 		err = launch(exec.Command(self, networkArgument, folder), folder, networkLog, func() error {
 			control, err := net.Dial("unix", socket)
-			if err == nil {
-				err = control.Close()
+			if err != nil {
+				return err
 			}
-			return err
+			return control.Close()
 		})
 		if err != nil {
 			return fmt.Errorf("the network does not start: %w", err)
 		}
 	}
-	control, err := net.Dial("unix", socket)
-	answer := ""
-	if err == nil {
-		defer control.Close()
-		err = errors.Join(control.SetDeadline(time.Now().Add(time.Minute)), json.NewEncoder(control).Encode(config),
-			json.NewDecoder(control).Decode(&answer))
-	}
+	answer, err := sendConfig(socket, config)
 	if err != nil {
 		return fmt.Errorf("the network does not answer (%w): run %s, and try again", err, c.Command("down"))
-	} else if answer != "" {
+	}
+	if answer != "" {
 		return fmt.Errorf("a port cannot be opened (%s): try again", answer)
 	}
 	return nil
+}
+
+// sendConfig returns the network's answer, which is empty if it has taken the config.
+func sendConfig(socket string, config vmnet.Config) (answer string, err error) {
+	control, err := net.Dial("unix", socket)
+	if err != nil {
+		return "", err
+	}
+	defer control.Close()
+	if err := control.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+		return "", err
+	}
+	if err := json.NewEncoder(control).Encode(config); err != nil {
+		return "", err
+	}
+	err = json.NewDecoder(control).Decode(&answer)
+	return answer, err
 }
 
 func (c *Cluster) stopNetwork() error {
@@ -141,7 +153,9 @@ func launch(process *exec.Cmd, folder, logName string, ready func() error) error
 		return err
 	}
 	defer log.Close()
-	process.Dir, process.Stdout, process.Stderr = folder, log, log
+	process.Dir = folder
+	process.Stdout = log
+	process.Stderr = log
 	detach(process)
 	if err := process.Start(); err != nil {
 		return err

@@ -85,7 +85,8 @@ func end(path string) error {
 			case pid <= 0:
 				return fmt.Errorf("the process of %s runs in another container or on another computer: run gen there", path)
 			case !sent:
-				_, sent = unix.Kill(pid, signal), true // it may just have ended
+				_ = unix.Kill(pid, signal) // it may just have ended
+				sent = true
 			}
 		}
 	}

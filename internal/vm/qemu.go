@@ -17,7 +17,9 @@ const guestSocket = "3"
 
 // arguments returns QEMU's command line. QEMU runs in the machine's folder, so no path has a comma to escape.
 func (e emulator) arguments(cluster string, m Machine) []string {
-	board, cpu, accelerator := "q35", "host", e.accelerator
+	board := "q35"
+	cpu := "host"
+	accelerator := e.accelerator
 	if m.Architecture == "arm64" {
 		board = "virt,gic-version=max"
 	}
@@ -83,7 +85,11 @@ func placeOf(name, architecture string) (bus []string, place string, possible bo
 		bus = append(bus, "-device", fmt.Sprintf("pcie-root-port,id=port%d,chassis=%[1]d%s", number, more))
 		place = fmt.Sprintf(",bus=port%d", number)
 	}
-	switch onBus, device, slot, onBoard := found[1], found[2], found[3], found[4]; {
+	onBus := found[1]
+	device := found[2]
+	slot := found[3]
+	onBoard := found[4]
+	switch {
 	case onBus != "":
 		last, _ := strconv.Atoi(onBus) // it has only digits
 		for i := range last {

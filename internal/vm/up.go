@@ -309,7 +309,8 @@ func (s *starting) fetchImages(ctx context.Context) (err error) {
 	alike := func(a, b *Machine) bool { return a.Profile == b.Profile && a.Architecture == b.Architecture }
 	from := s.machines
 	if s.OwnImage != "" {
-		if from = s.fresh; len(s.fresh) == 0 {
+		from = s.fresh
+		if len(s.fresh) == 0 {
 			s.Say("-image is for new machines, and all machines have their disks")
 		}
 		if i := slices.IndexFunc(s.fresh, func(m *Machine) bool { return !alike(m, s.fresh[0]) }); i >= 0 {
@@ -322,7 +323,8 @@ func (s *starting) fetchImages(ctx context.Context) (err error) {
 			if !alike(m, other) || other.Image.Path == "" {
 				continue
 			}
-			if m.Image = other.Image; !slices.Contains(s.fresh, other) {
+			m.Image = other.Image
+			if !slices.Contains(s.fresh, other) {
 				m.Image.Path, _ = filepath.EvalSymlinks(s.file(other.Name, imageFile)) // empty if it is gone
 			}
 		}
@@ -358,7 +360,8 @@ func (s *starting) create(ctx context.Context, m *Machine) error {
 	config := s.wish.node(m.Name).bootConfig
 	files := map[string][]byte{seedFile: config}
 	if m.Ignition {
-		if files = map[string][]byte{ignitionFile: config, fwCfgFile: config}; len(config) > fwCfgRoom {
+		files = map[string][]byte{ignitionFile: config, fwCfgFile: config}
+		if len(config) > fwCfgRoom {
 			files[fwCfgFile] = fmt.Appendf(nil, `{"ignition":{"version":"3.0.0","config":{"replace":{"source":"http://%s:%d/%s",`+
 				`"verification":{"hash":"sha512-%[3]s"}}}}}`, s.state.Gateway, vmnet.FilePort, m.Digest)
 		}

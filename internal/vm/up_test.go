@@ -144,7 +144,8 @@ func TestRefusesBeforeAnythingStarts(t *testing.T) {
 				c.prepare(d)
 			}
 			says(t, d.up(c.w), "error: [^\n]*"+c.want)
-			if d.leavesNothing(); d.fetched > 0 {
+			d.leavesNothing()
+			if d.fetched > 0 {
 				t.Error("an image was fetched")
 			}
 		})
@@ -251,7 +252,8 @@ func TestTwoRunsAtOnceStartOneCluster(t *testing.T) {
 			}
 		})
 	}
-	if runs.Wait(); len(d.starts("cp"))+len(d.starts("w1")) != 2 || d.fetched != 1 {
+	runs.Wait()
+	if len(d.starts("cp"))+len(d.starts("w1")) != 2 || d.fetched != 1 {
 		t.Error(d.said)
 	}
 }

@@ -70,11 +70,12 @@ func (n *Network) serveDNS(address netip.Addr) error {
 		return err
 	}
 	server, err := dns.NewWithUpstreamResolver(packets, streams, nil, resolver{net.DefaultResolver, n})
-	if err == nil {
-		background(server.Serve)
-		background(server.ServeTCP)
+	if err != nil {
+		return err
 	}
-	return err
+	background(server.Serve)
+	background(server.ServeTCP)
+	return nil
 }
 
 // serveTime answers NTP with the host's clock (RFC 5905).
@@ -140,7 +141,8 @@ func (n *Network) dial(ctx context.Context, targets []netip.AddrPort) (net.Conn,
 		for _, target := range targets {
 			ctx, cancel := context.WithTimeout(ctx, patience)
 			guest, err := gonet.DialContextTCP(ctx, n.stack, full(target), ipv4.ProtocolNumber)
-			if cancel(); err == nil {
+			cancel()
+			if err == nil {
 				return guest, nil
 			}
 		}

@@ -74,7 +74,9 @@ func gets(t *testing.T, c net.Conn, want []byte) {
 
 func TestSwitch(t *testing.T) {
 	n := start(t, Config{})
-	a, b, c := cable(t, n), cable(t, n), cable(t, n)
+	a := cable(t, n)
+	b := cable(t, n)
+	c := cable(t, n)
 	ipv6 := []byte{0x33, 0x33, 0, 0, 0, 1}
 	for _, to := range [][]byte{broadcast, ipv6, macOf(2)} { // nobody knows yet where the last is
 		must(t, qemutest.Send(a, frame(to, macOf(1), "all")))
@@ -89,7 +91,9 @@ func TestSwitch(t *testing.T) {
 
 func TestPausedGuestStallsNoOther(t *testing.T) {
 	n := start(t, Config{})
-	a, b, paused := cable(t, n), cable(t, n), cable(t, n)
+	a := cable(t, n)
+	b := cable(t, n)
+	paused := cable(t, n)
 	must(t, qemutest.Send(paused, frame(broadcast, macOf(3), "")))
 	gets(t, b, frame(broadcast, macOf(3), ""))
 	for range 2 * queueLength {

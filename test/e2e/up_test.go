@@ -105,7 +105,9 @@ func (u *user) file(name string) string { return filepath.Join(u.dir, name) }
 
 func (u *user) shell(command string) *exec.Cmd {
 	shell := exec.Command("bash", "-c", command)
-	shell.Dir, shell.Env, shell.SysProcAttr = u.dir, u.env, &syscall.SysProcAttr{Credential: u.account}
+	shell.Dir = u.dir
+	shell.Env = u.env
+	shell.SysProcAttr = &syscall.SysProcAttr{Credential: u.account}
 	return shell
 }
 
@@ -185,7 +187,9 @@ func (u *user) upAndDown() {
 	u.dailyUse()
 	u.nginxAnswersAt(port)
 
-	nodes, boots, ports := u.ofNodes("metadata.uid"), u.ofNodes("status.nodeInfo.bootID"), u.ports()
+	nodes := u.ofNodes("metadata.uid")
+	boots := u.ofNodes("status.nodeInfo.bootID")
+	ports := u.ports()
 	public := func(address string) bool { return !strings.HasPrefix(address, "127.0.0.1:") }
 	if !slices.Contains(ports, "127.0.0.1:"+port) || slices.ContainsFunc(ports, public) {
 		t.Errorf("the ports have to be on 127.0.0.1, with %s among them: %v", port, ports)
