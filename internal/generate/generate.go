@@ -82,6 +82,9 @@ func (g *generator) run() (err error) {
 	if g.problems.Failed() {
 		return nil
 	}
+	if g.options.Edit != nil {
+		g.options.Edit(g.Cluster, g.problems)
+	}
 	if err := g.hasPrograms(); err != nil {
 		return err
 	}

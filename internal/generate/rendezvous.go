@@ -15,9 +15,6 @@ import (
 
 // rendezvous prepares the service through which the machines join.
 func (g *generator) rendezvous() (plan.Rendezvous, error) {
-	if g.options.Edit != nil { // it comes before Secrets, which may depend on the spec
-		g.options.Edit(g.Cluster, g.problems)
-	}
 	bundle, err := g.options.Secrets()
 	if err != nil {
 		return plan.Rendezvous{}, err
