@@ -25,8 +25,12 @@ func TestGoldenFilesAreTakenOver(t *testing.T) {
 
 			p := project.Project{Spec: filepath.Join(work, "cluster.yaml"), Now: time.Now}
 			var problems problem.List
-			files, _, err := p.Golden(t.Context(), &problems)
+			g, err := p.Golden(t.Context(), folder, &problems)
 			must(t, err)
+			if g.Dangerous {
+				t.Errorf("the same spec gets warnings: %v", problems.Sorted())
+			}
+			files := g.Files
 			_, err = files.Write(folder)
 			must(t, err)
 
