@@ -1,6 +1,6 @@
 # Muster. `make` lists the targets. What a target needs of the machine it installs by package name.
 
-include mk/go.mk mk/test-deps.mk mk/tools.mk mk/docs.mk mk/rendezvous.mk mk/e2e.mk mk/e2e-tutorial.mk mk/e2e-ignition.mk mk/e2e-debian13.mk mk/e2e-cilium.mk mk/e2e-readme.mk mk/e2e-virtual-ip.mk mk/e2e-upgrade.mk mk/e2e-network-manager.mk mk/e2e-shapes.mk mk/e2e-cloud.mk mk/e2e-serve.mk mk/terraform.mk mk/package.mk
+include mk/go.mk mk/test-deps.mk mk/tools.mk mk/docs.mk mk/rendezvous.mk mk/e2e.mk mk/terraform.mk mk/package.mk
 include mk/ci-job.mk mk/tiny-guests.mk mk/netboot.mk
 
 SHELL := /bin/bash
@@ -53,7 +53,7 @@ test-long: check test-deps go build tools ## the rendezvous under 500 random sch
 	$(MAKE) --no-print-directory test-guests
 	$(MAKE) --no-print-directory test-terraform
 	$(MAKE) --no-print-directory test-netboot
-	$(MAKE) --no-print-directory e2e-all
+	$(MAKE) --no-print-directory e2e CASES=all
 	go test -timeout 1h ./test/golden -run '^TestPairs$$' -args -partners 1000
 	MUSTER_TEST_EVERY_CUT=yes go test -tags consumers -timeout 4h ./templates
 	go test -tags consumers ./templates -run '^TestKubectlStandIn$$' -args -kubernetes $(CURDIR)/build/e2e/bin
@@ -78,7 +78,7 @@ staticcheck = $(lazy_gc) "$$(go -C $(CURDIR) tool -modfile=test/tools/lint/go.mo
 # system_packages have files for single operating systems.
 system_packages := ./cmd/gen $(addprefix ./internal/,durable kubeconfig outdir secrets serve vm)
 # own_modules have code of ours and a go.mod of their own.
-own_modules := test/e2e/coredns test/e2e/flannel
+own_modules := test/e2e/programs/coredns test/e2e/programs/flannel
 
 .PHONY: vet
 vet: go $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp ## check formatting, the length of lines and go.mod, and run go vet, staticcheck and shellcheck
@@ -96,7 +96,7 @@ vet: go $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp ## check formatting, 
 
 # This compiles CoreDNS and flannel, as the end-to-end tests do, so it runs with them.
 .PHONY: vet-e2e
-e2e-all: vet-e2e
+test-long: vet-e2e
 vet-e2e: go ## run go vet and staticcheck on the modules of the end-to-end tests
 	for module in $(own_modules); do (cd $$module && GOWORK=off go vet ./... && GOWORK=off $(staticcheck) ./...) || exit; done
 

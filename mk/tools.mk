@@ -69,8 +69,8 @@ $(eval $(call go_tool,containerd,containerd,github.com/containerd/containerd/v2/
 $(eval $(call go_tool,registry,registry,muster/test/tools/registry,-s -w,CGO_ENABLED=0,-tags containers_image_openpgp$(comma)exclude_graphdriver_btrfs))
 
 # Backups are restored into each minor version of etcd. The newer ones are those of the end-to-end tests.
-$(eval $(call go_tool,etcd-3.6,../e2e/etcd,go.etcd.io/etcd/server/v3,-s -w,CGO_ENABLED=0))
-$(eval $(call go_tool,etcd-3.7,../e2e/etcd,go.etcd.io/etcd/server/v3,-s -w,CGO_ENABLED=0,-modfile=v3.7.0.mod))
+$(eval $(call go_tool,etcd-3.6,../e2e/programs/etcd,go.etcd.io/etcd/server/v3,-s -w,CGO_ENABLED=0))
+$(eval $(call go_tool,etcd-3.7,../e2e/programs/etcd,go.etcd.io/etcd/server/v3,-s -w,CGO_ENABLED=0,-modfile=v3.7.0.mod))
 $(eval $(call script_tool,etcd-debian,$(TOOLS)/etcd-3.5,test/tools/etcd.sh,test/tools/etcd.sh build/apt/etcd $(TOOLS)))
 
 $(eval $(call script_tool,dockerd,$(TOOLS)/dockerd,test/tools/dockerd.sh,\

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	resultsFolder = "test/results" // what `make test-long` keeps of its cases
+	resultsFolder = "test/e2e/results" // what `make test-long` keeps of its cases
 	casesFolder   = "test/e2e"
 )
 
@@ -21,7 +21,7 @@ const casesIntro = `<!-- Made by make docs from the comments in test/e2e and the
 
 # End-to-end cases
 
-[The tests' README](../README.md#end-to-end-cases) says what the machines are. Each result has its commit and date. Times are from
+[The tests' README](../../README.md#end-to-end-cases) says what the machines are. Each result has its commit and date. Times are from
 the first start of the last machine until all nodes are Ready, on two cores without KVM. They are no benchmarks: the
 longer ones were measured next to other work.
 

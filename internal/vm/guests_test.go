@@ -20,7 +20,7 @@ import (
 	"muster/profiles"
 )
 
-// withGuests returns a desk with the real QEMU and the images of test/tinyguest, whose run.sh runs these tests.
+// withGuests returns a desk with the real QEMU and the images of test/e2e/machines/tinyguest, whose run.sh runs these tests.
 func withGuests(t *testing.T) *desk {
 	if os.Geteuid() == 0 {
 		t.Fatal("run make test-guests, which runs these tests as nobody")

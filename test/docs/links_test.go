@@ -20,7 +20,7 @@ var named = regexp.MustCompile(`\bdocs/([a-z-]+\.md)(?:, \\?"([^"\\]+)\\?")?`)
 // TestNamedPages: messages and comments name pages that exist, and headings that are in them.
 func TestNamedPages(t *testing.T) {
 	found := 0
-	for _, folder := range []string{"cmd", "internal", "mk", "profiles", "templates", "examples"} {
+	for _, folder := range []string{"cmd", "internal", "mk", "profiles", "templates", "examples", "test/e2e"} {
 		err := filepath.WalkDir(filepath.Join(root, folder), func(path string, entry fs.DirEntry, err error) error {
 			if err != nil || entry.IsDir() || !slices.Contains([]string{".go", ".mk", ".sh", ".yaml", ".txt"}, filepath.Ext(path)) {
 				return err

@@ -16,7 +16,7 @@ var patchVersion = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
 // TestSupportedSystems: docs/support.md has a row for each built-in profile. The row names each version of Kubernetes
 // that an end-to-end case ran with the profile, and no other.
 func TestSupportedSystems(t *testing.T) {
-	files, err := filepath.Glob(filepath.Join(root, "test/results/*.json"))
+	files, err := filepath.Glob(filepath.Join(root, "test/e2e/results/*.json"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d results: %v", len(files), err)
 	}
@@ -26,7 +26,7 @@ func TestSupportedSystems(t *testing.T) {
 			Profiles   []string
 			Kubernetes string
 		}
-		if err := json.Unmarshal([]byte(read(t, "test/results/"+filepath.Base(file))), &result); err != nil {
+		if err := json.Unmarshal([]byte(read(t, "test/e2e/results/"+filepath.Base(file))), &result); err != nil {
 			t.Fatalf("%s: %v", file, err)
 		}
 		for _, name := range result.Profiles {
@@ -44,7 +44,7 @@ func TestSupportedSystems(t *testing.T) {
 		}
 		want := slices.Compact(slices.Sorted(slices.Values(ran[name])))
 		if got := patchVersion.FindAllString(cells[1], -1); !slices.Equal(got, want) {
-			t.Errorf("docs/support.md says that %s ran %v, and test/results has %v", name, got, want)
+			t.Errorf("docs/support.md says that %s ran %v, and test/e2e/results has %v", name, got, want)
 		}
 	}
 }

@@ -36,7 +36,7 @@ spec:
 
 // Helm itself installs a chart by URL, and kubectl applies a manifest by URL, next to flannel. Kubelets serve with certificates of the
 // cluster's CA, which nobody approves by hand.
-func TestU_Addons(t *testing.T) {
+func TestDebian12_Addons(t *testing.T) {
 	c := withAddons(t)
 	c.edit("    proxy: ", "    kubelet: {config: {serverTLSBootstrap: true}}\n    proxy: ")
 	c.boot(three...)
@@ -47,7 +47,7 @@ func TestU_Addons(t *testing.T) {
 }
 
 // The control plane loses its power while Helm installs the chart.
-func TestU_CutAddons(t *testing.T) {
+func TestDebian12_CutAddons(t *testing.T) {
 	c := withAddons(t)
 	c.boot(three...)
 	c.cutWhen(map[string]func(*machine) bool{"k8s-master": func(m *machine) bool { return m.has("var/lib/muster/home") }})
@@ -73,9 +73,8 @@ func withAddons(t testing.TB) *cluster {
 	source := func(name string) string {
 		return fmt.Sprintf(`"http://%s/%s", sha256: %q`, webAddress, name, digest(t, filepath.Join(folder, name)))
 	}
-	spec, err := os.ReadFile("../../examples/e2e/" + debian)
-	must(t, err)
-	return clusterOf(t, strings.Replace(string(spec), "\nspec:\n", "\nspec:\n"+
+	spec := readSpec(t, debian)
+	return clusterOf(t, strings.Replace(spec, "\nspec:\n", "\nspec:\n"+
 		"  helm: {url: "+source("helm.tar.gz")+"}\n"+
 		"  charts: [{name: web, namespace: shop, chart: "+source("web.tgz")+", values: {greeting: hello, image: \"nginx:1.28-alpine\"}}]\n"+
 		"  manifests: [{url: "+source("notice.yaml")+"}]\n", 1))

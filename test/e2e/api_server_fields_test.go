@@ -12,7 +12,7 @@ import (
 
 // encryptSecrets, audit and podSecurity with two control planes. The cluster makes the key, and the second control plane gets it when it
 // joins. Then both are lost, and one is restored from a backup.
-func TestEncryptionAuditPodSecurity(t *testing.T) {
+func TestDebian12_EncryptionAuditPodSecurity(t *testing.T) {
 	const (
 		keyFile = "etc/kubernetes/pki/muster-encryption.yaml"
 		word    = "a-word-that-etcd-must-not-have"

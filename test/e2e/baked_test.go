@@ -14,7 +14,7 @@ import (
 
 // The script of gen image bakes a machine once. Then the mirror with all packages and images is switched off, and one control plane
 // and two workers boot from that image with their usual user-data. Each has its own machine-id and SSH host keys.
-func TestBakedImage(t *testing.T) {
+func TestDebian12_BakedImage(t *testing.T) {
 	c, stopMirror := clusterWithMirror(t)
 	builder := c.bake(three...)
 	stopMirror()

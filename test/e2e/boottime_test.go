@@ -141,11 +141,11 @@ func (c *cluster) writeScript(name string) {
 		images += " /opt/images/control-plane.tar"
 	}
 	fmt.Fprintf(&text, "ADDRESS=%s MASTER=%s IMAGES=%q MIRROR=%s\n", addresses[name], addresses["k8s-master"], images, webAddress)
-	script, err := os.ReadFile("centos7/script.sh")
+	script, err := os.ReadFile("machines/centos7/script.sh")
 	must(c.t, err)
 	text.Write(script)
 	must(c.t, os.WriteFile(filepath.Join(seed, "user-data"), []byte(text.String()), 0o600))
 }
 
-// addresses are those of examples/e2e/centos7.yaml.
+// addresses are those of test/e2e/specs/centos7.yaml.
 var addresses = map[string]string{"k8s-master": "10.77.0.130", "k8s-node1": "10.77.0.128", "k8s-node2": "10.77.0.129"}

@@ -19,7 +19,7 @@ import (
 const silence = 2 * time.Minute
 
 // One control plane and two workers become a cluster, and nginx answers on every node's address.
-func TestA_Tutorial(t *testing.T) {
+func TestDebian12_Tutorial(t *testing.T) {
 	c := tutorial(t, debian)
 	c.works()
 }
@@ -52,7 +52,7 @@ func (c *cluster) works() {
 var five = []string{"cp1", "cp2", "cp3", "w1", "w2"}
 
 // Three control planes and two workers start at once, in ten orders.
-func TestB_AllAtOnce(t *testing.T) {
+func TestDebian12_AllAtOnce(t *testing.T) {
 	for seed := range uint64(10) {
 		t.Run(fmt.Sprintf("order%d", seed+1), func(t *testing.T) {
 			c := newCluster(t, "three-control-planes.yaml")
@@ -68,7 +68,7 @@ func TestB_AllAtOnce(t *testing.T) {
 }
 
 // Workers that are there long before the control plane wait for it.
-func TestC_LateControlPlane(t *testing.T) {
+func TestDebian12_LateControlPlane(t *testing.T) {
 	c := newCluster(t, debian)
 	c.boot("k8s-node1", "k8s-node2")
 	time.Sleep(5 * time.Minute)
@@ -78,7 +78,7 @@ func TestC_LateControlPlane(t *testing.T) {
 }
 
 // A worker is added to the spec when the cluster runs and no join token is left.
-func TestD_LaterWorker(t *testing.T) { laterWorker(t, debian) }
+func TestDebian12_LaterWorker(t *testing.T) { laterWorker(t, debian) }
 
 func laterWorker(t testing.TB, example string) {
 	t.Helper()
@@ -99,7 +99,7 @@ func laterWorker(t testing.TB, example string) {
 }
 
 // Each machine loses its power once at some moment of its first boot.
-func TestE_PowerCuts(t *testing.T) {
+func TestDebian12_PowerCuts(t *testing.T) {
 	for seed := range uint64(20) {
 		t.Run(fmt.Sprintf("seed%d", seed+1), func(t *testing.T) {
 			c := newCluster(t, debian)
@@ -133,7 +133,7 @@ func TestE_PowerCuts(t *testing.T) {
 }
 
 // A worker loses its power after cloud-init has recorded the machine, and before it has written the network's files.
-func TestE_CutBeforeNetwork(t *testing.T) {
+func TestDebian12_CutBeforeNetwork(t *testing.T) {
 	c := newCluster(t, debian)
 	m := c.machine("k8s-node1")
 	for tries := 1; ; tries++ {
@@ -161,24 +161,8 @@ func TestE_CutBeforeNetwork(t *testing.T) {
 	}
 }
 
-// If the power is cut while runc sets up a container, the container is frozen. It still has to end with its machine.
-func TestFrozen(t *testing.T) {
-	const name = groupOfAll + "/frozen"
-	members, err := makeGroup(name)
-	must(t, err)
-	sleep := exec.Command("sleep", "600")
-	must(t, sleep.Start())
-	for _, file := range members {
-		must(t, os.WriteFile(file, fmt.Append(nil, sleep.Process.Pid), 0))
-	}
-	must(t, os.WriteFile(filepath.Join(groups, "freezer", name, "freezer.state"), []byte("FROZEN"), 0))
-	must(t, killGroup(name))
-	_ = sleep.Wait() // it was killed
-	must(t, removeGroups(groupOfAll))
-}
-
 // The control plane that founded the cluster is lost for good. The others go on, and let a new worker in.
-func TestF_FounderLost(t *testing.T) {
+func TestDebian12_FounderLost(t *testing.T) {
 	c := newCluster(t, "three-control-planes.yaml")
 	const later = "    - {name: w2, role: worker, address: 10.77.0.22}\n"
 	c.edit(later, "")
@@ -197,13 +181,13 @@ func TestF_FounderLost(t *testing.T) {
 }
 
 // A worker whose disk was replaced stays out until the operator lets it in again.
-func TestG_WorkerReinstalled(t *testing.T) {
+func TestDebian12_WorkerReinstalled(t *testing.T) {
 	c := tutorial(t, debian)
 	c.reinstalled("k8s-node2", three...)
 }
 
 // A control plane whose disk was replaced stays out until the operator lets it in again.
-func TestH_ControlPlaneReinstalled(t *testing.T) {
+func TestDebian12_ControlPlaneReinstalled(t *testing.T) {
 	c := newCluster(t, "three-control-planes.yaml")
 	c.boot(five...)
 	c.ready(five...)
@@ -236,7 +220,7 @@ func (c *cluster) reinstalled(name string, all ...string) {
 }
 
 // Another machine boots from the documents of a worker that has joined, and is refused.
-func TestI_StolenDocument(t *testing.T) {
+func TestDebian12_StolenUserData(t *testing.T) {
 	c := tutorial(t, debian)
 	before, err := c.nodes("{.metadata.uid}")
 	must(t, err)
@@ -290,7 +274,7 @@ func (c *cluster) shutOut(m *machine, uid string) {
 }
 
 // Pods on two machines answer by the addresses of all three, before and after all machines were switched off and on.
-func TestJ_PodNetwork(t *testing.T) {
+func TestDebian12_PodNetwork(t *testing.T) {
 	c := tutorial(t, debian)
 	c.nginx(2)
 	c.restart((*machine).stop, three...)

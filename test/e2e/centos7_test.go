@@ -14,13 +14,13 @@ import (
 const centos7 = "centos7.yaml"
 
 // The tutorial's cluster: one control plane, two workers, and nginx on every node's address.
-func TestL_CentOS7(t *testing.T) {
+func TestCentOS7_Tutorial(t *testing.T) {
 	c := tutorial(t, centos7)
 	c.works()
 }
 
 // The mirror does not give one package, in either of two ways, until every machine has failed with it once.
-func TestM_FailedDownload(t *testing.T) {
+func TestCentOS7_FailedDownload(t *testing.T) {
 	for name, answer := range map[string]http.HandlerFunc{"404": http.NotFound, "nothing": hangUp} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, centos7)
@@ -38,7 +38,7 @@ func TestM_FailedDownload(t *testing.T) {
 }
 
 // Each machine loses its power while yum installs another part of the packages.
-func TestN_CutPackages(t *testing.T) {
+func TestCentOS7_CutPackages(t *testing.T) {
 	c := newCluster(t, centos7)
 	c.boot(three...)
 	c.cutWhen(map[string]func(*machine) bool{
@@ -57,7 +57,7 @@ func TestN_CutPackages(t *testing.T) {
 }
 
 // The control plane loses its power when kubeadm init has started an API server, and waits for it.
-func TestN_CutInit(t *testing.T) {
+func TestCentOS7_CutInit(t *testing.T) {
 	c := newCluster(t, centos7)
 	c.boot(three...)
 	c.cutWhen(map[string]func(*machine) bool{"k8s-master": func(*machine) bool {
@@ -80,7 +80,7 @@ func TestN_CutInit(t *testing.T) {
 }
 
 // All machines of a cluster that works lose their power.
-func TestN_CutCluster(t *testing.T) {
+func TestCentOS7_CutCluster(t *testing.T) {
 	c := tutorial(t, centos7)
 	c.nginx(2)
 	c.restart((*machine).cut, three...)
@@ -107,7 +107,7 @@ func (c *cluster) cutWhen(far map[string]func(*machine) bool) {
 }
 
 // Three control planes and a worker start at once.
-func TestO_ThreeControlPlanes(t *testing.T) { threeControlPlanes(t, centos7) }
+func TestCentOS7_ThreeControlPlanes(t *testing.T) { threeControlPlanes(t, centos7) }
 
 func threeControlPlanes(t *testing.T, example string) {
 	t.Helper()
@@ -123,4 +123,4 @@ func threeControlPlanes(t *testing.T, example string) {
 }
 
 // A worker is added to the spec when the cluster runs and no join token is left.
-func TestP_LaterWorker(t *testing.T) { laterWorker(t, centos7) }
+func TestCentOS7_LaterWorker(t *testing.T) { laterWorker(t, centos7) }

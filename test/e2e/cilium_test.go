@@ -16,15 +16,15 @@ import (
 
 // One control plane and two workers have Cilium as pod network and no kube-proxy. Pods reach each other on all
 // machines, also by the address and the name of a service, before and after all machines were switched off and on.
-func TestY_Cilium(t *testing.T) { withCilium(t, "") }
+func TestCilium_Tunnel(t *testing.T) { withCilium(t, "") }
 
 // The same with Cilium's native routing, without a tunnel between the machines.
-func TestY_CiliumNative(t *testing.T) {
+func TestCilium_Native(t *testing.T) {
 	withCilium(t, "cni: {cilium: {values: {routingMode: native}}}")
 }
 
 // The same with firewalld on all machines, in which only the cluster's ports are open.
-func TestY_CiliumFirewall(t *testing.T) {
+func TestCilium_Firewall(t *testing.T) {
 	besideSpec(t, firewalldProfile, `extends: debian12-containerd
 name: debian12-firewalld
 description: Debian 12 with firewalld
@@ -35,7 +35,7 @@ firewall: {manager: firewalld}
 
 const firewalldProfile = "./debian12-firewalld.yaml"
 
-var withFirewalld = debianWith(build + "/cilium/firewalld")
+var withFirewalld = debianWith(build + "/firewalld/root")
 
 // withCilium boots the tutorial's shape with Cilium and more settings.
 func withCilium(t *testing.T, settings string) {

@@ -19,7 +19,7 @@ import (
 )
 
 const (
-	cloud        = build + "/cloud" // what mk/e2e-cloud.mk made
+	cloud        = build + "/cloud" // what machines/cloud/machine.mk made
 	cloudProfile = "debian13-containerd"
 
 	plainImage    = cloud + "/plain.qcow2"
@@ -92,7 +92,7 @@ func (s *cloudSite) serveImage(folder, name string) {
 	})
 }
 
-// forEmulation is what an emulated processor needs; examples/e2e/machine.yaml says why. Two such machines on a busy host
+// forEmulation is what an emulated processor needs; test/e2e/specs/machine.yaml says why. Two such machines on a busy host
 // also miss the heartbeats of their nodes, and have more memory to spare than time for collecting garbage.
 const forEmulation = `spec:
   kubernetes:

@@ -34,17 +34,31 @@ type cluster struct {
 	result   result
 }
 
-// newCluster takes a spec of examples/e2e and runs gen on it.
+// newCluster takes a spec of test/e2e/specs and runs gen on it.
 func newCluster(t testing.TB, example string) *cluster {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("../../examples/e2e", example))
+	return clusterOf(t, readSpec(t, example))
+}
+
+// readSpec returns a spec of test/e2e/specs for this host. The kubelet of a container has the host's version of control
+// groups, and starts with v1 only if it is told to.
+func readSpec(t testing.TB, name string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("specs", name))
 	must(t, err)
-	return clusterOf(t, string(text))
+	if cgroupV2 {
+		return string(text)
+	}
+	const ofContainers = "failSwapOn: false"
+	return strings.Replace(string(text), ofContainers, ofContainers+", failCgroupV1: false", 1)
 }
 
 // clusterOf runs gen on a spec.
 func clusterOf(t testing.TB, text string) *cluster {
 	t.Helper()
+	if !strings.Contains(text, "evictionHard: {nodefs.available") { // such a spec is made for a full disk
+		must(t, checkRoom())
+	}
 	c := &cluster{t: t, dir: filepath.Join(runs, t.Name()), kept: filepath.Join(last, t.Name()), started: time.Now()}
 	must(t, os.RemoveAll(c.kept))
 	must(t, os.MkdirAll(c.dir, 0o755))
@@ -299,7 +313,8 @@ func (c *cluster) nginx(replicas int) {
 	c.mustKubectl("expose", "deployment", "nginx", "--port=80", "--type=NodePort")
 	c.nginxAnswers(replicas)
 	machines := strings.Fields(c.mustKubectl("get", "pods", "--selector=app=nginx", "-o", "jsonpath={.items[*].spec.nodeName}"))
-	if slices.Sort(machines); len(slices.Compact(machines)) != replicas {
+	slices.Sort(machines)
+	if len(slices.Compact(machines)) != replicas {
 		c.t.Fatalf("the pods of nginx run on %v: the pod network between machines has not been tried", machines)
 	}
 }
@@ -352,7 +367,8 @@ func (c *cluster) table() {
 	for _, m := range c.machines {
 		for _, s := range m.stepsDone() {
 			if times[s.name] == nil {
-				times[s.name], first[s.name] = map[string]time.Duration{}, s.at
+				times[s.name] = map[string]time.Duration{}
+				first[s.name] = s.at
 			}
 			times[s.name][m.name] = s.at
 			first[s.name] = min(first[s.name], s.at)

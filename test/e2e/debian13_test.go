@@ -12,14 +12,14 @@ const debian13 = "debian13.yaml"
 
 // One control plane and two workers of Debian 13 become a cluster with Kubernetes 1.37, and nginx answers on every
 // node's address.
-func TestX_Debian13(t *testing.T) {
+func TestDebian13_Tutorial(t *testing.T) {
 	c := tutorial(t, debian13)
 	c.works()
 }
 
 // The machines of Debian 13 have containerd 2 in the place of Debian's own. Two of them have the built-in profile, with
 // version 2 of config.toml, and one has a profile with version 3.
-func TestX_Debian13Containerd2(t *testing.T) {
+func TestDebian13_Containerd2(t *testing.T) {
 	besideSpec(t, containerd2Profile, `extends: debian13-containerd
 name: debian13-containerd2
 description: Debian 13 with containerd 2

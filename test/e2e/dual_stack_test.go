@@ -38,14 +38,14 @@ nodes: [{name: k8s-master, role: control-plane, address: 10.77.0.130}, {name: k8
 // One control plane and one worker have static addresses of IPv4 and IPv6, and ignore a router that announces others. Pods and a service
 // answer by both families across the machines, before and after a restart. kube-proxy uses nftables, and the kubelets get serving
 // certificates.
-func TestW_DualStack(t *testing.T) {
+func TestDebian12_DualStack(t *testing.T) {
 	c := dualStackCluster(t, debian, staticIPv6, "kubernetes: {proxy: {mode: nftables}, kubelet: {config: {serverTLSBootstrap: true}}}")
 	c.staticDualStack()
 }
 
 // Ignition sets up one control plane and one worker with static addresses of IPv4 and IPv6. Pods and a service answer by both families,
 // before and after a restart.
-func TestW_DualStackIgnition(t *testing.T) {
+func TestFlatcar_DualStack(t *testing.T) {
 	c := dualStackCluster(t, flatcar, staticIPv6)
 	c.staticDualStack()
 }
@@ -64,7 +64,7 @@ func (c *cluster) staticDualStack() {
 
 // One control plane and one worker get their IPv6 addresses from a router, and have firewalld with only the cluster's ports open. Pods and
 // a service answer by both families, before and after a restart.
-func TestW_DualStackAnnounced(t *testing.T) {
+func TestDebian12_DualStackAnnounced(t *testing.T) {
 	besideSpec(t, firewalldProfile, "extends: debian12-containerd\nname: debian12-firewalld\nfirewall: {manager: firewalld}\n")
 	c := dualStackCluster(t, debian, "profile: "+firewalldProfile, "system: {firewall: ports}", announcedIPv6)
 	announce(t, network6)
@@ -74,7 +74,7 @@ func TestW_DualStackAnnounced(t *testing.T) {
 
 // One control plane and one worker have Cilium without kube-proxy, static addresses of both families, and Muster's own firewall. Pods
 // and a service answer by both families, before and after a restart.
-func TestW_DualStackCilium(t *testing.T) {
+func TestCilium_DualStack(t *testing.T) {
 	c := withBothFamilies(t, ciliumSpec(t), staticIPv6, ownFirewall)
 	c.system = withFirewalld // whose image has nft
 	c.staticDualStack()
@@ -83,7 +83,7 @@ func TestW_DualStackCilium(t *testing.T) {
 
 // The worker is a machine of a pool. It gets its IPv4 address by DHCP and its IPv6 address from a router. Both machines have Muster's own
 // firewall. Pods and a service answer by both families, before and after a restart.
-func TestW_DualStackPool(t *testing.T) {
+func TestDebian12_DualStackPool(t *testing.T) {
 	spec := parse(t, withRecipes(t, debian, ""))
 	remove(t, spec["spec"], "network")
 	c := withBothFamilies(t, spec, ownFirewall, `
@@ -98,7 +98,7 @@ pools: [{name: burst, role: worker, maxNodes: 1}]`)
 }
 
 // A whole machine serves both families by ipvs, behind Muster's own firewall. Pods and a service answer, before and after a restart.
-func TestW_DualStackIPVS(t *testing.T) {
+func TestDebian12VM_DualStackIPVS(t *testing.T) {
 	c := withBothFamilies(t, parse(t, withRecipes(t, "machine.yaml", "")), `
 system: {firewall: ports}
 network: {gateway: "10.77.0.1,fd00:77::1"}
@@ -301,7 +301,7 @@ func (m *machine) journald(t testing.TB) int {
 
 // A machine with a static IPv4 network does not wait for a router of IPv6, at its first start and at the next one. If a router announces
 // itself, the machine still gets an address and a route from it.
-func TestW_NoWaitForRouter(t *testing.T) {
+func TestFlatcar_NoWaitForRouter(t *testing.T) {
 	for _, example := range []string{debian, flatcar} {
 		t.Run(strings.TrimSuffix(example, ".yaml"), func(t *testing.T) {
 			c := newCluster(t, example)
@@ -329,7 +329,7 @@ func TestW_NoWaitForRouter(t *testing.T) {
 			})
 		})
 	}
-	delete(results.failed, "W_NoWaitForRouter") // keepResult expects a cluster, and these machines make none
+	delete(results.failed, "Flatcar_NoWaitForRouter") // keepResult expects a cluster, and these machines make none
 	keepPassed(t)
 }
 

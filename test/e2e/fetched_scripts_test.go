@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"io"
 	"net/http"
-	"os"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -15,9 +14,8 @@ import (
 
 // The boot configs of a control plane with Ignition and a worker with cloud-init are too large for EC2. Their scripts are first missing on
 // the server, then wrong, then right. The machines lose power meanwhile, and later start without the server.
-func TestFetchedScripts(t *testing.T) {
-	example, err := os.ReadFile("../../examples/e2e/" + flatcar)
-	must(t, err)
+func TestFlatcar_FetchedScripts(t *testing.T) {
+	example := readSpec(t, flatcar)
 	var noise strings.Builder
 	for noise.Len() < 8000 {
 		noise.WriteString(rand.Text())
@@ -29,7 +27,7 @@ func TestFetchedScripts(t *testing.T) {
 		"  cni:", "  platform: ec2\n  rendezvous: {delivery: url, url: \"http://"+webAddress+"/uploaded/rendezvous-amd64\"}\n  cni:",
 		"aliases: [node1]", "profile: debian12-containerd, packages: {preinstalled: true}, files: [{path: /opt/noise, contents: x"+
 			noise.String()+"}]",
-		"    - {name: k8s-node2, role: worker, address: 10.77.0.129, aliases: [node2]}\n", "").Replace(string(example)))
+		"    - {name: k8s-node2, role: worker, address: 10.77.0.129, aliases: [node2]}\n", "").Replace(example))
 	names := []string{"k8s-master", "k8s-node1"}
 	scripts := map[string]string{"k8s-master": "/opt/muster/muster.sh", "k8s-node1": "/usr/local/lib/muster/muster.sh"}
 	says := func(why string) {

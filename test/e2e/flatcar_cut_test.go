@@ -15,7 +15,7 @@ import (
 
 // The power goes at the end of Flatcar's initramfs, which has taken away the flag of the first boot. Ignition does not run again then, so
 // all files have to be on the disk. Without /etc/fstab the files are lost, which proves that the test cuts the power at the right moment.
-func TestT_CutAfterIgnition(t *testing.T) {
+func TestFlatcarVM_CutAfterIgnition(t *testing.T) {
 	folder := absolute(filepath.Join(runs, t.Name()))
 	run(t, build+"/gen", "-spec", "../golden/tutorial-flatcar-containerd/cluster.yaml", "-out", folder+"/out")
 	node := folder + "/out/nodes/k8s-node1"

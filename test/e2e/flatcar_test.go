@@ -19,16 +19,16 @@ import (
 const flatcar = "flatcar.yaml"
 
 // Ignition sets up one control plane and two workers, and nginx answers on every node's address.
-func TestQ_Ignition(t *testing.T) {
+func TestFlatcar_Tutorial(t *testing.T) {
 	c := tutorial(t, flatcar)
 	c.works()
 }
 
 // Ignition sets up three control planes and a worker, which start at once.
-func TestR_IgnitionControlPlanes(t *testing.T) { threeControlPlanes(t, flatcar) }
+func TestFlatcar_ThreeControlPlanes(t *testing.T) { threeControlPlanes(t, flatcar) }
 
 // One cluster has machines of both formats: cloud-init sets up a control plane and a worker, Ignition two control planes and a worker.
-func TestS_BothFormats(t *testing.T) {
+func TestFlatcar_BothFormats(t *testing.T) {
 	c := newCluster(t, flatcar)
 	const cloudInit, last = "profile: debian12-containerd, packages: {preinstalled: true}",
 		"    - {name: k8s-node2, role: worker, address: 10.77.0.129, aliases: [node2]}\n"
@@ -43,7 +43,7 @@ func TestS_BothFormats(t *testing.T) {
 }
 
 // A worker under QEMU gets its document by fw_cfg, from Ignition's engine in its initramfs.
-func TestT_IgnitionInInitramfs(t *testing.T) {
+func TestFlatcarVM_IgnitionInInitramfs(t *testing.T) {
 	c := newCluster(t, flatcar)
 	c.edit("address: 10.77.0.129", "address: 10.77.0.129, network: {interface: enp0s3}")
 	v := newVM(c, "k8s-node2")
@@ -58,7 +58,7 @@ func TestT_IgnitionInInitramfs(t *testing.T) {
 	c.works()
 }
 
-// flatcarProfile is the profile that examples/e2e/flatcar.yaml names.
+// flatcarProfile is the profile that test/e2e/specs/flatcar.yaml names.
 const flatcarProfile = "./flatcar-containerd.yaml"
 
 // release matches the part of a released archive's name that the harness's archives lack.

@@ -13,7 +13,7 @@ import (
 
 // A whole machine with GRUB restarts once for system.kernelArguments, and then runs with them next to those of its image. Its first boot
 // goes on until kubeadm runs.
-func TestK_KernelArguments(t *testing.T) {
+func TestDebian12VM_KernelArguments(t *testing.T) {
 	c := newCluster(t, "machine.yaml")
 	c.edit("system: {", "system: {kernelArguments: [transparent_hugepage=never, consoleblank=600, nosmt], ")
 	v := newVM(c, "machine")

@@ -14,7 +14,7 @@ import (
 
 // The commands of the page on baked images run as they are written: Packer fetches a cloud image of Debian 13, boots it under QEMU,
 // and runs the script of gen image. The result has Kubernetes and the container images, and nothing of the machine that was booted.
-func TestPacker(t *testing.T) {
+func TestCloud_Packer(t *testing.T) {
 	u, site := imageBuilder(t)
 	run(t, "cp", "../../examples/packer/qemu.pkr.hcl", u.dir)
 	run(t, "ln", "-s", absolute(cloud+"/packer/packer"), u.file("bin"))
@@ -25,7 +25,7 @@ func TestPacker(t *testing.T) {
 }
 
 // The same with the page's commands for virt-customize, which is that of Debian 13.
-func TestVirtCustomize(t *testing.T) {
+func TestCloud_VirtCustomize(t *testing.T) {
 	u, site := imageBuilder(t)
 	run(t, "install", "-m", "644", site.image, u.file("node.qcow2"))
 	commands := pageBlock(t, "images.md", "virt-customize or a chroot", "")

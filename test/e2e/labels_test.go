@@ -3,20 +3,18 @@
 package e2e
 
 import (
-	"os"
 	"strings"
 	"testing"
 )
 
 // Machines get labels that their kubelets may not set. The second worker comes into the spec when the control plane runs already.
-func TestV_Labels(t *testing.T) {
-	spec, err := os.ReadFile("../../examples/e2e/" + debian)
-	must(t, err)
+func TestDebian12_Labels(t *testing.T) {
+	spec := readSpec(t, debian)
 	const second = "    - {name: k8s-node2, role: worker, address: 10.77.0.129, aliases: [node2]}\n"
 	c := clusterOf(t, strings.NewReplacer(second, "",
 		"name: k8s-master, ", "name: k8s-master, labels: {topology.kubernetes.io/rack: r1}, ",
 		"name: k8s-node1, ", "name: k8s-node1, labels: {node-role.kubernetes.io/storage: \"\", topology.kubernetes.io/rack: r1}, ",
-	).Replace(string(spec)))
+	).Replace(spec))
 	c.boot(three[:2]...)
 	c.ready(three[:2]...)
 	c.edit("  nodes:\n", "  nodes:\n"+strings.Replace(second, "role:", "labels: {topology.kubernetes.io/rack: r2}, role:", 1))

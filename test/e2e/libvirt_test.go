@@ -19,7 +19,7 @@ import (
 // The commands of the page on virtual machines run as they are written, on a fresh Debian 13 with its libvirt. The control plane
 // gets its address and installs its packages. A second run changes no disk. Without its ISO the machine starts with the
 // same address and NIC name. The workers stay off, because their processors would be emulated too.
-func TestLibvirt(t *testing.T) {
+func TestCloud_Libvirt(t *testing.T) {
 	const page = "virtual-machines.md"
 	site := serveCloudWith(t, cmp.Or(*otherCloudImage, plainImage))
 	h := newLibvirtHost(t, site)
@@ -112,7 +112,7 @@ func newLibvirtHost(t *testing.T, site *cloudSite) *libvirtHost {
 	run(t, "install", "-D", site.authority, h.dir+"/upper/usr/local/share/ca-certificates/site.crt")
 	must(t, os.MkdirAll(h.dir+"/upper/home/reader/.ssh", 0o755))
 
-	host := exec.Command("cloud/libvirt-host.sh", absolute(cloud+"/libvirt")+":"+absolute(cloud+"/root"), h.dir)
+	host := exec.Command("machines/cloud/libvirt-host.sh", absolute(cloud+"/libvirt")+":"+absolute(cloud+"/root"), h.dir)
 	host.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNET}
 	host.Stdout, host.Stderr = os.Stdout, os.Stderr
 	must(t, host.Start())

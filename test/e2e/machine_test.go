@@ -69,19 +69,41 @@ func (m *machine) has(name string) bool {
 	return err == nil
 }
 
+// powerScript runs a machine. Its arguments are the files of members of the control groups, "--", and the command. If the
+// machine wants to restart, which nspawn says by its exit status, the script starts it again.
+//
+// With cgroup v2 a group has either processes, or controllers for the groups below it. nspawn makes such groups below its
+// own. So each start gets a new group in the folder STARTS, apart from the script.
+const powerScript = `for file; do case $file in --) shift; break ;; esac; echo $$ >"$file" || exit; shift; done
+start() (
+  if [ -n "$STARTS" ]; then mkdir "$STARTS/start$count" && echo 0 >"$STARTS/start$count/cgroup.procs" || exit; fi
+  exec "$@"
+)
+trap : TERM
+count=1
+while start "$@"; [ $? = 133 ]; do
+  count=$((count + 1))
+  echo '--- starts again'
+done`
+
 // boot switches the machine on, and does not change its disk.
 func (m *machine) boot(t testing.TB) {
 	t.Helper()
+	if cgroupV2 && m.system.needsCgroupV1 {
+		t.Fatal("this host has cgroup v2, and the kubelet of these containers knows only v1. Run the case on a host that was booted " +
+			"with systemd.unified_cgroup_hierarchy=0, or run the machine under QEMU: make e2e CASES=CentOS7VM")
+	}
 	m.mountDisk(t)
-	members, err := makeGroup(groupOfAll + "/" + m.name)
+	group := groupOfAll + "/" + m.name
+	starts := ""
+	if cgroupV2 {
+		starts = filepath.Join(groups, group)
+		group += "/power"
+	}
+	members, err := makeGroup(group)
 	must(t, err)
-	// The shell moves itself into the machine's control groups. If the machine wants to restart, which nspawn says by
-	// its exit status, the shell starts it again.
-	enter := `for file; do case $file in --) shift; break ;; esac; echo $$ >"$file" || exit; shift; done
-trap : TERM
-while "$@"; [ $? = 133 ]; do echo '--- starts again'; done`
-	m.host = exec.Command("/bin/sh", append(append([]string{"-c", enter, "machine"}, members...), m.nspawn()...)...)
-	m.host.Env = append(os.Environ(), "SYSTEMD_NSPAWN_API_VFS_WRITABLE=1")
+	m.host = exec.Command("/bin/sh", slices.Concat([]string{"-c", powerScript, "machine"}, members, m.nspawn())...)
+	m.host.Env = append(os.Environ(), "SYSTEMD_NSPAWN_API_VFS_WRITABLE=1", "STARTS="+starts)
 	m.host.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	output, err := m.host.StdoutPipe()
 	must(t, err)

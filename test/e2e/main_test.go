@@ -27,7 +27,8 @@ const (
 // way, the kernel removes all machines, mounts and interfaces. Only the control groups and the host's kernel settings
 // have to be restored. With official images a case needs the internet, and so gets no namespaces.
 func TestMain(m *testing.M) {
-	if flag.Parse(); *official != "" {
+	flag.Parse()
+	if *official != "" {
 		os.Exit(m.Run())
 	}
 	if os.Getenv(insideVariable) == "" {
@@ -65,11 +66,7 @@ func prepareHost() (unlock func(), err error) {
 	if os.Geteuid() != 0 {
 		return nil, errors.New("machines are booted by root: run the tests as root")
 	}
-	if _, err := os.Stat(groups + "/systemd"); err != nil {
-		return nil, fmt.Errorf("the machines' control groups are those of version 1, and %s has none: boot the host with "+
-			"systemd.unified_cgroup_hierarchy=0", groups)
-	}
-	if err := checkRoom(); err != nil {
+	if _, err := hierarchies(); err != nil {
 		return nil, err
 	}
 	lock, err := os.OpenFile(build+"/lock", os.O_CREATE|os.O_RDWR, 0o600)
@@ -102,7 +99,8 @@ func runInside() int {
 
 	child := exec.Command("/proc/self/exe", os.Args[1:]...)
 	child.Env = append(os.Environ(), insideVariable+"=1")
-	child.Stdout, child.Stderr = os.Stdout, os.Stderr
+	child.Stdout = os.Stdout
+	child.Stderr = os.Stderr
 	child.SysProcAttr = &syscall.SysProcAttr{
 		Cloneflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET | syscall.CLONE_NEWPID | syscall.CLONE_NEWIPC | syscall.CLONE_NEWUTS,
 		Pdeathsig:  syscall.SIGKILL,

@@ -22,7 +22,7 @@ var likeCoreOS = inFlatcarsShape(build+"/network-manager/ignition", whole{})
 
 // cloud-init writes NetworkManager's files, as on Enterprise Linux 10, and firewalld trusts only the machines. The IPv6 addresses are
 // static in one cluster, and come from a router in another. Pods and a service answer by both families, before and after a restart.
-func TestW_NetworkManager(t *testing.T) {
+func TestNetworkManager_CloudInit(t *testing.T) {
 	files := builtinProfile(t, "el9-containerd")["files"] // they keep NetworkManager away from the pod network
 	staticAndAnnounced(t, debian, networkManagerProfile, map[string]any{
 		"extends": "debian12-containerd", "name": "debian12-network-manager", "networkRenderer": "network-manager",
@@ -32,7 +32,7 @@ func TestW_NetworkManager(t *testing.T) {
 
 // Ignition sets up machines with NetworkManager and Muster's own firewall from the documents of Fedora CoreOS. The IPv6 addresses are
 // static in one cluster, and come from a router in another. Pods and a service answer by both families, before and after a restart.
-func TestW_NetworkManagerIgnition(t *testing.T) {
+func TestNetworkManager_Ignition(t *testing.T) {
 	own := builtinProfile(t, "fcos-containerd")
 	own["extends"] = flatcarProfile // which has the programs that were built, and their version
 	remove(t, own, "kubernetes")

@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-const webAddress = gateway + ":8080" // as in examples/e2e/centos7.yaml
+const webAddress = gateway + ":8080" // as in test/e2e/specs/centos7.yaml
 
 // webServer serves packages and programs to machines. It can lose a file for a while.
 type webServer struct {

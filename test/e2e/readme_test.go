@@ -16,12 +16,15 @@ import (
 	"testing"
 )
 
+// plainRoot is Debian 12 without containerd and Kubernetes.
+const plainRoot = build + "/plain/root"
+
 // The README's spec as gen init writes it, on a machine that is a container and has only Debian. At its first boot it
 // installs Debian's containerd and the newest Kubernetes, and pulls the images. A server of the test answers for all
 // sites, so the key of the packages is the test's.
-func TestV_FirstScreen(t *testing.T) {
-	const mirrored = build + "/readme/mirror"
-	image := serveSites(t, mirrored, build+"/debian13/layer", build+"/readme/root")
+func TestPlain_FirstScreen(t *testing.T) {
+	const mirrored = build + "/plain/mirror"
+	image := serveSites(t, mirrored, build+"/debian13/layer", plainRoot)
 	text := initSingle(t, t.TempDir())
 	version := strings.TrimPrefix(anyVersion.FindString(text), "version: ")
 	const address = "address: 10.0.2.15"
@@ -29,7 +32,7 @@ func TestV_FirstScreen(t *testing.T) {
 		t.Fatalf("gen init writes no %s: %s", address, text)
 	}
 	c := clusterOf(t, encode(t, inContainer(t, strings.Replace(text, address, "address: 10.77.0.130", 1), mirrored)))
-	c.system.layers = []string{image, mirrored + "/image", build + "/readme/root"}
+	c.system.layers = []string{image, mirrored + "/image", plainRoot}
 	c.system.kubectl = withContainerd1.kubectl
 	c.boot("k8s")
 	c.ready("k8s")
@@ -63,13 +66,12 @@ func serveSites(t testing.TB, mirrored, layer, root string) string {
 	return folder
 }
 
-// inContainer adds to the spec of gen init what examples/e2e/tutorial.yaml has for containers, and the key of the test's
+// inContainer adds to the spec of gen init what test/e2e/specs/tutorial.yaml has for containers, and the key of the test's
 // packages.
 func inContainer(t testing.TB, text, mirrored string) map[string]any {
 	t.Helper()
-	example, err := os.ReadFile("../../examples/e2e/" + debian)
-	must(t, err)
-	container := parse(t, string(example))
+	example := readSpec(t, debian)
+	container := parse(t, example)
 	delete(container, "metadata")
 	for _, other := range []string{"profile", "kubernetes.version", "kubernetes.networking", "cni", "packages", "images",
 		"controlPlane", "nodes"} {

@@ -23,7 +23,7 @@ import (
 
 // Recipes of the docs, as they stand there, in one cluster: an audit log, encrypted secrets, kubelet settings by machine, and a
 // registry with a certificate of its own.
-func TestV_Recipes(t *testing.T) {
+func TestDebian12_Recipes(t *testing.T) {
 	folder := filepath.Join(runs, t.Name()) // of the spec
 	must(t, os.MkdirAll(folder, 0o755))
 	const registry = gateway + ":8443"
@@ -49,7 +49,7 @@ func TestV_Recipes(t *testing.T) {
 
 // A whole machine has disks of their own for etcd and containerd, and a second card. It switches a feature of flannel's interface off.
 // All that holds after a restart too.
-func TestV_DisksAndCards(t *testing.T) {
+func TestDebian12VM_DisksAndNICs(t *testing.T) {
 	images := build + "/layer/opt/images"
 	serve(t, images)
 	archive := func(name string) string {
@@ -88,7 +88,7 @@ func TestV_DisksAndCards(t *testing.T) {
 
 // Machines without the internet take packages, keys and images from a mirror, whose certificate comes from an authority of
 // its own. The mirror has what gen lists for the spec, and nothing else.
-func TestV_WithoutInternet(t *testing.T) {
+func TestDebian12_AirGapped(t *testing.T) {
 	c, _ := clusterWithMirror(t)
 	c.boot(three...)
 	c.ready(three...)
@@ -212,12 +212,11 @@ func copyImages(t testing.TB, target string, names []string, archives ...string)
 	must(t, archive.Close())
 }
 
-// withRecipes is a spec of examples/e2e with more settings, and with recipes of the docs.
+// withRecipes is a spec of test/e2e/specs with more settings, and with recipes of the docs.
 func withRecipes(t testing.TB, example, more string, titles ...string) string {
 	t.Helper()
-	text, err := os.ReadFile("../../examples/e2e/" + example)
-	must(t, err)
-	spec := merge(parse(t, systemOf(t, string(text)).complete(t, string(text))), parse(t, more))
+	text := readSpec(t, example)
+	spec := merge(parse(t, systemOf(t, text).complete(t, text)), parse(t, more))
 	for _, title := range titles {
 		spec = merge(spec, parse(t, recipe(t, title)[0]))
 	}

@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-// The part of TestW_Upgrade about kubernetes.renewCertificates.
+// The part of TestDebian12_Upgrade about kubernetes.renewCertificates.
 
 const (
 	renewalService = "muster-renew-certificates.service"

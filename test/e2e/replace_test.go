@@ -15,7 +15,7 @@ import (
 
 // The commands of docs/nodes.md replace the first of three control planes under its own name, and then by a machine with another
 // name and address. They remove a second one, and replace one of the two that are left. A worker runs throughout.
-func TestReplaceControlPlanes(t *testing.T) {
+func TestDebian12_ReplaceControlPlanes(t *testing.T) {
 	const same, other, add, remove = "With the same name and IP address", "With another name and IP address", "Add a control plane",
 		"Remove a control plane"
 	line := func(name string) string {

@@ -16,7 +16,7 @@ import (
 
 // The operator's commands with one control plane: status -wait, kubeconfig, backups, and a restore after the control plane
 // is lost. The power is cut twice during the restore. The worker survives, and comes back without any help.
-func TestW_Restore(t *testing.T) {
+func TestDebian12_Restore(t *testing.T) {
 	const plane, worker = "k8s-master", "k8s-node1"
 	c := newCluster(t, debian)
 	must(t, os.WriteFile(filepath.Join(c.dir, "encryption.yaml"), encryptionWith("first"), 0o600))
@@ -88,7 +88,7 @@ func TestW_Restore(t *testing.T) {
 }
 
 // All three control planes are lost. One of them is switched on again with its old disk during the restore, and does no harm.
-func TestW_RestoreThree(t *testing.T) {
+func TestDebian12_RestoreThree(t *testing.T) {
 	c := newCluster(t, "three-control-planes.yaml")
 	c.edit("    - {name: w2, role: worker, address: 10.77.0.22}\n", "")
 	all := []string{"cp1", "cp2", "cp3", "w1"}

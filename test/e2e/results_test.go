@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -17,8 +18,10 @@ import (
 )
 
 // resultsFolder has one file for each case, about the last run that passed as a whole. The files are committed, and
-// test/results/README.md is made from them.
-const resultsFolder = "../results"
+// test/e2e/results/README.md is made from them.
+const resultsFolder = "results"
+
+var record = flag.Bool("record", true, "write the results of the cases that pass")
 
 // result is the content of such a file.
 type result struct {
@@ -115,7 +118,7 @@ func (c *cluster) ofAllNodes(field string) string {
 
 // writeResults writes the files of the cases that passed as a whole.
 func writeResults() error {
-	if len(results.passed) == 0 {
+	if !*record || len(results.passed) == 0 {
 		return nil
 	}
 	commit, err := exec.Command("git", "-c", "safe.directory=*", "describe", "--always", "--abbrev=12", "--exclude=*", "--dirty").Output()
@@ -126,7 +129,8 @@ func writeResults() error {
 		if results.failed[name] {
 			continue
 		}
-		r.Commit, r.Date = strings.TrimSpace(string(commit)), time.Now().UTC().Format(time.DateOnly)
+		r.Commit = strings.TrimSpace(string(commit))
+		r.Date = time.Now().UTC().Format(time.DateOnly)
 		text, err := json.MarshalIndent(r, "", "  ")
 		if err != nil {
 			return err

@@ -24,7 +24,7 @@ import (
 
 // A control plane is revoked, and the cluster is backed up, lost and restored. Its user-data gets nothing at any moment. Nor
 // does that of one which was revoked after the backup, until gen reopen admits it.
-func TestRestoreAfterRevocation(t *testing.T) {
+func TestDebian12_RestoreAfterRevocation(t *testing.T) {
 	const cp2, cp3 = "    - {name: cp2, role: control-plane, address: 10.77.0.12}\n",
 		"    - {name: cp3, role: control-plane, address: 10.77.0.13}\n"
 	const w1 = "    - {name: w1, role: worker, address: 10.77.0.21}\n"

@@ -23,7 +23,7 @@ const debianMirror = "https://" + gateway + "/debian"
 // Somebody runs sudo gen serve with a mirror, beside a router with a DHCP server. A blank control plane with UEFI and
 // Secure Boot, and a blank worker with BIOS that always boots from the network first, become a Ready cluster. gen has
 // given up root by then, all files are the user's, and a second run finds nothing to do.
-func TestServe(t *testing.T) {
+func TestCloud_Serve(t *testing.T) {
 	site := serveCloud(t)
 	for _, folder := range []string{"/debian/dists/", "/debian/pool/"} {
 		site.files.Handle(folder, http.FileServer(http.Dir(build)))

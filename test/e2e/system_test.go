@@ -22,6 +22,8 @@ type system struct {
 	served   string // the folder of packages or programs that machines fetch from the web server, if they do
 	ignition bool   // sets them up before their first start, and /usr is read-only; others have cloud-init
 	whole    whole
+
+	needsCgroupV1 bool // of the host, if the machines are containers
 }
 
 // whole is what a whole machine has in addition to a container.
@@ -50,6 +52,8 @@ var systems = map[string]system{
 		kubectl: build + "/kubernetes-v1.17.4/bin/kubectl",
 		nginx:   "nginx:1.14-alpine",
 		served:  build + "/centos7/repositories",
+		// Kubernetes 1.17 is older than cgroup v2 in the kubelet.
+		needsCgroupV1: true,
 		// CentOS 7 knows control groups of version 1 only, and its kernel has no AppArmor, for which Docker needs a program.
 		whole: whole{disk: build + "/centos7/disk", kernel: " systemd.unified_cgroup_hierarchy=0 apparmor=0", looks: []look{
 			{"stat -f -c %T /sys/fs/cgroup", `^tmpfs\n$`},
@@ -85,7 +89,10 @@ func debianWith(root string) system {
 // inFlatcarsShape returns the system of a root that flatcar/root.sh has made. Its machines fetch Kubernetes themselves.
 func inFlatcarsShape(root string, w whole) system {
 	s := debianWith(root)
-	s.layers, s.served, s.ignition, s.whole = []string{root}, build+"/flatcar/programs", true, w
+	s.layers = []string{root}
+	s.served = build + "/flatcar/programs"
+	s.ignition = true
+	s.whole = w
 	return s
 }
 

@@ -17,7 +17,7 @@ import (
 
 // The worker is a whole machine whose addresses of both families are on a VLAN, on a bond of two cards. Pods and a service answer by
 // both families across the machines, also after a restart of the worker, and when one of its cards has lost its cable.
-func TestW_DualStackTrunk(t *testing.T) {
+func TestDebian12VM_DualStackTrunk(t *testing.T) {
 	spec := parse(t, withRecipes(t, debian, ""))
 	remove(t, spec["spec"], "images") // the whole machine has them already
 	c := withBothFamilies(t, spec, `

@@ -13,16 +13,16 @@ import (
 	"gopkg.in/yaml.v3"
 )
 
-// ours matches the fields in which examples/e2e/centos7.yaml may differ from the tutorial's spec: addresses, package
+// ours matches the fields in which test/e2e/specs/centos7.yaml may differ from the tutorial's spec: addresses, package
 // sources, archives of images, and settings that a container may not change.
 var ours = regexp.MustCompile(`^spec\.(` +
 	`network\.(interface|gateway|nameservers\[0\])|nodes\[\d\]\.address|` +
 	`packages\.(source|repositories\[\d\]\..+)|(controlPlane\.)?images\.preload\[\d\]\.(path|sha256)|` +
 	`kubernetes\.patches\.KubeProxyConfiguration\.conntrack\.(maxPerCore|min))$`)
 
-// `make e2e-tutorial` boots the tutorial's cluster, and not an easier one.
+// The case CentOS7_Tutorial boots the tutorial's cluster, and not an easier one.
 func TestSpecIsTheTutorials(t *testing.T) {
-	tutorial, tried := read(t, "../../examples/tutorial/cluster.yaml"), read(t, "../../examples/e2e/centos7.yaml")
+	tutorial, tried := read(t, "../../examples/tutorial/cluster.yaml"), read(t, "specs/centos7.yaml")
 	if others := differences(t, tutorial, tried); len(others) > 0 {
 		t.Errorf("centos7.yaml differs from the tutorial's spec in %q", others)
 	}

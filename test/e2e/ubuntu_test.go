@@ -15,7 +15,7 @@ import (
 	"time"
 )
 
-const shapes = build + "/shapes" // what mk/e2e-shapes.mk made
+const shapes = build + "/shapes" // what machines/ubuntu/machine.mk made
 
 // inUbuntusShape returns Debian 13 with what Ubuntu's cloud image has. Its machines install containerd and Kubernetes
 // themselves.
@@ -28,7 +28,7 @@ func inUbuntusShape(release string) system {
 // A control plane and a worker in the shape of Ubuntu 24.04 boot the spec of gen init, and install containerd 2 and
 // Kubernetes. They have Ubuntu's groups and default user, unattended-upgrades, needrestart and AppArmor's programs.
 // The user admin logs in by SSH and has sudo, and cloud-init is not degraded.
-func TestUbuntuShape2404(t *testing.T) {
+func TestUbuntu_2404(t *testing.T) {
 	u := newUbuntu(t, "ubuntu2404-containerd")
 	u.boot(false)
 	u.shows(look{"dpkg-query --show --showformat '${db:Status-Status}' containerd", `^installed$`})
@@ -37,7 +37,7 @@ func TestUbuntuShape2404(t *testing.T) {
 // The same in the shape of Ubuntu 26.04, which also has Rust's coreutils, sudo-rs and chrony. The NIC is up with an
 // address from DHCP before cloud-init runs, and the spec finds it by its MAC. The worker has only its own address
 // after a restart too.
-func TestUbuntuShape2604(t *testing.T) {
+func TestUbuntu_2604(t *testing.T) {
 	serveDHCP(t, "10.77.0.200", "10.77.0.209")
 	u := newUbuntu(t, "ubuntu2604-containerd")
 	u.boot(true)

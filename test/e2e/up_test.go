@@ -22,12 +22,12 @@ import (
 	"muster/profiles"
 )
 
-var official = flag.String("official", "", "run TestUp on the internet, with the official images of these profiles, or of all")
+var official = flag.String("official", "", "run TestCloud_Up on the internet, with the official images of these profiles, or of all")
 
 // A user who is not root runs the README's gen up, which fetches a cloud image and takes a control plane and a worker to
 // Ready. nginx answers through a forwarded port, and again after gen down and gen up. status, kubeconfig, backup and ssh find the
 // machines by themselves. gen down -delete leaves no process, port or disk, and keeps the secrets.
-func TestUp(t *testing.T) {
+func TestCloud_Up(t *testing.T) {
 	if *official != "" {
 		upWithOfficialImages(t)
 		return

@@ -16,7 +16,7 @@ import (
 	"time"
 )
 
-// aging is the cluster of examples/e2e/upgrade.yaml. Its administrator logs in to the machines.
+// aging is the cluster of test/e2e/specs/upgrade.yaml. Its administrator logs in to the machines.
 type aging struct {
 	*cluster
 	planes, all []string
@@ -30,7 +30,7 @@ var agingNodes = map[string]struct {
 
 // Three control planes and a worker with settings of their own go from Kubernetes 1.34 to 1.35, with the commands of docs/upgrade.md
 // and packages from apt. Then their certificates are near their end, and they renew them in turn. One loses its power meanwhile.
-func TestW_Upgrade(t *testing.T) {
+func TestDebian12_Upgrade(t *testing.T) {
 	page := readUpgradePage(t)
 	out, err := exec.Command(build+"/bin/kubeadm", "version", "-o", "short").Output()
 	must(t, err)
@@ -72,9 +72,8 @@ func TestW_Upgrade(t *testing.T) {
 func newAging(t *testing.T) aging {
 	t.Helper()
 	const mirrored = build + "/upgrade/mirror"
-	example, err := os.ReadFile("../../examples/e2e/upgrade.yaml")
-	must(t, err)
-	older := anyMinor.FindString(anyVersion.FindString(string(example)))
+	example := readSpec(t, "upgrade.yaml")
+	older := anyMinor.FindString(anyVersion.FindString(example))
 	packages := http.FileServer(http.Dir(mirrored))
 	files := http.NewServeMux()
 	files.Handle("/", packages)
@@ -103,7 +102,7 @@ func newAging(t *testing.T) aging {
 	fingerprint, err := os.ReadFile(mirrored + "/kubernetes/FINGERPRINT")
 	must(t, err)
 	c := clusterOf(t, strings.NewReplacer(placeholder, strings.TrimSpace(string(public)),
-		"DE15B14486CD377B9E876E1A234654DA9A296436", strings.TrimSpace(string(fingerprint))).Replace(string(example)))
+		"DE15B14486CD377B9E876E1A234654DA9A296436", strings.TrimSpace(string(fingerprint))).Replace(example))
 	c.system.layers = []string{image, mirrored + "/image", build + "/root"}
 	planes := []string{"cp1", "cp2", "cp3"}
 	return aging{c, planes, append(slices.Clone(planes), "w1")}

@@ -21,14 +21,13 @@ var withKeepalived23 = func() system {
 // Three control planes with Debian 13 and keepalived 2.3 become a cluster through a virtual IP. The first one that
 // starts takes the VIP, and is too slow to found the cluster, so the VIP has to go to the founder. Then the API server
 // of the VIP's holder ends, and the VIP leaves that machine.
-func TestVirtualIPOnDebian13(t *testing.T) {
+func TestKeepalived_VirtualIP(t *testing.T) {
 	besideSpec(t, keepalived23Profile, `extends: debian13-containerd
 name: debian13-keepalived
 description: Debian 13 with keepalived
 `)
-	example, err := os.ReadFile("../../examples/e2e/virtual-ip.yaml")
-	must(t, err)
-	c := clusterOf(t, strings.Replace(string(example), keepalivedProfile, keepalived23Profile, 1))
+	example := readSpec(t, "virtual-ip.yaml")
+	c := clusterOf(t, strings.Replace(example, keepalivedProfile, keepalived23Profile, 1))
 	planes := []string{"cp1", "cp2", "cp3"}
 
 	// With the highest priority, cp1 gives the VIP up only if its check fails.

@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	virtualIP         = "10.77.0.100" // of examples/e2e/virtual-ip.yaml
+	virtualIP         = "10.77.0.100" // of test/e2e/specs/virtual-ip.yaml
 	keepalivedProfile = "./debian12-keepalived.yaml"
 	// absence limits how long nobody answers at the address, and how long two machines have it.
 	absence = 3 * time.Second
@@ -28,7 +28,7 @@ var withKeepalived = debianWith(build + "/virtual-ip/root")
 
 // Three control planes become a cluster through an address that moves between them. Then the machine that has the address loses its
 // power, is paused, and loses its API server. Each time another machine answers soon, and two never have the address for long.
-func TestZ_VirtualIP(t *testing.T) {
+func TestDebian12_VirtualIP(t *testing.T) {
 	besideSpec(t, keepalivedProfile, `extends: debian12-containerd
 name: debian12-keepalived
 description: Debian 12 with keepalived

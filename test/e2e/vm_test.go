@@ -20,15 +20,15 @@ const (
 	// slow limits the time of an emulated machine. A quarter of an hour is usual with two cores for itself.
 	slow = 45 * time.Minute
 
-	address     = "10.77.0.140" // of examples/e2e/machine.yaml
+	address     = "10.77.0.140" // of test/e2e/specs/machine.yaml
 	placeholder = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA reader"
 )
 
 // A whole machine with Debian's own kernel boots from seed.iso, serves by ipvs, and does so again after a restart.
-func TestK_WholeMachine(t *testing.T) { wholeMachine(t, "machine.yaml") }
+func TestDebian12VM_IPVS(t *testing.T) { wholeMachine(t, "machine.yaml") }
 
 // A whole machine with the tutorial's profile installs its packages by yum, and serves by ipvs with Docker and Kubernetes 1.17.4.
-func TestK_WholeCentOS7(t *testing.T) { wholeMachine(t, "centos7-machine.yaml") }
+func TestCentOS7VM_IPVS(t *testing.T) { wholeMachine(t, "centos7-machine.yaml") }
 
 func wholeMachine(t testing.TB, example string) {
 	c := newCluster(t, example)
@@ -53,12 +53,12 @@ func wholeMachine(t testing.TB, example string) {
 }
 
 // A whole machine without kube-proxy: kube-router is its pod network, and carries the services.
-func TestK_KubeRouter(t *testing.T) {
+func TestDebian12VM_KubeRouter(t *testing.T) {
 	const image = build + "/kube-router"
 	serve(t, image)
 	folder := filepath.Join(runs, t.Name()) // of the spec
 	must(t, os.MkdirAll(folder, 0o755))
-	manifest, err := os.ReadFile("kuberouter/kube-router.yaml")
+	manifest, err := os.ReadFile("machines/debian12/kube-router.yaml")
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(folder, "kube-router.yaml"), manifest, 0o644))
 	c := clusterOf(t, withRecipes(t, "machine.yaml", fmt.Sprintf("spec:\n  kubernetes: {proxy: {mode: none}}\n"+

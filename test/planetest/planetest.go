@@ -1,6 +1,6 @@
 // Package planetest is for tests only. It makes a control plane in a folder: kubeadm's files, and a server that plays the
-// API server and etcd for what the operator asks. All keys are made only for the test. The end-to-end cases W_Restore and
-// W_RestoreThree make the same calls of the real programs.
+// API server and etcd for what the operator asks. All keys are made only for the test. The end-to-end cases Debian12_Restore and
+// Debian12_RestoreThree make the same calls of the real programs.
 package planetest
 
 import (
