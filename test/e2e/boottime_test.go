@@ -87,7 +87,8 @@ func bootTime(b *testing.B, way string) map[string]time.Duration {
 	for _, s := range master.stepsDone() {
 		done[s.name] = s.at
 	}
-	took, before := map[string]time.Duration{"ready": ready}, time.Duration(0)
+	took := map[string]time.Duration{"ready": ready}
+	before := time.Duration(0)
 	for _, part := range parts {
 		end := done[part.muster]
 		if way == "script" {
@@ -96,7 +97,8 @@ func bootTime(b *testing.B, way string) map[string]time.Duration {
 		if end == 0 {
 			b.Fatalf("the console of %s does not say when %s ended; see %s", master.name, part.name, master.kept)
 		}
-		took[part.name], before = end-before, end
+		took[part.name] = end - before
+		before = end
 	}
 	took["5-waiting"] = max(0, ready-before)
 	return took

@@ -113,10 +113,12 @@ func (c *cluster) podsReachEachOther() {
 		answers := map[string][]string{} // the pods that have to answer, by the host that is asked
 		for line := range strings.Lines(list) {
 			name, address, _ := strings.Cut(strings.TrimSpace(line), " ")
-			all, answers[address] = append(all, name), []string{name}
+			all = append(all, name)
+			answers[address] = []string{name}
 		}
 		slices.Sort(all)
-		answers[service], answers["nginx.default.svc.cluster.local"] = all, all
+		answers[service] = all
+		answers["nginx.default.svc.cluster.local"] = all
 		for _, pod := range all {
 			for host, want := range answers {
 				if is, err := c.ask(pod, host); err != nil || !slices.Equal(is, want) {

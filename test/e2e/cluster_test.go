@@ -287,7 +287,8 @@ func (c *cluster) nodes(field string) (map[string]string, error) {
 // wait repeats a question until the answer is empty. After the limit it fails with the last answer.
 func (c *cluster) wait(limit time.Duration, what string, missing func() string) {
 	c.t.Helper()
-	end, left := time.Now().Add(limit), ""
+	end := time.Now().Add(limit)
+	left := ""
 	for {
 		if left = missing(); left == "" {
 			return
@@ -363,7 +364,8 @@ func fetch(url string) (string, error) {
 
 // table prints when each machine finished each step, in seconds since its start.
 func (c *cluster) table() {
-	times, first := map[string]map[string]time.Duration{}, map[string]time.Duration{}
+	times := map[string]map[string]time.Duration{}
+	first := map[string]time.Duration{}
 	for _, m := range c.machines {
 		for _, s := range m.stepsDone() {
 			if times[s.name] == nil {

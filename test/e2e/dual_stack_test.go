@@ -343,7 +343,8 @@ func (m *machine) waitedForNetwork(start int) (time.Duration, string) {
 		if strings.Contains(line, ": Starting ") {
 			began = at
 		} else if strings.Contains(line, ": Finished ") {
-			if start--; start < 0 {
+			start--
+			if start < 0 {
 				return time.Duration((at - began) * float64(time.Second)), ""
 			}
 		}

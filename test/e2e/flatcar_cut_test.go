@@ -49,7 +49,8 @@ func lostFiles(t *testing.T, wanted, disk string) (lost []string) {
 // cutAfterIgnition gives a document to a machine with a blank disk, and returns the folder of what is on the disk after the cut.
 func cutAfterIgnition(t *testing.T, folder, document, argument string) string {
 	t.Helper()
-	flag, left := folder+"/flag", folder+"/left"
+	flag := folder + "/flag"
+	left := folder + "/left"
 	kept := absolute(filepath.Join(last, t.Name(), filepath.Base(folder)))
 	for _, dir := range []string{flag + "/flatcar", left, kept} {
 		must(t, os.MkdirAll(dir, 0o755))

@@ -114,7 +114,8 @@ func newLibvirtHost(t *testing.T, site *cloudSite) *libvirtHost {
 
 	host := exec.Command("machines/cloud/libvirt-host.sh", absolute(cloud+"/libvirt")+":"+absolute(cloud+"/root"), h.dir)
 	host.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Cloneflags: syscall.CLONE_NEWPID | syscall.CLONE_NEWNET}
-	host.Stdout, host.Stderr = os.Stdout, os.Stderr
+	host.Stdout = os.Stdout
+	host.Stderr = os.Stderr
 	must(t, host.Start())
 	h.pid = strconv.Itoa(host.Process.Pid)
 	t.Cleanup(func() {
@@ -161,7 +162,8 @@ func (h *libvirtHost) console(name string) string {
 	must(h.t, err)
 	defer file.Close()
 	virsh := h.shell(fmt.Sprintf("sleep infinity | script --quiet --flush --command 'sudo virsh console %s' /dev/null", name))
-	virsh.Stdout, virsh.Stderr = file, file
+	virsh.Stdout = file
+	virsh.Stderr = file
 	must(h.t, virsh.Start())
 	go func() { _ = virsh.Wait() }() // it ends with the host
 	h.says(file.Name(), "Escape character is")
@@ -189,8 +191,9 @@ func (h *libvirtHost) ssh(command string) (out string) {
 	h.t.Helper()
 	h.wait(slow, "admin logs in", func() string {
 		ssh := h.shell("ssh -o BatchMode=yes -o StrictHostKeyChecking=accept-new -o LogLevel=ERROR admin@192.168.122.130 '" + command + "'")
-		text, _ := ssh.CombinedOutput()                             // the caller judges the command by its output
-		if out = string(text); ssh.ProcessState.ExitCode() == 255 { // of ssh itself
+		text, _ := ssh.CombinedOutput() // the caller judges the command by its output
+		out = string(text)
+		if ssh.ProcessState.ExitCode() == 255 { // of ssh itself
 			return "ssh says: " + out
 		}
 		return ""

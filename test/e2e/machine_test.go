@@ -280,7 +280,8 @@ func (m *machine) writeJournal(t testing.TB) {
 	must(t, err)
 	defer text.Close()
 	show := exec.Command("journalctl", "--directory="+filepath.Join(m.kept, "journal"), "--output=short-precise", "--no-pager")
-	show.Stdout, show.Stderr = text, text
+	show.Stdout = text
+	show.Stderr = text
 	if err := show.Run(); err != nil {
 		t.Errorf("%s: cannot read the journal: %v; see %s", m.name, err, text.Name())
 	}

@@ -160,7 +160,8 @@ func listedFiles(t testing.TB, folder string, packages, urls []string) http.Hand
 	files := http.FileServer(http.Dir(folder))
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		name, _, _ := strings.Cut(strings.TrimSuffix(path.Base(r.URL.Path), ".deb"), "_")
-		isPackage, isKey := strings.HasSuffix(r.URL.Path, ".deb"), strings.HasSuffix(r.URL.Path, ".key")
+		isPackage := strings.HasSuffix(r.URL.Path, ".deb")
+		isKey := strings.HasSuffix(r.URL.Path, ".key")
 		if isPackage && !has[name] || isKey && !slices.Contains(urls, "https://"+mirror+r.URL.Path) {
 			t.Errorf("a machine asks for %s, which gen does not list", r.URL.Path)
 			http.NotFound(w, r)
@@ -174,7 +175,8 @@ func listedFiles(t testing.TB, folder string, packages, urls []string) http.Hand
 // only the last word of an image's name counts.
 func copyImages(t testing.TB, target string, names []string, archives ...string) {
 	t.Helper()
-	missing, files := map[string]bool{}, map[string][]byte{}
+	missing := map[string]bool{}
+	files := map[string][]byte{}
 	for _, name := range names {
 		missing[path.Base(name)] = true
 	}

@@ -74,8 +74,10 @@ func (a aging) hasCopies(name string) {
 func (a aging) age(name string) {
 	a.t.Helper()
 	const certificate = "apiserver-kubelet-client"
-	ca, own := a.pair(name, "ca"), a.pair(name, certificate).Leaf
-	own.NotBefore, own.NotAfter = time.Now().AddDate(0, 0, -175), time.Now().AddDate(0, 0, 25)
+	ca := a.pair(name, "ca")
+	own := a.pair(name, certificate).Leaf
+	own.NotBefore = time.Now().AddDate(0, 0, -175)
+	own.NotAfter = time.Now().AddDate(0, 0, 25)
 	der, err := x509.CreateCertificate(rand.Reader, own, ca.Leaf, own.PublicKey, ca.PrivateKey)
 	must(a.t, err)
 	text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
@@ -101,7 +103,8 @@ func (a aging) renews() {
 			marked := strings.Contains(a.file(name, "etc/kubernetes/manifests/etcd.yaml"), "muster-certificates-renewed")
 			switch m := a.machine(name); {
 			case m.has(restarting):
-				if busy = append(busy, name); marked && !cut {
+				busy = append(busy, name)
+				if marked && !cut {
 					cut = true
 					m.cut(a.t)
 					m.boot(a.t)

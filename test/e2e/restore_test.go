@@ -52,7 +52,8 @@ func TestDebian12_Restore(t *testing.T) {
 	for _, moment := range []string{"var/lib/muster/rendezvous.restore/backup.age", "../etcd/member/wal"} {
 		m.boot(t)
 		for end := time.Now().Add(patience); !m.has(moment); {
-			if time.Sleep(20 * time.Millisecond); time.Now().After(end) || restore.over() {
+			time.Sleep(20 * time.Millisecond)
+			if time.Now().After(end) || restore.over() {
 				t.Fatalf("%s never has %s:\n%s", plane, moment, restore.text())
 			}
 		}
@@ -176,7 +177,9 @@ func (c *cluster) lose(names ...string) {
 func (c *cluster) peopleComeAndGo() string {
 	c.t.Helper()
 	c.t.Logf("%s", c.operator(0, "kubeconfig", "-user", "alice"))
-	own, stolen, merged := filepath.Join(c.dir, ".kube/e2e.kubeconfig"), filepath.Join(c.dir, "bob"), filepath.Join(c.dir, ".kube/config")
+	own := filepath.Join(c.dir, ".kube/e2e.kubeconfig")
+	stolen := filepath.Join(c.dir, "bob")
+	merged := filepath.Join(c.dir, ".kube/config")
 	c.says(c.kubectlWith(own, "auth", "whoami"), "muster:alice")
 	c.says(c.kubectlWith(own, "get", "csr"), `kubernetes.io/kube-apiserver-client +kubernetes-admin +30d +Approved,Issued`)
 	c.operator(0, "kubeconfig", "-user", "bob", stolen)
@@ -245,7 +248,9 @@ func (c *cluster) startOperator(args ...string) *command {
 		args = append(args, "-out", filepath.Join(c.dir, "out"))
 	}
 	run := &command{c: c, gen: exec.Command(build+"/gen", append(args, "-spec", c.spec())...), ended: make(chan struct{})}
-	run.gen.Env, run.gen.Stdout, run.gen.Stderr = append(os.Environ(), "HOME="+c.dir), run, run
+	run.gen.Env = append(os.Environ(), "HOME="+c.dir)
+	run.gen.Stdout = run
+	run.gen.Stderr = run
 	must(c.t, run.gen.Start())
 	go func() {
 		_ = run.gen.Wait() // end looks at the exit code
@@ -293,7 +298,8 @@ func (r *command) waitFor(words string) {
 
 func (r *command) end(code int) string {
 	r.c.t.Helper()
-	if <-r.ended; r.gen.ProcessState.ExitCode() != code {
+	<-r.ended
+	if r.gen.ProcessState.ExitCode() != code {
 		r.c.t.Fatalf("exit code %d, want %d: gen %s", r.gen.ProcessState.ExitCode(), code, r.text())
 	}
 	return r.text()

@@ -29,7 +29,9 @@ func TestDebian12_RestoreAfterRevocation(t *testing.T) {
 		"    - {name: cp3, role: control-plane, address: 10.77.0.13}\n"
 	const w1 = "    - {name: w1, role: worker, address: 10.77.0.21}\n"
 	c := newCluster(t, "three-control-planes.yaml")
-	own, before, after := c.leak("cp1"), c.leak("cp2"), c.leak("cp3")
+	own := c.leak("cp1")
+	before := c.leak("cp2")
+	after := c.leak("cp3")
 	must(t, os.WriteFile(filepath.Join(c.dir, "encryption.yaml"), encryptionWith("first"), 0o600))
 	c.edit("    - {name: w2, role: worker, address: 10.77.0.22}\n", "")
 	c.edit(cp3, "")
@@ -76,7 +78,8 @@ func TestDebian12_RestoreAfterRevocation(t *testing.T) {
 	askers.Go(func() { after.keepAsking(asking, t, own, true) })
 	refusedAgain := func(when string) {
 		t.Helper()
-		ofOne, ofOther := before.refused.Load(), after.refused.Load()
+		ofOne := before.refused.Load()
+		ofOther := after.refused.Load()
 		c.wait(patience, "both are refused "+when, func() string {
 			if before.refused.Load() < ofOne+2 || after.refused.Load() < ofOther+2 {
 				return "they have not reached the rendezvous"
@@ -163,7 +166,8 @@ func (c *cluster) leak(name string) *leaked {
 // nobody. insider tells it the store's uid. With mayLook it may learn that there is a store.
 func (l *leaked) keepAsking(ctx context.Context, t *testing.T, insider *leaked, mayLook bool) {
 	run := strings.Repeat("e", 32)
-	ask, held := rendezvous.Ask{Machine: run, Run: run, Attempt: 1}, rendezvous.Held{Run: run, Epoch: 1}
+	ask := rendezvous.Ask{Machine: run, Run: run, Attempt: 1}
+	held := rendezvous.Held{Run: run, Epoch: 1}
 	for ; ctx.Err() == nil; time.Sleep(300 * time.Millisecond) {
 		round, cancel := context.WithTimeout(ctx, 5*time.Second) // a machine that loses its power answers no more
 		store, _ := insider.Membership(round)                    // without it the uid is empty
@@ -180,7 +184,8 @@ func (l *leaked) keepAsking(ctx context.Context, t *testing.T, insider *leaked, 
 		cancel()
 		all := true
 		for what, err := range answers {
-			refused, unreached := rendezvous.CodeOf(err) == rendezvous.CodeRevoked, errors.Unwrap(err) != nil
+			refused := rendezvous.CodeOf(err) == rendezvous.CodeRevoked
+			unreached := errors.Unwrap(err) != nil
 			if !refused && !unreached {
 				t.Errorf("%s asks for %s, and is not refused as revoked: %v", l.name, what, err)
 				return

@@ -104,7 +104,10 @@ ip address add 10.77.0.2/24 dev eth0 && exec dnsmasq "$@"`, "sh", "--no-daemon",
 func startUntilEnd(t testing.TB, command *exec.Cmd) {
 	t.Helper()
 	must(t, command.Start())
-	t.Cleanup(func() { _, _ = command.Process.Kill(), command.Wait() }) // it may have ended, and says that it was killed
+	t.Cleanup(func() {
+		_ = command.Process.Kill() // it may have ended
+		_ = command.Wait()         // it says that it was killed
+	})
 }
 
 // addAccount puts the user into the /etc/passwd of the cases, where gen finds the home folder.
@@ -124,7 +127,8 @@ func (u *user) sudoServe(heard func(pid int, line string)) {
 	t.Helper()
 	rootHome := t.TempDir()
 	gen := exec.Command(u.file("bin/gen"), "serve", "-mirror", debianMirror)
-	gen.Dir, gen.Env = u.dir, []string{"HOME=" + rootHome, "PATH=/usr/sbin:/usr/bin", "USER=root", "SUDO_USER=reader",
+	gen.Dir = u.dir
+	gen.Env = []string{"HOME=" + rootHome, "PATH=/usr/sbin:/usr/bin", "USER=root", "SUDO_USER=reader",
 		fmt.Sprint("SUDO_UID=", u.account.Uid), fmt.Sprint("SUDO_GID=", u.account.Gid), "SSL_CERT_FILE=" + u.file("ca.crt")}
 	output, err := gen.StdoutPipe()
 	must(t, err)
@@ -146,7 +150,8 @@ func (u *user) sudoServe(heard func(pid int, line string)) {
 func hasLeftRoot(t testing.TB, pid, id int) {
 	t.Helper()
 	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
-	if must(t, err); len(threads) == 0 {
+	must(t, err)
+	if len(threads) == 0 {
 		t.Fatal("gen has ended")
 	}
 	want := regexp.MustCompile(fmt.Sprintf(`(?s)\nUid:(\t%[1]d){4}\nGid:(\t%[1]d){4}\n.*\nGroups:\t(%[1]d )+\n.*\nCapPrm:\t0+\n`, id))
@@ -161,7 +166,8 @@ func hasLeftRoot(t testing.TB, pid, id int) {
 func (u *user) blankMachine(name, mac string, secureBoot bool) {
 	t := u.t
 	t.Helper()
-	disk, tap := filepath.Join(runs, t.Name(), name+".raw"), "tap"+mac[15:]
+	disk := filepath.Join(runs, t.Name(), name+".raw")
+	tap := "tap" + mac[15:]
 	run(t, "truncate", "--size=20G", disk)
 	run(t, "ip", "tuntap", "add", "mode", "tap", "name", tap)
 	t.Cleanup(func() { run(t, "ip", "link", "delete", tap) }) // after the machine is off
@@ -180,6 +186,7 @@ func (u *user) blankMachine(name, mac string, secureBoot bool) {
 	console, err := os.Create(filepath.Join(u.kept, name+".log"))
 	must(t, err)
 	defer console.Close()
-	qemu.Stdout, qemu.Stderr = console, console
+	qemu.Stdout = console
+	qemu.Stderr = console
 	startUntilEnd(t, qemu)
 }

@@ -22,7 +22,8 @@ var ours = regexp.MustCompile(`^spec\.(` +
 
 // The case CentOS7_Tutorial boots the tutorial's cluster, and not an easier one.
 func TestSpecIsTheTutorials(t *testing.T) {
-	tutorial, tried := read(t, "../../examples/tutorial/cluster.yaml"), read(t, "specs/centos7.yaml")
+	tutorial := read(t, "../../examples/tutorial/cluster.yaml")
+	tried := read(t, "specs/centos7.yaml")
 	if others := differences(t, tutorial, tried); len(others) > 0 {
 		t.Errorf("centos7.yaml differs from the tutorial's spec in %q", others)
 	}
@@ -45,7 +46,8 @@ func read(t *testing.T, file string) string {
 // differences returns the paths at which two specs have other values, without those of ours.
 func differences(t *testing.T, a, b string) []string {
 	t.Helper()
-	in, other := values(t, a), values(t, b)
+	in := values(t, a)
+	other := values(t, b)
 	all := maps.Clone(in)
 	maps.Copy(all, other)
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(path string) bool {

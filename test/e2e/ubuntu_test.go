@@ -95,7 +95,8 @@ func (u *ubuntu) boot(byMAC bool) {
 		}
 	}
 	c := clusterOf(t, encode(t, spec))
-	u.c, c.system.layers = c, slices.Concat([]string{image}, c.system.layers)
+	u.c = c
+	c.system.layers = slices.Concat([]string{image}, c.system.layers)
 	for i, name := range ubuntuNodes {
 		m := c.machine(name)
 		m.mountDisk(t)
@@ -150,7 +151,8 @@ func (u *ubuntu) ssh(node int, command string) string {
 		ssh := exec.Command("timeout", "5m", "ssh", "-F", "none", "-i", filepath.Join(u.home, ".ssh/id_ed25519"), "-o", "BatchMode=yes",
 			"-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR",
 			"admin@"+ubuntuAddress(node), command)
-		if out, err = ssh.CombinedOutput(); ssh.ProcessState.ExitCode() == 255 { // of ssh itself
+		out, err = ssh.CombinedOutput()
+		if ssh.ProcessState.ExitCode() == 255 { // of ssh itself
 			return string(out) + err.Error()
 		}
 		return ""

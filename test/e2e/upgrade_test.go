@@ -79,7 +79,8 @@ func newAging(t *testing.T) aging {
 	files.Handle("/", packages)
 	files.HandleFunc("/core:/stable:/", func(w http.ResponseWriter, r *http.Request) {
 		source, file, _ := strings.Cut(r.URL.Path, "/deb/")
-		if r.URL.Path = "/kubernetes/" + file; strings.HasSuffix(source, "/"+older) {
+		r.URL.Path = "/kubernetes/" + file
+		if strings.HasSuffix(source, "/"+older) {
 			r.URL.Path = "/kubernetes-older/" + file
 		}
 		packages.ServeHTTP(w, r)

@@ -63,7 +63,8 @@ description: Debian 12 with keepalived
 // moves takes something from the machine with the address, and measures how long nobody else answers there.
 func (c *cluster) moves(loses string, holder *machine, planes []string, take func()) {
 	c.t.Helper()
-	begin, next := time.Now(), ""
+	begin := time.Now()
+	next := ""
 	take()
 	for next == "" || next == holder.name {
 		if time.Since(begin) > time.Minute {
@@ -80,7 +81,9 @@ func (c *cluster) moves(loses string, holder *machine, planes []string, take fun
 
 // watchHolders starts to look which machines have the address. The result returns for how long there were two at most.
 func (c *cluster) watchHolders() (longest func() time.Duration) {
-	machines, stop, result := slices.Clone(c.machines), make(chan struct{}), make(chan time.Duration)
+	machines := slices.Clone(c.machines)
+	stop := make(chan struct{})
+	result := make(chan time.Duration)
 	go func() {
 		var since time.Time
 		var most time.Duration

@@ -286,7 +286,8 @@ var (
 func (v *vm) servesByIPVS() {
 	v.c.t.Helper()
 	v.c.wait(slow, "ipvs has the services", func() string {
-		servers, at := map[string]int{}, ""
+		servers := map[string]int{}
+		at := ""
 		for line := range strings.Lines(v.tell("sudo ipvsadm -Ln")) {
 			if match := virtualServer.FindStringSubmatch(line); match != nil {
 				at = match[1] + " " + match[2]

@@ -25,7 +25,8 @@ func main() {
 	if len(os.Args) != 3 {
 		log.Fatal("usage: debianfiles MIRROR FOLDER")
 	}
-	mirror, folder := strings.TrimSuffix(os.Args[1], "/"), os.Args[2]
+	mirror := strings.TrimSuffix(os.Args[1], "/")
+	folder := os.Args[2]
 	recorder := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		file := filepath.Join(folder, filepath.Clean(r.URL.Path))
 		if err := keep(mirror+r.URL.EscapedPath(), file); err != nil {
