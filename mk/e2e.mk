@@ -58,7 +58,7 @@ e2e: e2e-harness $(e2e_chosen:%=case-%) ## build and run end-to-end cases: CASES
 	$(e2e_run) -test.run '^Test($(subst $() ,|,$(e2e_chosen)))$$'
 
 .PHONY: test-boot
-test-boot: case-Prebuilt_Cluster case-Host_Restart e2e-harness ## boot a control plane and a worker to Ready and nginx, from prebuilt programs (needs micromamba)
+test-boot: machine-Prebuilt machine-Host e2e-harness ## boot a control plane and a worker to Ready and nginx, from prebuilt programs (needs micromamba)
 	$(e2e_run) -test.run '^Test(Prebuilt|Host)_' -test.timeout 45m -record=false
 
 # It builds only gen and the test, and needs no root.

@@ -313,3 +313,23 @@ func TestHost_Restart(t *testing.T) {
 		}
 	}
 }
+
+// Specs allow cgroup v1 only on a host that has it, and only CentOS 7 is refused on a host with v2.
+func TestHost_CgroupVersions(t *testing.T) {
+	defer func(own bool) { cgroupV2 = own }(cgroupV2)
+	for _, v2 := range []bool{false, true} {
+		cgroupV2 = v2
+		for _, name := range []string{debian, debian13, flatcar, "three-control-planes.yaml", "upgrade.yaml", "virtual-ip.yaml"} {
+			allowsV1 := strings.Contains(encode(t, parse(t, readSpec(t, name))), "failCgroupV1: false")
+			if allowsV1 == v2 {
+				t.Errorf("%s with cgroup v2 %t: failCgroupV1 is set: %t", name, v2, allowsV1)
+			}
+		}
+		for profile, s := range systems {
+			err := s.checkHost()
+			if (err != nil) != (v2 && profile == "centos7-docker") {
+				t.Errorf("%s with cgroup v2 %t: %v", profile, v2, err)
+			}
+		}
+	}
+}

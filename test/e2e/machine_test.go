@@ -89,10 +89,7 @@ done`
 // boot switches the machine on, and does not change its disk.
 func (m *machine) boot(t testing.TB) {
 	t.Helper()
-	if cgroupV2 && m.system.needsCgroupV1 {
-		t.Fatal("this host has cgroup v2, and the kubelet of these containers knows only v1. Run the case on a host that was booted " +
-			"with systemd.unified_cgroup_hierarchy=0, or run the machine under QEMU: make e2e CASES=CentOS7VM")
-	}
+	must(t, m.system.checkHost())
 	m.mountDisk(t)
 	group := groupOfAll + "/" + m.name
 	starts := ""

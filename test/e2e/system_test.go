@@ -5,6 +5,7 @@ package e2e
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -74,6 +75,15 @@ var systems = map[string]system{
 	"ubuntu2404-containerd": inUbuntusShape("24.04"),
 	"ubuntu2604-containerd": inUbuntusShape("26.04"),
 	keepalived23Profile:     withKeepalived23,
+}
+
+// checkHost refuses a host on which containers of this system cannot become a cluster.
+func (s system) checkHost() error {
+	if cgroupV2 && s.needsCgroupV1 {
+		return errors.New("this host has cgroup v2, and the kubelet of these containers knows only v1. Run the case on a host with " +
+			"cgroup v1, or run the machine under QEMU: make e2e CASES=CentOS7VM")
+	}
+	return nil
 }
 
 // debianWith returns Debian 12 with containerd, from a root that has other packages too.

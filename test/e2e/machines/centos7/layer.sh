@@ -2,7 +2,8 @@
 # Lays together what CentOS 7's image has and the Debian root has not: rpm's database, curl's old habits, and the
 # archives of container images, which the spec preloads because no registry can be reached. Must run as root.
 #
-#   test/e2e/machines/centos7/layer.sh build/e2e/centos7/root build/e2e/centos7/repositories build/e2e/centos7/images build/e2e/centos7/layer
+#   test/e2e/machines/centos7/layer.sh build/e2e/centos7/root build/e2e/centos7/repositories \
+#     build/e2e/centos7/images build/e2e/centos7/layer
 set -euo pipefail
 
 root=$(realpath "${1:?usage: layer.sh ROOT REPOSITORIES IMAGES TARGET_FOLDER}")

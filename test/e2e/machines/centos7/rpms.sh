@@ -5,7 +5,8 @@
 # programs are in the machines' root already are empty. rpmbuild and createrepo_c are those of the root. Must run as
 # root.
 #
-#   test/e2e/machines/centos7/rpms.sh build/e2e/centos7/root build/e2e/kubernetes-v1.17.4/bin build/e2e/bin/cni build/e2e/centos7/repositories
+#   test/e2e/machines/centos7/rpms.sh build/e2e/centos7/root build/e2e/kubernetes-v1.17.4/bin \
+#     build/e2e/bin/cni build/e2e/centos7/repositories
 #
 # Next to its packages each repository has KEY and FINGERPRINT. The repository image has what CentOS's own image comes
 # with: layer.sh takes it.
@@ -67,7 +68,8 @@ install -D -m 644 "$work/debian/lib/systemd/system/containerd.service" "$work/fi
 package docker-ce containerd.io 1.4.13 3.1.el7 'Requires: container-selinux' "$reload"
 
 program "$kubernetes/kubelet" kubelet usr/bin
-install -D -m 644 "$here/../common/layer/usr/lib/systemd/system/kubelet.service" "$work/files/kubelet/usr/lib/systemd/system/kubelet.service"
+install -D -m 644 "$here/../common/layer/usr/lib/systemd/system/kubelet.service" \
+  "$work/files/kubelet/usr/lib/systemd/system/kubelet.service"
 mkdir -p "$work/files/kubelet/etc/kubernetes/manifests"
 package kubernetes kubelet 1.17.4 0 'Requires: conntrack, ebtables, ethtool, iptables, kubernetes-cni >= 0.7.5, socat' "$reload"
 program "$kubernetes/kubeadm" kubeadm usr/bin
