@@ -81,7 +81,8 @@ func ResolveWith(read decode.ReadFunc, data []byte, file string, problems *probl
 		}
 		layers = append(layers, next)
 		t.Files[next.Name] = next.Text
-		if t.builtin[next.Name] = !IsPath(h.Extends.V); t.builtin[next.Name] && t.alias == "" {
+		t.builtin[next.Name] = !IsPath(h.Extends.V)
+		if t.builtin[next.Name] && t.alias == "" {
 			t.alias = h.Extends.V
 		}
 	}

@@ -315,7 +315,8 @@ func (d *decoder) keys(v reflect.Value, n *yaml.Node, path string) map[string]bo
 		others = append(others, d.unknown(key, value, path))
 	})
 	for _, m := range others {
-		if d.readMeant(m, v, path); len(m.keys) > 0 {
+		d.readMeant(m, v, path)
+		if len(m.keys) > 0 {
 			there[m.keys[0]] = true
 		}
 	}

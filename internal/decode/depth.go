@@ -23,7 +23,8 @@ func tooDeep(at At) problem.Problem {
 // deepNode returns the place of the first list or mapping that is beyond the limit. n is inside of depth others.
 func deepNode(n *yaml.Node, depth int) (At, bool) {
 	if n.Kind == yaml.SequenceNode || n.Kind == yaml.MappingNode {
-		if depth++; depth > MaxDepth {
+		depth++
+		if depth > MaxDepth {
 			return place(n, ""), true
 		}
 	}

@@ -409,7 +409,9 @@ func (s spot) into(key string, f reflect.StructField) (spot, bool) {
 		if !ok {
 			return in, isBlock(in.structure)
 		}
-		in.structure, in.path, in.plain = g.of, in.path+g.step, false
+		in.structure = g.of
+		in.path += g.step
+		in.plain = false
 	}
 }
 

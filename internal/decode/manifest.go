@@ -98,7 +98,8 @@ func documents(data []byte) [][]byte {
 // holdsText reports whether a key's value is a string that is not empty.
 func holdsText(mapping *yaml.Node, key string) bool {
 	for i := 0; i+1 < len(mapping.Content); i += 2 {
-		if value := mapping.Content[i+1]; mapping.Content[i].Value == key {
+		value := mapping.Content[i+1]
+		if mapping.Content[i].Value == key {
 			return value.Kind == yaml.ScalarNode && value.Tag == "!!str" && value.Value != ""
 		}
 	}

@@ -288,7 +288,9 @@ func randomPatch(r *rand.Rand, depth int) any {
 func TestMergeProperties(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 800 {
-		a, b, c := randomScope(r), randomScope(r), randomScope(r)
+		a := randomScope(r)
+		b := randomScope(r)
+		c := randomScope(r)
 		before := plain(a)
 		ab := Merge(a, b)
 		if diff := cmp.Diff(before, plain(a)); diff != "" {
@@ -335,7 +337,9 @@ func compareGroupings(t *testing.T, left, right scope) {
 func TestComposedPatches(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 5000 {
-		document, first, second := randomPatch(r, 3), randomPatch(r, 3), randomPatch(r, 3)
+		document := randomPatch(r, 3)
+		first := randomPatch(r, 3)
+		second := randomPatch(r, 3)
 		want := Patch(Patch(document, first), second)
 		if diff := cmp.Diff(want, Patch(document, composePatches(first, second))); diff != "" {
 			t.Fatalf("document %v, first %v, second %v (-want +got):\n%s", document, first, second, diff)

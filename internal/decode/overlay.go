@@ -234,7 +234,8 @@ func (o *overlay) list(wide, narrow *yaml.Node, item reflect.Type) *yaml.Node {
 	there := map[string]bool{}
 	for _, n := range wide.Content {
 		key := mergeKey(n, item)
-		if there[key] = true; !over[key] {
+		there[key] = true
+		if !over[key] {
 			merged.Content = append(merged.Content, n)
 		}
 	}
@@ -276,7 +277,9 @@ func (o *overlay) written(root *yaml.Node, files []File) *Overlaid {
 	eachNode(root, "", func(n *yaml.Node, _ string) { origins = append(origins, o.spots[n]) })
 	eachNode(again.Content[0], "", func(n *yaml.Node, path string) { // in the same order
 		at := place(n, path)
-		if out.places[at], origins = origins[0], origins[1:]; len(path) > 0 {
+		out.places[at] = origins[0]
+		origins = origins[1:]
+		if len(path) > 0 {
 			out.values[path] = at // the key comes first
 		}
 	})

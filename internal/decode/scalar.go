@@ -96,7 +96,13 @@ func splitText(n *yaml.Node) (string, bool) {
 	if key.Style != 0 || !strings.Contains(key.Value, " ") || value.Kind != yaml.ScalarNode || value.Line != key.Line {
 		return "", false
 	}
-	quote := map[yaml.Style]string{yaml.SingleQuotedStyle: "'", yaml.DoubleQuotedStyle: `"`}[value.Style]
+	quote := ""
+	switch value.Style {
+	case yaml.SingleQuotedStyle:
+		quote = "'"
+	case yaml.DoubleQuotedStyle:
+		quote = `"`
+	}
 	return key.Value + ": " + quote + value.Value, true
 }
 

@@ -46,7 +46,9 @@ func syntaxProblem(err error, data []byte, foreign string) problem.Problem {
 	const generally = "look at this line and the one before it: indentation, a missing colon, an unclosed quote"
 	instead := quotesMissing(lines[:line], text)
 	if opened := openQuote(lines[:line]); opened > 0 || text == unclosed {
-		line, text, instead = cmp.Or(opened, line), "a quote opens in this line and is not closed in it", "close it in this line"
+		line = cmp.Or(opened, line)
+		text = "a quote opens in this line and is not closed in it"
+		instead = "close it in this line"
 	}
 	shown := bytes.TrimPrefix(lines[line-1], []byte(byteOrderMark))
 	switch {

@@ -30,14 +30,18 @@ func Parse[T any](text string) Text[T] {
 	case *netip.Addr:
 		four, wrong := parseIPv4(first)
 		if six, err := netip.ParseAddr(second); wrong == nil && err == nil && IsIPv6(six) {
-			*parsed, t.IPv6, t.pair = four, any(six).(T), true
+			*parsed = four
+			t.IPv6 = any(six).(T)
+			t.pair = true
 		} else {
 			*parsed, t.Err = parseIPv4(text)
 		}
 	case *netip.Prefix:
 		four, wrong := parsePrefix4(first)
 		if six, err := netip.ParsePrefix(second); wrong == nil && err == nil && IsIPv6(six.Addr()) {
-			*parsed, t.IPv6, t.pair = four, any(six).(T), true
+			*parsed = four
+			t.IPv6 = any(six).(T)
+			t.pair = true
 		} else {
 			*parsed, t.Err = parsePrefix4(text)
 		}

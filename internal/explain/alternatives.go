@@ -103,7 +103,8 @@ func otherDigit(text string, i int) string {
 	i = (i - 1) % (15 * len(strings.ReplaceAll(text, ":", "")))
 	at := len(text) - 1
 	for ; i >= 15; i -= 15 {
-		if at--; text[at] == ':' {
+		at--
+		if text[at] == ':' {
 			at--
 		}
 	}

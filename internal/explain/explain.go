@@ -285,7 +285,8 @@ func (e *explainer) bundled(f node.File, line int) {
 	var made []int
 	n := 0
 	for text := range bytes.Lines(f.Contents) {
-		if n++; (line == 0 || line == n) && plan.FromSecrets(f.Path, text) {
+		n++
+		if (line == 0 || line == n) && plan.FromSecrets(f.Path, text) {
 			made = append(made, n)
 		}
 	}

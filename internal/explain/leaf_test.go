@@ -116,7 +116,8 @@ func TestLeaves(t *testing.T) {
 			if reflect.DeepEqual(changed, read(t)) {
 				t.Errorf("%s, way %d: nothing changed", l.at.Path, way)
 			}
-			if undo(); !reflect.DeepEqual(changed, read(t)) {
+			undo()
+			if !reflect.DeepEqual(changed, read(t)) {
 				t.Errorf("%s, way %d: not changed back", l.at.Path, way)
 			}
 		}

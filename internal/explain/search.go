@@ -82,7 +82,9 @@ func (s *search) rounds() {
 		most = max(most, len(p.changes))
 	}
 	for way := range most {
-		values, choices, wholes := []int{}, []int{}, []int{}
+		values := []int{}
+		choices := []int{}
+		wholes := []int{}
 		for i, p := range s.probes {
 			settled := s.line > 0 && s.found[i] != nil && len(s.found[i].lines) > 0
 			switch {

@@ -30,7 +30,9 @@ func (g *generator) documents() error {
 	boot := netboot.New(g.Cluster.Spec.PXE.BaseURL, encodeAs, g.problems)
 	for i := range g.Machines {
 		g.Machines[i] = encoded[i].machine
-		m, doc, err := g.Machines[i], encoded[i].doc, encoded[i].err
+		m := g.Machines[i]
+		doc := encoded[i].doc
+		err := encoded[i].err
 		if err != nil {
 			if !g.blame(err) {
 				return fmt.Errorf("the boot config of %s: %w", m.Config.Name, err)

@@ -54,7 +54,9 @@ func (r Result) Format(f fmt.State, _ rune) {
 // makes these values up.
 func (r *Result) Replan(c *spec.Cluster, loaded map[string]*profiles.Profile, index int) plan.Machine {
 	again := r.Input
-	again.Cluster, again.Profiles, again.Only = c, loaded, &index
+	again.Cluster = c
+	again.Profiles = loaded
+	again.Only = &index
 	return plan.Build(again, &problem.List{})[0]
 }
 

@@ -57,7 +57,8 @@ func TestNetInstallerSurvivesPowerCuts(t *testing.T) {
 
 	cut := 1
 	for ; program(t, nil, "wipefs", disk) == ""; cut++ {
-		if out := install(cut); cut > 50 {
+		out := install(cut)
+		if cut > 50 {
 			t.Fatalf("the disk stays blank:\n%s", out)
 		}
 	}

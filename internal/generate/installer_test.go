@@ -25,7 +25,8 @@ func TestInstallerKeepsTheBootConfigSecret(t *testing.T) {
 			if !strings.HasPrefix(f.Path, "/etc/muster/install/") {
 				continue
 			}
-			if copies++; f.Mode != 0o600 || f.Owner != "root" {
+			copies++
+			if f.Mode != 0o600 || f.Owner != "root" {
 				t.Errorf("%s: %s has mode %04o and belongs to %s", name, f.Path, f.Mode, f.Owner)
 			}
 		}

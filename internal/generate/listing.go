@@ -55,7 +55,10 @@ func listed(m plan.Machine, files map[string]outdir.File) outdir.Machine {
 		return l
 	}
 	address := t.Node.Address.V
-	l.Kind, l.Address, l.IPv6Address, l.MAC = "node", addressOrNil(address.Parsed), addressOrNil(address.IPv6), orNil(t.Node.MAC.V)
+	l.Kind = "node"
+	l.Address = addressOrNil(address.Parsed)
+	l.IPv6Address = addressOrNil(address.IPv6)
+	l.MAC = orNil(t.Node.MAC.V)
 	return l
 }
 

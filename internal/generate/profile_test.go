@@ -81,7 +81,8 @@ func TestProfilesKeepTheRulesOfSpecs(t *testing.T) {
 			t.Fatal(err)
 		}
 		var problems problem.List
-		if readProfile(decode.ReadFile, data, name, &problems, (*profiles.Profile).CheckAll); len(problems.Sorted()) > 0 {
+		readProfile(decode.ReadFile, data, name, &problems, (*profiles.Profile).CheckAll)
+		if len(problems.Sorted()) > 0 {
 			t.Errorf("%s: problems are %v", name, problems.Sorted())
 		}
 	}

@@ -300,7 +300,9 @@ type gateReader struct {
 func (r *gateReader) folders(t *testing.T, source string, folders []string) {
 	t.Helper()
 	if r.names == nil {
-		r.names, r.gates, r.needs = map[string]string{}, map[string]Gate{}, map[string][]string{}
+		r.names = map[string]string{}
+		r.gates = map[string]Gate{}
+		r.needs = map[string][]string{}
 	}
 	for _, folder := range folders {
 		_ = filepath.WalkDir(filepath.Join(source, folder), func(path string, _ os.DirEntry, err error) error {

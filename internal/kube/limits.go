@@ -48,7 +48,8 @@ type minors struct{ from, to int }
 func parseMinors(text string) (m minors) {
 	from, to, ranged := strings.Cut(text, "-")
 	m.from, _ = strconv.Atoi(from)
-	if m.to = NewestMinor; ranged {
+	m.to = NewestMinor
+	if ranged {
 		m.to, _ = strconv.Atoi(to)
 	}
 	return m
@@ -72,7 +73,9 @@ var limits = sync.OnceValue(func() (all []Limit) {
 		l.Words = strings.Split(words[2], "|")
 		last := len(l.Words) - 1
 		if least, most, bounds := strings.Cut(l.Words[last], ".."); bounds {
-			l.Least, l.Most, l.Words = least, most, l.Words[:last]
+			l.Least = least
+			l.Most = most
+			l.Words = l.Words[:last]
 		}
 		for _, word := range words[3:] {
 			if with, condition := strings.CutPrefix(word, "with:"); condition {

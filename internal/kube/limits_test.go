@@ -47,7 +47,8 @@ func TestDocumentVersions(t *testing.T) {
 			}
 			slices.Sort(known)
 			slices.Sort(want)
-			if want = slices.Compact(want); len(known) > 0 {
+			want = slices.Compact(want)
+			if len(known) > 0 {
 				checked++
 				if !slices.Equal(known, want) {
 					t.Errorf("%s of %s has the versions %s, and %s in limits.txt", kind, version, want, known)

@@ -151,7 +151,10 @@ func (p Pair) compare(words Words) *Mistake {
 	if p.setting.times != 1 {
 		subject = fmt.Sprintf("%v times as much", p.setting.times)
 	}
-	relation := map[string]string{"<": "less than", "<=": "at most"}[p.relation]
+	relation := "less than"
+	if p.relation == "<=" {
+		relation = "at most"
+	}
 	m.What = fmt.Sprintf("while %s is %s: %s has to be %s %s", p.setting.key, less, subject, relation, bound)
 	m.Instead = cmp.Or(p.advice, m.Instead)
 	return m

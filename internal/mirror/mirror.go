@@ -39,7 +39,11 @@ type List struct {
 
 // Of returns what some machines of a cluster fetch. all are the machines of the whole cluster.
 func Of(version kube.Version, machines, all []plan.Machine) List {
-	images, packages, urls, sources, manifests := set{}, set{}, set{}, set{}, set{}
+	images := set{}
+	packages := set{}
+	urls := set{}
+	sources := set{}
+	manifests := set{}
 	charts := map[string]plan.Addon{}
 	for _, m := range machines {
 		settings := Settings(m)
@@ -202,7 +206,8 @@ func imagesIn(manifest []byte) (all []string) {
 			}
 		case map[string]any:
 			for key, below := range value {
-				if containers, _ := below.([]any); key == "containers" || key == "initContainers" {
+				containers, _ := below.([]any)
+				if key == "containers" || key == "initContainers" {
 					for _, c := range containers {
 						container, _ := c.(map[string]any)
 						image, _ := container["image"].(string)

@@ -47,11 +47,13 @@ func Get(ctx context.Context, cache *download.Cache, p *profiles.Profile, archit
 	if ownFile != "" {
 		image.Name = filepath.Base(ownFile)
 	}
-	if image.Path, err = cache.Unpacked(ctx, image.Path); err == nil {
-		err = image.inspect("qemu-img convert -O qcow2 " + shell.Word(cmp.Or(ownFile, image.Name)) + " whole.qcow2")
-	}
+	shown := cmp.Or(ownFile, image.Name)
+	image.Path, err = cache.Unpacked(ctx, image.Path)
 	if err != nil {
-		return Image{}, fmt.Errorf("%s: %w", cmp.Or(ownFile, image.Name), err)
+		return Image{}, fmt.Errorf("%s: %w", shown, err)
+	}
+	if err := image.inspect("qemu-img convert -O qcow2 " + shell.Word(shown) + " whole.qcow2"); err != nil {
+		return Image{}, fmt.Errorf("%s: %w", shown, err)
 	}
 	return image, nil
 }

@@ -128,7 +128,9 @@ func (m *machine) addChart(i int, release spec.Release) Addon {
 	a := Addon{Name: release.Name, Namespace: release.Namespace}
 	file := fmt.Sprintf("%02d.tgz", i)
 	if strings.Contains(release.Chart.V, "://") {
-		a.URL, a.SHA256, a.File = release.Chart.V, release.SHA256, path.Join(manifests, addonsFolder, file)
+		a.URL = release.Chart.V
+		a.SHA256 = release.SHA256
+		a.File = path.Join(manifests, addonsFolder, file)
 	} else {
 		a.File = m.addBeside(file, release.Chart)
 	}

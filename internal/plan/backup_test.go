@@ -22,7 +22,8 @@ func TestBackupSettings(t *testing.T) {
 		if got.Recipient != "" && !strings.HasPrefix(got.Recipient, "age1") || fileOf(machines[1], backup.SettingsPath) != "" {
 			t.Errorf("%q: the recipient is no public key, or the worker makes backups", more)
 		}
-		if got.Recipient = ""; got != want {
+		got.Recipient = ""
+		if got != want {
 			t.Errorf("%q: %+v", more, got)
 		}
 	}

@@ -53,7 +53,9 @@ func (s *shared) deriveCalico() {
 // deriveCalicoDataplane chooses the same kind of rules as kube-proxy has. Without kube-proxy Calico does its work, and
 // needs the endpoint to find the API.
 func (s *shared) deriveCalicoDataplane() {
-	v, proxy, calico := &s.chart, s.Cluster.Spec.Kubernetes.Proxy.Mode, s.Cluster.Spec.CNI.Calico
+	v := &s.chart
+	proxy := s.Cluster.Spec.Kubernetes.Proxy.Mode
+	calico := s.Cluster.Spec.CNI.Calico
 	dataplane := calicoNetwork("linuxDataplane")
 	switch {
 	case proxy.V == "none":

@@ -24,7 +24,9 @@ func (m *machine) clock() (service profiles.TimeService, install string) {
 			m.problems.Errorf(extra.At, "keep one of the two", "%s cannot be installed together with %s: both set the clock", extra.V,
 				install)
 		default:
-			service, install, chosen = other, extra.V, true
+			service = other
+			install = extra.V
+			chosen = true
 		}
 	}
 	return service, install

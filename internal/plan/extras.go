@@ -63,8 +63,11 @@ func (m *machine) addExtraFiles() {
 			if m.refuseTaken(f.Path.V, f.Path.At) {
 				continue
 			}
-			paths, urls, digests = append(paths, f.Path.V), append(urls, f.Source.V), append(digests, f.SHA256.V)
-			modes, owners = append(modes, modeText(f.Mode.V)), append(owners, ownerText(owner, group))
+			paths = append(paths, f.Path.V)
+			urls = append(urls, f.Source.V)
+			digests = append(digests, f.SHA256.V)
+			modes = append(modes, modeText(f.Mode.V))
+			owners = append(owners, ownerText(owner, group))
 		case f.Source.Set:
 			data, err := m.ReadFile(f.Source.V)
 			if err != nil {

@@ -150,7 +150,9 @@ func (m *machine) neighbours() map[string]string {
 		own := func(e spec.Entry[spec.Value[string]]) bool { return strings.HasPrefix(e.Key, limit) }
 		if !slices.ContainsFunc(m.System.Sysctl.Entries, own) {
 			// Up to the first limit all entries are kept, and the last one is never passed.
-			limits[limit+"1"], limits[limit+"2"], limits[limit+"3"] = fmt.Sprint(kept), fmt.Sprint(2*kept), fmt.Sprint(4*kept)
+			limits[limit+"1"] = fmt.Sprint(kept)
+			limits[limit+"2"] = fmt.Sprint(2 * kept)
+			limits[limit+"3"] = fmt.Sprint(4 * kept)
 		}
 	}
 	return limits

@@ -48,7 +48,8 @@ func TestKubeadmMountsFiles(t *testing.T) {
 					t.Errorf("%s: %s is read-only: %v", release, mount.MountPath, mount.ReadOnly)
 				}
 			}
-			if slices.Sort(got); !slices.Equal(got, want) {
+			slices.Sort(got)
+			if !slices.Equal(got, want) {
 				t.Errorf("%s mounts %s, want %s", release, got, want)
 			}
 		}

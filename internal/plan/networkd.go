@@ -16,7 +16,8 @@ func (m *machine) planNetworkd(network *node.Network) {
 	if m.profile.Format.V != "cloud-init" || m.profile.NetworkRenderer.V != "networkd" {
 		return
 	}
-	if n := m.Network; len(network.Bonds)+len(network.VLANs) > 0 {
+	if len(network.Bonds)+len(network.VLANs) > 0 {
+		n := m.Network
 		m.problems.Warnf(n.Bonds.At.Or(n.VLANs.At), "take a profile of another system, or set them up in the image",
 			"cloud-init makes no bonds and VLANs on %s", m.profile.Name.V)
 		return
@@ -35,7 +36,9 @@ func (m *machine) planNetworkd(network *node.Network) {
 			continue
 		}
 		m.addText("/etc/systemd/network/05-muster-"+card.Name+".network", networkdFile(*card), card.At)
-		card.Addresses, card.Routes, written = card.Addresses[:min(1, len(card.Addresses))], defaultRoute(card.Link), true
+		card.Addresses = card.Addresses[:min(1, len(card.Addresses))]
+		card.Routes = defaultRoute(card.Link)
+		written = true
 		card.Gateway6 = netip.Addr{} // its address is not the first
 	}
 	if written {

@@ -42,7 +42,9 @@ func (h *host) load(rules string) {
 // TestNftables: the real nft loads the table of firewall: ports. It lets in what it should by both families, and leaves other tables.
 func TestNftables(t *testing.T) {
 	all := hosts(t, virtualIPSpec(1), 2)
-	plane, neighbour, stranger := all[0], all[1], all[2]
+	plane := all[0]
+	neighbour := all[1]
+	stranger := all[2]
 	for i, h := range all {
 		run(t, "ip", "-n", h.namespace, "address", "add", fmt.Sprintf("fd00:99::%d/64", i+1), "dev", "lan0", "nodad")
 	}
@@ -58,7 +60,7 @@ func TestNftables(t *testing.T) {
 		plane.load(fileOf(planned[0], firewallFile)) // the second table replaces the first
 		for _, address := range []string{"10.99.0.1", "fd00:99::1"} {
 			want := func(from *host, open bool, ports ...int) {
-				limit := map[bool]time.Duration{true: time.Minute, false: 300 * time.Millisecond}[open]
+				limit := patienceFor(open)
 				for _, port := range ports {
 					if from.reaches(plane, address, port, limit) != open {
 						t.Errorf("%s: %s reaches port %d of %s: %t", trusted, from.address, port, address, !open)
@@ -82,7 +84,9 @@ func TestNftables(t *testing.T) {
 // TestVRRPOnlyFromControlPlanes: the table lets no other machine talk to keepalived, not even one of a trusted network.
 func TestVRRPOnlyFromControlPlanes(t *testing.T) {
 	all := hosts(t, virtualIPSpec(2), 1)
-	plane, peer, worker := all[0], all[1], all[2]
+	plane := all[0]
+	peer := all[1]
+	worker := all[2]
 	for _, trusted := range []string{"", ", firewallTrusted: [10.99.0.0/24]"} {
 		machines, _ := planned(t, virtualIPSpec(2)+"  system: {firewall: ports"+trusted+"}\n")
 		plane.load(fileOf(machines[0], firewallFile))
@@ -125,7 +129,7 @@ func (h *host) reachesService(service string, other *host, pod string, expected 
 		must(h.t, err)
 		defer listener.Close()
 		h.inside(func() {
-			limit := map[bool]time.Duration{true: time.Minute, false: 300 * time.Millisecond}[expected]
+			limit := patienceFor(expected)
 			if connection, err := net.DialTimeout("tcp", service, limit); err == nil {
 				reached = true
 				connection.Close()
@@ -166,7 +170,10 @@ func TestServiceOfHostNetwork(t *testing.T) {
 // is loaded next to firewalld. Everybody reaches firewallPorts.
 func TestFirewallFrom(t *testing.T) {
 	all := hosts(t, virtualIPSpec(1), 3)
-	plane, worker, office, stranger := all[0], all[1], all[2], all[3]
+	plane := all[0]
+	worker := all[1]
+	office := all[2]
+	stranger := all[3]
 	for i, h := range all {
 		run(t, "ip", "-n", h.namespace, "address", "add", fmt.Sprintf("fd00:99::%d/64", i+1), "dev", "lan0", "nodad")
 	}
@@ -205,4 +212,12 @@ func TestFirewallFrom(t *testing.T) {
 			t.Errorf("%s: the machine gets no answers", profile)
 		}
 	}
+}
+
+// patienceFor returns how long to wait for a connection. A port that should be closed costs all of that time.
+func patienceFor(open bool) time.Duration {
+	if open {
+		return time.Minute
+	}
+	return 300 * time.Millisecond
 }

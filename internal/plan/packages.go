@@ -109,7 +109,9 @@ func (m *machine) noteKeys(keys []gpgKey) {
 	for _, k := range keys {
 		if !seen[k] {
 			seen[k] = true
-			urls, fingerprints, files = append(urls, k.url), append(fingerprints, k.fingerprint), append(files, k.file)
+			urls = append(urls, k.url)
+			fingerprints = append(fingerprints, k.fingerprint)
+			files = append(files, k.file)
 		}
 	}
 	m.conf.setList("KEY_URLS", urls)
@@ -335,7 +337,9 @@ func (m *machine) planBinaries() {
 func (m *machine) planImages() {
 	var paths, urls, digests []string
 	for _, a := range m.Images.Preload.Items {
-		paths, urls, digests = append(paths, a.Path.V), append(urls, a.URL.V), append(digests, a.SHA256.V)
+		paths = append(paths, a.Path.V)
+		urls = append(urls, a.URL.V)
+		digests = append(digests, a.SHA256.V)
 	}
 	m.conf.setList("IMAGE_PATHS", paths)
 	m.conf.setList("IMAGE_URLS", urls)

@@ -218,7 +218,9 @@ func (m *machine) deliverProgram() error {
 		m.conf.set("RENDEZVOUS_SHA256", program.SHA256)
 		return nil
 	}
-	program.Path, program.Mode, program.At = m.programPath(), 0o755, r.Delivery.At
+	program.Path = m.programPath()
+	program.Mode = 0o755
+	program.At = r.Delivery.At
 	m.config.Programs = append(m.config.Programs, program)
 	return nil
 }

@@ -29,7 +29,8 @@ func TestDefaultPorts(t *testing.T) {
 // TestDone: the program looks for the file that the machine's script writes at its end.
 func TestDone(t *testing.T) {
 	var c config.Config
-	if c.Default(); c.Done != templates.SetUp {
+	c.Default()
+	if c.Done != templates.SetUp {
 		t.Errorf("the program looks for %s, the script leaves %s", c.Done, templates.SetUp)
 	}
 }

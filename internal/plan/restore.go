@@ -36,7 +36,9 @@ var encryptionFlag = regexp.MustCompile(`encryption-provider-config[\s"',:=-]+(?
 // encryptionFile returns the file on the machine that the API server reads for this value of encryption-provider-config.
 // It returns "" unless the machine's files give the flag this value.
 func (m *machine) encryptionFile(flag string) string {
-	named, inner, file := false, "", flag
+	named := false
+	inner := ""
+	file := flag
 	mount := func(at, from any) {
 		mountPath, _ := at.(string)
 		hostPath, _ := from.(string)

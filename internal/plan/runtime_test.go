@@ -119,7 +119,8 @@ func TestDocuments(t *testing.T) {
 		document := machines[0].Documents[i]
 		var written any
 		var err error
-		if contents := []byte(contentsOf(t, machines[0], document.Path)); c.program == "containerd" || c.program == "crio" {
+		contents := []byte(contentsOf(t, machines[0], document.Path))
+		if c.program == "containerd" || c.program == "crio" {
 			err = toml.Unmarshal(contents, &written)
 		} else {
 			err = yaml.Unmarshal(contents, &written)

@@ -86,7 +86,9 @@ func (m *machine) planVirtualIP() {
 	if len(peers) == 0 { // without a peer keepalived would use multicast
 		peers = []string{"127.0.0.1"}
 	}
-	version, interval, between := 3, "0.5", "\n    "
+	version := 3
+	interval := "0.5"
+	between := "\n    "
 	switch old := m.oldKeepaliveds(); {
 	case old == len(m.names.controlPlanes):
 		between += "127.0.0.1" + between // every second message has a wrong checksum, and goes to nobody

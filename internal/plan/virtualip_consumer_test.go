@@ -122,7 +122,8 @@ func (h *host) boot() {
 // signal sends a signal to all processes of keepalived, or only to the first one.
 func (h *host) signal(s syscall.Signal, all bool) {
 	h.t.Helper()
-	if pid := h.daemon.Process.Pid; all {
+	pid := h.daemon.Process.Pid
+	if all {
 		must(h.t, syscall.Kill(-pid, s))
 	} else {
 		must(h.t, syscall.Kill(pid, s))

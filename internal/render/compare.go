@@ -42,7 +42,9 @@ func carried(format string, cfg node.Config) node.Config {
 		out.Network = carriedNetwork(*cfg.Network)
 	}
 	if format == Ignition {
-		out.InstanceID, out.Start, out.Done = "", "", ""
+		out.InstanceID = ""
+		out.Start = ""
+		out.Done = ""
 	}
 	return out
 }
@@ -67,7 +69,10 @@ func carriedLink(l *node.Link) {
 	if !l.Gateway.IsValid() { // network-config may write both alike
 		l.Gateway = l.TakeDefaultRoute(netip.IPv4Unspecified())
 	}
-	l.Addresses, l.Routes, l.Nameservers, l.Search = some(l.Addresses), some(slices.Clone(l.Routes)), some(l.Nameservers), some(l.Search)
+	l.Addresses = some(l.Addresses)
+	l.Routes = some(slices.Clone(l.Routes))
+	l.Nameservers = some(l.Nameservers)
+	l.Search = some(l.Search)
 	for i := range l.Routes {
 		l.Routes[i].At = problem.At{}
 	}

@@ -342,8 +342,8 @@ func (a accounts) user(t *testing.T, root string, u node.User) string {
 		hash = ""
 	}
 	shell := "default"
-	if s := a.passwd[u.Name][6]; u.Shell != "" {
-		shell = s
+	if u.Shell != "" {
+		shell = a.passwd[u.Name][6]
 	}
 	var keys []string
 	for _, file := range []string{".ssh/authorized_keys", ".ssh/authorized_keys.d/ignition"} {

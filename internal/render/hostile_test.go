@@ -76,9 +76,13 @@ func kindsOfFields() []string {
 // one returns a sample with one value for each field, because PyYAML is slow.
 func one() node.Config {
 	cfg := sample()
-	cfg.Files, cfg.Units, cfg.Users = cfg.Files[4:5], cfg.Units[:2], cfg.Users[1:]
+	cfg.Files = cfg.Files[4:5]
+	cfg.Units = cfg.Units[:2]
+	cfg.Users = cfg.Users[1:]
 	cfg.Programs = []node.Program{tiny}
-	cfg.Users[0].SSHAuthorizedKeys, cfg.Users[0].Groups, cfg.Users[0].Shell = []string{sshKey}, []string{"adm"}, "/bin/bash"
+	cfg.Users[0].SSHAuthorizedKeys = []string{sshKey}
+	cfg.Users[0].Groups = []string{"adm"}
+	cfg.Users[0].Shell = "/bin/bash"
 	return cfg
 }
 

@@ -265,7 +265,9 @@ func canonicalRoutes(all []string) []string {
 		if words[0] != "route" {
 			continue
 		}
-		to, via, more := "", "", ""
+		to := ""
+		via := ""
+		more := ""
 		for j := 1; j+1 < len(words); j += 2 {
 			if words[j] == "Gateway" {
 				via = words[j+1]

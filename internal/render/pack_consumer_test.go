@@ -56,7 +56,9 @@ func TestBareGzipWherePackedIsTooLarge(t *testing.T) {
 		"text only": func(c *node.Config) { c.UserDataLimit = len(packed) - 1 },
 		"fits":      func(c *node.Config) { c.UserDataLimit, c.TakesBinary = len(packed), true },
 		"with a program": func(c *node.Config) {
-			c.UserDataLimit, c.TakesBinary, c.Programs = len(packed)-1, true, []node.Program{pack([]byte("a program"))}
+			c.UserDataLimit = len(packed) - 1
+			c.TakesBinary = true
+			c.Programs = []node.Program{pack([]byte("a program"))}
 		},
 	} {
 		if doc := encode(change); !bytes.HasPrefix(doc, []byte("MIME-Version: ")) {

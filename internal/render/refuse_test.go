@@ -253,7 +253,9 @@ func checkRefused(t *testing.T, format string, err error, want string) {
 
 func TestAllProblemsAtOnce(t *testing.T) {
 	cfg := sample()
-	cfg.Files[0].Path, cfg.Users[0].Name, cfg.Network.Ethernets[0].Name = "x", "X", "x y"
+	cfg.Files[0].Path = "x"
+	cfg.Users[0].Name = "X"
+	cfg.Network.Ethernets[0].Name = "x y"
 	_, err := render.Encode(render.CloudInit, render.Butane{}, cfg)
 	var refused *render.Refused
 	if !errors.As(err, &refused) || len(refused.Problems) < 3 {

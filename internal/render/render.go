@@ -110,7 +110,9 @@ func Encode(format string, butane Butane, cfg node.Config) (Document, error) {
 // withCarrier returns a copy of a network without node.Link.WithoutCarrier. NetworkManager does not need that setting, and
 // cloud-init's own renderers do not know it.
 func withCarrier(n node.Network) *node.Network {
-	n.Ethernets, n.Bonds, n.VLANs = slices.Clone(n.Ethernets), slices.Clone(n.Bonds), slices.Clone(n.VLANs)
+	n.Ethernets = slices.Clone(n.Ethernets)
+	n.Bonds = slices.Clone(n.Bonds)
+	n.VLANs = slices.Clone(n.VLANs)
 	for _, l := range n.Links() {
 		l.WithoutCarrier = false
 	}

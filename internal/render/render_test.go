@@ -75,8 +75,9 @@ func TestIgnitionVersions(t *testing.T) {
 		if k.format != render.Ignition {
 			continue
 		}
-		want := map[string]string{"1.0.0": "3.3.0", "1.1.0": "3.4.0", "1.4.0": "3.3.0", "1.5.0": "3.4.0", "1.6.0": "3.5.0",
-			"1.7.0": "3.6.0"}[k.butane.Version]
+		ignitionOf := map[string]string{"1.0.0": "3.3.0", "1.1.0": "3.4.0", "1.4.0": "3.3.0", "1.5.0": "3.4.0", "1.6.0": "3.5.0",
+			"1.7.0": "3.6.0"}
+		want := ignitionOf[k.butane.Version]
 		doc := data(t, mustEncode(t, k.format, k.butane, small()), render.IgnitionConfig)
 		if !bytes.HasPrefix(doc, []byte(`{"ignition":{"version":"`+want+`"}`)) || !bytes.HasSuffix(doc, []byte("}\n")) {
 			t.Errorf("%s: %s", k.name, doc)

@@ -43,7 +43,9 @@ func TestPartsOfDeriveAreKeptApart(t *testing.T) {
 
 func TestFirstKeyRejectsWhatIsNoScalar(t *testing.T) {
 	order := elliptic.P256().Params().N.FillBytes(make([]byte, 32))
-	zero, above, good := make([]byte, 32), bytes.Repeat([]byte{0xff}, 32), bytes.Repeat([]byte{0x42}, 32)
+	zero := make([]byte, 32)
+	above := bytes.Repeat([]byte{0xff}, 32)
+	good := bytes.Repeat([]byte{0x42}, 32)
 	for name, candidates := range map[string][][]byte{
 		"first":                  {good, zero, zero},
 		"after zero":             {zero, good, zero},

@@ -105,7 +105,9 @@ func (c *Cluster) addAPIServerFile(at At, flag, place string, file File) {
 	if !c.Spec.Kubernetes.addFlag(at, flag, place) {
 		return // ruleAPIServerFields reports that
 	}
-	file.At, file.Path, file.Mode = at, textAt(at, place), textAt(at, "0600")
+	file.At = at
+	file.Path = textAt(at, place)
+	file.Mode = textAt(at, "0600")
 	files := &c.Spec.ControlPlane.Files
 	files.Items, files.Set = append(slices.Clone(files.Items), file), true
 }

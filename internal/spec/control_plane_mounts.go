@@ -145,7 +145,9 @@ func addMount(list []Mount, m Mount) []Mount {
 	for i, known := range list {
 		if known.Path == m.Path {
 			if !m.ReadOnly {
-				list[i].ReadOnly, list[i].Type, list[i].Missing = false, m.Type, m.Missing
+				list[i].ReadOnly = false
+				list[i].Type = m.Type
+				list[i].Missing = m.Missing
 			}
 			return list
 		}

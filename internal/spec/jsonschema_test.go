@@ -30,7 +30,8 @@ func TestSchemaAndRules(t *testing.T) {
 		if len(complaints) > 0 && (warnings[name] || name == "base") {
 			t.Errorf("%s: gen takes it, the schema says %q", name, complaints)
 		}
-		if all[rules[name]]++; len(complaints) > 0 {
+		all[rules[name]]++
+		if len(complaints) > 0 {
 			refused[rules[name]]++
 		}
 	}

@@ -31,6 +31,9 @@ type Mirror struct {
 	Repository string
 }
 
+// defaultPorts has, for each scheme, the end of a host that says nothing new.
+var defaultPorts = map[string]string{"https": ":443", "http": ":80"}
+
 // ParseMirror reads the URL of a mirror. A path is that of a repository of Nexus or Artifactory, or else that of a
 // project, which comes after /v2. Any other URL that has /v2 in its path is asked exactly there.
 func ParseMirror(text string) Mirror {
@@ -38,14 +41,15 @@ func ParseMirror(text string) Mirror {
 	if err != nil {
 		return Mirror{URL: &url.URL{}} // the rules refuse it
 	}
-	u.Host = strings.TrimSuffix(strings.ToLower(u.Host), map[string]string{"https": ":443", "http": ":80"}[u.Scheme])
+	u.Host = strings.TrimSuffix(strings.ToLower(u.Host), defaultPorts[u.Scheme])
 	u.Path, u.RawPath = strings.TrimRight(u.Path, "/"), ""
 	exact := slices.Contains(strings.Split(u.Path, "/"), "v2")
 	mirror := Mirror{URL: u}
 	if found := nexusPath.FindStringSubmatch(u.Path); found != nil && found[2] != "v2" {
 		u.Path, mirror.Repository = found[1]+"/v2", found[2]
 	} else if found := artifactoryPath.FindStringSubmatch(u.Path); found != nil && found[1] != "v2" {
-		if mirror.Repository = found[1]; !exact {
+		mirror.Repository = found[1]
+		if !exact {
 			u.Path = "/artifactory/api/docker/" + found[1] + "/v2"
 		}
 	} else if u.Path != "" && !exact {

@@ -40,7 +40,7 @@ func (s Scope) RegistryAt(address string) (name string, found Registry, known bo
 	if err != nil {
 		return "", Registry{}, false
 	}
-	port := map[string]string{"https": ":443", "http": ":80"}[u.Scheme]
+	port := defaultPorts[u.Scheme]
 	bare := func(name string) string { return strings.TrimSuffix(RegistryName(name), port) }
 	for _, exactly := range []bool{true, false} {
 		for _, r := range s.Registries.Entries {

@@ -20,7 +20,9 @@ func ruleNetworkWhole(v *validator, t Target) {
 	if t.Node == nil {
 		return
 	}
-	n, address, instead := t.Network, below(t.Node.At, "address"), "write interface: ens33 here, or the node's mac"
+	n := t.Network
+	address := below(t.Node.At, "address")
+	instead := "write interface: ens33 here, or the node's mac"
 	if len(n.Ethernets.Entries) > 0 {
 		instead += "; ethernets is for further NICs, so the NIC with the node's address does not belong there"
 	}

@@ -272,7 +272,8 @@ func (v *validator) checkNeeded(program string, part Free, value map[string]any,
 				"%s does not start: ImagePolicyWebhook has no imagePolicy with a kubeConfigFile", program)
 		}
 	}
-	if plugin, _ := value["name"].(string); document == "AdmissionConfiguration.plugins[]" && value["configuration"] != nil {
+	plugin, _ := value["name"].(string)
+	if document == "AdmissionConfiguration.plugins[]" && value["configuration"] != nil {
 		v.checkKind(program, plugin, pluginKinds[plugin], part.Below("configuration"))
 	}
 	switch document {

@@ -92,7 +92,9 @@ func ruleIPv6Gateway(v *validator, t Target) {
 	if t.Node == nil || !t.Node.Address.Set || v.failed[t.Node.Address.Path] || v.failed[t.Network.Gateway.Path] {
 		return
 	}
-	at, own, gateway := t.Node.Address.At, t.IPv6Address(), t.Network.Gateway.V.IPv6
+	at := t.Node.Address.At
+	own := t.IPv6Address()
+	gateway := t.Network.Gateway.V.IPv6
 	switch {
 	case !gateway.IsValid():
 	case !own.IsValid():

@@ -93,13 +93,14 @@ func (t Target) getsAnyway(flag, value string) bool {
 	if t.Node == nil || value == "" {
 		return false
 	}
-	return value == map[string]string{
+	written := map[string]string{
 		"kubelet/hostname-override":        t.Name.V,
 		"kubelet/node-ip":                  t.Node.Address.V.Whole(),
 		"etcd/name":                        t.Name.V,
 		"kube-apiserver/advertise-address": cmp.Or(t.Kubernetes.APIServer.AdvertiseAddress.V, t.Node.Address.V).String(),
 		"kube-apiserver/secure-port":       strconv.Itoa(t.Kubernetes.APIServer.BindPort.V),
-	}[flag]
+	}
+	return value == written[flag]
 }
 
 // replacesField reports whether a flag has labels or taints with which the kubelet starts, for a machine without that field. A control

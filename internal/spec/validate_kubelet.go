@@ -23,7 +23,9 @@ func (c *Cluster) KubeletSetting(t Target, key string) Free { return c.kubeletSe
 // kubeletSettings returns a function that finds a setting of a machine's kubelet: in its field, in its flag, or else in the kubelet's
 // configuration. The value of a flag is converted to what the configuration would have.
 func (c *Cluster) kubeletSettings(t Target) func(key string) Free {
-	kubelet, document, own := t.Kubernetes.Kubelet, c.kubeletDocument(t), t.Kubernetes.Kubelet.ConfigFields()
+	kubelet := t.Kubernetes.Kubelet
+	document := c.kubeletDocument(t)
+	own := t.Kubernetes.Kubelet.ConfigFields()
 	patch, _ := c.Spec.Kubernetes.Patches.Get("KubeletConfiguration")
 	return func(key string) Free {
 		if key == "maxPods" && kubelet.MaxPods.Set {
@@ -141,7 +143,8 @@ func ruleKubeletAmount(v *validator, t Target) {
 			setting := v.KubeletSetting(t, key)
 			for resource, value := range InOrder(setting.V) {
 				amount, text := value.(string)
-				if at := placeIn(setting, resource); !slices.Contains(kind.resources, resource) {
+				at := placeIn(setting, resource)
+				if !slices.Contains(kind.resources, resource) {
 					v.tableErrorf(at, v.oneOf(resource, kind.resources), "the kubelet knows no resource %q in %s", resource, key)
 				} else if text && !kind.takes(amount) {
 					v.programErrorf(at, kind.instead, "%.40q is not %s", amount, kind.what)

@@ -129,7 +129,8 @@ func ruleKubeletTwice(v *validator, t Target) {
 	for _, path := range leaves(kubelet.Config.V) {
 		once(path, "kubernetes.kubelet.config."+strings.Join(path, "."), kubelet.Config.Place(path...).Line)
 	}
-	if pods := fields["maxPods"]; kubelet.MaxPods.Set {
+	pods := fields["maxPods"]
+	if kubelet.MaxPods.Set {
 		once([]string{"maxPods"}, "kubernetes.kubelet.maxPods", kubelet.MaxPods.Line)
 		if pods != nil && pods != int64(kubelet.MaxPods.V) {
 			v.errorf(kubelet.Config.Place("maxPods"), "keep one of the two", "%s has kubelet.maxPods as well, on line %d", t.Name.V,

@@ -59,7 +59,10 @@ func ruleVolume(v *validator) {
 			refuse := func(what, instead string) {
 				v.programErrorf(volumes.At, instead, "%s does not start with this volume: %s", c.name, what)
 			}
-			name, from, to, kind := volume.Text("name"), volume.Text("hostPath"), volume.Text("mountPath"), volume.Text("pathType")
+			name := volume.Text("name")
+			from := volume.Text("hostPath")
+			to := volume.Text("mountPath")
+			kind := volume.Text("pathType")
 			what, instead := labelMistake(name)
 			switch {
 			case v.someUnknownKey(volume): // rulePatchFields reports it

@@ -238,7 +238,8 @@ func (v *validator) reportField(at At, key, document string) {
 		instead = cmp.Or(reserved()[inside+"."+near], "did you mean "+near+"?") // do not propose a key that is refused
 	}
 	where := "in Kubernetes " + v.version.MinorNumber()
-	if kind, _, _ := strings.Cut(inside, "."); !v.version.KnowsFields() {
+	kind, _, _ := strings.Cut(inside, ".")
+	if !v.version.KnowsFields() {
 		where, instead = "in the versions that this muster knows", instead+" (unless "+v.version.MinorNumber()+" has it)"
 	} else if slices.Contains(patchKinds, kind) {
 		where += ", so it has no effect"

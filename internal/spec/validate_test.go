@@ -48,7 +48,8 @@ var testProfiles = sync.OnceValue(func() map[string]ProfileFacts {
 	for _, file := range archive.Files {
 		var p profiles.Profile
 		var problems problem.List
-		if decode.IntoPart(&p, file.Data, &problems); problems.Failed() {
+		decode.IntoPart(&p, file.Data, &problems)
+		if problems.Failed() {
 			panic(problems.Sorted()[0].String())
 		}
 		all[file.Name] = FactsOf(&p, p.Runtime.Socket.V)
@@ -276,10 +277,23 @@ func withoutBroad(except string) (putBack func()) {
 
 // without removes a rule from the tables, and returns the function that puts it back.
 func without(rule string) func() {
-	s, n, a, b, d := stringRules, numberRules, scopeRules, targetRules, clusterRules
-	stringRules, numberRules, scopeRules, targetRules, clusterRules = drop(s, rule), drop(n, rule), drop(a, rule), drop(b,
-		rule), drop(d, rule)
-	return func() { stringRules, numberRules, scopeRules, targetRules, clusterRules = s, n, a, b, d }
+	s := stringRules
+	n := numberRules
+	a := scopeRules
+	b := targetRules
+	d := clusterRules
+	stringRules = drop(s, rule)
+	numberRules = drop(n, rule)
+	scopeRules = drop(a, rule)
+	targetRules = drop(b, rule)
+	clusterRules = drop(d, rule)
+	return func() {
+		stringRules = s
+		numberRules = n
+		scopeRules = a
+		targetRules = b
+		clusterRules = d
+	}
 }
 
 func drop[T any](rules []T, name string) []T {

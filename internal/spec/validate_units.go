@@ -33,7 +33,8 @@ func (u Unit) DefaultInstance() string {
 	instance, section := "", ""
 	for _, text := range u.texts() {
 		for _, line := range JoinedLines(text.V, "#;") {
-			if key, value, _ := strings.Cut(line, "="); line[0] == '[' {
+			key, value, _ := strings.Cut(line, "=")
+			if line[0] == '[' {
 				section = line
 			} else if section == "[Install]" && strings.TrimSpace(key) == "DefaultInstance" {
 				instance = strings.TrimSpace(value)

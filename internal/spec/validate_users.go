@@ -273,7 +273,9 @@ func readBySudo(f File) bool {
 func (v *validator) warnLine(f File, line int, instead, message string) {
 	p := problem.Problem{Severity: problem.Warning, At: f.Contents.LineAt(line), Instead: instead, Message: message}
 	if f.Source.Set {
-		p.File, p.At, p.Accept = Beside(v.problems.File, f.Source.V), At{Line: line + 1, Column: 1}, f.Source.Path
+		p.File = Beside(v.problems.File, f.Source.V)
+		p.At = At{Line: line + 1, Column: 1}
+		p.Accept = f.Source.Path
 	}
 	v.problems.Add(p)
 }

@@ -13,7 +13,9 @@ var virtualIPRules = []func(*validator){ruleVirtualIPMoves, ruleVirtualIPFree, r
 
 // defaultVirtualIP makes virtualIP the endpoint. If the endpoint is a name for it, the API servers' certificate gets the address as well.
 func (k *Kubernetes) defaultVirtualIP(port string) {
-	address, text, sans := k.VirtualIP, k.VirtualIP.V.String(), &k.APIServer.CertSANs
+	address := k.VirtualIP
+	text := k.VirtualIP.V.String()
+	sans := &k.APIServer.CertSANs
 	if !address.Set {
 		return
 	}

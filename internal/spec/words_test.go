@@ -16,7 +16,9 @@ import (
 // TestWords writes each word of words.txt into a spec, at the first block of its type. It gets the answer that is there, and gen takes what
 // the answer says to write. The pages that an answer names have the heading.
 func TestWords(t *testing.T) {
-	base, tried, blocks := readBase(t), map[string]bool{}, pathsOfBlocks()
+	base := readBase(t)
+	tried := map[string]bool{}
+	blocks := pathsOfBlocks()
 	pages, answer := 0, ""
 	for i, line := range strings.Split(wordsFile, "\n") {
 		words, indented := strings.CutPrefix(line, "\t")

@@ -159,7 +159,9 @@ func (e *example) put(t *testing.T, m *model, tree map[string]any, b *block, pat
 		if err != nil {
 			t.Fatal(err)
 		}
-		tree[key], e.parent, e.path = value, tree, walked
+		tree[key] = value
+		e.parent = tree
+		e.path = walked
 		return
 	}
 	var child map[string]any
@@ -170,10 +172,14 @@ func (e *example) put(t *testing.T, m *model, tree map[string]any, b *block, pat
 		if len(items) == 0 {
 			items = []any{map[string]any{}}
 		}
-		tree[key], child, walked = items, items[0].(map[string]any), walked+"[0]"
+		tree[key] = items
+		child = items[0].(map[string]any)
+		walked += "[0]"
 	case rest[0] == "NAME":
 		child = map[string]any{}
-		tree[key], rest, walked = map[string]any{"lan9": child}, rest[1:], walked+".lan9"
+		tree[key] = map[string]any{"lan9": child}
+		rest = rest[1:]
+		walked += ".lan9"
 	default:
 		child, _ = tree[key].(map[string]any)
 		if child == nil {
@@ -196,7 +202,8 @@ func innermost(s shape) shape {
 
 func addSiblings(tree map[string]any, f field) {
 	for name, value := range siblings[f.owner] {
-		if tree[name] = value; value == nil {
+		tree[name] = value
+		if value == nil {
 			delete(tree, name)
 		}
 	}

@@ -50,7 +50,10 @@ func (m *model) jsonSchema() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	root.Draft, root.Title, root.Description, root.Definitions = draft, "Muster cluster spec", m.blocks[0].doc, definitions
+	root.Draft = draft
+	root.Title = "Muster cluster spec"
+	root.Description = m.blocks[0].doc
+	root.Definitions = definitions
 	return root.encode()
 }
 

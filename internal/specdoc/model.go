@@ -194,7 +194,8 @@ func (m *model) visitField(f field, at place) error {
 	m.allow(at.child(f.key, ""), at.scope)
 	inner, suffix := f.shape, ""
 	for inner.item != nil {
-		if suffix += "[]"; inner.kind == table {
+		suffix += "[]"
+		if inner.kind == table {
 			suffix = strings.TrimSuffix(suffix, "[]") + ".NAME"
 		}
 		inner = *inner.item

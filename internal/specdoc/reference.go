@@ -140,7 +140,8 @@ func (m *model) usualWhere(b *block) (usual string) {
 	count := map[string]int{}
 	for _, f := range b.fields {
 		text := m.whereOf(b, f)
-		if count[text]++; count[text] > count[usual] {
+		count[text]++
+		if count[text] > count[usual] {
 			usual = text
 		}
 	}

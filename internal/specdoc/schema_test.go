@@ -56,7 +56,8 @@ func TestSchemaRefusesBrokenSpecs(t *testing.T) {
 			value, written := e.parent[e.field.key]
 			mutate(e.parent)
 			documents[e.path+": "+name] = e.text(t)
-			if e.parent[e.field.key] = value; !written {
+			e.parent[e.field.key] = value
+			if !written {
 				delete(e.parent, e.field.key)
 			}
 		}

@@ -31,7 +31,9 @@ func TestEverySpecRendersWithoutWarning(t *testing.T) {
 			if name != starter.Suggested() && name != "flatcar-containerd" && (i+j)%5 != 0 {
 				continue
 			}
-			c.Platform, c.Single, c.Architecture = platform, (i+j)%4 == 3, []string{"amd64", "arm64"}[(i+j/2)%2]
+			c.Platform = platform
+			c.Single = (i+j)%4 == 3
+			c.Architecture = []string{"amd64", "arm64"}[(i+j/2)%2]
 			if !c.HasPackages() {
 				c.Architecture = "amd64"
 			}

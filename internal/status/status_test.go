@@ -39,7 +39,10 @@ func TestLogHasALineForEachChange(t *testing.T) {
 		func() {},
 		func() { v.Now = now.Add(time.Minute) },
 		func() {
-			v.Silent, v.Store.UID, v.Init.Holder, v.Init.Epoch = nil, "u", "cp1", 1
+			v.Silent = nil
+			v.Store.UID = "u"
+			v.Init.Holder = "cp1"
+			v.Init.Epoch = 1
 			v.Nodes[0].Step, v.Nodes[0].Since = "kubeadm init", now
 		},
 		func() {

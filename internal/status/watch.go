@@ -46,7 +46,9 @@ func (w *Watch) Show(now time.Time, v View, machines []Machine) (news bool) {
 	}
 	changed("cluster "+v.Cluster, "", v.Summary(), "")
 	for _, m := range machines {
-		step, rest, since := m.Step, "", ""
+		step := m.Step
+		rest := ""
+		since := ""
 		if m.Ready {
 			step = "Ready"
 		} else if m.Since != "" {
@@ -105,8 +107,11 @@ func (w *Watch) draw(v View, machines []Machine) {
 	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "NAME\tROLE\tREADY\tSTEP\tSINCE\tWAITS FOR")
 	for _, m := range rows {
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", m.Name, m.Role, map[bool]string{true: "yes", false: "no"}[m.Ready], m.Step, m.Since,
-			m.WaitsFor)
+		ready := "no"
+		if m.Ready {
+			ready = "yes"
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", m.Name, m.Role, ready, m.Step, m.Since, m.WaitsFor)
 	}
 	_ = t.Flush() // a Builder never fails
 	if left := len(machines) - len(rows); left > 0 {

@@ -86,7 +86,8 @@ func parse(line string) (Release, bool) {
 		words, changed = words[:n-1], dirty
 	}
 	tag := strings.Join(words, "")
-	if r.Version = tag; !semver.IsValid(tag) || behindTag.MatchString(tag) {
+	r.Version = tag
+	if !semver.IsValid(tag) || behindTag.MatchString(tag) {
 		r.Version = module.PseudoVersion("", behindTag.ReplaceAllString(tag, ""), date, r.Commit[:12])
 	}
 	r.Version += changed

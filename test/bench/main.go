@@ -150,9 +150,14 @@ func measure(gen, butane, folder, spec string, documents int) (string, error) {
 			return "", err
 		}
 		if i == 0 {
-			made, copied, synced = took, copying, copying+syncing
+			made = took
+			copied = copying
+			synced = copying + syncing
 		}
-		made, copied, synced, peak = min(made, took), min(copied, copying), min(synced, copying+syncing), max(peak, memory)
+		made = min(made, took)
+		copied = min(copied, copying)
+		synced = min(synced, copying+syncing)
+		peak = max(peak, memory)
 	}
 	tools, err := byTools(butane, out, documents)
 	if err != nil {

@@ -59,7 +59,9 @@ func (k *Kubernetes) Init(node string, hosts ...netip.Addr) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.up, k.etcd = true, nil
-	k.nodes, k.roles, k.tokens = map[string]rendezvous.NodeObject{}, map[string]rendezvous.Role{}, map[string]Token{}
+	k.nodes = map[string]rendezvous.NodeObject{}
+	k.roles = map[string]rendezvous.Role{}
+	k.tokens = map[string]Token{}
 	k.add(node, credential.ControlPlane)
 	k.addMember(node, hosts, false)
 }

@@ -38,7 +38,9 @@ func NewCertificates(addresses ...net.IP) (*Certificates, error) {
 			NotBefore: now.Add(-time.Hour), NotAfter: now.Add(24 * time.Hour)}
 	}
 	ca := template(1)
-	ca.IsCA, ca.BasicConstraintsValid, ca.KeyUsage = true, true, x509.KeyUsageCertSign
+	ca.IsCA = true
+	ca.BasicConstraintsValid = true
+	ca.KeyUsage = x509.KeyUsageCertSign
 	server := template(2)
 	server.IPAddresses, server.ExtKeyUsage = addresses, []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}
 	server.DNSNames = []string{"kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"}

@@ -116,8 +116,9 @@ func CloudInitSchema(tb testing.TB, userData []byte) []Part {
 // slash. What netplan gets is read by `netplan generate` as well.
 func NetConvert(tb testing.TB, networkConfig []byte, renderer string) map[string]string {
 	tb.Helper()
-	distro, known := map[string]string{"eni": "debian", "sysconfig": "centos", "networkd": "arch", "netplan": "ubuntu",
-		"network-manager": "fedora"}[renderer]
+	distroOf := map[string]string{"eni": "debian", "sysconfig": "centos", "networkd": "arch", "netplan": "ubuntu",
+		"network-manager": "fedora"}
+	distro, known := distroOf[renderer]
 	if !known {
 		tb.Fatalf("renderer %q: use eni, sysconfig, networkd, netplan or network-manager", renderer)
 	}

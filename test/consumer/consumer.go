@@ -95,7 +95,9 @@ func run(cmd func(context.Context) *exec.Cmd, stdin []byte) result {
 	defer cancel()
 	c := cmd(ctx)
 	var stdout, stderr bytes.Buffer
-	c.Stdin, c.Stdout, c.Stderr = bytes.NewReader(stdin), &stdout, &stderr
+	c.Stdin = bytes.NewReader(stdin)
+	c.Stdout = &stdout
+	c.Stderr = &stderr
 	c.Env = append([]string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LANG=C.UTF-8", "HOME=/root"}, c.Env...)
 	c.WaitDelay = 5 * time.Second
 	err := c.Run()

@@ -99,7 +99,9 @@ func NewCA(tb testing.TB) *CA {
 	tb.Helper()
 	ca := &CA{}
 	template := certificateFor("only for tests")
-	template.IsCA, template.BasicConstraintsValid, template.KeyUsage = true, true, x509.KeyUsageCertSign
+	template.IsCA = true
+	template.BasicConstraintsValid = true
+	template.KeyUsage = x509.KeyUsageCertSign
 	ca.certificate = template
 	ca.PEM, ca.key = ca.sign(tb, template)
 	return ca

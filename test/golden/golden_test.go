@@ -69,7 +69,9 @@ func TestGolden(t *testing.T) {
 	for _, name := range cases(t) {
 		t.Run(name, func(t *testing.T) {
 			result, problems := generated(t, name)
-			files, folder, got := goldenFiles(t, name), filepath.Join(name, "golden"), pinned(t, name, result)
+			files := goldenFiles(t, name)
+			folder := filepath.Join(name, "golden")
+			got := pinned(t, name, result)
 			if *update {
 				writeTree(t, filepath.Join(name, "out"), got)
 				if _, err := files.Write(folder); err != nil {

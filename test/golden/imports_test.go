@@ -94,7 +94,8 @@ func TestNoImportRunsUpward(t *testing.T) {
 	for _, line := range goList(t, "-f", `{{.ImportPath}} {{join .Imports " "}}`, "./...") {
 		importer, imports, _ := strings.Cut(line, " ")
 		own, known := layerOf[importer]
-		if delete(unseen, importer); !known {
+		delete(unseen, importer)
+		if !known {
 			if !strings.HasPrefix(importer, "muster/test/") {
 				t.Errorf("%s is in no layer: add it to the lowest one that has all it imports", importer)
 			}

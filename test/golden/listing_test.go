@@ -40,7 +40,9 @@ func TestListingIsTheSpec(t *testing.T) {
 				t.Errorf("%s: %s is listed as %v, want %v", name, target.Name.V, got, want)
 			}
 			checkListedFiles(t, m, layout.Machine(target.Pool != nil, target.Name.V), result.Tree)
-			seen[m.Kind], seen[m.Format], seen[m.Encoding] = true, true, true
+			seen[m.Kind] = true
+			seen[m.Format] = true
+			seen[m.Encoding] = true
 			seen["dual-stack"] = seen["dual-stack"] || m.IPv6Address != nil
 		}
 		if got, want := valueOf(listing.Cluster.VirtualIP), result.Cluster.Spec.Kubernetes.VirtualIP; (got != "") != want.Set {

@@ -33,7 +33,10 @@ func TestNewerConsumers(t *testing.T) {
 	r := consumer.Release(*release)
 	var names []string
 	var boots []consumer.Boot
-	networkManager, keepalived, nft, sudo := distinct{}, distinct{}, distinct{}, distinct{}
+	networkManager := distinct{}
+	keepalived := distinct{}
+	nft := distinct{}
+	sudo := distinct{}
 	ofKeepalived := map[string][]byte{"/etc/keepalived/muster-card.conf": []byte("interface eth0\n")}
 	for _, folder := range append(cases(t), everyProfile(t)...) {
 		result, _ := generated(t, folder)

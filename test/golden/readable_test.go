@@ -88,7 +88,8 @@ func sectionsOf(t *testing.T, folder string, m plan.Machine) map[string]string {
 	for title, change := range all {
 		names, title, _ := strings.Cut(title, ": ")
 		if names, on := strings.CutPrefix(names, "on "); on && slices.Contains(strings.Split(names, ", "), m.Config.Name) {
-			if own[title] = apply(t, own[title], change); change == "<<absent>>\n" {
+			own[title] = apply(t, own[title], change)
+			if change == "<<absent>>\n" {
 				delete(own, title)
 			}
 		}
@@ -122,7 +123,9 @@ func readSections(t *testing.T, file string) map[string]string {
 
 func apply(t *testing.T, usual, change string) string {
 	t.Helper()
-	lines, at, out := slices.Collect(strings.Lines(usual)), 0, ""
+	lines := slices.Collect(strings.Lines(usual))
+	at := 0
+	out := ""
 	for line := range strings.Lines(change) {
 		switch line[0] {
 		case '+':

@@ -196,9 +196,13 @@ func (p *Plane) handler() http.Handler {
 func (p *Plane) nodes(*http.Request) (int, any) {
 	var rows, items []object
 	for name, ready := range p.ready {
-		rows = append(rows, object{"cells": []string{name, map[bool]string{true: "Ready,SchedulingDisabled", false: "NotReady"}[ready]}})
+		cell, status := "NotReady", "False"
+		if ready {
+			cell, status = "Ready,SchedulingDisabled", "True"
+		}
+		rows = append(rows, object{"cells": []string{name, cell}})
 		items = append(items, object{"metadata": object{"name": name}, "status": object{"conditions": []object{{"type": "Ready",
-			"status": map[bool]string{true: "True", false: "False"}[ready], "lastHeartbeatTime": p.reported[name]}}}})
+			"status": status, "lastHeartbeatTime": p.reported[name]}}}})
 	}
 	return http.StatusOK, object{"rows": rows, "items": items} // as a table and as a list
 }
@@ -254,7 +258,8 @@ func (p *Plane) snapshot(w http.ResponseWriter, _ *http.Request) {
 			return
 		}
 	}
-	if sum := sha256.Sum256(database); !p.Breaks.Load() {
+	sum := sha256.Sum256(database)
+	if !p.Breaks.Load() {
 		_ = out.Encode(object{"result": object{"blob": sum[:]}}) // fails only if the client has gone
 	}
 }

@@ -48,15 +48,21 @@ func Sparse(t testing.TB, size int64) string {
 	return path
 }
 
+// fats has, for each width of a FAT, a size and a cluster with which mkfs.vfat makes it.
+var fats = map[int]struct {
+	mib               int
+	sectorsPerCluster string
+}{12: {5, "8"}, 16: {9, "2"}, 32: {34, "1"}}
+
 // Patch writes into a file.
 func Patch(t testing.TB, path string, at int64, data []byte) {
 	t.Helper()
 	file, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err == nil {
-		_, err = file.WriteAt(data, at)
-		err = cmp.Or(err, file.Close())
-	}
 	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = file.WriteAt(data, at)
+	if err := cmp.Or(err, file.Close()); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -65,7 +71,8 @@ func Patch(t testing.TB, path string, at int64, data []byte) {
 func (i Image) Write(t testing.TB) string {
 	t.Helper()
 	bits := cmp.Or(i.FAT, 12)
-	esp, root := map[int]int{12: 5, 16: 9, 32: 34}[bits], cmp.Or(i.RootMiB, 1)
+	esp := fats[bits].mib
+	root := cmp.Or(i.RootMiB, 1)
 	path := Sparse(t, int64(2+esp+root+1)<<20)
 	n := []int{14, 15, 1}
 	if i.RootLast {
@@ -76,8 +83,7 @@ func (i Image) Write(t testing.TB) string {
 %d: start=2MiB, size=%dMiB, type=uefi
 %d: start=%dMiB, size=%dMiB, type=linux
 `, n[0], n[1], esp, n[2], 2+esp, root))
-	perCluster := map[int]string{12: "8", 16: "2", 32: "1"}[bits]
-	Run(t, "mkfs.vfat", "-F", fmt.Sprint(bits), "-s", perCluster, "--offset", "4096", path, fmt.Sprint(esp<<10))
+	Run(t, "mkfs.vfat", "-F", fmt.Sprint(bits), "-s", fats[bits].sectorsPerCluster, "--offset", "4096", path, fmt.Sprint(esp<<10))
 	tree := t.TempDir()
 	for name, data := range i.ESP {
 		name = filepath.Join(tree, name)

@@ -85,12 +85,12 @@ func buildTree(files []File) (*node, error) {
 			problems = append(problems, fmt.Errorf("files[%d] has no name: give it a path such as \"user-data\"", i))
 			continue
 		}
-		err := checkFile(f)
-		if err == nil {
-			var made int
-			made, err = root.add(f)
-			folders += made
+		if err := checkFile(f); err != nil {
+			problems = append(problems, fmt.Errorf("file %q: %w", f.Name, err))
+			continue
 		}
+		made, err := root.add(f)
+		folders += made
 		if err != nil {
 			problems = append(problems, fmt.Errorf("file %q: %w", f.Name, err))
 		}

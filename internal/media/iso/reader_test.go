@@ -40,7 +40,9 @@ type readTree map[string]readFile
 func readISO(t testing.TB, image []byte) (label string, rockRidge, bare, joliet readTree) {
 	t.Helper()
 	r := &isoReader{t: t, image: image}
-	primary, supplementary, end := r.sector(16), r.sector(17), r.sector(18)
+	primary := r.sector(16)
+	supplementary := r.sector(17)
+	end := r.sector(18)
 	r.require(primary[0] == 1 && supplementary[0] == 2 && end[0] == 255, "descriptor types")
 	for _, d := range [][]byte{primary, supplementary, end} {
 		r.require(string(d[1:6]) == "CD001" && d[6] == 1, "descriptor identifier")
@@ -52,7 +54,9 @@ func readISO(t testing.TB, image []byte) (label string, rockRidge, bare, joliet 
 	jolietLabel := strings.TrimRight(r.utf16(supplementary[40:72]), " ")
 	r.require(label == jolietLabel, "labels %q and %q differ", label, jolietLabel)
 
-	rockRidge, bare, joliet = readTree{}, readTree{}, readTree{}
+	rockRidge = readTree{}
+	bare = readTree{}
+	joliet = readTree{}
 	r.volume(primary, bare, rockRidge)
 	fileSpans := len(r.spans)
 	r.volume(supplementary, joliet, nil)
@@ -261,7 +265,9 @@ func (r *isoReader) suspFields(area []byte) [][]byte {
 			fields = append(fields, field)
 			continue
 		}
-		sector, offset, size := r.both32(field[4:]), r.both32(field[12:]), r.both32(field[20:])
+		sector := r.both32(field[4:])
+		offset := r.both32(field[12:])
+		size := r.both32(field[20:])
 		r.require(offset+size <= 2048, "continuation crosses a sector")
 		start := sector*2048 + offset
 		r.spans = append(r.spans, span{"continuation", start, start + size})

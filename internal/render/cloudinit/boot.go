@@ -206,7 +206,10 @@ func readBoot(bootCmd, runCmd []command) (boot, error) {
 		return boot{}, fmt.Errorf("bootcmd is not the repair of a cut write")
 	}
 	args := textStrings(bootCmd[0][len(repair):])
-	b.done, b.start, b.digest, b.network = args[0], args[1], args[2], args[3:5]
+	b.done = args[0]
+	b.start = args[1]
+	b.digest = args[2]
+	b.network = args[3:5]
 	var stopped, written, started []string
 	steps := []struct {
 		prefix command

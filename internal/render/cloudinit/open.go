@@ -11,9 +11,10 @@ import (
 // each boothook without its program. The digest of the files is left out of it, because it changes with every one of them.
 func Open(userData []byte) (outline []byte, files []node.File, err error) {
 	configuration, programs, err := splitPrograms(userData)
-	if err == nil {
-		configuration, err = unpack(configuration)
+	if err != nil {
+		return nil, nil, err
 	}
+	configuration, err = unpack(configuration)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -141,7 +141,9 @@ func userDataOf(cfg node.Config) userData {
 	if cfg.Hostname != "" {
 		// Both keys have the same value. From hostname alone cloud-init takes only the first label on Debian. On
 		// CentOS 7 it prefers a domain name from the platform's meta-data.
-		doc.Hostname, doc.FQDN, doc.PreserveHostname = text(cfg.Hostname), text(cfg.Hostname), new(bool)
+		doc.Hostname = text(cfg.Hostname)
+		doc.FQDN = text(cfg.Hostname)
+		doc.PreserveHostname = new(bool)
 	}
 	for _, f := range files {
 		doc.WriteFiles = append(doc.WriteFiles, writeFileOf(f))

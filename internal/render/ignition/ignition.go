@@ -200,7 +200,15 @@ func (p places) find(context path.ContextPath) place {
 		return place{}
 	}
 	index, isIndex := context.Path[2].(int)
-	list := map[any][]place{"files": p.files, "units": p.units, "users": p.users}[context.Path[1]]
+	var list []place
+	switch context.Path[1] {
+	case "files":
+		list = p.files
+	case "units":
+		list = p.units
+	case "users":
+		list = p.users
+	}
 	if !isIndex || index >= len(list) {
 		return place{}
 	}

@@ -136,7 +136,11 @@ func network(match section, l node.Link, bonds []string, n node.Network) unitFil
 			main.set("VLAN", v.Name)
 		}
 	}
-	main.set("DHCP", map[bool]string{true: "ipv4", false: "no"}[l.DHCP4])
+	dhcp := "no"
+	if l.DHCP4 {
+		dhcp = "ipv4"
+	}
+	main.set("DHCP", dhcp)
 	for _, a := range l.Addresses {
 		main.set("Address", a.String())
 	}
@@ -314,7 +318,9 @@ func (r *networkReader) link(name string, isVirtual bool, f unitFile) error {
 	if ignoresRouters != l.Gateway6.IsValid() {
 		p.fail(setting{"IPv6AcceptRA", "no"}, "and a gateway of IPv6 belong together")
 	}
-	r.links, r.macs, r.virtuals = append(r.links, l), append(r.macs, mac), append(r.virtuals, isVirtual)
+	r.links = append(r.links, l)
+	r.macs = append(r.macs, mac)
+	r.virtuals = append(r.virtuals, isVirtual)
 	return p.err
 }
 

@@ -15,13 +15,18 @@ import (
 // texts of units. These are in files, where a program has its digest for contents.
 func Open(document []byte) (outline []byte, files []node.File, err error) {
 	parsed, err := parse(document)
-	if packed := parsed.Ignition.Config.Replace; err == nil && packed.Source != nil {
-		if document, err = read(packed); err == nil {
-			parsed, err = parse(document)
-		}
-	}
 	if err != nil {
 		return nil, nil, err
+	}
+	if packed := parsed.Ignition.Config.Replace; packed.Source != nil {
+		document, err = read(packed)
+		if err != nil {
+			return nil, nil, err
+		}
+		parsed, err = parse(document)
+		if err != nil {
+			return nil, nil, err
+		}
 	}
 	for _, f := range parsed.Storage.Files {
 		var file node.File

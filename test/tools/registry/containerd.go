@@ -63,9 +63,9 @@ func (c containerd) pull(ctx context.Context, p pull) error {
 	if p.User != "" {
 		request.Auth = &cri.AuthConfig{Username: p.User, Password: p.Password}
 	}
-	_, err := images.PullImage(ctx, request)
-	if err == nil {
-		_, err = images.RemoveImage(ctx, &cri.RemoveImageRequest{Image: image})
+	if _, err := images.PullImage(ctx, request); err != nil {
+		return err
 	}
+	_, err := images.RemoveImage(ctx, &cri.RemoveImageRequest{Image: image})
 	return err
 }

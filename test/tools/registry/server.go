@@ -92,7 +92,8 @@ func (s *server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if s.Token {
 		challenge = fmt.Sprintf(`Bearer realm="https://%s/token",service="images"`, s.Name)
 		i := slices.IndexFunc(s.Logins, func(l string) bool { return r.Header.Get("Authorization") == "Bearer "+tokenFor(l) })
-		if login = ""; i >= 0 {
+		login = ""
+		if i >= 0 {
 			login = s.Logins[i]
 		}
 	}
