@@ -53,13 +53,19 @@ $(error $(if $(e2e_unknown),no case or machine is called $(e2e_unknown),CASES is
 	write make e2e CASES="NAME ..." with cases or machines of the list above, or CASES=all)
 endif
 
+##@ Boot clusters
+
 .PHONY: e2e
 e2e: e2e-harness $(e2e_chosen:%=case-%) ## build and run end-to-end cases: CASES="CentOS7_CutInit Flatcar ..." or all; without CASES it lists them
 	$(e2e_run) -test.run '^Test($(subst $() ,|,$(e2e_chosen)))$$'
 
+##@ Test, as CI does
+
 .PHONY: test-boot
 test-boot: machine-Prebuilt machine-Host e2e-harness ## boot a control plane and a worker to Ready and nginx, from prebuilt programs (needs micromamba)
 	$(e2e_run) -test.run '^Test(Prebuilt|Host)_' -test.timeout 45m -record=false
+
+##@ Boot clusters
 
 # It builds only gen and the test, and needs no root.
 PROFILES ?= all
@@ -73,6 +79,8 @@ ROUNDS ?= 3
 .PHONY: bench-boot
 bench-boot: e2e-harness machine-Debian12 $(if $(BOOT),,machine-CentOS7) ## time clusters from power-on to Ready: next to a baked image, a plain script, and machines that wait for a router
 	$(e2e_run) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)' -test.benchtime 1x -test.count $(ROUNDS) -test.timeout 2h
+
+##@ Test at length
 
 .PHONY: test-page
 test-long: test-page

@@ -6,8 +6,10 @@ GO_HOME := $(shell mk/go.sh --where)
 export PATH := $(if $(GO_HOME),$(GO_HOME)/bin:)$(PATH)
 
 .PHONY: go
-go: ## make sure that there is a Go that builds this
+go:
 	@mk/go.sh
+
+##@ Rewrite what is generated
 
 .PHONY: outdated
 outdated: go ## list releases of Kubernetes that muster does not know or has no digests of

@@ -13,6 +13,8 @@ version_ldflags = -X "muster/internal/version.stamped=$(or $(GEN_STAMP),$(shell 
 # The digests of everything that is there.
 package_sums = cd $(PACKAGE) && sha256sum muster* >SHA256SUMS
 
+##@ Install and release
+
 .PHONY: notices install uninstall package package-sources test-package
 notices: rendezvous | go
 	@mk/notices.sh $(RENDEZVOUS_DIR)/$(rendezvous_host)/notices >bin/notices

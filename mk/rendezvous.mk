@@ -28,13 +28,12 @@ rendezvous_env = PATH="$(CURDIR)/$(RENDEZVOUS_DIR)/$(1)/bin:$$PATH" CC=rendezvou
 
 rendezvous_host := $(shell dpkg --print-architecture 2>/dev/null)
 
-.PHONY: rendezvous rendezvous-deps rendezvous-always test-rendezvous test-schedules bench-rendezvous
+##@ Build
+
+.PHONY: rendezvous rendezvous-always rendezvous-test-deps test-rendezvous test-schedules bench-rendezvous
 rendezvous: $(RENDEZVOUS_ARCHITECTURES:%=bin/rendezvous-%) ## build the control planes' static binary for amd64 and arm64, and the copies that gen embeds
 	@ln -sf rendezvous-$(rendezvous_host) bin/rendezvous
 	@$(foreach a,$(RENDEZVOUS_ARCHITECTURES),mk/rendezvous-check.sh bin/rendezvous-$(a) $(RENDEZVOUS_EMBEDDED)/rendezvous-$(a).gz $(a) &&) true
-
-rendezvous-deps: ## install the compilers of the rendezvous, when missing
-	@test/tools/install-missing.sh $(RENDEZVOUS_PACKAGES)
 
 $(RENDEZVOUS_DIR)/deps.stamp: mk/rendezvous.mk
 	@test/tools/install-missing.sh $(RENDEZVOUS_PACKAGES)
@@ -51,6 +50,12 @@ $(RENDEZVOUS_DIR)/%/sysroot.stamp: mk/rendezvous-sysroot.sh $(RENDEZVOUS_DIR)/ap
 	@mk/rendezvous-sysroot.sh $(RENDEZVOUS_DIR)/apt/apt.conf $* $(@D)
 	@touch $@
 
+##@ Test, as CI does
+
+# The tests run a worker's real script, in network namespaces.
+rendezvous-test-deps:
+	@test/tools/install-missing.sh curl iproute2 openssl util-linux
+
 # The programs of earlier releases, which the tests run together with today's.
 RENDEZVOUS_RELEASED := $(patsubst %,$(RENDEZVOUS_DIR)/released/%/rendezvous,adb4383 9495d7a0 a96065f8 a035e59e)
 $(RENDEZVOUS_RELEASED): $(RENDEZVOUS_DIR)/released/%/rendezvous: mk/rendezvous-released.sh | $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp go
@@ -61,20 +66,22 @@ $(RENDEZVOUS_RELEASED): $(RENDEZVOUS_DIR)/released/%/rendezvous: mk/rendezvous-r
 # Linked like the product, static and with libdqlite, but with the race detector. Each schedule is a cluster of real
 # processes, so running more at once than there are cores gains nothing.
 SCHEDULES ?= 20
-test-rendezvous: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp $(RENDEZVOUS_RELEASED) | go test-deps ## run the tests of the rendezvous that need libdqlite
+test-rendezvous: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp $(RENDEZVOUS_RELEASED) | go rendezvous-test-deps ## run the tests of the rendezvous that need libdqlite
 	$(call rendezvous_env,$(rendezvous_host)) go test -race -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' -timeout 30m \
 		./internal/rendezvous/...
 	$(call rendezvous_env,$(rendezvous_host)) go test -race -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' -timeout 12h -parallel 4 ./cmd/rendezvous \
 		-args -schedules $(SCHEDULES)
 
+##@ Test at length
+
 # Many more schedules, without the race detector, which makes everything several times slower. test-rendezvous runs
 # the first ones with it.
-test-schedules: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go test-deps ## put clusters of the rendezvous through SCHEDULES random schedules
+test-schedules: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go rendezvous-test-deps ## put clusters of the rendezvous through SCHEDULES random schedules
 	$(call rendezvous_env,$(rendezvous_host)) go test -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' -timeout 12h -parallel 6 -v -run '^TestSchedules$$' \
 		./cmd/rendezvous -args -schedules $(SCHEDULES)
 
 # Without the race detector, too.
-bench-rendezvous: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go test-deps ## figures of the rendezvous, each beside a limit
+bench-rendezvous: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go rendezvous-test-deps ## figures of the rendezvous, each beside a limit
 	$(call rendezvous_env,$(rendezvous_host)) go test -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' -timeout 1h -run '^$$' -bench . -benchtime 1x ./cmd/rendezvous
 
 # These always run, because Go knows what changed. A file in bin is replaced only if its bytes differ. Go does not

@@ -23,8 +23,10 @@ digest = $(shell { cat $(1); echo '$(2)'; } | sha256sum | cut -c1-16)
 # A stamp does not count if its tool was deleted.
 rebuild_if_gone = $(if $(wildcard $(1)),,rebuild)
 
+##@ Test, as CI does
+
 .PHONY: tools rebuild
-tools: ## build the real consumers that the tests call
+tools: ## build the programs that make test-consumers calls
 
 # Without inlining and debug information, and with lazy_gc, the compiler takes 40 % less time. These programs mostly read one file and end.
 quick_build := -gcflags='all=-l -dwarf=false'
@@ -79,6 +81,8 @@ $(eval $(call script_tool,chroot-debian12,build/chroot-debian12,test/tools/chroo
 	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-debian12.sh build/chroot-debian12))
 $(eval $(call script_tool,chroot-debian13,build/chroot-debian13,test/tools/chroot-newer.sh,\
 	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-newer.sh trixie build/chroot-debian13))
+
+##@ Test at length
 
 # Unstable changes daily, so its root is made anew each time, and CI does not run this.
 .PHONY: test-unstable

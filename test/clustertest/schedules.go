@@ -2,5 +2,5 @@
 
 package clustertest
 
-// ManySchedules is true in make test. go test ./... tries fewer random schedules, because it should end soon.
+// ManySchedules is true in make test-consumers. go test ./... tries fewer random schedules, because it should end soon.
 const ManySchedules = false

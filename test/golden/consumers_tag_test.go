@@ -15,8 +15,8 @@ var neededConsumer = regexp.MustCompile(`\bconsumer\.([A-IK-QS-Z]\w*)|build/(too
 // TestConsumersHaveTheirTag: go test ./... passes on a fresh clone with nothing but Go, and CI leaves no test out.
 func TestConsumersHaveTheirTag(t *testing.T) {
 	for file, want := range map[string]string{
-		"../../.ci/run":  `(?m)^make test$`,
-		"../../Makefile": `(?m)^test: .*\n\t.*go test -tags consumers .*\./\.\.\.$`,
+		"../../.ci/run":    `(?m)^make test-consumers$`,
+		"../../mk/test.mk": `(?m)^test-consumers: .*\n\t.*go test -tags consumers .*\./\.\.\.$`,
 	} {
 		text, err := os.ReadFile(file)
 		if err != nil || !regexp.MustCompile(want).Match(text) {

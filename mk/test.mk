@@ -1,0 +1,156 @@
+# Tests and lint. mk/e2e.mk has the cases that boot clusters, and test/README.md says what each target covers.
+
+##@ Test, as CI does
+
+# With this the compiler, staticcheck and the tests take memory in place of time.
+lazy_gc := GOGC=400 GOMEMLIMIT=3GiB
+
+# As a part of go test, go vet reads all libraries once and not twice.
+.PHONY: check
+check: go ## format, go vet, and all tests that need only Go
+	$(check_format)
+	$(lazy_gc) go test -vet=all ./...
+
+.PHONY: test
+test: build ## the golden files, the tests of all packages, and the rendezvous on real dqlite
+	$(lazy_gc) go test -timeout 60m ./...
+	$(lazy_gc) $(MAKE) --no-print-directory test-rendezvous
+
+# Go keeps the results of make test for the packages in which the tag changes nothing.
+.PHONY: test-consumers
+test-consumers: test-deps build tools ## the tests with the programs that read boot configs: cloud-init, Ignition, kubeadm (needs root)
+	$(lazy_gc) go test -tags consumers -timeout 60m ./...
+
+check_format = @unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
+	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted"; exit 1; }
+staticcheck = $(lazy_gc) "$$(go -C $(CURDIR) tool -modfile=test/tools/lint/go.mod -n staticcheck)" -checks inherit,-ST1005
+# system_packages have files for single operating systems.
+system_packages := ./cmd/gen $(addprefix ./internal/,durable kubeconfig outdir secrets serve vm)
+# staticcheck has every library compiled for each system, and reads only the types. So the compiler need not optimize.
+types_only := '-gcflags=all=-N -l -dwarf=false'
+# own_modules have code of ours and a go.mod of their own.
+own_modules := test/e2e/programs/coredns test/e2e/programs/flannel
+
+.PHONY: vet
+vet: go $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp ## check formatting, the length of lines and go.mod, and run go vet, staticcheck and shellcheck
+	$(check_format)
+	@test/tools/install-missing.sh shellcheck
+	mk/lint.sh
+	go mod tidy -diff
+	$(lazy_gc) go vet ./...
+	$(lazy_gc) go vet -tags consumers ./...
+	go vet -tags e2e ./test/e2e ./test/netboot ./test/charts ./test/terraform ./internal/rendezvous/kubernetes
+	$(staticcheck) -tags consumers,e2e ./...
+	for os in darwin windows; do GOOS=$$os GOFLAGS="$(types_only)" $(staticcheck) $(system_packages) || exit; done
+	$(call rendezvous_env,$(rendezvous_host)) go vet -tags $(RENDEZVOUS_TAGS) ./internal/rendezvous/... ./cmd/rendezvous
+	$(call rendezvous_env,$(rendezvous_host)) $(staticcheck) -tags $(RENDEZVOUS_TAGS) ./internal/rendezvous/... ./cmd/rendezvous
+
+# This compiles CoreDNS and flannel, as the end-to-end tests do, so it runs with them.
+.PHONY: vet-e2e
+test-long: vet-e2e
+vet-e2e: go
+	for module in $(own_modules); do (cd $$module && GOWORK=off go vet ./... && GOWORK=off $(staticcheck) ./...) || exit; done
+
+# Debian packages that the tests need on the machine itself. None of them runs a service: keepalived's one does nothing without a
+# configuration, and that of nftables is off. cloud-init, containerd and netplan are not here: the tests use them in build/chroot-debian12 (see tools.mk), because
+# installed they would take part in the machine's own next boot.
+
+TEST_PACKAGES := \
+	gcc libc6-dev libblkid-dev \
+	mmdebstrap debian-archive-keyring \
+	util-linux iproute2 systemd-container \
+	xorriso genisoimage \
+	shellcheck jq openssl gnupg curl python3 python3-yaml bash-completion \
+	rpm createrepo-c \
+	libcurl3-nss nss-plugin-pem \
+	cloud-image-utils cpio qemu-system-x86 qemu-utils ipxe-qemu binutils-x86-64-linux-gnu \
+	gdisk dosfstools mtools busybox wget \
+	e2fsprogs fdisk mount openssh-client keepalived age nftables ethtool dnsmasq-base
+
+.PHONY: test-deps
+test-deps: ## install the Debian packages that the tests need, when missing
+	@test/tools/install-missing.sh $(TEST_PACKAGES)
+
+##@ Test at length
+
+.PHONY: test-long
+test-long: check test-deps go build tools ## the rendezvous under 500 random schedules, and every end-to-end case (hours)
+	$(MAKE) --no-print-directory test-rendezvous
+	$(MAKE) --no-print-directory test-schedules SCHEDULES=500
+	$(MAKE) --no-print-directory test-package
+	$(MAKE) --no-print-directory test-unstable
+	$(MAKE) --no-print-directory test-guests
+	$(MAKE) --no-print-directory test-terraform
+	$(MAKE) --no-print-directory test-netboot
+	$(MAKE) --no-print-directory e2e CASES=all
+	go test -timeout 1h ./test/golden -run '^TestPairs$$' -args -partners 1000
+	MUSTER_TEST_EVERY_CUT=yes go test -tags consumers -timeout 4h ./templates
+	go test -tags consumers ./templates -run '^TestKubectlStandIn$$' -args -kubernetes $(CURDIR)/build/e2e/bin
+	go test -tags e2e -timeout 2h ./test/charts -run '^(TestCilium|TestCalicoOperator)$$' -args -kubernetes $(CURDIR)/build/e2e/bin
+	go test -tags e2e ./internal/rendezvous/kubernetes -run '^TestServingAtAPIServer$$' -args -kubernetes $(CURDIR)/build/e2e/bin
+
+# Crash inputs land in the testdata of the target's package: commit them with the mend.
+FUZZTIME ?= 30s
+.PHONY: fuzz
+fuzz: test-deps go ## let every fuzz target look for new inputs, for FUZZTIME each
+	@git grep -o '^func Fuzz[A-Za-z]*' -- '*_test.go' | while IFS=: read -r file name; do \
+		go test -run '^$$' -fuzz "^$${name#func }$$" -fuzztime $(FUZZTIME) "./$${file%/*}" || exit; done
+
+.PHONY: bench
+bench: test-deps build tools ## time and memory of gen beside cp -r and beside the tools that people use in its place
+	go run ./test/bench -gen bin/gen -butane build/tools/butane
+	$(MAKE) --no-print-directory bench-rendezvous
+
+# The installer of gen serve, on machines under QEMU with a tiny image. Needs root, and 550 MB from Debian's mirror once.
+# The logs of gen, the router and the machine's console stay in build/netboot/CASE.
+
+.PHONY: test-netboot
+test-netboot: test-deps build ## install a tiny image by network boot: BIOS, Secure Boot, HTTP boot, arm64, power cuts, refusals (CASES=TestBIOS: one)
+	@test/tools/install-missing.sh ovmf qemu-system-arm qemu-efi-aarch64
+	go test -tags e2e -count=1 -timeout 2h -v ./test/netboot -run '$(CASES)' -args -gen $(CURDIR)/bin/gen -folder $(CURDIR)/build/netboot \
+		-mirror "$$(test/tools/debian-mirror.sh)"
+
+# gen up's network and QEMU's command lines, with guests that boot in seconds. Needs E2E_ROOT of e2e.mk.
+
+TINY := build/tinyguest
+
+.PHONY: test-guests test-guests-deps
+test-guests: $(TINY)/amd64.img $(TINY)/arm64.img | go ## boot tiny guests for amd64 and arm64 in the network of gen up
+	CGO_ENABLED=0 go test -c -tags e2e -o $(TINY)/vm.test ./internal/vm
+	$(E2E_ROOT) test/e2e/machines/tinyguest/run.sh $(TINY)
+
+test-guests-deps: test-deps
+	@test/tools/install-missing.sh binutils dosfstools mtools syslinux xz-utils qemu-system-arm qemu-efi-aarch64
+
+$(TINY)/%.img: test/e2e/machines/tinyguest/image.sh test/e2e/machines/tinyguest/init | test-guests-deps
+	@mkdir -p $(TINY)
+	$(E2E_ROOT) test/e2e/machines/tinyguest/image.sh $* $@
+
+# The examples for Terraform and OpenTofu: test/terraform applies them with the real programs, against mocks on loopback.
+
+TERRAFORM := build/terraform
+terraform_stamp := $(TERRAFORM)/.stamp@$(call digest,test/tools/terraform.sh)
+
+.PHONY: test-terraform
+test-terraform: build $(terraform_stamp) ## apply examples/terraform with OpenTofu and the real providers, against mocks (needs micromamba)
+	go test -tags e2e -count 1 -timeout 30m ./test/terraform -args -tools $(CURDIR)/$(TERRAFORM) -gen $(CURDIR)/bin/gen
+
+$(terraform_stamp): | test-deps go
+	test/tools/terraform.sh $(TERRAFORM)
+	@touch $@
+
+# The CI job of docs/git-and-ci.md, run with the real sops and age, and checked by actionlint.
+
+CI_JOB := build/ci-job
+CI_JOB_PACKAGES := go-sops=3.13.1 actionlint=1.7.12
+ci_job_stamp := $(CI_JOB)/.stamp@$(call digest,/dev/null,$(CI_JOB_PACKAGES))
+
+.PHONY: test-ci-job
+test-long: test-ci-job
+test-ci-job: build test-deps $(ci_job_stamp) ## run the CI job of the manual with the real sops (needs micromamba)
+	go test -tags e2e -count 1 ./test/docs -run '^TestCIJob$$' -args -ci-tools $(CURDIR)/$(CI_JOB)/bin -ci-gen $(CURDIR)/bin/gen
+
+$(ci_job_stamp):
+	rm -rf $(CI_JOB)
+	micromamba create --quiet --yes --prefix $(CURDIR)/$(CI_JOB) --override-channels --channel conda-forge $(CI_JOB_PACKAGES)
+	@touch $@
