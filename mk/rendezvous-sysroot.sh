@@ -21,7 +21,7 @@ case $architecture in
 esac
 compiler=$triplet-gcc
 command -v "$compiler" >/dev/null || {
-  echo "rendezvous-sysroot: $compiler is missing: run make rendezvous-deps" >&2
+  echo "rendezvous-sysroot: $compiler is missing: remove build/rendezvous/deps.stamp, and make installs it" >&2
   exit 1
 }
 
