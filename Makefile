@@ -45,7 +45,7 @@ golden: go ## rewrite test/golden after a change that is meant
 
 .PHONY: docs
 docs: go ## rewrite the references, the JSON Schemas, and the lists of rules and cases
-	go run ./internal/specdoc
+	go run ./cmd/specdoc
 
 # FROM is the file roles/kubespray_defaults/vars/main/checksums.yml of https://github.com/kubernetes-sigs/kubespray.
 .PHONY: digests

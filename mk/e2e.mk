@@ -86,7 +86,7 @@ bench-boot: e2e-harness machine-Debian12 $(if $(BOOT),,machine-CentOS7) ## time 
 test-long: test-page
 test-page: | go ## open the page of gen serve in Chromium (PICTURE=FILE: also write its picture)
 	@test/tools/install-missing.sh chromium
-	go test -tags e2e ./internal/serve -run '^TestPageInBrowser$$' -args -picture '$(abspath $(PICTURE))'
+	go test -tags e2e ./internal/provision/serve -run '^TestPageInBrowser$$' -args -picture '$(abspath $(PICTURE))'
 
 .PHONY: e2e-harness
 e2e-harness: rendezvous | go test-deps

@@ -13,4 +13,4 @@ go:
 
 .PHONY: outdated
 outdated: go ## list releases of Kubernetes that muster does not know or has no digests of
-	@versions=$$(go list -m -versions k8s.io/kubernetes) && go run ./test/outdated <<<"$$versions"
+	@versions=$$(go list -m -versions k8s.io/kubernetes) && go run ./test/tools/outdated <<<"$$versions"

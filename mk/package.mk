@@ -8,7 +8,7 @@ PREFIX ?= /usr/local
 DESTDIR ?=
 
 # version_ldflags make the linker write the commit into a program. A container has no clone, and gets it as GEN_STAMP.
-version_ldflags = -X "muster/internal/version.stamped=$(or $(GEN_STAMP),$(shell mk/version.sh))"
+version_ldflags = -X "muster/internal/base/version.stamped=$(or $(GEN_STAMP),$(shell mk/version.sh))"
 
 # The digests of everything that is there.
 package_sums = cd $(PACKAGE) && sha256sum muster* >SHA256SUMS
@@ -40,4 +40,4 @@ package-sources: build ## add the sources of a release to build/package, with De
 
 test-package: build ## install the deb in a fresh Debian, use it there as an ordinary user, and remove it
 	VERSION_LDFLAGS='$(version_ldflags)' SYSTEMS=linux ARCHITECTURES=$(rendezvous_host) mk/package.sh build/test-package
-	$(if $(filter-out 0,$(shell id -u)),sudo) test/package.sh build/test-package/muster_*_$(rendezvous_host).deb
+	$(if $(filter-out 0,$(shell id -u)),sudo) test/repo/package.sh build/test-package/muster_*_$(rendezvous_host).deb

@@ -25,7 +25,7 @@ check_format = @unformatted=$$(gofmt -l $$(git ls-files --cached --others --excl
 	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted"; exit 1; }
 staticcheck = $(lazy_gc) "$$(go -C $(CURDIR) tool -modfile=test/tools/lint/go.mod -n staticcheck)" -checks inherit,-ST1005
 # system_packages have files for single operating systems.
-system_packages := ./cmd/gen $(addprefix ./internal/,durable kubeconfig outdir secrets serve vm)
+system_packages := ./cmd/gen $(addprefix ./internal/,base/durable operate/kubeconfig outdir secrets provision/serve provision/vm)
 # staticcheck has every library compiled for each system, and reads only the types. So the compiler need not optimize.
 types_only := '-gcflags=all=-N -l -dwarf=false'
 # own_modules have code of ours and a go.mod of their own.
@@ -39,7 +39,7 @@ vet: go $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp ## check formatting, 
 	go mod tidy -diff
 	$(lazy_gc) go vet ./...
 	$(lazy_gc) go vet -tags consumers ./...
-	go vet -tags e2e ./test/e2e ./test/netboot ./test/charts ./test/terraform ./internal/rendezvous/kubernetes
+	go vet -tags e2e ./test/e2e ./test/e2e/netboot ./test/e2e/charts ./test/e2e/terraform ./internal/rendezvous/kubernetes
 	$(staticcheck) -tags consumers,e2e ./...
 	for os in darwin windows; do GOOS=$$os GOFLAGS="$(types_only)" $(staticcheck) $(system_packages) || exit; done
 	$(call rendezvous_env,$(rendezvous_host)) go vet -tags $(RENDEZVOUS_TAGS) ./internal/rendezvous/... ./cmd/rendezvous
@@ -86,7 +86,7 @@ test-long: check test-deps go build tools ## the rendezvous under 500 random sch
 	go test -timeout 1h ./test/golden -run '^TestPairs$$' -args -partners 1000
 	MUSTER_TEST_EVERY_CUT=yes go test -tags consumers -timeout 4h ./templates
 	go test -tags consumers ./templates -run '^TestKubectlStandIn$$' -args -kubernetes $(CURDIR)/build/e2e/bin
-	go test -tags e2e -timeout 2h ./test/charts -run '^(TestCilium|TestCalicoOperator)$$' -args -kubernetes $(CURDIR)/build/e2e/bin
+	go test -tags e2e -timeout 2h ./test/e2e/charts -run '^(TestCilium|TestCalicoOperator)$$' -args -kubernetes $(CURDIR)/build/e2e/bin
 	go test -tags e2e ./internal/rendezvous/kubernetes -run '^TestServingAtAPIServer$$' -args -kubernetes $(CURDIR)/build/e2e/bin
 
 # Crash inputs land in the testdata of the target's package: commit them with the mend.
@@ -98,7 +98,7 @@ fuzz: test-deps go ## let every fuzz target look for new inputs, for FUZZTIME ea
 
 .PHONY: bench
 bench: test-deps build tools ## time and memory of gen beside cp -r and beside the tools that people use in its place
-	go run ./test/bench -gen bin/gen -butane build/tools/butane
+	go run ./test/tools/bench -gen bin/gen -butane build/tools/butane
 	$(MAKE) --no-print-directory bench-rendezvous
 
 # The installer of gen serve, on machines under QEMU with a tiny image. Needs root, and 550 MB from Debian's mirror once.
@@ -107,7 +107,7 @@ bench: test-deps build tools ## time and memory of gen beside cp -r and beside t
 .PHONY: test-netboot
 test-netboot: test-deps build ## install a tiny image by network boot: BIOS, Secure Boot, HTTP boot, arm64, power cuts, refusals (CASES=TestBIOS: one)
 	@test/tools/install-missing.sh ovmf qemu-system-arm qemu-efi-aarch64
-	go test -tags e2e -count=1 -timeout 2h -v ./test/netboot -run '$(CASES)' -args -gen $(CURDIR)/bin/gen -folder $(CURDIR)/build/netboot \
+	go test -tags e2e -count=1 -timeout 2h -v ./test/e2e/netboot -run '$(CASES)' -args -gen $(CURDIR)/bin/gen -folder $(CURDIR)/build/netboot \
 		-mirror "$$(test/tools/debian-mirror.sh)"
 
 # gen up's network and QEMU's command lines, with guests that boot in seconds. Needs E2E_ROOT of e2e.mk.
@@ -116,7 +116,7 @@ TINY := build/tinyguest
 
 .PHONY: test-guests test-guests-deps
 test-guests: $(TINY)/amd64.img $(TINY)/arm64.img | go ## boot tiny guests for amd64 and arm64 in the network of gen up
-	CGO_ENABLED=0 go test -c -tags e2e -o $(TINY)/vm.test ./internal/vm
+	CGO_ENABLED=0 go test -c -tags e2e -o $(TINY)/vm.test ./internal/provision/vm
 	$(E2E_ROOT) test/e2e/machines/tinyguest/run.sh $(TINY)
 
 test-guests-deps: test-deps
@@ -126,14 +126,14 @@ $(TINY)/%.img: test/e2e/machines/tinyguest/image.sh test/e2e/machines/tinyguest/
 	@mkdir -p $(TINY)
 	$(E2E_ROOT) test/e2e/machines/tinyguest/image.sh $* $@
 
-# The examples for Terraform and OpenTofu: test/terraform applies them with the real programs, against mocks on loopback.
+# The examples for Terraform and OpenTofu: test/e2e/terraform applies them with the real programs, against mocks on loopback.
 
 TERRAFORM := build/terraform
 terraform_stamp := $(TERRAFORM)/.stamp@$(call digest,test/tools/terraform.sh)
 
 .PHONY: test-terraform
 test-terraform: build $(terraform_stamp) ## apply examples/terraform with OpenTofu and the real providers, against mocks (needs micromamba)
-	go test -tags e2e -count 1 -timeout 30m ./test/terraform -args -tools $(CURDIR)/$(TERRAFORM) -gen $(CURDIR)/bin/gen
+	go test -tags e2e -count 1 -timeout 30m ./test/e2e/terraform -args -tools $(CURDIR)/$(TERRAFORM) -gen $(CURDIR)/bin/gen
 
 $(terraform_stamp): | test-deps go
 	test/tools/terraform.sh $(TERRAFORM)

@@ -1,4 +1,4 @@
-# The programs that read our documents on machines. test/consumer runs them in tests. They are built from pinned
+# The programs that read our documents on machines. test/support/consumer runs them in tests. They are built from pinned
 # Go modules (go.mod and go.sum in test/tools/<module>), or unpacked from Debian packages, into build/tools,
 # build/chroot-debian12 and build/chroot-debian13.
 #
@@ -88,4 +88,4 @@ $(eval $(call script_tool,chroot-debian13,build/chroot-debian13,test/tools/chroo
 .PHONY: test-unstable
 test-unstable: go tools ## hand the golden cases to Debian unstable's cloud-init, netplan, NetworkManager, keepalived, nft and sudo-rs
 	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-newer.sh sid build/chroot-unstable
-	go test -tags consumers -count 1 -timeout 60m ./test/consumer ./test/golden -run '^TestNewer' -args -release unstable
+	go test -tags consumers -count 1 -timeout 60m ./test/support/consumer ./test/golden -run '^TestNewer' -args -release unstable

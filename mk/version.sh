@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Prints the line that internal/version reads: the commit of this clone, its date, its tag, and +dirty if files were
+# Prints the line that internal/base/version reads: the commit of this clone, its date, its tag, and +dirty if files were
 # changed. Prints nothing if this is no clone: a source archive brings the line with it.
 set -euo pipefail
 

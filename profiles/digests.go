@@ -9,8 +9,8 @@ import (
 	"strings"
 	"sync"
 
+	"muster/internal/base/problem"
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 // everyVersion is the key of binaries for versions that have no key of their own.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 // TestDigestList: a line that is written in another way would be a program without a digest.

@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"slices"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 // MergeKey makes files add up by path.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 // resolved reads mine.yaml among some files, and returns its text with the problems, one a line.

@@ -3,7 +3,7 @@ package profiles
 import (
 	"testing"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // FuzzRead looks for a panic, for a problem without a place or a file, and for a profile that lacks what it must have and is taken.

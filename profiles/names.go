@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // IsPath reports whether a value of profile is the path of a file, and not the name of a built-in profile.

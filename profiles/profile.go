@@ -11,9 +11,9 @@ import (
 	"strings"
 	"sync"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 // Builtin holds the profiles that Muster brings.

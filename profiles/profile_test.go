@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // TestAdviceAboutWholeFiles: nobody is sent to gen init, which writes specs.

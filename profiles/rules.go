@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 // Check reports with what no machine of the profile would come up. The comments of the rules are in docs/profile.md.

@@ -1,8 +1,8 @@
 package profiles
 
 import (
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 // Runtime is the container runtime. What a profile leaves out is as the runtime's own packages have it.

@@ -5,7 +5,7 @@ package templates
 import (
 	"testing"
 
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 func TestShellcheck(t *testing.T) {

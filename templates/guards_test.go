@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/backup"
+	"muster/internal/rendezvous/backup"
 )
 
 // inFolder runs commands as a step does, after the functions of some libraries. What these keep in /var/lib and /etc is

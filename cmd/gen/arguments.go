@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // noArguments refuses words that a command does not take. They may be a spec without its flag, or a command by another name.

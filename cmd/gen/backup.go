@@ -7,9 +7,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/terminal"
 	"muster/internal/operate"
-	"muster/internal/terminal"
-	"muster/internal/vm/local"
+	"muster/internal/provision/vm/local"
 )
 
 func (o *options) backup() *cobra.Command {

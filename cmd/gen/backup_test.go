@@ -16,10 +16,10 @@ import (
 
 	"filippo.io/age"
 
-	"muster/internal/backup"
 	"muster/internal/rendezvous"
-	"muster/test/etcdtest"
-	"muster/test/planetest"
+	"muster/internal/rendezvous/backup"
+	"muster/test/support/etcdtest"
+	"muster/test/support/planetest"
 )
 
 // makes writes a backup as a control plane makes it, without gen.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/version"
 	"muster/internal/project"
-	"muster/internal/version"
 )
 
 // The exit codes of gen.

@@ -8,9 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/kube"
-	"muster/internal/problem"
 	"muster/internal/project"
 	"muster/profiles"
 )

@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/diff"
-	"muster/internal/problem"
-	"muster/internal/shell"
-	"muster/internal/terminal"
+	"muster/internal/base/problem"
+	"muster/internal/base/shell"
+	"muster/internal/base/terminal"
+	"muster/internal/inspect/diff"
 )
 
 // errDiffers ends a run of gen diff that has shown differences.

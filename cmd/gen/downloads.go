@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 
+	"muster/internal/base/terminal"
 	"muster/internal/download"
-	"muster/internal/terminal"
 )
 
 // downloads is the user's cache, with a progress bar.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/explain"
 	"muster/internal/generate"
+	"muster/internal/inspect/explain"
 	"muster/internal/outdir"
 )
 

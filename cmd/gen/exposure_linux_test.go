@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/test/planetest"
+	"muster/test/support/planetest"
 )
 
 // TestKeyIsNotShownOnATerminal: also not on one that cannot draw, such as an editor's.

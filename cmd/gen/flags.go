@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // normalise turns -spec into --spec, because pflag reads a single dash as several one-letter flags. A word behind a

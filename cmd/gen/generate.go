@@ -12,12 +12,12 @@ import (
 	"strings"
 	"syscall"
 
-	"muster/internal/backup"
+	"muster/internal/base/problem"
+	"muster/internal/base/terminal"
 	"muster/internal/generate"
-	"muster/internal/layout"
-	"muster/internal/problem"
+	"muster/internal/outdir/layout"
 	"muster/internal/project"
-	"muster/internal/terminal"
+	"muster/internal/rendezvous/backup"
 )
 
 // generate is the main job. An interrupt leaves the output folder as it was and no other files. A second interrupt

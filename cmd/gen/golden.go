@@ -8,12 +8,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/diff"
+	"muster/internal/base/problem"
+	"muster/internal/base/shell"
+	"muster/internal/base/terminal"
 	"muster/internal/generate"
-	"muster/internal/problem"
+	"muster/internal/inspect/diff"
 	"muster/internal/project"
-	"muster/internal/shell"
-	"muster/internal/terminal"
 )
 
 // errOutdated ends a run of gen golden -check that has shown differences.

@@ -7,10 +7,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/bake"
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/mirror"
-	"muster/internal/problem"
+	"muster/internal/inspect/mirror"
+	"muster/internal/provision/bake"
 )
 
 func (o *options) image() *cobra.Command {

@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/shell"
+	"muster/internal/base/shell"
+	"muster/internal/base/terminal"
 	"muster/internal/spec"
-	"muster/internal/starter"
-	"muster/internal/terminal"
+	"muster/internal/spec/starter"
 	"muster/profiles"
 )
 

@@ -12,12 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/kubeconfig"
+	"muster/internal/base/shell"
 	"muster/internal/operate"
+	"muster/internal/operate/kubeconfig"
+	"muster/internal/provision/vm/local"
 	"muster/internal/rendezvous"
-	"muster/internal/shell"
 	"muster/internal/spec"
-	"muster/internal/vm/local"
 )
 
 // access are the flags and the argument of gen kubeconfig.

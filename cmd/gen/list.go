@@ -8,13 +8,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/problem"
+	"muster/internal/base/shell"
 	"muster/internal/generate"
+	"muster/internal/inspect/mirror"
 	"muster/internal/kube"
-	"muster/internal/layout"
-	"muster/internal/mirror"
+	"muster/internal/outdir/layout"
 	"muster/internal/plan"
-	"muster/internal/problem"
-	"muster/internal/shell"
 )
 
 // lists are what gen list prints.

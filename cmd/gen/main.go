@@ -9,10 +9,10 @@ import (
 	"os"
 	"time"
 
-	"muster/internal/fault"
+	"muster/internal/base/fault"
+	"muster/internal/base/version"
+	"muster/internal/provision/vm"
 	"muster/internal/rendezvous/binaries"
-	"muster/internal/version"
-	"muster/internal/vm"
 )
 
 func main() {

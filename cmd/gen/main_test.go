@@ -16,11 +16,11 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"muster/internal/base/version"
 	"muster/internal/project"
+	"muster/internal/provision/vm"
 	"muster/internal/rendezvous/binaries"
-	"muster/internal/version"
-	"muster/internal/vm"
-	"muster/test/qemutest"
+	"muster/test/support/qemutest"
 )
 
 var update = flag.Bool("update", false, "rewrite what the scripts expect")

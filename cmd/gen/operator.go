@@ -6,7 +6,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/operate"
-	"muster/internal/vm/local"
+	"muster/internal/provision/vm/local"
 )
 
 func (o *options) reopen() *cobra.Command {

@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/problem"
 	"muster/internal/download"
 	"muster/internal/generate"
-	"muster/internal/pin"
-	"muster/internal/problem"
+	"muster/internal/inspect/pin"
 )
 
 // pinned is a digest for a spec, as -format json prints it.

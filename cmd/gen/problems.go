@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"io/fs"
 
+	"muster/internal/base/problem"
+	"muster/internal/base/terminal"
 	"muster/internal/generate"
-	"muster/internal/problem"
 	"muster/internal/project"
 	"muster/internal/spec"
-	"muster/internal/terminal"
 )
 
 // reported calls read, which reads the spec, and prints its problems.

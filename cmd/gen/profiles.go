@@ -9,10 +9,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/problem"
+	"muster/internal/base/terminal"
 	"muster/internal/decode"
 	"muster/internal/kube"
-	"muster/internal/problem"
-	"muster/internal/terminal"
 	"muster/profiles"
 )
 

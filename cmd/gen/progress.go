@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"muster/internal/terminal"
+	"muster/internal/base/terminal"
 )
 
 // patience is how long a run may take before it shows its progress. The other is the shortest time between two

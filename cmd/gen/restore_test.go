@@ -10,10 +10,10 @@ import (
 	"testing"
 	"time"
 
-	"muster/internal/backup"
 	"muster/internal/project"
 	"muster/internal/rendezvous"
-	"muster/test/planetest"
+	"muster/internal/rendezvous/backup"
+	"muster/test/support/planetest"
 )
 
 // lose switches the cluster off.

@@ -7,13 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/backup"
+	"muster/internal/base/terminal"
 	"muster/internal/generate"
 	"muster/internal/operate"
-	"muster/internal/status"
-	"muster/internal/terminal"
-	"muster/internal/vm"
-	"muster/internal/vm/local"
+	"muster/internal/operate/status"
+	"muster/internal/provision/vm"
+	"muster/internal/provision/vm/local"
+	"muster/internal/rendezvous/backup"
 )
 
 // target says which cluster of the spec a run is about: the virtual machines of gen up, or the real ones. Copies of the

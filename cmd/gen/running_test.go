@@ -22,15 +22,15 @@ import (
 	"testing"
 	"time"
 
-	"muster/internal/backup"
 	"muster/internal/operate"
 	"muster/internal/project"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/server"
 	"muster/internal/secrets"
 	"muster/internal/secrets/credential"
-	"muster/test/clustertest"
-	"muster/test/planetest"
+	"muster/test/support/clustertest"
+	"muster/test/support/planetest"
 )
 
 func init() { operate.AskEvery = 10 * time.Millisecond }

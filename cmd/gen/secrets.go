@@ -10,9 +10,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
+	"muster/internal/base/terminal"
 	"muster/internal/project"
-	"muster/internal/terminal"
 )
 
 const secretsUsage = "the secrets: a file, a pipe, or - for standard input (default: $" + project.SecretsVariable +

@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/debian"
+	"muster/internal/base/shell"
+	"muster/internal/base/terminal"
+	"muster/internal/download/debian"
 	"muster/internal/generate"
 	"muster/internal/operate"
-	"muster/internal/serve"
-	"muster/internal/shell"
-	"muster/internal/terminal"
+	"muster/internal/provision/serve"
 )
 
 func (o *options) serve() *cobra.Command {

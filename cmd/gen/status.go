@@ -11,8 +11,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/operate"
-	"muster/internal/status"
-	"muster/internal/vm/local"
+	"muster/internal/operate/status"
+	"muster/internal/provision/vm/local"
 )
 
 // usualTimeout is longer than the ten minutes after which a lease passes on.

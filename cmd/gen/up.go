@@ -13,15 +13,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/problem"
+	"muster/internal/base/terminal"
+	"muster/internal/download/osimage"
 	"muster/internal/generate"
 	"muster/internal/operate"
-	"muster/internal/osimage"
-	"muster/internal/problem"
 	"muster/internal/project"
-	"muster/internal/starter"
-	"muster/internal/terminal"
-	"muster/internal/vm"
-	"muster/internal/vm/local"
+	"muster/internal/provision/vm"
+	"muster/internal/provision/vm/local"
+	"muster/internal/spec/starter"
 	"muster/profiles"
 )
 

@@ -15,13 +15,13 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"muster/internal/backup"
-	"muster/internal/durable"
+	"muster/internal/base/durable"
+	"muster/internal/provision/vm"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/secrets"
-	"muster/internal/vm"
-	"muster/test/clustertest"
+	"muster/test/support/clustertest"
 )
 
 const caOfW1 = "nodes/w1/files/etc/muster/rendezvous/ca.crt"

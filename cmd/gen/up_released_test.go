@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/vm"
+	"muster/internal/provision/vm"
 )
 
 // copyReleasedUp copies a folder of what gen up of a035e59e left, and gives the files back the modes that git does not

@@ -15,10 +15,10 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/provision/vm"
 	"muster/internal/secrets"
-	"muster/internal/vm"
-	"muster/test/planetest"
-	"muster/test/qemutest"
+	"muster/test/support/planetest"
+	"muster/test/support/qemutest"
 )
 
 // withMachines returns a desk whose control plane is that of gen up, behind a stand-in for QEMU, and a gen without -via.

@@ -13,13 +13,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/shell"
 	"muster/internal/generate"
-	"muster/internal/layout"
 	"muster/internal/outdir"
+	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 	"muster/internal/project"
 	"muster/internal/render"
-	"muster/internal/shell"
 	"muster/internal/spec"
 )
 

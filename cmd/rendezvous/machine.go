@@ -17,7 +17,7 @@ import (
 	"syscall"
 	"time"
 
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/agent"
 	"muster/internal/rendezvous/client"

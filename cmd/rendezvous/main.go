@@ -18,9 +18,9 @@ import (
 	"syscall"
 	"time"
 
+	"muster/internal/base/version"
 	"muster/internal/rendezvous/client"
 	"muster/internal/rendezvous/config"
-	"muster/internal/version"
 )
 
 const usage = `usage: rendezvous COMMAND [--config FILE] ...

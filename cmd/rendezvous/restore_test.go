@@ -10,12 +10,12 @@ import (
 	"slices"
 	"testing"
 
-	"muster/internal/backup"
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/config"
 	"muster/internal/rendezvous/formation"
-	"muster/test/clustertest"
+	"muster/test/support/clustertest"
 )
 
 type noMembers struct{}

@@ -13,7 +13,7 @@ import (
 	"sync"
 	"time"
 
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/agent"
 	"muster/internal/rendezvous/config"

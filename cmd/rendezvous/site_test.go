@@ -29,7 +29,7 @@ import (
 	"muster/internal/rendezvous/config"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/secrets"
-	"muster/test/clustertest"
+	"muster/test/support/clustertest"
 )
 
 // The test binary is several programs: the tests, which first move into namespaces of their own, the rendezvous with

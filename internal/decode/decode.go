@@ -22,7 +22,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // Into reads one strict YAML document into a struct that is made of this package's values, and keeps the place of every

@@ -8,7 +8,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // MaxDepth is how many lists and mappings may be inside each other. Each level indents all that is below it, so a few

@@ -9,7 +9,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // ManifestMistake returns the first reason why kubectl could not read a file as a manifest of Kubernetes: documents

@@ -8,7 +8,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 type scope struct {

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 // TestPair: a pair is its IPv4 part for all code that does not ask for more, and a walk finds all of it.

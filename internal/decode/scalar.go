@@ -12,7 +12,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // booleanWords are plain words that YAML 1.1 readers (and people) take for booleans. If text is meant, the file has

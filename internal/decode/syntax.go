@@ -14,7 +14,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // tabIndent matches a tab in the indentation of a line, or behind the dash of an item.

@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 // TestText: a text prints as it was written, even if it cannot be parsed.

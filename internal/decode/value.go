@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"io"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // At is a place in a file. Every value keeps its own through merging and defaults.

@@ -20,7 +20,7 @@ import (
 
 	"github.com/gofrs/flock"
 
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 )
 
 // FolderVariable names another folder than the usual one.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // Rocky and Alma share a profile, but not their image.

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/problem"
 )
 
 // TestAPIServerFields: encryptSecrets, audit and podSecurity give the API server its flags, files and mounts. The rules for such files

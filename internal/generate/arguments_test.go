@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 	documents "muster/internal/render/ignition"
 )
 

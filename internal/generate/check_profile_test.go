@@ -12,11 +12,11 @@ import (
 	"github.com/rogpeppe/go-internal/txtar"
 	"gopkg.in/yaml.v3"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/outdir"
-	"muster/internal/problem"
 	"muster/profiles"
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // checked is what gen check -profile says of a text, a line each.

@@ -10,14 +10,14 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/fault"
-	"muster/internal/layout"
-	"muster/internal/media/iso"
-	"muster/internal/netboot"
+	"muster/internal/base/fault"
+	"muster/internal/generate/netboot"
 	"muster/internal/node"
 	"muster/internal/outdir"
+	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 	"muster/internal/render"
+	"muster/internal/render/iso"
 )
 
 // documents encodes every machine, and adds the boot medium and the readable files.

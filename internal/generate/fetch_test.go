@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/layout"
+	"muster/internal/base/problem"
 	"muster/internal/node"
+	"muster/internal/outdir/layout"
 	"muster/internal/plan"
-	"muster/internal/problem"
 	"muster/internal/render"
 	"muster/profiles"
 )

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 	"muster/internal/spec"
 )
 

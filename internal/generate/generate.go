@@ -14,12 +14,12 @@ import (
 	"slices"
 	"sync"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
+	"muster/internal/generate/redact"
 	"muster/internal/node"
 	"muster/internal/outdir"
 	"muster/internal/plan"
-	"muster/internal/problem"
-	"muster/internal/redact"
 	"muster/internal/spec"
 	"muster/profiles"
 )

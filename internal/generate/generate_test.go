@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/node"
 	"muster/internal/outdir"
-	"muster/internal/problem"
 )
 
 const head = `apiVersion: muster/v1

@@ -25,12 +25,12 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"gopkg.in/yaml.v3"
 
-	"muster/internal/backup"
+	"muster/internal/base/problem"
 	"muster/internal/node"
 	"muster/internal/outdir"
 	"muster/internal/plan"
-	"muster/internal/problem"
 	"muster/internal/render"
+	"muster/internal/rendezvous/backup"
 )
 
 // atoms are the single parts of everything that machines are told, split by the rules of the program that reads it:

@@ -22,13 +22,13 @@ import (
 
 	"gopkg.in/yaml.v3"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/node"
 	"muster/internal/plan"
-	"muster/internal/problem"
 	"muster/internal/spec"
 	"muster/profiles"
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // words are strings that YAML readers take for another type.

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // The image has the order of Debian's: the root is the first partition, and lies behind the others.

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/generate"
-	"muster/internal/problem"
 )
 
 // limitedSpec has six lines. What a case adds to it is in line 7.

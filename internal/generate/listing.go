@@ -5,8 +5,8 @@ import (
 	"slices"
 	"unicode/utf8"
 
-	"muster/internal/layout"
 	"muster/internal/outdir"
+	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 	"muster/internal/render"
 )

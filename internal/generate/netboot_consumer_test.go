@@ -21,8 +21,8 @@ import (
 	"testing"
 	"time"
 
-	"muster/internal/problem"
-	"muster/test/consumer"
+	"muster/internal/base/problem"
+	"muster/test/support/consumer"
 )
 
 // server is a plain HTTP server of a tree's pxe folder. Every machine gets the same kernel and initrd.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // metal is a cluster that boots over the network; %s is where it is served.

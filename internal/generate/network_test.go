@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // TestNamesThatOutliveCloudInit: in the files of cloud-init's networkd renderer, a card has to match its MAC and the

@@ -8,8 +8,8 @@ import (
 	"fmt"
 	"time"
 
-	"muster/internal/backup"
-	"muster/internal/problem"
+	"muster/internal/base/problem"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/secrets"
 	"muster/internal/spec"
 )

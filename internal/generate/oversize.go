@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/layout"
+	"muster/internal/base/problem"
+	"muster/internal/outdir/layout"
 	"muster/internal/plan"
-	"muster/internal/problem"
 	"muster/internal/render"
 	"muster/internal/render/payload"
 	"muster/internal/spec"

@@ -7,10 +7,10 @@ import (
 	"path/filepath"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/generate"
 	"muster/internal/plan"
-	"muster/internal/problem"
 )
 
 // planned returns the configurations of programs on a single control plane.

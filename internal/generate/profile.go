@@ -6,10 +6,10 @@ import (
 	"io/fs"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/kube"
 	"muster/internal/plan"
-	"muster/internal/problem"
 	"muster/internal/render"
 	"muster/internal/spec"
 	"muster/profiles"

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/problem"
 )
 
 // The notice about Proxmox' snippets is short, and what it offers ends it.

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 const recipesBase = `apiVersion: muster/v1

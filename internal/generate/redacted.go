@@ -3,8 +3,8 @@ package generate
 import (
 	"bytes"
 
+	"muster/internal/generate/redact"
 	"muster/internal/plan"
-	"muster/internal/redact"
 	"muster/profiles"
 )
 

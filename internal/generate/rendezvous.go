@@ -6,9 +6,9 @@ import (
 	"fmt"
 	"io"
 
-	"muster/internal/fault"
-	"muster/internal/layout"
+	"muster/internal/base/fault"
 	"muster/internal/node"
+	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 	"muster/internal/render/payload"
 )

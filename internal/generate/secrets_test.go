@@ -13,10 +13,10 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/node"
 	"muster/internal/outdir"
-	"muster/internal/problem"
 	"muster/internal/render"
 	"muster/internal/secrets"
 	"muster/internal/secrets/credential"

@@ -1,9 +1,9 @@
 package generate
 
 import (
-	"muster/internal/netboot"
+	"muster/internal/base/problem"
+	"muster/internal/generate/netboot"
 	"muster/internal/plan"
-	"muster/internal/problem"
 )
 
 // Served returns what gen serve has at a base URL for a machine of a Result that boots through iPXE.

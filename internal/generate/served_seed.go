@@ -3,8 +3,8 @@ package generate
 import (
 	"slices"
 
-	"muster/internal/layout"
 	"muster/internal/outdir"
+	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // TestSpecsForTodaysSystems renders small specs that need a special value or word on some system, CNI plugin or

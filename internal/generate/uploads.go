@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/layout"
+	"muster/internal/base/problem"
+	"muster/internal/outdir/layout"
 	"muster/internal/plan"
-	"muster/internal/problem"
 	"muster/internal/spec"
 )
 

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"sync"
 
-	"muster/internal/advice"
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
-	"muster/internal/redact"
+	"muster/internal/generate/redact"
+	"muster/internal/plan/advice"
 	"muster/internal/spec"
 	"muster/profiles"
 )

@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"slices"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // Config is everything in one document. All slices are in the order in which they are written.

@@ -14,7 +14,7 @@ import (
 	"strconv"
 	"strings"
 
-	"muster/internal/kubeconfig"
+	"muster/internal/operate/kubeconfig"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
 	"muster/internal/spec"

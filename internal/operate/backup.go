@@ -14,12 +14,12 @@ import (
 	"strings"
 	"time"
 
-	"muster/internal/backup"
-	"muster/internal/layout"
-	"muster/internal/problem"
+	"muster/internal/base/problem"
+	"muster/internal/base/terminal"
+	"muster/internal/operate/status"
+	"muster/internal/outdir/layout"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/secrets/credential"
-	"muster/internal/status"
-	"muster/internal/terminal"
 )
 
 // BackupKey returns the key of age that opens all backups of the cluster.

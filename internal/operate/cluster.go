@@ -16,9 +16,9 @@ import (
 	"sync"
 	"time"
 
-	"muster/internal/backup"
-	"muster/internal/fault"
+	"muster/internal/base/fault"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/client"
 	"muster/internal/secrets"
 	"muster/internal/spec"

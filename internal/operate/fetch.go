@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"muster/internal/backup"
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 )
 
 // ErrNoFile says that a backup cannot be fetched to such a place.

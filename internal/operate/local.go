@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"muster/internal/kubeconfig"
-	"muster/internal/status"
+	"muster/internal/operate/kubeconfig"
+	"muster/internal/operate/status"
 )
 
 // Local is the virtual machines of gen up. This computer reaches them at forwarded ports, and can see their consoles.

@@ -11,9 +11,9 @@ import (
 	"os"
 	"time"
 
-	"muster/internal/backup"
-	"muster/internal/durable"
-	"muster/internal/fault"
+	"muster/internal/base/durable"
+	"muster/internal/base/fault"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/secrets/credential"
 )
 

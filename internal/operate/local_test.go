@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/operate/status"
 	"muster/internal/rendezvous"
 	"muster/internal/spec"
-	"muster/internal/status"
 )
 
 type machinesSince struct {

@@ -11,17 +11,17 @@ import (
 	"strconv"
 	"strings"
 
-	"muster/internal/backup"
+	"muster/internal/base/shell"
+	"muster/internal/base/terminal"
 	"muster/internal/generate"
 	"muster/internal/kube"
 	"muster/internal/node"
+	"muster/internal/operate/status"
 	"muster/internal/plan"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/client"
-	"muster/internal/shell"
 	"muster/internal/spec"
-	"muster/internal/status"
-	"muster/internal/terminal"
 )
 
 // Restoring is what a restore needs from its caller.

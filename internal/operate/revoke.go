@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/layout"
-	"muster/internal/problem"
+	"muster/internal/base/problem"
+	"muster/internal/outdir/layout"
 	"muster/internal/rendezvous"
 	"muster/internal/spec"
 )

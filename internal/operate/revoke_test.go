@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/problem"
 	"muster/internal/rendezvous"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"muster/internal/fault"
+	"muster/internal/base/fault"
+	"muster/internal/operate/status"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
-	"muster/internal/status"
 )
 
 // Look returns what the control planes say now.

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/version"
+	"muster/internal/base/version"
 )
 
 // ManifestName is the manifest's file, in the root of a tree.

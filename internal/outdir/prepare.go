@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/fault"
+	"muster/internal/base/fault"
 )
 
 // prepare writes new and changed files under temporary names, and then .muster-run. Everything is on the disk when it

@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/fault"
+	"muster/internal/base/fault"
 )
 
 // tree is what a run wants in the folder.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/yamltext"
 	"muster/internal/node"
 	"muster/internal/spec"
-	"muster/internal/yamltext"
 )
 
 // Addon is a manifest that kubectl applies. With a namespace it is a chart that Helm installs.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"strings"
 
-	"muster/internal/backup"
+	"muster/internal/base/shell"
 	"muster/internal/node"
-	"muster/internal/shell"
+	"muster/internal/rendezvous/backup"
 )
 
 // planBackups lets a control plane write backups by itself. The timer fires every hour, and the program knows whether

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/backup"
+	"muster/internal/rendezvous/backup"
 )
 
 func TestBackupSettings(t *testing.T) {

@@ -6,11 +6,11 @@ import (
 	"path"
 	"slices"
 
+	"muster/internal/base/problem"
+	"muster/internal/base/yamltext"
 	"muster/internal/decode"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/internal/spec"
-	"muster/internal/yamltext"
 )
 
 // planCNI writes the manifests of the pod network on control planes (S19). The machine that ran kubeadm init applies

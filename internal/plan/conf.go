@@ -3,7 +3,7 @@ package plan
 import (
 	"strings"
 
-	"muster/internal/shell"
+	"muster/internal/base/shell"
 )
 
 // conf has the settings that the scripts on a machine read: bash assignments, in the order in which they are set. The

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // TestNetworkdKeepsTheDefaultRoute: systemd-networkd sets up all addresses and routes of a card, next to the file that

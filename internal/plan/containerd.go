@@ -9,9 +9,9 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/internal/spec"
 )
 

@@ -1,8 +1,8 @@
 package plan
 
 import (
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 	"muster/internal/spec"
 )
 

@@ -8,8 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/shell"
 	"muster/internal/node"
-	"muster/internal/shell"
 	"muster/internal/spec"
 	"muster/templates"
 )

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/shell"
 	"muster/internal/decode"
 	"muster/internal/node"
-	"muster/internal/shell"
 	"muster/internal/spec"
 )
 

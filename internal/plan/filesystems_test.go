@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/backup"
 	"muster/internal/node"
+	"muster/internal/rendezvous/backup"
 )
 
 // TestFileSystems: a folder is mounted before those in it, a node's entry replaces the cluster's, and programs wait for their data.

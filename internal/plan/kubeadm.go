@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"strings"
 
+	"muster/internal/base/problem"
+	"muster/internal/base/yamltext"
 	"muster/internal/decode"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/internal/spec"
-	"muster/internal/yamltext"
 	"muster/templates"
 )
 

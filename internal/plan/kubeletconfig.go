@@ -5,9 +5,9 @@ import (
 	"path"
 	"slices"
 
+	"muster/internal/base/yamltext"
 	"muster/internal/decode"
 	"muster/internal/node"
-	"muster/internal/yamltext"
 	"muster/templates"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"slices"
 
+	"muster/internal/base/shell"
 	"muster/internal/decode"
-	"muster/internal/shell"
 	"muster/internal/spec"
 )
 

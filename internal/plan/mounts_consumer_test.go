@@ -9,7 +9,7 @@ import (
 
 	"gopkg.in/yaml.v3"
 
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // TestKubeadmMountsFiles: the real kubeadm mounts each folder once, those of flags next to its own, in all versions of its

@@ -1,9 +1,9 @@
 package plan
 
 import (
+	"muster/internal/base/yamltext"
 	"muster/internal/node"
 	"muster/internal/spec"
-	"muster/internal/yamltext"
 )
 
 // namespacesFile is the manifest with the namespaces of the pod network.

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/internal/spec"
 )
 

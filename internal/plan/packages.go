@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 	"muster/internal/spec"
 )
 

@@ -16,12 +16,12 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/backup"
-	"muster/internal/fault"
+	"muster/internal/base/fault"
+	"muster/internal/base/problem"
 	"muster/internal/kube"
-	"muster/internal/layout"
 	"muster/internal/node"
-	"muster/internal/problem"
+	"muster/internal/outdir/layout"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/secrets"
 	"muster/internal/spec"
 	"muster/profiles"

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/internal/secrets"
 	"muster/internal/spec"
 	"muster/profiles"

@@ -3,8 +3,8 @@ package plan
 import (
 	"fmt"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 	"muster/internal/spec"
 )
 

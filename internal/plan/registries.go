@@ -7,9 +7,9 @@ import (
 	"net/url"
 	"slices"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/internal/spec"
 )
 

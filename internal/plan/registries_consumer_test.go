@@ -11,7 +11,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"muster/profiles"
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 const pulling = small + `  kubernetes: {version: v1.34.4, imageRepository: harbor.example.com/k8s}

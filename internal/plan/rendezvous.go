@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strconv"
 
-	"muster/internal/backup"
 	"muster/internal/decode"
 	"muster/internal/node"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/config"
 	"muster/internal/secrets"
 	"muster/internal/secrets/credential"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/backup"
 	"muster/internal/decode"
 	"muster/internal/node"
+	"muster/internal/rendezvous/backup"
 )
 
 // addonPhase is the part of kubeadm init that installs CoreDNS and kube-proxy. A restore skips it, because it would

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/problem"
+	"muster/internal/base/yamltext"
 	"muster/internal/decode"
 	"muster/internal/kube"
-	"muster/internal/problem"
-	"muster/internal/yamltext"
 	"muster/profiles"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/pelletier/go-toml/v2"
 	"gopkg.in/yaml.v3"
 
+	"muster/internal/base/problem"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/profiles"
 )
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // TestKubeadmExemptsControlPlane: the oldest and the newest kubeadm apply the patches for SELinux, and keep their own

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"sync"
 
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/golden"
-	"muster/internal/problem"
+	"muster/internal/inspect/golden"
 )
 
 // Golden is the golden files of a spec, compared with those in a folder.

@@ -9,14 +9,14 @@ import (
 	"path/filepath"
 	"strings"
 
-	"muster/internal/backup"
-	"muster/internal/diff"
-	"muster/internal/durable"
+	"muster/internal/base/durable"
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/layout"
+	"muster/internal/inspect/diff"
 	"muster/internal/outdir"
+	"muster/internal/outdir/layout"
 	"muster/internal/plan"
-	"muster/internal/problem"
+	"muster/internal/rendezvous/backup"
 )
 
 // lookBack compares the new documents with those in the output folder. If the new ones threaten the cluster of the

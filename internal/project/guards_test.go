@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 	"muster/internal/project"
 )
 

@@ -12,7 +12,7 @@ import (
 	"strings"
 	"sync"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // keeper asks git which files people keep out of the repository of a spec. The answers do not depend on whether a file

@@ -6,10 +6,10 @@ import (
 	"io/fs"
 	"net/netip"
 
-	"muster/internal/backup"
+	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/outdir"
-	"muster/internal/problem"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/secrets"
 	"muster/internal/spec"
 )

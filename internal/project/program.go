@@ -7,7 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 
-	"muster/internal/diff"
+	"muster/internal/inspect/diff"
 	"muster/internal/rendezvous/binaries"
 )
 

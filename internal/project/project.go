@@ -7,12 +7,12 @@ import (
 	"errors"
 	"time"
 
-	"muster/internal/diff"
+	"muster/internal/base/problem"
+	"muster/internal/base/version"
 	"muster/internal/generate"
+	"muster/internal/inspect/diff"
 	"muster/internal/outdir"
-	"muster/internal/problem"
 	"muster/internal/secrets"
-	"muster/internal/version"
 )
 
 // Names that have a meaning where a file is expected.

@@ -13,10 +13,10 @@ import (
 	"testing"
 	"time"
 
-	"muster/internal/backup"
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/problem"
 	"muster/internal/project"
+	"muster/internal/rendezvous/backup"
 )
 
 func must(t *testing.T, err error) {

@@ -9,11 +9,11 @@ import (
 	"os"
 	"strings"
 
-	"muster/internal/fault"
+	"muster/internal/base/fault"
+	"muster/internal/base/terminal"
 	"muster/internal/outdir"
 	"muster/internal/secrets"
 	"muster/internal/spec"
-	"muster/internal/terminal"
 )
 
 // SecretsVariable is the environment variable that names the file of the secrets.

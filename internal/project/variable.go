@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"os"
 
+	"muster/internal/base/shell"
 	"muster/internal/secrets"
-	"muster/internal/shell"
 	"muster/internal/spec"
 )
 

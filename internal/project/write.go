@@ -8,12 +8,12 @@ import (
 	"path"
 	"path/filepath"
 
-	"muster/internal/backup"
-	"muster/internal/diff"
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/layout"
+	"muster/internal/inspect/diff"
 	"muster/internal/outdir"
-	"muster/internal/problem"
+	"muster/internal/outdir/layout"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/secrets"
 )
 

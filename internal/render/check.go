@@ -8,8 +8,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"muster/internal/base/problem"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/internal/render/payload"
 )
 

@@ -5,8 +5,8 @@ import (
 	"regexp"
 	"slices"
 
+	"muster/internal/base/problem"
 	"muster/internal/node"
-	"muster/internal/problem"
 )
 
 var (

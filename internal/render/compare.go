@@ -9,8 +9,8 @@ import (
 	"reflect"
 	"slices"
 
+	"muster/internal/base/problem"
 	"muster/internal/node"
-	"muster/internal/problem"
 )
 
 // carried reduces a configuration to what a document of the format can carry, in one order and one form, so that two

@@ -18,7 +18,7 @@ import (
 
 	"muster/internal/node"
 	"muster/internal/render"
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // TestConsumersAccept gives the documents to the real readers.

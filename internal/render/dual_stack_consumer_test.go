@@ -10,7 +10,7 @@ import (
 
 	"muster/internal/node"
 	"muster/internal/render"
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // TestRenderersTakeDefaultRoutes: a gateway that is written as a route becomes the default route.

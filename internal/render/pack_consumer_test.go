@@ -11,7 +11,7 @@ import (
 	"muster/internal/node"
 	"muster/internal/render"
 	"muster/internal/render/payload"
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // TestLargeDocumentsAreCompressed: documents that are too large for the strictest platform become smaller, and the

@@ -14,7 +14,7 @@ import (
 
 	"muster/internal/node"
 	"muster/internal/render"
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 // TestProgramIsNotInTheConfiguration: the part that YAML's reader sees does not grow with programs. Boothooks exist

@@ -16,8 +16,8 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/internal/render/cloudinit"
 	"muster/internal/render/ignition"
 )

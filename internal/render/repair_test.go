@@ -16,7 +16,7 @@ import (
 
 	"muster/internal/node"
 	"muster/internal/render"
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 const (

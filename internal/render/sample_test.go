@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/node"
-	"muster/internal/problem"
 	"muster/internal/render"
 )
 

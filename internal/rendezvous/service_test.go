@@ -19,8 +19,8 @@ import (
 
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
-	"muster/test/clustertest"
-	"muster/test/storetest"
+	"muster/test/support/clustertest"
+	"muster/test/support/storetest"
 )
 
 func TestMemoryStore(t *testing.T) {

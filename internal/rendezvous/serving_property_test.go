@@ -15,7 +15,7 @@ import (
 
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
-	"muster/test/clustertest"
+	"muster/test/support/clustertest"
 )
 
 // Whatever machines enrol, leave, change addresses and ask for, no certificate is approved that names another machine,

@@ -9,7 +9,7 @@ import (
 	"os"
 	"syscall"
 
-	"muster/internal/shell"
+	"muster/internal/base/shell"
 )
 
 // checkAccess refuses a bundle that somebody else can read, or could have put there. A pipe keeps nothing, so its mode

@@ -8,7 +8,7 @@ import (
 	"os"
 	"syscall"
 
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 )
 
 // maxFileSize is in bytes; a bundle's file has about 400.

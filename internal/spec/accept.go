@@ -7,8 +7,8 @@ import (
 	"strings"
 	"sync"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 // programErrorf reports an error that rests on another program, unless the place already has one. People may know better

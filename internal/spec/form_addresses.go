@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 // This file has the forms of addresses, and of the names of network cards. Each function returns why a text does not have the

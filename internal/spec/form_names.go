@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 )
 
 // This file has the forms of names. Each function returns why a text does not have the form, and what to write. It returns

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/problem"
-	"muster/test/consumer"
+	"muster/internal/base/problem"
+	"muster/test/support/consumer"
 )
 
 // TestSchemaAndRules checks the cases of testdata/rules.txt with the JSON Schema. The schema may not refuse a case

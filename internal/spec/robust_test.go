@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 // TestShapeHidesMeaning: what decode refuses is reported only once, and rules about values that depend on it report

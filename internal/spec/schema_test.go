@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 // TestFieldsAreDocumented: each field has a comment and an example, because the docs are made of them.

@@ -3,7 +3,7 @@ package spec
 import (
 	"slices"
 
-	"muster/internal/shell"
+	"muster/internal/base/shell"
 )
 
 var commandScopeRules = []func(*validator, Scope){ruleCommandKubeadm}

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 // The rules of this file are about what is in the configuration files of control plane programs.

@@ -11,9 +11,9 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 var (

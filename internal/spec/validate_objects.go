@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 // The rules of this file are about the objects in manifests next to the spec: those of the pod network and of add-ons.

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 var patchScopeRules = []func(*validator, Scope){rulePatchKind, ruleProxyConfigOnce, rulePatchReserved,

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/problem"
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 // The rules of this file hold the settings of Kubernetes' programs against the tables of package kube.

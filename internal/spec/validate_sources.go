@@ -16,9 +16,9 @@ import (
 
 	"github.com/Masterminds/semver/v3"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/kube"
-	"muster/internal/problem"
 )
 
 // The rules of this file are about what a spec names outside of itself: files next to it, and URLs.

@@ -24,10 +24,10 @@ import (
 
 	"github.com/rogpeppe/go-internal/txtar"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 	"muster/profiles"
-	"muster/test/cases"
+	"muster/test/support/cases"
 )
 
 var update = flag.Bool("update", false, "rewrite the files in testdata that tests compare with")

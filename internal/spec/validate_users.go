@@ -9,8 +9,8 @@ import (
 
 	"golang.org/x/crypto/ssh"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 var userRules = []func(*validator, Scope){rulePasswordHash, ruleSudo, ruleSudoersFile, ruleRootUser, ruleKubeconfig}

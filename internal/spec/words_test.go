@@ -9,8 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/problem"
 )
 
 // TestWords writes each word of words.txt into a spec, at the first block of its type. It gets the answer that is there, and gen takes what

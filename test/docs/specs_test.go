@@ -6,8 +6,8 @@ import (
 	"regexp"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/problem"
 )
 
 // wholeSpec matches a spec that people can copy as it is.

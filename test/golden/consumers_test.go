@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/backup"
+	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/plan"
-	"muster/internal/problem"
-	"muster/test/consumer"
+	"muster/internal/rendezvous/backup"
+	"muster/test/support/consumer"
 )
 
 // TestConsumers hands every document of every golden case to the programs that will read it on a machine.

@@ -20,11 +20,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/golden"
+	"muster/internal/inspect/golden"
 	"muster/internal/outdir"
 	"muster/internal/plan"
-	"muster/internal/problem"
 	"muster/templates"
 )
 

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"muster/internal/layout"
 	"muster/internal/outdir"
+	"muster/internal/outdir/layout"
 )
 
 // The manifest's list has each machine of the spec with the values that it inherits, and names exactly the files that

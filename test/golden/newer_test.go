@@ -14,10 +14,10 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/plan"
-	"muster/internal/problem"
 	"muster/profiles"
-	"muster/test/consumer"
+	"muster/test/support/consumer"
 )
 
 var release = flag.String("release", string(consumer.Debian13), "the Debian of TestNewerConsumers: debian13 or unstable")

@@ -13,14 +13,14 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/diff"
-	"muster/internal/explain"
 	"muster/internal/generate"
+	"muster/internal/inspect/diff"
+	"muster/internal/inspect/explain"
 	"muster/internal/kube"
-	"muster/internal/layout"
 	"muster/internal/outdir"
-	"muster/internal/problem"
+	"muster/internal/outdir/layout"
 	"muster/internal/spec"
 )
 

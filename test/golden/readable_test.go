@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"muster/internal/golden"
+	"muster/internal/inspect/golden"
 	"muster/internal/plan"
 )
 

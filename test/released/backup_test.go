@@ -8,10 +8,10 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/backup"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/secrets"
-	"muster/test/planetest"
+	"muster/test/support/planetest"
 )
 
 // TestBackupsOpen: the timer of a release wrote these backups, of a real etcd with one key. Their keys were made only for this test.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"muster/internal/problem"
+	"muster/internal/base/problem"
 	"muster/internal/project"
 )
 

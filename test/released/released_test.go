@@ -11,9 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/outdir"
-	"muster/internal/problem"
 	"muster/internal/secrets"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/problem"
 )
 
 // refusedNow has the specs that a release accepted and today's gen refuses, each with the reason. The only good reason is that the

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"sync"
 
+	"muster/internal/base/shell"
 	"muster/internal/node"
 	"muster/internal/render/payload"
-	"muster/internal/shell"
 )
 
 // programHead and programBody are a boothook, a script that cloud-init runs at every boot before it reads its

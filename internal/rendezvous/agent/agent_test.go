@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"muster/internal/rendezvous"
-	"muster/test/clustertest"
+	"muster/test/support/clustertest"
 )
 
 func decode(t *testing.T, data []byte) rendezvous.Lease {

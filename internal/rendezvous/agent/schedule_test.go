@@ -18,7 +18,7 @@ import (
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/agent"
 	"muster/internal/secrets/credential"
-	"muster/test/clustertest"
+	"muster/test/support/clustertest"
 )
 
 // faultsFor is how long a schedule has faults. See run.

@@ -18,9 +18,9 @@ import (
 	"syscall"
 	"time"
 
+	"muster/internal/base/version"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
-	"muster/internal/version"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"muster/internal/fault"
+	"muster/internal/base/fault"
 	"muster/internal/rendezvous"
 )
 

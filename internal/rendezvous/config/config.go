@@ -17,9 +17,9 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/version"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
-	"muster/internal/version"
 )
 
 // Config is the contents of the file. Default sets the fields that are empty.

@@ -23,7 +23,7 @@ import (
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/dqlite"
 	"muster/internal/secrets"
-	"muster/test/storetest"
+	"muster/test/support/storetest"
 )
 
 // cluster has several members in this process, each with its own address in 127.0.0.0/8.

@@ -10,7 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 )
 
 // The new log begins after a snapshot of Raft at this index and term. A member that joins cannot get the start of the log

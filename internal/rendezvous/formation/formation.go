@@ -20,7 +20,7 @@ import (
 	"sync"
 	"time"
 
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
 )
 

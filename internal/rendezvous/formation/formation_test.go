@@ -19,7 +19,7 @@ import (
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/formation"
 	"muster/internal/secrets/credential"
-	"muster/test/clustertest"
+	"muster/test/support/clustertest"
 )
 
 // group is one replicated store in memory. It answers a host only if the host reaches a majority of the members.

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
 )
 

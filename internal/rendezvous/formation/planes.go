@@ -7,7 +7,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
 )
 

@@ -9,7 +9,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 )
 
 // EncryptionFile is the file in kubeadm's folder of certificates with which the API server encrypts Secrets at rest. Only

@@ -20,7 +20,7 @@ import (
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/secrets/credential"
-	"muster/test/clustertest"
+	"muster/test/support/clustertest"
 )
 
 type scene struct {

@@ -15,7 +15,7 @@ import (
 	"testing"
 
 	"muster/internal/rendezvous"
-	"muster/test/clustertest"
+	"muster/test/support/clustertest"
 )
 
 // event returns one line of a watch. rest is added to the request's spec.

@@ -10,11 +10,11 @@ import (
 
 	"filippo.io/age"
 
-	"muster/internal/backup"
+	"muster/internal/base/version"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/secrets/credential"
-	"muster/internal/version"
 )
 
 // Backup writes a new backup for the operator. It writes nothing until etcd has begun to send its snapshot.

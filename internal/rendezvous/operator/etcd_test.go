@@ -21,9 +21,9 @@ import (
 	"testing"
 	"time"
 
-	"muster/internal/backup"
 	"muster/internal/rendezvous"
-	"muster/test/planetest"
+	"muster/internal/rendezvous/backup"
+	"muster/test/support/planetest"
 )
 
 // Each minor version of etcd: a backup of two members whose quota is reached becomes a new cluster, to which a member is added.

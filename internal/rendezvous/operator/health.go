@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"muster/internal/backup"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 )
 
 // healthPatience is how long Health waits for etcd and the API server. People ask when these are in trouble.

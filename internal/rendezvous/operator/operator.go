@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"muster/internal/backup"
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/config"
 	"muster/internal/rendezvous/kubernetes"
 )

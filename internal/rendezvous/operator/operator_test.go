@@ -18,11 +18,11 @@ import (
 
 	"filippo.io/age"
 
-	"muster/internal/backup"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/secrets"
 	"muster/internal/secrets/credential"
-	"muster/test/planetest"
+	"muster/test/support/planetest"
 )
 
 func must(t *testing.T, err error) {

@@ -13,9 +13,9 @@ import (
 	"path/filepath"
 	"strconv"
 
-	"muster/internal/backup"
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/client"
 	"muster/internal/rendezvous/etcddata"
 	"muster/internal/rendezvous/kubernetes"

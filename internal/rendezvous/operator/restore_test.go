@@ -8,10 +8,10 @@ import (
 	"testing"
 	"time"
 
-	"muster/internal/backup"
 	"muster/internal/rendezvous"
-	"muster/test/etcdtest"
-	"muster/test/planetest"
+	"muster/internal/rendezvous/backup"
+	"muster/test/support/etcdtest"
+	"muster/test/support/planetest"
 )
 
 // sent returns a blank machine that is sent a backup of old, with its mark and its answer.

@@ -10,9 +10,9 @@ import (
 
 	"filippo.io/age"
 
-	"muster/internal/backup"
-	"muster/internal/durable"
+	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
 )
 
 func (p *Plane) folder() backup.Folder { return backup.Folder(p.Config.Backups()) }

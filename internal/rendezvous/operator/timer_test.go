@@ -16,8 +16,8 @@ import (
 
 	"filippo.io/age"
 
-	"muster/internal/backup"
-	"muster/test/planetest"
+	"muster/internal/rendezvous/backup"
+	"muster/test/support/planetest"
 )
 
 // timer plays the timer of a machine, with a clock of its own.

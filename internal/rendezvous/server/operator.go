@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"time"
 
+	"muster/internal/base/version"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
-	"muster/internal/version"
 )
 
 // Plane is what a control plane does without the store. Package operator has the real one.

@@ -11,7 +11,7 @@ import (
 
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
-	"muster/test/clustertest"
+	"muster/test/support/clustertest"
 )
 
 // releases are the commits that were released.

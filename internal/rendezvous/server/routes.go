@@ -16,10 +16,10 @@ import (
 	"strconv"
 	"strings"
 
+	"muster/internal/base/version"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/limit"
 	"muster/internal/secrets/credential"
-	"muster/internal/version"
 )
 
 // request is one authenticated request.

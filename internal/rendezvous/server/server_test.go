@@ -32,8 +32,8 @@ import (
 	"muster/internal/rendezvous/server"
 	"muster/internal/secrets"
 	"muster/internal/secrets/credential"
-	"muster/test/clustertest"
-	"muster/test/planetest"
+	"muster/test/support/clustertest"
+	"muster/test/support/planetest"
 )
 
 const (

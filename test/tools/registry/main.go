@@ -1,5 +1,5 @@
 // registry serves images on this machine's own loopback device, and lets a container runtime pull them. It is for
-// test/consumer, which runs it in a network namespace of its own.
+// test/support/consumer, which runs it in a network namespace of its own.
 //
 //	registry SETTINGS containerd PROGRAM
 //	registry SETTINGS crio

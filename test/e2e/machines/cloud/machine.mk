@@ -51,6 +51,6 @@ $(CLOUD)/.packer: test/tools/packer.sh $(call rebuild_if_gone,$(CLOUD)/packer) |
 	@touch $@
 
 # The files of Debian's archive that gen serve fetches.
-$(eval $(call e2e_result,debian-files,$(E2E)/debian/dists,test/e2e/programs/debianfiles/main.go internal/installer/system.go,,\
+$(eval $(call e2e_result,debian-files,$(E2E)/debian/dists,test/e2e/programs/debianfiles/main.go internal/provision/serve/installer/system.go,,\
 	rm -rf $(E2E)/debian && CGO_ENABLED=0 go run ./test/e2e/programs/debianfiles "$$$$(test/tools/debian-mirror.sh)" $(E2E)/debian))
 case-Cloud_Serve: $(call e2e_stamps,debian-files) cloud-deps

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs the tests of internal/vm that boot guests: as nobody, who has no KVM, in a network namespace without a way out.
+# Runs the tests of internal/provision/vm that boot guests: as nobody, who has no KVM, in a network namespace without a way out.
 # 198.51.100.7 and 192.0.2.7 stand for servers outside. Must run as root.
 #
 #   test/e2e/machines/tinyguest/run.sh build/tinyguest [FLAG...]

@@ -15,10 +15,10 @@ import (
 	"path/filepath"
 	"strings"
 
-	"muster/internal/debian"
+	"muster/internal/base/durable"
 	"muster/internal/download"
-	"muster/internal/durable"
-	"muster/internal/installer"
+	"muster/internal/download/debian"
+	"muster/internal/provision/serve/installer"
 )
 
 func main() {

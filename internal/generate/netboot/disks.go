@@ -1,0 +1,64 @@
+package netboot
+
+import (
+	_ "embed"
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/base/shell"
+	"muster/internal/decode"
+	"muster/internal/plan"
+	"muster/internal/render"
+	"muster/profiles"
+)
+
+// MountedDevices returns what a machine's mounts name: their devices, and those of options such as logdev= and
+// device=.
+func MountedDevices(m plan.Machine) (devices []string) {
+	for _, mount := range m.Target.System.Mounts.Items {
+		devices = append(devices, mount.Device.V)
+		for _, option := range mount.Options.Items {
+			if _, value, _ := strings.Cut(option.V, "="); strings.HasPrefix(value, "/dev/") {
+				devices = append(devices, value)
+			}
+		}
+	}
+	return devices
+}
+
+//go:embed check-disk.sh
+var checkScript string
+
+// checked returns an installer of out/pxe with a check before it. No server sees its disks, so it checks them itself.
+func checked(m plan.Machine, install profiles.NetBoot) profiles.NetBoot {
+	mounts := slices.DeleteFunc(MountedDevices(m), func(device string) bool { return !strings.HasPrefix(device, "/dev/") })
+	labels := decode.Strings(install.Labels)
+	if m.Profile.Format.V == render.CloudInit {
+		labels = append(labels, "cidata", "CIDATA")
+	}
+	settings := fmt.Sprintf("wanted=%s\nmounts=(%s)\nlabels=(%s)\n", shell.Word(m.Target.Node.Disk.V), quoted(mounts), quoted(labels))
+	return withScript(install, "check-disk", checkScript, settings, "[Service]\nExecStartPre=/bin/bash /etc/muster/check-disk.sh\n")
+}
+
+func quoted(texts []string) string {
+	var all []string
+	for _, text := range texts {
+		all = append(all, shell.Word(text))
+	}
+	return strings.Join(all, " ")
+}
+
+// withScript returns a copy of an installer with /etc/muster/NAME.sh, its settings, and a drop-in for the first unit.
+func withScript(install profiles.NetBoot, name, script, settings, dropIn string) profiles.NetBoot {
+	install.Files.Items = append(slices.Clone(install.Files.Items),
+		profiles.File{Path: value("/etc/muster/" + name + ".sh"), Contents: value(script)},
+		profiles.File{Path: value("/etc/muster/" + name + ".conf"), Mode: value("0600"), Contents: value(settings)})
+	install.Units.Items = slices.Clone(install.Units.Items)
+	if len(install.Units.Items) > 0 {
+		unit := &install.Units.Items[0]
+		unit.DropIns.Items = append(slices.Clone(unit.DropIns.Items),
+			profiles.DropIn{Name: value(name + ".conf"), Contents: value(dropIn)})
+	}
+	return install
+}

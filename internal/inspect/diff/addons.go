@@ -1,0 +1,69 @@
+package diff
+
+import (
+	"bytes"
+	"path"
+	"slices"
+
+	"muster/internal/base/shell"
+	"muster/internal/outdir/layout"
+	"muster/internal/plan"
+)
+
+// commands returns what people have to run for charts and manifests that are new or changed, because machines install
+// them only when the cluster is made.
+func (c *comparison) commands() []string {
+	i := slices.IndexFunc(c.machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() && c.wasControlPlane(m.Folder()) })
+	if i < 0 || c.report.Cause.onlyGen() {
+		return nil
+	}
+	m := c.machines[i]
+	conf := m.Folder() + "/" + layout.Embedded(plan.ConfFile)
+	before, err := c.onDisk(conf)
+	if err != nil {
+		return nil // the report says so of that file
+	}
+	var commands []string
+	for _, a := range m.Addons {
+		if !c.changed(m.Folder(), a.File) && !c.changed(m.Folder(), a.Values) && bytes.Contains(before, []byte(a.SHA256)) {
+			continue
+		}
+		local := func(file string) string { return shell.Word(path.Join(c.dir, m.Folder(), layout.Embedded(file))) }
+		source := local(a.File)
+		if a.URL != "" {
+			source = shell.Word(a.URL)
+		}
+		command := "kubectl apply -f " + source
+		if bytes.Contains(c.wanted[conf], []byte("--server-side")) {
+			command = "kubectl apply --server-side --force-conflicts -f " + source
+		}
+		if a.Namespace != "" {
+			command = "helm upgrade " + a.Name + " " + source + " --install --namespace " + a.Namespace + " --create-namespace"
+		}
+		if a.Values != "" {
+			command += " --values " + local(a.Values)
+		}
+		commands = append(commands, command)
+	}
+	return commands
+}
+
+// changed reports whether a file of a machine differs from what gen wrote last.
+func (c *comparison) changed(folder, file string) bool {
+	return slices.ContainsFunc(c.report.Files, func(f File) bool {
+		return f.Path == folder+"/"+layout.Embedded(file) && f.Change != Removed && c.isNews(f)
+	})
+}
+
+// forRunning prints the last lines of both forms: what to do for a cluster that runs.
+func (p *printer) forRunning(r *Report) {
+	if r.Upgrade != "" {
+		p.line("", r.Upgrade)
+	}
+	if len(r.Commands) > 0 {
+		p.line("", "a cluster that runs does not change by itself; after gen has written the folder, run:")
+	}
+	for _, command := range r.Commands {
+		p.line("", "  "+command)
+	}
+}

@@ -1,0 +1,350 @@
+// Package diff owns what a run of gen would change in the output folder: file by file, line by line, and what it
+// means for each machine. It reads the folder and never writes to it. It must never show a secret: neither the
+// contents of secret files nor a document, which embeds them. It describes differences of a document in words.
+package diff
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/rogpeppe/go-internal/diff"
+
+	"muster/internal/node"
+	"muster/internal/outdir"
+	"muster/internal/outdir/layout"
+	"muster/internal/plan"
+	"muster/internal/render"
+	"muster/internal/spec"
+)
+
+// Report is what gen would change.
+type Report struct {
+	// Files are all files that would change, sorted by path. A machine's documents come before the files that they
+	// embed. Files is never nil; it is empty if nothing would change.
+	Files []File `json:"files"`
+	// Cause is what changed since gen wrote the folder; nil if gen has written none.
+	Cause *Cause `json:"cause,omitempty"`
+	// Machines are the nodes and pools of the spec in its order, then those that only the folder has, then folders
+	// that are served.
+	Machines []Machine `json:"machines"`
+	// Upgrade names the two versions of Kubernetes, if a running cluster can get from one to the other.
+	Upgrade string `json:"upgrade,omitempty"`
+	// Commands bring new charts and manifests to a running cluster, after gen has written the folder. There are none
+	// if it cannot take one of the changes.
+	Commands []string `json:"commands,omitempty"`
+	// Warnings are those of the function Warnings.
+	Warnings []string `json:"warnings,omitempty"`
+	// Open is true if other users can read the documents in the folder.
+	Open bool `json:"open,omitempty"`
+}
+
+// Differs reports whether a run of gen would change anything.
+func (r *Report) Differs() bool { return len(r.Files) > 0 }
+
+// Change is what would happen to a file.
+type Change string
+
+// The changes.
+const (
+	Added   Change = "added"
+	Changed Change = "changed"
+	Removed Change = "removed"
+)
+
+// File is one file that would change.
+type File struct {
+	// Path is relative to the folder, with slashes.
+	Path   string `json:"path"`
+	Change Change `json:"change"`
+	// ByHand is what somebody did to the file since gen wrote it, which a run would undo: "edited", "removed" or
+	// nothing.
+	ByHand string `json:"byHand,omitempty"`
+	// Old and New are nil if there is no such file. They are also nil for secret files, because a digest helps to
+	// guess a short password.
+	Old *Version `json:"old,omitempty"`
+	New *Version `json:"new,omitempty"`
+	// Note is what a reader has to know, for example why there is no text.
+	Note string `json:"note,omitempty"`
+	// Text is a unified diff.
+	Text string `json:"text,omitempty"`
+	// Words describe what differs in a document, apart from the files that it embeds. A minus is before what is gone,
+	// a plus before what is new.
+	Words []string `json:"words,omitempty"`
+	// parts name, for the summary, what differs in a document apart from its files.
+	parts []string
+}
+
+// Version is one state of a file's bytes.
+type Version struct {
+	Size   int    `json:"size"` // in bytes
+	SHA256 string `json:"sha256"`
+}
+
+// Of compares the tree of a spec with the folder dir. now is what the tree was made from, and listing is what its
+// manifest would list. The error is for a folder that gen would refuse or that cannot be read.
+//
+// Permissions do not count, because a git repository does not keep them.
+func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Origin, listing outdir.Listing) (*Report, error) {
+	result, err := outdir.Compare(dir, tree)
+	if err != nil {
+		return nil, err
+	}
+	written, errRead := outdir.Read(dir)
+	if errRead != nil && !errors.Is(errRead, fs.ErrNotExist) {
+		return nil, errRead
+	}
+	c := newComparison(dir, tree, machines, written)
+	c.report.Open = result.Open
+	for change, paths := range map[Change][]string{Added: result.Added, Changed: result.Changed, Removed: result.Removed} {
+		for _, p := range paths {
+			if err := c.file(p, change); err != nil {
+				return nil, err
+			}
+		}
+	}
+	slices.SortFunc(c.report.Files, func(a, b File) int { return strings.Compare(rank(a.Path), rank(b.Path)) })
+	c.manifest()
+	c.listing(written.Listing, listing)
+	if errRead == nil && c.report.Differs() {
+		c.report.Cause = causeOf(written.Origin, now)
+	}
+	harmful := len(c.change.cannotTake()) > 0
+	c.machinesMean(harmful)
+	if !harmful {
+		c.report.Upgrade, c.report.Commands = c.change.upgrade(), c.commands()
+	}
+	c.report.Warnings = c.change.warnings()
+	return &c.report, nil
+}
+
+// rank sorts files by path, with a machine's documents before the files that they embed.
+func rank(name string) string {
+	if path, embedded := layout.OnMachine(name); embedded {
+		machine, _ := layout.Split(name)
+		return machine + "/\xff" + path
+	}
+	return name
+}
+
+// comparison is one run of Of.
+type comparison struct {
+	dir      string
+	machines []plan.Machine
+	// wanted is the new tree, written is what gen wrote last, both as digests.
+	wanted  map[string][]byte
+	written map[string]string
+	// known are the folders of machines that gen has written before.
+	known map[string]bool
+	// secret are the paths on machines of files that are secret by the new spec.
+	secret map[string]bool
+	// last is what the documents of the last machine say. Files are compared machine by machine, so one is enough.
+	last struct {
+		machine string
+		config  node.Config
+		err     error
+	}
+	// clusterWide is what differs in the documents of control planes about the whole cluster, by folder.
+	clusterWide map[string]clusterWide
+	change      change
+	report      Report
+}
+
+func newComparison(dir string, tree []outdir.File, machines []plan.Machine, written outdir.Manifest) *comparison {
+	c := &comparison{
+		dir: dir, machines: machines, wanted: map[string][]byte{}, written: map[string]string{}, known: map[string]bool{},
+		secret:      map[string]bool{},
+		clusterWide: map[string]clusterWide{}, report: Report{Files: []File{}, Machines: []Machine{}},
+	}
+	for _, f := range tree {
+		c.wanted[f.Path] = f.Bytes()
+	}
+	for _, e := range written.Files {
+		c.written[e.Path] = e.SHA256
+		machine, _ := layout.Split(e.Path)
+		c.known[machine] = true
+	}
+	for _, m := range machines {
+		for _, f := range m.Config.Files {
+			if f.Secret {
+				c.secret[f.Path] = true
+			}
+		}
+	}
+	c.change = change{clusterOf(c.writtenMembers()), clusterOf(plannedMembers(machines))}
+	return c
+}
+
+// file adds what would happen to one file.
+func (c *comparison) file(name string, change Change) error {
+	f := File{Path: name, Change: change}
+	var old []byte
+	if change != Added {
+		var err error
+		if old, err = c.onDisk(name); errors.Is(err, errReplaced) || errors.Is(err, errUnreadable) {
+			c.replaced(f, err)
+			return nil
+		} else if err != nil {
+			return err
+		}
+		f.Old = version(old)
+	}
+	if change != Removed {
+		f.New = version(c.wanted[name])
+	}
+	switch before, byGen := c.written[name]; {
+	case path.Base(name) == layout.Seed: // a repository may leave it out, or have that of another branch there
+	case byGen && change == Added:
+		f.ByHand = "removed"
+	case byGen && before != "" && f.Old.SHA256 != before: // a merge of two branches can leave a manifest without digests
+		f.ByHand = "edited"
+	}
+	if err := c.show(&f, old, c.wanted[name]); err != nil {
+		return err
+	}
+	c.report.Files = append(c.report.Files, f)
+	return nil
+}
+
+// Errors for things that a run would replace without looking inside.
+var (
+	errReplaced   = errors.New("a link, or something else that is not a plain file, is in its place")
+	errUnreadable = errors.New("it belongs to somebody else now, and cannot be read")
+)
+
+// replaced adds a file that somebody has replaced by something else, which a run would remove.
+func (c *comparison) replaced(f File, what error) {
+	f.ByHand, f.Note = "edited", what.Error()
+	if f.Change != Removed {
+		f.New = version(c.wanted[f.Path])
+	}
+	c.report.Files = append(c.report.Files, f)
+}
+
+// onDisk reads a file of the folder. It does not follow a link that somebody put in its place.
+func (c *comparison) onDisk(name string) ([]byte, error) {
+	full := filepath.Join(c.dir, filepath.FromSlash(name))
+	info, err := os.Lstat(full)
+	if err != nil {
+		return nil, fmt.Errorf("the output folder cannot be read: %w", err)
+	}
+	if !info.Mode().IsRegular() {
+		return nil, errReplaced
+	}
+	data, err := os.ReadFile(full)
+	if errors.Is(err, fs.ErrPermission) {
+		return nil, errUnreadable
+	}
+	if err != nil {
+		return nil, fmt.Errorf("the output folder cannot be read: %w", err)
+	}
+	return data, nil
+}
+
+func version(data []byte) *Version {
+	sum := sha256.Sum256(data)
+	return &Version{Size: len(data), SHA256: hex.EncodeToString(sum[:])}
+}
+
+// show describes the difference between two contents, without secrets.
+func (c *comparison) show(f *File, old, wanted []byte) error {
+	machine, _ := layout.Split(f.Path)
+	onMachine, embedded := layout.OnMachine(f.Path)
+	_, isProgram := layout.Architecture(f.Path)
+	switch {
+	case embedded && (c.secret[onMachine] || f.Change != Added && c.wasSecret(f.Change, machine, onMachine)):
+		f.Note = "secret content differs"
+		f.Old = nil
+		f.New = nil
+	case isDocument(f.Path):
+		return c.document(f)
+	case f.Path == path.Join(machine, layout.Seed): // what a user calls so lies in files/
+		f.Note = "the seed ISO with the boot config of " + machine
+	case isProgram:
+		f.Note = "the rendezvous binary that control planes fetch"
+	case layout.IsFetched(f.Path) && f.Change == Removed:
+		f.Note = "leave it on the server: earlier boot configs fetch it"
+	case layout.IsFetched(f.Path):
+		f.Note = "a file that machines fetch by its digest; it is compared in their folders"
+	case !isText(old) || !isText(wanted):
+		f.Note = "not a text"
+	case f.Change == Added && machine != "" && !c.known[machine]:
+		f.Note = "of a new machine"
+	case f.Change == Removed && !c.wantsMachine(machine) && machine != "":
+		f.Note = "of a machine that is gone from the spec"
+	default:
+		f.Text = fileDiff(f, spec.HideLogins(old), spec.HideLogins(wanted))
+	}
+	return nil
+}
+
+// wasSecret reports whether a file of the folder is secret. The mode in the machine's old document decides that. If
+// the document cannot be read, the file counts as secret unless the new spec says otherwise.
+func (c *comparison) wasSecret(change Change, machine, onMachine string) bool {
+	old, err := c.before(machine)
+	if err != nil {
+		return change == Removed
+	}
+	return slices.ContainsFunc(old.Files, func(o node.File) bool { return o.Path == onMachine && plan.Secret(o.Path, o.Mode) })
+}
+
+// before returns what the folder's documents say of a machine.
+func (c *comparison) before(machine string) (node.Config, error) {
+	if c.last.machine != machine {
+		c.last.machine = machine
+		c.last.config, c.last.err = c.config(machine, c.onDisk)
+	}
+	return c.last.config, c.last.err
+}
+
+// isDocument reports whether a file is a document or a copy of one, which embeds secrets.
+func isDocument(name string) bool {
+	_, embedded := layout.OnMachine(name)
+	base := path.Base(name)
+	return !embedded && (base == render.UserData || path.Ext(base) == ".ign")
+}
+
+// isText reports whether lines of a file can be shown.
+func isText(data []byte) bool { return utf8.Valid(data) && !bytes.ContainsRune(data, 0) }
+
+// fileDiff returns a difference that patch(1) can read inside the folder.
+func fileDiff(f *File, old, wanted []byte) string {
+	from, to := "a/"+f.Path, "b/"+f.Path
+	switch f.Change {
+	case Added:
+		from = "/dev/null"
+	case Removed:
+		to = "/dev/null"
+	}
+	return unified(from, to, old, wanted)
+}
+
+func unified(from, to string, old, wanted []byte) string {
+	_, text, _ := strings.Cut(string(diff.Diff(from, old, to, wanted)), "\n") // the first line only repeats the names
+	return text
+}
+
+// manifest reports the one change that no file shows: somebody wrote by hand what gen would write now.
+func (c *comparison) manifest() {
+	if len(c.report.Files) > 0 || len(c.written) == 0 {
+		return
+	}
+	for name, data := range c.wanted {
+		if version(data).SHA256 != c.written[name] {
+			c.report.Files = append(c.report.Files, File{
+				Path: outdir.ManifestName, Change: Changed, Note: "lists another digest than " + name +
+					" has, which was edited by hand to what gen would write",
+			})
+			return
+		}
+	}
+}

@@ -1,0 +1,222 @@
+package diff
+
+import (
+	"maps"
+	"path"
+	"reflect"
+	"slices"
+	"strings"
+
+	"muster/internal/node"
+	"muster/internal/outdir/layout"
+	"muster/internal/plan"
+	"muster/internal/render/pxe"
+)
+
+// Effect is what the changes mean for a machine.
+type Effect string
+
+// The effects. Machines read documents at their first boot only, so no change reaches a machine that has booted.
+const (
+	Nothing        Effect = "nothing"
+	NextFirstBoot  Effect = "next-first-boot"
+	NextCluster    Effect = "next-cluster"
+	New            Effect = "new"
+	AnotherCluster Effect = "another-cluster"
+	Gone           Effect = "gone"
+	ServeAgain     Effect = "serve-again"
+)
+
+// meanings are the effects in words. Gone has one for each kind of machine, and otherCluster describes
+// AnotherCluster.
+var meanings = map[Effect]string{
+	Nothing:       "nothing: what it boots with stays the same",
+	NextFirstBoot: "takes effect at its next first boot; a machine that has booted already stays as it is",
+	NextCluster:   "takes effect only when a cluster is made, not when a control plane joins one: " + changeRunning,
+	New:           "new: it joins when it boots with its boot config",
+	ServeAgain:    "serve the folder again; machines that boot over the network from then on get it",
+}
+
+// Some of what a control plane's document says is about the whole cluster. It counts only when kubeadm init makes
+// one.
+const (
+	changeRunning   = "change one that runs with kubeadm and kubectl"
+	alsoClusterWide = "; the cluster-wide part (kubeadm-init.yaml, the CNI plugin's manifests) only when a " +
+		"cluster is made: " + changeRunning
+	// After an update of gen nothing has to be done in a running cluster.
+	keepRunning = "one that runs keeps its own, and need not be changed"
+	// Some changes would break a running cluster, and a warning says why.
+	leaveRunning = "one that runs cannot take it"
+)
+
+// What Gone means. FOLDER stands for the machine's folder, which gen revoke accepts as a name.
+const (
+	goneWorker = "gone from the spec: its machine stays as it is; to take it out drain it, delete its Node, run gen " +
+		"revoke FOLDER, and wipe it"
+	goneControlPlane = "gone from the spec: its machine stays as it is, with a member of etcd; to take it out drain it, run " +
+		"kubeadm reset on it, delete its Node, run gen revoke FOLDER while it is on, and wipe it"
+	goneAllPlanes = "gone from the spec, which keeps no control plane of the cluster: without them the cluster is lost, so " +
+		"leave its machine alone"
+	gonePool       = "gone from the spec: its machines stay as they are, and its boot config still lets others join until gen revoke FOLDER"
+	goneServed     = "gone from the spec: it need not be served any more"
+	servedPrograms = "serve the binary in it at rendezvous.url before a control plane boots: each takes only the one that " +
+		"its boot config was made with"
+	servedFiles = "copy its new files to the server before a machine boots, and delete none there: earlier boot configs fetch them"
+	goneFiles   = "nothing to upload; leave its old files on the server: earlier boot configs fetch them"
+)
+
+// Machine is what the changes mean for one node or pool, or for a folder that is served to them.
+type Machine struct {
+	// Folder is the machine's folder below the output folder, or a served one: pxe or rendezvous.
+	Folder string `json:"folder"`
+	Effect Effect `json:"effect"`
+	// Meaning is the effect in words.
+	Meaning string `json:"meaning"`
+}
+
+// machinesMean adds what the changes mean for each machine and for each served folder.
+func (c *comparison) machinesMean(harmful bool) {
+	abandoned, other := c.change.abandoned(), c.change.otherCluster()
+	for _, m := range c.machines {
+		if other != "" && m.Target.IsControlPlane() && !c.wasControlPlane(m.Folder()) {
+			c.mean(m.Folder(), AnotherCluster, "would start "+other)
+			continue
+		}
+		effect := c.effect(m)
+		meaning := meanings[effect]
+		if effect == NextFirstBoot && c.clusterWide[m.Folder()].differs {
+			meaning += alsoClusterWide
+		}
+		if harmful {
+			meaning = strings.Replace(meaning, changeRunning, leaveRunning, 1)
+		} else if c.report.Cause.onlyGen() {
+			meaning = strings.Replace(meaning, changeRunning, keepRunning, 1)
+		}
+		c.mean(m.Folder(), effect, meaning)
+	}
+	c.left(abandoned)
+	c.served(layout.PXE, meanings[ServeAgain], goneServed)
+	c.uploads()
+}
+
+func (c *comparison) mean(folder string, effect Effect, meaning string) {
+	c.report.Machines = append(c.report.Machines, Machine{folder, effect, meaning})
+}
+
+func (c *comparison) wantsMachine(folder string) bool {
+	return slices.ContainsFunc(c.machines, func(m plan.Machine) bool { return m.Folder() == folder })
+}
+
+// wasControlPlane reports whether the folder has a control plane's document for a machine.
+func (c *comparison) wasControlPlane(folder string) bool {
+	return c.written[folder+"/"+layout.Embedded(plan.InitFile)] != ""
+}
+
+// gone says what happens to a machine or pool that has left the spec.
+func (c *comparison) gone(folder string, abandoned bool) string {
+	switch {
+	case strings.HasPrefix(folder, layout.Machine(true, "")):
+		return gonePool
+	case !c.wasControlPlane(folder):
+		return goneWorker
+	case abandoned:
+		return goneAllPlanes
+	default:
+		return goneControlPlane
+	}
+}
+
+// served adds what the changes mean for a served folder.
+func (c *comparison) served(folder, meaning, gone string) {
+	inside := func(name string) bool { return strings.HasPrefix(name, folder+"/") }
+	switch {
+	case !slices.ContainsFunc(c.report.Files, func(f File) bool { return inside(f.Path) && c.isNews(f) }):
+	case slices.ContainsFunc(slices.Collect(maps.Keys(c.wanted)), inside):
+		c.mean(folder, ServeAgain, meaning)
+	default:
+		c.mean(folder, Gone, gone)
+	}
+}
+
+// uploads adds what the changes mean for the folder that people upload.
+func (c *comparison) uploads() {
+	var program, added, removed bool
+	for _, f := range c.report.Files {
+		_, isProgram := layout.Architecture(f.Path)
+		program = program || isProgram && f.Change != Removed && c.isNews(f)
+		added = added || layout.IsFetched(f.Path) && f.Change != Removed && c.isNews(f)
+		removed = removed || layout.IsFetched(f.Path) && f.Change == Removed
+	}
+	meaning, gone := servedPrograms, goneServed
+	switch {
+	case program && (added || removed):
+		meaning += "; " + servedFiles
+	case added:
+		meaning = servedFiles
+	case removed:
+		meaning, gone = goneFiles, goneFiles
+	}
+	c.served(layout.Served, meaning, gone)
+}
+
+// effect compares what the machine boots with: the files in its folder, and those that are served to it. It ignores
+// the readable copies below, which are for people.
+func (c *comparison) effect(m plan.Machine) Effect {
+	folder := m.Folder()
+	if !c.known[folder] {
+		return New
+	}
+	mac := ""
+	if m.Target.Node != nil {
+		mac = m.Target.Node.MAC.V
+	}
+	script := path.Join(layout.PXE, pxe.Script(m.Config.Pool, m.Config.Name, mac))
+	boots := func(f File) bool {
+		dir := path.Dir(f.Path)
+		return dir == folder || dir == path.Join(layout.PXE, folder) || f.Path == script
+	}
+	beside := func(f File) bool { return path.Dir(f.Path) != folder && !c.isServedCopy(f.Path) }
+	effect := Nothing
+	for _, f := range c.report.Files {
+		switch {
+		case !boots(f) || !c.isNews(f):
+		case beside(f) || !c.clusterWide[folder].alone:
+			return NextFirstBoot
+		default:
+			effect = NextCluster
+		}
+	}
+	return effect
+}
+
+// clusterWide are the differences between two documents of a control plane that are about the whole cluster.
+type clusterWide struct {
+	differs bool
+	alone   bool // nothing else differs
+}
+
+func compareClusterWide(old, wanted node.Config) clusterWide {
+	differs := !maps.Equal(takeClusterWide(&old), takeClusterWide(&wanted))
+	return clusterWide{differs: differs, alone: differs && reflect.DeepEqual(old, wanted)}
+}
+
+// takeClusterWide removes the files from a configuration that are read only when a cluster is made, and returns what
+// they say of the whole cluster.
+func takeClusterWide(cfg *node.Config) map[string]string {
+	taken, rest := map[string]string{}, []node.File{}
+	for _, f := range cfg.Files {
+		if text, is := plan.ClusterWide(f.Path, f.Contents); is {
+			taken[f.Path] = string(text)
+		} else {
+			rest = append(rest, f)
+		}
+	}
+	cfg.Files = rest
+	return taken
+}
+
+// isNews reports whether a file would differ from what gen wrote last. A missing file is no news, because a git
+// repository may leave out images.
+func (c *comparison) isNews(f File) bool {
+	return f.Change != Added || version(c.wanted[f.Path]).SHA256 != c.written[f.Path] // a secret file has no New
+}

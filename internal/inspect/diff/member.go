@@ -1,0 +1,129 @@
+package diff
+
+import (
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/node"
+	"muster/internal/outdir/layout"
+	"muster/internal/plan"
+	"muster/internal/secrets/credential"
+)
+
+// Member is a node or a pool as its boot config describes it. It comes from an output folder, a plan or golden files.
+type Member struct {
+	Name string
+	Pool bool
+	// Files are the paths of its files on the machine. Only those of control planes are needed.
+	Files []string
+	// Read returns the contents of such a file. They are empty if they are not known.
+	Read func(onMachine string) ([]byte, error)
+	// Labels are those that a control plane sets on the machines of a pool. They are nil if the pool has no grant.
+	Labels map[string]string
+}
+
+func (m Member) has(file string) bool { return slices.Contains(m.Files, file) }
+
+func (m Member) isControlPlane() bool { return m.has(plan.InitFile) }
+
+// noFile is the Read of a member that does not exist.
+func noFile(string) ([]byte, error) { return nil, fs.ErrNotExist }
+
+// writtenMembers returns the machines in the output folder.
+func (c *comparison) writtenMembers() (all []Member) {
+	files := map[string][]string{}
+	for name := range c.written {
+		folder, _ := layout.Split(name)
+		onMachine, embedded := layout.OnMachine(name)
+		if embedded && c.wasControlPlane(folder) {
+			files[folder] = append(files[folder], onMachine)
+		}
+	}
+	for _, folder := range slices.Sorted(maps.Keys(c.known)) {
+		if folder == "" {
+			continue
+		}
+		m := Member{
+			Name:  path.Base(folder),
+			Pool:  strings.HasPrefix(folder, layout.Machine(true, "")),
+			Files: files[folder],
+			Read:  func(name string) ([]byte, error) { return c.onDisk(path.Join(folder, layout.Embedded(name))) },
+		}
+		m.Labels = grantedLabels(m)
+		all = append(all, m)
+	}
+	return all
+}
+
+// plannedMembers returns the machines of the spec, in its order.
+func plannedMembers(machines []plan.Machine) (all []Member) {
+	for _, planned := range machines {
+		files := planned.Config.Files
+		m := Member{Name: planned.Config.Name, Pool: planned.Config.Pool}
+		m.Read = func(name string) ([]byte, error) {
+			i := slices.IndexFunc(files, func(f node.File) bool { return f.Path == name })
+			if i < 0 {
+				return nil, fs.ErrNotExist
+			}
+			return files[i].Contents, nil
+		}
+		if planned.Target.IsControlPlane() {
+			for _, f := range files {
+				m.Files = append(m.Files, f.Path)
+			}
+		}
+		m.Labels = grantedLabels(m)
+		all = append(all, m)
+	}
+	return all
+}
+
+func grantedLabels(m Member) map[string]string {
+	if !m.Pool {
+		return nil
+	}
+	grant, err := m.Read(plan.GrantFile)
+	if err != nil {
+		return nil // as in a dry run
+	}
+	labels := map[string]string{}
+	maps.Copy(labels, credential.LabelsIn(grant))
+	return labels
+}
+
+// cluster is the machines of one run of gen.
+type cluster struct {
+	planes, pools []Member
+}
+
+func clusterOf(members []Member) (c cluster) {
+	for _, m := range members {
+		if m.isControlPlane() {
+			c.planes = append(c.planes, m)
+		}
+		if m.Pool {
+			c.pools = append(c.pools, m)
+		}
+	}
+	return c
+}
+
+// read returns a file of the first control plane, for what all of them have in common.
+func (c cluster) read(onMachine string) ([]byte, error) {
+	if len(c.planes) == 0 {
+		return noFile(onMachine)
+	}
+	return c.planes[0].Read(onMachine)
+}
+
+// named returns the member with a name.
+func named(members []Member, name string) (Member, bool) {
+	i := slices.IndexFunc(members, func(m Member) bool { return m.Name == name })
+	if i < 0 {
+		return Member{}, false
+	}
+	return members[i], true
+}

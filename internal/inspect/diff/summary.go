@@ -1,0 +1,201 @@
+package diff
+
+import (
+	"fmt"
+	"io"
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/base/problem"
+	"muster/internal/base/terminal"
+	"muster/internal/outdir/layout"
+)
+
+// maxParts is how many changes of a machine the summary names.
+const maxParts = 4
+
+// Summary writes a short report: the cause, and one line for all machines with the same changes. The error is w's.
+func Summary(w io.Writer, r *Report, color bool) error {
+	if !r.Differs() {
+		return nil
+	}
+	p := printer{color: color}
+	p.cause(r.Cause)
+	parts := r.parts()
+	var groups []*group
+	all := 0
+	for _, m := range r.Machines {
+		if isMachine(m.Folder) {
+			all++
+		}
+		changed := parts[m.Folder]
+		if m.Effect == Nothing && len(changed) == 0 {
+			continue
+		}
+		if m.Effect != NextFirstBoot && m.Effect != NextCluster && m.Effect != Nothing {
+			changed = nil // the machine as a whole comes or goes
+		}
+		g := group{changed: changed, effect: m.Effect, meaning: strings.ReplaceAll(m.Meaning, m.Folder, "FOLDER")}
+		i := slices.IndexFunc(groups, g.same)
+		if i < 0 {
+			i = len(groups)
+			groups = append(groups, &g)
+		}
+		groups[i].folders = append(groups[i].folders, m.Folder)
+	}
+	for _, g := range groups {
+		p.line("", g.String(all))
+	}
+	for _, f := range r.Files {
+		if f.Path == path.Base(f.Path) {
+			p.line("", f.Path+": "+f.Note)
+		}
+	}
+	p.forRunning(r)
+	_, err := w.Write(p.out.Bytes())
+	return err
+}
+
+func isMachine(folder string) bool { return strings.Contains(folder, "/") }
+
+// parts names what differs for each machine: paths on it, and other parts of its document.
+func (r *Report) parts() map[string][]string {
+	all := map[string][]string{}
+	for _, f := range r.Files {
+		machine, rest := layout.Split(f.Path)
+		if machine == "" {
+			continue
+		}
+		names := f.parts
+		if onMachine, embedded := layout.OnMachine(f.Path); embedded {
+			names = []string{onMachine}
+		} else if !isDocument(f.Path) && rest != layout.Seed || f.ByHand != "" {
+			names = append(slices.Clone(names), rest)
+		}
+		for _, name := range names {
+			if f.ByHand != "" {
+				name += " (" + f.ByHand + " by hand)"
+			}
+			if !slices.Contains(all[machine], name) {
+				all[machine] = append(all[machine], name)
+			}
+		}
+		if all[machine] == nil {
+			all[machine] = []string{}
+		}
+	}
+	for machine, names := range all {
+		if len(names) == 0 {
+			all[machine] = []string{"its boot config"}
+		}
+	}
+	return all
+}
+
+// partsOf returns what the descriptions of a document are about.
+func partsOf(words []string) (parts []string) {
+	for _, line := range words {
+		fields := strings.Fields(line[1:])
+		name := fields[0]
+		switch {
+		case len(fields) > 1 && strings.HasPrefix(fields[1], "/"):
+			name = fields[1]
+		case len(fields) > 1 && name != "hostname" && name != "start":
+			name += " " + fields[1]
+		}
+		if !slices.Contains(parts, name) {
+			parts = append(parts, name)
+		}
+	}
+	return parts
+}
+
+// group are machines with the same changes.
+type group struct {
+	folders []string
+	changed []string
+	effect  Effect
+	meaning string // with FOLDER for the machine's
+}
+
+// same is always false for machines that have left the spec, because each has its own command to run.
+func (g *group) same(other *group) bool {
+	return g.effect != Gone && g.effect == other.effect && g.meaning == other.meaning && slices.Equal(g.changed, other.changed)
+}
+
+// String is the line of a group. all is the number of machines.
+func (g *group) String(all int) string {
+	changed := g.changed
+	if more := len(changed) - maxParts; more > 1 {
+		changed = append(slices.Clone(changed[:maxParts]), fmt.Sprintf("%d more", more))
+	}
+	text := g.who(all) + ": "
+	if len(changed) > 0 {
+		text += strings.Join(changed, ", ") + ", "
+	}
+	return text + g.when()
+}
+
+func (g *group) who(all int) string {
+	if !isMachine(g.folders[0]) {
+		return g.folders[0]
+	}
+	var names []string
+	for _, folder := range g.folders {
+		name := path.Base(folder)
+		if folder == layout.Machine(true, name) {
+			name = "pool " + name
+		}
+		names = append(names, name)
+	}
+	switch count := fmt.Sprintf("%d machines", len(names)); {
+	case len(names) > 1 && len(names) == all:
+		return count
+	case len(names) > 5:
+		return count + " (" + problem.Names(names) + ")"
+	default:
+		return problem.Names(names)
+	}
+}
+
+// when says when the changes take effect, and what else to do.
+func (g *group) when() string {
+	one := len(g.folders) == 1
+	switch g.effect {
+	case NextFirstBoot:
+		its := "their"
+		if one {
+			its = "its"
+		}
+		return "at " + its + " next first boot" + strings.TrimPrefix(g.meaning, meanings[NextFirstBoot])
+	case NextCluster:
+		return strings.TrimPrefix(g.meaning, "takes effect ")
+	case Nothing:
+		return "which changes nothing that boots"
+	}
+	if !one && g.effect == New {
+		return "new: each joins when it boots with its boot config"
+	}
+	return strings.ReplaceAll(g.meaning, "FOLDER", g.folders[0])
+}
+
+// Only keeps what is about one node or pool, by its name or folder. It reports whether there is one.
+func (r *Report) Only(name string) bool {
+	is := func(folder string) bool {
+		return folder == name || folder == layout.Machine(false, name) || folder == layout.Machine(true, name)
+	}
+	r.Machines = slices.DeleteFunc(r.Machines, func(m Machine) bool { return !isMachine(m.Folder) || !is(m.Folder) })
+	r.Files = slices.DeleteFunc(r.Files, func(f File) bool {
+		machine, _ := layout.Split(strings.TrimPrefix(f.Path, layout.PXE+"/"))
+		return !is(machine)
+	})
+	return len(r.Machines) > 0
+}
+
+// cause prints the first line of both forms.
+func (p *printer) cause(c *Cause) {
+	if c != nil {
+		p.line(terminal.Bold, c.Meaning)
+	}
+}

@@ -1,0 +1,66 @@
+package diff_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"muster/internal/inspect/diff"
+)
+
+// TestSummary: machines with the same changes share a line, whatever their number is.
+func TestSummary(t *testing.T) {
+	const folder = "nodes/w%03d"
+	report := func(machines int) *diff.Report {
+		r := &diff.Report{}
+		for i := range machines {
+			name := fmt.Sprintf(folder, i)
+			r.Machines = append(r.Machines, diff.Machine{Folder: name, Effect: diff.NextFirstBoot,
+				Meaning: "takes effect at its next first boot; a machine that has booted already stays as it is"})
+			for _, file := range []string{"user-data", "seed.iso", "files/etc/hosts"} {
+				r.Files = append(r.Files, diff.File{Path: name + "/" + file, Change: diff.Changed})
+			}
+		}
+		return r
+	}
+	short := func(r *diff.Report) string {
+		var out strings.Builder
+		if err := diff.Summary(&out, r, false); err != nil {
+			t.Fatal(err)
+		}
+		return out.String()
+	}
+	if got := short(report(100)); got != "100 machines: /etc/hosts, at their next first boot\n" {
+		t.Errorf("%s", got)
+	}
+	if got := short(report(1)); got != "w000: /etc/hosts, at its next first boot\n" {
+		t.Errorf("%s", got)
+	}
+
+	mixed := report(9)
+	mixed.Cause = &diff.Cause{Spec: true, Meaning: "the spec changed, gen did not"}
+	mixed.Files = append(mixed.Files, diff.File{Path: "nodes/w008/files/etc/motd", Change: diff.Added},
+		diff.File{Path: "nodes/w007/files/etc/motd", Change: diff.Removed, ByHand: "edited"})
+	mixed.Machines = append(mixed.Machines,
+		diff.Machine{Folder: "nodes/new", Effect: diff.New, Meaning: "new: it joins when it boots with its boot config"},
+		diff.Machine{Folder: "nodes/newer", Effect: diff.New, Meaning: "new: it joins when it boots with its boot config"},
+		diff.Machine{Folder: "nodes/same", Effect: diff.Nothing, Meaning: "nothing"},
+		diff.Machine{Folder: "pools/gpu", Effect: diff.Gone, Meaning: "gone: until gen revoke pools/gpu"},
+		diff.Machine{Folder: "nodes/w9", Effect: diff.Gone, Meaning: "gone: until gen revoke nodes/w9"},
+		diff.Machine{Folder: "pxe", Effect: diff.ServeAgain, Meaning: "serve the folder again"})
+	want := `the spec changed, gen did not
+7 machines (w000, w001, w002, w003, w004 and 2 more): /etc/hosts, at their next first boot
+w007: /etc/hosts, /etc/motd (edited by hand), at its next first boot
+w008: /etc/hosts, /etc/motd, at its next first boot
+new and newer: new: each joins when it boots with its boot config
+pool gpu: gone: until gen revoke pools/gpu
+w9: gone: until gen revoke nodes/w9
+pxe: serve the folder again
+`
+	if got := short(mixed); got != want {
+		t.Errorf("got\n%swant\n%s", got, want)
+	}
+	if !mixed.Only("w008") || len(mixed.Files) != 4 || mixed.Only("nobody") {
+		t.Errorf("of one machine: %v", mixed.Files)
+	}
+}

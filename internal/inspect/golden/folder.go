@@ -1,0 +1,183 @@
+package golden
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/rogpeppe/go-internal/diff"
+
+	"muster/internal/base/durable"
+	"muster/internal/decode"
+)
+
+// header is the first line of a golden file.
+func (c Cluster) header() string {
+	return "# gen golden wrote this for the cluster " + c.String() + "\n"
+}
+
+func (c Cluster) String() string {
+	if c.Fingerprint == "" {
+		return c.Name
+	}
+	return c.Name + " (" + c.Fingerprint + ")"
+}
+
+var (
+	// headers finds a header in any line, because a merge conflict can put lines above it.
+	headers  = regexp.MustCompile(`(?m)^# gen golden wrote this for the cluster ([\w.-]+)(?: \(([0-9a-f:]+)\))?`)
+	ourNames = regexp.MustCompile(`^(machines|scripts|served|(control-plane|worker|pool)\.[a-z0-9-]+)\.txt$`)
+)
+
+// maxSize is the largest golden file that is read, in bytes.
+const maxSize = 256 << 20
+
+// Change is a golden file that a folder lacks, has in another form, or has although it should not.
+type Change struct {
+	Name string
+	// Old is empty for a file that is added, and New for one that is removed.
+	Old, New string
+}
+
+// Compare returns what Write would change in a folder. Line ends, encodings and modes do not count, because git and editors
+// change them. It refuses what Write refuses.
+func (f Files) Compare(folder string) (changes []Change, err error) {
+	old, err := f.read(folder)
+	if err != nil {
+		return nil, err
+	}
+	all := maps.Clone(f.Texts)
+	maps.Copy(all, old)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if old[name] != f.Texts[name] {
+			changes = append(changes, Change{name, old[name], f.Texts[name]})
+		}
+	}
+	return changes, nil
+}
+
+// Write brings a folder up to date. It touches only golden files, and refuses a folder that has other files and none of
+// these, or those of another cluster.
+func (f Files) Write(folder string) ([]Change, error) {
+	changes, err := f.Compare(folder)
+	if err != nil {
+		return nil, err
+	}
+	if err := f.refuseOthers(folder, changes); err != nil {
+		return nil, err
+	}
+	if err := os.MkdirAll(folder, 0o777); err != nil {
+		return nil, err
+	}
+	for _, c := range changes {
+		if c.New == "" {
+			continue
+		}
+		file := filepath.Join(folder, c.Name)
+		if err := durable.Replace(file, []byte(c.New)); err != nil {
+			return nil, err
+		}
+		_ = os.Chmod(file, 0o644) // some file systems have no modes
+	}
+	for _, c := range changes { // last, so that a run that is killed leaves a folder that is known as ours
+		if c.New == "" {
+			if err := os.Remove(filepath.Join(folder, c.Name)); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return changes, nil
+}
+
+// refuseOthers refuses to replace a file of the user's that has the name of a new golden file. A golden file that has
+// lost its header is still known, because every folder has it or Machines lists it.
+func (f Files) refuseOthers(folder string, changes []Change) error {
+	list := f.Texts[Machines]
+	if i := slices.IndexFunc(changes, func(c Change) bool { return c.Name == Machines }); i >= 0 {
+		list = changes[i].Old
+	}
+	for _, c := range changes {
+		known := c.Name == Machines || c.Name == Scripts || strings.Contains(list, "\n"+c.Name+":")
+		if !known && strings.TrimSpace(c.Old) != "" && !headers.MatchString(c.Old) {
+			return fmt.Errorf("%s is not from gen golden, which needs that name now: move it elsewhere", filepath.Join(folder, c.Name))
+		}
+	}
+	return nil
+}
+
+// read returns the golden files in a folder.
+func (f Files) read(folder string) (map[string]string, error) {
+	entries, err := os.ReadDir(folder)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	} else if err != nil {
+		return nil, fmt.Errorf("the golden files cannot be read: %w", err)
+	}
+	texts := map[string]string{}
+	ours := false
+	stranger := ""
+	for _, e := range entries {
+		name, file := e.Name(), filepath.Join(folder, e.Name())
+		if stranger == "" && !strings.HasPrefix(name, ".") {
+			stranger = name
+		}
+		if !ourNames.MatchString(name) {
+			continue
+		}
+		if !e.Type().IsRegular() {
+			return nil, fmt.Errorf("%s is not a regular file: move it elsewhere, or choose another -out", file)
+		}
+		data, err := decode.ReadFile(file, maxSize)
+		if err != nil {
+			return nil, fmt.Errorf("the golden file %s cannot be read: %w", file, err)
+		}
+		text := strings.ReplaceAll(strings.TrimPrefix(string(decode.UTF8(data)), "\ufeff"), "\r\n", "\n")
+		var writers []Cluster
+		for _, found := range headers.FindAllStringSubmatch(text, -1) {
+			writers = append(writers, Cluster{found[1], found[2]})
+		}
+		if len(writers) > 0 && !slices.ContainsFunc(writers, f.mayBe) {
+			return nil, fmt.Errorf("%s has the golden files of the cluster %s, and this is %s: give each cluster its own -out; "+
+				"if that cluster is no more, remove the folder", folder, writers[0], f.Cluster)
+		}
+		ours = ours || len(writers) > 0
+		if len(writers) > 0 || f.Texts[name] != "" {
+			texts[name] = strings.TrimRight(text, "\n") + "\n"
+		}
+	}
+	if !ours && stranger != "" {
+		return nil, fmt.Errorf("%s has other files, such as %s, and none that gen golden wrote: choose a new or empty folder with -out",
+			folder, stranger)
+	}
+	return texts, nil
+}
+
+func (c Cluster) mayBe(other Cluster) bool {
+	return c.Name == other.Name && (c.Fingerprint == other.Fingerprint || c.Fingerprint == "" || other.Fingerprint == "")
+}
+
+// Diff returns the change as a unified diff. Like git, it names the section in which each hunk starts.
+func (c Change) Diff(folder string) string {
+	name := filepath.ToSlash(filepath.Join(folder, c.Name))
+	_, hunks, _ := strings.Cut(string(diff.Diff(name, []byte(c.Old), name, []byte(c.New))), "\n") // the first line repeats the names
+	old := slices.Collect(strings.Lines(c.Old))
+	var out strings.Builder
+	for line := range strings.Lines(hunks) {
+		if strings.HasPrefix(line, "@@") && c.Name != Machines {
+			for _, above := range slices.Backward(old[:hunkStart(line)]) {
+				if !strings.ContainsAny(above[:1], " #\n") {
+					line = strings.TrimSuffix(line, "\n") + " " + above
+					break
+				}
+			}
+		}
+		out.WriteString(line)
+	}
+	return out.String()
+}

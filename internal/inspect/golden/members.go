@@ -1,0 +1,219 @@
+package golden
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/generate/redact"
+	"muster/internal/inspect/diff"
+	"muster/internal/plan"
+)
+
+// Dangers returns what threatens the cluster of the golden files that changes replace, if machines boot with the new
+// boot configs. It reads the old and the new texts in the same way, so what is redacted is no difference.
+func (f Files) Dangers(changes []Change) []string {
+	if f.IsFirst(changes) || len(changes) == 0 {
+		return nil
+	}
+	old := maps.Clone(f.Texts)
+	for _, c := range changes {
+		old[c.Name] = firstSide(c.Old)
+	}
+	before, errBefore := members(old)
+	now, errNow := members(f.Texts)
+	if err := errors.Join(errBefore, errNow); err != nil {
+		return []string{fmt.Sprintf("%v, so nothing warns of changes that the cluster cannot take; bring the golden files back "+
+			"from git first", err)}
+	}
+	return diff.Dangers(before, now)
+}
+
+// IsFirst reports whether changes are those of a folder without golden files.
+func (f Files) IsFirst(changes []Change) bool {
+	return len(changes) == len(f.Texts) && !slices.ContainsFunc(changes, func(c Change) bool { return c.Old != "" })
+}
+
+// firstSide returns a text with our side of each merge conflict. No line of a golden file begins like a marker.
+func firstSide(text string) string {
+	var out strings.Builder
+	other := false
+	for line := range strings.Lines(text) {
+		switch {
+		case strings.HasPrefix(line, "<<<<<<<"), strings.HasPrefix(line, ">>>>>>>"):
+			other = false
+		case strings.HasPrefix(line, "======="), strings.HasPrefix(line, "|||||||"):
+			other = true
+		case !other:
+			out.WriteString(line)
+		}
+	}
+	return out.String()
+}
+
+// listed matches a line of Machines: the file of the kind, and the variables.
+var listed = regexp.MustCompile(`(?m)^([\w.-]+\.txt):((?: \w+=\S*)+)$`)
+
+// members reads the control planes and pools back from golden files.
+func members(texts map[string]string) (all []diff.Member, err error) {
+	kinds := map[string]sections{}
+	for name, text := range texts {
+		kinds[name] = parse(text)
+	}
+	planes := 0
+	for _, line := range listed.FindAllStringSubmatch(texts[Machines], -1) {
+		kind := line[1]
+		role, _, _ := strings.Cut(kind, ".")
+		if role == "worker" {
+			continue
+		}
+		values := map[string]string{}
+		for _, pair := range strings.Fields(line[2]) {
+			name, value, _ := strings.Cut(pair, "=")
+			values[name] = value
+		}
+		files := filesOf(values, kind, kinds)
+		m := diff.Member{Name: values["name"], Pool: role == "pool", Files: slices.Sorted(maps.Keys(files))}
+		m.Read = func(name string) ([]byte, error) {
+			text, has := files[name]
+			if !has {
+				return nil, fs.ErrNotExist
+			}
+			return []byte(text), nil
+		}
+		if m.Pool {
+			m.Labels = labelsIn(files[plan.GrantFile])
+		} else {
+			planes++
+			if _, readable := plan.LastingOf(m.Read); !readable {
+				return nil, fmt.Errorf("%s does not describe %s", kind, m.Name)
+			}
+		}
+		all = append(all, m)
+	}
+	if planes == 0 {
+		return nil, errors.New(Machines + " lists no control plane")
+	}
+	return all, nil
+}
+
+// parse is the reverse of sections.String.
+func parse(text string) sections {
+	all := sections{}
+	title := ""
+	var body strings.Builder
+	for line := range strings.Lines(text) {
+		if line == "\n" || line[0] == ' ' {
+			body.WriteString(strings.TrimPrefix(line, "  "))
+			all[title] = body.String()
+			continue
+		}
+		title = strings.TrimSuffix(line, "\n")
+		all[title] = ""
+		body.Reset()
+	}
+	return all
+}
+
+// fileTitle matches the title of a machine's file in a kind's text. Its groups are the machines that differ, the title
+// itself, the path, and the file that shows the section.
+var fileTitle = regexp.MustCompile(`^(?:on ([^:]+): )?(file (/.*) \([0-7]{4}[^()]*\))(?:: as in (\S+))?$`)
+
+// filesOf is the reverse of kind.text for one machine. It returns the contents of its files by their paths. Those of a
+// redacted file are empty.
+func filesOf(values map[string]string, kind string, kinds map[string]sections) map[string]string {
+	paths := map[string]string{}
+	usual := sections{}
+	own := sections{}
+	for title, text := range kinds[kind] {
+		found := fileTitle.FindStringSubmatch(title)
+		switch {
+		case found == nil:
+			continue
+		case found[4] != "":
+			usual[found[2]] = kinds[found[4]][found[2]]
+		case found[1] == "":
+			usual[found[2]] = text
+		case slices.Contains(strings.Split(found[1], ", "), values["name"]):
+			own[found[2]] = text
+		default:
+			continue
+		}
+		paths[found[2]] = found[3]
+	}
+	files := map[string]string{}
+	for title, path := range paths {
+		if own[title] == absent {
+			continue
+		}
+		text := unescape(patched(usual[title], own[title]), values)
+		if text == redact.Mark+"\n" {
+			text = ""
+		}
+		files[unescape(path, nil)] = text
+	}
+	return files
+}
+
+// patched is the reverse of difference.
+func patched(usual, difference string) string {
+	lines := slices.Collect(strings.Lines(usual))
+	var out strings.Builder
+	at := 0
+	for line := range strings.Lines(difference) {
+		switch line[0] {
+		case '@':
+			for at < len(lines) && place(lines, at) != line {
+				out.WriteString(lines[at])
+				at++
+			}
+		case '-':
+			at = min(at+1, len(lines))
+		case '+':
+			out.WriteString(line[1:])
+		}
+	}
+	return out.String() + strings.Join(lines[at:], "")
+}
+
+var placeholder = regexp.MustCompile(`<<no line feed>>\n|<<(?:[a-z0-9 ]+|U\+[0-9A-F]{4})>>`)
+
+// unescape is the reverse of escape and of withVariables.
+func unescape(text string, values map[string]string) string {
+	return placeholder.ReplaceAllStringFunc(text, func(found string) string {
+		name := strings.Trim(found, "<>\n")
+		if value, isVariable := values[name]; isVariable {
+			return value
+		}
+		if digits, isCharacter := strings.CutPrefix(name, "U+"); isCharacter {
+			code, _ := strconv.ParseInt(digits, 16, 32) // the pattern has only such digits
+			return string(rune(code))
+		}
+		switch name {
+		case "end", "no line feed":
+			return ""
+		case "mac with dashes":
+			return strings.ReplaceAll(values["mac"], ":", "-")
+		}
+		return found
+	})
+}
+
+// labelsIn returns the labels in what credential has made of a grant, or nil if there is no grant.
+func labelsIn(grant string) map[string]string {
+	if grant == "" {
+		return nil
+	}
+	claims := struct{ Labels map[string]string }{map[string]string{}}
+	for line := range strings.Lines(grant) {
+		_, text, _ := strings.Cut(line, " a signature for ")
+		_ = json.Unmarshal([]byte(text), &claims) // a line without labels adds none
+	}
+	return claims.Labels
+}

@@ -1,0 +1,164 @@
+package golden
+
+import (
+	"encoding/base64"
+	"io/fs"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"muster/internal/base/problem"
+	"muster/internal/generate"
+	"muster/internal/inspect/diff"
+	"muster/internal/outdir"
+	"muster/internal/plan"
+)
+
+const (
+	onePlane    = "  nodes: [{name: k8s, role: control-plane, address: 10.0.0.1}]\n"
+	threePlanes = `  nodes:
+    - {name: k8s, role: control-plane, address: 10.0.0.1}
+    - {name: b, role: control-plane, address: 10.0.0.2, labels: {a: b}}
+    - {name: c, role: control-plane, address: 10.0.0.3, profile: debian13-containerd}
+    - {name: w, role: worker, address: 10.0.0.4}
+`
+)
+
+func rendered(t *testing.T, spec string, options generate.Options) *generate.Result {
+	t.Helper()
+	var problems problem.List
+	none := func(string, int64) ([]byte, error) { return nil, fs.ErrNotExist }
+	result, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(head + spec), ReadFile: none}, options, &problems)
+	if err != nil || problems.Failed() {
+		t.Fatal(err, problems.Sorted())
+	}
+	return result
+}
+
+// ownKey is a spec's own EncryptionConfiguration, with a key that is made up.
+func ownKey(letter string) string {
+	return `  kubernetes: {apiServer: {extraArgs: {encryption-provider-config: /etc/encryption/config.yaml}}}
+  controlPlane:
+    files:
+      - path: /etc/encryption/config.yaml
+        mode: "0600"
+        contents: |
+          apiVersion: apiserver.config.k8s.io/v1
+          kind: EncryptionConfiguration
+          resources: [{resources: [secrets], providers: [{aescbc: {keys: [{name: one, secret: ` +
+		base64.StdEncoding.EncodeToString([]byte(strings.Repeat(letter, 32))) + "}]}}]}]\n"
+}
+
+// Golden files give the warnings that the output folder gives, but for changes in what is redacted.
+func TestDangers(t *testing.T) {
+	kubernetes := func(settings string) string { return onePlane + "  kubernetes: {" + settings + "}\n" }
+	pool := func(label string) string {
+		return onePlane + "  pools: [{name: p, role: worker, maxNodes: 3, labels: {" + label + "}}]\n"
+	}
+	const vip = "  kubernetes: {virtualIP: 10.0.0.100}\n"
+	for name, c := range map[string]struct {
+		was, is, want string
+		redacted      bool
+	}{
+		"a new worker":        {was: threePlanes, is: threePlanes + "    - {name: x, role: worker}\n"},
+		"a worker moves":      {was: threePlanes, is: strings.Replace(threePlanes, "10.0.0.4", "10.0.0.9", 1)},
+		"one of three is new": {was: threePlanes, is: strings.Replace(threePlanes, "name: b", "name: d", 1)},
+		"audit comes":         {was: onePlane, is: kubernetes("audit: Metadata")},
+		"a comment":           {was: onePlane + ownKey("a"), is: onePlane + ownKey("a") + "          # a comment\n"},
+
+		"renamed":       {was: onePlane, is: strings.Replace(onePlane, "k8s", "cp", 1), want: "a second cluster"},
+		"most are gone": {was: threePlanes, is: onePlane, want: "no longer has b and c.*quorum"},
+		"podSubnet":     {was: threePlanes, is: threePlanes + "  kubernetes: {networking: {podSubnet: 10.50.0.0/16}}\n", want: "podSubnet was"},
+		"a downgrade":   {was: kubernetes("version: v1.35.11"), is: kubernetes("version: v1.34.4"), want: "a downgrade"},
+		"another CNI":   {was: onePlane, is: onePlane + "  cni: {cilium: {}}\n", want: "was flannel and is cilium"},
+		"the endpoint":  {was: onePlane, is: onePlane + vip, want: "the endpoint was api.k8s.muster"},
+		"the port":      {was: onePlane, is: onePlane + "  rendezvous: {port: 8443}\n", want: "port was 7443"},
+		"a VIP's peers": {was: onePlane + vip, is: threePlanes + vip, want: "do not know b and c"},
+		"a label":       {was: pool("node-restriction.kubernetes.io/a: b"), is: pool(""), want: "pool p still gets the label"},
+		"certificates":  {was: onePlane, is: kubernetes("certificatesDir: /etc/kubernetes/own"), want: "certificatesDir was"},
+		"one moves": {was: threePlanes, is: strings.Replace(threePlanes, "10.0.0.2", "10.0.0.9", 1),
+			want: "address of b was 10.0.0.2 and is 10.0.0.9 now.*Replace a control plane"},
+		"all move":      {was: threePlanes, is: strings.ReplaceAll(threePlanes, "10.0.0.", "10.1.0."), want: "address of k8s.*backup.*Restore"},
+		"audit goes":    {was: kubernetes("audit: Metadata"), is: onePlane, want: "audit/policy.yaml is no longer.*audit-policy-file"},
+		"admission":     {was: kubernetes("podSecurity: {enforce: baseline}"), is: onePlane, want: "admission-control-config-file"},
+		"an own key":    {was: onePlane + ownKey("a"), is: kubernetes("encryptSecrets: true"), want: "no longer.*encryption-provider-config"},
+		"another key":   {was: onePlane + ownKey("a"), is: onePlane + ownKey("b"), want: "encrypted Secrets", redacted: true},
+		"flags in maps": {was: kubernetes("version: v1.30.4, audit: Metadata"), is: kubernetes("version: v1.30.4"), want: "audit-policy-file"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out := filepath.Join(t.TempDir(), "out")
+			if _, err := outdir.Write(out, rendered(t, c.was, generate.ForTests()).Tree, outdir.Options{}); err != nil {
+				t.Fatal(err)
+			}
+			manifest, err := outdir.Read(out)
+			if err != nil {
+				t.Fatal(err)
+			}
+			want := diff.Warnings(out, manifest, rendered(t, c.is, generate.ForTests()).Machines)
+			if len(want) > 1 || (len(want) == 0) != (c.want == "") || !regexp.MustCompile(c.want).MatchString(strings.Join(want, "")) {
+				t.Errorf("the output folder gives %q, want %q", want, c.want)
+			}
+			if c.redacted {
+				want = nil
+			}
+
+			folder := t.TempDir()
+			if _, err := of(t, c.was, nil, usual()).Write(folder); err != nil {
+				t.Fatal(err)
+			}
+			now := of(t, c.is, nil, usual())
+			changes, err := now.Compare(folder)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if difference := cmp.Diff(want, now.Dangers(changes)); difference != "" {
+				t.Errorf("golden files give other warnings (-want +got):\n%s", difference)
+			}
+		})
+	}
+}
+
+// A control plane's files come back as they were planned, from variables, other kinds' texts and the lines that differ.
+func TestMembersHaveThePlannedFiles(t *testing.T) {
+	const odd = `  files: [{path: /etc/a, contents: "a \n\n<<name>>\r\nk8s\n\n"}, {path: /etc/c, contents: "no end"}]` + "\n"
+	result := rendered(t, odd+threePlanes+"    - {name: d, role: control-plane, address: 10.0.0.5, files: [{path: /etc/d, contents: d}]}\n",
+		usual())
+	files, err := Of(result)
+	if err != nil {
+		t.Fatal(err)
+	}
+	all, err := members(files.Texts)
+	if err != nil || len(all) != 4 {
+		t.Fatal(len(all), err)
+	}
+	for _, m := range all {
+		for _, planned := range result.Machines {
+			if planned.Config.Name != m.Name {
+				continue
+			}
+			for _, f := range planned.Config.Files {
+				secret := plan.FromSecrets(f.Path, nil) || f.Path == plan.ConfFile || strings.HasSuffix(f.Path, "backup.json")
+				if secret || strings.HasSuffix(f.Path, ".sh") { // golden files have placeholders in these
+					continue
+				}
+				if got, err := m.Read(f.Path); err != nil || string(got) != string(f.Contents) {
+					t.Errorf("%s of %s: %v\n%s", f.Path, m.Name, err, cmp.Diff(string(f.Contents), string(got)))
+				}
+			}
+		}
+		if _, err := m.Read("/etc/d"); (err == nil) != (m.Name == "d") {
+			t.Errorf("/etc/d of %s: %v", m.Name, err)
+		}
+	}
+}
+
+func TestDangersAfterAMergeConflict(t *testing.T) {
+	was, is := of(t, onePlane, nil, usual()), of(t, strings.Replace(onePlane, "k8s", "cp", 1), nil, usual())
+	conflict := "<<<<<<< HEAD\n" + was.Texts[Machines] + "=======\n" + is.Texts[Machines] + ">>>>>>> other\n"
+	if got := is.Dangers([]Change{{Machines, conflict, is.Texts[Machines]}}); len(got) != 1 || !strings.Contains(got[0], "second cluster") {
+		t.Errorf("got %q", got)
+	}
+}

@@ -1,0 +1,270 @@
+package golden
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"muster/internal/generate"
+	"muster/internal/generate/redact"
+	"muster/internal/node"
+	"muster/internal/outdir"
+	"muster/internal/outdir/layout"
+	"muster/internal/plan"
+	"muster/internal/render"
+	"muster/templates"
+)
+
+// opener turns the files of the output folder into sections.
+type opener struct {
+	scripts sections
+	// outlines are the texts of muster.sh with names in the place of their parts.
+	outlines map[string]string
+	// unreadable replaces the digest of the stand-in for the rendezvous, and the base64 of redacted logins.
+	unreadable *strings.Replacer
+}
+
+func newOpener(r *generate.Result) (*opener, error) {
+	var pairs []string
+	add := func(old, with string) {
+		if !slices.Contains(pairs, old) {
+			pairs = append(pairs, old, with)
+		}
+	}
+	for _, m := range r.Machines {
+		if m.Target.IsControlPlane() {
+			program, err := r.Input.Rendezvous.Program(m.Target.Architecture.V)
+			if err != nil {
+				return nil, err
+			}
+			add(program.SHA256, "<<digest of the rendezvous>>")
+		}
+		for _, e := range m.Target.Registries.Entries {
+			if e.Value.Username.Set {
+				login := e.Value.Username.V + ":" + redact.Mark
+				add(base64.StdEncoding.EncodeToString([]byte(login)), "<<base64 of "+oneLine(login)+">>")
+			}
+		}
+	}
+	return &opener{scripts: sections{}, outlines: map[string]string{}, unreadable: strings.NewReplacer(pairs...)}, nil
+}
+
+// open returns the sections of each machine, and those that belong to none.
+func (o *opener) open(r *generate.Result) (machines []machine, served sections, err error) {
+	served = sections{}
+	owner, own := owners(r.Machines), make([][]outdir.File, len(r.Machines))
+	for _, f := range r.Tree {
+		_, embedded := layout.OnMachine(f.Path)
+		_, isProgram := layout.Architecture(f.Path)
+		switch i, owned := owner(f.Path); {
+		case embedded || layout.IsFetched(f.Path) || path.Base(f.Path) == layout.Seed: // copies of what is shown
+		case isProgram:
+			served[f.Path] = "<<the rendezvous>>\n"
+		case owned:
+			own[i] = append(own[i], f)
+		default:
+			served[f.Path] = o.text(f.Bytes())
+		}
+	}
+	for i, m := range r.Machines {
+		s, err := o.machine(m, own[i])
+		if err != nil {
+			return nil, nil, fmt.Errorf("the golden file of %s: %w", m.Config.Name, err)
+		}
+		machines = append(machines, machine{m, s})
+	}
+	return machines, served, nil
+}
+
+// machine opens a machine's files. Its boot config comes before the files of the network boot, which repeat it.
+func (o *opener) machine(m plan.Machine, files []outdir.File) (sections, error) {
+	s := sections{}
+	var shown []render.File
+	copyOf := func(data []byte) string {
+		if i := slices.IndexFunc(shown, func(f render.File) bool { return bytes.Equal(f.Data, data) }); i >= 0 && len(data) > 0 {
+			return "<<a copy of " + shown[i].Name + ">>\n"
+		}
+		return ""
+	}
+	for _, f := range files {
+		title, isOwn := strings.CutPrefix(f.Path, m.Folder()+"/")
+		data := f.Bytes()
+		s[title] = copyOf(data)
+		if s[title] != "" {
+			continue
+		}
+		name, prefix := title, ""
+		if !isOwn {
+			name, prefix = "the served "+path.Base(title), title+": "
+		}
+		shown = append(shown, render.File{Name: name, Data: data})
+		if path.Base(title) != render.UserData && path.Ext(title) != path.Ext(render.IgnitionConfig) {
+			s[title] = o.text(data)
+			continue
+		}
+		outline, written, err := render.Open(m.Profile.Format.V, data)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", title, err)
+		}
+		s[title] = o.text(outline)
+		if isOwn {
+			written = append(written, m.Fetched()...)
+		}
+		for _, w := range written {
+			text := cmp.Or(copyOf(w.Contents), o.file(w))
+			if own, has := s[titleOf(w)]; has && own == text && !isOwn {
+				text = "<<as in the machine's own boot config>>\n"
+			}
+			s[prefix+titleOf(w)] = text
+		}
+	}
+	return s, nil
+}
+
+func titleOf(f node.File) string {
+	facts := fmt.Sprintf("%04o", uint32(f.Mode.Perm()))
+	if owner := cmp.Or(f.Owner, "root") + ":" + cmp.Or(f.Group, "root"); owner != "root:root" {
+		facts += ", " + owner
+	}
+	if f.Fetched {
+		facts += ", fetched"
+	}
+	return fmt.Sprintf("file %s (%s)", oneLine(f.Path), facts)
+}
+
+var (
+	digests = regexp.MustCompile(`(?m)^[0-9a-f]{64}`)
+	// value matches the value in a line of node.conf or of JSON.
+	value = regexp.MustCompile(`(=|: ")\w+`)
+)
+
+// file returns the text for a file of a machine.
+func (o *opener) file(f node.File) string {
+	if plan.FromSecrets(f.Path, nil) {
+		return o.text([]byte(credential(f.Contents)))
+	}
+	if f.Path == plan.FetchList { // the files themselves are shown
+		return o.text(digests.ReplaceAll(f.Contents, []byte("DIGEST")))
+	}
+	if path.Base(f.Path) == "muster.sh" {
+		if outline := o.script(f.Contents); outline != "" {
+			return outline
+		}
+	}
+	var out []byte
+	for line := range bytes.Lines(f.Contents) {
+		if plan.FromSecrets(f.Path, line) {
+			line = value.ReplaceAll(line, []byte("${1}"+redact.Mark))
+		}
+		out = append(out, line...)
+	}
+	return o.text(out)
+}
+
+// signed matches a grant or signed labels: JSON in base64, and a signature.
+var signed = regexp.MustCompile(`(eyJ[\w-]+)\.[\w-]+`)
+
+// credential returns what a credential says about its machine, such as the end of a pool, and nothing that comes from the
+// secrets.
+func credential(contents []byte) string {
+	if block, _ := pem.Decode(contents); block != nil {
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
+			return fmt.Sprintf("%s: a certificate for %s %v %v\n", redact.Mark, c.Subject, c.DNSNames, c.IPAddresses)
+		}
+	}
+	var out string
+	for _, found := range signed.FindAllSubmatch(contents, -1) {
+		var claims map[string]any
+		if text, err := base64.RawURLEncoding.DecodeString(string(found[1])); err == nil && json.Unmarshal(text, &claims) == nil {
+			delete(claims, "serial")
+			text, _ = json.Marshal(claims) // it was JSON before
+			out += fmt.Sprintf("%s: a signature for %s\n", redact.Mark, text)
+		}
+	}
+	return cmp.Or(out, redact.Mark+"\n")
+}
+
+// script returns muster.sh with the name of each template in the place of its lines, and notes the templates. It returns ""
+// for a user's file of that name.
+func (o *opener) script(text []byte) string {
+	if outline, known := o.outlines[string(text)]; known {
+		return outline
+	}
+	lines, err := templates.Origins(text)
+	if err != nil {
+		return ""
+	}
+	var outline strings.Builder
+	for len(lines) > 0 {
+		file, part := lines[0].File, ""
+		for ; len(lines) > 0 && lines[0].File == file; lines = lines[1:] {
+			part += lines[0].Text + "\n"
+		}
+		part = escape(part)
+		if file != "" {
+			o.scripts[file] = part
+			part = "<<" + file + ">>\n"
+		}
+		outline.WriteString(part)
+	}
+	o.outlines[string(text)] = outline.String()
+	return outline.String()
+}
+
+// text returns contents as the lines of a section.
+func (o *opener) text(data []byte) string {
+	if !utf8.Valid(data) || bytes.IndexByte(data, 0) >= 0 {
+		return fmt.Sprintf("<<binary, %d bytes, sha256 %x>>\n", len(data), sha256.Sum256(data))
+	}
+	return o.unreadable.Replace(escape(string(data)))
+}
+
+// lookalike matches the start of a text that reads like one of our placeholders.
+var lookalike = regexp.MustCompile(`<(<(?:[a-z]|U\+))`)
+
+// escape spells out what git or an editor would change, or a terminal would obey: carriage returns and other invisible
+// characters, white space at the end of a line, an empty last line, and the lack of a last line feed. Different texts stay
+// different.
+func escape(text string) string {
+	var out strings.Builder
+	for line := range strings.Lines(text) {
+		body, ended := strings.CutSuffix(line, "\n")
+		out.WriteString(oneLine(body))
+		if !ended {
+			out.WriteString("<<no line feed>>")
+		} else if strings.TrimRight(body, " \t") != body {
+			out.WriteString("<<end>>")
+		}
+		out.WriteString("\n")
+	}
+	if text == "\n" || strings.HasSuffix(text, "\n\n") {
+		return strings.TrimSuffix(out.String(), "\n") + "<<end>>\n"
+	}
+	return out.String()
+}
+
+func oneLine(text string) string {
+	if strings.Contains(text, ">>") {
+		text = lookalike.ReplaceAllString(text, "<<U+003C>>$1")
+	}
+	var out strings.Builder
+	for _, r := range text {
+		if r != '\t' && (unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r) || strings.ContainsRune("\ufeff\u2028\u2029", r)) {
+			fmt.Fprintf(&out, "<<U+%04X>>", r)
+		} else {
+			out.WriteRune(r)
+		}
+	}
+	return out.String()
+}

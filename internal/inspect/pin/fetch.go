@@ -1,0 +1,80 @@
+package pin
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+
+	"golang.org/x/sync/errgroup"
+
+	"muster/internal/base/fault"
+	"muster/internal/download"
+)
+
+// Fetcher fetches files to learn their digests. It keeps none of them.
+type Fetcher struct {
+	download.Client
+	// Size is the largest file, in bytes.
+	Size int64
+	// AtOnce is the number of files that are fetched at the same time.
+	AtOnce int
+	// Progress is called after each file.
+	Progress func(done, all int)
+}
+
+// Usual has the limits of gen pin. An archive of all images of a cluster has some gigabytes.
+var Usual = Fetcher{Client: download.UsualClient, Size: 32 << 30, AtOnce: 4}
+
+// Found is the answer for one URL.
+type Found struct {
+	Digest string
+	Err    error
+}
+
+// Digests fetches each URL once.
+func (f Fetcher) Digests(ctx context.Context, urls []string) map[string]Found {
+	found := map[string]Found{}
+	var access sync.Mutex
+	var fetching errgroup.Group
+	fetching.SetLimit(f.AtOnce)
+	urls = slices.Compact(slices.Sorted(slices.Values(urls)))
+	for _, u := range urls {
+		fetching.Go(func() error {
+			defer fault.Catch()
+			digest, err := f.digest(ctx, u)
+			access.Lock()
+			defer access.Unlock()
+			found[u] = Found{digest, err}
+			if f.Progress != nil {
+				f.Progress(len(found), len(urls))
+			}
+			return nil
+		})
+	}
+	_ = fetching.Wait() // errors are in found
+	return found
+}
+
+func (f Fetcher) digest(ctx context.Context, address string) (string, error) {
+	body, err := f.Open(ctx, download.Request{URL: address})
+	if err != nil {
+		return "", err
+	}
+	defer func() { _ = body.Close() }()
+	sum := sha256.New()
+	size, err := io.Copy(sum, io.LimitReader(body, f.Size+1))
+	switch {
+	case err != nil:
+		return "", err
+	case size > f.Size:
+		return "", fmt.Errorf("the file is larger than %d bytes", f.Size)
+	case size == 0:
+		return "", errors.New("the file is empty")
+	}
+	return hex.EncodeToString(sum.Sum(nil)), nil
+}

@@ -1,0 +1,131 @@
+package status
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"muster/internal/base/terminal"
+	"muster/internal/rendezvous"
+)
+
+// Health returns a table with the last backup, the certificates and etcd of each control plane that is in the cluster.
+// Below it is one line for everything that needs a person.
+func (v View) Health() string {
+	var rows, notes []string
+	for _, h := range v.ControlPlanes {
+		if !h.InCluster {
+			continue
+		}
+		rows = append(rows, strings.Join([]string{h.Node, backupCell(h), certificateCell(h), etcdCell(h.Etcd)}, "\t"))
+		for _, note := range notesOf(h) {
+			notes = append(notes, h.Node+": "+note)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(v.Silent)) {
+		if v.refuses(name) {
+			notes = append(notes, name+": "+notListening)
+		} else if v.Init.Committed != nil { // before that, the table of machines says enough
+			notes = append(notes, name+": "+v.Silent[name])
+		}
+	}
+	var text strings.Builder
+	if len(rows) > 0 {
+		t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+		fmt.Fprintf(t, "CONTROL PLANE\tLAST BACKUP\tCERTIFICATES EXPIRE\tETCD\n%s\n", strings.Join(rows, "\n"))
+		_ = t.Flush() // a Builder never fails
+	}
+	for _, note := range notes {
+		text.WriteString(terminal.Masked(note) + "\n")
+	}
+	return text.String()
+}
+
+func backupCell(h rendezvous.Health) string {
+	switch b := h.Backups; {
+	case b.Last.IsZero() && b.EveryHours == 0:
+		return "off"
+	case b.Last.IsZero():
+		return "none yet"
+	case b.Copied:
+		return rendezvous.Age(h.Now, b.Last) + " ago, copied"
+	default:
+		return rendezvous.Age(h.Now, b.Last) + " ago, only on this machine"
+	}
+}
+
+func certificateCell(h rendezvous.Health) string {
+	ends := h.Certificate.Ends
+	switch {
+	case ends.IsZero():
+		return "unknown"
+	case ends.Before(h.Now):
+		return ends.UTC().Format(time.DateOnly) + ", expired"
+	}
+	return fmt.Sprintf("%s, in %dd", ends.UTC().Format(time.DateOnly), int(ends.Sub(h.Now).Hours()/24))
+}
+
+func etcdCell(e rendezvous.EtcdHealth) string {
+	if e.Version == "" {
+		return "no answer"
+	}
+	cell := Size(e.Size)
+	if e.Quota > 0 {
+		cell += " of " + Size(e.Quota)
+	}
+	if len(e.Alarms) == 0 {
+		return cell + ", no alarm"
+	}
+	return cell + ", alarm " + strings.Join(slices.Compact(slices.Sorted(slices.Values(e.Alarms))), " ")
+}
+
+// Size is a number of bytes for people.
+func Size(bytes int64) string {
+	switch {
+	case bytes >= 1<<30:
+		return fmt.Sprintf("%.1f GiB", float64(bytes)/(1<<30))
+	case bytes >= 1<<20:
+		return fmt.Sprintf("%.1f MiB", float64(bytes)/(1<<20))
+	}
+	return fmt.Sprintf("%d KiB", (bytes+1023)>>10)
+}
+
+// The times before a certificate expires from which people are told. A new CA has to reach every machine and client.
+const (
+	soon   = 30 * 24 * time.Hour
+	soonCA = 365 * 24 * time.Hour
+)
+
+func notesOf(h rendezvous.Health) []string {
+	notes := slices.Clone(h.Problems)
+	b := h.Backups
+	if b.Failure != "" {
+		notes = append(notes, "the last run for backups failed: "+strings.ReplaceAll(b.Failure, "\n", "; "))
+	} else if b.EveryHours > 0 && b.Last.IsZero() {
+		notes = append(notes, "it has no backup yet: one comes after its first boot, or else see systemctl status muster-backup there")
+	} else if b.EveryHours > 0 && h.Now.Sub(b.Last) > time.Duration(b.EveryHours+2)*time.Hour {
+		notes = append(notes, "a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there")
+	}
+	ca := h.CA
+	if strings.HasSuffix(h.Certificate.File, "ca.crt") { // earlier releases name a CA only here
+		ca = h.Certificate
+	}
+	if !ca.Ends.IsZero() && ca.Ends.Sub(h.Now) < soonCA {
+		notes = append(notes, fmt.Sprintf("the cluster stops when the CA %s expires on %s. No renewal or upgrade replaces it, and backups "+
+			`have the same one: see "Manual Rotation of CA Certificates" in Kubernetes' documentation`, ca.File,
+			ca.Ends.UTC().Format(time.DateOnly)))
+	}
+	if c := h.Certificate; c != ca && !c.Ends.IsZero() && c.Ends.Sub(h.Now) < soon {
+		notes = append(notes, fmt.Sprintf("the cluster stops when %s expires: see docs/upgrade.md, \"Certificates\"", c.File))
+	}
+	if h.Etcd.Version != "" && !h.Etcd.Leader {
+		notes = append(notes, "etcd has no quorum: switch more than half of the control planes on")
+	}
+	if len(h.Etcd.Alarms) > 0 {
+		notes = append(notes, "etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps")
+	}
+	return notes
+}

@@ -1,0 +1,134 @@
+// Package status shows people how far the machines of a cluster are, and how its control planes are. It gets the
+// answers of the rendezvous, and asks nobody itself.
+package status
+
+import (
+	"cmp"
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"muster/internal/base/problem"
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+)
+
+// View is everything that the control planes said at one time.
+type View struct {
+	// StatusReport has all machines of the spec, also those that the rendezvous has not heard of.
+	rendezvous.StatusReport
+	// ControlPlanes are those that told their health, and Silent says of the others why they did not, by name.
+	ControlPlanes []rendezvous.Health `json:"controlPlanes,omitempty"`
+	Silent        map[string]string   `json:"silent,omitempty"`
+	// Failure says why there is no report of the store.
+	Failure error `json:"-"`
+}
+
+// Unheard is the step of a machine that has not called the rendezvous.
+const Unheard = "not heard of yet"
+
+// preparing is the step of a control plane that refuses connections before it has called the rendezvous.
+const preparing = "on, preparing"
+
+// refuses reports whether a control plane refuses connections, in the words of Unix or of Windows. It is on then: a
+// machine that is off does not answer at all.
+func (v View) refuses(name string) bool {
+	return strings.Contains(v.Silent[name], "connection refused") || strings.Contains(v.Silent[name], "actively refused")
+}
+
+// notListening says what to do about a control plane that refuses connections.
+const notListening = "the machine is on, but its rendezvous does not listen, which starts after the packages are installed: " +
+	"see its console, or journalctl -u muster-prepare -u muster-rendezvous there"
+
+// Machine is how far one machine is.
+type Machine struct {
+	Name string
+	Role rendezvous.Role
+	// Ready is true if it has joined, and Kubernetes says that it is Ready.
+	Ready bool
+	Step  string
+	// Since is how long it has been at the step.
+	Since string
+	// WaitsFor names whom it waits for, Error is its last one, and Advice says what to do about either.
+	WaitsFor, Error, Advice string
+}
+
+// Machines returns the machines with these names.
+func (v View) Machines(names []string) []Machine {
+	var ready map[string]bool
+	for _, h := range v.ControlPlanes {
+		if ready == nil {
+			ready = h.Ready
+		}
+	}
+	nodes := map[string]rendezvous.Node{}
+	for _, n := range v.Nodes {
+		nodes[n.Name] = n
+	}
+	all := make([]Machine, len(names))
+	for i, name := range names {
+		n := nodes[name]
+		m := Machine{Name: name, Role: n.Role, Step: n.Step, Since: rendezvous.Age(v.Now, n.Since)}
+		if n.Step == Unheard && v.refuses(name) {
+			m.Step = preparing
+		}
+		// A restored cluster has the Node of a control plane before that has joined anew. A worker may have joined by hand.
+		if m.Ready = ready[name] && (n.Closed || n.Role == credential.Worker); !m.Ready {
+			m.WaitsFor, m.Advice = v.waitsFor(n, ready != nil)
+		}
+		if failure, advice, found := strings.Cut(n.Error, "; what to do: "); found {
+			m.Error, m.Advice = failure, advice
+		} else if m.Error = cmp.Or(n.Error, n.Refused, v.Remarks[name]); n.Error != "" {
+			m.Advice = "see its console, or journalctl -u 'muster-*' -u kubelet there"
+		}
+		all[i] = m
+	}
+	return all
+}
+
+// waitsFor returns whom a machine that is not Ready waits for, and what to do if that takes too long.
+func (v View) waitsFor(n rendezvous.Node, apiAnswers bool) (whom, advice string) {
+	own := slices.IndexFunc(v.ControlPlanes, func(h rendezvous.Health) bool { return h.Node == n.Name })
+	silent := slices.Sorted(maps.Keys(v.Silent))
+	switch {
+	case n.Revoked:
+		return "you", "its credential is revoked: `gen reopen " + n.Name + "` takes that back"
+	case own >= 0 && v.ControlPlanes[own].Restore.Waits:
+		return "the backup", "run gen restore with the backup that its boot config was written for"
+	case n.Closed && !apiAnswers:
+		return "the API server", "see journalctl -u kubelet and /var/log/pods on a control plane"
+	case n.Closed:
+		return "its kubelet and the CNI plugin", "see kubectl describe node " + n.Name +
+			"; if the machine was reinstalled, run `gen reopen " + n.Name + "`"
+	case v.refuses(n.Name):
+		return "", notListening
+	case v.Silent[n.Name] != "" || n.Role == credential.Worker && n.Step == Unheard && v.Init.Committed != nil:
+		return "", "switch it on with its user-data, or see its console"
+	case v.Store.UID == "" && len(silent) > 0 && !slices.ContainsFunc(silent, func(name string) bool { return !v.refuses(name) }):
+		return problem.Names(silent), "see the consoles of the control planes, which are on"
+	case v.Store.UID == "" && len(silent) > 0:
+		return problem.Names(silent), "switch on the first control plane of the spec, and a majority of all"
+	case v.Store.UID == "":
+		return "the store of the control planes", "see the consoles of the control planes"
+	case v.Init.Committed == nil && v.Init.Holder == "":
+		return "a control plane to run kubeadm init", "see the consoles of the control planes"
+	case v.Init.Committed == nil && v.Init.Holder != n.Name:
+		return v.Init.Holder + ", which runs kubeadm init", "see the console of " + v.Init.Holder
+	case n.Role == credential.ControlPlane && v.Init.Committed != nil && v.Join.Holder != "" && v.Join.Holder != n.Name:
+		return v.Join.Holder + ", which joins first", "see the console of " + v.Join.Holder
+	}
+	return "", "see its console"
+}
+
+// Summary is one line about the whole cluster.
+func (v View) Summary() string {
+	var refusal *rendezvous.Error
+	switch {
+	case errors.As(v.Failure, &refusal):
+		return refusal.Message
+	case v.Failure != nil:
+		return v.Failure.Error()
+	}
+	return v.StatusReport.Summary()
+}

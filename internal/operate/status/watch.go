@@ -1,0 +1,149 @@
+package status
+
+import (
+	"fmt"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"muster/internal/base/terminal"
+)
+
+// Watch shows one View after the other. On a terminal it redraws a table, and elsewhere it prints a line for each change.
+type Watch struct {
+	Out io.Writer
+	// Size returns the columns and lines of the terminal. It is nil if Out is none.
+	Size func() (columns, lines int)
+	// Fit rewrites a text before it is shown.
+	Fit func(string) string
+
+	last map[string]string // the last line of each machine, and of the cluster
+	seen map[string]bool
+	live terminal.Live
+}
+
+var numbers = regexp.MustCompile(`[0-9]+`)
+
+// Show shows the machines of a view, and reports whether there is anything new. What a machine has said before is not
+// new, so that one that fails again and again does not look like progress.
+func (w *Watch) Show(now time.Time, v View, machines []Machine) (news bool) {
+	if w.last == nil {
+		w.last, w.seen = map[string]string{}, map[string]bool{}
+	}
+	changed := func(name, step, rest, since string) {
+		if w.last[name] == step+rest {
+			return
+		}
+		w.last[name] = step + rest
+		key := name + " " + numbers.ReplaceAllString(step+rest, "0") // times and counts of tries
+		news, w.seen[key] = news || !w.seen[key], true
+		if w.Size == nil {
+			fmt.Fprintln(w.Out, w.clean(fmt.Sprintf("%s %s: %s%s%s", now.Format(time.TimeOnly), name, step, since, rest)))
+		}
+	}
+	changed("cluster "+v.Cluster, "", v.Summary(), "")
+	for _, m := range machines {
+		step := m.Step
+		rest := ""
+		since := ""
+		if m.Ready {
+			step = "Ready"
+		} else if m.Since != "" {
+			since = " (for " + m.Since + ")"
+		}
+		if m.WaitsFor != "" {
+			rest += "; waits for " + m.WaitsFor
+		}
+		if m.Error != "" {
+			rest += "; " + m.trouble()
+		}
+		changed(m.Name, step, rest, since)
+	}
+	if w.Size != nil {
+		w.draw(v, machines)
+	}
+	return news
+}
+
+// trouble is the last error and what to do about it.
+func (m Machine) trouble() string {
+	if m.Advice == "" {
+		return "last error: " + m.Error
+	}
+	return "last error: " + m.Error + "; what to do: " + m.Advice
+}
+
+func (w *Watch) clean(line string) string { return terminal.Masked(w.Fit(line)) }
+
+// Say prints a line that stays. On a terminal the next table comes below it.
+func (w *Watch) Say(to io.Writer, line string) {
+	w.live.Erase()
+	fmt.Fprintln(to, w.clean(line))
+}
+
+// draw replaces the table. If the terminal is too low for all machines, those that are not Ready come first.
+func (w *Watch) draw(v View, machines []Machine) {
+	_, room := w.Size()
+	ready := 0
+	var rows, troubles []Machine
+	for _, m := range machines {
+		if m.Ready {
+			ready++
+		}
+		if m.Error != "" {
+			troubles = append(troubles, m)
+		}
+	}
+	rows = slices.Clone(machines)
+	if len(rows)+len(troubles)+3 > room {
+		rows = slices.DeleteFunc(rows, func(m Machine) bool { return m.Ready })
+		rows = rows[:min(len(rows), room/2)]
+	}
+	var text strings.Builder
+	fmt.Fprintf(&text, "cluster %s: %d of %d Ready; %s\n", v.Cluster, ready, len(machines), v.Summary())
+	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "NAME\tROLE\tREADY\tSTEP\tSINCE\tWAITS FOR")
+	for _, m := range rows {
+		ready := "no"
+		if m.Ready {
+			ready = "yes"
+		}
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", m.Name, m.Role, ready, m.Step, m.Since, m.WaitsFor)
+	}
+	_ = t.Flush() // a Builder never fails
+	if left := len(machines) - len(rows); left > 0 {
+		fmt.Fprintf(&text, "and %d more\n", left)
+	}
+	for _, m := range troubles {
+		fmt.Fprintf(&text, "%s: %s\n", m.Name, m.trouble())
+	}
+	w.live.Out, w.live.Size = w.Out, w.Size
+	w.live.Draw(w.Fit(text.String()))
+}
+
+// Stuck says of each machine that is not Ready where it is, and what to do.
+func Stuck(machines []Machine) string {
+	const most = 20
+	var lines []string
+	for _, m := range machines {
+		line := "  " + m.Name + ": " + m.Step
+		switch {
+		case m.Ready:
+			continue
+		case m.Error != "":
+			line += "; " + m.trouble()
+		case m.WaitsFor != "":
+			line += "; waits for " + m.WaitsFor + "; what to do: " + m.Advice
+		default:
+			line += "; what to do: " + m.Advice
+		}
+		lines = append(lines, terminal.Masked(line))
+	}
+	if len(lines) > most {
+		lines = append(lines[:most], fmt.Sprintf("  and %d more", len(lines)-most))
+	}
+	return strings.Join(lines, "\n")
+}

@@ -1,0 +1,81 @@
+// Package advice checks planned machines. It sees the files, units and configurations that a machine gets, with
+// everything that muster, the profile and the spec put into them. So its rules need no guess about what muster writes.
+// Package spec has the rules about the spec itself.
+//
+// A rule is a function whose comment starts with "Rule:". It is listed in a table at the top of its file, and has cases in a
+// file of testdata. docs/development.md says what a new rule needs.
+package advice
+
+import (
+	"slices"
+	"strings"
+
+	"muster/internal/base/problem"
+	"muster/internal/decode"
+	"muster/internal/node"
+	"muster/internal/plan"
+	"muster/internal/spec"
+)
+
+// rules check one machine each, in this order.
+var rules = slices.Concat(runtimeRules, containerdRules, dockerRules, systemRules, kernelRules, firewallRules)
+
+// Check reports what keeps planned machines from coming up, or has no effect on them.
+func Check(machines []plan.Machine, problems *problem.List) {
+	c := &checker{machines: machines, problems: problems, reported: map[string]bool{}}
+	for _, p := range problems.Sorted() {
+		if p.File == problems.File {
+			c.reported[p.Path] = true
+		}
+	}
+	for _, m := range machines {
+		for _, rule := range rules {
+			rule(c, m)
+		}
+	}
+}
+
+// checker is one run of the rules.
+type checker struct {
+	machines []plan.Machine
+	problems *problem.List
+	// reported has the paths with a problem. One mistake gives one problem, also if many machines have it.
+	reported map[string]bool
+}
+
+// refuse reports an error: another program does not work with what is at the place.
+func (c *checker) refuse(at problem.At, instead, format string, args ...any) {
+	if !c.reported[at.Path] {
+		c.reported[at.Path] = true
+		c.problems.ProgramErrorf(at, instead, format, args...)
+	}
+}
+
+// warn reports a warning.
+func (c *checker) warn(at problem.At, instead, format string, args ...any) {
+	if !c.reported[at.Path] {
+		c.reported[at.Path] = true
+		c.problems.Warnf(at, instead, format, args...)
+	}
+}
+
+// document returns the configuration of a program, or an empty one if the machine has none.
+func document(m plan.Machine, program string) plan.Document {
+	i := slices.IndexFunc(m.Documents, func(d plan.Document) bool { return d.Program == program })
+	if i < 0 {
+		return plan.Document{}
+	}
+	return m.Documents[i]
+}
+
+// mappingIn returns a mapping inside a configuration, or nil.
+func mappingIn(value any, keys ...string) map[string]any {
+	mapping, _ := decode.Inside(value, keys...).(map[string]any)
+	return mapping
+}
+
+// mentions reports whether a command before kubeadm or a unit has a text, such as the path of a file that it may write.
+func mentions(m plan.Machine, text string) bool {
+	return slices.ContainsFunc(m.Target.Commands.Before.Items, func(c spec.Value[string]) bool { return strings.Contains(c.V, text) }) ||
+		slices.ContainsFunc(m.Config.Units, func(u node.Unit) bool { return strings.Contains(u.Contents, text) })
+}

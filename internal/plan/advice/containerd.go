@@ -1,0 +1,219 @@
+package advice
+
+import (
+	_ "embed" // of containerd-keys.txt
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"muster/internal/base/problem"
+	"muster/internal/decode"
+	"muster/internal/plan"
+	"muster/internal/spec"
+)
+
+// containerdRules check containerd's configuration on machines whose spec changes it.
+var containerdRules = []func(*checker, plan.Machine){ruleContainerdKey, ruleContainerdSocket, rulePluginName,
+	rulePluginOfVersion, ruleRegistryTLS, ruleRuntimes}
+
+// criPlugin returns the plugin that has the runtimes.
+func criPlugin(config plan.Document) string {
+	if fmt.Sprint(decode.Inside(config.Own, "version")) == "3" {
+		return plan.CRIRuntime
+	}
+	return plan.CRIWhole
+}
+
+// containerdKeysFile has a line for each key of config.toml: the version of the file, the type of the value, and the
+// keys that lead to it. It is what containerd config default prints, in the versions 1.6 and 2.
+//
+//go:embed containerd-keys.txt
+var containerdKeysFile string
+
+// containerdKeys returns the types of the values, by the version of the file and the keys with spaces between them.
+var containerdKeys = sync.OnceValue(func() map[string]string {
+	types := map[string]string{}
+	for line := range strings.Lines(containerdKeysFile) {
+		words := strings.Fields(line)
+		types[words[0]+" "+strings.Join(words[2:], " ")] = "a " + words[1]
+	}
+	return types
+})
+
+// namedByUser are the last keys of mappings whose keys people choose.
+var namedByUser = []string{"plugins", "runtimes", "options", "configs", "mirrors", "headers", "stream_processors", "proxy_plugins",
+	"timeouts", "runtime_config"}
+
+// Rule: The values in containerd.config have the types that containerd reads. Otherwise it does not start. A key that it
+// does not know has no effect (a warning).
+func ruleContainerdKey(c *checker, m plan.Machine) {
+	config := changed(m, "containerd")
+	version := fmt.Sprint(decode.Inside(config.Own, "version"))
+	var check func(value any, path []string)
+	check = func(value any, path []string) {
+		for key, inner := range spec.InOrder(value) {
+			below := append(slices.Clip(path), key)
+			parent := strings.Join(append([]string{version}, path...), " ")
+			right, known := containerdKeys()[parent+" "+key]
+			switch {
+			case known && typeName(inner) != right:
+				c.refuse(config.Where(below...), "write "+right, "%s is %s, and containerd does not start with it", key, typeName(inner))
+			case !known && (len(path) == 0 || !slices.Contains(namedByUser, path[len(path)-1])):
+				if near := meantKey(parent, key); near != "" {
+					c.warn(config.Where(below...), "did you mean "+near+"?", "containerd ignores the key %s", key)
+				}
+			default:
+				check(inner, below)
+			}
+		}
+	}
+	check(config.Value, nil)
+}
+
+// meantKey returns the key of a mapping that an unknown one probably means. It returns "" for a key that any other mapping has,
+// because a later containerd may have it here too.
+func meantKey(mapping, unknown string) string {
+	var keys []string
+	for _, path := range slices.Sorted(maps.Keys(containerdKeys())) {
+		if strings.HasSuffix(path, " "+unknown) {
+			return ""
+		}
+		if key, in := strings.CutPrefix(path, mapping+" "); in && !strings.Contains(key, " ") {
+			keys = append(keys, key)
+		}
+	}
+	return problem.Nearest(unknown, keys)
+}
+
+// typeName returns the type of a value in the words of the tables.
+func typeName(value any) string {
+	switch value.(type) {
+	case bool:
+		return "a boolean"
+	case string:
+		return "a string"
+	case []any, []string:
+		return "a list"
+	case map[string]any:
+		return "a mapping"
+	default:
+		return "a number"
+	}
+}
+
+// Rule: containerd listens at the socket that the kubelet looks for. containerd.config has no other address.
+func ruleContainerdSocket(c *checker, m plan.Machine) {
+	config := changed(m, "containerd")
+	address, _ := decode.Inside(config.Value, "grpc", "address").(string)
+	join := document(m, "kubeadm") // the first document is JoinConfiguration
+	socket, _ := decode.Inside(join.Value, "nodeRegistration", "criSocket").(string)
+	socket = strings.TrimPrefix(socket, "unix://")
+	if address == "" || strings.TrimPrefix(address, "/var") == strings.TrimPrefix(socket, "/var") ||
+		mentions(m, address) { // as a command that makes a link does
+		return
+	}
+	c.refuse(config.Where("grpc", "address"), "leave it out, or write kubernetes: {criSocket: unix://"+address+"} as well",
+		"the kubelet of %s does not find containerd at this socket", m.Config.Name)
+}
+
+// longPluginName matches the full name of a plugin, which containerd's file needs from version 2 on.
+var longPluginName = regexp.MustCompile(`^[^.]+(\.[^.]+){3,}$`)
+
+// Rule: containerd.config has the full names of plugins, also of those that it disables. With a short name containerd 1.x does
+// not start, and 2.x ignores the settings. It disables no plugin of CRI, without which the kubelet starts no pods.
+func rulePluginName(c *checker, m plan.Machine) {
+	config := changed(m, "containerd")
+	check := func(name string, at problem.At) {
+		instead := "write the full name, such as io.containerd.snapshotter.v1.btrfs"
+		if name == "cri" {
+			instead = "write " + criPlugin(config)
+		}
+		if !longPluginName.MatchString(name) {
+			c.refuse(at, instead, "containerd has no plugin %q", name)
+		}
+	}
+	for name := range spec.InOrder(config.Value, "plugins") {
+		check(name, config.Where("plugins", name))
+	}
+	disabled, _ := decode.Inside(config.Value, "disabled_plugins").([]any)
+	for _, entry := range disabled {
+		name, at := fmt.Sprint(entry), config.Where("disabled_plugins")
+		if slices.Contains([]string{"cri", plan.CRIWhole, plan.CRIRuntime, plan.CRIImages}, name) {
+			c.refuse(at, "leave it out", "without the plugin %s the kubelet starts no pods", name)
+		}
+		check(name, at)
+	}
+}
+
+// streamingKeys are all keys of plan.CRIWhole in version 3 of the file. Source: ServerConfig in internal/cri/config of
+// containerd 2.1.
+var streamingKeys = []string{"disable_tcp_service", "stream_server_address", "stream_server_port", "stream_idle_timeout",
+	"enable_tls_streaming", "x509_key_pair_streaming"}
+
+// Rule: containerd.config has the CRI plugins that the machine's containerd reads. containerd 1.x does not have those of
+// version 3 of the file. In version 3 the plugin of version 2 only configures streaming.
+func rulePluginOfVersion(c *checker, m plan.Machine) {
+	config := changed(m, "containerd")
+	if criPlugin(config) == plan.CRIWhole {
+		for _, name := range []string{plan.CRIRuntime, plan.CRIImages} {
+			old := strings.HasPrefix(m.Profile.RuntimeVersion.V, "1.") // 2.x reads them in version 2 of the file too
+			if old && decode.Inside(config.Value, "plugins", name) != nil {
+				c.refuse(config.Where("plugins", name), "write "+plan.CRIWhole,
+					"version 2 of containerd's file, which the profile writes, does not have the plugin %s", name)
+			}
+		}
+		return
+	}
+	for key := range spec.InOrder(config.Value, "plugins", plan.CRIWhole) {
+		if !slices.Contains(streamingKeys, key) {
+			c.refuse(config.Where("plugins", plan.CRIWhole, key),
+				"write it below "+plan.CRIRuntime+", or below "+plan.CRIImages+" if it is about images",
+				"version 3 of containerd's file, which the profile writes, ignores %s here", key)
+		}
+	}
+}
+
+// Rule: containerd.config has no tls for a registry. muster writes config_path, and with both containerd 1.x does not
+// start its CRI plugin, and 2.x ignores tls. A registry's auth is allowed.
+func ruleRegistryTLS(c *checker, m plan.Machine) {
+	config := changed(m, "containerd")
+	for _, plugin := range []string{plan.CRIWhole, plan.CRIImages} {
+		path := []string{"plugins", plugin, "registry", "configs"}
+		for registry, settings := range spec.InOrder(config.Value, path...) {
+			if decode.Inside(settings, "tls") != nil {
+				c.refuse(config.Where(append(path, registry, "tls")...), "leave it out, and write ca or insecure under registries",
+					"containerd does not accept tls here")
+			}
+		}
+	}
+}
+
+// Rule: A further runtime in containerd.config has a type. If it starts like runc, it has the kubelet's cgroup driver, systemd.
+// default_runtime_name is one of the runtimes. Otherwise the CRI plugin does not start. Files that containerd.config imports may have more
+// runtimes.
+func ruleRuntimes(c *checker, m plan.Machine) {
+	config := changed(m, "containerd")
+	path := []string{"plugins", criPlugin(config), "containerd"}
+	runtimes := mappingIn(config.Value, append(path, "runtimes")...)
+	for name := range spec.InOrder(runtimes) {
+		kind, typed := decode.Inside(runtimes[name], "runtime_type").(string)
+		at := config.Where(append(path, "runtimes", name)...)
+		switch {
+		case name == "runc": // muster's own, which the rules of runtime.go check
+		case !typed:
+			c.refuse(at, "write runtime_type: io.containerd.runc.v2 and options: {SystemdCgroup: true} in it",
+				"containerd cannot start the runtime %s without its type", name)
+		case strings.HasPrefix(kind, "io.containerd.runc.") && decode.Inside(runtimes[name], "options", "SystemdCgroup") != true:
+			c.refuse(at, "write options: {SystemdCgroup: true} in it", "the runtime %s has another cgroup driver than the kubelet", name)
+		}
+	}
+	usual, _ := decode.Inside(config.Value, append(path, "default_runtime_name")...).(string)
+	if usual != "" && usual != "runc" && runtimes[usual] == nil && decode.Inside(config.Value, "imports") == nil {
+		c.refuse(config.Where(append(path, "default_runtime_name")...),
+			"write next to it runtimes: {"+usual+": {runtime_type: io.containerd.runc.v2, options: {SystemdCgroup: true}}}, with "+
+				"the options that it needs", "containerd has no runtime %q", usual)
+	}
+}

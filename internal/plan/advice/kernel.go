@@ -1,0 +1,166 @@
+package advice
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"muster/internal/base/problem"
+	"muster/internal/decode"
+	"muster/internal/plan"
+	"muster/internal/spec"
+)
+
+// kernelRules are about files, units and commands of the spec that take away what Kubernetes needs of the kernel and the
+// network.
+var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleRulesetStays, ruleCgroupVersion, ruleNamingScheme,
+	ruleAnnouncedAddress}
+
+// saying is a text of the spec that does something on the machine.
+type saying struct {
+	at   problem.At
+	text string
+	// file is the path on the machine, if it is a file. early is true for a command that runs before kubeadm.
+	file  string
+	early bool
+}
+
+// sayings returns the contents of the machine's files and units, and its commands.
+func sayings(m plan.Machine) []saying {
+	var all []saying
+	for _, f := range m.Target.Files.Items {
+		for _, planned := range m.Config.Files { // it has the text of a source too
+			if planned.Path == f.Path.V {
+				all = append(all, saying{at: f.Contents.At.Or(f.Source.At), text: string(planned.Contents), file: f.Path.V})
+			}
+		}
+	}
+	for _, u := range m.Target.Units.Items {
+		all = append(all, saying{at: u.Contents.At, text: u.Contents.V})
+		for _, d := range u.DropIns.Items {
+			all = append(all, saying{at: d.Contents.At, text: d.Contents.V})
+		}
+	}
+	for _, c := range m.Target.Commands.Before.Items {
+		all = append(all, saying{at: c.At, text: c.V, early: true})
+	}
+	for _, c := range m.Target.Commands.After.Items {
+		all = append(all, saying{at: c.At, text: c.V})
+	}
+	for i := range all {
+		all[i].text = comments.ReplaceAllString(all[i].text, "")
+	}
+	return all
+}
+
+// comments matches lines that no program reads.
+var comments = regexp.MustCompile(`(?m)^\s*[#;].*$`)
+
+// notForwarding finds settings with which the machine forwards no packets, or kube-proxy does not see those of pods.
+var notForwarding = regexp.MustCompile(`\bnet[./]ipv4[./](ip_forward|conf[./](all|default)[./]forwarding)\s*=\s*["']?0\b|` +
+	`\bnet[./]bridge[./]bridge-nf-call-ip6?tables\s*=\s*["']?0\b|\becho ["']?0["']? *> *"?/proc/sys/net/ipv4/ip_forward`)
+
+// Rule: No file, unit or command switches off the forwarding of packets. Muster switches it on again before kubeadm runs and
+// at each start, but not when somebody applies that file later (a warning).
+func ruleForwardingStays(c *checker, m plan.Machine) {
+	for _, s := range sayings(m) { // sysctl --system reads the files of this folder in the order of their names, and then sysctl.conf
+		overruled := path.Dir(s.file) == path.Dir(plan.SysctlFile) && s.file < plan.SysctlFile
+		if found := notForwarding.FindString(s.text); found != "" && !overruled {
+			c.warn(s.at, "leave it out", "pods reach nothing while the machine forwards no packets, as %q wants", found)
+		}
+	}
+}
+
+var (
+	// flushed finds commands that delete all rules of the machine. Without a chain, iptables deletes those of all chains.
+	flushed = regexp.MustCompile(`\bflush ruleset\b|\biptables(-nft|-legacy)?( +-w)?( +-t +\w+)? +(-F|--flush) *($|[;&|\n])`)
+	// loadsRules finds what loads the file of nftables.
+	loadsRules = regexp.MustCompile(`\bnft +(-f|--file)\b|\bnftables\b`)
+)
+
+// Rule: No file, unit or command deletes all rules of the firewall, because those of kube-proxy and of the pod network are among
+// them (a warning). Before kubeadm runs there are none.
+func ruleRulesetStays(c *checker, m plan.Machine) {
+	all := sayings(m)
+	loaded := slices.ContainsFunc(all, func(s saying) bool { return s.file == "" && loadsRules.MatchString(s.text) }) ||
+		m.Target.System.Firewall.V == "keep" || slices.ContainsFunc(m.Target.Units.Items, func(u spec.Unit) bool {
+		return u.Name.V == "nftables.service" && !u.Mask.V && (!u.Enabled.Set || u.Enabled.V)
+	})
+	for _, s := range all {
+		if found := flushed.FindString(s.text); found != "" && !s.early && (loaded || s.file != "/etc/nftables.conf") {
+			c.warn(s.at, "delete only tables or chains of your own",
+				"%q also deletes the rules of kube-proxy and of the CNI plugin, and services stop", strings.TrimRight(found, " ;&|\n"))
+		}
+	}
+}
+
+// oldCgroups finds arguments of the kernel that bring back version 1 of cgroups.
+var oldCgroups = regexp.MustCompile(`\bsystemd\.unified_cgroup_hierarchy=(0|no|false|off)\b|\bsystemd\.legacy_systemd_cgroup_controller\b`)
+
+// Rule: The kernel has cgroups of version 2 from Kubernetes 1.35 on, unless the kubelet's failCgroupV1 is false (a warning).
+func ruleCgroupVersion(c *checker, m plan.Machine) {
+	if !m.Version.RefusesCgroupV1() || decode.Inside(document(m, "kubelet").Value, "failCgroupV1") == false {
+		return
+	}
+	for _, s := range sayings(m) {
+		if found := oldCgroups.FindString(s.text); found != "" {
+			c.warn(s.at, "leave it out, or write kubernetes: {kubelet: {config: {failCgroupV1: false}}}",
+				"the kubelet does not start with cgroup v1, which %s switches on", found)
+		}
+	}
+}
+
+var (
+	// kernelName and udevName match the names of NICs with net.ifnames=0, and without it.
+	kernelName = regexp.MustCompile(`^eth[0-9]+$`)
+	udevName   = regexp.MustCompile(`^en([opsPXadcu][0-9]|x[0-9a-f]{12})`)
+)
+
+// Rule: With net.ifnames in kernelArguments, a NIC is found by its mac, or by a name that it has before and after the
+// restart. With cloud-init the restart comes after the packages, which need the network (a warning).
+func ruleNamingScheme(c *checker, m plan.Machine) {
+	argument := m.Target.System.KernelArgument("net.ifnames")
+	if !argument.Set || m.Config.Network == nil {
+		return
+	}
+	const instead = "give the node its mac and leave network.interface out (match.macaddress for further NICs), " +
+		"or put the argument into the image"
+	off := slices.Contains([]string{"0", "no", "false", "off", "n", "f"}, argument.V)
+	offInImage := kernelName.MatchString(m.Profile.NetworkCard.V)
+	for _, nic := range m.Config.Network.Ethernets {
+		byKernel := kernelName.MatchString(nic.Name)
+		switch {
+		case nic.MAC != "" || !byKernel && !udevName.MatchString(nic.Name):
+		case byKernel != off:
+			c.warn(argument.At, instead, "with this argument %s has no NIC %s", m.Config.Name, nic.Name)
+		case m.Profile.Format.V == "cloud-init" && off != offInImage:
+			c.warn(argument.At, instead, "%s has a NIC %s only after the restart for this argument, and needs it before, for the packages",
+				m.Config.Name, nic.Name)
+		}
+	}
+}
+
+var (
+	// announces finds the configuration of keepalived and of kube-vip that moves an address by telling the other machines of the
+	// network. asksCloud finds what moves it by other means.
+	announces = regexp.MustCompile(`(?m)^\s*virtual_ipaddress\b|\bvip_arp\b`)
+	asksCloud = regexp.MustCompile(`\bnotify(_master)?\b`)
+	// deafClouds do not pass on such announcements.
+	deafClouds = []string{"ec2", "gce", "azure", "digitalocean", "hetzner"}
+)
+
+// Rule: No address of keepalived or kube-vip moves between machines of a cloud that does not pass on their announcements (a
+// warning).
+func ruleAnnouncedAddress(c *checker, m plan.Machine) {
+	platform := m.Target.Platform.V
+	if !slices.Contains(deafClouds, platform) {
+		return
+	}
+	for _, s := range sayings(m) {
+		if announces.MatchString(s.text) && !asksCloud.MatchString(s.text) {
+			c.warn(s.at, "take a load balancer of the cloud, or a script (notify_master) that moves the address with the cloud's API",
+				"the address does not move: %s does not pass on what keepalived and kube-vip announce", platform)
+		}
+	}
+}

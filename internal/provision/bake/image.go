@@ -1,0 +1,178 @@
+package bake
+
+import (
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/inspect/mirror"
+	"muster/internal/node"
+	"muster/internal/plan"
+	"muster/internal/spec"
+)
+
+// image is what goes into one image.
+type image struct {
+	// model is the machine whose package sources, proxy and registries the script uses.
+	model    plan.Machine
+	settings map[string][]string
+	files    []node.File
+	// secrets are the variables that the script reads from its environment, each with its meaning.
+	secrets, notes []string
+}
+
+// imageOf returns the image for machines of one profile and architecture. pull are their container images.
+func imageOf(machines []plan.Machine, pull []string) *image {
+	installing := slices.DeleteFunc(slices.Clone(machines), func(m plan.Machine) bool { return m.Target.Packages.Preinstalled.V })
+	candidates := slices.Concat(installing, machines)
+	i := &image{model: candidates[max(0, slices.IndexFunc(installing, func(m plan.Machine) bool { return m.Target.IsControlPlane() }))]}
+	i.settings = mirror.Settings(i.model)
+	i.settings["ARCHITECTURE"] = []string{i.model.Target.Architecture.V}
+	for _, h := range i.model.Target.System.Hosts.Items {
+		i.settings["HOSTS"] = append(i.settings["HOSTS"], h.Address.V.String()+" "+strings.Join(decode.Strings(h.Names), " "))
+	}
+	i.choosePackages(installing)
+	i.chooseFiles()
+	i.settings["NEEDED_IMAGES"] = pull
+	if !i.pulls() {
+		i.note("the machines pull their container images at the first boot, because the script pulls none for %s", i.model.Runtime.Name)
+		return i
+	}
+	i.chooseArchives(machines)
+	return i
+}
+
+// pulls reports whether the image gets container images. CRI-O's would be wiped at the first boot.
+func (i *image) pulls() bool { return i.model.Runtime.Name != "crio" }
+
+func (i *image) note(format string, args ...any) {
+	i.notes = append(i.notes, fmt.Sprintf(format, args...))
+}
+
+// packageLists are the settings with packages.
+var packageLists = []string{"PACKAGES_BASE", "PACKAGES_RUNTIME", "PACKAGES_KUBERNETES", "PACKAGES_EXTRA"}
+
+// choosePackages keeps the packages that all machines install. Another one could start a service on machines that
+// never asked for it, or conflict with theirs. keepalived is an exception: it does nothing without its configuration.
+func (i *image) choosePackages(machines []plan.Machine) {
+	wanted := map[string]int{}
+	var later []string
+	for _, m := range machines {
+		settings := mirror.Settings(m)
+		var own []string
+		for _, list := range packageLists {
+			own = append(own, settings[list]...)
+		}
+		slices.Sort(own)
+		for _, name := range slices.Compact(own) {
+			wanted[name]++
+		}
+		later = slices.Concat(later, own, decode.Strings(m.Target.Packages.Extra))
+	}
+	for _, list := range packageLists {
+		i.settings[list] = slices.DeleteFunc(i.settings[list], func(name string) bool {
+			return wanted[name] < len(machines) && name != "keepalived"
+		})
+		later = slices.DeleteFunc(later, func(name string) bool { return name == "" || slices.Contains(i.settings[list], name) })
+	}
+	for n, name := range later {
+		if strings.Contains(name, "://") {
+			later[n] = shown(name)
+		}
+	}
+	slices.Sort(later)
+	if len(later) > 0 {
+		i.note("the first boot installs %s: the image has only the packages that all its machines install by name",
+			strings.Join(slices.Compact(later), ", "))
+	}
+}
+
+// chooseArchives takes the archives of images.preload of all machines, unless the first boot puts them in place.
+func (i *image) chooseArchives(machines []plan.Machine) {
+	var paths, urls, digests, later, hidden []string
+	for _, m := range machines {
+		if slices.ContainsFunc(m.Target.System.Mounts.Items, func(f spec.FileSystem) bool { return below(dataRoot(m), f.Path.V) }) {
+			hidden = append(hidden, m.Config.Name)
+		}
+		for _, a := range m.Target.Images.Preload.Items {
+			switch {
+			case a.Path.Set && isUsers(m, a.Path.V):
+				later = append(later, a.Path.V)
+			case !slices.Contains(digests, a.SHA256.V):
+				paths = append(paths, a.Path.V)
+				urls = append(urls, a.URL.V)
+				digests = append(digests, a.SHA256.V)
+			}
+		}
+	}
+	i.settings["IMAGE_PATHS"] = paths
+	i.settings["IMAGE_URLS"] = urls
+	i.settings["IMAGE_SHA256"] = digests
+	slices.Sort(later)
+	if len(later) > 0 {
+		i.note("the first boot loads %s, which the spec's files bring", strings.Join(slices.Compact(later), ", "))
+	}
+	if len(hidden) > 0 {
+		i.note("on %s a mount hides the baked container images, so the first boot fetches them again", strings.Join(hidden, ", "))
+	}
+}
+
+// Folders with files that the script needs.
+var (
+	packageFolders  = []string{"/etc/apt", "/etc/yum.repos.d", "/etc/dnf", "/etc/yum", "/etc/yum.conf", "/etc/pki/rpm-gpg"}
+	registryFolders = []string{spec.RegistryFolder, "/etc/docker/certs.d"}
+	trustFolders    = []string{"/usr/local/share/ca-certificates", "/etc/pki/ca-trust/source/anchors"}
+)
+
+// publicKeys matches a file with nothing but public keys of OpenPGP.
+var publicKeys = regexp.MustCompile(`^\s*(-----BEGIN PGP PUBLIC KEY BLOCK-----\s+((Version|Comment): .*\s+)*[A-Za-z0-9+/=\s]+` +
+	`-----END PGP PUBLIC KEY BLOCK-----\s*)+$`)
+
+// chooseFiles takes Muster's own files for package sources and registries. Of the user's files it takes only
+// certificates and public keys, because any other may have a secret.
+func (i *image) chooseFiles() {
+	var left []string
+	for _, f := range i.model.Config.Files {
+		switch trusted := below(f.Path, trustFolders...); {
+		case !trusted && !below(f.Path, packageFolders...) && !below(f.Path, registryFolders...):
+		case trusted || path.Ext(f.Path) == ".crt":
+			f.Contents, _, _ = spec.Certificates(f.Contents)
+			if f.Contents == nil {
+				left = append(left, f.Path)
+				continue
+			}
+			i.files = append(i.files, f)
+			if trusted {
+				i.settings["TRUSTS"] = []string{"yes"}
+			}
+		case publicKeys.Match(f.Contents):
+			i.files = append(i.files, f)
+		case isUsers(i.model, f.Path) || f.Secret && path.Base(f.Path) != "hosts.toml":
+			left = append(left, f.Path)
+		default:
+			i.files = append(i.files, f)
+		}
+	}
+	for _, file := range i.settings["DOWNLOAD_PATHS"] {
+		if below(file, slices.Concat(packageFolders, registryFolders, trustFolders)...) {
+			left = append(left, file)
+		}
+	}
+	if len(left) > 0 {
+		i.note("your files may be secret, and are left out. If the script needs %s, set MUSTER_FILES to a folder that has them below it",
+			strings.Join(left, ", "))
+	}
+}
+
+// isUsers reports whether a file is one of the spec's files.
+func isUsers(m plan.Machine, file string) bool {
+	return slices.ContainsFunc(m.Target.Files.Items, func(f spec.File) bool { return f.Path.V == file })
+}
+
+// below reports whether a path is one of some folders, or in one.
+func below(file string, folders ...string) bool {
+	return slices.ContainsFunc(folders, func(folder string) bool { return strings.HasPrefix(file+"/", path.Clean(folder)+"/") })
+}

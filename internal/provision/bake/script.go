@@ -1,0 +1,105 @@
+package bake
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/base/shell"
+	"muster/templates"
+)
+
+// beginning is the same in all scripts, and shows that gen has written a file.
+const beginning = "#!/bin/bash\n# gen image made this script. "
+
+// ofFirstBoot are the settings of node.conf that the script's steps read. Others, such as the spec's commands, may have secrets.
+var ofFirstBoot = []string{"ARCHITECTURE", "BINARY_DIGESTS[]", "BINARY_EXTRACT[]", "BINARY_PATHS[]", "BINARY_URLS[]", "BIN_DIR",
+	"IMAGE_PATHS[]", "IMAGE_SHA256[]", "IMAGE_URLS[]", "KERNEL_MODULES", "KEY_FILES[]", "KEY_FINGERPRINTS[]", "KEY_URLS[]",
+	"KUBERNETES_VERSION", "PACKAGES_BASE[]", "PACKAGES_EXTRA[]", "PACKAGES_HOLD[]", "PACKAGES_KUBERNETES[]", "PACKAGES_RUNTIME[]",
+	"NEEDED_IMAGES[]", "RUNTIME", "RUNTIME_SERVICE", "SOURCES_KEPT[]", "SOURCES_OFF[]", "TIME_SERVICE"}
+
+// script returns the text of the script.
+func (i *image) script() ([]byte, error) {
+	if i.pulls() {
+		if err := i.configureRuntime(); err != nil {
+			return nil, err
+		}
+	}
+	proxy := i.assignments("HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY")
+	files := ""
+	for _, f := range i.files {
+		text := string(f.Contents)
+		if path.Base(f.Path) == "hosts.toml" {
+			text = withoutHeaders(text)
+		}
+		word := i.word(text)
+		mode := "644"
+		if word != shell.Word(text) { // it gets a secret
+			mode = "600"
+		}
+		files += "lend " + shell.Word(f.Path) + " " + mode + " " + word + "\n"
+	}
+	settings := i.assignments(slices.Concat(ofFirstBoot, templates.ImageVariables)...) + "SECRETS=("
+	for _, s := range i.secrets {
+		name, meaning, _ := strings.Cut(s, " ")
+		i.note("a secret is left out. If the script needs it, set %s to %s", name, meaning)
+		settings += "\n" + shell.Quote(s)
+	}
+	steps, err := templates.ImageScript(i.steps())
+	// %q keeps the profile's name in the line of its comment.
+	return fmt.Appendf(nil, `%sIt has no secret.
+# Run it as root in a blank machine or chroot, which becomes an image for %q: see docs/images.md.
+# It ERASES that system's SSH keys, identity, network settings and logs, so never run it on a server. --help says more.
+[ -n "${BASH_VERSION:-}" ] || { echo "muster: nothing was changed: run this script with bash" >&2; exit 1; }
+set +o posix
+settings() {
+%s)
+}
+proxy_settings() {
+%s}
+files() {
+%s:
+}
+%s`, beginning, i.model.Profile.Name.V, settings, proxy, files, steps), err
+}
+
+// assignments returns a line for each setting. Empty ones are there too, because the environment may have their names.
+func (i *image) assignments(names ...string) (text string) {
+	for _, name := range names {
+		name, isArray := strings.CutSuffix(name, "[]")
+		var words []string
+		for _, value := range i.settings[name] {
+			words = append(words, i.word(value))
+		}
+		if isArray {
+			text += name + "=(" + strings.Join(words, " ") + ")\n"
+		} else {
+			text += name + "=" + strings.Join(words, "") + "\n"
+		}
+	}
+	return text
+}
+
+// steps returns the steps that the image needs.
+func (i *image) steps() []templates.Step {
+	has := func(setting string) bool { return len(i.settings[setting]) > 0 }
+	manager := i.model.Profile.Packages.Manager.V
+	if i.model.Target.Packages.Preinstalled.V {
+		manager = ""
+	}
+	conditions := map[string]bool{
+		"prepare/image-sources":  has("SOURCES_OFF"),
+		"prepare/packages-apt":   manager == "apt",
+		"prepare/kernel-modules": manager == "yum" && has("KERNEL_MODULES"),
+		"prepare/packages-yum":   manager == "yum",
+		"prepare/binaries":       has("BINARY_PATHS"),
+		"image/runtime":          i.pulls(),
+		"prepare/images":         i.pulls() && has("IMAGE_SHA256"),
+		"image/pull":             i.pulls(),
+	}
+	return slices.DeleteFunc(slices.Clone(templates.ImageSteps), func(s templates.Step) bool {
+		needed, conditional := conditions[s.ID()]
+		return conditional && !needed
+	})
+}

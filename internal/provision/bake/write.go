@@ -1,0 +1,58 @@
+package bake
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"muster/internal/base/durable"
+)
+
+// Write writes scripts into a folder. It replaces only files that it has written, and else writes nothing.
+func Write(folder string, scripts []Script) error {
+	for _, s := range scripts {
+		if err := replaceable(filepath.Join(folder, s.Name)); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(folder, 0o755); err != nil {
+		return err
+	}
+	for _, s := range scripts {
+		err := durable.Write(filepath.Join(folder, s.Name), func(file *os.File) error {
+			_, err := file.Write(s.Text)
+			return errors.Join(err, file.Chmod(0o755))
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// replaceable returns an error unless a file is missing, or is a script of gen. git may have changed its line ends.
+func replaceable(name string) error {
+	info, err := os.Lstat(name)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	if info.Mode().IsRegular() {
+		file, err := os.Open(name)
+		if err != nil {
+			return err
+		}
+		defer file.Close()
+		text, err := io.ReadAll(io.LimitReader(file, int64(len(beginning))+1))
+		if err != nil || strings.HasPrefix(strings.ReplaceAll(string(text), "\r", ""), beginning) {
+			return err
+		}
+	}
+	return fmt.Errorf("%s was not written by gen image: move it away, or choose another -out", name)
+}

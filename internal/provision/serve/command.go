@@ -1,0 +1,135 @@
+package serve
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+
+	"muster/internal/base/problem"
+	"muster/internal/download/debian"
+	"muster/internal/generate"
+	"muster/internal/operate"
+	"muster/internal/project"
+	"muster/internal/provision/vm"
+)
+
+// Command is a whole run of gen serve. Its functions do the steps that print something.
+type Command struct {
+	// Options get Result, Bundle, State, Link and Cluster from the steps.
+	Options
+	Project *project.Project
+	Archive debian.Archive
+	// Interface may be empty. Port is that of HTTP.
+	Interface string
+	Port      uint16
+
+	// Render writes the output folder.
+	Render  func(context.Context) (*generate.Result, error)
+	Connect func(*generate.Result) (*operate.Cluster, error)
+	// Report runs a check of the spec, shows its problems, and fails if there are errors.
+	Report func(check func(*problem.List) (*generate.Result, error)) (*generate.Result, error)
+	// Answering is called when machines may boot, with the URL of the page.
+	Answering func(link Link, page string)
+	Show      func(Status)
+}
+
+var (
+	// ErrNotRoot is a part of the error if the ports may not be opened.
+	ErrNotRoot = errors.New("only root may open the ports of DHCP and TFTP")
+	// ErrInterrupted says that the context has ended before any machine was answered.
+	ErrInterrupted = errors.New("interrupted; the next gen serve goes on with the downloads")
+)
+
+// Stopped says that the context has ended while machines were answered.
+type Stopped struct {
+	// Keep is true if the run does not end by itself. Pending are the nodes of -reinstall that are not done.
+	Keep    bool
+	Pending []string
+}
+
+func (Stopped) Error() string { return "stopped before the cluster was Ready" }
+
+// Run returns nil when every node is Ready.
+func (c *Command) Run(ctx context.Context) error {
+	err := c.render(ctx)
+	if err != nil {
+		return err
+	}
+	cluster, err := c.Connect(c.Result)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	c.Cluster = cluster
+	ports, err := Open(c.Link)
+	if errors.Is(err, fs.ErrPermission) {
+		return fmt.Errorf("%w (%v)", ErrNotRoot, err)
+	}
+	if err != nil {
+		return err
+	}
+	defer ports.Close()
+	server, err := c.server(ctx)
+	if err != nil {
+		return err
+	}
+	c.Answering(c.Link, "http://"+ports.Page.Addr().String())
+	err = server.Run(ctx, ports, c.Show)
+	if errors.Is(err, context.Canceled) {
+		return Stopped{Keep: server.Keep, Pending: server.Pending()}
+	}
+	return err
+}
+
+// render writes the output folder, unless the run cannot succeed, and finds all that depends on the spec.
+func (c *Command) render(ctx context.Context) (err error) {
+	if c.Port == 0 {
+		return wrongUsage("-port is a number from 1 to 65535")
+	}
+	if len(c.Reinstall) > 0 {
+		err = demandSecrets(c.Project)
+		if err != nil {
+			return err
+		}
+	}
+	err = c.Archive.Check()
+	if err != nil {
+		return err
+	}
+	c.Result, err = c.Render(ctx)
+	if err != nil {
+		return err
+	}
+	c.Bundle, err = c.Project.Bundle(c.Result.Cluster)
+	if err != nil {
+		return err
+	}
+	c.Link, err = FindLink(c.Interface, c.Port, c.Result.Cluster)
+	if err != nil {
+		return err
+	}
+	state, err := vm.Find(c.Result.Cluster.Metadata.Name.V)
+	if err != nil {
+		return err
+	}
+	c.State = state.Folder
+	return nil
+}
+
+// server returns a server that has all that machines will ask for.
+func (c *Command) server(ctx context.Context) (server *Server, err error) {
+	_, err = c.Report(func(problems *problem.List) (_ *generate.Result, err error) {
+		problems.File = c.Project.Spec
+		server, err = New(c.Options, problems)
+		return c.Result, err
+	})
+	if err != nil {
+		return nil, err
+	}
+	err = server.Fetch(ctx, &c.Archive)
+	if ctx.Err() != nil {
+		return nil, ErrInterrupted
+	}
+	return server, err
+}

@@ -1,0 +1,154 @@
+package serve
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"strings"
+	"time"
+
+	"muster/internal/provision/serve/installer"
+)
+
+// serveReport tells the installer what to do with the machine that it has found.
+func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *machine) {
+	body, err := io.ReadAll(r.Body)
+	if err != nil {
+		http.Error(w, "the report is too large, or broke off", http.StatusBadRequest)
+		return
+	}
+	report, err := installer.ParseReport(body)
+	s.mu.Lock()
+	before := *m.record
+	if err != nil {
+		m.stop("its report cannot be read: "+err.Error(), "restart the machine, so that it boots this gen's installer")
+	}
+	s.mu.Unlock()
+	if err != nil {
+		http.Error(w, "the report cannot be read", http.StatusBadRequest)
+		return
+	}
+	decision := installer.Decide(s.job(m, before), report)
+	if decision.Plan != nil {
+		refusal := s.leave(r.Context(), m, decision.Erases)
+		if refusal != nil {
+			decision = installer.Decision{Refusal: refusal}
+		}
+	}
+	if !s.decided(m, before, report, decision) {
+		http.Error(w, "ask again", http.StatusServiceUnavailable)
+		return
+	}
+	if decision.Refusal != nil && s.sendsAway(m) {
+		serveData(w, r, []byte("say nothing was written; restarting, so that this machine starts its own system\nrestart\nend\n"), true)
+		return
+	}
+	serveData(w, r, decision.Answer(), true)
+}
+
+// A machine that is refused for mostRefused restarts, because it may be a server that is needed. For staysAway it gets no
+// answer, so that its firmware goes on to its disk.
+const mostRefused, staysAway = 15 * time.Minute, 15 * time.Minute
+
+// sendsAway notes a refusal, and reports whether the machine has waited long enough.
+func (s *Server) sendsAway(m *machine) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if m.refused.IsZero() {
+		m.refused = s.Now()
+	}
+	if s.Now().Sub(m.refused) < mostRefused {
+		return false
+	}
+	m.refused = time.Time{}
+	m.sentAway = s.Now()
+	m.detail = "it was refused for 15 minutes, and has restarted; when the cause is gone, start gen serve again and restart the machine"
+	return true
+}
+
+// decided records a decision, and reports whether the machine may hear it.
+func (s *Server) decided(m *machine, before record, report *installer.Report, d installer.Decision) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m.hardware = firmware{architecture: m.architecture(), uefi: report.UEFI}.String()
+	if report.SecureBoot {
+		m.hardware += " with Secure Boot"
+	}
+	if report.Product != "" {
+		m.hardware = fmt.Sprintf("%.60s, %s", report.Product, m.hardware)
+	}
+	switch {
+	case *m.record != before:
+		return false
+	case d.Finished:
+		return s.noteDisk(m, d) && s.finish(m)
+	case d.Offered && !s.noteDisk(m, d):
+		return false
+	case d.Refusal != nil:
+		m.reach(checking, s.Now())
+		m.plan = nil
+		m.stop(d.Refusal.Cause, d.Refusal.WayOut)
+		return true
+	case !s.begin(m, d.Disk, d.Erases):
+		return false
+	}
+	m.plan = d.Plan
+	return true
+}
+
+// begin records that a disk is about to be written. The caller holds the lock.
+func (s *Server) begin(m *machine, disk installer.Disk, erases bool) bool {
+	r := *m.record
+	r.Left = m.left || r.Begun && r.Left
+	r.Installed = false
+	r.Joined = false
+	r.Begun = true
+	r.Written = m.digest
+	r.Disk = disk.Identity()
+	r.Offered = installer.Identity{}
+	if !m.due() || !s.store(m, r) {
+		return false
+	}
+	if erases {
+		s.notice("%s: erasing %s", m.name, disk)
+	}
+	m.reach(writing, s.Now())
+	m.detail = disk.String()
+	m.stop("", "")
+	address := m.Target.Node.Address.V.Parsed
+	_, static := m.Target.StaticAddress()
+	if !static && address.IsValid() && m.address.IsValid() && address != m.address {
+		s.notice("%s has got %s by DHCP, and the cluster will look for it at %s: reserve that address for %s at your DHCP server",
+			m.name, m.address, address, m.mac)
+	}
+	return true
+}
+
+// servePiece sends a part of the disk. One part has the user-data, so only the newest plan of this machine counts.
+func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *machine, name string) {
+	s.mu.Lock()
+	plan := m.plan
+	s.mu.Unlock()
+	if plan == nil {
+		http.NotFound(w, r)
+		return
+	}
+	number, ofPlan := strings.CutPrefix(name, "piece/"+plan.ID+"/")
+	n, err := strconv.Atoi(number)
+	if !ofPlan || err != nil {
+		http.NotFound(w, r)
+		return
+	}
+	piece, size, found := plan.Piece(n)
+	if !found {
+		http.NotFound(w, r)
+		return
+	}
+	s.mu.Lock()
+	m.percent = plan.Percent(n)
+	m.moved = s.Now()
+	s.mu.Unlock()
+	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))
+	_, _ = io.Copy(w, piece) // the machine checks each piece, and reports what it did not get
+}

@@ -1,0 +1,137 @@
+package installer
+
+import (
+	"cmp"
+	"context"
+	"crypto/md5"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"os"
+
+	"github.com/klauspost/compress/zstd"
+	"github.com/lima-vm/go-qcow2reader/image/qcow2"
+
+	"muster/internal/download/osimage"
+)
+
+// Image is a cloud image, with all that a decision has to know about it.
+type Image struct {
+	name, architecture string
+	file               *os.File
+	disk               io.ReaderAt
+	// head is the first MiB. body is the rest, up to end, where the last partition ends.
+	head []byte
+	body []piece
+	end  int64
+	gpt  bool
+	// names are the labels and UUIDs of its file systems, as fstab has them.
+	names []string
+
+	bios    bool
+	loaders []loader
+	drivers drivers
+}
+
+func init() {
+	qcow2.SetDecompressor(qcow2.CompressionTypeZstd, func(r io.Reader) (io.ReadCloser, error) {
+		decoder, err := zstd.NewReader(r, zstd.WithDecoderConcurrency(1))
+		if err != nil {
+			return nil, err
+		}
+		return decoder.IOReadCloser(), nil
+	})
+}
+
+// OpenImage reads a whole image once, which takes some seconds. So a damaged one is found before a disk is written.
+func OpenImage(ctx context.Context, from osimage.Image, architecture string) (*Image, error) {
+	file, err := os.Open(from.Path)
+	if err != nil {
+		return nil, err
+	}
+	i := &Image{name: from.Name, architecture: architecture, file: file, disk: file}
+	if err := i.read(ctx, from); err != nil {
+		return nil, errors.Join(fmt.Errorf("%s cannot be installed: %w", from.Name, err), file.Close())
+	}
+	return i, nil
+}
+
+func (i *Image) read(ctx context.Context, from osimage.Image) error {
+	if from.Format == osimage.QCOW2 {
+		disk, err := openQCOW2(i.file)
+		if err != nil {
+			return err
+		}
+		i.disk = disk
+	}
+	if err := i.readTable(from.Size); err != nil {
+		return err
+	}
+	return i.readBody(ctx)
+}
+
+func openQCOW2(file io.ReaderAt) (io.ReaderAt, error) {
+	// The library would open any file that the header names.
+	if backing, err := readAt(file, 8, 8); err != nil || !isZero(backing) {
+		return nil, cmp.Or(err, errors.New("it has a backing file: make one file of both with qemu-img convert"))
+	}
+	opened, err := qcow2.Open(file, nil)
+	if err != nil {
+		return nil, err
+	}
+	return opened, opened.Readable()
+}
+
+// Close ends the use of the image and of all its plans.
+func (i *Image) Close() error { return i.file.Close() }
+
+func (i *Image) readTable(size int64) (err error) {
+	if i.head, err = readAt(i.disk, 0, mib); err != nil {
+		return err
+	}
+	if len(partitionsOf(i.head)) == 0 {
+		return errors.New("it has no partitions: take the system's cloud image")
+	}
+	t, gpt := readTable(i.head)
+	damaged := errors.New("its partition table is damaged or full: get the image again, or take another")
+	if !gpt && freeRecord(i.head) == nil ||
+		gpt && (crc32.ChecksumIEEE(t.entries) != le.Uint32(t.header[atEntriesCRC:]) || t.freeEntry() == nil) {
+		return damaged
+	}
+	i.gpt, i.end = gpt, mib
+	for _, p := range partitionsOf(i.head) {
+		if p.first > p.last || p.last >= uint64(size/sector) {
+			return damaged
+		}
+		i.end = max(i.end, int64(p.last+1)*sector)
+		i.names = append(i.names, fileSystemNames(io.NewSectionReader(i.disk, int64(p.first)*sector, int64(p.last-p.first+1)*sector))...)
+	}
+	// parted puts 75 bytes of code that boots nothing into a new MBR.
+	i.bios = i.architecture == "amd64" && !isZero(i.head[80:440])
+	if esp, found := t.esp(); found {
+		part := io.NewSectionReader(i.disk, int64(esp.first)*sector, int64(esp.last-esp.first+1)*sector)
+		if i.loaders, err = readLoaders(part, architectures[i.architecture].efi); err != nil {
+			return fmt.Errorf("its EFI system partition cannot be read: %w; get the image again, or take another", err)
+		}
+	}
+	return nil
+}
+
+func (i *Image) readBody(ctx context.Context) error {
+	i.drivers = drivers{map[string]bool{}, map[string]bool{}}
+	buffer := make([]byte, maxPiece)
+	for at := int64(mib); at < i.end && ctx.Err() == nil; at += maxPiece {
+		data := buffer[:min(maxPiece, i.end-at)]
+		if _, err := io.ReadFull(io.NewSectionReader(i.disk, at, int64(len(data))), data); err != nil {
+			return fmt.Errorf("it cannot be read at %d MiB: %w; get it again", at/mib, err)
+		}
+		if isZero(data) {
+			i.body = append(i.body, zeros(at, int64(len(data))))
+			continue
+		}
+		i.drivers.scan(data)
+		i.body = append(i.body, piece{at, int64(len(data)), md5.Sum(data), i.disk, at})
+	}
+	return ctx.Err()
+}

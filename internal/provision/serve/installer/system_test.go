@@ -1,0 +1,85 @@
+package installer
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"io"
+	"net"
+	"regexp"
+	"strings"
+	"testing"
+
+	"muster/test/support/debiantest"
+)
+
+const testModules = "usr/lib/modules/6.12.1+deb13-amd64/kernel"
+
+// fetched uses a mirror whose kernel package has that kernel.
+func fetched(t *testing.T, kernel string) (*System, error) {
+	var initrd bytes.Buffer
+	w := gzip.NewWriter(&initrd)
+	_, _ = io.WriteString(w, "usr/lib/modules\x00"+testModules+"\x00")
+	_ = w.Close()
+	const text = "usr/lib/debian-installer/images/13/amd64/text/debian-installer/amd64/"
+	return Fetch(t.Context(), debiantest.New(t, map[string]map[string]string{
+		"debian-installer-13-netboot-amd64": {text + "linux": "kernel", text + "initrd.gz": initrd.String(),
+			text + "bootnetx64.efi": "shim",
+			text + "grubx64.efi":    "GRUB", text + "pxelinux.0": "PXELINUX", text + "boot-screens/ldlinux.c32": "ldlinux",
+			strings.Replace(text, "text", "gtk", 1) + "initrd.gz": "graphical"},
+		"linux-image-6.12.1+deb13-amd64": {"boot/vmlinuz-6.12.1+deb13-amd64": kernel, testModules + "/drivers/ata/ahci.ko.xz": "AHCI",
+			testModules + "/drivers/scsi/lpfc/lpfc.ko.xz": "Fibre Channel"},
+	}).Archive, "amd64")
+}
+
+func TestBootFiles(t *testing.T) {
+	s, err := fetched(t, "kernel")
+	if err != nil {
+		t.Fatal(err)
+	}
+	file := func(name string) string {
+		data, found := s.File(name, func(mac net.HardwareAddr) (Boot, bool) {
+			return Boot{URL: "http://10.0.0.1:7480/installer", Disk: mac[5] == 1, SeedID: "its-seed"}, mac[5] < 2
+		})
+		if !found {
+			return "not found"
+		}
+		return string(data)
+	}
+	const folder, arguments = "/debian-installer/amd64/", "init=/muster muster.url=http://10.0.0.1:7480/installer muster.mac=" + testMAC
+	for name, want := range map[string]string{
+		s.BootFile(true): "shim", s.BootFile(false): "PXELINUX", folder + "/grubx64.efi": "GRUB", folder + "ldlinux.c32": "ldlinux",
+		`debian-installer\amd64\linux`:               "kernel",
+		folder + "muster.cpio":                       "070701*muster\x00*#!/bin/sh*/ata/ahci.ko.xz\x00*AHCI*TRAILER!!!*",
+		folder + "grub/grub.cfg":                     "*source $prefix/machine/$net_default_mac\n*",
+		folder + "grub/machine/" + testMAC:           "*linux (http,10.0.0.1:7480)" + folder + "linux " + arguments + " *",
+		folder + "pxelinux.cfg/01-52-54-00-12-34-00": "*APPEND " + arguments + " *",
+		folder + "grub/machine/52:54:00:12:34:01":    "*chainloader*its-seed*",
+		folder + "pxelinux.cfg/01-52-54-00-12-34-01": "*LOCALBOOT*",
+		folder + "grub/machine/52:54:00:12:34:02":    "not found",
+		folder + "pxelinux.cfg/01-x":                 "not found",
+		folder + "../arm64/linux":                    "not found",
+		"linux":                                      "not found",
+	} {
+		if got := file(name); !matches(got, want) {
+			t.Errorf("%s is %.300q, want %q", name, got, want)
+		}
+	}
+	boot := folder + "grub" + regexp.MustCompile(`/boot/\w+`).FindString(file(folder+"grub/machine/"+testMAC))
+	if file(boot) != "boot\n" {
+		t.Errorf("%s is %q", boot, file(boot))
+	}
+	s, _ = fetched(t, "kernel")
+	if file(boot) != "not found" {
+		t.Error("after a restart of the server GRUB may boot what it has loaded before")
+	}
+	if strings.Contains(file(folder+"muster.cpio"), "lpfc") || len(file(folder+"initrd.gz"))%4 != 0 {
+		t.Error("the second initrd has a driver for shared disks, or the first ends where the kernel finds no second")
+	}
+}
+
+func TestModulesOfAnotherKernel(t *testing.T) {
+	if _, err := fetched(t, "another"); !strings.Contains(fmt.Sprint(err), "have different kernels") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -1,0 +1,97 @@
+package serve
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"muster/internal/operate/status"
+	"muster/internal/provision/serve/installer"
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+)
+
+// leave takes a node whose disk is about to be written out of the cluster, or else the rendezvous would refuse the new
+// system. It refuses to erase a control plane that may still be a member, whose disk may be the only way back to quorum.
+func (s *Server) leave(ctx context.Context, m *machine, erases bool) *installer.Refusal {
+	s.mu.Lock()
+	before := *m.record
+	s.mu.Unlock()
+	if before.Reinstall == "" || before.Begun && before.Left {
+		return nil
+	}
+	view := s.Cluster.Look(ctx)
+	node := nodeOf(view, m.name)
+	wasIn := node.Closed || node.Machine != ""
+	var err error
+	switch {
+	case view.Failure != nil:
+		err = fmt.Errorf("the cluster does not answer: %w", view.Failure)
+	case wasIn && node.Revoked: // reopening would take that back
+		err = fmt.Errorf("the credential of %s is revoked", m.name)
+	case wasIn:
+		_, err = s.Cluster.Reopen(ctx, m.name, true)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	m.left = err == nil
+	switch {
+	case err == nil && wasIn:
+		s.notice("%s is taken out of the cluster, and may join again", m.name)
+	case err == nil:
+	case m.Target.IsControlPlane() && s.givesUpCluster(m, view):
+	case m.Target.IsControlPlane() && erases:
+		return &installer.Refusal{
+			Cause: fmt.Sprintf("its disk is not erased, because %s may still be a member of etcd: %v", m.name, err),
+			WayOut: fmt.Sprintf("stop gen serve, and let the control planes start from their disks. When the cluster answers, run "+
+				"`gen reopen -force %s`, and then this command again. Only to give up the cluster with all its data, name every "+
+				"control plane with -reinstall", m.name),
+		}
+	case wasIn || before.Installed || before.Begun:
+		s.notice("%s cannot join again until `gen reopen %[1]s` succeeds: %v", m.name, err)
+	}
+	return nil
+}
+
+// givesUpCluster reports whether the command names every control plane that can have the cluster's data, so that there
+// is no quorum to keep for m. The caller holds the lock.
+func (s *Server) givesUpCluster(m *machine, view status.View) bool {
+	planes := s.controlPlanes()
+	for _, other := range planes {
+		named := slices.Contains(s.Reinstall, other.name)
+		switch {
+		case other.reinstalled() && other.Left && other.Joined:
+			return false // the control planes are replaced one by one, and the cluster lives on
+		case named:
+		case !m.Installed && !m.Joined && other.Written != "" && !other.Joined:
+			// This is a first installation, in which the other one waits for m.
+		default:
+			return false
+		}
+	}
+	return !slices.ContainsFunc(view.Nodes, func(n rendezvous.Node) bool {
+		inSpec := slices.ContainsFunc(planes, func(p *machine) bool { return p.name == n.Name })
+		return n.Role == credential.ControlPlane && n.Closed && !n.Revoked && !inSpec
+	})
+}
+
+func (s *Server) controlPlanes() []*machine {
+	return slices.DeleteFunc(slices.Clone(s.machines), func(m *machine) bool { return !m.Target.IsControlPlane() })
+}
+
+// warnOfControlPlanes says what -reinstall means for the cluster, while the machines still run. The caller holds the lock.
+func (s *Server) warnOfControlPlanes() {
+	planes := s.controlPlanes()
+	requested := slices.DeleteFunc(slices.Clone(planes), func(m *machine) bool { return m.Reinstall == "" })
+	switch {
+	case len(requested) == 0:
+	case len(requested) == len(planes):
+		s.notice("-reinstall names every control plane, so the data of their cluster is erased with them, and its workers have to be " +
+			"reinstalled too. To keep the data, run `gen backup` before they boot")
+	case len(planes) == 2:
+		s.notice("one of two control planes has no quorum: if %s is in the cluster, run `gen reopen -force %[1]s` just before you "+
+			"restart it, or its disk is not erased", requested[0].name)
+	case len(requested) > 1:
+		s.notice("restart one control plane at a time, and wait until it is Ready: without quorum none is erased")
+	}
+}

@@ -1,0 +1,148 @@
+//go:build linux
+
+package serve
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"muster/internal/operate/status"
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+)
+
+const cp2, cp3 = "127.0.0.3", "127.0.0.4"
+
+// withPlanes returns a spec with the control planes cp, cp2 and so on.
+func withPlanes(count int) string {
+	text := strings.Replace(head, "  nodes:", "  kubernetes: {controlPlaneEndpoint: \"192.168.31.129:6443\"}\n  nodes:", 1)
+	for n := 2; n <= count; n++ {
+		text += fmt.Sprintf("    - {name: cp%d, role: control-plane, address: 192.168.31.13%[1]d, mac: \"52:54:00:00:00:0%d\"}\n", n, n+1)
+	}
+	return text
+}
+
+// unanswered is what Look returns if the store does not answer.
+var unanswered = status.View{Failure: errors.New("no quorum")}
+
+// installedPlanes returns a site that has installed its control planes, and has not seen them join.
+func installedPlanes(t *testing.T, count int) (*site, []*blankMachine) {
+	s := newSite(t, withPlanes(count))
+	var machines []*blankMachine
+	for _, ip := range []string{cp, cp2, cp3}[:count] {
+		m := s.machine(ip)
+		must(t, m.install())
+		machines = append(machines, m)
+	}
+	return s, machines
+}
+
+func TestControlPlaneIsErasedOnlyAfterItHasLeft(t *testing.T) {
+	revoked := readyView("cp", "cp2")
+	revoked.Nodes[1].Revoked = true
+	for name, c := range map[string]struct {
+		view    status.View
+		refusal error
+	}{
+		"no quorum":     {view: unanswered},
+		"cannot remove": {view: readyView("cp", "cp2"), refusal: errors.New("cannot remove")},
+		"is revoked":    {view: revoked},
+	} {
+		s, machines := installedPlanes(t, 2)
+		must(t, s.start(reinstall("cp2")))
+		has(t, s.status(true).Notices, "`gen reopen -force cp2` just before")
+		s.cluster.view = c.view
+		s.cluster.refusal = c.refusal
+		if machines[1].write() == nil {
+			t.Fatalf("%s: cp2 is erased while it is a member of etcd", name)
+		}
+		has(t, s.rowOf("cp2"), name, "`gen reopen -force cp2`")
+
+		s.cluster.view = readyView("cp") // people have followed the advice
+		must(t, machines[1].install())
+	}
+}
+
+func TestControlPlaneThatHasLeftNeedsNoAnswer(t *testing.T) {
+	s, machines := installedPlanes(t, 3)
+	s.cluster.view = readyView("cp", "cp2", "cp3")
+	must(t, s.start(reinstall("cp2")))
+	machines[1].report() // and its power fails before the first piece
+	has(t, s.cluster.reopened, "[cp2 true]")
+	s.cluster.view = unanswered
+	must(t, s.start(reinstall("cp2")))
+	must(t, machines[1].install())
+
+	must(t, s.start())
+	must(t, s.start(reinstall("cp2")))
+	if machines[1].write() == nil {
+		t.Error("that the last system has left counts for this one")
+	}
+}
+
+func TestBlankDiskOfControlPlaneNeedsNoAnswer(t *testing.T) {
+	s, _ := installedPlanes(t, 2)
+	s.cluster.view = unanswered
+	must(t, s.start(reinstall("cp2")))
+	must(t, s.machine(cp2).install())
+	has(t, s.status(true).Notices, "cp2 cannot join again until `gen reopen cp2` succeeds")
+}
+
+func TestNamingAllControlPlanes(t *testing.T) {
+	for count, names := range map[int][]string{1: {"cp"}, 3: {"cp", "cp2", "cp3"}} {
+		s, machines := installedPlanes(t, count)
+		s.cluster.view = unanswered
+		for _, m := range machines {
+			must(t, s.start(reinstall(names...)))
+			if m == machines[0] {
+				has(t, s.status(true).Notices, "the data of their cluster is erased", "`gen backup`")
+			}
+			must(t, m.install())
+		}
+	}
+
+	s, machines := installedPlanes(t, 3)
+	s.cluster.view = unanswered
+	must(t, s.start(reinstall("cp2", "cp3")))
+	if machines[1].write() == nil {
+		t.Error("two of three are taken for all")
+	}
+
+	s.cluster.view = readyView("cp", "cp2", "cp3")
+	must(t, s.start(reinstall("cp", "cp2", "cp3")))
+	must(t, machines[0].install())
+	s.see(s.cluster.view)
+	s.cluster.view = unanswered
+	if machines[1].write() == nil {
+		t.Error("a cluster whose control planes are replaced one by one loses its quorum")
+	}
+}
+
+func TestControlPlaneThatTheSpecLacks(t *testing.T) {
+	s, machines := installedPlanes(t, 1)
+	s.cluster.view = readyView("cp")
+	s.cluster.view.Nodes = append(s.cluster.view.Nodes, rendezvous.Node{Name: "old", Role: credential.ControlPlane, Closed: true})
+	s.cluster.refusal = errors.New("cannot remove")
+	must(t, s.start(reinstall("cp")))
+	if machines[0].write() == nil {
+		t.Error("the only control plane of the spec is taken for the only one of the cluster")
+	}
+}
+
+// A new cluster does not answer before most of its control planes run, and one of them may have a used disk.
+func TestFirstInstallationOnUsedDisk(t *testing.T) {
+	s := siteOf(t, withPlanes(2))
+	s.cluster.view = unanswered
+	must(t, s.start())
+	used := s.machine(cp2)
+	used.used = true
+	used.report()
+	must(t, s.start(reinstall("cp2")))
+	if used.write() == nil {
+		t.Fatal("it is erased although both may have been installed in another way")
+	}
+	must(t, s.machine(cp).install())
+	must(t, used.install())
+}

@@ -1,0 +1,74 @@
+package serve
+
+import (
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"muster/internal/operate/status"
+	"muster/internal/project"
+	"muster/internal/spec"
+)
+
+// With other secrets than the cluster's, -reinstall would erase a node for a cluster that does not exist.
+
+const nameTheSecrets = "name the cluster's own secrets with -secrets, or keep " + project.SecretsVariable + " with sudo -E"
+
+// demandSecrets refuses -reinstall before a run has made secrets, which would let the same command pass the next time.
+func demandSecrets(p *project.Project) error {
+	_, err := p.Bundle(&spec.Cluster{})
+	if errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("-reinstall makes no new secrets, and %s is not there: %s. Only for a new cluster make them first, "+
+			"with gen secrets",
+			p.SecretsName(), nameTheSecrets)
+	}
+	return err
+}
+
+// checkSecrets refuses -reinstall if the node or the cluster is known to have other secrets. A spec with a fingerprint
+// has chosen its secrets. The caller holds the lock.
+func (s *Server) checkSecrets(view status.View) error {
+	if len(s.Reinstall) == 0 || s.Result.Cluster.Spec.SecretsFingerprint.Set {
+		return nil
+	}
+	wayOut := fmt.Sprintf("%s. Only if the machines are to leave that cluster for this one, add secretsFingerprint: %q to the spec",
+		nameTheSecrets, s.Bundle.Fingerprint())
+	if errors.As(view.Failure, new(x509.UnknownAuthorityError)) {
+		return fmt.Errorf("-reinstall: the control planes that answer have other secrets than this run: %s", wayOut)
+	}
+	entries, err := os.ReadDir(s.State)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	for _, entry := range entries {
+		file := filepath.Join(s.State, entry.Name())
+		if file == s.stateFile || !strings.HasPrefix(entry.Name(), statePrefix) || !strings.HasSuffix(file, stateSuffix) {
+			continue
+		}
+		records, err := readRecords(file)
+		if err != nil {
+			return err
+		}
+		for _, m := range s.machines {
+			if slices.Contains(s.Reinstall, m.name) && hasInstalled(records, m.mac) && !m.Joined {
+				return fmt.Errorf("-reinstall: %s was installed with other secrets than this run has, as %s says: %s", m.name, file, wayOut)
+			}
+		}
+	}
+	return nil
+}
+
+// hasInstalled reports whether a machine is installed, as whichever node.
+func hasInstalled(records map[string]record, mac string) bool {
+	for key, r := range records {
+		if r.Installed && strings.HasSuffix(key, " "+mac) {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,257 @@
+package serve
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"muster/internal/base/terminal"
+	"muster/internal/operate/status"
+	"muster/internal/rendezvous"
+)
+
+// Status is what people see. It has no secrets, and no character that a terminal would obey.
+type Status struct {
+	Cluster, Link string
+	Rows          []Row
+	Strangers     []Stranger
+	// Ready counts the rows that are, and Done is true if every node of the spec is.
+	Ready int
+	Done  bool
+	// Notices are those that the terminal has not shown yet, or for the page all.
+	Notices []string
+}
+
+// Row is one machine.
+type Row struct {
+	Name, Role, MAC, Address, Hardware string
+	// Stage counts the stages that it has passed, and Percent says how much of its disk is written.
+	Stage, Percent                       int
+	Step, Since, Detail, Trouble, Advice string
+	Ready                                bool
+}
+
+// Stranger is an unknown machine, with its line for the spec.
+type Stranger struct{ MAC, Firmware, Since, Line string }
+
+// stages are what the page shows of each machine.
+var stages = []string{"DHCP", "Boot loader", "Installer", "Disk", "First boot", "Ready"}
+
+// phases say what a machine does, and what it means if it gets no further for a time.
+var phases = map[phase]struct {
+	stage           int
+	step            string
+	patience        time.Duration
+	trouble, advice string
+}{
+	off: {0, "not heard of yet", 5 * time.Minute, "no DHCP request has come from {mac}",
+		"let it boot from the network with that NIC, in the VLAN of {link}; let UDP port 67 through this computer's firewall"},
+	offered: {1, "was told what to boot", 45 * time.Second, "it has not fetched its boot loader",
+		"see that the router gives it an IP address and names no boot file, that DHCP snooping trusts this computer, and that " +
+			"this computer's firewall lets UDP ports 69 and 4011 and TCP port {port} through"},
+	loaded: {1, "starts its boot loader", 90 * time.Second, "its boot loader has not asked for its config",
+		"{loader}; take the boot file (next-server, filename) out of the router's DHCP settings"},
+	configured: {2, "loads the installer", 45 * time.Second, "its boot loader has not asked for the kernel",
+		"let TCP port {port} through this computer's firewall"},
+	starting: {2, "loads the installer", 10 * time.Minute, "its system has not called",
+		"see its console: it may lack memory, or a driver or firmware for its NIC; let TCP port {port} through this computer's firewall"},
+	checking: {3, "checks its disks", 5 * time.Minute, "it has fallen silent", "see its console, or restart it"},
+	writing: {3, "writes its disk", 3 * time.Minute, "it has fallen silent",
+		"see that it has power and network; it goes on when it boots from the network again"},
+	running: {stage: 4, step: "starts its system"},
+}
+
+// status returns what there is to see. With drain it has only the new notices.
+func (s *Server) status(drain bool) Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	all := Status{Cluster: s.Result.Cluster.Metadata.Name.V, Link: s.Link.String(), Done: true}
+	for i, joined := range s.view.Machines(s.names()) {
+		row := s.row(s.machines[i], joined)
+		for _, text := range []*string{&row.Hardware, &row.Step, &row.Detail, &row.Trouble, &row.Advice} {
+			*text = plain(*text)
+		}
+		all.Rows = append(all.Rows, row)
+		if row.Ready {
+			all.Ready++
+		} else if !s.machines[i].Config.Pool {
+			all.Done = false
+		}
+	}
+	for _, x := range s.strangers {
+		all.Strangers = append(all.Strangers, Stranger{x.mac, x.firmware.String(), rendezvous.Age(s.Now(), x.heard), s.lineFor(x)})
+	}
+	notices := s.notices
+	if drain {
+		notices = notices[s.drained:]
+		s.drained = len(s.notices)
+	}
+	for _, line := range notices {
+		all.Notices = append(all.Notices, plain(line))
+	}
+	return all
+}
+
+func plain(text string) string { return terminal.Masked(strings.Join(strings.Fields(text), " ")) }
+
+func (s *Server) row(m *machine, joined status.Machine) Row {
+	p := phases[m.phase]
+	row := Row{Name: m.name, Role: m.Target.Role.V, MAC: m.mac, Hardware: m.hardware, Stage: p.stage, Percent: m.percent, Step: p.step,
+		Since: rendezvous.Age(s.Now(), m.since), Detail: m.detail, Trouble: m.trouble, Advice: m.advice}
+	if m.address.IsValid() {
+		row.Address = m.address.String()
+	}
+	if m.phase == running && !m.Config.Pool { // the installer's address is gone
+		row.Address = m.Target.Node.Address.V.String()
+	}
+	if m.phase == writing && m.usesIPXE() { // it tells no progress
+		p.patience = 30 * time.Minute
+	}
+	silent := joined.Step == "" || joined.Step == status.Unheard
+	switch {
+	case joined.Ready && m.phase == running:
+		row.Ready = true
+		row.Stage = len(stages)
+		row.Step = "Ready"
+		row.Since, row.Detail = "", ""
+	case !silent && (m.phase == running || m.mac == ""):
+		row.Stage = phases[running].stage
+		row.Step = joined.Step
+		row.Since = cmp.Or(joined.Since, row.Since)
+		row.Detail = ""
+		if joined.WaitsFor != "" {
+			row.Detail = "waits for " + joined.WaitsFor
+		}
+		if joined.Error != "" {
+			row.Trouble, row.Advice = joined.Error, joined.Advice
+		}
+	case m.mac == "":
+		row.Detail = "it has no mac in the spec, so it is not installed from here"
+	case row.Trouble != "":
+		row.Step = "cannot go on"
+	case m.phase == running:
+		if s.Now().Sub(m.moved) > 15*time.Minute && (m.Target.IsControlPlane() || s.view.Failure == nil) {
+			row.Trouble, row.Advice = "it has not called the rendezvous", "see its console; "+m.reinstallAdvice()
+		}
+	case s.Now().Sub(m.moved) > p.patience:
+		loader := "with Secure Boot, let the firmware trust Microsoft's third-party UEFI CA"
+		if m.usesIPXE() {
+			loader = "switch Secure Boot off, which refuses iPXE"
+		}
+		words := strings.NewReplacer("{mac}", m.mac, "{link}", s.Link.Name, "{port}", fmt.Sprint(s.Link.Port), "{loader}", loader)
+		row.Trouble, row.Advice = words.Replace(p.trouble), words.Replace(p.advice)
+	}
+	if m.phase == running && m.outdated() {
+		row.Trouble = "its disk has an earlier boot config: the spec or gen has changed since it was installed, and it has not joined"
+		row.Advice = "if it needs the change, " + m.reinstallAdvice()
+		if joined.Error != "" {
+			row.Trouble = joined.Error + "; " + row.Trouble
+		}
+	}
+	if m.phase == off && m.Reinstall != "" {
+		row.Detail = "its disk is erased when it boots from the network"
+	}
+	return row
+}
+
+// lineFor returns an item of the spec's nodes.
+func (s *Server) lineFor(x stranger) string {
+	line := fmt.Sprintf("- {name: node-%s, role: worker, mac: %q", strings.ReplaceAll(x.mac[9:], ":", ""), x.mac)
+	if x.firmware.architecture != "" && x.firmware.architecture != s.machines[0].architecture() {
+		line += ", architecture: " + x.firmware.architecture
+	}
+	if s.Result.Cluster.Spec.Network.Static() {
+		line += ", address: FREE-IP-ADDRESS"
+	}
+	return line + "}"
+}
+
+// Screen shows one Status after the other. On a terminal it redraws a table, and elsewhere it prints a line for each change.
+type Screen struct {
+	terminal.Live
+	// Fit rewrites a text before it is shown.
+	Fit func(string) string
+	Now func() time.Time
+
+	last map[string]string
+}
+
+// Show shows a Status.
+func (s *Screen) Show(now Status) {
+	for _, line := range now.Notices {
+		s.Erase()
+		fmt.Fprintln(s.Out, "gen:", s.Fit(line))
+	}
+	if s.Size != nil {
+		_, lines := s.Size()
+		s.Draw(s.Fit(now.table(lines)))
+		return
+	}
+	seen := map[string]string{}
+	changed := func(name, line string) {
+		seen[name] = line
+		if s.last[name] != line {
+			fmt.Fprintf(s.Out, "%s %s: %s\n", s.Now().Format(time.TimeOnly), name, s.Fit(line))
+		}
+	}
+	for _, r := range now.Rows {
+		r.Percent -= r.Percent % 25
+		parts := slices.DeleteFunc([]string{r.Doing(), r.Detail, r.trouble()}, func(part string) bool { return part == "" })
+		changed(r.Name, strings.Join(parts, "; "))
+	}
+	for _, x := range now.Strangers {
+		changed(x.MAC, x.text())
+	}
+	s.last = seen
+}
+
+// Doing is the step, with its percentage.
+func (r Row) Doing() string {
+	if r.Percent > 0 && r.Step == phases[writing].step {
+		return fmt.Sprintf("%s, %d%%", r.Step, r.Percent)
+	}
+	return r.Step
+}
+
+func (r Row) trouble() string {
+	if r.Advice == "" {
+		return r.Trouble
+	}
+	return r.Trouble + "; what to do: " + r.Advice
+}
+
+func (x Stranger) text() string {
+	return fmt.Sprintf("unknown machine (%s); to install it, add this to the nodes and run gen serve again: %s", x.Firmware, x.Line)
+}
+
+// table leaves room for troubles and unknown machines. If there are too many rows for that, those that are Ready go first.
+func (all Status) table(lines int) string {
+	rows := all.Rows
+	if len(rows) > lines/2 {
+		rows = slices.DeleteFunc(slices.Clone(rows), func(r Row) bool { return r.Ready })
+		rows = rows[:min(len(rows), lines/2)]
+	}
+	var text strings.Builder
+	fmt.Fprintf(&text, "cluster %s: %d of %d Ready\n", all.Cluster, all.Ready, len(all.Rows))
+	t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(t, "NAME\tMAC\tSTEP\tSINCE\tNOTE")
+	for _, r := range rows {
+		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\n", r.Name, r.MAC, r.Doing(), r.Since, r.Detail)
+	}
+	_ = t.Flush() // a Builder never fails
+	if left := len(all.Rows) - len(rows); left > 0 {
+		fmt.Fprintf(&text, "and %d more\n", left)
+	}
+	for _, r := range all.Rows {
+		if r.Trouble != "" {
+			fmt.Fprintf(&text, "%s: %s\n", r.Name, r.trouble())
+		}
+	}
+	for _, x := range slices.Backward(all.Strangers) {
+		fmt.Fprintf(&text, "%s: %s\n", x.MAC, x.text())
+	}
+	return text.String()
+}

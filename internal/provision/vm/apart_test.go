@@ -1,0 +1,127 @@
+//go:build linux
+
+package vm
+
+import (
+	"fmt"
+	"net/netip"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"muster/internal/base/durable"
+	"muster/internal/provision/vm/vmnet"
+	"muster/internal/spec"
+)
+
+func TestFitNamesWhatRealMachinesShare(t *testing.T) {
+	for lines, want := range map[string]string{
+		`backup: {command: "rclone copy {} s3:backups"}`:                                 "run backup.command",
+		`system: {mounts: [{device: "192.0.2.50:/data", path: /srv/data, fsType: nfs}]}`: "mount 192.0.2.50:/data",
+		"commands: {after: [uptime]}\nworker: {units: [{name: a.timer, mask: true}]}":    "^notice: commands, units run under gen up[^\n]*\n$",
+	} {
+		_, said := fit(t, static+"\n"+lines, cp, w1)
+		says(t, said, want)
+	}
+}
+
+func TestFileSystemsOnServers(t *testing.T) {
+	for line, want := range map[string]bool{
+		"nas:/media nfs4": true, "//nas/share cifs": true, "//nas/share auto": true, "admin@fs.cephfs=/ ceph": true, "bucket fuse.s3fs": true,
+		"/etc/gluster.vol glusterfs": true, "https://dav.example.com davfs": true, "beegfs_nodev beegfs": true,
+		"tmpfs tmpfs": false, "none bpf": false, "/srv/a none": false, "/dev/disk/by-id/virtio-a ext4": false, "LABEL=a xfs": false,
+	} {
+		var f spec.FileSystem
+		f.Device.V, f.FSType.V, _ = strings.Cut(line, " ")
+		if isRemote(f) != want {
+			t.Errorf("%s is on a server: %v", line, !want)
+		}
+	}
+}
+
+// network returns what the next gen up would tell the gateway.
+func (d *desk) network(w *Wish) vmnet.Config {
+	s := &starting{Cluster: d.find("k8s"), Start: d.start, wish: w, emulators: map[string]emulator{}}
+	config, err := s.check(d.t.Context())
+	must(d.t, err)
+	return config
+}
+
+func (d *desk) staysInside(config vmnet.Config, addresses ...string) {
+	d.t.Helper()
+	for _, address := range addresses {
+		if !slices.ContainsFunc(config.Inside, func(p netip.Prefix) bool { return p.Contains(netip.MustParseAddr(address)) }) {
+			d.t.Errorf("the gateway passes calls for %s on to the host's network; it keeps inside %v", address, config.Inside)
+		}
+	}
+}
+
+const (
+	cp2 = "{name: cp2, role: control-plane, address: 192.0.2.21}"
+	cp3 = "{name: cp3, role: control-plane, address: 192.0.2.22}"
+)
+
+// The machines that are left still call what their boot configs name.
+func TestFormerAddressesStayInside(t *testing.T) {
+	guests.Install(t)
+	d := newDesk(t)
+	d.mustUp(wish(t, static+"\nkubernetes: {virtualIP: 192.0.2.100, controlPlaneEndpoint: old.example.com, "+
+		"networking: {serviceSubnet: 172.20.0.0/16}}", cp, cp2, cp3))
+	d.down(Stop{Nodes: []string{"cp2", "cp3"}, Delete: true})
+	d.mustUp(wish(t, static+"\nkubernetes: {controlPlaneEndpoint: \"198.51.100.9:6443\"}", cp))
+	d.down(Stop{})
+	config := d.network(wish(t, static, cp))
+	d.staysInside(config, "192.0.2.21", "192.0.2.22", "192.0.2.100", "172.20.0.1")
+	says(t, config.Names, "old.example.com")
+	says(t, config.Forwards, `198.51.100.9:6443:\[192.0.2.11:6443\]`)
+}
+
+func TestAddressStaysInsideThatEarlierReleaseHasNotNoted(t *testing.T) {
+	guests.Install(t)
+	d := newDesk(t)
+	d.mustUp(wish(t, static, cp, w1))
+	d.state.Inside = nil
+	must(t, durable.WriteJSON(d.path(clusterFile), d.state))
+	d.down(Stop{Nodes: []string{"w1"}, Delete: true})
+	d.staysInside(d.network(wish(t, static, cp)), "192.0.2.12")
+}
+
+func TestBootConfigsOfOtherSecretsAreRefused(t *testing.T) {
+	guests.Install(t)
+	d := newDesk(t)
+	says(t, d.up(wish(t, static, cp), func(s *Start) { s.SharedSecrets = true }), "made or deleted the machines meanwhile")
+	d.leavesNothing()
+}
+
+// MUSTER_STATE may name a folder in which people keep a project of the cluster's name.
+func TestFilesOfUserStay(t *testing.T) {
+	guests.Install(t)
+	w := wish(t, static, cp)
+	for name, refused := range map[string]bool{
+		"cluster.json": true, "network/log": true, "boot-configs/notes": true, "machines/cp/machine.json": true,
+		"machines/db/disk.qcow2": false, "kubeconfig": false,
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := newDesk(t)
+			const text = `{"contexts": [{"name": "prod"}]}`
+			d.write("state/k8s/"+name, text)
+			d.down(Stop{Delete: true})
+			if said := d.up(w); strings.Contains(said, "does not know what has it") != refused {
+				t.Error(said)
+			}
+			d.down(Stop{Delete: true})
+			if left, err := os.ReadFile(d.path(name)); string(left) != text {
+				t.Errorf("the file has %q (%v)", left, err)
+			}
+		})
+	}
+}
+
+func TestConsoleAndSSHNeedAMachine(t *testing.T) {
+	guests.Install(t)
+	d := newDesk(t)
+	d.mustUp(wish(t, static, cp))
+	says(t, d.Console("../../..", os.Stdin, os.Stdout), "there is no virtual machine")
+	says(t, fmt.Sprint(d.sshArguments("root@192.0.2.11", nil)), "there is no virtual machine")
+}

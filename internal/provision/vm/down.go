@@ -1,0 +1,123 @@
+package vm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"time"
+
+	"muster/internal/base/durable"
+	"muster/internal/base/problem"
+)
+
+// UsualPatience is how long machines may take to shut down. systemd waits 90 seconds for a service that does not end.
+const UsualPatience = 3 * time.Minute
+
+// pressEvery is the pause between two presses of the power button, which a machine ignores while it boots.
+const pressEvery = 5 * time.Second
+
+// Stop says which machines are stopped, and how.
+type Stop struct {
+	// Secrets is the fingerprint of the cluster's secrets. It is empty if the user has named the cluster itself.
+	Secrets string
+	// Nodes are all if there is none.
+	Nodes    []string
+	Delete   bool
+	Patience time.Duration
+}
+
+// Down stops machines, and the network after the last one. It returns their names, and whether machines are left.
+func (c *Cluster) Down(ctx context.Context, s Stop) (nodes []string, left bool, err error) {
+	if _, err := os.Stat(c.Folder); errors.Is(err, os.ErrNotExist) {
+		return nil, false, nil
+	}
+	unlock, err := c.lock(ctx)
+	if err != nil {
+		return nil, false, err
+	}
+	defer func() { err = errors.Join(err, unlock()) }()
+	nodes, err = c.named(s)
+	if err != nil {
+		return nil, false, err
+	}
+	if s.Delete {
+		s.Patience = 0
+	}
+	if err := c.shutDown(ctx, nodes, s.Patience); err != nil {
+		return nil, false, err
+	}
+	if s.Delete {
+		for _, name := range nodes {
+			if err := c.delete(name); err != nil {
+				return nil, false, err
+			}
+		}
+	}
+	rest, err := c.Nodes()
+	return nodes, len(rest) > 0, err
+}
+
+// named returns the machines that are to be stopped. It refuses those of other secrets, and names that no machine has.
+func (c *Cluster) named(s Stop) ([]string, error) {
+	if s.Secrets != "" {
+		if err := c.Load(s.Secrets); err != nil {
+			return nil, err
+		}
+	}
+	if len(s.Nodes) == 0 {
+		return c.Nodes()
+	}
+	for _, name := range s.Nodes {
+		if err := c.exists(name); err != nil {
+			return nil, err
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(s.Nodes))), nil
+}
+
+// delete removes a machine, which goes whole or not at all.
+func (c *Cluster) delete(name string) error {
+	s, written := c.saved()
+	m, err := c.machine(name)
+	if written && err == nil && s.keepInside(m.Address) { // earlier releases have not noted it
+		if err := durable.WriteJSON(c.path(clusterFile), s); err != nil {
+			return err
+		}
+	}
+	trash := c.path(machinesFolder, unfinished)
+	if err := os.RemoveAll(trash); err != nil {
+		return err
+	}
+	if err := os.Rename(c.path(machinesFolder, name), trash); err != nil {
+		return err
+	}
+	return os.RemoveAll(trash)
+}
+
+// shutDown presses the power button of machines, and cuts the power of those that still run after some time.
+func (c *Cluster) shutDown(ctx context.Context, nodes []string, patience time.Duration) (err error) {
+	if on := c.running(nodes); len(on) > 0 && patience > 0 {
+		c.Say("shutting down " + problem.Names(on))
+		for begin, pressed := time.Now(), (time.Time{}); len(on) > 0 && time.Since(begin) < patience; on = c.running(on) {
+			if time.Since(pressed) > pressEvery {
+				for _, name := range on {
+					_ = order(c.file(name, qmpSocket), "system_powerdown") // it is pressed again
+				}
+				pressed = time.Now()
+			}
+			time.Sleep(poll)
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+		}
+		if len(on) > 0 {
+			c.Say(fmt.Sprintf("cutting the power of %s after %s", problem.Names(on), patience))
+		}
+	}
+	for _, name := range nodes {
+		err = errors.Join(err, stop(c.file(name, ""), qmpSocket, consoleSocket))
+	}
+	return err
+}

@@ -1,0 +1,159 @@
+package vm
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"crypto/sha512"
+	"encoding/hex"
+	"net"
+	"net/netip"
+	"path"
+	"regexp"
+	"slices"
+
+	"muster/internal/base/problem"
+	"muster/internal/decode"
+	"muster/internal/generate"
+	"muster/internal/outdir/layout"
+	"muster/internal/plan"
+	"muster/internal/render"
+	"muster/internal/spec"
+)
+
+// Wish is a rendered spec as virtual machines.
+type Wish struct {
+	cluster *spec.Cluster
+	nodes   []wished
+	// subnet and gateway are not valid if the spec leaves them to DHCP.
+	subnet  netip.Prefix
+	gateway netip.Addr
+}
+
+// wished is a node. It has no Address if the spec has none, and no UUID, Image, Memory and CPUs.
+type wished struct {
+	Machine
+	plan       plan.Machine
+	bootConfig []byte
+}
+
+// Fit turns the nodes of a spec into virtual machines, and adds to problems what keeps them from running here.
+func Fit(r *generate.Result, problems *problem.List) *Wish {
+	w := &Wish{cluster: r.Cluster}
+	if dry := r.Cluster.Spec.Kubernetes.DryRun; dry.V {
+		problems.Errorf(dry.At, "leave it out", "with dryRun the machines of gen up would never be Ready")
+	}
+	noticeOwnCode(r.Cluster, problems)
+	for _, m := range r.Machines {
+		t := m.Target
+		if t.Node == nil {
+			problems.Noticef(t.Name.At, "gen up starts no machine of the pool %s", t.Name.V)
+			continue
+		}
+		derived := sha256.Sum256([]byte(r.Cluster.Metadata.Name.V + "/" + t.Name.V))
+		n := wished{plan: m, Machine: Machine{Name: t.Name.V, Role: t.Role.V, Profile: t.Profile.V, Address: t.Node.Address.V.Parsed,
+			Architecture: cmp.Or(t.Architecture.V, "amd64"), Ignition: m.Profile.Format.V == render.Ignition,
+			MAC: cmp.Or(t.Node.MAC.V, net.HardwareAddr(append([]byte{0x52, 0x54}, derived[:4]...)).String())}}
+		name := layout.Seed
+		if n.Ignition {
+			name = render.IgnitionConfig
+		}
+		for _, f := range r.Tree {
+			if f.Path == path.Join(m.Folder(), name) {
+				n.bootConfig = f.Bytes()
+			}
+		}
+		digest := sha512.Sum512(n.bootConfig)
+		n.Digest = hex.EncodeToString(digest[:])
+		if i := slices.IndexFunc(t.Users.Items, func(u spec.User) bool { return len(u.SSHAuthorizedKeys.Items) > 0 }); i >= 0 {
+			n.User = t.Users.Items[i].Name.V
+		}
+		for _, server := range append(decode.Strings(t.Network.Nameservers), decode.Strings(t.System.NTP.Servers)...) {
+			if address, err := netip.ParseAddr(server); err == nil && address.Is4() && address.IsGlobalUnicast() {
+				n.Servers = append(n.Servers, address)
+			}
+		}
+		if r.Cluster.DualStack() && !(t.Network.Static() && t.IPv6Address().IsValid()) {
+			problems.Errorf(t.Name.At, "write a static network, and each node's IPv6 address after its address",
+				"under gen up no router gives %s an IPv6 address", t.Name.V)
+		}
+		n.fitNIC(problems)
+		n.fitDisks(problems)
+		n.fitStorage(r.Cluster, problems)
+		n.Restored = r.Input.Restore != nil && t.IsControlPlane()
+		w.fitSubnet(t, problems)
+		w.nodes = append(w.nodes, n)
+	}
+	for _, n := range w.nodes {
+		if n.Address.IsValid() && w.subnet.IsValid() && !w.subnet.Contains(n.Address) {
+			problems.Errorf(n.plan.Target.Node.Address.At, "put all nodes into one subnet",
+				"gen up makes one subnet, %s, and %s is not in it", w.subnet, n.Address)
+		}
+	}
+	return w
+}
+
+func (n *wished) fitNIC(problems *problem.List) {
+	t := n.plan.Target
+	if network := t.Network; len(network.Ethernets.Entries)+len(network.VLANs.Entries)+len(network.Bonds.Entries) > 0 {
+		problems.Errorf(network.Ethernets.At.Or(network.VLANs.At).Or(network.Bonds.At), "leave ethernets, vlans and bonds out in a copy "+
+			"of the spec", "gen up gives each machine one plain NIC")
+		return
+	}
+	name := t.Network.Interface
+	switch _, _, possible := placeOf(name.V, n.Architecture); {
+	case t.Node.MAC.Set, name.V == n.plan.Profile.NetworkCard.V: // the place does not matter
+	case possible:
+		n.NIC = name.V
+	case name.V == "eth0":
+		problems.Noticef(name.At, "under gen up the NIC is eth0 only if the image names it so; with a mac at each node it always is")
+	default:
+		problems.Errorf(name.At, "give each node a mac, by which its NIC gets any name",
+			"gen up cannot make a NIC that is called %s", name.V)
+	}
+}
+
+var (
+	// virtioDisk has the serial, of which virtio keeps 20 characters.
+	virtioDisk = regexp.MustCompile(`^/dev/disk/by-id/virtio-([A-Za-z0-9_.-]{1,20})$`)
+	localDisk  = regexp.MustCompile(`^(/dev/|(PART)?(LABEL|UUID)=)`)
+)
+
+func (n *wished) fitDisks(problems *problem.List) {
+	for _, mount := range n.plan.Target.System.Mounts.Items {
+		if found := virtioDisk.FindStringSubmatch(mount.Device.V); found != nil && mount.Format.V {
+			n.Serials = append(n.Serials, found[1])
+		} else if localDisk.MatchString(mount.Device.V) {
+			problems.Errorf(mount.Device.At, "write /dev/disk/by-id/virtio-NAME and format: true, for which it makes a blank disk",
+				"a machine of gen up has no file system on %s", mount.Device.V)
+		}
+	}
+}
+
+// fitSubnet takes the subnet and the gateway from the first nodes that have them.
+func (w *Wish) fitSubnet(t spec.Target, problems *problem.List) {
+	own, static := t.StaticAddress()
+	if !static {
+		return
+	}
+	w.subnet, w.gateway = cmp.Or(w.subnet, own.Masked()), cmp.Or(w.gateway, t.Network.Gateway.V.Parsed)
+	if own.Masked() != w.subnet && w.subnet.Contains(own.Addr()) {
+		problems.Errorf(t.Node.Address.At, "give all nodes the same netmask", "gen up makes one subnet, %s, and not also %s", w.subnet,
+			own.Masked())
+	}
+}
+
+// addresses returns those that the spec gives to nodes and to the VIP.
+func (w *Wish) addresses() (all []netip.Addr) {
+	for _, n := range w.nodes {
+		all = append(append(all, n.Address), hostsOf(decode.Parsed(n.plan.Target.Network.Addresses))...)
+	}
+	all = append(all, w.cluster.Spec.Kubernetes.VirtualIP.V.Parsed)
+	return slices.DeleteFunc(all, func(a netip.Addr) bool { return !a.IsValid() })
+}
+
+func hostsOf(prefixes []netip.Prefix) (all []netip.Addr) {
+	for _, p := range prefixes {
+		all = append(all, p.Addr())
+	}
+	return all
+}

@@ -1,0 +1,286 @@
+package vm
+
+import (
+	"cmp"
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"maps"
+	"net"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/base/durable"
+	"muster/internal/decode"
+	"muster/internal/provision/vm/vmnet"
+	"muster/internal/spec"
+)
+
+// The purposes of ports. A node's name follows the last two.
+const (
+	apiPort        = "the API server"
+	sshPort        = "SSH on "
+	rendezvousPort = "the rendezvous on "
+)
+
+// chooseNetwork sets the subnet and the gateway, which never change under machines, and gives an address to each
+// machine that has none.
+func (c *Cluster) chooseNetwork(w *Wish, machines []*Machine) error {
+	s, used := &c.state, w.addresses()
+	for _, m := range machines {
+		used = append(used, m.Address)
+	}
+	if !s.Subnet.IsValid() {
+		s.Subnet = cmp.Or(w.subnet, w.subnetForDHCP())
+		s.Gateway = cmp.Or(w.gateway, freeAddress(s.Subnet, used))
+	}
+	if cmp.Or(w.subnet, s.Subnet) != s.Subnet || cmp.Or(w.gateway, s.Gateway) != s.Gateway {
+		return fmt.Errorf("the spec has another network than its machines, which were made for %s with the gateway %s: undo that, or "+
+			"delete them with %s", s.Subnet, s.Gateway, c.Command("down", "-delete"))
+	}
+	if k := w.cluster.Spec.Kubernetes.Networking; !w.subnet.IsValid() &&
+		(s.Subnet.Overlaps(k.PodSubnet.V.Parsed) || s.Subnet.Overlaps(k.ServiceSubnet.V.Parsed)) {
+		return fmt.Errorf("gen up makes one subnet for all nodes, and %s has addresses of pods or services: give the nodes addresses "+
+			"that are closer together", s.Subnet)
+	}
+	owners := map[netip.Addr]string{s.Gateway: "the gateway"}
+	for _, m := range machines {
+		m.Address = cmp.Or(m.Address, freeAddress(s.Subnet, append(used, s.Gateway)))
+		switch other := owners[m.Address]; {
+		case !m.Address.IsValid() || !s.Gateway.IsValid():
+			return fmt.Errorf("%s has no free address for %s and a gateway: write a shorter prefixLength", s.Subnet, m.Name)
+		case !s.Subnet.Contains(m.Address):
+			return fmt.Errorf("%s is not in %s, the subnet of the machines: give %s an address in it", m.Address, s.Subnet, m.Name)
+		case other != "":
+			return fmt.Errorf("%s and %s would both have %s: write another address, or delete the machine that you no longer need with %s",
+				other, m.Name, m.Address, c.Command("down", "-delete", "NODE"))
+		}
+		owners[m.Address] = m.Name
+		used = append(used, m.Address)
+	}
+	for _, n := range w.nodes {
+		if system := n.plan.Target.System; len(system.FirewallFrom.Items) > 0 && !slices.ContainsFunc(
+			append(decode.Strings(system.FirewallFrom), decode.Strings(system.FirewallTrusted)...), func(network string) bool {
+				prefix, _ := netip.ParsePrefix(network) // the spec's rules refuse other texts
+				return prefix.Contains(s.Gateway)
+			}) {
+			return fmt.Errorf("gen reaches %s from the gateway, which its firewall keeps out: add %s/32 to system.firewallFrom",
+				n.Name, s.Gateway)
+		}
+	}
+	return nil
+}
+
+// subnetForDHCP returns the smallest subnet, from /24 on, that has all addresses of the spec.
+func (w *Wish) subnetForDHCP() netip.Prefix {
+	all := w.addresses()
+	for bits := 24; ; bits-- {
+		subnet, _ := all[0].Prefix(bits) // a control plane has an address, and /0 has all
+		if !slices.ContainsFunc(all, func(a netip.Addr) bool { return !subnet.Contains(a) }) {
+			return subnet
+		}
+	}
+}
+
+// freeAddress returns the highest address that is not used, because people number their nodes upwards.
+func freeAddress(subnet netip.Prefix, used []netip.Addr) netip.Addr {
+	last := binary.BigEndian.Uint32(subnet.Addr().AsSlice()) | ^uint32(0)>>subnet.Bits()
+	broadcast, _ := netip.AddrFromSlice(binary.BigEndian.AppendUint32(nil, last))
+	for a := broadcast.Prev(); subnet.Addr().Less(a); a = a.Prev() {
+		if !slices.Contains(used, a) {
+			return a
+		}
+	}
+	return netip.Addr{}
+}
+
+// choosePorts gives a port of 127.0.0.1 to each purpose. A port stays the same from one start to the next, so that
+// kubeconfigs keep working. open are those that the cluster's network has now.
+func (c *Cluster) choosePorts(w *Wish, open []uint16) error {
+	usable := func(port uint16) error {
+		if slices.Contains(open, port) {
+			return nil
+		}
+		listener, err := net.Listen("tcp4", netip.AddrPortFrom(vmnet.Loopback, port).String())
+		if err != nil {
+			return err
+		}
+		return listener.Close()
+	}
+	s := &c.state
+	var wanted []uint16
+	for _, f := range s.Forwards {
+		if purpose := keyOf(s.Ports, f.Port); purpose != "" || slices.Contains(wanted, f.Port) {
+			return fmt.Errorf("port %d is that of %s already: write another one in -forward", f.Port, cmp.Or(purpose, "a forward"))
+		} else if err := usable(f.Port); err != nil {
+			return fmt.Errorf("port %d cannot be forwarded (%w): write a free one from 1024 on in -forward, or -forward none", f.Port, err)
+		}
+		wanted = append(wanted, f.Port)
+	}
+	purposes := []string{apiPort}
+	for _, n := range w.nodes {
+		purposes = append(purposes, sshPort+n.Name)
+		if n.Role == spec.ControlPlane {
+			purposes = append(purposes, rendezvousPort+n.Name)
+		}
+	}
+	reserved := slices.Concat(wanted, s.ports(), c.portsOfOthers())
+	next := c.firstPort()
+	for _, purpose := range purposes {
+		old := s.Ports[purpose]
+		if old != 0 && usable(old) == nil {
+			continue
+		}
+		for ; slices.Contains(reserved, next) || usable(next) != nil; next++ {
+			if next == 32767 {
+				return fmt.Errorf("no port is free for %s (%v): see that 127.0.0.1 is up", purpose, usable(next))
+			}
+		}
+		if old != 0 {
+			c.Say(fmt.Sprintf("port %d is taken, so %s is now at %d", old, purpose, next))
+		}
+		s.Ports[purpose] = next
+		reserved = append(reserved, next)
+	}
+	return nil
+}
+
+// firstPort is below the ports that systems hand out. It differs for most clusters, which may start at the same time.
+func (c *Cluster) firstPort() uint16 {
+	return uint16(20000 + crc32.ChecksumIEEE([]byte(c.Folder))%100*100)
+}
+
+func keyOf(ports map[string]uint16, port uint16) string {
+	for purpose, p := range ports {
+		if p == port {
+			return purpose
+		}
+	}
+	return ""
+}
+
+func (s state) ports() []uint16 {
+	all := slices.Collect(maps.Values(s.Ports))
+	for _, f := range s.Forwards {
+		all = append(all, f.Port)
+	}
+	return all
+}
+
+// portsOfOthers returns the ports that other clusters want back when they start.
+func (c *Cluster) portsOfOthers() (all []uint16) {
+	others, _ := os.ReadDir(filepath.Dir(c.Folder)) // what cannot be read only costs a cluster its port
+	for _, other := range others {
+		var s state
+		_ = durable.ReadJSON(c.path("..", other.Name(), clusterFile), &s)
+		all = append(all, s.ports()...)
+	}
+	return all
+}
+
+// remember adds today's addresses to all that the cluster ever had.
+func (s *state) remember(w *Wish, machines []*Machine, others []netip.Addr) {
+	k := w.cluster.Spec.Kubernetes
+	for _, subnet := range []netip.Prefix{k.Networking.PodSubnet.V.Parsed, k.Networking.ServiceSubnet.V.Parsed} {
+		if !slices.Contains(s.Inside, subnet) {
+			s.Inside = append(s.Inside, subnet)
+		}
+	}
+	for _, address := range slices.Concat(w.addresses(), others) {
+		s.keepInside(address)
+	}
+	for _, m := range machines {
+		s.keepInside(m.Address)
+	}
+	if !slices.Contains(s.Endpoints, k.ControlPlaneEndpoint.V) {
+		s.Endpoints = append(s.Endpoints, k.ControlPlaneEndpoint.V)
+	}
+}
+
+// keepInside reports whether the address is new.
+func (s *state) keepInside(address netip.Addr) bool {
+	alone := netip.PrefixFrom(address, address.BitLen())
+	if slices.Contains(s.Inside, alone) {
+		return false
+	}
+	s.Inside = append(s.Inside, alone)
+	return true
+}
+
+// config tells the network about all machines that exist or are about to.
+func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
+	k := w.cluster.Spec.Kubernetes
+	config := vmnet.Config{Subnet: c.state.Subnet, Gateway: c.state.Gateway, Leases: map[string]netip.Addr{}, Files: map[string]string{},
+		Forwards: map[netip.AddrPort][]netip.AddrPort{}, Names: map[string]netip.Addr{}, Inside: c.state.Inside}
+	addressOf := map[string]netip.Addr{}
+	for _, m := range machines {
+		addressOf[m.Name] = m.Address
+		config.Leases[m.MAC] = m.Address
+		config.Servers = append(config.Servers, m.Servers...)
+		config.Forwards[c.local(sshPort+m.Name)] = []netip.AddrPort{netip.AddrPortFrom(m.Address, 22)}
+		if m.Ignition {
+			config.Files["/"+m.Digest] = c.file(m.Name, ignitionFile)
+		}
+	}
+	var api []netip.AddrPort
+	for _, n := range w.nodes {
+		at := func(port int) netip.AddrPort { return netip.AddrPortFrom(n.Address, uint16(port)) }
+		if n.Role == spec.ControlPlane {
+			api = append(api, at(n.plan.Target.Kubernetes.APIServer.BindPort.V))
+			config.Forwards[c.local(rendezvousPort+n.Name)] = []netip.AddrPort{at(w.cluster.Spec.Rendezvous.Port.V)}
+		}
+	}
+	config.Forwards[c.local(apiPort)] = api
+	if k.VirtualIP.Set { // it is where an API server is healthy
+		config.Forwards[c.local(apiPort)] = append([]netip.AddrPort{netip.AddrPortFrom(k.VirtualIP.V.Parsed, api[0].Port())}, api...)
+	}
+	for _, endpoint := range c.state.Endpoints {
+		w.standInForEndpoint(&config, endpoint, api)
+	}
+	for _, f := range c.state.Forwards {
+		at := netip.AddrPortFrom(vmnet.Loopback, f.Port)
+		for _, n := range w.nodes {
+			if f.To == "" || f.To == n.Name {
+				config.Forwards[at] = append(config.Forwards[at], netip.AddrPortFrom(addressOf[n.Name], f.ToPort))
+			}
+		}
+		if address, err := netip.ParseAddr(f.To); err == nil && c.state.Subnet.Contains(address) {
+			config.Forwards[at] = []netip.AddrPort{netip.AddrPortFrom(address, f.ToPort)}
+		}
+		if config.Forwards[at] == nil {
+			return config, fmt.Errorf("port %d cannot be forwarded to %s: name a node of the spec or an address in %s, or write "+
+				"-forward none", f.Port, f.To, c.state.Subnet)
+		}
+	}
+	return config, nil
+}
+
+// standInForEndpoint lets the gateway be the DNS record and the load balancer of a controlPlaneEndpoint. The real ones
+// lead to real machines.
+func (w *Wish) standInForEndpoint(config *vmnet.Config, endpoint string, api []netip.AddrPort) {
+	k := w.cluster.Spec.Kubernetes
+	host, portText, _ := net.SplitHostPort(endpoint) // defaulted and validated
+	port, _ := strconv.ParseUint(portText, 10, 16)
+	if host == spec.OwnEndpointHost(k.ClusterName.V) {
+		return
+	}
+	address, _ := netip.ParseAddr(host)
+	for _, n := range w.nodes {
+		for _, line := range n.plan.Target.System.Hosts.Items {
+			if slices.Contains(decode.Strings(line.Names), host) {
+				address = line.Address.V.Parsed
+			}
+		}
+	}
+	if !address.IsValid() {
+		address = cmp.Or(k.VirtualIP.V.Parsed, config.Gateway)
+		config.Names[strings.ToLower(host)] = address
+	}
+	if address.Is4() && address.IsGlobalUnicast() && !slices.Contains(config.Inside, netip.PrefixFrom(address, 32)) {
+		config.Forwards[netip.AddrPortFrom(address, uint16(port))] = api
+	}
+}

@@ -1,0 +1,154 @@
+package local
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/netip"
+
+	"muster/internal/generate"
+	"muster/internal/operate"
+	"muster/internal/outdir/layout"
+	"muster/internal/project"
+	"muster/internal/provision/vm"
+	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/backup"
+	"muster/internal/spec"
+)
+
+// restoreIfAsked makes the control planes from the user's backup, or goes on with a restore that was interrupted.
+func (r *run) restoreIfAsked(ctx context.Context) error {
+	restore, unfinished := r.machines.Restore()
+	if r.Backup == "" && !unfinished {
+		if !r.machines.Exists() && r.Project.Mark() != (backup.Mark{}) {
+			r.machines.Say(fmt.Sprintf("%s has a restore of the real cluster, and these machines make an empty one; %s rehearses a restore",
+				r.Project.Out, r.machines.Command("up", "-restore", "FILE")))
+		}
+		return nil
+	}
+	if r.Project.Spec == project.StandardInput {
+		return project.UsageError("a restore reads the spec several times: name its file")
+	}
+	if r.Backup != "" {
+		source, err := r.adoptBackup(ctx, restore.Source)
+		if err != nil {
+			return err
+		}
+		restore.Source = source
+	}
+	if r.machines.Exists() && !unfinished {
+		r.machines.Say("these machines were restored from " + r.Backup + " already")
+		return nil
+	}
+	err := r.restore(ctx, restore)
+	if nodes, failure := r.machines.Nodes(); err == nil || failure == nil && len(nodes) == 0 {
+		return errors.Join(err, r.machines.EndRestore())
+	}
+	return err
+}
+
+// adoptBackup checks the user's backup, and returns its digest. For new machines it writes their own copy. Machines that
+// exist have to be made from the backup with the digest begun.
+func (r *run) adoptBackup(ctx context.Context, begun string) (digest string, err error) {
+	bundle := r.bundle.Local()
+	options := r.Options
+	if OwnerOf(r.Backup, r.cluster, r.bundle) != Virtual {
+		bundle = r.bundle
+		options.Command = func(words ...string) string { return r.Options.Command(append(words, "-real")...) }
+	}
+	owner, err := operate.Connect(r.cluster, bundle, options) // only for its keys
+	if err != nil {
+		return "", err
+	}
+	defer owner.Close()
+	b, err := owner.OpenBackup(r.Backup, r.Signer)
+	if err != nil {
+		return "", err
+	}
+	defer b.Close()
+	if r.machines.Exists() {
+		if b.Digest() != begun {
+			return "", fmt.Errorf("a restore needs blank machines, and %s has virtual machines already: %s deletes them with their disks",
+				r.machines.Name, r.machines.Command("down", "-delete"))
+		}
+		return begun, nil
+	}
+	r.machines.Say(fmt.Sprintf("%s is good: %s", r.Backup, b))
+	if _, err := owner.BeginRestore(ctx, r.restoring(b, new(rendering))); err != nil {
+		return "", err
+	}
+	r.machines.Say("warning: the virtual cluster gets new CAs, but it has the backup's Secrets and runs its pods. " +
+		"They can change what they reach from this computer, such as volumes on servers, DNS and buckets")
+	for _, text := range b.Addresses {
+		if address, err := netip.ParseAddr(text); err == nil {
+			r.Start.RealAddresses = append(r.Start.RealAddresses, address)
+		}
+	}
+	own, err := operate.Connect(r.cluster, r.bundle.Local(), r.Options)
+	if err != nil {
+		return "", err
+	}
+	defer own.Close()
+	return b.Digest(), own.Adopt(owner, b, r.machines.RestoreFile())
+}
+
+// restoring returns a restore that renders into made, and writes nothing.
+func (r *run) restoring(b operate.Backup, made *rendering) operate.Restoring {
+	write := func(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error) (_ *generate.Result, err error) {
+		if made.result != nil {
+			return made.result, nil
+		}
+		*made, err = r.render(ctx, mark)
+		if err != nil {
+			return nil, err
+		}
+		return made.result, check(made.result)
+	}
+	return operate.Restoring{Backup: b, Write: write, Boot: func(*generate.Result) {}, Say: r.machines.Say}
+}
+
+// restore boots the control planes, sends them their copy of the backup, and makes room for blank workers.
+func (r *run) restore(ctx context.Context, restore vm.Restore) error {
+	own, err := operate.Connect(r.cluster, r.bundle.Local(), r.Options) // only for its keys
+	if err != nil {
+		return err
+	}
+	defer own.Close()
+	b, err := own.OpenBackup(r.machines.RestoreFile(), "")
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	var made rendering
+	with := r.restoring(b, &made)
+	with.Begun = restore.Mark
+	restore.Mark, err = own.BeginRestore(ctx, with)
+	if err != nil {
+		return err
+	}
+	with.Begun = restore.Mark
+	with.Waiting, err = r.start(ctx, made, restore)
+	if err != nil {
+		return err
+	}
+	with.Say = func(line string) { with.Watch.Say(with.Watch.Out, "gen: "+line) }
+	cluster, err := Connect(r.cluster, r.bundle, r.machines, r.Options)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
+	if _, err := cluster.Restore(ctx, with); err != nil {
+		return err
+	}
+	for _, n := range r.cluster.Spec.Nodes.Items {
+		if n.Role.V == spec.ControlPlane {
+			continue
+		}
+		// For a minute the backup's Nodes are still Ready, although no machine of theirs is here.
+		_, err := cluster.Reopen(ctx, layout.Machine(false, n.Name.V), true)
+		if err != nil && rendezvous.CodeOf(err) != rendezvous.CodeNotFound { // the backup need not have every worker
+			return fmt.Errorf("%w\nThe restore is not finished: %s goes on with it", err, r.machines.Command("up"))
+		}
+	}
+	return nil
+}

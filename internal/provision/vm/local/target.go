@@ -1,0 +1,115 @@
+// Package local keeps the cluster of gen up apart from the real cluster of the same spec. It gives the virtual machines
+// secrets of their own, takes them from the spec to Ready, and decides which of the two clusters a command is about.
+package local
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"muster/internal/operate"
+	"muster/internal/provision/vm"
+	"muster/internal/rendezvous/backup"
+	"muster/internal/secrets"
+	"muster/internal/spec"
+)
+
+// Target is one of the two clusters of a spec.
+type Target int
+
+// The targets.
+const (
+	Unnamed Target = iota
+	Virtual
+	Real
+)
+
+// ErrUnnamed says that a command may be about either cluster.
+var ErrUnnamed = errors.New("this spec has virtual machines of gen up, and may have real ones too")
+
+// Choose returns the cluster that a command is about, and loads the machines. named is what the user has said. usual
+// applies if they have said nothing and the spec has virtual machines. Whether these run never matters.
+func Choose(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster, named, usual Target) (Target, error) {
+	if named == Real {
+		return Real, nil
+	}
+	err := machines.Load(bundle.Fingerprint())
+	switch {
+	case named == Virtual:
+		return Virtual, err
+	case errors.Is(err, vm.ErrOtherSecrets), err == nil && !machines.Exists():
+		return Real, nil
+	case hasOnlyExampleAddresses(cluster):
+		return Virtual, err
+	case usual == Real:
+		return Real, nil
+	case usual == Virtual:
+		return Virtual, err
+	}
+	return Unnamed, ErrUnnamed
+}
+
+// hasOnlyExampleAddresses reports whether a spec can have no real cluster, as that of gen init.
+func hasOnlyExampleAddresses(cluster *spec.Cluster) bool {
+	return !slices.ContainsFunc(cluster.ControlPlanes(), func(n *spec.Node) bool { return !spec.IsExampleAddress(n.Address.V.Parsed) })
+}
+
+// Secrets returns the secrets of machines that were loaded, or of those that gen up would make.
+func Secrets(machines *vm.Cluster, bundle *secrets.Bundle) *secrets.Bundle {
+	if machines.SharesSecrets() {
+		return bundle
+	}
+	return bundle.Local()
+}
+
+// Connect returns the cluster of machines that were loaded. It refuses while they are off.
+func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster, options operate.Options) (*operate.Cluster, error) {
+	if !machines.Exists() {
+		return nil, fmt.Errorf("%s has no virtual machines on this computer: %s makes them", machines.Name, machines.Command("up"))
+	}
+	if !machines.Reachable() {
+		return nil, fmt.Errorf("the virtual machines of %s are off: %s starts them. For the real cluster write -real", machines.Name,
+			machines.Command("up"))
+	}
+	options.Local = machines
+	return operate.Connect(cluster, Secrets(machines, bundle), options)
+}
+
+// WarnIfShared says what machines of an earlier release have in common with the real cluster.
+func WarnIfShared(machines *vm.Cluster) {
+	if !machines.SharesSecrets() {
+		return
+	}
+	machines.Say(fmt.Sprintf("warning: an older gen made these virtual machines with the real cluster's credentials. Their boot configs "+
+		"and backups are valid there, and they use its backup.command and network mounts. For a cluster of its own, delete them with "+
+		"their disks and start again: %s && %s", machines.Command("down", "-delete"), machines.Command("up")))
+}
+
+// OwnerOf returns the cluster whose key opens a backup, or Unnamed if it is neither's.
+func OwnerOf(path string, cluster *spec.Cluster, bundle *secrets.Bundle) Target {
+	for target, secrets := range map[Target]*secrets.Bundle{Real: bundle, Virtual: bundle.Local()} {
+		if opens(path, cluster.Metadata.Name.V, secrets) {
+			return target
+		}
+	}
+	return Unnamed
+}
+
+func opens(path, cluster string, bundle *secrets.Bundle) bool {
+	authority, err := bundle.Authority(cluster)
+	if err != nil {
+		return false
+	}
+	identity, err := backup.Identity(authority.BackupKey())
+	if err != nil {
+		return false
+	}
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer file.Close()
+	_, err = backup.FileKey(file, identity)
+	return err == nil
+}

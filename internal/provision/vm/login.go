@@ -1,0 +1,160 @@
+package vm
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"golang.org/x/term"
+
+	"muster/internal/base/fault"
+	"muster/internal/base/terminal"
+)
+
+// SSH replaces gen by ssh to [USER@]NODE. more are ssh's options, and then a command.
+func (c *Cluster) SSH(login string, more []string) error {
+	args, err := c.sshArguments(login, more)
+	if err != nil {
+		return err
+	}
+	binary, err := exec.LookPath("ssh")
+	if err != nil {
+		return errors.New("ssh is not in PATH: install OpenSSH's client, which is openssh-client in Debian")
+	}
+	return become(binary, args)
+}
+
+func (c *Cluster) sshArguments(login string, more []string) ([]string, error) {
+	at := strings.LastIndex(login, "@")
+	m, err := c.machine(login[at+1:])
+	user := cmp.Or(login[:max(at, 0)], m.User)
+	switch {
+	case err != nil:
+		return nil, err
+	case c.Started(m.Name).IsZero() || !c.Reachable():
+		return nil, fmt.Errorf("%s is off, or has no network: %s starts it", m.Name, c.Command("up"))
+	case user == "":
+		return nil, fmt.Errorf("%s was made without a user who has an SSH key: add one under users in the spec and make the "+
+			"machine anew, or write USER@%[1]s", m.Name)
+	}
+	// The machine has a known_hosts of its own, because the next one at this port has another key.
+	known := strconv.Quote(strings.ReplaceAll(c.file(m.Name, "known_hosts"), "%", "%%"))
+	return append([]string{"ssh", "-p", strconv.Itoa(int(c.local(sshPort + m.Name).Port())), "-l", user, "-o", "HostKeyAlias=" + m.Name,
+		"-o", "UserKnownHostsFile=" + known, "-o", "StrictHostKeyChecking=accept-new", "127.0.0.1"}, more...), nil
+}
+
+// leave is Ctrl+], as in virsh and telnet.
+const leave = 0x1d
+
+// Console connects a terminal to a machine's serial console. Without a terminal, or if the machine is off, it prints
+// what the console has shown since the last start.
+func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
+	if err := c.exists(node); err != nil {
+		return err
+	}
+	if c.Started(node).IsZero() || !terminal.Shows(in) || !terminal.Shows(out) {
+		_, err := io.WriteString(out, c.shown(node, 16<<20))
+		return err
+	}
+	only, err := lockFile(c.file(node, consoleLog)) // QEMU would keep a second terminal waiting without a word
+	if err != nil {
+		return fmt.Errorf("another terminal has the console of %s: leave it there with Ctrl+], or read %s", node, c.file(node, consoleLog))
+	}
+	defer only.Close()
+	console, err := net.Dial("unix", c.file(node, consoleSocket))
+	if err != nil {
+		return err
+	}
+	defer console.Close()
+	c.Say("this is the console of " + node + "; Ctrl+] leaves it")
+	fmt.Fprint(out, c.shown(node, 8<<10))
+	cooked, err := term.MakeRaw(int(in.Fd()))
+	if err != nil {
+		return err
+	}
+	go func() {
+		defer fault.Catch()
+		defer console.Close()
+		for keys := make([]byte, 1024); ; {
+			n, err := in.Read(keys)
+			typed, _, left := bytes.Cut(keys[:n], []byte{leave})
+			if _, errWrite := console.Write(typed); left || err != nil || errWrite != nil {
+				return
+			}
+		}
+	}()
+	_, _ = io.Copy(out, console) // until the user leaves or the machine is off
+	fmt.Fprint(out, "\r\n")
+	return term.Restore(int(in.Fd()), cooked)
+}
+
+// escapes are a terminal's control sequences. Some of those in a log would clear the screen, or make a terminal type.
+var escapes = regexp.MustCompile(`\x1b(\[[0-?]*[ -/]*[@-~]|[\]P][^\x07\x1b\n]*(\x07|\x1b\\)?|[ -/]*[0-~])|[\x00-\x08\x0b-\x1f]`)
+
+// shown returns the end of a console's log as plain text.
+func (c *Cluster) shown(node string, most int64) string {
+	log, err := os.Open(c.file(node, consoleLog))
+	if err != nil {
+		return ""
+	}
+	defer log.Close()
+	size, _ := log.Seek(0, io.SeekEnd) // what cannot be read is not shown
+	text, _ := io.ReadAll(io.NewSectionReader(log, max(size-most, 0), most))
+	if size > most {
+		_, text, _ = bytes.Cut(text, []byte("\n"))
+	}
+	lines := strings.Split(escapes.ReplaceAllString(string(text), ""), "\n")
+	for i := range lines {
+		lines[i] = terminal.Masked(lines[i])
+	}
+	return strings.Join(lines, "\n")
+}
+
+// dead are lines after which a machine does nothing more by itself.
+var dead = regexp.MustCompile(`Kernel panic - .*|You are in emergency mode|Entering emergency mode|UEFI Interactive Shell`)
+
+// stepWidth leaves room for the other columns of a table.
+const stepWidth = 60
+
+// Doing returns the last step of the first boot on a machine's console, and a failure that the machine has not got
+// over yet. Both may be empty.
+func (c *Cluster) Doing(node string) (step, failure string) {
+	for line := range strings.Lines(c.shown(node, 64<<10)) {
+		line, whole := strings.CutSuffix(line, "\n")
+		_, said, own := strings.Cut(line, "muster: ")
+		output, isOutput := strings.CutPrefix(said, "  | ")
+		switch {
+		case !own && dead.MatchString(line):
+			failure = dead.FindString(line) + "; what to do: see " + c.Command("console", node) + ". On a busy computer systemd " +
+				"may have given up on a disk: press Enter there, or run " + c.Command("down", node) + " and start again"
+		case !own && strings.Contains(line, " login: ") && dead.MatchString(failure):
+			failure = ""
+		case !own || !whole || strings.HasPrefix(said, node+": "): // the login screen repeats a step
+		case strings.Contains(said, ": FAILED at try "):
+			failure = said
+		case isOutput:
+			first, _, _ := strings.Cut(failure, " | ")
+			failure = first + " | " + output
+		case strings.HasPrefix(said, "  what to do: "):
+			failure += ";" + said[1:]
+		case strings.HasPrefix(said, " "):
+		default:
+			step = said
+			if strings.Contains(said, ": done (") {
+				failure = ""
+			}
+		}
+	}
+	if letters := []rune(step); len(letters) > stepWidth {
+		step = string(letters[:stepWidth-1]) + "…"
+	}
+	return step, failure
+}

@@ -1,0 +1,179 @@
+package vm
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"os/exec"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"muster/internal/base/fault"
+	"muster/internal/base/terminal"
+	"muster/internal/decode"
+	"muster/internal/provision/vm/vmnet"
+)
+
+const (
+	// networkArgument makes gen the process that holds a network. The folder follows.
+	networkArgument = "--network-of-up"
+
+	networkLog    = "log"
+	controlSocket = "control"
+	switchSocket  = "switch"
+)
+
+// ServeIfAsked never returns if Up has started this process to hold a network. main has to call it.
+func ServeIfAsked() {
+	if len(os.Args) == 3 && os.Args[1] == networkArgument {
+		fmt.Fprintln(os.Stderr, serve(os.Args[2]))
+		os.Exit(1)
+	}
+}
+
+// serve takes a vmnet.Config from each connection to the socket control, and answers with the text of an error. Each
+// connection to the socket switch is a guest.
+func serve(folder string) error {
+	pid, err := holdPIDFile(filepath.Join(folder, pidFile))
+	if err != nil {
+		return err
+	}
+	defer pid.Close()
+	guests, errGuests := net.Listen("unix", filepath.Join(folder, switchSocket))
+	control, errControl := net.Listen("unix", filepath.Join(folder, controlSocket))
+	if err := errors.Join(errGuests, errControl); err != nil {
+		return err
+	}
+	ctx, cancel := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer cancel()
+	context.AfterFunc(ctx, func() { control.Close() })
+	for network := (*vmnet.Network)(nil); ; {
+		client, err := control.Accept()
+		if err != nil {
+			if network != nil { // so that the ports are free when the lock is
+				_ = network.Apply(vmnet.Config{})
+			}
+			return err
+		}
+		var config vmnet.Config
+		if json.NewDecoder(client).Decode(&config) != nil { // somebody looks whether the socket is there
+			client.Close()
+			continue
+		}
+		if network == nil {
+			if network, err = vmnet.New(config.Subnet, config.Gateway); err != nil {
+				return err
+			}
+			go func() {
+				defer fault.Catch()
+				network.Serve(guests)
+			}()
+		}
+		answer := ""
+		if err := network.Apply(config); err != nil {
+			answer = err.Error()
+		}
+		_ = json.NewEncoder(client).Encode(answer) // gen up may have been interrupted
+		client.Close()
+	}
+}
+
+// applyNetwork starts the network if it does not run, and gives it a config.
+func (c *Cluster) applyNetwork(config vmnet.Config) error {
+	folder, socket := c.path(networkFolder), c.path(networkFolder, controlSocket)
+	if !c.Reachable() {
+		self, err := os.Executable()
+		if err := errors.Join(err, c.stopNetwork(), os.MkdirAll(folder, 0o700)); err != nil {
+			return err
+		}
+		err = launch(exec.Command(self, networkArgument, folder), folder, networkLog, func() error {
+			control, err := net.Dial("unix", socket)
+			if err != nil {
+				return err
+			}
+			return control.Close()
+		})
+		if err != nil {
+			return fmt.Errorf("the network does not start: %w", err)
+		}
+	}
+	answer, err := sendConfig(socket, config)
+	if err != nil {
+		return fmt.Errorf("the network does not answer (%w): run %s, and try again", err, c.Command("down"))
+	}
+	if answer != "" {
+		return fmt.Errorf("a port cannot be opened (%s): try again", answer)
+	}
+	return nil
+}
+
+// sendConfig returns the network's answer, which is empty if it has taken the config.
+func sendConfig(socket string, config vmnet.Config) (answer string, err error) {
+	control, err := net.Dial("unix", socket)
+	if err != nil {
+		return "", err
+	}
+	defer control.Close()
+	if err := control.SetDeadline(time.Now().Add(time.Minute)); err != nil {
+		return "", err
+	}
+	if err := json.NewEncoder(control).Encode(config); err != nil {
+		return "", err
+	}
+	err = json.NewDecoder(control).Decode(&answer)
+	return answer, err
+}
+
+func (c *Cluster) stopNetwork() error {
+	return stop(c.path(networkFolder), controlSocket, switchSocket)
+}
+
+// stop ends the process of a folder if it runs, and removes the sockets that it leaves when it is killed.
+func stop(folder string, sockets ...string) error {
+	if err := end(filepath.Join(folder, pidFile)); err != nil {
+		return err
+	}
+	for _, name := range append(sockets, pidFile) {
+		_ = os.Remove(filepath.Join(folder, name)) // it need not be there
+	}
+	return nil
+}
+
+// launch starts a process that outlives gen, and waits until ready says so. If it fails, the process has ended, and
+// the error has its output.
+func launch(process *exec.Cmd, folder, logName string, ready func() error) error {
+	log, err := os.OpenFile(filepath.Join(folder, logName), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	process.Dir = folder
+	process.Stdout = log
+	process.Stderr = log
+	detach(process)
+	if err := process.Start(); err != nil {
+		return err
+	}
+	ended := make(chan error, 1)
+	go func() {
+		defer fault.Catch()
+		ended <- process.Wait()
+	}()
+	for giveUp := time.After(2 * time.Minute); ready() != nil; {
+		select {
+		case err := <-ended:
+			said, _ := decode.ReadFile(log.Name(), 1<<16) // the status alone has to do then
+			return fmt.Errorf("%v: %s", err, terminal.Masked(strings.Join(strings.Fields(string(said)), " ")))
+		case <-giveUp:
+			_ = process.Process.Kill() // the next round tells
+		case <-time.After(poll):
+		}
+	}
+	return nil
+}

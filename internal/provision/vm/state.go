@@ -1,0 +1,305 @@
+// Package vm runs the nodes of a spec as virtual machines on this computer, for gen up and gen down. It drives QEMU
+// directly. Each machine is a detached QEMU, and one detached gen holds their network.
+//
+// A cluster's state is one folder:
+//
+//	cluster.json     whose machines these are, their network and ports
+//	kubeconfig
+//	boot-configs/    the spec as it was last rendered for these machines
+//	restoring.age    the backup of a restore that is not finished
+//	network/         pid, log, and the sockets control and switch
+//	machines/NODE/   machine.json, disks, the boot config, pid, logs, and the sockets qmp and console
+//
+// No file says what runs. A process runs if it holds the lock on its file pid, and the kernel names that process.
+package vm
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"muster/internal/base/durable"
+	"muster/internal/download/osimage"
+	"muster/internal/provision/vm/vmnet"
+	"muster/internal/rendezvous/backup"
+)
+
+// StateVariable names the folder that has a folder for each cluster.
+const StateVariable = "MUSTER_STATE"
+
+const (
+	clusterFile    = "cluster.json"
+	kubeconfigFile = "kubeconfig"
+	networkFolder  = "network"
+	machinesFolder = "machines"
+	configsFolder  = "boot-configs"
+	restoreFile    = "restoring.age"
+
+	machineFile   = "machine.json"
+	pidFile       = "pid"
+	imageFile     = "image"
+	diskFile      = "disk.qcow2"
+	seedFile      = "seed.iso"
+	ignitionFile  = "config.ign"
+	fwCfgFile     = "fw_cfg.ign"
+	consoleLog    = "console.log"
+	qemuLog       = "qemu.log"
+	consoleSocket = "console"
+	qmpSocket     = "qmp"
+)
+
+// poll is the pause between two looks at a process.
+const poll = 50 * time.Millisecond
+
+// Machine is what a virtual machine was made as. Only Memory and CPUs change afterwards.
+type Machine struct {
+	Name, Role, Profile, Architecture string
+	Address                           netip.Addr
+	// The rendezvous tells machines apart by their UUID.
+	MAC, UUID string
+	// NIC is the name that the NIC has to get from its place on the bus, or empty.
+	NIC string
+	// Servers are the addresses at which it expects DNS or NTP.
+	Servers []netip.Addr
+	// Serials name its further disks.
+	Serials  []string
+	Ignition bool
+	// Digest is the SHA-512 of its boot config.
+	Digest string
+	// Restored is true if its boot config waited for a backup.
+	Restored bool `json:",omitempty"`
+	// RealStorage is the storage that it shares with real machines.
+	RealStorage []string `json:",omitempty"`
+	// User can log in with an SSH key. It may be empty.
+	User  string
+	Image osimage.Image
+	// Memory is in MiB.
+	Memory, CPUs int
+}
+
+// state is cluster.json.
+type state struct {
+	// Secrets is the fingerprint of the spec's secrets, and Spec the file that the machines were last started from.
+	Secrets, Spec string
+	// Derived is true if the machines have secrets of their own. Those of earlier releases have the spec's.
+	Derived bool
+	Subnet  netip.Prefix
+	Gateway netip.Addr
+	// Ports are those on 127.0.0.1 that gen has chosen, by their purpose.
+	Ports    map[string]uint16
+	Forwards []Forward
+	// Inside are all addresses that the cluster ever had, and Endpoints its controlPlaneEndpoints. Machines keep them in
+	// their boot configs, and on the host's network they lead to real machines.
+	Inside    []netip.Prefix
+	Endpoints []string
+	Restore   Restore `json:",omitzero"`
+}
+
+// Restore says from which backup the cluster was made.
+type Restore struct {
+	// Source is the digest of the user's file, and Mark describes its copy in the cluster's folder.
+	Source string
+	Mark   backup.Mark
+}
+
+// Cluster is the virtual machines of one cluster. There may be none.
+type Cluster struct {
+	Name, Folder string
+	// Say gets a line for the user, and Command returns what to type for a command of gen about this cluster.
+	Say     func(text string)
+	Command func(words ...string) string
+
+	state state
+}
+
+// Find returns the cluster with a name. It reads nothing.
+func Find(name string) (*Cluster, error) {
+	root := os.Getenv(StateVariable)
+	if root == "" {
+		home, err := os.UserHomeDir()
+		if err != nil && os.Getenv("XDG_STATE_HOME") == "" {
+			return nil, fmt.Errorf("you have no home folder: set %s to a folder for virtual machines", StateVariable)
+		}
+		root = filepath.Join(cmp.Or(os.Getenv("XDG_STATE_HOME"), filepath.Join(home, ".local", "state")), "muster")
+	}
+	if !filepath.IsLocal(name) || strings.ContainsAny(name, `/\.`) {
+		return nil, fmt.Errorf("%q is no name of a cluster: write the metadata.name of its spec", name)
+	}
+	folder, err := filepath.Abs(filepath.Join(root, name))
+	return &Cluster{Name: name, Folder: folder}, err
+}
+
+func (c *Cluster) path(names ...string) string {
+	return filepath.Join(append([]string{c.Folder}, names...)...)
+}
+
+func (c *Cluster) file(node, name string) string { return c.path(machinesFolder, node, name) }
+
+// Kubeconfig is the file that gen up writes. It is not in ~/.kube, which may have that of real machines of the spec.
+func (c *Cluster) Kubeconfig() string { return c.path(kubeconfigFile) }
+
+// BootConfigs is the folder into which gen up renders.
+func (c *Cluster) BootConfigs() string { return c.path(configsFolder) }
+
+// RestoreFile is the backup that the control planes get. It is there until EndRestore.
+func (c *Cluster) RestoreFile() string { return c.path(restoreFile) }
+
+// Restore returns the zero value unless Load has found machines that were made from a backup.
+func (c *Cluster) Restore() (r Restore, unfinished bool) {
+	_, err := os.Stat(c.RestoreFile())
+	return c.state.Restore, c.state.Restore != Restore{} && !errors.Is(err, fs.ErrNotExist)
+}
+
+// EndRestore removes the copy of the backup.
+func (c *Cluster) EndRestore() error {
+	if err := os.Remove(c.RestoreFile()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	_ = os.Remove(c.Folder) // it is empty only if no machine was made
+	return nil
+}
+
+// Spec returns the file that the machines were last started from, or "" if that is not known.
+func (c *Cluster) Spec() string {
+	s, _ := c.saved()
+	return s.Spec
+}
+
+// Nodes returns the names of the machines that exist.
+func (c *Cluster) Nodes() (names []string, err error) {
+	entries, err := os.ReadDir(c.path(machinesFolder))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, nil
+	}
+	for _, e := range entries {
+		if e.IsDir() && !strings.HasPrefix(e.Name(), ".") && c.isMachine(e.Name()) {
+			names = append(names, e.Name())
+		}
+	}
+	return names, err
+}
+
+// isMachine tells a machine, which may be damaged, from a folder of the user. Every machine is made with three files,
+// and one alone may be a coincidence.
+func (c *Cluster) isMachine(name string) bool {
+	found := 0
+	for _, file := range []string{machineFile, diskFile, imageFile} {
+		if _, err := os.Lstat(c.file(name, file)); !errors.Is(err, fs.ErrNotExist) {
+			found++
+		}
+	}
+	return found >= 2
+}
+
+// ErrOtherSecrets is a part of the error for machines that have the cluster's name and belong to another one.
+var ErrOtherSecrets = errors.New("other secrets")
+
+// Load reads the state, and refuses machines that were not made with the secrets of this fingerprint.
+func (c *Cluster) Load(fingerprint string) error {
+	c.state = state{}
+	nodes, err := c.Nodes()
+	if err != nil || len(nodes) == 0 {
+		return err
+	}
+	way := fmt.Sprintf("gen down -cluster %s -delete deletes them with their disks", c.Name)
+	var s state
+	if err := durable.ReadJSON(c.path(clusterFile), &s); err != nil || s.Secrets == "" {
+		return fmt.Errorf("nothing says whose the virtual machines in %s are (%w): %s", c.Folder,
+			cmp.Or(err, errors.New(clusterFile+" is missing")), way)
+	}
+	if s.Secrets != fingerprint {
+		return fmt.Errorf("this computer has virtual machines of a cluster %s with %w, made from %s. To keep both, give this one another "+
+			"metadata.name, or set %s to another folder. Otherwise %s", c.Name, ErrOtherSecrets, s.Spec, StateVariable, way)
+	}
+	c.state = s
+	return nil
+}
+
+// machine reads what a machine was made as.
+func (c *Cluster) machine(name string) (m Machine, err error) {
+	if err := c.exists(name); err != nil {
+		return m, err
+	}
+	if err := durable.ReadJSON(c.file(name, machineFile), &m); err != nil || m.Name != name {
+		return m, fmt.Errorf("the virtual machine %s is damaged (%w): %s deletes it with its disk", name,
+			cmp.Or(err, errors.New(machineFile+" is missing")), c.Command("down", "-delete", name))
+	}
+	return m, nil
+}
+
+func (c *Cluster) exists(name string) error {
+	nodes, err := c.Nodes()
+	switch {
+	case err != nil || slices.Contains(nodes, name):
+		return err
+	case len(nodes) == 0:
+		return fmt.Errorf("%s has no virtual machines on this computer: %s makes them", c.Name, c.Command("up"))
+	}
+	return fmt.Errorf("there is no virtual machine %q: name one of %s", name, strings.Join(nodes, ", "))
+}
+
+// Started returns when a machine was switched on, or the zero time if it is off.
+func (c *Cluster) Started(node string) time.Time {
+	if info, err := os.Stat(c.file(node, pidFile)); err == nil && runs(c.file(node, pidFile)) {
+		return info.ModTime()
+	}
+	return time.Time{}
+}
+
+func (c *Cluster) running(nodes []string) []string {
+	return slices.DeleteFunc(slices.Clone(nodes), func(node string) bool { return !runs(c.file(node, pidFile)) })
+}
+
+// Exists reports whether Load has found machines.
+func (c *Cluster) Exists() bool { return c.state.Secrets != "" }
+
+// SharesSecrets reports whether Load has found machines of an earlier release, which have the real cluster's secrets.
+func (c *Cluster) SharesSecrets() bool { return c.Exists() && !c.state.Derived }
+
+// Reachable reports whether the forwarded ports are open.
+func (c *Cluster) Reachable() bool { return runs(c.path(networkFolder, pidFile)) }
+
+// API is HOST:PORT at which this computer reaches an API server.
+func (c *Cluster) API() string { return c.local(apiPort).String() }
+
+// Rendezvous is HOST:PORT at which this computer reaches the rendezvous of a control plane. It is empty for a node
+// that gen up has not seen.
+func (c *Cluster) Rendezvous(node string) string {
+	if at := c.local(rendezvousPort + node); at.Port() != 0 {
+		return at.String()
+	}
+	return ""
+}
+
+func (c *Cluster) local(purpose string) netip.AddrPort {
+	return netip.AddrPortFrom(vmnet.Loopback, c.state.Ports[purpose])
+}
+
+// lock makes the folder, and waits until no other gen changes the cluster. unlock removes what serves no machine.
+func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
+	for said := false; ctx.Err() == nil; time.Sleep(poll) {
+		if err := os.MkdirAll(c.Folder, 0o700); err != nil {
+			return nil, fmt.Errorf("%w: set %s to a folder that you may write", err, StateVariable)
+		}
+		folder, err := lockFile(c.Folder)
+		switch {
+		case err == nil:
+			nodes, _ := c.Nodes() // the caller reads them again, and reports an error
+			return func() error { return errors.Join(c.tidy(len(nodes) > 0), folder.Close()) }, nil
+		case !errors.Is(err, errLocked) && !errors.Is(err, fs.ErrNotExist):
+			return nil, err
+		case !said:
+			c.Say("waiting for another gen that starts or stops " + c.Name)
+			said = true
+		}
+	}
+	return nil, ctx.Err()
+}

@@ -1,0 +1,103 @@
+package vm
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/base/problem"
+	"muster/internal/spec"
+)
+
+// LeaveOutStorage takes out of a spec what would make virtual machines write to the real cluster's storage.
+func LeaveOutStorage(cluster *spec.Cluster, problems *problem.List) {
+	if command := cluster.Spec.Backup.Command; command.Set {
+		problems.Noticef(command.At, "gen up leaves backup.command out, so that the real backups stay as they are; -real-storage keeps it")
+		cluster.Spec.Backup.Command = spec.Value[string]{}
+	}
+	for _, scope := range scopesOf(cluster) {
+		mounts := &scope.System.Mounts
+		mounts.Items = slices.DeleteFunc(mounts.Items, func(f spec.FileSystem) bool {
+			if !isRemote(f) {
+				return false
+			}
+			problems.Noticef(f.Device.At, "gen up does not mount %s, which real machines use, so %s is on the machine's own disk; "+
+				"-real-storage mounts it", serverOf(f), f.Path.V)
+			return true
+		})
+	}
+}
+
+func scopesOf(cluster *spec.Cluster) []*spec.Machine {
+	s := &cluster.Spec
+	all := []*spec.Machine{&s.Machine, &s.ControlPlane.Machine, &s.Worker.Machine}
+	for i := range s.Nodes.Items {
+		all = append(all, &s.Nodes.Items[i].Machine)
+	}
+	for i := range s.Pools.Items {
+		all = append(all, &s.Pools.Items[i].Machine)
+	}
+	return all
+}
+
+// ownTypes are the kinds of file systems that have their data in the machine, whatever their device is called.
+var ownTypes = []string{"tmpfs", "ramfs", "hugetlbfs", "bpf", "cgroup", "cgroup2", "debugfs", "tracefs", "configfs", "securityfs",
+	"binfmt_misc", "proc", "sysfs", "devpts", "mqueue", "nfsd", "rpc_pipefs", "overlay"}
+
+// isRemote reports whether a file system may be on a server. There are too many kinds of those to list, so every kind
+// counts that is not known to be in the machine.
+func isRemote(f spec.FileSystem) bool {
+	switch device := f.Device.V; {
+	case slices.Contains(ownTypes, f.FSType.V), localDisk.MatchString(device):
+		return false
+	case strings.HasPrefix(device, "//"), !strings.HasPrefix(device, "/"):
+		return true
+	}
+	// The device is a path: that of a bind mount or an image, or the configuration of a client such as GlusterFS.
+	return !slices.Contains([]string{"none", "bind", "auto", "ext4", "xfs", "btrfs", "vfat", "squashfs", "erofs", "iso9660"}, f.FSType.V)
+}
+
+// serverOf returns the device of a remote file system without a login.
+func serverOf(f spec.FileSystem) string { return string(spec.HideLogins([]byte(f.Device.V))) }
+
+// fitStorage notes what a machine shares with the real ones because LeaveOutStorage was not called.
+func (n *wished) fitStorage(cluster *spec.Cluster, problems *problem.List) {
+	if command := cluster.Spec.Backup.Command; command.Set && n.Role == spec.ControlPlane {
+		problems.Noticef(command.At, "the virtual machines run backup.command, so their backups go where the real ones are")
+		n.RealStorage = append(n.RealStorage, "backup.command")
+	}
+	for _, f := range n.plan.Target.System.Mounts.Items {
+		if isRemote(f) {
+			problems.Noticef(f.Device.At, "the virtual machines mount %s, as the real ones do", serverOf(f))
+			n.RealStorage = append(n.RealStorage, serverOf(f))
+		}
+	}
+}
+
+// noticeOwnCode gives one notice for all that gen cannot see into.
+func noticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
+	var keys []string
+	var first problem.At
+	note := func(key string, count int, at problem.At) {
+		if count > 0 && !slices.Contains(keys, key) {
+			keys = append(keys, key)
+			first = first.Or(at)
+		}
+	}
+	for _, scope := range scopesOf(cluster) {
+		note("commands", len(scope.Commands.Before.Items)+len(scope.Commands.After.Items), scope.Commands.At)
+		note("units", len(scope.Units.Items), scope.Units.At)
+	}
+	note("manifests", len(cluster.Spec.Manifests.Items), cluster.Spec.Manifests.At)
+	note("charts", len(cluster.Spec.Charts.Items), cluster.Spec.Charts.At)
+	if len(keys) > 0 {
+		problems.Noticef(first, "%s run under gen up as they are written: with the passwords and tokens in them they can change real "+
+			"servers, such as DNS or storage. Leave such ones out in a copy of the spec", strings.Join(keys, ", "))
+	}
+}
+
+// warnOfStorage names what a machine shares with the real ones since an earlier run.
+func (s *starting) warnOfStorage(m *Machine) {
+	s.Say(fmt.Sprintf("warning: %s was made with -real-storage, and goes on using %s; after %s it is made without", m.Name,
+		strings.Join(m.RealStorage, ", "), s.Command("down", "-delete", m.Name)))
+}

@@ -1,0 +1,213 @@
+package vmnet
+
+import (
+	"errors"
+	"net"
+	"net/netip"
+	"slices"
+	"sync"
+
+	"github.com/containers/gvisor-tap-vsock/pkg/services/dhcp"
+	"github.com/containers/gvisor-tap-vsock/pkg/services/forwarder"
+	"github.com/containers/gvisor-tap-vsock/pkg/tap"
+	"github.com/containers/gvisor-tap-vsock/pkg/types"
+	"gvisor.dev/gvisor/pkg/buffer"
+	"gvisor.dev/gvisor/pkg/tcpip"
+	"gvisor.dev/gvisor/pkg/tcpip/header"
+	"gvisor.dev/gvisor/pkg/tcpip/network/arp"
+	"gvisor.dev/gvisor/pkg/tcpip/network/ipv4"
+	"gvisor.dev/gvisor/pkg/tcpip/stack"
+	"gvisor.dev/gvisor/pkg/tcpip/transport/icmp"
+	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
+	"gvisor.dev/gvisor/pkg/tcpip/transport/udp"
+
+	"muster/internal/base/fault"
+)
+
+const (
+	nic      = 1
+	mtu      = 1500
+	dhcpPort = 67
+)
+
+var gatewayMAC = mac{0x5a, 0x94, 0xef, 0xe4, 0x0c, 0xdd}
+
+// Config is what the gateway knows about its guests.
+type Config struct {
+	// Subnet and Gateway are those of the first Config for good.
+	Subnet  netip.Prefix
+	Gateway netip.Addr
+	// Leases are the guests' IP addresses by MAC address, in lower case.
+	Leases map[string]netip.Addr
+	// Inside are addresses that the gateway never passes on to the host's network, besides those of Leases. Real
+	// machines of the same spec may have them there.
+	Inside []netip.Prefix
+	// Servers are further addresses at which the gateway answers DNS and NTP.
+	Servers []netip.Addr
+	// Names are answered without the host's resolver. They are in lower case, without a dot at the end.
+	Names map[string]netip.Addr
+	// Forwards passes TCP connections on to the first target that takes them. The host listens at a key on 127.0.0.1,
+	// and the gateway at any other.
+	Forwards map[netip.AddrPort][]netip.AddrPort
+	// Files are the host's files that the gateway serves at FilePort, by the URL's path.
+	Files map[string]string
+}
+
+// Network is a switch and its gateway. To the host, the guests' TCP and UDP are connections of this process.
+type Network struct {
+	ethernet ethernet
+	own      port
+	link     *tap.LinkEndpoint
+	stack    *stack.Stack
+	pool     *tap.IPPool
+
+	mu        sync.Mutex
+	config    Config
+	announced map[netip.Addr]bool // by a guest's ARP
+	serving   map[netip.Addr]bool
+	listeners map[netip.AddrPort]net.Listener
+}
+
+// New starts a network. It forwards no port until Apply is called.
+func New(subnet netip.Prefix, gateway netip.Addr) (n *Network, err error) {
+	n = &Network{ethernet: ethernet{ports: map[port]bool{}, learned: map[mac]port{}}, config: Config{Subnet: subnet, Gateway: gateway},
+		announced: map[netip.Addr]bool{}, serving: map[netip.Addr]bool{}, listeners: map[netip.AddrPort]net.Listener{}}
+	ownMAC := net.HardwareAddr(gatewayMAC[:]).String()
+	if n.link, err = tap.NewLinkEndpoint(false, mtu, ownMAC, gateway.String(), nil); err != nil {
+		return nil, err
+	}
+	n.link.Connect(uplink{n})
+	n.stack = stack.New(stack.Options{NetworkProtocols: []stack.NetworkProtocolFactory{ipv4.NewProtocol, arp.NewProtocol},
+		TransportProtocols: []stack.TransportProtocolFactory{tcp.NewProtocol, udp.NewProtocol, icmp.NewProtocol4}})
+	address, sack := tcpip.AddrFrom4(gateway.As4()).WithPrefix(), tcpip.TCPSACKEnabled(true)
+	for _, err := range []tcpip.Error{
+		n.stack.CreateNIC(nic, n.link),
+		n.stack.AddProtocolAddress(nic, tcpip.ProtocolAddress{Protocol: ipv4.ProtocolNumber, AddressWithPrefix: address},
+			stack.AddressProperties{}),
+		n.stack.SetSpoofing(nic, true), n.stack.SetPromiscuousMode(nic, true), // it answers for the whole world
+		n.stack.SetTransportProtocolOption(tcp.ProtocolNumber, &sack),
+	} {
+		if err != nil {
+			return nil, errors.New(err.String())
+		}
+	}
+	n.stack.SetRouteTable([]tcpip.Route{{Destination: header.IPv4EmptySubnet, NIC: nic}})
+	n.stack.SetTransportProtocolHandler(tcp.ProtocolNumber, forwarder.TCP(n.stack, nil, new(sync.Mutex), false).HandlePacket)
+	n.stack.SetTransportProtocolHandler(udp.ProtocolNumber, forwarder.UDP(n.stack, nil, new(sync.Mutex), false).HandlePacket)
+	n.own = n.ethernet.plug(n.receive)
+
+	n.pool = tap.NewIPPool(&net.IPNet{IP: subnet.Addr().AsSlice(), Mask: net.CIDRMask(subnet.Bits(), 32)})
+	n.pool.Reserve(gateway.AsSlice(), ownMAC)
+	leases, err := dhcp.New(&types.Configuration{Subnet: subnet.String(), GatewayIP: gateway.String(), MTU: mtu}, n.stack, n.pool)
+	if err != nil {
+		return nil, err
+	}
+	background(leases.Serve)
+	return n, n.serveFiles()
+}
+
+// Apply changes a network that runs. Connections stay. If a port is taken, nothing changes.
+func (n *Network) Apply(c Config) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	c.Subnet, c.Gateway = n.config.Subnet, n.config.Gateway
+	for _, address := range append(slices.Clone(c.Servers), c.Gateway) {
+		if !n.serving[address] {
+			if err := errors.Join(n.serveDNS(address), n.serveTime(address)); err != nil {
+				return err
+			}
+			n.serving[address] = true
+		}
+	}
+	err := n.listen(c.Forwards)
+	if err == nil {
+		n.config = c
+		for hardware, address := range c.Leases {
+			n.pool.Release(hardware)
+			n.pool.Reserve(address.AsSlice(), hardware)
+		}
+	}
+	for at, l := range n.listeners {
+		if _, wanted := n.config.Forwards[at]; !wanted {
+			_ = l.Close() // nothing is buffered
+			delete(n.listeners, at)
+		}
+	}
+	return err
+}
+
+// uplink takes the gateway's frames to the switch.
+type uplink struct{ *Network }
+
+func (u uplink) DeliverNetworkPacket(_ tcpip.NetworkProtocolNumber, packet *stack.PacketBuffer) {
+	view := packet.ToView()
+	defer view.Release()
+	u.ethernet.send(u.own, view.ToSlice())
+}
+
+// receive takes a frame from the switch to the gateway.
+func (n *Network) receive(frame []byte) {
+	ethernet, payload := header.Ethernet(frame), frame[headerSize:]
+	broadcast := ethernet.DestinationAddress() == header.EthernetBroadcastAddress
+	if !broadcast && mac(frame[:6]) != gatewayMAC {
+		return
+	}
+	switch ip := header.IPv4(payload); {
+	case ethernet.Type() == arp.ProtocolNumber && header.ARP(payload).IsValid():
+		n.proxyARP(payload)
+	case ethernet.Type() != ipv4.ProtocolNumber || !ip.IsValid(len(ip)):
+		return
+	case broadcast:
+		if ip.TransportProtocol() != udp.ProtocolNumber || len(ip.Payload()) < header.UDPMinimumSize ||
+			header.UDP(ip.Payload()).DestinationPort() != dhcpPort {
+			return
+		}
+	case !n.isOutside(netip.AddrFrom4(ip.DestinationAddress().As4())):
+		return
+	}
+	packet := stack.NewPacketBuffer(stack.PacketBufferOptions{Payload: buffer.MakeWithData(payload)})
+	defer packet.DecRef()
+	n.link.DeliverNetworkPacket(ethernet.Type(), packet)
+}
+
+// isOutside reports whether the gateway takes packets for an address. It takes none for the host's loopback, which
+// 0.0.0.0 reaches too.
+func (n *Network) isOutside(address netip.Addr) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, leased := range n.config.Leases {
+		if leased == address {
+			return false
+		}
+	}
+	return address == n.config.Gateway || address.IsGlobalUnicast() && !n.announced[address] &&
+		!slices.ContainsFunc(n.config.Inside, func(p netip.Prefix) bool { return p.Contains(address) })
+}
+
+// proxyARP answers for addresses that no guest has, so that guests reach a mirror or a nameserver in their own subnet.
+// It leaves probes alone, with which a guest asks whether an address is free.
+func (n *Network) proxyARP(request header.ARP) {
+	sender, wanted := netip.AddrFrom4([4]byte(request.ProtocolAddressSender())), netip.AddrFrom4([4]byte(request.ProtocolAddressTarget()))
+	n.mu.Lock()
+	n.announced[sender] = true
+	own := wanted == n.config.Gateway // the stack answers that
+	n.mu.Unlock()
+	if request.Op() != header.ARPRequest || sender.IsUnspecified() || own || !n.isOutside(wanted) {
+		return
+	}
+	asker := request.HardwareAddressSender()
+	n.ethernet.send(n.own, slices.Concat(asker, gatewayMAC[:], []byte{0x08, 0x06}, request[:6], []byte{0, byte(header.ARPReply)},
+		gatewayMAC[:], wanted.AsSlice(), asker, sender.AsSlice()))
+}
+
+// background runs a server for as long as the process does.
+func background(serve func() error) {
+	go func() {
+		defer fault.Catch()
+		_ = serve() // it returns when its socket is closed
+	}()
+}
+
+func full(at netip.AddrPort) tcpip.FullAddress {
+	return tcpip.FullAddress{NIC: nic, Addr: tcpip.AddrFrom4(at.Addr().As4()), Port: at.Port()}
+}

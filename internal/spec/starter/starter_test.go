@@ -1,0 +1,81 @@
+package starter_test
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"muster/internal/base/problem"
+	"muster/internal/generate"
+	"muster/internal/spec"
+	"muster/internal/spec/starter"
+	"muster/profiles"
+)
+
+func choose(t *testing.T, name string) starter.Choices {
+	t.Helper()
+	file, data, err := profiles.Find(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return starter.Choices{Name: name, Profile: profiles.Read(data, file, &problem.List{}),
+		Keys: []string{"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+"}}
+}
+
+// One profile of each format meets each platform, and the others meet some. Sizes and architectures take turns.
+func TestEverySpecRendersWithoutWarning(t *testing.T) {
+	for i, name := range profiles.Names(profiles.Builtin) {
+		c := choose(t, name)
+		for j, platform := range slices.Sorted(maps.Keys(spec.Platforms)) {
+			if name != starter.Suggested() && name != "flatcar-containerd" && (i+j)%5 != 0 {
+				continue
+			}
+			c.Platform = platform
+			c.Single = (i+j)%4 == 3
+			c.Architecture = []string{"amd64", "arm64"}[(i+j/2)%2]
+			if !c.HasPackages() {
+				c.Architecture = "amd64"
+			}
+			var problems problem.List
+			r, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(starter.Spec(c))}, generate.ForTests(), &problems)
+			if err != nil || problems.Failed() || problems.Count(problem.Warning) > 0 {
+				t.Errorf("%s on %s: %v, %v", name, platform, err, problems.Sorted())
+				continue
+			}
+			if got := r.Machines[0].Target; got.Platform.V != platform || got.Architecture.V != c.Architecture {
+				t.Errorf("%s on %s is for %s on %s", c.Architecture, platform, got.Architecture.V, got.Platform.V)
+			}
+			// The rendezvous of tests is tiny. The real one is larger than the limit of every platform.
+			if embeds := r.Cluster.Spec.Rendezvous.Delivery.V == "embed"; embeds != (spec.Platforms[platform].UserDataLimit == 0) {
+				t.Errorf("%s on %s has delivery %s", name, platform, r.Cluster.Spec.Rendezvous.Delivery.V)
+			}
+		}
+	}
+}
+
+func TestNICAndDelivery(t *testing.T) {
+	for _, c := range []struct{ profile, platform, has, lacks string }{
+		{"ubuntu2404-containerd", "proxmox", "\n    interface: ens18\n", "delivery: url"},
+		{"ubuntu2404-containerd", "vsphere", "\n    interface: ens192\n", "delivery: media"},
+		{"centos7-docker", "proxmox", "\n    interface: eth0\n", "delivery: url"},
+		{"el10-containerd", "proxmox", "\n    interface: ens18\n", "interface: eth0"},
+		{"centos7-docker", "metal", `address: 192.0.2.13, mac: "00:00:5e:00:53:13"}`, "interface:"},
+		{"flatcar-containerd", "ec2", "delivery: url", "network:"},
+	} {
+		choices := choose(t, c.profile)
+		choices.Platform = c.platform
+		if text := starter.Spec(choices); !strings.Contains(text, c.has) || strings.Contains(text, c.lacks) {
+			t.Errorf("%s on %s:\n%s", c.profile, c.platform, text)
+		}
+	}
+}
+
+func TestNoUpgrade(t *testing.T) {
+	for name, want := range map[string]bool{starter.Suggested(): false, "debian12-containerd": true, "debian13-containerd": true,
+		"centos7-docker": true, "debian12-crio": false, "flatcar-containerd": false} {
+		if why := starter.NoUpgrade(choose(t, name).Profile); (why != "") != want {
+			t.Errorf("%s: %q", name, why)
+		}
+	}
+}
