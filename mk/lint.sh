@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # Runs shellcheck on all shell scripts of the project, and holds lines of Go and shell to 140 columns, where a tab counts 4.
-# Left out are golden files, what earlier releases wrote, and lines that cannot be broken: a field of a Go struct with its
+# Left out are golden files, and lines that cannot be broken: a field of a Go struct with its
 # tag, and a single word such as a URL, key or digest. Scripts that make and the tests call by their names must be executable.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
 mapfile -t files < <(git ls-files --cached --others --exclude-standard -- \
-  ':!test/golden/*/out/*' ':!test/golden/*/golden/*' ':!test/released/*/*')
+  ':!test/golden/*/out/*' ':!test/golden/*/golden/*')
 scripts=() code=() failed=0
 for file in "${files[@]}"; do
   if [[ ! -f $file || -L $file ]]; then continue; fi

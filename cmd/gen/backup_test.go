@@ -18,6 +18,7 @@ import (
 
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/backup"
+	archives "muster/test/released"
 	"muster/test/support/etcdtest"
 	"muster/test/support/planetest"
 )
@@ -60,10 +61,10 @@ func TestNightlyBackupReplacesItsFile(t *testing.T) {
 
 // A release wrote this backup, without the fields that came later.
 func TestReleasedBackupIsGoodRestoredAndReplaced(t *testing.T) {
-	const released = "../../test/released/a96065f8/operated/"
+	stored := archives.Unpack(t) + "/a96065f8/operated/"
 	dir := t.TempDir()
-	files, _ := filepath.Glob(released + "*.age")
-	for from, to := range map[string]string{released + "cluster.secrets": "cluster.secrets", files[0]: "file"} {
+	files, _ := filepath.Glob(stored + "*.age")
+	for from, to := range map[string]string{stored + "cluster.secrets": "cluster.secrets", files[0]: "file"} {
 		if data, err := os.ReadFile(from); err != nil || os.WriteFile(filepath.Join(dir, to), data, 0o600) != nil {
 			t.Fatalf("%s is not copied: %v", from, err)
 		}

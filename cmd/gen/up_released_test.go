@@ -10,16 +10,14 @@ import (
 	"testing"
 
 	"muster/internal/provision/vm"
+	archives "muster/test/released"
 )
 
 // copyReleasedUp copies a folder of what gen up of a035e59e left, and gives the files back the modes that git does not
 // keep.
 func copyReleasedUp(t *testing.T) string {
 	t.Helper()
-	to := t.TempDir()
-	if err := os.CopyFS(to, os.DirFS("../../test/released/a035e59e/up")); err != nil {
-		t.Fatal(err)
-	}
+	to := filepath.Join(archives.Unpack(t), "a035e59e/up")
 	err := filepath.WalkDir(to, func(path string, e fs.DirEntry, err error) error {
 		if err != nil {
 			return err

@@ -8,12 +8,13 @@ import (
 
 	"muster/internal/node"
 	"muster/internal/render"
+	"muster/test/released"
 )
 
 // TestReleasedDocumentsAreRead: gen diff and gen explain can read documents of earlier releases. The files of each
 // document are next to it as text.
 func TestReleasedDocumentsAreRead(t *testing.T) {
-	folders, err := filepath.Glob("../../test/released/*/*/out/*/*")
+	folders, err := filepath.Glob(filepath.Join(released.Unpack(t), "*/*/out/*/*"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,17 +11,18 @@ import (
 	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/kubernetes"
 	"muster/internal/secrets"
+	"muster/test/released"
 	"muster/test/support/planetest"
 )
 
 // TestBackupsOpen: the timer of a release wrote these backups, of a real etcd with one key. Their keys were made only for this test.
 func TestBackupsOpen(t *testing.T) {
-	files := glob(t, ".", "*/*/*.tar.gz.age")
+	files := glob(t, released.Unpack(t), "*/*/*.tar.gz.age")
 	if len(files) == 0 {
 		t.Fatal("no released backups")
 	}
 	for _, file := range files {
-		bundle, err := secrets.Load(secretsOf(t, filepath.Dir(file)))
+		bundle, err := secrets.Load(secretsOf(filepath.Dir(file)))
 		must(t, err)
 		authority, err := bundle.Authority("k8s")
 		must(t, err)

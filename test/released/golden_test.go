@@ -8,18 +8,20 @@ import (
 
 	"muster/internal/base/problem"
 	"muster/internal/project"
+	"muster/test/released"
 )
 
 // The golden files of a release are replaced in place: today's gen knows them for its own, and leaves none of them behind.
 func TestGoldenFilesAreTakenOver(t *testing.T) {
+	t.Chdir(released.Unpack(t))
 	folders := glob(t, ".", "*/*/golden")
 	if len(folders) == 0 {
 		t.Fatal("no released golden files")
 	}
-	for _, released := range folders {
-		t.Run(released, func(t *testing.T) {
+	for _, old := range folders {
+		t.Run(old, func(t *testing.T) {
 			work := t.TempDir()
-			must(t, os.CopyFS(work, os.DirFS(filepath.Dir(released))))
+			must(t, os.CopyFS(work, os.DirFS(filepath.Dir(old))))
 			folder := filepath.Join(work, "golden")
 			before := glob(t, folder, "*")
 

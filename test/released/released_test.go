@@ -1,6 +1,3 @@
-// Package released_test holds what users have of earlier releases of gen against the gen of today. Each folder NAME/CASE
-// has a spec, its secrets, which were made only for this test, and what the gen of commit NAME wrote for them. Boot media
-// and documents of control planes are left out, since they hold the rendezvous' program.
 package released_test
 
 import (
@@ -15,10 +12,13 @@ import (
 	"muster/internal/generate"
 	"muster/internal/outdir"
 	"muster/internal/secrets"
+	"muster/test/released"
 )
 
+// cases changes into a copy of all releases, and returns the folders that have a spec and its output.
 func cases(t *testing.T) []string {
 	t.Helper()
+	t.Chdir(released.Unpack(t))
 	specs, err := filepath.Glob("*/*/cluster.yaml")
 	if err != nil || len(specs) == 0 {
 		t.Fatalf("no released specs: %v", err)
@@ -30,18 +30,13 @@ func cases(t *testing.T) []string {
 	return folders
 }
 
-// secretsOf returns a copy of a case's secrets, because git does not keep the mode that secrets.Load asks for.
-func secretsOf(t *testing.T, folder string) string {
-	t.Helper()
-	file := filepath.Join(t.TempDir(), "cluster.secrets")
-	must(t, os.WriteFile(file, []byte(read(t, filepath.Join(folder, "cluster.secrets"))), 0o600))
-	return file
-}
+// secretsOf returns the file with a case's secrets.
+func secretsOf(folder string) string { return filepath.Join(folder, "cluster.secrets") }
 
 // written runs gen on a released spec, into a copy of the output folder of that time, and returns that folder.
 func written(t *testing.T, folder string) string {
 	t.Helper()
-	file := secretsOf(t, folder)
+	file := secretsOf(folder)
 	out := filepath.Join(t.TempDir(), "out")
 	must(t, os.CopyFS(out, os.DirFS(filepath.Join(folder, "out"))))
 	must(t, os.WriteFile(filepath.Join(out, "notes-of-the-user"), nil, 0o644))

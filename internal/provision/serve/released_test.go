@@ -3,24 +3,17 @@
 package serve
 
 import (
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-)
 
-// released returns a copy of what gen serve of a release has written.
-func released(t *testing.T, commit string) string {
-	t.Helper()
-	folder := t.TempDir()
-	must(t, os.CopyFS(folder, os.DirFS(filepath.Join("../../../test/released", commit, "serve"))))
-	return folder
-}
+	"muster/test/released"
+)
 
 // releasedSite returns a site with the state of a release, and its machines by the names of their nodes.
 func releasedSite(t *testing.T, change ...func(*Options)) (*site, map[string]*blankMachine) {
 	t.Helper()
-	folder := released(t, "a035e59e")
+	folder := filepath.Join(released.Unpack(t), "a035e59e/serve")
 	s := siteOf(t, string(readFile(t, filepath.Join(folder, "spec.yaml"))))
 	s.State = filepath.Join(folder, "state")
 	must(t, s.start(change...))

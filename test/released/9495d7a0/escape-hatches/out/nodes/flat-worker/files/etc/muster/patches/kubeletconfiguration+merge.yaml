@@ -1,2 +1,0 @@
-systemReserved:
-  cpu: "500m"

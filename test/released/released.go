@@ -1,0 +1,43 @@
+// Package released has what each release wrote, as one archive COMMIT.tar.gz that nobody edits. All secrets in them were made only
+// for tests. An archive has the folder COMMIT, with these parts:
+//
+//	specs/      the examples and golden specs of the release, with the files that they name
+//	*.yaml      further specs that the release accepted
+//	CASE/       cluster.yaml, cluster.secrets, and what the release wrote for them: out/, golden/ or a backup
+//	up/ serve/  the state of gen up and of gen serve
+//
+// Seed ISOs and the boot configs of control planes are left out of out/, because they hold the rendezvous' binary.
+package released
+
+import (
+	"bytes"
+	"embed"
+	"io/fs"
+	"os/exec"
+	"testing"
+)
+
+//go:embed *.tar.gz
+var archives embed.FS
+
+// Unpack returns a temporary folder with a folder COMMIT for each release. The test may change it.
+func Unpack(t testing.TB) string {
+	t.Helper()
+	names, err := fs.Glob(archives, "*.tar.gz")
+	if err != nil {
+		t.Fatal(err)
+	}
+	folder := t.TempDir()
+	for _, name := range names {
+		archive, err := archives.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		tar := exec.Command("tar", "-xzf", "-", "-C", folder)
+		tar.Stdin = bytes.NewReader(archive)
+		if out, err := tar.CombinedOutput(); err != nil {
+			t.Fatalf("unpack %s: %v: %s", name, err, out)
+		}
+	}
+	return folder
+}
