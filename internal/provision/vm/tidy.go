@@ -21,7 +21,8 @@ func (c *Cluster) tidy(hadMachines bool) error {
 	if err != nil || len(c.running(nodes)) > 0 {
 		return err
 	}
-	if _, written := c.saved(); !written && !hadMachines {
+	saved, written := c.saved()
+	if !written && !hadMachines {
 		_ = os.Remove(c.Folder) // only if it is empty
 		return nil
 	}
@@ -34,7 +35,7 @@ func (c *Cluster) tidy(hadMachines bool) error {
 		own = append(own, kubeconfigFile)
 	}
 	_ = os.RemoveAll(c.path(machinesFolder, unfinished)) // it has nothing that is still needed
-	if isRendered(c.BootConfigs()) {
+	if saved.Derived || isRendered(c.BootConfigs()) { // a run that was killed may have left no manifest
 		if err := os.RemoveAll(c.BootConfigs()); err != nil {
 			return err
 		}
@@ -47,7 +48,6 @@ func (c *Cluster) tidy(hadMachines bool) error {
 
 // isRendered reports whether a folder has gen's manifest.
 func isRendered(folder string) bool {
-	_, _ = outdir.Finish(folder) // a run that was killed may not have put the manifest in place
 	_, err := outdir.Read(folder)
 	return err == nil
 }
