@@ -3,8 +3,10 @@
 package templates
 
 import (
+	"os"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 )
@@ -19,13 +21,17 @@ const (
 	// isUpForLong makes the kernel say that it has run for three years.
 	isUpForLong = "echo '99999999.00 1.00' >/run/uptime; mount --bind /run/uptime /proc/uptime; "
 	hasSSHKey   = "echo '-----BEGIN OPENSSH PRIVATE KEY----- (only for tests)' >/home/ops/.ssh/work; "
+	// hasTerminals lets the program script make terminals.
+	hasTerminals = "mkdir -p /dev/pts; mount -t devpts -o newinstance none /dev/pts; ln -sf pts/ptmx /dev/ptmx; "
 	// helpers has put FILE TEXT, and runs NAME UID, which starts a process with that name.
+	// types COMMAND [ANSWER] types a command at the prompt of a shell.
 	helpers = `put() { mkdir -p "${1%/*}" && echo "$2" >"$1"; }
 		runs() { cp /bin/sleep "/tmp/$1"; setpriv --reuid "$2" "/tmp/$1" 100 & until grep -qx "${1:0:15}" /proc/$!/comm; do :; done; }
+		types() { printf '%s\n' "$1; exit" "$2" | script -qec 'HISTFILE= bash --norc' /dev/null; }
 		`
 )
 
-// builderFiles are what a machine has after somebody has started it, logged in as ops, and set it up.
+// builderFiles are what a machine has after a pipeline has started it from a template, and logged in as ops.
 var builderFiles = map[string]string{
 	"etc/passwd": "root:x:0:0::/root:/bin/bash\nops:x:1000:1000::/home/ops:/bin/bash\n" +
 		"eve:x:1001:1001::/srv/eve:/bin/bash\n",
@@ -39,7 +45,7 @@ var builderFiles = map[string]string{
 	"home/ops/.bash_history":         "sudo -i",
 	"home/ops/values.yaml":           "apiVersion: v1",
 	"srv/eve/.ssh/authorized_keys":   "of eve",
-	"var/log/auth.log":               "Accepted publickey for ops",
+	"var/log/auth.log":               "sshd[7]: Accepted publickey for ops from 192.0.2.1 port 4000 ssh2\n",
 	"var/lib/cloud/instances/a/sem":  "",
 	"var/lib/muster/own":             "",
 }
@@ -51,12 +57,17 @@ func newBuilder(t *testing.T, conf string) *machine {
 	for name, text := range builderFiles {
 		m.write(name, text, 0o644)
 	}
+	longAgo := time.Now().AddDate(-2, 0, 0)
+	for _, history := range []string{"root/.bash_history", "home/ops/.bash_history"} {
+		must(t, os.Chtimes(m.path(history), longAgo, longAgo))
+	}
 	return m
 }
 
-// shell runs commands as root, as ops would with sudo. The last word keeps bash from becoming the last command.
+// shell runs commands as root, as ops would with SSH and sudo. The last word keeps bash from becoming the last command.
 func (m *machine) shell(commands string) (string, error) {
-	return m.run([]string{"SUDO_USER=ops", "SUDO_UID=1000"}, "/bin/bash", "-c", helpers+commands+"\nexit")
+	env := []string{"SUDO_USER=ops", "SUDO_UID=1000", "SSH_CONNECTION=192.0.2.1 4001 192.0.2.9 22"}
+	return m.run(env, "/bin/bash", "-c", helpers+commands+"\nexit")
 }
 
 // wantUntouched runs commands that must leave the disk as it is, after those of setup. Both run in one boot.
@@ -153,6 +164,14 @@ func TestImageStopsAtSignsOfUse(t *testing.T) {
 		"database":         {setup: hasBooted, before: "runs postgres 105;", want: "a database runs on it: postgres"},
 		"other user":       {setup: hasBooted, before: "runs zsh 1001;", want: "another user is working on it: eve"},
 		"null builder":     {setup: hasSSHKey, before: "PACKER_BUILDER_TYPE=null", want: "private SSH key"},
+		"other address": {setup: hasBooted + "put /var/log/secure 'Accepted password for ops from 192.0.2.10 port 1'; ",
+			want: "logged in: Accepted password for ops from 192.0.2.10"},
+		"login in the journal": {want: "logged in: Accepted publickey for root from 2001:db8::1", setup: hasBooted +
+			"put /usr/local/sbin/journalctl 'echo Accepted publickey for root from 2001:db8::1 port 1'; chmod +x /usr/local/sbin/journalctl; "},
+		"logins, and no SSH now": {setup: hasBooted, before: "exec env -u SSH_CONNECTION", want: "logged in: Accepted publickey for ops"},
+		"worked on today":        {setup: hasBooted + "touch /home/ops/.bash_history; ", want: "a shell history in /home/ops"},
+		"yes at a prompt":        {setup: hasBooted + hasTerminals, before: "types '" + runBake + "' yes #", want: "at a terminal"},
+		"pipe at a prompt":       {setup: hasBooted + hasTerminals, before: "types 'uname -n | " + runBake + "' #", want: "at a terminal"},
 		"host of Packer": {setup: hasSSHKey, want: "private SSH key",
 			before: "cp /bin/bash /tmp/packer; /tmp/packer -c 'PACKER_BUILDER_TYPE=qemu " + runBake + "; exit' #"},
 	} {
@@ -161,6 +180,7 @@ func TestImageStopsAtSignsOfUse(t *testing.T) {
 			if err == nil {
 				t.Error("the script succeeds")
 			}
+			out = strings.ReplaceAll(out, "\r", "")
 			wantTexts(t, out, "nothing was changed: ", c.want, "\n  /etc/ssh/ssh_host_rsa_key\n", "--erase-this-machine")
 		})
 	}
@@ -170,11 +190,18 @@ func TestImageOfABuildMachine(t *testing.T) {
 	t.Parallel()
 	const oldLog = "touch -d '400 days ago' /var/log/auth.log; "
 	for name, commands := range map[string]string{
-		"made by hand, twice": hasBooted + "runs bash 1000; runs nginx 33; runs containerd 0; " + runBake + " && " + runBake,
-		"new host keys":       hasBooted + isOld + "touch /etc/ssh/ssh_host_*; " + runBake,
-		"new machine-id":      hasBooted + isOld + "touch /etc/machine-id; " + runBake,
-		"old image":           isOld + oldLog + runBake,
-		"chroot on a server":  isUpForLong + "runs postgres 105; runs zsh 1001; put /root/a.yaml 'apiVersion: muster/v1'; " + runBake,
+		"name typed at a prompt":   hasBooted + hasTerminals + "types '" + runBake + `' "$(uname -n)"`,
+		"pipeline with a terminal": hasBooted + hasTerminals + "script -qec '" + runBake + "; exit' /dev/null",
+		"pipeline with sudo":       hasBooted + "env -u SSH_CONNECTION " + runBake,
+		"chroot at a prompt":       hasTerminals + "types '" + runBake + "'",
+		"login after a failure":    hasBooted + "! MUSTER_FILES=/missing " + runBake + " && touch /root/.bash_history && " + runBake,
+		"Packer with a file of variables": hasBooted + hasSSHKey + `put /run/vars "export PACKER_BUILDER_TYPE='qemu'"; ` +
+			". /run/vars && " + runBake,
+		"pipeline, twice":    hasBooted + "runs bash 1000; runs nginx 33; runs containerd 0; " + runBake + " && " + runBake,
+		"new host keys":      hasBooted + isOld + "touch /etc/ssh/ssh_host_*; " + runBake,
+		"new machine-id":     hasBooted + isOld + "touch /etc/machine-id; " + runBake,
+		"old image":          isOld + oldLog + runBake,
+		"chroot on a server": isUpForLong + "runs postgres 105; runs zsh 1001; put /root/a.yaml 'apiVersion: muster/v1'; " + runBake,
 		"chroot with its host's run": hasBooted + isUpForLong +
 			"mount -t tmpfs none /proc/1; ln -s /tmp /proc/1/root; " +
 			"echo '1 (systemd)' {3..22} >/proc/1/stat; " + runBake,

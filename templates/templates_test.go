@@ -199,7 +199,7 @@ func TestVariables(t *testing.T) {
 	// Tests set these to shorten waits.
 	want = append(want, "MUSTER_WAIT", "MUSTER_ADDRESS_WAIT", "MUSTER_POLL", "MUSTER_RETRY", "MUSTER_SPEED", "MUSTER_MINUTE")
 	// The script of an image has SECRETS, and reads the others from its environment.
-	want = append(want, "SECRETS", "MUSTER_FILES", "MUSTER_PULL", "MUSTER_SKIP", "SUDO_USER", "SUDO_UID", "PACKER_BUILDER_TYPE")
+	want = append(want, "SECRETS", "MUSTER_FILES", "MUSTER_PULL", "MUSTER_SKIP", "SUDO_USER", "SUDO_UID")
 	slices.Sort(got)
 	slices.Sort(want)
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -29,7 +29,8 @@ usage() {
     "Turns the machine or chroot in which it runs into an image for Kubernetes nodes. Run it as root, in a blank system." \
     "It installs packages and pulls container images. Then it ERASES the SSH host keys, the machine-id, the hostname," \
     "cloud-init's state and network settings, all logs, and the authorized_keys of root and of the user who ran sudo." "" \
-    "On a machine that shows signs of use, it lists what it would erase, and stops. It always refuses a node of a cluster." "" \
+    "On a machine that shows signs of use, it lists what it would erase, and stops. At a terminal it asks instead." \
+    "It always refuses a node of a cluster." "" \
     "  --erase-this-machine   go on although the machine shows signs of use" \
     "  -h, --help             print this help, and change nothing" "" \
     "Environment: MUSTER_PULL names further container images, MUSTER_SKIP those to leave out, and MUSTER_FILES a folder" \
@@ -88,7 +89,7 @@ CRI_SOCKET=$RUN/runtime.sock
 export DOCKER_HOST=unix://$RUN/runtime.sock DOCKER_CONFIG=$RUN/client
 
 signs=$(signs_of_use)
-if [[ $signs && ! $told_to_erase ]] && ! built_by_packer; then refuse_used "$signs"; fi
+if [[ $signs && ! $told_to_erase ]] && ! built_by_packer; then stop_at_signs "$signs"; fi
 
 mkdir -p "$STATE" && exec 9<"$STATE" || exit
 flock -n 9 || refuse "this script runs already"

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Tells a machine that is in use from one that was made to become an image.
 #
-# A build machine has users, authorized keys, logins, logs, a shell history and services too, and it may have been
+# A build machine has users, authorized keys, logs, services and the logins of its pipeline too, and it may have been
 # restarted. So none of these is a sign. A chroot may see the processes and the uptime of its host, so these count
 # only on a system that has booted.
 
@@ -11,8 +11,11 @@ BEGUN=$STATE/image-begun
 
 # signs_of_use: prints one line for each sign.
 signs_of_use() {
-  # Time passes between a run that has failed and the next one.
-  if [[ ! $(find "$BEGUN" -mtime -7 2>/dev/null) ]]; then signs_of_age; fi
+  # Between a run that has failed and the next one, time passes and people log in to find the cause.
+  if [[ ! $(find "$BEGUN" -mtime -7 2>/dev/null) ]]; then
+    signs_of_age
+    if booted; then signs_of_people; fi
+  fi
   signs_in_homes
   signs_of_containers
   if booted; then
@@ -24,11 +27,13 @@ signs_of_use() {
 # newest FILE...: prints the time of the last change to the files that are not empty, in seconds since 1970.
 newest() { find "$@" -type f -size +0 -printf '%T@\n' 2>/dev/null | cut -d. -f1 | sort -n | tail -n 1; }
 
-# signs_of_age: a clone of an old template is young, because it has made a new machine-id or new host keys. A system that
-# is switched off does not age, so an old image or chroot is no sign.
+# birth: a clone of an old template is young, because it has made a new machine-id or new host keys.
+birth() { newest /etc/machine-id /etc/ssh/ssh_host_*key; }
+
+# signs_of_age: a system that is switched off does not age, so an old image or chroot is no sign.
 signs_of_age() {
   local born last up=0 started
-  born=$(newest /etc/machine-id /etc/ssh/ssh_host_*key)
+  born=$(birth)
   last=$(newest /var/log/{journal,wtmp,auth.log,secure,syslog,messages})
   if booted; then
     last=$(date +%s)
@@ -41,6 +46,28 @@ signs_of_age() {
   elif [[ $born && $last ]] && ((last - born > DAY)); then
     echo "it has had its machine-id and SSH host keys since $(date -d "@$born" +%F), and has run until $(date -d "@$last" +%F)"
   fi
+}
+
+# signs_of_people: tells a server that was set up today from a machine that a pipeline drives. A pipeline types at no
+# prompt, and all its logins come from the address from which it runs the script.
+signs_of_people() {
+  local connection born home typed
+  if at_a_prompt; then echo "you are working on it at a terminal"; fi
+  connection=$(inherited SSH_CONNECTION)
+  logins | grep -avF " from ${connection%% *} " | tail -n 3 | sed 's/^/somebody has logged in: /'
+  born=$(birth)
+  while IFS= read -r home; do
+    typed=$(newest "$home"/.{bash,zsh}_history)
+    if [[ $typed ]] && ((typed >= ${born:-0})); then echo "somebody has worked on it: there is a shell history in $home"; fi
+  done < <(homes)
+}
+
+# logins: prints the logins that sshd has logged, each once.
+logins() {
+  {
+    cat /var/log/{auth.log,secure}
+    journalctl --quiet --output cat --lines 10000 --identifier sshd --identifier sshd-session
+  } 2>/dev/null | grep -aoE 'Accepted [^ ]+ for [^ ]+( from [^ ]+ )?' | sort -u
 }
 
 # homes: prints the home folders, also those of users from a directory service.
@@ -106,29 +133,61 @@ signs_in_processes() {
   done | sort -u
 }
 
-# built_by_packer: checks that Packer has made this machine for a build, whatever its template has put there. Packer
-# names its builder in the environment of each provisioner. sudo drops that, so the callers' environments count too.
-# The builders null and file make no machine, and the provisioner shell-local runs on the computer that runs Packer.
-built_by_packer() {
-  local pid=$$ builder=$PACKER_BUILDER_TYPE
+# callers: prints the ids of the script's process and of those that have started it, except those outside of a chroot.
+callers() {
+  local pid=$$
   while ((pid > 0)) && [[ /proc/$pid/root -ef / ]]; do
-    if [[ $(<"/proc/$pid/comm") == packer* ]]; then return 1; fi
-    builder=${builder:-$(tr '\0' '\n' <"/proc/$pid/environ" | sed -n 's/^PACKER_BUILDER_TYPE=//p')}
+    echo "$pid"
     pid=$(awk '$1 == "PPid:" { print $2 }' "/proc/$pid/status")
   done 2>/dev/null
+}
+
+# inherited NAME: prints a variable of the environment. sudo drops most of them, so the callers' environments count too.
+inherited() {
+  local pid
+  for pid in $(callers); do
+    tr '\0' '\n' <"/proc/$pid/environ" | sed -n "s/^$1=//p"
+  done 2>/dev/null | head -n 1
+}
+
+# at_a_prompt: checks that one of the callers is a shell that reads its commands from a terminal. A terminal alone says
+# nothing, because Ansible, Terraform and ssh -t give one to their commands.
+at_a_prompt() {
+  local pid shell='^-?([^ ]*/)?[a-z]*sh( -[-a-z]+| --(init-file|rcfile) [^ ]+)* +$'
+  for pid in $(callers); do
+    [[ $(tr '\0' ' ' <"/proc/$pid/cmdline") =~ $shell ]] || continue
+    if [[ $(readlink "/proc/$pid/fd/0") =~ ^/dev/(pts/|tty|hvc|console) ]]; then return 0; fi
+  done 2>/dev/null
+  return 1
+}
+
+# built_by_packer: checks that Packer has made this machine for a build, whatever its template has put there. Packer
+# names its builder in the environment of each provisioner.
+# The builders null and file make no machine, and the provisioner shell-local runs on the computer that runs Packer.
+built_by_packer() {
+  local pid builder
+  for pid in $(callers); do
+    if grep -qs '^packer' "/proc/$pid/comm"; then return 1; fi
+  done
+  builder=$(inherited PACKER_BUILDER_TYPE)
   [[ $builder && $builder != null && $builder != file ]]
 }
 
-# refuse_used SIGNS: ends the script, with the signs and what it would have erased.
-refuse_used() {
-  {
-    echo "muster: nothing was changed: this machine seems to be in use:"
-    indent <<<"$1"
-    echo "The script would install packages, stop the container runtime, and erase:"
-    list_erased | indent
-    echo "Nobody might be able to log in afterwards. Copy the script to a new virtual machine or a chroot, and run it there."
-    echo "Only if this very machine is to become an image, run the script again with --erase-this-machine."
-  } >&2
+# stop_at_signs SIGNS: prints the signs and what the script would erase. Then it ends the script, unless a person at a
+# terminal types the machine's name. Unlike "yes", that makes people see on which machine they are.
+stop_at_signs() {
+  local name answer
+  echo "muster: nothing was changed: this machine seems to be in use:"
+  indent <<<"$1"
+  echo "The script would install packages, stop the container runtime, and erase:"
+  list_erased | indent
+  echo "Nobody might be able to log in afterwards. Copy the script to a new virtual machine or a chroot, and run it there."
+  if [[ -t 0 && -t 2 ]] && at_a_prompt; then
+    name=$(command uname -n)
+    read -r -t 300 -p "If this very machine is to become an image, type its name, $name. Anything else stops: " answer
+    if [[ $answer && $answer == "$name" ]]; then return; fi
+  fi
+  echo "Only if this very machine is to become an image, run the script again with --erase-this-machine."
   exit 1
-}
+} >&2
 indent() { sed 's/^/  /'; }
