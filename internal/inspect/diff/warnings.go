@@ -32,12 +32,13 @@ func (c change) warnings() []string {
 	all := c.cannotTake()
 	all = append(all, c.componentFiles()...)
 	all = append(all, c.keptLabels()...)
+	gone := c.gonePlanes()
 	if other := c.otherCluster(); other != "" {
 		all = append(all, "the new control planes would start "+other)
-	} else if gone := c.gonePlanes(); 2*len(gone) > len(c.before.planes) {
-		all = append(all, fmt.Sprintf("the spec no longer has %s, which are most of the control planes: the cluster loses quorum if "+
-			"their machines go at once; take out one at a time, as docs/nodes.md says under \"Remove a control plane\"",
-			problem.Names(gone)))
+	} else if len(gone) > 1 && 2*len(gone) >= len(c.before.planes) {
+		all = append(all, fmt.Sprintf("the spec no longer has %s, which are at least half of the control planes: the cluster loses "+
+			"quorum if their machines go at once; take out one at a time, as docs/nodes.md says under "+
+			"\"Remove a control plane\"", problem.Names(gone)))
 	}
 	if names := c.unknownToHolders(); len(names) > 0 {
 		all = append(all, fmt.Sprintf("control planes that run do not know %s, so two machines would have the virtual IP at once; "+

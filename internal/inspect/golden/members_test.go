@@ -18,7 +18,11 @@ import (
 )
 
 const (
-	onePlane    = "  nodes: [{name: k8s, role: control-plane, address: 10.0.0.1}]\n"
+	onePlane  = "  nodes: [{name: k8s, role: control-plane, address: 10.0.0.1}]\n"
+	twoPlanes = `  nodes:
+    - {name: k8s, role: control-plane, address: 10.0.0.1}
+    - {name: b, role: control-plane, address: 10.0.0.2}
+`
 	threePlanes = `  nodes:
     - {name: k8s, role: control-plane, address: 10.0.0.1}
     - {name: b, role: control-plane, address: 10.0.0.2, labels: {a: b}}
@@ -71,6 +75,8 @@ func TestDangers(t *testing.T) {
 
 		"renamed":       {was: onePlane, is: strings.Replace(onePlane, "k8s", "cp", 1), want: "a second cluster"},
 		"most are gone": {was: threePlanes, is: onePlane, want: "no longer has b and c.*quorum"},
+		"half are gone": {was: twoPlanes + "    - {name: c, role: control-plane, address: 10.0.0.3}\n" +
+			"    - {name: d, role: control-plane, address: 10.0.0.4}\n", is: twoPlanes, want: "no longer has c and d.*quorum"},
 		"podSubnet":     {was: threePlanes, is: threePlanes + "  kubernetes: {networking: {podSubnet: 10.50.0.0/16}}\n", want: "podSubnet was"},
 		"a downgrade":   {was: kubernetes("version: v1.35.11"), is: kubernetes("version: v1.34.4"), want: "a downgrade"},
 		"another CNI":   {was: onePlane, is: onePlane + "  cni: {cilium: {}}\n", want: "was flannel and is cilium"},
