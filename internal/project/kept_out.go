@@ -123,6 +123,15 @@ func (k *keeper) askRepository(file, way, top string, options ...string) (string
 		}
 		return "git ignores it", nil
 	}
+	entry, err := git(k.ctx, top, "", append(options, "--literal-pathspecs", "ls-files", "-v", "-z", "--", below)...)
+	if err != nil {
+		return "", err
+	}
+	// git has a placeholder then, and people fill in the secret. The tags are those of skip-worktree and assume-unchanged.
+	if len(entry) > 0 && slices.Contains([]string{"S " + below, "s " + below, "h " + below}, entry[0]) {
+		k.unshared = append(k.unshared, file)
+		return "git ignores its changes", nil
+	}
 	filter, err := git(k.ctx, top, question, append(options, "check-attr", "-z", "--stdin", "filter")...)
 	if err != nil {
 		return "", err
