@@ -18,12 +18,15 @@ remove() {
   find "$prefix/share/doc/muster" -type d -empty -delete
 }
 
+# Checks whether bin/gen is another program. The list does not tell: an older build wrote none, and the program may have
+# been replaced since. Go writes the name of the main package into every binary.
+is_another() { [ -e "$prefix/bin/gen" ] && ! grep -qF muster/cmd/gen "$prefix/bin/gen"; }
+
 case $1 in
 install)
   gen=${3:?$usage} folder=${4:?$usage}
   files=$({ echo bin/gen && echo "$list" && (cd "$folder" && find share ! -type d); } | LC_ALL=C sort)
-  # An older build wrote no list. Go writes the name of the main package into every binary.
-  if [ -e "$prefix/bin/gen" ] && [ ! -e "$prefix/$list" ] && ! grep -qF muster/cmd/gen "$prefix/bin/gen"; then
+  if is_another; then
     echo "install: $prefix/bin/gen is another program, so nothing was installed. Move it away, or name another PREFIX." >&2
     exit 1
   fi
@@ -40,6 +43,10 @@ uninstall)
   if [ ! -e "$prefix/$list" ]; then
     echo "uninstall: there is no $prefix/$list, so nothing was removed. Name the PREFIX of make install." >&2
     echo "An older build wrote no such list: run make install once more, and then make uninstall." >&2
+    exit 1
+  fi
+  if is_another; then
+    echo "uninstall: $prefix/bin/gen is another program now, so nothing was removed. Move it away for this command." >&2
     exit 1
   fi
   grep -vxF "$list" "$prefix/$list" | remove

@@ -49,7 +49,7 @@ func TestInstallAndUninstall(t *testing.T) {
 	built, prefix := t.TempDir(), filepath.Join(t.TempDir(), "my prefix")
 	const theirs, list = "share/man/man1/gen-theirs.1.gz", "share/doc/muster/installed-files"
 	for _, file := range []string{"gen", "share/man/man1/gen.1.gz", "share/doc/muster/docs/old page.md"} {
-		write(t, filepath.Join(built, file), "ours")
+		write(t, filepath.Join(built, file), "of muster/cmd/gen")
 	}
 	write(t, filepath.Join(prefix, theirs), "theirs")
 	write(t, filepath.Join(prefix, "bin/gen"), "theirs")
@@ -66,6 +66,11 @@ func TestInstallAndUninstall(t *testing.T) {
 	}
 	run(t, "../..", true, "make uninstall", install...)
 	has(t, prefix, "bin/gen", "share/doc/muster/docs/new.md", list, theirs, "share/man/man1/gen.1.gz")
+
+	write(t, filepath.Join(prefix, "bin/gen"), "theirs, which has replaced ours")
+	run(t, "../..", false, "is another program", install...)
+	run(t, "../..", false, "is another program", "mk/install.sh", "uninstall", prefix)
+	write(t, filepath.Join(prefix, "bin/gen"), "muster/cmd/gen")
 
 	run(t, "../..", true, "removed", "make", "uninstall", "PREFIX="+prefix)
 	has(t, prefix, theirs)
