@@ -107,6 +107,13 @@ settle() {
   while udevadm settle; [ "$before" != "$(echo "$BLOCK"/*)" ]; do before=$(echo "$BLOCK"/*) && sleep 3; done
 }
 
+# seconds: prints for how long the machine has run. Its clock may be set meanwhile.
+seconds() { cut -d . -f 1 /proc/uptime; }
+
+# deserted SECONDS: is true if gen, last heard at that time, has been gone for 15 minutes. The machine may be a server
+# that is needed, so it then restarts, unless its disk is begun.
+deserted() { [ $(($(seconds) - $1)) -ge 900 ]; }
+
 # has DIGEST: checks standard input.
 has() { [ "$(md5sum)" = "$1  -" ]; }
 

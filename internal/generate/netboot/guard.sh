@@ -38,6 +38,7 @@ follow() {
     case ${words[0]} in
       say) echo "muster: ${words[*]:1}" >&2 ;;
       disk | piece | zeros)
+        touch "$WORK/begun"
         write_line "${words[@]}" || refuse "${failed:-a piece did not arrive}" "it tries again; check the disk and its cable"
         ;;
       restart) systemctl --no-block reboot ;;
@@ -47,13 +48,23 @@ follow() {
   return 1
 }
 
+# unanswered ends a try that gen has not answered. systemd starts the next.
+unanswered() {
+  if [ ! -e "$WORK/begun" ] && deserted "$(cat "$WORK/heard" 2>/dev/null || echo 0)"; then
+    echo "muster: gen serve has been gone for 15 minutes, and nothing was written; restarting" >&2
+    systemctl --no-block reboot
+  fi
+  exit 1
+}
+
 before() {
   local device
   rm -f "$chosen"
   mkdir -p "$WORK"
   settle
   report >"$WORK/report" 2>/dev/null
-  ask report "$WORK/answer" --data-binary "@$WORK/report" || exit 1
+  ask report "$WORK/answer" --data-binary "@$WORK/report" || unanswered
+  seconds >"$WORK/heard"
   follow <"$WORK/answer" || exit 1
   wipefs --all --force --quiet "$disk" || refuse "$disk cannot be written" "replace it, or write another as its disk"
   read_disk "$disk" 0 4096 >"$WORK/mark"

@@ -23,6 +23,7 @@ import (
 const machineFunctions = `BLOCK=$MUSTER_ROOT/block
 udevadm() { case $* in *property*) echo "ID_SERIAL=$(cat "$BLOCK/${5##*/}/serial")" ;; esac; }
 sleep() { :; }
+seconds() { cat "$MUSTER_ROOT/seconds" 2>/dev/null || echo 0; }
 systemctl() { echo "$*" >>"$MUSTER_ROOT/restarted"; }
 journalctl() { echo "cannot fetch $server/assets"; }
 `
@@ -288,6 +289,34 @@ func TestNoBootOrderWithoutItsEntry(t *testing.T) {
 	got := inScript(t, `VARIABLES=$WORK/variables; mkdir -p $VARIABLES/Boot0002-$GLOBAL
 printf 'variable Boot0002 AA==\nvariable BootOrder AA==\n' | follow; ls $VARIABLES`)
 	if !strings.Contains(got, "the firmware refuses the variable Boot0002") || strings.Contains(got, "BootOrder") {
+		t.Error(got)
+	}
+}
+
+func TestGuardRestartsWhenGenIsGone(t *testing.T) {
+	m := newLoopMachine(t, "disk a; mkfs.ext4 -q a", "")
+	restarts := func(seconds int, gone bool) bool {
+		m.gone = gone
+		m.shell(fmt.Sprintf("echo %d >seconds; : >restarted", seconds))
+		m.run("before")
+		return strings.Contains(m.shell("cat restarted"), "reboot")
+	}
+	if restarts(1000, false) || restarts(1899, true) || !restarts(1900, true) {
+		t.Error("a refused machine does not restart 15 minutes after the last answer")
+	}
+	m.job.Reinstall = "request"
+	m.job.Known = Identity{"a", 160 * mib}
+	if restarts(2000, false) || restarts(9000, true) {
+		t.Error("it restarts with a disk that is begun")
+	}
+}
+
+func TestInstallerRestartsWhenGenIsGone(t *testing.T) {
+	got := inScript(t, `seconds() { echo "$now"; }; reboot() { echo "reboot at $now"; }; news() { :; }
+turn() { now=$1; echo "$2" >$WORK/answer; take_turn; }
+send_report() { grep -q . $WORK/answer; }
+turn 1000 end; turn 1899; turn 1900; turn 2000 'disk /no/disk'; turn 9000`)
+	if got != "gen serve has been gone for 15 minutes, and nothing was written; restarting\nreboot at 1900" {
 		t.Error(got)
 	}
 }

@@ -64,6 +64,17 @@ send_report() {
   return 1
 }
 
+# take_turn: reports once, and follows the answer. disk is set from the first plan on.
+take_turn() {
+  if send_report; then
+    follow <"$WORK/answer" || say "${failed:-a piece did not arrive; asking gen serve again}"
+    heard=$(seconds)
+  elif [ -z "$disk" ] && deserted "$heard"; then
+    say "gen serve has been gone for 15 minutes, and nothing was written; restarting"
+    reboot -f
+  fi
+}
+
 main() {
   export PATH=/usr/sbin:/usr/bin
   url=$(sed 's/.*muster\.url=\([^ ]*\).*/\1/' /proc/cmdline) mac=$(sed 's/.*muster\.mac=\([^ ]*\).*/\1/' /proc/cmdline)
@@ -74,9 +85,9 @@ main() {
   while :; do
     settle
     report >"$WORK/report" 2>/dev/null
-    if send_report; then follow <"$WORK/answer" || say "${failed:-a piece did not arrive; asking gen serve again}"; fi
+    take_turn
   done
 }
 
-last=''
+last='' disk='' heard=0
 main
