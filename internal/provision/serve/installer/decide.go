@@ -3,8 +3,6 @@ package installer
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 )
 
@@ -89,7 +87,7 @@ func Decide(j Job, r *Report) Decision {
 	case disk.free(), j.Reinstall != "" && j.isMeant(disk, disks):
 	case j.isMeant(disk, disks):
 		return Decision{Refusal: j.adviseErasing(disk)}
-	case j.Reinstall == "" && !j.Begun && isUnique(disk, disks):
+	case j.Reinstall == "" && !j.Begun && isUnique(disk, disks) && !j.missesKernelName(disks):
 		return Decision{Refusal: j.adviseErasing(disk), Disk: disk, Offered: true}
 	default:
 		return Decision{Refusal: j.demandName(disk)}
@@ -190,11 +188,10 @@ func (j Job) checkMachine(r *Report) *Refusal {
 			if !l.signed {
 				return refuse(wayOut, "Secure Boot would refuse %s of %s, which is not signed", l.path, i.name)
 			}
-			for _, component := range slices.Sorted(maps.Keys(l.generations)) {
-				if has, needs := l.generations[component], level[component]; has < needs {
-					return refuse(wayOut, "Secure Boot would refuse %s of %s, which is revoked: it has SBAT generation %s,%d, "+
-						"and this machine demands %d", l.path, i.name, component, has, needs)
-				}
+			component := l.revokedBy(level)
+			if component != "" {
+				return refuse(wayOut, "Secure Boot would refuse %s of %s, which is revoked: it has SBAT generation %s,%d, "+
+					"and this machine demands %d", l.path, i.name, component, l.generations[component], level[component])
 			}
 		}
 	}

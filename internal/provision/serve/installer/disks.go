@@ -42,6 +42,12 @@ func (j Job) hasNode(d Disk) bool {
 	return node
 }
 
+// HasSystemOf reports whether a disk has a whole installation of that node of the job's cluster.
+func (j Job) HasSystemOf(node string, d Disk) bool {
+	j.Node = node
+	return j.hasNode(d)
+}
+
 func filter(disks []Disk, keep func(Disk) bool) []Disk {
 	return slices.DeleteFunc(slices.Clone(disks), func(d Disk) bool { return !keep(d) })
 }

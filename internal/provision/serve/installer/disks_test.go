@@ -59,6 +59,7 @@ func TestReinstallNeedsProof(t *testing.T) {
 		{"no name at all", "disk /dev/xvda\nsize 21474836480\nsector 512\ncontent data 0\n", Job{}, "*fill it with zeros*"},
 		{"a mount by the kernel's name", data("sda", "xfs") + data("sdb", "gpt"),
 			Job{Mounts: []string{"/dev/sdb"}, Reinstall: "r"}, unproven},
+		{"the disk of a mount has moved up, so nothing is offered", data("sda", "xfs"), Job{Mounts: []string{"/dev/sdb1"}}, unproven},
 		{"the known disk", ceph, Job{Known: sdaIdentity, Reinstall: "r"}, "erases /dev/sda"},
 		{"the known disk, without a request", ceph, Job{Known: sdaIdentity}, "* => gen serve -reinstall n1 erases " + sdaText},
 		{"named by its ID", ceph, Job{Disk: sdaByID, Known: dead, Reinstall: "r"}, "erases /dev/sda"},

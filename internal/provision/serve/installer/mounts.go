@@ -75,6 +75,15 @@ func isFound(device string, all []Disk) bool {
 	return slices.ContainsFunc(all, func(d Disk) bool { return d.names(device) })
 }
 
+// missesKernelName reports whether a mount has a kernel's name that no disk has now. When the system's disk has died,
+// the disk of that mount has got another.
+func (j Job) missesKernelName(all []Disk) bool {
+	return slices.ContainsFunc(j.Mounts, func(mount string) bool {
+		device := canonical(mount)
+		return kernelName.MatchString(device) && !isFound(device, all)
+	})
+}
+
 // mountOf returns a mount that names the disk, or nothing.
 func (j Job) mountOf(d Disk, all []Disk) string {
 	for _, mount := range j.Mounts {

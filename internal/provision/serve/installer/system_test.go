@@ -3,6 +3,8 @@ package installer
 import (
 	"bytes"
 	"compress/gzip"
+	"debug/pe"
+	"encoding/binary"
 	"fmt"
 	"io"
 	"net"
@@ -81,5 +83,38 @@ func TestBootFiles(t *testing.T) {
 func TestModulesOfAnotherKernel(t *testing.T) {
 	if _, err := fetched(t, "another"); !strings.Contains(fmt.Sprint(err), "have different kernels") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// shimWith returns a UEFI program with a section .sbatlevel, whose name is too long for its header.
+func shimWith(t *testing.T, automatic, latest string) []byte {
+	const namesAt, sectionAt = 512, 1024
+	section := le.AppendUint32(make([]byte, 4), 8)
+	section = le.AppendUint32(section, uint32(8+len(automatic)+1))
+	section = append(section, automatic+"\x00"+latest+"\x00"...)
+	var out bytes.Buffer
+	for _, header := range []any{
+		pe.FileHeader{Machine: pe.IMAGE_FILE_MACHINE_AMD64, NumberOfSections: 1, PointerToSymbolTable: namesAt},
+		pe.SectionHeader32{Name: [8]byte{'/', '4'}, PointerToRawData: sectionAt, SizeOfRawData: uint32(len(section))},
+	} {
+		err := binary.Write(&out, le, header)
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	program := append(padded(out.Bytes(), namesAt), "\x0f\x00\x00\x00.sbatlevel\x00"...)
+	return append(padded(program, sectionAt), section...)
+}
+
+func TestShimRevokesAnImage(t *testing.T) {
+	for automatic, want := range map[string]string{
+		"sbat,1,2024040900\nshim,4\ngrub,4\n": "",
+		"sbat,1,2025021800\nshim,4\ngrub,5\n": `\EFI\os\grubx64.efi of os.qcow2, which has SBAT generation grub,4 and needs 5`,
+	} {
+		shim := shimWith(t, automatic, "sbat,1,2030010100\ngrub,9\n")
+		s := &System{architecture: "amd64", files: map[string][]byte{"bootnetx64.efi": shim}}
+		if got := s.Revokes(testImage()); got != want {
+			t.Errorf("with %q: got %q, want %q", automatic, got, want)
+		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"encoding/base64"
 	"fmt"
 	"io"
+	"maps"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -126,4 +128,48 @@ func bootEntry(r *Report, esp partition, path string) (lines []string) {
 		lines = append(lines, set("BootOrder", slices.Concat(slices.Insert(order, place, own)...)))
 	}
 	return lines
+}
+
+// shimLevel returns the generations that a shim makes its machine demand, or nil if it names none. The section has a
+// version, and then the offsets of two texts, of which shim applies the first by itself. See sbat_var.S of shim 16.1.
+func shimLevel(shim []byte) map[string]int {
+	file, err := pe.NewFile(bytes.NewReader(shim))
+	if err != nil {
+		return nil
+	}
+	section := file.Section(".sbatlevel")
+	if section == nil {
+		return nil
+	}
+	data, err := section.Data()
+	if err != nil || len(data) < 12 || le.Uint32(data) != 0 {
+		return nil
+	}
+	at := min(4+uint64(le.Uint32(data[4:])), uint64(len(data)))
+	text, _, _ := bytes.Cut(data[at:], []byte{0})
+	return generations(text)
+}
+
+// revokedBy returns a component of which the loader has a lower generation than the level, or nothing.
+func (l loader) revokedBy(level map[string]int) string {
+	for _, component := range slices.Sorted(maps.Keys(l.generations)) {
+		if l.generations[component] < level[component] {
+			return component
+		}
+	}
+	return ""
+}
+
+// Revokes names a boot loader of the image that no machine with Secure Boot starts after it has run the installer's
+// shim, or returns nothing.
+func (s *System) Revokes(i *Image) string {
+	level := shimLevel(s.files[path.Base(s.BootFile(true))])
+	for _, l := range i.loaders {
+		component := l.revokedBy(level)
+		if component != "" {
+			return fmt.Sprintf("%s of %s, which has SBAT generation %s,%d and needs %d", l.path, i.name, component,
+				l.generations[component], level[component])
+		}
+	}
+	return ""
 }
