@@ -19,6 +19,7 @@ import (
 	"muster/internal/generate"
 	"muster/internal/operate"
 	"muster/internal/provision/serve"
+	"muster/internal/rendezvous/backup"
 )
 
 func (o *options) serve() *cobra.Command {
@@ -89,7 +90,12 @@ func (o *options) install(ctx context.Context, run *serve.Command, from string) 
 	return o.tellEndOfServe(err)
 }
 
-func (o *options) writeToServe(ctx context.Context) (*generate.Result, error) {
+func (o *options) writeToServe(ctx context.Context, restore backup.Mark) (*generate.Result, error) {
+	if restore.SHA256 != "" {
+		o.say(fmt.Sprintf("%s has the boot configs of a restore that is not finished, so control planes wait for its backup: "+
+			"keep gen restore running. To give the restore up, stop gen serve and run gen -out %s", o.out, shell.Word(o.out)))
+		return o.writeRestore(ctx, &restore, nil)
+	}
 	result, _, err := o.write(ctx)
 	if err != nil {
 		return nil, err

@@ -12,11 +12,12 @@ import (
 	"muster/internal/operate"
 	"muster/internal/project"
 	"muster/internal/provision/vm"
+	"muster/internal/rendezvous/backup"
 )
 
 // Command is a whole run of gen serve. Its functions do the steps that print something.
 type Command struct {
-	// Options get Result, Bundle, State, Link and Cluster from the steps.
+	// Options get Result, Bundle, State, Link, Cluster, Restore and Mark from the steps.
 	Options
 	Project *project.Project
 	Archive debian.Archive
@@ -24,8 +25,8 @@ type Command struct {
 	Interface string
 	Port      uint16
 
-	// Render writes the output folder.
-	Render  func(context.Context) (*generate.Result, error)
+	// Render writes the output folder. If the mark is not zero, control planes wait for the backup of that restore.
+	Render  func(context.Context, backup.Mark) (*generate.Result, error)
 	Connect func(*generate.Result) (*operate.Cluster, error)
 	// Report runs a check of the spec, shows its problems, and fails if there are errors.
 	Report func(check func(*problem.List) (*generate.Result, error)) (*generate.Result, error)
@@ -97,7 +98,9 @@ func (c *Command) render(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	c.Result, err = c.Render(ctx)
+	c.Mark = c.Project.Mark
+	c.Restore = c.Mark()
+	c.Result, err = c.Render(ctx, c.Restore)
 	if err != nil {
 		return err
 	}

@@ -77,3 +77,15 @@ func TestMountsAndLabelsReachTheDecision(t *testing.T) {
 		"signature gpt\nholds FS_LABEL_ENC ROOT\nend\n")
 	has(t, answer, "has a file system with LABEL=ROOT")
 }
+
+func TestOwnInstallerWithAnEarlierConfig(t *testing.T) {
+	s := newSite(t, flatcar)
+	base := s.base(cp)
+	s.ignition(cp, base+"/nodes/cp/config.ign")
+	s.Result = resultOf(t, strings.Replace(flatcar, "192.168.31.130", "192.168.31.140", 1))
+	must(t, s.start())
+	has(t, s.guarded(cp, base).write(), "the boot config has changed\nrestart\n")
+	s.ignition(cp, base+"/nodes/cp/config.ign")
+	must(t, s.start())
+	must(t, s.guarded(cp, base).write())
+}

@@ -161,6 +161,9 @@ func (s *Server) serveTicket(w http.ResponseWriter, r *http.Request, t *target, 
 		m.reach(running, s.Now())
 	case isDocument:
 		m.reach(checking, s.Now())
+		fetched := *m.record
+		fetched.Fetched = m.digest
+		isDocument = s.store(m, fetched)
 	}
 	s.mu.Unlock()
 	a, found := t.assets[below]

@@ -30,8 +30,15 @@ func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *machine)
 		return
 	}
 	decision := installer.Decide(s.job(m, before), report)
+	if decision.Plan != nil && s.hasEarlierConfig(m) {
+		serveData(w, r, []byte("say nothing was written; restarting, because the boot config has changed\nrestart\nend\n"), true)
+		return
+	}
 	if decision.Plan != nil {
-		refusal := s.leave(r.Context(), m, decision.Erases)
+		refusal := s.checkRestore(m)
+		if refusal == nil {
+			refusal = s.leave(r.Context(), m, decision)
+		}
 		if refusal != nil {
 			decision = installer.Decision{Refusal: refusal}
 		}
@@ -45,6 +52,34 @@ func (s *Server) serveReport(w http.ResponseWriter, r *http.Request, m *machine)
 		return
 	}
 	serveData(w, r, decision.Answer(), true)
+}
+
+// hasEarlierConfig reports whether a system's own installer would write a boot config that it has fetched before the
+// spec changed. Its disk would be chosen by the mounts of one spec, and formatted by those of another.
+func (s *Server) hasEarlierConfig(m *machine) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !m.usesIPXE() || m.Fetched == "" || m.Fetched == m.digest {
+		return false
+	}
+	s.notice("%s restarts, because its installer has an earlier boot config: let it boot from the network again", m.name)
+	return true
+}
+
+// checkRestore refuses a control plane if a restore has begun since this run rendered its boot config. With that config it
+// would make an empty cluster, or wait for another backup.
+func (s *Server) checkRestore(m *machine) *installer.Refusal {
+	if !m.Target.IsControlPlane() {
+		return nil
+	}
+	mark := s.Mark()
+	if mark.SHA256 == "" || mark.SHA256 == s.Restore.SHA256 && mark.Began == s.Restore.Began {
+		return nil
+	}
+	return &installer.Refusal{
+		Cause:  "a restore has begun after this gen serve was started, so " + m.name + " would not wait for its backup",
+		WayOut: "stop gen serve, and run the same command again",
+	}
 }
 
 // A machine that is refused for mostRefused restarts, because it may be a server that is needed. For staysAway it gets no

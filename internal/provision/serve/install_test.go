@@ -388,3 +388,13 @@ func FuzzRequests(f *testing.F) {
 		}
 	})
 }
+
+func TestWarningOfARevokedImage(t *testing.T) {
+	s := newSite(t, head)
+	if notices := s.status(true).Notices; notices != nil {
+		t.Error(notices)
+	}
+	s.loaders["amd64"] = fakeLoaders{revokes: "its GRUB"}
+	must(t, s.takeStock(t.Context()))
+	has(t, s.status(true).Notices, "shim revokes its GRUB")
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"muster/internal/operate/status"
 	"muster/internal/provision/serve/installer"
@@ -13,7 +14,7 @@ import (
 
 // leave takes a node whose disk is about to be written out of the cluster, or else the rendezvous would refuse the new
 // system. It refuses to erase a control plane that may still be a member, whose disk may be the only way back to quorum.
-func (s *Server) leave(ctx context.Context, m *machine, erases bool) *installer.Refusal {
+func (s *Server) leave(ctx context.Context, m *machine, d installer.Decision) *installer.Refusal {
 	s.mu.Lock()
 	before := *m.record
 	s.mu.Unlock()
@@ -21,7 +22,12 @@ func (s *Server) leave(ctx context.Context, m *machine, erases bool) *installer.
 		return nil
 	}
 	view := s.Cluster.Look(ctx)
+	refusal := s.checkOtherPlanes(m, d, view)
+	if refusal != nil {
+		return refusal
+	}
 	node := nodeOf(view, m.name)
+	isPlane := m.Target.IsControlPlane() || before.Member || isMember(node)
 	wasIn := node.Closed || node.Machine != ""
 	var err error
 	switch {
@@ -39,8 +45,8 @@ func (s *Server) leave(ctx context.Context, m *machine, erases bool) *installer.
 	case err == nil && wasIn:
 		s.notice("%s is taken out of the cluster, and may join again", m.name)
 	case err == nil:
-	case m.Target.IsControlPlane() && s.givesUpCluster(m, view):
-	case m.Target.IsControlPlane() && erases:
+	case isPlane && s.givesUpCluster(m, view):
+	case isPlane && d.Erases:
 		return &installer.Refusal{
 			Cause: fmt.Sprintf("its disk is not erased, because %s may still be a member of etcd: %v", m.name, err),
 			WayOut: fmt.Sprintf("stop gen serve, and let the control planes start from their disks. When the cluster answers, run "+
@@ -71,8 +77,82 @@ func (s *Server) givesUpCluster(m *machine, view status.View) bool {
 	}
 	return !slices.ContainsFunc(view.Nodes, func(n rendezvous.Node) bool {
 		inSpec := slices.ContainsFunc(planes, func(p *machine) bool { return p.name == n.Name })
-		return n.Role == credential.ControlPlane && n.Closed && !n.Revoked && !inSpec
+		return isMember(n) && !inSpec
 	})
+}
+
+func isMember(n rendezvous.Node) bool {
+	return n.Role == credential.ControlPlane && n.Closed && !n.Revoked
+}
+
+// noteMembers records which nodes are control planes, for the time when the cluster has no quorum to say it. It includes
+// those that the spec no longer has. The caller holds the lock.
+func (s *Server) noteMembers(view status.View) {
+	if view.Failure != nil {
+		return
+	}
+	changed := false
+	for key, r := range s.records {
+		name, _, _ := strings.Cut(key, " ")
+		member := isMember(nodeOf(view, name))
+		changed = changed || r.Member != member
+		r.Member = member
+	}
+	if !changed {
+		return
+	}
+	err := s.save()
+	if err != nil {
+		s.notice("gen cannot note which nodes are control planes: %v", err)
+	}
+}
+
+// members returns the control planes that the cluster has, or without an answer those that it may have. The caller holds
+// the lock.
+func (s *Server) members(view status.View) (names []string) {
+	for _, n := range view.Nodes {
+		if isMember(n) {
+			names = append(names, n.Name)
+		}
+	}
+	if view.Failure == nil {
+		return names
+	}
+	for key, r := range s.records {
+		if r.Member {
+			name, _, _ := strings.Cut(key, " ")
+			names = append(names, name)
+		}
+	}
+	for _, plane := range s.controlPlanes() {
+		names = append(names, plane.name)
+	}
+	return names
+}
+
+// checkOtherPlanes refuses to erase the system of a control plane under another name, as after a node was renamed or two
+// MAC addresses were swapped. That control plane would not be taken out of the cluster.
+func (s *Server) checkOtherPlanes(m *machine, d installer.Decision, view status.View) *installer.Refusal {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !d.Erases || s.givesUpCluster(m, view) {
+		return nil
+	}
+	job := s.job(m, *m.record)
+	for _, name := range s.members(view) {
+		moved := slices.ContainsFunc(s.machines, func(other *machine) bool { return other.name == name && other.Written != "" })
+		if name == m.name || moved || !job.HasSystemOf(name, d.Disk) {
+			continue
+		}
+		return &installer.Refusal{
+			Cause: fmt.Sprintf("%s is not erased, because it has the system of the control plane %s, which may still be a member of etcd",
+				d.Disk, name),
+			WayOut: fmt.Sprintf("check the mac of %s. If this machine is to stop being %s, remove that node first, as docs/nodes.md says "+
+				`under "Remove a control plane"; if %[2]s runs on another machine now, fill this disk with zeros from a live system`,
+				m.name, name),
+		}
+	}
+	return nil
 }
 
 func (s *Server) controlPlanes() []*machine {

@@ -146,3 +146,40 @@ func TestFirstInstallationOnUsedDisk(t *testing.T) {
 	must(t, s.machine(cp).install())
 	must(t, used.install())
 }
+
+// planesView is what the rendezvous says of control planes that are Ready.
+func planesView(names ...string) status.View {
+	view := readyView(names...)
+	for i := range view.Nodes {
+		view.Nodes[i].Role = credential.ControlPlane
+	}
+	return view
+}
+
+func TestControlPlaneThatTheSpecCallsAnotherThing(t *testing.T) {
+	const byID = ", disk: /dev/disk/by-id/ata-S1"
+	for name, c := range map[string]struct{ line, want string }{
+		"cp2": {"name: cp2, role: worker", "cp2 may still be a member"},
+		"w2":  {"name: w2, role: worker" + byID, "the system of the control plane cp2"},
+		"new": {"name: new, role: control-plane" + byID, "the system of the control plane cp2"},
+	} {
+		s, machines := installedPlanes(t, 2)
+		machines[1].ask = func(from, path string, body ...string) (int, string) {
+			for i := range body {
+				body[i] = strings.Replace(body[i], "serial S1\n", "serial S1\nlink /dev/disk/by-id/ata-S1\n", 1)
+			}
+			return s.ask(from, path, body...)
+		}
+		s.see(planesView("cp", "cp2"))
+		s.Result = resultOf(t, strings.Replace(withPlanes(2), "name: cp2, role: control-plane", c.line, 1))
+		s.cluster.refusal = errors.New("cannot remove")
+		for _, s.cluster.view = range []status.View{unanswered, planesView("cp", "cp2")} {
+			must(t, s.start(reinstall(name)))
+			has(t, machines[1].write(), c.want)
+		}
+
+		s.see(planesView("cp"))
+		s.cluster.view = planesView("cp")
+		must(t, machines[1].install())
+	}
+}

@@ -145,6 +145,7 @@ func (s *Server) takeStock(ctx context.Context) error {
 	for _, m := range s.machines {
 		if m.due() {
 			m.phase = off
+			s.warnOfShim(m)
 			continue
 		}
 		m.phase = running
@@ -157,6 +158,19 @@ func (s *Server) takeStock(ctx context.Context) error {
 			"see docs/nodes.md", strings.Join(changed, ", "))
 	}
 	return nil
+}
+
+// warnOfShim speaks before a machine boots, because the installer finds a revoked image only after its shim has changed
+// the firmware. The caller holds the lock.
+func (s *Server) warnOfShim(m *machine) {
+	if m.image == nil {
+		return
+	}
+	revoked := s.loaders[m.architecture()].Revokes(m.image)
+	if revoked != "" {
+		s.notice("before a machine with Secure Boot starts from the network, take a newer image or switch Secure Boot off: the "+
+			"installer's shim revokes %s. A system of that age on the machine's disk would no longer start either", revoked)
+	}
 }
 
 // finish records that a node has its user-data. The caller holds the lock.
@@ -188,6 +202,7 @@ func (s *Server) see(view status.View) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.view = view
+	s.noteMembers(view)
 	for i, joined := range view.Machines(s.names()) {
 		m := s.machines[i]
 		isIn := joined.Ready || nodeOf(view, m.name).Closed

@@ -20,11 +20,15 @@ type record struct {
 	Begun bool `json:"begun,omitempty"`
 	// Written is the digest of the boot config on the disk.
 	Written string `json:"written,omitempty"`
+	// Fetched is the digest of the boot config that a system's own installer has got last.
+	Fetched string `json:"fetched,omitempty"`
 	// Disk is the one that the node was written to. Offered is one that gen has advised to erase before that.
 	Disk    installer.Identity `json:"disk,omitzero"`
 	Offered installer.Identity `json:"offered,omitzero"`
 	// Joined is true once gen has seen that the installed system is in the cluster.
 	Joined bool `json:"joined,omitempty"`
+	// Member is true if the cluster's last answer had a control plane of this name, whatever the spec says now.
+	Member bool `json:"member,omitempty"`
 	// Left is true if gen has seen that the system before this one was out of the cluster.
 	Left bool `json:"left,omitempty"`
 	// Reinstall tells one request to erase the disk from the next. In a run that does not name the node the request is

@@ -30,6 +30,7 @@ import (
 	"muster/internal/generate"
 	"muster/internal/operate"
 	"muster/internal/operate/status"
+	"muster/internal/project"
 	"muster/internal/provision/serve/installer"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets"
@@ -110,7 +111,7 @@ func siteOf(t testing.TB, text string) *site {
 		return macOf(ip.String())
 	}
 	s.Server = &Server{Options: Options{Result: resultOf(t, text), Bundle: secrets.Test(), Out: t.TempDir(), State: t.TempDir(),
-		Link: link, Cluster: s.cluster, Now: func() time.Time { return s.now }}}
+		Link: link, Cluster: s.cluster, Mark: (&project.Project{Out: s.from}).Mark, Now: func() time.Time { return s.now }}}
 	for _, name := range []string{"pxe.vmlinuz", "pxe_image.cpio.gz", "image.bin.bz2", "image.bin.bz2.sig"} {
 		name = "flatcar_production_" + name
 		s.put(name, name)
@@ -165,7 +166,9 @@ func smallImage() []byte {
 	return image
 }
 
-type fakeLoaders struct{}
+type fakeLoaders struct{ revokes string }
+
+func (f fakeLoaders) Revokes(*installer.Image) string { return f.revokes }
 
 var largeFile = make([]byte, 32<<20)
 

@@ -25,6 +25,7 @@ import (
 	"muster/internal/project"
 	"muster/internal/provision/serve/installer"
 	"muster/internal/render"
+	"muster/internal/rendezvous/backup"
 	"muster/internal/secrets"
 )
 
@@ -36,6 +37,9 @@ type Options struct {
 	Out, State string
 	Link       Link
 	Cluster    Cluster
+	// Restore is the unfinished restore that Result was rendered for, or zero. Mark reads the one that Out has now.
+	Restore backup.Mark
+	Mark    func() backup.Mark
 	// Reinstall are the nodes whose disks may be erased.
 	Reinstall []string
 	// Pools are NAME=PREFIX: machines whose MAC address begins so boot as that pool.
@@ -83,6 +87,7 @@ func (t *target) mac() string {
 // loaders are the boot loaders, kernel and initrds of the installer.
 type loaders interface {
 	BootFile(uefi bool) string
+	Revokes(*installer.Image) string
 	File(name string, boot func(net.HardwareAddr) (installer.Boot, bool)) ([]byte, bool)
 }
 

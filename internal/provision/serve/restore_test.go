@@ -1,0 +1,23 @@
+//go:build linux
+
+package serve
+
+import (
+	"testing"
+
+	"muster/internal/rendezvous/backup"
+)
+
+func TestRestoreThatBeginsLater(t *testing.T) {
+	s := newSite(t, head+worker)
+	mark := backup.Mark{SHA256: "made for this test", Began: 1}
+	s.Mark = func() backup.Mark { return mark }
+	has(t, s.machine(cp).write(), "cp would not wait for its backup")
+	must(t, s.machine(w1).install())
+
+	must(t, s.start(func(o *Options) { o.Restore = mark }))
+	mark.Began++
+	has(t, s.machine(cp).write(), "cp would not wait for its backup")
+	must(t, s.start(func(o *Options) { o.Restore = mark }))
+	must(t, s.machine(cp).install())
+}
