@@ -66,8 +66,8 @@ func (s *Server) hasEarlierConfig(m *machine) bool {
 	return true
 }
 
-// checkRestore refuses a control plane if a restore has begun since this run rendered its boot config. With that config it
-// would make an empty cluster, or wait for another backup.
+// checkRestore refuses a control plane if a restore has begun since this run rendered its boot config. With that
+// config it would make an empty cluster, or wait for another backup.
 func (s *Server) checkRestore(m *machine) *installer.Refusal {
 	if !m.Target.IsControlPlane() {
 		return nil

@@ -85,8 +85,8 @@ func isMember(n rendezvous.Node) bool {
 	return n.Role == credential.ControlPlane && n.Closed && !n.Revoked
 }
 
-// noteMembers records which nodes are control planes, for the time when the cluster has no quorum to say it. It includes
-// those that the spec no longer has. The caller holds the lock.
+// noteMembers records which nodes are control planes, for the time when the cluster has no quorum to say it. It
+// includes those that the spec no longer has. The caller holds the lock.
 func (s *Server) noteMembers(view status.View) {
 	if view.Failure != nil {
 		return
@@ -107,8 +107,8 @@ func (s *Server) noteMembers(view status.View) {
 	}
 }
 
-// members returns the control planes that the cluster has, or without an answer those that it may have. The caller holds
-// the lock.
+// members returns the control planes that the cluster has, or without an answer those that it may have. The caller
+// holds the lock.
 func (s *Server) members(view status.View) (names []string) {
 	for _, n := range view.Nodes {
 		if isMember(n) {
@@ -130,8 +130,8 @@ func (s *Server) members(view status.View) (names []string) {
 	return names
 }
 
-// checkOtherPlanes refuses to erase the system of a control plane under another name, as after a node was renamed or two
-// MAC addresses were swapped. That control plane would not be taken out of the cluster.
+// checkOtherPlanes refuses to erase the system of a control plane under another name, as after a node was renamed
+// or two MAC addresses were swapped. That control plane would not be taken out of the cluster.
 func (s *Server) checkOtherPlanes(m *machine, d installer.Decision, view status.View) *installer.Refusal {
 	s.mu.Lock()
 	defer s.mu.Unlock()
