@@ -128,6 +128,11 @@ func TestCIJob(t *testing.T) {
 
 	job("push", key, 0, "wrote out/")
 
+	// An old job that is run again must not take the new worker away.
+	user("git reset -q --hard HEAD~2")
+	job("push", key, 1, "lacks commits that are delivered")
+	user("test -d ~/delivered/nodes/w2 && git reset -q --hard delivered")
+
 	// The job stops at what the cluster cannot take: before the golden files are rewritten, after that, and at the next push too.
 	for change, warning := range map[string]string{
 		`sed -i s/cp1/cp9/ cluster.yaml`:                                              "a second cluster",
@@ -146,6 +151,9 @@ func TestCIJob(t *testing.T) {
 	// A change that is meant goes through, and the next one stops again.
 	user("sed -i s/cp1/cp9/ cluster.yaml\n" + commandsOf(t, page, "A change that is meant")[0])
 	job("pull_request", "", 0, "golden is up to date")
+	user("sed -i s/cp9/cp7/ cluster.yaml && gen golden && git commit -qam 'Rename it before the delivery'")
+	job("push", key, 1, "a second cluster")
+	user("git reset -q --hard HEAD~")
 	job("push", key, 0, "wrote out/")
 	user("test -d ~/delivered/nodes/cp9 && sed -i s/cp9/cp8/ cluster.yaml && gen golden && git commit -qam 'Rename it again'")
 	job("push", key, 1, "a second cluster")
