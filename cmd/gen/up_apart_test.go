@@ -225,6 +225,9 @@ func TestUpReachesRealStorageOnlyOnRequest(t *testing.T) {
 	if found := reaches(); len(found) != 2 {
 		t.Errorf("the machines have %q", found)
 	}
+	if !strings.Contains(d.read(stateFile("cluster.json")), `"RealStorage"`) {
+		t.Error("the ports of storage servers stay closed")
+	}
 	gen(3, `cp1 was made with -real-storage, and goes on using backup.command`, "up", "-timeout", "1ms")
 }
 

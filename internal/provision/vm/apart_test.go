@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"muster/internal/base/durable"
+	"muster/internal/base/problem"
 	"muster/internal/provision/vm/vmnet"
 	"muster/internal/spec"
 )
@@ -37,6 +38,56 @@ func TestFileSystemsOnServers(t *testing.T) {
 		if isRemote(f) != want {
 			t.Errorf("%s is on a server: %v", line, !want)
 		}
+	}
+}
+
+func TestMountUnitsOfServersAreLeftOut(t *testing.T) {
+	unit := func(name, contents string) (u spec.Unit) {
+		u.Name.V = name
+		u.Contents.V = contents
+		return u
+	}
+	changed := unit("changed.mount", "[Mount]\nWhat=/dev/vdb")
+	changed.DropIns.Items = make([]spec.DropIn, 1)
+	changed.DropIns.Items[0].Contents.V = "[Mount]\r\nWhat = //nas/share\r\n"
+	var cluster spec.Cluster
+	cluster.Spec.Units.Items = []spec.Unit{
+		unit("data.automount", "[Automount]\nWhere=/data"),
+		unit("data.mount", ""),
+		unit("tmp.mount", ""),
+		unit("cache.mount", "[Mount]\r\nWhat=tmpfs\r\nType=tmpfs\r\n"),
+		unit("pods.mount", "[Mount]\nWhat=/bulk/pods\nOptions=bind"),
+	}
+	cluster.Spec.ControlPlane.Units.Items = []spec.Unit{unit("data.mount", "[Mount]\nWhat=LABEL=data")}
+	cluster.Spec.Worker.Units.Items = []spec.Unit{unit("data.mount", "[Mount]\nWhat=nas:/data\nType=nfs"), changed}
+	LeaveOutStorage(&cluster, new(problem.List))
+	var left []string
+	for _, scope := range scopesOf(&cluster) {
+		for _, u := range scope.Units.Items {
+			left = append(left, u.Name.V)
+		}
+	}
+	says(t, strings.Join(left, " "), "^tmp.mount cache.mount pods.mount data.mount$")
+}
+
+func TestStorageServersAreReachedOnlyOnRequest(t *testing.T) {
+	guests.Install(t)
+	d := newDesk(t)
+	w := wish(t, static, cp)
+	const nfs = 2049
+	if !slices.Contains(d.network(w).Closed, nfs) {
+		t.Error("pods and commands reach NFS servers")
+	}
+	config, err := d.find("k8s").config(w, nil) // with a state that is not Derived
+	must(t, err)
+	if len(config.Closed) > 0 {
+		t.Error("machines of an earlier release lose their mounts")
+	}
+	d.start.RealStorage = true
+	d.mustUp(w)
+	d.start.RealStorage = false
+	if len(d.network(w).Closed) > 0 {
+		t.Error("the next gen up cuts the machines off from their volumes")
 	}
 }
 

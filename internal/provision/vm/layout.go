@@ -216,6 +216,9 @@ func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
 	k := w.cluster.Spec.Kubernetes
 	config := vmnet.Config{Subnet: c.state.Subnet, Gateway: c.state.Gateway, Leases: map[string]netip.Addr{}, Files: map[string]string{},
 		Forwards: map[netip.AddrPort][]netip.AddrPort{}, Names: map[string]netip.Addr{}, Inside: c.state.Inside}
+	if c.state.Derived && !c.state.RealStorage { // machines of earlier releases go on with their mounts
+		config.Closed = storagePorts
+	}
 	addressOf := map[string]netip.Addr{}
 	for _, m := range machines {
 		addressOf[m.Name] = m.Address

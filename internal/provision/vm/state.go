@@ -91,8 +91,10 @@ type state struct {
 	Secrets, Spec string
 	// Derived is true if the machines have secrets of their own. Those of earlier releases have the spec's.
 	Derived bool
-	Subnet  netip.Prefix
-	Gateway netip.Addr
+	// RealStorage is true if the machines were ever started with -real-storage. They may have volumes mounted since.
+	RealStorage bool `json:",omitempty"`
+	Subnet      netip.Prefix
+	Gateway     netip.Addr
 	// Ports are those on 127.0.0.1 that gen has chosen, by their purpose.
 	Ports    map[string]uint16
 	Forwards []Forward

@@ -1,13 +1,28 @@
 package vm
 
 import (
+	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
 	"muster/internal/base/problem"
 	"muster/internal/spec"
 )
+
+// storagePorts are the usual ports of storage servers. The spec does not show all that would write to them: a volume of
+// a restored pod, a manifest, a command, or the API server's flag etcd-servers.
+var storagePorts = []uint16{
+	111, 2049, // NFS
+	139, 445, // SMB
+	3260,       // iSCSI
+	4420,       // NVMe over TCP
+	3300, 6789, // Ceph's monitors
+	24007, // GlusterFS
+	988,   // Lustre
+	2379,  // etcd
+}
 
 // LeaveOutStorage takes out of a spec what would make virtual machines write to the real cluster's storage.
 func LeaveOutStorage(cluster *spec.Cluster, problems *problem.List) {
@@ -26,6 +41,49 @@ func LeaveOutStorage(cluster *spec.Cluster, problems *problem.List) {
 			return true
 		})
 	}
+	leaveOutMountUnits(cluster, problems)
+}
+
+// leaveOutMountUnits takes out the units that mount a server, with their automounts and the entries that only enable or
+// change them.
+func leaveOutMountUnits(cluster *spec.Cluster, problems *problem.List) {
+	gone := map[string]bool{}
+	for _, scope := range scopesOf(cluster) {
+		scope.Units.Items = slices.DeleteFunc(scope.Units.Items, func(u spec.Unit) bool {
+			name, isMount := strings.CutSuffix(u.Name.V, ".mount")
+			f := fileSystemOf(u)
+			if !isMount || f.Device.V == "" || !isRemote(f) {
+				return false
+			}
+			problems.Noticef(u.Name.At, "gen up does not mount %s, which real machines use, so it leaves %s out; -real-storage keeps it",
+				serverOf(f), u.Name.V)
+			gone[name+".mount"] = true
+			gone[name+".automount"] = true
+			return true
+		})
+	}
+	for _, scope := range scopesOf(cluster) {
+		scope.Units.Items = slices.DeleteFunc(scope.Units.Items, func(u spec.Unit) bool {
+			return gone[u.Name.V] && fileSystemOf(u).Device.V == ""
+		})
+	}
+}
+
+var mountSetting = regexp.MustCompile(`(?m)^[ \t]*(What|Type)[ \t]*=(.*)$`)
+
+// fileSystemOf returns the device and the type that a mount unit and its drop-ins name.
+func fileSystemOf(u spec.Unit) (f spec.FileSystem) {
+	text := u.Contents.V
+	for _, dropIn := range u.DropIns.Items {
+		text += "\n" + dropIn.Contents.V
+	}
+	settings := map[string]string{}
+	for _, found := range mountSetting.FindAllStringSubmatch(text, -1) {
+		settings[found[1]] = strings.TrimSpace(found[2])
+	}
+	f.Device.V = settings["What"]
+	f.FSType.V = cmp.Or(settings["Type"], "auto")
+	return f
 }
 
 func scopesOf(cluster *spec.Cluster) []*spec.Machine {

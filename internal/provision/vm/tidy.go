@@ -35,7 +35,7 @@ func (c *Cluster) tidy(hadMachines bool) error {
 		own = append(own, kubeconfigFile)
 	}
 	_ = os.RemoveAll(c.path(machinesFolder, unfinished)) // it has nothing that is still needed
-	if saved.Derived || isRendered(c.BootConfigs()) { // a run that was killed may have left no manifest
+	if saved.Derived || isRendered(c.BootConfigs()) {    // a run that was killed may have left no manifest
 		if err := os.RemoveAll(c.BootConfigs()); err != nil {
 			return err
 		}

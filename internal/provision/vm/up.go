@@ -47,6 +47,8 @@ type Start struct {
 	Secrets, Spec string
 	// SharedSecrets is true if the boot configs were made with these secrets, and not with derived ones.
 	SharedSecrets bool
+	// RealStorage opens the ports of storage servers for good.
+	RealStorage bool
 	// RealAddresses are those of real machines, which the spec may lack.
 	RealAddresses []netip.Addr
 	// Restoring is set while a restore is not finished. Only control planes are made and started then.
@@ -165,6 +167,7 @@ func (s *starting) check(ctx context.Context) (config vmnet.Config, err error) {
 	s.state.Secrets = s.Secrets
 	s.state.Spec = s.Start.Spec
 	s.state.Derived = !s.SharedSecrets
+	s.state.RealStorage = s.state.RealStorage || s.RealStorage
 	s.state.Restore = cmp.Or(s.Restoring, s.state.Restore)
 	if s.state.Ports == nil {
 		s.state.Ports = map[string]uint16{}

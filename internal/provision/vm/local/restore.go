@@ -78,7 +78,10 @@ func (r *run) adoptBackup(ctx context.Context, begun string) (digest string, err
 		return "", err
 	}
 	r.machines.Say("warning: the virtual cluster gets new CAs, but it has the backup's Secrets and runs its pods. " +
-		"They can change what they reach from this computer, such as volumes on servers, DNS and buckets")
+		"They can change what they reach from this computer, such as databases, DNS and buckets")
+	if !r.RealStorage {
+		r.machines.Say("pods with volumes on NFS, SMB, iSCSI or Ceph do not start; with -real-storage they write to the real volumes")
+	}
 	for _, text := range b.Addresses {
 		if address, err := netip.ParseAddr(text); err == nil {
 			r.Start.RealAddresses = append(r.Start.RealAddresses, address)

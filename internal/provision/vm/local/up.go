@@ -21,7 +21,8 @@ type Config struct {
 	Project *project.Project
 	// Start has the user's choices. Up adds what follows from the spec and its secrets.
 	Start vm.Start
-	// RealStorage keeps backup.command and network mounts in the boot configs of new machines.
+	// RealStorage keeps backup.command and network mounts in the boot configs of new machines, and lets all machines
+	// reach storage servers.
 	RealStorage bool
 	// Backup is a file from which the cluster is made, or empty. Signer is as for operate.Cluster.OpenBackup.
 	Backup, Signer string
@@ -141,6 +142,7 @@ func (r *run) start(ctx context.Context, made rendering, restoring vm.Restore) (
 	start := r.Start
 	start.Secrets = r.bundle.Fingerprint()
 	start.RealAddresses = append(r.Project.RealAddresses(r.machines.Name), start.RealAddresses...)
+	start.RealStorage = r.RealStorage
 	start.Restoring = restoring
 	start.Store = func(folder string) error {
 		if err := r.Project.StoreLocal(ctx, made.result, folder); err != nil {

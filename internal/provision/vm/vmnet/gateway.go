@@ -42,6 +42,8 @@ type Config struct {
 	// Inside are addresses that the gateway never passes on to the host's network, besides those of Leases. Real
 	// machines of the same spec may have them there.
 	Inside []netip.Prefix
+	// Closed are TCP and UDP ports for which the gateway takes no packets, at any address.
+	Closed []uint16 `json:",omitempty"`
 	// Servers are further addresses at which the gateway answers DNS and NTP.
 	Servers []netip.Addr
 	// Names are answered without the host's resolver. They are in lower case, without a dot at the end.
@@ -162,7 +164,7 @@ func (n *Network) receive(frame []byte) {
 			header.UDP(ip.Payload()).DestinationPort() != dhcpPort {
 			return
 		}
-	case !n.isOutside(netip.AddrFrom4(ip.DestinationAddress().As4())):
+	case !n.isOutside(netip.AddrFrom4(ip.DestinationAddress().As4())), n.isForClosedPort(ip):
 		return
 	}
 	packet := stack.NewPacketBuffer(stack.PacketBufferOptions{Payload: buffer.MakeWithData(payload)})
@@ -182,6 +184,18 @@ func (n *Network) isOutside(address netip.Addr) bool {
 	}
 	return address == n.config.Gateway || address.IsGlobalUnicast() && !n.announced[address] &&
 		!slices.ContainsFunc(n.config.Inside, func(p netip.Prefix) bool { return p.Contains(address) })
+}
+
+// isForClosedPort reports whether a packet is for one of Config.Closed. TCP and UDP have the port at the same place.
+func (n *Network) isForClosedPort(ip header.IPv4) bool {
+	protocol := ip.TransportProtocol()
+	if protocol != tcp.ProtocolNumber && protocol != udp.ProtocolNumber {
+		return false
+	}
+	if ip.FragmentOffset() != 0 || len(ip.Payload()) < header.UDPMinimumSize {
+		return false
+	}
+	return slices.Contains(n.current().Closed, header.UDP(ip.Payload()).DestinationPort())
 }
 
 // proxyARP answers for addresses that no guest has, so that guests reach a mirror or a nameserver in their own subnet.

@@ -213,6 +213,27 @@ func TestGatewayServes(t *testing.T) {
 	}
 }
 
+// The ports are the gateway's own, so no packet leaves the test.
+func TestGatewayTakesNothingForClosedPorts(t *testing.T) {
+	g, _ := guest(t, start(t, Config{Closed: []uint16{FilePort, 123}}), 11)
+	open, err := g.Dial(t.Context(), "tcp", "192.0.2.1:53")
+	must(t, err)
+	open.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	if _, err := g.Dial(ctx, "tcp", fmt.Sprintf("%s:%d", gateway, FilePort)); err == nil {
+		t.Error("a closed TCP port answers")
+	}
+	c, err := g.Dial(t.Context(), "udp", "192.0.2.1:123")
+	must(t, err)
+	must(t, c.SetDeadline(time.Now().Add(300*time.Millisecond)))
+	packet := make([]byte, 48)
+	_, _ = c.Write(packet) // on a busy host the time may be over
+	if _, err := c.Read(packet); err == nil {
+		t.Error("a closed UDP port answers")
+	}
+}
+
 // Real machines may have the addresses of nodes, so the gateway neither answers for them nor passes their packets on.
 func TestGatewayStandsInOnlyForOutside(t *testing.T) {
 	n := start(t, Config{Leases: map[string]netip.Addr{"52:54:00:00:00:0c": ip("192.0.2.12")},
