@@ -1,3 +1,5 @@
+//go:build consumers
+
 package templates
 
 import (
@@ -132,6 +134,6 @@ func TestDataThatLookNewAreNotFormatted(t *testing.T) {
 func needs(t *testing.T, program string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil {
-		t.Skipf("%s is not installed", program)
+		t.Fatalf("%s is not installed: run make test-deps", program)
 	}
 }

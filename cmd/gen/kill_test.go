@@ -244,7 +244,8 @@ func killed(t *testing.T, gen string) {
 		if p.which() != next {
 			t.Errorf("kill %d: the run after it leaves another tree than that of %s", i, p.specs[next])
 		}
-		if p.clean(); t.Failed() {
+		p.clean()
+		if t.Failed() {
 			t.FailNow()
 		}
 	}
@@ -289,7 +290,8 @@ func interrupted(t *testing.T, gen string) {
 		default:
 			t.Fatalf("interrupt %d: gen ends with %v, the tree is number %d, and it says %s", i, err, p.which(), said.String())
 		}
-		if p.clean(); t.Failed() {
+		p.clean()
+		if t.Failed() {
 			t.FailNow()
 		}
 		p.mustRun(p.specs[1])
@@ -347,7 +349,8 @@ func killedAtFirst(t *testing.T, gen string) {
 		if code, said := p.run(append([]string{"diff"}, p.args(p.specs[0])...)...); code != exitGood {
 			t.Fatalf("kill %d: gen diff ends with %d: %s", i, code, said)
 		}
-		if p.clean(); t.Failed() {
+		p.clean()
+		if t.Failed() {
 			t.Fatalf("after kill %d", i)
 		}
 	}

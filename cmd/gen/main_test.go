@@ -63,7 +63,10 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 // program returns the header of an ELF file in place of the control planes' program. The real one has megabytes, and
 // would take most of the time of these tests.
 func program(architecture string) ([]byte, error) {
-	machine := map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}[architecture]
+	machine := elf.EM_X86_64
+	if architecture == "arm64" {
+		machine = elf.EM_AARCH64
+	}
 	var packed bytes.Buffer
 	w := gzip.NewWriter(&packed)
 	err := binary.Write(w, binary.LittleEndian, elf.Header64{

@@ -27,9 +27,10 @@ func (o *options) licenses() *cobra.Command {
 		Args:  noArguments,
 		RunE: func(*cobra.Command, []string) error {
 			text, err := binaries.Notices()
-			if err == nil {
-				_, err = o.stdout.Write(text)
+			if err != nil {
+				return err
 			}
+			_, err = o.stdout.Write(text)
 			return err
 		},
 	}

@@ -550,13 +550,16 @@ func (c *trial) taken(t *testing.T) bool {
 	case strings.HasSuffix(c.field, "{free key}") && isNamed(g.problems, problem.Warning, lines[c.node]):
 		return false // the program does not know this key and ignores it
 	}
-	if c.atoms, c.confs, err = plannedAtoms(g.Machines); err == nil {
-		err = c.atoms.netAtoms(g.Tree)
-	}
+	c.atoms, c.confs, err = plannedAtoms(g.Machines)
 	if err != nil {
 		t.Errorf("%v: %v", c, err)
+		return false
 	}
-	return err == nil
+	if err := c.atoms.netAtoms(g.Tree); err != nil {
+		t.Errorf("%v: %v", c, err)
+		return false
+	}
+	return true
 }
 
 // rename also gives a file next to the spec the hostile name, if the value names it and a file can have that name.

@@ -31,10 +31,15 @@ func (c *Cluster) Kubeconfig(ctx context.Context, user, server string) (entry ku
 	if server == "" {
 		addresses = c.apiAddresses()
 	}
-	for _, address := range addresses {
-		if entry.Server, err = kubeconfig.Reach(ctx, address, entry.CA); err == nil {
-			err = entry.Try(ctx)
+	try := func(address string) (err error) {
+		entry.Server, err = kubeconfig.Reach(ctx, address, entry.CA)
+		if err != nil {
+			return err
 		}
+		return entry.Try(ctx)
+	}
+	for _, address := range addresses {
+		err := try(address)
 		if err == nil {
 			return entry, passedOver, nil
 		}

@@ -265,10 +265,13 @@ func (r *restoration) send(ctx context.Context, answers []answer) error {
 		if err != nil {
 			return err
 		}
-		if err = r.refuseHeard(ctx, a); err == nil {
-			err = a.Restore(ctx, key, r.Backup.reader())
+		send := func() error {
+			if err := r.refuseHeard(ctx, a); err != nil {
+				return err
+			}
+			return a.Restore(ctx, key, r.Backup.reader())
 		}
-		switch {
+		switch err := send(); {
 		case err == nil:
 			r.sent = true
 			r.Say(a.health.Node + " has the backup")

@@ -33,13 +33,7 @@ func TestMain(m *testing.M) {
 	if os.Getenv(inNamespaceEnv) == "" {
 		os.Exit(runInNamespace())
 	}
-	scratch, err := os.MkdirTemp("", "outdir-test-")
-	if err == nil {
-		err = unix.Mount("tmpfs", scratch, "tmpfs", 0, "mode=0755")
-	}
-	if err == nil {
-		err = os.Setenv("TMPDIR", scratch)
-	}
+	scratch, err := mountScratch()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "cannot prepare the tests' tmpfs:", err)
 		os.Exit(1)
@@ -135,4 +129,16 @@ func (run childRun) start(t *testing.T) (res childResult, killed bool) {
 		t.Fatalf("child said %q: %v", out, err)
 	}
 	return res, false
+}
+
+// mountScratch puts the tests' temporary folders on a tmpfs of their own, and returns its path.
+func mountScratch() (string, error) {
+	scratch, err := os.MkdirTemp("", "outdir-test-")
+	if err != nil {
+		return "", err
+	}
+	if err := unix.Mount("tmpfs", scratch, "tmpfs", 0, "mode=0755"); err != nil {
+		return "", err
+	}
+	return scratch, os.Setenv("TMPDIR", scratch)
 }

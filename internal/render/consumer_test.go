@@ -362,10 +362,8 @@ func (a accounts) user(t *testing.T, root string, u node.User) string {
 func chroot(t *testing.T) string {
 	t.Helper()
 	folder, err := filepath.Abs("../../build/chroot-debian12")
-	if err == nil {
-		_, err = os.Stat(folder)
-	}
-	if err != nil {
+	check(t, err)
+	if _, err := os.Stat(folder); err != nil {
 		t.Fatalf("%v: run make tools", err)
 	}
 	return folder

@@ -38,7 +38,8 @@ func TestCloud_Serve(t *testing.T) {
 	if *otherCloudImage == "" { // the committed result is that of the tests' own image
 		t.Cleanup(u.keepResult)
 	}
-	if out, err := u.try("gen serve -mirror " + debianMirror); err == nil || !strings.Contains(out, "write sudo "+u.file("bin/gen")+" serve") {
+	out, err := u.try("gen serve -mirror " + debianMirror)
+	if err == nil || !strings.Contains(out, "write sudo "+u.file("bin/gen")+" serve") {
 		t.Errorf("without root it has to name the command that works: %v", err)
 	}
 	u.run("rm -r out cluster.secrets")

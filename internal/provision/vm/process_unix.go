@@ -41,9 +41,10 @@ func holdPIDFile(path string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err = unix.FcntlFlock(f.Fd(), unix.F_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}); err == nil {
-		_, err = f.WriteString(strconv.Itoa(os.Getpid()) + "\n")
+	if err = unix.FcntlFlock(f.Fd(), unix.F_SETLK, &unix.Flock_t{Type: unix.F_WRLCK}); err != nil {
+		return f, err
 	}
+	_, err = f.WriteString(strconv.Itoa(os.Getpid()) + "\n")
 	return f, err
 }
 

@@ -56,7 +56,8 @@ func LoadRevocations(file string, log *slog.Logger) (*Revocations, error) {
 	if _, missing := os.Stat(file); err == nil && missing == nil {
 		err = durable.ReadJSON(r.standingFile(), &r.noted)
 	}
-	if r.standing = r.noted; r.standing != nil {
+	r.standing = r.noted
+	if r.standing != nil {
 		r.admitted = r.standing.Admitted
 	}
 	return r, err

@@ -98,10 +98,13 @@ func (c *Cluster) ServingRequests(ctx context.Context, answer func(rendezvous.Se
 			continue
 		}
 		r, pending, err := pendingServing(event.Object)
-		if err == nil && pending {
-			err = answer(r)
-		}
 		if err != nil {
+			return err
+		}
+		if !pending {
+			continue
+		}
+		if err := answer(r); err != nil {
 			return err
 		}
 	}
@@ -175,10 +178,13 @@ func (c *Cluster) DenyServing(ctx context.Context, node string, refusal error) e
 				return err
 			}
 			r, pending, err := pendingServing(object)
-			if err == nil && pending && r.User == "system:node:"+node {
-				_, err = c.AnswerServing(ctx, r, refusal)
-			}
 			if err != nil {
+				return err
+			}
+			if !pending || r.User != "system:node:"+node {
+				continue
+			}
+			if _, err := c.AnswerServing(ctx, r, refusal); err != nil {
 				return err
 			}
 		}
