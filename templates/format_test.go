@@ -25,12 +25,14 @@ var volumes = []struct{ name, program, make string }{
 	{"LUKS1", "cryptsetup", luks + "luks1"},
 	{"LUKS2", "cryptsetup", luks + "luks2 --luks2-keyslots-size 1M"},
 	{"LVM", "mkfs.ext4", `mkfs.ext4 -q -E offset=1048576 disk 16M && dd if="$TESTDATA/lvm" of=disk conv=notrunc`},
-	{"RAID", "mkfs.ext4", `mkfs.ext4 -q -E offset=2097152 disk 16M && printf '\xfc\x4e\x2b\xa9\x01' | dd of=disk bs=4k seek=1 conv=notrunc`},
+	{"RAID", "mkfs.ext4", `mkfs.ext4 -q -E offset=2097152 disk 16M && ` +
+		`printf '\xfc\x4e\x2b\xa9\x01' | dd of=disk bs=4k seek=1 conv=notrunc`},
 	{"MBR", "sfdisk", "echo , | sfdisk -q --no-tell-kernel disk && mkfs.ext4 -q -E offset=1048576 disk 16M"},
 	{"GPT", "sfdisk", "echo , | sfdisk -q --no-tell-kernel -X gpt disk && mkfs.ext4 -q -E offset=1048576 disk 16M"},
 }
 
-const luks = "printf 'only for tests' | cryptsetup luksFormat -q --disable-locks --pbkdf pbkdf2 --pbkdf-force-iterations 1000 disk - --type "
+const luks = "printf 'only for tests' | cryptsetup luksFormat -q --disable-locks --pbkdf pbkdf2 " +
+	"--pbkdf-force-iterations 1000 disk - --type "
 
 // formats returns for each change whether the step would format an image after the commands first and that change. It
 // runs the real wipefs, and a mkfs that only says so.
@@ -52,7 +54,8 @@ RUN=run
 dd if=disk of=start bs=1M count=5 status=none
 `, testdata, first)
 	for i, change := range changes {
-		commands += fmt.Sprintf("%s\n(format disk new) >result-%d 2>&1 &\nwait $! || :\ndd if=start of=disk bs=1M conv=notrunc\n", change, i)
+		commands += fmt.Sprintf("%s\n(format disk new) >result-%d 2>&1 &\nwait $! || :\n", change, i)
+		commands += "dd if=start of=disk bs=1M conv=notrunc\n"
 	}
 	folder := t.TempDir()
 	out, err := inFolder(t, folder, commands, "lib.sh", "runner.sh", "prepare/mounts.sh")

@@ -167,7 +167,8 @@ func TestImageStopsAtSignsOfUse(t *testing.T) {
 		"other address": {setup: hasBooted + "put /var/log/secure 'Accepted password for ops from 192.0.2.10 port 1'; ",
 			want: "logged in: Accepted password for ops from 192.0.2.10"},
 		"login in the journal": {want: "logged in: Accepted publickey for root from 2001:db8::1", setup: hasBooted +
-			"put /usr/local/sbin/journalctl 'echo Accepted publickey for root from 2001:db8::1 port 1'; chmod +x /usr/local/sbin/journalctl; "},
+			"put /usr/local/sbin/journalctl 'echo Accepted publickey for root from 2001:db8::1 port 1'; " +
+			"chmod +x /usr/local/sbin/journalctl; "},
 		"logins, and no SSH now": {setup: hasBooted, before: "exec env -u SSH_CONNECTION", want: "logged in: Accepted publickey for ops"},
 		"worked on today":        {setup: hasBooted + "touch /home/ops/.bash_history; ", want: "a shell history in /home/ops"},
 		"yes at a prompt":        {setup: hasBooted + hasTerminals, before: "types '" + runBake + "' yes #", want: "at a terminal"},

@@ -83,7 +83,8 @@ func (o *options) namedTarget() (local.Target, error) {
 	named := o.target.real || len(o.via) > 0
 	switch {
 	case o.target.local && named:
-		return local.Unnamed, wrongUsage("-local is for the virtual machines, and -real and -via are for the real cluster: write one of them")
+		return local.Unnamed, wrongUsage(
+			"-local is for the virtual machines, and -real and -via are for the real cluster: write one of them")
 	case o.target.local:
 		return local.Virtual, nil
 	case named:

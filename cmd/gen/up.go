@@ -105,7 +105,8 @@ Exit codes: 0 good, 1 the spec has problems or cannot run here, 2 wrong usage, 3
 	o.timeoutFlag(c)
 	c.Flags().Lookup("timeout").Usage += "; three times as long under emulation"
 	c.Flags().StringVar(&o.out, "out", usualOut, "the real cluster's output folder, which is only read")
-	c.Flags().StringVar(&flags.Start.OwnImage, "image", "", "a qcow2 or raw cloud image for new machines (default: the profile's official one)")
+	c.Flags().StringVar(&flags.Start.OwnImage, "image", "",
+		"a qcow2 or raw cloud image for new machines (default: the profile's official one)")
 	c.Flags().StringSliceVar(&flags.memory, "memory", nil, "memory of each machine (default: control-plane=3G,worker=2G)")
 	c.Flags().StringSliceVar(&flags.cpus, "cpus", nil,
 		"CPUs of each machine (default: 2; 1 for emulated workers if this computer has too few)")

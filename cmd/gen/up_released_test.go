@@ -44,7 +44,8 @@ func TestUpKeepsMachinesOfRelease(t *testing.T) {
 	d, gen := withReleasedMachines(t)
 	folder := filepath.Join(os.Getenv(vm.StateVariable), "k8s")
 	seed := d.read(folder + "/machines/cp1/seed.iso")
-	gen(3, `older gen made these .* real cluster's credentials.* down -delete && \S+ up\n.*started cp1.*started w1 at 10.0.0.2: 2 CPUs, 1 GiB`, "up", "-timeout", "1ms")
+	gen(3, `older gen made these .* real cluster's credentials.* down -delete && \S+ up\n`+
+		`.*started cp1.*started w1 at 10.0.0.2: 2 CPUs, 1 GiB`, "up", "-timeout", "1ms")
 	d.plane.SetReady("cp1", true)
 	d.plane.SetReady("w1", true)
 	gen(0, `k8s is Ready`, "up")

@@ -20,7 +20,8 @@ func TestFitNamesWhatRealMachinesShare(t *testing.T) {
 	for lines, want := range map[string]string{
 		`backup: {command: "rclone copy {} s3:backups"}`:                                 "run backup.command",
 		`system: {mounts: [{device: "192.0.2.50:/data", path: /srv/data, fsType: nfs}]}`: "mount 192.0.2.50:/data",
-		"commands: {after: [uptime]}\nworker: {units: [{name: a.timer, mask: true}]}":    "^notice: commands, units run under gen up[^\n]*\n$",
+		"commands: {after: [uptime]}\nworker: {units: [{name: a.timer, mask: true}]}": "^notice: " +
+			"commands, units run under gen up[^\n]*\n$",
 	} {
 		_, said := fit(t, static+"\n"+lines, cp, w1)
 		says(t, said, want)
@@ -29,7 +30,8 @@ func TestFitNamesWhatRealMachinesShare(t *testing.T) {
 
 func TestFileSystemsOnServers(t *testing.T) {
 	for line, want := range map[string]bool{
-		"nas:/media nfs4": true, "//nas/share cifs": true, "//nas/share auto": true, "admin@fs.cephfs=/ ceph": true, "bucket fuse.s3fs": true,
+		"nas:/media nfs4": true, "//nas/share cifs": true, "//nas/share auto": true,
+		"admin@fs.cephfs=/ ceph": true, "bucket fuse.s3fs": true,
 		"/etc/gluster.vol glusterfs": true, "https://dav.example.com davfs": true, "beegfs_nodev beegfs": true,
 		"tmpfs tmpfs": false, "none bpf": false, "/srv/a none": false, "/dev/disk/by-id/virtio-a ext4": false, "LABEL=a xfs": false,
 	} {
