@@ -285,3 +285,31 @@ func TestImageSparesTheHost(t *testing.T) {
 		}
 	}
 }
+
+// The script erases the network's files, so cloud-init has to write new ones on each clone.
+func TestImageSwitchesTheNetworkOfCloudInitOn(t *testing.T) {
+	t.Parallel()
+	const folder = "etc/cloud/cloud.cfg.d/"
+	files := []struct {
+		name, text string
+		stays      bool
+	}{
+		{"subiquity-disable-cloudinit-networking.cfg", "network: {config: disabled}\n", false},
+		{"00-subiquity-disable-cloudinit-networking.cfg", "network: {config: disabled}\n", false},
+		{"99-own.cfg", "# Static addresses.\r\nnetwork:\r\n  config: \"disabled\"\r\n", false},
+		{"98-comment.cfg", "# network: {config: disabled}\n", true},
+		{"97-renderer.cfg", "system_info: {network: {renderers: [netplan]}}\n", true},
+	}
+	m := newBuilder(t, "")
+	for _, f := range files {
+		m.write(folder+f.name, f.text, 0o644)
+	}
+	if out, err := m.shell(runBake); err != nil {
+		t.Fatalf("%v\n%s", err, out)
+	}
+	for _, f := range files {
+		if m.exists(folder+f.name) != f.stays {
+			t.Errorf("%s stays: %t, want %t", f.name, !f.stays, f.stays)
+		}
+	}
+}

@@ -51,9 +51,13 @@ find_cloud_init() {
   removes /var/lib/cloud/{instance,instances,data,sem}
   for path in /var/lib/cloud/seed/*; do mountpoint -q "$path" || removes "$path"; done
   removes /etc/cloud/cloud-init.disabled \
-    /etc/cloud/cloud.cfg.d/{99-installer,90-installer-network,subiquity-disable-cloudinit-networking}.cfg \
+    /etc/cloud/cloud.cfg.d/{99-installer,90-installer-network}.cfg \
     /etc/netplan/{50-cloud-init,00-installer-config*}.yaml /etc/network/interfaces.d/50-cloud-init* /etc/systemd/network/10-cloud-init-* \
     /etc/NetworkManager/system-connections/cloud-init-* /etc/udev/rules.d/70-persistent-net.rules /etc/ssh/sshd_config.d/50-cloud-init.conf
+  # Installers and people give this file many names. With it a clone, which lacks the files above, has no network.
+  for path in /etc/cloud/cloud.cfg.d/*.cfg; do
+    if switches_network_off "$path"; then removes "$path"; fi
+  done
   for path in /etc/sysconfig/network-scripts/*; do
     if grep -qs 'Created by cloud-init' "$path"; then removes "$path"; fi
   done
@@ -68,4 +72,9 @@ list_erased() {
   done
   echo "all logs in /var/log"
   echo "the package manager's lists and caches"
+}
+
+# switches_network_off FILE: FILE has cloud-init's setting network: {config: disabled}, in any style, and no other.
+switches_network_off() {
+  [[ -f $1 && $(sed 's/#.*//; /^---/d' "$1" | tr -d " \t\r\n{}\"'") == network:config:disabled ]]
 }
