@@ -77,7 +77,8 @@ func TestDangers(t *testing.T) {
 		"most are gone": {was: threePlanes, is: onePlane, want: "no longer has b and c.*quorum"},
 		"half are gone": {was: twoPlanes + "    - {name: c, role: control-plane, address: 10.0.0.3}\n" +
 			"    - {name: d, role: control-plane, address: 10.0.0.4}\n", is: twoPlanes, want: "no longer has c and d.*quorum"},
-		"podSubnet":     {was: threePlanes, is: threePlanes + "  kubernetes: {networking: {podSubnet: 10.50.0.0/16}}\n", want: "podSubnet was"},
+		"podSubnet": {was: threePlanes, is: threePlanes + "  kubernetes: {networking: {podSubnet: 10.50.0.0/16}}\n",
+			want: "podSubnet was"},
 		"a downgrade":   {was: kubernetes("version: v1.35.11"), is: kubernetes("version: v1.34.4"), want: "a downgrade"},
 		"another CNI":   {was: onePlane, is: onePlane + "  cni: {cilium: {}}\n", want: "was flannel and is cilium"},
 		"the endpoint":  {was: onePlane, is: onePlane + vip, want: "the endpoint was api.k8s.muster"},
@@ -87,12 +88,15 @@ func TestDangers(t *testing.T) {
 		"certificates":  {was: onePlane, is: kubernetes("certificatesDir: /etc/kubernetes/own"), want: "certificatesDir was"},
 		"one moves": {was: threePlanes, is: strings.Replace(threePlanes, "10.0.0.2", "10.0.0.9", 1),
 			want: "address of b was 10.0.0.2 and is 10.0.0.9 now.*Replace a control plane"},
-		"all move":      {was: threePlanes, is: strings.ReplaceAll(threePlanes, "10.0.0.", "10.1.0."), want: "address of k8s.*backup.*Restore"},
-		"audit goes":    {was: kubernetes("audit: Metadata"), is: onePlane, want: "audit/policy.yaml is no longer.*audit-policy-file"},
-		"admission":     {was: kubernetes("podSecurity: {enforce: baseline}"), is: onePlane, want: "admission-control-config-file"},
-		"an own key":    {was: onePlane + ownKey("a"), is: kubernetes("encryptSecrets: true"), want: "no longer.*encryption-provider-config"},
-		"another key":   {was: onePlane + ownKey("a"), is: onePlane + ownKey("b"), want: "encrypted Secrets", redacted: true},
-		"flags in maps": {was: kubernetes("version: v1.30.4, audit: Metadata"), is: kubernetes("version: v1.30.4"), want: "audit-policy-file"},
+		"all move": {was: threePlanes, is: strings.ReplaceAll(threePlanes, "10.0.0.", "10.1.0."),
+			want: "address of k8s.*backup.*Restore"},
+		"audit goes": {was: kubernetes("audit: Metadata"), is: onePlane, want: "audit/policy.yaml is no longer.*audit-policy-file"},
+		"admission":  {was: kubernetes("podSecurity: {enforce: baseline}"), is: onePlane, want: "admission-control-config-file"},
+		"an own key": {was: onePlane + ownKey("a"), is: kubernetes("encryptSecrets: true"),
+			want: "no longer.*encryption-provider-config"},
+		"another key": {was: onePlane + ownKey("a"), is: onePlane + ownKey("b"), want: "encrypted Secrets", redacted: true},
+		"flags in maps": {was: kubernetes("version: v1.30.4, audit: Metadata"), is: kubernetes("version: v1.30.4"),
+			want: "audit-policy-file"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			out := filepath.Join(t.TempDir(), "out")
