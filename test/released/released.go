@@ -1,10 +1,11 @@
 // Package released has what each release wrote, as one archive COMMIT.tar.gz that nobody edits. All secrets in them were made only
 // for tests. An archive has the folder COMMIT, with these parts:
 //
-//	specs/      the examples and golden specs of the release, with the files that they name
-//	*.yaml      further specs that the release accepted
-//	CASE/       cluster.yaml, cluster.secrets, and what the release wrote for them: out/, golden/ or a backup
-//	up/ serve/  the state of gen up and of gen serve
+//	specs/          the examples and golden specs of the release, with the files that they name
+//	*.yaml          further specs that the release accepted
+//	CASE/           cluster.yaml, cluster.secrets, and what the release wrote for them: out/, golden/ or a backup
+//	up/ serve/      the state of gen up and of gen serve
+//	control-plane/  files that the rendezvous keeps on a machine
 //
 // Seed ISOs and the boot configs of control planes are left out of out/, because they hold the rendezvous' binary.
 package released

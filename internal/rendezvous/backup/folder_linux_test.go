@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"muster/test/released"
 )
 
 func madeOn(day int) Contents {
@@ -63,7 +65,7 @@ func TestFolderKeepsTheNewest(t *testing.T) {
 // The release a035e59e wrote this list. Its backups have no history, and go one by one.
 func TestListOfAnEarlierRelease(t *testing.T) {
 	f := Folder(t.TempDir())
-	list, err := os.ReadFile("../../../test/released/a035e59e/control-plane/backups.own.json")
+	list, err := os.ReadFile(released.Unpack(t) + "/a035e59e/control-plane/backups.own.json")
 	must(t, err)
 	must(t, os.WriteFile(f.listPath(), []byte(strings.ReplaceAll(string(list), "/var/lib/muster/backups", string(f))), 0o600))
 	for day := 1; day <= 2; day++ {
