@@ -34,7 +34,7 @@ anything else.`,
 			if o.spec == standardInput {
 				return wrongUsage("restore reads the spec several times: name its file")
 			}
-			r, err := o.connectToRestore(args[0])
+			r, err := o.connectToRestore(args[0], signer)
 			if err != nil {
 				return err
 			}

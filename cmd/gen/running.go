@@ -158,11 +158,19 @@ func (o *options) connectToChange(usual local.Target) (*operate.Cluster, error) 
 }
 
 // connectToRestore returns the real cluster. The virtual machines are restored by gen up, which makes them.
-func (o *options) connectToRestore(file string) (*operate.Cluster, error) {
+func (o *options) connectToRestore(file, signer string) (*operate.Cluster, error) {
 	result, machines, err := o.choose(local.Unnamed)
 	if errors.Is(err, local.ErrUnnamed) || machines != nil {
-		return nil, wrongUsage("%s restores new virtual machines, and %s the real cluster", o.command("up", "-restore", file),
-			o.command("restore", file, "-real"))
+		words := []string{file}
+		if o.out != usualOut {
+			words = append(words, "-out", o.out)
+		}
+		if signer != "" {
+			words = append(words, "-signer", signer)
+		}
+		return nil, wrongUsage("%s restores new virtual machines, and %s the real cluster",
+			o.command(slices.Concat([]string{"up", "-restore"}, words)...),
+			o.command(slices.Concat([]string{"restore"}, words, []string{"-real"})...))
 	}
 	if err != nil {
 		return nil, err

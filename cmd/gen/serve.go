@@ -111,6 +111,7 @@ func (o *options) tellEndOfServe(err error) error {
 	switch {
 	case err == nil:
 		fmt.Fprintf(o.stderr, "gen: every node is Ready. This gives you kubectl:\n  %s\n", o.command("kubeconfig"))
+		o.say("done in the real cluster " + o.target.cluster)
 		return nil
 	case errors.Is(err, serve.ErrNotRoot):
 		return fmt.Errorf("%w: write sudo %s", err, again())

@@ -132,6 +132,7 @@ func TestChangesNameTheirCluster(t *testing.T) {
 	gen(2, `add -real for the real cluster, or -local`, "revoke", "w1")
 	gen(2, `add -real for the real cluster, or -local`, "kubeconfig", "-revoke", "bob")
 	gen(2, `up -restore file restores new virtual machines, and \S+ restore file -real the real`, "restore", "file")
+	gen(2, `restore file -out prod -signer cp9 -real the real`, "restore", "file", "-out", "prod", "-signer", "cp9")
 	gen(2, `write one of them`, "revoke", "w1", "-local", "-via", d.address)
 	gen(0, `node w1 is revoked`+last, "revoke", "w1", "-local")
 	gen(3, "`\\S+ reopen w1 -local`", "status", "-wait", "-timeout", "1ms")

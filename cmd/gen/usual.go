@@ -90,7 +90,7 @@ func (o *options) command(words ...string) string {
 	} else if o.secrets != "" {
 		words = append(words, "-secrets", o.secrets)
 	}
-	if len(o.via) > 0 {
+	if len(o.via) > 0 && slices.Index(words, "up") != 0 { // gen up has no -via
 		words = append(words, "-via", strings.Join(o.via, ","))
 	}
 	line := self()
