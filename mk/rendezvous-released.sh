@@ -10,7 +10,7 @@ usage='usage: rendezvous-released.sh [--copy] COMMIT [FOLDER]'
 # archive COMMIT: the first releases lack some of the packages, or have them in other folders.
 archive() {
   local later
-  mapfile -t later < <(git ls-tree -d --name-only "$1" internal/version internal/backup internal/base/version)
+  mapfile -t later < <(git ls-tree -d --name-only "$1" internal/{backup,base,durable,fault,shell,version})
   git archive --format=tar "$1" go.mod go.sum cmd/rendezvous internal/rendezvous internal/secrets/credential "${later[@]}" \
     templates/scripts/lib.sh templates/scripts/bootstrap/worker.sh
 }
