@@ -224,8 +224,7 @@ func TestBackupsInAFolderAllStay(t *testing.T) {
 			t.Error(said)
 		}
 	}
-	d.off()
-	d.boot(planetest.New(t, d.authority, "cp1"))
+	d.replace(planetest.New(t, d.authority, "cp1"))
 	d.gen(0, `warning: keep far/k8s_\S+: it is of another cluster`, "backup", "far")
 	if all, _ := filepath.Glob("far/*"); len(all) != 3 {
 		t.Errorf("the folder has %v", all)

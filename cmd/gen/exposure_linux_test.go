@@ -29,8 +29,7 @@ func TestKeyIsNotShownOnATerminal(t *testing.T) {
 // TestRemovedControlPlaneIsNotTrusted: its certificate never expires, so whoever has its user-data can answer at its address.
 func TestRemovedControlPlaneIsNotTrusted(t *testing.T) {
 	d := newDesk(t)
-	d.off()
-	d.boot(planetest.New(t, d.authority, "cp7"))
+	d.replace(planetest.New(t, d.authority, "cp7"))
 	d.gen(3, `the control plane cp7, which answers, is not in the spec`, "backup", "file")
 	if _, err := os.Stat("file"); err == nil {
 		t.Error("its backup is written")

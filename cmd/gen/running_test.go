@@ -114,6 +114,13 @@ func (d *desk) boot(p *planetest.Plane) {
 	d.t.Cleanup(d.off)
 }
 
+// replace puts another machine in the place of the one that runs. That machine has its own ports already, so none of
+// them can be the one that becomes free here.
+func (d *desk) replace(p *planetest.Plane) {
+	d.off()
+	d.boot(p)
+}
+
 // join plays kubeadm init on cp1.
 func (d *desk) join() {
 	id, run := rendezvous.Identity{Role: credential.ControlPlane, Name: "cp1"}, strings.Repeat("a", 32)

@@ -35,8 +35,7 @@ func (d *desk) becomeLocal() {
 	d.must(err)
 	d.authority, err = bundle.Local().Authority("k8s")
 	d.must(err)
-	d.off()
-	d.boot(planetest.New(d.t, d.authority, "cp1"))
+	d.replace(planetest.New(d.t, d.authority, "cp1"))
 	d.setSpec("v1.21.14", "")
 }
 
