@@ -5,6 +5,10 @@
 GO_HOME := $(shell mk/go.sh --where)
 export PATH := $(if $(GO_HOME),$(GO_HOME)/bin:)$(PATH)
 
+# gen, its tests and the lint are compiled with the same settings, so that Go compiles each library once.
+export CGO_ENABLED := 0
+export GOFLAGS := $(filter-out -trimpath,$(shell PATH="$(PATH)" go env GOFLAGS 2>/dev/null)) -trimpath
+
 .PHONY: go
 go:
 	@mk/go.sh

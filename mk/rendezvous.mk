@@ -30,7 +30,7 @@ rendezvous_host := $(shell dpkg --print-architecture 2>/dev/null)
 
 ##@ Build
 
-.PHONY: rendezvous rendezvous-always rendezvous-test-deps test-rendezvous test-schedules bench-rendezvous
+.PHONY: rendezvous rendezvous-always rendezvous-test-deps test-rendezvous test-race test-schedules bench-rendezvous
 rendezvous: $(RENDEZVOUS_ARCHITECTURES:%=bin/rendezvous-%) ## build the control planes' static binary for amd64 and arm64, and the copies that gen embeds
 	@ln -sf rendezvous-$(rendezvous_host) bin/rendezvous
 	@$(foreach a,$(RENDEZVOUS_ARCHITECTURES),mk/rendezvous-check.sh bin/rendezvous-$(a) $(RENDEZVOUS_EMBEDDED)/rendezvous-$(a).gz $(a) &&) true
@@ -63,26 +63,31 @@ $(RENDEZVOUS_RELEASED): $(RENDEZVOUS_DIR)/released/%/rendezvous: mk/rendezvous-r
 	@$(call rendezvous_env,$(rendezvous_host)) go build -C $(@D)/source -trimpath -buildvcs=false -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' \
 		-o $(CURDIR)/$@ ./cmd/rendezvous
 
-# Linked like the product, static and with libdqlite, but with the race detector. Each schedule is a cluster of real
-# processes, so running more at once than there are cores gains nothing.
+# Tests are compiled and linked like the product, static and with libdqlite.
+rendezvous_test = $(call rendezvous_env,$(rendezvous_host)) go test -trimpath -vet=off -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)'
+test-rendezvous test-race: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp $(RENDEZVOUS_RELEASED) | go rendezvous-test-deps
+
+# The clusters of these tests mostly wait, so more of them run at once than there are cores.
+test-rendezvous: ## run the tests of the rendezvous that need libdqlite, with two random schedules
+	$(rendezvous_test) -timeout 30m ./internal/rendezvous/dqlite
+	$(rendezvous_test) -timeout 30m -parallel 8 ./cmd/rendezvous -args -schedules 2
+
 SCHEDULES ?= 20
-test-rendezvous: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp $(RENDEZVOUS_RELEASED) | go rendezvous-test-deps ## run the tests of the rendezvous that need libdqlite
-	$(call rendezvous_env,$(rendezvous_host)) go test -race -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' -timeout 30m \
-		./internal/rendezvous/...
-	$(call rendezvous_env,$(rendezvous_host)) go test -race -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' -timeout 12h -parallel 4 ./cmd/rendezvous \
-		-args -schedules $(SCHEDULES)
+test-race: ## run all tests of the rendezvous with the race detector, and SCHEDULES random schedules
+	$(rendezvous_test) -race -timeout 30m ./internal/rendezvous/...
+	$(rendezvous_test) -race -timeout 12h -parallel 4 ./cmd/rendezvous -args -schedules $(SCHEDULES)
 
 ##@ Test at length
 
-# Many more schedules, without the race detector, which makes everything several times slower. test-rendezvous runs
+# Many more schedules, without the race detector, which makes everything several times slower. test-race runs
 # the first ones with it.
 test-schedules: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go rendezvous-test-deps ## put clusters of the rendezvous through SCHEDULES random schedules
-	$(call rendezvous_env,$(rendezvous_host)) go test -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' -timeout 12h -parallel 6 -v -run '^TestSchedules$$' \
+	$(rendezvous_test) -timeout 12h -parallel 6 -v -run '^TestSchedules$$' \
 		./cmd/rendezvous -args -schedules $(SCHEDULES)
 
 # Without the race detector, too.
 bench-rendezvous: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go rendezvous-test-deps ## figures of the rendezvous, each beside a limit
-	$(call rendezvous_env,$(rendezvous_host)) go test -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' -timeout 1h -run '^$$' -bench . -benchtime 1x ./cmd/rendezvous
+	$(rendezvous_test) -timeout 1h -run '^$$' -bench . -benchtime 1x ./cmd/rendezvous
 
 # These always run, because Go knows what changed. A file in bin is replaced only if its bytes differ. Go does not
 # look at the libraries when it decides whether to link again, so a new sysroot replaces the whole folder with the old

@@ -11,15 +11,16 @@ check: go ## format, go vet, and all tests that need only Go
 	$(check_format)
 	$(lazy_gc) go test -vet=all ./...
 
+# These two leave go vet to make vet.
 .PHONY: test
 test: build ## the golden files, the tests of all packages, and the rendezvous on real dqlite
-	$(lazy_gc) go test -timeout 60m ./...
+	$(lazy_gc) go test -vet=off -timeout 60m ./...
 	$(lazy_gc) $(MAKE) --no-print-directory test-rendezvous
 
 # Go keeps the results of make test for the packages in which the tag changes nothing.
 .PHONY: test-consumers
 test-consumers: test-deps build tools ## the tests with the programs that read boot configs: cloud-init, Ignition, kubeadm (needs root)
-	$(lazy_gc) go test -tags consumers -timeout 60m ./...
+	$(lazy_gc) go test -vet=off -tags consumers -timeout 60m ./...
 
 check_format = @unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
 	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted"; exit 1; }
@@ -76,7 +77,7 @@ test-deps: ## install the Debian packages that the tests need, when missing
 
 .PHONY: test-long
 test-long: check test-deps go build tools ## the rendezvous under 500 random schedules, and every end-to-end case (hours)
-	$(MAKE) --no-print-directory test-rendezvous
+	$(MAKE) --no-print-directory test-race
 	$(MAKE) --no-print-directory test-schedules SCHEDULES=500
 	$(MAKE) --no-print-directory test-package
 	$(MAKE) --no-print-directory test-unstable
