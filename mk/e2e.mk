@@ -55,15 +55,26 @@ endif
 
 ##@ Boot clusters
 
+# Each case has a process of its own, so that its result is written before the next one begins. 130 means Ctrl+C.
 .PHONY: e2e
 e2e: e2e-harness $(e2e_chosen:%=case-%) ## build and run end-to-end cases: CASES="CentOS7_CutInit Flatcar ..." or all; without CASES it lists them
-	$(e2e_run) -test.run '^Test($(subst $() ,|,$(e2e_chosen)))$$'
+	@failed=; for name in $(e2e_chosen); do \
+		($(e2e_run) -test.run "^Test$$name\$$"); \
+		case $$? in 0) ;; 130) exit 130 ;; *) failed+=" $$name" ;; esac; \
+	done; \
+	[ -z "$$failed" ] || { echo "e2e: these cases failed:$$failed" >&2; exit 1; }
+
+# The cases of Host test the harness, and have no result.
+e2e_stale = mk/stale-cases.sh $(filter-out Host_%,$(E2E_CASES))
+.PHONY: stale
+stale: ## name the end-to-end cases whose code has changed since they passed, and fail if there is one
+	@stale=$$($(e2e_stale)) && echo "$${stale:-all cases have passed with this code}" && [ -z "$$stale" ]
 
 ##@ Test, as CI does
 
 .PHONY: test-boot
 test-boot: machine-Prebuilt machine-Host e2e-harness ## boot a control plane and a worker to Ready and nginx, from prebuilt programs (needs micromamba)
-	$(e2e_run) -test.run '^Test(Prebuilt|Host)_' -test.timeout 45m -record=false
+	$(e2e_run) -test.run '^Test(Prebuilt_Cluster$$|Host_)' -test.timeout 45m -record=false
 
 ##@ Boot clusters
 
@@ -83,7 +94,6 @@ bench-boot: e2e-harness machine-Debian12 $(if $(BOOT),,machine-CentOS7) ## time 
 ##@ Test at length
 
 .PHONY: test-page
-test-long: test-page
 test-page: | go ## open the page of gen serve in Chromium (PICTURE=FILE: also write its picture)
 	@test/tools/install-missing.sh chromium
 	go test -tags e2e ./internal/provision/serve -run '^TestPageInBrowser$$' -args -picture '$(abspath $(PICTURE))'
@@ -91,4 +101,4 @@ test-page: | go ## open the page of gen serve in Chromium (PICTURE=FILE: also wr
 .PHONY: e2e-harness
 e2e-harness: rendezvous | go test-deps
 	CGO_ENABLED=0 go build -buildvcs=false -o $(E2E)/gen ./cmd/gen
-	CGO_ENABLED=0 go test -c -tags e2e -o $(E2E)/e2e.test ./test/e2e
+	CGO_ENABLED=0 go test -c -vet=off -tags e2e -ldflags "-X muster/test/e2e.builtFrom=$$(mk/main-commit.sh 2>/dev/null)" -o $(E2E)/e2e.test ./test/e2e

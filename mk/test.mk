@@ -20,7 +20,7 @@ test: build ## the golden files, the tests of all packages, and the rendezvous o
 # Go keeps the results of make test for the packages in which the tag changes nothing.
 .PHONY: test-consumers
 test-consumers: test-deps build tools ## the tests with the programs that read boot configs: cloud-init, Ignition, kubeadm (needs root)
-	$(lazy_gc) go test -vet=off -tags consumers -timeout 60m ./...
+	$(lazy_gc) go test -tags consumers -vet=off -timeout 60m ./...
 
 check_format = @unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
 	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted"; exit 1; }
@@ -48,7 +48,6 @@ vet: go $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp ## check formatting, 
 
 # This compiles CoreDNS and flannel, as the end-to-end tests do, so it runs with them.
 .PHONY: vet-e2e
-test-long: vet-e2e
 vet-e2e: go
 	for module in $(own_modules); do (cd $$module && GOWORK=off go vet ./... && GOWORK=off $(staticcheck) ./...) || exit; done
 
@@ -75,21 +74,26 @@ test-deps: ## install the Debian packages that the tests need, when missing
 
 ##@ Test at length
 
-.PHONY: test-long
-test-long: check test-deps go build tools ## the rendezvous under 500 random schedules, and every end-to-end case (hours)
-	$(MAKE) --no-print-directory test-race
-	$(MAKE) --no-print-directory test-schedules SCHEDULES=500
-	$(MAKE) --no-print-directory test-package
-	$(MAKE) --no-print-directory test-unstable
-	$(MAKE) --no-print-directory test-guests
-	$(MAKE) --no-print-directory test-terraform
-	$(MAKE) --no-print-directory test-netboot
-	$(MAKE) --no-print-directory e2e CASES=all
+LONG_TESTS := check vet-e2e test-race test-schedules test-package test-unstable test-guests test-terraform test-netboot test-page \
+	test-ci-job test-pairs test-every-cut test-api-server test-stale-cases
+
+.PHONY: test-long test-pairs test-every-cut test-api-server test-stale-cases
+test-long: test-deps build tools ## all long tests and end-to-end cases (hours); a second run goes on where the first was stopped
+	@MAKE='$(MAKE)' mk/resume.sh build/test-long $(LONG_TESTS)
+
+test-pairs: go
 	go test -timeout 1h ./test/golden -run '^TestPairs$$' -args -partners 1000
+
+test-every-cut: build tools
 	MUSTER_TEST_EVERY_CUT=yes go test -tags consumers -timeout 4h ./templates
+
+test-api-server: build tools $(call e2e_stamps,$(E2E_KUBERNETES_PROGRAMS) etcd helm)
 	go test -tags consumers ./templates -run '^TestKubectlStandIn$$' -args -kubernetes $(CURDIR)/build/e2e/bin
 	go test -tags e2e -timeout 2h ./test/e2e/charts -run '^(TestCilium|TestCalicoOperator)$$' -args -kubernetes $(CURDIR)/build/e2e/bin
 	go test -tags e2e ./internal/rendezvous/kubernetes -run '^TestServingAtAPIServer$$' -args -kubernetes $(CURDIR)/build/e2e/bin
+
+test-stale-cases:
+	stale=$$($(e2e_stale) | cut -d: -f1 | xargs) && $(MAKE) --no-print-directory e2e CASES="Host $$stale"
 
 # Crash inputs land in the testdata of the target's package: commit them with the mend.
 FUZZTIME ?= 30s
@@ -148,7 +152,6 @@ CI_JOB_PACKAGES := go-sops=3.13.1 actionlint=1.7.12
 ci_job_stamp := $(CI_JOB)/.stamp@$(call digest,/dev/null,$(CI_JOB_PACKAGES))
 
 .PHONY: test-ci-job
-test-long: test-ci-job
 test-ci-job: build test-deps $(ci_job_stamp) ## run the CI job of the manual with the real sops (needs micromamba)
 	go test -tags e2e -count 1 ./test/docs -run '^TestCIJob$$' -args -ci-tools $(CURDIR)/$(CI_JOB)/bin -ci-gen $(CURDIR)/bin/gen
 

@@ -21,12 +21,13 @@ const casesIntro = `<!-- Made by make docs from the comments in test/e2e and the
 
 # End-to-end cases
 
-[The tests' README](../../README.md#end-to-end-cases) says what the machines are. Each result has its commit and date. Times are from
-the first start of the last machine until all nodes are Ready, on two cores without KVM. They are no benchmarks: the
-longer ones were measured next to other work.
+[The tests' README](../../README.md#end-to-end-cases) says what the machines are.
+Each case has last passed with the commit in its row, and "make stale" names the cases whose code has changed since.
+Times are from the first start of the last machine until all nodes are Ready, on two cores without KVM.
+They are no benchmarks: the longer ones were measured next to other work.
 
-| Case | What happens | Profiles | Ready after |
-|---|---|---|---|
+| Case | What happens | Profiles | Ready after | Commit | Date |
+|---|---|---|---|---|---|
 `
 
 // result is what a case of test/e2e keeps of its last run.
@@ -34,6 +35,8 @@ type result struct {
 	Profiles   []string `json:"profiles"`
 	Kubernetes string   `json:"kubernetes"`
 	Seconds    []int    `json:"seconds"`
+	Commit     string   `json:"commit"`
+	Date       string   `json:"date"`
 }
 
 // readResults reads the results by the names of their cases.
@@ -111,5 +114,5 @@ func (r result) String() string {
 			after = fmt.Sprintf("%d to %d s", r.Seconds[0], r.Seconds[n-1])
 		}
 	}
-	return strings.Join(r.Profiles, ", ") + " | " + after
+	return strings.Join([]string{strings.Join(r.Profiles, ", "), after, r.Commit, r.Date}, " | ")
 }

@@ -38,8 +38,9 @@ func TestMain(m *testing.M) {
 		fmt.Fprintln(os.Stderr, "e2e:", err)
 		os.Exit(1)
 	}
+	commit := commitToRecord()
 	code := m.Run()
-	if err := writeResults(); err != nil {
+	if err := writeResults(commit); err != nil {
 		fmt.Fprintln(os.Stderr, "e2e:", err)
 		code = 1
 	}

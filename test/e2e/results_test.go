@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"encoding/json"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -21,7 +22,10 @@ import (
 // test/e2e/results/README.md is made from them.
 const resultsFolder = "results"
 
-var record = flag.Bool("record", true, "write the results of the cases that pass")
+var (
+	record    = flag.Bool("record", true, "write the results of the cases that pass")
+	builtFrom string // the commit of main from which make has built this test and gen, if the tree was clean
+)
 
 // result is the content of such a file.
 type result struct {
@@ -116,20 +120,40 @@ func (c *cluster) ofAllNodes(field string) string {
 	return strings.Join(slices.Compact(values), ", ")
 }
 
-// writeResults writes the files of the cases that passed as a whole.
-func writeResults() error {
-	if !*record || len(results.passed) == 0 {
-		return nil
+// commitToRecord returns the commit that the results of this run are about, or "" if the run writes none.
+func commitToRecord() string {
+	if !*record {
+		return ""
 	}
-	commit, err := exec.Command("git", "-c", "safe.directory=*", "describe", "--always", "--abbrev=12", "--exclude=*", "--dirty").Output()
-	if err != nil {
-		return fmt.Errorf("cannot say which commit was tried: git describe: %w", err)
+	if strings.Contains(flag.Lookup("test.run").Value.String(), "/") || flag.Lookup("test.skip").Value.String() != "" {
+		fmt.Fprintln(os.Stderr, "e2e: this run writes no result, because it may leave out parts of a case")
+		return ""
+	}
+	commit, err := exec.Command("../../mk/main-commit.sh").Output()
+	var exit *exec.ExitError
+	switch {
+	case errors.As(err, &exit):
+		fmt.Fprintf(os.Stderr, "e2e: this run writes no result, because %s", exit.Stderr)
+	case err != nil:
+		fmt.Fprintln(os.Stderr, "e2e: this run writes no result:", err)
+	case strings.TrimSpace(string(commit)) != builtFrom:
+		fmt.Fprintln(os.Stderr, "e2e: this run writes no result, because make e2e has not built it from this commit")
+	default:
+		return builtFrom
+	}
+	return ""
+}
+
+// writeResults writes the files of the cases that passed as a whole.
+func writeResults(commit string) error {
+	if commit == "" {
+		return nil
 	}
 	for name, r := range results.passed {
 		if results.failed[name] {
 			continue
 		}
-		r.Commit = strings.TrimSpace(string(commit))
+		r.Commit = commit
 		r.Date = time.Now().UTC().Format(time.DateOnly)
 		text, err := json.MarshalIndent(r, "", "  ")
 		if err != nil {

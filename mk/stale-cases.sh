@@ -1,0 +1,48 @@
+#!/usr/bin/env bash
+# Prints those of the named end-to-end cases that have not passed with today's code, each with the reason.
+#
+#   mk/stale-cases.sh Debian12_Tutorial Flatcar_Tutorial
+set -euo pipefail
+shopt -s inherit_errexit
+cd "$(dirname "$0")/.."
+
+# Every case boots what gen renders, so all of the product counts for each. So does the harness, which they share.
+product=(cmd/gen cmd/rendezvous internal profiles templates examples go.mod go.sum 'mk/rendezvous*'
+  ':!*_test.go' ':!*/testdata/*' ':!*.md' ':!examples/terraform')
+harness=(test/e2e test/tools/{containerd,coreos,packer.sh} mk/e2e.mk ':!test/e2e/'{results,netboot,terraform,charts})
+
+# Cases run the code blocks of some pages. The other text of these pages does not count.
+pages=()
+for page in README.md docs/*.md; do
+  if grep -q "[\"/]${page##*/}\"" test/e2e/*_test.go; then pages+=("$page"); fi
+done
+
+code_blocks() { awk '/^ *```/ { inside = !inside } inside'; }
+
+changed_since() {
+  git diff --name-only "$1" -- "${product[@]}"
+  git diff --name-only "$1" -- "${harness[@]}"
+  git ls-files --others --exclude-standard -- "${product[@]}"
+  git ls-files --others --exclude-standard -- "${harness[@]}"
+  for page in "${pages[@]}"; do
+    # A page that is new since that commit has no blocks there.
+    cmp --silent <(git show "$1:$page" 2>/dev/null | code_blocks) <(code_blocks <"$page") || echo "$page"
+  done
+}
+
+for name; do
+  result=test/e2e/results/$name.json
+  if [ ! -f "$result" ]; then
+    echo "$name: it has no result"
+    continue
+  fi
+  commit=$(sed -n 's/.*"commit": "\([^"]*\)".*/\1/p' "$result")
+  if ! git merge-base --is-ancestor "$commit" HEAD 2>/dev/null; then
+    echo "$name: its commit $commit is not in this history"
+    continue
+  fi
+  changed=$(changed_since "$commit")
+  if [ -n "$changed" ]; then
+    echo "$name: changed since $commit: ${changed%%$'\n'*} ($(wc -l <<<"$changed") in all)"
+  fi
+done
