@@ -46,6 +46,7 @@ golden: go ## rewrite test/golden after a change that is meant
 .PHONY: docs
 docs: go ## rewrite the references, the JSON Schemas, and the lists of rules and cases
 	go run ./cmd/specdoc
+	go test ./cmd/gen -run '^TestCommandsPage$$' -update
 
 # FROM is the file roles/kubespray_defaults/vars/main/checksums.yml of https://github.com/kubernetes-sigs/kubespray.
 .PHONY: digests

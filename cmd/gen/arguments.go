@@ -26,12 +26,11 @@ func noArguments(c *cobra.Command, args []string) error {
 	for _, sub := range c.Commands() {
 		names = append(names, sub.Name())
 	}
+	slices.Sort(names)
 	if way := notOfGen[strings.ToLower(word)]; way != "" && !c.HasParent() {
 		return wrongUsage("there is no command %q: %s", word, way)
 	}
 	switch near := cmp.Or(otherCommands[word], problem.Nearest(word, names)); {
-	case near == c.Name():
-		return wrongUsage("%q is not a command: %s does that without one", word, c.Name())
 	case slices.Contains(names, near):
 		return wrongUsage("%q is not a command, did you mean %q?", word, near)
 	case c.HasParent():
@@ -43,7 +42,7 @@ func noArguments(c *cobra.Command, args []string) error {
 
 // otherCommands are what people type for a command that has another name here.
 var otherCommands = map[string]string{
-	"generate": "gen", "render": "gen", "build": "gen", "create": "gen", "make": "gen", "template": "gen",
+	"generate": "render", "build": "render", "create": "render", "make": "render", "template": "render", "gen": "render",
 	"validate": "check", "verify": "check", "lint": "check", "new": "init", "example": "init", "plan": "diff",
 	"images": "list", "packages": "list", "urls": "list", "man": "help", "snapshot": "backup", "recover": "restore",
 	"run": "up", "start": "up", "boot": "up", "stop": "down", "halt": "down", "shell": "ssh", "login": "ssh",
@@ -56,7 +55,7 @@ const (
 	byKubeadm = "gen changes no machine that runs. Upgrade Kubernetes with kubeadm, as docs/upgrade.md describes; " +
 		"for a newer gen see docs/install.md"
 	byKubeconfig = "gen kubeconfig writes the configuration for kubectl"
-	bySpec       = "add the machine to the spec, run gen -spec cluster.yaml -out out/, and boot it with its user-data: it joins by itself"
+	bySpec       = "add the machine to the spec, run gen render, and boot it with its user-data: it joins by itself"
 	byKubectl    = "docs/nodes.md says how to take a machine out of the cluster with kubectl. gen revoke revokes the credential " +
 		"in its boot config. gen down -delete deletes the virtual machines of gen up"
 	byHand = "gen status shows when the certificates expire, and docs/upgrade.md says how to renew them"
@@ -86,6 +85,8 @@ func arguments(least, most int, what string) cobra.PositionalArgs {
 		switch {
 		case len(args) >= least && len(args) <= most:
 			return nil
+		case len(args) == 0:
+			return wrongUsage("%s needs %s", c.Name(), what)
 		case len(args) > most && isSpec(args[0]) && c.Flags().Lookup("spec") != nil:
 			return wrongUsage("write -spec in front of %s", args[0])
 		default:

@@ -60,6 +60,8 @@ etcd's alarm CORRUPT, or anything else.`,
 			}
 			defer r.Close()
 			switch {
+			case key && o.resultAsJSON && c.Flags().Changed("json"): // scripts with -format json hand the text to age
+				return o.encode(object{"key": string(r.BackupKey().Reveal())})
 			case key:
 				_, err = fmt.Fprintf(o.stdout, "%s\n", r.BackupKey().Reveal())
 				return err
@@ -68,7 +70,7 @@ etcd's alarm CORRUPT, or anything else.`,
 				if err != nil {
 					return err
 				}
-				return errors.Join(b.CheckAlarms(), b.Close())
+				return errors.Join(o.printResult(backupResult(b)), b.CheckAlarms(), b.Close())
 			}
 			return o.fetchBackup(c.Context(), r, args[0], replace)
 		},
@@ -98,10 +100,16 @@ func (o *options) fetchBackup(ctx context.Context, r *operate.Cluster, path stri
 	if errors.Is(err, operate.ErrNoFile) {
 		return usageError{err}
 	}
-	if err == nil {
-		o.describe("wrote "+b.Path, b)
+	if err != nil {
+		return err
 	}
-	return err
+	o.describe("wrote "+b.Path, b)
+	return o.printResult(backupResult(b))
+}
+
+func backupResult(b operate.Backup) object {
+	return object{"file": b.Path, "cluster": b.Cluster, "kubernetes": b.Kubernetes, "node": b.Node, "time": b.Time,
+		"revision": b.Revision, "alarms": orEmpty(b.Alarms), "warnings": orEmpty(b.Warnings)}
 }
 
 // openBackup checks a backup, and says what it is. The caller has to close it.

@@ -23,6 +23,7 @@ func (o *options) check() *cobra.Command {
   gen check -profile mine.yaml`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
+			o.resultAsJSON = false // the problems are the result
 			if c.Flags().Changed("profile") {
 				return o.checkProfile(true)
 			}

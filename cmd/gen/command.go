@@ -42,6 +42,7 @@ type options struct {
 	profile                    string // to check instead of a spec
 	strict                     bool
 	specNamed                  bool // by the flag
+	resultAsJSON               bool // standard output is for the result alone
 	via                        []string
 	target                     *target
 	timeout                    time.Duration
@@ -102,7 +103,7 @@ func (o *options) execute(ctx context.Context, args []string) error {
 	}
 	if len(args) == 0 {
 		if _, err := os.Stat(unnamedSpec()); err == nil {
-			return wrongUsage("write %s -out out/ to render %s; %[1]s -help lists all commands", self(), unnamedSpec())
+			return wrongUsage("write %s render to render %s; %[1]s -help lists all commands", self(), unnamedSpec())
 		}
 		root.SetOut(o.stderr)
 		return errors.Join(root.Help(), errHelp)
@@ -124,12 +125,8 @@ func (o *options) root() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "gen -spec cluster.yaml -out out/",
 		Short: "Render the cloud-init user-data and Ignition configs of a kubeadm cluster",
-		Long: `gen reads one cluster spec and renders, per role and per node, the cloud-init user-data or Ignition config that each
-machine boots with. Files are replaced when all new ones are written: a run that fails leaves the old ones.
-
-Without -spec all commands take the spec that the environment variable MUSTER_SPEC names, or else cluster.yaml.
-Without -secrets they take the secrets that MUSTER_SECRETS names, or else those next to the spec. If these are missing,
-gen makes new ones, for a new cluster. gen secrets -help says how to rule that out.
+		Long: `gen makes a kubeadm cluster from one spec. Its main job is gen render, which writes the cloud-init user-data or Ignition
+config that each machine boots with. gen with flags and without a command is the same as gen render.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 		Args:          noArguments,
@@ -140,20 +137,15 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 	}
 	root.SetOut(o.stdout)
 	root.SetErr(o.stderr)
-	root.Flags().Bool("version", false, "version for gen") // cobra's own has a shorthand, and flags have one dash here
+	root.Flags().Bool("version", false, "print the version of gen") // cobra's own has a shorthand, and flags have one dash here
 	root.SetVersionTemplate("gen {{.Version}}\n")
 	root.SetFlagErrorFunc(wrongFlag)
 	root.PersistentFlags().BoolP("help", "h", false, "show help")
-	o.specFlags(root)
-	root.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
-	root.AddCommand(o.check(), o.profiles(), o.init(), o.ensureSecrets(), o.diff(), o.explain(), o.list(), o.image(), o.pin(), o.status(),
-		o.reopen(), o.revoke(), o.kubeconfig(), o.backup(), o.restore(), o.schema(), o.rendezvous(), o.version(), o.licenses())
-	root.AddCommand(o.golden())
-	root.AddCommand(o.up(), o.down(), o.ssh(), o.console(), o.serve())
-	for _, c := range root.Commands() {
-		c.DisableFlagsInUseLine = true
-	}
-	offerCompletions(root)
+	root.SetUsageFunc(printUsage)
+	o.renderFlags(root)
+	o.offerJSON(root)
+	o.addCommands(root)
+	o.offerCompletions(root)
 	return root
 }
 
@@ -184,12 +176,16 @@ func refuseArguments(root *cobra.Command) {
 func (o *options) specFlags(c *cobra.Command) {
 	o.fileFlags(c)
 	c.Flags().BoolVar(&o.strict, "strict", false, "let warnings fail the run")
-	c.Flags().StringVar(&o.format, "format", "text", "how problems are printed: text or json")
+	o.formatFlag(c)
 }
 
 // fileFlags name the spec and its secrets.
 func (o *options) fileFlags(c *cobra.Command) {
-	c.Flags().StringVar(&o.spec, "spec", "", "the cluster spec, - for standard input (default: $"+specVariable+", else "+usualSpec+")")
+	o.specFlag(c)
 	c.Flags().StringVar(&o.secrets, "secrets", "", secretsUsage)
+}
+
+func (o *options) specFlag(c *cobra.Command) {
+	c.Flags().StringVar(&o.spec, "spec", "", "the cluster spec, - for standard input (default: $"+specVariable+", else "+usualSpec+")")
 	_ = c.MarkFlagFilename("spec", "yaml", "yml") // the flag is defined above
 }

@@ -51,7 +51,7 @@ func (o *options) answerCompletion(ctx context.Context, root *cobra.Command, arg
 
 // offerCompletions tells shells what may follow each flag, for a command and all below it. Where a command has not
 // said what else follows, nothing does.
-func offerCompletions(c *cobra.Command) {
+func (o *options) offerCompletions(c *cobra.Command) {
 	if c.Flags().Lookup("out") != nil {
 		_ = c.MarkFlagDirname("out") // the flag exists
 	}
@@ -63,11 +63,14 @@ func offerCompletions(c *cobra.Command) {
 	if f := c.Flags().Lookup("profile"); f != nil && f.Value.Type() == "string" {
 		_ = c.RegisterFlagCompletionFunc("profile", completeProfile) // the flag exists
 	}
+	if c.Flags().Lookup("reinstall") != nil {
+		_ = c.RegisterFlagCompletionFunc("reinstall", o.completeMachines) // the flag exists
+	}
 	if c.ValidArgsFunction == nil && !strings.Contains(c.Use, "FILE") {
 		c.ValidArgsFunction = cobra.NoFileCompletions
 	}
 	for _, sub := range c.Commands() {
-		offerCompletions(sub)
+		o.offerCompletions(sub)
 	}
 }
 

@@ -19,8 +19,8 @@ func (o *options) diff() *cobra.Command {
 	full := false
 	c := &cobra.Command{
 		Use:   "diff -spec cluster.yaml -out out/ [NODE|POOL]",
-		Short: "Show what gen would change in the output folder and what that means for each machine, and write nothing",
-		Long: `diff says whether the spec or gen changed, what a run of gen would change in the output folder, and what that means for
+		Short: "Show what gen render would change, and what that means for each machine",
+		Long: `diff says whether the spec or gen changed, what gen render would change in the output folder, and what that means for
 each machine. Machines with the same changes share one line. With -full, or the name of a node or pool, it shows each file
 and the lines that differ, also inside the files of boot configs. It writes nothing. It never shows passwords of users
 or files that only some users may read on the machine; it does show commands and patches of the spec.
@@ -33,7 +33,6 @@ Exit codes: 0 nothing would change, 1 something would, or the spec has problems,
 	o.specFlags(c)
 	c.Flags().StringVar(&o.out, "out", "out", "folder to compare with")
 	c.Flags().BoolVar(&full, "full", false, "show each file, with the lines that differ")
-	c.Flags().Lookup("format").Usage = "how the differences are written: text or json"
 	return c
 }
 
@@ -94,5 +93,9 @@ func (o *options) showDiff(full bool, machine []string) error {
 
 // meaning is what a change means for a machine, with commands that name this spec.
 func (o *options) meaning(m diff.Machine) string {
-	return strings.ReplaceAll(m.Meaning, "gen revoke "+m.Folder, o.command("revoke", m.Folder))
+	revoke := "gen revoke " + m.Folder
+	if !strings.Contains(m.Meaning, revoke) {
+		return m.Meaning
+	}
+	return strings.ReplaceAll(m.Meaning, revoke, o.command("revoke", m.Folder))
 }

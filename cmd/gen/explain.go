@@ -19,7 +19,7 @@ import (
 func (o *options) explain() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explain -spec cluster.yaml FILE[:LINE]",
-		Short: "Say which line of the spec, which profile and which template a file of the output folder, or one line of it, comes from",
+		Short: "Say where a file of the output folder, or one line of it, comes from",
 		Long: `explain says which line of the spec, which profile and which template a file of the output folder, or one line of
 it, comes from. It names each value that would change the file if it were another one; those that are not in the spec
 are shown as defaults. It writes nothing, and shows no secrets.
@@ -35,7 +35,6 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 	}
 	o.specFlags(c)
 	c.Flags().StringVar(&o.out, "out", "out", "folder that FILE is in")
-	c.Flags().Lookup("format").Usage = "how the explanation is written: text or json"
 	return c
 }
 

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/spf13/cobra"
+
 	"muster/internal/base/problem"
 	"muster/internal/base/terminal"
 	"muster/internal/generate"
@@ -20,22 +22,55 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
+func (o *options) render() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "render -spec cluster.yaml -out out/",
+		Short: "Write the cloud-init user-data or Ignition config of each machine",
+		Long: `render reads the spec and writes, per role and per node, the cloud-init user-data or Ignition config that each machine
+boots with. It needs no network. Files are replaced when all new ones are written: a run that fails leaves the old ones.
+gen -spec cluster.yaml -out out/ is the same command.
+
+Without -spec all commands take the spec that the environment variable MUSTER_SPEC names, or else cluster.yaml.
+Without -secrets they take the secrets that MUSTER_SECRETS names, or else those next to the spec. If these are missing,
+render makes new ones, for a new cluster. gen secrets -help says how to rule that out.
+
+Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
+		Args: noArguments,
+		RunE: func(c *cobra.Command, _ []string) error { return o.generate(c.Context()) },
+	}
+	o.renderFlags(c)
+	return c
+}
+
+func (o *options) renderFlags(c *cobra.Command) {
+	o.specFlags(c)
+	c.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
+}
+
 // generate is the main job. An interrupt leaves the output folder as it was and no other files. A second interrupt
 // ends gen at once.
 func (o *options) generate(ctx context.Context) error {
 	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop)
-	result, first, err := o.write(ctx)
-	if first {
+	result, w, err := o.write(ctx)
+	if err != nil {
+		return err
+	}
+	if w.First {
 		o.whatNext(result)
 	}
-	return err
+	uploads := []object{}
+	for _, u := range result.Uploads() {
+		uploads = append(uploads, object{"file": u.Path, "url": u.URL})
+	}
+	return o.printResult(object{"cluster": result.Cluster.Metadata.Name.V, "out": o.out, "uploads": uploads,
+		"added": orEmpty(w.Files.Added), "changed": orEmpty(slices.Concat(w.Files.Changed, w.Files.Modes)),
+		"removed": orEmpty(w.Files.Removed)})
 }
 
-// write renders into the output folder, and says what it did. first is true if the folder had no boot configs.
-func (o *options) write(ctx context.Context) (result *generate.Result, first bool, err error) {
-	var w project.Written
+// write renders into the output folder, and says what it did.
+func (o *options) write(ctx context.Context) (result *generate.Result, w project.Written, err error) {
 	result, err = o.reported(func(problems *problem.List) (_ *generate.Result, err error) {
 		w, err = o.project().Write(ctx, problems)
 		return o.finished(w.Rendered), err
@@ -48,7 +83,7 @@ func (o *options) write(ctx context.Context) (result *generate.Result, first boo
 		err = fmt.Errorf("interrupted, %s is as it was: %w", o.out, err)
 	}
 	if err != nil {
-		return nil, false, err
+		return nil, w, err
 	}
 	if w.First && o.project().FromVariable() {
 		fmt.Fprintf(o.stderr, "gen: the credentials in %s come from %s, which %s names\n", o.out, o.secretsFile(), project.SecretsVariable)
@@ -58,7 +93,7 @@ func (o *options) write(ctx context.Context) (result *generate.Result, first boo
 	if len(written.Added)+len(written.Changed)+len(written.Removed)+len(written.Modes) == 0 {
 		fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", o.out, count(result))
 		o.tellUploads(result)
-		return result, false, nil
+		return result, w, nil
 	}
 	modes := ""
 	if n := len(written.Modes); n > 0 {
@@ -70,7 +105,7 @@ func (o *options) write(ctx context.Context) (result *generate.Result, first boo
 		fmt.Fprintf(o.stderr, "gen: %s is %s\n", terminal.Escaped(m.Folder), terminal.Escaped(o.meaning(m)))
 	}
 	o.tellUploads(result)
-	return result, w.First, nil
+	return result, w, nil
 }
 
 // tellUploads names the files that machines fetch from the user's server. gen cannot know what is there, so each run does.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/base/problem"
-	"muster/internal/base/shell"
 	"muster/internal/base/terminal"
 	"muster/internal/generate"
 	"muster/internal/inspect/diff"
+	"muster/internal/inspect/golden"
 	"muster/internal/project"
 )
 
@@ -34,11 +35,11 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else, 4 w
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error { return o.writeGolden(c.Context(), folder, check) },
 	}
-	c.Flags().StringVar(&o.spec, "spec", "", "the cluster spec, - for standard input (default: $"+specVariable+", else "+usualSpec+")")
+	o.specFlag(c)
+	o.formatFlag(c)
 	c.Flags().StringVar(&folder, "out", "golden", "folder of the golden files")
 	c.Flags().BoolVar(&check, "check", false, "compare, and write nothing")
 	c.Flags().BoolVar(&o.strict, "strict", false, "let warnings fail the run")
-	_ = c.MarkFlagFilename("spec", "yaml", "yml") // the flag is defined above
 	return c
 }
 
@@ -63,7 +64,9 @@ func (o *options) writeGolden(ctx context.Context, folder string, check bool) er
 	switch {
 	case len(g.Changes) == 0:
 		fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", folder, count(result))
-		return nil
+		return o.printGoldenResult(folder, nil, false)
+	case check && o.resultAsJSON:
+		return cmp.Or(o.printGoldenResult(folder, g.Changes, false), errOutdated)
 	case check:
 		return o.showGolden(g, folder)
 	}
@@ -75,19 +78,26 @@ func (o *options) writeGolden(ctx context.Context, folder string, check bool) er
 		fmt.Fprintf(o.stderr, "gen: the golden files show what is in %s\n", terminal.Escaped(strings.Join(result.FilesRead, ", ")))
 	}
 	fmt.Fprintf(o.stderr, "gen: wrote %s: %s; %s changed\n", folder, count(result), number(len(changes), "file"))
-	return nil
+	return o.printGoldenResult(folder, changes, true)
 }
 
 // goldenCommand is what to type to write the golden files.
 func (o *options) goldenCommand(folder string) string {
-	again := self() + " golden"
-	if o.specNamed {
-		again += " -spec " + shell.Word(o.spec)
+	if folder == "golden" {
+		return o.command("golden")
 	}
-	if folder != "golden" {
-		again += " -out " + shell.Word(folder)
+	return o.command("golden", "-out", folder)
+}
+
+func (o *options) printGoldenResult(folder string, changes []golden.Change, written bool) error {
+	if !o.resultAsJSON {
+		return nil
 	}
-	return again
+	files := []object{}
+	for _, c := range changes {
+		files = append(files, object{"file": c.Name, "diff": c.Diff(folder)})
+	}
+	return o.encode(object{"out": folder, "written": written, "changes": files})
 }
 
 // showGolden prints how the golden files differ.

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -65,7 +66,10 @@ func (o *options) writeImageScripts(folder string, result *generate.Result, name
 	if err := bake.Write(folder, scripts); err != nil {
 		return err
 	}
+	var written []object
 	for _, s := range scripts {
+		written = append(written, object{"file": filepath.Join(folder, s.Name), "machines": slices.Clone(s.Machines),
+			"notes": orEmpty(s.Notes)})
 		const most = 5
 		if more := len(s.Machines) - most; more > 1 {
 			s.Machines = append(s.Machines[:most], fmt.Sprintf("and %d more", more))
@@ -86,5 +90,5 @@ func (o *options) writeImageScripts(folder string, result *generate.Result, name
 	if len(found.Manifests) > 0 {
 		say("to bake the images of manifests with a URL too, run the script with their names in MUSTER_PULL")
 	}
-	return nil
+	return o.printResult(written)
 }

@@ -14,7 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/base/shell"
 	"muster/internal/base/terminal"
 	"muster/internal/spec"
 	"muster/internal/spec/starter"
@@ -25,8 +24,8 @@ func (o *options) init() *cobra.Command {
 	var choices starter.Choices
 	c := &cobra.Command{
 		Use:   "init [-profile NAME] [-platform NAME] [-arch arm64] [-single] [FILE]",
-		Short: "Write a commented spec to start from: to FILE, which must not exist yet, or to standard output (no FILE, or -)",
-		Long: "Write a commented spec to start from: to FILE, which must not exist yet, or to standard output.\n\n" +
+		Short: "Write a commented spec to start from",
+		Long: "Write a commented spec to start from: to FILE, which must not exist yet, or to standard output (no FILE, or -).\n\n" +
 			"It has the newest version of Kubernetes that the profile fits. Its user admin gets your public SSH keys (~/.ssh/*.pub).\n" +
 			"With -platform it has that platform's NIC name, and a delivery of the rendezvous binary that fits its limit for user-data.\n" +
 			"On a terminal gen asks for the profile, and for a key if there is none.",
@@ -37,6 +36,9 @@ func (o *options) init() *cobra.Command {
 			}
 			text := starter.Spec(choices)
 			if len(args) == 0 || args[0] == standardInput {
+				if o.resultAsJSON {
+					return o.encode(object{"spec": text})
+				}
 				_, err := fmt.Fprint(o.stdout, text)
 				return err
 			}
@@ -45,14 +47,15 @@ func (o *options) init() *cobra.Command {
 			}
 			o.spec, o.specNamed = args[0], args[0] != unnamedSpec()
 			if choices.Single && choices.Platform == "" {
-				fmt.Fprintf(o.stderr, "gen: wrote %s. This makes the machine's boot config:\n  %s -spec %s\n"+
-					"This also boots it on this computer:\n  %s\n", args[0], self(), shell.Word(args[0]), o.command("up"))
-				return nil
+				fmt.Fprintf(o.stderr, "gen: wrote %s. This makes the machine's boot config:\n  %s\n"+
+					"This also boots it on this computer:\n  %s\n", args[0], o.command("render"), o.command("up"))
+			} else {
+				fmt.Fprintf(o.stderr, "gen: wrote %s: fill in your machines, and then run\n  %s\n", args[0], o.command("check"))
 			}
-			fmt.Fprintf(o.stderr, "gen: wrote %s: fill in your machines, and then run\n  %s\n", args[0], o.command("check"))
-			return nil
+			return o.printResult(object{"file": args[0], "spec": text})
 		},
 	}
+	o.formatFlag(c)
 	c.Flags().BoolVar(&choices.Single, "single", false, "a cluster of one machine, such as a VM on your own computer")
 	c.Flags().StringVar(&choices.Name, "profile", "", "the machines' system: a built-in profile (default: "+starter.Suggested()+")")
 	c.Flags().StringVar(&choices.Platform, "platform", "", "where the machines run: "+strings.Join(platforms, ", "))

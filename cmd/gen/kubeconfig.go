@@ -97,7 +97,7 @@ func (o *options) revokeAccess(ctx context.Context, a access) error {
 	fmt.Fprintf(o.stderr, "gen: %[1]s has no rights any more through the ClusterRoleBinding muster:%[1]s.\n"+
 		"For 30 days at most their certificates still log in as the user muster:%[1]s, so bind nothing to it.\n"+
 		"Accounts and bindings that they made meanwhile are still there\n", name)
-	return nil
+	return o.printChange(r, object{"revoked": name})
 }
 
 func (o *options) giveAccess(ctx context.Context, a access) (err error) {
@@ -157,7 +157,8 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 	}
 	fmt.Fprintf(o.stderr, "gen: wrote %s: %s administers %s at %s until %s. Try it:\n  %s get nodes\n", a.file, a.user, r.Metadata.Name.V,
 		entry.Server.Address, pair.Leaf.NotAfter.Local().Format(time.DateOnly), kubectlFor(a.file, saved))
-	return nil
+	return o.printChange(r, object{"user": a.user, "file": a.file, "context": saved.Context, "server": entry.Server.Address,
+		"expires": pair.Leaf.NotAfter.UTC()})
 }
 
 func usualKubeconfig(cluster string, merge bool) (string, error) {

@@ -90,7 +90,6 @@ What gen cannot know, such as the images in a chart, it says on stderr, with a c
 		},
 	}
 	o.specFlags(c)
-	c.Flags().Lookup("format").Usage = "how the list is written: text or json"
 	return c
 }
 

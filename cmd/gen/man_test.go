@@ -20,18 +20,24 @@ func TestManPages(t *testing.T) {
 	if folder == "" {
 		folder = t.TempDir()
 	}
-	root := (&options{}).root()
-	root.InitDefaultHelpCmd()
-	root.InitDefaultCompletionCmd()
+	root := allCommands()
 	root.DisableAutoGenTag = true
 	if err := doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "Muster", Manual: "Muster"}, folder); err != nil {
 		t.Fatal(err)
 	}
 	var check func(*cobra.Command)
 	check = func(c *cobra.Command) {
-		page, err := os.ReadFile(filepath.Join(folder, strings.ReplaceAll(c.CommandPath(), " ", "-")+".1"))
+		file := filepath.Join(folder, strings.ReplaceAll(c.CommandPath(), " ", "-")+".1")
+		page, err := os.ReadFile(file)
 		if err != nil || !strings.Contains(string(page), c.Short) {
 			t.Errorf("%s: %v\n%s", c.CommandPath(), err, page)
+		}
+		oneDash := strings.ReplaceAll(string(page), `\fB--`, `\fB-`)
+		if !strings.Contains(oneDash, `\fB-help`) {
+			t.Errorf("%s does not write flags as the docs do:\n%s", file, oneDash)
+		}
+		if err := os.WriteFile(file, []byte(oneDash), 0o644); err != nil {
+			t.Fatal(err)
 		}
 		for _, sub := range c.Commands() {
 			if sub.IsAvailableCommand() {

@@ -28,10 +28,11 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 		RunE: func(c *cobra.Command, args []string) error {
 			return o.about(args, local.Virtual, func(r *operate.Cluster) error {
 				meant, err := r.Reopen(c.Context(), args[0], force)
-				if err == nil {
-					fmt.Fprintf(o.stderr, "gen: %s is reopened\n", meant)
+				if err != nil {
+					return err
 				}
-				return err
+				fmt.Fprintf(o.stderr, "gen: %s is reopened\n", meant)
+				return o.printChange(r, object{"reopened": meant.Name})
 			})
 		},
 	}
@@ -63,10 +64,10 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 				}
 				fmt.Fprintf(o.stderr, "gen: %s is revoked\n", meant)
 				if meant.IsControlPlane(r.Cluster) {
-					fmt.Fprintf(o.stderr, "gen: take %s out of the spec and run gen before further machines boot: whoever has its key "+
-						"can still answer them at its address\n", meant.Name)
+					fmt.Fprintf(o.stderr, "gen: take %s out of the spec and run %s before further machines boot: whoever has its key "+
+						"can still answer them at its address\n", meant.Name, o.command("render"))
 				}
-				return nil
+				return o.printChange(r, object{"revoked": meant.Name})
 			})
 		},
 	}
@@ -76,7 +77,10 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 
 // about connects for a command about one node or one pool.
 func (o *options) about(args []string, usual local.Target, do func(*operate.Cluster) error) error {
-	if len(args) != 1 {
+	if len(args) == 0 {
+		return wrongUsage("name a node or pool")
+	}
+	if len(args) > 1 {
 		return wrongUsage("name one node or pool, not %d", len(args))
 	}
 	r, err := o.connectToChange(usual)
@@ -85,4 +89,11 @@ func (o *options) about(args []string, usual local.Target, do func(*operate.Clus
 	}
 	defer r.Close()
 	return do(r)
+}
+
+// printChange prints the result of a command that has changed a cluster, and says in it which cluster that is.
+func (o *options) printChange(r *operate.Cluster, result object) error {
+	result["cluster"] = r.Metadata.Name.V
+	result["local"] = r.IsLocal()
+	return o.printResult(result)
 }

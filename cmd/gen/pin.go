@@ -47,7 +47,6 @@ pin follows no redirect from https to http, and changes no file.`,
 		},
 	}
 	o.specFlags(c)
-	c.Flags().Lookup("format").Usage = "how the digests are printed: text or json"
 	return c
 }
 

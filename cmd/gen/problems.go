@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -19,9 +18,6 @@ func (o *options) reported(read func(*problem.List) (*generate.Result, error)) (
 	if o.spec == "" && o.profile == "" {
 		return nil, wrongUsage("no spec is named")
 	}
-	if o.format != "text" && o.format != "json" {
-		return nil, wrongUsage("-format is text or json, not %q", o.format)
-	}
 	var problems problem.List
 	result, err := read(&problems)
 	o.bar.clear()
@@ -34,7 +30,7 @@ func (o *options) reported(read func(*problem.List) (*generate.Result, error)) (
 	if other := otherEnding(o.spec); other != "" && errors.Is(err, fs.ErrNotExist) && result == nil {
 		err = fmt.Errorf("%w; there is %s", err, other)
 	}
-	if err != nil && o.format == "json" { // a program that reads JSON does not look at stderr
+	if err != nil && o.problemsAsJSON() { // a program that reads JSON does not look at stderr
 		problems.Errorf(problem.At{}, "", "%v", err)
 	}
 	var sources map[string][]byte
@@ -57,7 +53,7 @@ func (o *options) print(problems *problem.List, sources map[string][]byte) error
 		return nil
 	}
 	found := problems.Sorted()
-	if o.format == "json" {
+	if o.problemsAsJSON() {
 		return problem.JSON(o.stdout, found)
 	}
 	if err := problem.Print(o.stderr, found, o.style(sources)); err != nil {
@@ -96,12 +92,4 @@ func (o *options) aside() *options {
 		aside.format = "text"
 	}
 	return &aside
-}
-
-// encode writes the result in a format for programs.
-func (o *options) encode(value any) error {
-	enc := json.NewEncoder(o.stdout)
-	enc.SetEscapeHTML(false)
-	enc.SetIndent("", "  ")
-	return enc.Encode(value)
 }

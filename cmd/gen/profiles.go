@@ -17,7 +17,7 @@ import (
 )
 
 func (o *options) profiles() *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:   "profiles [NAME [VERSION]]",
 		Short: "List the built-in profiles with the Kubernetes versions that they fit, or show one of them",
 		Long: `profiles lists the built-in profiles: operating systems with a container runtime. With a NAME it prints that profile with
@@ -48,9 +48,33 @@ is the newest version that the profile fits, which gen init writes. SUPPORTED UN
 			}
 		},
 	}
+	o.formatFlag(c)
+	return c
+}
+
+func (o *options) encodeProfiles() error {
+	var all []object
+	for _, name := range profiles.AllNames() {
+		p, _, err := builtinProfile(name)
+		if err != nil {
+			return err
+		}
+		versions := object{"min": p.Kubernetes.Min.V, "max": p.Kubernetes.Max.V, "default": p.Kubernetes.Default.V,
+			"newest": p.Newest().String(), "supportedUntil": p.Newest().SupportEnds()}
+		one := object{"name": name, "format": p.Format.V, "runtime": p.Runtime.Name.V, "kubernetes": versions,
+			"description": p.Description.V}
+		if name != p.Name.V {
+			one["aliasOf"] = p.Name.V
+		}
+		all = append(all, one)
+	}
+	return o.encode(all)
 }
 
 func (o *options) listProfiles() error {
+	if o.resultAsJSON {
+		return o.encodeProfiles()
+	}
 	w := tabwriter.NewWriter(o.stdout, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(w, "NAME\tFORMAT\tRUNTIME\tKUBERNETES\tIF UNSET\tGEN INIT\tSUPPORTED UNTIL\tDESCRIPTION")
 	for _, name := range profiles.AllNames() {
@@ -139,6 +163,11 @@ func (o *options) showProfile(name, text string) error {
 				pinned[len(pinned)-1], more)
 		}
 		data = []byte(version.Fill(string(data)))
+	}
+	if o.resultAsJSON {
+		var profile decode.Free
+		decode.Some(&profile, data)
+		return o.encode(profile.V)
 	}
 	_, err = o.stdout.Write(data)
 	return err

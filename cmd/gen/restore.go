@@ -66,7 +66,7 @@ func (o *options) restoreFrom(ctx context.Context, r *operate.Cluster, b operate
 	for _, line := range left {
 		fmt.Fprintf(o.stderr, "  - %s\n", line)
 	}
-	return nil
+	return o.printResult(object{"cluster": r.Metadata.Name.V, "out": o.out, "backup": backupResult(b), "todo": orEmpty(left)})
 }
 
 func (o *options) askForBoot(result *generate.Result) {

@@ -32,7 +32,7 @@ cannot start a second cluster. With -secrets or MUSTER_SECRETS this command need
 
 Secrets from a pipe touch no disk:
 
-  sops -d cluster.secrets.sops | gen -secrets - -out out/`,
+  sops -d cluster.secrets.sops | gen render -secrets - -out out/`,
 		Args: noArguments,
 		// Secrets that are named need no spec.
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
@@ -60,12 +60,18 @@ Secrets from a pipe touch no disk:
 			default:
 				fmt.Fprintf(o.stderr, "gen: %s has secrets already, and nothing was written. %s\n", o.secretsFile(), commitFingerprint)
 			}
-			_, err = fmt.Fprintln(o.stdout, fingerprintLine(k))
+			if o.resultAsJSON {
+				fmt.Fprintln(o.stderr, fingerprintLine(k))
+				err = o.encode(object{"file": o.project().SecretsFile(), "fingerprint": k.Fingerprint, "created": k.New})
+			} else {
+				_, err = fmt.Fprintln(o.stdout, fingerprintLine(k))
+			}
 			o.tellUnignored(k.Unignored)
 			return err
 		},
 	}
 	o.fileFlags(c)
+	o.formatFlag(c)
 	return c
 }
 

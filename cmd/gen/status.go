@@ -53,7 +53,6 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane a
 	o.clusterFlags(c)
 	o.timeoutFlag(c)
 	c.Flags().BoolVar(&wait, "wait", false, "follow the machines until all are Ready")
-	c.Flags().Lookup("format").Usage = "how the status is written: text or json"
 	return c
 }
 
@@ -95,6 +94,10 @@ func (o *options) waitForAll(ctx context.Context, r *operate.Cluster) error {
 	}
 	if o.format == "json" {
 		return o.encodeStatus(r, view)
+	}
+	if o.readsPipe() {
+		o.say("every machine is Ready")
+		return nil
 	}
 	fmt.Fprintf(o.stderr, "gen: every machine is Ready. This gives you kubectl:\n  %s\n", o.command("kubeconfig"))
 	return nil

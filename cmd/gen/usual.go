@@ -7,13 +7,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/base/shell"
 	"muster/internal/generate"
 	"muster/internal/outdir"
 	"muster/internal/outdir/layout"
@@ -69,49 +67,8 @@ func otherEnding(missing string) string {
 // unnamedSpec is the spec if no flag names one.
 func unnamedSpec() string { return cmp.Or(os.Getenv(specVariable), usualSpec) }
 
-// self is what to type to run this program again.
-func self() string {
-	if called := os.Args[0]; strings.ContainsRune(called, filepath.Separator) {
-		return shell.Word(called)
-	}
-	return "gen"
-}
-
-// command is what to type for another command about the same cluster.
-func (o *options) command(words ...string) string {
-	if flag := o.targetFlag(words); flag != "" {
-		words = append(words, flag)
-	}
-	if o.specNamed {
-		words = append(words, "-spec", o.spec)
-	}
-	if project.IsOpenFile(o.secrets) { // the next command gets another pipe
-		words = append(words, "-secrets", standardInput)
-	} else if o.secrets != "" {
-		words = append(words, "-secrets", o.secrets)
-	}
-	if len(o.via) > 0 && slices.Index(words, "up") != 0 { // gen up has no -via
-		words = append(words, "-via", strings.Join(o.via, ","))
-	}
-	line := self()
-	for _, w := range words {
-		line += " " + shell.Word(w)
-	}
-	return line
-}
-
-// advised matches a command that the rendezvous tells operators to type. The rendezvous does not know the name of
-// their spec.
-var advised = regexp.MustCompile("`gen (reopen|revoke) ([^ `]+)`")
-
-// fitting adds this spec's file to the commands in a text of the rendezvous, because cluster.yaml may be another
-// cluster.
-func (o *options) fitting(text string) string {
-	return advised.ReplaceAllStringFunc(text, func(found string) string {
-		words := advised.FindStringSubmatch(found)
-		return "`" + o.command(words[1:]...) + "`"
-	})
-}
+// specFiles are the files of the spec.
+func (o *options) specFiles() []string { return []string{o.spec} }
 
 // whatNext tells users what to do with their first documents.
 func (o *options) whatNext(r *generate.Result) {
@@ -121,6 +78,10 @@ func (o *options) whatNext(r *generate.Result) {
 	if slices.ContainsFunc(r.Machines, losesFirewall) {
 		fmt.Fprintln(o.stderr, "gen: machines switch their own firewall off at their first boot, unless the spec has system.firewall")
 	}
+	if o.readsPipe() {
+		fmt.Fprintf(o.stderr, "gen: next, %s\n", o.howToBoot(r))
+		return
+	}
 	fmt.Fprintf(o.stderr, "gen: next, %s. ", o.howToBoot(r))
 	if behindQEMU(r) {
 		fmt.Fprintf(o.stderr, "This does so on this computer:\n  %s\n", o.command("up"))
@@ -129,7 +90,7 @@ func (o *options) whatNext(r *generate.Result) {
 	fmt.Fprintf(o.stderr, "From a computer that reaches the control planes, this shows how far they are:\n  %s\n", o.command("status",
 		"-wait"))
 	if node := r.Machines[0].Target.Node; node != nil && node.MAC.Set {
-		fmt.Fprintf(o.stderr, "gen: sudo %s does both for blank machines that boot from the network\n", o.command("serve"))
+		fmt.Fprintf(o.stderr, "gen: this does both for blank machines that boot from the network:\n  %s\n", o.commandAsRoot("serve"))
 	}
 }
 

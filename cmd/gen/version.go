@@ -9,15 +9,20 @@ import (
 )
 
 func (o *options) version() *cobra.Command {
-	return &cobra.Command{
+	c := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of gen, its commit and the commit's date",
 		Args:  noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
+			if o.resultAsJSON {
+				return o.encode(o.release)
+			}
 			_, err := fmt.Fprintf(o.stdout, "gen %s\n", c.Root().Version)
 			return err
 		},
 	}
+	o.formatFlag(c)
+	return c
 }
 
 func (o *options) licenses() *cobra.Command {

@@ -1,0 +1,83 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/spf13/cobra"
+)
+
+func allCommands() *cobra.Command {
+	root := (&options{}).root()
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd()
+	return root
+}
+
+func helpOf(t *testing.T, words ...string) string {
+	t.Helper()
+	var text strings.Builder
+	if code := run(t.Context(), append(words, "-help"), &text, &text); code != exitGood {
+		t.Fatalf("%s: exit code %d\n%s", words, code, &text)
+	}
+	return text.String()
+}
+
+// TestHelp: the help lists each command, and each of its flags with one dash.
+func TestHelp(t *testing.T) {
+	overview := helpOf(t)
+	for _, c := range allCommands().Commands() {
+		if !c.Hidden && !strings.Contains(overview, "\n  "+c.Name()+" ") {
+			t.Errorf("%s is in no group: add it in addCommands", c.Name())
+		}
+		help := helpOf(t, c.Name())
+		for _, f := range shownFlags(c) {
+			if !regexp.MustCompile(`(?m)^  -` + f.Name + ` `).MatchString(help) {
+				t.Errorf("the help of %s lacks -%s:\n%s", c.Name(), f.Name, help)
+			}
+		}
+	}
+}
+
+// TestEveryResultAsJSON: only commands that print a file or open a session lack -json.
+func TestEveryResultAsJSON(t *testing.T) {
+	without := []string{"schema", "rendezvous", "licenses", "completion", "help", "ssh", "console", "up", "down"}
+	for _, c := range allCommands().Commands() {
+		if !c.Hidden && c.Flags().Lookup("json") == nil && !slices.Contains(without, c.Name()) {
+			t.Errorf("%s lacks -json: call formatFlag and printResult", c.Name())
+		}
+	}
+}
+
+// TestCommandsPage: the reference of the commands has today's help. make docs rewrites it with -update.
+func TestCommandsPage(t *testing.T) {
+	const file = "../../docs/commands.md"
+	intro, err := os.ReadFile("commands.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var index, sections strings.Builder
+	root := allCommands()
+	for _, group := range root.Groups() {
+		fmt.Fprintf(&sections, "\n## %s\n", group.Title)
+		var links []string
+		for _, c := range commandsOf(root, group) {
+			links = append(links, fmt.Sprintf("[%s](#gen-%[1]s)", c.Name()))
+			fmt.Fprintf(&sections, "\n### gen %s\n\n```text\n%s```\n", c.Name(), helpOf(t, c.Name()))
+		}
+		fmt.Fprintf(&index, "| %s | %s |\n", group.Title, strings.Join(links, ", "))
+	}
+	want := strings.Replace(string(intro), "INDEX\n", index.String(), 1) + sections.String()
+	if *update {
+		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got, err := os.ReadFile(file); err != nil || string(got) != want {
+		t.Errorf("docs/commands.md is not current: run make docs (%v)", err)
+	}
+}

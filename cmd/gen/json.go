@@ -1,0 +1,64 @@
+package main
+
+import (
+	"encoding/json"
+	"slices"
+
+	"github.com/spf13/cobra"
+)
+
+// formatIsForProblems are the commands whose -format json prints the problems of the spec, as editors and scripts
+// expect. Only -json prints their result. For all other commands the two flags mean the same.
+var formatIsForProblems = []string{"gen", "render", "kubeconfig", "reopen", "revoke", "restore", "serve"}
+
+// formatFlag is for a command with a result, which it hands to printResult.
+func (o *options) formatFlag(c *cobra.Command) {
+	usage := "json is the same as -json"
+	if slices.Contains(formatIsForProblems, c.Name()) {
+		usage = "how the problems of the spec are printed"
+	}
+	c.Flags().StringVar(&o.format, "format", "text", usage)
+}
+
+// offerJSON gives -json to a command that has -format.
+func (o *options) offerJSON(c *cobra.Command) {
+	if c.Flags().Lookup("format") == nil {
+		return
+	}
+	asked := c.Flags().Bool("json", false, "print the result as JSON on standard output")
+	run := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if o.format != "text" && o.format != "json" {
+			return wrongUsage("-format is text or json, not %q", o.format)
+		}
+		if *asked {
+			o.format = "json"
+		}
+		o.resultAsJSON = *asked || o.format == "json" && !slices.Contains(formatIsForProblems, c.Name())
+		return run(c, args)
+	}
+}
+
+func (o *options) problemsAsJSON() bool { return o.format == "json" && !o.resultAsJSON }
+
+// object is a result that needs no type of its own.
+type object map[string]any
+
+// printResult prints the result of a command if JSON is asked for. People get it from the messages.
+func (o *options) printResult(value any) error {
+	if !o.resultAsJSON {
+		return nil
+	}
+	return o.encode(value)
+}
+
+// encode writes the result in a format for programs.
+func (o *options) encode(value any) error {
+	enc := json.NewEncoder(o.stdout)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", "  ")
+	return enc.Encode(value)
+}
+
+// orEmpty makes JSON have [] for a list without items, and not null.
+func orEmpty[T any](list []T) []T { return append([]T{}, list...) }
