@@ -39,6 +39,8 @@ func wrongUsage(format string, args ...any) error { return usageError{fmt.Errorf
 // options are the flags of all commands.
 type options struct {
 	spec, out, format, secrets string
+	bases                      []string // the files that spec is merged into
+	specFlagValues             []string
 	profile                    string // to check instead of a spec
 	strict                     bool
 	specNamed                  bool // by the flag
@@ -59,8 +61,8 @@ type options struct {
 // project is the cluster that the flags name.
 func (o *options) project() *project.Project {
 	if o.opened == nil {
-		o.opened = &project.Project{Spec: o.spec, Secrets: o.secrets, Out: o.out, Strict: o.strict, Release: o.release, Now: o.now,
-			Program: o.program, Progress: func(stage string, done, all int) { o.bar.of(stage)(done, all) },
+		o.opened = &project.Project{Spec: o.spec, Bases: o.bases, Secrets: o.secrets, Out: o.out, Strict: o.strict, Release: o.release,
+			Now: o.now, Program: o.program, Progress: func(stage string, done, all int) { o.bar.of(stage)(done, all) },
 			SecretsOfVariable: os.Getenv(project.SecretsVariable)}
 	}
 	return o.opened
@@ -186,6 +188,7 @@ func (o *options) fileFlags(c *cobra.Command) {
 }
 
 func (o *options) specFlag(c *cobra.Command) {
-	c.Flags().StringVar(&o.spec, "spec", "", "the cluster spec, - for standard input (default: $"+specVariable+", else "+usualSpec+")")
+	c.Flags().StringArrayVar(&o.specFlagValues, "spec", nil, "the cluster spec, - for standard input; repeat it to merge files "+
+		"(default: $"+specVariable+", else "+usualSpec+")")
 	_ = c.MarkFlagFilename("spec", "yaml", "yml") // the flag is defined above
 }

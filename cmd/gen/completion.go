@@ -4,14 +4,13 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/base/problem"
-	"muster/internal/generate"
 	"muster/internal/kube"
-	"muster/internal/project"
 	"muster/profiles"
 )
 
@@ -76,10 +75,10 @@ func (o *options) offerCompletions(c *cobra.Command) {
 
 // completeMachines offers the nodes and pools of the spec. A spec with mistakes offers those that can be read.
 func (o *options) completeMachines(c *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	if len(args) > 0 || o.findSpec(c) != nil || project.IsOpenFile(o.spec) || o.spec == standardInput {
+	if len(args) > 0 || o.findSpec(c) != nil || slices.ContainsFunc(o.specFiles(), isPipe) {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	result, err := generate.Read(o.spec, &problem.List{})
+	result, err := o.project().Layers().Read(&problem.List{})
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

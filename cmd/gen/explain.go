@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/inspect/explain"
 	"muster/internal/outdir"
@@ -59,11 +60,31 @@ func (o *options) showExplanation(argument string) error {
 	if err != nil {
 		return err
 	}
+	o.placeInFiles(e)
 	o.warnIfStale(result.Tree, name)
 	if o.format == "json" {
 		return o.encode(e)
 	}
 	return explain.Print(o.stdout, e, o.out)
+}
+
+// placeInFiles turns the places in a merged spec into those in its files.
+func (o *options) placeInFiles(e *explain.Explanation) {
+	place := func(p *explain.Place) {
+		if p.File == o.spec {
+			in := o.project().Layers().Origin(problem.At{Path: p.Path, Line: p.Line, Column: p.Column})
+			*p = explain.Place{File: in.File, Line: in.At.Line, Column: in.At.Column, Path: in.At.Path}
+		}
+	}
+	if e.Machine != nil {
+		place(&e.Machine.Where)
+		place(&e.Machine.ProfileWhere)
+	}
+	for _, values := range [][]explain.Value{e.Values, e.Existence} {
+		for i := range values {
+			place(&values[i].Where)
+		}
+	}
 }
 
 // inTree returns a file's path below the output folder. The user may have typed that path or the path of the file

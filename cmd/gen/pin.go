@@ -69,7 +69,8 @@ func (o *options) printPins(ctx context.Context) error {
 	}
 	all, failed := []pinned{}, 0
 	for _, m := range missing {
-		p := pinned{File: o.spec, Line: m.At.Line, Column: m.At.Column, Path: m.At.Path, URL: download.Shown(m.URL)}
+		in := o.project().Layers().OriginNextTo(m.At)
+		p := pinned{File: in.File, Line: in.At.Line, Column: in.At.Column, Path: in.At.Path, URL: download.Shown(m.URL)}
 		if answer := found[m.URL]; answer.Err != nil {
 			p.Error = answer.Err.Error()
 			failed++
@@ -112,7 +113,7 @@ func (o *options) printDigests(all []pinned) error {
 func (o *options) missingDigests() (missing []pin.Missing, err error) {
 	var passed problem.List
 	_, err = o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
-		read, err := generate.Read(o.spec, &passed)
+		read, err := o.project().Layers().Read(&passed)
 		if err != nil {
 			return nil, err
 		}

@@ -67,6 +67,17 @@ func TestPin(t *testing.T) {
 		t.Errorf("as JSON, gen pin ended with %d, %v: %s", code, err, out)
 	}
 
+	base := filepath.Join(filepath.Dir(file), "base.yaml")
+	if err := os.Rename(file, base); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(file, []byte("spec: {files: [{path: /opt/other, source: null}]}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if code, out, errs := call("pin", "-spec", base); code != exitGood || out != base+strings.TrimPrefix(prefix, file)+line {
+		t.Errorf("with two files, gen pin ended with %d, %q, %q", code, out, errs)
+	}
+
 	if err := os.WriteFile(file, []byte("spec: [\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}

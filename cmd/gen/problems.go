@@ -52,11 +52,12 @@ func (o *options) print(problems *problem.List, sources map[string][]byte) error
 	if o.reportedOnce && !problems.Failed() && !o.strict {
 		return nil
 	}
-	found := problems.Sorted()
+	layers := o.project().Layers()
+	found := layers.Placed(problems)
 	if o.problemsAsJSON() {
 		return problem.JSON(o.stdout, found)
 	}
-	if err := problem.Print(o.stderr, found, o.style(sources)); err != nil {
+	if err := problem.Print(o.stderr, found, o.style(layers.Sources(sources))); err != nil {
 		return err
 	}
 	if errs, warnings := problems.Count(problem.Error), problems.Count(problem.Warning); errs+warnings > 0 {

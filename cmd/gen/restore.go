@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -31,7 +32,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 it refused, nothin
 anything else.`,
 		Args: arguments(1, 1, "one backup"),
 		RunE: func(c *cobra.Command, args []string) error {
-			if o.spec == standardInput {
+			if slices.Contains(o.specFiles(), standardInput) {
 				return wrongUsage("restore reads the spec several times: name its file")
 			}
 			r, err := o.connectToRestore(args[0], signer)

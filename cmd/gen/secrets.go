@@ -58,7 +58,7 @@ Secrets from a pipe touch no disk:
 			case k.InSpec:
 				fmt.Fprintf(o.stderr, "gen: %s has the secrets that the spec names:\n", o.secretsFile())
 			default:
-				fmt.Fprintf(o.stderr, "gen: %s has secrets already, and nothing was written. %s\n", o.secretsFile(), commitFingerprint)
+				fmt.Fprintf(o.stderr, "gen: %s has secrets already, and nothing was written. %s\n", o.secretsFile(), o.commitFingerprint())
 			}
 			if o.resultAsJSON {
 				fmt.Fprintln(o.stderr, fingerprintLine(k))
@@ -75,7 +75,13 @@ Secrets from a pipe touch no disk:
 	return c
 }
 
-const commitFingerprint = "Write this public line under spec and commit it, so that nobody makes a second cluster by accident:"
+func (o *options) commitFingerprint() string {
+	where := "under spec"
+	if len(o.bases) > 0 {
+		where += " in " + o.spec
+	}
+	return "Write this public line " + where + " and commit it, so that nobody makes a second cluster by accident:"
+}
 
 func fingerprintLine(k project.Kept) string { return "  secretsFingerprint: " + k.Fingerprint }
 
@@ -88,7 +94,7 @@ func (o *options) tellNewSecrets(k project.Kept) {
 		meant += " (did you mean " + terminal.Escaped(strings.Join(k.Similar, " or ")) + "?)"
 	}
 	fmt.Fprintf(o.stderr, "gen: these secrets are of a NEW cluster. An existing cluster needs %s\ngen: %s\n", meant,
-		commitFingerprint)
+		o.commitFingerprint())
 }
 
 func (o *options) tellUnignored(lines map[string][]string) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"path/filepath"
 	"runtime"
 	"strings"
 	"syscall"
@@ -151,7 +150,7 @@ func (o *options) upConfig(config local.Config, timeoutNamed bool) local.Config 
 	config.Options = o.operating()
 	config.Find = o.machinesNamed
 	config.Start.Host = thisHost
-	config.Start.Spec, _ = filepath.Abs(o.spec) // it is only for messages
+	config.Start.Spec = o.specList() // it is only for messages
 	config.Start.Image = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
 		cache, err := o.downloads()
 		if err != nil {
@@ -232,7 +231,7 @@ func (o *options) machinesToStop(name string) (machines *vm.Cluster, secrets str
 	if err != nil {
 		return nil, "", err
 	}
-	o.spec = cmp.Or(machines.Spec(), "FILE") // for hints: the spec in this folder may be another cluster's
+	o.setSpec(splitSpecs(cmp.Or(machines.Spec(), "FILE"))) // for hints: the spec in this folder may be another cluster's
 	o.specNamed = true
 	return machines, "", nil
 }

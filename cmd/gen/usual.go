@@ -35,13 +35,16 @@ func (o *options) findSpec(c *cobra.Command) error {
 		return nil
 	}
 	o.specNamed = flag.Changed
+	if o.specNamed {
+		o.setSpec(o.specFlagValues)
+	}
 	switch ofProfile := c.Flags().Changed("profile"); {
 	case o.specNamed && ofProfile:
 		return wrongUsage("name a spec or a profile, not both")
 	case o.specNamed || ofProfile:
 		return nil
 	}
-	o.spec = unnamedSpec()
+	o.setSpec(splitSpecs(unnamedSpec()))
 	if _, err := os.Stat(o.spec); os.Getenv(specVariable) == "" && errors.Is(err, fs.ErrNotExist) {
 		if other := otherEnding(o.spec); other != "" {
 			return wrongUsage("no spec is named, and there is %s here but no %s: write -spec %[1]s", other, o.spec)
@@ -68,7 +71,32 @@ func otherEnding(missing string) string {
 func unnamedSpec() string { return cmp.Or(os.Getenv(specVariable), usualSpec) }
 
 // specFiles are the files of the spec.
-func (o *options) specFiles() []string { return []string{o.spec} }
+func (o *options) specFiles() []string { return append(slices.Clone(o.bases), o.spec) }
+
+func (o *options) setSpec(files []string) {
+	last := len(files) - 1
+	o.bases = files[:last]
+	o.spec = files[last]
+}
+
+// splitSpecs returns the files of a list like PATH, unless a file has that whole name.
+func splitSpecs(list string) []string {
+	if _, err := os.Stat(list); err == nil {
+		return []string{list}
+	}
+	return strings.Split(list, string(filepath.ListSeparator))
+}
+
+// specList names the spec for a later run in any folder, in the form of splitSpecs.
+func (o *options) specList() string {
+	files := o.specFiles()
+	for i, file := range files {
+		if full, err := filepath.Abs(file); err == nil && !isPipe(file) {
+			files[i] = full
+		}
+	}
+	return strings.Join(files, string(filepath.ListSeparator))
+}
 
 // whatNext tells users what to do with their first documents.
 func (o *options) whatNext(r *generate.Result) {

@@ -16,6 +16,9 @@ type File struct {
 	Text []byte
 	// Part is true if the file has only the differences from the file before it.
 	Part bool
+	// Edits are other texts for the values at some places, and Omit the paths of keys to leave out. Both are for Layers.
+	Edits map[At]string
+	Omit  []string
 }
 
 // Origin is a place in one of several files.
@@ -39,23 +42,30 @@ type Overlaid struct {
 //
 // Overlay looks at all files, and returns nil if one of them has an error.
 func Overlay[T any](files []File, problems *problem.List) *Overlaid {
-	o := overlay{spots: map[*yaml.Node]Origin{}, problems: problems}
+	return (&overlay{problems: problems}).all(files, reflect.TypeFor[T]())
+}
+
+func (o *overlay) all(files []File, of reflect.Type) *Overlaid {
+	o.spots = map[*yaml.Node]Origin{}
 	var merged *yaml.Node
 	failed := false
 	for _, f := range files {
 		own := problem.List{File: f.Name}
-		root := read(new(T), f.Text, f.Part, &own)
+		root := read(reflect.New(of).Interface(), f.Text, f.Part, &own)
 		for _, found := range own.Sorted() {
-			problems.Add(found)
+			o.problems.Add(found)
 		}
 		if failed = failed || own.Failed(); failed {
 			continue
 		}
+		if o.layers {
+			f.prepare(root)
+		}
 		o.note(root, f.Name, "")
 		if merged == nil {
-			merged = withoutOwn(root, reflect.TypeFor[T]())
+			merged = withoutOwn(root, of)
 		} else {
-			merged = o.mapping(merged, withoutOwn(root, reflect.TypeFor[T]()), reflect.TypeFor[T]())
+			merged = o.mapping(merged, withoutOwn(root, of), of)
 		}
 	}
 	if failed {
@@ -69,6 +79,8 @@ type overlay struct {
 	// spots are the places where nodes were written.
 	spots    map[*yaml.Node]Origin
 	problems *problem.List
+	// layers is true for a run of Layers.
+	layers bool
 }
 
 // note remembers where the nodes of a file were written.
@@ -93,6 +105,9 @@ func eachNode(n *yaml.Node, path string, visit func(n *yaml.Node, path string)) 
 
 // withoutOwn leaves out the keys with the tag own.
 func withoutOwn(root *yaml.Node, structure reflect.Type) *yaml.Node {
+	if len(root.Content) == 0 {
+		return root
+	}
 	fields := fieldsOf(structure)
 	var kept []*yaml.Node
 	about := root.Content[0].HeadComment // the comment at the head of the file belongs to its first key, for the YAML reader
@@ -126,17 +141,24 @@ func takesItemAway(n *yaml.Node) bool {
 
 // value lays a node over another one of the same type.
 func (o *overlay) value(wide, narrow *yaml.Node, of reflect.Type) *yaml.Node {
+	if of == reflect.TypeFor[Free]() {
+		o.warnIfEmpty(wide, narrow)
+		return o.patch(wide, narrow)
+	}
 	if f, ok := aloneIn(of); ok {
 		wide, narrow = o.whole(wide, f.key), o.whole(narrow, f.key)
 		under, over := pairOf(wide, f.key), pairOf(narrow, f.key)
-		if under != nil && over != nil && under[1].Value != over[1].Value && !takesAway(over[1]) {
+		if !o.layers && under != nil && over != nil && under[1].Value != over[1].Value && !takesAway(over[1]) {
 			return narrow // settings of one kind do not apply to another
 		}
 	}
 	switch {
 	case wide.Kind == yaml.MappingNode && narrow.Kind == yaml.MappingNode:
+		o.warnIfEmpty(wide, narrow)
+		dropRivals(wide, narrow, of)
 		return o.mapping(wide, narrow, of)
 	case wide.Kind == yaml.SequenceNode && keyedItems(of) != nil:
+		o.warnIfEmpty(wide, narrow)
 		return o.list(wide, narrow, keyedItems(of))
 	default:
 		return narrow
@@ -247,6 +269,9 @@ func (o *overlay) list(wide, narrow *yaml.Node, item reflect.Type) *yaml.Node {
 			o.idle(n)
 		}
 	}
+	if o.layers {
+		keepOrder(merged, wide, item)
+	}
 	return merged
 }
 
@@ -294,7 +319,7 @@ func (o *Overlaid) Origin(at At) Origin {
 	if value, known := o.values[at.Path]; known { // a line of a text
 		origin := o.places[value]
 		lines := o.files[origin.File]
-		if line := origin.At.Line + at.Line - value.Line; line > 0 && line <= len(lines) {
+		if line := origin.At.Line + at.Line - value.Line; at.Line >= value.Line && line <= len(lines) {
 			origin.At.Line, origin.At.Column = line, 1+len(lines[line-1])-len(bytes.TrimLeft(lines[line-1], " "))
 		}
 		return origin

@@ -31,7 +31,7 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 	options.Now = p.Now()
 	options.Progress = p.stage("boot configs")
 	options.KeptOut = keeper.why
-	g.Result, err = generate.FromFile(p.Spec, options, problems)
+	g.Result, err = p.newLayers().Render(options, problems)
 	if err != nil {
 		return g, err
 	}
@@ -53,8 +53,11 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 	for _, file := range keeper.unshared {
 		problems.Noticef(problem.At{}, "git ignores %s on this computer only: list it in .gitignore too, or other clones miss it", file)
 	}
-	if p.Spec != StandardInput && !IsOpenFile(p.Spec) && keeper.why(p.Spec) != "" {
-		problems.Noticef(problem.At{}, "the spec is kept out of git, and golden files show what it says: read them before you commit them")
+	for _, file := range p.SpecFiles() {
+		if file != StandardInput && !IsOpenFile(file) && keeper.why(file) != "" {
+			problems.Add(problem.Problem{Severity: problem.Notice, File: file,
+				Message: "the spec is kept out of git, and golden files show what it says: read them before you commit them"})
+		}
 	}
 	for _, danger := range g.Files.Dangers(changes) {
 		g.Dangerous = true

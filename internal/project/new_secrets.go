@@ -46,7 +46,7 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 		return k, nil, loadErr
 	}
 	if p.Spec != "" {
-		if read, err = generate.Read(p.Spec, found); err != nil {
+		if read, err = p.newLayers().Read(found); err != nil {
 			return k, nil, err
 		}
 		cluster = read.Cluster
@@ -80,7 +80,7 @@ func (p *Project) newSecrets() (*secrets.Bundle, error) {
 	if p.Out == "" {
 		return secrets.New(rand.Reader, p.Now())
 	}
-	if _, inside := generate.InFolder(p.Spec, p.Out); inside {
+	if p.specInOut() {
 		return nil, p.holdsSpec()
 	}
 	if _, inside := generate.InFolder(p.SecretsFile(), p.Out); inside {
@@ -105,7 +105,7 @@ func (p *Project) keep(bundle *secrets.Bundle, cluster *spec.Cluster) (Kept, err
 	similar := p.similar()
 	err := bundle.Create(p.SecretsFile())
 	if errors.Is(err, fs.ErrExist) {
-		return Kept{}, fmt.Errorf("%s was made by another run meanwhile: run gen again", p.SecretsFile())
+		return Kept{}, fmt.Errorf("%s was made by another run meanwhile: run this command again", p.SecretsFile())
 	}
 	if err != nil {
 		return Kept{}, err

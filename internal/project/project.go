@@ -35,6 +35,8 @@ func (e UsageError) Error() string { return string(e) }
 type Project struct {
 	// Spec is the spec's file, or StandardInput.
 	Spec string
+	// Bases are the files that Spec is merged into, the widest first. The usual secrets are those of Spec alone.
+	Bases []string
 	// Secrets is the file of the secrets, a pipe or StandardInput. If it is empty, SecretsOfVariable counts, which is
 	// the value of SecretsVariable. Without both the secrets are next to the spec.
 	Secrets, SecretsOfVariable string
@@ -51,6 +53,7 @@ type Project struct {
 	Progress func(stage string, done, all int)
 
 	loaded *loaded
+	layers *generate.Layers
 }
 
 // Rendered is a spec with its boot configs, which are only in memory.
@@ -67,7 +70,7 @@ func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
 	if err := p.checkNames(); err != nil {
 		return nil, err
 	}
-	result, err := generate.Read(p.Spec, problems)
+	result, err := p.newLayers().Read(problems)
 	return result, p.verdict(problems, err)
 }
 
@@ -125,7 +128,7 @@ func (p *Project) render(ctx context.Context, bundle func(context.Context) (*sec
 	options.Now = p.Now()
 	options.ProgramUnknown = p.lacksProgram()
 	options.Progress = p.stage("boot configs")
-	result, err := generate.FromFile(p.Spec, options, problems)
+	result, err := p.newLayers().Render(options, problems)
 	if err != nil {
 		return result, err
 	}

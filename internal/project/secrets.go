@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 	"strings"
 
 	"muster/internal/base/fault"
@@ -62,7 +63,7 @@ func (p *Project) checkNames() error {
 	case secrets.IsBundle(p.SecretsFile()):
 		return UsageError(fmt.Sprintf(`%s takes the name of a file, and got the secrets themselves: pipe them in, as in `+
 			`printenv VARIABLE | gen -secrets -`, p.namedBy()))
-	case isStandardInput(p.Spec) && isStandardInput(p.SecretsFile()):
+	case slices.ContainsFunc(p.SpecFiles(), isStandardInput) && isStandardInput(p.SecretsFile()):
 		return UsageError("standard input cannot bring both the spec and the secrets: name a file for one, or write -secrets <(COMMAND)")
 	}
 	return nil
@@ -188,7 +189,8 @@ func (p *Project) demand(cluster *spec.Cluster) error {
 }
 
 func (p *Project) fingerprintAt(cluster *spec.Cluster) string {
-	return fmt.Sprintf("spec.secretsFingerprint (%s:%d)", p.Spec, cluster.Spec.SecretsFingerprint.At.Line)
+	origin := p.Layers().Origin(cluster.Spec.SecretsFingerprint.At)
+	return fmt.Sprintf("spec.secretsFingerprint (%s:%d)", origin.File, origin.At.Line)
 }
 
 // loadNamed is load for a run that may do without the secrets, or make them. The environment names only those that

@@ -102,7 +102,7 @@ func (p *Project) prepare(ctx context.Context, bundle func(context.Context) (*se
 	if w.Result, err = p.render(ctx, bundle, options, problems); err != nil || problems.Failed() {
 		return w, p.verdict(problems, err)
 	}
-	if w.SpecIn(p.Out) {
+	if w.SpecIn(p.Out) || p.specInOut() {
 		return w, p.holdsSpec()
 	}
 	manifest, err := p.sameCluster(w.Result)

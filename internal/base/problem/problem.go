@@ -203,12 +203,17 @@ func (l *List) Noticef(at At, format string, args ...any) {
 // Sorted returns all problems by file, line, column, path, severity, message and advice.
 func (l *List) Sorted() []Problem {
 	out := slices.Clone(l.problems)
-	slices.SortStableFunc(out, func(a, b Problem) int {
+	Sort(out)
+	return out
+}
+
+// Sort puts problems into the order of Sorted.
+func Sort(problems []Problem) {
+	slices.SortStableFunc(problems, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column),
 			cmp.Compare(a.Path, b.Path), cmp.Compare(a.Severity, b.Severity), cmp.Compare(a.Message, b.Message),
 			cmp.Compare(a.Instead, b.Instead))
 	})
-	return out
 }
 
 // Failed reports whether any problem is an error.

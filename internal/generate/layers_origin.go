@@ -1,0 +1,72 @@
+package generate
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"muster/internal/base/problem"
+	"muster/internal/decode"
+)
+
+// Origin returns where a place of the merged spec was written.
+func (l *Layers) Origin(at decode.At) decode.Origin {
+	if l.merged == nil || !at.Known() {
+		return decode.Origin{File: l.last(), At: at}
+	}
+	return l.merged.Origin(at)
+}
+
+// OriginNextTo is Origin for a place with the line of a value and the path of a key that is missing.
+func (l *Layers) OriginNextTo(at decode.At) decode.Origin {
+	if l.merged == nil || !at.Known() {
+		return l.Origin(at)
+	}
+	origin := l.merged.LineOrigin(at.Line)
+	origin.At.Path = l.Origin(at).At.Path
+	return origin
+}
+
+// otherLine matches the line of a second value in a message.
+var otherLine = regexp.MustCompile(`(^line|on line) (\d+)( |$)`)
+
+// Placed returns the problems in order, each with the file and line in which its value was written.
+func (l *Layers) Placed(problems *problem.List) []problem.Problem {
+	found := problems.Sorted()
+	if l.merged == nil {
+		return found
+	}
+	for i, p := range found {
+		if p.File != l.last() || slices.Contains(l.placed, p) {
+			continue
+		}
+		origin := l.Origin(p.At)
+		found[i].File = origin.File
+		found[i].At = origin.At
+		found[i].Message = otherLine.ReplaceAllStringFunc(p.Message, l.placeLine)
+	}
+	problem.Sort(found)
+	return found
+}
+
+func (l *Layers) placeLine(text string) string {
+	parts := otherLine.FindStringSubmatch(text)
+	line, _ := strconv.Atoi(parts[2]) // a number that is too large is no line
+	origin := l.merged.LineOrigin(line)
+	if !origin.At.Known() {
+		return text
+	}
+	return fmt.Sprintf("%s %d of %s%s", parts[1], origin.At.Line, origin.File, parts[3])
+}
+
+// Sources returns the sources of a Result with the files of the spec in place of the merged text.
+func (l *Layers) Sources(ofResult map[string][]byte) map[string][]byte {
+	all := map[string][]byte{}
+	maps.Copy(all, ofResult)
+	for _, f := range l.files {
+		all[f.Name] = decode.UTF8(f.Text)
+	}
+	return all
+}

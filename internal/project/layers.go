@@ -1,0 +1,32 @@
+package project
+
+import (
+	"slices"
+
+	"muster/internal/generate"
+)
+
+// SpecFiles returns the files of the spec, in the order in which they are merged.
+func (p *Project) SpecFiles() []string { return append(slices.Clone(p.Bases), p.Spec) }
+
+// Layers returns the spec as it was last read, which knows the file and line of each value.
+func (p *Project) Layers() *generate.Layers {
+	if p.layers == nil {
+		return p.newLayers()
+	}
+	return p.layers
+}
+
+// newLayers is for reading the spec anew.
+func (p *Project) newLayers() *generate.Layers {
+	p.layers = &generate.Layers{Paths: p.SpecFiles()}
+	return p.layers
+}
+
+// specInOut reports whether a file of the spec is in the output folder.
+func (p *Project) specInOut() bool {
+	return slices.ContainsFunc(p.SpecFiles(), func(file string) bool {
+		_, inside := generate.InFolder(file, p.Out)
+		return inside
+	})
+}
