@@ -317,9 +317,15 @@ func (r *restoration) leftToDo(view status.View) []string {
 		lines = append(lines,
 			fmt.Sprintf("workers and kube-proxy still look for the API at %s: let that lead to the new control planes, or "+
 				"change it in /etc/kubernetes/kubelet.conf and in the ConfigMap kube-proxy", r.Backup.Endpoint))
+		if r.Spec.CNI.UsesFlannel() {
+			lines = append(lines, "flannel may have it too: kubectl -n kube-flannel set env daemonset/kube-flannel-ds --list")
+		}
 	case host == spec.OwnEndpointHost(k.ClusterName.V) && len(added) > 0:
 		lines = append(lines, fmt.Sprintf("workers know only the old addresses: in /etc/hosts of each, let %s be %s, and then run "+
 			"kubectl -n kube-system rollout restart daemonset kube-proxy", host, strings.Join(added, " and ")))
+		if r.Spec.CNI.UsesFlannel() {
+			lines = append(lines, "restart flannel too: kubectl -n kube-flannel rollout restart daemonset kube-flannel-ds")
+		}
 	}
 	return lines
 }

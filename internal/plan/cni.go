@@ -171,7 +171,10 @@ func (m *machine) flannelDaemonSet() object {
 	// name in the spec is only an alternative name, which flannel does not know.
 	args := []any{"--ip-masq", "--kube-subnet-mgr", "--iface=$(HOST_IP)"}
 	env := []any{field("POD_NAME", "metadata.name"), field("POD_NAMESPACE", "metadata.namespace"), field("HOST_IP", "status.hostIP"),
-		object{"name": "EVENT_QUEUE_DEPTH", "value": "5000"}}
+		object{"name": "EVENT_QUEUE_DEPTH", "value": "5000"},
+		// The API's Service works only when kube-proxy has written its rules. flannel starts at the same time, and would exit.
+		object{"name": "KUBERNETES_SERVICE_HOST", "value": m.names.endpointHost},
+		object{"name": "KUBERNETES_SERVICE_PORT", "value": m.names.endpointPort}}
 	pod := object{
 		"affinity": object{"nodeAffinity": object{"requiredDuringSchedulingIgnoredDuringExecution": object{"nodeSelectorTerms": []any{
 			object{"matchExpressions": []any{object{"key": "kubernetes.io/os", "operator": "In", "values": []any{"linux"}}}},
