@@ -391,3 +391,30 @@ func (m *machine) issue() string {
 	}
 	return string(text)
 }
+
+// A worker starts its kubelet when the controller manager works. It also joins a cluster that never shows that.
+func TestWorkerAwaitsControllers(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"bootstrap/worker"}, "")
+	workerMachine(m)
+	m.outside("no-controllers", "")
+	p := m.start([]string{"MUSTER_WAIT=2000"}, "/bin/bash", runner, "bootstrap")
+	p.waitFor(t, "cluster-info is not signed\ncluster-info is not signed\n")
+	if m.exists("var/lib/muster/join.started") {
+		t.Error("kubeadm has not waited")
+	}
+	must(t, os.Remove(filepath.Join(m.base, "standin/no-controllers")))
+	if out, err := p.wait(); err != nil || strings.Contains(out, "joining anyway") {
+		t.Errorf("%v\n%s", err, out)
+	}
+
+	for cause, want := range map[string]string{"no-controllers": "joining anyway", "no-anonymous": "joining without waiting"} {
+		m := newMachine(t, []string{"bootstrap/worker"}, "")
+		workerMachine(m)
+		must(t, os.RemoveAll(m.path("etc/kubernetes"))) // as on a blank machine, where that is no failure
+		m.outside(cause, "")
+		if out := m.mustRun("bootstrap"); !strings.Contains(out, want) || strings.Contains(out, "this failed") {
+			t.Errorf("%s:\n%s", cause, out)
+		}
+	}
+}

@@ -32,6 +32,7 @@ given() {
   echo "muster: made by kubeadm init" >/standin/cluster/tokens/bootstrap-token-first1
   echo "for node7" >/standin/cluster/tokens/bootstrap-token-other1
   echo "kube-system/kube-proxy 0 0" >/standin/cluster/daemonsets
+  echo -n "2 " >/standin/cluster/coredns
 }
 export ADMIN=/run/admin.conf
 echo admin >$ADMIN

@@ -13,7 +13,7 @@ case "${*: -2}" in
 inspect*" a") ;;
 inspect*) exit 1 ;;
 "pull d") echo d >>/standin/pulled; exec sleep 1000 ;;
-pull*) echo "${*: -1}" >>/standin/pulled; [[ ${*: -1} != b ]] ;;
+pull*) echo "${*: -1}" >>/standin/pulled; [[ ${*: -1} != b ]] || { echo "no such image" >&2; exit 1; } ;;
 esac`
 
 // The machine pulls the images that it lacks, and the first boot waits for none of them.
@@ -27,5 +27,19 @@ func TestPullAhead(t *testing.T) {
 		if got := m.readOutside("pulled"); err != nil || strings.Contains(out, "FAILED") || got != "b\nc\nd\n" {
 			t.Errorf("%s has pulled %q: %v\n%s", program, got, err, out)
 		}
+		if console := m.readOutside("console"); !strings.Contains(console, "b is left to kubeadm and the kubelet: no such image\n") {
+			t.Errorf("the console does not have the error of %s:\n%s", program, console)
+		}
+	}
+}
+
+// Without crictl the step calls the runtime's socket, at which nothing listens here. The cases of Prebuilt pull in this way.
+func TestPullAheadWithoutCrictl(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"prepare/pull-ahead"}, "NEEDED_IMAGES=(a)\n")
+	out, err := m.run(nil, "/bin/bash", "-c", "/bin/bash $1 prepare && until grep 'a is left' /standin/console; do sleep 0.05; done",
+		"pull", runner)
+	if err != nil || !strings.Contains(out, "a is left to kubeadm and the kubelet: curl: (7)") {
+		t.Errorf("%v\n%s", err, out)
 	}
 }

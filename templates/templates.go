@@ -82,10 +82,12 @@ var Steps = []Step{
 	{"bootstrap", "load-balancers", "control planes with taints: [], unless a label keeps load balancers away"},
 	{"bootstrap", "network-charts", "control planes with cilium or calico"},
 	{"bootstrap", "kubeconfig", "control planes"},
+	{"bootstrap", "hardening", "kubernetes.hardening"},
 	{"bootstrap", "addons", "control planes with manifests or charts"},
 	{"bootstrap", "commands-after", "commands.after"},
 	{"bootstrap", "finish", "every machine"},
 	{"verify", "nodes", "control planes"},
+	{"verify", "dns", "control planes"},
 	{"verify", "kubelet", "workers"},
 	{"verify", "nginx", "control planes with check.nginx"},
 	{"verify", "done", "every machine"},
@@ -175,7 +177,9 @@ var libraries = []struct {
 	{"scripts/layers.sh", []string{"prepare/docker-layers"}},
 	{"scripts/runtime.sh", []string{"prepare/runtime-containerd", "prepare/runtime-docker", "prepare/runtime-crio"}},
 	{"scripts/control-plane.sh", []string{"bootstrap/control-plane", "bootstrap/dry-run", "bootstrap/token-cleanup",
-		"bootstrap/load-balancers", "bootstrap/cni", "bootstrap/network-charts", "bootstrap/addons", "verify/nodes", "verify/nginx"}},
+		"bootstrap/load-balancers", "bootstrap/cni", "bootstrap/network-charts", "bootstrap/addons", "verify/nodes", "verify/dns",
+		"verify/nginx"}},
+	{"scripts/cri.sh", []string{"prepare/pull-ahead", "image/runtime", "image/pull"}},
 	{"scripts/bake.sh", []string{"image/clean"}},
 	{"scripts/commands.sh", []string{"prepare/commands-before", "bootstrap/commands-after"}},
 }
@@ -224,6 +228,9 @@ func IPVSModules() []byte { return embedded("scripts/ipvs.modules") }
 // KubeletConfig returns the script that merges a patch into the kubelet's configuration.
 func KubeletConfig() []byte { return embedded("scripts/kubelet-config.sh") }
 
+// Harden returns the script that sets the modes and owners of the CIS benchmark.
+func Harden() []byte { return embedded("scripts/harden.sh") }
+
 // VirtualIP returns the script that keepalived and its unit run.
 func VirtualIP() []byte { return embedded("scripts/virtual-ip.sh") }
 
@@ -247,7 +254,7 @@ var Variables = []string{
 	"DOWNLOAD_MODES[]", "DOWNLOAD_OWNERS[]", "DOWNLOAD_PATHS[]", "DOWNLOAD_SHA256[]", "DOWNLOAD_URLS[]", "DRY_RUN", "ENDPOINT",
 	"FILES_URL",
 	"FIREWALL_PORTS[]", "FIREWALL_PROTOCOLS[]", "FIREWALL_RULES[]", "FIREWALL_SERVICES[]", "FIREWALL_SOURCES[]",
-	"HELM_SHA256", "HELM_URL", "HTTPS_PROXY", "HTTP_PROXY",
+	"HARDENING_SCRIPT", "HELM_SHA256", "HELM_URL", "HTTPS_PROXY", "HTTP_PROXY",
 	"IMAGE_PATHS[]", "IMAGE_SHA256[]", "IMAGE_URLS[]", "INIT_FLAGS[]", "IPVS", "IPVS_SCRIPT",
 	"KERNEL_ARGUMENTS[]", "KERNEL_MODULES", "KEY_FILES[]", "KEY_FINGERPRINTS[]", "KEY_URLS[]",
 	"KUBEADM_FLAGS[]", "KUBEADM_INIT", "KUBEADM_JOIN",

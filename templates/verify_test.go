@@ -35,7 +35,7 @@ func TestWaitForNodes(t *testing.T) {
 	m.outside("cluster/nodes/node3", "node3=True\n")
 	p.waitFor(t, "muster: verify 1/1 nodes: waiting for these to be ready: node2\n")
 	p.remove(t, "etc/kubernetes/manifests/kube-apiserver.yaml")
-	p.waitFor(t, "muster: verify 1/1 nodes: waiting for these to be ready: the API server\n")
+	p.waitFor(t, "muster: verify 1/1 nodes: waiting for these to be ready: the API server (The connection to the server was refused)\n")
 	p.write(t, "etc/kubernetes/manifests/kube-apiserver.yaml", "", 0o600)
 	m.outside("cluster/nodes/node2", "node2=True\n")
 	if out, err := p.wait(); err != nil || strings.Contains(out, "FAILED") {
@@ -79,6 +79,26 @@ func TestWaitForPodThatRestarts(t *testing.T) {
 	p := m.start(nil, "/bin/bash", runner, "verify")
 	p.waitFor(t, "muster: verify 1/1 nodes: done")
 	if out, err := p.wait(); errors.Join(err, looks.Wait()) != nil || strings.Contains(out, "FAILED") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+func TestWaitForDNS(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"verify/dns"}, initConf)
+	founded(m)
+	if out := m.mustRun("verify"); !strings.Contains(out, "dns: nothing to do") {
+		t.Errorf("a cluster without CoreDNS is waited for:\n%s", out)
+	}
+	m.outside("cluster/coredns", "2 ")
+	const givesUp = "no pod of CoreDNS is ready after"
+	if out := m.mustRun("verify"); !strings.Contains(out, givesUp) {
+		t.Errorf("the step does not say that DNS is missing:\n%s", out)
+	}
+	p := m.start([]string{"MUSTER_WAIT=200"}, "/bin/bash", runner, "verify")
+	p.waitFor(t, "waiting for a pod of CoreDNS")
+	m.outside("cluster/coredns", "2 1")
+	if out, err := p.wait(); err != nil || strings.Contains(out, givesUp) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"muster/internal/generate"
 )
 
-// TestAPIServerFields: encryptSecrets, audit and podSecurity give the API server its flags, files and mounts. The rules for such files
-// have no complaint about them, with the oldest and the newest Kubernetes.
+// TestAPIServerFields: encryptSecrets, audit, podSecurity and hardening give the API server its flags, files and mounts. The rules for
+// such files have no complaint about them, with the oldest and the newest Kubernetes.
 func TestAPIServerFields(t *testing.T) {
 	const (
 		init      = "cp1/files/etc/muster/kubeadm-init.yaml: "
@@ -44,7 +44,32 @@ func TestAPIServerFields(t *testing.T) {
 		}},
 		{"v1.35.11", "podSecurity: restricted", []string{"cp1/files/etc/muster/node.conf: NGINX_NAMESPACE=kube-system"}},
 		{"v1.35.11", "dnsImageRepository: n.example.com/coredns", []string{init + "dns:\n  imageRepository: n.example.com/coredns"}},
+		{"v1.35.11", "podSecurity: baseline, apiServer: {extraArgs: {enable-admission-plugins: EventRateLimit}}", []string{
+			admission + "name: PodSecurity", admission + "limits: [{",
+		}},
 
+		{"v1.37.3", "hardening: cis", []string{
+			init + "DenyServiceExternalIPs,EventRateLimit,NodeRestriction", init + "kubelet-certificate-authority", policy + "Metadata",
+			init + "seccompDefault: true", admission + "limits: [{", "config.json: encryptSecrets", "addresses.json: 10.0.0.2",
+			"w1/files/etc/muster/node.conf: HARDENING_SCRIPT", "no " + admission + "PodSecurity",
+		}},
+		{"v1.17.4", "hardening: cis", []string{init + "podPidsLimit", "no " + init + "seccomp", "no " + init + "DenyService"}},
+		{"v1.35.11", "hardening: none", []string{"no " + init + "profiling", "no harden.sh: ", "no " + init + "podPidsLimit"}},
+		// Settings of one's own win.
+		{"v1.35.11", "hardening: cis, encryptSecrets: false, audit: Request, scheduler: {extraArgs: {profiling: 'true'}}", []string{
+			"no " + init + "encryption", policy + "- {level: Request}", init + "profiling\n      value: \"true\"",
+		}},
+		{"v1.35.11", "hardening: cis, patches: {KubeletConfiguration: {podPidsLimit: 99}}, kubelet: {config: {serverTLSBootstrap: false}}",
+			[]string{init + "podPidsLimit: 99", "no " + init + "kubelet-certificate-authority"}},
+		{"v1.35.11", "hardening: cis, kubelet: {extraArgs: {pod-max-pids: '99'}}", []string{init + "pod-max-pids"}},
+		{"v1.35.11", "hardening: cis, apiServer: {extraArgs: {enable-admission-plugins: AlwaysPullImages, " +
+			"disable-admission-plugins: EventRateLimit}}",
+			[]string{init + "AlwaysPullImages,DenyServiceExternalIPs,NodeRestriction", "no " + admission}},
+		{"v1.35.11", "hardening: cis, apiServer: {extraArgs: {encryption-provider-config: /etc/ssl/certs/e.yaml, " +
+			"audit-policy-file: /etc/ssl/certs/p.yaml, admission-control-config-file: /etc/ssl/certs/a.yaml}}",
+			[]string{init + "audit-log-path", "no " + policy, "no " + init + "EventRateLimit", "no config.json: encryptSecrets"}},
+
+		{"v1.35.11", "hardening: true", []string{"problem: cis"}},
 		{"v1.22.17", "podSecurity: baseline", []string{"problem: Kubernetes 1.22 has no Pod Security"}},
 		{"v1.35.11", "podSecurity: strict", []string{`problem: "strict" is not known here`}},
 		{"v1.35.11", "podSecurity: {warn: baseline}", []string{"problem: podSecurity.enforce: is missing"}},

@@ -113,6 +113,14 @@ func (v Version) ConfigAPI() string {
 	}
 }
 
+// AdmissionAPI returns the apiVersion of AdmissionConfiguration.
+func (v Version) AdmissionAPI() string {
+	if v.atLeast(17) {
+		return "apiserver.config.k8s.io/v1"
+	}
+	return "apiserver.k8s.io/v1alpha1"
+}
+
 // PodSecurityAPI returns the apiVersion of PodSecurityConfiguration, or "" before that admission plugin is on by default.
 func (v Version) PodSecurityAPI() string {
 	switch {
@@ -136,6 +144,9 @@ func (v Version) PatchesInConfig() bool { return v.atLeast(22) }
 
 // PatchesKubelet reports whether kubeadm's patch files may change the kubelet's configuration (1.25).
 func (v Version) PatchesKubelet() bool { return v.atLeast(25) }
+
+// HasSeccompDefault reports whether the kubelet takes seccompDefault without a feature gate (1.25).
+func (v Version) HasSeccompDefault() bool { return v.atLeast(25) }
 
 // SkipsPhasesInConfig reports whether kubeadm's configuration names phases to skip; a flag does before 1.22.
 func (v Version) SkipsPhasesInConfig() bool { return v.atLeast(22) }

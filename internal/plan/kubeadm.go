@@ -43,7 +43,7 @@ func (m *machine) planKubeadm() {
 	init := ""
 	if m.IsControlPlane() {
 		init = InitFile
-		documents := []object{m.initConfiguration(), m.clusterConfiguration(), m.kubeletConfiguration()}
+		documents := []object{m.initConfiguration(), m.clusterConfiguration(), m.kubelet}
 		if !m.withoutProxyProgram() {
 			documents = append(documents, m.proxyConfiguration())
 		} else if !m.version.SkipsPhasesInConfig() && m.Restore == nil { // planRestore skips more
@@ -172,6 +172,7 @@ func (m *machine) nodeRegistration() object {
 	for _, e := range kubelet.ExtraArgs.Entries {
 		args[e.Key] = e.Value.V
 	}
+	m.keepThresholds(args)
 	if len(args) > 0 {
 		o["kubeletExtraArgs"] = m.args(args)
 	}
@@ -274,16 +275,23 @@ func (m *machine) clusterConfiguration() object {
 		}
 		o["featureGates"] = gates
 	}
-	api := m.component(k.APIServer.ExtraArgs, nil)
+	apiArgs := argsOf(k.APIServer.ExtraArgs)
+	keepNodeRestriction(apiArgs)
+	api := m.component(apiArgs)
 	if sans := decode.Strings(k.APIServer.CertSANs); len(sans) > 0 {
 		api["certSANs"] = sans
 	}
-	etcd := m.component(k.Etcd.ExtraArgs, nil)
+	etcdArgs := argsOf(k.Etcd.ExtraArgs)
+	m.keepCorruptionCheck(etcdArgs)
+	etcd := m.component(etcdArgs)
 	etcd["dataDir"] = "/var/lib/etcd"
 	o["etcd"] = object{"local": etcd}
 	setUnlessEmpty(o, "apiServer", api)
-	setUnlessEmpty(o, "controllerManager", m.component(k.ControllerManager.ExtraArgs, m.controllerManagerArgs))
-	setUnlessEmpty(o, "scheduler", m.component(k.Scheduler.ExtraArgs, nil))
+	managerArgs := argsOf(k.ControllerManager.ExtraArgs)
+	maps.Copy(managerArgs, m.controllerManagerArgs)
+	keepTokenControllers(managerArgs)
+	setUnlessEmpty(o, "controllerManager", m.component(managerArgs))
+	setUnlessEmpty(o, "scheduler", m.component(argsOf(k.Scheduler.ExtraArgs)))
 	return o
 }
 
@@ -312,13 +320,7 @@ func controllerManagerArgs(in Input, targets []spec.Target, problems *problem.Li
 	return out
 }
 
-func (m *machine) component(extra spec.Map[spec.Value[string]], base map[string]string) object {
-	args := argsOf(extra)
-	for k, v := range base {
-		if _, set := args[k]; !set {
-			args[k] = v
-		}
-	}
+func (m *machine) component(args map[string]string) object {
 	if len(args) == 0 {
 		return object{}
 	}
@@ -329,16 +331,6 @@ func setUnlessEmpty(o object, key string, value object) {
 	if len(value) > 0 {
 		o[key] = value
 	}
-}
-
-// kubeletConfiguration returns the KubeletConfiguration of the cluster, which kubeadm gives to every machine that
-// joins.
-func (m *machine) kubeletConfiguration() object {
-	o := object{"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "cgroupDriver": "systemd"}
-	if slices.ContainsFunc(m.targets, func(t spec.Target) bool { return t.System.Swap.V == "keep" }) {
-		o["failSwapOn"] = false
-	}
-	return o
 }
 
 func (m *machine) proxyConfiguration() object {

@@ -237,9 +237,10 @@ func TestKubeletConfig(t *testing.T) {
   pools: [{name: burst, role: worker, maxNodes: 3, kubernetes: {patches: {JoinConfiguration: {patches: {directory: /etc/mine}}}}}]
   kubernetes: {version: VERSION}
 `
-	const shared = "evictionHard:\n  nodefs.available: \"10%\"\npodPidsLimit: 100\n"
+	const shared = "evictionHard:\n  imagefs.available: \"15%\"\n  imagefs.inodesFree: \"5%\"\n  memory.available: \"100Mi\"\n" +
+		"  nodefs.available: \"10%\"\n  nodefs.inodesFree: \"5%\"\npodPidsLimit: 100\n"
 	want := map[string]string{"cp1": "", "w2": "", "burst": shared,
-		"w1": "evictionHard:\n  memory.available: \"1Gi\"\n  nodefs.available: \"10%\"\npodPidsLimit: 100\n"}
+		"w1": strings.Replace(shared, "100Mi", "1Gi", 1)}
 	for version, byKubeadm := range map[string]bool{"v1.24.17": false, "v1.25.16": true, "v1.34.4": true} {
 		machines, problems := planned(t, strings.Replace(small+more, "VERSION", version, 1))
 		if len(problems) > 0 {

@@ -2,28 +2,51 @@ package plan
 
 import (
 	"cmp"
+	"maps"
 	"path"
 	"slices"
 
 	"muster/internal/base/yamltext"
 	"muster/internal/decode"
 	"muster/internal/node"
+	"muster/internal/spec"
 	"muster/templates"
 )
 
 // kubeletPatch is the file name by which kubeadm finds a merge patch of KubeletConfiguration.
 const kubeletPatch = "kubeletconfiguration+merge.yaml"
 
+// planSharedKubelet makes the KubeletConfiguration of the cluster.
+func (s *shared) planSharedKubelet() {
+	s.kubelet = object{"apiVersion": "kubelet.config.k8s.io/v1beta1", "kind": "KubeletConfiguration", "cgroupDriver": "systemd"}
+	if slices.ContainsFunc(s.targets, func(t spec.Target) bool { return t.System.Swap.V == "keep" }) {
+		s.kubelet["failSwapOn"] = false
+	}
+	patch, _ := s.Cluster.Spec.Kubernetes.Patches.Get("KubeletConfiguration")
+	maps.Copy(s.kubelet, s.missingThresholds(patch.V, s.targets...))
+	maps.Copy(s.kubelet, s.Cluster.HardenedKubelet())
+}
+
+// kubeletFields returns the machine's own fields of KubeletConfiguration: kubelet.config, and the eviction thresholds that
+// it would lose.
+func (m *machine) kubeletFields() object {
+	shared, _ := m.patched(m.kubelet)
+	own := m.Kubernetes.Kubelet.ConfigFields()
+	missing := m.missingThresholds(decode.Patch(shared, own), m.Target)
+	return decode.Patch(own, missing).(object)
+}
+
 // planKubeletConfig writes kubelet.config as a patch of the configuration that all machines share. If the version of
 // kubeadm cannot patch that, a script merges the patch before each start of the kubelet.
 func (m *machine) planKubeletConfig() {
 	config := m.Kubernetes.Kubelet
-	shared, patch := m.patched(m.kubeletConfiguration())
-	m.noteDocument("kubelet", "/var/lib/kubelet/config.yaml", decode.Patch(shared, config.ConfigFields()), patch, config.Config)
-	if len(config.ConfigFields()) == 0 {
+	shared, patch := m.patched(m.kubelet)
+	fields := m.kubeletFields()
+	m.noteDocument("kubelet", "/var/lib/kubelet/config.yaml", decode.Patch(shared, fields), patch, config.Config)
+	if len(fields) == 0 {
 		return
 	}
-	text, err := yamltext.Marshal(config.ConfigFields())
+	text, err := yamltext.Marshal(fields)
 	if err != nil {
 		m.problems.Errorf(config.Config.At, "", "%s cannot be written: %v", kubeletPatch, err)
 		return
@@ -57,7 +80,7 @@ func (m *machine) patchFolder(kind string) string {
 
 // withPatchFolder adds the folder with the patches of kubelet.config and for SELinux to a document of kubeadm.
 func (m *machine) withPatchFolder(document any, kind string) any {
-	ofKubelet := m.version.PatchesKubelet() && len(m.Kubernetes.Kubelet.ConfigFields()) > 0
+	ofKubelet := m.version.PatchesKubelet() && len(m.kubeletFields()) > 0
 	if kind != "InitConfiguration" && kind != "JoinConfiguration" || !ofKubelet && !m.exemptsControlPlane() {
 		return document
 	}

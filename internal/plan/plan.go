@@ -80,6 +80,7 @@ func Build(in Input, problems *problem.List) []Machine {
 		controllerManagerArgs: controllerManagerArgs(in, targets, problems),
 	}
 	all.planNetworkChart()
+	all.planSharedKubelet()
 	checkCNIBin(in, targets, problems)
 	if in.Only != nil {
 		targets = targets[*in.Only : *in.Only+1]
@@ -112,6 +113,8 @@ type shared struct {
 	authority *secrets.Authority
 	// controllerManagerArgs are the flags of kube-controller-manager that the control planes' profiles need.
 	controllerManagerArgs map[string]string
+	// kubelet is the KubeletConfiguration that kubeadm gives to every machine, without the spec's patch.
+	kubelet object
 	// chart has the values for the chart of the pod network, if it has one.
 	chart chartValues
 	// joined has the scripts that are made already, by their steps.
@@ -185,6 +188,7 @@ func (m *machine) build() node.Config {
 	m.planKubelet()
 	m.planKubeadm()
 	m.planKubeletConfig()
+	m.planHardening()
 	m.planVirtualIP()
 	m.planShutdown()
 	m.planRenewal()

@@ -25,7 +25,7 @@ func TestConditionsOfSteps(t *testing.T) {
 		always = "prepare_modules prepare_sysctl prepare_time prepare_clock prepare_runtime-containerd " +
 			"prepare_kubelet bootstrap_finish verify_done"
 		both   = "prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead"
-		plane  = "bootstrap_control-plane bootstrap_token-cleanup bootstrap_cni bootstrap_kubeconfig verify_nodes"
+		plane  = "bootstrap_control-plane bootstrap_token-cleanup bootstrap_cni bootstrap_kubeconfig verify_dns verify_nodes"
 		worker = "bootstrap_worker verify_kubelet"
 	)
 	plain := func(*profiles.Profile) {}
@@ -80,7 +80,7 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"check: {nginx: {image: \"nginx:1.28\"}}", "", "+verify_nginx", "", plain},
 		{"kubernetes: {dryRun: true}\n  check: {nginx: {image: \"nginx:1.28\"}}\n  rendezvous: {delivery: media}", "-prepare_pull-ahead",
 			"+bootstrap_dry-run -bootstrap_control-plane -bootstrap_token-cleanup -bootstrap_cni -bootstrap_kubeconfig " +
-				"-verify_nodes", "-bootstrap_worker -verify_kubelet", plain},
+				"-verify_dns -verify_nodes", "-bootstrap_worker -verify_kubelet", plain},
 	} {
 		text := strings.Replace(small, "  profile: debian12-containerd\n", "", 1) +
 			"    - {name: w1, role: worker, address: 10.0.0.2}\n  " + row.more + "\n"

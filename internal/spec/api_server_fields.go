@@ -40,10 +40,20 @@ rules:
   - {level: %s}
 `
 
-const admission = `apiVersion: apiserver.config.k8s.io/v1
+const admission = `apiVersion: %s
 kind: AdmissionConfiguration
 plugins:
-  - name: PodSecurity
+`
+
+// eventLimits let each namespace and each user write twice as many events as a kubelet sends at most.
+const eventLimits = `  - name: EventRateLimit
+    configuration:
+      apiVersion: eventratelimit.admission.k8s.io/v1alpha1
+      kind: Configuration
+      limits: [{type: Namespace, qps: 100, burst: 1000}, {type: User, qps: 100, burst: 1000}]
+`
+
+const podSecurity = `  - name: PodSecurity
     configuration:
       apiVersion: %s
       kind: PodSecurityConfiguration
@@ -64,34 +74,77 @@ func (c *Cluster) expandAPIServerFields() {
 			policy.Contents = textAt(a.At, fmt.Sprintf(auditPolicy, cmp.Or(a.Level.V, "Metadata")))
 		}
 		c.addAPIServerFile(a.At, "audit-policy-file", auditPolicyFile, policy)
-		k.addFlag(a.At, "audit-log-path", auditLogFile)
-		k.addFlag(a.At, "audit-log-maxage", "30")
-		k.addFlag(a.At, "audit-log-maxbackup", "10")
-		k.addFlag(a.At, "audit-log-maxsize", "100")
+		k.addAuditLog(a.At)
 	}
-	version, _ := kube.Parse(k.Version.V) // a rule refuses other texts
-	if p := &k.PodSecurity; p.Enforce.Set && version.PodSecurityAPI() != "" {
-		set(&p.Warn, "spec.kubernetes.podSecurity.warn", p.Enforce.V)
-		set(&p.Audit, "spec.kubernetes.podSecurity.audit", p.Enforce.V)
-		exempt := []string{`"kube-system"`} // kubeadm's own pods are privileged
-		for _, name := range decode.Strings(p.ExemptNamespaces) {
-			if quoted := fmt.Sprintf("%q", name); !slices.Contains(exempt, quoted) {
-				exempt = append(exempt, quoted)
-			}
-		}
-		text := fmt.Sprintf(admission, version.PodSecurityAPI(), p.Enforce.V, cmp.Or(p.Warn.V, p.Enforce.V), cmp.Or(p.Audit.V, p.Enforce.V),
-			strings.Join(exempt, ", "))
-		c.addAPIServerFile(p.At, "admission-control-config-file", admissionFile, File{Contents: textAt(p.At, text)})
-	}
+	c.expandAdmission()
 }
 
-func (k *Kubernetes) encryptionPath() string { return path.Join(k.CertificatesDir.V, EncryptionFile) }
+func (k *Kubernetes) addAuditLog(at At) {
+	k.addFlag(at, "audit-log-path", auditLogFile)
+	k.addFlag(at, "audit-log-maxage", "30")
+	k.addFlag(at, "audit-log-maxbackup", "10")
+	k.addFlag(at, "audit-log-maxsize", "100")
+}
+
+// expandAdmission writes the one file that configures all admission plugins, if podSecurity or hardening needs it.
+func (c *Cluster) expandAdmission() {
+	k := &c.Spec.Kubernetes
+	version, _ := kube.Parse(k.Version.V) // a rule refuses other texts
+	plugins := k.podSecurityPlugin(version)
+	if (plugins != "" || c.Hardened()) && k.flagLists("enable-admission-plugins", "EventRateLimit") {
+		plugins += eventLimits
+	}
+	if plugins == "" {
+		return
+	}
+	text := fmt.Sprintf(admission, version.AdmissionAPI()) + plugins
+	at := k.PodSecurity.At.Or(k.Hardening.At)
+	c.addAPIServerFile(at, "admission-control-config-file", admissionFile, File{Contents: textAt(at, text)})
+}
+
+// podSecurityPlugin completes podSecurity, and returns its entry in the file of admission plugins, or "".
+func (k *Kubernetes) podSecurityPlugin(version kube.Version) string {
+	p := &k.PodSecurity
+	if !p.Enforce.Set || version.PodSecurityAPI() == "" {
+		return ""
+	}
+	set(&p.Warn, "spec.kubernetes.podSecurity.warn", p.Enforce.V)
+	set(&p.Audit, "spec.kubernetes.podSecurity.audit", p.Enforce.V)
+	exempt := []string{`"kube-system"`} // kubeadm's own pods are privileged
+	for _, name := range decode.Strings(p.ExemptNamespaces) {
+		if quoted := fmt.Sprintf("%q", name); !slices.Contains(exempt, quoted) {
+			exempt = append(exempt, quoted)
+		}
+	}
+	return fmt.Sprintf(podSecurity, version.PodSecurityAPI(), p.Enforce.V, cmp.Or(p.Warn.V, p.Enforce.V), cmp.Or(p.Audit.V, p.Enforce.V),
+		strings.Join(exempt, ", "))
+}
+
+func (k *Kubernetes) encryptionPath() string { return k.certificatePath(EncryptionFile) }
+
+func (k *Kubernetes) certificatePath(name string) string { return path.Join(k.CertificatesDir.V, name) }
+
+// hasFlag reports whether the API server has a flag.
+func (k *Kubernetes) hasFlag(name string) bool {
+	_, written := k.APIServer.ExtraArgs.Get(name)
+	return written
+}
+
+// flagLists reports whether a word is in the list of a flag of the API server.
+func (k *Kubernetes) flagLists(name, word string) bool {
+	list, _ := k.APIServer.ExtraArgs.Get(name)
+	return slices.Contains(textsOf(list.V), word)
+}
 
 func textAt(at At, text string) Value[string] { return Value[string]{At: at, V: text, Set: true} }
 
 // addFlag gives the API server a flag, unless the spec has it. It reports whether it did.
 func (k *Kubernetes) addFlag(at At, name, value string) bool {
-	args := &k.APIServer.ExtraArgs
+	return addArg(&k.APIServer.ExtraArgs, at, name, value)
+}
+
+// addArg is addFlag for the flags of any program.
+func addArg(args *Map[Value[string]], at At, name, value string) bool {
 	if _, written := args.Get(name); written {
 		return false
 	}

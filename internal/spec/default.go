@@ -36,6 +36,7 @@ func (c *Cluster) Default(facts Facts) {
 	c.patchProxy()
 	c.defaultProxyMode()
 	c.defaultCNI()
+	c.expandHardening()
 	c.expandAPIServerFields()
 	s := &c.Spec
 	set(&s.Rendezvous.Delivery, "spec.rendezvous.delivery", "embed")

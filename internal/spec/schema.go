@@ -133,7 +133,8 @@ type Scope struct {
 	// Labels are labels of the machines' Node objects. A control plane sets those that a kubelet may not set, such as
 	// node-role.kubernetes.io/storage, when the machine has joined. So they are missing on a node that is made anew by hand.
 	Labels Map[Value[string]] `yaml:"labels" keys:"labelKey" pattern:"labelValue" reserves:"kubelet/node-labels *.nodeRegistration.kubeletExtraArgs" example:"{example.com/rack: a}" empty:"true"`
-	// Taints are taints of the machines' Node objects. An empty list on a control plane lets ordinary pods run there.
+	// Taints are taints of the machines' Node objects. On a control plane they replace kubeadm's own taint, so an empty
+	// list lets ordinary pods run there.
 	Taints List[Taint] `yaml:"taints" reserves:"kubelet/register-with-taints *.nodeRegistration.taints" example:"[{key: dedicated, value: db, effect: NoSchedule}]" empty:"true"`
 }
 
@@ -201,6 +202,9 @@ type Kubernetes struct {
 	// RenewCertificates makes each control plane renew kubeadm's certificates by itself before they expire, and restart the
 	// components that use them. Without it they expire a year after the first boot or the last upgrade.
 	RenewCertificates Value[bool] `yaml:"renewCertificates" example:"true"`
+	// Hardening with cis gives all machines the settings of the CIS Kubernetes Benchmark, among them audit and encryptSecrets.
+	// Your own settings win. docs/security.md, "The CIS benchmark", says what each one can break.
+	Hardening Value[string] `yaml:"hardening" enum:"none,cis" example:"cis"`
 	// EncryptSecrets encrypts Secrets at rest. The cluster makes the key: it is in backups, and in no boot config.
 	EncryptSecrets Value[bool] `yaml:"encryptSecrets" example:"true"`
 	// Audit makes the API servers write an audit log. A level alone is short for {level: LEVEL}.

@@ -83,6 +83,7 @@ func ruleConfigurationContents(v *validator) {
 		if documentOf(whole) != "AdmissionConfiguration" {
 			return
 		}
+		v.checkPluginsConfigured(whole, file)
 		config, _ := c.args.Get(flag)
 		for _, plugin := range whole.Below("plugins").Items() {
 			name, named := plugin.Text("name"), plugin.Text("path")
@@ -98,6 +99,25 @@ func ruleConfigurationContents(v *validator) {
 			}
 		}
 	})
+}
+
+// checkPluginsConfigured refuses an enabled admission plugin that needs a configuration, and has none in the file.
+func (v *validator) checkPluginsConfigured(whole Free, file File) {
+	k := &v.Spec.Kubernetes
+	instead := "add it to plugins in that file"
+	if file.At == k.PodSecurity.At.Or(k.Hardening.At) {
+		instead = "configure it in a file of your own, and name that with admission-control-config-file"
+	}
+	if k.PodSecurity.Known() {
+		instead += " in place of podSecurity"
+	}
+	enabled, _ := k.APIServer.ExtraArgs.Get("enable-admission-plugins")
+	for _, name := range []string{"EventRateLimit", "ImagePolicyWebhook"} {
+		configured := slices.ContainsFunc(whole.Below("plugins").Items(), func(plugin Free) bool { return plugin.Text("name") == name })
+		if slices.Contains(textsOf(enabled.V), name) && !configured {
+			v.programErrorf(enabled.At, instead, "kube-apiserver does not start: %s has no configuration in %s", name, file.Path.V)
+		}
+	}
 }
 
 // checkFile checks a file that a program reads as a document of one of the kinds, and returns what is in the file. reader

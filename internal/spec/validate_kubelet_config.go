@@ -22,14 +22,19 @@ func (k Kubelet) ConfigFields() map[string]any {
 	return fields
 }
 
-// kubeletDocument returns what the spec sets in a machine's KubeletConfiguration: the patch of the cluster, with
-// kubelet.config over it.
+// kubeletDocument returns what the spec sets in a machine's KubeletConfiguration: the settings of hardening, the patch
+// of the cluster over them, and kubelet.config over both.
 func (c *Cluster) kubeletDocument(t Target) any {
 	patch, _ := c.Spec.Kubernetes.Patches.Get("KubeletConfiguration")
-	if fields := t.Kubernetes.Kubelet.ConfigFields(); len(fields) > 0 {
-		return decode.Patch(patch.V, fields)
+	document := patch.V
+	if c.Hardened() {
+		fields, _ := patch.V.(map[string]any)
+		document = decode.Patch(c.HardenedKubelet(), fields)
 	}
-	return patch.V
+	if fields := t.Kubernetes.Kubelet.ConfigFields(); len(fields) > 0 {
+		return decode.Patch(document, fields)
+	}
+	return document
 }
 
 // kubeletFieldsElsewhere returns the keys of KubeletConfiguration that have a field of the spec, or that muster sets, with the

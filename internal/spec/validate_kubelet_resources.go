@@ -11,7 +11,7 @@ import (
 )
 
 // The rules of this file are about how the kubelet shares out a machine's CPUs and memory.
-var kubeletResourceRules = []func(*validator, Target){rulePolicyOption, ruleReservedMemory}
+var kubeletResourceRules = []func(*validator, Target){rulePolicyOption, ruleReservedMemory, rulePodsEnforced}
 
 // Rule: The kubelet of the Kubernetes version has each option of its CPU manager and topology manager. Otherwise it does not start.
 func rulePolicyOption(v *validator, t Target) {
@@ -70,5 +70,19 @@ func ruleReservedMemory(v *validator, t Target) { // Source: validateReservedMem
 		v.programErrorf(setting.At, fmt.Sprintf("write %vMi in all: kubeReserved, systemReserved and evictionHard (100Mi by default) "+
 			"together", needed/(1<<20)), "the kubelet of %s does not start: reservedMemory has %vMi of memory in all",
 			t.Name.V, given/(1<<20))
+	}
+}
+
+// Rule: A list in enforceNodeAllocatable that names a reservation also has pods, which is the default that it replaces (a warning,
+// because there is no other way to leave pods out).
+func rulePodsEnforced(v *validator, t Target) {
+	setting := v.KubeletSetting(t, "enforceNodeAllocatable")
+	list := textsOf(setting.V)
+	reserves := slices.ContainsFunc(list, func(word string) bool {
+		name, _, _ := strings.Cut(word, "-reserved")
+		return v.KubeletSetting(t, name+"ReservedCgroup").Text() != "" // rulePair reports a reservation without its cgroup
+	})
+	if reserves && !slices.Contains(list, "pods") {
+		v.warnf(setting.At, "add pods to it", "this list replaces the default [pods], so pods can take the memory that is reserved")
 	}
 }

@@ -5,12 +5,14 @@ import (
 	"net/url"
 	"strconv"
 	"strings"
+
+	"muster/internal/base/problem"
 )
 
 // The rules of this file are about where the programs of the control plane and the kubelet listen.
 var (
 	servingTargetRules  = []func(*validator, Target){ruleServerListens, ruleEtcdListens, ruleRotation}
-	servingClusterRules = []func(*validator){ruleProbePort}
+	servingClusterRules = []func(*validator){ruleProbePort, ruleKubeletsSigned}
 )
 
 // Rule: kube-apiserver listens at each control plane's own address, where the kubelet and the other machines ask it (a warning, because a
@@ -78,5 +80,24 @@ func ruleEtcdListens(v *validator, t Target) {
 func ruleRotation(v *validator, t Target) {
 	if renews := v.KubeletSetting(t, "rotateCertificates"); renews.V == false {
 		v.warnf(renews.At, "leave it out", "the kubelet's certificate expires after a year, and %s then drops out of the cluster", t.Name.V)
+	}
+}
+
+// Rule: If kube-apiserver checks the kubelets' serving certificates, no kubelet signs its own. Otherwise kubectl logs and exec fail (a
+// warning, because the image may bring a certificate).
+func ruleKubeletsSigned(v *validator) {
+	authority, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("kubelet-certificate-authority")
+	if authority.V == "" {
+		return
+	}
+	var unsigned []string
+	for _, t := range v.targets {
+		if !v.AsksServingCertificate(t) && v.KubeletSetting(t, "tlsCertFile").Text() == "" {
+			unsigned = append(unsigned, t.Name.V)
+		}
+	}
+	if len(unsigned) > 0 {
+		v.warnf(authority.At, "write kubelet: {config: {serverTLSBootstrap: true}} for all machines, or leave this flag out",
+			"kubectl logs and exec fail on %s: a kubelet signs its own serving certificate by default", problem.Names(unsigned))
 	}
 }

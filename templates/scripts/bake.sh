@@ -73,18 +73,3 @@ end_runtime() {
   done
   return 1
 }
-
-# cri CALL IMAGE: calls containerd's image service as the kubelet does, so that mirrors and logins work in the same way.
-# It fails if the answer is empty. Not every machine has crictl, so curl sends the message of gRPC: five bytes with the
-# length, and the name as field 1 of field 1 (api.proto of k8s.io/cri-api).
-cri() {
-  local inner=$((${#2} + (${#2} < 128 ? 2 : 3))) outer frame
-  outer=$((inner + (inner < 128 ? 2 : 3)))
-  printf -v frame '\\x%02x' 0 0 0 $((outer >> 8)) $((outer & 255))
-  : >"$RUN/answer"
-  printf %b%s "$frame$(first_field "$inner")$(first_field "${#2}")" "$2" |
-    curl -sS -m 3600 --noproxy '*' --http2-prior-knowledge --unix-socket "$CRI_SOCKET" -H 'Content-Type: application/grpc' \
-      -H 'TE: trailers' --data-binary @- -D "$RUN/headers" -o "$RUN/answer" "http://localhost/runtime.v1.ImageService/$1" &&
-    (($(stat -c %s "$RUN/answer") > 5))
-}
-first_field() { if (($1 < 128)); then printf '\\x%02x' 10 "$1"; else printf '\\x%02x' 10 $(($1 & 127 | 128)) $(($1 >> 7)); fi; }

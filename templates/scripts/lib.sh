@@ -206,9 +206,13 @@ set_sysctl() {
 # login. kubeadm reset empties these folders, and undo_kubeadm puts the files back. The names end in /. because a
 # folder may be a link. Only control planes have own_etcd, from control-plane.sh.
 keep_files() {
+  local folder folders=()
   if [[ -e $STATE/kept ]]; then return; fi
   [[ $ROLE == worker ]] || own_etcd
-  (umask 077 && tar -cPf "$STATE/kept.new" -T <(find "$CERTIFICATES_DIR/." /etc/kubernetes/manifests/. /var/lib/kubelet/. -maxdepth 0))
+  for folder in "$CERTIFICATES_DIR" /etc/kubernetes/manifests /var/lib/kubelet; do
+    if [[ -d $folder ]]; then folders+=("$folder/."); fi
+  done
+  (umask 077 && tar -cPf "$STATE/kept.new" -T /dev/null "${folders[@]}") # -T allows an empty archive
   put "$STATE/kept.new" "$STATE/kept"
 }
 

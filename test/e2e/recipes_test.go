@@ -282,7 +282,7 @@ func (c *cluster) kubeletSettings() {
 		}{
 			{`"maxPods":200`, true},
 			{`"systemReserved":{"cpu":"500m","memory":"512Mi"}`, true},
-			{`"evictionHard":{"memory.available":"1Gi","nodefs.available":"10%"}`, name != "k8s-master"},
+			{`"memory.available":"1Gi","nodefs.available":"10%","nodefs.inodesFree":"5%"}`, name != "k8s-master"},
 		} {
 			if strings.Contains(running, setting.want) != setting.has {
 				c.t.Errorf("%s: that its kubelet has %s is not %v: %s", name, setting.want, setting.has, running)

@@ -27,6 +27,29 @@ ask_until() {
   done
 }
 
+# discovered KEY: prints a value of the rendezvous' answer, which is a kubeconfig in JSON.
+discovered() { sed -n "s/.*\"$1\":\"\([^\"]*\)\".*/\1/p" "$RUN/discovery.conf"; }
+
+# controllers_work: checks that the controller manager has signed the public ConfigMap cluster-info for some token. A
+# cluster that does not show it, as one without anonymous requests, is not waited for.
+controllers_work() {
+  local info
+  if ! info=$(curl -fsS --noproxy '*' -m 5 --cacert "$RUN/cluster-ca.crt" \
+    "$(discovered server)/api/v1/namespaces/kube-public/configmaps/cluster-info" || exit); then
+    echo "cluster-info cannot be read: joining without waiting for the controller manager"
+    return 0
+  fi
+  [[ $info == *jws-kubeconfig-* ]]
+}
+
+# await_controllers: kubeadm init ends some seconds before the controller manager signs certificates. A kubelet that
+# starts meanwhile is refused several times and backs off, and its first pods fail with "services have not yet been
+# read".
+await_controllers() {
+  discovered certificate-authority-data | base64 -d >"$RUN/cluster-ca.crt"
+  POLL=0.5 WAIT=$((WAIT / 10)) wait_for controllers_work || echo "the controller manager has not signed cluster-info: joining anyway"
+}
+
 # forget: deletes this machine's credential, and cloud-init's copies of the document. obj.pkl is such a copy, and
 # cloud-init does not need it because it is off. A seed that an installer has copied to the disk keeps its files, but
 # with an empty user-data. A boot medium is not changed.
@@ -48,6 +71,7 @@ run_step() {
       commit join.done
     else
       ask_until enrol "$claim" "$RUN/discovery.conf"
+      await_controllers
     fi
   fi
   kubeadm_once join --config "$KUBEADM_JOIN" "${KUBEADM_FLAGS[@]}"

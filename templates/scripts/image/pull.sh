@@ -23,9 +23,8 @@ run_step() {
     echo "pulling $image"
     if [[ $RUNTIME == docker ]]; then
       docker pull "$image" >/dev/null
-    elif ! cri PullImage "$image"; then
-      sed -n 's/^grpc-message: //p' "$RUN/headers"
-      return 1
+    else
+      cri_pull "$image"
     fi
   done
 }

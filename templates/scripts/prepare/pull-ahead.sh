@@ -1,21 +1,35 @@
 # shellcheck shell=bash
 step "beginning to pull container images" "see the output above: $RUN must be writable"
 
-# The images come while the machine waits for kubeadm init. Nothing waits for them, and a failure does not count,
+# The images come while the machine waits for kubeadm init. Nothing waits for them, and a failure is only reported,
 # because kubeadm and the kubelet pull what is missing. After a power cut the runtime's steps repair what was pulled.
 done_already() { [[ -e $RUN/pulling ]]; }
 
+# pull_missing IMAGE: prefers crictl, which also knows runtimes with an older version of the CRI.
 pull_missing() {
   if [[ $RUNTIME == docker ]]; then
-    docker image inspect "$1" || docker --config /var/lib/kubelet pull "$1"
-  else
+    docker image inspect "$1" &>/dev/null || docker --config /var/lib/kubelet pull "$1"
+  elif command -v crictl >/dev/null; then
     local crictl=(crictl --runtime-endpoint "unix://${CRI_SOCKET#unix://}")
-    "${crictl[@]}" inspecti "$1" || "${crictl[@]}" pull "$1"
+    "${crictl[@]}" inspecti "$1" &>/dev/null || "${crictl[@]}" pull "$1"
+  else
+    cri ImageStatus "$1" || cri_pull "$1"
   fi
 }
 
+# pull_all: goes on after the phase has ended, so it writes to the journal by itself.
+pull_all() {
+  local image output
+  for image in "${NEEDED_IMAGES[@]}"; do
+    if output=$(pull_missing "$image" 2>&1 || exit); then
+      echo "muster: $LABEL: the machine has $image"
+    else
+      say "$LABEL: $image is left to kubeadm and the kubelet: $(tail -n 1 <<<"$output" | tr -cd ' -~')" 3>&1
+    fi
+  done | logger -t muster
+}
+
 run_step() {
-  local image
-  for image in "${NEEDED_IMAGES[@]}"; do pull_missing "$image" || :; done &>/dev/null 3>&- &
+  (exec 3>&- && pull_all) &
   : >"$RUN/pulling"
 }

@@ -16,6 +16,7 @@ says get nodes -o "jsonpath={.items[*]$ready}"
 says get nodes -o "jsonpath=$each{.metadata.name} {.status.addresses[?(@.type==\"InternalIP\")].address}$end"
 running='{.status.desiredNumberScheduled} {.status.numberReady}'
 says get daemonsets --all-namespaces -o "jsonpath=$each{.metadata.namespace}/{.metadata.name} $running$end"
+says -n kube-system get deployment coredns --ignore-not-found -o 'jsonpath={.spec.replicas} {.status.readyReplicas}'
 does label node node1 node.kubernetes.io/exclude-from-external-load-balancers-
 
 tokens=(-n kube-system get secrets --field-selector type=bootstrap.kubernetes.io/token

@@ -49,6 +49,7 @@ given() {
   make <<<'{"apiVersion": "apps/v1", "kind": "DaemonSet", "metadata": {"name": "kube-proxy", "namespace": "kube-system"},
     "spec": {"selector": {"matchLabels": {"a": "b"}}, "template": {"metadata": {"labels": {"a": "b"}},
       "spec": {"containers": [{"name": "a", "image": "a"}]}}}}'
+  kubectl --kubeconfig "$ADMIN" -n kube-system create deployment coredns --image a --replicas 2 >/dev/null
 }
 set +e
 # shellcheck source=/dev/null

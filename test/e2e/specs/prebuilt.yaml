@@ -14,7 +14,7 @@ spec:
       # kubeadm chooses the flags of etcd by this tag, which is the version of Debian 13.
       ClusterConfiguration: {etcd: {local: {imageTag: 3.5.16-0}}}
       # The disk is the host's, which may be nearly full.
-      KubeletConfiguration: {oomScoreAdj: 0, failSwapOn: false, evictionHard: {nodefs.available: 100Mi}, imageGCHighThresholdPercent: 100}
+      KubeletConfiguration: {oomScoreAdj: 0, failSwapOn: false, evictionHard: {nodefs.available: 100Mi, imagefs.available: 100Mi}, imageGCHighThresholdPercent: 100}
       KubeProxyConfiguration: {oomScoreAdj: 0, conntrack: {maxPerCore: 0, min: 0}}
       InitConfiguration: {timeouts: {controlPlaneComponentHealthCheck: 15m, kubeletHealthCheck: 10m, kubernetesAPICall: 5m, tlsBootstrap: 15m}}
       JoinConfiguration: {timeouts: {controlPlaneComponentHealthCheck: 15m, kubeletHealthCheck: 10m, kubernetesAPICall: 5m, tlsBootstrap: 15m}}
