@@ -46,6 +46,7 @@ func (c *cluster) works() {
 	c.noTokens()
 	c.oneInit()
 	c.noWarnings()
+	c.noRestarts()
 	c.t.Logf("gen status:\n%s", c.gen("status"))
 }
 

@@ -50,6 +50,7 @@ func withCilium(t *testing.T, settings string) {
 	}
 	c.nginx(2)
 	c.podsReachEachOther()
+	c.noRestarts()
 	c.restart((*machine).stop, three...)
 	c.ready(three...)
 	c.nginxAnswers(2)

@@ -13,17 +13,11 @@ const prebuilt = build + "/prebuilt" // what machines/prebuilt/machine.mk made
 // The case that CI runs. A control plane and a worker with plain Debian 12 install containerd and Kubernetes with apt, pull
 // their images, and become a cluster. Debian's nginx answers on both addresses, and its pod reaches it by the name of its service.
 func TestPrebuilt_Cluster(t *testing.T) {
-	image := serveSites(t, prebuilt+"/mirror", prebuilt+"/layer", plainRoot)
-	besideSpec(t, "corefile.yaml", read(t, "machines/prebuilt/corefile.yaml"))
-	fingerprint := strings.TrimSpace(read(t, prebuilt+"/mirror/kubernetes/FINGERPRINT"))
-	c := clusterOf(t, strings.Replace(readSpec(t, "prebuilt.yaml"), strings.Repeat("0", 40), fingerprint, 1))
-	c.system.layers = []string{image, prebuilt + "/mirror/image", plainRoot}
-	c.system.kubectl = prebuilt + "/bin/kubectl"
-	t.Cleanup(c.showConsoles)
-
+	c := newPrebuilt(t)
 	c.boot(two...)
 	c.ready(two...)
 	c.works()
+	c.cleanJournals()
 	c.wait(soon, "a pod reaches nginx by the name of its service", func() string {
 		_, err := c.kubectl("exec", "deployment/nginx", "--", "busybox", "wget", "-q", "-O-", "http://nginx.default.svc.cluster.local/")
 		if err != nil {
@@ -31,6 +25,41 @@ func TestPrebuilt_Cluster(t *testing.T) {
 		}
 		return ""
 	})
+}
+
+// newPrebuilt serves the packages and images of prebuilt.yaml, and runs gen on it. kubeadm's own Corefile would crash this
+// CoreDNS, so its pods wait for a ConfigMap with another name.
+func newPrebuilt(t *testing.T) *cluster {
+	t.Helper()
+	image := serveSites(t, prebuilt+"/mirror", prebuilt+"/layer", plainRoot)
+	besideSpec(t, "corefile.yaml", strings.Replace(read(t, "machines/prebuilt/corefile.yaml"), "name: coredns", "name: corefile", 1))
+	fingerprint := strings.TrimSpace(read(t, prebuilt+"/mirror/kubernetes/FINGERPRINT"))
+	c := clusterOf(t, strings.Replace(readSpec(t, "prebuilt.yaml"), strings.Repeat("0", 40), fingerprint, 1))
+	c.system.layers = []string{image, prebuilt + "/mirror/image", plainRoot}
+	c.system.kubectl = prebuilt + "/bin/kubectl"
+	t.Cleanup(c.showConsoles)
+	c.edit("  nodes:\n", otherCorefile+"  nodes:\n")
+	return c
+}
+
+const otherCorefile = `  controlPlane:
+    kubernetes: {patches: {InitConfiguration: {patches: {directory: /etc/kubeadm-patches}}}}
+    files:
+      - path: /etc/kubeadm-patches/corednsdeployment.yaml
+        contents: "spec: {template: {spec: {volumes: [{name: config-volume, configMap: {name: corefile}}]}}}"
+`
+
+// cleanJournals checks that the machines, which have no crictl, have pulled ahead, and that no command has failed on a
+// machine without a failed step.
+func (c *cluster) cleanJournals() {
+	c.t.Helper()
+	for _, m := range c.machines {
+		c.says(m.inside(c.t, "journalctl", "--identifier=muster"), "the machine has registry.k8s.io/kube-proxy")
+		steps := m.inside(c.t, "journalctl", "--unit=muster-*")
+		if strings.Contains(steps, "this failed") && !strings.Contains(steps, "FAILED at try") {
+			c.t.Errorf("%s reports a failed command:\n%s", m.name, steps)
+		}
+	}
 }
 
 // showConsoles prints the end of each console if the case has failed, because CI keeps nothing but the output.
