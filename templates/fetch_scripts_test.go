@@ -98,3 +98,53 @@ func TestFetchScriptsByProxy(t *testing.T) {
 		hasFetched(t, m)
 	}
 }
+
+const testBundle = "fest, script, mani"
+
+// bundled makes a machine that cuts the two files from a bundle.
+func bundled(m *machine) {
+	fetching(m)
+	m.write(scriptsFolder+"/fetch-bundle.sh", string(FetchBundle()), 0o644)
+	m.write("etc/muster/fetch.index", digest(testBundle)+" 18\n"+digest("script")+" 6+6\n"+digest("manifest")+" 14+4 0+4\n", 0o644)
+	m.outside("www/rendezvous", "the binary"+testBundle)
+}
+
+const signedURL = "RENDEZVOUS_URL='http://user:test-password@127.0.0.1/rendezvous?a=b&c=test-signature'\n"
+
+func TestFetchScriptsFromBinary(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, signedURL)
+	bundled(m)
+	m.outside("www/rendezvous", "the binary of another version")
+	p := m.start([]string{"MUSTER_RETRY=1"}, "/bin/bash", runner)
+	p.waitFor(t, "a.sh from http://127.0.0.1/rendezvous: this is not the rendezvous binary of the gen", "what to do: serve the binary")
+	m.outside("www/rendezvous", "the binary"+testBundle)
+	out, err := p.wait()
+	must(t, err)
+	hasFetched(t, m)
+	if strings.Contains(out+m.readOutside("console"), "test-") {
+		t.Errorf("the login or the signature is shown:\n%s", out)
+	}
+}
+
+// The first control plane stays too old. The second is off, then sends something else, and then the bundle.
+func TestFetchScriptsFromRendezvous(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	bundled(m)
+	// The real curl asks the machine's web server, which has a folder for each control plane.
+	m.outside("bin/curl", `#!/bin/bash
+[[ -e /standin/on ]] || exit 7
+url=${*: -1}
+exec /usr/bin/curl -fsS -o "${*: -2:1}" "http://127.0.0.1/${url:8:8}/${url##*/}"
+`)
+	p := m.start([]string{"MUSTER_RETRY=1"}, "/bin/bash", runner)
+	p.waitFor(t, "waiting for the rendezvous at 10.0.0.1:7443 10.0.0.2:7443")
+	m.outside("www/10.0.0.2/"+digest(testBundle), "fest; script; mani")
+	m.outside("on", "")
+	p.waitFor(t, "10.0.0.1:7443: curl: (22)", "10.0.0.2:7443: it sends a file with another digest", "update the rendezvous")
+	m.outside("www/10.0.0.2/"+digest(testBundle), testBundle)
+	_, err := p.wait()
+	must(t, err)
+	hasFetched(t, m)
+}

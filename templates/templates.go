@@ -5,15 +5,17 @@ import (
 	"embed"
 	"errors"
 	"fmt"
+	"io/fs"
 	"slices"
 	"strings"
 	"text/template"
 )
 
-// FS has the files of the folders scripts and units.
-//
 //go:embed scripts units
-var FS embed.FS
+var embeddedFiles embed.FS
+
+// FS has the files of the folders scripts and units. A test of the size limits replaces it, to make the scripts grow.
+var FS fs.ReadFileFS = embeddedFiles
 
 // InitTokenDescription is the description of the bootstrap token in InitConfiguration. The step
 // bootstrap/token-cleanup finds the token by it.

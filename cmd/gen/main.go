@@ -11,8 +11,8 @@ import (
 
 	"muster/internal/base/fault"
 	"muster/internal/base/version"
+	"muster/internal/project"
 	"muster/internal/provision/vm"
-	"muster/internal/rendezvous/binaries"
 )
 
 func main() {
@@ -22,7 +22,7 @@ func main() {
 }
 
 func newOptions(stdout, stderr io.Writer) *options {
-	return &options{stdout: stdout, stderr: stderr, program: binaries.Get, release: version.Current(), now: time.Now}
+	return &options{stdout: stdout, stderr: stderr, program: project.BuiltinProgram, release: version.Current(), now: time.Now}
 }
 
 // main runs gen as the process, and ends it.

@@ -47,6 +47,7 @@ func (g *generator) documents() error {
 	}
 	large.report(g.Cluster.Spec.Rendezvous, g.problems)
 	g.addFetched()
+	g.tellOfBundle()
 	if err := g.addServedPrograms(); err != nil {
 		return fmt.Errorf("the rendezvous binary to be served: %w", err)
 	}
@@ -99,23 +100,11 @@ func (g *generator) encode() ([]encoded, error) {
 	return out, ctx.Err()
 }
 
-// encodeOne encodes a machine. If the result is too large for its platform, the machine fetches Muster's own files.
+// encodeOne encodes a machine, and makes the files of its folder.
 func (g *generator) encodeOne(m plan.Machine) encoded {
-	e := encoded{machine: m}
-	if e.doc, e.err = encodeAs(m, m.Config); e.err != nil {
+	e := g.fit(m)
+	if e.err != nil {
 		return e
-	}
-	if !fits(m, len(e.doc.Files[0].Data)) && !bootsFromSeed(m) {
-		fetching := m.Fetching(g.Cluster)
-		doc, err := encodeAs(fetching, fetching.Config)
-		if err != nil {
-			e.err = err
-			return e
-		}
-		e.lacksFolder = g.Cluster.Spec.Rendezvous.Folder() == ""
-		if !e.lacksFolder || !fits(m, len(doc.Files[0].Data)) { // the problem then has the size that counts
-			e.machine, e.doc = fetching, doc
-		}
 	}
 	e.files, e.err = g.filesOf(e.machine, e.doc)
 	return e

@@ -182,18 +182,28 @@ spec:
     - {name: w1, role: worker, platform: ec2, files: [{path: /opt/x, contents: %s}]}
 `
 	const line = `filesURL: "https://files.example.com/muster"`
+	const dryRun = "kubernetes: {dryRun: true}\n  " // no rendezvous runs
 	byURL := func(url string) string { return `rendezvous: {delivery: url, url: "` + url + `"}` }
 	for _, c := range []struct{ rendezvous, folder, write string }{
 		{byURL("https://a.example.com/b/c/rendezvous"), "https://a.example.com/b/c", ""},
 		{byURL("http://a.example.com:8080/rendezvous"), "http://a.example.com:8080", ""},
 		{"rendezvous: {" + line + "}", "https://files.example.com/muster", ""},
 		{`rendezvous: {delivery: url, url: "https://a.example.com/r", ` + line + "}", "https://files.example.com/muster", ""},
-		{"", "", "rendezvous: {" + line + "}"},
-		{byURL("https://a.example.com/r?signature=a/b"), "", line + " below rendezvous"},
-		{byURL("https://a.example.com"), "", line + " below rendezvous"},
-		{byURL("https://a.example.com/r/"), "", line + " below rendezvous"},
+		{"", "", ""},
+		{byURL("https://a.example.com/r?signature=a/b"), "", ""},
+		{byURL("https://a.example.com"), "", ""},
+		{byURL("https://a.example.com/r/"), "", ""},
+		{dryRun, "", "rendezvous: {" + line + "}"},
+		{dryRun + byURL("https://a.example.com/r?signature=a/b"), "", line + " below rendezvous"},
 	} {
 		text := fmt.Sprintf(worker, c.rendezvous, noise(4000))
+		if c.write == "" && c.folder == "" {
+			result, problems := run(t, text)
+			if !strings.Contains(fmt.Sprint(problems), "update its rendezvous first") || !result.Machines[1].FetchesBundle() {
+				t.Errorf("%s: the worker does not fetch from the rendezvous, or gen does not say so: %v", c.rendezvous, problems)
+			}
+			continue
+		}
 		if c.write == "" {
 			if _, tree := mustRun(t, text); !bytes.HasSuffix(tree["nodes/w1/files"+plan.ConfFile], []byte("\nFILES_URL="+c.folder+"\n")) {
 				t.Errorf("%s: the worker does not fetch from %s", c.rendezvous, c.folder)

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"fmt"
 	"io"
+	"slices"
 
 	"muster/internal/base/fault"
 	"muster/internal/node"
@@ -13,13 +14,27 @@ import (
 	"muster/internal/render/payload"
 )
 
+// WithScripts appends the bundle of scripts to a compressed rendezvous binary. Readers of gzip join its members (RFC 1952,
+// 2.2), and Linux ignores what follows an executable.
+func WithScripts(program []byte) ([]byte, error) {
+	bundle, err := plan.NewBundle()
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(program, payload.Gzip(bundle.Text)), nil
+}
+
 // rendezvous prepares the service through which the machines join.
 func (g *generator) rendezvous() (plan.Rendezvous, error) {
 	bundle, err := g.options.Secrets()
 	if err != nil {
 		return plan.Rendezvous{}, err
 	}
-	return plan.Rendezvous{Secrets: bundle, Program: g.program}, nil
+	scripts, err := plan.NewBundle()
+	if err != nil {
+		return plan.Rendezvous{}, err
+	}
+	return plan.Rendezvous{Secrets: bundle, Program: g.program, Scripts: scripts}, nil
 }
 
 // measureAhead measures the control planes' programs on another core while the rules run. One program takes longer

@@ -34,11 +34,11 @@ func (r *Result) Uploads() []Upload {
 	return all
 }
 
-// Fetching says which machines fetch Muster's scripts, and why. It returns "" if none does.
+// Fetching says which machines fetch Muster's scripts from the user's server, and why. It returns "" if none does.
 func (r *Result) Fetching() string {
 	var names, platforms []string
 	for _, m := range r.Machines {
-		if len(m.Fetched()) == 0 {
+		if len(m.Fetched()) == 0 || m.FetchesBundle() {
 			continue
 		}
 		names = append(names, m.Config.Name)
@@ -52,10 +52,13 @@ func (r *Result) Fetching() string {
 	return fmt.Sprintf("on %s the boot config of %s has no room for Muster's scripts", problem.Names(platforms), problem.Names(names))
 }
 
-// addFetched adds the files that machines fetch, each once.
+// addFetched adds the files that machines fetch from the user's server, each once.
 func (g *generator) addFetched() {
 	added := map[string]bool{}
 	for _, m := range g.Machines {
+		if m.FetchesBundle() {
+			continue
+		}
 		for _, f := range m.Fetched() {
 			if name := layout.Fetched(plan.Digest(f)); !added[name] {
 				added[name] = true

@@ -18,33 +18,69 @@ import (
 // SHA-256, a mode and a path.
 const FetchList = etcFolder + "/fetch.list"
 
+// FetchIndex says where the files of FetchList are in the Bundle. Only machines that fetch the bundle have it.
+const FetchIndex = etcFolder + "/fetch.index"
+
 // Digest returns the name under which a fetched file is served: its SHA-256.
 func Digest(f node.File) string {
 	sum := sha256.Sum256(f.Contents)
 	return hex.EncodeToString(sum[:])
 }
 
-// Fetched returns the files that the machine fetches. There are none unless Fetching made it.
+// Fetched returns the files that the machine fetches. A machine as Build plans it has none.
 func (m Machine) Fetched() []node.File {
 	return slices.DeleteFunc(slices.Clone(m.Config.Files), func(f node.File) bool { return !f.Fetched })
 }
 
-// Fetching returns a copy of the machine that fetches Muster's own files from the cluster's folder of served files:
-// the scripts, and flannel's manifest. They have no secret, and nothing of the user's files.
+// FetchesBundle reports whether the machine cuts the files that it fetches from the Bundle. Nobody has to serve them then.
+func (m Machine) FetchesBundle() bool {
+	return slices.ContainsFunc(m.Config.Files, func(f node.File) bool { return f.Path == FetchIndex })
+}
+
+// ReachesBundle reports whether the machine can get the Bundle: a worker from the rendezvous, and a control plane from
+// rendezvous.url.
+func (m Machine) ReachesBundle(c *spec.Cluster) bool {
+	return !c.Spec.Kubernetes.DryRun.V && (!m.Target.IsControlPlane() || c.Spec.Rendezvous.Delivery.V == "url")
+}
+
+// FetchingFromFolder returns a copy of the machine that fetches Muster's own files from the cluster's folder of served
+// files: the scripts, and flannel's manifest. They have no secret, and nothing of the user's files.
+func (m Machine) FetchingFromFolder(c *spec.Cluster) Machine {
+	m = m.fetching(func(f node.File) bool { return f.Template != "" || f.Path == manifests+"/flannel.yaml" })
+	for i, f := range m.Config.Files {
+		if f.Path == ConfFile {
+			m.Config.Files[i].Contents = fmt.Appendf(slices.Clip(f.Contents), "FILES_URL=%s\n", shell.Word(c.Spec.Rendezvous.Folder()))
+		}
+	}
+	return m
+}
+
+// FetchingFromBundle returns a copy of the machine that cuts its scripts from the bundle.
+func (m Machine) FetchingFromBundle(b *Bundle) Machine {
+	m = m.fetching(func(f node.File) bool { return f.Template != "" && b.pieces(f.Contents) != "" })
+	index := fmt.Appendf(nil, "%s %d\n", b.digest, len(b.Text))
+	for _, f := range m.Fetched() {
+		index = fmt.Appendf(index, "%s %s\n", Digest(f), b.pieces(f.Contents))
+	}
+	m.Config.Files = append(m.Config.Files,
+		node.File{Path: FetchIndex, Mode: 0o644, Contents: index},
+		node.File{Path: path.Join(m.Profile.Paths.Scripts.V, "fetch-bundle.sh"), Mode: 0o644, Contents: templates.FetchBundle(),
+			Template: "scripts/fetch-bundle.sh"})
+	return m
+}
+
+// fetching returns a copy of the machine that fetches some files. Muster's units lose their comments, which take room too.
 //
 // muster-prepare.service fetches them, and no unit of its own. So whatever the spec or the image orders before that
 // unit, such as the certificate of a proxy or a VPN, counts for the fetch too. muster-modules.service does not wait
 // for the fetch, because it may bring up a part of the network, and because the container runtime would then wait for
 // the network at every boot. At the first boot its work is done after the fetch.
-func (m Machine) Fetching(c *spec.Cluster) Machine {
+func (m Machine) fetching(fetched func(node.File) bool) Machine {
 	scripts := m.Profile.Paths.Scripts.V
 	runner, fetcher := path.Join(scripts, "muster.sh"), path.Join(scripts, "fetch-scripts.sh")
 	files, list := slices.Clone(m.Config.Files), ""
 	for i, f := range files {
-		switch {
-		case f.Path == ConfFile:
-			files[i].Contents = fmt.Appendf(slices.Clip(f.Contents), "FILES_URL=%s\n", shell.Word(c.Spec.Rendezvous.Folder()))
-		case f.Template != "" || f.Path == manifests+"/flannel.yaml":
+		if fetched(f) {
 			files[i].Fetched = true
 			list += fmt.Sprintf("%s %04o %s\n", Digest(f), f.Mode.Perm(), f.Path)
 		}
@@ -60,6 +96,9 @@ func (m Machine) Fetching(c *spec.Cluster) Machine {
 	}
 	m.Config.Units = slices.Clone(m.Config.Units)
 	for i, u := range m.Config.Units {
+		if templates.IsUnit(u.Name) {
+			m.Config.Units[i].Contents = templates.Uncommented(u.Contents)
+		}
 		if lines, changed := dropIns[u.Name]; changed {
 			m.Config.Units[i].DropIns = append(slices.Clip(u.DropIns),
 				node.DropIn{Name: "20-muster-fetch.conf", Contents: "[Service]\n" + lines})

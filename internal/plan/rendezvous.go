@@ -28,6 +28,8 @@ type Rendezvous struct {
 	Secrets *secrets.Bundle
 	// Program returns the rendezvous for an architecture (a GOARCH value), without a path or mode.
 	Program func(architecture string) (node.Program, error)
+	// Scripts are at the end of each Program.
+	Scripts *Bundle
 }
 
 // Files of the rendezvous on machines. config.Path and config.Default have the same paths.

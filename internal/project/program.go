@@ -7,9 +7,19 @@ import (
 	"io"
 	"math/rand/v2"
 
+	"muster/internal/generate"
 	"muster/internal/inspect/diff"
 	"muster/internal/rendezvous/binaries"
 )
+
+// BuiltinProgram returns the rendezvous binary that gen gives to control planes, as a gzip stream.
+func BuiltinProgram(architecture string) ([]byte, error) {
+	program, err := binaries.Get(architecture)
+	if err != nil {
+		return nil, err
+	}
+	return generate.WithScripts(program)
+}
 
 // lacksProgram reports whether gen was built by Go alone, without the control planes' program. Such a gen can read a
 // spec and an output folder.

@@ -14,10 +14,17 @@ say() {
 
 whole() { [[ -f $1 && $(sha256sum <"$1") == "$digest  -" ]]; }
 
-# download: the URL may have a login, so it is on no command line. A file gets its name when it is whole and on the disk.
+# get: the URL may have a login, so it is on no command line.
+get() {
+  printf 'url = "%s"\n' "$FILES_URL/$digest" |
+    curl -gfsSL -K - --connect-timeout 20 -m 120 --max-filesize 10000000 -H 'Cache-Control: no-cache' -o "$new"
+}
+advice="copy the files of that name from rendezvous/ of gen's output to that URL, which this machine must reach"
+[[ $FILES_URL ]] || . "${0%/*}/fetch-bundle.sh" || exit
+
+# download: a file gets its name when it is whole and on the disk.
 download() {
-  mkdir -p "${file%/*}/" && printf 'url = "%s"\n' "$FILES_URL/$digest" |
-    curl -gfsSL -K - --connect-timeout 20 -m 120 --max-filesize 10000000 -H 'Cache-Control: no-cache' -o "$new" || return
+  mkdir -p "${file%/*}/" && get || return
   whole "$new" || { echo "the server sends a file with another digest" && return 1; }
   chmod "$mode" "$new" && sync && mv -fT "$new" "$file"
 }
@@ -31,11 +38,10 @@ while :; do
     new=$file.muster-new
     if { noted && [[ -f $file ]]; } || whole "$file" || why=$(download 2>&1); then continue; fi
     rm -f "$new"
-    say "FAILED: $file from $shown/$digest: $(tr -cd ' -~' <<<"$why")"
+    say "FAILED: $file from ${origin:-$shown/$digest}: $(tr -cd ' -~' <<<"$why")"
     failed=yes
   done <<<"$list"
   [[ $failed ]] || break
-  advice="copy the files of that name from rendezvous/ of gen's output to that URL, which this machine must reach"
   command -v curl >/dev/null || advice="boot an image that has curl"
   say "  what to do: $advice; tried again in $delay s"
   sleep "$delay"

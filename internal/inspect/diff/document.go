@@ -69,7 +69,9 @@ func withFetched(cfg node.Config, folder string, read func(string) ([]byte, erro
 		return cfg
 	}
 	digests := plan.FetchedPaths(cfg.Files[i].Contents)
-	cfg.Files = slices.Delete(slices.Clone(cfg.Files), i, i+1)
+	cfg.Files = slices.DeleteFunc(slices.Clone(cfg.Files), func(f node.File) bool {
+		return f.Path == plan.FetchList || f.Path == plan.FetchIndex
+	})
 	for _, name := range slices.Sorted(maps.Keys(digests)) {
 		data, err := read(folder + "/" + layout.Embedded(name))
 		f := node.File{Path: name, Contents: data}

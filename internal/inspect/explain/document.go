@@ -55,7 +55,7 @@ func (e *explainer) carries(name string) {
 			continue
 		}
 		if file, _ := fileOf(e.machine.Config, path); file.Fetched {
-			e.out.Notes = append(e.out.Notes, "it has no room for "+path+", which the machine fetches: "+layout.Fetched(plan.Digest(file)))
+			e.out.Notes = append(e.out.Notes, "it has no room for "+path+", which the machine fetches: "+e.fetchedFrom(file))
 		} else {
 			e.out.Carries = append(e.out.Carries, f.Path)
 		}

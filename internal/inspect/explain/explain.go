@@ -226,6 +226,14 @@ func (e *explainer) copyOf(name string) string {
 	return name
 }
 
+// fetchedFrom says where the machine finds a file that it fetches.
+func (e *explainer) fetchedFrom(f node.File) string {
+	if e.machine.FetchesBundle() {
+		return "the rendezvous binary carries it"
+	}
+	return layout.Fetched(plan.Digest(f))
+}
+
 // place is a place in the spec.
 func (e *explainer) place(at decode.At) Place { return placeIn(e.Spec, at) }
 
@@ -245,7 +253,7 @@ func (e *explainer) embedded(path string, line int) error {
 	e.out.Machine.Path = path
 	if file.Fetched {
 		e.out.Notes = append(e.out.Notes,
-			"the boot config has no room for it, so the machine fetches it: "+layout.Fetched(plan.Digest(file)))
+			"the boot config has no room for it, so the machine fetches it: "+e.fetchedFrom(file))
 	}
 	if file.Secret {
 		e.out.Notes = append(e.out.Notes, "the file is secret, so nothing of it is shown")

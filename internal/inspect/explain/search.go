@@ -250,8 +250,10 @@ func (s *search) planned(round []int, way int) (data []byte, there bool, err err
 		index += len(cluster.Spec.Nodes.Items) - s.nodes()
 	}
 	m := s.Replan(cluster, s.profiles, index)
-	if len(s.machine.Fetched()) > 0 {
-		m = m.Fetching(cluster)
+	if s.machine.FetchesBundle() {
+		m = m.FetchingFromBundle(s.Input.Rendezvous.Scripts)
+	} else if len(s.machine.Fetched()) > 0 {
+		m = m.FetchingFromFolder(cluster)
 	}
 	return s.view(m)
 }

@@ -157,6 +157,9 @@ func (o *opener) file(f node.File) string {
 	if f.Path == plan.FetchList { // the files themselves are shown
 		return o.text(digests.ReplaceAll(f.Contents, []byte("DIGEST")))
 	}
+	if f.Path == plan.FetchIndex { // it changes with every script
+		return "<<where the fetched files are in the rendezvous binary>>\n"
+	}
 	if path.Base(f.Path) == "muster.sh" {
 		if outline := o.script(f.Contents); outline != "" {
 			return outline

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/bundle"
 	"muster/internal/rendezvous/limit"
 )
 
@@ -52,6 +53,8 @@ type Config struct {
 	Service   *rendezvous.Service
 	Formation Formation
 	Plane     Plane
+	// Scripts are for workers whose boot config has no room for them.
+	Scripts bundle.Folder
 	// Revoked reports whether a control plane is revoked. It may learn that a moment late. If it is nil, none is
 	// revoked.
 	Revoked func(name string) bool

@@ -1,0 +1,18 @@
+package main
+
+import (
+	"log/slog"
+
+	"muster/internal/rendezvous/bundle"
+	"muster/internal/rendezvous/config"
+)
+
+// keepScripts adds the scripts of this binary to those that the control plane serves. Few workers need them, so a failure
+// does not stop the service.
+func keepScripts(cfg config.Config, log *slog.Logger) bundle.Folder {
+	folder := bundle.Folder(cfg.DataDir + ".scripts")
+	if err := folder.Keep("/proc/self/exe"); err != nil {
+		log.Warn("workers cannot fetch the scripts of this version here", "error", err)
+	}
+	return folder
+}

@@ -1,0 +1,52 @@
+package generate
+
+import (
+	"muster/internal/base/problem"
+	"muster/internal/plan"
+)
+
+// fit encodes a machine. If the result is too large for its platform, the machine fetches Muster's own files. The user's
+// folder comes before the rendezvous binary, because it works with control planes of any version.
+func (g *generator) fit(m plan.Machine) encoded {
+	complete := attempt(m)
+	if !complete.tooLarge() || bootsFromSeed(m) {
+		return complete
+	}
+	lacksFolder := g.Cluster.Spec.Rendezvous.Folder() == ""
+	if lacksFolder && m.ReachesBundle(g.Cluster) {
+		if bundled := attempt(m.FetchingFromBundle(g.Input.Rendezvous.Scripts)); !bundled.tooLarge() {
+			return bundled
+		}
+	}
+	e := attempt(m.FetchingFromFolder(g.Cluster))
+	if lacksFolder && e.err == nil && !e.tooLarge() { // the problem then has the size that counts
+		e = complete
+	}
+	e.lacksFolder = lacksFolder
+	return e
+}
+
+func attempt(m plan.Machine) encoded {
+	doc, err := encodeAs(m, m.Config)
+	return encoded{machine: m, doc: doc, err: err}
+}
+
+func (e encoded) tooLarge() bool { return e.err == nil && !fits(e.machine, len(e.doc.Files[0].Data)) }
+
+// tellOfBundle names the workers that fetch their scripts from the rendezvous. gen cannot know its version in a cluster that
+// is already running.
+func (g *generator) tellOfBundle() {
+	var names []string
+	var at problem.At
+	for _, m := range g.Machines {
+		if m.FetchesBundle() && !m.Target.IsControlPlane() {
+			names = append(names, m.Config.Name)
+			at = at.Or(m.Target.Platform.At)
+		}
+	}
+	if len(names) > 0 {
+		g.problems.Noticef(at, "the boot config of %s has no room for Muster's scripts, so they are fetched from a control plane, before "+
+			"packages and commands: if another version of gen made the cluster, update its rendezvous first (gen rendezvous), or write "+
+			"rendezvous.filesURL", problem.Names(names))
+	}
+}

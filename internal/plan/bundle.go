@@ -1,0 +1,51 @@
+package plan
+
+import (
+	"bytes"
+	"fmt"
+	"sort"
+	"strings"
+
+	"muster/internal/render/payload"
+	"muster/internal/rendezvous/bundle"
+	"muster/templates"
+)
+
+// Bundle has the scripts that gen appends to the rendezvous binary. It does not depend on the spec, so a running control
+// plane also has the steps of a worker that is added later.
+type Bundle struct {
+	Text   []byte
+	digest string
+	cut    payload.Cache[string]
+}
+
+// NewBundle returns the bundle of this gen.
+func NewBundle() (*Bundle, error) {
+	scripts, err := templates.AllScripts()
+	if err != nil {
+		return nil, err
+	}
+	text := bundle.New(scripts)
+	return &Bundle{Text: text, digest: bundle.Digest(text)}, nil
+}
+
+// pieces returns the parts of the bundle that make up a script, as words OFFSET+LENGTH. It returns "" if they would save no
+// room, as for a script with values of the spec.
+func (b *Bundle) pieces(script []byte) string {
+	pieces, _ := b.cut.Get(script, func() (string, error) {
+		var words []string
+		for rest := script; len(rest) > 0; {
+			length := sort.Search(len(rest), func(i int) bool { return !bytes.Contains(b.Text, rest[:i+1]) })
+			if length == 0 || len(words) > len(script)/shortestPiece {
+				return "", nil
+			}
+			words = append(words, fmt.Sprintf("%d+%d", bytes.Index(b.Text, rest[:length]), length))
+			rest = rest[length:]
+		}
+		return strings.Join(words, " "), nil
+	})
+	return pieces
+}
+
+// shortestPiece is the average length in bytes from which pieces are worth their words.
+const shortestPiece = 32
