@@ -33,7 +33,7 @@ spec:
   profile: debian12-containerd
   platform: ec2
   rendezvous: {delivery: url, url: "https://bucket.example.com/rendezvous?signature=test"}
-  kubernetes: {renewCertificates: true, proxy: {mode: ipvs}}
+  kubernetes: {version: v1.34.4, renewCertificates: true, proxy: {mode: ipvs}}
   worker: {files: [{path: /opt/x, contents: `+noise(4000)+`}]}
   nodes:
     - {name: cp, role: control-plane, address: 10.0.0.1}

@@ -19,6 +19,9 @@ func (g *generator) fit(m plan.Machine) encoded {
 		}
 	}
 	e := attempt(m.FetchingFromFolder(g.Cluster))
+	if e.tooLarge() {
+		e = attempt(m.FetchingFromFolder(g.Cluster, plan.LastToFetch...))
+	}
 	if lacksFolder && e.err == nil && !e.tooLarge() { // the problem then has the size that counts
 		e = complete
 	}

@@ -21,6 +21,11 @@ const FetchList = etcFolder + "/fetch.list"
 // FetchIndex says where the files of FetchList are in the Bundle. Only machines that fetch the bundle have it.
 const FetchIndex = etcFolder + "/fetch.index"
 
+// LastToFetch are files without a secret that nothing reads before the first step. They describe the cluster, so they are
+// fetched only if a boot config fits in no other way. Their room makes up for what boot configs have gained since the
+// first release that fetched scripts.
+var LastToFetch = []string{SysctlFile, CAFile, certificateFile}
+
 // Digest returns the name under which a fetched file is served: its SHA-256.
 func Digest(f node.File) string {
 	sum := sha256.Sum256(f.Contents)
@@ -33,9 +38,7 @@ func (m Machine) Fetched() []node.File {
 }
 
 // FetchesBundle reports whether the machine cuts the files that it fetches from the Bundle. Nobody has to serve them then.
-func (m Machine) FetchesBundle() bool {
-	return slices.ContainsFunc(m.Config.Files, func(f node.File) bool { return f.Path == FetchIndex })
-}
+func (m Machine) FetchesBundle() bool { return m.bundle != nil }
 
 // ReachesBundle reports whether the machine can get the Bundle: a worker from the rendezvous, and a control plane from
 // rendezvous.url.
@@ -44,9 +47,12 @@ func (m Machine) ReachesBundle(c *spec.Cluster) bool {
 }
 
 // FetchingFromFolder returns a copy of the machine that fetches Muster's own files from the cluster's folder of served
-// files: the scripts, and flannel's manifest. They have no secret, and nothing of the user's files.
-func (m Machine) FetchingFromFolder(c *spec.Cluster) Machine {
-	m = m.fetching(func(f node.File) bool { return f.Template != "" || f.Path == manifests+"/flannel.yaml" })
+// files: the scripts, and flannel's manifest. They have no secret, and nothing of the user's files. more are the
+// paths of further files to fetch.
+func (m Machine) FetchingFromFolder(c *spec.Cluster, more ...string) Machine {
+	m = m.fetching(func(f node.File) bool {
+		return f.Template != "" || f.Path == manifests+"/flannel.yaml" || slices.Contains(more, f.Path)
+	})
 	for i, f := range m.Config.Files {
 		if f.Path == ConfFile {
 			m.Config.Files[i].Contents = fmt.Appendf(slices.Clip(f.Contents), "FILES_URL=%s\n", shell.Word(c.Spec.Rendezvous.Folder()))
@@ -58,6 +64,7 @@ func (m Machine) FetchingFromFolder(c *spec.Cluster) Machine {
 // FetchingFromBundle returns a copy of the machine that cuts its scripts from the bundle.
 func (m Machine) FetchingFromBundle(b *Bundle) Machine {
 	m = m.fetching(func(f node.File) bool { return f.Template != "" && b.pieces(f.Contents) != "" })
+	m.bundle = b
 	index := fmt.Appendf(nil, "%s %d\n", b.digest, len(b.Text))
 	for _, f := range m.Fetched() {
 		index = fmt.Appendf(index, "%s %s\n", Digest(f), b.pieces(f.Contents))
@@ -67,6 +74,22 @@ func (m Machine) FetchingFromBundle(b *Bundle) Machine {
 		node.File{Path: path.Join(m.Profile.Paths.Scripts.V, "fetch-bundle.sh"), Mode: 0o644, Contents: templates.FetchBundle(),
 			Template: "scripts/fetch-bundle.sh"})
 	return m
+}
+
+// FetchingLike returns a copy of the machine that fetches the same files as another plan of it, in the same way.
+func (m Machine) FetchingLike(other Machine, c *spec.Cluster) Machine {
+	var paths []string
+	for _, f := range other.Fetched() {
+		paths = append(paths, f.Path)
+	}
+	switch {
+	case other.FetchesBundle():
+		return m.FetchingFromBundle(other.bundle)
+	case len(paths) > 0:
+		return m.FetchingFromFolder(c, paths...)
+	default:
+		return m
+	}
 }
 
 // fetching returns a copy of the machine that fetches some files. Muster's units lose their comments, which take room too.

@@ -55,6 +55,8 @@ type Machine struct {
 	Documents []Document
 	Runtime   Runtime
 	Version   kube.Version
+	// bundle is nil unless the machine cuts its scripts from it.
+	bundle *Bundle
 }
 
 // Folder returns the folder of the output with the machine's document and files.

@@ -250,12 +250,7 @@ func (s *search) planned(round []int, way int) (data []byte, there bool, err err
 		index += len(cluster.Spec.Nodes.Items) - s.nodes()
 	}
 	m := s.Replan(cluster, s.profiles, index)
-	if s.machine.FetchesBundle() {
-		m = m.FetchingFromBundle(s.Input.Rendezvous.Scripts)
-	} else if len(s.machine.Fetched()) > 0 {
-		m = m.FetchingFromFolder(cluster)
-	}
-	return s.view(m)
+	return s.view(m.FetchingLike(s.machine, cluster))
 }
 
 // nodes is the number of the machines that are no pools; those come first.
