@@ -80,7 +80,7 @@ func TestRecipes(t *testing.T) {
 var (
 	recipeFile  = regexp.MustCompile("(?s)```yaml\n# ([a-z-]+\\.yaml)\n(.*?)```")
 	recipeMade  = regexp.MustCompile(`>([a-z-]+\.yaml)\n`)
-	recipeChart = regexp.MustCompile(`chart: \./([a-z-]+)-(v?[0-9.]+)\.tgz`)
+	recipeChart = regexp.MustCompile(`chart: \./([a-z0-9-]+)-(v?[0-9.]+)\.tgz`)
 )
 
 // writeRecipeFiles writes the files next to the spec that a recipe shows, and plays those that its commands fetch.

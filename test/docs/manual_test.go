@@ -20,7 +20,7 @@ func TestSearchWords(t *testing.T) {
 		"docs/terraform.md":        {"Terraform, OpenTofu", "ignore_changes, manifest.json"},
 		"docs/networking.md":       {"HA, high availability, VIP, virtual IP, CNI, dual-stack, NICs, firewall, ports", "load balancer"},
 		"docs/air-gapped.md":       {"air-gapped, offline, private registries, proxy", "private registry"},
-		"docs/recipes.md":          {"add-ons, load balancer, OIDC, audit log", "CRDs, Helm, ingress"},
+		"docs/recipes.md":          {"add-ons, load balancer, OIDC, audit log, GPU, Flux, Argo CD, kured", "CRDs, Helm, ingress"},
 		"docs/nodes.md":            {"replace a control plane, add a worker, remove a worker, kubeconfig", "revoke"},
 		"docs/upgrade.md":          {"upgrades, certificates, older builds", "expire"},
 		"docs/backup.md":           {"backup, disaster recovery, restore", "etcd snapshot"},
