@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -66,7 +65,7 @@ func (o *options) showDiff(full bool, machine []string) error {
 		return err
 	}
 	for _, w := range report.Warnings {
-		fmt.Fprintf(o.stderr, "gen: warning: %s\n", terminal.Escaped(w))
+		fmt.Fprintf(o.stderr, "gen: warning: %s\n", terminal.Escaped(o.fittingAdvice(w)))
 	}
 	if names := report.Rerendered(); len(names) > 0 {
 		fmt.Fprintf(o.stderr, "gen: the boot config of %s changes: do not let Terraform or another tool replace running machines "+
@@ -92,10 +91,4 @@ func (o *options) showDiff(full bool, machine []string) error {
 }
 
 // meaning is what a change means for a machine, with commands that name this spec.
-func (o *options) meaning(m diff.Machine) string {
-	revoke := "gen revoke " + m.Folder
-	if !strings.Contains(m.Meaning, revoke) {
-		return m.Meaning
-	}
-	return strings.ReplaceAll(m.Meaning, revoke, o.command("revoke", m.Folder))
-}
+func (o *options) meaning(m diff.Machine) string { return o.fittingAdvice(m.Meaning) }

@@ -96,3 +96,13 @@ func (o *options) fitting(text string) string {
 		return "`" + o.command(words[1:]...) + "`"
 	})
 }
+
+// revocation matches the command with which advice about a change ends the credential of a node or pool.
+var revocation = regexp.MustCompile(`\bgen revoke ((?:nodes|pools)/[\w.-]*\w)`)
+
+// fittingAdvice is fitting for advice about a change.
+func (o *options) fittingAdvice(text string) string {
+	return revocation.ReplaceAllStringFunc(text, func(found string) string {
+		return o.command("revoke", revocation.FindStringSubmatch(found)[1])
+	})
+}

@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 	"mvdan.cc/sh/v3/shell"
 
+	"muster/internal/base/problem"
 	"muster/internal/project"
 )
 
@@ -156,5 +157,16 @@ func TestHintsForPipesAndSudo(t *testing.T) {
 	t.Setenv(project.SecretsVariable, "vault/prod")
 	if got := (&options{spec: "prod.yaml"}).commandAsRoot("serve"); !strings.HasSuffix(got, " serve -spec prod.yaml -secrets vault/prod") {
 		t.Error(got)
+	}
+}
+
+// TestWarningNamesTheSpec: without -spec, the pasted command would revoke a pool of the cluster in cluster.yaml.
+func TestWarningNamesTheSpec(t *testing.T) {
+	var said strings.Builder
+	var problems problem.List
+	problems.Warnf(problem.At{}, "", "run gen revoke pools/gpu")
+	o := &options{spec: "staging.yaml", specNamed: true, stderr: &said}
+	if err := o.print(&problems, nil); err != nil || !strings.Contains(said.String(), " revoke pools/gpu -spec staging.yaml\n") {
+		t.Error(said.String(), err)
 	}
 }

@@ -57,6 +57,9 @@ func (o *options) print(problems *problem.List, sources map[string][]byte) error
 	if o.problemsAsJSON() {
 		return problem.JSON(o.stdout, found)
 	}
+	for i, p := range found {
+		found[i].Message = o.fittingAdvice(p.Message)
+	}
 	if err := problem.Print(o.stderr, found, o.style(layers.Sources(sources))); err != nil {
 		return err
 	}

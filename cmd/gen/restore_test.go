@@ -151,7 +151,7 @@ func TestServeKeepsARestore(t *testing.T) {
 	d.gen(3, `Boot these`, "restore", "file", "-timeout", "20ms")
 	seed := d.read("out/nodes/cp1/seed.iso")
 	t.Setenv("SUDO_UID", "")
-	d.gen(2, `control planes wait for its backup.* run gen -out out\n.*-interface`, "serve", "-interface", "there-is-none",
+	d.gen(2, `control planes wait for its backup.* run \S+ render\n.*-interface`, "serve", "-interface", "there-is-none",
 		"-mirror", "http://127.0.0.1:1")
 	if d.mark().SHA256 == "" || d.read("out/nodes/cp1/seed.iso") != seed {
 		t.Error("gen serve has replaced the boot configs of the restore")

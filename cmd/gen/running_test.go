@@ -211,7 +211,7 @@ func TestBackup(t *testing.T) {
 	d.gen(0, `file is good`, "backup", "-check", "file")
 	d.gen(0, `wrote far/k8s_\d+T\d+Z_fetched.tar.gz.age`, "backup", "far/")
 	d.gen(3, `cluster.secrets is there already, and is no backup`, "backup", "cluster.secrets")
-	d.gen(2, `takes one file`, "backup")
+	d.gen(2, `needs one file`, "backup")
 	if key := d.gen(0, `AGE-SECRET-KEY-1\w{58}\n`, "backup", "-key"); !strings.Contains(key, string(d.authority.BackupKey().Reveal())) {
 		t.Error("-key prints another key")
 	}
@@ -272,8 +272,8 @@ func TestRestore(t *testing.T) {
 		t.Errorf("gen would take the mark away without a word:\n%s", &out)
 	}
 	d.join()
-	d.gen(0, `k8s is back, and out has the ordinary boot configs again.*repeat every gen revoke, because this backup has no list`,
-		"restore", "file")
+	d.gen(0, `k8s is back, and out has the ordinary boot configs again.*repeat every gen revoke, because this backup has no list.*"todo": \[`,
+		"restore", "file", "-json")
 	if (&project.Project{Out: "out"}).Mark() != (backup.Mark{}) {
 		t.Error("the documents still wait for a backup")
 	}

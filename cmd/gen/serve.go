@@ -83,7 +83,11 @@ func (o *options) install(ctx context.Context, run *serve.Command, from string) 
 		o.bar.clear()
 		fmt.Fprintf(o.stderr, "gen: answering on %s. Let the machines boot from the network, and watch them at %s\n", link, page)
 	}
-	screen := &serve.Screen{Live: terminal.Live{Out: o.stdout, Size: terminal.Size(o.stdout)}, Fit: o.withThisSpec, Now: o.now}
+	table := o.stdout
+	if o.resultAsJSON {
+		table = o.stderr
+	}
+	screen := &serve.Screen{Live: terminal.Live{Out: table, Size: terminal.Size(table)}, Fit: o.withThisSpec, Now: o.now}
 	run.Show = screen.Show
 	err = run.Run(ctx)
 	o.bar.clear()
@@ -93,7 +97,7 @@ func (o *options) install(ctx context.Context, run *serve.Command, from string) 
 func (o *options) writeToServe(ctx context.Context, restore backup.Mark) (*generate.Result, error) {
 	if restore.SHA256 != "" {
 		o.say(fmt.Sprintf("%s has the boot configs of a restore that is not finished, so control planes wait for its backup: "+
-			"keep gen restore running. To give the restore up, stop gen serve and run gen -out %s", o.out, shell.Word(o.out)))
+			"keep gen restore running. To give the restore up, stop gen serve and run %s", o.out, o.command("render")))
 		return o.writeRestore(ctx, &restore, nil)
 	}
 	result, _, err := o.write(ctx)
@@ -112,7 +116,7 @@ func (o *options) tellEndOfServe(err error) error {
 	case err == nil:
 		fmt.Fprintf(o.stderr, "gen: every node is Ready. This gives you kubectl:\n  %s\n", o.command("kubeconfig"))
 		o.say("done in the real cluster " + o.target.cluster)
-		return nil
+		return o.printResult(object{"cluster": o.target.cluster, "stopped": false, "pending": []string{}})
 	case errors.Is(err, serve.ErrNotRoot):
 		return fmt.Errorf("%w: write sudo %s", err, again())
 	case !errors.As(err, &stopped):
@@ -120,6 +124,9 @@ func (o *options) tellEndOfServe(err error) error {
 	}
 	if stopped.Pending != nil {
 		o.say("not reinstalled yet: " + strings.Join(stopped.Pending, ", ") + ". The same command erases no finished node again")
+	}
+	if err := o.printResult(object{"cluster": o.target.cluster, "stopped": true, "pending": orEmpty(stopped.Pending)}); err != nil {
+		return err
 	}
 	if stopped.Keep {
 		return nil

@@ -1,0 +1,46 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"io"
+	"strings"
+	"testing"
+
+	"muster/internal/provision/serve"
+)
+
+// result runs a command with -json, and demands that its standard output is one object.
+func (d *desk) result(args ...string) (result object) {
+	d.t.Helper()
+	var stdout, stderr bytes.Buffer
+	o := d.options(&stderr)
+	o.stdout = &stdout
+	code := o.run(d.t.Context(), append(args, "-json"))
+	if err := json.Unmarshal(stdout.Bytes(), &result); err != nil || code != exitGood {
+		d.t.Fatalf("gen %s ends with %d: %v\n%s%s", args, code, err, &stdout, &stderr)
+	}
+	return result
+}
+
+func TestJSONOfRunningCluster(t *testing.T) {
+	d := newDesk(t)
+	for _, c := range []struct{ command, key, want string }{
+		{"kubeconfig -user bob", "context", "bob@k8s"}, {"kubeconfig -revoke bob", "revoked", "bob"},
+		{"backup file", "node", "cp1"}, {"backup -check file", "file", "file"},
+		{"revoke w1", "revoked", "w1"}, {"reopen w1", "reopened", "w1"},
+	} {
+		if got := d.result(append(strings.Fields(c.command), "-via", d.address)...); got[c.key] != c.want || got["cluster"] != "k8s" {
+			t.Errorf("%s: %v", c.command, got)
+		}
+	}
+}
+
+func TestJSONOfStoppedServe(t *testing.T) {
+	var stdout strings.Builder
+	o := &options{stdout: &stdout, stderr: io.Discard, target: &target{}, bar: newProgress(io.Discard), resultAsJSON: true}
+	err := o.tellEndOfServe(serve.Stopped{Pending: []string{"w1"}})
+	if err == nil || !strings.Contains(stdout.String(), `"w1"`) || !strings.Contains(stdout.String(), `"stopped": true`) {
+		t.Error(stdout.String(), err)
+	}
+}
