@@ -25,6 +25,7 @@ func (d *desk) result(args ...string) (result object) {
 
 func TestJSONOfRunningCluster(t *testing.T) {
 	d := newDesk(t)
+	d.runKubernetes()
 	for _, c := range []struct{ command, key, want string }{
 		{"kubeconfig -user bob", "context", "bob@k8s"}, {"kubeconfig -revoke bob", "revoked", "bob"},
 		{"backup file", "node", "cp1"}, {"backup -check file", "file", "file"},

@@ -91,6 +91,7 @@ func (o *options) readAside() (*generate.Result, error) {
 
 // aside returns options that print problems as text on stderr, whatever the format.
 func (o *options) aside() *options {
+	o.project() // the copy shares it, and so what was read from pipes
 	aside := *o
 	if o.format == "json" {
 		aside.format = "text"

@@ -24,8 +24,13 @@ func Read(path string, problems *problem.List) (*Result, error) {
 
 // withFile calls run with the spec at path, unless that cannot be read.
 func withFile(path string, problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
+	return withInput(path, readInput, problems, run)
+}
+
+func withInput(path string, input func(string) ([]byte, error), problems *problem.List,
+	run func(Source) (*Result, error)) (*Result, error) {
 	problems.File = path
-	text, err := readInput(path)
+	text, err := input(path)
 	if refusedAsLarge(path, err, spec.Cluster{}.Advice().TooLarge, problems) {
 		return &Result{Cluster: &spec.Cluster{}}, nil
 	}

@@ -19,6 +19,8 @@ import (
 type Layers struct {
 	Paths []string
 
+	// piped is what has come out of pipes.
+	piped map[string][]byte
 	// files are those that were read, as they were saved.
 	files []decode.File
 	// merged is nil if the last file is the whole spec.
@@ -48,7 +50,8 @@ func (l *Layers) last() string { return l.Paths[len(l.Paths)-1] }
 
 // with calls run with the merged spec, unless one of its files cannot be read.
 func (l *Layers) with(problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
-	return withFile(l.last(), problems, func(source Source) (*Result, error) {
+	*l = Layers{Paths: l.Paths, piped: l.piped}
+	return withInput(l.last(), l.input, problems, func(source Source) (*Result, error) {
 		if len(l.Paths) == 1 || l.standsAlone(source.Text, problems) {
 			return run(source)
 		}
@@ -63,6 +66,25 @@ func (l *Layers) with(problems *problem.List, run func(Source) (*Result, error))
 		result.SpecFileSHA256 = l.digest()
 		return result, err
 	})
+}
+
+// input reads a file anew each time, and a pipe only once.
+func (l *Layers) input(path string) ([]byte, error) {
+	if text, known := l.piped[path]; known {
+		return text, nil
+	}
+	text, err := readInput(path)
+	if err != nil {
+		return nil, err
+	}
+	if info, err := os.Stat(path); path != "-" && err == nil && info.Mode().IsRegular() {
+		return text, nil
+	}
+	if l.piped == nil {
+		l.piped = map[string][]byte{}
+	}
+	l.piped[path] = text
+	return text, nil
 }
 
 // standsAlone reports whether the last file is a whole spec. Scripts override an earlier -spec with such a file, and must not
@@ -89,7 +111,7 @@ func (l *Layers) standsAlone(text []byte, problems *problem.List) bool {
 // merge reads the earlier files, and sets merged unless a file has errors.
 func (l *Layers) merge(lastText []byte, problems *problem.List) error {
 	for _, path := range l.Paths[:len(l.Paths)-1] {
-		text, err := readInput(path)
+		text, err := l.input(path)
 		if refusedAsLarge(path, err, spec.Cluster{}.Advice().TooLarge, problems) {
 			return nil
 		}

@@ -31,7 +31,7 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 	options.Now = p.Now()
 	options.Progress = p.stage("boot configs")
 	options.KeptOut = keeper.why
-	g.Result, err = p.newLayers().Render(options, problems)
+	g.Result, err = p.Layers().Render(options, problems)
 	if err != nil {
 		return g, err
 	}

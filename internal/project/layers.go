@@ -9,17 +9,12 @@ import (
 // SpecFiles returns the files of the spec, in the order in which they are merged.
 func (p *Project) SpecFiles() []string { return append(slices.Clone(p.Bases), p.Spec) }
 
-// Layers returns the spec as it was last read, which knows the file and line of each value.
+// Layers returns the reader of the spec, which knows the file and line of each value that it has read last.
 func (p *Project) Layers() *generate.Layers {
 	if p.layers == nil {
-		return p.newLayers()
+		p.layers = &generate.Layers{}
 	}
-	return p.layers
-}
-
-// newLayers is for reading the spec anew.
-func (p *Project) newLayers() *generate.Layers {
-	p.layers = &generate.Layers{Paths: p.SpecFiles()}
+	p.layers.Paths = p.SpecFiles()
 	return p.layers
 }
 

@@ -125,3 +125,20 @@ func TestLayersOfManual(t *testing.T) {
 		t.Errorf("the digest is %s, want %x", result.SpecFileSHA256, want)
 	}
 }
+
+// TestPipeIsReadOnce: commands that read the spec twice work with a pipe.
+func TestPipeIsReadOnce(t *testing.T) {
+	r, w, err := os.Pipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	fmt.Fprint(w, "metadata: {name: piped}")
+	w.Close()
+	p := &Project{Spec: fmt.Sprintf("/dev/fd/%d", r.Fd())}
+	for range 2 {
+		if result, err := p.Layers().Read(&problem.List{}); err != nil || result.Cluster.Metadata.Name.V != "piped" {
+			t.Fatal(result, err)
+		}
+	}
+}

@@ -46,7 +46,7 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 		return k, nil, loadErr
 	}
 	if p.Spec != "" {
-		if read, err = p.newLayers().Read(found); err != nil {
+		if read, err = p.Layers().Read(found); err != nil {
 			return k, nil, err
 		}
 		cluster = read.Cluster

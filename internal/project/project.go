@@ -70,7 +70,7 @@ func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
 	if err := p.checkNames(); err != nil {
 		return nil, err
 	}
-	result, err := p.newLayers().Read(problems)
+	result, err := p.Layers().Read(problems)
 	return result, p.verdict(problems, err)
 }
 
@@ -128,7 +128,7 @@ func (p *Project) render(ctx context.Context, bundle func(context.Context) (*sec
 	options.Now = p.Now()
 	options.ProgramUnknown = p.lacksProgram()
 	options.Progress = p.stage("boot configs")
-	result, err := p.newLayers().Render(options, problems)
+	result, err := p.Layers().Render(options, problems)
 	if err != nil {
 		return result, err
 	}
