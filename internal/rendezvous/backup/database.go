@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math"
-	"slices"
 )
 
 // The file format of bbolt, in which etcd keeps its data. Source: internal/common of go.etcd.io/bbolt 1.4.3.
@@ -54,6 +53,7 @@ type outline struct {
 	pages       uint64
 	size        uint64 // of what is used of these pages, in bytes
 	zeroed      int    // pages
+	bitmaps     []span // values that are mostly zeros
 	first, last []byte // keys; nil if it is empty
 	// below are the nodes below a branch, and buckets are those in a leaf.
 	below, buckets []link
@@ -134,21 +134,9 @@ func (d *database) readNode(data []byte, pages uint64) {
 		d.readFreelist(data, pages)
 	} else if o := parseNode(data, false); o != nil {
 		o.pages = pages
-		o.zeroed = zeroedPages(data[:o.size], int(d.pageSize))
+		o.zeroed = zeroedPages(data[:o.size], d.pageSize, o.bitmaps)
 		d.nodes[d.next] = o
 	}
-}
-
-// zeroedPages counts the pages of a node that have only zeros. The last page may have only the last bytes of a value,
-// and the objects of Kubernetes end with a zero or two.
-func zeroedPages(node []byte, pageSize int) (count int) {
-	const telling = 8
-	for page := range slices.Chunk(node, pageSize) {
-		if len(page) >= telling && len(bytes.TrimLeft(page, "\x00")) == 0 {
-			count++
-		}
-	}
-	return count
 }
 
 // readFreelist counts the list's own pages as free, because no node may have them either.
@@ -204,6 +192,9 @@ func parseNode(data []byte, inline bool) *outline {
 		case kind == branchPage:
 			o.below = append(o.below, link{key: bytes.Clone(key), page: le.Uint64(data[at+8:])})
 		case field(0)&bucketFlag == 0:
+			if isBitmap(value) {
+				o.bitmaps = append(o.bitmaps, span{end - valueSize, end})
+			}
 		case inline || len(value) < bucketSize:
 			return nil
 		default:

@@ -157,3 +157,21 @@ func TestZeroedPageInsideAValueIsCounted(t *testing.T) {
 		}
 	}
 }
+
+// Up to Kubernetes 1.33 a healthy cluster has a bitmap of its service subnet, which takes up to 128 KiB for a /12.
+func TestBitmapsOfServicesAreNoDamage(t *testing.T) {
+	for key, counted := range map[string]bool{
+		"/registry/ranges/serviceips":          false,
+		"/registry/ranges/secondaryserviceips": false,
+		"/other/ranges/servicenodeports":       false,
+		"/registry/secrets/ranges/token":       true,
+	} {
+		value := slices.Concat([]byte{0x0a, byte(len(key))}, []byte(key), make([]byte, 100<<10), []byte("\x01\x1a\x00\x22\x00"))
+		var d database
+		_, _ = d.Write(etcdtest.Database(t, 3, value)) // never fails
+		_, err := d.check()
+		if err != nil || (d.zeroed > 0) != counted {
+			t.Errorf("%s: %d pages of zeros are counted: %v", key, d.zeroed, err)
+		}
+	}
+}
