@@ -64,7 +64,7 @@ TEST_PACKAGES := \
 	rpm createrepo-c \
 	libcurl3-nss nss-plugin-pem \
 	cloud-image-utils cpio qemu-system-x86 qemu-utils ipxe-qemu binutils-x86-64-linux-gnu \
-	gdisk dosfstools mtools busybox wget \
+	cloud-guest-utils gdisk dosfstools mtools busybox wget \
 	xfsprogs btrfs-progs f2fs-tools cryptsetup-bin \
 	e2fsprogs fdisk mount openssh-client keepalived age nftables ethtool dnsmasq-base
 

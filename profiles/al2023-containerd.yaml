@@ -2,6 +2,7 @@
 extends: el9-containerd
 name: al2023-containerd
 description: Amazon Linux 2023 with its own containerd and packages from pkgs.k8s.io (cloud-init)
+osReleases: [amzn-2023]
 networkRenderer: networkd
 networkCard: null
 groups: [adm, audio, cdrom, dialout, disk, floppy, kmem, lock, lp, mail, man, nobody, systemd-journal, systemd-network, tape, tty, users, utmp,
@@ -15,6 +16,7 @@ packages:
   base: [conntrack-tools, ethtool, iptables-nft, ipvsadm, socat, tar]
   lacks: {htop: null, screen: null}
   runtime: [containerd, runc]
+  replacements: {containerd.io: [containerd, runc], docker-ce: [containerd, runc]}
   imageSources: [amazonlinux]
   repositories:
     - {name: docker-ce, baseURL: null}

@@ -1,6 +1,7 @@
 # CentOS 7 with Docker: the tutorial's machines. CentOS 7 ended in June 2024, so its own packages come from a vault.
 name: centos7-docker
 description: CentOS 7 with Docker 19.03 and packages from mirrors (cloud-init)
+osReleases: [rhel-7, ol-7]
 format: cloud-init
 networkRenderer: sysconfig
 networkCard: eth0

@@ -1,6 +1,7 @@
 # Debian 12 with its own containerd and the Kubernetes community's packages.
 name: debian12-containerd
 description: Debian 12 with containerd 1.6 and packages from pkgs.k8s.io (cloud-init)
+osReleases: [debian-12]
 format: cloud-init
 # Of Debian's cloud image. cloud-init prefers ifupdown where there is one.
 networkRenderer: netplan
@@ -22,7 +23,6 @@ time:
   service: systemd-timesyncd.service
   kind: timesyncd
   config: /etc/systemd/timesyncd.conf.d/muster.conf
-  # It takes the place of chrony, which the images of some clouds bring.
   package: systemd-timesyncd
   # All that provide time-daemon, and so conflict with each other.
   others:
@@ -48,6 +48,12 @@ packages:
     linux-generic: linux-image-amd64, docker-compose-v2: docker-compose, etcd: etcd-server,
     intel-microcode: "", amd64-microcode: "", firmware-linux: "", firmware-misc-nonfree: ""}
   runtime: [containerd, runc]
+  # Of Docker's and Microsoft's sources. containerd.io has runc in it, and the others depend on their own containerd or runc.
+  replacements:
+    containerd.io: [containerd, containerd-stable, runc]
+    docker-ce: [docker.io, containerd, containerd-stable, runc]
+    moby-containerd: [containerd, containerd-stable, runc]
+    moby-engine: [docker.io, containerd, containerd-stable, runc]
   # The part behind the dash counts the packaging and starts with the version: 1.34.11-1.1.
   kubernetes: ["kubelet={version}-*", "kubeadm={version}-*", "kubectl={version}-*"]
   hold: [kubelet, kubeadm, kubectl]

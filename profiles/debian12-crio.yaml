@@ -2,6 +2,7 @@
 extends: debian12-containerd
 name: debian12-crio
 description: Debian 12 with CRI-O and packages from pkgs.k8s.io (cloud-init)
+osReleases: [debian-12]
 runtime: crio
 runtimeVersion: null
 containerd: null

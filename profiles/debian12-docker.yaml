@@ -2,6 +2,7 @@
 extends: debian12-containerd
 name: debian12-docker
 description: Debian 12 with Docker 20.10, cri-dockerd and packages from pkgs.k8s.io (cloud-init)
+osReleases: [debian-12]
 runtime: {name: docker, needs: [docker.socket, containerd.service, cri-docker.service]}
 runtimeVersion: "20.10"
 containerd: null

@@ -2,6 +2,7 @@
 extends: debian12-containerd
 name: debian13-containerd
 description: Debian 13 with containerd 1.7 and packages from pkgs.k8s.io (cloud-init)
+osReleases: [debian-13]
 runtimeVersion: "1.7"
 # Its apt refuses the signatures of older versions' package sources; 1.37 is the last that supports containerd 1.x.
 kubernetes: {min: "1.35", default: v1.37.3}

@@ -3,6 +3,7 @@ extends: el9-containerd
 name: el10-containerd
 aliases: [rocky10-containerd, alma10-containerd, centos10-containerd, rhel10-containerd]
 description: Enterprise Linux 10 (Rocky, Alma, CentOS Stream, RHEL) with containerd.io and packages from pkgs.k8s.io (cloud-init)
+osReleases: [rhel-10, ol-10]
 # There are no ifcfg files any more.
 networkRenderer: network-manager
 # The images of RHEL and CentOS Stream no longer start with net.ifnames=0. Those of Alma do.

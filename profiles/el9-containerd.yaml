@@ -2,6 +2,7 @@
 name: el9-containerd
 aliases: [rocky9-containerd, alma9-containerd, centos9-containerd, rhel9-containerd]
 description: Enterprise Linux 9 (Rocky, Alma, CentOS Stream, RHEL) with containerd.io and packages from pkgs.k8s.io (cloud-init)
+osReleases: [rhel-9, ol-9]
 format: cloud-init
 # EL9's cloud-init prefers ifcfg files, which its NetworkManager reads.
 networkRenderer: sysconfig

@@ -45,6 +45,10 @@ type Profile struct {
 	Aliases list[text] `yaml:"aliases" own:"true" example:"[rocky9-containerd]"`
 	// Description is one line for gen profiles.
 	Description text `yaml:"description" required:"true" example:"Debian 12 with containerd"`
+	// OSReleases are the systems that the profile is for, each as ID-VERSION_ID of /etc/os-release. A word of ID_LIKE
+	// may take the place of ID, and the version's minor part may be left out. The script of gen image refuses other
+	// systems, and a failed step of the first boot names the difference. A profile that extends this one does not get them.
+	OSReleases list[text] `yaml:"osReleases" own:"last" example:"[debian-12]"`
 	// Format is the kind of boot config that the operating system boots with.
 	Format text `yaml:"format" required:"true" enum:"cloud-init,ignition" example:"cloud-init"`
 	// Butane is the variant and version of Butane that makes the Ignition config.
@@ -188,7 +192,7 @@ type Time struct {
 	// Package is the service's package, which is installed with those of packages.base.
 	Package text `yaml:"package" example:"systemd-timesyncd"`
 	// Others are services that cannot be installed together with that one, by package. If a spec has such a package,
-	// its service is used instead.
+	// its service is used instead. With apt an image that has one of them keeps it.
 	Others table[TimeService] `yaml:"others" example:"{chrony: {service: chrony.service, kind: chrony, config: /etc/chrony/chrony.conf}}"`
 	// Rivals are units that some images start in place of the service. They are masked if a spec names time servers.
 	Rivals list[text] `yaml:"rivals" example:"[ntpd.service]"`
@@ -225,8 +229,8 @@ type Packages struct {
 	// Base are tools that come from the operating system's own sources and are installed first.
 	Base list[text] `yaml:"base" example:"[ipset, ipvsadm]"`
 	// KernelModules is the package with modules that the system's cloud images lack. It is installed for the kernel that runs; if no source
-	// has it for that any more, the newest kernel is installed with its modules and the machine restarts once. Only yum
-	// knows such packages.
+	// has it for that any more, the newest kernel is installed with its modules and the machine restarts once. With apt
+	// it is installed only if the kernel lacks one of system.modules.
 	KernelModules text `yaml:"kernelModules" example:"kernel-modules-extra"`
 	// OnImage are packages that every image has, and that those of other systems lack.
 	OnImage list[text] `yaml:"onImage" example:"[git]"`
@@ -235,6 +239,9 @@ type Packages struct {
 	Lacks table[text] `yaml:"lacks" example:"{ntp: ntpsec}"`
 	// Runtime are the container runtime's packages.
 	Runtime list[text] `yaml:"runtime" example:"[containerd]"`
+	// Replacements are packages of other sources, each with those of runtime that it cannot be installed with. If a spec
+	// has such a package, it is installed in their place.
+	Replacements table[list[text]] `yaml:"replacements" example:"{containerd.io: [containerd, runc]}"`
 	// Kubernetes are pinned and held.
 	Kubernetes list[text] `yaml:"kubernetes" example:"[\"kubeadm={version}-*\"]"`
 	// Hold are packages that apt-mark keeps at their version. For yum use exclude of a repository.

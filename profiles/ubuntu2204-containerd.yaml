@@ -2,6 +2,7 @@
 extends: ubuntu2404-containerd
 name: ubuntu2204-containerd
 description: Ubuntu 22.04 with containerd 2.2 and packages from pkgs.k8s.io (cloud-init)
+osReleases: [ubuntu-22.04]
 time:
   others:
     ntp: {service: ntp.service}

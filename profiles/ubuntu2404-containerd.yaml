@@ -2,6 +2,7 @@
 extends: debian13-containerd
 name: ubuntu2404-containerd
 description: Ubuntu 24.04 with containerd 2.2 and packages from pkgs.k8s.io (cloud-init)
+osReleases: [ubuntu-24.04]
 runtimeVersion: "2.2"
 # Its apt takes the signatures of older versions' package sources.
 kubernetes: {min: "1.30"}
@@ -9,9 +10,11 @@ kubernetes: {min: "1.30"}
 groups: [adm, admin, audio, backup, cdrom, dialout, dip, disk, floppy, kmem, mail, man, nogroup, operator, plugdev, proxy, shadow, src, staff, sudo,
   systemd-journal, systemd-network, tape, tty, users, utmp, video, www-data]
 otherGroups: [_ssh, clock, crontab, fax, input, kvm, lxd, netdev, rdma, render, sasl, sgx, ssh, ssl-cert, voice]
-# They are in linux-modules-extra, which cloud images do not have.
-lacksModules: [nvme_tcp, nvme_fabrics, drbd, uio_pci_generic, vrf]
+# Its kernel has zfs.
+lacksModules: null
 packages:
+  # It has nvme_tcp, drbd, vrf and many others.
+  kernelModules: linux-modules-extra
   # Of ubuntu-server, in the manifest of the cloud image.
   onImage: [git, jq, multipath-tools, open-iscsi, software-properties-common]
   lacks: null

@@ -2,6 +2,7 @@
 extends: ubuntu2404-containerd
 name: ubuntu2604-containerd
 description: Ubuntu 26.04 with its own containerd and packages from pkgs.k8s.io (cloud-init)
+osReleases: [ubuntu-26.04]
 runtimeVersion: null
 kubernetes: {min: "1.35"}
 networkInInitramfs: true
@@ -15,9 +16,9 @@ time:
   others:
     chrony: null
     systemd-timesyncd: {service: systemd-timesyncd.service, kind: timesyncd, config: /etc/systemd/timesyncd.conf.d/muster.conf}
-# Its linux-modules has them all.
-lacksModules: null
 packages:
+  # Its linux-modules has all modules.
+  kernelModules: null
   # containerd is only a name that this package provides. It brings runc.
   runtime: [containerd-stable]
 image:

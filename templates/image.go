@@ -6,6 +6,7 @@ var ImageSteps = []Step{
 	{"image", "files", "every image"},
 	{"prepare", "image-sources", "packages.repositories with a mirror of the system"},
 	{"prepare", "packages-apt", "packages by apt, not preinstalled"},
+	{"prepare", "extra-modules", "packages by apt, system.modules, and packages.kernelModules in the profile"},
 	{"prepare", "kernel-modules", "packages by yum, and packages.kernelModules in the profile"},
 	{"prepare", "packages-yum", "packages by yum, not preinstalled"},
 	{"prepare", "binaries", "profiles with binaries"},

@@ -297,6 +297,8 @@ func TestImageSwitchesTheNetworkOfCloudInitOn(t *testing.T) {
 		{"subiquity-disable-cloudinit-networking.cfg", "network: {config: disabled}\n", false},
 		{"00-subiquity-disable-cloudinit-networking.cfg", "network: {config: disabled}\n", false},
 		{"99-own.cfg", "# Static addresses.\r\nnetwork:\r\n  config: \"disabled\"\r\n", false},
+		{"99-json.cfg", `{"network": {"config": "disabled"}}`, false},
+		{"99-more.cfg", "users: []\nnetwork:\n  config: disabled\nsystem_info:\n  network: {}", true},
 		{"98-comment.cfg", "# network: {config: disabled}\n", true},
 		{"97-renderer.cfg", "system_info: {network: {renderers: [netplan]}}\n", true},
 	}
@@ -311,5 +313,8 @@ func TestImageSwitchesTheNetworkOfCloudInitOn(t *testing.T) {
 		if m.exists(folder+f.name) != f.stays {
 			t.Errorf("%s stays: %t, want %t", f.name, !f.stays, f.stays)
 		}
+	}
+	if got := m.read(folder + "99-more.cfg"); got != "users: []\nsystem_info:\n  network: {}\n" {
+		t.Errorf("a file with other settings has become\n%s", got)
 	}
 }

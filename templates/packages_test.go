@@ -240,7 +240,7 @@ func TestApt(t *testing.T) {
 
 const timeDaemon = "Provides: time-daemon\nConflicts: time-daemon\nReplaces: time-daemon\n"
 
-// The profile's time service replaces another one of the image. Keys are downloaded after that.
+// A time service that the spec relies on replaces another one of the image. Keys are downloaded after that.
 func TestAptReplacesTheTimeService(t *testing.T) {
 	t.Parallel()
 	conf, setup := aptMachine(t)
@@ -248,11 +248,7 @@ func TestAptReplacesTheTimeService(t *testing.T) {
 		conf+"PACKAGES_BASE=(systemd-timesyncd) TIME_SERVICE=systemd-timesyncd.service TIME_CONFIG=/etc/timesyncd.conf\n")
 	setup(m)
 	m.write("etc/timesyncd.conf", "[Time]\n", 0o644)
-	status, err := os.ReadFile(filepath.Join(chrootFolder(t), "var/lib/dpkg/status"))
-	must(t, err)
-	m.write("var/lib/dpkg/status", string(status)+"\nPackage: chrony\nStatus: install ok installed\nMaintainer: tests "+
-		"<t@example.org>\nArchitecture: all\nVersion: 4.3-2\n"+timeDaemon+"Description: for tests\n", 0o644)
-	m.write("var/lib/dpkg/info/chrony.list", "", 0o644)
+	m.hasPackage("chrony", "install", timeDaemon)
 	out := m.mustRun("prepare")
 	if !m.runExists("active/systemd-timesyncd.service") || !strings.Contains(out, "clock: done") {
 		t.Errorf("the time service does not run:\n%s", out)

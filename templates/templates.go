@@ -48,6 +48,7 @@ var Steps = []Step{
 	{"prepare", "time", "every machine whose image has the time service"},
 	{"prepare", "image-sources", "packages.repositories with a mirror of the system"},
 	{"prepare", "packages-apt", "packages by apt, not preinstalled"},
+	{"prepare", "extra-modules", "packages by apt, system.modules, and packages.kernelModules in the profile"},
 	{"prepare", "kernel-modules", "packages by yum, and packages.kernelModules in the profile"},
 	{"prepare", "packages-yum", "packages by yum, not preinstalled"},
 	{"prepare", "binaries", "profiles with binaries in place of packages"},
@@ -63,6 +64,7 @@ var Steps = []Step{
 	{"prepare", "firewall-table", "system.firewall: ports, with nftables or firewallFrom"},
 	{"prepare", "offload", "system.offload"},
 	{"prepare", "mounts", "system.mounts"},
+	{"prepare", "root-disk", "cloud-init"},
 	{"prepare", "downloads", "files with a source"},
 	{"prepare", "units-off", "cloud-init and packages, units that are disabled without contents"},
 	{"prepare", "units", "cloud-init, units that are enabled without contents"},
@@ -73,6 +75,7 @@ var Steps = []Step{
 	{"prepare", "docker-layers", "machines with Docker"},
 	{"prepare", "virtual-ip", "control planes with kubernetes.virtualIP"},
 	{"prepare", "images", "images.preload"},
+	{"prepare", "provider-id", "clouds, with the kubelet's cloud-provider: external"},
 	{"prepare", "kubelet", "every machine"},
 	{"prepare", "commands-before", "commands.before"},
 	{"prepare", "pull-ahead", "machines without images.preload, unless their platform has no room for it"},
@@ -170,7 +173,10 @@ var libraries = []struct {
 	steps []string
 }{
 	{"scripts/keys.sh", []string{"prepare/packages-apt", "prepare/packages-yum", "prepare/kernel-modules"}},
-	{"scripts/apt.sh", []string{"prepare/packages-apt", "prepare/preinstalled-apt"}},
+	{"scripts/apt.sh", []string{"prepare/packages-apt", "prepare/preinstalled-apt", "prepare/extra-modules", "prepare/commands-before",
+		"bootstrap/commands-after"}},
+	{"scripts/time-service.sh", []string{"prepare/time", "prepare/packages-apt", "prepare/clock"}},
+	{"scripts/newest-kernel.sh", []string{"prepare/kernel-modules", "prepare/extra-modules"}},
 	{"scripts/yum.sh", []string{"prepare/packages-yum", "prepare/kernel-modules", "prepare/preinstalled-yum"}},
 	{"scripts/arguments.sh", []string{"prepare/kernel-arguments"}},
 	{"scripts/fetch.sh", []string{"prepare/binaries", "prepare/downloads", "prepare/rendezvous", "prepare/images",
@@ -270,6 +276,7 @@ var Variables = []string{
 	"RENDEZVOUS[]", "RENDEZVOUS_MEDIUM", "RENDEZVOUS_PROGRAM", "RENDEZVOUS_SHA256", "RENDEZVOUS_URL", "ROLE",
 	"RUNTIME", "RUNTIME_CONFIG", "RUNTIME_PROGRAM", "RUNTIME_SERVICE", "SOURCES_KEPT[]", "SOURCES_OFF[]",
 	"SELINUX", "SYSCTL_FILE", "TIMEZONE", "TIME_CONFIG", "TIME_SERVICE", "UNITS_DISABLED[]", "UNITS_ENABLED[]",
+	"APT_LISTS", "CLOUD", "EXTRA_MODULES", "NICS[]", "OS_RELEASES[]", "TIME_OTHERS[]", "TIME_PACKAGE",
 }
 
 // SetUp is a file that exists when the phase bootstrap has ended. After that, neither the first-boot steps nor

@@ -16,7 +16,7 @@ const baseConf = `NODE_NAME=node1 ROLE=worker CLUSTER=k8s KUBERNETES_VERSION=v1.
 RUNTIME_CONFIG=/etc/containerd/config.toml RUNTIME_PROGRAM=containerd RUNTIME_SERVICE=containerd.service
 CRI_SOCKET=unix:///run/containerd/containerd.sock BIN_DIR= MODULES=() IPVS=false
 IPVS_SCRIPT=/usr/local/lib/muster/ipvs.modules SYSCTL_FILE= SELINUX=disabled FIREWALL_SERVICES=() FIREWALL_PORTS=() FIREWALL_PROTOCOLS=()
-BOOT_LOADER= KERNEL_ARGUMENTS=() FIREWALL_RULES=()
+BOOT_LOADER= KERNEL_ARGUMENTS=() FIREWALL_RULES=() APT_LISTS= CLOUD= EXTRA_MODULES= NICS=() OS_RELEASES=() TIME_OTHERS=() TIME_PACKAGE=
 TIMEZONE= TIME_SERVICE=chrony.service NOT_BEFORE= KERNEL_MODULES= KEY_URLS=() KEY_FINGERPRINTS=() KEY_FILES=() PACKAGES_BASE=()
 PACKAGES_RUNTIME=() PACKAGES_KUBERNETES=() PACKAGES_EXTRA=() PACKAGES_HOLD=() HTTP_PROXY= HTTPS_PROXY= NO_PROXY=
 BINARY_PATHS=() BINARY_EXTRACT=() BINARY_URLS=() BINARY_DIGESTS=() ARCHITECTURE=amd64 DOWNLOAD_PATHS=() DOWNLOAD_URLS=()
@@ -186,6 +186,7 @@ func TestVariables(t *testing.T) {
 	}
 	// The scripts set defaults for the first two, and that of an image has its own values for the others.
 	setToo := []string{"NODE_NAME", "CERTIFICATES_DIR", "CRI_SOCKET", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"}
+	setToo = append(setToo, "TIME_SERVICE", "TIME_CONFIG") // for an image that has another time service
 	var got []string
 	for name := range used {
 		if !made[name] || slices.Contains(setToo, name) {
@@ -199,7 +200,7 @@ func TestVariables(t *testing.T) {
 	// Tests set these to shorten waits.
 	want = append(want, "MUSTER_WAIT", "MUSTER_ADDRESS_WAIT", "MUSTER_POLL", "MUSTER_RETRY", "MUSTER_SPEED", "MUSTER_MINUTE")
 	// The script of an image has SECRETS, and reads the others from its environment.
-	want = append(want, "SECRETS", "MUSTER_FILES", "MUSTER_PULL", "MUSTER_SKIP", "SUDO_USER", "SUDO_UID")
+	want = append(want, "SECRETS", "MUSTER_FILES", "MUSTER_PULL", "MUSTER_SKIP", "SUDO_USER", "SUDO_UID", "MUSTER_ANY_SYSTEM")
 	slices.Sort(got)
 	slices.Sort(want)
 	if diff := cmp.Diff(want, got); diff != "" {

@@ -38,7 +38,8 @@ type Overlaid struct {
 
 // Overlay lays files over each other, the widest first, as Merge does with structs of type T. Only Overlay can also
 // remove something: a key with the value null, or an item of a keyed list that has nulls next to its key. A field
-// with the tag own:"true" is about one file and not part of the result.
+// with the tag own:"true" is about one file and not part of the result. With own:"last" the result has the last
+// file's value.
 //
 // Overlay looks at all files, and returns nil if one of them has an error.
 func Overlay[T any](files []File, problems *problem.List) *Overlaid {
@@ -49,7 +50,7 @@ func (o *overlay) all(files []File, of reflect.Type) *Overlaid {
 	o.spots = map[*yaml.Node]Origin{}
 	var merged *yaml.Node
 	failed := false
-	for _, f := range files {
+	for i, f := range files {
 		own := problem.List{File: f.Name}
 		root := read(reflect.New(of).Interface(), f.Text, f.Part, &own)
 		for _, found := range own.Sorted() {
@@ -62,10 +63,11 @@ func (o *overlay) all(files []File, of reflect.Type) *Overlaid {
 			f.prepare(root)
 		}
 		o.note(root, f.Name, "")
+		root = withoutOwn(root, of, i == len(files)-1)
 		if merged == nil {
-			merged = withoutOwn(root, of)
+			merged = root
 		} else {
-			merged = o.mapping(merged, withoutOwn(root, of), of)
+			merged = o.mapping(merged, root, of)
 		}
 	}
 	if failed {
@@ -104,7 +106,7 @@ func eachNode(n *yaml.Node, path string, visit func(n *yaml.Node, path string)) 
 }
 
 // withoutOwn leaves out the keys with the tag own.
-func withoutOwn(root *yaml.Node, structure reflect.Type) *yaml.Node {
+func withoutOwn(root *yaml.Node, structure reflect.Type, last bool) *yaml.Node {
 	if len(root.Content) == 0 {
 		return root
 	}
@@ -112,7 +114,7 @@ func withoutOwn(root *yaml.Node, structure reflect.Type) *yaml.Node {
 	var kept []*yaml.Node
 	about := root.Content[0].HeadComment // the comment at the head of the file belongs to its first key, for the YAML reader
 	for i := 0; i+1 < len(root.Content); i += 2 {
-		if fields[root.Content[i].Value].Tag.Get("own") == "" {
+		if own := fields[root.Content[i].Value].Tag.Get("own"); own == "" || own == "last" && last {
 			kept = append(kept, root.Content[i], root.Content[i+1])
 		}
 	}

@@ -24,6 +24,9 @@ type Config struct {
 	InstanceID string
 	// Hostname is the static hostname. If it is empty, the platform sets the name.
 	Hostname string
+	// PreferFQDN says whether the name that the platform sets has its domain. With nil the system decides. Only cloud-init
+	// knows it.
+	PreferFQDN *bool
 
 	Files    []File
 	Programs []Program

@@ -30,7 +30,7 @@ func (m *machine) planAddons() {
 	}
 	s := m.Cluster.Spec
 	var all []Addon
-	network := s.CNI.Releases()
+	network := s.NetworkReleases()
 	for i, release := range network {
 		if i == len(network)-1 { // the others only define kinds
 			release.Values = spec.Free{At: release.At, V: m.chart.all(), Set: true}

@@ -64,7 +64,7 @@ func (s *shared) deriveCalicoDataplane() {
 		v.set(s.names.endpointPort, "kubernetesServiceEndpoint", "port")
 	case proxy.V != "nftables":
 	case calico.Before(29):
-		s.problems.Warnf(calico.Chart.At, "write kubernetes: {proxy: {mode: iptables}}, or take Calico 3.29 or later",
+		s.problems.Warnf(or(calico.Chart, calico.Version).At, "write kubernetes: {proxy: {mode: iptables}}, or take Calico 3.29 or later",
 			"this release of Calico does not work with kube-proxy's mode nftables")
 	default:
 		if v.has(dataplane...) && v.get(dataplane...) == "Iptables" {

@@ -16,7 +16,7 @@ func (m *machine) clock() (service profiles.TimeService, install string) {
 	service, install = m.profile.Time.TimeService, m.profile.Time.Package.V
 	chosen := false
 	for _, extra := range m.Packages.Extra.Items {
-		name, _, _ := strings.Cut(extra.V, "=")
+		name, _ := m.profile.Packages.NameOf(extra.V)
 		other, sets := m.profile.Time.Others.Get(name)
 		switch {
 		case !sets:
@@ -38,6 +38,7 @@ func (m *machine) planClock() {
 	m.conf.set("TIME_SERVICE", clock.Service.V)
 	m.checkClockRuns(clock.Service.V)
 	servers := decode.Strings(m.System.NTP.Servers)
+	m.planOtherClocks(servers)
 	if len(servers) == 0 {
 		return
 	}
@@ -46,6 +47,18 @@ func (m *machine) planClock() {
 			"muster does not know how to configure the servers of %s", clock.Service.V)
 		return
 	}
+	m.conf.set("TIME_CONFIG", clock.Config.V)
+	m.addText(clock.Config.V, timeConfig(clock, servers), m.System.NTP.Servers.At)
+	for _, rival := range decode.Strings(m.profile.Time.Rivals) {
+		own := slices.ContainsFunc(m.Units.Items, func(u spec.Unit) bool { return u.Name.V == rival })
+		if !own && rival != clock.Service.V {
+			m.addUnit(node.Unit{Name: rival, Mask: true, At: m.System.NTP.Servers.At})
+		}
+	}
+}
+
+// timeConfig returns the file with which a service asks some time servers.
+func timeConfig(clock profiles.TimeService, servers []string) string {
 	var text string
 	switch clock.Kind.V {
 	case "timesyncd":
@@ -56,14 +69,52 @@ func (m *machine) planClock() {
 		}
 		text += "driftfile /var/lib/chrony/drift\nmakestep 1.0 3\nrtcsync\n"
 	}
-	m.conf.set("TIME_CONFIG", clock.Config.V)
-	m.addText(clock.Config.V, text, m.System.NTP.Servers.At)
-	for _, rival := range decode.Strings(m.profile.Time.Rivals) {
-		own := slices.ContainsFunc(m.Units.Items, func(u spec.Unit) bool { return u.Name.V == rival })
-		if !own && rival != clock.Service.V {
-			m.addUnit(node.Unit{Name: rival, Mask: true, At: m.System.NTP.Servers.At})
+	return text
+}
+
+// planOtherClocks notes the time services that stay if the image has one of them. apt would remove it for the profile's.
+func (m *machine) planOtherClocks(servers []string) {
+	if m.profile.Packages.Manager.V != "apt" || m.choosesClock() {
+		return
+	}
+	var others []string
+	for _, e := range m.profile.Time.Others.Entries {
+		other := e.Value
+		switchesOff := func(u spec.Unit) bool {
+			return u.Name.V == other.Service.V && (u.Mask.V || u.Enabled.Set && !u.Enabled.V)
+		}
+		switch {
+		case slices.ContainsFunc(m.Units.Items, switchesOff):
+		case len(servers) == 0:
+			others = append(others, e.Key+" "+other.Service.V)
+		case other.Kind.Set && other.Config.Set:
+			text := etcFolder + "/time/" + e.Key + ".conf"
+			m.addText(text, timeConfig(other, servers), m.System.NTP.Servers.At)
+			others = append(others, strings.Join([]string{e.Key, other.Service.V, other.Config.V, text}, " "))
 		}
 	}
+	if len(others) > 0 {
+		m.conf.set("TIME_PACKAGE", m.profile.Time.Package.V)
+		m.conf.setList("TIME_OTHERS", others)
+	}
+}
+
+// choosesClock reports whether the spec has the package of a time service, or relies on the profile's service.
+func (m *machine) choosesClock() bool {
+	own := m.profile.Time
+	if _, install := m.clock(); install != own.Package.V {
+		return true
+	}
+	texts := slices.Concat(decode.Strings(m.Packages.Extra), decode.Strings(m.Commands.Before), decode.Strings(m.Commands.After))
+	for _, f := range m.Files.Items {
+		texts = append(texts, f.Path.V)
+	}
+	for _, u := range m.Units.Items {
+		if !u.Mask.V {
+			texts = append(texts, u.Name.V)
+		}
+	}
+	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(text, or(own.Kind, own.Package).V) })
 }
 
 // checkClockRuns refuses to switch off the service that the first boot starts and waits for. Without time servers the

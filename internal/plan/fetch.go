@@ -103,7 +103,7 @@ func (m Machine) fetching(fetched func(node.File) bool) Machine {
 	runner, fetcher := path.Join(scripts, "muster.sh"), path.Join(scripts, "fetch-scripts.sh")
 	files, list := slices.Clone(m.Config.Files), ""
 	for i, f := range files {
-		if fetched(f) {
+		if fetched(f) && f.Template != templates.MissingNICsTemplate {
 			files[i].Fetched = true
 			list += fmt.Sprintf("%s %04o %s\n", Digest(f), f.Mode.Perm(), f.Path)
 		}

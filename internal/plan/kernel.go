@@ -88,7 +88,7 @@ var dualStackSysctl = map[string]string{
 // sysctl returns the profile's settings, with the spec's over them. If the kubelet does not make its own settings,
 // they are added.
 func (m *machine) sysctl() map[string]string {
-	settings := map[string]string{}
+	settings := m.inotifyLimits()
 	protects := m.Cluster.KubeletSetting(m.Target, "protectKernelDefaults").V == true
 	if protects {
 		maps.Copy(settings, kubeletSysctl)

@@ -39,6 +39,7 @@ func (m *machine) planNetwork() {
 	m.planNetworkd(network)
 	m.planNetworkManager(network)
 	m.planNICNames(network.Ethernets)
+	m.planMissingNICs(network.Ethernets)
 	m.checkVLANNames(network.VLANs)
 	m.config.Network = network
 	m.config.NetworkInMetaData = m.profile.Format.V == "cloud-init" && spec.Platforms[m.Platform.V].NetworkInMetaData

@@ -42,6 +42,10 @@ var packageManagers = map[string]packageManager{
 
 // planPackages writes the package sources (S12) and notes what is installed from them (S9, S11, S13).
 func (m *machine) planPackages() {
+	m.conf.setList("OS_RELEASES", decode.Strings(m.profile.OSReleases))
+	if m.profile.Packages.Manager.V == "apt" && len(m.Commands.Before.Items)+len(m.Commands.After.Items) > 0 {
+		m.conf.setBool("APT_LISTS", true)
+	}
 	if m.Packages.Preinstalled.V {
 		m.noteKeys(nil)
 		m.notePackages(false)
@@ -122,8 +126,11 @@ func (m *machine) noteKeys(keys []gpgKey) {
 // notePackages notes the packages to install. If the image has them already, install is false.
 func (m *machine) notePackages(install bool) {
 	p := m.profile.Packages
-	if install {
+	if install && p.Manager.V == "yum" {
 		m.conf.set("KERNEL_MODULES", p.KernelModules.V)
+	}
+	if m.mayInstallModules() {
+		m.conf.set("EXTRA_MODULES", p.KernelModules.V)
 	}
 	base := m.fill(decode.Strings(p.Base))
 	if _, clock := m.clock(); clock != "" {
@@ -139,12 +146,17 @@ func (m *machine) notePackages(install bool) {
 		base = append(base, keepalived)
 	}
 	extra, _ := m.extraPackages()
+	kept, chosen := p.RuntimeWith(extra)
+	hold := decode.Strings(p.Hold)
+	if p.Manager.V == "apt" {
+		hold = m.withHeldRuntime(hold)
+	}
 	for _, l := range []struct {
 		name  string
 		items []string
 	}{
-		{"PACKAGES_BASE", base}, {"PACKAGES_RUNTIME", m.fill(decode.Strings(p.Runtime))},
-		{"PACKAGES_KUBERNETES", m.fill(decode.Strings(p.Kubernetes))}, {"PACKAGES_HOLD", decode.Strings(p.Hold)},
+		{"PACKAGES_BASE", base}, {"PACKAGES_RUNTIME", append(m.fill(kept), chosen...)},
+		{"PACKAGES_KUBERNETES", m.fill(decode.Strings(p.Kubernetes))}, {"PACKAGES_HOLD", hold},
 		{"PACKAGES_EXTRA", extra},
 	} {
 		if !install && l.name != "PACKAGES_EXTRA" { // the first boot checks these
@@ -152,6 +164,26 @@ func (m *machine) notePackages(install bool) {
 		}
 		m.conf.setList(l.name, l.items)
 	}
+}
+
+// mayInstallModules reports whether the machine installs a package of kernel modules with apt, if its kernel lacks one.
+func (m *machine) mayInstallModules() bool {
+	p := m.profile.Packages
+	return p.Manager.V == "apt" && p.KernelModules.Set && !m.Packages.Preinstalled.V && len(m.System.Modules.Items) > 0
+}
+
+// withHeldRuntime adds to names those packages of the runtime whose version the spec has chosen. Updates of the system
+// would replace them.
+func (m *machine) withHeldRuntime(names []string) []string {
+	p := m.profile.Packages
+	extra, _ := m.extraPackages()
+	_, chosen := p.RuntimeWith(extra)
+	for _, written := range chosen {
+		if name, hasVersion := p.NameOf(written); hasVersion && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // notePrograms notes the binaries that a preinstalled image needs for this spec, so that the first boot names a missing one early.
@@ -275,8 +307,8 @@ func (m *machine) addYumSources(repositories []repository) {
 			check = "gpgcheck=1\ngpgkey=" + "file://" + strings.Join(keyFiles(r), " file://") + "\n"
 		}
 		text := fmt.Sprintf("[%s]\nname=%s\nbaseurl=%s\nenabled=1\nrepo_gpgcheck=0\n%s", r.name, r.name, r.url, check)
-		if len(r.exclude) > 0 {
-			text += "exclude=" + strings.Join(r.exclude, " ") + "\n"
+		if exclude := m.withHeldRuntime(r.exclude); len(exclude) > 0 {
+			text += "exclude=" + strings.Join(exclude, " ") + "\n"
 		}
 		if texts[r.file] == "" {
 			order = append(order, r.file)

@@ -24,7 +24,7 @@ func TestConditionsOfSteps(t *testing.T) {
 	const (
 		always = "prepare_modules prepare_sysctl prepare_time prepare_clock prepare_runtime-containerd " +
 			"prepare_kubelet bootstrap_finish verify_done"
-		both   = "prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead"
+		both   = "prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead prepare_root-disk"
 		plane  = "bootstrap_control-plane bootstrap_token-cleanup bootstrap_cni bootstrap_kubeconfig verify_dns verify_nodes"
 		worker = "bootstrap_worker verify_kubelet"
 	)
@@ -52,9 +52,9 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"", "-prepare_packages-apt +prepare_packages-yum", "", "", func(p *profiles.Profile) { p.Packages.Manager.V = "yum" }},
 		{"", "-prepare_runtime-containerd +prepare_runtime-docker +prepare_docker-layers", "", "",
 			func(p *profiles.Profile) { p.Runtime.Name.V = "docker" }},
-		{"profile: flatcar-containerd", "-prepare_packages-apt -prepare_firewall +prepare_binaries", "", "", plain},
+		{"profile: flatcar-containerd", "-prepare_packages-apt -prepare_root-disk -prepare_firewall +prepare_binaries", "", "", plain},
 		{"profile: flatcar-containerd\n  packages: {preinstalled: true}",
-			"-prepare_packages-apt -prepare_firewall +prepare_preinstalled", "", "", plain},
+			"-prepare_packages-apt -prepare_root-disk -prepare_firewall +prepare_preinstalled", "", "", plain},
 		{"images: {preload: [{path: /opt/a.tar, sha256: \"0\"}]}", "+prepare_images -prepare_pull-ahead", "", "", plain},
 		{"platform: ec2\n  rendezvous: {delivery: media}", "", "+prepare_rendezvous", "-prepare_pull-ahead", plain},
 		{"packages: {preinstalled: true, extra: [a]}",
@@ -69,7 +69,7 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"units: [{name: a.service, enabled: false, contents: \"[Install]\"}]", "", "", "", plain},
 		{"units: [{name: a.service, enabled: true, contents: \"[Install]\"}]", "", "", "", plain},
 		{"units: [{name: fstrim.timer, enabled: true}]\n  profile: flatcar-containerd",
-			"-prepare_packages-apt -prepare_firewall +prepare_binaries", "", "", plain},
+			"-prepare_packages-apt -prepare_root-disk -prepare_firewall +prepare_binaries", "", "", plain},
 		{"commands: {before: [\"true\"]}", "+prepare_commands-before", "", "", plain},
 		{"commands: {after: [\"true\"]}", "+bootstrap_commands-after", "", "", plain},
 		{"packages: {extra: [\"@development\"]}", "+prepare_commands-before", "", "", plain},

@@ -16,7 +16,7 @@ import (
 // carried reduces a configuration to what a document of the format can carry, in one order and one form, so that two
 // configurations can be compared. It works on copies.
 func carried(format string, cfg node.Config) node.Config {
-	out := node.Config{InstanceID: cfg.InstanceID, Hostname: cfg.Hostname, Start: cfg.Start, Done: cfg.Done}
+	out := node.Config{InstanceID: cfg.InstanceID, Hostname: cfg.Hostname, PreferFQDN: cfg.PreferFQDN, Start: cfg.Start, Done: cfg.Done}
 	for _, f := range cfg.Files {
 		out.Files = append(out.Files, node.File{Path: f.Path, Mode: f.Mode, Owner: cmp.Or(f.Owner, "root"),
 			Group: cmp.Or(f.Group, "root"), Contents: f.Contents})
@@ -91,6 +91,9 @@ func differences(meant, read node.Config) []string {
 	var all []string
 	if meant.InstanceID != read.InstanceID || meant.Hostname != read.Hostname || meant.Start != read.Start || meant.Done != read.Done {
 		all = append(all, "the instance-id, the hostname, the first unit or the file that marks the end of the first boot")
+	}
+	if !equal(meant.PreferFQDN, read.PreferFQDN) {
+		all = append(all, "whether the hostname has its domain")
 	}
 	all = append(all, compare("file", meant.Files, read.Files, func(f node.File) string { return f.Path }, sameFile)...)
 	all = append(all, compare("program", meant.Programs, read.Programs, func(p node.Program) string { return p.Path }, equal)...)

@@ -2,7 +2,9 @@ package spec
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
+	"strconv"
 )
 
 // Release is a chart that Helm installs or upgrades under a name.
@@ -15,39 +17,100 @@ type Release struct {
 	Values Free
 }
 
-// networkRelease is one version of a pod network. Helm installs its charts in this order.
-type networkRelease struct {
-	version string
-	charts  []Release
+// networkPlugin is a CNI plugin that comes as charts.
+type networkPlugin struct {
+	// known are the versions whose digests Muster has, the newest first.
+	known []string
+	// oldest is the first minor version that a spec can name by its number. Older charts have other values.
+	oldest int
+	// charts returns those of a version, in the order in which Helm installs them.
+	charts func(version string) []Release
 }
 
-// The versions whose charts muster knows, the newest first. The digests are those of the files that the projects
-// publish.
 var (
-	cilium = []networkRelease{
-		{"1.20.2", ciliumChart("1.20.2", "b2afd87b7f75f875f92a14559f14f59b7babbb479d968e3fd625a20bf30ec20e")},
-		{"1.19.5", ciliumChart("1.19.5", "56b60445a2c650b387ce2edb13cfd8d83219a9da693b0523915dba8be451a29e")},
-	}
-	// From 3.32 on a chart of its own defines Calico's resources.
-	calico = []networkRelease{{"v3.32.1", []Release{
-		{Name: "calico-crds", Namespace: calicoNamespace, Chart: knownChart(calicoURL + "v3.32.1/crd.projectcalico.org.v1-v3.32.1.tgz"),
-			SHA256: "0fa7fa4fc7df7942f6a2472d7ac52a26929b6864c9f3563034e2284c6fcce6f0"},
-		{Name: "calico", Namespace: calicoNamespace, Chart: knownChart(calicoURL + "v3.32.1/tigera-operator-v3.32.1.tgz"),
-			SHA256: "563f75f29bdbb13dde13a1d51244b96f42b4fe0eef5be763fb55fa9756f31c93"},
-	}}}
+	cilium = networkPlugin{[]string{"1.20.2", "1.19.5"}, 14, ciliumCharts}
+	calico = networkPlugin{[]string{"v3.32.1"}, 26, calicoCharts}
 )
 
 const (
+	ciliumURL       = "https://helm.cilium.io/"
 	calicoURL       = "https://github.com/projectcalico/calico/releases/download/"
 	calicoNamespace = "tigera-operator"
 )
 
-// knownChart returns the URL of a chart that muster knows. It has no place in the spec.
-func knownChart(url string) Value[string] { return Value[string]{V: url, Set: true} }
+// chartDigests are those of the files that the projects publish.
+var chartDigests = map[string]string{
+	ciliumURL + "cilium-1.20.2.tgz":                            "b2afd87b7f75f875f92a14559f14f59b7babbb479d968e3fd625a20bf30ec20e",
+	ciliumURL + "cilium-1.19.5.tgz":                            "56b60445a2c650b387ce2edb13cfd8d83219a9da693b0523915dba8be451a29e",
+	calicoURL + "v3.32.1/crd.projectcalico.org.v1-v3.32.1.tgz": "0fa7fa4fc7df7942f6a2472d7ac52a26929b6864c9f3563034e2284c6fcce6f0",
+	calicoURL + "v3.32.1/tigera-operator-v3.32.1.tgz":          "563f75f29bdbb13dde13a1d51244b96f42b4fe0eef5be763fb55fa9756f31c93",
+}
 
-func ciliumChart(version, digest string) []Release {
-	return []Release{{Name: "cilium", Namespace: "kube-system",
-		Chart: knownChart("https://helm.cilium.io/cilium-" + version + ".tgz"), SHA256: digest}}
+// published returns a chart of a plugin's project. Its URL has no place in the spec.
+func published(name, namespace, url string) Release {
+	return Release{Name: name, Namespace: namespace, Chart: Value[string]{V: url, Set: true}, SHA256: chartDigests[url]}
+}
+
+func ciliumCharts(version string) []Release {
+	return []Release{published("cilium", "kube-system", ciliumURL+"cilium-"+version+".tgz")}
+}
+
+// calicoCharts returns the operator's chart, and from 3.32 on the chart with the CRDs before it.
+func calicoCharts(version string) []Release {
+	url := func(chart string) string { return calicoURL + version + "/" + chart + "-" + version + ".tgz" }
+	operator := published("calico", calicoNamespace, url("tigera-operator"))
+	if _, minor := numbersOf(version); minor < 32 {
+		return []Release{operator}
+	}
+	return []Release{published("calico-crds", calicoNamespace, url("crd.projectcalico.org.v1")), operator}
+}
+
+// releaseNumber matches the version of a release.
+var releaseNumber = regexp.MustCompile(`^[vV]?(\d{1,3})\.(\d{1,3})\.\d{1,3}(-[a-z]+\.\d{1,2})?$`)
+
+// numbersOf returns the major and the minor number of a version, or zeros for another text.
+func numbersOf(version string) (major, minor int) {
+	if parts := releaseNumber.FindStringSubmatch(version); parts != nil {
+		major, _ = strconv.Atoi(parts[1]) // they are digits
+		minor, _ = strconv.Atoi(parts[2])
+	}
+	return major, minor
+}
+
+// takes reports whether a spec can name a version by its number.
+func (p networkPlugin) takes(version string) bool {
+	major, minor := numbersOf(version)
+	knownMajor, _ := numbersOf(p.known[0])
+	return major == knownMajor && minor >= p.oldest
+}
+
+// isKnown reports whether the release is one that the rules about its values were made for.
+func (c Calico) isKnown() bool {
+	return !c.Chart.Known() && (!c.Version.Set || slices.Contains(calico.known, c.Version.V))
+}
+
+// VersionAt returns the place of the version of Cilium or Calico.
+func (c CNI) VersionAt() At { return c.Cilium.Version.At.Or(c.Calico.Version.At) }
+
+// NetworkReleases returns the releases of the CNI plugin, with the digests that kubernetes.digests has for them.
+func (s Spec) NetworkReleases() []Release {
+	releases := s.CNI.Releases()
+	for i, r := range releases {
+		if given, has := s.Kubernetes.Digests.Get(r.Chart.V); has && !r.Chart.Known() {
+			releases[i].SHA256 = given.V
+		}
+	}
+	return releases
+}
+
+// UnpinnedCharts returns the URLs of the charts of the CNI plugin's version whose digests neither Muster nor the spec has.
+func (s Spec) UnpinnedCharts() (urls []string) {
+	for _, r := range s.NetworkReleases() {
+		if !r.Chart.Known() && r.SHA256 == "" {
+			urls = append(urls, r.Chart.V)
+		}
+	}
+	return urls
 }
 
 // Releases returns what Helm installs for the pod network. Flannel and manifests need no chart.
@@ -71,9 +134,11 @@ func (c CNI) Releases() []Release {
 
 // releases returns the charts of a version, or of the newest one if none is chosen. A chart of the user's replaces
 // all of them.
-func (n NetworkChart) releases(at At, version string, known []networkRelease) []Release {
-	chosen := slices.IndexFunc(known, func(r networkRelease) bool { return r.version == version })
-	charts := slices.Clone(known[max(chosen, 0)].charts)
+func (n NetworkChart) releases(at At, version string, plugin networkPlugin) []Release {
+	if !plugin.takes(version) { // ruleNetworkChart refuses all but ""
+		version = plugin.known[0]
+	}
+	charts := plugin.charts(version)
 	if n.Chart.Set {
 		charts = charts[len(charts)-1:]
 		charts[0].Chart, charts[0].SHA256 = n.Chart, n.SHA256.V

@@ -31,6 +31,7 @@ const (
 // operating system: SELinux, the firewall, the CRI socket and the names of images. A default has a path and no line,
 // so a problem with it is reported at the nearest parent that is in the file.
 func (c *Cluster) Default(facts Facts) {
+	c.respell()
 	c.defaultKubernetes(facts)
 	c.defaultEndpoint()
 	c.patchProxy()

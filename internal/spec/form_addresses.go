@@ -109,14 +109,12 @@ func destinationMistake(text string) (what, instead string) {
 // isDefaultRoute reports whether a destination means all networks.
 func isDefaultRoute(to string) bool { return to == "default" || to == "0.0.0.0/0" }
 
-// macMistake is for the hardware address of a single interface, in the form that PXE scripts and network configurations need.
+// macMistake is for the hardware address of a single interface.
 func macMistake(text string) (what, instead string) {
 	parsed, err := net.ParseMAC(text)
 	switch {
 	case err != nil || len(parsed) != 6:
 		return fmt.Sprintf("%q is not a MAC address", text), "write it like {example}"
-	case parsed.String() != text:
-		return "a MAC address is written in lower case with colons", "write " + parsed.String()
 	case parsed[0]&1 == 1:
 		return text + " is a multicast address", "write the interface's own address; the first pair of one is even"
 	case slices.Equal(parsed, make(net.HardwareAddr, 6)):

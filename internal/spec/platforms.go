@@ -9,6 +9,11 @@ type Platform struct {
 	// NetworkInMetaData is true if cloud-init reads the network from meta-data there, unless the machine boots from
 	// its seed ISO.
 	NetworkInMetaData bool
+	// GivesProviderID is true if the step provider-id knows the platform's metadata service.
+	GivesProviderID bool
+	// NamesByFQDN is true if the cloud's controller knows a server by the whole hostname in its metadata, and not by the
+	// first label.
+	NamesByFQDN bool
 	// privateWithoutIPv6 is true if a machine has IPv6 only on its public NIC, and a private network is on another
 	// one.
 	privateWithoutIPv6 bool
@@ -25,15 +30,18 @@ func (p Platform) IsCloud() bool { return p.givesKey }
 // OpenStack takes 65,535 bytes after base64, vSphere (guestinfo) 64 KiB after base64 with the two characters before
 // it, and the others count before base64. GCE's limit is for a metadata value, and Proxmox's for a snippet.
 var Platforms = map[string]Platform{
-	"none":         {},
-	"ec2":          {UserDataLimit: 16 << 10, TakesBinary: true, onlyUserData: true, givesKey: true},
-	"openstack":    {UserDataLimit: 65535 / 4 * 3, givesKey: true},
-	"gce":          {UserDataLimit: 256 << 10, onlyUserData: true, givesKey: true},
-	"azure":        {UserDataLimit: 65535, onlyUserData: true, givesKey: true},
-	"hetzner":      {UserDataLimit: 32 << 10, onlyUserData: true, givesKey: true, privateWithoutIPv6: true},
-	"digitalocean": {UserDataLimit: 64 << 10, onlyUserData: true, givesKey: true, privateWithoutIPv6: true},
-	"vsphere":      {UserDataLimit: 65535 / 4 * 3, NetworkInMetaData: true},
-	"proxmox":      {UserDataLimit: 1 << 20},
-	"libvirt":      {},
-	"metal":        {},
+	"none": {},
+	"ec2": {UserDataLimit: 16 << 10, TakesBinary: true, onlyUserData: true, givesKey: true,
+		GivesProviderID: true, NamesByFQDN: true},
+	"openstack": {UserDataLimit: 65535 / 4 * 3, givesKey: true, GivesProviderID: true},
+	"gce":       {UserDataLimit: 256 << 10, onlyUserData: true, givesKey: true, GivesProviderID: true},
+	"azure":     {UserDataLimit: 65535, onlyUserData: true, givesKey: true},
+	"hetzner": {UserDataLimit: 32 << 10, onlyUserData: true, givesKey: true, privateWithoutIPv6: true,
+		GivesProviderID: true, NamesByFQDN: true},
+	"digitalocean": {UserDataLimit: 64 << 10, onlyUserData: true, givesKey: true, privateWithoutIPv6: true,
+		GivesProviderID: true, NamesByFQDN: true},
+	"vsphere": {UserDataLimit: 65535 / 4 * 3, NetworkInMetaData: true},
+	"proxmox": {UserDataLimit: 1 << 20},
+	"libvirt": {},
+	"metal":   {},
 }

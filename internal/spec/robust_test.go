@@ -93,7 +93,7 @@ func TestShapeHidesMeaning(t *testing.T) {
 // TestUnreadLogin: a key or password that could not be read is reported, but not also reported as missing.
 func TestUnreadLogin(t *testing.T) {
 	const only = `users: [{name: base, sshAuthorizedKeys: ["ssh-ed25519 ` +
-		`AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ you@example.com"]}]`
+		`AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ ops@example.com"]}]`
 	base := readBase(t)
 	for users, want := range map[string]string{
 		"users: [{name: x, passwordHash: 12345}]":            "spec.nodes[0].users[0].passwordHash",

@@ -181,7 +181,8 @@ type Kubernetes struct {
 	// profile.
 	Version Value[string] `yaml:"version" pattern:"versionPattern" reserves:"ClusterConfiguration.kubernetesVersion" example:"v1.34.4"`
 	// Digests are the SHA-256 digests of binaries, by the URL that machines fetch the binary from. Only systems
-	// without packages of Kubernetes fetch binaries, and Muster knows the digests of many releases.
+	// without packages of Kubernetes fetch binaries, and Muster knows the digests of many releases. The charts of a
+	// version of Cilium or Calico have their digests here too.
 	Digests Map[Value[string]] `yaml:"digests" keys:"httpURL" pattern:"sha256Hex" example:"{\"https://dl.k8s.io/release/v1.36.4/bin/linux/amd64/kubeadm\": 10d054585907f2c8bb823c84f6a66b3bd2a474c3d795475f04e9a44f78650fe6}"`
 	// ClusterName is the cluster's name in kubeconfigs. By default it is metadata.name.
 	ClusterName Value[string] `yaml:"clusterName" pattern:"contextName" reserves:"etcd/initial-cluster-token ClusterConfiguration.clusterName" example:"k8s"`
@@ -416,7 +417,8 @@ type CNI struct {
 // the address of the API server, and whether Cilium replaces kube-proxy.
 type Cilium struct {
 	At `atMostOne:"version,chart"`
-	// Version is a release whose chart Muster knows by its digest. By default it is the newest of them.
+	// Version is a release from 1.14 on. By default it is the newest one whose digest Muster knows. For others gen pin
+	// prints the line for kubernetes.digests.
 	Version      Value[string] `yaml:"version" example:"1.20.2"`
 	NetworkChart `yaml:",inline"`
 }
@@ -425,7 +427,8 @@ type Cilium struct {
 // network, how nodes find their address, and the address of the API server if there is no kube-proxy.
 type Calico struct {
 	At `atMostOne:"version,chart"`
-	// Version is a release whose charts Muster knows by their digests. By default it is the newest of them.
+	// Version is a release from v3.26 on. By default it is the newest one whose digests Muster knows. For others gen
+	// pin prints the lines for kubernetes.digests.
 	Version Value[string] `yaml:"version" example:"v3.32.1"`
 	// Chart is used in place of the operator's chart that Muster knows: a file next to the spec, or a URL with its
 	// sha256.
@@ -851,7 +854,8 @@ type Packages struct {
 	// and the first boot checks that everything is there, extra too.
 	Preinstalled Value[bool] `yaml:"preinstalled" example:"false"`
 	// Extra are further packages. yum also takes groups, such as "@development", and URLs of packages. A package that sets the
-	// clock, such as chrony, replaces the profile's time service.
+	// clock, such as chrony, replaces the profile's time service. A package of the runtime, such as containerd.io,
+	// replaces the profile's, and is held if it has a version.
 	Extra List[Value[string]] `yaml:"extra" pattern:"packageName" example:"[nfs-common]"`
 }
 

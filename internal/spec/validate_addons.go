@@ -3,7 +3,6 @@ package spec
 import (
 	"cmp"
 	"regexp"
-	"slices"
 	"strings"
 )
 
@@ -32,16 +31,17 @@ func ruleChartName(v *validator) {
 	}
 }
 
-// Rule: The version of a pod network is one whose chart muster knows.
+// Rule: The version of a CNI plugin is a release, and Muster or kubernetes.digests has the digests of its charts.
 func ruleNetworkChart(v *validator) {
-	check := func(version Value[string], releases []networkRelease) {
-		var known []string
-		for _, r := range releases {
-			known = append(known, r.version)
-		}
-		if version.Set && !slices.Contains(known, version.V) {
-			v.errorf(version.At, "write "+strings.Join(known, " or ")+", or chart and sha256", "muster does not know the chart of %.40q",
-				version.V)
+	check := func(version Value[string], plugin networkPlugin) {
+		known := strings.Join(plugin.known, " or ")
+		switch missing := v.Spec.UnpinnedCharts(); {
+		case !version.Set:
+		case !plugin.takes(version.V):
+			v.errorf(version.At, "write "+known+", or chart and sha256", "muster does not know the chart of %.40q", version.V)
+		case len(missing) > 0:
+			v.errorf(version.At, "run gen pin, and write what it prints under kubernetes.digests; or write "+known,
+				"the spec needs the digest of %s", strings.Join(missing, " and of "))
 		}
 	}
 	check(v.Spec.CNI.Cilium.Version, cilium)

@@ -3,9 +3,10 @@ package spec
 import (
 	"net/netip"
 	"slices"
+	"strings"
 )
 
-var exampleClusterRules = []func(*validator){ruleExampleAddress}
+var exampleClusterRules = []func(*validator){ruleExampleAddress, ruleExampleValue, ruleKubeletTemplate}
 
 // examples are the networks that no machine has, because they are reserved for texts (RFC 5737).
 var examples = []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("198.51.100.0/24"),
@@ -23,6 +24,49 @@ func ruleExampleAddress(v *validator) {
 			v.noticef(n.Address.At, "write the addresses of your machines, and their network",
 				"%s is an address for examples, fit only for gen up", n.Address.V)
 			return
+		}
+	}
+}
+
+// The SSH key and the web server in the manual and its examples.
+const (
+	exampleKey    = "AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ you@example.com"
+	exampleServer = "https://files.example.com/"
+)
+
+// Rule: The spec has neither the manual's SSH key nor its web server (a notice).
+func ruleExampleValue(v *validator) {
+	if v.facts.Now.IsZero() {
+		return
+	}
+	if i := slices.IndexFunc(v.strings, func(s stringValue) bool { return strings.Contains(s.text, exampleKey) }); i >= 0 {
+		v.noticef(v.strings[i].At, "write your own public key, such as the line in ~/.ssh/id_ed25519.pub",
+			"this is the SSH key of the manual's examples, with which you cannot log in")
+	}
+	if i := slices.IndexFunc(v.strings, func(s stringValue) bool { return strings.HasPrefix(s.text+"/", exampleServer) }); i >= 0 {
+		v.noticef(v.strings[i].At, "write the URL at your own web server or bucket", "files.example.com is a name for examples")
+	}
+}
+
+// IsTemplate reports whether a value is a Jinja template of cloud-init, as in the examples of Cluster API.
+func IsTemplate(value string) bool { return strings.Contains(value, "{{") }
+
+// Rule: The kubelet's providerID and flags are no templates of cloud-init, because nothing fills them in (a warning).
+func ruleKubeletTemplate(v *validator) {
+	const what = "Muster does not fill in cloud-init's templates"
+	for _, t := range v.targets {
+		instead := "write each node's own value at that node"
+		for _, flag := range t.Kubernetes.Kubelet.ExtraArgs.Entries {
+			if flag.Key != "provider-id" && IsTemplate(flag.Value.V) {
+				v.warnf(flag.Value.At, instead, what)
+			}
+		}
+		if Platforms[t.Platform.V].GivesProviderID {
+			instead = "leave it out: with extraArgs: {cloud-provider: external} each machine asks the cloud for its ID"
+		}
+		id := v.KubeletSetting(t, "providerID")
+		if text, _ := id.V.(string); IsTemplate(text) {
+			v.warnf(id.At, instead, what)
 		}
 	}
 }

@@ -238,7 +238,7 @@ func (v *validator) checkMirrorPath(t Target, text Value[string]) {
 // oldDocker reports whether the profile says that its Docker refuses a path in a mirror. Source: pull request 46944 of
 // moby.
 func (v *validator) oldDocker(t Target) bool {
-	text, _, _ := strings.Cut(v.profile(t).RuntimeVersion.V, ".")
+	text, _, _ := strings.Cut(v.profile(t).RuntimeVersionWith(t.Packages.Extra), ".")
 	major, err := strconv.Atoi(text)
 	return err == nil && major < 24
 }

@@ -181,7 +181,8 @@ func check(text string) []problem.Problem {
 	var c Cluster
 	decode.Into(&c, []byte(text), problems)
 	facts := testFacts()
-	if strings.Contains(text, "./supported.yaml") { // the other cases are about versions of any age
+	// The other cases are about versions of any age, and have the values of examples.
+	if strings.Contains(text, "./supported.yaml") || strings.Contains(text, "{name: today}") {
 		facts.Now = time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC)
 	}
 	c.Default(facts)

@@ -114,7 +114,7 @@ func ruleProgramDigests(v *validator, t Target) {
 	v.errorf(at, strings.Join(ways, ", or "), "the profile %s has no digests of the binaries of %s", t.Profile.V, v.version)
 }
 
-// Rule: kubernetes.digests has only programs that some machine fetches.
+// Rule: kubernetes.digests has only binaries and charts that some machine fetches.
 func ruleDigests(v *validator) {
 	for _, e := range v.Spec.Kubernetes.Digests.Entries {
 		fetches := func(t Target) bool {
@@ -122,7 +122,8 @@ func ruleDigests(v *validator) {
 			fetched := slices.ContainsFunc(programs, func(p profiles.Program) bool { return p.URL == e.Key })
 			return (fetched || v.fetchesKeepalived(t, e.Key)) && !t.Packages.Preinstalled.V
 		}
-		if v.versionKnown && !slices.ContainsFunc(v.targets, fetches) {
+		isChart := func(r Release) bool { return r.Chart.V == e.Key && !r.Chart.Known() }
+		if v.versionKnown && !slices.ContainsFunc(v.Spec.CNI.Releases(), isChart) && !slices.ContainsFunc(v.targets, fetches) {
 			v.errorf(e.At, "leave it out, or correct the address", "no machine fetches this binary for %s", v.version)
 		}
 	}

@@ -16,6 +16,7 @@ RESTARTS='(^|[^[:alnum:]_.-])((soft-|--)?reboot|poweroff|halt|shutdown|kexec|(te
 run_commands() {
   local when=$1 number=0 command sum rc stopped=""
   mkdir -p "$STATE/commands" && chmod 0700 "$STATE/commands" # a digest would let users guess a short password in a command
+  if [[ $APT_LISTS ]]; then fetch_lists; fi
   trap 'stopped=yes' TERM
   for command in "${@:2}"; do
     sum=$(sha256sum <<<"$command") rc=0

@@ -14,7 +14,12 @@ status() { :; }
 tell() { :; }
 
 # The running kernel may be the host's. What counts is the newest one of the image, which a container's does not have.
-kernels() { find /lib/modules/ -mindepth 2 -maxdepth 2 -name vmlinuz -printf '%h\n' 2>/dev/null | sed 's|.*/||' | sort -V; }
+kernels() {
+  local folder
+  for folder in /lib/modules/*; do
+    if [[ -e $folder/vmlinuz || -e /boot/vmlinuz-${folder##*/} ]]; then echo "${folder##*/}"; fi
+  done | sort -V
+}
 uname() { if [[ $1 == -r && $(kernels) ]]; then kernels | tail -n 1; else command uname "$@"; fi; }
 in_container() { [[ ! $(kernels) ]]; }
 
@@ -84,6 +89,10 @@ settings
 load_conf /dev/null
 is=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
 [[ $is == "$ARCHITECTURE" ]] || refuse "this machine is $is, and the script is for $ARCHITECTURE"
+is=$(other_system)
+if [[ $is && ! $MUSTER_ANY_SYSTEM ]]; then
+  refuse "$is. Begin with the cloud image that gen profiles NAME prints. If this system works like it, set MUSTER_ANY_SYSTEM to yes"
+fi
 # shellcheck disable=SC2034 # the steps use it
 CRI_SOCKET=$RUN/runtime.sock
 export DOCKER_HOST=unix://$RUN/runtime.sock DOCKER_CONFIG=$RUN/client

@@ -2,8 +2,43 @@
 # Runs steps, for the first boot and for an image. The caller has a function report, which is called after a failed try.
 
 # step TITLE ADVICE: each step calls this first. The advice says what people can do if the step fails.
-# shellcheck disable=SC2034 # report shows the advice
-step() { TITLE=$1 ADVICE=$2 PATTERN=''; }
+step() {
+  TITLE=$1 ADVICE=$2 PATTERN='' CAUSES=()
+  advises '[Nn]o space left on device|have enough free space|more space needed on the|needs .* on the .* filesystem' \
+    "a disk is full: df -h shows which. Make room, or make the disk larger"
+}
+
+# advises PATTERN ADVICE: this advice takes the place of the step's if the output of a failed try has the pattern.
+advises() { CAUSES+=("$1" "$2"); }
+
+# known_cause FILE: prints the advice for the first pattern of advises that the file has, or nothing.
+known_cause() {
+  local i
+  for ((i = 0; i < ${#CAUSES[@]}; i += 2)); do
+    if grep -Eaqs -- "${CAUSES[i]}" "$1"; then echo "${CAUSES[i + 1]}" && return; fi
+  done
+}
+
+# other_system: prints a sentence if the profile is for other systems than this one, and nothing otherwise.
+other_system() (
+  ID='' ID_LIKE='' VERSION_ID=''
+  # shellcheck source=/dev/null
+  [[ ${OS_RELEASES[*]} ]] && . /etc/os-release 2>/dev/null || exit 0
+  for id in $ID $ID_LIKE; do
+    for release in "${OS_RELEASES[@]}"; do
+      if [[ $id-$VERSION_ID. == "$release".* ]]; then exit 0; fi
+    done
+  done
+  echo "this system is $ID${VERSION_ID:+-$VERSION_ID}, and the profile is for ${OS_RELEASES[0]}"
+)
+
+# advice: prints what to do about the try that has failed.
+advice() {
+  local cause system
+  cause=$(known_cause "$log")
+  system=$(other_system)
+  echo "${cause:-$ADVICE}${system:+. Note that $system}"
+}
 
 # shows PATTERN [FILE]: names the words in the step's output, or in a file, that show its progress. They must not have
 # a secret.
@@ -61,7 +96,7 @@ run_until_done() {
     in_step RUN
     if ((rc == 0)); then in_step CHECK; fi
     if ((rc == 0)); then break; fi
-    report
+    ADVICE=$(advice) report
     sleep "$delay" 9>&- &
     wait $!
     delay=$((delay * 2 > 300 ? 300 : delay * 2)) try=$((try + 1))

@@ -89,7 +89,8 @@ func (c *cluster) bake(names ...string) map[string]string {
 		return ""
 	})
 	identity := m.identity(t)
-	t.Logf("%s", m.inside(t, "bash", "/var/lib/cloud/seed/nocloud/"+filepath.Base(scripts[0])))
+	// Some machines are Debian, and only imitate the profile's system.
+	t.Logf("%s", m.inside(t, "env", "MUSTER_ANY_SYSTEM=yes", "bash", "/var/lib/cloud/seed/nocloud/"+filepath.Base(scripts[0])))
 	m.stop(t)
 
 	must(t, syscall.Unmount(m.path(""), 0))

@@ -195,6 +195,9 @@ func contents(cfg node.Config) map[string]string {
 func describe(cfg node.Config) []byte {
 	var b bytes.Buffer
 	line := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
+	if cfg.PreferFQDN != nil {
+		line("hostname of the platform, with its domain: %t", *cfg.PreferFQDN)
+	}
 	if cfg.Hostname != "" {
 		line("hostname %s", cfg.Hostname)
 	}

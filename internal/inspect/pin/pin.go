@@ -47,6 +47,11 @@ func Of(read *generate.Result) []Missing {
 		return true
 	})
 	all = append(all, programs(read)...)
+	for _, url := range read.Cluster.Spec.UnpinnedCharts() {
+		at := read.Cluster.Spec.CNI.VersionAt()
+		at.Path = decode.JoinPath("spec.kubernetes.digests", url)
+		all = append(all, Missing{At: at, URL: url, Kind: Program})
+	}
 	slices.SortStableFunc(all, func(a, b Missing) int {
 		return cmp.Or(cmp.Compare(a.At.Line, b.At.Line), cmp.Compare(a.At.Column, b.At.Column))
 	})

@@ -207,3 +207,47 @@ func TestRedirectKeepsTLS(t *testing.T) {
 		t.Errorf("found %v", found)
 	}
 }
+
+// TestVersionsOfCharts: a CNI plugin is chosen by its number and the lines that gen pin prints. Machines get these digests.
+func TestVersionsOfCharts(t *testing.T) {
+	const calico = "https://github.com/projectcalico/calico/releases/download/"
+	file, digest := filepath.Join(t.TempDir(), "cluster.yaml"), strings.Repeat("ab", 32)
+	for cni, want := range map[string]string{
+		"calico: {version: 3.32.1}":  "",
+		"calico: {version: v3.31.2}": calico + "v3.31.2/tigera-operator-v3.31.2.tgz",
+		"calico: {version: 3.33.0}": calico + "v3.33.0/crd.projectcalico.org.v1-v3.33.0.tgz " +
+			calico + "v3.33.0/tigera-operator-v3.33.0.tgz",
+		"cilium: {version: v1.18.4}": "https://helm.cilium.io/cilium-1.18.4.tgz",
+	} {
+		var lines, urls []string
+		write := func() {
+			text := header + "  profile: debian13-containerd\n  cni: {" + cni + "}\n  kubernetes: {digests: {" + strings.Join(lines, ", ") +
+				"}}\n  nodes: [{name: cp, role: control-plane, address: 10.0.0.1}]\n"
+			if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+		}
+		write()
+		var before, after problem.List
+		read, err := generate.Read(file, &before)
+		if err != nil || before.Failed() != (want != "") {
+			t.Fatalf("%s without digests: %v, %v", cni, err, before.Sorted())
+		}
+		for _, m := range pin.Of(read) {
+			lines = append(lines, m.Line(digest))
+		}
+		write()
+		result, err := generate.FromFile(file, generate.ForTests(), &after)
+		if err != nil || after.Failed() {
+			t.Fatalf("%s: %v, %v", cni, err, after.Sorted())
+		}
+		for _, addon := range result.Machines[0].Addons {
+			if addon.SHA256 == digest {
+				urls = append(urls, addon.URL)
+			}
+		}
+		if got := strings.Join(urls, " "); got != want {
+			t.Errorf("%s: machines fetch %q with the spec's digests, want %q", cni, got, want)
+		}
+	}
+}

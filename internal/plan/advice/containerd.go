@@ -159,7 +159,8 @@ func rulePluginOfVersion(c *checker, m plan.Machine) {
 	config := changed(m, "containerd")
 	if criPlugin(config) == plan.CRIWhole {
 		for _, name := range []string{plan.CRIRuntime, plan.CRIImages} {
-			old := strings.HasPrefix(m.Profile.RuntimeVersion.V, "1.") // 2.x reads them in version 2 of the file too
+			// 2.x reads them in version 2 of the file too.
+			old := strings.HasPrefix(m.Profile.RuntimeVersionWith(m.Target.Packages.Extra), "1.")
 			if old && decode.Inside(config.Value, "plugins", name) != nil {
 				c.refuse(config.Where("plugins", name), "write "+plan.CRIWhole,
 					"version 2 of containerd's file, which the profile writes, does not have the plugin %s", name)

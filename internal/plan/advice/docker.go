@@ -50,7 +50,7 @@ var dockerForms = map[string]dockerForm{
 // Rule: docker.daemon has only keys of daemon.json, with values of the right type and form. The values of log-opts are strings.
 // Docker does not start otherwise. The key may be one of another version (a warning).
 func ruleDockerKey(c *checker, m plan.Machine) {
-	daemon, version := changed(m, "docker"), m.Profile.RuntimeVersion.V
+	daemon, version := changed(m, "docker"), m.Profile.RuntimeVersionWith(m.Target.Packages.Extra)
 	first := strings.HasPrefix(version, "19.") || strings.HasPrefix(version, "20.")
 	for key, value := range spec.InOrder(daemon.Value) {
 		right, known := dockerTypes()[key]

@@ -229,3 +229,22 @@ func TestScriptNeedsBash(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 }
+
+// The runtime that bakes pins the machines' pause image. If the machines have different runtimes, it is the profile's.
+func TestRuntimeThatBakes(t *testing.T) {
+	const own = `packages: {extra: ["containerd.io=2.3.*"]}`
+	for more, want := range map[string][]string{
+		"":                                    {"sandbox_image = ", "\nOS_RELEASES=(ubuntu-24.04)\n", "\nEXTRA_MODULES=\n"},
+		own:                                   {"\nPACKAGES_RUNTIME=('containerd.io=2.3.*')\n", " kubectl containerd.io)\n"},
+		"controlPlane: {" + own + "}":         {"\nPACKAGES_RUNTIME=(containerd runc)\n", "\nPACKAGES_HOLD=(kubelet kubeadm kubectl)\n"},
+		"worker: {system: {modules: [drbd]}}": {"\nMODULES=(drbd)\n", " prepare_extra-modules "},
+	} {
+		scripts, _ := scriptsOf(t, begin+"  profile: ubuntu2404-containerd\n  "+more+
+			"\n  nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}, {name: w1, role: worker}]\n")
+		for _, text := range want {
+			if !strings.Contains(string(scripts[0].Text), text) {
+				t.Errorf("%s: the script lacks %q", more, text)
+			}
+		}
+	}
+}

@@ -35,6 +35,7 @@ func imageOf(machines []plan.Machine, pull []string) *image {
 		i.settings["HOSTS"] = append(i.settings["HOSTS"], h.Address.V.String()+" "+strings.Join(decode.Strings(h.Names), " "))
 	}
 	i.choosePackages(installing)
+	i.chooseModules(installing)
 	i.chooseFiles()
 	i.settings["NEEDED_IMAGES"] = pull
 	if !i.pulls() {
@@ -76,6 +77,9 @@ func (i *image) choosePackages(machines []plan.Machine) {
 		i.settings[list] = slices.DeleteFunc(i.settings[list], func(name string) bool {
 			return wanted[name] < len(machines) && name != "keepalived"
 		})
+	}
+	i.chooseRuntime(machines)
+	for _, list := range packageLists {
 		later = slices.DeleteFunc(later, func(name string) bool { return name == "" || slices.Contains(i.settings[list], name) })
 	}
 	for n, name := range later {
@@ -87,6 +91,37 @@ func (i *image) choosePackages(machines []plan.Machine) {
 	if len(later) > 0 {
 		i.note("the first boot installs %s: the image has only the packages that all its machines install by name",
 			strings.Join(slices.Compact(later), ", "))
+	}
+}
+
+// chooseRuntime takes the profile's runtime if the machines have different ones, because the script needs one to pull.
+func (i *image) chooseRuntime(machines []plan.Machine) {
+	p := i.model.Profile.Packages
+	chosenBy := func(m plan.Machine) []string {
+		_, chosen := p.RuntimeWith(decode.Strings(m.Target.Packages.Extra))
+		return slices.Sorted(slices.Values(chosen))
+	}
+	if !slices.ContainsFunc(machines, func(m plan.Machine) bool { return !slices.Equal(chosenBy(m), chosenBy(i.model)) }) {
+		return
+	}
+	kept, chosen := p.RuntimeWith(i.settings["PACKAGES_EXTRA"])
+	for n, name := range kept {
+		kept[n] = i.model.Version.Fill(name)
+	}
+	i.settings["PACKAGES_RUNTIME"] = append(kept, chosen...)
+	i.settings["PACKAGES_HOLD"] = decode.Strings(p.Hold)
+}
+
+// chooseModules takes the kernel modules of all machines. Their package does nothing on a machine that loads none of them.
+func (i *image) chooseModules(machines []plan.Machine) {
+	var modules []string
+	for _, m := range machines {
+		modules = append(modules, decode.Strings(m.Target.System.Modules)...)
+	}
+	slices.Sort(modules)
+	i.settings["MODULES"] = slices.Compact(modules)
+	if p := i.model.Profile.Packages; len(modules) > 0 && p.Manager.V == "apt" && p.KernelModules.Set {
+		i.settings["EXTRA_MODULES"] = []string{p.KernelModules.V}
 	}
 }
 

@@ -98,7 +98,9 @@ func (i *image) containerdImages(cri map[string]any) map[string]any {
 	if len(configs) > 0 {
 		registry["configs"] = configs
 	}
-	kept := map[string]any{"registry": registry}
+	// containerd 1.7 pins the pause image only when it pulls it. The kubelet deletes one that is not pinned.
+	kept := only(cri, "sandbox_image", "pinned_images", "max_concurrent_downloads", "image_pull_progress_timeout", "use_local_image_pull")
+	kept["registry"] = registry
 	if cri["snapshotter"] == "native" {
 		kept["snapshotter"] = "native"
 	}

@@ -17,7 +17,8 @@ const beginning = "#!/bin/bash\n# gen image made this script. "
 var ofFirstBoot = []string{"ARCHITECTURE", "BINARY_DIGESTS[]", "BINARY_EXTRACT[]", "BINARY_PATHS[]", "BINARY_URLS[]", "BIN_DIR",
 	"IMAGE_PATHS[]", "IMAGE_SHA256[]", "IMAGE_URLS[]", "KERNEL_MODULES", "KEY_FILES[]", "KEY_FINGERPRINTS[]", "KEY_URLS[]",
 	"KUBERNETES_VERSION", "PACKAGES_BASE[]", "PACKAGES_EXTRA[]", "PACKAGES_HOLD[]", "PACKAGES_KUBERNETES[]", "PACKAGES_RUNTIME[]",
-	"NEEDED_IMAGES[]", "RUNTIME", "RUNTIME_SERVICE", "SOURCES_KEPT[]", "SOURCES_OFF[]", "TIME_SERVICE"}
+	"NEEDED_IMAGES[]", "RUNTIME", "RUNTIME_SERVICE", "SOURCES_KEPT[]", "SOURCES_OFF[]", "TIME_SERVICE", "TIME_OTHERS[]", "TIME_PACKAGE",
+	"EXTRA_MODULES", "MODULES[]", "OS_RELEASES[]"}
 
 // script returns the text of the script.
 func (i *image) script() ([]byte, error) {
@@ -91,6 +92,7 @@ func (i *image) steps() []templates.Step {
 	conditions := map[string]bool{
 		"prepare/image-sources":  has("SOURCES_OFF"),
 		"prepare/packages-apt":   manager == "apt",
+		"prepare/extra-modules":  has("EXTRA_MODULES"),
 		"prepare/kernel-modules": manager == "yum" && has("KERNEL_MODULES"),
 		"prepare/packages-yum":   manager == "yum",
 		"prepare/binaries":       has("BINARY_PATHS"),

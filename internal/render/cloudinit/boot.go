@@ -199,7 +199,11 @@ type boot struct {
 
 // readBoot reads the commands of repairCommand and startCommands. It refuses any other command, and any order in
 // which the commands would do something else.
-func readBoot(bootCmd, runCmd []command) (boot, error) {
+func readBoot(doc userData) (boot, error) {
+	bootCmd, err := doc.withoutRename()
+	if err != nil {
+		return boot{}, err
+	}
 	b := boot{owners: map[string]string{}}
 	repair := shellCommand(repairScript, "repair")
 	if len(bootCmd) != 1 || !hasPrefix(bootCmd[0], repair) || len(bootCmd[0]) != len(repair)+5 {
@@ -222,7 +226,7 @@ func readBoot(bootCmd, runCmd []command) (boot, error) {
 		{command{"systemctl", "enable"}, &b.on},
 		{command{"systemctl", "start", "--no-block"}, &started},
 	}
-	rest, err := b.readOwners(runCmd)
+	rest, err := b.readOwners(doc.RunCmd)
 	if err != nil {
 		return boot{}, err
 	}

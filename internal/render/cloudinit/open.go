@@ -22,7 +22,7 @@ func Open(userData []byte) (outline []byte, files []node.File, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	b, err := readBoot(doc.BootCmd, doc.RunCmd)
+	b, err := readBoot(doc)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -61,6 +61,7 @@ type userData struct {
 	WriteFiles       []writeFile `yaml:"write_files"`
 	Hostname         text        `yaml:"hostname"`
 	FQDN             text        `yaml:"fqdn"`
+	PreferFQDN       *bool       `yaml:"prefer_fqdn_over_hostname"`
 	PreserveHostname *bool       `yaml:"preserve_hostname"`
 	ManageEtcHosts   *bool       `yaml:"manage_etc_hosts"`
 	Users            []user      `yaml:"users"`
@@ -134,9 +135,13 @@ func userDataOf(cfg node.Config) userData {
 	written := digest(files)
 	doc := userData{
 		ManageEtcHosts: new(bool), // Debian's cloud images would write /etc/hosts anew at every boot
+		PreferFQDN:     cfg.PreferFQDN,
 		Users:          usersOf(cfg.Users),
 		BootCmd:        []command{repairCommand(cfg, written)},
 		RunCmd:         startCommands(cfg, files, written),
+	}
+	if cfg.PreferFQDN != nil {
+		doc.BootCmd = append(doc.BootCmd, renameCommand)
 	}
 	if cfg.Hostname != "" {
 		// Both keys have the same value. From hostname alone cloud-init takes only the first label on Debian. On
@@ -189,6 +194,9 @@ func (doc userData) marshal() (to []byte, err error) {
 	}
 	if doc.FQDN != "" {
 		to = appendYAML(to, "fqdn: ", doc.FQDN)
+	}
+	if doc.PreferFQDN != nil {
+		to = fmt.Appendf(to, "prefer_fqdn_over_hostname: %t\n", *doc.PreferFQDN)
 	}
 	if doc.PreserveHostname != nil {
 		to = fmt.Appendf(to, "preserve_hostname: %t\n", *doc.PreserveHostname)

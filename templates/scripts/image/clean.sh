@@ -12,11 +12,13 @@ forget_records() {
 # erase: erases what find_erased names. An empty machine-id is made anew at the next start, and unlike a missing one it
 # does not make systemd enable all units by their presets.
 erase() {
+  local file
   if booted; then systemctl stop systemd-random-seed.service || :; fi # or else it writes a seed at the shutdown
   if mountpoint -q /etc/machine-id; then umount /etc/machine-id; fi
   find_erased
   rm -rf --one-file-system "${REMOVED[@]}"
   truncate -s0 "${EMPTIED[@]}"
+  for file in "${EDITED[@]}"; do lines_of others "$file" | atomic_write "$file" "$(stat -Lc %a "$file")"; done
   echo localhost >/etc/hostname
   if [[ -e /etc/iscsi/initiatorname.iscsi ]]; then echo GenerateName=yes >/etc/iscsi/initiatorname.iscsi; fi
 }

@@ -2,9 +2,11 @@
 # Says what is erased from an image. The step clean erases it, and the script lists it when it refuses a machine.
 
 # find_erased: sets REMOVED to the files and folders that are deleted, and EMPTIED to the files that lose their contents.
+# EDITED are files of cloud-init that lose their key network.
 find_erased() {
   local file
   REMOVED=()
+  EDITED=()
   EMPTIED=(/etc/machine-id /etc/hostname)
   if booted; then find_builder; fi
   find_identity
@@ -55,8 +57,9 @@ find_cloud_init() {
     /etc/netplan/{50-cloud-init,00-installer-config*}.yaml /etc/network/interfaces.d/50-cloud-init* /etc/systemd/network/10-cloud-init-* \
     /etc/NetworkManager/system-connections/cloud-init-* /etc/udev/rules.d/70-persistent-net.rules /etc/ssh/sshd_config.d/50-cloud-init.conf
   # Installers and people give this file many names. With it a clone, which lacks the files above, has no network.
-  for path in /etc/cloud/cloud.cfg.d/*.cfg; do
-    if switches_network_off "$path"; then removes "$path"; fi
+  for path in /etc/cloud/cloud.cfg /etc/cloud/cloud.cfg.d/*.cfg; do
+    switches_network_off "$path" || continue
+    if [[ $(lines_of others "$path" | bare) ]]; then EDITED+=("$path"); else removes "$path"; fi
   done
   for path in /etc/sysconfig/network-scripts/*; do
     if grep -qs 'Created by cloud-init' "$path"; then removes "$path"; fi
@@ -70,11 +73,24 @@ list_erased() {
   for file in "${REMOVED[@]}" "${EMPTIED[@]}"; do
     if [[ $file != /var/log/* ]]; then printf '%q\n' "$file"; fi
   done
+  for file in "${EDITED[@]}"; do printf 'the key network in %q\n' "$file"; done
   echo "all logs in /var/log"
   echo "the package manager's lists and caches"
 }
 
-# switches_network_off FILE: FILE has cloud-init's setting network: {config: disabled}, in any style, and no other.
-switches_network_off() {
-  [[ -f $1 && $(sed 's/#.*//; /^---/d' "$1" | tr -d " \t\r\n{}\"'") == network:config:disabled ]]
+# lines_of network|others FILE: prints the lines of a YAML file that belong to its key network, or all others.
+lines_of() {
+  local line part=others key='^[^[:space:]#}]' network="^[\"']?network[\"']? *:"
+  if [[ $(bare <"$2") == network:config:disabled ]]; then part=network key=$network; fi # it may be indented, or JSON
+  while IFS= read -r line || [[ $line ]]; do
+    if [[ $line =~ $key ]]; then part=others; fi
+    if [[ $line =~ $network ]]; then part=network; fi
+    if [[ $part == "$1" ]]; then printf '%s\n' "$line"; fi
+  done <"$2"
 }
+
+# bare: prints YAML without its comments and its style.
+bare() { sed 's/#.*//; /^---/d' | tr -d " \t\r\n{}\"'"; }
+
+# switches_network_off FILE: FILE has cloud-init's setting network: {config: disabled}, in any style.
+switches_network_off() { [[ -f $1 && $(lines_of network "$1" | bare) == *config:disabled* ]]; }

@@ -30,9 +30,5 @@ run_step() {
   run_yum install kernel "$KERNEL_MODULES"
   rm -f "$MARK"
   if [[ $BAKES ]]; then return; fi # the image's machines start with the new kernel
-  if [[ $BOOT_LOADER ]]; then set_arguments; fi # so that the machine need not restart again for them
-  commit kernel.restarted
-  say "$LABEL: restarting with the newest kernel, since there are no modules for $running any more"
-  systemctl --no-block reboot
-  sleep infinity
+  restart_with_newest_kernel
 }

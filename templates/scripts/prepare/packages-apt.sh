@@ -2,43 +2,20 @@
 step "installing packages with apt" \
   "the package sources must be reachable (system.proxy) and hold the versions that the spec asks for; see apt-get update, apt-cache policy"
 shows '^(Get:[0-9]+|(Unpacking|Setting up) [^ ]+)' "$RUN/packages.out"
+advises ' (Conflicts|Breaks):' "two packages cannot be installed together: take the one that apt names out of packages.extra"
+advises 'Held packages were changed' "the image holds a package that has to change: see apt-mark showhold, and run apt-mark unhold"
 
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 # This file exists while packages are installed. If it exists at the start of the step, the last run was interrupted.
 MARK=$STATE/packages.started
-WANTED=("${PACKAGES_BASE[@]}" "${PACKAGES_RUNTIME[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}")
+find_time_service
+BASE=()
+for package in "${PACKAGES_BASE[@]}"; do
+  if [[ $package != "$TIME_PACKAGE" || ! $TIME_KEPT ]]; then BASE+=("$package"); fi
+done
+WANTED=("${BASE[@]}" "${PACKAGES_RUNTIME[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}")
 
 held() { [[ $(dpkg-query -W -f '${db:Status-Want}' "$1" 2>/dev/null) == hold ]]; }
-
-# unlocked COMMAND...: runs the command again while another program, such as the daily upgrade, holds a lock. apt
-# itself waits only for dpkg's lock.
-unlocked() {
-  local rc end=$((SECONDS + 2 * WAIT))
-  while :; do
-    rc=0
-    "$@" >"$RUN/packages.out" 2>&1 || rc=$?
-    cat "$RUN/packages.out"
-    ((rc)) && grep -Eiq 'could not get lock|locked by another process' "$RUN/packages.out" && ((SECONDS < end)) || return $rc
-    waiting "another program that holds the lock of the package manager"
-    sleep "$POLL"
-  done
-}
-
-# update: runs apt-get update. If the clock is not synchronised, the dates of the package lists are not checked, only
-# their signatures.
-update() {
-  local flags=() rc
-  synchronised || flags=(-o Acquire::Check-Date=false)
-  unlocked apt-get -q "${flags[@]}" update && rc=0 || rc=$?
-  grep '^[EW]:' "$RUN/packages.out" >"$RUN/sources.out" || :
-  return "$rc"
-}
-
-# apt_install NAME...: installs packages. Configuration files that exist stay, because the document may have written
-# them.
-apt_install() {
-  unlocked apt-get -q -y -o DPkg::Lock::Timeout="$WAIT" -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install "$@"
-}
 
 # complete: finishes packages of an interrupted run. dpkg cannot configure them by itself if their dependencies are
 # missing.
@@ -61,13 +38,30 @@ renew_conffiles() {
   fi
 }
 
+# provided: prints the names that the spec's own packages provide, one on a line.
+provided() {
+  if ((${#PACKAGES_EXTRA[@]} == 0)); then return; fi
+  apt-cache show --no-all-versions "${PACKAGES_EXTRA[@]}" 2>/dev/null | sed -n 's/^Provides: //p' | sed 's/ ([^)]*)//g; s/, /\n/g' || :
+}
+
+# install_all: a package of the spec takes the place of those of the profile whose names it provides. Mostly it also
+# conflicts with them.
+install_all() {
+  local name names=() replaced
+  replaced=$(provided)
+  for name in "${BASE[@]}" "${PACKAGES_RUNTIME[@]}"; do grep -qxF "$name" <<<"$replaced" || names+=("$name"); done
+  install_missing "${names[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}"
+}
+
 # install_missing NAME...: installs only the packages that are missing, because apt would upgrade the others.
 install_missing() {
   local name names=() flags=()
   for name; do installed "$name" || names+=("$name"); done
   if [[ ${names[*]} == *=* ]]; then flags=(--allow-downgrades --allow-change-held-packages); fi
   if ((${#names[@]} == 0)); then return; fi
-  apt_install "${flags[@]}" "${names[@]}" || { cat "$RUN/sources.out" && return 1; } # a source may be the reason
+  if apt_install "${flags[@]}" "${names[@]}"; then return; fi
+  if [[ ! $(known_cause "$RUN/packages.out") ]]; then cat "$RUN/sources.out"; fi # a source may be the reason
+  return 1
 }
 
 done_already() {
@@ -89,18 +83,18 @@ run_step() {
     # Before the keys are there, update fails for their sources, but still updates the system's own. The keys are
     # downloaded with HTTPS, so the clock has to be right, and PACKAGES_BASE has the time service.
     if ! { installed ca-certificates && installed curl && installed gpg && unit_exists "$TIME_SERVICE"; }; then
-      update || :
+      apt_update || :
       complete
-      install_missing ca-certificates curl gpg "${PACKAGES_BASE[@]}"
+      install_missing ca-certificates curl gpg "${BASE[@]}"
     fi
     accept_keys
   fi
   # A source that is gone does not stop the step. Backports, for example, leave the mirrors long before their system's
   # end. If a package was only there, its installation fails later.
-  update || drop_expired_keys "$RUN/packages.out"
+  apt_update || drop_expired_keys "$RUN/packages.out"
   complete
   renew_conffiles
-  install_missing "${WANTED[@]}"
+  install_all
   if ((${#PACKAGES_HOLD[@]})); then apt-mark hold "${PACKAGES_HOLD[@]}"; fi
   sync
   rm -f "$MARK"

@@ -2,6 +2,7 @@
 step "installing packages with yum" \
   "the package sources must be reachable (system.proxy) and hold the versions that the spec asks for; see yum list --showduplicates"
 shows "$YUM_PROGRESS"
+advises ' conflicts with ' "two packages cannot be installed together: take the one that yum names out of packages.extra"
 
 WANTED=("${PACKAGES_BASE[@]}" "${PACKAGES_RUNTIME[@]}" "${PACKAGES_KUBERNETES[@]}" "${PACKAGES_EXTRA[@]}")
 

@@ -1,0 +1,23 @@
+package plan
+
+import "muster/internal/spec"
+
+// planCloud lets a cloud's controller find the machine's server: by its ID, and for a pool by its name too.
+func (m *machine) planCloud() {
+	if m.asksProviderID() {
+		m.conf.set("CLOUD", m.Platform.V)
+	}
+	// cloud-init's default differs by system: Enterprise Linux takes burst-1.novalocal, and Ubuntu burst-1.
+	if platform := spec.Platforms[m.Platform.V]; m.Pool != nil && platform.IsCloud() && m.profile.Format.V == "cloud-init" {
+		m.config.PreferFQDN = new(platform.NamesByFQDN)
+	}
+}
+
+// asksProviderID reports whether the first boot takes the kubelet's providerID from the platform's metadata.
+func (m *machine) asksProviderID() bool {
+	if !m.HasCloudProvider() || !spec.Platforms[m.Platform.V].GivesProviderID {
+		return false
+	}
+	own, _ := m.Cluster.KubeletSetting(m.Target, "providerID").V.(string)
+	return own == "" || spec.IsTemplate(own)
+}

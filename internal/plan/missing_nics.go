@@ -1,0 +1,30 @@
+package plan
+
+import (
+	"cmp"
+	"path"
+
+	"muster/internal/node"
+	"muster/internal/spec"
+	"muster/templates"
+)
+
+// planMissingNICs lets the machine say if it lacks a NIC of the spec. That is a unit and no step: steps wait for the
+// network, and a machine that lacks only one NIC of a bond still joins. A cloud sets up the network itself.
+func (m *machine) planMissingNICs(ethernets []node.Ethernet) {
+	if spec.Platforms[m.Platform.V].IsCloud() {
+		return
+	}
+	var nics []string
+	for _, e := range ethernets {
+		if !e.Optional {
+			nics = append(nics, cmp.Or(e.MAC, e.Name))
+		}
+	}
+	m.conf.setList("NICS", nics)
+	script := path.Join(m.profile.Paths.Scripts.V, path.Base(templates.MissingNICsTemplate))
+	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.MissingNICs(), Template: templates.MissingNICsTemplate})
+	m.addUnit(node.Unit{Name: "muster-nics.service", Enabled: new(true),
+		Contents: "[Unit]\nDescription=Muster: report missing NICs\nConditionPathExists=!" + templates.SetUp + "\n\n" +
+			"[Service]\nExecStart=/bin/bash " + script + "\n\n[Install]\nWantedBy=multi-user.target\n"})
+}
