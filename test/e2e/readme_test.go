@@ -19,7 +19,7 @@ import (
 // plainRoot is Debian 12 without containerd and Kubernetes.
 const plainRoot = build + "/plain/root"
 
-// The README's spec as gen init writes it, on a machine that is a container and has only Debian. At its first boot it
+// The README's spec as gen init writes it for Debian, on a container that has only that system. At its first boot it
 // installs Debian's containerd and the newest Kubernetes, and pulls the images. A server of the test answers for all
 // sites, so the key of the packages is the test's.
 func TestPlain_FirstScreen(t *testing.T) {
@@ -87,10 +87,10 @@ func inContainer(t testing.TB, text, mirrored string) map[string]any {
 		minor, strings.TrimSpace(string(fingerprint))))).(map[string]any)
 }
 
-// initSingle returns the spec of the README's command.
+// initSingle returns the spec of the README's command, with the profile of the test's machine.
 func initSingle(t testing.TB, home string) string {
 	t.Helper()
-	return genInit(t, home, readmeCommand(t, "gen init")[2:5]...)
+	return genInit(t, home, append(readmeCommand(t, "gen init")[2:4], "debian12-containerd")...)
 }
 
 // genInit returns the spec that gen init writes for a user with a new SSH key in a home folder.
