@@ -123,7 +123,7 @@ func TestAdviceOfApt(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ conf, before, want string }{
 		"conflict":            {"PACKAGES_EXTRA=(large rival)", "", "two packages cannot be installed together"},
-		"held":                {"PACKAGES_BASE=(systemd-timesyncd)", "", "the image holds a package"},
+		"held":                {"PACKAGES_BASE=(systemd-timesyncd)", "", "run apt-mark unhold"},
 		"no room to download": {"PACKAGES_EXTRA=(large)", "mount -t tmpfs -o size=16k full /var/cache/apt/archives", "a disk is full"},
 		"no room to unpack": {"PACKAGES_EXTRA=(large) OS_RELEASES=(ubuntu-24.04)", "mount -t tmpfs -o size=16k full /opt",
 			"make the disk larger. Note that this system is debian-12, and the profile is for ubuntu-24.04"},

@@ -2,8 +2,8 @@
 step "installing packages with apt" \
   "the package sources must be reachable (system.proxy) and hold the versions that the spec asks for; see apt-get update, apt-cache policy"
 shows '^(Get:[0-9]+|(Unpacking|Setting up) [^ ]+)' "$RUN/packages.out"
-advises ' (Conflicts|Breaks):' "two packages cannot be installed together: take the one that apt names out of packages.extra"
-advises 'Held packages were changed' "the image holds a package that has to change: see apt-mark showhold, and run apt-mark unhold"
+advises ' (Conflicts|Breaks):|Held packages were changed' \
+  "two packages cannot be installed together: take one out of packages.extra, or if the image holds one, run apt-mark unhold"
 
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 # This file exists while packages are installed. If it exists at the start of the step, the last run was interrupted.
