@@ -434,6 +434,31 @@ func TestControlPlaneComesLater(t *testing.T) {
 	}
 }
 
+// A control plane with another key of encryption at rest says so in the status, and joins when it has the cluster's.
+func TestJoinWaitsForTheKeyOfEncryption(t *testing.T) {
+	s := newSite(t, 2)
+	first, later := s.planes[0], s.planes[1]
+	// The machines share one file system, but each reads the alias of its own NIC here.
+	const path = "/sys/class/net/eth0/ifalias"
+	setKey := func(p *plane, key string) { s.must(ip("-n " + p.space() + " link set eth0 alias secret:" + key)) }
+	setKey(first, keyA)
+	setKey(later, keyB)
+	first.configure(s.planes[:1])
+	first.power()
+	s.joined(first)
+	putOrRemove(t, first.file("kubernetes/manifests/kube-apiserver.yaml"), "- --encryption-provider-config="+path)
+	later.power()
+	s.eventually(patience, "the cause", func() error {
+		report, err := s.status()
+		if err == nil && !strings.Contains(fmt.Sprint(report.Nodes), path+" (encryption-provider-config) has other keys") {
+			return fmt.Errorf("the nodes are %+v", report.Nodes)
+		}
+		return err
+	})
+	setKey(later, keyA)
+	s.allJoined()
+}
+
 // TestRebuiltStore: if all control planes lose the store, it is made again from the running cluster. Its init is
 // committed, and the nodes' credentials are used up. The same happens if the rendezvous was removed with everything
 // that it knew, and is brought back.

@@ -190,11 +190,7 @@ func machineID() (string, error) {
 	return hex.EncodeToString(sum[:16]), nil
 }
 
-func newAgent(cfg config.Config, creds credentials, clock clock, m *machine) (*agent.Agent, error) {
-	api, err := creds.client(cfg)
-	if err != nil {
-		return nil, err
-	}
+func newAgent(cfg config.Config, api agent.API, clock clock, m *machine) (*agent.Agent, error) {
 	id, err := machineID()
 	if err != nil {
 		return nil, err

@@ -26,7 +26,11 @@ func withAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm []st
 	}
 	m := newMachine(cfg, kubeadm, out)
 	m.founds = !joins
-	a, err := newAgent(cfg, creds, clock, m)
+	api, err := creds.client(cfg)
+	if err != nil {
+		return err
+	}
+	a, err := newAgent(cfg, api, clock, m)
 	if err != nil {
 		return err
 	}
@@ -36,6 +40,9 @@ func withAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm []st
 		return err
 	}
 	if mark.SHA256 == "" {
+		if joins {
+			m.prepare = func() error { return m.checkEncryption(ctx, api.Encryption) }
+		}
 		return do(a)
 	}
 	if plane.Waits() {

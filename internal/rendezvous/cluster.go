@@ -48,6 +48,8 @@ type Cluster interface {
 	RemoveEtcdMember(ctx context.Context, id string) error
 	// Certificates writes the shared certificates and keys of the cluster as one stream.
 	Certificates(ctx context.Context, w io.Writer) error
+	// Encryption describes the file with which this machine's API server encrypts, unless Certificates sends that file.
+	Encryption(ctx context.Context) (Encryption, error)
 }
 
 // ErrNoCluster says that this machine is not, or not yet, a control plane of a running cluster.

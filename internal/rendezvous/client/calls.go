@@ -53,6 +53,11 @@ func (c *Client) Certificates(ctx context.Context, held rendezvous.Held, w io.Wr
 	return err
 }
 
+// Encryption describes the EncryptionConfiguration of a control plane that is in the cluster.
+func (c *Client) Encryption(ctx context.Context) (rendezvous.Encryption, error) {
+	return get[rendezvous.Encryption](ctx, c, "/v1/encryption")
+}
+
 // Enrol returns the kubeconfig with which the node finds the cluster.
 func (c *Client) Enrol(ctx context.Context, claim rendezvous.Claim, held *rendezvous.Held) ([]byte, error) {
 	return c.call(ctx, http.MethodPost, "/v1/enrol", rendezvous.Enrolment{Claim: claim, Held: held})

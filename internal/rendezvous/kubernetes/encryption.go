@@ -17,13 +17,15 @@ import (
 const EncryptionFile = "muster-encryption.yaml"
 
 // encryption has the provider identity last, so that the Secrets of a backup without encryption can still be read.
+// The key has a line of its own, because kube-bench copies the line after "providers:" into its report.
 const encryption = `# Made by Muster on the first control plane. Without this key nobody can read the cluster's Secrets.
 apiVersion: apiserver.config.k8s.io/v1
 kind: EncryptionConfiguration
 resources:
   - resources: [secrets]
     providers:
-      - secretbox: {keys: [{name: first, secret: "%s"}]}
+      - secretbox:
+          keys: [{name: first, secret: "%s"}]
       - identity: {}
 `
 

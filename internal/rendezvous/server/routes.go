@@ -52,6 +52,7 @@ func (s *Server) routes() http.Handler {
 	handle("POST /v1/leases/join/renew", lease(s.Service.RenewJoin))
 	handle("POST /v1/leases/join/release", lease(s.Service.ReleaseJoin))
 	handle("POST /v1/certificates", s.certificates)
+	handle("GET /v1/encryption", s.encryption)
 	handle("POST /v1/operator/reopen", s.reopen)
 	handle("POST /v1/operator/revoke", s.revoke)
 	handle("POST /v1/operator/access", s.access)
@@ -241,6 +242,8 @@ func (s *Server) certificates(r request) (any, error) {
 	err = s.Service.Certificates(r.Context(), r.id, body, &b)
 	return b.Bytes(), err
 }
+
+func (s *Server) encryption(r request) (any, error) { return s.Service.Encryption(r.Context(), r.id) }
 
 func (s *Server) reopen(r request) (any, error) {
 	node := func(ctx context.Context, id rendezvous.Identity, asked rendezvous.OperatorRequest) error {

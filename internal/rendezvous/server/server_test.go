@@ -554,6 +554,7 @@ func TestWhoMayCallWhat(t *testing.T) {
 		{"POST", "/v1/leases/join/renew", held, "plane"},
 		{"POST", "/v1/leases/join/release", held, "plane"},
 		{"POST", "/v1/certificates", held, "plane"},
+		{"GET", "/v1/encryption", "", "plane"},
 		{"GET", "/v1/membership", "", "plane"},
 		{"POST", "/v1/membership/admit", `{"uid":"u","id":1,"address":"a:1"}`, "plane"},
 		{"POST", "/v1/membership/confirm", `{"uid":"u"}`, "plane"},

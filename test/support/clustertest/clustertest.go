@@ -441,3 +441,9 @@ func (v View) Certificates(ctx context.Context, w io.Writer) error {
 	_, err = io.WriteString(w, k.id)
 	return err
 }
+
+// Encryption implements rendezvous.Cluster.
+func (v View) Encryption(ctx context.Context) (rendezvous.Encryption, error) {
+	_, err := v.enter(ctx)
+	return rendezvous.Encryption{}, err
+}

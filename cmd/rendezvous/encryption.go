@@ -1,0 +1,26 @@
+package main
+
+import (
+	"context"
+	"fmt"
+
+	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/kubernetes"
+)
+
+// checkEncryption runs before kubeadm join, which takes the API server's flags from the cluster and not their files.
+func (m *machine) checkEncryption(ctx context.Context, ask func(context.Context) (rendezvous.Encryption, error)) error {
+	theirs, err := ask(ctx)
+	if rendezvous.LacksCall(err) {
+		m.Say("encryption at rest is not compared with the cluster's, whose rendezvous is an older release")
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("asking for the cluster's encryption at rest: %w", err)
+	}
+	warning, err := kubernetes.CompareEncryption(theirs)
+	if warning != "" {
+		m.Say(warning)
+	}
+	return err
+}

@@ -1,0 +1,99 @@
+package kubernetes
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"muster/internal/rendezvous"
+)
+
+// Encryption implements rendezvous.Cluster. A file that cannot be read here must not keep others from joining: they may
+// be meant to replace this machine.
+func (c *Cluster) Encryption(context.Context) (rendezvous.Encryption, error) {
+	if !c.Joined() {
+		return rendezvous.Encryption{}, rendezvous.ErrNoCluster
+	}
+	manifest, err := c.Manifest()
+	if err != nil {
+		return rendezvous.Encryption{Unknown: err.Error()}, nil
+	}
+	if manifest.EncryptionFile == "" || manifest.EncryptionFile == filepath.Join(c.PKI, EncryptionFile) {
+		return rendezvous.Encryption{}, nil
+	}
+	found, err := describeEncryption(manifest.EncryptionFile)
+	if err != nil {
+		return rendezvous.Encryption{Unknown: err.Error()}, nil
+	}
+	return found, nil
+}
+
+var (
+	word = regexp.MustCompile(`[\w+/=*][-\w+/=*.]*`)
+	// keyOrProvider has the key as its second group, if that is plain base64 of the length of a key.
+	keyOrProvider = regexp.MustCompile(`\b(identity|kms|secret)["']?\s*:(?:\s*["']?` +
+		`([\w+/]{22}==|[\w+/]{43}=|[\w+/]{32})(?:["',}]|\s+[-}]|\s+\w+:|\s*$))?`)
+)
+
+// describeEncryption has no parser of YAML, for the reason that parseKubeconfig gives.
+func describeEncryption(file string) (rendezvous.Encryption, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return rendezvous.Encryption{}, err
+	}
+	text := comment.ReplaceAllString(string(data), "")
+	words := strings.Join(word.FindAllString(text, -1), " ")
+	return rendezvous.Encryption{File: file, Digest: digestOf(words), Keys: keysIn(text)}, nil
+}
+
+func digestOf(text string) string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte("muster encryption\x00"+text)))
+}
+
+func keysIn(text string) (keys []string) {
+	for _, match := range keyOrProvider.FindAllStringSubmatch(text, -1) {
+		switch {
+		case match[1] != "secret":
+			keys = append(keys, match[1])
+		case match[2] == "": // such as an anchor or a block
+			return nil
+		default:
+			keys = append(keys, digestOf(match[2]))
+		}
+	}
+	return keys
+}
+
+// CompareEncryption compares this machine's file with that of the cluster. It fails if it is certain that the API server
+// would not start, or that one could not read what the other writes. Other differences are a warning, because files
+// differ while a key is rotated.
+func CompareEncryption(theirs rendezvous.Encryption) (warning string, err error) {
+	if theirs.Unknown != "" {
+		return "encryption at rest is not compared with the cluster's, whose control plane says: " + theirs.Unknown, nil
+	}
+	if theirs.File == "" {
+		return "", nil
+	}
+	const wayOut = "copy that file from a control plane that runs, and write it into the spec too"
+	ours, err := describeEncryption(theirs.File)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("the cluster's API servers need their encryption-provider-config: %w; %s", err, wayOut)
+	case ours.Digest == theirs.Digest:
+		return "", nil
+	case lacksFirst(ours.Keys, theirs.Keys), lacksFirst(theirs.Keys, ours.Keys):
+		return "", fmt.Errorf("%s (encryption-provider-config) has other keys than on the cluster's control planes, so they could "+
+			"not read each other's Secrets; %s", theirs.File, wayOut)
+	}
+	return fmt.Sprintf("%s (encryption-provider-config) differs from that of the cluster's control planes; unless you are rotating "+
+		"its keys, %s", theirs.File, wayOut), nil
+}
+
+func lacksFirst(reader, writer []string) bool {
+	return len(reader) > 0 && len(writer) > 0 && !slices.Contains(reader, writer[0])
+}
