@@ -19,9 +19,7 @@ func inFolder(t *testing.T, folder, commands string, libraries ...string) (strin
 	t.Helper()
 	var text string
 	for _, name := range libraries {
-		library, err := FS.ReadFile("scripts/" + name)
-		must(t, err)
-		text += strings.NewReplacer("/var/lib/", "./", "/etc/", "./etc/").Replace(string(library))
+		text += relocated(t, name)
 	}
 	bash := exec.Command("bash", "-ec", text+"sync() { :; }\n"+commands)
 	bash.Dir = folder
