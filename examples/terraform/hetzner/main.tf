@@ -33,6 +33,12 @@ variable "server_types" {
   default     = { amd64 = "cx23", arm64 = "cax11" }
 }
 
+variable "image_profiles" {
+  description = "The profiles that fit the image, as cluster.yaml names them"
+  type        = set(string)
+  default     = ["ubuntu2404-containerd"]
+}
+
 locals {
   out      = "${path.module}/out"
   manifest = jsondecode(file("${local.out}/manifest.json"))
@@ -115,6 +121,10 @@ output "via" {
   precondition {
     condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
     error_message = "cluster.yaml has changed since gen wrote out/: run gen again."
+  }
+  precondition {
+    condition     = alltrue([for m in local.manifest.machines : contains(var.image_profiles, m.profile)])
+    error_message = "cluster.yaml has a profile that the image is not known to fit: choose that system's image, and list the profile in the variable image_profiles."
   }
   precondition {
     condition     = alltrue([for m in local.manifest.machines : m.address != null])

@@ -21,6 +21,12 @@ variable "storage_pool" {
   default     = "default"
 }
 
+variable "image_profiles" {
+  description = "The profiles that fit the image, as cluster.yaml names them"
+  type        = set(string)
+  default     = ["ubuntu2404-containerd"]
+}
+
 locals {
   out      = "${path.module}/out"
   manifest = jsondecode(file("${local.out}/manifest.json"))
@@ -134,6 +140,14 @@ output "addresses" {
   precondition {
     condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
     error_message = "cluster.yaml has changed since gen wrote out/: run gen again."
+  }
+  precondition {
+    condition     = alltrue([for m in local.manifest.machines : contains(var.image_profiles, m.profile)])
+    error_message = "cluster.yaml has a profile that the image is not known to fit: choose that system's image, and list the profile in the variable image_profiles."
+  }
+  precondition {
+    condition     = alltrue([for m in local.manifest.machines : m.architecture == "amd64"])
+    error_message = "The image and the machines of this example are amd64: take architecture out of cluster.yaml."
   }
   precondition {
     condition     = alltrue([for m in local.manifest.machines : m.seedISO != null])

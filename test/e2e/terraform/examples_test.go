@@ -123,6 +123,7 @@ func TestExamples(t *testing.T) {
 			c.wantNoSecret("the plan without ignore_changes", text, secrets)
 			c.write("main.tf", guarded)
 
+			e.checkImageGuard(c)
 			e.checkPoolGuard(c)
 		})
 	}
@@ -161,6 +162,24 @@ func (e example) checkPlatform(c *checkout, p *platform) {
 	if !slices.Equal(p.open, open) {
 		c.t.Errorf("the firewall lets in %q, want %q", p.open, open)
 	}
+}
+
+// checkImageGuard gives one machine a boot config that is not for the example's image.
+func (e example) checkImageGuard(c *checkout) {
+	spec := c.read("cluster.yaml")
+	change := func(key string) {
+		c.write("cluster.yaml", strings.Replace(spec, "{name: new,", "{name: new, "+key+",", 1))
+		c.render()
+	}
+	change("profile: rocky9-containerd")
+	c.refusesToPlan("image_profiles")
+	c.tofu("plan", "-refresh=false", "-var", `image_profiles=["ubuntu2404-containerd","rocky9-containerd"]`)
+	if !e.public {
+		change("architecture: arm64")
+		c.refusesToPlan("are amd64")
+	}
+	c.write("cluster.yaml", spec)
+	c.render()
 }
 
 // checkPoolGuard asks for machines that could not join.
