@@ -140,6 +140,10 @@ func (g *generator) isAboutWithheld(place string) bool {
 	})
 }
 
+// InSubmodule is an answer of Options.KeptOut: fewer people may read a submodule than the repository around it. It does
+// not refuse a profile, because teams share their profiles that way.
+const InSubmodule = "it is in a submodule"
+
 // refuseKeptOutProfiles is for golden files. They show what a profile says, and no placeholder can stand for one.
 func (g *generator) refuseKeptOutProfiles() {
 	asked := map[string]bool{}
@@ -154,7 +158,7 @@ func (g *generator) refuseKeptOutProfiles() {
 			if isBuiltin(strings.TrimPrefix(file, "built-in "), data) {
 				continue
 			}
-			if why := g.keptOut(file); why != "" {
+			if why := g.keptOut(file); why != "" && why != InSubmodule {
 				g.problems.ProgramErrorf(name.At, "commit the profile, and move its secrets to files of the spec",
 					"golden files would show what %s says, although %s", file, why)
 			}

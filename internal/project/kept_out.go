@@ -2,6 +2,7 @@ package project
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"sync"
 
 	"muster/internal/base/problem"
+	"muster/internal/generate"
 )
 
 // keeper asks git which files people keep out of the repository of a spec. The answers do not depend on whether a file
@@ -40,19 +42,22 @@ func (k *keeper) why(file string) string {
 	k.mutex.Lock()
 	defer k.mutex.Unlock()
 	ways := waysTo(file)
+	inSubmodule := ""
 	for _, way := range ways {
 		why, err := k.ask(file, way)
 		if err != nil && k.unanswered == nil {
 			k.unanswered = fmt.Errorf("git cannot tell whether it ignores %s: %w", file, err)
 		}
-		if why != "" {
+		if why == generate.InSubmodule { // each other reason says more
+			inSubmodule = why
+		} else if why != "" {
 			return why
 		}
 	}
 	if k.top != "" && !isBelow(ways[len(ways)-1], k.top) {
 		return "it is outside of the git repository"
 	}
-	return ""
+	return inSubmodule
 }
 
 // explain says that git did not answer, which may be why a file that a clone lacks is an error.
@@ -70,12 +75,14 @@ func (k *keeper) ask(file, way string) (string, error) {
 	if repositoryAround(way) == "" {
 		return k.askWithoutRepository(file, way)
 	}
+	nested := ""
 	for top := repositoryAround(way); top != ""; top = repositoryAround(way) {
 		why, err := k.askRepository(file, way, top)
 		if why != "" || err != nil || k.top == "" || top == k.top {
-			return why, err
+			return cmp.Or(why, nested), err
 		}
 		way = top
+		nested = generate.InSubmodule
 	}
 	return "", nil
 }
@@ -112,6 +119,13 @@ func (k *keeper) askRepository(file, way, top string, options ...string) (string
 	if strings.HasPrefix(below, ".git/") {
 		return "it is in git's own folder", nil
 	}
+	absent, err := k.isInAbsentSubmodule(top, below, options)
+	if err != nil {
+		return "", err
+	}
+	if absent {
+		return generate.InSubmodule, nil
+	}
 	question := "./" + below + "\x00" // a colon at the start would have a meaning
 	rule, err := git(k.ctx, top, question, append(options, "check-ignore", "--verbose", "-z", "--stdin")...)
 	if err != nil {
@@ -141,6 +155,20 @@ func (k *keeper) askRepository(file, way, top string, options ...string) (string
 		return "git stores it through the filter " + filter[2], nil
 	}
 	return "", nil
+}
+
+// isInAbsentSubmodule is for a clone without its submodules, which only the index knows.
+func (k *keeper) isInAbsentSubmodule(top, below string, options []string) (bool, error) {
+	first, _, inFolder := strings.Cut(below, "/")
+	if !inFolder {
+		return false, nil
+	}
+	entries, err := git(k.ctx, top, "", append(options, "--literal-pathspecs", "ls-files", "--stage", "-z", "--", first)...)
+	return slices.ContainsFunc(entries, func(entry string) bool {
+		const modeOfSubmodule = "160000 "
+		_, name, _ := strings.Cut(entry, "\t")
+		return strings.HasPrefix(entry, modeOfSubmodule) && strings.HasPrefix(below, name+"/")
+	}), err
 }
 
 // git returns the fields of git's answer. The exit code 1 is an empty answer.

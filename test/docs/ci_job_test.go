@@ -23,6 +23,7 @@ const ciRepository = `mkdir -p ~/tools/muster/bin ~/k8s && cd ~/k8s
 cp "$(command -v gen)" ~/tools/muster/bin && cp "$(command -v sops)" ~/tools && tar -C ~/tools -cf - muster | gzip -1 >~/tools/muster.tar.gz
 git init -q -b main && git config --global user.name Test && git config --global user.email test@example.com
 echo only-for-this-test >puller.txt
+echo '/golden export-ignore' >.gitattributes
 printf '#!/bin/sh\nrm -rf ~/delivered && cp -r "$1" ~/delivered\n' >deliver.sh && chmod +x deliver.sh
 fingerprint=$(gen secrets -secrets cluster.secrets)
 cat >cluster.yaml <<END
@@ -147,6 +148,13 @@ func TestCIJob(t *testing.T) {
 		job("push", key, 1, warning)
 		user("git reset -q --hard delivered")
 	}
+
+	// Other secrets would make machines for another cluster.
+	user("sed -i /secretsFingerprint/d cluster.yaml && gen golden && git commit -qam 'Drop the fingerprint'")
+	job("push", key, 1, "has no secretsFingerprint")
+	user("(cd && gen secrets -secrets other.secrets) >>cluster.yaml && gen golden && git commit -qam 'Take other secrets'")
+	job("push", key, 3, "has the golden files of the cluster")
+	user("git reset -q --hard delivered")
 
 	// A change that is meant goes through, and the next one stops again.
 	user("sed -i s/cp1/cp9/ cluster.yaml\n" + commandsOf(t, page, "A change that is meant")[0])

@@ -39,6 +39,10 @@ func (c change) warnings() []string {
 		all = append(all, fmt.Sprintf("the spec no longer has %s, which are at least half of the control planes: the cluster loses "+
 			"quorum if their machines go at once; take out one at a time, as docs/nodes.md says under "+
 			"\"Remove a control plane\"", problem.Names(gone)))
+	} else if len(gone) == 1 && len(c.before.planes) == 2 {
+		all = append(all, fmt.Sprintf("the spec no longer has %s, which is one of two control planes: the other one loses quorum if "+
+			"that machine goes before it has left etcd; take it out first, as docs/nodes.md says under "+
+			"\"Remove a control plane\"", gone[0]))
 	}
 	if names := c.unknownToHolders(); len(names) > 0 {
 		all = append(all, fmt.Sprintf("control planes that run do not know %s, so two machines would have the virtual IP at once; "+

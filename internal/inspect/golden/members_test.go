@@ -73,8 +73,9 @@ func TestDangers(t *testing.T) {
 		"audit comes":         {was: onePlane, is: kubernetes("audit: Metadata")},
 		"a comment":           {was: onePlane + ownKey("a"), is: onePlane + ownKey("a") + "          # a comment\n"},
 
-		"renamed":       {was: onePlane, is: strings.Replace(onePlane, "k8s", "cp", 1), want: "a second cluster"},
-		"most are gone": {was: threePlanes, is: onePlane, want: "no longer has b and c.*quorum"},
+		"renamed":            {was: onePlane, is: strings.Replace(onePlane, "k8s", "cp", 1), want: "a second cluster"},
+		"one of two is gone": {was: twoPlanes, is: onePlane, want: "no longer has b, which is one of two.*quorum"},
+		"most are gone":      {was: threePlanes, is: onePlane, want: "no longer has b and c.*quorum"},
 		"half are gone": {was: twoPlanes + "    - {name: c, role: control-plane, address: 10.0.0.3}\n" +
 			"    - {name: d, role: control-plane, address: 10.0.0.4}\n", is: twoPlanes, want: "no longer has c and d.*quorum"},
 		"podSubnet": {was: threePlanes, is: threePlanes + "  kubernetes: {networking: {podSubnet: 10.50.0.0/16}}\n",
