@@ -16,6 +16,7 @@ packages:
       baseURL: https://download.docker.com/linux/centos/10/$basearch/stable/
       gpgKeys: [{url: "https://download.docker.com/linux/centos/gpg", fingerprint: 060A61C51B558A7F742B77AAC52FEB6B621E9F35}]
 image:
+  cpuLevel: x86-64-v3
   sources:
     amd64:
       url: https://dl.rockylinux.org/pub/rocky/10/images/x86_64/Rocky-10-GenericCloud-Base.latest.x86_64.qcow2

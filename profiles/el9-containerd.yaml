@@ -59,6 +59,7 @@ files:
       [keyfile]
       unmanaged-devices=interface-name:kube-ipvs0;interface-name:cni0;interface-name:flannel*;interface-name:veth*
 image:
+  cpuLevel: x86-64-v2
   sources:
     amd64:
       url: https://dl.rockylinux.org/pub/rocky/9/images/x86_64/Rocky-9-GenericCloud.latest.x86_64.qcow2

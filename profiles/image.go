@@ -14,6 +14,8 @@ type Image struct {
 	Sources table[ImageSource] `yaml:"sources" example:"{amd64: {url: https://images.example.com/os.qcow2, checksums: https://images.example.com/SHA256SUMS}}"`
 	// Aliases have the sources for those of the profile's aliases that begin with a key.
 	Aliases table[table[ImageSource]] `yaml:"aliases" example:"{rhel: {}}"`
+	// CPULevel is what the system needs of an amd64 processor. gen serve checks it before it writes a disk.
+	CPULevel text `yaml:"cpuLevel" enum:"x86-64-v2,x86-64-v3" example:"x86-64-v2"`
 }
 
 // ImageSource is a file that gen fetches and checks.

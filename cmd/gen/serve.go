@@ -23,7 +23,7 @@ import (
 )
 
 func (o *options) serve() *cobra.Command {
-	run := &serve.Command{Archive: debian.Archive{Apt: debian.AptFolder}}
+	run := &serve.Command{Archive: debian.Archive{Apt: debian.AptFolder, Template: debian.AptTemplate}}
 	var from string
 	c := &cobra.Command{
 		Use:   "serve -spec cluster.yaml [-reinstall NODE] [-keep]",

@@ -14,6 +14,21 @@ import (
 // AptFolder has the settings of this computer's apt.
 const AptFolder = "/etc/apt"
 
+// AptTemplate describes Debian's archive for add-apt-repository. Ubuntu has it too, in the package python-apt-common.
+const AptTemplate = "/usr/share/python-apt/templates/Debian.info"
+
+// templateMirror returns the first URL of Debian's main archive in such a file, if there is one.
+func templateMirror(file string) ([]string, error) {
+	lines, err := readLines(file)
+	for _, line := range lines {
+		mirror, found := strings.CutPrefix(strings.TrimRight(line, "/"), "BaseURI: ")
+		if found && rank(mirror) == 0 {
+			return []string{mirror}, nil
+		}
+	}
+	return nil, err
+}
+
 // source is an entry of sources.list(5).
 type source struct{ uris, suites, components []string }
 

@@ -11,6 +11,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path"
 	"regexp"
 
 	"github.com/ProtonMail/go-crypto/openpgp"
@@ -38,6 +39,8 @@ type Archive struct {
 	Mirror string
 	// Apt is AptFolder, or empty.
 	Apt string
+	// Template is AptTemplate, or empty. It applies if the sources have no archive of Debian.
+	Template string
 	// Keyring is a file with the keys of a mirror that signs its own index. Without it, only Debian's keys count.
 	Keyring string
 
@@ -105,6 +108,30 @@ func lists(architectures string) *regexp.Regexp {
 	return regexp.MustCompile(`(?m)^ ([0-9a-f]{64}) +[0-9]+ main/binary-` + architectures + `/Packages\.xz$`)
 }
 
+func listOf(architecture string) string { return "main/binary-" + architecture + "/Packages.xz" }
+
+// Needs lists for people the files of the archive that Files reads for some packages.
+func Needs(architecture string, packages []string) []string {
+	const of = "of Debian's archive: "
+	all := []string{of + inRelease, of + "dists/" + suite + "/" + listOf(architecture)}
+	for _, name := range packages {
+		all = append(all, of+"the package "+name)
+	}
+	return all
+}
+
+// list fetches a list of packages by its digest, which stays valid while a mirror is updated. Like apt it then tries the
+// name, because a partial mirror has only that.
+func (a *Archive) list(ctx context.Context, name, digest string) (string, error) {
+	if bytes.Contains(a.signed, []byte("\nAcquire-By-Hash: yes\n")) {
+		file, err := a.file(ctx, path.Dir(name)+"/by-hash/SHA256/"+digest, digest)
+		if err == nil {
+			return file, nil
+		}
+	}
+	return a.file(ctx, name, digest)
+}
+
 // find returns the path in the archive and the digest of a package.
 func (a *Archive) find(ctx context.Context, architecture, name string) (address, digest string, err error) {
 	if a.signed == nil {
@@ -113,12 +140,12 @@ func (a *Archive) find(ctx context.Context, architecture, name string) (address,
 			return "", "", err
 		}
 	}
-	list := "main/binary-" + architecture + "/Packages.xz"
+	list := listOf(architecture)
 	listed := lists(regexp.QuoteMeta(architecture)).FindSubmatch(a.signed)
 	if listed == nil {
 		return "", "", fmt.Errorf("%s has no %s: name a mirror with packages for %s with -mirror", a.name(), list, architecture)
 	}
-	path, err := a.file(ctx, "dists/"+suite+"/"+list, string(listed[1]))
+	path, err := a.list(ctx, "dists/"+suite+"/"+list, string(listed[1]))
 	if err != nil {
 		return "", "", err
 	}

@@ -2,6 +2,7 @@ package debian_test
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -87,6 +88,21 @@ func TestWhatIsMissing(t *testing.T) {
 	for name, want := range map[string]string{"y": "has no package y for amd64", "ipxe": "package ipxe has no file a.efi"} {
 		if _, err := m.Archive.Files(t.Context(), "amd64", name, "a.efi"); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestListByItsDigest(t *testing.T) {
+	for _, updating := range []bool{true, false} {
+		m := mirror(t)
+		m.Sign(strings.Replace(m.Release, "SHA256:", "Acquire-By-Hash: yes\nSHA256:", 1))
+		if updating {
+			list := m.Files[debiantest.List]
+			m.Files[fmt.Sprintf("dists/trixie/main/binary-amd64/by-hash/SHA256/%x", sha256.Sum256(list.Data))] = list
+			m.Files[debiantest.List] = m.Files["pool/ipxe.deb"]
+		}
+		if _, err := m.Archive.Files(t.Context(), "amd64", "ipxe", ".*"); err != nil {
+			t.Errorf("while the mirror is updated (%t): %v", updating, err)
 		}
 	}
 }

@@ -23,7 +23,11 @@ func (a *Archive) mirrors() ([]string, error) {
 	case a.Cache.From != "":
 		return []string{mirrorIn(a.Cache.From)}, nil
 	}
-	return aptMirrors(a.Apt)
+	mirrors, unread := aptMirrors(a.Apt)
+	if len(mirrors) > 0 || unread != nil {
+		return mirrors, unread
+	}
+	return templateMirror(a.Template)
 }
 
 // mirrorIn returns a URL by which the cache finds the archive in a folder that takes the place of the network. The

@@ -126,3 +126,18 @@ func TestFolderWithoutMirror(t *testing.T) {
 		}
 	}
 }
+
+func TestMirrorOnUbuntu(t *testing.T) {
+	m := mirror(t)
+	for _, name := range []string{debiantest.InRelease, debiantest.List, "pool/ipxe.deb"} {
+		m.Files["debian/"+name] = m.Files[name]
+	}
+	a := withApt(t, m, map[string]string{
+		"sources.list": "deb URL/ubuntu noble main\n",
+		"Debian.info":  "Suite: sid-security\nBaseURI: URL/security/\n\nSuite: sid\nRepositoryType: deb\nBaseURI: URL/debian/\n",
+	})
+	a.Template = a.Apt + "/Debian.info"
+	if err := fetch(t, a, "ipxe"); err != nil {
+		t.Error(err)
+	}
+}

@@ -87,6 +87,7 @@ report_disk() {
 report() {
   local path name
   line architecture "$(uname -m)"
+  line flags "$(sed -n 's/^flags[^:]*://p' /proc/cpuinfo | head -n 1)"
   line product "$(cat /sys/class/dmi/id/sys_vendor /sys/class/dmi/id/product_name)"
   if [ -d /sys/firmware/efi ]; then line uefi yes; fi
   for path in "$VARIABLES"/Boot*-"$GLOBAL" $VARIABLES/SecureBoot-$GLOBAL $VARIABLES/SbatLevelRT-$SHIM; do

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 
 	"muster/internal/base/problem"
 	"muster/internal/download/debian"
@@ -74,6 +75,9 @@ func (c *Command) Run(ctx context.Context) error {
 	server, err := c.server(ctx)
 	if err != nil {
 		return err
+	}
+	if os.Geteuid() == 0 {
+		server.notice("gen stays root while it answers the network; with sudo from an ordinary user it gives root up")
 	}
 	c.Answering(c.Link, "http://"+ports.Page.Addr().String())
 	err = server.Run(ctx, ports, c.Show)

@@ -9,6 +9,7 @@ import (
 	"muster/internal/decode"
 	"muster/internal/generate/netboot"
 	"muster/internal/provision/serve/installer"
+	"muster/profiles"
 )
 
 // job is what the decision about a machine's disks has to know.
@@ -19,6 +20,9 @@ func (s *Server) job(m *machine, r record) installer.Job {
 		job.Labels = decode.Strings(m.Profile.PXE.Install.Labels)
 	} else {
 		job.Image, job.Seed = m.image, m.seed.Bytes()
+	}
+	if s.Image == "" && !profiles.IsPath(m.Target.Profile.V) { // another image may be a build for older processors
+		job.CPULevel = m.Profile.Image.CPULevel.V
 	}
 	job.Mounts = netboot.MountedDevices(m.Machine)
 	return job

@@ -14,11 +14,11 @@ func (s *site) guarded(ip, base string) *blankMachine {
 	}}
 }
 
-// withSerial returns the machine as it is when its only disk is a used one with that serial.
+// withSerial returns the machine as it is when its only disk has a seed and that serial.
 func (m *blankMachine) withSerial(serial string) *blankMachine {
 	return &blankMachine{ip: m.ip, used: true, ask: func(from, path string, body ...string) (int, string) {
 		for i := range body {
-			body[i] = strings.Replace(body[i], "serial S1\n", "serial "+serial+"\n", 1)
+			body[i] = strings.Replace(body[i], "serial S1\n", "serial "+serial+"\nholds FS_LABEL_ENC cidata\n", 1)
 		}
 		return m.ask(from, path, body...)
 	}}

@@ -128,6 +128,9 @@ func (s *Server) decided(m *machine, before record, report *installer.Report, d 
 	case !s.begin(m, d.Disk, d.Erases):
 		return false
 	}
+	if doubt := report.CheckProcessor(m.Profile.Image.CPULevel.V); doubt != nil {
+		s.notice("%s starts only if its image is a build for older processors: %s", m.name, doubt.Cause)
+	}
 	m.plan = d.Plan
 	return true
 }

@@ -254,7 +254,7 @@ func (m *blankMachine) report() (int, string) {
 		content = "content data 0\nhead " + base64.StdEncoding.EncodeToString(m.head)
 	}
 	if m.used || bytes.Contains(m.head, []byte("EFI PART")) {
-		content += "\nsignature gpt"
+		content += "\nsignature gpt\nholds FS_LABEL_ENC ROOT"
 	}
 	return m.ask(m.ip, "/installer/report", "architecture x86_64\nproduct Example Box\ndisk /dev/sda\nsize 21474836480\nsector 512\n"+
 		"model Disk\nserial S1\n"+content+"\nend\n")

@@ -173,6 +173,9 @@ func (s *Server) Fetch(ctx context.Context, archive *debian.Archive) error {
 		} else {
 			err = s.fetchImage(ctx, archive, t, images)
 		}
+		if archive.Cache.From != "" && errors.Is(err, os.ErrNotExist) {
+			err = fmt.Errorf("%w\nFor this spec, -from needs:\n  %s", err, strings.Join(s.downloads(), "\n  "))
+		}
 		if err != nil {
 			return fmt.Errorf("%s (%s): %w", t.Config.Name, t.system(), err)
 		}

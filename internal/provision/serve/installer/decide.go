@@ -17,6 +17,8 @@ type Job struct {
 	// Image is nil for a system with an installer of its own. Labels are those by which such a system boots.
 	Image  *Image
 	Labels []string
+	// CPULevel is what Image is known to need, or empty.
+	CPULevel string
 	// Seed is the node's seed ISO.
 	Seed []byte
 	// Installed says that the node has got its user-data. Without Reinstall it does not get it again.
@@ -200,7 +202,7 @@ func (j Job) checkMachine(r *Report) *Refusal {
 			return refuse(fullKernel+", or another NIC", "%s lacks the driver %s, which the NIC %s needs", i.name, nic.Driver, nic.MAC)
 		}
 	}
-	return nil
+	return r.CheckProcessor(j.CPULevel)
 }
 
 const (

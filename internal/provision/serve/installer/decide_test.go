@@ -110,6 +110,7 @@ func TestDecide(t *testing.T) {
 	secure := func(level string) string {
 		return "uefi yes\n" + variable("SecureBoot", "\x01") + variable("SbatLevelRT", "sbat,1,2025021800\nshim,4\n"+level+"\n")
 	}
+	const seed = "holds FS_LABEL_ENC cidata"
 	const sda, byID = "/dev/sda (M, serial sda1, 20 GiB)", "/dev/disk/by-id/ata-M_sda1"
 	for _, c := range []struct {
 		name, report string
@@ -155,9 +156,10 @@ func TestDecide(t *testing.T) {
 			"n1 was installed, * => *-reinstall n1 *"},
 		{"a failed write", "failed /dev/sda cannot be written\n" + installed("sda", nil), nil, "/dev/sda cannot be written => replace *"},
 
-		{"reinstall the known disk", used("sda") + used("sdb"), known(again("")), "erases /dev/sda"},
-		{"reinstall by the kernel's name", used("sda"), known(again("/dev/sda")), "erases /dev/sda"},
-		{"reinstall what cannot be read", disk("sda", "content unreadable 0"), known(again("")), "erases /dev/sda"},
+		{"reinstall the known disk", used("sda", seed) + used("sdb"), known(again("")), "erases /dev/sda"},
+		{"reinstall by the kernel's name", used("sda", seed), known(again("/dev/sda")), "erases /dev/sda"},
+		{"reinstall what cannot be read", disk("sda", "content unreadable 0"), again(byID), "erases /dev/sda"},
+		{"what cannot be read may be data by now", disk("sda", "content unreadable 0"), known(again("")), "*nothing shows that it is*"},
 		{"reinstall takes the node's disk", disk("sda") + used("sdb") + installed("sdc", nil), again(""), "erases /dev/sdc"},
 		{"reinstall the node's disk by the kernel's name", installed("sda", nil) + used("sdb"), again("/dev/sda"), "erases /dev/sda"},
 		{"reinstall does not guess", used("sda") + used("sdb"), again(""), "no fixed disk is blank* => *in the spec, and erase*"},

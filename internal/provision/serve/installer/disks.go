@@ -117,7 +117,29 @@ var lastingName = regexp.MustCompile(`^/dev/disk/by-(id|path|uuid|label)/`)
 // isMeant reports whether there is proof that a request to reinstall means this disk. To be the only disk is none, and
 // neither is a kernel's name: when the system's disk has died, a data disk has both.
 func (j Job) isMeant(d Disk, all []Disk) bool {
-	return j.hasNode(d) || j.isKnown(d, all) || lastingName.MatchString(j.Disk)
+	switch {
+	case lastingName.MatchString(j.Disk):
+		return true
+	case j.hasNode(d):
+		// The disk's GUID stays when people replace all partitions. They may also have removed only the seed.
+		return j.hasRemains(d) || d.hasESP()
+	case j.Installed || j.Begun:
+		// The serial stays when the system's disk becomes a data disk.
+		return j.isKnown(d, all) && j.hasRemains(d)
+	}
+	return j.isKnown(d, all)
+}
+
+// hasRemains reports whether a disk has a seed, or a file system by which the node's system boots.
+func (j Job) hasRemains(d Disk) bool {
+	if j.Image == nil && len(j.Labels) == 0 { // the profile tells no more about its system
+		return d.signature == "gpt"
+	}
+	return d.hasSeed() || slices.ContainsFunc(j.bootNames(), func(name string) bool { return slices.Contains(d.holds, name) })
+}
+
+func (d Disk) hasESP() bool {
+	return slices.ContainsFunc(partitionsOf(d.head), func(p partition) bool { return p.kind == espType })
 }
 
 func (j Job) isKnown(d Disk, all []Disk) bool { return d.Identity() == j.Known && isUnique(d, all) }

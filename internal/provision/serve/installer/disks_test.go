@@ -39,6 +39,14 @@ func TestReinstallNeedsProof(t *testing.T) {
 	const unproven = "*nothing shows that it is the system disk of n1 => connect a blank disk; or, only if *, write disk: " +
 		sdaByID + " and *"
 	ceph, dead := data("sda", "ceph_bluestore"), Identity{"dead", 20 << 30}
+	remains, again := data("sda", "gpt", "holds FS_LABEL_ENC root"), Job{Installed: true, Known: sdaIdentity, Reinstall: "r"}
+	without := func(partitions ...int) string {
+		head := parsed(t, installed("sda", nil)).Disks[0].head
+		for _, n := range partitions {
+			clear(head[2*sector+n*entrySize:][:entrySize])
+		}
+		return data("sda", "gpt", headLine(head), "holds FS_TYPE xfs")
+	}
 	for _, c := range []struct {
 		name, report string
 		job          Job
@@ -62,12 +70,19 @@ func TestReinstallNeedsProof(t *testing.T) {
 		{"the disk of a mount has moved up, so nothing is offered", data("sda", "xfs"), Job{Mounts: []string{"/dev/sdb1"}}, unproven},
 		{"the known disk", ceph, Job{Known: sdaIdentity, Reinstall: "r"}, "erases /dev/sda"},
 		{"the known disk, without a request", ceph, Job{Known: sdaIdentity}, "* => gen serve -reinstall n1 erases " + sdaText},
+		{"the system disk has another GUID", remains, again, "erases /dev/sda"},
+		{"the system disk has become a data disk", ceph, again, unproven},
+		{"it has data without a signature", disk("sda", "content data 0"), again, unproven},
+		{"it has data since it was begun", ceph, Job{Begun: true, Known: sdaIdentity, Reinstall: "r"}, unproven},
+		{"its partitions were replaced", without(0, 1), again, unproven},
+		{"only its seed was removed", without(1), again, "erases /dev/sda"},
 		{"named by its ID", ceph, Job{Disk: sdaByID, Known: dead, Reinstall: "r"}, "erases /dev/sda"},
 		{"a new disk", ceph + disk("sdb"), Job{Installed: true, Known: dead, Reinstall: "r"}, "writes /dev/sdb"},
 
 		{"advice, and only the data disk is left", ceph, Job{Installed: true, Known: dead}, "n1 was installed" + unproven},
 		{"advice for a new disk", disk("sda"), Job{Installed: true}, "* => gen serve -reinstall n1 installs it again on " + sdaText + "*"},
-		{"advice for the known disk", ceph, Job{Installed: true, Known: sdaIdentity}, "* => gen serve -reinstall n1 erases " + sdaText},
+		{"advice for the known disk", remains, Job{Installed: true, Known: sdaIdentity}, "* => gen serve -reinstall n1 erases " + sdaText},
+		{"advice for a disk that has data now", ceph, Job{Installed: true, Known: sdaIdentity}, unproven},
 		{"advice without a disk", "", Job{Installed: true}, "n1 was installed*finds no disk => connect one*"},
 	} {
 		t.Run(c.name, func(t *testing.T) { decideForAll(t, c.job, c.report, c.want) })
@@ -194,6 +209,15 @@ func TestSeedIDIsTheSameForEveryRequest(t *testing.T) {
 		seed := partitionsOf(d.head)[1]
 		if got := guidText([]byte(seed.guid)); got != SeedID("k8s", "n1") || strings.Count(got, "-") != 4 {
 			t.Errorf("with the request %q the seed is %s", request, got)
+		}
+	}
+}
+
+func TestKnownDiskOfAProfileWithoutLabels(t *testing.T) {
+	j := Job{Node: "n1", Installed: true, Known: sdaIdentity, Reinstall: "r"}
+	for signature, want := range map[string]string{"gpt": "erases /dev/sda", "xfs": "*nothing shows*"} {
+		if got := outcome(Decide(j, parsed(t, data("sda", signature)))); !matches(got, want) {
+			t.Errorf("with %s: %s", signature, got)
 		}
 	}
 }

@@ -40,17 +40,26 @@ follow() {
   done
 }
 
+# lacking_firmware: names the last file that a driver has not got, from the kernel's log. Wi-Fi's rules are always missing.
+lacking_firmware() {
+  dmesg | grep -v regulatory.db |
+    sed -n -E 's/.*(firmware: failed to load|Direct firmware load for) ([^ ]+) .*/; a driver lacks the firmware \2/p' | tail -n 1
+}
+
 # connect: gets an address for the NIC that has booted. udhcpc stays, and renews the lease.
 connect() {
-  local path
+  local path error way_out='boot from another NIC, or see docs/bare-metal.md, "Hardware and networks"'
   until path=$(grep -lx "$mac" /sys/class/net/*/address | head -n 1) && [ "$path" ]; do
-    news "the installer has no driver for the NIC $mac: boot from another NIC, or see docs/bare-metal.md, \"USB sticks\""
+    news "the installer has no working driver for the NIC $mac$(lacking_firmware): $way_out"
     sleep 5
   done
   path=${path%/address}
-  ip link set "${path##*/}" up
+  until error=$(ip link set "${path##*/}" up 2>&1); do
+    say "the NIC $mac cannot be started ($error)$(lacking_firmware): $way_out" # again, below the driver's own lines
+    sleep 60
+  done
   until udhcpc -n -t 10 -T 2 -i "${path##*/}" -s /etc/udhcpc/default.script >/dev/null 2>&1; do
-    news "no DHCP server answers the NIC $mac; still asking"
+    news "no DHCP server answers the NIC $mac$(lacking_firmware); still asking, without a VLAN tag or LACP"
   done
 }
 

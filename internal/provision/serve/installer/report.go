@@ -21,6 +21,8 @@ type Report struct {
 	UEFI, SecureBoot      bool
 	NICs                  []NIC
 	Disks                 []Disk
+	// flags are those of an amd64 processor. The installers of earlier releases send none.
+	flags []string
 	// failed says why writing has failed since the machine was switched on.
 	failed string
 	// variables are those of UEFI, without their attributes.
@@ -143,6 +145,8 @@ func (r *Report) take(key, value string) bool {
 				r.Architecture = name
 			}
 		}
+	case "flags":
+		r.flags = strings.Fields(value)
 	case "product":
 		r.Product = text
 	case "uefi":

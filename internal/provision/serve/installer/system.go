@@ -55,13 +55,22 @@ type System struct {
 	run string
 }
 
+func netbootPackage(architecture string) string {
+	return fmt.Sprintf("debian-installer-13-netboot-%s", architecture)
+}
+
+// Packages names for people what Fetch takes. Only the first package knows the release of the second.
+func Packages(architecture string) []string {
+	return []string{netbootPackage(architecture), "linux-image-RELEASE-" + architecture + ", with the kernel of the netboot package"}
+}
+
 // Fetch gets the boot loaders, the kernel and its modules. It takes them from packages, which every mirror has.
 func Fetch(ctx context.Context, archive *debian.Archive, architecture string) (*System, error) {
 	facts, known := architectures[architecture]
 	if !known {
 		return nil, fmt.Errorf("there is no installer for %s, only for amd64 and arm64", architecture)
 	}
-	name := fmt.Sprintf("debian-installer-13-netboot-%s", architecture)
+	name := netbootPackage(architecture)
 	files, err := archive.Files(ctx, architecture, name,
 		`.*/text/debian-installer/\w+/(linux|initrd\.gz|\w+\.efi|pxelinux\.0|boot-screens/ldlinux\.c32)`)
 	if err != nil {

@@ -1,0 +1,38 @@
+package serve
+
+import (
+	"slices"
+
+	"muster/internal/download"
+	"muster/internal/download/debian"
+	"muster/internal/provision/serve/installer"
+	"muster/profiles"
+)
+
+// downloads lists for people all that Fetch gets.
+func (s *Server) downloads() (all []string) {
+	add := func(source profiles.ImageSource) {
+		for _, address := range []string{source.URL.V, source.Checksums.V} {
+			if address != "" {
+				all = append(all, download.Shown(address))
+			}
+		}
+	}
+	for _, t := range s.targets {
+		packages := installer.Packages(t.architecture())
+		if t.usesIPXE() {
+			packages = []string{"ipxe"}
+			sources, _ := t.Profile.PXE.Downloads.Get(t.architecture())
+			for _, name := range t.boot.Assets {
+				source, _ := sources.Get(name)
+				add(source)
+			}
+		} else if s.Image == "" {
+			source, _ := t.Profile.Image.Sources.Get(t.architecture())
+			add(source)
+		}
+		all = append(all, debian.Needs(t.architecture(), packages)...)
+	}
+	slices.Sort(all)
+	return slices.Compact(all)
+}

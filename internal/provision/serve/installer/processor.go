@@ -1,0 +1,27 @@
+package installer
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+const flagsOfV2 = "cx16 lahf_lm popcnt pni sse4_1 sse4_2 ssse3"
+
+// cpuLevels are the levels of the x86-64 psABI, in the words of /proc/cpuinfo: pni is SSE3, and abm is LZCNT.
+var cpuLevels = map[string]string{
+	"x86-64-v2": flagsOfV2,
+	"x86-64-v3": flagsOfV2 + " abm avx avx2 bmi1 bmi2 f16c fma movbe xsave",
+}
+
+// CheckProcessor refuses a processor that is known to be below a level. The level may be empty.
+func (r *Report) CheckProcessor(level string) *Refusal {
+	lacking := slices.DeleteFunc(strings.Fields(cpuLevels[level]), func(flag string) bool { return slices.Contains(r.flags, flag) })
+	if len(r.flags) == 0 || len(lacking) == 0 {
+		return nil
+	}
+	return &Refusal{
+		Cause:  fmt.Sprintf("the profile's system needs a processor with %s, and this one lacks %s", level, strings.Join(lacking, ", ")),
+		WayOut: "take another profile, or with -image a build for older processors; give a virtual machine its host's CPU type",
+	}
+}
