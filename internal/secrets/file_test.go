@@ -252,8 +252,8 @@ func TestLoadRefusesForeignAndDamagedFiles(t *testing.T) {
 }
 
 func TestLoadRefusesAFolder(t *testing.T) {
-	if _, err := Load(t.TempDir()); err == nil {
-		t.Error("loaded a folder")
+	if _, err := Load(t.TempDir()); err == nil || !strings.Contains(err.Error(), "neither a regular file nor a pipe") {
+		t.Errorf("a folder: %v", err)
 	}
 }
 

@@ -117,6 +117,9 @@ func (a *Agent) Init(ctx context.Context) (Outcome, error) {
 	if state.InitDone {
 		return Made, nil
 	}
+	if state.JoinRan { // with the init lease it would reset a member of etcd
+		return Join, nil
+	}
 	for {
 		lease, err := a.acquire(ctx, a.API.AcquireInit, forever)
 		if committed := committedBy(err); committed != nil {
