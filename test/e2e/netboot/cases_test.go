@@ -69,6 +69,7 @@ func TestBIOS(t *testing.T) {
 		"-device virtio-net-pci,netdev=tap1,mac=" + otherMAC + " -device virtio-net-pci,netdev=tap0,bootindex=1,mac=" + mac +
 		drive("used", used) + " -device ide-hd,bus=ide.0,drive=used,serial=USED" +
 		drive("blank", blank) + ",throttling.bps-write=6000000 -device ide-hd,bus=ide.1,drive=blank,serial=BLANK,bootindex=2"
+	tinyimage.Run(t, *genPath, "secrets", "-secrets", s.folder+"/cluster.secrets") // -reinstall makes none
 	s.serve(image, "/dev/disk/by-id/ata-QEMU_HARDDISK_USED, system: {mounts: [{path: /data, device: LABEL=data, fsType: ext4}]}",
 		"-reinstall", "n1")
 	console := s.boot(machine)
