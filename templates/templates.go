@@ -39,6 +39,7 @@ func (s Step) ID() string { return s.Phase + "/" + s.Name }
 // kubernetes.dryRun, it leaves out all that need a cluster. The steps modules and sysctl come after the packages,
 // because a package may bring a module. muster-modules.service has loaded the modules of the image before.
 var Steps = []Step{
+	{"prepare", "record", "Kubernetes 1.31 or later, unless the platform has no room for it"},
 	{"prepare", "passwords", "cloud-init, users with a passwordHash"},
 	{"prepare", "nic-names", "networkInInitramfs in the profile, NICs that are found by their MAC address"},
 	{"prepare", "network-manager", "cloud-init with NetworkManager, settings that it loses"},
@@ -182,6 +183,7 @@ var libraries = []struct {
 	{"scripts/fetch.sh", []string{"prepare/binaries", "prepare/downloads", "prepare/rendezvous", "prepare/images",
 		"bootstrap/network-charts", "bootstrap/addons"}},
 	{"scripts/addons.sh", []string{"bootstrap/network-charts", "bootstrap/addons"}},
+	{"scripts/record.sh", []string{"prepare/record"}},
 	{"scripts/layers.sh", []string{"prepare/docker-layers"}},
 	{"scripts/runtime.sh", []string{"prepare/runtime-containerd", "prepare/runtime-docker", "prepare/runtime-crio"}},
 	{"scripts/control-plane.sh", []string{"bootstrap/control-plane", "bootstrap/dry-run", "bootstrap/token-cleanup",
@@ -266,7 +268,7 @@ var Variables = []string{
 	"IMAGE_PATHS[]", "IMAGE_SHA256[]", "IMAGE_URLS[]", "INIT_FLAGS[]", "IPVS", "IPVS_SCRIPT",
 	"KERNEL_ARGUMENTS[]", "KERNEL_MODULES", "KEY_FILES[]", "KEY_FINGERPRINTS[]", "KEY_URLS[]",
 	"KUBEADM_FLAGS[]", "KUBEADM_INIT", "KUBEADM_JOIN",
-	"KUBECONFIG_USERS[]",
+	"KUBECONFIG_USERS[]", "RECORD_FACTS[]", "RECORD_FILES[]",
 	"KUBERNETES_VERSION",
 	"MANIFESTS[]", "MODULES[]", "MOUNTS[]", "MOUNTS_FORMAT[]",
 	"NETWORK_SETTINGS[]", "NIC_NAMES[]",

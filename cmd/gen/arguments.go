@@ -50,9 +50,9 @@ var otherCommands = map[string]string{
 
 // What people expect of gen because another tool has a command for it.
 const (
-	atFirstBoot = "machines read their user-data at their first boot, and gen connects to none to change it. Boot each machine with " +
-		"its own boot config, which gen -spec cluster.yaml -out out/ renders"
-	byKubeadm = "gen changes no machine that runs. Upgrade Kubernetes with kubeadm, as docs/upgrade.md describes; " +
+	atFirstBoot = "machines read their user-data at their first boot. Boot each machine with its own boot config, which " +
+		"gen -spec cluster.yaml -out out/ renders"
+	byApply = "change the spec, and gen apply takes the running cluster to it; " +
 		"for a newer gen see docs/install.md"
 	byKubeconfig = "gen kubeconfig writes the configuration for kubectl"
 	bySpec       = "add the machine to the spec, run gen render, and boot it with its user-data: it joins by itself"
@@ -64,9 +64,9 @@ const (
 
 // notOfGen answers words for what gen does not do, with the way to do it.
 var notOfGen = map[string]string{
-	"apply": atFirstBoot, "deploy": atFirstBoot, "install": atFirstBoot,
-	"provision": atFirstBoot, "bootstrap": atFirstBoot, "sync": atFirstBoot,
-	"upgrade": byKubeadm, "update": byKubeadm,
+	"deploy": atFirstBoot, "install": atFirstBoot,
+	"provision": atFirstBoot, "bootstrap": atFirstBoot,
+	"upgrade": byApply, "update": byApply, "sync": byApply,
 	"kubectl": byKubeconfig, "config": byKubeconfig,
 	"join": bySpec, "add": bySpec, "scale": bySpec, "token": bySpec,
 	"remove": byKubectl, "delete": byKubectl, "destroy": byKubectl, "reset": byKubectl, "drain": byKubectl,

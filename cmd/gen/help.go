@@ -32,7 +32,7 @@ func (o *options) addCommands(root *cobra.Command) {
 
 	group("Use the cluster", o.status(), o.kubeconfig())
 
-	group("Review and make changes", o.diff(), o.golden(), o.explain(), o.reopen(), o.revoke())
+	group("Review and make changes", o.diff(), o.apply(), o.golden(), o.explain(), o.reopen(), o.revoke())
 
 	group("Back up and restore", o.backup(), o.restore())
 
@@ -108,6 +108,7 @@ var valueNames = map[string]string{
 	"spec": "FILE", "secrets": "FILE", "image": "FILE", "keyring": "FILE", "restore": "FILE", "out": "FOLDER", "from": "FOLDER",
 	"format": "text|json", "mirror": "URL", "server": "HOST:PORT", "via": "HOSTS", "reinstall": "NODES", "pool": "NAME=PREFIX",
 	"memory": "SIZE", "disk": "SIZE", "cpus": "NUMBER", "forward": "PORTS",
+	"backup": "FOLDER", "kubeconfig": "FILE", "overwrite": "PATH", "keep": "PATH",
 	"string": "NAME", "stringSlice": "NAMES", "duration": "TIME", "int": "NUMBER", "uint16": "NUMBER",
 }
 

@@ -29,7 +29,7 @@ func (c *Cluster) Kubeconfig(ctx context.Context, user, server string) (entry ku
 	}
 	addresses := []string{server}
 	if server == "" {
-		addresses = c.apiAddresses()
+		addresses = c.APIAddresses()
 	}
 	try := func(address string) (err error) {
 		entry.Server, err = kubeconfig.Reach(ctx, address, entry.CA)
@@ -87,9 +87,9 @@ func sign(ctx context.Context, p plane, name string, entry *kubeconfig.Entry) er
 	return err
 }
 
-// apiAddresses returns HOST:PORT of the API, the best first. The endpoint outlives single control planes. Muster's own
+// APIAddresses returns HOST:PORT of the API, the best first. The endpoint outlives single control planes. Muster's own
 // name for it is left out, because only the machines know it.
-func (c *Cluster) apiAddresses() (all []string) {
+func (c *Cluster) APIAddresses() (all []string) {
 	if c.options.Local != nil {
 		return []string{c.options.Local.API()}
 	}

@@ -42,6 +42,7 @@ type Options struct {
 type Cluster struct {
 	*spec.Cluster
 	options   Options
+	bundle    *secrets.Bundle
 	authority *secrets.Authority
 	trust     backup.Trust
 	// any asks one control plane after the other, and planes ask one each.
@@ -69,7 +70,7 @@ var ErrAddress = errors.New("write HOST or HOST:PORT")
 
 // Connect makes the operator's credential from the secrets. It opens no connection yet. The caller has to close the Cluster.
 func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, options Options) (_ *Cluster, err error) {
-	c := &Cluster{Cluster: cluster, options: options}
+	c := &Cluster{Cluster: cluster, options: options, bundle: bundle}
 	if c.authority, err = bundle.Authority(c.Metadata.Name.V); err != nil {
 		return nil, err
 	}

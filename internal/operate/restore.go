@@ -198,7 +198,7 @@ func (r *restoration) refuseRunning(ctx context.Context, answers []answer) error
 		return fmt.Errorf("%s answers, and has not booted with the user-data of this restore. %s", answers[i].plane, secondCluster)
 	}
 	lost := r.lostCluster()
-	if found := client.FindAPI(ctx, append(r.apiAddresses(), lost.Addresses...), []byte(lost.CA)); found != "" {
+	if found := client.FindAPI(ctx, append(r.APIAddresses(), lost.Addresses...), []byte(lost.CA)); found != "" {
 		return fmt.Errorf("the API of the cluster answers at %s. %s", found, secondCluster)
 	}
 	return nil

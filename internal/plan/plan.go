@@ -213,6 +213,7 @@ func (m *machine) build() node.Config {
 	m.planLaterUnits()
 	m.planCommands()
 	m.planScripts()
+	m.planRecord()
 	m.addFile(node.File{Path: ConfFile, Mode: 0o600, Contents: m.conf.bytes()})
 	return m.config
 }

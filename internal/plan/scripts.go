@@ -68,6 +68,7 @@ func (m *machine) conditions() map[string]bool {
 	_, keepsAway := m.Labels.Get(excludingLabel)
 	arguments := m.profile.Format.V == "cloud-init" && len(m.System.KernelArguments.Items) > 0
 	conditions := map[string]bool{
+		"prepare/record":           m.keepsRecord(),
 		"prepare/passwords":        len(m.passwordUsers()) > 0,
 		"prepare/nic-names":        len(m.nicNames) > 0,
 		"prepare/network-manager":  len(m.networkSettings) > 0,

@@ -29,27 +29,14 @@ func (c change) cannotTake() (all []string) {
 	if !ok {
 		return nil
 	}
-	changed := func(what, was, is, why string) {
-		if was != is {
-			all = append(all, fmt.Sprintf("%s was %s and is %s now, which a cluster that runs cannot take: %s; write it as it was, "+
-				"or make a new cluster", what, cmp.Or(was, "none"), cmp.Or(is, "none"), why))
-		}
-	}
+	changed := func(what, was, is, why string) { all = append(all, lastingChange(what, was, is, why)...) }
 	changed("podSubnet", was.PodSubnet, is.PodSubnet, "its nodes keep their parts of the old network")
 	changed("serviceSubnet", was.ServiceSubnet, is.ServiceSubnet, "its Services and its API certificate keep the old addresses")
 	changed("dnsDomain", was.DNSDomain, is.DNSDomain, "its kubelets and its API certificate keep the old domain")
 	changed("certificatesDir", was.CertificatesDir, is.CertificatesDir, "kubeadm on a new control plane looks in the old folder")
 	changed("etcd", was.Etcd, is.Etcd, "its data stay where they are")
 	all = append(all, c.movedPlanes()...)
-	inBoth := func(name string) bool { return slices.Contains(is.CNI, name) }
-	switch {
-	case was.CNIUnknown || is.CNIUnknown:
-	case !slices.ContainsFunc(was.CNI, inBoth):
-		changed("the CNI plugin", cniName(was.CNI), cniName(is.CNI), "nothing removes the plugin that it has, and a second one would "+
-			"cut its pods off")
-	case was.Backend != "" && is.Backend != "":
-		changed("flannel's backend", was.Backend, is.Backend, "nodes with different backends do not reach each other's pods")
-	}
+	all = append(all, OtherCNI(was, is)...)
 	versions := fmt.Sprintf("Kubernetes was %s and is %s now", was.Version, is.Version)
 	switch steps := is.Version.Minor - was.Version.Minor; {
 	case steps < 0:
@@ -61,6 +48,29 @@ func (c change) cannotTake() (all []string) {
 			was.Version.Minor+1, upgradePage))
 	}
 	return all
+}
+
+func lastingChange(what, was, is, why string) []string {
+	if was == is {
+		return nil
+	}
+	return []string{fmt.Sprintf("%s was %s and is %s now, which a cluster that runs cannot take: %s; write it as it was, "+
+		"or make a new cluster", what, cmp.Or(was, "none"), cmp.Or(is, "none"), why)}
+}
+
+// OtherCNI returns a warning if the CNI plugin or its backend is another one.
+func OtherCNI(was, is plan.Lasting) []string {
+	inBoth := func(name string) bool { return slices.Contains(is.CNI, name) }
+	switch {
+	case was.CNIUnknown || is.CNIUnknown:
+	case !slices.ContainsFunc(was.CNI, inBoth):
+		return lastingChange("the CNI plugin", cniName(was.CNI), cniName(is.CNI), "nothing removes the plugin that it has, and a "+
+			"second one would cut its pods off")
+	case was.Backend != "" && is.Backend != "":
+		return lastingChange("flannel's backend", was.Backend, is.Backend,
+			"nodes with different backends do not reach each other's pods")
+	}
+	return nil
 }
 
 // movedPlanes warns of control planes that keep their name and get another IP address. The members of etcd and of the

@@ -1,0 +1,251 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"os/signal"
+	"slices"
+	"strings"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"golang.org/x/term"
+
+	"muster/internal/base/fault"
+	"muster/internal/base/problem"
+	"muster/internal/generate"
+	"muster/internal/operate"
+	"muster/internal/operate/apply"
+	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/project"
+	"muster/internal/provision/vm"
+	"muster/internal/provision/vm/local"
+	"muster/internal/secrets"
+	"muster/internal/spec"
+)
+
+// applying are the flags of gen apply.
+type applying struct {
+	apply.Config
+	yes, noBackup, realStorage bool
+	folder, kubeconfig, server string
+}
+
+func (o *options) apply() *cobra.Command {
+	var a applying
+	c := &cobra.Command{
+		Use:   "apply -spec cluster.yaml [-dry-run] [NODE|POOL|NODE=POOL ...]",
+		Short: "Take a running cluster to its spec: version, settings, keys, files and add-ons",
+		Long: `apply compares the cluster and its machines with the spec, shows a plan, and asks. Then it downloads what all machines
+need, takes a backup if the control plane or an add-on changes, and changes one machine at a time. A machine undoes a
+change that leaves it unhealthy, and the run ends there. After a failure or Ctrl+C the same command goes on.
+
+It needs no SSH: it reaches each machine through a privileged pod, which it deletes again. It never changes networks or
+disks, and never runs commands; the plan names what is not applied. Edits by hand stay, and one that is in the way stops
+the run until -overwrite or -keep names it.
+
+  gen apply -dry-run
+  gen apply
+  gen apply -yes k8s-node1
+
+With names it changes only these nodes and pools. NODE=POOL says which pool a machine is in, if nothing else knows.
+If the spec has virtual machines of gen up, it needs -real or -local.
+
+Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a difference, or something is not applied,
+2 wrong usage, 3 the plan refuses, a machine failed, or anything else.`,
+		ValidArgsFunction: o.completeMachines,
+		RunE: func(c *cobra.Command, args []string) error {
+			if err := a.check(args); err != nil {
+				return err
+			}
+			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+			defer stop()
+			context.AfterFunc(ctx, stop) // a second Ctrl+C ends the cleanup too
+			return o.applySpec(ctx, a)
+		},
+	}
+	o.clusterFlags(c)
+	flags := c.Flags()
+	flags.BoolVar(&a.DryRun, "dry-run", false, "only show the plan")
+	flags.BoolVar(&a.yes, "yes", false, "do not ask")
+	flags.BoolVar(&a.Reboot, "reboot", false, "drain and reboot the machines on which a change waits for that")
+	flags.BoolVar(&a.NoDrain, "no-drain", false, "leave pods on a machine that gets a new minor version or reboots")
+	flags.StringArrayVar(&a.Overwrite, "overwrite", nil, "let the spec win over edits by hand in this file or ConfigMap; can be repeated")
+	flags.StringArrayVar(&a.Keep, "keep", nil, "leave this file, or what else the plan names, as it is; can be repeated")
+	flags.StringVar(&a.folder, "backup", ".", "the folder for the backup")
+	flags.BoolVar(&a.noBackup, "no-backup", false, "take no backup, because you have one of your own")
+	flags.DurationVar(&a.Timeout, "timeout", 5*time.Minute, "how long a drain may last, and a machine may be unhealthy before it undoes a change")
+	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "use this kubeconfig's rights, for a cluster with an old or no rendezvous")
+	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
+	flags.BoolVar(&a.realStorage, "real-storage", false, "with -local, keep backup.command and network mounts, as gen up -real-storage does")
+	return c
+}
+
+func (a *applying) check(args []string) (err error) {
+	a.Pools = map[string]string{}
+	for _, arg := range args {
+		if node, pool, assigns := strings.Cut(arg, "="); assigns {
+			a.Pools[node] = pool
+		} else {
+			a.Names = append(a.Names, arg)
+		}
+	}
+	for _, name := range a.Keep {
+		if slices.Contains(a.Overwrite, name) {
+			return wrongUsage("-keep and -overwrite both name %s: write one of them", name)
+		}
+	}
+	if a.server != "" {
+		if _, a.server, err = operate.WithPort(a.server, spec.DefaultBindPort); err != nil {
+			return wrongUsage("-server: %v", err)
+		}
+	}
+	switch {
+	case a.folder == "":
+		return wrongUsage("-backup needs a folder")
+	case a.Timeout < 30*time.Second:
+		return wrongUsage("-timeout is 30s at least, because machines would undo changes that work")
+	case !a.yes && !a.DryRun && !term.IsTerminal(int(os.Stdin.Fd())):
+		return wrongUsage("there is no terminal to ask at: add -yes, or -dry-run")
+	}
+	return nil
+}
+
+func (o *options) applySpec(ctx context.Context, a applying) error {
+	r, err := o.connect(local.Unnamed)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	o.reportedOnce = true
+	a.Spec, err = o.reported(func(problems *problem.List) (*generate.Result, error) {
+		return o.renderFor(ctx, r, a.realStorage, problems)
+	})
+	if err != nil {
+		return err
+	}
+	config, err := o.applyConfig(ctx, r, a)
+	if err != nil {
+		return err
+	}
+	o.say("looking in " + r.Place())
+	plan, err := apply.Run(ctx, config)
+	if plan == nil {
+		if errors.Is(err, apply.ErrNoAPI) && a.kubeconfig == "" {
+			err = errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.User))
+		}
+		return err
+	}
+	if err := errors.Join(err, o.printResult(plan)); err != nil {
+		return err
+	}
+	if !a.DryRun && len(plan.Changes) > 0 {
+		if !r.IsLocal() {
+			o.say("machines that boot later need boot configs of this spec, which " + o.command("render") + " writes")
+		}
+		o.say("done in " + r.Place())
+		fmt.Fprint(o.stderr, plan.Leftovers())
+	}
+	if len(plan.NotApplied) > 0 || a.DryRun && !plan.Agrees {
+		return errProblems
+	}
+	return nil
+}
+
+// renderFor gives the virtual machines of gen up their own credentials, and nothing that reaches the real cluster's storage.
+func (o *options) renderFor(ctx context.Context, r *operate.Cluster, realStorage bool, problems *problem.List) (*generate.Result, error) {
+	if !r.IsLocal() {
+		return o.project().RenderRunning(ctx, problems)
+	}
+	virtual := project.Local{Secrets: func(*secrets.Bundle) (*secrets.Bundle, error) { return r.Bundle(), nil }}
+	if !realStorage {
+		virtual.Edit = vm.LeaveOutStorage
+	}
+	result, _, err := o.project().RenderLocal(ctx, virtual, problems)
+	return result, err
+}
+
+func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applying) (apply.Config, error) {
+	for node, pool := range a.Pools {
+		if !slices.ContainsFunc(r.Spec.Pools.Items, func(p spec.Pool) bool { return p.Name.V == pool }) {
+			return a.Config, wrongUsage("%s=%s: the spec has no such pool", node, pool)
+		}
+	}
+	if r.IsLocal() && a.kubeconfig+a.server != "" {
+		return a.Config, wrongUsage("-kubeconfig and -server are for the real cluster")
+	}
+	if len(r.Spec.Pools.Items) > 0 {
+		pools, err := r.PoolsOfNodes(ctx)
+		if err != nil {
+			o.say("the rendezvous does not say which pools the machines are in, so their own records do")
+		}
+		maps.Copy(pools, a.Pools)
+		a.Pools = pools
+	}
+	a.User = apply.NewUser()
+	a.Pause = time.Second
+	a.Salt = r.BackupKey().Reveal()
+	a.Progress = o.stderr
+	a.Login = func(ctx context.Context) (kubeapi.Access, error) { return o.login(ctx, r, a) }
+	a.Show = func(plan *apply.Plan) {
+		if o.resultAsJSON {
+			fmt.Fprint(o.stderr, plan)
+		} else {
+			fmt.Fprint(o.stdout, plan)
+		}
+	}
+	a.Confirm = o.askToGoOn
+	if a.yes {
+		a.Confirm = context.Cause
+	}
+	if !a.noBackup {
+		a.Backup = func(ctx context.Context) error {
+			b, err := r.FetchBackup(ctx, a.folder+string(os.PathSeparator), false)
+			if err != nil {
+				return fmt.Errorf("%w\nIf you have a backup of your own, add -no-backup", err)
+			}
+			o.describe("wrote "+b.Path, b)
+			return nil
+		}
+	}
+	return a.Config, nil
+}
+
+func (o *options) login(ctx context.Context, r *operate.Cluster, a applying) (access kubeapi.Access, err error) {
+	if a.kubeconfig != "" {
+		access, err = kubeapi.FromKubeconfig(a.kubeconfig)
+		access.Servers = append(access.Servers, r.APIAddresses()...) // only the machines know the name in admin.conf
+	} else {
+		access, err = r.Login(ctx, a.User, 2*a.Timeout, sync.OnceFunc(func() { o.say("waiting for the API") }))
+	}
+	if a.server != "" {
+		access.Servers = []string{a.server}
+	}
+	return access, err
+}
+
+// askToGoOn does not wait for ever, because the plan gets old, and the run holds up renewals of certificates.
+func (o *options) askToGoOn(ctx context.Context) error {
+	fmt.Fprint(o.stderr, "Go on? [y/N] ")
+	answers := make(chan string, 1)
+	go func() {
+		defer fault.Catch()
+		line, _ := bufio.NewReader(os.Stdin).ReadString('\n') // the end of the input is no yes
+		answers <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case answer := <-answers:
+		if answer == "y" || answer == "yes" {
+			return nil
+		}
+	case <-ctx.Done():
+	case <-time.After(15 * time.Minute):
+	}
+	return errors.New("nothing was changed, because nobody said yes")
+}

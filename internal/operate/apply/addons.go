@@ -1,0 +1,135 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/inspect/diff"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/plan"
+)
+
+// addon is a manifest or a chart. It is known by its contents, because its index changes when another one is added.
+type addon struct {
+	name, digest string
+	// variable is the array of the job that gets item.
+	variable, item string
+}
+
+func (r *run) addonsIn(conf change.Conf, files change.Record) (all []addon) {
+	digest := func(parts ...string) string {
+		mac := hmac.New(sha256.New, r.Salt)
+		fmt.Fprintf(mac, "add-on %q", parts)
+		return fmt.Sprintf("%.12x", mac.Sum(nil))
+	}
+	of := func(file string) string { return change.Describe(files[file]).Digest }
+	for _, file := range conf.List("MANIFESTS") {
+		all = append(all, addon{path.Base(file), digest(of(file)), "cni_files", file})
+	}
+	for i, row := range conf.Rows("ADDON_NAMES", "ADDON_NAMESPACES", "ADDON_FILES", "ADDON_SHA256", "ADDON_VALUES") {
+		name, _, _ := strings.Cut(row[0], "?") // a URL may have a login or a signature
+		name = path.Join(row[1], path.Base(name))
+		all = append(all, addon{name, digest(name, cmp.Or(row[3], of(row[2])), of(row[4])), "addons", strconv.Itoa(i)})
+	}
+	return all
+}
+
+func namesByDigest(addons []addon) map[string]string {
+	names := map[string]string{}
+	for _, a := range addons {
+		names[a.digest] = a.name
+	}
+	return names
+}
+
+func (r *run) compareAddons(founder *machine) {
+	if was, read := plan.LastingOf(founder.Seen.Read); read && !slices.Contains(r.Keep, "cni") {
+		for _, why := range diff.OtherCNI(was, founder.Lasting) {
+			r.plan.Refusals.add("", why+" (if you have changed it by hand, add -keep cni)")
+		}
+	}
+	wanted := r.addonsIn(founder.Conf, founder.Parts)
+	for _, a := range wanted {
+		switch {
+		case r.record.Addons[a.digest] != "":
+		case slices.Contains(r.Keep, a.name):
+			r.record.Addons[a.digest] = a.name
+			r.plan.Changes.addf("", "keep the add-on %s as it is", a.name)
+		case r.hasAllPlanes():
+			r.addons = append(r.addons, a)
+			r.plan.Changes.addf("", "install the add-on %s", a.name)
+		default:
+			r.plan.NotApplied.addf("", "the add-on %s; %s", a.name, needsAllPlanes)
+		}
+	}
+	if !r.hasAllPlanes() {
+		return
+	}
+	// An old form is forgotten before the new one is installed. If that fails halfway, the old spec installs it again.
+	names := namesByDigest(wanted)
+	for _, name := range change.Without(slices.Sorted(maps.Values(r.record.Addons)), slices.Collect(maps.Values(names))) {
+		r.plan.Warnings.addf("", "the add-on %s has left the spec, and stays in the cluster: remove it with kubectl or helm", name)
+	}
+	maps.DeleteFunc(r.record.Addons, func(digest, _ string) bool { return names[digest] == "" })
+}
+
+// installAddons finds the files on the machine, where the phase before has put them.
+func (r *run) installAddons(ctx context.Context) error {
+	m := r.founder()
+	j := r.newJob(m, "apply/addons")
+	for _, a := range r.addons {
+		j.add(a.variable, a.item)
+	}
+	if err := r.runJob(ctx, j); err != nil {
+		return fmt.Errorf("%s: %w", m.name, err)
+	}
+	maps.Copy(r.record.Addons, namesByDigest(r.addons))
+	return r.saveCluster(ctx)
+}
+
+// restartProxy does not leave it to the DaemonSet. kube-proxy has no readiness probe, so a rollout would go on
+// although each new pod ends at once.
+func (r *run) restartProxy(ctx context.Context, m *machine) error {
+	if err := r.refresh(ctx, m); err != nil {
+		return err
+	}
+	r.say("  %s: restart", m.name)
+	err := r.withConfiguration(ctx, &r.proxy, m, func() error { return r.replaceProxy(ctx, m) })
+	if errors.As(err, new(*jobFailure)) {
+		return errors.Join(err, r.replaceProxy(ctx, m))
+	}
+	return err
+}
+
+func (r *run) replaceProxy(ctx context.Context, m *machine) error {
+	selected := system + "/pods?labelSelector=k8s-app%3Dkube-proxy&fieldSelector=spec.nodeName%3D" + m.name
+	pods, err := kubeapi.List[kubeapi.Pod](ctx, r.api, selected)
+	if err != nil || len(pods) == 0 {
+		return err
+	}
+	if err := r.api.Delete(ctx, selected); err != nil {
+		return err
+	}
+	steady := 0
+	return r.await(ctx, r.Timeout, func() error {
+		pods, err := kubeapi.List[kubeapi.Pod](ctx, r.api, selected)
+		steady++
+		if !slices.ContainsFunc(pods, kubeapi.Pod.Ready) {
+			steady = 0
+		}
+		if err != nil || steady > 5 {
+			return err
+		}
+		return &jobFailure{step: "kube-proxy", log: "kube-proxy does not keep running on " + m.name}
+	})
+}

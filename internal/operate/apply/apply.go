@@ -1,0 +1,212 @@
+// Package apply takes a running cluster to its spec. It reaches machines through short-lived pods, and gives each one
+// jobs that the machine finishes or undoes alone. It keeps no state on this computer: each run derives its work from
+// the records of the machines and of the cluster.
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"muster/internal/base/fault"
+	"muster/internal/base/terminal"
+	"muster/internal/generate"
+	"muster/internal/kube"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/apply/kubeapi"
+)
+
+// Config is one run.
+type Config struct {
+	Spec *generate.Result
+	// User is the run's name in the cluster, from NewUser. Login gives it its rights.
+	User  string
+	Login func(context.Context) (kubeapi.Access, error)
+	// Names are the nodes and pools to change. Without any, all are.
+	Names []string
+	// Pools has the pools of machines, by the names of their Nodes.
+	Pools map[string]string
+	change.Choices
+	DryRun, Reboot, NoDrain bool
+	// Timeout is how long a machine may be unhealthy, and how long a drain may last.
+	Timeout time.Duration
+	// Pause is the time between two looks at something that the run waits for. Shorter waits are multiples of it.
+	Pause time.Duration
+	// Salt is a secret of the cluster. It keeps people who read the digest of a chart's values from guessing these.
+	Salt []byte
+	// Backup fetches a backup. If it is nil, the run takes none.
+	Backup func(context.Context) error
+	// Show gets the plan. Confirm is called after it, if the run would change something.
+	Show    func(*Plan)
+	Confirm func(context.Context) error
+	// Progress gets a line for each phase and step.
+	Progress io.Writer
+}
+
+// ErrRefused says that the plan has refusals.
+var ErrRefused = errors.New("nothing was changed, because of what the plan refuses")
+
+// ErrNoAPI says that the run has got its rights, but cannot reach the API to use them or to give them back.
+var ErrNoAPI = errors.New("open the port of the API for this computer, or name another address with -server HOST:PORT")
+
+// run is the state of one call of Run.
+type run struct {
+	Config
+	api     *kubeapi.Client
+	version kube.Version
+	wanted  []*change.Wanted
+	plan    Plan
+	// all are the cluster's Nodes, control planes first. machines are those that this run may change.
+	all, machines []*machine
+	cluster
+	// unlock is set while the run holds the Lease.
+	unlock func(context.Context) error
+	// verified is true once a control plane has shown that it was made from the spec's secrets.
+	verified bool
+	printing sync.Mutex
+}
+
+// phase is a part of a run. Only phases with work are shown.
+type phase struct {
+	title  string
+	needed bool
+	do     func(context.Context) error
+}
+
+func (r *run) phases() []phase {
+	of := func(title string, needs func(*machine) bool, do func(context.Context, []*machine) error) phase {
+		chosen := where(r.machines, needs)
+		return phase{title, len(chosen) > 0, func(ctx context.Context) error { return do(ctx, chosen) }}
+	}
+	return []phase{
+		of("download", r.downloads, atOnce(r.download)),
+		of("rendezvous", hasStage(change.OnRendezvous), inTurn(r.updateRendezvous)),
+		{"backup", r.takesBackup(), r.Backup},
+		{"records", true, r.saveRecords},
+		of("etcd", func(m *machine) bool { return m.etcdPatch != "" }, inTurn(r.patchEtcd)),
+		of("control planes", func(m *machine) bool { return m.runsKubeadm }, inTurn(r.changeControlPlane)),
+		of("machines", (*machine).isVisited, inTurn(r.changeMachine)),
+		of("labels and taints", hasStage(change.OnNode), inTurn(r.changeNode)),
+		of("kube-proxy", func(m *machine) bool { return r.awaits(r.proxy.kind, m) }, inTurn(r.restartProxy)),
+		{"add-ons", len(r.addons) > 0, r.installAddons},
+	}
+}
+
+// Run looks at the cluster, shows the plan, and carries it out. It returns the plan if it came as far as showing one.
+func Run(ctx context.Context, config Config) (_ *Plan, err error) {
+	r := &run{Config: config}
+	if err := r.readSpec(); err != nil {
+		return nil, err
+	}
+	if r.api, err = kubeapi.New(ctx, r.Login, 15*r.Pause, r.Pause); err != nil {
+		return nil, err
+	}
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	if err := r.api.Get(ctx, system, nil); err != nil {
+		return nil, fmt.Errorf("%w: %w", err, ErrNoAPI)
+	}
+	r.api.Patience = r.patience()
+	defer func() { err = errors.Join(err, r.cleanUp(ctx)) }()
+	lock := func(ctx context.Context) error { return r.lock(ctx, abort) }
+	if err := r.through(ctx, []phase{{"lock", !r.DryRun, lock}, {"look", true, r.look}}); err != nil {
+		return nil, err
+	}
+	r.Show(&r.plan)
+	if len(r.plan.Refusals) > 0 {
+		return &r.plan, ErrRefused
+	}
+	if r.DryRun || len(r.plan.Changes) == 0 {
+		return &r.plan, nil
+	}
+	if err := r.Confirm(ctx); err != nil {
+		return &r.plan, err
+	}
+	return &r.plan, r.through(ctx, r.phases())
+}
+
+func (r *run) through(ctx context.Context, phases []phase) error {
+	for _, p := range phases {
+		if !p.needed {
+			continue
+		}
+		r.say("==> %s", p.title)
+		if err := p.do(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// patience is how long a machine or the API may be out of reach: until a step has failed, and the machine has undone it.
+func (r *run) patience() time.Duration { return 3*r.Timeout + 300*r.Pause }
+
+func (r *run) say(format string, args ...any) {
+	r.printing.Lock()
+	defer r.printing.Unlock()
+	fmt.Fprintln(r.Progress, terminal.Masked(fmt.Sprintf(format, args...)))
+}
+
+// await repeats a check until it succeeds. After the limit it returns the check's last error.
+func (r *run) await(ctx context.Context, limit time.Duration, check func() error) error {
+	begin, said := time.Now(), time.Now()
+	for {
+		err := check()
+		if err == nil || time.Since(begin) >= limit || errors.As(err, new(final)) {
+			return err
+		}
+		if time.Since(said) > 30*time.Second {
+			said = time.Now()
+			r.say("  waiting: %v", err)
+		}
+		if err := kubeapi.Sleep(ctx, r.Pause); err != nil {
+			return err
+		}
+	}
+}
+
+// final is an error that waiting does not mend.
+type final struct{ error }
+
+// inTurn goes from one machine to the next, and stops at the first failure.
+func inTurn(do func(context.Context, *machine) error) func(context.Context, []*machine) error {
+	return func(ctx context.Context, machines []*machine) error {
+		for _, m := range machines {
+			if err := do(ctx, m); err != nil && !errors.Is(err, errGone) {
+				return fmt.Errorf("%s: %w", m.name, err)
+			}
+		}
+		return nil
+	}
+}
+
+// atOnce works on many machines together, and returns all failures.
+func atOnce(do func(context.Context, *machine) error) func(context.Context, []*machine) error {
+	return func(ctx context.Context, machines []*machine) error {
+		failures := make([]error, len(machines))
+		var group errgroup.Group
+		group.SetLimit(16)
+		for i := range machines {
+			group.Go(func() error {
+				defer fault.Catch()
+				failures[i] = inTurn(do)(ctx, machines[i:i+1])
+				return nil
+			})
+		}
+		_ = group.Wait() // errors are in failures
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+		return errors.Join(failures...)
+	}
+}
+
+func where[T any](all []T, is func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(item T) bool { return !is(item) })
+}

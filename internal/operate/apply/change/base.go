@@ -1,0 +1,144 @@
+package change
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/plan"
+)
+
+// recordFormat is in the records that gen has written. That of a first boot lacks the parts that files show.
+const recordFormat = "1"
+
+// readBase finds out what the machine was given last.
+func (m *Machine) readBase() error {
+	m.Base = ParseRecord(m.Seen[RecordFile])
+	m.Adopted = len(m.Base) == 0
+	switch m.Base["format"] {
+	case recordFormat:
+		return nil
+	case "":
+	default:
+		return fmt.Errorf("%s is of a newer gen: use that one", RecordFile)
+	}
+	first, err := base64.StdEncoding.DecodeString(m.Base["conf"])
+	if err != nil {
+		return fmt.Errorf("%s is damaged: delete it, and gen apply writes a new one", RecordFile)
+	}
+	conf, err := ParseConf(cmp.Or(string(first), m.Seen[plan.ConfFile]))
+	if err != nil {
+		return err
+	}
+	delete(m.Base, "conf")
+	m.Base["format"] = recordFormat
+	if m.Adopted {
+		m.adopt()
+	}
+	m.Base.addConf(conf)
+	file, kind := m.Seen.registration()
+	m.Base.addRegistration(decode.Free{V: Document([]byte(m.Seen[file]), kind)})
+	m.Base["rendezvousPorts"] = m.Parts["rendezvousPorts"] // for a machine whose rendezvous was removed
+	m.Base.addRendezvous([]byte(m.Seen[settingsFile]))
+	return nil
+}
+
+// adopt makes a base from a machine that has no record. It has no file that the plan lacks, so none is removed.
+func (m *Machine) adopt() {
+	for key, wanted := range m.parts {
+		kind, name, _ := strings.Cut(key, ":")
+		switch {
+		case path.IsAbs(key):
+			m.Base[key] = m.OnDisk[key]
+			if e := m.effectOf(key); Describe(m.OnDisk[key]).Digest == Describe(wanted).Digest || e.Name == "network" && !m.isUsers(key) {
+				m.Base[key] = wanted
+			}
+		case kind == "unit":
+			m.Base[key] = wanted
+			if state := m.Seen.Word(key); slices.Contains([]string{"", "not-found", "enabled", "disabled", "masked"}, state) {
+				m.Base[key] = strings.TrimPrefix(state, "not-found")
+			}
+		case kind == "user" && m.HasUser(name), name == "":
+			m.Base[key] = wanted
+		case kind == "group":
+			user, group, _ := strings.Cut(name, ":")
+			if slices.Contains(strings.Fields(m.Seen["groups:"+user]), group) {
+				m.Base[key] = wanted
+			}
+		case kind == "password":
+			m.Base[key] = m.live(key)
+		}
+	}
+	for _, k := range m.Keys() {
+		if m.parts[k.Fact] != "" {
+			m.Base[k.Fact] = plan.ShortDigest(k.Line)
+		} else {
+			m.Base["stranger:"+strings.TrimPrefix(k.Fact, "key:")] = "y"
+		}
+	}
+	ran := slices.Concat(m.Has.List("COMMANDS_BEFORE"), m.Has.List("COMMANDS_AFTER"))
+	commands := m.Plan.Target.Commands
+	if len(Without(slices.Concat(decode.Strings(commands.Before), decode.Strings(commands.After)), ran)) > 0 {
+		m.Base["commands"] = "other"
+	}
+	if table := "/etc/muster/firewall.nft"; m.OnDisk[table] != "" && m.parts[table] == "" {
+		m.Base["firewall"] = "ports"
+	}
+}
+
+// HasUser reports whether the machine has an account with a shell.
+func (m *Machine) HasUser(name string) bool {
+	_, has := m.Seen["groups:"+name]
+	return has
+}
+
+// Key is a line of authorized_keys on a machine.
+type Key struct{ User, File, Line, Fact string }
+
+// Keys returns the SSH keys of all users of the machine.
+func (m *Machine) Keys() (all []Key) {
+	for _, name := range keysOf(m.Seen) {
+		rest, is := strings.CutPrefix(name, "keys:")
+		user, file, _ := strings.Cut(rest, ":")
+		for line := range strings.Lines(m.Seen[name]) {
+			if line = strings.TrimSpace(line); is && plan.KeyIn(line) != "" && line[0] != '#' {
+				all = append(all, Key{user, file, line, plan.KeyFact(user, line)})
+			}
+		}
+	}
+	return all
+}
+
+// String names a key by its end and its comment.
+func (k Key) String() string {
+	key := plan.KeyIn(k.Line)
+	_, comment, _ := strings.Cut(k.Line, key)
+	return fmt.Sprintf("SSH key ...%s%s of %s", key[max(len(key)-8, 0):], comment, k.User)
+}
+
+// KeysOf returns the lines on the machine that a part of the kind key or stranger means.
+func (m *Machine) KeysOf(part string) []Key {
+	_, name, _ := strings.Cut(part, ":")
+	return slices.DeleteFunc(m.Keys(), func(k Key) bool { return k.Fact != "key:"+name })
+}
+
+// PlannedKey returns the spec's line for a part of the kind key.
+func (w *Wanted) PlannedKey(part string) Key {
+	for _, u := range w.Plan.Config.Users {
+		for _, line := range slices.Backward(u.SSHAuthorizedKeys) {
+			if plan.KeyFact(u.Name, line) == part {
+				return Key{User: u.Name, Line: strings.TrimSpace(line), Fact: part}
+			}
+		}
+	}
+	return Key{}
+}
+
+// Without returns the items of a list that another one lacks.
+func Without(list, other []string) []string {
+	return slices.DeleteFunc(slices.Clone(list), func(item string) bool { return slices.Contains(other, item) })
+}

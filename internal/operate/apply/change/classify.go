@@ -1,0 +1,115 @@
+package change
+
+import (
+	"cmp"
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/plan"
+)
+
+// effectOf returns what a difference in a part needs. Paths that the profile or the spec chooses come before the table.
+func (m *Machine) effectOf(key string) *Effect {
+	listed := unknown
+	if i := slices.IndexFunc(Effects, func(e *Effect) bool { return e.matches(key) }); i >= 0 {
+		listed = Effects[i]
+	}
+	if listed.Class != Applied && listed != unknown {
+		return listed
+	}
+	if chosen := m.effectOfChosenPath(key); chosen != nil {
+		return chosen
+	}
+	switch {
+	case listed == Sources && m.isUsers(key):
+		return &Effect{Name: Sources.Name, Lent: true}
+	case listed != unknown:
+		return listed
+	case strings.HasPrefix(key, "unit:") || strings.HasPrefix(key, units):
+		return Units
+	case path.IsAbs(key) && (m.isUsers(key) || m.Parts[key] == ""):
+		return Files
+	}
+	return unknown
+}
+
+func (m *Machine) effectOfChosenPath(key string) *Effect {
+	switch runtime := m.Plan.Runtime; {
+	case key == m.program:
+		return program
+	case key == runtime.Config || key == "/etc/muster/proxy.env" || strings.HasPrefix(key, units+runtime.Service):
+		if runtime.Name != "containerd" {
+			return otherRuntime
+		}
+		return Runtime
+	case key == "/var/lib/kubelet/config.json" && runtime.Name == "docker":
+		return otherRuntime
+	case key == m.Plan.Profile.Paths.KubeletEnvironment.V:
+		return Kubelet
+	case key == m.Conf.Text("TIME_CONFIG") || key == m.Has.Text("TIME_CONFIG"),
+		slices.Contains(decode.Strings(m.Plan.Profile.Time.Rivals), strings.TrimPrefix(key, "unit:")):
+		return Clock
+	case !path.IsAbs(key):
+		return nil
+	case m.isKey(key):
+		return keys
+	case slices.Contains([]string{ownPatches, m.Parts["patches"], m.Base["patches"]}, path.Dir(key)):
+		return m.effectOfPatch(path.Base(key))
+	case m.Parts[key] != "" && len(m.Readers(key)) > 0: // a file goes only when no component needs it any more
+		return ControlPlane
+	case m.Files[key].Template != "":
+		return own
+	}
+	return nil
+}
+
+func (m *Machine) effectOfPatch(name string) *Effect {
+	switch {
+	case strings.HasPrefix(name, "kubeletconfiguration"):
+		return KubeletConfig
+	case m.Plan.Target.IsControlPlane() && name != "README":
+		return ControlPlane
+	}
+	return Files
+}
+
+// isUsers reports whether the spec or the profile names a file.
+func (m *Machine) isUsers(file string) bool {
+	for _, f := range m.Plan.Target.Files.Items {
+		if f.Path.V == file {
+			return true
+		}
+	}
+	for _, f := range m.Plan.Profile.Files.Items {
+		if f.Path.V == file {
+			return true
+		}
+	}
+	return false
+}
+
+// isKey reports whether the cluster would lose its identity or its Secrets with another file at this path.
+func (m *Machine) isKey(file string) bool {
+	name := strings.TrimPrefix(strings.TrimSuffix(file, path.Ext(file)), m.CertificatesDir()+"/")
+	return slices.Contains([]string{"ca", "sa", "front-proxy-ca", "etcd/ca"}, name) ||
+		slices.ContainsFunc(m.Lasting.Needs, func(n plan.Need) bool { return n.Path == file && n.Flag == "encryption-provider-config" })
+}
+
+// CertificatesDir returns kubeadm's folder of certificates.
+func (w *Wanted) CertificatesDir() string {
+	return path.Clean(cmp.Or(w.Conf.Text("CERTIFICATES_DIR"), "/etc/kubernetes/pki"))
+}
+
+// Readers returns the static pods that read a file when they start.
+func (w *Wanted) Readers(file string) (pods []string) {
+	of := map[string]string{"apiServer": "kube-apiserver", "etcd.external": "kube-apiserver",
+		"controllerManager": "kube-controller-manager", "scheduler": "kube-scheduler"}
+	for _, n := range w.Lasting.Needs {
+		if strings.HasPrefix(file+"/", n.Path+"/") {
+			pods = append(pods, of[n.Component])
+		}
+	}
+	return slices.Compact(pods)
+}

@@ -1,0 +1,208 @@
+// Package change compares three things: what a machine or a cluster was given last, what it has, and what the spec
+// plans now. It says what gen apply does about each difference. It reaches no machine.
+package change
+
+import (
+	"fmt"
+	"strings"
+)
+
+// Class says whether a difference is applied.
+type Class int
+
+const (
+	// Applied differences reach the machine.
+	Applied Class = iota
+	// Spent parts have done their work at the first boot, so a difference means nothing to a machine that runs.
+	Spent
+	// Left differences are reported, and the machine gets the others.
+	Left
+	// Replace differences are reported, and the machine gets nothing, because the rest of its plan depends on them.
+	Replace
+	// Refused differences stop the run.
+	Refused
+)
+
+// Stage is a visit to a machine. A stage is done or undone as a whole.
+type Stage int
+
+const (
+	OnMachine Stage = iota
+	OnRendezvous
+	OnControlPlane
+	OnNode
+)
+
+// Effect is what a kind of difference needs.
+type Effect struct {
+	// Name is what plans call it, and what -keep takes. Fields and Does are its row in the manual.
+	Name, Fields, Does string
+	Class              Class
+	Stage              Stage
+	// Steps are the IDs of templates.ApplySteps that run after the files are written.
+	Steps []string
+	// Ours is true for files that are replaced without asking on a machine without a record.
+	Ours bool
+	// Lent is true for files that the downloads need.
+	Lent bool
+	// parts are patterns of the keys in a record. A * matches any text.
+	parts string
+	// anchor is a file that switches the feature on. Only a feature that is on and stays on is changed.
+	anchor string
+}
+
+const (
+	units        = "/etc/systemd/system/"
+	joinFile     = "/etc/muster/kubeadm-join.yaml"
+	settingsFile = "/etc/muster/rendezvous/config.json"
+	ownPatches   = "/etc/muster/patches"
+	replaceIt    = "replace the machine"
+	confirm      = "apply/confirm"
+)
+
+// The effects that code asks for by name.
+var (
+	Users = &Effect{Name: "users", Fields: "`users`", Does: "keys, passwords, groups and sudo change at once",
+		Steps: []string{"apply/accounts", "apply/logins"},
+		parts: "user:* key:* stranger:* password:* group:* var:KUBECONFIG_USERS /etc/sudoers.d/muster-*"}
+	Files = &Effect{Name: "files", Fields: "`files`, `system.hosts`, the names of nodes", Does: "written or removed; nothing restarts",
+		Steps: []string{confirm}, parts: "/etc/hosts /etc/crictl.yaml"}
+	Units = &Effect{Name: "units", Fields: "`units`", Does: "new ones start, and removed ones stop; a changed one waits for `-reboot`",
+		Steps: []string{"apply/units-off", "apply/units", confirm}}
+	Sysctl = &Effect{Name: "sysctl", Fields: "`system.sysctl`", Does: "set at once; a removed one waits for `-reboot`",
+		Steps: []string{"apply/sysctl", confirm}, parts: "/etc/sysctl.d/kubernetes.conf"}
+	Clock = &Effect{Name: "time", Fields: "`system.ntp`, `system.timezone`", Does: "the time service restarts; a removal is not applied",
+		Steps: []string{"apply/units-off", "prepare/clock", "apply/units"},
+		parts: "var:TIMEZONE var:TIME_CONFIG var:TIME_SERVICE /etc/muster/time/*"}
+	Sources = &Effect{Name: "package sources", Fields: "`packages.repositories`", Does: "written, and their keys fetched", Ours: true,
+		Lent: true, Steps: []string{"apply/packages"}, parts: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_*"}
+	Runtime = &Effect{Name: "containerd", Fields: "logins of `registries`, `containerd`, `system.proxy`",
+		Does: "containerd restarts, and containers keep running", Steps: []string{"apply/runtime", confirm}}
+	Kubelet = &Effect{Name: "kubelet", Fields: "`kubelet.maxPods`, `kubelet.extraArgs`, the kubelet's unit", Does: "the kubelet restarts",
+		Steps: []string{"apply/kubelet-flags", "apply/kubelet", confirm}, parts: "flag:* " + units + "kubelet.service*"}
+	KubeletConfig = &Effect{Name: "kubelet.config", Fields: "`kubelet.config`, `patches.KubeletConfiguration`",
+		Does:  "kubeadm writes the configuration, and the kubelet restarts",
+		Steps: []string{"apply/kubelet-config", "apply/kubelet", confirm}, parts: "patches"}
+	ControlPlane = &Effect{Name: "control plane", Stage: OnControlPlane,
+		Fields: "`extraArgs` and their files, `certSANs`, `audit`, `podSecurity`, `featureGates`, `imageRepository`, kubeadm's patches",
+		Does:   "after a backup, the components that change restart"}
+	Proxy   = &Effect{Name: "system.proxy", parts: "var:HTTP_PROXY var:HTTPS_PROXY var:NO_PROXY"}
+	program = &Effect{Name: "rendezvous binary", Stage: OnRendezvous, Ours: true, Steps: []string{"apply/rendezvous"}, anchor: settingsFile}
+	own     = &Effect{Name: "Muster's files", Fields: "a newer `gen`", Does: "Muster's scripts and units are replaced", Ours: true,
+		parts: units + "muster.target " + units + "muster-prepare.service " + units + "muster-bootstrap.service " +
+			units + "muster-verify.service " + units + "muster-modules.service " + units + "kubelet.service.d/20-muster-certificates.conf " +
+			"/etc/muster/kubeadm-*.yaml /etc/muster/manifests/* /etc/muster/patches/README pool " +
+			"var:ADDON* var:APPLY_FLAGS var:BINARY_* var:COMMANDS_* var:CURL_ARGS var:DOWNLOAD_* var:HELM_* var:KUBEADM_* " +
+			"var:KUBERNETES_VERSION var:MANIFESTS var:NEEDED_IMAGES var:NGINX_* var:NODES var:NOT_BEFORE var:PACKAGES_BASE " +
+			"var:PACKAGES_HOLD var:PACKAGES_KUBERNETES var:PASSWORD_USERS var:PROGRAMS var:RECORD_* var:RENDEZVOUS* var:RUNTIME_* " +
+			"var:SYSCTL_FILE var:UNITS_* var:IPVS* var:KERNEL_MODULES var:FIREWALL_SERVICES var:ARCHITECTURE var:SOURCES_KEPT " +
+			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
+			"var:OS_RELEASES var:NICS"}
+	otherRuntime = &Effect{Name: "runtime", Class: Left, Fields: "`docker`, `crio` and their `registries`; the runtime's packages",
+		Does:  "drain the machine and change it by hand, or replace it",
+		parts: "/etc/docker/* /etc/crio/* /etc/containers/* */10-muster-logins.conf var:PACKAGES_RUNTIME"}
+	keys = &Effect{Name: "keys", Class: Left, Fields: "`files` with the cluster's CAs, or with keys of encryption at rest",
+		Does: "rotate them by hand, as Kubernetes' manual says"}
+	unknown = &Effect{Name: "unknown", Class: Left, Does: "gen apply does not know what this needs: " + replaceIt}
+)
+
+// Effects are all effects. The first one whose pattern matches a key is that key's.
+var Effects = []*Effect{
+	{Name: "first boot", Class: Spent, Fields: "`check`, `pxe`, `disk`, `maxNodes`, `joinUntil`, how the rendezvous is delivered",
+		Does: "nothing: only new machines use them",
+		parts: "/etc/muster/rendezvous/grant /etc/muster/rendezvous/node.* /etc/muster/rendezvous/ca.crt " +
+			"/etc/muster/rendezvous/restore* /etc/muster/fetch.* */fetch-scripts.sh */fetch-bundle.sh */20-muster-fetch.conf " +
+			"var:FILES_URL var:INIT_FLAGS *muster-grow-root* *muster-nics* " + units + "muster.target.d/* " +
+			"*/20-muster-provider-id.conf var:CLOUD"},
+	{Name: "cluster", Class: Refused, Does: "write it as it was, or make a new cluster",
+		Fields: "`controlPlaneEndpoint`, `virtualIP`, `clusterName`, ports, `networking`, `certificatesDir`, `proxy.mode`, " +
+			"`encryptSecrets`, another CNI plugin or backend, a control plane's address",
+		parts: "var:CLUSTER var:ENDPOINT var:CERTIFICATES_DIR var:DRY_RUN virtualIP apiEndpoint rendezvousPorts"},
+	{Name: "system", Class: Replace, Does: replaceIt,
+		Fields: "`profile`, `role`, `address`, `architecture`, `selinux`, `criSocket`, containerd's folders and snapshotter",
+		parts: "profile storage architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
+			"*-muster-selinux+merge.yaml"},
+	{Name: "network", Class: Left, Fields: "`network`, `system.offload`, `files` that configure NICs", Does: replaceIt,
+		parts: "network var:NIC_NAMES var:NETWORK_SETTINGS var:OFFLOAD /etc/systemd/network* /etc/NetworkManager/* /etc/netplan/* " +
+			"/etc/network/* /etc/sysconfig/network-scripts/* */10-muster-network.conf */90-muster-offload.rules"},
+	{Name: "disks", Class: Left, Fields: "`system.mounts`, `system.swap`, mount units", Does: replaceIt,
+		parts: "swap var:MOUNTS* */20-muster-mounts.conf /etc/fstab /etc/crypttab *.mount *.automount *.swap *.mount.d/*"},
+	{Name: "commands", Class: Left, Fields: "`commands`, groups and URLs in `packages.extra`", Does: "run them by hand, or " + replaceIt,
+		parts: "commands packageGroups"},
+	{Name: "kernelArguments", Class: Left, Fields: "`system.kernelArguments`", Does: replaceIt,
+		parts: "kernelArguments var:KERNEL_ARGUMENTS var:BOOT_LOADER /etc/default/grub.d/zz-muster.cfg"},
+	{Name: "image", Class: Left, Fields: "a mirror of the system on or off; other binaries of a profile", Does: replaceIt,
+		parts: "var:SOURCES_OFF binaries"},
+	{Name: "registration", Class: Left, Fields: "kubelet flags for its identity, its folders and the CPU and memory managers", Does: replaceIt,
+		parts: "flag:root-dir flag:cert-dir flag:hostname-override flag:provider-id flag:cloud-provider flag:cpu-manager-policy " +
+			"flag:memory-manager-policy flag:register-with-taints"},
+	keys, otherRuntime, own,
+	{Name: "firewall", Class: Left, Fields: "`system.firewall` on or off; ports with firewalld", Does: "change it by hand, or " + replaceIt,
+		parts: "firewall var:FIREWALL_*"},
+	Users, Files, Units, Sysctl,
+	{Name: "modules", Fields: "`system.modules`", Does: "loaded at once; a removed one waits for `-reboot`",
+		Steps: []string{"prepare/modules", confirm}, parts: "var:MODULES /etc/modules-load.d/kubernetes.conf"},
+	Clock,
+	{Name: "firewall", Fields: "`firewallPorts`, `firewallTrusted`, `firewallFrom` with nftables", Does: "the table is loaded again",
+		Steps: []string{"prepare/firewall-table", confirm}, anchor: "/etc/muster/firewall.nft",
+		parts: "/etc/muster/firewall.nft *muster-firewall.*"},
+	{Name: "virtualIP", Fields: "the peers of `virtualIP`", Does: "keepalived restarts", Steps: []string{"prepare/virtual-ip", confirm},
+		anchor: "/etc/keepalived/keepalived.conf", parts: "/etc/keepalived/keepalived.conf " + units + "keepalived.service*"},
+	Sources,
+	{Name: "packages", Fields: "`packages.extra`", Does: "added ones are installed; none is removed", Steps: []string{"apply/packages", confirm},
+		parts: "var:PACKAGES_EXTRA"},
+	{Name: "images", Fields: "`images.preload`", Does: "new archives are loaded", parts: "var:IMAGE_SHA256"},
+	{Name: "registries", Fields: "mirrors and CAs of `registries`", Does: "containerd reads them at its next pull", Lent: true,
+		parts: "/etc/containerd/certs.d/*"},
+	{Name: "timers", Fields: "`backup`, `renewCertificates`", Does: "their timers start or stop", Ours: true,
+		Steps: []string{"apply/units-off", "apply/units"},
+		parts: "/etc/muster/rendezvous/backup.json *muster-backup.* *muster-renew-certificates.*"},
+	{Name: "rendezvous", Fields: "control planes that are added or removed; a newer `gen`", Does: "the rendezvous restarts", Ours: true,
+		Steps: []string{"apply/rendezvous"}, anchor: settingsFile,
+		parts: settingsFile + " /etc/muster/rendezvous/addresses.json " + units + "muster-rendezvous.service"},
+	{Name: "Node", Fields: "`labels`, `taints`", Does: "set on the Node; those of other origin stay", Stage: OnNode, parts: "label:* taint:*"},
+	{Name: "labels", Steps: []string{"apply/kubelet-flags"}, parts: "flag:node-labels"},
+	{Name: "shutdown", parts: "/etc/systemd/logind.conf.d/zz-muster.conf"},
+	Runtime, Proxy, Kubelet, KubeletConfig, ControlPlane,
+	{Fields: "`proxy.config`, `proxy.scheduler`", Does: "kube-proxy restarts on one node at a time"},
+	{Fields: "`manifests`, `charts`, the CNI plugin's version and values", Does: "new and changed ones are installed; none is deleted"},
+	{Fields: "`kubernetes.version`", Does: "an [upgrade](upgrade.md), with drains for a minor version"},
+}
+
+// matches reports whether a key fits one of the effect's patterns.
+func (e *Effect) matches(key string) bool {
+	for pattern := range strings.FieldsSeq(e.parts) {
+		if fits(pattern, key) {
+			return true
+		}
+	}
+	return false
+}
+
+func fits(pattern, key string) bool {
+	head, rest, starred := strings.Cut(pattern, "*")
+	if !starred || !strings.HasPrefix(key, head) {
+		return key == pattern
+	}
+	for i := len(head); i <= len(key); i++ {
+		if fits(rest, key[i:]) {
+			return true
+		}
+	}
+	return false
+}
+
+// Table returns the manual's table of what is applied.
+func Table() string {
+	var b strings.Builder
+	b.WriteString("| A change of | What happens |\n|---|---|\n")
+	for class, verdict := range []string{Applied: "", Spent: "", Left: "**not applied:** ",
+		Replace: "**nothing is applied to that machine:** ", Refused: "**refused:** "} {
+		for _, e := range Effects {
+			if e.Class == Class(class) && e.Fields != "" {
+				fmt.Fprintf(&b, "| %s | %s%s |\n", e.Fields, verdict, e.Does)
+			}
+		}
+	}
+	return b.String()
+}

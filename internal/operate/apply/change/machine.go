@@ -1,0 +1,267 @@
+package change
+
+import (
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/base/shell"
+	"muster/internal/generate/redact"
+	"muster/internal/plan"
+)
+
+// Choices are what people have named with -overwrite and -keep.
+type Choices struct{ Overwrite, Keep []string }
+
+func (c Choices) overwrites(name string) bool { return slices.Contains(c.Overwrite, name) }
+func (c Choices) keeps(name string) bool      { return slices.Contains(c.Keep, name) }
+
+// Findings are what a comparison has to tell people, besides the changes.
+type Findings struct{ NotApplied, Refusals, Warnings []string }
+
+// Difference is a part that gets another value.
+type Difference struct {
+	Key, Was, Is string
+	*Effect
+}
+
+// Machine is the comparison of one machine.
+type Machine struct {
+	*Wanted
+	Findings
+	Seen Seen
+	// Has is the machine's node.conf, and OnDisk has its files.
+	Has    Conf
+	OnDisk Record
+	// Base is what the machine was given last, and Parts what the spec plans.
+	Base, Parts Record
+	// Adopted is true if the machine has no record.
+	Adopted bool
+	// Unfit is true if the plan is for another kind of machine. There are no Differences then.
+	Unfit       bool
+	Differences []Difference
+	// Kept are the parts that stay as they are because of -keep. Base has the plan's values for them.
+	Kept    []string
+	choices Choices
+}
+
+// Compare finds the differences between a machine and its plan. architecture is the one of its Node.
+func Compare(w *Wanted, seen Seen, architecture string, choices Choices) (_ *Machine, err error) {
+	m := &Machine{Wanted: w, Seen: seen, OnDisk: ParseRecord(seen["files"]), Parts: maps.Clone(w.parts), choices: choices}
+	if m.Has, err = ParseConf(seen[plan.ConfFile]); err != nil {
+		return nil, err
+	}
+	m.Parts.addRegistration(m.Registration())
+	if err := m.readBase(); err != nil {
+		return nil, err
+	}
+	if m.OnDisk[w.program] != "" { // the manual has told people to replace it by hand
+		m.Base[w.program] = m.OnDisk[w.program]
+	}
+	if w.program != "" || w.Conf.Text("ARCHITECTURE") != "" { // packages fit any machine
+		m.Base["architecture"] = architecture
+		m.Parts["architecture"] = w.Plan.Target.Architecture.V
+	}
+	var left []Difference
+	for _, d := range m.differences() {
+		switch {
+		case d.Class == Applied:
+			m.settle(d)
+		case choices.keeps(d.Name):
+			m.keep(d)
+		default:
+			left = append(left, d)
+		}
+	}
+	m.report(left)
+	m.warn()
+	return m, nil
+}
+
+// differences returns the parts whose plan has changed, and that matter to a machine that runs.
+func (m *Machine) differences() (all []Difference) {
+	for _, key := range Without(keysOf(m.Base, m.Parts), []string{"format", "reboot"}) {
+		d := Difference{Key: key, Was: m.Base[key], Is: m.Parts[key]}
+		if d.Was == d.Is {
+			continue
+		}
+		d.Effect = m.effectOf(key)
+		if d.Class == Spent || d.Effect == unknown && d.Is == "" { // the second is a variable of an earlier release
+			continue
+		}
+		if why := m.obstacle(d); why != "" {
+			d.Effect = &Effect{Name: d.Name, Class: Left, Does: why}
+		}
+		all = append(all, d)
+	}
+	return all
+}
+
+// obstacle says why this machine cannot get a difference of a kind that others can get.
+func (m *Machine) obstacle(d Difference) string {
+	removed := func(key string) bool { return m.Base[key] != "" && m.Parts[key] == "" }
+	switch {
+	case d.anchor != "" && (m.OnDisk[d.anchor] == "" || m.Parts[d.anchor] == ""):
+		return "it is switched on or off only at a first boot: " + replaceIt
+	case d.Effect == Clock && (removed("var:TIMEZONE") || removed("var:TIME_CONFIG")):
+		return "the system's own settings are gone: write the ones that you want, or " + replaceIt
+	case d.Effect == Clock && m.Base["var:TIME_SERVICE"] != m.Parts["var:TIME_SERVICE"]:
+		return "another time service is set up only at a first boot: " + replaceIt
+	case m.Plan.Target.Packages.Preinstalled.V && (d.Key == "var:PACKAGES_EXTRA" || d.Effect == Sources):
+		return "with packages.preinstalled they come with the image: " + replaceIt
+	}
+	return ""
+}
+
+func (m *Machine) keep(d Difference) {
+	m.Base[d.Key] = d.Is
+	m.Kept = append(m.Kept, m.Title(d))
+}
+
+// settle applies a difference, unless that would destroy something which nobody has named.
+func (m *Machine) settle(d Difference) {
+	if strings.HasPrefix(d.Key, "stranger:") {
+		m.settleStranger(d)
+		return
+	}
+	place, why := m.conflict(d)
+	switch {
+	case path.IsAbs(d.Key) && m.choices.keeps(d.Key), why != "" && m.choices.keeps(place):
+		m.keep(d)
+	case why == "" || m.choices.overwrites(place):
+		m.Differences = append(m.Differences, d)
+	default:
+		m.Refusals = append(m.Refusals, fmt.Sprintf("%s %s: add -overwrite %s or -keep %[3]s%s", m.Title(d), why, shell.Word(place),
+			m.excerpt(d.Key)))
+	}
+}
+
+// settleStranger is for a key that a machine without a record had. An earlier spec or a person may have put it there.
+func (m *Machine) settleStranger(d Difference) {
+	found := m.KeysOf(d.Key)
+	switch {
+	case len(found) == 0 || m.Parts[found[0].Fact] != "":
+		delete(m.Base, d.Key)
+	case m.choices.keeps(found[0].File):
+		m.keep(d)
+	case m.choices.overwrites(found[0].File):
+		m.Differences = append(m.Differences, d)
+	default:
+		m.NotApplied = append(m.NotApplied, fmt.Sprintf("the spec lacks the %s, and no record says who added it: -overwrite %s removes "+
+			"such keys, and -keep %[2]s keeps them", found[0], shell.Word(found[0].File)))
+	}
+}
+
+// conflict says why a difference needs a decision, and by which path people make it.
+func (m *Machine) conflict(d Difference) (place, why string) {
+	const edited = "was edited on the machine, and the spec changes it too"
+	if !path.IsAbs(d.Key) {
+		kind, _, _ := strings.Cut(d.Key, ":")
+		place = map[string]string{"var": plan.ConfFile, "flag": flagsFile, "password": "/etc/shadow"}[kind]
+		switch has := m.live(d.Key); {
+		case place == "" || has == d.Is || kind == "password" && d.Is == "":
+		case has != d.Was, kind == "password" && m.Adopted && has != "":
+			return place, edited
+		}
+		return "", ""
+	}
+	switch has := Describe(m.OnDisk[d.Key]).Digest; {
+	case has == Describe(d.Is).Digest, d.Ours && m.Adopted, d.Effect == own && d.Was == "":
+	case d.Is == "" && m.Seen.Lists("packaged", d.Key):
+		why = "has left the spec, but a package of the system needs a file there"
+	case m.Adopted && has != "":
+		why = "differs from the spec, and the machine has no record that says whether it was edited"
+	case d.Was == "" && has != "":
+		why = "exists, and Muster has not written it"
+	case has != Describe(d.Was).Digest:
+		why = edited
+	}
+	return d.Key, why
+}
+
+// live returns the value that the machine has for a variable, a flag of the kubelet or a password.
+func (m *Machine) live(key string) string {
+	switch kind, name, _ := strings.Cut(key, ":"); kind {
+	case "var":
+		return m.Has.assigned[name]
+	case "flag":
+		words := strings.Fields(strings.ReplaceAll(m.Seen[flagsFile], `"`, " "))
+		return strings.Join(slices.DeleteFunc(words, func(word string) bool { return !strings.HasPrefix(word, "--"+name+"=") }), " ")
+	}
+	return fmt.Sprintf("%.8s", m.Seen[key])
+}
+
+// excerpt shows some lines in which a file differs, if everybody on the machine can read both forms.
+func (m *Machine) excerpt(file string) (text string) {
+	has, read := m.Seen[file]
+	if !read || Describe(m.OnDisk[file]).Mode != "644" || m.Files[file].Mode != 0o644 {
+		return ""
+	}
+	was := strings.Split(redact.Text(has), "\n")
+	is := strings.Split(redact.Text(string(m.Files[file].Contents)), "\n")
+	add := func(side string, lines []string) {
+		for i, line := range lines {
+			if i == 5 {
+				text += fmt.Sprintf("\n  %s and %d more lines", side, len(lines)-i)
+				return
+			}
+			text += fmt.Sprintf("\n  %s %.120s", side, line)
+		}
+	}
+	add("machine:", Without(was, is))
+	add("spec:   ", Without(is, was))
+	return text
+}
+
+// report has one line for each kind of difference that is not applied.
+func (m *Machine) report(left []Difference) {
+	m.Unfit = slices.ContainsFunc(left, func(d Difference) bool { return d.Class == Replace })
+	if m.Unfit {
+		m.Differences, m.Kept, m.Findings = nil, nil, Findings{}
+	}
+	for _, group := range grouped(left) {
+		e := group[0].Effect
+		text := fmt.Sprintf("%s; %s (if you have changed it by hand, add -keep %s)", m.summary(group), e.Does, shell.Word(e.Name))
+		switch {
+		case e.Class == Refused:
+			m.Refusals = append(m.Refusals, "a running cluster cannot take this change of the "+text)
+		case e.Class == Replace:
+			m.NotApplied = append(m.NotApplied, "the whole spec, because it is for another "+text)
+		case !m.Unfit:
+			m.NotApplied = append(m.NotApplied, text)
+		}
+	}
+}
+
+// At returns the differences of a stage.
+func (m *Machine) At(stage Stage) []Difference {
+	return slices.DeleteFunc(slices.Clone(m.Differences), func(d Difference) bool { return d.Stage != stage })
+}
+
+// Needs reports whether a difference has an effect.
+func (m *Machine) Needs(e *Effect) bool {
+	return slices.ContainsFunc(m.Differences, func(d Difference) bool { return d.Effect == e })
+}
+
+// Changes reports whether a part is among the differences.
+func (m *Machine) Changes(key string) bool {
+	return slices.ContainsFunc(m.Differences, func(d Difference) bool { return d.Key == key })
+}
+
+// Added returns the items that an array of node.conf gets.
+func (m *Machine) Added(name string) []string {
+	if !m.Changes("var:" + name) {
+		return nil
+	}
+	return Without(m.Conf.List(name), Items(m.Base["var:"+name]))
+}
+
+func keysOf[M ~map[string]V, V any](all ...M) (keys []string) {
+	for _, one := range all {
+		keys = slices.AppendSeq(keys, maps.Keys(one))
+	}
+	slices.Sort(keys)
+	return slices.Compact(keys)
+}

@@ -1,0 +1,147 @@
+package change
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"muster/internal/decode"
+)
+
+// Merged is a configuration of the cluster with the spec's changes.
+type Merged struct {
+	Value map[string]any
+	// Changed are the paths of the keys that get another value. Conflicts are those that people have edited too.
+	Changed, Conflicts []string
+	keepEdits          bool
+}
+
+// Merge brings the changes from base to want into live, key by key. live also has kubeadm's defaults, and what people
+// have edited. In a conflict want wins, unless keepEdits is set.
+func Merge(base, live, want map[string]any, keepEdits bool) Merged {
+	m := Merged{keepEdits: keepEdits}
+	m.Value = m.blocks("", base, live, want)
+	return m
+}
+
+func (m *Merged) blocks(at string, base, live, want map[string]any) map[string]any {
+	merged := map[string]any{}
+	maps.Copy(merged, live)
+	for _, key := range keysOf(base, want) {
+		if at == "" && (key == "apiVersion" || key == "kubernetesVersion") { // kubeadm writes them
+			continue
+		}
+		merged[key] = m.value(strings.TrimPrefix(at+"."+key, "."), base[key], live[key], want[key])
+		if merged[key] == nil {
+			delete(merged, key)
+		}
+	}
+	return merged
+}
+
+// isNamed reports whether a path is that of a list whose items people add one by one.
+func isNamed(at string) bool {
+	return slices.Contains([]string{"extraArgs", "extraEnvs", "extraVolumes", "certSANs"}, at[strings.LastIndex(at, ".")+1:])
+}
+
+func (m *Merged) value(at string, base, live, want any) any {
+	if same(base, want) || same(live, want) {
+		return live
+	}
+	if isNamed(at) {
+		return m.list(at, base, live, want)
+	}
+	was, wasBlock := base.(map[string]any)
+	is, isBlock := want.(map[string]any)
+	if wasBlock || isBlock {
+		has, _ := live.(map[string]any)
+		if merged := m.blocks(at, was, has, is); len(merged) > 0 || isBlock {
+			return merged
+		}
+		return nil
+	}
+	// A value that the spec never had may be kubeadm's default, and kubeadm leaves out empty values.
+	maybeDefault := base == nil && !isNamed(at[:max(strings.LastIndex(at, "."), 0)])
+	leftOut := live == nil && slices.Contains([]string{"", "0", "false", "[]"}, fmt.Sprint(base))
+	if !same(base, live) && !maybeDefault && !leftOut {
+		m.Conflicts = append(m.Conflicts, at)
+		if m.keepEdits {
+			return live
+		}
+	}
+	m.Changed = append(m.Changed, at)
+	return want
+}
+
+func (m *Merged) list(at string, base, live, want any) any {
+	was, _ := byName(base)
+	has, order := byName(live)
+	is, added := byName(want)
+	merged := m.blocks(at, was, has, is)
+	var items []any
+	for _, name := range append(order, Without(added, order)...) {
+		named, _ := merged[name].([]any)
+		items = append(items, named...)
+	}
+	if items == nil {
+		return nil
+	}
+	return items
+}
+
+// byName returns the items of a list for each name, since a flag may be repeated. Before kubeadm's v1beta4 flags were a map.
+func byName(list any) (named map[string]any, order []string) {
+	items, _ := list.([]any)
+	flags, _ := list.(map[string]any)
+	for _, name := range keysOf(flags) {
+		items = append(items, map[string]any{"name": name, "value": flags[name]})
+	}
+	named = map[string]any{}
+	for _, item := range items {
+		name, isText := item.(string)
+		if block, isBlock := item.(map[string]any); isBlock && block["readOnly"] == false { // kubeadm leaves it out
+			block = maps.Clone(block)
+			delete(block, "readOnly")
+			item = block
+		}
+		if !isText {
+			name = decode.Free{V: item}.Text("name")
+		}
+		earlier, known := named[name].([]any)
+		if !known {
+			order = append(order, name)
+		}
+		named[name] = append(earlier, item)
+	}
+	return named, order
+}
+
+// same compares values that went through YAML, JSON or kubeadm, which writes 1m as 1m0s.
+func same(a, b any) bool {
+	first, errFirst := time.ParseDuration(fmt.Sprint(a))
+	second, errSecond := time.ParseDuration(fmt.Sprint(b))
+	if errFirst == nil && errSecond == nil {
+		return first == second
+	}
+	left, errLeft := json.Marshal(a)
+	right, errRight := json.Marshal(b)
+	return errLeft == nil && errRight == nil && string(left) == string(right)
+}
+
+// lasting are the keys that a running cluster cannot change, by the kind of their configuration.
+var lasting = map[string]*Effect{
+	"ClusterConfiguration": {parts: "networking.* controlPlaneEndpoint clusterName certificatesDir encryptionAlgorithm proxy.* dns.disabled " +
+		"etcd.local.dataDir etcd.external.endpoints *.extraArgs.encryption-provider-config *.extraArgs.service-cluster-ip-range " +
+		"*.extraArgs.cluster-cidr *.extraArgs.node-cidr-mask-size* apiServer.extraArgs.etcd-prefix apiServer.extraArgs.etcd-servers* " +
+		"apiServer.extraArgs.secure-port etcd.*.data-dir etcd.*.wal-dir etcd.*.force-new-cluster etcd.*.name"},
+	"KubeletConfiguration":   {parts: "cgroupDriver staticPodPath clusterDomain"},
+	"KubeProxyConfiguration": {parts: "mode clusterCIDR"},
+}
+
+// Lasting returns the changed keys that a running cluster cannot take.
+func (m Merged) Lasting(kind string) []string {
+	return slices.DeleteFunc(slices.Clone(m.Changed), func(key string) bool { return !lasting[kind].matches(key) })
+}

@@ -1,0 +1,145 @@
+package change
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io/fs"
+	"maps"
+	"net/url"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/node"
+	"muster/internal/plan"
+	"muster/internal/rendezvous/config"
+)
+
+// Record has the parts of a machine's plan. A key is the path of a file, a fact of package plan, or begins with var:,
+// flag:, label: or taint:. A part that does not exist has the empty value.
+type Record map[string]string
+
+// ParseRecord reads lines of a value, a space and a key.
+func ParseRecord(text string) Record {
+	r := Record{}
+	for line := range strings.Lines(text) {
+		value, key, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		if plain, err := url.PathUnescape(value); err == nil && key != "" {
+			r[key] = plain
+		}
+	}
+	return r
+}
+
+// Bytes returns what ParseRecord reads.
+func (r Record) Bytes() (text []byte) {
+	for _, key := range slices.Sorted(maps.Keys(r)) {
+		if r[key] != "" {
+			text = fmt.Appendf(text, "%s %s\n", url.PathEscape(r[key]), key)
+		}
+	}
+	return text
+}
+
+// Description is the value of a file in a Record.
+type Description struct{ Digest, Mode, Owner string }
+
+// Describe splits the value of a file.
+func Describe(value string) (d Description) {
+	d.Digest, value, _ = strings.Cut(value, ":")
+	d.Mode, d.Owner, _ = strings.Cut(value, ":")
+	return d
+}
+
+func valueOf(f node.File) string {
+	mode := f.Mode.Perm()
+	for flag, bit := range map[fs.FileMode]fs.FileMode{fs.ModeSetuid: 0o4000, fs.ModeSetgid: 0o2000, fs.ModeSticky: 0o1000} {
+		if f.Mode&flag != 0 {
+			mode |= bit
+		}
+	}
+	return fmt.Sprintf("%s:%o:%s:%s", plan.Digest(f), uint32(mode), cmp.Or(f.Owner, "root"), cmp.Or(f.Group, "root"))
+}
+
+// addConf adds the parts that a node.conf has.
+func (r Record) addConf(c Conf) {
+	for name, value := range c.assigned {
+		r["var:"+name] = value
+	}
+	for _, f := range c.Rows("DOWNLOAD_PATHS", "DOWNLOAD_SHA256", "DOWNLOAD_MODES", "DOWNLOAD_OWNERS") {
+		mode, _ := strconv.ParseUint(f[2], 8, 32) // the spec's rules have checked it
+		r[f[0]] = fmt.Sprintf("%s:%o:%s", strings.ToLower(f[1]), mode, f[3])
+	}
+	others := ""
+	for _, b := range c.Rows("BINARY_PATHS", "BINARY_EXTRACT", "BINARY_URLS", "BINARY_DIGESTS") {
+		if !IsOfKubernetes(b) {
+			others += b[3]
+		}
+	}
+	r["binaries"] = plan.ShortDigest(others)
+}
+
+// IsOfKubernetes reports whether the path, member and URL of a binary are those of one that follows Kubernetes' version.
+func IsOfKubernetes(row []string) bool {
+	return slices.ContainsFunc(row, func(text string) bool {
+		name, _, _ := strings.Cut(path.Base(text), "-")
+		return slices.Contains([]string{"kubeadm", "kubelet", "kubectl", "crictl"}, name)
+	})
+}
+
+// addRegistration adds the parts of the InitConfiguration or JoinConfiguration with which the machine came into the cluster.
+func (r Record) addRegistration(c decode.Free) {
+	flags, _ := byName(decode.Inside(c.V, "nodeRegistration", "kubeletExtraArgs"))
+	for name, items := range flags {
+		for _, flag := range (decode.Free{V: items}).Items() {
+			r["flag:"+name] = strings.TrimSpace(r["flag:"+name] + " --" + name + "=" + flag.Text("value"))
+		}
+	}
+	for label := range strings.SplitSeq(strings.TrimPrefix(r["flag:node-labels"], "--node-labels="), ",") {
+		if key, value, found := strings.Cut(label, "="); found {
+			r["label:"+key] = "=" + value
+		}
+	}
+	if folder := c.Text("patches", "directory"); folder != "" && folder != ownPatches {
+		r["patches"] = path.Clean(folder)
+	}
+	taints := c.Below("nodeRegistration").Below("taints")
+	for _, t := range taints.Items() {
+		r["taint:"+t.Text("key")+":"+t.Text("effect")] = "=" + t.Text("value")
+	}
+	endpoint := decode.Inside(c.V, "localAPIEndpoint")
+	if endpoint == nil {
+		endpoint = decode.Inside(c.V, "controlPlane", "localAPIEndpoint")
+	}
+	if endpoint == nil {
+		return
+	}
+	r["apiEndpoint"] = fmt.Sprint(endpoint)
+	if taints.V == nil { // kubeadm's default
+		r["taint:node-role.kubernetes.io/control-plane:NoSchedule"] = "="
+	}
+	if label := "label:node.kubernetes.io/exclude-from-external-load-balancers"; taints.V == nil || len(taints.Items()) > 0 {
+		r[label] = cmp.Or(r[label], "=")
+	}
+}
+
+// addRendezvous adds the settings that all control planes have to share.
+func (r Record) addRendezvous(text []byte) {
+	var c config.Config
+	if json.Unmarshal(text, &c) == nil {
+		r["rendezvousPorts"] = fmt.Sprint(c.Port, ",", c.RaftPort)
+	}
+}
+
+// Document returns the object of a kind in a file of kubeadm, or nil.
+func Document(text []byte, kind string) map[string]any {
+	for _, object := range decode.Objects(text) {
+		if object["kind"] == kind {
+			return object
+		}
+	}
+	return nil
+}

@@ -1,0 +1,158 @@
+package change
+
+import (
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"io"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/node"
+	"muster/internal/plan"
+	"muster/templates"
+)
+
+// Files on machines that a comparison reads.
+const (
+	RecordFile  = "/var/lib/muster/record"
+	founderFile = "/var/lib/muster/init.done"
+	doneFile    = "/var/lib/muster/done"
+	flagsFile   = "/var/lib/kubelet/kubeadm-flags.env"
+	KubeletFile = "/var/lib/kubelet/config.yaml"
+)
+
+// Wanted is the plan of a node or a pool.
+type Wanted struct {
+	Plan plan.Machine
+	Conf Conf
+	// Files has the planned files with those of units and the rendezvous, but without node.conf.
+	Files map[string]node.File
+	// Lasting is empty for workers.
+	Lasting  plan.Lasting
+	confText []byte
+	program  string
+	// parts lacks the registration, which depends on whether the machine has founded the cluster.
+	parts Record
+}
+
+// Want takes a plan apart.
+func Want(p plan.Machine, in plan.Input) (_ *Wanted, err error) {
+	w := &Wanted{Plan: p, Files: map[string]node.File{}, parts: p.Facts(in.Cluster)}
+	files := slices.Clone(p.Config.Files)
+	for _, u := range p.Config.Units {
+		files = append(files, u.Files()...)
+	}
+	for _, f := range files {
+		w.Files[f.Path] = f
+	}
+	w.Lasting, _ = plan.LastingOf(func(file string) ([]byte, error) { return w.Files[file].Contents, nil })
+	w.confText = w.Files[plan.ConfFile].Contents
+	delete(w.Files, plan.ConfFile)
+	if w.Conf, err = ParseConf(string(w.confText)); err != nil {
+		return nil, err
+	}
+	if err := w.addProgram(in); err != nil {
+		return nil, err
+	}
+	for file, f := range w.Files {
+		w.parts[file] = valueOf(f)
+	}
+	w.parts.addConf(w.Conf)
+	w.parts.addRendezvous(w.Files[settingsFile].Contents)
+	return w, nil
+}
+
+// addProgram makes the rendezvous a file, however the first boot gets it.
+func (w *Wanted) addProgram(in plan.Input) error {
+	w.program = w.Conf.Text("RENDEZVOUS_PROGRAM")
+	for _, p := range w.Plan.Config.Programs {
+		w.program = p.Path
+	}
+	if w.program == "" {
+		return nil
+	}
+	p, err := in.Rendezvous.Program(w.Plan.Target.Architecture.V)
+	if err != nil {
+		return err
+	}
+	reader, err := gzip.NewReader(bytes.NewReader(p.Gzip))
+	if err != nil {
+		return err
+	}
+	contents, err := io.ReadAll(reader)
+	w.Files[w.program] = node.File{Path: w.program, Mode: 0o755, Contents: contents}
+	return err
+}
+
+// Questions returns what the call look has to read for this plan: the digests of paths, the texts of others, and units.
+func (w *Wanted) Questions() (paths, texts, unitNames []string) {
+	texts = []string{RecordFile, founderFile, doneFile, templates.SetUp, flagsFile, KubeletFile, plan.ConfFile, plan.InitFile, joinFile}
+	paths = []string{plan.ConfFile}
+	for _, e := range Effects {
+		if e.anchor != "" {
+			paths = append(paths, e.anchor)
+		}
+	}
+	for _, key := range slices.Sorted(maps.Keys(w.parts)) {
+		if unit, is := strings.CutPrefix(key, "unit:"); is {
+			unitNames = append(unitNames, unit)
+		}
+		if strings.HasPrefix(key, "/") {
+			paths = append(paths, key)
+		}
+		if f := w.Files[key]; f.Mode == 0o644 && len(f.Contents) < 64<<10 {
+			texts = append(texts, key)
+		}
+	}
+	return paths, texts, unitNames
+}
+
+// Seen has the answers of the call look, by their names. The name of a file's text is its path.
+type Seen map[string]string
+
+// Word returns an answer of one line.
+func (s Seen) Word(name string) string { return strings.TrimSpace(s[name]) }
+
+// Lists reports whether an answer has a line.
+func (s Seen) Lists(name, line string) bool { return strings.Contains("\n"+s[name], "\n"+line+"\n") }
+
+// Founded reports whether the machine has run kubeadm init.
+func (s Seen) Founded() bool { return s[founderFile] != "" }
+
+// IsSetUp reports whether the first boot has stopped changing the machine.
+func (s Seen) IsSetUp() bool { return cmp.Or(s[templates.SetUp], s[doneFile]) != "" }
+
+// Read returns the text of a file.
+func (s Seen) Read(file string) ([]byte, error) {
+	text, exists := s[file]
+	if !exists {
+		return nil, fs.ErrNotExist
+	}
+	return []byte(text), nil
+}
+
+// Owns reports whether a machine was made from the secrets of this plan. People may have removed the rendezvous' files.
+func (w *Wanted) Owns(s Seen) bool {
+	if ca, exists := s[plan.CAFile]; exists {
+		return ca == string(w.Files[plan.CAFile].Contents)
+	}
+	has, err := ParseConf(s[plan.ConfFile])
+	return err == nil && has.Text("CLUSTER") == w.Conf.Text("CLUSTER") && has.Text("NOT_BEFORE") == w.Conf.Text("NOT_BEFORE")
+}
+
+func (s Seen) registration() (file, kind string) {
+	if s.Founded() {
+		return plan.InitFile, "InitConfiguration"
+	}
+	return joinFile, "JoinConfiguration"
+}
+
+// Registration returns the planned form of the configuration with which the machine came into the cluster.
+func (m *Machine) Registration() decode.Free {
+	file, kind := m.Seen.registration()
+	return decode.Free{V: Document(m.Files[file].Contents, kind)}
+}

@@ -1,0 +1,155 @@
+package change
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/plan"
+)
+
+// Title names a part for people. It has no value that could be a secret.
+func (m *Machine) Title(d Difference) string {
+	switch kind, name, _ := strings.Cut(d.Key, ":"); kind {
+	case "key", "stranger":
+		if d.Is != "" {
+			return m.PlannedKey(d.Key).String()
+		}
+		if found := m.KeysOf(d.Key); len(found) > 0 {
+			return found[0].String()
+		}
+		return "an SSH key that is gone already"
+	case "var":
+		return name + " in node.conf"
+	case "flag":
+		return "--" + name
+	case "password":
+		return "the password of " + name
+	case "group":
+		return strings.Replace(name, ":", " in the group ", 1)
+	case "user", "label", "taint":
+		return kind + " " + name
+	case "unit":
+		return strings.TrimSpace(name + " " + d.Is)
+	}
+	return d.Key
+}
+
+func grouped(all []Difference) (groups [][]Difference) {
+	for _, d := range all {
+		i := slices.IndexFunc(groups, func(g []Difference) bool { return g[0].Name == d.Name })
+		if i < 0 {
+			i = len(groups)
+			groups = append(groups, nil)
+		}
+		groups[i] = append(groups[i], d)
+	}
+	return groups
+}
+
+// summary names differences of one effect.
+func (m *Machine) summary(group []Difference) string {
+	var titles []string
+	for _, d := range group {
+		switch title := m.Title(d); {
+		case title == d.Name:
+		case d.Effect == own && !path.IsAbs(d.Key):
+			titles = append(titles, "node.conf")
+		case d.Effect == own:
+			titles = append(titles, path.Base(d.Key))
+		case d.Key == "var:PACKAGES_EXTRA":
+			titles = append(titles, Without(Items(d.Is), Items(d.Was))...)
+		case d.Is == "":
+			titles = append(titles, "remove "+title)
+		case d.Was == "":
+			titles = append(titles, "add "+title)
+		default:
+			titles = append(titles, title)
+		}
+	}
+	return strings.TrimSuffix(group[0].Name+": "+strings.Join(slices.Compact(titles), ", "), ": ")
+}
+
+// Lines describes what the machine gets.
+func (m *Machine) Lines() (lines []string) {
+	for _, group := range grouped(m.Differences) {
+		line := m.summary(group)
+		if does := group[0].Does; strings.HasSuffix(does, "restarts") && group[0].Effect != Files || group[0].Effect == Runtime {
+			line += "; " + does
+		}
+		lines = append(lines, line)
+	}
+	if len(m.Kept) > 0 {
+		lines = append(lines, "keep as it is: "+strings.Join(m.Kept, ", "))
+	}
+	if m.Adopted && !m.Unfit {
+		lines = append(lines, "write its first record; its network, swap and profile are taken to be the spec's")
+	}
+	return lines
+}
+
+// warn names what stays on the machine although people may expect otherwise.
+func (m *Machine) warn() {
+	warn := func(format string, args ...any) { m.Warnings = append(m.Warnings, fmt.Sprintf(format, args...)) }
+	for _, d := range m.Differences {
+		switch kind, name, _ := strings.Cut(d.Key, ":"); {
+		case d.Key == "var:PACKAGES_EXTRA":
+			for _, gone := range Without(Items(d.Was), Items(d.Is)) {
+				warn("the package %s has left the spec, and stays installed", gone)
+			}
+		case d.Key == "var:KUBECONFIG_USERS":
+			for _, gone := range Without(Items(d.Was), Items(d.Is)) {
+				warn("%s keeps ~/.kube/config, a copy of admin.conf that is valid until it expires", gone)
+			}
+		case kind == "taint" && d.Is != "" && strings.HasSuffix(name, ":NoExecute"):
+			warn("the taint %s ends the pods that do not tolerate it, whatever their disruption budgets say", name)
+		case d.Is == "" && (kind == "user" || kind == "key"):
+			for _, k := range m.Keys() {
+				if m.Base[k.Fact] == "" && m.Parts[k.Fact] == "" && (k.User == name || strings.HasSuffix(name, ":"+k.Fact[len(k.Fact)-8:])) {
+					warn("the %s still logs in: Muster has not added it to %s", k, k.File)
+				}
+			}
+		}
+	}
+	for _, key := range keysOf(m.Files) {
+		if m.Base[key] == m.Parts[key] && Describe(m.OnDisk[key]).Digest != Describe(m.Parts[key]).Digest && m.effectOf(key).Class == Applied {
+			warn("%s was edited on the machine, and stays so", key)
+		}
+	}
+}
+
+// AwaitsReboot returns what takes effect only when the machine restarts: of this run, or of an earlier one.
+func (m *Machine) AwaitsReboot() (what []string) {
+	if boot, earlier, _ := strings.Cut(m.Base["reboot"], "\n"); earlier != "" && boot == m.Seen.Word("boot") {
+		what = strings.Split(earlier, "\n")
+	}
+	for _, d := range m.Differences {
+		switch {
+		case d.Effect == Sysctl:
+			for _, key := range Without(settingsIn(m.Seen[plan.SysctlFile]), settingsIn(string(m.Files[d.Key].Contents))) {
+				what = append(what, "the removal of "+key)
+			}
+		case d.Key == "var:MODULES":
+			for _, module := range Without(Items(d.Was), Items(d.Is)) {
+				what = append(what, "the removal of the module "+module)
+			}
+		case d.Effect == Units && path.IsAbs(d.Key):
+			unit, _, _ := strings.Cut(strings.TrimPrefix(d.Key, units), ".d/")
+			if comesOrGoes := (m.Base[units+unit] == "") != (m.Parts[units+unit] == ""); !comesOrGoes {
+				what = append(what, "the change of "+unit)
+			}
+		}
+	}
+	slices.Sort(what)
+	return slices.Compact(what)
+}
+
+func settingsIn(text string) (keys []string) {
+	for line := range strings.Lines(text) {
+		if key, _, found := strings.Cut(line, "="); found && line[0] != '#' {
+			keys = append(keys, strings.TrimSpace(key))
+		}
+	}
+	return keys
+}

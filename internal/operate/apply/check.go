@@ -1,0 +1,141 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/kube"
+	"muster/internal/operate/apply/change"
+)
+
+// check adds to the plan all that speaks against it.
+func (r *run) check(ctx context.Context) error {
+	r.checkVersions()
+	for _, m := range r.machines {
+		r.checkKubelet(m)
+		r.checkRoom(m)
+		r.checkEdits(m)
+	}
+	if r.takesBackup() {
+		r.plan.Changes = slices.Insert(r.plan.Changes, 0, Line{Text: "backup"})
+	}
+	if len(r.planes()) < 3 && slices.ContainsFunc(r.planes(), func(m *machine) bool { return m.runsKubeadm || m.reboots }) {
+		r.plan.Warnings.add("", "with fewer than three control planes the API is away while its parts restart; pods keep running")
+	}
+	var ailments Lines
+	err := r.await(ctx, 30*r.Pause, func() (err error) { // a control plane may just have restarted
+		if ailments, err = r.ailments(ctx); err != nil || len(r.plan.Refusals) > 0 {
+			return err
+		}
+		return ailments.asError()
+	})
+	if len(ailments) == 0 && err != nil {
+		return err
+	}
+	r.plan.Refusals = append(r.plan.Refusals, ailments...)
+	return errors.Join(r.checkDrains(ctx), r.checkRemovedAPIs(ctx))
+}
+
+func (r *run) checkVersions() {
+	var running []kube.Version
+	for _, m := range where(r.planes(), isCompared) {
+		running = append(running, versionIn(m.Seen["image:kube-apiserver"]))
+	}
+	oldest, newest := slices.MinFunc(running, kube.Version.Compare), slices.MaxFunc(running, kube.Version.Compare)
+	r.plan.Runs = oldest.String()
+	switch {
+	case !oldest.Applies():
+		r.plan.Refusals.add("", `gen apply needs API servers of 1.31 or later: see docs/upgrade.md, "By hand"`)
+	case newest.Compare(r.version) > 0:
+		r.plan.Refusals.addf("", "%s would be a downgrade: write version: %s, or go back with gen restore", r.version, newest)
+	case r.version.Minor > oldest.Minor+1:
+		r.plan.Refusals.addf("", "Kubernetes skips no minor version: upgrade to 1.%d first", oldest.Minor+1)
+	case slices.ContainsFunc(r.all, r.isBehind) && !r.hasAllPlanes():
+		r.plan.Refusals.addf("", "the control plane gets %s before any other part, and %s", r.version, needsAllPlanes)
+	}
+	for _, m := range r.all {
+		if oldest.Minor < r.version.Minor && m.kubelet.Minor > 0 && m.kubelet.Minor+kube.KubeletSkew < r.version.Minor {
+			r.plan.Refusals.addf(m.name, "its kubelet %s is too old for %s: apply %s to it first, or remove it", m.kubelet, r.version, oldest)
+		}
+	}
+}
+
+// checkKubelet finds what would keep the kubelet from starting again.
+func (r *run) checkKubelet(m *machine) {
+	if !m.kubeletConfig {
+		return
+	}
+	next := decode.Free{V: decode.Patch(r.kubelet.next.Value, m.Plan.Target.Kubernetes.Kubelet.ConfigFields())}
+	has := decode.Free{V: change.Document([]byte(m.Seen[change.KubeletFile]), r.kubelet.kind)}
+	for _, key := range []string{"cpuManagerPolicy", "memoryManagerPolicy"} {
+		if m.Parts["patches"] == "" && !strings.EqualFold(cmp.Or(has.Text(key), "none"), cmp.Or(next.Text(key), "none")) {
+			r.plan.Refusals.addf(m.name, "the kubelet does not start with another %s: replace the machine, or name only the others", key)
+		}
+	}
+	if !m.newKubelet {
+		return
+	}
+	if r.version.RefusesCgroupV1() && m.Seen.Word("cgroups") != "cgroup2fs" && decode.Inside(next.V, "failCgroupV1") != false {
+		r.plan.Refusals.addf(m.name, "the kubelet %s needs cgroup v2, and the machine has cgroup v1: replace it, or set failCgroupV1: false "+
+			"in kubelet.config and ignore the preflight check SystemVerification", r.version)
+	}
+	if runtime := m.node.Status.NodeInfo.ContainerRuntimeVersion; r.version.NeedsContainerd2() && strings.HasPrefix(runtime, "containerd://1.") {
+		r.plan.Refusals.addf(m.name, "%s needs containerd 2, and the machine has %s: replace it first, with another profile", r.version, runtime)
+	}
+}
+
+var number = regexp.MustCompile(`\d+`)
+
+func (r *run) checkRoom(m *machine) {
+	const needed = 1024 // MiB for the packages and images of one version
+	mebibytes := func(answer string) int {
+		n, _ := strconv.Atoi(number.FindString(m.Seen[answer])) // a worker has no etcd
+		return n
+	}
+	if free := mebibytes("free"); m.newKubelet && free < needed {
+		r.plan.Refusals.addf(m.name, "/var/lib has %d MiB free, and a new version needs %d: make room", free, needed)
+	}
+	if free, size := mebibytes("etcd-room"), mebibytes("etcd-size"); m.runsKubeadm && free < size+size/2 {
+		r.plan.Refusals.addf(m.name, "/etc/kubernetes has %d MiB free, and kubeadm copies etcd's %d MiB there: make room", free, size)
+	}
+}
+
+// checkEdits finds edits by hand in the files that kubeadm writes anew.
+func (r *run) checkEdits(m *machine) {
+	for _, file := range change.Without(strings.Fields(m.Seen["edited"]), r.Overwrite) {
+		rewritten := m.runsKubeadm
+		if file == change.KubeletFile {
+			rewritten = m.kubeletConfig || m.wholeUpgrade
+		}
+		if rewritten {
+			r.plan.Refusals.addf(m.name, "%s was written by hand or by another program, and kubeadm writes it anew: bring its edits into "+
+				"the spec, and add -overwrite %[1]s", file)
+		}
+	}
+}
+
+var removedAPI = regexp.MustCompile(
+	`(?m)^apiserver_requested_deprecated_apis\{group="(.*?)",removed_release="1\.(\d+)",resource="(.*?)",.*version="(.*?)"`)
+
+// checkRemovedAPIs knows only the calls that one API server has had since its start.
+func (r *run) checkRemovedAPIs(ctx context.Context) error {
+	if versionIn(r.plan.Runs).Minor >= r.version.Minor {
+		return nil
+	}
+	var metrics []byte
+	if err := r.api.Get(ctx, "/metrics", &metrics); err != nil {
+		return err
+	}
+	for _, call := range removedAPI.FindAllStringSubmatch(string(metrics), -1) {
+		if minor, _ := strconv.Atoi(call[2]); minor <= r.version.Minor {
+			r.plan.Warnings.addf("", "something uses %s of %s/%s, which 1.%d removes", call[3], call[1], call[4], minor)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,309 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/base/yamltext"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/plan"
+)
+
+// recordName is the ConfigMap in kube-system with the cluster's record. It is in etcd, so a restore brings the
+// record that fits the backup.
+const recordName = "muster-applied"
+
+// clusterRecord is what the cluster as a whole was given last. The files of a control plane cannot say that, because
+// one that joined later has a newer spec than the cluster.
+type clusterRecord struct {
+	// Given has the spec's configurations by their kind.
+	Given map[string]object `yaml:"given"`
+	// Trials are the changes of ConfigMaps that have not yet worked on any machine, by kind.
+	Trials map[string]trial `yaml:"trials"`
+	// Awaited has the nodes that still need a piece of work: a kind of configuration, newCertificate or newImages.
+	Awaited map[string][]string `yaml:"awaited"`
+	// DroppedNames have left certSANs. Other names in a certificate stay, because people may have added them by hand.
+	DroppedNames []string `yaml:"droppedNames"`
+	// Addons has the names of manifests and charts by their digests.
+	Addons map[string]string `yaml:"addons"`
+}
+
+type trial struct {
+	Before object `yaml:"before"`
+	After  object `yaml:"after"`
+}
+
+const (
+	newCertificate = "certificate"
+	newImages      = "images"
+)
+
+// configuration is one of kubeadm's ConfigMaps.
+type configuration struct {
+	kind, name, key string
+	// live is what the cluster has, proven the same without a trial, and want what the spec plans.
+	live, proven, want object
+	// next is what the cluster gets.
+	next change.Merged
+	// awaitedBefore is set while this run's change is on trial.
+	awaitedBefore map[string][]string
+	// written is true once the ConfigMap has next.
+	written bool
+}
+
+// cluster is the part of a run that is about no single machine.
+type cluster struct {
+	record                  clusterRecord
+	kubeadm, kubelet, proxy configuration
+	// awaited is the record's, with the work that this run adds.
+	awaited map[string][]string
+	addons  []addon
+}
+
+func (c *cluster) configurations() []*configuration {
+	return []*configuration{&c.kubeadm, &c.kubelet, &c.proxy}
+}
+
+func (c *cluster) awaits(work string, m *machine) bool {
+	return slices.Contains(c.awaited[work], m.name)
+}
+
+// readMap returns an empty ConfigMap if there is none.
+func (r *run) readMap(ctx context.Context, name string) (c kubeapi.ConfigMap, err error) {
+	err = r.api.Get(ctx, system+"/configmaps/"+name, &c)
+	if kubeapi.Is(err, http.StatusNotFound) {
+		return c, nil
+	}
+	return c, err
+}
+
+func (r *run) readConfiguration(ctx context.Context, c *configuration) (live object, version string, err error) {
+	found, err := r.readMap(ctx, c.name)
+	if err != nil {
+		return nil, "", err
+	}
+	live = change.Document([]byte(found.Data[c.key]), c.kind)
+	if live == nil && (c != &r.proxy || found.Data != nil) {
+		return nil, "", fmt.Errorf("the ConfigMap %s in kube-system has no %s that can be read: mend it with kubectl edit", c.name, c.kind)
+	}
+	return live, found.Metadata.ResourceVersion, nil
+}
+
+func (r *run) readCluster(ctx context.Context) (err error) {
+	r.kubeadm = configuration{kind: "ClusterConfiguration", name: "kubeadm-config", key: "ClusterConfiguration"}
+	r.kubelet = configuration{kind: "KubeletConfiguration", name: "kubelet-config", key: "kubelet"}
+	r.proxy = configuration{kind: "KubeProxyConfiguration", name: "kube-proxy", key: "config.conf"}
+	for _, c := range r.configurations() {
+		if c.live, _, err = r.readConfiguration(ctx, c); err != nil {
+			return err
+		}
+	}
+	r.record = clusterRecord{Given: map[string]object{}, Trials: map[string]trial{}, Awaited: map[string][]string{}}
+	found, err := r.readMap(ctx, recordName)
+	if err != nil || found.Data == nil {
+		return err
+	}
+	if err := yaml.Unmarshal([]byte(found.Data["record"]), &r.record); err != nil {
+		return fmt.Errorf("the ConfigMap %s in kube-system is damaged: delete it, and gen apply writes a new one", recordName)
+	}
+	return nil
+}
+
+func (r *run) saveCluster(ctx context.Context) error {
+	text, err := yaml.Marshal(r.record)
+	if err != nil {
+		return err
+	}
+	body := object{"metadata": object{"name": recordName}, "data": object{"record": string(text)}}
+	err = r.api.Do(ctx, http.MethodPost, system+"/configmaps", body, nil)
+	if kubeapi.Is(err, http.StatusConflict) {
+		return r.api.Patch(ctx, system+"/configmaps/"+recordName, body)
+	}
+	return err
+}
+
+// founder returns the control plane whose first boot is nearest to that of the cluster.
+func (r *run) founder() *machine {
+	planes := where(r.planes(), isCompared)
+	if i := slices.IndexFunc(planes, func(m *machine) bool { return m.Seen.Founded() }); i >= 0 {
+		return planes[i]
+	}
+	return slices.MinFunc(planes, func(a, b *machine) int {
+		return strings.Compare(a.node.Metadata.CreationTimestamp, b.node.Metadata.CreationTimestamp)
+	})
+}
+
+// hasAllPlanes reports whether the run may change what all machines share.
+func (r *run) hasAllPlanes() bool {
+	return !slices.ContainsFunc(r.planes(), func(m *machine) bool { return m.trouble == nil && !slices.Contains(r.machines, m) })
+}
+
+const needsAllPlanes = "that needs a run in which all control planes take part"
+
+func (r *run) compareCluster() {
+	founder := r.founder()
+	if len(r.record.Given) == 0 {
+		for _, c := range r.configurations() {
+			r.record.Given[c.kind] = change.Document([]byte(founder.Seen[plan.InitFile]), c.kind)
+		}
+		r.record.Addons = namesByDigest(r.addonsIn(founder.Has, founder.OnDisk))
+	}
+	for work, names := range r.record.Awaited {
+		r.record.Awaited[work] = where(names, r.hasNode)
+	}
+	r.awaited = maps.Clone(r.record.Awaited)
+	planned := r.wantedFor(r.Spec.Cluster.ControlPlanes()[0].Name.V, false)
+	for _, c := range r.configurations() {
+		c.want = change.Document(planned.Files[plan.InitFile].Contents, c.kind)
+		r.compareConfiguration(c)
+		maps.Copy(r.awaited, r.workFor(c))
+	}
+	r.compareAddons(founder)
+}
+
+func (r *run) compareConfiguration(c *configuration) {
+	c.next = change.Merged{Value: c.live}
+	if c.live == nil || c.want == nil { // a cluster without kube-proxy
+		return
+	}
+	tried, onTrial := r.record.Trials[c.kind]
+	c.proven = change.Merge(tried.After, c.live, tried.Before, true).Value
+	keeps := slices.Contains(r.Keep, c.name)
+	merged := change.Merge(r.record.Given[c.kind], c.proven, c.want, keeps)
+	next := change.Merge(c.live, c.live, merged.Value, false)
+	for _, key := range merged.Lasting(c.kind) {
+		r.plan.Refusals.addf("", "a running cluster cannot take another %s in %s: write it as it was, or make a new cluster", key, c.name)
+	}
+	if len(merged.Conflicts) > 0 && !keeps && !slices.Contains(r.Overwrite, c.name) {
+		r.plan.Refusals.addf("", "%s in the ConfigMap %s was edited, and the spec changes it too: add -overwrite %[2]s or -keep %[2]s",
+			strings.Join(merged.Conflicts, ", "), c.name)
+	}
+	keys := slices.Concat(next.Changed, change.Without(merged.Changed, next.Changed))
+	switch text := "ConfigMap " + c.name + ": " + strings.Join(keys, ", "); {
+	case len(keys) == 0:
+		r.record.Given[c.kind] = c.want
+		delete(r.record.Trials, c.kind)
+		if len(merged.Conflicts) > 0 {
+			r.plan.Changes.addf("", "keep as it is in %s: %s", c.name, strings.Join(merged.Conflicts, ", "))
+		}
+	case r.hasAllPlanes():
+		c.next = change.Merged{Value: merged.Value, Changed: keys}
+		r.plan.Changes.add("", text)
+	case onTrial:
+		r.plan.Refusals.add("", text+": an earlier run has left this unfinished, and "+needsAllPlanes)
+	default:
+		r.plan.NotApplied.add("", text+"; "+needsAllPlanes)
+	}
+}
+
+// workFor returns what nodes have to do for the changes of a configuration.
+func (r *run) workFor(c *configuration) map[string][]string {
+	var names []string
+	for _, m := range r.all {
+		if m.isPlane || c != &r.kubeadm {
+			names = append(names, m.name)
+		}
+	}
+	work := map[string][]string{}
+	for _, key := range c.next.Changed {
+		work[c.kind] = names
+		switch {
+		case c != &r.kubeadm:
+		case strings.HasPrefix(key, "apiServer.certSANs."):
+			work[newCertificate] = names
+		case key == "imageRepository" || strings.HasPrefix(key, "dns.") || strings.HasPrefix(key, "etcd.local.image"):
+			work[newImages] = names
+		}
+	}
+	if c == &r.kubeadm && r.hasAllPlanes() && c.live["kubernetesVersion"] != r.version.String() {
+		work[newImages] = names // kubeadm upgrades CoreDNS and kube-proxy last, and nothing else shows whether it got there
+	}
+	return work
+}
+
+// rewrite brings the changes between two forms of a configuration into its ConfigMap, whatever else has changed there.
+func (r *run) rewrite(ctx context.Context, c *configuration, from, to object) error {
+	for {
+		live, version, err := r.readConfiguration(ctx, c)
+		if err != nil {
+			return err
+		}
+		merged := change.Merge(from, live, to, false)
+		if len(merged.Changed) == 0 {
+			return nil
+		}
+		text, err := yamltext.Marshal(merged.Value)
+		if err != nil {
+			return err
+		}
+		err = r.api.Patch(ctx, system+"/configmaps/"+c.name, object{"metadata": object{"resourceVersion": version},
+			"data": object{c.key: string(text)}})
+		if !kubeapi.Is(err, http.StatusConflict) {
+			return err
+		}
+	}
+}
+
+// withConfiguration does a machine's work for a configuration. The first machine is the trial: the ConfigMap changes
+// just before it, and changes back if it fails. If gen is killed meanwhile, the next run finds the trial in the record.
+func (r *run) withConfiguration(ctx context.Context, c *configuration, m *machine, do func() error) error {
+	if err := r.beginTrial(ctx, c); err != nil {
+		return err
+	}
+	err := do()
+	var failure *jobFailure
+	if errors.As(err, &failure) && c.awaitedBefore != nil {
+		return errors.Join(err, r.takeBack(ctx, c))
+	}
+	if err != nil {
+		return err
+	}
+	if c.awaitedBefore != nil {
+		c.awaitedBefore = nil
+		r.record.Given[c.kind] = c.want
+		delete(r.record.Trials, c.kind)
+	}
+	for work, names := range r.record.Awaited {
+		if work == c.kind || c == &r.kubeadm && (work == newCertificate || work == newImages) {
+			r.record.Awaited[work] = change.Without(names, []string{m.name})
+		}
+	}
+	return r.saveCluster(ctx)
+}
+
+func (r *run) beginTrial(ctx context.Context, c *configuration) error {
+	work := r.workFor(c)
+	if c.written || len(work) == 0 {
+		return nil
+	}
+	c.written = true
+	if err := r.rewrite(ctx, c, c.live, c.proven); err != nil { // the record has room for one trial
+		return err
+	}
+	c.awaitedBefore = maps.Clone(r.record.Awaited)
+	maps.Copy(r.record.Awaited, work)
+	r.record.Trials[c.kind] = trial{c.proven, c.next.Value}
+	r.record.DroppedNames = change.Without(append(r.record.DroppedNames, certSANs(c.live)...), certSANs(c.next.Value))
+	if err := r.saveCluster(ctx); err != nil {
+		return err
+	}
+	return r.rewrite(ctx, c, c.proven, c.next.Value)
+}
+
+func (r *run) takeBack(ctx context.Context, c *configuration) error {
+	if err := r.rewrite(ctx, c, c.next.Value, c.proven); err != nil {
+		return fmt.Errorf("the ConfigMap %s still has the change, which the next gen apply takes back: %w", c.name, err)
+	}
+	r.say("  the ConfigMap %s is as it was", c.name)
+	r.record.Awaited = c.awaitedBefore
+	delete(r.record.Trials, c.kind)
+	return r.saveCluster(ctx)
+}

@@ -1,0 +1,131 @@
+package apply
+
+import (
+	"slices"
+	"strings"
+
+	"golang.org/x/mod/semver"
+
+	"muster/internal/decode"
+	"muster/internal/kube"
+	"muster/internal/operate/apply/change"
+)
+
+// work is what a machine needs besides its differences. It follows from the versions that run, and not from a record,
+// because people may have upgraded by hand.
+type work struct {
+	// etcdPatch is the image that etcd gets before kubeadm runs.
+	etcdPatch string
+	// runsKubeadm is true if kubeadm writes the static pods, and wholeUpgrade if it writes CoreDNS and kube-proxy too.
+	runsKubeadm, wholeUpgrade bool
+	newKubeadm, newKubelet    bool
+	kubeletConfig             bool
+	drains, reboots           bool
+}
+
+var components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
+
+func (r *run) isBehind(m *machine) bool {
+	return m.isPlane && isCompared(m) &&
+		slices.ContainsFunc(components, func(name string) bool { return versionIn(m.Seen["image:"+name]) != r.version })
+}
+
+func (r *run) takesBackup() bool {
+	return r.Backup != nil && (len(r.addons) > 0 || slices.ContainsFunc(r.machines, func(m *machine) bool { return m.runsKubeadm }))
+}
+
+func hasStage(stage change.Stage) func(*machine) bool {
+	return func(m *machine) bool { return len(m.At(stage)) > 0 }
+}
+
+func (m *machine) hasJob() bool    { return m.kubeletConfig || hasStage(change.OnMachine)(m) }
+func (m *machine) isVisited() bool { return m.hasJob() || m.reboots || m.isCordoned() }
+
+// decide finds a machine's work, and writes it into the plan.
+func (r *run) decide(m *machine) {
+	if m.isPlane {
+		r.decideControlPlane(m)
+	}
+	m.newKubelet = m.kubelet != r.version || m.lacks("kubelet", r.version)
+	m.kubeletConfig = m.newKubelet || m.Needs(change.KubeletConfig) || r.awaits(r.kubelet.kind, m)
+	m.newKubeadm = (m.runsKubeadm || m.kubeletConfig) && m.lacks("kubeadm", r.version)
+	awaited := strings.Join(m.AwaitsReboot(), ", ")
+	m.reboots = r.Reboot && awaited != ""
+	if (m.kubelet.Minor != r.version.Minor || m.reboots) && !r.NoDrain {
+		m.drains = r.hasStandIn(m)
+		if !m.drains {
+			r.plan.Warnings.add(m.name, "it is not drained, because no other machine would take its pods; their containers may restart")
+		}
+	}
+	note := func(needed bool, text string) {
+		if needed {
+			r.plan.Changes.add(m.name, text)
+		}
+	}
+	note(m.drains, "drain")
+	note(m.newKubelet, "kubelet "+r.version.String())
+	note(!m.newKubelet && r.awaits(r.kubelet.kind, m), "the kubelet restarts with the cluster's new configuration")
+	r.plan.Changes.add(m.name, m.Lines()...)
+	note(m.reboots, "reboot, for "+awaited)
+	note(m.isCordoned(), "uncordon, which an earlier run has left undone")
+	note(r.awaits(r.proxy.kind, m), "kube-proxy restarts")
+	if awaited != "" && !m.reboots {
+		r.plan.NotApplied.addf(m.name, "%s, until the machine restarts: add -reboot", awaited)
+	}
+	if runtime := m.node.Status.NodeInfo.ContainerRuntimeVersion; strings.HasPrefix(runtime, "cri-o://") &&
+		!strings.HasPrefix(runtime, "cri-o://"+r.version.MinorNumber()+".") {
+		r.plan.NotApplied.addf(m.name, "CRI-O %s: drain the machine, and install it as docs/upgrade.md says", r.version.MinorNumber())
+	}
+}
+
+func (r *run) decideControlPlane(m *machine) {
+	patchesDNS := slices.ContainsFunc(m.At(change.OnControlPlane), func(d change.Difference) bool {
+		return strings.Contains(d.Key, "/corednsdeployment")
+	})
+	m.wholeUpgrade = r.isBehind(m) || r.awaits(newImages, m) || m.Needs(change.Proxy) || patchesDNS
+	m.runsKubeadm = m.wholeUpgrade || r.awaits(r.kubeadm.kind, m) || m.Needs(change.ControlPlane) || m.Changes("patches")
+	if !m.runsKubeadm {
+		return
+	}
+	r.decideEtcd(m)
+	if r.awaits(newCertificate, m) {
+		r.plan.Changes.add(m.name, "a new certificate for the API server")
+	}
+	if r.isBehind(m) {
+		r.plan.Changes.add(m.name, "control plane "+r.version.String())
+	} else {
+		r.plan.Changes.add(m.name, "kubeadm writes the static pods, and those that change restart")
+	}
+}
+
+// etcdVersion returns vMAJOR.MINOR.PATCH of an image of etcd.
+func etcdVersion(image string) string {
+	image, _, _ = strings.Cut(image, "@")
+	version, _, _ := strings.Cut(image[strings.LastIndex(image, ":")+1:], "-")
+	return "v" + strings.TrimPrefix(version, "v")
+}
+
+func (r *run) decideEtcd(m *machine) {
+	images := r.version.ImagesFor(r.kubeadm.next.Value).ControlPlane
+	runs, gets := m.Seen.Word("image:etcd"), images[len(images)-1]
+	if runs == "" {
+		return
+	}
+	has, wants := etcdVersion(runs), etcdVersion(gets)
+	patch := kube.EtcdBefore[semver.MajorMinor(wants)]
+	changesEtcd := slices.ContainsFunc(r.kubeadm.next.Changed, func(key string) bool { return strings.HasPrefix(key, "etcd.") })
+	switch {
+	case semver.Compare(has, wants) > 0 && changesEtcd:
+		r.plan.Refusals.addf(m.name, "etcd is %s, and kubeadm changes no etcd that is newer than its own %s: write the tag that runs "+
+			"as etcd.local.imageTag under patches.ClusterConfiguration", has, wants)
+	case semver.Compare(has, wants) >= 0 || semver.MajorMinor(has) == semver.MajorMinor(wants) || patch == "":
+	case semver.MajorMinor(has) != semver.MajorMinor(patch):
+		r.plan.Refusals.addf(m.name, "etcd skips no minor version, so it cannot go from %s to %s: go to %s first", has, wants, patch)
+	case semver.Compare(has, patch) >= 0:
+	case decode.Inside(r.kubeadm.next.Value, "etcd", "local", "imageTag") != nil:
+		r.plan.Refusals.addf(m.name, "etcd needs %s or later before %s: apply that imageTag first", patch, wants)
+	default:
+		m.etcdPatch = gets[:strings.LastIndex(gets, ":")+1] + patch[1:] + "-0"
+		r.plan.Changes.addf(m.name, "etcd %s -> %s, before %s", has[1:], patch[1:], wants[1:])
+	}
+}

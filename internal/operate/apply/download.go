@@ -1,0 +1,117 @@
+package apply
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/pelletier/go-toml/v2"
+
+	"muster/internal/decode"
+	"muster/internal/operate/apply/change"
+	"muster/internal/plan"
+)
+
+func (r *run) downloads(m *machine) bool {
+	needs := r.downloadJob(m).variables
+	return len(needs["packages"])+len(needs["BINARY_PATHS"])+len(needs["urls"])+len(needs["images"])+len(m.Added("IMAGE_SHA256")) > 0
+}
+
+func (r *run) download(ctx context.Context, m *machine) error { return r.runJob(ctx, r.downloadJob(m)) }
+
+// downloadJob has the new package sources and mirrors only while it runs, so a gap leaves all machines as they were.
+func (r *run) downloadJob(m *machine) *job {
+	j := r.newJob(m, "apply/files", "apply/download")
+	j.add("lends", "true")
+	j.takeSources()
+	j.add("packages", m.Added("PACKAGES_EXTRA")...)
+	if m.newKubeadm || m.newKubelet {
+		j.add("packages", m.Conf.List("PACKAGES_KUBERNETES")...)
+		names := []string{"BINARY_PATHS", "BINARY_EXTRACT", "BINARY_URLS", "BINARY_DIGESTS"}
+		for _, row := range where(m.Conf.Rows(names...), change.IsOfKubernetes) {
+			row[0] = stagedFolder + row[0]
+			for i, name := range names {
+				j.add(name, row[i])
+			}
+		}
+	}
+	for _, row := range m.Conf.Rows("DOWNLOAD_PATHS", "DOWNLOAD_URLS", "DOWNLOAD_SHA256") {
+		if m.Changes(row[0]) {
+			j.add("urls", row[1])
+			j.add("url_digests", strings.ToLower(row[2]))
+		}
+	}
+	for i, image := range r.imagesFor(m) {
+		j.add("images", image)
+		for try, request := range m.pullRequests(image) {
+			j.contents[fmt.Sprintf("images/%d/%d", i, try)] = request
+		}
+	}
+	return j
+}
+
+// takeSources writes the files that say where packages and images come from.
+func (j *job) takeSources() {
+	for _, d := range j.Differences {
+		if _, carried := j.Files[d.Key]; d.Lent && (carried || d.Is == "" && j.OnDisk[d.Key] != "") {
+			j.writePlanned(d)
+			j.record[d.Key] = d.Is
+		}
+	}
+	j.dropStaleKeys()
+}
+
+// dropStaleKeys removes the files of package keys that get another fingerprint, so that the step fetches them.
+func (j *job) dropStaleKeys() {
+	had := j.Has.Rows("KEY_FILES", "KEY_FINGERPRINTS")
+	for _, key := range j.Conf.Rows("KEY_FILES", "KEY_FINGERPRINTS") {
+		if !slices.ContainsFunc(had, func(old []string) bool { return slices.Equal(old, key) }) {
+			j.steps = append(j.steps, "apply/files")
+			j.add("stale_keys", key[0])
+		}
+	}
+}
+
+func (r *run) imagesFor(m *machine) (images []string) {
+	of := r.version.ImagesFor(r.kubeadm.next.Value)
+	if m.newKubelet || m.wholeUpgrade || len(r.awaited[newImages]) > 0 {
+		images = of.Everywhere
+	}
+	if m.wholeUpgrade {
+		images = append(images, of.ControlPlane...)
+	}
+	if m.etcdPatch != "" {
+		images = append(images, m.etcdPatch)
+	}
+	return images
+}
+
+// pullRequests returns messages of gRPC for the runtime's PullImage: one without a login, which ImageStatus takes too,
+// and one for each login in containerd's new configuration. containerd sends a login only to the host that it names.
+// Source: api.proto of k8s.io/cri-api.
+func (m *machine) pullRequests(image string) [][]byte {
+	field := func(number byte, value string) string {
+		return string(binary.AppendUvarint([]byte{number<<3 | 2}, uint64(len(value)))) + value
+	}
+	frame := func(message string) []byte {
+		return append(binary.BigEndian.AppendUint32([]byte{0}, uint32(len(message))), message...)
+	}
+	named := field(1, field(1, image))
+	requests := [][]byte{frame(named)}
+	var config object
+	if !m.Needs(change.Runtime) || toml.Unmarshal(m.Files[m.Plan.Runtime.Config].Contents, &config) != nil {
+		return requests
+	}
+	for _, plugin := range []string{plan.CRIWhole, plan.CRIImages} {
+		hosts, _ := decode.Inside(config, "plugins", plugin, "registry", "configs").(object)
+		for _, host := range slices.Sorted(maps.Keys(hosts)) {
+			auth := decode.Free{V: hosts[host]}.Below("auth")
+			login := field(1, auth.Text("username")) + field(2, auth.Text("password")) + field(4, "https://"+host)
+			requests = append(requests, frame(named+field(2, login)))
+		}
+	}
+	return requests
+}

@@ -1,0 +1,144 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/apply/kubeapi"
+)
+
+func (l Lines) asError() error {
+	if len(l) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(strings.Fields(strings.ReplaceAll(strings.TrimSpace(l.text("")), "\n", ";")), " "))
+}
+
+// ailments says what is wrong with the control plane. Each machine is asked itself, because a pod's status may be old.
+func (r *run) ailments(ctx context.Context) (found Lines, err error) {
+	pods, err := kubeapi.List[kubeapi.Pod](ctx, r.api, system+"/pods?labelSelector=tier%3Dcontrol-plane")
+	if err != nil {
+		return nil, err
+	}
+	for _, pod := range pods {
+		if !pod.Ready() && pod.Controller().Kind == "Node" {
+			found.addf(pod.Spec.NodeName, "the pod %s is not Ready", pod)
+		}
+	}
+	for _, m := range where(r.planes(), isCompared) {
+		seen, err := r.call(ctx, m, 0, "plane_health", nil)
+		if err != nil {
+			found.addf(m.name, "%v", err)
+			continue
+		}
+		if seen.Word("api") != "ok" {
+			found.add(m.name, "its API server is not ready")
+		}
+		if decode.Inside(r.kubeadm.live, "etcd", "external") == nil {
+			found.add(m.name, r.etcdAilments(seen)...)
+		}
+	}
+	return found, nil
+}
+
+func (r *run) etcdAilments(seen change.Seen) (found []string) {
+	var health struct{ Health, Reason string } // an alarm is a reason
+	if json.Unmarshal([]byte(seen["etcd"]), &health) != nil || health.Health != "true" {
+		return []string{"its member of etcd is not healthy: " + cmp.Or(health.Reason, "it does not answer")}
+	}
+	var list struct {
+		Members []struct {
+			Name      string
+			IsLearner bool
+		}
+	}
+	if json.Unmarshal([]byte(seen["members"]), &list) != nil || len(list.Members) == 0 {
+		return []string{"etcd does not list its members at /v3/cluster/member/list"}
+	}
+	var members, planes []string
+	for _, member := range list.Members {
+		members = append(members, member.Name)
+		if member.IsLearner {
+			found = append(found, fmt.Sprintf("etcd's member %q is a learner: let it finish joining, or remove it", member.Name))
+		}
+	}
+	for _, m := range r.planes() {
+		planes = append(planes, m.name)
+	}
+	slices.Sort(members)
+	slices.Sort(planes)
+	if !slices.Equal(members, planes) {
+		found = append(found, fmt.Sprintf("etcd has the members %q, and the control planes are %q: see docs/upgrade.md, \"etcd\"", members, planes))
+	}
+	return found
+}
+
+func (r *run) awaitControlPlane(ctx context.Context) error {
+	return r.await(ctx, r.Timeout, func() error {
+		found, err := r.ailments(ctx)
+		return cmp.Or(err, found.asError())
+	})
+}
+
+func (r *run) podsOn(ctx context.Context, m *machine) ([]kubeapi.Pod, error) {
+	return kubeapi.List[kubeapi.Pod](ctx, r.api, "/api/v1/pods?fieldSelector=spec.nodeName%3D"+m.name)
+}
+
+// daemonsOn returns the DaemonSets that have a Ready pod on a machine.
+func (r *run) daemonsOn(ctx context.Context, m *machine) (names []string, err error) {
+	pods, err := r.podsOn(ctx, m)
+	for _, pod := range pods {
+		if owner := pod.Controller(); owner.Kind == "DaemonSet" && pod.Ready() {
+			names = append(names, pod.Metadata.Namespace+"/"+owner.Name)
+		}
+	}
+	return names, err
+}
+
+// gated changes a machine while the control plane is healthy, and waits until all that worked before works again.
+func (r *run) gated(ctx context.Context, m *machine, do func() error) error {
+	if err := r.refresh(ctx, m); err != nil {
+		return err
+	}
+	if m.isPlane { // another one may have failed since the last gate
+		if err := r.awaitControlPlane(ctx); err != nil {
+			return fmt.Errorf("it is not changed, because the control plane is not healthy: %w", err)
+		}
+	}
+	before, err := r.daemonsOn(ctx, m)
+	if err != nil {
+		return err
+	}
+	if err := do(); err != nil {
+		return err
+	}
+	if err := r.await(ctx, r.Timeout, func() error { return r.isBack(ctx, m, before) }); err != nil {
+		return fmt.Errorf("it has the change, but the run stops here: %w", err)
+	}
+	if err := r.awaitControlPlane(ctx); err != nil {
+		return fmt.Errorf("it has the change, but the run stops here: %w", err)
+	}
+	r.say("  %s: done", m.name)
+	return nil
+}
+
+func (r *run) isBack(ctx context.Context, m *machine, daemons []string) error {
+	if err := r.refresh(ctx, m); err != nil {
+		return err
+	}
+	if !m.node.Ready() || versionIn(m.node.Status.NodeInfo.KubeletVersion) != m.kubelet {
+		return fmt.Errorf("%s is not Ready with the kubelet %s", m.name, m.kubelet)
+	}
+	now, err := r.daemonsOn(ctx, m)
+	if missing := change.Without(daemons, now); err == nil && len(missing) > 0 {
+		return fmt.Errorf("the pod of %s is not Ready again on %s", strings.Join(missing, ", "), m.name)
+	}
+	return err
+}

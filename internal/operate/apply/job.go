@@ -1,0 +1,251 @@
+package apply
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"muster/internal/base/shell"
+	"muster/internal/base/terminal"
+	"muster/internal/generate/redact"
+	"muster/internal/operate/apply/change"
+	"muster/templates"
+)
+
+const (
+	jobFolder    = "/var/lib/muster/apply/job"
+	stagedFolder = "/var/lib/muster/apply/staged"
+)
+
+// jobUnit is enabled only while a job is unfinished. Its start counts as done after mend, so a job can restart the units
+// that it comes before.
+const jobUnit = `[Unit]
+Description=Muster: a job of gen apply
+Before=muster-modules.service %s kubelet.service
+RequiresMountsFor=/var/lib/muster /var/lib/kubelet
+
+[Service]
+ExecStartPre=-/bin/bash ` + jobFolder + `/apply.sh mend
+ExecStart=/bin/bash ` + jobFolder + `/apply.sh run
+Restart=on-failure
+RestartSec=10
+LimitCORE=0
+
+[Install]
+WantedBy=multi-user.target
+`
+
+// job is what a machine does, or undoes, as a whole. templates/scripts/apply.sh runs it.
+type job struct {
+	*machine
+	id    string
+	steps []string
+	// variables are the arrays of job.conf. Bash reads an array of one item like a string.
+	variables map[string][]string
+	// contents are further files in jobFolder.
+	contents map[string][]byte
+	// record and disk are the machine's record and files after the job.
+	record, disk change.Record
+}
+
+func (r *run) newJob(m *machine, steps ...string) *job {
+	j := &job{machine: m, id: randomName(), steps: steps, contents: map[string][]byte{}, record: maps.Clone(m.Base),
+		disk: maps.Clone(m.OnDisk)}
+	j.variables = map[string][]string{
+		"id": {j.id}, "node": {m.name}, "version": {r.version.String()}, "manager": {m.Plan.Profile.Packages.Manager.V},
+		"rendezvous_port": {fmt.Sprint(r.Spec.Cluster.Spec.Rendezvous.Port.V)},
+		"WAIT":            {fmt.Sprint(int(r.Timeout.Seconds()))}, "POLL": {fmt.Sprint(r.Pause.Seconds())},
+		// The first boot's steps install only what a job names.
+		"PACKAGES_BASE": nil, "PACKAGES_RUNTIME": nil, "PACKAGES_KUBERNETES": nil, "PACKAGES_EXTRA": nil, "TIME_PACKAGE": nil,
+		"BINARY_PATHS": nil, "BINARY_EXTRACT": nil, "BINARY_URLS": nil, "BINARY_DIGESTS": nil,
+	}
+	return j
+}
+
+func (j *job) add(variable string, items ...string) {
+	j.variables[variable] = append(j.variables[variable], items...)
+}
+
+// take puts differences into the job, with the steps that they need.
+func (j *job) take(differences []change.Difference) {
+	for _, d := range differences {
+		j.record[d.Key] = d.Is
+		j.steps = append(j.steps, d.Steps...)
+		if path.IsAbs(d.Key) {
+			j.writePlanned(d)
+		}
+	}
+}
+
+func (j *job) writePlanned(d change.Difference) {
+	f, carried := j.Files[d.Key]
+	switch {
+	case d.Is == "":
+		j.write(d.Key, "", "")
+	case carried:
+		j.write(d.Key, d.Is, j.carry(f.Contents))
+	default:
+		j.write(d.Key, d.Is, "staged/"+change.Describe(d.Is).Digest)
+	}
+}
+
+func (j *job) carry(contents []byte) (source string) {
+	name := fmt.Sprint("files/", len(j.contents))
+	j.contents[name] = contents
+	return "job/" + name
+}
+
+// write gives a file the value of a record. Without a source the file is removed.
+func (j *job) write(file, value, source string) {
+	j.steps = append(j.steps, "apply/files")
+	j.add("file_paths", file)
+	j.add("file_sources", source)
+	j.add("file_modes", change.Describe(value).Mode)
+	j.add("file_owners", change.Describe(value).Owner)
+	j.add("file_seen", change.Describe(j.OnDisk[file]).Digest)
+	j.disk[file] = value
+}
+
+// archive returns the job's folder as a tar.gz.
+func (j *job) archive() ([]byte, error) {
+	script, err := templates.ApplyScript(j.Plan.Profile.Packages.Manager.V)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range templates.ApplySteps {
+		if slices.Contains(j.steps, s.ID()) {
+			j.add("steps", s.Phase+"_"+s.Name)
+		}
+	}
+	files := map[string][]byte{"apply.sh": script, "node.conf": j.NewConf(), "record": j.record.Bytes(),
+		"muster-apply.service": fmt.Appendf(nil, jobUnit, j.Plan.Runtime.Service)}
+	maps.Copy(files, j.contents)
+	for _, name := range slices.Sorted(maps.Keys(j.variables)) {
+		files["job.conf"] = fmt.Appendf(files["job.conf"], "%s=%s\n", name, change.Array(j.variables[name]))
+	}
+	var packed bytes.Buffer
+	compressor := gzip.NewWriter(&packed)
+	writer := tar.NewWriter(compressor)
+	for name, contents := range files {
+		if err := writer.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: int64(len(contents))}); err != nil {
+			return nil, err
+		}
+		if _, err := writer.Write(contents); err != nil {
+			return nil, err
+		}
+	}
+	err = errors.Join(writer.Close(), compressor.Close())
+	return packed.Bytes(), err
+}
+
+func (r *run) runJob(ctx context.Context, j *job) error {
+	archive, err := j.archive()
+	if err != nil {
+		return err
+	}
+	if _, err := r.holds(ctx); err != nil {
+		return err
+	}
+	if _, err := r.call(ctx, j.machine, r.Timeout, fmt.Sprint("start_job ", j.id, " ", len(archive)), archive); err != nil {
+		return err
+	}
+	if err := r.follow(ctx, j.machine); err != nil {
+		return err
+	}
+	if j.variables["lends"] == nil {
+		j.Base = j.record
+		j.OnDisk = j.disk
+	}
+	return nil
+}
+
+// jobFailure is a job that has ended without its change.
+type jobFailure struct {
+	// outcome is "undone" if the machine is healthy again, and "failed" if it is not.
+	outcome, step, log string
+}
+
+func (f *jobFailure) verdict() string {
+	text := "the step " + f.step + " failed"
+	switch {
+	case f.outcome == "failed":
+		return text + "; the machine has its old files again, but is not healthy: see journalctl -u muster-apply there"
+	case f.step == "download":
+		return text + ", so no machine was changed"
+	case f.outcome == "undone" && f.step != "addons":
+		return text + ", and the machine has undone the change"
+	}
+	return text
+}
+
+func (f *jobFailure) Error() string {
+	text := f.verdict()
+	for line := range strings.Lines(redact.Text(f.log)) {
+		text += "\n  | " + terminal.Masked(strings.TrimSpace(line))
+	}
+	return text
+}
+
+// follow shows the steps of the machine's job until it has ended.
+func (r *run) follow(ctx context.Context, m *machine) error {
+	state, since, said := "", time.Now(), time.Now()
+	for {
+		seen, err := r.call(ctx, m, r.patience(), "job_state "+shell.Quote(state), nil)
+		if err != nil {
+			return fmt.Errorf("the machine finishes or undoes its job alone, and the next gen apply goes on from there: %w", err)
+		}
+		outcome, step, _ := strings.Cut(seen.Word("state"), " ")
+		switch {
+		case outcome == "done":
+			return nil
+		case outcome != "running":
+			return &jobFailure{outcome, step, seen["log"]}
+		case seen.Word("state") != state && step != "start":
+			since = time.Now()
+			said = since
+			r.say("  %s: step %s", m.name, step)
+		case time.Since(said) > 30*time.Second:
+			said = time.Now()
+			r.say("  %s: still at %s (%.0f s)", m.name, step, time.Since(since).Seconds())
+		}
+		state = seen.Word("state")
+		if step != "confirm" {
+			continue
+		}
+		if err := r.confirm(ctx, m); err != nil {
+			r.say("  %s: %v", m.name, err)
+		}
+	}
+}
+
+// confirm tells the machine through a new pod that it still starts pods, and is still reached.
+func (r *run) confirm(ctx context.Context, m *machine) error {
+	pod, err := r.startPod(ctx, m)
+	if err != nil {
+		return err
+	}
+	_, err = r.exec(ctx, pod, "confirm_job", nil)
+	return errors.Join(err, r.dropPod(ctx, pod))
+}
+
+// saveRecords writes down what the plan has found out, before the files change from which it did.
+func (r *run) saveRecords(ctx context.Context) error {
+	if err := r.saveCluster(ctx); err != nil {
+		return err
+	}
+	return atOnce(r.saveRecord)(ctx, where(r.machines, func(m *machine) bool { return m.Adopted || len(m.Kept) > 0 }))
+}
+
+func (r *run) saveRecord(ctx context.Context, m *machine) error {
+	text := m.Base.Bytes()
+	_, err := r.call(ctx, m, r.Timeout, fmt.Sprint("save_record ", len(text)), text)
+	return err
+}

@@ -1,0 +1,90 @@
+package kubeapi
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/net/websocket"
+
+	"muster/internal/base/fault"
+)
+
+// ErrExit says that a command has run and failed. After any other error nobody knows how far it came.
+var ErrExit = errors.New("the command failed")
+
+// The first byte of each message of the protocol v4.channel.k8s.io.
+const (
+	stdin = iota
+	stdout
+	stderr
+	outcome
+)
+
+// Exec runs a command in a pod once. The command gets into audit logs, and the input does not. The protocol cannot close
+// the input, so the command has to know its length.
+func (c *Client) Exec(ctx context.Context, pod string, command []string, input []byte) ([]byte, error) {
+	access, turn := c.access.Load(), c.turn.Load()
+	query := url.Values{"command": command, "stdin": {"true"}, "stdout": {"true"}, "stderr": {"true"}}
+	config, err := websocket.NewConfig("wss://"+access.server(turn)+pod+"/exec?"+query.Encode(), "https://"+access.server(turn))
+	if err != nil {
+		return nil, err
+	}
+	config.Protocol = []string{"v4.channel.k8s.io"}
+	config.TlsConfig = access.TLS
+	config.Header = access.header()
+	config.Dialer = &net.Dialer{Timeout: dialTimeout}
+	connection, err := config.DialContext(ctx)
+	if err != nil {
+		c.turn.CompareAndSwap(turn, turn+1)
+		var failure *websocket.DialError // its text has the whole URL
+		if errors.As(err, &failure) {
+			err = failure.Err
+		}
+		return nil, fmt.Errorf("kubectl exec would fail: %w", err)
+	}
+	// Close waits for a write that hangs, and a deadline in the past ends that.
+	interrupt := func() { _ = connection.SetDeadline(time.Now()) }
+	defer connection.Close()
+	defer interrupt()
+	defer context.AfterFunc(ctx, interrupt)()
+	go func() {
+		defer fault.Catch()
+		for chunk := range slices.Chunk(input, 32<<10) {
+			if websocket.Message.Send(connection, append([]byte{stdin}, chunk...)) != nil {
+				return // the reader says why
+			}
+		}
+	}()
+	return receive(connection)
+}
+
+// receive needs the status, because a restart of the kubelet ends the stream as the end of the command does.
+func receive(connection *websocket.Conn) ([]byte, error) {
+	var streams [outcome + 1]bytes.Buffer
+	var status Status
+	for json.Unmarshal(streams[outcome].Bytes(), &status) != nil {
+		var message []byte
+		if err := websocket.Message.Receive(connection, &message); err != nil {
+			return nil, fmt.Errorf("the connection to the pod has ended: %w", err)
+		}
+		if len(message) > 0 && message[0] <= outcome {
+			streams[message[0]].Write(message[1:])
+		}
+	}
+	switch {
+	case status.Status == "Success":
+		return streams[stdout].Bytes(), nil
+	case status.Reason == "NonZeroExitCode":
+		return nil, fmt.Errorf("%w: %s", ErrExit, cmp.Or(strings.TrimSpace(streams[stderr].String()), status.Message))
+	}
+	return nil, errors.New(status.Message)
+}

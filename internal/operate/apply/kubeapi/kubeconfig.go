@@ -1,0 +1,79 @@
+package kubeapi
+
+import (
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"os"
+	"path/filepath"
+
+	"muster/internal/decode"
+)
+
+// FromKubeconfig returns the access of a file's current context. It runs no credential plugin.
+func FromKubeconfig(file string) (Access, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return Access{}, err
+	}
+	objects := decode.Objects(decode.UTF8(text))
+	if len(objects) == 0 {
+		return Access{}, fmt.Errorf("%s is no kubeconfig", file)
+	}
+	config := decode.Free{V: objects[0]}
+	current := entry(config, "context", config.Text("current-context"))
+	cluster, user := entry(config, "cluster", current.Text("cluster")), entry(config, "user", current.Text("user"))
+	server, err := url.Parse(cluster.Text("server"))
+	if err != nil || server.Scheme != "https" {
+		return Access{}, fmt.Errorf("%s has no current context with an https:// server: choose one with kubectl config use-context", file)
+	}
+	ca, errCA := contents(file, cluster, "certificate-authority")
+	certificate, errCertificate := contents(file, user, "client-certificate")
+	key, errKey := contents(file, user, "client-key")
+	if err := errors.Join(errCA, errCertificate, errKey); err != nil {
+		return Access{}, fmt.Errorf("%s: %w", file, err)
+	}
+	access := Access{Servers: []string{net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), "443"))}, Token: user.Text("token"),
+		TLS: Trusting(ca)}
+	if access.Token != "" {
+		return access, nil
+	}
+	pair, err := tls.X509KeyPair(certificate, key)
+	if err != nil {
+		return Access{}, fmt.Errorf("the user in %s has no token, and no certificate with its key: take a control plane's admin.conf", file)
+	}
+	access.TLS.Certificates = []tls.Certificate{pair}
+	return access, nil
+}
+
+// Trusting accepts the API servers of the cluster with a CA, at any address. kubeadm gives all of them the name kubernetes.
+func Trusting(ca []byte) *tls.Config {
+	pool := x509.NewCertPool()
+	pool.AppendCertsFromPEM(ca) // with an empty pool no server is accepted
+	return &tls.Config{RootCAs: pool, ServerName: "kubernetes"}
+}
+
+func entry(config decode.Free, kind, name string) decode.Free {
+	for _, item := range config.Below(kind + "s").Items() {
+		if item.Text("name") == name {
+			return item.Below(kind)
+		}
+	}
+	return decode.Free{}
+}
+
+func contents(kubeconfig string, block decode.Free, key string) ([]byte, error) {
+	file := block.Text(key)
+	if file == "" {
+		return base64.StdEncoding.DecodeString(block.Text(key + "-data"))
+	}
+	if !filepath.IsAbs(file) {
+		file = filepath.Join(filepath.Dir(kubeconfig), file)
+	}
+	return os.ReadFile(file)
+}

@@ -1,0 +1,96 @@
+package kubeapi
+
+import "slices"
+
+// Metadata is what all objects have.
+type Metadata struct {
+	Name, Namespace, UID, ResourceVersion string
+	CreationTimestamp, DeletionTimestamp  string
+	Labels, Annotations                   map[string]string
+	OwnerReferences                       []Owner
+}
+
+// Owner is an object that has made another one.
+type Owner struct {
+	Kind, Name, UID string
+	Controller      bool
+}
+
+// Conditions are those of a Node or a Pod.
+type Conditions []struct{ Type, Status string }
+
+func (c Conditions) ready() bool {
+	return slices.Contains(c, struct{ Type, Status string }{"Ready", "True"})
+}
+
+// Taint keeps pods off a Node.
+type Taint struct {
+	Key       string `json:"key"`
+	Value     string `json:"value,omitempty"`
+	Effect    string `json:"effect"`
+	TimeAdded string `json:"timeAdded,omitempty"`
+}
+
+// Node is a machine as the cluster knows it.
+type Node struct {
+	Metadata Metadata
+	Spec     struct {
+		Unschedulable bool
+		Taints        []Taint
+	}
+	Status struct {
+		Conditions Conditions
+		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, Architecture, OSImage, BootID string }
+		Images     []struct{ Names []string }
+	}
+}
+
+// Ready reports the condition of that name.
+func (n Node) Ready() bool { return n.Status.Conditions.ready() }
+
+// Pod has what drains and gates look at.
+type Pod struct {
+	Metadata Metadata
+	Spec     struct {
+		NodeName string
+		Volumes  []struct{ EmptyDir *struct{} }
+	}
+	Status struct {
+		Phase, Message    string
+		Conditions        Conditions
+		ContainerStatuses []struct {
+			State struct {
+				Waiting struct{ Reason, Message string }
+			}
+		}
+	}
+}
+
+// Ready reports whether the pod serves, and is not being deleted.
+func (p Pod) Ready() bool { return p.Status.Conditions.ready() && p.Metadata.DeletionTimestamp == "" }
+
+// Ended reports whether all containers have ended for good.
+func (p Pod) Ended() bool { return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" }
+
+// Controller returns the owner that would make the pod again. It is empty if there is none.
+func (p Pod) Controller() Owner {
+	for _, owner := range p.Metadata.OwnerReferences {
+		if owner.Controller {
+			return owner
+		}
+	}
+	return Owner{}
+}
+
+// Path returns the pod's place in the API.
+func (p Pod) Path() string {
+	return "/api/v1/namespaces/" + p.Metadata.Namespace + "/pods/" + p.Metadata.Name
+}
+
+func (p Pod) String() string { return p.Metadata.Namespace + "/" + p.Metadata.Name }
+
+// ConfigMap has texts by their names.
+type ConfigMap struct {
+	Metadata Metadata
+	Data     map[string]string
+}

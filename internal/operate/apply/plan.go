@@ -1,0 +1,78 @@
+package apply
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/base/terminal"
+)
+
+// Plan is what a run would do, and what it would not.
+type Plan struct {
+	Cluster string `json:"cluster"`
+	// Runs is the version of the oldest API server, and Wants that of the spec.
+	Runs  string `json:"runs"`
+	Wants string `json:"wants"`
+	// Agrees is true if there is nothing but warnings.
+	Agrees     bool  `json:"agrees"`
+	Changes    Lines `json:"changes"`
+	NotApplied Lines `json:"notApplied"`
+	Refusals   Lines `json:"refusals"`
+	Warnings   Lines `json:"warnings"`
+}
+
+// Line is about one machine, or without one about the cluster.
+type Line struct {
+	Machine string `json:"machine"`
+	Text    string `json:"text"`
+}
+
+// Lines has each line once.
+type Lines []Line
+
+func (l *Lines) add(machine string, texts ...string) {
+	for _, text := range texts {
+		if line := (Line{machine, text}); !slices.Contains(*l, line) {
+			*l = append(*l, line)
+		}
+	}
+}
+
+func (l *Lines) addf(machine, format string, args ...any) {
+	l.add(machine, fmt.Sprintf(format, args...))
+}
+
+// text has one line for all machines with the same text.
+func (l Lines) text(prefix string) string {
+	var order []string
+	machines := map[string][]string{}
+	for _, line := range l {
+		if machines[line.Text] == nil {
+			order = append(order, line.Text)
+		}
+		machines[line.Text] = append(machines[line.Text], cmp.Or(line.Machine, "cluster"))
+	}
+	var b strings.Builder
+	for _, text := range order {
+		who := strings.Join(machines[text], ", ")
+		for line := range strings.SplitSeq(prefix+text, "\n") {
+			fmt.Fprintf(&b, "  %-14s  %s\n", who, terminal.Masked(line))
+			who = ""
+		}
+	}
+	return b.String()
+}
+
+func (p *Plan) String() string {
+	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.Runs, p.Wants) + p.Changes.text("") + p.Warnings.text("warning: ") +
+		p.Leftovers() + p.Refusals.text("refused: ")
+	if len(p.Changes)+len(p.Refusals) == 0 {
+		text += "nothing to change\n"
+	}
+	return text
+}
+
+// Leftovers returns the lines of what is not applied.
+func (p *Plan) Leftovers() string { return p.NotApplied.text("not applied: ") }

@@ -1,0 +1,173 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+	"time"
+
+	"muster/internal/decode"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/apply/kubeapi"
+	"muster/templates"
+)
+
+const (
+	podName   = "muster-apply"
+	nameLabel = "app.kubernetes.io/name"
+	runLabel  = "app.kubernetes.io/instance"
+)
+
+// pauseImage returns one that the machine has, so that the pod starts while a registry refuses its old password.
+func (r *run) pauseImage(m *machine) string {
+	repository := cmp.Or(decode.Free{V: r.kubeadm.live}.Text("imageRepository"), m.kubelet.DefaultImageRepository())
+	usual, other := m.kubelet.PauseImage(repository), ""
+	for _, image := range m.node.Status.Images {
+		for _, name := range image.Names {
+			if name == usual {
+				return usual
+			}
+			if strings.HasPrefix(name, repository+"/pause:") { // anybody who runs pods can bring another registry's
+				other = name
+			}
+		}
+	}
+	return cmp.Or(other, usual)
+}
+
+// podFor has the machine's own programs, so that it needs no image with a shell.
+func (r *run) podFor(m *machine, name string) object {
+	folders := []string{"usr", "lib"}
+	info := m.node.Status.NodeInfo
+	// On arm64 these two systems have no /lib64, and the runtime would make one.
+	if info.Architecture == "amd64" || !strings.Contains(info.OSImage, "Debian") && !strings.Contains(info.OSImage, "Ubuntu") {
+		folders = append(folders, "lib64")
+	}
+	var volumes, mounts []object
+	for _, folder := range folders {
+		volumes = append(volumes, object{"name": folder, "hostPath": object{"path": "/" + folder}})
+		mounts = append(mounts, object{"name": folder, "mountPath": "/" + folder, "readOnly": true})
+	}
+	spec := object{
+		"nodeName": m.name, "hostPID": true, "hostNetwork": true, "automountServiceAccountToken": false, "enableServiceLinks": false,
+		"tolerations": []object{{"operator": "Exists"}}, "activeDeadlineSeconds": 4 * 3600, "terminationGracePeriodSeconds": 1,
+		"volumes": volumes,
+		"containers": []object{{"name": "host", "image": r.pauseImage(m), "imagePullPolicy": "IfNotPresent", "volumeMounts": mounts,
+			"securityContext": object{"privileged": true, "runAsUser": 0, "runAsGroup": 0}}},
+	}
+	if !r.DryRun { // on a full node the kubelet ends another pod for a critical one
+		spec["priorityClassName"] = "system-node-critical"
+	}
+	return object{"metadata": object{"name": name, "labels": object{nameLabel: podName, runLabel: r.User}}, "spec": spec}
+}
+
+// startPod returns the path of a new pod on the machine when it runs.
+func (r *run) startPod(ctx context.Context, m *machine) (string, error) {
+	name := podName + "-" + randomName()
+	path := system + "/pods/" + name
+	err := r.api.Do(ctx, http.MethodPost, system+"/pods", r.podFor(m, name), nil)
+	if err != nil && !kubeapi.Is(err, http.StatusConflict) {
+		return "", final{fmt.Errorf("the cluster refuses the privileged pod %s in kube-system: %w", podName, err)}
+	}
+	err = r.await(ctx, 60*r.Pause, func() error {
+		var pod kubeapi.Pod
+		if err := r.api.Get(ctx, path, &pod); err != nil || pod.Status.Phase == "Running" {
+			return err
+		}
+		why := cmp.Or(pod.Status.Message, pod.Status.Phase)
+		for _, c := range pod.Status.ContainerStatuses {
+			why = cmp.Or(c.State.Waiting.Message, c.State.Waiting.Reason, why)
+		}
+		return fmt.Errorf("the pod %s does not start on %s: %s", podName, m.name, why)
+	})
+	if err != nil {
+		return "", errors.Join(err, r.dropPod(ctx, path))
+	}
+	return path, nil
+}
+
+func (r *run) dropPod(ctx context.Context, path string) error {
+	return r.api.Delete(ctx, path+"?gracePeriodSeconds=0")
+}
+
+// exec runs a line with the functions of templates.ApplyCalls as root on a pod's machine, once.
+func (r *run) exec(ctx context.Context, pod, line string, input []byte) (change.Seen, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute+time.Duration(len(input)/20_000)*time.Second)
+	defer cancel()
+	script := fmt.Appendf(nil, "{\n%s%s\necho ' end'\n}", templates.ApplyCalls(), line) // bash runs no part of a block that was cut
+	command := []string{"/usr/bin/nsenter", "-t", "1", "-m", "-u", "-i", "-n", "-p", "--",
+		"/bin/bash", "-c", fmt.Sprintf(`eval "$(/usr/bin/head -c %d)"`, len(script))}
+	output, err := r.api.Exec(ctx, pod, command, append(script, input...))
+	if err != nil {
+		return nil, err
+	}
+	answers := change.Seen{}
+	for line := range strings.Lines(string(output)) {
+		encoded, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		if text, err := base64.StdEncoding.DecodeString(encoded); err == nil {
+			answers[name] = string(text)
+		}
+	}
+	if _, whole := answers["end"]; !whole {
+		return nil, errors.New("the machine's answer was cut")
+	}
+	return answers, nil
+}
+
+// call repeats exec while the machine is out of reach, and makes its pod when it has none.
+func (r *run) call(ctx context.Context, m *machine, limit time.Duration, line string, input []byte) (answers change.Seen, err error) {
+	failures := 0
+	err = r.await(ctx, limit, func() (err error) {
+		if m.pod == "" {
+			if err := r.refresh(ctx, m); err != nil {
+				return err
+			}
+			if m.pod, err = r.startPod(ctx, m); err != nil {
+				return err
+			}
+		}
+		if answers, err = r.exec(ctx, m.pod, line, input); err == nil {
+			return nil
+		}
+		if errors.Is(err, kubeapi.ErrExit) { // so does a command that a restart has killed
+			failures++
+		}
+		if failures == 3 {
+			return final{err}
+		}
+		var pod kubeapi.Pod
+		if kubeapi.Is(r.api.Get(ctx, m.pod, &pod), http.StatusNotFound) || pod.Ended() {
+			m.pod = ""
+		}
+		return cmp.Or(r.refresh(ctx, m), fmt.Errorf("%s does not answer: %w", m.name, err))
+	})
+	return answers, err
+}
+
+// errGone says that a machine of a pool has left the cluster, which is no failure.
+var errGone = final{errors.New("its Node is gone")}
+
+// refresh reads the machine's Node again.
+func (r *run) refresh(ctx context.Context, m *machine) error {
+	var node kubeapi.Node
+	err := r.api.Get(ctx, m.path(), &node)
+	if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+		return err
+	}
+	if node.Metadata.UID == m.node.Metadata.UID {
+		m.node = node
+		return nil
+	}
+	if r.wantedFor(m.name, false) != nil {
+		return final{errors.New("its Node was deleted during the run")}
+	}
+	if !m.gone {
+		r.say("  %s: has left the cluster", m.name)
+	}
+	m.gone = true
+	return errGone
+}

@@ -1,0 +1,149 @@
+package plan
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/spec"
+)
+
+// keepsRecord reports whether the first boot writes down what it was given, for gen apply. On EC2 user-data has no
+// room for that, and the first gen apply writes the record.
+func (m *machine) keepsRecord() bool {
+	limit := spec.Platforms[m.Platform.V].UserDataLimit
+	return (limit == 0 || limit > 16<<10) && m.version.Applies() && !m.Cluster.Spec.Kubernetes.DryRun.V
+}
+
+// planRecord notes the paths of all files, whose digests the machine computes, and the facts.
+func (m *machine) planRecord() {
+	if !m.keepsRecord() {
+		return
+	}
+	var paths, lines []string
+	for _, f := range m.config.Files {
+		paths = append(paths, f.Path)
+	}
+	for _, u := range m.config.Units {
+		for _, f := range u.Files() {
+			paths = append(paths, f.Path)
+		}
+	}
+	facts := Machine{Config: m.config, Target: m.Target, Profile: m.profile}.Facts(m.Cluster)
+	for _, key := range slices.Sorted(maps.Keys(facts)) {
+		lines = append(lines, facts[key]+" "+key)
+	}
+	m.conf.setList("RECORD_FILES", paths)
+	m.conf.setList("RECORD_FACTS", lines)
+}
+
+// Facts returns what a machine gets that none of its files shows. Values have no spaces. Machines keep their facts,
+// so later releases have to compute the same ones.
+func (m Machine) Facts(c *spec.Cluster) map[string]string {
+	t := m.Target
+	facts := map[string]string{
+		"profile":         ShortDigest(m.Profile.Name.V),
+		"network":         digestOfValues(&t.Network),
+		"commands":        digestOfValues(&t.Commands),
+		"swap":            t.System.Swap.V,
+		"firewall":        t.System.Firewall.V,
+		"kernelArguments": ShortDigest(strings.Join(m.Config.KernelArguments, " ")),
+		"storage":         ShortDigest(storageSettings(t.Containerd.Config.V)),
+	}
+	if vip := c.Spec.Kubernetes.VirtualIP; vip.Set && t.IsControlPlane() {
+		facts["virtualIP"] = vip.V.String()
+	}
+	if t.Pool != nil {
+		facts["pool"] = t.Name.V
+	}
+	_, others := (&machine{Target: t}).extraPackages()
+	facts["packageGroups"] = ShortDigest(strings.Join(others, " "))
+	for key, value := range clusterLabels(t) {
+		facts["label:"+key] = "=" + value
+	}
+	for _, u := range t.Users.Items {
+		facts["user:"+u.Name.V] = "y"
+		facts["password:"+u.Name.V] = ShortDigest(u.Password())
+		for _, group := range decode.Strings(u.Groups) {
+			facts["group:"+u.Name.V+":"+group] = "y"
+		}
+		for _, line := range decode.Strings(u.SSHAuthorizedKeys) {
+			facts[KeyFact(u.Name.V, line)] = ShortDigest(strings.TrimSpace(line))
+		}
+	}
+	for _, u := range m.Config.Units {
+		facts["unit:"+u.Name] = unitState(u.Enabled, u.Mask)
+	}
+	for _, u := range t.Units.Items { // the boot config leaves some to the first boot
+		if state := unitState(ifSet(u.Enabled), u.Mask.V); state != "" {
+			facts["unit:"+u.Name.V] = state
+		}
+	}
+	maps.DeleteFunc(facts, func(_, value string) bool { return value == "" })
+	return facts
+}
+
+// unitState returns the word of systemctl is-enabled, or "" if the unit stays as the system has it.
+func unitState(enabled *bool, masked bool) string {
+	switch {
+	case masked:
+		return "masked"
+	case enabled == nil:
+		return ""
+	case *enabled:
+		return "enabled"
+	}
+	return "disabled"
+}
+
+// KeyFact returns the name of the fact for a line of authorized_keys. Options and comments do not change it.
+func KeyFact(user, line string) string { return "key:" + user + ":" + ShortDigest(KeyIn(line)) }
+
+// KeyIn returns the encoded public key in a line of authorized_keys, or "".
+func KeyIn(line string) string {
+	for word := range strings.FieldsSeq(line) {
+		if strings.HasPrefix(word, "AAAA") && len(word) > 40 {
+			return word
+		}
+	}
+	return ""
+}
+
+// ShortDigest returns enough of a SHA-256 to notice a change. It is empty for an empty text.
+func ShortDigest(text string) string {
+	if text == "" {
+		return ""
+	}
+	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(text)))
+}
+
+// digestOfValues does not depend on fields that are not set, nor on the order of keys.
+func digestOfValues(block any) string {
+	values := map[string][]any{}
+	decode.Walk(block, func(p decode.Part) bool {
+		if value, set := p.Scalar(); set {
+			key := strings.Join(p.Keys, ".")
+			values[key] = append(values[key], value)
+		}
+		return true
+	})
+	if len(values) == 0 {
+		return ""
+	}
+	return ShortDigest(fmt.Sprint(values))
+}
+
+// storageSettings returns the settings of containerd with which it would lose the containers that run.
+func storageSettings(config any) (text string) {
+	block, _ := config.(object)
+	for _, key := range slices.Sorted(maps.Keys(block)) {
+		if key == "root" || key == "state" || key == "snapshotter" {
+			text += fmt.Sprintln(key, block[key])
+		}
+		text += storageSettings(block[key])
+	}
+	return text
+}

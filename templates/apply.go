@@ -1,0 +1,48 @@
+package templates
+
+import "slices"
+
+// ApplySteps are the steps of gen apply on a machine, in the order in which they run. A job has some of them. Those of
+// the phase prepare run once more, with the old settings, if the job is undone.
+var ApplySteps = []Step{
+	{"apply", "accounts", "new users"},
+	{"apply", "units-off", "units that are removed, disabled or masked"},
+	{"apply", "files", "every job"},
+	{"apply", "download", "packages, binaries, files and images that later jobs need"},
+	{"apply", "packages", "added packages.extra"},
+	{"prepare", "modules", "system.modules"},
+	{"apply", "sysctl", "system.sysctl"},
+	{"prepare", "clock", "system.ntp, system.timezone"},
+	{"prepare", "firewall-table", "the ports of a firewall with nftables"},
+	{"apply", "units", "units that are enabled or unmasked"},
+	{"apply", "runtime", "containerd's settings"},
+	{"prepare", "virtual-ip", "the peers of the VIP"},
+	{"apply", "rendezvous", "its binary and settings"},
+	{"apply", "etcd", "etcd's patch before a new minor version"},
+	{"apply", "kubeadm", "another version"},
+	{"apply", "certificate", "certSANs"},
+	{"apply", "control-plane", "another version, or other settings of the control plane"},
+	{"apply", "kubelet-config", "another version, or another KubeletConfiguration"},
+	{"apply", "kubelet-flags", "the kubelet's flags"},
+	{"apply", "kubelet", "whatever the kubelet reads when it starts"},
+	{"apply", "addons", "manifests and charts"},
+	{"apply", "health", "every job that changes the machine"},
+	{"apply", "confirm", "changes that can cut the machine off"},
+	{"apply", "logins", "keys, passwords and groups"},
+}
+
+// ApplyScript returns the script that runs a job of gen apply. It also has the first boot's steps whose functions
+// ApplySteps call. manager is the machine's package manager, or empty.
+func ApplyScript(manager string) ([]byte, error) {
+	called := []string{"prepare/packages-" + manager, "prepare/binaries", "prepare/images", "prepare/runtime-containerd",
+		"bootstrap/kubeconfig", "bootstrap/addons"}
+	steps := slices.DeleteFunc(slices.Clone(Steps), func(s Step) bool { return !slices.Contains(called, s.ID()) })
+	lines, err := defining(append(steps, ApplySteps...))
+	return textOf(slices.Concat(lines, codeOf("scripts/cluster.sh"), codeOf("scripts/job.sh"), codeOf("scripts/apply.sh"))), err
+}
+
+// ApplyCalls returns the functions that gen apply calls on a machine through its pod.
+func ApplyCalls() []byte {
+	return textOf(slices.Concat(codeOf("scripts/lib.sh"), codeOf("scripts/record.sh"), codeOf("scripts/cluster.sh"),
+		codeOf("scripts/calls.sh")))
+}

@@ -1,0 +1,129 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # job.conf has the variables
+# apply.sh run|mend: muster-apply.service runs one job of gen apply with this script. A job is done as a whole, or it is
+# undone: when a step fails, and when the unit starts a second time, as after a power cut. So it never needs gen.
+#
+# mend runs first, and at a boot before the runtime and the kubelet. It only puts files back.
+set -o pipefail
+export LC_ALL=C
+exec 3>&1
+
+# leave: the state is final. The list of kept files goes first, because a job that has it counts as unfinished.
+leave() {
+  rm -f "$JOB/kept.done"
+  sync -f "$APPLY"
+  find "$JOB" -mindepth 1 ! -name apply.sh -delete
+  systemctl disable --quiet --no-reload "$UNIT"
+  rm -rf "/etc/systemd/system/$UNIT" "$JOB"
+  sync -f "$APPLY"
+  exit 0
+}
+
+finish() {
+  commit apply/state "$1" || exit
+  leave
+}
+
+# load_step PHASE_NAME: a step may set tries, and define undo_step.
+# shellcheck disable=SC2317,SC2034 # the runner uses them
+load_step() {
+  LABEL=${1#*_} tries=1
+  undo_step() { :; }
+  define_step "$1"
+}
+
+# forward PHASE_NAME: runs a step. The result is in $rc.
+forward() {
+  local try
+  load_step "$1"
+  rc=1
+  commit apply/state "running $LABEL" && commit "apply/job/begun/$1" || return
+  for ((try = 1; try <= tries && rc; try++)); do
+    if ((try > 1)); then sleep "$POLL"; fi
+    : >"$log"
+    in_step RUN
+  done
+  if ((rc)); then echo "what to do: $ADVICE" >>"$log"; fi
+}
+
+# backward: lets each step that has begun act on the old files. It runs in a shell that has only the old settings.
+# shellcheck disable=SC2317 # the runner calls run_step
+backward() {
+  local name result=0
+  systemctl daemon-reload
+  for name in "${steps[@]}"; do
+    if [[ ! -e $JOB/begun/$name ]]; then continue; fi
+    load_step "$name"
+    if [[ $name == apply_* ]]; then run_step() { undo_step; }; fi
+    in_step RUN
+    if ((rc)); then result=1; fi
+  done
+  await_health >>"$APPLY/log" && return $result
+}
+
+undo() {
+  local result=undone
+  if [[ ! -e $JOB/failed ]]; then commit apply/job/failed "$(cut -d' ' -f2 "$APPLY/state")"; fi
+  commit apply/state "running undo"
+  if [[ -e $JOB/kept.done ]]; then
+    put_back || exit # systemd tries again, and the copies stay
+    env -u HTTP_PROXY -u HTTPS_PROXY -u http_proxy -u https_proxy bash "$0" backward || result=failed
+  fi
+  finish "$result $(cat "$JOB/failed")"
+}
+
+# complete_job: the record is one of the kept files, so the job counts only with the state done.
+complete_job() (
+  set -e
+  if [[ $lends ]]; then
+    put_back
+  elif [[ -e $JOB/record ]]; then
+    keep "$STATE/record"
+    place "$JOB/record" "$STATE/record"
+  fi
+  sync
+)
+
+if [[ $(cat "$APPLY/state") != running* || ! -e $JOB/job.conf ]]; then
+  if [[ $1 == run ]]; then leave; fi
+  exit 0
+fi
+install -d -m 0700 "$RUN"
+if [[ $1 == backward ]]; then load_conf /etc/muster/node.conf; else load_conf "$JOB/node.conf"; fi || exit
+# shellcheck source=/dev/null
+. "$JOB/job.conf" || exit
+log=$APPLY/log
+case $1 in
+mend)
+  if [[ -e $JOB/kept.done ]]; then put_back; fi
+  exit
+  ;;
+backward)
+  log=$RUN/undo.log
+  : >"$log"
+  backward
+  exit
+  ;;
+esac
+
+if ! rm "$RUN/apply.go" 2>/dev/null; then
+  echo "the job was interrupted, as by a restart of the machine" >>"$log"
+  undo
+fi
+if [[ -d $STATE/renewal ]]; then
+  exec 9>>"$STATE/renewal/lock"
+  # A renewal also holds this lock while it waits for gen's Lease, so only one that has begun is waited for.
+  if ! flock -n 9 && [[ -e $STATE/renewal/written || -e $STATE/renewal/restarting ]]; then
+    commit apply/state "running wait-for-renewal"
+    flock 9
+  fi
+fi
+atomic_write "$JOB/kept.done" <<<"" || undo
+for name in "${steps[@]}"; do
+  forward "$name"
+  if ((rc)); then undo; fi
+done
+complete_job
+rc=$?
+if ((rc)); then undo; fi
+finish "done"

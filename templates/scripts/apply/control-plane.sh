@@ -1,0 +1,55 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # job.conf has the variables
+step "running kubeadm upgrade" "see journalctl -u muster-apply -u kubelet, and /var/log/pods"
+shows "$PHASES"
+
+# accompany PROCESS: while kubeadm runs, this saves etcd's newest manifest, which kubeadm does not sync. It also saves
+# why a component has ended, because the kubelet deletes that log with the pod.
+accompany() {
+  while [[ -d /proc/$1 ]]; do
+    if [[ -s $PODS/etcd.yaml ]] && ! cmp -s "$PODS/etcd.yaml" "$JOB/etcd.yaml"; then place "$PODS/etcd.yaml" "$JOB/etcd.yaml" || :; fi
+    tail -qn 2 /var/log/pods/kube-system_*-"$node"_*/*/*.log 2>/dev/null | grep -aoE '(Error: |"command failed").*' >>"$JOB/causes" || :
+    sleep 0.5
+  done
+}
+
+restarted() { [[ $(own_api get pod "$1-$node" -o "jsonpath={.metadata.annotations.muster-applied} $READY" 2>&1) == "$id True" ]]; }
+
+# restart PROGRAM: for a component whose files have changed, unless kubeadm has restarted it.
+restart() {
+  if ! cmp -s "$PODS/$1.yaml" "$JOB/kept$PODS/$1.yaml"; then return; fi
+  kubectl patch --local=true -f "$PODS/$1.yaml" --type merge -p "{\"metadata\":{\"annotations\":{\"muster-applied\":\"$id\"}}}" \
+    -o yaml >"$JOB/manifest"
+  place "$JOB/manifest" "$PODS/$1.yaml" 600 root:root
+  wait_for restarted "$1" || { echo "$1 is not ready with its new files" && return 1; }
+}
+
+# drop_copies: deletes the copies of etcd's data, with every Secret, that kubeadm has made in this job.
+drop_copies() {
+  local copy
+  for copy in /etc/kubernetes/tmp/kubeadm-backup-etcd-*; do
+    if [[ -s $JOB/copies.before ]] && ! grep -qxF "$copy" "$JOB/copies.before"; then rm -rf "$copy"; fi
+  done
+}
+
+run_step() {
+  local name manifests=("$PODS"/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler}.yaml)
+  keep "${manifests[@]}" "${KUBELET_FILES[@]}" /etc/kubernetes/{admin,super-admin,controller-manager,scheduler}.conf \
+    "$CERTIFICATES_DIR"/{apiserver{,-kubelet-client,-etcd-client},front-proxy-client,etcd/{server,peer,healthcheck-client}}.{crt,key}
+  printf '%s\n' /etc/kubernetes/tmp/* | atomic_write "$JOB/copies.before"
+  for name in "${folders[@]}"; do [[ -d $name ]] || install -d -m 0700 "$name"; done
+  kubeadm upgrade "${upgrade[@]}" --config "$JOB/upgrade.yaml" <<<y &
+  accompany $!
+  wait $! || { sort -u "$JOB/causes" && return 1; }
+  for name in "${restarts[@]}"; do restart "$name"; done
+  await_health
+  written "${manifests[@]}"
+  if [[ ${upgrade[*]} != *phase* ]]; then written config.yaml; fi
+  drop_copies
+}
+
+# If the machine does not recover, people may need the copy.
+undo_step() {
+  await_health
+  drop_copies
+}

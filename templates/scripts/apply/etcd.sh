@@ -1,0 +1,13 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # job.conf has the variables
+step "updating etcd" "see /var/log/pods/kube-system_etcd-*"
+
+updated() { [[ $(own_api get pod "etcd-$node" -o "jsonpath={.spec.containers[0].image} $READY" 2>&1) == "$etcd_image True" ]]; }
+
+run_step() {
+  keep "$PODS/etcd.yaml"
+  sed "/^[ -]*image: /s|$(image_in "$PODS/etcd.yaml")|$etcd_image|" "$PODS/etcd.yaml" >"$JOB/manifest"
+  place "$JOB/manifest" "$PODS/etcd.yaml" 600 root:root
+  wait_for updated || { echo "etcd is not ready with $etcd_image" && return 1; }
+  written etcd.yaml
+}

@@ -1,0 +1,11 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # job.conf has the variables
+step "writing the kubelet's configuration" "see the output above"
+# shellcheck disable=SC2034 # the runner reads it
+tries=3
+
+run_step() {
+  keep "${KUBELET_FILES[@]}"
+  kubeadm upgrade "${upgrade[@]}" --config "$JOB/upgrade.yaml"
+  written config.yaml
+}

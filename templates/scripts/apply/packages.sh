@@ -1,0 +1,7 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # job.conf has the variables
+step "installing packages" "see the output above"
+# shellcheck disable=SC2034 # the runner reads it
+tries=3
+
+run_step() { install_packages "${packages[@]}"; }

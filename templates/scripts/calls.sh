@@ -1,0 +1,141 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2153 # lib.sh and cluster.sh have the variables
+# What gen apply calls through its pod. Each call is short, and may be repeated, because a restart of the kubelet, the
+# runtime or an API server ends it.
+set -eo pipefail
+export LC_ALL=C PATH=/usr/sbin:/usr/bin:/sbin:/bin
+if [[ -e /etc/muster/node.conf ]]; then load_conf /etc/muster/node.conf; fi
+
+# answer NAME COMMAND...: prints the command's output in base64, and the name. If the command fails, the call fails.
+answer() {
+  "${@:2}" </dev/null | base64 -w0
+  echo " $1"
+}
+maybe() { "$@" 2>/dev/null || :; }
+
+# look: reads the machine, and changes nothing. gen sets paths, texts and units.
+# shellcheck disable=SC2154
+look() {
+  local file unit recorded=()
+  if [[ ! -e /etc/muster/node.conf ]]; then return; fi
+  if [[ -e $STATE/record ]]; then mapfile -t recorded < <(sed -n 's|^[^ ]* /|/|p' "$STATE/record"); fi
+  mapfile -t paths < <(printf '%s\n' "${paths[@]}" "${recorded[@]}" "${MANIFESTS[@]}" "${ADDON_FILES[@]}" "${ADDON_VALUES[@]}" \
+    "${DOWNLOAD_PATHS[@]}" | sort -u | grep .)
+  answer files describe "${paths[@]}"
+  answer packaged packaged "${paths[@]}"
+  for file in "${texts[@]}" "${MANIFESTS[@]}"; do
+    if [[ -e $file ]]; then answer "$file" cat "$file"; fi
+  done
+  for file in "$PODS"/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler}.yaml; do
+    if [[ -e $file ]]; then answer "image:$(basename "$file" .yaml)" image_in "$file"; fi
+  done
+  for unit in "${units[@]}"; do answer "unit:$unit" maybe systemctl is-enabled "$unit"; done
+  answer certificate maybe cat "$CERTIFICATES_DIR/apiserver.crt"
+  answer edited edited_since_kubeadm
+  answer kubeadm maybe kubeadm version -o short
+  answer kubelet maybe kubelet --version
+  answer cgroups maybe stat -fc %T /sys/fs/cgroup
+  answer free df -m --output=avail /var/lib
+  answer boot cat /proc/sys/kernel/random/boot_id
+  if [[ -e $PODS/etcd.yaml ]]; then
+    answer etcd-size maybe du -sm "$(flag_in etcd data-dir)/."
+    answer etcd-room df -m --output=avail /etc/kubernetes
+  fi
+  accounts
+}
+
+# packaged FILE...: prints the files that also belong to a package of the system.
+packaged() {
+  { maybe cat /var/lib/dpkg/info/*.list && maybe grep -o '/.*' /var/lib/ucf/hashfile && maybe rpm -qlf "$@"; } |
+    maybe grep -xFf <(printf '%s\n' "$@")
+}
+
+# edited_since_kubeadm: prints the files that kubeadm would overwrite, and that were written after the first boot, the
+# last job, kubeadm's last upgrade, and a renewal that marked them.
+edited_since_kubeadm() {
+  local file last stamps
+  for file in "$PODS"/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler}.yaml /var/lib/kubelet/config.yaml; do
+    stamps=("$STATE"/{init,join}.done "$APPLY/written/${file##*/}")
+    case $file in
+    "$PODS"/*) stamps+=(/etc/kubernetes/tmp/kubeadm-backup-manifests*) ;;
+    *) stamps+=(/etc/kubernetes/tmp/kubeadm-kubelet-config*) ;;
+    esac
+    if grep -qs muster-certificates-renewed "$file"; then stamps+=("$STATE/renewal"); fi
+    last=$(maybe stat -c %Y "${stamps[@]}" | sort -n | tail -n 1)
+    if [[ -e $file ]] && (($(stat -c %Y "$file") > last + 2)); then echo "$file"; fi
+  done
+}
+
+# accounts: each user reads their own keys, because root would follow a link that they have put there.
+accounts() {
+  local user file hash
+  while IFS=: read -r user _; do
+    answer "groups:$user" maybe id -nG "$user"
+    hash=$(maybe getent shadow "$user" | cut -d: -f2)
+    if [[ $hash == \$* ]]; then answer "password:$user" sha256sum <(printf %s "$hash"); fi
+    while read -r file; do
+      if [[ -f $file ]]; then answer "keys:$user:$file" maybe timeout 20 runuser -u "$user" -- head -c 1000000 "$file"; fi
+    done < <(key_files "$user")
+  done < <(grep -hsvE '/(nologin|false|sync)$' /etc/passwd /usr/share/baselayout/passwd)
+}
+
+plane_health() {
+  answer api maybe own_api get --raw /readyz
+  if [[ -e $PODS/etcd.yaml ]]; then
+    answer etcd maybe own_etcd_says /health
+    answer members maybe own_etcd_says /v3/cluster/member/list -d '{}'
+  fi
+}
+
+busy() { [[ $(systemctl is-active "$UNIT") == activ* ]]; }
+
+# start_job ID SIZE: unpacks a job from standard input, and starts its unit. Only the mark in $RUN lets the unit go
+# forward, so after a restart of the machine it undoes the job.
+start_job() {
+  install -d -m 0700 "$APPLY" "$RUN"
+  exec 8>"$RUN/apply.lock"
+  flock -w 60 8
+  if recorded apply/id "$1"; then head -c "$2" >/dev/null && return; fi
+  if busy || [[ -e $JOB/kept.done ]]; then echo "another job has not ended: see systemctl status $UNIT" >&2 && return 1; fi
+  rm -rf "$JOB"
+  mkdir "$JOB"
+  head -c "$2" | tar -xzmf - -C "$JOB"
+  sync -f "$JOB"
+  atomic_write "/etc/systemd/system/$UNIT" <"$JOB/$UNIT"
+  systemctl enable --quiet "$UNIT"
+  sync -f /etc/systemd/system
+  commit apply/state "running start"
+  : >"$RUN/apply.go"
+  commit apply/id "$1"
+  systemctl start --no-block "$UNIT"
+}
+
+# job_state LAST: waits some seconds for a state other than LAST, and prints it with the end of a failed step's output.
+job_state() {
+  local state end=$((SECONDS + 10))
+  while state=$(maybe cat "$APPLY/state") && [[ $state == "$1" ]] && ((SECONDS < end)); do sleep 0.3; done
+  if [[ $state != running* ]]; then
+    while busy && ((SECONDS < end + 20)); do sleep 0.2; done
+  elif [[ $state == "$1" ]] && ! busy; then
+    systemctl start --no-block "$UNIT" # somebody has stopped it
+  fi
+  answer state echo "$state"
+  answer log maybe tail -n 15 "$APPLY/log"
+}
+
+confirm_job() { if [[ -d $JOB ]]; then : >"$JOB/confirmed"; fi; }
+
+# save_record SIZE: a stream that was cut must not become the record.
+save_record() {
+  local text
+  IFS= read -r -N "$1" text
+  printf %s "$text" | atomic_write "$STATE/record" 600
+}
+
+# restart_machine BOOT: does nothing if the machine has restarted since that boot.
+restart_machine() { if [[ $(</proc/sys/kernel/random/boot_id) == "$1" ]]; then systemctl --no-block reboot; fi; }
+
+clean_up() {
+  if busy || [[ -e $JOB/kept.done ]]; then return; fi
+  rm -rf "$STAGED" "$JOB"
+}

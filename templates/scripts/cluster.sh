@@ -1,0 +1,30 @@
+# shellcheck shell=bash
+# For gen apply: its folders, and questions to this machine's parts of the cluster.
+
+# shellcheck disable=SC2034 # jobs and calls use them
+APPLY=$STATE/apply JOB=$STATE/apply/job STAGED=$STATE/apply/staged PODS=/etc/kubernetes/manifests UNIT=muster-apply.service
+
+# image_in MANIFEST, flag_in PROGRAM FLAG: print values of static pods.
+image_in() { sed -n 's/^[ -]*image: *//p' "$1" | tr -d "\"'" | sed -n 1p; }
+flag_in() { sed -n "s/^ *- --$2=//p" "$PODS/$1.yaml" | tail -n 1; }
+
+# own_api ARGUMENT...: runs kubectl with this machine's own API server.
+own_api() {
+  kubectl --kubeconfig "$ADMIN" --server "https://$(flag_in kube-apiserver advertise-address):$(flag_in kube-apiserver secure-port)" \
+    --cache-dir "$RUN/kubectl" --request-timeout 10s -n kube-system "$@"
+}
+
+# own_etcd_says PATH [ARGUMENT...]: asks this machine's member of etcd.
+own_etcd_says() {
+  local tls=$CERTIFICATES_DIR/etcd urls
+  urls=$(flag_in etcd advertise-client-urls)
+  curl -sS -m 10 --noproxy '*' --http1.1 --cacert "$tls/ca.crt" --cert "$tls/healthcheck-client.crt" --key "$tls/healthcheck-client.key" \
+    "${@:2}" "${urls%%,*}$1"
+}
+
+# key_files USER: prints the files in which cloud-init and Ignition put SSH keys.
+key_files() {
+  local home
+  home=$(getent passwd "$1" | cut -d: -f6)
+  printf '%s\n' "$home/.ssh/authorized_keys"{,.d/ignition,.d/coreos-ignition,.d/flatcar-ignition}
+}

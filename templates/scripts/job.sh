@@ -1,0 +1,149 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # job.conf has the variables
+# For the steps of gen apply, and for undoing them.
+
+# place SOURCE TARGET [MODE OWNER]: replaces a file in one step. The kubelet, sudo and apt ignore the temporary name.
+place() {
+  local new=${2%/*}/.${2##*/}.muster-new
+  mkdir -p "${2%/*}/" && rm -f "$new" || return
+  cp -PT --preserve=mode,ownership,timestamps "$1" "$new" || return
+  if [[ $3 ]]; then chown -h "$4" "$new" && chmod "$3" "$new" || return; fi
+  if [[ -L $new ]]; then mv -fT "$new" "$2"; else put "$new" "$2"; fi || return
+  if command -v restorecon >/dev/null; then restorecon "$2" || :; fi
+}
+
+# keep FILE...: saves files before a step changes them, or notes that they do not exist. A copy counts once its name is
+# in the list.
+keep() {
+  local file list
+  list=$(<"$JOB/kept.done")
+  for file; do
+    if grep -qxF "$file" <<<"$list"; then continue; fi
+    mkdir -p "$JOB/kept${file%/*}"
+    if [[ -e $file || -L $file ]]; then cp -PT --preserve=mode,ownership,timestamps "$file" "$JOB/kept$file"; fi
+    list+=$'\n'$file
+  done
+  sync -f "$JOB"
+  atomic_write "$JOB/kept.done" <<<"$list"
+}
+
+# remove FILE: an empty folder of a registry would hide the settings for all registries.
+remove() {
+  rm -f "$1" "${1%/*}/.${1##*/}.muster-new" || return
+  if [[ $1 == */certs.d/* ]]; then rmdir "${1%/*}" 2>/dev/null || :; fi
+}
+
+etcd_minor() { image_in "$1" | sed -E 's/.*:v?([0-9]+\.[0-9]+).*/\1/'; }
+
+# put_back: restores all kept files, the last one first. etcd keeps a new minor version, which may have changed its data.
+put_back() {
+  local file copy rc=0
+  while IFS= read -r file; do
+    copy=$JOB/kept$file
+    if [[ $file == "$PODS/etcd.yaml" && -e $copy ]]; then
+      if [[ ! -s $file && -s $JOB/etcd.yaml ]]; then place "$JOB/etcd.yaml" "$file" || rc=1; fi
+      if [[ -s $file && $(etcd_minor "$file") != "$(etcd_minor "$copy")" ]]; then written "$file" && continue; fi
+    fi
+    if [[ -e $copy || -L $copy ]]; then place "$copy" "$file"; else remove "$file"; fi || rc=1
+  done < <(tac "$JOB/kept.done" | grep .)
+  sync
+  return $rc
+}
+
+# written FILE...: notes that these files of kubeadm have no edits by hand up to now.
+written() { mkdir -p "$APPLY/written" && (cd "$APPLY/written" && touch "${@##*/}"); }
+
+# install_packages NAME...: runs the first boot's step for these packages alone. job.conf has emptied the other lists.
+install_packages() (
+  # shellcheck disable=SC2034 # the step reads it
+  mapfile -t PACKAGES_EXTRA < <(printf '%s\n' "$@" | sed '/^$/d')
+  define_step "prepare_packages-$manager"
+  if done_already; then return; fi
+  run_step
+  done_already
+)
+
+has_version() {
+  case $1 in
+  kubeadm) [[ $(kubeadm version -o short) == "$version" ]] ;;
+  kubelet) [[ $(kubelet --version) == *" $version" ]] ;;
+  esac
+}
+
+# install_program NAME PACKAGE...: installs kubeadm or the kubelet. After an undo the package manager believes that it
+# has the new binary, so the package is installed once more.
+install_program() {
+  if (($# > 1)); then
+    install_packages "${@:2}"
+    if ! has_version "$1"; then (reinstall "${@:2}"); fi
+  elif [[ -e $STAGED$BIN_DIR/$1 ]]; then
+    place "$STAGED$BIN_DIR/$1" "$BIN_DIR/$1"
+  fi
+  has_version "$1" || { echo "$(command -v "$1") is not $version" && return 1; }
+}
+
+reinstall() {
+  define_step "prepare_packages-$manager"
+  if [[ $manager == yum ]]; then
+    note_packages
+    run_yum reinstall "$@"
+    rm "$MARK"
+  else
+    apt_install --reinstall --allow-change-held-packages "$@"
+    apt-mark hold "${PACKAGES_HOLD[@]}"
+  fi
+}
+
+# keep_units UNIT...: notes for undo_units whether units are enabled and run.
+keep_units() {
+  local unit
+  for unit; do
+    echo "$unit $(systemctl is-active "$unit" || :) $(systemctl is-enabled "$unit" 2>/dev/null || :)"
+  done | atomic_write "$JOB/$LABEL.before"
+}
+
+undo_units() {
+  local unit active enabled
+  if [[ ! -e $JOB/$LABEL.before ]]; then return; fi
+  while read -r unit active enabled; do
+    if [[ $enabled != masked ]]; then systemctl unmask "$unit"; fi
+    case $enabled in
+    enabled) systemctl enable "$unit" ;;
+    masked) systemctl mask "$unit" ;;
+    disabled | not-found | '') systemctl disable "$unit" || rm -f /etc/systemd/system/*.{wants,requires}/"$unit" ;;
+    esac
+    if [[ $active == active ]]; then systemctl start --no-block "$unit"; else systemctl stop "$unit" || :; fi
+  done <"$JOB/$LABEL.before"
+}
+
+restart_service() {
+  systemctl reset-failed "$1" 2>/dev/null || :
+  systemctl restart "$1"
+}
+
+# shellcheck disable=SC2034 # the steps use it
+KUBELET_FILES=(/var/lib/kubelet/{config.yaml,instance-config.yaml,kubeadm-flags.env} /etc/kubernetes/kubelet.conf)
+READY='{.status.conditions[?(@.type=="Ready")].status}'
+
+# healthy: checks the runtime, the kubelet and this machine's control plane, or says in $ailing what fails.
+healthy() {
+  local program
+  for program in "$RUNTIME_SERVICE" kubelet.service; do
+    ailing="$program does not run"
+    systemctl is-active --quiet "$program" || return
+  done
+  if [[ $ROLE != worker ]]; then
+    ailing="this machine's API server is not ready"
+    own_api get --raw /readyz &>/dev/null || return
+    for program in etcd kube-apiserver kube-controller-manager kube-scheduler; do
+      ailing="$program is not ready"
+      [[ ! -e $PODS/$program.yaml || $(own_api get pod "$program-$node" -o "jsonpath=$READY" 2>&1) == True ]] || return
+    done
+  fi
+  ailing="the node is not Ready, or does not reach the API"
+  [[ $(as_node get node "$node" -o "jsonpath=$READY") == True ]]
+}
+
+as_node() { kubectl --kubeconfig /etc/kubernetes/kubelet.conf --cache-dir "$RUN/kubectl" --request-timeout 10s "$@" 2>/dev/null; }
+
+await_health() { wait_for healthy || { echo "$ailing after $WAIT s" && return 1; }; }
