@@ -68,6 +68,15 @@ type cluster struct {
 	addons  []addon
 }
 
+func newCluster() cluster {
+	return cluster{
+		kubeadm: configuration{kind: "ClusterConfiguration", name: "kubeadm-config", key: "ClusterConfiguration"},
+		kubelet: configuration{kind: "KubeletConfiguration", name: "kubelet-config", key: "kubelet"},
+		proxy:   configuration{kind: "KubeProxyConfiguration", name: "kube-proxy", key: "config.conf"},
+		record:  clusterRecord{Given: map[string]object{}, Trials: map[string]trial{}, Awaited: map[string][]string{}},
+	}
+}
+
 func (c *cluster) configurations() []*configuration {
 	return []*configuration{&c.kubeadm, &c.kubelet, &c.proxy}
 }
@@ -98,15 +107,12 @@ func (r *run) readConfiguration(ctx context.Context, c *configuration) (live obj
 }
 
 func (r *run) readCluster(ctx context.Context) (err error) {
-	r.kubeadm = configuration{kind: "ClusterConfiguration", name: "kubeadm-config", key: "ClusterConfiguration"}
-	r.kubelet = configuration{kind: "KubeletConfiguration", name: "kubelet-config", key: "kubelet"}
-	r.proxy = configuration{kind: "KubeProxyConfiguration", name: "kube-proxy", key: "config.conf"}
+	r.cluster = newCluster()
 	for _, c := range r.configurations() {
 		if c.live, _, err = r.readConfiguration(ctx, c); err != nil {
 			return err
 		}
 	}
-	r.record = clusterRecord{Given: map[string]object{}, Trials: map[string]trial{}, Awaited: map[string][]string{}}
 	found, err := r.readMap(ctx, recordName)
 	if err != nil || found.Data == nil {
 		return err

@@ -84,14 +84,18 @@ func (r *run) look(ctx context.Context) error {
 		return err
 	}
 	r.all = where(r.all, func(m *machine) bool { return !m.gone })
+	r.makePlan()
+	err := r.check(ctx)
+	r.plan.Agrees = len(r.plan.Changes)+len(r.plan.NotApplied)+len(r.plan.Refusals) == 0
+	return err
+}
+
+func (r *run) makePlan() {
 	r.choose()
 	r.compareCluster()
 	for _, m := range r.machines {
 		r.decide(m)
 	}
-	err := r.check(ctx)
-	r.plan.Agrees = len(r.plan.Changes)+len(r.plan.NotApplied)+len(r.plan.Refusals) == 0
-	return err
 }
 
 func (r *run) readNodes(ctx context.Context) error {

@@ -97,7 +97,7 @@ var (
 			"var:PACKAGES_HOLD var:PACKAGES_KUBERNETES var:PASSWORD_USERS var:PROGRAMS var:RECORD_* var:RENDEZVOUS* var:RUNTIME_* " +
 			"var:SYSCTL_FILE var:UNITS_* var:IPVS* var:KERNEL_MODULES var:FIREWALL_SERVICES var:ARCHITECTURE var:SOURCES_KEPT " +
 			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
-			"var:OS_RELEASES var:NICS"}
+			"var:OS_RELEASES var:NICS var:HARDENING_SCRIPT"}
 	otherRuntime = &Effect{Name: "runtime", Class: Left, Fields: "`docker`, `crio` and their `registries`; the runtime's packages",
 		Does:  "drain the machine and change it by hand, or replace it",
 		parts: "/etc/docker/* /etc/crio/* /etc/containers/* */10-muster-logins.conf var:PACKAGES_RUNTIME"}

@@ -1,0 +1,321 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"muster/internal/operate/apply/change"
+	"muster/internal/plan"
+)
+
+const (
+	newer     = "kubernetes: {version: v1.34.3}"
+	newFlag   = `kubernetes: {scheduler: {extraArgs: {v: "4"}}}`
+	newSysctl = `system: {sysctl: {vm.swappiness: "7"}}`
+	newLogin  = "registries: {registry.example.com: {username: u, password: {text: only-for-tests}}}"
+	onlyAlice = "users: [{name: admin, sshAuthorizedKeys: [" + alice + "]}]"
+	runtime   = "/etc/containerd/config.toml"
+	succeeds  = "error: <nil>"
+)
+
+// says demands that each pattern matches, and that those with a ! in front do not.
+func says(t *testing.T, text string, patterns ...string) {
+	t.Helper()
+	for _, pattern := range patterns {
+		plain, negated := strings.CutPrefix(pattern, "!")
+		if regexp.MustCompile(plain).MatchString(text) == negated {
+			t.Errorf("want %q in:\n%s", pattern, text)
+		}
+	}
+}
+
+func start(t *testing.T, patches ...string) *fakeCluster {
+	t.Parallel()
+	return newFake(t, specWith(t, patches...))
+}
+
+func (c *fakeCluster) to(config Config, patches ...string) string {
+	c.t.Helper()
+	config.Spec = specWith(c.t, patches...)
+	return c.apply(c.t.Context(), config)
+}
+
+func (c *fakeCluster) agrees(patches ...string) {
+	c.t.Helper()
+	says(c.t, c.to(Config{}, patches...), "nothing to change", "!not applied", succeeds)
+	says(c.t, c.events, "^$")
+}
+
+func (c *fakeCluster) on(event string, happen func()) {
+	c.onEvent = func(line string) {
+		if regexp.MustCompile(event).MatchString(line) {
+			c.onEvent = nil
+			happen()
+		}
+	}
+}
+
+// stopAt ends a run at an event.
+func (c *fakeCluster) stopAt(event string, patches ...string) {
+	c.t.Helper()
+	ctx, cancel := context.WithCancel(c.t.Context())
+	defer cancel()
+	c.on(event, cancel)
+	says(c.t, c.apply(ctx, Config{Spec: specWith(c.t, patches...)}), "context canceled")
+}
+
+func overwrite(names ...string) Config { return Config{Choices: change.Choices{Overwrite: names}} }
+func keep(names ...string) Config      { return Config{Choices: change.Choices{Keep: names}} }
+
+func TestUpgradeGoesInOrder(t *testing.T) {
+	c := start(t)
+	c.agrees()
+	c.machines["cp2"].node.Spec.Unschedulable = true // somebody else's cordon
+	says(t, c.to(Config{DryRun: true}, newer), "etcd 3.5.21 -> 3.5.32", succeeds)
+	says(t, c.events, "^$")
+	says(t, c.to(Config{Confirm: func(context.Context) error { return errors.New("no") }}, newer), "error: no")
+	says(t, c.events, "^$")
+	says(t, c.to(Config{}, newer), succeeds)
+	says(t, c.events, `^(.* download .*\n){3}backup
+cp1 etcd .*
+cp2 etcd .*
+cp1 files kubeadm control-plane .apply v1.34.3.*
+cp2 files kubeadm control-plane .node\].*
+cp1 cordoned true
+cp1 .* kubelet-config kubelet .*
+cp1 cordoned false
+cp2 .* kubelet-config kubelet .*
+w1 cordoned true
+w1 .* kubeadm kubelet-config kubelet .*node\].*
+w1 cordoned false
+$`)
+	c.agrees(newer)
+}
+
+func TestStoppedRunsGoOn(t *testing.T) {
+	c := start(t)
+	events := ""
+	for _, event := range []string{"download", "cp1 etcd", "cp1 .*control-plane", "cp1 .*kubelet", "w1 .*kubelet"} {
+		c.stopAt(event, newer)
+		events += c.events
+	}
+	says(t, c.to(Config{}, newer), succeeds)
+	says(t, events+c.events, "!(?s)cp1 cordoned true.*cp1 cordoned true", "w1 cordoned false\n$")
+	c.agrees(newer)
+}
+
+func TestRefusals(t *testing.T) {
+	for name, test := range map[string]struct {
+		before func(*fakeCluster)
+		spec   string
+		names  []string
+		want   []string
+	}{
+		"together": {spec: "kubernetes: {version: v1.35.12, networking: {podSubnet: 10.9.0.0/16}}", before: func(c *fakeCluster) {
+			c.machines["w1"].answers["cgroups"] = "tmpfs"
+			c.machines["w1"].answers["free"] = "Avail\n12"
+			c.machines["cp1"].answers["etcd-size"] = "500"
+			c.machines["cp1"].answers["edited"] = "/etc/kubernetes/manifests/etcd.yaml"
+			c.machines["cp2"].answers["etcd"] = ""
+			c.members = append(c.members, object{"name": "zombie", "isLearner": true})
+			c.addPod("bare", "w1", "")
+			c.addPod("web", "w1", "ReplicaSet")
+			c.budget = true
+		}, want: []string{"upgrade to 1.34 first", "another networking.podSubnet", "cgroup v2", "12 MiB free", "etcd's 500 MiB",
+			"-overwrite /etc/kubernetes/manifests/etcd.yaml", "etcd is not healthy", "is a learner", "etcd has the members",
+			"bare has no controller", "disruption budget"}},
+		"downgrade":   {spec: "kubernetes: {version: v1.33.3}", want: []string{"downgrade"}},
+		"encryption":  {spec: "kubernetes: {encryptSecrets: true}", want: []string{"refused: .*encryption-provider-config"}},
+		"CNI":         {spec: "cni: {cilium: {}}", want: []string{"refused: the CNI plugin"}},
+		"worker only": {spec: newer, names: []string{"w1"}, want: []string{"refused: the control plane gets"}},
+		"misspelt":    {spec: newSysctl, names: []string{"w7"}, want: []string{"w7 is no node"}},
+		"CPU manager": {spec: "kubernetes: {kubelet: {config: {cpuManagerPolicy: static, reservedSystemCPUs: '0'}}}",
+			want: []string{"refused: .*cpuManagerPolicy"}},
+		"plane is off": {spec: newSysctl, before: func(c *fakeCluster) { c.machines["cp2"].node.Status.Conditions = nil },
+			want: []string{"cp2 +refused: .*not Ready"}},
+		"skew": {spec: newer, before: func(c *fakeCluster) { c.machines["w1"].node.Status.NodeInfo.KubeletVersion = "v1.30.1" },
+			want: []string{"too old"}},
+		"other secrets": {spec: newSysctl, before: func(c *fakeCluster) { c.machines["cp1"].put(plan.CAFile, "other") },
+			want: []string{"another cluster"}},
+		"foreign file": {spec: "files: [{path: /etc/motd, contents: new}]", before: func(c *fakeCluster) { c.machines["w1"].put("/etc/motd", "old") },
+			want: []string{"Muster has not written it", "machine: old"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t)
+			if test.before != nil {
+				test.before(c)
+			}
+			says(t, c.to(Config{Names: test.names}, test.spec), append(test.want, "!"+succeeds)...)
+			says(t, c.events, "^$")
+			says(t, c.public, "!"+recordName)
+		})
+	}
+}
+
+func TestFailureStopsAtOneMachine(t *testing.T) {
+	c := start(t)
+	c.machines["w1"].failsAt = "download"
+	says(t, c.to(Config{}, newer), "w1: the step download failed")
+	says(t, c.events, `^(.* download .*\n)+$`)
+
+	c.machines["cp1"].failsAt = "control-plane"
+	says(t, c.to(Config{}, newFlag), "has undone the change")
+	says(t, c.events+c.kubeadmConfig(), "!cp2", "!scheduler")
+	c.agrees()
+
+	c.stopAt("cp1 control-plane", newFlag)
+	says(t, c.kubeadmConfig(), "scheduler")
+	c.machines["cp1"].failsAt = ""
+	says(t, c.to(Config{}), succeeds)
+	says(t, c.kubeadmConfig(), "!scheduler")
+
+	c.on("cp1 control-plane", func() { c.machines["cp1"].answers["etcd"] = "" })
+	says(t, c.to(Config{}, newFlag), "the run stops here")
+	says(t, c.events, "!cp2")
+}
+
+func TestEditsStay(t *testing.T) {
+	c := start(t)
+	w1 := c.machines["w1"]
+	w1.put(runtime, "edited")
+	w1.put(plan.ConfFile, w1.files[plan.ConfFile].Text+"NO_PROXY=mine\nexport A=$B\n")
+	w1.answers[keysOf("admin")] += carol + "\n"
+	c.setKubeadmConfig(c.kubeadmConfig() + `scheduler: {extraArgs: [{name: v, value: "9"}, {name: mine, value: x}]}`)
+	says(t, c.to(Config{}, newSysctl, onlyAlice), "remove SSH key .* bob of admin", succeeds)
+	says(t, w1.answers[keysOf("admin")], "alice", "!bob", "carol")
+	says(t, w1.files[runtime].Text+w1.files[plan.ConfFile].Text, "^edited", "NO_PROXY=mine", `export A=\$B`)
+
+	all := []string{newSysctl, onlyAlice, newLogin, newFlag}
+	says(t, c.to(Config{}, all...), "w1 +refused: .*-overwrite "+runtime, "-keep kubeadm-config", "!only-for-tests")
+	says(t, c.to(Config{Choices: change.Choices{Keep: []string{runtime}, Overwrite: []string{"kubeadm-config"}}}, all...), succeeds)
+	says(t, w1.files[runtime].Text+c.kubeadmConfig(), "^edited", "mine", `"4"`)
+	says(t, c.public, "!only-for-tests")
+	c.agrees(all...)
+}
+
+func TestRemovals(t *testing.T) {
+	c := start(t, newSysctl, `files: [{path: /etc/ssh/sshd_config, contents: x}]
+units: [{name: ssh.service, enabled: true},
+  {name: mine.service, enabled: true, contents: "[Service]\nExecStart=/bin/true\n[Install]\nWantedBy=multi-user.target\n"}]`)
+	c.machines["w1"].answers["packaged"] = "/etc/ssh/sshd_config\n"
+	says(t, c.to(Config{}), "refused: .*a package of the system")
+	says(t, c.to(keep("/etc/ssh/sshd_config")), "not applied: the removal of vm.swappiness", succeeds)
+	says(t, c.events, `\[mine.service\]`, "!reboot")
+	says(t, c.to(Config{Reboot: true}), succeeds)
+	says(t, c.events, "w1 cordoned true\nw1 reboot\nw1 cordoned false")
+	c.agrees()
+}
+
+func TestLeftoversAreNamedUntilKept(t *testing.T) {
+	c := start(t)
+	const left = "{commands: {after: [date]}, system: {firewall: ports}}"
+	for range 2 {
+		says(t, c.to(Config{}, left), "not applied: commands", "not applied: firewall", succeeds)
+		says(t, c.events+c.machines["w1"].look()["files"], "!firewall")
+	}
+	says(t, c.to(keep("commands", "firewall"), left), succeeds)
+	c.agrees(left)
+	says(t, c.to(Config{}, left, newSysctl, "worker: {profile: ubuntu2404-containerd}"), "w1 +not applied: the whole spec")
+	says(t, c.events, "cp2", "!w1")
+}
+
+func TestMachineWithoutRecord(t *testing.T) {
+	c := start(t, "files: [{path: /etc/old, contents: x}]")
+	w1 := c.machines["w1"]
+	delete(w1.files, change.RecordFile)
+	w1.put("/usr/local/lib/muster/muster.sh", "of an earlier release")
+	says(t, c.to(Config{}, onlyAlice, newLogin), "refused: "+runtime, "!refused: .*muster.sh")
+	says(t, c.to(overwrite(runtime), onlyAlice, newLogin), "not applied: the spec lacks the SSH key .* bob", succeeds)
+	says(t, w1.answers[keysOf("admin")]+w1.look()["files"], "bob", "/etc/old", "!grant")
+	says(t, c.to(overwrite("/home/admin/.ssh/authorized_keys"), onlyAlice, newLogin), succeeds)
+	says(t, w1.answers[keysOf("admin")], "alice", "!bob")
+	c.agrees(onlyAlice, newLogin)
+}
+
+func TestBlockedDrainEndsTheRun(t *testing.T) {
+	c := start(t)
+	c.addPod("web", "cp1", "ReplicaSet")
+	c.on("backup", func() { c.budget = true })
+	says(t, c.to(Config{}, newer), "never forced.*disruption budget")
+	says(t, c.events, "cp1 cordoned true\ncp1 cordoned false\n$")
+}
+
+func TestOnlyMachineIsNotDrained(t *testing.T) {
+	const single = "nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}]"
+	c := start(t, single)
+	says(t, c.to(Config{}, single, newer), "it is not drained", succeeds)
+	says(t, c.events, "!cordoned")
+}
+
+func TestPoolsAndAbsentMachines(t *testing.T) {
+	const pools = "{pools: [{name: p1, role: worker, maxNodes: 2}, {name: p2, role: worker, maxNodes: 2}]}"
+	const shared = "kubernetes: {patches: {KubeletConfiguration: {containerLogMaxFiles: 7}}}"
+	c := start(t, pools)
+	delete(c.machines["p2"].files, change.RecordFile)
+	c.machines["w1"].node.Status.Conditions[0].Status = "Unknown"
+	c.on("cp1", func() { delete(c.machines, "p1") })
+	says(t, c.to(Config{}, pools, shared), "w1 +not applied", "p2=POOL", succeeds)
+	c.machines["w1"].node.Status.Conditions[0].Status = "True"
+	says(t, c.to(Config{Pools: map[string]string{"p2": "p2"}}, pools, shared), succeeds)
+	says(t, c.events, "^p2 .*kubelet-config.*\nw1 .*kubelet-config.*\n$")
+	c.agrees(pools, shared)
+}
+
+func TestLease(t *testing.T) {
+	c := start(t)
+	take := func(seconds int) {
+		c.objects[leases+"/"+leaseName] = object{"metadata": object{"resourceVersion": "theirs"},
+			"spec": object{"holderIdentity": "cp1", "leaseDurationSeconds": seconds, "renewTime": time.Now()}}
+	}
+	take(1800)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	says(t, c.apply(ctx, Config{Spec: specWith(t, newSysctl)}), "deadline")
+	says(t, c.events+fmt.Sprint(c.objects[leases+"/"+leaseName]), "^map.*cp1")
+
+	take(3)
+	c.on("cp1", func() { take(3) })
+	says(t, c.to(Config{}, newSysctl), "lost the Lease")
+	says(t, c.events, "cp1", "!cp2")
+}
+
+// Each machine goes through a chain of specs, and has the files and keys of a first boot after each one.
+func TestFilesAreThoseOfAFirstBoot(t *testing.T) {
+	choices := []string{newFlag, newSysctl, newLogin, onlyAlice, `system: {sysctl: {vm.max_map_count: "NUMBER"}}`,
+		"system: {modules: [dummy], hosts: [{address: 10.1.1.NUMBER, names: [nas]}]}", "system: {firewallPorts: [80NUMBER/tcp]}",
+		`system: {proxy: {http: "http://u:only-for-tests@proxy:NUMBER"}}`, "kubernetes: {renewCertificates: true}", "backup: {keep: 0}",
+		"kubernetes: {audit: Request, podSecurity: baseline}", "kubernetes: {kubelet: {maxPods: NUMBER}}", "packages: {extra: [tree]}",
+		"kubernetes: {kubelet: {config: {containerLogMaxFiles: NUMBER}}}", "worker: {labels: {a: bNUMBER, node-role.kubernetes.io/db: ''}}",
+		`files: [{path: /etc/NUMBER, contents: "it's $X"}, {path: /etc/b, mode: "0600", owner: admin, contents: xNUMBER}]`,
+		"registries: {docker.io: {mirrors: ['https://mNUMBER.example.com']}}", "manifests: [./addon.yaml]",
+		`units: [{name: a.service, contents: "[Service]\nExecStart=/bin/sleep NUMBER\n"}]`,
+		"users: [{name: admin, sudo: ALL=(ALL) ALL, sshAuthorizedKeys: [" + carol + "NUMBER]}]"}
+	const firewall = "system: {firewall: ports}"
+	c := start(t, firewall)
+	random := rand.New(rand.NewPCG(1, 2))
+	for range 10 {
+		patches := []string{firewall}
+		for _, choice := range where(choices, func(string) bool { return random.IntN(2) == 0 }) {
+			patches = append(patches, strings.ReplaceAll(choice, "NUMBER", fmt.Sprint(20+random.IntN(70))))
+		}
+		says(t, c.to(Config{Reboot: true}, patches...), "!not applied", succeeds)
+		for name, fresh := range newFake(t, specWith(t, patches...)).machines {
+			m := c.machines[name]
+			fresh.files[change.RecordFile] = m.files[change.RecordFile]
+			keys := func(m *fakeMachine) []string { return slices.Sorted(strings.Lines(m.answers[keysOf("admin")])) }
+			if diff := cmp.Diff(fresh.files, m.files) + cmp.Diff(keys(fresh), keys(m)); diff != "" {
+				t.Fatalf("%s with %q:\n%s", name, patches, diff)
+			}
+		}
+		c.agrees(patches...)
+	}
+}

@@ -1,0 +1,299 @@
+package apply
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"log"
+	"maps"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/net/websocket"
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/decode"
+	"muster/internal/generate"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/plan"
+)
+
+const (
+	alice    = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+ alice"
+	bob      = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cBob bob"
+	carol    = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5mCarol carol"
+	baseSpec = `profile: debian12-containerd
+kubernetes: {version: v1.33.4}
+users: [{name: admin, sshAuthorizedKeys: [` + alice + `, ` + bob + `]}]
+nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}, {name: cp2, role: control-plane, address: 10.0.0.2},
+  {name: w1, role: worker, address: 10.0.0.3}]`
+)
+
+// specWith plans baseSpec with merge patches.
+func specWith(t testing.TB, patches ...string) *generate.Result {
+	t.Helper()
+	var settings any
+	for _, text := range append([]string{baseSpec}, patches...) {
+		patch := object{}
+		must(t, yaml.Unmarshal([]byte(text), &patch))
+		settings = decode.Patch(settings, patch)
+	}
+	text, err := yaml.Marshal(object{"apiVersion": "muster/v1", "kind": "Cluster", "metadata": object{"name": "k8s"}, "spec": settings})
+	must(t, err)
+	result, err := planned("testdata/cluster.yaml", text)
+	must(t, err)
+	return result
+}
+
+// fakeCluster is an API server with machines behind it. A pool has one machine, with the pool's name.
+type fakeCluster struct {
+	sync.Mutex
+	t        *testing.T
+	machines map[string]*fakeMachine
+	// objects are all but the Nodes, by their paths.
+	objects map[string]any
+	// events has a line for each job, cordon, eviction and backup. onEvent may be nil.
+	events  string
+	onEvent func(string)
+	// public has all that an audit log could have.
+	public   string
+	members  []object
+	budget   bool
+	revision int
+}
+
+func newFake(t *testing.T, spec *generate.Result) *fakeCluster {
+	c := &fakeCluster{t: t, machines: map[string]*fakeMachine{}, objects: map[string]any{system: object{}, "/metrics": ""}}
+	for _, p := range spec.Machines {
+		c.machines[p.Config.Name] = boot(t, spec, p)
+		if p.Target.IsControlPlane() {
+			c.members = append(c.members, object{"name": p.Config.Name})
+		}
+	}
+	founder := c.machines[spec.Cluster.ControlPlanes()[0].Name.V]
+	founder.put("/var/lib/muster/init.done", "done")
+	for _, one := range new(newCluster()).configurations() {
+		if document := change.Document([]byte(founder.files[plan.InitFile].Text), one.kind); document != nil {
+			text, err := yaml.Marshal(document)
+			must(t, err)
+			c.objects[system+"/configmaps/"+one.name] = object{"data": object{one.key: string(text)}}
+		}
+	}
+	return c
+}
+
+func (c *fakeCluster) kubeadmConfig() string {
+	return decode.Free{V: c.objects[system+"/configmaps/kubeadm-config"]}.Text("data", "ClusterConfiguration")
+}
+
+func (c *fakeCluster) setKubeadmConfig(text string) {
+	c.objects[system+"/configmaps/kubeadm-config"] = object{"data": object{"ClusterConfiguration": text}}
+}
+
+func (c *fakeCluster) addPod(name, node, controller string) {
+	c.objects["/api/v1/namespaces/default/pods/"+name] = object{"spec": object{"nodeName": node},
+		"status": object{"conditions": []object{{"type": "Ready", "status": "True"}}},
+		"metadata": object{"name": name, "namespace": "default",
+			"ownerReferences": []object{{"kind": controller, "name": "web", "controller": true}}}}
+}
+
+func (c *fakeCluster) note(words ...any) {
+	c.events += fmt.Sprintln(words...)
+	if c.onEvent != nil {
+		c.onEvent(fmt.Sprintln(words...))
+	}
+}
+
+// apply returns the plan and the error as text, and demands that the run cleans up.
+func (c *fakeCluster) apply(ctx context.Context, config Config) string {
+	c.t.Helper()
+	server := httptest.NewUnstartedServer(c)
+	server.Config.ErrorLog = log.New(io.Discard, "", 0)
+	server.StartTLS()
+	config.Login = func(context.Context) (kubeapi.Access, error) {
+		return kubeapi.Access{Servers: []string{server.Listener.Addr().String()},
+			TLS: server.Client().Transport.(*http.Transport).TLSClientConfig}, nil
+	}
+	config.User = NewUser()
+	config.Timeout = 300 * time.Millisecond
+	config.Pause = 10 * time.Millisecond
+	config.Progress = io.Discard
+	config.Show = func(*Plan) {}
+	if config.Confirm == nil {
+		config.Confirm = context.Cause
+	}
+	config.Backup = func(context.Context) error {
+		c.Lock()
+		defer c.Unlock()
+		c.note("backup")
+		return nil
+	}
+	c.events = ""
+	c.objects[bindings+"/muster:"+config.User] = object{"metadata": object{"name": config.User}}
+	shown, err := Run(ctx, config)
+	server.Close()
+	for place, value := range c.objects {
+		if strings.Contains(fmt.Sprint(value), config.User) {
+			c.t.Errorf("the run has left %s", place)
+		}
+	}
+	return fmt.Sprintf("%verror: %v", shown, err)
+}
+
+func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
+	if path.Base(request.URL.Path) == "exec" {
+		websocket.Server{Handler: c.exec}.ServeHTTP(w, request)
+		return
+	}
+	var body object
+	_ = json.NewDecoder(request.Body).Decode(&body) // most have none
+	c.Lock()
+	defer c.Unlock()
+	c.public += fmt.Sprintln(body)
+	code, answer := c.answer(request, body)
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(answer) // gen may have gone
+}
+
+func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
+	place, name := request.URL.Path, path.Base(request.URL.Path)
+	switch {
+	case strings.HasPrefix(place, "/api/v1/nodes"):
+		return c.nodes(name, body)
+	case name == "eviction" && c.budget:
+		return 429, object{"message": "it would violate the pod's disruption budget"}
+	case name == "eviction":
+		if !request.URL.Query().Has("dryRun") {
+			delete(c.objects, path.Dir(place))
+			c.note("evict", path.Base(path.Dir(place)))
+		}
+		return 201, nil
+	case request.Method == http.MethodPost:
+		place += "/" + decode.Free{V: body}.Text("metadata", "name")
+		if c.objects[place] != nil {
+			return 409, nil
+		}
+		c.objects[place] = object{"status": object{"phase": "Running"}}
+	case name == "pods" || place == bindings:
+		return 200, object{"items": c.collection(request)}
+	case c.objects[place] == nil:
+		return 404, nil
+	case request.Method == http.MethodDelete:
+		delete(c.objects, place)
+	}
+	if body != nil {
+		revision := []string{"metadata", "resourceVersion"}
+		if read := (decode.Free{V: body}).Text(revision...); read != "" && read != decode.Inside(c.objects[place], revision...) {
+			return 409, nil
+		}
+		c.revision++
+		c.objects[place] = decode.Patch(decode.Patch(c.objects[place], body), object{"metadata": object{"resourceVersion": fmt.Sprint(c.revision)}})
+	}
+	return 200, c.objects[place]
+}
+
+func (c *fakeCluster) collection(request *http.Request) (items []any) {
+	label, value, _ := strings.Cut(request.URL.Query().Get("labelSelector"), "=")
+	_, node, _ := strings.Cut(request.URL.Query().Get("fieldSelector"), "=")
+	for _, place := range slices.Sorted(maps.Keys(c.objects)) {
+		item := decode.Free{V: c.objects[place]}
+		if path.Base(path.Dir(place)) != path.Base(request.URL.Path) || item.Text("metadata", "labels", label) != value ||
+			node != "" && item.Text("spec", "nodeName") != node {
+			continue
+		}
+		items = append(items, item.V)
+		if request.Method == http.MethodDelete {
+			delete(c.objects, place)
+		}
+	}
+	return items
+}
+
+func (c *fakeCluster) nodes(name string, patch object) (int, any) {
+	if name == "nodes" {
+		var items []kubeapi.Node
+		for _, name := range slices.Sorted(maps.Keys(c.machines)) {
+			items = append(items, c.machines[name].node)
+		}
+		return 200, object{"items": items}
+	}
+	m := c.machines[name]
+	if m == nil {
+		return 404, nil
+	}
+	text, _ := json.Marshal(patch)
+	must(c.t, json.Unmarshal(text, &m.node))
+	if strings.Contains(string(text), "unschedulable") {
+		m.node.Spec.Unschedulable = decode.Inside(patch, "spec", "unschedulable") == true
+		c.note(name, "cordoned", m.node.Spec.Unschedulable)
+	}
+	return 200, m.node
+}
+
+func (c *fakeCluster) exec(connection *websocket.Conn) {
+	var input []byte
+	read := func(size string) []byte {
+		n, _ := strconv.Atoi(size)
+		for len(input) < n {
+			var message []byte
+			if websocket.Message.Receive(connection, &message) != nil {
+				panic(http.ErrAbortHandler)
+			}
+			input = append(input, message[1:]...)
+		}
+		defer func() { input = input[n:] }()
+		return input[:n]
+	}
+	address := connection.Request().URL
+	command := address.Query()["command"]
+	lines := strings.Split(string(read(number.FindString(command[len(command)-1]))), "\n")
+	words := strings.Fields(lines[len(lines)-3])
+	data := read(words[len(words)-1])
+	c.Lock()
+	defer c.Unlock()
+	c.public += address.String()
+	m := c.machines[decode.Free{V: c.objects[path.Dir(address.Path)]}.Text("spec", "nodeName")]
+	if m == nil {
+		return
+	}
+	output := []byte{1}
+	for name, text := range c.call(m, words[0], data) {
+		output = fmt.Appendf(output, "%s %s\n", base64.StdEncoding.EncodeToString([]byte(text)), name)
+	}
+	_ = websocket.Message.Send(connection, append(output, " end\n"...)) // gen may have gone
+	_ = websocket.Message.Send(connection, []byte("\x03"+`{"status":"Success"}`))
+}
+
+func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.Seen {
+	switch function {
+	case "look":
+		return m.look()
+	case "plane_health":
+		members, _ := json.Marshal(object{"members": c.members})
+		return change.Seen{"api": m.answers["api"], "etcd": m.answers["etcd"], "members": string(members)}
+	case "save_record":
+		m.put(change.RecordFile, string(data))
+	case "restart_machine":
+		m.answers["boot"] += "+"
+		c.note(m.node.Metadata.Name, "reboot")
+	case "start_job":
+		files, conf := unpack(c.t, data)
+		m.run(c.t, files, conf)
+		if strings.HasPrefix(conf.Text("upgrade"), "apply") && m.state == "done" {
+			c.setKubeadmConfig(regexp.MustCompile(`v1\.\d+\.\d+`).ReplaceAllString(c.kubeadmConfig(), conf.Text("version")))
+		}
+		c.note(m.node.Metadata.Name, strings.ReplaceAll(conf.Text("steps"), "apply_", ""), conf.List("upgrade"), conf.List("units_off"))
+	}
+	return change.Seen{"state": m.state}
+}

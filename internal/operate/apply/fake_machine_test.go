@@ -1,0 +1,187 @@
+package apply
+
+import (
+	"archive/tar"
+	"bytes"
+	"cmp"
+	"compress/gzip"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"muster/internal/base/problem"
+	"muster/internal/decode"
+	"muster/internal/generate"
+	"muster/internal/node"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/plan"
+	"muster/templates"
+)
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// planned plans a spec, and spares the time of encoding its boot configs.
+func planned(name string, text []byte) (*generate.Result, error) {
+	var problems problem.List
+	ended, cancel := context.WithCancel(context.Background())
+	cancel()
+	options := generate.ForTests()
+	options.Context = ended
+	result, err := generate.From(generate.Source{Name: name, Text: text, ReadFile: decode.ReadFile}, options, &problems)
+	if problems.Failed() || err != nil && !errors.Is(err, context.Canceled) {
+		return nil, fmt.Errorf("%v %v", err, problems.Sorted())
+	}
+	return result, nil
+}
+
+type fakeFile struct{ Text, Access string }
+
+// fakeMachine does with a job what the scripts do, which package templates tests.
+type fakeMachine struct {
+	node    kubeapi.Node
+	files   map[string]fakeFile
+	answers change.Seen
+	// failsAt is a step at which jobs are undone.
+	failsAt, state string
+}
+
+const flagsFile = "/var/lib/kubelet/kubeadm-flags.env"
+
+func (m *fakeMachine) put(path, text string) { m.files[path] = fakeFile{text, "644:root:root"} }
+
+func (m *fakeMachine) describe(paths []string) (lines string) {
+	for _, path := range paths {
+		lines += fmt.Sprintf("%s:%s %s\n", plan.Digest(node.File{Contents: []byte(m.files[path].Text)}), m.files[path].Access, path)
+	}
+	return lines
+}
+
+// boot returns a machine after its first boot.
+func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
+	w, err := change.Want(p, spec.Input)
+	must(t, err)
+	m := &fakeMachine{files: map[string]fakeFile{}, answers: change.Seen{"cgroups": "cgroup2fs", "free": "9000", "boot": "first",
+		"kubeadm": p.Version.String(), "kubelet": p.Version.String(), "api": "ok", "etcd": `{"health":"true"}`}}
+	for _, f := range slices.AppendSeq(slices.Clone(p.Config.Files), maps.Values(w.Files)) {
+		m.files[f.Path] = fakeFile{string(f.Contents), fmt.Sprintf("%o:%s:%s", f.Mode.Perm(), cmp.Or(f.Owner, "root"), cmp.Or(f.Group, "root"))}
+	}
+	if paths := w.Conf.List("RECORD_FILES"); paths != nil {
+		m.put(change.RecordFile, m.describe(paths)+strings.Join(w.Conf.List("RECORD_FACTS"), "\n")+"\n"+
+			base64.StdEncoding.EncodeToString([]byte(m.files[plan.ConfFile].Text))+" conf\n")
+	}
+	delete(m.files, plan.GrantFile)
+	m.put(templates.SetUp, "done")
+	join := decode.Free{V: change.Document(w.Files["/etc/muster/kubeadm-join.yaml"].Contents, "JoinConfiguration")}
+	for _, flag := range join.Below("nodeRegistration").Below("kubeletExtraArgs").Items() {
+		m.setFlags(nil, "--"+flag.Text("name")+"="+flag.Text("value"))
+	}
+	for _, u := range p.Config.Users {
+		m.answers["groups:"+u.Name] = strings.Join(u.Groups, " ")
+		m.answers["password:"+u.Name] = plan.ShortDigest(u.PasswordHash)
+		m.answers[keysOf(u.Name)] = strings.Join(u.SSHAuthorizedKeys, "\n") + "\n"
+	}
+	for key, state := range p.Facts(spec.Cluster) {
+		if strings.HasPrefix(key, "unit:") {
+			m.answers[key] = state
+		}
+	}
+	if p.Target.IsControlPlane() {
+		m.runPods(p.Version.String())
+	}
+	m.node.Metadata = kubeapi.Metadata{Name: p.Config.Name, UID: p.Config.Name}
+	m.node.Status.Conditions = kubeapi.Conditions{{Type: "Ready", Status: "True"}}
+	m.node.Status.NodeInfo.KubeletVersion = p.Version.String()
+	m.node.Status.NodeInfo.Architecture = p.Target.Architecture.V
+	return m
+}
+
+func keysOf(user string) string { return "keys:" + user + ":/home/" + user + "/.ssh/authorized_keys" }
+
+func (m *fakeMachine) runPods(version string) {
+	for i, image := range versionIn(version).ImagesFor(nil).ControlPlane {
+		m.answers["image:"+append(slices.Clone(components), "etcd")[i]] = image
+	}
+}
+
+func (m *fakeMachine) setFlags(dropped []string, added ...string) {
+	flags := where(strings.Fields(m.files[flagsFile].Text), func(flag string) bool {
+		return !slices.Contains(dropped, strings.Split(flag, "=")[0])
+	})
+	m.put(flagsFile, strings.Join(slices.Sorted(slices.Values(append(flags, added...))), " "))
+}
+
+func (m *fakeMachine) look() change.Seen {
+	seen := maps.Clone(m.answers)
+	seen["files"] = m.describe(slices.Collect(maps.Keys(m.files)))
+	for path, f := range m.files {
+		seen[path] = f.Text
+	}
+	return seen
+}
+
+func unpack(t testing.TB, archive []byte) (map[string]string, change.Conf) {
+	plain, err := gzip.NewReader(bytes.NewReader(archive))
+	must(t, err)
+	files, reader := map[string]string{}, tar.NewReader(plain)
+	for header, err := reader.Next(); err == nil; header, err = reader.Next() {
+		text, err := io.ReadAll(reader)
+		must(t, err)
+		files[header.Name] = string(text)
+	}
+	conf, err := change.ParseConf(files["job.conf"])
+	must(t, err)
+	return files, conf
+}
+
+func (m *fakeMachine) run(t testing.TB, files map[string]string, conf change.Conf) {
+	has := func(step string) bool { return slices.Contains(conf.List("steps"), "apply_"+step) }
+	m.state = "done"
+	if has(m.failsAt) {
+		m.state = "undone " + m.failsAt
+	}
+	if m.state != "done" || conf.Text("lends") != "" {
+		return
+	}
+	for _, f := range conf.Rows("file_paths", "file_sources", "file_modes", "file_owners", "file_seen") {
+		if _, exists := m.files[f[0]]; exists != (f[4] != "") || !strings.HasPrefix(m.describe(f[:1]), f[4]) {
+			t.Errorf("the job expects another %s", f[0])
+		}
+		m.files[f[0]] = fakeFile{files[strings.TrimPrefix(f[1], "job/")], f[2] + ":" + f[3]}
+		if f[1] == "" {
+			delete(m.files, f[0])
+		}
+	}
+	m.put(change.RecordFile, files["record"])
+	if has("kubelet-flags") {
+		m.setFlags(conf.List("flags_dropped"), conf.List("flags_added")...)
+	}
+	for _, user := range conf.List("key_users") {
+		m.answers["groups:"+user] = user
+		m.answers[keysOf(user)] = strings.Join(where(slices.Collect(strings.Lines(m.answers[keysOf(user)])), func(line string) bool {
+			return !strings.Contains(files["keys/"+user+"/dropped"], plan.KeyIn(line))
+		}), "") + files["keys/"+user+"/added"]
+	}
+	version := conf.Text("version")
+	if has("kubeadm") {
+		m.answers["kubeadm"] = version
+	}
+	if has("control-plane") {
+		m.runPods(version)
+	}
+	if conf.Text("new_kubelet") != "" {
+		m.answers["kubelet"] = version
+		m.node.Status.NodeInfo.KubeletVersion = version
+	}
+}

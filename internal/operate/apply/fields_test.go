@@ -1,0 +1,194 @@
+package apply
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/decode"
+	"muster/internal/generate"
+	"muster/internal/operate/apply/change"
+	"muster/internal/spec"
+)
+
+var update = flag.Bool("update", false, "rewrite testdata/fields.txt and the manual's table")
+
+// compare makes the plan for a spec without the API, and without the checks of health.
+func (c *fakeCluster) compare(to *generate.Result) *Plan {
+	r := &run{Config: Config{Spec: to}, cluster: newCluster()}
+	must(c.t, r.readSpec())
+	for _, one := range r.configurations() {
+		one.live = change.Document([]byte(decode.Free{V: c.objects[system+"/configmaps/"+one.name]}.Text("data", one.key)), one.kind)
+	}
+	for _, w := range r.wanted {
+		fake := c.machines[w.Plan.Config.Name]
+		if fake == nil {
+			return &Plan{NotApplied: Lines{{Text: "another machine"}}}
+		}
+		info := fake.node.Status.NodeInfo
+		compared, err := change.Compare(w, fake.look(), info.Architecture, change.Choices{})
+		must(c.t, err)
+		r.all = append(r.all, &machine{name: w.Plan.Config.Name, node: fake.node, Machine: compared, kubelet: versionIn(info.KubeletVersion),
+			isPlane: w.Plan.Target.IsControlPlane()})
+	}
+	r.makePlan()
+	return &r.plan
+}
+
+func verdictOf(p *Plan) string {
+	switch {
+	case len(p.Refusals) > 0:
+		return "refused"
+	case len(p.NotApplied) > 0:
+		return "not applied"
+	case slices.ContainsFunc(p.Changes, func(l Line) bool { return !strings.HasPrefix(l.Text, "Muster's files") }):
+		return "applied"
+	}
+	return "only for new machines"
+}
+
+var scopes = regexp.MustCompile(`^spec\.(controlPlane\.|worker\.|nodes\.\[\]\.|pools\.\[\]\.)?`)
+
+// fieldsOfSpec returns a pattern for the paths at and below each field that has a value. Scopes count as one.
+func fieldsOfSpec() map[string]*regexp.Regexp {
+	fields := map[string]*regexp.Regexp{}
+	decode.WalkType[spec.Cluster](func(p decode.Part) bool {
+		if kind := reflect.TypeOf(p.Value).Elem().Name(); kind == "Free" || strings.HasPrefix(kind, "Value[") {
+			name := strings.TrimSuffix(strings.ReplaceAll(scopes.ReplaceAllString(strings.Join(p.Keys, "."), ""), "..", ".*."), ".")
+			fields[name] = regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(name), `\*`, ".+") + `($|\.)`)
+		}
+		return true
+	})
+	return fields
+}
+
+func eachScalar(n *yaml.Node, at string, visit func(string, *yaml.Node)) {
+	if n.Kind == yaml.ScalarNode {
+		visit(scopes.ReplaceAllString(at[1:], ""), n)
+	}
+	for i, child := range n.Content {
+		if n.Kind == yaml.SequenceNode {
+			eachScalar(child, at+".[]", visit)
+		} else if i%2 == 1 {
+			eachScalar(child, at+"."+n.Content[i-1].Value, visit)
+		}
+	}
+}
+
+// othersFor returns values to try in place of one. A comment in the spec can name one.
+func othersFor(n *yaml.Node) []string {
+	if other, named := strings.CutPrefix(n.LineComment, "# or "); named {
+		return []string{other}
+	}
+	if n.Tag == "!!bool" {
+		return []string{fmt.Sprint(n.Value != "true")}
+	}
+	var others []string
+	for _, i := range []int{strings.LastIndexAny(n.Value, "012345678"), strings.IndexAny(n.Value, "012345678")} {
+		if i >= 0 {
+			others = append(others, n.Value[:i]+string(n.Value[i]+1)+n.Value[i+1:])
+		}
+	}
+	return append(others, n.Value+"x", "x"+n.Value)
+}
+
+// Each field gets another value in the first spec that has it. testdata/fields.txt says what gen apply does then.
+func TestEveryField(t *testing.T) {
+	t.Parallel()
+	own, _ := filepath.Glob("testdata/fields-*.yaml") // the patterns are valid
+	golden, _ := filepath.Glob("../../../test/golden/*/cluster.yaml")
+	open := fieldsOfSpec()
+	for _, fixed := range []string{"apiVersion", "kind", "secretsFingerprint"} {
+		delete(open, fixed)
+	}
+	var lines []string
+	for _, file := range append(own, golden...) {
+		text, err := os.ReadFile(file)
+		must(t, err)
+		before, err := planned(file, text)
+		must(t, err)
+		if !before.Machines[0].Version.Applies() {
+			continue
+		}
+		c := newFake(t, before)
+		knowsAllParts(t, c, before)
+		if c.machines[before.Machines[0].Config.Name].files[change.RecordFile].Text == "" {
+			continue
+		}
+		says(t, file+c.compare(before).String(), "nothing to change|first record", "!not applied|warning")
+		var root yaml.Node
+		must(t, yaml.Unmarshal(text, &root))
+		eachScalar(root.Content[0], "", func(at string, n *yaml.Node) {
+			for name, pattern := range open {
+				if !pattern.MatchString(at) {
+					continue
+				}
+				if after := withOther(t, file, &root, n); after != nil {
+					lines = append(lines, name+": "+verdictOf(c.compare(after))+"\n")
+					delete(open, name)
+				}
+			}
+		})
+	}
+	if len(open) > 0 {
+		t.Errorf("set these fields in testdata/fields-*.yaml, with the comment \"# or VALUE\": %s", slices.Sorted(maps.Keys(open)))
+	}
+	slices.Sort(lines)
+	isUpToDate(t, "testdata/fields.txt", `(?s).*`, strings.Join(lines, ""))
+}
+
+func withOther(t *testing.T, file string, root, n *yaml.Node) *generate.Result {
+	defer func(was yaml.Node) { *n = was }(*n)
+	for _, n.Value = range othersFor(n) {
+		text, err := yaml.Marshal(root)
+		must(t, err)
+		after, err := planned(file, text)
+		if err == nil {
+			return after
+		}
+		if strings.HasPrefix(n.LineComment, "# or ") {
+			t.Errorf("%s:%d: %v", file, n.Line, err)
+		}
+	}
+	return nil
+}
+
+// knowsAllParts demands an effect for each planned file and variable.
+func knowsAllParts(t *testing.T, c *fakeCluster, of *generate.Result) {
+	for _, p := range of.Machines {
+		w, err := change.Want(p, of.Input)
+		must(t, err)
+		seen := c.machines[p.Config.Name].look()
+		seen[change.RecordFile] = "1 format\n"
+		m, err := change.Compare(w, seen, p.Target.Architecture.V, change.Choices{Keep: []string{"system"}})
+		must(t, err)
+		for _, line := range where(m.NotApplied, func(line string) bool { return strings.HasPrefix(line, "unknown") }) {
+			t.Fatalf("add this to change.Effects: %s", line)
+		}
+	}
+}
+
+func isUpToDate(t *testing.T, file, part, want string) {
+	text, err := os.ReadFile(file)
+	must(t, err)
+	has := regexp.MustCompile(part).FindString(string(text))
+	if *update {
+		must(t, os.WriteFile(file, []byte(strings.Replace(string(text), has, want, 1)), 0o644))
+	} else if diff := cmp.Diff(has, want); diff != "" {
+		t.Errorf("%s is outdated; -update rewrites it:\n%s", file, diff)
+	}
+}
+
+func TestTableInManual(t *testing.T) {
+	isUpToDate(t, "../../../docs/apply.md", `\| A change of .*\n(\|.*\n)*`, change.Table())
+}
