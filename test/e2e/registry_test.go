@@ -33,13 +33,19 @@ const mirror = "mirror.example.com"
 // authority vouches for its certificate.
 func serveMirror(t testing.TB, address, authority string, files http.Handler, archives ...string) (stop func()) {
 	t.Helper()
+	handler := http.NewServeMux()
+	handler.Handle("/", files)
+	handler.Handle("/v2/", registryOf(t, archives...))
+	return serveTLS(t, address, authority, handler)
+}
+
+// serveTLS serves until the case ends, and writes the certificate of its CA into the file authority.
+func serveTLS(t testing.TB, address, authority string, handler http.Handler) (stop func()) {
+	t.Helper()
 	certificate, text := makeAuthority(t)
 	must(t, os.WriteFile(authority, text, 0o644))
 	listener, err := tls.Listen("tcp", address, &tls.Config{Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS12})
 	must(t, err)
-	handler := http.NewServeMux()
-	handler.Handle("/", files)
-	handler.Handle("/v2/", registryOf(t, archives...))
 	server := &http.Server{Handler: handler}
 	go func() { _ = server.Serve(listener) }() // it ends with the case
 	stop = func() { server.Close() }

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bytes"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -247,10 +248,17 @@ func (c *cluster) startOperator(args ...string) *command {
 	if args[0] == "restore" {
 		args = append(args, "-out", filepath.Join(c.dir, "out"))
 	}
-	run := &command{c: c, gen: exec.Command(build+"/gen", append(args, "-spec", c.spec())...), ended: make(chan struct{})}
-	run.gen.Env = append(os.Environ(), "HOME="+c.dir)
-	run.gen.Stdout = run
-	run.gen.Stderr = run
+	gen := exec.Command(build+"/gen", append(args, "-spec", c.spec())...)
+	gen.Env = append(os.Environ(), "HOME="+c.dir)
+	return c.startCommand(gen, io.Discard)
+}
+
+// startCommand starts gen, and copies its output to log.
+func (c *cluster) startCommand(gen *exec.Cmd, log io.Writer) *command {
+	c.t.Helper()
+	run := &command{c: c, gen: gen, ended: make(chan struct{})}
+	gen.Stdout = io.MultiWriter(run, log)
+	gen.Stderr = gen.Stdout
 	must(c.t, run.gen.Start())
 	go func() {
 		_ = run.gen.Wait() // end looks at the exit code

@@ -86,6 +86,7 @@ func main() {
 		"the image of its CNI plugin there")
 	flag.StringVar(&other.nginx, "nginx", "docker.io/library/nginx:1.28-alpine", "the image that the test deploys")
 	etcdTag := flag.String("etcd-tag", "", "the tag of etcd's image, if the spec has another than kubeadm")
+	etcd := flag.Bool("etcd", false, "write only the archive etcd.tar")
 	kubeRouter := flag.String("kube-router", "", "write only the archive kube-router.tar, with the image of this name")
 	cilium := flag.String("cilium", "", "write only the archive cilium.tar, with the images of this version")
 	flag.Parse()
@@ -105,6 +106,10 @@ func main() {
 		}
 		if *etcdTag != "" {
 			kubernetes["etcd"] = *repository + "/etcd:" + *etcdTag
+		}
+		if *etcd {
+			archives["etcd"] = []image{{kubernetes["etcd"], false, map[string]string{"/usr/local/bin/etcd": "etcd"}, ""}}
+			break
 		}
 		archives["node"] = node(kubernetes, other)
 		archives["control-plane"] = controlPlane(kubernetes)

@@ -1,0 +1,135 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// The first release has made a cluster, and each later one has added a worker. gen apply upgrades them all, and the
+// rendezvous. Edits by hand stay, and no worker gets its credential back.
+func TestApply_Releases(t *testing.T) {
+	a := newManaged(t, "", "w1", "w2", "w3")
+	must(t, os.Remove(a.dir+"/cluster.secrets"))
+	a.renderWith("adb4383", "cp1")
+	a.renderWith("9495d7a0", "w1")
+	a.renderWith("a96065f8", "w2")
+	a.renderWith("a035e59e", "w3")
+	a.up("cp1", "w1", "w2", "w3")
+	a.part("Minor", func() {
+		// That rendezvous gives nobody access to the cluster.
+		kubeconfig := absolute(a.dir + "/admin.conf")
+		run(a.t, "cp", a.machine("cp1").path("etc/kubernetes/admin.conf"), kubeconfig)
+		a.watchOrder()
+		a.adopt("-kubeconfig", kubeconfig)
+		a.hasBackup()
+	})
+}
+
+// A machine of the last release was upgraded by hand, so its own files name the wrong version. gen apply refuses the old
+// spec as a downgrade, and brings it a setting with the new one.
+func TestApply_UpgradedByHand(t *testing.T) {
+	a := newManaged(t, takesPods)
+	must(t, os.Remove(a.dir+"/cluster.secrets"))
+	a.renderWith("a035e59e", "cp1")
+	a.up("cp1")
+	a.upgradeByHand()
+	a.runs(newerVersion)
+	a.part("OldSpec", func() { a.says(a.apply(3, "-yes"), `refused: .*1\.33`) })
+	a.part("NewSpec", func() {
+		workloads := a.unchanged("pgrep -lx web")
+		a.adopt()
+		workloads()
+	})
+}
+
+// renderWith gives a machine the boot config of an earlier release.
+func (a *managed) renderWith(release, name string) {
+	a.t.Helper()
+	out := filepath.Join(a.dir, "out-"+release)
+	run(a.t, filepath.Join(applyBuild, "released", release, "gen"), "-spec", a.spec(), "-out", out)
+	a.machine(name).seed = absolute(filepath.Join(out, "nodes", name))
+}
+
+// adopt is the first run on machines without a record. Their administrator keeps what they have edited, and lets gen
+// overwrite the other files that it asks about.
+func (a *managed) adopt(flags ...string) {
+	a.addCarol()
+	a.everywhere("echo '# edited by hand' >>"+runtimeConfig, "^$")
+	edits := a.unchanged("sha256sum " + runtimeConfig + "; find /etc/muster /var/lib/muster -name grant")
+	a.setVersion(newerVersion)
+	a.change("kubernetes: {kubelet: {maxPods: 88}}")
+	flags = append(flags, "-yes")
+	refusal := a.apply(3, flags...)
+	a.says(refusal, runtimeConfig)
+	flags = append(flags, "-keep", runtimeConfig, "-keep", adminKeys)
+	for _, match := range regexp.MustCompile(`-overwrite (/[\w./@-]*\w)`).FindAllStringSubmatch(refusal, -1) {
+		if path := match[1]; !slices.Contains(flags, path) {
+			flags = append(flags, "-overwrite", path)
+		}
+	}
+	a.apply(0, flags...)
+	a.runs(newerVersion)
+	edits()
+	for _, name := range a.on() {
+		a.mustSSH("carol", name, "true")
+		a.says(a.kubeletConfig(name), `"maxPods":88,`)
+	}
+	rendezvous, err := a.genCommand("rendezvous", "amd64").Output()
+	must(a.t, err)
+	a.says(a.root("cp1", "sha256sum /proc/$(systemctl show --value -p MainPID muster-rendezvous)/exe"),
+		fmt.Sprintf("^%x ", sha256.Sum256(rendezvous)))
+	a.agrees()
+}
+
+// gen apply upgrades a machine in Flatcar's shape, which has no packages and a read-only /usr, and takes an SSH key away
+// that Ignition has written.
+func TestApply_Flatcar(t *testing.T) {
+	a := newManaged(t, takesPods)
+	besideSpec(t, flatcarProfile, flatcarWithBothVersions(t))
+	a.change("profile: "+flatcarProfile, "packages")
+	a.system.layers = []string{a.site.trust, applyBuild + "/flatcar/root"}
+	a.system.ignition = true
+	a.gen()
+	a.up("cp1")
+	a.part("Fresh", a.agrees)
+	a.part("Minor", func() {
+		const people = "grep -rhoE '(alice|bob)$' /home/admin/.ssh | sort -u"
+		a.everywhere(people, "^alice\nbob$")
+		a.removeBob()
+		a.setVersion(newerVersion)
+		a.watchOrder()
+		a.apply(0, "-yes")
+		a.runs(newerVersion)
+		a.everywhere(people, "^alice$")
+		a.agrees()
+	})
+}
+
+// flatcarWithBothVersions returns Flatcar's profile with the binaries of the test's site, which has no crictl.
+func flatcarWithBothVersions(t testing.TB) string {
+	t.Helper()
+	binary := func(path, url, file string) any {
+		source := map[string]string{"url": "https://" + mirror + url, "sha256": digest(t, file)}
+		return map[string]any{"path": path, "extract": strings.HasSuffix(file, ".tgz"), "sources": map[string]any{"amd64": source}}
+	}
+	binaries := map[string][]any{}
+	for version, folder := range binariesOf {
+		for _, name := range []string{"/kubeadm", "/kubelet", "/kubectl"} {
+			binaries[version] = append(binaries[version], binary("/opt/bin"+name, "/release/"+version+name, folder+name))
+		}
+		const plugins = "/flatcar/cni-plugins.tgz"
+		binaries[version] = append(binaries[version], binary("/opt/cni/bin", plugins, applyBuild+plugins))
+	}
+	profile := builtinProfile(t, "flatcar-containerd")
+	profile["binaries"] = binaries
+	merge(profile["kubernetes"], map[string]any{"min": anyMinor.FindString(olderVersion)[1:], "default": olderVersion})
+	return encode(t, profile)
+}

@@ -1,0 +1,175 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+	"time"
+)
+
+// newHighlyAvailable returns a cluster with a VIP, and with settings that kubeadm forgets in an upgrade.
+func newHighlyAvailable(t testing.TB, nodes ...string) *managed {
+	t.Helper()
+	serveSiteProxy(t)
+	a := newManaged(t, fmt.Sprintf(`kubernetes: {virtualIP: %s, kubelet: {maxPods: 200}}
+system: {proxy: {http: "http://%[2]s", https: "http://%[2]s", "no": [10.77.0.0/24]}}
+controlPlane: {kubernetes: {kubelet: {config: {containerLogMaxFiles: 11}}}}
+worker: {kubernetes: {kubelet: {config: {containerLogMaxFiles: 21}}}}`, virtualIP, proxyAddress), nodes...)
+	a.gen()
+	return a
+}
+
+// A cluster with a VIP gets its third control plane, and the others learn of it by gen apply. gen apply refuses what the
+// cluster cannot take. Then it takes the three and two workers from 1.33 to 1.34, while a service fails no request.
+func TestApply_Upgrade(t *testing.T) {
+	a := newHighlyAvailable(t, "cp2", "w1", "w2")
+	a.up("cp1", "cp2", "w1", "w2")
+	third := a.machine("cp3")
+	a.addNode("cp3")
+	a.gen()
+	a.part("AddControlPlane", a.addsControlPlane)
+	if !third.running() { // -run has left it out, and the other parts need it
+		a.addsControlPlane()
+	}
+	a.part("Refusals", a.refusesTogether)
+	a.part("Minor", a.upgradesWithoutOutage)
+}
+
+func (a *managed) addsControlPlane() {
+	containers := a.unchanged(listContainers)
+	a.says(a.startApply("-yes").endWithoutFailure(), "cp3")
+	containers()
+	for _, name := range a.planes() {
+		// At this signal keepalived writes the settings that it runs with.
+		a.says(a.root(name, `pid=$(pgrep -ox keepalived); kill -USR1 "$pid"; sleep 3; cat "/proc/$pid/root/tmp/keepalived.data"`),
+			regexp.QuoteMeta(nodeAddress("cp3")))
+	}
+	a.boot("cp3")
+	a.ready(a.on()...)
+	a.settled(a.planes())
+	a.healthy()
+	a.agrees()
+}
+
+func (a *managed) refusesTogether() {
+	defer a.saveSpec()()
+	untouched := a.unchanged(listFiles + "systemctl show -p InvocationID kubelet containerd")
+	a.setVersion("v1.32.9")
+	a.says(a.apply(3, "-yes"), `refused: .*1\.32`)
+
+	a.setVersion("v1.35.12")
+	a.change("kubernetes: {networking: {podSubnet: 10.200.0.0/16}}")
+	reasons := []string{`1\.34`, "podSubnet", "etcd"}
+	if !cgroupV2 {
+		a.change("", "kubernetes.patches.KubeletConfiguration.failCgroupV1")
+		reasons = append(reasons, "cgroup")
+	}
+	down := "cp3"
+	if a.settled(a.planes()).name == down {
+		down = "cp2"
+	}
+	a.root(down, "mv /etc/kubernetes/manifests/etcd.yaml /root/")
+	a.wait(soon, "etcd ends on "+down, func() string { return a.root(down, "pgrep -lx etcd || true") })
+	gen := a.startApply("-yes")
+	<-gen.ended
+	a.root(down, "mv /root/etcd.yaml /etc/kubernetes/manifests/")
+	for _, reason := range reasons {
+		a.says(gen.end(3), "refused: .*"+reason)
+	}
+	a.runs(olderVersion)
+	a.lacks(a.kubeadmConfig(), `10\.200\.|v1\.35`)
+	a.nothingLeft()
+	untouched()
+}
+
+func (a *managed) upgradesWithoutOutage() {
+	a.keptSettings()
+	a.setVersion(newerVersion)
+	a.watchService()
+	a.watchOrder()
+	cordons := a.watchCordons()
+	a.apply(0, "-yes")
+	cordons(a.on()...)
+	a.runs(newerVersion)
+	a.keptSettings()
+	a.hasBackup()
+	a.agrees()
+}
+
+// keptSettings asks the running programs for the settings of newHighlyAvailable.
+func (a *managed) keptSettings() {
+	a.t.Helper()
+	for _, name := range a.on() {
+		config := a.kubeletConfig(name)
+		a.says(config, `"maxPods":200,`)
+		if !isPlane(name) {
+			a.says(config, `"containerLogMaxFiles":21,`)
+			continue
+		}
+		a.says(config, `"containerLogMaxFiles":11,`)
+		a.says(a.root(name, "cat /proc/$(pgrep -ox kube-apiserver)/environ"), "(?i)https_proxy=http://"+proxyAddress)
+		a.says(a.root(name, "pgrep -ax etcd"), "--heartbeat-interval=300")
+		a.says(a.root(name, "curl -fsS 127.0.0.1:2381/metrics | grep ^etcd_server_is_learner"), " 0$")
+	}
+}
+
+// BenchmarkApply upgrades two equal clusters: one by hand, without any time for typing, and one with gen apply.
+func BenchmarkApply(b *testing.B) {
+	measure := func(b *testing.B, upgrade func(*managed)) time.Duration {
+		a := newHighlyAvailable(b, "cp2", "cp3", "w1", "w2")
+		a.up("cp1", "cp2", "cp3", "w1", "w2")
+		a.setVersion(newerVersion)
+		b.ResetTimer()
+		upgrade(a)
+		b.StopTimer()
+		a.runs(newerVersion)
+		a.keptSettings()
+		b.ReportMetric(b.Elapsed().Seconds(), "s")
+		return b.Elapsed()
+	}
+	var byHand time.Duration
+	b.Run("hand", func(b *testing.B) { byHand = measure(b, (*managed).upgradeByHand) })
+	b.Run("gen", func(b *testing.B) {
+		took := measure(b, func(a *managed) { a.startApply("-yes").end(0) })
+		if byHand > 0 {
+			b.ReportMetric(took.Seconds()/byHand.Seconds(), "times-by-hand")
+		}
+	})
+}
+
+// upgradeByHand does what the manual of earlier releases says.
+func (a *managed) upgradeByHand() {
+	a.t.Helper()
+	a.startCommand(a.genCommand("backup"), a.t.Output()).end(0)
+	for _, name := range a.planes() {
+		a.mustSSH("alice", name, `sudo sed -i "/ image: /s#/etcd:.*#/etcd:3.5.32-0#" /etc/kubernetes/manifests/etcd.yaml`)
+		a.await(soon, `3\.5\.32-0 true`, "-n", "kube-system", "get", "pod", "etcd-"+name, "-o",
+			"jsonpath={.status.containerStatuses[0]['image','ready']}")
+	}
+	step := "apply --yes " + newerVersion
+	for _, name := range a.on() {
+		if len(a.on()) > 1 {
+			a.query("drain", name, "--ignore-daemonsets", "--delete-emptydir-data")
+		}
+		a.mustSSH("alice", name, fmt.Sprintf("version=%s step='%s'\n%s", newerVersion[1:], step, commandsByHand))
+		a.await(soon, " Ready.* "+newerVersion, "get", "node", name)
+		a.query("-n", "kube-system", "wait", "pods", "-l", "tier=control-plane", "--for=condition=Ready")
+		a.query("uncordon", name)
+		step = "node"
+	}
+}
+
+const commandsByHand = `flags=$(sudo awk '/^  directory:/ {print "--patches=" $2} /^ *[a-z]/ {list = /ignorePreflightErrors/}
+  list && $1 == "-" {print "--ignore-preflight-errors=" $2}' /etc/muster/kubeadm-join.yaml | xargs)
+sudo sed -i "s#/v1\.[0-9]*/#/v${version%.*}/#" /etc/apt/sources.list.d/kubernetes.list
+sudo apt-get update
+sudo apt-get install -y --allow-change-held-packages "kubeadm=$version-*"
+sudo apt-mark hold kubeadm
+sudo bash -c ". /etc/muster/node.conf; export HTTP_PROXY HTTPS_PROXY NO_PROXY; kubeadm upgrade $step $flags"
+sudo apt-get install -y --allow-change-held-packages "kubelet=$version-*" "kubectl=$version-*"
+sudo apt-mark hold kubelet kubectl
+sudo systemctl daemon-reload
+sudo systemctl restart kubelet
+sudo rm -rf /etc/kubernetes/tmp`

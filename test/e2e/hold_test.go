@@ -1,0 +1,82 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+var holdAt []string
+
+func init() {
+	flag.Func("hold", "keep a cluster of the machine Apply running after: boot, failure, or boot,failure", func(value string) error {
+		holdAt = strings.Split(value, ",")
+		for _, moment := range holdAt {
+			if moment != "boot" && moment != "failure" {
+				return errors.New("write boot, failure, or boot,failure")
+			}
+		}
+		return nil
+	})
+}
+
+// hostPID is this process's ID outside its namespaces. It is read before enter mounts another /proc.
+var hostPID, errHostPID = os.Readlink("/proc/self")
+
+// heldScript follows the variables that hold sets. The harness keeps the file NAME.pid of each machine current.
+const heldScript = `
+if [ "$(readlink "/proc/$pid/ns/net")" != "$network" ]; then echo "this cluster is gone" >&2; exit 1; fi
+enter() { exec nsenter --target "$pid" --mount --net --pid env --chdir="$folder" HOME="$folder" "$@"; }
+verb=${1:?write run, on, retry, next or end}
+shift
+case $verb in
+run) enter "$@" ;;
+on) first=$(cat "$folder/$1.pid") && shift && enter HOME=/root PATH="/opt/bin:$PATH" nsenter --all --root --wd --target "$first" "$@" ;;
+retry | next | end) printf %s "$verb" >"$folder/answer" ;;
+*) echo "write run, on, retry, next or end" >&2; exit 2 ;;
+esac
+`
+
+const heldHelp = `the cluster is held after its %[1]s. Its spec is %[3]s. As root:
+  %[2]s run /PATH/gen apply -yes   runs a command next to the spec, in the machines' network
+  %[2]s on cp1 kubectl get nodes   runs a command on a machine, or a shell without one
+  %[2]s retry                      runs a part that has failed again, with the gen that is now %[4]s
+  %[2]s next                       goes on with the next part
+  %[2]s end                        ends the case`
+
+// hold waits for a person if -hold names the moment. It returns their answer, or "" if it has not waited.
+func (c *cluster) hold(moment string) string {
+	c.t.Helper()
+	if !slices.Contains(holdAt, moment) {
+		return ""
+	}
+	must(c.t, errHostPID)
+	network, err := os.Readlink("/proc/self/ns/net")
+	must(c.t, err)
+	script := absolute(runs + "/held")
+	variables := fmt.Sprintf("#!/bin/sh\npid=%s network='%s' folder=$(realpath \"${0%%/*}\")/%s", hostPID, network,
+		strings.TrimPrefix(c.dir, runs+"/"))
+	must(c.t, os.WriteFile(script, []byte(variables+heldScript), 0o700))
+	defer os.Remove(script)
+	c.t.Logf(heldHelp, moment, script, absolute(c.spec()), absolute(build+"/gen"))
+	for {
+		for _, m := range c.machines {
+			file := filepath.Join(c.dir, m.name+".pid")
+			must(c.t, os.WriteFile(file+".new", []byte(strconv.Itoa(m.firstProcess())), 0o600))
+			must(c.t, os.Rename(file+".new", file))
+		}
+		if answer, _ := os.ReadFile(c.dir + "/answer"); len(answer) > 0 {
+			must(c.t, os.Remove(c.dir+"/answer"))
+			return string(answer)
+		}
+		time.Sleep(2 * time.Second)
+	}
+}

@@ -1,0 +1,61 @@
+# The machines of prebuilt/machine.mk for gen apply. They begin one minor version earlier, and their sites have both versions.
+#
+# Below build/e2e/apply are
+#
+#   older     bin and layer of the Kubernetes that the clusters begin with, and Debian's etcd 3.5
+#   patched   the patch of etcd 3.5, and an archive with its image
+#   newer     etcd 3.6, and an archive with its image. All else of the newer version is in build/e2e/prebuilt
+#   mirror    the package sources of both versions
+#   flatcar   a root in Flatcar's shape, and the archive of CNI plugins that it fetches
+#   released  gen of each earlier release
+
+APPLY := $(E2E)/apply
+APPLY_FROM := $(shell sed -n 's|^    version: v||p' test/e2e/specs/apply.yaml)
+APPLY_ETCD := 3.5.32
+APPLY_RELEASED := $(RENDEZVOUS_RELEASED:$(RENDEZVOUS_DIR)/released/%/rendezvous=$(APPLY)/released/%/gen)
+
+machine-Apply: $(APPLY)/.mirror $(APPLY)/patched/etcd.tar $(APPLY)/newer/etcd.tar
+case-Apply_Flatcar: $(APPLY)/.flatcar $(TOOL_ignition)
+case-Apply_Releases case-Apply_UpgradedByHand: $(APPLY_RELEASED)
+
+$(eval $(call e2e_result,apply-older,$(APPLY)/older/bin,test/e2e/programs/conda-kubernetes.sh,$(APPLY_FROM),\
+	test/e2e/programs/conda-kubernetes.sh $(APPLY_FROM) $(APPLY)/older/bin))
+
+$(APPLY)/.layer: $(call e2e_stamps,apply-older) $(PREBUILT)/.layer $(call rebuild_if_gone,$(APPLY)/older/layer)
+	ln -sf -t $(APPLY)/older/bin $(addprefix ../../../prebuilt/bin/,cni coredns etcd flanneld images pause web)
+	$(E2E_ROOT) test/e2e/machines/common/layer.sh $(APPLY)/older/bin $(PREBUILT)/base $(APPLY)/older/layer
+	@touch $@
+
+$(APPLY)/.mirror: $(APPLY)/.layer $(call e2e_stamps,root-plain) test/e2e/machines/common/mirror.sh $(call rebuild_if_gone,$(APPLY)/mirror)
+	$(E2E_ROOT) env OLDER=$(APPLY)/older/layer test/e2e/machines/common/mirror.sh $(PLAIN)/root $(PREBUILT)/layer $(PREBUILT)/bin/cni \
+		$(APPLY)/mirror containerd runc keepalived tree
+	@touch $@
+
+# Debian's etcd cannot play the patch: it is older than the repair of the member list that 3.6 needs.
+$(eval $(call e2e_result,apply-etcd,$(APPLY)/patched/etcd,$(wildcard test/e2e/programs/etcd/v$(APPLY_ETCD).*),,\
+	$$(lazy_gc) $(call debian13_build,test/e2e/programs/etcd) -modfile=v$(APPLY_ETCD).mod $(quick_build) -ldflags '-s -w' \
+		-o '$(CURDIR)/$(APPLY)/patched/etcd' go.etcd.io/etcd/server/v3))
+
+# $(call apply_etcd_image,FLAGS): the recipe for the image of the etcd next to the target.
+apply_etcd_image = CGO_ENABLED=0 go run ./test/e2e/programs/images -programs $(@D):$(PREBUILT)/bin -base $(PREBUILT)/base -out $(@D) -etcd $(1)
+
+$(APPLY)/patched/etcd.tar: $(call e2e_stamps,apply-etcd) $(PREBUILT)/.layer
+	$(call apply_etcd_image,-etcd-tag $(APPLY_ETCD)-0)
+
+$(APPLY)/newer/etcd.tar: $(TOOL_etcd-3.6) $(PREBUILT)/.layer
+	install -D $(TOOLS)/etcd-3.6 $(@D)/etcd
+	$(call apply_etcd_image)
+
+$(APPLY)/.flatcar: $(APPLY)/.mirror test/e2e/machines/apply/flatcar.sh test/e2e/machines/flatcar/root.sh \
+		$(shell find test/e2e/machines/flatcar/files -type f) $(call rebuild_if_gone,$(APPLY)/flatcar)
+	$(E2E_ROOT) test/e2e/machines/apply/flatcar.sh $(PLAIN)/root $(APPLY)/mirror/debian $(PREBUILT)/bin/cni $(APPLY)/flatcar
+	@touch $@
+
+$(APPLY_RELEASED): $(APPLY)/released/%/gen: $(RENDEZVOUS_DIR)/released/%/rendezvous test/e2e/machines/apply/released.sh | go
+	$(lazy_gc) test/e2e/machines/apply/released.sh $* $< $@
+
+##@ Boot clusters
+
+.PHONY: bench-apply
+bench-apply: e2e-harness machine-Apply ## time an upgrade of five machines: gen apply next to the commands by hand
+	$(e2e_run) -test.run '^$$' -test.bench '^BenchmarkApply$$' -test.benchtime 1x
