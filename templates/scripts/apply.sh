@@ -81,7 +81,7 @@ complete_job() (
     keep "$STATE/record"
     place "$JOB/record" "$STATE/record"
   fi
-  sync
+  sync_system
 )
 
 if [[ $(cat "$APPLY/state") != running* || ! -e $JOB/job.conf ]]; then

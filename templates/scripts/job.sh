@@ -12,6 +12,9 @@ place() {
   if command -v restorecon >/dev/null; then restorecon "$2" || :; fi
 }
 
+# sync_system: a sync of everything would hang on a pod's volume whose server is gone.
+sync_system() { sync -f /etc /opt /usr/local /var/lib/{.,muster,kubelet,containerd} 2>/dev/null || :; }
+
 # keep FILE...: saves files before a step changes them, or notes that they do not exist. A copy counts once its name is
 # in the list.
 keep() {
@@ -46,7 +49,7 @@ put_back() {
     fi
     if [[ -e $copy || -L $copy ]]; then place "$copy" "$file"; else remove "$file"; fi || rc=1
   done < <(tac "$JOB/kept.done" | grep .)
-  sync
+  sync_system
   return $rc
 }
 

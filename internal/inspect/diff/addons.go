@@ -61,7 +61,7 @@ func (p *printer) forRunning(r *Report) {
 		p.line("", r.Upgrade)
 	}
 	if len(r.Commands) > 0 {
-		p.line("", "a cluster that runs does not change by itself; after gen has written the folder, run:")
+		p.line("", "gen apply installs these in a cluster that runs; by hand, after gen render:")
 	}
 	for _, command := range r.Commands {
 		p.line("", "  "+command)

@@ -111,7 +111,7 @@ func (c change) upgrade() string {
 		return ""
 	}
 	return fmt.Sprintf("Kubernetes was %s and is %s now: bring a cluster that runs to that version before another machine boots, "+
-		"as %s says", was.Version, is.Version, upgradePage)
+		"with gen apply, as %s says", was.Version, is.Version, upgradePage)
 }
 
 // keptLabels warns of pools that lose a label which a control plane sets. The signature on the old labels stays valid

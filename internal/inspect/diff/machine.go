@@ -16,7 +16,7 @@ import (
 // Effect is what the changes mean for a machine.
 type Effect string
 
-// The effects. Machines read documents at their first boot only, so no change reaches a machine that has booted.
+// The effects. Machines read documents at their first boot only.
 const (
 	Nothing        Effect = "nothing"
 	NextFirstBoot  Effect = "next-first-boot"
@@ -31,7 +31,7 @@ const (
 // AnotherCluster.
 var meanings = map[Effect]string{
 	Nothing:       "nothing: what it boots with stays the same",
-	NextFirstBoot: "takes effect at its next first boot; a machine that has booted already stays as it is",
+	NextFirstBoot: "takes effect at its next first boot; gen apply -dry-run shows what a machine that runs can take",
 	NextCluster:   "takes effect only when a cluster is made, not when a control plane joins one: " + changeRunning,
 	New:           "new: it joins when it boots with its boot config",
 	ServeAgain:    "serve the folder again; machines that boot over the network from then on get it",
@@ -40,7 +40,7 @@ var meanings = map[Effect]string{
 // Some of what a control plane's document says is about the whole cluster. It counts only when kubeadm init makes
 // one.
 const (
-	changeRunning   = "change one that runs with kubeadm and kubectl"
+	changeRunning   = "change one that runs with gen apply"
 	alsoClusterWide = "; the cluster-wide part (kubeadm-init.yaml, the CNI plugin's manifests) only when a " +
 		"cluster is made: " + changeRunning
 	// After an update of gen nothing has to be done in a running cluster.

@@ -16,7 +16,7 @@ func TestSummary(t *testing.T) {
 		for i := range machines {
 			name := fmt.Sprintf(folder, i)
 			r.Machines = append(r.Machines, diff.Machine{Folder: name, Effect: diff.NextFirstBoot,
-				Meaning: "takes effect at its next first boot; a machine that has booted already stays as it is"})
+				Meaning: "takes effect at its next first boot; gen apply -dry-run shows what a machine that runs can take"})
 			for _, file := range []string{"user-data", "seed.iso", "files/etc/hosts"} {
 				r.Files = append(r.Files, diff.File{Path: name + "/" + file, Change: diff.Changed})
 			}

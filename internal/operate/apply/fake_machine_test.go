@@ -81,6 +81,9 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
 		m.put(change.RecordFile, m.describe(paths)+strings.Join(w.Conf.List("RECORD_FACTS"), "\n")+"\n"+
 			base64.StdEncoding.EncodeToString([]byte(m.files[plan.ConfFile].Text))+" conf\n")
 	}
+	for _, f := range w.Conf.Rows("DOWNLOAD_PATHS", "DOWNLOAD_SHA256") {
+		m.answers["files"] += f[1] + " " + f[0] + "\n"
+	}
 	delete(m.files, plan.GrantFile)
 	m.put(templates.SetUp, "done")
 	join := decode.Free{V: change.Document(w.Files["/etc/muster/kubeadm-join.yaml"].Contents, "JoinConfiguration")}
@@ -124,7 +127,7 @@ func (m *fakeMachine) setFlags(dropped []string, added ...string) {
 
 func (m *fakeMachine) look() change.Seen {
 	seen := maps.Clone(m.answers)
-	seen["files"] = m.describe(slices.Collect(maps.Keys(m.files)))
+	seen["files"] += m.describe(slices.Collect(maps.Keys(m.files)))
 	for path, f := range m.files {
 		seen[path] = f.Text
 	}

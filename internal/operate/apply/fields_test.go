@@ -49,23 +49,28 @@ func verdictOf(p *Plan) string {
 	switch {
 	case len(p.Refusals) > 0:
 		return "refused"
+	case len(p.NotApplied) > 0 && strings.HasSuffix(p.NotApplied[0].Text, "-reboot"):
+		return "applied with -reboot"
 	case len(p.NotApplied) > 0:
 		return "not applied"
 	case slices.ContainsFunc(p.Changes, func(l Line) bool { return !strings.HasPrefix(l.Text, "Muster's files") }):
 		return "applied"
 	}
-	return "only for new machines"
+	return "needs nothing"
 }
 
 var scopes = regexp.MustCompile(`^spec\.(controlPlane\.|worker\.|nodes\.\[\]\.|pools\.\[\]\.)?`)
+
+// interfaces count as one field each, because one digest covers all values of a network.
+var interfaces = regexp.MustCompile(`^(network\.\w+)\.NAME.*`)
 
 // fieldsOfSpec returns a pattern for the paths at and below each field that has a value. Scopes count as one.
 func fieldsOfSpec() map[string]*regexp.Regexp {
 	fields := map[string]*regexp.Regexp{}
 	decode.WalkType[spec.Cluster](func(p decode.Part) bool {
 		if kind := reflect.TypeOf(p.Value).Elem().Name(); kind == "Free" || strings.HasPrefix(kind, "Value[") {
-			name := strings.TrimSuffix(strings.ReplaceAll(scopes.ReplaceAllString(strings.Join(p.Keys, "."), ""), "..", ".*."), ".")
-			fields[name] = regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(name), `\*`, ".+") + `($|\.)`)
+			name := interfaces.ReplaceAllString(scopes.ReplaceAllString(strings.Join(p.Keys, "."), ""), "$1")
+			fields[name] = regexp.MustCompile("^" + strings.ReplaceAll(regexp.QuoteMeta(name), "NAME", ".+") + `($|\.)`)
 		}
 		return true
 	})
@@ -108,7 +113,7 @@ func TestEveryField(t *testing.T) {
 	own, _ := filepath.Glob("testdata/fields-*.yaml") // the patterns are valid
 	golden, _ := filepath.Glob("../../../test/golden/*/cluster.yaml")
 	open := fieldsOfSpec()
-	for _, fixed := range []string{"apiVersion", "kind", "secretsFingerprint"} {
+	for _, fixed := range []string{"apiVersion", "kind", "secretsFingerprint", "cni.calico.version"} { // each has one valid value
 		delete(open, fixed)
 	}
 	var lines []string

@@ -158,7 +158,7 @@ var Effects = []*Effect{
 		Steps: []string{"apply/units-off", "apply/units"},
 		parts: "/etc/muster/rendezvous/backup.json *muster-backup.* *muster-renew-certificates.*"},
 	{Name: "rendezvous", Fields: "control planes that are added or removed; a newer `gen`", Does: "the rendezvous restarts", Ours: true,
-		Steps: []string{"apply/rendezvous"}, anchor: settingsFile,
+		Steps: []string{"apply/rendezvous"}, anchor: units + "muster-rendezvous.service",
 		parts: settingsFile + " /etc/muster/rendezvous/addresses.json " + units + "muster-rendezvous.service"},
 	{Name: "Node", Fields: "`labels`, `taints`", Does: "set on the Node; those of other origin stay", Stage: OnNode, parts: "label:* taint:*"},
 	{Name: "labels", Steps: []string{"apply/kubelet-flags"}, parts: "flag:node-labels"},
