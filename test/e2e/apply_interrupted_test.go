@@ -63,7 +63,7 @@ func (a *managed) survivesKills() {
 sed 's/^    scheduler:.*/    scheduler: {extraArgs: [{name: kube-api-burst, value: "123"}]}/' | kubectl replace -f -`)
 	a.says(fmt.Sprint(parse(a.t, a.kubeadmConfig())["scheduler"]), "kube-api-burst")
 	a.setVersion(newerVersion)
-	a.change("labels: {upgraded: surely}")
+	a.change("{controlPlane: {labels: {upgraded: surely}}, worker: {labels: {upgraded: surely}}}")
 	a.watchOrder()
 	cordons := a.watchCordons()
 	for _, kill := range []struct {

@@ -142,7 +142,7 @@ func BenchmarkApply(b *testing.B) {
 // upgradeByHand does what the manual of earlier releases says.
 func (a *managed) upgradeByHand() {
 	a.t.Helper()
-	a.startCommand(a.genCommand("backup"), a.t.Output()).end(0)
+	a.startCommand(a.genCommand("backup", "by-hand.tar.gz.age"), a.t.Output()).end(0)
 	for _, name := range a.planes() {
 		a.mustSSH("alice", name, `sudo sed -i "/ image: /s#/etcd:.*#/etcd:3.5.32-0#" /etc/kubernetes/manifests/etcd.yaml`)
 		a.await(soon, `3\.5\.32-0 true`, "-n", "kube-system", "get", "pod", "etcd-"+name, "-o",
