@@ -148,6 +148,10 @@ func (a *managed) upgradeByHand() {
 		a.await(soon, `3\.5\.32-0 true`, "-n", "kube-system", "get", "pod", "etcd-"+name, "-o",
 			"jsonpath={.status.containerStatuses[0]['image','ready']}")
 	}
+	// kubeadm gives a Job 15 seconds, and the controller manager and the scheduler may have lost their Leases with etcd.
+	a.query("create", "job", "probe", "--image="+a.system.nginx, "--", "busybox", "true")
+	a.query("wait", "job/probe", "--for=condition=Complete")
+	a.query("delete", "job/probe")
 	step := "apply --yes " + newerVersion
 	for _, name := range a.on() {
 		if len(a.on()) > 1 {
