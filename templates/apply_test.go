@@ -105,7 +105,7 @@ func TestJobUndoesItself(t *testing.T) {
 func TestJobChangesLogins(t *testing.T) {
 	t.Parallel()
 	m := jobMachine(t, "apply_accounts apply_logins", "new_users=(new) key_users=(old new) groups_joined=(new:adm) groups_left=(old:adm)")
-	for name, text := range map[string]string{"keys/old/dropped": "AAAAbob\n", "keys/old/added": "", "keys/new/dropped": "",
+	for name, text := range map[string]string{"keys/old/dropped": "AAAAbob\n\n", "keys/old/added": "", "keys/new/dropped": "",
 		"keys/new/added": "ssh-rsa AAAAdan it's $HOME\n", "passwords": "old:*\nnew:$6$only-for-tests\n"} {
 		m.write(jobFolder+name, text, 0o600)
 	}

@@ -3,6 +3,7 @@
 package templates
 
 import (
+	"slices"
 	"testing"
 
 	"muster/test/support/consumer"
@@ -11,9 +12,9 @@ import (
 func TestShellcheck(t *testing.T) {
 	t.Parallel()
 	scripts := sourceFiles(t)
-	if len(scripts) != len(Steps)+27 {
-		t.Errorf("%d scripts for %d steps, four of images, 15 libraries, two main parts, and six that run by themselves",
-			len(scripts), len(Steps))
+	ofApply := slices.DeleteFunc(slices.Clone(ApplySteps), func(s Step) bool { return s.Phase != "apply" })
+	if steps := len(Steps) + len(ofApply); len(scripts) != steps+35 {
+		t.Errorf("%d scripts for %d steps, and 35 libraries, main parts, steps of images and scripts that run by themselves", len(scripts), steps)
 	}
 	scripts["muster.sh"] = script(t, stepNames())
 	consumer.Shellcheck(t, scripts)

@@ -2,6 +2,12 @@
 # shellcheck disable=SC2154 # job.conf has the variables
 # For the steps of gen apply, and for undoing them.
 
+# fail MESSAGE: ends a step, by set -e.
+fail() {
+  echo "$1"
+  return 1
+}
+
 # place SOURCE TARGET [MODE OWNER]: replaces a file in one step. The kubelet, sudo and apt ignore the temporary name.
 place() {
   local new=${2%/*}/.${2##*/}.muster-new
@@ -45,7 +51,10 @@ put_back() {
     copy=$JOB/kept$file
     if [[ $file == "$PODS/etcd.yaml" && -e $copy ]]; then
       if [[ ! -s $file && -s $JOB/etcd.yaml ]]; then place "$JOB/etcd.yaml" "$file" || rc=1; fi
-      if [[ -s $file && $(etcd_minor "$file") != "$(etcd_minor "$copy")" ]]; then written "$file" && continue; fi
+      if [[ -s $file && $(etcd_minor "$file") != "$(etcd_minor "$copy")" ]]; then
+        written "$file"
+        continue
+      fi
     fi
     if [[ -e $copy || -L $copy ]]; then place "$copy" "$file"; else remove "$file"; fi || rc=1
   done < <(tac "$JOB/kept.done" | grep .)
@@ -82,7 +91,7 @@ install_program() {
   elif [[ -e $STAGED$BIN_DIR/$1 ]]; then
     place "$STAGED$BIN_DIR/$1" "$BIN_DIR/$1"
   fi
-  has_version "$1" || { echo "$(command -v "$1") is not $version" && return 1; }
+  has_version "$1" || fail "$(command -v "$1") is not $version"
 }
 
 reinstall() {
@@ -149,4 +158,4 @@ healthy() {
 
 as_node() { kubectl --kubeconfig /etc/kubernetes/kubelet.conf --cache-dir "$RUN/kubectl" --request-timeout 10s "$@" 2>/dev/null; }
 
-await_health() { wait_for healthy || { echo "$ailing after $WAIT s" && return 1; }; }
+await_health() { wait_for healthy || fail "$ailing after $WAIT s"; }

@@ -2,4 +2,4 @@
 step "waiting for gen" "the change has cut the machine off or keeps new pods from starting, or gen was stopped"
 
 # Only gen can tell that the machine is still reached from outside. It does so through a new pod and a new connection.
-run_step() { wait_for test -e "$JOB/confirmed" || { echo "gen has not reached this machine for $WAIT s" && return 1; }; }
+run_step() { wait_for test -e "$JOB/confirmed" || fail "gen has not reached this machine for $WAIT s"; }

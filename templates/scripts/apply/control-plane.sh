@@ -13,6 +13,19 @@ accompany() {
   done
 }
 
+# run_kubeadm: its preflight check gives a Job 15 seconds. That is too short while the controller manager and the
+# scheduler elect their leaders, as after etcd's patch. Nothing has changed then, so it is tried again.
+run_kubeadm() {
+  local end=$((SECONDS + WAIT))
+  while :; do
+    : >"$log"
+    kubeadm upgrade "${upgrade[@]}" --config "$JOB/upgrade.yaml" <<<y &
+    accompany $!
+    if wait $!; then return; fi
+    if ! grep -qF '[ERROR CreateJob]' "$log" || ((SECONDS >= end)); then fail "$(sort -u "$JOB/causes")"; fi
+  done
+}
+
 restarted() { [[ $(own_api get pod "$1-$node" -o "jsonpath={.metadata.annotations.muster-applied} $READY" 2>&1) == "$id True" ]]; }
 
 # restart PROGRAM: for a component whose files have changed, unless kubeadm has restarted it.
@@ -21,7 +34,7 @@ restart() {
   kubectl patch --local=true -f "$PODS/$1.yaml" --type merge -p "{\"metadata\":{\"annotations\":{\"muster-applied\":\"$id\"}}}" \
     -o yaml >"$JOB/manifest"
   place "$JOB/manifest" "$PODS/$1.yaml" 600 root:root
-  wait_for restarted "$1" || { echo "$1 is not ready with its new files" && return 1; }
+  wait_for restarted "$1" || fail "$1 is not ready with its new files"
 }
 
 # drop_copies: deletes the copies of etcd's data, with every Secret, that kubeadm has made in this job.
@@ -38,9 +51,7 @@ run_step() {
     "$CERTIFICATES_DIR"/{apiserver{,-kubelet-client,-etcd-client},front-proxy-client,etcd/{server,peer,healthcheck-client}}.{crt,key}
   printf '%s\n' /etc/kubernetes/tmp/* | atomic_write "$JOB/copies.before"
   for name in "${folders[@]}"; do [[ -d $name ]] || install -d -m 0700 "$name"; done
-  kubeadm upgrade "${upgrade[@]}" --config "$JOB/upgrade.yaml" <<<y &
-  accompany $!
-  wait $! || { sort -u "$JOB/causes" && return 1; }
+  run_kubeadm
   for name in "${restarts[@]}"; do restart "$name"; done
   await_health
   written "${manifests[@]}"

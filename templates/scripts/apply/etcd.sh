@@ -8,6 +8,6 @@ run_step() {
   keep "$PODS/etcd.yaml"
   sed "/^[ -]*image: /s|$(image_in "$PODS/etcd.yaml")|$etcd_image|" "$PODS/etcd.yaml" >"$JOB/manifest"
   place "$JOB/manifest" "$PODS/etcd.yaml" 600 root:root
-  wait_for updated || { echo "etcd is not ready with $etcd_image" && return 1; }
+  wait_for updated || fail "etcd is not ready with $etcd_image"
   written etcd.yaml
 }

@@ -12,7 +12,7 @@ run_step() {
   local i file
   for i in "${!file_paths[@]}"; do
     file=${file_paths[i]}
-    as_seen "$i" || { echo "$file has changed since the plan was made, or is no plain file" && return 1; }
+    as_seen "$i" || fail "$file has changed since the plan was made, or is no plain file"
     if [[ $file == /etc/sudoers.d/* && ${file_sources[i]} ]] && command -v visudo >/dev/null; then
       visudo -cf "$APPLY/${file_sources[i]}"
     fi

@@ -9,7 +9,7 @@ step "changing keys, passwords and groups" "see the output above"
 edit_keys() {
   local text=""
   if [[ -e $2 ]]; then text=$(runuser -u "$1" -- cat "$2"); fi
-  text=$(grep -vFf "$3" <<<"$text" || (($? == 1)))
+  text=$(grep -vFf <(grep AAAA "$3") <<<"$text" || (($? == 1))) # an empty pattern would match every key
   printf %s "${text:+$text$'\n'}" | cat - "$4" | runuser -u "$1" -- sh -ec 'umask 077; mkdir -p "${1%/*}"; file=$(readlink -f "$1"); '\
 'cat >"$file.muster-new"; sync "$file.muster-new"; mv -fT "$file.muster-new" "$file"' sh "$2"
   if command -v restorecon >/dev/null; then restorecon -R "${2%/*}" || :; fi

@@ -10,7 +10,7 @@ run_step() {
   if ! systemctl is-active --quiet muster-rendezvous.service; then return; fi
   commit apply/job/rendezvous.ran
   restart_service muster-rendezvous.service
-  wait_for serves || { echo "the rendezvous does not answer" && return 1; }
+  wait_for serves || fail "the rendezvous does not answer"
 }
 
 undo_step() { if recorded apply/job/rendezvous.ran; then restart_service muster-rendezvous.service; fi; }

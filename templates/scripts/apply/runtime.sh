@@ -11,7 +11,7 @@ restart_runtime() (
 )
 
 run_step() {
-  spares_containers || { echo "a restart would end all containers: $RUNTIME_SERVICE needs KillMode=process" && return 1; }
+  spares_containers || fail "a restart would end all containers: $RUNTIME_SERVICE needs KillMode=process"
   restart_runtime
 }
 
