@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"os/signal"
 	"slices"
@@ -88,10 +87,10 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 }
 
 func (a *applying) check(args []string) (err error) {
-	a.Pools = map[string]string{}
+	a.Assigned = map[string]string{}
 	for _, arg := range args {
 		if node, pool, assigns := strings.Cut(arg, "="); assigns {
-			a.Pools[node] = pool
+			a.Assigned[node] = pool
 		} else {
 			a.Names = append(a.Names, arg)
 		}
@@ -172,7 +171,7 @@ func (o *options) renderFor(ctx context.Context, r *operate.Cluster, realStorage
 }
 
 func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applying) (apply.Config, error) {
-	for node, pool := range a.Pools {
+	for node, pool := range a.Assigned {
 		if !slices.ContainsFunc(r.Spec.Pools.Items, func(p spec.Pool) bool { return p.Name.V == pool }) {
 			return a.Config, wrongUsage("%s=%s: the spec has no such pool", node, pool)
 		}
@@ -185,7 +184,6 @@ func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applyin
 		if err != nil {
 			o.say("the rendezvous does not say which pools the machines are in, so their own records do")
 		}
-		maps.Copy(pools, a.Pools)
 		a.Pools = pools
 	}
 	a.User = apply.NewUser()

@@ -5,9 +5,21 @@ import (
 	"muster/internal/plan"
 )
 
-// fit encodes a machine. If the result is too large for its platform, the machine fetches Muster's own files. The user's
-// folder comes before the rendezvous binary, because it works with control planes of any version.
+// fit encodes a machine. The record for gen apply is never the reason why a boot config is too large.
 func (g *generator) fit(m plan.Machine) encoded {
+	e := g.fitScripts(m)
+	if !e.tooLarge() || bootsFromSeed(m) {
+		return e
+	}
+	if lean, had := m.WithoutRecord(); had {
+		return g.fitScripts(lean)
+	}
+	return e
+}
+
+// fitScripts lets a machine fetch Muster's own files if its boot config is too large for its platform. The user's
+// folder comes before the rendezvous binary, because it works with control planes of any version.
+func (g *generator) fitScripts(m plan.Machine) encoded {
 	complete := attempt(m)
 	if !complete.tooLarge() || bootsFromSeed(m) {
 		return complete

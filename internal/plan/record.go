@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"maps"
@@ -40,6 +41,21 @@ func (m *machine) planRecord() {
 	m.conf.setList("RECORD_FACTS", lines)
 }
 
+// WithoutRecord returns a copy of the machine whose first boot writes no record, and whether it would have written one.
+func (m Machine) WithoutRecord() (_ Machine, had bool) {
+	m.Config.Files = slices.Clone(m.Config.Files)
+	for i, f := range m.Config.Files {
+		if f.Path != ConfFile {
+			continue
+		}
+		if end := bytes.LastIndex(f.Contents, []byte("\nRECORD_FILES=(")); end >= 0 { // planRecord comes last
+			m.Config.Files[i].Contents = f.Contents[:end+1]
+			had = true
+		}
+	}
+	return m, had
+}
+
 // Facts returns what a machine gets that none of its files shows. Values have no spaces. Machines keep their facts,
 // so later releases have to compute the same ones.
 func (m Machine) Facts(c *spec.Cluster) map[string]string {
@@ -51,7 +67,6 @@ func (m Machine) Facts(c *spec.Cluster) map[string]string {
 		"swap":            t.System.Swap.V,
 		"firewall":        t.System.Firewall.V,
 		"kernelArguments": ShortDigest(strings.Join(m.Config.KernelArguments, " ")),
-		"storage":         ShortDigest(storageSettings(t.Containerd.Config.V)),
 	}
 	if vip := c.Spec.Kubernetes.VirtualIP; vip.Set && t.IsControlPlane() {
 		facts["virtualIP"] = vip.V.String()
@@ -136,14 +151,9 @@ func digestOfValues(block any) string {
 	return ShortDigest(fmt.Sprint(values))
 }
 
-// storageSettings returns the settings of containerd with which it would lose the containers that run.
-func storageSettings(config any) (text string) {
-	block, _ := config.(object)
-	for _, key := range slices.Sorted(maps.Keys(block)) {
-		if key == "root" || key == "state" || key == "snapshotter" {
-			text += fmt.Sprintln(key, block[key])
-		}
-		text += storageSettings(block[key])
-	}
-	return text
+// NeedsOf returns the paths on control planes that a ClusterConfiguration names.
+func NeedsOf(configuration map[string]any) []Need {
+	var l Lasting
+	l.addConfiguration(decode.Free{V: configuration})
+	return l.Needs
 }

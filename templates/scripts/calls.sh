@@ -20,7 +20,7 @@ look() {
   if [[ ! -e /etc/muster/node.conf ]]; then return; fi
   if [[ -e $STATE/record ]]; then mapfile -t recorded < <(sed -n 's|^[^ ]* /|/|p' "$STATE/record"); fi
   mapfile -t paths < <(printf '%s\n' "${paths[@]}" "${recorded[@]}" "${MANIFESTS[@]}" "${ADDON_FILES[@]}" "${ADDON_VALUES[@]}" \
-    "${DOWNLOAD_PATHS[@]}" | sort -u | grep .)
+    "${DOWNLOAD_PATHS[@]}" /etc/sudoers.d/muster-* | sort -u | grep .)
   answer files describe "${paths[@]}"
   answer packaged packaged "${paths[@]}"
   for file in "${texts[@]}" "${MANIFESTS[@]}"; do

@@ -221,7 +221,8 @@ func TestDocumentInWords(t *testing.T) {
 func TestUndescribedContents(t *testing.T) {
 	const node1 = "address: 192.168.31.128}"
 	with := func(network string) *generate.Result {
-		return generated(t, node1, "address: 192.168.31.128, network: {interface: eth0, netmask: 255.255.255.0"+network+"}}")
+		return generated(t, "v1.34.4", "v1.30.4", // later versions have a digest of the network in node.conf
+			node1, "address: 192.168.31.128, network: {interface: eth0, netmask: 255.255.255.0"+network+"}}")
 	}
 	dir := filepath.Join(t.TempDir(), "out")
 	if _, err := outdir.Write(dir, with(", addresses: [10.6.0.22/24]").Tree, outdir.Options{}); err != nil {
@@ -234,8 +235,8 @@ func TestUndescribedContents(t *testing.T) {
 	options := generate.ForTests()
 	program := options.Program
 	options.Program = func(architecture string) ([]byte, error) { return program(architecture + " of another release") }
-	r := compared(t, dir, generatedWith(t, options, node1, "address: 192.168.31.128, network: {interface: eth0, netmask: "+
-		"255.255.255.0, addresses: [10.6.0.22/24]}}"))
+	r := compared(t, dir, generatedWith(t, options, "v1.34.4", "v1.30.4",
+		node1, "address: 192.168.31.128, network: {interface: eth0, netmask: 255.255.255.0, addresses: [10.6.0.22/24]}}"))
 	f = fileOf(t, r, "nodes/k8s-master/user-data")
 	if len(f.Words) != 2 || !strings.HasPrefix(f.Words[1], "+ program /usr/local/bin/rendezvous mode 0755 sha256 ") || f.Note != "" {
 		t.Errorf("note %q, words %q", f.Note, f.Words)
@@ -247,7 +248,8 @@ func TestSecrets(t *testing.T) {
 	dir := written(t)
 	changed := generated(t, "firstfirst", "otherother")
 	r := compared(t, dir, changed)
-	if f := fileOf(t, r, "nodes/k8s-node1/user-data"); f.Text != "" || f.Note != "secret content differs: the password of user admin" {
+	if f := fileOf(t, r, "nodes/k8s-node1/user-data"); f.Text != "" ||
+		f.Note != "see the files below; secret content differs: the password of user admin" {
 		t.Errorf("%+v", f)
 	}
 	secret := func(text string) ([]outdir.File, []plan.Machine) {
@@ -618,7 +620,7 @@ func TestClusterWide(t *testing.T) {
 			t.Errorf("%s: %s", c.name, got)
 		}
 		if got := meaning(t, r, "nodes/k8s-master"); strings.Contains(got, also) != c.also ||
-			!strings.Contains(got, "kubeadm and kubectl") && c.effect == diff.NextCluster {
+			!strings.Contains(got, "with gen apply") && c.effect == diff.NextCluster {
 			t.Errorf("%s: %s", c.name, got)
 		}
 	}
@@ -634,7 +636,7 @@ func TestUpdate(t *testing.T) {
 	}
 	// A changed flag of the API server plays a change that another release makes.
 	next := generated(t, "kubernetes: {", "kubernetes: {apiServer: {extraArgs: {audit-log-path: /var/log/audit.log}}, ")
-	for spec, want := range map[string]string{"the same": "need not be changed", "another": "kubeadm and kubectl"} {
+	for spec, want := range map[string]string{"the same": "need not be changed", "another": "gen apply"} {
 		now := outdir.Origin{Gen: version.Release{Version: "v1.3.0"}, SpecSHA256: spec}
 		r, err := diff.Of(dir, next.Tree, next.Machines, now, outdir.Listing{})
 		if err != nil {
@@ -780,7 +782,7 @@ func TestCommands(t *testing.T) {
 	if !slices.Equal(r.Commands, want) {
 		t.Errorf("got\n%s\nwant\n%s", strings.Join(r.Commands, "\n"), strings.Join(want, "\n"))
 	}
-	if !strings.Contains(printed(t, r, false), "after gen has written the folder, run:\n  "+want[0]+"\n") {
+	if !strings.Contains(printed(t, r, false), "by hand, after gen render:\n  "+want[0]+"\n") {
 		t.Error("the commands are not printed")
 	}
 }

@@ -30,8 +30,9 @@ type Config struct {
 	Login func(context.Context) (kubeapi.Access, error)
 	// Names are the nodes and pools to change. Without any, all are.
 	Names []string
-	// Pools has the pools of machines, by the names of their Nodes.
-	Pools map[string]string
+	// Pools has the pools of machines, by the names of their Nodes: as the rendezvous knows them, and in Assigned as
+	// people have said.
+	Pools, Assigned map[string]string
 	change.Choices
 	DryRun, Reboot, NoDrain bool
 	// Timeout is how long a machine may be unhealthy, and how long a drain may last.

@@ -144,6 +144,8 @@ func TestRefusals(t *testing.T) {
 			want: []string{"cp2 +refused: .*not Ready"}},
 		"skew": {spec: newer, before: func(c *fakeCluster) { c.machines["w1"].node.Status.NodeInfo.KubeletVersion = "v1.30.1" },
 			want: []string{"too old"}},
+		"encrypted by hand": {spec: newFlag, want: []string{"no Secret can be read"},
+			before: func(c *fakeCluster) { c.machines["cp1"].put(change.APIServerFile, "- --encryption-provider-config=/a") }},
 		"other secrets": {spec: newSysctl, before: func(c *fakeCluster) { c.machines["cp1"].put(plan.CAFile, "other") },
 			want: []string{"another cluster"}},
 		"foreign file": {spec: "files: [{path: /etc/motd, contents: new}]", before: func(c *fakeCluster) { c.machines["w1"].put("/etc/motd", "old") },
@@ -249,6 +251,43 @@ func TestBlockedDrainEndsTheRun(t *testing.T) {
 	says(t, c.events, "cp1 cordoned true\ncp1 cordoned false\n$")
 }
 
+func TestDrainLeavesAPodThatComesBack(t *testing.T) {
+	c := start(t)
+	c.addPod("first", "cp1", "ReplicaSet")
+	c.on("evict", func() { c.addPod("second", "cp1", "ReplicaSet") })
+	says(t, c.to(Config{}, newer), succeeds)
+	says(t, c.events, "evict first", "!evict second")
+}
+
+func TestNextRunBreaksNoFurtherMachine(t *testing.T) {
+	c := start(t)
+	c.addPod("agent", "cp1", "DaemonSet")
+	c.on("cp1", func() { delete(c.objects, "/api/v1/namespaces/default/pods/agent") })
+	for range 2 {
+		says(t, c.to(Config{}, newSysctl), "not Ready again")
+		says(t, c.events, "!cp2")
+	}
+}
+
+func TestFilesInUseStay(t *testing.T) {
+	c := start(t, "kubernetes: {audit: Metadata}")
+	cp1 := c.machines["cp1"]
+	cp1.put(runtime, `root = "/data"`)
+	config := overwrite(runtime)
+	config.Names = []string{"cp1"}
+	says(t, c.to(config, newLogin), "not applied: .*policy.yaml stays", "not applied: .*another root", succeeds)
+	says(t, cp1.look()["files"]+cp1.files[runtime].Text, "audit/policy.yaml", "/data")
+}
+
+func TestRemovedUserIsNamedWhileTheyCanLogIn(t *testing.T) {
+	c := start(t, "users: [{name: ops, sudo: ALL=(ALL) ALL, sshAuthorizedKeys: ["+bob+"]}]")
+	c.machines["cp1"].answers[keysOf("ops")] += carol + "\n"
+	delete(c.machines["w1"].files, change.RecordFile)
+	says(t, c.to(overwrite("/etc/sudoers.d/muster-ops")), "w1 .*remove user ops", succeeds)
+	says(t, c.machines["w1"].look()["files"], "!muster-ops")
+	says(t, c.to(Config{}), "cp1 +not applied: .*carol", "w1 +not applied: .*bob")
+}
+
 func TestOnlyMachineIsNotDrained(t *testing.T) {
 	const single = "nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}]"
 	c := start(t, single)
@@ -265,7 +304,7 @@ func TestPoolsAndAbsentMachines(t *testing.T) {
 	c.on("cp1", func() { delete(c.machines, "p1") })
 	says(t, c.to(Config{}, pools, shared), "w1 +not applied", "p2=POOL", succeeds)
 	c.machines["w1"].node.Status.Conditions[0].Status = "True"
-	says(t, c.to(Config{Pools: map[string]string{"p2": "p2"}}, pools, shared), succeeds)
+	says(t, c.to(Config{Assigned: map[string]string{"p2": "p2"}}, pools, shared), succeeds)
 	says(t, c.events, "^p2 .*kubelet-config.*\nw1 .*kubelet-config.*\n$")
 	c.agrees(pools, shared)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strconv"
@@ -108,6 +109,15 @@ func (r *run) checkRoom(m *machine) {
 
 // checkEdits finds edits by hand in the files that kubeadm writes anew.
 func (r *run) checkEdits(m *machine) {
+	const encryption = "encryption-provider-config"
+	manifest := m.Seen[change.APIServerFile]
+	if m.runsKubeadm && strings.Contains(manifest, "--"+encryption) && !r.plansFlag(m, encryption) {
+		r.plan.Refusals.addf(m.name, "only its static pod has --%s, without which no Secret can be read: add the flag and its volume to "+
+			"the ConfigMap kubeadm-config", encryption)
+	}
+	if m.runsKubeadm && strings.Contains(manifest, "muster-certificates-renewed") {
+		r.plan.Warnings.add(m.name, "a renewal hides whether its static pods were edited; kubeadm moves them to /etc/kubernetes/tmp")
+	}
 	for _, file := range change.Without(strings.Fields(m.Seen["edited"]), r.Overwrite) {
 		rewritten := m.runsKubeadm
 		if file == change.KubeletFile {
@@ -118,6 +128,16 @@ func (r *run) checkEdits(m *machine) {
 				"the spec, and add -overwrite %[1]s", file)
 		}
 	}
+}
+
+// plansFlag reports whether the cluster's configuration or a patch of the API server has a flag.
+func (r *run) plansFlag(m *machine, flag string) bool {
+	for file, f := range m.Files {
+		if strings.Contains(file, "/kube-apiserver") && strings.Contains(string(f.Contents), flag) {
+			return true
+		}
+	}
+	return strings.Contains(fmt.Sprint(r.kubeadm.next.Value), flag)
 }
 
 var removedAPI = regexp.MustCompile(

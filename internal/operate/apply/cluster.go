@@ -243,7 +243,9 @@ func (r *run) rewrite(ctx context.Context, c *configuration, from, to object) er
 			return err
 		}
 		merged := change.Merge(from, live, to, false)
-		if len(merged.Changed) == 0 {
+		if key := "kubernetesVersion"; live[key] != to[key] { // an upgrade that was undone
+			merged.Value[key] = to[key]
+		} else if len(merged.Changed) == 0 {
 			return nil
 		}
 		text, err := yamltext.Marshal(merged.Value)

@@ -9,6 +9,7 @@ import (
 	"muster/internal/decode"
 	"muster/internal/kube"
 	"muster/internal/operate/apply/change"
+	"muster/internal/plan"
 )
 
 // work is what a machine needs besides its differences. It follows from the versions that run, and not from a record,
@@ -39,11 +40,12 @@ func hasStage(stage change.Stage) func(*machine) bool {
 }
 
 func (m *machine) hasJob() bool    { return m.kubeletConfig || hasStage(change.OnMachine)(m) }
-func (m *machine) isVisited() bool { return m.hasJob() || m.reboots || m.isCordoned() }
+func (m *machine) isVisited() bool { return m.hasJob() || m.reboots || m.isUnfinished() }
 
 // decide finds a machine's work, and writes it into the plan.
 func (r *run) decide(m *machine) {
 	if m.isPlane {
+		r.plan.NotApplied.add(m.name, m.HoldBack(plan.NeedsOf(r.kubeadm.next.Value))...)
 		r.decideControlPlane(m)
 	}
 	m.newKubelet = m.kubelet != r.version || m.lacks("kubelet", r.version)
@@ -67,6 +69,7 @@ func (r *run) decide(m *machine) {
 	note(!m.newKubelet && r.awaits(r.kubelet.kind, m), "the kubelet restarts with the cluster's new configuration")
 	r.plan.Changes.add(m.name, m.Lines()...)
 	note(m.reboots, "reboot, for "+awaited)
+	note(m.isUnfinished(), "check it first, because an earlier run has stopped here")
 	note(m.isCordoned(), "uncordon, which an earlier run has left undone")
 	note(r.awaits(r.proxy.kind, m), "kube-proxy restarts")
 	if awaited != "" && !m.reboots {

@@ -66,6 +66,9 @@ func (j *job) takeSources() {
 
 // dropStaleKeys removes the files of package keys that get another fingerprint, so that the step fetches them.
 func (j *job) dropStaleKeys() {
+	if !j.Changes("var:KEY_FILES") && !j.Changes("var:KEY_FINGERPRINTS") {
+		return
+	}
 	had := j.Has.Rows("KEY_FILES", "KEY_FINGERPRINTS")
 	for _, key := range j.Conf.Rows("KEY_FILES", "KEY_FINGERPRINTS") {
 		if !slices.ContainsFunc(had, func(old []string) bool { return slices.Equal(old, key) }) {

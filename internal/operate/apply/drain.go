@@ -105,12 +105,16 @@ func (r *run) drain(ctx context.Context, m *machine) (replicas, error) {
 		return nil, err
 	}
 	hurry := time.Now().Add(r.Timeout / 2) // a replacement may have no other place than this machine
-	return before, r.await(ctx, r.Timeout, func() error { return r.evictSome(ctx, m, before, time.Now().After(hurry)) })
+	return before, r.await(ctx, r.Timeout, func() error { return r.evictSome(ctx, m, pods, before, time.Now().After(hurry)) })
 }
 
-// evictSome returns an error while the machine has pods to move.
-func (r *run) evictSome(ctx context.Context, m *machine, before replicas, hurry bool) error {
+// evictSome returns an error while the machine has one of the pods that the drain began with. A replacement that
+// tolerates the cordon may come back, and stays.
+func (r *run) evictSome(ctx context.Context, m *machine, first []kubeapi.Pod, before replicas, hurry bool) error {
 	pods, err := r.evictable(ctx, m)
+	pods = where(pods, func(p kubeapi.Pod) bool {
+		return slices.ContainsFunc(first, func(old kubeapi.Pod) bool { return old.Metadata.UID == p.Metadata.UID })
+	})
 	if err != nil || len(pods) == 0 {
 		return err
 	}

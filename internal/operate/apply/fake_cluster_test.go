@@ -104,7 +104,7 @@ func (c *fakeCluster) setKubeadmConfig(text string) {
 func (c *fakeCluster) addPod(name, node, controller string) {
 	c.objects["/api/v1/namespaces/default/pods/"+name] = object{"spec": object{"nodeName": node},
 		"status": object{"conditions": []object{{"type": "Ready", "status": "True"}}},
-		"metadata": object{"name": name, "namespace": "default",
+		"metadata": object{"name": name, "uid": name, "namespace": "default",
 			"ownerReferences": []object{{"kind": controller, "name": "web", "controller": true}}}}
 }
 

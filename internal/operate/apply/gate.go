@@ -112,33 +112,41 @@ func (r *run) gated(ctx context.Context, m *machine, do func() error) error {
 			return fmt.Errorf("it is not changed, because the control plane is not healthy: %w", err)
 		}
 	}
-	before, err := r.daemonsOn(ctx, m)
+	inherited := m.isUnfinished()
+	if err := r.takeBaseline(ctx, m); err != nil {
+		return err
+	}
+	err := do()
+	if isUnchanged(err) && !inherited {
+		return errors.Join(err, r.markNode(ctx, m, nil))
+	}
 	if err != nil {
 		return err
 	}
-	if err := do(); err != nil {
-		return err
-	}
-	if err := r.await(ctx, r.Timeout, func() error { return r.isBack(ctx, m, before) }); err != nil {
+	if err := r.await(ctx, r.Timeout, func() error { return r.isBack(ctx, m) }); err != nil {
 		return fmt.Errorf("it has the change, but the run stops here: %w", err)
 	}
 	if err := r.awaitControlPlane(ctx); err != nil {
 		return fmt.Errorf("it has the change, but the run stops here: %w", err)
 	}
 	r.say("  %s: done", m.name)
-	return nil
+	return r.markNode(ctx, m, nil)
 }
 
-func (r *run) isBack(ctx context.Context, m *machine, daemons []string) error {
+var errDrain = errors.New("the drain has not ended, and is never forced")
+
+// isUnchanged reports whether a failure has left the machine healthy and as it was.
+func isUnchanged(err error) bool {
+	var failure *jobFailure
+	return errors.Is(err, errDrain) || errors.As(err, &failure) && failure.outcome == "undone"
+}
+
+func (r *run) isBack(ctx context.Context, m *machine) error {
 	if err := r.refresh(ctx, m); err != nil {
 		return err
 	}
 	if !m.node.Ready() || versionIn(m.node.Status.NodeInfo.KubeletVersion) != m.kubelet {
 		return fmt.Errorf("%s is not Ready with the kubelet %s", m.name, m.kubelet)
 	}
-	now, err := r.daemonsOn(ctx, m)
-	if missing := change.Without(daemons, now); err == nil && len(missing) > 0 {
-		return fmt.Errorf("the pod of %s is not Ready again on %s", strings.Join(missing, ", "), m.name)
-	}
-	return err
+	return r.hasItsDaemons(ctx, m)
 }

@@ -226,16 +226,6 @@ func (r *run) follow(ctx context.Context, m *machine) error {
 	}
 }
 
-// confirm tells the machine through a new pod that it still starts pods, and is still reached.
-func (r *run) confirm(ctx context.Context, m *machine) error {
-	pod, err := r.startPod(ctx, m)
-	if err != nil {
-		return err
-	}
-	_, err = r.exec(ctx, pod, "confirm_job", nil)
-	return errors.Join(err, r.dropPod(ctx, pod))
-}
-
 // saveRecords writes down what the plan has found out, before the files change from which it did.
 func (r *run) saveRecords(ctx context.Context) error {
 	if err := r.saveCluster(ctx); err != nil {

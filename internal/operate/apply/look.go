@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -26,6 +27,7 @@ type machine struct {
 	// Machine is nil if it was not compared. If the run was to change it, trouble says why.
 	*change.Machine
 	trouble error
+	before  baseline
 	work
 }
 
@@ -92,6 +94,8 @@ func (r *run) look(ctx context.Context) error {
 
 func (r *run) makePlan() {
 	r.choose()
+	unfinished := where(r.machines, (*machine).isUnfinished)
+	r.machines = append(unfinished, slices.DeleteFunc(r.machines, (*machine).isUnfinished)...)
 	r.compareCluster()
 	for _, m := range r.machines {
 		r.decide(m)
@@ -107,6 +111,7 @@ func (r *run) readNodes(ctx context.Context) error {
 	known := false
 	for _, node := range nodes {
 		m := &machine{name: node.Metadata.Name, node: node, kubelet: versionIn(node.Status.NodeInfo.KubeletVersion)}
+		m.readBaseline()
 		w := r.wantedFor(m.name, false)
 		planned := w != nil && w.Plan.Target.IsControlPlane()
 		_, labelled := node.Metadata.Labels["node-role.kubernetes.io/control-plane"]
@@ -122,7 +127,7 @@ func (r *run) readNodes(ctx context.Context) error {
 	if !known {
 		return errors.New("this is another cluster: it has none of the spec's control planes")
 	}
-	for _, name := range r.Names {
+	for _, name := range slices.AppendSeq(slices.Clone(r.Names), maps.Keys(r.Assigned)) {
 		if r.wantedFor(name, true) == nil && !r.hasNode(name) {
 			return fmt.Errorf("%s is no node of the cluster, and no pool of the spec", name)
 		}
@@ -174,6 +179,11 @@ func (r *run) compare(ctx context.Context, m *machine) error {
 	}
 	if w == nil {
 		w = r.wantedFor(cmp.Or(r.Pools[m.name], change.ParseRecord(seen[change.RecordFile])["pool"]), true)
+	}
+	if assigned := r.wantedFor(r.Assigned[m.name], true); w == nil {
+		w = assigned
+	} else if assigned != nil && assigned != w {
+		return fmt.Errorf("it was made as %s, and no machine changes its pool: leave out %s=%s", w.Plan.Folder(), m.name, r.Assigned[m.name])
 	}
 	if w == nil {
 		return fmt.Errorf("it is no node of the spec, and in none of its pools as far as is known: add the argument %s=POOL", m.name)
@@ -240,7 +250,7 @@ func (r *run) choose() {
 		case m.trouble != nil && m.isPlane:
 			r.plan.Refusals.addf(m.name, "all control planes have to take part: %v", m.trouble)
 		case !r.names(m):
-		case m.trouble != nil && m.isCordoned():
+		case m.trouble != nil && m.isUnfinished():
 			r.plan.Refusals.addf(m.name, "an earlier run has stopped at this machine: %v; to go on without it, name the others", m.trouble)
 		case m.trouble != nil:
 			r.plan.NotApplied.addf(m.name, "the whole spec, because %v", m.trouble)

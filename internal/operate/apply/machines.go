@@ -21,7 +21,7 @@ func (r *run) changeMachine(ctx context.Context, m *machine) error {
 	err := r.gated(ctx, m, func() (err error) {
 		if m.drains {
 			if moved, err = r.drain(ctx, m); err != nil {
-				return errors.Join(fmt.Errorf("the drain has not ended, and is never forced: %w", err), r.uncordon(ctx, m))
+				return fmt.Errorf("%w: %w", errDrain, err)
 			}
 		}
 		if err := r.runMachineJob(ctx, m); err != nil || !m.reboots {
@@ -29,8 +29,7 @@ func (r *run) changeMachine(ctx context.Context, m *machine) error {
 		}
 		return r.reboot(ctx, m)
 	})
-	var failure *jobFailure
-	if errors.As(err, &failure) && failure.outcome == "undone" {
+	if isUnchanged(err) {
 		return errors.Join(err, r.uncordon(ctx, m))
 	}
 	if err != nil {

@@ -40,7 +40,7 @@ func (r *run) pauseImage(m *machine) string {
 }
 
 // podFor has the machine's own programs, so that it needs no image with a shell.
-func (r *run) podFor(m *machine, name string) object {
+func (r *run) podFor(m *machine, name string, podNetwork bool) object {
 	folders := []string{"usr", "lib"}
 	info := m.node.Status.NodeInfo
 	// On arm64 these two systems have no /lib64, and the runtime would make one.
@@ -53,9 +53,9 @@ func (r *run) podFor(m *machine, name string) object {
 		mounts = append(mounts, object{"name": folder, "mountPath": "/" + folder, "readOnly": true})
 	}
 	spec := object{
-		"nodeName": m.name, "hostPID": true, "hostNetwork": true, "automountServiceAccountToken": false, "enableServiceLinks": false,
+		"nodeName": m.name, "hostPID": true, "hostNetwork": !podNetwork, "automountServiceAccountToken": false,
 		"tolerations": []object{{"operator": "Exists"}}, "activeDeadlineSeconds": 4 * 3600, "terminationGracePeriodSeconds": 1,
-		"volumes": volumes,
+		"enableServiceLinks": false, "volumes": volumes,
 		"containers": []object{{"name": "host", "image": r.pauseImage(m), "imagePullPolicy": "IfNotPresent", "volumeMounts": mounts,
 			"securityContext": object{"privileged": true, "runAsUser": 0, "runAsGroup": 0}}},
 	}
@@ -66,10 +66,10 @@ func (r *run) podFor(m *machine, name string) object {
 }
 
 // startPod returns the path of a new pod on the machine when it runs.
-func (r *run) startPod(ctx context.Context, m *machine) (string, error) {
+func (r *run) startPod(ctx context.Context, m *machine, podNetwork bool) (string, error) {
 	name := podName + "-" + randomName()
 	path := system + "/pods/" + name
-	err := r.api.Do(ctx, http.MethodPost, system+"/pods", r.podFor(m, name), nil)
+	err := r.api.Do(ctx, http.MethodPost, system+"/pods", r.podFor(m, name, podNetwork), nil)
 	if err != nil && !kubeapi.Is(err, http.StatusConflict) {
 		return "", final{fmt.Errorf("the cluster refuses the privileged pod %s in kube-system: %w", podName, err)}
 	}
@@ -126,7 +126,7 @@ func (r *run) call(ctx context.Context, m *machine, limit time.Duration, line st
 			if err := r.refresh(ctx, m); err != nil {
 				return err
 			}
-			if m.pod, err = r.startPod(ctx, m); err != nil {
+			if m.pod, err = r.startPod(ctx, m, false); err != nil {
 				return err
 			}
 		}

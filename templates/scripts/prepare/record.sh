@@ -2,7 +2,7 @@
 step "recording the files" "see the output above: $STATE must be writable"
 
 # This step is the first one, because what packages and commands do to a file later counts as an edit.
-done_already() { [[ -e $STATE/record ]]; }
+done_already() { [[ -e $STATE/record || ! ${RECORD_FILES[*]} ]]; }
 
 run_step() {
   local files

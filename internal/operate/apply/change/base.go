@@ -47,7 +47,7 @@ func (m *Machine) readBase() error {
 	return nil
 }
 
-// adopt makes a base from a machine that has no record. It has no file that the plan lacks, so none is removed.
+// adopt makes a base from a machine that has no record. Of the files that the plan lacks it has only rules of sudo.
 func (m *Machine) adopt() {
 	for key, wanted := range m.parts {
 		kind, name, _ := strings.Cut(key, ":")
@@ -80,6 +80,7 @@ func (m *Machine) adopt() {
 			m.Base["stranger:"+strings.TrimPrefix(k.Fact, "key:")] = "y"
 		}
 	}
+	m.adoptFormerUsers()
 	ran := slices.Concat(m.Has.List("COMMANDS_BEFORE"), m.Has.List("COMMANDS_AFTER"))
 	commands := m.Plan.Target.Commands
 	if len(Without(slices.Concat(decode.Strings(commands.Before), decode.Strings(commands.After)), ran)) > 0 {
@@ -87,6 +88,31 @@ func (m *Machine) adopt() {
 	}
 	if table := "/etc/muster/firewall.nft"; m.OnDisk[table] != "" && m.parts[table] == "" {
 		m.Base["firewall"] = "ports"
+	}
+}
+
+// adoptFormerUsers finds the users of an earlier spec by what Muster has written for them.
+func (m *Machine) adoptFormerUsers() {
+	users := slices.Concat(m.Has.List("PASSWORD_USERS"), m.Has.List("KUBECONFIG_USERS"))
+	for file, value := range m.OnDisk {
+		if name, is := strings.CutPrefix(file, "/etc/sudoers.d/muster-"); is && m.parts[file] == "" {
+			m.Base[file] = value
+			users = append(users, strings.ReplaceAll(name, ":", "."))
+		}
+	}
+	for _, user := range users {
+		if m.HasUser(user) {
+			m.Base["user:"+user] = "y"
+		}
+	}
+}
+
+// noteKeysOfRemovedUsers keeps each later run naming the keys with which a removed user still logs in.
+func (m *Machine) noteKeysOfRemovedUsers() {
+	for _, k := range m.Keys() {
+		if m.Base["user:"+k.User] != "" && m.Parts["user:"+k.User] == "" && m.Base[k.Fact] == "" {
+			m.Base["stranger:"+strings.TrimPrefix(k.Fact, "key:")] = "y"
+		}
 	}
 }
 

@@ -98,9 +98,10 @@ var (
 			"var:SYSCTL_FILE var:UNITS_* var:IPVS* var:KERNEL_MODULES var:FIREWALL_SERVICES var:ARCHITECTURE var:SOURCES_KEPT " +
 			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
 			"var:OS_RELEASES var:NICS var:HARDENING_SCRIPT"}
-	otherRuntime = &Effect{Name: "runtime", Class: Left, Fields: "`docker`, `crio` and their `registries`; the runtime's packages",
-		Does:  "drain the machine and change it by hand, or replace it",
-		parts: "/etc/docker/* /etc/crio/* /etc/containers/* */10-muster-logins.conf var:PACKAGES_RUNTIME"}
+	otherRuntime = &Effect{Name: "runtime", Class: Left,
+		Fields: "`docker`, `crio` and their `registries`; the runtime's packages and storage",
+		Does:   "drain the machine and change it by hand, or replace it",
+		parts:  "/etc/docker/* /etc/crio/* /etc/containers/* */10-muster-logins.conf var:PACKAGES_RUNTIME"}
 	keys = &Effect{Name: "keys", Class: Left, Fields: "`files` with the cluster's CAs, or with keys of encryption at rest",
 		Does: "rotate them by hand, as Kubernetes' manual says"}
 	unknown = &Effect{Name: "unknown", Class: Left, Does: "gen apply does not know what this needs: " + replaceIt}
@@ -119,8 +120,8 @@ var Effects = []*Effect{
 			"`encryptSecrets`, another CNI plugin or backend, a control plane's address",
 		parts: "var:CLUSTER var:ENDPOINT var:CERTIFICATES_DIR var:DRY_RUN virtualIP apiEndpoint rendezvousPorts"},
 	{Name: "system", Class: Replace, Does: replaceIt,
-		Fields: "`profile`, `role`, `address`, `architecture`, `selinux`, `criSocket`, containerd's folders and snapshotter",
-		parts: "profile storage architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
+		Fields: "`profile`, `role`, `address`, `architecture`, `selinux`, `criSocket`",
+		parts: "profile architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
 			"*-muster-selinux+merge.yaml"},
 	{Name: "network", Class: Left, Fields: "`network`, `system.offload`, `files` that configure NICs", Does: replaceIt,
 		parts: "network var:NIC_NAMES var:NETWORK_SETTINGS var:OFFLOAD /etc/systemd/network* /etc/NetworkManager/* /etc/netplan/* " +

@@ -64,6 +64,7 @@ func Compare(w *Wanted, seen Seen, architecture string, choices Choices) (_ *Mac
 		m.Base["architecture"] = architecture
 		m.Parts["architecture"] = w.Plan.Target.Architecture.V
 	}
+	m.noteKeysOfRemovedUsers()
 	var left []Difference
 	for _, d := range m.differences() {
 		switch {
@@ -105,6 +106,8 @@ func (m *Machine) obstacle(d Difference) string {
 	switch {
 	case d.anchor != "" && (m.OnDisk[d.anchor] == "" || m.Parts[d.anchor] == ""):
 		return "it is switched on or off only at a first boot: " + replaceIt
+	case d.Effect == Runtime && d.Key == m.Plan.Runtime.Config && m.movesStorage():
+		return "it has another root, state or snapshotter than the machine: write the machine's into containerd.config, or " + replaceIt
 	case d.Effect == Clock && (removed("var:TIMEZONE") || removed("var:TIME_CONFIG")):
 		return "the system's own settings are gone: write the ones that you want, or " + replaceIt
 	case d.Effect == Clock && m.Base["var:TIME_SERVICE"] != m.Parts["var:TIME_SERVICE"]:
@@ -138,7 +141,7 @@ func (m *Machine) settle(d Difference) {
 	}
 }
 
-// settleStranger is for a key that a machine without a record had. An earlier spec or a person may have put it there.
+// settleStranger is for a key of unknown origin: on a machine that had no record, or of a removed user.
 func (m *Machine) settleStranger(d Difference) {
 	found := m.KeysOf(d.Key)
 	switch {

@@ -18,11 +18,12 @@ import (
 
 // Files on machines that a comparison reads.
 const (
-	RecordFile  = "/var/lib/muster/record"
-	founderFile = "/var/lib/muster/init.done"
-	doneFile    = "/var/lib/muster/done"
-	flagsFile   = "/var/lib/kubelet/kubeadm-flags.env"
-	KubeletFile = "/var/lib/kubelet/config.yaml"
+	RecordFile    = "/var/lib/muster/record"
+	founderFile   = "/var/lib/muster/init.done"
+	doneFile      = "/var/lib/muster/done"
+	flagsFile     = "/var/lib/kubelet/kubeadm-flags.env"
+	APIServerFile = "/etc/kubernetes/manifests/kube-apiserver.yaml"
+	KubeletFile   = "/var/lib/kubelet/config.yaml"
 )
 
 // Wanted is the plan of a node or a pool.
@@ -90,7 +91,8 @@ func (w *Wanted) addProgram(in plan.Input) error {
 
 // Questions returns what the call look has to read for this plan: the digests of paths, the texts of others, and units.
 func (w *Wanted) Questions() (paths, texts, unitNames []string) {
-	texts = []string{RecordFile, founderFile, doneFile, templates.SetUp, flagsFile, KubeletFile, plan.ConfFile, plan.InitFile, joinFile}
+	texts = []string{RecordFile, founderFile, doneFile, templates.SetUp, flagsFile, KubeletFile, plan.ConfFile, plan.InitFile, joinFile,
+		w.Plan.Runtime.Config, APIServerFile}
 	paths = []string{plan.ConfFile}
 	for _, e := range Effects {
 		if e.anchor != "" {

@@ -104,9 +104,9 @@ func (m *Machine) warn() {
 			}
 		case kind == "taint" && d.Is != "" && strings.HasSuffix(name, ":NoExecute"):
 			warn("the taint %s ends the pods that do not tolerate it, whatever their disruption budgets say", name)
-		case d.Is == "" && (kind == "user" || kind == "key"):
+		case d.Is == "" && kind == "key":
 			for _, k := range m.Keys() {
-				if m.Base[k.Fact] == "" && m.Parts[k.Fact] == "" && (k.User == name || strings.HasSuffix(name, ":"+k.Fact[len(k.Fact)-8:])) {
+				if m.Base[k.Fact] == "" && m.Parts[k.Fact] == "" && strings.HasSuffix(name, ":"+plan.ShortDigest(plan.KeyIn(k.Line))) {
 					warn("the %s still logs in: Muster has not added it to %s", k, k.File)
 				}
 			}

@@ -148,6 +148,17 @@ func Sleep(ctx context.Context, d time.Duration) error {
 
 const dialTimeout = 3 * time.Second
 
+// Reachable returns the servers that accept a connection from this computer.
+func (c *Client) Reachable(ctx context.Context) (servers []string) {
+	for _, server := range c.access.Load().Servers {
+		if connection, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", server); err == nil {
+			_ = connection.Close() // nothing was sent
+			servers = append(servers, server)
+		}
+	}
+	return servers
+}
+
 func (a *Access) server(turn int64) string { return a.Servers[turn%int64(len(a.Servers))] }
 
 func (a *Access) header() http.Header {

@@ -6,7 +6,7 @@ spec:
   profile: debian12-containerd
   architecture: amd64 # or arm64
   platform: hetzner # or openstack
-  rendezvous: {delivery: url, url: "https://example.com/1/rendezvous", filesURL: "https://example.com/1/"}
+  rendezvous: {delivery: url, url: "https://example.com/1/rendezvous", filesURL: "https://example.com/1"}
   check:
     accept:
       - spec.system # or spec.users
@@ -23,13 +23,14 @@ spec:
       warn: baseline # or restricted
       audit: baseline # or restricted
       exemptNamespaces: [a1]
+    etcd: {extraArgs: {snapshot-count: "5000"}}
     kubelet: {maxPods: 50}
     proxy:
       mode: iptables # or nftables
       config: {iptables: {syncPeriod: 31s}}
   cni:
     flannel:
-      image: example.com/flannel:1
+      image: example.com/flannel1
       cniPluginImage: example.com/plugin:1
       backend: vxlan # or host-gw
   manifests:
@@ -55,6 +56,7 @@ spec:
     firewall: ports
     firewallPorts: [81/tcp]
     firewallFrom: [10.0.0.0/16]
+    firewallTrusted: [10.0.0.0/16]
     swap: disabled # or keep
     timezone: Asia/Tokyo # or UTC
   controlPlane:
