@@ -53,11 +53,11 @@ packaged() {
 # edited_since_kubeadm: prints the files that kubeadm would overwrite, and that were written after the first boot, the
 # last job, kubeadm's last upgrade, and a renewal that marked them.
 edited_since_kubeadm() {
-  local file last stamps
+  local file copy last stamps
   for file in "$PODS"/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler}.yaml /var/lib/kubelet/config.yaml; do
     stamps=("$STATE"/{init,join}.done "$APPLY/written/${file##*/}")
     case $file in
-    "$PODS"/*) stamps+=(/etc/kubernetes/tmp/kubeadm-backup-manifests*) ;;
+    "$PODS"/*) for copy in /etc/kubernetes/tmp/kubeadm-backup-manifests*/"${file##*/}"; do stamps+=("${copy%/*}"); done ;;
     *) stamps+=(/etc/kubernetes/tmp/kubeadm-kubelet-config*) ;;
     esac
     if grep -qs muster-certificates-renewed "$file"; then stamps+=("$STATE/renewal"); fi

@@ -102,7 +102,7 @@ func (r *run) checkRoom(m *machine) {
 	if free := mebibytes("free"); m.newKubelet && free < needed {
 		r.plan.Refusals.addf(m.name, "/var/lib has %d MiB free, and a new version needs %d: make room", free, needed)
 	}
-	if free, size := mebibytes("etcd-room"), mebibytes("etcd-size"); m.runsKubeadm && free < size+size/2 {
+	if free, size := mebibytes("etcd-room"), mebibytes("etcd-size"); m.writesEtcd && free < size+size/2 {
 		r.plan.Refusals.addf(m.name, "/etc/kubernetes has %d MiB free, and kubeadm copies etcd's %d MiB there: make room", free, size)
 	}
 }
@@ -119,7 +119,7 @@ func (r *run) checkEdits(m *machine) {
 		r.plan.Warnings.add(m.name, "a renewal hides whether its static pods were edited; kubeadm moves them to /etc/kubernetes/tmp")
 	}
 	for _, file := range change.Without(strings.Fields(m.Seen["edited"]), r.Overwrite) {
-		rewritten := m.runsKubeadm
+		rewritten := m.runsKubeadm && (m.writesEtcd || !strings.HasSuffix(file, "/etcd.yaml"))
 		if file == change.KubeletFile {
 			rewritten = m.kubeletConfig || m.wholeUpgrade
 		}

@@ -28,7 +28,7 @@ type clusterRecord struct {
 	Given map[string]object `yaml:"given"`
 	// Trials are the changes of ConfigMaps that have not yet worked on any machine, by kind.
 	Trials map[string]trial `yaml:"trials"`
-	// Awaited has the nodes that still need a piece of work: a kind of configuration, newCertificate or newImages.
+	// Awaited has the nodes that still need a piece of work: a kind of configuration, or one of the three below.
 	Awaited map[string][]string `yaml:"awaited"`
 	// DroppedNames have left certSANs. Other names in a certificate stay, because people may have added them by hand.
 	DroppedNames []string `yaml:"droppedNames"`
@@ -43,6 +43,7 @@ type trial struct {
 
 const (
 	newCertificate = "certificate"
+	newEtcd        = "etcd"
 	newImages      = "images"
 )
 
@@ -227,6 +228,8 @@ func (r *run) workFor(c *configuration) map[string][]string {
 			work[newCertificate] = names
 		case key == "imageRepository" || strings.HasPrefix(key, "dns.") || strings.HasPrefix(key, "etcd.local.image"):
 			work[newImages] = names
+		case strings.HasPrefix(key, "etcd.") || strings.HasPrefix(key, "featureGates."):
+			work[newEtcd] = names
 		}
 	}
 	if c == &r.kubeadm && r.hasAllPlanes() && c.live["kubernetesVersion"] != r.version.String() {
@@ -280,7 +283,7 @@ func (r *run) withConfiguration(ctx context.Context, c *configuration, m *machin
 		delete(r.record.Trials, c.kind)
 	}
 	for work, names := range r.record.Awaited {
-		if work == c.kind || c == &r.kubeadm && (work == newCertificate || work == newImages) {
+		if work == c.kind || c == &r.kubeadm && (work == newCertificate || work == newEtcd || work == newImages) {
 			r.record.Awaited[work] = change.Without(names, []string{m.name})
 		}
 	}

@@ -83,10 +83,10 @@ func (j *job) installKubeadm() {
 	j.add("kubeadm_packages", where(j.Conf.List("PACKAGES_KUBERNETES"), isKubeadm)...)
 }
 
-// addUpgrade gives kubeadm upgrade the patches and the ignored checks of the first boot, which it does not remember.
+// addUpgrade gives kubeadm upgrade the patches, ignored checks and timeouts of the first boot, which it does not remember.
 func (r *run) addUpgrade(j *job, arguments ...string) (err error) {
 	registration := j.Registration()
-	settings := object{"certificateRenewal": true, "etcdUpgrade": true, "dryRun": false, "imagePullPolicy": "IfNotPresent"}
+	settings := object{"certificateRenewal": true, "etcdUpgrade": j.writesEtcd, "dryRun": false, "imagePullPolicy": "IfNotPresent"}
 	if ignored := decode.Inside(registration.V, "nodeRegistration", "ignorePreflightErrors"); ignored != nil {
 		settings["ignorePreflightErrors"] = ignored
 	}
@@ -97,9 +97,11 @@ func (r *run) addUpgrade(j *job, arguments ...string) (err error) {
 	if arguments[0] == "apply" && r.version.Candidate != "" {
 		settings["allowExperimentalUpgrades"] = true
 	}
+	// The startup probes of static pods follow from these.
+	timeouts := decode.Patch(decode.Inside(registration.V, "timeouts"), object{"upgradeManifests": r.Timeout.String()})
 	j.add("upgrade", arguments...)
 	j.contents["upgrade.yaml"], err = yamltext.Marshal(object{"apiVersion": r.version.ConfigAPI(), "kind": "UpgradeConfiguration",
-		arguments[0]: settings, "timeouts": object{"upgradeManifests": r.Timeout.String()}})
+		arguments[0]: settings, "timeouts": timeouts})
 	return err
 }
 

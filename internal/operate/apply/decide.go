@@ -19,9 +19,11 @@ type work struct {
 	etcdPatch string
 	// runsKubeadm is true if kubeadm writes the static pods, and wholeUpgrade if it writes CoreDNS and kube-proxy too.
 	runsKubeadm, wholeUpgrade bool
-	newKubeadm, newKubelet    bool
-	kubeletConfig             bool
-	drains, reboots           bool
+	// writesEtcd is false if nothing of etcd changes, because kubeadm may restart it all the same.
+	writesEtcd             bool
+	newKubeadm, newKubelet bool
+	kubeletConfig          bool
+	drains, reboots        bool
 }
 
 var components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
@@ -82,11 +84,13 @@ func (r *run) decide(m *machine) {
 }
 
 func (r *run) decideControlPlane(m *machine) {
-	patchesDNS := slices.ContainsFunc(m.At(change.OnControlPlane), func(d change.Difference) bool {
-		return strings.Contains(d.Key, "/corednsdeployment")
-	})
-	m.wholeUpgrade = r.isBehind(m) || r.awaits(newImages, m) || m.Needs(change.Proxy) || patchesDNS
-	m.runsKubeadm = m.wholeUpgrade || r.awaits(r.kubeadm.kind, m) || m.Needs(change.ControlPlane) || m.Changes("patches")
+	patches := func(target string) bool {
+		return m.Changes("patches") ||
+			slices.ContainsFunc(m.At(change.OnControlPlane), func(d change.Difference) bool { return strings.Contains(d.Key, "/"+target) })
+	}
+	m.wholeUpgrade = r.isBehind(m) || r.awaits(newImages, m) || m.Needs(change.Proxy) || patches("corednsdeployment")
+	m.writesEtcd = m.wholeUpgrade || r.awaits(newEtcd, m) || patches("etcd")
+	m.runsKubeadm = m.wholeUpgrade || r.awaits(r.kubeadm.kind, m) || m.Needs(change.ControlPlane)
 	if !m.runsKubeadm {
 		return
 	}
@@ -111,7 +115,7 @@ func etcdVersion(image string) string {
 func (r *run) decideEtcd(m *machine) {
 	images := r.version.ImagesFor(r.kubeadm.next.Value).ControlPlane
 	runs, gets := m.Seen.Word("image:etcd"), images[len(images)-1]
-	if runs == "" {
+	if runs == "" || !m.writesEtcd {
 		return
 	}
 	has, wants := etcdVersion(runs), etcdVersion(gets)

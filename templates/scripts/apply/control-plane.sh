@@ -54,7 +54,9 @@ run_step() {
   run_kubeadm
   for name in "${restarts[@]}"; do restart "$name"; done
   await_health
-  written "${manifests[@]}"
+  for name in "${manifests[@]}"; do
+    if [[ $name != */etcd.yaml ]] || ! cmp -s "$name" "$JOB/kept$name"; then written "$name"; fi
+  done
   if [[ ${upgrade[*]} != *phase* ]]; then written config.yaml; fi
   drop_copies
 }
