@@ -99,6 +99,7 @@ mend)
   exit
   ;;
 backward)
+  WAIT=$((WAIT * 2)) # the kubelet pauses before it starts a container again that has failed
   log=$RUN/undo.log
   : >"$log"
   backward

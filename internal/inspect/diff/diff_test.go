@@ -221,7 +221,7 @@ func TestDocumentInWords(t *testing.T) {
 func TestUndescribedContents(t *testing.T) {
 	const node1 = "address: 192.168.31.128}"
 	with := func(network string) *generate.Result {
-		return generated(t, "v1.34.4", "v1.30.4", // later versions have a digest of the network in node.conf
+		return generated(t, "v1.34.4", "v1.30.4", "profile: flatcar-containerd, ", "", // no record has the network
 			node1, "address: 192.168.31.128, network: {interface: eth0, netmask: 255.255.255.0"+network+"}}")
 	}
 	dir := filepath.Join(t.TempDir(), "out")
@@ -235,7 +235,7 @@ func TestUndescribedContents(t *testing.T) {
 	options := generate.ForTests()
 	program := options.Program
 	options.Program = func(architecture string) ([]byte, error) { return program(architecture + " of another release") }
-	r := compared(t, dir, generatedWith(t, options, "v1.34.4", "v1.30.4",
+	r := compared(t, dir, generatedWith(t, options, "v1.34.4", "v1.30.4", "profile: flatcar-containerd, ", "",
 		node1, "address: 192.168.31.128, network: {interface: eth0, netmask: 255.255.255.0, addresses: [10.6.0.22/24]}}"))
 	f = fileOf(t, r, "nodes/k8s-master/user-data")
 	if len(f.Words) != 2 || !strings.HasPrefix(f.Words[1], "+ program /usr/local/bin/rendezvous mode 0755 sha256 ") || f.Note != "" {
