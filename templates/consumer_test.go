@@ -13,8 +13,9 @@ func TestShellcheck(t *testing.T) {
 	t.Parallel()
 	scripts := sourceFiles(t)
 	ofApply := slices.DeleteFunc(slices.Clone(ApplySteps), func(s Step) bool { return s.Phase != "apply" })
-	if steps := len(Steps) + len(ofApply); len(scripts) != steps+35 {
-		t.Errorf("%d scripts for %d steps, and 35 libraries, main parts, steps of images and scripts that run by themselves", len(scripts), steps)
+	if steps := len(Steps) + len(ofApply); len(scripts) != steps+38 {
+		t.Errorf("%d scripts for %d steps, and 38 libraries, main parts, steps of images and scripts that run by themselves",
+			len(scripts), steps)
 	}
 	scripts["muster.sh"] = script(t, stepNames())
 	consumer.Shellcheck(t, scripts)

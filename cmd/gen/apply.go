@@ -79,10 +79,12 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 	flags.StringArrayVar(&a.Keep, "keep", nil, "leave this file, or what else the plan names, as it is; can be repeated")
 	flags.StringVar(&a.folder, "backup", ".", "the folder for the backup")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "take no backup, because you have one of your own")
-	flags.DurationVar(&a.Timeout, "timeout", 5*time.Minute, "how long a drain may last, and a machine may be unhealthy before it undoes a change")
+	flags.DurationVar(&a.Timeout, "timeout", 5*time.Minute,
+		"how long a drain may last, and a machine may be unhealthy before it undoes a change")
 	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "use this kubeconfig's rights, for a cluster with an old or no rendezvous")
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
-	flags.BoolVar(&a.realStorage, "real-storage", false, "with -local, keep backup.command and network mounts, as gen up -real-storage does")
+	flags.BoolVar(&a.realStorage, "real-storage", false,
+		"with -local, keep backup.command and network mounts, as gen up -real-storage does")
 	return c
 }
 

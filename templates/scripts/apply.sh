@@ -43,7 +43,7 @@ forward() {
     : >"$log"
     in_step RUN
   done
-  if ((rc)); then echo "what to do: $ADVICE" >>"$log"; fi
+  if ((rc)); then echo "what to do: $(advice)" >>"$log"; fi
 }
 
 # backward: lets each step that has begun act on the old files. It runs in a shell that has only the old settings.

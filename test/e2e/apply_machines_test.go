@@ -27,6 +27,7 @@ func TestApply_Machines(t *testing.T) {
 worker: {system: {sysctl: {net.ipv4.tcp_keepalive_probes: "4"}}}
 pools: [{name: burst, role: worker, maxNodes: 3}]
 registries: {`+mirror+`: {username: puller, password: {source: ./`+passwordFile+`}}}`, "w1")
+	a.change("controlPlane: {system: {firewall: ports}}")
 	a.newPassword()
 	a.gen()
 	for _, name := range []string{"cp1", "w1", "p1", "p2", "p3"} {
@@ -36,6 +37,7 @@ registries: {`+mirror+`: {username: puller, password: {source: ./`+passwordFile+
 	a.up("cp1", "w1")
 	a.part("KeyAndLogin", a.takesKeyAndLogin)
 	a.part("Live", a.takesLiveChanges)
+	a.part("LockOut", a.undoesLockOut)
 	a.part("Edits", a.keepsEdits)
 	a.part("Budgets", a.heedsBudgets)
 	a.part("Killed", a.survivesKills)
@@ -118,6 +120,7 @@ journalctl --quiet --all | grep -cE "$secret" || true`, "^0$")
 func (a *managed) takesLiveChanges() {
 	const addon = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: added, namespace: default}\ndata: {by: apply}\n"
 	must(a.t, os.WriteFile(a.dir+"/added.yaml", []byte(addon), 0o644))
+	run(a.t, "cp", "../golden/addons/small-1.0.0.tgz", a.dir)
 	a.change(`system: {timezone: Asia/Tokyo, hosts: [{address: 10.77.0.99, names: [nas.example.com]}]}
 packages: {extra: [tree]}
 files: [{path: /etc/team.txt, mode: "0640", contents: "it's $HOME"}]
@@ -125,9 +128,13 @@ units: [{name: added.service, enabled: true,
   contents: "[Service]\nExecStart=/bin/sleep infinity\n[Install]\nWantedBy=multi-user.target\n"}]
 worker: {labels: {disk: fast}, taints: [{key: spare, effect: PreferNoSchedule}]}
 manifests: [./added.yaml]
+charts: [{name: small, namespace: default, chart: ./small-1.0.0.tgz}]
+helm: {url: "https://` + mirror + `/helm.tar.gz", sha256: "` + digest(a.t, applyBuild+"/mirror/helm.tar.gz") + `"}
+controlPlane: {system: {firewallPorts: [8123/tcp]}}
 commands: {after: [touch /etc/commanded]}`)
 	servers := a.unchanged(listServers)
 	a.says(a.apply(1, "-yes"), "not applied: .*commands")
+	a.says(a.root("cp1", "helm list; nft list table inet muster"), "(?s)small.*deployed.*8123")
 	a.everywhere("date +%Z", "^JST$")
 	a.everywhere("getent ahostsv4 nas.example.com", `^10\.77\.0\.99 `)
 	a.everywhere("tree --version", "^tree v")
@@ -137,13 +144,27 @@ commands: {after: [touch /etc/commanded]}`)
 	a.query("label", "node", "w1", "mine=kept")
 	a.says(a.query(node...), "^fast,spare,kept$")
 
-	a.change("", "commands", "files", "manifests", "worker.labels", "worker.taints")
+	a.change("", "commands", "files", "manifests", "charts", "helm", "worker.labels", "worker.taints")
 	a.says(a.startApply("-yes").endWithoutFailure(), "added")
 	a.everywhere("find /etc -name team.txt", "^$")
 	a.says(a.query(node...), "^,,kept$")
 	a.says(a.mustKubectl("get", "configmap", "added", "-o", "jsonpath={.data.by}"), "^apply$")
 	servers()
+
+	a.change("kubernetes: {patches: {KubeProxyConfiguration: {iptables: {minSyncPeriod: 3s}}}}")
+	a.apply(0, "-yes")
+	a.everywhere("curl -fsS 127.0.0.1:10249/configz", `(?i)"minSyncPeriod":"3s"`)
 	a.agrees()
+}
+
+// undoesLockOut closes the only control plane's firewall to the administrator's computer.
+func (a *managed) undoesLockOut() {
+	defer a.saveSpec()()
+	rules := a.root("cp1", "nft --stateless list table inet muster")
+	a.change("controlPlane: {system: {firewallFrom: [10.9.0.0/24], firewallTrusted: [10.77.0.8/29, 10.77.0.16/28, 10.77.0.192/26]}}")
+	a.says(a.apply(3, "-yes", "-timeout", "30s"), "confirm failed.*has undone the change")
+	a.says(a.root("cp1", "nft --stateless list table inet muster"), "^"+regexp.QuoteMeta(rules)+"$")
+	a.mustSSH("alice", "cp1", "true")
 }
 
 // endWithoutFailure accepts a run that has applied everything, and one that names what it has left.

@@ -148,8 +148,9 @@ func TestRefusals(t *testing.T) {
 			before: func(c *fakeCluster) { c.machines["cp1"].put(change.APIServerFile, "- --encryption-provider-config=/a") }},
 		"other secrets": {spec: newSysctl, before: func(c *fakeCluster) { c.machines["cp1"].put(plan.CAFile, "other") },
 			want: []string{"another cluster"}},
-		"foreign file": {spec: "files: [{path: /etc/motd, contents: new}]", before: func(c *fakeCluster) { c.machines["w1"].put("/etc/motd", "old") },
-			want: []string{"Muster has not written it", "machine: old"}},
+		"foreign file": {spec: "files: [{path: /etc/motd, contents: new}]",
+			before: func(c *fakeCluster) { c.machines["w1"].put("/etc/motd", "old") },
+			want:   []string{"Muster has not written it", "machine: old"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t)

@@ -62,7 +62,8 @@ func (r *run) checkVersions() {
 	}
 	for _, m := range r.all {
 		if oldest.Minor < r.version.Minor && m.kubelet.Minor > 0 && m.kubelet.Minor+kube.KubeletSkew < r.version.Minor {
-			r.plan.Refusals.addf(m.name, "its kubelet %s is too old for %s: apply %s to it first, or remove it", m.kubelet, r.version, oldest)
+			r.plan.Refusals.addf(m.name, "its kubelet %s is too old for %s: apply %s to it first, or remove it", m.kubelet, r.version,
+				oldest)
 		}
 	}
 }
@@ -83,11 +84,14 @@ func (r *run) checkKubelet(m *machine) {
 		return
 	}
 	if r.version.RefusesCgroupV1() && m.Seen.Word("cgroups") != "cgroup2fs" && decode.Inside(next.V, "failCgroupV1") != false {
-		r.plan.Refusals.addf(m.name, "the kubelet %s needs cgroup v2, and the machine has cgroup v1: replace it, or set failCgroupV1: false "+
-			"in kubelet.config and ignore the preflight check SystemVerification", r.version)
+		r.plan.Refusals.addf(m.name,
+			"the kubelet %s needs cgroup v2, and the machine has cgroup v1: replace it, or set failCgroupV1: false "+
+				"in kubelet.config and ignore the preflight check SystemVerification", r.version)
 	}
-	if runtime := m.node.Status.NodeInfo.ContainerRuntimeVersion; r.version.NeedsContainerd2() && strings.HasPrefix(runtime, "containerd://1.") {
-		r.plan.Refusals.addf(m.name, "%s needs containerd 2, and the machine has %s: replace it first, with another profile", r.version, runtime)
+	if runtime := m.node.Status.NodeInfo.ContainerRuntimeVersion; r.version.NeedsContainerd2() &&
+		strings.HasPrefix(runtime, "containerd://1.") {
+		r.plan.Refusals.addf(m.name, "%s needs containerd 2, and the machine has %s: replace it first, with another profile", r.version,
+			runtime)
 	}
 }
 

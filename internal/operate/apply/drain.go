@@ -195,5 +195,6 @@ func (r *run) uncordon(ctx context.Context, m *machine) error {
 		return err
 	}
 	r.say("  %s: uncordon", m.name)
-	return r.api.Patch(ctx, m.path(), object{"metadata": object{"annotations": object{cordonMark: nil}}, "spec": object{"unschedulable": nil}})
+	return r.api.Patch(ctx, m.path(),
+		object{"metadata": object{"annotations": object{cordonMark: nil}}, "spec": object{"unschedulable": nil}})
 }

@@ -198,7 +198,8 @@ func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
 			return 409, nil
 		}
 		c.revision++
-		c.objects[place] = decode.Patch(decode.Patch(c.objects[place], body), object{"metadata": object{"resourceVersion": fmt.Sprint(c.revision)}})
+		c.objects[place] = decode.Patch(decode.Patch(c.objects[place], body),
+			object{"metadata": object{"resourceVersion": fmt.Sprint(c.revision)}})
 	}
 	return 200, c.objects[place]
 }

@@ -75,7 +75,8 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
 	m := &fakeMachine{files: map[string]fakeFile{}, answers: change.Seen{"cgroups": "cgroup2fs", "free": "9000", "boot": "first",
 		"kubeadm": p.Version.String(), "kubelet": p.Version.String(), "api": "ok", "etcd": `{"health":"true"}`}}
 	for _, f := range slices.AppendSeq(slices.Clone(p.Config.Files), maps.Values(w.Files)) {
-		m.files[f.Path] = fakeFile{string(f.Contents), fmt.Sprintf("%o:%s:%s", f.Mode.Perm(), cmp.Or(f.Owner, "root"), cmp.Or(f.Group, "root"))}
+		m.files[f.Path] = fakeFile{string(f.Contents),
+			fmt.Sprintf("%o:%s:%s", f.Mode.Perm(), cmp.Or(f.Owner, "root"), cmp.Or(f.Group, "root"))}
 	}
 	if paths := w.Conf.List("RECORD_FILES"); paths != nil {
 		m.put(change.RecordFile, m.describe(paths)+strings.Join(w.Conf.List("RECORD_FACTS"), "\n")+"\n"+

@@ -38,12 +38,15 @@ func (c *fakeCluster) compare(to *generate.Result) *Plan {
 		info := fake.node.Status.NodeInfo
 		compared, err := change.Compare(w, fake.look(), info.Architecture, change.Choices{})
 		must(c.t, err)
-		r.all = append(r.all, &machine{name: w.Plan.Config.Name, node: fake.node, Machine: compared, kubelet: versionIn(info.KubeletVersion),
-			isPlane: w.Plan.Target.IsControlPlane()})
+		r.all = append(r.all,
+			&machine{name: w.Plan.Config.Name, node: fake.node, Machine: compared, kubelet: versionIn(info.KubeletVersion),
+				isPlane: w.Plan.Target.IsControlPlane()})
 	}
 	r.makePlan()
 	return &r.plan
 }
+
+var bookkeeping = regexp.MustCompile("^Muster's files|first record")
 
 func verdictOf(p *Plan) string {
 	switch {
@@ -53,7 +56,7 @@ func verdictOf(p *Plan) string {
 		return "applied with -reboot"
 	case len(p.NotApplied) > 0:
 		return "not applied"
-	case slices.ContainsFunc(p.Changes, func(l Line) bool { return !strings.HasPrefix(l.Text, "Muster's files") }):
+	case slices.ContainsFunc(p.Changes, func(l Line) bool { return !bookkeeping.MatchString(l.Text) }):
 		return "applied"
 	}
 	return "needs nothing"

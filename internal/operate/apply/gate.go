@@ -75,7 +75,8 @@ func (r *run) etcdAilments(seen change.Seen) (found []string) {
 	slices.Sort(members)
 	slices.Sort(planes)
 	if !slices.Equal(members, planes) {
-		found = append(found, fmt.Sprintf("etcd has the members %q, and the control planes are %q: see docs/upgrade.md, \"etcd\"", members, planes))
+		found = append(found,
+			fmt.Sprintf("etcd has the members %q, and the control planes are %q: see docs/upgrade.md, \"etcd\"", members, planes))
 	}
 	return found
 }

@@ -64,7 +64,7 @@ func (r *run) newJob(m *machine, steps ...string) *job {
 		"rendezvous_port": {fmt.Sprint(r.Spec.Cluster.Spec.Rendezvous.Port.V)},
 		"WAIT":            {fmt.Sprint(int(r.Timeout.Seconds()))}, "POLL": {fmt.Sprint(r.Pause.Seconds())},
 		// The first boot's steps install only what a job names.
-		"PACKAGES_BASE": nil, "PACKAGES_RUNTIME": nil, "PACKAGES_KUBERNETES": nil, "PACKAGES_EXTRA": nil, "TIME_PACKAGE": nil,
+		"PACKAGES_BASE": nil, "PACKAGES_RUNTIME": nil, "PACKAGES_KUBERNETES": nil, "PACKAGES_EXTRA": nil,
 		"BINARY_PATHS": nil, "BINARY_EXTRACT": nil, "BINARY_URLS": nil, "BINARY_DIGESTS": nil,
 	}
 	return j

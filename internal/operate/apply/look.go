@@ -183,7 +183,8 @@ func (r *run) compare(ctx context.Context, m *machine) error {
 	if assigned := r.wantedFor(r.Assigned[m.name], true); w == nil {
 		w = assigned
 	} else if assigned != nil && assigned != w {
-		return fmt.Errorf("it was made as %s, and no machine changes its pool: leave out %s=%s", w.Plan.Folder(), m.name, r.Assigned[m.name])
+		return fmt.Errorf("it was made as %s, and no machine changes its pool: leave out %s=%s", w.Plan.Folder(), m.name,
+			r.Assigned[m.name])
 	}
 	if w == nil {
 		return fmt.Errorf("it is no node of the spec, and in none of its pools as far as is known: add the argument %s=POOL", m.name)

@@ -217,5 +217,6 @@ func (m *machine) nodePatch() object {
 			taints = append(taints, kubeapi.Taint{Key: key, Value: value, Effect: effect})
 		}
 	}
-	return object{"metadata": object{"resourceVersion": m.node.Metadata.ResourceVersion, "labels": labels}, "spec": object{"taints": taints}}
+	return object{"metadata": object{"resourceVersion": m.node.Metadata.ResourceVersion, "labels": labels},
+		"spec": object{"taints": taints}}
 }

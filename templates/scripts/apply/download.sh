@@ -9,7 +9,7 @@ download_packages() (
   accept_keys
   if [[ $manager == apt ]]; then
     if [[ -e $MARK ]]; then run_step; fi # it repairs what a power cut has left, and installs nothing new
-    update || drop_expired_keys "$RUN/packages.out"
+    apt_update || drop_expired_keys "$RUN/packages.out"
     apt_install --download-only --no-remove --allow-downgrades --allow-change-held-packages "$@"
   else
     yum clean expire-cache

@@ -90,7 +90,8 @@ var (
 	program = &Effect{Name: "rendezvous binary", Stage: OnRendezvous, Ours: true, Steps: []string{"apply/rendezvous"}, anchor: settingsFile}
 	own     = &Effect{Name: "Muster's files", Fields: "a newer `gen`", Does: "Muster's scripts and units are replaced", Ours: true,
 		parts: units + "muster.target " + units + "muster-prepare.service " + units + "muster-bootstrap.service " +
-			units + "muster-verify.service " + units + "muster-modules.service " + units + "kubelet.service.d/20-muster-certificates.conf " +
+			units + "muster-verify.service " + units + "muster-modules.service " + units +
+			"kubelet.service.d/20-muster-certificates.conf " +
 			"/etc/muster/kubeadm-*.yaml /etc/muster/manifests/* /etc/muster/patches/README pool " +
 			"var:ADDON* var:APPLY_FLAGS var:BINARY_* var:COMMANDS_* var:CURL_ARGS var:DOWNLOAD_* var:HELM_* var:KUBEADM_* " +
 			"var:KUBERNETES_VERSION var:MANIFESTS var:NEEDED_IMAGES var:NGINX_* var:NODES var:NOT_BEFORE var:PACKAGES_BASE " +
@@ -113,8 +114,7 @@ var Effects = []*Effect{
 		Does: "nothing: only new machines use them",
 		parts: "/etc/muster/rendezvous/grant /etc/muster/rendezvous/node.* /etc/muster/rendezvous/ca.crt " +
 			"/etc/muster/rendezvous/restore* /etc/muster/fetch.* */fetch-scripts.sh */fetch-bundle.sh */20-muster-fetch.conf " +
-			"var:FILES_URL var:INIT_FLAGS *muster-grow-root* *muster-nics* " + units + "muster.target.d/* " +
-			"*/20-muster-provider-id.conf var:CLOUD"},
+			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD"},
 	{Name: "cluster", Class: Refused, Does: "write it as it was, or make a new cluster",
 		Fields: "`controlPlaneEndpoint`, `virtualIP`, `clusterName`, ports, `networking`, `certificatesDir`, `proxy.mode`, " +
 			"`encryptSecrets`, another CNI plugin or backend, a control plane's address",
@@ -134,7 +134,8 @@ var Effects = []*Effect{
 		parts: "kernelArguments var:KERNEL_ARGUMENTS var:BOOT_LOADER /etc/default/grub.d/zz-muster.cfg"},
 	{Name: "image", Class: Left, Fields: "a mirror of the system on or off; other binaries of a profile", Does: replaceIt,
 		parts: "var:SOURCES_OFF binaries"},
-	{Name: "registration", Class: Left, Fields: "kubelet flags for its identity, its folders and the CPU and memory managers", Does: replaceIt,
+	{Name: "registration", Class: Left, Fields: "kubelet flags for its identity, its folders and the CPU and memory managers",
+		Does: replaceIt,
 		parts: "flag:root-dir flag:cert-dir flag:hostname-override flag:provider-id flag:cloud-provider flag:cpu-manager-policy " +
 			"flag:memory-manager-policy flag:register-with-taints"},
 	keys, otherRuntime, own,
@@ -150,7 +151,8 @@ var Effects = []*Effect{
 	{Name: "virtualIP", Fields: "the peers of `virtualIP`", Does: "keepalived restarts", Steps: []string{"prepare/virtual-ip", confirm},
 		anchor: "/etc/keepalived/keepalived.conf", parts: "/etc/keepalived/keepalived.conf " + units + "keepalived.service*"},
 	Sources,
-	{Name: "packages", Fields: "`packages.extra`", Does: "added ones are installed; none is removed", Steps: []string{"apply/packages", confirm},
+	{Name: "packages", Fields: "`packages.extra`", Does: "added ones are installed; none is removed",
+		Steps: []string{"apply/packages", confirm},
 		parts: "var:PACKAGES_EXTRA"},
 	{Name: "images", Fields: "`images.preload`", Does: "new archives are loaded", parts: "var:IMAGE_SHA256"},
 	{Name: "registries", Fields: "mirrors and CAs of `registries`", Does: "containerd reads them at its next pull", Lent: true,
@@ -161,7 +163,8 @@ var Effects = []*Effect{
 	{Name: "rendezvous", Fields: "control planes that are added or removed; a newer `gen`", Does: "the rendezvous restarts", Ours: true,
 		Steps: []string{"apply/rendezvous"}, anchor: units + "muster-rendezvous.service",
 		parts: settingsFile + " /etc/muster/rendezvous/addresses.json " + units + "muster-rendezvous.service"},
-	{Name: "Node", Fields: "`labels`, `taints`", Does: "set on the Node; those of other origin stay", Stage: OnNode, parts: "label:* taint:*"},
+	{Name: "Node", Fields: "`labels`, `taints`", Does: "set on the Node; those of other origin stay", Stage: OnNode,
+		parts: "label:* taint:*"},
 	{Name: "labels", Steps: []string{"apply/kubelet-flags"}, parts: "flag:node-labels"},
 	{Name: "shutdown", parts: "/etc/systemd/logind.conf.d/zz-muster.conf"},
 	Runtime, Proxy, Kubelet, KubeletConfig, ControlPlane,

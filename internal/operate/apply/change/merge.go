@@ -133,7 +133,8 @@ func same(a, b any) bool {
 
 // lasting are the keys that a running cluster cannot change, by the kind of their configuration.
 var lasting = map[string]*Effect{
-	"ClusterConfiguration": {parts: "networking.* controlPlaneEndpoint clusterName certificatesDir encryptionAlgorithm proxy.* dns.disabled " +
+	"ClusterConfiguration": {parts: "networking.* controlPlaneEndpoint clusterName certificatesDir encryptionAlgorithm " +
+		"proxy.* dns.disabled " +
 		"etcd.local.dataDir etcd.external.endpoints *.extraArgs.encryption-provider-config *.extraArgs.service-cluster-ip-range " +
 		"*.extraArgs.cluster-cidr *.extraArgs.node-cidr-mask-size* apiServer.extraArgs.etcd-prefix apiServer.extraArgs.etcd-servers* " +
 		"apiServer.extraArgs.secure-port etcd.*.data-dir etcd.*.wal-dir etcd.*.force-new-cluster etcd.*.name"},

@@ -113,7 +113,8 @@ func (m *Machine) warn() {
 		}
 	}
 	for _, key := range keysOf(m.Files) {
-		if m.Base[key] == m.Parts[key] && Describe(m.OnDisk[key]).Digest != Describe(m.Parts[key]).Digest && m.effectOf(key).Class == Applied {
+		if m.Base[key] == m.Parts[key] && Describe(m.OnDisk[key]).Digest != Describe(m.Parts[key]).Digest &&
+			m.effectOf(key).Class == Applied {
 			warn("%s was edited on the machine, and stays so", key)
 		}
 	}

@@ -40,6 +40,7 @@ spec:
     b.example.com: {insecure: true, username: u, password: {text: only-for-tests}}
   packages:
     gpgCheck: true
+    extra: [tree]
     source: profile # or repositories
     repositories:
       - {name: r1, baseURL: "https://example.com/1", suite: s1, components: [c1],
