@@ -19,11 +19,10 @@ build: debian go rendezvous notices ## build bin/gen, which carries the control 
 # The rendezvous is linked with Debian's libraries, which apt fetches.
 .PHONY: debian
 debian:
-	@command -v apt-get >/dev/null || { echo "make build needs Debian 12 or later, and this system has no apt-get." \
-		"With Docker or Podman, this builds bin/gen for this computer: make build-in-container" >&2; exit 1; }
+	@mk/system.sh
 
 .PHONY: build-in-container
-build-in-container: ## build bin/gen on a system that is not Debian, such as macOS, with Docker or Podman
+build-in-container: ## build bin/gen on a system that is neither Debian nor Ubuntu, such as macOS, with Docker or Podman
 	@mk/container.sh
 
 .PHONY: example

@@ -9,11 +9,11 @@ set -euo pipefail
 release=go1.26.0
 home=build/go/$release
 
-# Go 1.21 and later fetch the version that go.mod asks for.
+# Go 1.21 and later fetch the version that go.mod asks for, and then answer with that. Ubuntu 24.04's 1.22.2 fails to.
 usable() {
   local minor
   minor=$(go env GOVERSION 2>/dev/null | sed -n 's/^go1\.\([0-9]*\).*/\1/p')
-  [ -n "$minor" ] && [ "$minor" -ge 21 ]
+  [ -n "$minor" ] && [ "$minor" -ge 26 ]
 }
 
 if [ "${1:-}" = --where ]; then
@@ -22,6 +22,7 @@ if [ "${1:-}" = --where ]; then
 fi
 if usable; then exit 0; fi
 
+mk/system.sh
 arch=$(dpkg --print-architecture)
 case $arch in
   amd64) sum=h1:1p2G5COR51f8Q3EQ4HLJQDDL2ytLEqfL/yTawB0Jr8w= ;;
@@ -33,7 +34,8 @@ if usable; then exit 0; fi # Debian 13 and later
 module=golang.org/toolchain@v0.0.1-$release.linux-$arch
 cache=$PWD/build/go/cache
 echo "go: fetching $release"
-found=$(PATH=$PATH:/usr/lib/go/bin GOMODCACHE=$cache GOFLAGS=-modcacherw go mod download -json "$module")
+# Outside of this module, whose go.mod an older Go may refuse.
+found=$(cd / && PATH=$PATH:/usr/lib/go/bin GOMODCACHE=$cache GOFLAGS=-modcacherw go mod download -json "$module")
 if ! grep -qF "\"Sum\": \"$sum\"" <<<"$found"; then
   echo "go: $module has another digest than $sum" >&2
   exit 1

@@ -38,9 +38,13 @@ if [ -n "$missing" ]; then
 fi
 
 echo 'gen and the rendezvous contain the works below. Each comes with its licence.'
+go_texts=$(go env GOROOT)
+if [ ! -e "$go_texts/LICENSE" ]; then # a distribution's Go lacks them, and Go's own modules have the same texts
+  go_texts=$(go list -f '{{.Dir}}' golang.org/x/sys/unix)/..
+fi
 for file in LICENSE PATENTS; do
   printf '\n=== Go %s: %s\n\n' "$(go env GOVERSION)" "$file"
-  cat "$(go env GOROOT)/$file"
+  cat "$go_texts/$file"
 done
 while read -r module version name file; do
   printf '\n=== %s %s: %s\n\n' "$module" "$version" "$name"

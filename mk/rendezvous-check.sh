@@ -35,9 +35,15 @@ echo "$binary: $size bytes, compressed $compressed_size (limit $compressed_limit
 empty=$(mktemp -d)
 trap 'rm -rf "$empty"' EXIT
 install -m 0755 "$binary" "$empty/rendezvous"
-enter=(unshare --map-root-user --root="$empty")
-if [ "$(id -u)" = 0 ] && ! unshare --map-root-user true 2>/dev/null; then enter=(chroot "$empty"); fi # as in a container
-"${enter[@]}" /rendezvous --help >"$empty/output" 2>&1 || {
+if unshare --map-root-user --root=/ true 2>/dev/null; then
+  start=(unshare --map-root-user --root="$empty" /rendezvous)
+elif [ "$(id -u)" = 0 ]; then # as in a container
+  start=(chroot "$empty" /rendezvous)
+else # as on Ubuntu 24.04
+  echo "$binary: this system gives users no namespaces, so it is started outside of an empty root folder"
+  start=("$binary")
+fi
+"${start[@]}" --help >"$empty/output" 2>&1 || {
   cat "$empty/output" >&2
-  fail "does not start in an empty root folder"
+  fail "does not start: ${start[*]}"
 }

@@ -1,5 +1,5 @@
 # The control planes' program: static with cgo, for linux/amd64 and linux/arm64, linked with Debian 13's libdqlite
-# whatever this machine runs. The libraries come from this machine's own Debian mirror, into a sysroot for each
+# whatever this machine runs. The libraries come from a mirror of Debian, into a sysroot for each
 # architecture under build/rendezvous. Go's build cache decides what has to be built again.
 #
 # Needs the targets of mk/go.mk and version_ldflags of mk/package.mk. cmd/gen embeds the compressed copy in
@@ -10,15 +10,16 @@ RENDEZVOUS_ARCHITECTURES := amd64 arm64
 RENDEZVOUS_DIR := build/rendezvous
 RENDEZVOUS_EMBEDDED := internal/rendezvous/binaries/builds
 # Both compilers have Debian's names. The one for this machine's own architecture is in the package gcc.
-RENDEZVOUS_PACKAGES := gcc binutils gzip libdeflate-tools util-linux debian-archive-keyring \
+RENDEZVOUS_PACKAGES := gcc binutils gzip libdeflate-tools util-linux \
 	$(patsubst %,gcc-%-linux-gnu,$(filter-out $(subst _,-,$(shell uname -m)),x86-64 aarch64))
 
 # Without HTTP/2, which neither curl's requests nor control planes need.
 RENDEZVOUS_TAGS := libsqlite3,netgo,osusergo,nethttpomithttp2
 RENDEZVOUS_LIBS := -ldqlite -lsqlite3 -luv -llz4 -lxxhash -lpthread -ldl -lrt -lm
 # --no-warnings: the linker warns of dlopen, getaddrinfo and similar functions in static binaries. Nothing here calls
-# them, because addresses are IP addresses and users are ids.
-RENDEZVOUS_LDFLAGS := -s -w -linkmode external -extldflags "-static -Wl,--gc-sections -Wl,--no-warnings"
+# them, because addresses are IP addresses and users are ids. binutils before 2.40, as in Ubuntu 22.04, lack the flag.
+rendezvous_quiet = $(shell ld --help | grep -e --no-warnings >/dev/null && echo -Wl,--no-warnings)
+RENDEZVOUS_LDFLAGS = -s -w -linkmode external -extldflags "-static -Wl,--gc-sections $(rendezvous_quiet)"
 
 # Go would take these variables from the caller's environment. They are set here, so that everybody's build has the
 # same bytes.
@@ -39,7 +40,7 @@ $(RENDEZVOUS_DIR)/deps.stamp: mk/rendezvous.mk
 	@test/tools/install-missing.sh $(RENDEZVOUS_PACKAGES)
 	@mkdir -p $(@D) && touch $@
 
-$(RENDEZVOUS_DIR)/apt/apt.conf: test/tools/apt-suite.sh test/tools/debian-mirror.sh
+$(RENDEZVOUS_DIR)/apt/apt.conf: test/tools/apt-suite.sh test/tools/debian-mirror.sh | $(RENDEZVOUS_DIR)/deps.stamp
 	@echo "rendezvous: reading the package lists of Debian $(RENDEZVOUS_SUITE)"
 	@ARCHITECTURES=amd64,arm64 test/tools/apt-suite.sh $(RENDEZVOUS_SUITE) $(@D)
 	@touch $@
@@ -63,8 +64,9 @@ $(RENDEZVOUS_RELEASED): $(RENDEZVOUS_DIR)/released/%/rendezvous: mk/rendezvous-r
 	@$(call rendezvous_env,$(rendezvous_host)) go build -C $(@D)/source -trimpath -buildvcs=false -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' \
 		-o $(CURDIR)/$@ ./cmd/rendezvous
 
-# Tests are compiled and linked like the product, static and with libdqlite.
-rendezvous_test = $(call rendezvous_env,$(rendezvous_host)) go test -trimpath -vet=off -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)'
+# Tests are compiled and linked like the product, static and with libdqlite. They make network namespaces, as root.
+rendezvous_test = $(call rendezvous_env,$(rendezvous_host)) go test -trimpath -vet=off -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' \
+	$(if $(filter-out 0,$(shell id -u)),-exec sudo)
 test-rendezvous test-race: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp $(RENDEZVOUS_RELEASED) | go rendezvous-test-deps
 
 # The clusters of these tests mostly wait, so more of them run at once than there are cores.

@@ -10,4 +10,6 @@ if [ ! -e .git ] || ! command -v git >/dev/null; then exit 0; fi
 clone() { git -c safe.directory="$PWD" "$@"; }
 
 changed=$(clone status --porcelain)
-clone log -1 --format="%H %cI %(describe:tags=true,match=v[0-9]*)${changed:+ +dirty}"
+commit=$(clone log -1 --format='%H %cI')
+tag=$(clone describe --tags --match 'v[0-9]*' 2>/dev/null) || tag= # git before 2.35 has no format for this
+echo "$commit $tag${changed:+ +dirty}"

@@ -13,6 +13,7 @@ if [ ${#missing[@]} -eq 0 ]; then
   echo "test-deps: nothing to install, all $# packages are there"
   exit 0
 fi
+"$(dirname "$0")"/../../mk/system.sh
 echo "test-deps: installing ${missing[*]} with apt-get"
 as_root=()
 [ "$(id -u)" -eq 0 ] || as_root=(sudo)
