@@ -1,5 +1,5 @@
 // Package download fetches files, and keeps those that a digest has checked. A kept file is named by its digest, and is
-// never changed or removed, because disks of virtual machines rest on it. It must not know what the files are for.
+// never changed, because disks of virtual machines rest on it. It must not know what the files are for.
 package download
 
 import (
@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -32,8 +33,11 @@ const (
 	maxFile  = 256 << 30
 )
 
-// tries is how often one call takes up a download that broke off.
+// tries is how often one call takes up a download that broke off, and gets no further.
 const tries = 10
+
+// pauseStep is what each of these tries waits longer than the one before. Tests shorten it.
+var pauseStep = 2 * time.Second
 
 // Cache is a folder of downloads. Several goroutines and processes may use it at once.
 type Cache struct {
@@ -46,6 +50,9 @@ type Cache struct {
 	// Progress is told bytes; all is 0 if it is not known. It may be nil, and so may Notice.
 	Progress func(name string, done, all int64)
 	Notice   func(text string)
+
+	mu   sync.Mutex
+	lock *flock.Flock
 }
 
 // UsualFolder returns the folder of the user's downloads.
@@ -63,7 +70,7 @@ func UsualFolder() (string, error) {
 // Index returns a small file that changes, such as a list of checksums. If its server does not answer, Index says so
 // and returns the last copy.
 func (c *Cache) Index(ctx context.Context, address string) ([]byte, error) {
-	kept := filepath.Join(c.Folder, "indexes", fmt.Sprintf("%x", sha256.Sum256([]byte(address))))
+	kept := c.indexPath(address)
 	data, err := c.index(ctx, address)
 	if err == nil {
 		return data, durable.Replace(kept, data)
@@ -75,6 +82,12 @@ func (c *Cache) Index(ctx context.Context, address string) ([]byte, error) {
 	}
 	return nil, fmt.Errorf("cannot fetch %s: %w", Shown(address), err)
 }
+
+func (c *Cache) indexPath(address string) string {
+	return filepath.Join(c.Folder, "indexes", keyOf(address))
+}
+
+func keyOf(text string) string { return fmt.Sprintf("%x", sha256.Sum256([]byte(text))) }
 
 func (c *Cache) index(ctx context.Context, address string) ([]byte, error) {
 	body, _, _, err := c.open(ctx, Request{URL: address})
@@ -98,10 +111,7 @@ func (c *Cache) File(ctx context.Context, address, digest string) (string, error
 	}
 	path, err := c.keep(ctx, digest, Name(address), func(part *os.File) error {
 		for try := 1; ; try++ {
-			resumed, err := c.fetch(ctx, part, address)
-			if errors.As(err, new(broken)) && try < tries && ctx.Err() == nil {
-				continue
-			}
+			resumed, err := c.fetchPatiently(ctx, part, address)
 			if err != nil {
 				return err
 			}
@@ -121,6 +131,35 @@ func (c *Cache) File(ctx context.Context, address, digest string) (string, error
 		return "", fmt.Errorf("cannot fetch %s: %w", Shown(address), err)
 	}
 	return path, nil
+}
+
+// fetchPatiently is fetch, which outlasts an outage once the download has begun. Without any network it fails at once.
+func (c *Cache) fetchPatiently(ctx context.Context, part *os.File, address string) (resumed bool, err error) {
+	resumed, err = c.fetch(ctx, part, address)
+	if !errors.As(err, new(broken)) {
+		return resumed, err
+	}
+	var most int64
+	for try := 0; errors.As(err, new(broken)) || errors.Is(err, errNoAnswer); try++ {
+		if info, err := part.Stat(); err == nil && info.Size() >= most+1<<20 {
+			most = info.Size()
+			try = 0
+		}
+		if try == tries || ctx.Err() != nil {
+			return false, broken{err}
+		}
+		pause := time.Duration(try) * pauseStep
+		if pause > 0 {
+			c.notice("%s: %v; trying again in %s", Name(address), err, pause)
+		}
+		select {
+		case <-ctx.Done():
+			return false, ctx.Err()
+		case <-time.After(pause):
+		}
+		resumed, err = c.fetch(ctx, part, address)
+	}
+	return resumed, err
 }
 
 // fetch adds what a part lacks, and reports whether it kept bytes that were there.
@@ -200,6 +239,9 @@ func hashOf(digest string) hash.Hash {
 // keep returns the path of a kept file. If it is missing, fill completes its part, which an earlier call may have begun.
 // One caller at a time does that, and the file gets its name when it is whole and on the disk.
 func (c *Cache) keep(ctx context.Context, key, name string, fill func(part *os.File) error) (string, error) {
+	if err := c.hold(ctx); err != nil {
+		return "", err
+	}
 	path, partial := filepath.Join(c.Folder, "files", key), filepath.Join(c.Folder, "partial", key)
 	if _, err := os.Stat(path); !errors.Is(err, fs.ErrNotExist) {
 		return path, err
@@ -228,12 +270,22 @@ func (c *Cache) keep(ctx context.Context, key, name string, fill func(part *os.F
 	err = complete(part, fill)
 	err = errors.Join(err, part.Close())
 	if err == nil {
-		return path, durable.Rename(partial, path)
+		return path, publish(partial, path, name)
 	}
 	if info, errStat := os.Stat(partial); errStat == nil && info.Size() == 0 {
 		_ = os.Remove(partial) // it only takes no room
 	}
 	return "", err
+}
+
+// publish gives a whole part its name.
+func publish(partial, path, origin string) error {
+	if !strings.HasSuffix(path, unpackedEnding) {
+		if err := durable.Replace(filepath.Join(notesOf(path), originNote), []byte(origin)); err != nil {
+			return err
+		}
+	}
+	return durable.Rename(partial, path)
 }
 
 // complete fills a part, and leaves it read-only on the disk.

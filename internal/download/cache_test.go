@@ -161,10 +161,10 @@ func TestADownloadGoesOnAfterABreak(t *testing.T) {
 
 func TestTheNextRunGoesOn(t *testing.T) {
 	s := serve(t, func(n int, w http.ResponseWriter, r *http.Request) {
-		switch n {
-		case 0:
+		switch {
+		case n == 0:
 			cut(w, content[:1000])
-		case 1:
+		case n <= tries:
 			w.WriteHeader(http.StatusBadGateway)
 		default:
 			whole(n, w, r)
@@ -174,13 +174,13 @@ func TestTheNextRunGoesOn(t *testing.T) {
 	address := strings.Replace(s.URL, "//", "//user:test-password@", 1) + "/os.img"
 	_, err := cache.File(t.Context(), address, sum256(content))
 	fails(t, err, "//user:xxxxx@")
-	fails(t, err, "502 Bad Gateway")
+	fails(t, err, "502 Bad Gateway; the next run goes on from there")
 	if kept := cache.has("files/*"); len(kept) > 0 {
 		t.Errorf("a part is kept as a file: %q", kept)
 	}
 	path, err := cache.File(t.Context(), address, sum256(content))
 	isFile(t, path, err, content)
-	s.wasAsked(t, "", "bytes=1000-", "bytes=1000-")
+	s.wasAsked(t, append([]string{""}, slices.Repeat([]string{"bytes=1000-"}, tries+1)...)...)
 }
 
 func TestARunThatWasKilledWithAWholePart(t *testing.T) {

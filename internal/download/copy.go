@@ -28,7 +28,11 @@ func (c *Cache) Own(ctx context.Context, name string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return c.keep(ctx, digest, short, func(part *os.File) error {
+	origin, err := filepath.Abs(name)
+	if err != nil {
+		return "", err
+	}
+	return c.keep(ctx, digest, origin, func(part *os.File) error {
 		if err := writeFrom(part, 0, c.counted(ctx, file, "copying "+short, 0, size)); err != nil {
 			return discard(part, err)
 		}
@@ -65,7 +69,7 @@ func (c *Cache) Unpacked(ctx context.Context, path string) (string, error) {
 		if !bytes.HasPrefix(head, []byte(packer.magic)) {
 			continue
 		}
-		return c.keep(ctx, filepath.Base(path)+".unpacked", "an unpacked file", func(part *os.File) error {
+		return c.keep(ctx, filepath.Base(path)+unpackedEnding, "an unpacked file", func(part *os.File) error {
 			unpacked, err := packer.open(bufio.NewReaderSize(c.counted(ctx, file, "unpacking", 0, size), 1<<20))
 			if err != nil {
 				return discard(part, fmt.Errorf("cannot unpack it: %w", err))

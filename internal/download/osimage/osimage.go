@@ -64,7 +64,7 @@ func official(ctx context.Context, cache *download.Cache, p *profiles.Profile, a
 		return "", "", fmt.Errorf("the profile names no image that can be fetched for %s: get the system's cloud image, "+
 			"and name it with -image FILE", architecture)
 	}
-	if path, name, err = Fetch(ctx, cache, source); err != nil && ctx.Err() == nil {
+	if path, name, err = fetch(ctx, cache.GetOrLast, source); err != nil && ctx.Err() == nil {
 		err = fmt.Errorf("%w; -image FILE takes an image that you have", err)
 	}
 	return path, name, err
@@ -72,10 +72,16 @@ func official(ctx context.Context, cache *download.Cache, p *profiles.Profile, a
 
 // Fetch returns the path of a file that a profile names, as it is published, and its name.
 func Fetch(ctx context.Context, cache *download.Cache, s profiles.ImageSource) (path, name string, err error) {
+	return fetch(ctx, cache.Get, s)
+}
+
+type getter func(context.Context, download.Source) (path, name string, err error)
+
+func fetch(ctx context.Context, get getter, s profiles.ImageSource) (path, name string, err error) {
 	if s.Checksums.V == "" && s.SHA256.V == "" {
 		return "", "", fmt.Errorf("nothing could check %s: write checksums or sha256 at %s of the profile", download.Shown(s.URL.V), s.Path)
 	}
-	return cache.Get(ctx, download.Source{URL: s.URL.V, Checksums: s.Checksums.V, SHA256: s.SHA256.V})
+	return get(ctx, download.Source{URL: s.URL.V, Checksums: s.Checksums.V, SHA256: s.SHA256.V})
 }
 
 // Places in the header of qcow2.
@@ -87,6 +93,19 @@ const (
 
 // otherFormats are known by their first bytes.
 var otherFormats = map[string]string{"KDMV": "VMDK", "# Disk DescriptorFile": "VMDK", "vhdxfile": "VHDX", "conectix": "VHD", "<<< ": "VDI"}
+
+// IsImage reports whether a file is a disk that Get would return. A kernel for PCs begins with a boot sector too.
+func IsImage(path string) bool {
+	const atKernelMark = 0x202
+	file, err := os.Open(path)
+	if err != nil {
+		return false
+	}
+	defer func() { _ = file.Close() }()
+	mark := make([]byte, 4)
+	_, _ = file.ReadAt(mark, atKernelMark) // a shorter file has none
+	return string(mark) != "HdrS" && (&Image{Path: path}).inspect("") == nil
+}
 
 // inspect finds format and size. convert is the command that makes a usable image of one that is not.
 func (i *Image) inspect(convert string) error {
