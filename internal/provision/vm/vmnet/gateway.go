@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/containers/gvisor-tap-vsock/pkg/services/dhcp"
 	"github.com/containers/gvisor-tap-vsock/pkg/services/forwarder"
@@ -51,6 +52,8 @@ type Config struct {
 	// Forwards passes TCP connections on to the first target that takes them. The host listens at a key on 127.0.0.1,
 	// and the gateway at any other.
 	Forwards map[netip.AddrPort][]netip.AddrPort
+	// Relays pass a guest's TCP connections on to another HOST:PORT, which may be on the host's loopback.
+	Relays map[netip.AddrPort]string `json:",omitempty"`
 	// Files are the host's files that the gateway serves at FilePort, by the URL's path.
 	Files map[string]string
 }
@@ -62,6 +65,9 @@ type Network struct {
 	link     *tap.LinkEndpoint
 	stack    *stack.Stack
 	pool     *tap.IPPool
+	// resolver and dialHost are the host's network.
+	resolver *net.Resolver
+	dialHost func(network, address string, timeout time.Duration) (net.Conn, error)
 
 	mu        sync.Mutex
 	config    Config
@@ -73,7 +79,8 @@ type Network struct {
 // New starts a network. It forwards no port until Apply is called.
 func New(subnet netip.Prefix, gateway netip.Addr) (n *Network, err error) {
 	n = &Network{ethernet: ethernet{ports: map[port]bool{}, learned: map[mac]port{}}, config: Config{Subnet: subnet, Gateway: gateway},
-		announced: map[netip.Addr]bool{}, serving: map[netip.Addr]bool{}, listeners: map[netip.AddrPort]net.Listener{}}
+		announced: map[netip.Addr]bool{}, serving: map[netip.Addr]bool{}, listeners: map[netip.AddrPort]net.Listener{},
+		resolver: net.DefaultResolver, dialHost: net.DialTimeout}
 	ownMAC := net.HardwareAddr(gatewayMAC[:]).String()
 	if n.link, err = tap.NewLinkEndpoint(false, mtu, ownMAC, gateway.String(), nil); err != nil {
 		return nil, err
@@ -94,7 +101,7 @@ func New(subnet netip.Prefix, gateway netip.Addr) (n *Network, err error) {
 		}
 	}
 	n.stack.SetRouteTable([]tcpip.Route{{Destination: header.IPv4EmptySubnet, NIC: nic}})
-	n.stack.SetTransportProtocolHandler(tcp.ProtocolNumber, forwarder.TCP(n.stack, nil, new(sync.Mutex), false).HandlePacket)
+	n.stack.SetTransportProtocolHandler(tcp.ProtocolNumber, tcp.NewForwarder(n.stack, 0, mostPending, n.connectOutside).HandlePacket)
 	n.stack.SetTransportProtocolHandler(udp.ProtocolNumber, forwarder.UDP(n.stack, nil, new(sync.Mutex), false).HandlePacket)
 	n.own = n.ethernet.plug(n.receive)
 

@@ -8,10 +8,8 @@ import (
 	"net/http"
 	"net/netip"
 	"slices"
-	"strings"
 	"time"
 
-	"github.com/containers/gvisor-tap-vsock/pkg/services/dns"
 	"github.com/inetaf/tcpproxy"
 	"gvisor.dev/gvisor/pkg/tcpip/adapters/gonet"
 	"gvisor.dev/gvisor/pkg/tcpip/network/ipv4"
@@ -47,35 +45,6 @@ func (n *Network) current() Config {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.config
-}
-
-// resolver is the host's, with the network's own names.
-type resolver struct {
-	*net.Resolver
-	network *Network
-}
-
-func (r resolver) LookupIPAddr(ctx context.Context, name string) ([]net.IPAddr, error) {
-	if address, known := r.network.current().Names[strings.ToLower(strings.TrimSuffix(name, "."))]; known {
-		return []net.IPAddr{{IP: address.AsSlice()}}, nil
-	}
-	return r.Resolver.LookupIPAddr(ctx, name)
-}
-
-func (n *Network) serveDNS(address netip.Addr) error {
-	at := netip.AddrPortFrom(address, 53)
-	packets, errUDP := n.listenUDP(at)
-	streams, errTCP := n.listenTCP(at)
-	if err := errors.Join(errUDP, errTCP); err != nil {
-		return err
-	}
-	server, err := dns.NewWithUpstreamResolver(packets, streams, nil, resolver{net.DefaultResolver, n})
-	if err != nil {
-		return err
-	}
-	background(server.Serve)
-	background(server.ServeTCP)
-	return nil
 }
 
 // serveTime answers NTP with the host's clock (RFC 5905).

@@ -1,0 +1,44 @@
+package vmnet
+
+import (
+	"cmp"
+	"context"
+	"net"
+	"net/netip"
+	"time"
+
+	"github.com/inetaf/tcpproxy"
+	"gvisor.dev/gvisor/pkg/tcpip/adapters/gonet"
+	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
+	"gvisor.dev/gvisor/pkg/waiter"
+
+	"muster/internal/base/fault"
+)
+
+// Limits for connections that no server has answered yet. gvisor-tap-vsock 0.8.9 allows ten and has no timeout, so
+// there a few servers behind a VPN that is off would stop all other connections.
+const (
+	mostPending = 2048
+	outsideDial = 30 * time.Second
+)
+
+// connectOutside makes a guest's TCP connection one of this process. Only what isOutside lets through comes here.
+func (n *Network) connectOutside(request *tcp.ForwarderRequest) {
+	defer fault.Catch()
+	id := request.ID()
+	to := netip.AddrPortFrom(netip.AddrFrom4(id.LocalAddress.As4()), id.LocalPort)
+	server, err := n.dialHost("tcp", cmp.Or(n.current().Relays[to], to.String()), outsideDial)
+	if err != nil {
+		request.Complete(true)
+		return
+	}
+	defer server.Close()
+	var queue waiter.Queue
+	guest, failure := request.CreateEndpoint(&queue)
+	request.Complete(false)
+	if failure != nil { // the guest has given up
+		return
+	}
+	proxy := tcpproxy.DialProxy{DialContext: func(context.Context, string, string) (net.Conn, error) { return server, nil }}
+	proxy.HandleConn(gonet.NewTCPConn(&queue, guest))
+}
