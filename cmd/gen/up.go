@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
-	"runtime"
 	"strings"
 	"syscall"
 
@@ -73,7 +72,7 @@ config of its first start. -memory, -cpus and -forward are remembered. Sizes can
   gen up -memory 4G,worker=8G -cpus k8s-node1=4
   gen up -forward 8080:30080,8443:k8s-node1:443
 
-Disks and boot configs are in $MUSTER_STATE, else in ~/.local/state/muster.
+Disks and boot configs are in $MUSTER_STATE, else in ~/.local/state/muster. gen clusters shows what they take.
 
 Exit codes: 0 good, 1 the spec has problems or cannot run here, 2 wrong usage, 3 anything else.`,
 		Args:              noArguments,
@@ -86,6 +85,14 @@ Exit codes: 0 good, 1 the spec has problems or cannot run here, 2 wrong usage, 3
 			defer stop()
 			context.AfterFunc(ctx, stop)
 			o.target.chosen = local.Virtual
+			cache, errCache := o.downloads() // machines that exist need none
+			defer cache.Close()
+			flags.Start.Image = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
+				if errCache != nil {
+					return osimage.Image{}, errCache
+				}
+				return osimage.Get(ctx, cache, p, architecture, own)
+			}
 			ready, err := local.Up(ctx, o.upConfig(flags.Config, c.Flags().Changed("timeout")))
 			o.bar.clear()
 			if err != nil && ctx.Err() != nil {
@@ -95,8 +102,7 @@ Exit codes: 0 good, 1 the spec has problems or cannot run here, 2 wrong usage, 3
 			if err != nil {
 				return err
 			}
-			o.say(fmt.Sprintf("%s is Ready: %s. Try it:\n  %s get nodes", ready.Name, number(ready.Nodes, "node"),
-				kubectlFor(ready.Kubeconfig, ready.Saved)))
+			o.tellReady(ready)
 			return nil
 		},
 	}
@@ -114,8 +120,33 @@ Exit codes: 0 good, 1 the spec has problems or cannot run here, 2 wrong usage, 3
 		"PORT:ADDRESS:PORT or none")
 	c.Flags().BoolVar(&flags.RealStorage, "real-storage", false, "let new machines run backup.command and mount the spec's servers")
 	c.Flags().StringVar(&flags.Backup, "restore", "", "make the cluster from this backup, with new CAs")
+	c.Flags().BoolVar(&flags.NoHostProxy, "no-host-proxy", false, "do not pass HTTP_PROXY, HTTPS_PROXY and NO_PROXY on to new machines")
 	signerFlag(c, &flags.Signer)
 	return c
+}
+
+func (o *options) tellReady(ready local.Ready) {
+	text := fmt.Sprintf("%s is Ready: %s. Try it:\n", ready.Name, number(ready.Nodes, "node"))
+	if ready.KubectlNode != "" {
+		text += fmt.Sprintf("  %s -- %s get nodes\nOr on this computer, with a kubectl for %s:\n", o.command("ssh", ready.KubectlNode),
+			ready.Kubectl, ready.Version)
+	}
+	o.say(text + "  " + kubectlFor(ready.Kubeconfig, ready.Saved) + " get nodes")
+}
+
+// fitToHost gives the spec of a single machine this computer's architecture, because that spec is made for gen up.
+func (o *options) fitToHost(c *starter.Choices) {
+	native := *c
+	native.Architecture = "arm64"
+	if thisHost.Architecture != native.Architecture || c.Architecture != "" || c.Platform != "" || !native.HasPackages() {
+		return
+	}
+	if !c.Single {
+		o.say("the spec is for amd64; for gen up on this computer, write architecture: arm64 into it")
+		return
+	}
+	*c = native
+	o.say("the spec is for arm64, as this computer is; gen init -arch amd64 writes one for other machines")
 }
 
 // offerSpec finds the spec. If there is none, it offers on a terminal to write one.
@@ -131,9 +162,6 @@ func (o *options) offerSpec(c *cobra.Command) error {
 		return missing
 	}
 	choices := starter.Choices{Single: true}
-	if runtime.GOARCH == "arm64" {
-		choices.Architecture = runtime.GOARCH
-	}
 	if err := o.complete(&choices); err != nil {
 		return err
 	}
@@ -151,13 +179,6 @@ func (o *options) upConfig(config local.Config, timeoutNamed bool) local.Config 
 	config.Find = o.machinesNamed
 	config.Start.Host = thisHost
 	config.Start.Spec = o.specList() // it is only for messages
-	config.Start.Image = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
-		cache, err := o.downloads()
-		if err != nil {
-			return osimage.Image{}, err
-		}
-		return osimage.Get(ctx, cache, p, architecture, own)
-	}
 	config.Report = func(render func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
 		result, err := o.reported(render)
 		o.reportedOnce = true
@@ -305,7 +326,7 @@ func (o *options) ssh() *cobra.Command {
 options, and then a command. The exit code is that of ssh.
 
   gen ssh k8s-node1
-  gen ssh k8s-master -- -i ~/.ssh/other sudo crictl ps`,
+  gen ssh k8s-master -- -i ~/.ssh/other sudo journalctl -u kubelet`,
 		Args: arguments(1, 1<<20, "a node"),
 	}, func(machines *vm.Cluster, args []string) error { return machines.SSH(args[0], args[1:]) })
 }

@@ -10,6 +10,7 @@ import (
 
 	"muster/internal/base/durable"
 	"muster/internal/base/problem"
+	"muster/internal/download"
 )
 
 // UsualPatience is how long machines may take to shut down. systemd waits 90 seconds for a service that does not end.
@@ -86,12 +87,16 @@ func (c *Cluster) delete(name string) error {
 			return err
 		}
 	}
+	image, _ := os.Readlink(c.file(name, imageFile)) // empty for a hard link
 	trash := c.path(machinesFolder, unfinished)
 	if err := os.RemoveAll(trash); err != nil {
 		return err
 	}
 	if err := os.Rename(c.path(machinesFolder, name), trash); err != nil {
 		return err
+	}
+	if image != "" {
+		download.ForgetLink(image, c.file(name, imageFile))
 	}
 	return os.RemoveAll(trash)
 }
@@ -102,6 +107,9 @@ func (c *Cluster) shutDown(ctx context.Context, nodes []string, patience time.Du
 		c.Say("shutting down " + problem.Names(on))
 		for begin, pressed := time.Now(), (time.Time{}); len(on) > 0 && time.Since(begin) < patience; on = c.running(on) {
 			if time.Since(pressed) > pressEvery {
+				if err := c.resume(on); err != nil {
+					return c.keptOn(on, err)
+				}
 				for _, name := range on {
 					_ = order(c.file(name, qmpSocket), "system_powerdown") // it is pressed again
 				}
@@ -112,6 +120,9 @@ func (c *Cluster) shutDown(ctx context.Context, nodes []string, patience time.Du
 				return ctx.Err()
 			}
 		}
+		if i := slices.IndexFunc(on, c.isPaused); i >= 0 {
+			return c.keptOn(on, c.whyPaused(on[i]))
+		}
 		if len(on) > 0 {
 			c.Say(fmt.Sprintf("cutting the power of %s after %s", problem.Names(on), patience))
 		}
@@ -120,4 +131,9 @@ func (c *Cluster) shutDown(ctx context.Context, nodes []string, patience time.Du
 		err = errors.Join(err, stop(c.file(name, ""), qmpSocket, consoleSocket))
 	}
 	return err
+}
+
+func (c *Cluster) keptOn(nodes []string, paused error) error {
+	return fmt.Errorf("%w\nIt stays on, because its last writes are not on the disk. %s cuts the power, and loses them", paused,
+		c.Command(append([]string{"down", "-timeout", "0"}, nodes...)...))
 }

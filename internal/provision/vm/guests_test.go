@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -137,6 +138,36 @@ func TestGuestsGetIgnitionConfigsAndNICNames(t *testing.T) {
 			says(t, d.down(Stop{Patience: UsualPatience}), "^shutting down cp\n$")
 		})
 	}
+}
+
+func TestGuestOnALaptop(t *testing.T) {
+	d, w := withGuests(t), wish(t, static, cp)
+	freeSpace = availableBytes
+	t.Setenv(StateVariable, "small")
+	d.Cluster = d.find("k8s")
+	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "proxy for ", r.Host) }))
+	defer proxy.Close()
+	setProxy(t, "HTTP_PROXY="+proxy.URL)
+	d.start.Proxy = PassProxyOn(w.cluster)
+	d.boot(w)
+	d.in("cp", "http_proxy="+w.cluster.Spec.System.Proxy.HTTP.V+" wget -qO- http://packages.test/", "^proxy for packages.test$")
+	d.in("cp", "nslookup -type=a packages.test.", "SERVFAIL")
+	d.in("cp", "cat >/run/clock <<'END'\n"+clockScript+"END\nsetsid sh /run/clock >/run/set 2>&1 </dev/null & sleep 5", "^$")
+
+	says(t, os.WriteFile("small/filler", make([]byte, 160<<20), 0o600), "no space left")
+	d.in("cp", "setsid sh -c 'sleep 2; cp /bin/dropbear /disk/copy; touch /run/copied' >/dev/null 2>&1 </dev/null &", "^$")
+	if !eventually(func() bool { return d.isPaused("cp") }) {
+		t.Fatal("the full disk is not noticed")
+	}
+	says(t, d.up(w), "error: cp is paused")
+	says(t, fmt.Sprint(d.Down(t.Context(), Stop{Patience: UsualPatience})), "It stays on")
+	says(t, fmt.Sprint(List()), "cp paused")
+	time.Sleep(15 * time.Second) // its clock stands still, as while the host sleeps
+	must(t, os.Remove("small/filler"))
+	says(t, d.mustUp(w), "goes on now")
+	d.in("cp", "until [ -e /run/copied ]; do sleep 1; done; echo 3 >/proc/sys/vm/drop_caches; cmp /bin/dropbear /disk/copy", "^$")
+	d.in("cp", "sleep 4; cat /run/set", "^[^\n]*UTC[^\n]*\n$")
+	d.in("cp", fmt.Sprintf("[ $(date +%%s) -gt %d ] && echo in time", time.Now().Unix()-5), "in time")
 }
 
 func TestGuestOfArm64(t *testing.T) {

@@ -51,6 +51,10 @@ func (h Host) emulator(ctx context.Context, architecture string) (e emulator, er
 	if e.binary, err = exec.LookPath(architectures[architecture].binary); err != nil && architecture == h.Architecture {
 		e.binary, err = exec.LookPath(filepath.Join(h.Root, "usr/libexec/qemu-kvm")) // Enterprise Linux has no other
 	}
+	if err != nil && architecture != h.Architecture {
+		return e, fmt.Errorf("the spec is for %s, and this computer is %s: write architecture: %[2]s into the spec. To emulate %[1]s, "+
+			"which is many times slower, run %[3]s", architecture, h.Architecture, install)
+	}
 	if err != nil {
 		return e, fmt.Errorf("%s is not in PATH: run %s", architectures[architecture].binary, install)
 	}

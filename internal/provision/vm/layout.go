@@ -215,13 +215,15 @@ func (s *state) keepInside(address netip.Addr) bool {
 func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
 	k := w.cluster.Spec.Kubernetes
 	config := vmnet.Config{Subnet: c.state.Subnet, Gateway: c.state.Gateway, Leases: map[string]netip.Addr{}, Files: map[string]string{},
-		Forwards: map[netip.AddrPort][]netip.AddrPort{}, Names: map[string]netip.Addr{}, Inside: c.state.Inside}
+		Forwards: map[netip.AddrPort][]netip.AddrPort{}, Names: map[string]netip.Addr{}, Inside: c.state.Inside,
+		Relays: map[netip.AddrPort]string{}}
 	if c.state.Derived && !c.state.RealStorage { // machines of earlier releases go on with their mounts
 		config.Closed = storagePorts
 	}
 	addressOf := map[string]netip.Addr{}
 	for _, m := range machines {
 		addressOf[m.Name] = m.Address
+		maps.Copy(config.Relays, m.Proxy.Relays)
 		config.Leases[m.MAC] = m.Address
 		config.Servers = append(config.Servers, m.Servers...)
 		config.Forwards[c.local(sshPort+m.Name)] = []netip.AddrPort{netip.AddrPortFrom(m.Address, 22)}

@@ -41,6 +41,8 @@ func (c *Cluster) sshArguments(login string, more []string) ([]string, error) {
 		return nil, err
 	case c.Started(m.Name).IsZero() || !c.Reachable():
 		return nil, fmt.Errorf("%s is off, or has no network: %s starts it", m.Name, c.Command("up"))
+	case c.isPaused(m.Name):
+		return nil, c.whyPaused(m.Name)
 	case user == "":
 		return nil, fmt.Errorf("%s was made without a user who has an SSH key: add one under users in the spec and make the "+
 			"machine anew, or write USER@%[1]s", m.Name)
@@ -51,6 +53,22 @@ func (c *Cluster) sshArguments(login string, more []string) ([]string, error) {
 		"-o", "UserKnownHostsFile=" + known, "-o", "StrictHostKeyChecking=accept-new", "127.0.0.1"}, more...), nil
 }
 
+// Kubectl returns a control plane on which the user of SSH can run kubectl, and the command. Both may be empty.
+func (w *Wish) Kubectl() (node, command string) {
+	for _, n := range w.nodes {
+		command = "kubectl"
+		if folder := n.plan.Profile.Paths.Bin.V; strings.HasPrefix(folder, "/opt/") { // which only a login shell searches
+			command = folder + "/kubectl"
+		}
+		for _, u := range n.plan.Target.Users.Items {
+			if n.plan.Target.IsControlPlane() && u.Name.V == n.User && u.Kubeconfig.V {
+				return n.Name, command
+			}
+		}
+	}
+	return "", ""
+}
+
 // leave is Ctrl+], as in virsh and telnet.
 const leave = 0x1d
 
@@ -59,6 +77,9 @@ const leave = 0x1d
 func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
 	if err := c.exists(node); err != nil {
 		return err
+	}
+	if err := c.Paused(node); err != nil {
+		c.Say(err.Error())
 	}
 	if c.Started(node).IsZero() || !terminal.Shows(in) || !terminal.Shows(out) {
 		_, err := io.WriteString(out, c.shown(node, 16<<20))

@@ -114,16 +114,32 @@ func placeOf(name, architecture string) (bus []string, place string, possible bo
 
 // order gives commands to the QEMU at a QMP socket. Without any it only makes sure that QEMU has set its machine up.
 func order(socket string, commands ...string) error {
+	_, err := ask(socket, commands...)
+	return err
+}
+
+// runState returns QEMU's word for what a machine does, or "" if it does not answer.
+func runState(socket string) string {
+	var state struct{ Status string }
+	answer, err := ask(socket, "query-status")
+	if err != nil || json.Unmarshal(answer, &state) != nil {
+		return ""
+	}
+	return state.Status
+}
+
+// ask returns the answer to the last command.
+func ask(socket string, commands ...string) (last json.RawMessage, err error) {
 	monitor, err := net.DialTimeout("unix", socket, time.Second)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	defer monitor.Close()
 	_ = monitor.SetDeadline(time.Now().Add(5 * time.Second)) // a socket takes it
 	answers := json.NewDecoder(bufio.NewReader(monitor))
 	for _, command := range append([]string{"qmp_capabilities"}, commands...) {
 		if err := json.NewEncoder(monitor).Encode(map[string]string{"execute": command}); err != nil {
-			return err
+			return nil, err
 		}
 		var answer struct {
 			Return json.RawMessage
@@ -131,12 +147,13 @@ func order(socket string, commands ...string) error {
 		}
 		for answer.Return == nil { // the greeting and events come in between
 			if err := answers.Decode(&answer); err != nil {
-				return err
+				return nil, err
 			}
 			if answer.Error != nil {
-				return errors.New(answer.Error.Desc)
+				return nil, errors.New(answer.Error.Desc)
 			}
 		}
+		last = answer.Return
 	}
-	return nil
+	return last, nil
 }

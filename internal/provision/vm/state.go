@@ -78,6 +78,8 @@ type Machine struct {
 	Restored bool `json:",omitempty"`
 	// RealStorage is the storage that it shares with real machines.
 	RealStorage []string `json:",omitempty"`
+	// Proxy is the one that it got from the host.
+	Proxy Proxy `json:",omitzero"`
 	// User can log in with an SSH key. It may be empty.
 	User  string
 	Image osimage.Image
@@ -122,21 +124,28 @@ type Cluster struct {
 	state state
 }
 
+// StateFolder returns the folder that has a folder for each cluster.
+func StateFolder() (string, error) {
+	if root := os.Getenv(StateVariable); root != "" {
+		return filepath.Abs(root)
+	}
+	home, err := os.UserHomeDir()
+	if err != nil && os.Getenv("XDG_STATE_HOME") == "" {
+		return "", fmt.Errorf("you have no home folder: set %s to a folder for virtual machines", StateVariable)
+	}
+	return filepath.Abs(filepath.Join(cmp.Or(os.Getenv("XDG_STATE_HOME"), filepath.Join(home, ".local", "state")), "muster"))
+}
+
 // Find returns the cluster with a name. It reads nothing.
 func Find(name string) (*Cluster, error) {
-	root := os.Getenv(StateVariable)
-	if root == "" {
-		home, err := os.UserHomeDir()
-		if err != nil && os.Getenv("XDG_STATE_HOME") == "" {
-			return nil, fmt.Errorf("you have no home folder: set %s to a folder for virtual machines", StateVariable)
-		}
-		root = filepath.Join(cmp.Or(os.Getenv("XDG_STATE_HOME"), filepath.Join(home, ".local", "state")), "muster")
+	root, err := StateFolder()
+	if err != nil {
+		return nil, err
 	}
 	if !filepath.IsLocal(name) || strings.ContainsAny(name, `/\.`) {
 		return nil, fmt.Errorf("%q is no name of a cluster: write the metadata.name of its spec", name)
 	}
-	folder, err := filepath.Abs(filepath.Join(root, name))
-	return &Cluster{Name: name, Folder: folder}, err
+	return &Cluster{Name: name, Folder: filepath.Join(root, name)}, nil
 }
 
 func (c *Cluster) path(names ...string) string {
@@ -289,7 +298,7 @@ func (c *Cluster) local(purpose string) netip.AddrPort {
 func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 	for said := false; ctx.Err() == nil; time.Sleep(poll) {
 		if err := os.MkdirAll(c.Folder, 0o700); err != nil {
-			return nil, fmt.Errorf("%w: set %s to a folder that you may write", err, StateVariable)
+			return nil, fmt.Errorf("%w: set %s to a folder that you may write, on a disk with room", err, StateVariable)
 		}
 		folder, err := lockFile(c.Folder)
 		switch {

@@ -144,7 +144,8 @@ func noticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
 	}
 	for _, scope := range scopesOf(cluster) {
 		note("commands", len(scope.Commands.Before.Items)+len(scope.Commands.After.Items), scope.Commands.At)
-		note("units", len(scope.Units.Items), scope.Units.At)
+		units := slices.DeleteFunc(slices.Clone(scope.Units.Items), func(u spec.Unit) bool { return u.Name.V == clockUnit })
+		note("units", len(units), scope.Units.At)
 	}
 	note("manifests", len(cluster.Spec.Manifests.Items), cluster.Spec.Manifests.At)
 	note("charts", len(cluster.Spec.Charts.Items), cluster.Spec.Charts.At)

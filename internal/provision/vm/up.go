@@ -18,6 +18,7 @@ import (
 
 	"muster/internal/base/durable"
 	"muster/internal/base/problem"
+	"muster/internal/download"
 	"muster/internal/download/osimage"
 	"muster/internal/provision/vm/vmnet"
 	"muster/internal/spec"
@@ -49,6 +50,8 @@ type Start struct {
 	SharedSecrets bool
 	// RealStorage opens the ports of storage servers for good.
 	RealStorage bool
+	// Proxy is what PassProxyOn has written into the boot configs.
+	Proxy Proxy
 	// RealAddresses are those of real machines, which the spec may lack.
 	RealAddresses []netip.Addr
 	// Restoring is set while a restore is not finished. Only control planes are made and started then.
@@ -72,9 +75,9 @@ type starting struct {
 	// machines are all that exist or are about to. fresh are to be made, and off are to be started, the fresh ones
 	// too.
 	machines, fresh, off []*Machine
-	// stranded are the names of machines that run, and have lost their network.
-	stranded  []string
-	emulators map[string]emulator
+	// on are the names of machines that run. They are stranded if they have lost their network.
+	on, stranded []string
+	emulators    map[string]emulator
 }
 
 // Up makes and starts what is missing of a cluster, and does not wait for it. It checks everything before it fetches,
@@ -102,7 +105,15 @@ func (s *starting) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := s.resume(s.on); err != nil {
+		return err
+	}
+	s.tellProxy()
+	s.warnOfSpace()
 	if err := s.fetchImages(ctx); err != nil {
+		return err
+	}
+	if err := s.checkSpace(); err != nil { // the images may have taken it
 		return err
 	}
 	if err := durable.WriteJSON(s.path(clusterFile), s.state); err != nil {
@@ -218,8 +229,9 @@ func (s *starting) compare() error {
 	if err != nil {
 		return err
 	}
+	s.on = s.running(names)
 	if !s.Reachable() {
-		s.stranded = s.running(names)
+		s.stranded = s.on
 	}
 	var changed []string
 	for _, name := range names {
@@ -250,6 +262,7 @@ func (s *starting) compare() error {
 		if i >= 0 {
 			m = s.machines[i]
 		} else {
+			m.Proxy = s.Proxy
 			m.CPUs = usualCPUs
 			m.Memory = workerMemory
 			if m.Role == spec.ControlPlane {
@@ -304,7 +317,7 @@ func (s *starting) checkHost(ctx context.Context) (err error) {
 		return fmt.Errorf("the machines need %s of memory, and this computer has %s for them: end other programs, take nodes out of the "+
 			"spec, or write -memory control-plane=2G,worker=1G", mebibytes(needed), mebibytes(free))
 	}
-	return nil
+	return s.checkSpace()
 }
 
 // fetchImages gives each new machine its image. Without OwnImage that is the image of another machine of its kind.
@@ -357,7 +370,8 @@ func (s *starting) create(ctx context.Context, m *Machine) error {
 	if err := errors.Join(err, os.RemoveAll(in("")), durable.WriteJSON(in(machineFile), m)); err != nil {
 		return err
 	}
-	if os.Link(image, in(imageFile)) != nil { // with a hard link the disk outlives the cache
+	if hardLink(image, in(imageFile)) != nil { // with a hard link the disk outlives the cache
+		s.noteLink(m.Name, image)
 		err = os.Symlink(image, in(imageFile))
 	}
 	config := s.wish.node(m.Name).bootConfig
@@ -390,12 +404,26 @@ func (s *starting) create(ctx context.Context, m *Machine) error {
 	return durable.Rename(in(""), s.file(m.Name, ""))
 }
 
+// hardLink is replaced by tests, which have one file system.
+var hardLink = os.Link
+
+// noteLink tells the cache that a machine has a symbolic link to an image.
+func (s *starting) noteLink(node, image string) {
+	if err := download.NoteLink(image, s.file(node, imageFile)); err != nil {
+		s.Say(fmt.Sprintf("warning: the cache cannot note that %s needs its image (%v): run gen prune only with this %s", node, err,
+			StateVariable))
+	}
+}
+
 // boot starts QEMU, and returns when the machine is on.
 func (s *starting) boot(m *Machine) error {
 	folder, log := s.file(m.Name, ""), s.file(m.Name, consoleLog)
 	if _, err := os.Stat(s.file(m.Name, imageFile)); err != nil {
 		return fmt.Errorf("the disk of %s rests on %s, which is gone: put it back, or delete the machine with %s", m.Name, m.Image.Path,
 			s.Command("down", "-delete", m.Name))
+	}
+	if image, err := os.Readlink(s.file(m.Name, imageFile)); err == nil && !slices.Contains(s.fresh, m) {
+		s.noteLink(m.Name, image) // an earlier release may have made it, or it may have moved
 	}
 	_ = os.Rename(log, log+".1") // a new machine has none
 	if err := errors.Join(stop(folder, qmpSocket, consoleSocket), os.WriteFile(log, nil, 0o600)); err != nil {

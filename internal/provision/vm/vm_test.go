@@ -92,6 +92,7 @@ func newDesk(t *testing.T) *desk {
 	t.Cleanup(func() { must(t, os.RemoveAll(root)) })
 	t.Setenv(StateVariable, filepath.Join(root, "state"))
 	d := &desk{t: t, start: Start{Host: Host{"linux", "amd64", root, 8}, Secrets: "ours", Spec: "/k8s/cluster.yaml"}}
+	setFreeSpace(t, 1<<40)
 	d.start.Store = func(string) error { return nil }
 	d.write("cache/image", "an image")
 	d.start.Image = func(context.Context, *profiles.Profile, string, string) (osimage.Image, error) {

@@ -24,13 +24,16 @@ const variable = "QEMUTEST"
 // Starts is the file in a machine's folder to which the stand-in adds a line with its arguments at each start.
 const Starts = "starts"
 
+// Paused is a file that a test puts into a machine's folder. The machine then acts as on a full disk, until it gets cont.
+const Paused = "paused"
+
 // QEMU says how the stand-in behaves.
 type QEMU struct {
 	// Version is 7.2.0 if it is empty.
 	Version string
 	// Failure is printed in place of a start.
 	Failure string
-	// Deaf ignores the power button.
+	// Deaf ignores the power button, and cont.
 	Deaf bool
 	// Console is what each machine shows. It echoes what is typed.
 	Console string
@@ -134,8 +137,17 @@ func (q QEMU) run(args []string) {
 			if commands.Decode(&command) != nil {
 				break
 			}
+			_, err := os.Stat(Paused)
+			paused := err == nil
+			if paused && command.Execute == "query-status" {
+				fmt.Fprintln(client, `{"return": {"status": "io-error", "running": false}}`)
+				continue
+			}
+			if paused && command.Execute == "cont" && !q.Deaf {
+				must(os.Remove(Paused))
+			}
 			fmt.Fprintln(client, `{"event": "NIC_RX_FILTER_CHANGED"}`+"\n"+`{"return": {}}`)
-			if command.Execute == "system_powerdown" && !q.Deaf {
+			if command.Execute == "system_powerdown" && !q.Deaf && !paused {
 				must(os.WriteFile("console.log", []byte("reboot: Power down\n"), 0o600))
 				return
 			}

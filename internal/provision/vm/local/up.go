@@ -24,6 +24,8 @@ type Config struct {
 	// RealStorage keeps backup.command and network mounts in the boot configs of new machines, and lets all machines
 	// reach storage servers.
 	RealStorage bool
+	// NoHostProxy keeps the proxy of the environment from new machines.
+	NoHostProxy bool
 	// Backup is a file from which the cluster is made, or empty. Signer is as for operate.Cluster.OpenBackup.
 	Backup, Signer string
 	// Options say how messages name commands.
@@ -46,6 +48,8 @@ type Ready struct {
 	// Kubeconfig is the file, and Saved its entry for the cluster.
 	Kubeconfig string
 	Saved      kubeconfig.Saved
+	// Version is that of Kubernetes. Kubectl works by SSH on KubectlNode, unless that is empty.
+	Version, KubectlNode, Kubectl string
 }
 
 // run is one call of Up.
@@ -97,6 +101,8 @@ func Up(ctx context.Context, config Config) (Ready, error) {
 			r.machines.Command("down"))
 	}
 	ready := Ready{Name: r.machines.Name, Nodes: len(r.cluster.Spec.Nodes.Items), Kubeconfig: r.machines.Kubeconfig()}
+	ready.Version = r.cluster.Spec.Kubernetes.Version.V
+	ready.KubectlNode, ready.Kubectl = ordinary.wish.Kubectl()
 	merge := errors.Is(kubeconfig.Check(ready.Kubeconfig, entry.Name, false), kubeconfig.ErrOthers)
 	ready.Saved, err = kubeconfig.Save(ready.Kubeconfig, entry, merge)
 	return ready, err
@@ -121,6 +127,10 @@ func (r *run) render(ctx context.Context, mark *backup.Mark) (made rendering, er
 
 func (r *run) edit(cluster *spec.Cluster, problems *problem.List) {
 	r.cluster = cluster
+	vm.FollowHostClock(cluster)
+	if !r.NoHostProxy {
+		r.Start.Proxy = vm.PassProxyOn(cluster)
+	}
 	if !r.RealStorage {
 		vm.LeaveOutStorage(cluster, problems)
 	}

@@ -10,9 +10,11 @@ shift
 work=$(mktemp -d) # nobody may not be able to read the clone
 trap 'rm -rf "$work"' EXIT
 cp --sparse=always "$from"/{vm.test,*.img} "$work"
+mkdir "$work/small" # a disk that a test fills
 chown -R nobody "$work"
 cd "$work"
 # With a namespace of processes, no guest outlives a test that fails.
 unshare --net --pid --mount-proc --fork --kill-child sh -c 'ip link set lo up &&
   ip address add 198.51.100.7/32 dev lo && ip address add 192.0.2.7/32 dev lo &&
+  mount -t tmpfs -o size=160m tmpfs small &&
   setpriv --reuid=nobody --regid=nogroup --clear-groups ./vm.test -test.v -test.timeout 30m -test.run ^TestGuest "$@"; exit' sh "$@"

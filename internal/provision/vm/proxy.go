@@ -1,0 +1,129 @@
+package vm
+
+import (
+	"cmp"
+	"fmt"
+	"net"
+	"net/netip"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+
+	"muster/internal/spec"
+)
+
+// relayAddress is where machines reach a proxy that listens on the host's loopback. No network uses it (RFC 6890).
+var relayAddress = netip.AddrFrom4([4]byte{192, 0, 0, 254})
+
+// Proxy is the host's HTTP proxy, as machines get it. It has no password.
+type Proxy struct {
+	// Servers are HOST:PORT on the host's side.
+	Servers []string `json:",omitempty"`
+	// Relays lead from relayAddress to those on its loopback.
+	Relays map[netip.AddrPort]string `json:",omitempty"`
+
+	warnings []string
+}
+
+func proxyVariable(name string) string {
+	return strings.TrimSpace(cmp.Or(os.Getenv(name), os.Getenv(strings.ToLower(name))))
+}
+
+// PassProxyOn writes the proxy of the environment into a spec that names none.
+func PassProxyOn(cluster *spec.Cluster) Proxy {
+	named := func(m *spec.Machine) bool { return m.System.Proxy.HTTP.Set || m.System.Proxy.HTTPS.Set }
+	direct := strings.Fields(strings.ReplaceAll(proxyVariable("NO_PROXY"), ",", " "))
+	if slices.ContainsFunc(scopesOf(cluster), named) || slices.Contains(direct, "*") {
+		return Proxy{}
+	}
+	p := Proxy{Relays: map[netip.AddrPort]string{}}
+	to := &cluster.Spec.System.Proxy
+	p.take("HTTP_PROXY", &to.HTTP)
+	p.take("HTTPS_PROXY", &to.HTTPS)
+	if len(p.Servers) == 0 {
+		return p
+	}
+	for _, entry := range append(direct, leasedNetworks(cluster)...) {
+		if spec.Forms["pastProxy"].Mistake(entry) != "" {
+			p.warnings = append(p.warnings, fmt.Sprintf("%q of NO_PROXY, which is no name, IP address or network", entry))
+			continue
+		}
+		to.No.Items = append(to.No.Items, valueOf(entry))
+		to.No.Set = true
+	}
+	return p
+}
+
+func (p *Proxy) take(variable string, to *spec.Value[string]) {
+	text := proxyVariable(variable)
+	if text == "" {
+		return
+	}
+	if !strings.Contains(text, "://") { // as curl and Go read it
+		text = "http://" + text
+	}
+	u, err := url.Parse(text)
+	if err != nil || spec.Forms["proxyURL"].Mistake(text) != "" {
+		p.warnings = append(p.warnings, variable+": write it like http://proxy.example.com:3128, or with https or socks5")
+		return
+	}
+	usualPorts := map[string]string{"http": "80", "https": "443", "socks5": "1080", "socks5h": "1080"}
+	port := cmp.Or(u.Port(), usualPorts[u.Scheme])
+	server := net.JoinHostPort(u.Hostname(), port)
+	address, _ := netip.ParseAddr(u.Hostname()) // or it is a name
+	if address.IsLoopback() || address.IsUnspecified() || strings.EqualFold(u.Hostname(), "localhost") {
+		relay, err := netip.ParseAddrPort(relayAddress.String() + ":" + port)
+		if err != nil || u.Scheme == "https" {
+			p.warnings = append(p.warnings, variable+": write a proxy on this computer like http://127.0.0.1:3128, or with socks5")
+			return
+		}
+		p.Relays[relay] = server
+		u.Host = relay.String()
+	}
+	p.Servers = slices.Compact(append(p.Servers, server))
+	*to = valueOf(u.String())
+}
+
+// leasedNetworks returns where nodes without an address will be, because API servers must reach them without the proxy.
+func leasedNetworks(cluster *spec.Cluster) []string {
+	if !slices.ContainsFunc(cluster.Spec.Nodes.Items, func(n spec.Node) bool { return !n.Address.Set }) {
+		return nil
+	}
+	w := Wish{cluster: cluster}
+	for _, t := range cluster.Targets()[:len(cluster.Spec.Nodes.Items)] {
+		if own, static := t.StaticAddress(); static {
+			return []string{own.Masked().String()}
+		}
+		n := wished{Machine: Machine{Address: t.Node.Address.V.Parsed}}
+		n.plan.Target = t
+		w.nodes = append(w.nodes, n)
+	}
+	return []string{w.subnetForDHCP().String()}
+}
+
+func (p Proxy) String() string {
+	if len(p.Servers) == 0 {
+		return "no proxy"
+	}
+	return "the proxy " + strings.Join(p.Servers, " and ")
+}
+
+// tellProxy says what new machines get, and which machines were made in other surroundings.
+func (s *starting) tellProxy() {
+	for _, m := range s.machines {
+		if !slices.Equal(m.Proxy.Servers, s.Proxy.Servers) {
+			s.Say(fmt.Sprintf("warning: %s got %s from this computer, and would now get %s; if its downloads fail, make it anew after %s",
+				m.Name, m.Proxy, s.Proxy, s.Command("down", "-delete", m.Name)))
+		}
+	}
+	if len(s.fresh) == 0 {
+		return
+	}
+	for _, text := range s.Proxy.warnings {
+		s.Say("warning: the machines do not get " + text)
+	}
+	if len(s.Proxy.Servers) > 0 {
+		s.Say(fmt.Sprintf("new machines use %s, as this computer does; -no-host-proxy leaves it out", s.Proxy))
+	}
+}

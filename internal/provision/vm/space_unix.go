@@ -1,0 +1,25 @@
+//go:build linux || darwin
+
+package vm
+
+import (
+	"io/fs"
+	"syscall"
+)
+
+// availableBytes returns what this user may still write below a folder.
+func availableBytes(folder string) (free int64, known bool) {
+	var s syscall.Statfs_t
+	if err := syscall.Statfs(folder, &s); err != nil || s.Blocks == 0 {
+		return 0, false
+	}
+	if syscall.Geteuid() == 0 {
+		return int64(s.Bfree) * int64(s.Bsize), true
+	}
+	return int64(s.Bavail) * int64(s.Bsize), true
+}
+
+// allocated returns the size of a file without its holes.
+func allocated(info fs.FileInfo) int64 { return info.Sys().(*syscall.Stat_t).Blocks * 512 }
+
+func hasHardLinks(info fs.FileInfo) bool { return info.Sys().(*syscall.Stat_t).Nlink > 1 }
