@@ -24,6 +24,8 @@ type Local interface {
 	Started(node string) time.Time
 	// Doing is the step on a node's console, and a failure with "; what to do: ". Both may be empty.
 	Doing(node string) (step, failure string)
+	// Paused is an error with "; what to do: " for a node that is on and does not run.
+	Paused(node string) error
 }
 
 // errSilent replaces the error of a forwarded port, which takes each connection and closes it if the guest does not.
@@ -59,6 +61,30 @@ func (c *Cluster) addLocal(view *status.View, answers []answer) {
 			view.Nodes[i].Step, view.Nodes[i].Since = "restarted", local.Started(n.Name)
 		}
 	}
+	c.addPaused(view)
+}
+
+func (c *Cluster) addPaused(view *status.View) {
+	for _, name := range c.nodeNames() {
+		paused := c.options.Local.Paused(name)
+		if paused == nil {
+			continue
+		}
+		if view.Silent[name] != "" {
+			view.Silent[name] = "it is paused"
+		}
+		if view.Failure != nil {
+			view.Failure = paused
+		}
+		for _, h := range view.ControlPlanes {
+			delete(h.Ready, name)
+		}
+		for i, n := range view.Nodes {
+			if n.Name == name {
+				view.Nodes[i].Step, view.Nodes[i].Error = "paused", paused.Error()
+			}
+		}
+	}
 }
 
 // isClosed reports whether a call failed without an answer, and not for example at a certificate.
@@ -77,6 +103,11 @@ func (c *Cluster) WaitUsable(ctx context.Context, w Waiting, user string) (entry
 		if i := slices.IndexFunc(names, func(name string) bool { return local.Started(name).IsZero() }); i >= 0 {
 			return fmt.Errorf("%s has gone off: %s shows its last lines, and %s starts it again", names[i],
 				c.options.Command("console", names[i]), c.options.Command("up"))
+		}
+		for _, name := range names {
+			if err := local.Paused(name); err != nil {
+				return err
+			}
 		}
 		if !slices.ContainsFunc(machines, func(m status.Machine) bool { return m.Ready }) {
 			return nil
