@@ -90,7 +90,7 @@ func fails(t *testing.T, err error, want string) {
 
 func (c *Cache) has(pattern string) []string {
 	names, _ := filepath.Glob(filepath.Join(c.Folder, pattern))
-	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, ".lock") })
+	return slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, ".lock") || strings.Contains(name, "/notes/") })
 }
 
 func TestAFileIsFetchedOnce(t *testing.T) {
