@@ -26,7 +26,7 @@ func (o *options) addCommands(root *cobra.Command) {
 	}
 	group("Write a spec", o.init(), o.profiles(), o.check(), o.pin(), o.ensureSecrets(), o.schema())
 
-	group("Try it on this computer", o.up(), o.ssh(), o.console(), o.down())
+	group("Try it on this computer", o.up(), o.ssh(), o.console(), o.down(), o.clusters(), o.prune())
 
 	group("Make the machines", o.render(), o.serve(), o.image(), o.list(), o.rendezvous())
 

@@ -72,6 +72,7 @@ func (o *options) install(ctx context.Context, run *serve.Command, from string) 
 	if err != nil {
 		return err
 	}
+	defer run.Archive.Cache.Close()
 	run.Archive.Cache.From = from
 	run.Project = o.project()
 	run.Out = o.out

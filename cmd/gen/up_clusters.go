@@ -13,8 +13,8 @@ import (
 )
 
 func (o *options) clusters() *cobra.Command {
-	return o.withListFormat(&cobra.Command{
-		Use:   "clusters [-format json]",
+	c := &cobra.Command{
+		Use:   "clusters [-json]",
 		Short: "List the clusters of gen up on this computer, and what they take",
 		Long: `clusters lists the clusters of gen up in $MUSTER_STATE, else in ~/.local/state/muster. It needs no spec.
 
@@ -26,12 +26,14 @@ gen down -cluster NAME stops a cluster, and deletes it with -delete.`,
 			if err != nil {
 				return err
 			}
-			if o.format == "json" {
-				return o.encode(map[string]any{"clusters": all})
+			if o.resultAsJSON {
+				return o.encode(object{"clusters": all})
 			}
 			return o.showClusters(all)
 		},
-	})
+	}
+	o.formatFlag(c)
+	return c
 }
 
 func (o *options) showClusters(all []vm.Usage) error {
@@ -86,14 +88,15 @@ An image that is marked unsure is deleted only if you name its ID, and one that 
 			if err != nil {
 				return err
 			}
-			if o.format == "json" {
-				return o.encode(map[string]any{"folder": cache.Folder, "images": images})
+			if o.resultAsJSON {
+				return o.encode(object{"folder": cache.Folder, "images": images})
 			}
 			return o.showImages(cache.Folder, images, ids)
 		},
 	}
 	c.Flags().BoolVar(&remove, "delete", false, "delete the unused images, or those that you name")
-	return o.withListFormat(c)
+	o.formatFlag(c)
+	return c
 }
 
 func (o *options) showImages(folder string, images []vm.CachedImage, ids []string) error {
@@ -124,15 +127,4 @@ func (o *options) showImages(folder string, images []vm.CachedImage, ids []strin
 	}
 	o.say("nothing was deleted in " + folder)
 	return nil
-}
-
-func (o *options) withListFormat(c *cobra.Command) *cobra.Command {
-	c.Flags().StringVar(&o.format, "format", "text", "how the list is written: text or json")
-	c.PreRunE = func(*cobra.Command, []string) error {
-		if o.format != "text" && o.format != "json" {
-			return wrongUsage("-format is text or json, not %q", o.format)
-		}
-		return nil
-	}
-	return c
 }
