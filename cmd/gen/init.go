@@ -59,7 +59,8 @@ func (o *options) init() *cobra.Command {
 	c.Flags().BoolVar(&choices.Single, "single", false, "a cluster of one machine, such as a VM on your own computer")
 	c.Flags().StringVar(&choices.Name, "profile", "", "the machines' system: a built-in profile (default: "+starter.Suggested()+")")
 	c.Flags().StringVar(&choices.Platform, "platform", "", "where the machines run: "+strings.Join(platforms, ", "))
-	c.Flags().StringVar(&choices.Architecture, "arch", "", "the machines' processors: amd64 or arm64 (default: amd64; with -single, this computer's)")
+	c.Flags().StringVar(&choices.Architecture, "arch", "",
+		"the machines' processors: amd64 or arm64 (default: amd64; with -single, this computer's)")
 	for flag, words := range map[string][]string{"platform": platforms, "arch": {"amd64", "arm64"}} {
 		_ = c.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	}

@@ -22,7 +22,7 @@ func TestUpPassesProxyAndClockOn(t *testing.T) {
 	if text := d.read(conf); !strings.Contains(text, "@192.0.0.254:3128") || !strings.Contains(text, ",.example.com") {
 		t.Error("w1 does not get the proxy")
 	}
-	if !strings.Contains(d.read(stateFile("machines/w1/seed.iso")), "muster-host-clock.service") {
+	if !strings.Contains(d.read(stateFile("boot-configs/nodes/w1/files/etc/systemd/system/muster-host-clock.service")), "clock.sh") {
 		t.Error("nothing sets the clock of w1")
 	}
 	gen(0, `deleted`, "down", "-delete")

@@ -73,7 +73,7 @@ func (c *Cluster) addPaused(view *status.View) {
 		if view.Silent[name] != "" {
 			view.Silent[name] = "it is paused"
 		}
-		if view.Failure != nil {
+		if view.Silent[name] != "" && view.Failure != nil {
 			view.Failure = paused
 		}
 		for _, h := range view.ControlPlanes {

@@ -17,8 +17,8 @@ func system(t *testing.T, libc, sources string) string {
 	root := t.TempDir()
 	var status string
 	for _, name := range []string{"libc-bin", "python-apt-common", "ca-certificates"} {
-		status += fmt.Sprintf("Package: %s\nStatus: install ok installed\nArchitecture: all\nVersion: %s\nMaintainer: a\nDescription: a\n\n",
-			name, libc)
+		status += fmt.Sprintf("Package: %s\nStatus: install ok installed\nArchitecture: all\nVersion: %s\n"+
+			"Maintainer: a\nDescription: a\n\n", name, libc)
 	}
 	write(t, root+"/dpkg/status", status)
 	write(t, root+"/dpkg/info/python-apt-common.list", root+"/Debian.info\n")
