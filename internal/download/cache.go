@@ -109,7 +109,7 @@ func (c *Cache) File(ctx context.Context, address, digest string) (string, error
 	if hashOf(digest) == nil {
 		return "", fmt.Errorf("the digest of %s is neither SHA-256 nor SHA-512", Shown(address))
 	}
-	path, err := c.keep(ctx, digest, Name(address), func(part *os.File) error {
+	path, err := c.keep(ctx, digest, c.originOf(address), func(part *os.File) error {
 		for try := 1; ; try++ {
 			resumed, err := c.fetchPatiently(ctx, part, address)
 			if err != nil {
@@ -131,6 +131,15 @@ func (c *Cache) File(ctx context.Context, address, digest string) (string, error
 		return "", fmt.Errorf("cannot fetch %s: %w", Shown(address), err)
 	}
 	return path, nil
+}
+
+// originOf returns Entry.Origin for a URL. A file from a folder cannot be fetched again once that has gone.
+func (c *Cache) originOf(address string) string {
+	if c.From == "" {
+		return Name(address)
+	}
+	path, _ := filepath.Abs(filepath.Join(c.From, Name(address))) // an empty origin keeps the file too
+	return path
 }
 
 // fetchPatiently is fetch, which outlasts an outage once the download has begun. Without any network it fails at once.

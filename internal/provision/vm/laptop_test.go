@@ -4,6 +4,7 @@ package vm
 
 import (
 	"fmt"
+	"net/netip"
 	"os"
 	"strings"
 	"testing"
@@ -79,7 +80,8 @@ func TestProxyOfHost(t *testing.T) {
 		{"HTTP_PROXY=http://p.test HTTPS_PROXY=http://p.test", "", leased, `\[192.0.2.0/24\]\|the proxy p.test:80\|map\[\]`},
 		{"HTTPS_PROXY=socks5://u:test-password@[::1]", static, w1, `password@192.0.0.254:1080\|\[\]\|the proxy \[::1\]:1080\|map\[192`},
 		{"HTTPS_PROXY=http://u:test#password@p.test", static, w1, `^\|\|[^#]*HTTPS_PROXY: write it like[^#]*$`},
-		{"HTTPS_PROXY=https://localhost:3128", static, w1, `^\|\|.*write a proxy on this computer like`},
+		{"HTTPS_PROXY=https://localhost:3128", static, w1, `^\|\|.*write a proxy on this computer`},
+		{"HTTPS_PROXY=[2001:db8::1]:3128", static, w1, `^\|http://192.0.0.254:3128`},
 		{"HTTPS_PROXY=p.test NO_PROXY=*", static, w1, `^\|\|\[\]\|no proxy`},
 		{"HTTPS_PROXY=p.test", `worker: {system: {proxy: {https: "http://own.test"}}}`, w1, `^\|\|\[\]\|no proxy`},
 	} {
@@ -89,6 +91,13 @@ func TestProxyOfHost(t *testing.T) {
 		got := cluster.Spec.System.Proxy
 		says(t, fmt.Sprintf("%s|%s|%s|%s|%v|%s", got.HTTP.V, got.HTTPS.V, decode.Strings(got.No), p, p.Relays, p.warnings), c.want)
 	}
+}
+
+func TestProxyLeadsToNoRealMachine(t *testing.T) {
+	setProxy(t, "HTTP_PROXY=p.test")
+	cluster := wish(t, static, cp).cluster
+	PassProxyOn(cluster, netip.MustParseAddr("192.0.2.99"))
+	says(t, decode.Strings(cluster.Spec.System.Proxy.No), "192.0.2.99")
 }
 
 func TestMachineKeepsItsProxy(t *testing.T) {

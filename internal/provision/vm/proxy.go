@@ -20,7 +20,7 @@ var relayAddress = netip.AddrFrom4([4]byte{192, 0, 0, 254})
 type Proxy struct {
 	// Servers are HOST:PORT on the host's side.
 	Servers []string `json:",omitempty"`
-	// Relays lead from relayAddress to those on its loopback.
+	// Relays lead from relayAddress to those that only the host reaches.
 	Relays map[netip.AddrPort]string `json:",omitempty"`
 
 	warnings []string
@@ -30,8 +30,9 @@ func proxyVariable(name string) string {
 	return strings.TrimSpace(cmp.Or(os.Getenv(name), os.Getenv(strings.ToLower(name))))
 }
 
-// PassProxyOn writes the proxy of the environment into a spec that names none.
-func PassProxyOn(cluster *spec.Cluster) Proxy {
+// PassProxyOn writes the proxy of the environment into a spec that names none. The addresses of real machines are
+// reached without it, so that the gateway can keep them inside.
+func PassProxyOn(cluster *spec.Cluster, realAddresses ...netip.Addr) Proxy {
 	named := func(m *spec.Machine) bool { return m.System.Proxy.HTTP.Set || m.System.Proxy.HTTPS.Set }
 	direct := strings.Fields(strings.ReplaceAll(proxyVariable("NO_PROXY"), ",", " "))
 	if slices.ContainsFunc(scopesOf(cluster), named) || slices.Contains(direct, "*") {
@@ -43,6 +44,11 @@ func PassProxyOn(cluster *spec.Cluster) Proxy {
 	p.take("HTTPS_PROXY", &to.HTTPS)
 	if len(p.Servers) == 0 {
 		return p
+	}
+	for _, address := range realAddresses {
+		if address.IsValid() {
+			direct = append(direct, address.String())
+		}
 	}
 	for _, entry := range append(direct, leasedNetworks(cluster)...) {
 		if spec.Forms["pastProxy"].Mistake(entry) != "" {
@@ -71,11 +77,10 @@ func (p *Proxy) take(variable string, to *spec.Value[string]) {
 	usualPorts := map[string]string{"http": "80", "https": "443", "socks5": "1080", "socks5h": "1080"}
 	port := cmp.Or(u.Port(), usualPorts[u.Scheme])
 	server := net.JoinHostPort(u.Hostname(), port)
-	address, _ := netip.ParseAddr(u.Hostname()) // or it is a name
-	if address.IsLoopback() || address.IsUnspecified() || strings.EqualFold(u.Hostname(), "localhost") {
+	if needsRelay(u.Hostname()) {
 		relay, err := netip.ParseAddrPort(relayAddress.String() + ":" + port)
 		if err != nil || u.Scheme == "https" {
-			p.warnings = append(p.warnings, variable+": write a proxy on this computer like http://127.0.0.1:3128, or with socks5")
+			p.warnings = append(p.warnings, variable+": write a proxy on this computer or IPv6 like http://127.0.0.1:3128, or with socks5")
 			return
 		}
 		p.Relays[relay] = server
@@ -83,6 +88,16 @@ func (p *Proxy) take(variable string, to *spec.Value[string]) {
 	}
 	p.Servers = slices.Compact(append(p.Servers, server))
 	*to = valueOf(u.String())
+}
+
+// needsRelay reports whether a server is on the host's loopback, or has an IPv6 address. Debian and Ubuntu give the
+// host's own name the address 127.0.1.1.
+func needsRelay(server string) bool {
+	if address, err := netip.ParseAddr(server); err == nil {
+		return address.IsLoopback() || address.IsUnspecified() || address.Is6()
+	}
+	own, _ := os.Hostname() // without it only localhost is known
+	return strings.EqualFold(server, "localhost") || strings.EqualFold(server, own)
 }
 
 // leasedNetworks returns where nodes without an address will be, because API servers must reach them without the proxy.

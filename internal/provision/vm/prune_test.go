@@ -94,6 +94,17 @@ func TestPruneKeepsWhatItIsUnsureOf(t *testing.T) {
 	must(t, os.Remove(other))
 }
 
+func TestPruneKeepsImageOfAStickThatIsGone(t *testing.T) {
+	s := newShelf(t)
+	s.prunes(Deleted)
+	s.cache.From = s.root
+	_, err := s.cache.File(t.Context(), "https://images.test/own.raw", filepath.Base(s.image))
+	must(t, err)
+	s.cache.Close()
+	must(t, os.Remove(s.root+"/own.raw"))
+	s.prunes("unsure it may be the last copy")
+}
+
 func TestPruneStopsAtOtherRunsAndUnreadableClusters(t *testing.T) {
 	s := newShelf(t)
 	other := &download.Cache{Folder: s.cache.Folder}

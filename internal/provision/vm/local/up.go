@@ -129,7 +129,7 @@ func (r *run) edit(cluster *spec.Cluster, problems *problem.List) {
 	r.cluster = cluster
 	vm.FollowHostClock(cluster)
 	if !r.NoHostProxy {
-		r.Start.Proxy = vm.PassProxyOn(cluster)
+		r.Start.Proxy = vm.PassProxyOn(cluster, r.Project.RealAddresses(cluster.Metadata.Name.V)...)
 	}
 	if !r.RealStorage {
 		vm.LeaveOutStorage(cluster, problems)
