@@ -47,7 +47,8 @@ type Profile struct {
 	Description text `yaml:"description" required:"true" example:"Debian 12 with containerd"`
 	// OSReleases are the systems that the profile is for, each as ID-VERSION_ID of /etc/os-release. A word of ID_LIKE
 	// may take the place of ID, and the version's minor part may be left out. The script of gen image refuses other
-	// systems, and a failed step of the first boot names the difference. A profile that extends this one does not get them.
+	// systems, and warns on other releases. A failed step of the first boot names the difference.
+	// A profile that extends this one does not get them.
 	OSReleases list[text] `yaml:"osReleases" own:"last" example:"[debian-12]"`
 	// Format is the kind of boot config that the operating system boots with.
 	Format text `yaml:"format" required:"true" enum:"cloud-init,ignition" example:"cloud-init"`

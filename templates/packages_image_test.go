@@ -79,6 +79,11 @@ func TestTimeServiceOfTheImage(t *testing.T) {
 		m.offers(timesyncd)
 		return m
 	}
+	t.Run("masked", func(t *testing.T) {
+		m := start(t, "chrony chrony.service")
+		m.hasPackage("chrony", "install", timeDaemon)
+		m.mustShell("ln -s /dev/null /etc/systemd/system/chrony.service; " + runPrepare + "; systemctl is-active systemd-timesyncd.service")
+	})
 	t.Run("none", func(t *testing.T) {
 		m := start(t, "chrony chrony.service")
 		m.mustShell(runPrepare + "; systemctl is-active systemd-timesyncd.service")
@@ -209,13 +214,15 @@ func TestExtraModules(t *testing.T) {
 
 func TestImageOfAnotherSystem(t *testing.T) {
 	t.Parallel()
-	for _, wanted := range []string{"ubuntu-12", "debian-13", "debian-1"} {
-		out, _ := newBuilder(t, "OS_RELEASES=("+wanted+")\n").wantUntouched("", runBake)
-		wantTexts(t, out, "nothing was changed: this system is debian-12, and the profile is for "+wanted)
-	}
+	out, _ := newBuilder(t, "OS_RELEASES=(ubuntu-12)\n").wantUntouched("", runBake)
+	wantTexts(t, out, "nothing was changed: this system is debian-12, and the profile is for ubuntu-12")
 	m := newMachine(t, nil, "")
+	m.bakes(nil, "OS_RELEASES=(debian-1)\n", "")
+	wantTexts(t, m.bake(), "warning: this system is debian-12")
 	m.bakes(nil, "OS_RELEASES=(ol-9 rhel-9)\n", "")
 	m.bake("MUSTER_ANY_SYSTEM=yes")
 	m.write("etc/os-release", "ID=rocky\nID_LIKE=\"rhel centos fedora\"\nVERSION_ID=\"9.6\"\n", 0o644)
-	m.bake()
+	if out := m.bake(); strings.Contains(out, "this system is") {
+		t.Errorf("Rocky is taken for another system:\n%s", out)
+	}
 }

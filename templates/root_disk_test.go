@@ -56,7 +56,9 @@ func TestRootDiskGrows(t *testing.T) {
 		"space was left free":    {`label: gpt\n,190M\n`, "ext4", later, "was left free\nsizes 1 1"},
 		"a new partition follows": {`label: dos\n,\n`, "ext4",
 			"boot; enlarge; echo 700M, | sfdisk -q --force --append $loop; partx -u $loop; boot", "p1\nsizes 3 3"},
-		"switched off":        {whole, "ext4", "touch root/etc/growroot-disabled; " + later, "growroot-disabled\nsizes 3 3"},
+		"switched off": {whole, "ext4", "touch root/etc/growroot-disabled; " + later, "growroot-disabled\nsizes 3 3"},
+		"switched off for cloud-init": {whole, "ext4", `mkdir root/etc/cloud
+			printf 'growpart:\n  devices: [/]\n  mode: "off"\n' >root/etc/cloud/cloud.cfg; ` + later, "/etc/cloud\nsizes 3 3"},
 		"another file system": {whole, "ext2", later, "ext4 or XFS\nsizes 3 3"},
 	} {
 		run := exec.Command("unshare", "--mount", "bash", "-c", onLoopDisk, m.path("var/lib/muster/grow-root.sh"),

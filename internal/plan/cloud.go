@@ -8,7 +8,9 @@ func (m *machine) planCloud() {
 		m.conf.set("CLOUD", m.Platform.V)
 	}
 	// cloud-init's default differs by system: Enterprise Linux takes burst-1.novalocal, and Ubuntu burst-1.
-	if platform := spec.Platforms[m.Platform.V]; m.Pool != nil && platform.IsCloud() && m.profile.Format.V == "cloud-init" {
+	// A name with its domain may be too long for a label, so it is chosen only for a controller.
+	platform := spec.Platforms[m.Platform.V]
+	if m.Pool != nil && platform.IsCloud() && m.profile.Format.V == "cloud-init" && (!platform.NamesByFQDN || m.HasCloudProvider()) {
 		m.config.PreferFQDN = new(platform.NamesByFQDN)
 	}
 }

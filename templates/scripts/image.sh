@@ -90,9 +90,10 @@ load_conf /dev/null
 is=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
 [[ $is == "$ARCHITECTURE" ]] || refuse "this machine is $is, and the script is for $ARCHITECTURE"
 is=$(other_system)
-if [[ $is && ! $MUSTER_ANY_SYSTEM ]]; then
+if [[ $(other_system any-release) && ! $MUSTER_ANY_SYSTEM ]]; then
   refuse "$is. Begin with the cloud image that gen profiles NAME prints. If this system works like it, set MUSTER_ANY_SYSTEM to yes"
 fi
+if [[ $is ]]; then say "warning: $is"; fi
 # shellcheck disable=SC2034 # the steps use it
 CRI_SOCKET=$RUN/runtime.sock
 export DOCKER_HOST=unix://$RUN/runtime.sock DOCKER_CONFIG=$RUN/client

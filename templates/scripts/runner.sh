@@ -19,14 +19,15 @@ known_cause() {
   done
 }
 
-# other_system: prints a sentence if the profile is for other systems than this one, and nothing otherwise.
+# other_system [any-release]: prints a sentence if the profile is for other systems than this one, and nothing otherwise.
+# shellcheck disable=SC2120 # the script of an image passes the argument
 other_system() (
   ID='' ID_LIKE='' VERSION_ID=''
   # shellcheck source=/dev/null
   [[ ${OS_RELEASES[*]} ]] && . /etc/os-release 2>/dev/null || exit 0
   for id in $ID $ID_LIKE; do
     for release in "${OS_RELEASES[@]}"; do
-      if [[ $id-$VERSION_ID. == "$release".* ]]; then exit 0; fi
+      if [[ $id-$VERSION_ID. == "$release".* || $1 && $id == "${release%-*}" ]]; then exit 0; fi
     done
   done
   echo "this system is $ID${VERSION_ID:+-$VERSION_ID}, and the profile is for ${OS_RELEASES[0]}"

@@ -10,6 +10,7 @@ find_time_service() {
   local other package service config text
   for other in "${TIME_OTHERS[@]}"; do
     read -r package service config text <<<"$other"
+    if [[ /etc/systemd/system/$service -ef /dev/null ]]; then continue; fi # masked; a chroot has no systemd to ask
     if [[ $(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null) == installed ]]; then
       TIME_KEPT=$package TIME_SERVICE=$service TIME_CONFIG=$config TIME_TEXT=$text
       return

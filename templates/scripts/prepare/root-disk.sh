@@ -5,12 +5,19 @@ step "letting the root file system follow its disk" "see the output above: /etc/
 # over. The step writes the unit and its script, so that they take no room in user-data.
 GROW_UNIT=muster-grow-root.service GROW_SCRIPT=$STATE/grow-root.sh
 
+# switched_off FOLDER: checks whether the system in the folder forbids cloud-init to grow its root.
+switched_off() {
+  local setting='growpart:(devices:[^:]*|ignore_growroot_disabled:[a-z]*)*mode:|resize_rootfs:'
+  cat "$1"/etc/cloud/cloud.cfg{,.d/*.cfg} 2>/dev/null | sed 's/#.*//' | tr -d " \t\r\n{},\"'" | grep -Eiq "($setting)(off|false)"
+}
+
 # follow_disk FOLDER RECORD: grows the partition and the file system that are mounted at the folder. RECORD has the
 # partition's start and size from the last time that it reached the end of its disk. Without that nothing grows, because
 # somebody has left the space free.
 follow_disk() {
   local device kind partition disk start size other noted_start noted_size slack=32768 # sectors of 512 bytes
   if [[ -e ${1%/}/etc/growroot-disabled ]]; then echo "not grown: there is /etc/growroot-disabled" && return; fi
+  if switched_off "$1"; then echo "not grown: that is switched off in /etc/cloud" && return; fi
   read -r device kind < <(findmnt -rno SOURCE,FSTYPE "$1" | tail -n 1)
   device=$(readlink -m "$device")
   partition=$(readlink -m "/sys/class/block/${device##*/}")
@@ -38,7 +45,7 @@ follow_disk() {
 }
 
 # shellcheck disable=SC2016 # the script expands it
-grow_script() { printf '%s\n' 'set -e' "$(declare -f put follow_disk)" 'follow_disk "${1:?}" "${2:?}"'; }
+grow_script() { printf '%s\n' 'set -e' "$(declare -f put switched_off follow_disk)" 'follow_disk "${1:?}" "${2:?}"'; }
 
 done_already() { recorded root-disk "$(grow_script | sha256sum)"; }
 
