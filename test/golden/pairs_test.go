@@ -107,10 +107,14 @@ func testPair(t *testing.T, dir string, was, is *generate.Result, random *rand.R
 	if path.Base(file.Path) != layout.Seed {
 		line = random.IntN(min(strings.Count(string(file.Bytes()), "\n"), 20) + 1)
 	}
-	explanation, err := explain.Of(explain.Input{
+	input := explain.Input{
 		Spec: filepath.Join(path.Base(t.Name()), "cluster.yaml"), Sources: is.Sources, Profiles: is.Profiles, Machines: is.Machines,
 		Tree: is.Tree, Replan: is.Replan,
-	}, file.Path, line)
+	}
+	explanation, err := explain.Of(input, file.Path, line)
+	if err != nil && strings.HasSuffix(err.Error(), "served over the network are not traced: leave the line out") {
+		explanation, err = explain.Of(input, file.Path, 0)
+	}
 	if err != nil || explain.Print(&shown, explanation, dir) != nil {
 		t.Fatalf("%s: %v", file.Path, err)
 	}
