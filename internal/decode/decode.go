@@ -162,6 +162,8 @@ type decoder struct {
 	part bool
 	// some is true if unknown keys are passed over.
 	some bool
+	// guessed are the unknown keys for which another place was looked for.
+	guessed map[string]bool
 	// ownFormat is true if the file cannot be one of another tool.
 	ownFormat bool
 	// data is the file, and lines are its lines as soon as a text needs them.

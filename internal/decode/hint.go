@@ -195,6 +195,9 @@ func (d *decoder) unknown(key, value *yaml.Node, path string) (m meant) {
 	if i := slices.IndexFunc(keys, func(own string) bool { return PlainSpelling(own) == spelling }); i >= 0 {
 		word, instead = keys[i], ""
 	}
+	if instead == "" && !d.mayGuess(key.Value) {
+		instead = mayStand(keys, s.path)
+	}
 	if instead == "" {
 		found, inside := d.find(cmp.Or(word, key.Value), value)
 		if word == "" && len(found) == 1 && found[0].key() != key.Value {
@@ -214,6 +217,19 @@ func (d *decoder) unknown(key, value *yaml.Node, path string) (m meant) {
 	d.problems.Errorf(m.at, instead, "unknown key")
 	d.wrapped(key, value, path)
 	return m
+}
+
+// mostGuesses is how many different unknown keys of a file are looked for in all other blocks, which takes milliseconds each.
+const mostGuesses = 50
+
+func (d *decoder) mayGuess(key string) bool {
+	if d.guessed == nil {
+		d.guessed = map[string]bool{}
+	}
+	if len(d.guessed) < mostGuesses {
+		d.guessed[key] = true
+	}
+	return d.guessed[key]
 }
 
 // wrapped reports the unknown keys in the value of a word that other tools have around the keys of a block.

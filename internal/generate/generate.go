@@ -111,6 +111,7 @@ func (g *generator) plan() {
 	g.Machines = plan.Build(g.Input, g.problems)
 	if !g.problems.Failed() {
 		g.advise()
+		g.tellOfCopies()
 	}
 }
 
@@ -152,9 +153,12 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 		Result: Result{Cluster: &spec.Cluster{}, Sources: map[string][]byte{path: data}, Profiles: map[string]*profiles.Text{}},
 	}
 	decode.Into(g.Cluster, data, problems)
+	g.accepted = g.Cluster.Accept(problems)
+	if beside && g.refuseTooManyNodes() { // commands for a running cluster work at any size
+		return g
+	}
 	loaded := g.profiles()
 	facts := factsOf(loaded)
-	g.accepted = g.Cluster.Accept(problems)
 	if options.Redacted {
 		g.refuseKeptOutProfiles()
 	}

@@ -34,7 +34,7 @@ func (c *comparison) commands() []string {
 			source = shell.Word(a.URL)
 		}
 		command := "kubectl apply -f " + source
-		if bytes.Contains(c.wanted[conf], []byte("--server-side")) {
+		if bytes.Contains(c.wanted[conf].Bytes(), []byte("--server-side")) {
 			command = "kubectl apply --server-side --force-conflicts -f " + source
 		}
 		if a.Namespace != "" {

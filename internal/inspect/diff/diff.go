@@ -140,11 +140,13 @@ func rank(name string) string {
 type comparison struct {
 	dir      string
 	machines []plan.Machine
-	// wanted is the new tree, written is what gen wrote last, both as digests.
-	wanted  map[string][]byte
+	// wanted is the new tree, written is what gen wrote last, as digests.
+	wanted  map[string]outdir.File
 	written map[string]string
 	// known are the folders of machines that gen has written before.
 	known map[string]bool
+	// planned are the folders of the machines of the spec.
+	planned map[string]bool
 	// secret are the paths on machines of files that are secret by the new spec.
 	secret map[string]bool
 	// last is what the documents of the last machine say. Files are compared machine by machine, so one is enough.
@@ -161,12 +163,12 @@ type comparison struct {
 
 func newComparison(dir string, tree []outdir.File, machines []plan.Machine, written outdir.Manifest) *comparison {
 	c := &comparison{
-		dir: dir, machines: machines, wanted: map[string][]byte{}, written: map[string]string{}, known: map[string]bool{},
-		secret:      map[string]bool{},
+		dir: dir, machines: machines, wanted: map[string]outdir.File{}, written: map[string]string{}, known: map[string]bool{},
+		secret: map[string]bool{}, planned: map[string]bool{},
 		clusterWide: map[string]clusterWide{}, report: Report{Files: []File{}, Machines: []Machine{}},
 	}
 	for _, f := range tree {
-		c.wanted[f.Path] = f.Bytes()
+		c.wanted[f.Path] = f
 	}
 	for _, e := range written.Files {
 		c.written[e.Path] = e.SHA256
@@ -174,6 +176,7 @@ func newComparison(dir string, tree []outdir.File, machines []plan.Machine, writ
 		c.known[machine] = true
 	}
 	for _, m := range machines {
+		c.planned[m.Folder()] = true
 		for _, f := range m.Config.Files {
 			if f.Secret {
 				c.secret[f.Path] = true
@@ -199,7 +202,7 @@ func (c *comparison) file(name string, change Change) error {
 		f.Old = version(old)
 	}
 	if change != Removed {
-		f.New = version(c.wanted[name])
+		f.New = version(c.wanted[name].Bytes())
 	}
 	switch before, byGen := c.written[name]; {
 	case path.Base(name) == layout.Seed: // a repository may leave it out, or have that of another branch there
@@ -208,7 +211,7 @@ func (c *comparison) file(name string, change Change) error {
 	case byGen && before != "" && f.Old.SHA256 != before: // a merge of two branches can leave a manifest without digests
 		f.ByHand = "edited"
 	}
-	if err := c.show(&f, old, c.wanted[name]); err != nil {
+	if err := c.show(&f, old, c.wanted[name].Bytes()); err != nil {
 		return err
 	}
 	c.report.Files = append(c.report.Files, f)
@@ -225,7 +228,7 @@ var (
 func (c *comparison) replaced(f File, what error) {
 	f.ByHand, f.Note = "edited", what.Error()
 	if f.Change != Removed {
-		f.New = version(c.wanted[f.Path])
+		f.New = version(c.wanted[f.Path].Bytes())
 	}
 	c.report.Files = append(c.report.Files, f)
 }
@@ -279,7 +282,7 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 		f.Note = "not a text"
 	case f.Change == Added && machine != "" && !c.known[machine]:
 		f.Note = "of a new machine"
-	case f.Change == Removed && !c.wantsMachine(machine) && machine != "":
+	case f.Change == Removed && !c.planned[machine] && machine != "":
 		f.Note = "of a machine that is gone from the spec"
 	default:
 		f.Text = fileDiff(f, spec.HideLogins(old), spec.HideLogins(wanted))
@@ -338,8 +341,8 @@ func (c *comparison) manifest() {
 	if len(c.report.Files) > 0 || len(c.written) == 0 {
 		return
 	}
-	for name, data := range c.wanted {
-		if version(data).SHA256 != c.written[name] {
+	for name, f := range c.wanted {
+		if version(f.Bytes()).SHA256 != c.written[name] {
 			c.report.Files = append(c.report.Files, File{
 				Path: outdir.ManifestName, Change: Changed, Note: "lists another digest than " + name +
 					" has, which was edited by hand to what gen would write",

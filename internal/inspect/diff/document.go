@@ -86,7 +86,7 @@ func withFetched(cfg node.Config, folder string, read func(string) ([]byte, erro
 // isServedCopy reports whether a served file is a copy of one in a machine's own folder.
 func (c *comparison) isServedCopy(name string) bool {
 	original, served := strings.CutPrefix(name, layout.PXE+"/")
-	return served && bytes.Equal(c.wanted[name], c.wanted[original])
+	return served && bytes.Equal(c.wanted[name].Bytes(), c.wanted[original].Bytes())
 }
 
 // differingLines returns the lines that only one of two texts has.
@@ -169,11 +169,11 @@ func (c *comparison) config(machine string, read func(string) ([]byte, error)) (
 }
 
 func (c *comparison) inTree(name string) ([]byte, error) {
-	data, there := c.wanted[name]
+	f, there := c.wanted[name]
 	if !there {
 		return nil, fs.ErrNotExist
 	}
-	return data, nil
+	return f.Bytes(), nil
 }
 
 // contents returns what a configuration embeds, by path or unit.

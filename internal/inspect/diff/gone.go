@@ -18,12 +18,8 @@ func Left(dir string, written outdir.Manifest, machines []plan.Machine) []Machin
 }
 
 func (c *comparison) left(abandoned bool) {
-	wanted := map[string]bool{"": true} // files of no machine
-	for _, m := range c.machines {
-		wanted[m.Folder()] = true
-	}
 	for _, folder := range slices.Sorted(maps.Keys(c.known)) {
-		if !wanted[folder] {
+		if folder != "" && !c.planned[folder] { // "" has the files of no machine
 			c.mean(folder, Gone, strings.ReplaceAll(c.gone(folder, abandoned), "FOLDER", folder))
 		}
 	}

@@ -77,12 +77,17 @@ type Machine struct {
 // machinesMean adds what the changes mean for each machine and for each served folder.
 func (c *comparison) machinesMean(harmful bool) {
 	abandoned, other := c.change.abandoned(), c.change.otherCluster()
+	changed := map[string][]File{}
+	for _, f := range c.report.Files {
+		changed[f.Path] = append(changed[f.Path], f)
+		changed[path.Dir(f.Path)] = append(changed[path.Dir(f.Path)], f)
+	}
 	for _, m := range c.machines {
 		if other != "" && m.Target.IsControlPlane() && !c.wasControlPlane(m.Folder()) {
 			c.mean(m.Folder(), AnotherCluster, "would start "+other)
 			continue
 		}
-		effect := c.effect(m)
+		effect := c.effect(m, changed)
 		meaning := meanings[effect]
 		if effect == NextFirstBoot && c.clusterWide[m.Folder()].differs {
 			meaning += alsoClusterWide
@@ -101,10 +106,6 @@ func (c *comparison) machinesMean(harmful bool) {
 
 func (c *comparison) mean(folder string, effect Effect, meaning string) {
 	c.report.Machines = append(c.report.Machines, Machine{folder, effect, meaning})
-}
-
-func (c *comparison) wantsMachine(folder string) bool {
-	return slices.ContainsFunc(c.machines, func(m plan.Machine) bool { return m.Folder() == folder })
 }
 
 // wasControlPlane reports whether the folder has a control plane's document for a machine.
@@ -160,8 +161,8 @@ func (c *comparison) uploads() {
 }
 
 // effect compares what the machine boots with: the files in its folder, and those that are served to it. It ignores
-// the readable copies below, which are for people.
-func (c *comparison) effect(m plan.Machine) Effect {
+// the readable copies below, which are for people. changed has each changed file by its path, and by its folder.
+func (c *comparison) effect(m plan.Machine, changed map[string][]File) Effect {
 	folder := m.Folder()
 	if !c.known[folder] {
 		return New
@@ -171,15 +172,11 @@ func (c *comparison) effect(m plan.Machine) Effect {
 		mac = m.Target.Node.MAC.V
 	}
 	script := path.Join(layout.PXE, pxe.Script(m.Config.Pool, m.Config.Name, mac))
-	boots := func(f File) bool {
-		dir := path.Dir(f.Path)
-		return dir == folder || dir == path.Join(layout.PXE, folder) || f.Path == script
-	}
 	beside := func(f File) bool { return path.Dir(f.Path) != folder && !c.isServedCopy(f.Path) }
 	effect := Nothing
-	for _, f := range c.report.Files {
+	for _, f := range slices.Concat(changed[folder], changed[path.Join(layout.PXE, folder)], changed[script]) {
 		switch {
-		case !boots(f) || !c.isNews(f):
+		case !c.isNews(f):
 		case beside(f) || !c.clusterWide[folder].alone:
 			return NextFirstBoot
 		default:
@@ -218,5 +215,5 @@ func takeClusterWide(cfg *node.Config) map[string]string {
 // isNews reports whether a file would differ from what gen wrote last. A missing file is no news, because a git
 // repository may leave out images.
 func (c *comparison) isNews(f File) bool {
-	return f.Change != Added || version(c.wanted[f.Path]).SHA256 != c.written[f.Path] // a secret file has no New
+	return f.Change != Added || version(c.wanted[f.Path].Bytes()).SHA256 != c.written[f.Path] // a secret file has no New
 }

@@ -24,6 +24,7 @@ func Summary(w io.Writer, r *Report, color bool) error {
 	p.cause(r.Cause)
 	parts := r.parts()
 	var groups []*group
+	byKey := map[string]*group{}
 	all := 0
 	for _, m := range r.Machines {
 		if isMachine(m.Folder) {
@@ -37,12 +38,12 @@ func Summary(w io.Writer, r *Report, color bool) error {
 			changed = nil // the machine as a whole comes or goes
 		}
 		g := group{changed: changed, effect: m.Effect, meaning: strings.ReplaceAll(m.Meaning, m.Folder, "FOLDER")}
-		i := slices.IndexFunc(groups, g.same)
-		if i < 0 {
-			i = len(groups)
+		key := g.key(m.Folder)
+		if byKey[key] == nil {
+			byKey[key] = &g
 			groups = append(groups, &g)
 		}
-		groups[i].folders = append(groups[i].folders, m.Folder)
+		byKey[key].folders = append(byKey[key].folders, m.Folder)
 	}
 	for _, g := range groups {
 		p.line("", g.String(all))
@@ -119,9 +120,12 @@ type group struct {
 	meaning string // with FOLDER for the machine's
 }
 
-// same is always false for machines that have left the spec, because each has its own command to run.
-func (g *group) same(other *group) bool {
-	return g.effect != Gone && g.effect == other.effect && g.meaning == other.meaning && slices.Equal(g.changed, other.changed)
+// key is the same for the machines of a group. One that has left the spec is alone, because it has its own command to run.
+func (g *group) key(folder string) string {
+	if g.effect == Gone {
+		return folder
+	}
+	return fmt.Sprintf("%s %q %q", g.effect, g.meaning, g.changed)
 }
 
 // String is the line of a group. all is the number of machines.

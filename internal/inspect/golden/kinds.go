@@ -13,15 +13,19 @@ import (
 // that another machine has too is not the machine's own: all have its line of /etc/hosts. A lone control plane stays as it is,
 // because its name is often that of the cluster.
 func generalize(machines []machine) {
+	copies := map[section]int{}
 	users, planes := map[section]int{}, 0
 	for _, m := range machines {
 		if m.Target.IsControlPlane() {
 			planes++
 		}
 		for title, text := range m.sections {
-			for _, line := range slices.Compact(slices.Sorted(strings.Lines(text))) {
-				users[section{title, line}]++
-			}
+			copies[section{title, text}]++
+		}
+	}
+	for s, n := range copies {
+		for _, line := range slices.Compact(slices.Sorted(strings.Lines(s.text))) {
+			users[section{s.title, line}] += n
 		}
 	}
 	for i, m := range machines {
@@ -34,20 +38,28 @@ func generalize(machines []machine) {
 		}
 		general := sections{}
 		for title, text := range m.sections {
-			var out strings.Builder
-			for line := range strings.Lines(text) {
-				if users[section{title, line}] == 1 {
-					line = withVariables(line, variables)
-				}
-				out.WriteString(line)
+			if s := (section{title, text}); copies[s] == 1 {
+				text = ownLinesWithVariables(s, users, variables)
 			}
 			if !strings.HasPrefix(title, "file ") && strings.Contains(title, "/") {
 				title = withVariables(title, variables)
 			}
-			general[title] = out.String()
+			general[title] = text
 		}
 		machines[i].sections = general
 	}
+}
+
+// ownLinesWithVariables returns the text of a section, with variables in the lines that have only one user.
+func ownLinesWithVariables(s section, users map[section]int, variables []variable) string {
+	var out strings.Builder
+	for line := range strings.Lines(s.text) {
+		if users[section{s.title, line}] == 1 {
+			line = withVariables(line, variables)
+		}
+		out.WriteString(line)
+	}
+	return out.String()
 }
 
 // withVariables replaces the values that are whole words, outside of placeholders.
@@ -77,12 +89,13 @@ func withVariables(line string, variables []variable) string {
 // kind is the machines of one role and profile.
 type kind struct {
 	file     string
-	machines []machine
+	machines []*machine
 }
 
 // kindsOf returns the kinds in the order of the spec.
 func kindsOf(machines []machine) (kinds []kind) {
-	for _, m := range machines {
+	for n := range machines {
+		m := &machines[n]
 		file := m.file()
 		i := slices.IndexFunc(kinds, func(k kind) bool { return k.file == file })
 		if i < 0 {
@@ -100,15 +113,19 @@ const absent = "<<absent>>\n"
 // section; a later kind only names that file.
 func (k kind) text(first map[section]string) string {
 	versions := map[string][]string{}
+	having := map[string][]*machine{}
 	for _, m := range k.machines {
 		for title, text := range m.sections {
 			versions[title] = append(versions[title], text)
+			having[title] = append(having[title], m)
 		}
 	}
 	var out strings.Builder
 	for _, title := range slices.Sorted(maps.Keys(versions)) {
 		usual, isUsual := section{title: title}, 2*len(versions[title]) > len(k.machines)
+		mayDiffer := having[title]
 		if isUsual {
+			mayDiffer = k.machines
 			usual.text = mostHave(versions[title])
 			if file, shown := first[usual]; shown {
 				fmt.Fprintf(&out, "%s: as in %s\n", title, file)
@@ -119,7 +136,7 @@ func (k kind) text(first map[section]string) string {
 		}
 		var changes []string
 		names := map[string][]string{}
-		for _, m := range k.machines {
+		for _, m := range mayDiffer {
 			text, has := m.sections[title]
 			if has == isUsual && text == usual.text {
 				continue

@@ -31,6 +31,8 @@ type opener struct {
 	scripts sections
 	// outlines are the texts of muster.sh with names in the place of their parts.
 	outlines map[string]string
+	// files are the texts of the files that were shown, by path and contents.
+	files map[string]map[string]string
 	// unreadable replaces the digest of the stand-in for the rendezvous, and the base64 of redacted logins.
 	unreadable *strings.Replacer
 }
@@ -57,7 +59,8 @@ func newOpener(r *generate.Result) (*opener, error) {
 			}
 		}
 	}
-	return &opener{scripts: sections{}, outlines: map[string]string{}, unreadable: strings.NewReplacer(pairs...)}, nil
+	return &opener{scripts: sections{}, outlines: map[string]string{}, files: map[string]map[string]string{},
+		unreadable: strings.NewReplacer(pairs...)}, nil
 }
 
 // open returns the sections of each machine, and those that belong to none.
@@ -149,8 +152,20 @@ var (
 	value = regexp.MustCompile(`(=|: ")\w+`)
 )
 
-// file returns the text for a file of a machine.
+// file returns the text for a file of a machine. It is made once for all machines with that file.
 func (o *opener) file(f node.File) string {
+	if o.files[f.Path] == nil {
+		o.files[f.Path] = map[string]string{}
+	}
+	text, known := o.files[f.Path][string(f.Contents)]
+	if !known {
+		text = o.show(f)
+		o.files[f.Path][string(f.Contents)] = text
+	}
+	return text
+}
+
+func (o *opener) show(f node.File) string {
 	if plan.FromSecrets(f.Path, nil) {
 		return o.text([]byte(credential(f.Contents)))
 	}

@@ -71,7 +71,7 @@ func (i *image) choosePackages(machines []plan.Machine) {
 		for _, name := range slices.Compact(own) {
 			wanted[name]++
 		}
-		later = slices.Concat(later, own, decode.Strings(m.Target.Packages.Extra))
+		later = append(append(later, own...), decode.Strings(m.Target.Packages.Extra)...)
 	}
 	for _, list := range packageLists {
 		i.settings[list] = slices.DeleteFunc(i.settings[list], func(name string) bool {

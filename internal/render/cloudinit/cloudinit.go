@@ -57,17 +57,25 @@ func encodeConfiguration(cfg node.Config) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(readable) <= payload.Limit {
-		return readable, nil
+	if readable.Size() <= payload.Limit {
+		return readable.Bytes(), nil
 	}
-	compressed := payload.Gzip(readable)
+	quick := shortest(cfg, readable, readable.Gzip())
+	if cfg.UserDataLimit == 0 || len(quick) <= cfg.UserDataLimit && !bytes.HasPrefix(quick, []byte(gzipMagic)) {
+		return quick, nil
+	}
+	return shortest(cfg, readable, payload.Gzip(readable.Bytes())), nil // every byte counts
+}
+
+// shortest chooses between the forms of large user-data.
+func shortest(cfg node.Config, readable payload.Pieces, compressed []byte) []byte {
 	switch packed := pack(compressed); {
 	case cfg.TakesBinary && len(packed) > cfg.UserDataLimit && len(cfg.Programs) == 0: // a program makes a MIME message, which is text
-		return compressed, nil
-	case len(packed) < len(readable):
-		return packed, nil
+		return compressed
+	case len(packed) < readable.Size():
+		return packed
 	default:
-		return readable, nil
+		return readable.Bytes()
 	}
 }
 

@@ -34,10 +34,11 @@ func Open(userData []byte) (outline []byte, files []node.File, err error) {
 		files = append(files, node.File{Path: f.path, Mode: fs.FileMode(f.mode), Owner: f.owner, Group: f.group, Contents: f.contents})
 	}
 	doc.WriteFiles = nil
-	if outline, err = doc.marshal(); err != nil {
+	rest, err := doc.marshal()
+	if err != nil {
 		return nil, nil, err
 	}
-	outline = bytes.Replace(outline, []byte("write_files:\n"), nil, 1)
+	outline = bytes.Replace(rest.Bytes(), []byte("write_files:\n"), nil, 1)
 	outline = bytes.ReplaceAll(outline, []byte(b.digest), []byte("DIGEST"))
 	for _, p := range programs {
 		head, _, _ := bytes.Cut(boothookOf(p, b.done).text, []byte(programBody))

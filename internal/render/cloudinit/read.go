@@ -93,10 +93,11 @@ func readUserData(document []byte) (user userData, err error) {
 	if !isConfig {
 		return user, fmt.Errorf("does not start with %q", Header)
 	}
-	if err := yaml.Unmarshal(body, &user); err != nil {
+	user, err = parseUserData(body)
+	if err != nil {
 		return user, err
 	}
-	if again, err := user.marshal(); err != nil || !bytes.Equal(document, again) {
+	if again, err := user.marshal(); err != nil || !consistsOf(document, again.Parts()) {
 		return user, cmp.Or(err, errMore)
 	}
 	return user, nil
@@ -175,11 +176,11 @@ func (w writeFile) read() (diskFile, error) {
 	f.mode = uint32(mode)
 	switch w.Encoding {
 	case "":
-		f.contents = []byte(w.Content)
+		f.contents, err = payload.Once(&plainContents, w.Content, func(t text) ([]byte, error) { return []byte(t), nil })
 	case encodingBase64:
-		f.contents, err = payload.FromBase64(string(w.Content))
+		f.contents, err = payload.Once(&base64Contents, string(w.Content), payload.FromBase64)
 	case encodingGzip:
-		f.contents, err = payload.FromGzipBase64(string(w.Content))
+		f.contents, err = payload.Once(&gzipContents, string(w.Content), payload.FromGzipBase64)
 	default:
 		err = fmt.Errorf("encoding %s is unknown", w.Encoding)
 	}

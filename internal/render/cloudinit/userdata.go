@@ -156,20 +156,24 @@ func userDataOf(cfg node.Config) userData {
 	return doc
 }
 
-// writeFileOf writes a text as it is.
 func writeFileOf(f diskFile) writeFile {
-	w := writeFile{Path: text(f.path), Permissions: text(fmt.Sprintf("%04o", f.mode)), Owner: rootOwner}
-	switch {
-	case len(f.contents) == 0 || payload.Plain(f.contents):
-		w.Content = text(f.contents)
-	default:
-		body, compressed := payload.Shorter(f.contents, len(encodingGzip)-len(encodingBase64))
-		w.Content, w.Encoding = text(body), encodingBase64
-		if compressed {
-			w.Encoding = encodingGzip
-		}
-	}
+	w, _ := payload.Once(&encodedContents, f.contents, func(contents []byte) (writeFile, error) { return contentOf(contents), nil })
+	w.Path = text(f.path)
+	w.Permissions = text(fmt.Sprintf("%04o", f.mode))
+	w.Owner = rootOwner
 	return w
+}
+
+// contentOf returns an entry with only the content and its encoding. It writes a text as it is.
+func contentOf(contents []byte) writeFile {
+	if len(contents) == 0 || payload.Plain(contents) {
+		return writeFile{Content: text(contents)}
+	}
+	body, compressed := payload.Shorter(contents, len(encodingGzip)-len(encodingBase64))
+	if compressed {
+		return writeFile{Content: text(body), Encoding: encodingGzip}
+	}
+	return writeFile{Content: text(body), Encoding: encodingBase64}
 }
 
 // Header makes cloud-init take user-data as configuration, and must be the first line. Packed user-data has another
@@ -180,14 +184,17 @@ const Header = "#cloud-config\n"
 //
 // It writes everything but users by hand, because yaml.v3 was the slowest part of making a document. All values are
 // strings in one of text's two styles. yaml.v3 reads the result back.
-func (doc userData) marshal() (to []byte, err error) {
-	size := 16 << 10
+func (doc userData) marshal() (all payload.Pieces, err error) {
+	to := append(make([]byte, 0, payload.Limit), Header+"write_files:\n"...)
 	for _, f := range doc.WriteFiles {
-		size += len(f.Content) + len(f.Content)/4 // with its indentation
-	}
-	to = append(make([]byte, 0, size), Header+"write_files:\n"...)
-	for _, f := range doc.WriteFiles {
-		to = f.appendYAML(to)
+		to = f.appendHead(to)
+		if len(f.Content) < payload.Large {
+			to = appendYAML(to, contentKey, f.Content)
+			continue
+		}
+		content, _ := payload.Once(&contentYAML, f.Content, func(t text) ([]byte, error) { return appendYAML(nil, contentKey, t), nil })
+		all = append(all, payload.Piece{Data: slices.Clip(to)}, payload.Piece{Data: content, Shared: true})
+		to = to[len(to):]
 	}
 	if doc.Hostname != "" {
 		to = appendYAML(to, "hostname: ", doc.Hostname)
@@ -213,7 +220,7 @@ func (doc userData) marshal() (to []byte, err error) {
 	}
 	to = appendCommands(append(to, "bootcmd:\n"...), doc.BootCmd)
 	to = appendCommands(append(to, "runcmd:\n"...), doc.RunCmd)
-	return to, nil
+	return append(all, payload.Piece{Data: to}), nil
 }
 
 // appendCommands writes each command on one line, unless one of its words is a script.
@@ -239,15 +246,15 @@ func appendCommands(to []byte, all []command) []byte {
 	return to
 }
 
-// appendYAML writes an entry of write_files like yaml.v3.
-func (w writeFile) appendYAML(to []byte) []byte {
+// appendHead writes an entry of write_files like yaml.v3, up to its content.
+func (w writeFile) appendHead(to []byte) []byte {
 	to = appendYAML(to, "  - path: ", w.Path)
 	to = appendYAML(to, "    permissions: ", w.Permissions)
 	to = appendYAML(to, "    owner: ", w.Owner)
 	if w.Encoding != "" {
 		to = appendYAML(to, "    encoding: ", w.Encoding)
 	}
-	return appendYAML(to, "    content: ", w.Content)
+	return to
 }
 
 // appendYAML writes a key and its value like text.MarshalYAML. For ASCII the escapes of a Go string are those of
@@ -260,7 +267,7 @@ func appendYAML(to []byte, key string, value text) []byte {
 	to = append(to, "|\n"...)
 	for line := range strings.Lines(string(value)) {
 		if line != "\n" {
-			to = append(to, "      "...)
+			to = append(to, blockIndent...)
 		}
 		to = append(to, line...)
 	}

@@ -69,34 +69,38 @@ func Encode(kind Butane, cfg node.Config, refused *problem.List) ([]byte, error)
 	} else if cfg.Network != nil {
 		network = keyfiles(*cfg.Network)
 	}
-	doc, from := document(cfg, network, compressedFiles)
-	readable, err := encode(kind, doc, from, cfg.Programs, refused)
-	if err != nil || refused.Failed() || len(readable) <= payload.Limit || len(cfg.Programs) > 0 {
-		return readable, err
+	doc, from := document(cfg, network, once(&compressedURLs, compressedFiles))
+	readable, err := encode(kind, doc, from, refused)
+	if err != nil || refused.Failed() || readable.Size() <= payload.Limit || len(cfg.Programs) > 0 {
+		return readable.Bytes(), err
 	}
-	doc, from = document(cfg, network, plainFiles)
-	whole, err := encode(kind, doc, from, nil, refused)
+	doc, from = document(cfg, network, once(&plainURLs, plainFiles))
+	whole, err := encode(kind, doc, from, refused)
 	if err != nil || refused.Failed() {
 		return nil, err
 	}
-	packed, err := encode(kind, pack(whole), places{}, nil, refused)
-	if err != nil || len(packed) < len(readable) {
-		return packed, err
+	packed, err := encode(kind, pack(whole.Gzip()), places{}, refused)
+	if cfg.UserDataLimit > 0 && packed.Size() > cfg.UserDataLimit { // every byte counts
+		packed, err = encode(kind, pack(payload.Gzip(whole.Bytes())), places{}, refused)
 	}
-	return readable, nil
+	if err != nil || packed.Size() < readable.Size() {
+		return packed.Bytes(), err
+	}
+	return readable.Bytes(), nil
 }
 
 // pack returns a configuration with the compressed document, which Ignition puts in its own place. That is smaller
 // than compressing files one by one, because machines' files resemble each other and base64 is paid for once.
-func pack(document []byte) butane.Config {
+func pack(compressed []byte) butane.Config {
 	var doc butane.Config
-	doc.Ignition.Config.Replace = butane.Resource{Source: new(base64URL + payload.GzipBase64(document)), Compression: new(gzipCompression)}
+	doc.Ignition.Config.Replace = butane.Resource{Source: new(base64URL + payload.Base64(compressed)), Compression: new(gzipCompression)}
 	return doc
 }
 
-// encode has Butane translate a configuration, and adds the programs to their files.
-func encode(kind Butane, doc butane.Config, from places, programs []node.Program, refused *problem.List) ([]byte, error) {
-	translated, complaints, err := translators[kind](doc)
+// encode has Butane translate a configuration.
+func encode(kind Butane, doc butane.Config, from places, refused *problem.List) (payload.Pieces, error) {
+	var large largeURLs
+	translated, complaints, err := translators[kind](large.takeFromConfig(doc))
 	for _, c := range complaints.Entries {
 		refuse(refused, from, c)
 	}
@@ -106,12 +110,16 @@ func encode(kind Butane, doc butane.Config, from places, programs []node.Program
 	if refused.Failed() {
 		return nil, nil
 	}
-	return canonical(translated, programs)
+	short, err := canonical(translated)
+	if err != nil {
+		return nil, err
+	}
+	return large.putIntoJSON(short)
 }
 
 // canonical encodes one of Ignition's structures as JSON with sorted keys. It leaves out the empty objects that
 // encoding/json writes for structures that set nothing. They are a fifth of a small document.
-func canonical(structure any, programs []node.Program) ([]byte, error) {
+func canonical(structure any) ([]byte, error) {
 	encoded, err := json.Marshal(structure)
 	if err != nil {
 		return nil, fmt.Errorf("ignition: %w", err)
@@ -124,33 +132,12 @@ func canonical(structure any, programs []node.Program) ([]byte, error) {
 	}
 	prune(tree)
 	var b bytes.Buffer
-	for _, p := range programs {
-		if err := fillIn(tree, p); err != nil {
-			return nil, err
-		}
-		b.Grow(len(p.Gzip)/3*4 + 4<<10)
-	}
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
 	if err := e.Encode(tree); err != nil {
 		return nil, fmt.Errorf("ignition: %w", err)
 	}
 	return slices.Clip(b.Bytes()), nil
-}
-
-// fillIn adds a program to the file that Butane translated without it, because Butane and JSON would process its
-// megabytes ten times. Reading the document back proves that they are there.
-func fillIn(tree map[string]any, p node.Program) error {
-	storage, _ := tree["storage"].(map[string]any)
-	files, _ := storage["files"].([]any)
-	for _, f := range files {
-		file, _ := f.(map[string]any)
-		if contents, isObject := file["contents"].(map[string]any); isObject && file["path"] == p.Path {
-			contents["source"] = base64URL + payload.Base64(p.Gzip)
-			return nil
-		}
-	}
-	return fmt.Errorf("ignition: the translated document has no file %s", p.Path)
 }
 
 // prune removes empty objects from a tree, and what becomes empty by that. Elements of lists stay. It reports whether
@@ -260,10 +247,10 @@ func file(f node.File, contents butane.Resource) butane.File {
 	return out
 }
 
-// program returns the file of a program, to which fillIn adds the compressed bytes. Ignition compares the digest with
+// program returns the file of a program. Ignition compares the digest with
 // what it unpacked. The digest also tells a program from a file.
 func program(p node.Program) butane.File {
-	contents := butane.Resource{Source: new(base64URL), Compression: new(gzipCompression)}
+	contents := butane.Resource{Source: new(base64URL + payload.Base64(p.Gzip)), Compression: new(gzipCompression)}
 	contents.Verification.Hash = new(programHash + p.SHA256)
 	return file(node.File{Path: p.Path, Mode: p.Mode}, contents)
 }
@@ -310,12 +297,13 @@ func plainFiles(contents []byte) butane.Resource {
 // nor in a query, because escapes are hard to read and to compress.
 func escape(contents []byte) string {
 	const allowed = "-._~!$&'()*+,;=:@/?"
+	const digits = "0123456789ABCDEF"
 	var b strings.Builder
 	for _, c := range contents {
 		if '0' <= c && c <= '9' || 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z' || strings.IndexByte(allowed, c) >= 0 {
 			b.WriteByte(c)
 		} else {
-			fmt.Fprintf(&b, "%%%02X", c)
+			b.Write([]byte{'%', digits[c>>4], digits[c&15]})
 		}
 	}
 	return b.String()

@@ -2,8 +2,10 @@ package ignition
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io/fs"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -49,14 +51,16 @@ func Read(document []byte) (node.Config, error) {
 
 // parse reads a document with Ignition's parser; warnings are errors.
 func parse(document []byte) (types.Config, error) {
-	parsed, complaints, err := v3_6.ParseCompatibleVersion(document)
+	var large largeURLs
+	parsed, complaints, err := v3_6.ParseCompatibleVersion(large.takeFromJSON(document))
 	if err != nil {
 		return types.Config{}, fmt.Errorf("%w: %s", err, complaints.String())
 	}
 	if len(complaints.Entries) > 0 {
 		return types.Config{}, fmt.Errorf("ignition complains: %s", complaints.String())
 	}
-	return parsed, nil
+	err = large.putIntoConfig(&parsed)
+	return parsed, err
 }
 
 // readFiles divides files into programs, the hostname, the network and the rest. syncFile is in every document.
@@ -143,7 +147,11 @@ func readFile(f types.File) (node.File, error) {
 	if err := checkFile(f); err != nil {
 		return node.File{}, err
 	}
-	contents, err := read(f.Contents)
+	known := &plainContents
+	if or(f.Contents.Compression, "") == gzipCompression {
+		known = &gzipContents
+	}
+	contents, err := payload.Once(known, *f.Contents.Source, func(string) ([]byte, error) { return read(f.Contents) })
 	if err != nil {
 		return node.File{}, err
 	}
@@ -153,18 +161,33 @@ func readFile(f types.File) (node.File, error) {
 
 // read returns the bytes of a resource, which are all in its data URL.
 func read(r types.Resource) ([]byte, error) {
-	url, err := dataurl.DecodeString(*r.Source)
+	data, err := decodeURL(*r.Source)
 	if err != nil {
 		return nil, fmt.Errorf("data url: %w", err)
 	}
 	if or(r.Compression, "") != gzipCompression {
-		return url.Data, nil
+		return data, nil
 	}
-	contents, err := payload.Gunzip(url.Data)
+	contents, err := payload.Gunzip(data)
 	if err != nil {
 		return nil, fmt.Errorf("gzip: %w", err)
 	}
 	return contents, nil
+}
+
+// decodeURL checks a data URL as Ignition does, and returns its data. Strict base64 passes these checks, which are slow.
+func decodeURL(source string) ([]byte, error) {
+	if body, inBase64 := strings.CutPrefix(source, base64URL); inBase64 {
+		return payload.FromBase64(body)
+	}
+	if _, err := url.Parse(source); err != nil {
+		return nil, errors.Unwrap(err) // without the URL, which has the contents
+	}
+	decoded, err := dataurl.DecodeString(source)
+	if err != nil {
+		return nil, err
+	}
+	return decoded.Data, nil
 }
 
 func readUnit(u types.Unit) node.Unit {

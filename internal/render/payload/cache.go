@@ -18,7 +18,9 @@ const cacheSize = 256
 
 // Get returns the result for key. If there is none, it calls build and keeps what that returns, unless it is an
 // error. Others who ask for the same key meanwhile wait. The key is copied.
-func (c *Cache[V]) Get(key []byte, build func() (V, error)) (V, error) {
+func (c *Cache[V]) Get(key []byte, build func() (V, error)) (V, error) { return get(c, key, build) }
+
+func get[T ~string | ~[]byte, V any](c *Cache[V], key T, build func() (V, error)) (V, error) {
 	c.mu.Lock()
 	made, known := c.made[string(key)]
 	if !known {

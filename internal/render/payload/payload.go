@@ -79,8 +79,11 @@ func Gzip(contents []byte) []byte {
 
 // gzipTrailer follows compressed contents (RFC 1952, 2.3.1).
 func gzipTrailer(contents []byte) []byte {
-	trailer := binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(contents))
-	return binary.LittleEndian.AppendUint32(trailer, uint32(len(contents)))
+	return trailerOf(crc32.ChecksumIEEE(contents), len(contents))
+}
+
+func trailerOf(sum uint32, size int) []byte {
+	return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint32(nil, sum), uint32(size))
 }
 
 // GzipBase64 returns contents compressed with gzip and in standard base64 on one line.

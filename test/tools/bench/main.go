@@ -21,27 +21,55 @@ import (
 // tried is for how many nodes the tools are run; their time for all follows from that, since each run is one node's.
 const tried = 20
 
+// mostNodes is the limit of gen and of Kubernetes.
+const mostNodes = 5000
+
 func main() {
 	gen := flag.String("gen", "bin/gen", "the gen to measure")
 	butane := flag.String("butane", "build/tools/butane", "the butane command")
+	only := flag.String("only", "", "measure one part: growth, or copy for 1,000 nodes beside cp -r")
 	flag.Parse()
-	if err := run(*gen, *butane); err != nil {
+	if err := run(*gen, *butane, *only); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
 }
 
-func run(gen, butane string) error {
+func run(gen, butane, only string) error {
+	gen, err := filepath.Abs(gen)
+	if err != nil {
+		return err
+	}
 	folder, err := os.MkdirTemp("", "muster-bench-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(folder)
+	switch only {
+	case "growth":
+		return growth(gen, folder, mostNodes)
+	case "copy":
+		return compare(gen, butane, folder, []cluster{{1000, 1000, 0}})
+	case "":
+	default:
+		return fmt.Errorf("there is no part %q: write growth or copy", only)
+	}
+	if err := compare(gen, butane, folder, []cluster{{1, 1, 0}, {100, 100, 0}, {1000, 1000, 0}, {10000, 3, 10}}); err != nil {
+		return err
+	}
+	if err := sizes(gen, filepath.Join(folder, "sizes")); err != nil {
+		return err
+	}
+	return growth(gen, folder, mostNodes)
+}
+
+type cluster struct{ machines, nodes, pools int }
+
+// compare prints the time of gen beside that of cp -r and of the tools.
+func compare(gen, butane, folder string, clusters []cluster) error {
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "MACHINES\tDOCUMENTS\tGEN\tPEAK MEMORY\tCP -R\tGEN/CP\tCP -R, SYNC\tGEN/BOTH\tBUTANE + CLOUD-LOCALDS\tTOOLS/GEN")
-	for _, c := range []struct {
-		machines, nodes, pools int
-	}{{1, 1, 0}, {100, 100, 0}, {1000, 1000, 0}, {10000, 3, 10}} {
+	for _, c := range clusters {
 		line, err := measure(gen, butane, filepath.Join(folder, fmt.Sprint(c.machines)), spec(c.nodes, c.pools, c.machines),
 			c.nodes+c.pools)
 		if err != nil {
@@ -50,9 +78,6 @@ func run(gen, butane string) error {
 		fmt.Fprintf(table, "%d\t%d\t%s\n", c.machines, c.nodes+c.pools, line)
 	}
 	if err := table.Flush(); err != nil {
-		return err
-	}
-	if err := sizes(gen, filepath.Join(folder, "sizes")); err != nil {
 		return err
 	}
 	fmt.Printf("\ngen and cp -r are the best of three runs each; cp -r copies what gen wrote, on the same disk. What gen wrote "+
