@@ -17,6 +17,8 @@ const MaxHosts = 100
 // names has the names and addresses of the cluster, which are the same for every machine.
 type names struct {
 	nodes, controlPlanes []*spec.Node // pointers, since a node is large
+	// machines is the number of nodes when all pools are full.
+	machines int
 	// kubelets are the networks of nodes with a static network, and the addresses of all other nodes.
 	kubelets     []string
 	endpointHost string
@@ -31,9 +33,13 @@ func clusterNames(c *spec.Cluster, targets []spec.Target) names {
 	for i := range c.Spec.Nodes.Items {
 		nodes = append(nodes, &c.Spec.Nodes.Items[i])
 	}
+	machines := len(nodes)
+	for _, p := range c.Spec.Pools.Items {
+		machines += p.MaxNodes.V
+	}
 	return names{
 		nodes: nodes, controlPlanes: c.ControlPlanes(), kubelets: kubelets(targets), endpointHost: host, endpointPort: port,
-		endpointIsOurs: host == spec.OwnEndpointHost(c.Spec.Kubernetes.ClusterName.V),
+		endpointIsOurs: host == spec.OwnEndpointHost(c.Spec.Kubernetes.ClusterName.V), machines: machines,
 	}
 }
 

@@ -126,14 +126,7 @@ func (m *machine) sysctl() map[string]string {
 func (m *machine) neighbours() map[string]string {
 	const usualLimit, usualPods = 1024, 110
 	pods, _ := m.Cluster.KubeletSetting(m.Target, "maxPods").V.(int64)
-	needed := 2 * int(cmp.Or(pods, usualPods))
-	for _, t := range m.targets {
-		if t.Pool != nil {
-			needed += t.Pool.MaxNodes.V
-		} else {
-			needed++
-		}
-	}
+	needed := m.names.machines + 2*int(cmp.Or(pods, usualPods))
 	if needed <= usualLimit {
 		return nil
 	}

@@ -121,6 +121,8 @@ type shared struct {
 	chart chartValues
 	// joined has the scripts that are made already, by their steps.
 	joined sync.Map
+	// onNode has the results of isOnNode.
+	onNode sync.Map
 }
 
 // machine is a target that is being planned.

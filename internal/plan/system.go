@@ -102,19 +102,28 @@ func (m *machine) nodeHosts() []string {
 func (m *machine) registriesOnNodes() []string {
 	var out []string
 	for _, r := range m.registries() {
-		// An entry of insecureRegistries is a string, because most are names. For Docker it may be a network.
-		network, err := netip.ParsePrefix(r)
-		on := func(n *spec.Node) bool {
-			if err == nil {
-				return network.Contains(n.Address.V.Parsed)
-			}
-			return r == n.Name.V || r == n.Address.V.String() || slices.Contains(decode.Strings(n.Aliases), r)
-		}
-		if r != "" && !slices.Contains(out, r) && slices.ContainsFunc(m.names.nodes, on) {
+		if r != "" && !slices.Contains(out, r) && m.isOnNode(r) {
 			out = append(out, r)
 		}
 	}
 	return out
+}
+
+// isOnNode reports whether a registry is on a node. It looks once for all machines.
+func (s *shared) isOnNode(registry string) bool {
+	if is, known := s.onNode.Load(registry); known {
+		return is.(bool)
+	}
+	// An entry of insecureRegistries is a string, because most are names. For Docker it may be a network.
+	network, err := netip.ParsePrefix(registry)
+	is := slices.ContainsFunc(s.names.nodes, func(n *spec.Node) bool {
+		if err == nil {
+			return network.Contains(n.Address.V.Parsed)
+		}
+		return registry == n.Name.V || registry == n.Address.V.String() || slices.Contains(decode.Strings(n.Aliases), registry)
+	})
+	s.onNode.Store(registry, is)
+	return is
 }
 
 // registries returns the hosts, or networks, of all registries in the spec.

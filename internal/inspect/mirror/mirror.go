@@ -124,6 +124,9 @@ func packagesOf(m plan.Machine, settings map[string][]string) []string {
 func sourcesOf(m plan.Machine) (all []string) {
 	for _, f := range m.Config.Files {
 		isApt, isYum := strings.HasPrefix(f.Path, "/etc/apt/sources.list.d/"), strings.HasPrefix(f.Path, "/etc/yum.repos.d/")
+		if !isApt && !isYum {
+			continue
+		}
 		for line := range strings.Lines(string(f.Contents)) {
 			words := strings.Fields(line)
 			if address, is := strings.CutPrefix(strings.TrimSpace(line), "baseurl="); is && isYum {
