@@ -229,7 +229,7 @@ func TestPlatformsTakeDocuments(t *testing.T) {
 	const gzip, message = "\x1f\x8b", "MIME-Version: 1.0\nContent-Type: application/gzip\n"
 	files := "files: [{path: /opt/x, contents: " + noise(20000) + "}]\n  nodes:"
 	for name, c := range map[string]struct{ old, new, begins, instead string }{
-		"ec2":       {"nodes:", "files: [{path: /opt/x, contents: " + noise(7000) + "}]\n  nodes:", gzip, ""},
+		"ec2":       {"nodes:", "files: [{path: /opt/x, contents: " + noise(9000) + "}]\n  nodes:", gzip, ""},
 		"openstack": {"ec2", "openstack", message, ""},
 		"ec2, with a file": {"nodes:", files, "", "move large files and manifests to a URL (source with sha256), or leave something out: " +
 			"the largest parts are /opt/x ("},

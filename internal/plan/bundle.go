@@ -49,3 +49,9 @@ func (b *Bundle) pieces(script []byte) string {
 
 // shortestPiece is the average length in bytes from which pieces are worth their words.
 const shortestPiece = 32
+
+// BundleIn returns the digest of the bundle that the text of a FetchIndex names.
+func BundleIn(index []byte) string {
+	digest, _, _ := strings.Cut(string(index), " ")
+	return digest
+}

@@ -65,7 +65,7 @@ func TestBareGzipWherePackedIsTooLarge(t *testing.T) {
 			t.Errorf("%s: user-data begins with %q", name, doc[:20])
 		}
 	}
-	bare := encode(func(c *node.Config) { c.UserDataLimit, c.TakesBinary = len(packed)-1, true })
+	bare := encode(func(c *node.Config) { c.UserDataLimit, c.TakesBinary = len(packed)*9/10, true })
 	if len(bare) > len(packed)*3/4 || !bytes.HasPrefix(bare, []byte("\x1f\x8b")) {
 		t.Fatalf("%d bytes in place of %d begin with %q", len(bare), len(packed), bare[:20])
 	}

@@ -97,12 +97,16 @@ func grantedLabels(m Member) map[string]string {
 // cluster is the machines of one run of gen.
 type cluster struct {
 	planes, pools []Member
+	// workers include the pools.
+	workers []Member
 }
 
 func clusterOf(members []Member) (c cluster) {
 	for _, m := range members {
 		if m.isControlPlane() {
 			c.planes = append(c.planes, m)
+		} else {
+			c.workers = append(c.workers, m)
 		}
 		if m.Pool {
 			c.pools = append(c.pools, m)

@@ -32,6 +32,7 @@ func (c change) warnings() []string {
 	all := c.cannotTake()
 	all = append(all, c.componentFiles()...)
 	all = append(all, c.keptLabels()...)
+	all = append(all, c.newScripts()...)
 	gone := c.gonePlanes()
 	if other := c.otherCluster(); other != "" {
 		all = append(all, "the new control planes would start "+other)

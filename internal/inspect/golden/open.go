@@ -172,8 +172,8 @@ func (o *opener) show(f node.File) string {
 	if f.Path == plan.FetchList { // the files themselves are shown
 		return o.text(digests.ReplaceAll(f.Contents, []byte("DIGEST")))
 	}
-	if f.Path == plan.FetchIndex { // it changes with every script
-		return "<<where the fetched files are in the rendezvous binary>>\n"
+	if f.Path == plan.FetchIndex {
+		return plan.BundleIn(f.Contents) + " <<where the fetched files are in the rendezvous binary>>\n"
 	}
 	if path.Base(f.Path) == "muster.sh" {
 		if outline := o.script(f.Contents); outline != "" {

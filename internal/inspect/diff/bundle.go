@@ -1,0 +1,37 @@
+package diff
+
+import (
+	"fmt"
+	"slices"
+
+	"muster/internal/base/problem"
+	"muster/internal/plan"
+)
+
+// newScripts warns if workers ask the rendezvous for scripts that no earlier boot config has asked for.
+func (c change) newScripts() []string {
+	if len(c.before.planes) == 0 {
+		return nil
+	}
+	var names []string
+	var wanted string
+	for _, m := range c.now.workers {
+		if digest := bundleOf(m); digest != "" {
+			names = append(names, m.Name)
+			wanted = digest
+		}
+	}
+	known := func(m Member) bool { return bundleOf(m) == wanted }
+	if len(names) == 0 || slices.ContainsFunc(c.before.workers, known) {
+		return nil
+	}
+	return []string{fmt.Sprintf("new machines of %s fetch this gen's scripts from the rendezvous, and do not join while all control "+
+		"planes run that of another version; update one first, as docs/upgrade.md says under \"Update the rendezvous\", or write "+
+		"rendezvous.filesURL", problem.Names(names))}
+}
+
+// bundleOf returns the digest of the bundle that a machine fetches, or "".
+func bundleOf(m Member) string {
+	index, _ := m.Read(plan.FetchIndex) // most have none
+	return plan.BundleIn(index)
+}
