@@ -40,9 +40,7 @@ func withAgent(ctx context.Context, cfg config.Config, clock clock, kubeadm []st
 		return err
 	}
 	if mark.SHA256 == "" {
-		if joins {
-			m.prepare = func() error { return m.checkEncryption(ctx, api.Encryption) }
-		}
+		a.CheckJoin = func(ctx context.Context) error { return m.checkEncryption(ctx, api.Encryption) }
 		return do(a)
 	}
 	if plane.Waits() {

@@ -75,6 +75,9 @@ type Agent struct {
 	Run string
 	// Sleep waits until d has passed or ctx ends. If it is nil, a timer is used.
 	Sleep func(ctx context.Context, d time.Duration) error
+	// CheckJoin may refuse a try of kubeadm join. Its refusal leaves nothing to undo, so what people mend stays.
+	// It may be nil.
+	CheckJoin func(ctx context.Context) error
 
 	attempt int64
 	said    string // the last line that was shown
@@ -236,6 +239,11 @@ func (a *Agent) joinUnder(ctx context.Context, state *State, held rendezvous.Hel
 		func(ctx context.Context) error {
 			if err := a.undo(ctx, state); err != nil {
 				return err
+			}
+			if a.CheckJoin != nil {
+				if err := a.CheckJoin(ctx); err != nil {
+					return err
+				}
 			}
 			if err := a.begin(state); err != nil {
 				return err

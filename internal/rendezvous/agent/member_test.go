@@ -1,6 +1,8 @@
 package agent_test
 
 import (
+	"context"
+	"errors"
 	"testing"
 	"testing/synctest"
 
@@ -36,6 +38,21 @@ func TestLeaseThatIsLostAfterTheJoinResetsNothing(t *testing.T) {
 		}
 		if err := j.join(t.Context()); err != nil || j.resets > 0 || j.runs != 1 {
 			t.Errorf("%d resets and %d runs: %v", j.resets, j.runs, err)
+		}
+	})
+}
+
+// A reset would put the boot config's files back in place of those that people have mended.
+func TestRefusedJoinResetsNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := &joining{}
+		a := &agent.Agent{API: j, Machine: j, Node: "cp1"}
+		a.CheckJoin = func(context.Context) error {
+			a.CheckJoin = nil
+			return errors.New("another key")
+		}
+		if err := a.Join(t.Context()); err != nil || j.resets > 0 || j.runs != 1 || j.released != 2 {
+			t.Errorf("%d resets, %d runs and %d leases: %v", j.resets, j.runs, j.released, err)
 		}
 	})
 }

@@ -118,7 +118,7 @@ var lastingName = regexp.MustCompile(`^/dev/disk/by-(id|path|uuid|label)/`)
 // neither is a kernel's name: when the system's disk has died, a data disk has both.
 func (j Job) isMeant(d Disk, all []Disk) bool {
 	switch {
-	case lastingName.MatchString(j.Disk):
+	case lastingName.MatchString(j.Disk) && !j.isNewInItsSlot(d, all):
 		return true
 	case j.hasNode(d):
 		// The disk's GUID stays when people replace all partitions. They may also have removed only the seed.
@@ -128,6 +128,13 @@ func (j Job) isMeant(d Disk, all []Disk) bool {
 		return j.isKnown(d, all) && j.hasRemains(d)
 	}
 	return j.isKnown(d, all)
+}
+
+// isNewInItsSlot reports whether the spec names a port, in which another disk has taken the place of the system's. People
+// can name that disk by its ID.
+func (j Job) isNewInItsSlot(d Disk, all []Disk) bool {
+	replaced := (j.Installed || j.Begun) && j.Known != (Identity{}) && d.Identity() != j.Known
+	return replaced && linkByPath.MatchString(j.Disk) && isUnique(d, all) && linkByID.MatchString(d.Name())
 }
 
 // hasRemains reports whether a disk has a seed, or a file system by which the node's system boots.

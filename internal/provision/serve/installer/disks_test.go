@@ -40,6 +40,8 @@ func TestReinstallNeedsProof(t *testing.T) {
 		sdaByID + " and *"
 	ceph, dead := data("sda", "ceph_bluestore"), Identity{"dead", 20 << 30}
 	remains, again := data("sda", "gpt", "holds FS_LABEL_ENC root"), Job{Installed: true, Known: sdaIdentity, Reinstall: "r"}
+	const port = "/dev/disk/by-path/pci-0000:00:1f.2-ata-1"
+	inPort := data("sda", "xfs", "link "+port)
 	without := func(partitions ...int) string {
 		head := parsed(t, installed("sda", nil)).Disks[0].head
 		for _, n := range partitions {
@@ -76,6 +78,8 @@ func TestReinstallNeedsProof(t *testing.T) {
 		{"it has data since it was begun", ceph, Job{Begun: true, Known: sdaIdentity, Reinstall: "r"}, unproven},
 		{"its partitions were replaced", without(0, 1), again, unproven},
 		{"only its seed was removed", without(1), again, "erases /dev/sda"},
+		{"named by its port", inPort, Job{Disk: port, Installed: true, Known: sdaIdentity, Reinstall: "r"}, "erases /dev/sda"},
+		{"another disk is in that port", inPort, Job{Disk: port, Installed: true, Known: dead, Reinstall: "r"}, unproven},
 		{"named by its ID", ceph, Job{Disk: sdaByID, Known: dead, Reinstall: "r"}, "erases /dev/sda"},
 		{"a new disk", ceph + disk("sdb"), Job{Installed: true, Known: dead, Reinstall: "r"}, "writes /dev/sdb"},
 
