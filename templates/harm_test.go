@@ -79,9 +79,9 @@ joined() { false; }; ask_until() { :; }; forget() { :; }; undo_kubeadm() { harm;
 			spared: []string{"commit arguments"},
 		},
 		{
-			name: "a restart for a newer kernel", libraries: "prepare/kernel-modules.sh", run: "run_step",
+			name: "a restart for a newer kernel", libraries: "newest-kernel.sh prepare/kernel-modules.sh", run: "run_step",
 			setUp:  `MARK=mark; note_packages() { :; }; accept_yum_keys() { :; }; run_yum() { :; }; yum() { false; }`,
-			spared: []string{"commit kernel.restarted", "yum() { true; }", "BAKES=true"},
+			spared: []string{"commit kernel.restarted", "yum() { true; }", "BAKES=true", "commit bootstrap.done"},
 		},
 		{
 			name: "a kernel is removed", libraries: "yum.sh", run: "remove_old_kernels",
@@ -97,7 +97,7 @@ rpm() { echo "S.5....${edited:-.}.  c file"; }`,
 			spared: []string{"edited=T", "known_packages >mark"},
 		},
 		{
-			name: "a configuration file of dpkg is removed", libraries: "prepare/packages-apt.sh",
+			name: "a configuration file of dpkg is removed", libraries: "time-service.sh prepare/packages-apt.sh",
 			run: "renew_conffiles; [[ -e file ]] || harm",
 			setUp: `MARK=mark; echo x >mark; touch -t 200101010000 mark; : >file
 dpkg-query() { echo ' file 0'; }; dpkg() { :; }; apt_install() { :; }`,
