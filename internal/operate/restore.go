@@ -305,7 +305,7 @@ func (r *restoration) leftToDo(view status.View) []string {
 		lines = append(lines, "remove the control planes that are no longer in the spec: kubectl delete node "+strings.Join(gone, " "))
 	}
 	k := r.Spec.Kubernetes
-	host, _, _ := net.SplitHostPort(k.ControlPlaneEndpoint.V)
+	host, port, _ := net.SplitHostPort(k.ControlPlaneEndpoint.V)
 	var added []string
 	for _, n := range r.ControlPlanes() {
 		if address := n.Address.V.String(); !slices.Contains(r.Backup.Addresses, address) {
@@ -318,7 +318,8 @@ func (r *restoration) leftToDo(view status.View) []string {
 			fmt.Sprintf("workers and kube-proxy still look for the API at %s: let that lead to the new control planes, or "+
 				"change it in /etc/kubernetes/kubelet.conf and in the ConfigMap kube-proxy", r.Backup.Endpoint))
 		if r.Spec.CNI.UsesFlannel() {
-			lines = append(lines, "flannel may have it too: kubectl -n kube-flannel set env daemonset/kube-flannel-ds --list")
+			lines = append(lines, "if you change it, tell flannel too: kubectl -n kube-flannel set env daemonset/kube-flannel-ds "+
+				"KUBERNETES_SERVICE_HOST="+host+" KUBERNETES_SERVICE_PORT="+port)
 		}
 	case host == spec.OwnEndpointHost(k.ClusterName.V) && len(added) > 0:
 		lines = append(lines, fmt.Sprintf("workers know only the old addresses: in /etc/hosts of each, let %s be %s, and then run "+

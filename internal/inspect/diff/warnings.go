@@ -33,6 +33,10 @@ func (c change) warnings() []string {
 	all = append(all, c.componentFiles()...)
 	all = append(all, c.keptLabels()...)
 	all = append(all, c.newScripts()...)
+	if len(c.before.planes) > 0 && !c.before.hardened() && c.now.hardened() {
+		all = append(all, "hardening is new, but a cluster that runs keeps its flags and kubelet settings, and gives them to "+
+			"machines that join, so it is not hardened; leave the line out, or make a new cluster")
+	}
 	gone := c.gonePlanes()
 	if other := c.otherCluster(); other != "" {
 		all = append(all, "the new control planes would start "+other)
@@ -57,7 +61,8 @@ func (c change) warnings() []string {
 	if was.endpoint != "" && was.endpoint != is.endpoint {
 		all = append(all, fmt.Sprintf("the endpoint was %s and is %s now, but a cluster that runs keeps the old one and sends "+
 			"new machines there, which may not find it; "+
-			"write %s in spec.kubernetes, or change the cluster first (kubeadm-config, the API servers' certificates, admin.conf)",
+			"write %s in spec.kubernetes, or change the cluster first (kubeadm-config, the API servers' certificates, admin.conf, "+
+			"kube-proxy, the CNI plugin)",
 			was.endpoint, is.endpoint, endpointInSpec(was.endpoint)))
 	}
 	if was.port != is.port {
@@ -67,6 +72,12 @@ func (c change) warnings() []string {
 			was.port, is.port, was.port, config.Path))
 	}
 	return all
+}
+
+// hardened reports whether the spec of a cluster has kubernetes.hardening.
+func (c cluster) hardened() bool {
+	conf, _ := c.read(plan.ConfFile) // without control planes it has not
+	return plan.IsHardened(string(conf))
 }
 
 // unknownToHolders returns the control planes that are added to others with kubernetes.virtualIP.
