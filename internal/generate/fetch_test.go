@@ -107,11 +107,10 @@ func padded(profile, platform string, size int) string {
 		Replace(small)
 }
 
-// What a boot config has, and what it fetches from the served folder, is together the machine that has no limit.
+// What a boot config has, and what it fetches from the served folder, is together the machine as it was planned.
 func TestFetchedFilesCompleteTheMachine(t *testing.T) {
 	for _, profile := range []string{"debian12-containerd", "flatcar-containerd"} {
 		for platform, size := range map[string]int{"ec2": 3000, "hetzner": 16000, "openstack": 32000} {
-			whole, _ := mustRun(t, padded(profile, "none", size))
 			result, tree := mustRun(t, padded(profile, platform, size))
 			m := result.Machines[0]
 			var doc render.Document
@@ -143,7 +142,7 @@ func TestFetchedFilesCompleteTheMachine(t *testing.T) {
 					t.Errorf("%s on %s: %s is not among the fetched files %v", profile, platform, name, fetched)
 				}
 			}
-			for _, f := range whole.Machines[0].Config.Files {
+			for _, f := range result.Replan(result.Cluster, result.Input.Profiles, 0).Config.Files {
 				if f.Path == plan.ConfFile {
 					f.Contents = append(f.Contents, "FILES_URL=https://files.example.com\n"...)
 				}

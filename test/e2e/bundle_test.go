@@ -31,6 +31,7 @@ func TestPrebuilt_ScriptsFromRendezvous(t *testing.T) {
 	).Replace(readSpec(t, "prebuilt.yaml")))
 	c.system.layers = []string{image, prebuilt + "/mirror/image", plainRoot}
 	c.system.kubectl = prebuilt + "/bin/kubectl"
+	c.web = serve(t, t.TempDir())
 	t.Cleanup(c.showConsoles)
 	says := func(name, text string) {
 		t.Helper()
