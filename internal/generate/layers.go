@@ -25,6 +25,8 @@ type Layers struct {
 	files []decode.File
 	// merged is nil if the last file is the whole spec.
 	merged *decode.Overlaid
+	// names are the names that the files give to the cluster, by file.
+	names map[string]string
 	// placed are the problems that have their own file and line already.
 	placed []problem.Problem
 }
@@ -34,6 +36,7 @@ func (l *Layers) Render(options Options, problems *problem.List) (*Result, error
 	edit := options.Edit
 	options.Edit = func(c *spec.Cluster, problems *problem.List) {
 		l.warnOfSharedName(c, problems)
+		l.warnOfInherited(c, problems)
 		if edit != nil {
 			edit(c, problems)
 		}
@@ -122,6 +125,7 @@ func (l *Layers) merge(lastText []byte, problems *problem.List) error {
 	}
 	l.files = append(l.files, decode.File{Name: l.last(), Text: lastText})
 	var parts []decode.File
+	l.names = map[string]string{}
 	name := ""
 	for _, f := range l.files {
 		var c spec.Cluster
@@ -133,6 +137,7 @@ func (l *Layers) merge(lastText []byte, problems *problem.List) error {
 				}
 			}
 			name = own.V
+			l.names[f.Name] = name
 		}
 		way, err := wayBetween(filepath.Dir(l.last()), filepath.Dir(f.Name))
 		if err != nil {
@@ -193,5 +198,22 @@ func (l *Layers) warnOfSharedName(c *spec.Cluster, problems *problem.List) {
 		problems.Warnf(name.At, "write metadata: {name: NAME} there, or put the cluster's own file last",
 			"%s decides which secrets apply, but has no name of its own, so two clusters can get the name %s, and replace each other's "+
 				"golden files and kubeconfigs", l.last(), name.V)
+	}
+}
+
+// warnOfInherited finds what only one cluster can have, and comes from the file of a cluster with another name.
+func (l *Layers) warnOfInherited(c *spec.Cluster, problems *problem.List) {
+	s := &c.Spec
+	places := []decode.At{s.Nodes.At, s.Kubernetes.VirtualIP.At, s.Kubernetes.ControlPlaneEndpoint.At, s.Backup.Command.At}
+	for _, mount := range slices.Concat(s.System.Mounts.Items, s.ControlPlane.System.Mounts.Items, s.Worker.System.Mounts.Items) {
+		if device := mount.Device; strings.Contains(device.V, ":/") || strings.HasPrefix(device.V, "//") { // on a server
+			places = append(places, device.At)
+		}
+	}
+	for _, at := range places {
+		if other := l.names[l.Origin(at).File]; other != "" && other != c.Metadata.Name.V {
+			problems.Warnf(at, "replace or remove it in "+l.last()+", or move what clusters share into a file without a name",
+				"the cluster %s gets this from the cluster %s, and both would use it", c.Metadata.Name.V, other)
+		}
 	}
 }

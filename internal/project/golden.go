@@ -24,7 +24,7 @@ type Golden struct {
 // Golden compares the golden files of the spec with a folder, and warns of changes that a running cluster cannot take. It
 // writes nothing, and looks at neither the secrets, the output folder, nor a file that is kept out of git.
 func (p *Project) Golden(ctx context.Context, folder string, problems *problem.List) (g Golden, err error) {
-	keeper := newKeeper(ctx, p.Spec)
+	keeper := p.keeper(ctx)
 	program := sync.OnceValues(standIn)
 	options := golden.Options(func(string) ([]byte, error) { return program() })
 	options.Context = ctx

@@ -78,7 +78,7 @@ func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
 // clone, so its boot configs must not be written. If the spec has a fingerprint, secrets that are there must have
 // it, and those that are named must be there.
 func (p *Project) Check(ctx context.Context, problems *problem.List) (r Rendered, err error) {
-	keeper := newKeeper(ctx, p.Spec)
+	keeper := p.keeper(ctx)
 	options := generate.Options{Program: p.programToLookAt, SecretFilesOptional: true, KeptOut: keeper.why}
 	r.Result, err = p.render(ctx, p.secretsToCheck, options, problems)
 	keeper.explain(problems)
