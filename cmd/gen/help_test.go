@@ -45,7 +45,7 @@ func TestHelp(t *testing.T) {
 
 // TestEveryResultAsJSON: only commands that print a file or open a session lack -json.
 func TestEveryResultAsJSON(t *testing.T) {
-	without := []string{"schema", "rendezvous", "licenses", "completion", "help", "ssh", "console", "up", "down"}
+	without := []string{"schema", "rendezvous", "licenses", "completion", "help", "ssh", "console"}
 	for _, c := range allCommands().Commands() {
 		if !c.Hidden && c.Flags().Lookup("json") == nil && !slices.Contains(without, c.Name()) {
 			t.Errorf("%s lacks -json: call formatFlag and printResult", c.Name())

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"io"
+	"os"
 	"strings"
 	"testing"
 
@@ -43,5 +44,21 @@ func TestJSONOfStoppedServe(t *testing.T) {
 	err := o.tellEndOfServe(serve.Stopped{Pending: []string{"w1"}})
 	if err == nil || !strings.Contains(stdout.String(), `"w1"`) || !strings.Contains(stdout.String(), `"stopped": true`) {
 		t.Error(stdout.String(), err)
+	}
+}
+
+// TestMachinesOfMergedSpec: the machines of gen up remember all files of their spec, and belong to the last one.
+func TestMachinesOfMergedSpec(t *testing.T) {
+	d, gen := withMachines(t)
+	d.must(os.Rename("cluster.yaml", "base.yaml"))
+	d.must(os.WriteFile("cluster.yaml", []byte("metadata: {name: k8s}"), 0o600))
+	d.must(os.WriteFile("other.yaml", []byte("metadata: {name: k8s}"), 0o600))
+	t.Setenv(specVariable, "base.yaml:cluster.yaml")
+	gen(3, `started w1`, startOnly...)
+	gen(0, `created other.secrets`, "secrets", "-spec", "base.yaml", "-spec", "other.yaml")
+	gen(3, `with other secrets`, "down", "-delete", "-spec", "base.yaml", "-spec", "other.yaml")
+	gen(0, ` up -spec \S+/base.yaml -spec \S+/cluster.yaml starts them`, "down", "-cluster", "k8s")
+	if got := d.result("down", "-delete"); got["deleted"] != true || got["cluster"] != "k8s" {
+		t.Errorf("gen down -json prints %v", got)
 	}
 }

@@ -103,10 +103,11 @@ Exit codes: 0 good, 1 the spec has problems or cannot run here, 2 wrong usage, 3
 				return err
 			}
 			o.tellReady(ready)
-			return nil
+			return o.printResult(object{"cluster": ready.Name, "nodes": ready.Nodes, "kubeconfig": ready.Kubeconfig,
+				"context": ready.Saved.Context})
 		},
 	}
-	o.fileFlags(c)
+	o.specFlags(c)
 	o.timeoutFlag(c)
 	c.Flags().Lookup("timeout").Usage += "; three times as long under emulation"
 	c.Flags().StringVar(&o.out, "out", usualOut, "the real cluster's output folder, which is only read")
@@ -308,10 +309,11 @@ If the spec has errors, or it or its secrets are gone, name the cluster with -cl
 			default:
 				o.say("deleted " + which)
 			}
-			return nil
+			return o.printResult(object{"cluster": machines.Name, "machines": orEmpty(nodes), "deleted": stop.Delete})
 		},
 	}
 	o.fileFlags(c)
+	o.formatFlag(c)
 	c.Flags().BoolVar(&stop.Delete, "delete", false, "delete the machines with their disks")
 	c.Flags().StringVar(&name, "cluster", "", "the cluster's metadata.name, in place of a spec")
 	c.Flags().DurationVar(&stop.Patience, "timeout", vm.UsualPatience, "cut the power of machines that still run after this time")

@@ -101,6 +101,9 @@ func TestUp(t *testing.T) {
 	gen(3, `cp1: starting; waits for its kubelet.*nothing has changed`, "up", "-timeout", "50ms")
 	time.AfterFunc(50*time.Millisecond, report)
 	gen(0, `k8s is Ready`, "up")
+	if got := d.result("up"); got["kubeconfig"] != stateFile("kubeconfig") {
+		t.Errorf("gen up -json prints %v", got)
+	}
 	if !strings.Contains(d.read(file), server) {
 		t.Error("the API server has another port, so earlier kubeconfigs do not work")
 	}
