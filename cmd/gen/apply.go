@@ -22,17 +22,15 @@ import (
 	"muster/internal/operate"
 	"muster/internal/operate/apply"
 	"muster/internal/operate/apply/kubeapi"
-	"muster/internal/project"
-	"muster/internal/provision/vm"
 	"muster/internal/provision/vm/local"
-	"muster/internal/secrets"
 	"muster/internal/spec"
 )
 
 // applying are the flags of gen apply.
 type applying struct {
 	apply.Config
-	yes, noBackup, realStorage bool
+	virtual                    local.Config
+	yes, noBackup              bool
 	folder, kubeconfig, server string
 }
 
@@ -83,8 +81,8 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 		"how long a drain may last, and a machine may be unhealthy before it undoes a change")
 	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "use this kubeconfig's rights, for a cluster with an old or no rendezvous")
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
-	flags.BoolVar(&a.realStorage, "real-storage", false,
-		"with -local, keep backup.command and network mounts, as gen up -real-storage does")
+	flags.BoolVar(&a.virtual.RealStorage, "real-storage", false, "with -local: as for gen up")
+	flags.BoolVar(&a.virtual.NoHostProxy, "no-host-proxy", false, "with -local: as for gen up")
 	return c
 }
 
@@ -126,7 +124,11 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 	defer r.Close()
 	o.reportedOnce = true
 	a.Spec, err = o.reported(func(problems *problem.List) (*generate.Result, error) {
-		return o.renderFor(ctx, r, a.realStorage, problems)
+		if r.IsLocal() {
+			a.virtual.Project = o.project()
+			return local.RenderRunning(ctx, a.virtual, r, problems)
+		}
+		return o.project().RenderRunning(ctx, problems)
 	})
 	if err != nil {
 		return err
@@ -157,19 +159,6 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 		return errProblems
 	}
 	return nil
-}
-
-// renderFor gives the virtual machines of gen up their own credentials, and nothing that reaches the real cluster's storage.
-func (o *options) renderFor(ctx context.Context, r *operate.Cluster, realStorage bool, problems *problem.List) (*generate.Result, error) {
-	if !r.IsLocal() {
-		return o.project().RenderRunning(ctx, problems)
-	}
-	virtual := project.Local{Secrets: func(*secrets.Bundle) (*secrets.Bundle, error) { return r.Bundle(), nil }}
-	if !realStorage {
-		virtual.Edit = vm.LeaveOutStorage
-	}
-	result, _, err := o.project().RenderLocal(ctx, virtual, problems)
-	return result, err
 }
 
 func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applying) (apply.Config, error) {

@@ -26,5 +26,5 @@ own_etcd_says() {
 key_files() {
   local home
   home=$(getent passwd "$1" | cut -d: -f6)
-  printf '%s\n' "$home/.ssh/authorized_keys"{,.d/ignition,.d/coreos-ignition,.d/flatcar-ignition}
+  printf '%s\n' "$home/.ssh/authorized_keys"{,.d/*ignition}
 }

@@ -289,6 +289,11 @@ func TestRemovedUserIsNamedWhileTheyCanLogIn(t *testing.T) {
 	says(t, c.to(Config{}), "cp1 +not applied: .*carol", "w1 +not applied: .*bob")
 }
 
+func TestPlanNamesAddedThresholds(t *testing.T) {
+	const partial = "kubernetes: {kubelet: {config: {evictionHard: {memory.available: 1Gi}}}}"
+	says(t, start(t).to(Config{DryRun: true}, partial), "imagefs.available is below 15%")
+}
+
 func TestOnlyMachineIsNotDrained(t *testing.T) {
 	const single = "nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}]"
 	c := start(t, single)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -13,6 +14,7 @@ import (
 	"muster/internal/decode"
 	"muster/internal/kube"
 	"muster/internal/operate/apply/change"
+	"muster/internal/plan"
 )
 
 // check adds to the plan all that speaks against it.
@@ -80,6 +82,7 @@ func (r *run) checkKubelet(m *machine) {
 			r.plan.Refusals.addf(m.name, "the kubelet does not start with another %s: replace the machine, or name only the others", key)
 		}
 	}
+	r.checkThresholds(m, has)
 	if !m.newKubelet {
 		return
 	}
@@ -92,6 +95,18 @@ func (r *run) checkKubelet(m *machine) {
 		strings.HasPrefix(runtime, "containerd://1.") {
 		r.plan.Refusals.addf(m.name, "%s needs containerd 2, and the machine has %s: replace it first, with another profile", r.version,
 			runtime)
+	}
+}
+
+// checkThresholds names new thresholds of eviction. A newer gen may add one although the spec is the same.
+func (r *run) checkThresholds(m *machine, has decode.Free) {
+	for _, d := range where(m.Plan.Documents, func(d plan.Document) bool { return d.Path == change.KubeletFile }) {
+		thresholds, _ := decode.Inside(d.Value, "evictionHard").(object)
+		for _, signal := range slices.Sorted(maps.Keys(thresholds)) {
+			if has.Text("evictionHard", signal) != thresholds[signal] {
+				r.plan.Warnings.addf(m.name, "with the spec's evictionHard, pods are evicted if %s is below %v", signal, thresholds[signal])
+			}
+		}
 	}
 }
 

@@ -41,16 +41,15 @@ func (r *run) pauseImage(m *machine) string {
 
 // podFor has the machine's own programs, so that it needs no image with a shell.
 func (r *run) podFor(m *machine, name string, podNetwork bool) object {
-	folders := []string{"usr", "lib"}
-	info := m.node.Status.NodeInfo
-	// On arm64 these two systems have no /lib64, and the runtime would make one.
-	if info.Architecture == "amd64" || !strings.Contains(info.OSImage, "Debian") && !strings.Contains(info.OSImage, "Ubuntu") {
-		folders = append(folders, "lib64")
+	folders := []string{"/usr", "/lib", "/lib64"}
+	if m.node.Status.NodeInfo.Architecture != "amd64" {
+		folders[2] = "/usr/lib64" // the runtime makes a folder that is missing, and packages expect /lib64 to be a link
 	}
 	var volumes, mounts []object
 	for _, folder := range folders {
-		volumes = append(volumes, object{"name": folder, "hostPath": object{"path": "/" + folder}})
-		mounts = append(mounts, object{"name": folder, "mountPath": "/" + folder, "readOnly": true})
+		base := folder[strings.LastIndex(folder, "/")+1:]
+		volumes = append(volumes, object{"name": base, "hostPath": object{"path": folder}})
+		mounts = append(mounts, object{"name": base, "mountPath": "/" + base, "readOnly": true})
 	}
 	spec := object{
 		"nodeName": m.name, "hostPID": true, "hostNetwork": !podNetwork, "automountServiceAccountToken": false,

@@ -40,7 +40,7 @@ type Node struct {
 	}
 	Status struct {
 		Conditions Conditions
-		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, Architecture, OSImage, BootID string }
+		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, Architecture, BootID string }
 		Images     []struct{ Names []string }
 	}
 }
