@@ -10,20 +10,22 @@ import (
 // Image is the official cloud image of the system.
 type Image struct {
 	decode.At
-	// Sources are its URLs, by architecture.
+	// Sources are the image's URLs, by architecture.
 	Sources table[ImageSource] `yaml:"sources" example:"{amd64: {url: https://images.example.com/os.qcow2, checksums: https://images.example.com/SHA256SUMS}}"`
-	// Aliases have the sources for those of the profile's aliases that begin with a key.
+	// Aliases are image URLs for the profile's aliases. Each key is the start of an alias, such as alma.
 	Aliases table[table[ImageSource]] `yaml:"aliases" example:"{rhel: {}}"`
-	// CPULevel is what the system needs of an amd64 processor. gen serve checks it before it writes a disk.
+	// CPULevel is the x86-64 microarchitecture level that the system needs. gen serve checks it before it writes a
+	// disk.
 	CPULevel text `yaml:"cpuLevel" enum:"x86-64-v2,x86-64-v3" example:"x86-64-v2"`
 }
 
 // ImageSource is a file that gen fetches and checks.
 type ImageSource struct {
 	decode.At
-	// URL is that of the file, which may be packed by xz, gzip or bzip2. A * in its last name is filled in from checksums.
+	// URL is the URL of the file, which may be compressed with xz, gzip or bzip2. A * in the file name is resolved
+	// from the list of checksums.
 	URL text `yaml:"url" required:"true" example:"https://images.example.com/os.qcow2"`
-	// Checksums is the URL of its SHA-256 or SHA-512 digest: a list of checksums, or Fedora CoreOS's stream metadata.
+	// Checksums is the URL of a list with the file's SHA-256 or SHA-512 digest, or of Fedora CoreOS's stream metadata.
 	Checksums text `yaml:"checksums" example:"https://images.example.com/SHA256SUMS"`
 	// SHA256 is the digest of a file that never changes, in place of checksums.
 	SHA256 text `yaml:"sha256" pattern:"digest" example:"b967f1fa0e36621c402d38bb560eb4a943954d5cf5a00e5150842f6f5da73455"`

@@ -30,54 +30,52 @@ type (
 	table[T any] = decode.Map[T]
 )
 
-// Profile is one operating system with one container runtime.
-//
-// In the texts of packages, repositories and binaries {version} stands for the Kubernetes version without v, {minor} for
-// MAJOR.MINOR.
+// Profile is one operating system with one container runtime. In packages, repositories and binaries, {version}
+// stands for the Kubernetes version without its v, and {minor} stands for MAJOR.MINOR.
 type Profile struct {
 	decode.At
-	// Extends is a profile that this one is like: a built-in one by its name, or a file by its path from this one. Only
-	// what differs is written here.
+	// Extends is the profile to inherit from: the name of a built-in profile, or a path relative to this file. You
+	// then write only the keys that differ.
 	Extends text `yaml:"extends" own:"true" example:"debian12-containerd"`
-	// Name is the profile's name; of those that Muster brings, also that of the file.
+	// Name is the profile's name. A built-in profile has the same name as its file.
 	Name text `yaml:"name" required:"true" example:"debian12-containerd"`
-	// Aliases are other names by which Muster finds a profile that it brings: several systems can share one.
+	// Aliases are other names for a built-in profile, so that several systems can share it.
 	Aliases list[text] `yaml:"aliases" own:"true" example:"[rocky9-containerd]"`
-	// Description is one line for gen profiles.
+	// Description is the one-line summary that gen profiles prints.
 	Description text `yaml:"description" required:"true" example:"Debian 12 with containerd"`
-	// OSReleases are the systems that the profile is for, each as ID-VERSION_ID of /etc/os-release. A word of ID_LIKE
-	// may take the place of ID, and the version's minor part may be left out. The script of gen image refuses other
-	// systems, and warns on other releases. A failed step of the first boot names the difference.
-	// A profile that extends this one does not get them.
+	// OSReleases are the systems that the profile is for, each as ID-VERSION_ID from /etc/os-release. You may use a
+	// word from ID_LIKE instead of ID, and leave out the minor version. The script of gen image refuses other systems,
+	// and warns about other releases. If a step of the first boot fails, its message mentions the mismatch. This key
+	// is not inherited through extends.
 	OSReleases list[text] `yaml:"osReleases" own:"last" example:"[debian-12]"`
 	// Format is the kind of boot config that the operating system boots with.
 	Format text `yaml:"format" required:"true" enum:"cloud-init,ignition" example:"cloud-init"`
 	// Butane is the variant and version of Butane that makes the Ignition config.
 	Butane Butane `yaml:"butane" example:"{variant: flatcar, version: 1.1.0}"`
-	// NetworkRenderer is what the system's cloud-init writes the network for, by cloud-init's own name. All but
-	// netplan lose a part of it: a route's metric, and how DHCP is held back. Write networkd if the system has it.
-	// Otherwise a NIC that is found by its MAC loses its name, and its network, at the next boot. Without a value it
-	// may be any of them.
+	// NetworkRenderer is the network renderer that cloud-init uses on this system. Every renderer except netplan drops
+	// route metrics and DHCP overrides. If the system uses networkd, be sure to set this key: otherwise a NIC that is
+	// matched by its MAC address loses its name and its network at the next boot. Without a value, gen assumes that it
+	// may be any renderer.
 	NetworkRenderer text `yaml:"networkRenderer" enum:"netplan,sysconfig,eni,network-manager,networkd" example:"netplan"`
 	// DeprecatesGateway is whether images may have cloud-init 23.4 or later, whose status is "degraded" if
 	// network-config has gateway4 or gateway6. Gateways are then written as default routes, as they always are for
 	// netplan.
 	DeprecatesGateway flag `yaml:"deprecatesGateway" example:"true"`
-	// NetworkInInitramfs is whether the initramfs asks DHCP before cloud-init runs, which then cannot rename a NIC.
-	// With netplan a step of the first boot renames the NICs that are found by their MAC address.
+	// NetworkInInitramfs is whether the initramfs starts DHCP before cloud-init runs, so that cloud-init cannot rename
+	// NICs. With netplan, a step of the first boot then renames the NICs that are matched by MAC address.
 	NetworkInInitramfs flag `yaml:"networkInInitramfs" example:"true"`
 	// NetworkCard is the name of the first NIC, if it is the same in all cloud images of the system. gen init
 	// writes it into the spec.
 	NetworkCard text `yaml:"networkCard" example:"eth0"`
-	// Runtime is the container runtime: its name, such as containerd, or a block that also says what differs from the usual.
+	// Runtime is the container runtime: a name such as containerd, or a block that also overrides its defaults.
 	Runtime Runtime `yaml:"runtime" required:"true" example:"containerd"`
-	// RuntimeVersion is the version of the runtime that machines get, if it is the same for all of them. With it gen check
-	// knows which settings the runtime has. A profile that extends another one and installs another version names that,
-	// or null.
+	// RuntimeVersion is the version of the runtime, if all machines get the same one. It tells gen check which
+	// settings the runtime has. If you extend a profile and install another version, set this key to that version or
+	// to null.
 	RuntimeVersion text `yaml:"runtimeVersion" example:"\"1.6\""`
 	// RuntimeService is another way to write runtime.service.
 	RuntimeService text `yaml:"runtimeService" example:"containerd.service"`
-	// Kubernetes is the range of versions that fit.
+	// Kubernetes is the range of supported versions.
 	Kubernetes Kubernetes `yaml:"kubernetes" required:"true" example:"{min: \"1.24\", max: \"1.35\", default: v1.34.4}"`
 	// Containerd says which configuration file containerd of this system reads.
 	Containerd Containerd `yaml:"containerd" example:"{configVersion: 2}"`
@@ -85,15 +83,15 @@ type Profile struct {
 	Paths Paths `yaml:"paths" required:"true" example:"{scripts: /usr/local/lib/muster}"`
 	// Groups are the usual groups that every image has, to which users and files may belong.
 	Groups list[text] `yaml:"groups" example:"[adm, systemd-journal]"`
-	// OtherGroups are further groups that images may have. A user with the name of one of these, or of groups, gets no
-	// group of that name, which useradd could not make. The user's primary group is then users.
+	// OtherGroups are groups that only some images have. If a user has the same name as a group here or in groups,
+	// useradd cannot create the user's own group. That user gets the primary group "users" instead.
 	OtherGroups list[text] `yaml:"otherGroups" example:"[kvm, netdev]"`
-	// LocalGroups are those of groups that are in /etc/group, if the others are in a file below /usr. useradd does not
-	// find those, so a command of the first boot adds users to them.
+	// LocalGroups are the entries of groups that are in /etc/group, on a system that keeps the other groups in /usr.
+	// useradd does not find the groups in /usr, so a command of the first boot adds users to them.
 	LocalGroups list[text] `yaml:"localGroups" example:"[sudo, wheel]"`
-	// SudoRS is whether sudo is sudo-rs, which does not take all rules of the original.
+	// SudoRS is whether the system uses sudo-rs, which does not accept every sudoers rule.
 	SudoRS flag `yaml:"sudoRS" example:"true"`
-	// Time is the clock's service.
+	// Time is the time service.
 	Time Time `yaml:"time" required:"true" example:"{service: systemd-timesyncd.service, kind: timesyncd}"`
 	// Firewall says which firewalls the operating system may have.
 	Firewall Firewall `yaml:"firewall" example:"{services: [firewalld.service]}"`
@@ -105,27 +103,27 @@ type Profile struct {
 	// LacksBPF is whether the operating system's own kernel is too old for the eBPF programs of CNI plugins such as Cilium. They
 	// need Linux 5.10, or 4.18 of Enterprise Linux 8.
 	LacksBPF flag `yaml:"lacksBPF" example:"true"`
-	// LacksVRRP3 is whether the system's keepalived sends wrong messages with version 3 of VRRP, as releases before 1.3.6 do.
-	// If other control planes have a newer one, kubernetes.virtualIP moves two seconds later.
+	// LacksVRRP3 is whether the system's keepalived sends faulty VRRP 3 packets, as versions before 1.3.6 do. If other
+	// control planes have a newer keepalived, a failover of kubernetes.virtualIP takes two seconds longer.
 	LacksVRRP3 flag `yaml:"lacksVRRP3" example:"true"`
 	// Sysctl are kernel settings that Kubernetes needs.
 	Sysctl table[text] `yaml:"sysctl" required:"true" example:"{net.ipv4.ip_forward: \"1\"}"`
 	// Packages are what the package manager installs.
 	Packages Packages `yaml:"packages" example:"{manager: apt}"`
-	// Binaries are fetched instead of packages, by Kubernetes version. v{version} stands for every version that is not
-	// listed itself and whose digests Muster knows or the spec gives.
+	// Binaries are files to download instead of packages. Each key is a Kubernetes version. The key v{version} covers
+	// every other version whose digests Muster knows or the spec gives.
 	Binaries table[list[Binary]] `yaml:"binaries" example:"{v1.34.4: []}"`
-	// Programs are fetched for every Kubernetes version, in addition to packages or binaries.
+	// Programs are binaries that machines download for every Kubernetes version, in addition to packages or binaries.
 	Programs list[Binary] `yaml:"programs" example:"[]"`
-	// Keepalived is the system extension (sysext) with keepalived, which control planes with kubernetes.virtualIP fetch. Systems with
-	// packages install the package of that name.
+	// Keepalived is a system extension (sysext) with keepalived, which control planes download if kubernetes.virtualIP
+	// is set. Systems with a package manager install the package keepalived instead.
 	Keepalived Binary `yaml:"keepalived" example:"{path: /etc/extensions/keepalived.raw, sources: {amd64: {url: https://files.example.com/keepalived.raw}}}"`
-	// CurlArgs are arguments that the system's curl needs to speak with the rendezvous.
+	// CurlArgs are arguments that the system's curl needs to connect to the rendezvous.
 	CurlArgs list[text] `yaml:"curlArgs" example:"[--tlsv1.2]"`
 	// Defaults are the defaults of a spec's system block.
 	Defaults Defaults `yaml:"defaults" example:"{selinux: disabled}"`
-	// BootLoader is the program that gives kernel arguments to the boot loader of a system with cloud-init. Ignition does that
-	// itself.
+	// BootLoader is the tool that adds kernel arguments to the boot loader on a cloud-init system. Ignition needs no
+	// such tool.
 	BootLoader text `yaml:"bootLoader" enum:"update-grub,grubby" example:"update-grub"`
 	// KubeletArgs are flags of the kubelet that the operating system needs.
 	KubeletArgs table[text] `yaml:"kubeletArgs" example:"{volume-plugin-dir: /opt/libexec/kubernetes/kubelet-plugins/volume/exec/}"`
@@ -137,7 +135,7 @@ type Profile struct {
 	Units list[Unit] `yaml:"units" example:"[{name: kubelet.service, enabled: true}]"`
 	// Image is the cloud image that gen up boots and gen serve installs. Without it they need -image.
 	Image Image `yaml:"image" example:"{sources: {amd64: {url: https://images.example.com/os.qcow2, checksums: https://images.example.com/SHA256SUMS}}}"`
-	// PXE says how machines boot over the network. Without it they cannot.
+	// PXE says how machines boot over the network. A profile without this block does not support network boot.
 	PXE PXE `yaml:"pxe" example:"{boot: {kernel: flatcar/flatcar_production_pxe.vmlinuz, source: the release's page}}"`
 }
 
@@ -150,7 +148,7 @@ type Butane struct {
 	Version text `yaml:"version" required:"true" example:"1.1.0"`
 }
 
-// Kubernetes is the range of Kubernetes versions that a profile fits, both ends included.
+// Kubernetes is the range of Kubernetes versions that the profile supports, including min and max.
 type Kubernetes struct {
 	decode.At
 	// Min is the oldest minor version.
@@ -161,10 +159,11 @@ type Kubernetes struct {
 	Default text `yaml:"default" required:"true" pattern:"versionPattern" example:"v1.34.4"`
 }
 
-// Containerd is what differs between releases of containerd.
+// Containerd has the settings that depend on containerd's version.
 type Containerd struct {
 	decode.At
-	// ConfigVersion is the version of its configuration file that containerd reads: 2 (1.x and 2.x) or 3 (2.1 and later).
+	// ConfigVersion is the format version of config.toml: 2 for containerd 1.x and 2.x, or 3 for containerd 2.1 and
+	// later.
 	ConfigVersion number `yaml:"configVersion" required:"true" min:"2" max:"3" example:"2"`
 }
 
@@ -181,21 +180,23 @@ type Paths struct {
 	IPVSModules text `yaml:"ipvsModules" required:"true" example:"/usr/local/lib/muster/ipvs.modules"`
 	// CNIBin is the folder of CNI plugins.
 	CNIBin text `yaml:"cniBin" required:"true" example:"/opt/cni/bin"`
-	// ReadOnly are folders that cannot be written to, and links into them.
+	// ReadOnly are the read-only folders, and the symbolic links that point into them.
 	ReadOnly list[text] `yaml:"readOnly" example:"[/usr]"`
-	// TopFolders are the folders in / below which files and mounts can be, if nothing new can be made in / itself.
+	// TopFolders are the top-level folders that may hold files and mounts, on a system where nothing can be created in
+	// / itself.
 	TopFolders list[text] `yaml:"topFolders" example:"[/etc, /var]"`
 }
 
-// Time is the clock's service.
+// Time is the time service.
 type Time struct {
 	TimeService `yaml:",inline"`
-	// Package is the service's package, which is installed with those of packages.base.
+	// Package is the time service's package, which is installed together with packages.base.
 	Package text `yaml:"package" example:"systemd-timesyncd"`
-	// Others are services that cannot be installed together with that one, by package. If a spec has such a package,
-	// its service is used instead. With apt an image that has one of them keeps it.
+	// Others are time services that conflict with this one, by package name. If a spec installs one of these packages,
+	// its service is used instead. With apt, the same holds if the image already has the package.
 	Others table[TimeService] `yaml:"others" example:"{chrony: {service: chrony.service, kind: chrony, config: /etc/chrony/chrony.conf}}"`
-	// Rivals are units that some images start in place of the service. They are masked if a spec names time servers.
+	// Rivals are units that some images start instead of this time service. They are masked if a spec lists time
+	// servers.
 	Rivals list[text] `yaml:"rivals" example:"[ntpd.service]"`
 }
 
@@ -204,21 +205,22 @@ type TimeService struct {
 	decode.At
 	// Service is the systemd unit.
 	Service text `yaml:"service" required:"true" example:"systemd-timesyncd.service"`
-	// Kind is the program whose configuration file names the time servers. Without kind and config a spec cannot name
-	// any.
+	// Kind is the time daemon, which decides the format of the configuration file. A spec can list time servers only
+	// if kind and config are set.
 	Kind text `yaml:"kind" enum:"timesyncd,chrony" example:"timesyncd"`
-	// Config is the path of that file.
+	// Config is the path of the configuration file that lists the time servers.
 	Config text `yaml:"config" example:"/etc/systemd/timesyncd.conf.d/muster.conf"`
 }
 
 // Firewall says which firewalls the operating system may have.
 type Firewall struct {
 	decode.At
-	// Services are stopped and disabled with system.firewall: disabled.
+	// Services are the firewall units that Muster stops and disables if system.firewall is "disabled".
 	Services list[text] `yaml:"services" example:"[firewalld.service]"`
-	// Manager filters packets with system.firewall: ports, and its package is then installed. Without a manager that
-	// setting is an error. With nftables Muster loads a table of its own, and switches services off. On Debian and Ubuntu leave
-	// firewalld out of the image: there it and cloud-init wait for each other, and a machine may start without network.
+	// Manager is the firewall that Muster installs and uses if system.firewall is "ports". Without a manager, that
+	// setting is an error. With nftables, Muster loads its own table and disables the units in firewall.services. Do
+	// not put firewalld into a Debian or Ubuntu image: firewalld and cloud-init wait for each other, and the machine
+	// may boot without a network.
 	Manager text `yaml:"manager" enum:"firewalld,nftables" example:"firewalld"`
 }
 
@@ -229,31 +231,32 @@ type Packages struct {
 	Manager text `yaml:"manager" required:"true" enum:"apt,yum" example:"apt"`
 	// Base are tools that come from the operating system's own sources and are installed first.
 	Base list[text] `yaml:"base" example:"[ipset, ipvsadm]"`
-	// KernelModules is the package with modules that the system's cloud images lack. It is installed for the kernel that runs; if no source
-	// has it for that any more, the newest kernel is installed with its modules and the machine restarts once. With apt
-	// it is installed only if the kernel lacks one of system.modules.
+	// KernelModules is the package with the kernel modules that the system's cloud images lack. It is installed for
+	// the running kernel. If no source has that version any more, the machine installs the newest kernel with its
+	// modules, and reboots once. With apt, the package is installed only if the kernel lacks one of system.modules.
 	KernelModules text `yaml:"kernelModules" example:"kernel-modules-extra"`
-	// OnImage are packages that every image has, and that those of other systems lack.
+	// OnImage are packages that every image of this system has, but that images of other systems lack.
 	OnImage list[text] `yaml:"onImage" example:"[git]"`
-	// Lacks are packages that people look for and that the system's own sources do not have, each with the one to take in
-	// its place. An empty text stands for none.
+	// Lacks maps well-known packages that the system's own sources do not have to their substitutes. An empty string
+	// means that there is no substitute.
 	Lacks table[text] `yaml:"lacks" example:"{ntp: ntpsec}"`
 	// Runtime are the container runtime's packages.
 	Runtime list[text] `yaml:"runtime" example:"[containerd]"`
-	// Replacements are packages of other sources, each with those of runtime that it cannot be installed with. If a spec
-	// has such a package, it is installed in their place.
+	// Replacements maps packages from other sources to the entries of packages.runtime that they conflict with. If a
+	// spec lists such a package, it is installed instead of those entries.
 	Replacements table[list[text]] `yaml:"replacements" example:"{containerd.io: [containerd, runc]}"`
-	// Kubernetes are pinned and held.
+	// Kubernetes are the Kubernetes packages, which are pinned to their version and held.
 	Kubernetes list[text] `yaml:"kubernetes" example:"[\"kubeadm={version}-*\"]"`
-	// Hold are packages that apt-mark keeps at their version. For yum use exclude of a repository.
+	// Hold are packages that apt-mark holds at their version. With yum, use a repository's exclude key instead.
 	Hold list[text] `yaml:"hold" example:"[kubelet, kubeadm, kubectl]"`
 	// Repositories are the package sources.
 	Repositories list[Repository] `yaml:"repositories" example:"[]"`
 	// ImageSources are the names of the system's own package sources. If a spec has repositories with all these names,
-	// and no source of the profile is left, they are a mirror of the system, and the sources that the image has are
-	// switched off.
+	// and uses no source of the profile, Muster treats them as a mirror of the system. It then disables the sources in
+	// the image.
 	ImageSources list[text] `yaml:"imageSources" example:"[baseos, appstream]"`
-	// Architectures are those that the repositories have packages for. By default they are all that a spec can name.
+	// Architectures are the processor architectures that the repositories have packages for. By default all are
+	// allowed.
 	Architectures list[text] `yaml:"architectures" example:"[amd64]"`
 }
 
@@ -262,9 +265,8 @@ type Repository struct {
 	decode.At
 	// Name is the source's name, unique in the profile.
 	Name text `yaml:"name" required:"true" example:"kubernetes"`
-	// File is the name of the file that holds the source, without its ending. By default it is the source's name. With
-	// the name of one of the operating system's own files it replaces that file, such as by a vault for an old
-	// release.
+	// File is the name of the source's file, without its extension. By default it is the source's name. Use the name
+	// of one of the system's own files to replace that file, for example with the vault of an old release.
 	File text `yaml:"file" example:"CentOS-Base"`
 	// BaseURL is the URL of the source.
 	BaseURL text `yaml:"baseURL" required:"true" example:"https://pkgs.k8s.io/core:/stable:/v{minor}/deb/"`
@@ -274,14 +276,14 @@ type Repository struct {
 	Components list[text] `yaml:"components" example:"[main]"`
 	// GPGKeys are the keys that sign the source.
 	GPGKeys list[GPGKey] `yaml:"gpgKeys" example:"[]"`
-	// Exclude are packages that a plain upgrade does not upgrade.
+	// Exclude are packages that a normal system upgrade skips.
 	Exclude list[text] `yaml:"exclude" example:"[kubelet, kubeadm, kubectl]"`
 }
 
 // GPGKey is a signing key. It is fetched, or is on the image, and is accepted only with its fingerprint.
 type GPGKey struct {
 	decode.At
-	// URL is the URL of the key. file:///PATH names one that the image has.
+	// URL is the URL of the key. Write file:///PATH for a key that is in the image.
 	URL text `yaml:"url" required:"true" example:"https://pkgs.k8s.io/core:/stable:/v{minor}/deb/Release.key"`
 	// Fingerprint is the key's fingerprint, in 40 hexadecimal digits.
 	Fingerprint text `yaml:"fingerprint" required:"true" pattern:"fingerprint" example:"DE15B14486CD377B9E876E1A234654DA9A296436"`
@@ -301,10 +303,10 @@ type Binary struct {
 // Source is the URL of a binary for one architecture.
 type Source struct {
 	decode.At
-	// URL is where machines fetch it.
+	// URL is the download URL.
 	URL text `yaml:"url" required:"true" example:"https://dl.k8s.io/release/v1.34.4/bin/linux/amd64/kubeadm"`
-	// SHA256 is the digest of the file at that URL, in hexadecimal. Muster knows those of many releases of Kubernetes, crictl, CNI
-	// plugins and cri-dockerd; for others it has to be given.
+	// SHA256 is the file's digest, in hexadecimal. You can leave it out for the many releases of Kubernetes, crictl,
+	// the CNI plugins and cri-dockerd whose digests Muster knows.
 	SHA256 text `yaml:"sha256" pattern:"digest" example:"b967f1fa0e36621c402d38bb560eb4a943954d5cf5a00e5150842f6f5da73455"`
 }
 
@@ -328,17 +330,17 @@ type File struct {
 	Contents text `yaml:"contents" required:"true" example:"\"\""`
 }
 
-// Unit is a unit, or drop-ins of one.
+// Unit is a systemd unit, or drop-ins for an existing unit.
 type Unit struct {
 	decode.At
-	// Name is the unit's name, with its type.
+	// Name is the unit's name with its suffix.
 	Name text `yaml:"name" required:"true" example:"kubelet.service"`
-	// Contents are the unit; without them it is one that the system has. {pauseImage} stands for the image of Kubernetes that keeps a pod's
-	// network, which some runtimes have to be told.
+	// Contents are the text of the unit file. Leave it out for a unit of the operating system. {pauseImage} stands for
+	// the pause image of Kubernetes, which some runtimes need as an argument.
 	Contents text `yaml:"contents" example:"\"\""`
-	// Enabled enables the unit, or disables it if it is false. Without it the unit stays as it is. A unit without
-	// contents may come with a package: with cloud-init it is enabled, or disabled and stopped, after the packages are
-	// installed.
+	// Enabled is whether the unit starts at boot. If you leave it out, the unit keeps its state. With cloud-init, a
+	// unit without contents is enabled or disabled only after the packages are installed, because a package may
+	// provide it. Disabling such a unit also stops it.
 	Enabled flag `yaml:"enabled" example:"true"`
 	// DropIns are changes to the unit.
 	DropIns list[DropIn] `yaml:"dropIns" example:"[]"`
@@ -349,49 +351,51 @@ type DropIn struct {
 	decode.At
 	// Name is the file's name in the unit's folder of drop-ins.
 	Name text `yaml:"name" required:"true" example:"10-muster.conf"`
-	// Contents are the drop-in.
+	// Contents are the text of the drop-in.
 	Contents text `yaml:"contents" required:"true" example:"\"\""`
 }
 
-// PXE is how machines boot over the network. Its texts may hold {assets}, the URL of the folder of kernels, initrds and
-// images; {documents}, the URL of the folder of the machine's own boot configs; {disk}, the node's disk; and in args {config}, the
-// URL of the Ignition config, {instance}, cloud-init's instance-id, and {hostname}, the machine's host name: the node's
-// name, or the pool's name and the machine's MAC address. None of them holds a blank, a quote or another character that a shell,
-// a unit or a kernel's command line reads as something else.
+// PXE is how machines boot over the network. Its values may contain placeholders. {assets} is the URL of the
+// folder with kernels, initrds and images. {documents} is the URL of the folder with the machine's boot config.
+// {disk} is the node's disk. Three more work only in args. {config} is the URL of the Ignition config. {instance}
+// is cloud-init's instance-id. {hostname} is the node's name, or the pool's name with the machine's MAC address.
+// No placeholder needs quoting in a shell, a unit or a kernel command line.
 type PXE struct {
 	decode.At
-	// Boot is for nodes without a disk, and for pools: it runs the operating system from the network.
+	// Boot runs the operating system from the network. It is used for pools, and for nodes that do not set disk.
 	Boot NetBoot `yaml:"boot" example:"{kernel: flatcar/flatcar_production_pxe.vmlinuz, source: the release's page}"`
-	// Install is for nodes with a disk: it runs a system from the network that writes the operating system to that disk.
+	// Install boots an installer from the network, which writes the operating system to disk. It is used for nodes
+	// that set disk.
 	Install NetBoot `yaml:"install" example:"{kernel: flatcar/flatcar_production_pxe.vmlinuz, source: the release's page}"`
-	// Downloads say where gen serve gets the kernels, initrds and assets, by architecture and then by path. A .sig file
-	// needs no digest. gen serve takes files that are not listed from out/pxe/assets.
+	// Downloads are the URLs from which gen serve gets the kernels, initrds and assets, by architecture and then by
+	// path. A .sig file needs no digest. gen serve reads unlisted files from out/pxe/assets.
 	Downloads table[table[ImageSource]] `yaml:"downloads" example:"{amd64: {os/kernel: {url: https://images.example.com/kernel, checksums: https://images.example.com/SHA256SUMS}}}"`
 }
 
 // NetBoot is what a machine boots over the network.
 type NetBoot struct {
 	decode.At
-	// Kernel is a path below the folder of assets.
+	// Kernel is the kernel's path, relative to the assets folder.
 	Kernel text `yaml:"kernel" required:"true" example:"debian12/vmlinuz"`
-	// Initrds are paths below the folder of assets.
+	// Initrds are the paths of the initrds, relative to the assets folder.
 	Initrds list[text] `yaml:"initrds" example:"[debian12/initrd.img]"`
-	// Assets are further files that are fetched from that folder.
+	// Assets are other files that the machine fetches from the assets folder.
 	Assets list[text] `yaml:"assets" example:"[debian12/filesystem.squashfs]"`
 	// Source tells people where kernel, initrds and assets come from.
 	Source text `yaml:"source" required:"true" example:"the release's page"`
 	// Args are the kernel's arguments, one for each item.
 	Args list[text] `yaml:"args" example:"[\"ignition.config.url={config}\"]"`
-	// Files are files in the boot config of a system that installs. That system finds the machine's own boot configs in
-	// /etc/muster/install, with their names in out/.
+	// Files are files in the installer's boot config. The installer finds the machine's own boot config in
+	// /etc/muster/install, under the same file names as in out/.
 	Files list[File] `yaml:"files" example:"[{path: /usr/local/lib/muster/install.sh, contents: \"\"}]"`
-	// Units are units in the boot config of a system that installs. The first one is started.
+	// Units are units in the installer's boot config. The first one is started.
 	Units list[Unit] `yaml:"units" example:"[{name: install.service, enabled: true}]"`
-	// TableFirst is true if the installer writes the partition table before it is done, so that a power cut leaves a
-	// disk that boots and fails. gen serve then gives it a loop device, and moves the finished image into place.
+	// TableFirst is whether the installer writes the partition table before the rest, so that a power cut would leave
+	// a bootable but broken disk. gen serve then lets the installer write to a loop device, and moves the finished
+	// image into place.
 	TableFirst flag `yaml:"tableFirst" example:"true"`
-	// Labels are those of the file systems by which the installed system boots. Nothing is installed while another
-	// disk of the machine has one of them. gen serve also knows the node's earlier system by them.
+	// Labels are the file system labels that the installed system boots from. Nothing is installed while another disk
+	// of the machine has one of these labels. gen serve also uses them to recognize the node's previous installation.
 	Labels list[text] `yaml:"labels" example:"[boot, root]"`
 }
 

@@ -5,20 +5,22 @@ import (
 	"muster/internal/decode"
 )
 
-// Runtime is the container runtime. What a profile leaves out is as the runtime's own packages have it.
+// Runtime is the container runtime. Keys that you leave out get the values that the runtime's own packages use.
 type Runtime struct {
 	decode.At
-	// Name chooses what Muster writes for the runtime and how it works with it.
+	// Name is the runtime's name, which decides how Muster configures and calls it.
 	Name text `yaml:"name" required:"true" alone:"true" enum:"containerd,docker,crio" example:"containerd"`
 	// Service is the runtime's systemd unit.
 	Service text `yaml:"service" example:"containerd.service"`
-	// Program is what an image with packages.preinstalled must have of the runtime: a name in PATH, or a path.
+	// Program is the runtime's binary, as a name in PATH or as a path. With packages.preinstalled, the image must have
+	// it.
 	Program text `yaml:"program" example:"containerd"`
-	// Socket is the path of the socket on which the kubelet reaches the runtime. Docker's is that of cri-dockerd.
+	// Socket is the path of the runtime's CRI socket. For Docker, this is the socket of cri-dockerd.
 	Socket text `yaml:"socket" example:"/run/containerd/containerd.sock"`
 	// Config is the path of the configuration file that Muster writes, and that the service reads.
 	Config text `yaml:"config" example:"/etc/containerd/config.toml"`
-	// Needs are further units without which the runtime does not work. As with its service, a spec cannot disable them.
+	// Needs are other units that the runtime depends on. A spec can disable neither these units nor the runtime's
+	// service.
 	Needs list[text] `yaml:"needs" example:"[docker.socket, containerd.service]"`
 }
 

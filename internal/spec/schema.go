@@ -46,13 +46,13 @@ type Metadata struct {
 	Name Value[string] `yaml:"name" required:"true" pattern:"dnsLabel" example:"k8s"`
 }
 
-// Spec has the settings for all machines, and then the machines.
+// Spec has the cluster-wide settings, and the lists of nodes and pools.
 type Spec struct {
 	At
 	// Machine has the settings that can also be written for a role, a node or a pool.
 	Machine `yaml:",inline"`
-	// SecretsFingerprint names the cluster's secrets. It is public, and gen secrets prints it. With it gen makes no
-	// secrets and takes no others, so nobody starts a second cluster by accident.
+	// SecretsFingerprint identifies the cluster's secrets file. It is not secret, and gen secrets prints it. If it is
+	// set, gen neither creates new secrets nor accepts different ones, so nobody starts a second cluster by accident.
 	SecretsFingerprint Value[string] `yaml:"secretsFingerprint" pattern:"secretsFingerprint" example:"3f9a:12bc:77d0:e1f4:08c5"`
 	// Kubernetes configures Kubernetes.
 	Kubernetes Kubernetes `yaml:"kubernetes" example:"{version: v1.34.4}"`
@@ -61,23 +61,24 @@ type Spec struct {
 	// CNI chooses the CNI plugin: flannel, cilium, calico, manifests or none. By default it is flannel.
 	CNI CNI `yaml:"cni" example:"{flannel: {version: v0.28.4}}"`
 	// Manifests are add-ons: files of Kubernetes objects. The machine that runs kubeadm init applies them when the
-	// first node is Ready. gen does not apply them to a cluster that already runs.
+	// first node is Ready. In a running cluster, gen apply installs new and changed ones.
 	Manifests List[Manifest] `yaml:"manifests" example:"[./metallb.yaml]"`
-	// Charts are add-ons that Helm installs after the manifests, in the order of the list. A manifest that needs a
-	// chart is applied again after it. You can upgrade charts with Helm later, under the same release names.
+	// Charts are add-ons that Helm installs after the manifests, in the order of the list. A manifest that depends on
+	// a chart is retried after the chart is installed. You can upgrade charts later with gen apply, or with Helm under
+	// the same release names.
 	Charts List[Chart] `yaml:"charts" example:"[{name: traefik, namespace: ingress, chart: ./traefik.tgz}]"`
 	// Helm is the archive from which control planes get Helm, which installs charts. By default it comes from
 	// get.helm.sh.
 	Helm Helm `yaml:"helm" example:"{url: \"https://mirror.example.com/helm-v4.3.1-linux-amd64.tar.gz\", sha256: 0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b}"`
 	// PXE makes gen write the files with which machines boot over the network.
 	PXE PXE `yaml:"pxe" example:"{baseURL: http://192.0.2.1:8080}"`
-	// Backup configures the backups that each control plane writes by itself, encrypted, into /var/lib/muster/backups.
+	// Backup configures scheduled backups, which each control plane encrypts and writes to /var/lib/muster/backups.
 	Backup Backup `yaml:"backup" example:"{command: \"rclone copy {} s3:backups\"}"`
-	// Check tests the finished cluster, and says where gen need not check the spec.
+	// Check configures a test of the finished cluster, and silences messages about the spec.
 	Check Check `yaml:"check" example:"{nginx: {image: nginx:1.28-alpine}}"`
-	// ControlPlane has the settings for all control planes. They win over the settings of the cluster.
+	// ControlPlane has the settings for all control planes. They override the cluster-wide settings.
 	ControlPlane Scope `yaml:"controlPlane" example:"{system: {firewall: ports}}"`
-	// Worker has the settings for all workers. They win over the settings of the cluster.
+	// Worker has the settings for all workers. They override the cluster-wide settings.
 	Worker Scope `yaml:"worker" example:"{packages: {extra: [nfs-common]}}"`
 	// Nodes are the machines that have a name of their own.
 	Nodes List[Node] `yaml:"nodes" nonEmpty:"true" example:"[{name: k8s-master, role: control-plane, address: 192.168.31.130}]"`
@@ -85,19 +86,21 @@ type Spec struct {
 	Pools List[Pool] `yaml:"pools" example:"[{name: burst, role: worker, maxNodes: 10}]"`
 }
 
-// Machine has the settings that can be written for the cluster, a role, a node or a pool. Blocks and maps are merged
-// key by key, files and mounts by path, and units and users by name. Any other list replaces the wider one.
+// Machine has the settings that can be written for the cluster, a role, a node or a pool. Blocks and maps are
+// merged key by key, files and mounts by path, and units and users by name. Any other list replaces the inherited
+// list.
 type Machine struct {
 	// Profile is the operating system and container runtime: the name of a built-in profile, or a path that starts
 	// with ./ or ../ or / and ends in .yaml.
 	Profile Value[string] `yaml:"profile" pattern:"profileOrPath" example:"debian12-containerd"`
-	// Platform is where the machines run. It limits the size of a boot config, as docs/clouds.md, "Size limits", lists.
+	// Platform is where the machines run. It limits the size of a boot config: see docs/clouds.md, "Size limits".
 	Platform Value[string] `yaml:"platform" enum:"none,ec2,openstack,gce,azure,hetzner,digitalocean,vsphere,proxmox,libvirt,metal" example:"libvirt"`
-	// Architecture is the machine's processor architecture, by Debian's name for it. It decides which builds of
-	// binaries the machine gets, such as that of the rendezvous.
+	// Architecture is the machine's processor architecture. It selects the builds of the rendezvous and of other
+	// binaries.
 	Architecture Value[string] `yaml:"architecture" enum:"amd64,arm64" example:"arm64"`
-	// Registries has settings for all pulls, by the name with which a registry's images begin. A mirror's CA and login
-	// are at its own name. With containerd, "*" has the mirrors of all registries that have none of their own.
+	// Registries configures image pulls. Each key is a registry's name as it appears in image names, such as
+	// docker.io. Put a mirror's CA and login into a separate entry, under the mirror's name. With containerd, the key
+	// "*" sets the mirrors of all registries that have none of their own.
 	Registries Map[Registry] `yaml:"registries" keys:"registryName" example:"{docker.io: {mirrors: [\"https://harbor.example.com/dockerhub\"]}}"`
 	// Docker configures Docker, in profiles that use it.
 	Docker Docker `yaml:"docker" example:"{registryMirrors: [\"http://hub-mirror.c.163.com\"]}"`
@@ -105,14 +108,15 @@ type Machine struct {
 	Containerd Containerd `yaml:"containerd" example:"{registryMirrors: [\"https://mirror.example.com\"]}"`
 	// CRIO configures CRI-O, in profiles that use it.
 	CRIO CRIO `yaml:"crio" example:"{registryMirrors: [\"https://mirror.example.com\"]}"`
-	// Network configures the machine's NICs. Without it the machine uses DHCP. On ec2, gce, azure,
-	// hetzner, digitalocean and openstack it needs Ignition, because cloud-init does not read it from user-data.
+	// Network configures the machine's NICs. Without it the machine uses DHCP. On ec2, gce, azure, hetzner,
+	// digitalocean and openstack it works only with Ignition, because cloud-init reads no network settings from
+	// user-data.
 	Network Network `yaml:"network" example:"{interface: ens33, netmask: 255.255.255.0, gateway: 192.168.31.2}"`
 	// System configures the operating system.
 	System System `yaml:"system" example:"{selinux: disabled}"`
 	// Users are people who may log in, merged by name. The image's own default user stays.
 	Users List[User] `yaml:"users" example:"[{name: admin, sudo: \"ALL=(ALL) NOPASSWD:ALL\"}]"`
-	// Packages chooses the package sources, and further packages to install.
+	// Packages chooses the package sources, and extra packages to install.
 	Packages Packages `yaml:"packages" example:"{extra: [tcpdump]}"`
 	// Files are extra files, merged by path.
 	Files List[File] `yaml:"files" example:"[{path: /etc/motd, contents: hello}]"`
@@ -130,8 +134,9 @@ type Scope struct {
 	Machine `yaml:",inline"`
 	// Kubernetes configures Kubernetes on these machines.
 	Kubernetes MachineKubernetes `yaml:"kubernetes" example:"{kubelet: {maxPods: 200}}"`
-	// Labels are labels of the machines' Node objects. A control plane sets those that a kubelet may not set, such as
-	// node-role.kubernetes.io/storage, when the machine has joined. So they are missing on a node that is made anew by hand.
+	// Labels are labels of the machines' Node objects. A kubelet may not set some labels, such as
+	// node-role.kubernetes.io/storage, so a control plane sets those after the machine has joined. They are missing if
+	// you recreate the Node by hand.
 	Labels Map[Value[string]] `yaml:"labels" keys:"labelKey" pattern:"labelValue" reserves:"kubelet/node-labels *.nodeRegistration.kubeletExtraArgs" example:"{example.com/rack: a}" empty:"true"`
 	// Taints are taints of the machines' Node objects. On a control plane they replace kubeadm's own taint, so an empty
 	// list lets ordinary pods run there.
@@ -145,14 +150,14 @@ type Node struct {
 	Name Value[string] `yaml:"name" required:"true" pattern:"nodeName" reserves:"kubelet/hostname-override etcd/name *.nodeRegistration.name" example:"k8s-master"`
 	// Role is the machine's role in the cluster.
 	Role Value[string] `yaml:"role" required:"true" enum:"control-plane,worker" reserves:"JoinConfiguration.controlPlane" example:"control-plane"`
-	// Address is the machine's IPv4 address, without a prefix length. If podSubnet has IPv6, the machine's IPv6 address may
-	// follow after a comma: "192.168.31.130,fd00:31::130". With a static network the machine gets it as a /64. Without
-	// it the machine takes the address that it gets from a router.
+	// Address is the machine's IPv4 address, without a prefix length. In a dual-stack cluster, an IPv6 address may
+	// follow after a comma: "192.168.31.130,fd00:31::130". In a static network, that IPv6 address is configured as a
+	// /64. If you leave it out, the machine uses the IPv6 address that it gets from a router.
 	Address Value[Address] `yaml:"address" pattern:"ownAddresses" reserves:"kubelet/node-ip" example:"192.168.31.130"`
-	// Aliases are further names of the machine in every machine's /etc/hosts.
+	// Aliases are extra names of the machine in every machine's /etc/hosts.
 	Aliases List[Value[string]] `yaml:"aliases" pattern:"hostsName" example:"[master]"`
-	// MAC is the hardware address of the machine's NIC. The NIC is found by it, and then gets the name in
-	// network.interface, or lan0. The machine's PXE script is found by it too.
+	// MAC is the MAC address of the machine's main NIC. That NIC is renamed to the value of network.interface, or else
+	// to lan0. In a network boot, the MAC address also selects the machine's PXE script.
 	MAC Value[string] `yaml:"mac" pattern:"macAddress" example:"52:54:00:12:34:56"`
 	// Disk is the device to which an installer writes the operating system.
 	Disk Value[string] `yaml:"disk" pattern:"devicePath" example:"/dev/vda"`
@@ -165,8 +170,8 @@ type Pool struct {
 	Name Value[string] `yaml:"name" required:"true" pattern:"dnsLabel" example:"burst"`
 	// Role is the role of the machines in the cluster. Control planes cannot be in a pool.
 	Role Value[string] `yaml:"role" required:"true" enum:"worker" example:"worker"`
-	// MaxNodes is the number of machines that may join with the pool's boot config. Kubernetes supports clusters of up
-	// to 5000 nodes.
+	// MaxNodes is the maximum number of machines that may join with the pool's boot config. Kubernetes supports
+	// clusters of up to 5000 nodes.
 	MaxNodes Value[int] `yaml:"maxNodes" required:"true" min:"1" max:"5000" outside:"%d machines cannot join" example:"10"`
 	// JoinUntil is the time after which no further machine may join, in the format of RFC 3339.
 	JoinUntil Value[Moment] `yaml:"joinUntil" pattern:"internetTime" example:"\"2027-12-31T00:00:00Z\""`
@@ -177,45 +182,46 @@ type Pool struct {
 type Kubernetes struct {
 	At
 	Registration `yaml:",inline"`
-	// Version is the Kubernetes version, as vMAJOR.MINOR.PATCH. By default it is that of the first control plane's
-	// profile.
+	// Version is the Kubernetes version, as vMAJOR.MINOR.PATCH. By default the profile of the first control plane
+	// decides it.
 	Version Value[string] `yaml:"version" pattern:"versionPattern" reserves:"ClusterConfiguration.kubernetesVersion" example:"v1.34.4"`
-	// Digests are the SHA-256 digests of binaries, by the URL that machines fetch the binary from. Only systems
-	// without packages of Kubernetes fetch binaries, and Muster knows the digests of many releases. The charts of a
-	// version of Cilium or Calico have their digests here too.
+	// Digests maps download URLs to SHA-256 digests, for releases whose digests Muster does not know. It covers the
+	// charts of Cilium and Calico, and the binaries that systems without Kubernetes packages download.
 	Digests Map[Value[string]] `yaml:"digests" keys:"httpURL" pattern:"sha256Hex" example:"{\"https://dl.k8s.io/release/v1.36.4/bin/linux/amd64/kubeadm\": 10d054585907f2c8bb823c84f6a66b3bd2a474c3d795475f04e9a44f78650fe6}"`
 	// ClusterName is the cluster's name in kubeconfigs. By default it is metadata.name.
 	ClusterName Value[string] `yaml:"clusterName" pattern:"contextName" reserves:"etcd/initial-cluster-token ClusterConfiguration.clusterName" example:"k8s"`
 	// ImageRepository is the registry that the control plane's images and the pause image come from.
 	ImageRepository Value[string] `yaml:"imageRepository" pattern:"registryPath" reserves:"ClusterConfiguration.imageRepository" example:"registry.aliyuncs.com/google_containers"`
-	// DNSImageRepository takes the place of imageRepository for CoreDNS, whose path differs in many mirrors.
+	// DNSImageRepository overrides imageRepository for CoreDNS, which has a different path in many mirrors.
 	DNSImageRepository Value[string] `yaml:"dnsImageRepository" pattern:"registryPath" owns:"ClusterConfiguration.dns.imageRepository" example:"nexus.example.com/coredns"`
-	// ControlPlaneEndpoint is the stable HOST or HOST:PORT of the API servers, such as that of your load balancer.
-	// The load balancer has to pass connections on to the control planes already at their first boot. By default the
-	// endpoint is api.<clusterName>.muster, which every machine has in /etc/hosts.
+	// ControlPlaneEndpoint is the stable HOST or HOST:PORT of the API servers, such as that of your load balancer. The
+	// load balancer must already forward connections when the control planes first boot. By default the endpoint is
+	// api.<clusterName>.muster, which every machine has in /etc/hosts.
 	ControlPlaneEndpoint Value[string] `yaml:"controlPlaneEndpoint" reserves:"ClusterConfiguration.controlPlaneEndpoint" example:"k8s.example.com:6443"`
-	// VirtualIP is a floating IPv4 address (VIP) of the control planes: keepalived gives it to one whose API server
-	// answers. It has to be a free address in the network of the control planes. It becomes the controlPlaneEndpoint, unless
-	// you write a name for it there, and the API servers' certificates have it.
+	// VirtualIP is a virtual IPv4 address (VIP) for the API. keepalived assigns it to a control plane whose API server
+	// responds. Choose a free IP address in the network of the control planes. The VIP is added to the API servers'
+	// certificates. It is also the controlPlaneEndpoint, unless you set that field to a DNS name for the VIP.
 	VirtualIP Value[Address] `yaml:"virtualIP" pattern:"ownAddress" example:"192.168.31.100"`
 	// CertificatesDir is the folder in which kubeadm keeps certificates on a control plane.
 	CertificatesDir Value[string] `yaml:"certificatesDir" pattern:"absolutePath" reserves:"ClusterConfiguration.certificatesDir" example:"/etc/kubernetes/pki"`
 	// RenewCertificates makes each control plane renew kubeadm's certificates by itself before they expire, and restart the
 	// components that use them. Without it they expire a year after the first boot or the last upgrade.
 	RenewCertificates Value[bool] `yaml:"renewCertificates" example:"true"`
-	// Hardening with cis gives all machines the settings of the CIS Kubernetes Benchmark, among them audit and encryptSecrets.
-	// Your own settings win. docs/security.md, "The CIS benchmark", says what each one can break.
+	// Hardening applies the settings of the CIS Kubernetes Benchmark to all machines if it is cis. These include audit
+	// and encryptSecrets, and your own settings override them. Set it before you create the cluster. See
+	// docs/security.md, "The CIS benchmark", for what each setting can break.
 	Hardening Value[string] `yaml:"hardening" enum:"none,cis" example:"cis"`
-	// EncryptSecrets encrypts Secrets at rest. The cluster makes the key: it is in backups, and in no boot config.
+	// EncryptSecrets encrypts Secrets at rest. The cluster generates the key. Backups contain the key, but boot
+	// configs do not.
 	EncryptSecrets Value[bool] `yaml:"encryptSecrets" example:"true"`
 	// Audit makes the API servers write an audit log. A level alone is short for {level: LEVEL}.
 	Audit Audit `yaml:"audit" example:"Metadata"`
-	// PodSecurity sets the Pod Security Standard of namespaces that have no label for it. A level alone is short for
-	// {enforce: LEVEL}.
+	// PodSecurity sets the Pod Security Standard for namespaces without a pod-security.kubernetes.io label. A level
+	// alone is short for {enforce: LEVEL}.
 	PodSecurity PodSecurity `yaml:"podSecurity" example:"baseline"`
-	// FeatureGates are feature gates of kubeadm itself. Those of the components go into their extraArgs.
+	// FeatureGates are the feature gates of kubeadm itself. Set a component's feature gates in its extraArgs.
 	FeatureGates Map[Value[bool]] `yaml:"featureGates" reserves:"ClusterConfiguration.featureGates" example:"{ControlPlaneKubeletLocalMode: true}"`
-	// DryRun makes kubeadm print what it would do, and change nothing. The machines never become a cluster then.
+	// DryRun makes kubeadm only print what it would do, so the machines never form a cluster.
 	DryRun Value[bool] `yaml:"dryRun" reserves:"*.dryRun" example:"false"`
 	// Networking configures the networks of pods and services.
 	Networking Networking `yaml:"networking" reserves:"ClusterConfiguration.networking" example:"{podSubnet: 10.244.0.0/16}"`
@@ -229,10 +235,10 @@ type Kubernetes struct {
 	Etcd Etcd `yaml:"etcd" example:"{extraArgs: {heartbeat-interval: \"200\"}}"`
 	// Proxy configures kube-proxy.
 	Proxy Proxy `yaml:"proxy" example:"{mode: ipvs}"`
-	// BootstrapToken limits the life of the tokens with which machines join.
+	// BootstrapToken limits the lifetime of the tokens with which machines join.
 	BootstrapToken BootstrapToken `yaml:"bootstrapToken" example:"{ttl: 15m}"`
-	// Patches are JSON merge patches (RFC 7396) over the configuration that Muster writes for kubeadm, by kind. Those of
-	// ClusterConfiguration, KubeletConfiguration and KubeProxyConfiguration hold for the whole cluster. The control
+	// Patches are JSON merge patches (RFC 7396) for the kubeadm configuration that Muster writes. Each key is a kind.
+	// ClusterConfiguration, KubeletConfiguration and KubeProxyConfiguration apply to the whole cluster. The control
 	// plane that runs kubeadm init reads InitConfiguration, and all other machines read JoinConfiguration.
 	Patches Map[Free] `yaml:"patches" words:"patchKinds" example:"{KubeletConfiguration: {maxPods: 200}}"`
 }
@@ -251,11 +257,11 @@ type PodSecurity struct {
 	At
 	// Enforce is the level that pods have to meet.
 	Enforce Value[string] `yaml:"enforce" required:"true" alone:"true" enum:"privileged,baseline,restricted" example:"baseline"`
-	// Warn is the level below which kubectl warns. By default it is that of enforce.
+	// Warn is the level whose violations make kubectl print a warning. By default it is the same as enforce.
 	Warn Value[string] `yaml:"warn" enum:"privileged,baseline,restricted" example:"restricted"`
-	// Audit is the level below which the audit log notes a pod. By default it is that of enforce.
+	// Audit is the level whose violations are recorded in the audit log. By default it is the same as enforce.
 	Audit Value[string] `yaml:"audit" enum:"privileged,baseline,restricted" example:"restricted"`
-	// ExemptNamespaces are not checked. kube-system never is.
+	// ExemptNamespaces are namespaces whose pods are not checked. kube-system is always exempt.
 	ExemptNamespaces List[Value[string]] `yaml:"exemptNamespaces" pattern:"dnsLabel" example:"[metallb-system]"`
 }
 
@@ -274,7 +280,7 @@ type MachineKubernetes struct {
 // node or a pool.
 type Registration struct {
 	// IgnorePreflightErrors are preflight checks of kubeadm whose errors become warnings. The list of a role, node or
-	// pool replaces the wider one.
+	// pool replaces the inherited list.
 	IgnorePreflightErrors List[Value[string]] `yaml:"ignorePreflightErrors" reserves:"*.nodeRegistration.ignorePreflightErrors" example:"[NumCPU]"`
 	// CRISocket is the socket of the container runtime. By default the profile decides it.
 	CRISocket Value[string] `yaml:"criSocket" pattern:"socketPath" reserves:"kubelet/container-runtime-endpoint *.nodeRegistration.criSocket" example:"unix:///run/containerd/containerd.sock"`
@@ -285,24 +291,24 @@ type Registration struct {
 // Kubelet configures the kubelet.
 type Kubelet struct {
 	At
-	// MaxPods is the largest number of pods on one machine. Without it the kubelet takes 110.
+	// MaxPods is the maximum number of pods on one machine. The kubelet's default is 110.
 	MaxPods Value[int] `yaml:"maxPods" min:"1" max:"2147483647" usual:"110" outside:"no machine runs %d pods" owns:"kubelet/max-pods KubeletConfiguration.maxPods" example:"200"`
-	// Config has the fields of KubeletConfiguration that have no key of their own here. A null removes a value that
-	// is set for more machines.
+	// Config has the fields of KubeletConfiguration that have no key of their own in the spec. Write null to remove a
+	// value that is inherited from the cluster or the role.
 	Config Free `yaml:"config" reserves:"kubelet/config" example:"{systemReserved: {cpu: 500m}}"`
-	// ExtraArgs are further flags, by name without dashes in front. A flag that Kubernetes has removed, or never had,
-	// is refused.
+	// ExtraArgs are additional flags, without their leading dashes. gen refuses a flag that this Kubernetes version
+	// does not have.
 	ExtraArgs Map[Value[string]] `yaml:"extraArgs" keys:"flagName" reserves:"*.nodeRegistration.kubeletExtraArgs" example:"{v: \"2\"}" empty:"true"`
 }
 
 // Networking configures the networks of pods and services.
 type Networking struct {
 	At
-	// PodSubnet is the IPv4 network from which pods get their addresses. An IPv6 network after a comma gives the cluster
-	// IPv4 and IPv6 (dual-stack): "10.244.0.0/16,fd00:10:244::/56". Each node gets a /64 of it.
+	// PodSubnet is the IPv4 network from which pods get their IP addresses. For a dual-stack cluster, add an IPv6
+	// network after a comma: "10.244.0.0/16,fd00:10:244::/56". Each node gets a /64 of the IPv6 network.
 	PodSubnet Value[Prefix] `yaml:"podSubnet" pattern:"podSubnets" reserves:"kube-controller-manager/cluster-cidr KubeProxyConfiguration.clusterCIDR" example:"10.244.0.0/16"`
-	// ServiceSubnet is the IPv4 network from which services get their addresses. If podSubnet has IPv6, an IPv6 network
-	// follows after a comma here too: "10.96.0.0/12,fd00:10:96::/112".
+	// ServiceSubnet is the IPv4 network from which Services get their IP addresses. In a dual-stack cluster, add an
+	// IPv6 network after a comma: "10.96.0.0/12,fd00:10:96::/112".
 	ServiceSubnet Value[Prefix] `yaml:"serviceSubnet" pattern:"serviceSubnets" reserves:"kube-apiserver/service-cluster-ip-range kube-controller-manager/service-cluster-ip-range" example:"10.96.0.0/12"`
 	// DNSDomain is the domain of the cluster's services.
 	DNSDomain Value[string] `yaml:"dnsDomain" pattern:"dnsName" reserves:"KubeletConfiguration.clusterDomain" example:"cluster.local"`
@@ -311,44 +317,48 @@ type Networking struct {
 // APIServer configures kube-apiserver.
 type APIServer struct {
 	LocalAPIEndpoint `yaml:",inline"`
-	// CertSANs are further names and addresses in the API server's certificate.
+	// CertSANs are additional DNS names and IP addresses for the API server's certificate.
 	CertSANs List[Value[string]] `yaml:"certSANs" reserves:"ClusterConfiguration.apiServer.certSANs" example:"[k8s.example.com]"`
-	// ExtraArgs are further flags, by name without dashes in front. A flag that Kubernetes has removed, or never had,
-	// is refused. A file that a flag names is mounted into the component's pod, if all control planes have it.
+	// ExtraArgs are additional flags, without their leading dashes. gen refuses a flag that this Kubernetes version
+	// does not have. If a flag refers to a file that all control planes have, the file is mounted into the component's
+	// pod.
 	ExtraArgs Map[Value[string]] `yaml:"extraArgs" keys:"flagName" reserves:"ClusterConfiguration.apiServer.extraArgs" example:"{profiling: \"false\"}" empty:"true"`
 }
 
 // LocalAPIEndpoint has the address and port of an API server.
 type LocalAPIEndpoint struct {
 	At
-	// AdvertiseAddress is the IP address that the API server tells others. By default it is the node's address.
+	// AdvertiseAddress is the IP address that the API server advertises to the cluster. By default it is the node's
+	// address.
 	AdvertiseAddress Value[Address] `yaml:"advertiseAddress" pattern:"ownAddress" reserves:"kube-apiserver/advertise-address" example:"192.168.31.130"`
-	// BindPort is the port on which the API server listens. By default it is that of the flag secure-port, or 6443.
+	// BindPort is the port on which the API server listens. By default it is the value of the flag secure-port, or
+	// else 6443.
 	BindPort Value[int] `yaml:"bindPort" min:"1" max:"65535" outside:"there is no port %d" reserves:"kube-apiserver/secure-port" usual:"6443" example:"6443"`
 }
 
 // Component configures kube-controller-manager or kube-scheduler.
 type Component struct {
 	At
-	// ExtraArgs are further flags, by name without dashes in front. A flag that Kubernetes has removed, or never had,
-	// is refused. A file that a flag names is mounted into the component's pod, if all control planes have it.
+	// ExtraArgs are additional flags, without their leading dashes. gen refuses a flag that this Kubernetes version
+	// does not have. If a flag refers to a file that all control planes have, the file is mounted into the component's
+	// pod.
 	ExtraArgs Map[Value[string]] `yaml:"extraArgs" keys:"flagName" reserves:"ClusterConfiguration.{block}.extraArgs" example:"{v: \"2\"}" empty:"true"`
 }
 
 // Etcd configures the etcd that kubeadm runs on every control plane.
 type Etcd struct {
 	At
-	// ExtraArgs are further flags, by name without dashes in front. A flag that etcd has removed, or never had, is
-	// refused.
+	// ExtraArgs are additional flags, without their leading dashes. gen refuses a flag that this etcd version does not
+	// have.
 	ExtraArgs Map[Value[string]] `yaml:"extraArgs" reserves:"ClusterConfiguration.etcd.local.extraArgs" example:"{heartbeat-interval: \"200\"}" empty:"true"`
 }
 
 // Proxy configures kube-proxy.
 type Proxy struct {
 	At
-	// Mode is how kube-proxy sends connections to services. By default it is ipvs, and from Kubernetes 1.35 on, which
-	// deprecates ipvs, it is nftables. nftables needs Kubernetes 1.31 or later. With none there is no kube-proxy, and
-	// the CNI plugin has to do its work.
+	// Mode is how kube-proxy forwards connections to Services. By default it is ipvs up to Kubernetes 1.34, and
+	// nftables from 1.35, which deprecates ipvs. nftables needs Kubernetes 1.31 or later. The mode none installs no
+	// kube-proxy, so the CNI plugin has to replace it.
 	Mode Value[string] `yaml:"mode" enum:"ipvs,iptables,nftables,none" reserves:"KubeProxyConfiguration.mode" example:"ipvs"`
 	// Scheduler is how ipvs chooses a pod for each connection.
 	Scheduler Value[string] `yaml:"scheduler" enum:"rr,wrr,lc,wlc,lblc,lblcr,sh,dh,sed,nq,mh" reserves:"KubeProxyConfiguration.ipvs.scheduler" example:"rr"`
@@ -356,29 +366,29 @@ type Proxy struct {
 	Config Free `yaml:"config" example:"{ipvs: {strictARP: true}}"`
 }
 
-// BootstrapToken limits the life of the tokens with which machines join.
+// BootstrapToken limits the lifetime of the tokens with which machines join.
 type BootstrapToken struct {
 	At
-	// TTL is how long the token of kubeadm init lives, as a Go duration. The token of each machine that joins lives
-	// as long, but at most 15 minutes.
+	// TTL is the lifetime of the token that kubeadm init creates, as a Go duration. It also applies to the token of
+	// each joining machine, up to a limit of 15 minutes.
 	TTL Value[Duration] `yaml:"ttl" pattern:"tokenLife" example:"15m"`
 }
 
 // Rendezvous configures the small service on the control planes through which machines join.
 type Rendezvous struct {
 	At
-	// Delivery is how control planes get the rendezvous binary: in their boot config, as a file on the seed ISO, or
-	// from a URL.
+	// Delivery is how control planes get the rendezvous binary: in their boot config (embed), as a file on the seed
+	// ISO (media), or by download (url).
 	Delivery Value[string] `yaml:"delivery" enum:"embed,media,url" example:"embed"`
 	// URL is the URL from which control planes fetch the binary, if delivery is url. gen writes the binary into
 	// the folder rendezvous/ of its output, and you serve it.
 	URL Value[string] `yaml:"url" pattern:"httpURL" example:"https://files.example.com/rendezvous-amd64"`
-	// SHA256 is the digest of the binary, if delivery is url. By default it is that of the binary that gen writes.
-	// Set it to be told when a new gen brings a new binary that you have to serve: gen then fails.
+	// SHA256 is the digest of the binary, if delivery is url. By default it is the digest of the binary that gen
+	// writes. If you set it, a newer gen with a different binary fails, which reminds you to upload that binary.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
 	// FilesURL is the URL at which you serve the folder rendezvous/ of the output. A machine whose boot config is too
-	// large for its platform fetches Muster's scripts from there. By default it is the folder of url, unless url has a
-	// query.
+	// large for its platform fetches Muster's scripts from this URL. By default it is rendezvous.url without the file
+	// name. There is no default if rendezvous.url has a query string.
 	FilesURL Value[string] `yaml:"filesURL" pattern:"baseURL" example:"https://files.example.com/muster"`
 	// Port is the HTTPS port of the rendezvous.
 	Port Value[int] `yaml:"port" min:"1" max:"65535" outside:"there is no port %d" usual:"7443" example:"7443"`
@@ -389,12 +399,13 @@ type Rendezvous struct {
 // Backup configures the backups that each control plane writes by itself.
 type Backup struct {
 	At
-	// Command copies a backup off the machine. bash runs it as root, with the backup's path as {} and $BACKUP. If it fails, it
-	// is tried again every hour. Without it the backups are lost with the machines.
+	// Command is a command that copies a backup off the machine. bash runs it as root, and both {} and $BACKUP stand
+	// for the backup's path. If it fails, it is retried every hour. Without a command, losing the machines also loses
+	// the backups.
 	Command Value[string] `yaml:"command" example:"\"rclone copy {} s3:backups\"" text:"lines"`
-	// EveryHours is the time between two backups of one control plane.
+	// EveryHours is the number of hours between two backups of one control plane.
 	EveryHours Value[int] `yaml:"everyHours" min:"1" max:"8760" outside:"there cannot be %d hours between two backups" usual:"12" example:"12"`
-	// Keep is the number of backups that stay on each control plane. With 0 it writes none by itself.
+	// Keep is the number of backups that each control plane keeps. 0 turns scheduled backups off.
 	Keep Value[int] `yaml:"keep" min:"0" max:"1000" outside:"a machine cannot keep %d backups" usual:"5" example:"5"`
 }
 
@@ -417,8 +428,8 @@ type CNI struct {
 // the address of the API server, and whether Cilium replaces kube-proxy.
 type Cilium struct {
 	At `atMostOne:"version,chart"`
-	// Version is a release from 1.14 on. By default it is the newest one whose digest Muster knows. For others gen pin
-	// prints the line for kubernetes.digests.
+	// Version is Cilium's version, 1.14 or later. By default it is the newest one whose digest Muster knows. For an
+	// unknown version, gen pin prints the line to add to kubernetes.digests.
 	Version      Value[string] `yaml:"version" example:"1.20.2"`
 	NetworkChart `yaml:",inline"`
 }
@@ -427,15 +438,14 @@ type Cilium struct {
 // network, how nodes find their address, and the address of the API server if there is no kube-proxy.
 type Calico struct {
 	At `atMostOne:"version,chart"`
-	// Version is a release from v3.26 on. By default it is the newest one whose digests Muster knows. For others gen
-	// pin prints the lines for kubernetes.digests.
+	// Version is Calico's version, v3.26 or later. By default it is the newest one whose digests Muster knows. For an
+	// unknown version, gen pin prints the lines to add to kubernetes.digests.
 	Version Value[string] `yaml:"version" example:"v3.32.1"`
-	// Chart is used in place of the operator's chart that Muster knows: a file next to the spec, or a URL with its
-	// sha256.
+	// Chart replaces the operator's default chart. It is a file next to the spec, or a URL, which needs sha256.
 	Chart Value[string] `yaml:"chart" pattern:"chart" example:"./tigera-operator-v3.31.2.tgz"`
 	// SHA256 is the chart's digest. A chart from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"563f75f29bdbb13dde13a1d51244b96f42b4fe0eef5be763fb55fa9756f31c93"`
-	// Values are further values for the chart.
+	// Values are extra values for the chart.
 	Values Free `yaml:"values" example:"{whisker: {enabled: false}}"`
 	// CRDs is the chart with the CRDs of Calico. If you set chart to Calico 3.32 or later, set
 	// this too.
@@ -453,11 +463,11 @@ type CRDChart struct {
 
 // NetworkChart is the chart of a CNI plugin.
 type NetworkChart struct {
-	// Chart is used in place of the chart that Muster knows: a file next to the spec, or a URL with its sha256.
+	// Chart replaces the default chart. It is a file next to the spec, or a URL, which needs sha256.
 	Chart Value[string] `yaml:"chart" pattern:"chart" example:"./chart.tgz"`
 	// SHA256 is the chart's digest. A chart from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"`
-	// Values are further values for the chart.
+	// Values are extra values for the chart.
 	Values Free `yaml:"values" example:"{resources: {requests: {memory: 256Mi}}}"`
 }
 
@@ -477,8 +487,8 @@ type Chart struct {
 	At
 	// Name is the name of Helm's release.
 	Name Value[string] `yaml:"name" required:"true" pattern:"dnsLabel" example:"traefik"`
-	// Namespace is the namespace of the release, which is made if it does not exist. Without it the release is in the
-	// namespace default.
+	// Namespace is the namespace of the release, which is created if it does not exist. If you leave it out, the
+	// release goes into the namespace "default".
 	Namespace Value[string] `yaml:"namespace" pattern:"dnsLabel" example:"ingress"`
 	// Chart is the packed chart: a file next to the spec, or a URL with its sha256.
 	Chart Value[string] `yaml:"chart" pattern:"chart" required:"true" example:"./traefik.tgz"`
@@ -520,14 +530,14 @@ type PXE struct {
 	BaseURL Value[string] `yaml:"baseURL" required:"true" pattern:"baseURL" example:"http://192.0.2.1:8080"`
 }
 
-// Check tests the finished cluster, and has what gen need not check.
+// Check configures a test of the finished cluster, and silences messages about the spec.
 type Check struct {
 	At
 	// Nginx starts a web server and fetches its page through every node's address.
 	Nginx NginxCheck `yaml:"nginx" example:"{image: nginx:1.28-alpine}"`
-	// Accept has places of this file where you know better than gen. Nothing is said there any more about other programs, and
-	// -strict passes. Each message that can be silenced names the entry to write. A path means everything below it, and [] each
-	// entry of a list, as in "spec.nodes[].network.interface". Mistakes in the spec's own format stay errors.
+	// Accept has paths in the spec for which gen silences its messages about other programs, even with -strict. Each
+	// message that can be silenced prints the entry to add. A path covers everything below it, and [] stands for every
+	// item of a list, as in "spec.nodes[].network.interface". Errors in the spec's own format cannot be silenced.
 	Accept List[Value[string]] `yaml:"accept" example:"[\"spec.users[admin].name\"]"`
 }
 
@@ -541,18 +551,19 @@ type NginxCheck struct {
 // Registry has the settings for one registry.
 type Registry struct {
 	At
-	// Mirrors are URLs that are asked in order before the registry itself, as Harbor, Nexus or Artifactory show them. A
-	// URL with /v2 in its path is asked exactly there. Docker mirrors only docker.io.
+	// Mirrors are URLs of mirrors, which the runtime tries in order before the registry itself. Write them as Harbor,
+	// Nexus or Artifactory show them. A URL with /v2 in its path is used unchanged. Docker supports mirrors only for
+	// docker.io.
 	Mirrors List[Value[string]] `yaml:"mirrors" pattern:"mirrorURL" example:"[\"https://harbor.example.com/dockerhub\"]"`
-	// CA is a file next to the spec with the certificate of the CA that signed the registry's own, in PEM or DER.
-	// Machines trust it for this registry only.
+	// CA is a file next to the spec with the registry's CA certificate, in PEM or DER. Machines trust this CA for this
+	// registry only.
 	CA Value[string] `yaml:"ca" pattern:"localFile" example:"./harbor.crt"`
-	// Insecure is whether the registry is used without a check of its certificate, and also if it has none.
+	// Insecure skips the verification of the registry's certificate, and also allows plain HTTP.
 	Insecure Value[bool] `yaml:"insecure" example:"true"`
 	// Username is the name with which machines log in to the registry.
 	Username Value[string] `yaml:"username" example:"puller"`
-	// Password is the password or token for username. It is in the boot config of each machine, and there in files that
-	// only root may read.
+	// Password is the password or token for username. Each machine's boot config contains it. On the machine, only
+	// root can read it.
 	Password Password `yaml:"password" example:"{source: ./puller.txt}"`
 }
 
@@ -591,39 +602,39 @@ type CRIO struct {
 
 // RegistryLists are shorter ways to write some of Machine.Registries.
 type RegistryLists struct {
-	// RegistryMirrors are URLs of mirrors of Docker Hub (docker.io). The runtime asks them before Docker Hub. With
-	// containerd and CRI-O a URL may have a path with /v2/ in it, such as that of a proxy cache in Harbor, and is
-	// then asked at exactly that path. With Docker a URL has no path. Mirrors of other registries are under registries.
+	// RegistryMirrors are URLs of mirrors that the runtime tries before Docker Hub (docker.io). With containerd and
+	// CRI-O, a URL may have a path that contains /v2/, as a proxy cache in Harbor does. That path is used unchanged.
+	// Docker allows no path. To mirror other registries, use registries.
 	RegistryMirrors List[Value[string]] `yaml:"registryMirrors" pattern:"mirrorURL" reserves:"docker:registry-mirrors containerd:registry.mirrors" example:"[\"https://mirror.example.com\"]"`
-	// InsecureRegistries are registries, as HOST or HOST:PORT, whose certificate is not checked, or that have none.
-	// Docker also takes networks.
+	// InsecureRegistries are registries, as HOST or HOST:PORT, that use plain HTTP or whose certificate is not
+	// verified. Docker also accepts networks in CIDR notation.
 	InsecureRegistries List[Value[string]] `yaml:"insecureRegistries" pattern:"registryOrNetwork" once:"registry" reserves:"docker:insecure-registries crio:crio.image.insecure_registries" example:"[registry.example.com:5000]"`
 }
 
 // Network configures a machine's NICs.
 type Network struct {
 	At `atMostOne:"netmask,prefixLength"`
-	// Interface is the name of the machine's NIC. In cloud images of Enterprise Linux 9 and Alma 10 it is eth0.
-	// In others it is often enp1s0 with libvirt, ens18 with Proxmox and ens192 with VMware. If you do not know the name,
-	// leave it out and give each node its mac. The NIC is then found by its mac and renamed to lan0, and a VLAN on it has
-	// link: lan0. Interface can also be the name of one of vlans or bonds, which then gets the node's address, the
-	// gateway and the other settings of this block. Write further NICs under ethernets. Muster makes no bridges.
+	// Interface is the name of the machine's main NIC. Cloud images of Enterprise Linux 9 and Alma 10 call it eth0.
+	// Other images often call it enp1s0 on libvirt, ens18 on Proxmox and ens192 on VMware. If you do not know the
+	// name, leave it out and set mac for each node. The NIC is then renamed to lan0, so a VLAN on it needs link: lan0.
+	// You can also name an entry of vlans or bonds, which then gets the node's address, the gateway and the other
+	// settings of this block. List additional NICs under ethernets. Bridges are not supported.
 	Interface Value[string] `yaml:"interface" pattern:"interfaceName" example:"ens33"`
 	// Netmask is the mask of the node's network, in dotted form.
 	Netmask Value[Address] `yaml:"netmask" pattern:"netmask" example:"255.255.255.0"`
-	// PrefixLength is the mask of the node's network as a number of bits. Write it in place of netmask. Some hosting
-	// companies give 32: no other machine is then in the node's network, and routes lead to all of them.
+	// PrefixLength is the mask of the node's network as a number of bits, an alternative to netmask. Some hosting
+	// providers assign a /32, so that the node reaches all other machines through a router.
 	PrefixLength Value[int] `yaml:"prefixLength" min:"1" max:"32" usual:"24" outside:"no network is a /%d" example:"24"`
-	// Gateway is the address of the router for the default route. If the node has an IPv6 address, the router for IPv6 may
-	// follow after a comma: "192.168.31.2,fe80::1". The machine then ignores what routers announce.
+	// Gateway is the IP address of the default gateway. If the node has an IPv6 address, an IPv6 gateway may follow
+	// after a comma: "192.168.31.2,fe80::1". The machine then ignores router advertisements.
 	Gateway Value[Address] `yaml:"gateway" pattern:"gateways" example:"192.168.31.2"`
-	// Nameservers are the addresses of DNS servers. If podSubnet has IPv6, they may be of IPv6 too. Those of IPv4 are asked
-	// first.
+	// Nameservers are the IP addresses of DNS servers. A dual-stack cluster may also list IPv6 servers, which are
+	// tried after the IPv4 servers.
 	Nameservers List[Value[string]] `yaml:"nameservers" pattern:"anyAddress" example:"[192.168.31.2]"`
 	// Search are DNS search domains.
 	Search       List[Value[string]] `yaml:"search" pattern:"searchName" example:"[example.com]"`
 	LinkSettings `yaml:",inline"`
-	// Ethernets are the machine's further NICs, by name.
+	// Ethernets are the machine's extra NICs, by name.
 	Ethernets Map[Ethernet] `yaml:"ethernets" keys:"linkName" example:"{ens34: {addresses: [10.20.0.5/24]}}"`
 	// VLANs are tagged interfaces on a NIC or a bond, by name.
 	VLANs Map[VLAN] `yaml:"vlans" keys:"linkName" example:"{vlan10: {id: 10, link: ens33, addresses: [10.10.0.5/24]}}"`
@@ -631,27 +642,26 @@ type Network struct {
 	Bonds Map[Bond] `yaml:"bonds" keys:"linkName" example:"{bond0: {interfaces: [ens33, ens34], parameters: {mode: active-backup}}}"`
 }
 
-// Ethernet is a further NIC, with the keys of netplan. The node's address and gateway stay at
-// network.interface, which Kubernetes uses.
+// Ethernet is an additional NIC, with the keys of netplan. Kubernetes still uses network.interface, which keeps
+// the node's address and gateway.
 type Ethernet struct {
 	At
-	// Match finds the NIC by its hardware address and gives it the name of this entry. Choose a name that no NIC
-	// has at first, such as lan1. Without match the entry has the NIC's own name.
+	// Match finds the NIC by its MAC address, and renames it to this entry's name. Choose a name that no NIC has at
+	// boot, such as lan1. Without match, the entry's name must be the NIC's existing name.
 	Match Match `yaml:"match" example:"{macaddress: \"52:54:00:12:34:57\"}"`
-	// DHCP4 makes the NIC use DHCP. network.interface comes first: default routes that this NIC gets from DHCP have
-	// the metric 2000. Its nameservers from DHCP are used only if network has a static address and no nameservers. It
-	// needs Ignition or netplan, as the metric of a route does.
+	// DHCP4 makes the NIC use DHCP. Its default routes get the metric 2000, so network.interface has priority. Its
+	// nameservers are used only if network.interface has a static IP address and no nameservers. This key needs
+	// Ignition or netplan.
 	DHCP4 Value[bool] `yaml:"dhcp4" example:"true"`
-	// Optional lets the machine start without waiting for the NIC. It needs Ignition or netplan, as the metric of a
-	// route does.
+	// Optional lets the machine boot without waiting for the NIC. This key needs Ignition or netplan.
 	Optional     Value[bool] `yaml:"optional" example:"true"`
 	LinkSettings `yaml:",inline"`
 }
 
 // LinkSettings has the settings that NICs, VLANs and bonds have in common.
 type LinkSettings struct {
-	// Addresses are addresses of the interface, with prefix length. Those in network are further ones, in addition to
-	// the node's address.
+	// Addresses are IP addresses of the interface, each with its prefix length. On the main interface they are added
+	// to the node's address.
 	Addresses List[Value[Prefix]] `yaml:"addresses" pattern:"ipv4Prefix" example:"[10.1.0.5/24]"`
 	// Routes are static routes through the interface.
 	Routes List[Route] `yaml:"routes" example:"[{to: 10.2.0.0/16, via: 10.1.0.1}]"`
@@ -669,20 +679,20 @@ type Match struct {
 // Route is one static route, with the keys of netplan.
 type Route struct {
 	At
-	// To is the destination network, or default for all other networks.
+	// To is the destination network, or "default" for the default route.
 	To Value[Prefix] `yaml:"to" required:"true" pattern:"defaultOrCIDR" example:"10.2.0.0/16"`
-	// Via is the address of the next router.
+	// Via is the IP address of the next hop.
 	Via Value[Address] `yaml:"via" required:"true" pattern:"ipv4" example:"10.1.0.1"`
 	// Metric is the priority of the route. The lowest one wins. It needs Ignition, or a profile with networkRenderer:
 	// netplan, such as debian12-containerd. With other renderers cloud-init drops the metric, so it is refused.
 	Metric Value[int] `yaml:"metric" max:"4294967295" outside:"a route has no metric %d" example:"100"`
-	// OnLink is whether the next router is reached directly, although it is in no network of the interface. Hosting
-	// companies that give a machine a /32 need it. It needs Ignition or netplan, as the metric of a route does.
+	// OnLink is whether the next hop is directly reachable although it is outside the interface's subnets. You need it
+	// if your hosting provider assigns a /32. This key needs Ignition or netplan.
 	OnLink Value[bool] `yaml:"on-link" example:"true"`
 }
 
-// VLAN is a tagged interface, with the keys of netplan. Write what all nodes have in common for the cluster or a
-// role, and the rest, such as addresses, at each node.
+// VLAN is a tagged interface, with the keys of netplan. You can set shared keys for the cluster or a role, and the
+// others, such as addresses, for each node.
 type VLAN struct {
 	At
 	// ID is the VLAN tag, 1 to 4094.
@@ -692,8 +702,8 @@ type VLAN struct {
 	LinkSettings `yaml:",inline"`
 }
 
-// Bond joins several NICs into one interface, with the keys of netplan. Write what all nodes have in common for the
-// cluster or a role, and the rest, such as addresses, at each node.
+// Bond joins several NICs into one interface, with the keys of netplan. You can set shared keys for the cluster or
+// a role, and the others, such as addresses, for each node.
 type Bond struct {
 	At
 	// Interfaces are the names of the NICs.
@@ -722,42 +732,43 @@ type System struct {
 	// SELinux is the mode of SELinux. With enforcing the runtime also confines containers. It has no effect on a
 	// kernel that runs without SELinux. By default the profile decides it.
 	SELinux Value[string] `yaml:"selinux" enum:"disabled,permissive,enforcing" example:"disabled"`
-	// Firewall is what happens to the system's firewall: disabled switches it off, ports lets in only SSH and the cluster's
-	// ports, and keep leaves it as it is. By default the profile decides it.
+	// Firewall is what happens to the system's firewall: "disabled" turns it off, "ports" allows only SSH and the
+	// cluster's ports, and "keep" leaves it unchanged. By default the profile decides it.
 	Firewall Value[string] `yaml:"firewall" enum:"disabled,ports,keep" example:"disabled"`
-	// FirewallPorts are further ports to open with firewall: ports, as PORT/PROTOCOL or FIRST-LAST/PROTOCOL. Muster knows
-	// the ports of Kubernetes and of the CNI plugin, also those that the values of its chart choose. It does not know
-	// those of add-ons and of a CNI plugin from manifests.
+	// FirewallPorts are additional ports to open if firewall is "ports", as PORT/PROTOCOL or FIRST-LAST/PROTOCOL.
+	// Muster already opens the ports of Kubernetes and of the CNI plugin, including those that depend on its chart's
+	// values. List the ports of add-ons here, and those of a CNI plugin from cni.manifests.
 	FirewallPorts List[Value[string]] `yaml:"firewallPorts" pattern:"firewallPort" example:"[9100/tcp]"`
-	// FirewallTrusted are networks from which firewall: ports lets in everything. All machines have to be in them, because others
-	// then reach only SSH, the API, the rendezvous, the ports of services and firewallPorts, and not etcd, the kubelet or the pod
-	// network.
+	// FirewallTrusted are networks that may reach every port if firewall is "ports". They must include all machines of
+	// the cluster. Other sources then reach only SSH, the API, the rendezvous, NodePorts and firewallPorts. They
+	// cannot reach etcd, the kubelet or the pod network.
 	FirewallTrusted List[Value[string]] `yaml:"firewallTrusted" pattern:"anyNetwork" once:"network" example:"[192.168.31.0/24]"`
 	// FirewallFrom are the only networks, besides firewallTrusted, that reach SSH, the API, the rendezvous and
 	// NodePorts. firewallPorts stay open to all.
 	FirewallFrom List[Value[string]] `yaml:"firewallFrom" pattern:"anyNetwork" once:"network" example:"[203.0.113.0/24]"`
-	// Swap is what happens to swap: disabled switches it off, also after a restart. With keep it stays, and kubeadm
-	// and the kubelet are told to accept it.
+	// Swap is what happens to swap: "disabled" turns it off permanently, and "keep" leaves it on and makes kubeadm and
+	// the kubelet accept it.
 	Swap Value[string] `yaml:"swap" enum:"disabled,keep" reserves:"kubelet/fail-swap-on" example:"disabled"`
-	// Sysctl are further kernel settings. Their keys have dots. A dot inside an interface's name is written as a
-	// slash, as in net.ipv4.conf.bond0/100.rp_filter. Muster loads the modules for settings of connection tracking
-	// (net.netfilter) and ipvs (net.ipv4.vs). If another setting needs a module, write that under modules.
+	// Sysctl are additional kernel settings, with dotted keys. Write a dot inside an interface's name as a slash, as
+	// in net.ipv4.conf.bond0/100.rp_filter. Muster loads the modules that net.netfilter and net.ipv4.vs need. If
+	// another setting needs a module, add the module to system.modules.
 	Sysctl Map[Value[string]] `yaml:"sysctl" keys:"sysctlKey" tabs:"true" example:"{vm.max_map_count: \"262144\"}"`
-	// Modules are further kernel modules, which are loaded at every boot. At the first boot they are loaded after the
-	// packages are installed, because a package may bring them.
+	// Modules are additional kernel modules to load at every boot. The first boot loads them after it has installed
+	// the packages, because a package may provide them.
 	Modules List[Value[string]] `yaml:"modules" pattern:"moduleName" once:"module" example:"[nvme_tcp]"`
-	// KernelArguments are further arguments of the kernel, also after a restart. If the kernel runs without one of them, the
-	// machine restarts once before it joins. A machine that boots over the network into memory gets them from its PXE script.
+	// KernelArguments are arguments that are permanently added to the kernel's command line. If the running kernel
+	// lacks one of them, the machine reboots once before it joins. A diskless machine gets them from its PXE script.
 	KernelArguments List[Value[string]] `yaml:"kernelArguments" pattern:"kernelArgument" example:"[console=ttyS0]"`
-	// Mounts are file systems of further disks and of servers, merged by path. They are mounted when the packages are
-	// installed, before the container runtime and the kubelet use them, and at every later boot.
+	// Mounts are file systems on additional disks or on file servers, merged by path. The first boot mounts them after
+	// it has installed the packages, and before the container runtime and the kubelet use them. Later boots mount them
+	// too.
 	Mounts List[FileSystem] `yaml:"mounts" example:"[{path: /var/lib/etcd, device: /dev/disk/by-id/virtio-etcd, fsType: ext4, format: true}]"`
 	// Offload switches features of network interfaces on and off, as ethtool -K does, whenever such an interface appears.
 	Offload List[Offload] `yaml:"offload" example:"[{interfaces: [ens33], features: {tx-checksum-ip-generic: false}}]"`
 	// Timezone is the time zone, by its name in the tz database.
 	Timezone Value[string] `yaml:"timezone" pattern:"timezoneName" example:"Asia/Shanghai"`
-	// Hosts are lines of /etc/hosts for machines that are not nodes, such as a registry that no DNS server knows.
-	// Machines reach them without the proxy. Pods do not know these names.
+	// Hosts are entries of /etc/hosts for machines outside the cluster, such as a registry that is not in DNS.
+	// Connections to them bypass the proxy. Pods cannot resolve these names.
 	Hosts List[Host] `yaml:"hosts" example:"[{address: 10.0.0.5, names: [harbor.example.com]}]"`
 	// NTP has the time servers.
 	NTP NTP `yaml:"ntp" example:"{servers: [ntp.aliyun.com]}"`
@@ -768,26 +779,28 @@ type System struct {
 // FileSystem is a file system that the machine mounts. Each becomes a line of /etc/fstab.
 type FileSystem struct {
 	At
-	// Path is the folder at which it is mounted. What the folder had before is hidden.
+	// Path is the mount point. The mount hides any files that were in this folder.
 	Path Value[string] `yaml:"path" required:"true" pattern:"absolutePath" once:"mount" example:"/var/lib/etcd"`
-	// Device is what is mounted: a device, LABEL=NAME, UUID=ID, or a folder of a server such as nas:/media. Take a name below
-	// /dev/disk/by-id for a disk, because /dev/sdb may be another disk after a restart.
+	// Device is what to mount: a device, LABEL=NAME, UUID=ID, or a network share such as nas:/media. For a disk, use a
+	// path in /dev/disk/by-id, because /dev/sdb may be another disk after a reboot.
 	Device Value[string] `yaml:"device" required:"true" pattern:"mountDevice" example:"/dev/disk/by-id/virtio-etcd"`
-	// FSType is the kind of file system, such as ext4, xfs or nfs. If it needs a package, write that under packages.extra.
+	// FSType is the file system type, such as ext4, xfs or nfs. If it needs a package, add the package to
+	// packages.extra.
 	FSType Value[string] `yaml:"fsType" required:"true" pattern:"mountType" example:"ext4"`
-	// Options are the options of mount.
+	// Options are the mount options, as in /etc/fstab.
 	Options List[Value[string]] `yaml:"options" pattern:"mountOption" example:"[noatime]"`
-	// Format makes the file system at the first boot if the device is unused. A device with a signature that wipefs
-	// knows stays as it is, and so does one with data behind a damaged start.
+	// Format creates the file system at the first boot if the device is unused. A device is not formatted if it has a
+	// signature that wipefs recognizes, or data behind a damaged header.
+	// See docs/recipes.md, "Which disks are formatted".
 	Format Value[bool] `yaml:"format" example:"true"`
 }
 
 // Offload has features of network interfaces.
 type Offload struct {
 	At
-	// Interfaces are their names. They may be those of the CNI plugin, such as flannel.1.
+	// Interfaces are the names of the interfaces. You can include interfaces of the CNI plugin, such as flannel.1.
 	Interfaces List[Value[string]] `yaml:"interfaces" required:"true" pattern:"offloadName" nonEmpty:"true" example:"[ens33]"`
-	// Features are on with true and off with false. Their names are those that ethtool -K takes.
+	// Features maps the feature names of ethtool -K to true (on) or false (off).
 	Features Map[Value[bool]] `yaml:"features" required:"true" keys:"offloadName" example:"{tx-checksum-ip-generic: false}"`
 }
 
@@ -800,7 +813,7 @@ type Host struct {
 	Names List[Value[string]] `yaml:"names" required:"true" pattern:"hostsName" nonEmpty:"true" example:"[harbor.example.com]"`
 }
 
-// NTP has the time servers. By default the system's own are used.
+// NTP has the time servers. By default the machine uses the time servers of its image.
 type NTP struct {
 	At
 	// Servers are the names or addresses of the time servers.
@@ -810,13 +823,13 @@ type NTP struct {
 // HTTPProxy has the addresses of the HTTP proxy.
 type HTTPProxy struct {
 	At
-	// HTTP is the URL of the proxy for http addresses. Its scheme is http, https, socks5 or socks5h.
+	// HTTP is the URL of the proxy for HTTP requests. Its scheme is http, https, socks5 or socks5h.
 	HTTP Value[string] `yaml:"http" pattern:"proxyURL" example:"http://proxy.example.com:3128"`
-	// HTTPS is the URL of the proxy for https addresses. For most proxies it is an http URL.
+	// HTTPS is the URL of the proxy for HTTPS requests. For most proxies it begins with http://.
 	HTTPS Value[string] `yaml:"https" pattern:"proxyURL" example:"http://proxy.example.com:3128"`
-	// No are names, addresses and networks that machines reach without the proxy. The cluster's own are always added.
-	// The container runtime reaches a node without the proxy only if the spec names a registry on that node. Write
-	// any other registry on a node here.
+	// No are host names, IP addresses and networks that bypass the proxy. Muster always adds those of the cluster. The
+	// container runtime is an exception: it bypasses the proxy for a node only if the spec names a registry on that
+	// node. If a node runs any other registry, list it here.
 	No List[Value[string]] `yaml:"no" pattern:"pastProxy" example:"[.example.com]"`
 }
 
@@ -830,7 +843,7 @@ type User struct {
 	// PasswordHash is a crypt(3) hash, as mkpasswd prints it. Without it, or with a locked one such as "*" or "!", the
 	// user cannot log in with a password.
 	PasswordHash Value[decode.Secret] `yaml:"passwordHash" pattern:"cryptHash" example:"$6$rounds=4096$testsalt$QF8VjRZLCkOcrGhg0vX5i1p3s1Vn8E7V2e3Vx2E5ItzB8T6v0r8Jx1N9c7QYb3m5cW0nO4kqS1p6lY2dF8aZb."`
-	// Groups are further groups. cloud-init makes missing groups, and Ignition does not.
+	// Groups are the user's supplementary groups. cloud-init creates missing groups, but Ignition does not.
 	Groups List[Value[string]] `yaml:"groups" pattern:"loginName" once:"group" example:"[systemd-journal]"`
 	// Sudo is a sudoers rule without the user's name.
 	Sudo Value[string] `yaml:"sudo" pattern:"sudoRule" tabs:"true" example:"ALL=(ALL) NOPASSWD:ALL"`
@@ -838,24 +851,24 @@ type User struct {
 	Kubeconfig Value[bool] `yaml:"kubeconfig" example:"true"`
 }
 
-// Packages chooses the package sources, and further packages to install.
+// Packages chooses the package sources, and extra packages to install.
 type Packages struct {
 	At
-	// Source is where packages come from: profile means the profile's package sources and repositories, and
-	// repositories means those alone. With source: profile a role or node ignores repositories that the cluster
-	// defines.
+	// Source is where packages come from. "profile" uses the profile's package sources and packages.repositories, and
+	// "repositories" uses only packages.repositories. A role or node that sets "profile" does not inherit the
+	// cluster's repositories.
 	Source Value[string] `yaml:"source" enum:"profile,repositories" example:"repositories"`
-	// Repositories are further package sources. One with the name, or the file name, of a source of the profile
-	// replaces that source. A mirror of the system also replaces the image's: see docs/air-gapped.md.
+	// Repositories are additional package sources. An entry replaces a source of the profile that has the same name or
+	// file name. A mirror of the operating system also replaces the image's own sources: see docs/air-gapped.md.
 	Repositories List[Repository] `yaml:"repositories" example:"[{name: kubernetes, baseURL: \"https://mirror.example.com/kubernetes/\", gpgKeys: [{url: \"https://mirror.example.com/key.asc\", fingerprint: DE15B14486CD377B9E876E1A234654DA9A296436}]}]"`
 	// GPGCheck is whether the signatures of packages are checked.
 	GPGCheck Value[bool] `yaml:"gpgCheck" example:"true"`
-	// Preinstalled says that the image already has the container runtime and Kubernetes. Nothing is installed then,
-	// and the first boot checks that everything is there, extra too.
+	// Preinstalled says that the image already has the container runtime and Kubernetes. The first boot then installs
+	// nothing, and only checks that these and packages.extra are present.
 	Preinstalled Value[bool] `yaml:"preinstalled" example:"false"`
-	// Extra are further packages. yum also takes groups, such as "@development", and URLs of packages. A package that sets the
-	// clock, such as chrony, replaces the profile's time service. A package of the runtime, such as containerd.io,
-	// replaces the profile's, and is held if it has a version.
+	// Extra are additional packages to install. yum also accepts groups, such as "@development", and URLs of packages.
+	// A time service, such as chrony, replaces the profile's time service. A runtime package, such as containerd.io,
+	// replaces the profile's runtime package, and is held if you give its version.
 	Extra List[Value[string]] `yaml:"extra" pattern:"packageName" example:"[nfs-common]"`
 }
 
@@ -870,7 +883,8 @@ type Repository struct {
 	Suite Value[string] `yaml:"suite" pattern:"suiteName" example:"/"`
 	// Components are a deb source's components.
 	Components List[Value[string]] `yaml:"components" pattern:"componentName" example:"[main]"`
-	// GPGKeys are the keys that sign the source. A mirror of the system for apt needs none.
+	// GPGKeys are the keys that sign the source. With apt, a mirror of the operating system's own packages needs no
+	// key.
 	GPGKeys List[GPGKey] `yaml:"gpgKeys" example:"[{url: \"https://mirror.example.com/key.asc\", fingerprint: DE15B14486CD377B9E876E1A234654DA9A296436}]"`
 }
 
@@ -890,8 +904,8 @@ type File struct {
 	Path Value[string] `yaml:"path" required:"true" pattern:"absolutePath" once:"file" example:"/etc/motd"`
 	// Mode is the file's mode: four octal digits in quotes. By default it is "0644".
 	Mode Value[string] `yaml:"mode" pattern:"fourOctal" example:"\"0644\""`
-	// Owner is the file's USER or USER:GROUP, by default root. It can be one of the machine's users and their groups,
-	// or a group that every image has.
+	// Owner is the file's owner as USER or USER:GROUP, by default root. You can name the machine's users, their
+	// groups, and the groups that every image of the profile has.
 	Owner Value[string] `yaml:"owner" pattern:"fileOwner" example:"root:root"`
 	// Contents is the text of the file.
 	Contents Value[string] `yaml:"contents" example:"hello" text:"any" empty:"true"`
@@ -904,14 +918,15 @@ type File struct {
 // Unit is an extra systemd unit, or a change to a unit of the operating system.
 type Unit struct {
 	At
-	// Name is the unit's name with its suffix. The name of a mount is its path as systemd-escape --path writes it,
-	// such as 'mnt-disk\x2d1.mount' for /mnt/disk-1.
+	// Name is the unit's name with its suffix. A mount unit is named after its path, as systemd-escape --path prints
+	// it: 'mnt-disk\x2d1.mount' for /mnt/disk-1.
 	Name Value[string] `yaml:"name" required:"true" pattern:"unitName" once:"unit" example:"node-exporter.service"`
 	// Contents is the text of the unit file. Leave it out for a unit of the operating system.
 	Contents Value[string] `yaml:"contents" example:"\"[Service]\\nExecStart=/usr/bin/true\\n\"" text:"lines"`
-	// Enabled is whether the unit starts at boot. Without it the unit stays as it is. A unit without contents may
-	// come with a package. With cloud-init it is therefore enabled, or disabled and stopped, after the packages are
-	// installed. For a template, the DefaultInstance in its contents is enabled.
+	// Enabled is whether the unit starts at boot. If you leave it out, the unit keeps its state. With cloud-init, a
+	// unit without contents is enabled or disabled only after the packages are installed, because a package may
+	// provide it. Disabling such a unit also stops it. For a template unit, Muster enables the DefaultInstance in its
+	// contents.
 	Enabled Value[bool] `yaml:"enabled" example:"true"`
 	// Mask prevents every start of the unit.
 	Mask Value[bool] `yaml:"mask" example:"false"`
@@ -933,8 +948,9 @@ type Commands struct {
 	At
 	// Before are commands that run before kubeadm, after the container runtime has started.
 	Before List[Value[string]] `yaml:"before" example:"[udevadm settle]" text:"lines"`
-	// After are commands that run after kubeadm has finished. The control plane that has made a new cluster has
-	// MUSTER_NEW_CLUSTER=true. In a restore, control planes have MUSTER_RESTORED=true.
+	// After are commands that run after kubeadm has finished. On the control plane that has created a new cluster,
+	// their environment has MUSTER_NEW_CLUSTER=true. On control planes that are being restored, it has
+	// MUSTER_RESTORED=true.
 	After List[Value[string]] `yaml:"after" example:"[touch /etc/joined]" text:"lines"`
 }
 
