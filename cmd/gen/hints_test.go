@@ -170,3 +170,14 @@ func TestWarningNamesTheSpec(t *testing.T) {
 		t.Error(said.String(), err)
 	}
 }
+
+// Without -spec, a pasted hint would erase the node of that name in cluster.yaml.
+func TestReinstallHintsNameTheSpec(t *testing.T) {
+	o := &options{spec: "staging.yaml", specNamed: true}
+	want := regexp.MustCompile("^erase it with `sudo \\S+ serve -reinstall n1.lan -spec staging.yaml`\\.$")
+	for _, text := range []string{"erase it with `gen serve -reinstall n1.lan`.", "erase it with gen serve -reinstall n1.lan."} {
+		if got := o.withThisSpec(text); !want.MatchString(got) {
+			t.Errorf("%s becomes %s", text, got)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -136,12 +137,16 @@ func (o *options) tellEndOfServe(err error) error {
 }
 
 // quotedCommand matches a command in a text of gen serve or of the rendezvous, which do not know the name of the spec.
-var quotedCommand = regexp.MustCompile("`gen ([^`]+)`")
+// The installer's texts, which are written for a machine's console too, have no quotes.
+var quotedCommand = regexp.MustCompile("`gen [^`]+`|gen serve -reinstall [a-z0-9.-]*[a-z0-9]")
 
 // withThisSpec adds this spec's file to the commands in a text, because cluster.yaml may be another cluster.
 func (o *options) withThisSpec(text string) string {
 	return quotedCommand.ReplaceAllStringFunc(text, func(found string) string {
-		words := strings.Fields(quotedCommand.FindStringSubmatch(found)[1])
+		words := strings.Fields(strings.Trim(found, "`"))[1:]
+		if slices.Index(words, "serve") == 0 {
+			return "`" + o.commandAsRoot(words...) + "`"
+		}
 		return "`" + o.command(words...) + "`"
 	})
 }
