@@ -90,7 +90,7 @@ load_conf /dev/null
 is=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
 [[ $is == "$ARCHITECTURE" ]] || refuse "this machine is $is, and the script is for $ARCHITECTURE"
 is=$(other_system)
-if [[ $(other_system any-release) && ! $MUSTER_ANY_SYSTEM ]]; then
+if [[ $(other_system any-release) && $MUSTER_ANY_SYSTEM != yes ]]; then
   refuse "$is. Begin with the cloud image that gen profiles NAME prints. If this system works like it, set MUSTER_ANY_SYSTEM to yes"
 fi
 if [[ $is ]]; then say "warning: $is"; fi
