@@ -22,7 +22,9 @@ func (f File) prepare(root *yaml.Node) {
 		if value, edited := f.Edits[place(n, path)]; edited {
 			n.Value = value
 		}
-		n.HeadComment, n.LineComment, n.FootComment = "", "", ""
+		n.HeadComment = ""
+		n.LineComment = ""
+		n.FootComment = ""
 		switch {
 		case n.Kind != yaml.ScalarNode:
 			n.Style = 0

@@ -1,6 +1,6 @@
 # A cluster on EC2, in a VPC of its own. Each pool is an Auto Scaling group. Credentials come from the usual AWS settings.
 #
-#   gen -spec cluster.yaml -out out/ && tofu init && tofu apply
+#   gen render && tofu init && tofu apply
 #
 # docs/terraform.md explains the rest.
 
@@ -204,7 +204,7 @@ output "via" {
 
   precondition {
     condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
-    error_message = "cluster.yaml has changed since gen wrote out/: run gen again."
+    error_message = "cluster.yaml has changed since gen wrote out/: run gen render."
   }
   precondition {
     condition     = alltrue([for m in local.manifest.machines : contains(var.image_profiles, m.profile)])

@@ -1,6 +1,6 @@
 # A cluster in the Hetzner Cloud. Machines talk over a private network, and have public addresses for the way out. Set HCLOUD_TOKEN.
 #
-#   gen -spec cluster.yaml -out out/ && tofu init && tofu apply
+#   gen render && tofu init && tofu apply
 #
 # docs/terraform.md explains the rest.
 
@@ -120,7 +120,7 @@ output "via" {
 
   precondition {
     condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
-    error_message = "cluster.yaml has changed since gen wrote out/: run gen again."
+    error_message = "cluster.yaml has changed since gen wrote out/: run gen render."
   }
   precondition {
     condition     = alltrue([for m in local.manifest.machines : contains(var.image_profiles, m.profile)])

@@ -1,6 +1,6 @@
 # A cluster on libvirt, in a NAT network of its own, with a seed ISO for each machine.
 #
-#   gen -spec cluster.yaml -out out/ && tofu init && tofu apply
+#   gen render && tofu init && tofu apply
 #
 # docs/terraform.md explains the rest.
 
@@ -139,7 +139,7 @@ output "addresses" {
 
   precondition {
     condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
-    error_message = "cluster.yaml has changed since gen wrote out/: run gen again."
+    error_message = "cluster.yaml has changed since gen wrote out/: run gen render."
   }
   precondition {
     condition     = alltrue([for m in local.manifest.machines : contains(var.image_profiles, m.profile)])

@@ -1,6 +1,6 @@
 # A cluster on OpenStack, in a network of its own. Control planes get floating IP addresses. Set OS_CLOUD, or the other OS_ variables.
 #
-#   gen -spec cluster.yaml -out out/ && tofu init && tofu apply
+#   gen render && tofu init && tofu apply
 #
 # docs/terraform.md explains the rest.
 
@@ -187,7 +187,7 @@ output "via" {
 
   precondition {
     condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
-    error_message = "cluster.yaml has changed since gen wrote out/: run gen again."
+    error_message = "cluster.yaml has changed since gen wrote out/: run gen render."
   }
   precondition {
     condition     = alltrue([for m in local.manifest.machines : contains(var.image_profiles, m.profile)])

@@ -30,7 +30,7 @@ func (t Tree) finder() []byte {
 		"echo",
 		"echo muster: no script at ${base} for this machine",
 		"echo MAC addresses: ${net0/mac} ${net1/mac} ${net2/mac} ${net3/mac}",
-		"echo Give one of the spec's nodes this mac, run gen again and serve the result. The next try is in 15 seconds.",
+		"echo Give one of the spec's nodes this mac, run gen render and serve the result. The next try is in 15 seconds.",
 		"prompt --key s --timeout 15000 Press s for a shell && shell ||",
 		"goto start",
 	)

@@ -1,5 +1,5 @@
 # One machine that is a Kubernetes cluster by itself. Check it with: gen check -spec THIS_FILE
-# Render it with:                                                  gen -spec THIS_FILE -out out/
+# Render it with:                                                  gen render -spec THIS_FILE
 apiVersion: muster/v1
 kind: Cluster
 metadata:

@@ -1,5 +1,5 @@
 # A Kubernetes cluster, described once. Check it with: gen check -spec THIS_FILE
-# Render it with:                                       gen -spec THIS_FILE -out out/
+# Render it with:                                       gen render -spec THIS_FILE
 apiVersion: muster/v1
 kind: Cluster
 metadata:
@@ -30,7 +30,7 @@ spec:
   #     sshAuthorizedKeys: ["ssh-ed25519 AAAA... you@example.com"]
   #     sudo: "ALL=(ALL) NOPASSWD:ALL"
   #     kubeconfig: true            # kubectl works for this user on control planes
-  nodes:                            # one, three or five control planes; any of them may found the cluster
+  nodes:                            # one, three or five control planes; any of them may run kubeadm init
     - {name: k8s-master, role: control-plane, address: 192.0.2.11}
     - {name: k8s-node1, role: worker, address: 192.0.2.12}
     - {name: k8s-node2, role: worker, address: 192.0.2.13}

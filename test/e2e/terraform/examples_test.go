@@ -98,7 +98,7 @@ func TestExamples(t *testing.T) {
 
 			spec := c.read("cluster.yaml")
 			c.write("cluster.yaml", strings.Replace(spec, "  nodes:\n", "  nodes:\n    - {name: new, role: worker, "+e.worker+"}\n", 1))
-			c.refusesToPlan("run gen again")
+			c.refusesToPlan("run gen render")
 			c.render()
 			c.move()
 			secrets = append(secrets, c.secrets()...)
