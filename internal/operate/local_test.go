@@ -15,6 +15,7 @@ type machinesSince struct {
 }
 
 func (m machinesSince) Started(string) time.Time { return m.start }
+func (machinesSince) Paused(string) error        { return nil }
 
 func TestStepsOfAnEarlierBootAreNotShown(t *testing.T) {
 	start := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
