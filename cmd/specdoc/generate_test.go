@@ -133,6 +133,7 @@ func TestPageIsWhole(t *testing.T) {
 	page := string(m.specPage())
 	fields := 0
 	for _, b := range m.blocks {
+		unwrapped := strings.ReplaceAll(page, ".\n  ", ". ")
 		if !strings.Contains(page, "\n## "+escape(m.title(b))+"\n") {
 			t.Errorf("%s has no section", b.structure.Name())
 		}
@@ -140,7 +141,7 @@ func TestPageIsWhole(t *testing.T) {
 			fields++
 			_, section, _ := strings.Cut(page, "\n## "+escape(m.title(b))+"\n")
 			section, _, _ = strings.Cut(section, "\n## ")
-			if !strings.Contains(section, code(f.key)) || f.shape.leaf().kind != blockOf && !strings.Contains(page, escape(f.doc)) {
+			if !strings.Contains(section, code(f.key)) || f.shape.leaf().kind != blockOf && !strings.Contains(unwrapped, escape(f.doc)) {
 				t.Errorf("%s is not on the page", f.owner)
 			}
 		}

@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"unicode"
@@ -89,6 +90,13 @@ func anchor(heading string) string {
 // escape keeps Markdown from reading brackets and the like in running text.
 func escape(text string) string {
 	return strings.NewReplacer("<", "&lt;", ">", "&gt;", "[", `\[`, "]", `\]`, "|", `\|`, "*", `\*`, "_", `\_`).Replace(text)
+}
+
+var betweenSentences = regexp.MustCompile(`([^. ]\.) (\pL)`)
+
+// sentenceLines escapes a text, and gives each sentence after the first a new line with this indent.
+func sentenceLines(text, indent string) string {
+	return betweenSentences.ReplaceAllString(escape(text), "${1}\n"+indent+"${2}")
 }
 
 // code is text as it would be typed.

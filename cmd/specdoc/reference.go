@@ -62,7 +62,8 @@ func (m *model) reference(known map[meaning]string) string {
 		if len(b.refused) > 0 {
 			lines = append(lines, "Refused: `"+strings.Join(slices.Sorted(maps.Keys(b.refused)), "`, `")+"`.")
 		}
-		fmt.Fprintf(&out, "\n## %s\n\n%s\n", escape(m.title(b)), joined(" ", escape(m.about(b)), choiceText(b.choice), whereNote(usual)))
+		about := joined("\n", sentenceLines(m.about(b), ""), choiceText(b.choice), whereNote(usual))
+		fmt.Fprintf(&out, "\n## %s\n\n%s\n", escape(m.title(b)), about)
 		if len(lines) > 0 {
 			out.WriteString("\n- " + strings.Join(lines, "\n- ") + "\n")
 		}
@@ -79,7 +80,7 @@ func (m *model) line(b *block, f field, usual string) string {
 	if given, ok := m.defaultOf(b, f); ok && !given.computed && !f.required {
 		value = "default " + code(fmt.Sprint(given.value))
 	}
-	return joined(" ", code(f.key)+inBrackets(m.typeText(f, f.shape), requiredText(f), value)+":", escape(f.doc), note)
+	return joined(" ", code(f.key)+inBrackets(m.typeText(f, f.shape), requiredText(f), value)+":", sentenceLines(f.doc, "  "), note)
 }
 
 // about describes a block. If only one key leads to it, that key has no line of its own, so its description is here.

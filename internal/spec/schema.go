@@ -888,7 +888,7 @@ type Repository struct {
 	GPGKeys List[GPGKey] `yaml:"gpgKeys" example:"[{url: \"https://mirror.example.com/key.asc\", fingerprint: DE15B14486CD377B9E876E1A234654DA9A296436}]"`
 }
 
-// GPGKey is a signing key. Machines fetch it at their first boot, and accept it only with this fingerprint.
+// GPGKey is a signing key. Machines fetch each key at their first boot, and accept it only with its fingerprint.
 type GPGKey struct {
 	At
 	// URL is the URL of the key.
