@@ -32,7 +32,7 @@ exec 3>&1`
 func relocated(t *testing.T, name string) string {
 	text, err := FS.ReadFile("scripts/" + name)
 	must(t, err)
-	return strings.NewReplacer("/var/lib/", "./", "/etc/", "./etc/").Replace(string(text))
+	return strings.NewReplacer("/var/lib/", "./", "/etc/", "./etc/", "/proc/[", "./proc/[").Replace(string(text))
 }
 
 func TestGuardsOfTheFirstBoot(t *testing.T) {
@@ -140,7 +140,7 @@ func TestGuardsOfTheRenewal(t *testing.T) {
 			setUp: `due=yes first=0 pod=True; look() { :; }; answers() { :; }; clock_is_right() { :; }; write_new() { harm; exit; }
 api() { case $2 in lease) echo "$held" ;; pods) echo "etcd-cp2 $pod" ;; *) cat ;; esac; }`,
 			spared: []string{"due=", "answers() { false; }", "clock_is_right() { false; }", "pod=False", "api() { false; }",
-				`urgent=yes held="1 cp2 $(date -u +%FT%TZ)"`},
+				`urgent=yes held="1 cp2 $(date -u +%FT%TZ)"`, "mkdir -p proc/7; echo kubeadm >proc/7/comm"},
 		},
 		{
 			name: "the next program restarts", run: "restart_all",

@@ -52,9 +52,9 @@ func TestNamesOfCases(t *testing.T) {
 
 func TestMakeChoosesCases(t *testing.T) {
 	for cases, want := range map[string][]string{
-		"CentOS7_CutInit":         {`-test.run '^Test(CentOS7_CutInit)$'`},
-		"Ubuntu Debian12_Restore": {`-test.run '^Test(Debian12_Restore|Ubuntu_2404|Ubuntu_2604)$'`},
-		"all":                     {"(CentOS7VM_IPVS|", "|Prebuilt_Cluster|"},
+		"CentOS7_CutInit":         {"for name in CentOS7_CutInit;", `-test.run "^Test$name\$"`},
+		"Ubuntu Debian12_Restore": {"for name in Debian12_Restore Ubuntu_2404 Ubuntu_2604;"},
+		"all":                     {"for name in ", " CentOS7VM_IPVS ", " Prebuilt_Cluster "},
 		"Ubuntu CentOS7_CutInnit": {"no case or machine is called CentOS7_CutInnit:", " CentOS7_CutInit "},
 		"":                        {"CASES is empty", " CentOS7_CutInit "},
 	} {

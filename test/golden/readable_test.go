@@ -56,7 +56,7 @@ func TestGoldenFilesHaveEveryByte(t *testing.T) {
 }
 
 var (
-	standsIn   = regexp.MustCompile(`(?m)^REDACTED|["':]REDACTED|^DIGEST |<<binary|<<scripts/|^<<where the fetched files`)
+	standsIn   = regexp.MustCompile(`(?m)^REDACTED|["':]REDACTED|^DIGEST |<<binary|<<scripts/|^[0-9a-f]{64} <<where the fetched files`)
 	placeLine  = regexp.MustCompile(`^@ line (".*")(?:, number (\d+) of these)?\n`)
 	codePoints = regexp.MustCompile(`<<U\+([0-9A-F]{4})>>`)
 )

@@ -130,7 +130,7 @@ func eachFileOfGen(t *testing.T, visit func(pkg string, file *ast.File, place fu
 // The guards of the secrets and of the output folder are in internal/project, so no other part of gen may go past it.
 func TestOnlyProjectWritesAndHasSecrets(t *testing.T) {
 	used := map[string]bool{"outdir.Write": false, "outdir.Finish": false, "secrets.New": false, "secrets.Load": false,
-		"secrets.Read": false, "generate.FromFile": false, "generate.From": true}
+		"secrets.Read": false, "generate.Layers": false, "generate.FromFile": true, "generate.From": true}
 	eachFileOfGen(t, func(pkg string, file *ast.File, place func(ast.Node) token.Position) {
 		imported := map[string]string{}
 		for _, spec := range file.Imports {
