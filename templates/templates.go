@@ -189,7 +189,7 @@ var libraries = []struct {
 	{"scripts/control-plane.sh", []string{"bootstrap/control-plane", "bootstrap/dry-run", "bootstrap/token-cleanup",
 		"bootstrap/load-balancers", "bootstrap/cni", "bootstrap/network-charts", "bootstrap/addons", "verify/nodes", "verify/dns",
 		"verify/nginx"}},
-	{"scripts/cri.sh", []string{"prepare/pull-ahead", "image/runtime", "image/pull"}},
+	{"scripts/cri.sh", []string{"prepare/pull-ahead", "image/runtime", "image/pull", "apply/download"}},
 	{"scripts/bake.sh", []string{"image/clean"}},
 	{"scripts/commands.sh", []string{"prepare/commands-before", "bootstrap/commands-after"}},
 }

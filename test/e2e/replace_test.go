@@ -46,12 +46,10 @@ func TestDebian12_ReplaceControlPlanes(t *testing.T) {
 	p.step(other, 3, "cp1")
 	p.rewrite(line("cp1"), "", line("cp3"), line("cp3")+line("cp4"))
 	p.step(add, 2, "cp4")
+	p.run("", "gen apply -yes")
 	p.boot("cp4")
 	p.step(add, 4, "cp4")
-	for _, name := range []string{"cp2", "cp3", "w1"} {
-		p.step(add, 5, name)
-	}
-	p.step(add, 6, "cp4")
+	p.step(add, 5, "cp4")
 	p.ready("cp2", "cp3", "cp4", "w1")
 
 	for n := 1; n <= 4; n++ {

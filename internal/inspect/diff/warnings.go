@@ -51,7 +51,7 @@ func (c change) warnings() []string {
 	}
 	if names := c.unknownToHolders(); len(names) > 0 {
 		all = append(all, fmt.Sprintf("control planes that run do not know %s, so two machines would have the virtual IP at once; "+
-			"bring them their new keepalived.conf before %s boots, as docs/nodes.md says under \"Add a control plane\"",
+			"gen apply gives them a new keepalived.conf: run it before %s boots, as docs/nodes.md says under \"Add a control plane\"",
 			problem.Names(names), names[0]))
 	}
 	was, is := meetingOf(c.before), meetingOf(c.now)

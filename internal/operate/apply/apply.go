@@ -138,7 +138,11 @@ func (r *run) through(ctx context.Context, phases []phase) error {
 			continue
 		}
 		r.say("==> %s", p.title)
-		if err := p.do(ctx); err != nil {
+		err := p.do(ctx)
+		if ctx.Err() != nil {
+			return fmt.Errorf("%w; a machine finishes or undoes its job alone, and the next gen apply goes on", context.Cause(ctx))
+		}
+		if err != nil {
 			return err
 		}
 	}

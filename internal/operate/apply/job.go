@@ -196,7 +196,8 @@ func (f *jobFailure) Error() string {
 
 // follow shows the steps of the machine's job until it has ended.
 func (r *run) follow(ctx context.Context, m *machine) error {
-	state, since, said := "", time.Now(), time.Now()
+	state := ""
+	since, said := time.Now(), time.Now()
 	for {
 		seen, err := r.call(ctx, m, r.patience(), "job_state "+shell.Quote(state), nil)
 		if err != nil {

@@ -96,7 +96,7 @@ func (r *run) lock(ctx context.Context, lost context.CancelCauseFunc) error {
 	}
 }
 
-var errLost = errors.New("this run has lost the Lease " + leaseName + ", as when a computer sleeps: run gen apply again")
+var errLost = errors.New("this run has lost the Lease " + leaseName + ", as when a computer sleeps")
 
 // holds returns errLost unless the Lease is still this run's.
 func (r *run) holds(ctx context.Context) (lease, error) {

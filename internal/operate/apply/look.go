@@ -180,7 +180,8 @@ func (r *run) compare(ctx context.Context, m *machine) error {
 	if w == nil {
 		w = r.wantedFor(cmp.Or(r.Pools[m.name], change.ParseRecord(seen[change.RecordFile])["pool"]), true)
 	}
-	if assigned := r.wantedFor(r.Assigned[m.name], true); w == nil {
+	assigned := r.wantedFor(r.Assigned[m.name], true)
+	if w == nil {
 		w = assigned
 	} else if assigned != nil && assigned != w {
 		return fmt.Errorf("it was made as %s, and no machine changes its pool: leave out %s=%s", w.Plan.Folder(), m.name,

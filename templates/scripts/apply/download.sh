@@ -25,15 +25,6 @@ first_boot() (
   run_step
 )
 
-# ask_runtime CALL FILE: sends a request that gen has encoded, because not every machine has crictl. An answer without
-# an image has five bytes at most.
-ask_runtime() {
-  : >"$JOB/answer"
-  curl -sS -m 3600 --noproxy '*' --http2-prior-knowledge --unix-socket "${CRI_SOCKET#unix://}" -H 'Content-Type: application/grpc' \
-    -H 'TE: trailers' --data-binary "@$2" -D "$JOB/headers" -o "$JOB/answer" "http://localhost/runtime.v1.ImageService/$1" &&
-    (($(stat -c %s "$JOB/answer") > 5))
-}
-
 # pull INDEX: the runtime still has the old logins, so the new ones are tried too.
 pull() {
   local request
@@ -41,11 +32,11 @@ pull() {
     docker image inspect "${images[$1]}" &>/dev/null || docker --config /var/lib/kubelet pull "${images[$1]}"
     return
   fi
-  if ask_runtime ImageStatus "$JOB/images/$1/0"; then return; fi
+  if cri_send ImageStatus <"$JOB/images/$1/0"; then return; fi
   for request in "$JOB/images/$1/"*; do
-    if ask_runtime PullImage "$request"; then return; fi
+    if cri_send PullImage <"$request"; then return; fi
   done
-  echo "${images[$1]} cannot be pulled: $(sed -n 's/^grpc-message: //p' "$JOB/headers")"
+  echo "${images[$1]} cannot be pulled: $(sed -n 's/^grpc-message: //p' "$RUN/headers")"
   return 1
 }
 

@@ -76,7 +76,7 @@ var (
 		parts: "var:TIMEZONE var:TIME_CONFIG var:TIME_SERVICE /etc/muster/time/*"}
 	Sources = &Effect{Name: "package sources", Fields: "`packages.repositories`", Does: "written, and their keys fetched", Ours: true,
 		Lent: true, Steps: []string{"apply/packages"}, parts: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_*"}
-	Runtime = &Effect{Name: "containerd", Fields: "logins of `registries`, `containerd`, `system.proxy`",
+	Runtime = &Effect{Name: "containerd", Fields: "logins of `registries`, `containerd`",
 		Does: "containerd restarts, and containers keep running", Steps: []string{"apply/runtime", confirm}}
 	Kubelet = &Effect{Name: "kubelet", Fields: "`kubelet.maxPods`, `kubelet.extraArgs`, the kubelet's unit", Does: "the kubelet restarts",
 		Steps: []string{"apply/kubelet-flags", "apply/kubelet", confirm}, parts: "flag:* " + units + "kubelet.service*"}
@@ -86,7 +86,9 @@ var (
 	ControlPlane = &Effect{Name: "control plane", Stage: OnControlPlane,
 		Fields: "`extraArgs` and their files, `certSANs`, `audit`, `podSecurity`, `featureGates`, `imageRepository`, kubeadm's patches",
 		Does:   "after a backup, the components that change restart"}
-	Proxy   = &Effect{Name: "system.proxy", parts: "var:HTTP_PROXY var:HTTPS_PROXY var:NO_PROXY"}
+	Proxy = &Effect{Name: "system.proxy", Fields: "`system.proxy`",
+		Does:  "containerd restarts, and kubeadm writes the control plane and kube-proxy anew",
+		parts: "var:HTTP_PROXY var:HTTPS_PROXY var:NO_PROXY"}
 	program = &Effect{Name: "rendezvous binary", Stage: OnRendezvous, Ours: true, Steps: []string{"apply/rendezvous"}, anchor: settingsFile}
 	own     = &Effect{Name: "Muster's files", Fields: "a newer `gen`", Does: "Muster's scripts and units are replaced", Ours: true,
 		parts: units + "muster.target " + units + "muster-prepare.service " + units + "muster-bootstrap.service " +
@@ -117,7 +119,7 @@ var Effects = []*Effect{
 			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD"},
 	{Name: "cluster", Class: Refused, Does: "write it as it was, or make a new cluster",
 		Fields: "`controlPlaneEndpoint`, `virtualIP`, `clusterName`, ports, `networking`, `certificatesDir`, `proxy.mode`, " +
-			"`encryptSecrets`, another CNI plugin or backend, a control plane's address",
+			"`encryptSecrets` (which `hardening: cis` switches on), another CNI plugin or backend, a control plane's address",
 		parts: "var:CLUSTER var:ENDPOINT var:CERTIFICATES_DIR var:DRY_RUN virtualIP apiEndpoint rendezvousPorts"},
 	{Name: "system", Class: Replace, Does: replaceIt,
 		Fields: "`profile`, `role`, `address`, `architecture`, `selinux`, `criSocket`",

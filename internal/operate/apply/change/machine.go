@@ -157,12 +157,15 @@ func (m *Machine) settleStranger(d Difference) {
 	}
 }
 
+// fileOfKind has the files that hold parts which are no files.
+var fileOfKind = map[string]string{"var": plan.ConfFile, "flag": flagsFile, "password": "/etc/shadow"}
+
 // conflict says why a difference needs a decision, and by which path people make it.
 func (m *Machine) conflict(d Difference) (place, why string) {
 	const edited = "was edited on the machine, and the spec changes it too"
 	if !path.IsAbs(d.Key) {
 		kind, _, _ := strings.Cut(d.Key, ":")
-		place = map[string]string{"var": plan.ConfFile, "flag": flagsFile, "password": "/etc/shadow"}[kind]
+		place = fileOfKind[kind]
 		switch has := m.live(d.Key); {
 		case place == "" || has == d.Is || kind == "password" && d.Is == "":
 		case has != d.Was, kind == "password" && m.Adopted && has != "":
@@ -222,7 +225,9 @@ func (m *Machine) excerpt(file string) (text string) {
 func (m *Machine) report(left []Difference) {
 	m.Unfit = slices.ContainsFunc(left, func(d Difference) bool { return d.Class == Replace })
 	if m.Unfit {
-		m.Differences, m.Kept, m.Findings = nil, nil, Findings{}
+		m.Differences = nil
+		m.Kept = nil
+		m.Findings = Findings{}
 	}
 	for _, group := range grouped(left) {
 		e := group[0].Effect

@@ -121,7 +121,8 @@ func (r Record) addRegistration(c decode.Free) {
 	if taints.V == nil { // kubeadm's default
 		r["taint:node-role.kubernetes.io/control-plane:NoSchedule"] = "="
 	}
-	if label := "label:node.kubernetes.io/exclude-from-external-load-balancers"; taints.V == nil || len(taints.Items()) > 0 {
+	const label = "label:node.kubernetes.io/exclude-from-external-load-balancers"
+	if taints.V == nil || len(taints.Items()) > 0 {
 		r[label] = cmp.Or(r[label], "=")
 	}
 }

@@ -1,0 +1,45 @@
+package templates
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// gen apply borrows functions of the first boot, and no other test runs all of its steps. Whatever its scripts call is
+// one of their functions, or listed here.
+func TestApplyCallsOnlyWhatExists(t *testing.T) {
+	t.Parallel()
+	const programs = `. : apt-mark base64 basename cat cd chmod chown chpasswd cmp command continue cp curl cut docker echo env exec
+exit find flock getent gpasswd grep groupadd head install journalctl kubeadm kubectl kubelet ln mapfile mkdir mv
+printf read rendezvous restorecon return rm rmdir runuser sed set sleep sort stat sync sysctl systemctl tac tail
+tar timeout touch tr useradd usermod visudo wait yum`
+	apt, err := ApplyScript("apt")
+	must(t, err)
+	yum, err := ApplyScript("yum")
+	must(t, err)
+	jobs := []string{"scripts/apply.sh", "scripts/job.sh", "scripts/cluster.sh"}
+	for _, s := range ApplySteps {
+		jobs = append(jobs, "scripts/"+s.ID()+".sh")
+	}
+	for script, files := range map[string][]string{string(apt) + string(yum): jobs, string(ApplyCalls()): {"scripts/calls.sh"}} {
+		for _, file := range files {
+			parsed, err := syntax.NewParser().Parse(bytes.NewReader(embedded(file)), file)
+			must(t, err)
+			syntax.Walk(parsed, func(n syntax.Node) bool {
+				call, is := n.(*syntax.CallExpr)
+				if !is || len(call.Args) == 0 {
+					return true
+				}
+				name := call.Args[0].Lit()
+				if name != "" && !strings.Contains(script, "\n"+name+"() ") && !slices.Contains(strings.Fields(programs), name) {
+					t.Errorf("%s calls %s", file, name)
+				}
+				return true
+			})
+		}
+	}
+}
