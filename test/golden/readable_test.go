@@ -43,7 +43,8 @@ func TestGoldenFilesHaveEveryByte(t *testing.T) {
 					continue
 				}
 				compared++
-				want := regexp.MustCompile(`(?m)^(NOT_BEFORE|RENDEZVOUS_SHA256)=.*`)
+				// The digest of a password's hash is that of its placeholder.
+				want := regexp.MustCompile(`(?m)^(NOT_BEFORE|RENDEZVOUS_SHA256)=.*|[0-9a-f]{8} password:`)
 				if diff := cmp.Diff(want.ReplaceAllString(string(f.Contents), ""), want.ReplaceAllString(text[0], "")); diff != "" {
 					t.Errorf("%s: %s of %s (-real +golden):\n%s", name, f.Path, m.Folder(), diff)
 				}
