@@ -272,7 +272,8 @@ func TestRestore(t *testing.T) {
 		t.Errorf("gen would take the mark away without a word:\n%s", &out)
 	}
 	d.join()
-	d.gen(0, `k8s is back, and out has the ordinary boot configs again.*repeat every gen revoke, because this backup has no list.*"todo": \[`,
+	d.gen(0, `k8s is back, and out has the ordinary boot configs again.*`+
+		`repeat every gen revoke, because this backup has no list.*"todo": \[`,
 		"restore", "file", "-json")
 	if (&project.Project{Out: "out"}).Mark() != (backup.Mark{}) {
 		t.Error("the documents still wait for a backup")

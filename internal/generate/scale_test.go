@@ -33,7 +33,8 @@ func TestLargeClustersThatAreNotTooLarge(t *testing.T) {
 	for name, text := range map[string]string{
 		"control planes on top": withWorkers(5000),
 		"accepted":              withWorkers(5001) + "  check: {accept: [spec.nodes]}\n",
-		"pools":                 withWorkers(1) + "  pools: [{name: a, role: worker, maxNodes: 5000}, {name: b, role: worker, maxNodes: 5000}]\n",
+		"pools": withWorkers(1) +
+			"  pools: [{name: a, role: worker, maxNodes: 5000}, {name: b, role: worker, maxNodes: 5000}]\n",
 	} {
 		g := &generator{Result: Result{Cluster: &spec.Cluster{}}, problems: &problem.List{}}
 		decode.Into(g.Cluster, []byte(text), g.problems)

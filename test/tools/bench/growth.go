@@ -13,7 +13,13 @@ import (
 )
 
 // commands are those whose growth is measured. gen diff finds that every machine has changed.
-var commands = [][]string{{"-out", "out"}, {"check"}, {"diff", "-spec", "changed.yaml", "-secrets", "cluster.secrets"}, {"golden"}, {"image"}}
+var commands = [][]string{
+	{"render"},
+	{"check"},
+	{"diff", "-spec", "changed.yaml", "-secrets", "cluster.secrets"},
+	{"golden"},
+	{"image"},
+}
 
 // usage is what one run has taken.
 type usage struct {
