@@ -19,6 +19,8 @@ type Lasting struct {
 	Version                             kube.Version
 	PodSubnet, ServiceSubnet, DNSDomain string
 	CertificatesDir                     string
+	// ProxyMode is that of kube-proxy. It is empty if the cluster has none.
+	ProxyMode string
 	// Etcd is "external" or "local".
 	Etcd string
 	// Needs are the files and folders that the control plane's components read on each control plane. One that joins takes
@@ -53,8 +55,11 @@ func LastingOf(read func(onMachine string) ([]byte, error)) (l Lasting, ok bool)
 	}
 	l.Version = version
 	for _, object := range decode.Objects(init) {
-		if c := (decode.Free{V: object}); c.Text("kind") == "ClusterConfiguration" {
+		switch c := (decode.Free{V: object}); c.Text("kind") {
+		case "ClusterConfiguration":
 			l.addConfiguration(c)
+		case "KubeProxyConfiguration":
+			l.ProxyMode = cmp.Or(c.Text("mode"), "iptables")
 		}
 	}
 	names := listSetting(string(conf), "ADDON_NAMES")
@@ -74,6 +79,11 @@ func LastingOf(read func(onMachine string) ([]byte, error)) (l Lasting, ok bool)
 	}
 	slices.Sort(l.CNI)
 	return l, true
+}
+
+// Encrypts reports whether the API servers have a configuration for encryption at rest.
+func (l Lasting) Encrypts() bool {
+	return slices.ContainsFunc(l.Needs, func(n Need) bool { return n.Flag == "encryption-provider-config" })
 }
 
 // addConfiguration takes what a ClusterConfiguration says.

@@ -33,10 +33,7 @@ func (c change) warnings() []string {
 	all = append(all, c.componentFiles()...)
 	all = append(all, c.keptLabels()...)
 	all = append(all, c.newScripts()...)
-	if len(c.before.planes) > 0 && !c.before.hardened() && c.now.hardened() {
-		all = append(all, "hardening is new, but a cluster that runs keeps its flags and kubelet settings, and gives them to "+
-			"machines that join, so it is not hardened; leave the line out, or make a new cluster")
-	}
+	all = append(all, c.withoutEffect()...)
 	gone := c.gonePlanes()
 	if other := c.otherCluster(); other != "" {
 		all = append(all, "the new control planes would start "+other)
@@ -70,6 +67,24 @@ func (c change) warnings() []string {
 			"so that neither new machines nor gen status reach them; "+
 			"write rendezvous: {port: %d}, or change the port in %s on each of them first, and restart muster-rendezvous there",
 			was.port, is.port, was.port, config.Path))
+	}
+	return all
+}
+
+// withoutEffect warns of changes that break nothing, but that neither gen apply nor a new machine takes to a cluster.
+func (c change) withoutEffect() (all []string) {
+	was, is, ok := c.lasting()
+	switch {
+	case len(c.before.planes) > 0 && !c.before.hardened() && c.now.hardened():
+		all = append(all, "hardening is new, but a cluster that runs keeps its flags and kubelet settings, and gives them to "+
+			"machines that join, so it is not hardened; leave the line out, or make a new cluster")
+	case ok && !was.Encrypts() && is.Encrypts():
+		all = append(all, "encryption at rest is new, but a cluster that runs keeps the flags of its API servers, so its Secrets stay "+
+			"unencrypted; switch it on by hand as Kubernetes' manual says, or make a new cluster")
+	}
+	// The default mode depends on the version, and an upgraded cluster keeps the mode that it has.
+	if ok && was.Version.Minor == is.Version.Minor {
+		all = append(all, lastingChange("proxy.mode", was.ProxyMode, is.ProxyMode, "its nodes keep the rules of the old mode")...)
 	}
 	return all
 }
