@@ -86,7 +86,9 @@ Exit codes: 0 good, 1 the spec has problems or cannot run here, 2 wrong usage, 3
 			context.AfterFunc(ctx, stop)
 			o.target.chosen = local.Virtual
 			cache, errCache := o.downloads() // machines that exist need none
-			defer cache.Close()
+			if errCache == nil {
+				defer cache.Close()
+			}
 			flags.Start.Image = func(ctx context.Context, p *profiles.Profile, architecture, own string) (osimage.Image, error) {
 				if errCache != nil {
 					return osimage.Image{}, errCache
