@@ -294,6 +294,15 @@ func TestPlanNamesAddedThresholds(t *testing.T) {
 	says(t, start(t).to(Config{DryRun: true}, partial), "imagefs.available is below 15%")
 }
 
+func TestNewNodeBehindAProxy(t *testing.T) {
+	const proxy = `system: {proxy: {http: "http://proxy:3128", "no": [10.0.0.0/24]}}`
+	c := start(t, proxy)
+	for address, want := range map[string]string{"10.0.0.9": "!kubeadm writes", "10.0.1.9": "kubeadm writes"} {
+		more := strings.TrimSuffix(baseSpec, "]") + ", {name: w2, role: worker, address: " + address + "}]"
+		says(t, c.to(Config{DryRun: true}, more, proxy), want, succeeds)
+	}
+}
+
 func TestOnlyMachineIsNotDrained(t *testing.T) {
 	const single = "nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}]"
 	c := start(t, single)

@@ -2,6 +2,7 @@ package change
 
 import (
 	"cmp"
+	"net/netip"
 	"path"
 	"slices"
 	"strings"
@@ -37,6 +38,8 @@ func (m *Machine) effectOf(key string) *Effect {
 
 func (m *Machine) effectOfChosenPath(key string) *Effect {
 	switch runtime := m.Plan.Runtime; {
+	case key == "var:NO_PROXY" && m.bypassesTheSame():
+		return own
 	case key == m.program:
 		return program
 	case key == runtime.Config || key == "/etc/muster/proxy.env" || strings.HasPrefix(key, units+runtime.Service):
@@ -63,6 +66,22 @@ func (m *Machine) effectOfChosenPath(key string) *Effect {
 		return own
 	}
 	return nil
+}
+
+// bypassesTheSame reports whether NO_PROXY only gains or loses nodes in networks that it has anyway. The control plane
+// reaches nodes by their IP addresses, so it need not restart for each new one.
+func (m *Machine) bypassesTheSame() bool {
+	was := strings.Split(strings.Join(Items(m.Base["var:NO_PROXY"]), ""), ",")
+	is := strings.Split(m.Conf.Text("NO_PROXY"), ",")
+	changed := Without(append(Without(was, is), Without(is, was)...), append(m.Has.List("NODES"), m.Conf.List("NODES")...))
+	for _, entry := range is {
+		network, _ := netip.ParsePrefix(entry) // for a name it contains nothing
+		changed = slices.DeleteFunc(changed, func(text string) bool {
+			address, err := netip.ParseAddr(text)
+			return err == nil && network.Contains(address)
+		})
+	}
+	return len(changed) == 0
 }
 
 func (m *Machine) effectOfPatch(name string) *Effect {
