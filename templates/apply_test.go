@@ -134,3 +134,36 @@ func TestJobLoadsModules(t *testing.T) {
 		t.Errorf("%s\n%s", state, m.readOutside("log"))
 	}
 }
+
+func TestCallsSpareWhatIsNeeded(t *testing.T) {
+	t.Parallel()
+	m := jobMachine(t, "", "")
+	m.write("calls", string(ApplyCalls())+`"$@"`, 0o644)
+	m.write(jobFolder+"kept.done", "/etc/changed\n", 0o644)
+	out, err := m.run(nil, "/bin/bash", "-c", `bash /calls clean_up; bash /calls start_job other 0; echo cut | bash /calls save_record 99
+bash /calls restart_machine of-an-earlier-boot
+touch -d yesterday /var/lib/muster/init.done /`+etcdPod+`
+bash /calls edited_since_kubeadm; bash /calls packaged /etc/changed /etc/debian_version`)
+	want := "another job has not ended: see systemctl status muster-apply.service\n/" + apiPod + "\n/etc/debian_version\n"
+	if err != nil || out != want || m.read(jobFolder+"kept.done") == "" || m.read("var/lib/muster/record") != "old" ||
+		m.readOutside("log") != "" {
+		t.Errorf("%v\n%s%s", err, out, m.readOutside("log"))
+	}
+}
+
+func TestJobDeletesOnlyItsOwnCopyOfEtcd(t *testing.T) {
+	t.Parallel()
+	const copies = "etc/kubernetes/tmp/kubeadm-backup-etcd-"
+	for _, ready := range []string{"True", "False"} {
+		m := jobMachine(t, "apply_control-plane", "")
+		m.write(copies+"older/db", "data", 0o600)
+		m.outside("bin/kubeadm", "#!/bin/sh\nmkdir /"+copies+"new")
+		m.outside("bin/kubectl", "#!/bin/sh\necho "+ready)
+		out, err := m.run(nil, "/bin/bash", "-c", startJob)
+		must(t, err)
+		_, gone := os.Stat(m.path(copies + "new"))
+		if m.read(copies+"older/db") != "data" || (gone != nil) != (ready == "True") {
+			t.Errorf("with Ready=%s: %v\n%s", ready, gone, out)
+		}
+	}
+}

@@ -29,7 +29,6 @@ import (
 // applying are the flags of gen apply.
 type applying struct {
 	apply.Config
-	virtual                    local.Config
 	yes, noBackup              bool
 	folder, kubeconfig, server string
 }
@@ -79,10 +78,8 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 	flags.BoolVar(&a.noBackup, "no-backup", false, "take no backup, because you have one of your own")
 	flags.DurationVar(&a.Timeout, "timeout", 5*time.Minute,
 		"how long a drain may last, and a machine may be unhealthy before it undoes a change")
-	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "use this kubeconfig's rights, for a cluster with an old or no rendezvous")
+	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "take the credential from here, for a cluster with an old or no rendezvous")
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
-	flags.BoolVar(&a.virtual.RealStorage, "real-storage", false, "with -local: as for gen up")
-	flags.BoolVar(&a.virtual.NoHostProxy, "no-host-proxy", false, "with -local: as for gen up")
 	return c
 }
 
@@ -125,8 +122,7 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 	o.reportedOnce = true
 	a.Spec, err = o.reported(func(problems *problem.List) (*generate.Result, error) {
 		if r.IsLocal() {
-			a.virtual.Project = o.project()
-			return local.RenderRunning(ctx, a.virtual, r, problems)
+			return local.RenderRunning(ctx, o.project(), r, problems)
 		}
 		return o.project().RenderRunning(ctx, problems)
 	})
@@ -137,7 +133,11 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 	if err != nil {
 		return err
 	}
-	o.say("looking in " + r.Place())
+	place := r.Place()
+	if a.server != "" {
+		place += ", through the API at " + a.server
+	}
+	o.say("looking in " + place)
 	plan, err := apply.Run(ctx, config)
 	if plan == nil {
 		if errors.Is(err, apply.ErrNoAPI) && a.kubeconfig == "" {
@@ -146,14 +146,14 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 		return err
 	}
 	if err := errors.Join(err, o.printResult(plan)); err != nil {
-		return err
+		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
 	if !a.DryRun && len(plan.Changes) > 0 {
 		if !r.IsLocal() {
 			o.say("machines that boot later need boot configs of this spec, which " + o.command("render") + " writes")
 		}
-		o.say("done in " + r.Place())
 		fmt.Fprint(o.stderr, plan.Leftovers())
+		o.say("done in " + place)
 	}
 	if len(plan.NotApplied) > 0 || a.DryRun && !plan.Agrees {
 		return errProblems
@@ -208,8 +208,7 @@ func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applyin
 
 func (o *options) login(ctx context.Context, r *operate.Cluster, a applying) (access kubeapi.Access, err error) {
 	if a.kubeconfig != "" {
-		access, err = kubeapi.FromKubeconfig(a.kubeconfig)
-		access.Servers = append(access.Servers, r.APIAddresses()...) // only the machines know the name in admin.conf
+		access, err = kubeapi.FromKubeconfig(a.kubeconfig, r.APIAddresses())
 	} else {
 		access, err = r.Login(ctx, a.User, 2*a.Timeout, sync.OnceFunc(func() { o.say("waiting for the API") }))
 	}

@@ -106,6 +106,7 @@ func TestTargetDoesNotDependOnWhatRuns(t *testing.T) {
 	}
 	withMachines := map[string]bool{"reopen w1": false, "reopen -force w1": false, "revoke w1": false, "revoke -local w1": false,
 		"kubeconfig -user bob": false, "kubeconfig -revoke bob": false, "status": false, "backup -local mine/": false,
+		"apply -yes": false, "apply -yes -local -kubeconfig theirs": false, "apply -dry-run -real": true,
 		"backup nightly/": true, "status -real": true, "revoke -real w1": true, "reopen -via 10.0.0.1 w1": true}
 	gen(3, `started w1`, startOnly...)
 	check(withMachines)
@@ -129,6 +130,8 @@ func TestChangesNameTheirCluster(t *testing.T) {
 	if !strings.Contains(d.read(".kube/k8s.local.kubeconfig"), "name: bob@k8s.local\n") {
 		t.Error("the context has the name of the real cluster's")
 	}
+	gen(2, `add -real for the real cluster, or -local`, "apply", "-yes")
+	gen(2, `-kubeconfig and -server are for the real cluster`, "apply", "-yes", "-local", "-kubeconfig", "theirs")
 	gen(2, `add -real for the real cluster, or -local`, "revoke", "w1")
 	gen(2, `add -real for the real cluster, or -local`, "kubeconfig", "-revoke", "bob")
 	gen(2, `up -restore file restores new virtual machines, and \S+ restore file -real the real`, "restore", "file")

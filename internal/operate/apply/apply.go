@@ -5,6 +5,7 @@ package apply
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -111,6 +112,9 @@ func Run(ctx context.Context, config Config) (_ *Plan, err error) {
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
 	if err := r.api.Get(ctx, system, nil); err != nil {
+		if errors.As(err, new(*kubeapi.Status)) || errors.As(err, new(*tls.CertificateVerificationError)) {
+			return nil, fmt.Errorf("%w: the credential has expired, lacks rights, or is for another cluster", err)
+		}
 		return nil, fmt.Errorf("%w: %w", err, ErrNoAPI)
 	}
 	r.api.Patience = r.patience()

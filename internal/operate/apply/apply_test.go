@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -300,6 +301,46 @@ func TestNewNodeBehindAProxy(t *testing.T) {
 	for address, want := range map[string]string{"10.0.0.9": "!kubeadm writes", "10.0.1.9": "kubeadm writes"} {
 		more := strings.TrimSuffix(baseSpec, "]") + ", {name: w2, role: worker, address: " + address + "}]"
 		says(t, c.to(Config{DryRun: true}, more, proxy), want, succeeds)
+	}
+}
+
+func TestNoControlPlaneChangesWithoutBackupAndHealth(t *testing.T) {
+	c := start(t)
+	c.backupError = errors.New("the disk is full")
+	says(t, c.to(Config{}, newFlag), "the disk is full")
+	says(t, c.events, "^backup\n$")
+	c.backupError = nil
+	c.on("backup", func() { c.machines["cp2"].answers["etcd"] = "" })
+	says(t, c.to(Config{}, newFlag), "it is not changed")
+	says(t, c.events, "^backup\n$")
+}
+
+func TestWhatBelongsToOthersStays(t *testing.T) {
+	c := start(t)
+	must(t, json.Unmarshal([]byte(`{"spec": {"unschedulable": true}, "metadata": {"annotations": {"`+cordonMark+`": "true"},
+"managedFields": [{"manager": "kubectl", "fieldsV1": {"f:spec": {"f:unschedulable": {}}}}]}}`), &c.machines["w1"].node))
+	for _, name := range []string{"muster:alice", "muster:gen-apply-ci", "muster:gen-apply-deaddead"} {
+		c.objects[bindings+"/"+name] = object{"metadata": object{"name": name}}
+	}
+	c.agrees()
+	says(t, fmt.Sprint(c.objects), "muster:alice", "gen-apply-ci", "!deaddead")
+}
+
+// Defaults that depend on the version must not keep the plainest spec from an upgrade without a way out.
+func TestEachMinorVersionOfAPlainSpec(t *testing.T) {
+	t.Parallel()
+	versions := []string{"v1.31.14", "v1.32.10", "v1.33.4", "v1.34.13", "v1.35.11", "v1.36.7", "v1.37.3"}
+	for profile, first := range map[string]int{"debian12": 0, "ubuntu2404": 0, "el9": 0, "flatcar": 3} {
+		at := func(i int) string { return "{profile: " + profile + "-containerd, kubernetes: {version: " + versions[i] + "}}" }
+		for i := first + 1; i < len(versions); i++ {
+			c := newFake(t, specWith(t, at(i-1)))
+			shown := c.compare(specWith(t, at(i))).String()
+			if advice := regexp.MustCompile(`write (proxy: \S+ \S+) under`).FindStringSubmatch(shown); advice != nil {
+				says(t, at(i), `v1\.35`)
+				shown = c.compare(specWith(t, at(i), "kubernetes: {"+advice[1]+"}")).String()
+			}
+			says(t, at(i)+shown, "kubelet "+versions[i], "!refused|not applied")
+		}
 	}
 }
 

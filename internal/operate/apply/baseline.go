@@ -19,8 +19,8 @@ type baseline struct {
 	Daemons []string `json:"daemonSets"`
 	// PodNetwork is true if a pod with an IP address of its own has started. That is tried only before containerd restarts.
 	PodNetwork bool `json:"podNetwork"`
-	// servers are the API's addresses that this computer has reached.
-	servers []string
+	// Servers are the API's addresses that gen has reached.
+	Servers []string `json:"servers"`
 }
 
 func (m *machine) isUnfinished() bool {
@@ -38,7 +38,7 @@ func (r *run) takeBaseline(ctx context.Context, m *machine) error {
 	}
 	m.before.Daemons = append(change.Without(m.before.Daemons, daemons), daemons...)
 	if m.isPlane {
-		m.before.servers = r.api.Reachable(ctx)
+		m.before.Servers = r.api.Reachable(ctx)
 	}
 	if m.Needs(change.Runtime) && !m.before.PodNetwork {
 		m.before.PodNetwork = r.inNewPod(ctx, m, true, ":") == nil
@@ -66,8 +66,8 @@ func (r *run) hasItsDaemons(ctx context.Context, m *machine) error {
 
 // confirm lets a machine keep its change if all of its baseline still works.
 func (r *run) confirm(ctx context.Context, m *machine) error {
-	if len(m.before.servers) > 0 { // another API server would still reach its kubelet
-		if lost := change.Without(m.before.servers, r.api.Reachable(ctx)); len(lost) > 0 {
+	if len(m.before.Servers) > 0 { // another API server would still reach its kubelet
+		if lost := change.Without(m.before.Servers, r.api.Reachable(ctx)); len(lost) > 0 {
 			return fmt.Errorf("this computer no longer reaches %s", strings.Join(lost, ", "))
 		}
 	}

@@ -187,7 +187,11 @@ func (r *run) compareConfiguration(c *configuration) {
 	merged := change.Merge(r.record.Given[c.kind], c.proven, c.want, keeps)
 	next := change.Merge(c.live, c.live, merged.Value, false)
 	for _, key := range merged.Lasting(c.kind) {
-		r.plan.Refusals.addf("", "a running cluster cannot take another %s in %s: write it as it was, or make a new cluster", key, c.name)
+		way := "write it as it was"
+		if key == "mode" { // its default depends on the version, so the spec may never have had it
+			way = fmt.Sprintf("write proxy: {mode: %v} under kubernetes", c.live[key])
+		}
+		r.plan.Refusals.addf("", "a running cluster cannot take another %s in %s: %s, or make a new cluster", key, c.name, way)
 	}
 	if len(merged.Conflicts) > 0 && !keeps && !slices.Contains(r.Overwrite, c.name) {
 		r.plan.Refusals.addf("", "%s in the ConfigMap %s was edited, and the spec changes it too: add -overwrite %[2]s or -keep %[2]s",

@@ -14,7 +14,14 @@ import (
 // cordonMark is on Nodes that gen apply has cordoned. Any other cordon is somebody else's, and stays.
 const cordonMark = "muster-apply-cordoned"
 
-func (m *machine) isCordoned() bool { return m.node.Metadata.Annotations[cordonMark] != "" }
+func (m *machine) isCordoned() bool {
+	for _, written := range m.node.Metadata.ManagedFields { // kubectl uncordon leaves the mark, and somebody may cordon later
+		if written.FieldsV1.Spec["f:unschedulable"] != nil && written.Manager != kubeapi.Manager {
+			return false
+		}
+	}
+	return m.node.Metadata.Annotations[cordonMark] != ""
+}
 
 // hasStandIn reports whether another machine has no taint that would keep this one's pods off.
 func (r *run) hasStandIn(m *machine) bool {

@@ -67,10 +67,11 @@ type fakeCluster struct {
 	events  string
 	onEvent func(string)
 	// public has all that an audit log could have.
-	public   string
-	members  []object
-	budget   bool
-	revision int
+	public      string
+	members     []object
+	budget      bool
+	revision    int
+	backupError error
 }
 
 func newFake(t *testing.T, spec *generate.Result) *fakeCluster {
@@ -137,7 +138,7 @@ func (c *fakeCluster) apply(ctx context.Context, config Config) string {
 		c.Lock()
 		defer c.Unlock()
 		c.note("backup")
-		return nil
+		return c.backupError
 	}
 	c.events = ""
 	c.objects[bindings+"/muster:"+config.User] = object{"metadata": object{"name": config.User}}

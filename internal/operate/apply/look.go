@@ -202,7 +202,7 @@ func (r *run) readSettled(ctx context.Context, m *machine, candidates []*change.
 		paths, texts, units := w.Questions()
 		line += fmt.Sprintf("paths+=%s texts+=%s units+=%s\n", change.Array(paths), change.Array(texts), change.Array(units))
 	}
-	seen, err := r.call(ctx, m, 60*r.Pause, line+"look", nil)
+	seen, err := r.call(ctx, m, 120*r.Pause, line+"look", nil)
 	switch {
 	case err != nil:
 		return nil, err

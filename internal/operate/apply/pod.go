@@ -95,7 +95,7 @@ func (r *run) dropPod(ctx context.Context, path string) error {
 
 // exec runs a line with the functions of templates.ApplyCalls as root on a pod's machine, once.
 func (r *run) exec(ctx context.Context, pod, line string, input []byte) (change.Seen, error) {
-	ctx, cancel := context.WithTimeout(ctx, 45*time.Second+time.Duration(len(input)/20_000)*time.Second)
+	ctx, cancel := context.WithTimeout(ctx, 90*time.Second+time.Duration(len(input)/20_000)*time.Second)
 	defer cancel()
 	script := fmt.Appendf(nil, "{\n%s%s\necho ' end'\n}", templates.ApplyCalls(), line) // bash runs no part of a block that was cut
 	command := []string{"/usr/bin/nsenter", "-t", "1", "-m", "-u", "-i", "-n", "-p", "--",

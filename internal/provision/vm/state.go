@@ -314,3 +314,19 @@ func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 	}
 	return nil, ctx.Err()
 }
+
+// Machines returns what the virtual machines were made as.
+func (c *Cluster) Machines() (all []Machine, err error) {
+	names, err := c.Nodes()
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range names {
+		m, err := c.machine(name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, m)
+	}
+	return all, nil
+}

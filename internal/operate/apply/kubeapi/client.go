@@ -146,6 +146,9 @@ func Sleep(ctx context.Context, d time.Duration) error {
 	return context.Cause(ctx)
 }
 
+// Manager is the name under which the API server notes the fields that this client has written.
+const Manager = "muster-gen"
+
 const dialTimeout = 3 * time.Second
 
 // Reachable returns the servers that accept a connection from this computer.
@@ -162,7 +165,7 @@ func (c *Client) Reachable(ctx context.Context) (servers []string) {
 func (a *Access) server(turn int64) string { return a.Servers[turn%int64(len(a.Servers))] }
 
 func (a *Access) header() http.Header {
-	header := http.Header{"User-Agent": {"muster-gen"}}
+	header := http.Header{"User-Agent": {Manager}}
 	if a.Token != "" {
 		header.Set("Authorization", "Bearer "+a.Token)
 	}

@@ -1,22 +1,20 @@
 package kubeapi
 
 import (
-	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"net"
-	"net/url"
 	"os"
 	"path/filepath"
 
 	"muster/internal/decode"
 )
 
-// FromKubeconfig returns the access of a file's current context. It runs no credential plugin.
-func FromKubeconfig(file string) (Access, error) {
+// FromKubeconfig returns the CA and the credential of a file's current context, for these servers. The file's own server
+// is never asked, because it may be another cluster's. No credential plugin is run.
+func FromKubeconfig(file string, servers []string) (Access, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return Access{}, err
@@ -28,9 +26,8 @@ func FromKubeconfig(file string) (Access, error) {
 	config := decode.Free{V: objects[0]}
 	current := entry(config, "context", config.Text("current-context"))
 	cluster, user := entry(config, "cluster", current.Text("cluster")), entry(config, "user", current.Text("user"))
-	server, err := url.Parse(cluster.Text("server"))
-	if err != nil || server.Scheme != "https" {
-		return Access{}, fmt.Errorf("%s has no current context with an https:// server: choose one with kubectl config use-context", file)
+	if cluster.V == nil {
+		return Access{}, fmt.Errorf("%s has no current context: choose one with kubectl config use-context", file)
 	}
 	ca, errCA := contents(file, cluster, "certificate-authority")
 	certificate, errCertificate := contents(file, user, "client-certificate")
@@ -38,8 +35,7 @@ func FromKubeconfig(file string) (Access, error) {
 	if err := errors.Join(errCA, errCertificate, errKey); err != nil {
 		return Access{}, fmt.Errorf("%s: %w", file, err)
 	}
-	access := Access{Servers: []string{net.JoinHostPort(server.Hostname(), cmp.Or(server.Port(), "443"))}, Token: user.Text("token"),
-		TLS: Trusting(ca)}
+	access := Access{Servers: servers, Token: user.Text("token"), TLS: Trusting(ca)}
 	if access.Token != "" {
 		return access, nil
 	}

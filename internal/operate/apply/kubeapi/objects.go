@@ -8,6 +8,12 @@ type Metadata struct {
 	CreationTimestamp, DeletionTimestamp  string
 	Labels, Annotations                   map[string]string
 	OwnerReferences                       []Owner
+	ManagedFields                         []struct {
+		Manager  string
+		FieldsV1 struct {
+			Spec map[string]any `json:"f:spec"`
+		}
+	}
 }
 
 // Owner is an object that has made another one.
