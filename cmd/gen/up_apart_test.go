@@ -106,7 +106,6 @@ func TestTargetDoesNotDependOnWhatRuns(t *testing.T) {
 	}
 	withMachines := map[string]bool{"reopen w1": false, "reopen -force w1": false, "revoke w1": false, "revoke -local w1": false,
 		"kubeconfig -user bob": false, "kubeconfig -revoke bob": false, "status": false, "backup -local mine/": false,
-		"apply -yes": false, "apply -yes -local -kubeconfig theirs": false, "apply -dry-run -real": true,
 		"backup nightly/": true, "status -real": true, "revoke -real w1": true, "reopen -via 10.0.0.1 w1": true}
 	gen(3, `started w1`, startOnly...)
 	check(withMachines)
@@ -132,6 +131,7 @@ func TestChangesNameTheirCluster(t *testing.T) {
 	}
 	gen(2, `add -real for the real cluster, or -local`, "apply", "-yes")
 	gen(2, `-kubeconfig and -server are for the real cluster`, "apply", "-yes", "-local", "-kubeconfig", "theirs")
+	gen(3, `looking in the virtual machines.*needs Kubernetes 1.31`, "apply", "-yes", "-local")
 	gen(2, `add -real for the real cluster, or -local`, "revoke", "w1")
 	gen(2, `add -real for the real cluster, or -local`, "kubeconfig", "-revoke", "bob")
 	gen(2, `up -restore file restores new virtual machines, and \S+ restore file -real the real`, "restore", "file")

@@ -82,16 +82,21 @@ func newFake(t *testing.T, spec *generate.Result) *fakeCluster {
 			c.members = append(c.members, object{"name": p.Config.Name})
 		}
 	}
+	c.found(spec)
+	return c
+}
+
+// found does what kubeadm init does with the files of the first control plane.
+func (c *fakeCluster) found(spec *generate.Result) {
 	founder := c.machines[spec.Cluster.ControlPlanes()[0].Name.V]
 	founder.put("/var/lib/muster/init.done", "done")
 	for _, one := range new(newCluster()).configurations() {
 		if document := change.Document([]byte(founder.files[plan.InitFile].Text), one.kind); document != nil {
 			text, err := yaml.Marshal(document)
-			must(t, err)
+			must(c.t, err)
 			c.objects[system+"/configmaps/"+one.name] = object{"data": object{one.key: string(text)}}
 		}
 	}
-	return c
 }
 
 func (c *fakeCluster) kubeadmConfig() string {

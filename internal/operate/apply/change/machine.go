@@ -92,6 +92,9 @@ func (m *Machine) differences() (all []Difference) {
 		if d.Class == Spent || d.Effect == unknown && d.Is == "" { // the second is a variable of an earlier release
 			continue
 		}
+		if f, planned := m.Files[key]; planned && !f.At.Known() && (d.Name == "disks" || d.Name == "network") {
+			continue // a newer profile has it, and no change of the spec is lost
+		}
 		if why := m.obstacle(d); why != "" {
 			d.Effect = &Effect{Name: d.Name, Class: Left, Does: why}
 		}
@@ -174,7 +177,7 @@ func (m *Machine) conflict(d Difference) (place, why string) {
 		return "", ""
 	}
 	switch has := Describe(m.OnDisk[d.Key]).Digest; {
-	case has == Describe(d.Is).Digest, d.Ours && m.Adopted, d.Effect == own && d.Was == "":
+	case has == Describe(d.Is).Digest, m.Adopted && (d.Ours || m.onlyGainsLines(d)), d.Effect == own && d.Was == "":
 	case d.Is == "" && m.Seen.Lists("packaged", d.Key):
 		why = "has left the spec, but a package of the system needs a file there"
 	case m.Adopted && has != "":
@@ -185,6 +188,13 @@ func (m *Machine) conflict(d Difference) (place, why string) {
 		why = edited
 	}
 	return d.Key, why
+}
+
+// onlyGainsLines reports whether a plain list of settings keeps all that it has, as when a newer gen adds a default.
+func (m *Machine) onlyGainsLines(d Difference) bool {
+	has, read := m.Seen[d.Key]
+	isList := d.Effect == Sysctl || d.Name == "modules" || d.Key == m.Plan.Profile.Paths.KubeletEnvironment.V
+	return read && isList && len(Without(strings.Split(has, "\n"), strings.Split(string(m.Files[d.Key].Contents), "\n"))) == 0
 }
 
 // live returns the value that the machine has for a variable, a flag of the kubelet or a password.

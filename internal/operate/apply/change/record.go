@@ -79,7 +79,9 @@ func (r Record) addConf(c Conf) {
 			others += b[3]
 		}
 	}
-	r["binaries"] = plan.ShortDigest(others)
+	if others != "" { // the first release has other variables
+		r["binaries"] = plan.ShortDigest(others)
+	}
 }
 
 // IsOfKubernetes reports whether the path, member and URL of a binary are those of one that follows Kubernetes' version.
