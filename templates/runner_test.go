@@ -72,7 +72,8 @@ func TestLongStepSpeaks(t *testing.T) {
 			": [bootstrap-token] Using token"},
 		"bootstrap/control-plane": {"", "rendezvous", "muster: rendezvous: waiting: node2 holds the lease",
 			": rendezvous: waiting: node2 holds the lease"},
-		"verify/nodes":   {"NODES=(node1)", "", "", ": waiting for these to be ready: the API server"},
+		"verify/nodes": {"NODES=(node1)", "", "",
+			": waiting for these to be ready: the API server (no configuration has been provided)"},
 		"prepare/images": {"IMAGE_SHA256=(0a) IMAGE_URLS=(http://mirror/a)", "curl", secret, ""},
 	} {
 		t.Run(step, func(t *testing.T) {
