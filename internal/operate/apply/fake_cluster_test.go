@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -72,6 +73,11 @@ type fakeCluster struct {
 	budget      bool
 	revision    int
 	backupError error
+	// onRequest gets each path before it is answered. It may be nil.
+	onRequest func(string)
+	// otherServers are further addresses of the API.
+	otherServers []string
+	noPodNetwork bool
 }
 
 func newFake(t *testing.T, spec *generate.Result) *fakeCluster {
@@ -128,11 +134,11 @@ func (c *fakeCluster) apply(ctx context.Context, config Config) string {
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()
 	config.Login = func(context.Context) (kubeapi.Access, error) {
-		return kubeapi.Access{Servers: []string{server.Listener.Addr().String()},
+		return kubeapi.Access{Servers: append([]string{server.Listener.Addr().String()}, c.otherServers...),
 			TLS: server.Client().Transport.(*http.Transport).TLSClientConfig}, nil
 	}
 	config.User = NewUser()
-	config.Timeout = 300 * time.Millisecond
+	config.Timeout = cmp.Or(config.Timeout, 300*time.Millisecond)
 	config.Pause = 10 * time.Millisecond
 	config.Progress = io.Discard
 	config.Show = func(*Plan) {}
@@ -167,6 +173,9 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	c.Lock()
 	defer c.Unlock()
 	c.public += fmt.Sprintln(body)
+	if c.onRequest != nil {
+		c.onRequest(request.URL.Path)
+	}
 	code, answer := c.answer(request, body)
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(answer) // gen may have gone
@@ -191,6 +200,9 @@ func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
 			return 409, nil
 		}
 		c.objects[place] = object{"status": object{"phase": "Running"}}
+		if c.noPodNetwork && decode.Inside(body, "spec", "hostNetwork") == false {
+			c.objects[place] = object{"status": object{"phase": "Pending"}}
+		}
 	case name == "pods" || place == bindings:
 		return 200, object{"items": c.collection(request)}
 	case c.objects[place] == nil:
@@ -289,6 +301,13 @@ func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.
 	case "plane_health":
 		members, _ := json.Marshal(object{"members": c.members})
 		return change.Seen{"api": m.answers["api"], "etcd": m.answers["etcd"], "members": string(members)}
+	case "job_state":
+		if m.state == unconfirmed { // gen gets one try
+			m.state = "undone confirm"
+			return change.Seen{"state": unconfirmed}
+		}
+	case "confirm_job":
+		m.state = "done"
 	case "save_record":
 		m.put(change.RecordFile, string(data))
 	case "restart_machine":

@@ -57,6 +57,9 @@ type fakeMachine struct {
 	failsAt, state string
 }
 
+// unconfirmed is the state of a job that waits for gen.
+const unconfirmed = "running confirm"
+
 const flagsFile = "/var/lib/kubelet/kubeadm-flags.env"
 
 func (m *fakeMachine) put(path, text string) { m.files[path] = fakeFile{text, "644:root:root"} }
@@ -166,6 +169,9 @@ func (m *fakeMachine) run(t testing.TB, files map[string]string, conf change.Con
 		if f[1] == "" {
 			delete(m.files, f[0])
 		}
+	}
+	for _, file := range conf.List("stale_keys") {
+		delete(m.files, file)
 	}
 	m.put(change.RecordFile, files["record"])
 	if has("kubelet-flags") {
