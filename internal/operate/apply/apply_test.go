@@ -331,7 +331,9 @@ func TestEachMinorVersionOfAPlainSpec(t *testing.T) {
 	t.Parallel()
 	versions := []string{"v1.31.14", "v1.32.10", "v1.33.4", "v1.34.13", "v1.35.11", "v1.36.7", "v1.37.3"}
 	for profile, first := range map[string]int{"debian12": 0, "ubuntu2404": 0, "el9": 0, "flatcar": 3} {
-		at := func(i int) string { return "{profile: " + profile + "-containerd, kubernetes: {version: " + versions[i] + "}}" }
+		at := func(i int) string {
+			return "{profile: " + profile + "-containerd, kubernetes: {version: " + versions[i] + "}}"
+		}
 		for i := first + 1; i < len(versions); i++ {
 			c := newFake(t, specWith(t, at(i-1)))
 			shown := c.compare(specWith(t, at(i))).String()
