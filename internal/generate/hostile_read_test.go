@@ -38,7 +38,15 @@ import (
 // count.
 type atoms map[string]int
 
-func (a atoms) add(kind, text string) { a[kind+" "+text]++ }
+// factDigest matches the digests in a machine's record, which are derived from values that are compared elsewhere.
+var factDigest = regexp.MustCompile(`\b[0-9a-f]{8} (commands|kernelArguments|network|key:|password:|packageGroups)`)
+
+func (a atoms) add(kind, text string) {
+	if kind == "conf RECORD_FACTS" || strings.HasPrefix(text, "RECORD_FACTS=(") {
+		text = factDigest.ReplaceAllString(text, "DIGEST $1")
+	}
+	a[kind+" "+text]++
+}
 
 // without returns the parts of a that b lacks.
 func (a atoms) without(b atoms) []string {
