@@ -16,10 +16,7 @@ import (
 	"time"
 )
 
-const (
-	groups     = "/sys/fs/cgroup"
-	groupOfAll = "muster-e2e"
-)
+const groups = "/sys/fs/cgroup"
 
 // cgroupV2 is false on a host with cgroup v1, even if that host has a hierarchy of v2 too. The machines that are
 // containers have the version of their host.
@@ -241,7 +238,7 @@ func removeGroup(dir string) error {
 
 // If the power is cut while runc sets up a container, the container is frozen. It still has to end with its machine.
 func TestHost_Frozen(t *testing.T) {
-	const name = groupOfAll + "/frozen"
+	name := groupOfAll + "/frozen"
 	members, err := makeGroup(name)
 	must(t, err)
 	sleep := exec.Command("sleep", "600")

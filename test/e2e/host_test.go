@@ -18,7 +18,7 @@ const (
 	bridge  = "br0"
 	gateway = "10.77.0.1" // of the specs in test/e2e/specs
 
-	recordFile = build + "/settings.json"
+	recordFile = hostFolder + "/settings.json"
 )
 
 // makeNetwork makes the bridge between the machines. There is nothing behind the gateway, and the gateway says so at
@@ -84,12 +84,21 @@ func settings() map[string]string {
 	return values
 }
 
+// recordSettings keeps a record that exists: it is older than the changes of a run that goes on, or was killed.
 func recordSettings() error {
 	text, err := json.MarshalIndent(settings(), "", "\t")
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(recordFile, text, 0o600)
+	file, err := os.OpenFile(recordFile, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if errors.Is(err, fs.ErrExist) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	_, err = file.Write(text)
+	return errors.Join(err, file.Close())
 }
 
 // raiseLimits raises limits that all root users of the host's user namespace share. The kernel's defaults are for one

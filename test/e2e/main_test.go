@@ -17,10 +17,10 @@ import (
 
 const (
 	build = "../../build/e2e" // what mk/e2e.mk made
-	runs  = build + "/run"    // disks of machines that run
 	last  = build + "/last"   // consoles and journals of the last run of each case
 
-	insideVariable = "MUSTER_E2E_INSIDE"
+	// nspawnFolder has files under the names of machines, and the machines of another run have the same names.
+	nspawnFolder = "/run/systemd/nspawn"
 )
 
 // TestMain runs the cases in a child with process, mount and network namespaces of its own. If the child ends in any
@@ -31,8 +31,13 @@ func TestMain(m *testing.M) {
 	if *official != "" {
 		os.Exit(m.Run())
 	}
-	if os.Getenv(insideVariable) == "" {
-		os.Exit(outside())
+	if os.Getenv(slotVariable) == "" {
+		code, err := outside()
+		if err != nil {
+			fmt.Fprintln(os.Stderr, "e2e:", err)
+			code = 1
+		}
+		os.Exit(code)
 	}
 	if err := enter(); err != nil {
 		fmt.Fprintln(os.Stderr, "e2e:", err)
@@ -47,59 +52,42 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func outside() int {
-	unlock, err := prepareHost()
-	if err != nil {
-		fmt.Fprintln(os.Stderr, "e2e:", err)
-		return 1
-	}
-	defer unlock()
-	code := runInside()
-	if err := restoreHost(); err != nil {
-		fmt.Fprintln(os.Stderr, "e2e:", err)
-		return 1
-	}
-	return code
-}
-
-// prepareHost also restores what an earlier run left if it was killed together with its parent.
-func prepareHost() (unlock func(), err error) {
+// outside prepares the host, runs the child, and makes the host as it was. It first removes what an earlier run has left,
+// if that was killed together with its parent.
+func outside() (code int, err error) {
 	if os.Geteuid() != 0 {
-		return nil, errors.New("machines are booted by root: run the tests as root")
+		return 0, errors.New("machines are booted by root: run the tests as root")
 	}
 	if _, err := hierarchies(); err != nil {
-		return nil, err
+		return 0, err
 	}
-	lock, err := os.OpenFile(build+"/lock", os.O_CREATE|os.O_RDWR, 0o600)
+	slot, err := takeSlot(hostFolder)
 	if err != nil {
-		return nil, err
+		return 0, err
 	}
-	if err := syscall.Flock(int(lock.Fd()), syscall.LOCK_EX|syscall.LOCK_NB); err != nil {
-		return nil, fmt.Errorf("another run of the end-to-end test holds %s: wait until it has ended", lock.Name())
-	}
-	if err := restoreHost(); err != nil {
-		return nil, err
+	defer func() { err = errors.Join(err, slot.release(restoreSettings)) }()
+	if err := slot.clear(); err != nil {
+		return 0, err
 	}
 	if err := recordSettings(); err != nil {
-		return nil, err
+		return 0, err
 	}
-	return func() { lock.Close() }, raiseLimits()
-}
-
-// restoreHost makes the host as it was before the machines.
-func restoreHost() error {
-	return errors.Join(removeGroups(groupOfAll), restoreSettings(), os.RemoveAll(runs))
+	if err := raiseLimits(); err != nil {
+		return 0, err
+	}
+	code = runInside(slot)
+	return code, slot.clear()
 }
 
 // runInside runs this program again in its namespaces. A signal ends it at once, because it has nothing to clean up.
-func runInside() int {
+func runInside(slot *slot) int {
 	runtime.LockOSThread() // the child is killed when the thread that started it ends
 	defer runtime.UnlockOSThread()
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP)
 
 	child := exec.Command("/proc/self/exe", os.Args[1:]...)
-	child.Env = append(os.Environ(), insideVariable+"=1")
+	child.Env = append(os.Environ(), slotVariable+"="+slot.number)
 	child.Stdout = os.Stdout
 	child.Stderr = os.Stderr
 	child.SysProcAttr = &syscall.SysProcAttr{
@@ -133,10 +121,13 @@ func enter() error {
 	if err := syscall.Mount("proc", "/proc", "proc", 0, ""); err != nil {
 		return fmt.Errorf("cannot mount /proc: %w", err)
 	}
-	for _, dir := range []string{runs, last} {
+	for _, dir := range []string{runs, last, nspawnFolder} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return err
 		}
+	}
+	if err := syscall.Mount("tmpfs", nspawnFolder, "tmpfs", 0, "mode=0755"); err != nil {
+		return fmt.Errorf("cannot mount %s: %w", nspawnFolder, err)
 	}
 	return makeNetwork()
 }
