@@ -2,6 +2,7 @@ package cloudinit
 
 import (
 	"bytes"
+	"fmt"
 
 	"gopkg.in/yaml.v3"
 
@@ -12,56 +13,53 @@ import (
 var (
 	encodedContents payload.Cache[writeFile]
 	contentYAML     payload.Cache[[]byte]
-	parsedContents  payload.Cache[text]
+	largeEntries    payload.Cache[writeFile]
 	plainContents   payload.Cache[[]byte]
 	base64Contents  payload.Cache[[]byte]
 	gzipContents    payload.Cache[[]byte]
 )
 
-// contentKey begins the last value of an entry of write_files. No line of a text begins so, because these have blockIndent.
+// smallEntries is apart from largeEntries, because the files that only one machine has fill it again and again.
+var smallEntries payload.Cache[writeFile]
+
+// How the lines of write_files begin.
 const (
-	contentKey  = "    content: "
-	blockIndent = "      "
+	filesKey    = "write_files:\n"
+	entryMark   = "  - "
+	entryIndent = "    "
+	contentKey  = entryIndent + "content: "
+	blockIndent = entryIndent + "  "
 )
 
-// parseUserData is yaml.Unmarshal, which gets each large content by itself, and only once.
+// parseUserData is yaml.Unmarshal, which gets each entry of write_files by itself, and once for all machines that have it.
 func parseUserData(body []byte) (user userData, err error) {
-	outline := make([]byte, 0, payload.Limit)
-	large := map[int][]byte{}
-	for i := 0; ; i++ {
-		start := bytes.Index(body, []byte("\n"+contentKey)) + 1
-		if start == 0 {
-			break
+	var files []writeFile
+	body = bytes.TrimPrefix(body, []byte(filesKey))
+	for bytes.HasPrefix(body, []byte(entryMark)) {
+		entry := firstEntry(body)
+		body = body[len(entry):]
+		cache := &smallEntries
+		if len(entry) >= payload.Large {
+			cache = &largeEntries
 		}
-		content := firstValue(body[start:])
-		outline = append(outline, body[:start]...)
-		body = body[start+len(content):]
-		if len(content) >= payload.Large {
-			large[i] = content
-			content = []byte(contentKey + "\"\"\n")
-		}
-		outline = append(outline, content...)
-	}
-	if err := yaml.Unmarshal(append(outline, body...), &user); err != nil {
-		return user, err
-	}
-	for i, content := range large {
-		if i >= len(user.WriteFiles) {
-			return user, errMore
-		}
-		user.WriteFiles[i].Content, err = payload.Once(&parsedContents, content, parseContent)
+		file, err := cache.Get(entry, func() (writeFile, error) { return parseEntry(entry) })
 		if err != nil {
-			return user, err
+			return user, fmt.Errorf("entry %d of write_files: %w", len(files)+1, err)
 		}
+		files = append(files, file)
 	}
+	if err := yaml.Unmarshal(body, &user); err != nil {
+		return user, fmt.Errorf("after write_files: %w", err)
+	}
+	user.WriteFiles = files
 	return user, nil
 }
 
-// firstValue returns the first line, and the literal block after it.
-func firstValue(lines []byte) []byte {
+// firstEntry returns the first line, and the lines that are indented below it.
+func firstEntry(lines []byte) []byte {
 	end := 0
 	for line := range bytes.Lines(lines) {
-		if end > 0 && line[0] != '\n' && !bytes.HasPrefix(line, []byte(blockIndent)) {
+		if end > 0 && line[0] != '\n' && !bytes.HasPrefix(line, []byte(entryIndent)) {
 			break
 		}
 		end += len(line)
@@ -69,8 +67,13 @@ func firstValue(lines []byte) []byte {
 	return lines[:end]
 }
 
-func parseContent(content []byte) (text, error) {
-	var w writeFile
-	err := yaml.Unmarshal(content, &w)
-	return w.Content, err
+func parseEntry(entry []byte) (writeFile, error) {
+	var list []writeFile
+	if err := yaml.Unmarshal(entry, &list); err != nil {
+		return writeFile{}, err
+	}
+	if len(list) != 1 {
+		return writeFile{}, errMore
+	}
+	return list[0], nil
 }

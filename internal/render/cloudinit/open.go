@@ -38,7 +38,7 @@ func Open(userData []byte) (outline []byte, files []node.File, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	outline = bytes.Replace(rest.Bytes(), []byte("write_files:\n"), nil, 1)
+	outline = bytes.Replace(rest.Bytes(), []byte(filesKey), nil, 1)
 	outline = bytes.ReplaceAll(outline, []byte(b.digest), []byte("DIGEST"))
 	for _, p := range programs {
 		head, _, _ := bytes.Cut(boothookOf(p, b.done).text, []byte(programBody))

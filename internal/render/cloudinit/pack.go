@@ -47,7 +47,7 @@ func unpack(userData []byte) ([]byte, error) {
 	if !isPacked {
 		return userData, nil
 	}
-	packed, err := payload.FromBase64(string(body)) // passes over line feeds
+	packed, err := base64.StdEncoding.Strict().AppendDecode(nil, body) // passes over line feeds
 	if err != nil {
 		return nil, err
 	}

@@ -113,7 +113,7 @@ func readBoothook(text []byte) (node.Program, error) {
 		return node.Program{}, fmt.Errorf("a boothook's mode: %w", err)
 	}
 	p := node.Program{Path: unquote(strings.TrimPrefix(values[1], "file=")), Mode: fs.FileMode(mode)}
-	if p.Gzip, err = payload.FromBase64(string(body)); err != nil {
+	if p.Gzip, err = base64.StdEncoding.Strict().AppendDecode(nil, body); err != nil {
 		return node.Program{}, fmt.Errorf("the boothook of %s: %w", p.Path, err)
 	}
 	if p.SHA256, p.Size, err = payload.Measure(p.Gzip, payload.ProgramLimit); err != nil {

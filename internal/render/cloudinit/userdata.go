@@ -185,7 +185,7 @@ const Header = "#cloud-config\n"
 // It writes everything but users by hand, because yaml.v3 was the slowest part of making a document. All values are
 // strings in one of text's two styles. yaml.v3 reads the result back.
 func (doc userData) marshal() (all payload.Pieces, err error) {
-	to := append(make([]byte, 0, payload.Limit), Header+"write_files:\n"...)
+	to := append(make([]byte, 0, payload.Limit), Header+filesKey...)
 	for _, f := range doc.WriteFiles {
 		to = f.appendHead(to)
 		if len(f.Content) < payload.Large {
@@ -248,7 +248,7 @@ func appendCommands(to []byte, all []command) []byte {
 
 // appendHead writes an entry of write_files like yaml.v3, up to its content.
 func (w writeFile) appendHead(to []byte) []byte {
-	to = appendYAML(to, "  - path: ", w.Path)
+	to = appendYAML(to, entryMark+"path: ", w.Path)
 	to = appendYAML(to, "    permissions: ", w.Permissions)
 	to = appendYAML(to, "    owner: ", w.Owner)
 	if w.Encoding != "" {
