@@ -68,12 +68,20 @@ func encodeManifest(m Manifest) []byte {
 // errNewer is the error for the format of a later release.
 var errNewer = errors.New("was written by a newer gen: use a newer gen")
 
-// conflictMark matches the lines that git puts between two versions.
-var conflictMark = regexp.MustCompile(`(?m)^(<<<<<<<|\|\|\|\|\|\|\||=======|>>>>>>>).*\n`)
+// hasConflict reports whether a text has one of the lines that git puts between two versions.
+func hasConflict(text []byte) bool {
+	for line := range bytes.Lines(text) {
+		switch string(line[:min(len(line), 7)]) {
+		case "<<<<<<<", "|||||||", "=======", ">>>>>>>":
+			return true
+		}
+	}
+	return false
+}
 
 // parseManifest decodes a manifest. It refuses one that this package would not have written.
 func parseManifest(raw []byte) (Manifest, error) {
-	if conflictMark.Match(raw) {
+	if hasConflict(raw) {
 		return parseMerged(raw)
 	}
 	return decodeManifest(raw)

@@ -10,15 +10,20 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"github.com/rogpeppe/go-internal/diff"
+	"golang.org/x/sync/errgroup"
 
+	"muster/internal/base/fault"
 	"muster/internal/node"
 	"muster/internal/outdir"
 	"muster/internal/outdir/layout"
@@ -105,14 +110,9 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 	}
 	c := newComparison(dir, tree, machines, written)
 	c.report.Open = result.Open
-	for change, paths := range map[Change][]string{Added: result.Added, Changed: result.Changed, Removed: result.Removed} {
-		for _, p := range paths {
-			if err := c.file(p, change); err != nil {
-				return nil, err
-			}
-		}
+	if err := c.files(result); err != nil {
+		return nil, err
 	}
-	slices.SortFunc(c.report.Files, func(a, b File) int { return strings.Compare(rank(a.Path), rank(b.Path)) })
 	c.manifest()
 	c.listing(written.Listing, listing)
 	if errRead == nil && c.report.Differs() {
@@ -125,6 +125,44 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 	}
 	c.report.Warnings = c.change.warnings()
 	return &c.report, nil
+}
+
+// files adds what would happen to all files. It compares several machines at once, and reads each boot config once.
+func (c *comparison) files(result outdir.Result) error {
+	byMachine := map[string][]File{}
+	for change, paths := range map[Change][]string{Added: result.Added, Changed: result.Changed, Removed: result.Removed} {
+		for _, p := range paths {
+			machine, _ := layout.Split(strings.TrimPrefix(p, layout.PXE+"/"))
+			byMachine[machine] = append(byMachine[machine], File{Path: p, Change: change})
+		}
+	}
+	blank := *c
+	var merging sync.Mutex
+	var all errgroup.Group
+	all.SetLimit(runtime.GOMAXPROCS(0))
+	for _, files := range byMachine {
+		all.Go(func() error {
+			defer fault.Catch()
+			one := blank // it only reads the other maps
+			one.clusterWide = map[string]clusterWide{}
+			one.report = Report{}
+			for _, f := range files {
+				if err := one.file(f.Path, f.Change); err != nil {
+					return err
+				}
+			}
+			merging.Lock()
+			defer merging.Unlock()
+			maps.Copy(c.clusterWide, one.clusterWide)
+			c.report.Files = append(c.report.Files, one.report.Files...)
+			return nil
+		})
+	}
+	if err := all.Wait(); err != nil {
+		return err
+	}
+	slices.SortFunc(c.report.Files, func(a, b File) int { return strings.Compare(rank(a.Path), rank(b.Path)) })
+	return nil
 }
 
 // rank sorts files by path, with a machine's documents before the files that they embed.
@@ -201,8 +239,9 @@ func (c *comparison) file(name string, change Change) error {
 		}
 		f.Old = version(old)
 	}
+	wanted := c.wanted[name].Bytes()
 	if change != Removed {
-		f.New = version(c.wanted[name].Bytes())
+		f.New = version(wanted)
 	}
 	switch before, byGen := c.written[name]; {
 	case path.Base(name) == layout.Seed: // a repository may leave it out, or have that of another branch there
@@ -211,7 +250,7 @@ func (c *comparison) file(name string, change Change) error {
 	case byGen && before != "" && f.Old.SHA256 != before: // a merge of two branches can leave a manifest without digests
 		f.ByHand = "edited"
 	}
-	if err := c.show(&f, old, c.wanted[name].Bytes()); err != nil {
+	if err := c.show(&f, old, wanted); err != nil {
 		return err
 	}
 	c.report.Files = append(c.report.Files, f)
