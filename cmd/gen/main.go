@@ -18,6 +18,7 @@ import (
 func main() {
 	vm.ServeIfAsked()
 	askForLargePages()
+	collectEarly()
 	newOptions(os.Stdout, os.Stderr).main()
 }
 

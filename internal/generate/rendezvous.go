@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"sync"
 
 	"muster/internal/base/fault"
 	"muster/internal/node"
@@ -17,12 +18,20 @@ import (
 // WithScripts appends the bundle of scripts to a compressed rendezvous binary. Readers of gzip join its members (RFC 1952,
 // 2.2), and Linux ignores what follows an executable.
 func WithScripts(program []byte) ([]byte, error) {
+	scripts, err := compressedBundle()
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(program, scripts), nil
+}
+
+var compressedBundle = sync.OnceValues(func() ([]byte, error) {
 	bundle, err := plan.NewBundle()
 	if err != nil {
 		return nil, err
 	}
-	return slices.Concat(program, payload.Gzip(bundle.Text)), nil
-}
+	return payload.Gzip(bundle.Text), nil
+})
 
 // rendezvous prepares the service through which the machines join.
 func (g *generator) rendezvous() (plan.Rendezvous, error) {
@@ -40,22 +49,20 @@ func (g *generator) rendezvous() (plan.Rendezvous, error) {
 // measureAhead measures the control planes' programs on another core while the rules run. One program takes longer
 // than the rules for a thousand nodes.
 func (g *generator) measureAhead() {
-	for _, t := range g.Cluster.Targets() {
-		if t.IsControlPlane() {
-			go func() {
-				defer fault.Catch()
-				_, _ = g.program(t.Architecture.V) // a later call returns the error
-			}()
-		}
+	for _, t := range g.Cluster.ControlPlaneTargets() {
+		go func() {
+			defer fault.Catch()
+			_, _ = g.program(t.Architecture.V) // a later call returns the error
+		}()
 	}
 }
 
 // hasPrograms returns the error for a program that is missing, which is no fault of the spec.
 func (g *generator) hasPrograms() error {
-	for _, t := range g.Cluster.Targets() {
-		if !t.IsControlPlane() || g.Cluster.Spec.Kubernetes.DryRun.V {
-			continue
-		}
+	if g.Cluster.Spec.Kubernetes.DryRun.V {
+		return nil
+	}
+	for _, t := range g.Cluster.ControlPlaneTargets() {
 		if _, err := g.program(t.Architecture.V); err != nil {
 			return err
 		}

@@ -23,7 +23,7 @@ type Mount struct {
 // ComponentMounts returns what the flags of control plane programs need mounted, by the program's block in ClusterConfiguration.
 // readFile reads a file next to the spec.
 func (c *Cluster) ComponentMounts(readFile func(string) ([]byte, error)) map[string][]Mount {
-	v := &validator{Cluster: c, facts: Facts{ReadFile: readFile}, targets: c.Targets()}
+	v := &validator{Cluster: c, facts: Facts{ReadFile: readFile}, targets: c.ControlPlaneTargets()}
 	out := map[string][]Mount{}
 	for _, component := range v.components() {
 		if mounts := v.mounts(component); len(mounts) > 0 {

@@ -34,6 +34,17 @@ func (c *Cluster) Targets() []Target {
 	return out
 }
 
+// ControlPlaneTargets returns the control planes among Targets, without merging the settings of all workers.
+func (c *Cluster) ControlPlaneTargets() (planes []Target) {
+	byRole := c.roles()
+	for i := range c.Spec.Nodes.Items {
+		if n := &c.Spec.Nodes.Items[i]; n.Role.V == ControlPlane {
+			planes = append(planes, byRole.node(n))
+		}
+	}
+	return planes
+}
+
 // founder returns the first control plane. Its profile and its port decide the defaults of the cluster.
 func (c *Cluster) founder() (Target, bool) {
 	for i := range c.Spec.Nodes.Items {
