@@ -8,7 +8,8 @@ GROW_UNIT=muster-grow-root.service GROW_SCRIPT=$STATE/grow-root.sh
 # switched_off FOLDER: checks whether the system in the folder forbids cloud-init to grow its root.
 switched_off() {
   local setting='growpart:(devices:[^:]*|ignore_growroot_disabled:[a-z]*)*mode:|resize_rootfs:'
-  cat "$1"/etc/cloud/cloud.cfg{,.d/*.cfg} 2>/dev/null | sed 's/#.*//' | tr -d " \t\r\n{},\"'" | grep -Eiq "($setting)(off|false)"
+  cat "$1"/etc/cloud/cloud.cfg{,.d/*.cfg} 2>/dev/null | sed 's/#.*//; s/noblock/true/' | tr -d " \t\r\n{},\"'" |
+    grep -Eiq "($setting)(off|false|no)"
 }
 
 # follow_disk FOLDER RECORD: grows the partition and the file system that are mounted at the folder. RECORD has the
