@@ -67,8 +67,8 @@ type run struct {
 	// all are the cluster's Nodes, control planes first. machines are those that this run may change.
 	all, machines []*machine
 	cluster
-	// unlock is set while the run holds the Lease.
-	unlock func(context.Context) error
+	// stopRenewing is set while the run holds the Lease.
+	stopRenewing func()
 	// verified is true once a control plane has shown that it was made from the spec's secrets.
 	verified bool
 	printing sync.Mutex

@@ -156,7 +156,8 @@ func (c *fakeCluster) apply(ctx context.Context, config Config) string {
 	shown, err := Run(ctx, config)
 	server.Close()
 	for place, value := range c.objects {
-		if strings.Contains(fmt.Sprint(value), config.User) {
+		guardsJob := place == leases+"/"+leaseName && strings.HasPrefix(c.machines["cp1"].state, "running")
+		if strings.Contains(fmt.Sprint(value), config.User) && !guardsJob {
 			c.t.Errorf("the run has left %s", place)
 		}
 	}

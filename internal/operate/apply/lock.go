@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"muster/internal/base/fault"
@@ -123,22 +124,35 @@ func (r *run) hold(ctx context.Context, lost context.CancelCauseFunc) {
 			}
 		}
 	}()
-	r.unlock = func(ctx context.Context) error {
+	r.stopRenewing = func() {
 		stop()
 		<-stopped
-		_, err := r.holds(ctx)
-		if errors.Is(err, errLost) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		return r.api.Delete(ctx, leases+"/"+leaseName)
 	}
+}
+
+// unlock lets the Lease expire while a control plane is busy, so that no renewal restarts a second member of etcd.
+func (r *run) unlock(ctx context.Context, busy bool) error {
+	if r.stopRenewing == nil {
+		return nil
+	}
+	r.stopRenewing()
+	if busy {
+		r.say("  the Lease %s stays until it expires, because a control plane may still work on its job", leaseName)
+		return nil
+	}
+	_, err := r.holds(ctx)
+	if errors.Is(err, errLost) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return r.api.Delete(ctx, leases+"/"+leaseName)
 }
 
 // cleanUp also runs after Ctrl+C. The holder of the Lease removes what killed runs have left too.
 func (r *run) cleanUp(ctx context.Context) error {
+	interrupted := ctx.Err() != nil
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
 	r.say("==> clean up")
@@ -146,14 +160,14 @@ func (r *run) cleanUp(ctx context.Context) error {
 	sweeps := err == nil && r.verified
 	selector := runLabel + "%3D" + r.User
 	var failures []error
+	busy := false
 	if sweeps {
+		busy = r.sweepMachines(ctx, interrupted)
 		selector = nameLabel + "%3D" + podName
-		failures = append(failures, r.sweep(ctx))
+		failures = append(failures, r.sweepRights(ctx))
 	}
 	failures = append(failures, r.api.Delete(ctx, system+"/pods?gracePeriodSeconds=0&labelSelector="+selector))
-	if r.unlock != nil {
-		failures = append(failures, r.unlock(ctx))
-	}
+	failures = append(failures, r.unlock(ctx, busy))
 	failures = append(failures, r.api.Delete(ctx, bindings+"/"+rendezvous.AccessPrefix+r.User))
 	if err := cmp.Or(failures...); err != nil {
 		return fmt.Errorf("pods or rights of this run may be left, which the next gen apply removes: %w", err)
@@ -161,14 +175,23 @@ func (r *run) cleanUp(ctx context.Context) error {
 	return nil
 }
 
-// sweep removes downloads from the machines, and the rights of other runs. One that lives logs in again.
-func (r *run) sweep(ctx context.Context) error {
-	brief, cancel := context.WithTimeout(ctx, 20*time.Second)
+// sweepMachines removes downloads, and reports whether a job may still run on a control plane.
+func (r *run) sweepMachines(ctx context.Context, interrupted bool) bool {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
+	var busy atomic.Bool
 	_ = atOnce(func(ctx context.Context, m *machine) error { // only root can read what stays, and the next run tries again
-		_, err := r.exec(ctx, m.pod, "clean_up", nil)
+		seen, err := r.exec(ctx, m.pod, "clean_up", nil)
+		if m.isPlane && interrupted && (err != nil || strings.HasPrefix(seen["state"], "running")) {
+			busy.Store(true)
+		}
 		return err
-	})(brief, r.machines)
+	})(ctx, r.machines)
+	return busy.Load()
+}
+
+// sweepRights removes the rights of other runs. One that lives logs in again.
+func (r *run) sweepRights(ctx context.Context) error {
 	others, err := kubeapi.List[struct{ Metadata kubeapi.Metadata }](ctx, r.api, bindings)
 	for _, b := range others {
 		id, ours := strings.CutPrefix(b.Metadata.Name, rendezvous.AccessPrefix+userPrefix)

@@ -1,0 +1,24 @@
+package apply
+
+import (
+	"context"
+	"testing"
+)
+
+func TestGuardLeaseOutlastsCtrlCWhileAControlPlaneWorks(t *testing.T) {
+	for name, stays := range map[string]bool{"cp1": true, "w1": false} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t)
+			ctx, cancel := context.WithCancel(t.Context())
+			defer cancel()
+			c.on(name+" .*files", func() {
+				c.machines[name].state = "running files"
+				cancel()
+			})
+			says(t, c.apply(ctx, Config{Spec: specWith(t, newSysctl)}), "context canceled")
+			if _, found := c.objects[leases+"/"+leaseName]; found != stays {
+				t.Errorf("the Lease is there: %v", found)
+			}
+		})
+	}
+}
