@@ -4,8 +4,10 @@ package e2e
 
 import (
 	"fmt"
+	"net/http"
 	"os"
 	"strings"
+	"sync/atomic"
 )
 
 const (
@@ -19,13 +21,14 @@ func (m *machine) fileHas(name, words string) bool {
 }
 
 // survivesPowerCuts cuts one upgrade again and again, each time later. A container keeps what it has not synced, so
-// this shows a wrong order of steps, but no missing sync.
+// the test does that damage itself. TestJobIsCutAfterEachStep in templates has the steps that no upgrade needs.
 func (a *managed) survivesPowerCuts() {
 	m := a.machine("cp1")
 	a.setVersion(newerVersion)
 	a.watchOrder()
 	cordons := a.watchCordons()
-	for i, cut := range []struct {
+	a.cutsPull()
+	for _, cut := range []struct {
 		moment  string
 		reached func() bool
 		lost    string
@@ -34,6 +37,7 @@ func (a *managed) survivesPowerCuts() {
 		{moment: "dpkg unpacks kubeadm", reached: func() bool { return m.has("usr/bin/kubeadm.dpkg-new") }},
 		// The time between the two renames is too short to hit, so the second one is taken back.
 		{moment: "kubeadm swaps a manifest", reached: func() bool { return m.fileHas(apiManifest, newerVersion) }, lost: apiManifest},
+		{moment: "kubeadm has changed ConfigMaps and Node", reached: func() bool { return m.has("var/lib/kubelet/instance-config.yaml") }},
 		{moment: "dpkg unpacks the kubelet", reached: func() bool { return m.has("usr/bin/kubelet.dpkg-new") }},
 		{moment: "the steps are done", reached: func() bool { return m.fileHas(applyState, "running health") }},
 	} {
@@ -46,15 +50,61 @@ func (a *managed) survivesPowerCuts() {
 			must(a.t, os.Remove(m.path(cut.lost)))
 		}
 		m.boot(a.t)
-		a.healthy()
-		if i > 0 {
-			a.expireLease()
-		}
+		a.undoesAlone()
+		a.says(a.root("cp1", "kubelet --version"), olderVersion)
+		a.expireLease()
 	}
+	a.interruptsJob()
 	a.apply(0, "-yes")
 	cordons()
 	a.runs(newerVersion)
 	a.agrees()
+}
+
+func (a *managed) undoesAlone() {
+	a.t.Helper()
+	m := a.machine("cp1")
+	a.wait(patience, "the machine ends its job", func() string { return unless(!m.fileHas(applyState, "running"), "it has not") })
+	a.says(trimmed(a.t, m.path(applyState)), "^undone")
+	a.healthy()
+}
+
+// cutsPull cuts the power after the pull of kube-proxy and within that of the scheduler. gen lives on.
+func (a *managed) cutsPull() {
+	m := a.machine("cp1")
+	const listProxies = "find /var/lib/containerd -type f -name kube-proxy"
+	older := a.root("cp1", listProxies)
+	leases := a.unchanged(`ctr -n k8s.io leases ls | grep gc.expire || true`)
+	var asked atomic.Bool
+	ended := a.t.Context().Done()
+	found := a.site.lose("kube-scheduler/manifests/"+newerVersion, func(http.ResponseWriter, *http.Request) {
+		asked.Store(true)
+		<-ended
+	})
+	defer found()
+	gen := a.startApply("-yes")
+	gen.until("the scheduler is pulled", asked.Load)
+	pulled := strings.TrimSpace(strings.Replace(a.root("cp1", listProxies), older, "", 1))
+	m.cut(a.t)
+	must(a.t, os.Truncate(m.path(pulled), 0))
+	m.boot(a.t)
+	a.says(gen.end(3), "the job was interrupted")
+	a.undoesAlone()
+	leases()
+	if m.has(pulled) {
+		a.t.Fatalf("the empty %s is still there", pulled)
+	}
+}
+
+// interruptsJob presses Ctrl+C while the control plane gets its kubelet.
+func (a *managed) interruptsJob() {
+	gen := a.startApply("-yes")
+	gen.reach("==> machines.*step kubelet\n")
+	must(a.t, gen.gen.Process.Signal(os.Interrupt))
+	a.says(a.root("cp1", "! systemctl stop muster-apply"), "refused")
+	a.says(gen.end(3), "the next gen apply goes on")
+	a.says(a.query("-n", "kube-system", "get", "lease", applyLease, "--ignore-not-found"), "gen-apply")
+	a.expireLease()
 }
 
 // survivesKills ends gen in each phase of one upgrade. Each next run is on another computer.
@@ -97,7 +147,7 @@ sed 's/^    scheduler:.*/    scheduler: {extraArgs: [{name: kube-api-burst, valu
 	a.agrees()
 }
 
-// expireLease spares the minute that the next run would wait. After the first power cut, it does wait.
+// expireLease spares the minute that the next run would wait. In BadFlag it does wait.
 func (a *managed) expireLease() {
 	a.t.Helper()
 	if a.query("-n", "kube-system", "get", "lease", applyLease, "--ignore-not-found") != "" {

@@ -19,7 +19,7 @@ import (
 const takesPods = "controlPlane: {taints: []}\n"
 
 // gen apply gives a single machine new settings of Kubernetes, and then a flag that stops its API server. Two runs and
-// a renewal wait for each other. An upgrade stops at gaps in the mirror, and then survives five power cuts.
+// a renewal wait for each other. An upgrade stops at gaps in the mirror.
 func TestApply_Single(t *testing.T) {
 	a := newManaged(t, takesPods+"kubernetes: {renewCertificates: true}")
 	a.gen()
@@ -30,7 +30,15 @@ func TestApply_Single(t *testing.T) {
 	a.part("OtherCluster", a.refusesOtherCluster)
 	a.part("Lock", a.waitsForLock)
 	a.part("MirrorGaps", a.stopsAtGaps)
-	a.part("PowerCuts", a.survivesPowerCuts)
+}
+
+// The upgrade of a single machine loses power seven times: in a pull, in etcd's patch, twice in dpkg, twice in kubeadm, and
+// after the last step. Each time the machine undoes its job alone. After Ctrl+C in a job, a last run finishes.
+func TestApply_PowerCuts(t *testing.T) {
+	a := newManaged(t, takesPods+"kubernetes: {renewCertificates: true}")
+	a.gen()
+	a.up("cp1")
+	a.part("Upgrade", a.survivesPowerCuts)
 }
 
 func (a *managed) takesSettings() {
@@ -81,10 +89,7 @@ func (a *managed) undoesBadFlag() {
 		return a.machine("cp1").fileHas(apiManifest, badFlag) && answering(nodeAddress("cp1"), a.planes()) == ""
 	})
 	gen.kill()
-	a.wait(patience, "the machine undoes the change", func() string {
-		return unless(a.machine("cp1").fileHas(applyState, "undone"), "it has not")
-	})
-	a.healthy()
+	a.undoesAlone()
 	a.lacks(a.root("cp1", "pgrep -ax kube-apiserver"), badFlag)
 	workloads()
 
