@@ -13,10 +13,10 @@ import (
 // one of their functions, or listed here.
 func TestApplyCallsOnlyWhatExists(t *testing.T) {
 	t.Parallel()
-	const programs = `. : apt-mark base64 basename cat cd chmod chown chpasswd cmp command continue cp curl cut docker echo env exec
+	const programs = `. : apt-mark base64 basename cat cd chmod chown chpasswd cmp command continue cp ctr curl cut docker echo env exec
 exit find flock getent gpasswd grep groupadd head install journalctl kubeadm kubectl kubelet ln mapfile mkdir mv
-printf read rendezvous restorecon return rm rmdir runuser sed set sleep sort stat sync sysctl systemctl tac tail
-tar timeout touch tr useradd usermod visudo wait yum`
+printf read readlink rendezvous restorecon return rm rmdir runuser sed set sleep sort stat sync sysctl systemctl tac tail
+tar timeout touch tr trap useradd usermod visudo wait yum`
 	apt, err := ApplyScript("apt")
 	must(t, err)
 	yum, err := ApplyScript("yum")

@@ -18,6 +18,24 @@ echo running start >$APPLY/state; echo 'steps=(apply_files)' >$JOB/job.conf; : >
 load_conf() { :; }; flock() { if [[ $1 == -n ]]; then false; else exit; fi; }; define_step() { harm; exit; }; set +e -- run`,
 			spared: []string{": >$STATE/renewal/written", ": >$STATE/renewal/restarting"},
 		},
+		{
+			name: "a job's folder is deleted", libraries: "cluster.sh calls.sh", run: "clean_up",
+			setUp:  `busy() { false; }; rm() { harm; }; commit apply/state done`,
+			spared: []string{"commit apply/state 'running start'", "busy() { true; }", "commit apply/job/kept.done", "flock() { false; }"},
+		},
+		{
+			name: "an image loses a name", libraries: "cluster.sh apply/download.sh", run: "undo_step",
+			setUp: `images=(pulled) sum=1; commit apply/job/interrupted; commit apply/job/images.before
+own_ctr() { case $* in "images ls") echo pulled type 1; echo other type $sum ;; "images rm "*other) harm ;; esac; }`,
+			spared: []string{"rm $JOB/interrupted", "rm $JOB/images.before", "commit apply/job/images.before other",
+				"commit apply/job/images.before pulled", "sum=2"},
+		},
+		{
+			name: "a lease of containerd is removed", libraries: "cluster.sh apply/download.sh", run: "drop_pulls",
+			setUp: `images=(pulled); commit apply/job/images.before
+own_ctr() { case $* in "leases ls "*gc.expire*) echo lease ;; "leases rm "*) harm ;; esac; }`,
+			spared: []string{"commit apply/job/images.before lease"},
+		},
 	} {
 		g.check(t)
 	}

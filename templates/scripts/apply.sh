@@ -7,6 +7,8 @@
 set -o pipefail
 export LC_ALL=C
 exec 3>&1
+# systemd takes an end by these signals for a success, and would not start the undo.
+trap 'exit 143' TERM INT HUP
 
 # leave: the state is final. The list of kept files goes first, because a job that has it counts as unfinished.
 leave() {
@@ -46,13 +48,17 @@ forward() {
   if ((rc)); then echo "what to do: $(advice)" >>"$log"; fi
 }
 
-# backward: lets each step that has begun act on the old files. It runs in a shell that has only the old settings.
+# took_effect PHASE_NAME: at a boot, a service such as the firewall may read its new file before mend puts the old one
+# back, although its step has not begun.
+took_effect() { [[ -e $JOB/begun/$1 || (-e $JOB/interrupted && -e $JOB/begun/apply_files) ]]; }
+
+# backward: lets each step that took effect act on the old files. It runs in a shell that has only the old settings.
 # shellcheck disable=SC2317 # the runner calls run_step
 backward() {
   local name result=0
   systemctl daemon-reload
   for name in "${steps[@]}"; do
-    if [[ ! -e $JOB/begun/$name ]]; then continue; fi
+    if ! took_effect "$name"; then continue; fi
     load_step "$name"
     if [[ $name == apply_* ]]; then run_step() { undo_step; }; fi
     in_step RUN
@@ -109,6 +115,7 @@ esac
 
 if ! rm "$RUN/apply.go" 2>/dev/null; then
   echo "the job was interrupted, as by a restart of the machine" >>"$log"
+  commit apply/job/interrupted
   undo
 fi
 if [[ -d $STATE/renewal ]]; then

@@ -89,12 +89,18 @@ plane_health() {
 
 busy() { [[ $(systemctl is-active "$UNIT") == activ* ]]; }
 
+# lock_job: a call goes on when gen hangs up, so the next one may overtake it.
+lock_job() {
+  install -d -m 0700 "$RUN"
+  exec 8>"$RUN/apply.lock"
+  flock -w 60 8
+}
+
 # start_job ID SIZE: unpacks a job from standard input, and starts its unit. Only the mark in $RUN lets the unit go
 # forward, so after a restart of the machine it undoes the job.
 start_job() {
-  install -d -m 0700 "$APPLY" "$RUN"
-  exec 8>"$RUN/apply.lock"
-  flock -w 60 8
+  lock_job
+  install -d -m 0700 "$APPLY"
   if recorded apply/id "$1"; then head -c "$2" >/dev/null && return; fi
   if busy || [[ -e $JOB/kept.done ]]; then echo "another job has not ended: see systemctl status $UNIT" >&2 && return 1; fi
   rm -rf "$JOB"
@@ -117,7 +123,7 @@ job_state() {
   if [[ $state != running* ]]; then
     while busy && ((SECONDS < end + 20)); do sleep 0.2; done
   elif [[ $state == "$1" ]] && ! busy; then
-    systemctl start --no-block "$UNIT" # somebody has stopped it
+    systemctl start --no-block "$UNIT" # start_job was cut short
   fi
   answer state echo "$state"
   answer log maybe tail -n 15 "$APPLY/log"
@@ -135,7 +141,10 @@ save_record() {
 # restart_machine BOOT: does nothing if the machine has restarted since that boot.
 restart_machine() { if [[ $(</proc/sys/kernel/random/boot_id) == "$1" ]]; then systemctl --no-block reboot; fi; }
 
+# clean_up: a job whose unit has not started yet needs its files too.
 clean_up() {
-  if busy || [[ -e $JOB/kept.done ]]; then return; fi
+  lock_job
+  answer state maybe cat "$APPLY/state"
+  if grep -qs ^running "$APPLY/state" || busy || [[ -e $JOB/kept.done ]]; then return; fi
   rm -rf "$STAGED" "$JOB"
 }

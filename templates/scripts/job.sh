@@ -19,7 +19,7 @@ place() {
 }
 
 # sync_system: a sync of everything would hang on a pod's volume whose server is gone.
-sync_system() { sync -f /etc /opt /usr/local /var/lib/{.,muster,kubelet,containerd} 2>/dev/null || :; }
+sync_system() { sync -f /etc /opt /usr/local "$CERTIFICATES_DIR" /var/lib/{.,muster,kubelet,containerd} 2>/dev/null || :; }
 
 # keep FILE...: saves files before a step changes them, or notes that they do not exist. A copy counts once its name is
 # in the list.
@@ -44,6 +44,20 @@ remove() {
 
 etcd_minor() { image_in "$1" | sed -E 's/.*:v?([0-9]+\.[0-9]+).*/\1/'; }
 
+same_contents() { if [[ -L $1 ]]; then [[ $(readlink "$1") == "$(readlink "$2")" ]]; else cmp -s "$1" "$2"; fi; }
+
+# restore COPY FILE: a file that is still the same is not written. The step may have failed because nobody can write it.
+restore() {
+  local facts='%f %u %g %Y'
+  if [[ ! -e $1 && ! -L $1 ]]; then
+    remove "$2"
+  elif [[ $(stat -c "$facts" "$1") == "$(stat -c "$facts" "$2" 2>&1)" ]] && same_contents "$1" "$2"; then
+    rm -f "${2%/*}/.${2##*/}.muster-new"
+  else
+    place "$1" "$2"
+  fi
+}
+
 # put_back: restores all kept files, the last one first. etcd keeps a new minor version, which may have changed its data.
 put_back() {
   local file copy rc=0
@@ -56,7 +70,7 @@ put_back() {
         continue
       fi
     fi
-    if [[ -e $copy || -L $copy ]]; then place "$copy" "$file"; else remove "$file"; fi || rc=1
+    restore "$copy" "$file" || rc=1
   done < <(tac "$JOB/kept.done" | grep .)
   sync_system
   return $rc
@@ -159,3 +173,16 @@ healthy() {
 as_node() { kubectl --kubeconfig /etc/kubernetes/kubelet.conf --cache-dir "$RUN/kubectl" --request-timeout 10s "$@" 2>/dev/null; }
 
 await_health() { wait_for healthy || fail "$ailing after $WAIT s"; }
+
+# name_socket: kubeadm 1.34 moves the runtime's socket from an annotation of the Node into instance-config.yaml, which an
+# undo removes. With neither, kubeadm refuses every later upgrade (GetNodeRegistration in util/config/cluster.go).
+name_socket() {
+  if [[ -e /var/lib/kubelet/instance-config.yaml ]]; then return; fi
+  wait_for annotate_socket || fail "the node does not reach the API"
+}
+
+annotate_socket() {
+  local socket
+  socket=$(as_node get node "$node" -o 'jsonpath={.metadata.annotations.kubeadm\.alpha\.kubernetes\.io/cri-socket}') || return
+  [[ $socket ]] || as_node annotate node "$node" "kubeadm.alpha.kubernetes.io/cri-socket=$CRI_SOCKET"
+}

@@ -28,11 +28,13 @@ const (
 // jobUnit is enabled only while a job is unfinished. Its start counts as done after mend, so a job can restart the units
 // that it comes before. job_state may start it just after the job has ended, and without the condition it would then
 // fail and restart for ever.
+// It cannot be stopped, because the next boot would put its old files over all later work.
 const jobUnit = `[Unit]
 Description=Muster: a job of gen apply
 Before=muster-modules.service %s kubelet.service
 RequiresMountsFor=/var/lib/muster /var/lib/kubelet
 ConditionPathExists=` + jobFolder + `/apply.sh
+RefuseManualStop=yes
 
 [Service]
 ExecStartPre=-/bin/bash ` + jobFolder + `/apply.sh mend

@@ -52,6 +52,7 @@ run_step() {
     "$CERTIFICATES_DIR"/{apiserver{,-kubelet-client,-etcd-client},front-proxy-client,etcd/{server,peer,healthcheck-client}}.{crt,key}
   printf '%s\n' /etc/kubernetes/tmp/* | atomic_write "$JOB/copies.before"
   for name in "${folders[@]}"; do [[ -d $name ]] || install -d -m 0700 "$name"; done
+  name_socket # an earlier undo may not have reached the API
   run_kubeadm
   for name in "${restarts[@]}"; do restart "$name"; done
   await_health
@@ -66,4 +67,5 @@ run_step() {
 undo_step() {
   await_health
   drop_copies
+  name_socket
 }

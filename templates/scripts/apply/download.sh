@@ -4,11 +4,18 @@ step "downloading" "this machine must reach its package sources and registries, 
 # shellcheck disable=SC2034 # the runner reads it
 tries=3
 
+# finish_dpkg: apt repairs a package that a power cut has left half unpacked with its newest version. The present binaries
+# come back at the end of this job, so that the job that replaces them can be undone.
+finish_dpkg() {
+  keep "$(command -v kubeadm)" "$(command -v kubelet)" "$(command -v kubectl)"
+  run_step
+}
+
 download_packages() (
   define_step "prepare_packages-$manager"
   accept_keys
   if [[ $manager == apt ]]; then
-    if [[ -e $MARK ]]; then run_step; fi # it repairs what a power cut has left, and installs nothing new
+    if [[ -e $MARK ]]; then finish_dpkg; fi
     apt_update || drop_expired_keys "$RUN/packages.out"
     apt_install --download-only --no-remove --allow-downgrades --allow-change-held-packages "$@"
   else
@@ -46,6 +53,44 @@ run_step() {
   if ((${#BINARY_PATHS[@]})); then STATE=$STAGED first_boot prepare_binaries; fi
   for i in "${!urls[@]}"; do fetch "${urls[i]}" "${url_digests[i]}" "$STAGED/${url_digests[i]}" 600; done
   first_boot prepare_images
+  if [[ $RUNTIME == containerd && ${images[*]} ]]; then note_images; fi
   for i in "${!images[@]}"; do pull "$i" || gaps=1; done
   return $gaps
+}
+
+own_ctr() { ctr --address "${CRI_SOCKET#unix://}" -n k8s.io "$@"; }
+
+note_images() {
+  local names
+  if [[ -e $JOB/images.before ]]; then return; fi
+  names=$(own_ctr images ls -q && own_ctr leases ls -q)
+  commit apply/job/images.before "$names"
+}
+
+is_new() { ! grep -qxF -- "$1" "$JOB/images.before"; }
+
+# drop_pulls: removes the names that this job's pulls have made, and the leases of unfinished pulls, so that containerd
+# deletes their layers. An image that was there under another name keeps it; the CRI's RemoveImage would take all names.
+drop_pulls() {
+  local list name digest pulled=""
+  list=$(own_ctr images ls)
+  while read -r name _ digest _; do
+    if [[ " ${images[*]} " == *" $name "* ]] && is_new "$name"; then pulled+=" $digest "; fi
+  done <<<"$list"
+  while read -r name _ digest _; do
+    if [[ $pulled == *" $digest "* ]] && is_new "$name"; then own_ctr images rm --sync "$name"; fi
+  done <<<"$list"
+  list=$(own_ctr leases ls -q 'labels."containerd.io/gc.expire"')
+  for name in $list; do
+    if is_new "$name"; then own_ctr leases rm --sync "$name" || :; fi # a pull of the kubelet may just have ended
+  done
+}
+
+# Neither apt nor containerd syncs what it downloads, or notices that a power cut has emptied it.
+undo_step() {
+  if ! recorded apply/job/interrupted; then return; fi
+  if [[ $manager == apt ]]; then find /var/lib/apt/lists -type f ! -name lock -empty -delete; fi
+  if [[ ! -s $JOB/images.before ]]; then return; fi
+  wait_for own_ctr version
+  drop_pulls
 }

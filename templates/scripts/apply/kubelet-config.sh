@@ -6,6 +6,9 @@ tries=3
 
 run_step() {
   keep "${KUBELET_FILES[@]}"
+  name_socket # an earlier undo may not have reached the API
   kubeadm upgrade "${upgrade[@]}" --config "$JOB/upgrade.yaml"
   written config.yaml
 }
+
+undo_step() { name_socket; }
