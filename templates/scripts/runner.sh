@@ -66,7 +66,7 @@ in_step() {
     if [[ $1 == RUN ]]; then
       # Both values are saved first, because in bash 4.2 the commands of the trap change them.
       failed=
-      trap 'rc=$? failed=$BASH_COMMAND; [[ $failed == return* ]] || echo "this failed: $failed" >&2; exit $rc' ERR
+      trap 'rc=$? failed=$BASH_COMMAND; [[ $failed == return* || $failed == \(* ]] || echo "this failed: $failed" >&2; exit $rc' ERR
       run_step
     else
       done_already
