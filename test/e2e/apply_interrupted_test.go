@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"path/filepath"
 	"strings"
 	"sync/atomic"
 )
@@ -18,6 +19,14 @@ const (
 func (m *machine) fileHas(name, words string) bool {
 	text, err := os.ReadFile(m.path(name))
 	return err == nil && strings.Contains(string(text), words)
+}
+
+// dataPath is path for the folders of containerd and the kubelet, which the machine mounts below /var/lib.
+func (m *machine) dataPath(name string) string { return filepath.Join(m.disk, name) }
+
+func (m *machine) hasData(name string) bool {
+	_, err := os.Stat(m.dataPath(name))
+	return err == nil
 }
 
 // survivesPowerCuts cuts one upgrade again and again, each time later. A container keeps what it has not synced, so
@@ -37,7 +46,7 @@ func (a *managed) survivesPowerCuts() {
 		{moment: "dpkg unpacks kubeadm", reached: func() bool { return m.has("usr/bin/kubeadm.dpkg-new") }},
 		// The time between the two renames is too short to hit, so the second one is taken back.
 		{moment: "kubeadm swaps a manifest", reached: func() bool { return m.fileHas(apiManifest, newerVersion) }, lost: apiManifest},
-		{moment: "kubeadm has changed ConfigMaps and Node", reached: func() bool { return m.has("var/lib/kubelet/instance-config.yaml") }},
+		{moment: "kubeadm has changed ConfigMaps and Node", reached: func() bool { return m.hasData("kubelet/instance-config.yaml") }},
 		{moment: "dpkg unpacks the kubelet", reached: func() bool { return m.has("usr/bin/kubelet.dpkg-new") }},
 		{moment: "the steps are done", reached: func() bool { return m.fileHas(applyState, "running health") }},
 	} {
@@ -72,7 +81,7 @@ func (a *managed) undoesAlone() {
 // cutsPull cuts the power after the pull of kube-proxy and within that of the scheduler. gen lives on.
 func (a *managed) cutsPull() {
 	m := a.machine("cp1")
-	const listProxies = "find /var/lib/containerd -type f -name kube-proxy"
+	const listProxies = "cd /var/lib; find containerd -type f -name kube-proxy"
 	older := a.root("cp1", listProxies)
 	leases := a.unchanged(`ctr -n k8s.io leases ls | grep gc.expire || true`)
 	var asked atomic.Bool
@@ -86,13 +95,13 @@ func (a *managed) cutsPull() {
 	gen.until("the scheduler is pulled", asked.Load)
 	pulled := strings.TrimSpace(strings.Replace(a.root("cp1", listProxies), older, "", 1))
 	m.cut(a.t)
-	must(a.t, os.Truncate(m.path(pulled), 0))
+	must(a.t, os.Truncate(m.dataPath(pulled), 0))
 	m.boot(a.t)
 	a.says(gen.end(3), "the job was interrupted")
 	a.undoesAlone()
 	leases()
-	if m.has(pulled) {
-		a.t.Fatalf("the empty %s is still there", pulled)
+	if m.hasData(pulled) {
+		a.t.Errorf("the empty %s is still there", pulled)
 	}
 }
 
