@@ -9,8 +9,13 @@ shown=$(printf %s "$FILES_URL" | sed 's|//[^/]*@|//|')
 
 say() {
   echo "muster: fetch: $*"
-  { echo "muster: fetch: $*" >>/dev/console; } 2>/dev/null
-}
+  echo "muster: fetch: $*" >>/dev/console
+  # shellcheck disable=SC2013 # the file has words; see other_consoles in lib.sh
+  for tty in $(grep -o '.* ' /sys/class/tty/console/active); do
+    echo "muster: fetch: $*" | dd "of=/dev/$tty" oflag=append,nonblock,noctty conv=nocreat,notrunc
+  done
+  :
+} 2>/dev/null
 
 whole() { [[ -f $1 && $(sha256sum <"$1") == "$digest  -" ]]; }
 

@@ -25,12 +25,17 @@ load_conf() {
   ADMIN=/etc/kubernetes/admin.conf GRANT=/etc/muster/rendezvous/grant
 }
 
-# say TEXT: writes a line to the journal and to all consoles. /dev/console is only the kernel's last one, which on
-# Flatcar is the screen. dd neither waits for a serial line nor makes a device that is missing.
+# say TEXT: writes a line to the journal and to all consoles.
 say() {
-  local ttys=
   echo "muster: $*" >&3
   { echo "muster: $*" >>/dev/console; } 2>/dev/null || :
+  other_consoles "$*"
+}
+
+# other_consoles TEXT: /dev/console is only the kernel's last console, which on Flatcar is the screen. dd neither waits
+# for a serial line nor makes a device that is missing. The scripts that run without this file have the same dd.
+other_consoles() {
+  local ttys=
   read -r ttys 2>/dev/null </sys/class/tty/console/active || :
   while [[ $ttys == *\ * ]]; do
     echo "muster: $*" | dd "of=/dev/${ttys%% *}" oflag=append,nonblock,noctty conv=nocreat,notrunc 2>/dev/null || :

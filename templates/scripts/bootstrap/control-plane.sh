@@ -37,6 +37,21 @@ await_store() {
   if systemctl is-active --quiet muster-rendezvous.service; then POLL=0.1 WAIT=2 wait_for timeout 1 rendezvous status &>/dev/null || :; fi
 }
 
+# relay_rendezvous SHELL: the rendezvous writes only to /dev/console. Until the shell ends, this copies the lines of its
+# service and of its commands to the other consoles.
+relay_rendezvous() {
+  local line
+  grep -q ' ' /sys/class/tty/console/active || return 0
+  {
+    journalctl --boot --follow --lines=50 --output=cat --unit=muster-rendezvous.service &
+    # shellcheck disable=SC2154 # log is the runner's
+    tail -f -s.2 -n+1 --pid="$1" "$log" || :
+    kill $!
+  } | while IFS= read -r line; do
+    if [[ $line == "muster: rendezvous: "* ]]; then other_consoles "${line#muster: }"; fi
+  done
+}
+
 run_step() {
   local rc=0 shell=$BASHPID
   restart_soon
@@ -45,6 +60,7 @@ run_step() {
     commit kubeadm.started
   fi
   if ! recorded init.done && ! recorded join.done; then
+    relay_rendezvous "$shell" &>/dev/null 3>&- &
     await_store
     rendezvous init -- kubeadm init --config "$KUBEADM_INIT" --skip-token-print "${KUBEADM_FLAGS[@]}" "${INIT_FLAGS[@]}" || rc=$?
     case $rc in
