@@ -28,10 +28,11 @@ type machine struct {
 	seed   string // the documents
 	disk   string // the folder of what the machine writes
 	kept   string // the folder of what is kept for reading
+	noNIC  bool   // it starts without one, and is not on the bridge
 
 	host    *exec.Cmd
 	ended   chan struct{}
-	console *os.File
+	console io.Writer
 	booted  time.Time // the first time
 
 	mu    sync.Mutex
@@ -115,8 +116,12 @@ func (m *machine) boot(t testing.TB) {
 
 // nspawn returns the command that runs the machine.
 func (m *machine) nspawn() []string {
+	network := "--network-bridge=" + bridge
+	if m.noNIC {
+		network = "--private-network"
+	}
 	command := []string{"--", "systemd-nspawn", "--quiet", "--directory=" + m.path(""), "--machine=" + m.name, "--hostname=blank",
-		"--register=no", "--keep-unit", "--boot", "--console=read-only", "--network-bridge=" + bridge,
+		"--register=no", "--keep-unit", "--boot", "--console=read-only", network,
 		"--resolv-conf=off", "--timezone=off", "--link-journal=no", "--kill-signal=SIGRTMIN+4",
 		"--capability=all", "--system-call-filter=add_key keyctl bpf perf_event_open @keyring @privileged @module",
 		"--bind=/dev/kmsg", "--bind=/dev/fuse",

@@ -13,6 +13,8 @@ import (
 	"runtime"
 	"syscall"
 	"testing"
+
+	"muster/test/support/qemutest"
 )
 
 const (
@@ -27,6 +29,7 @@ const (
 // way, the kernel removes all machines, mounts and interfaces. Only the control groups and the host's kernel settings
 // have to be restored. With official images a case needs the internet, and so gets no namespaces.
 func TestMain(m *testing.M) {
+	qemutest.RunIfAsked()
 	flag.Parse()
 	if *official != "" {
 		os.Exit(m.Run())

@@ -68,7 +68,7 @@ func (c *cluster) showConsoles() {
 		return
 	}
 	for _, m := range c.machines {
-		console, err := os.ReadFile(m.console.Name())
+		console, err := os.ReadFile(m.kept + "/console")
 		must(c.t, err)
 		lines := strings.Split(string(console), "\n")
 		c.t.Logf("the console of %s ends with:\n%s", m.name, strings.Join(lines[max(0, len(lines)-60):], "\n"))

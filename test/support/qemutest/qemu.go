@@ -27,6 +27,14 @@ const Starts = "starts"
 // Paused is a file that a test puts into a machine's folder. The machine then acts as on a full disk, until it gets cont.
 const Paused = "paused"
 
+// Files in the folder of a machine with an External guest.
+const (
+	// Cable is a socket with the frames of the NIC. The machine goes off when its one connection ends.
+	Cable = "cable"
+	// Pressed appears when the power button is pressed.
+	Pressed = "pressed"
+)
+
 // QEMU says how the stand-in behaves.
 type QEMU struct {
 	// Version is 7.2.0 if it is empty.
@@ -41,6 +49,8 @@ type QEMU struct {
 	Addresses map[string]netip.Addr
 	// Ports of a guest lead to HOST:PORT on the test's loopback.
 	Ports map[uint16]string
+	// External leaves it to the test to run the guests.
+	External bool
 }
 
 // Install makes the stand-ins the only binaries in PATH, and returns their folder. TestMain has to call RunIfAsked.
@@ -127,7 +137,10 @@ func (q QEMU) run(args []string) {
 	}()
 	monitor, err := net.Listen("unix", "qmp")
 	must(err)
-	time.AfterFunc(10*time.Minute, func() { os.Exit(1) }) // after a test that was killed
+	orphaned := time.AfterFunc(10*time.Minute, func() { os.Exit(1) }) // after a test that was killed
+	if q.External {
+		go lendCable(orphaned)
+	}
 	for {
 		client, err := monitor.Accept()
 		must(err)
@@ -147,6 +160,10 @@ func (q QEMU) run(args []string) {
 				must(os.Remove(Paused))
 			}
 			fmt.Fprintln(client, `{"event": "NIC_RX_FILTER_CHANGED"}`+"\n"+`{"return": {}}`)
+			if command.Execute == "system_powerdown" && q.External {
+				must(os.WriteFile(Pressed, nil, 0o600))
+				continue
+			}
 			if command.Execute == "system_powerdown" && !q.Deaf && !paused {
 				must(os.WriteFile("console.log", []byte("reboot: Power down\n"), 0o600))
 				return
@@ -154,4 +171,20 @@ func (q QEMU) run(args []string) {
 		}
 		client.Close()
 	}
+}
+
+// lendCable connects the test's guest to the switch, and ends the process when the guest is off.
+func lendCable(orphaned *time.Timer) {
+	must(os.RemoveAll(Pressed))
+	cable, err := net.FileConn(os.NewFile(3, "cable"))
+	must(err)
+	listener, err := net.Listen("unix", Cable)
+	must(err)
+	guest, err := listener.Accept()
+	must(err)
+	must(listener.Close())
+	orphaned.Stop()
+	go func() { _, _ = io.Copy(guest, cable) }()
+	_, _ = io.Copy(cable, guest)
+	os.Exit(0)
 }
