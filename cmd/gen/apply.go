@@ -22,6 +22,7 @@ import (
 	"muster/internal/operate"
 	"muster/internal/operate/apply"
 	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/provision/vm"
 	"muster/internal/provision/vm/local"
 	"muster/internal/spec"
 )
@@ -31,6 +32,8 @@ type applying struct {
 	apply.Config
 	yes, noBackup              bool
 	folder, kubeconfig, server string
+	folderNamed                bool
+	machines                   *vm.Cluster // nil for the real cluster
 }
 
 func (o *options) apply() *cobra.Command {
@@ -60,6 +63,7 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 			if err := a.check(args); err != nil {
 				return err
 			}
+			a.folderNamed = c.Flags().Changed("backup")
 			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 			defer stop()
 			context.AfterFunc(ctx, stop) // a second Ctrl+C ends the cleanup too
@@ -74,7 +78,7 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 	flags.BoolVar(&a.NoDrain, "no-drain", false, "leave pods on a machine that gets a new minor version or reboots")
 	flags.StringArrayVar(&a.Overwrite, "overwrite", nil, "let the spec win over edits by hand in this file or ConfigMap; can be repeated")
 	flags.StringArrayVar(&a.Keep, "keep", nil, "leave this file, or what else the plan names, as it is; can be repeated")
-	flags.StringVar(&a.folder, "backup", ".", "the folder for the backup")
+	flags.StringVar(&a.folder, "backup", ".", "the folder for the backup; the machines of gen up have a folder of their own")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "take no backup, because you have one of your own")
 	flags.DurationVar(&a.Timeout, "timeout", 5*time.Minute,
 		"how long a drain may last, and a machine may be unhealthy before it undoes a change")
@@ -119,14 +123,7 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 		return err
 	}
 	defer r.Close()
-	o.reportedOnce = true
-	a.Spec, err = o.reported(func(problems *problem.List) (*generate.Result, error) {
-		if r.IsLocal() {
-			return local.RenderRunning(ctx, o.project(), r, problems)
-		}
-		return o.project().RenderRunning(ctx, problems)
-	})
-	if err != nil {
+	if err := o.renderForApply(ctx, r, &a); err != nil {
 		return err
 	}
 	config, err := o.applyConfig(ctx, r, a)
@@ -148,6 +145,9 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 	if err := errors.Join(err, o.printResult(plan)); err != nil {
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
+	if err := a.noteApplied(ctx, plan); err != nil {
+		o.say(fmt.Sprintf("warning: gen up will go on saying that the boot configs have changed: %v", err))
+	}
 	if !a.DryRun && len(plan.Changes) > 0 {
 		if !r.IsLocal() {
 			o.say("machines that boot later need boot configs of this spec, which " + o.command("render") + " writes")
@@ -159,6 +159,45 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 		return errProblems
 	}
 	return nil
+}
+
+func (o *options) renderForApply(ctx context.Context, r *operate.Cluster, a *applying) (err error) {
+	o.reportedOnce = true
+	if !r.IsLocal() {
+		a.Spec, err = o.reported(func(problems *problem.List) (*generate.Result, error) {
+			return o.project().RenderRunning(ctx, problems)
+		})
+		return err
+	}
+	a.machines, err = o.machinesNamed(r.Metadata.Name.V)
+	if err != nil {
+		return err
+	}
+	a.Spec, err = o.reported(func(problems *problem.List) (*generate.Result, error) {
+		return local.RenderRunning(ctx, o.project(), a.machines, r.Bundle(), problems)
+	})
+	return err
+}
+
+// backupFolder keeps a rehearsal's backup from becoming the newest one among those of the real cluster.
+func (a *applying) backupFolder() string {
+	if a.machines != nil && !a.folderNamed {
+		return a.machines.Backups()
+	}
+	return a.folder
+}
+
+// noteApplied tells gen up which virtual machines have the whole spec now. A node that is not in the cluster has a
+// warning and no change.
+func (a *applying) noteApplied(ctx context.Context, plan *apply.Plan) error {
+	if a.machines == nil || a.DryRun || len(plan.NotApplied) > 0 {
+		return nil
+	}
+	return a.machines.NoteApplied(ctx, vm.Fit(a.Spec, new(problem.List)), func(m vm.Machine) bool {
+		about := func(line apply.Line) bool { return line.Machine == m.Name }
+		chosen := len(a.Names) == 0 || slices.Contains(a.Names, m.Name)
+		return chosen && (slices.ContainsFunc(plan.Changes, about) || !slices.ContainsFunc(plan.Warnings, about))
+	})
 }
 
 func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applying) (apply.Config, error) {
@@ -195,7 +234,7 @@ func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applyin
 	}
 	if !a.noBackup {
 		a.Backup = func(ctx context.Context) error {
-			b, err := r.FetchBackup(ctx, a.folder+string(os.PathSeparator), false)
+			b, err := r.FetchBackup(ctx, a.backupFolder()+string(os.PathSeparator), false)
 			if err != nil {
 				return fmt.Errorf("%w\nIf you have a backup of your own, add -no-backup", err)
 			}

@@ -224,6 +224,8 @@ func TestUpReachesRealStorageOnlyOnRequest(t *testing.T) {
 	if found := reaches(); len(found) > 0 {
 		t.Errorf("the machines have %q", found)
 	}
+	d.runKubernetes()
+	gen(3, `leaves backup.command out.*does not mount 192.0.2.50:/export.*looking in`, "apply", "-local", "-dry-run")
 	gen(0, `deleted`, "down", "-delete")
 	gen(3, `machines run backup.command.*machines mount 192.0.2.50:/export`, append(startOnly, "-real-storage")...)
 	if found := reaches(); len(found) != 2 {
@@ -304,4 +306,17 @@ func TestUpKeepsOtherContextsOfItsKubeconfig(t *testing.T) {
 		t.Error("the other context is lost")
 	}
 	d.must(os.RemoveAll(stateFile("")))
+}
+
+func TestRehearsalKeepsItsBackupsApart(t *testing.T) {
+	machines := &vm.Cluster{Folder: "/state/k8s"}
+	for want, a := range map[string]applying{
+		".":                  {folder: "."},
+		"/state/k8s/backups": {folder: ".", machines: machines},
+		"mine":               {folder: "mine", folderNamed: true, machines: machines},
+	} {
+		if got := a.backupFolder(); got != want {
+			t.Errorf("the backup goes to %s, want %s", got, want)
+		}
+	}
 }

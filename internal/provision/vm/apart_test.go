@@ -178,3 +178,23 @@ func TestConsoleAndSSHNeedAMachine(t *testing.T) {
 	says(t, d.Console("../../..", os.Stdin, os.Stdout), "there is no virtual machine")
 	says(t, fmt.Sprint(d.sshArguments("root@192.0.2.11", nil)), "there is no virtual machine")
 }
+
+func TestBackupCommandStaysOnlyWhereItWas(t *testing.T) {
+	with := Machine{Role: "control-plane", RealStorage: []string{backupCommand}}
+	without := Machine{Role: "control-plane"}
+	mounting := Machine{Role: "worker", RealStorage: []string{"192.0.2.50:/export"}}
+	for _, c := range []struct {
+		made []Machine
+		want string
+	}{
+		{[]Machine{with, {Role: "worker"}}, "rclone"},
+		{[]Machine{without}, "^$"},
+		{[]Machine{with, without}, "^$"},
+		{[]Machine{without, mounting}, "^$"},
+	} {
+		cluster := wish(t, static, cp).cluster
+		cluster.Spec.Backup.Command = valueOf("rclone copy {} s3:backups")
+		KeepStorage(cluster, c.made, new(problem.List))
+		says(t, cluster.Spec.Backup.Command.V, c.want)
+	}
+}

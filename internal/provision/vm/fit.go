@@ -42,7 +42,7 @@ func Fit(r *generate.Result, problems *problem.List) *Wish {
 	if dry := r.Cluster.Spec.Kubernetes.DryRun; dry.V {
 		problems.Errorf(dry.At, "leave it out", "with dryRun the machines of gen up would never be Ready")
 	}
-	noticeOwnCode(r.Cluster, problems)
+	NoticeOwnCode(r.Cluster, problems)
 	for _, m := range r.Machines {
 		t := m.Target
 		if t.Node == nil {

@@ -148,9 +148,9 @@ func TestGuestOnALaptop(t *testing.T) {
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "proxy for ", r.Host) }))
 	defer proxy.Close()
 	setProxy(t, "HTTP_PROXY="+proxy.URL)
-	d.start.Proxy = PassProxyOn(w.cluster)
+	d.start.Proxy = HostProxy(w.cluster)
 	d.boot(w)
-	d.in("cp", "http_proxy="+w.cluster.Spec.System.Proxy.HTTP.V+" wget -qO- http://packages.test/", "^proxy for packages.test$")
+	d.in("cp", "http_proxy="+d.start.Proxy.HTTP+" wget -qO- http://packages.test/", "^proxy for packages.test$")
 	d.in("cp", "nslookup -type=a packages.test.", "SERVFAIL")
 	d.in("cp", "cat >/run/clock <<'END'\n"+clockScript+"END\nsetsid sh /run/clock >/run/set 2>&1 </dev/null & sleep 5", "^$")
 

@@ -87,8 +87,9 @@ func TestProxyOfHost(t *testing.T) {
 	} {
 		setProxy(t, c.variables)
 		cluster := wish(t, c.lines, cp, c.node).cluster
-		p := PassProxyOn(cluster)
-		got := cluster.Spec.System.Proxy
+		p := HostProxy(cluster)
+		PassProxyOn(cluster, nil, p)
+		got := cluster.Targets()[0].System.Proxy
 		says(t, fmt.Sprintf("%s|%s|%s|%s|%v|%s", got.HTTP.V, got.HTTPS.V, decode.Strings(got.No), p, p.Relays, p.warnings), c.want)
 	}
 }
@@ -96,8 +97,7 @@ func TestProxyOfHost(t *testing.T) {
 func TestProxyLeadsToNoRealMachine(t *testing.T) {
 	setProxy(t, "HTTP_PROXY=p.test")
 	cluster := wish(t, static, cp).cluster
-	PassProxyOn(cluster, netip.MustParseAddr("192.0.2.99"))
-	says(t, decode.Strings(cluster.Spec.System.Proxy.No), "192.0.2.99")
+	says(t, HostProxy(cluster, netip.MustParseAddr("192.0.2.99")).No, "192.0.2.99")
 }
 
 func TestMachineKeepsItsProxy(t *testing.T) {
@@ -105,13 +105,23 @@ func TestMachineKeepsItsProxy(t *testing.T) {
 	d, w := newDesk(t), wish(t, static, cp)
 	port, _ := listen(t, 0)
 	setProxy(t, fmt.Sprint("HTTPS_PROXY=127.0.0.1:", port))
-	says(t, d.mustUp(w, func(s *Start) { s.Proxy = PassProxyOn(w.cluster) }), "new machines use the proxy 127.0.0.1")
+	says(t, d.mustUp(w, func(s *Start) { s.Proxy = HostProxy(w.cluster) }), "new machines use the proxy 127.0.0.1")
 	says(t, d.mustUp(w), "cp got the proxy 127.0.0.1.* would now get no proxy")
 	m, err := d.machine("cp")
 	must(t, err)
 	config, err := d.config(w, []*Machine{&m})
 	must(t, err)
 	says(t, config.Relays, fmt.Sprintf(`^map\[192.0.0.254:%d:127.0.0.1:%[1]d\]$`, port))
+
+	for lines, want := range map[string]string{
+		"": fmt.Sprintf("^.http://192.0.0.254:%d http://new.test.$", port),
+		`system: {proxy: {https: "http://own.test"}}`: "^.http://own.test http://own.test.$",
+	} {
+		cluster := wish(t, lines, cp, w1).cluster
+		PassProxyOn(cluster, []Machine{m}, Proxy{HTTPS: "http://new.test"})
+		nodes := cluster.Targets()
+		says(t, []string{nodes[0].System.Proxy.HTTPS.V, nodes[1].System.Proxy.HTTPS.V}, want)
+	}
 }
 
 func TestKubectlBySSH(t *testing.T) {

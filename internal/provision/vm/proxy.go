@@ -16,12 +16,15 @@ import (
 // relayAddress is where machines reach a proxy that listens on the host's loopback. No network uses it (RFC 6890).
 var relayAddress = netip.AddrFrom4([4]byte{192, 0, 0, 254})
 
-// Proxy is the host's HTTP proxy, as machines get it. It has no password.
+// Proxy is the host's HTTP proxy, as machines get it.
 type Proxy struct {
 	// Servers are HOST:PORT on the host's side.
 	Servers []string `json:",omitempty"`
 	// Relays lead from relayAddress to those that only the host reaches.
 	Relays map[netip.AddrPort]string `json:",omitempty"`
+	// HTTP, HTTPS and No are the values of system.proxy. The URLs may have a password, as the boot config has.
+	HTTP, HTTPS string   `json:",omitempty"`
+	No          []string `json:",omitempty"`
 
 	warnings []string
 }
@@ -30,18 +33,47 @@ func proxyVariable(name string) string {
 	return strings.TrimSpace(cmp.Or(os.Getenv(name), os.Getenv(strings.ToLower(name))))
 }
 
-// PassProxyOn writes the proxy of the environment into a spec that names none. The addresses of real machines are
-// reached without it, so that the gateway can keep them inside.
-func PassProxyOn(cluster *spec.Cluster, realAddresses ...netip.Addr) Proxy {
+func namesProxy(cluster *spec.Cluster) bool {
 	named := func(m *spec.Machine) bool { return m.System.Proxy.HTTP.Set || m.System.Proxy.HTTPS.Set }
+	return slices.ContainsFunc(scopesOf(cluster), named)
+}
+
+// PassProxyOn writes proxies into a spec that names none. A node whose machine is made keeps the one that it has got,
+// whatever today's environment says.
+func PassProxyOn(cluster *spec.Cluster, made []Machine, forNew Proxy) {
+	if namesProxy(cluster) {
+		return
+	}
+	for i := range cluster.Spec.Nodes.Items {
+		node := &cluster.Spec.Nodes.Items[i]
+		p := forNew
+		if at := slices.IndexFunc(made, func(m Machine) bool { return m.Name == node.Name.V }); at >= 0 {
+			p = made[at].Proxy
+		}
+		to := &node.System.Proxy
+		if p.HTTP != "" {
+			to.HTTP = valueOf(p.HTTP)
+		}
+		if p.HTTPS != "" {
+			to.HTTPS = valueOf(p.HTTPS)
+		}
+		for _, entry := range p.No {
+			to.No.Items = append(to.No.Items, valueOf(entry))
+			to.No.Set = true
+		}
+	}
+}
+
+// HostProxy returns the proxy of the environment, for a spec that names none. The addresses of real machines are
+// reached without it, so that the gateway can keep them inside.
+func HostProxy(cluster *spec.Cluster, realAddresses ...netip.Addr) Proxy {
 	direct := strings.Fields(strings.ReplaceAll(proxyVariable("NO_PROXY"), ",", " "))
-	if slices.ContainsFunc(scopesOf(cluster), named) || slices.Contains(direct, "*") {
+	if namesProxy(cluster) || slices.Contains(direct, "*") {
 		return Proxy{}
 	}
 	p := Proxy{Relays: map[netip.AddrPort]string{}}
-	to := &cluster.Spec.System.Proxy
-	p.take("HTTP_PROXY", &to.HTTP)
-	p.take("HTTPS_PROXY", &to.HTTPS)
+	p.take("HTTP_PROXY", &p.HTTP)
+	p.take("HTTPS_PROXY", &p.HTTPS)
 	if len(p.Servers) == 0 {
 		return p
 	}
@@ -55,13 +87,12 @@ func PassProxyOn(cluster *spec.Cluster, realAddresses ...netip.Addr) Proxy {
 			p.warnings = append(p.warnings, fmt.Sprintf("%q of NO_PROXY, which is no name, IP address or network", entry))
 			continue
 		}
-		to.No.Items = append(to.No.Items, valueOf(entry))
-		to.No.Set = true
+		p.No = append(p.No, entry)
 	}
 	return p
 }
 
-func (p *Proxy) take(variable string, to *spec.Value[string]) {
+func (p *Proxy) take(variable string, to *string) {
 	text := proxyVariable(variable)
 	if text == "" {
 		return
@@ -87,7 +118,7 @@ func (p *Proxy) take(variable string, to *spec.Value[string]) {
 		u.Host = relay.String()
 	}
 	p.Servers = slices.Compact(append(p.Servers, server))
-	*to = valueOf(u.String())
+	*to = u.String()
 }
 
 // needsRelay reports whether a server is on the host's loopback, or has an IPv6 address. Debian and Ubuntu give the

@@ -6,6 +6,7 @@
 //	cluster.json     whose machines these are, their network and ports
 //	kubeconfig
 //	boot-configs/    the spec as it was last rendered for these machines
+//	backups/         those of gen apply, which outlive the machines
 //	restoring.age    the backup of a restore that is not finished
 //	network/         pid, log, and the sockets control and switch
 //	machines/NODE/   machine.json, disks, the boot config, pid, logs, and the sockets qmp and console
@@ -41,6 +42,7 @@ const (
 	networkFolder  = "network"
 	machinesFolder = "machines"
 	configsFolder  = "boot-configs"
+	backupsFolder  = "backups"
 	restoreFile    = "restoring.age"
 
 	machineFile   = "machine.json"
@@ -59,7 +61,7 @@ const (
 // poll is the pause between two looks at a process.
 const poll = 50 * time.Millisecond
 
-// Machine is what a virtual machine was made as. Only Memory and CPUs change afterwards.
+// Machine is what a virtual machine was made as. Only Memory, CPUs and Applied change afterwards.
 type Machine struct {
 	Name, Role, Profile, Architecture string
 	Address                           netip.Addr
@@ -74,6 +76,8 @@ type Machine struct {
 	Ignition bool
 	// Digest is the SHA-512 of its boot config.
 	Digest string
+	// Applied is the digest of the boot config that gen apply has last taken it to.
+	Applied string `json:",omitempty"`
 	// Restored is true if its boot config waited for a backup.
 	Restored bool `json:",omitempty"`
 	// RealStorage is the storage that it shares with real machines.
@@ -159,6 +163,9 @@ func (c *Cluster) Kubeconfig() string { return c.path(kubeconfigFile) }
 
 // BootConfigs is the folder into which gen up renders.
 func (c *Cluster) BootConfigs() string { return c.path(configsFolder) }
+
+// Backups is the folder for the backups of gen apply. They have the same names as those of the real cluster.
+func (c *Cluster) Backups() string { return c.path(backupsFolder) }
 
 // RestoreFile is the backup that the control planes get. It is there until EndRestore.
 func (c *Cluster) RestoreFile() string { return c.path(restoreFile) }
@@ -329,4 +336,28 @@ func (c *Cluster) Machines() (all []Machine, err error) {
 		all = append(all, m)
 	}
 	return all, nil
+}
+
+// NoteApplied keeps Up from saying that the boot configs of these machines have changed.
+func (c *Cluster) NoteApplied(ctx context.Context, w *Wish, agrees func(Machine) bool) (err error) {
+	unlock, err := c.lock(ctx)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, unlock()) }()
+	made, err := c.Machines()
+	if err != nil {
+		return err
+	}
+	for _, m := range made {
+		n := w.node(m.Name)
+		if n == nil || !agrees(m) {
+			continue
+		}
+		m.Applied = n.Digest
+		if err := durable.WriteJSON(c.file(m.Name, machineFile), m); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -24,12 +24,32 @@ var storagePorts = []uint16{
 	2379,  // etcd
 }
 
-// LeaveOutStorage takes out of a spec what would make virtual machines write to the real cluster's storage.
-func LeaveOutStorage(cluster *spec.Cluster, problems *problem.List) {
+const backupCommand = "backup.command"
+
+// KeepStorage leaves as much of the real cluster's storage in a spec as machines were made with. All control planes
+// share backup.command, so it stays only if each of them has it.
+func KeepStorage(cluster *spec.Cluster, made []Machine, problems *problem.List) {
+	lacksCommand := func(m Machine) bool {
+		return m.Role == spec.ControlPlane && !slices.Contains(m.RealStorage, backupCommand)
+	}
+	if slices.ContainsFunc(made, lacksCommand) {
+		leaveOutBackupCommand(cluster, problems)
+	}
+	if !slices.ContainsFunc(made, func(m Machine) bool { return len(m.RealStorage) > 0 }) {
+		LeaveOutStorage(cluster, problems)
+	}
+}
+
+func leaveOutBackupCommand(cluster *spec.Cluster, problems *problem.List) {
 	if command := cluster.Spec.Backup.Command; command.Set {
 		problems.Noticef(command.At, "gen up leaves backup.command out, so that the real backups stay as they are; -real-storage keeps it")
 		cluster.Spec.Backup.Command = spec.Value[string]{}
 	}
+}
+
+// LeaveOutStorage takes out of a spec what would make virtual machines write to the real cluster's storage.
+func LeaveOutStorage(cluster *spec.Cluster, problems *problem.List) {
+	leaveOutBackupCommand(cluster, problems)
 	for _, scope := range scopesOf(cluster) {
 		mounts := &scope.System.Mounts
 		mounts.Items = slices.DeleteFunc(mounts.Items, func(f spec.FileSystem) bool {
@@ -122,7 +142,7 @@ func serverOf(f spec.FileSystem) string { return string(spec.HideLogins([]byte(f
 func (n *wished) fitStorage(cluster *spec.Cluster, problems *problem.List) {
 	if command := cluster.Spec.Backup.Command; command.Set && n.Role == spec.ControlPlane {
 		problems.Noticef(command.At, "the virtual machines run backup.command, so their backups go where the real ones are")
-		n.RealStorage = append(n.RealStorage, "backup.command")
+		n.RealStorage = append(n.RealStorage, backupCommand)
 	}
 	for _, f := range n.plan.Target.System.Mounts.Items {
 		if isRemote(f) {
@@ -132,8 +152,8 @@ func (n *wished) fitStorage(cluster *spec.Cluster, problems *problem.List) {
 	}
 }
 
-// noticeOwnCode gives one notice for all that gen cannot see into.
-func noticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
+// NoticeOwnCode gives one notice for all that gen cannot see into.
+func NoticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
 	var keys []string
 	var first problem.At
 	note := func(key string, count int, at problem.At) {

@@ -50,7 +50,7 @@ type Start struct {
 	SharedSecrets bool
 	// RealStorage opens the ports of storage servers for good.
 	RealStorage bool
-	// Proxy is what PassProxyOn has written into the boot configs.
+	// Proxy is what PassProxyOn has written into the boot configs of new machines.
 	Proxy Proxy
 	// RealAddresses are those of real machines, which the spec may lack.
 	RealAddresses []netip.Addr
@@ -248,13 +248,13 @@ func (s *starting) compare() error {
 				"machine with %s", name, m.Role, m.Architecture, m.Address, s.Command("down", "-delete", name))
 		case len(m.RealStorage) > 0 && len(n.RealStorage) == 0:
 			s.warnOfStorage(&m)
-		case n.Digest != m.Digest && n.Restored == m.Restored:
+		case n.Digest != cmp.Or(m.Applied, m.Digest) && n.Restored == m.Restored:
 			changed = append(changed, name)
 		}
 	}
 	if len(changed) > 0 {
-		s.Say(fmt.Sprintf("the boot config of %s has changed, but a machine reads it only at its first boot; after %s it is made anew",
-			problem.Names(changed), s.Command("down", "-delete", "NODE")))
+		s.Say(fmt.Sprintf("the boot config of %s has changed, but a machine reads it only at its first boot; %s updates it, and after %s "+
+			"it is made anew", problem.Names(changed), s.Command("apply"), s.Command("down", "-delete", "NODE")))
 	}
 	for _, n := range s.wish.nodes {
 		i := slices.IndexFunc(s.machines, func(m *Machine) bool { return m.Name == n.Name })

@@ -363,3 +363,14 @@ func TestEmulatedWorkersOnFewCPUs(t *testing.T) {
 		})
 	}
 }
+
+func TestAppliedBootConfigHasNotChanged(t *testing.T) {
+	guests.Install(t)
+	d := newDesk(t)
+	first := wish(t, static, cp, w1)
+	second := wish(t, static+"\nsystem: {timezone: Europe/Paris}", cp, w1)
+	d.mustUp(first)
+	must(t, d.NoteApplied(t.Context(), second, func(m Machine) bool { return m.Name == "cp" }))
+	says(t, d.mustUp(second), "boot config of w1 has changed.*gen apply")
+	says(t, d.mustUp(first), "boot config of cp has changed")
+}

@@ -5,29 +5,32 @@ import (
 
 	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/operate"
 	"muster/internal/project"
 	"muster/internal/provision/vm"
 	"muster/internal/secrets"
+	"muster/internal/spec"
 )
 
-// RenderRunning renders in memory for virtual machines that exist, with their credentials and with Up's edits of the
-// spec. They get the real cluster's storage and the host's proxy only if Up has given them these.
-func RenderRunning(ctx context.Context, p *project.Project, running *operate.Cluster, problems *problem.List) (*generate.Result, error) {
-	machines, err := vm.Find(running.Metadata.Name.V)
-	if err != nil {
-		return nil, err
-	}
+// RenderRunning renders in memory for virtual machines that exist, with their own secrets and with Up's edits of the
+// spec. They get the real cluster's storage and the host's proxy only as Up has given them these. It says what it
+// leaves out, because no plan will show that.
+func RenderRunning(ctx context.Context, p *project.Project, machines *vm.Cluster, own *secrets.Bundle,
+	problems *problem.List) (*generate.Result, error) {
 	made, err := machines.Machines()
 	if err != nil {
 		return nil, err
 	}
-	r := &run{Config: Config{Project: p, NoHostProxy: true}}
-	for _, m := range made {
-		r.RealStorage = r.RealStorage || len(m.RealStorage) > 0
-		r.NoHostProxy = r.NoHostProxy && len(m.Proxy.Servers) == 0
+	var notices problem.List
+	edit := func(cluster *spec.Cluster, _ *problem.List) {
+		vm.FollowHostClock(cluster)
+		vm.PassProxyOn(cluster, made, vm.Proxy{})
+		vm.KeepStorage(cluster, made, &notices)
+		vm.NoticeOwnCode(cluster, &notices)
 	}
-	virtual := project.Local{Edit: r.edit, Secrets: func(*secrets.Bundle) (*secrets.Bundle, error) { return running.Bundle(), nil }}
-	result, _, err := r.Project.RenderLocal(ctx, virtual, problems)
+	virtual := project.Local{Edit: edit, Secrets: func(*secrets.Bundle) (*secrets.Bundle, error) { return own, nil }}
+	result, _, err := p.RenderLocal(ctx, virtual, problems)
+	for _, notice := range notices.Sorted() {
+		machines.Say(notice.Message)
+	}
 	return result, err
 }

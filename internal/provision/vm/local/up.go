@@ -129,11 +129,22 @@ func (r *run) edit(cluster *spec.Cluster, problems *problem.List) {
 	r.cluster = cluster
 	vm.FollowHostClock(cluster)
 	if !r.NoHostProxy {
-		r.Start.Proxy = vm.PassProxyOn(cluster, r.Project.RealAddresses(cluster.Metadata.Name.V)...)
+		r.Start.Proxy = vm.HostProxy(cluster, r.Project.RealAddresses(cluster.Metadata.Name.V)...)
 	}
+	vm.PassProxyOn(cluster, r.made(), r.Start.Proxy)
 	if !r.RealStorage {
 		vm.LeaveOutStorage(cluster, problems)
 	}
+}
+
+// made returns the machines that exist. Up reads them again before it changes anything, and reports errors then.
+func (r *run) made() []vm.Machine {
+	machines, err := r.Find(r.cluster.Metadata.Name.V)
+	if err != nil {
+		return nil
+	}
+	made, _ := machines.Machines()
+	return made
 }
 
 // secrets finds the machines, because a node that is added to those of an earlier release needs their secrets.
