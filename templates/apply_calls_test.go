@@ -15,7 +15,7 @@ func TestApplyCallsOnlyWhatExists(t *testing.T) {
 	t.Parallel()
 	const programs = `. : apt-mark base64 basename cat cd chmod chown chpasswd cmp command continue cp ctr curl cut docker echo env exec
 exit find flock getent gpasswd grep groupadd head install journalctl kubeadm kubectl kubelet ln mapfile mkdir mv
-printf read readlink rendezvous restorecon return rm rmdir runuser sed set sleep sort stat sync sysctl systemctl tac tail
+printf read readlink rendezvous restorecon return rm rmdir rpm runuser sed set sleep sort stat sync sysctl systemctl tac tail
 tar timeout touch tr trap useradd usermod visudo wait yum`
 	apt, err := ApplyScript("apt")
 	must(t, err)

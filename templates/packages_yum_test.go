@@ -54,6 +54,15 @@ var yumRPMs = map[string][]rpmPackage{
 		{name: "kubeadm", version: "1.17.17-0", head: "Requires: kubelet >= 1.13.0"},
 		{name: "kubernetes-cni", version: "0.8.7-0"},
 	},
+	"v1.33": {
+		{name: "kubelet", version: "1.33.4-1", says: "Kubernetes v1.33.4", unit: kubeletUnit, config: "/etc/sysconfig/kubelet"},
+		{name: "kubeadm", version: "1.33.4-1", says: "v1.33.4", unit: kubeadmDropIn},
+	},
+	"v1.34": {
+		{name: "kubelet", version: "1.34.3-1", says: "Kubernetes v1.34.3", unit: kubeletUnit, config: "/etc/sysconfig/kubelet", cuts: true},
+		{name: "kubeadm", version: "1.34.3-1", says: "v1.34.3", unit: kubeadmDropIn},
+		{name: "kubeadm", version: "1.34.9-1", says: "v1.34.9", unit: kubeadmDropIn},
+	},
 }
 
 // From Docker 20.10 on, two of its packages need each other. A power cut may leave only one of them.
@@ -72,6 +81,8 @@ type rpmPackage struct {
 	replaces bool
 	// cuts gives the package scripts in which the power can be cut.
 	cuts bool
+	// says is the output of a program with the package's name, and the text of the file unit.
+	says, unit string
 }
 
 // spec returns the spec file for rpmbuild. Each package has a file in /opt/packages with its name and version.
@@ -87,6 +98,11 @@ func (p rpmPackage) spec() string {
 	file := cmp.Or(p.file, p.name)
 	files := "/opt/packages/" + file + "\n"
 	install := fmt.Sprintf("mkdir -p %%{buildroot}/opt/packages\necho %s-%s >%%{buildroot}/opt/packages/%s\n", p.name, p.version, file)
+	if p.says != "" {
+		files += "/usr/bin/" + p.name + "\n" + p.unit + "\n"
+		install += fmt.Sprintf("echo echo %s | install -D /dev/stdin %%{buildroot}/usr/bin/%s\n", p.says, p.name) +
+			fmt.Sprintf("echo %s | install -Dm 644 /dev/stdin %%{buildroot}%s\n", p.says, p.unit)
+	}
 	if p.config != "" {
 		directive := "%config(noreplace) "
 		if p.replaces {
@@ -329,9 +345,17 @@ func cutYum(t *testing.T) *machine {
 	conf, setup := yumMachine(t)
 	m := newMachine(t, []string{"prepare/packages-yum"}, conf)
 	setup(m)
-	m.outside("hang/docker-ce", "")
-	p := m.start(nil, "/bin/bash", runner, "prepare")
-	for !m.exists("opt/docker-ce/begun") {
+	m.cutInPackage("docker-ce", runner, "prepare")
+	return m
+}
+
+// cutInPackage runs bash, and cuts the power when a package has its files and runs its last script.
+func (m *machine) cutInPackage(name string, args ...string) {
+	t := m.t
+	t.Helper()
+	m.outside("hang/"+name, "")
+	p := m.start(nil, append([]string{"/bin/bash"}, args...)...)
+	for !m.exists("opt/" + name + "/begun") {
 		select {
 		case <-p.done:
 			t.Fatalf("%v\n%s", p.err, p.out)
@@ -341,7 +365,6 @@ func cutYum(t *testing.T) *machine {
 	must(t, p.cmd.Process.Kill())
 	<-p.done
 	must(t, os.RemoveAll(filepath.Join(m.base, "standin/hang")))
-	return m
 }
 
 // rpm does not sync, so a power cut may empty files of installed packages. The step restores them, but not files that

@@ -85,6 +85,9 @@ install_packages() (
   mapfile -t PACKAGES_EXTRA < <(printf '%s\n' "$@" | sed '/^$/d')
   define_step "prepare_packages-$manager"
   if done_already; then return; fi
+  if [[ $manager == yum && -e $MARK ]]; then # the step first installs again what a power cut has interrupted
+    for program in kubeadm kubelet kubectl; do keep_package "$program"; done
+  fi
   run_step
   done_already
 )
@@ -96,10 +99,20 @@ has_version() {
   esac
 }
 
+# keep_package NAME: keeps a program and its units. rpm syncs nothing, and with an empty unit no kubelet would start
+# after a power cut, so gen could not reach the machine.
+keep_package() {
+  local program units
+  program=$(command -v "$1") || return 0
+  mapfile -t units < <(rpm -qlf "$program" | grep -E '/systemd/system/.*\.(service|conf)$')
+  keep "$program" "${units[@]}"
+}
+
 # install_program NAME PACKAGE...: installs kubeadm or the kubelet. After an undo the package manager believes that it
 # has the new binary, so the package is installed once more.
 install_program() {
   if (($# > 1)); then
+    if [[ $manager == yum ]]; then keep_package "$1"; fi
     install_packages "${@:2}"
     if ! has_version "$1"; then (reinstall "${@:2}"); fi
   elif [[ -e $STAGED$BIN_DIR/$1 ]]; then

@@ -79,7 +79,7 @@ accept_yum_keys() {
 # repair: a killed yum can leave locks in the package database, so that every query hangs. It can also leave packages
 # with incomplete files, or whose scripts did not run. These are reinstalled.
 repair() {
-  local name version release arch names=()
+  local name version release arch file packaged names=()
   if ! timeout 60 rpm -q rpm >/dev/null; then
     rm -f /var/lib/rpm/__db.*
     rpm --rebuilddb
@@ -89,7 +89,11 @@ repair() {
   done < <(known_packages | grep -vxFf "$MARK" || :)
   if ((${#names[@]} == 0)); then return; fi
   # yum keeps configuration files that exist. If a file has other contents than the package's, but the same time,
-  # nobody has edited it: its contents were lost. So it is deleted first.
-  { rpm -V "${names[@]}" || :; } | sed -n 's/^..5....\.. *c //p' | xargs -rd '\n' rm -f
+  # nobody has edited it: its contents were lost. So it is deleted first. rpm -V ignores the time if two versions have
+  # the file, as after half an upgrade.
+  packaged=$(rpm -q --qf '[%{FILEMTIMES} %{FILENAMES}\n]' "${names[@]}")
+  while read -r file; do
+    if grep -qxF "$(stat -c '%Y %n' "$file")" <<<"$packaged"; then rm -f "$file"; fi
+  done < <(rpm -V "${names[@]}" | sed -n 's/^..5...... *c //p')
   run_yum reinstall "${names[@]}"
 }

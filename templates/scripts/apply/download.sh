@@ -20,7 +20,8 @@ download_packages() (
     apt_install --download-only --no-remove --allow-downgrades --allow-change-held-packages "$@"
   else
     yum clean expire-cache
-    yum -y --setopt=obsoletes=0 --disableexcludes=all --downloadonly install "$@"
+    # Without keepcache, dnf would delete the kubelet's package when it has installed kubeadm.
+    yum -y --setopt=obsoletes=0 --setopt=keepcache=1 --disableexcludes=all --downloadonly install "$@"
   fi
 )
 
