@@ -217,6 +217,7 @@ func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applyin
 		a.Pools = pools
 	}
 	a.User = apply.NewUser()
+	a.Release = o.release
 	a.Pause = time.Second
 	a.Salt = r.BackupKey().Reveal()
 	a.Progress = o.stderr

@@ -1,8 +1,34 @@
 package kube
 
+import (
+	"slices"
+	"strings"
+)
+
 // Applies reports whether gen apply can change a cluster of this version. From 1.31 on, kubeadm has one format of
 // configuration, with UpgradeConfiguration.
 func (v Version) Applies() bool { return v.atLeast(31) }
+
+// UpgradePhase returns the arguments of kubeadm upgrade that run one phase on a node, and go with --config. In 1.31 a
+// phase lacks that flag, so all others are skipped. Source: cmd/kubeadm/app/cmd/upgrade/node.go of 1.31.0 and 1.31.4.
+func (v Version) UpgradePhase(name string) []string {
+	if v.atLeast(32) {
+		return []string{"node", "phase", name}
+	}
+	all := []string{"preflight", "control-plane", "kubeconfig", "kubelet-config"}
+	others := slices.DeleteFunc(all, func(phase string) bool { return phase == name })
+	return []string{"node", "--skip-phases=" + strings.Join(others, ",")}
+}
+
+// StaleKubeletFlags returns the flags that kubeadm has given an older kubelet, that this version refuses, and that its
+// kubeadm leaves in place. Only that of 1.35 removes the one below, and a worker that was off may miss that version.
+// Source: cmd/kubeadm/app/cmd/phases/upgrade/postupgrade.go of 1.35.12 and 1.36.2.
+func (v Version) StaleKubeletFlags(older Version) []string {
+	if v.atLeast(36) && !older.atLeast(35) {
+		return []string{"--pod-infra-container-image"}
+	}
+	return nil
+}
 
 // NeedsContainerd2 reports whether the kubelet no longer supports containerd 1.x, as Kubernetes has announced.
 func (v Version) NeedsContainerd2() bool { return v.atLeast(38) }

@@ -34,6 +34,7 @@ look() {
   answer edited edited_since_kubeadm
   answer kubeadm maybe kubeadm version -o short
   answer kubelet maybe kubelet --version
+  answer rendezvous maybe rendezvous version
   answer cgroups maybe stat -fc %T /sys/fs/cgroup
   answer free df -m --output=avail /var/lib
   answer boot cat /proc/sys/kernel/random/boot_id

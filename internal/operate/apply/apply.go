@@ -17,6 +17,7 @@ import (
 
 	"muster/internal/base/fault"
 	"muster/internal/base/terminal"
+	"muster/internal/base/version"
 	"muster/internal/generate"
 	"muster/internal/kube"
 	"muster/internal/operate/apply/change"
@@ -26,6 +27,8 @@ import (
 // Config is one run.
 type Config struct {
 	Spec *generate.Result
+	// Release is that of this gen.
+	Release version.Release
 	// User is the run's name in the cluster, from NewUser. Login gives it its rights.
 	User  string
 	Login func(context.Context) (kubeapi.Access, error)

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 
+	"golang.org/x/mod/semver"
+
 	"muster/internal/decode"
 	"muster/internal/kube"
 	"muster/internal/operate/apply/change"
@@ -20,6 +22,7 @@ import (
 // check adds to the plan all that speaks against it.
 func (r *run) check(ctx context.Context) error {
 	r.checkVersions()
+	r.checkGen()
 	for _, m := range r.machines {
 		r.checkKubelet(m)
 		r.checkRoom(m)
@@ -68,6 +71,39 @@ func (r *run) checkVersions() {
 				oldest)
 		}
 	}
+}
+
+// checkGen keeps an older gen from taking back what a newer one has brought. Boot configs do not name their gen, but
+// the rendezvous has its version.
+func (r *run) checkGen() {
+	own, newest := r.Release.Version, r.record.Gen
+	for _, m := range where(r.planes(), isCompared) {
+		has, _, _ := strings.Cut(strings.TrimPrefix(m.Seen.Word("rendezvous"), "rendezvous "), ",")
+		if semver.Compare(has, newest) > 0 {
+			newest = has
+		}
+	}
+	if !semver.IsValid(own) {
+		if newest != "" && slices.ContainsFunc(r.machines, hasStage(change.OnRendezvous)) {
+			r.plan.Warnings.addf("", "this gen was built without a version, so it may be older than the cluster's %s", newest)
+		}
+		return
+	}
+	r.record.Gen = own
+	if semver.Compare(own, newest) < 0 && len(r.plan.Changes) > 0 && !slices.Contains(r.Overwrite, "gen") {
+		r.plan.Refusals.addf("", "the cluster has the scripts and the rendezvous of gen %s, and this is the older gen %s: use the newer "+
+			"one, or add -overwrite gen to downgrade them", newest, own)
+	}
+}
+
+// whyLasting is the refusal of a key that a running cluster cannot change. The default of kube-proxy's mode depends on
+// the version. Keeping the cluster's mode in silence would not do, because gen render knows only the spec.
+func (c *configuration) whyLasting(key string) string {
+	if key != "mode" {
+		return fmt.Sprintf("a running cluster cannot take another %s in %s: write it as it was, or make a new cluster", key, c.name)
+	}
+	return fmt.Sprintf("kube-proxy has to keep its mode %s, but the spec sets machines up for %v (the default changes with 1.35): "+
+		"write proxy: {mode: %[1]s} under kubernetes", cmp.Or(decode.Free{V: c.live}.Text(key), "iptables"), c.want[key])
 }
 
 // checkKubelet finds what would keep the kubelet from starting again.

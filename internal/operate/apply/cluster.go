@@ -34,6 +34,8 @@ type clusterRecord struct {
 	DroppedNames []string `yaml:"droppedNames"`
 	// Addons has the names of manifests and charts by their digests.
 	Addons map[string]string `yaml:"addons"`
+	// Gen is the version of the gen that has changed the cluster last.
+	Gen string `yaml:"gen,omitempty"`
 }
 
 type trial struct {
@@ -187,11 +189,7 @@ func (r *run) compareConfiguration(c *configuration) {
 	merged := change.Merge(r.record.Given[c.kind], c.proven, c.want, keeps)
 	next := change.Merge(c.live, c.live, merged.Value, false)
 	for _, key := range merged.Lasting(c.kind) {
-		way := "write it as it was"
-		if key == "mode" { // its default depends on the version, so the spec may never have had it
-			way = fmt.Sprintf("write proxy: {mode: %v} under kubernetes", c.live[key])
-		}
-		r.plan.Refusals.addf("", "a running cluster cannot take another %s in %s: %s, or make a new cluster", key, c.name, way)
+		r.plan.Refusals.add("", c.whyLasting(key))
 	}
 	if len(merged.Conflicts) > 0 && !keeps && !slices.Contains(r.Overwrite, c.name) {
 		r.plan.Refusals.addf("", "%s in the ConfigMap %s was edited, and the spec changes it too: add -overwrite %[2]s or -keep %[2]s",

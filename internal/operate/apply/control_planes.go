@@ -73,7 +73,7 @@ func (r *run) controlPlaneJob(m *machine, live object) (*job, error) {
 	case m.wholeUpgrade:
 		return j, r.addUpgrade(j, "node")
 	}
-	return j, r.addUpgrade(j, "node", "phase", "control-plane")
+	return j, r.addUpgrade(j, r.version.UpgradePhase("control-plane")...)
 }
 
 func isKubeadm(name string) bool { return strings.Contains(name, "kubeadm") }

@@ -88,7 +88,8 @@ func (r *run) decideControlPlane(m *machine) {
 		return m.Changes("patches") ||
 			slices.ContainsFunc(m.At(change.OnControlPlane), func(d change.Difference) bool { return strings.Contains(d.Key, "/"+target) })
 	}
-	m.wholeUpgrade = r.isBehind(m) || r.awaits(newImages, m) || m.Needs(change.Proxy) || patches("corednsdeployment")
+	m.wholeUpgrade = r.isBehind(m) || r.awaits(newImages, m) || m.Needs(change.Proxy) || patches("corednsdeployment") ||
+		patches("kubeproxydaemonset")
 	m.writesEtcd = r.isBehind(m) || r.awaits(newImages, m) || r.awaits(newEtcd, m) || patches("etcd")
 	m.runsKubeadm = m.wholeUpgrade || r.awaits(r.kubeadm.kind, m) || m.Needs(change.ControlPlane)
 	if !m.runsKubeadm {

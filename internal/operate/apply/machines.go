@@ -96,10 +96,14 @@ func (r *run) addKubelet(j *job) error {
 		j.add("new_kubelet", "true")
 		j.add("kubelet_packages", slices.DeleteFunc(j.Conf.List("PACKAGES_KUBERNETES"), isKubeadm)...)
 	}
+	if stale := r.version.StaleKubeletFlags(j.kubelet); stale != nil {
+		j.steps = append(j.steps, "apply/kubelet-flags")
+		j.add("flags_dropped", stale...)
+	}
 	if j.newKubelet && !j.isPlane { // its last phase removes flags that the new kubelet refuses
 		return r.addUpgrade(j, "node")
 	}
-	return r.addUpgrade(j, "node", "phase", "kubelet-config")
+	return r.addUpgrade(j, r.version.UpgradePhase("kubelet-config")...)
 }
 
 // changeUnit does not stop a unit of the system that the spec no longer names: it may be sshd.
