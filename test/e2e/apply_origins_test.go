@@ -76,6 +76,7 @@ func (a *managed) adopt(flags ...string) {
 		}
 	}
 	a.apply(0, flags...)
+	a.query("-n", "kube-flannel", "rollout", "status", "daemonset/kube-flannel-ds", "--timeout=15s") // it has a newer manifest
 	a.runs(newerVersion)
 	edits()
 	for _, name := range a.on() {
