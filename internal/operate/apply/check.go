@@ -179,8 +179,8 @@ func (r *run) checkEdits(m *machine) {
 			rewritten = m.kubeletConfig || m.wholeUpgrade
 		}
 		if rewritten {
-			r.plan.Refusals.addf(m.name, "%s was written by hand or by another program, and kubeadm writes it anew: bring its edits into "+
-				"the spec, and add -overwrite %[1]s", file)
+			r.plan.Refusals.addf(m.name, "%s was written by hand or by another program, as in an upgrade by hand, and kubeadm writes "+
+				"it anew: bring any edits into the spec, and add -overwrite %[1]s", file)
 		}
 	}
 }
