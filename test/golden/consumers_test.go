@@ -3,10 +3,13 @@
 package golden_test
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 
 	"muster/internal/base/problem"
@@ -55,6 +58,21 @@ func TestConsumersOfRestore(t *testing.T) {
 	}
 }
 
+// accepted has the digests of the inputs that a program has taken without a complaint.
+var accepted sync.Map
+
+// once runs a check unless it has passed with the same inputs. Most machines have the same scripts and units.
+func once(t *testing.T, check func(), inputs ...any) {
+	key := sha256.Sum256(fmt.Appendf(nil, "%q", inputs))
+	if _, ok := accepted.Load(key); ok {
+		return
+	}
+	check()
+	if !t.Failed() {
+		accepted.Store(key, true)
+	}
+}
+
 func document(t *testing.T, m plan.Machine, files map[string][]byte) {
 	root := t.TempDir()
 	if m.Profile.Format.V == "ignition" {
@@ -68,7 +86,7 @@ func document(t *testing.T, m plan.Machine, files map[string][]byte) {
 	onDisk(t, m, root)
 	if config := files["network-config"]; config != nil {
 		for _, renderer := range []string{"eni", "sysconfig", "networkd", "netplan"} {
-			consumer.NetConvert(t, config, renderer)
+			once(t, func() { consumer.NetConvert(t, config, renderer) }, renderer, config)
 		}
 	}
 	if iso := files["seed.iso"]; iso != nil {
@@ -126,9 +144,9 @@ func runtime(t *testing.T, m plan.Machine, files map[string][]byte) {
 	config := files["files"+plan.RuntimeOf(m.Profile).Config]
 	switch name := m.Profile.Runtime.Name.V; name {
 	case "docker":
-		consumer.DockerdValidate(t, config)
+		once(t, func() { consumer.DockerdValidate(t, config) }, name, config)
 	case "containerd":
-		consumer.ContainerdLoad(t, config)
+		once(t, func() { consumer.ContainerdLoad(t, config) }, name, config)
 	case "crio": // neither Debian nor the Go proxy has CRI-O: TestCRIO of internal/plan holds the file to its sources
 	default:
 		t.Errorf("nothing reads the configuration of %s", name)
@@ -152,7 +170,7 @@ func systemd(t *testing.T, m plan.Machine, files map[string][]byte) {
 	if files["files/etc/fstab"] != nil { // systemd makes the unit from this file
 		packaged = append(packaged, "opt-muster.sync.mount")
 	}
-	consumer.SystemdVerify(t, units, packaged...)
+	once(t, func() { consumer.SystemdVerify(t, units, packaged...) }, "systemd", units, packaged)
 }
 
 func scripts(t *testing.T, m plan.Machine, files map[string][]byte) {
@@ -165,5 +183,7 @@ func scripts(t *testing.T, m plan.Machine, files map[string][]byte) {
 	if len(scripts) == 0 {
 		t.Error("the machine has no scripts")
 	}
-	consumer.Shellcheck(t, scripts)
+	for name, script := range scripts {
+		once(t, func() { consumer.Shellcheck(t, map[string][]byte{name: script}) }, "shellcheck", name, script)
+	}
 }
