@@ -74,10 +74,12 @@ func (a *Accepted) find(path string) (name string, silenced bool) {
 		}
 	}
 	for i, key := range keys {
+		_, err := strconv.Atoi(key)
+		isIndex := err == nil
 		switch label := labels[i]; {
-		case label == "":
+		case label == "" || !isIndex:
 			name = decode.JoinPath(name, key)
-			if _, err := strconv.Atoi(key); err == nil { // an entry without a name of its own
+			if isIndex { // an entry without a name of its own
 				name = name[:strings.LastIndexAny(name, ".[")] + "[" + key + "]"
 			}
 		case strings.Trim(label, plainLabel) == "":
@@ -139,6 +141,11 @@ func labelsOf(c *Cluster) map[string]string {
 			return true
 		case n > 0 && p.Keys[n-1] == "[]":
 		case n > 1 && p.Keys[n-2] == "[]":
+			// An entry in its short form has no key in its path. Its list gets the label too, because specs may have
+			// spec[FILE][0], which earlier releases suggested.
+			if strings.HasSuffix(entry, "]") {
+				labels[entry] = words[0]
+			}
 			entry = decode.ParentPath(entry)
 		default:
 			return true
