@@ -76,13 +76,14 @@ func (o *options) showDiff(full bool, machine []string) error {
 			"that runs: render the spec as it was into that folder first\n", o.out)
 	}
 	if report.Open {
-		fmt.Fprintf(o.stderr, "gen: other users can read the boot configs in %s, which hold secrets: gen sets that right, and so "+
+		fmt.Fprintf(o.stderr, "gen: other users can read the boot configs in %s, which hold secrets: gen render sets that right, and so "+
 			"does chmod -R u=rwX,go= %s\n", o.out, shell.Word(o.out))
 	}
 	if report.Differs() {
 		if !full && len(machine) == 0 && o.format == "text" {
-			fmt.Fprintln(o.stderr, "gen: machines that have booted stay as they are; -full, or the name of a machine, "+
-				"shows the lines that differ")
+			fmt.Fprintln(o.stderr, "gen: -full, or the name of a machine, shows the lines that differ")
+			fmt.Fprintf(o.stderr, "gen: rendering changes no running machine. This shows what gen apply would change:\n  %s\n",
+				o.command("apply", "-dry-run"))
 		}
 		return errDiffers
 	}

@@ -97,12 +97,13 @@ func (o *options) fitting(text string) string {
 	})
 }
 
-// revocation matches the command with which advice about a change ends the credential of a node or pool.
-var revocation = regexp.MustCompile(`\bgen revoke ((?:nodes|pools)/[\w.-]*\w)`)
+// unquoted matches the commands that advice about a spec or a change tells people to run.
+var unquoted = regexp.MustCompile(`\bgen revoke (?:nodes|pools)/[\w.-]*\w|\brun gen pin\b`)
 
-// fittingAdvice is fitting for advice about a change.
+// fittingAdvice is fitting for advice about a spec or a change.
 func (o *options) fittingAdvice(text string) string {
-	return revocation.ReplaceAllStringFunc(text, func(found string) string {
-		return o.command("revoke", revocation.FindStringSubmatch(found)[1])
+	return unquoted.ReplaceAllStringFunc(text, func(found string) string {
+		before, words, _ := strings.Cut(found, "gen ")
+		return before + o.command(strings.Fields(words)...)
 	})
 }

@@ -171,6 +171,16 @@ func TestWarningNamesTheSpec(t *testing.T) {
 	}
 }
 
+func TestRemedyNamesTheSpec(t *testing.T) {
+	var said strings.Builder
+	var problems problem.List
+	problems.Errorf(problem.At{}, "run gen pin, and add its line", "the digest is unknown")
+	o := &options{spec: "staging.yaml", specNamed: true, stderr: &said}
+	if err := o.print(&problems, nil); err != nil || !strings.Contains(said.String(), "run "+self()+" pin -spec staging.yaml, and") {
+		t.Error(said.String(), err)
+	}
+}
+
 // Without -spec, a pasted hint would erase the node of that name in cluster.yaml.
 func TestReinstallHintsNameTheSpec(t *testing.T) {
 	o := &options{spec: "staging.yaml", specNamed: true}

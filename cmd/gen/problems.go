@@ -59,6 +59,7 @@ func (o *options) print(problems *problem.List, sources map[string][]byte) error
 	}
 	for i, p := range found {
 		found[i].Message = o.fittingAdvice(p.Message)
+		found[i].Instead = o.fittingAdvice(p.Instead)
 	}
 	if err := problem.Print(o.stderr, found, o.style(layers.Sources(sources))); err != nil {
 		return err
