@@ -177,7 +177,7 @@ func refuseArguments(root *cobra.Command) {
 // specFlags are the flags of every command that reports on a spec.
 func (o *options) specFlags(c *cobra.Command) {
 	o.fileFlags(c)
-	c.Flags().BoolVar(&o.strict, "strict", false, "let warnings fail the run")
+	c.Flags().BoolVar(&o.strict, "strict", false, "treat warnings as errors")
 	o.formatFlag(c)
 }
 

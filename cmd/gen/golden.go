@@ -39,7 +39,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else, 4 w
 	o.formatFlag(c)
 	c.Flags().StringVar(&folder, "out", "golden", "folder of the golden files")
 	c.Flags().BoolVar(&check, "check", false, "compare, and write nothing")
-	c.Flags().BoolVar(&o.strict, "strict", false, "let warnings fail the run")
+	c.Flags().BoolVar(&o.strict, "strict", false, "treat warnings as errors")
 	return c
 }
 

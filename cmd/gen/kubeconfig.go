@@ -64,7 +64,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the cluster refuse
 	o.clusterFlags(c)
 	c.Flags().StringVar(&a.user, "user", "", "the user name (default: your login name)")
 	c.Flags().BoolVar(&a.merge, "merge", false, "add a context to a kubeconfig with other clusters")
-	c.Flags().StringVar(&a.server, "server", "", "HOST:PORT at which kubectl reaches the API (default: the endpoint, or a control plane)")
+	c.Flags().StringVar(&a.server, "server", "", "the address at which kubectl reaches the API (default: the endpoint, or a control plane)")
 	c.Flags().StringVar(&a.revoke, "revoke", "", "delete the ClusterRoleBinding of the user with this name")
 	return c
 }

@@ -21,7 +21,7 @@ other node is touched. A node that is Ready is refused: switch the machine off f
 NODE is a name of the spec, or the name that a machine of a pool has in the cluster. POOL is a pool that was revoked:
 machines can join with its boot config again. In a restored cluster, reopen also admits a control plane that is added later.
 
-If the spec has virtual machines of gen up, it means these, whether they run or not. -real means the real cluster.
+If the spec has virtual machines of gen up, it acts on these, whether they run or not. -real selects the real cluster.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous refused or did not answer, or nobody knows the name.`,
 		ValidArgsFunction: o.completeMachines,

@@ -24,8 +24,8 @@ func (o *options) profiles() *cobra.Command {
 all that it extends, as a file to start a profile of your own from; NAME may also be the path of your own, such as ./mine.yaml. With
 a VERSION of Kubernetes as well, it shows the packages and addresses that machines of that version would use.
 
-IF UNSET is the version of Kubernetes for a spec without kubernetes.version. It never changes, because clusters run with it. GEN INIT
-is the newest version that the profile fits, which gen init writes. SUPPORTED UNTIL is the day on which Kubernetes ends its support of that.
+The column IF UNSET has the Kubernetes version of a spec without kubernetes.version, which never changes.
+The column GEN INIT has the profile's newest version, which gen init writes. SUPPORTED UNTIL is that version's end of life.
 
   gen profiles
   gen profiles debian12-containerd >mine.yaml

@@ -12,8 +12,8 @@ func (o *options) rendezvous() *cobra.Command {
 	return &cobra.Command{
 		Use:   "rendezvous amd64|arm64 >FILE",
 		Short: "Write the rendezvous binary, which control planes run for machines that join",
-		Long: `rendezvous writes the control planes' binary for one architecture to standard output. Boot configs bring it to new
-machines by themselves. For a running control plane, or for a server from which machines fetch it:
+		Long: `rendezvous writes the control planes' binary for one architecture to standard output. New machines get it with their
+boot config, and running ones from gen apply. Use this command to copy it to a control plane or a web server yourself:
 
   gen rendezvous amd64 >rendezvous-amd64`,
 		Args: arguments(1, 1, "one architecture, amd64 or arm64"),

@@ -39,8 +39,8 @@ func (o *options) clusterFlags(c *cobra.Command) {
 	if !slices.Contains(connecting, c.Name()) {
 		return
 	}
-	c.Flags().BoolVar(&o.target.local, "local", false, "mean the virtual machines of gen up")
-	c.Flags().BoolVar(&o.target.real, "real", false, "mean the real cluster, although the spec has virtual machines of gen up")
+	c.Flags().BoolVar(&o.target.local, "local", false, "act on the virtual machines of gen up")
+	c.Flags().BoolVar(&o.target.real, "real", false, "act on the real cluster, even if the spec has virtual machines of gen up")
 	c.PostRun = func(*cobra.Command, []string) {
 		if o.target.changed != "" {
 			o.say(o.target.changed)

@@ -30,8 +30,9 @@ func (o *options) serve() *cobra.Command {
 		Use:   "serve -spec cluster.yaml [-reinstall NODE] [-keep]",
 		Short: "Install blank machines over the network, and follow them until the cluster is Ready",
 		Long: `serve renders the spec, fetches the systems, and answers the nodes that boot from the network, next to your router's DHCP
-server. It knows a node by its mac, and installs its one blank disk, or the one that its disk names. A table and a page on
-127.0.0.1 show how far each machine is. It ends when every node is Ready, and can be stopped and started again at any time.
+server. It recognizes a node by its mac, and installs the system on its only blank disk, or on the disk that the spec gives.
+A table and a page on 127.0.0.1 show each machine's progress. serve exits when every node is Ready. You can stop it and
+start it again at any time.
 
 Run it with sudo, on Linux. It needs root only to open UDP ports 67 and 69, and does all else as you. sudo drops variables
 such as MUSTER_SECRETS and HTTPS_PROXY, and sudo -E keeps them.
@@ -56,8 +57,8 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 stopped before the
 	f.StringVar(&run.Interface, "interface", "", "answer on this interface (default: the one in the network of the nodes)")
 	f.Uint16Var(&run.Port, "port", 7480, "TCP port for the machines, and of the page on 127.0.0.1")
 	f.StringSliceVar(&run.Reinstall, "reinstall", nil, "erase and install these comma-separated nodes when they boot from the network")
-	f.StringSliceVar(&run.Pools, "pool", nil, "NAME=PREFIX: boot machines whose MAC address begins so as that pool; implies -keep")
-	f.BoolVar(&run.Keep, "keep", false, "go on when the cluster is Ready")
+	f.StringSliceVar(&run.Pools, "pool", nil, "boot machines with this MAC prefix as members of the pool NAME; implies -keep")
+	f.BoolVar(&run.Keep, "keep", false, "keep serving after the cluster is Ready")
 	f.StringVar(&run.Image, "image", "", "write this qcow2 or raw image in place of the profile's official one")
 	f.StringVar(&from, "from", "", "take all downloads from this folder, in place of the network")
 	f.StringVar(&run.Archive.Mirror, "mirror", "", "URL of the Debian mirror with the installer (default: that of apt)")
