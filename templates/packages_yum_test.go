@@ -239,6 +239,16 @@ func TestYum(t *testing.T) {
 	}.run(t)
 }
 
+// An update of the system leaves alone what the sources exclude.
+func TestYumHolds(t *testing.T) {
+	t.Parallel()
+	conf, setup := yumMachine(t)
+	m := newMachine(t, []string{"prepare/packages-yum"}, conf)
+	setup(m)
+	m.mustShell(runPrepare + " && yum -y --setopt=obsoletes=0 upgrade")
+	m.wantPackages(t, "ipset 7.5-1.el7", "docker-ce 20.10.24-3.el7", "kubelet 1.17.4-0")
+}
+
 // If a package cannot be downloaded, the output names it. The next try can succeed, although yum has already imported
 // keys.
 func TestYumAfterAFailedDownload(t *testing.T) {

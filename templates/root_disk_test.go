@@ -59,6 +59,10 @@ func TestRootDiskGrows(t *testing.T) {
 		"switched off": {whole, "ext4", "touch root/etc/growroot-disabled; " + later, "growroot-disabled\nsizes 3 3"},
 		"switched off for cloud-init": {whole, "ext4", `mkdir root/etc/cloud
 			printf 'growpart:\n  devices: [/]\n  mode: "off"\n' >root/etc/cloud/cloud.cfg; ` + later, "/etc/cloud\nsizes 3 3"},
+		"switched off with no": {whole, "ext4", "mkdir root/etc/cloud; echo 'resize_rootfs: No' >root/etc/cloud/cloud.cfg; " + later,
+			"/etc/cloud\nsizes 3 3"},
+		"noblock is not no": {whole, "xfs", "mkdir root/etc/cloud; echo 'resize_rootfs: noblock' >root/etc/cloud/cloud.cfg; " + later,
+			"sizes 7 7"},
 		"another file system": {whole, "ext2", later, "ext4 or XFS\nsizes 3 3"},
 	} {
 		run := exec.Command("unshare", "--mount", "bash", "-c", onLoopDisk, m.path("var/lib/muster/grow-root.sh"),
