@@ -7,10 +7,10 @@ note=/var/lib/muster/fetched delay=${MUSTER_RETRY:-5}
 export ${HTTP_PROXY:+"http_proxy=$HTTP_PROXY"} ${HTTPS_PROXY:+"https_proxy=$HTTPS_PROXY"} ${NO_PROXY:+"no_proxy=$NO_PROXY"} LC_ALL=C
 shown=$(printf %s "$FILES_URL" | sed 's|//[^/]*@|//|')
 
+# shellcheck disable=SC2013 # the file has words; see other_consoles in lib.sh
 say() {
   echo "muster: fetch: $*"
   echo "muster: fetch: $*" >>/dev/console
-  # shellcheck disable=SC2013 # the file has words; see other_consoles in lib.sh
   for tty in $(grep -o '.* ' /sys/class/tty/console/active); do
     echo "muster: fetch: $*" | dd "of=/dev/$tty" oflag=append,nonblock,noctty conv=nocreat,notrunc
   done
