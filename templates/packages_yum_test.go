@@ -59,7 +59,8 @@ var yumRPMs = map[string][]rpmPackage{
 		{name: "kubeadm", version: "1.33.4-1", says: "v1.33.4", unit: kubeadmDropIn},
 	},
 	"v1.34": {
-		{name: "kubelet", version: "1.34.3-1", says: "Kubernetes v1.34.3", unit: kubeletUnit, config: "/etc/sysconfig/kubelet", cuts: true},
+		{name: "kubelet", version: "1.34.3-1", says: "Kubernetes v1.34.3", unit: kubeletUnit, config: "/etc/sysconfig/kubelet",
+			cuts: true},
 		{name: "kubeadm", version: "1.34.3-1", says: "v1.34.3", unit: kubeadmDropIn},
 		{name: "kubeadm", version: "1.34.9-1", says: "v1.34.9", unit: kubeadmDropIn},
 	},

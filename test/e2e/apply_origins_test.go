@@ -5,6 +5,7 @@ package e2e
 import (
 	"crypto/sha256"
 	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -91,7 +92,7 @@ func (a *managed) adopt(flags ...string) {
 }
 
 // gen apply upgrades a machine in Flatcar's shape, which has no packages and a read-only /usr, and takes an SSH key away
-// that Ignition has written.
+// that Ignition has written. The site has no registry by then, so the new images come from archives.
 func TestApply_Flatcar(t *testing.T) {
 	a := newManaged(t, takesPods)
 	besideSpec(t, flatcarProfile, flatcarWithBothVersions(t))
@@ -105,6 +106,8 @@ func TestApply_Flatcar(t *testing.T) {
 		const people = "grep -rhoE '(alice|bob)$' /home/admin/.ssh | sort -u"
 		a.everywhere(people, "^alice\nbob$")
 		a.removeBob()
+		a.preloadNewerImages()
+		a.site.lose("/v2/", http.NotFound)
 		a.setVersion(newerVersion)
 		a.watchOrder()
 		a.apply(0, "-yes")
@@ -112,6 +115,13 @@ func TestApply_Flatcar(t *testing.T) {
 		a.everywhere(people, "^alice$")
 		a.agrees()
 	})
+}
+
+func (a *managed) preloadNewerImages() {
+	a.t.Helper()
+	for i, file := range newerImages {
+		a.change(fmt.Sprintf(`images: {preload: [{url: "https://%s/images/%d.tar", sha256: %q}]}`, mirror, i, digest(a.t, file)))
+	}
 }
 
 // flatcarWithBothVersions returns Flatcar's profile with the binaries of the test's site, which has no crictl.

@@ -25,6 +25,10 @@ const (
 // binariesOf has the folder with the binaries of each version.
 var binariesOf = map[string]string{olderVersion: applyBuild + "/older/bin", newerVersion: prebuilt + "/bin"}
 
+// newerImages are the archives with all images that the upgrade needs.
+var newerImages = []string{applyBuild + "/patched/etcd.tar", applyBuild + "/newer/etcd.tar",
+	prebuilt + "/layer/opt/images/node.tar", prebuilt + "/layer/opt/images/control-plane.tar"}
+
 // applySite plays the package sources, download sites and registries, with both versions of Kubernetes.
 type applySite struct {
 	*webServer
@@ -51,11 +55,11 @@ func serveApplySite(t testing.TB) *applySite {
 		})
 	}
 
-	archives := []string{applyBuild + "/patched/etcd.tar", applyBuild + "/newer/etcd.tar"}
-	for _, layer := range []string{applyBuild + "/older/layer", prebuilt + "/layer"} {
-		archives = append(archives, layer+"/opt/images/node.tar", layer+"/opt/images/control-plane.tar")
+	for i, file := range newerImages {
+		sites.HandleFunc(fmt.Sprintf("/images/%d.tar", i), func(w http.ResponseWriter, r *http.Request) { http.ServeFile(w, r, file) })
 	}
-	registry := registryOf(t, archives...)
+	const older = applyBuild + "/older/layer/opt/images"
+	registry := registryOf(t, append([]string{older + "/node.tar", older + "/control-plane.tar"}, newerImages...)...)
 	sites.Handle("/v2/", registry)
 	sites.HandleFunc("/v2/private/", func(w http.ResponseWriter, r *http.Request) {
 		if user, password, _ := r.BasicAuth(); user != "puller" || password != s.password.Load() {
