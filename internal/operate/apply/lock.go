@@ -182,7 +182,7 @@ func (r *run) sweepMachines(ctx context.Context, interrupted bool) bool {
 	var busy atomic.Bool
 	_ = atOnce(func(ctx context.Context, m *machine) error { // only root can read what stays, and the next run tries again
 		seen, err := r.exec(ctx, m.pod, "clean_up", nil)
-		if m.isPlane && interrupted && (err != nil || strings.HasPrefix(seen["state"], "running")) {
+		if m.isPlane && (strings.HasPrefix(seen["state"], "running") || interrupted && err != nil) {
 			busy.Store(true)
 		}
 		return err

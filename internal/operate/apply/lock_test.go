@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"testing"
 )
 
@@ -20,5 +21,15 @@ func TestGuardLeaseOutlastsCtrlCWhileAControlPlaneWorks(t *testing.T) {
 				t.Errorf("the Lease is there: %v", found)
 			}
 		})
+	}
+}
+
+func TestGuardLeaseOutlastsAFailedRunWhileAControlPlaneWorks(t *testing.T) {
+	c := start(t)
+	c.backupError = errors.New("no backup")
+	c.on("backup", func() { c.machines["cp1"].state = "running undo" })
+	says(t, c.to(Config{}, newFlag), "no backup")
+	if _, found := c.objects[leases+"/"+leaseName]; !found {
+		t.Error("the Lease is gone")
 	}
 }
