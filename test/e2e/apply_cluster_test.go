@@ -213,7 +213,7 @@ func (a *managed) mustSSH(person, name, commands string) {
 // genCommand returns gen on the administrator's computer.
 func (a *managed) genCommand(args ...string) *exec.Cmd {
 	a.t.Logf("%s $ gen %s", time.Now().Format(time.TimeOnly), strings.Join(args, " "))
-	ctx, cancel := context.WithTimeout(a.t.Context(), 2*patience)
+	ctx, cancel := context.WithTimeout(a.t.Context(), 3*patience)
 	a.t.Cleanup(cancel)
 	gen := exec.CommandContext(ctx, absolute(build+"/gen"), args...)
 	gen.Dir = a.computer

@@ -148,21 +148,32 @@ func (a *managed) upgradeByHand() {
 		a.await(soon, `3\.5\.32-0 true`, "-n", "kube-system", "get", "pod", "etcd-"+name, "-o",
 			"jsonpath={.status.containerStatuses[0]['image','ready']}")
 	}
+	a.query("wait", "nodes", "--all", "--for=condition=Ready") // kubeadm demands it, and a kubelet has no API without its etcd
+	a.awaitControlPlane()
 	// kubeadm gives a Job 15 seconds, and the controller manager and the scheduler may have lost their Leases with etcd.
 	a.query("create", "job", "probe", "--image="+a.system.nginx, "--", "busybox", "true")
 	a.query("wait", "job/probe", "--for=condition=Complete")
 	a.query("delete", "job/probe")
 	step := "apply --yes " + newerVersion
 	for _, name := range a.on() {
+		a.t.Logf("%s by hand: %s", time.Now().Format(time.TimeOnly), name)
 		if len(a.on()) > 1 {
 			a.query("drain", name, "--ignore-daemonsets", "--delete-emptydir-data")
 		}
 		a.mustSSH("alice", name, fmt.Sprintf("version=%s step='%s'\n%s", newerVersion[1:], step, commandsByHand))
 		a.await(soon, " Ready.* "+newerVersion, "get", "node", name)
-		a.query("-n", "kube-system", "wait", "pods", "-l", "tier=control-plane", "--for=condition=Ready")
+		if isPlane(name) { // a kubelet of another minor version restarts the static pods
+			a.awaitControlPlane()
+		}
 		a.query("uncordon", name)
 		step = "node"
 	}
+}
+
+func (a *managed) awaitControlPlane() {
+	a.t.Helper()
+	a.await(soon, fmt.Sprintf("^(True ?){%d}$", 4*len(a.planes())), "-n", "kube-system", "get", "pods", "-l", "tier=control-plane", "-o",
+		`jsonpath={.items[*].status.conditions[?(@.type=="Ready")].status}`)
 }
 
 const commandsByHand = `flags=$(sudo awk '/^  directory:/ {print "--patches=" $2} /^ *[a-z]/ {list = /ignorePreflightErrors/}
