@@ -32,20 +32,30 @@ func (r *run) ailments(ctx context.Context) (found Lines, err error) {
 			found.addf(pod.Spec.NodeName, "the pod %s is not Ready", pod)
 		}
 	}
-	for _, m := range where(r.planes(), isCompared) {
-		seen, err := r.call(ctx, m, 0, "plane_health", nil)
-		if err != nil {
-			found.addf(m.name, "%v", err)
-			continue
-		}
-		if seen.Word("api") != "ok" {
-			found.add(m.name, "its API server is not ready")
-		}
-		if decode.Inside(r.kubeadm.live, "etcd", "external") == nil {
-			found.add(m.name, r.etcdAilments(seen)...)
-		}
+	planes := where(r.planes(), isCompared)
+	answers := make([][]string, len(planes))
+	err = atOnce(func(ctx context.Context, m *machine) error {
+		answers[slices.Index(planes, m)] = r.ailmentsOf(ctx, m)
+		return nil
+	})(ctx, planes)
+	for i, m := range planes {
+		found.add(m.name, answers[i]...)
 	}
-	return found, nil
+	return found, err
+}
+
+func (r *run) ailmentsOf(ctx context.Context, m *machine) (found []string) {
+	seen, err := r.call(ctx, m, 0, "plane_health", nil)
+	if err != nil {
+		return []string{err.Error()}
+	}
+	if seen.Word("api") != "ok" {
+		found = append(found, "its API server is not ready")
+	}
+	if decode.Inside(r.kubeadm.live, "etcd", "external") == nil {
+		found = append(found, r.etcdAilments(seen)...)
+	}
+	return found
 }
 
 func (r *run) etcdAilments(seen change.Seen) (found []string) {
