@@ -100,6 +100,7 @@ func (r *run) phases() []phase {
 		of("labels and taints", hasStage(change.OnNode), inTurn(r.changeNode)),
 		of("kube-proxy", func(m *machine) bool { return r.awaits(r.proxy.kind, m) }, inTurn(r.restartProxy)),
 		{"add-ons", len(r.addons) > 0, r.installAddons},
+		{"CoreDNS and kube-proxy", r.writesKubeadmAddons(), r.awaitKubeadmAddons},
 	}
 }
 

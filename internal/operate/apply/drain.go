@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"muster/internal/base/problem"
+	"muster/internal/decode"
 	"muster/internal/operate/apply/kubeapi"
 )
 
@@ -16,7 +17,7 @@ const cordonMark = "muster-apply-cordoned"
 
 func (m *machine) isCordoned() bool {
 	for _, written := range m.node.Metadata.ManagedFields { // kubectl uncordon leaves the mark, and somebody may cordon later
-		if written.FieldsV1.Spec["f:unschedulable"] != nil && written.Manager != kubeapi.Manager {
+		if decode.Inside(written.FieldsV1, "f:spec", "f:unschedulable") != nil && written.Manager != kubeapi.Manager {
 			return false
 		}
 	}
@@ -176,7 +177,7 @@ func (r *run) count(ctx context.Context, of replicas) (replicas, error) {
 // awaitReplicas keeps the next drain from taking a service's last replica. It is no failure if some stay away, because
 // their controller may have been scaled down.
 func (r *run) awaitReplicas(ctx context.Context, before replicas) error {
-	err := r.await(ctx, r.Timeout, func() error {
+	return r.awaitOrWarn(ctx, r.Timeout, func() error {
 		now, err := r.count(ctx, before)
 		for w, had := range before {
 			if err == nil && now[w] < had && w.kind != "Job" {
@@ -185,7 +186,11 @@ func (r *run) awaitReplicas(ctx context.Context, before replicas) error {
 		}
 		return err
 	})
-	if err != nil && ctx.Err() == nil {
+}
+
+// awaitOrWarn fails only if the run is stopped.
+func (r *run) awaitOrWarn(ctx context.Context, limit time.Duration, check func() error) error {
+	if err := r.await(ctx, limit, check); err != nil && ctx.Err() == nil {
 		r.say("  warning: %v", err)
 	}
 	return context.Cause(ctx)

@@ -140,7 +140,7 @@ func (c *fakeCluster) apply(ctx context.Context, config Config) string {
 	config.User = NewUser()
 	config.Timeout = cmp.Or(config.Timeout, 300*time.Millisecond)
 	config.Pause = 10 * time.Millisecond
-	config.Progress = io.Discard
+	config.Progress = cmp.Or(config.Progress, io.Discard)
 	config.Show = func(*Plan) {}
 	if config.Confirm == nil {
 		config.Confirm = context.Cause

@@ -10,9 +10,7 @@ type Metadata struct {
 	OwnerReferences                       []Owner
 	ManagedFields                         []struct {
 		Manager  string
-		FieldsV1 struct {
-			Spec map[string]any `json:"f:spec"`
-		}
+		FieldsV1 Object
 	}
 }
 

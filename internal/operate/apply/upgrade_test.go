@@ -1,0 +1,49 @@
+package apply
+
+import (
+	"strings"
+	"testing"
+
+	"muster/internal/decode"
+)
+
+func TestOldContainerdIsRefused(t *testing.T) {
+	const last = "{profile: ./next-profile.yaml, kubernetes: {version: v1.37.3}}"
+	c := start(t, last)
+	c.machines["cp1"].node.Status.NodeInfo.ContainerRuntimeVersion = "containerd://2.1.4"
+	c.machines["w1"].node.Status.NodeInfo.ContainerRuntimeVersion = "containerd://1.7.28"
+	says(t, c.to(Config{}, last, "kubernetes: {version: v1.38.0}"), `(?m)^  w1 +refused: .*needs containerd 2`, "!cp1.*needs containerd")
+	says(t, c.events, "^$")
+}
+
+func TestPlanNamesEditsOfKubeadmsAddons(t *testing.T) {
+	c := start(t)
+	wrote := func(manager string, keys ...string) any {
+		fields := object{}
+		for i := range keys {
+			fields = object{"f:" + keys[len(keys)-1-i]: fields}
+		}
+		return object{"manager": manager, "fieldsV1": fields}
+	}
+	for place, managers := range map[string][]any{
+		systemApps + "/deployments/coredns":   {wrote("kubectl-edit", "spec", "template", "spec"), wrote("scaler", "spec", "replicas")},
+		systemApps + "/daemonsets/kube-proxy": {wrote("kubeadm", "spec", "template", "spec"), wrote("r", "spec", "template", "metadata")},
+		system + "/configmaps/kube-proxy":     {wrote("ansible", "data", "kubeconfig.conf"), wrote("muster-gen", "data", "config.conf")},
+	} {
+		c.objects[place] = decode.Patch(c.objects[place], object{"metadata": object{"managedFields": managers}})
+	}
+	says(t, c.to(Config{DryRun: true}, newFlag), "!was edited")
+	says(t, c.to(Config{DryRun: true}, newer), "coredns was edited by kubectl-edit", "kubeconfig.conf .* by ansible",
+		"!scaler|DaemonSet|muster-gen", succeeds)
+}
+
+func TestUpgradeNamesABrokenCoreDNS(t *testing.T) {
+	c := start(t)
+	c.on("cp2 .*control-plane", func() {
+		c.objects[system+"/pods/coredns-new"] = object{
+			"metadata": object{"namespace": "kube-system", "name": "coredns-new", "labels": object{"k8s-app": "kube-dns"}}}
+	})
+	var progress strings.Builder
+	says(t, c.to(Config{Progress: &progress}, newer), succeeds)
+	says(t, progress.String(), "warning: the pod kube-system/coredns-new is not Ready")
+}
