@@ -48,12 +48,18 @@ pull() {
   return 1
 }
 
+# attempt COMMAND...: goes on after a gap, so that one run names all. A command before || would ignore set -e.
+attempt() {
+  "$@" &
+  wait $! || gaps=1
+}
+
 run_step() {
   local i gaps=0
-  if ((${#packages[@]})); then download_packages "${packages[@]}"; fi
-  if ((${#BINARY_PATHS[@]})); then STATE=$STAGED first_boot prepare_binaries; fi
-  for i in "${!urls[@]}"; do fetch "${urls[i]}" "${url_digests[i]}" "$STAGED/${url_digests[i]}" 600; done
-  first_boot prepare_images
+  if ((${#packages[@]})); then attempt download_packages "${packages[@]}"; fi
+  if ((${#BINARY_PATHS[@]})); then STATE=$STAGED attempt first_boot prepare_binaries; fi
+  for i in "${!urls[@]}"; do attempt fetch "${urls[i]}" "${url_digests[i]}" "$STAGED/${url_digests[i]}" 600; done
+  attempt first_boot prepare_images
   if [[ $RUNTIME == containerd && ${images[*]} ]]; then note_images; fi
   for i in "${!images[@]}"; do pull "$i" || gaps=1; done
   return $gaps
