@@ -35,7 +35,7 @@ func (r *run) check(ctx context.Context) error {
 		r.plan.Warnings.add("", "with fewer than three control planes the API is away while its parts restart; pods keep running")
 	}
 	var ailments Lines
-	err := r.await(ctx, 30*r.Pause, func() (err error) { // a control plane may just have restarted
+	err := r.await(ctx, 120*r.Pause, func() (err error) { // a controller that has lost its Lease needs a minute to be Ready again
 		if ailments, err = r.ailments(ctx); err != nil || len(r.plan.Refusals) > 0 {
 			return err
 		}
