@@ -161,13 +161,27 @@ func (a *managed) upgradeByHand() {
 			a.query("drain", name, "--ignore-daemonsets", "--delete-emptydir-data")
 		}
 		a.mustSSH("alice", name, fmt.Sprintf("version=%s step='%s'\n%s", newerVersion[1:], step, commandsByHand))
+		restarted := time.Now()
 		a.await(soon, " Ready.* "+newerVersion, "get", "node", name)
-		if isPlane(name) { // a kubelet of another minor version restarts the static pods
+		if isPlane(name) {
+			a.awaitNewAPIServer(name, restarted)
 			a.awaitControlPlane()
 		}
 		a.query("uncordon", name)
 		step = "node"
 	}
+}
+
+// awaitNewAPIServer waits for a container that has started after the new kubelet. That kubelet restarts the static pods,
+// and the API shows the old ones as Ready meanwhile.
+func (a *managed) awaitNewAPIServer(name string, kubeletStart time.Time) {
+	a.t.Helper()
+	a.wait(soon, "the API server of "+name+" restarts", func() string {
+		text := a.query("-n", "kube-system", "get", "pod", "kube-apiserver-"+name, "-o",
+			"jsonpath={.status.containerStatuses[0].state.running.startedAt}")
+		started, err := time.Parse(time.RFC3339, text)
+		return unless(err == nil && started.After(kubeletStart.Add(-10*time.Second)), text) // ssh ends a little after the restart
+	})
 }
 
 func (a *managed) awaitControlPlane() {
