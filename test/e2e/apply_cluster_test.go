@@ -195,11 +195,15 @@ func (a *managed) root(name, commands string) string {
 
 // ssh runs commands as admin, with a person's key.
 func (a *managed) ssh(person, name, commands string) (string, error) {
+	return a.sshAs("admin", person, name, commands)
+}
+
+func (a *managed) sshAs(user, person, name, commands string) (string, error) {
 	ctx, cancel := context.WithTimeout(a.t.Context(), patience)
 	defer cancel()
 	out, err := exec.CommandContext(ctx, "ssh", "-F", "none", "-i", filepath.Join(a.dir, person), "-o", "BatchMode=yes",
 		"-o", "IdentityAgent=none", "-o", "StrictHostKeyChecking=no", "-o", "UserKnownHostsFile=/dev/null", "-o", "LogLevel=ERROR",
-		"admin@"+nodeAddress(name), "set -e\n"+commands).CombinedOutput()
+		user+"@"+nodeAddress(name), "set -e\n"+commands).CombinedOutput()
 	return string(out), err
 }
 
