@@ -79,6 +79,9 @@ $(eval $(call script_tool,dockerd,$(TOOLS)/dockerd,test/tools/dockerd.sh,\
 	test/tools/dockerd.sh build/apt/trixie $(TOOLS)))
 $(eval $(call script_tool,chroot-debian12,build/chroot-debian12,test/tools/chroot-debian12.sh,\
 	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-debian12.sh build/chroot-debian12))
+$(eval $(call script_tool,services,$(TOOLS)/services,test/tools/services.sh,\
+	test/tools/services.sh build/apt/services build/chroot-debian12 $(TOOLS)/services))
+$(TOOL_services): $(TOOL_chroot-debian12)
 $(eval $(call script_tool,chroot-debian13,build/chroot-debian13,test/tools/chroot-newer.sh,\
 	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-newer.sh trixie build/chroot-debian13))
 

@@ -14,8 +14,12 @@ var ApplySteps = []Step{
 	{"apply", "sysctl", "system.sysctl"},
 	{"prepare", "clock", "system.ntp, system.timezone"},
 	{"prepare", "firewall-table", "the ports of a firewall with nftables"},
+	{"apply", "firewalld", "the ports of a firewall with firewalld"},
+	{"apply", "offload", "system.offload"},
 	{"apply", "units", "units that are enabled or unmasked"},
-	{"apply", "runtime", "containerd's settings"},
+	{"apply", "crio", "another version of CRI-O"},
+	{"apply", "cri-dockerd", "its unit"},
+	{"apply", "runtime", "the container runtime's settings"},
 	{"prepare", "virtual-ip", "the peers of the VIP"},
 	{"apply", "rendezvous", "its binary and settings"},
 	{"apply", "etcd", "etcd's patch before a new minor version"},
@@ -28,6 +32,7 @@ var ApplySteps = []Step{
 	{"apply", "addons", "manifests and charts"},
 	{"apply", "health", "every job that changes the machine"},
 	{"apply", "confirm", "changes that can cut the machine off"},
+	{"apply", "kernel-arguments", "system.kernelArguments with cloud-init"},
 	{"apply", "logins", "keys, passwords and groups"},
 }
 
@@ -35,6 +40,7 @@ var ApplySteps = []Step{
 // ApplySteps call. manager is the machine's package manager, or empty.
 func ApplyScript(manager string) ([]byte, error) {
 	called := []string{"prepare/packages-" + manager, "prepare/binaries", "prepare/images", "prepare/runtime-containerd",
+		"prepare/runtime-docker", "prepare/runtime-crio", "prepare/offload", "prepare/kernel-arguments", "prepare/raspberry-pi",
 		"bootstrap/kubeconfig", "bootstrap/addons"}
 	steps := slices.DeleteFunc(slices.Clone(Steps), func(s Step) bool { return !slices.Contains(called, s.ID()) })
 	lines, err := defining(append(steps, ApplySteps...))

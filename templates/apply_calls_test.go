@@ -16,7 +16,8 @@ func TestApplyCallsOnlyWhatExists(t *testing.T) {
 	const programs = `. : apt-mark base64 basename cat cd chmod chown chpasswd cmp command continue cp ctr curl cut docker echo env exec
 exit find flock getent gpasswd grep groupadd head install journalctl kubeadm kubectl kubelet ln mapfile mkdir mv
 printf read readlink rendezvous restorecon return rm rmdir rpm runuser sed set sleep sort stat sync sysctl systemctl tac tail
-tar timeout touch tr trap useradd usermod visudo wait yum`
+tar timeout touch tr trap useradd usermod visudo wait yum
+dpkg-query ethtool firewall-cmd grubby ip`
 	apt, err := ApplyScript("apt")
 	must(t, err)
 	yum, err := ApplyScript("yum")

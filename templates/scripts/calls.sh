@@ -37,6 +37,7 @@ look() {
   answer rendezvous maybe rendezvous version
   answer cgroups maybe stat -fc %T /sys/fs/cgroup
   answer free df -m --output=avail /var/lib
+  kernel_arguments
   answer boot cat /proc/sys/kernel/random/boot_id
   if [[ -e $PODS/etcd.yaml ]]; then
     answer etcd-size maybe du -sm "$(flag_in etcd data-dir)/."
@@ -44,6 +45,8 @@ look() {
   fi
   accounts
 }
+
+kernel_arguments() { if ! in_container; then answer cmdline cat /proc/cmdline; fi; }
 
 # packaged FILE...: prints the files that also belong to a package of the system.
 packaged() {

@@ -68,6 +68,10 @@ func (r *run) compareAddons(founder *machine) {
 		case r.hasAllPlanes():
 			r.addons = append(r.addons, a)
 			r.plan.Changes.addf("", "install the add-on %s", a.name)
+			if path.Base(a.name) == "cilium" {
+				r.plan.Warnings.add("", "Cilium's agents read most values only when they start: the value rollOutCiliumPods: true "+
+					"restarts them")
+			}
 		default:
 			r.plan.NotApplied.addf("", "the add-on %s; %s", a.name, needsAllPlanes)
 		}
@@ -90,8 +94,15 @@ func (r *run) installAddons(ctx context.Context) error {
 	for _, a := range r.addons {
 		j.add(a.variable, a.item)
 	}
+	before, err := kubeapi.List[daemonSet](ctx, r.api, daemonSets)
+	if err != nil {
+		return err
+	}
 	if err := r.runJob(ctx, j); err != nil {
 		return fmt.Errorf("%s: %w", m.name, err)
+	}
+	if err := r.awaitRollouts(ctx, before); err != nil {
+		return err
 	}
 	maps.Copy(r.record.Addons, namesByDigest(r.addons))
 	return r.saveCluster(ctx)

@@ -393,6 +393,7 @@ func TestFilesAreThoseOfAFirstBoot(t *testing.T) {
 		"kubernetes: {audit: Request, podSecurity: baseline}", "kubernetes: {kubelet: {maxPods: NUMBER}}", "packages: {extra: [tree]}",
 		"kubernetes: {kubelet: {config: {containerLogMaxFiles: NUMBER}}}", "worker: {labels: {a: bNUMBER, node-role.kubernetes.io/db: ''}}",
 		`files: [{path: /etc/NUMBER, contents: "it's $X"}, {path: /etc/b, mode: "0600", owner: admin, contents: xNUMBER}]`,
+		"system: {kernelArguments: [hugepages=NUMBER]}", "system: {offload: [{interfaces: [ethNUMBER], features: {tso: false}}]}",
 		"registries: {docker.io: {mirrors: ['https://mNUMBER.example.com']}}", "manifests: [./addon.yaml]",
 		`units: [{name: a.service, contents: "[Service]\nExecStart=/bin/sleep NUMBER\n"}]`,
 		"users: [{name: admin, sudo: ALL=(ALL) ALL, sshAuthorizedKeys: [" + carol + "NUMBER]}]"}

@@ -17,7 +17,7 @@ const baselineMark = "muster-apply-baseline"
 // baseline is what worked on a machine before its change.
 type baseline struct {
 	Daemons []string `json:"daemonSets"`
-	// PodNetwork is true if a pod with an IP address of its own has started. That is tried only before containerd restarts.
+	// PodNetwork is true if a pod with an IP address of its own has started. That is tried only before the runtime restarts.
 	PodNetwork bool `json:"podNetwork"`
 	// Servers are the API's addresses that gen has reached.
 	Servers []string `json:"servers"`
@@ -40,7 +40,7 @@ func (r *run) takeBaseline(ctx context.Context, m *machine) error {
 	if m.isPlane {
 		m.before.Servers = r.api.Reachable(ctx)
 	}
-	if m.Needs(change.Runtime) && !m.before.PodNetwork {
+	if m.restartsRuntime() && !m.before.PodNetwork {
 		m.before.PodNetwork = r.inNewPod(ctx, m, true, ":") == nil
 	}
 	text, err := json.Marshal(m.before)

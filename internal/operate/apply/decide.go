@@ -24,6 +24,8 @@ type work struct {
 	newKubeadm, newKubelet bool
 	kubeletConfig          bool
 	drains, reboots        bool
+	// crioPackages are set if the machine gets another CRI-O.
+	crioPackages []string
 }
 
 var components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
@@ -41,7 +43,10 @@ func hasStage(stage change.Stage) func(*machine) bool {
 	return func(m *machine) bool { return len(m.At(stage)) > 0 }
 }
 
-func (m *machine) hasJob() bool    { return m.kubeletConfig || hasStage(change.OnMachine)(m) }
+func (m *machine) hasJob() bool {
+	return m.kubeletConfig || m.crioPackages != nil || hasStage(change.OnMachine)(m)
+}
+
 func (m *machine) isVisited() bool { return m.hasJob() || m.reboots || m.isUnfinished() }
 
 // decide finds a machine's work, and writes it into the plan.
@@ -55,7 +60,11 @@ func (r *run) decide(m *machine) {
 	m.newKubeadm = (m.runsKubeadm || m.kubeletConfig) && m.lacks("kubeadm", r.version)
 	awaited := strings.Join(m.AwaitsReboot(), ", ")
 	m.reboots = r.Reboot && awaited != ""
-	if (m.kubelet.Minor != r.version.Minor || m.reboots) && !r.NoDrain {
+	if !m.reboots { // with a wrong argument all machines would fail later, each at its next boot
+		m.Postpone(change.Arguments)
+	}
+	r.decideCRIO(m)
+	if (m.kubelet.Minor != r.version.Minor || m.reboots || m.endsContainers()) && !r.NoDrain {
 		m.drains = r.hasStandIn(m)
 		if !m.drains {
 			r.plan.Warnings.add(m.name, "it is not drained, because no other machine would take its pods; their containers may restart")
@@ -67,6 +76,7 @@ func (r *run) decide(m *machine) {
 		}
 	}
 	note(m.drains, "drain")
+	note(m.crioPackages != nil, "install "+strings.Join(m.crioPackages, ", ")+"; CRI-O restarts")
 	note(m.newKubelet, "kubelet "+r.version.String())
 	note(!m.newKubelet && r.awaits(r.kubelet.kind, m), "the kubelet restarts with the cluster's new configuration")
 	r.plan.Changes.add(m.name, m.Lines()...)
@@ -77,10 +87,7 @@ func (r *run) decide(m *machine) {
 	if awaited != "" && !m.reboots {
 		r.plan.NotApplied.addf(m.name, "%s, until the machine restarts: add -reboot", awaited)
 	}
-	if runtime := m.node.Status.NodeInfo.ContainerRuntimeVersion; strings.HasPrefix(runtime, "cri-o://") &&
-		!strings.HasPrefix(runtime, "cri-o://"+r.version.MinorNumber()+".") {
-		r.plan.NotApplied.addf(m.name, "CRI-O %s: drain the machine, and install it as docs/upgrade.md says", r.version.MinorNumber())
-	}
+	r.checkRuntimeRestart(m)
 }
 
 func (r *run) decideControlPlane(m *machine) {

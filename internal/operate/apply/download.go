@@ -27,7 +27,7 @@ func (r *run) downloadJob(m *machine) *job {
 	j := r.newJob(m, "apply/files", "apply/download")
 	j.add("lends", "true")
 	j.takeSources()
-	j.add("packages", m.Added("PACKAGES_EXTRA")...)
+	j.add("packages", append(m.addedPackages(), m.crioPackages...)...)
 	if m.newKubeadm || m.newKubelet {
 		j.add("packages", m.Conf.List("PACKAGES_KUBERNETES")...)
 		names := []string{"BINARY_PATHS", "BINARY_EXTRACT", "BINARY_URLS", "BINARY_DIGESTS"}

@@ -204,7 +204,7 @@ func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
 		if c.noPodNetwork && decode.Inside(body, "spec", "hostNetwork") == false {
 			c.objects[place] = object{"status": object{"phase": "Pending"}}
 		}
-	case name == "pods" || place == bindings:
+	case name == "pods" || name == "daemonsets" || place == bindings:
 		return 200, object{"items": c.collection(request)}
 	case c.objects[place] == nil:
 		return 404, nil
@@ -297,7 +297,7 @@ func (c *fakeCluster) exec(connection *websocket.Conn) {
 
 func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.Seen {
 	switch function {
-	case "look":
+	case "look", "kernel_arguments":
 		return m.look()
 	case "plane_health":
 		members, _ := json.Marshal(object{"members": c.members})

@@ -45,6 +45,11 @@ func (r *run) runMachineJob(ctx context.Context, m *machine) error {
 	if !m.hasJob() {
 		return nil
 	}
+	if m.isPlane && m.endsContainers() { // the drain may have taken minutes
+		if err := r.awaitControlPlane(ctx); err != nil {
+			return err
+		}
+	}
 	j := r.machineJob(m)
 	if !m.kubeletConfig {
 		return r.runJob(ctx, j)
@@ -62,11 +67,12 @@ func (r *run) machineJob(m *machine) *job {
 	j.dropStaleKeys()
 	conf := m.NewConf()
 	j.write(plan.ConfFile, plan.Digest(node.File{Contents: conf})+":600:root:root", j.carry(conf))
-	j.add("packages", m.Added("PACKAGES_EXTRA")...)
+	j.add("packages", m.addedPackages()...)
 	j.add("kubeconfig_users", m.Added("KUBECONFIG_USERS")...)
-	if m.Needs(change.Clock) {
-		j.add("also_kept", "/etc/localtime", "/etc/timezone")
-	}
+	j.addClock()
+	j.addFirewalld()
+	j.addArguments()
+	j.addRuntime()
 	if awaited := m.AwaitsReboot(); len(awaited) > 0 {
 		j.record["reboot"] = m.Seen.Word("boot") + "\n" + strings.Join(awaited, "\n")
 	}
@@ -180,8 +186,11 @@ func (r *run) reboot(ctx context.Context, m *machine) error {
 	if err != nil {
 		return err
 	}
-	_, err = r.call(ctx, m, r.Timeout, ":", nil) // until pods start, their status is that of the last boot
-	return err
+	seen, err := r.call(ctx, m, r.Timeout, "kernel_arguments", nil) // until pods start, their status is that of the last boot
+	if err != nil || !m.Needs(change.Arguments) {
+		return err
+	}
+	return m.LacksArguments(seen)
 }
 
 // changeNode sets labels and taints, which the kubelet does only when it makes its Node.

@@ -10,4 +10,5 @@ run_step() {
   set_sysctl
 }
 
-undo_step() { if [[ -s $JOB/sysctl.before ]]; then sysctl -q -p "$JOB/sysctl.before" || in_container; fi; }
+# sysctl -p would refuse an empty value, such as that of ip_local_reserved_ports.
+undo_step() { if [[ -s $JOB/sysctl.before ]]; then SYSCTL_FILE=$JOB/sysctl.before set_sysctl; fi; }

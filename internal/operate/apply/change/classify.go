@@ -13,6 +13,9 @@ import (
 
 // effectOf returns what a difference in a part needs. Paths that the profile or the spec chooses come before the table.
 func (m *Machine) effectOf(key string) *Effect {
+	if e := m.effectOnRuntime(key); e != nil {
+		return e
+	}
 	listed := unknown
 	if i := slices.IndexFunc(Effects, func(e *Effect) bool { return e.matches(key) }); i >= 0 {
 		listed = Effects[i]
@@ -37,18 +40,11 @@ func (m *Machine) effectOf(key string) *Effect {
 }
 
 func (m *Machine) effectOfChosenPath(key string) *Effect {
-	switch runtime := m.Plan.Runtime; {
+	switch {
 	case key == "var:NO_PROXY" && m.bypassesTheSame():
 		return own
 	case key == m.program:
 		return program
-	case key == runtime.Config || key == "/etc/muster/proxy.env" || strings.HasPrefix(key, units+runtime.Service):
-		if runtime.Name != "containerd" {
-			return otherRuntime
-		}
-		return Runtime
-	case key == "/var/lib/kubelet/config.json" && runtime.Name == "docker":
-		return otherRuntime
 	case key == m.Plan.Profile.Paths.KubeletEnvironment.V:
 		return Kubelet
 	case key == m.Conf.Text("TIME_CONFIG") || key == m.Has.Text("TIME_CONFIG"),

@@ -45,6 +45,8 @@ type Effect struct {
 	Ours bool
 	// Lent is true for files that the downloads need.
 	Lent bool
+	// optional is true if -keep takes its name although it can be applied.
+	optional bool
 	// parts are patterns of the keys in a record. A * matches any text.
 	parts string
 	// anchor is a file that switches the feature on. Only a feature that is on and stays on is changed.
@@ -76,8 +78,23 @@ var (
 		parts: "var:TIMEZONE var:TIME_CONFIG var:TIME_SERVICE /etc/muster/time/*"}
 	Sources = &Effect{Name: "package sources", Fields: "`packages.repositories`", Does: "written, and their keys fetched", Ours: true,
 		Lent: true, Steps: []string{"apply/packages"}, parts: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_*"}
-	Runtime = &Effect{Name: "containerd", Fields: "logins of `registries`, `containerd`",
+	Runtime = &Effect{Name: "containerd", Fields: "`containerd`; logins of `registries` with containerd",
 		Does: "containerd restarts, and containers keep running", Steps: []string{"apply/runtime", confirm}}
+	crio = &Effect{Name: "crio", Fields: "`crio`; mirrors of `registries` with CRI-O", Does: "CRI-O restarts, and containers keep running",
+		Steps: Runtime.Steps}
+	CRIOPackage = &Effect{Name: "cri-o", Fields: "CRI-O's package, which follows the minor version of Kubernetes",
+		Does: "installed after a drain, and all containers may restart", optional: true}
+	Docker = &Effect{Name: "docker", Fields: "`docker`; mirrors of `registries` and `system.proxy` with Docker",
+		Does: "after a drain, Docker restarts with all containers", Steps: Runtime.Steps}
+	dockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts", Lent: true,
+		Steps: []string{"apply/kubelet", confirm}}
+	criDockerd = &Effect{Name: "cri-dockerd", Does: "it restarts", Steps: []string{"apply/cri-dockerd", confirm}}
+	firewalld  = &Effect{Name: "firewall", Fields: "`firewallPorts`, `firewallTrusted` with firewalld", optional: true,
+		Does: "opened or closed without a reload; other rules stay", Steps: []string{"apply/firewalld", confirm},
+		parts: "var:FIREWALL_*"}
+	Arguments = &Effect{Name: "kernelArguments", Fields: "`system.kernelArguments` with cloud-init", optional: true,
+		Does: "only with `-reboot`: the boot loader gets them after a drain", Steps: []string{"apply/kernel-arguments"},
+		parts: "var:KERNEL_ARGUMENTS var:BOOT_LOADER /etc/default/grub.d/zz-muster.cfg"}
 	Kubelet = &Effect{Name: "kubelet", Fields: "`kubelet.maxPods`, `kubelet.extraArgs`, the kubelet's unit", Does: "the kubelet restarts",
 		Steps: []string{"apply/kubelet-flags", "apply/kubelet", confirm}, parts: "flag:* " + units + "kubelet.service*"}
 	KubeletConfig = &Effect{Name: "kubelet.config", Fields: "`kubelet.config`, `patches.KubeletConfiguration`",
@@ -87,7 +104,7 @@ var (
 		Fields: "`extraArgs` and their files, `certSANs`, `audit`, `podSecurity`, `featureGates`, `imageRepository`, kubeadm's patches",
 		Does:   "after a backup, the components that change restart"}
 	Proxy = &Effect{Name: "system.proxy", Fields: "`system.proxy`",
-		Does:  "containerd restarts, and kubeadm writes the control plane and kube-proxy anew",
+		Does:  "the runtime restarts, and kubeadm rewrites the manifests of the control plane and kube-proxy",
 		parts: "var:HTTP_PROXY var:HTTPS_PROXY var:NO_PROXY"}
 	program = &Effect{Name: "rendezvous binary", Stage: OnRendezvous, Ours: true, Steps: []string{"apply/rendezvous"}, anchor: settingsFile}
 	own     = &Effect{Name: "Muster's files", Fields: "a newer `gen`", Does: "Muster's scripts and units are replaced", Ours: true,
@@ -102,9 +119,9 @@ var (
 			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
 			"var:OS_RELEASES var:NICS var:HARDENING_SCRIPT"}
 	otherRuntime = &Effect{Name: "runtime", Class: Left,
-		Fields: "`docker`, `crio` and their `registries`; the runtime's packages and storage",
+		Fields: "the packages of containerd and Docker; where a runtime stores containers",
 		Does:   "drain the machine and change it by hand, or replace it",
-		parts:  "/etc/docker/* /etc/crio/* /etc/containers/* */10-muster-logins.conf var:PACKAGES_RUNTIME"}
+		parts:  "var:PACKAGES_RUNTIME"}
 	keys = &Effect{Name: "keys", Class: Left, Fields: "`files` with the cluster's CAs, or with keys of encryption at rest",
 		Does: "rotate them by hand, as Kubernetes' manual says"}
 	unknown = &Effect{Name: "unknown", Class: Left, Does: "gen apply does not know what this needs: " + replaceIt}
@@ -125,28 +142,30 @@ var Effects = []*Effect{
 		Fields: "`profile`, `role`, `address`, `architecture`, `selinux`, `criSocket`",
 		parts: "profile architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
 			"*-muster-selinux+merge.yaml"},
-	{Name: "network", Class: Left, Fields: "`network`, `system.offload`, `files` that configure NICs", Does: replaceIt,
-		parts: "network var:NIC_NAMES var:NETWORK_SETTINGS var:OFFLOAD /etc/systemd/network* /etc/NetworkManager/* /etc/netplan/* " +
-			"/etc/network/* /etc/sysconfig/network-scripts/* */10-muster-network.conf */90-muster-offload.rules"},
+	{Name: "network", Class: Left, Fields: "`network`, `files` that configure NICs", Does: replaceIt,
+		parts: "network var:NIC_NAMES var:NETWORK_SETTINGS /etc/systemd/network* /etc/NetworkManager/* /etc/netplan/* " +
+			"/etc/network/* /etc/sysconfig/network-scripts/* */10-muster-network.conf"},
 	{Name: "disks", Class: Left, Fields: "`system.mounts`, `system.swap`, mount units", Does: replaceIt,
 		parts: "swap var:MOUNTS* */20-muster-mounts.conf /etc/fstab /etc/crypttab *.mount *.automount *.swap *.mount.d/*"},
 	{Name: "commands", Class: Left, Fields: "`commands`, groups and URLs in `packages.extra`", Does: "run them by hand, or " + replaceIt,
 		parts: "commands packageGroups"},
-	{Name: "kernelArguments", Class: Left, Fields: "`system.kernelArguments`", Does: replaceIt,
-		parts: "kernelArguments var:KERNEL_ARGUMENTS var:BOOT_LOADER /etc/default/grub.d/zz-muster.cfg"},
-	{Name: "image", Class: Left, Fields: "a mirror of the system on or off; other binaries of a profile", Does: replaceIt,
+	{Name: "kernelArguments", Class: Left, Fields: "`system.kernelArguments` with Ignition", Does: replaceIt, parts: "kernelArguments"},
+	{Name: "image", Class: Left, Fields: "adding or removing a mirror of the system; other binaries of a profile", Does: replaceIt,
 		parts: "var:SOURCES_OFF binaries"},
-	{Name: "registration", Class: Left, Fields: "kubelet flags for its identity, its folders and the CPU and memory managers",
+	{Name: "registration", Class: Left, Fields: "kubelet flags for its identity, cloud provider, folders, and CPU and memory managers",
 		Does: replaceIt,
 		parts: "flag:root-dir flag:cert-dir flag:hostname-override flag:provider-id flag:cloud-provider flag:cpu-manager-policy " +
 			"flag:memory-manager-policy flag:register-with-taints"},
 	keys, otherRuntime, own,
-	{Name: "firewall", Class: Left, Fields: "`system.firewall` on or off; ports with firewalld", Does: "change it by hand, or " + replaceIt,
-		parts: "firewall var:FIREWALL_*"},
+	{Name: "firewall", Class: Left, Fields: "`system.firewall` on or off; with firewalld, `firewallFrom` on or off",
+		Does: "change it by hand, or " + replaceIt, parts: "firewall"},
 	Users, Files, Units, Sysctl,
 	{Name: "modules", Fields: "`system.modules`", Does: "loaded at once; a removed one waits for `-reboot`",
 		Steps: []string{"prepare/modules", confirm}, parts: "var:MODULES /etc/modules-load.d/kubernetes.conf"},
-	Clock,
+	Arguments, Clock,
+	{Name: "offload", Fields: "`system.offload`", Does: "set at once; a removed feature waits for `-reboot`", optional: true,
+		Steps: []string{"apply/offload", confirm}, parts: "var:OFFLOAD */90-muster-offload.rules"},
+	firewalld,
 	{Name: "firewall", Fields: "`firewallPorts`, `firewallTrusted`, `firewallFrom` with nftables", Does: "the table is loaded again",
 		Steps: []string{"prepare/firewall-table", confirm}, anchor: "/etc/muster/firewall.nft",
 		parts: "/etc/muster/firewall.nft *muster-firewall.*"},
@@ -157,19 +176,20 @@ var Effects = []*Effect{
 		Steps: []string{"apply/packages", confirm},
 		parts: "var:PACKAGES_EXTRA"},
 	{Name: "images", Fields: "`images.preload`", Does: "new archives are loaded", parts: "var:IMAGE_SHA256"},
-	{Name: "registries", Fields: "mirrors and CAs of `registries`", Does: "containerd reads them at its next pull", Lent: true,
-		parts: "/etc/containerd/certs.d/*"},
+	{Name: "registries", Fields: "CAs of `registries`, their mirrors with containerd, and their logins with CRI-O",
+		Does: "the runtime reads them at its next pull", Lent: true,
+		parts: "/etc/containerd/certs.d/* /etc/docker/certs.d/* /etc/containers/certs.d/* /etc/crio/registry-logins.json"},
 	{Name: "timers", Fields: "`backup`, `renewCertificates`", Does: "their timers start or stop", Ours: true,
 		Steps: []string{"apply/units-off", "apply/units"},
 		parts: "/etc/muster/rendezvous/backup.json *muster-backup.* *muster-renew-certificates.*"},
 	{Name: "rendezvous", Fields: "control planes that are added or removed; a newer `gen`", Does: "the rendezvous restarts", Ours: true,
 		Steps: []string{"apply/rendezvous"}, anchor: units + "muster-rendezvous.service",
 		parts: settingsFile + " /etc/muster/rendezvous/addresses.json " + units + "muster-rendezvous.service"},
-	{Name: "Node", Fields: "`labels`, `taints`", Does: "set on the Node; those of other origin stay", Stage: OnNode,
+	{Name: "Node", Fields: "`labels`, `taints`", Does: "set on the Node; those that the spec did not set stay", Stage: OnNode,
 		parts: "label:* taint:*"},
 	{Name: "labels", Steps: []string{"apply/kubelet-flags"}, parts: "flag:node-labels"},
 	{Name: "shutdown", parts: "/etc/systemd/logind.conf.d/zz-muster.conf"},
-	Runtime, Proxy, Kubelet, KubeletConfig, ControlPlane,
+	Runtime, crio, CRIOPackage, Docker, dockerLogins, Proxy, Kubelet, KubeletConfig, ControlPlane,
 	{Fields: "`proxy.config`, `proxy.scheduler`", Does: "kube-proxy restarts on one node at a time"},
 	{Fields: "`manifests`, `charts`, the CNI plugin's version and values", Does: "new and changed ones are installed; none is deleted"},
 	{Fields: "`kubernetes.version`", Does: "an [upgrade](upgrade.md), with drains for a minor version"},

@@ -1,11 +1,8 @@
 package change
 
 import (
-	"fmt"
 	"slices"
 	"strings"
-
-	"github.com/pelletier/go-toml/v2"
 
 	"muster/internal/plan"
 )
@@ -26,27 +23,7 @@ func (m *Machine) HoldBack(needs []plan.Need) (notApplied []string) {
 	return notApplied
 }
 
-// movesStorage reports whether containerd would not find the containers that run with its planned configuration. The
-// kubelet would then start each of them a second time.
-func (m *Machine) movesStorage() bool {
-	var has, gets map[string]any
-	file := m.Plan.Runtime.Config
-	_ = toml.Unmarshal([]byte(m.Seen[file]), &has) // containerd does not run with a file that cannot be read
-	_ = toml.Unmarshal(m.Files[file].Contents, &gets)
-	return storageIn(has) != storageIn(gets)
-}
-
-func storageIn(config map[string]any) (text string) {
-	defaults := map[string]string{"root": "/var/lib/containerd", "state": "/run/containerd", "snapshotter": "overlayfs"}
-	for _, key := range keysOf(config) {
-		switch value := config[key].(type) {
-		case map[string]any:
-			text += storageIn(value)
-		case string:
-			if usual, counts := defaults[key]; counts && value != "" && value != usual {
-				text += fmt.Sprintln(key, value)
-			}
-		}
-	}
-	return text
+// Postpone leaves the differences of an effect to a later run.
+func (m *Machine) Postpone(e *Effect) {
+	m.Differences = slices.DeleteFunc(m.Differences, func(d Difference) bool { return d.Effect == e })
 }

@@ -68,7 +68,7 @@ func Compare(w *Wanted, seen Seen, architecture string, choices Choices) (_ *Mac
 	var left []Difference
 	for _, d := range m.differences() {
 		switch {
-		case d.Class == Applied:
+		case d.Class == Applied && !(d.optional && choices.keeps(d.Name)):
 			m.settle(d)
 		case choices.keeps(d.Name):
 			m.keep(d)
@@ -107,15 +107,19 @@ func (m *Machine) differences() (all []Difference) {
 func (m *Machine) obstacle(d Difference) string {
 	removed := func(key string) bool { return m.Base[key] != "" && m.Parts[key] == "" }
 	switch {
-	case d.anchor != "" && (m.OnDisk[d.anchor] == "" || m.Parts[d.anchor] == ""):
+	case d.anchor != "" && (m.OnDisk[d.anchor] == "" || m.Parts[d.anchor] == ""),
+		d.Effect == firewalld && (m.Base["var:FIREWALL_PORTS"] == "" || m.Parts["var:FIREWALL_PORTS"] == ""):
 		return "it is switched on or off only at a first boot: " + replaceIt
-	case d.Effect == Runtime && d.Key == m.Plan.Runtime.Config && m.movesStorage():
-		return "it has another root, state or snapshotter than the machine: write the machine's into containerd.config, or " + replaceIt
+	case restartsRuntime(d) && m.movesStorage(d.Key):
+		return "it has another root, state or storage driver than the machine: write the machine's into " + m.Plan.Runtime.Field +
+			", or " + replaceIt
+	case d.Key == "var:PACKAGES_EXTRA" && m.bringsOtherRuntime(d):
+		return "one of them replaces the runtime: " + otherRuntime.Does
 	case d.Effect == Clock && (removed("var:TIMEZONE") || removed("var:TIME_CONFIG")):
 		return "the system's own settings are gone: write the ones that you want, or " + replaceIt
 	case d.Effect == Clock && m.Base["var:TIME_SERVICE"] != m.Parts["var:TIME_SERVICE"]:
 		return "another time service is set up only at a first boot: " + replaceIt
-	case m.Plan.Target.Packages.Preinstalled.V && (d.Key == "var:PACKAGES_EXTRA" || d.Effect == Sources):
+	case m.Plan.Target.Packages.Preinstalled.V && (d.Key == "var:PACKAGES_EXTRA" || d.Effect == Sources || d.Effect == CRIOPackage):
 		return "with packages.preinstalled they come with the image: " + replaceIt
 	}
 	return ""
@@ -176,6 +180,9 @@ func (m *Machine) conflict(d Difference) (place, why string) {
 		}
 		return "", ""
 	}
+	if config := m.editedTimeConfig(d); config != "" {
+		return config, "is copied to " + config + ", which " + edited
+	}
 	switch has := Describe(m.OnDisk[d.Key]).Digest; {
 	case has == Describe(d.Is).Digest, m.Adopted && (d.Ours || m.onlyGainsLines(d)), d.Effect == own && d.Was == "":
 	case d.Is == "" && m.Seen.Lists("packaged", d.Key):
@@ -188,6 +195,15 @@ func (m *Machine) conflict(d Difference) (place, why string) {
 		why = edited
 	}
 	return d.Key, why
+}
+
+// editedTimeConfig returns the file of the image's own time service, if it was a copy of a part and is none any more.
+func (m *Machine) editedTimeConfig(d Difference) string {
+	config, was := m.TimeConfigs()[d.Key], Describe(d.Was).Digest
+	if was == "" || !strings.HasPrefix(m.Seen[TimeServersFile], was) || Describe(m.OnDisk[config]).Digest == was {
+		return ""
+	}
+	return config
 }
 
 // onlyGainsLines reports whether a plain list of settings keeps all that it has, as when a newer gen adds a default.
@@ -274,6 +290,14 @@ func (m *Machine) Added(name string) []string {
 		return nil
 	}
 	return Without(m.Conf.List(name), Items(m.Base["var:"+name]))
+}
+
+// Removed returns the items that an array of node.conf loses.
+func (m *Machine) Removed(name string) []string {
+	if !m.Changes("var:" + name) {
+		return nil
+	}
+	return Without(Items(m.Base["var:"+name]), m.Conf.List(name))
 }
 
 func keysOf[M ~map[string]V, V any](all ...M) (keys []string) {

@@ -24,6 +24,8 @@ const (
 	flagsFile     = "/var/lib/kubelet/kubeadm-flags.env"
 	APIServerFile = "/etc/kubernetes/manifests/kube-apiserver.yaml"
 	KubeletFile   = "/var/lib/kubelet/config.yaml"
+	// TimeServersFile has the digest of the text that the image's own time service has got.
+	TimeServersFile = "/var/lib/muster/time.servers"
 )
 
 // Wanted is the plan of a node or a pool.
@@ -92,8 +94,8 @@ func (w *Wanted) addProgram(in plan.Input) error {
 // Questions returns what the call look has to read for this plan: the digests of paths, the texts of others, and units.
 func (w *Wanted) Questions() (paths, texts, unitNames []string) {
 	texts = []string{RecordFile, founderFile, doneFile, templates.SetUp, flagsFile, KubeletFile, plan.ConfFile, plan.InitFile, joinFile,
-		w.Plan.Runtime.Config, APIServerFile}
-	paths = []string{plan.ConfFile}
+		w.Plan.Runtime.Config, APIServerFile, TimeServersFile}
+	paths = append(slices.Sorted(maps.Values(w.TimeConfigs())), plan.ConfFile)
 	for _, e := range Effects {
 		if e.anchor != "" {
 			paths = append(paths, e.anchor)
@@ -111,6 +113,17 @@ func (w *Wanted) Questions() (paths, texts, unitNames []string) {
 		}
 	}
 	return paths, texts, unitNames
+}
+
+// TimeConfigs returns the files of the time services that an image may have, by the planned files with their texts.
+func (w *Wanted) TimeConfigs() map[string]string {
+	configs := map[string]string{}
+	for _, other := range w.Conf.List("TIME_OTHERS") {
+		if words := strings.Fields(other); len(words) == 4 {
+			configs[words[3]] = words[2]
+		}
+	}
+	return configs
 }
 
 // Seen has the answers of the call look, by their names. The name of a file's text is its path.

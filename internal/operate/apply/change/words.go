@@ -53,13 +53,16 @@ func (m *Machine) summary(group []Difference) string {
 	var titles []string
 	for _, d := range group {
 		switch title := m.Title(d); {
-		case title == d.Name:
+		case title == d.Name, d.Key == "var:BOOT_LOADER":
 		case d.Effect == own && !path.IsAbs(d.Key):
 			titles = append(titles, "node.conf")
 		case d.Effect == own:
 			titles = append(titles, path.Base(d.Key))
 		case d.Key == "var:PACKAGES_EXTRA":
 			titles = append(titles, Without(Items(d.Is), Items(d.Was))...)
+		case d.Effect == firewalld, d.Effect == CRIOPackage,
+			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:MODULES":
+			titles = append(titles, itemTitles(d)...)
 		case d.Is == "":
 			titles = append(titles, "remove "+title)
 		case d.Was == "":
@@ -71,11 +74,22 @@ func (m *Machine) summary(group []Difference) string {
 	return strings.TrimSuffix(group[0].Name+": "+strings.Join(slices.Compact(titles), ", "), ": ")
 }
 
+// itemTitles names what an array of node.conf gains and loses.
+func itemTitles(d Difference) (titles []string) {
+	for _, item := range Without(Items(d.Is), Items(d.Was)) {
+		titles = append(titles, "add "+item)
+	}
+	for _, item := range Without(Items(d.Was), Items(d.Is)) {
+		titles = append(titles, "remove "+item)
+	}
+	return titles
+}
+
 // Lines describes what the machine gets.
 func (m *Machine) Lines() (lines []string) {
 	for _, group := range grouped(m.Differences) {
 		line := m.summary(group)
-		if does := group[0].Does; strings.HasSuffix(does, "restarts") && group[0].Effect != Files || group[0].Effect == Runtime {
+		if does := group[0].Does; strings.HasSuffix(does, "restarts") && group[0].Effect != Files || restartsRuntime(group[0]) {
 			line += "; " + does
 		}
 		lines = append(lines, line)
@@ -112,6 +126,9 @@ func (m *Machine) warn() {
 			}
 		}
 	}
+	if err := m.LacksArguments(m.Seen); err != nil && len(m.AwaitsReboot()) == 0 {
+		warn("%v", err)
+	}
 	for _, key := range keysOf(m.Files) {
 		if m.Base[key] == m.Parts[key] && Describe(m.OnDisk[key]).Digest != Describe(m.Parts[key]).Digest &&
 			m.effectOf(key).Class == Applied {
@@ -135,6 +152,12 @@ func (m *Machine) AwaitsReboot() (what []string) {
 			for _, module := range Without(Items(d.Was), Items(d.Is)) {
 				what = append(what, "the removal of the module "+module)
 			}
+		case d.Key == "var:OFFLOAD":
+			for _, feature := range Without(featuresIn(d.Was), featuresIn(d.Is)) {
+				what = append(what, "the removal of "+feature)
+			}
+		case d.Effect == Arguments:
+			what = append(what, "the change of kernelArguments")
 		case d.Effect == Units && path.IsAbs(d.Key):
 			unit, _, _ := strings.Cut(strings.TrimPrefix(d.Key, units), ".d/")
 			if comesOrGoes := (m.Base[units+unit] == "") != (m.Parts[units+unit] == ""); !comesOrGoes {
@@ -144,6 +167,28 @@ func (m *Machine) AwaitsReboot() (what []string) {
 	}
 	slices.Sort(what)
 	return slices.Compact(what)
+}
+
+// featuresIn reads OFFLOAD, whose items are an interface, and pairs of a feature and its state.
+func featuresIn(assigned string) (features []string) {
+	for _, call := range Items(assigned) {
+		words := strings.Fields(call)
+		for i := 1; i < len(words); i += 2 {
+			features = append(features, words[i]+" of "+words[0])
+		}
+	}
+	return features
+}
+
+// LacksArguments returns an error unless the kernel runs with the arguments that the machine was given last. A
+// container does not answer, because its kernel is the host's.
+func (m *Machine) LacksArguments(seen Seen) error {
+	line, answered := seen["cmdline"]
+	if missing := Without(Items(m.Base["var:KERNEL_ARGUMENTS"]), strings.Fields(line)); answered && len(missing) > 0 {
+		return fmt.Errorf("the kernel runs without %s: what %s writes has to reach the boot loader", strings.Join(missing, " "),
+			m.Plan.Profile.BootLoader.V)
+	}
+	return nil
 }
 
 func settingsIn(text string) (keys []string) {

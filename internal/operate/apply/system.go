@@ -1,0 +1,65 @@
+package apply
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/operate/apply/change"
+)
+
+// addClock names the files that the first boot's step writes, so that an undo has them.
+func (j *job) addClock() {
+	if !j.Needs(change.Clock) {
+		return
+	}
+	j.add("also_kept", "/etc/localtime", "/etc/timezone", change.TimeServersFile)
+	for _, config := range j.TimeConfigs() {
+		j.add("also_kept", config, config+".muster-off")
+	}
+}
+
+func (j *job) addArguments() {
+	j.add("BOOT_LOADER", j.Plan.Profile.BootLoader.V)
+	j.add("arguments_added", j.Added("KERNEL_ARGUMENTS")...)
+	j.add("arguments_dropped", j.Removed("KERNEL_ARGUMENTS")...)
+}
+
+// addFirewalld names rules as the options of firewall-cmd do.
+func (j *job) addFirewalld() {
+	for _, kind := range []struct{ variable, option string }{
+		{"FIREWALL_PORTS", "port="}, {"FIREWALL_PROTOCOLS", "protocol="}, {"FIREWALL_SOURCES", "source="}, {"FIREWALL_RULES", "rich-rule="},
+	} {
+		for _, item := range j.Added(kind.variable) {
+			j.add("rules_opened", kind.option+item)
+		}
+		for _, item := range j.Removed(kind.variable) {
+			j.add("rules_closed", kind.option+item)
+		}
+	}
+	for _, port := range j.Conf.List("FIREWALL_PORTS") {
+		if slices.ContainsFunc(j.Removed("FIREWALL_PORTS"), parsePorts(port).overlaps) {
+			j.add("rules_overlapped", "port="+port)
+		}
+	}
+}
+
+type portRange struct {
+	first, last int
+	protocol    string
+}
+
+// parsePorts reads FIRST[-LAST]/PROTOCOL, which the spec's rules have checked.
+func parsePorts(text string) (p portRange) {
+	text, p.protocol, _ = strings.Cut(text, "/")
+	first, last, _ := strings.Cut(text, "-")
+	p.first, _ = strconv.Atoi(first)
+	p.last, _ = strconv.Atoi(cmp.Or(last, first))
+	return p
+}
+
+func (p portRange) overlaps(text string) bool {
+	other := parsePorts(text)
+	return p.protocol == other.protocol && p.first <= other.last && other.first <= p.last
+}
