@@ -9,6 +9,7 @@ var ApplySteps = []Step{
 	{"apply", "units-off", "units that are removed, disabled or masked"},
 	{"apply", "files", "every job"},
 	{"apply", "download", "packages, binaries, files and images that later jobs need"},
+	{"apply", "kernel-arguments", "system.kernelArguments with cloud-init"}, // before a package can run update-grub
 	{"apply", "packages", "added packages.extra"},
 	{"prepare", "modules", "system.modules"},
 	{"apply", "sysctl", "system.sysctl"},
@@ -32,7 +33,6 @@ var ApplySteps = []Step{
 	{"apply", "addons", "manifests and charts"},
 	{"apply", "health", "every job that changes the machine"},
 	{"apply", "confirm", "changes that can cut the machine off"},
-	{"apply", "kernel-arguments", "system.kernelArguments with cloud-init"},
 	{"apply", "logins", "keys, passwords and groups"},
 }
 

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // systemJob is a job that runs twice in one boot: first a last step fails, and then none does.
@@ -24,7 +26,7 @@ func (j systemJob) check(t *testing.T) {
 	t.Parallel()
 	if j.file != "" {
 		j.conf += "\nfile_paths+=(" + j.file + ") file_sources+=(job/text) file_modes[3]=644 file_owners[3]=root:root " +
-			"file_seen+=($(sha256sum " + j.file + " | cut -c-64))"
+			"file_seen+=($(sha256sum " + j.file + " | cut -c-64 || :))"
 	}
 	m := jobMachine(t, j.steps, j.conf+"\n")
 	m.write("etc/muster/node.conf", baseConf+j.was, 0o600)
@@ -33,7 +35,7 @@ func (j systemJob) check(t *testing.T) {
 	j.setUp(m)
 	out, err := m.run(nil, "/bin/bash", "-c", j.boot+`
 cd /var/lib/muster/apply; cp -a job again; echo 'steps+=(apply_confirm)' >>job/job.conf
-look() { { `+j.look+`; } >/standin/$1 2>&1; cat state >>/standin/states; }
+look() { { `+j.look+`; } >/standin/$1 2>&1; echo $(<state) >>/standin/states; }
 look before
 `+startJob+`
 look undone; mv again job; echo running start >state
@@ -44,7 +46,7 @@ look done`)
 	}
 	before, undone, done := m.readOutside("before"), m.readOutside("undone"), m.readOutside("done")
 	if undone != before || done == before || !regexp.MustCompile(j.want).MatchString(done) {
-		t.Errorf("before:\n%s\nafter the undo:\n%s\nat the end, want %q:\n%s\n%s", before, undone, j.want, done, out)
+		t.Errorf("the undo has left (-before +after):\n%s\nat the end, want %q:\n%s\n%s", cmp.Diff(before, undone), j.want, done, out)
 	}
 }
 

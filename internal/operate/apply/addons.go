@@ -76,6 +76,8 @@ func (r *run) compareAddons(founder *machine) {
 			r.plan.NotApplied.addf("", "the add-on %s; %s", a.name, needsAllPlanes)
 		}
 	}
+	charts, _ := strconv.Atoi(founder.Conf.Text("ADDONS_OF_NETWORK")) // it is empty for none
+	r.checkTunnels(wanted[:len(founder.Conf.List("MANIFESTS"))+charts])
 	if !r.hasAllPlanes() {
 		return
 	}
@@ -85,6 +87,19 @@ func (r *run) compareAddons(founder *machine) {
 		r.plan.Warnings.addf("", "the add-on %s has left the spec, and stays in the cluster: remove it with kubectl or helm", name)
 	}
 	maps.DeleteFunc(r.record.Addons, func(digest, _ string) bool { return names[digest] == "" })
+}
+
+// checkTunnels keeps a firewall from cutting the pod network, because machines change before add-ons do.
+func (r *run) checkTunnels(cni []addon) {
+	if !slices.ContainsFunc(cni, func(a addon) bool { return r.record.Addons[a.digest] == "" }) {
+		return
+	}
+	for _, m := range r.machines {
+		if closed := m.ClosedTunnels(); len(closed) > 0 {
+			r.plan.Refusals.addf(m.name, "the firewall would close %s before the CNI plugin changes: keep that in firewallPorts for "+
+				"this run, or change the plugin by hand and name its add-on with -keep", strings.Join(closed, ", "))
+		}
+	}
 }
 
 // installAddons finds the files on the machine, where the phase before has put them.

@@ -103,6 +103,20 @@ func TestRuntimeKeepsItsStorageAndPackage(t *testing.T) {
 	}
 }
 
+func TestWhatNoUndoWouldMendIsLeft(t *testing.T) {
+	t.Parallel()
+	const flannel, tunnel = "cni: {flannel: {version: v0.28.5}}", "system: {firewallPorts: [4789/udp]}"
+	for _, c := range []struct{ both, was, is, want string }{
+		{"", "", "system: {kernelArguments: [net.ifnames=0]}", "not applied: .*without its NICs"},
+		{"", "system: {kernelArguments: [rootwait]}", "", "not applied: .*or its disk"},
+		{"system: {firewall: ports}", tunnel, flannel, "refused: the firewall would close 4789/udp before"},
+		{"{profile: el9-containerd, system: {firewall: ports}}", tunnel, flannel, "refused: the firewall would close 4789/udp before"},
+		{withCRIO, "files: [{path: /etc/crio/crio.conf.d/30.conf, contents: ''}]", "", "not applied: .*where CRI-O stores"},
+	} {
+		says(t, newFake(t, specWith(t, c.both, c.was)).compare(specWith(t, c.both, c.is)).String(), c.want)
+	}
+}
+
 func TestEditOfTheImagesTimeServiceStays(t *testing.T) {
 	const config, servers = "/etc/chrony/chrony.conf", "system: {ntp: {servers: [b.example.com]}}"
 	c := start(t, "system: {ntp: {servers: [a.example.com]}}")

@@ -27,7 +27,10 @@ survey() {
 
 # firewalld cuts a removed port out of every range, so the spec's ports that overlap one are opened again.
 run_step() {
-  local when item
+  local when item zone
+  zone=$(firewall-cmd --get-default-zone)
+  keep /etc/firewalld/zones/{"$zone",trusted}.xml # firewalld writes them in place, and does not sync
+  : >"$RUN/firewalld.changed"
   survey >"$JOB/rules.new"
   put "$JOB/rules.new" "$JOB/rules.before"
   for when in runtime permanent; do
@@ -43,9 +46,11 @@ run_step() {
 undo_step() {
   local when verb item result=0
   if [[ ! -e $JOB/rules.before ]]; then return; fi
-  wait_for firewall-cmd --state # the machine may just have booted
+  if [[ ! -e $RUN/firewalld.changed ]]; then restart_service firewalld.service; fi # it may have booted with an empty file
+  wait_for firewall-cmd --state
   while read -r when verb item; do
     rule "$when" "$verb" "$item" || [[ $verb == remove && $(rule "$when" query "$item" || :) == no ]] || result=1
   done < <(sort -ru "$JOB/rules.before") # remove comes before add
+  sync_system
   return $result
 }

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,6 +22,42 @@ func (m *Machine) HoldBack(needs []plan.Need) (notApplied []string) {
 		return held
 	})
 	return notApplied
+}
+
+var (
+	namesNICs  = regexp.MustCompile(`^(net\.ifnames|biosdevname|net\.naming.scheme|ifname|ip)(=|$)`)
+	findsDisk  = regexp.MustCompile(`^(root|rd\.(lvm|luks|md|multipath|iscsi))`)
+	tunnelRule = regexp.MustCompile(`(udp dport|l4proto) (\{[^}]*|\S+)`)
+)
+
+// argumentsCutOff reports whether the kernel's arguments change the network or the way to the disk. No undo would run.
+func (m *Machine) argumentsCutOff() bool {
+	was, is := Items(m.Base["var:KERNEL_ARGUMENTS"]), m.Conf.List("KERNEL_ARGUMENTS")
+	dropped := Without(was, is)
+	return slices.ContainsFunc(dropped, findsDisk.MatchString) ||
+		slices.ContainsFunc(append(Without(is, was), dropped...), namesNICs.MatchString)
+}
+
+// ClosedTunnels returns the UDP ports and the protocols that the firewall stops letting in.
+func (m *Machine) ClosedTunnels() []string {
+	closed := slices.DeleteFunc(m.Removed("FIREWALL_PORTS"), func(port string) bool { return !strings.HasSuffix(port, "/udp") })
+	if table := "/etc/muster/firewall.nft"; m.Changes(table) {
+		closed = append(closed, Without(tunnelsIn(m.Seen[table]), tunnelsIn(string(m.Files[table].Contents)))...)
+	}
+	return append(closed, m.Removed("FIREWALL_PROTOCOLS")...)
+}
+
+func tunnelsIn(table string) (open []string) {
+	for _, rule := range tunnelRule.FindAllStringSubmatch(table, -1) {
+		for item := range strings.SplitSeq(rule[2], ",") {
+			item = strings.Trim(item, "{ ")
+			if rule[1] != "l4proto" {
+				item += "/udp"
+			}
+			open = append(open, item)
+		}
+	}
+	return open
 }
 
 // Postpone leaves the differences of an effect to a later run.

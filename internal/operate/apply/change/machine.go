@@ -113,6 +113,10 @@ func (m *Machine) obstacle(d Difference) string {
 	case restartsRuntime(d) && m.movesStorage(d.Key):
 		return "it has another root, state or storage driver than the machine: write the machine's into " + m.Plan.Runtime.Field +
 			", or " + replaceIt
+	case d.Effect == crio && fits("/etc/crio/*", d.Key) && m.OnDisk[d.Key] != "" && m.Seen[d.Key] == "":
+		return "the machine's file may say where CRI-O stores containers: " + otherRuntime.Does
+	case d.Effect == Arguments && m.argumentsCutOff():
+		return "with these the machine may boot without its NICs or its disk: " + replaceIt
 	case d.Key == "var:PACKAGES_EXTRA" && m.bringsOtherRuntime(d):
 		return "one of them replaces the runtime: " + otherRuntime.Does
 	case d.Effect == Clock && (removed("var:TIMEZONE") || removed("var:TIME_CONFIG")):

@@ -112,6 +112,10 @@ func (m *Machine) warn() {
 			for _, gone := range Without(Items(d.Was), Items(d.Is)) {
 				warn("the package %s has left the spec, and stays installed", gone)
 			}
+		case d.Key == "var:KERNEL_ARGUMENTS" && (m.Plan.Profile.BootLoader.V == "grubby" || m.Plan.Target.Architecture.V == "arm64"):
+			for _, gone := range m.Removed("KERNEL_ARGUMENTS") {
+				warn("the kernel may lose %s even if the image had it too", gone)
+			}
 		case d.Key == "var:KUBECONFIG_USERS":
 			for _, gone := range Without(Items(d.Was), Items(d.Is)) {
 				warn("%s keeps ~/.kube/config, a copy of admin.conf that is valid until it expires", gone)
