@@ -84,7 +84,7 @@ func TestJobChangesOffload(t *testing.T) {
 		steps: "apply_offload", is: "OFFLOAD=('flannel.1 tx off' 'nic tx off gro on')",
 		setUp: func(m *machine) { m.write("usr/sbin/ethtool", string(program), 0o755) },
 		boot:  "ip link add nic type veth peer name other; ethtool -K nic tx-checksum-sctp off",
-		look:  "ethtool -k nic", want: "(?s)tx-checksumming: off.*tcp-segmentation-offload: off.*generic-receive-offload: on",
+		look:  "ethtool -k nic", want: "(?s)tx-checksumming: off.*tx-tcp-segmentation: off.*generic-receive-offload: on",
 	}.check(t)
 }
 

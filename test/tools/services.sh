@@ -13,7 +13,7 @@ target=${3:?$usage}
 "$(dirname "$0")/apt-suite.sh" bookworm "$apt_folder"
 cp "$root/var/lib/dpkg/status" "$apt_folder/state/status"
 rm -rf "$target" "$apt_folder"/cache/archives/*.deb
-APT_CONFIG=$apt_folder/apt.conf apt-get -qq install --download-only --no-install-recommends firewalld chrony netbase
+APT_CONFIG=$apt_folder/apt.conf apt-get -qq install --download-only --no-install-recommends firewalld chrony netbase nftables
 for folder in bin sbin lib; do # a folder would hide the root's link
   mkdir -p "$target/usr/$folder"
   ln -s "usr/$folder" "$target/$folder"

@@ -50,6 +50,8 @@ var bookkeeping = regexp.MustCompile("^Muster's files|first record")
 
 func verdictOf(p *Plan) string {
 	switch {
+	case len(p.Refusals) == 1 && strings.Contains(p.Refusals[0].Text, "-no-drain"):
+		return "applied with a drain or -no-drain"
 	case len(p.Refusals) > 0:
 		return "refused"
 	case len(p.NotApplied) > 0 && strings.HasSuffix(p.NotApplied[0].Text, "-reboot"):

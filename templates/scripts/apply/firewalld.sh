@@ -4,12 +4,12 @@ step "changing firewalld's rules" "see systemctl status firewalld.service; -keep
 
 # Only the rules that the spec adds or removes change. There is no reload, which would drop other people's runtime rules.
 
-# rule runtime|permanent query|add|remove KIND=VALUE
+# rule runtime|permanent query|add|remove KIND=VALUE: prints only the answer, which may come after a hint about zones.
 rule() {
   local flags=()
   if [[ $1 == permanent ]]; then flags+=(--permanent); fi
   if [[ $3 == source=* ]]; then flags+=(--zone=trusted); fi
-  firewall-cmd "${flags[@]}" "--$2-$3" </dev/null
+  firewall-cmd "${flags[@]}" "--$2-$3" </dev/null | tail -n 1
 }
 
 # survey: prints the rules that an undo has to remove or add. A new range may swallow a port that somebody has opened.
@@ -21,8 +21,8 @@ survey() {
       if [[ $answer == yes ]]; then echo "$when add $item"; else echo "$when remove $item"; fi
     done
   done
-  firewall-cmd --permanent --list-ports | tr ' ' '\n' | sed -n 's/^./permanent add port=&/p'
-  firewall-cmd --list-ports | tr ' ' '\n' | sed -n 's/^./runtime add port=&/p'
+  firewall-cmd --permanent --list-ports | tail -n 1 | tr ' ' '\n' | sed -n 's/^./permanent add port=&/p'
+  firewall-cmd --list-ports | tail -n 1 | tr ' ' '\n' | sed -n 's/^./runtime add port=&/p'
 }
 
 # firewalld cuts a removed port out of every range, so the spec's ports that overlap one are opened again.
