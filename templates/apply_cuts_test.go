@@ -14,6 +14,9 @@ import (
 // everyStep gives the steps work, plays the programs that need a cluster, and keeps a cut after each step.
 const everyStep = `WAIT=20 POLL=0 manager=apt node=node1 version=new new_kubelet=true upgrade=(node) etcd_image=etcd:3.5.33-0
 new_users=(new) groups_joined=(new:adm) units_off=(old.service) units_on=(new.service) flags_added=(--new) cni_files=(/etc/changed)
+cri_dockerd=containerd.service BOOT_LOADER=true
+reinstall() { echo new >/opt/bin/crio; }
+firewall-cmd() { :; }
 in_container() { true; }
 rendezvous() { :; }
 curl() { :; }
@@ -63,11 +66,11 @@ func everyStepMachine(t *testing.T) *machine {
 		"etc/muster/node.conf": conf, jobFolder + "node.conf": conf, jobFolder + "confirmed": "", "etc/kubernetes/admin.conf": "old",
 		"etc/kubernetes/pki/apiserver.key": "old", "etc/kubernetes/pki/apiserver.crt": "old", "var/lib/kubelet/config.yaml": "old",
 		"var/lib/kubelet/kubeadm-flags.env": `KUBELET_KUBEADM_ARGS="--old"`, "opt/bin/kubelet": "old", "opt/bin/crictl": "#!/bin/sh",
-		staged + "kubelet": "#!/bin/sh\necho Kubernetes new", staged + "kubeadm": newKubeadm,
+		staged + "kubelet": "#!/bin/sh\necho Kubernetes new", staged + "kubeadm": newKubeadm, "opt/bin/crio": "old",
 	} {
 		m.write(name, text, 0o755)
 	}
-	for _, name := range strings.Fields("old new kubelet containerd keepalived muster-rendezvous muster-firewall") {
+	for _, name := range strings.Fields("old new kubelet containerd firewalld keepalived muster-rendezvous muster-firewall") {
 		m.unit(name+".service", "/etc/changed")
 		if name != "new" {
 			m.link(name + ".service")
@@ -81,7 +84,7 @@ func everyStepMachine(t *testing.T) *machine {
 // ofKubernetes returns the files that an undo has to restore besides those of outcome.
 func ofKubernetes(tree map[string]string) map[string]string {
 	maps.DeleteFunc(tree, func(path, _ string) bool {
-		return !below(path, []string{"/etc/kubernetes/", "/etc/systemd/system/", "/var/lib/kubelet/", "/opt/bin/kubelet"})
+		return !below(path, []string{"/etc/kubernetes/", "/etc/systemd/system/", "/var/lib/kubelet/", "/opt/bin/kubelet", "/opt/bin/crio"})
 	})
 	return tree
 }

@@ -40,3 +40,11 @@ own_ctr() { case $* in "leases ls "*gc.expire*) echo lease ;; "leases rm "*) har
 		g.check(t)
 	}
 }
+
+func TestRepairOfDpkgKeepsThePrograms(t *testing.T) {
+	out, err := inFolder(t, t.TempDir(), `RUNTIME=crio; command() { echo "$2"; }; keep() { echo "$*"; }; keep_crio() { echo crio; }
+run_step() { echo repair; }; finish_dpkg`, "lib.sh", "runner.sh", "apply/download.sh")
+	if err != nil || out != "kubeadm kubelet kubectl\ncrio\nrepair\n" {
+		t.Errorf("%v: %s", err, out)
+	}
+}

@@ -61,6 +61,7 @@ backward() {
     if ! took_effect "$name"; then continue; fi
     load_step "$name"
     if [[ $name == apply_* ]]; then run_step() { undo_step; }; fi
+    : >"$log"
     in_step RUN
     if ((rc)); then result=1; fi
   done
@@ -107,7 +108,6 @@ mend)
 backward)
   WAIT=$((WAIT * 2)) # the kubelet pauses before it starts a container again that has failed
   log=$RUN/undo.log
-  : >"$log"
   backward
   exit
   ;;

@@ -133,6 +133,16 @@ reinstall() {
   fi
 }
 
+# keep_crio: keeps all files of CRI-O's package.
+keep_crio() {
+  local file files=() binary
+  binary=$(readlink -f "$(command -v crio)")
+  while IFS= read -r file; do
+    if [[ -f $file ]]; then files+=("$file"); fi
+  done < <(if [[ $manager == yum ]]; then rpm -qlf "$binary"; else dpkg-query -L cri-o; fi)
+  keep "$binary" "${files[@]}"
+}
+
 # keep_units UNIT...: notes for undo_units whether units are enabled and run.
 keep_units() {
   local unit

@@ -7,12 +7,9 @@ tries=3
 # No source may have the old package any more, so an undo puts its files back. The package manager then believes that it
 # has the new ones, and the next job has to install them once more.
 run_step() {
-  local file files=() binary
+  local binary
   binary=$(readlink -f "$(command -v crio)")
-  while IFS= read -r file; do
-    if [[ -f $file ]]; then files+=("$file"); fi
-  done < <(if [[ $manager == yum ]]; then rpm -qlf "$binary"; else dpkg-query -L cri-o; fi)
-  keep "$binary" "${files[@]}"
+  keep_crio
   install_packages "${crio_packages[@]}"
   if cmp -s "$binary" "$JOB/kept$binary"; then (reinstall "${crio_packages[@]}"); fi
 }

@@ -8,6 +8,7 @@ tries=3
 # come back at the end of this job, so that the job that replaces them can be undone.
 finish_dpkg() {
   keep "$(command -v kubeadm)" "$(command -v kubelet)" "$(command -v kubectl)"
+  if [[ $RUNTIME == crio ]]; then keep_crio; fi
   run_step
 }
 
