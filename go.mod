@@ -2,9 +2,6 @@ module muster
 
 go 1.26
 
-// The roots of test machines are there, and other targets change them while Go looks for packages.
-ignore ./build
-
 require (
 	filippo.io/age v1.3.2
 	github.com/Masterminds/semver/v3 v3.5.0

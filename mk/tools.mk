@@ -43,7 +43,8 @@ endef
 
 # $(call script_tool,NAME,RESULT,SCRIPTS,COMMAND)
 define script_tool
-tools: $(TOOLS)/.stamps/$(1)@$(call digest,$(3))
+TOOL_$(1) := $(TOOLS)/.stamps/$(1)@$(call digest,$(3))
+tools: $$(TOOL_$(1))
 $(TOOLS)/.stamps/$(1)@%: $(call rebuild_if_gone,$(2)) | test-deps
 	@mkdir -p $(TOOLS)/.stamps && rm -f $(TOOLS)/.stamps/$(1)@*
 	$(4)
