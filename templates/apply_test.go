@@ -140,7 +140,8 @@ func TestCallsSpareWhatIsNeeded(t *testing.T) {
 	m := jobMachine(t, "", "")
 	m.write("calls", string(ApplyCalls())+`"$@"`, 0o644)
 	m.write(jobFolder+"kept.done", "/etc/changed\n", 0o644)
-	out, err := m.run(nil, "/bin/bash", "-c", `bash /calls clean_up >/dev/null; bash /calls start_job other 0; echo cut | bash /calls save_record 99
+	out, err := m.run(nil, "/bin/bash", "-c", `bash /calls clean_up >/dev/null; bash /calls start_job other 0
+echo cut | bash /calls save_record 99
 bash /calls restart_machine of-an-earlier-boot
 touch -d yesterday /var/lib/muster/init.done /`+etcdPod+`
 bash /calls edited_since_kubeadm; bash /calls packaged /etc/changed /etc/debian_version`)

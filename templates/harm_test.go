@@ -93,8 +93,9 @@ yum() { if [[ $2 == list ]]; then [[ -e offered ]]; else harm; fi; }`,
 		{
 			name: "a configuration file of rpm is removed", libraries: "yum.sh", run: "repair; [[ -e file ]] || harm",
 			setUp: `MARK=mark; touch mark file; timeout() { :; }; run_yum() { :; }; known_packages() { echo 1 a 0 1 1 noarch; }
-rpm() { echo "S.5....${edited:-.}.  c file"; }`,
-			spared: []string{"edited=T", "known_packages >mark"},
+touch -d @1000 file
+rpm() { if [[ $1 == -V ]]; then echo "S.5......  c file"; else echo 1000 file; fi; }`,
+			spared: []string{"touch file", "known_packages >mark"},
 		},
 		{
 			name: "a configuration file of dpkg is removed", libraries: "time-service.sh prepare/packages-apt.sh",

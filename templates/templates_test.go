@@ -188,6 +188,7 @@ func TestVariables(t *testing.T) {
 	// The scripts set defaults for the first two, and that of an image has its own values for the others.
 	setToo := []string{"NODE_NAME", "CERTIFICATES_DIR", "CRI_SOCKET", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"}
 	setToo = append(setToo, "TIME_SERVICE", "TIME_CONFIG") // for an image that has another time service
+	setToo = append(setToo, "SYSCTL_FILE")                 // for the undo of gen apply
 	var got []string
 	for name := range used {
 		if !made[name] || slices.Contains(setToo, name) {
