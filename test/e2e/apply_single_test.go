@@ -159,11 +159,20 @@ func (a *managed) stopsAtGaps() {
 	defer a.saveSpec()()
 	a.setVersion(newerVersion)
 	untouched := a.unchanged(listServers + listFiles + "kubeadm version; cat /etc/apt/sources.list.d/*")
-	for _, gap := range []struct{ name, rest string }{{"kubelet", "_" + newerVersion[1:]}, {"kube-proxy", "/manifests/" + newerVersion}} {
-		found := a.site.lose(gap.name+gap.rest, http.NotFound)
-		a.t.Cleanup(found)
+	// Both gaps are there from the start, because a run downloads all that the mirror has.
+	gaps := []struct {
+		name string
+		fill func()
+	}{
+		{"kubelet", a.site.lose("kubelet_"+newerVersion[1:], http.NotFound)},
+		{"kube-proxy", a.site.lose("kube-proxy/manifests/"+newerVersion, http.NotFound)},
+	}
+	for _, gap := range gaps {
+		a.t.Cleanup(gap.fill)
+	}
+	for _, gap := range gaps {
 		a.says(a.apply(3, "-yes"), "(?s)==> download.*"+gap.name)
-		found()
+		gap.fill()
 		untouched()
 		a.says(a.kubeadmConfig(), "kubernetesVersion: "+olderVersion)
 	}
