@@ -34,7 +34,13 @@ own_ctr() { case $* in "images ls") echo pulled type 1; echo other type $sum ;; 
 			name: "a lease of containerd is removed", libraries: "cluster.sh apply/download.sh", run: "drop_pulls",
 			setUp: `images=(pulled); commit apply/job/images.before
 own_ctr() { case $* in "leases ls "*gc.expire*) echo lease ;; "leases rm "*) harm ;; esac; }`,
-			spared: []string{"commit apply/job/images.before lease"},
+			spared: []string{"commit apply/job/images.before lease", "rm $JOB/images.before; mkdir $JOB/images.before"},
+		},
+		{
+			name: "the firmware's command line is replaced", libraries: "apply/kernel-arguments.sh", run: "tell_firmware",
+			setUp: `file=etc/default/raspi-extra-cmdline; mkdir -p etc/default; echo root=/dev/sda2 >$file
+keep() { :; }; atomic_write() { harm; exit; }`,
+			spared: []string{"rm $file; mkdir $file"}, // a folder cannot be read
 		},
 	} {
 		g.check(t)

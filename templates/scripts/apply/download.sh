@@ -75,7 +75,12 @@ note_images() {
   commit apply/job/images.before "$names"
 }
 
-is_new() { ! grep -qxF -- "$1" "$JOB/images.before"; }
+# is_new NAME: nothing is new if the list cannot be read, for which grep exits with 2.
+is_new() {
+  local status=0
+  grep -qxF -- "$1" "$JOB/images.before" || status=$?
+  ((status == 1))
+}
 
 # drop_pulls: removes the names that this job's pulls have made, and the leases of unfinished pulls, so that containerd
 # deletes their layers. An image that was there under another name keeps it; the CRI's RemoveImage would take all names.

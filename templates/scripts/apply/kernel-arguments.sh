@@ -6,13 +6,14 @@ step "giving the kernel's arguments to the boot loader" "see the output above; -
 
 has_only_firmware() { [[ $BOOT_LOADER == update-grub && -f /boot/firmware/cmdline.txt && ! -e /boot/grub/grub.cfg ]]; }
 
-# tell_firmware: is for a Raspberry Pi.
+# tell_firmware: changes the command line of a Raspberry Pi, which has no GRUB.
 tell_firmware() (
-  local file word words stay
+  local file line word words stay
   for file in /etc/default/raspi-extra-cmdline /boot/firmware/cmdline.txt; do
     keep "$file"
     if [[ ! -e $file ]]; then continue; fi
-    read -ra words <<<"$(tr '\r\n' '  ' <"$file")"
+    line=$(tr '\r\n' '  ' <"$file") # a failed read ends the step only in an assignment
+    read -ra words <<<"$line"
     stay=()
     for word in "${words[@]}"; do
       if [[ " ${arguments_dropped[*]} " != *" $word "* ]]; then stay+=("$word"); fi
@@ -23,7 +24,7 @@ tell_firmware() (
   run_step
 )
 
-# tell_boot_loader DROPPED...
+# tell_boot_loader DROPPED...: removes these arguments, and sets those of node.conf.
 tell_boot_loader() (
   # shellcheck disable=SC2317 # set_arguments calls it, and a sync of everything may hang
   sync() { command sync "${@:-/boot}"; }
