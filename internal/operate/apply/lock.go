@@ -152,7 +152,6 @@ func (r *run) unlock(ctx context.Context, busy bool) error {
 
 // cleanUp also runs after Ctrl+C. The holder of the Lease removes what killed runs have left too.
 func (r *run) cleanUp(ctx context.Context) error {
-	interrupted := ctx.Err() != nil
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
 	defer cancel()
 	r.say("==> clean up")
@@ -162,7 +161,7 @@ func (r *run) cleanUp(ctx context.Context) error {
 	var failures []error
 	busy := false
 	if sweeps {
-		busy = r.sweepMachines(ctx, interrupted)
+		busy = r.sweepMachines(ctx)
 		selector = nameLabel + "%3D" + podName
 		failures = append(failures, r.sweepRights(ctx))
 	}
@@ -175,14 +174,15 @@ func (r *run) cleanUp(ctx context.Context) error {
 	return nil
 }
 
-// sweepMachines removes downloads, and reports whether a job may still run on a control plane.
-func (r *run) sweepMachines(ctx context.Context, interrupted bool) bool {
+// sweepMachines removes downloads, and reports whether a job may still run on a control plane. One that does not
+// answer may be restarting its kubelet or etcd.
+func (r *run) sweepMachines(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	var busy atomic.Bool
 	_ = atOnce(func(ctx context.Context, m *machine) error { // only root can read what stays, and the next run tries again
 		seen, err := r.exec(ctx, m.pod, "clean_up", nil)
-		if m.isPlane && (strings.HasPrefix(seen["state"], "running") || interrupted && err != nil) {
+		if m.isPlane && (err != nil || strings.HasPrefix(seen["state"], "running")) {
 			busy.Store(true)
 		}
 		return err

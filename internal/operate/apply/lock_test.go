@@ -3,6 +3,8 @@ package apply
 import (
 	"context"
 	"errors"
+	"maps"
+	"strings"
 	"testing"
 )
 
@@ -28,6 +30,19 @@ func TestGuardLeaseOutlastsAFailedRunWhileAControlPlaneWorks(t *testing.T) {
 	c := start(t)
 	c.backupError = errors.New("no backup")
 	c.on("backup", func() { c.machines["cp1"].state = "running undo" })
+	says(t, c.to(Config{}, newFlag), "no backup")
+	if _, found := c.objects[leases+"/"+leaseName]; !found {
+		t.Error("the Lease is gone")
+	}
+}
+
+func TestGuardLeaseStaysIfAControlPlaneDoesNotAnswer(t *testing.T) {
+	c := start(t)
+	c.backupError = errors.New("no backup")
+	c.on("backup", func() {
+		c.machines["cp1"].state = "running etcd"
+		maps.DeleteFunc(c.objects, func(place string, _ any) bool { return strings.Contains(place, "/pods/"+podName) })
+	})
 	says(t, c.to(Config{}, newFlag), "no backup")
 	if _, found := c.objects[leases+"/"+leaseName]; !found {
 		t.Error("the Lease is gone")
