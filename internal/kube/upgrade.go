@@ -20,6 +20,10 @@ func (v Version) UpgradePhase(name string) []string {
 	return []string{"node", "--skip-phases=" + strings.Join(others, ",")}
 }
 
+// HasAddonPhase reports whether kubeadm upgrade writes CoreDNS and kube-proxy in a phase of their own. In 1.31 the
+// phase control-plane writes them.
+func (v Version) HasAddonPhase() bool { return v.atLeast(32) }
+
 // StaleKubeletFlags returns the flags that kubeadm has given an older kubelet, that this version refuses, and that its
 // kubeadm leaves in place. Only that of 1.35 removes the one below, and a worker that was off may miss that version.
 // Source: cmd/kubeadm/app/cmd/phases/upgrade/postupgrade.go of 1.35.12 and 1.36.2.

@@ -96,8 +96,8 @@ func (r *run) checkGen() {
 	}
 }
 
-// whyLasting is the refusal of a key that a running cluster cannot change. The default of kube-proxy's mode depends on
-// the version. Keeping the cluster's mode in silence would not do, because gen render knows only the spec.
+// whyLasting explains the refusal of a key that a running cluster cannot change. kube-proxy's default mode changes with
+// the version. The spec has to name the old mode, because gen render would set up new machines for the new one.
 func (c *configuration) whyLasting(key string) string {
 	if key != "mode" {
 		return fmt.Sprintf("a running cluster cannot take another %s in %s: write it as it was, or make a new cluster", key, c.name)

@@ -14,7 +14,7 @@ const systemApps = "/apis/apps/v1/namespaces/kube-system"
 
 // writesKubeadmAddons reports whether kubeadm writes CoreDNS and kube-proxy anew in this run.
 func (r *run) writesKubeadmAddons() bool {
-	return slices.ContainsFunc(r.machines, func(m *machine) bool { return m.wholeUpgrade })
+	return slices.ContainsFunc(r.machines, func(m *machine) bool { return m.wholeUpgrade || m.runsKubeadm && !r.version.HasAddonPhase() })
 }
 
 // checkKubeadmAddons names the edits that kubeadm will replace. The API server knows who has written each field.

@@ -37,6 +37,15 @@ func TestPlanNamesEditsOfKubeadmsAddons(t *testing.T) {
 		"!scaler|DaemonSet|muster-gen", succeeds)
 }
 
+func TestOldestKubeadmReplacesCoreDNSForAFlag(t *testing.T) {
+	oldest := atVersion("v1.31.4")
+	c := start(t, oldest)
+	edit := object{"manager": "kubectl-edit", "fieldsV1": object{"f:spec": object{"f:template": object{"f:spec": object{}}}}}
+	c.objects[systemApps+"/deployments/coredns"] = object{"metadata": object{"managedFields": []any{edit}}}
+	says(t, c.to(Config{DryRun: true}, oldest, newSysctl), "!was edited")
+	says(t, c.to(Config{DryRun: true}, oldest, newFlag), "coredns was edited by kubectl-edit")
+}
+
 func TestUpgradeNamesABrokenCoreDNS(t *testing.T) {
 	c := start(t)
 	c.on("cp2 .*control-plane", func() {
