@@ -6,6 +6,7 @@ package payload
 import (
 	"bytes"
 	stdflate "compress/flate" // the standard library's, so that a fault of the compressor's is seen
+	"compress/gzip"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/binary"
@@ -17,7 +18,6 @@ import (
 	"sync"
 
 	"github.com/klauspost/compress/flate"
-	"github.com/klauspost/compress/gzip"
 )
 
 // Limit is the size in bytes above which a document is compressed as a whole. It is the most user data that EC2
