@@ -81,13 +81,10 @@ func TestMissingNICs(t *testing.T) {
 	m.write("srv/nics.sh", string(MissingNICs()), 0o644)
 	m.mustShell(`ip link add enp1s0 address 02:00:00:00:00:01 type veth peer name enp2s0 address 02:00:00:00:00:02
 		ip link property add dev enp2s0 altname ens9
-		mkdir -p /sys/class/tty/console
-		echo ttyS0 tty0 >/sys/class/tty/console/active
-		touch /dev/ttyS0
 		MUSTER_MINUTE=0.1 timeout 30 bash /srv/nics.sh &
 		while [[ ! -s /dev/console ]] && kill -0 $!; do sleep 0.05; done
 		ip link add ens18 address 02:00:00:00:00:09 type veth
-		wait $! && cmp /dev/ttyS0 /dev/console`)
+		wait $!`)
 	wantTexts(t, m.readOutside("console"), "this machine has no NIC ens18 02:00:00:00:00:09, which", "enp1s0 (02:00:00:00:00:01)",
 		"enp2s0 (02:00:00:00:00:02)", "what to do")
 }

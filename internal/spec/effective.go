@@ -37,10 +37,8 @@ func (c *Cluster) Targets() []Target {
 // ControlPlaneTargets returns the control planes among Targets, without merging the settings of all workers.
 func (c *Cluster) ControlPlaneTargets() (planes []Target) {
 	byRole := c.roles()
-	for i := range c.Spec.Nodes.Items {
-		if n := &c.Spec.Nodes.Items[i]; n.Role.V == ControlPlane {
-			planes = append(planes, byRole.node(n))
-		}
+	for _, n := range c.ControlPlanes() {
+		planes = append(planes, byRole.node(n))
 	}
 	return planes
 }

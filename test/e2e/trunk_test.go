@@ -11,8 +11,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"golang.org/x/sys/unix"
 )
 
 // The worker is a whole machine whose addresses of both families are on a VLAN, on a bond of two cards. Pods and a service answer by
@@ -103,13 +101,7 @@ func relay(read func([]byte) (int, error), pass func([]byte)) {
 // tap returns a port of the bridge, from which frames are read and to which they are written.
 func tap(t testing.TB, name string) *os.File {
 	t.Helper()
-	device, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
-	must(t, err)
-	request, err := unix.NewIfreq(name)
-	must(t, err)
-	request.SetUint16(unix.IFF_TAP | unix.IFF_NO_PI)
-	must(t, unix.IoctlIfreq(device, unix.TUNSETIFF, request))
-	port := os.NewFile(uintptr(device), name)
+	port := openTap(t, name)
 	t.Cleanup(func() { port.Close() })
 	run(t, "ip", "link", "set", name, "master", bridge, "up")
 	return port
