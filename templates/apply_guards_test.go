@@ -37,6 +37,17 @@ own_ctr() { case $* in "leases ls "*gc.expire*) echo lease ;; "leases rm "*) har
 			spared: []string{"commit apply/job/images.before lease", "rm $JOB/images.before; mkdir $JOB/images.before"},
 		},
 		{
+			name: "a list of apt is removed", libraries: "cluster.sh apply/download.sh", run: "undo_step; [[ -e apt/lists/a ]] || harm",
+			setUp:  "manager=apt; commit apply/job/interrupted; mkdir -p apt/lists; : >apt/lists/a",
+			spared: []string{"echo whole >apt/lists/a", "rm $JOB/interrupted"},
+		},
+		{
+			name: "firewalld writes a zone", libraries: "apply/firewalld.sh", run: "run_step",
+			setUp: `JOB=. rules_opened=(port=80/tcp); firewall-cmd() { echo public; }; survey() { :; }; rule() { harm; }
+keep() { [[ " $* " != *"/zones/$unsaved.xml "* ]]; }`,
+			spared: []string{"unsaved=public", "unsaved=trusted"},
+		},
+		{
 			name: "the firmware's command line is replaced", libraries: "apply/kernel-arguments.sh", run: "tell_firmware",
 			setUp: `file=etc/default/raspi-extra-cmdline; mkdir -p etc/default; echo root=/dev/sda2 >$file
 keep() { :; }; atomic_write() { harm; exit; }`,

@@ -91,6 +91,12 @@ func TestCRIO(t *testing.T) {
 	says(t, c.events, "^w1 files download .*\nw1 cordoned true\nw1 files crio runtime health confirm .*\nw1 cordoned false\n$")
 }
 
+// Only the step crio can undo that package, so the step packages must not get it.
+func TestPinnedCRIOIsNoOrdinaryPackage(t *testing.T) {
+	c := start(t, withCRIO)
+	says(t, c.variablesFor(withCRIO, "packages: {extra: [cri-o=1.33.5-1.1, tree]}"), ` packages:\[tree\]`)
+}
+
 func TestRuntimeKeepsItsStorageAndPackage(t *testing.T) {
 	t.Parallel()
 	for profile, setting := range map[string]string{
@@ -112,6 +118,7 @@ func TestWhatNoUndoWouldMendIsLeft(t *testing.T) {
 		{"system: {firewall: ports}", tunnel, flannel, "refused: the firewall would close 4789/udp before"},
 		{"{profile: el9-containerd, system: {firewall: ports}}", tunnel, flannel, "refused: the firewall would close 4789/udp before"},
 		{withCRIO, "files: [{path: /etc/crio/crio.conf.d/30.conf, contents: ''}]", "", "not applied: .*where CRI-O stores"},
+		{withCRIO, "", "files: [{path: /etc/containers/storage.conf, contents: ''}]", "not applied: .*storage.conf"},
 	} {
 		says(t, newFake(t, specWith(t, c.both, c.was)).compare(specWith(t, c.both, c.is)).String(), c.want)
 	}
