@@ -35,7 +35,7 @@ $(APPLY)/.mirror: $(APPLY)/.layer $(call e2e_stamps,root-plain) test/e2e/machine
 
 # Debian's etcd cannot play the patch: it is older than the repair of the member list that 3.6 needs.
 $(eval $(call e2e_result,apply-etcd,$(APPLY)/patched/etcd,$(wildcard test/e2e/programs/etcd/v$(APPLY_ETCD).*),,\
-	$$(lazy_gc) $(call debian13_build,test/e2e/programs/etcd) -modfile=v$(APPLY_ETCD).mod $(quick_build) -ldflags '-s -w' \
+	$(call debian13_build,test/e2e/programs/etcd) -modfile=v$(APPLY_ETCD).mod -ldflags '-s -w' \
 		-o '$(CURDIR)/$(APPLY)/patched/etcd' go.etcd.io/etcd/server/v3))
 
 # $(call apply_etcd_image,FLAGS): the recipe for the image of the etcd next to the target.

@@ -8,7 +8,8 @@
 #   containerd2  to be laid over both: containerd 2 in the place of Debian's own
 
 DEBIAN13 := $(E2E)/debian13
-debian13_build = GOWORK=off GOFLAGS= CGO_ENABLED=0 go -C $(1) build -mod=readonly -buildvcs=false
+# With the same flags, all programs and the conformance tests share their compiled libraries.
+debian13_build = $$(lazy_gc) GOWORK=off GOFLAGS= CGO_ENABLED=0 go -C $(1) build -mod=readonly -buildvcs=false $(quick_build)
 
 # The clock's service and the old names of time zones belong to the profile.
 DEBIAN13_PACKAGES := containerd runc systemd-timesyncd tzdata tzdata-legacy
