@@ -17,7 +17,7 @@ import (
 var holdAt []string
 
 func init() {
-	flag.Func("hold", "keep a cluster of the machine Apply running after: boot, failure, or boot,failure", func(value string) error {
+	flag.Func("hold", "keep a cluster of Apply or Plain_Conformance running after: boot, failure, or boot,failure", func(value string) error {
 		holdAt = strings.Split(value, ",")
 		for _, moment := range holdAt {
 			if moment != "boot" && moment != "failure" {

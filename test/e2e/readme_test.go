@@ -48,6 +48,13 @@ func TestPlain_FirstScreen(t *testing.T) {
 // root, with which machines trust the server.
 func serveSites(t testing.TB, mirrored, layer, root string) string {
 	t.Helper()
+	serveNames(t, gateway)
+	return serveDownloads(t, mirrored, root, layer+"/opt/images/node.tar", layer+"/opt/images/control-plane.tar")
+}
+
+// serveDownloads is serveSites with the images of any archives, and without DNS.
+func serveDownloads(t testing.TB, mirrored, root string, archives ...string) string {
+	t.Helper()
 	folder := filepath.Join(runs, t.Name(), "image")
 	trusted := filepath.Join(folder, "usr/local/share/ca-certificates/test.crt")
 	must(t, os.MkdirAll(filepath.Dir(trusted), 0o755))
@@ -59,9 +66,7 @@ func serveSites(t testing.TB, mirrored, layer, root string) string {
 		r.URL.Path = "/kubernetes/" + file
 		packages.ServeHTTP(w, r)
 	})
-	images := layer + "/opt/images"
-	serveMirror(t, gateway+":443", trusted, files, images+"/node.tar", images+"/control-plane.tar")
-	serveNames(t, gateway)
+	serveMirror(t, gateway+":443", trusted, files, archives...)
 	trustIn(t, folder, root, trusted)
 	return folder
 }
@@ -118,7 +123,8 @@ func trustIn(t testing.TB, image, root, certificate string) {
 }
 
 // serveNames answers every question for the address of a name with this one, because the machines' network has no other server.
-func serveNames(t testing.TB, address string) {
+// If names are given, no others exist.
+func serveNames(t testing.TB, address string, only ...string) {
 	t.Helper()
 	server, err := net.ListenPacket("udp", address+":53")
 	must(t, err)
@@ -130,21 +136,34 @@ func serveNames(t testing.TB, address string) {
 			if err != nil {
 				return
 			}
-			_, _ = server.WriteTo(nameAnswer(question[:n], net.ParseIP(address)), from) // who gets none asks again
+			_, _ = server.WriteTo(nameAnswer(question[:n], net.ParseIP(address), only), from) // who gets none asks again
 		}
 	}()
 }
 
 // nameAnswer is an answer of DNS (RFC 1035, section 4): the question, and for type A an address that holds for a minute.
-func nameAnswer(question []byte, address net.IP) []byte {
-	const header, ofName, typeA = 12, 4, 1
+func nameAnswer(question []byte, address net.IP, only []string) []byte {
+	const header, ofName, typeA, noSuchName = 12, 4, 1, 3
 	end := header + bytes.IndexByte(question[header:], 0) + 1 + ofName
 	answer := append([]byte{question[0], question[1], 0x81, 0x80, 0, 1, 0, 0, 0, 0, 0, 0}, question[header:end]...)
+	if len(only) > 0 && !slices.Contains(only, dottedName(question[header:])) {
+		answer[3] |= noSuchName
+		return answer
+	}
 	if question[end-3] != typeA {
 		return answer // there are none of other types
 	}
 	answer[7] = 1
 	return append(append(answer, 0xc0, header, 0, typeA, 0, 1, 0, 0, 0, 60, 0, 4), address.To4()...)
+}
+
+// dottedName reads the name of a question, in which each label follows its length.
+func dottedName(encoded []byte) string {
+	var labels []string
+	for ; encoded[0] != 0; encoded = encoded[1+encoded[0]:] {
+		labels = append(labels, string(encoded[1:1+encoded[0]]))
+	}
+	return strings.Join(labels, ".")
 }
 
 var anyMinor = regexp.MustCompile(`v1\.[0-9]+`)

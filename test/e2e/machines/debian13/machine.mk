@@ -9,7 +9,8 @@
 
 DEBIAN13 := $(E2E)/debian13
 # With the same flags, all programs and the conformance tests share their compiled libraries.
-debian13_build = $$(lazy_gc) GOWORK=off GOFLAGS= CGO_ENABLED=0 go -C $(1) build -mod=readonly -buildvcs=false $(quick_build)
+debian13_go = $$(lazy_gc) GOWORK=off GOFLAGS= CGO_ENABLED=0 go -C $(1) $(2) -mod=readonly -buildvcs=false $(quick_build)
+debian13_build = $(call debian13_go,$(1),build)
 
 # The clock's service and the old names of time zones belong to the profile.
 DEBIAN13_PACKAGES := containerd runc systemd-timesyncd tzdata tzdata-legacy

@@ -5,6 +5,11 @@ go 1.26.0
 
 require k8s.io/kubernetes v1.37.3
 
+require (
+	github.com/onsi/ginkgo/v2 v2.32.0 // indirect
+	k8s.io/sample-apiserver v0.0.0 // indirect
+)
+
 replace k8s.io/api => k8s.io/api v0.37.3
 
 replace k8s.io/apiextensions-apiserver => k8s.io/apiextensions-apiserver v0.37.3
