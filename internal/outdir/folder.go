@@ -92,7 +92,8 @@ func (f *folder) stat() (fs.FileInfo, error) {
 	info, err := os.Stat(f.path)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		if _, err := os.Lstat(f.path); err == nil {
+		// Another run may just have made the folder.
+		if link, err := os.Lstat(f.path); err == nil && link.Mode()&fs.ModeSymlink != 0 {
 			return nil, fmt.Errorf("%s: is a symlink that leads nowhere: remove it or choose another -out", f.name)
 		}
 		return nil, nil
