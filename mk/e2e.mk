@@ -85,11 +85,11 @@ test-official: e2e-harness ## run gen up with the official image of each profile
 	@test/tools/install-missing.sh qemu-system-x86 qemu-utils ovmf openssh-client iproute2 $(if $(shell command -v kubectl),,kubernetes-client)
 	cd test/e2e && ../../$(E2E)/e2e.test -test.v -test.timeout 12h -test.run '^TestCloud_Up$$' -official '$(PROFILES)'
 
-# BOOT=WithoutRouter runs only the second benchmark, which needs nothing of CentOS 7. ROUNDS=1 runs each way once.
+# ROUNDS=1 boots once in each way. BOOT=WithoutRouter times the wait for an IPv6 router instead.
 ROUNDS ?= 3
 .PHONY: bench-boot
-bench-boot: e2e-harness machine-Debian12 $(if $(BOOT),,machine-CentOS7) ## time clusters from power-on to Ready: next to a baked image, a plain script, and machines that wait for a router
-	$(e2e_run) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)' -test.benchtime 1x -test.count $(ROUNDS) -test.timeout 2h
+bench-boot: e2e-harness $(if $(BOOT),machine-Debian12,machine-Plain) ## time a cluster from power-on until a pod resolves a name, next to a plain script and a baked image
+	$(e2e_run) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)$$' -test.benchtime 1x $(if $(BOOT),-test.count,-rounds) $(ROUNDS)
 
 ##@ Test at length
 

@@ -16,14 +16,15 @@ import (
 // and two workers boot from that image with their usual user-data. Each has its own machine-id and SSH host keys.
 func TestDebian12_BakedImage(t *testing.T) {
 	c, stopMirror := clusterWithMirror(t)
-	builder := c.bake(three...)
+	builder, identity := c.bake("k8s-master")
+	c.useImage(builder, three...)
 	stopMirror()
 	c.boot(three...)
 	c.ready(three...)
 	c.works()
 
 	owners := map[string]string{}
-	for _, value := range builder {
+	for _, value := range identity {
 		owners[value] = "the machine that was baked"
 	}
 	for _, m := range c.machines {
@@ -65,9 +66,9 @@ func (m *machine) inside(t testing.TB, command ...string) string {
 	return string(out)
 }
 
-// bake does what Packer does: it boots a blank machine, runs the script of gen image there, and switches it off. Its disk
-// becomes the image of these machines. bake returns the identity that the machine had.
-func (c *cluster) bake(names ...string) map[string]string {
+// bake does what Packer does: it boots a blank machine, runs the script of gen image there, and switches it off. The machine
+// borrows the address of a node. bake returns it with the identity that it had.
+func (c *cluster) bake(node string) (*machine, map[string]string) {
 	t := c.t
 	t.Helper()
 	seed := filepath.Join(c.dir, "builder-seed")
@@ -76,7 +77,7 @@ func (c *cluster) bake(names ...string) map[string]string {
 	if err != nil || len(scripts) != 1 {
 		t.Fatalf("gen image has written %v (%v)", scripts, err)
 	}
-	run(t, "cp", filepath.Join(c.dir, "out/nodes", names[0], "network-config"), seed)
+	run(t, "cp", filepath.Join(c.dir, "out/nodes", node, "network-config"), seed)
 	must(t, os.WriteFile(seed+"/meta-data", []byte("instance-id: builder\nlocal-hostname: builder\n"), 0o644))
 	must(t, os.WriteFile(seed+"/user-data", []byte("#cloud-config\n{}\n"), 0o644))
 
@@ -94,12 +95,18 @@ func (c *cluster) bake(names ...string) map[string]string {
 	m.stop(t)
 
 	must(t, syscall.Unmount(m.path(""), 0))
-	c.system.layers = append([]string{filepath.Join(m.disk, "upper")}, c.system.layers...)
+	return m, identity
+}
+
+// useImage makes the disk of a baked machine the image of these machines.
+func (c *cluster) useImage(builder *machine, names ...string) {
+	t := c.t
+	t.Helper()
+	c.system.layers = append([]string{filepath.Join(builder.disk, "upper")}, c.system.layers...)
 	for _, name := range names {
 		must(t, os.MkdirAll(filepath.Join(c.dir, name), 0o755))
 		for _, folder := range c.system.folders {
-			run(t, "cp", "--archive", "--reflink=auto", filepath.Join(m.disk, folder), filepath.Join(c.dir, name))
+			run(t, "cp", "--archive", "--reflink=auto", filepath.Join(builder.disk, folder), filepath.Join(c.dir, name))
 		}
 	}
-	return identity
 }

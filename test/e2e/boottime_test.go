@@ -3,34 +3,183 @@
 package e2e
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 )
 
-// BenchmarkBoot boots the tutorial's cluster from blank machines to Ready, in three ways: from Muster's user-data,
-// from the same with an image of gen image, and by a script with the tutorial's commands. `make bench-boot` prints the
-// seconds of each part, and their ratios. The baking is not counted.
+var (
+	bootRounds = flag.Int("rounds", 3, "how often BenchmarkBoot boots in each way")
+	bootWays   = flag.String("ways", "script muster baked", "the ways in which BenchmarkBoot boots")
+)
+
+// BenchmarkBoot times a control plane and a worker from power-on until a pod on the worker resolves a name. They boot from a
+// script with kubeadm's commands, from Muster's user-data, and from the same with an image of gen image. The ways take turns,
+// so that a slow minute of the host does not hit only one of them. The baking is not counted.
 func BenchmarkBoot(b *testing.B) {
-	ready := map[string]time.Duration{} // of all rounds
-	for _, way := range []string{"muster", "baked", "script"} {
-		b.Run(way, func(b *testing.B) {
-			for b.Loop() {
-				took := bootTime(b, way)
-				for part, t := range took {
-					b.ReportMetric(t.Seconds(), part)
-				}
-				ready[way] += took["ready"]
-			}
-			b.ReportMetric(0, "ns/op") // all of it says more
-		})
+	const mirrored = build + "/plain/mirror"
+	must(b, preferThisRun())
+	image := serveSites(b, mirrored, build+"/debian13/layer", plainRoot)
+	spec := strings.Replace(readSpec(b, "boot-time.yaml"), strings.Repeat("0", 40), trimmed(b, mirrored+"/kubernetes/FINGERPRINT"), 1)
+	blank := func(b *testing.B) *cluster {
+		c := clusterOf(b, spec)
+		c.system.layers = []string{image, mirrored + "/image", plainRoot}
+		c.system.kubectl = withContainerd1.kubectl
+		return c
 	}
-	fmt.Printf("Muster took %.2f times as long as the script, and %.2f times with a baked image.\n",
-		ready["muster"].Seconds()/ready["script"].Seconds(), ready["baked"].Seconds()/ready["script"].Seconds())
+	ways := strings.Fields(*bootWays)
+	var builder *machine
+	if slices.Contains(ways, "baked") {
+		builder, _ = blank(b).bake("k8s-master")
+	}
+	timelines := map[string][]timeline{}
+	for round := range *bootRounds {
+		for _, way := range ways {
+			passed := b.Run(fmt.Sprint(way, round+1), func(b *testing.B) {
+				c := blank(b)
+				switch way {
+				case "script":
+					c.writeScripts()
+				case "baked":
+					c.useImage(builder, two...)
+				case "muster":
+				default:
+					b.Fatalf("there is no way %s: write script, muster or baked", way)
+				}
+				times := c.timeBoot()
+				timelines[way] = append(timelines[way], times)
+				b.ReportMetric(times[nameResolved], "s")
+				b.ReportMetric(0, "ns/op")
+			})
+			if !passed {
+				return
+			}
+		}
+	}
+	printTimelines(ways, timelines)
+}
+
+// timeline has the seconds from power-on to each milestone.
+type timeline map[string]float64
+
+const (
+	workerJoined = "kubeadm join has a certificate"
+	nameResolved = "a pod resolves a name"
+)
+
+// milestones are seen from outside, so looking for them takes none of the machines' processor time.
+var milestones = []struct {
+	name, machine string
+	reached       func(*machine) bool
+}{
+	{"cloud-init runs the commands", "k8s-master", wrote("var/lib/cloud/instances/*/sem/config_scripts_user")},
+	{"the packages are installed", "k8s-master", finishedStep("prepare packages-apt")},
+	{"kubeadm init has its images", "k8s-master", wrote("etc/kubernetes/pki/ca.crt")},
+	{"kubeadm init has ended", "k8s-master", finishedStep("bootstrap control-plane")},
+	{workerJoined, "k8s-node1", wrote("etc/kubernetes/kubelet.conf")},
+	{"flannel starts on the worker", "k8s-node1", wrote("var/log/pods/kube-flannel_*/kube-flannel/0.log")},
+	{"the pod starts", "k8s-node1", wrote("var/log/pods/default_lookup_*/lookup/0.log")},
+	{nameResolved, "k8s-node1", func(m *machine) bool { return strings.Contains(m.podLog("default", "lookup"), "Address: 10.96.0.1\n") }},
+}
+
+func wrote(pattern string) func(*machine) bool {
+	return func(m *machine) bool {
+		files, _ := filepath.Glob(m.path(pattern)) // the patterns are valid
+		return len(files) > 0
+	}
+}
+
+func finishedStep(name string) func(*machine) bool {
+	return func(m *machine) bool {
+		return slices.ContainsFunc(m.stepsDone(), func(s step) bool { return s.name == name })
+	}
+}
+
+// lookups does not wait for an answer before it asks again, because a lost packet would cost five seconds.
+const lookups = "while :; do busybox nslookup -type=a kubernetes.default.svc.cluster.local & busybox usleep 250000; done"
+
+// timeBoot boots the machines with one core's time each, and creates the pod while the worker joins.
+func (c *cluster) timeBoot() timeline {
+	c.t.Helper()
+	for _, name := range two {
+		must(c.t, limitToOneCore(groupOfAll+"/"+name))
+	}
+	syscall.Sync() // or else the machines would wait for what was written before they started
+	begin := time.Now()
+	c.boot(two...)
+	times := timeline{}
+	var refusal error
+	for created := false; len(times) < len(milestones); time.Sleep(100 * time.Millisecond) {
+		if time.Since(begin) > patience {
+			c.t.Fatalf("after %v the machines have only come to %v; the error of creating the pod: %v", patience, times, refusal)
+		}
+		for _, m := range milestones {
+			if times[m.name] == 0 && m.reached(c.machine(m.machine)) {
+				times[m.name] = time.Since(begin).Seconds()
+			}
+		}
+		if times[workerJoined] > 0 && !created { // a new cluster refuses pods until it has made their service account
+			_, refusal = c.kubectl("run", "lookup", "--image="+c.system.nginx, "--command", "--", "sh", "-c", lookups)
+			created = refusal == nil
+		}
+	}
+	for _, m := range c.machines {
+		run(c.t, "cp", "-r", m.path("var/log/pods"), m.path("var/log/cloud-init.log"), m.kept)
+	}
+	return times
+}
+
+func medianOf(timelines []timeline, milestone string) float64 {
+	var all []float64
+	for _, times := range timelines {
+		all = append(all, times[milestone])
+	}
+	slices.Sort(all)
+	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+}
+
+func printTimelines(ways []string, timelines map[string][]timeline) {
+	row := func(title, format string, cell func(way string) any) {
+		fmt.Printf("%-34s", title)
+		for _, way := range ways {
+			fmt.Printf(format, cell(way))
+		}
+		fmt.Println()
+	}
+	row("median seconds after power-on", "%8s", func(way string) any { return way })
+	for _, m := range milestones {
+		row(m.name, "%8.1f", func(way string) any { return medianOf(timelines[way], m.name) })
+	}
+	first := medianOf(timelines[ways[0]], nameResolved)
+	row("times as long as "+ways[0], "%8.2f", func(way string) any { return medianOf(timelines[way], nameResolved) / first })
+}
+
+// writeScripts replaces the machines' user-data by the script. It gets gen's configuration files, so that it makes the same
+// cluster. The seed still sets each machine's name and network.
+func (c *cluster) writeScripts() {
+	c.t.Helper()
+	version := strings.TrimPrefix(anyVersion.FindString(read(c.t, c.spec())), "version: v")
+	for _, name := range two {
+		files := []string{"etc/hosts", "etc/containerd/config.toml", "etc/apt/sources.list.d/kubernetes.list",
+			"etc/systemd/network/05-muster-pods.network", "etc/systemd/network/50-muster-flannel.link"}
+		if name == "k8s-master" {
+			files = append(files, "etc/muster/kubeadm-init.yaml", "etc/muster/manifests/flannel.yaml")
+		}
+		seed := filepath.Join(c.dir, "out/nodes", name)
+		text := fmt.Appendf(nil, "#!/bin/bash\nVERSION=%s KEY_URL=https://%s/kubernetes/Release.key\n", version, mirror)
+		for _, file := range files {
+			contents := read(c.t, filepath.Join(seed, "files", file))
+			text = fmt.Appendf(text, "mkdir -p /%s\ncat >/%s <<'END-OF-FILE'\n%sEND-OF-FILE\n", filepath.Dir(file), file, contents)
+		}
+		text = append(text, read(c.t, "machines/plain/script.sh")...)
+		must(c.t, os.WriteFile(filepath.Join(seed, "user-data"), text, 0o600))
+	}
 }
 
 // BenchmarkBootWithoutRouter boots Debian 12 with a static network and no router of IPv6: as gen writes it, and then without the setting
@@ -56,54 +205,6 @@ func BenchmarkBootWithoutRouter(b *testing.B) {
 	}
 }
 
-// parts are the parts of a first boot, with the steps that end each of them for Muster and for the script.
-var parts = []struct{ name, muster, script string }{
-	{"1-start", "prepare swap", "script start"},
-	{"2-packages", "prepare packages-yum", "script packages"},
-	{"3-images", "prepare images", "script images"},
-	{"4-kubeadm", "bootstrap control-plane", "script kubeadm"},
-}
-
-// bootTime boots three blank machines, and returns how long the control plane took for each part, and how long it then
-// waited until all nodes were Ready.
-func bootTime(b *testing.B, way string) map[string]time.Duration {
-	b.Helper()
-	c := newCluster(b, centos7)
-	switch way {
-	case "baked":
-		c.bake(three...)
-	case "script":
-		for _, name := range three {
-			c.writeScript(name)
-		}
-	}
-	syscall.Sync() // or else the machines would wait for what was written before they started
-	c.boot(three...)
-	master := c.machine("k8s-master")
-	c.wait(patience, "all nodes are Ready", func() string { return c.notReady(three) })
-	ready := c.readySince().Sub(master.booted)
-
-	done := map[string]time.Duration{}
-	for _, s := range master.stepsDone() {
-		done[s.name] = s.at
-	}
-	took := map[string]time.Duration{"ready": ready}
-	before := time.Duration(0)
-	for _, part := range parts {
-		end := done[part.muster]
-		if way == "script" {
-			end = done[part.script]
-		}
-		if end == 0 {
-			b.Fatalf("the console of %s does not say when %s ended; see %s", master.name, part.name, master.kept)
-		}
-		took[part.name] = end - before
-		before = end
-	}
-	took["5-waiting"] = max(0, ready-before)
-	return took
-}
-
 // readySince returns when the last node became Ready.
 func (c *cluster) readySince() time.Time {
 	c.t.Helper()
@@ -119,35 +220,3 @@ func (c *cluster) readySince() time.Time {
 	}
 	return last
 }
-
-// writeScript replaces a machine's document by the script. The medium still sets the machine's name and network.
-func (c *cluster) writeScript(name string) {
-	c.t.Helper()
-	seed := filepath.Join(c.dir, "out/nodes", name)
-	var text strings.Builder
-	text.WriteString("#!/bin/bash\n")
-	for _, file := range []string{
-		"etc/hosts", "etc/docker/daemon.json", "etc/sysctl.d/kubernetes.conf", "etc/sysconfig/kubelet",
-		"etc/yum.repos.d/base.repo", "etc/yum.repos.d/docker-ce.repo", "etc/yum.repos.d/kubernetes.repo",
-		"etc/muster/manifests/flannel.yaml",
-	} {
-		contents, err := os.ReadFile(filepath.Join(seed, "files", file))
-		if os.IsNotExist(err) && filepath.Base(file) == "flannel.yaml" {
-			continue // only the control plane has it
-		}
-		must(c.t, err)
-		fmt.Fprintf(&text, "mkdir -p /%s\ncat >/%s <<'END-OF-FILE'\n%sEND-OF-FILE\n", filepath.Dir(file), file, contents)
-	}
-	images := "/opt/images/node.tar"
-	if name == "k8s-master" {
-		images += " /opt/images/control-plane.tar"
-	}
-	fmt.Fprintf(&text, "ADDRESS=%s MASTER=%s IMAGES=%q MIRROR=%s\n", addresses[name], addresses["k8s-master"], images, webAddress)
-	script, err := os.ReadFile("machines/centos7/script.sh")
-	must(c.t, err)
-	text.Write(script)
-	must(c.t, os.WriteFile(filepath.Join(seed, "user-data"), []byte(text.String()), 0o600))
-}
-
-// addresses are those of test/e2e/specs/centos7.yaml.
-var addresses = map[string]string{"k8s-master": "10.77.0.130", "k8s-node1": "10.77.0.128", "k8s-node2": "10.77.0.129"}

@@ -116,6 +116,37 @@ func enableControllers(dir string) error {
 	return nil
 }
 
+// setCPU makes a group, and writes one of its files in the hierarchy that shares out the processor.
+func setCPU(name, file, value string) error {
+	if _, err := makeGroup(name); err != nil {
+		return err
+	}
+	hierarchy := groups + "/cpu"
+	if cgroupV2 {
+		hierarchy = groups
+	}
+	return os.WriteFile(filepath.Join(hierarchy, name, file), []byte(value), 0)
+}
+
+// limitToOneCore gives a group 100 ms of processor time in each period, which is 100 ms long.
+func limitToOneCore(name string) error {
+	if cgroupV2 {
+		return setCPU(name, "cpu.max", "100000")
+	}
+	return setCPU(name, "cpu.cfs_quota_us", "100000")
+}
+
+// preferThisRun gives the machines and this process, which is their mirror, 100 times the weight of other work on the host.
+func preferThisRun() error {
+	if err := setCPU(groupOfAll+"/harness", "cgroup.procs", "0"); err != nil {
+		return err
+	}
+	if cgroupV2 {
+		return setCPU(groupOfAll, "cpu.weight", "10000")
+	}
+	return setCPU(groupOfAll, "cpu.shares", "102400")
+}
+
 // killGroup kills the processes of a group until none is left.
 func killGroup(name string) error {
 	for end := time.Now().Add(time.Minute); ; time.Sleep(50 * time.Millisecond) {
