@@ -49,12 +49,15 @@ const otherCorefile = `  controlPlane:
         contents: "spec: {template: {spec: {volumes: [{name: config-volume, configMap: {name: corefile}}]}}}"
 `
 
-// cleanJournals checks that the machines, which have no crictl, have pulled ahead, and that no command has failed on a
-// machine without a failed step.
+// cleanJournals checks that the machines, which have no crictl, have pulled ahead, that no pod has started before
+// flannel, and that no command has failed on a machine without a failed step.
 func (c *cluster) cleanJournals() {
 	c.t.Helper()
 	for _, m := range c.machines {
 		c.says(m.inside(c.t, "journalctl", "--identifier=muster"), "the machine has registry.k8s.io/kube-proxy")
+		if strings.Contains(m.inside(c.t, "journalctl", "--unit=kubelet"), "subnet.env: no such file") {
+			c.t.Errorf("%s was Ready before flannel had its subnet", m.name)
+		}
 		steps := m.inside(c.t, "journalctl", "--unit=muster-*")
 		if strings.Contains(steps, "this failed") && !strings.Contains(steps, "FAILED at try") {
 			c.t.Errorf("%s reports a failed command:\n%s", m.name, steps)
