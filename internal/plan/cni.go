@@ -93,7 +93,7 @@ func checkCNIBin(in Input, targets []spec.Target, problems *problem.List) {
 // flannelLabels are on everything that belongs to flannel's DaemonSet.
 func flannelLabels() object { return object{"tier": "node", "app": "flannel"} }
 
-// flannel returns flannel's manifest as the project publishes it, with the spec's pod network, images and backend.
+// flannel returns flannel's manifest, which follows the published one, with the spec's pod network, images and backend.
 func (m *machine) flannel() []any {
 	meta := func(name string) object {
 		return object{"name": name, "namespace": "kube-flannel"}
@@ -137,6 +137,14 @@ const flannelCNI = `{
 }
 `
 
+const flannelCNISource, flannelCNITarget = "/etc/kube-flannel/cni-conf.json", "/etc/cni/net.d/10-flannel.conflist"
+
+// installFlannelCNI installs the CNI configuration, which makes the node Ready, once flanneld has written the node's
+// subnet. A pod that starts before that fails, and the kubelet tries again only after 10 to 15 seconds. The wait is
+// limited, because kubectl shows no log of a container whose hook still runs.
+const installFlannelCNI = "i=0; until [ -e /run/flannel/subnet.env ] || [ $i = 300 ]; do sleep 0.1; i=$((i+1)); done; " +
+	"cp -f " + flannelCNISource + " " + flannelCNITarget
+
 // flannelNetwork returns flanneld's configuration. EnableNFTables keeps its default, false.
 func (m *machine) flannelNetwork() string {
 	subnet := m.Cluster.Spec.Kubernetes.Networking.PodSubnet.V
@@ -175,25 +183,32 @@ func (m *machine) flannelDaemonSet() object {
 		// The API's Service works only when kube-proxy has written its rules. flannel starts at the same time, and would exit.
 		object{"name": "KUBERNETES_SERVICE_HOST", "value": m.names.endpointHost},
 		object{"name": "KUBERNETES_SERVICE_PORT", "value": m.names.endpointPort}}
+	daemon := object{
+		"name": "kube-flannel", "image": images.flannel, "command": []any{"/opt/bin/flanneld"}, "args": args,
+		"resources":       object{"requests": object{"cpu": "100m", "memory": "50Mi"}},
+		"securityContext": object{"privileged": false, "capabilities": object{"add": []any{"NET_ADMIN", "NET_RAW"}}},
+		"env":             env,
+	}
+	mounts := []any{mount("run", "/run/flannel"), mount("flannel-cfg", "/etc/kube-flannel/"), mount("xtables-lock", "/run/xtables.lock")}
+	installers := []any{
+		copyTo("install-cni-plugin", images.plugin, "/flannel", "/opt/cni/bin/flannel", mount("cni-plugin", "/opt/cni/bin")),
+	}
+	if f.Image.Set { // it may have no shell
+		installers = append(installers, copyTo("install-cni", images.flannel, flannelCNISource, flannelCNITarget,
+			mount("cni", "/etc/cni/net.d"), mount("flannel-cfg", "/etc/kube-flannel/")))
+	} else {
+		daemon["lifecycle"] = object{"postStart": object{"exec": object{"command": []any{"sh", "-c", installFlannelCNI}}}}
+		mounts = append(mounts, mount("cni", "/etc/cni/net.d"))
+	}
+	daemon["volumeMounts"] = mounts
 	pod := object{
 		"affinity": object{"nodeAffinity": object{"requiredDuringSchedulingIgnoredDuringExecution": object{"nodeSelectorTerms": []any{
 			object{"matchExpressions": []any{object{"key": "kubernetes.io/os", "operator": "In", "values": []any{"linux"}}}},
 		}}}},
 		"hostNetwork": true, "priorityClassName": "system-node-critical", "serviceAccountName": "flannel",
-		"tolerations": []any{object{"operator": "Exists", "effect": "NoSchedule"}},
-		"initContainers": []any{
-			copyTo("install-cni-plugin", images.plugin, "/flannel", "/opt/cni/bin/flannel", mount("cni-plugin", "/opt/cni/bin")),
-			copyTo("install-cni", images.flannel, "/etc/kube-flannel/cni-conf.json", "/etc/cni/net.d/10-flannel.conflist",
-				mount("cni", "/etc/cni/net.d"), mount("flannel-cfg", "/etc/kube-flannel/")),
-		},
-		"containers": []any{object{
-			"name": "kube-flannel", "image": images.flannel, "command": []any{"/opt/bin/flanneld"}, "args": args,
-			"resources":       object{"requests": object{"cpu": "100m", "memory": "50Mi"}},
-			"securityContext": object{"privileged": false, "capabilities": object{"add": []any{"NET_ADMIN", "NET_RAW"}}},
-			"env":             env,
-			"volumeMounts": []any{mount("run", "/run/flannel"), mount("flannel-cfg", "/etc/kube-flannel/"),
-				mount("xtables-lock", "/run/xtables.lock")},
-		}},
+		"tolerations":    []any{object{"operator": "Exists", "effect": "NoSchedule"}},
+		"initContainers": installers,
+		"containers":     []any{daemon},
 		"volumes": []any{
 			host("run", "/run/flannel", ""), host("cni-plugin", m.profile.Paths.CNIBin.V, ""), host("cni", "/etc/cni/net.d", ""),
 			object{"name": "flannel-cfg", "configMap": object{"name": "kube-flannel-cfg"}},

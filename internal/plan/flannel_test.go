@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -36,6 +37,33 @@ func TestPriorityOfFlannel(t *testing.T) {
 		manifest := contentsOf(t, machines[0], "/etc/muster/manifests/flannel.yaml")
 		if got := strings.Contains(manifest, "priorityClassName: system-node-critical"); got != want {
 			t.Errorf("%s: flannel's pods have a priority: %v, want %v", version, got, want)
+		}
+	}
+}
+
+// Only flannel's own images are known to have a shell for the hook.
+func TestFlannelInstallsItsConfigurationOnce(t *testing.T) {
+	for flannel, wantsHook := range map[string]bool{"{}": true, "{image: example.com/flannel}": false} {
+		machines, problems := planned(t, small+"  cni: {flannel: "+flannel+"}\n")
+		if len(problems) > 0 {
+			t.Fatal(problems)
+		}
+		manifest := contentsOf(t, machines[0], "/etc/muster/manifests/flannel.yaml")
+		if strings.Contains(manifest, "postStart:") != wantsHook || strings.Count(manifest, flannelCNITarget) != 1 ||
+			strings.Count(manifest, "mountPath: /etc/cni/net.d") != 1 {
+			t.Errorf("flannel: %s gives\n%s", flannel, manifest)
+		}
+	}
+}
+
+// The hook copies as soon as the subnet is there, and at last also without it.
+func TestFlannelHookAwaitsTheSubnet(t *testing.T) {
+	const played = `sleep() { pauses=$((pauses+1)); [ $pauses != "$0" ] || : >subnet.env; }; cp() { printf $pauses; }; pauses=0; `
+	for comesAfter, want := range map[string]string{"3": "3", "never": "300"} {
+		hook := exec.Command("sh", "-c", played+strings.Replace(installFlannelCNI, "/run/flannel/", "", 1), comesAfter)
+		hook.Dir = t.TempDir()
+		if got, err := hook.CombinedOutput(); err != nil || string(got) != want {
+			t.Errorf("the hook copies after %s pauses, want %s: %v", got, want, err)
 		}
 	}
 }
