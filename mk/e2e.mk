@@ -88,8 +88,12 @@ test-official: e2e-harness ## run gen up with the official image of each profile
 # ROUNDS=1 boots once in each way. BOOT=WithoutRouter times the wait for an IPv6 router instead.
 ROUNDS ?= 3
 .PHONY: bench-boot
-bench-boot: e2e-harness $(if $(BOOT),machine-Debian12,machine-Plain) ## time a cluster from power-on until a pod resolves a name, next to a plain script and a baked image
+bench-boot: e2e-harness $(if $(BOOT),machine-Debian12,machine-Plain $(E2E)/kube-flannel.yml) ## time a cluster from power-on until a pod resolves a name, next to a plain script and a baked image
 	$(e2e_run) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)$$' -test.benchtime 1x $(if $(BOOT),-test.count,-rounds) $(ROUNDS)
+
+$(E2E)/kube-flannel.yml: test/e2e/programs/flannel/go.mod | go
+	GOWORK=off GOFLAGS= go -C $(<D) mod download github.com/flannel-io/flannel
+	install -D -m 644 "$$(GOWORK=off GOFLAGS= go -C $(<D) list -m -f '{{.Dir}}' github.com/flannel-io/flannel)/Documentation/kube-flannel.yml" $@
 
 ##@ Test at length
 

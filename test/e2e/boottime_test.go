@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -16,12 +17,13 @@ import (
 
 var (
 	bootRounds = flag.Int("rounds", 3, "how often BenchmarkBoot boots in each way")
-	bootWays   = flag.String("ways", "script muster baked", "the ways in which BenchmarkBoot boots")
+	bootWays   = flag.String("ways", "script tuned muster baked", "the ways in which BenchmarkBoot boots")
 )
 
 // BenchmarkBoot times a control plane and a worker from power-on until a pod on the worker resolves a name. They boot from a
-// script with kubeadm's commands, from Muster's user-data, and from the same with an image of gen image. The ways take turns,
-// so that a slow minute of the host does not hit only one of them. The baking is not counted.
+// script with kubeadm's commands, from that script tuned with Muster's manifest of flannel, from Muster's user-data, and from
+// that with an image of gen image. The ways take turns, so that a slow minute of the host does not hit only one of them.
+// The baking is not counted.
 func BenchmarkBoot(b *testing.B) {
 	const mirrored = build + "/plain/mirror"
 	must(b, preferThisRun())
@@ -45,12 +47,15 @@ func BenchmarkBoot(b *testing.B) {
 				c := blank(b)
 				switch way {
 				case "script":
+					c.usePublishedFlannel()
+					c.writeScripts()
+				case "tuned":
 					c.writeScripts()
 				case "baked":
 					c.useImage(builder, two...)
 				case "muster":
 				default:
-					b.Fatalf("there is no way %s: write script, muster or baked", way)
+					b.Fatalf("there is no way %s: write script, tuned, muster or baked", way)
 				}
 				times := c.timeBoot()
 				timelines[way] = append(timelines[way], times)
@@ -158,6 +163,15 @@ func printTimelines(ways []string, timelines map[string][]timeline) {
 	}
 	first := medianOf(timelines[ways[0]], nameResolved)
 	row("times as long as "+ways[0], "%8.2f", func(way string) any { return medianOf(timelines[way], nameResolved) / first })
+}
+
+// usePublishedFlannel replaces gen's manifest by that of flannel's release, with the tag that the registry has of its plugin.
+func (c *cluster) usePublishedFlannel() {
+	c.t.Helper()
+	file := filepath.Join(c.dir, "out/nodes/k8s-master/files/etc/muster/manifests/flannel.yaml")
+	plugin := regexp.MustCompile(`flannel-cni-plugin:[\w.-]+`)
+	published := plugin.ReplaceAllString(read(c.t, build+"/kube-flannel.yml"), plugin.FindString(read(c.t, file)))
+	must(c.t, os.WriteFile(file, []byte(published), 0o600))
 }
 
 // writeScripts replaces the machines' user-data by the script. It gets gen's configuration files, so that it makes the same
