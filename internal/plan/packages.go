@@ -9,6 +9,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/spec"
+	"muster/profiles"
 )
 
 // repository is a package source of the profile or of the spec.
@@ -246,8 +247,7 @@ func (m *machine) repositories() []repository {
 			name: r.Name.V, file: or(r.File, r.Name).V, url: m.version.Fill(r.BaseURL.V), suite: r.Suite.V,
 			components: decode.Strings(r.Components), exclude: decode.Strings(r.Exclude), at: m.Packages.At,
 		}
-		taken := func(own spec.Repository) bool { return own.Name.V == repo.name || own.Name.V == repo.file }
-		if !ofProfile || slices.ContainsFunc(ofSpec, taken) {
+		if !ofProfile || slices.ContainsFunc(ofSpec, replaces(r)) {
 			continue
 		}
 		if has := decode.Strings(m.profile.Packages.Architectures); len(has) > 0 && !slices.Contains(has, m.Architecture.V) {
@@ -262,13 +262,31 @@ func (m *machine) repositories() []repository {
 	}
 	for _, r := range ofSpec {
 		repo := repository{name: r.Name.V, file: r.Name.V, url: r.BaseURL.V, suite: r.Suite.V,
-			components: decode.Strings(r.Components), ofSpec: true, at: r.At}
+			components: decode.Strings(r.Components), exclude: m.heldIn(r), ofSpec: true, at: r.At}
 		for _, k := range r.GPGKeys.Items {
 			repo.keys = append(repo.keys, m.key(len(repo.keys), repo.name, k.URL.V, k.Fingerprint.V))
 		}
 		out = append(out, repo)
 	}
 	return out
+}
+
+// replaces returns the test of whether a source of the spec has the name, or the file, of this source of the profile.
+func replaces(r profiles.Repository) func(spec.Repository) bool {
+	return func(own spec.Repository) bool { return own.Name.V == r.Name.V || own.Name.V == or(r.File, r.Name).V }
+}
+
+// heldIn returns what a source of the spec excludes, so that dnf upgrade takes no new kubelet from a mirror: the same as
+// the profile's source that it replaces. If the profile's source is only left out, any of the spec's may have its packages.
+func (m *machine) heldIn(own spec.Repository) (names []string) {
+	ofProfile, ofSpec := m.Packages.Sources()
+	for _, r := range m.profile.Packages.Repositories.Items {
+		isMirror := replaces(r)
+		if isMirror(own) || !ofProfile && !slices.ContainsFunc(ofSpec, isMirror) {
+			names = append(names, decode.Strings(r.Exclude)...)
+		}
+	}
+	return names
 }
 
 // key returns a signing key, with the file in which the machine keeps it.

@@ -36,6 +36,34 @@ func TestUncheckedPackages(t *testing.T) {
 	}
 }
 
+// TestMirrorsHoldKubernetes: with yum, each source of the spec that may have the kubelet excludes it, and no other.
+func TestMirrorsHoldKubernetes(t *testing.T) {
+	for _, c := range []struct {
+		source string
+		holds  map[string]bool
+	}{
+		{"", map[string]bool{"kubernetes": true, "epel": false}},
+		{"", map[string]bool{"epel": false}},
+		{"source: repositories, ", map[string]bool{"kubernetes": true, "epel": false}},
+		{"source: repositories, ", map[string]bool{"k8s": true, "epel": true}},
+	} {
+		packages := "  packages: {gpgCheck: false, " + c.source + "repositories: ["
+		for name := range c.holds {
+			packages += "{name: " + name + `, baseURL: "https://example.com/` + name + `/"}, `
+		}
+		machines, problems := planned(t, strings.Replace(small, "debian12", "el9", 1)+packages+"]}\n")
+		if len(problems) > 0 {
+			t.Fatalf("%s: problems are %v", packages, problems)
+		}
+		for name, want := range c.holds {
+			got := contentsOf(t, machines[0], "/etc/yum.repos.d/"+name+".repo")
+			if strings.Contains(got, "\nexclude=kubelet kubeadm kubectl ") != want {
+				t.Errorf("%s: want the excludes: %v, in\n%s", packages, want, got)
+			}
+		}
+	}
+}
+
 // TestComponentsOfAProfilesSource: apt's line for a source with a suite has the components.
 func TestComponentsOfAProfilesSource(t *testing.T) {
 	machines, _ := planned(t, small, func(p *profiles.Profile) {
