@@ -101,6 +101,17 @@ func (a *managed) setVersion(version string) {
 // up boots machines from what is in out/, and waits until the service web answers.
 func (a *managed) up(names ...string) {
 	a.t.Helper()
+	a.bootWithService(names...)
+	a.runs(olderVersion)
+	if a.hold("boot") == "end" {
+		a.debugged = true
+		a.t.Fatal("ended while it was held")
+	}
+}
+
+// bootWithService boots machines until they are Ready, and creates the service web.
+func (a *managed) bootWithService(names ...string) {
+	a.t.Helper()
 	a.boot(names...)
 	t := a.t
 	t.Cleanup(func() {
@@ -114,11 +125,6 @@ func (a *managed) up(names ...string) {
 	a.query("-n", "kube-system", "delete", "pods", "-l", "k8s-app=kube-dns", "--wait=false")
 	a.ready(names...)
 	a.query("apply", "-f", "machines/apply/web.yaml")
-	a.runs(olderVersion)
-	if a.hold("boot") == "end" {
-		a.debugged = true
-		t.Fatal("ended while it was held")
-	}
 }
 
 // part runs a subtest on the cluster. A part works without those before it, so that -run can choose it. A failure ends

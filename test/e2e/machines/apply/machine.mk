@@ -8,6 +8,12 @@
 #   mirror    the package sources of both versions
 #   flatcar   a root in Flatcar's shape, and the archive of CNI plugins that it fetches
 #   released  gen of each earlier release
+#
+# Below build/e2e/dnf is what Apply_Dnf has in their place:
+#
+#   v1.*      bin and layer of each version of Kubernetes
+#   image     to be laid over the root: rpm and dnf
+#   mirror    the repositories of RPMs
 
 APPLY := $(E2E)/apply
 APPLY_FROM := $(shell sed -n 's|^    version: v||p' test/e2e/specs/apply.yaml)
@@ -55,6 +61,25 @@ $(APPLY)/.flatcar: $(APPLY)/.mirror test/e2e/machines/apply/flatcar.sh test/e2e/
 
 $(APPLY_RELEASED): $(APPLY)/released/%/gen: $(RENDEZVOUS_DIR)/released/%/rendezvous test/e2e/machines/apply/released.sh | go
 	$(lazy_gc) test/e2e/machines/apply/released.sh $* $< $@
+
+DNF := $(E2E)/dnf
+DNF_VERSIONS := $(shell sed -n 's|^\tdnf[A-Za-z]* *= "\(v.*\)"|\1|p' test/e2e/apply_dnf_test.go)
+DNF_LAYERS := $(DNF_VERSIONS:%=$(DNF)/%/.layer)
+
+$(eval $(call e2e_result,dnf-image,$(DNF)/image,test/e2e/machines/common/install.sh test/e2e/machines/apply/dnf.sh,,\
+	$(E2E_ROOT) env THEN=test/e2e/machines/apply/dnf.sh test/e2e/machines/common/install.sh $(PLAIN)/root $(DNF)/image rpm dnf))
+$(call e2e_stamps,dnf-image): $(call e2e_stamps,root-plain)
+
+$(DNF_LAYERS): $(DNF)/v%/.layer: test/e2e/programs/conda-kubernetes.sh $(PREBUILT)/.layer
+	test/e2e/programs/conda-kubernetes.sh $* $(@D)/bin
+	ln -s -t $(@D)/bin $(addprefix ../../../prebuilt/bin/,cni coredns etcd flanneld images pause web)
+	$(E2E_ROOT) test/e2e/machines/common/layer.sh $(@D)/bin $(PREBUILT)/base $(@D)/layer
+	@touch $@
+
+$(DNF)/mirror/KEY: $(DNF_LAYERS) $(APPLY)/.mirror test/e2e/machines/apply/rpms.sh $(shell find test/e2e/machines/centos7/packages -type f)
+	test/e2e/machines/apply/rpms.sh $(APPLY)/mirror/debian $(@D) $(DNF_VERSIONS:%=$(DNF)/%/layer)
+
+case-Apply_Dnf: $(DNF)/mirror/KEY $(call e2e_stamps,dnf-image)
 
 ##@ Boot clusters
 
