@@ -3,6 +3,8 @@
 package templates
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -16,5 +18,16 @@ docker() { echo "no ${*: -1}"; false; }`)
 	log := m.read("var/lib/muster/apply/log")
 	if state != "undone download" || strings.Count(log, "no lost-") != 3 || strings.Contains(log, "it goes on") {
 		t.Errorf("%s\n%s", state, log)
+	}
+}
+
+func TestDownloadHasNoURLInItsArguments(t *testing.T) {
+	t.Parallel()
+	m := jobMachine(t, "apply_download", fmt.Sprintf(`POLL=0 urls=(file:///root/only-for-tests) url_digests=(%x)
+curl() { echo "$*" >>/root/arguments; /usr/bin/curl "$@"; }`, sha256.Sum256([]byte("text"))))
+	m.write("root/only-for-tests", "text", 0o600)
+	state := m.outcome(startJob)
+	if arguments := m.read("root/arguments"); state != "done" || arguments == "" || strings.Contains(arguments, "only-for-tests") {
+		t.Errorf("%s, with curl %s", state, arguments)
 	}
 }

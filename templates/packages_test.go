@@ -314,7 +314,7 @@ func TestAptRenewsKeysAndIgnoresDeadSources(t *testing.T) {
 			must(t, err)
 			expireKey(t, filepath.Join(filepath.Dir(s.www), "gpg"), s.fingerprint, key)
 			p := m.start(nil, "/bin/bash", runner, "prepare")
-			p.waitFor(t, "| the key from http://127.0.0.1/key.asc has expired", "FAILED at try 2")
+			p.waitFor(t, "| the key for /etc/apt/keyrings/muster-kubernetes-0.asc has expired", "FAILED at try 2")
 			must(t, os.WriteFile(key, renewed, 0o644))
 			if out, err := p.wait(); err != nil {
 				t.Errorf("%v\n%s", err, out)

@@ -300,7 +300,7 @@ exec /usr/bin/yum "$@"
 	must(t, err)
 	expireKey(t, filepath.Join(filepath.Dir(s.www), "gpg"), s.fingerprint, key)
 	p := m.start(nil, "/bin/bash", runner, "prepare")
-	p.waitFor(t, "| the key from http://127.0.0.1/key.asc has expired", "FAILED at try 2")
+	p.waitFor(t, "| the key for /etc/pki/rpm-gpg/muster-0.asc has expired", "FAILED at try 2")
 	must(t, os.WriteFile(key, renewed, 0o644))
 	if out, err := p.wait(); err != nil {
 		t.Fatalf("%v\n%s", err, out)

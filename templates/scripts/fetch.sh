@@ -14,7 +14,7 @@ fetch() {
   local part=$3.$2.part rc=0
   mkdir -p "${3%/*}/"
   if ! digest_is "$2" "$part"; then
-    get "$part" -C - "$1" || rc=$?
+    get "$part" "$1" -C - || rc=$?
     case $rc in
     0) ;;
     22 | 33 | 36) # the server cannot continue a download

@@ -41,7 +41,7 @@ drop_expired_keys() {
   for i in "${!KEY_FILES[@]}"; do
     if grep -A3 "${KEY_FINGERPRINTS[i]: -16}" "$1" | grep -E 'EXPKEYSIG|Expired on' >/dev/null; then
       rm -f "${KEY_FILES[i]}"
-      echo "the key from ${KEY_URLS[i]} has expired: see packages.repositories"
+      echo "the key for ${KEY_FILES[i]} has expired: see packages.repositories"
       rc=1
     fi
   done

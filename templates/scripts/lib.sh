@@ -88,8 +88,11 @@ put() { sync "$1" 2>/dev/null && mv -fT "$1" "$2" && sync "${2%/*}/" 2>/dev/null
 commit() { atomic_write "$STATE/$1" <<<"${2:-done}"; }
 recorded() { [[ -f $STATE/$1 && $(<"$STATE/$1") == "${2:-done}" ]]; }
 
-# get FILE URL: downloads a file. It fails if a server does not answer or is too slow, so that no step waits for ever.
-get() { curl -fsSL --retry 3 --connect-timeout 20 --speed-limit 1000 --speed-time "${MUSTER_SPEED:-60}" -o "$@"; }
+# get FILE URL [FLAG...]: downloads a file. It fails if a server does not answer or is too slow, so that no step waits
+# for ever. The URL may be signed or have a login, so it is on no command line.
+get() {
+  echo "url=$2" | curl -fsSL -K - --retry 3 --connect-timeout 20 --speed-limit 1000 --speed-time "${MUSTER_SPEED:-60}" -o "$1" "${@:3}"
+}
 
 # config_sum SERVICE FILE...: prints a digest of the files that the service reads when it starts.
 config_sum() {
