@@ -64,6 +64,7 @@ func (r *run) compareAddons(founder *machine) {
 		case r.record.Addons[a.digest] != "":
 		case slices.Contains(r.Keep, a.name):
 			r.record.Addons[a.digest] = a.name
+			r.record.Rollouts = nil
 			r.plan.Changes.addf("", "keep the add-on %s as it is", a.name)
 		case r.hasAllPlanes():
 			r.addons = append(r.addons, a)
@@ -109,16 +110,16 @@ func (r *run) installAddons(ctx context.Context) error {
 	for _, a := range r.addons {
 		j.add(a.variable, a.item)
 	}
-	before, err := kubeapi.List[daemonSet](ctx, r.api, daemonSets)
-	if err != nil {
+	if err := r.noteRollouts(ctx); err != nil {
 		return err
 	}
 	if err := r.runJob(ctx, j); err != nil {
 		return fmt.Errorf("%s: %w", m.name, err)
 	}
-	if err := r.awaitRollouts(ctx, before); err != nil {
+	if err := r.awaitRollouts(ctx); err != nil {
 		return err
 	}
+	r.record.Rollouts = nil
 	maps.Copy(r.record.Addons, namesByDigest(r.addons))
 	return r.saveCluster(ctx)
 }

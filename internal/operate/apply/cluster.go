@@ -34,6 +34,9 @@ type clusterRecord struct {
 	DroppedNames []string `yaml:"droppedNames"`
 	// Addons has the names of manifests and charts by their digests.
 	Addons map[string]string `yaml:"addons"`
+	// Rollouts has the generations of the DaemonSets that were whole before add-ons were installed, by their UIDs.
+	// It stays until they are whole again, so that a second run does not accept what the first one has broken.
+	Rollouts map[string]int `yaml:"rollouts,omitempty"`
 	// Gen is the version of the gen that has changed the cluster last.
 	Gen string `yaml:"gen,omitempty"`
 }

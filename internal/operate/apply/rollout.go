@@ -24,13 +24,27 @@ func (d daemonSet) isRolledOut() bool {
 	return s.ObservedGeneration >= d.Metadata.Generation && min(s.UpdatedNumberScheduled, s.NumberAvailable) >= s.DesiredNumberScheduled
 }
 
+func (r *run) noteRollouts(ctx context.Context) error {
+	now, err := kubeapi.List[daemonSet](ctx, r.api, daemonSets)
+	if err != nil {
+		return err
+	}
+	if r.record.Rollouts == nil {
+		r.record.Rollouts = map[string]int{}
+	}
+	for _, d := range where(now, daemonSet.isRolledOut) {
+		r.record.Rollouts[d.Metadata.UID] = d.Metadata.Generation
+	}
+	return r.saveCluster(ctx)
+}
+
 // awaitRollouts waits for the DaemonSets that add-ons have changed, such as the CNI plugin's, as long as they make
 // progress. It leaves out one that lacked a pod before, because a node that is off holds up a rollout.
-func (r *run) awaitRollouts(ctx context.Context, before []daemonSet) error {
+func (r *run) awaitRollouts(ctx context.Context) error {
 	for most := -1; ; {
 		var open []daemonSet
 		err := r.await(ctx, r.Timeout, func() error {
-			changed, err := r.changedSince(ctx, before)
+			changed, err := r.changedDaemonSets(ctx)
 			if err != nil {
 				return err
 			}
@@ -48,7 +62,8 @@ func (r *run) awaitRollouts(ctx context.Context, before []daemonSet) error {
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("%w: see kubectl get pods -A; gen apply with the old spec installs the old add-on again", err)
+			return fmt.Errorf("%w: see kubectl get pods -A; gen apply with the old spec installs the old add-on again, "+
+				"and -keep with its name accepts the new one", err)
 		}
 		if len(open) == 0 {
 			return nil
@@ -56,11 +71,10 @@ func (r *run) awaitRollouts(ctx context.Context, before []daemonSet) error {
 	}
 }
 
-func (r *run) changedSince(ctx context.Context, before []daemonSet) ([]daemonSet, error) {
+func (r *run) changedDaemonSets(ctx context.Context) ([]daemonSet, error) {
 	now, err := kubeapi.List[daemonSet](ctx, r.api, daemonSets)
 	return where(now, func(d daemonSet) bool {
-		return d.Spec.UpdateStrategy.Type != "OnDelete" && slices.ContainsFunc(before, func(old daemonSet) bool {
-			return old.Metadata.UID == d.Metadata.UID && old.Metadata.Generation < d.Metadata.Generation && old.isRolledOut()
-		})
+		before, wasWhole := r.record.Rollouts[d.Metadata.UID]
+		return wasWhole && before < d.Metadata.Generation && d.Spec.UpdateStrategy.Type != "OnDelete"
 	}), err
 }

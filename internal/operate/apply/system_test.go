@@ -147,7 +147,9 @@ func TestAddonWaitsForItsDaemonSet(t *testing.T) {
 	}
 	set(1, 3)
 	c.on("addons", func() { set(2, 2) })
-	says(t, c.to(Config{}, flannel), "error: .*flannel are not Ready")
+	for range 2 {
+		says(t, c.to(Config{}, flannel), "error: .*flannel are not Ready")
+	}
 	c.on("addons", func() { set(3, 3) })
 	says(t, c.to(Config{}), "install the add-on", succeeds)
 	c.on("addons", func() { set(4, 3) })
