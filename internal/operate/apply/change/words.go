@@ -58,6 +58,8 @@ func (m *Machine) summary(group []Difference) string {
 			titles = append(titles, "node.conf")
 		case d.Effect == own:
 			titles = append(titles, path.Base(d.Key))
+		case d.Key == "var:IMAGE_SHA256":
+			titles = append(titles, "the archives of images.preload")
 		case d.Key == "var:PACKAGES_EXTRA":
 			titles = append(titles, Without(Items(d.Is), Items(d.Was))...)
 		case d.Effect == firewalld, d.Effect == CRIOPackage,
