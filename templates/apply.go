@@ -50,5 +50,5 @@ func ApplyScript(manager string) ([]byte, error) {
 // ApplyCalls returns the functions that gen apply calls on a machine through its pod.
 func ApplyCalls() []byte {
 	return textOf(slices.Concat(codeOf("scripts/lib.sh"), codeOf("scripts/record.sh"), codeOf("scripts/cluster.sh"),
-		codeOf("scripts/calls.sh")))
+		codeOf("scripts/cri.sh"), codeOf("scripts/gaps.sh"), codeOf("scripts/calls.sh")))
 }

@@ -17,7 +17,7 @@ func TestApplyCallsOnlyWhatExists(t *testing.T) {
 exit find flock getent gpasswd grep groupadd head install journalctl kubeadm kubectl kubelet ln mapfile mkdir mv
 printf read readlink rendezvous restorecon return rm rmdir rpm runuser sed set sleep sort stat sync sysctl systemctl tac tail
 tar timeout touch tr trap useradd usermod visudo wait yum
-dpkg-query ethtool firewall-cmd grubby ip`
+dpkg-query ethtool firewall-cmd grubby ip apt-get mktemp umask bash`
 	apt, err := ApplyScript("apt")
 	must(t, err)
 	yum, err := ApplyScript("yum")
@@ -26,7 +26,8 @@ dpkg-query ethtool firewall-cmd grubby ip`
 	for _, s := range ApplySteps {
 		jobs = append(jobs, "scripts/"+s.ID()+".sh")
 	}
-	for script, files := range map[string][]string{string(apt) + string(yum): jobs, string(ApplyCalls()): {"scripts/calls.sh"}} {
+	calls := []string{"scripts/calls.sh", "scripts/gaps.sh"}
+	for script, files := range map[string][]string{string(apt) + string(yum): jobs, string(ApplyCalls()): calls} {
 		for _, file := range files {
 			parsed, err := syntax.NewParser().Parse(bytes.NewReader(embedded(file)), file)
 			must(t, err)

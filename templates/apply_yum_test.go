@@ -106,6 +106,26 @@ func TestJobUpgradesWithYum(t *testing.T) {
 	m.upgrades()
 }
 
+func TestPlanFindsGapsWithYum(t *testing.T) {
+	m := newYumWorker(t)
+	source := m.read(yumSource)
+	for _, test := range []struct{ old, new, want string }{
+		{"v1.33", "v1.34", "lacks packages 1\n"},
+		{"v1.33", "v1.99", "lacks packages 0\nlacks packages 1\n"},
+		{"baseurl=", "baseurl=http://127.0.0.1:1/", "unknown packages 0\nunknown packages 1\n"},
+	} {
+		m.write("root/source", strings.Replace(source, test.old, test.new, 1), 0o600)
+		out, err := m.run(nil, "/bin/bash", "-c", string(ApplyCalls())+`manager=yum packages=('kubelet-1.34.3-*' 'kubeadm-1.34.77-*')
+source_paths=(`+yumSource+`) source_texts=("$(cat /root/source)")
+find_gaps | cat
+find /run /var/tmp -name 'muster-gaps*'`)
+		if err != nil || out != test.want {
+			t.Errorf("with %s: %v\n%s", test.new, err, out)
+		}
+	}
+	m.has("v1.33")
+}
+
 // rpm does not sync, so the new files may be empty. Without its unit no kubelet starts, and gen has no way in.
 // The next job is undone too, after rpm has finished.
 func TestJobSurvivesACutInYum(t *testing.T) {

@@ -91,6 +91,21 @@ plane_health() {
   fi
 }
 
+gaps() { answer gaps find_gaps; }
+
+# pod_network [ADDRESS]: runs in a pod with an IP address of its own, and calls the Service kubernetes and another pod.
+# Nothing listens in that pod, so its kernel answers with a refusal.
+pod_network() {
+  answer service connects "$KUBERNETES_SERVICE_HOST/$KUBERNETES_SERVICE_PORT" connected
+  if [[ $1 ]]; then answer peer connects "$1/9" "Connection refused"; fi
+}
+
+# connects HOST/PORT TEXT: prints whether a connection ends as expected.
+# shellcheck disable=SC2016 # the inner shell expands it
+connects() {
+  if [[ $(timeout 8 bash -c ': <"/dev/tcp/$0" && echo connected' "$1" 2>&1) == *"$2"* ]]; then echo reached; else echo lost; fi
+}
+
 busy() { [[ $(systemctl is-active "$UNIT") == activ* ]]; }
 
 # lock_job: a call goes on when gen hangs up, so the next one may overtake it.

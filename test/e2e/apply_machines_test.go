@@ -38,6 +38,7 @@ registries: {`+mirror+`: {username: puller, password: {source: ./`+passwordFile+
 	a.part("KeyAndLogin", a.takesKeyAndLogin)
 	a.part("Live", a.takesLiveChanges)
 	a.part("LockOut", a.undoesLockOut)
+	a.part("PodTraffic", a.undoesLostTraffic)
 	a.part("Edits", a.keepsEdits)
 	a.part("Budgets", a.heedsBudgets)
 	a.part("Killed", a.survivesKills)
@@ -165,6 +166,15 @@ func (a *managed) undoesLockOut() {
 	a.says(a.apply(3, "-yes", "-timeout", "30s"), "confirm failed.*has undone the change")
 	a.says(a.root("cp1", "nft --stateless list table inet muster"), "^"+regexp.QuoteMeta(rules)+"$")
 	a.mustSSH("alice", "cp1", "true")
+}
+
+// undoesLostTraffic leaves the worker and all of its pods Ready, but nothing from other nodes reaches these pods.
+func (a *managed) undoesLostTraffic() {
+	defer a.saveSpec()()
+	a.change(`worker: {system: {sysctl: {net.ipv4.conf.flannel/1.forwarding: "0"}}}`)
+	a.says(a.apply(3, "-yes", "-timeout", "40s"), "(?s)no longer reaches a pod on cp1.*confirm failed.*has undone the change")
+	a.says(a.root("w1", "sysctl -n net.ipv4.conf.flannel/1.forwarding"), "^1$")
+	a.nothingLeft()
 }
 
 // endWithoutFailure accepts a run that has applied everything, and one that names what it has left.

@@ -158,22 +158,30 @@ func (a *managed) waitsForLock() {
 func (a *managed) stopsAtGaps() {
 	defer a.saveSpec()()
 	a.setVersion(newerVersion)
-	untouched := a.unchanged(listServers + listFiles + "kubeadm version; cat /etc/apt/sources.list.d/*")
-	// Both gaps are there from the start, because a run downloads all that the mirror has.
-	gaps := []struct {
-		name string
-		fill func()
-	}{
-		{"kubelet", a.site.lose("kubelet_"+newerVersion[1:], http.NotFound)},
-		{"kube-proxy", a.site.lose("kube-proxy/manifests/"+newerVersion, http.NotFound)},
-	}
-	for _, gap := range gaps {
-		a.t.Cleanup(gap.fill)
-	}
-	for _, gap := range gaps {
-		a.says(a.apply(3, "-yes"), "(?s)==> download.*"+gap.name)
-		gap.fill()
-		untouched()
-		a.says(a.kubeadmConfig(), "kubernetesVersion: "+olderVersion)
-	}
+	untouched := a.unchanged(listServers + listFiles + "kubeadm version; cat /etc/apt/sources.list.d/*; ls /var/tmp /run | grep -c gaps || :")
+	lists := a.unchanged("ls -l /var/lib/apt/lists; ctr -n k8s.io images ls -q")
+	a.lacks(a.apply(1, "-dry-run"), "only the download")
+
+	restore := a.saveSpec()
+	a.change(`packages: {extra: [tree, no-such-package]}
+files: [{path: /opt/lost, source: "https://` + mirror + `/lost.tar", sha256: ` + strings.Repeat("a", 64) + `}]
+kubernetes: {networking: {podSubnet: 10.200.0.0/16}}`)
+	fillImage := a.site.lose("kube-proxy/manifests/"+newerVersion, http.NotFound)
+	a.t.Cleanup(fillImage)
+	a.says(a.apply(3, "-yes"),
+		`(?s)refused: .*podSubnet.*refused: .* lack the package no-such-package, the file lost.tar, the image \S+/kube-proxy:\S+: copy`)
+	fillImage()
+	restore()
+
+	fillSource := a.site.lose("/v1.34/deb/", http.NotFound)
+	a.t.Cleanup(fillSource)
+	a.says(a.apply(3, "-dry-run"), "refused: .* lack the package kubelet=.*kubeadm=.*kubectl=")
+	fillSource()
+	lists()
+
+	// Only the download notices that a mirror lists a package whose file it lacks.
+	a.t.Cleanup(a.site.lose("kubelet_"+newerVersion[1:], http.NotFound))
+	a.says(a.apply(3, "-yes"), "(?s)==> download.*kubelet")
+	untouched()
+	a.says(a.kubeadmConfig(), "kubernetesVersion: "+olderVersion)
 }

@@ -131,9 +131,11 @@ func TestRefusals(t *testing.T) {
 			c.addPod("bare", "w1", "")
 			c.addPod("web", "w1", "ReplicaSet")
 			c.budget = true
+			c.machines["cp1"].answers["gaps"] = "lacks images 0\nlacks packages 1\nunknown packages 0\n"
 		}, want: []string{"upgrade to 1.34 first", "another networking.podSubnet", "cgroup v2", "12 MiB free", "etcd's 500 MiB",
 			"-overwrite /etc/kubernetes/manifests/etcd.yaml", "etcd is not healthy", "is a learner", "etcd has the members",
-			"bare has no controller", "disruption budget"}},
+			"bare has no controller", "disruption budget",
+			`refused: .* lack the package kubeadm=1\.35\S+, the image registry\S+: copy`, `warning: .* gets the package kubelet=\S+\n`}},
 		"downgrade":   {spec: "kubernetes: {version: v1.33.3}", want: []string{"downgrade"}},
 		"encryption":  {spec: "kubernetes: {encryptSecrets: true}", want: []string{"refused: .*encryption-provider-config"}},
 		"CNI":         {spec: "cni: {cilium: {}}", want: []string{"refused: the CNI plugin"}},

@@ -17,8 +17,11 @@ const baselineMark = "muster-apply-baseline"
 // baseline is what worked on a machine before its change.
 type baseline struct {
 	Daemons []string `json:"daemonSets"`
-	// PodNetwork is true if a pod with an IP address of its own has started. That is tried only before the runtime restarts.
+	// PodNetwork is true if a pod with an IP address of its own has started. That is tried only if the job may cut pods off.
 	PodNetwork bool `json:"podNetwork"`
+	// Service is true if that pod has reached the Service kubernetes, and Peer is the node on which it has reached a pod.
+	Service bool   `json:"service"`
+	Peer    string `json:"peer"`
 	// Servers are the API's addresses that gen has reached.
 	Servers []string `json:"servers"`
 }
@@ -40,8 +43,8 @@ func (r *run) takeBaseline(ctx context.Context, m *machine) error {
 	if m.isPlane {
 		m.before.Servers = r.api.Reachable(ctx)
 	}
-	if m.restartsRuntime() && !m.before.PodNetwork {
-		m.before.PodNetwork = r.inNewPod(ctx, m, true, ":") == nil
+	if m.mayCutPods() && !m.before.PodNetwork {
+		r.notePodNetwork(ctx, m)
 	}
 	text, err := json.Marshal(m.before)
 	if err != nil {
@@ -74,14 +77,13 @@ func (r *run) confirm(ctx context.Context, m *machine) error {
 	if err := r.hasItsDaemons(ctx, m); err != nil {
 		return err
 	}
-	return r.inNewPod(ctx, m, m.before.PodNetwork, "confirm_job")
-}
-
-func (r *run) inNewPod(ctx context.Context, m *machine, podNetwork bool, line string) error {
-	pod, err := r.startPod(ctx, m, podNetwork)
+	if err := r.hasItsPodNetwork(ctx, m); err != nil {
+		return err
+	}
+	pod, err := r.startPod(ctx, m, false)
 	if err != nil {
 		return err
 	}
-	_, err = r.exec(ctx, pod, line, nil)
+	_, err = r.exec(ctx, pod, "confirm_job", nil)
 	return errors.Join(err, r.dropPod(ctx, pod))
 }

@@ -85,6 +85,23 @@ func TestGuardBrokenPodNetworkIsNotConfirmed(t *testing.T) {
 	c.confirmsOnlyCP1(func() { c.noPodNetwork = true }, newLogin)
 }
 
+func TestGuardLostTrafficIsNotConfirmed(t *testing.T) {
+	for _, target := range []string{"service", "peer"} {
+		t.Run(target, func(t *testing.T) {
+			c := start(t)
+			c.machines["cp1"].answers["service"] = "lost" // as with a NetworkPolicy, which is not the fault of the change
+			c.confirmsOnlyCP1(func() { c.machines["cp2"].answers[target] = "lost" }, newSysctl)
+		})
+	}
+}
+
+func TestGuardGapDoesNotShowASignedURL(t *testing.T) {
+	c := start(t)
+	c.machines["cp1"].answers["gaps"] = "lacks urls 0\n"
+	file := `files: [{path: /opt/a, source: "https://example.com/a.tar?sig=/only-for-tests", sha256: ` + strings.Repeat("a", 64) + "}]"
+	says(t, c.to(Config{DryRun: true}, file)+c.public, "refused: .* lack the file a.tar:", "!only-for-tests")
+}
+
 func TestGuardPackageKeyWithAnEditedFingerprintStays(t *testing.T) {
 	c := start(t)
 	w1 := c.machines["w1"]

@@ -58,7 +58,7 @@ func (r *run) podFor(m *machine, name string, podNetwork bool) object {
 		"containers": []object{{"name": "host", "image": r.pauseImage(m), "imagePullPolicy": "IfNotPresent", "volumeMounts": mounts,
 			"securityContext": object{"privileged": true, "runAsUser": 0, "runAsGroup": 0}}},
 	}
-	if !r.DryRun { // on a full node the kubelet ends another pod for a critical one
+	if !r.DryRun && !podNetwork { // on a full node the kubelet ends another pod for a critical one
 		spec["priorityClassName"] = "system-node-critical"
 	}
 	return object{"metadata": object{"name": name, "labels": object{nameLabel: podName, runLabel: r.User}}, "spec": spec}
@@ -81,7 +81,11 @@ func (r *run) startPod(ctx context.Context, m *machine, podNetwork bool) (string
 		for _, c := range pod.Status.ContainerStatuses {
 			why = cmp.Or(c.State.Waiting.Message, c.State.Waiting.Reason, why)
 		}
-		return fmt.Errorf("the pod %s does not start on %s: %s", podName, m.name, why)
+		err := fmt.Errorf("the pod %s does not start on %s: %s", podName, m.name, why)
+		if pod.Ended() && podNetwork { // as on a full node
+			return final{err}
+		}
+		return err
 	})
 	if err != nil {
 		return "", errors.Join(err, r.dropPod(ctx, path))
@@ -94,11 +98,12 @@ func (r *run) dropPod(ctx context.Context, path string) error {
 }
 
 // exec runs a line with the functions of templates.ApplyCalls as root on a pod's machine, once.
+// It stays in the pod's network, which is the machine's unless the pod was made to try the pod network.
 func (r *run) exec(ctx context.Context, pod, line string, input []byte) (change.Seen, error) {
 	ctx, cancel := context.WithTimeout(ctx, 90*time.Second+time.Duration(len(input)/20_000)*time.Second)
 	defer cancel()
 	script := fmt.Appendf(nil, "{\n%s%s\necho ' end'\n}", templates.ApplyCalls(), line) // bash runs no part of a block that was cut
-	command := []string{"/usr/bin/nsenter", "-t", "1", "-m", "-u", "-i", "-n", "-p", "--",
+	command := []string{"/usr/bin/nsenter", "-t", "1", "-m", "-u", "-i", "-p", "--",
 		"/bin/bash", "-c", fmt.Sprintf(`eval "$(/usr/bin/head -c %d)"`, len(script))}
 	output, err := r.api.Exec(ctx, pod, command, append(script, input...))
 	if err != nil {

@@ -1,0 +1,111 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"muster/internal/operate/apply/change"
+)
+
+// inquiry asks a machine whether its mirrors have what it would download. templates/scripts/gaps.sh answers it.
+type inquiry struct {
+	script string
+	// titles name the items of the script's arrays. They have no URL, because one may be signed.
+	titles map[string][]string
+	answer string
+}
+
+var sourceFile = regexp.MustCompile(`^/etc/(apt/sources\.list\.d|yum\.repos\.d|containerd/certs\.d)/`)
+
+func (r *run) inquiryFor(m *machine) *inquiry {
+	needs := r.downloadJob(m).variables
+	q := &inquiry{titles: map[string][]string{}}
+	arrays := map[string][]string{"manager": needs["manager"]}
+	ask := func(array, item, title string) {
+		arrays[array] = append(arrays[array], item)
+		q.titles[array] = append(q.titles[array], title)
+	}
+	for _, name := range needs["packages"] {
+		ask("packages", name, "the package "+name)
+	}
+	urls := slices.Concat(needs["BINARY_URLS"], needs["urls"])
+	archives := m.Added("IMAGE_SHA256")
+	for _, row := range m.Conf.Rows("IMAGE_SHA256", "IMAGE_URLS") {
+		if row[1] != "" && slices.Contains(archives, row[0]) {
+			urls = append(urls, row[1])
+		}
+	}
+	for _, address := range urls {
+		ask("urls", address, "the file "+fileIn(address))
+	}
+	if len(archives) == 0 { // an archive may have any image
+		for _, image := range needs["images"] {
+			ask("images", image, "the image "+image)
+		}
+	}
+	for _, file := range where(needs["file_paths"], sourceFile.MatchString) {
+		arrays["source_paths"] = append(arrays["source_paths"], file)
+		arrays["source_texts"] = append(arrays["source_texts"], string(m.Files[file].Contents))
+	}
+	for _, name := range []string{"manager", "packages", "urls", "images", "source_paths", "source_texts"} {
+		q.script += name + "=" + change.Array(arrays[name]) + "\n"
+	}
+	return q
+}
+
+// fileIn returns the last part of a URL's path.
+func fileIn(address string) string {
+	address, _, _ = strings.Cut(address, "?")
+	return path.Base(address[strings.LastIndex(address, "@")+1:])
+}
+
+// checkGaps lets one machine ask for all that need the same. The download later runs on each of them.
+func (r *run) checkGaps(ctx context.Context) error {
+	var askers []*machine
+	inquiries := map[*machine]*inquiry{}
+	asked := map[string]bool{}
+	for _, m := range where(r.machines, r.downloads) {
+		q := r.inquiryFor(m)
+		if key := m.node.Status.NodeInfo.Architecture + q.script; !asked[key] {
+			asked[key] = true
+			inquiries[m] = q
+			askers = append(askers, m)
+		}
+	}
+	err := atOnce(func(ctx context.Context, m *machine) error {
+		r.say("  %s: asking its mirrors", m.name)
+		seen, err := r.call(ctx, m, 0, inquiries[m].script+"gaps", nil)
+		inquiries[m].answer = seen["gaps"]
+		if err != nil {
+			inquiries[m].answer = "failed"
+			r.say("  %s: %v", m.name, err)
+		}
+		return context.Cause(ctx)
+	})(ctx, askers)
+	for _, m := range askers {
+		if lacks := inquiries[m].with("lacks"); lacks != "" {
+			r.plan.Refusals.addf(m.name, "its mirrors and sources lack %s: copy what gen list prints there, or correct the spec", lacks)
+		}
+		if unknown := inquiries[m].with("unknown"); unknown != "" {
+			r.plan.Warnings.addf(m.name, "only the download, which comes before any change, can show whether it gets %s", unknown)
+		}
+	}
+	return err
+}
+
+// with lists the items that have a verdict. If the call has failed, all are unknown.
+func (q *inquiry) with(verdict string) string {
+	var titles []string
+	for _, array := range []string{"packages", "urls", "images"} {
+		for i, title := range q.titles[array] {
+			if strings.Contains(q.answer, fmt.Sprintln(verdict, array, i)) || q.answer == "failed" && verdict == "unknown" {
+				titles = append(titles, title)
+			}
+		}
+	}
+	return strings.Join(titles, ", ")
+}

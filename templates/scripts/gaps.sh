@@ -1,0 +1,107 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # gen sets manager, packages, images, urls, source_paths and source_texts
+# For the plan of gen apply: asks whether mirrors have what a run would download. It installs and pulls nothing.
+#
+# Each function prints "lacks ARRAY INDEX" only if a server says that it has no such thing. After any other failure it
+# prints "unknown ARRAY INDEX", and the download decides.
+
+# find_gaps: asks all at once, because gen waits only 90 seconds for a call. It needs a subshell.
+find_gaps() {
+  local i
+  set +e
+  # The sources may have passwords, and the package lists may be too large for /run.
+  sources=$(mktemp -d /run/muster-gaps.XXXXXX) || exit
+  trap 'rm -rf "$sources" "$lists"' EXIT
+  lists=$(mktemp -d /var/tmp/muster-gaps.XXXXXX) || exit
+  (umask 077 && copy_sources) || exit
+  if ((${#packages[@]})); then "ask_$manager" & fi
+  for i in "${!images[@]}"; do ask_registry "$i" & done
+  for i in "${!urls[@]}"; do ask_server "$i" & done
+  wait
+}
+
+# copy_sources: copies the machine's package sources and mirrors, and lays the spec's changes over the copy.
+copy_sources() {
+  local folder i file
+  for folder in /etc/apt/sources.list.d /etc/yum.repos.d /etc/containerd/certs.d; do
+    mkdir -p "$sources$folder" || return
+    if [[ -d $folder ]]; then cp -RL "$folder/." "$sources$folder" || return; fi
+  done
+  for i in "${!source_paths[@]}"; do
+    file=$sources${source_paths[i]}
+    mkdir -p "${file%/*}" || return
+    printf %s "${source_texts[i]}" >"$file" || return
+  done
+  find "$sources/etc/containerd/certs.d" -mindepth 1 -empty -delete || return
+  find "$sources" -name hosts.toml -exec sed -i "s|\"/etc/containerd/certs.d/|\"$sources/etc/containerd/certs.d/|g" {} +
+}
+
+all_packages() { printf "$1 packages %s\n" "${!packages[@]}"; }
+
+# ask_apt: the machine may lack the key of a new source. Nothing is installed from these lists, so they need none.
+ask_apt() {
+  local i said verdict=lacks
+  find "$sources" -name '*.list' -exec sed -i 's|signed-by=/etc/apt/keyrings/muster-[^] ]*|trusted=yes|' {} +
+  chmod 711 "$lists" # apt downloads as a user of its own
+  cp -a /var/lib/apt/lists/. "$lists/lists"
+  printf '%s\n' "Dir::Etc::SourceParts \"$sources/etc/apt/sources.list.d\";" "Dir::State::Lists \"$lists/lists\";" \
+    "Dir::Cache::PkgCache \"$lists/cache\";" 'Dir::Cache::SrcPkgCache "";' 'Acquire::Check-Date false;' 'Acquire::Retries 0;' \
+    '#clear APT::Update;' >"$sources/apt.conf"
+  said=$(timeout 50 apt-get -qc "$sources/apt.conf" update 2>&1)
+  # The line after "Err:" has the cause. A source that is missing as a whole is a gap too.
+  if [[ $said != *"Reading package lists"* || $(sed -n '/^Err:/{n;/^ *404 /!p}' <<<"$said") ]] ||
+    [[ $(sed -n '/^E: /{/ a Release file\|  404 \|Some index files/!p}' <<<"$said") ]]; then
+    verdict=unknown
+  fi
+  said=$(timeout 20 apt-get -qsc "$sources/apt.conf" install "${packages[@]}" 2>&1)
+  if [[ $said != *"Building dependency tree"* ]]; then all_packages unknown && return; fi
+  for i in "${!packages[@]}"; do
+    case $said$'\n' in
+    *" for '${packages[i]%%[=/]*}' was not found"* | *"Unable to locate package ${packages[i]%%[=/]*}"$'\n'*)
+      echo "$verdict packages $i"
+      ;;
+    esac
+  done
+}
+
+ask_yum() {
+  local i said verdict=lacks
+  said=$(timeout 70 yum --assumeno --nogpgcheck --disableexcludes=all '--setopt=*.skip_if_unavailable=1' \
+    "--setopt=reposdir=$sources/etc/yum.repos.d,/etc/yum/repos.d,/etc/distro.repos.d" \
+    --setopt={cachedir,system_cachedir,logdir}="$lists" install --downloadonly "${packages[@]}" 2>&1)
+  if (($? > 1)); then all_packages unknown && return; fi
+  if grep -qE 'Curl error|Status code: ([^4]|4[^0]|40[^4])' <<<"$said"; then verdict=unknown; fi
+  for i in "${!packages[@]}"; do
+    if grep -qxF "No match for argument: ${packages[i]}" <<<"$said"; then echo "$verdict packages $i"; fi
+  done
+}
+
+# ask_registry INDEX: ctr tries the mirrors as containerd does, and fetches only the manifest. On an air-gapped site the
+# last error is that of the unreachable registry, so the mirror's answer is taken from the debug log.
+ask_registry() {
+  local said verdict=unknown
+  if cri_has "$1"; then return; fi
+  if [[ $RUNTIME == containerd ]] && grep -qs /etc/containerd/certs.d /etc/containerd/config.toml; then
+    said=$(timeout 40 ctr --debug content fetch-object --hosts-dir "$sources/etc/containerd/certs.d" "${images[$1]}" 2>&1 >/dev/null) &&
+      return
+    if [[ $said == *'response.status="404 '* && $said != *'response.status="200 '* ]] &&
+      [[ $(grep -o 'response.status="...' <<<"$said" | tail -n 1) == *404 ]]; then
+      verdict=lacks
+    fi
+  fi
+  echo "$verdict images $1"
+}
+
+cri_has() {
+  local RUN=$sources/$1
+  mkdir "$RUN" && cri ImageStatus "${images[$1]}" 2>/dev/null
+}
+
+# ask_server INDEX: a signed URL is a secret, and it is signed only for GET.
+ask_server() {
+  case $(echo "url=${urls[$1]}" | curl -gsL -K - -m 40 -r 0-0 --max-filesize 65536 -o /dev/null -w '%{http_code}') in
+  2?? | 416) ;;
+  404 | 410) echo "lacks urls $1" ;;
+  *) echo "unknown urls $1" ;;
+  esac
+}
