@@ -24,6 +24,7 @@ notices: rendezvous | go
 
 install: build ## install gen below PREFIX (/usr/local), with its man pages and completions
 	mk/share.sh $(PACKAGE)/install
+	@mk/give-back.sh bin build/go $(RENDEZVOUS_DIR) $(RENDEZVOUS_EMBEDDED) $(PACKAGE)
 	@mk/install.sh install '$(DESTDIR)$(PREFIX)' bin/gen $(PACKAGE)/install
 
 uninstall: ## remove what make install has put below PREFIX

@@ -10,12 +10,15 @@ rm -rf "$share"
 mkdir -p "$share"/{man/man1,bash-completion/completions,zsh/site-functions,fish/vendor_completions.d,doc/muster}
 share=$(realpath "$share")
 
-go test ./cmd/gen -count 1 -run '^TestManPages$' -args -man "$share/man/man1" >/dev/null
+go test ./cmd/gen -vet=off -count 1 -run '^TestManPages$' -args -man "$share/man/man1" >/dev/null
 gzip --best --no-name "$share"/man/man1/*
 bin/gen completion bash >"$share/bash-completion/completions/gen"
 bin/gen completion zsh >"$share/zsh/site-functions/_gen"
 bin/gen completion fish >"$share/fish/vendor_completions.d/gen.fish"
 bin/gen licenses >"$share/doc/muster/copyright"
-cp -r README.md docs examples "$share/doc/muster/"
+# Not whole folders: an example that was used has a cluster's secrets, boot configs, SSH keys or Terraform's state.
+cp --parents README.md docs/*.md docs/images/*.png examples/tutorial/cluster.yaml examples/profiles/*.yaml \
+  examples/packer/{.gitignore,qemu.pkr.hcl} \
+  examples/terraform/{aws,hetzner,libvirt,openstack,proxmox-drive,proxmox-iso}/{.gitignore,cluster.yaml,main.tf} "$share/doc/muster/"
 if [ -e LICENSE ]; then cp LICENSE "$share/doc/muster/"; fi
 chmod -R u=rwX,go=rX "$share"

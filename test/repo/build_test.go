@@ -79,6 +79,26 @@ func TestInstallAndUninstall(t *testing.T) {
 	}
 }
 
+// Everybody can read what make install and make package ship. Scripts stand in for go and gen.
+func TestOnlyTrackedDocsAreShipped(t *testing.T) {
+	clone := t.TempDir()
+	tracked := strings.Fields(run(t, "../..", true, "", "git", "-c", "safe.directory=*", "ls-files", "README.md", "docs", "examples"))
+	private := []string{"examples/tutorial/cluster.secrets", "examples/packer/builder.key", "examples/terraform/aws/terraform.tfstate",
+		"examples/terraform/aws/out/nodes/cp/user-data", "examples/terraform/aws/puller.txt", "examples/terraform/mine/cluster.yaml"}
+	for _, file := range slices.Concat(tracked, private) {
+		write(t, filepath.Join(clone, file), "")
+	}
+	write(t, clone+"/bin/gen", "#!/bin/sh\n")
+	write(t, clone+"/bin/go", "#!/bin/sh\ntouch built/share/man/man1/gen.1\n")
+	run(t, "../..", true, "", "cp", "-r", "mk", clone)
+	run(t, clone, true, "", "env", "PATH="+clone+"/bin:"+os.Getenv("PATH"), "mk/share.sh", "built")
+	shipped := strings.Fields(run(t, clone+"/built/share/doc/muster", true, "", "find", "README.md", "docs", "examples", "-type", "f"))
+	slices.Sort(shipped)
+	if !slices.Equal(shipped, tracked) {
+		t.Errorf("mk/share.sh ships\n%q, but git has\n%q", shipped, tracked)
+	}
+}
+
 // tools returns a folder for PATH that has only some programs.
 func tools(t *testing.T, names ...string) string {
 	folder := t.TempDir()
