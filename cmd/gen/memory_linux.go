@@ -2,12 +2,14 @@ package main
 
 import (
 	"runtime"
+	"runtime/debug"
 
 	"golang.org/x/sys/unix"
 )
 
-// renderMemory is what the documents of a thousand machines take until they are written, in bytes.
-const renderMemory = 192 << 20
+// renderMemory is the size of the heap for 5,000 machines, in bytes. In small pages the garbage collector scans a large
+// heap more slowly, so time would grow faster than the number of machines.
+const renderMemory = 1 << 30
 
 const pieceSize = 4 << 20
 
@@ -22,6 +24,7 @@ func askForLargePages() {
 	if !mayMap(2 * renderMemory) {
 		return
 	}
+	percent := debug.SetGCPercent(-1) // there is nothing to collect among the pieces
 	pieces := make([][]byte, renderMemory/pieceSize)
 	for i := range pieces {
 		pieces[i] = make([]byte, pieceSize)
@@ -29,6 +32,7 @@ func askForLargePages() {
 	}
 	runtime.KeepAlive(pieces)
 	runtime.GC() // now, or the heap would grow elsewhere
+	debug.SetGCPercent(percent)
 }
 
 // mayMap reports whether the process may map so much memory, used or not. Beyond a limit (ulimit -v,
