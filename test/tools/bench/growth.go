@@ -12,14 +12,19 @@ import (
 	"time"
 )
 
-// commands are those whose growth is measured. gen diff finds that every machine has changed.
-var commands = [][]string{
-	{"render"},
-	{"check"},
-	{"diff", "-spec", "changed.yaml", "-secrets", "cluster.secrets"},
-	{"golden"},
-	{"image"},
+// command is a command of gen whose growth is measured, by the best of its runs. One that writes has a single run,
+// because the next would find its work done.
+type command struct {
+	args []string
+	runs int
 }
+
+var (
+	render = command{[]string{"render"}, 1}
+	// diff finds that every machine has changed since render.
+	diff        = command{[]string{"diff", "-spec", "changed.yaml", "-secrets", "cluster.secrets"}, 3}
+	allCommands = []command{render, {[]string{"check"}, 3}, diff, {[]string{"golden"}, 1}, {[]string{"image"}, 1}}
+)
 
 // usage is what one run has taken.
 type usage struct {
@@ -28,12 +33,12 @@ type usage struct {
 }
 
 // growth prints what the commands take for a number of nodes, next to a tenth of them.
-func growth(gen, folder string, nodes int) error {
-	few, err := usages(gen, folder, nodes/10)
+func growth(gen, folder string, nodes int, commands []command) error {
+	few, err := usages(gen, folder, nodes/10, commands)
 	if err != nil {
 		return err
 	}
-	many, err := usages(gen, folder, nodes)
+	many, err := usages(gen, folder, nodes, commands)
 	if err != nil {
 		return err
 	}
@@ -44,8 +49,8 @@ func growth(gen, folder string, nodes int) error {
 	}
 	for i, command := range commands {
 		a, b := few[i], many[i]
-		fmt.Fprintf(table, "gen %s\t%s\t%s\t%d, %d MiB\t%.1f\n", command[0], times(a.elapsed, b.elapsed), times(a.processor, b.processor),
-			a.kib>>10, b.kib>>10, float64(b.kib)/float64(a.kib))
+		fmt.Fprintf(table, "gen %s\t%s\t%s\t%d, %d MiB\t%.1f\n", command.args[0], times(a.elapsed, b.elapsed),
+			times(a.processor, b.processor), a.kib>>10, b.kib>>10, float64(b.kib)/float64(a.kib))
 	}
 	return table.Flush()
 }
@@ -61,8 +66,8 @@ func ownSpec(nodes int) string {
 	return b.String()
 }
 
-// usages runs each command once.
-func usages(gen, folder string, nodes int) (all []usage, err error) {
+// usages returns the best run of each command.
+func usages(gen, folder string, nodes int, commands []command) (all []usage, err error) {
 	folder, err = os.MkdirTemp(folder, "growth")
 	if err != nil {
 		return nil, err
@@ -74,19 +79,34 @@ func usages(gen, folder string, nodes int) (all []usage, err error) {
 		}
 	}
 	for _, command := range commands {
-		fmt.Fprintf(os.Stderr, "bench: gen %s with %d nodes\n", command[0], nodes)
-		c := exec.Command(gen, command...)
-		c.Dir = folder
-		begin := time.Now()
-		said, err := c.CombinedOutput()
-		if err != nil && !strings.Contains(string(said), "next first boot") { // differences have an exit code
-			return nil, fmt.Errorf("gen %s: %w: %.2000s", command[0], err, said)
+		var best usage
+		for i := range command.runs {
+			used, err := command.run(gen, folder)
+			if err != nil {
+				return nil, err
+			}
+			fmt.Fprintf(os.Stderr, "bench: gen %s with %d nodes: %s\n", command.args[0], nodes, seconds(used.elapsed))
+			if i == 0 || used.elapsed < best.elapsed {
+				best = used
+			}
 		}
-		used, ok := c.ProcessState.SysUsage().(*syscall.Rusage)
-		if !ok {
-			return nil, errors.New("this system tells no peak memory")
-		}
-		all = append(all, usage{time.Since(begin), c.ProcessState.UserTime() + c.ProcessState.SystemTime(), used.Maxrss})
+		all = append(all, best)
 	}
 	return all, nil
+}
+
+func (c command) run(gen, folder string) (usage, error) {
+	process := exec.Command(gen, c.args...)
+	process.Dir = folder
+	begin := time.Now()
+	said, err := process.CombinedOutput()
+	if err != nil && !strings.Contains(string(said), "next first boot") { // differences have an exit code
+		return usage{}, fmt.Errorf("gen %s: %w: %.2000s", c.args[0], err, said)
+	}
+	state := process.ProcessState
+	used, ok := state.SysUsage().(*syscall.Rusage)
+	if !ok {
+		return usage{}, errors.New("this system tells no peak memory")
+	}
+	return usage{time.Since(begin), state.UserTime() + state.SystemTime(), used.Maxrss}, nil
 }

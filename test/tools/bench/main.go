@@ -27,7 +27,7 @@ const mostNodes = 5000
 func main() {
 	gen := flag.String("gen", "bin/gen", "the gen to measure")
 	butane := flag.String("butane", "build/tools/butane", "the butane command")
-	only := flag.String("only", "", "measure one part: growth, or copy for 1,000 nodes beside cp -r")
+	only := flag.String("only", "", "measure one part: growth, diff for the growth of gen diff, or copy for 1,000 nodes beside cp -r")
 	flag.Parse()
 	if err := run(*gen, *butane, *only); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -47,12 +47,14 @@ func run(gen, butane, only string) error {
 	defer os.RemoveAll(folder)
 	switch only {
 	case "growth":
-		return growth(gen, folder, mostNodes)
+		return growth(gen, folder, mostNodes, allCommands)
+	case "diff":
+		return growth(gen, folder, mostNodes, []command{render, diff})
 	case "copy":
 		return compare(gen, butane, folder, []cluster{{1000, 1000, 0}})
 	case "":
 	default:
-		return fmt.Errorf("there is no part %q: write growth or copy", only)
+		return fmt.Errorf("there is no part %q: write growth, diff or copy", only)
 	}
 	if err := compare(gen, butane, folder, []cluster{{1, 1, 0}, {100, 100, 0}, {1000, 1000, 0}, {10000, 3, 10}}); err != nil {
 		return err
@@ -60,7 +62,7 @@ func run(gen, butane, only string) error {
 	if err := sizes(gen, filepath.Join(folder, "sizes")); err != nil {
 		return err
 	}
-	return growth(gen, folder, mostNodes)
+	return growth(gen, folder, mostNodes, allCommands)
 }
 
 type cluster struct{ machines, nodes, pools int }
