@@ -15,8 +15,8 @@ import (
 
 var newRelease = flag.String("largest", "", "add the largest specs that this tree accepts to largest.txt, under this `commit`")
 
-// limitSpec is a spec with one node on EC2, which has a file of noise. Its text never changes, because the releases have
-// measured it.
+// limitSpec is a spec with one node or pool on EC2, which has a file of noise. Its text never changes, because the
+// releases have measured it.
 type limitSpec struct {
 	profile, url, role string
 	// size is that of the noise in bytes.
@@ -28,6 +28,16 @@ var urls = map[string]string{
 	"folder": `{delivery: url, url: "https://files.example.com/muster/rendezvous-amd64"}`,
 	"signed": `{delivery: url, url: "https://bucket.example.com/rendezvous-amd64?X-Amz-Signature=test"}`,
 }
+
+// busyPool has the settings for which gen adds values of its own, so its boot config grows most from release to release.
+const busyPool = `  kubernetes:
+    networking: {podSubnet: 10.128.0.0/9, serviceSubnet: 172.16.0.0/12}
+    kubelet: {extraArgs: {cloud-provider: external}, config: {evictionHard: {memory.available: 500Mi}}}
+  system: {modules: [nvme_tcp], firewall: ports, ntp: {servers: [10.0.0.1]}}
+  commands: {before: [echo]}
+  pools:
+    - {name: burst, role: worker, maxNodes: 1000%s}
+`
 
 // noise returns lines of base64 that compress no better than keys and certificates do.
 func noise(size int) (lines []string) {
@@ -57,6 +67,9 @@ spec:
     - {name: cp, role: control-plane, address: 10.0.1.10%s}
     - {name: w1, role: worker, address: 10.0.1.11%s}
 `, s.profile, urls[s.url], own["control-plane"], own["worker"])
+	if s.role == "pool" {
+		text += fmt.Sprintf(busyPool, own["pool"])
+	}
 	file := filepath.Join(t.TempDir(), "cluster.yaml")
 	must(t, os.WriteFile(file, []byte(text), 0o600))
 	return refusalsOf(t, file)
@@ -77,7 +90,7 @@ func addRelease(t *testing.T, commit string) {
 	for _, profile := range []string{"al2023-containerd", "centos7-docker", "debian12-containerd", "fcos-containerd",
 		"flatcar-containerd", "ubuntu2404-containerd"} {
 		for _, s := range []limitSpec{{url: "folder", role: "control-plane"}, {url: "signed", role: "control-plane"},
-			{url: "folder", role: "worker"}, {url: "none", role: "worker"}} {
+			{url: "folder", role: "worker"}, {url: "none", role: "worker"}, {url: "folder", role: "pool"}, {url: "none", role: "pool"}} {
 			s.profile = profile
 			if size := s.largest(t); size > 0 {
 				table = fmt.Appendf(table, "%s %s %s %s %d\n", commit, s.profile, s.url, s.role, size)
