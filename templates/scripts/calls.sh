@@ -100,11 +100,15 @@ pod_network() {
   if [[ $1 ]]; then answer peer connects "$1/9" "Connection refused"; fi
 }
 
-# connects HOST/PORT TEXT: prints whether a connection ends as expected.
+# connects HOST/PORT TEXT: prints whether a connection ends as expected. A firewall refuses too, but with ICMP.
 # shellcheck disable=SC2016 # the inner shell expands it
 connects() {
-  if [[ $(timeout 8 bash -c ': <"/dev/tcp/$0" && echo connected' "$1" 2>&1) == *"$2"* ]]; then echo reached; else echo lost; fi
+  local before said
+  before=$(unreachables)
+  said=$(timeout 8 bash -c ': <"/dev/tcp/$0" && echo connected' "$1" 2>&1) || :
+  if [[ $said == *"$2"* && $(unreachables) == "$before" ]]; then echo reached; else echo lost; fi
 }
+unreachables() { grep ^Icmp: /proc/net/snmp | cut -d' ' -f5; }
 
 busy() { [[ $(systemctl is-active "$UNIT") == activ* ]]; }
 

@@ -40,7 +40,7 @@ all_packages() { printf "$1 packages %s\n" "${!packages[@]}"; }
 
 # ask_apt: the machine may lack the key of a new source. Nothing is installed from these lists, so they need none.
 ask_apt() {
-  local i said verdict=lacks
+  local i name said verdict=lacks
   find "$sources" -name '*.list' -exec sed -i 's|signed-by=/etc/apt/keyrings/muster-[^] ]*|trusted=yes|' {} +
   chmod 711 "$lists" # apt downloads as a user of its own
   cp -a /var/lib/apt/lists/. "$lists/lists"
@@ -56,8 +56,9 @@ ask_apt() {
   said=$(timeout 20 apt-get -qsc "$sources/apt.conf" install "${packages[@]}" 2>&1)
   if [[ $said != *"Building dependency tree"* ]]; then all_packages unknown && return; fi
   for i in "${!packages[@]}"; do
+    name=${packages[i]%%[=/]*}
     case $said$'\n' in
-    *" for '${packages[i]%%[=/]*}' was not found"* | *"Unable to locate package ${packages[i]%%[=/]*}"$'\n'*)
+    *" for '$name' was not found"* | *"Unable to locate package $name"$'\n'* | *"'$name' has no installation candidate"*)
       echo "$verdict packages $i"
       ;;
     esac
@@ -69,7 +70,7 @@ ask_yum() {
   said=$(timeout 70 yum --assumeno --nogpgcheck --disableexcludes=all '--setopt=*.skip_if_unavailable=1' \
     "--setopt=reposdir=$sources/etc/yum.repos.d,/etc/yum/repos.d,/etc/distro.repos.d" \
     --setopt={cachedir,system_cachedir,logdir}="$lists" install --downloadonly "${packages[@]}" 2>&1)
-  if (($? > 1)); then all_packages unknown && return; fi
+  if ! grep -qE '^(Dependencies resolved|Nothing to do|No match for argument)' <<<"$said"; then all_packages unknown && return; fi
   if grep -qE 'Curl error|Status code: ([^4]|4[^0]|40[^4])' <<<"$said"; then verdict=unknown; fi
   for i in "${!packages[@]}"; do
     if grep -qxF "No match for argument: ${packages[i]}" <<<"$said"; then echo "$verdict packages $i"; fi
@@ -79,17 +80,16 @@ ask_yum() {
 # ask_registry INDEX: ctr tries the mirrors as containerd does, and fetches only the manifest. On an air-gapped site the
 # last error is that of the unreachable registry, so the mirror's answer is taken from the debug log.
 ask_registry() {
-  local said verdict=unknown
+  local said codes config=/etc/containerd/config.toml
   if cri_has "$1"; then return; fi
-  if [[ $RUNTIME == containerd ]] && grep -qs /etc/containerd/certs.d /etc/containerd/config.toml; then
-    said=$(timeout 40 ctr --debug content fetch-object --hosts-dir "$sources/etc/containerd/certs.d" "${images[$1]}" 2>&1 >/dev/null) &&
-      return
-    if [[ $said == *'response.status="404 '* && $said != *'response.status="200 '* ]] &&
-      [[ $(grep -o 'response.status="...' <<<"$said" | tail -n 1) == *404 ]]; then
-      verdict=lacks
-    fi
-  fi
-  echo "$verdict images $1"
+  if [[ $RUNTIME != containerd ]] || ! grep -qs /etc/containerd/certs.d $config; then echo "unknown images $1" && return; fi
+  said=$(timeout 60 ctr --debug content fetch-object --hosts-dir "$sources/etc/containerd/certs.d" "${images[$1]}" 2>&1 >/dev/null)
+  case $? in
+  0) return ;;
+  1) codes=$(grep -o 'response.status="...' <<<"$said") ;;
+  esac
+  if [[ $codes == *40[13]* ]] && grep -q '\.auth]' $config; then codes=""; fi # ctr does not use these logins
+  if [[ $codes == *404 && $codes != *200* ]]; then echo "lacks images $1"; else echo "unknown images $1"; fi
 }
 
 cri_has() {

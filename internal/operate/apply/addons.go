@@ -64,7 +64,6 @@ func (r *run) compareAddons(founder *machine) {
 		case r.record.Addons[a.digest] != "":
 		case slices.Contains(r.Keep, a.name):
 			r.record.Addons[a.digest] = a.name
-			r.record.Rollouts = nil
 			r.plan.Changes.addf("", "keep the add-on %s as it is", a.name)
 		case r.hasAllPlanes():
 			r.addons = append(r.addons, a)
@@ -81,6 +80,9 @@ func (r *run) compareAddons(founder *machine) {
 	r.checkTunnels(wanted[:len(founder.Conf.List("MANIFESTS"))+charts])
 	if !r.hasAllPlanes() {
 		return
+	}
+	if len(r.addons) == 0 {
+		r.record.Rollouts = nil
 	}
 	// An old form is forgotten before the new one is installed. If that fails halfway, the old spec installs it again.
 	names := namesByDigest(wanted)

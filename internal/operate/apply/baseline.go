@@ -43,7 +43,7 @@ func (r *run) takeBaseline(ctx context.Context, m *machine) error {
 	if m.isPlane {
 		m.before.Servers = r.api.Reachable(ctx)
 	}
-	if m.mayCutPods() && !m.before.PodNetwork {
+	if m.mayCutPods() {
 		r.notePodNetwork(ctx, m)
 	}
 	text, err := json.Marshal(m.before)

@@ -77,7 +77,8 @@ type fakeCluster struct {
 	onRequest func(string)
 	// otherServers are further addresses of the API.
 	otherServers []string
-	noPodNetwork bool
+	// inPodNetwork is the status of new pods with an IP address of their own, if they do not run.
+	inPodNetwork object
 }
 
 func newFake(t *testing.T, spec *generate.Result) *fakeCluster {
@@ -201,8 +202,8 @@ func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
 			return 409, nil
 		}
 		c.objects[place] = object{"status": object{"phase": "Running"}}
-		if c.noPodNetwork && decode.Inside(body, "spec", "hostNetwork") == false {
-			c.objects[place] = object{"status": object{"phase": "Pending"}}
+		if c.inPodNetwork != nil && decode.Inside(body, "spec", "hostNetwork") == false {
+			c.objects[place] = object{"status": c.inPodNetwork}
 		}
 	case name == "pods" || name == "daemonsets" || place == bindings:
 		return 200, object{"items": c.collection(request)}

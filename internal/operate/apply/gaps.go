@@ -42,7 +42,7 @@ func (r *run) inquiryFor(m *machine) *inquiry {
 	for _, address := range urls {
 		ask("urls", address, "the file "+fileIn(address))
 	}
-	if len(archives) == 0 { // an archive may have any image
+	if len(archives) == 0 && !m.Needs(change.Proxy) { // an archive may have any image, and the question would take the old proxy
 		for _, image := range needs["images"] {
 			ask("images", image, "the image "+image)
 		}

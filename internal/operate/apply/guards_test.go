@@ -82,7 +82,7 @@ func TestGuardLockoutIsNotConfirmed(t *testing.T) {
 
 func TestGuardBrokenPodNetworkIsNotConfirmed(t *testing.T) {
 	c := start(t)
-	c.confirmsOnlyCP1(func() { c.noPodNetwork = true }, newLogin)
+	c.confirmsOnlyCP1(func() { c.inPodNetwork = object{"phase": "Pending"} }, newLogin)
 }
 
 func TestGuardLostTrafficIsNotConfirmed(t *testing.T) {
@@ -93,6 +93,17 @@ func TestGuardLostTrafficIsNotConfirmed(t *testing.T) {
 			c.confirmsOnlyCP1(func() { c.machines["cp2"].answers[target] = "lost" }, newSysctl)
 		})
 	}
+}
+
+func TestGuardFullNodeKeepsItsChange(t *testing.T) {
+	c := start(t)
+	c.on("confirm", func() {
+		c.machines["cp1"].state = unconfirmed
+		c.inPodNetwork = object{"phase": "Failed", "reason": "OutOfpods"}
+	})
+	var progress strings.Builder
+	says(t, c.to(Config{Progress: &progress}, newSysctl), succeeds)
+	says(t, progress.String(), "cp1: its pod network is not checked: the node has maxPods")
 }
 
 func TestGuardGapDoesNotShowASignedURL(t *testing.T) {

@@ -77,15 +77,14 @@ func (r *run) startPod(ctx context.Context, m *machine, podNetwork bool) (string
 		if err := r.api.Get(ctx, path, &pod); err != nil || pod.Status.Phase == "Running" {
 			return err
 		}
+		if podNetwork && pod.Status.Reason == "OutOfpods" {
+			return errFull
+		}
 		why := cmp.Or(pod.Status.Message, pod.Status.Phase)
 		for _, c := range pod.Status.ContainerStatuses {
 			why = cmp.Or(c.State.Waiting.Message, c.State.Waiting.Reason, why)
 		}
-		err := fmt.Errorf("the pod %s does not start on %s: %s", podName, m.name, why)
-		if pod.Ended() && podNetwork { // as on a full node
-			return final{err}
-		}
-		return err
+		return fmt.Errorf("the pod %s does not start on %s: %s", podName, m.name, why)
 	})
 	if err != nil {
 		return "", errors.Join(err, r.dropPod(ctx, path))

@@ -18,21 +18,44 @@ func (m *machine) mayCutPods() bool {
 	})
 }
 
-// notePodNetwork adds to the baseline what a new pod on the machine can do now.
+// errFull says that there is no room for a pod that tries the pod network. No other pod is evicted for it.
+var errFull = final{errors.New("the node has maxPods pods")}
+
+// notePodNetwork adds to the baseline what a new pod on the machine can do now, unless it has that already.
 func (r *run) notePodNetwork(ctx context.Context, m *machine) {
-	peer := ""
-	if others := where(r.all, func(o *machine) bool { return o != m && !o.gone && o.node.Ready() }); len(others) > 0 {
-		peer = others[0].name
+	var peers []string
+	for _, other := range r.all {
+		if other != m && !other.gone && other.node.Ready() {
+			peers = append(peers, other.name)
+		}
 	}
-	seen, err := r.tryPodNetwork(ctx, m, peer)
-	if err != nil {
-		r.say("  %s: its pod network is not checked: %v", m.name, err)
+	if !slices.Contains(peers, m.before.Peer) {
+		m.before.Peer = ""
+	}
+	if m.before.PodNetwork {
 		return
 	}
-	m.before.PodNetwork = true
-	m.before.Service = seen.Word("service") == "reached"
-	if seen.Word("peer") == "reached" {
-		m.before.Peer = peer
+	if len(peers) == 0 {
+		peers = []string{""}
+	}
+	for _, peer := range peers[:min(len(peers), 2)] {
+		seen, err := r.tryPodNetwork(ctx, m, peer)
+		if err != nil {
+			r.say("  %s: its pod network is not checked: %v", m.name, err)
+			return
+		}
+		m.before.PodNetwork = true
+		m.before.Service = seen.Word("service") == "reached"
+		if seen.Word("peer") == "reached" {
+			m.before.Peer = peer
+			break
+		}
+	}
+	if !m.before.Service {
+		r.say("  %s: traffic to Services is not checked, because a new pod does not reach the Service kubernetes now", m.name)
+	}
+	if m.before.Peer == "" && peers[0] != "" {
+		r.say("  %s: traffic to other nodes is not checked, because a new pod reaches no pod there now", m.name)
 	}
 }
 
@@ -43,18 +66,19 @@ func (r *run) hasItsPodNetwork(ctx context.Context, m *machine) error {
 	}
 	seen, err := r.tryPodNetwork(ctx, m, m.before.Peer)
 	switch {
+	case errors.Is(err, errFull):
+		r.say("  %s: its pod network is not checked: %v", m.name, err)
 	case err != nil:
 		return err
 	case m.before.Service && seen.Word("service") != "reached":
 		return errors.New("a new pod no longer reaches the Service kubernetes")
-	case seen.Word("peer") == "lost":
+	case m.before.Peer != "" && seen.Word("peer") != "reached":
 		return fmt.Errorf("a new pod no longer reaches a pod on %s", m.before.Peer)
 	}
 	return nil
 }
 
 // tryPodNetwork starts a pod with an IP address of its own, which calls the Service kubernetes and a pod on the peer.
-// A peer on which no pod starts says nothing about this machine, so it is left out.
 func (r *run) tryPodNetwork(ctx context.Context, m *machine, peer string) (_ change.Seen, err error) {
 	pod, err := r.startPod(ctx, m, true)
 	if err != nil {
@@ -66,7 +90,7 @@ func (r *run) tryPodNetwork(ctx context.Context, m *machine, peer string) (_ cha
 	}
 	other, err := r.startPeer(ctx, peer)
 	if err != nil {
-		r.say("  %s: traffic to pods on %s is not checked: %v", m.name, peer, err)
+		r.say("  %s: %v", peer, err)
 		return r.exec(ctx, pod, "pod_network", nil)
 	}
 	defer func() { err = errors.Join(err, r.dropPod(ctx, other)) }()

@@ -60,9 +60,9 @@ type Pod struct {
 		Volumes  []struct{ EmptyDir *struct{} }
 	}
 	Status struct {
-		Phase, Message, PodIP string
-		Conditions            Conditions
-		ContainerStatuses     []struct {
+		Phase, Reason, Message, PodIP string
+		Conditions                    Conditions
+		ContainerStatuses             []struct {
 			State struct {
 				Waiting struct{ Reason, Message string }
 			}

@@ -1,0 +1,41 @@
+//go:build consumers
+
+package templates
+
+import (
+	"os/exec"
+	"testing"
+)
+
+// In a network namespace of its own, a closed port plays the other pod.
+func TestRefusalOfAFirewallIsNoAnswerOfAPod(t *testing.T) {
+	t.Parallel()
+	out, err := exec.Command("unshare", "--net", "bash", "-c", string(ApplyCalls())+`ip link set lo up
+connects 127.0.0.1/9 "Connection refused"
+nft 'table ip t { chain c { type filter hook input priority 0; tcp dport 9 reject; }; }'
+connects 127.0.0.1/9 "Connection refused"`).CombinedOutput()
+	if err != nil || string(out) != "reached\nlost\n" {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
+// Each line has ctr's exit code, and the answers of the registry's hosts.
+func TestOnlyAClearAnswerIsAGap(t *testing.T) {
+	t.Parallel()
+	m := jobMachine(t, "apply_download", "")
+	m.write("etc/containerd/config.toml", "config_path = '/etc/containerd/certs.d'\n[configs.a.auth]\n", 0o600)
+	for answers, want := range map[string]string{
+		"0 404 200": "",
+		"1 404 404": "lacks images 0\n",
+		"124 404":   "unknown images 0\n",
+		"1 401 404": "unknown images 0\n",
+		"1 404 503": "unknown images 0\n",
+	} {
+		out, err := m.run(nil, "/bin/bash", "-c", string(ApplyCalls())+`RUNTIME=containerd images=(a) answers=(`+answers+`)
+timeout() { printf 'response.status="%s"\n' "${answers[@]:1}" >&2; return "$answers"; }
+find_gaps`)
+		if err != nil || out != want {
+			t.Errorf("%s: %v\n%s", answers, err, out)
+		}
+	}
+}
