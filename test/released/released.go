@@ -6,6 +6,7 @@
 //	CASE/           cluster.yaml, cluster.secrets, and what the release wrote for them: out/, golden/ or a backup
 //	up/ serve/      the state of gen up and of gen serve
 //	control-plane/  files that the rendezvous keeps on a machine
+//	terraform/      the main.tf of each example, as EXAMPLE.tf
 //
 // Seed ISOs and the boot configs of control planes are left out of out/, because they hold the rendezvous' binary.
 package released

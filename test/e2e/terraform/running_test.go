@@ -10,10 +10,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-)
 
-// released has the main.tf of each example as an earlier release had it.
-const released = "../../released/a035e59e/terraform"
+	"muster/test/released"
+)
 
 // edits are pairs of a text in main.tf or cluster.yaml and what replaces it.
 type edits []string
@@ -68,6 +67,7 @@ var changesOf = map[string]changes{
 // TestRunningMachines makes a cluster with an earlier release's example, takes today's, and changes it. The mocks fail
 // at any request that stops or deletes a machine.
 func TestRunningMachines(t *testing.T) {
+	earlierExamples := filepath.Join(released.Unpack(t), "a035e59e", "terraform")
 	for _, name := range exampleNames(t) {
 		t.Run(name, func(t *testing.T) {
 			change := changesOf[name]
@@ -78,7 +78,7 @@ func TestRunningMachines(t *testing.T) {
 			c.edit(edits{worker, second + worker})
 			expected[name].start(c, p)
 			today := c.read("main.tf")
-			earlier, err := os.ReadFile(filepath.Join(released, name+".tf"))
+			earlier, err := os.ReadFile(filepath.Join(earlierExamples, name+".tf"))
 			must(t, err)
 			c.write("main.tf", string(earlier))
 			if name == "libvirt" {
