@@ -2,8 +2,10 @@ package repo_test
 
 import (
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -16,7 +18,7 @@ var neededConsumer = regexp.MustCompile(`\bconsumer\.([A-IK-QS-Z]\w*)|build/(too
 func TestConsumersHaveTheirTag(t *testing.T) {
 	for file, want := range map[string]string{
 		"../../.ci/run":    `(?m)^make test-consumers$`,
-		"../../mk/test.mk": `(?m)^test-consumers: .*\n\t.*go test -tags consumers .*\./\.\.\.$`,
+		"../../mk/test.mk": `(?m)^test-consumers: .*\n\t.*go test -tags consumers .*\$\(consumer_packages\)$`,
 	} {
 		text, err := os.ReadFile(file)
 		if err != nil || !regexp.MustCompile(want).Match(text) {
@@ -40,5 +42,22 @@ func TestConsumersHaveTheirTag(t *testing.T) {
 	}
 	if seen < 100 {
 		t.Errorf("only %d files with tests were seen", seen)
+	}
+}
+
+// make finds the packages by a search, and Go knows in which of them the tag adds a file.
+func TestConsumerPackagesAreAll(t *testing.T) {
+	listed, err := exec.Command("make", "-sC", "../..", "--eval", "list: ; @echo $(consumer_packages)", "list").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	const files = "{{.ImportPath}} {{.GoFiles}} {{.TestGoFiles}} {{.XTestGoFiles}}"
+	without := goList(t, "-f", files, "./...")
+	for _, line := range goList(t, "-tags", "libsqlite3,consumers", "-f", files, "./...") {
+		name, _, _ := strings.Cut(line, " ")
+		folder := "." + strings.TrimPrefix(name, "muster") + "/"
+		if !slices.Contains(without, line) && !slices.Contains(strings.Fields(string(listed)), folder) {
+			t.Errorf("make test-consumers leaves out %s", folder)
+		}
 	}
 }
