@@ -20,8 +20,10 @@ kubernetes_source = "$$(GOWORK=off go -C $(CONFORMANCE_MODULE) list -m -f '{{.Di
 conformance: ## run Kubernetes' conformance tests on a cluster with hardening: cis
 	@$(MAKE) --no-print-directory e2e CASES=Plain_Conformance
 
+# Some tests choose their pods by the version that the linker gives the suite.
 $(eval $(call e2e_result,conformance-suite,$(CONFORMANCE)/bin/e2e.test,$(wildcard $(CONFORMANCE_MODULE)/*),,\
-	$(call debian13_go,$(CONFORMANCE_MODULE),test -c -vet=off) -ldflags '-s -w' -o '$(CURDIR)/$(CONFORMANCE)/bin/' k8s.io/kubernetes/test/e2e && \
+	$(call debian13_go,$(CONFORMANCE_MODULE),test -c -vet=off) -ldflags '$(call kubeadm_ldflags,$(DEBIAN13_KUBERNETES))' \
+		-o '$(CURDIR)/$(CONFORMANCE)/bin/' k8s.io/kubernetes/test/e2e && \
 	install -m 644 $$(kubernetes_source)/test/conformance/testdata/conformance.yaml $(CONFORMANCE)/bin))
 $(eval $(call e2e_result,conformance-programs,$(CONFORMANCE)/bin/ginkgo,$(wildcard $(CONFORMANCE_MODULE)/*),$(CONFORMANCE_PROGRAMS),\
 	$(call debian13_build,$(CONFORMANCE_MODULE)) -ldflags '-s -w' -o '$(CURDIR)/$(CONFORMANCE)/bin/' $(CONFORMANCE_PROGRAMS)))
