@@ -158,7 +158,8 @@ func (a *managed) waitsForLock() {
 func (a *managed) stopsAtGaps() {
 	defer a.saveSpec()()
 	a.setVersion(newerVersion)
-	untouched := a.unchanged(listServers + listFiles + "kubeadm version; cat /etc/apt/sources.list.d/*; ls /var/tmp /run | grep -c gaps || :")
+	untouched := a.unchanged(listServers + listFiles +
+		"kubeadm version; cat /etc/apt/sources.list.d/*; ls /var/tmp /run | grep -c gaps || :")
 	lists := a.unchanged("ls -l /var/lib/apt/lists; ctr -n k8s.io images ls -q")
 	a.lacks(a.apply(1, "-dry-run"), "only the download")
 
