@@ -20,7 +20,8 @@ const (
 
 	// imageTests use the suite's images between them. They run first, so that a broken image shows at once.
 	imageTests = "Sample API Server|DNS for the cluster|Update Demo should create|ImageVolume|privilege escalation when false|" +
-		"functioning NodePort service|create Endpoints for Pods matching|ConfigMap should be consumable as environment variable names"
+		"functioning NodePort service|create Endpoints for Pods matching|ConfigMap should be consumable as environment variable names|" +
+		"should not write to root filesystem"
 )
 
 // A control plane and two workers with `hardening: cis` install containerd 2 and the newest Kubernetes. Each of Kubernetes'

@@ -14,14 +14,14 @@ rm -rf "$target"
 mkdir -p "$busybox"/{bin,etc}
 "$(dirname "$0")"/../common/base.sh "$debian" bash-static bind9-dnsutils coreutils curl grep hostname iproute2 libc-bin netbase \
   netcat-openbsd nginx sed socat
-cp "$debian"/bin/{busybox,bash-static} "$busybox/bin"
+cp "$debian/bin/busybox" "$busybox/bin"
+# The shell of Debian's BusyBox would prefer its own nc and nslookup to those in PATH.
+ln -sf bash-static "$debian/bin/sh"
+ln -s bash-static "$debian/bin/bash"
 ln -s nc.openbsd "$debian/bin/nc"
 mkdir -p "$debian"/var/{lib,log}/nginx
 
 for root in "$debian" "$busybox"; do
-  # The shell of Debian's BusyBox drops variables that have a "-" in their names, and it prefers its applets to PATH.
-  ln -sf bash-static "$root/bin/sh"
-  ln -sf bash-static "$root/bin/bash"
   for applet in $("$busybox/bin/busybox" --list); do
     [ -e "$root/bin/$applet" ] || ln -s busybox "$root/bin/$applet"
   done

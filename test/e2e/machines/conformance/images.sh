@@ -25,6 +25,7 @@ install -m 644 "$source"/test/images/kitten/html/* "$layers/kitten"
 # The test of image volumes recognises this file by the name of the official image's system.
 echo 'NAME="Debian in the place of Alpine Linux"' >"$layers/kitten/etc/os-release"
 install -D -m 644 "$(dirname "$0")/../prebuilt/nginx.conf" "$layers/nginx/etc/nginx/nginx.conf"
+install -D -m 755 "$programs/ash" "$layers/ash/bin/sh"
 install -D -m 6755 "$programs/nonewprivs" "$layers/nonewprivs/usr/local/bin/nnp"
 install -D -m 755 "$programs/sample-apiserver" "$layers/apiserver/sample-apiserver"
 
@@ -59,7 +60,7 @@ image Nautilus '{"Entrypoint": ["/agnhost"], "Cmd": ["test-webserver"]}' debian 
 image GlibcDnsTesting '{"Cmd": ["bash"]}' debian
 image Nginx '{"Cmd": ["nginx"]}' debian nginx
 image NginxNew '{"Cmd": ["nginx"]}' debian nginx
-image BusyBox '{"Cmd": ["sh"]}' busybox
+image BusyBox '{"Cmd": ["sh"]}' busybox ash
 image Nonewprivs '{"Cmd": ["nnp"]}' busybox nonewprivs
 image APIServer '{"Entrypoint": ["/sample-apiserver"]}' busybox apiserver
 

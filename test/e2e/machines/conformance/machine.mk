@@ -27,11 +27,13 @@ $(eval $(call e2e_result,conformance-suite,$(CONFORMANCE)/bin/e2e.test,$(wildcar
 	install -m 644 $$(kubernetes_source)/test/conformance/testdata/conformance.yaml $(CONFORMANCE)/bin))
 $(eval $(call e2e_result,conformance-programs,$(CONFORMANCE)/bin/ginkgo,$(wildcard $(CONFORMANCE_MODULE)/*),$(CONFORMANCE_PROGRAMS),\
 	$(call debian13_build,$(CONFORMANCE_MODULE)) -ldflags '-s -w' -o '$(CURDIR)/$(CONFORMANCE)/bin/' $(CONFORMANCE_PROGRAMS)))
+$(eval $(call e2e_result,conformance-ash,$(CONFORMANCE)/bin/ash,test/e2e/machines/conformance/ash.sh,,\
+	test/e2e/machines/conformance/ash.sh $(CONFORMANCE)/bin/ash))
 $(eval $(call e2e_result,conformance-bases,$(CONFORMANCE)/bases,test/e2e/machines/conformance/bases.sh test/e2e/machines/common/base.sh,,\
 	$(E2E_ROOT) test/e2e/machines/conformance/bases.sh $(CONFORMANCE)/bases))
 
 $(CONFORMANCE)/images.tar: test/e2e/machines/conformance/images.sh test/e2e/machines/prebuilt/nginx.conf \
-		$(call e2e_stamps,conformance-programs conformance-bases)
+		$(call e2e_stamps,conformance-programs conformance-ash conformance-bases)
 	$(E2E_ROOT) $< $(kubernetes_source) $(CONFORMANCE)/bin $(CONFORMANCE)/bases $@
 
 $(CONFORMANCE)/.mirror: $(DEBIAN13)/.layer $(call e2e_stamps,root-plain containerd2) test/e2e/machines/common/mirror.sh \
