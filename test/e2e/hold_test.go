@@ -17,16 +17,16 @@ import (
 var holdAt []string
 
 func init() {
-	flag.Func("hold",
-		"keep a cluster of Apply or Plain_Conformance running after: boot, failure, or boot,failure", func(value string) error {
-			holdAt = strings.Split(value, ",")
-			for _, moment := range holdAt {
-				if moment != "boot" && moment != "failure" {
-					return errors.New("write boot, failure, or boot,failure")
-				}
+	const usage = "keep a cluster of Apply or Plain_Conformance running after: boot, failure, or boot,failure"
+	flag.Func("hold", usage, func(value string) error {
+		holdAt = strings.Split(value, ",")
+		for _, moment := range holdAt {
+			if moment != "boot" && moment != "failure" {
+				return errors.New("write boot, failure, or boot,failure")
 			}
-			return nil
-		})
+		}
+		return nil
+	})
 }
 
 // hostPID is this process's ID outside its namespaces. It is read before enter mounts another /proc.
