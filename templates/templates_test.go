@@ -201,6 +201,8 @@ func TestVariables(t *testing.T) {
 	}
 	// Tests set these to shorten waits.
 	want = append(want, "MUSTER_WAIT", "MUSTER_ADDRESS_WAIT", "MUSTER_POLL", "MUSTER_RETRY", "MUSTER_SPEED", "MUSTER_MINUTE")
+	// The kubelet gives these to the pods of gen apply.
+	want = append(want, "KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT")
 	// The script of an image has SECRETS, and reads the others from its environment.
 	want = append(want, "SECRETS", "MUSTER_FILES", "MUSTER_PULL", "MUSTER_SKIP", "SUDO_USER", "SUDO_UID", "MUSTER_ANY_SYSTEM")
 	slices.Sort(got)
