@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"cmp"
+	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -18,9 +19,12 @@ import (
 	"time"
 )
 
-// patience limits the time from blank machines to a Ready cluster. Six minutes are usual with two cores, and other
-// work on the host makes it longer.
-const patience = 20 * time.Minute
+// patience limits each wait for containers, such as that for a Ready cluster. The default leaves room for a busy host.
+var patience time.Duration
+
+func init() {
+	flag.DurationVar(&patience, "patience", 20*time.Minute, "how long a case waits for each thing that containers have to do")
+}
 
 // cluster is a spec, the files that gen wrote for it, and the machines that boot from them.
 type cluster struct {

@@ -296,11 +296,13 @@ func (r *command) kill() {
 
 func (r *command) waitFor(words string) {
 	r.c.t.Helper()
-	for !strings.Contains(r.text(), words) {
+	for end := time.Now().Add(patience); !strings.Contains(r.text(), words); time.Sleep(200 * time.Millisecond) {
 		if r.over() && !strings.Contains(r.text(), words) {
 			r.c.t.Fatalf("gen has ended without saying %q: %s", words, r.text())
 		}
-		time.Sleep(200 * time.Millisecond)
+		if time.Now().After(end) {
+			r.c.t.Fatalf("gen has not said %q after %v: %s", words, patience, r.text())
+		}
 	}
 }
 
