@@ -79,8 +79,6 @@ func ciliumSpec(t *testing.T) map[string]any {
 	spec["spec"] = merge(spec["spec"], parse(t, fmt.Sprintf(`
 kubernetes:
   proxy: {mode: none}
-  # Cilium's images are large, and the machines share the host's disk.
-  patches: {KubeletConfiguration: {imageGCHighThresholdPercent: 100, evictionHard: {imagefs.available: 5%%, nodefs.available: 5%%}}}
 helm: {url: %[1]s}
 images: {preload: [{url: %[2]s}]}
 controlPlane: {images: {preload: [{url: %[2]s}]}}

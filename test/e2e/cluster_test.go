@@ -44,25 +44,29 @@ func newCluster(t testing.TB, example string) *cluster {
 	return clusterOf(t, readSpec(t, example))
 }
 
-// readSpec returns a spec of test/e2e/specs for this host. The kubelet of a container has the host's version of control
-// groups, and starts with v1 only if it is told to.
+// onFullDisk has settings for the kubelet of a container. Its disk is the host's, of which only a small part may be free.
+const onFullDisk = "evictionHard: {nodefs.available: 100Mi, imagefs.available: 100Mi}, imageGCHighThresholdPercent: 100"
+
+// readSpec returns a spec of test/e2e/specs for this host. The kubelet of a container gets onFullDisk, unless the spec has
+// thresholds of its own. It has the host's version of control groups, and starts with v1 only if it is told to.
 func readSpec(t testing.TB, name string) string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("specs", name))
-	must(t, err)
-	if cgroupV2 {
-		return string(text)
-	}
 	const ofContainers = "failSwapOn: false"
-	return strings.Replace(string(text), ofContainers, ofContainers+", failCgroupV1: false", 1)
+	text := read(t, filepath.Join("specs", name))
+	settings := ofContainers
+	if !cgroupV2 {
+		settings += ", failCgroupV1: false"
+	}
+	if !strings.Contains(text, "evictionHard:") {
+		settings += ", " + onFullDisk
+	}
+	return strings.Replace(text, ofContainers, settings, 1)
 }
 
 // clusterOf runs gen on a spec.
 func clusterOf(t testing.TB, text string) *cluster {
 	t.Helper()
-	if !strings.Contains(text, "evictionHard: {nodefs.available") { // such a spec is made for a full disk
-		must(t, checkRoom())
-	}
+	must(t, checkRoom())
 	c := &cluster{t: t, dir: filepath.Join(runs, t.Name()), kept: filepath.Join(last, t.Name()), started: time.Now()}
 	must(t, os.RemoveAll(c.kept))
 	must(t, os.MkdirAll(c.dir, 0o755))

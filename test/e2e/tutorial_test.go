@@ -14,10 +14,11 @@ import (
 )
 
 // ours matches the fields in which test/e2e/specs/centos7.yaml may differ from the tutorial's spec: addresses, package
-// sources, archives of images, and settings that a container may not change.
+// sources, archives of images, thresholds for the host's disk, and settings that a container may not change.
 var ours = regexp.MustCompile(`^spec\.(` +
 	`network\.(interface|gateway|nameservers\[0\])|nodes\[\d\]\.address|` +
 	`packages\.(source|repositories\[\d\]\..+)|(controlPlane\.)?images\.preload\[\d\]\.(path|sha256)|` +
+	`kubernetes\.patches\.KubeletConfiguration\.(evictionHard\.(node|image)fs\.available|imageGCHighThresholdPercent)|` +
 	`kubernetes\.patches\.KubeProxyConfiguration\.conntrack\.(maxPerCore|min))$`)
 
 // The case CentOS7_Tutorial boots the tutorial's cluster, and not an easier one.

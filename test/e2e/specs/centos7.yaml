@@ -10,8 +10,11 @@ spec:
     imageRepository: registry.aliyuncs.com/google_containers
     networking: {podSubnet: 10.244.0.0/16, serviceSubnet: 10.96.0.0/12}
     proxy: {mode: ipvs} # where the kernel has no ipvs, kube-proxy 1.17 takes iptables by itself
-    # Ours: connection tracking is the host kernel's, and its limits are not a container's to set.
-    patches: {KubeProxyConfiguration: {conntrack: {maxPerCore: 0, min: 0}}}
+    patches:
+      # Ours: connection tracking is the host kernel's, and its limits are not a container's to set.
+      KubeProxyConfiguration: {conntrack: {maxPerCore: 0, min: 0}}
+      # Ours: the disk is the host's, which may be nearly full.
+      KubeletConfiguration: {evictionHard: {nodefs.available: 100Mi, imagefs.available: 100Mi}, imageGCHighThresholdPercent: 100}
   docker: {registryMirrors: ["http://hub-mirror.c.163.com"]}
   cni: {flannel: {version: v0.20.0}}
   # Ours: the addresses, and the interface of a container.

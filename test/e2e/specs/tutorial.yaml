@@ -13,7 +13,7 @@ spec:
     ignorePreflightErrors: [SystemVerification]
     patches:
       # Without CAP_SYS_RESOURCE no score may be lowered below that of the container.
-      # On a host with cgroup v1 the kubelet also needs failCgroupV1: false, which the harness adds.
+      # The harness adds low eviction thresholds for the host's disk, and on a host with cgroup v1 failCgroupV1: false.
       KubeletConfiguration: {oomScoreAdj: 0, failSwapOn: false}
       # Connection tracking is the host kernel's: its limits are not a container's to set.
       KubeProxyConfiguration: {oomScoreAdj: 0, conntrack: {maxPerCore: 0, min: 0}}
