@@ -240,7 +240,7 @@ func TestApt(t *testing.T) {
 
 const timeDaemon = "Provides: time-daemon\nConflicts: time-daemon\nReplaces: time-daemon\n"
 
-// A time service that the spec relies on replaces another one of the image. Keys are downloaded after that.
+// A time service that the spec relies on replaces another one of the image.
 func TestAptReplacesTheTimeService(t *testing.T) {
 	t.Parallel()
 	conf, setup := aptMachine(t)
@@ -255,6 +255,24 @@ func TestAptReplacesTheTimeService(t *testing.T) {
 	}
 	if got := m.read("var/lib/dpkg/status"); strings.Contains(got, "Package: chrony\nStatus: install") {
 		t.Error("chrony is still there")
+	}
+}
+
+// The key is refused in each try, so only an installation of its own can bring the time service.
+func TestAptInstallsTheTimeServiceFirstIfTheClockMayBeWrong(t *testing.T) {
+	t.Parallel()
+	for notBefore, inFirstTry := range map[string]bool{"1700000000": false, "9000000000": true} {
+		conf, setup := aptMachine(t)
+		m := newMachine(t, []string{"prepare/packages-apt"}, conf+"KEY_FINGERPRINTS=(0123) NOT_BEFORE="+notBefore+
+			" PACKAGES_BASE=(systemd-timesyncd) TIME_SERVICE=systemd-timesyncd.service\n")
+		setup(m)
+		m.hasPackage("gpg", "install", "")
+		p := m.start(nil, "/bin/bash", runner, "prepare")
+		const installs = "Setting up systemd-timesyncd"
+		p.waitFor(t, installs, "FAILED at try 2")
+		if first, _, _ := strings.Cut(p.out.String(), "FAILED at try 1"); strings.Contains(first, installs) != inFirstTry {
+			t.Errorf("with NOT_BEFORE=%s the first try is wrong:\n%s", notBefore, first)
+		}
 	}
 }
 

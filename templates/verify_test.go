@@ -103,6 +103,18 @@ func TestWaitForDNS(t *testing.T) {
 	}
 }
 
+// CoreDNS has missed its first probe, and the kubelet probes it again only if the pod changes.
+func TestDNSIsProbedAgain(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"verify/dns"}, initConf)
+	founded(m)
+	m.outside("cluster/coredns", "2 ")
+	m.outside("cluster/coredns-probed", "2 2")
+	if out := m.mustRun("verify"); strings.Contains(out, "no pod of CoreDNS is ready") {
+		t.Errorf("the step only waits:\n%s", out)
+	}
+}
+
 func TestWorkerChecksItsKubelet(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, []string{"verify/kubelet"}, "")

@@ -20,7 +20,7 @@ ask_until() {
     case $code in
     000 | 40[89] | 5??)
       waiting "the rendezvous: $message"
-      sleep "$POLL"
+      sleep "${MUSTER_POLL:-1}" # the controller manager works about a second after kubeadm init
       ;;
     *) echo "the rendezvous refuses $1 ($code): $message" && return 1 ;;
     esac

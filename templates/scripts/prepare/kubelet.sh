@@ -3,4 +3,5 @@ step "enabling the kubelet" "see systemctl status kubelet.service: the unit come
 
 done_already() { systemctl is-enabled --quiet kubelet.service; }
 
-run_step() { systemctl enable kubelet.service; }
+# kubeadm has systemd read the units again.
+run_step() { systemctl enable --no-reload kubelet.service; }

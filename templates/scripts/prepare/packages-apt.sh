@@ -64,6 +64,15 @@ install_missing() {
   return 1
 }
 
+# needs_base_first: checks whether the sources with keys need something of the system's own sources. Their certificates
+# need the right time, and PACKAGES_BASE has the time service. A clock that looks right gets one try without it.
+# shellcheck disable=SC2154 # try is the runner's
+needs_base_first() {
+  if ((${#KEY_FILES[@]} == 0)); then return 1; fi
+  if ! unit_exists "$TIME_SERVICE" && { ((try > 1)) || ! late_enough; }; then return 0; fi
+  ! keys_in_place && ! { installed ca-certificates && installed curl && installed gpg; }
+}
+
 done_already() {
   local name
   [[ ! -e $MARK ]] && keys_in_place || return
@@ -79,16 +88,12 @@ run_step() {
   unlocked dpkg --force-confdef --force-confold --configure -a || :
   # A power cut can empty this file too. It is not in the package, so dpkg does not repair it.
   if installed ca-certificates && [[ ! -s /etc/ca-certificates.conf ]]; then unlocked dpkg-reconfigure ca-certificates; fi
-  if ! keys_in_place; then
-    # Before the keys are there, update fails for their sources, but still updates the system's own. The keys are
-    # downloaded with HTTPS, so the clock has to be right, and PACKAGES_BASE has the time service.
-    if ! { installed ca-certificates && installed curl && installed gpg && unit_exists "$TIME_SERVICE"; }; then
-      apt_update || :
-      complete
-      install_missing ca-certificates curl gpg "${BASE[@]}"
-    fi
-    accept_keys
+  if needs_base_first; then
+    apt_update || : # without the keys it fails for their sources, but still updates the system's own
+    complete
+    install_missing ca-certificates curl gpg "${BASE[@]}"
   fi
+  accept_keys
   # A source that is gone does not stop the step. Backports, for example, leave the mirrors long before their system's
   # end. If a package was only there, its installation fails later.
   apt_update || drop_expired_keys "$RUN/packages.out"

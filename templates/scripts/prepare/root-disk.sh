@@ -57,7 +57,7 @@ run_step() {
     printf '%s\n' '[Unit]' 'Description=Muster: grow the root file system with its disk' 'ConditionVirtualization=!container' \
       'Before=kubelet.service' '[Service]' 'Type=oneshot' "ExecStart=/bin/bash $GROW_SCRIPT / $STATE/root-partition" \
       '[Install]' 'WantedBy=multi-user.target' | atomic_write "$unit"
-    systemctl enable "$GROW_UNIT"
+    systemctl enable --no-reload "$GROW_UNIT" # systemd reads a new unit when it is started
     systemctl start --no-block "$GROW_UNIT"
     sync
   fi
