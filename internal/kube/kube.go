@@ -157,6 +157,9 @@ func (v Version) ProxyInConfig() bool { return v.atLeast(31) }
 // ImagePullPolicyInConfig reports whether nodeRegistration has imagePullPolicy (v1beta3).
 func (v Version) ImagePullPolicyInConfig() bool { return v.atLeast(22) }
 
+// HasPriorityAndFairness reports whether the API server by default keeps one busy client from starving the others.
+func (v Version) HasPriorityAndFairness() bool { return v.atLeast(20) }
+
 // JoinRefusesStaticPods reports whether kubeadm join ends where a manifest lies in /etc/kubernetes/manifests; kubeadm
 // init never did (kubernetes pull request 104942).
 func (v Version) JoinRefusesStaticPods() bool { return !v.atLeast(23) }

@@ -33,6 +33,18 @@ func TestFlagsKeepDefaults(t *testing.T) {
 	}
 }
 
+func TestControllerManagerBurst(t *testing.T) {
+	for settings, want := range map[string]string{
+		`controllerManager: {extraArgs: {v: "2"}}`:               "200",
+		`controllerManager: {extraArgs: {kube-api-burst: "30"}}`: "30",
+		`controllerManager: {extraArgs: {kube-api-qps: "5"}}`:    "not written",
+	} {
+		if got := plannedFlag(t, planeWithSettings(t, settings), "controllerManager", "kube-api-burst"); got != want {
+			t.Errorf("with %s, the burst is %q, want %q", settings, got, want)
+		}
+	}
+}
+
 func TestKubeletKeepsThresholds(t *testing.T) {
 	const (
 		images = "map[imagefs.available:15% imagefs.inodesFree:5% "

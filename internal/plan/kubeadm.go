@@ -290,9 +290,18 @@ func (m *machine) clusterConfiguration() object {
 	managerArgs := argsOf(k.ControllerManager.ExtraArgs)
 	maps.Copy(managerArgs, m.controllerManagerArgs)
 	keepTokenControllers(managerArgs)
+	m.raiseBurst(managerArgs)
 	setUnlessEmpty(o, "controllerManager", m.component(managerArgs))
 	setUnlessEmpty(o, "scheduler", m.component(argsOf(k.Scheduler.ExtraArgs)))
 	return o
+}
+
+// raiseBurst lets the controller manager create its service accounts at once. That takes about 150 requests, for which its
+// default limit needs six seconds, and no node joins meanwhile. A spec with a limit of its own keeps it.
+func (m *machine) raiseBurst(args map[string]string) {
+	if m.version.HasPriorityAndFairness() && args["kube-api-qps"] == "" && args["kube-api-burst"] == "" {
+		args["kube-api-burst"] = "200"
+	}
 }
 
 // controllerManagerArgs returns the flags that the profiles of all control planes need, except those that the spec

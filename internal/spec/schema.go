@@ -227,7 +227,8 @@ type Kubernetes struct {
 	Networking Networking `yaml:"networking" reserves:"ClusterConfiguration.networking" example:"{podSubnet: 10.244.0.0/16}"`
 	// APIServer configures kube-apiserver.
 	APIServer APIServer `yaml:"apiServer" example:"{certSANs: [k8s.example.com]}"`
-	// ControllerManager configures kube-controller-manager.
+	// ControllerManager configures kube-controller-manager. From Kubernetes 1.20 on its kube-api-burst is 200, unless
+	// extraArgs has that flag or kube-api-qps.
 	ControllerManager Component `yaml:"controllerManager" example:"{extraArgs: {v: \"2\"}}"`
 	// Scheduler configures kube-scheduler.
 	Scheduler Component `yaml:"scheduler" example:"{extraArgs: {v: \"2\"}}"`

@@ -21,7 +21,7 @@ var (
 )
 
 // BenchmarkBoot times a control plane and a worker from power-on until a pod on the worker resolves a name. They boot from a
-// script with kubeadm's commands, from that script tuned with Muster's manifest of flannel, from Muster's user-data, and from
+// script with kubeadm's commands, from that script tuned with Muster's flannel and burst, from Muster's user-data, and from
 // that with an image of gen image. The ways take turns, so that a slow minute of the host does not hit only one of them.
 // The baking is not counted.
 func BenchmarkBoot(b *testing.B) {
@@ -48,6 +48,7 @@ func BenchmarkBoot(b *testing.B) {
 				switch way {
 				case "script":
 					c.usePublishedFlannel()
+					c.useDefaultBurst()
 					c.writeScripts()
 				case "tuned":
 					c.writeScripts()
@@ -172,6 +173,14 @@ func (c *cluster) usePublishedFlannel() {
 	plugin := regexp.MustCompile(`flannel-cni-plugin:[\w.-]+`)
 	published := plugin.ReplaceAllString(read(c.t, build+"/kube-flannel.yml"), plugin.FindString(read(c.t, file)))
 	must(c.t, os.WriteFile(file, []byte(published), 0o600))
+}
+
+// useDefaultBurst gives the controller manager the rate limit that it has with kubeadm alone.
+func (c *cluster) useDefaultBurst() {
+	c.t.Helper()
+	file := filepath.Join(c.dir, "out/nodes/k8s-master/files/etc/muster/kubeadm-init.yaml")
+	burst := regexp.MustCompile(`(name: kube-api-burst\s+value: )"\d+"`)
+	must(c.t, os.WriteFile(file, []byte(burst.ReplaceAllString(read(c.t, file), `$1"30"`)), 0o600))
 }
 
 // writeScripts replaces the machines' user-data by the script. It gets gen's configuration files, so that it makes the same
