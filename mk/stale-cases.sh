@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Prints those of the named end-to-end cases that have not passed with today's code, each with the reason.
 #
-#   mk/stale-cases.sh Debian12_Tutorial Flatcar_Tutorial
+#   mk/stale-cases.sh Debian12_Tutorial CentOS7_Tutorial
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/.."

@@ -14,14 +14,16 @@ import (
 	"time"
 )
 
-// silence is how long a case waits to see that nothing happens. A machine that is let in needs less time until its
-// node is Ready.
-const silence = 2 * time.Minute
-
-// One control plane and two workers become a cluster, and nginx answers on every node's address.
+// One control plane and two workers become a cluster. Pods on both workers answer on every node's address, also after all
+// machines were switched off and on. Another machine with the user-data of a worker is refused. A worker whose disk was
+// replaced stays out until the operator lets it in again.
 func TestDebian12_Tutorial(t *testing.T) {
 	c := tutorial(t, debian)
-	c.works()
+	c.survives((*machine).stop)
+	c.refusesCopyOf("k8s-node1")
+	c.machine("k8s-node2").stop(t)
+	c.ready("k8s-master", "k8s-node1")
+	c.reinstall("k8s-node2", c.refusedThreeTimes, three...)
 }
 
 // debian has the tutorial's shape with a current Kubernetes.
@@ -29,19 +31,35 @@ const debian = "tutorial.yaml"
 
 var three = []string{"k8s-master", "k8s-node1", "k8s-node2"}
 
-// tutorial boots three machines of the tutorial's shape and waits until they are a cluster.
+// tutorial boots three machines of the tutorial's shape and checks their cluster with a pod on each worker.
 func tutorial(t testing.TB, example string) *cluster {
 	t.Helper()
 	c := newCluster(t, example)
 	c.boot(three...)
 	c.ready(three...)
+	c.worksWith(2)
 	return c
+}
+
+// survives switches all machines of the tutorial's cluster off and on, and waits until its pods answer again.
+func (c *cluster) survives(off func(*machine, testing.TB)) {
+	c.t.Helper()
+	c.restart(off, three...)
+	c.ready(three...)
+	c.nginxAnswers(2)
+	c.oneInit()
 }
 
 // works checks everything in a new cluster.
 func (c *cluster) works() {
 	c.t.Helper()
-	c.nginx(1)
+	c.worksWith(1)
+}
+
+// worksWith is works with a pod of nginx on each of several workers.
+func (c *cluster) worksWith(pods int) {
+	c.t.Helper()
+	c.nginx(pods)
 	c.table()
 	c.noTokens()
 	c.oneInit()
@@ -162,7 +180,8 @@ func TestDebian12_CutBeforeNetwork(t *testing.T) {
 	}
 }
 
-// The control plane that founded the cluster is lost for good. The others go on, and let a new worker in.
+// The control plane that founded the cluster is lost. The others go on, and let a new worker in. With a
+// blank disk the founder stays out until the operator lets it in again.
 func TestDebian12_FounderLost(t *testing.T) {
 	c := newCluster(t, "three-control-planes.yaml")
 	const later = "    - {name: w2, role: worker, address: 10.77.0.22}\n"
@@ -179,62 +198,51 @@ func TestDebian12_FounderLost(t *testing.T) {
 	c.boot("w2")
 	c.ready(append(left, "w2")...)
 	c.table()
+	c.reinstall(founder, c.refusedForARound, five...)
+	if names := c.initialised(); len(names) > 0 {
+		t.Errorf("%v has started a second cluster", names)
+	}
 }
 
-// A worker whose disk was replaced stays out until the operator lets it in again.
-func TestDebian12_WorkerReinstalled(t *testing.T) {
-	c := tutorial(t, debian)
-	c.reinstalled("k8s-node2", three...)
-}
-
-// A control plane whose disk was replaced stays out until the operator lets it in again.
-func TestDebian12_ControlPlaneReinstalled(t *testing.T) {
-	c := newCluster(t, "three-control-planes.yaml")
-	c.boot(five...)
-	c.ready(five...)
-	c.reinstalled("cp2", five...)
-}
-
-// reinstalled gives a machine a blank disk, checks that it is shut out, and lets it in.
-func (c *cluster) reinstalled(name string, all ...string) {
+// reinstall gives a blank disk to a machine that is off and not Ready. It waits until the machine is refused, and lets it in.
+func (c *cluster) reinstall(name string, refused func(*machine), all ...string) {
 	c.t.Helper()
-	before, err := c.nodes("{.metadata.uid}")
-	must(c.t, err)
+	before := c.uidOf(name)
 	m := c.machine(name)
-	m.stop(c.t)
 	m.wipe(c.t)
 	m.boot(c.t)
-	c.shutOut(m, before[name])
-	c.wait(patience, name+" is no longer Ready", func() string {
-		if c.notReady([]string{name}) == "" {
-			return "it is"
-		}
-		return ""
-	})
+	refused(m)
+	c.gotNothing(m, name, before)
+	if ready := c.mustKubectl("get", "node", name, "--no-headers"); !strings.Contains(ready, " NotReady ") {
+		c.t.Fatalf("the node of a machine that is refused has to be NotReady: %s", ready)
+	}
 	c.t.Log(c.gen("reopen", name))
 	c.ready(all...)
-	after, err := c.nodes("{.metadata.uid}")
-	must(c.t, err)
-	if after[name] == before[name] {
+	if c.uidOf(name) == before {
 		c.t.Fatalf("%s is Ready as the Node object of its former life", name)
 	}
 }
 
-// Another machine boots from the documents of a worker that has joined, and is refused.
-func TestDebian12_StolenUserData(t *testing.T) {
-	c := tutorial(t, debian)
-	before, err := c.nodes("{.metadata.uid}")
-	must(t, err)
-	c.machine("k8s-node2").stop(t)
-	thief := newMachine(t, c.system, "thief", filepath.Join(c.dir, "out/nodes/k8s-node2"), filepath.Join(c.dir, "thief"),
-		filepath.Join(c.kept, "thief"))
-	thief.boot(t)
-	c.shutOut(thief, before["k8s-node2"])
-	if status := c.enrol("k8s-node2", "10.77.0.130"); status != "410" {
-		t.Errorf("the credential of a worker that has joined is answered with %s, not with 410", status)
-	}
-	thief.cut(t)
-	c.boot("k8s-node2")
+func (c *cluster) uidOf(node string) string {
+	c.t.Helper()
+	return c.mustKubectl("get", "node", node, "-o", "jsonpath={.metadata.uid}")
+}
+
+// refusesCopyOf boots another machine from the user-data of a worker that has joined. The worker is off meanwhile.
+func (c *cluster) refusesCopyOf(name string) {
+	c.t.Helper()
+	before := c.uidOf(name)
+	c.restart(func(worker *machine, t testing.TB) {
+		worker.stop(t)
+		thief := newMachine(t, c.system, "thief", worker.seed, filepath.Join(c.dir, "thief"), filepath.Join(c.kept, "thief"))
+		thief.boot(t)
+		c.refusedThreeTimes(thief)
+		c.gotNothing(thief, name, before)
+		if status := c.enrol(name, "10.77.0.130"); status != "410" {
+			t.Errorf("the credential of a worker that has joined is answered with %s, not with 410", status)
+		}
+		thief.cut(t)
+	}, name)
 	c.ready(three...)
 }
 
@@ -253,35 +261,38 @@ func (c *cluster) enrol(name, address string) string {
 	return string(status)
 }
 
-// shutOut checks that a machine asked to be let in, that it got nothing, and that the node of that name is unchanged.
-func (c *cluster) shutOut(m *machine, uid string) {
+// refusal is the part of a refusal that says what the operator has to do.
+const refusal = "gen reopen "
+
+// refusedThreeTimes waits for a worker, which prints each refusal.
+func (c *cluster) refusedThreeTimes(m *machine) {
 	c.t.Helper()
-	c.wait(patience, m.name+" is refused", func() string { return m.hasSaid("reopen") }) // what the operator has to do
-	time.Sleep(silence)
+	c.wait(patience, m.name+" is refused three times", func() string {
+		if n := strings.Count(read(c.t, filepath.Join(m.kept, "console")), refusal); n < 3 {
+			return fmt.Sprintf("its console has %d refusals", n)
+		}
+		return ""
+	})
+}
+
+// refusedForARound waits for a control plane, which prints only the first refusal, and asks again after 30 seconds.
+func (c *cluster) refusedForARound(m *machine) {
+	c.t.Helper()
+	c.wait(patience, m.name+" is refused", func() string { return m.hasSaid(refusal) })
+	time.Sleep(45 * time.Second)
+}
+
+// gotNothing checks that a machine has no credential of the cluster, and that the node that it claims to be is unchanged.
+func (c *cluster) gotNothing(m *machine, node, uid string) {
+	c.t.Helper()
 	for _, file := range []string{"etc/kubernetes/kubelet.conf", "etc/kubernetes/bootstrap-kubelet.conf", "etc/kubernetes/pki/ca.key"} {
 		if m.has(file) {
 			c.t.Fatalf("%s has got /%s", m.name, file)
 		}
 	}
-	nodes, err := c.nodes("{.metadata.uid}")
-	must(c.t, err)
-	found := false
-	for _, is := range nodes {
-		found = found || is == uid
+	if now := c.uidOf(node); now != uid {
+		c.t.Fatalf("%s claims to be %s, whose uid is now %s, not %s", m.name, node, now, uid)
 	}
-	if !found {
-		c.t.Fatalf("the node that %s claims to be is not what it was: %v, not %s", m.name, nodes, uid)
-	}
-}
-
-// Pods on two machines answer by the addresses of all three, before and after all machines were switched off and on.
-func TestDebian12_PodNetwork(t *testing.T) {
-	c := tutorial(t, debian)
-	c.nginx(2)
-	c.restart((*machine).stop, three...)
-	c.ready(three...)
-	c.nginxAnswers(2)
-	c.table()
 }
 
 // noWarnings fails if cloud-init warned about the documents.

@@ -13,10 +13,11 @@ import (
 // The cases of the tutorial's own cluster: packages by yum, Docker, and Kubernetes 1.17.4.
 const centos7 = "centos7.yaml"
 
-// The tutorial's cluster: one control plane, two workers, and nginx on every node's address.
+// The tutorial's cluster: one control plane, two workers, and nginx on every node's address. nginx answers again after all
+// machines have lost their power.
 func TestCentOS7_Tutorial(t *testing.T) {
 	c := tutorial(t, centos7)
-	c.works()
+	c.survives((*machine).cut)
 }
 
 // The mirror does not give one package, in either of two ways, until every machine has failed with it once.
@@ -77,16 +78,6 @@ func TestCentOS7_CutInit(t *testing.T) {
 	if missing := c.machine("k8s-master").hasSaid("undoing what an unfinished kubeadm left"); missing != "" {
 		t.Errorf("the case shows nothing: %s", missing)
 	}
-}
-
-// All machines of a cluster that works lose their power.
-func TestCentOS7_CutCluster(t *testing.T) {
-	c := tutorial(t, centos7)
-	c.nginx(2)
-	c.restart((*machine).cut, three...)
-	c.ready(three...)
-	c.nginxAnswers(2)
-	c.oneInit()
 }
 
 // cutWhen cuts each machine's power as soon as the machine has come so far.

@@ -14,16 +14,9 @@ import (
 // These cases have Cilium and no kube-proxy. Cilium's programs are built from its Go module, and clang compiles its
 // programs for the kernel on each machine. Its images of Envoy cannot be built, so the spec switches off what needs them.
 
-// One control plane and two workers have Cilium as pod network and no kube-proxy. Pods reach each other on all
-// machines, also by the address and the name of a service, before and after all machines were switched off and on.
-func TestCilium_Tunnel(t *testing.T) { withCilium(t, "") }
-
-// The same with Cilium's native routing, without a tunnel between the machines.
-func TestCilium_Native(t *testing.T) {
-	withCilium(t, "cni: {cilium: {values: {routingMode: native}}}")
-}
-
-// The same with firewalld on all machines, in which only the cluster's ports are open.
+// One control plane and two workers have Cilium, no kube-proxy, and firewalld with only the cluster's ports open. Pods reach
+// each other on all machines, also by the address and the name of a service, before and after all machines were switched
+// off and on.
 func TestCilium_Firewall(t *testing.T) {
 	besideSpec(t, firewalldProfile, `extends: debian12-containerd
 name: debian12-firewalld
@@ -31,6 +24,11 @@ description: Debian 12 with firewalld
 firewall: {manager: firewalld}
 `)
 	withCilium(t, "{profile: "+firewalldProfile+", system: {firewall: ports}}")
+}
+
+// The same without a firewall, and with Cilium's native routing in place of its tunnel.
+func TestCilium_Native(t *testing.T) {
+	withCilium(t, "cni: {cilium: {values: {routingMode: native}}}")
 }
 
 const firewalldProfile = "./debian12-firewalld.yaml"

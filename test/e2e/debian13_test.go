@@ -7,19 +7,13 @@ import (
 	"testing"
 )
 
-// These cases are about Debian 13 with the newest Kubernetes that is released.
+// This case is about Debian 13 with the newest Kubernetes that is released.
 const debian13 = "debian13.yaml"
 
-// One control plane and two workers of Debian 13 become a cluster with Kubernetes 1.37, and nginx answers on every
-// node's address.
+// Three machines of Debian 13 become a cluster with Kubernetes 1.37, and nginx answers on every node's address. The control
+// plane has Debian's containerd. The workers have containerd 2: one with the built-in profile and version 2 of config.toml,
+// and one with version 3.
 func TestDebian13_Tutorial(t *testing.T) {
-	c := tutorial(t, debian13)
-	c.works()
-}
-
-// The machines of Debian 13 have containerd 2 in the place of Debian's own. Two of them have the built-in profile, with
-// version 2 of config.toml, and one has a profile with version 3.
-func TestDebian13_Containerd2(t *testing.T) {
 	besideSpec(t, containerd2Profile, `extends: debian13-containerd
 name: debian13-containerd2
 description: Debian 13 with containerd 2
@@ -28,10 +22,12 @@ containerd: {configVersion: 3}
 	c := newCluster(t, debian13)
 	c.edit("k8s-node2, role: worker", "k8s-node2, role: worker, profile: "+containerd2Profile+
 		", containerd: {config: {plugins: {io.containerd.cri.v1.runtime: {restrict_oom_score_adj: true}}}}")
-	c.system = withContainerd2
+	c.machine("k8s-node1").system = withContainerd2
 	c.boot(three...)
 	c.ready(three...)
-	c.works()
+	c.worksWith(2)
+	c.says(c.mustKubectl("get", "nodes", "-o", "jsonpath={.items[*].status.nodeInfo.containerRuntimeVersion}"),
+		`^containerd://1\.\S+ containerd://2\.\S+ containerd://2\.\S+$`)
 }
 
 const containerd2Profile = "./debian13-containerd2.yaml"

@@ -18,15 +18,6 @@ import (
 // These cases are about machines that Ignition sets up. Their system has the shape of Flatcar's.
 const flatcar = "flatcar.yaml"
 
-// Ignition sets up one control plane and two workers, and nginx answers on every node's address.
-func TestFlatcar_Tutorial(t *testing.T) {
-	c := tutorial(t, flatcar)
-	c.works()
-}
-
-// Ignition sets up three control planes and a worker, which start at once.
-func TestFlatcar_ThreeControlPlanes(t *testing.T) { threeControlPlanes(t, flatcar) }
-
 // One cluster has machines of both formats: cloud-init sets up a control plane and a worker, Ignition two control planes and a worker.
 func TestFlatcar_BothFormats(t *testing.T) {
 	c := newCluster(t, flatcar)
@@ -42,7 +33,8 @@ func TestFlatcar_BothFormats(t *testing.T) {
 	c.works()
 }
 
-// A worker under QEMU gets its document by fw_cfg, from Ignition's engine in its initramfs.
+// Ignition sets up one control plane and two workers, and nginx answers on every node's address. One worker runs under QEMU,
+// where Ignition's engine in its initramfs reads the config by fw_cfg.
 func TestFlatcarVM_IgnitionInInitramfs(t *testing.T) {
 	c := newCluster(t, flatcar)
 	c.edit("address: 10.77.0.129", "address: 10.77.0.129, network: {interface: enp0s3}")

@@ -1,4 +1,4 @@
-# One control plane and two workers that Ignition sets up, as Flatcar's machines: Flatcar_Tutorial boots them as systemd-nspawn containers. tutorial.yaml
+# One control plane and two workers that Ignition sets up, as Flatcar's machines: the cases of Flatcar boot them as systemd-nspawn containers. tutorial.yaml
 # says what the settings for containers are for.
 apiVersion: muster/v1
 kind: Cluster

@@ -39,7 +39,7 @@ $(eval $(call e2e_result,containerd2,$(DEBIAN13)/containerd2/usr/bin/containerd,
 		-ldflags '-s -w -X $(CONTAINERD2)/version.Version=$(CONTAINERD2_VERSION)' -o '$(CURDIR)/$(DEBIAN13)/containerd2/usr/bin/' $(CONTAINERD2_PROGRAMS)))
 
 machine-Debian13: $(DEBIAN13)/.layer $(call e2e_stamps,root-debian13)
-case-Debian13_Containerd2: $(call e2e_stamps,containerd2)
+case-Debian13_Tutorial: $(call e2e_stamps,containerd2)
 
 $(DEBIAN13)/.layer: $(call e2e_stamps,base kubernetes-v1.37 etcd-v3.7.0 coredns-v1.14.6 flanneld flannel bridge loopback host-local portmap) \
 	$(E2E_LAYER_FILES) $(call rebuild_if_gone,$(DEBIAN13)/layer)
