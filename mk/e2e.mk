@@ -57,7 +57,7 @@ endif
 
 # Each case has a process of its own, so that its result is written before the next one begins. 130 means Ctrl+C.
 .PHONY: e2e
-e2e: e2e-harness $(e2e_chosen:%=case-%) ## build and run end-to-end cases: CASES="CentOS7_CutInit Flatcar ..." or all; without CASES it lists them
+e2e: e2e-harness $(e2e_chosen:%=case-%) ## build and run end-to-end cases: CASES="CentOS7_Tutorial Flatcar ..." or all; without CASES it lists them
 	@failed=; for name in $(e2e_chosen); do \
 		($(e2e_run) -test.run "^Test$$name\$$"); \
 		case $$? in 0) ;; 130) exit 130 ;; *) failed+=" $$name" ;; esac; \

@@ -34,33 +34,8 @@ spec:
 	"notice.yaml": "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: notice, namespace: default}\ndata: {text: read me}\n",
 }
 
-// Helm itself installs a chart by URL, and kubectl applies a manifest by URL, next to flannel. Kubelets serve with certificates of the
-// cluster's CA, which nobody approves by hand.
-func TestDebian12_Addons(t *testing.T) {
-	c := withAddons(t)
-	c.edit("    proxy: ", "    kubelet: {config: {serverTLSBootstrap: true}}\n    proxy: ")
-	c.boot(three...)
-	c.ready(three...)
-	c.hasAddons()
-	c.servingCertificates()
-	c.works()
-}
-
-// The control plane loses its power while Helm installs the chart.
-func TestDebian12_CutAddons(t *testing.T) {
-	c := withAddons(t)
-	c.boot(three...)
-	c.cutWhen(map[string]func(*machine) bool{"k8s-master": func(m *machine) bool { return m.has("var/lib/muster/home") }})
-	if c.machine("k8s-master").has("var/lib/muster/addons.done") {
-		t.Fatal("the add-ons were installed: the case shows nothing")
-	}
-	c.boot("k8s-master")
-	c.ready(three...)
-	c.hasAddons()
-}
-
-// withAddons returns a cluster of the tutorial's shape, with add-ons from a web server.
-func withAddons(t testing.TB) *cluster {
+// withAddons serves a chart and a manifest, and adds them to a spec.
+func withAddons(t testing.TB, spec string) string {
 	t.Helper()
 	folder := t.TempDir()
 	for name, text := range addons {
@@ -73,11 +48,10 @@ func withAddons(t testing.TB) *cluster {
 	source := func(name string) string {
 		return fmt.Sprintf(`"http://%s/%s", sha256: %q`, webAddress, name, digest(t, filepath.Join(folder, name)))
 	}
-	spec := readSpec(t, debian)
-	return clusterOf(t, strings.Replace(spec, "\nspec:\n", "\nspec:\n"+
+	return strings.Replace(spec, "\nspec:\n", "\nspec:\n"+
 		"  helm: {url: "+source("helm.tar.gz")+"}\n"+
 		"  charts: [{name: web, namespace: shop, chart: "+source("web.tgz")+", values: {greeting: hello, image: \"nginx:1.28-alpine\"}}]\n"+
-		"  manifests: [{url: "+source("notice.yaml")+"}]\n", 1))
+		"  manifests: [{url: "+source("notice.yaml")+"}]\n", 1)
 }
 
 // hasAddons checks what the add-ons installed.

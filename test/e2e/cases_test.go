@@ -86,37 +86,6 @@ func TestDebian12_AllAtOnce(t *testing.T) {
 	}
 }
 
-// Workers that are there long before the control plane wait for it.
-func TestDebian12_LateControlPlane(t *testing.T) {
-	c := newCluster(t, debian)
-	c.boot("k8s-node1", "k8s-node2")
-	time.Sleep(5 * time.Minute)
-	c.boot("k8s-master")
-	c.ready(three...)
-	c.table()
-}
-
-// A worker is added to the spec when the cluster runs and no join token is left.
-func TestDebian12_LaterWorker(t *testing.T) { laterWorker(t, debian) }
-
-func laterWorker(t testing.TB, example string) {
-	t.Helper()
-	c := newCluster(t, example)
-	const later = "    - {name: k8s-node2, role: worker, address: 10.77.0.129, aliases: [node2]}\n"
-	c.edit(later, "")
-	c.edit("    proxy: ", "    bootstrapToken: {ttl: 1m}\n    proxy: ")
-	c.boot("k8s-master", "k8s-node1")
-	c.ready("k8s-master", "k8s-node1")
-	c.noTokens()
-	time.Sleep(time.Minute)
-	const before = "    - {name: k8s-node1, role: worker, address: 10.77.0.128, aliases: [node1]}\n"
-	c.edit(before, before+later)
-	c.boot("k8s-node2")
-	c.ready(three...)
-	c.noTokens()
-	c.table()
-}
-
 // Each machine loses its power once at some moment of its first boot.
 func TestDebian12_PowerCuts(t *testing.T) {
 	for seed := range uint64(20) {
@@ -148,35 +117,6 @@ func TestDebian12_PowerCuts(t *testing.T) {
 			c.oneInit()
 			c.nginx(1)
 		})
-	}
-}
-
-// A worker loses its power after cloud-init has recorded the machine, and before it has written the network's files.
-func TestDebian12_CutBeforeNetwork(t *testing.T) {
-	c := newCluster(t, debian)
-	m := c.machine("k8s-node1")
-	for tries := 1; ; tries++ {
-		c.boot("k8s-node1")
-		for end := time.Now().Add(patience); !m.has("var/lib/cloud/data/instance-id"); time.Sleep(100 * time.Microsecond) {
-			if time.Now().After(end) {
-				t.Fatal("cloud-init does not record the machine")
-			}
-		}
-		m.cut(t)
-		if !m.has("etc/systemd/network/10-cloud-init-host0.network") {
-			break
-		}
-		if tries == 20 {
-			t.Fatal("the power never went before the network's files were written")
-		}
-		m.wipe(t)
-	}
-	c.boot(three...)
-	c.ready(three...)
-	c.oneInit()
-	c.nginx(1)
-	if missing := m.hasSaid("this machine has no network of its own: starting again"); missing != "" {
-		t.Fatalf("k8s-node1 did not have to start again: the case shows nothing: %s", missing)
 	}
 }
 

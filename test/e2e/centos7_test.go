@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -20,98 +21,68 @@ func TestCentOS7_Tutorial(t *testing.T) {
 	c.survives((*machine).cut)
 }
 
-// The mirror does not give one package, in either of two ways, until every machine has failed with it once.
-func TestCentOS7_FailedDownload(t *testing.T) {
-	for name, answer := range map[string]http.HandlerFunc{"404": http.NotFound, "nothing": hangUp} {
-		t.Run(name, func(t *testing.T) {
-			c := newCluster(t, centos7)
-			found := c.web.lose("/containerd.io-", answer)
-			c.boot(three...)
-			for _, name := range three {
-				m := c.machine(name)
-				c.wait(patience, name+" fails with a package", func() string { return m.hasSaid("packages-yum: FAILED at try 1 ") })
-			}
-			found()
-			c.ready(three...)
-			c.works()
-		})
-	}
-}
-
-// Each machine loses its power while yum installs another part of the packages.
-func TestCentOS7_CutPackages(t *testing.T) {
+// Each machine loses its power while yum installs another part of the packages. The control plane loses it again when
+// kubeadm init has started an API server. The second worker is added to the spec when no join token is left.
+func TestCentOS7_PowerCuts(t *testing.T) {
 	c := newCluster(t, centos7)
-	c.boot(three...)
-	c.cutWhen(map[string]func(*machine) bool{
-		"k8s-node1":  func(m *machine) bool { return m.has("usr/sbin/chronyd") },
-		"k8s-node2":  func(m *machine) bool { return m.has("usr/bin/containerd") },
-		"k8s-master": func(m *machine) bool { return m.has("usr/bin/kubelet") },
-	})
-	for _, name := range three {
-		if !c.machine(name).has("var/lib/muster/packages.started") {
-			t.Errorf("%s had installed its packages: the case shows nothing", name)
-		}
-	}
-	c.boot(three...)
-	c.ready(three...)
-	c.works()
-}
-
-// The control plane loses its power when kubeadm init has started an API server, and waits for it.
-func TestCentOS7_CutInit(t *testing.T) {
-	c := newCluster(t, centos7)
-	c.boot(three...)
-	c.cutWhen(map[string]func(*machine) bool{"k8s-master": func(*machine) bool {
-		connection, err := net.DialTimeout("tcp", "10.77.0.130:6443", time.Second)
-		if err != nil {
-			return false
-		}
-		connection.Close()
-		return true
-	}})
+	c.postponeSecondWorker()
+	c.cutDuringYum("k8s-master", "usr/bin/kubelet")
+	c.cutDuringYum("k8s-node1", "usr/sbin/chronyd")
+	c.boot("k8s-node1")
+	c.bootUntil("k8s-master", apiServerListens)
 	if len(c.initialised()) > 0 {
 		t.Fatal("kubeadm init was done: the case shows nothing")
 	}
 	c.boot("k8s-master")
+	c.ready(two...)
+	c.hasUndoneInit()
+
+	c.addWhenTokensAreGone(secondWorker)
+	c.cutDuringYum("k8s-node2", "usr/bin/containerd")
+	c.boot("k8s-node2")
 	c.ready(three...)
 	c.works()
-	if missing := c.machine("k8s-master").hasSaid("undoing what an unfinished kubeadm left"); missing != "" {
-		t.Errorf("the case shows nothing: %s", missing)
-	}
 }
 
-// cutWhen cuts each machine's power as soon as the machine has come so far.
-func (c *cluster) cutWhen(far map[string]func(*machine) bool) {
+// cutDuringYum boots a machine, and cuts its power when a file of a package appears.
+func (c *cluster) cutDuringYum(name, file string) {
 	c.t.Helper()
-	for end := time.Now().Add(patience); len(far) > 0; time.Sleep(5 * time.Millisecond) {
-		for name, reached := range far {
-			if m := c.machine(name); reached(m) {
-				m.cut(c.t)
-				c.t.Logf("%s: cut after %.1f s", name, time.Since(m.booted).Seconds())
-				delete(far, name)
-			}
-		}
-		if time.Now().After(end) {
-			c.t.Fatalf("not after %v: the moment to cut the power of %d machines", patience, len(far))
-		}
+	c.bootUntil(name, func(m *machine) bool { return m.has(file) })
+	if !c.machine(name).has("var/lib/muster/packages.started") {
+		c.t.Errorf("%s had installed its packages: the case shows nothing", name)
 	}
 }
 
-// Three control planes and a worker start at once.
-func TestCentOS7_ThreeControlPlanes(t *testing.T) { threeControlPlanes(t, centos7) }
+func apiServerListens(*machine) bool {
+	connection, err := net.DialTimeout("tcp", "10.77.0.130:6443", time.Second)
+	if err != nil {
+		return false
+	}
+	connection.Close()
+	return true
+}
 
-func threeControlPlanes(t *testing.T, example string) {
-	t.Helper()
-	c := newCluster(t, example)
+// Three control planes and a worker start at once. The mirror holds back one package until every machine has failed with
+// it: two machines get a 404, and two no answer.
+func TestCentOS7_ThreeControlPlanes(t *testing.T) {
+	c := newCluster(t, centos7)
 	c.edit("k8s-node1, role: worker", "k8s-node1, role: control-plane")
-	const last = "    - {name: k8s-node2, role: worker, address: 10.77.0.129, aliases: [node2]}\n"
-	c.edit(last, "    - {name: k8s-node2, role: control-plane, address: 10.77.0.129, aliases: [node2]}\n    - {name: k8s-node3, "+
-		"role: worker, address: 10.77.0.131}\n")
+	c.edit(secondWorker, strings.Replace(secondWorker, "worker", "control-plane", 1)+
+		"    - {name: k8s-node3, role: worker, address: 10.77.0.131}\n")
+	found := c.web.lose("/containerd.io-", func(w http.ResponseWriter, r *http.Request) {
+		switch host, _, _ := net.SplitHostPort(r.RemoteAddr); host {
+		case "10.77.0.130", "10.77.0.131":
+			http.NotFound(w, r)
+		default:
+			hangUp(w, r)
+		}
+	})
 	four := append(slices.Clone(three), "k8s-node3")
 	c.boot(four...)
+	for _, m := range c.machines {
+		c.wait(patience, m.name+" fails with a package", func() string { return m.hasSaid("packages-yum: FAILED at try 1 ") })
+	}
+	found()
 	c.ready(four...)
 	c.works()
 }
-
-// A worker is added to the spec when the cluster runs and no join token is left.
-func TestCentOS7_LaterWorker(t *testing.T) { laterWorker(t, centos7) }

@@ -22,20 +22,23 @@ import (
 )
 
 // Recipes of the docs, as they stand there, in one cluster: an audit log, encrypted secrets, kubelet settings by machine, and a
-// registry with a certificate of its own.
+// registry with a certificate of its own. Helm installs a chart by URL, and kubectl applies a manifest by URL. Kubelets serve
+// with certificates of the cluster's CA, which nobody approves by hand.
 func TestDebian12_Recipes(t *testing.T) {
 	folder := filepath.Join(runs, t.Name()) // of the spec
 	must(t, os.MkdirAll(folder, 0o755))
 	const registry = gateway + ":8443"
-	text := withRecipes(t, debian, fmt.Sprintf("spec: {registries: {%q: {ca: ./example-ca.crt}}}\n", registry), "An audit log",
-		"Secrets encrypted at rest", "Kubelet settings by machine")
+	const more = "spec: {registries: {%q: {ca: ./example-ca.crt}}, kubernetes: {kubelet: {config: {serverTLSBootstrap: true}}}}"
+	text := withRecipes(t, debian, fmt.Sprintf(more, registry), "An audit log", "Secrets encrypted at rest", "Kubelet settings by machine")
 	serveMirror(t, registry, filepath.Join(folder, "example-ca.crt"), http.NotFoundHandler(), build+"/layer/opt/images/node.tar")
 
-	c := clusterOf(t, text)
+	c := clusterOf(t, withAddons(t, text))
 	c.edit("nodefs.available: 10%", "nodefs.available: 200Mi") // the host may have less than a tenth of its disk free
 	c.boot(three...)
 	c.ready(three...)
-	c.works() // first, because the kubelet pulls an image again that it has pulled by another name
+	c.hasAddons()
+	c.servingCertificates()
+	c.works() // before the registry, because the kubelet pulls an image again that it has pulled by another name
 
 	c.mustKubectl("create", "deployment", "own", "--image="+registry+"/own/nginx:1.28-alpine")
 	c.mustKubectl("rollout", "status", "deployment/own", "--timeout=5m", "--request-timeout=0")

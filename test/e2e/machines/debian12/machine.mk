@@ -13,7 +13,7 @@
 machine-Debian12: $(E2E)/.stamps/layer
 machine-Debian12VM: $(E2E)/.stamps/disk
 
-case-Debian12_Addons case-Debian12_CutAddons: $(call e2e_stamps,helm)
+case-Debian12_Recipes case-Debian12_BadTiming: $(call e2e_stamps,helm)
 
 case-Debian12_AirGapped case-Debian12_BakedImage: $(E2E)/.stamps/mirror
 $(E2E)/.stamps/mirror: $(E2E)/.stamps/layer test/e2e/machines/common/mirror.sh $(call rebuild_if_gone,$(E2E)/mirror)
