@@ -86,40 +86,6 @@ func TestDebian12_AllAtOnce(t *testing.T) {
 	}
 }
 
-// Each machine loses its power once at some moment of its first boot.
-func TestDebian12_PowerCuts(t *testing.T) {
-	for seed := range uint64(20) {
-		t.Run(fmt.Sprintf("seed%d", seed+1), func(t *testing.T) {
-			c := newCluster(t, debian)
-			random := rand.New(rand.NewPCG(seed, 1))
-			names := three
-			cuts := map[string]time.Duration{}
-			for _, name := range names {
-				// A machine with two cores for itself and two others needs some three minutes.
-				cuts[name] = time.Duration(random.Int64N(int64(3 * time.Minute)))
-			}
-			t.Logf("cut after: %v", cuts)
-			c.boot(names...)
-			for len(cuts) > 0 {
-				next := ""
-				for name := range cuts {
-					if next == "" || cuts[name] < cuts[next] {
-						next = name
-					}
-				}
-				m := c.machine(next)
-				time.Sleep(time.Until(m.booted.Add(cuts[next])))
-				m.cut(t)
-				m.boot(t)
-				delete(cuts, next)
-			}
-			c.ready(names...)
-			c.oneInit()
-			c.nginx(1)
-		})
-	}
-}
-
 // The control plane that founded the cluster is lost. The others go on, and let a new worker in. With a
 // blank disk the founder stays out until the operator lets it in again.
 func TestDebian12_FounderLost(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -41,8 +42,9 @@ type machine struct {
 
 // step is a line on the machine's console about a finished step.
 type step struct {
-	at   time.Duration // since the first boot
-	name string
+	at    time.Duration // since the first boot
+	name  string
+	share float64 // of the steps of its phase, up to this one
 }
 
 // newMachine makes a machine that has never been booted. Its power is cut when the case ends.
@@ -160,7 +162,7 @@ func (m *machine) mountDisk(t testing.TB) {
 	}
 }
 
-var stepDone = regexp.MustCompile(`muster: (\S+) [0-9]+/[0-9]+ (\S+): (?:done|nothing to do)`)
+var stepDone = regexp.MustCompile(`muster: (\S+) ([0-9]+)/([0-9]+) (\S+): (?:done|nothing to do)`)
 
 // follow writes the console to a file with times, and notes the finished steps.
 func (m *machine) follow(host *exec.Cmd, output io.Reader, ended chan<- struct{}) {
@@ -170,8 +172,10 @@ func (m *machine) follow(host *exec.Cmd, output io.Reader, ended chan<- struct{}
 		at := time.Since(m.booted)
 		fmt.Fprintf(m.console, "%8.1f %s\n", at.Seconds(), lines.Text())
 		if match := stepDone.FindStringSubmatch(lines.Text()); match != nil {
+			number, _ := strconv.ParseFloat(match[2], 64) // both are digits
+			count, _ := strconv.ParseFloat(match[3], 64)
 			m.mu.Lock()
-			m.steps = append(m.steps, step{at, match[1] + " " + match[2]})
+			m.steps = append(m.steps, step{at, match[1] + " " + match[4], number / count})
 			m.mu.Unlock()
 		}
 	}

@@ -3,8 +3,131 @@
 package e2e
 
 import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
 	"time"
 )
+
+// In three clusters each machine loses its power eight times during its first boot: twice in cloud-init, three times while it
+// prepares, twice in kubeadm, and once after it. A seed chooses the exact moments. One cluster also loses its power when it
+// is finished.
+func TestDebian12_PowerCuts(t *testing.T) {
+	for seed := uint64(1); seed <= 3; seed++ {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			c := newCluster(t, debian)
+			c.boot(three...)
+			var cutters sync.WaitGroup // a cut takes time, in which another machine would pass its moment
+			for i, m := range c.machines {
+				random := rand.New(rand.NewPCG(seed, uint64(i)))
+				cutters.Go(func() {
+					t.Run(m.name, func(t *testing.T) { (&cutter{machine: m, random: random}).cutAll(t) })
+				})
+			}
+			cutters.Wait()
+			if t.Failed() {
+				return
+			}
+			c.ready(three...)
+			c.hasUndoneInit()
+			if seed == 1 {
+				c.restart((*machine).cut, three...)
+				c.ready(three...)
+			}
+			c.oneInit()
+			c.nginx(1)
+		})
+	}
+}
+
+// cutter cuts the power of one machine again and again. A founder keeps its machine-id, so it gets its lease back at once.
+type cutter struct {
+	*machine
+	random  *rand.Rand
+	started time.Time // the last time
+}
+
+// cutWindow is a part of the first boot. The cut comes a random time after its beginning, and at the latest when it is over.
+type cutWindow struct {
+	name        string
+	longest     time.Duration
+	begun, over func() bool
+}
+
+func (c *cutter) windows() []cutWindow {
+	kubeadmTakes := time.Second
+	if c.name == "k8s-master" {
+		kubeadmTakes = 8 * time.Second
+	}
+	exists := func(file string) func() bool { return func() bool { return c.has(file) } }
+	hasFiles := exists("etc/muster/node.conf")
+	kubeadmBegun := func() bool { return c.inKubeadm() || c.afterKubeadm() }
+	kubeletStarts := func() bool { return c.hasWritten("../kubelet/config.yaml") || c.afterKubeadm() }
+
+	windows := []cutWindow{
+		{"before cloud-init writes files", time.Second, exists("var/lib/cloud/data/instance-id"), hasFiles},
+		{"later in cloud-init", 2 * time.Second, hasFiles, func() bool { return c.hasPrepared(0) }},
+	}
+	for third := range 3 {
+		share := (float64(third) + c.random.Float64()) / 3
+		begun := func() bool { return c.hasPrepared(share) }
+		windows = append(windows, cutWindow{fmt.Sprintf("at %.0f %% of the prepare steps", 100*share), time.Second, begun, kubeadmBegun})
+	}
+	return append(windows,
+		cutWindow{"early in kubeadm", kubeadmTakes / 2, func() bool { return c.hasPrepared(1) && kubeadmBegun() }, kubeletStarts},
+		cutWindow{"when kubeadm starts the kubelet", kubeadmTakes, kubeletStarts, c.afterKubeadm},
+		cutWindow{"after kubeadm", kubeadmTakes / 2, c.afterKubeadm, exists("var/lib/muster/bootstrap.done")})
+}
+
+// cutAll cuts once in each window, and leaves the machine on. Only the last cut may be too late for the first boot.
+func (c *cutter) cutAll(t *testing.T) {
+	windows := c.windows()
+	hitKubeadm := false
+	c.started = c.booted
+	for i, w := range windows {
+		// A worker waits for all starts of the control plane.
+		if !within(2*patience, func() bool { return w.begun() || w.over() }) {
+			t.Fatalf("not after %v: the moment %s", 2*patience, w.name)
+		}
+		within(time.Duration(c.random.Int64N(int64(w.longest))), w.over)
+		c.cut(t)
+		t.Logf("cut %s, %.1f s after the last start; kubeadm is unfinished: %t", w.name, time.Since(c.started).Seconds(), c.inKubeadm())
+		hitKubeadm = hitKubeadm || c.inKubeadm()
+		if c.has("var/lib/muster/done") && i < len(windows)-1 {
+			t.Fatal("the machine had finished: the cut shows nothing")
+		}
+		c.started = time.Now()
+		c.boot(t)
+		time.Sleep(time.Second) // the next window may be open already, and the cut has to hit the machine, not nspawn
+	}
+	if !hitKubeadm {
+		t.Error("no cut has hit kubeadm")
+	}
+}
+
+// hasPrepared reports whether the last start has passed a share of the prepare steps, whichever these are.
+func (c *cutter) hasPrepared(share float64) bool {
+	return slices.ContainsFunc(c.stepsDone(), func(s step) bool {
+		return s.at > c.started.Sub(c.booted) && strings.HasPrefix(s.name, "prepare ") && s.share >= share
+	})
+}
+
+// hasWritten reports whether a file is from the last start.
+func (c *cutter) hasWritten(file string) bool {
+	info, err := os.Stat(c.path(file))
+	return err == nil && info.ModTime().After(c.started)
+}
+
+// inKubeadm looks for the files that a machine keeps so that it can undo kubeadm.
+func (c *cutter) inKubeadm() bool { return c.has("var/lib/muster/kept") && !c.afterKubeadm() }
+
+func (c *cutter) afterKubeadm() bool {
+	return c.has("var/lib/muster/init.done") || c.has("var/lib/muster/join.done")
+}
 
 // bootUntil boots a machine, and cuts its power as soon as it has come so far.
 func (c *cluster) bootUntil(name string, reached func(*machine) bool) {
