@@ -4,7 +4,6 @@ package e2e
 
 import (
 	"fmt"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -70,29 +69,13 @@ func (c *cluster) worksWith(pods int) {
 
 var five = []string{"cp1", "cp2", "cp3", "w1", "w2"}
 
-// Three control planes and two workers start at once, in ten orders.
-func TestDebian12_AllAtOnce(t *testing.T) {
-	for seed := range uint64(10) {
-		t.Run(fmt.Sprintf("order%d", seed+1), func(t *testing.T) {
-			c := newCluster(t, "three-control-planes.yaml")
-			order := slices.Clone(five)
-			rand.New(rand.NewPCG(seed, 0)).Shuffle(len(order), func(i, j int) { order[i], order[j] = order[j], order[i] })
-			t.Logf("switched on in this order: %v", order)
-			c.boot(order...)
-			c.ready(five...)
-			c.oneInit()
-			c.table()
-		})
-	}
-}
-
 // The control plane that founded the cluster is lost. The others go on, and let a new worker in. With a
 // blank disk the founder stays out until the operator lets it in again.
 func TestDebian12_FounderLost(t *testing.T) {
 	c := newCluster(t, "three-control-planes.yaml")
 	const later = "    - {name: w2, role: worker, address: 10.77.0.22}\n"
 	c.edit(later, "")
-	c.boot("cp1", "cp2", "cp3", "w1")
+	c.bootInOrder("w1", "cp3", "cp2", "cp1")
 	c.ready("cp1", "cp2", "cp3", "w1")
 	c.oneInit()
 	founder := c.initialised()[0]

@@ -151,6 +151,16 @@ func (c *cluster) boot(names ...string) {
 	}
 }
 
+// bootInOrder is boot, after which kubectl still asks the control planes in the order of their names. Between them, the
+// cases with three control planes start these in all six orders.
+func (c *cluster) bootInOrder(names ...string) {
+	c.t.Helper()
+	for _, name := range slices.Sorted(slices.Values(names)) {
+		c.machine(name)
+	}
+	c.boot(names...)
+}
+
 // restart switches machines off in one of two ways, and on again. It waits until the cluster has seen their new
 // start, because the API server reports their old state for a while.
 func (c *cluster) restart(off func(*machine, testing.TB), names ...string) {

@@ -28,7 +28,7 @@ func TestFlatcar_BothFormats(t *testing.T) {
 		"    - {name: k8s-node3, role: worker, address: 10.77.0.131}\n"+
 		"    - {name: k8s-node4, role: worker, address: 10.77.0.132, "+cloudInit+"}\n")
 	all := append(slices.Clone(three), "k8s-node3", "k8s-node4")
-	c.boot(all...)
+	c.bootInOrder("k8s-node4", "k8s-node2", "k8s-node3", "k8s-master", "k8s-node1")
 	c.ready(all...)
 	c.works()
 }

@@ -22,9 +22,10 @@ func TestDebian12_ReplaceControlPlanes(t *testing.T) {
 		return fmt.Sprintf("    - {name: %s, role: control-plane, address: %s}\n", name, replaced[name])
 	}
 	p := newNodesPage(t)
-	p.boot("cp1", "cp2", "cp3", "w1")
+	p.bootInOrder("cp1", "w1", "cp3", "cp2")
 	p.run("", "gen status -wait && gen kubeconfig")
 	p.ready("cp1", "cp2", "cp3", "w1")
+	p.oneInit()
 	p.run("", "kubectl get nodes")
 	before, err := p.nodes("{.metadata.uid}")
 	must(t, err)

@@ -94,9 +94,10 @@ func TestDebian12_RestoreThree(t *testing.T) {
 	c := newCluster(t, "three-control-planes.yaml")
 	c.edit("    - {name: w2, role: worker, address: 10.77.0.22}\n", "")
 	all := []string{"cp1", "cp2", "cp3", "w1"}
-	c.boot(all...)
+	c.bootInOrder("cp2", "cp1", "w1", "cp3")
 	t.Logf("%s", c.operator(0, "status", "-wait"))
 	c.ready(all...)
+	c.oneInit()
 	c.nginx(1)
 	file := filepath.Join(c.dir, "fetched.age")
 	c.operator(0, "backup", file)

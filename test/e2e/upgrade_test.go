@@ -37,8 +37,9 @@ func TestDebian12_Upgrade(t *testing.T) {
 	version := strings.TrimSpace(string(out))
 
 	a := newAging(t)
-	a.boot(a.all...)
+	a.bootInOrder("cp2", "cp3", "cp1", "w1")
 	a.ready(a.all...)
+	a.oneInit()
 	if anyMinor.FindString(a.result.Kubernetes) == anyMinor.FindString(version) {
 		t.Fatalf("the cluster begins with %s, so %s is no other minor version", a.result.Kubernetes, version)
 	}

@@ -1,4 +1,4 @@
-# Three control planes and two workers on machines that are systemd-nspawn containers: Debian12_AllAtOnce boots it. tutorial.yaml beside it says what the
+# Three control planes and two workers on machines that are systemd-nspawn containers: Debian12_FounderLost boots it. tutorial.yaml beside it says what the
 # settings for containers are for.
 apiVersion: muster/v1
 kind: Cluster
