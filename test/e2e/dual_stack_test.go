@@ -97,24 +97,6 @@ pools: [{name: burst, role: worker, maxNodes: 1}]`)
 	c.keepsStrangersOut()
 }
 
-// A whole machine serves both families by ipvs, behind Muster's own firewall. Pods and a service answer, before and after a restart.
-func TestDebian12VM_DualStackIPVS(t *testing.T) {
-	c := withBothFamilies(t, parse(t, withRecipes(t, "machine.yaml", "")), `
-system: {firewall: ports}
-network: {gateway: "10.77.0.1,fd00:77::1"}
-nodes: [{name: machine, role: control-plane, address: "`+address+`,fd00:77::140"}]`)
-	v := newVM(c, "machine")
-	v.letIn()
-	serveTime(t, gateway)
-	v.boot()
-	v.ready()
-	c.carriesBothFamilies(v.reboot)
-	v.servesByIPVS()
-	if table := v.tell("sudo ipvsadm -Ln"); !strings.Contains(table, "TCP  [fd00:10:96::") {
-		t.Errorf("ipvs has no service of IPv6:\n%s", table)
-	}
-}
-
 // ownFirewall trusts the machines, and not the gateway.
 const ownFirewall = `system: {firewall: ports, firewallTrusted: [10.77.0.128/25, "fd00:77::/64"]}`
 
@@ -178,11 +160,11 @@ spec: {type: NodePort, ipFamilyPolicy: PreferDualStack, selector: {app: %[2]s}, 
 func (c *cluster) servesBothFamilies() {
 	c.t.Helper()
 	c.boot(two...)
-	c.carriesBothFamilies(func() { c.restart((*machine).stop, two...) })
+	c.carriesBothFamilies(soon, func() { c.restart((*machine).stop, two...) })
 }
 
 // carriesBothFamilies is servesBothFamilies for machines that are on.
-func (c *cluster) carriesBothFamilies(restart func()) {
+func (c *cluster) carriesBothFamilies(limit time.Duration, restart func()) {
 	c.t.Helper()
 	outside, err := net.Listen("tcp", ":80") // tells a client its address
 	must(c.t, err)
@@ -202,10 +184,10 @@ func (c *cluster) carriesBothFamilies(restart func()) {
 	must(c.t, os.WriteFile(objects, []byte(fmt.Sprintf(webServers, c.system.nginx, "web")+fmt.Sprintf(webServers, c.system.nginx, "other")),
 		0o644))
 	c.mustKubectl("apply", "-f", objects)
-	c.wait(soon, "both families are carried", c.notCarried)
+	c.wait(limit, "both families are carried", c.notCarried)
 	restart()
 	c.ready(all...)
-	c.wait(soon, "both families are carried after the restart", c.notCarried)
+	c.wait(limit, "both families are carried after the restart", c.notCarried)
 	c.table()
 	c.oneInit()
 }

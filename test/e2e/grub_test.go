@@ -8,18 +8,17 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"testing"
 )
 
-// A whole machine with GRUB restarts once for system.kernelArguments, and then runs with them next to those of its image. Its first boot
-// goes on until kubeadm runs.
-func TestDebian12VM_KernelArguments(t *testing.T) {
-	c := newCluster(t, "machine.yaml")
-	c.edit("system: {", "system: {kernelArguments: [transparent_hugepage=never, consoleblank=600, nosmt], ")
-	v := newVM(c, "machine")
+const kernelArguments = "system: {kernelArguments: [transparent_hugepage=never, consoleblank=600, nosmt]}"
+
+// restartsForArguments boots a blank machine by GRUB. It has to restart once for kernelArguments, and then to run with them
+// next to those of its image. Its first boot goes on.
+func (v *vm) restartsForArguments() {
+	c := v.c
+	t := c.t
+	t.Helper()
 	v.grub = true
-	v.letIn()
-	serveTime(t, gateway)
 	v.boot()
 	c.wait(slow, "the machine restarts", func() string { // QEMU ends then
 		if slices.ContainsFunc(v.stepsDone(), func(s step) bool { return s.name == "prepare kernel-arguments" }) {
@@ -56,7 +55,4 @@ func TestDebian12VM_KernelArguments(t *testing.T) {
 	if len(starts) != 2 || strings.Contains(starts[0], "nosmt") {
 		t.Errorf("the kernel has started with %q", starts)
 	}
-	c.table()
-	c.noWarnings()
-	c.result = result{Profiles: []string{}, Kubernetes: strings.TrimSpace(v.tell("kubeadm version -o short")), Seconds: []int{}}
 }

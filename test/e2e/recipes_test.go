@@ -51,45 +51,6 @@ func TestDebian12_Recipes(t *testing.T) {
 	}
 }
 
-// A whole machine has disks of their own for etcd and containerd, and a second card. It switches a feature of flannel's interface off.
-// All that holds after a restart too.
-func TestDebian12VM_DisksAndNICs(t *testing.T) {
-	images := build + "/layer/opt/images"
-	serve(t, images)
-	archive := func(name string) string {
-		return fmt.Sprintf("{url: \"http://%s/%s\", sha256: %q}", webAddress, name, digest(t, filepath.Join(images, name)))
-	}
-	c := clusterOf(t, withRecipes(t, "machine.yaml", fmt.Sprintf("spec:\n  images: {preload: [%s, %s]}\n"+
-		"  network: {ethernets: {enp0s7: {dhcp4: true}}}\n", archive("node.tar"), archive("control-plane.tar")),
-		"Separate disks for etcd and containerd", "Checksum offload"))
-	v := newVM(c, "machine")
-	v.letIn()
-	serveTime(t, gateway)
-	for at, name := range []string{"etcd", "containerd"} {
-		run(t, "qemu-img", "create", "-q", "-f", "qcow2", v.file(name+".qcow2"), "6G")
-		v.more = append(v.more, "-drive", "if=none,format=qcow2,cache=unsafe,id="+name+",file="+v.file(name+".qcow2"),
-			"-device", fmt.Sprintf("virtio-blk-pci,drive=%s,serial=%s,addr=%#x", name, name, 0x10+at))
-	}
-	v.more = append(v.more, "-netdev", "user,id=second", "-device", "virtio-net-pci,netdev=second,addr=7,romfile=")
-	looks := []look{
-		{"findmnt -no SOURCE,FSTYPE /var/lib/etcd && readlink -f /dev/disk/by-id/virtio-etcd", `^(/dev/vd.) +ext4\n/dev/vd.\n$`},
-		{"findmnt -no FSTYPE /var/lib/containerd", `^ext4\n$`},
-		{"sudo ls /var/lib/etcd /var/lib/containerd", `(?s)io\.containerd.*member`},
-		{"/usr/sbin/ethtool -k flannel.1", `tx-checksum-ip-generic: off\n`},
-		{"systemctl show --property=Requires kubelet containerd", `(?s)var-lib-etcd\.mount.*var-lib-containerd\.mount`},
-		{"ip -4 -o address show enp0s7", `inet 10\.0\.2\.15/24`},
-	}
-	v.boot()
-	v.ready()
-	c.nginx(1) // so flannel runs
-	v.isWhole(looks...)
-	v.reboot()
-	v.ready()
-	c.nginxAnswers(1)
-	v.isWhole(looks...)
-	v.stop()
-}
-
 // Machines without the internet take packages, keys and images from a mirror, whose certificate comes from an authority of
 // its own. The mirror has what gen lists for the spec, and nothing else.
 func TestDebian12_AirGapped(t *testing.T) {

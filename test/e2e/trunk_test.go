@@ -38,7 +38,7 @@ nodes:
 	c.boot("k8s-master")
 	v.boot()
 	v.done()
-	c.carriesBothFamilies(v.reboot)
+	c.carriesBothFamilies(patience, v.reboot)
 
 	const active = "cat /sys/class/net/bond0/bonding/active_slave"
 	card := strings.TrimSpace(v.tell(active))

@@ -24,26 +24,57 @@ const (
 	placeholder = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA reader"
 )
 
-// A whole machine with Debian's own kernel boots from seed.iso, serves by ipvs, and does so again after a restart.
-func TestDebian12VM_IPVS(t *testing.T) { wholeMachine(t, "machine.yaml") }
+// A whole machine with Debian's own kernel and GRUB boots from seed.iso, and restarts once for system.kernelArguments. It
+// serves IPv4 and IPv6 by ipvs behind Muster's own firewall, and switches a feature of flannel's interface off. All that
+// holds after a restart too.
+func TestDebian12VM_IPVS(t *testing.T) {
+	c := withBothFamilies(t, parse(t, withRecipes(t, "machine.yaml", "", "Checksum offload")), kernelArguments, `
+system: {firewall: ports}
+network: {gateway: "10.77.0.1,fd00:77::1"}
+nodes: [{name: machine, role: control-plane, address: "`+address+`,fd00:77::140", taints: []}]`)
+	looks := []look{
+		{"sudo ipvsadm -Ln", `TCP  \[fd00:10:96::`},
+		{"/usr/sbin/ethtool -k flannel.1", `tx-checksum-ip-generic: off\n`},
+	}
+	v := newVM(c, "machine")
+	v.letIn()
+	serveTime(t, gateway)
+	v.restartsForArguments()
+	v.ready()
+	c.carriesBothFamilies(patience, func() {
+		v.servesByIPVS()
+		v.isWhole(append(looks, seedWasRead...)...)
+		v.reboot()
+	})
+	v.servesByIPVS()
+	v.isWhole(append(looks, seedIsIgnored)...)
+	c.noWarnings()
+	v.stop()
+}
+
+// cloud-init reads the seed ISO at the first boot. Later it is off, although the ISO is still there.
+var (
+	seedWasRead = []look{
+		{"cat /run/cloud-init/result.json", `DataSourceNoCloud \[seed=/dev/vdb\]`},
+		{"cat /run/cloud-init/result.json", `"errors": \[\]`},
+	}
+	seedIsIgnored = look{"ls /run/cloud-init/disabled", `^/run/cloud-init/disabled\n$`}
+)
 
 // A whole machine with the tutorial's profile installs its packages by yum, and serves by ipvs with Docker and Kubernetes 1.17.4.
-func TestCentOS7VM_IPVS(t *testing.T) { wholeMachine(t, "centos7-machine.yaml") }
-
-func wholeMachine(t testing.TB, example string) {
-	c := newCluster(t, example)
+func TestCentOS7VM_IPVS(t *testing.T) {
+	c := newCluster(t, "centos7-machine.yaml")
 	v := newVM(c, "machine")
 	v.letIn()
 	serveTime(t, gateway)
 	v.boot()
 	v.ready()
-	v.isWhole(look{"cat /run/cloud-init/result.json", `DataSourceNoCloud \[seed=/dev/vdb\]`},
-		look{"cat /run/cloud-init/result.json", `"errors": \[\]`})
+	v.isWhole(seedWasRead...)
 	v.servesByIPVS()
 	c.nginx(1)
 	v.reboot()
 	v.ready()
-	v.isWhole(look{"ls /run/cloud-init/disabled", `^/run/cloud-init/disabled\n$`}) // although the medium is still there
+	v.isWhole(seedIsIgnored)
 	v.servesByIPVS()
 	c.nginxAnswers(1)
 	c.table()
@@ -52,20 +83,20 @@ func wholeMachine(t testing.TB, example string) {
 	v.stop()
 }
 
-// A whole machine without kube-proxy: kube-router is its pod network, and carries the services.
+// A whole machine has no kube-proxy: kube-router is its CNI plugin, and carries the services. It has separate disks for etcd
+// and containerd, and a second NIC. All that holds after a restart too.
 func TestDebian12VM_KubeRouter(t *testing.T) {
-	const image = build + "/kube-router"
-	serve(t, image)
-	folder := filepath.Join(runs, t.Name()) // of the spec
-	must(t, os.MkdirAll(folder, 0o755))
-	manifest, err := os.ReadFile("machines/debian12/kube-router.yaml")
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(folder, "kube-router.yaml"), manifest, 0o644))
-	c := clusterOf(t, withRecipes(t, "machine.yaml", fmt.Sprintf("spec:\n  kubernetes: {proxy: {mode: none}}\n"+
-		"  cni: {manifests: [./kube-router.yaml]}\n  images: {preload: [{url: \"http://%s/kube-router.tar\", sha256: %q}]}\n",
-		webAddress, digest(t, image+"/kube-router.tar"))))
+	const images = build + "/layer/opt/images"
+	besideSpec(t, "kube-router.yaml", read(t, "machines/debian12/kube-router.yaml"))
+	archives := serveArchives(t, images+"/node.tar", images+"/control-plane.tar", build+"/kube-router/kube-router.tar")
+	c := clusterOf(t, withRecipes(t, "machine.yaml", `spec:
+  kubernetes: {proxy: {mode: none}}
+  cni: {manifests: [./kube-router.yaml]}
+  network: {ethernets: {enp0s7: {dhcp4: true}}}
+  images: {preload: `+archives+`}`, "Separate disks for etcd and containerd"))
 	v := newVM(c, "machine")
 	v.letIn()
+	looks := v.addDisksAndNIC()
 	serveTime(t, gateway)
 	v.boot()
 	v.ready()
@@ -74,13 +105,47 @@ func TestDebian12VM_KubeRouter(t *testing.T) {
 		t.Errorf("there is more than kube-router: %s", proxies)
 	}
 	c.nginx(1)
+	v.isWhole(looks...)
 	v.reboot()
 	v.ready()
 	v.servesByIPVS()
 	c.nginxAnswers(1)
+	v.isWhole(looks...)
 	c.oneInit()
 	c.noWarnings()
 	v.stop()
+}
+
+// serveArchives serves archives of images, and returns their list for images.preload.
+func serveArchives(t testing.TB, files ...string) string {
+	t.Helper()
+	folder := t.TempDir()
+	serve(t, folder)
+	var entries []string
+	for _, file := range files {
+		name := filepath.Base(file)
+		must(t, os.Symlink(absolute(file), filepath.Join(folder, name)))
+		entries = append(entries, fmt.Sprintf(`{url: "http://%s/%s", sha256: %q}`, webAddress, name, digest(t, file)))
+	}
+	return "[" + strings.Join(entries, ", ") + "]"
+}
+
+// addDisksAndNIC gives a machine two blank disks and a NIC with DHCP. It returns what the machine shows if it uses them.
+func (v *vm) addDisksAndNIC() []look {
+	v.c.t.Helper()
+	for at, name := range []string{"etcd", "containerd"} {
+		run(v.c.t, "qemu-img", "create", "-q", "-f", "qcow2", v.file(name+".qcow2"), "6G")
+		v.more = append(v.more, "-drive", "if=none,format=qcow2,cache=unsafe,id="+name+",file="+v.file(name+".qcow2"),
+			"-device", fmt.Sprintf("virtio-blk-pci,drive=%s,serial=%s,addr=%#x", name, name, 0x10+at))
+	}
+	v.more = append(v.more, "-netdev", "user,id=second", "-device", "virtio-net-pci,netdev=second,addr=7,romfile=")
+	return []look{
+		{"findmnt -no SOURCE,FSTYPE /var/lib/etcd && readlink -f /dev/disk/by-id/virtio-etcd", `^(/dev/vd.) +ext4\n/dev/vd.\n$`},
+		{"findmnt -no FSTYPE /var/lib/containerd", `^ext4\n$`},
+		{"sudo ls /var/lib/etcd /var/lib/containerd", `(?s)io\.containerd.*member`},
+		{"systemctl show --property=Requires kubelet containerd", `(?s)var-lib-etcd\.mount.*var-lib-containerd\.mount`},
+		{"ip -4 -o address show enp0s7", `inet 10\.0\.2\.15/24`},
+	}
 }
 
 // vm is a machine under QEMU. Nobody can read its disk while it is on. So the harness logs in over ssh as a user of
