@@ -229,7 +229,7 @@ func (u *user) dailyUse() {
 	for _, l := range []look{
 		{"gen status", `(?s)k8s-master .*k8s-node1 `},
 		{"gen kubeconfig && kubectl --kubeconfig ~/.kube/k8s.local.kubeconfig get nodes", `k8s-node1 +Ready `},
-		{"gen backup k8s.tar.gz.age && gen backup -check k8s.tar.gz.age", `done in the virtual machines`},
+		{"gen backup -local k8s.tar.gz.age && gen backup -local -check k8s.tar.gz.age", `done in the virtual machines`},
 		{"! gen backup -real -check k8s.tar.gz.age && test ! -e out", `is a backup of the virtual machines`},
 		{"gen ssh k8s-master" + ssh + "uname -n", `(?m)^k8s-master$`},
 		{"gen ssh k8s-node1" + ssh + "uname -n", `(?m)^k8s-node1$`},
