@@ -20,6 +20,12 @@ description: Debian 13 with containerd 2
 containerd: {configVersion: 3}
 `)
 	c := newCluster(t, debian13)
+	// Version 3 has this setting under another name, so the cluster cannot have it for all machines.
+	const version2 = "config: {plugins: {io.containerd.grpc.v1.cri: {restrict_oom_score_adj: true}}}"
+	c.edit("  containerd:\n    "+version2+"\n", "")
+	for _, name := range two {
+		c.edit("name: "+name+", ", "name: "+name+", containerd: {"+version2+"}, ")
+	}
 	c.edit("k8s-node2, role: worker", "k8s-node2, role: worker, profile: "+containerd2Profile+
 		", containerd: {config: {plugins: {io.containerd.cri.v1.runtime: {restrict_oom_score_adj: true}}}}")
 	c.machine("k8s-node1").system = withContainerd2
