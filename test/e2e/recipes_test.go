@@ -32,7 +32,7 @@ func TestDebian12_Recipes(t *testing.T) {
 	text := withRecipes(t, debian, fmt.Sprintf(more, registry), "An audit log", "Secrets encrypted at rest", "Kubelet settings by machine")
 	serveMirror(t, registry, filepath.Join(folder, "example-ca.crt"), http.NotFoundHandler(), build+"/layer/opt/images/node.tar")
 
-	c := clusterOf(t, withAddons(t, text))
+	c := clusterOf(t, withAddons(t, withThresholdsInConfig(t, text)))
 	c.edit("nodefs.available: 10%", "nodefs.available: 200Mi") // the host may have less than a tenth of its disk free
 	c.boot(three...)
 	c.ready(three...)
@@ -49,6 +49,16 @@ func TestDebian12_Recipes(t *testing.T) {
 	if !bytes.Contains(audit, []byte(`"resource":"secrets","namespace":"default","name":"hidden"`)) {
 		t.Error("the audit log does not say that the secret was made")
 	}
+}
+
+// withThresholdsInConfig moves onFullDisk from the patches to kubelet.config, where a role may replace a threshold.
+func withThresholdsInConfig(t testing.TB, text string) string {
+	t.Helper()
+	spec := parse(t, text)
+	for key := range parse(t, "{"+onFullDisk+"}") {
+		remove(t, spec, "spec.kubernetes.patches.KubeletConfiguration."+key)
+	}
+	return encode(t, merge(spec, parse(t, "spec: {kubernetes: {kubelet: {config: {"+onFullDisk+"}}}}")))
 }
 
 // Machines without the internet take packages, keys and images from a mirror, whose certificate comes from an authority of
