@@ -130,7 +130,7 @@ func TestOneClusterConfiguration(t *testing.T) {
 	first := objectsOf(t, machines[0], InitFile)
 	manager, _ := first["ClusterConfiguration"]["controllerManager"].(object)
 	want := object{"extraArgs": []any{object{"name": "flex-volume-plugin-dir",
-		"value": "/opt/libexec/kubernetes/kubelet-plugins/volume/exec/"}}}
+		"value": "/opt/libexec/kubernetes/kubelet-plugins/volume/exec/"}, object{"name": "kube-api-burst", "value": "200"}}}
 	if diff := cmp.Diff(want, manager); diff != "" {
 		t.Errorf("the controller manager of %s differs (-want +got):\n%s", machines[0].Config.Name, diff)
 	}
