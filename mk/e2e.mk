@@ -67,7 +67,7 @@ e2e: e2e-harness $(e2e_chosen:%=case-%) ## build and run end-to-end cases: CASES
 # The cases of Host test the harness, and have no result.
 e2e_stale = mk/stale-cases.sh $(filter-out Host_%,$(E2E_CASES))
 .PHONY: stale
-stale: ## name the end-to-end cases whose code has changed since they passed, and fail if there is one
+stale: go ## name the end-to-end cases whose code has changed since they passed, and fail if there is one
 	@stale=$$($(e2e_stale)) && echo "$${stale:-all cases have passed with this code}" && [ -z "$$stale" ]
 
 ##@ Test, as CI does

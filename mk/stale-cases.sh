@@ -6,10 +6,12 @@ set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "$0")/.."
 
-# Every case boots what gen renders, so all of the product counts for each. So does the harness, which they share.
+# Every case boots what gen renders, so all of the product counts for each. So do the machines and specs of the
+# harness. Of its Go code, only what a case can reach counts for that case.
 product=(cmd/gen cmd/rendezvous internal profiles templates examples go.mod go.sum 'mk/rendezvous*'
   ':!*_test.go' ':!*/testdata/*' ':!*.md' ':!examples/terraform')
-harness=(test/e2e test/tools/{containerd,coreos,packer.sh} mk/e2e.mk ':!test/e2e/'{results,netboot,terraform,charts})
+harness=(test/e2e test/tools/{containerd,coreos,packer.sh} mk/e2e.mk ':!test/e2e/'{results,netboot,terraform,charts}
+  ':(exclude,glob)test/e2e/*.go' ':!*.md' test/support/qemutest)
 
 # Cases run the code blocks of some pages. The other text of these pages does not count.
 pages=()
@@ -30,6 +32,19 @@ changed_since() {
   done
 }
 
+scratch=$(mktemp -d)
+trap 'rm -r "$scratch"' EXIT
+go build -o "$scratch/reach" test/tools/reach/main.go
+
+# changed_declarations COMMIT CASE: prints the names in the harness whose code the case reaches, and that have changed.
+changed_declarations() {
+  if [ ! -d "$scratch/$1" ]; then git archive --prefix="$1/" "$1" test/e2e | tar -xC "$scratch"; fi
+  {
+    "$scratch/reach" "$scratch/$1/test/e2e" "Test$2"
+    "$scratch/reach" test/e2e "Test$2"
+  } | sort | uniq -u | sed -n 's| .*| in test/e2e|p' | uniq
+}
+
 for name; do
   result=test/e2e/results/$name.json
   if [ ! -f "$result" ]; then
@@ -41,7 +56,7 @@ for name; do
     echo "$name: its commit $commit is not in this history"
     continue
   fi
-  changed=$(changed_since "$commit")
+  changed=$(changed_since "$commit"; changed_declarations "$commit" "$name")
   if [ -n "$changed" ]; then
     echo "$name: changed since $commit: ${changed%%$'\n'*} ($(wc -l <<<"$changed") in all)"
   fi

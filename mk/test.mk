@@ -96,7 +96,7 @@ test-api-server: build tools $(call e2e_stamps,$(E2E_KUBERNETES_PROGRAMS) etcd h
 	go test -tags e2e -timeout 2h ./test/e2e/charts -run '^(TestCilium|TestCalicoOperator)$$' -args -kubernetes $(CURDIR)/build/e2e/bin
 	go test -tags e2e ./internal/rendezvous/kubernetes -run '^TestServingAtAPIServer$$' -args -kubernetes $(CURDIR)/build/e2e/bin
 
-test-stale-cases:
+test-stale-cases: go
 	stale=$$($(e2e_stale) | cut -d: -f1 | xargs) && $(MAKE) --no-print-directory e2e CASES="Host $$stale"
 
 # Crash inputs land in the testdata of the target's package: commit them with the mend.
