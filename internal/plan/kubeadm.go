@@ -300,7 +300,7 @@ func (m *machine) clusterConfiguration() object {
 // default limit needs six seconds, and no node joins meanwhile. A spec with a limit of its own keeps it.
 func (m *machine) raiseBurst(args map[string]string) {
 	if m.version.HasPriorityAndFairness() && args["kube-api-qps"] == "" && args["kube-api-burst"] == "" {
-		args["kube-api-burst"] = "200"
+		args["kube-api-burst"] = spec.ControllerManagerBurst
 	}
 }
 

@@ -160,6 +160,8 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 		return true
 	case key == "kubelet/fail-swap-on":
 		return !slices.ContainsFunc(v.targets, func(t Target) bool { return value != strconv.FormatBool(t.System.Swap.V != "keep") })
+	case key == "ClusterConfiguration.controllerManager.extraArgs" && v.isOnlyBurst(value):
+		return true
 	case key == "ClusterConfiguration.apiServer.certSANs":
 		return list != nil && slices.Equal(textsOf(list), decode.Strings(k.APIServer.CertSANs))
 	case strings.HasSuffix(key, ".criSocket"), key == "kubelet/container-runtime-endpoint":
@@ -168,6 +170,23 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 	default:
 		return within(value, written[key])
 	}
+}
+
+// ControllerManagerBurst is the kube-api-burst that gen writes unless the spec has a rate limit of its own.
+const ControllerManagerBurst = "200"
+
+// isOnlyBurst reports whether both a patch and gen give the controller manager that flag and no other.
+func (v *validator) isOnlyBurst(args any) bool {
+	needsFlags := func(t Target) bool { return t.IsControlPlane() && len(v.profile(t).ControllerManagerArgs.Entries) > 0 }
+	switch {
+	case !v.version.HasPriorityAndFairness():
+		return false
+	case len(v.Spec.Kubernetes.ControllerManager.ExtraArgs.Entries) > 0, slices.ContainsFunc(v.targets, needsFlags):
+		return false
+	case v.version.ArgsAreLists():
+		return within(args, []any{map[string]any{"name": "kube-api-burst", "value": ControllerManagerBurst}})
+	}
+	return within(args, map[string]any{"kube-api-burst": ControllerManagerBurst})
 }
 
 // within reports whether a merge patch with a value changes nothing in what is written.
