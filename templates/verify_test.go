@@ -103,15 +103,23 @@ func TestWaitForDNS(t *testing.T) {
 	}
 }
 
-// CoreDNS has missed its first probe, and the kubelet probes it again only if the pod changes.
-func TestDNSIsProbedAgain(t *testing.T) {
+// A control plane that joins later must not restart the cluster's DNS, and a cluster without CoreDNS goes on.
+func TestOnlyTheFounderPatchesCoreDNS(t *testing.T) {
 	t.Parallel()
-	m := newMachine(t, []string{"verify/dns"}, initConf)
-	founded(m)
-	m.outside("cluster/coredns", "2 ")
-	m.outside("cluster/coredns-probed", "2 2")
-	if out := m.mustRun("verify"); strings.Contains(out, "no pod of CoreDNS is ready") {
-		t.Errorf("the step only waits:\n%s", out)
+	for _, c := range []struct {
+		kubeadm             string
+		hasCoreDNS, patches bool
+	}{{"init", true, true}, {"join", true, false}, {"init", false, false}} {
+		m := newMachine(t, []string{"bootstrap/dns-probe"}, initConf)
+		founded(m)
+		m.write("var/lib/muster/"+c.kubeadm+".done", "done\n", 0o644)
+		if c.hasCoreDNS {
+			m.outside("cluster/coredns", "2 ")
+		}
+		out := m.mustRun("bootstrap")
+		if strings.Contains(out, "coredns patched") != c.patches || strings.Contains(out, "cannot be patched") == c.hasCoreDNS {
+			t.Errorf("%+v:\n%s", c, out)
+		}
 	}
 }
 

@@ -5,8 +5,10 @@ import (
 	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"muster/internal/node"
+	"muster/internal/spec"
 	"muster/templates"
 )
 
@@ -101,6 +103,7 @@ func (m *machine) conditions() map[string]bool {
 		"bootstrap/control-plane":  acts && plane,
 		"bootstrap/worker":         acts && !plane,
 		"bootstrap/dry-run":        !acts && m.isFirst(),
+		"bootstrap/dns-probe":      founds && !slices.ContainsFunc(m.Files.Items, patchesCoreDNS),
 		"bootstrap/token-cleanup":  acts && plane,
 		"bootstrap/load-balancers": acts && plane && m.Taints.Set && len(m.Taints.Items) == 0 && !keepsAway,
 		"bootstrap/cni":            founds && !m.Cluster.Spec.CNI.None.Known() && len(m.Cluster.Spec.CNI.Releases()) == 0,
@@ -121,6 +124,11 @@ func (m *machine) conditions() map[string]bool {
 		conditions["prepare/runtime-"+r.Name] = r.Name == m.runtime.Name
 	}
 	return conditions
+}
+
+// patchesCoreDNS reports whether a file has the name by which kubeadm finds a patch of CoreDNS.
+func patchesCoreDNS(f spec.File) bool {
+	return strings.HasPrefix(path.Base(f.Path.V), "corednsdeployment")
 }
 
 // fileSources returns the sources of the spec's files.

@@ -24,8 +24,9 @@ func TestConditionsOfSteps(t *testing.T) {
 	const (
 		always = "prepare_modules prepare_sysctl prepare_time prepare_clock prepare_runtime-containerd " +
 			"prepare_kubelet bootstrap_finish verify_done"
-		both   = "prepare_record prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead prepare_root-disk"
-		plane  = "bootstrap_control-plane bootstrap_token-cleanup bootstrap_cni bootstrap_kubeconfig verify_dns verify_nodes"
+		both  = "prepare_record prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead prepare_root-disk"
+		plane = "bootstrap_control-plane bootstrap_dns-probe bootstrap_token-cleanup bootstrap_cni bootstrap_kubeconfig " +
+			"verify_dns verify_nodes"
 		worker = "bootstrap_worker verify_kubelet"
 	)
 	plain := func(*profiles.Profile) {}
@@ -61,6 +62,7 @@ func TestConditionsOfSteps(t *testing.T) {
 			"-prepare_packages-apt +prepare_preinstalled +prepare_preinstalled-apt", "", "", plain},
 		{"files: [{path: /opt/a, source: \"http://files.example.com/a\", sha256: \"0\"}]", "+prepare_downloads", "", "", plain},
 		{"files: [{path: /opt/a, source: ./a}]", "", "", "", plain},
+		{"files: [{path: /etc/patches/corednsdeployment.yaml, source: ./a}]", "", "-bootstrap_dns-probe", "", plain},
 		{"units: [{name: fstrim.timer, enabled: true}]", "+prepare_units", "", "", plain},
 		{"units: [{name: fstrim.timer, enabled: false}]", "+prepare_units-off", "", "", plain},
 		{"units: [{name: fstrim.timer, enabled: false}]\n  packages: {preinstalled: true}",
@@ -81,7 +83,7 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"kubernetes: {dryRun: true}\n  check: {nginx: {image: \"nginx:1.28\"}}\n  rendezvous: {delivery: media}",
 			"-prepare_pull-ahead -prepare_record",
 			"+bootstrap_dry-run -bootstrap_control-plane -bootstrap_token-cleanup -bootstrap_cni -bootstrap_kubeconfig " +
-				"-verify_dns -verify_nodes", "-bootstrap_worker -verify_kubelet", plain},
+				"-bootstrap_dns-probe -verify_dns -verify_nodes", "-bootstrap_worker -verify_kubelet", plain},
 	} {
 		text := strings.Replace(small, "  profile: debian12-containerd\n", "", 1) +
 			"    - {name: w1, role: worker, address: 10.0.0.2}\n  " + row.more + "\n"

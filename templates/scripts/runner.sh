@@ -73,7 +73,7 @@ in_step() {
     fi
   ) >>"$log" 2>&1 </dev/null 9>&- &
   child=$!
-  if [[ $1 == RUN ]]; then tail -f -s.1 -n+1 --pid=$child "$log" 9>&- 4> >(still) & fi
+  if [[ $1 == RUN ]]; then tail -f -s.02 -n+1 --pid=$child "$log" 9>&- 4> >(still) & fi
   local follower=$!
   wait "$child"
   rc=$?

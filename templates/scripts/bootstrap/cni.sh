@@ -13,8 +13,13 @@ done_already() {
 }
 
 run_step() {
-  local file
+  local file flags
   if has_network; then return; fi
-  for file in "${MANIFESTS[@]}"; do kubectl_admin apply "${APPLY_FLAGS[@]}" -f "$file"; done
+  for file in "${MANIFESTS[@]}"; do
+    flags=("${APPLY_FLAGS[@]}")
+    # gen has written this one. To validate it, the new API server would first have to build its OpenAPI documents.
+    if [[ $file == */flannel.yaml ]]; then flags+=(--validate=false); fi
+    kubectl_admin apply "${flags[@]}" -f "$file"
+  done
   commit cni.done
 }

@@ -47,7 +47,7 @@ controllers_work() {
 # read".
 await_controllers() {
   discovered certificate-authority-data | base64 -d >"$RUN/cluster-ca.crt"
-  POLL=0.5 WAIT=$((WAIT / 10)) wait_for controllers_work || echo "the controller manager has not signed cluster-info: joining anyway"
+  POLL=0.2 WAIT=$((WAIT / 10)) wait_for controllers_work || echo "the controller manager has not signed cluster-info: joining anyway"
 }
 
 # forget: deletes this machine's credential, and cloud-init's copies of the document. obj.pkl is such a copy, and

@@ -10,19 +10,12 @@ dns_runs() {
   ((${wanted:-0} == 0 || ${ready:-0} > 0))
 }
 
-# probe_now: a pod that was not ready at its first probe gets the next one after ten seconds, or as soon as it changes.
-probe_now() {
-  kubectl_admin -n kube-system annotate pods -l k8s-app=kube-dns --overwrite "muster-probed=$(date +%s)" ||
-    echo "waiting for the kubelet's next probe"
-}
-
 done_already() { [[ -e $RUN/dns ]] || dns_runs; }
 
 # The wait is limited, because CoreDNS may have no node yet: all may have taints until a pool grows or a cloud's
 # controller is installed.
 run_step() {
   waiting "a pod of CoreDNS to be ready"
-  probe_now
   wait_for dns_runs || say "$LABEL: no pod of CoreDNS is ready after $WAIT s, so pods resolve no names yet; $ADVICE"
   : >"$RUN/dns"
 }
