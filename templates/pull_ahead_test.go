@@ -33,6 +33,24 @@ func TestPullAhead(t *testing.T) {
 	}
 }
 
+// A worker asks until the rendezvous answers, and pulls the images that it names.
+func TestPullAheadOfTheCNIPlugin(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"prepare/pull-ahead"}, "ROLE=worker RENDEZVOUS=(10.0.0.1:7443) NEEDED_IMAGES=(c)\n")
+	workerMachine(m)
+	m.write("usr/local/sbin/crictl", playedPuller, 0o755)
+	m.outside("unreachable/10.0.0.1", "")
+	const script = `/bin/bash $1 prepare
+		until grep -qs c /standin/pulled; do sleep 0.05; done
+		sleep 0.5
+		rm /standin/unreachable/*
+		until grep -q plugin /standin/pulled; do sleep 0.05; done`
+	out, err := m.run([]string{"MUSTER_WAIT=200"}, "/bin/bash", "-c", script, "pull", runner)
+	if got := m.readOutside("pulled"); err != nil || got != "c\nflannel\nplugin\n" {
+		t.Errorf("pulled are %q: %v\n%s", got, err, out)
+	}
+}
+
 // Without crictl the step calls the runtime's socket, at which nothing listens here. The cases of Prebuilt pull in this way.
 func TestPullAheadWithoutCrictl(t *testing.T) {
 	t.Parallel()

@@ -115,7 +115,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 	}
 	n.server = server.New(server.Config{
 		Cluster: cfg.Cluster, Service: n.service, Formation: n.formation, Revoked: n.revoked.Has, Unadmitted: n.revoked.Unadmitted,
-		Certificate: creds.pair, CA: creds.ca, Plane: plane, Log: n.log, Scripts: keepScripts(cfg, n.log),
+		Certificate: creds.pair, CA: creds.ca, Plane: plane, Log: n.log, Scripts: keepScripts(cfg, n.log), Flannel: config.FlannelPath,
 	})
 	return n, nil
 }

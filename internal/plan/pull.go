@@ -16,7 +16,7 @@ func (m *machine) pullsAhead() bool {
 }
 
 // planPulls notes the images of Kubernetes that the node runs. kubeadm pulls etcd's last, so here it comes first. The CNI
-// plugin's are left out, because a new version of it must not change the boot configs of workers.
+// plugin's are left out, because a new version of it must not change the boot configs of workers. They ask the rendezvous.
 func (m *machine) planPulls() {
 	if !m.pullsAhead() {
 		return

@@ -41,6 +41,7 @@ func (s *Server) routes() http.Handler {
 	local("GET /metrics", s.metrics)
 	handle("GET /v1/status", s.status)
 	handle("GET /v1/scripts/{digest}", s.scripts)
+	handle("POST /v1/images", s.images)
 	handle("POST /v1/enrol", s.enrol)
 	handle("POST /v1/progress", s.progress)
 	handle("POST /v1/done", s.done)

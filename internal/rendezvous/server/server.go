@@ -55,6 +55,8 @@ type Config struct {
 	Plane     Plane
 	// Scripts are for workers whose boot config has no room for them.
 	Scripts bundle.Folder
+	// Flannel is the path of flannel's manifest. A cluster with another CNI plugin has no such file.
+	Flannel string
 	// Revoked reports whether a control plane is revoked. It may learn that a moment late. If it is nil, none is
 	// revoked.
 	Revoked func(name string) bool

@@ -166,7 +166,7 @@ func openOn(t *testing.T, listener net.Listener) *site {
 	}
 	srv := server.New(server.Config{
 		Cluster: "k8s", Service: s.service, Formation: s.formation, Certificate: s.plane("cp0"), CA: s.ca, Log: logger,
-		Scripts: "testdata/scripts", Plane: &s.own, Revoked: isStranger, Unadmitted: isStranger,
+		Scripts: "testdata/scripts", Flannel: "testdata/flannel.yaml", Plane: &s.own, Revoked: isStranger, Unadmitted: isStranger,
 	})
 	s.address = listener.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())

@@ -17,6 +17,13 @@ WANTED=("${BASE[@]}" "${PACKAGES_RUNTIME[@]}" "${PACKAGES_KUBERNETES[@]}" "${PAC
 
 held() { [[ $(dpkg-query -W -f '${db:Status-Want}' "$1" 2>/dev/null) == hold ]]; }
 
+# missing NAME...: prints the packages that are not installed, one on a line. One query of dpkg settles most of them.
+missing() {
+  local name present
+  present=$(dpkg-query -W -f '<${db:Status-Status} ${Package}>')
+  for name; do [[ $present == *"<installed $name>"* ]] || installed "$name" || echo "$name"; done
+}
+
 # complete: finishes packages of an interrupted run. dpkg cannot configure them by itself if their dependencies are
 # missing.
 complete() { if [[ $(dpkg --audit) ]]; then apt_install -f; fi; }
@@ -55,8 +62,8 @@ install_all() {
 
 # install_missing NAME...: installs only the packages that are missing, because apt would upgrade the others.
 install_missing() {
-  local name names=() flags=()
-  for name; do installed "$name" || names+=("$name"); done
+  local names flags=()
+  mapfile -t names < <(missing "$@")
   if [[ ${names[*]} == *=* ]]; then flags=(--allow-downgrades --allow-change-held-packages); fi
   if ((${#names[@]} == 0)); then return; fi
   if apt_install "${flags[@]}" "${names[@]}"; then return; fi
@@ -76,7 +83,8 @@ needs_base_first() {
 done_already() {
   local name
   [[ ! -e $MARK ]] && keys_in_place || return
-  for name in "${WANTED[@]}"; do installed "$name" || { echo "$name is not installed" && return 1; }; done
+  name=$(missing "${WANTED[@]}" | sed -n 1p)
+  if [[ $name ]]; then echo "$name is not installed" && return 1; fi
   for name in "${PACKAGES_HOLD[@]}"; do held "$name" || { echo "$name is not held" && return 1; }; done
 }
 

@@ -17,16 +17,37 @@ pull_missing() {
   fi
 }
 
-# pull_all: goes on after the phase has ended, so it writes to the journal by itself.
-pull_all() {
+pull_each() {
   local image output
-  for image in "${NEEDED_IMAGES[@]}"; do
+  for image; do
     if output=$(pull_missing "$image" 2>&1 || exit); then
       echo "muster: $LABEL: the machine has $image"
     else
       say "$LABEL: $image is left to kubeadm and the kubelet: $(tail -n 1 <<<"$output" | tr -cd ' -~')" 3>&1
     fi
-  done | logger -t muster
+  done
+}
+
+# asked_images: fails while no control plane answers. A worker that has joined meanwhile has no grant any more.
+asked_images() { [[ ! -e $GRANT ]] || ask images '{}' "$RUN/images" || [[ $code != 000 ]]; }
+
+# pull_network: flannel's version is not in a worker's boot config, so the rendezvous names its images.
+pull_network() {
+  local code message images
+  if wait_for asked_images && [[ -e $RUN/images ]]; then
+    mapfile -t images <"$RUN/images"
+    pull_each "${images[@]}"
+  else
+    echo "muster: $LABEL: the images of the CNI plugin are left to the kubelet${message:+: $message}"
+  fi
+}
+
+# pull_all: goes on after the phase has ended, so it writes to the journal by itself.
+pull_all() {
+  {
+    pull_each "${NEEDED_IMAGES[@]}"
+    if [[ $ROLE == worker ]]; then pull_network; fi
+  } | logger -t muster
 }
 
 run_step() {

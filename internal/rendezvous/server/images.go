@@ -1,0 +1,26 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"regexp"
+)
+
+// imageLine matches the image of a container in a manifest that gen has written.
+var imageLine = regexp.MustCompile(`(?m)^[ -]*image: "?([^"\s]+)"?$`)
+
+// images lists the container images of flannel, one on a line, so that a worker can pull them while it waits for kubeadm
+// init. Any credential will do, and the store is not asked. The spec's own manifests may be secret, so they are not read.
+func (s *Server) images(request) (any, error) {
+	manifest, err := os.ReadFile(s.Flannel)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	list := []byte{}
+	for _, match := range imageLine.FindAllSubmatch(manifest, -1) {
+		list = fmt.Appendf(list, "%s\n", match[1])
+	}
+	return list, nil
+}
