@@ -55,8 +55,8 @@ func TestMakeChoosesCases(t *testing.T) {
 		"CentOS7_Tutorial":        {"for name in CentOS7_Tutorial;", `-test.run "^Test$name\$"`},
 		"Ubuntu Debian12_Restore": {"for name in Debian12_Restore Ubuntu_2404 Ubuntu_2604;"},
 		"all":                     {"for name in ", " CentOS7VM_IPVS ", " Prebuilt_Cluster "},
-		"Ubuntu CentOS7_Tutorail": {"no case or machine is called CentOS7_Tutorail:", " CentOS7_Tutorial "},
-		"":                        {"CASES is empty", " CentOS7_Tutorial "},
+		"Ubuntu CentOS7_Tutorail": {"no case or machine is called CentOS7_Tutorail:", " CentOS7_Tutorial"},
+		"":                        {"CASES is empty", " CentOS7_Tutorial"},
 	} {
 		out, err := exec.Command("make", "-C", "../..", "--dry-run", "e2e", "CASES="+cases).CombinedOutput()
 		runs := strings.Contains(string(out), "e2e.test -test.v")
