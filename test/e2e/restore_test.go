@@ -190,7 +190,7 @@ func (c *cluster) peopleComeAndGo() string {
 	c.says(c.kubectlWith(stolen, "get", "nodes"), "Forbidden")
 	c.kubectlWith(merged, "config", "set-context", "other", "--cluster=other")
 	c.operator(0, "kubeconfig", "-user", "bob", "-merge")
-	c.says(c.kubectlWith(merged, "get", "nodes"), "Ready")
+	c.says(c.kubectlWith(merged, "--context=bob@e2e", "get", "nodes"), "Ready")
 	c.says(c.kubectlWith(merged, "config", "get-contexts", "-o", "name"), "^bob@e2e\nother\n$")
 	c.says(c.kubectlWith(stolen, "get", "nodes"), "Forbidden")
 	return own
