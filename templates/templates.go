@@ -83,7 +83,7 @@ var Steps = []Step{
 	{"bootstrap", "control-plane", "control planes"},
 	{"bootstrap", "worker", "workers"},
 	{"bootstrap", "dry-run", "the first control plane, with kubernetes.dryRun"},
-	{"bootstrap", "dns-probe", "control planes, unless the spec patches CoreDNS"},
+	{"bootstrap", "dns-probe", "control planes from Kubernetes 1.22 on, unless the spec patches CoreDNS"},
 	{"bootstrap", "cni", "control planes with manifests"},
 	{"bootstrap", "token-cleanup", "control planes"},
 	{"bootstrap", "load-balancers", "control planes with taints: [], unless a label keeps load balancers away"},

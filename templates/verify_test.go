@@ -103,22 +103,25 @@ func TestWaitForDNS(t *testing.T) {
 	}
 }
 
-// A control plane that joins later must not restart the cluster's DNS, and a cluster without CoreDNS goes on.
-func TestOnlyTheFounderPatchesCoreDNS(t *testing.T) {
+func TestOnlyANewCoreDNSIsPatched(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct {
-		kubeadm             string
-		hasCoreDNS, patches bool
-	}{{"init", true, true}, {"join", true, false}, {"init", false, false}} {
+		name, kubeadm, state string
+		patches              bool
+	}{
+		{"new", "init", "1,,10,3", true},
+		{"a later control plane", "join", "1,,10,3", false},
+		{"no CoreDNS", "init", "", false},
+		{"in use", "init", "1,2,10,3", false},
+		{"edited", "init", "2,,10,3", false},
+		{"a patch for kubeadm", "init", "1,,5,3", false},
+	} {
 		m := newMachine(t, []string{"bootstrap/dns-probe"}, initConf)
 		founded(m)
 		m.write("var/lib/muster/"+c.kubeadm+".done", "done\n", 0o644)
-		if c.hasCoreDNS {
-			m.outside("cluster/coredns", "2 ")
-		}
-		out := m.mustRun("bootstrap")
-		if strings.Contains(out, "coredns patched") != c.patches || strings.Contains(out, "cannot be patched") == c.hasCoreDNS {
-			t.Errorf("%+v:\n%s", c, out)
+		m.outside("cluster/dns-state", c.state)
+		if out := m.mustRun("bootstrap"); strings.Contains(out, "coredns patched") != c.patches {
+			t.Errorf("%s:\n%s", c.name, out)
 		}
 	}
 }

@@ -103,7 +103,7 @@ func (m *machine) conditions() map[string]bool {
 		"bootstrap/control-plane":  acts && plane,
 		"bootstrap/worker":         acts && !plane,
 		"bootstrap/dry-run":        !acts && m.isFirst(),
-		"bootstrap/dns-probe":      founds && !slices.ContainsFunc(m.Files.Items, patchesCoreDNS),
+		"bootstrap/dns-probe":      founds && m.version.AppliesServerSide() && !slices.ContainsFunc(m.Files.Items, patchesCoreDNS),
 		"bootstrap/token-cleanup":  acts && plane,
 		"bootstrap/load-balancers": acts && plane && m.Taints.Set && len(m.Taints.Items) == 0 && !keepsAway,
 		"bootstrap/cni":            founds && !m.Cluster.Spec.CNI.None.Known() && len(m.Cluster.Spec.CNI.Releases()) == 0,

@@ -12,6 +12,9 @@ import (
 
 const systemApps = "/apis/apps/v1/namespaces/kube-system"
 
+// notUsers are the field managers of kubeadm and of the step bootstrap/dns-probe.
+var notUsers = []string{"kubeadm", "muster-first-boot"}
+
 // writesKubeadmAddons reports whether kubeadm writes CoreDNS and kube-proxy anew in this run.
 func (r *run) writesKubeadmAddons() bool {
 	return slices.ContainsFunc(r.machines, func(m *machine) bool { return m.wholeUpgrade || m.runsKubeadm && !r.version.HasAddonPhase() })
@@ -36,7 +39,7 @@ func (r *run) checkKubeadmAddons(ctx context.Context) error {
 			return err
 		}
 		for _, written := range found.Metadata.ManagedFields {
-			if written.Manager != "kubeadm" && decode.Inside(written.FieldsV1, part.fields...) != nil {
+			if !slices.Contains(notUsers, written.Manager) && decode.Inside(written.FieldsV1, part.fields...) != nil {
 				r.plan.Warnings.addf("", "%s was edited by %s, and kubeadm writes it anew: repeat the edit after this run", part.title,
 					written.Manager)
 			}

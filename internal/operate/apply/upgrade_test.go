@@ -26,7 +26,8 @@ func TestPlanNamesEditsOfKubeadmsAddons(t *testing.T) {
 		return object{"manager": manager, "fieldsV1": fields}
 	}
 	for place, managers := range map[string][]any{
-		systemApps + "/deployments/coredns":   {wrote("kubectl-edit", "spec", "template", "spec"), wrote("scaler", "spec", "replicas")},
+		systemApps + "/deployments/coredns": {wrote("kubectl-edit", "spec", "template", "spec"), wrote("scaler", "spec", "replicas"),
+			wrote("muster-first-boot", "spec", "template", "spec")},
 		systemApps + "/daemonsets/kube-proxy": {wrote("kubeadm", "spec", "template", "spec"), wrote("r", "spec", "template", "metadata")},
 		system + "/configmaps/kube-proxy":     {wrote("ansible", "data", "kubeconfig.conf"), wrote("muster-gen", "data", "config.conf")},
 	} {
@@ -34,7 +35,7 @@ func TestPlanNamesEditsOfKubeadmsAddons(t *testing.T) {
 	}
 	says(t, c.to(Config{DryRun: true}, newFlag), "!was edited")
 	says(t, c.to(Config{DryRun: true}, newer), "coredns was edited by kubectl-edit", "kubeconfig.conf .* by ansible",
-		"!scaler|DaemonSet|muster-gen", succeeds)
+		"!scaler|DaemonSet|muster-gen|first-boot", succeeds)
 }
 
 func TestOldestKubeadmReplacesCoreDNSForAFlag(t *testing.T) {

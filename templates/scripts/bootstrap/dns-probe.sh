@@ -7,9 +7,21 @@ PROBE='{"name":"coredns","readinessProbe":{"periodSeconds":1,"failureThreshold":
 
 done_already() { ! recorded init.done || recorded dns-probe.done; }
 
+# coredns_state: prints the Deployment's generation, its ready pods, and the probe's period and threshold.
+coredns_state() {
+  local probe='.spec.template.spec.containers[0].readinessProbe'
+  kubectl_admin -n kube-system get deployment/coredns --ignore-not-found \
+    -o "jsonpath={.metadata.generation},{.status.readyReplicas},{$probe.periodSeconds},{$probe.failureThreshold}"
+}
+
+# run_step: patches only what kubeadm has just made. After a power cut the cluster may be in use by now.
 run_step() {
-  # The spec may have switched CoreDNS off.
-  kubectl_admin -n kube-system patch deployment coredns -p "{\"spec\":{\"template\":{\"spec\":{\"containers\":[$PROBE]}}}}" ||
-    say "$LABEL: CoreDNS cannot be patched; going on without that"
+  local state
+  state=$(coredns_state)
+  if [[ $state == 1,,10,3 ]]; then
+    kubectl_admin -n kube-system patch deployment coredns --field-manager=muster-first-boot \
+      -p "{\"spec\":{\"template\":{\"spec\":{\"containers\":[$PROBE]}}}}" ||
+      say "$LABEL: CoreDNS cannot be patched; going on without that"
+  fi
   commit dns-probe.done
 }
