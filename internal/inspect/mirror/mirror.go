@@ -9,6 +9,7 @@ package mirror
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -120,6 +121,9 @@ func packagesOf(m plan.Machine, settings map[string][]string) []string {
 	return all
 }
 
+// aptSource matches a line of apt's sources up to its address. Options in brackets may come first.
+var aptSource = regexp.MustCompile(`^\s*deb\s+(?:\[[^]]*]\s*)?(\S+)`)
+
 // sourcesOf returns the addresses in the machine's files for apt and yum.
 func sourcesOf(m plan.Machine) (all []string) {
 	for _, f := range m.Config.Files {
@@ -128,12 +132,11 @@ func sourcesOf(m plan.Machine) (all []string) {
 			continue
 		}
 		for line := range strings.Lines(string(f.Contents)) {
-			words := strings.Fields(line)
 			if address, is := strings.CutPrefix(strings.TrimSpace(line), "baseurl="); is && isYum {
 				all = append(all, address)
 			}
-			if isApt && len(words) > 2 && words[0] == "deb" {
-				all = append(all, words[2])
+			if found := aptSource.FindStringSubmatch(line); found != nil && isApt {
+				all = append(all, found[1])
 			}
 		}
 	}

@@ -11,6 +11,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/kube"
+	"muster/internal/node"
 	"muster/internal/plan"
 )
 
@@ -58,6 +59,20 @@ func TestEveryAddress(t *testing.T) {
 	}
 	if found < 50 {
 		t.Errorf("the settings of all cases have only %d addresses", found)
+	}
+}
+
+func TestAptSources(t *testing.T) {
+	const sources = `deb https://a.example.com/ bookworm main
+deb [signed-by=/key.asc] https://b.example.com/ /
+deb [ arch=amd64 signed-by=/key.asc ] https://c.example.com/ /
+# deb https://off.example.com/ /
+`
+	var m plan.Machine
+	m.Config.Files = []node.File{{Path: "/etc/apt/sources.list.d/a.list", Contents: []byte(sources)}}
+	want := []string{"https://a.example.com/", "https://b.example.com/", "https://c.example.com/"}
+	if got := sourcesOf(m); !slices.Equal(got, want) {
+		t.Errorf("the sources are %q, not %q", got, want)
 	}
 }
 
