@@ -86,12 +86,13 @@ func (a *managed) cutsPull() {
 	leases := a.unchanged(`ctr -n k8s.io leases ls | grep gc.expire || true`)
 	var asked atomic.Bool
 	ended := a.t.Context().Done()
+	gen := a.startApply("-yes")
+	gen.reach("==> download") // the plan asks for the scheduler's manifest too
 	found := a.site.lose("kube-scheduler/manifests/"+newerVersion, func(http.ResponseWriter, *http.Request) {
 		asked.Store(true)
 		<-ended
 	})
 	defer found()
-	gen := a.startApply("-yes")
 	gen.until("the scheduler is pulled", asked.Load)
 	pulled := strings.TrimSpace(strings.Replace(a.root("cp1", listProxies), older, "", 1))
 	m.cut(a.t)

@@ -93,7 +93,7 @@ func (c *cluster) addWhenTokensAreGone(line string) {
 	founded, err := os.Stat(c.machine("k8s-master").path("var/lib/muster/init.done"))
 	must(c.t, err)
 	time.Sleep(time.Until(founded.ModTime().Add(time.Minute)))
-	c.edit("aliases: [node1]}\n", "aliases: [node1]}\n"+line)
+	c.edit("  nodes:\n", "  nodes:\n"+line) // in front, because the order of the nodes must not matter
 }
 
 func (c *cluster) hasLabels() {

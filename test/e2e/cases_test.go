@@ -22,7 +22,7 @@ func TestDebian12_Tutorial(t *testing.T) {
 	c.refusesCopyOf("k8s-node1")
 	c.machine("k8s-node2").stop(t)
 	c.ready("k8s-master", "k8s-node1")
-	c.reinstall("k8s-node2", c.refusedThreeTimes, three...)
+	c.reinstall("k8s-node2", three...)
 }
 
 // debian has the tutorial's shape with a current Kubernetes.
@@ -70,14 +70,16 @@ func (c *cluster) worksWith(pods int) {
 var five = []string{"cp1", "cp2", "cp3", "w1", "w2"}
 
 // The control plane that founded the cluster is lost. The others go on, and let a new worker in. With a
-// blank disk the founder stays out until the operator lets it in again.
+// blank disk the founder stays out until the operator lets it in again, and so does another control plane.
 func TestDebian12_FounderLost(t *testing.T) {
 	c := newCluster(t, "three-control-planes.yaml")
 	const later = "    - {name: w2, role: worker, address: 10.77.0.22}\n"
 	c.edit(later, "")
+	c.edit("name: cp3, ", "name: cp3, labels: {topology.kubernetes.io/rack: r1}, ")
 	c.bootInOrder("w1", "cp3", "cp2", "cp1")
 	c.ready("cp1", "cp2", "cp3", "w1")
 	c.oneInit()
+	c.says(c.mustKubectl("get", "nodes", "-l", "topology.kubernetes.io/rack=r1", "-o", "name"), "^node/cp3\n$")
 	founder := c.initialised()[0]
 	c.machine(founder).cut(t)
 	left := slices.DeleteFunc([]string{"cp1", "cp2", "cp3", "w1"}, func(name string) bool { return name == founder })
@@ -87,20 +89,23 @@ func TestDebian12_FounderLost(t *testing.T) {
 	c.boot("w2")
 	c.ready(append(left, "w2")...)
 	c.table()
-	c.reinstall(founder, c.refusedForARound, five...)
+	c.reinstall(founder, five...)
+	c.machine(left[0]).stop(t)
+	c.ready(founder, left[1], "w1", "w2")
+	c.reinstall(left[0], five...)
 	if names := c.initialised(); len(names) > 0 {
 		t.Errorf("%v has started a second cluster", names)
 	}
 }
 
 // reinstall gives a blank disk to a machine that is off and not Ready. It waits until the machine is refused, and lets it in.
-func (c *cluster) reinstall(name string, refused func(*machine), all ...string) {
+func (c *cluster) reinstall(name string, all ...string) {
 	c.t.Helper()
 	before := c.uidOf(name)
 	m := c.machine(name)
 	m.wipe(c.t)
 	m.boot(c.t)
-	refused(m)
+	c.staysRefused(m)
 	c.gotNothing(m, name, before)
 	if ready := c.mustKubectl("get", "node", name, "--no-headers"); !strings.Contains(ready, " NotReady ") {
 		c.t.Fatalf("the node of a machine that is refused has to be NotReady: %s", ready)
@@ -125,7 +130,7 @@ func (c *cluster) refusesCopyOf(name string) {
 		worker.stop(t)
 		thief := newMachine(t, c.system, "thief", worker.seed, filepath.Join(c.dir, "thief"), filepath.Join(c.kept, "thief"))
 		thief.boot(t)
-		c.refusedThreeTimes(thief)
+		c.staysRefused(thief)
 		c.gotNothing(thief, name, before)
 		if status := c.enrol(name, "10.77.0.130"); status != "410" {
 			t.Errorf("the credential of a worker that has joined is answered with %s, not with 410", status)
@@ -153,22 +158,11 @@ func (c *cluster) enrol(name, address string) string {
 // refusal is the part of a refusal that says what the operator has to do.
 const refusal = "gen reopen "
 
-// refusedThreeTimes waits for a worker, which prints each refusal.
-func (c *cluster) refusedThreeTimes(m *machine) {
-	c.t.Helper()
-	c.wait(patience, m.name+" is refused three times", func() string {
-		if n := strings.Count(read(c.t, filepath.Join(m.kept, "console")), refusal); n < 3 {
-			return fmt.Sprintf("its console has %d refusals", n)
-		}
-		return ""
-	})
-}
-
-// refusedForARound waits for a control plane, which prints only the first refusal, and asks again after 30 seconds.
-func (c *cluster) refusedForARound(m *machine) {
+// staysRefused waits until a machine is refused, and gives it time for several more tries.
+func (c *cluster) staysRefused(m *machine) {
 	c.t.Helper()
 	c.wait(patience, m.name+" is refused", func() string { return m.hasSaid(refusal) })
-	time.Sleep(45 * time.Second)
+	time.Sleep(2 * time.Minute)
 }
 
 // gotNothing checks that a machine has no credential of the cluster, and that the node that it claims to be is unchanged.

@@ -108,6 +108,10 @@ const forEmulation = `spec:
   files:
     - path: /etc/kubeadm/kube-apiserver.yaml
       contents: "spec: {containers: [{name: kube-apiserver, livenessProbe: {failureThreshold: 90}, env: [{name: GOGC, value: '300'}]}]}\n"
+    - path: /etc/systemd/system/muster-bootstrap.service.d/slow.conf
+      contents: "[Service]\nEnvironment=MUSTER_POLL=10\n"
+    - path: /etc/systemd/system/muster-verify.service.d/slow.conf
+      contents: "[Service]\nEnvironment=MUSTER_POLL=10\n"
     - path: /etc/kubeadm/etcd.yaml
       contents: "spec: {containers: [{name: etcd, livenessProbe: {failureThreshold: 90}, env: [{name: GOGC, value: '300'}]}]}\n"
 `

@@ -233,7 +233,10 @@ func (c *cluster) notCarried() string {
 	for _, pod := range clients {
 		servers = append(servers, pod.name)
 	}
-	port := c.mustKubectl("get", "service", "web", "-o", "jsonpath={.spec.ports[0].nodePort}")
+	port, err := c.kubectl("get", "service", "web", "-o", "jsonpath={.spec.ports[0].nodePort}")
+	if err != nil {
+		return err.Error()
+	}
 	for family, outside := range []string{gateway, gateway6} {
 		for _, client := range clients {
 			own := nodes[slices.IndexFunc(nodes, func(n withAddresses) bool { return n.name == client.node })].addresses[family]

@@ -13,9 +13,9 @@ import (
 	"time"
 )
 
-// In three clusters each machine loses its power eight times during its first boot: twice in cloud-init, three times while it
-// prepares, twice in kubeadm, and once after it. A seed chooses the exact moments. One cluster also loses its power when it
-// is finished.
+// In three clusters each machine loses its power nine times during its first boot: once before cloud-init, twice in it, three
+// times while it prepares, twice in kubeadm, and once after it. A seed chooses the exact moments. When the cluster is finished,
+// all its machines lose their power, or its control plane, or a worker.
 func TestDebian12_PowerCuts(t *testing.T) {
 	for seed := uint64(1); seed <= 3; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
@@ -34,11 +34,10 @@ func TestDebian12_PowerCuts(t *testing.T) {
 			}
 			c.ready(three...)
 			c.hasUndoneInit()
-			if seed == 1 {
-				c.restart((*machine).cut, three...)
-				c.ready(three...)
-			}
+			c.restart((*machine).cut, [][]string{three, {"k8s-master"}, {"k8s-node1"}}[seed-1]...)
+			c.ready(three...)
 			c.oneInit()
+			c.noTokens()
 			c.nginx(1)
 		})
 	}
@@ -64,12 +63,15 @@ func (c *cutter) windows() []cutWindow {
 		kubeadmTakes = 8 * time.Second
 	}
 	exists := func(file string) func() bool { return func() bool { return c.has(file) } }
+	isOn := func() bool { return time.Since(c.started) > time.Second }
+	isKnown := exists("var/lib/cloud/data/instance-id")
 	hasFiles := exists("etc/muster/node.conf")
 	kubeadmBegun := func() bool { return c.inKubeadm() || c.afterKubeadm() }
 	kubeletStarts := func() bool { return c.hasWritten("../kubelet/config.yaml") || c.afterKubeadm() }
 
 	windows := []cutWindow{
-		{"before cloud-init writes files", time.Second, exists("var/lib/cloud/data/instance-id"), hasFiles},
+		{"before cloud-init", 2 * time.Second, isOn, isKnown},
+		{"before cloud-init writes files", time.Second, isKnown, hasFiles},
 		{"later in cloud-init", 2 * time.Second, hasFiles, func() bool { return c.hasPrepared(0) }},
 	}
 	for third := range 3 {

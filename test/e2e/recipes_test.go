@@ -33,7 +33,7 @@ func TestDebian12_Recipes(t *testing.T) {
 	serveMirror(t, registry, filepath.Join(folder, "example-ca.crt"), http.NotFoundHandler(), build+"/layer/opt/images/node.tar")
 
 	c := clusterOf(t, withAddons(t, withThresholdsInConfig(t, text)))
-	c.edit("nodefs.available: 10%", "nodefs.available: 200Mi") // the host may have less than a tenth of its disk free
+	c.edit("nodefs.available: 10%", "nodefs.available: 0.01%") // the host may have less than a tenth of its disk free
 	c.boot(three...)
 	c.ready(three...)
 	c.hasAddons()
@@ -257,7 +257,7 @@ func (c *cluster) kubeletSettings() {
 		}{
 			{`"maxPods":200`, true},
 			{`"systemReserved":{"cpu":"500m","memory":"512Mi"}`, true},
-			{`"memory.available":"1Gi","nodefs.available":"200Mi","nodefs.inodesFree":"5%"}`, name != "k8s-master"},
+			{`"memory.available":"1Gi","nodefs.available":"0.01%","nodefs.inodesFree":"5%"}`, name != "k8s-master"},
 		} {
 			if strings.Contains(running, setting.want) != setting.has {
 				c.t.Errorf("%s: that its kubelet has %s is not %v: %s", name, setting.want, setting.has, running)

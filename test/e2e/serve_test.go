@@ -21,8 +21,8 @@ import (
 const debianMirror = "https://" + gateway + "/debian"
 
 // Somebody runs sudo gen serve with a mirror, beside a router with a DHCP server. A blank control plane with UEFI and
-// Secure Boot, and a blank worker with BIOS that always boots from the network first, become a Ready cluster. gen has
-// given up root by then, all files are the user's, and a second run finds nothing to do.
+// Secure Boot, and a blank worker with BIOS that always boots from the network first, become a Ready cluster with ipvs.
+// gen has given up root by then, all files are the user's, and a second run finds nothing to do.
 func TestCloud_Serve(t *testing.T) {
 	site := serveCloud(t)
 	for _, folder := range []string{"/debian/dists/", "/debian/pool/"} {
@@ -35,6 +35,7 @@ func TestCloud_Serve(t *testing.T) {
 	run(t, "install", "-m", "644", site.authority, u.file("ca.crt"))
 	u.writeSpec(site.complete(strings.NewReplacer("192.0.2.11", `10.77.0.11, mac: "52:54:00:77:00:0b"`,
 		"192.0.2.12", `10.77.0.12, mac: "52:54:00:77:00:0c"`, "192.0.2.1", gateway, "interface: enp1s0", "").Replace(u.init(cloudProfile))))
+	u.writeSpec(encode(t, merge(parse(t, read(t, u.spec())), parse(t, "spec: {kubernetes: {proxy: {mode: ipvs}}}"))))
 	if *otherCloudImage == "" { // the committed result is that of the tests' own image
 		t.Cleanup(u.keepResult)
 	}
@@ -56,7 +57,7 @@ func TestCloud_Serve(t *testing.T) {
 			u.blankMachine("k8s-node1", "52:54:00:77:00:0c", false)
 		case strings.Contains(line, "k8s-node1: ") && strings.Contains(line, "was left to start its disk"):
 			leftAlone = true
-		case strings.Contains(line, "k8s-master: starts its system"):
+		case strings.Contains(line, ": starts its system"):
 			page = u.run("curl --silent --noproxy '*' http://127.0.0.1:7480/ | grep amd64")
 		}
 	})
@@ -75,6 +76,8 @@ func TestCloud_Serve(t *testing.T) {
 	if strings.Count(u.run("kubectl --kubeconfig "+u.config+" get nodes"), " Ready ") != 2 {
 		t.Fatal("gen serve has ended before both nodes are Ready")
 	}
+	// CoreDNS is ready only when it has reached the API server through ipvs.
+	u.run("kubectl --kubeconfig " + u.config + " -n kube-system rollout status deployment/coredns --timeout=20m")
 	u.result = result{Profiles: []string{cloudProfile}, Seconds: []int{seconds}, Kubernetes: u.ofNodes("status.nodeInfo.kubeletVersion")[0],
 		Runtime: strings.Replace(u.ofNodes("status.nodeInfo.containerRuntimeVersion")[0], "://", " ", 1)}
 	u.result.Runtime, _, _ = strings.Cut(u.result.Runtime, "~") // Debian's suffix

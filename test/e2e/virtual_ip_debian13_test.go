@@ -20,7 +20,7 @@ var withKeepalived23 = func() system {
 
 // Three control planes with Debian 13 and keepalived 2.3 become a cluster through a virtual IP. The first one that
 // starts takes the VIP, and is too slow to found the cluster, so the VIP has to go to the founder. Then the API server
-// of the VIP's holder ends, and the VIP leaves that machine.
+// of the VIP's holder ends, and the VIP leaves that machine. The founder has containerd 2.
 func TestKeepalived_VirtualIP(t *testing.T) {
 	besideSpec(t, keepalived23Profile, `extends: debian13-containerd
 name: debian13-keepalived
@@ -40,6 +40,7 @@ description: Debian 13 with keepalived
 		}
 		return ""
 	})
+	c.system.layers = append([]string{build + "/debian13/containerd2"}, c.system.layers...)
 	c.boot("cp2", "cp3")
 	c.wait(patience, "a control plane founds the cluster", func() string {
 		if len(c.initialised()) == 0 {
@@ -56,6 +57,7 @@ description: Debian 13 with keepalived
 	c.ready(planes...)
 	c.oneInit()
 	c.noWarnings()
+	c.says(c.mustKubectl("get", "node", founder, "-o", "jsonpath={.status.nodeInfo.containerRuntimeVersion}"), `^containerd://2\.`)
 
 	// Without its manifest the kubelet does not start the API server again.
 	holder := c.settled(planes)

@@ -25,12 +25,12 @@ const (
 )
 
 // A whole machine with Debian's own kernel and GRUB boots from seed.iso, and restarts once for system.kernelArguments. It
-// serves IPv4 and IPv6 by ipvs behind Muster's own firewall, and switches a feature of flannel's interface off. All that
-// holds after a restart too.
+// serves IPv4 and IPv6 by ipvs behind Muster's own firewall, and switches a feature of flannel's interface off. It has a
+// second NIC. All that holds after a restart too.
 func TestDebian12VM_IPVS(t *testing.T) {
 	c := withBothFamilies(t, parse(t, withRecipes(t, "machine.yaml", "", "Checksum offload")), kernelArguments, `
 system: {firewall: ports}
-network: {gateway: "10.77.0.1,fd00:77::1"}
+network: {gateway: "10.77.0.1,fd00:77::1", ethernets: {enp0s7: {dhcp4: true}}}
 nodes: [{name: machine, role: control-plane, address: "`+address+`,fd00:77::140", taints: []}]`)
 	looks := []look{
 		{"sudo ipvsadm -Ln", `TCP  \[fd00:10:96::`},
@@ -38,6 +38,7 @@ nodes: [{name: machine, role: control-plane, address: "`+address+`,fd00:77::140"
 	}
 	v := newVM(c, "machine")
 	v.letIn()
+	looks = append(looks, v.addNIC())
 	serveTime(t, gateway)
 	v.restartsForArguments()
 	v.ready()
@@ -96,7 +97,7 @@ func TestDebian12VM_KubeRouter(t *testing.T) {
   images: {preload: `+archives+`}`, "Separate disks for etcd and containerd"))
 	v := newVM(c, "machine")
 	v.letIn()
-	looks := v.addDisksAndNIC()
+	looks := append(v.addDisks(), v.addNIC())
 	serveTime(t, gateway)
 	v.boot()
 	v.ready()
@@ -105,7 +106,7 @@ func TestDebian12VM_KubeRouter(t *testing.T) {
 		t.Errorf("there is more than kube-router: %s", proxies)
 	}
 	c.nginx(1)
-	v.isWhole(looks...)
+	v.isWhole(append(looks, seedWasRead...)...)
 	v.reboot()
 	v.ready()
 	v.servesByIPVS()
@@ -130,21 +131,25 @@ func serveArchives(t testing.TB, files ...string) string {
 	return "[" + strings.Join(entries, ", ") + "]"
 }
 
-// addDisksAndNIC gives a machine two blank disks and a NIC with DHCP. It returns what the machine shows if it uses them.
-func (v *vm) addDisksAndNIC() []look {
+// addNIC gives a machine a second NIC with DHCP. It returns what the machine shows if it uses it.
+func (v *vm) addNIC() look {
+	v.more = append(v.more, "-netdev", "user,id=second,ipv6=off", "-device", "virtio-net-pci,netdev=second,addr=7,romfile=")
+	return look{"ip -4 -o address show enp0s7", `inet 10\.0\.2\.15/24`}
+}
+
+// addDisks gives a machine two blank disks. It returns what the machine shows if it uses them.
+func (v *vm) addDisks() []look {
 	v.c.t.Helper()
 	for at, name := range []string{"etcd", "containerd"} {
 		run(v.c.t, "qemu-img", "create", "-q", "-f", "qcow2", v.file(name+".qcow2"), "6G")
 		v.more = append(v.more, "-drive", "if=none,format=qcow2,cache=unsafe,id="+name+",file="+v.file(name+".qcow2"),
 			"-device", fmt.Sprintf("virtio-blk-pci,drive=%s,serial=%s,addr=%#x", name, name, 0x10+at))
 	}
-	v.more = append(v.more, "-netdev", "user,id=second", "-device", "virtio-net-pci,netdev=second,addr=7,romfile=")
 	return []look{
 		{"findmnt -no SOURCE,FSTYPE /var/lib/etcd && readlink -f /dev/disk/by-id/virtio-etcd", `^(/dev/vd.) +ext4\n/dev/vd.\n$`},
 		{"findmnt -no FSTYPE /var/lib/containerd", `^ext4\n$`},
 		{"sudo ls /var/lib/etcd /var/lib/containerd", `(?s)io\.containerd.*member`},
 		{"systemctl show --property=Requires kubelet containerd", `(?s)var-lib-etcd\.mount.*var-lib-containerd\.mount`},
-		{"ip -4 -o address show enp0s7", `inet 10\.0\.2\.15/24`},
 	}
 }
 
@@ -212,7 +217,7 @@ func (v *vm) emulated() []string {
 		return append(processor, "-kernel", disk+"/grub.img")
 	}
 	return append(processor, "-kernel", disk+"/vmlinuz", "-initrd", disk+"/initrd.img",
-		"-append", "root=LABEL=root rw console=ttyS0 mitigations=off tsc=reliable"+v.system.whole.kernel)
+		"-append", "root=LABEL=root rw console=ttyS0 mitigations=off tsc=reliable no_timer_check nowatchdog"+v.system.whole.kernel)
 }
 
 // qemu returns the arguments for the machine's parts.
@@ -367,7 +372,8 @@ func (v *vm) servesByIPVS() {
 		}
 		return ""
 	})
-	if is := v.tell("curl --silent --show-error --cacert /etc/kubernetes/pki/ca.crt https://10.96.0.1/livez"); is != "ok" {
+	const patientCurl = "curl --silent --show-error --fail --retry 20 --retry-delay 5 --retry-all-errors"
+	if is := v.tell(patientCurl + " --cacert /etc/kubernetes/pki/ca.crt https://10.96.0.1/livez"); is != "ok" {
 		v.c.t.Errorf("the API server says %q by the address of its service", is)
 	}
 	v.c.t.Logf("ipvsadm -Ln:\n%s", v.tell("sudo ipvsadm -Ln"))

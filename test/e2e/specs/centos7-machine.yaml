@@ -19,6 +19,10 @@ spec:
       # slow: with this gate the kubelet ends when it has had no API server for two minutes.
       KubeletConfiguration: {featureGates: {CSIMigration: false}}
   cni: {flannel: {version: v0.20.0}}
+  files:
+    # slow: each look at the cluster costs seconds.
+    - path: /etc/systemd/system/muster-verify.service.d/slow.conf
+      contents: "[Service]\nEnvironment=MUSTER_POLL=10\n"
   # The name that udev gives the network card, by its place on QEMU's bus.
   network: {interface: enp0s3, prefixLength: 24, gateway: 10.77.0.1, nameservers: [10.77.0.1]}
   system: {ntp: {servers: [10.77.0.1]}}

@@ -24,6 +24,9 @@ spec:
       contents: "spec: {containers: [{name: kube-apiserver, livenessProbe: {failureThreshold: 90}}]}\n"
     - path: /etc/kubeadm/etcd.yaml
       contents: "spec: {containers: [{name: etcd, livenessProbe: {failureThreshold: 90}}]}\n"
+    # slow: each look at the cluster costs seconds.
+    - path: /etc/systemd/system/muster-verify.service.d/slow.conf
+      contents: "[Service]\nEnvironment=MUSTER_POLL=10\n"
   # The name that udev gives the network card, by its place on QEMU's bus.
   network: {interface: enp0s3, prefixLength: 24, gateway: 10.77.0.1, nameservers: [10.77.0.1]}
   system: {ntp: {servers: [10.77.0.1]}}

@@ -39,4 +39,4 @@ $(SHAPES)/.mirror: $(E2E)/.stamps/layer $(call e2e_stamps,root-shapes shape-cont
 machine-Ubuntu: $(SHAPES)/.mirror
 case-Ubuntu_2404: $(call e2e_stamps,shape-24.04)
 case-Ubuntu_2604: $(call e2e_stamps,shape-26.04)
-machine-Keepalived: $(E2E)/.stamps/layer $(call e2e_stamps,shape-keepalived)
+machine-Keepalived: $(E2E)/.stamps/layer $(call e2e_stamps,shape-keepalived containerd2)
