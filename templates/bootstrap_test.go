@@ -399,9 +399,9 @@ func TestWorkerAwaitsControllers(t *testing.T) {
 	workerMachine(m)
 	m.outside("no-controllers", "")
 	p := m.start([]string{"MUSTER_WAIT=2000"}, "/bin/bash", runner, "bootstrap")
-	p.waitFor(t, "cluster-info is not signed\ncluster-info is not signed\n")
-	if m.exists("var/lib/muster/join.started") {
-		t.Error("kubeadm has not waited")
+	p.waitFor(t, strings.Repeat("cluster-info is not signed\n", 10))
+	if m.exists("var/lib/muster/join.done") {
+		t.Error("the kubelet has not waited")
 	}
 	must(t, os.Remove(filepath.Join(m.base, "standin/no-controllers")))
 	if out, err := p.wait(); err != nil || strings.Contains(out, "joining anyway") {

@@ -34,6 +34,7 @@ given() {
   echo "kube-system/kube-proxy 0 0" >/standin/cluster/daemonsets
   echo -n "2 " >/standin/cluster/coredns
 }
+given_coredns() { echo "$1" >/standin/cluster/dns-state; }
 export ADMIN=/run/admin.conf
 echo admin >$ADMIN
 cd /run

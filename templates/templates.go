@@ -21,6 +21,9 @@ var FS fs.ReadFileFS = embeddedFiles
 // bootstrap/token-cleanup finds the token by it.
 const InitTokenDescription = "muster: made by kubeadm init"
 
+// FieldManager is the name under which the step bootstrap/dns-probe patches CoreDNS.
+const FieldManager = "muster-first-boot"
+
 // Step is one step of a phase. It checks the machine, changes what is not as it should be, and is repeated until
 // everything is.
 type Step struct {

@@ -2,6 +2,7 @@ package templates
 
 import (
 	"io/fs"
+	"os"
 	"os/exec"
 	"regexp"
 	"slices"
@@ -224,6 +225,22 @@ func TestInitTokenDescription(t *testing.T) {
 	must(t, err)
 	if !strings.Contains(string(text), "'"+InitTokenDescription+"'") {
 		t.Error("the script looks for another description")
+	}
+}
+
+// gen apply knows the step's field manager, and TestKubectlStandIn tries the step's own patch.
+func TestPatchOfCoreDNS(t *testing.T) {
+	t.Parallel()
+	text, err := FS.ReadFile("scripts/bootstrap/dns-probe.sh")
+	must(t, err)
+	if !strings.Contains(string(text), "--field-manager="+FieldManager+" ") {
+		t.Error("the script has another field manager")
+	}
+	calls, err := os.ReadFile("testdata/kubectl/calls.sh")
+	must(t, err)
+	patch := regexp.MustCompile(`PROBE=.*\nPATCH="[^"]*"`).FindString(string(text))
+	if patch == "" || !strings.Contains(string(calls), patch) {
+		t.Error("calls.sh has another patch")
 	}
 }
 

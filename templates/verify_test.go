@@ -109,12 +109,13 @@ func TestOnlyANewCoreDNSIsPatched(t *testing.T) {
 		name, kubeadm, state string
 		patches              bool
 	}{
-		{"new", "init", "1,,10,3", true},
-		{"a later control plane", "join", "1,,10,3", false},
+		{"new", "init", "1 null 10 3", true},
+		{"a later control plane", "join", "1 null 10 3", false},
 		{"no CoreDNS", "init", "", false},
-		{"in use", "init", "1,2,10,3", false},
-		{"edited", "init", "2,,10,3", false},
-		{"a patch for kubeadm", "init", "1,,5,3", false},
+		{"in use", "init", "1 2 10 3", false},
+		{"edited", "init", "2 null 10 3", false},
+		{"a patch for kubeadm", "init", "1 null 5 3", false},
+		{"another patch for kubeadm", "init", "1 null 10 6", false},
 	} {
 		m := newMachine(t, []string{"bootstrap/dns-probe"}, initConf)
 		founded(m)
@@ -123,6 +124,22 @@ func TestOnlyANewCoreDNSIsPatched(t *testing.T) {
 		if out := m.mustRun("bootstrap"); strings.Contains(out, "coredns patched") != c.patches {
 			t.Errorf("%s:\n%s", c.name, out)
 		}
+	}
+}
+
+func TestPatchOfCoreDNSIsRepeated(t *testing.T) {
+	t.Parallel()
+	const apiServer = "etc/kubernetes/manifests/kube-apiserver.yaml"
+	m := newMachine(t, []string{"bootstrap/dns-probe"}, initConf)
+	founded(m)
+	m.write("var/lib/muster/init.done", "done\n", 0o644)
+	m.outside("cluster/dns-state", "1 null 10 3")
+	must(t, os.Remove(m.path(apiServer)))
+	p := m.start(nil, "/bin/bash", runner, "bootstrap")
+	p.waitFor(t, "dns-probe: FAILED at try 1")
+	p.write(t, apiServer, "", 0o600)
+	if out, err := p.wait(); err != nil || !strings.Contains(out, "coredns patched") {
+		t.Errorf("%v\n%s", err, out)
 	}
 }
 

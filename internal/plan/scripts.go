@@ -103,7 +103,7 @@ func (m *machine) conditions() map[string]bool {
 		"bootstrap/control-plane":  acts && plane,
 		"bootstrap/worker":         acts && !plane,
 		"bootstrap/dry-run":        !acts && m.isFirst(),
-		"bootstrap/dns-probe":      founds && m.version.AppliesServerSide() && !slices.ContainsFunc(m.Files.Items, patchesCoreDNS),
+		"bootstrap/dns-probe":      founds && m.tunesCoreDNS(),
 		"bootstrap/token-cleanup":  acts && plane,
 		"bootstrap/load-balancers": acts && plane && m.Taints.Set && len(m.Taints.Items) == 0 && !keepsAway,
 		"bootstrap/cni":            founds && !m.Cluster.Spec.CNI.None.Known() && len(m.Cluster.Spec.CNI.Releases()) == 0,
@@ -126,9 +126,12 @@ func (m *machine) conditions() map[string]bool {
 	return conditions
 }
 
-// patchesCoreDNS reports whether a file has the name by which kubeadm finds a patch of CoreDNS.
-func patchesCoreDNS(f spec.File) bool {
-	return strings.HasPrefix(path.Base(f.Path.V), "corednsdeployment")
+// tunesCoreDNS reports whether the first boot may patch CoreDNS. That needs kubectl's --field-manager, which came with
+// server-side apply. A spec with kubeadm's patch file for CoreDNS may want the default probe.
+func (m *machine) tunesCoreDNS() bool {
+	return m.version.AppliesServerSide() && !slices.ContainsFunc(m.Files.Items, func(f spec.File) bool {
+		return strings.HasPrefix(path.Base(f.Path.V), "corednsdeployment")
+	})
 }
 
 // fileSources returns the sources of the spec's files.

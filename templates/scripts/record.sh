@@ -3,9 +3,12 @@
 
 # describe FILE...: prints DIGEST:MODE:OWNER:GROUP and the path, for each file that exists.
 describe() {
-  local file sum
+  local file files=() sums
   for file; do
-    if [[ ! -f $file ]]; then continue; fi
-    sum=$(sha256sum <"$file") && stat -Lc "${sum%% *}:%a:%U:%G %n" "$file" || return
+    if [[ -f $file ]]; then files+=("$file"); fi
   done
+  if ((${#files[@]} == 0)); then return; fi
+  sums=$(sha256sum "${files[@]}") || return
+  # A line of sha256sum begins with a backslash if the name has one.
+  stat -Lc '%a:%U:%G %n' "${files[@]}" | paste -d: <(sed 's/^\\//; s/ .*//' <<<"$sums") -
 }

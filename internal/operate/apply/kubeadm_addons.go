@@ -8,12 +8,13 @@ import (
 
 	"muster/internal/decode"
 	"muster/internal/operate/apply/kubeapi"
+	"muster/templates"
 )
 
 const systemApps = "/apis/apps/v1/namespaces/kube-system"
 
 // notUsers are the field managers of kubeadm and of the step bootstrap/dns-probe.
-var notUsers = []string{"kubeadm", "muster-first-boot"}
+var notUsers = []string{"kubeadm", templates.FieldManager}
 
 // writesKubeadmAddons reports whether kubeadm writes CoreDNS and kube-proxy anew in this run.
 func (r *run) writesKubeadmAddons() bool {

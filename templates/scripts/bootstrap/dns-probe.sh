@@ -3,25 +3,24 @@ step "shortening the period of CoreDNS's readiness probe" "see kubectl --kubecon
 
 # With kubeadm's period, CoreDNS runs for up to ten seconds before it gets requests. A pod that fails still has 30 seconds.
 # Only the founder changes this, before the pod network lets CoreDNS start.
-PROBE='{"name":"coredns","readinessProbe":{"periodSeconds":1,"failureThreshold":30}}'
+#
+# After a power cut the cluster may be in use by now. So the API server refuses the patch unless CoreDNS is as kubeadm has
+# just made it: never edited, without a ready pod, and with the default probe.
+PROBE=/spec/template/spec/containers/0/readinessProbe
+PATCH="
+- {op: test, path: /metadata/generation, value: 1}
+- {op: test, path: /status/readyReplicas, value: null}
+- {op: test, path: $PROBE/periodSeconds, value: 10}
+- {op: test, path: $PROBE/failureThreshold, value: 3}
+- {op: replace, path: $PROBE/periodSeconds, value: 1}
+- {op: replace, path: $PROBE/failureThreshold, value: 30}"
 
 done_already() { ! recorded init.done || recorded dns-probe.done; }
 
-# coredns_state: prints the Deployment's generation, its ready pods, and the probe's period and threshold.
-coredns_state() {
-  local probe='.spec.template.spec.containers[0].readinessProbe'
-  kubectl_admin -n kube-system get deployment/coredns --ignore-not-found \
-    -o "jsonpath={.metadata.generation},{.status.readyReplicas},{$probe.periodSeconds},{$probe.failureThreshold}"
-}
-
-# run_step: patches only what kubeadm has just made. After a power cut the cluster may be in use by now.
 run_step() {
-  local state
-  state=$(coredns_state)
-  if [[ $state == 1,,10,3 ]]; then
-    kubectl_admin -n kube-system patch deployment coredns --field-manager=muster-first-boot \
-      -p "{\"spec\":{\"template\":{\"spec\":{\"containers\":[$PROBE]}}}}" ||
-      say "$LABEL: CoreDNS cannot be patched; going on without that"
+  if ! kubectl_admin -n kube-system patch deployment coredns --field-manager=muster-first-boot --type=json -p "$PATCH"; then
+    readiness >/dev/null # if the API server does not answer, the step fails and is tried again
+    say "$LABEL: CoreDNS stays as it is, because it is not as kubeadm has made it or cannot be patched"
   fi
   commit dns-probe.done
 }

@@ -20,6 +20,6 @@ done_already() { recorded token-cleanup.done; }
 run_step() {
   local names
   names=$(first_tokens)
-  for name in $names; do kubectl_admin -n kube-system delete secret "$name" >/dev/null; done
+  for name in $names; do kubectl_admin -n kube-system delete secret "$name" --wait=false >/dev/null; done
   commit token-cleanup.done
 }

@@ -42,12 +42,18 @@ controllers_work() {
   [[ $info == *jws-kubeconfig-* ]]
 }
 
-# await_controllers: kubeadm init ends some seconds before the controller manager signs certificates. A kubelet that
+# hold_kubelet: kubeadm init ends some seconds before the controller manager signs certificates. A kubelet that
 # starts meanwhile is refused several times and backs off, and its first pods fail with "services have not yet been
-# read".
-await_controllers() {
+# read". So the kubelet waits for a lock, while kubeadm join does its other work. kubeadm has systemd read the units again.
+hold_kubelet() {
+  local folder=/run/systemd/system/kubelet.service.d
   discovered certificate-authority-data | base64 -d >"$RUN/cluster-ca.crt"
-  POLL=0.2 WAIT=$((WAIT / 10)) wait_for controllers_work || echo "the controller manager has not signed cluster-info: joining anyway"
+  mkdir -p "$folder"
+  printf '[Service]\nExecStartPre=-/usr/bin/flock %s true\n' "$RUN/kubelet.lock" >"$folder/muster.conf"
+  {
+    flock 8
+    POLL=0.2 WAIT=$((WAIT / 10)) wait_for controllers_work || echo "the controller manager has not signed cluster-info: joining anyway" &
+  } 8>"$RUN/kubelet.lock"
 }
 
 # forget: deletes this machine's credential, and cloud-init's copies of the document. obj.pkl is such a copy, and
@@ -71,7 +77,7 @@ run_step() {
       commit join.done
     else
       ask_until enrol "$claim" "$RUN/discovery.conf"
-      await_controllers
+      hold_kubelet
     fi
   fi
   kubeadm_once join --config "$KUBEADM_JOIN" "${KUBEADM_FLAGS[@]}"

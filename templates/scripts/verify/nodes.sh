@@ -27,7 +27,7 @@ missing() {
 }
 
 # Once is enough: on a young cluster a pod may restart between two looks.
-done_already() { [[ -e $RUN/ready || -z $(missing) ]]; }
+done_already() { [[ -e $RUN/ready ]]; }
 
 # Other machines may boot at any time, so the step waits and does not fail.
 run_step() {

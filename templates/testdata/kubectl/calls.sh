@@ -19,10 +19,25 @@ says get daemonsets --all-namespaces -o "jsonpath=$each{.metadata.namespace}/{.m
 says -n kube-system get deployment coredns --ignore-not-found -o 'jsonpath={.spec.replicas} {.status.readyReplicas}'
 does label node node1 node.kubernetes.io/exclude-from-external-load-balancers-
 
+PROBE=/spec/template/spec/containers/0/readinessProbe
+PATCH="
+- {op: test, path: /metadata/generation, value: 1}
+- {op: test, path: /status/readyReplicas, value: null}
+- {op: test, path: $PROBE/periodSeconds, value: 10}
+- {op: test, path: $PROBE/failureThreshold, value: 3}
+- {op: replace, path: $PROBE/periodSeconds, value: 1}
+- {op: replace, path: $PROBE/failureThreshold, value: 30}"
+# The Deployment's generation, its ready pods, and the probe's period and threshold.
+for state in "1 null 10 3" "2 null 10 3" "1 2 10 3" "1 null 5 3" "1 null 10 6"; do
+  given_coredns "$state"
+  echo "\$ patch CoreDNS in the state $state"
+  admin -n kube-system patch deployment coredns --field-manager=muster-first-boot --type=json -p "$PATCH" 2>/dev/null || echo fails
+done
+
 tokens=(-n kube-system get secrets --field-selector type=bootstrap.kubernetes.io/token
   -o "jsonpath=$each{.metadata.name} {.data.description}$end")
 says "${tokens[@]}"
-does -n kube-system delete secret bootstrap-token-first1
+does -n kube-system delete secret bootstrap-token-first1 --wait=false
 says "${tokens[@]}"
 
 echo '{"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "small"}}' >small.yaml

@@ -51,6 +51,17 @@ given() {
       "spec": {"containers": [{"name": "a", "image": "a"}]}}}}'
   kubectl --kubeconfig "$ADMIN" -n kube-system create deployment coredns --image a --replicas 2 >/dev/null
 }
+given_coredns() {
+  local generation ready period threshold system=(kubectl --kubeconfig "$ADMIN" -n kube-system)
+  read -r generation ready period threshold <<<"$1"
+  "${system[@]}" delete deployment coredns
+  make <<<'{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "coredns", "namespace": "kube-system"},
+    "spec": {"selector": {"matchLabels": {"a": "b"}}, "template": {"metadata": {"labels": {"a": "b"}},
+      "spec": {"containers": [{"name": "coredns", "image": "a", "readinessProbe": {"httpGet": {"port": 8181},
+        "periodSeconds": '"$period"', "failureThreshold": '"$threshold"'}}]}}}}'
+  "${system[@]}" scale deployment coredns --replicas "$generation"
+  "${system[@]}" patch deployment coredns --subresource status -p "status: {replicas: 2, readyReplicas: $ready}"
+} >/dev/null
 set +e
 # shellcheck source=/dev/null
 . "$calls"
