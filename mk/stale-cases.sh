@@ -13,23 +13,11 @@ product=(cmd/gen cmd/rendezvous internal profiles templates examples go.mod go.s
 harness=(test/e2e test/tools/{containerd,coreos,packer.sh} mk/e2e.mk ':!test/e2e/'{results,netboot,terraform,charts}
   ':(exclude,glob)test/e2e/*.go' ':!*.md' test/support/qemutest)
 
-# Cases run the code blocks of some pages. The other text of these pages does not count.
-pages=()
-for page in README.md docs/*.md; do
-  if grep -q "[\"/]${page##*/}\"" test/e2e/*_test.go; then pages+=("$page"); fi
-done
-
-code_blocks() { awk '/^ *```/ { inside = !inside } inside'; }
-
 changed_since() {
   git diff --name-only "$1" -- "${product[@]}"
   git diff --name-only "$1" -- "${harness[@]}"
   git ls-files --others --exclude-standard -- "${product[@]}"
   git ls-files --others --exclude-standard -- "${harness[@]}"
-  for page in "${pages[@]}"; do
-    # A page that is new since that commit has no blocks there.
-    cmp --silent <(git show "$1:$page" 2>/dev/null | code_blocks) <(code_blocks <"$page") || echo "$page"
-  done
 }
 
 scratch=$(mktemp -d)
@@ -45,6 +33,19 @@ changed_declarations() {
   } | sort | uniq -u | sed -n 's| .*| in test/e2e|p' | uniq
 }
 
+code_blocks() { awk '/^ *```/ { inside = !inside } inside'; }
+
+# changed_pages COMMIT CASE: a case runs the code blocks of the pages that it names. Their other text does not count.
+changed_pages() {
+  local page reached
+  reached=$("$scratch/reach" test/e2e "Test$2")
+  for page in README.md docs/*.md; do
+    grep -qxF "${page##*/}" <<<"$reached" || continue
+    # A page that is new since that commit has no blocks there.
+    cmp --silent <(git show "$1:$page" 2>/dev/null | code_blocks) <(code_blocks <"$page") || echo "$page"
+  done
+}
+
 for name; do
   result=test/e2e/results/$name.json
   if [ ! -f "$result" ]; then
@@ -56,7 +57,7 @@ for name; do
     echo "$name: its commit $commit is not in this history"
     continue
   fi
-  changed=$(changed_since "$commit"; changed_declarations "$commit" "$name")
+  changed=$(changed_since "$commit"; changed_declarations "$commit" "$name"; changed_pages "$commit" "$name")
   if [ -n "$changed" ]; then
     echo "$name: changed since $commit: ${changed%%$'\n'*} ($(wc -l <<<"$changed") in all)"
   fi

@@ -23,8 +23,8 @@ func (site) ServeHTTP() { print("serves") }
 func (site) boot() { rand.Intn(limit) }
 func (site) wipe() { print("wipes") }
 func TestMain() { print("prepares") }
-func TestA_B() { site{}.boot(); page("nodes.md") }
-func TestA_C() { site{}.wipe() }`
+func TestA_B() { site{}.boot(); page("../../docs/nodes.md") }
+func TestA_C() { site{}.wipe(); page("other.md") }`
 
 func newClone(t *testing.T) clone {
 	t.Helper()

@@ -1,5 +1,5 @@
 // Reach prints the code of a Go package that one test can reach, as the name and the digest of each declaration.
-// mk/stale-cases.sh compares that between two commits.
+// It also prints the Markdown files that this code names. mk/stale-cases.sh compares that between two commits.
 //
 //	reach test/e2e TestDebian12_Tutorial
 //
@@ -36,6 +36,7 @@ func main() {
 		names = names[1:]
 		for _, d := range declared[name] {
 			lines = append(lines, fmt.Sprintf("%s %x", name, d.digest))
+			lines = append(lines, d.pages...)
 			names = append(names, d.uses...)
 		}
 		delete(declared, name)
@@ -47,6 +48,7 @@ func main() {
 type declaration struct {
 	digest []byte
 	uses   []string
+	pages  []string
 }
 
 // readPackage returns the declarations in a folder, by the names through which they are reached.
@@ -86,7 +88,7 @@ func describe(node ast.Decl, imports []*ast.ImportSpec) (declaration, error) {
 		}
 	}
 	err := printer.Fprint(hash, token.NewFileSet(), node)
-	return declaration{hash.Sum(nil), uses}, err
+	return declaration{hash.Sum(nil), uses, pages(node)}, err
 }
 
 // namesOf returns the names that are declared. An exported method also counts for its type, because other packages call it
@@ -119,6 +121,17 @@ func identifiers(root ast.Node) []string {
 	for node := range ast.Preorder(root) {
 		if identifier, ok := node.(*ast.Ident); ok {
 			names = append(names, identifier.Name)
+		}
+	}
+	return names
+}
+
+// pages returns the names of the Markdown files in strings, without their folders.
+func pages(root ast.Node) []string {
+	var names []string
+	for node := range ast.Preorder(root) {
+		if literal, ok := node.(*ast.BasicLit); ok && strings.HasSuffix(literal.Value, `.md"`) {
+			names = append(names, filepath.Base(strings.Trim(literal.Value, `"`)))
 		}
 	}
 	return names
