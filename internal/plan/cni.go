@@ -139,11 +139,17 @@ const flannelCNI = `{
 
 const flannelCNISource, flannelCNITarget = "/etc/kube-flannel/cni-conf.json", "/etc/cni/net.d/10-flannel.conflist"
 
-// installFlannelCNI installs the CNI configuration, which makes the node Ready, once flanneld has written the node's
-// subnet. A pod that starts before that fails, and the kubelet tries again only after 10 to 15 seconds. The wait is
-// limited, because kubectl shows no log of a container whose hook still runs.
-const installFlannelCNI = "i=0; until [ -e /run/flannel/subnet.env ] || [ $i = 300 ]; do sleep 0.1; i=$((i+1)); done; " +
-	"cp -f " + flannelCNISource + " " + flannelCNITarget
+// runFlanneld runs its arguments, and installs the CNI configuration, which makes the node Ready, once they have written the
+// node's subnet. A pod that starts before that fails, and the kubelet tries again only after 10 to 15 seconds. The shell
+// passes a stop on, and ends with flanneld's status, or with cp's if that fails.
+const runFlanneld = `trap 'kill $!; wait $!; exit $?' TERM
+"$@" &
+until [ -e /run/flannel/subnet.env ]; do
+  kill -0 $! 2>/dev/null || { wait $!; exit; }
+  sleep 0.1
+done
+cp -f ` + flannelCNISource + " " + flannelCNITarget + ` && wait $!
+`
 
 // flannelNetwork returns flanneld's configuration. EnableNFTables keeps its default, false.
 func (m *machine) flannelNetwork() string {
@@ -183,8 +189,9 @@ func (m *machine) flannelDaemonSet() object {
 		// The API's Service works only when kube-proxy has written its rules. flannel starts at the same time, and would exit.
 		object{"name": "KUBERNETES_SERVICE_HOST", "value": m.names.endpointHost},
 		object{"name": "KUBERNETES_SERVICE_PORT", "value": m.names.endpointPort}}
+	const flanneld = "/opt/bin/flanneld"
 	daemon := object{
-		"name": "kube-flannel", "image": images.flannel, "command": []any{"/opt/bin/flanneld"}, "args": args,
+		"name": "kube-flannel", "image": images.flannel, "command": []any{flanneld}, "args": args,
 		"resources":       object{"requests": object{"cpu": "100m", "memory": "50Mi"}},
 		"securityContext": object{"privileged": false, "capabilities": object{"add": []any{"NET_ADMIN", "NET_RAW"}}},
 		"env":             env,
@@ -197,7 +204,7 @@ func (m *machine) flannelDaemonSet() object {
 		installers = append(installers, copyTo("install-cni", images.flannel, flannelCNISource, flannelCNITarget,
 			mount("cni", "/etc/cni/net.d"), mount("flannel-cfg", "/etc/kube-flannel/")))
 	} else {
-		daemon["lifecycle"] = object{"postStart": object{"exec": object{"command": []any{"sh", "-c", installFlannelCNI}}}}
+		daemon["command"] = []any{"sh", "-c", runFlanneld, "sh", flanneld}
 		mounts = append(mounts, mount("cni", "/etc/cni/net.d"))
 	}
 	daemon["volumeMounts"] = mounts

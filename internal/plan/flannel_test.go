@@ -1,7 +1,9 @@
 package plan
 
 import (
+	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -41,29 +43,46 @@ func TestPriorityOfFlannel(t *testing.T) {
 	}
 }
 
-// Only flannel's own images are known to have a shell for the hook.
+// Only flannel's own images are known to have a shell. A hook would be lost if the kubelet restarted during it.
 func TestFlannelInstallsItsConfigurationOnce(t *testing.T) {
-	for flannel, wantsHook := range map[string]bool{"{}": true, "{image: example.com/flannel}": false} {
+	for flannel, wantsShell := range map[string]bool{"{}": true, "{image: example.com/flannel}": false} {
 		machines, problems := planned(t, small+"  cni: {flannel: "+flannel+"}\n")
 		if len(problems) > 0 {
 			t.Fatal(problems)
 		}
 		manifest := contentsOf(t, machines[0], "/etc/muster/manifests/flannel.yaml")
-		if strings.Contains(manifest, "postStart:") != wantsHook || strings.Count(manifest, flannelCNITarget) != 1 ||
-			strings.Count(manifest, "mountPath: /etc/cni/net.d") != 1 {
+		if strings.Contains(manifest, "subnet.env") != wantsShell || strings.Count(manifest, flannelCNITarget) != 1 ||
+			strings.Count(manifest, "mountPath: /etc/cni/net.d") != 1 || strings.Contains(manifest, "postStart") {
 			t.Errorf("flannel: %s gives\n%s", flannel, manifest)
 		}
 	}
 }
 
-// The hook copies as soon as the subnet is there, and at last also without it.
-func TestFlannelHookAwaitsTheSubnet(t *testing.T) {
-	const played = `sleep() { pauses=$((pauses+1)); [ $pauses != "$0" ] || : >subnet.env; }; cp() { printf $pauses; }; pauses=0; `
-	for comesAfter, want := range map[string]string{"3": "3", "never": "300"} {
-		hook := exec.Command("sh", "-c", played+strings.Replace(installFlannelCNI, "/run/flannel/", "", 1), comesAfter)
-		hook.Dir = t.TempDir()
-		if got, err := hook.CombinedOutput(); err != nil || string(got) != want {
-			t.Errorf("the hook copies after %s pauses, want %s: %v", got, want, err)
+// The configuration comes only after the subnet, and the container ends as flanneld does.
+func TestRunFlanneld(t *testing.T) {
+	const (
+		subnet  = "sleep 0.3; [ ! -e target ] || exit 9; : >subnet.env; "
+		stopped = "trap 'exit 7' TERM; kill $PPID; for i in $(seq 200); do sleep 0.1; done"
+		copied  = "for i in $(seq 200); do [ -e target ] || sleep 0.1; done; "
+	)
+	script := strings.NewReplacer("/run/flannel/", "", flannelCNISource, "source", flannelCNITarget, "target").Replace(runFlanneld)
+	for _, c := range []struct {
+		name, flanneld string
+		status         int
+		installs       bool
+	}{
+		{"it fails at once", "exit 3", 3, false},
+		{"it fails later", subnet + copied + "exit 4", 4, true},
+		{"it is stopped at once", stopped, 7, false},
+		{"it is stopped later", subnet + copied + stopped, 7, true},
+		{"the copy fails", "rm source; " + subnet + "sleep 2", 1, false},
+	} {
+		container := exec.Command("sh", "-c", ": >source; "+script, "sh", "sh", "-c", c.flanneld)
+		container.Dir = t.TempDir()
+		out, err := container.CombinedOutput()
+		_, missing := os.Stat(filepath.Join(container.Dir, "target"))
+		if container.ProcessState.ExitCode() != c.status || (missing == nil) != c.installs {
+			t.Errorf("%s: %v, want the status %d; installed: %t, want %t\n%s", c.name, err, c.status, missing == nil, c.installs, out)
 		}
 	}
 }
