@@ -17,10 +17,13 @@ PATCH="
 
 done_already() { ! recorded init.done || recorded dns-probe.done; }
 
+patch_probe() { kubectl_admin -n kube-system patch deployment coredns --field-manager=muster-first-boot --type=json -p "$PATCH"; }
+
+# run_step: a failure counts as a refusal only after the API server has answered.
 run_step() {
-  if ! kubectl_admin -n kube-system patch deployment coredns --field-manager=muster-first-boot --type=json -p "$PATCH"; then
+  if ! patch_probe; then
     readiness >/dev/null # if the API server does not answer, the step fails and is tried again
-    say "$LABEL: CoreDNS stays as it is, because it is not as kubeadm has made it or cannot be patched"
+    patch_probe || say "$LABEL: CoreDNS stays as it is, because it is not as kubeadm has made it or cannot be patched"
   fi
   commit dns-probe.done
 }
