@@ -48,6 +48,9 @@ func (m *machine) podLog(namespace, pod string) string {
 	files, _ := filepath.Glob(m.path("var/log/pods/" + namespace + "_" + pod + "_*/*/*.log")) // the pattern is valid
 	var all strings.Builder
 	for _, file := range files {
+		if target, err := os.Readlink(file); err == nil { // Docker keeps the logs in its own folder
+			file = m.path(target)
+		}
 		text, err := os.ReadFile(file)
 		if err != nil {
 			text = []byte(err.Error())
