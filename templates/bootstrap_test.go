@@ -167,6 +167,28 @@ func TestJoinOfAControlPlane(t *testing.T) {
 	}.run(t)
 }
 
+// kubeadm before 1.33 starts the kubelet before it adds etcd. An API server without etcd would block the join.
+func TestJoinHoldsTheAPIServerUntilEtcd(t *testing.T) {
+	t.Parallel()
+	exercise{
+		phase: "bootstrap", steps: []string{"control-plane"}, conf: initConf + "KUBERNETES_VERSION=v1.32.3\n",
+		setup: func(m *machine) {
+			controlPlane(m)
+			m.outside("other-init", "")
+			m.outside("version", "v1.32.3")
+		},
+		check: func(t *testing.T, m *machine) {
+			const want = "kube-controller-manager.yaml\nkube-scheduler.yaml\nvip.yaml\n"
+			if got := m.readOutside("cluster/pods-before-etcd"); got != want {
+				t.Errorf("before etcd, the kubelet had the manifests %q, not %q", got, want)
+			}
+			if !m.exists("etc/kubernetes/manifests/kube-apiserver.yaml") || m.exists("etc/kubernetes/manifests/.kube-apiserver.yaml") {
+				t.Error("the API server is still held after the join")
+			}
+		},
+	}.run(t)
+}
+
 // The rendezvous repeats a failed join, and says why it failed. The user's own files next to the CA are put back after
 // kubeadm was undone.
 func TestJoinOfAControlPlaneFailsOnce(t *testing.T) {

@@ -7,16 +7,32 @@ shows "$PHASES|rendezvous: .*" # the console has shown these lines already
 # init.
 done_already() { kubeadm_done init || kubeadm_done join; }
 
-# sync_etcd SHELL: syncs the disk when etcd's manifest is written, until the shell ends. kubeadm does not sync, and
-# etcd counts this machine as a voter before kubeadm join has ended. If a power cut destroyed the manifest, etcd could
-# have no majority without this machine.
-sync_etcd() {
+# hold_api_server: before 1.33, kubeadm join starts the API server long before its etcd. That server takes connections
+# and never answers, also those of kubeadm and the kubelet, which have to succeed before etcd is added. So the manifest
+# gets a name that the kubelet ignores, just before the kubelet starts.
+hold_api_server() {
+  ((${KUBERNETES_VERSION:3:2} < 33)) || return 0
+  local hide="test -s $STATE/join.done || test -s etcd.yaml || mv kube-apiserver.yaml .kube-apiserver.yaml 2>/dev/null"
+  echo "ExecStartPre=-/bin/sh -c 'cd /etc/kubernetes/manifests; $hide'" >>/run/systemd/system/kubelet.service.d/muster.conf
+}
+
+# release_api_server: gives the manifest its name back, if it is held. Two shells may do so at the same time.
+release_api_server() {
+  local held=/etc/kubernetes/manifests/.kube-apiserver.yaml
+  mv "$held" /etc/kubernetes/manifests/kube-apiserver.yaml 2>/dev/null || [[ ! -e $held ]]
+}
+
+# follow_etcd SHELL: when etcd's manifest is written, this releases the API server and syncs the disk, until the shell
+# ends. kubeadm does not sync, and etcd counts this machine as a voter before kubeadm join has ended. If a power cut
+# destroyed the manifest, etcd could have no majority without this machine.
+follow_etcd() {
   local synced=""
   while [[ -d /proc/$1 ]]; do
     if [[ ! -s /etc/kubernetes/manifests/etcd.yaml ]]; then
       synced=""
-    elif [[ ! $synced ]]; then
-      sync
+    else
+      release_api_server || :
+      [[ $synced ]] || sync
       synced=yes
     fi
     sleep 0.5
@@ -66,8 +82,11 @@ run_step() {
     case $rc in
     0) commit init.done ;;
     10)
-      sync_etcd "$shell" &
+      hold_api_server
+      follow_etcd "$shell" &
       rendezvous join -- kubeadm join --config "$KUBEADM_JOIN" "${KUBEADM_FLAGS[@]}"
+      release_api_server
+      sync
       commit join.done
       ;;
     *) return "$rc" ;;
