@@ -271,8 +271,9 @@ func (a *Agent) joinUnder(ctx context.Context, state *State, held rendezvous.Hel
 		a.giveBack(ctx, "join", a.API.ReleaseJoin, held)
 		return nil
 	case errors.Is(err, errFenced):
+		// Its etcd may be a voter that the others need. It is reset under the next lease, which removes it from etcd first.
 		a.say("this node lost the join lease: kubeadm was stopped, asking again")
-		return a.undo(ctx, state)
+		return nil
 	case final(err):
 		a.giveBack(ctx, "join", a.API.ReleaseJoin, held)
 		return err

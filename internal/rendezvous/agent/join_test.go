@@ -132,8 +132,14 @@ func TestJoinGoesBackToInit(t *testing.T) {
 		if waited := time.Since(begin); waited < 2*time.Minute || waited > 5*time.Minute {
 			t.Errorf("it ended after %s", waited)
 		}
-		if j.resets != 1 || j.state.Began {
-			t.Errorf("kubeadm was reset %d times, the state is %+v", j.resets, j.state)
+		resetsBeforeInit := 0
+		j.run = func() error {
+			resetsBeforeInit = j.resets
+			cancel()
+			return ctx.Err()
+		}
+		if _, err := (&agent.Agent{API: j, Machine: j, Node: "cp1"}).Init(ctx); resetsBeforeInit != 1 {
+			t.Errorf("the machine was reset %d times before kubeadm init: %v", resetsBeforeInit, err)
 		}
 	})
 }
@@ -147,7 +153,7 @@ func TestDiskIsFullAfterJoin(t *testing.T) {
 		runs, resets int
 	}{
 		"room":                {func(s *site, _ func()) { s.full.Store(false) }, 1, 0},
-		"the lease passes on": {func(s *site, _ func()) { s.fenced.Store(true) }, 2, 2}, // the first join was not written down
+		"the lease passes on": {func(s *site, _ func()) { s.fenced.Store(true) }, 2, 1}, // the first join was not written down
 		"a power cut":         {func(_ *site, powerCut func()) { powerCut() }, 2, 1},
 	} {
 		t.Run(what, func(t *testing.T) {
@@ -162,6 +168,10 @@ func TestDiskIsFullAfterJoin(t *testing.T) {
 					if s.full.Load() {
 						return errors.New("no space left on device")
 					}
+					return nil
+				}
+				j.acquire = func() error { // there is room again before the next lease
+					s.full.Store(false)
 					return nil
 				}
 				j.renew = func() error {
@@ -180,8 +190,7 @@ func TestDiskIsFullAfterJoin(t *testing.T) {
 				defer powerCut()
 				time.AfterFunc(20*time.Minute-time.Millisecond, func() { test.then(&s, powerCut) })
 				err := j.join(ctx)
-				if err != nil { // the step is tried again when there is room
-					s.full.Store(false)
+				if err != nil { // the step is tried again
 					err = j.join(t.Context())
 				}
 				if err != nil || !j.state.JoinDone || j.runs != test.runs || j.resets != test.resets || j.released != 1 {

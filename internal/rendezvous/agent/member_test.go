@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/agent"
@@ -38,6 +39,29 @@ func TestLeaseThatIsLostAfterTheJoinResetsNothing(t *testing.T) {
 		}
 		if err := j.join(t.Context()); err != nil || j.resets > 0 || j.runs != 1 {
 			t.Errorf("%d resets and %d runs: %v", j.resets, j.runs, err)
+		}
+	})
+}
+
+// The machine may be the second voter of etcd. kubeadm reset deletes its data even if it cannot remove the member, and
+// the first voter would have no quorum. The rendezvous removes the member when it grants the lease.
+func TestLeaseThatIsLostDuringTheJoinResetsUnderTheNextOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		j := &joining{}
+		j.renew = func() error { return rendezvous.Errorf(rendezvous.CodeSuperseded, "the lease has passed on") }
+		j.run = func() error {
+			time.Sleep(time.Hour)
+			j.run = nil
+			return errors.New("killed")
+		}
+		j.acquire = func() error {
+			if j.resets > 0 {
+				t.Error("the machine was reset before it had the lease again")
+			}
+			return nil
+		}
+		if err := j.join(t.Context()); err != nil || j.resets != 1 || j.runs != 2 || j.released != 1 {
+			t.Errorf("%d resets, %d runs and %d leases given back: %v", j.resets, j.runs, j.released, err)
 		}
 	})
 }
