@@ -77,6 +77,10 @@ func TestCentOS7_ThreeControlPlanes(t *testing.T) {
 			hangUp(w, r)
 		}
 	})
+	// This kubeadm adds the second member of etcd as a voter, not as a learner. So etcd has no quorum until that member runs.
+	c.mayRestart = func(pod, log string) bool {
+		return strings.HasPrefix(pod, "kube-flannel-") && strings.Contains(log, "etcdserver: ")
+	}
 	four := append(slices.Clone(three), "k8s-node3")
 	c.boot(four...)
 	for _, m := range c.machines {

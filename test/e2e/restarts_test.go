@@ -30,6 +30,10 @@ func (c *cluster) noRestarts() {
 			c.t.Logf("%s has restarted, because the host was too slow for its lease or its probes", pod)
 			continue
 		}
+		if c.mayRestart != nil && c.mayRestart(pod, log) {
+			c.t.Logf("%s has restarted for a reason that the case expects", pod)
+			continue
+		}
 		c.t.Errorf("%s/%s has restarted in a healthy first boot. Its logs end with:\n%s", namespace, pod, log)
 	}
 }
@@ -48,8 +52,8 @@ func (m *machine) podLog(namespace, pod string) string {
 	files, _ := filepath.Glob(m.path("var/log/pods/" + namespace + "_" + pod + "_*/*/*.log")) // the pattern is valid
 	var all strings.Builder
 	for _, file := range files {
-		if target, err := os.Readlink(file); err == nil { // Docker keeps the logs in its own folder
-			file = m.path(target)
+		if target, err := os.Readlink(file); err == nil { // into Docker's folder, which is next to the root
+			file = filepath.Join(m.disk, strings.TrimPrefix(target, "/var/lib/"))
 		}
 		text, err := os.ReadFile(file)
 		if err != nil {
