@@ -5,6 +5,7 @@ package e2e
 import (
 	"net"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -78,9 +79,9 @@ func TestCentOS7_ThreeControlPlanes(t *testing.T) {
 		}
 	})
 	// This kubeadm adds the second member of etcd as a voter, not as a learner. So etcd has no quorum until that member runs.
-	c.mayRestart = func(pod, log string) bool {
-		return strings.HasPrefix(pod, "kube-flannel-") && strings.Contains(log, "etcdserver: ")
-	}
+	// Meanwhile the first API server answers with etcd's errors, and the second one not at all.
+	noQuorum := regexp.MustCompile(`etcdserver: |TLS handshake timeout`)
+	c.mayRestart = func(pod, log string) bool { return strings.HasPrefix(pod, "kube-flannel-") && noQuorum.MatchString(log) }
 	four := append(slices.Clone(three), "k8s-node3")
 	c.boot(four...)
 	for _, m := range c.machines {
