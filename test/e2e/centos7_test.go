@@ -79,7 +79,7 @@ func TestCentOS7_ThreeControlPlanes(t *testing.T) {
 		}
 	})
 	// This kubeadm adds the second member of etcd as a voter, not as a learner. So etcd has no quorum until that member runs.
-	// Meanwhile the first API server answers with etcd's errors, and the second one not at all.
+	// flannel also starts before a joining machine's API server, which answers no handshake until it has reached its etcd.
 	noQuorum := regexp.MustCompile(`etcdserver: |TLS handshake timeout`)
 	c.mayRestart = func(pod, log string) bool { return strings.HasPrefix(pod, "kube-flannel-") && noQuorum.MatchString(log) }
 	four := append(slices.Clone(three), "k8s-node3")
