@@ -5,7 +5,6 @@ package e2e
 import (
 	"net"
 	"net/http"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -78,12 +77,6 @@ func TestCentOS7_ThreeControlPlanes(t *testing.T) {
 			hangUp(w, r)
 		}
 	})
-	// This kubeadm adds the second member of etcd as a voter, not as a learner. So etcd has no quorum until that member runs.
-	// flannel also starts before a joining machine's API server, which answers no handshake until it has reached its etcd.
-	noQuorum := regexp.MustCompile(`etcdserver: |TLS handshake timeout`)
-	c.mayRestart = func(pod, log string) bool {
-		return strings.HasPrefix(pod, "kube-flannel-") && noQuorum.MatchString(log)
-	}
 	four := append(slices.Clone(three), "k8s-node3")
 	c.boot(four...)
 	for _, m := range c.machines {

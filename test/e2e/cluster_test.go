@@ -36,8 +36,6 @@ type cluster struct {
 	web      *webServer // nil where machines fetch nothing
 	machines []*machine
 	result   result
-	// mayRestart, if a case sets it, reports whether a pod's log shows a reason for a restart that Muster cannot avoid.
-	mayRestart func(pod, log string) bool
 }
 
 // newCluster takes a spec of test/e2e/specs and runs gen on it.

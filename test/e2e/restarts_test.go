@@ -30,10 +30,6 @@ func (c *cluster) noRestarts() {
 			c.t.Logf("%s has restarted, because the host was too slow for its lease or its probes", pod)
 			continue
 		}
-		if c.mayRestart != nil && c.mayRestart(pod, log) {
-			c.t.Logf("%s has restarted for a reason that the case expects", pod)
-			continue
-		}
 		c.t.Errorf("%s/%s has restarted in a healthy first boot. Its logs end with:\n%s", namespace, pod, log)
 	}
 }
