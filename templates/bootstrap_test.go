@@ -189,6 +189,26 @@ func TestJoinHoldsTheAPIServerUntilEtcd(t *testing.T) {
 	}.run(t)
 }
 
+// The hold ends while kubeadm runs, which may wait for the API server. It does not return when people stop etcd later.
+func TestHoldOfTheAPIServerEnds(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"bootstrap/control-plane"}, initConf+"KUBERNETES_VERSION=v1.32.3\n")
+	controlPlane(m)
+	m.outside("other-init", "")
+	m.outside("version", "v1.32.3")
+	m.outside("wait-for-components", "")
+	const restartWithoutEtcd = `/bin/bash $1 bootstrap
+rm /etc/kubernetes/manifests/etcd.yaml
+sed -n 's/^ExecStartPre=-//p' /run/systemd/system/kubelet.service.d/muster.conf | sh`
+	out, err := m.run(nil, "/bin/bash", "-ec", restartWithoutEtcd, "join", runner)
+	if err != nil || strings.Contains(out, "no API server") {
+		t.Errorf("the join did not end with its API server: %v\n%s", err, out)
+	}
+	if !m.exists("etc/kubernetes/manifests/kube-apiserver.yaml") {
+		t.Error("a restart of the kubelet after the join has stopped the API server")
+	}
+}
+
 // The rendezvous repeats a failed join, and says why it failed. The user's own files next to the CA are put back after
 // kubeadm was undone.
 func TestJoinOfAControlPlaneFailsOnce(t *testing.T) {
