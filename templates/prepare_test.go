@@ -316,6 +316,21 @@ func TestFirewall(t *testing.T) {
 	})
 }
 
+// firewalld does not sync its rules, so the step has to.
+func TestFirewallRulesSurviveAPowerCut(t *testing.T) {
+	t.Parallel()
+	e := exercise{
+		phase: "prepare", steps: []string{"firewall-ports"}, conf: "FIREWALL_PORTS=(6443/tcp)\n",
+		setup: func(m *machine) { m.unit("firewalld.service", "") },
+	}
+	before, after := e.machine(t), e.machine(t)
+	before.ownDisk()
+	after.goOnAfter(e.cuts(t, before, `/bin/bash $1 $2 && keep_cut "the end"`)[0])
+	if got := after.read("etc/firewalld.rules"); got != "public port=6443/tcp\n" {
+		t.Errorf("the disk has the rules %q", got)
+	}
+}
+
 // Two steps set the clock, before the packages and after them.
 func TestTime(t *testing.T) {
 	t.Parallel()

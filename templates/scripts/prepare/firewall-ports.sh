@@ -25,4 +25,5 @@ run_step() {
   systemctl enable firewalld.service
   systemctl start firewalld.service
   ports ADD
+  sync # firewalld overwrites the files of its zones, and does not sync them
 }
