@@ -23,11 +23,12 @@ const casesIntro = `<!-- Made by make docs from the comments in test/e2e and the
 
 [The tests' README](../../README.md#end-to-end-cases) says what the machines are.
 Each case has last passed with the commit in its row, and "make stale" names the cases whose code has changed since.
-Times are from the first start of the last machine until all nodes are Ready, on two cores without KVM.
-They are no benchmarks: the longer ones were measured next to other work.
+"Ready after" is the time from the first start of the last machine until all nodes are Ready.
+All times are from two cores without KVM.
+They are no benchmarks: most were measured next to other work.
 
-| Case | What happens | Profiles | Ready after | Commit | Date |
-|---|---|---|---|---|---|
+| Case | What happens | Profiles | Ready after | Whole case | Commit | Date |
+|---|---|---|---|---|---|---|
 `
 
 // result is what a case of test/e2e keeps of its last run.
@@ -35,6 +36,7 @@ type result struct {
 	Profiles   []string `json:"profiles"`
 	Kubernetes string   `json:"kubernetes"`
 	Seconds    []int    `json:"seconds"`
+	Took       int      `json:"took"`
 	Commit     string   `json:"commit"`
 	Date       string   `json:"date"`
 }
@@ -114,5 +116,9 @@ func (r result) String() string {
 			after = fmt.Sprintf("%d to %d s", r.Seconds[0], r.Seconds[n-1])
 		}
 	}
-	return strings.Join([]string{strings.Join(r.Profiles, ", "), after, r.Commit, r.Date}, " | ")
+	took := "not measured"
+	if r.Took > 0 {
+		took = fmt.Sprintf("%d s", r.Took)
+	}
+	return strings.Join([]string{strings.Join(r.Profiles, ", "), after, took, r.Commit, r.Date}, " | ")
 }

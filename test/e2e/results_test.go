@@ -25,6 +25,7 @@ const resultsFolder = "results"
 var (
 	record    = flag.Bool("record", true, "write the results of the cases that pass")
 	builtFrom string // the commit of main from which make has built this test and gen, if the tree was clean
+	runBegan  = time.Now()
 )
 
 // result is the content of such a file.
@@ -36,9 +37,11 @@ type result struct {
 	Installed bool `json:"installed,omitempty"`
 	// Seconds are how long each cluster of the case took, from the first start of its last machine until all nodes
 	// were Ready. The quickest is first.
-	Seconds []int  `json:"seconds"`
-	Commit  string `json:"commit"`
-	Date    string `json:"date"`
+	Seconds []int `json:"seconds"`
+	// Took is the seconds of the whole case. It is known if the case had a process of its own, as with make e2e.
+	Took   int    `json:"took,omitempty"`
+	Commit string `json:"commit"`
+	Date   string `json:"date"`
 }
 
 var results = struct {
@@ -152,6 +155,9 @@ func writeResults(commit string) error {
 	for name, r := range results.passed {
 		if results.failed[name] {
 			continue
+		}
+		if len(results.passed)+len(results.failed) == 1 {
+			r.Took = int(time.Since(runBegan).Seconds())
 		}
 		r.Commit = commit
 		r.Date = time.Now().UTC().Format(time.DateOnly)
