@@ -62,7 +62,7 @@ install_packages() {
 # arguments that update-grub takes from /etc/default/grub on the machine. It writes ro before them, and this root has no fstab that
 # would make it writable later.
 install_grub() {
-  local arguments='rw console=ttyS0 mitigations=off tsc=reliable'
+  local arguments='rw console=ttyS0 mitigations=off no_timer_check nowatchdog tsc=reliable'
   mkdir -p "$tree/boot/grub"
   cp -r "$tree/usr/lib/grub/i386-pc" "$tree/boot/grub/"
   printf '%s\n' GRUB_TIMEOUT=0 GRUB_TERMINAL=console "GRUB_CMDLINE_LINUX=\"$arguments\"" GRUB_CMDLINE_LINUX_DEFAULT=consoleblank=0 \
