@@ -142,13 +142,24 @@ const flannelCNISource, flannelCNITarget = "/etc/kube-flannel/cni-conf.json", "/
 // runFlanneld runs its arguments, and installs the CNI configuration, which makes the node Ready, once they have written the
 // node's subnet. A pod that starts before that fails, and the kubelet tries again only after 10 to 15 seconds. The shell
 // passes a stop on, and ends with flanneld's status, or with cp's if that fails.
+//
+// flanneld exits if one request fails at its start, as happens while a control plane joins. So it has six tries on a node
+// that has never had it. Elsewhere the node is Ready without it, and tries would make a broken flannel look healthy.
 const runFlanneld = `trap 'kill $!; wait $!; exit $?' TERM
-"$@" &
-until [ -e /run/flannel/subnet.env ]; do
-  kill -0 $! 2>/dev/null || { wait $!; exit; }
-  sleep 0.1
+target=` + flannelCNITarget + `
+pauses=0
+[ -e $target ] || pauses='0 1 2 4 4 4'
+for pause in $pauses; do
+  sleep $pause
+  "$@" &
+  until [ -e /run/flannel/subnet.env ]; do
+    kill -0 $! 2>/dev/null || continue 2
+    sleep 0.1
+  done
+  cp -f ` + flannelCNISource + ` $target || exit
+  break
 done
-cp -f ` + flannelCNISource + " " + flannelCNITarget + ` && wait $!
+wait $!
 `
 
 // flannelNetwork returns flanneld's configuration. EnableNFTables keeps its default, false.

@@ -65,24 +65,30 @@ func TestRunFlanneld(t *testing.T) {
 		stopped = "trap 'exit 7' TERM; kill $PPID; for i in $(seq 200); do sleep 0.1; done"
 		copied  = "for i in $(seq 200); do [ -e target ] || sleep 0.1; done; "
 	)
-	script := strings.NewReplacer("/run/flannel/", "", flannelCNISource, "source", flannelCNITarget, "target").Replace(runFlanneld)
+	script := strings.NewReplacer("/run/flannel/", "", flannelCNISource, "source", flannelCNITarget, "target",
+		"sleep $pause", "sleep 0.$pause").Replace(runFlanneld)
 	for _, c := range []struct {
-		name, flanneld string
-		status         int
-		installs       bool
+		name, files, flanneld string
+		status, starts        int
+		installs              bool
 	}{
-		{"it fails at once", "exit 3", 3, false},
-		{"it fails later", subnet + copied + "exit 4", 4, true},
-		{"it is stopped at once", stopped, 7, false},
-		{"it is stopped later", subnet + copied + stopped, 7, true},
-		{"the copy fails", "rm source; " + subnet + "sleep 2", 1, false},
+		{"it always fails at once", "source", "exit 3", 3, 6, false},
+		{"the API server answers its third start", "source", "[ $(wc -l <starts) -eq 3 ] || exit 3; " + subnet + copied + stopped, 7, 3, true},
+		{"it fails later", "source", subnet + copied + "exit 4", 4, 1, true},
+		{"it is stopped at once", "source", stopped, 7, 1, false},
+		{"it is stopped later", "source", subnet + copied + stopped, 7, 1, true},
+		{"it fails after a reboot", "source target", "exit 3", 3, 1, true},
+		{"the copy fails", "other", subnet + "sleep 2", 1, 1, false},
 	} {
-		container := exec.Command("sh", "-c", ": >source; "+script, "sh", "sh", "-c", c.flanneld)
+		container := exec.Command("sh", "-c", "touch "+c.files+"; "+script, "sh", "sh", "-c", "echo >>starts; "+c.flanneld)
 		container.Dir = t.TempDir()
 		out, err := container.CombinedOutput()
 		_, missing := os.Stat(filepath.Join(container.Dir, "target"))
 		if container.ProcessState.ExitCode() != c.status || (missing == nil) != c.installs {
 			t.Errorf("%s: %v, want the status %d; installed: %t, want %t\n%s", c.name, err, c.status, missing == nil, c.installs, out)
+		}
+		if starts, err := os.ReadFile(filepath.Join(container.Dir, "starts")); len(starts) != c.starts {
+			t.Errorf("%s: flanneld has started %d times, want %d (%v)", c.name, len(starts), c.starts, err)
 		}
 	}
 }
