@@ -76,7 +76,7 @@ func run(ctx context.Context, name string, masquerade bool) error {
 	}
 	running.Go(func() { network.Run(ctx) })
 	if err := manager.CompleteLease(ctx, lease, &running); err != nil {
-		return fmt.Errorf("cannot complete the lease of %s: %w", lease.Subnet, err)
+		klog.Errorf("cannot complete the lease of %s: %v", lease.Subnet, err) // the published program goes on too
 	}
 	running.Wait()
 	return nil
