@@ -73,7 +73,7 @@ func TestRunFlanneld(t *testing.T) {
 		installs              bool
 	}{
 		{"it always fails at once", "source", "exit 3", 3, 6, false},
-		{"the API server answers its third start", "source", "[ $(wc -l <starts) -eq 3 ] || exit 3; " + subnet + copied + stopped, 7, 3, true},
+		{"its third start works", "source", "[ $(wc -l <starts) -eq 3 ] || exit 3; " + subnet + copied + stopped, 7, 3, true},
 		{"it fails later", "source", subnet + copied + "exit 4", 4, 1, true},
 		{"it is stopped at once", "source", stopped, 7, 1, false},
 		{"it is stopped later", "source", subnet + copied + stopped, 7, 1, true},
