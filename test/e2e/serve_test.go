@@ -76,8 +76,10 @@ func TestCloud_Serve(t *testing.T) {
 	if strings.Count(u.run("kubectl --kubeconfig "+u.config+" get nodes"), " Ready ") != 2 {
 		t.Fatal("gen serve has ended before both nodes are Ready")
 	}
-	// CoreDNS is ready only when it has reached the API server through ipvs.
-	u.run("kubectl --kubeconfig " + u.config + " -n kube-system rollout status deployment/coredns --timeout=20m")
+	// CoreDNS is ready only when it has reached the API server through ipvs. `rollout status` would give up ten minutes after
+	// kubeadm init, at the Deployment's own deadline.
+	u.run("kubectl --kubeconfig " + u.config + " -n kube-system wait deployment/coredns --timeout=20m " +
+		`--for='jsonpath={.status.conditions[?(@.type=="Progressing")].reason}=NewReplicaSetAvailable'`)
 	u.result = result{Profiles: []string{cloudProfile}, Seconds: []int{seconds}, Kubernetes: u.ofNodes("status.nodeInfo.kubeletVersion")[0],
 		Runtime: strings.Replace(u.ofNodes("status.nodeInfo.containerRuntimeVersion")[0], "://", " ", 1)}
 	u.result.Runtime, _, _ = strings.Cut(u.result.Runtime, "~") // Debian's suffix
