@@ -62,7 +62,7 @@ vet-e2e: go
 TEST_PACKAGES := \
 	gcc libc6-dev libblkid-dev \
 	mmdebstrap debian-archive-keyring \
-	util-linux iproute2 systemd-container \
+	util-linux iproute2 procps systemd-container \
 	xorriso genisoimage \
 	shellcheck jq openssl gnupg curl python3 python3-yaml bash-completion \
 	rpm createrepo-c \

@@ -15,6 +15,13 @@ answers() {
   [[ $code == 200 || $code == 401 || $code == 403 ]]
 }
 
+# starting: checks that this machine's API server has only just been started. It opens its port seconds before it
+# answers there. The oldest process counts, because pods may run the API servers of other clusters.
+starting() {
+  local seconds
+  read -r seconds < <(ps -C kube-apiserver -o etimes= --sort=start_time) && ((seconds < 3))
+}
+
 case $1 in
 start)
   if [[ $5 ]]; then
@@ -32,8 +39,9 @@ start)
   if [[ -e /sys/fs/selinux/enforce ]]; then setsebool keepalived_connect_any on || :; fi
   ;;
 check)
-  # A busy API server may need some time, and one that has ended refuses at once.
-  if answers 3 "127.0.0.1:$2"; then exit 0; fi
+  # A busy API server may need some time, and one that has ended refuses at once. But the kubelet may have restarted
+  # it since the last check.
+  if ! starting && answers 3 "127.0.0.1:$2"; then exit 0; fi
   if read -r _ < <(for other in "${@:3}"; do { answers 2 "$other" && echo ready; } & done; wait); then exit 1; fi
   ;;
 esac
