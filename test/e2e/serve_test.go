@@ -53,8 +53,10 @@ func TestCloud_Serve(t *testing.T) {
 		case strings.HasPrefix(line, "gen: answering on "+bridge):
 			hasLeftRoot(t, pid, id)
 			begin = time.Now()
-			u.blankMachine("k8s-master", "52:54:00:77:00:0b", true)
-			u.blankMachine("k8s-node1", "52:54:00:77:00:0c", false)
+			u.blankMachine("k8s-master", "52:54:00:77:00:0b", true, 0)
+			// The control plane's two emulated CPUs wait for each other. On a host with two cores, its API server stops
+			// answering for minutes if the worker takes one of them.
+			u.blankMachine("k8s-node1", "52:54:00:77:00:0c", false, 10)
 		case strings.Contains(line, "k8s-node1: ") && strings.Contains(line, "was left to start its disk"):
 			leftAlone = true
 		case strings.Contains(line, ": starts its system"):
@@ -168,8 +170,8 @@ func hasLeftRoot(t testing.TB, pid, id int) {
 	}
 }
 
-// blankMachine switches on a machine with an empty disk of 20 GiB.
-func (u *user) blankMachine(name, mac string, secureBoot bool) {
+// blankMachine switches on a machine with an empty disk of 20 GiB. niceness is that of its QEMU.
+func (u *user) blankMachine(name, mac string, secureBoot bool, niceness int) {
 	t := u.t
 	t.Helper()
 	disk := filepath.Join(runs, t.Name(), name+".raw")
@@ -185,7 +187,8 @@ func (u *user) blankMachine(name, mac string, secureBoot bool) {
 			"-drive if=pflash,format=raw,readonly=on,file=/usr/share/OVMF/OVMF_CODE_4M.ms.fd " +
 			"-drive if=pflash,format=raw,file=" + disk + ".variables -device virtio-net-pci,netdev=net,romfile=,bootindex=2,mac=" + mac
 	}
-	qemu := exec.Command("qemu-system-x86_64", strings.Fields(firmware+" -nodefaults -no-user-config -display none -serial stdio "+
+	qemu := exec.Command("nice", "-n", fmt.Sprint(niceness), "qemu-system-x86_64")
+	qemu.Args = append(qemu.Args, strings.Fields(firmware+" -nodefaults -no-user-config -display none -serial stdio "+
 		"-accel tcg,thread=multi,tb-size=1024 -cpu max,la57=off -device virtio-rng-pci "+
 		"-netdev tap,id=net,script=no,downscript=no,ifname="+tap+" -drive id=disk,if=none,format=raw,cache=unsafe,file="+disk+
 		" -device virtio-blk-pci,drive=disk,bootindex=1")...)
