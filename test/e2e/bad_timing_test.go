@@ -9,26 +9,26 @@ import (
 	"time"
 )
 
-// A worker loses its power after cloud-init has recorded the machine, and before it has written the network's files. Then it
-// waits five minutes for the control plane, which loses its power while Helm installs a chart. A second worker is added to
-// the spec when no join token is left. All three get labels that their kubelets may not set.
+// A worker loses its power after cloud-init has recorded the machine, and before it has written the network's files. Then two
+// workers wait five minutes for the control plane, which loses its power while Helm installs a chart. A third worker is added to
+// the spec when no join token is left. Three machines get labels that their kubelets may not set.
 func TestDebian12_BadTiming(t *testing.T) {
 	c := clusterOf(t, withAddons(t, readSpec(t, debian)))
-	c.postponeSecondWorker()
+	c.shortenFirstToken()
 	c.edit("name: k8s-master, ", "name: k8s-master, labels: {topology.kubernetes.io/rack: r1}, ")
 	c.edit("name: k8s-node1, ", `name: k8s-node1, labels: {node-role.kubernetes.io/storage: "", topology.kubernetes.io/rack: r1}, `)
 
-	worker := c.machine("k8s-node1")
-	c.cutBeforeNetwork(worker)
-	c.waitsAlone(worker)
+	c.cutBeforeNetwork(c.machine("k8s-node1"))
+	c.boot("k8s-node2")
+	c.waitAlone("k8s-node1", "k8s-node2")
 	c.cutDuringHelm("k8s-master")
 	c.boot("k8s-master")
-	c.ready(two...)
+	c.ready(three...)
 	c.hasAddons()
 
-	c.addWhenTokensAreGone(strings.Replace(secondWorker, "role:", "labels: {topology.kubernetes.io/rack: r2}, role:", 1))
-	c.boot("k8s-node2")
-	c.ready(three...)
+	c.addWhenTokensAreGone(strings.Replace(thirdWorker, "role:", "labels: {topology.kubernetes.io/rack: r2}, role:", 1))
+	c.boot("k8s-node3")
+	c.ready(fourNodes...)
 	c.hasLabels()
 	c.noTokens()
 	c.oneInit()
@@ -62,10 +62,12 @@ func (c *cluster) cutBeforeNetwork(m *machine) {
 	})
 }
 
-// waitsAlone leaves a worker without a control plane for as long as kubeadm's discovery and the scripts' own waits last.
-func (c *cluster) waitsAlone(m *machine) {
+// waitAlone leaves workers without a control plane for as long as kubeadm's discovery and the scripts' own waits last.
+func (c *cluster) waitAlone(names ...string) {
 	c.t.Helper()
-	c.wait(patience, m.name+" waits", func() string { return m.hasSaid("waiting for the rendezvous") })
+	for _, name := range names {
+		c.wait(patience, name+" waits", func() string { return c.machine(name).hasSaid("waiting for the rendezvous") })
+	}
 	time.Sleep(5 * time.Minute)
 }
 
@@ -77,12 +79,9 @@ func (c *cluster) cutDuringHelm(name string) {
 	}
 }
 
-const secondWorker = "    - {name: k8s-node2, role: worker, address: 10.77.0.129, aliases: [node2]}\n"
-
-// postponeSecondWorker takes it out of the spec, and lets the token of kubeadm init expire after a minute.
-func (c *cluster) postponeSecondWorker() {
+// shortenFirstToken lets the token of kubeadm init expire after a minute.
+func (c *cluster) shortenFirstToken() {
 	c.t.Helper()
-	c.edit(secondWorker, "")
 	c.edit("    proxy: ", "    bootstrapToken: {ttl: 1m}\n    proxy: ")
 }
 
@@ -98,7 +97,7 @@ func (c *cluster) addWhenTokensAreGone(line string) {
 
 func (c *cluster) hasLabels() {
 	c.t.Helper()
-	const want = "k8s-master r1\nk8s-node1 r1\nk8s-node2 r2\n"
+	const want = "k8s-master r1\nk8s-node1 r1\nk8s-node2 \nk8s-node3 r2\n"
 	got := c.mustKubectl("get", "nodes", "-o",
 		`jsonpath={range .items[*]}{.metadata.name} {.metadata.labels.topology\.kubernetes\.io/rack}{"\n"}{end}`)
 	if got != want {

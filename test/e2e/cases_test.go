@@ -67,6 +67,21 @@ func (c *cluster) worksWith(pods int) {
 	c.t.Logf("gen status:\n%s", c.gen("status"))
 }
 
+// thirdWorker is a line for the tutorial's spec, whose machines are then fourNodes.
+const thirdWorker = "    - {name: k8s-node3, role: worker, address: 10.77.0.131}\n"
+
+var fourNodes = []string{"k8s-master", "k8s-node1", "k8s-node2", "k8s-node3"}
+
+// withThreeControlPlanes turns the tutorial's two workers into control planes, and adds a worker.
+func withThreeControlPlanes(t testing.TB, example string) *cluster {
+	t.Helper()
+	c := newCluster(t, example)
+	c.edit("k8s-node1, role: worker", "k8s-node1, role: control-plane")
+	c.edit("k8s-node2, role: worker", "k8s-node2, role: control-plane")
+	c.edit("aliases: [node2]}\n", "aliases: [node2]}\n"+thirdWorker)
+	return c
+}
+
 var five = []string{"cp1", "cp2", "cp3", "w1", "w2"}
 
 // The control plane that founded the cluster is lost. The others go on, and let a new worker in. With a

@@ -5,8 +5,6 @@ package e2e
 import (
 	"net"
 	"net/http"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 )
@@ -21,26 +19,26 @@ func TestCentOS7_Tutorial(t *testing.T) {
 	c.survives((*machine).cut)
 }
 
-// Each machine loses its power while yum installs another part of the packages. The control plane loses it again when
-// kubeadm init has started an API server. The second worker is added to the spec when no join token is left.
+// Three machines lose their power, each while yum installs another part of the packages. The control plane loses it again when
+// kubeadm init has started an API server. A third worker is added to the spec when no join token is left.
 func TestCentOS7_PowerCuts(t *testing.T) {
 	c := newCluster(t, centos7)
-	c.postponeSecondWorker()
+	c.shortenFirstToken()
 	c.cutDuringYum("k8s-master", "usr/bin/kubelet")
 	c.cutDuringYum("k8s-node1", "usr/sbin/chronyd")
-	c.boot("k8s-node1")
+	c.cutDuringYum("k8s-node2", "usr/bin/containerd")
+	c.boot("k8s-node1", "k8s-node2")
 	c.bootUntil("k8s-master", apiServerListens)
 	if len(c.initialised()) > 0 {
 		t.Fatal("kubeadm init was done: the case shows nothing")
 	}
 	c.boot("k8s-master")
-	c.ready(two...)
+	c.ready(three...)
 	c.hasUndoneInit()
 
-	c.addWhenTokensAreGone(secondWorker)
-	c.cutDuringYum("k8s-node2", "usr/bin/containerd")
-	c.boot("k8s-node2")
-	c.ready(three...)
+	c.addWhenTokensAreGone(thirdWorker)
+	c.boot("k8s-node3")
+	c.ready(fourNodes...)
 	c.works()
 }
 
@@ -65,10 +63,7 @@ func apiServerListens(*machine) bool {
 // Three control planes and a worker start at once. The mirror holds back one package until every machine has failed with
 // it: two machines get a 404, and two no answer.
 func TestCentOS7_ThreeControlPlanes(t *testing.T) {
-	c := newCluster(t, centos7)
-	c.edit("k8s-node1, role: worker", "k8s-node1, role: control-plane")
-	c.edit(secondWorker, strings.Replace(secondWorker, "worker", "control-plane", 1)+
-		"    - {name: k8s-node3, role: worker, address: 10.77.0.131}\n")
+	c := withThreeControlPlanes(t, centos7)
 	found := c.web.lose("/containerd.io-", func(w http.ResponseWriter, r *http.Request) {
 		switch host, _, _ := net.SplitHostPort(r.RemoteAddr); host {
 		case "10.77.0.130", "10.77.0.131":
@@ -77,12 +72,11 @@ func TestCentOS7_ThreeControlPlanes(t *testing.T) {
 			hangUp(w, r)
 		}
 	})
-	four := append(slices.Clone(three), "k8s-node3")
-	c.boot(four...)
+	c.boot(fourNodes...)
 	for _, m := range c.machines {
 		c.wait(patience, m.name+" fails with a package", func() string { return m.hasSaid("packages-yum: FAILED at try 1 ") })
 	}
 	found()
-	c.ready(four...)
+	c.ready(fourNodes...)
 	c.works()
 }
