@@ -47,7 +47,7 @@ var changesOf = map[string]changes{
 	"openstack": {machine: "openstack_compute_instance_v2.machine", parts: []string{"openstack_networking_port_v2.machine"},
 		controlPlane: "address: 10.0.1.12",
 		size:         edits{"var.flavor", `"large"`}, resized: "Only new machines get the flavor",
-		settings: edits{"var.image", `"debian"`, "10.0.1.10", "10.0.1.20"},
+		settings: edits{"= var.image", `= "debian"`, "10.0.1.10", "10.0.1.20"},
 		networks: []edits{{"10.0.1.0/24", "10.0.0.0/23"}}},
 	"proxmox-iso": {machine: proxmoxVM, parts: []string{proxmoxFile + ".seed"},
 		controlPlane: `address: 192.168.1.32, mac: "52:54:00:12:34:0c"`,
