@@ -203,6 +203,7 @@ func (o *options) upConfig(config local.Config, timeoutNamed bool) local.Config 
 	}
 	config.Waiting = func(emulated bool) operate.Waiting {
 		waiting := o.waiting()
+		waiting.Emulated = emulated
 		if emulated && !timeoutNamed {
 			waiting.Timeout *= 3
 		}

@@ -64,6 +64,16 @@ type Waiting struct {
 	Watch *status.Watch
 	// Timeout is how long nothing may change. 0 is for ever.
 	Timeout time.Duration
+	// Emulated machines are asked less often, because each answer takes them about a second of the time that they need
+	// to start Kubernetes.
+	Emulated bool
+}
+
+func (w Waiting) pause() time.Duration {
+	if w.Emulated {
+		return 10 * AskEvery
+	}
+	return AskEvery
 }
 
 // AskEvery is the pause between two rounds of questions. Tests shorten it.
@@ -108,7 +118,7 @@ func (c *Cluster) follow(ctx context.Context, w Waiting, names []string, correct
 		select {
 		case <-ctx.Done():
 			return view, ctx.Err()
-		case <-time.After(AskEvery):
+		case <-time.After(w.pause()):
 		}
 	}
 }
