@@ -10,7 +10,7 @@ import (
 
 	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/inspect/mirror"
+	"muster/internal/plan/mirror"
 	"muster/internal/provision/bake"
 )
 

@@ -11,10 +11,10 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/base/shell"
 	"muster/internal/generate"
-	"muster/internal/inspect/mirror"
 	"muster/internal/kube"
 	"muster/internal/outdir/layout"
 	"muster/internal/plan"
+	"muster/internal/plan/mirror"
 )
 
 // lists are what gen list prints.

@@ -13,8 +13,8 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/download"
-	"muster/internal/inspect/mirror"
 	"muster/internal/plan"
+	"muster/internal/plan/mirror"
 )
 
 // The largest files whose digests are compared. Of larger ones only the beginning is read. Manifests are needed whole,

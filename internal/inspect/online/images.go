@@ -12,7 +12,7 @@ import (
 
 	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/inspect/mirror"
+	"muster/internal/plan/mirror"
 	"muster/internal/spec"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"muster/internal/base/problem"
 	"muster/internal/decode"
-	"muster/internal/inspect/mirror"
 	"muster/internal/node"
+	"muster/internal/plan/mirror"
 	"muster/internal/spec"
 )
 

@@ -18,8 +18,8 @@ import (
 	"muster/internal/base/fault"
 	"muster/internal/base/problem"
 	"muster/internal/generate"
-	"muster/internal/inspect/mirror"
 	"muster/internal/plan"
+	"muster/internal/plan/mirror"
 	"muster/internal/spec"
 )
 

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"muster/internal/inspect/mirror"
 	"muster/internal/plan"
+	"muster/internal/plan/mirror"
 	"muster/internal/spec"
 )
 

@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/inspect/mirror"
 	"muster/internal/plan"
+	"muster/internal/plan/mirror"
 	"muster/profiles"
 )
 

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"muster/internal/decode"
-	"muster/internal/inspect/mirror"
 	"muster/internal/node"
 	"muster/internal/plan"
+	"muster/internal/plan/mirror"
 	"muster/internal/spec"
 )
 
