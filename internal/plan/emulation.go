@@ -27,15 +27,20 @@ const (
 	slowPod = `spec:
   containers:
     - name: NAME
-      env: [{name: GOGC, value: "300"}]
+      env: [{name: GOGC, value: "300"}THREADS]
       livenessProbe: {failureThreshold: 90}
       startupProbe: {failureThreshold: 180}
 `
+	// oneThread spares a Go program the threads that spin and wake each other. Only the API server has work for more.
+	oneThread = `, {name: GOMAXPROCS, value: "1"}`
 	// slowReadiness replaces one probe a second, which costs an emulated CPU a good part of that second.
 	slowReadiness = "      readinessProbe: {periodSeconds: 10}\n"
 
 	slowSystemd = "[Manager]\nDefaultTimeoutStartSec=20min\n"
-	slowSteps   = "[Service]\nEnvironment=MUSTER_POLL=10 MUSTER_WAIT=1200\n"
+	// slowServices makes processes switch less often, because QEMU then has to look up all translated code again. Go's
+	// timers cause most switches. Containers inherit the slack from their runtime.
+	slowServices = "[Service]\nTimerSlackNSec=20ms\nEnvironment=GOGC=300 GOMAXPROCS=1\n"
+	slowSteps    = "Environment=MUSTER_POLL=10 MUSTER_WAIT=1200\n"
 )
 
 // planEmulation writes the files of an emulated machine.
@@ -44,15 +49,26 @@ func (m *machine) planEmulation() {
 		return
 	}
 	m.addText("/etc/systemd/system.conf.d/10-muster-emulation.conf", slowSystemd, m.At)
-	for _, unit := range []string{"muster-bootstrap.service", "muster-verify.service"} {
-		m.addUnit(node.Unit{Name: unit, DropIns: []node.DropIn{{Name: "10-muster-emulation.conf", Contents: slowSteps}}})
+	addTo := func(unit, contents string) {
+		m.addUnit(node.Unit{Name: unit, DropIns: []node.DropIn{{Name: "10-muster-emulation.conf", Contents: contents}}})
+	}
+	addTo("muster-bootstrap.service", slowServices+slowSteps)
+	addTo("muster-verify.service", slowServices+slowSteps)
+	addTo("kubelet.service", slowServices)
+	addTo(m.runtime.Service, slowServices)
+	if m.IsControlPlane() {
+		addTo("muster-rendezvous.service", slowServices)
 	}
 	if !m.patchesForEmulation() {
 		return
 	}
 	for _, folder := range slices.Compact([]string{m.patchFolder("InitConfiguration"), m.patchFolder("JoinConfiguration")}) {
 		for _, pod := range staticPods {
-			patch := strings.Replace(slowPod, "NAME", pod, 1)
+			threads := oneThread
+			if pod == "kube-apiserver" {
+				threads = ""
+			}
+			patch := strings.NewReplacer("NAME", pod, "THREADS", threads).Replace(slowPod)
 			if pod == "kube-apiserver" || (pod == "etcd" && m.version.ProbesEtcdReadiness()) {
 				patch += slowReadiness
 			}

@@ -20,6 +20,9 @@ func TestKubeadmTakesEmulation(t *testing.T) {
 					t.Errorf("%s made %s without %q:\n%s", release, name, want, pods[name])
 				}
 			}
+			if strings.Contains(pods[name], "GOMAXPROCS") == (name == "kube-apiserver.yaml") {
+				t.Errorf("%s: only the API server has all threads, but %s is:\n%s", release, name, pods[name])
+			}
 		}
 	}
 }
