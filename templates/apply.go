@@ -45,12 +45,14 @@ func ApplyScript(manager string) ([]byte, error) {
 		"bootstrap/kubeconfig", "bootstrap/addons"}
 	steps := slices.DeleteFunc(slices.Clone(Steps), func(s Step) bool { return !slices.Contains(called, s.ID()) })
 	lines, err := defining(append(steps, ApplySteps...))
-	return textOf(slices.Concat(lines, codeOf("scripts/cluster.sh"), codeOf("scripts/job.sh"), codeOf("scripts/apply.sh"))), err
+	return textOf(slices.Concat(declaring(slices.Concat(Variables, JobVariables)), lines, codeOf("scripts/cluster.sh"),
+		codeOf("scripts/originals.sh"), codeOf("scripts/job.sh"), codeOf("scripts/apply.sh"))), err
 }
 
 // ApplyCalls returns the functions that gen apply calls on a machine through its pod.
 func ApplyCalls() []byte {
-	return textOf(slices.Concat(codeOf("scripts/lib.sh"), codeOf("scripts/record.sh"), codeOf("scripts/cluster.sh"),
+	return textOf(slices.Concat(declaring(slices.Concat(Variables, CallVariables)),
+		codeOf("scripts/lib.sh"), codeOf("scripts/record.sh"), codeOf("scripts/cluster.sh"), codeOf("scripts/originals.sh"),
 		codeOf("scripts/cri.sh"), codeOf("scripts/keys.sh"), codeOf("scripts/yum.sh"), codeOf("scripts/gaps.sh"),
 		codeOf("scripts/calls.sh")))
 }

@@ -22,7 +22,7 @@ dpkg-query ethtool firewall-cmd grubby ip apt-get mktemp umask bash`
 	must(t, err)
 	yum, err := ApplyScript("yum")
 	must(t, err)
-	jobs := []string{"scripts/apply.sh", "scripts/job.sh", "scripts/cluster.sh"}
+	jobs := []string{"scripts/apply.sh", "scripts/job.sh", "scripts/cluster.sh", "scripts/originals.sh"}
 	for _, s := range ApplySteps {
 		jobs = append(jobs, "scripts/"+s.ID()+".sh")
 	}

@@ -9,6 +9,8 @@ export LC_ALL=C
 exec 3>&1
 # systemd takes an end by these signals for a success, and would not start the undo.
 trap 'exit 143' TERM INT HUP
+# Each step begins with this option, because borrow_step switches it off.
+if [[ $- == *u* ]]; then strictness=-u; else strictness=+u; fi
 
 # leave: the state is final. The list of kept files goes first, because a job that has it counts as unfinished.
 leave() {
@@ -29,9 +31,10 @@ finish() {
 # load_step PHASE_NAME: a step may set tries, and define undo_step.
 # shellcheck disable=SC2317,SC2034 # the runner uses them
 load_step() {
-  LABEL=${1#*_} tries=1
+  LABEL=${1#*_} tries=1 begin=$SECONDS OUTPUT=""
   undo_step() { :; }
-  define_step "$1"
+  set "$strictness"
+  if [[ $1 == apply_* ]]; then define_step "$1"; else borrow_step "$1"; fi
 }
 
 # forward PHASE_NAME: runs a step. The result is in $rc.
@@ -40,12 +43,13 @@ forward() {
   load_step "$1"
   rc=1
   commit apply/state "running $LABEL" && commit "apply/job/begun/$1" || return
+  echo "$LABEL" >>"$APPLY/begun" # gen shows all of them, however short they are
   for ((try = 1; try <= tries && rc; try++)); do
     if ((try > 1)); then sleep "$POLL"; fi
     : >"$log"
     in_step RUN
   done
-  if ((rc)); then echo "what to do: $(advice)" >>"$log"; fi
+  if ((rc)); then echo "what to do: $(set +u && advice)" >>"$log"; fi
 }
 
 # took_effect PHASE_NAME: at a boot, a service such as the firewall may read its new file before mend puts the old one

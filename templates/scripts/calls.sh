@@ -13,7 +13,7 @@ answer() {
 }
 maybe() { "$@" 2>/dev/null || :; }
 
-# look: reads the machine, and changes nothing. gen sets paths, texts and units.
+# look: reads the machine, and changes nothing. gen sets paths, texts, units and services.
 # shellcheck disable=SC2154
 look() {
   local file unit recorded=()
@@ -23,6 +23,10 @@ look() {
     "${DOWNLOAD_PATHS[@]}" /etc/sudoers.d/muster-* | sort -u | grep .)
   answer files describe "${paths[@]}"
   answer packaged packaged "${paths[@]}"
+  answer originals originals "${paths[@]}"
+  for file in "${recorded[@]}"; do # their texts say whether Muster has made them
+    if [[ $file == /etc/apt/sources.list.d/* || $file == /etc/yum.repos.d/* ]]; then texts+=("$file"); fi
+  done
   for file in "${texts[@]}" "${MANIFESTS[@]}"; do
     if [[ -e $file ]]; then answer "$file" cat "$file"; fi
   done
@@ -30,6 +34,8 @@ look() {
     if [[ -e $file ]]; then answer "image:$(basename "$file" .yaml)" image_in "$file"; fi
   done
   for unit in "${units[@]}"; do answer "unit:$unit" maybe systemctl is-enabled "$unit"; done
+  for unit in "${services[@]}"; do answer "service:$unit" maybe systemctl cat "$unit"; done
+  answer kubeadm-began maybe stat -c %Y "$STATE"/{init,join}.started
   answer certificate maybe cat "$CERTIFICATES_DIR/apiserver.crt"
   answer edited edited_since_kubeadm
   answer kubeadm maybe kubeadm version -o short
@@ -71,17 +77,28 @@ edited_since_kubeadm() {
   done
 }
 
-# accounts: each user reads their own keys, because root would follow a link that they have put there.
+# accounts: leaves out the system's own users. A key also forwards ports for a user without a shell.
 accounts() {
-  local user file hash
-  while IFS=: read -r user _; do
+  local user home shell file hash
+  while IFS=: read -r user _ _ _ _ home shell; do
+    if [[ $shell =~ /(nologin|false|sync)$ && ! -e $home/.ssh ]] && ! grep -qsxF "y user:$user" "$STATE/record"; then continue; fi
     answer "groups:$user" maybe id -nG "$user"
     hash=$(maybe getent shadow "$user" | cut -d: -f2)
     if [[ $hash == \$* ]]; then answer "password:$user" sha256sum <(printf %s "$hash"); fi
-    while read -r file; do
-      if [[ -f $file ]]; then answer "keys:$user:$file" maybe timeout 20 runuser -u "$user" -- head -c 1000000 "$file"; fi
-    done < <(key_files "$user")
-  done < <(grep -hsvE '/(nologin|false|sync)$' /etc/passwd /usr/share/baselayout/passwd)
+    while read -r file; do answer_keys "$user" "$file"; done < <(key_files "$user")
+  done < <(grep -hs '^[^#+-]' /etc/passwd /usr/share/baselayout/passwd)
+}
+
+# answer_keys USER FILE: the user reads the file, because root would follow a link that they have put there. A file that
+# cannot be read is not empty. Root may not even see it, as on NFS.
+answer_keys() {
+  local text missing="No such file or directory"
+  if [[ $(stat -Lc '' "$2" 2>&1) == *"$missing" ]]; then return; fi
+  if text=$(timeout 20 runuser -u "$1" -- head -c 1000000 "$2" 2>&1 </dev/null); then
+    answer "keys:$1:$2" echo "$text"
+  elif [[ $text != head:*"$missing" ]]; then
+    answer "unread:$1:$2" echo "${text##*: }"
+  fi
 }
 
 plane_health() {
@@ -99,8 +116,8 @@ offers() { answer offers maybe key_offers; }
 # pod_network [ADDRESS]: runs in a pod with an IP address of its own, and calls the Service kubernetes and another pod.
 # Nothing listens in that pod, so its kernel answers with a refusal.
 pod_network() {
-  answer service connects "$KUBERNETES_SERVICE_HOST/$KUBERNETES_SERVICE_PORT" connected
-  if [[ $1 ]]; then answer peer connects "$1/9" "Connection refused"; fi
+  answer service connects "${KUBERNETES_SERVICE_HOST:-}/${KUBERNETES_SERVICE_PORT:-}" connected
+  if [[ ${1:-} ]]; then answer peer connects "$1/9" "Connection refused"; fi
 }
 
 # connects HOST/PORT TEXT: prints whether a connection ends as expected. A firewall refuses too, but with ICMP.
@@ -129,7 +146,7 @@ start_job() {
   install -d -m 0700 "$APPLY"
   if recorded apply/id "$1"; then head -c "$2" >/dev/null && return; fi
   if busy || [[ -e $JOB/kept.done ]]; then echo "another job has not ended: see systemctl status $UNIT" >&2 && return 1; fi
-  rm -rf "$JOB"
+  rm -rf "$JOB" "$APPLY/begun"
   mkdir "$JOB"
   head -c "$2" | tar -xzmf - -C "$JOB"
   sync -f "$JOB"
@@ -142,16 +159,21 @@ start_job() {
   systemctl start --no-block "$UNIT"
 }
 
-# job_state LAST: waits some seconds for a state other than LAST, and prints it with the end of a failed step's output.
+# job_state LAST [orphaned]: waits some seconds for a state other than LAST, and prints it with the steps so far and the
+# end of a failed step's output. The run of an orphaned job has ended. Such a job does not begin any more, and does not
+# wait for a confirmation that cannot come.
 job_state() {
   local state end=$((SECONDS + 10))
+  if [[ ${2:-} && -d $JOB ]]; then touch "$JOB/orphaned" || :; fi # the job may just end
   while state=$(maybe cat "$APPLY/state") && [[ $state == "$1" ]] && ((SECONDS < end)); do sleep 0.3; done
   if [[ $state != running* ]]; then
     while busy && ((SECONDS < end + 20)); do sleep 0.2; done
   elif [[ $state == "$1" ]] && ! busy; then
+    if [[ ${2:-} ]]; then rm -f "$RUN/apply.go"; fi
     systemctl start --no-block "$UNIT" # start_job was cut short
   fi
   answer state echo "$state"
+  answer begun maybe cat "$APPLY/begun"
   answer log maybe tail -n 15 "$APPLY/log"
 }
 

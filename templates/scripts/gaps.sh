@@ -80,7 +80,7 @@ ask_yum() {
 # ask_registry INDEX: ctr tries the mirrors as containerd does, and fetches only the manifest. On an air-gapped site the
 # last error is that of the unreachable registry, so the mirror's answer is taken from the debug log.
 ask_registry() {
-  local said codes config=/etc/containerd/config.toml
+  local said codes="" config=/etc/containerd/config.toml
   if cri_has "$1"; then return; fi
   if [[ $RUNTIME != containerd ]] || ! grep -qs /etc/containerd/certs.d $config; then echo "unknown images $1" && return; fi
   said=$(timeout 60 ctr --debug content fetch-object --hosts-dir "$sources/etc/containerd/certs.d" "${images[$1]}" 2>&1 >/dev/null)

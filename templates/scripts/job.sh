@@ -8,12 +8,18 @@ fail() {
   return 1
 }
 
+# borrow_step PHASE_NAME: defines a step of the first boot, which takes a variable that is not set for an empty one.
+borrow_step() {
+  set +u
+  define_step "$1"
+}
+
 # place SOURCE TARGET [MODE OWNER]: replaces a file in one step. The kubelet, sudo and apt ignore the temporary name.
 place() {
   local new=${2%/*}/.${2##*/}.muster-new
   mkdir -p "${2%/*}/" && rm -f "$new" || return
   cp -PT --preserve=mode,ownership,timestamps "$1" "$new" || return
-  if [[ $3 ]]; then chown -h "$4" "$new" && chmod "$3" "$new" || return; fi
+  if [[ ${3:-} ]]; then chown -h "$4" "$new" && chmod "$3" "$new" || return; fi
   if [[ -L $new ]]; then mv -fT "$new" "$2"; else put "$new" "$2"; fi || return
   if command -v restorecon >/dev/null; then restorecon "$2" || :; fi
 }
@@ -83,7 +89,7 @@ written() { mkdir -p "$APPLY/written" && (cd "$APPLY/written" && touch "${@##*/}
 install_packages() (
   # shellcheck disable=SC2034 # the step reads it
   mapfile -t PACKAGES_EXTRA < <(printf '%s\n' "$@" | sed '/^$/d')
-  define_step "prepare_packages-$manager"
+  borrow_step "prepare_packages-$manager"
   rm -f "$RUN/keys.asked"
   if done_already; then return; fi
   keep "${KEY_FILES[@]}"
@@ -124,7 +130,7 @@ install_program() {
 }
 
 reinstall() {
-  define_step "prepare_packages-$manager"
+  borrow_step "prepare_packages-$manager"
   if [[ $manager == yum ]]; then
     note_packages
     run_yum reinstall "$@"

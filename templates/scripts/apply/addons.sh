@@ -10,7 +10,7 @@ run_step() {
   for file in "${cni_files[@]}"; do kubectl_admin apply "${APPLY_FLAGS[@]}" -f "$file"; done
   for i in "${addons[@]}"; do
     if recorded "apply/job/addons/$i"; then continue; fi
-    install_addon "$i" &
+    (set +u && install_addon "$i") & # it is the first boot's
     if wait $!; then commit "apply/job/addons/$i"; else left=1; fi
   done
   return $left

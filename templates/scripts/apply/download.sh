@@ -14,7 +14,7 @@ finish_dpkg() {
 }
 
 download_packages() (
-  define_step "prepare_packages-$manager"
+  borrow_step "prepare_packages-$manager"
   keep "${KEY_FILES[@]}"
   "download_with_$manager" "$@"
 )
@@ -42,7 +42,7 @@ download_with_yum() {
 # shellcheck disable=SC2317 # the step images calls it
 first_boot() (
   keep_layers() { :; }
-  define_step "$1"
+  borrow_step "$1"
   run_step
 )
 

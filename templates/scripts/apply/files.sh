@@ -7,7 +7,36 @@ as_seen() {
   if [[ ${file_seen[$1]} ]]; then digest_is "${file_seen[$1]}" "${file_paths[$1]}"; else [[ ! -e ${file_paths[$1]} ]]; fi
 }
 
-# A file without a source is removed.
+# forget_original FILE
+forget_original() {
+  keep "$ORIGINALS"/{files,absent,linked}"$1"
+  rm -f "$ORIGINALS"/{files,absent,linked}"$1"
+}
+
+# save_original FILE: runs before the spec's file takes its place.
+save_original() {
+  install -d -m 0700 "$ORIGINALS"
+  forget_original "$1"
+  if is_file_or_link "$1"; then place "$1" "$ORIGINALS/files$1"; else atomic_write "$ORIGINALS/absent$1" </dev/null; fi
+}
+
+# bring_back FILE: gives a path what the system had there. If that is unknown, gen has asked before it names a user's file.
+bring_back() {
+  local original target
+  find_original "$1"
+  if [[ $original == /* ]]; then place "$original" "$1"; else remove "$1"; fi
+  if [[ $original == "$1".* ]]; then
+    keep "$original"
+    rm "$original"
+  fi
+  if [[ -L $1 && -f $ORIGINALS/linked$1 ]] && target=$(readlink -e "$1"); then
+    keep "$target"
+    place "$ORIGINALS/linked$1" "$target"
+  fi
+  forget_original "$1"
+}
+
+# A file without a source has left the spec.
 run_step() {
   local i file
   for i in "${!file_paths[@]}"; do
@@ -19,11 +48,12 @@ run_step() {
   done
   keep "${file_paths[@]}" "${also_kept[@]}" "${stale_keys[@]}"
   rm -f "${stale_keys[@]}"
+  for file in "${new_files[@]}"; do save_original "$file"; done
   for i in "${!file_paths[@]}"; do
     if [[ ${file_sources[i]} ]]; then
       place "$APPLY/${file_sources[i]}" "${file_paths[i]}" "${file_modes[i]}" "${file_owners[i]}"
     else
-      remove "${file_paths[i]}"
+      bring_back "${file_paths[i]}"
     fi
   done
   if [[ ${file_paths[*]} == */etc/systemd/* ]]; then systemctl daemon-reload; fi

@@ -20,7 +20,7 @@ tell_firmware() (
     done
     atomic_write "$file" "$(stat -c %a "$file")" <<<"${stay[*]}"
   done
-  define_step prepare_raspberry-pi
+  borrow_step prepare_raspberry-pi
   run_step
 )
 
@@ -28,6 +28,7 @@ tell_firmware() (
 tell_boot_loader() (
   # shellcheck disable=SC2317 # set_arguments calls it, and a sync of everything may hang
   sync() { command sync "${@:-/boot}"; }
+  set +u # for set_arguments, which is the first boot's
   if [[ $BOOT_LOADER == grubby ]] && (($#)); then grubby --update-kernel=ALL --remove-args="$*"; fi
   if [[ $BOOT_LOADER != grubby || ${KERNEL_ARGUMENTS[*]} ]]; then set_arguments "$@"; fi
   sync -f /boot

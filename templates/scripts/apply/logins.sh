@@ -24,6 +24,16 @@ change_keys() {
   done < <(key_files "$1")
 }
 
+# set_passwords: SELinux lets chpasswd read a pipe, but gives it /dev/null in place of a file of ours, and it succeeds.
+set_passwords() {
+  local line
+  # shellcheck disable=SC2002
+  cat "$JOB/passwords" | chpasswd -e
+  while IFS= read -r line; do
+    [[ $(getent shadow "${line%%:*}") == "$line:"* ]] || fail "chpasswd has not changed the password of ${line%%:*}"
+  done <"$JOB/passwords"
+}
+
 # join_group USER GROUP: usermod sees only /etc/group, and some systems list their groups elsewhere.
 join_group() {
   grep -q "^$2:" /etc/group || getent group "$2" >>/etc/group || groupadd "$2"
@@ -31,7 +41,7 @@ join_group() {
 }
 
 give_kubeconfigs() (
-  define_step bootstrap_kubeconfig
+  borrow_step bootstrap_kubeconfig
   # shellcheck disable=SC2034 # the step reads it
   USERS=("$@")
   run_step
@@ -40,7 +50,7 @@ give_kubeconfigs() (
 run_step() {
   local name
   for name in "${key_users[@]}"; do change_keys "$name"; done
-  if [[ -s $JOB/passwords ]]; then chpasswd -e <"$JOB/passwords"; fi
+  if [[ -s $JOB/passwords ]]; then set_passwords; fi
   for name in "${groups_joined[@]}"; do join_group "${name%:*}" "${name#*:}"; done
   for name in "${groups_left[@]}"; do
     if [[ ,$(getent group "${name#*:}" | cut -d: -f4), == *",${name%:*},"* ]]; then gpasswd -d "${name%:*}" "${name#*:}"; fi

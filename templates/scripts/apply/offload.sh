@@ -9,7 +9,7 @@ run_step() {
   for name in "${OFFLOAD[@]%% *}"; do
     if ip link show dev "$name" &>/dev/null; then features "$name" | atomic_write "$JOB/features/$name"; fi
   done
-  define_step prepare_offload
+  borrow_step prepare_offload
   run_step
 }
 

@@ -6,7 +6,7 @@ may_restart() { [[ $RUNTIME != containerd || $(systemctl show -p KillMode "$RUNT
 
 # Only the check of the first boot's step is used. The run_step for containerd would end every container.
 restart_runtime() (
-  define_step "prepare_runtime-$RUNTIME"
+  borrow_step "prepare_runtime-$RUNTIME"
   if [[ $RUNTIME == docker ]]; then systemctl reset-failed docker.socket 2>/dev/null || :; fi # it fails with its service
   service_renew "$RUNTIME_SERVICE" "$RUNTIME_CONFIG" "${RUNTIME_MORE[@]}"
   start_runtime

@@ -1,6 +1,13 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # job.conf has the variables
-step "enabling and masking units" "see systemctl status ${units_on[*]} ${units_masked[*]}"
+step "enabling and masking units" "see journalctl -u with the unit's name; its log stays when the unit is removed again"
+
+start_unit() {
+  local status=0
+  timeout "$WAIT" systemctl start "$1" || status=$?
+  if ((status == 124)); then fail "time has run out: $1 is still starting after $WAIT s, which -timeout sets"; fi
+  if ((status)); then fail "$1 does not start"; fi
+}
 
 run_step() {
   local unit
@@ -9,7 +16,7 @@ run_step() {
   for unit in "${units_masked[@]}"; do systemctl mask "$unit"; done
   for unit in "${units_on[@]}"; do
     systemctl enable "$unit"
-    if [[ $unit != *@.* ]]; then timeout "$WAIT" systemctl start "$unit"; fi
+    if [[ $unit != *@.* ]]; then start_unit "$unit"; fi
   done
 }
 

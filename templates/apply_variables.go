@@ -1,0 +1,53 @@
+package templates
+
+import (
+	"slices"
+	"strings"
+)
+
+// JobVariables are all variables that gen writes into job.conf, besides those of JobOverrides. A name that ends in []
+// is an array. Tests compare the list with the scripts, and with package apply.
+var JobVariables = []string{
+	"id", "node", "version", "manager", "rendezvous_port", "lends", "steps[]",
+	"file_paths[]", "file_sources[]", "file_modes[]", "file_owners[]", "file_seen[]", "new_files[]", "also_kept[]", "stale_keys[]",
+	"new_users[]", "key_users[]", "groups_joined[]", "groups_left[]", "kubeconfig_users[]",
+	"units_on[]", "units_off[]", "units_masked[]", "units_unmasked[]",
+	"packages[]", "urls[]", "url_digests[]", "images[]", "key_ends[]",
+	"arguments_added[]", "arguments_dropped[]", "rules_opened[]", "rules_closed[]", "rules_overlapped[]",
+	"cri_dockerd", "crio_packages[]",
+	"etcd_image", "kubeadm_packages[]", "upgrade[]", "folders[]", "restarts[]",
+	"new_kubelet", "kubelet_packages[]", "flags_added[]", "flags_dropped[]",
+	"cni_files[]", "addons[]",
+}
+
+// JobOverrides are the variables of the first boot to which job.conf may give other values.
+var JobOverrides = []string{
+	"WAIT", "POLL", "BOOT_LOADER", "PACKAGES_BASE[]", "PACKAGES_RUNTIME[]", "PACKAGES_KUBERNETES[]", "PACKAGES_EXTRA[]",
+	"BINARY_PATHS[]", "BINARY_EXTRACT[]", "BINARY_URLS[]", "BINARY_DIGESTS[]",
+}
+
+// IsJobVariable reports whether job.conf may have a variable.
+func IsJobVariable(name string) bool {
+	return slices.ContainsFunc(slices.Concat(JobVariables, JobOverrides), func(v string) bool { return v == name || v == name+"[]" })
+}
+
+// CallVariables are all variables that gen sets for a function of ApplyCalls, besides some of Variables.
+var CallVariables = []string{
+	"paths[]", "texts[]", "units[]", "services[]",
+	"manager", "packages[]", "urls[]", "images[]", "source_paths[]", "source_texts[]",
+}
+
+// declaring returns lines that make variables empty, because node.conf and gen leave out empty ones. From there on,
+// any other variable has to be set before it is read.
+func declaring(variables []string) []Line {
+	var assignments []string
+	for _, v := range variables {
+		if name, isArray := strings.CutSuffix(v, "[]"); isArray {
+			assignments = append(assignments, name+"=()")
+		} else {
+			assignments = append(assignments, name+"=''")
+		}
+	}
+	lines := []Line{{Text: "# shellcheck disable=SC2034"}, {Text: strings.Join(assignments, " ")}}
+	return append(lines, codeOf("scripts/strict.sh")...)
+}
