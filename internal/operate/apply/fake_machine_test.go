@@ -53,6 +53,8 @@ type fakeMachine struct {
 	node    kubeapi.Node
 	files   map[string]fakeFile
 	answers change.Seen
+	// originals are what the system had at the paths of the spec's files. That of a free path is empty.
+	originals map[string]fakeFile
 	// failsAt is a step at which jobs are undone.
 	failsAt, state string
 }
@@ -71,12 +73,19 @@ func (m *fakeMachine) describe(paths []string) (lines string) {
 	return lines
 }
 
+// image has the files of the system that a spec may replace.
+var image = map[string]fakeFile{"/etc/pam.d/common-password": {"the image's", "644:root:root"}}
+
 // boot returns a machine after its first boot.
 func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
 	w, err := change.Want(p, spec.Input)
 	must(t, err)
 	m := &fakeMachine{files: map[string]fakeFile{}, answers: change.Seen{"cgroups": "cgroup2fs", "free": "9000", "boot": "first",
 		"kubeadm": p.Version.String(), "kubelet": p.Version.String(), "api": "ok", "etcd": `{"health":"true"}`}}
+	m.originals = map[string]fakeFile{}
+	for _, path := range p.Config.Originals {
+		m.originals[path] = image[path]
+	}
 	for _, f := range slices.AppendSeq(slices.Clone(p.Config.Files), maps.Values(w.Files)) {
 		m.files[f.Path] = fakeFile{string(f.Contents),
 			fmt.Sprintf("%o:%s:%s", f.Mode.Perm(), cmp.Or(f.Owner, "root"), cmp.Or(f.Group, "root"))}
@@ -85,8 +94,8 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
 		m.put(change.RecordFile, m.describe(paths)+strings.Join(w.Conf.List("RECORD_FACTS"), "\n")+"\n"+
 			base64.StdEncoding.EncodeToString([]byte(m.files[plan.ConfFile].Text))+" conf\n")
 	}
-	for _, f := range w.Conf.Rows("DOWNLOAD_PATHS", "DOWNLOAD_SHA256") {
-		m.answers["files"] += f[1] + " " + f[0] + "\n"
+	for _, f := range w.Conf.Rows("DOWNLOAD_PATHS", "DOWNLOAD_SHA256", "DOWNLOAD_MODES", "DOWNLOAD_OWNERS") {
+		m.answers["files"] += fmt.Sprintf("%s:%s:%s %s\n", f[1], strings.TrimPrefix(f[2], "0"), f[3], f[0])
 	}
 	delete(m.files, plan.GrantFile)
 	m.put(templates.SetUp, "done")
@@ -108,10 +117,27 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
 		m.runPods(p.Version.String())
 	}
 	m.node.Metadata = kubeapi.Metadata{Name: p.Config.Name, UID: p.Config.Name}
+	m.register(t, w)
 	m.node.Status.Conditions = kubeapi.Conditions{{Type: "Ready", Status: "True"}}
 	m.node.Status.NodeInfo.KubeletVersion = p.Version.String()
 	m.node.Status.NodeInfo.Architecture = p.Target.Architecture.V
 	return m
+}
+
+// register gives the Node the labels and taints of the first boot.
+func (m *fakeMachine) register(t testing.TB, w *change.Wanted) {
+	compared, err := change.Compare(w, m.look(), w.Plan.Target.Architecture.V, change.Choices{})
+	must(t, err)
+	m.node.Metadata.Labels = map[string]string{}
+	for _, part := range slices.Sorted(maps.Keys(compared.Parts)) {
+		value := strings.TrimPrefix(compared.Parts[part], "=")
+		switch words := strings.Split(part, ":"); words[0] {
+		case "label":
+			m.node.Metadata.Labels[words[1]] = value
+		case "taint":
+			m.node.Spec.Taints = append(m.node.Spec.Taints, kubeapi.Taint{Key: words[1], Value: value, Effect: words[2]})
+		}
+	}
 }
 
 func keysOf(user string) string { return "keys:" + user + ":/home/" + user + "/.ssh/authorized_keys" }
@@ -134,6 +160,13 @@ func (m *fakeMachine) look() change.Seen {
 	seen["files"] += m.describe(slices.Collect(maps.Keys(m.files)))
 	for path, f := range m.files {
 		seen[path] = f.Text
+	}
+	for path, f := range m.originals {
+		if f.Access == "" {
+			seen["originals"] += "absent " + path + "\n"
+		} else {
+			seen["originals"] += "kept " + path + "\n"
+		}
 	}
 	return seen
 }
@@ -161,13 +194,16 @@ func (m *fakeMachine) run(t testing.TB, files map[string]string, conf change.Con
 	if m.state != "done" || conf.Text("lends") != "" {
 		return
 	}
+	for _, path := range conf.List("new_files") {
+		m.originals[path] = m.files[path]
+	}
 	for _, f := range conf.Rows("file_paths", "file_sources", "file_modes", "file_owners", "file_seen") {
 		if _, exists := m.files[f[0]]; exists != (f[4] != "") || !strings.HasPrefix(m.describe(f[:1]), f[4]) {
 			t.Errorf("the job expects another %s", f[0])
 		}
 		m.files[f[0]] = fakeFile{files[strings.TrimPrefix(f[1], "job/")], f[2] + ":" + f[3]}
 		if f[1] == "" {
-			delete(m.files, f[0])
+			m.bringBack(f[0])
 		}
 	}
 	for _, file := range conf.List("stale_keys") {
@@ -178,11 +214,12 @@ func (m *fakeMachine) run(t testing.TB, files map[string]string, conf change.Con
 		m.setFlags(conf.List("flags_dropped"), conf.List("flags_added")...)
 	}
 	for _, user := range conf.List("key_users") {
-		m.answers["groups:"+user] = user
+		m.answers["groups:"+user] = cmp.Or(m.answers["groups:"+user], user)
 		m.answers[keysOf(user)] = strings.Join(where(slices.Collect(strings.Lines(m.answers[keysOf(user)])), func(line string) bool {
 			return !strings.Contains(files["keys/"+user+"/dropped"], plan.KeyIn(line))
 		}), "") + files["keys/"+user+"/added"]
 	}
+	m.changeAccountsAndUnits(files, conf)
 	version := conf.Text("version")
 	if has("kubeadm") {
 		m.answers["kubeadm"] = version
@@ -193,5 +230,37 @@ func (m *fakeMachine) run(t testing.TB, files map[string]string, conf change.Con
 	if conf.Text("new_kubelet") != "" {
 		m.answers["kubelet"] = version
 		m.node.Status.NodeInfo.KubeletVersion = version
+	}
+}
+
+func (m *fakeMachine) bringBack(path string) {
+	delete(m.files, path)
+	if original := m.originals[path]; original.Access != "" {
+		m.files[path] = original
+	}
+	delete(m.originals, path)
+}
+
+func (m *fakeMachine) changeAccountsAndUnits(files map[string]string, conf change.Conf) {
+	for _, user := range conf.List("new_users") {
+		m.answers["groups:"+user] = cmp.Or(m.answers["groups:"+user], user)
+	}
+	for _, member := range conf.List("groups_joined") {
+		user, group, _ := strings.Cut(member, ":")
+		m.answers["groups:"+user] += " " + group
+	}
+	for _, member := range conf.List("groups_left") {
+		user, group, _ := strings.Cut(member, ":")
+		m.answers["groups:"+user] = strings.Join(change.Without(strings.Fields(m.answers["groups:"+user]), []string{group}), " ")
+	}
+	for line := range strings.Lines(files["passwords"]) {
+		user, hash, _ := strings.Cut(strings.TrimSpace(line), ":")
+		m.answers["password:"+user] = plan.ShortDigest(strings.TrimPrefix(hash, "*"))
+	}
+	for _, list := range [][2]string{{"units_unmasked", "disabled"}, {"units_off", "disabled"}, {"units_masked", "masked"},
+		{"units_on", "enabled"}} {
+		for _, unit := range conf.List(list[0]) {
+			m.answers["unit:"+unit] = list[1]
+		}
 	}
 }

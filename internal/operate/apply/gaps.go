@@ -51,9 +51,7 @@ func (r *run) inquiryFor(m *machine) *inquiry {
 		arrays["source_paths"] = append(arrays["source_paths"], file)
 		arrays["source_texts"] = append(arrays["source_texts"], string(m.Files[file].Contents))
 	}
-	for _, name := range []string{"manager", "packages", "urls", "images", "source_paths", "source_texts"} {
-		q.script += name + "=" + change.Array(arrays[name]) + "\n"
-	}
+	q.script = assignments(arrays)
 	return q
 }
 

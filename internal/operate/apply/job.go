@@ -11,9 +11,7 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"time"
 
-	"muster/internal/base/shell"
 	"muster/internal/base/terminal"
 	"muster/internal/generate/redact"
 	"muster/internal/operate/apply/change"
@@ -86,12 +84,20 @@ func (j *job) take(differences []change.Difference) {
 		if path.IsAbs(d.Key) {
 			j.writePlanned(d)
 		}
+		if j.KubeletReads(d.Key) {
+			j.steps = append(j.steps, "apply/kubelet", "apply/confirm")
+		}
 	}
 }
 
 func (j *job) writePlanned(d change.Difference) {
 	f, carried := j.Files[d.Key]
+	isGiven := j.Base[d.Key] != "" // an earlier job of this run may have had the same difference
+	if d.Is != "" && !isGiven {
+		j.add("new_files", d.Key)
+	}
 	switch {
+	case d.Is == "" && !isGiven:
 	case d.Is == "":
 		j.write(d.Key, "", "")
 	case carried:
@@ -107,7 +113,7 @@ func (j *job) carry(contents []byte) (source string) {
 	return "job/" + name
 }
 
-// write gives a file the value of a record. Without a source the file is removed.
+// write gives a file the value of a record. Without a source the path gets back what the system had there.
 func (j *job) write(file, value, source string) {
 	j.steps = append(j.steps, "apply/files")
 	j.add("file_paths", file)
@@ -116,6 +122,14 @@ func (j *job) write(file, value, source string) {
 	j.add("file_owners", change.Describe(value).Owner)
 	j.add("file_seen", change.Describe(j.OnDisk[file]).Digest)
 	j.disk[file] = value
+}
+
+// assignments returns variables as arrays of bash.
+func assignments(variables map[string][]string) (text string) {
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		text += name + "=" + change.Array(variables[name]) + "\n"
+	}
+	return text
 }
 
 // archive returns the job's folder as a tar.gz.
@@ -129,12 +143,15 @@ func (j *job) archive() ([]byte, error) {
 			j.add("steps", s.Phase+"_"+s.Name)
 		}
 	}
+	for name := range j.variables {
+		if !templates.IsJobVariable(name) {
+			return nil, fmt.Errorf("a fault of gen: no script of a job reads the variable %s", name)
+		}
+	}
 	files := map[string][]byte{"apply.sh": script, "node.conf": j.NewConf(), "record": j.record.Bytes(),
 		"muster-apply.service": fmt.Appendf(nil, jobUnit, j.Plan.Runtime.Service)}
 	maps.Copy(files, j.contents)
-	for _, name := range slices.Sorted(maps.Keys(j.variables)) {
-		files["job.conf"] = fmt.Appendf(files["job.conf"], "%s=%s\n", name, change.Array(j.variables[name]))
-	}
+	files["job.conf"] = []byte(assignments(j.variables))
 	var packed bytes.Buffer
 	compressor := gzip.NewWriter(&packed)
 	writer := tar.NewWriter(compressor)
@@ -161,7 +178,7 @@ func (r *run) runJob(ctx context.Context, j *job) error {
 	if _, err := r.call(ctx, j.machine, r.Timeout, fmt.Sprint("start_job ", j.id, " ", len(archive)), archive); err != nil {
 		return err
 	}
-	if err := r.follow(ctx, j.machine); err != nil {
+	if err := r.follow(ctx, j.machine, own); err != nil {
 		return err
 	}
 	if j.variables["lends"] == nil {
@@ -198,45 +215,17 @@ func (f *jobFailure) Error() string {
 	return text
 }
 
-// follow shows the steps of the machine's job until it has ended.
-func (r *run) follow(ctx context.Context, m *machine) error {
-	state := ""
-	since, said := time.Now(), time.Now()
-	for {
-		seen, err := r.call(ctx, m, r.patience(), "job_state "+shell.Quote(state), nil)
-		if err != nil {
-			return fmt.Errorf("the machine finishes or undoes its job alone, and the next gen apply goes on from there: %w", err)
-		}
-		outcome, step, _ := strings.Cut(seen.Word("state"), " ")
-		switch {
-		case outcome == "done":
-			return nil
-		case outcome != "running":
-			return &jobFailure{outcome, step, seen["log"]}
-		case seen.Word("state") != state && step != "start":
-			since = time.Now()
-			said = since
-			r.say("  %s: step %s", m.name, step)
-		case time.Since(said) > 30*time.Second:
-			said = time.Now()
-			r.say("  %s: still at %s (%.0f s)", m.name, step, time.Since(since).Seconds())
-		}
-		state = seen.Word("state")
-		if step != "confirm" {
-			continue
-		}
-		if err := r.confirm(ctx, m); err != nil {
-			r.say("  %s: %v", m.name, err)
-		}
-	}
-}
-
 // saveRecords writes down what the plan has found out, before the files change from which it did.
 func (r *run) saveRecords(ctx context.Context) error {
 	if err := r.saveCluster(ctx); err != nil {
 		return err
 	}
-	return atOnce(r.saveRecord)(ctx, where(r.machines, func(m *machine) bool { return m.Adopted || len(m.Kept) > 0 }))
+	return atOnce(func(ctx context.Context, m *machine) error {
+		if m.KeepsMarks {
+			return r.giveMarks(ctx, m, nil)
+		}
+		return r.saveRecord(ctx, m)
+	})(ctx, where(r.machines, func(m *machine) bool { return m.Adopted || len(m.Kept) > 0 }))
 }
 
 func (r *run) saveRecord(ctx context.Context, m *machine) error {

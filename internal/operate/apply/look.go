@@ -147,7 +147,10 @@ func versionIn(text string) kube.Version {
 	return version
 }
 
-var errForeign = errors.New("it was not made from these secrets, so it belongs to another cluster")
+var (
+	errForeign   = errors.New("it was not made from these secrets, so it belongs to another cluster")
+	errNotInSpec = errors.New("it is not in the spec: add it, or remove it as docs/nodes.md says")
+)
 
 // readMachine fails only if the run must not even show a plan.
 func (r *run) readMachine(ctx context.Context, m *machine) error {
@@ -168,10 +171,10 @@ func (r *run) compare(ctx context.Context, m *machine) error {
 		candidates = []*change.Wanted{w}
 	}
 	if len(candidates) == 0 {
-		return errors.New("it is not in the spec: add it, or remove it as docs/nodes.md says")
+		return errNotInSpec
 	}
-	if !m.node.Ready() {
-		return errors.New("it is not Ready: bring it back, and run gen apply again")
+	if err := r.checkReady(m); err != nil {
+		return err
 	}
 	seen, err := r.readSettled(ctx, m, candidates)
 	if err != nil {
@@ -190,19 +193,43 @@ func (r *run) compare(ctx context.Context, m *machine) error {
 	if w == nil {
 		return fmt.Errorf("it is no node of the spec, and in none of its pools as far as is known: add the argument %s=POOL", m.name)
 	}
+	if err := seen.AddNode(m.node); err != nil {
+		return err
+	}
 	m.Machine, err = change.Compare(w, seen, m.node.Status.NodeInfo.Architecture, r.Choices)
 	return err
 }
 
-// readSettled reads a machine of this cluster on which no job runs. It waits for the job of a run that was stopped.
-func (r *run) readSettled(ctx context.Context, m *machine, candidates []*change.Wanted) (change.Seen, error) {
-	const stateFile = "/var/lib/muster/apply/state"
-	line := "texts=(" + stateFile + ")\n"
-	for _, w := range candidates {
-		paths, texts, units := w.Questions()
-		line += fmt.Sprintf("paths+=%s texts+=%s units+=%s\n", change.Array(paths), change.Array(texts), change.Array(units))
+// checkReady lets people name a machine that is not Ready while its kubelet runs, because a job can still mend that one.
+// Unnamed it would end every run whose spec does not mend it.
+func (r *run) checkReady(m *machine) error {
+	kubeletRuns := slices.Contains(m.node.Status.Conditions, struct{ Type, Status string }{"Ready", "False"})
+	switch {
+	case m.node.Ready(), kubeletRuns && slices.Contains(r.Names, m.name):
+		return nil
+	case kubeletRuns:
+		return fmt.Errorf("it is not Ready: see kubectl describe node %s; if this spec mends it, run gen apply %[1]s", m.name)
 	}
-	seen, err := r.call(ctx, m, 120*r.Pause, line+"look", nil)
+	return errors.New("it is not Ready, and its kubelet is silent: switch it on, or see docs/apply.md, \"A machine that is not Ready\"")
+}
+
+const stateFile = "/var/lib/muster/apply/state"
+
+// lookCall returns the call that reads a machine with one of these plans.
+func lookCall(candidates []*change.Wanted) string {
+	variables := map[string][]string{"texts": {stateFile}}
+	for _, w := range candidates {
+		for name, items := range w.Questions() {
+			variables[name] = append(variables[name], change.Without(items, variables[name])...)
+		}
+	}
+	return assignments(variables) + "look"
+}
+
+// readSettled reads a machine of this cluster on which no job runs. It waits for the job of a run that was stopped, but
+// never confirms it, because nobody has said yes to this run yet.
+func (r *run) readSettled(ctx context.Context, m *machine, candidates []*change.Wanted) (change.Seen, error) {
+	seen, err := r.call(ctx, m, 120*r.Pause, lookCall(candidates), nil)
 	switch {
 	case err != nil:
 		return nil, err
@@ -217,9 +244,9 @@ func (r *run) readSettled(ctx context.Context, m *machine, candidates []*change.
 	case r.DryRun:
 		return nil, errors.New("a job of another gen apply runs on it")
 	}
-	r.say("  %s: waiting for the job of an earlier run", m.name)
+	r.say("  %s: waiting for the job of an earlier run, which this run does not confirm", m.name)
 	var failure *jobFailure
-	if err := r.follow(ctx, m); errors.As(err, &failure) {
+	if err := r.follow(ctx, m, orphaned); errors.As(err, &failure) {
 		r.say("  %s: %s", m.name, failure.verdict())
 	} else if err != nil {
 		return nil, err
@@ -254,6 +281,8 @@ func (r *run) choose() {
 		case !r.names(m):
 		case m.trouble != nil && m.isUnfinished():
 			r.plan.Refusals.addf(m.name, "an earlier run has stopped at this machine: %v; to go on without it, name the others", m.trouble)
+		case errors.Is(m.trouble, errNotInSpec):
+			r.plan.NotApplied.addf(m.name, "this machine is skipped, because %v", m.trouble)
 		case m.trouble != nil:
 			r.plan.NotApplied.addf(m.name, "the whole spec, because %v", m.trouble)
 		case m.Plan.Target.Packages.Preinstalled.V && (m.lacks("kubelet", r.version) || m.lacks("kubeadm", r.version)):

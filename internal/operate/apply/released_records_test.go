@@ -38,10 +38,14 @@ func TestRecordsOfRelease(t *testing.T) {
 	maps.Copy(c.objects, state.ConfigMaps)
 	for name, files := range state.Files {
 		c.machines[name].files = files
+		clear(c.machines[name].originals)
 	}
 
 	less := specWithout(`files: [{path: /etc/site.conf, contents: "site=one\n"}]`, ", "+bob, `, scheduler: {extraArgs: {v: "4"}}`)
-	says(t, c.apply(t.Context(), Config{Spec: less}), succeeds, "!refused", "!not applied", "!no record")
+	says(t, c.apply(t.Context(), Config{Spec: less}), "refused: /etc/site.conf .*whether the system had a file", "!(?s)refused: .*refused: ")
+	deleting := overwrite("/etc/site.conf")
+	deleting.Spec = less
+	says(t, c.apply(t.Context(), deleting), succeeds, "!refused", "!not applied", "!no record")
 	for name, m := range c.machines {
 		if _, left := m.files["/etc/site.conf"]; left {
 			t.Errorf("%s still has the file", name)

@@ -22,7 +22,7 @@ func Open(userData []byte) (outline []byte, files []node.File, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	b, err := readBoot(doc)
+	b, _, err := doc.readBootAndOriginals()
 	if err != nil {
 		return nil, nil, err
 	}

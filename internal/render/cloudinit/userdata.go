@@ -137,7 +137,7 @@ func userDataOf(cfg node.Config, in *form) userData {
 		ManageEtcHosts: new(bool), // Debian's cloud images would write /etc/hosts anew at every boot
 		PreferFQDN:     cfg.PreferFQDN,
 		Users:          usersOf(cfg.Users),
-		BootCmd:        []command{repairCommand(cfg, written)},
+		BootCmd:        withOriginals([]command{repairCommand(cfg, written)}, cfg.Originals),
 		RunCmd:         startCommands(cfg, files, written),
 	}
 	if cfg.PreferFQDN != nil {

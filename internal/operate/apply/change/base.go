@@ -38,6 +38,8 @@ func (m *Machine) readBase() error {
 	m.Base["format"] = recordFormat
 	if m.Adopted {
 		m.adopt()
+	} else {
+		m.Base[copyKey] = noCopyYet
 	}
 	m.Base.addConf(conf)
 	file, kind := m.Seen.registration()
@@ -116,7 +118,7 @@ func (m *Machine) noteKeysOfRemovedUsers() {
 	}
 }
 
-// HasUser reports whether the machine has an account with a shell.
+// HasUser reports whether the machine has an account that is not one of the system's own.
 func (m *Machine) HasUser(name string) bool {
 	_, has := m.Seen["groups:"+name]
 	return has

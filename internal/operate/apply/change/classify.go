@@ -34,7 +34,7 @@ func (m *Machine) effectOf(key string) *Effect {
 	case strings.HasPrefix(key, "unit:") || strings.HasPrefix(key, units):
 		return Units
 	case path.IsAbs(key) && (m.isUsers(key) || m.Parts[key] == ""):
-		return Files
+		return m.effectOfPlainFile(key)
 	}
 	return unknown
 }

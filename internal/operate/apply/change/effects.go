@@ -106,6 +106,8 @@ var (
 	Proxy = &Effect{Name: "system.proxy", Fields: "`system.proxy`",
 		Does:  "the runtime restarts, and kubeadm rewrites the manifests of the control plane and kube-proxy",
 		parts: "var:HTTP_PROXY var:HTTPS_PROXY var:NO_PROXY"}
+	OnTheNode = &Effect{Name: "Node", Fields: "`labels`, `taints`", Does: "set on the Node; those that the spec did not set stay",
+		Stage: OnNode, optional: true, parts: "label:* taint:*"}
 	program = &Effect{Name: "rendezvous binary", Stage: OnRendezvous, Ours: true, Steps: []string{"apply/rendezvous"}, anchor: settingsFile}
 	own     = &Effect{Name: "Muster's files", Fields: "a newer `gen`", Does: "Muster's scripts and units are replaced", Ours: true,
 		parts: units + "muster.target " + units + "muster-prepare.service " + units + "muster-bootstrap.service " +
@@ -185,9 +187,8 @@ var Effects = []*Effect{
 	{Name: "rendezvous", Fields: "control planes that are added or removed; a newer `gen`", Does: "the rendezvous restarts", Ours: true,
 		Steps: []string{"apply/rendezvous"}, anchor: units + "muster-rendezvous.service",
 		parts: settingsFile + " /etc/muster/rendezvous/addresses.json " + units + "muster-rendezvous.service"},
-	{Name: "Node", Fields: "`labels`, `taints`", Does: "set on the Node; those that the spec did not set stay", Stage: OnNode,
-		parts: "label:* taint:*"},
-	{Name: "labels", Steps: []string{"apply/kubelet-flags"}, parts: "flag:node-labels"},
+	OnTheNode,
+	{Name: "the labels with which the kubelet registers", Steps: []string{"apply/kubelet-flags"}, parts: "flag:node-labels"},
 	{Name: "shutdown", parts: "/etc/systemd/logind.conf.d/zz-muster.conf"},
 	Runtime, crio, CRIOPackage, Docker, dockerLogins, Proxy, Kubelet, KubeletConfig, ControlPlane,
 	{Fields: "`proxy.config`, `proxy.scheduler`", Does: "kube-proxy restarts on one node at a time"},

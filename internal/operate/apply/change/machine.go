@@ -43,18 +43,28 @@ type Machine struct {
 	Unfit       bool
 	Differences []Difference
 	// Kept are the parts that stay as they are because of -keep. Base has the plan's values for them.
-	Kept    []string
-	choices Choices
+	Kept []string
+	// KeepsMarks is true if some of them are labels or taints.
+	KeepsMarks bool
+	choices    Choices
+	// marks are the labels and taints that the Node has, or nil if it was not read.
+	marks Record
+	// readAtStart has the results of startFiles.
+	readAtStart map[string][]string
 }
 
 // Compare finds the differences between a machine and its plan. architecture is the one of its Node.
 func Compare(w *Wanted, seen Seen, architecture string, choices Choices) (_ *Machine, err error) {
-	m := &Machine{Wanted: w, Seen: seen, OnDisk: ParseRecord(seen["files"]), Parts: maps.Clone(w.parts), choices: choices}
+	m := &Machine{Wanted: w, Seen: seen, OnDisk: ParseRecord(seen["files"]), Parts: maps.Clone(w.parts), choices: choices,
+		readAtStart: map[string][]string{}}
 	if m.Has, err = ParseConf(seen[plan.ConfFile]); err != nil {
 		return nil, err
 	}
 	m.Parts.addRegistration(m.Registration())
 	if err := m.readBase(); err != nil {
+		return nil, err
+	}
+	if err := m.readNode(); err != nil {
 		return nil, err
 	}
 	if m.OnDisk[w.program] != "" { // the manual has told people to replace it by hand
@@ -69,6 +79,7 @@ func Compare(w *Wanted, seen Seen, architecture string, choices Choices) (_ *Mac
 	var left []Difference
 	for _, d := range m.differences() {
 		switch {
+		case m.waitsForKeys(d):
 		case d.Class == Applied && !(d.optional && choices.keeps(d.Name)):
 			m.settle(d)
 		case choices.keeps(d.Name):
@@ -77,6 +88,8 @@ func Compare(w *Wanted, seen Seen, architecture string, choices Choices) (_ *Mac
 			left = append(left, d)
 		}
 	}
+	m.settleUnreadKeys()
+	m.settleEdits()
 	m.report(left)
 	m.warn()
 	return m, nil
@@ -94,7 +107,7 @@ func (m *Machine) acceptExtendedProfile() {
 
 // differences returns the parts whose plan has changed, and that matter to a machine that runs.
 func (m *Machine) differences() (all []Difference) {
-	for _, key := range Without(keysOf(m.Base, m.Parts), []string{"format", "reboot"}) {
+	for _, key := range Without(keysOf(m.Base, m.Parts), []string{"format", "reboot", copyKey, formerKey}) {
 		d := Difference{Key: key, Was: m.Base[key], Is: m.Parts[key]}
 		if d.Was == d.Is {
 			continue
@@ -143,6 +156,7 @@ func (m *Machine) obstacle(d Difference) string {
 func (m *Machine) keep(d Difference) {
 	m.Base[d.Key] = d.Is
 	m.Kept = append(m.Kept, m.Title(d))
+	m.KeepsMarks = m.KeepsMarks || isMark(d.Key)
 }
 
 // settle applies a difference, unless that would destroy something which nobody has named.
@@ -200,8 +214,8 @@ func (m *Machine) conflict(d Difference) (place, why string) {
 	}
 	switch has := Describe(m.OnDisk[d.Key]).Digest; {
 	case has == Describe(d.Is).Digest, m.Adopted && (d.Ours || m.onlyGainsLines(d)), d.Effect == own && d.Was == "":
-	case d.Is == "" && m.Seen.Lists("packaged", d.Key):
-		why = "has left the spec, but a package of the system needs a file there"
+	case d.Is == "" && m.againstRemoval(d.Key) != "":
+		why = m.againstRemoval(d.Key)
 	case m.Adopted && has != "":
 		why = "differs from the spec, and the machine has no record that says whether it was edited"
 	case d.Was == "" && has != "":

@@ -91,11 +91,13 @@ func (w *Wanted) addProgram(in plan.Input) error {
 	return err
 }
 
-// Questions returns what the call look has to read for this plan: the digests of paths, the texts of others, and units.
-func (w *Wanted) Questions() (paths, texts, unitNames []string) {
-	texts = []string{RecordFile, founderFile, doneFile, templates.SetUp, flagsFile, KubeletFile, plan.ConfFile, plan.InitFile, joinFile,
+// Questions returns the variables of the call look, which say what it has to read for this plan: the digests of paths,
+// the texts of others, the states of units, and the units of services.
+func (w *Wanted) Questions() map[string][]string {
+	var unitNames []string
+	texts := []string{RecordFile, founderFile, doneFile, templates.SetUp, flagsFile, KubeletFile, plan.ConfFile, plan.InitFile, joinFile,
 		w.Plan.Runtime.Config, APIServerFile, TimeServersFile}
-	paths = append(slices.Sorted(maps.Values(w.TimeConfigs())), plan.ConfFile)
+	paths := append(slices.Sorted(maps.Values(w.TimeConfigs())), plan.ConfFile)
 	for _, e := range Effects {
 		if e.anchor != "" {
 			paths = append(paths, e.anchor)
@@ -112,7 +114,7 @@ func (w *Wanted) Questions() (paths, texts, unitNames []string) {
 			texts = append(texts, key)
 		}
 	}
-	return paths, texts, unitNames
+	return map[string][]string{"paths": paths, "texts": texts, "units": unitNames, "services": w.services()}
 }
 
 // TimeConfigs returns the files of the time services that an image may have, by the planned files with their texts.
@@ -150,13 +152,19 @@ func (s Seen) Read(file string) ([]byte, error) {
 	return []byte(text), nil
 }
 
-// Owns reports whether a machine was made from the secrets of this plan. People may have removed the rendezvous' files.
+// Owns reports whether a machine belongs to the cluster of this plan. A control plane shows that by its secrets, although
+// people may have removed the rendezvous' files. A worker has shown it by being a Node of these control planes: its own
+// files are those of its first boot, also after the cluster has got new secrets.
 func (w *Wanted) Owns(s Seen) bool {
+	has, err := ParseConf(s[plan.ConfFile])
+	isNamed := err == nil && has.Text("CLUSTER") == w.Conf.Text("CLUSTER")
+	if !w.Plan.Target.IsControlPlane() && isNamed {
+		return true
+	}
 	if ca, exists := s[plan.CAFile]; exists {
 		return ca == string(w.Files[plan.CAFile].Contents)
 	}
-	has, err := ParseConf(s[plan.ConfFile])
-	return err == nil && has.Text("CLUSTER") == w.Conf.Text("CLUSTER") && has.Text("NOT_BEFORE") == w.Conf.Text("NOT_BEFORE")
+	return isNamed && has.Text("NOT_BEFORE") == w.Conf.Text("NOT_BEFORE")
 }
 
 func (s Seen) registration() (file, kind string) {

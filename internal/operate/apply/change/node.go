@@ -1,0 +1,115 @@
+package change
+
+import (
+	"encoding/json"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"muster/internal/operate/apply/kubeapi"
+)
+
+// A Node is in etcd, and a machine's record on its disk, so a restore takes only one of them back. A Node therefore has
+// its own copy of the labels and taints that it was given. While the two agree, whatever else the Node has is an edit
+// by hand. Otherwise it gets those of the spec again.
+const (
+	// GivenAnnotation has the copy.
+	GivenAnnotation = "muster-applied"
+	// copyKey says in a record whether the Node was given a copy. Records of earlier releases lack it.
+	copyKey = "nodeCopy"
+	// noCopyYet is its value while the Node has only the labels and taints of the first boot.
+	noCopyYet, hasCopy = "none", "given"
+	// formerKey has the labels and taints that have left the spec, and that a restore may bring back.
+	formerKey = "nodeFormer"
+	// nodeAnswer has the Node among the answers of a machine.
+	nodeAnswer = "node"
+)
+
+// AddNode lets Compare see the labels and taints that the machine's Node has.
+func (s Seen) AddNode(node kubeapi.Node) error {
+	text, err := json.Marshal(node)
+	s[nodeAnswer] = string(text)
+	return err
+}
+
+func isMark(key string) bool {
+	return strings.HasPrefix(key, "label:") || strings.HasPrefix(key, "taint:")
+}
+
+// startupTaint matches taints that a controller removes when it is ready, such as node.cilium.io/agent-not-ready.
+var startupTaint = regexp.MustCompile(`^taint:.*(not-?ready|uninitialized|unregistered|startup)`)
+
+func isStartupTaint(key string) bool { return startupTaint.MatchString(key) }
+
+// kubeadmsMarks are those that kubeadm's manual tells people to remove from a control plane that is to run pods.
+var kubeadmsMarks = []string{"taint:node-role.kubernetes.io/control-plane:NoSchedule",
+	"label:node.kubernetes.io/exclude-from-external-load-balancers"}
+
+// Marks returns the labels and taints of a record, as the value of GivenAnnotation.
+func (r Record) Marks() string {
+	marks := maps.Clone(r)
+	maps.DeleteFunc(marks, func(key, value string) bool { return !isMark(key) || value == "" })
+	text, _ := json.Marshal(marks) // strings always encode
+	return string(text)
+}
+
+// readNode makes the Node's own labels and taints the base, if it is not the one that the record describes.
+func (m *Machine) readNode() error {
+	if m.Seen[nodeAnswer] == "" {
+		return nil
+	}
+	var node kubeapi.Node
+	if err := json.Unmarshal([]byte(m.Seen[nodeAnswer]), &node); err != nil {
+		return err
+	}
+	m.marks = Record{}
+	for key, value := range node.Metadata.Labels {
+		m.marks["label:"+key] = "=" + value
+	}
+	for _, t := range node.Spec.Taints {
+		m.marks["taint:"+t.Key+":"+t.Effect] = "=" + t.Value
+	}
+	given := node.Metadata.Annotations[GivenAnnotation]
+	if given == m.Base.Marks() || (given == "" && m.Base[copyKey] == noCopyYet && !m.isOlderThanMachine(node)) {
+		return nil
+	}
+	isRestored := given != "" || m.Base[copyKey] == hasCopy
+	var copied Record
+	_ = json.Unmarshal([]byte(given), &copied) // most Nodes have none
+	for _, key := range append(keysOf(m.Base, m.Parts, copied), strings.Fields(m.Base[formerKey])...) {
+		wasRemoved := m.marks[key] == "" && (isStartupTaint(key) || (!isRestored && slices.Contains(kubeadmsMarks, key)))
+		if isMark(key) && !wasRemoved {
+			m.Base[key] = m.marks[key]
+		}
+	}
+	if !isRestored {
+		delete(m.Base, copyKey)
+	}
+	return nil
+}
+
+// isOlderThanMachine is true after a restore, for a machine that has replaced another one since the backup.
+func (m *Machine) isOlderThanMachine(node kubeapi.Node) bool {
+	const skew = 5 * time.Second
+	created, err := time.Parse(time.RFC3339, node.Metadata.CreationTimestamp)
+	first, _, _ := strings.Cut(m.Seen["kubeadm-began"], "\n")
+	began, _ := strconv.ParseInt(first, 10, 64) // a machine that was joined by hand has no answer
+	return err == nil && created.Add(skew).Before(time.Unix(began, 0))
+}
+
+// NoteMarks writes into the base that the Node gets these differences, and a copy of its labels and taints.
+func (m *Machine) NoteMarks(differences []Difference) {
+	former := strings.Fields(m.Base[formerKey])
+	for _, d := range differences {
+		m.Base[d.Key] = d.Is
+		former = Without(former, []string{d.Key})
+		if d.Is == "" {
+			former = append(former, d.Key)
+		}
+	}
+	m.Base[formerKey] = strings.Join(former, " ")
+	m.Base[copyKey] = hasCopy
+}

@@ -1,0 +1,268 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/plan"
+)
+
+// These tests are about what machines and Nodes have, whatever their records say.
+
+func TestReadingConfirmsNoJob(t *testing.T) {
+	for name, test := range map[string]struct {
+		config Config
+		spec   string
+	}{
+		"no":      {Config{Confirm: func(context.Context) error { return errors.New("no") }}, newSysctl},
+		"refused": {Config{}, "kubernetes: {version: v1.33.3}"},
+		"nothing": {Config{}, "{}"},
+		"dry run": {Config{DryRun: true}, "{}"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t)
+			w1 := c.machines["w1"]
+			w1.state = unconfirmed
+			c.onRequest = func(string) { w1.put(stateFile, w1.state) }
+			c.to(test.config, test.spec)
+			says(t, w1.state, "!^done")
+		})
+	}
+}
+
+const marked = "worker: {labels: {zone: b}, taints: [{key: gpu, effect: NoSchedule}]}"
+
+// backUpNode returns a function that restores the Node, while the machine keeps its record.
+func (m *fakeMachine) backUpNode() (restore func()) {
+	node := m.node
+	node.Metadata.Labels = maps.Clone(node.Metadata.Labels)
+	node.Metadata.Annotations = maps.Clone(node.Metadata.Annotations)
+	node.Spec.Taints = slices.Clone(node.Spec.Taints)
+	return func() { m.node = node }
+}
+
+func (m *fakeMachine) marks() string { return fmt.Sprint(m.node.Metadata.Labels, m.node.Spec.Taints) }
+
+func TestRestoredNodeGetsItsLabelsAndTaintsAgain(t *testing.T) {
+	const first = "worker: {labels: {zone: a, old: x}}"
+	c := start(t, first)
+	w1 := c.machines["w1"]
+	for _, spec := range []string{marked, first} { // the second backup has the Node's annotation
+		restore := w1.backUpNode()
+		says(t, c.to(Config{}, spec), succeeds)
+		want := w1.marks()
+		restore()
+		says(t, c.to(Config{}, spec), "w1 +Node: .*label zone", "!warning", succeeds)
+		if w1.marks() != want {
+			t.Errorf("the Node has %s, want %s", w1.marks(), want)
+		}
+		c.agrees(spec)
+	}
+}
+
+func TestNodeOfAnEarlierMachineOrRelease(t *testing.T) {
+	for name, history := range map[string]func(*fakeMachine){
+		"replaced since the backup": func(m *fakeMachine) {
+			m.node.Metadata.CreationTimestamp = time.Unix(1000, 0).UTC().Format(time.RFC3339)
+			m.answers["kubeadm-began"] = "2000\n"
+		},
+		"no record": func(m *fakeMachine) { delete(m.files, change.RecordFile) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			const startup = "{controlPlane: {taints: null}, worker: {taints: [{key: gpu, effect: NoSchedule}, " +
+				"{key: node.cilium.io/agent-not-ready, effect: NoExecute}]}}"
+			c := start(t, marked, startup)
+			for _, m := range c.machines {
+				m.node.Metadata.Labels = nil
+				m.node.Spec.Taints = nil
+				history(m)
+			}
+			says(t, c.to(Config{}, marked, startup), "cp1, cp2 +warning: the taint node-role", "!agent-not-ready", succeeds)
+			says(t, c.machines["w1"].marks()+c.machines["cp1"].marks(), "zone:b", "gpu", "!control-plane")
+		})
+	}
+}
+
+func TestKeptLabelsStay(t *testing.T) {
+	c := start(t)
+	restore := c.machines["w1"].backUpNode()
+	says(t, c.to(Config{}, marked), succeeds)
+	restore()
+	says(t, c.to(keep("Node"), marked), "keep as it is: label zone", succeeds)
+	c.agrees(marked)
+	says(t, c.machines["w1"].marks(), "!zone")
+}
+
+// Each edit is named and stays, until -overwrite takes it back.
+func TestEditsAreNamed(t *testing.T) {
+	const (
+		token = "/etc/team/token"
+		keys  = "/home/admin/.ssh/authorized_keys"
+		spec  = `{files: [{path: ` + token + `, mode: "0600", contents: x}], units: [{name: ssh.service, enabled: true}],
+kubernetes: {kubelet: {extraArgs: {v: "3"}}},
+users: [{name: admin, groups: [adm], passwordHash: "$5$onlyfortests$HDwkfvP7F8x1.n5XryIG6UadhWdV1m6nlQNk6mVjsS6",
+  sshAuthorizedKeys: [` + alice + `]}]}`
+	)
+	answer := func(name, text string) func(*fakeMachine) { return func(m *fakeMachine) { m.answers[name] = text } }
+	file := func(text, access string) func(*fakeMachine) {
+		return func(m *fakeMachine) { m.files[token] = fakeFile{text, access} }
+	}
+	for name, test := range map[string]struct {
+		edit        func(*fakeMachine)
+		want, place string
+	}{
+		"text":        {file("y", "600:root:root"), "was edited", token},
+		"mode":        {file("x", "666:root:root"), "the mode 666 in place of 600", token},
+		"owner":       {file("x", "600:root:adm"), "the owner root:adm", token},
+		"deleted":     {func(m *fakeMachine) { delete(m.files, token) }, "was deleted", token},
+		"removed key": {answer(keysOf("admin"), ""), "alice of admin was removed", keys},
+		"added key":   {answer(keysOf("admin"), alice+"\n"+carol+"\n"), "carol of admin was added", keys},
+		"key options": {answer(keysOf("admin"), "no-pty "+alice+"\n"), "alice of admin was edited", keys},
+		"group":       {answer("groups:admin", "admin"), "out of the group adm", "/etc/group"},
+		"password":    {answer("password:admin", "12345678"), "the password of admin", "/etc/shadow"},
+		"user":        {func(m *fakeMachine) { delete(m.answers, "groups:admin") }, "admin was deleted", "/etc/passwd"},
+		"unit":        {answer("unit:ssh.service", "masked\n"), "ssh.service was masked", "ssh.service"},
+		"flag":        {func(m *fakeMachine) { m.setFlags([]string{"--v"}, "--v=9") }, "--v in", flagsFile},
+		"label":       {func(m *fakeMachine) { m.node.Metadata.Labels["zone"] = "c" }, "the label zone", "Node"},
+		"taint":       {func(m *fakeMachine) { m.node.Spec.Taints = nil }, "the taint gpu", "Node"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, spec, marked)
+			test.edit(c.machines["w1"])
+			says(t, c.to(Config{}, spec, marked), "w1 +warning: .*"+test.want+".*-overwrite "+test.place, "nothing to change", succeeds)
+			says(t, c.to(overwrite(test.place), spec, marked), "!cp1", succeeds)
+			says(t, c.to(Config{}, spec, marked), "nothing to change", "!warning")
+		})
+	}
+}
+
+func TestEditOfNodeConfIsNamed(t *testing.T) {
+	c := start(t)
+	w1 := c.machines["w1"]
+	w1.put(plan.ConfFile, w1.files[plan.ConfFile].Text+"HTTP_PROXY=http://u:only-for-tests@mine\n")
+	says(t, c.to(Config{DryRun: true}), "w1 +warning: HTTP_PROXY in /etc/muster/node.conf", "!only-for-tests")
+}
+
+func TestUnreadKeysAreNotGone(t *testing.T) {
+	c := start(t)
+	answers := c.machines["w1"].answers
+	keys, unread := answers[keysOf("admin")], strings.Replace(keysOf("admin"), "keys", "unread", 1)
+	delete(answers, keysOf("admin"))
+	answers[unread] = "Permission denied\n"
+	says(t, c.to(Config{}, onlyAlice), "w1 +not applied: the SSH keys of admin, .*Permission denied", "!gone already", succeeds)
+	delete(answers, unread)
+	answers[keysOf("admin")] = keys
+	says(t, c.to(Config{}, onlyAlice), "w1 +users: remove SSH key .*bob", succeeds)
+	says(t, answers[keysOf("admin")], "alice", "!bob")
+}
+
+// These files are read only at a start, so a fault in them would show at the next reboot of each machine.
+func TestReaderOfAFileRestarts(t *testing.T) {
+	t.Parallel()
+	const providers = `kubernetes: {kubelet: {extraArgs: {image-credential-provider-config: /etc/providers.yaml,
+  image-credential-provider-bin-dir: /opt/providers}}}`
+	dropIn := func(unit, line string) string {
+		return fmt.Sprintf(`units: [{name: %s, dropIns: [{name: team.conf, contents: "[Service]\n%s\n"}]}]`, unit, line)
+	}
+	for _, test := range []struct{ both, live, file, want string }{
+		{providers, "", "/opt/providers/team", "files kubelet-flags kubelet health confirm"},
+		{"kubernetes: {kubelet: {config: {resolvConf: /etc/pods.resolv}}}", "", "/etc/pods.resolv", " kubelet "},
+		{dropIn("kubelet.service", "EnvironmentFile=-/etc/team.env"), "", "/etc/team.env", " kubelet "},
+		{dropIn("containerd.service", "EnvironmentFile=-/etc/team.env"), "", "/etc/team.env", "files runtime health confirm"},
+		{dropIn("containerd.service", "EnvironmentFile=-/etc/team.env"), "EnvironmentFile=/etc/team.env", "/etc/team.env", "runtime kubelet"},
+		{"containerd: {config: {imports: [/etc/team/*.toml]}}", "", "/etc/team/a.toml", " runtime "},
+		{"", "ExecStartPre=/opt/prepare.sh", "/opt/prepare.sh", " kubelet "},
+		{"", "", "/usr/lib/systemd/system/kubelet.service.d/team.conf", " kubelet "},
+		{"", "Environment=PATH=/opt/tools\n# /opt/tools/a", "/opt/tools/a", "!kubelet|runtime"},
+	} {
+		with := func(text string) string { return fmt.Sprintf("files: [{path: %s, contents: '# %s'}]", test.file, text) }
+		c := newFake(t, specWith(t, test.both, with("first")))
+		c.machines["w1"].answers["service:kubelet.service"] = test.live
+		for _, spec := range []string{with("second"), ""} {
+			says(t, c.to(Config{Names: []string{"w1"}}, test.both, spec), succeeds)
+			says(t, test.file+": "+c.events, test.want)
+		}
+	}
+}
+
+func TestFileThatAUnitNeedsStays(t *testing.T) {
+	const unit = `units: [{name: disk.service, enabled: true,
+  contents: "[Service]\nExecStart=/bin/sh /opt/disk.sh\n[Install]\nRequiredBy=kubelet.service\n"}]`
+	c := start(t, unit, "files: [{path: /opt/disk.sh, contents: x}]")
+	says(t, c.to(Config{}, unit), "refused: /opt/disk.sh .*disk.service names it")
+	says(t, c.to(Config{}), succeeds)
+}
+
+func TestNamedMachineThatIsNotReadyGetsItsJob(t *testing.T) {
+	c := start(t)
+	w1 := c.machines["w1"]
+	w1.node.Status.Conditions = kubeapi.Conditions{{Type: "Ready", Status: "False"}}
+	says(t, c.to(Config{}, newSysctl), "w1 +not applied: .*run gen apply w1", succeeds)
+	c.on("w1 ", func() { w1.node.Status.Conditions[0].Status = "True" })
+	says(t, c.to(Config{Names: []string{"w1"}}, newSysctl), succeeds)
+	c.agrees(newSysctl)
+}
+
+func TestRemovalBringsBackWhatTheSystemHad(t *testing.T) {
+	const pam, motd = "/etc/pam.d/common-password", "/etc/motd"
+	c := start(t, "files: [{path: "+pam+", contents: x}, {path: /etc/new, contents: x}]")
+	w1 := c.machines["w1"]
+	w1.put(motd, "the system's")
+	says(t, c.to(overwrite(motd), "files: [{path: "+motd+", contents: x}]"), "bring back the system's "+pam, "remove /etc/new", succeeds)
+	says(t, c.to(Config{}), succeeds)
+	says(t, w1.files[pam].Text+", "+w1.files[motd].Text+", "+w1.files["/etc/new"].Access, "^the image's, the system's, $")
+	c.agrees()
+}
+
+func TestUnknownOriginalNeedsAChoice(t *testing.T) {
+	files := []string{"/etc/pam.d/common-password", "/etc/apt/sources.list.d/debian.sources", "/opt/site"}
+	c := start(t, newLogin, "kubernetes: {audit: Metadata}", "system: {modules: [dummy]}",
+		"files: [{path: "+strings.Join(files, ", contents: x}, {path: ")+", contents: x}]")
+	for _, m := range c.machines {
+		clear(m.originals)
+	}
+	shown := c.to(Config{})
+	for _, file := range files {
+		says(t, shown, "refused: "+file+" has left the spec and would be deleted")
+	}
+	says(t, c.to(overwrite(files...)), succeeds)
+}
+
+// The manual's steps for stolen secrets give only the control planes new files.
+func TestWorkerOfEarlierSecrets(t *testing.T) {
+	c := start(t)
+	w1 := c.machines["w1"]
+	w1.put(plan.CAFile, "of the stolen secrets")
+	says(t, c.to(Config{}, onlyAlice), "!not applied", succeeds)
+	says(t, w1.answers[keysOf("admin")], "!bob")
+	w1.put(plan.ConfFile, w1.files[plan.ConfFile].Text+"CLUSTER=other\n")
+	says(t, c.to(Config{}, onlyAlice), "w1 +not applied: .*another cluster")
+}
+
+func TestProgressHasEachStep(t *testing.T) {
+	t.Parallel()
+	var text strings.Builder
+	r := &run{Config: Config{Progress: &text, Pause: time.Millisecond}}
+	p := &progress{run: r, name: "w1"}
+	p.showBegun([]string{"files"})
+	p.showBegun([]string{"files", "sysctl", "control-plane"})
+	stop := p.remind(t.Context())
+	must(t, r.await(t.Context(), time.Minute, func() error {
+		r.printing.Lock()
+		defer r.printing.Unlock()
+		if !strings.Contains(text.String(), "still") {
+			return errors.New("no reminder")
+		}
+		return nil
+	}))
+	stop()
+	says(t, text.String(), "^  w1: step files\n  w1: step sysctl\n  w1: step control-plane\n  w1: still at control-plane")
+}

@@ -1,0 +1,117 @@
+package apply
+
+import (
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/google/go-cmp/cmp"
+
+	"muster/internal/operate/apply/change"
+	"muster/templates"
+)
+
+func namesOf(variables ...[]string) (names []string) {
+	for _, v := range slices.Concat(variables...) {
+		names = append(names, strings.TrimSuffix(v, "[]"))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+// jobVariablesIn returns the texts that a piece of code uses as names of a job's variables.
+func jobVariablesIn(n ast.Node) (names []ast.Expr) {
+	isVariables := func(e ast.Expr) bool {
+		selector, is := e.(*ast.SelectorExpr)
+		name, _ := e.(*ast.Ident)
+		return (is && selector.Sel.Name == "variables") || (name != nil && name.Name == "needs")
+	}
+	switch n := n.(type) {
+	case *ast.CallExpr:
+		if method, is := n.Fun.(*ast.SelectorExpr); is && method.Sel.Name == "add" {
+			if receiver, is := method.X.(*ast.Ident); is && receiver.Name == "j" {
+				return n.Args[:1]
+			}
+		}
+	case *ast.IndexExpr:
+		if isVariables(n.X) {
+			return []ast.Expr{n.Index}
+		}
+	case *ast.AssignStmt:
+		if literal, is := n.Rhs[0].(*ast.CompositeLit); is && isVariables(n.Lhs[0]) {
+			for _, pair := range literal.Elts {
+				names = append(names, pair.(*ast.KeyValueExpr).Key)
+			}
+		}
+	}
+	return names
+}
+
+// Package templates compares the same list with the scripts. A name that is no literal is checked when the job is packed.
+func TestJobVariablesAreDeclared(t *testing.T) {
+	t.Parallel()
+	used := []string{"addons", "cni_files"} // addonsIn has them
+	files, _ := filepath.Glob("*.go")       // the pattern is valid
+	for _, file := range files {
+		if strings.HasSuffix(file, "_test.go") {
+			continue
+		}
+		parsed, err := parser.ParseFile(token.NewFileSet(), file, nil, 0)
+		must(t, err)
+		for n := range ast.Preorder(parsed) {
+			for _, name := range jobVariablesIn(n) {
+				if literal, is := name.(*ast.BasicLit); is {
+					text, err := strconv.Unquote(literal.Value)
+					must(t, err)
+					used = append(used, text)
+				}
+			}
+		}
+	}
+	if diff := cmp.Diff(namesOf(templates.JobVariables, templates.JobOverrides), namesOf(used)); diff != "" {
+		t.Errorf("templates.JobVariables (-) are not those that jobs get (+):\n%s", diff)
+	}
+}
+
+func TestJobWithAnUndeclaredVariableIsNotSent(t *testing.T) {
+	c := start(t)
+	r, m := c.workerFor(newSysctl)
+	j := r.machineJob(m)
+	j.add("groups_lefft", "admin:sudo")
+	if _, err := j.archive(); err == nil || !strings.Contains(err.Error(), "groups_lefft") {
+		t.Errorf("the error is %v", err)
+	}
+}
+
+func (c *fakeCluster) workerFor(patches ...string) (*run, *machine) {
+	r := &run{Config: Config{Spec: specWith(c.t, patches...)}}
+	must(c.t, r.readSpec())
+	compared, err := change.Compare(r.wantedFor("w1", false), c.machines["w1"].look(), "amd64", change.Choices{})
+	must(c.t, err)
+	return r, &machine{Machine: compared}
+}
+
+func TestCallVariablesAreDeclared(t *testing.T) {
+	c := start(t)
+	r, m := c.workerFor(newer, `files: [{path: /opt/a, source: "https://example.com/a", sha256: `+strings.Repeat("a", 64)+"}]")
+	m.newKubelet = true
+	keys, err := keyInquiryFor(m)
+	must(t, err)
+	set := map[string]bool{}
+	for _, script := range []string{lookCall(r.wanted), r.inquiryFor(m).script, keys.script} {
+		for _, found := range regexp.MustCompile(`(?m)^(\w+)=\(`).FindAllStringSubmatch(script, -1) {
+			set[found[1]] = true
+		}
+	}
+	own := change.Without(slices.Sorted(maps.Keys(set)), namesOf(templates.Variables))
+	if diff := cmp.Diff(namesOf(templates.CallVariables), own); diff != "" {
+		t.Errorf("templates.CallVariables (-) are not those that calls get (+):\n%s", diff)
+	}
+}

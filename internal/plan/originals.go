@@ -1,0 +1,22 @@
+package plan
+
+import (
+	"slices"
+
+	"muster/internal/spec"
+)
+
+// planOriginals lets the first boot save what the image has at the paths of the spec's files and units.
+func (m *machine) planOriginals() {
+	for _, f := range m.Target.Files.Items {
+		m.config.Originals = append(m.config.Originals, f.Path.V)
+	}
+	for _, u := range m.config.Units {
+		if !slices.ContainsFunc(m.Target.Units.Items, func(own spec.Unit) bool { return own.Name.V == u.Name }) {
+			continue
+		}
+		for _, f := range u.Files() {
+			m.config.Originals = append(m.config.Originals, f.Path)
+		}
+	}
+}
