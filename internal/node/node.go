@@ -34,6 +34,10 @@ type Config struct {
 	Users    []User
 	Network  *Network
 
+	// Originals are the paths at which cloud-init saves what the image has into OriginalsFolder, before it writes files.
+	// The systems that boot with Ignition keep their own /etc anyway.
+	Originals []string
+
 	// KernelArguments are further arguments of the kernel. Only Ignition sets them; with cloud-init a script does.
 	KernelArguments []string
 
@@ -60,6 +64,9 @@ type Config struct {
 	// At is the place of the node or pool in the spec.
 	At problem.At
 }
+
+// OriginalsFolder has what the system had at the paths of the spec's files.
+const OriginalsFolder = "/var/lib/muster/originals"
 
 // Carried returns the part of the configuration that is in the boot config: all but the fetched files.
 func (c Config) Carried() Config {

@@ -24,6 +24,7 @@ func (m *machine) planRecord() {
 	if !m.keepsRecord() {
 		return
 	}
+	m.planOriginals()
 	var paths, lines []string
 	for _, f := range m.config.Files {
 		paths = append(paths, f.Path)
@@ -43,6 +44,7 @@ func (m *machine) planRecord() {
 
 // WithoutRecord returns a copy of the machine whose first boot writes no record, and whether it would have written one.
 func (m Machine) WithoutRecord() (_ Machine, had bool) {
+	m.Config.Originals = nil
 	m.Config.Files = slices.Clone(m.Config.Files)
 	for i, f := range m.Config.Files {
 		if f.Path != ConfFile {

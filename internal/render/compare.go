@@ -45,6 +45,8 @@ func carried(format string, cfg node.Config) node.Config {
 		out.InstanceID = ""
 		out.Start = ""
 		out.Done = ""
+	} else {
+		out.Originals = cfg.Originals
 	}
 	return out
 }
@@ -91,6 +93,9 @@ func differences(meant, read node.Config) []string {
 	var all []string
 	if meant.InstanceID != read.InstanceID || meant.Hostname != read.Hostname || meant.Start != read.Start || meant.Done != read.Done {
 		all = append(all, "the instance-id, the hostname, the first unit or the file that marks the end of the first boot")
+	}
+	if !slices.Equal(meant.Originals, read.Originals) {
+		all = append(all, "the paths whose originals are saved")
 	}
 	if !equal(meant.PreferFQDN, read.PreferFQDN) {
 		all = append(all, "whether the hostname has its domain")

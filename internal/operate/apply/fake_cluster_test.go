@@ -36,6 +36,7 @@ const (
 	carol    = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5mCarol carol"
 	baseSpec = `profile: debian12-containerd
 kubernetes: {version: v1.33.4}
+controlPlane: {taints: []}
 users: [{name: admin, sshAuthorizedKeys: [` + alice + `, ` + bob + `]}]
 nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}, {name: cp2, role: control-plane, address: 10.0.0.2},
   {name: w1, role: worker, address: 10.0.0.3}]`

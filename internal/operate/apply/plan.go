@@ -68,7 +68,11 @@ func (l Lines) text(prefix string) string {
 func (p *Plan) String() string {
 	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.Runs, p.Wants) + p.Changes.text("") + p.Warnings.text("warning: ") +
 		p.Leftovers() + p.Refusals.text("refused: ")
-	if len(p.Changes)+len(p.Refusals) == 0 {
+	switch {
+	case len(p.Changes)+len(p.Refusals) > 0:
+	case len(p.NotApplied) > 0:
+		text += "nothing to change but the above, which this run cannot apply\n"
+	default:
 		text += "nothing to change\n"
 	}
 	return text

@@ -111,11 +111,12 @@ func readUserData(document []byte) (user userData, err error) {
 
 // config returns the configuration without its network, and the addresses that bootcmd waits for.
 func (doc userData) config() (cfg node.Config, awaited []string, err error) {
-	b, err := readBoot(doc)
+	b, originals, err := doc.readBootAndOriginals()
 	if err != nil {
 		return node.Config{}, nil, err
 	}
 	cfg = node.Config{Hostname: string(doc.Hostname), PreferFQDN: doc.PreferFQDN, Start: b.start, Done: b.done}
+	cfg.Originals = originals
 	named := doc.Hostname != ""
 	if doc.FQDN != doc.Hostname || named != (doc.PreserveHostname != nil) || named && !isFalse(doc.PreserveHostname) ||
 		!isFalse(doc.ManageEtcHosts) {

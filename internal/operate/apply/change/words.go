@@ -53,7 +53,7 @@ func (m *Machine) summary(group []Difference) string {
 	var titles []string
 	for _, d := range group {
 		switch title := m.Title(d); {
-		case title == d.Name, d.Key == "var:BOOT_LOADER":
+		case title == d.Name, d.Key == "var:BOOT_LOADER", d.Key == "flag:node-labels":
 		case d.Effect == own && !path.IsAbs(d.Key):
 			titles = append(titles, "node.conf")
 		case d.Effect == own:
@@ -65,6 +65,8 @@ func (m *Machine) summary(group []Difference) string {
 		case d.Effect == firewalld, d.Effect == CRIOPackage,
 			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:MODULES":
 			titles = append(titles, itemTitles(d)...)
+		case d.Is == "" && m.ComesBack(d.Key):
+			titles = append(titles, "bring back the system's "+title)
 		case d.Is == "":
 			titles = append(titles, "remove "+title)
 		case d.Was == "":
@@ -134,12 +136,6 @@ func (m *Machine) warn() {
 	}
 	if err := m.LacksArguments(m.Seen); err != nil && len(m.AwaitsReboot()) == 0 {
 		warn("%v", err)
-	}
-	for _, key := range keysOf(m.Files) {
-		if m.Base[key] == m.Parts[key] && Describe(m.OnDisk[key]).Digest != Describe(m.Parts[key]).Digest &&
-			m.effectOf(key).Class == Applied {
-			warn("%s was edited on the machine, and stays so", key)
-		}
 	}
 }
 
