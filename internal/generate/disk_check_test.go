@@ -38,18 +38,24 @@ func TestInstallersOfOutPXECheckTheirDisk(t *testing.T) {
 
 func TestEveryWayToMountProtectsItsDisk(t *testing.T) {
 	const id = "/dev/disk/by-id/virtio-data"
+	ownProfile := func(string, int64) ([]byte, error) {
+		return []byte(`{extends: debian12-containerd, name: own, units: [{name: srv.mount, contents: "[Mount]\nWhat=` + id + `\n"}]}`), nil
+	}
 	for setting, want := range map[string]string{
 		`units: [{name: data.mount, contents: "[Mount]\nWhat = ID\nWhere=/data\n"}]`:                               id,
 		`units: [{name: data.mount, dropIns: [{name: a.conf, contents: "[Mount]\nOptions=noatime,logdev=ID\n"}]}]`: id,
 		`files: [{path: /etc/systemd/system/data.mount, contents: "[Mount]\nWhat=ID\nWhere=/data\n"}]`:             id,
 		`files: [{path: /etc/systemd/system/data.mount.d/a.conf, contents: "[Mount]\nWhat=ID\n"}]`:                 id,
-		`files: [{path: /etc/crypttab, contents: "data ID none\n"}]`:                                               id,
-		`units: [{name: data.mount, contents: "[Mount]\nWhat=/srv\nWhere=/data\nOptions=bind\n"}]`:                 "",
+		`files: [{path: /etc/fstab, contents: "LABEL=root / ext4\nID /data xfs defaults\n# /dev/sdc /old\n"}]`:     id,
+		`profile: ./own.yaml`: id,
+		`files: [{path: /etc/crypttab, contents: "data ID none\n"}]`:                               id,
+		`units: [{name: data.mount, contents: "[Mount]\nWhat=/srv\nWhere=/data\nOptions=bind\n"}]`: "",
 	} {
 		text := strings.Replace(fmt.Sprintf(metal, "http://192.0.2.1:8080"), "disk: /dev/vda",
 			"disk: /dev/vda, "+strings.ReplaceAll(setting, "ID", id), 1)
+		text += `  check: {accept: ["spec.nodes[cp1].files[/etc/fstab].path"]}`
 		var problems problem.List
-		r, err := From(Source{Name: "cluster.yaml", Text: []byte(text)}, ForTests(), &problems)
+		r, err := From(Source{Name: "cluster.yaml", Text: []byte(text), ReadFile: ownProfile}, ForTests(), &problems)
 		if err != nil || problems.Failed() {
 			t.Errorf("%s: %v %v", setting, err, problems.Sorted())
 			continue

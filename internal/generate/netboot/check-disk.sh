@@ -23,7 +23,7 @@ on_target() {
 
 for mount in "${mounts[@]}"; do
   if on_target "$mount"; then
-    refuse "$wanted is $mount of system.mounts" "name both by their IDs in /dev/disk/by-id"
+    refuse "the spec mounts $wanted as $mount" "name both by their IDs in /dev/disk/by-id"
   fi
 done
 for label in "${labels[@]}"; do

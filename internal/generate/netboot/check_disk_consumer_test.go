@@ -16,10 +16,10 @@ import (
 func TestCheckBeforeTheInstallerOfOutPXE(t *testing.T) {
 	for _, c := range []struct{ name, prepare, settings, want string }{
 		{"nothing in the way", "mkswap -q -L data sdb", "wanted=sda mounts=(sdb sdaa by-id-b-part1)", ""},
-		{"a mount by its ID", "", "wanted=sda mounts=(by-id-a)", "sda is by-id-a of system.mounts"},
-		{"a mount of a partition", "", "wanted=sda mounts=(by-id-a-part2)", "of system.mounts"},
-		{"a mount by the kernel's name", "", "wanted=by-id-a mounts=(sda1)", "of system.mounts"},
-		{"a partition of NVMe", "", "wanted=nvme0n1 mounts=(nvme0n1p1)", "of system.mounts"},
+		{"a mount by its ID", "", "wanted=sda mounts=(by-id-a)", "the spec mounts sda as by-id-a"},
+		{"a mount of a partition", "", "wanted=sda mounts=(by-id-a-part2)", "the spec mounts"},
+		{"a mount by the kernel's name", "", "wanted=by-id-a mounts=(sda1)", "the spec mounts"},
+		{"a partition of NVMe", "", "wanted=nvme0n1 mounts=(nvme0n1p1)", "the spec mounts"},
 		{"another namespace", "", "wanted=nvme0n1 mounts=(nvme0n12)", ""},
 		{"a label on another disk", "mkswap -q -L boot sdb", "wanted=sda", "sdb has the label boot"},
 		{"a label on the disk itself", "mkswap -q -L boot sda", "wanted=by-id-a", ""},

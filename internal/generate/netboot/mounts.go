@@ -8,6 +8,7 @@ import (
 	"muster/internal/decode"
 	"muster/internal/plan"
 	"muster/internal/spec"
+	"muster/profiles"
 )
 
 var (
@@ -19,14 +20,14 @@ var (
 )
 
 // MountedDevices returns the devices that the spec mounts on a machine: with system.mounts, with a unit, or through
-// /etc/crypttab. It includes those of options such as logdev= and device=.
+// /etc/fstab or /etc/crypttab. It includes those of options such as logdev= and device=.
 func MountedDevices(m plan.Machine) (devices []string) {
 	for _, mount := range m.Target.System.Mounts.Items {
 		devices = append(devices, mount.Device.V)
 		devices = append(devices, devicesInOptions(decode.Strings(mount.Options))...)
 	}
 	for _, u := range m.Config.Units {
-		if !mountUnit.MatchString(u.Name) || !isUsersUnit(m.Target, u.Name) {
+		if !mountUnit.MatchString(u.Name) || !isUsersUnit(m, u.Name) {
 			continue
 		}
 		devices = append(devices, devicesInUnit(u.Contents)...)
@@ -35,19 +36,26 @@ func MountedDevices(m plan.Machine) (devices []string) {
 		}
 	}
 	for _, f := range m.Config.Files {
-		if mountUnit.MatchString(f.Path) {
+		switch {
+		case mountUnit.MatchString(f.Path):
 			devices = append(devices, devicesInUnit(string(f.Contents))...)
-		} else if f.Path == "/etc/crypttab" {
+		case f.Path == "/etc/crypttab":
 			devices = append(devices, devicesInCrypttab(string(f.Contents))...)
+		case f.Path == "/etc/fstab":
+			devices = append(devices, devicesInFstab(string(f.Contents))...)
 		}
 	}
 	return devices
 }
 
-// isUsersUnit reports whether the spec writes a unit or one of its drop-ins. Plans make units of files in systemd's folder.
-func isUsersUnit(t spec.Target, name string) bool {
-	return slices.ContainsFunc(t.Units.Items, func(u spec.Unit) bool { return u.Name.V == name }) ||
-		slices.ContainsFunc(t.Files.Items, func(f spec.File) bool { return strings.Contains(f.Path.V, "/"+name) })
+// isUsersUnit reports whether the spec or the profile writes a unit or one of its drop-ins. Plans make units of files in systemd's
+// folder.
+func isUsersUnit(m plan.Machine, name string) bool {
+	isOfUnit := func(file string) bool { return strings.Contains(file, "/"+name) }
+	return slices.ContainsFunc(m.Target.Units.Items, func(u spec.Unit) bool { return u.Name.V == name }) ||
+		slices.ContainsFunc(m.Target.Files.Items, func(f spec.File) bool { return isOfUnit(f.Path.V) }) ||
+		slices.ContainsFunc(m.Profile.Units.Items, func(u profiles.Unit) bool { return u.Name.V == name }) ||
+		slices.ContainsFunc(m.Profile.Files.Items, func(f profiles.File) bool { return isOfUnit(f.Path.V) })
 }
 
 func devicesInOptions(options []string) (devices []string) {
@@ -79,4 +87,26 @@ func devicesInCrypttab(text string) (devices []string) {
 		}
 	}
 	return devices
+}
+
+// systemFolders are where an image mounts its own file systems.
+var systemFolders = []string{"/", "/usr", "/boot", "/boot/efi", "/efi"}
+
+// devicesInFstab leaves out the image's own file systems, which a whole fstab has to list too.
+func devicesInFstab(text string) (devices []string) {
+	var own []string
+	for line := range strings.Lines(text) {
+		fields := strings.Fields(line)
+		if len(fields) < 2 || !localDevice.MatchString(fields[0]) {
+			continue
+		}
+		if slices.Contains(systemFolders, fields[1]) {
+			own = append(own, fields[0])
+		}
+		devices = append(devices, fields[0])
+		if len(fields) > 3 {
+			devices = append(devices, devicesInOptions(strings.Split(fields[3], ","))...)
+		}
+	}
+	return slices.DeleteFunc(devices, func(device string) bool { return slices.Contains(own, device) })
 }

@@ -69,7 +69,7 @@ func TestReleasedRecordsHaveNoSerial(t *testing.T) {
 func TestMountsAndLabelsReachTheDecision(t *testing.T) {
 	const mount = `, system: {mounts: [{path: /data, device: LABEL=data, fsType: xfs, options: [logdev=/dev/sda1]}]}}`
 	s := newSite(t, head+strings.Replace(worker, "}", mount, 1))
-	has(t, s.machine(w1).write(), "system.mounts names every disk")
+	has(t, s.machine(w1).write(), "the spec mounts every disk")
 
 	s = newSite(t, flatcar)
 	const blank = "size 21474836480\nsector 512\ncontent blank\n"

@@ -124,7 +124,7 @@ func TestDecide(t *testing.T) {
 		{"two blank", disk("sda") + disk("sdb"), nil, "several disks could take the system: " + byID +
 			" (M, serial sda1, 20 GiB) is blank; /dev/disk/by-id/ata-M_sdb1 * => write one of them as disk of n1 in the spec"},
 		{"two blank, one for a mount", disk("sda") + disk("sdb"), mounts(byID, named("")), "writes /dev/sdb"},
-		{"the blank one is for a mount", disk("sda"), mounts(byID+"-part1", named("")), "system.mounts names every disk: *"},
+		{"the blank one is for a mount", disk("sda"), mounts(byID+"-part1", named("")), "the spec mounts every disk: *"},
 		{"only a stick", disk("sda", "removable yes"), nil, "no fixed disk * is blank, and is removable => write one *spec"},
 		{"only a volume of a SAN", disk("sda", "shared yes"), nil, "no fixed disk * is blank, and is in a storage network => *"},
 		{"a named stick", disk("sda", "removable yes"), named("/dev/sda"), "writes /dev/sda"},

@@ -104,7 +104,8 @@ func (j Job) choose(disks []Disk) (Disk, *Refusal) {
 	case len(fixed) == 1:
 		return fixed[0], nil
 	case len(unmounted) == 0:
-		return Disk{}, refuse("connect a disk for the system, or correct system.mounts", "system.mounts names every disk: %s", list(disks))
+		return Disk{}, refuse("connect a disk for the system, or correct system.mounts, the mount units, fstab or crypttab",
+			"the spec mounts every disk: %s", list(disks))
 	case !slices.ContainsFunc(unmounted, Disk.free):
 		nameOne += ", and erase it with " + j.reinstall()
 	}

@@ -119,10 +119,10 @@ func TestDiskOfAMountIsNeverWritten(t *testing.T) {
 	} {
 		t.Run(mount, func(t *testing.T) {
 			j := Job{Mounts: []string{"nas:/media", mount}, Known: sdaIdentity, Reinstall: "r"}
-			decideForAll(t, j, sda, "system.mounts names every disk: *")
+			decideForAll(t, j, sda, "the spec mounts every disk: *")
 			decideForAll(t, j, sda+disk("sdb"), "writes /dev/sdb")
 			for _, j.Disk = range []string{"/dev/sda", sdaByID} {
-				decideForAll(t, j, sda, sdaText+" is never written, because system.mounts names it as "+mount+" => *")
+				decideForAll(t, j, sda, sdaText+" is never written, because the spec mounts it as "+mount+" => *")
 			}
 		})
 	}
@@ -140,7 +140,7 @@ func TestMountThatTheInstallerCannotSee(t *testing.T) {
 		j := Job{Mounts: []string{mount}, Disk: sdaByID, Reinstall: "r"}
 		for _, sda := range []string{data("sda", "LVM2_member"), data("sda", "gpt", "holds FS_TYPE crypto_LUKS"),
 			data("sda", "linux_raid_member"), disk("sda", "content unreadable 0")} {
-			decideForAll(t, j, sda, "*because "+mount+" of system.mounts may be on it*")
+			decideForAll(t, j, sda, "*because the spec mounts "+mount+", which may be on it*")
 			decideForAll(t, j, sda+data("sdb", "LVM2_member"), "erases /dev/sda")
 		}
 		decideForAll(t, j, data("sda", "ext4"), "erases /dev/sda")

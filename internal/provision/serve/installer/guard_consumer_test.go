@@ -143,9 +143,9 @@ func TestBothScriptsOnRealDisks(t *testing.T) {
 		{"write-protected", "disk a ata1 --read-only", nil, "no fixed disk is blank*"},
 		{"data from 12 MiB on", "disk a; mkfs.ext4 -q -E offset=12582912 a 140M", nil, "*data without a signature*"},
 		{"data in the last MiB", "disk a; echo data | dd of=a bs=1M seek=159 conv=fsync status=none", nil, "*without a signature at 159*"},
-		{"a mount by its label", "disk a; mkfs.ext4 -q -L 'my data' a", erase(`LABEL=my\040data`), "system.mounts names every disk*"},
-		{"a mount by a partition's label", "disk a; partition a data", erase("LABEL=data"), "system.mounts names every disk*"},
-		{"a mount by a partition's name", "disk a; partition a data", erase("PARTLABEL=store"), "system.mounts names every disk*"},
+		{"a mount by its label", "disk a; mkfs.ext4 -q -L 'my data' a", erase(`LABEL=my\040data`), "the spec mounts every disk*"},
+		{"a mount by a partition's label", "disk a; partition a data", erase("LABEL=data"), "the spec mounts every disk*"},
+		{"a mount by a partition's name", "disk a; partition a data", erase("PARTLABEL=store"), "the spec mounts every disk*"},
 		{"a seed on another disk", "disk a; partition a cidata; disk b", nil, "*serial a, * (cidata), *"},
 		{"erased", "disk a; partition a data", erase("LABEL=other"), "erases a"},
 	} {

@@ -106,7 +106,7 @@ func (d Disk) mayHide() bool {
 func (j Job) checkMounts(d Disk, all []Disk) *Refusal {
 	if mount := j.mountOf(d, all); mount != "" {
 		return refuse("give the system and the mount a disk each, both by their names below /dev/disk/by-id",
-			"%s is never written, because system.mounts names it as %s", d, printable(mount, 200))
+			"%s is never written, because the spec mounts it as %s", d, printable(mount, 200))
 	}
 	if !d.mayHide() || lastingName.MatchString(j.Disk) && len(filter(all, Disk.mayHide)) > 1 {
 		return nil
@@ -115,7 +115,7 @@ func (j Job) checkMounts(d Disk, all []Disk) *Refusal {
 		device := canonical(mount)
 		if (tagged.MatchString(device) || stacked.MatchString(device)) && !isFound(device, all) {
 			return refuse("name the system's disk by its ID, and connect the disk of that mount or take the mount out of the spec",
-				"%s is not written, because %s of system.mounts may be on it: it %s", d, printable(mount, 200), d.state())
+				"%s is not written, because the spec mounts %s, which may be on it: it %s", d, printable(mount, 200), d.state())
 		}
 	}
 	return nil
