@@ -45,10 +45,13 @@ func (g *generator) named(name string) namedFile {
 	return read.(func() namedFile)()
 }
 
+// secretBySpec is the reason for a password file, and for the source of a file that is not world-readable.
+const secretBySpec = "it is secret"
+
 // secrecy says why a file is secret as a whole, or returns "".
 func (g *generator) secrecy(name string) string {
 	if g.secretFiles[path.Clean(name)] {
-		return "it is secret"
+		return secretBySpec
 	}
 	return g.keptOut(spec.Beside(g.path, name))
 }
@@ -115,10 +118,11 @@ func (g *generator) accountForFiles() {
 		if len(places) > 0 {
 			at = places[0]
 		}
-		if g.options.Redacted {
-			g.problems.Noticef(at, "%s is not read, because %s: golden files have %s in its place", name, why, redact.Mark)
-		} else {
+		switch {
+		case !g.options.Redacted:
 			g.problems.Noticef(at, "%s is not at hand, and %s: gen goes on without what is in it, but needs it for boot configs", name, why)
+		case why != secretBySpec: // nobody expects to see a password
+			g.problems.Noticef(at, "%s is not read, because %s: golden files have %s in its place", name, why, redact.Mark)
 		}
 	}
 }
