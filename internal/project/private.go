@@ -19,8 +19,9 @@ type privacy struct {
 	why map[string]string
 	// hidden is true if golden files have placeholders for the texts of these files.
 	hidden bool
-	// committed is true if the folder is in a git repository that does not ignore it.
-	committed bool
+	// refused is true if a text without a placeholder is an error: git would commit the folder, and the spec has a public file for
+	// that text. A spec that is private as a whole can have no golden files without its names.
+	refused bool
 	// unanswered and unshared are as in keeper.
 	unanswered error
 	unshared   []string
@@ -46,11 +47,11 @@ func (p *Project) privacy(ctx context.Context, folder string) privacy {
 	}
 	if len(pr.why) > 0 {
 		ignored := ofFolder.why(list) != ""
-		pr.committed = ofFolder.top != "" && !ignored
 		// A spec that is private as a whole can be reviewed in a folder that stays out of git too.
 		staysOut := ignored || (ofFolder.top == "" && newKeeper(ctx, UsualSpec).top != "")
 		hasPublicFile := slices.ContainsFunc(p.SpecFiles(), func(file string) bool { return !pr.isPrivate(file) })
 		pr.hidden = hasPublicFile || !staysOut
+		pr.refused = hasPublicFile && ofFolder.top != "" && !ignored
 	}
 	pr.unanswered = judge.unanswered
 	pr.unshared = judge.unshared
@@ -62,7 +63,7 @@ func (pr privacy) isPrivate(file string) bool {
 	return pr.why[file] != "" && pr.why[file] != generate.InSubmodule
 }
 
-// report says what the golden files have of each such file. What cannot be hidden is an error if it would be committed.
+// report says what the golden files have of each such file.
 func (pr privacy) report(l *generate.Layers, r *generate.Result, problems *problem.List) {
 	for _, file := range l.Paths {
 		why := pr.why[file]
@@ -86,11 +87,12 @@ func (pr privacy) report(l *generate.Layers, r *generate.Result, problems *probl
 		}
 		switch {
 		case fields == nil:
-		case pr.committed:
+		case pr.refused:
 			problems.Errorf(first, "move these to a file of the spec that you commit, or add -public-spec if the spec has no secret",
 				"no placeholder can stand for %s, so golden files would show a part of this file, although %s", problem.Names(fields), why)
 		default:
-			problems.Noticef(first, "no placeholder can stand for %s, so golden files show that part of this file", problem.Names(fields))
+			problems.Noticef(first, "no placeholder can stand for %s, so golden files show that part of this file; if the spec has "+
+				"no secret, -public-spec shows the rest too", problem.Names(fields))
 		}
 	}
 }
