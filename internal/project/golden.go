@@ -62,9 +62,16 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 	for _, file := range append(keeper.unshared, privacy.unshared...) {
 		problems.Noticef(problem.At{}, "git ignores %s on this computer only: list it in .gitignore too, or other clones miss it", file)
 	}
-	for _, danger := range g.Files.Dangers(changes) {
+	before := baseline{folder, changes}
+	if p.Against != "" {
+		before, err = committedBaseline(ctx, g.Files, folder, p.Against, problems)
+		if err != nil {
+			return g, err
+		}
+	}
+	for _, danger := range g.Files.Dangers(before.changes) {
 		g.Dangerous = true
-		problems.Warnf(problem.At{}, "", "%s describes a cluster that may run: %s", folder, danger)
+		problems.Warnf(problem.At{}, "", "%s describes a cluster that may run: %s", before.name, danger)
 	}
 	g.Unignored = unignored(ctx, false, p.secretFiles(g.Result)...)
 	return g, p.verdict(problems, nil)

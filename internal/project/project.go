@@ -46,6 +46,8 @@ type Project struct {
 	Strict bool
 	// PublicSpec lets golden files show the files of the spec that are piped or kept out of git.
 	PublicSpec bool
+	// Against is the git commit whose golden files describe the cluster that runs. If it is empty, those in the folder do.
+	Against string
 	// Release is that of the running gen.
 	Release version.Release
 	Now     func() time.Time

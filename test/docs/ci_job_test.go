@@ -41,9 +41,25 @@ $fingerprint
 END
 `
 
+// releasedSteps are what users have copied from the manual of 5a62eba5, in place of the step with -against.
+const releasedSteps = `      - run: gen golden -strict -check
+      - run: |
+          meant=$(git log -1 --format=%H --grep '^Cluster-change: meant' origin/delivered..HEAD)
+          git --work-tree="$RUNNER_TEMP" restore --overlay --source "${meant:-origin/delivered}" golden
+          grep -q '^# gen golden .*(' golden/machines.txt || { echo 'the spec has no secretsFingerprint'; exit 1; }
+          gen golden -strict -out "$RUNNER_TEMP/golden"
+`
+
 // TestCIJob runs the commands and the workflow of docs/git-and-ci.md with the real git, age and sops. GitHub's runner is played: each job
 // gets a fresh clone, and only the system's PATH. The user's server is a folder.
 func TestCIJob(t *testing.T) {
+	const step = "      - run: gen golden -strict -check -against origin/delivered\n"
+	t.Run("manual", func(t *testing.T) { runCIJob(t, step, step) })
+	t.Run("released", func(t *testing.T) { runCIJob(t, step, releasedSteps) })
+}
+
+// runCIJob runs the workflow with other steps in the place of one.
+func runCIJob(t *testing.T, step, inItsPlace string) {
 	const page, title = "git-and-ci.md", "A CI job with SOPS"
 	home := t.TempDir()
 	bash := func(folder, script string, env ...string) (string, int) {
@@ -71,6 +87,10 @@ func TestCIJob(t *testing.T) {
 	_, workflow, _ := strings.Cut(read(t, "docs/"+page), "## "+title+"\n")
 	_, workflow, _ = strings.Cut(workflow, "```yaml\n")
 	workflow, _, _ = strings.Cut(workflow, "```")
+	if !strings.Contains(workflow, step) {
+		t.Fatalf("the workflow lacks\n%s", step)
+	}
+	workflow = strings.Replace(workflow, step, inItsPlace, 1)
 	user("actionlint - <<'END'\n" + workflow + "END")
 	var parsed struct {
 		Jobs map[string]struct {
@@ -166,12 +186,10 @@ func TestCIJob(t *testing.T) {
 	user("test -d ~/delivered/nodes/cp9 && sed -i s/cp9/cp8/ cluster.yaml && gen golden && git commit -qam 'Rename it again'")
 	job("push", key, 1, "a second cluster")
 
-	// The commands for a review work in a fresh clone, and warn of a change that a running cluster cannot take.
+	// The command for a review works in a fresh clone, and warns of a change that a running cluster cannot take.
 	review := commandsOf(t, page, "Review a change")[1]
 	user(`git clone -q . ~/colleague && echo '  kubernetes: {networking: {dnsDomain: other.local}}' >>~/colleague/cluster.yaml`)
-	for range 2 {
-		if said := user("cd ~/colleague\n" + review); !strings.Contains(said, "dnsDomain was") {
-			t.Errorf("no warning:\n%s", said)
-		}
+	if said := user("cd ~/colleague && gen golden 2>/dev/null\n" + review); !strings.Contains(said, "dnsDomain was") {
+		t.Errorf("no warning:\n%s", said)
 	}
 }

@@ -47,11 +47,37 @@ type Change struct {
 
 // Compare returns what Write would change in a folder. Line ends, encodings and modes do not count, because git and editors
 // change them. It refuses what Write refuses.
-func (f Files) Compare(folder string) (changes []Change, err error) {
+func (f Files) Compare(folder string) ([]Change, error) {
 	old, err := f.read(folder)
 	if err != nil {
 		return nil, err
 	}
+	return f.changesFrom(old), nil
+}
+
+// IsName reports whether a golden file can have a name.
+func IsName(name string) bool { return ourNames.MatchString(name) }
+
+// CompareStored is Compare for golden files that are in no folder, by their names. Messages call them where.
+func (f Files) CompareStored(where string, stored map[string][]byte) ([]Change, error) {
+	old := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(stored)) {
+		text, writers := decoded(stored[name])
+		if len(writers) == 0 {
+			continue
+		}
+		if !slices.ContainsFunc(writers, f.mayBe) {
+			return nil, fmt.Errorf("%s has the golden files of the cluster %s, and this is %s", where, writers[0], f.Cluster)
+		}
+		old[name] = text
+	}
+	if len(old) == 0 {
+		return nil, fmt.Errorf("%s has no golden files", where)
+	}
+	return f.changesFrom(old), nil
+}
+
+func (f Files) changesFrom(old map[string]string) (changes []Change) {
 	all := maps.Clone(f.Texts)
 	maps.Copy(all, old)
 	for _, name := range slices.Sorted(maps.Keys(all)) {
@@ -59,7 +85,7 @@ func (f Files) Compare(folder string) (changes []Change, err error) {
 			changes = append(changes, Change{name, old[name], f.Texts[name]})
 		}
 	}
-	return changes, nil
+	return changes
 }
 
 // Write brings a folder up to date. It touches only golden files, and refuses a folder that has other files and none of
@@ -127,7 +153,7 @@ func (f Files) read(folder string) (map[string]string, error) {
 		if stranger == "" && !strings.HasPrefix(name, ".") {
 			stranger = name
 		}
-		if !ourNames.MatchString(name) {
+		if !IsName(name) {
 			continue
 		}
 		if !e.Type().IsRegular() {
@@ -137,18 +163,14 @@ func (f Files) read(folder string) (map[string]string, error) {
 		if err != nil {
 			return nil, fmt.Errorf("the golden file %s cannot be read: %w", file, err)
 		}
-		text := strings.ReplaceAll(strings.TrimPrefix(string(decode.UTF8(data)), "\ufeff"), "\r\n", "\n")
-		var writers []Cluster
-		for _, found := range headers.FindAllStringSubmatch(text, -1) {
-			writers = append(writers, Cluster{found[1], found[2]})
-		}
+		text, writers := decoded(data)
 		if len(writers) > 0 && !slices.ContainsFunc(writers, f.mayBe) {
 			return nil, fmt.Errorf("%s has the golden files of the cluster %s, and this is %s: give each cluster its own -out; "+
 				"if that cluster is no more, remove the folder", folder, writers[0], f.Cluster)
 		}
 		ours = ours || len(writers) > 0
 		if len(writers) > 0 || f.Texts[name] != "" {
-			texts[name] = strings.TrimRight(text, "\n") + "\n"
+			texts[name] = text
 		}
 	}
 	if !ours && stranger != "" {
@@ -156,6 +178,15 @@ func (f Files) read(folder string) (map[string]string, error) {
 			folder, stranger)
 	}
 	return texts, nil
+}
+
+// decoded returns a golden file as gen wrote it, and the clusters in its headers.
+func decoded(data []byte) (text string, writers []Cluster) {
+	text = strings.ReplaceAll(strings.TrimPrefix(string(decode.UTF8(data)), "\ufeff"), "\r\n", "\n")
+	for _, found := range headers.FindAllStringSubmatch(text, -1) {
+		writers = append(writers, Cluster{found[1], found[2]})
+	}
+	return strings.TrimRight(text, "\n") + "\n", writers
 }
 
 func (c Cluster) mayBe(other Cluster) bool {
