@@ -24,6 +24,8 @@ type Layers struct {
 	piped map[string][]byte
 	// files are those that were read, as they were saved.
 	files []decode.File
+	// listed describes these files.
+	listed []MergedFile
 	// merged is nil if the last file is the whole spec.
 	merged *decode.Overlaid
 	// names are the names that the files give to the cluster, by file.
@@ -190,6 +192,8 @@ func (l *Layers) merge(lastText []byte, problems *problem.List) error {
 		if err != nil {
 			return fmt.Errorf("no path leads from %s to %s: %w", l.last(), f.Name, err)
 		}
+		digest := fmt.Sprintf("%x", sha256.Sum256(f.Text))
+		l.listed = append(l.listed, MergedFile{f.Name, filepath.Join(way, filepath.Base(f.Name)), digest})
 		parts = append(parts, decode.File{Name: f.Name, Text: decode.UTF8(f.Text), Part: true, Edits: movedPaths(c, way)})
 	}
 	l.merged = decode.Layers[spec.Cluster](parts, problems)
@@ -231,11 +235,22 @@ func movedPaths(c *spec.Cluster, way string) map[decode.At]string {
 	return moved
 }
 
-// digest is the digest of the files' digests, which Terraform can compute too.
+// MergedFile is one of the files that were merged.
+type MergedFile struct {
+	// Name is as in Paths, and Relative leads to the file from the folder of the last one.
+	Name, Relative string
+	// SHA256 is the digest of the file as it was saved.
+	SHA256 string
+}
+
+// MergedFiles returns the files of the spec that was read last, or nil if the last file is the whole spec.
+func (l *Layers) MergedFiles() []MergedFile { return l.listed }
+
+// digest is the digest of the files' digests, which other tools can compute too.
 func (l *Layers) digest() string {
 	all := sha256.New()
-	for _, f := range l.files {
-		fmt.Fprintf(all, "%x", sha256.Sum256(f.Text))
+	for _, f := range l.listed {
+		all.Write([]byte(f.SHA256))
 	}
 	return fmt.Sprintf("%x", all.Sum(nil))
 }

@@ -41,6 +41,15 @@ type Origin struct {
 	SpecSHA256 string `json:"specSHA256"`
 	// SpecFileSHA256 is the digest of the spec's bytes alone, which other tools can compute.
 	SpecFileSHA256 string `json:"specFileSHA256,omitempty"`
+	// SpecFiles are the files of a spec that is merged from several, in their order.
+	SpecFiles []SpecFile `json:"specFiles,omitempty"`
+}
+
+// SpecFile lets other tools see whether a file of the spec has changed. Both fields are nil for a file that they cannot find.
+type SpecFile struct {
+	// Path is slash-separated, and relative to the folder of the last file.
+	Path   *string `json:"path"`
+	SHA256 *string `json:"sha256"`
 }
 
 // Entry is one file of a Manifest.

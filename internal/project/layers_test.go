@@ -108,7 +108,7 @@ func TestLayersWarnOfEmptyList(t *testing.T) {
 	}
 }
 
-// TestLayersOfManual: the manual's example renders, with the digest that its Terraform expression computes.
+// TestLayersOfManual: the manual's example renders, with the digest that an expression of Terraform can compute.
 func TestLayersOfManual(t *testing.T) {
 	page, err := os.ReadFile("../../docs/git-and-ci.md")
 	files := regexp.MustCompile("# (?:base|staging).yaml\n[^`]+").FindAll(page, -1)

@@ -166,5 +166,5 @@ func (p *Project) finish() (bool, error) {
 
 // origin is what the boot configs are made from.
 func (p *Project) origin(r *generate.Result) *outdir.Origin {
-	return &outdir.Origin{Gen: p.Release, SpecSHA256: r.SpecSHA256, SpecFileSHA256: r.SpecFileSHA256}
+	return &outdir.Origin{Gen: p.Release, SpecSHA256: r.SpecSHA256, SpecFileSHA256: r.SpecFileSHA256, SpecFiles: p.listedFiles()}
 }

@@ -52,6 +52,13 @@ locals {
   pools    = { for name, m in local.manifest.machines : name => m if m.kind == "pool" }
 }
 
+# The manifest lists the files of a repeated -spec, from the folder of the last one.
+locals {
+  spec_folder   = path.module
+  spec_files    = try(local.manifest.origin.specFiles, [{ path = "cluster.yaml", sha256 = local.manifest.origin.specFileSHA256 }])
+  changed_files = [for f in local.spec_files : f.path if f.sha256 != try(filesha256("${local.spec_folder}/${f.path}"), null)]
+}
+
 data "aws_ami" "ubuntu" {
   for_each    = toset([for m in local.manifest.machines : m.architecture])
   owners      = ["099720109477"] # Canonical
@@ -203,8 +210,8 @@ output "via" {
   value       = join(",", [for name, m in local.nodes : aws_instance.node[name].public_ip if m.role == "control-plane"])
 
   precondition {
-    condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
-    error_message = "cluster.yaml has changed since gen wrote out/: run gen render."
+    condition     = length(local.changed_files) == 0
+    error_message = "Changed or missing since gen wrote ${local.out}: ${join(", ", local.changed_files)}; run gen render -out ${local.out} again."
   }
   precondition {
     condition     = alltrue([for m in local.manifest.machines : contains(var.image_profiles, m.profile)])

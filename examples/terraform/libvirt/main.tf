@@ -33,6 +33,13 @@ locals {
   cluster  = local.manifest.cluster
 }
 
+# The manifest lists the files of a repeated -spec, from the folder of the last one.
+locals {
+  spec_folder   = path.module
+  spec_files    = try(local.manifest.origin.specFiles, [{ path = "cluster.yaml", sha256 = local.manifest.origin.specFileSHA256 }])
+  changed_files = [for f in local.spec_files : f.path if f.sha256 != try(filesha256("${local.spec_folder}/${f.path}"), null)]
+}
+
 # It has no DHCP, so nothing takes the spec's addresses.
 resource "libvirt_network" "cluster" {
   name      = local.cluster.name
@@ -138,8 +145,8 @@ output "addresses" {
   value       = { for name, m in local.manifest.machines : name => m.address }
 
   precondition {
-    condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
-    error_message = "cluster.yaml has changed since gen wrote out/: run gen render."
+    condition     = length(local.changed_files) == 0
+    error_message = "Changed or missing since gen wrote ${local.out}: ${join(", ", local.changed_files)}; run gen render -out ${local.out} again."
   }
   precondition {
     condition     = alltrue([for m in local.manifest.machines : contains(var.image_profiles, m.profile)])

@@ -66,6 +66,13 @@ locals {
   machines = merge(concat([for name, m in local.pools : { for i in range(var.pool_sizes[name]) : "${name}-${i + 1}" => m }], [local.nodes])...)
 }
 
+# The manifest lists the files of a repeated -spec, from the folder of the last one.
+locals {
+  spec_folder   = path.module
+  spec_files    = try(local.manifest.origin.specFiles, [{ path = "cluster.yaml", sha256 = local.manifest.origin.specFileSHA256 }])
+  changed_files = [for f in local.spec_files : f.path if f.sha256 != try(filesha256("${local.spec_folder}/${f.path}"), null)]
+}
+
 resource "proxmox_download_file" "image" {
   node_name    = var.host
   datastore_id = var.file_storage
@@ -204,8 +211,8 @@ output "addresses" {
   value       = { for name, m in local.nodes : name => m.address }
 
   precondition {
-    condition     = local.manifest.origin.specFileSHA256 == filesha256("${path.module}/cluster.yaml")
-    error_message = "cluster.yaml has changed since gen wrote out/: run gen render."
+    condition     = length(local.changed_files) == 0
+    error_message = "Changed or missing since gen wrote ${local.out}: ${join(", ", local.changed_files)}; run gen render -out ${local.out} again."
   }
   precondition {
     condition     = alltrue([for m in local.manifest.machines : contains(var.image_profiles, m.profile)])

@@ -123,6 +123,7 @@ func TestExamples(t *testing.T) {
 			c.wantNoSecret("the plan without ignore_changes", text, secrets)
 			c.write("main.tf", guarded)
 
+			checkSeveralFiles(c)
 			e.checkImageGuard(c)
 			e.checkPoolGuard(c)
 		})
@@ -162,6 +163,16 @@ func (e example) checkPlatform(c *checkout, p *platform) {
 	if !slices.Equal(p.open, open) {
 		c.t.Errorf("the firewall lets in %q, want %q", p.open, open)
 	}
+}
+
+// checkSeveralFiles renders from a base, a pipe and cluster.yaml. main.tf stays as it is.
+func checkSeveralFiles(c *checkout) {
+	c.write("../base.yaml", "spec: {}\n")
+	c.run("/bin/sh", "-c", `echo 'spec: {}' | "$0" -spec ../base.yaml -spec - -spec cluster.yaml -out out/`, built(c.t, *gen))
+	c.tofu("plan", "-refresh=false")
+	c.write("../base.yaml", "spec: {} # changed\n")
+	c.refusesToPlan("../base.yaml; run gen render")
+	c.render()
 }
 
 // checkImageGuard gives one machine a boot config that is not for the example's image.

@@ -133,7 +133,7 @@ func itemsOf(resource, argument string) []string {
 // A copy of an example keeps the files with credentials out of git, and nothing that belongs there.
 func TestGitIgnoresTheState(t *testing.T) {
 	const secret = "terraform.tfstate\nterraform.tfstate.backup\nterraform.tfstate.1700000000.backup\nnext.tfplan\ncluster.secrets\n" +
-		"out/manifest.json\n"
+		"out/manifest.json\nout-staging/manifest.json\n"
 	for _, name := range exampleNames(t) {
 		folder := t.TempDir()
 		must(t, os.CopyFS(folder, os.DirFS(filepath.Join(examples, name))))
