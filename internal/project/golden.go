@@ -69,10 +69,27 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 			return g, err
 		}
 	}
-	for _, danger := range g.Files.Dangers(before.changes) {
+	dangers := g.Files.Dangers(before.changes)
+	if len(dangers) > 0 && options.Private != nil && p.isHarmlessUnredacted(options, g.Files, before.changes) {
+		dangers = nil
+	}
+	for _, danger := range dangers {
 		g.Dangerous = true
 		problems.Warnf(problem.At{}, "", "%s describes a cluster that may run: %s", before.name, danger)
 	}
 	g.Unignored = unignored(ctx, false, p.secretFiles(g.Result)...)
 	return g, p.verdict(problems, nil)
+}
+
+// isHarmlessUnredacted is for old golden files that show a file of the spec which is private now. Its placeholders would look like
+// a change of the cluster.
+func (p *Project) isHarmlessUnredacted(options generate.Options, redacted golden.Files, changes []golden.Change) bool {
+	options.Private = nil
+	var problems problem.List
+	result, err := p.Layers().Render(options, &problems)
+	if err != nil || problems.Failed() {
+		return false
+	}
+	shown, err := golden.Of(result)
+	return err == nil && len(shown.Dangers(shown.InPlaceOf(redacted, changes))) == 0
 }

@@ -77,6 +77,15 @@ func (f Files) CompareStored(where string, stored map[string][]byte) ([]Change, 
 	return f.changesFrom(old), nil
 }
 
+// InPlaceOf returns the changes that lead to f from where changes lead to other.
+func (f Files) InPlaceOf(other Files, changes []Change) []Change {
+	old := maps.Clone(other.Texts)
+	for _, c := range changes {
+		old[c.Name] = c.Old
+	}
+	return f.changesFrom(old)
+}
+
 func (f Files) changesFrom(old map[string]string) (changes []Change) {
 	all := maps.Clone(f.Texts)
 	maps.Copy(all, old)
