@@ -85,7 +85,7 @@ func (o *options) writeImageScripts(folder string, result *generate.Result, name
 	found := mirror.Of(machines[0].Version, machines, result.Machines)
 	for _, chart := range found.Charts {
 		say("to bake the images of the chart %s too, run the script with their names in MUSTER_PULL. When gen has written %s, this "+
-			"shows them:\n  %s", chart.Name, usualOut, template(chart, result.Machines))
+			"shows them:\n  %s", chart.Name, o.renderedOut(), o.template(chart, result.Machines))
 	}
 	if len(found.Manifests) > 0 {
 		say("to bake the images of manifests with a URL too, run the script with their names in MUSTER_PULL")

@@ -35,18 +35,32 @@ func (o *options) findSpec(c *cobra.Command) error {
 	}
 	out := c.Flags().Lookup("out")
 	o.outUnnamed = out != nil && out.DefValue == usualOut && !out.Changed
+	o.outOnlyRead = slices.Contains([]string{"diff", "explain", "up"}, c.Name())
 	return nil
 }
 
 // findOut replaces the default of -out with the cluster's own folder.
 func (o *options) findOut(p *project.Project) {
-	chosen, twin := p.ChooseOut()
-	o.out = chosen
-	p.Out = chosen
-	if twin != "" {
+	p.Out, p.Twin = p.ChooseOut()
+	switch {
+	case p.Twin == "":
+	case p.LastOut() == p.Out:
 		fmt.Fprintf(o.stderr, "gen: both %s and %s have boot configs of this cluster, and this run uses %[1]s: remove the folder that "+
-			"is out of date\n", chosen, twin)
+			"is out of date\n", p.Out, p.Twin)
+	case o.outOnlyRead:
+		p.Out = p.Twin
+		p.Twin = ""
+	default:
+		fmt.Fprintf(o.stderr, "gen: this run uses %s, and leaves this cluster's boot configs in %s as they are: add -out %[2]s to "+
+			"update those\n", p.Out, p.Twin)
 	}
+	o.out = p.Out
+}
+
+// renderedOut is the folder that gen render writes without -out, for the hints of commands that have no such folder.
+func (o *options) renderedOut() string {
+	folder, _ := o.project().ChooseOut()
+	return folder
 }
 
 func (o *options) findSpecFiles(c *cobra.Command) error {

@@ -26,12 +26,16 @@ func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, pr
 		problems.Warnf(problem.At{}, "run gen restore again, unless the cluster is back", "%s held the boot configs of a restore that is "+
 			"not finished: blank control planes with the new ones make an empty cluster", p.Out)
 	}
+	folder := p.LastOut()
+	if folder != p.Out {
+		manifest, _ = outdir.Read(folder) // ChooseOut has read it
+	}
 	if made := manifest.Origin; made != nil && p.Release.OlderThan(made.Gen) {
 		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: "+
-			"it undoes what later releases changed in boot configs", p.Out, made.Gen.Version, p.Release.Version)
+			"it undoes what later releases changed in boot configs", folder, made.Gen.Version, p.Release.Version)
 	}
-	for _, warning := range diff.Warnings(p.Out, manifest, result.Machines) {
-		problems.Warnf(problem.At{}, "", "%s holds the boot configs of a cluster that may run: %s", p.Out, warning)
+	for _, warning := range diff.Warnings(folder, manifest, result.Machines) {
+		problems.Warnf(problem.At{}, "", "%s holds the boot configs of a cluster that may run: %s", folder, warning)
 	}
 }
 
@@ -92,9 +96,17 @@ func (p *Project) holdsSpec() error {
 	return fmt.Errorf("-out %s holds the spec itself: choose a folder of its own", p.Out)
 }
 
-// Mark returns the mark of the unfinished restore whose boot configs are in the output folder, or the zero value.
-func (p *Project) Mark() (mark backup.Mark) {
-	files, _ := filepath.Glob(filepath.Join(globEscaper.Replace(p.Out), layout.Machine(false, "*"), layout.Embedded(backup.MarkPath)))
+// Mark returns the mark of the unfinished restore whose boot configs are in the output folder or its twin, or the zero value.
+func (p *Project) Mark() backup.Mark {
+	mark := markIn(p.Out)
+	if mark.SHA256 == "" && p.Twin != "" {
+		return markIn(p.Twin)
+	}
+	return mark
+}
+
+func markIn(folder string) (mark backup.Mark) {
+	files, _ := filepath.Glob(filepath.Join(globEscaper.Replace(folder), layout.Machine(false, "*"), layout.Embedded(backup.MarkPath)))
 	if len(files) > 0 {
 		_ = durable.ReadJSON(files[0], &mark) // a file that cannot be read is no mark, and is replaced
 	}

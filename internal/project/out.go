@@ -15,21 +15,39 @@ import (
 // UsualOut is the output folder of the first cluster.
 const UsualOut = "out"
 
-// ChooseOut returns the output folder if people name none. That is UsualOut, unless another cluster has it or this one has
-// a folder of its own. twin is a second folder with boot configs of this cluster.
+// ChooseOut returns the output folder if people name none. That is UsualOut unless another cluster has it, because scripts
+// deliver UsualOut. twin is a second folder with boot configs of this cluster.
 func (p *Project) ChooseOut() (folder, twin string) {
 	own := p.ownOut()
 	if own == UsualOut || p.checkNames() != nil {
 		return UsualOut, ""
 	}
-	usual, inOwn := p.holderOf(UsualOut), p.holderOf(own)
+	usual := p.holderOf(UsualOut)
+	inOwn := p.holderOf(own)
 	switch {
-	case usual == thisCluster && inOwn == thisCluster:
-		return UsualOut, own
-	case usual == anotherCluster, usual == nobody && inOwn != nobody, inOwn == thisCluster:
+	case usual == anotherCluster:
+		return own, ""
+	case usual == nobody && inOwn == sameName && p.lacksSecrets(): // whose guards refuse new secrets
+		return own, ""
+	case inOwn != thisCluster:
+		return UsualOut, ""
+	case usual != nobody && usual != thisCluster:
+		return own, ""
+	case markIn(own).SHA256 != "" && markIn(UsualOut).SHA256 == "": // other boot configs would make an empty cluster
 		return own, ""
 	}
-	return UsualOut, ""
+	return UsualOut, own
+}
+
+// LastOut returns the folder that has the cluster's last boot configs: Out, or Twin while Out has none.
+func (p *Project) LastOut() string {
+	if p.Twin == "" {
+		return p.Out
+	}
+	if _, err := outdir.Read(p.Out); errors.Is(err, fs.ErrNotExist) {
+		return p.Twin
+	}
+	return p.Out
 }
 
 // ownOut is named after the last file, as the secrets are, so a cluster that is renamed meets its old boot configs.
@@ -58,7 +76,9 @@ const (
 	thisCluster
 	// anotherCluster has other secrets and another name.
 	anotherCluster
-	// unclear is left to the guards of the folder: its manifest is damaged, or only the name is the same.
+	// sameName has other secrets, or the secrets are not at hand.
+	sameName
+	// unclear is left to the guards of the folder, for example because its manifest is damaged.
 	unclear
 )
 
@@ -77,8 +97,11 @@ func (p *Project) holderOf(folder string) holder {
 			return thisCluster
 		}
 	}
-	if own := p.Layers().Name(); own == "" || own == name {
+	switch p.Layers().Name() {
+	case "":
 		return unclear
+	case name:
+		return sameName
 	}
 	return anotherCluster
 }

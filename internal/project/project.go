@@ -42,6 +42,8 @@ type Project struct {
 	Secrets, SecretsOfVariable string
 	// Out is the output folder.
 	Out string
+	// Twin is a second folder with boot configs of this cluster, or "". It is only read.
+	Twin string
 	// Strict makes warnings count as errors.
 	Strict bool
 	// PublicSpec lets golden files show the files of the spec that are piped or kept out of git.
