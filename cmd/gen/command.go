@@ -45,6 +45,7 @@ type options struct {
 	strict                     bool
 	specNamed                  bool // by the flag
 	outUnnamed                 bool // the command has an output folder, and no flag names it
+	outOnlyRead                bool // the command does not write that folder
 	resultAsJSON               bool // standard output is for the result alone
 	via                        []string
 	target                     *target

@@ -142,8 +142,8 @@ func (o *options) tellUnknown(what string, found mirror.List, r *generate.Result
 			say("the images in %s are Kubernetes' own: copy them from %s, which has CoreDNS' as coredns/coredns", own.V, usual)
 		}
 		for _, chart := range found.Charts {
-			say("the images of the chart %s are not in this list. When gen has written %s, this shows them:\n  %s", chart.Name, usualOut,
-				template(chart, r.Machines))
+			say("the images of the chart %s are not in this list. When gen has written %s, this shows them:\n  %s", chart.Name,
+				o.renderedOut(), o.template(chart, r.Machines))
 			if chart.Name == "calico" {
 				say("Calico's operator pulls further images. Its own image, started with --print-images=list, shows them")
 			}
@@ -158,10 +158,10 @@ func (o *options) tellUnknown(what string, found mirror.List, r *generate.Result
 const usualOut = "out"
 
 // template is the command with which Helm shows the images of a chart.
-func template(chart plan.Addon, machines []plan.Machine) string {
+func (o *options) template(chart plan.Addon, machines []plan.Machine) string {
 	i := slices.IndexFunc(machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() })
 	local := func(file string) string {
-		return shell.Word(filepath.Join(usualOut, machines[i].Folder(), layout.Embedded(file)))
+		return shell.Word(filepath.Join(o.renderedOut(), machines[i].Folder(), layout.Embedded(file)))
 	}
 	source := shell.Word(chart.URL)
 	if chart.URL == "" {
