@@ -176,24 +176,30 @@ func readChart(data []byte) (header chartHeader, err error) {
 	if err != nil {
 		return header, errors.New("it is not packed by gzip")
 	}
-	limited := &io.LimitedReader{R: unpacked, N: maxChart}
+	// Helm counts only the contents of files. The second limit is for an archive of endless headers.
+	limited := &io.LimitedReader{R: unpacked, N: 2 * maxChart}
+	left := int64(maxChart)
+	found := false
 	for files := tar.NewReader(limited); ; {
 		file, err := files.Next()
 		switch {
-		case limited.N == 0:
-			return header, fmt.Errorf("it unpacks to more than %d MiB, which Helm refuses", maxChart>>20)
+		case limited.N == 0, err == nil && file.Size >= left:
+			return header, fmt.Errorf("it unpacks to %d MiB or more, which Helm refuses", maxChart>>20)
+		case errors.Is(err, io.EOF) && found:
+			return header, nil
 		case errors.Is(err, io.EOF):
 			return header, errors.New("it has no Chart.yaml")
 		case err != nil:
 			return header, errors.New("the archive is damaged")
-		case path.Base(file.Name) == "Chart.yaml" && strings.Count(path.Clean(file.Name), "/") == 1:
+		case !found && path.Base(file.Name) == "Chart.yaml" && strings.Count(path.Clean(file.Name), "/") == 1:
 			text, err := io.ReadAll(io.LimitReader(files, decode.MaxSize))
 			if err != nil {
 				return header, errors.New("the archive is damaged")
 			}
 			decode.Some(&header, text)
-			return header, nil
+			found = true
 		}
+		left -= file.Size
 	}
 }
 
