@@ -162,6 +162,8 @@ func (o *overlay) value(wide, narrow *yaml.Node, of reflect.Type) *yaml.Node {
 	case wide.Kind == yaml.SequenceNode && keyedItems(of) != nil:
 		o.warnIfEmpty(wide, narrow)
 		return o.list(wide, narrow, keyedItems(of))
+	case wide.Kind == yaml.SequenceNode && narrow.Kind == yaml.SequenceNode && hasNamedItems(of):
+		return o.withKept(wide, narrow)
 	default:
 		return narrow
 	}

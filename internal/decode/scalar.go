@@ -190,7 +190,7 @@ func (d *decoder) list(l view, n *yaml.Node, path string) {
 	part := d.part
 	defer func() { d.part = part }()
 	for i, item := range n.Content {
-		d.part = part && l.keyed() && takesItemAway(item) // no other item is merged
+		d.part = part && ((l.keyed() && takesItemAway(item)) || (l.named() && hasOnlyName(item))) // no other item is merged
 		d.value(items.Index(i), item, fmt.Sprintf("%s[%d]", path, i))
 	}
 }
