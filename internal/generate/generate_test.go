@@ -234,8 +234,8 @@ func TestPlatformsTakeDocuments(t *testing.T) {
 		"ec2, with a file": {"nodes:", files, "", "move large files and manifests to a URL (source with sha256), or leave something out: " +
 			"the largest parts are /opt/x ("},
 		"ec2, with the rendezvous": {delivery, "{delivery: embed}", "",
-			"let control planes fetch the rendezvous (rendezvous: {delivery: url, url: " +
-				"\"https://files.example.com/rendezvous-amd64\"}, where you serve rendezvous/rendezvous-amd64 of the output folder)"},
+			"let control planes fetch the rendezvous (rendezvous: {delivery: url, filesURL: " +
+				"\"https://files.example.com/muster\"}, where you serve rendezvous/ of the output folder)"},
 	} {
 		result, problems := run(t, strings.Replace(small, c.old, c.new, 1))
 		problems = slices.DeleteFunc(problems, func(p problem.Problem) bool { return p.Severity != problem.Error })

@@ -2,7 +2,6 @@ package generate
 
 import (
 	"fmt"
-	"path"
 	"slices"
 	"strings"
 
@@ -84,10 +83,9 @@ func (o *oversize) String() string {
 
 // smaller says how the documents come to fit.
 func (o *oversize) smaller(r spec.Rendezvous) string {
-	if i := slices.IndexFunc(o.machines, func(m plan.Machine) bool { return len(m.Config.Programs) > 0 }); i >= 0 {
-		served := layout.Program(o.machines[i].Target.Architecture.V)
-		return fmt.Sprintf("let control planes fetch the rendezvous (rendezvous: {delivery: url, url: "+
-			"\"https://files.example.com/%s\"}, where you serve %s of the output folder)", path.Base(served), served)
+	if slices.ContainsFunc(o.machines, func(m plan.Machine) bool { return len(m.Config.Programs) > 0 }) {
+		return `let control planes fetch the rendezvous (rendezvous: {delivery: url, filesURL: "https://files.example.com/muster"}, ` +
+			"where you serve " + layout.Served + "/ of the output folder)"
 	}
 	var ways []string
 	if o.lacksFolder {

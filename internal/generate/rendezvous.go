@@ -6,11 +6,11 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 
 	"muster/internal/base/fault"
 	"muster/internal/node"
-	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 	"muster/internal/render/payload"
 )
@@ -90,7 +90,7 @@ func (g *generator) program(architecture string) (node.Program, error) {
 	return p, nil
 }
 
-// addServedPrograms adds the programs that people serve at rendezvous.url, one for each architecture of the control
+// addServedPrograms adds the programs that people serve for delivery: url, one for each architecture of the control
 // planes.
 func (g *generator) addServedPrograms() error {
 	r := g.Cluster.Spec.Rendezvous
@@ -112,9 +112,10 @@ func (g *generator) addServedPrograms() error {
 		if err != nil {
 			return err
 		}
-		g.add(layout.Program(architecture.V), plain)
+		file, _ := r.Program(architecture.V, program.SHA256)
+		g.add(file, plain)
 		if r.SHA256.Set && !g.options.ProgramUnknown && program.SHA256 != r.SHA256.V {
-			g.problems.Errorf(r.SHA256.At, "write "+program.SHA256+" or leave it out, and serve "+layout.Program(architecture.V)+
+			g.problems.Errorf(r.SHA256.At, "write "+program.SHA256+" or leave it out, and serve "+strings.Replace(file, r.SHA256.V, program.SHA256, 1)+
 				" of the output folder",
 				"the rendezvous binary that this gen carries for %s has another digest", architecture.V)
 		}

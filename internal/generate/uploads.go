@@ -26,7 +26,7 @@ func (r *Result) Uploads() []Upload {
 	rendezvous := r.Cluster.Spec.Rendezvous
 	for _, f := range r.Tree {
 		url := rendezvous.URL.V
-		if layout.IsFetched(f.Path) {
+		if layout.HasDigest(f.Path) {
 			url = rendezvous.Folder() + strings.TrimPrefix(f.Path, layout.Served)
 		} else if _, isProgram := layout.Architecture(f.Path); !isProgram {
 			continue

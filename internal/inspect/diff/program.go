@@ -27,7 +27,13 @@ func Program(dir, architecture string) []byte {
 		return nil
 	}
 	c := newComparison(dir, nil, nil, written)
-	if plain, err := c.onDisk(layout.Program(architecture)); err == nil {
+	served := layout.Program(architecture)
+	for _, entry := range written.Files {
+		if own, isProgram := layout.Architecture(entry.Path); isProgram && own == architecture {
+			served = entry.Path
+		}
+	}
+	if plain, err := c.onDisk(served); err == nil {
 		var packed bytes.Buffer
 		w := gzip.NewWriter(&packed)
 		if _, err := w.Write(plain); err == nil && w.Close() == nil {

@@ -353,7 +353,7 @@ func (e *explainer) served() error {
 
 // program explains the rendezvous that control planes of an architecture fetch.
 func (e *explainer) program(cluster *spec.Cluster, architecture string) {
-	e.out.Notes = append(e.out.Notes, "the rendezvous binary that this gen carries, to be served under spec.rendezvous.url")
+	e.out.Notes = append(e.out.Notes, "the rendezvous binary that this gen carries, to be served under spec.rendezvous.url or filesURL")
 	e.exists(cluster.Spec.Rendezvous.Delivery)
 	for _, m := range e.Machines {
 		if m.Target.IsControlPlane() && m.Target.Architecture.V == architecture {

@@ -69,11 +69,11 @@ func (o *opener) open(r *generate.Result) (machines []machine, served sections, 
 	owner, own := owners(r.Machines), make([][]outdir.File, len(r.Machines))
 	for _, f := range r.Tree {
 		_, embedded := layout.OnMachine(f.Path)
-		_, isProgram := layout.Architecture(f.Path)
+		architecture, isProgram := layout.Architecture(f.Path)
 		switch i, owned := owner(f.Path); {
 		case embedded || layout.IsFetched(f.Path) || path.Base(f.Path) == layout.Seed: // copies of what is shown
 		case isProgram:
-			served[f.Path] = "<<the rendezvous>>\n"
+			served[layout.Program(architecture)] = "<<the rendezvous>>\n" // without the digest of the stand-in
 		case owned:
 			own[i] = append(own[i], f)
 		default:

@@ -55,9 +55,22 @@ func OnMachine(file string) (path string, embedded bool) {
 // Program returns the path of the rendezvous program for an architecture, which people serve.
 func Program(architecture string) string { return programs + architecture }
 
+// ProgramWithDigest returns the path of a rendezvous program that people serve next to those of other releases.
+func ProgramWithDigest(architecture, digest string) string {
+	return Program(architecture) + "-" + digest
+}
+
 // Architecture returns the architecture of the rendezvous program at a path.
 func Architecture(file string) (architecture string, isProgram bool) {
-	return strings.CutPrefix(file, programs)
+	name, isProgram := strings.CutPrefix(file, programs)
+	architecture, _, _ = strings.Cut(name, "-")
+	return architecture, isProgram
+}
+
+// HasDigest reports whether a served file has its digest in its name, so that no upload replaces it.
+func HasDigest(file string) bool {
+	architecture, isProgram := Architecture(file)
+	return IsFetched(file) || (isProgram && file != Program(architecture))
 }
 
 // Fetched returns the path of a file that machines fetch by its digest.
