@@ -64,7 +64,7 @@ func TestSpecsForTodaysSystems(t *testing.T) {
 			file: "pxe/mac/", has: " BOOTIF=01-${netX/mac:hexhyp} "},
 		"all NICs ask DHCP": {profile: "fcos", spec: `pxe: {baseURL: "http://10.40.0.5:8080"}`, node: mac + ", disk: /dev/sda",
 			file: "pxe/mac/", lacks: "BOOTIF"},
-		"a mirror of Debian": {profile: "debian13", spec: "packages: {source: repositories, repositories: [{name: debian, suite: trixie, " +
+		"a mirror of Debian": {profile: "debian13", spec: "packages: {repositories: [{name: debian, suite: trixie, " +
 			`components: [main], baseURL: "http://mirror.lan/debian"}]}`, file: "nodes/cp1/files/etc/apt/sources.list.d/debian.list",
 			has: "deb http://mirror.lan/debian trixie main\n"},
 	} {
