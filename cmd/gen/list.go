@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -25,6 +24,7 @@ var lists = []cobra.Completion{
 }
 
 func (o *options) list() *cobra.Command {
+	var withMirror bool
 	c := &cobra.Command{
 		Use:   "list images|packages|urls -spec cluster.yaml [NODE|POOL...]",
 		Short: "Print what the machines fetch at their first boot, one a line, to fill a mirror from it",
@@ -34,6 +34,11 @@ site can be filled from it. With names of nodes or pools it prints only what the
   gen list images      container images: Kubernetes', the CNI plugin's, those of add-ons and of the check
   gen list packages    packages as apt-get or yum take them, with the versions of Kubernetes; they have dependencies
   gen list urls        files: keys of package sources, binaries, archives of images, charts and manifests
+
+With -mirror, each line has a source and its destination: where the publisher has it, and where the machines ask for it. For
+packages these are the repositories, and those of apt have their suite and components after them.
+
+  gen list images -mirror | while read -r from to; do skopeo copy --all "docker://$from" "docker://$to"; done
 
 What gen cannot know, such as the images in a chart, it says on stderr, with a command that lists it.`,
 		Args: func(_ *cobra.Command, args []string) error {
@@ -68,6 +73,10 @@ What gen cannot know, such as the images in a chart, it says on stderr, with a c
 				return err
 			}
 			found := mirror.Of(version, machines, result.Machines)
+			if withMirror {
+				o.tellUnknown(args[0], found, result, version)
+				return o.printCopies(args[0], result, machines)
+			}
 			var lines []string
 			switch args[0] {
 			case "images":
@@ -90,6 +99,7 @@ What gen cannot know, such as the images in a chart, it says on stderr, with a c
 		},
 	}
 	o.specFlags(c)
+	c.Flags().BoolVar(&withMirror, "mirror", false, "print where each thing comes from, and its place on the spec's mirror")
 	return c
 }
 
@@ -126,8 +136,7 @@ func (o *options) tellUnknown(what string, found mirror.List, r *generate.Result
 			say("the machines install no packages")
 			return
 		}
-		say("each package also needs those that it depends on. They come from the sources of the machines' image%s",
-			strings.Join(append([]string{""}, found.Sources...), ", "))
+		say("each package also needs those that it depends on. They come from %s", packageOrigins(found))
 	case "urls":
 		if len(found.KeyCopies) > 0 {
 			say("a package key is listed for several minor versions, because only some have its extended copy. Leave out those " +

@@ -32,6 +32,9 @@ func (m *machine) planAddons() {
 	var all []Addon
 	network := s.NetworkReleases()
 	for i, release := range network {
+		if !release.Chart.Known() {
+			release.Chart.V = m.onMirror(release.Chart.V)
+		}
 		if i == len(network)-1 { // the others only define kinds
 			release.Values = spec.Free{At: release.At, V: m.chart.all(), Set: true}
 		}
@@ -72,6 +75,9 @@ func (m *machine) planAddons() {
 	m.conf.set("ADDONS_OF_NETWORK", fmt.Sprint(ofNetwork))
 	if len(network)+len(s.Charts.Items) > 0 {
 		url, sha256 := s.Helm.Source(m.Architecture.V)
+		if !s.Helm.URL.Set {
+			url = m.onMirror(url)
+		}
 		m.conf.set("HELM_URL", url)
 		m.conf.set("HELM_SHA256", sha256)
 	}

@@ -38,6 +38,17 @@ func flannelImages(f spec.Flannel) flannelImage {
 	}
 }
 
+// FlannelOriginals returns the names under which the project publishes flannel's two images, by their names in the cluster.
+func FlannelOriginals(f spec.Flannel) map[string]string {
+	own := flannelImages(f)
+	published := flannelImages(spec.Flannel{Version: f.Version})
+	name, _, _ := strings.Cut(published.plugin, ":")
+	return map[string]string{own.flannel: published.flannel, own.plugin: name + imageVersion.FindString(own.plugin)}
+}
+
+// imageVersion matches the tag and the digest at the end of an image's name.
+var imageVersion = regexp.MustCompile(`[:@][^/]*$`)
+
 // flannelHasShell reports whether flanneld's image is known to have a shell and cp. The project's own images are built on
 // Alpine up to v0.29.0 (images/Dockerfile), but its manifest has stopped using their cp.
 func flannelHasShell(f spec.Flannel) bool {

@@ -76,7 +76,7 @@ func clusterWithMirror(t *testing.T) (c *cluster, stop func()) {
 	folder := filepath.Join(runs, t.Name()) // of the spec
 	must(t, os.MkdirAll(folder, 0o755))
 	const nginx = "spec: {check: {nginx: {image: \"nginx:1.28-alpine\"}}}" // the test deploys it too, so it has to be listed
-	spec := parse(t, withRecipes(t, debian, nginx, "Air-gapped (offline) installation", "A proxy with its own CA"))
+	spec := parse(t, withRecipes(t, debian, nginx, "A mirror with its own layout", "A proxy with its own CA"))
 	// There is a certificate, and no proxy. The example's machines have packages and images before their first boot.
 	for _, unused := range []string{"system.proxy", "packages.preinstalled", "images", "controlPlane.images"} {
 		remove(t, spec["spec"], unused)

@@ -170,6 +170,10 @@ func (m *machine) checkCloudImage(ctx context.Context) {
 	if m.beforeBoot {
 		return
 	}
+	if site := m.result.Cluster.Spec.AirGapped; site.Known() {
+		m.cannotCheck(site.At, "the cloud image, because its publisher is outside the air-gapped site")
+		return
+	}
 	architecture := m.Target.Architecture.V
 	named, has := m.Profile.Image.Sources.Get(architecture)
 	if !has {

@@ -3,7 +3,6 @@ package online
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/url"
 	"slices"
 	"strings"
@@ -17,27 +16,7 @@ import (
 )
 
 func (m *machine) images() []mirror.Image {
-	all := slices.Concat(m.everywhere, mirror.StaticImages(m.Machine))
-	if m.Target.IsControlPlane() {
-		all = append(all, m.ofControlPlanes...)
-	}
-	return all
-}
-
-// imagesDoubt says why the machine may get an image that the registries lack, or returns "".
-func (m *machine) imagesDoubt() string {
-	t := m.Target
-	switch own := m.ownFiles(runtimeFolders...); {
-	case len(t.Images.Preload.Items) > 0:
-		return "an archive of images.preload has it"
-	case t.Packages.Preinstalled.V:
-		return "the machine's image has it"
-	case len(own) > 0:
-		return own[0] + " leads to it"
-	case strings.Contains(fmt.Sprint(t.Containerd.Config.V, t.Docker.Daemon.V, t.CRIO.Config.V), "registr"):
-		return "the runtime's own settings lead to it"
-	}
-	return ""
+	return mirror.ImagesOf(m.Machine, m.everywhere, m.ofControlPlanes)
 }
 
 func (m *machine) checkImages(ctx context.Context, images []mirror.Image) {
@@ -53,7 +32,7 @@ func (m *machine) checkImage(ctx context.Context, image mirror.Image) {
 	if image.OfAddon {
 		g.weight = harmful
 	}
-	if unless := m.imagesDoubt(); unless != "" {
+	if unless := mirror.ImagesDoubt(m.Machine); unless != "" {
 		g.weight = likely
 		g.instead = "that does no harm if " + unless
 	}
@@ -63,7 +42,7 @@ func (m *machine) checkImage(ctx context.Context, image mirror.Image) {
 		return
 	}
 	var refusals []string
-	for _, e := range m.endpoints(reference.Domain(name)) {
+	for _, e := range m.reachable(m.endpoints(reference.Domain(name))) {
 		err := m.resolve(ctx, e, name)
 		switch {
 		case err == nil && len(refusals) > 0:
@@ -89,8 +68,18 @@ func (m *machine) checkImage(ctx context.Context, image mirror.Image) {
 	}
 }
 
+// reachable leaves out a registry that has mirrors, if it is outside an air-gapped site.
+func (m *machine) reachable(all []endpoint) []endpoint {
+	site := m.result.Cluster.Spec.AirGapped
+	last := len(all) - 1
+	if last > 0 && site.Known() && !site.Has(spec.HostOf(all[last].url), m.Target.System.Hosts.Items) {
+		return all[:last]
+	}
+	return all
+}
+
 func (m *machine) placeOfImage(image mirror.Image) problem.At {
-	return m.places.ofImage(image.Name).Or(image.At).Or(m.placeOf(image.Name))
+	return m.places.OfImage(image.Name).Or(image.At).Or(m.placeOf(image.Name))
 }
 
 // endpoint is a URL at which a runtime looks for images.
@@ -116,22 +105,10 @@ func (e endpoint) host() string {
 	return u.Host
 }
 
-// runtimeLists returns the older settings of the machine's runtime for registries.
-func (m *machine) runtimeLists() spec.RegistryLists {
-	switch m.Runtime.Name {
-	case "docker":
-		return m.Target.Docker.RegistryLists
-	case "crio":
-		return m.Target.CRIO.RegistryLists
-	default:
-		return m.Target.Containerd.RegistryLists
-	}
-}
-
 // endpoints returns the mirrors of a registry in their order, and then the registry.
 func (m *machine) endpoints(registry string) (all []endpoint) {
 	registry = spec.RegistryName(registry)
-	for _, text := range m.mirrorsOf(registry) {
+	for _, text := range mirror.OfRegistry(m.Machine, registry) {
 		parsed := spec.ParseMirror(text)
 		address := *parsed.URL
 		switch {
@@ -154,34 +131,11 @@ func (m *machine) endpoints(registry string) (all []endpoint) {
 	return append(all, own)
 }
 
-func (m *machine) mirrorsOf(registry string) []string {
-	var own, forAll []string
-	hasOwn := false
-	if registry == spec.DockerHub {
-		own = decode.Strings(m.runtimeLists().RegistryMirrors)
-		hasOwn = len(own) > 0
-	}
-	for _, e := range m.Target.Registries.Entries {
-		switch spec.RegistryName(e.Key) {
-		case registry:
-			own = append(own, decode.Strings(e.Value.Mirrors)...)
-			hasOwn = hasOwn || e.Value.Mirrors.Set
-		case spec.AllRegistries:
-			forAll = decode.Strings(e.Value.Mirrors)
-		}
-	}
-	isMirror := func(address string) bool { name, _, _ := m.Target.RegistryAt(address); return name == registry }
-	if hasOwn || slices.ContainsFunc(forAll, isMirror) {
-		return own
-	}
-	return forAll
-}
-
 // endpoint adds what the spec says of the host at a URL.
 func (m *machine) endpoint(address url.URL) endpoint {
 	e := endpoint{url: address.String(), route: m.route}
 	_, settings, _ := m.Target.RegistryAt(e.url)
-	for _, listed := range decode.Strings(m.runtimeLists().InsecureRegistries) {
+	for _, listed := range decode.Strings(mirror.RuntimeLists(m.Machine).InsecureRegistries) {
 		if strings.EqualFold(strings.TrimSuffix(listed, ":443"), strings.TrimSuffix(address.Host, ":443")) {
 			e.route.insecure = true
 		}

@@ -38,25 +38,22 @@ func (m *machine) kind() string {
 		}
 	}
 	add(t.Role.V, t.Profile.V, t.Architecture.V, t.Platform.V, t.Packages.Preinstalled.V, m.OwnImage, m.runsOwnCode(), m.route)
-	add(decode.Strings(t.Packages.Extra), mirror.StaticImages(m.Machine), m.imagesDoubt(), m.servedFiles())
+	add(decode.Strings(t.Packages.Extra), mirror.StaticImages(m.Machine), mirror.ImagesDoubt(m.Machine), m.servedFiles())
 	for _, name := range slices.Sorted(maps.Keys(m.settings)) {
 		if hasPrefix(name, "KEY_", "PACKAGES_", "SOURCES_") || isURLs(name) || slices.Contains(digestSettings, name) {
 			add(name, m.settings[name])
 		}
 	}
 	for _, f := range m.Config.Files {
-		if hasPrefix(f.Path, slices.Concat(packageFolders, runtimeFolders)...) {
+		if hasPrefix(f.Path, slices.Concat(packageFolders, mirror.RuntimeFolders)...) {
 			add(f.Path, string(f.Contents))
 		}
 	}
 	return string(sum.Sum(nil))
 }
 
-// packageFolders and runtimeFolders have the settings of package managers and of container runtimes.
-var (
-	packageFolders = []string{"/etc/apt/", "/etc/yum", "/etc/dnf/"}
-	runtimeFolders = []string{"/etc/containerd/", "/etc/docker/", "/etc/crio/", "/etc/containers/", "/var/lib/kubelet/config.json"}
-)
+// packageFolders have the settings of package managers.
+var packageFolders = []string{"/etc/apt/", "/etc/yum", "/etc/dnf/"}
 
 // runsOwnCode reports whether the spec has commands or units that can change what the machine fetches, or from where.
 // Most units only make the machine trust a CA, but gen cannot tell.

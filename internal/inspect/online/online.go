@@ -90,7 +90,7 @@ type run struct {
 	Checker
 	*report
 	result *generate.Result
-	places places
+	places mirror.Places
 	// inside has the names and IP addresses of the cluster's own machines.
 	inside map[string]bool
 	// controlPlane is the first one. It stands for the one that installs the add-ons.
@@ -105,7 +105,7 @@ type run struct {
 }
 
 func newRun(c Checker, result *generate.Result, problems *problem.List, beforeBoot bool) *run {
-	r := &run{Checker: c, report: newReport(problems, beforeBoot), result: result, places: placesOf(result.Cluster),
+	r := &run{Checker: c, report: newReport(problems, beforeBoot), result: result, places: mirror.PlacesOf(result.Cluster),
 		inside: ownHosts(result.Cluster)}
 	first := slices.IndexFunc(result.Machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() }) // a spec has one
 	r.controlPlane = r.machine(Boot{Machine: result.Machines[first]})

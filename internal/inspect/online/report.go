@@ -1,17 +1,13 @@
 package online
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"muster/internal/base/problem"
-	"muster/internal/decode"
-	"muster/internal/spec"
 )
 
 // weight is what a gap means for a machine.
@@ -157,29 +153,4 @@ func (r *report) finish() Summary {
 	}
 	return Summary{Keys: len(r.good[goodKey]), Sources: len(r.good[goodSource]), Packages: len(r.good[goodPackage]),
 		Images: len(r.good[goodImage]), Files: len(r.good[goodFile]), Unchecked: len(r.silent) + len(r.notices)}
-}
-
-// places has the first place of each text that a spec writes.
-type places map[string]problem.At
-
-func placesOf(cluster *spec.Cluster) places {
-	all := places{}
-	decode.Walk(cluster, func(part decode.Part) bool {
-		if text, is := part.Value.(*spec.Value[string]); is && text.Known() {
-			all[text.V] = cmp.Or(all[text.V], text.At)
-		}
-		return true
-	})
-	return all
-}
-
-// ofImage returns the place of an image's name, or else of the longest beginning of it, such as an imageRepository.
-func (p places) ofImage(name string) problem.At {
-	for end := len(name); end > 0; end = strings.LastIndexAny(name[:end], "/:@") {
-		at := p[name[:end]]
-		if strings.Contains(strings.ToLower(at.Path), "image") {
-			return at
-		}
-	}
-	return problem.At{}
 }

@@ -11,12 +11,12 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"muster/internal/plan/mirror"
 )
 
-var rpmArchitectures = map[string]string{"amd64": "x86_64", "arm64": "aarch64"}
-
 func (m *machine) yumSources() (all []*source) {
-	architecture := rpmArchitectures[m.Target.Architecture.V]
+	architecture := mirror.RPMArchitectures[m.Target.Architecture.V]
 	variables := strings.NewReplacer("$basearch", architecture, "${basearch}", architecture, "$arch", architecture, "${arch}", architecture)
 	for _, f := range m.filesIn("/etc/yum.repos.d/") {
 		for section := range strings.SplitSeq(string(f.Contents), "\n[") {
@@ -78,7 +78,7 @@ func (m *machine) readYum(ctx context.Context, s *source, keys map[string]*keyFi
 		}
 		packages, err := m.readList(ctx, below(s.url, list.Location.Href), list.Location.Href, digest, parsePrimary)
 		for _, p := range packages {
-			if p.architecture == rpmArchitectures[m.Target.Architecture.V] || p.architecture == "noarch" {
+			if p.architecture == mirror.RPMArchitectures[m.Target.Architecture.V] || p.architecture == "noarch" {
 				s.packages = append(s.packages, p)
 			}
 		}

@@ -18,11 +18,12 @@ import (
 )
 
 // rules check one machine each, in this order.
-var rules = slices.Concat(runtimeRules, containerdRules, containerdVersionRules, dockerRules, systemRules, kernelRules, firewallRules)
+var rules = slices.Concat(runtimeRules, containerdRules, containerdVersionRules, dockerRules, systemRules, kernelRules, firewallRules,
+	airGapRules)
 
 // Check reports what keeps planned machines from coming up, or has no effect on them.
-func Check(machines []plan.Machine, problems *problem.List) {
-	c := &checker{machines: machines, problems: problems, reported: map[string]bool{}}
+func Check(cluster *spec.Cluster, machines []plan.Machine, problems *problem.List) {
+	c := &checker{cluster: cluster, machines: machines, problems: problems, reported: map[string]bool{}}
 	for _, p := range problems.Sorted() {
 		if p.File == problems.File {
 			c.reported[p.Path] = true
@@ -37,10 +38,13 @@ func Check(machines []plan.Machine, problems *problem.List) {
 
 // checker is one run of the rules.
 type checker struct {
+	cluster  *spec.Cluster
 	machines []plan.Machine
 	problems *problem.List
 	// reported has the paths with a problem. One mistake gives one problem, also if many machines have it.
 	reported map[string]bool
+	// site is nil until a machine of an air-gapped site is checked.
+	site *site
 }
 
 // refuse reports an error: another program does not work with what is at the place.

@@ -31,6 +31,15 @@ func SharedImages(controlPlane plan.Machine) (everywhere, ofControlPlanes []Imag
 	return everywhere, images(of.ControlPlane, problem.At{}, false)
 }
 
+// ImagesOf returns all images that a machine may pull, given the two results of SharedImages.
+func ImagesOf(m plan.Machine, everywhere, ofControlPlanes []Image) []Image {
+	all := slices.Concat(everywhere, StaticImages(m))
+	if m.Target.IsControlPlane() {
+		all = append(all, ofControlPlanes...)
+	}
+	return all
+}
+
 // StaticImages returns the images of a machine's own static pods.
 func StaticImages(m plan.Machine) []Image { return images(staticPods(m), m.Target.Files.At, true) }
 

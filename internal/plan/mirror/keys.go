@@ -30,3 +30,8 @@ func copiesOfKey(url string, version kube.Version) []string {
 	}
 	return urls
 }
+
+// withMinorOf returns the URL of a key with the minor version that another URL has in its path.
+func withMinorOf(url, other string) string {
+	return minorInPath.ReplaceAllString(url, "${1}"+minorInPath.FindStringSubmatch(other)[2]+"${3}")
+}

@@ -9,7 +9,6 @@ package mirror
 import (
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -32,8 +31,10 @@ type List struct {
 	URLs []string
 	// KeyCopies are further addresses at which machines look for the keys in URLs. They need not exist.
 	KeyCopies []string
-	// Sources are the addresses of the package sources that muster writes. An image has others of its own.
+	// Sources are the addresses of the package sources that muster writes.
 	Sources []string
+	// UsesImageSources is true if a machine also uses the package sources of its image.
+	UsesImageSources bool
 	// Charts are those whose images are not in Images, because Helm makes their manifests on the machine.
 	Charts []plan.Addon
 	// Manifests are the addresses of those whose images are not in Images, because the machine fetches the manifest.
@@ -49,25 +50,21 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 	sources := set{}
 	manifests := set{}
 	charts := map[string]plan.Addon{}
+	usesImageSources := false
 	for _, m := range machines {
 		settings := Settings(m)
 		packages.add(packagesOf(m, settings)...)
-		for _, name := range decode.Strings(m.Target.Packages.Extra) {
-			if strings.Contains(name, "://") {
-				urls.add(name)
-			} else {
-				packages.add(name)
-			}
-		}
-		for name := range settings {
-			if !isServed[name] && (strings.HasSuffix(name, "_URL") || strings.HasSuffix(name, "_URLS")) {
-				urls.add(settings[name]...)
-			}
-		}
+		packages.add(slices.DeleteFunc(decode.Strings(m.Target.Packages.Extra), isURL)...)
+		urls.add(Files(m)...)
 		for _, url := range settings["KEY_URLS"] {
 			keyCopies.add(copiesOfKey(url, version)...)
 		}
-		sources.add(sourcesOf(m)...)
+		for _, source := range Sources(m) {
+			if !source.IsIndirect {
+				sources.add(source.URL)
+			}
+		}
+		usesImageSources = usesImageSources || KeepsImageSources(m)
 		images.add(staticPods(m)...)
 	}
 	runsControlPlane := slices.ContainsFunc(machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() })
@@ -95,10 +92,27 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 	}
 	maps.DeleteFunc(keyCopies, func(url string, _ bool) bool { return urls[url] })
 	return List{Images: images.sorted(), Packages: packages.sorted(), URLs: urls.sorted(), KeyCopies: keyCopies.sorted(),
-		Sources: sources.sorted(), Manifests: manifests.sorted(), Charts: slices.SortedFunc(maps.Values(charts), func(a, b plan.Addon) int {
-			return strings.Compare(a.Name, b.Name)
-		})}
+		Sources: sources.sorted(), UsesImageSources: usesImageSources, Manifests: manifests.sorted(),
+		Charts: slices.SortedFunc(maps.Values(charts), func(a, b plan.Addon) int { return strings.Compare(a.Name, b.Name) })}
 }
+
+// Files returns the URLs of the files that a machine fetches, without those that gen itself writes.
+func Files(m plan.Machine) []string {
+	urls := set{}
+	for name, values := range Settings(m) {
+		if !isServed[name] && (strings.HasSuffix(name, "_URL") || strings.HasSuffix(name, "_URLS")) {
+			urls.add(values...)
+		}
+	}
+	for _, name := range decode.Strings(m.Target.Packages.Extra) {
+		if isURL(name) {
+			urls.add(name)
+		}
+	}
+	return urls.sorted()
+}
+
+func isURL(text string) bool { return strings.Contains(text, "://") }
 
 // isServed has the settings with addresses of what gen itself writes.
 var isServed = map[string]bool{"RENDEZVOUS_URL": true, "FILES_URL": true}
@@ -124,28 +138,6 @@ func packagesOf(m plan.Machine, settings map[string][]string) []string {
 	}
 	if m.Profile.Packages.Manager.V == "apt" && len(settings["KEY_FILES"]) > 0 { // what fetches and checks the keys
 		all = append(all, "ca-certificates", "curl", "gpg")
-	}
-	return all
-}
-
-// aptSource matches a line of apt's sources up to its address. Options in brackets may come first.
-var aptSource = regexp.MustCompile(`^\s*deb\s+(?:\[[^]]*]\s*)?(\S+)`)
-
-// sourcesOf returns the addresses in the machine's files for apt and yum.
-func sourcesOf(m plan.Machine) (all []string) {
-	for _, f := range m.Config.Files {
-		isApt, isYum := strings.HasPrefix(f.Path, "/etc/apt/sources.list.d/"), strings.HasPrefix(f.Path, "/etc/yum.repos.d/")
-		if !isApt && !isYum {
-			continue
-		}
-		for line := range strings.Lines(string(f.Contents)) {
-			if address, is := strings.CutPrefix(strings.TrimSpace(line), "baseurl="); is && isYum {
-				all = append(all, address)
-			}
-			if found := aptSource.FindStringSubmatch(line); found != nil && isApt {
-				all = append(all, found[1])
-			}
-		}
 	}
 	return all
 }

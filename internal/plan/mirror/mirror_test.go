@@ -1,4 +1,4 @@
-package mirror
+package mirror_test
 
 import (
 	"os"
@@ -13,12 +13,13 @@ import (
 	"muster/internal/kube"
 	"muster/internal/node"
 	"muster/internal/plan"
+	"muster/internal/plan/mirror"
 )
 
 // address matches an address in a machine's settings. fetches is false for settings whose addresses are not fetched.
 var (
 	address = regexp.MustCompile(`https?://[^\s']+`)
-	fetches = func(setting string) bool { return !strings.Contains(setting, "PROXY") && !isServed[setting] }
+	fetches = func(setting string) bool { return !strings.Contains(setting, "PROXY") && !mirror.IsServed[setting] }
 )
 
 // TestEveryAddress: each address that the scripts of a machine are given is in the list, whatever the spec.
@@ -39,8 +40,8 @@ func TestEveryAddress(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, m := range result.Machines {
-			list := Of(version, []plan.Machine{m}, result.Machines)
-			for line := range strings.Lines(string(contents(m, plan.ConfFile))) {
+			list := mirror.Of(version, []plan.Machine{m}, result.Machines)
+			for line := range strings.Lines(string(mirror.Contents(m, plan.ConfFile))) {
 				name, values, _ := strings.Cut(line, "=")
 				for _, url := range address.FindAllString(values, -1) {
 					url = strings.TrimRight(url, ")")
@@ -62,16 +63,43 @@ func TestEveryAddress(t *testing.T) {
 	}
 }
 
-func TestAptSources(t *testing.T) {
-	const sources = `deb https://a.example.com/ bookworm main
-deb [signed-by=/key.asc] https://b.example.com/ /
-deb [ arch=amd64 signed-by=/key.asc ] https://c.example.com/ /
-# deb https://off.example.com/ /
-`
+func TestSources(t *testing.T) {
 	var m plan.Machine
-	m.Config.Files = []node.File{{Path: "/etc/apt/sources.list.d/a.list", Contents: []byte(sources)}}
-	want := []string{"https://a.example.com/", "https://b.example.com/", "https://c.example.com/"}
-	if got := sourcesOf(m); !slices.Equal(got, want) {
+	m.Config.Files = []node.File{
+		{Path: "/etc/apt/sources.list.d/a.list", Contents: []byte(`deb https://a.example.com/ bookworm main
+deb [signed-by=/key.asc] https://b.example.com/ /
+deb [ arch=amd64 signed-by=/key.asc ] https://c.example.com/ / # a comment
+# deb https://off.example.com/ /
+`)},
+		{Path: "/etc/apt/sources.list.d/a.list.disabled", Contents: []byte("deb https://off.example.com/ /\n")},
+		{Path: "/etc/apt/sources.list.d/d.sources", Contents: []byte(`Types: deb
+URIs: https://d.example.com/
+Suites: noble noble-updates
+Components: main universe
+
+URIs: https://off.example.com/
+Suites: noble
+Enabled: no
+`)},
+		{Path: "/etc/yum.repos.d/e.repo", Contents: []byte(`[e]
+baseurl = https://e.example.com/
+  https://f.example.com/
+#baseurl=https://off.example.com/
+[off]
+baseurl=https://off.example.com/
+enabled=0
+[g]
+metalink=https://g.example.com/?repo=g
+`)},
+	}
+	want := []string{"a https://a.example.com/ bookworm main", "a https://b.example.com/ /", "a https://c.example.com/ /",
+		"d https://d.example.com/ noble main universe", "d https://d.example.com/ noble-updates main universe",
+		"e https://e.example.com/ ", "e https://f.example.com/ ", "g https://g.example.com/?repo=g "}
+	var got []string
+	for _, s := range mirror.Sources(m) {
+		got = append(got, s.Name+" "+s.URL+" "+s.Suite)
+	}
+	if !slices.Equal(got, want) {
 		t.Errorf("the sources are %q, not %q", got, want)
 	}
 }
@@ -97,7 +125,7 @@ spec:
 	if err != nil || problems.Failed() {
 		t.Fatal(err, problems.Sorted())
 	}
-	list := Of(result.Machines[0].Version, result.Machines, result.Machines)
+	list := mirror.Of(result.Machines[0].Version, result.Machines, result.Machines)
 	if !slices.Contains(list.Packages, "nfs-utils") || !slices.Contains(list.Packages, "@development") || !slices.Contains(list.URLs, url) {
 		t.Errorf("the packages are %q, and the addresses %q", list.Packages, list.URLs)
 	}

@@ -1,0 +1,63 @@
+package main
+
+import (
+	"fmt"
+	"strings"
+
+	"muster/internal/generate"
+	"muster/internal/plan"
+	"muster/internal/plan/mirror"
+	"muster/internal/spec"
+)
+
+// printCopies prints a list with -mirror. Standard output has only what can be copied as it is printed.
+func (o *options) printCopies(what string, r *generate.Result, machines []plan.Machine) error {
+	var copies []mirror.Copy
+	switch what {
+	case "images":
+		copies = mirror.ImageCopies(r.Cluster, machines, r.Machines)
+	case "packages":
+		copies = mirror.SourceCopies(r.Cluster, machines)
+	case "urls":
+		copies = mirror.FileCopies(r.Cluster, machines)
+	}
+	objects := []object{}
+	var lines, others []string
+	for _, c := range copies {
+		to := string(spec.HideLogins([]byte(c.To)))
+		if c.From == "" {
+			others = append(others, strings.TrimSpace(to+" "+c.Suite))
+			continue
+		}
+		entry := object{"source": c.From, "destination": to}
+		if c.Suite != "" {
+			words := strings.Fields(c.Suite)
+			entry["suite"] = words[0]
+			entry["components"] = words[1:]
+		}
+		objects = append(objects, entry)
+		lines = append(lines, strings.TrimSpace(c.From+" "+to+" "+c.Suite))
+	}
+	if len(others) > 0 {
+		fmt.Fprintf(o.stderr, "gen: these are not in the list, because the spec has no mirror for them, or gen does not know their "+
+			"publisher. Machines ask for them here:\n  %s\n", strings.Join(others, "\n  "))
+	}
+	if o.format == "json" {
+		return o.encode(objects)
+	}
+	for _, line := range lines {
+		if _, err := fmt.Fprintln(o.stdout, line); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// packageOrigins says where the packages of a list come from.
+func packageOrigins(found mirror.List) string {
+	origins := found.Sources
+	if found.UsesImageSources {
+		origins = append([]string{"the sources of the machines' image"}, origins...)
+	}
+	return string(spec.HideLogins([]byte(strings.Join(origins, ", "))))
+}

@@ -1,0 +1,6 @@
+package plan
+
+// onMirror returns where the machine gets a file whose URL Muster or the profile has chosen.
+func (m *machine) onMirror(url string) string {
+	return m.Cluster.Spec.AirGapped.OnMirror(url, m.System.Hosts.Items)
+}

@@ -1,0 +1,7 @@
+package mirror
+
+// The tests that render specs are in another package, because package generate imports this one.
+var (
+	IsServed = isServed
+	Contents = contents
+)

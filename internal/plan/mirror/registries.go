@@ -1,0 +1,69 @@
+package mirror
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/plan"
+	"muster/internal/spec"
+)
+
+// RuntimeFolders have the settings of container runtimes.
+var RuntimeFolders = []string{"/etc/containerd/", "/etc/docker/", "/etc/crio/", "/etc/containers/", "/var/lib/kubelet/config.json"}
+
+// RuntimeLists returns the older settings of the machine's runtime for registries.
+func RuntimeLists(m plan.Machine) spec.RegistryLists {
+	switch m.Runtime.Name {
+	case "docker":
+		return m.Target.Docker.RegistryLists
+	case "crio":
+		return m.Target.CRIO.RegistryLists
+	default:
+		return m.Target.Containerd.RegistryLists
+	}
+}
+
+// OfRegistry returns the URLs of the mirrors that a machine asks before a registry, in their order.
+func OfRegistry(m plan.Machine, registry string) []string {
+	var own, forAll []string
+	hasOwn := false
+	if registry == spec.DockerHub {
+		own = decode.Strings(RuntimeLists(m).RegistryMirrors)
+		hasOwn = len(own) > 0
+	}
+	for _, e := range m.Target.Registries.Entries {
+		switch spec.RegistryName(e.Key) {
+		case registry:
+			own = append(own, decode.Strings(e.Value.Mirrors)...)
+			hasOwn = hasOwn || e.Value.Mirrors.Set
+		case spec.AllRegistries:
+			forAll = decode.Strings(e.Value.Mirrors)
+		}
+	}
+	isMirror := func(address string) bool { name, _, _ := m.Target.RegistryAt(address); return name == registry }
+	if hasOwn || slices.ContainsFunc(forAll, isMirror) {
+		return own
+	}
+	return forAll
+}
+
+// ImagesDoubt says why the machine may get an image without the registries and their mirrors, or returns "".
+func ImagesDoubt(m plan.Machine) string {
+	t := m.Target
+	own := slices.IndexFunc(t.Files.Items, func(f spec.File) bool {
+		return slices.ContainsFunc(RuntimeFolders, func(folder string) bool { return strings.HasPrefix(f.Path.V, folder) })
+	})
+	switch {
+	case len(t.Images.Preload.Items) > 0:
+		return "an archive of images.preload has it"
+	case t.Packages.Preinstalled.V:
+		return "the machine's image has it"
+	case own >= 0:
+		return t.Files.Items[own].Path.V + " leads to it"
+	case strings.Contains(fmt.Sprint(t.Containerd.Config.V, t.Docker.Daemon.V, t.CRIO.Config.V), "registr"):
+		return "the runtime's own settings lead to it"
+	}
+	return ""
+}
