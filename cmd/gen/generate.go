@@ -122,7 +122,7 @@ func (o *options) tellUploads(r *generate.Result) {
 			files = append(files, filepath.Join(o.out, u.Path)+" to "+u.URL)
 			continue
 		}
-		if o.target.chosen == local.Virtual { // the binary of another release would block real control planes
+		if o.target.chosen == local.Virtual && !layout.HasDigest(u.Path) { // the binary of another release would block real control planes
 			fmt.Fprintf(o.stderr, "gen: the virtual control planes fetch the rendezvous binary from %s, as the real ones do. If another "+
 				"release of gen has written that binary, do not replace it: leave delivery: url and platform out in a copy of the spec\n",
 				u.URL)

@@ -135,7 +135,7 @@ func (g *generator) advise() {
 		name, silenced := accepted(place)
 		return name, silenced || g.isAboutWithheld(place)
 	}
-	advice.Check(g.Machines, g.problems)
+	advice.Check(g.Cluster, g.Machines, g.problems)
 }
 
 func (g *generator) isAboutWithheld(place string) bool {

@@ -71,12 +71,12 @@ func (m *machine) planPackages() {
 	}
 }
 
-// isMirror reports whether the package sources take the place of the image's: they are all from the spec, and some
-// have the names of the system's own.
+// isMirror reports whether the package sources take the place of the image's: some have the names of the system's
+// own, and all are from the spec, or the site is air-gapped.
 func (m *machine) isMirror(repositories []repository) bool {
 	system := map[string]bool{}
 	for _, r := range repositories {
-		if !r.ofSpec {
+		if !r.ofSpec && !m.Cluster.Spec.AirGapped.Known() {
 			return false
 		}
 		if m.profile.IsImageSource(r.name) {
@@ -244,7 +244,7 @@ func (m *machine) repositories() []repository {
 	var out []repository
 	for _, r := range m.profile.Packages.Repositories.Items {
 		repo := repository{
-			name: r.Name.V, file: or(r.File, r.Name).V, url: m.version.Fill(r.BaseURL.V), suite: r.Suite.V,
+			name: r.Name.V, file: or(r.File, r.Name).V, url: m.onMirror(m.version.Fill(r.BaseURL.V)), suite: r.Suite.V,
 			components: decode.Strings(r.Components), exclude: decode.Strings(r.Exclude), at: m.Packages.At,
 		}
 		if !ofProfile || slices.ContainsFunc(ofSpec, replaces(r)) {
@@ -256,7 +256,7 @@ func (m *machine) repositories() []repository {
 				"the sources of profile %s have no packages for %s", m.profile.Name.V, m.Architecture.V)
 		}
 		for _, k := range r.GPGKeys.Items {
-			repo.keys = append(repo.keys, m.key(len(repo.keys), repo.file, m.version.Fill(k.URL.V), k.Fingerprint.V))
+			repo.keys = append(repo.keys, m.key(len(repo.keys), repo.file, m.onMirror(m.version.Fill(k.URL.V)), k.Fingerprint.V))
 		}
 		out = append(out, repo)
 	}
@@ -273,7 +273,7 @@ func (m *machine) repositories() []repository {
 
 // replaces returns the test of whether a source of the spec has the name, or the file, of this source of the profile.
 func replaces(r profiles.Repository) func(spec.Repository) bool {
-	return func(own spec.Repository) bool { return own.Name.V == r.Name.V || own.Name.V == or(r.File, r.Name).V }
+	return func(own spec.Repository) bool { return own.Replaces(r) }
 }
 
 // heldIn returns what a source of the spec excludes, so that dnf upgrade takes no new kubelet from a mirror: the same as
@@ -372,7 +372,7 @@ func (m *machine) planBinaries() {
 		}
 		p = p.OrInRelease()
 		paths, extract = append(paths, p.Path), append(extract, p.Extract)
-		urls, digests = append(urls, p.URL), append(digests, p.Digest)
+		urls, digests = append(urls, m.onMirror(p.URL)), append(digests, p.Digest)
 	}
 	if len(paths) > 0 {
 		m.conf.set("ARCHITECTURE", m.Architecture.V)

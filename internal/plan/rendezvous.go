@@ -210,7 +210,8 @@ func (m *machine) deliverProgram() error {
 	}
 	if r.Delivery.V == "url" {
 		m.conf.set("RENDEZVOUS_PROGRAM", m.programPath())
-		m.conf.set("RENDEZVOUS_URL", r.URL.V)
+		_, url := r.Program(m.Architecture.V, program.SHA256)
+		m.conf.set("RENDEZVOUS_URL", url)
 		m.conf.set("RENDEZVOUS_SHA256", cmp.Or(r.SHA256.V, program.SHA256))
 		return nil
 	}

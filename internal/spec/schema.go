@@ -70,6 +70,9 @@ type Spec struct {
 	// Helm is the archive from which control planes get Helm, which installs charts. By default it comes from
 	// get.helm.sh.
 	Helm Helm `yaml:"helm" example:"{url: \"https://mirror.example.com/helm-v4.3.1-linux-amd64.tar.gz\", sha256: 0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b}"`
+	// AirGapped says that machines reach nothing outside your site. gen then reports each outside host that they would
+	// need. See docs/air-gapped.md.
+	AirGapped AirGapped `yaml:"airGapped" example:"{mirror: \"https://mirror.example.com\"}"`
 	// PXE makes gen write the files with which machines boot over the network.
 	PXE PXE `yaml:"pxe" example:"{baseURL: http://192.0.2.1:8080}"`
 	// Backup configures scheduled backups, which each control plane encrypts and writes to /var/lib/muster/backups.
@@ -381,15 +384,16 @@ type Rendezvous struct {
 	// Delivery is how control planes get the rendezvous binary: in their boot config (embed), as a file on the seed
 	// ISO (media), or by download (url).
 	Delivery Value[string] `yaml:"delivery" enum:"embed,media,url" example:"embed"`
-	// URL is the URL from which control planes fetch the binary, if delivery is url. gen writes the binary into
-	// the folder rendezvous/ of its output, and you serve it.
+	// URL is a fixed URL from which control planes fetch the binary, such as a signed one. Without it they fetch the
+	// binary from filesURL, under a name that has its digest. Prefer that: at a fixed URL, the binary of a newer gen
+	// replaces the one that earlier boot configs need.
 	URL Value[string] `yaml:"url" pattern:"httpURL" example:"https://files.example.com/rendezvous-amd64"`
 	// SHA256 is the digest of the binary, if delivery is url. By default it is the digest of the binary that gen
 	// writes. If you set it, a newer gen with a different binary fails, which reminds you to upload that binary.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
-	// FilesURL is the URL at which you serve the folder rendezvous/ of the output. A machine whose boot config is too
-	// large for its platform fetches Muster's scripts from this URL. By default it is rendezvous.url without the file
-	// name. There is no default if rendezvous.url has a query string.
+	// FilesURL is the URL at which you serve the folder rendezvous/ of the output. Control planes fetch the binary from
+	// there if delivery is url. A machine whose boot config is too large for its platform fetches Muster's scripts from
+	// there. By default it is rendezvous.url without the file name, unless that URL has a query string.
 	FilesURL Value[string] `yaml:"filesURL" pattern:"baseURL" example:"https://files.example.com/muster"`
 	// Port is the HTTPS port of the rendezvous.
 	Port Value[int] `yaml:"port" min:"1" max:"65535" outside:"there is no port %d" usual:"7443" example:"7443"`

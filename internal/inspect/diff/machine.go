@@ -150,9 +150,10 @@ func (c *comparison) uploads() {
 	var program, added, removed bool
 	for _, f := range c.report.Files {
 		_, isProgram := layout.Architecture(f.Path)
-		program = program || isProgram && f.Change != Removed && c.isNews(f)
-		added = added || layout.IsFetched(f.Path) && f.Change != Removed && c.isNews(f)
-		removed = removed || layout.IsFetched(f.Path) && f.Change == Removed
+		hasDigest := layout.HasDigest(f.Path)
+		program = program || (isProgram && !hasDigest && f.Change != Removed && c.isNews(f))
+		added = added || (hasDigest && f.Change != Removed && c.isNews(f))
+		removed = removed || (hasDigest && f.Change == Removed)
 	}
 	meaning, gone := servedPrograms, goneServed
 	switch {
