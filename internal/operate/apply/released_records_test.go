@@ -42,7 +42,8 @@ func TestRecordsOfRelease(t *testing.T) {
 	}
 
 	less := specWithout(`files: [{path: /etc/site.conf, contents: "site=one\n"}]`, ", "+bob, `, scheduler: {extraArgs: {v: "4"}}`)
-	says(t, c.apply(t.Context(), Config{Spec: less}), "refused: /etc/site.conf .*whether the system had a file", "!(?s)refused: .*refused: ")
+	says(t, c.apply(t.Context(), Config{Spec: less}), "refused: /etc/site.conf .*whether the system had a file",
+		"!(?s)refused: .*refused: ")
 	deleting := overwrite("/etc/site.conf")
 	deleting.Spec = less
 	says(t, c.apply(t.Context(), deleting), succeeds, "!refused", "!not applied", "!no record")

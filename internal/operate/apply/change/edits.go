@@ -183,7 +183,8 @@ func (m *Machine) addedKeys() (all []edit) {
 	for _, k := range m.Keys() {
 		stranger := "stranger:" + strings.TrimPrefix(k.Fact, "key:")
 		if m.Parts["user:"+k.User] != "" && m.Parts[k.Fact] == "" && m.Base[k.Fact] == "" && m.Base[stranger] == "" {
-			all = append(all, edit{Difference{Key: stranger, Was: "y", Effect: Users}, k.File, fmt.Sprintf("the %s was added on the machine", k)})
+			removal := Difference{Key: stranger, Was: "y", Effect: Users}
+			all = append(all, edit{removal, k.File, fmt.Sprintf("the %s was added on the machine", k)})
 		}
 	}
 	return all
@@ -213,7 +214,8 @@ func (m *Machine) settleUnreadKeys() {
 			continue
 		}
 		if why := m.unreadKeys(user); why != "" {
-			text := fmt.Sprintf("the SSH keys of %s, because %s: mend the owner and mode of that file and its folders, or delete it", user, why)
+			text := fmt.Sprintf("the SSH keys of %s, because %s: mend the owner and mode of that file and its folders, or delete it",
+				user, why)
 			m.NotApplied = append(Without(m.NotApplied, []string{text}), text)
 		}
 	}
