@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -16,7 +17,7 @@ func (o *options) reopen() *cobra.Command {
 		Short: "Let a machine with the boot config of NODE join again, after it was reinstalled",
 		Long: `reopen lets a machine that was reinstalled join once more with its boot config. First it removes what the cluster still has
 of the node: its tokens, its Node object and, for a control plane, its members of etcd and of the rendezvous' store. No
-other node is touched. A node that is Ready is refused: switch the machine off first.
+other node is touched. Switch the machine off first: a node that is still Ready after 70 seconds is refused.
 
 NODE is a name of the spec, or the name that a machine of a pool has in the cluster. POOL is a pool that was revoked:
 machines can join with its boot config again. In a restored cluster, reopen also admits a control plane that is added later.
@@ -27,11 +28,22 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
 			return o.about(args, local.Virtual, func(r *operate.Cluster) error {
+				if !force {
+					err := r.AwaitNotReady(c.Context(), args[0], func(limit time.Duration) {
+						o.say(fmt.Sprintf("waiting up to %s for %s to be NotReady; its machine has to be off", limit, args[0]))
+					})
+					if err != nil {
+						return err
+					}
+				}
 				meant, err := r.Reopen(c.Context(), args[0], force)
 				if err != nil {
 					return err
 				}
 				fmt.Fprintf(o.stderr, "gen: %s is reopened\n", meant)
+				if !r.IsLocal() {
+					o.say("boot it with a new boot config from " + o.command("render") + ": an old one brings back what has left the spec")
+				}
 				return o.printChange(r, object{"reopened": meant.Name})
 			})
 		},
