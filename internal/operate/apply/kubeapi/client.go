@@ -11,6 +11,8 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -23,6 +25,8 @@ type Access struct {
 	TLS     *tls.Config
 	// Token is empty if TLS has a client certificate.
 	Token string
+	// Proxy is the proxy-url of a kubeconfig, or nil.
+	Proxy *url.URL
 }
 
 // Client makes a new connection for each request, so that an answer proves that the server can be reached now.
@@ -54,7 +58,16 @@ type Status struct {
 	Status  string
 	Reason  string
 	Message string
-	Details struct{ Causes []struct{ Message string } }
+	Details struct{ Causes []Cause }
+}
+
+// Cause is a detail of a refusal.
+type Cause struct{ Reason, Message string }
+
+// Has reports whether an error is a refusal with a cause, such as NamespaceTerminating.
+func Has(err error, reason string) bool {
+	var status *Status
+	return errors.As(err, &status) && slices.ContainsFunc(status.Details.Causes, func(c Cause) bool { return c.Reason == reason })
 }
 
 func (s *Status) Error() string {
@@ -102,7 +115,24 @@ func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
 
 // Do sends a request until an API server gives an answer of its own. The request may take effect more than once.
 func (c *Client) Do(ctx context.Context, method, path string, body, into any) error {
-	forbidden := 0
+	return c.send(ctx, method, path, body, into, (*Status).passes)
+}
+
+// Evict asks for the eviction of a pod, and returns the first answer of an API server. Disruption budgets and webhooks
+// refuse with the codes of a busy server, so only the caller can decide how long to try.
+func (c *Client) Evict(ctx context.Context, pod Pod, dryRun bool) error {
+	path, options := pod.Path()+"/eviction", Object{"preconditions": Object{"uid": pod.Metadata.UID}}
+	if dryRun { // webhooks look at one or the other
+		path += "?dryRun=All"
+		options["dryRun"] = []string{"All"}
+	}
+	body := Object{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": Object{"name": pod.Metadata.Name}, "deleteOptions": options}
+	return c.send(ctx, http.MethodPost, path, body, nil, func(s *Status, _ int) bool { return s.isOfGateway() })
+}
+
+// send repeats a request while no server answers, or while its refusal passes.
+func (c *Client) send(ctx context.Context, method, path string, body, into any, passes func(s *Status, tries int) bool) error {
+	forbidden, refused := 0, 0
 	for end := time.Now().Add(c.Patience); ; {
 		turn := c.turn.Load()
 		err := c.once(ctx, turn, method, path, body, into)
@@ -115,10 +145,15 @@ func (c *Client) Do(ctx context.Context, method, path string, body, into any) er
 			if forbidden%5 == 0 {
 				_ = c.logIn(ctx) // if this fails, the request does
 			}
-		case status != nil && !status.passes():
+		case status != nil && !passes(status, refused):
 			return err
+		case status != nil && time.Now().After(end):
+			return fmt.Errorf("the API has refused for %s: %w", c.Patience, err)
 		case time.Now().After(end):
 			return fmt.Errorf("no API server has answered for %s: %w", c.Patience, err)
+		}
+		if status != nil {
+			refused++
 		}
 		c.turn.CompareAndSwap(turn, turn+1)
 		if err := Sleep(ctx, c.Pause); err != nil {
@@ -131,11 +166,27 @@ func (s *Status) lacksRights() bool {
 	return s.Code == http.StatusForbidden && strings.Contains(s.Message, `" cannot `)
 }
 
-// passes reports whether the refusal comes from a server that is busy, starts or stops. One about a disruption
-// budget has the same codes.
-func (s *Status) passes() bool {
-	return (s.Code >= 500 || s.Code == http.StatusTooManyRequests) && !strings.Contains(s.Message, "isruption")
+func refusalIn(response *http.Response, text []byte) *Status {
+	status := &Status{Code: response.StatusCode, Message: "the API server answers " + response.Status}
+	_ = json.Unmarshal(text, status) // a load balancer sends no JSON
+	return status
 }
+
+// passes reports whether the refusal comes from a server that is busy, starts or stops. A webhook may deny with the
+// same codes, and one that is down gets time for a restart. The API server writes both beginnings itself. Source:
+// pkg/admission/plugin/webhook/errors and pkg/util/webhook of k8s.io/apiserver 0.35.12.
+func (s *Status) passes(tries int) bool {
+	switch {
+	case strings.HasPrefix(s.Message, `admission webhook "`):
+		return false
+	case strings.HasPrefix(s.Message, "Internal error occurred: failed calling webhook"):
+		return tries < 60
+	}
+	return s.Code >= 500 || s.Code == http.StatusTooManyRequests
+}
+
+// isOfGateway reports whether a load balancer has answered for an API server that is away.
+func (s *Status) isOfGateway() bool { return s.Code > http.StatusInternalServerError && s.Status == "" }
 
 // Sleep waits, or returns why the context has ended.
 func Sleep(ctx context.Context, d time.Duration) error {
@@ -148,21 +199,6 @@ func Sleep(ctx context.Context, d time.Duration) error {
 
 // Manager is the name under which the API server notes the fields that this client has written.
 const Manager = "muster-gen"
-
-const dialTimeout = 3 * time.Second
-
-// Reachable returns the servers that accept a connection from this computer.
-func (c *Client) Reachable(ctx context.Context) (servers []string) {
-	for _, server := range c.access.Load().Servers {
-		if connection, err := (&net.Dialer{Timeout: dialTimeout}).DialContext(ctx, "tcp", server); err == nil {
-			_ = connection.Close() // nothing was sent
-			servers = append(servers, server)
-		}
-	}
-	return servers
-}
-
-func (a *Access) server(turn int64) string { return a.Servers[turn%int64(len(a.Servers))] }
 
 func (a *Access) header() http.Header {
 	header := http.Header{"User-Agent": {Manager}}
@@ -180,7 +216,8 @@ func (c *Client) once(ctx context.Context, turn int64, method, path string, body
 		}
 	}
 	access := c.access.Load()
-	request, err := http.NewRequestWithContext(ctx, method, "https://"+access.server(turn)+path, bytes.NewReader(text))
+	way := access.route(turn)
+	request, err := http.NewRequestWithContext(ctx, method, "https://"+way.server+path, bytes.NewReader(text))
 	if err != nil {
 		return err
 	}
@@ -190,8 +227,8 @@ func (c *Client) once(ctx context.Context, turn int64, method, path string, body
 		request.Header.Set("Content-Type", "application/merge-patch+json")
 	}
 	client := http.Client{Timeout: 2 * time.Minute, Transport: &http.Transport{TLSClientConfig: access.TLS, DisableKeepAlives: true,
-		DialContext: (&net.Dialer{Timeout: dialTimeout}).DialContext, TLSHandshakeTimeout: 10 * time.Second,
-		ResponseHeaderTimeout: 20 * time.Second}}
+		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return way.dial(ctx) },
+		TLSHandshakeTimeout: handshakeTimeout, ResponseHeaderTimeout: 20 * time.Second}}
 	response, err := client.Do(request)
 	if err != nil {
 		return err
@@ -201,9 +238,7 @@ func (c *Client) once(ctx context.Context, turn int64, method, path string, body
 		return err
 	}
 	if response.StatusCode >= 300 {
-		status := &Status{Code: response.StatusCode, Message: "the API server answers " + response.Status}
-		_ = json.Unmarshal(text, status) // a load balancer sends no JSON
-		return status
+		return refusalIn(response, text)
 	}
 	switch into := into.(type) {
 	case nil:

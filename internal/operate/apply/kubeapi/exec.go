@@ -1,13 +1,17 @@
 package kubeapi
 
 import (
+	"bufio"
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
@@ -34,21 +38,9 @@ const (
 func (c *Client) Exec(ctx context.Context, pod string, command []string, input []byte) ([]byte, error) {
 	access, turn := c.access.Load(), c.turn.Load()
 	query := url.Values{"command": command, "stdin": {"true"}, "stdout": {"true"}, "stderr": {"true"}}
-	config, err := websocket.NewConfig("wss://"+access.server(turn)+pod+"/exec?"+query.Encode(), "https://"+access.server(turn))
-	if err != nil {
-		return nil, err
-	}
-	config.Protocol = []string{"v4.channel.k8s.io"}
-	config.TlsConfig = access.TLS
-	config.Header = access.header()
-	config.Dialer = &net.Dialer{Timeout: dialTimeout}
-	connection, err := config.DialContext(ctx)
+	connection, err := access.open(ctx, access.route(turn), pod+"/exec?"+query.Encode())
 	if err != nil {
 		c.turn.CompareAndSwap(turn, turn+1)
-		var failure *websocket.DialError // its text has the whole URL
-		if errors.As(err, &failure) {
-			err = failure.Err
-		}
 		return nil, fmt.Errorf("kubectl exec would fail: %w", err)
 	}
 	// Close waits for a write that hangs, and a deadline in the past ends that.
@@ -65,6 +57,53 @@ func (c *Client) Exec(ctx context.Context, pod string, command []string, input [
 		}
 	}()
 	return receive(connection)
+}
+
+// open returns a WebSocket, or the server's reason for a refusal.
+func (a *Access) open(ctx context.Context, way route, path string) (*websocket.Conn, error) {
+	config, err := websocket.NewConfig("wss://"+way.server+path, "https://"+way.server)
+	if err != nil {
+		return nil, err
+	}
+	config.Protocol = []string{"v4.channel.k8s.io"}
+	config.Header = a.header()
+	plain, err := way.dial(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = plain.Close() })() // ends a handshake that hangs
+	settings := a.TLS.Clone()
+	settings.ServerName = cmp.Or(settings.ServerName, config.Location.Hostname())
+	stream := &recorded{Conn: tls.Client(plain, settings), heard: new(bytes.Buffer)}
+	connection, err := websocket.NewClient(config, stream)
+	if err == nil {
+		stream.heard = nil
+		return connection, nil
+	}
+	defer plain.Close()
+	if !errors.Is(err, websocket.ErrBadStatus) {
+		return nil, err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(io.MultiReader(stream.heard, stream.Conn)), nil)
+	if err != nil {
+		return nil, err
+	}
+	text, _ := io.ReadAll(io.LimitReader(response.Body, 64<<10)) // without it, the code is all that is known
+	return nil, refusalIn(response, text)
+}
+
+// recorded keeps what is read while heard is set, because package websocket drops the answer to its handshake.
+type recorded struct {
+	net.Conn
+	heard *bytes.Buffer
+}
+
+func (r *recorded) Read(into []byte) (int, error) {
+	n, err := r.Conn.Read(into)
+	if r.heard != nil {
+		r.heard.Write(into[:n])
+	}
+	return n, err
 }
 
 // receive needs the status, because a restart of the kubelet ends the stream as the end of the command does.

@@ -6,14 +6,15 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"net/url"
 	"os"
 	"path/filepath"
 
 	"muster/internal/decode"
 )
 
-// FromKubeconfig returns the CA and the credential of a file's current context, for these servers. The file's own server
-// is never asked, because it may be another cluster's. No credential plugin is run.
+// FromKubeconfig returns the CA, the credential and the proxy of a file's current context, for these servers. The
+// file's own server is never asked, because it may be another cluster's. No credential plugin is run.
 func FromKubeconfig(file string, servers []string) (Access, error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
@@ -36,6 +37,12 @@ func FromKubeconfig(file string, servers []string) (Access, error) {
 		return Access{}, fmt.Errorf("%s: %w", file, err)
 	}
 	access := Access{Servers: servers, Token: user.Text("token"), TLS: Trusting(ca)}
+	if address := cluster.Text("proxy-url"); address != "" {
+		access.Proxy, err = url.Parse(address)
+		if err != nil || access.Proxy.Host == "" { // the error would show a password
+			return Access{}, fmt.Errorf("the proxy-url in %s is no URL, such as http://proxy:3128", file)
+		}
+	}
 	if access.Token != "" {
 		return access, nil
 	}

@@ -1,30 +1,46 @@
 package kubeapi
 
-import "slices"
+import (
+	"slices"
+
+	"muster/internal/decode"
+)
 
 // Metadata is what all objects have.
 type Metadata struct {
-	Name, Namespace, UID, ResourceVersion string
-	CreationTimestamp, DeletionTimestamp  string
-	Labels, Annotations                   map[string]string
-	OwnerReferences                       []Owner
-	ManagedFields                         []struct {
+	Name, Namespace, UID, ResourceVersion  string
+	CreationTimestamp, DeletionTimestamp   string
+	Generation, DeletionGracePeriodSeconds int
+	Labels, Annotations                    map[string]string
+	OwnerReferences                        []Owner
+	ManagedFields                          []struct {
 		Manager  string
 		FieldsV1 Object
 	}
 }
 
+// Writers returns the field managers that own something at a path, such as f:spec.
+func (m Metadata) Writers(fields ...string) (managers []string) {
+	for _, written := range m.ManagedFields {
+		if decode.Inside(written.FieldsV1, fields...) != nil {
+			managers = append(managers, written.Manager)
+		}
+	}
+	return managers
+}
+
 // Owner is an object that has made another one.
 type Owner struct {
-	Kind, Name, UID string
-	Controller      bool
+	APIVersion, Kind, Name, UID string
+	Controller                  bool
 }
 
 // Conditions are those of a Node or a Pod.
 type Conditions []struct{ Type, Status string }
 
-func (c Conditions) ready() bool {
-	return slices.Contains(c, struct{ Type, Status string }{"Ready", "True"})
+// Has reports whether a condition is true.
+func (c Conditions) Has(name string) bool {
+	return slices.Contains(c, struct{ Type, Status string }{name, "True"})
 }
 
 // Taint keeps pods off a Node.
@@ -46,18 +62,29 @@ type Node struct {
 		Conditions Conditions
 		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, Architecture, BootID string }
 		Images     []struct{ Names []string }
+		// Capacity has quantities, such as 8Gi.
+		Capacity map[string]string
 	}
 }
 
 // Ready reports the condition of that name.
-func (n Node) Ready() bool { return n.Status.Conditions.ready() }
+func (n Node) Ready() bool { return n.Status.Conditions.Has("Ready") }
 
 // Pod has what drains and gates look at.
 type Pod struct {
 	Metadata Metadata
 	Spec     struct {
-		NodeName string
-		Volumes  []struct{ EmptyDir *struct{} }
+		NodeName                   string
+		HostNetwork                bool
+		Containers, InitContainers []Container
+		Overhead, NodeSelector     map[string]string
+		Affinity                   struct {
+			NodeAffinity struct{ RequiredDuringSchedulingIgnoredDuringExecution NodeSelector }
+		}
+		Volumes []struct {
+			EmptyDir              *struct{}
+			PersistentVolumeClaim struct{ ClaimName string }
+		}
 	}
 	Status struct {
 		Phase, Reason, Message, PodIP string
@@ -70,8 +97,17 @@ type Pod struct {
 	}
 }
 
+// Container is a part of a pod.
+type Container struct {
+	Name, Image, RestartPolicy string
+	Env                        []struct{ Value string }
+	Resources                  struct{ Requests map[string]string }
+}
+
 // Ready reports whether the pod serves, and is not being deleted.
-func (p Pod) Ready() bool { return p.Status.Conditions.ready() && p.Metadata.DeletionTimestamp == "" }
+func (p Pod) Ready() bool {
+	return p.Status.Conditions.Has("Ready") && p.Metadata.DeletionTimestamp == ""
+}
 
 // Ended reports whether all containers have ended for good.
 func (p Pod) Ended() bool { return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" }

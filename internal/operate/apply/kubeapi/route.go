@@ -1,0 +1,126 @@
+package kubeapi
+
+import (
+	"bufio"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"encoding/base64"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"time"
+
+	"golang.org/x/net/http/httpproxy"
+	"golang.org/x/net/proxy"
+)
+
+const (
+	dialTimeout      = 3 * time.Second
+	handshakeTimeout = 10 * time.Second
+)
+
+// route is a way to an API server. proxy is nil for a direct connection.
+type route struct {
+	server string
+	proxy  *url.URL
+}
+
+// routes has each server directly, and then through the proxy that HTTPS_PROXY and NO_PROXY choose for it. Many
+// computers have that proxy only for the internet.
+func (a *Access) routes() (all []route) {
+	fromEnvironment := httpproxy.FromEnvironment().ProxyFunc()
+	for _, server := range a.Servers {
+		all = append(all, route{server, a.Proxy})
+		other, err := fromEnvironment(&url.URL{Scheme: "https", Host: server})
+		if a.Proxy == nil && err == nil && other != nil {
+			all = append(all, route{server, other})
+		}
+	}
+	return all
+}
+
+func (a *Access) route(turn int64) route {
+	all := a.routes()
+	return all[turn%int64(len(all))]
+}
+
+// dial returns a connection to the server on which nothing was sent yet.
+func (r route) dial(ctx context.Context) (net.Conn, error) {
+	direct := &net.Dialer{Timeout: dialTimeout}
+	if r.proxy == nil {
+		return direct.DialContext(ctx, "tcp", r.server)
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	through := r.tunnel
+	if r.proxy.Scheme != "http" && r.proxy.Scheme != "https" {
+		through = r.socks
+	}
+	connection, err := through(ctx, direct)
+	if err != nil {
+		return nil, fmt.Errorf("%s through the proxy %s: %w", r.server, r.proxy.Host, err)
+	}
+	return connection, nil
+}
+
+func (r route) socks(ctx context.Context, direct *net.Dialer) (net.Conn, error) {
+	dialer, err := proxy.FromURL(r.proxy, direct)
+	if err != nil {
+		return nil, err
+	}
+	return dialer.(proxy.ContextDialer).DialContext(ctx, "tcp", r.server)
+}
+
+// tunnel is needed because net/http does not hand out its own tunnels, and exec has to speak WebSocket through one.
+func (r route) tunnel(ctx context.Context, direct *net.Dialer) (net.Conn, error) {
+	dial, port := direct.DialContext, "80"
+	if r.proxy.Scheme == "https" {
+		dial = (&tls.Dialer{NetDialer: direct}).DialContext
+		port = "443"
+	}
+	connection, err := dial(ctx, "tcp", net.JoinHostPort(r.proxy.Hostname(), cmp.Or(r.proxy.Port(), port)))
+	if err != nil {
+		return nil, err
+	}
+	defer context.AfterFunc(ctx, func() { _ = connection.Close() })() // ends a wait for the proxy
+	if err := r.connect(connection); err != nil {
+		_ = connection.Close() // the first error says more
+		return nil, err
+	}
+	return connection, nil
+}
+
+func (r route) connect(connection net.Conn) error {
+	request := &http.Request{Method: http.MethodConnect, URL: &url.URL{Opaque: r.server}, Host: r.server, Header: http.Header{}}
+	if user := r.proxy.User; user != nil {
+		password, _ := user.Password()
+		request.Header.Set("Proxy-Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(user.Username()+":"+password)))
+	}
+	if err := request.Write(connection); err != nil {
+		return err
+	}
+	response, err := http.ReadResponse(bufio.NewReader(connection), request) // with TLS, a server never speaks first
+	if err != nil {
+		return err
+	}
+	if response.StatusCode != http.StatusOK {
+		return fmt.Errorf("it answers %s", response.Status)
+	}
+	return nil
+}
+
+// Reachable returns the servers that accept a connection from this computer.
+func (c *Client) Reachable(ctx context.Context) (servers []string) {
+	for _, r := range c.access.Load().routes() {
+		if len(servers) > 0 && servers[len(servers)-1] == r.server {
+			continue
+		}
+		if connection, err := r.dial(ctx); err == nil {
+			_ = connection.Close() // nothing was sent
+			servers = append(servers, r.server)
+		}
+	}
+	return servers
+}
