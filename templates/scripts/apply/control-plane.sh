@@ -46,16 +46,56 @@ drop_copies() {
   done
 }
 
+# reach NODE...: prints the nodes whose kubelets this machine's own API server reaches. The name exec/ stands for
+# kubectl exec. gen apply has no other way to machines, and another API server would hide the loss.
+reach() {
+  local name
+  for name; do
+    if [[ $name == exec/ ]]; then
+      own_api exec "kube-scheduler-$node" -- kube-scheduler --version </dev/null &>/dev/null || continue
+    else
+      own_api get --raw "/api/v1/nodes/$name/proxy/healthz/ping" &>/dev/null || continue
+    fi
+    echo "$name"
+  done
+}
+
+ready_nodes() {
+  own_api get nodes -o "jsonpath={range .items[*]}{.metadata.name} $READY{\"\\n\"}{end}" | sed -n 's/ True$//p'
+}
+
+# note_reach: asks this machine's kubelet, and those of the first and the last nodes, because each question takes a
+# moment.
+note_reach() {
+  local others
+  mapfile -t others < <(ready_nodes | grep -vxF "$node" || :)
+  if ((${#others[@]} > 10)); then others=("${others[@]:0:5}" "${others[@]: -5}"); fi
+  mapfile -t reached < <(reach exec/ "$node" "${others[@]}")
+}
+
+# reaches_again: a node that is no longer Ready has another fault. $lost names the first one that is missing.
+reaches_again() {
+  local name nodes
+  for name in "${reached[@]}"; do
+    if [[ $(reach "$name") ]]; then continue; fi
+    lost="reach the kubelet of $name"
+    if [[ $name == exec/ ]]; then lost="serve kubectl exec"; fi
+    if [[ $name == exec/ || $name == "$node" ]] || ! nodes=$(ready_nodes) || grep -qxF "$name" <<<"$nodes"; then return 1; fi
+  done
+}
+
 run_step() {
-  local name manifests=("$PODS"/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler}.yaml)
+  local name reached lost manifests=("$PODS"/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler}.yaml)
   keep "${manifests[@]}" "${KUBELET_FILES[@]}" /etc/kubernetes/{admin,super-admin,controller-manager,scheduler}.conf \
     "$CERTIFICATES_DIR"/{apiserver{,-kubelet-client,-etcd-client},front-proxy-client,etcd/{server,peer,healthcheck-client}}.{crt,key}
   printf '%s\n' /etc/kubernetes/tmp/* | atomic_write "$JOB/copies.before"
   for name in "${folders[@]}"; do [[ -d $name ]] || install -d -m 0700 "$name"; done
   name_socket # an earlier undo may not have reached the API
+  note_reach
   run_kubeadm
   for name in "${restarts[@]}"; do restart "$name"; done
   await_health
+  wait_for reaches_again || fail "with this change the API server does not $lost, so gen apply would lose its way to the machines"
   for name in "${manifests[@]}"; do
     if [[ $name != */etcd.yaml ]] || ! cmp -s "$name" "$JOB/kept$name"; then written "$name"; fi
   done
