@@ -2,11 +2,13 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
+	"os/user"
 	"slices"
 	"strings"
 	"sync"
@@ -76,12 +78,13 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 	flags.BoolVar(&a.yes, "yes", false, "do not ask")
 	flags.BoolVar(&a.Reboot, "reboot", false, "drain and reboot the machines on which a change waits for that")
 	flags.BoolVar(&a.NoDrain, "no-drain", false, "leave pods on a machine that gets a new minor version or reboots")
+	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain end this pod without a controller, as NAMESPACE/NAME; can be repeated")
 	flags.StringArrayVar(&a.Overwrite, "overwrite", nil, "let the spec win over edits by hand in this file or ConfigMap; can be repeated")
 	flags.StringArrayVar(&a.Keep, "keep", nil, "leave this file, or what else the plan names, as it is; can be repeated")
 	flags.StringVar(&a.folder, "backup", ".", "the folder for the backup; the machines of gen up have a folder of their own")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "take no backup, because you have one of your own")
 	flags.DurationVar(&a.Timeout, "timeout", 5*time.Minute,
-		"how long a drain may last, and a machine may be unhealthy before it undoes a change")
+		"how long a drain may be blocked, and a machine may be unhealthy before it undoes a change")
 	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "take the credential from here, for a cluster with an old or no rendezvous")
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
 	return c
@@ -217,6 +220,7 @@ func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applyin
 		a.Pools = pools
 	}
 	a.User = apply.NewUser()
+	a.By = whoApplies()
 	a.Release = o.release
 	a.Pause = time.Second
 	a.Salt = r.BackupKey().Reveal()
@@ -244,6 +248,16 @@ func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applyin
 		}
 	}
 	return a.Config, nil
+}
+
+// whoApplies names the person for whom a CI job runs, or the account and the computer.
+func whoApplies() string {
+	name := cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), os.Getenv("SUDO_USER"))
+	if account, err := user.Current(); name == "" && err == nil {
+		name = account.Username
+	}
+	host, _ := os.Hostname() // the name alone helps too
+	return strings.Trim(name+"@"+host, "@")
 }
 
 func (o *options) login(ctx context.Context, r *operate.Cluster, a applying) (access kubeapi.Access, err error) {

@@ -25,10 +25,11 @@ func (v Version) UpgradePhase(name string) []string {
 func (v Version) HasAddonPhase() bool { return v.atLeast(32) }
 
 // StaleKubeletFlags returns the flags that kubeadm has given an older kubelet, that this version refuses, and that its
-// kubeadm leaves in place. Only that of 1.35 removes the one below, and a worker that was off may miss that version.
-// Source: cmd/kubeadm/app/cmd/phases/upgrade/postupgrade.go of 1.35.12 and 1.36.2.
+// kubeadm may leave in place. Only a whole upgrade with that of 1.35 removes the one below. A worker that was off may
+// miss that version, and a control plane that has joined with an older kubelet gets no whole upgrade. Source:
+// cmd/kubeadm/app/cmd/phases/upgrade/postupgrade.go of 1.35.12 and 1.36.2.
 func (v Version) StaleKubeletFlags(older Version) []string {
-	if v.atLeast(36) && !older.atLeast(35) {
+	if v.atLeast(35) && !older.atLeast(35) {
 		return []string{"--pod-infra-container-image"}
 	}
 	return nil
@@ -38,6 +39,16 @@ func (v Version) StaleKubeletFlags(older Version) []string {
 // The kubelet of 1.38 still starts with it and takes cgroupDriver from its own configuration, and kubeadm only warns. Source:
 // getCgroupDriverFromCRI in cmd/kubelet/app, and ContainerRuntimeVersionCheck of kubeadm, in 1.38.0-rc.0.
 func (v Version) SupportsContainerd1() bool { return !v.atLeast(38) }
+
+// OldestEtcd returns the oldest minor version of etcd that has the flags which kubeadm writes. From 1.36 on these
+// include --feature-gates, whatever the image's tag is. Source: getEtcdCommand in cmd/kubeadm/app/phases/etcd of
+// 1.35.12 and 1.37.3.
+func (v Version) OldestEtcd() string {
+	if v.atLeast(36) {
+		return "v3.6"
+	}
+	return "v3.4"
+}
 
 // KubeletSkew is the number of minor versions by which a kubelet may be older than the API server.
 const KubeletSkew = 3

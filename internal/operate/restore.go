@@ -292,6 +292,7 @@ func (r *restoration) leftToDo(view status.View) []string {
 	lines := []string{
 		"see the workers come back: " + r.options.Command("status", "-wait"),
 		"for each worker that was lost too, before it boots blank: " + r.options.Command("reopen", "NAME"),
+		"when the workers are back, take them and the add-ons to the spec: " + r.options.Command("apply"),
 		revoke + ", and revoke again the rights and tokens that were revoked after the backup",
 		"for each control plane that you add from now on: " + r.options.Command("reopen", "NAME"),
 	}

@@ -212,22 +212,13 @@ func (a *managed) heedsBudgets() {
 	a.query("create", "deployment", "precious", "--image="+a.system.nginx)
 	a.await(soon, "^1$", "get", "deployment", "precious", "-o", "jsonpath={.status.readyReplicas}")
 	a.query("uncordon", "cp1")
-	protect := func() {
-		a.query("create", "pdb", "precious", "--selector=app=precious", "--min-available=1")
-		a.await(time.Minute, "^1$", "get", "pdb", "precious", "-o", "jsonpath={.status.currentHealthy}")
-	}
+	a.query("create", "pdb", "precious", "--selector=app=precious", "--min-available=1")
+	a.await(time.Minute, "^1$", "get", "pdb", "precious", "-o", "jsonpath={.status.currentHealthy}")
 	pods := []string{"get", "pods", "-l", "app=precious", "-o", "jsonpath={.items[*].spec.nodeName}"}
 	sameBoot := a.unchanged("cat /proc/sys/kernel/random/boot_id")
 	a.change("", "worker.system")
 
-	protect()
-	a.says(a.apply(3, "-yes", "-reboot"), "refused: .*precious")
-	a.query("delete", "pdb", "precious")
-
-	gen := a.startApply("-yes", "-reboot", "-timeout", "30s")
-	gen.reach("==> look.*==> ") // the plan is made
-	gen.meanwhile(protect)
-	a.says(gen.end(3), "(?s)w1: drain.*precious")
+	a.says(a.apply(3, "-yes", "-reboot", "-timeout", "30s"), "(?s)warning: [^\n]*precious.*w1: drain.*precious")
 	a.cordoned("")
 	a.says(a.query(pods...), "^w1$")
 	a.nothingLeft()

@@ -3,9 +3,6 @@ package apply
 import (
 	"cmp"
 	"context"
-	"crypto/hmac"
-	"crypto/sha256"
-	"errors"
 	"fmt"
 	"maps"
 	"path"
@@ -17,7 +14,6 @@ import (
 	"muster/internal/decode"
 	"muster/internal/inspect/diff"
 	"muster/internal/operate/apply/change"
-	"muster/internal/operate/apply/kubeapi"
 	"muster/internal/plan"
 )
 
@@ -29,11 +25,7 @@ type addon struct {
 }
 
 func (r *run) addonsIn(conf change.Conf, files change.Record) (all []addon) {
-	digest := func(parts ...string) string {
-		mac := hmac.New(sha256.New, r.Salt)
-		fmt.Fprintf(mac, "add-on %q", parts)
-		return fmt.Sprintf("%.12x", mac.Sum(nil))
-	}
+	digest := func(parts ...string) string { return r.digest("add-on", parts...) }
 	of := func(file string) string { return change.Describe(files[file]).Digest }
 	for _, file := range conf.List("MANIFESTS") {
 		all = append(all, addon{path.Base(file), digest(of(file)), "cni_files", file})
@@ -75,6 +67,16 @@ func namesByDigest(addons []addon) map[string]string {
 	return names
 }
 
+// installed returns the digest of the add-on that a new one replaces, or "".
+func (r *run) installed(next addon, wanted []addon) string {
+	for _, digest := range slices.Sorted(maps.Keys(r.record.Addons)) {
+		if r.record.Addons[digest] == next.name && namesByDigest(wanted)[digest] == "" {
+			return digest
+		}
+	}
+	return ""
+}
+
 func (r *run) compareAddons(founder *machine) {
 	if was, read := plan.LastingOf(founder.Seen.Read); read && !slices.Contains(r.Keep, "cni") {
 		for _, why := range diff.OtherCNI(was, founder.Lasting) {
@@ -96,6 +98,8 @@ func (r *run) compareAddons(founder *machine) {
 		case r.hasAllPlanes():
 			r.addons = append(r.addons, a)
 			r.plan.Changes.addf("", "install the add-on %s", a.name)
+			title := "the add-on " + a.name
+			r.edits = append(r.edits, edit{title: title, part: title, was: r.installed(a, wanted), is: a.digest})
 			if path.Base(a.name) == "cilium" {
 				r.plan.Warnings.add("", "Cilium's agents read most values only when they start: the value rollOutCiliumPods: true "+
 					"restarts them")
@@ -152,41 +156,4 @@ func (r *run) installAddons(ctx context.Context) error {
 	r.record.Rollouts = nil
 	maps.Copy(r.record.Addons, namesByDigest(r.addons))
 	return r.saveCluster(ctx)
-}
-
-// restartProxy does not leave it to the DaemonSet. kube-proxy has no readiness probe, so a rollout would go on
-// although each new pod ends at once.
-func (r *run) restartProxy(ctx context.Context, m *machine) error {
-	if err := r.refresh(ctx, m); err != nil {
-		return err
-	}
-	r.say("  %s: restart", m.name)
-	err := r.withConfiguration(ctx, &r.proxy, m, func() error { return r.replaceProxy(ctx, m) })
-	if errors.As(err, new(*jobFailure)) {
-		return errors.Join(err, r.replaceProxy(ctx, m))
-	}
-	return err
-}
-
-func (r *run) replaceProxy(ctx context.Context, m *machine) error {
-	selected := system + "/pods?labelSelector=k8s-app%3Dkube-proxy&fieldSelector=spec.nodeName%3D" + m.name
-	pods, err := kubeapi.List[kubeapi.Pod](ctx, r.api, selected)
-	if err != nil || len(pods) == 0 {
-		return err
-	}
-	if err := r.api.Delete(ctx, selected); err != nil {
-		return err
-	}
-	steady := 0
-	return r.await(ctx, r.Timeout, func() error {
-		pods, err := kubeapi.List[kubeapi.Pod](ctx, r.api, selected)
-		steady++
-		if !slices.ContainsFunc(pods, kubeapi.Pod.Ready) {
-			steady = 0
-		}
-		if err != nil || steady > 5 {
-			return err
-		}
-		return &jobFailure{step: "kube-proxy", log: "kube-proxy does not keep running on " + m.name}
-	})
 }

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -32,6 +33,8 @@ type Config struct {
 	// User is the run's name in the cluster, from NewUser. Login gives it its rights.
 	User  string
 	Login func(context.Context) (kubeapi.Access, error)
+	// By names the person or the CI job for later runs, whose plans say whose change they take back.
+	By string
 	// Names are the nodes and pools to change. Without any, all are.
 	Names []string
 	// Pools has the pools of machines, by the names of their Nodes: as the rendezvous knows them, and in Assigned as
@@ -39,7 +42,9 @@ type Config struct {
 	Pools, Assigned map[string]string
 	change.Choices
 	DryRun, Reboot, NoDrain bool
-	// Timeout is how long a machine may be unhealthy, and how long a drain may last.
+	// Evict has the pods without a controller that a drain may end, as NAMESPACE/NAME.
+	Evict []string
+	// Timeout is how long a machine may be unhealthy, and how long a drain may be blocked.
 	Timeout time.Duration
 	// Pause is the time between two looks at something that the run waits for. Shorter waits are multiples of it.
 	Pause time.Duration
@@ -89,21 +94,36 @@ func (r *run) phases() []phase {
 		chosen := where(r.machines, needs)
 		return phase{title, len(chosen) > 0, func(ctx context.Context) error { return do(ctx, chosen) }}
 	}
-	return []phase{
+	// In an upgrade, kube-proxy and CoreDNS are done before the first drain. Otherwise they may need what machines get.
+	upgrades := r.upgrades()
+	proxy := of("kube-proxy", func(m *machine) bool { return r.awaits(r.proxy.kind, m) }, inTurn(r.restartProxy))
+	addonsOfKubeadm := []phase{proxy, {"CoreDNS and kube-proxy", upgrades || r.writesKubeadmAddons(), r.awaitKubeadmAddons}}
+	planes := []phase{
+		{"kube-proxy's old settings", upgrades && len(r.proxyForBothVersions().Changed) > 0, r.dropProxySettings},
+		of("etcd", func(m *machine) bool { return m.etcdPatch != "" }, inTurn(r.patchEtcd)),
+		of("control planes", func(m *machine) bool { return m.runsKubeadm }, inTurn(r.changeControlPlane)),
+	}
+	machines := []phase{
+		of("machines", (*machine).isVisited, inTurn(r.changeMachine)),
+		of("labels and taints", hasStage(change.OnNode), inTurn(r.changeNode)),
+	}
+	changes := slices.Concat(planes, machines, addonsOfKubeadm)
+	if r.kubeletsGoFirst() {
+		changes = slices.Concat(machines, planes, addonsOfKubeadm)
+	} else if upgrades {
+		changes = slices.Concat(planes, addonsOfKubeadm, machines)
+	}
+	return slices.Concat([]phase{
 		of("download", r.downloads, atOnce(r.download)),
 		of("rendezvous", hasStage(change.OnRendezvous), inTurn(r.updateRendezvous)),
 		{"backup", r.takesBackup(), r.Backup},
 		{"records", true, r.saveRecords},
-		of("etcd", func(m *machine) bool { return m.etcdPatch != "" }, inTurn(r.patchEtcd)),
-		of("control planes", func(m *machine) bool { return m.runsKubeadm }, inTurn(r.changeControlPlane)),
-		of("machines", (*machine).isVisited, inTurn(r.changeMachine)),
-		of("labels and taints", hasStage(change.OnNode), inTurn(r.changeNode)),
-		of("kube-proxy", func(m *machine) bool { return r.awaits(r.proxy.kind, m) }, inTurn(r.restartProxy)),
+	}, changes, []phase{
+		of("the API's addresses", func(m *machine) bool { return r.awaits(newEndpoint, m) }, inTurn(r.restartCallers)),
 		{"add-ons", len(r.addons) > 0, r.installAddons},
-		{"CoreDNS and kube-proxy", r.writesKubeadmAddons(), r.awaitKubeadmAddons},
 		// Jobs that install packages fetch the keys themselves. So this is last, and its failure holds up nothing.
 		of("package keys", func(m *machine) bool { return m.keyEnds != nil }, atOnce(r.renewKeys)),
-	}
+	})
 }
 
 // Run looks at the cluster, shows the plan, and carries it out. It returns the plan if it came as far as showing one.
@@ -186,8 +206,26 @@ func (r *run) await(ctx context.Context, limit time.Duration, check func() error
 	}
 }
 
+// awaitProgress is await, but its limit begins again whenever the check has counted more than ever before.
+func (r *run) awaitProgress(ctx context.Context, limit func() time.Duration, check func() (done int, err error)) error {
+	most, since := 0, time.Now()
+	return r.await(ctx, math.MaxInt64, func() error {
+		done, err := check()
+		if done > most {
+			most = done
+			since = time.Now()
+		}
+		if err != nil && time.Since(since) >= limit() {
+			return final{err}
+		}
+		return err
+	})
+}
+
 // final is an error that waiting does not mend.
 type final struct{ error }
+
+func (f final) Unwrap() error { return f.error }
 
 // inTurn goes from one machine to the next, and stops at the first failure.
 func inTurn(do func(context.Context, *machine) error) func(context.Context, []*machine) error {

@@ -23,10 +23,17 @@ import (
 func (r *run) check(ctx context.Context) error {
 	r.checkVersions()
 	r.checkGen()
+	r.checkPinnedEtcd()
+	r.checkProxyGates()
+	r.checkServing()
+	r.checkHistory()
 	for _, m := range r.machines {
 		r.checkKubelet(m)
 		r.checkRoom(m)
 		r.checkEdits(m)
+		if err := r.checkFit(ctx, m); err != nil {
+			return err
+		}
 	}
 	if r.takesBackup() {
 		r.plan.Changes = slices.Insert(r.plan.Changes, 0, Line{Text: "backup"})
@@ -106,12 +113,17 @@ func (c *configuration) whyLasting(key string) string {
 		"write proxy: {mode: %[1]s} under kubernetes", cmp.Or(decode.Free{V: c.live}.Text(key), "iptables"), c.want[key])
 }
 
+// nextKubelet returns the KubeletConfiguration that a machine gets.
+func (r *run) nextKubelet(m *machine) decode.Free {
+	return decode.Free{V: decode.Patch(r.kubelet.next.Value, m.Plan.Target.Kubernetes.Kubelet.ConfigFields())}
+}
+
 // checkKubelet finds what would keep the kubelet from starting again.
 func (r *run) checkKubelet(m *machine) {
 	if !m.kubeletConfig {
 		return
 	}
-	next := decode.Free{V: decode.Patch(r.kubelet.next.Value, m.Plan.Target.Kubernetes.Kubelet.ConfigFields())}
+	next := r.nextKubelet(m)
 	has := decode.Free{V: change.Document([]byte(m.Seen[change.KubeletFile]), r.kubelet.kind)}
 	for _, key := range []string{"cpuManagerPolicy", "memoryManagerPolicy"} {
 		if m.Parts["patches"] == "" && !strings.EqualFold(cmp.Or(has.Text(key), "none"), cmp.Or(next.Text(key), "none")) {
@@ -146,19 +158,14 @@ func (r *run) checkThresholds(m *machine, has decode.Free) {
 	}
 }
 
-var number = regexp.MustCompile(`\d+`)
-
-func (r *run) checkRoom(m *machine) {
-	const needed = 1024 // MiB for the packages and images of one version
-	mebibytes := func(answer string) int {
-		n, _ := strconv.Atoi(number.FindString(m.Seen[answer])) // a worker has no etcd
-		return n
-	}
-	if free := mebibytes("free"); m.newKubelet && free < needed {
-		r.plan.Refusals.addf(m.name, "/var/lib has %d MiB free, and a new version needs %d: make room", free, needed)
-	}
-	if free, size := mebibytes("etcd-room"), mebibytes("etcd-size"); m.writesEtcd && free < size+size/2 {
-		r.plan.Refusals.addf(m.name, "/etc/kubernetes has %d MiB free, and kubeadm copies etcd's %d MiB there: make room", free, size)
+// checkPinnedEtcd finds a tag of etcd that lacks the flags which the new kubeadm gives it.
+func (r *run) checkPinnedEtcd() {
+	tag := decode.Free{V: r.kubeadm.next.Value}.Text("etcd", "local", "imageTag")
+	has, oldest := etcdVersion(tag), r.version.OldestEtcd()
+	writesEtcd := slices.ContainsFunc(r.machines, func(m *machine) bool { return m.writesEtcd })
+	if writesEtcd && semver.IsValid(has) && semver.Compare(has, oldest) < 0 {
+		r.plan.Refusals.addf("", "etcd %s does not start with the flags of kubeadm %s: first apply the old version of Kubernetes "+
+			"without etcd.local.imageTag, or with a tag of %s", tag, r.version.MinorNumber(), oldest[1:])
 	}
 }
 

@@ -28,7 +28,7 @@ type clusterRecord struct {
 	Given map[string]object `yaml:"given"`
 	// Trials are the changes of ConfigMaps that have not yet worked on any machine, by kind.
 	Trials map[string]trial `yaml:"trials"`
-	// Awaited has the nodes that still need a piece of work: a kind of configuration, or one of the three below.
+	// Awaited has the nodes that still need a piece of work: a kind of configuration, or one of those below.
 	Awaited map[string][]string `yaml:"awaited"`
 	// DroppedNames have left certSANs. Other names in a certificate stay, because people may have added them by hand.
 	DroppedNames []string `yaml:"droppedNames"`
@@ -39,6 +39,8 @@ type clusterRecord struct {
 	Rollouts map[string]int `yaml:"rollouts,omitempty"`
 	// Gen is the version of the gen that has changed the cluster last.
 	Gen string `yaml:"gen,omitempty"`
+	// Runs are the last ones, the oldest first.
+	Runs []pastRun `yaml:"runs,omitempty"`
 }
 
 type trial struct {
@@ -50,6 +52,7 @@ const (
 	newCertificate = "certificate"
 	newEtcd        = "etcd"
 	newImages      = "images"
+	newEndpoint    = "endpoint"
 )
 
 // configuration is one of kubeadm's ConfigMaps.
@@ -72,6 +75,11 @@ type cluster struct {
 	// awaited is the record's, with the work that this run adds.
 	awaited map[string][]string
 	addons  []addon
+	// edits are those of the ConfigMaps and add-ons.
+	edits         []edit
+	kubeadmAddons []kubeadmAddon
+	// addonsLag is true if kubeadm has to upgrade one of kubeadmAddons.
+	addonsLag bool
 }
 
 func newCluster() cluster {
@@ -119,6 +127,9 @@ func (r *run) readCluster(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	if err := r.readKubeadmAddons(ctx); err != nil {
+		return err
+	}
 	found, err := r.readMap(ctx, recordName)
 	if err != nil || found.Data == nil {
 		return err
@@ -162,26 +173,29 @@ const needsAllPlanes = "that needs a run in which all control planes take part"
 
 func (r *run) compareCluster() {
 	founder := r.founder()
+	initFile := r.wantedFor(r.Spec.Cluster.ControlPlanes()[0].Name.V, false).Files[plan.InitFile].Contents
+	for _, c := range r.configurations() {
+		c.want = change.Document(initFile, c.kind)
+	}
 	if len(r.record.Given) == 0 {
-		for _, c := range r.configurations() {
-			r.record.Given[c.kind] = change.Document([]byte(founder.Seen[plan.InitFile]), c.kind)
-		}
-		r.record.Addons = namesByDigest(r.addonsIn(founder.Has, founder.OnDisk))
+		r.startRecord(founder)
 	}
 	for work, names := range r.record.Awaited {
 		r.record.Awaited[work] = where(names, r.hasNode)
 	}
 	r.awaited = maps.Clone(r.record.Awaited)
-	planned := r.wantedFor(r.Spec.Cluster.ControlPlanes()[0].Name.V, false)
 	for _, c := range r.configurations() {
-		c.want = change.Document(planned.Files[plan.InitFile].Contents, c.kind)
-		r.compareConfiguration(c)
+		r.compareConfiguration(c, initFile)
+	}
+	r.compareAddonVersions()
+	for _, c := range r.configurations() {
 		maps.Copy(r.awaited, r.workFor(c))
 	}
 	r.compareAddons(founder)
+	r.compareEndpoint()
 }
 
-func (r *run) compareConfiguration(c *configuration) {
+func (r *run) compareConfiguration(c *configuration, initFile []byte) {
 	c.next = change.Merged{Value: c.live}
 	if c.live == nil || c.want == nil { // a cluster without kube-proxy
 		return
@@ -190,6 +204,9 @@ func (r *run) compareConfiguration(c *configuration) {
 	c.proven = change.Merge(tried.After, c.live, tried.Before, true).Value
 	keeps := slices.Contains(r.Keep, c.name)
 	merged := change.Merge(r.record.Given[c.kind], c.proven, c.want, keeps)
+	if c == &r.kubeadm {
+		merged.Value = r.enableAddons(merged.Value, initFile)
+	}
 	next := change.Merge(c.live, c.live, merged.Value, false)
 	for _, key := range merged.Lasting(c.kind) {
 		r.plan.Refusals.add("", c.whyLasting(key))
@@ -199,7 +216,7 @@ func (r *run) compareConfiguration(c *configuration) {
 			strings.Join(merged.Conflicts, ", "), c.name)
 	}
 	keys := slices.Concat(next.Changed, change.Without(merged.Changed, next.Changed))
-	switch text := "ConfigMap " + c.name + ": " + strings.Join(keys, ", "); {
+	switch text := "ConfigMap " + c.name + ": " + transitions(keys, c.live, merged.Value); {
 	case len(keys) == 0:
 		r.record.Given[c.kind] = c.want
 		delete(r.record.Trials, c.kind)
@@ -209,11 +226,24 @@ func (r *run) compareConfiguration(c *configuration) {
 	case r.hasAllPlanes():
 		c.next = change.Merged{Value: merged.Value, Changed: keys}
 		r.plan.Changes.add("", text)
+		was, is := change.Settings(r.record.Given[c.kind]), change.Settings(c.want)
+		for _, key := range merged.Changed {
+			r.edits = append(r.edits, edit{title: key, part: c.kind + " " + key, was: was[key], is: is[key]})
+		}
 	case onTrial:
 		r.plan.Refusals.add("", text+": an earlier run has left this unfinished, and "+needsAllPlanes)
 	default:
 		r.plan.NotApplied.add("", text+"; "+needsAllPlanes)
 	}
+}
+
+func transitions(keys []string, from, to object) string {
+	was, is := change.Settings(from), change.Settings(to)
+	var texts []string
+	for _, key := range keys {
+		texts = append(texts, change.Transition(key, was[key], is[key]))
+	}
+	return strings.Join(texts, ", ")
 }
 
 // workFor returns what nodes have to do for the changes of a configuration.
@@ -231,14 +261,15 @@ func (r *run) workFor(c *configuration) map[string][]string {
 		case c != &r.kubeadm:
 		case strings.HasPrefix(key, "apiServer.certSANs."):
 			work[newCertificate] = names
-		case key == "imageRepository" || strings.HasPrefix(key, "dns.") || strings.HasPrefix(key, "etcd.local.image"):
+		case key == "imageRepository" || key == "proxy.disabled" || strings.HasPrefix(key, "dns.") ||
+			strings.HasPrefix(key, "etcd.local.image"):
 			work[newImages] = names
 		case strings.HasPrefix(key, "etcd.") || strings.HasPrefix(key, "featureGates."):
 			work[newEtcd] = names
 		}
 	}
-	if c == &r.kubeadm && r.hasAllPlanes() && c.live["kubernetesVersion"] != r.version.String() {
-		work[newImages] = names // kubeadm upgrades CoreDNS and kube-proxy last, and nothing else shows whether it got there
+	if c == &r.kubeadm && r.hasAllPlanes() && (r.addonsLag || c.live["kubernetesVersion"] != r.version.String()) {
+		work[newImages] = names // kubeadm upgrades CoreDNS and kube-proxy with the last control plane
 	}
 	return work
 }

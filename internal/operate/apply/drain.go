@@ -7,8 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"muster/internal/base/problem"
-	"muster/internal/decode"
 	"muster/internal/operate/apply/kubeapi"
 )
 
@@ -16,8 +14,8 @@ import (
 const cordonMark = "muster-apply-cordoned"
 
 func (m *machine) isCordoned() bool {
-	for _, written := range m.node.Metadata.ManagedFields { // kubectl uncordon leaves the mark, and somebody may cordon later
-		if decode.Inside(written.FieldsV1, "f:spec", "f:unschedulable") != nil && written.Manager != kubeapi.Manager {
+	for _, writer := range m.node.Metadata.Writers("f:spec", "f:unschedulable") {
+		if writer != kubeapi.Manager { // kubectl uncordon leaves the mark, and somebody may cordon later
 			return false
 		}
 	}
@@ -31,67 +29,64 @@ func (r *run) hasStandIn(m *machine) bool {
 			!slices.ContainsFunc(m.node.Spec.Taints, func(own kubeapi.Taint) bool { return own.Key == t.Key && own.Value == t.Value })
 	}
 	return slices.ContainsFunc(r.all, func(other *machine) bool {
-		return other != m && other.node.Ready() && (!other.node.Spec.Unschedulable || other.isCordoned()) &&
-			!slices.ContainsFunc(other.node.Spec.Taints, repels)
+		return other != m && other.takesPods() && !slices.ContainsFunc(other.node.Spec.Taints, repels)
 	})
+}
+
+// takesPods reports whether a machine is Ready, and has no cordon that outlasts the run.
+func (m *machine) takesPods() bool {
+	return m.node.Ready() && (!m.node.Spec.Unschedulable || m.isCordoned())
 }
 
 // evictable returns the pods that a drain has to move.
 func (r *run) evictable(ctx context.Context, m *machine) ([]kubeapi.Pod, error) {
-	pods, err := r.podsOn(ctx, m)
-	return where(pods, func(p kubeapi.Pod) bool {
-		kind := p.Controller().Kind
-		return kind != "DaemonSet" && kind != "Node" && !p.Ended() && p.Metadata.Labels[nameLabel] != podName
+	_, others, err := r.sortPods(ctx, m)
+	return where(others, func(p kubeapi.Pod) bool {
+		return p.Controller().Kind != "Node" && !p.Ended() && p.Metadata.Labels[nameLabel] != podName
 	}), err
 }
 
-// evict leaves the decision to the API server, which knows the disruption budgets.
-func (r *run) evict(ctx context.Context, pod kubeapi.Pod, query string) error {
-	if pod.Metadata.DeletionTimestamp != "" {
-		return nil
+// isBare reports whether an eviction would end a pod for good, and nobody has accepted that.
+func (r *run) isBare(pod kubeapi.Pod) bool {
+	return pod.Controller().Kind == "" && pod.Metadata.DeletionTimestamp == "" && !slices.Contains(r.Evict, pod.String())
+}
+
+func errBare(pod kubeapi.Pod) error {
+	return fmt.Errorf("the pod %s has no controller, so a drain would end it for good: delete it, or add -evict %[1]s", pod)
+}
+
+// evict leaves the decision to the API server, which knows the disruption budgets and the webhooks.
+func (r *run) evict(ctx context.Context, pod kubeapi.Pod, dryRun bool) error {
+	if r.isBare(pod) {
+		return errBare(pod)
 	}
-	if pod.Controller().Kind == "" {
-		return fmt.Errorf("the pod %s has no controller, so a drain would end it for good", pod)
-	}
-	err := r.api.Do(ctx, http.MethodPost, pod.Path()+"/eviction"+query, object{"apiVersion": "policy/v1", "kind": "Eviction",
-		"metadata": object{"name": pod.Metadata.Name}, "deleteOptions": object{"preconditions": object{"uid": pod.Metadata.UID}}}, nil)
-	if err == nil || kubeapi.Is(err, http.StatusNotFound) || kubeapi.Is(err, http.StatusConflict) {
+	err := r.api.Evict(ctx, pod, dryRun)
+	// The conflict is that of a new pod with the same name.
+	goesAnyway := kubeapi.Is(err, http.StatusNotFound) || kubeapi.Is(err, http.StatusConflict) || kubeapi.Has(err, "NamespaceTerminating")
+	if err == nil || goesAnyway {
 		return nil
 	}
 	return fmt.Errorf("the pod %s cannot be evicted: %w", pod, err)
 }
 
-// checkDrains tries each eviction as a dry run.
-func (r *run) checkDrains(ctx context.Context) error {
-	obstacles := &r.plan.Refusals
-	if slices.ContainsFunc(r.machines, (*machine).isCordoned) { // the missing replicas may wait for that very machine
-		obstacles = &r.plan.Warnings
-	}
-	for _, m := range where(r.machines, func(m *machine) bool { return m.drains }) {
-		pods, err := r.evictable(ctx, m)
-		if err != nil {
-			return err
-		}
-		var scratch []string
-		for _, pod := range pods {
-			if err := r.evict(ctx, pod, "?dryRun=All"); err != nil {
-				obstacles.addf(m.name, "%v: change that, or add -no-drain", err)
-			}
-			for _, volume := range pod.Spec.Volumes {
-				if volume.EmptyDir != nil {
-					scratch = append(scratch, pod.String())
-				}
-			}
-		}
-		if len(scratch) > 0 {
-			r.plan.Warnings.addf(m.name, "the drain deletes the emptyDir volumes of %s", problem.Names(slices.Compact(scratch)))
-		}
-	}
-	return nil
+// drainage is the state of one machine's drain.
+type drainage struct {
+	*run
+	drained *machine
+	// first are the pods that it began with. A replacement that tolerates the cordon may come back, and stays.
+	first  []kubeapi.Pod
+	before replicas
+	// evicted has the time at which each controller has lost a pod last.
+	evicted map[workload]time.Time
+	// unreplaced are the controllers for whose new pods the drain has waited in vain.
+	unreplaced map[workload]bool
+	// grace is the longest time that a pod which ends now may take for that.
+	grace time.Duration
 }
 
-// drain moves one pod of each controller at a time, so that a service without a disruption budget keeps a replica.
-// It returns how many Ready pods each controller had.
+// drain cordons first, because operators such as Longhorn and CloudNativePG give way only then. It moves one pod of
+// each controller at a time, so that a service without a disruption budget keeps a replica. It returns how many Ready
+// pods each controller had.
 func (r *run) drain(ctx context.Context, m *machine) (replicas, error) {
 	if !m.node.Spec.Unschedulable {
 		err := r.api.Patch(ctx, m.path(), object{"metadata": object{"annotations": object{cordonMark: "true"}},
@@ -101,48 +96,73 @@ func (r *run) drain(ctx context.Context, m *machine) (replicas, error) {
 		}
 	}
 	pods, err := r.evictable(ctx, m)
-	if err != nil || len(pods) == 0 && m.isCordoned() {
+	if err != nil || (len(pods) == 0 && m.isCordoned()) {
 		return nil, err
 	}
 	r.say("  %s: drain", m.name)
-	before := replicas{}
+	d := &drainage{run: r, drained: m, first: pods, evicted: map[workload]time.Time{}, unreplaced: map[workload]bool{}}
 	for _, pod := range pods {
-		before[workloadOf(pod)] = 0
+		d.evicted[workloadOf(pod)] = time.Now()
 	}
-	if before, err = r.count(ctx, before); err != nil {
+	if d.before, err = r.count(ctx, workloadsOf(pods)); err != nil {
 		return nil, err
 	}
-	hurry := time.Now().Add(r.Timeout / 2) // a replacement may have no other place than this machine
-	return before, r.await(ctx, r.Timeout, func() error { return r.evictSome(ctx, m, pods, before, time.Now().After(hurry)) })
+	limit := func() time.Duration { return r.Timeout + d.grace }
+	return d.before, r.awaitProgress(ctx, limit, func() (int, error) { return d.evictSome(ctx) })
 }
 
-// evictSome returns an error while the machine has one of the pods that the drain began with. A replacement that
-// tolerates the cordon may come back, and stays.
-func (r *run) evictSome(ctx context.Context, m *machine, first []kubeapi.Pod, before replicas, hurry bool) error {
-	pods, err := r.evictable(ctx, m)
+// evictSome counts the pods that are ending once, and those that have gone twice. It returns an error while any is
+// left.
+func (d *drainage) evictSome(ctx context.Context) (progress int, err error) {
+	pods, err := d.evictable(ctx, d.drained)
 	pods = where(pods, func(p kubeapi.Pod) bool {
-		return slices.ContainsFunc(first, func(old kubeapi.Pod) bool { return old.Metadata.UID == p.Metadata.UID })
+		return slices.ContainsFunc(d.first, func(old kubeapi.Pod) bool { return old.Metadata.UID == p.Metadata.UID })
 	})
 	if err != nil || len(pods) == 0 {
-		return err
+		return 0, err
 	}
-	now, err := r.count(ctx, before)
+	now, err := d.count(ctx, d.before)
 	if err != nil {
-		return err
+		return 0, err
 	}
-	obstacle := fmt.Errorf("the pod %s is still on %s", pods[0], m.name)
+	ending := where(pods, isEnding)
+	d.grace = 0
+	for _, pod := range ending {
+		d.grace = max(d.grace, time.Duration(pod.Metadata.DeletionGracePeriodSeconds)*d.Pause)
+	}
+	obstacle := fmt.Errorf("the pod %s is still on %s", pods[0], d.drained.name)
 	for _, pod := range pods {
 		w := workloadOf(pod)
-		if pod.Ready() && now[w] < before[w] && !hurry {
+		if isEnding(pod) || (pod.Ready() && !d.maySpare(w, now[w], ending)) {
 			continue
 		}
-		if err := r.evict(ctx, pod, ""); err != nil {
+		if err := d.evict(ctx, pod, false); err != nil {
 			obstacle = err
-		} else if pod.Ready() {
+			continue
+		}
+		ending = append(ending, pod)
+		if pod.Ready() {
 			now[w]--
+			d.evicted[w] = time.Now()
 		}
 	}
-	return obstacle
+	return 2*(len(d.first)-len(pods)) + len(ending), obstacle
+}
+
+func isEnding(pod kubeapi.Pod) bool { return pod.Metadata.DeletionTimestamp != "" }
+
+// maySpare reports whether a controller may lose another of its Ready pods. A replacement may have no other place than
+// this machine, so the drain waits for it only for a while: once, and again before the controller's last pod.
+func (d *drainage) maySpare(w workload, ready int, ending []kubeapi.Pod) bool {
+	if ready >= d.before[w] || w.kind == "" {
+		return true
+	}
+	if _, oneEnds := workloadsOf(ending)[w]; oneEnds {
+		return false
+	}
+	waited := time.Since(d.evicted[w]) >= d.Timeout/2
+	d.unreplaced[w] = d.unreplaced[w] || waited
+	return waited || (d.unreplaced[w] && ready > 1)
 }
 
 type workload struct{ namespace, kind, name string }
@@ -152,6 +172,20 @@ type replicas map[workload]int
 
 func workloadOf(p kubeapi.Pod) workload {
 	return workload{p.Metadata.Namespace, p.Controller().Kind, p.Controller().Name}
+}
+
+func (w workload) String() string { return "the " + w.kind + " " + w.namespace + "/" + w.name }
+
+// workloadsOf counts the Ready ones among some pods.
+func workloadsOf(pods []kubeapi.Pod) replicas {
+	all := replicas{}
+	for _, pod := range pods {
+		all[workloadOf(pod)] = 0
+	}
+	for _, pod := range where(pods, kubeapi.Pod.Ready) {
+		all[workloadOf(pod)]++
+	}
+	return all
 }
 
 func (r *run) count(ctx context.Context, of replicas) (replicas, error) {
@@ -180,8 +214,8 @@ func (r *run) awaitReplicas(ctx context.Context, before replicas) error {
 	return r.awaitOrWarn(ctx, r.Timeout, func() error {
 		now, err := r.count(ctx, before)
 		for w, had := range before {
-			if err == nil && now[w] < had && w.kind != "Job" {
-				return fmt.Errorf("the %s %s/%s has %d Ready pods, and had %d", w.kind, w.namespace, w.name, now[w], had)
+			if err == nil && now[w] < had && w.kind != "Job" && w.kind != "" {
+				return fmt.Errorf("%s has %d Ready pods, and had %d", w, now[w], had)
 			}
 		}
 		return err

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -80,6 +81,8 @@ type fakeCluster struct {
 	otherServers []string
 	// inPodNetwork is the status of new pods with an IP address of their own, if they do not run.
 	inPodNetwork object
+	// onEviction may answer in place of the API server, as a webhook does. It may be nil.
+	onEviction func(pod string, dryRun bool) (code int, refusal object)
 }
 
 func newFake(t *testing.T, spec *generate.Result) *fakeCluster {
@@ -122,6 +125,37 @@ func (c *fakeCluster) addPod(name, node, controller string) {
 			"ownerReferences": []object{{"kind": controller, "name": "web", "controller": true}}}}
 }
 
+var addonPlaces = map[string]string{
+	"kube-proxy": systemApps + "/daemonsets/kube-proxy", "coredns": systemApps + "/deployments/coredns"}
+
+// installAddons gives the cluster the objects of kube-proxy and CoreDNS, without pods.
+func (c *fakeCluster) installAddons(version string) {
+	for _, place := range addonPlaces {
+		c.objects[place] = object{}
+	}
+	c.writeAddons(version, nil)
+}
+
+// upgradeAddons does what kubeadm upgrade does when all API servers have the version.
+func (c *fakeCluster) upgradeAddons(version string) {
+	for _, m := range c.machines {
+		if image := m.answers["image:kube-apiserver"]; image != "" && versionIn(image).String() != version {
+			return
+		}
+	}
+	c.writeAddons(version, change.Document([]byte(c.kubeadmConfig()), "ClusterConfiguration"))
+}
+
+func (c *fakeCluster) writeAddons(version string, configuration object) {
+	for _, image := range versionIn(version).ImagesFor(configuration).Everywhere {
+		name, _, _ := strings.Cut(path.Base(image), ":")
+		if place := addonPlaces[name]; c.objects[place] != nil {
+			pods := object{"spec": object{"containers": []object{{"name": name, "image": image}}}}
+			c.objects[place] = decode.Patch(c.objects[place], object{"spec": object{"template": pods}})
+		}
+	}
+}
+
 func (c *fakeCluster) note(words ...any) {
 	c.events += fmt.Sprintln(words...)
 	if c.onEvent != nil {
@@ -135,9 +169,11 @@ func (c *fakeCluster) apply(ctx context.Context, config Config) string {
 	server := httptest.NewUnstartedServer(c)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()
+	settings := server.Client().Transport.(*http.Transport).TLSClientConfig
+	settings.ClientSessionCache = tls.NewLRUClientSessionCache(1) // each request has a connection, and RSA is slow
+	settings.CurvePreferences = []tls.CurveID{tls.CurveP256}
 	config.Login = func(context.Context) (kubeapi.Access, error) {
-		return kubeapi.Access{Servers: append([]string{server.Listener.Addr().String()}, c.otherServers...),
-			TLS: server.Client().Transport.(*http.Transport).TLSClientConfig}, nil
+		return kubeapi.Access{Servers: append([]string{server.Listener.Addr().String()}, c.otherServers...), TLS: settings}, nil
 	}
 	config.User = NewUser()
 	config.Timeout = cmp.Or(config.Timeout, 300*time.Millisecond)
@@ -186,6 +222,11 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 
 func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
 	place, name := request.URL.Path, path.Base(request.URL.Path)
+	if name == "eviction" && c.onEviction != nil {
+		if code, answer := c.onEviction(path.Base(path.Dir(place)), request.URL.Query().Has("dryRun")); code != 0 {
+			return code, answer
+		}
+	}
 	switch {
 	case strings.HasPrefix(place, "/api/v1/nodes"):
 		return c.nodes(name, body)
@@ -210,6 +251,10 @@ func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
 		return 200, object{"items": c.collection(request)}
 	case c.objects[place] == nil:
 		return 404, nil
+	case request.Method == http.MethodDelete && strings.Contains(fmt.Sprint(c.objects[place]), "kind:DaemonSet"):
+		c.revision++
+		c.objects[place] = decode.Patch(c.objects[place], object{"metadata": object{"uid": fmt.Sprint(c.revision)}})
+		c.note("restart", name)
 	case request.Method == http.MethodDelete:
 		delete(c.objects, place)
 	}
@@ -325,6 +370,9 @@ func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.
 		m.run(c.t, files, conf)
 		if strings.HasPrefix(conf.Text("upgrade"), "apply") && m.state == "done" {
 			c.setKubeadmConfig(regexp.MustCompile(`v1\.\d+\.\d+`).ReplaceAllString(c.kubeadmConfig(), conf.Text("version")))
+		}
+		if whole := conf.Text("upgrade") == "apply" || slices.Equal(conf.List("upgrade"), []string{"node"}); whole && m.state == "done" {
+			c.upgradeAddons(conf.Text("version"))
 		}
 		c.note(m.node.Metadata.Name, strings.ReplaceAll(conf.Text("steps"), "apply_", ""), conf.List("upgrade"), conf.List("units_off"))
 	}

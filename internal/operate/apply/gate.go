@@ -98,17 +98,39 @@ func (r *run) awaitControlPlane(ctx context.Context) error {
 	})
 }
 
+func (m *machine) podsPath() string { return "/api/v1/pods?fieldSelector=spec.nodeName%3D" + m.name }
+
 func (r *run) podsOn(ctx context.Context, m *machine) ([]kubeapi.Pod, error) {
-	return kubeapi.List[kubeapi.Pod](ctx, r.api, "/api/v1/pods?fieldSelector=spec.nodeName%3D"+m.name)
+	return kubeapi.List[kubeapi.Pod](ctx, r.api, m.podsPath())
+}
+
+// sortPods returns the pods of DaemonSets on a machine, and all others. A pod whose DaemonSet was deleted is of the
+// others.
+func (r *run) sortPods(ctx context.Context, m *machine) (daemons, others []kubeapi.Pod, err error) {
+	pods, err := r.podsOn(ctx, m)
+	if err != nil {
+		return nil, nil, err
+	}
+	sets, err := kubeapi.List[daemonSet](ctx, r.api, daemonSets)
+	for _, pod := range pods {
+		owner := pod.Controller()
+		exists := slices.ContainsFunc(sets, func(d daemonSet) bool {
+			return d.Metadata.Namespace == pod.Metadata.Namespace && d.Metadata.Name == owner.Name
+		})
+		if owner.Kind == "DaemonSet" && (exists || owner.APIVersion != "apps/v1") {
+			daemons = append(daemons, pod)
+		} else {
+			others = append(others, pod)
+		}
+	}
+	return daemons, others, err
 }
 
 // daemonsOn returns the DaemonSets that have a Ready pod on a machine.
 func (r *run) daemonsOn(ctx context.Context, m *machine) (names []string, err error) {
-	pods, err := r.podsOn(ctx, m)
-	for _, pod := range pods {
-		if owner := pod.Controller(); owner.Kind == "DaemonSet" && pod.Ready() {
-			names = append(names, pod.Metadata.Namespace+"/"+owner.Name)
-		}
+	pods, _, err := r.sortPods(ctx, m)
+	for _, pod := range where(pods, kubeapi.Pod.Ready) {
+		names = append(names, pod.Metadata.Namespace+"/"+pod.Controller().Name)
 	}
 	return names, err
 }

@@ -4,21 +4,161 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"path"
 	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/mod/semver"
 
 	"muster/internal/decode"
+	"muster/internal/operate/apply/change"
 	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/plan"
 	"muster/templates"
 )
 
 const systemApps = "/apis/apps/v1/namespaces/kube-system"
 
-// notUsers are the field managers of kubeadm and of the step bootstrap/dns-probe.
+// notUsers are the field managers of kubeadm and of the first boot's steps.
 var notUsers = []string{"kubeadm", templates.FieldManager}
+
+// kubeadmAddon is CoreDNS or kube-proxy.
+type kubeadmAddon struct {
+	// name is that of its object, its container and its image. key is its block in the ClusterConfiguration.
+	name, kind, key string
+	// app is the label k8s-app of its pods.
+	app string
+	// found is nil if the cluster does not have it.
+	found *addonObject
+}
+
+// addonObject is a Deployment or a DaemonSet.
+type addonObject struct {
+	Metadata kubeapi.Metadata
+	Spec     struct {
+		Template       kubeapi.Pod
+		UpdateStrategy struct{ Type string }
+	}
+	Status struct{ ObservedGeneration, Replicas, UpdatedReplicas, DesiredNumberScheduled, UpdatedNumberScheduled int }
+}
+
+func (r *run) readKubeadmAddons(ctx context.Context) error {
+	r.kubeadmAddons = []kubeadmAddon{
+		{name: "kube-proxy", kind: "DaemonSet", key: "proxy", app: "kube-proxy"},
+		{name: "coredns", kind: "Deployment", key: "dns", app: "kube-dns"},
+	}
+	for i := range r.kubeadmAddons {
+		a := &r.kubeadmAddons[i]
+		err := r.api.Get(ctx, systemApps+"/"+strings.ToLower(a.kind)+"s/"+a.name, &a.found)
+		if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a kubeadmAddon) isDisabledIn(configuration object) bool {
+	return decode.Inside(configuration, a.key, "disabled") == true
+}
+
+// isKubeadms reports whether the cluster has the add-on, and not only another one with its name.
+func (a kubeadmAddon) isKubeadms() bool {
+	if a.found == nil {
+		return false
+	}
+	managers := a.found.Metadata.Writers()
+	return len(managers) == 0 || slices.Contains(managers, "kubeadm")
+}
+
+// enableAddons returns a ClusterConfiguration without the marks of a restore. That skips kubeadm's phase addon, for
+// which kubeadm disables both add-ons in all later upgrades. Releases up to 5a62eba5 left it so.
+func (r *run) enableAddons(next object, initFile []byte) object {
+	skipped, _ := change.Document(initFile, "InitConfiguration")["skipPhases"].([]any)
+	wanted := plan.AddonsOfKubeadm(r.kubeadm.want, skipped)
+	disabled := where(r.kubeadmAddons, func(a kubeadmAddon) bool { return a.isDisabledIn(next) })
+	restored := len(disabled) == len(r.kubeadmAddons) && !slices.Contains(r.Keep, r.kubeadm.name)
+	for _, a := range disabled {
+		switch {
+		case !slices.Contains(wanted, a.key):
+		case restored && a.isKubeadms():
+			next = decode.Patch(next, object{a.key: object{"disabled": nil}}).(object)
+			r.plan.Warnings.addf("", "no upgrade has touched %s since a restore set %s.disabled in kubeadm-config; to keep that, "+
+				"write it under patches.ClusterConfiguration", a.name, a.key)
+		default:
+			r.plan.Warnings.addf("", "no upgrade touches %s, because kubeadm-config has %s.disabled: remove that key with kubectl edit, "+
+				"or write it under patches.ClusterConfiguration", a.name, a.key)
+		}
+	}
+	return next
+}
+
+func tagOf(image string) string {
+	image, _, _ = strings.Cut(path.Base(image), "@")
+	_, tag, _ := strings.Cut(image, ":")
+	return "v" + strings.TrimPrefix(tag, "v")
+}
+
+// lag says that an add-on is older than the one that kubeadm installs. It is empty otherwise.
+func (r *run) lag(a kubeadmAddon) string {
+	if !a.isKubeadms() || r.patchesImage(a) {
+		return ""
+	}
+	for _, image := range r.version.ImagesFor(r.kubeadm.next.Value).Everywhere {
+		for _, c := range a.found.Spec.Template.Spec.Containers {
+			has, wants := tagOf(c.Image), tagOf(image)
+			if c.Name == a.name && strings.Contains(image, "/"+a.name+":") && semver.IsValid(has) && semver.Compare(has, wants) < 0 {
+				return fmt.Sprintf("%s %s -> %s", a.name, has, wants)
+			}
+		}
+	}
+	return ""
+}
+
+// patchesImage reports whether one of kubeadm's patch files may choose the add-on's image.
+func (r *run) patchesImage(a kubeadmAddon) bool {
+	target := strings.ToLower(strings.ReplaceAll(a.name, "-", "") + a.kind)
+	for _, w := range r.wanted {
+		for file, f := range w.Files {
+			if strings.HasPrefix(path.Base(file), target) && strings.Contains(string(f.Contents), "image") {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// compareAddonVersions finds the add-ons that an upgrade has left behind.
+func (r *run) compareAddonVersions() {
+	for _, a := range r.kubeadmAddons {
+		lag := r.lag(a)
+		if lag == "" {
+			continue
+		}
+		image := []string{"f:spec", "f:template", "f:spec", "f:containers", `k:{"name":"` + a.name + `"}`, "f:image"}
+		editors := change.Without(a.found.Metadata.Writers(image...), notUsers)
+		switch {
+		case len(editors) > 0 && len(r.workFor(&r.kubeadm)[newImages]) == 0:
+			r.plan.Warnings.addf("", "the image of %s was edited by %s, and stays until the next upgrade: %s", a.name, editors[0], lag)
+		case r.hasAllPlanes():
+			r.addonsLag = true
+			r.plan.Changes.add("", lag)
+		default:
+			r.plan.NotApplied.add("", lag+"; "+needsAllPlanes)
+		}
+	}
+}
 
 // writesKubeadmAddons reports whether kubeadm writes CoreDNS and kube-proxy anew in this run.
 func (r *run) writesKubeadmAddons() bool {
-	return slices.ContainsFunc(r.machines, func(m *machine) bool { return m.wholeUpgrade || m.runsKubeadm && !r.version.HasAddonPhase() })
+	return slices.ContainsFunc(r.machines, func(m *machine) bool {
+		return m.wholeUpgrade || (m.runsKubeadm && !r.version.HasAddonPhase())
+	})
+}
+
+// upgrades reports whether any part of Kubernetes gets another version or image. An earlier run may have begun that.
+func (r *run) upgrades() bool {
+	return slices.ContainsFunc(r.machines, func(m *machine) bool { return m.newKubelet || r.isBehind(m) || r.awaits(newImages, m) })
 }
 
 // checkKubeadmAddons names the edits that kubeadm will replace. The API server knows who has written each field.
@@ -26,44 +166,98 @@ func (r *run) checkKubeadmAddons(ctx context.Context) error {
 	if !r.writesKubeadmAddons() {
 		return nil
 	}
-	pods := []string{"f:spec", "f:template", "f:spec"} // so neither kubectl scale nor rollout restart is an edit
-	for _, part := range []struct {
-		title, path string
-		fields      []string
-	}{
-		{"the Deployment coredns", systemApps + "/deployments/coredns", pods},
-		{"the DaemonSet kube-proxy", systemApps + "/daemonsets/kube-proxy", pods},
-		{"kubeconfig.conf in the ConfigMap kube-proxy", system + "/configmaps/kube-proxy", []string{"f:data", "f:kubeconfig.conf"}},
-	} {
-		var found struct{ Metadata kubeapi.Metadata }
-		if err := r.api.Get(ctx, part.path, &found); err != nil && !kubeapi.Is(err, http.StatusNotFound) {
-			return err
+	warn := func(title string, of kubeapi.Metadata, fields ...string) {
+		for _, editor := range change.Without(of.Writers(fields...), notUsers) {
+			r.plan.Warnings.addf("", "%s was edited by %s, and kubeadm writes it anew: repeat the edit after this run", title, editor)
 		}
-		for _, written := range found.Metadata.ManagedFields {
-			if !slices.Contains(notUsers, written.Manager) && decode.Inside(written.FieldsV1, part.fields...) != nil {
-				r.plan.Warnings.addf("", "%s was edited by %s, and kubeadm writes it anew: repeat the edit after this run", part.title,
-					written.Manager)
-			}
+	}
+	for _, a := range r.kubeadmAddons {
+		if a.found != nil && !a.isDisabledIn(r.kubeadm.next.Value) { // neither kubectl scale nor rollout restart is an edit
+			warn("the "+a.kind+" "+a.name, a.found.Metadata, "f:spec", "f:template", "f:spec")
+		}
+	}
+	found, err := r.readMap(ctx, r.proxy.name)
+	warn("kubeconfig.conf in the ConfigMap kube-proxy", found.Metadata, "f:data", "f:kubeconfig.conf")
+	return err
+}
+
+// awaitKubeadmAddons is needed because kubeadm does not wait for their new pods. An upgrade drains no machine without
+// them. Other runs only warn, because the add-ons have the versions that they had.
+func (r *run) awaitKubeadmAddons(ctx context.Context) error {
+	limit := r.Timeout
+	if !r.upgrades() {
+		limit = 60 * r.Pause
+	}
+	for i, a := range r.kubeadmAddons {
+		if slices.Contains(r.Keep, a.name) || a.isDisabledIn(r.kubeadm.next.Value) {
+			continue
+		}
+		err := r.awaitProgress(ctx, func() time.Duration { return limit }, func() (int, error) { return r.staysUp(ctx, i) })
+		if lag := r.lag(r.kubeadmAddons[i]); err == nil && lag != "" && r.addonsLag {
+			err = fmt.Errorf("kubeadm has left out %s: see journalctl -u muster-apply on the last control plane", lag)
+		}
+		if err != nil && r.upgrades() {
+			return fmt.Errorf("%w; to go on without that, add -keep %s", err, a.name)
+		}
+		if err != nil {
+			r.say("  warning: %v", err)
 		}
 	}
 	return nil
 }
 
-// awaitKubeadmAddons is needed because kubeadm does not wait for their new pods, and a machine's gate knows only pods
-// that were Ready before it. It only warns, because a cluster without a CNI plugin never had a Ready CoreDNS.
-func (r *run) awaitKubeadmAddons(ctx context.Context) error {
-	return r.awaitOrWarn(ctx, 60*r.Pause, func() error {
-		for _, app := range []string{"kube-proxy", "kube-dns"} {
-			pods, err := kubeapi.List[kubeapi.Pod](ctx, r.api, system+"/pods?labelSelector=k8s-app%3D"+app)
-			if err != nil {
-				return err
-			}
-			for _, pod := range pods {
-				if !pod.Ready() && !pod.Ended() && pod.Metadata.DeletionTimestamp == "" {
-					return fmt.Errorf("the pod %s is not Ready: see kubectl -n kube-system describe pod %s", pod, pod.Metadata.Name)
-				}
-			}
+// staysUp looks several times, because kube-proxy has no readiness probe, and is Ready for a moment before each crash.
+// It counts the new pods.
+func (r *run) staysUp(ctx context.Context, index int) (updated int, err error) {
+	for range 5 {
+		if err := r.readKubeadmAddons(ctx); err != nil {
+			return 0, err
 		}
-		return nil
-	})
+		if updated, err = r.isUp(ctx, r.kubeadmAddons[index]); err != nil {
+			return updated, err
+		}
+		if err := kubeapi.Sleep(ctx, r.Pause); err != nil {
+			return updated, err
+		}
+	}
+	return updated, nil
+}
+
+// isUp leaves out the Nodes that are not Ready. One of these also holds up a rollout.
+func (r *run) isUp(ctx context.Context, a kubeadmAddon) (updated int, err error) {
+	nodes, err := kubeapi.List[kubeapi.Node](ctx, r.api, "/api/v1/nodes")
+	if err != nil {
+		return 0, err
+	}
+	away := map[string]bool{}
+	for _, n := range where(nodes, func(n kubeapi.Node) bool { return !n.Ready() }) {
+		away[n.Metadata.Name] = true
+	}
+	pods, err := kubeapi.List[kubeapi.Pod](ctx, r.api, system+"/pods?labelSelector=k8s-app%3D"+a.app)
+	if err != nil {
+		return 0, err
+	}
+	updated, whole := a.rollout()
+	for _, pod := range pods {
+		if !pod.Ready() && !pod.Ended() && !isEnding(pod) && !away[pod.Spec.NodeName] {
+			return updated, fmt.Errorf("the pod %s is not Ready: see kubectl -n kube-system describe pod %s", pod, pod.Metadata.Name)
+		}
+	}
+	if !whole && len(away) == 0 {
+		return updated, fmt.Errorf("the %s %s has only %d new pods so far", a.kind, a.name, updated)
+	}
+	return updated, nil
+}
+
+// rollout counts the pods of the newest template, and reports whether no others are to be replaced.
+func (a kubeadmAddon) rollout() (updated int, whole bool) {
+	if a.found == nil || a.found.Spec.UpdateStrategy.Type == "OnDelete" {
+		return 0, true
+	}
+	s := a.found.Status
+	if s.ObservedGeneration < a.found.Metadata.Generation {
+		return 0, false
+	}
+	updated = s.UpdatedReplicas + s.UpdatedNumberScheduled
+	return updated, updated >= s.Replicas+s.DesiredNumberScheduled
 }

@@ -40,7 +40,7 @@ func (r *run) pauseImage(m *machine) string {
 }
 
 // podFor has the machine's own programs, so that it needs no image with a shell.
-func (r *run) podFor(m *machine, name string, podNetwork bool) object {
+func (r *run) podFor(m *machine, name string, podNetwork, critical bool) object {
 	folders := []string{"/usr", "/lib", "/lib64"}
 	if m.node.Status.NodeInfo.Architecture != "amd64" {
 		folders[2] = "/usr/lib64" // the runtime makes a folder that is missing, and packages expect /lib64 to be a link
@@ -58,21 +58,47 @@ func (r *run) podFor(m *machine, name string, podNetwork bool) object {
 		"containers": []object{{"name": "host", "image": r.pauseImage(m), "imagePullPolicy": "IfNotPresent", "volumeMounts": mounts,
 			"securityContext": object{"privileged": true, "runAsUser": 0, "runAsGroup": 0}}},
 	}
-	if !r.DryRun && !podNetwork { // on a full node the kubelet ends another pod for a critical one
+	if critical {
 		spec["priorityClassName"] = "system-node-critical"
 	}
 	return object{"metadata": object{"name": name, "labels": object{nameLabel: podName, runLabel: r.User}}, "spec": spec}
+}
+
+// isCritical says whether the pod has to start on any node. On a full one the kubelet ends another pod for it, so a dry
+// run asks for that only on a node that has room, and that would turn other pods away.
+func (r *run) isCritical(ctx context.Context, m *machine) bool {
+	if !r.DryRun || len(m.pressures()) == 0 {
+		return !r.DryRun
+	}
+	pods, err := r.podsOn(ctx, m)
+	running := where(pods, func(p kubeapi.Pod) bool { return !p.Ended() })
+	return err == nil && float64(len(running)) < m.capacity("pods")
+}
+
+func (m *machine) pressures() []string {
+	return where([]string{"DiskPressure", "MemoryPressure", "PIDPressure"}, m.node.Status.Conditions.Has)
+}
+
+// whyPending returns the kubelet's last complaint about a pod, whose status may only say ContainerCreating.
+func (r *run) whyPending(ctx context.Context, name string) string {
+	events, err := kubeapi.List[struct{ Message string }](ctx, r.api,
+		system+"/events?fieldSelector=type%3DWarning,involvedObject.name%3D"+name)
+	if err != nil || len(events) == 0 {
+		return ""
+	}
+	return events[len(events)-1].Message
 }
 
 // startPod returns the path of a new pod on the machine when it runs.
 func (r *run) startPod(ctx context.Context, m *machine, podNetwork bool) (string, error) {
 	name := podName + "-" + randomName()
 	path := system + "/pods/" + name
-	err := r.api.Do(ctx, http.MethodPost, system+"/pods", r.podFor(m, name, podNetwork), nil)
+	critical := !podNetwork && r.isCritical(ctx, m)
+	err := r.api.Do(ctx, http.MethodPost, system+"/pods", r.podFor(m, name, podNetwork, critical), nil)
 	if err != nil && !kubeapi.Is(err, http.StatusConflict) {
 		return "", final{fmt.Errorf("the cluster refuses the privileged pod %s in kube-system: %w", podName, err)}
 	}
-	err = r.await(ctx, 60*r.Pause, func() error {
+	err = r.await(ctx, min(60*r.Pause, r.Timeout), func() error {
 		var pod kubeapi.Pod
 		if err := r.api.Get(ctx, path, &pod); err != nil || pod.Status.Phase == "Running" {
 			return err
@@ -84,7 +110,11 @@ func (r *run) startPod(ctx context.Context, m *machine, podNetwork bool) (string
 		for _, c := range pod.Status.ContainerStatuses {
 			why = cmp.Or(c.State.Waiting.Message, c.State.Waiting.Reason, why)
 		}
-		return fmt.Errorf("the pod %s does not start on %s: %s", podName, m.name, why)
+		err := fmt.Errorf("the pod %s does not start on %s: %s", podName, m.name, cmp.Or(r.whyPending(ctx, name), why))
+		if podNetwork && pod.Ended() { // the kubelet has turned it away
+			return final{err}
+		}
+		return err
 	})
 	if err != nil {
 		return "", errors.Join(err, r.dropPod(ctx, path))
@@ -146,9 +176,19 @@ func (r *run) call(ctx context.Context, m *machine, limit time.Duration, line st
 		if kubeapi.Is(r.api.Get(ctx, m.pod, &pod), http.StatusNotFound) || pod.Ended() {
 			m.pod = ""
 		}
-		return cmp.Or(r.refresh(ctx, m), fmt.Errorf("%s does not answer: %w", m.name, err))
+		return cmp.Or(r.refresh(ctx, m), fmt.Errorf("%s does not answer: %w%s", m.name, err, adviceFor(err)))
 	})
 	return answers, err
+}
+
+// adviceFor knows the refusal in a cluster whose control plane has joined with a newer kubeadm than the cluster's. From
+// 1.35.5 and 1.36.1 on its API server needs a binding that only kubeadm init and kubeadm upgrade apply create.
+func adviceFor(err error) string {
+	if !strings.Contains(err.Error(), "user=kube-apiserver-kubelet-client") {
+		return ""
+	}
+	return "; run: kubectl create clusterrolebinding kubeadm:apiserver-kubelet-client --clusterrole=system:kubelet-api-admin " +
+		"--user=kube-apiserver-kubelet-client"
 }
 
 // errGone says that a machine of a pool has left the cluster, which is no failure.

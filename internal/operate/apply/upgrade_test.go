@@ -1,10 +1,11 @@
 package apply
 
 import (
-	"strings"
 	"testing"
+	"time"
 
 	"muster/internal/decode"
+	"muster/internal/operate/apply/change"
 )
 
 func TestOldContainerdGetsAWarning(t *testing.T) {
@@ -47,13 +48,47 @@ func TestOldestKubeadmReplacesCoreDNSForAFlag(t *testing.T) {
 	says(t, c.to(Config{DryRun: true}, oldest, newFlag), "coredns was edited by kubectl-edit")
 }
 
-func TestUpgradeNamesABrokenCoreDNS(t *testing.T) {
+// A control plane has joined a 1.35 cluster with the boot config of 1.34.
+func TestControlPlaneWithAnOlderKubelet(t *testing.T) {
+	c := start(t, atVersion("v1.35.12"))
+	cp2 := c.machines["cp2"]
+	cp2.node.Status.NodeInfo.KubeletVersion = "v1.34.3"
+	cp2.answers["kubelet"] = "v1.34.3"
+	cp2.setFlags(nil, "--pod-infra-container-image=pause")
+	says(t, c.to(Config{}, atVersion("v1.35.12")), succeeds)
+	says(t, cp2.files[flagsFile].Text, "!pod-infra")
+}
+
+// kubeadm 1.36 gives etcd --feature-gates, which 3.5 does not have.
+func TestPinnedEtcdIsTooOld(t *testing.T) {
+	const pinned = "kubernetes: {patches: {ClusterConfiguration: {etcd: {local: {imageTag: 3.5.32-0}}}}}"
+	c := start(t, atVersion("v1.35.11"), pinned)
+	for _, name := range []string{"cp1", "cp2"} {
+		c.machines[name].answers["image:etcd"] = "registry.k8s.io/etcd:3.5.32-0"
+	}
+	says(t, c.to(Config{DryRun: true}, atVersion("v1.35.12"), pinned), succeeds)
+	says(t, c.to(Config{DryRun: true}, atVersion("v1.36.7"), pinned), "refused: etcd 3.5.32-0 does not start")
+	says(t, c.to(Config{DryRun: true}, atVersion("v1.35.11")), succeeds)
+}
+
+func TestDownloadMakesNoKubeletEvict(t *testing.T) {
 	c := start(t)
-	c.on("cp2 .*control-plane", func() {
-		c.objects[system+"/pods/coredns-new"] = object{
-			"metadata": object{"namespace": "kube-system", "name": "coredns-new", "labels": object{"k8s-app": "kube-dns"}}}
-	})
-	var progress strings.Builder
-	says(t, c.to(Config{Progress: &progress}, newer), succeeds)
-	says(t, progress.String(), "warning: the pod kube-system/coredns-new is not Ready")
+	w1 := c.machines["w1"]
+	w1.node.Status.Capacity = map[string]string{"ephemeral-storage": "100Gi"}
+	for free, want := range map[string]string{"17000": succeeds, "16000": "evicts pods below 15360", "13000": succeeds,
+		"11000": "evicts pods below 10240"} {
+		w1.answers["free"] = free
+		says(t, c.to(Config{DryRun: true}, newer), want)
+	}
+}
+
+func TestShortTimeoutDoesNotHurryKubeadm(t *testing.T) {
+	t.Parallel()
+	spec := specWith(t)
+	wanted, err := change.Want(spec.Machines[0], spec.Input)
+	must(t, err)
+	r := &run{Config: Config{Spec: spec, Timeout: 30 * time.Second}}
+	j := r.newJob(&machine{Machine: &change.Machine{Wanted: wanted}})
+	must(t, r.addUpgrade(j, "node"))
+	says(t, string(j.contents["upgrade.yaml"]), "upgradeManifests: .?5m0s")
 }

@@ -1,0 +1,81 @@
+package change
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/generate/redact"
+)
+
+// Settings returns the values of a configuration as texts, by the paths that Merge gives them.
+func Settings(configuration map[string]any) map[string]string {
+	all := map[string]string{}
+	addSettings(all, "", configuration)
+	return all
+}
+
+func addSettings(all map[string]string, at string, value any) {
+	block, isBlock := value.(map[string]any)
+	switch {
+	case value == nil:
+	case isNamed(at):
+		named, _ := byName(value)
+		for name, items := range named {
+			var texts []string
+			for _, item := range (decode.Free{V: items}).Items() {
+				if flag := decode.Inside(item.V, "value"); flag != nil {
+					item.V = flag
+				}
+				texts = append(texts, settingText(item.V))
+			}
+			all[at+"."+name] = strings.Join(texts, " ")
+		}
+	case isBlock:
+		for key, inner := range block {
+			addSettings(all, strings.TrimPrefix(at+"."+key, "."), inner)
+		}
+	default:
+		all[at] = settingText(value)
+	}
+}
+
+func settingText(value any) string {
+	if text, isText := value.(string); isText && text != "" {
+		return text
+	}
+	text, _ := json.Marshal(value) // it was decoded from YAML
+	return string(text)
+}
+
+// Transition returns the name of a setting with its old and its new value. Plans get into the logs of CI jobs, so the
+// values are left out if one may be a secret. An empty value is one that is not set.
+func Transition(name, was, is string) string {
+	if was == is || !isPublic(name, was) || !isPublic(name, is) {
+		return name
+	}
+	shown := func(value string) string {
+		if value == "" {
+			return "not set"
+		}
+		return value
+	}
+	return fmt.Sprintf("%s (%s -> %s)", name, shown(was), shown(is))
+}
+
+// isPublic trusts no variable of the environment, no URL with a login or a query, and no text that is long enough for a
+// key.
+func isPublic(name, value string) bool {
+	if value == "" {
+		return true
+	}
+	if strings.Contains(name, "extraEnvs") || strings.ContainsAny(value, "@?\n") || len(value) > 80 || looksRandom.MatchString(value) {
+		return false
+	}
+	line := name + "=" + value
+	return redact.Text(line) == line
+}
+
+var looksRandom = regexp.MustCompile(`[A-Za-z0-9+_]{20,}[0-9]|[0-9][A-Za-z0-9+_]{20,}`)

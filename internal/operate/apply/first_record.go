@@ -1,0 +1,66 @@
+package apply
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"muster/internal/base/problem"
+	"muster/internal/operate/apply/change"
+	"muster/internal/plan"
+)
+
+// startRecord finds out what a cluster without a record was given. Only a machine that has run kubeadm init knows:
+// kubeadm join takes the cluster's settings, whatever the machine's files say. A restore takes kube-proxy's from the
+// backup.
+func (r *run) startRecord(founder *machine) {
+	initFile := []byte(founder.Seen[plan.InitFile])
+	skipped, _ := change.Document(initFile, "InitConfiguration")["skipPhases"].([]any)
+	restored := slices.Contains(skipped, any("addon"))
+	for _, c := range r.configurations() {
+		given := change.Document(initFile, c.kind)
+		if !founder.Seen.Founded() || (restored && c == &r.proxy) {
+			given = sharedWith(given, c.live)
+		}
+		r.record.Given[c.kind] = given
+	}
+	if founder.Seen.Founded() && !restored {
+		r.record.Addons = namesByDigest(r.addonsIn(founder.Has, founder.OnDisk))
+		return
+	}
+	r.record.Addons = map[string]string{}
+	r.warnOfStrayFlags()
+}
+
+// sharedWith returns the keys of a configuration that the cluster has too. kubeadm leaves out empty values.
+func sharedWith(given, live object) object {
+	if given == nil {
+		return nil
+	}
+	shared := object{}
+	for key, value := range given {
+		block, isBlock := value.(object)
+		liveBlock, _ := live[key].(object)
+		leftOut := live[key] == nil && slices.Contains([]string{"", "0", "false", "[]"}, fmt.Sprint(value))
+		switch {
+		case isBlock:
+			shared[key] = sharedWith(block, liveBlock)
+		case leftOut || len(change.Merge(nil, live, object{key: value}, false).Changed) == 0:
+			shared[key] = value
+		}
+	}
+	return shared
+}
+
+// warnOfStrayFlags names the flags of the control plane that stay, because nothing says whether an older spec had them.
+func (r *run) warnOfStrayFlags() {
+	wanted, given := change.Settings(r.kubeadm.want), change.Settings(r.record.Given[r.kubeadm.kind])
+	stray := where(slices.Sorted(maps.Keys(change.Settings(r.kubeadm.live))), func(key string) bool {
+		return strings.Contains(key, ".extraArgs.") && wanted[key] == "" && given[key] == ""
+	})
+	if len(stray) > 0 {
+		r.plan.Warnings.addf("", "the spec lacks %s of the ConfigMap kubeadm-config, and no machine says where that is from, so it stays",
+			problem.Names(stray))
+	}
+}

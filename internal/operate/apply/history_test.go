@@ -1,0 +1,66 @@
+package apply
+
+import (
+	"strings"
+	"testing"
+
+	"muster/internal/operate/apply/change"
+)
+
+func ttl(value string) string {
+	return "kubernetes: {apiServer: {extraArgs: {event-ttl: " + value + "}}}"
+}
+
+func TestPlanSaysWhoseRunItTakesBack(t *testing.T) {
+	const back = `warning: this takes back what `
+	c := start(t, ttl("1h"))
+	says(t, c.to(Config{By: "ann@laptop"}, onlyAlice, ttl("2h")), "!"+back, succeeds)
+	says(t, c.to(Config{By: "ben@ci"}, onlyAlice, ttl("3h"), newSysctl), "!"+back, succeeds)
+	c.agrees(onlyAlice, ttl("3h"), newSysctl)
+
+	stale := []string{ttl("1h"), newLogin} // an old branch with a change of its own
+	says(t, c.to(Config{By: "cy"}, stale...), `event-ttl \(3h -> 1h\)`,
+		`cp1, cp2, w1 +`+back+`ann@laptop applied at 20\d\d-.* UTC.*: SSH key .*bob`, back+"ann@laptop .*event-ttl",
+		back+"ben@ci .*event-ttl", back+"ben@ci .*sysctl", "!"+back+".*containerd", succeeds)
+	says(t, c.to(Config{DryRun: true}, onlyAlice, ttl("3h"), newLogin), back+"cy .*bob", "!ann|ben")
+	says(t, c.public, "!only-for-tests")
+}
+
+func TestRunThatGoesOnTakesNothingBack(t *testing.T) {
+	c := start(t)
+	c.stopAt("cp1", onlyAlice, newFlag)
+	says(t, c.to(Config{Names: []string{"cp1", "cp2"}}, onlyAlice, newFlag), "!takes back", succeeds)
+	says(t, c.to(Config{}, onlyAlice, newFlag), "!takes back", succeeds)
+}
+
+func TestRecordKeepsTheLastRuns(t *testing.T) {
+	t.Parallel()
+	r := &run{}
+	for i := range mostRuns + 5 {
+		r.remember([]edit{{part: "a", was: strings.Repeat("x", i), is: "new"}})
+	}
+	if len(r.record.Runs) != mostRuns || r.takenBack(r.markOf("a", "")) != nil || len(r.takenBack(r.markOf("a", "xxxxx"))) != mostRuns {
+		t.Errorf("the record has %v", r.record.Runs)
+	}
+}
+
+func TestValuesThatMayBeSecretAreNotShown(t *testing.T) {
+	t.Parallel()
+	for name, value := range map[string]string{
+		"apiServer.extraEnvs.ANY": "plain", "etcd.local.extraArgs.initial-cluster-token": "plain", "a.client-secret": "plain",
+		"a.url": "https://u:p@example.com", "b.url": "https://example.com/?s=1", "a.id": "0123456789abcdef0123456789abcdef",
+	} {
+		says(t, change.Transition(name, value, "x")+change.Transition(name, "", value), "!->")
+	}
+	says(t, change.Transition("audit-log-path", "", "/var/log/a.log"), `\(not set -> /var/log/a.log\)`)
+}
+
+// kubeadm join takes its settings from the ConfigMap, so new control planes have the old ones.
+func TestAllControlPlanesWereReplacedBeforeTheFirstRun(t *testing.T) {
+	c := start(t, newFlag)
+	delete(c.machines["cp1"].files, "/var/lib/muster/init.done")
+	c.setKubeadmConfig(newFake(t, specWith(t, ttl("2h"))).kubeadmConfig())
+	says(t, c.to(Config{}, newFlag), `kubeadm-config: scheduler.extraArgs.v \(not set -> 4\)\n`, "warning: the spec lacks .*event-ttl",
+		"install the add-on flannel", "!kubelet-config|kube-proxy", succeeds)
+	c.agrees(newFlag)
+}
