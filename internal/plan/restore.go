@@ -13,7 +13,7 @@ import (
 )
 
 // addonPhase is the part of kubeadm init that installs CoreDNS and kube-proxy. A restore skips it, because it would
-// undo what people have changed in them.
+// undo what people have changed in them. kubeadm then disables both, which the step bootstrap/restored takes back.
 const addonPhase = "addon"
 
 // planRestore marks the document of a control plane, so that it waits for the backup.
@@ -28,6 +28,23 @@ func (m *machine) planRestore() {
 	if !m.version.SkipsPhasesInConfig() {
 		m.conf.setList("INIT_FLAGS", []string{"--skip-phases=" + addonPhase})
 	}
+	if m.version.ProxyInConfig() { // older formats have no keys that disable add-ons
+		m.conf.setList("KUBEADM_ADDONS", m.restoredAddons())
+	}
+}
+
+// restoredAddons returns the add-ons that kubeadm would install if this were no restore.
+func (m *machine) restoredAddons() []string {
+	byKind := map[any]any{}
+	for _, f := range m.config.Files {
+		if f.Path == InitFile {
+			for _, o := range decode.Objects(f.Contents) {
+				byKind[o["kind"]] = o
+			}
+		}
+	}
+	skipped := itemsAt(byKind["InitConfiguration"], "skipPhases")
+	return AddonsOfKubeadm(byKind["ClusterConfiguration"], skipped[:max(len(skipped)-1, 0)]) // withRestore has added the last one
 }
 
 // encryptionFlag matches the API server's flag in kubeadm's configuration, in a static pod and in a patch.

@@ -103,6 +103,7 @@ func (m *machine) conditions() map[string]bool {
 		"bootstrap/control-plane":  acts && plane,
 		"bootstrap/worker":         acts && !plane,
 		"bootstrap/dry-run":        !acts && m.isFirst(),
+		"bootstrap/restored":       acts && plane && m.Restore != nil,
 		"bootstrap/dns-probe":      founds && m.tunesCoreDNS(),
 		"bootstrap/token-cleanup":  acts && plane,
 		"bootstrap/load-balancers": acts && plane && m.Taints.Set && len(m.Taints.Items) == 0 && !keepsAway,

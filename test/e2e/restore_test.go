@@ -69,6 +69,10 @@ func TestDebian12_Restore(t *testing.T) {
 	c.says(c.kubectlWith(own, "get", "secret", "kept", "-o", "go-template={{.data.word | base64decode}}"), "from-before")
 	c.says(c.kubectlWith(own, "get", "--namespace=kube-system", "deployment/coredns", "-o", "jsonpath=replicas {.spec.replicas}"),
 		"replicas 1")
+	text := c.mustKubectl("get", "--namespace=kube-system", "configmap/kubeadm-config", "-o", "yaml")
+	if strings.Contains(text, "disabled") {
+		t.Errorf("upgrades would skip an add-on:\n%s", text)
+	}
 	c.says(c.kubectlWith(own, "get", "pod", "later"), "NotFound")
 	review := filepath.Join(c.dir, "review.json")
 	must(t, os.WriteFile(review, []byte(`{"apiVersion":"authentication.k8s.io/v1","kind":"TokenReview","spec":{"token":"`+token+`"}}`),

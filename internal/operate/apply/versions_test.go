@@ -56,7 +56,7 @@ func TestPatchOfKubeProxy(t *testing.T) {
 files: [{path: /etc/patches/kubeproxydaemonset.yaml, contents: "spec: {minReadySeconds: %d}"}]`
 	c := start(t, fmt.Sprintf(patched, 1))
 	says(t, c.to(Config{}, fmt.Sprintf(patched, 2)), succeeds)
-	says(t, c.events, `cp2 .*control-plane \[node\]`)
+	says(t, c.events, `cp2 .*control-plane confirm \[node\]`)
 }
 
 func TestGuardOlderGen(t *testing.T) {
