@@ -44,6 +44,15 @@ func TestRecordKeepsTheLastRuns(t *testing.T) {
 	}
 }
 
+func TestPlanShowsBothValuesOfAMachine(t *testing.T) {
+	with := func(value string) string {
+		return strings.ReplaceAll(`worker: {labels: {zone: zN}, system: {sysctl: {vm.swappiness: "N"}},
+  kubernetes: {kubelet: {extraArgs: {v: "N"}}}}`, "N", value)
+	}
+	c := start(t, with("3"))
+	says(t, c.to(Config{DryRun: true}, with("4")), `label zone \(z3 -> z4\)`, `vm.swappiness \(3 -> 4\)`, `--v \(3 -> 4\)`)
+}
+
 func TestValuesThatMayBeSecretAreNotShown(t *testing.T) {
 	t.Parallel()
 	for name, value := range map[string]string{

@@ -229,7 +229,7 @@ func lookCall(candidates []*change.Wanted) string {
 // readSettled reads a machine of this cluster on which no job runs. It waits for the job of a run that was stopped, but
 // never confirms it, because nobody has said yes to this run yet.
 func (r *run) readSettled(ctx context.Context, m *machine, candidates []*change.Wanted) (change.Seen, error) {
-	seen, err := r.call(ctx, m, 120*r.Pause, lookCall(candidates), nil)
+	seen, err := r.call(ctx, m, min(120*r.Pause, r.Timeout), lookCall(candidates), nil)
 	switch {
 	case err != nil:
 		return nil, err
@@ -286,8 +286,12 @@ func (r *run) choose() {
 		case m.trouble != nil:
 			r.plan.NotApplied.addf(m.name, "the whole spec, because %v", m.trouble)
 		case m.Plan.Target.Packages.Preinstalled.V && (m.lacks("kubelet", r.version) || m.lacks("kubeadm", r.version)):
-			r.plan.NotApplied.addf(m.name, "the whole spec, because with packages.preinstalled %s comes with an image: replace the "+
-				"machine, or install kubeadm and the kubelet by hand", r.version)
+			advice := "replace the machine, or install kubeadm and the kubelet by hand"
+			if m.isPlane { // kubeadm join would start a kubelet that is newer than its API server
+				advice = `upgrade it as docs/upgrade.md says under "By hand", because a new control plane keeps the cluster's version`
+			}
+			r.plan.NotApplied.addf(m.name, "the whole spec, because with packages.preinstalled %s comes with an image: %s", r.version,
+				advice)
 		default:
 			r.plan.NotApplied.add(m.name, m.NotApplied...)
 			r.plan.Refusals.add(m.name, m.Refusals...)

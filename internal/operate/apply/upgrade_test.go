@@ -92,3 +92,9 @@ func TestShortTimeoutDoesNotHurryKubeadm(t *testing.T) {
 	must(t, r.addUpgrade(j, "node"))
 	says(t, string(j.contents["upgrade.yaml"]), "upgradeManifests: .?5m0s")
 }
+
+func TestPreinstalledControlPlaneIsNotReplacedToUpgrade(t *testing.T) {
+	const preinstalled = "packages: {preinstalled: true}"
+	says(t, start(t, preinstalled).to(Config{DryRun: true}, preinstalled, newer), `cp1, cp2 +not applied: .*"By hand"`,
+		"w1 +not applied: .*replace the machine")
+}

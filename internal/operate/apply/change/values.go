@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"strings"
 
+	"gopkg.in/yaml.v3"
+
 	"muster/internal/decode"
 	"muster/internal/generate/redact"
 )
@@ -63,6 +65,51 @@ func Transition(name, was, is string) string {
 		return value
 	}
 	return fmt.Sprintf("%s (%s -> %s)", name, shown(was), shown(is))
+}
+
+// withValues returns the title of a changed part with its old and its new value, or with the settings that change in it.
+func (m *Machine) withValues(d Difference, title string) []string {
+	kind, name, _ := strings.Cut(d.Key, ":")
+	had, known := m.Seen[d.Key]
+	gets := string(m.Files[d.Key].Contents)
+	switch {
+	case kind == "flag":
+		prefix := "--" + name + "="
+		return []string{Transition(title, strings.ReplaceAll(d.Was, prefix, ""), strings.ReplaceAll(d.Is, prefix, ""))}
+	case kind == "label" || kind == "taint":
+		value := func(recorded string) string { return settingText(strings.TrimPrefix(recorded, "=")) }
+		return []string{Transition(title, value(d.Was), value(d.Is))}
+	case known && d.Effect == Sysctl:
+		return append([]string{title}, transitions(sysctlsIn(had), sysctlsIn(gets))...)
+	case known && d.Effect == KubeletConfig:
+		return append([]string{title}, transitions(settingsOfPatch(had), settingsOfPatch(gets))...)
+	}
+	return []string{title}
+}
+
+func transitions(was, is map[string]string) (texts []string) {
+	for _, key := range keysOf(was, is) {
+		if was[key] != is[key] {
+			texts = append(texts, Transition(key, was[key], is[key]))
+		}
+	}
+	return texts
+}
+
+func sysctlsIn(text string) map[string]string {
+	values := map[string]string{}
+	for line := range strings.Lines(text) {
+		if key, value, found := strings.Cut(line, "="); found && line[0] != '#' {
+			values[strings.TrimSpace(key)] = strings.TrimSpace(value)
+		}
+	}
+	return values
+}
+
+func settingsOfPatch(text string) map[string]string {
+	var patch map[string]any
+	_ = yaml.Unmarshal([]byte(text), &patch) // a JSON patch is a list, and has no settings to show
+	return Settings(patch)
 }
 
 // isPublic trusts no variable of the environment, no URL with a login or a query, and no text that is long enough for a

@@ -72,7 +72,7 @@ func (m *Machine) summary(group []Difference) string {
 		case d.Was == "":
 			titles = append(titles, "add "+title)
 		default:
-			titles = append(titles, title)
+			titles = append(titles, m.withValues(d, title)...)
 		}
 	}
 	return strings.TrimSuffix(group[0].Name+": "+strings.Join(slices.Compact(titles), ", "), ": ")
