@@ -43,8 +43,8 @@ apt-mirror() {
 var ownValues = strings.NewReplacer("example.com", "rack.test", "IJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+",
 	"IILR1wm0Pda9rnWAmIOWa52NlY6fA28faSzci2HgyJQY")
 
-// TestAirGappedPage follows docs/air-gapped.md: its commands fill a mirror from the publishers. The check of the servers then
-// finds everything there, and asks nobody else.
+// TestAirGappedPage follows docs/air-gapped.md: its commands fill a mirror from the publishers. The check of the
+// servers then finds everything there, and asks nobody else.
 func TestAirGappedPage(t *testing.T) {
 	page, err := os.ReadFile("../../docs/air-gapped.md")
 	if err != nil {
@@ -58,7 +58,9 @@ func TestAirGappedPage(t *testing.T) {
 		}
 		return all
 	}
-	systems := map[string]func(*publishertest.Publishers, *publishertest.Key, []string){"Rocky Linux": publishRocky, "Ubuntu": publishUbuntu}
+	systems := map[string]func(*publishertest.Publishers, *publishertest.Key, []string){
+		"Rocky Linux": publishRocky, "Ubuntu": publishUbuntu,
+	}
 	for title, publishSystem := range systems {
 		t.Run(title, func(t *testing.T) {
 			steps := slices.Concat(blocks(title), blocks("Copy the files and images"))

@@ -25,8 +25,8 @@ func hasOnlyName(item *yaml.Node) bool {
 	return item.Kind == yaml.MappingNode && len(item.Content) == 2 && item.Content[0].Value == "name"
 }
 
-// withKept returns the later list, with the earlier items in place of their names. A name that the earlier list lacks stays,
-// so the merged text reports the keys that it is missing.
+// withKept returns the later list, with the earlier items in place of their names. A name that the earlier list lacks
+// stays, so the merged text reports the keys that it is missing.
 func (o *overlay) withKept(wide, narrow *yaml.Node) *yaml.Node {
 	merged := o.like(narrow, narrow)
 	for _, item := range narrow.Content {

@@ -115,8 +115,8 @@ func (g *generator) addServedPrograms() error {
 		file, _ := r.Program(architecture.V, program.SHA256)
 		g.add(file, plain)
 		if r.SHA256.Set && !g.options.ProgramUnknown && program.SHA256 != r.SHA256.V {
-			g.problems.Errorf(r.SHA256.At, "write "+program.SHA256+" or leave it out, and serve "+strings.Replace(file, r.SHA256.V, program.SHA256, 1)+
-				" of the output folder",
+			corrected := strings.Replace(file, r.SHA256.V, program.SHA256, 1)
+			g.problems.Errorf(r.SHA256.At, "write "+program.SHA256+" or leave it out, and serve "+corrected+" of the output folder",
 				"the rendezvous binary that this gen carries for %s has another digest", architecture.V)
 		}
 	}

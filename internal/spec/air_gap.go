@@ -11,9 +11,9 @@ import (
 // names without a dot, and names that end in .internal, .local or .home.arpa.
 type AirGapped struct {
 	At
-	// Mirror is the URL of a web server that has each publisher's files in a folder with the publisher's host name. From
-	// there machines get what Muster and the profile choose: package repositories, keys, binaries, Helm and the chart
-	// of the CNI plugin. URLs in the spec stay as they are. For container images, use registries.
+	// Mirror is the URL of a web server that has each publisher's files in a folder with the publisher's host name.
+	// From there machines get what Muster and the profile choose: package repositories, keys, binaries, Helm and the
+	// chart of the CNI plugin. URLs in the spec stay as they are. For container images, use registries.
 	Mirror Value[string] `yaml:"mirror" pattern:"baseURL" example:"https://mirror.example.com"`
 	// Hosts are further hosts inside the site: names, domains with a leading dot, IP addresses and networks.
 	Hosts List[Value[string]] `yaml:"hosts" pattern:"pastProxy" example:"[registry.example.com, .corp.example.com]"`
@@ -70,8 +70,8 @@ func coversHost(entry, host string) bool {
 	return host == HostOf(entry)
 }
 
-// OnMirror returns the place of a publisher's URL on the mirror. Without a mirror, and for a URL that is inside the site
-// already, it returns the URL itself.
+// OnMirror returns the place of a publisher's URL on the mirror. Without a mirror, and for a URL that is inside the
+// site already, it returns the URL itself.
 func (a AirGapped) OnMirror(url string, named []Host) string {
 	if !a.Mirror.Set || !isURL(url) || a.Has(HostOf(url), named) {
 		return url

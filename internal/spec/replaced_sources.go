@@ -65,8 +65,8 @@ func (r *replacement) checkNames() {
 	}
 }
 
-// checkDropped reports the profile's sources that source: repositories leaves out. A repository with another name may have
-// their packages, and so may a file of the spec.
+// checkDropped reports the profile's sources that source: repositories leaves out. A repository with another name may
+// have their packages, and so may a file of the spec.
 func (r *replacement) checkDropped() {
 	if r.stay || r.hasSourceFile() {
 		return
@@ -130,7 +130,8 @@ func looksLikeMirror(own Repository, source profiles.Repository) bool {
 	return strings.Contains(own.BaseURL.V, "/"+fixed)
 }
 
-// essentialName returns the name of a source without its separators, and without the words that people add or leave out.
+// essentialName returns the name of a source without its separators, and without the words that people add or leave
+// out.
 func essentialName(name string) string {
 	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return strings.ContainsRune("-_.", r) })
 	words = slices.DeleteFunc(words, func(word string) bool {

@@ -140,7 +140,8 @@ func isWeb(url string) bool {
 	return strings.HasPrefix(url, "https://") || strings.HasPrefix(url, "http://")
 }
 
-// FileCopies returns the files of some machines. Several copies of a key may have one destination, which needs them all.
+// FileCopies returns the files of some machines. Several copies of a key may have one destination, which needs them
+// all.
 func FileCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
 	found := copies{}
 	for _, m := range machines {
@@ -166,8 +167,8 @@ func FileCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
 	return found.sorted()
 }
 
-// originalFiles returns the publishers' URLs of the files that gen recognizes by a digest or a fingerprint, by the URLs on
-// the machine.
+// originalFiles returns the publishers' URLs of the files that gen recognizes by a digest or a fingerprint, by the
+// URLs on the machine.
 func originalFiles(m plan.Machine, settings map[string][]string) map[string][]string {
 	originals := map[string][]string{}
 	if url, digest := (spec.Helm{}).Source(m.Target.Architecture.V); slices.Contains(settings["HELM_SHA256"], digest) {
