@@ -11,9 +11,6 @@ const ConfFile = etcFolder + "/node.conf"
 // ClusterOf returns the name of the cluster in the text of a ConfFile, or "" if it has none.
 func ClusterOf(conf string) string { return setting(conf, "CLUSTER") }
 
-// EndpointOf returns HOST:PORT of the API servers in the text of a ConfFile, or "" if it has none.
-func EndpointOf(conf string) string { return setting(conf, "ENDPOINT") }
-
 // setting returns a value that is written without quotes, as DNS names and ports are.
 func setting(conf, name string) string {
 	for line := range strings.Lines(conf) {

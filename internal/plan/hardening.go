@@ -2,7 +2,6 @@ package plan
 
 import (
 	"path"
-	"strings"
 
 	"muster/internal/node"
 	"muster/templates"
@@ -23,6 +22,3 @@ func (m *machine) planHardening() {
 		Contents: "[Service]\nExecStartPre=-/bin/bash " + script + " " + m.Role.V + "\n",
 	}}})
 }
-
-// IsHardened reports whether the text of a node.conf is that of a machine with kubernetes.hardening.
-func IsHardened(conf string) bool { return strings.Contains(conf, "\nHARDENING_SCRIPT=") }

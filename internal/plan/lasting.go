@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"encoding/json"
 	"maps"
 	"path"
@@ -14,15 +13,10 @@ import (
 	"muster/internal/kube"
 )
 
-// Lasting is what a cluster gets when it is made, and cannot change by a new manifest or a new machine.
+// Lasting is what a cluster gets when it is made, and cannot change by a new manifest or a new machine. Its single values
+// are in Settings.
 type Lasting struct {
-	Version                             kube.Version
-	PodSubnet, ServiceSubnet, DNSDomain string
-	CertificatesDir                     string
-	// ProxyMode is that of kube-proxy. It is empty if the cluster has none.
-	ProxyMode string
-	// Etcd is "external" or "local".
-	Etcd string
+	Version kube.Version
 	// Needs are the files and folders that the control plane's components read on each control plane. One that joins takes
 	// these paths from the cluster, and the contents from its own boot config.
 	Needs []Need
@@ -55,11 +49,8 @@ func LastingOf(read func(onMachine string) ([]byte, error)) (l Lasting, ok bool)
 	}
 	l.Version = version
 	for _, object := range decode.Objects(init) {
-		switch c := (decode.Free{V: object}); c.Text("kind") {
-		case "ClusterConfiguration":
-			l.addConfiguration(c)
-		case "KubeProxyConfiguration":
-			l.ProxyMode = cmp.Or(c.Text("mode"), "iptables")
+		if object["kind"] == "ClusterConfiguration" {
+			l.addConfiguration(decode.Free{V: object})
 		}
 	}
 	names := listSetting(string(conf), "ADDON_NAMES")
@@ -81,21 +72,8 @@ func LastingOf(read func(onMachine string) ([]byte, error)) (l Lasting, ok bool)
 	return l, true
 }
 
-// Encrypts reports whether the API servers have a configuration for encryption at rest.
-func (l Lasting) Encrypts() bool {
-	return slices.ContainsFunc(l.Needs, func(n Need) bool { return n.Flag == "encryption-provider-config" })
-}
-
 // addConfiguration takes what a ClusterConfiguration says.
 func (l *Lasting) addConfiguration(c decode.Free) {
-	l.PodSubnet = c.Text("networking", "podSubnet")
-	l.ServiceSubnet = c.Text("networking", "serviceSubnet")
-	l.DNSDomain = c.Text("networking", "dnsDomain")
-	l.CertificatesDir = path.Clean(cmp.Or(c.Text("certificatesDir"), "/etc/kubernetes/pki"))
-	l.Etcd = "local"
-	if decode.Inside(c.V, "etcd", "external") != nil {
-		l.Etcd = "external"
-	}
 	for _, key := range []string{"caFile", "certFile", "keyFile"} {
 		if file := c.Text("etcd", "external", key); file != "" {
 			l.Needs = append(l.Needs, Need{"etcd.external", key, file})

@@ -40,7 +40,7 @@ func causeOf(before *outdir.Origin, now outdir.Origin) *Cause {
 	case c.Spec:
 		c.Meaning = "the spec changed, gen did not"
 	case c.Gen:
-		c.Meaning = update + " changed, the spec did not: a cluster that runs needs none of this"
+		c.Meaning = update + " changed, the spec did not: run gen apply for a cluster that runs, before you change the spec"
 	default:
 		c.Meaning = "neither the spec nor gen changed, but somebody changed the folder"
 	}

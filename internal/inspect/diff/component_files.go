@@ -11,19 +11,11 @@ import (
 	"muster/internal/plan"
 )
 
-// sharedKeys are the flags whose files have to be the same on all control planes, with what happens otherwise.
-var sharedKeys = map[string]string{
-	"encryption-provider-config":       "the two cannot read each other's encrypted Secrets",
-	"service-account-key-file":         "the two refuse each other's tokens of service accounts",
-	"service-account-signing-key-file": "the two refuse each other's tokens of service accounts",
-	"service-account-private-key-file": "the two refuse each other's tokens of service accounts",
-}
-
 // componentFiles warns of files of the running control plane's components that leave the boot configs, and of keys that
 // change. A control plane that joins takes flags and volumes from the cluster, and the files from its boot config. So
 // the harm may show months later.
 func (c change) componentFiles() (all []string) {
-	was, _, ok := c.lasting()
+	was, is, ok := c.lasting()
 	if !ok {
 		return nil
 	}
@@ -32,7 +24,12 @@ func (c change) componentFiles() (all []string) {
 		if slices.ContainsFunc(told, func(file string) bool { return isAtOrBelow(file, need.Path) }) {
 			continue
 		}
-		warning := c.lostFile(need)
+		stillNeeded := slices.ContainsFunc(is.Needs, func(n plan.Need) bool { return n.Path == need.Path })
+		if need.Flag == "encryption-provider-config" && !stillNeeded { // cannotTake has that
+			told = append(told, need.Path)
+			continue
+		}
+		warning := c.lostFile(need, is.Version.Applies() && !stillNeeded)
 		if warning == "" {
 			warning = c.changedKey(need)
 		}
@@ -44,7 +41,8 @@ func (c change) componentFiles() (all []string) {
 	return all
 }
 
-func (c change) lostFile(need plan.Need) string {
+// lostFile warns of a file that leaves the boot configs. applies is true if gen apply takes its setting out of the cluster.
+func (c change) lostFile(need plan.Need, applies bool) string {
 	lacks := func(m Member) bool { return !m.brings(need.Path) }
 	if slices.ContainsFunc(c.before.planes, lacks) { // it comes from kubeadm, the image or a command
 		return ""
@@ -57,14 +55,18 @@ func (c change) lostFile(need plan.Need) string {
 	if need.Flag != "" {
 		use = need.Flag
 	}
+	advice := "keep the file under controlPlane.files, or first take the setting out of the cluster (the ConfigMap kubeadm-config, " +
+		"and the static pods)"
+	if applies {
+		advice = "run gen apply before one boots, which takes the setting out of the cluster"
+	}
 	return fmt.Sprintf("%s is no longer in the boot config of %s, but a cluster that runs keeps it as %s of %s: the next control "+
-		"plane that joins does not come up; keep the file under controlPlane.files, or first take the setting out of the cluster "+
-		"(the ConfigMap kubeadm-config, and the static pods)", need.Path, c.now.planes[i].Name, use, need.Component)
+		"plane that joins does not come up; %s", need.Path, c.now.planes[i].Name, use, need.Component, advice)
 }
 
 func (c change) changedKey(need plan.Need) string {
-	harm, shared := sharedKeys[need.Flag]
-	if !shared {
+	harm := need.HarmOfOtherKey()
+	if harm == "" {
 		return ""
 	}
 	for _, m := range c.now.planes {
@@ -75,9 +77,8 @@ func (c change) changedKey(need plan.Need) string {
 		was, _ := old.Read(need.Path) // what is not known is not compared
 		is, _ := m.Read(need.Path)
 		if len(was) > 0 && len(is) > 0 && !sayTheSame(was, is) {
-			return fmt.Sprintf("%s (%s) changes, but control planes that run keep the old one: when another one joins, %s; write it "+
-				"as it was, or first put the new file on each control plane that runs, and keep the old key in it", need.Path,
-				need.Flag, harm)
+			return fmt.Sprintf("%s (%s) changes, but control planes that run keep the old one: when another one joins, %s; write the "+
+				"keys as they were, or %s", need.Path, need.Flag, harm, plan.RotateKeys)
 		}
 	}
 	return ""

@@ -223,7 +223,7 @@ func newComparison(dir string, tree []outdir.File, machines []plan.Machine, writ
 			}
 		}
 	}
-	c.change = change{clusterOf(c.writtenMembers()), clusterOf(plannedMembers(machines))}
+	c.change = change{clusterOf(c.writtenMembers()), clusterOf(Planned(machines))}
 	return c
 }
 

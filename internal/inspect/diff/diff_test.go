@@ -548,8 +548,8 @@ func TestChangedEndpointIsWarnedOf(t *testing.T) {
 		{[]string{nodes, "  rendezvous: {port: 7555}\n  nodes:"},
 			"^the rendezvous' port was 7443 and is 7555 now.*; write rendezvous: {port: 7443}, or change the port in " +
 				"/etc/muster/rendezvous/config.json"},
-		{[]string{kubernetes, "kubernetes: {clusterName: prod, dryRun: true, "}, "^$"},
-		{[]string{nodes, "  rendezvous: {port: 7443, raftPort: 7555}\n  nodes:"}, "^$"},
+		{[]string{kubernetes, "kubernetes: {clusterName: prod, dryRun: true, "}, "^dryRun was false and is true now.*$"},
+		{[]string{nodes, "  rendezvous: {port: 7443, raftPort: 7555}\n  nodes:"}, "^the rendezvous' raftPort was 7444.*$"},
 	} {
 		if got := strings.Join(compared(t, dir, generated(t, c.replace...)).Warnings,
 			"\n"); !regexp.MustCompile(c.warning).MatchString(got) {
@@ -562,7 +562,7 @@ func TestChangedEndpointIsWarnedOf(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := compared(t, own, generated(t, kubernetes, "kubernetes: {controlPlaneEndpoint: k8s.example.com, "+
-		"clusterName: prod, ")).Warnings; len(got) > 0 {
+		"clusterName: prod, ")).Warnings; len(got) != 1 || !strings.HasPrefix(got[0], "clusterName was k8s") {
 		t.Errorf("another clusterName with the same endpoint: %s", got)
 	}
 	if got := strings.Join(compared(t, own, generated(t)).Warnings, "\n"); !strings.Contains(got,
@@ -626,8 +626,7 @@ func TestClusterWide(t *testing.T) {
 	}
 }
 
-// TestUpdate: after an update of gen nothing has to be changed in a running cluster, not even its cluster-wide
-// settings.
+// TestUpdate: after an update of gen a running cluster needs gen apply, as after a change of the spec.
 func TestUpdate(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "out")
 	was := outdir.Origin{Gen: version.Release{Version: "v1.2.0"}, SpecSHA256: "the same"}
@@ -636,7 +635,8 @@ func TestUpdate(t *testing.T) {
 	}
 	// A changed flag of the API server plays a change that another release makes.
 	next := generated(t, "kubernetes: {", "kubernetes: {apiServer: {extraArgs: {audit-log-path: /var/log/audit.log}}, ")
-	for spec, want := range map[string]string{"the same": "need not be changed", "another": "gen apply"} {
+	const want = "change one that runs with gen apply"
+	for _, spec := range []string{"the same", "another"} {
 		now := outdir.Origin{Gen: version.Release{Version: "v1.3.0"}, SpecSHA256: spec}
 		r, err := diff.Of(dir, next.Tree, next.Machines, now, outdir.Listing{})
 		if err != nil {

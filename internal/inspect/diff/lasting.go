@@ -1,7 +1,7 @@
 package diff
 
 import (
-	"cmp"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +10,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/outdir/layout"
 	"muster/internal/plan"
+	"muster/internal/rendezvous/config"
 )
 
 // upgradePage is where people read how a cluster that runs gets another version.
@@ -23,85 +24,68 @@ func (c change) lasting() (was, is plan.Lasting, ok bool) {
 	return was, is, before && now
 }
 
-// cannotTake returns a warning for each change that would break a cluster that runs.
+// cannotTake returns a warning for each change that gen apply refuses, in the words of package plan.
 func (c change) cannotTake() (all []string) {
 	was, is, ok := c.lasting()
 	if !ok {
 		return nil
 	}
-	changed := func(what, was, is, why string) { all = append(all, lastingChange(what, was, is, why)...) }
-	changed("podSubnet", was.PodSubnet, is.PodSubnet, "its nodes keep their parts of the old network")
-	changed("serviceSubnet", was.ServiceSubnet, is.ServiceSubnet, "its Services and its API certificate keep the old addresses")
-	changed("dnsDomain", was.DNSDomain, is.DNSDomain, "its kubelets and its API certificate keep the old domain")
-	changed("certificatesDir", was.CertificatesDir, is.CertificatesDir, "kubeadm on a new control plane looks in the old folder")
-	changed("etcd", was.Etcd, is.Etcd, "its data stay where they are")
-	all = append(all, c.movedPlanes()...)
-	all = append(all, OtherCNI(was, is)...)
-	versions := fmt.Sprintf("Kubernetes was %s and is %s now", was.Version, is.Version)
-	switch steps := is.Version.Minor - was.Version.Minor; {
-	case steps < 0:
-		all = append(all, fmt.Sprintf("%s, a downgrade, which a cluster that runs cannot take: write version: %s again, or make a "+
-			"new cluster", versions, was.Version))
-	case steps > 1:
-		all = append(all, fmt.Sprintf("%s, which a cluster that runs cannot take in one step: kubeadm skips no minor version, and a "+
-			"kubelet must not be newer than the API server; upgrade to %d.%d first, as %s says", versions, was.Version.Major,
-			was.Version.Minor+1, upgradePage))
+	return slices.Concat(c.fixedSettings(), c.movedPlanes(), plan.CNIRefusals(was, is),
+		plan.VersionRefusals(was.Version, was.Version, is.Version))
+}
+
+// fixedSettings compares each control plane with its old self. A new one has to agree with the others in all but its
+// own API endpoint.
+func (c change) fixedSettings() (all []string) {
+	oldAddresses, addresses := c.before.addresses(), c.now.addresses()
+	for _, m := range c.now.planes {
+		is := plan.SettingsOf(m.Read)
+		old, kept := named(c.before.planes, m.Name)
+		if !kept {
+			old = c.before.planes[0]
+			delete(is, plan.BindPort)
+		}
+		if !kept || oldAddresses[m.Name] != addresses[m.Name] { // movedPlanes names all that move in one warning
+			delete(is, plan.AdvertiseAddress)
+		}
+		for _, refusal := range plan.Refusals(plan.SettingsOf(old.Read), is) {
+			if !slices.Contains(all, refusal) {
+				all = append(all, refusal)
+			}
+		}
 	}
 	return all
-}
-
-func lastingChange(what, was, is, why string) []string {
-	if was == is {
-		return nil
-	}
-	return []string{fmt.Sprintf("%s was %s and is %s now, which a cluster that runs cannot take: %s; write it as it was, "+
-		"or make a new cluster", what, cmp.Or(was, "none"), cmp.Or(is, "none"), why)}
-}
-
-// OtherCNI returns a warning if the CNI plugin or its backend is another one.
-func OtherCNI(was, is plan.Lasting) []string {
-	inBoth := func(name string) bool { return slices.Contains(is.CNI, name) }
-	switch {
-	case was.CNIUnknown || is.CNIUnknown:
-	case !slices.ContainsFunc(was.CNI, inBoth):
-		return lastingChange("the CNI plugin", cniName(was.CNI), cniName(is.CNI), "nothing removes the plugin that it has, and a "+
-			"second one would cut its pods off")
-	case was.Backend != "" && is.Backend != "":
-		return lastingChange("flannel's backend", was.Backend, is.Backend,
-			"nodes with different backends do not reach each other's pods")
-	}
-	return nil
 }
 
 // movedPlanes warns of control planes that keep their name and get another IP address. The members of etcd and of the
 // rendezvous' store, and the certificates, have the old one.
 func (c change) movedPlanes() []string {
-	was, is := meetingOf(c.before).addresses, meetingOf(c.now).addresses
+	was, is := c.before.addresses(), c.now.addresses()
 	var moves []string
-	stays := false
 	for _, m := range c.now.planes {
-		switch old, now := was[m.Name], is[m.Name]; {
-		case old == "" || now == "":
-		case old == now:
-			stays = true
-		default:
+		if old, now := was[m.Name], is[m.Name]; old != "" && now != "" && old != now {
 			moves = append(moves, fmt.Sprintf("%s was %s and is %s now", m.Name, old, now))
 		}
 	}
 	if len(moves) == 0 {
 		return nil
 	}
-	way := `make a backup and restore it on blank machines, as docs/backup.md says under "Restore"`
-	if stays {
-		way = `replace one machine at a time, as docs/nodes.md says under "Replace a control plane"`
-	}
-	return []string{fmt.Sprintf("the address of %s, which a control plane that runs cannot take: etcd and its certificates keep the "+
-		"old one; write it as it was, or %s", strings.Join(moves, ", that of "), way)}
+	return []string{fmt.Sprintf("the address of %s, which a running cluster cannot take: etcd and its certificates keep the old one; %s",
+		strings.Join(moves, ", that of "), plan.MovePlanes)}
 }
 
-// cniName is what people call the plugin with these workloads.
-func cniName(workloads []string) string {
-	return strings.Replace(problem.Names(workloads), "kube-flannel-ds", "flannel", 1)
+// addresses returns the IP addresses of the control planes, by their names. A dry run has none.
+func (c cluster) addresses() map[string]string {
+	var served config.Config
+	text, err := c.read(config.Path)
+	if err != nil || json.Unmarshal(text, &served) != nil {
+		return nil
+	}
+	addresses := map[string]string{}
+	for _, plane := range served.ControlPlanes {
+		addresses[plane.Name] = plane.Address
+	}
+	return addresses
 }
 
 // upgrade says what another version of Kubernetes means. It is empty if the version stays.

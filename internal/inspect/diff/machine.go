@@ -46,8 +46,6 @@ const (
 	changeRunning   = "change one that runs with gen apply"
 	alsoClusterWide = "; the cluster-wide part (kubeadm-init.yaml, the CNI plugin's manifests) only when a " +
 		"cluster is made: " + changeRunning
-	// After an update of gen nothing has to be done in a running cluster.
-	keepRunning = "one that runs keeps its own, and need not be changed"
 	// Some changes would break a running cluster, and a warning says why.
 	leaveRunning = "one that runs cannot take it"
 )
@@ -100,8 +98,6 @@ func (c *comparison) machinesMean(harmful bool) {
 		}
 		if harmful {
 			meaning = strings.Replace(meaning, changeRunning, leaveRunning, 1)
-		} else if c.report.Cause.onlyGen() {
-			meaning = strings.Replace(meaning, changeRunning, keepRunning, 1)
 		}
 		c.mean(m.Folder(), effect, meaning)
 	}

@@ -58,8 +58,8 @@ func (c *comparison) writtenMembers() (all []Member) {
 	return all
 }
 
-// plannedMembers returns the machines of the spec, in its order.
-func plannedMembers(machines []plan.Machine) (all []Member) {
+// Planned returns the machines of the spec, in its order.
+func Planned(machines []plan.Machine) (all []Member) {
 	for _, planned := range machines {
 		files := planned.Config.Files
 		m := Member{Name: planned.Config.Name, Pool: planned.Config.Pool}

@@ -132,7 +132,7 @@ func TestRefusals(t *testing.T) {
 			c.addPod("web", "w1", "ReplicaSet")
 			c.budget = true
 			c.machines["cp1"].answers["gaps"] = "lacks images 0\nlacks packages 1\nunknown packages 0\n"
-		}, want: []string{"upgrade to 1.34 first", "another networking.podSubnet", "cgroup v2", "12 MiB free", "etcd's 500 MiB",
+		}, want: []string{"upgrade to 1.34 first", "podSubnet was", "cgroup v2", "12 MiB free", "etcd's 500 MiB",
 			"-overwrite /etc/kubernetes/manifests/etcd.yaml", "etcd is not healthy", "is a learner", "etcd has the members",
 			"bare has no controller", "disruption budget",
 			`refused: .* lack the package kubeadm=1\.35\S+, the image registry\S+: copy`, `warning: .* gets the package kubelet=\S+\n`}},

@@ -40,9 +40,10 @@ func (c *fakeCluster) compare(to *generate.Result) *Plan {
 		must(c.t, err)
 		r.all = append(r.all,
 			&machine{name: w.Plan.Config.Name, node: fake.node, Machine: compared, kubelet: versionIn(info.KubeletVersion),
-				isPlane: w.Plan.Target.IsControlPlane()})
+				isPlane: fake.answers["image:kube-apiserver"] != ""})
 	}
 	r.makePlan()
+	r.checkVersions()
 	return &r.plan
 }
 
@@ -112,7 +113,8 @@ func othersFor(n *yaml.Node) []string {
 	return append(others, n.Value+"x", "x"+n.Value)
 }
 
-// Each field gets another value in the first spec that has it. testdata/fields.txt says what gen apply does then.
+// Each field gets another value in the first spec that has it. testdata/fields.txt says what gen apply does then,
+// and the commands that reach no cluster have to agree.
 func TestEveryField(t *testing.T) {
 	t.Parallel()
 	own, _ := filepath.Glob("testdata/fields-*.yaml") // the patterns are valid
@@ -144,7 +146,9 @@ func TestEveryField(t *testing.T) {
 					continue
 				}
 				if after := withOther(t, file, &root, n); after != nil {
-					lines = append(lines, name+": "+verdictOf(c.compare(after))+"\n")
+					p := c.compare(after)
+					lines = append(lines, name+": "+verdictOf(p)+"\n")
+					sameVerdict(t, name, before, after, p)
 					delete(open, name)
 				}
 			}

@@ -130,19 +130,3 @@ func same(a, b any) bool {
 	right, errRight := json.Marshal(b)
 	return errLeft == nil && errRight == nil && string(left) == string(right)
 }
-
-// lasting are the keys that a running cluster cannot change, by the kind of their configuration.
-var lasting = map[string]*Effect{
-	"ClusterConfiguration": {parts: "networking.* controlPlaneEndpoint clusterName certificatesDir encryptionAlgorithm " +
-		"proxy.* dns.disabled " +
-		"etcd.local.dataDir etcd.external.endpoints *.extraArgs.encryption-provider-config *.extraArgs.service-cluster-ip-range " +
-		"*.extraArgs.cluster-cidr *.extraArgs.node-cidr-mask-size* apiServer.extraArgs.etcd-prefix apiServer.extraArgs.etcd-servers* " +
-		"apiServer.extraArgs.secure-port etcd.*.data-dir etcd.*.wal-dir etcd.*.force-new-cluster etcd.*.name"},
-	"KubeletConfiguration":   {parts: "cgroupDriver staticPodPath clusterDomain"},
-	"KubeProxyConfiguration": {parts: "mode clusterCIDR"},
-}
-
-// Lasting returns the changed keys that a running cluster cannot take.
-func (m Merged) Lasting(kind string) []string {
-	return slices.DeleteFunc(slices.Clone(m.Changed), func(key string) bool { return !lasting[kind].matches(key) })
-}

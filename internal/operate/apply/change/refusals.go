@@ -1,0 +1,56 @@
+package change
+
+import (
+	"maps"
+	"regexp"
+	"strings"
+
+	"muster/internal/plan"
+)
+
+// Refusals says which changes between two forms of one of kubeadm's configurations a running cluster cannot take.
+func Refusals(was, is map[string]any) []string {
+	before, after := plan.Settings{}, plan.Settings{}
+	before.AddConfiguration(was)
+	after.AddConfiguration(is)
+	return plan.Refusals(before, after)
+}
+
+// refuses reports whether the table of package plan refuses the change of a part. A machine with another role is
+// replaced instead.
+func (m *Machine) refuses(key string) bool {
+	changed := maps.Clone(m.Base)
+	changed[key] = m.Parts[key]
+	return m.Base["var:ROLE"] == m.Parts["var:ROLE"] && len(plan.Refusals(m.Base.settings(), changed.settings())) > 0
+}
+
+// refusals explains the differences of the class Refused. keep is the name that -keep takes for them.
+func (m *Machine) refusals(keep string) (all []string) {
+	for _, text := range plan.Refusals(m.Base.settings(), m.Parts.settings()) {
+		all = append(all, text+" (if you have changed it by hand, add -keep "+keep+")")
+	}
+	return all
+}
+
+// endpointField matches a key and its value in the part apiEndpoint.
+var endpointField = regexp.MustCompile(`(\w+):([^\s\]]+)`)
+
+// settings returns the fixed settings in a record.
+func (r Record) settings() plan.Settings {
+	s := plan.Settings{}
+	for _, part := range plan.FixedParts() {
+		switch value := r[part]; {
+		case part == "apiEndpoint":
+			for _, field := range endpointField.FindAllStringSubmatch(value, -1) {
+				s[part+"."+field[1]] = field[2]
+			}
+		case part == "rendezvousPorts":
+			s[plan.RendezvousPort], s[plan.RaftPort], _ = strings.Cut(value, ",")
+		case strings.HasPrefix(part, "var:"):
+			s[part] = strings.Join(Items(value), " ")
+		default:
+			s[part] = value
+		}
+	}
+	return s
+}

@@ -1,0 +1,76 @@
+package apply
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"muster/internal/generate"
+	"muster/internal/inspect/diff"
+)
+
+// sameVerdict demands that gen diff, render and golden warn of a change if and only if gen apply refuses it, and with the
+// same advice. TestDangers in package golden shows that golden files and out/ give what the plans give.
+func sameVerdict(t *testing.T, what string, before, after *generate.Result, p *Plan) (warnings []string) {
+	t.Helper()
+	warnings = slices.DeleteFunc(diff.Dangers(diff.Planned(before.Machines), diff.Planned(after.Machines)), func(text string) bool {
+		return !strings.Contains(text, "a running cluster cannot take")
+	})
+	if refused := verdictOf(p) == "refused"; refused != (len(warnings) > 0) {
+		t.Errorf("%s: gen apply refuses %v, and the other commands warn of %q", what, p.Refusals, warnings)
+	}
+	for _, warning := range warnings {
+		_, advice, _ := strings.Cut(warning, "; ")
+		if !slices.ContainsFunc(p.Refusals, func(l Line) bool { return strings.Contains(l.Text, "; "+advice) }) {
+			t.Errorf("%s: gen apply does not advise %q, but says %v", what, advice, p.Refusals)
+		}
+	}
+	return warnings
+}
+
+// TestEveryField tries one flag and one patch, and no default. These are the others that matter.
+func TestVerdictsOfFlagsAndDefaults(t *testing.T) {
+	t.Parallel()
+	flag := func(component, text string) string {
+		return "kubernetes: {" + component + ": {extraArgs: {" + text + "}}}"
+	}
+	patch := func(kind, text string) string {
+		return "kubernetes: {patches: {" + kind + "Configuration: {" + text + "}}}"
+	}
+	const issuer, usual, other = "service-account-issuer", "https://kubernetes.default.svc.cluster.local", "https://id.example.com"
+	const ownVIP = "kubernetes: {controlPlaneEndpoint: k8s.example.com, virtualIP: 10.0.0.%d}"
+	const ownKeys = "service-account-key-file: /etc/kubernetes/pki/b.pub, service-account-signing-key-file: /etc/kubernetes/pki/b.key"
+	const encrypts = "kubernetes: {encryptSecrets: true}"
+	for _, test := range []struct{ was, is, refused string }{
+		{is: flag("apiServer", "etcd-prefix: /other"), refused: "etcd-prefix was /registry and is /other"},
+		{is: flag("apiServer", "etcd-prefix: /registry")},
+		{is: flag("controllerManager", "node-cidr-mask-size: '25'"), refused: "node-cidr-mask-size was 24 and is 25"},
+		{is: patch("Cluster", "encryptionAlgorithm: ECDSA-P256"), refused: "encryptionAlgorithm was RSA-2048"},
+		{is: "rendezvous: {raftPort: 7555}", refused: "raftPort was 7444 and is 7555"},
+		{was: fmt.Sprintf(ownVIP, 100), is: fmt.Sprintf(ownVIP, 101), refused: "virtualIP was 10.0.0.100 and is 10.0.0.101"},
+		{was: encrypts, is: "kubernetes: {hardening: cis}", refused: "hardening was none and is cis"},
+		{was: "kubernetes: {hardening: cis}", refused: "encryption-provider-config was /"},
+
+		{is: flag("apiServer", issuer+": '"+other+"'"), refused: "issuer was " + usual + ".*tokens of all pods"},
+		{is: flag("apiServer", issuer+": '"+usual+"'")},
+		{is: flag("apiServer", "api-audiences: vault"), refused: "keep " + usual + " in the list"},
+		{is: flag("apiServer", "api-audiences: 'vault,"+usual+"'")},
+		{is: flag("apiServer", ownKeys), refused: "key-file was /etc/kubernetes/pki/sa.pub"},
+
+		{was: newer, is: atVersion("v1.35.12"), refused: `write proxy: \{mode: ipvs\} under kubernetes$`},
+		{was: newer, is: "kubernetes: {version: v1.35.12, proxy: {mode: ipvs}}"},
+		{was: atVersion("v1.35.12"), is: atVersion("v1.36.7")},
+		{is: atVersion("v1.33.3"), refused: "a downgrade"},
+		{was: atVersion("v1.32.3"), is: newer, refused: "upgrade to 1.33 first"},
+	} {
+		t.Run(test.was+" to "+test.is, func(t *testing.T) {
+			before, after := specWith(t, test.was), specWith(t, test.is)
+			warnings := sameVerdict(t, "the change", before, after, newFake(t, before).compare(after))
+			if test.refused == "" {
+				test.refused = "^$"
+			}
+			says(t, strings.Join(warnings, "\n"), test.refused)
+		})
+	}
+}

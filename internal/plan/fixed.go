@@ -1,0 +1,304 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/base/problem"
+	"muster/internal/kube"
+	"muster/internal/rendezvous/config"
+	"muster/internal/spec"
+)
+
+// Keys of Settings, and their beginnings.
+const (
+	ofCluster     = "ClusterConfiguration."
+	ofAPIServer   = ofCluster + "apiServer.extraArgs."
+	ofControllers = ofCluster + "controllerManager.extraArgs."
+	ofEtcd        = ofCluster + "etcd.local.extraArgs."
+
+	dryRun           = "var:DRY_RUN"
+	hardening        = "var:HARDENING_SCRIPT"
+	endpoint         = "var:ENDPOINT"
+	podSubnet        = ofCluster + "networking.podSubnet"
+	serviceSubnet    = ofCluster + "networking.serviceSubnet"
+	dnsDomain        = ofCluster + "networking.dnsDomain"
+	certificatesDir  = ofCluster + "certificatesDir"
+	etcdFolder       = ofCluster + "etcd.local.dataDir"
+	etcdEndpoints    = ofCluster + "etcd.external.endpoints"
+	issuers          = ofAPIServer + "service-account-issuer"
+	audiences        = ofAPIServer + "api-audiences"
+	verifyingKeys    = ofAPIServer + "service-account-key-file"
+	signingKey       = ofAPIServer + "service-account-signing-key-file"
+	legacySigningKey = ofControllers + "service-account-private-key-file"
+	clusterDomain    = "KubeletConfiguration.clusterDomain"
+	proxyMode        = "KubeProxyConfiguration.mode"
+	proxyCIDR        = "KubeProxyConfiguration.clusterCIDR"
+)
+
+// Advice that several refusals share.
+const (
+	asItWas = "write it as it was, or make a new cluster"
+	// MovePlanes is the advice for control planes that get other IP addresses.
+	MovePlanes = `write it as it was, or replace one machine at a time, as docs/nodes.md says under "Replace a control plane". ` +
+		`If all of them move, make a backup and restore it on blank machines, as docs/backup.md says under "Restore"`
+	// RotateKeys is the advice for files with the cluster's keys.
+	RotateKeys = "rotate them by hand, as Kubernetes' manual says"
+
+	lostTokens = "the tokens of all pods become invalid, also those of kube-proxy, CoreDNS and the CNI plugin"
+	sameKeys = "write the keys as they were, or " + RotateKeys
+)
+
+// fixedSetting is something that a cluster gets when it is made, and that it cannot change while it runs.
+type fixedSetting struct {
+	// keys are patterns of keys in Settings. Only the first one that changes is reported.
+	keys []string
+	// name is what messages call it. Without a name they have the last element of the key.
+	name string
+	// manual is its entry in the manual's table, unless another row's covers it.
+	manual string
+	why    string
+	// advice gets the old value. If it is nil, the advice is asItWas.
+	advice func(was string) string
+	// follows are keys of earlier rows whose change brings this one along. Their refusal says enough.
+	follows []string
+	// harmless reports whether the cluster can take this change of a key. It may be nil.
+	harmless func(was, is Settings, key string) bool
+}
+
+func words(keys ...string) []string { return keys }
+
+func always(advice string) func(string) string { return func(string) string { return advice } }
+
+// fixedSettings is the one table of the values that a running cluster cannot change. gen apply refuses what it lists, and
+// gen diff, render and golden warn of the same in the same words.
+var fixedSettings = []fixedSetting{
+	{keys: words("var:CLUSTER"), name: "metadata.name", manual: "`metadata.name`",
+		why: "the credentials of its machines have the old name"},
+	{keys: words(dryRun), name: "dryRun", manual: "`dryRun`", why: "machines with such boot configs join no cluster",
+		advice:   always("leave the line out, or give the dry run an -out of its own"),
+		harmless: func(_, is Settings, key string) bool { return is.value(key) == "false" }},
+	{keys: words(endpoint, ofCluster+"controlPlaneEndpoint"), name: "the endpoint", manual: "`controlPlaneEndpoint`",
+		why: "it sends new machines to the old one, where they may not find it", harmless: inDryRun,
+		advice: func(was string) string {
+			return "write " + endpointInSpec(was) + " in spec.kubernetes, or change the cluster first (kubeadm-config, the API " +
+				"servers' certificates, admin.conf, kube-proxy, the CNI plugin)"
+		}},
+	{keys: words("virtualIP"), manual: "`virtualIP`", follows: words(endpoint), harmless: inDryRun,
+		why: "its control planes keep the address that they have"},
+	{keys: words(ofCluster + "clusterName"), manual: "`clusterName`", follows: words(endpoint), harmless: inDryRun,
+		why: "its kubeconfigs keep the old name"},
+	{keys: words(AdvertiseAddress), name: "the address of a control plane", manual: "a control plane's address",
+		why: "etcd and its certificates keep the old one", advice: always(MovePlanes), harmless: onOneSideOnly},
+	{keys: words(BindPort), name: "apiServer.bindPort", manual: "ports", follows: words(endpoint),
+		why: "its API servers keep the old port", harmless: onOneSideOnly},
+	{keys: words(ofAPIServer + "secure-port"), why: "its kubeconfigs and probes keep the old port"},
+	{keys: words(RendezvousPort), name: "the rendezvous' port", harmless: onOneSideOnly,
+		why: "its control planes do not listen there, so neither new machines nor gen status reach them", advice: portAdvice},
+	{keys: words(RaftPort), name: "the rendezvous' raftPort", harmless: onOneSideOnly,
+		why:    "the members of the store keep the old port, so a new control plane does not reach them",
+		advice: func(was string) string { return "write rendezvous: {raftPort: " + was + "}" }},
+
+	{keys: words(podSubnet, ofCluster+"*.extraArgs.cluster-cidr", proxyCIDR), manual: "`networking`",
+		why: "its nodes keep their parts of the old network"},
+	{keys: words(ofControllers + "node-cidr-mask-size*"), manual: "`node-cidr-mask-size`", follows: words(podSubnet),
+		why: "its nodes keep their parts of the network"},
+	{keys: words(serviceSubnet, ofCluster+"*.extraArgs.service-cluster-ip-range"),
+		why: "its Services and its API certificate keep the old addresses"},
+	{keys: words(dnsDomain, clusterDomain), why: "its kubelets and its API certificate keep the old domain"},
+	{keys: words(proxyMode), name: "proxy.mode", manual: "`proxy.mode`, also by its default",
+		why:    "its nodes keep the rules of the old mode (the default changes with 1.35)",
+		advice: func(was string) string { return "write proxy: {mode: " + cmp.Or(was, "none") + "} under kubernetes" }},
+	{keys: words(ofCluster + "proxy.disabled"), name: "proxy.disabled", follows: words(proxyMode),
+		why: "kube-proxy is installed only when a cluster is made, and never removed", advice: always("write proxy.mode as it was")},
+	{keys: words(ofCluster + "dns.disabled"), name: "dns.disabled",
+		why: "CoreDNS is installed only when a cluster is made, and never removed"},
+
+	{keys: words(certificatesDir, "var:CERTIFICATES_DIR"), name: "certificatesDir", manual: "`certificatesDir`",
+		why: "kubeadm on a new control plane looks in the old folder",
+		harmless: func(was, is Settings, key string) bool {
+			return path.Clean(was.value(key)) == path.Clean(is.value(key))
+		}},
+	{keys: words(ofCluster + "encryptionAlgorithm"), why: "its CAs keep their keys"},
+	{keys: words(hardening), name: "hardening", manual: "adding `hardening`",
+		why:      "only a first boot makes all of its settings, so it is not hardened",
+		advice:   always("leave the line out, or make a new cluster"),
+		harmless: func(was, is Settings, key string) bool { return was[key] != "" || is[key] == "" }},
+	{keys: words(ofAPIServer + "encryption-provider-config"), manual: "`encryptSecrets`", follows: words(hardening),
+		why: "its Secrets stay as they are stored, and its API servers have to agree on the keys",
+		advice: always("write encryptSecrets and that flag as they were, or first change the cluster by hand, as Kubernetes' " +
+			"manual says")},
+
+	{keys: words(etcdEndpoints), name: "etcd.external.endpoints", manual: "where etcd has the data", why: "its data stay where they are",
+		harmless: overlap},
+	{keys: words(etcdFolder, ofEtcd+"data-dir", ofEtcd+"wal-dir"), follows: words(etcdEndpoints), why: "its data stay where they are"},
+	{keys: words(ofAPIServer+"etcd-prefix", ofAPIServer+"etcd-servers*"), why: "its API servers would not find its data"},
+	{keys: words(ofEtcd+"name", ofEtcd+"force-new-cluster"), why: "etcd would lose its members"},
+	{keys: words("KubeletConfiguration.cgroupDriver"), manual: "`cgroupDriver`", why: "its pods run in the cgroups of the old driver"},
+	{keys: words("KubeletConfiguration.staticPodPath"), why: "its kubelets would stop the control plane"},
+
+	// kube-apiserver signs with its first issuer, and accepts all of them. It accepts a token that has one of its audiences.
+	{keys: words(issuers), manual: "an issuer, audience or key of service accounts that no longer accepts the pods' tokens",
+		why: lostTokens,
+		advice: always("write it as it was, and put the new issuer in front of it with one of kubeadm's patches for kube-apiserver"),
+		harmless: func(was, is Settings, key string) bool {
+			return slices.Contains(strings.Split(is.value(key), ","), firstOf(was.value(key)))
+		}},
+	{keys: words(audiences), why: lostTokens, harmless: overlap,
+		advice: func(was string) string { return "keep " + firstOf(was) + " in the list" }},
+	{keys: words(verifyingKeys, signingKey, legacySigningKey), follows: words(certificatesDir), why: lostTokens, advice: always(sameKeys)},
+}
+
+func inDryRun(was, is Settings, _ string) bool {
+	return was.value(dryRun) != "false" || is.value(dryRun) != "false"
+}
+
+// onOneSideOnly is for what only control planes of a real cluster have.
+func onOneSideOnly(was, is Settings, key string) bool { return was[key] == "" || is[key] == "" }
+
+// overlap reports whether a list keeps one of its items.
+func overlap(was, is Settings, key string) bool {
+	kept := strings.Split(is.value(key), ",")
+	return slices.ContainsFunc(strings.Split(was.value(key), ","), func(item string) bool { return slices.Contains(kept, item) })
+}
+
+func firstOf(list string) string {
+	first, _, _ := strings.Cut(list, ",")
+	return first
+}
+
+func portAdvice(was string) string {
+	return fmt.Sprintf("write rendezvous: {port: %s}, or change the port in %s on each of them first, and restart muster-rendezvous there",
+		was, config.Path)
+}
+
+// endpointInSpec returns what a spec has to say to get an endpoint. Muster's own name is in /etc/hosts only if it follows
+// from the cluster's name.
+func endpointInSpec(endpoint string) string {
+	host, port, _ := strings.Cut(endpoint, ":")
+	name := strings.TrimSuffix(strings.TrimPrefix(host, "api."), ".muster")
+	if host == spec.OwnEndpointHost(name) {
+		return fmt.Sprintf("clusterName: %s and apiServer: {bindPort: %s}, and neither controlPlaneEndpoint nor virtualIP,", name, port)
+	}
+	return fmt.Sprintf("controlPlaneEndpoint: %q", endpoint)
+}
+
+// Refusals returns a message for each change of a fixed setting: what has changed, why a running cluster cannot take
+// that, and after the first semicolon what to do.
+func Refusals(was, is Settings) (all []string) {
+	either := maps.Clone(was)
+	maps.Copy(either, is)
+	// A default that follows another setting is no change of its own.
+	changed := slices.DeleteFunc(slices.Sorted(maps.Keys(either)), func(key string) bool {
+		return was[key] == is[key] || was.value(key) == is.value(key)
+	})
+	var refused []string
+	for _, row := range fixedSettings {
+		key := row.refusedKey(changed, was, is)
+		if key == "" || slices.ContainsFunc(row.follows, func(key string) bool { return slices.Contains(refused, key) }) {
+			continue
+		}
+		refused = append(refused, key)
+		all = append(all, row.refusal(key, was.value(key), is.value(key)))
+	}
+	return all
+}
+
+func (f fixedSetting) refusedKey(changed []string, was, is Settings) string {
+	for _, pattern := range f.keys {
+		for _, key := range changed {
+			matches, _ := path.Match(pattern, key) // the table's patterns are valid
+			if matches && (f.harmless == nil || !f.harmless(was, is, key)) {
+				return key
+			}
+		}
+	}
+	return ""
+}
+
+func (f fixedSetting) refusal(key, was, is string) string {
+	advice := asItWas
+	if f.advice != nil {
+		advice = f.advice(was)
+	}
+	if key == hardening { // its value is the path of a script
+		is = "cis"
+	}
+	return refusal(cmp.Or(f.name, key[strings.LastIndex(key, ".")+1:]), was, is, f.why, advice)
+}
+
+func refusal(what, was, is, why, advice string) string {
+	text := fmt.Sprintf("%s was %s and is %s now, which a running cluster cannot take: %s; %s", what, cmp.Or(was, "none"),
+		cmp.Or(is, "none"), why, advice)
+	return string(spec.HideLogins([]byte(text)))
+}
+
+// CNIRefusals returns a message if the CNI plugin or its backend is another one.
+func CNIRefusals(was, is Lasting) []string {
+	inBoth := func(name string) bool { return slices.Contains(is.CNI, name) }
+	name := func(workloads []string) string {
+		return strings.Replace(problem.Names(workloads), "kube-flannel-ds", "flannel", 1)
+	}
+	switch {
+	case was.CNIUnknown || is.CNIUnknown || len(was.CNI)+len(is.CNI) == 0:
+	case !slices.ContainsFunc(was.CNI, inBoth):
+		return []string{refusal("the CNI plugin", name(was.CNI), name(is.CNI), "nothing removes the plugin that it has, and a "+
+			"second one would cut its pods off", asItWas)}
+	case was.Backend != "" && is.Backend != "" && was.Backend != is.Backend:
+		return []string{refusal("flannel's backend", was.Backend, is.Backend, "nodes with different backends do not reach each "+
+			"other's pods", asItWas)}
+	}
+	return nil
+}
+
+// VersionRefusals returns a message if control planes with versions from oldest to newest cannot get the next one.
+func VersionRefusals(oldest, newest, next kube.Version) []string {
+	switch {
+	case newest.Compare(next) > 0:
+		return []string{refusal("Kubernetes", newest.String(), next.String(), "that is a downgrade",
+			fmt.Sprintf("write version: %s again, or go back with gen restore", newest))}
+	case next.Minor > oldest.Minor+1:
+		return []string{refusal("Kubernetes", oldest.String(), next.String(), "kubeadm skips no minor version",
+			fmt.Sprintf("upgrade to %d.%d first, as docs/upgrade.md says", oldest.Major, oldest.Minor+1))}
+	}
+	return nil
+}
+
+// sharedKeys are the flags whose files have to be the same on all control planes, with what happens otherwise.
+var sharedKeys = map[string]string{
+	"encryption-provider-config":       "the two cannot read each other's encrypted Secrets",
+	"service-account-key-file":         "the two refuse each other's tokens of service accounts",
+	"service-account-signing-key-file": "the two refuse each other's tokens of service accounts",
+	"service-account-private-key-file": "the two refuse each other's tokens of service accounts",
+}
+
+// HarmOfOtherKey says what happens if two control planes have different files at the path, or "" if it has no keys.
+func (n Need) HarmOfOtherKey() string { return sharedKeys[n.Flag] }
+
+// FixedParts returns the parts of a machine's record that have fixed settings.
+func FixedParts() (parts []string) {
+	for _, row := range fixedSettings {
+		for _, key := range row.keys {
+			part, _, _ := strings.Cut(key, ".")
+			if !strings.HasSuffix(part, "Configuration") && !slices.Contains(parts, part) {
+				parts = append(parts, part)
+			}
+		}
+	}
+	return parts
+}
+
+// FixedInManual lists what a running cluster cannot take, for the manual's table.
+func FixedInManual() string {
+	var entries []string
+	for _, row := range fixedSettings {
+		if row.manual != "" {
+			entries = append(entries, row.manual)
+		}
+	}
+	return strings.Join(append(entries, "another CNI plugin or backend", "an older or skipped version"), "; ")
+}

@@ -1,0 +1,141 @@
+package plan
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/rendezvous/config"
+)
+
+// Settings are the values of a control plane that the table of fixed settings is about. A key is the kind of one of
+// kubeadm's configurations with the path of a value in it, or the name of a part in a machine's record with the path of a
+// value in that part. The items of a list, and the values of a repeated flag, are joined with commas.
+type Settings map[string]string
+
+// The keys of Settings that are in no configuration of kubeadm.
+const (
+	AdvertiseAddress = "apiEndpoint.advertiseAddress"
+	BindPort         = "apiEndpoint.bindPort"
+	RendezvousPort   = "rendezvousPorts.port"
+	RaftPort         = "rendezvousPorts.raftPort"
+)
+
+// ownVirtualIP finds the address in a keepalived.conf that Muster has written.
+var ownVirtualIP = regexp.MustCompile(`virtual_ipaddress \{\s+(\S+)/32\s+\}\s+track_script \{\s+api\s`)
+
+// SettingsOf reads them from the files of a control plane, which any release may have written. A file that cannot be
+// read has no settings.
+func SettingsOf(read func(onMachine string) ([]byte, error)) Settings {
+	text := func(file string) []byte {
+		contents, _ := read(file)
+		return contents
+	}
+	s := Settings{}
+	conf := string(text(ConfFile))
+	for _, part := range FixedParts() {
+		if name, is := strings.CutPrefix(part, "var:"); is {
+			s[part] = strings.Trim(setting(conf, name), "'")
+		}
+	}
+	for _, document := range decode.Objects(text(InitFile)) {
+		if document["kind"] == "InitConfiguration" {
+			s.add("apiEndpoint", document["localAPIEndpoint"])
+		} else {
+			s.AddConfiguration(document)
+		}
+	}
+	var served config.Config
+	if json.Unmarshal(text(config.Path), &served) == nil {
+		served.Default()
+		s[RendezvousPort] = strconv.Itoa(served.Port)
+		s[RaftPort] = strconv.Itoa(served.RaftPort)
+	}
+	if found := ownVirtualIP.FindSubmatch(text(KeepalivedConfig)); found != nil {
+		s["virtualIP"] = string(found[1])
+	}
+	return s
+}
+
+// AddConfiguration adds the values of one of kubeadm's configurations, which may be nil.
+func (s Settings) AddConfiguration(document map[string]any) {
+	kind, _ := document["kind"].(string)
+	s.add(kind, document)
+	if kind == "KubeProxyConfiguration" {
+		s[proxyMode] = cmp.Or(s[proxyMode], "iptables")
+	}
+}
+
+func (s Settings) add(key string, value any) {
+	if strings.HasSuffix(key, ".extraArgs") {
+		for _, flag := range flagsIn(decode.Free{V: value}) {
+			s.add(key+"."+flag.name, flag.value)
+		}
+		return
+	}
+	switch v := value.(type) {
+	case map[string]any:
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			s.add(key+"."+name, v[name])
+		}
+	case []any:
+		for _, item := range v {
+			s.add(key, item)
+		}
+	case nil:
+	default:
+		if text := fmt.Sprint(v); text != "false" { // kubeadm leaves out what is false
+			s[key] = strings.TrimPrefix(s[key]+","+text, ",")
+		}
+	}
+}
+
+// value returns a setting, or the default of kubeadm or of the component.
+func (s Settings) value(key string) string {
+	if s[key] != "" {
+		return s[key]
+	}
+	switch key {
+	case issuers:
+		return "https://kubernetes.default.svc." + s.value(dnsDomain)
+	case audiences:
+		return s.value(issuers)
+	case verifyingKeys:
+		return s.value(certificatesDir) + "/sa.pub"
+	case signingKey, legacySigningKey:
+		return s.value(certificatesDir) + "/sa.key"
+	case clusterDomain:
+		return s.value(dnsDomain)
+	case proxyCIDR, ofControllers + "cluster-cidr":
+		return s[podSubnet]
+	case ofAPIServer + "service-cluster-ip-range", ofControllers + "service-cluster-ip-range":
+		return s[serviceSubnet]
+	case ofEtcd + "data-dir":
+		return s.value(etcdFolder)
+	}
+	return settingDefaults[key]
+}
+
+var settingDefaults = map[string]string{
+	dnsDomain:                                  "cluster.local",
+	certificatesDir:                            "/etc/kubernetes/pki",
+	"var:CERTIFICATES_DIR":                     "/etc/kubernetes/pki",
+	dryRun:                                     "false",
+	etcdFolder:                                 "/var/lib/etcd",
+	ofCluster + "clusterName":                  "kubernetes",
+	ofCluster + "encryptionAlgorithm":          "RSA-2048",
+	ofCluster + "dns.disabled":                 "false",
+	ofCluster + "proxy.disabled":               "false",
+	ofAPIServer + "etcd-prefix":                "/registry",
+	ofControllers + "node-cidr-mask-size":      "24",
+	ofControllers + "node-cidr-mask-size-ipv4": "24",
+	ofControllers + "node-cidr-mask-size-ipv6": "64",
+	"KubeletConfiguration.cgroupDriver":        "systemd",
+	"KubeletConfiguration.staticPodPath":       "/etc/kubernetes/manifests",
+}
