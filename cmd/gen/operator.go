@@ -59,7 +59,7 @@ func (o *options) revoke() *cobra.Command {
 		Short: "Revoke the credential of a node or pool whose boot config has leaked",
 		Long: `revoke invalidates the credential of one node or one pool: no machine joins with it any more, until gen reopen. A node
 that has joined stays in the cluster until kubectl delete node; a control plane also leaves the store of the rendezvous.
-No other node is touched.
+No other node is touched. A control plane that the store needs for its quorum is refused: revoke those that are off first.
 
 A node or pool that has left the spec is still known by its name if a machine came with its boot config. Else name it by its
 folder, as gen diff does: nodes/NODE or pools/POOL.

@@ -20,8 +20,9 @@ import (
 
 type noMembers struct{}
 
-func (noMembers) CanRemove(string) error               { return nil }
-func (noMembers) Remove(context.Context, string) error { return nil }
+func (noMembers) CanRemove(string) error                    { return nil }
+func (noMembers) CheckQuorum(context.Context, string) error { return nil }
+func (noMembers) Remove(context.Context, string) error      { return nil }
 
 func configIn(dir string) config.Config {
 	return config.Config{Node: "cp1", ControlPlanes: []config.ControlPlane{{Name: "cp1"}, {Name: "cp2"}},

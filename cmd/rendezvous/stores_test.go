@@ -410,6 +410,32 @@ func TestNewSecrets(t *testing.T) {
 	}
 }
 
+// TestRevokeWhileOneIsOff: the second of three is not revoked while the third is off, until that one is revoked too.
+func TestRevokeWhileOneIsOff(t *testing.T) {
+	s := newSite(t, 3)
+	for _, p := range s.planes {
+		p.power()
+	}
+	s.allJoined()
+	s.eventually(patience, "all members", func() error { return s.members(3) })
+	stays, leaked, off := s.planes[0], s.planes[1], s.planes[2]
+	off.setDown(true)
+	revoke := func(name string) error { return s.client(stays).RevokeNode(t.Context(), name) }
+	s.eventually(patience, "the refusal", func() error {
+		err := revoke(leaked.name)
+		if err == nil {
+			t.Fatal("the store has lost its quorum")
+		}
+		if rendezvous.CodeOf(err) == rendezvous.CodeConflict {
+			return nil
+		}
+		return err
+	})
+	for _, name := range []string{off.name, leaked.name, "w9"} {
+		s.eventually(patience, "the revocation of "+name, func() error { return revoke(name) })
+	}
+}
+
 // TestRevokedOfTwo: gen first asks the control plane that is revoked, and the other one some time later. Then the
 // revoked one is removed from the store, and the other one goes on alone.
 func TestRevokedOfTwo(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"muster/internal/base/fault"
@@ -56,6 +57,8 @@ type plane struct {
 	// host is its address without the port. node is nil for an address of -via, unless the spec has only one control plane.
 	host string
 	node *spec.Node
+	// proven has the name in the certificate of the control plane, once that has answered.
+	proven *atomic.Pointer[string]
 }
 
 func (p plane) String() string {
@@ -95,7 +98,11 @@ func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, options Options) (_ 
 	}
 	for i, address := range addresses {
 		one := cfg
-		p := plane{}
+		p := plane{proven: &atomic.Pointer[string]{}}
+		one.Accept = func(name string) error {
+			p.proven.Store(&name)
+			return cfg.Accept(name)
+		}
 		if p.host, address, err = WithPort(address, c.Spec.Rendezvous.Port.V); err != nil {
 			return nil, err
 		}

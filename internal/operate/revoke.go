@@ -15,7 +15,7 @@ import (
 // Reopen lets a machine join once more with the user-data of a node, or makes a revoked pool's valid again. force takes a
 // node out of the cluster although it is Ready.
 func (c *Cluster) Reopen(ctx context.Context, name string, force bool) (Subject, error) {
-	meant, err := c.find(ctx, name)
+	meant, _, err := c.find(ctx, name)
 	switch {
 	case err != nil:
 		return meant, err
@@ -27,22 +27,26 @@ func (c *Cluster) Reopen(ctx context.Context, name string, force bool) (Subject,
 
 // Revoke revokes the credential of a node or a pool.
 func (c *Cluster) Revoke(ctx context.Context, name string) (Subject, error) {
-	meant, err := c.find(ctx, name)
+	meant, report, err := c.find(ctx, name)
 	switch {
 	case err != nil:
 		return meant, err
 	case meant.Pool:
 		return meant, c.any.RevokePool(ctx, meant.Name)
 	}
+	if err := c.checkQuorum(ctx, meant.Name, report); err != nil {
+		return meant, err
+	}
 	return meant, c.any.RevokeNode(ctx, meant.Name)
 }
 
-func (c *Cluster) find(ctx context.Context, name string) (Subject, error) {
+func (c *Cluster) find(ctx context.Context, name string) (Subject, rendezvous.StatusReport, error) {
 	report, err := c.any.Status(ctx)
 	if err != nil {
-		return Subject{}, err
+		return Subject{}, report, err
 	}
-	return subjectOf(name, c.Cluster, report)
+	meant, err := subjectOf(name, c.Cluster, report)
+	return meant, report, err
 }
 
 // Subject is the node or pool that an operator means.

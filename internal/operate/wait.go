@@ -28,6 +28,7 @@ func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 	}()
 	view := status.View{Silent: map[string]string{}}
 	view.StatusReport, view.Failure = c.any.Status(ctx)
+	view.GuardsQuorum = false // it is for gen revoke, and no part of what gen status prints
 	view.Cluster = c.Metadata.Name.V
 	for _, n := range c.Spec.Nodes.Items {
 		if i := slices.IndexFunc(view.Nodes, func(k rendezvous.Node) bool { return k.Name == n.Name.V }); i < 0 {

@@ -80,6 +80,8 @@ func (m EtcdMember) hasAddress(addresses []netip.Addr) bool {
 type Members interface {
 	// CanRemove returns an error if another control plane has to remove this node.
 	CanRemove(node string) error
+	// CheckQuorum returns an error if the members that answer would have no quorum without this node.
+	CheckQuorum(ctx context.Context, node string) error
 	// Remove removes a node from the members, if it is one.
 	Remove(ctx context.Context, node string) error
 }

@@ -401,13 +401,16 @@ type StatusReport struct {
 	Remarks map[string]string `json:"remarks,omitempty"`
 	// Trouble says what is wrong with the store of the control plane that answers.
 	Trouble string `json:"trouble,omitempty"`
+	// GuardsQuorum tells gen that the control plane that answers keeps the quorum when it removes a member. Earlier
+	// releases do not.
+	GuardsQuorum bool `json:"guardsQuorum,omitempty"`
 	// Now is the time on the control plane that answers. Ages are counted from it.
 	Now time.Time `json:"now"`
 }
 
 // Status reads the whole store. On a control plane that is cut off from the others the report may be old.
 func (s *Service) Status(ctx context.Context) (StatusReport, error) {
-	report := StatusReport{Cluster: s.Name, Now: s.now()}
+	report := StatusReport{Cluster: s.Name, GuardsQuorum: true, Now: s.now()}
 	s.mu.Lock()
 	report.Trouble = s.trouble
 	s.mu.Unlock()

@@ -423,7 +423,7 @@ func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bo
 			"Node is NotReady, or use -force", name)
 	}
 	if node.Role == credential.ControlPlane {
-		if err := s.Members.CanRemove(name); err != nil {
+		if err := s.checkRemoval(ctx, name); err != nil {
 			return err // before anything is changed
 		}
 	}
@@ -466,6 +466,14 @@ func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bo
 	return s.denyServing(ctx, name)
 }
 
+// checkRemoval returns an error if this control plane cannot take a node out of the store, or must not.
+func (s *Service) checkRemoval(ctx context.Context, name string) error {
+	if err := s.Members.CanRemove(name); err != nil {
+		return err
+	}
+	return s.Members.CheckQuorum(ctx, name)
+}
+
 func (s *Service) removeControlPlane(ctx context.Context, name string) error {
 	if err := s.removeFromEtcd(ctx, name); err != nil {
 		return err
@@ -499,12 +507,12 @@ func (s *Service) removeFromEtcd(ctx context.Context, name string) error {
 // its Node object with kubectl. If that was done before, RevokeNode removes what else the node had, see removeRest.
 //
 // If this control plane cannot remove the node from the members of the store, RevokeNode writes nothing. The others
-// would refuse a revoked member, although they may need its vote to remove it.
+// would refuse a revoked member, although they may need its vote to remove it, or for their quorum.
 func (s *Service) RevokeNode(ctx context.Context, id Identity, name string) error {
 	if err := s.checkOperator(ctx, id, name); err != nil {
 		return err
 	}
-	if err := s.Members.CanRemove(name); err != nil {
+	if err := s.checkRemoval(ctx, name); err != nil {
 		return err
 	}
 	lease, _, err := load[Lease](ctx, s.Store, keyInit) // read first: without the removed member the store may have no majority

@@ -139,6 +139,8 @@ func (removals) CanRemove(name string) error {
 	return nil
 }
 
+func (removals) CheckQuorum(context.Context, string) error { return nil }
+
 func (r removals) Remove(_ context.Context, name string) error {
 	r.s.Remove(name)
 	return nil

@@ -538,8 +538,9 @@ func (s slow) EtcdMembers(ctx context.Context) ([]rendezvous.EtcdMember, error) 
 
 type noMembers struct{}
 
-func (noMembers) CanRemove(string) error               { return nil }
-func (noMembers) Remove(context.Context, string) error { return nil }
+func (noMembers) CanRemove(string) error                    { return nil }
+func (noMembers) CheckQuorum(context.Context, string) error { return nil }
+func (noMembers) Remove(context.Context, string) error      { return nil }
 
 // worker does what the worker's script does, with power cuts between its steps.
 func (w *world) worker(ctx context.Context, name string, pool bool) error {

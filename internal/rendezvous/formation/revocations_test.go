@@ -150,8 +150,9 @@ func (l led) Get(ctx context.Context, key string) (rendezvous.Record, error) {
 
 type noMembers struct{}
 
-func (noMembers) CanRemove(string) error               { return nil }
-func (noMembers) Remove(context.Context, string) error { return nil }
+func (noMembers) CanRemove(string) error                    { return nil }
+func (noMembers) CheckQuorum(context.Context, string) error { return nil }
+func (noMembers) Remove(context.Context, string) error      { return nil }
 
 // One of two control planes is revoked, and goes off before it is removed. It is refused anyway, so that the other
 // one goes on alone.

@@ -97,8 +97,9 @@ func (*formation) Confirm(_ context.Context, uid string) error {
 
 type noMembers struct{}
 
-func (noMembers) CanRemove(string) error               { return nil }
-func (noMembers) Remove(context.Context, string) error { return nil }
+func (noMembers) CanRemove(string) error                    { return nil }
+func (noMembers) CheckQuorum(context.Context, string) error { return nil }
+func (noMembers) Remove(context.Context, string) error      { return nil }
 
 func authority(t *testing.T, cluster string) *secrets.Authority {
 	t.Helper()

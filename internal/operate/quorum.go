@@ -1,0 +1,103 @@
+package operate
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+
+	"muster/internal/base/fault"
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+)
+
+// name is the name in the certificate that has answered at the address, or else the spec's, or "".
+func (p plane) name() string {
+	if proven := p.proven.Load(); proven != nil {
+		return *proven
+	}
+	if p.node != nil {
+		return p.node.Name.V
+	}
+	return ""
+}
+
+// sighting is what the control plane at one address has shown of its store.
+type sighting struct {
+	// name is empty if neither the spec nor the machine says who is at the address.
+	name string
+	// answers is true if it reads the store, and guards if it keeps the quorum by itself.
+	answers, guards bool
+	ready           map[string]bool
+}
+
+// checkQuorum is the rendezvous' guard of the store's quorum, for earlier releases, which lack it.
+func (c *Cluster) checkQuorum(ctx context.Context, name string, report rendezvous.StatusReport) error {
+	if !slices.ContainsFunc(report.Nodes, func(n rendezvous.Node) bool { return n.Name == name && mayBeMember(n) }) {
+		return nil
+	}
+	seen := make([]sighting, len(c.planes))
+	var asking sync.WaitGroup
+	for i, p := range c.planes {
+		asking.Go(func() {
+			defer fault.Catch()
+			seen[i] = p.sight(ctx)
+		})
+	}
+	asking.Wait()
+	return checkSightings(name, report.Nodes, seen)
+}
+
+func mayBeMember(n rendezvous.Node) bool { return n.Role == credential.ControlPlane && !n.Revoked }
+
+func (p plane) sight(ctx context.Context) (s sighting) {
+	report, err := p.Status(ctx)
+	s.name = p.name()
+	if err != nil {
+		return s
+	}
+	s.answers = true
+	s.guards = report.GuardsQuorum
+	if health, err := p.Health(ctx); err == nil { // the first releases have no such call
+		s.ready = health.Ready
+	}
+	return s
+}
+
+// checkSightings takes the members from the records of the nodes, because earlier releases list them to nobody.
+func checkSightings(leaving string, nodes []rendezvous.Node, seen []sighting) error {
+	if !slices.ContainsFunc(seen, func(s sighting) bool { return s.answers && !s.guards }) {
+		return nil
+	}
+	living := 0
+	var silent []string
+	for _, n := range nodes {
+		lives := isAlive(n.Name, seen)
+		switch {
+		case !mayBeMember(n):
+		case n.Name == leaving && !lives && n.Machine == "":
+			return nil // a store that was made again has records of control planes that never were its members
+		case n.Name == leaving:
+		case lives:
+			living++
+		case n.Reopened == 0 || n.Machine != "": // gen reopen has removed the member of the others
+			silent = append(silent, n.Name)
+		}
+	}
+	if err := rendezvous.CheckQuorum(leaving, living, silent); err != nil {
+		return fmt.Errorf("%w. If all of them run, let this computer reach each one, at the spec's addresses or with -via: their "+
+			"rendezvous is of an earlier release, and does not check this itself", err)
+	}
+	return nil
+}
+
+// isAlive goes by the control plane's own answer. For one that gen has no address of, its Node says it.
+func isAlive(name string, seen []sighting) bool {
+	if i := slices.IndexFunc(seen, func(s sighting) bool { return s.name == name }); i >= 0 {
+		return seen[i].answers
+	}
+	if slices.ContainsFunc(seen, func(s sighting) bool { return s.name == "" && !s.answers }) {
+		return false // that address may be this one's
+	}
+	return slices.ContainsFunc(seen, func(s sighting) bool { return s.ready[name] })
+}

@@ -1,0 +1,53 @@
+package formation
+
+import (
+	"context"
+	"slices"
+
+	"muster/internal/rendezvous"
+)
+
+// CheckQuorum implements rendezvous.Members. dqlite itself removes any member, and a store that has lost its quorum by
+// that cannot take the change back.
+func (f *Formation) CheckQuorum(ctx context.Context, node string) error {
+	leaving, err := f.Service.MemberAddress(ctx, node)
+	if err != nil || leaving == "" {
+		return err
+	}
+	brief, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	members, err := f.Engine.Members(brief)
+	if err != nil {
+		return membersBusy(err)
+	}
+	if !slices.ContainsFunc(members, func(m Member) bool { return m.Address == leaving }) {
+		return nil
+	}
+	answering := f.answering(ctx)
+	if !answering[leaving] {
+		return nil // it has no vote that the others could miss
+	}
+	living := 0
+	var silent []string
+	for _, m := range members {
+		switch {
+		case m.Address == leaving:
+		case answering[m.Address]:
+			living++
+		default:
+			silent = append(silent, f.known().at(m.Address))
+		}
+	}
+	return rendezvous.CheckQuorum(node, living, silent)
+}
+
+// answering returns the addresses of the control planes that hold this store and can vote in it now.
+func (f *Formation) answering(ctx context.Context) map[string]bool {
+	addresses := map[string]bool{f.Address: true}
+	for name, a := range f.ask(ctx) {
+		if a.Holds && a.UID == f.current().UID && !f.revoked(name) {
+			addresses[f.known().addressOf[name]] = true
+		}
+	}
+	return addresses
+}

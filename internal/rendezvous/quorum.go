@@ -1,0 +1,14 @@
+package rendezvous
+
+import "strings"
+
+// CheckQuorum returns an error if the store would have no quorum without a member that runs. living is the number of
+// the other members that answer, and silent has the names of the rest.
+func CheckQuorum(leaving string, living int, silent []string) error {
+	if len(silent) == 0 || living > len(silent) {
+		return nil
+	}
+	return Errorf(CodeConflict, "without %s the store would lose its quorum, because no answer comes from %s; nothing is changed. "+
+		"Start %s. If it is lost, or if this cannot wait, take it out of the store with `gen revoke %[3]s`. Then run this again",
+		leaving, strings.Join(silent, ", "), silent[0])
+}
