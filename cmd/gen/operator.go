@@ -44,6 +44,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 				if !r.IsLocal() {
 					o.say("boot it with a new boot config from " + o.command("render") + ": an old one brings back what has left the spec")
 				}
+				o.listRevoked(r, nil, []string{meant.Folder()})
 				return o.printChange(r, object{"reopened": meant.Name})
 			})
 		},
@@ -61,6 +62,9 @@ func (o *options) revoke() *cobra.Command {
 that has joined stays in the cluster until kubectl delete node; a control plane also leaves the store of the rendezvous.
 No other node is touched. A control plane that the store needs for its quorum is refused: revoke those that are off first.
 
+It writes all revoked names into the spec, under revoked, so that a restore or a new store refuses them too. gen reopen
+takes a name out again. With -local the spec stays as it is.
+
 A node or pool that has left the spec is still known by its name if a machine came with its boot config. Else name it by its
 folder, as gen diff does: nodes/NODE or pools/POOL.
 
@@ -70,11 +74,12 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
 			return o.about(args, local.Unnamed, func(r *operate.Cluster) error {
-				meant, err := r.Revoke(c.Context(), args[0])
+				meant, all, err := r.Revoke(c.Context(), args[0])
 				if err != nil {
 					return err
 				}
 				fmt.Fprintf(o.stderr, "gen: %s is revoked\n", meant)
+				o.listRevoked(r, all, nil)
 				if meant.IsControlPlane(r.Cluster) {
 					fmt.Fprintf(o.stderr, "gen: take %s out of the spec and run %s before further machines boot: whoever has its key "+
 						"can still answer them at its address\n", meant.Name, o.command("render"))
@@ -85,6 +90,19 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous ref
 	}
 	o.clusterFlags(c)
 	return c
+}
+
+// listRevoked keeps the spec's list in step with the real cluster. The cluster is changed already, so a failure is a warning.
+func (o *options) listRevoked(r *operate.Cluster, add, remove []string) {
+	if r.IsLocal() {
+		return
+	}
+	file, err := o.project().ListRevoked(r.Cluster, add, remove)
+	if err != nil {
+		fmt.Fprintf(o.stderr, "gen: warning: %v, because a restore goes by that list\n", err)
+	} else if file != "" {
+		fmt.Fprintf(o.stderr, "gen: %s has a new list under revoked: commit it, because a restore goes by that list\n", file)
+	}
 }
 
 // about connects for a command about one node or one pool.

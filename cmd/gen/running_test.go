@@ -273,7 +273,7 @@ func TestRestore(t *testing.T) {
 	}
 	d.join()
 	d.gen(0, `k8s is back, and out has the ordinary boot configs again.*`+
-		`repeat every gen revoke, because this backup has no list.*"todo": \[`,
+		`revoke again the rights and tokens.*"todo": \[`,
 		"restore", "file", "-json")
 	if (&project.Project{Out: "out"}).Mark() != (backup.Mark{}) {
 		t.Error("the documents still wait for a backup")

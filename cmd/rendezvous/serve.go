@@ -9,6 +9,7 @@ import (
 	"maps"
 	"net"
 	"net/netip"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -90,6 +91,11 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 	if mark.SHA256 != "" {
 		n.service.RestoredNodes, n.service.RestoredRevocations = restoredNodes(cfg), plane.RestoredRevocations
 	}
+	n.service.Remembered = n.revoked.Last
+	if err := durable.ReadJSON(cfg.Beside(config.RevokedPath), &n.service.Listed); err != nil {
+		return nil, err
+	}
+	n.service.Listed.Nodes = slices.DeleteFunc(n.service.Listed.Nodes, func(name string) bool { return name == cfg.Node })
 	plane.Revocations = n.revocations
 	n.formation, err = formation.New(formation.Config{
 		Self: cfg.Node, Address: cfg.Raft(cfg.Self()), ControlPlanes: planes, Reach: reach,
@@ -146,6 +152,7 @@ func (n *node) run(ctx context.Context, listener net.Listener) error {
 		served = n.server.Serve(ctx, listener)
 	})
 	requests.Go(func() { n.service.Watch(ctx) })
+	requests.Go(func() { n.service.RevokeListed(ctx) })
 	if n.cfg.ApprovesServing() {
 		requests.Go(func() { n.service.AnswerServingRequests(ctx) })
 	}

@@ -9,6 +9,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/outdir/layout"
 	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
 	"muster/internal/spec"
 )
 
@@ -25,19 +26,34 @@ func (c *Cluster) Reopen(ctx context.Context, name string, force bool) (Subject,
 	return meant, c.any.Reopen(ctx, meant.Name, force)
 }
 
-// Revoke revokes the credential of a node or a pool.
-func (c *Cluster) Revoke(ctx context.Context, name string) (Subject, error) {
+// Revoke revokes the credential of a node or a pool. all has the folders of all that are revoked now.
+func (c *Cluster) Revoke(ctx context.Context, name string) (meant Subject, all []string, err error) {
 	meant, report, err := c.find(ctx, name)
-	switch {
-	case err != nil:
-		return meant, err
-	case meant.Pool:
-		return meant, c.any.RevokePool(ctx, meant.Name)
+	if err != nil {
+		return meant, nil, err
+	}
+	all = append(revokedIn(report), meant.Folder())
+	if meant.Pool {
+		return meant, all, c.any.RevokePool(ctx, meant.Name)
 	}
 	if err := c.checkQuorum(ctx, meant.Name, report); err != nil {
-		return meant, err
+		return meant, nil, err
 	}
-	return meant, c.any.RevokeNode(ctx, meant.Name)
+	return meant, all, c.any.RevokeNode(ctx, meant.Name)
+}
+
+func revokedIn(report rendezvous.StatusReport) (folders []string) {
+	for _, n := range report.Nodes {
+		if n.Revoked && credential.CheckName(n.Name) == nil { // the names go into the spec
+			folders = append(folders, layout.Machine(false, n.Name))
+		}
+	}
+	for _, p := range report.Pools {
+		if p.Revoked && credential.CheckName(p.Name) == nil {
+			folders = append(folders, layout.Machine(true, p.Name))
+		}
+	}
+	return folders
 }
 
 func (c *Cluster) find(ctx context.Context, name string) (Subject, rendezvous.StatusReport, error) {
@@ -61,6 +77,9 @@ func (s Subject) String() string {
 	}
 	return "node " + s.Name
 }
+
+// Folder is the subject's name in the output and in spec.revoked.
+func (s Subject) Folder() string { return layout.Machine(s.Pool, s.Name) }
 
 // IsControlPlane reports whether the subject is a control plane of the spec.
 func (s Subject) IsControlPlane(cluster *spec.Cluster) bool {

@@ -135,6 +135,13 @@ func (m *machine) addRendezvousServer() error {
 		}
 		m.addText(config.AddressesPath, string(text)+"\n", m.Cluster.Spec.Nodes.At)
 	}
+	if revoked := m.Cluster.Spec.Revoked; len(revoked.Items) > 0 {
+		text, err := json.Marshal(m.Cluster.Revocations())
+		if err != nil {
+			return err
+		}
+		m.addText(config.RevokedPath, string(text)+"\n", revoked.At)
+	}
 	return m.deliverProgram()
 }
 

@@ -38,6 +38,10 @@ type Service struct {
 	RestoredNodes func(ctx context.Context, restorer string) (map[string]Role, error)
 	// RestoredRevocations is set with RestoredNodes. It returns those in the backup that this machine has got.
 	RestoredRevocations func() (Revocations, error)
+	// Listed is what the spec lists as revoked, without this machine, which cannot revoke itself.
+	Listed Revocations
+	// Remembered returns what was revoked when this machine last read a store, or nil. It may be nil.
+	Remembered func() *Revocations
 	// Log gets one line for each decision, without secrets.
 	Log *slog.Logger
 	// Now is the clock, time.Now if nil. Leases use only its monotonic part.
@@ -139,6 +143,9 @@ func (s *Service) Form(ctx context.Context, uid, founder string) error {
 	if err != nil {
 		return err
 	}
+	if err := s.revokeKnown(ctx); err != nil {
+		return err
+	}
 	_, err = update(ctx, s.Store, keyCluster, func(r *StoreRecord, _ int64) (bool, error) {
 		if r.UID != "" && r.UID != uid {
 			return false, Errorf(CodeForbidden, "the store was founded with another uid")
@@ -166,6 +173,9 @@ func (s *Service) Rebuild(ctx context.Context, commit Commit) error {
 		}); err != nil {
 			return err
 		}
+	}
+	if err := s.revokeKnown(ctx); err != nil { // the machine that calls Form may be a blank one, which remembers nothing
+		return err
 	}
 	_, err = update(ctx, s.Store, keyInit, func(l *Lease, _ int64) (bool, error) {
 		write := l.Committed == nil

@@ -446,6 +446,9 @@ func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bo
 			return err
 		}
 	}
+	if err := s.noteReopened(ctx, nodePrefix+name); err != nil {
+		return err
+	}
 	_, err = update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {
 		if len(n.Tokens) > 0 {
 			return false, Errorf(CodeConflict, "a token of %s was made meanwhile: reopen it again", name)
@@ -592,6 +595,9 @@ func (s *Service) RevokePool(ctx context.Context, id Identity, pool string) erro
 // ReopenPool makes the credential of a revoked pool valid again. The machines that the pool had still count.
 func (s *Service) ReopenPool(ctx context.Context, id Identity, pool string) error {
 	if err := s.checkOperator(ctx, id, pool); err != nil {
+		return err
+	}
+	if err := s.noteReopened(ctx, poolPrefix+pool); err != nil {
 		return err
 	}
 	_, err := update(ctx, s.Store, poolPrefix+pool, func(p *PoolRecord, version int64) (bool, error) {

@@ -59,6 +59,9 @@ const (
 	remarkPrefix = "remark/"
 	// Records under addressPrefix say which node enrolled from an address. The first release does not read them.
 	addressPrefix = "address/"
+	// A record under reopenedPrefix says that the operator has ended the revocation of the record with the rest of its
+	// key. Earlier releases do not read them.
+	reopenedPrefix = "reopened/"
 )
 
 // load reads and decodes one record. If there is none, it returns the zero value.

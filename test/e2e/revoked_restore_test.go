@@ -61,6 +61,7 @@ func TestDebian12_RestoreAfterRevocation(t *testing.T) {
 	file := filepath.Join(c.dir, "nightly.age")
 	c.says(c.operator(0, "backup", file), `cluster ID \w+\n +revoked: +nodes/cp2 and pools/spot\n`)
 	c.operator(0, "revoke", "nodes/cp3")
+	c.edit("    - nodes/cp3\n", "") // as in an older branch of the spec, so only the list of admitted control planes keeps it out
 	c.mustKubectl("create", "configmap", "later")
 	c.wait(time.Minute, "the revocations count", func() string {
 		_, ofOne := before.Membership(t.Context())

@@ -86,6 +86,9 @@ const FlannelPath = "/etc/muster/manifests/flannel.yaml"
 // release refuses unknown keys. The file also has the IPv6 addresses of all nodes, see rendezvous.IPv6Suffix.
 const AddressesPath = "/etc/muster/rendezvous/addresses.json"
 
+// RevokedPath is a file with the rendezvous.Revocations of the spec. gen writes it if there are any.
+const RevokedPath = "/etc/muster/rendezvous/revoked.json"
+
 // Addresses returns the path of the file with the workers' addresses. It is in the folder of the certificates.
 func (c Config) Addresses() string { return c.Beside(AddressesPath) }
 

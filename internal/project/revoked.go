@@ -1,0 +1,154 @@
+package project
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/base/durable"
+	"muster/internal/decode"
+	"muster/internal/spec"
+)
+
+// ListRevoked adds folders of nodes and pools to spec.revoked, and removes others. It returns the file that it has
+// changed, or "" if the list is right already. An error says what to write by hand.
+func (p *Project) ListRevoked(cluster *spec.Cluster, add, remove []string) (file string, err error) {
+	was := decode.Strings(cluster.Spec.Revoked)
+	list := slices.DeleteFunc(slices.Clone(was), func(folder string) bool { return slices.Contains(remove, folder) })
+	for _, folder := range add {
+		if !slices.Contains(list, folder) {
+			list = append(list, folder)
+		}
+	}
+	if slices.Equal(list, was) {
+		return "", nil
+	}
+	file = p.fileOfRevoked(cluster)
+	if err := writeRevoked(file, list, len(p.Bases) > 0); err != nil {
+		return "", fmt.Errorf("the spec is not changed (%w): write revoked: [%s] under spec yourself", err, strings.Join(list, ", "))
+	}
+	return file, nil
+}
+
+// fileOfRevoked returns the file that names the cluster, because earlier ones may be shared with other clusters. A later
+// file that has the list would replace the one there.
+func (p *Project) fileOfRevoked(cluster *spec.Cluster) string {
+	files := p.SpecFiles()
+	at := slices.Index(files, p.Layers().Origin(cluster.Metadata.Name.At).File)
+	if cluster.Spec.Revoked.Set {
+		at = max(at, slices.Index(files, p.Layers().Origin(cluster.Spec.Revoked.At).File))
+	}
+	if at < 0 {
+		return p.Spec
+	}
+	return files[at]
+}
+
+func writeRevoked(file string, list []string, keepEmpty bool) error {
+	info, err := os.Stat(file)
+	if file == StandardInput || (err == nil && !info.Mode().IsRegular()) {
+		return errors.New("it is no file")
+	}
+	if err != nil {
+		return err
+	}
+	if info.Mode().Perm()&0o200 == 0 {
+		return fmt.Errorf("%s is read-only", file)
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return err
+	}
+	edited, ok := withRevoked(string(text), list, keepEmpty)
+	if !ok {
+		return fmt.Errorf("gen finds no safe place for the list in %s", file)
+	}
+	target, err := filepath.EvalSymlinks(file)
+	if err != nil {
+		return err
+	}
+	return durable.Write(target, func(f *os.File) error {
+		_, err := f.WriteString(edited)
+		return errors.Join(err, f.Chmod(info.Mode().Perm()))
+	})
+}
+
+// withRevoked returns a spec with another list, and keeps all other lines, and the comments of the items that stay.
+// keepEmpty writes an empty list, which replaces that of an earlier file.
+func withRevoked(text string, list []string, keepEmpty bool) (edited string, ok bool) {
+	var root yaml.Node
+	if yaml.Unmarshal([]byte(text), &root) != nil || len(root.Content) == 0 {
+		return "", false
+	}
+	specKey, block := entry(root.Content[0], "spec")
+	if block == nil || len(block.Content) == 0 || block.Style == yaml.FlowStyle {
+		return "", false
+	}
+	end := "\n"
+	if strings.Contains(text, "\r\n") {
+		end = "\r\n"
+	}
+	lines := slices.Collect(strings.Lines(strings.TrimSuffix(text, end) + end))
+	indent := strings.Repeat(" ", block.Content[0].Column-1)
+	own := []string{indent + "revoked:" + end}
+	dash := indent + "  - "
+	missing := slices.Clone(list)
+	from, to := specKey.Line, specKey.Line // the lines that are replaced
+	switch key, items := entry(block, "revoked"); {
+	case key == nil:
+	case items.Style == yaml.FlowStyle || len(items.Content) == 0:
+		from, to = key.Line-1, key.Line
+	default:
+		from, to = key.Line-1, items.Content[len(items.Content)-1].Line
+		dash = strings.Repeat(" ", items.Column-1) + "- "
+		own = slices.Clone(lines[from:to])
+		for _, item := range items.Content {
+			if !slices.Contains(list, item.Value) {
+				own[item.Line-1-from] = ""
+			}
+			missing = slices.DeleteFunc(missing, func(folder string) bool { return folder == item.Value })
+		}
+	}
+	for _, folder := range missing {
+		own = append(own, dash+folder+end)
+	}
+	if len(list) == 0 && keepEmpty {
+		own = []string{indent + "revoked: []" + end}
+	} else if len(list) == 0 {
+		own = nil
+	}
+	edited = strings.Join(slices.Replace(lines, from, to, own...), "")
+	return edited, differsOnlyIn(text, edited, list)
+}
+
+// entry returns the key and the value of a mapping's entry, or nil.
+func entry(mapping *yaml.Node, name string) (key, value *yaml.Node) {
+	for i := 0; mapping.Kind == yaml.MappingNode && i+1 < len(mapping.Content); i += 2 {
+		if mapping.Content[i].Value == name {
+			return mapping.Content[i], mapping.Content[i+1]
+		}
+	}
+	return nil, nil
+}
+
+// differsOnlyIn reports whether the edited spec has the list, and says all else as before.
+func differsOnlyIn(text, edited string, list []string) bool {
+	var was, is struct {
+		Spec struct {
+			Revoked []string
+			Others  map[string]any `yaml:",inline"`
+		}
+		Others map[string]any `yaml:",inline"`
+	}
+	if yaml.Unmarshal([]byte(text), &was) != nil || yaml.Unmarshal([]byte(edited), &is) != nil {
+		return false
+	}
+	was.Spec.Revoked = is.Spec.Revoked
+	return slices.Equal(is.Spec.Revoked, list) && reflect.DeepEqual(was, is)
+}

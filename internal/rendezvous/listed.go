@@ -1,0 +1,84 @@
+package rendezvous
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"muster/internal/secrets/credential"
+)
+
+// revokeKnown writes into a store that is being made what the spec lists as revoked, and what this machine remembers of
+// the store before it. Nothing is decided in a store until it is formed, so these credentials never count there.
+func (s *Service) revokeKnown(ctx context.Context) error {
+	record, _, err := load[StoreRecord](ctx, s.Store, keyCluster)
+	if err != nil || record.UID != "" {
+		return err // the operator may have reopened some of them in this store
+	}
+	if err := s.revokeAgain(ctx, s.Listed); err != nil || s.Remembered == nil {
+		return err
+	}
+	if remembered := s.Remembered(); remembered != nil {
+		return s.revokeAgain(ctx, *remembered)
+	}
+	return nil
+}
+
+// RevokeListed brings the spec's list into a store that another machine has formed, or that is older than the list. It
+// returns when that is done, or when ctx ends.
+func (s *Service) RevokeListed(ctx context.Context) {
+	said := ""
+	for {
+		err := s.revokeListed(ctx)
+		if err == nil {
+			return
+		}
+		if CodeOf(err) == CodeConflict && err.Error() != said { // other errors are usual while the store starts
+			said = err.Error()
+			s.Log.Warn("a name in the spec's list is not revoked yet", "why", err)
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(retryStore):
+		}
+	}
+}
+
+func (s *Service) revokeListed(ctx context.Context) error {
+	standing, err := s.Standing(ctx)
+	if err != nil {
+		return err
+	}
+	var failures []error
+	revoke := func(prefix string, listed, revoked []string, call func(context.Context, Identity, string) error) {
+		for _, name := range listed {
+			if slices.Contains(revoked, name) {
+				continue
+			}
+			reopened, _, err := load[bool](ctx, s.Store, reopenedPrefix+prefix+name)
+			if err == nil && !reopened {
+				err = call(ctx, Identity{Role: credential.Operator}, name)
+			}
+			failures = append(failures, err)
+		}
+	}
+	revoke(nodePrefix, s.Listed.Nodes, standing.Nodes, s.RevokeNode)
+	revoke(poolPrefix, s.Listed.Pools, standing.Pools, s.RevokePool)
+	return errors.Join(failures...)
+}
+
+// noteReopened is called before the operator's revocation of a record ends. A control plane may still have an older
+// list, which must not revoke the name again.
+func (s *Service) noteReopened(ctx context.Context, key string) error {
+	record, _, err := load[struct{ Revoked bool }](ctx, s.Store, key)
+	if err != nil || !record.Revoked {
+		return err
+	}
+	_, err = update(ctx, s.Store, reopenedPrefix+key, func(reopened *bool, version int64) (bool, error) {
+		*reopened = true
+		return version == 0, nil
+	})
+	return err
+}
