@@ -67,6 +67,9 @@ func (o *options) showDiff(full bool, machine []string) error {
 	for _, w := range report.Warnings {
 		fmt.Fprintf(o.stderr, "gen: warning: %s\n", terminal.Escaped(o.fittingAdvice(w)))
 	}
+	for _, line := range report.NotApplied {
+		fmt.Fprintf(o.stderr, "gen: %s\n", terminal.Escaped(line))
+	}
 	if names := report.Rerendered(); len(names) > 0 {
 		fmt.Fprintf(o.stderr, "gen: the boot config of %s changes: do not let Terraform or another tool replace running machines "+
 			"for that; see docs/terraform.md, \"Keep running machines\"\n", problem.Names(names))

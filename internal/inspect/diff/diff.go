@@ -49,6 +49,8 @@ type Report struct {
 	Commands []string `json:"commands,omitempty"`
 	// Warnings are those of the function Warnings.
 	Warnings []string `json:"warnings,omitempty"`
+	// NotApplied are the changes that gen apply would only report. The caller of Of sets them.
+	NotApplied []string `json:"notApplied,omitempty"`
 	// Open is true if other users can read the documents in the folder.
 	Open bool `json:"open,omitempty"`
 }

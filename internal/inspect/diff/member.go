@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"muster/internal/node"
+	"muster/internal/outdir"
 	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 	"muster/internal/secrets/credential"
@@ -17,6 +18,8 @@ import (
 type Member struct {
 	Name string
 	Pool bool
+	// Architecture is empty if it is not known.
+	Architecture string
 	// Files are the paths of its files on the machine. Only those of control planes are needed.
 	Files []string
 	// Read returns the contents of such a file. They are empty if they are not known.
@@ -31,6 +34,15 @@ func (m Member) isControlPlane() bool { return m.has(plan.InitFile) }
 
 // noFile is the Read of a member that does not exist.
 func noFile(string) ([]byte, error) { return nil, fs.ErrNotExist }
+
+// Written returns the machines in an output folder.
+func Written(dir string, written outdir.Manifest) []Member {
+	all := newComparison(dir, nil, nil, written).writtenMembers()
+	for i, m := range all {
+		all[i].Architecture = written.Machines[m.Name].Architecture
+	}
+	return all
+}
 
 // writtenMembers returns the machines in the output folder.
 func (c *comparison) writtenMembers() (all []Member) {
@@ -61,8 +73,11 @@ func (c *comparison) writtenMembers() (all []Member) {
 // Planned returns the machines of the spec, in its order.
 func Planned(machines []plan.Machine) (all []Member) {
 	for _, planned := range machines {
-		files := planned.Config.Files
-		m := Member{Name: planned.Config.Name, Pool: planned.Config.Pool}
+		files := slices.Clone(planned.Config.Files)
+		for _, u := range planned.Config.Units {
+			files = append(files, u.Files()...)
+		}
+		m := Member{Name: planned.Config.Name, Pool: planned.Config.Pool, Architecture: planned.Target.Architecture.V}
 		m.Read = func(name string) ([]byte, error) {
 			i := slices.IndexFunc(files, func(f node.File) bool { return f.Path == name })
 			if i < 0 {

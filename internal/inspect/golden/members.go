@@ -19,20 +19,32 @@ import (
 // Dangers returns what threatens the cluster of the golden files that changes replace, if machines boot with the new
 // boot configs. It reads the old and the new texts in the same way, so what is redacted is no difference.
 func (f Files) Dangers(changes []Change) []string {
+	before, now, err := f.members(changes, false)
+	if err != nil {
+		return []string{fmt.Sprintf("%v, so nothing warns of changes that the cluster cannot take; bring the golden files back "+
+			"from git first", err)}
+	}
+	return diff.Dangers(before, now)
+}
+
+// Members returns the machines of the golden files that changes replace, and those of the new ones. There are none if
+// nothing is replaced, or if the old files cannot be read, which Dangers says.
+func (f Files) Members(changes []Change) (before, now []diff.Member) {
+	before, now, _ = f.members(changes, true)
+	return before, now
+}
+
+func (f Files) members(changes []Change, withWorkers bool) (before, now []diff.Member, err error) {
 	if f.IsFirst(changes) || len(changes) == 0 {
-		return nil
+		return nil, nil, nil
 	}
 	old := maps.Clone(f.Texts)
 	for _, c := range changes {
 		old[c.Name] = firstSide(c.Old)
 	}
-	before, errBefore := members(old)
-	now, errNow := members(f.Texts)
-	if err := errors.Join(errBefore, errNow); err != nil {
-		return []string{fmt.Sprintf("%v, so nothing warns of changes that the cluster cannot take; bring the golden files back "+
-			"from git first", err)}
-	}
-	return diff.Dangers(before, now)
+	before, errBefore := members(old, withWorkers)
+	now, errNow := members(f.Texts, withWorkers)
+	return before, now, errors.Join(errBefore, errNow)
 }
 
 // IsFirst reports whether changes are those of a folder without golden files.
@@ -60,8 +72,8 @@ func firstSide(text string) string {
 // listed matches a line of Machines: the file of the kind, and the variables.
 var listed = regexp.MustCompile(`(?m)^([\w.-]+\.txt):((?: \w+=\S*)+)$`)
 
-// members reads the control planes and pools back from golden files.
-func members(texts map[string]string) (all []diff.Member, err error) {
+// members reads the control planes and pools back from golden files, and if asked the other nodes.
+func members(texts map[string]string, withWorkers bool) (all []diff.Member, err error) {
 	kinds := map[string]sections{}
 	for name, text := range texts {
 		kinds[name] = parse(text)
@@ -70,7 +82,7 @@ func members(texts map[string]string) (all []diff.Member, err error) {
 	for _, line := range listed.FindAllStringSubmatch(texts[Machines], -1) {
 		kind := line[1]
 		role, _, _ := strings.Cut(kind, ".")
-		if role == "worker" {
+		if role == "worker" && !withWorkers {
 			continue
 		}
 		values := map[string]string{}
@@ -79,7 +91,8 @@ func members(texts map[string]string) (all []diff.Member, err error) {
 			values[name] = value
 		}
 		files := filesOf(values, kind, kinds)
-		m := diff.Member{Name: values["name"], Pool: role == "pool", Files: slices.Sorted(maps.Keys(files))}
+		m := diff.Member{Name: values["name"], Pool: role == "pool", Architecture: values["architecture"],
+			Files: slices.Sorted(maps.Keys(files))}
 		m.Read = func(name string) ([]byte, error) {
 			text, has := files[name]
 			if !has {
@@ -89,7 +102,7 @@ func members(texts map[string]string) (all []diff.Member, err error) {
 		}
 		if m.Pool {
 			m.Labels = labelsIn(files[plan.GrantFile])
-		} else {
+		} else if role != "worker" {
 			planes++
 			if _, readable := plan.LastingOf(m.Read); !readable {
 				return nil, fmt.Errorf("%s does not describe %s", kind, m.Name)

@@ -151,8 +151,8 @@ func TestMembersHaveThePlannedFiles(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	all, err := members(files.Texts)
-	if err != nil || len(all) != 4 {
+	all, err := members(files.Texts, true)
+	if err != nil || len(all) != 5 {
 		t.Fatal(len(all), err)
 	}
 	for _, m := range all {

@@ -23,6 +23,9 @@ import (
 
 var update = flag.Bool("update", false, "rewrite testdata/fields.txt and the manual's table")
 
+// anotherMachine is the verdict on a node that gets another name.
+const anotherMachine = "another machine"
+
 // compare makes the plan for a spec without the API, and without the checks of health.
 func (c *fakeCluster) compare(to *generate.Result) *Plan {
 	r := &run{Config: Config{Spec: to}, cluster: newCluster()}
@@ -33,7 +36,7 @@ func (c *fakeCluster) compare(to *generate.Result) *Plan {
 	for _, w := range r.wanted {
 		fake := c.machines[w.Plan.Config.Name]
 		if fake == nil {
-			return &Plan{NotApplied: Lines{{Text: "another machine"}}}
+			return &Plan{NotApplied: Lines{{Text: anotherMachine}}}
 		}
 		info := fake.node.Status.NodeInfo
 		compared, err := change.Compare(w, fake.look(), info.Architecture, change.Choices{})

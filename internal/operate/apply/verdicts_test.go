@@ -8,6 +8,7 @@ import (
 
 	"muster/internal/generate"
 	"muster/internal/inspect/diff"
+	"muster/internal/operate/apply/change"
 )
 
 // sameVerdict demands that gen diff, render and golden warn of a change if and only if gen apply refuses it, and with the
@@ -26,7 +27,28 @@ func sameVerdict(t *testing.T, what string, before, after *generate.Result, p *P
 			t.Errorf("%s: gen apply does not advise %q, but says %v", what, advice, p.Refusals)
 		}
 	}
+	if len(p.Refusals) == 0 {
+		sameLeftovers(t, what, before, after, p)
+	}
 	return warnings
+}
+
+// sameLeftovers demands that these commands name what gen apply would not apply, in its words, and nothing else.
+func sameLeftovers(t *testing.T, what string, before, after *generate.Result, p *Plan) {
+	t.Helper()
+	var want, got []string
+	for _, l := range p.NotApplied {
+		if !strings.HasSuffix(l.Text, "-reboot") && l.Text != anotherMachine {
+			want = append(want, l.Text)
+		}
+	}
+	for _, line := range change.Foresee(diff.Planned(before.Machines), diff.Planned(after.Machines), after.Machines, after.Input) {
+		_, text, _ := strings.Cut(line, ": ")
+		got = append(got, text)
+	}
+	if len(change.Without(want, got)) > 0 || len(change.Without(got, want)) > 0 {
+		t.Errorf("%s: gen apply does not apply %q, and the other commands name %q", what, want, got)
+	}
 }
 
 // TestEveryField tries one flag and one patch, and no default. These are the others that matter.

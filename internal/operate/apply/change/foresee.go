@@ -1,0 +1,152 @@
+package change
+
+import (
+	"bytes"
+	"compress/gzip"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"muster/internal/base/problem"
+	"muster/internal/decode"
+	"muster/internal/inspect/diff"
+	"muster/internal/node"
+	"muster/internal/plan"
+)
+
+// Foresee returns what gen apply would report as not applied, if the machines were made with the boot configs of before.
+// It is for the commands that reach no cluster. now describes the planned machines in the same way as before, so that
+// what golden files redact is no difference.
+func Foresee(before, now []diff.Member, machines []plan.Machine, in plan.Input) (lines []string) {
+	was, is := membersByName(before), membersByName(now)
+	var texts []string
+	names := map[string][]string{}
+	for _, p := range machines {
+		key := memberKey{p.Config.Name, p.Config.Pool}
+		if was[key].Read == nil || is[key].Read == nil || !p.Version.Applies() {
+			continue
+		}
+		for _, text := range foresee(was[key], is[key], p, in) {
+			if names[text] == nil {
+				texts = append(texts, text)
+			}
+			names[text] = append(names[text], p.Config.Name)
+		}
+	}
+	for _, text := range texts {
+		lines = append(lines, fmt.Sprintf("gen apply would not apply this to %s: %s", problem.Names(names[text]), text))
+	}
+	return lines
+}
+
+type memberKey struct {
+	name string
+	pool bool
+}
+
+func membersByName(members []diff.Member) map[memberKey]diff.Member {
+	all := map[memberKey]diff.Member{}
+	for _, m := range members {
+		all[memberKey{m.Name, m.Pool}] = m
+	}
+	return all
+}
+
+// foresee compares one machine. Its base is the plan, with the old values of the parts that differ between its two
+// boot configs. Boot configs that cannot be read have no verdict, and gen apply itself says why.
+func foresee(before, now diff.Member, p plan.Machine, in plan.Input) []string {
+	old, errOld := bootedWith(before)
+	planned, errPlanned := bootedWith(now)
+	if errOld != nil || errPlanned != nil {
+		return nil
+	}
+	if len(old.Has.List("RECORD_FACTS")) > 0 && len(planned.Has.List("RECORD_FACTS")) > 0 {
+		old.addFacts()
+		planned.addFacts()
+	}
+	files := slices.Concat(old.Has.List("RECORD_FILES"), pathsOf(p.Config))
+	old.addFiles(before, files)
+	planned.addFiles(now, files)
+	changed := slices.DeleteFunc(keysOf(old.Base, planned.Base), func(key string) bool { return old.Base[key] == planned.Base[key] })
+	if len(Without(changed, []string{"/etc/hosts", "var:NODES"})) == 0 { // each new node changes these on all machines
+		return nil
+	}
+
+	m := old
+	var err error
+	if m.Wanted, err = Want(p, withoutProgram(in)); err != nil {
+		return nil
+	}
+	m.Parts = maps.Clone(m.parts)
+	m.Parts.addRegistration(m.Registration())
+	if (m.program != "" || m.Conf.Text("ARCHITECTURE") != "") && before.Architecture != "" { // packages fit any machine
+		m.Parts["architecture"] = now.Architecture
+	} else {
+		changed = Without(changed, []string{"architecture"})
+	}
+	base := maps.Clone(m.Parts)
+	for _, key := range changed {
+		base[key] = m.Base[key]
+	}
+	m.Base = base
+	m.OnDisk = base
+	m.acceptExtendedProfile()
+	m.report(slices.DeleteFunc(m.differences(), func(d Difference) bool { return d.Class != Left && d.Class != Replace }))
+	return m.NotApplied
+}
+
+// withoutProgram has an empty rendezvous binary. Unpacking the real one takes long, and gen apply can always bring it.
+func withoutProgram(in plan.Input) plan.Input {
+	in.Rendezvous.Program = func(string) (node.Program, error) {
+		var empty bytes.Buffer
+		err := gzip.NewWriter(&empty).Close()
+		return node.Program{Gzip: empty.Bytes()}, err
+	}
+	return in
+}
+
+// bootedWith returns a machine whose Base has the variables and the registration of a boot config.
+func bootedWith(member diff.Member) (*Machine, error) {
+	text, err := member.Read(plan.ConfFile)
+	if err != nil {
+		return nil, err
+	}
+	m := &Machine{Base: Record{}, Seen: Seen{}}
+	if m.Has, err = ParseConf(string(text)); err != nil {
+		return nil, err
+	}
+	m.Base.addConf(m.Has)
+	m.Base["architecture"] = member.Architecture
+	join, _ := member.Read(joinFile) // a dry run has none
+	m.Base.addRegistration(decode.Free{V: Document(join, "JoinConfiguration")})
+	return m, nil
+}
+
+func (m *Machine) addFacts() {
+	maps.Copy(m.Base, ParseRecord(strings.Join(m.Has.List("RECORD_FACTS"), "\n")))
+}
+
+func (m *Machine) addFiles(member diff.Member, paths []string) {
+	for _, file := range paths {
+		if _, known := m.Seen[file]; known || file == plan.ConfFile {
+			continue
+		}
+		if text, err := member.Read(file); err == nil {
+			m.Seen[file] = string(text)
+			m.Base[file] = valueOf(node.File{Contents: text})
+		}
+	}
+}
+
+func pathsOf(c node.Config) (paths []string) {
+	for _, f := range c.Files {
+		paths = append(paths, f.Path)
+	}
+	for _, u := range c.Units {
+		for _, f := range u.Files() {
+			paths = append(paths, f.Path)
+		}
+	}
+	return paths
+}
