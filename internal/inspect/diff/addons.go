@@ -31,7 +31,7 @@ func (c *comparison) commands() []string {
 		local := func(file string) string { return shell.Word(path.Join(c.dir, m.Folder(), layout.Embedded(file))) }
 		source := local(a.File)
 		if a.URL != "" {
-			source = shell.Word(a.URL)
+			source = shell.Word(hidden(a.URL))
 		}
 		command := "kubectl apply -f " + source
 		if bytes.Contains(c.wanted[conf].Bytes(), []byte("--server-side")) {

@@ -328,7 +328,7 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 	case f.Change == Removed && !c.planned[machine] && machine != "":
 		f.Note = "of a machine that is gone from the spec"
 	default:
-		f.Text = fileDiff(f, spec.HideLogins(old), spec.HideLogins(wanted))
+		f.Text = fileDiff(f, spec.HideURLSecrets(old), spec.HideURLSecrets(wanted))
 	}
 	return nil
 }
