@@ -5,6 +5,7 @@ metadata: {name: hostile-security}
 spec:
   profile: debian12-containerd
   secretsFingerprint: 3f9a:12bc:77d0:e1f4:08c5
+  revoked: [nodes/gone, pools/gone]
   kubernetes:
     version: v1.35.12
     audit: {policy: ./policy.yml}
