@@ -4,6 +4,7 @@ package main
 
 import (
 	"context"
+	"io"
 	"os"
 	"strings"
 	"testing"
@@ -21,7 +22,7 @@ func TestSpecKeepsRevocations(t *testing.T) {
 	before := d.read("cluster.yaml")
 	d.must(d.service.RevokePool(t.Context(), rendezvous.Identity{Role: credential.Operator}, "earlier"))
 	d.gen(0, `node w1 is revoked\ngen: cluster.yaml has a new list under revoked`, "revoke", "w1")
-	if code := d.options(os.Stderr).run(t.Context(), []string{"-out", "listed"}); code != exitGood {
+	if code := d.options(io.Discard).run(t.Context(), []string{"-out", "listed"}); code != exitGood {
 		t.Fatalf("gen ends with %d", code)
 	}
 	if got := d.read("listed/nodes/cp1/files" + config.RevokedPath); got != `{"nodes":["w1"],"pools":["earlier"]}`+"\n" {
