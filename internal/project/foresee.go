@@ -8,9 +8,9 @@ import (
 	"muster/internal/outdir"
 )
 
-// notApplied returns the changes since the output folder was written that gen apply would only report.
-func (p *Project) notApplied(result *generate.Result, manifest outdir.Manifest) []string {
-	return change.Foresee(diff.Written(p.Out, manifest), diff.Planned(result.Machines), result.Machines, result.Input)
+// notApplied returns the changes since an output folder was written that gen apply would only report.
+func notApplied(folder string, manifest outdir.Manifest, result *generate.Result) []string {
+	return change.Foresee(diff.Written(folder, manifest), diff.Planned(result.Machines), result.Machines, result.Input)
 }
 
 // compare is diff.Of with what gen apply would only report.
@@ -23,7 +23,7 @@ func (p *Project) compare(result *generate.Result) (*diff.Report, error) {
 	if err != nil {
 		return nil, err
 	}
-	report.NotApplied = p.notApplied(result, manifest)
+	report.NotApplied = notApplied(p.Out, manifest, result)
 	return report, nil
 }
 

@@ -112,7 +112,7 @@ func bootedWith(member diff.Member) (*Machine, error) {
 	if err != nil {
 		return nil, err
 	}
-	m := &Machine{Base: Record{}, Seen: Seen{}}
+	m := &Machine{Base: Record{}, Seen: Seen{}, readAtStart: map[string][]string{}}
 	if m.Has, err = ParseConf(string(text)); err != nil {
 		return nil, err
 	}
