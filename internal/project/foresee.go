@@ -4,6 +4,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/inspect/diff"
+	"muster/internal/inspect/golden"
 	"muster/internal/operate/apply/change"
 	"muster/internal/outdir"
 )
@@ -28,8 +29,8 @@ func (p *Project) compare(result *generate.Result) (*diff.Report, error) {
 }
 
 // noteNotApplied names the changes of the golden files that gen apply would only report.
-func (g Golden) noteNotApplied(problems *problem.List) {
-	before, now := g.Files.Members(g.Changes)
+func (g Golden) noteNotApplied(changes []golden.Change, problems *problem.List) {
+	before, now := g.Files.Members(changes)
 	for _, line := range change.Foresee(before, now, g.Machines, g.Input) {
 		problems.Noticef(problem.At{}, "%s", line)
 	}
