@@ -152,7 +152,7 @@ func TestChangesNameTheirCluster(t *testing.T) {
 func TestRealClusterIsNamedToo(t *testing.T) {
 	d := newDesk(t)
 	d.runKubernetes()
-	d.gen(0, `node w1 is revoked\ngen: done in the real cluster k8s at 127.0.0.1\n$`, "revoke", "w1")
+	d.gen(0, `node w1 is revoked\ngen: .* new list under revoked.*\ngen: done in the real cluster k8s at 127.0.0.1\n$`, "revoke", "w1")
 }
 
 // The spec of gen init has addresses that no real machine has.

@@ -98,8 +98,12 @@ func (r *restoration) checkSpec() error {
 	if k.DryRun.V {
 		return errors.New("with kubernetes.dryRun no machine restores anything: leave it out")
 	}
+	revoked := r.Revocations().Nodes
+	if r.Backup.Revoked != nil {
+		revoked = append(revoked, r.Backup.Revoked.Nodes...)
+	}
 	for _, name := range r.planeNames() {
-		if revoked := r.Backup.Revoked; revoked != nil && slices.Contains(revoked.Nodes, name) {
+		if slices.Contains(revoked, name) {
 			return fmt.Errorf("the control plane %s was revoked, and would get the same credential again: take it out of the spec, or "+
 				"give it another name", name)
 		}
@@ -285,15 +289,12 @@ func (r *restoration) send(ctx context.Context, answers []answer) error {
 }
 
 func (r *restoration) leftToDo(view status.View) []string {
-	revoke := "repeat every gen revoke, because this backup has no list of them"
-	if r.Backup.Revoked != nil {
-		revoke = "repeat every gen revoke since " + moment(r.Backup.Time)
-	}
 	lines := []string{
 		"see the workers come back: " + r.options.Command("status", "-wait"),
 		"for each worker that was lost too, before it boots blank: " + r.options.Command("reopen", "NAME"),
 		"when the workers are back, take them and the add-ons to the spec: " + r.options.Command("apply"),
-		revoke + ", and revoke again the rights and tokens that were revoked after the backup",
+		"revoke again the rights and tokens that were revoked after " + moment(r.Backup.Time) +
+			", and the nodes and pools that neither the backup nor the spec lists as revoked",
 		"for each control plane that you add from now on: " + r.options.Command("reopen", "NAME"),
 	}
 	var gone []string

@@ -77,6 +77,7 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 		g.Dangerous = true
 		problems.Warnf(problem.At{}, "", "%s describes a cluster that may run: %s", before.name, danger)
 	}
+	g.noteNotApplied(before.changes, problems)
 	g.Unignored = unignored(ctx, false, p.secretFiles(g.Result)...)
 	return g, p.verdict(problems, nil)
 }

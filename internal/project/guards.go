@@ -37,6 +37,9 @@ func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, pr
 	for _, warning := range diff.Warnings(folder, manifest, result.Machines) {
 		problems.Warnf(problem.At{}, "", "%s holds the boot configs of a cluster that may run: %s", folder, warning)
 	}
+	for _, line := range notApplied(folder, manifest, result) {
+		problems.Noticef(problem.At{}, "%s", line)
+	}
 }
 
 // sameCluster refuses to replace the documents of another cluster. Credentials and instance-ids hold the cluster's

@@ -120,7 +120,7 @@ func (p *Project) Compare(result *generate.Result) (*diff.Report, error) {
 	if _, err := p.sameCluster(result); err != nil {
 		return nil, err
 	}
-	return diff.Of(p.Out, result.Tree, result.Machines, *p.origin(result), result.Listing())
+	return p.compare(result)
 }
 
 // render runs all stages with the secrets that bundle returns, and refuses others than the spec names.

@@ -87,6 +87,9 @@ type Spec struct {
 	Nodes List[Node] `yaml:"nodes" nonEmpty:"true" example:"[{name: k8s-master, role: control-plane, address: 192.168.31.130}]"`
 	// Pools are groups of machines that boot from the same boot config.
 	Pools List[Pool] `yaml:"pools" example:"[{name: burst, role: worker, maxNodes: 10}]"`
+	// Revoked are the nodes and pools whose boot configs no longer work, as nodes/NAME or pools/NAME. gen revoke and
+	// gen reopen write this list. With it the names stay revoked after a restore and in a new store.
+	Revoked List[Value[string]] `yaml:"revoked" pattern:"machineFolder" example:"[nodes/w7, pools/spot]"`
 }
 
 // Machine has the settings that can be written for the cluster, a role, a node or a pool. Blocks and maps are

@@ -42,6 +42,7 @@ func TestDebian12_Restore(t *testing.T) {
 
 	c.mustKubectl("run", "later", "--image="+c.system.nginx)
 	c.mustKubectl("wait", "--for=condition=Ready", "pod/later", "--timeout=5m")
+	c.operator(0, "revoke", "pools/late") // the backup lacks it
 	c.says(c.operator(3, "restore", file), "k8s-master answers")
 	c.lose(plane)
 	// The spec has a key that the Secrets were not encrypted with, as after a change of keys by hand.
@@ -88,7 +89,7 @@ func TestDebian12_Restore(t *testing.T) {
 	if m.has("var/lib/muster/rendezvous.restore") {
 		t.Error("the backup and its key are still on the disk")
 	}
-	c.operator(0, "backup", file)
+	c.says(c.operator(0, "backup", file), `revoked: +pools/late\n`)
 	c.oneInit()
 	c.noTokens()
 }

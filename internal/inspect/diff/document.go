@@ -16,6 +16,7 @@ import (
 	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 	"muster/internal/render"
+	"muster/internal/spec"
 )
 
 // document describes what differs in a document. The files that it embeds are also in files/, and are compared there.
@@ -106,11 +107,13 @@ func differingLines(old, wanted []byte) []string {
 	_, hunks := splitHeader(unified("old", "new", old, wanted))
 	for line := range strings.Lines(hunks) {
 		if line[0] == '-' || line[0] == '+' {
-			lines = append(lines, line[:1]+" "+strings.TrimSuffix(line[1:], "\n"))
+			lines = append(lines, line[:1]+" "+hidden(strings.TrimSuffix(line[1:], "\n")))
 		}
 	}
 	return lines
 }
+
+func hidden(text string) string { return string(spec.HideURLSecrets([]byte(text))) }
 
 // embeddedLines returns the lines that differ in files and units which two configurations share, each with its path.
 // It is for documents without readable copies of these files.

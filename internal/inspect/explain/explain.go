@@ -116,9 +116,10 @@ func Of(in Input, file string, line int) (*Explanation, error) {
 	}
 	e := &explainer{Input: in, out: &Explanation{File: file, Line: line, Values: []Value{}}}
 	err = e.explain(data)
+	e.out.Text = string(spec.HideURLSecrets([]byte(e.out.Text)))
 	for _, values := range [][]Value{e.out.Values, e.out.Existence} {
 		for i, v := range values {
-			values[i].Value = string(spec.HideLogins([]byte(v.Value)))
+			values[i].Value = string(spec.HideURLSecrets([]byte(v.Value)))
 		}
 	}
 	return e.out, err
@@ -258,7 +259,7 @@ func (e *explainer) embedded(path string, line int) error {
 	if file.Secret {
 		e.out.Notes = append(e.out.Notes, "the file is secret, so nothing of it is shown")
 	} else {
-		e.text(spec.HideLogins(file.Contents), line)
+		e.text(file.Contents, line)
 	}
 	err := e.trace(file.Contents, line, func(m plan.Machine) ([]byte, bool, error) {
 		f, there := fileOf(m.Config, path)

@@ -12,7 +12,6 @@ import (
 
 	"muster/internal/base/yamltext"
 	"muster/internal/decode"
-	"muster/internal/inspect/diff"
 	"muster/internal/operate/apply/change"
 	"muster/internal/plan"
 )
@@ -79,7 +78,7 @@ func (r *run) installed(next addon, wanted []addon) string {
 
 func (r *run) compareAddons(founder *machine) {
 	if was, read := plan.LastingOf(founder.Seen.Read); read && !slices.Contains(r.Keep, "cni") {
-		for _, why := range diff.OtherCNI(was, founder.Lasting) {
+		for _, why := range plan.CNIRefusals(was, founder.Lasting) {
 			r.plan.Refusals.add("", why+" (if you have changed it by hand, add -keep cni)")
 		}
 	}

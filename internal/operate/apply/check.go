@@ -62,13 +62,11 @@ func (r *run) checkVersions() {
 	}
 	oldest, newest := slices.MinFunc(running, kube.Version.Compare), slices.MaxFunc(running, kube.Version.Compare)
 	r.plan.Runs = oldest.String()
-	switch {
+	switch refusals := plan.VersionRefusals(oldest, newest, r.version); {
 	case !oldest.Applies():
 		r.plan.Refusals.add("", `gen apply needs API servers of 1.31 or later: see docs/upgrade.md, "By hand"`)
-	case newest.Compare(r.version) > 0:
-		r.plan.Refusals.addf("", "%s would be a downgrade: write version: %s, or go back with gen restore", r.version, newest)
-	case r.version.Minor > oldest.Minor+1:
-		r.plan.Refusals.addf("", "Kubernetes skips no minor version: upgrade to 1.%d first", oldest.Minor+1)
+	case len(refusals) > 0:
+		r.plan.Refusals.add("", refusals...)
 	case slices.ContainsFunc(r.all, r.isBehind) && !r.hasAllPlanes():
 		r.plan.Refusals.addf("", "the control plane gets %s before any other part, and %s", r.version, needsAllPlanes)
 	}
@@ -101,16 +99,6 @@ func (r *run) checkGen() {
 		r.plan.Refusals.addf("", "the cluster has the scripts and the rendezvous of gen %s, and this is the older gen %s: use the newer "+
 			"one, or add -overwrite gen to downgrade them", newest, own)
 	}
-}
-
-// whyLasting explains the refusal of a key that a running cluster cannot change. kube-proxy's default mode changes with
-// the version. The spec has to name the old mode, because gen render would set up new machines for the new one.
-func (c *configuration) whyLasting(key string) string {
-	if key != "mode" {
-		return fmt.Sprintf("a running cluster cannot take another %s in %s: write it as it was, or make a new cluster", key, c.name)
-	}
-	return fmt.Sprintf("kube-proxy has to keep its mode %s, but the spec sets machines up for %v (the default changes with 1.35): "+
-		"write proxy: {mode: %[1]s} under kubernetes", cmp.Or(decode.Free{V: c.live}.Text(key), "iptables"), c.want[key])
 }
 
 // nextKubelet returns the KubeletConfiguration that a machine gets.

@@ -208,9 +208,7 @@ func (r *run) compareConfiguration(c *configuration, initFile []byte) {
 		merged.Value = r.enableAddons(merged.Value, initFile)
 	}
 	next := change.Merge(c.live, c.live, merged.Value, false)
-	for _, key := range merged.Lasting(c.kind) {
-		r.plan.Refusals.add("", c.whyLasting(key))
-	}
+	r.plan.Refusals.add("", change.Refusals(c.proven, merged.Value)...)
 	if len(merged.Conflicts) > 0 && !keeps && !slices.Contains(r.Overwrite, c.name) {
 		r.plan.Refusals.addf("", "%s in the ConfigMap %s was edited, and the spec changes it too: add -overwrite %[2]s or -keep %[2]s",
 			strings.Join(merged.Conflicts, ", "), c.name)

@@ -109,7 +109,7 @@ func (m *Machine) isUsers(file string) bool {
 func (m *Machine) isKey(file string) bool {
 	name := strings.TrimPrefix(strings.TrimSuffix(file, path.Ext(file)), m.CertificatesDir()+"/")
 	return slices.Contains([]string{"ca", "sa", "front-proxy-ca", "etcd/ca"}, name) ||
-		slices.ContainsFunc(m.Lasting.Needs, func(n plan.Need) bool { return n.Path == file && n.Flag == "encryption-provider-config" })
+		slices.ContainsFunc(m.Lasting.Needs, func(n plan.Need) bool { return n.Path == file && n.HarmOfOtherKey() != "" })
 }
 
 // CertificatesDir returns kubeadm's folder of certificates.

@@ -5,6 +5,8 @@ package change
 import (
 	"fmt"
 	"strings"
+
+	"muster/internal/plan"
 )
 
 // Class says whether a difference is applied.
@@ -119,13 +121,13 @@ var (
 			"var:PACKAGES_HOLD var:PACKAGES_KUBERNETES var:PASSWORD_USERS var:PROGRAMS var:RECORD_* var:RENDEZVOUS* var:RUNTIME_* " +
 			"var:SYSCTL_FILE var:UNITS_* var:IPVS* var:KERNEL_MODULES var:FIREWALL_SERVICES var:ARCHITECTURE var:SOURCES_KEPT " +
 			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
-			"var:OS_RELEASES var:NICS var:HARDENING_SCRIPT"}
+			"var:OS_RELEASES var:NICS"}
 	otherRuntime = &Effect{Name: "runtime", Class: Left,
 		Fields: "the packages of containerd and Docker; where a runtime stores containers",
 		Does:   "drain the machine and change it by hand, or replace it",
 		parts:  "var:PACKAGES_RUNTIME"}
-	keys = &Effect{Name: "keys", Class: Left, Fields: "`files` with the cluster's CAs, or with keys of encryption at rest",
-		Does: "rotate them by hand, as Kubernetes' manual says"}
+	keys = &Effect{Name: "keys", Class: Left, Does: plan.RotateKeys,
+		Fields: "`files` with the cluster's CAs, or with keys of service accounts or of encryption at rest"}
 	unknown = &Effect{Name: "unknown", Class: Left, Does: "gen apply does not know what this needs: " + replaceIt}
 )
 
@@ -136,10 +138,8 @@ var Effects = []*Effect{
 		parts: "/etc/muster/rendezvous/grant /etc/muster/rendezvous/node.* /etc/muster/rendezvous/ca.crt " +
 			"/etc/muster/rendezvous/restore* /etc/muster/fetch.* */fetch-scripts.sh */fetch-bundle.sh */20-muster-fetch.conf " +
 			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD"},
-	{Name: "cluster", Class: Refused, Does: "write it as it was, or make a new cluster",
-		Fields: "`controlPlaneEndpoint`, `virtualIP`, `clusterName`, ports, `networking`, `certificatesDir`, `proxy.mode`, " +
-			"`encryptSecrets` (which `hardening: cis` switches on), another CNI plugin or backend, a control plane's address",
-		parts: "var:CLUSTER var:ENDPOINT var:CERTIFICATES_DIR var:DRY_RUN virtualIP apiEndpoint rendezvousPorts"},
+	{Name: "cluster", Class: Refused, Fields: plan.FixedInManual(), parts: strings.Join(plan.FixedParts(), " "),
+		Does: "write it as it was, or make a new cluster. `gen diff`, `render` and `golden` warn of it"},
 	{Name: "system", Class: Replace, Does: replaceIt,
 		Fields: "`profile`, unless it extends the machine's; `role`, `address`, `architecture`, `selinux`, `criSocket`",
 		parts: "profile architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
@@ -184,9 +184,10 @@ var Effects = []*Effect{
 	{Name: "timers", Fields: "`backup`, `renewCertificates`", Does: "their timers start or stop", Ours: true,
 		Steps: []string{"apply/units-off", "apply/units"},
 		parts: "/etc/muster/rendezvous/backup.json *muster-backup.* *muster-renew-certificates.*"},
-	{Name: "rendezvous", Fields: "control planes that are added or removed; a newer `gen`", Does: "the rendezvous restarts", Ours: true,
-		Steps: []string{"apply/rendezvous"}, anchor: units + "muster-rendezvous.service",
-		parts: settingsFile + " /etc/muster/rendezvous/addresses.json " + units + "muster-rendezvous.service"},
+	{Name: "rendezvous", Fields: "control planes that are added or removed; `revoked`; a newer `gen`", Ours: true,
+		Does: "the rendezvous restarts", Steps: []string{"apply/rendezvous"}, anchor: units + "muster-rendezvous.service",
+		parts: settingsFile + " /etc/muster/rendezvous/addresses.json /etc/muster/rendezvous/revoked.json " +
+			units + "muster-rendezvous.service"},
 	OnTheNode,
 	{Name: "the labels with which the kubelet registers", Steps: []string{"apply/kubelet-flags"}, parts: "flag:node-labels"},
 	{Name: "shutdown", parts: "/etc/systemd/logind.conf.d/zz-muster.conf"},

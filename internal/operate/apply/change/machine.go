@@ -113,6 +113,9 @@ func (m *Machine) differences() (all []Difference) {
 			continue
 		}
 		d.Effect = m.effectOf(key)
+		if d.Class == Refused && !m.refuses(key) {
+			d.Effect = own
+		}
 		if d.Class == Spent || d.Effect == unknown && d.Is == "" { // the second is a variable of an earlier release
 			continue
 		}
@@ -289,7 +292,7 @@ func (m *Machine) report(left []Difference) {
 		text := fmt.Sprintf("%s; %s (if you have changed it by hand, add -keep %s)", m.summary(group), e.Does, shell.Word(e.Name))
 		switch {
 		case e.Class == Refused:
-			m.Refusals = append(m.Refusals, "a running cluster cannot take this change of the "+text)
+			m.Refusals = append(m.Refusals, m.refusals(e.Name)...)
 		case e.Class == Replace:
 			m.NotApplied = append(m.NotApplied, "the whole spec, because it is for another "+text)
 		case !m.Unfit:

@@ -2,6 +2,7 @@ apiVersion: muster/v1
 kind: Cluster
 metadata: {name: k8s}
 spec:
+  revoked: [nodes/gone1]
   nodes: [{name: cp, role: control-plane, address: 10.0.0.10}]
   profile: debian12-containerd
   architecture: amd64 # or arm64
