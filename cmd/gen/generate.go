@@ -81,10 +81,7 @@ func (o *options) write(ctx context.Context) (result *generate.Result, w project
 		w, err = o.project().Write(ctx, problems)
 		return o.finished(w.Rendered), err
 	})
-	if w.Secrets.New {
-		o.tellNewSecrets(w.Secrets)
-		fmt.Fprintln(o.stderr, fingerprintLine(w.Secrets))
-	}
+	o.tellSecrets(w.Secrets)
 	if errors.Is(err, context.Canceled) {
 		err = fmt.Errorf("interrupted, %s is as it was: %w", o.out, err)
 	}

@@ -28,6 +28,8 @@ func (o *options) init() *cobra.Command {
 		Long: "Write a commented spec to start from: to FILE, which must not exist yet, or to standard output (no FILE, or -).\n\n" +
 			"It has the newest version of Kubernetes that the profile fits. Its user admin gets your public SSH keys (~/.ssh/*.pub).\n" +
 			"With -platform it has that platform's NIC name, and a delivery of the rendezvous binary that fits its limit for user-data.\n" +
+			"The cluster renews its certificates, and comments show a VIP, a pool and hardening. init makes no secrets: the first\n" +
+			"gen render, gen up or gen secrets makes them next to the spec, and fills in the spec's secretsFingerprint.\n" +
 			"On a terminal gen asks for the profile, and for a key if there is none.",
 		Args: arguments(0, 1, "one file"),
 		RunE: func(_ *cobra.Command, args []string) error {

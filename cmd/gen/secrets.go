@@ -21,14 +21,15 @@ const secretsUsage = "the secrets: a file, a pipe, or - for standard input (defa
 func (o *options) ensureSecrets() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "secrets -spec cluster.yaml",
-		Short: "Make the secrets of a new cluster and nothing else, and print their fingerprint for the spec",
+		Short: "Make the secrets of a new cluster without rendering, and print their fingerprint for the spec",
 		Long: `secrets makes the file from which every credential of a cluster is derived. It never replaces a file. For new and for
 existing secrets it prints a line to write under spec:
 
   secretsFingerprint: 3f9a:12bc:77d0:e1f4:08c5
 
 The fingerprint is public, so commit it. With it gen makes no secrets and takes no others, so a fresh clone or a mistyped name
-cannot start a second cluster. With -secrets or MUSTER_SECRETS this command needs no spec.
+cannot start a second cluster. A spec of gen init has a comment in place of the line, which gen fills in for the secrets next to
+that spec. With -secrets or MUSTER_SECRETS this command needs no spec.
 
 Secrets from a pipe touch no disk:
 
@@ -53,19 +54,19 @@ Secrets from a pipe touch no disk:
 				return err
 			}
 			switch {
-			case k.New:
-				o.tellNewSecrets(k)
+			case k.New || k.FilledIn || k.NotFilledIn != nil:
+				o.leadToFingerprint(k)
 			case k.InSpec:
 				fmt.Fprintf(o.stderr, "gen: %s has the secrets that the spec names:\n", o.secretsFile())
 			default:
 				fmt.Fprintf(o.stderr, "gen: %s has secrets already, and nothing was written. %s\n", o.secretsFile(), o.commitFingerprint())
 			}
-			if o.resultAsJSON {
-				fmt.Fprintln(o.stderr, fingerprintLine(k))
-				err = o.encode(object{"file": o.project().SecretsFile(), "fingerprint": k.Fingerprint, "created": k.New})
-			} else {
-				_, err = fmt.Fprintln(o.stdout, fingerprintLine(k))
+			lineTo := o.stdout
+			if o.resultAsJSON || ((k.InSpec || k.FilledIn) && o.printsIntoSpec()) {
+				lineTo = o.stderr
 			}
+			_, err = fmt.Fprintln(lineTo, fingerprintLine(k))
+			err = errors.Join(err, o.printResult(object{"file": o.project().SecretsFile(), "fingerprint": k.Fingerprint, "created": k.New}))
 			o.tellUnignored(k.Unignored)
 			return err
 		},
@@ -85,7 +86,42 @@ func (o *options) commitFingerprint() string {
 
 func fingerprintLine(k project.Kept) string { return "  secretsFingerprint: " + k.Fingerprint }
 
-// tellNewSecrets ends with the sentence that leads to the fingerprint.
+// printsIntoSpec reports whether this is gen secrets >>cluster.yaml, which must not give the spec the line twice.
+func (o *options) printsIntoSpec() bool {
+	out, isFile := o.stdout.(*os.File)
+	if !isFile {
+		return false
+	}
+	printed, errPrinted := out.Stat()
+	spec, errSpec := os.Stat(o.spec)
+	return errPrinted == nil && errSpec == nil && os.SameFile(printed, spec)
+}
+
+// tellSecrets says what a command that renders has done about the secrets, if anything.
+func (o *options) tellSecrets(k project.Kept) {
+	if k.Fingerprint == "" {
+		return
+	}
+	o.leadToFingerprint(k)
+	fmt.Fprintln(o.stderr, fingerprintLine(k))
+}
+
+// leadToFingerprint ends with the sentence that the fingerprint follows.
+func (o *options) leadToFingerprint(k project.Kept) {
+	if k.New {
+		o.tellNewSecrets(k)
+	}
+	if k.NotFilledIn != nil {
+		o.say(fmt.Sprintf("the fingerprint of %s cannot be filled in: %v", o.secretsFile(), k.NotFilledIn))
+	}
+	if k.FilledIn {
+		o.say(fmt.Sprintf("wrote the fingerprint of %s into %s. Commit this public line, so that nobody makes a second cluster by "+
+			"accident:", o.secretsFile(), o.spec))
+		return
+	}
+	o.say(o.commitFingerprint())
+}
+
 func (o *options) tellNewSecrets(k project.Kept) {
 	fmt.Fprintf(o.stderr, "gen: created %s: keep it as long as the cluster, show it to nobody, and keep it out of version "+
 		"control; every credential comes from it\n", o.secretsFile())
@@ -93,8 +129,7 @@ func (o *options) tellNewSecrets(k project.Kept) {
 	if len(k.Similar) > 0 {
 		meant += " (did you mean " + terminal.Escaped(strings.Join(k.Similar, " or ")) + "?)"
 	}
-	fmt.Fprintf(o.stderr, "gen: these secrets are of a NEW cluster. An existing cluster needs %s\ngen: %s\n", meant,
-		o.commitFingerprint())
+	fmt.Fprintf(o.stderr, "gen: these secrets are of a NEW cluster. An existing cluster needs %s\n", meant)
 }
 
 func (o *options) tellUnignored(lines map[string][]string) {

@@ -191,8 +191,7 @@ func (o *options) upConfig(config local.Config, timeoutNamed bool) local.Config 
 		return result, err
 	}
 	config.NewSecrets = func(kept project.Kept) {
-		o.tellNewSecrets(kept)
-		fmt.Fprintln(o.stderr, fingerprintLine(kept))
+		o.tellSecrets(kept)
 		o.tellUnignored(kept.Unignored)
 	}
 	config.Stored = func(result *generate.Result, folder string) {

@@ -29,7 +29,7 @@ type Local struct {
 }
 
 // RenderLocal renders the boot configs of gen up in memory. It never changes the output folder. Kept is set if it has
-// made the project's secrets.
+// made the project's secrets, or the spec asks for their fingerprint.
 func (p *Project) RenderLocal(ctx context.Context, local Local, problems *problem.List) (*generate.Result, Kept, error) {
 	var fresh *secrets.Bundle
 	bundle := func(ctx context.Context) (*secrets.Bundle, error) {
@@ -50,14 +50,18 @@ func (p *Project) RenderLocal(ctx context.Context, local Local, problems *proble
 	options := generate.Options{Program: p.Program, Restore: local.Restore, Edit: local.Edit, Emulated: local.Emulated}
 	result, err := p.render(ctx, bundle, options, problems)
 	err = p.verdict(problems, err)
-	if err != nil || fresh == nil {
+	if err != nil || !local.NewCluster {
 		return result, Kept{}, err
 	}
-	kept, err := p.keep(fresh, result.Cluster)
-	if err != nil {
-		return result, Kept{}, err
+	var kept Kept
+	if fresh != nil {
+		kept, err = p.keep(fresh, result.Cluster)
+		if err != nil {
+			return result, Kept{}, err
+		}
+		kept.Unignored = unignored(ctx, true, append([]exposable{{path: p.SecretsFile()}}, p.secretFiles(result)...)...)
 	}
-	kept.Unignored = unignored(ctx, true, append([]exposable{{path: p.SecretsFile()}}, p.secretFiles(result)...)...)
+	p.fillIn(result.Cluster, &kept)
 	return result, kept, nil
 }
 

@@ -23,6 +23,9 @@ type Kept struct {
 	Fingerprint string
 	// InSpec is true if the spec has the fingerprint.
 	InSpec bool
+	// FilledIn is true if the fingerprint was written into the spec just now. NotFilledIn is why that has failed.
+	FilledIn    bool
+	NotFilledIn error
 	// New is true if the secrets were made and stored just now, so this is a new cluster.
 	New bool
 	// Similar are files that may have been meant in place of new secrets.
@@ -31,9 +34,9 @@ type Kept struct {
 	Unignored map[string][]string
 }
 
-// EnsureSecrets makes the secrets if there are none, and writes nothing else. Spec may be empty if the secrets are
-// named. The problems of the spec count only if secrets would be made, because a spec with errors may hide a
-// fingerprint.
+// EnsureSecrets makes the secrets if there are none, and fills in their fingerprint if the spec asks for it. Spec may be
+// empty if the secrets are named. The problems of the spec count only if secrets would be made, because a spec with
+// errors may hide a fingerprint.
 func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k Kept, read *generate.Result, err error) {
 	if err := p.checkNames(); err != nil {
 		return k, nil, err
@@ -52,7 +55,14 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 		cluster = read.Cluster
 	}
 	if bundle != nil {
-		return Kept{Fingerprint: bundle.Fingerprint(), InSpec: cluster.Spec.SecretsFingerprint.Set}, read, p.match(cluster)
+		if err := p.match(cluster); err != nil {
+			return k, read, err
+		}
+		k = Kept{Fingerprint: bundle.Fingerprint(), InSpec: cluster.Spec.SecretsFingerprint.Set}
+		if !found.Failed() {
+			p.fillIn(cluster, &k)
+		}
+		return k, read, nil
 	}
 	if problems.Failed() {
 		return k, read, ErrProblems
@@ -63,6 +73,7 @@ func (p *Project) EnsureSecrets(ctx context.Context, problems *problem.List) (k 
 	if k, err = p.keep(bundle, cluster); err != nil {
 		return k, read, err
 	}
+	p.fillIn(cluster, &k)
 	all := []exposable{{path: p.SecretsFile()}}
 	if read != nil {
 		all = append(all, p.secretFiles(read)...)

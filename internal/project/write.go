@@ -3,6 +3,7 @@ package project
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io/fs"
 	"os"
 	"path"
@@ -21,7 +22,8 @@ import (
 type Written struct {
 	Rendered
 	Files outdir.Result
-	// Secrets is set if the secrets are new. Its Unignored is always set, and has the output folder too.
+	// Secrets is set if the secrets are new, or the spec asks for their fingerprint. Its Unignored is always set, and has
+	// the output folder too.
 	Secrets Kept
 	// First is true if the folder had no boot configs.
 	First bool
@@ -60,6 +62,17 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 		if w.Secrets, err = p.keep(fresh, w.Cluster); err != nil {
 			return w, err
 		}
+	}
+	p.fillIn(w.Cluster, &w.Secrets)
+	if w.Secrets.FilledIn { // the manifest has digests of the spec, which Terraform and gen diff compare with the file
+		again, err := p.prepare(ctx, p.bundle, nil, &problem.List{}, func(*generate.Result, outdir.Manifest) error { return nil })
+		if errors.Is(err, ErrProblems) {
+			return w, fmt.Errorf("%s was changed meanwhile: run this command again", p.Spec)
+		}
+		if err != nil {
+			return w, err
+		}
+		w.Result = again.Result
 	}
 	if err := p.store(ctx, &w); err != nil {
 		return w, err

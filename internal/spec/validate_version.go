@@ -13,7 +13,7 @@ import (
 // The rules of this file are about the version of Kubernetes, and the programs that machines fetch for it.
 var (
 	versionTargetRules  = []func(*validator, Target){ruleVersionOfProfile, ruleProgramDigests}
-	versionClusterRules = []func(*validator){ruleVersion, ruleDigests, ruleVersionNew, ruleSupported}
+	versionClusterRules = []func(*validator){ruleVersion, ruleDigests, ruleVersionNew, ruleSupported, ruleCertificatesExpire}
 )
 
 // Rule: kubernetes.version is a version that this muster knows.

@@ -32,6 +32,7 @@ var (
 	platformLine = regexp.MustCompile(`(?m)^  (# )?platform: .*\n`)
 	archLine     = regexp.MustCompile(`(?m)^  # architecture: .*\n`)
 	firewallLine = regexp.MustCompile(`(?m)^  # system: .*\n`)
+	vipLine      = regexp.MustCompile(`(?m)^    # virtualIP: .*\n`)
 	networkBlock = regexp.MustCompile(`(?m)^  network:.*\n(    .*\n)+`)
 	nicLine      = regexp.MustCompile(`(?m)^    interface: \S+$`)
 	nicLines     = regexp.MustCompile(`(?m)^(    #.*\n)+    interface: \S+\n`)
@@ -84,6 +85,7 @@ func Spec(c Choices) string {
 	if c.Architecture != "" {
 		text = archLine.ReplaceAllLiteralString(text, "  architecture: "+c.Architecture+"\n")
 	}
+	text = vipLine.ReplaceAllStringFunc(text, c.vipComment)
 	switch nic := cmp.Or(c.Profile.NetworkCard.V, hypervisorNICs[c.Platform]); {
 	case spec.Platforms[c.Platform].IsCloud():
 		text = networkBlock.ReplaceAllLiteralString(text, "") // the cloud sets up the network
@@ -109,6 +111,18 @@ func (c Choices) delivery() string {
 	}
 	return fmt.Sprintf("  rendezvous:                       # control planes download it: serve out/rendezvous/, and write its URL here\n"+
 		"    delivery: url\n    url: https://files.example.com/rendezvous-%s\n", cmp.Or(c.Architecture, "amd64"))
+}
+
+// vipComment leaves the comment about a VIP out where none can work, and adds what else it takes.
+func (c Choices) vipComment(line string) string {
+	keepalived := c.Profile.Extension(cmp.Or(c.Architecture, "amd64"))
+	switch {
+	case spec.Platforms[c.Platform].IsCloud(): // its network does not let an address move
+		return ""
+	case keepalived.URL != "" && keepalived.Digest == "":
+		return line + "    # With a VIP, also add what gen pin prints: the digest of keepalived, which this system downloads.\n"
+	}
+	return line
 }
 
 // firewallComment says that machines switch their firewall off, if they do, and what to write instead.

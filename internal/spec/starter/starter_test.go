@@ -2,6 +2,7 @@ package starter_test
 
 import (
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -62,6 +63,7 @@ func TestNICAndDelivery(t *testing.T) {
 		{"el10-containerd", "proxmox", "\n    interface: ens18\n", "interface: eth0"},
 		{"centos7-docker", "metal", `address: 192.0.2.13, mac: "00:00:5e:00:53:13"}`, "interface:"},
 		{"flatcar-containerd", "ec2", "delivery: url", "network:"},
+		{"ubuntu2404-containerd", "ec2", "# pools:", "virtualIP"},
 	} {
 		choices := choose(t, c.profile)
 		choices.Platform = c.platform
@@ -85,6 +87,86 @@ func TestNoUpgrade(t *testing.T) {
 		"centos7-docker": true, "debian12-crio": false, "debian13-containerd2": false, "flatcar-containerd": false} {
 		if why := starter.NoUpgrade(choose(t, name).Profile); (why != "") != want {
 			t.Errorf("%s: %q", name, why)
+		}
+	}
+}
+
+// Each comment that shows a feature works when its comment sign is gone, alone and together with the others.
+func TestCommentsWork(t *testing.T) {
+	for _, c := range []struct {
+		profile, platform string
+		single            bool
+	}{
+		{starter.Suggested(), "", false}, {starter.Suggested(), "", true}, {starter.Suggested(), "ec2", false},
+		{"rocky9-containerd", "proxmox", false}, {"flatcar-containerd", "metal", false}, {"fcos-containerd", "", false},
+	} {
+		choices := choose(t, c.profile)
+		choices.Platform = c.platform
+		choices.Single = c.single
+		keys := []string{"hardening", "pools", "virtualIP"}
+		if c.platform == "ec2" {
+			keys = keys[:2]
+		}
+		for _, key := range append(keys, strings.Join(keys, "|")) {
+			comment := regexp.MustCompile(`(?m)^ +# (` + key + `):.*\n( +#   .*\n)*`)
+			text := comment.ReplaceAllStringFunc(starter.Spec(choices), func(lines string) string {
+				return commentSign.ReplaceAllString(lines, "$1")
+			})
+			if strings.Contains(key, "virtualIP") { // follow the comment, if there is one
+				pinned := `    digests: {"` + choices.Profile.Extension("amd64").URL + `": ` + strings.Repeat("a", 64) + "}"
+				text = regexp.MustCompile(`(?m)^.*gen pin prints.*`).ReplaceAllLiteralString(text, pinned)
+			}
+			var problems problem.List
+			r, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(text)}, generate.ForTests(), &problems)
+			if err != nil || problems.Failed() || problems.Count(problem.Warning) > 0 {
+				t.Errorf("%v with %s: %v, %v", c, key, err, problems.Sorted())
+				continue
+			}
+			s := r.Cluster.Spec
+			for name, has := range map[string]bool{"hardening": r.Cluster.Hardened(), "pools": len(s.Pools.Items) == 1,
+				"virtualIP": s.Kubernetes.VirtualIP.Set} {
+				if has != strings.Contains(key, name) {
+					t.Errorf("%v with %s has %s: %v", c, key, name, has)
+				}
+			}
+			if !s.Kubernetes.RenewCertificates.V {
+				t.Errorf("%v does not renew its certificates", c)
+			}
+		}
+	}
+}
+
+var commentSign = regexp.MustCompile(`(?m)^( +)# `)
+
+func TestFillIn(t *testing.T) {
+	const fingerprint = "3f9a:12bc:77d0:e1f4:08c5"
+	choices := choose(t, starter.Suggested())
+	text := starter.Spec(choices)
+	choices.Single = true
+	blank := regexp.MustCompile(`# secretsFingerprint:.*`).FindString(text)
+	without := strings.Replace(text, blank, "", 1)
+	for name, c := range map[string]struct {
+		text  string
+		fills bool
+	}{
+		"as written":         {text, true},
+		"one machine":        {starter.Spec(choices), true},
+		"saved on Windows":   {"\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), true},
+		"a part of a spec":   {"spec:\n    " + blank + "\n    platform: metal\n", true},
+		"no blank":           {without, false},
+		"an older comment":   {strings.Replace(text, blank, "# secretsFingerprint:             # gen prints it with new secrets", 1), false},
+		"moved to the top":   {blank + "\n" + without, false},
+		"commented out":      {strings.Replace(text, blank, "# "+blank, 1), false},
+		"indented otherwise": {"spec:\n    platform: metal\n  " + blank + "\n", false},
+		"in a file's text":   {without + "  files:\n    - path: /a\n      contents: |\n        " + blank + "\n", false},
+		"pasted already":     {text + "  secretsFingerprint: " + fingerprint + "\n", false},
+	} {
+		line, offset := starter.FillIn([]byte(c.text), fingerprint)
+		if (line != nil) != c.fills {
+			t.Errorf("%s: the line is %q", name, line)
+		}
+		if line != nil && c.text[offset:offset+len(line)] != blank {
+			t.Errorf("%s: %q takes the place of %q", name, line, c.text[offset:offset+len(line)])
 		}
 	}
 }

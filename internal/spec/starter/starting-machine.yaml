@@ -8,9 +8,12 @@ spec:
   profile: ubuntu2404-containerd    # gen profiles lists what there is
   platform: libvirt                 # none, ec2, openstack, gce, azure, hetzner, digitalocean, vsphere, proxmox, libvirt, metal
   # architecture: arm64             # the default is amd64
-  # secretsFingerprint:             # gen prints it with new secrets; with it nobody makes a second cluster by accident
+  # secretsFingerprint:             # gen render, gen up or gen secrets fills this in: with it nobody makes a second cluster
   kubernetes:
     version: v1.37.3
+    renewCertificates: true         # without it the cluster stops after a year
+    # hardening: cis                # the CIS benchmark; choose it before the first boot, and read docs/security.md
+    # virtualIP: 10.0.2.100         # a VIP for the API, if further control planes will follow: a free address of their network
     networking:
       podSubnet: 10.244.0.0/16
       serviceSubnet: 10.96.0.0/12
@@ -25,3 +28,5 @@ spec:
   nodes:
     # The address is the one that DHCP gives the machine; QEMU's user network always gives this one. Without taints pods run here.
     - {name: k8s, role: control-plane, address: 10.0.2.15, taints: []}
+  # pools:                          # workers that share one boot config, and get their names and addresses from DHCP or the cloud
+  #   - {name: burst, role: worker, maxNodes: 10}

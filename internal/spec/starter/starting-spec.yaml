@@ -8,9 +8,12 @@ spec:
   profile: ubuntu2404-containerd    # gen profiles lists what there is
   # platform: libvirt               # none, ec2, openstack, gce, azure, hetzner, digitalocean, vsphere, proxmox, libvirt, metal
   # architecture: arm64             # the default is amd64
-  # secretsFingerprint:             # gen prints it with new secrets; with it nobody makes a second cluster by accident
+  # secretsFingerprint:             # gen render, gen up or gen secrets fills this in: with it nobody makes a second cluster
   kubernetes:
     version: v1.37.3
+    renewCertificates: true         # without it the cluster stops after a year
+    # hardening: cis                # the CIS benchmark; choose it before the first boot, and read docs/security.md
+    # virtualIP: 192.0.2.100        # a VIP for the API, which moves between the control planes: a free address of their network
     # controlPlaneEndpoint: k8s.example.com:6443   # your own balancer; without one, /etc/hosts does it
     networking:
       podSubnet: 10.244.0.0/16
@@ -21,7 +24,7 @@ spec:
     # The NIC's name: eth0 in cloud images of Enterprise Linux 9 and Alma 10. In others it depends on the hypervisor: enp1s0 libvirt,
     # ens18 Proxmox, ens192 VMware. If you do not know it, leave interface out and give each node its mac.
     interface: enp1s0
-    netmask: 255.255.255.0
+    prefixLength: 24
     gateway: 192.0.2.1
     nameservers: [192.0.2.1]
   # system: {firewall: keep}
@@ -34,3 +37,5 @@ spec:
     - {name: k8s-master, role: control-plane, address: 192.0.2.11}
     - {name: k8s-node1, role: worker, address: 192.0.2.12}
     - {name: k8s-node2, role: worker, address: 192.0.2.13}
+  # pools:                          # workers that share one boot config, and get their names and addresses from DHCP or the cloud
+  #   - {name: burst, role: worker, maxNodes: 10}

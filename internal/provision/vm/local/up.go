@@ -34,7 +34,8 @@ type Config struct {
 	Find func(name string) (*vm.Cluster, error)
 	// Report calls render, and shows the problems of the spec.
 	Report func(render func(*problem.List) (*generate.Result, error)) (*generate.Result, error)
-	// NewSecrets is called if the spec had no secrets yet, and Stored when boot configs were written into a folder.
+	// NewSecrets is called if the spec had no secrets yet or asked for their fingerprint, and Stored when boot configs
+	// were written into a folder.
 	NewSecrets func(project.Kept)
 	Stored     func(result *generate.Result, folder string)
 	// Ask is called before new machines are made, if it is set. Its error ends Up.
@@ -127,7 +128,7 @@ func (r *run) render(ctx context.Context, mark *backup.Mark) (made rendering, er
 		}
 		return result, err
 	})
-	if kept.New {
+	if kept.Fingerprint != "" {
 		r.NewSecrets(kept)
 	}
 	return made, err

@@ -1,0 +1,64 @@
+//go:build linux
+
+package main
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+func TestUpFillsInTheFingerprint(t *testing.T) {
+	d, gen := withMachines(t)
+	blank := regexp.MustCompile(`  # secretsFingerprint:.*\n`).FindString(gen(0, ``, "init"))
+	d.addToSpec(blank)
+	d.must(os.RemoveAll("out"))
+	d.must(os.Remove("cluster.secrets"))
+	gen(3, `created cluster.secrets.*wrote the fingerprint of cluster.secrets into cluster.yaml.*started w1`, startOnly...)
+	gen(0, `has the secrets that the spec names`, "secrets")
+	if said := gen(3, ``, startOnly...); strings.Contains(said, "boot config of") || strings.Contains(said, "fingerprint") {
+		t.Errorf("the second run finds a change:\n%s", said)
+	}
+}
+
+func TestReadOnlySpecGetsItsLinePrinted(t *testing.T) {
+	gen := func(args ...string) string {
+		var said bytes.Buffer
+		o := released("")
+		o.stdout = &said
+		o.stderr = &said
+		if code := o.run(t.Context(), args); code != exitGood {
+			t.Fatalf("exit code %d: %s", code, &said)
+		}
+		return said.String()
+	}
+	if !withoutRights(t) {
+		return
+	}
+	t.Chdir(t.TempDir())
+	gen("init", "cluster.yaml")
+	if err := os.Chmod("cluster.yaml", 0o444); err != nil {
+		t.Fatal(err)
+	}
+	want := regexp.MustCompile(`cannot be filled in: .*permission denied\ngen: Write this public line.*\n  secretsFingerprint: `)
+	if said := gen("render"); !want.MatchString(said) {
+		t.Errorf("gen render says\n%s", said)
+	}
+}
+
+// withoutRights runs the test of root again in a user namespace, where the modes of files apply. It reports whether they do.
+func withoutRights(t *testing.T) bool {
+	if os.Geteuid() != 0 {
+		return true
+	}
+	if exec.Command("unshare", "--map-user=1000", "true").Run() != nil {
+		t.Skip("no user namespace can be made")
+	}
+	if said, err := exec.Command("unshare", "--map-user=1000", os.Args[0], "-test.run", "^"+t.Name()+"$").CombinedOutput(); err != nil {
+		t.Errorf("%s", said)
+	}
+	return false
+}

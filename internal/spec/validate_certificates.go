@@ -1,0 +1,21 @@
+package spec
+
+import "muster/internal/decode"
+
+// Rule: The control planes renew their certificates (a notice).
+func ruleCertificatesExpire(v *validator) {
+	k := v.Spec.Kubernetes
+	if v.facts.Now.IsZero() || k.RenewCertificates.V || k.DryRun.V || v.problems.Failed() {
+		return
+	}
+	life := "a year"
+	for _, patch := range k.Patches.Entries {
+		period, isText := decode.Inside(patch.Value.V, "certificateValidityPeriod").(string)
+		if isText && patch.Key == "ClusterConfiguration" {
+			life = period
+		}
+	}
+	v.noticef(At{Path: "spec.kubernetes.renewCertificates"}.Or(k.RenewCertificates.At),
+		"write renewCertificates: true under spec.kubernetes; a running cluster gets it with gen apply",
+		"the cluster stops when its certificates expire, %s after the first boot or the last upgrade", life)
+}
