@@ -33,7 +33,7 @@ is 0. -replace overrides both.
   gen backup -check k8s.tar.gz.age
   gen backup -key | age -d -i - k8s.tar.gz.age | tar -tz
 
-It acts on the real cluster, even if the spec has virtual machines of gen up. -local selects these, which have another key.
+The backups of the virtual machines of gen up have another key.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane made one, the file is refused, -check finds
 etcd's alarm CORRUPT, or anything else.`,

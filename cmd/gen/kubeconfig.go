@@ -43,8 +43,7 @@ which takes these rights from all kubeconfigs that they have:
   gen kubeconfig -user bob bob.kubeconfig
   gen kubeconfig -revoke bob
 
-If the spec has virtual machines of gen up, the kubeconfig is for these, and its file and context have CLUSTER.local in
-their names. -real means the real cluster. -revoke then needs -real or -local.
+For the virtual machines of gen up, the file and the context have CLUSTER.local in their names.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the cluster refused or did not answer, or anything else.`,
 		Args: func(c *cobra.Command, args []string) error {

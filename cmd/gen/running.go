@@ -39,8 +39,8 @@ func (o *options) clusterFlags(c *cobra.Command) {
 	if !slices.Contains(connecting, c.Name()) {
 		return
 	}
-	c.Flags().BoolVar(&o.target.local, "local", false, "act on the virtual machines of gen up")
-	c.Flags().BoolVar(&o.target.real, "real", false, "act on the real cluster, even if the spec has virtual machines of gen up")
+	c.Flags().BoolVar(&o.target.local, "local", false, "act on the virtual machines of gen up; if the spec has some, write this or -real")
+	c.Flags().BoolVar(&o.target.real, "real", false, "act on the real cluster")
 	c.PostRun = func(*cobra.Command, []string) {
 		if o.target.changed != "" {
 			o.say(o.target.changed)
@@ -93,9 +93,10 @@ func (o *options) namedTarget() (local.Target, error) {
 	return local.Unnamed, nil
 }
 
-// choose reads the spec and its secrets, and decides which cluster the command is about. usual applies if the spec has
-// virtual machines and no flag names a cluster. The machines are nil for the real cluster.
-func (o *options) choose(usual local.Target) (*generate.Result, *vm.Cluster, error) {
+// choose reads the spec and its secrets, and decides which cluster the command is about. If that can be either, a flag
+// has to name it. A command that was released without this rule passes the cluster that it took then as released, so
+// scripts go on with a warning. Every other one passes local.Unnamed. The machines are nil for the real cluster.
+func (o *options) choose(released local.Target) (*generate.Result, *vm.Cluster, error) {
 	named, err := o.namedTarget()
 	if err != nil {
 		return nil, nil, err
@@ -115,20 +116,39 @@ func (o *options) choose(usual local.Target) (*generate.Result, *vm.Cluster, err
 	if err != nil { // without a home folder there are none
 		return result, nil, nil
 	}
-	o.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named, usual)
+	o.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named)
+	if errors.Is(err, local.ErrUnnamed) && released != local.Unnamed {
+		o.warnOfUnnamed(released)
+		named = released
+		o.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named)
+	}
 	if err != nil {
 		return nil, nil, err
 	}
 	if o.target.chosen == local.Virtual {
+		if named == local.Unnamed {
+			o.say("asking the virtual machines of gen up; -real means the real cluster")
+		}
 		return result, machines, nil
 	}
-	if named == local.Unnamed && usual == local.Unnamed && o.isSpecOf(machines) {
+	if named == local.Unnamed && released == local.Unnamed && o.isSpecOf(machines) {
 		return nil, nil, local.ErrUnnamed
 	}
 	if named == local.Unnamed && machines.Exists() {
 		o.say("this is about the real cluster; -local means the virtual machines of gen up")
 	}
 	return result, nil, nil
+}
+
+// nameACluster follows local.ErrUnnamed.
+const nameACluster = "add -real for the real cluster, or -local for the virtual machines"
+
+func (o *options) warnOfUnnamed(taken local.Target) {
+	goesOn := "this is about the virtual machines"
+	if taken == local.Real {
+		goesOn = "this is about the real cluster"
+	}
+	o.say(fmt.Sprintf("warning: %v: %s. Without either, %s", local.ErrUnnamed, nameACluster, goesOn))
 }
 
 // isSpecOf reports whether virtual machines of this name were made from this spec, whatever their secrets are. A further -spec
@@ -139,10 +159,10 @@ func (o *options) isSpecOf(machines *vm.Cluster) bool {
 }
 
 // connect returns the cluster that a command is about. It opens no connection yet.
-func (o *options) connect(usual local.Target) (*operate.Cluster, error) {
-	result, machines, err := o.choose(usual)
+func (o *options) connect(released local.Target) (*operate.Cluster, error) {
+	result, machines, err := o.choose(released)
 	if errors.Is(err, local.ErrUnnamed) {
-		return nil, wrongUsage("%v: add -real for the real cluster, or -local for the virtual machines", err)
+		return nil, wrongUsage("%v: %s", err, nameACluster)
 	}
 	if err != nil {
 		return nil, err
@@ -151,16 +171,13 @@ func (o *options) connect(usual local.Target) (*operate.Cluster, error) {
 	if err != nil || machines == nil {
 		return r, err
 	}
-	if !o.target.local {
-		o.say("asking the virtual machines of gen up; -real means the real cluster")
-	}
 	local.WarnIfShared(machines)
 	return r, nil
 }
 
 // connectToChange is connect for a command whose last line names the cluster.
-func (o *options) connectToChange(usual local.Target) (*operate.Cluster, error) {
-	r, err := o.connect(usual)
+func (o *options) connectToChange(released local.Target) (*operate.Cluster, error) {
+	r, err := o.connect(released)
 	if err == nil {
 		o.target.changed = "done in " + r.Place()
 	}

@@ -30,8 +30,6 @@ backup, when its certificates expire, and etcd's size and alarms. It needs the s
 With -wait it goes on until every node of the spec is Ready; it does not wait for pools. On a terminal it redraws a
 table, and elsewhere it prints a line for each change.
 
-If the spec has virtual machines of gen up, it asks these. -real asks the real cluster.
-
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane answered, nothing changed for the time of
 -timeout, or anything else.`,
 		Args: noArguments,

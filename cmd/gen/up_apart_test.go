@@ -149,6 +149,32 @@ func TestChangesNameTheirCluster(t *testing.T) {
 	gen(0, ` revoke nodes/w1 -real`, "-out", "out")
 }
 
+// One rule: whoever has virtual machines and may have real ones names the cluster. Commands that worked without go on.
+func TestEveryCommandAsksForTheCluster(t *testing.T) {
+	if !inOwnNetwork(t, "10.0.0.1") {
+		return
+	}
+	d, gen := withMachines(t)
+	d.runKubernetes()
+	gen(3, `started w1`, startOnly...)
+	for command, goesOn := range map[string]string{"status": "virtual machines", "kubeconfig -user bob": "virtual machines",
+		"reopen w1": "virtual machines", "backup -key": "real cluster", "backup file": "real cluster",
+		"revoke w1": "", "kubeconfig -revoke bob": "", "apply -yes": ""} {
+		var said bytes.Buffer
+		code := d.options(&said).run(t.Context(), strings.Fields(command))
+		want := nameACluster + " (usage"
+		if goesOn != "" {
+			want = nameACluster + ". Without either, this is about the " + goesOn + "\n"
+		}
+		if !strings.Contains(said.String(), want) || (code == exitUsage) != (goesOn == "") {
+			t.Errorf("gen %s ends with %d, and does not say %q", command, code, want)
+		}
+	}
+	if said := gen(0, ``, "status", "-local"); strings.Contains(said, "-real") {
+		t.Errorf("the cluster is named, and gen says\n%s", said)
+	}
+}
+
 func TestRealClusterIsNamedToo(t *testing.T) {
 	d := newDesk(t)
 	d.runKubernetes()

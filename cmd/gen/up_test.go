@@ -88,7 +88,7 @@ func TestUp(t *testing.T) {
 	if _, err := os.Stat(".kube"); err == nil || server == "" {
 		t.Errorf("gen up has written into ~/.kube, or the server is wrong: %q", server)
 	}
-	gen(0, `asking the virtual machines.*cp1 +control-plane +joined`, "status")
+	gen(0, `about the virtual machines.*cp1 +control-plane +joined`, "status")
 	gen(0, `wrote file: a backup of k8s`, "backup", "-local", "file")
 	gen(0, `alice administers k8s at `+strings.TrimSpace(strings.TrimPrefix(server, "server: https://")), "kubeconfig", "-user", "alice")
 	gen(0, `"local": true`, "status", "-format", "json")

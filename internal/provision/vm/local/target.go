@@ -28,9 +28,9 @@ const (
 // ErrUnnamed says that a command may be about either cluster.
 var ErrUnnamed = errors.New("this spec has virtual machines of gen up, and may have real ones too")
 
-// Choose returns the cluster that a command is about, and loads the machines. named is what the user has said. usual
-// applies if they have said nothing and the spec has virtual machines. Whether these run never matters.
-func Choose(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster, named, usual Target) (Target, error) {
+// Choose returns the cluster that a command is about, and loads the machines. named is what the user has said. They
+// have to say it if the spec has virtual machines and may have real ones. Whether the machines run never matters.
+func Choose(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster, named Target) (Target, error) {
 	if named == Real {
 		return Real, nil
 	}
@@ -41,10 +41,6 @@ func Choose(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster,
 	case errors.Is(err, vm.ErrOtherSecrets), err == nil && !machines.Exists():
 		return Real, nil
 	case hasOnlyExampleAddresses(cluster):
-		return Virtual, err
-	case usual == Real:
-		return Real, nil
-	case usual == Virtual:
 		return Virtual, err
 	}
 	return Unnamed, ErrUnnamed
