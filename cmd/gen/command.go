@@ -101,9 +101,7 @@ func (o *options) run(ctx context.Context, args []string) int {
 // execute runs the command that the arguments name.
 func (o *options) execute(ctx context.Context, args []string) error {
 	root := o.root()
-	root.InitDefaultHelpCmd()
-	root.InitDefaultCompletionCmd() // normalise has to know its flags
-	refuseArguments(root)
+	o.addCobrasCommands(root)
 	root.InitDefaultVersionFlag()
 	if isCompletion(args) {
 		return o.answerCompletion(ctx, root, args)
@@ -156,9 +154,11 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 	return root
 }
 
-// refuseArguments makes cobra's own commands refuse unknown arguments. By default they show help and succeed, and a
-// shell that reads its completion from gen would run that help.
-func refuseArguments(root *cobra.Command) {
+// addCobrasCommands adds cobra's own commands, and makes them refuse unknown arguments. By default they show help and
+// succeed, and a shell that reads its completion from gen would run that help.
+func (o *options) addCobrasCommands(root *cobra.Command) {
+	root.InitDefaultHelpCmd()
+	root.InitDefaultCompletionCmd() // normalise has to know its flags
 	for _, c := range root.Commands() {
 		switch c.Name() {
 		case "completion":
@@ -168,13 +168,7 @@ func refuseArguments(root *cobra.Command) {
 				shell.Args = noArguments
 			}
 		case "help":
-			c.Run, c.RunE = nil, func(_ *cobra.Command, args []string) error {
-				about, rest, err := root.Find(args)
-				if err != nil || len(rest) > 0 {
-					return wrongUsage("there is no help for %q", strings.Join(args, " "))
-				}
-				return about.Help()
-			}
+			o.offerHelp(root, c)
 		}
 	}
 }

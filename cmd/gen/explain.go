@@ -2,25 +2,28 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/inspect/explain"
+	"muster/internal/inspect/field"
 	"muster/internal/outdir"
 )
 
 func (o *options) explain() *cobra.Command {
 	c := &cobra.Command{
-		Use:   "explain -spec cluster.yaml FILE[:LINE]",
-		Short: "Say where a file of the output folder, or one line of it, comes from",
+		Use:   "explain -spec cluster.yaml FILE[:LINE] | FIELD",
+		Short: "Say where a file of the output folder, or one line of it, comes from; or describe a field",
 		Long: `explain says which line of the spec, which profile and which template a file of the output folder, or one line of
 it, comes from. It names each value that would change the file if it were another one; those that are not in the spec
 are shown as defaults. It writes nothing, and shows no secrets.
@@ -30,13 +33,37 @@ FILE is a path of a file in the output folder, or its path below that:
   gen explain -spec cluster.yaml out/nodes/k8s-node1/files/etc/hosts:8
   gen explain -spec cluster.yaml nodes/k8s-master/user-data
 
+With a FIELD of the spec it describes that, as gen help does, and needs no spec:
+
+  gen explain kubernetes.virtualIP
+
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
-		Args: arguments(1, 1, "one FILE or FILE:LINE"),
-		RunE: func(_ *cobra.Command, args []string) error { return o.showExplanation(args[0]) },
+		Args:              arguments(1, 1, "one FILE or FILE:LINE, or a FIELD"),
+		PersistentPreRunE: func(*cobra.Command, []string) error { return nil }, // only a file needs a spec
+		RunE:              func(c *cobra.Command, args []string) error { return o.explainFieldOrFile(c, args[0]) },
 	}
 	o.specFlags(c)
 	c.Flags().StringVar(&o.out, "out", "out", "folder that FILE is in")
 	return c
+}
+
+func (o *options) explainFieldOrFile(c *cobra.Command, argument string) error {
+	found, err := field.Find(argument)
+	if err == nil {
+		return o.printFields(found)
+	}
+	var unknown *field.Unknown
+	if !errors.As(err, &unknown) {
+		return err
+	}
+	noSpec := o.findSpec(c)
+	if isPath := strings.ContainsAny(argument, `/\:`); !isPath && (noSpec != nil || len(unknown.Near) > 0) {
+		return wrongUsage("%v", unknown)
+	}
+	if noSpec != nil {
+		return noSpec
+	}
+	return o.showExplanation(argument)
 }
 
 // lineSuffix matches FILE:LINE.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
+
+	"muster/internal/inspect/field"
 )
 
 func init() { cobra.EnableCommandSorting = false } // the help lists them in the order of addCommands
@@ -24,11 +27,11 @@ func (o *options) addCommands(root *cobra.Command) {
 			root.AddCommand(c)
 		}
 	}
-	group("Write a spec", o.init(), o.profiles(), o.check(), o.pin(), o.ensureSecrets(), o.schema())
+	group("Write a spec", o.init(), o.profiles(), o.check(), o.pin(), o.ensureSecrets())
 
-	group("Try it on this computer", o.up(), o.ssh(), o.console(), o.down(), o.clusters(), o.prune())
+	group("Try it on this computer", o.up(), o.ssh(), o.console(), o.down(), o.clusters())
 
-	group("Make the machines", o.render(), o.show(), o.serve(), o.image(), o.list(), o.rendezvous())
+	group("Make the machines", o.render(), o.show(), o.serve(), o.image(), o.list())
 
 	group("Use the cluster", o.status(), o.kubeconfig())
 
@@ -37,13 +40,53 @@ func (o *options) addCommands(root *cobra.Command) {
 	group("Back up and restore", o.backup(), o.restore())
 
 	const about = "About gen"
-	group(about, o.version(), o.licenses())
+	group(about, o.version())
 	root.SetHelpCommandGroupID(about)
 	root.SetCompletionCommandGroupID(about)
+
+	group(rarelyNeeded, o.schema(), o.prune(), o.rendezvous(), o.licenses())
+}
+
+// rarelyNeeded is the group that only gen help all lists. Its commands are not hidden, so they keep their man pages and
+// their completion.
+const rarelyNeeded = "Rarely needed"
+
+// offerHelp makes cobra's command help know the fields of the spec, and refuse what it does not know.
+func (o *options) offerHelp(root, help *cobra.Command) {
+	help.Use = "help [COMMAND | FIELD | all]"
+	help.Short = "Describe a command, or a field of the spec"
+	help.Long = `help describes a command, or a field of the spec with its type, default, example and keys. Name a field by its path, or by
+the end of that. If a command has the same name, begin the path with spec:
+
+  gen help virtualIP
+  gen help spec.backup
+  gen help spec
+
+gen help all also lists the commands that are rarely needed.`
+	help.Run = nil
+	help.RunE = func(_ *cobra.Command, args []string) error {
+		if slices.Equal(args, []string{"all"}) {
+			return writeUsage(o.stdout, root, true)
+		}
+		if about, rest, err := root.Find(args); err == nil && len(rest) == 0 {
+			return about.Help()
+		}
+		topic := strings.Join(args, " ")
+		found, err := field.Find(topic)
+		if errors.As(err, new(*field.Unknown)) {
+			return wrongUsage("there is no help for %q: it is no command, and %v", topic, err)
+		}
+		if err != nil {
+			return err
+		}
+		return o.printFields(found)
+	}
 }
 
 // printUsage prints what follows the description in a command's help. cobra would write flags with two dashes.
-func printUsage(c *cobra.Command) error {
+func printUsage(c *cobra.Command) error { return writeUsage(c.OutOrStderr(), c, false) }
+
+func writeUsage(w io.Writer, c *cobra.Command, withRare bool) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "Usage:\n  %s\n", c.UseLine())
 	groups := c.Groups()
@@ -54,6 +97,10 @@ func printUsage(c *cobra.Command) error {
 		}
 	}
 	for _, group := range groups {
+		if group.ID == rarelyNeeded && !withRare {
+			text.WriteString("\ngen help all also lists the commands that are rarely needed.\n")
+			continue
+		}
 		fmt.Fprintf(&text, "\n%s:\n", group.Title)
 		for _, sub := range commandsOf(c, group) {
 			writeRow(&text, sub.Name(), sub.NamePadding(), sub.Short)
@@ -70,7 +117,7 @@ func printUsage(c *cobra.Command) error {
 	for _, f := range flags {
 		writeRow(&text, flagSyntax(f), width, flagMeaning(f))
 	}
-	_, err := io.WriteString(c.OutOrStderr(), text.String())
+	_, err := io.WriteString(w, text.String())
 	return err
 }
 
@@ -91,7 +138,11 @@ const helpWidth = 120
 
 // writeRow writes a name and its description, whose further lines begin below its first one.
 func writeRow(w io.Writer, name string, width int, description string) {
-	line := fmt.Sprintf("  %-*s ", width, name)
+	writeWrapped(w, fmt.Sprintf("  %-*s ", width, name), description)
+}
+
+// writeWrapped writes a text behind the beginning of a line, and indents its further lines as far.
+func writeWrapped(w io.Writer, line, description string) {
 	indent := strings.Repeat(" ", len(line))
 	for word := range strings.FieldsSeq(description) {
 		if len(line)+len(word) >= helpWidth {
@@ -106,7 +157,7 @@ func writeRow(w io.Writer, name string, width int, description string) {
 // valueNames are what the help calls the value of a flag, by the flag's name or else its type.
 var valueNames = map[string]string{
 	"spec": "FILE", "secrets": "FILE", "image": "FILE", "keyring": "FILE", "restore": "FILE", "out": "FOLDER", "from": "FOLDER",
-	"format": "text|json", "mirror": "URL", "server": "HOST:PORT", "via": "HOSTS", "reinstall": "NODES", "pool": "NAME=PREFIX",
+	"mirror": "URL", "server": "HOST:PORT", "via": "HOSTS", "reinstall": "NODES", "pool": "NAME=PREFIX",
 	"memory": "SIZE", "disk": "SIZE", "cpus": "NUMBER", "forward": "PORTS",
 	"backup": "FOLDER", "kubeconfig": "FILE", "overwrite": "PATH", "keep": "PATH",
 	"string": "NAME", "stringSlice": "NAMES", "duration": "TIME", "int": "NUMBER", "uint16": "NUMBER",

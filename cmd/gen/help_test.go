@@ -12,9 +12,9 @@ import (
 )
 
 func allCommands() *cobra.Command {
-	root := (&options{}).root()
-	root.InitDefaultHelpCmd()
-	root.InitDefaultCompletionCmd()
+	o := &options{}
+	root := o.root()
+	o.addCobrasCommands(root)
 	return root
 }
 
@@ -29,12 +29,21 @@ func helpOf(t *testing.T, words ...string) string {
 
 // TestHelp: the help lists each command, and each of its flags with one dash.
 func TestHelp(t *testing.T) {
-	overview := helpOf(t)
+	var all strings.Builder
+	run(t.Context(), []string{"help", "all"}, &all, &all)
+	overview := all.String()
 	for _, c := range allCommands().Commands() {
 		if !c.Hidden && !strings.Contains(overview, "\n  "+c.Name()+" ") {
 			t.Errorf("%s is in no group: add it in addCommands", c.Name())
 		}
+		rare := slices.Contains([]string{"schema", "prune", "rendezvous", "licenses"}, c.Name())
+		if !c.Hidden && strings.Contains(helpOf(t), "\n  "+c.Name()+" ") == rare {
+			t.Errorf("%s is rarely needed: %v, but the main help is\n%s", c.Name(), rare, helpOf(t))
+		}
 		help := helpOf(t, c.Name())
+		if strings.Contains(help, "-format") {
+			t.Errorf("the help of %s has -format, which repeats -json", c.Name())
+		}
 		for _, f := range shownFlags(c) {
 			if !regexp.MustCompile(`(?m)^  -` + f.Name + ` `).MatchString(help) {
 				t.Errorf("the help of %s lacks -%s:\n%s", c.Name(), f.Name, help)
@@ -59,7 +68,7 @@ var flagRow = regexp.MustCompile(`(?m)^  -.*\n(?:   .*\n)*`)
 // sharedRows returns the rows of the flags that many commands have. gen status has all of them.
 func sharedRows(t *testing.T) []string {
 	t.Helper()
-	names := []string{"-format", "-json", "-local", "-real", "-secrets", "-spec", "-strict", "-via"}
+	names := []string{"-json", "-local", "-real", "-secrets", "-spec", "-strict", "-via"}
 	rows := flagRow.FindAllString(helpOf(t, "status"), -1)
 	return slices.DeleteFunc(rows, func(row string) bool { return !slices.Contains(names, strings.Fields(row)[0]) })
 }

@@ -11,13 +11,10 @@ import (
 // expect. Only -json prints their result. For all other commands the two flags mean the same.
 var formatIsForProblems = []string{"gen", "render", "kubeconfig", "reopen", "revoke", "restore", "serve"}
 
-// formatFlag is for a command with a result, which it hands to printResult.
+// formatFlag is for a command with a result, which it hands to printResult. The help shows only -json.
 func (o *options) formatFlag(c *cobra.Command) {
-	usage := "json is the same as -json"
-	if slices.Contains(formatIsForProblems, c.Name()) {
-		usage = "how the problems of the spec are printed"
-	}
-	c.Flags().StringVar(&o.format, "format", "text", usage)
+	c.Flags().StringVar(&o.format, "format", "text", "text or json")
+	c.Flags().Lookup("format").Hidden = true
 }
 
 // offerJSON gives -json to a command that has -format.

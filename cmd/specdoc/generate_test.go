@@ -134,14 +134,22 @@ func TestPageIsWhole(t *testing.T) {
 	fields := 0
 	for _, b := range m.blocks {
 		unwrapped := strings.ReplaceAll(page, ".\n  ", ". ")
-		if !strings.Contains(page, "\n## "+escape(m.title(b))+"\n") {
-			t.Errorf("%s has no section", b.structure.Name())
+		if strings.Contains(page, "\n## "+escape(m.title(b))+"\n") == m.isUnlisted(b) {
+			t.Errorf("%s has no section, or has one although it is unlisted", b.structure.Name())
 		}
 		for _, f := range b.fields {
 			fields++
 			_, section, _ := strings.Cut(page, "\n## "+escape(m.title(b))+"\n")
 			section, _, _ = strings.Cut(section, "\n## ")
-			if !strings.Contains(section, code(f.key)) || f.shape.leaf().kind != blockOf && !strings.Contains(unwrapped, escape(f.doc)) {
+			key := code(f.key)
+			if f.unlisted != "" || m.isUnlisted(b) {
+				if strings.Contains(section, key) {
+					t.Errorf("%s is unlisted, and in the section of its block", f.owner)
+				}
+				_, section, _ = strings.Cut(page, "\n## "+unlistedTitle+"\n")
+				key = code(joinPath(paths(b)[0], f.key))
+			}
+			if !strings.Contains(section, key) || f.shape.leaf().kind != blockOf && !strings.Contains(unwrapped, escape(f.doc)) {
 				t.Errorf("%s is not on the page", f.owner)
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"muster/internal/base/problem"
 	"muster/internal/decode"
+	"muster/internal/spec"
 	"muster/profiles"
 )
 
@@ -19,6 +20,7 @@ const draft = "http://json-schema.org/draft-07/schema#"
 type schema struct {
 	Draft                string             `json:"$schema,omitempty"`
 	Ref                  string             `json:"$ref,omitempty"`
+	Comment              string             `json:"$comment,omitempty"`
 	Title                string             `json:"title,omitempty"`
 	Description          string             `json:"description,omitempty"`
 	Type                 any                `json:"type,omitempty"` // a word or several
@@ -143,7 +145,10 @@ func (m *model) fieldSchema(b *block, f field) (*schema, error) {
 	if s.Ref != "" { // in draft 7 nothing beside a $ref counts
 		s = &schema{AllOf: []*schema{s}}
 	}
-	s.Description = f.doc
+	s.Description = f.described()
+	if f.unlisted != "" {
+		s.Comment = spec.Unlisted
+	}
 	if value, ok := m.defaultOf(b, f); ok && !value.computed {
 		s.Default = value.value
 	}

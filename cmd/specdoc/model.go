@@ -102,6 +102,8 @@ type field struct {
 	alone      bool
 	constraint constraint
 	example    string
+	// unlisted is the tag of that name.
+	unlisted string
 }
 
 // shape is the type of a field in the spec's own terms.
@@ -293,7 +295,7 @@ func (m *model) newField(structure reflect.Type, f reflect.StructField) (field, 
 	read := field{
 		owner: owner, key: f.Tag.Get("yaml"), shape: s, example: f.Tag.Get("example"),
 		required: f.Tag.Get("required") != "", atOnce: f.Tag.Get("required") == "true", mayBeEmpty: f.Tag.Get("empty") != "",
-		freeText: f.Tag.Get("text") != "", alone: f.Tag.Get("alone") != "",
+		freeText: f.Tag.Get("text") != "", alone: f.Tag.Get("alone") != "", unlisted: f.Tag.Get("unlisted"),
 	}
 	if values := f.Tag.Get("enum"); values != "" {
 		read.enum = strings.Split(values, ",")

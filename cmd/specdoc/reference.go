@@ -30,12 +30,16 @@ const shortDoc = 60
 func (m *model) reference(known map[meaning]string) string {
 	var out strings.Builder
 	for _, b := range m.blocks {
+		if m.isUnlisted(b) {
+			continue
+		}
 		var blocks, lines, links []string
 		same := map[string][]string{} // keys by the link to their description
 		usual := m.usualWhere(b)
 		for _, f := range b.fields {
 			said := meaning{f.key, f.doc, f.required}
 			switch inner, link := m.blockOf(f), known[said]; {
+			case f.unlisted != "":
 			case inner != nil && len(m.fieldsWith(inner)) == 1:
 				blocks = append(blocks, fmt.Sprintf("[%s](#%s)", code(f.key), anchor(m.title(inner)))+inBrackets(requiredText(f)))
 			case link != "" && len(f.doc) > shortDoc:
@@ -62,25 +66,31 @@ func (m *model) reference(known map[meaning]string) string {
 		if len(b.refused) > 0 {
 			lines = append(lines, "Refused: `"+strings.Join(slices.Sorted(maps.Keys(b.refused)), "`, `")+"`.")
 		}
-		about := joined("\n", sentenceLines(m.about(b), ""), choiceText(b.choice), whereNote(usual))
+		about := joined("\n", sentenceLines(m.about(b), ""), choiceText(b.listedChoice()), whereNote(usual))
 		fmt.Fprintf(&out, "\n## %s\n\n%s\n", escape(m.title(b)), about)
 		if len(lines) > 0 {
 			out.WriteString("\n- " + strings.Join(lines, "\n- ") + "\n")
 		}
 	}
-	return out.String()
+	return out.String() + m.unlistedSection()
 }
 
 // line describes one key. usual is where the block's keys may be written.
 func (m *model) line(b *block, f field, usual string) string {
-	var note, value string
+	note := ""
 	if own := m.whereOf(b, f); own != usual {
 		note = "*Where: " + own + ".*"
 	}
+	return joined(" ", code(f.key)+m.facts(b, f)+":", sentenceLines(f.doc, "  "), note)
+}
+
+// facts are the type and the default of a key, in brackets.
+func (m *model) facts(b *block, f field) string {
+	value := ""
 	if given, ok := m.defaultOf(b, f); ok && !given.computed && !f.required {
 		value = "default " + code(fmt.Sprint(given.value))
 	}
-	return joined(" ", code(f.key)+inBrackets(m.typeText(f, f.shape), requiredText(f), value)+":", sentenceLines(f.doc, "  "), note)
+	return inBrackets(m.typeText(f, f.shape), requiredText(f), value)
 }
 
 // about describes a block. If only one key leads to it, that key has no line of its own, so its description is here.

@@ -13,6 +13,7 @@
 //   - tabs:"true": the string is one line, and may have tabs;
 //   - text:"lines" for a string of several lines, and text:"any" for one that may have every character;
 //   - empty:"true": the string may be empty;
+//   - unlisted: why the help leaves the field out of its block, and the reference has it at its end, as a sentence;
 //   - owns: flags of programs (PROGRAM/FLAG) and keys of kubeadm's documents (KIND.KEY) that mean the same as the
 //     field. A machine may get the setting by only one of them. The KIND * means both InitConfiguration and
 //     JoinConfiguration. RUNTIME:KEY is a key in the configuration of a container runtime;

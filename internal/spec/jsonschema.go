@@ -7,3 +7,6 @@ import _ "embed"
 //
 //go:embed schema.json
 var JSONSchema []byte
+
+// Unlisted is the $comment in JSONSchema of a field with the tag unlisted.
+const Unlisted = "unlisted"

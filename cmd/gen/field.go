@@ -1,0 +1,78 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"io"
+	"regexp"
+	"strings"
+
+	"muster/internal/inspect/field"
+)
+
+// printFields describes one field of the spec, or lists those that a name can mean.
+func (o *options) printFields(found []field.Field) error {
+	if o.resultAsJSON {
+		return o.encode(object{"fields": found})
+	}
+	var text strings.Builder
+	if len(found) == 1 {
+		describeField(&text, found[0])
+	} else {
+		text.WriteString("Several fields have this name. Name one of them for more:\n")
+		var rows []field.Key
+		for _, f := range found {
+			rows = append(rows, field.Key{Name: f.Path, Summary: f.Summary()})
+		}
+		writeKeys(&text, rows)
+	}
+	_, err := io.WriteString(o.stdout, text.String())
+	return err
+}
+
+func describeField(w io.Writer, f field.Field) {
+	facts := []string{cmp.Or(strings.Join(f.Values, " | "), f.Type)}
+	if f.Required {
+		facts = append(facts, "required")
+	}
+	if f.Default != nil {
+		facts = append(facts, fmt.Sprint("default: ", f.Default))
+	}
+	fmt.Fprintf(w, "%s (%s)\n\n", f.Path, strings.Join(facts, "; "))
+	writeWrapped(w, " ", f.Description)
+	fmt.Fprintf(w, "\nExample:\n  %s: %s\n", f.Name(), flowYAML(f.Example))
+	if len(f.Keys) > 0 {
+		fmt.Fprint(w, "\nKeys:\n")
+		writeKeys(w, f.Keys)
+	}
+}
+
+func writeKeys(w io.Writer, keys []field.Key) {
+	width := 0
+	for _, key := range keys {
+		width = max(width, len(key.Name))
+	}
+	for _, key := range keys {
+		writeRow(w, key.Name, width, key.Summary)
+	}
+}
+
+// jsonToken matches a string of JSON, and what follows it if it is a key, or else a comma.
+var jsonToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*":?|,`)
+
+var plainKey = regexp.MustCompile(`^"([A-Za-z][\w./-]+)":$`)
+
+// flowYAML writes a value that came from JSON on one line, as people write it in a spec.
+func flowYAML(value any) string {
+	var text strings.Builder
+	encoder := json.NewEncoder(&text)
+	encoder.SetEscapeHTML(false)
+	_ = encoder.Encode(value) // it was JSON before
+	return jsonToken.ReplaceAllStringFunc(strings.TrimSpace(text.String()), func(token string) string {
+		if strings.HasSuffix(token, `"`) {
+			return token
+		}
+		return plainKey.ReplaceAllString(token, "$1:") + " "
+	})
+}

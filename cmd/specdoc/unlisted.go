@@ -1,0 +1,70 @@
+package main
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// unlistedTitle is the heading of the last section, which has the keys with the tag unlisted.
+const unlistedTitle = "Older and rarely needed keys"
+
+// described is the description of a key, and for an unlisted one also why it is that.
+func (f field) described() string { return joined(" ", f.doc, f.unlisted) }
+
+// isUnlisted reports whether only unlisted keys lead to a block.
+func (m *model) isUnlisted(b *block) bool {
+	keys := m.fieldsWith(b)
+	return len(keys) > 0 && !slices.ContainsFunc(keys, func(f field) bool { return f.unlisted == "" })
+}
+
+// listedChoice is the choice of a block as far as it is between listed keys.
+func (b *block) listedChoice() choice {
+	c := b.choice
+	c.atMostOne = slices.DeleteFunc(slices.Clone(c.atMostOne), func(key string) bool {
+		return slices.ContainsFunc(b.fields, func(f field) bool { return f.key == key && f.unlisted != "" })
+	})
+	if len(c.atMostOne) < 2 {
+		c.atMostOne = nil
+	}
+	return c
+}
+
+// unlistedSection describes each unlisted key once, with all its paths. It is empty if there is none.
+func (m *model) unlistedSection() string {
+	var keys []field
+	at := map[string][]string{} // by the owner of the key
+	facts := map[string]string{}
+	for _, b := range m.blocks {
+		for _, f := range b.fields {
+			if f.unlisted == "" && !m.isUnlisted(b) {
+				continue
+			}
+			if at[f.owner] == nil {
+				keys = append(keys, f)
+				facts[f.owner] = m.unlistedFacts(b, f)
+			}
+			for _, path := range paths(b) {
+				if path = joinPath(path, f.key); !slices.Contains(at[f.owner], path) {
+					at[f.owner] = append(at[f.owner], path)
+				}
+			}
+		}
+	}
+	if len(keys) == 0 {
+		return ""
+	}
+	var out strings.Builder
+	fmt.Fprintf(&out, "\n## %s\n\nThese keys keep working, but a new spec hardly needs them.\n\n", unlistedTitle)
+	for _, f := range keys {
+		fmt.Fprintf(&out, "- %s%s: %s\n", codes(at[f.owner], "and"), facts[f.owner], sentenceLines(f.described(), "  "))
+	}
+	return out.String()
+}
+
+func (m *model) unlistedFacts(b *block, f field) string {
+	if m.blockOf(f) != nil { // it has no section to link to
+		return ""
+	}
+	return m.facts(b, f)
+}
