@@ -26,7 +26,7 @@ after gen reopen NAME.
 It refuses to run while the old cluster answers. It refuses a backup that is damaged, of another cluster or minor version,
 or signed by a control plane that is neither in the spec nor named by -signer. If it is interrupted, run it again.
 
-It restores the real cluster, and needs -real if the spec has virtual machines. gen up -restore FILE rehearses it with these.
+It restores the real cluster. gen up -restore FILE rehearses it with virtual machines.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 it refused, nothing changed for the time of -timeout, or
 anything else.`,

@@ -35,8 +35,8 @@ func ruleNetworkWhole(v *validator, t Target) {
 		"write for example address: 192.168.31.130; with DHCP, the one that the server always gives it")
 	needs(!n.Static() || t.Node.Address.Known(), address, "a static network needs an address",
 		"write the node's address, or move network to the nodes that it is for")
-	needs(!n.Gateway.Known() || n.mask().Known(), below(n.At, "netmask"), "a static network needs a mask",
-		"write netmask: 255.255.255.0 or prefixLength: 24")
+	needs(!n.Gateway.Known() || n.mask().Known(), below(n.At, "prefixLength"), "a static network needs a mask",
+		"write prefixLength: 24 for the mask 255.255.255.0")
 	needs(!n.Known() || n.Interface.Known() || t.Node.MAC.Known(), below(n.At, "interface"),
 		"a network block needs an interface, and "+t.Name.V+" has no mac to find it by",
 		instead)

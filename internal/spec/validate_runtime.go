@@ -52,7 +52,7 @@ func ruleInsecureDockerHub(v *validator, t Target) {
 // Rule: images.preload is only for containerd and Docker. CRI-O has no program that loads an archive.
 func rulePreloadOfRuntime(v *validator, t Target) {
 	if preload := t.Images.Preload; len(preload.Items) > 0 && v.profile(t).Runtime.Name.V == "crio" {
-		v.errorf(preload.At, "serve the images from a registry, which kubernetes.imageRepository or crio.registryMirrors names, "+
+		v.errorf(preload.At, "serve the images from a registry, which kubernetes.imageRepository or a mirror in registries names, "+
 			"or take a profile with containerd", "CRI-O of %s cannot load archives", t.Name.V)
 	}
 }

@@ -155,7 +155,7 @@ func (w *Wish) fitSubnet(t spec.Target, problems *problem.List) {
 	}
 	w.subnet, w.gateway = cmp.Or(w.subnet, own.Masked()), cmp.Or(w.gateway, t.Network.Gateway.V.Parsed)
 	if own.Masked() != w.subnet && w.subnet.Contains(own.Addr()) {
-		problems.Errorf(t.Node.Address.At, "give all nodes the same netmask", "gen up makes one subnet, %s, and not also %s", w.subnet,
+		problems.Errorf(t.Node.Address.At, "give all nodes the same prefixLength", "gen up makes one subnet, %s, and not also %s", w.subnet,
 			own.Masked())
 	}
 }
