@@ -56,7 +56,6 @@ the run until -overwrite or -keep names it.
   gen apply -yes k8s-node1
 
 With names it changes only these nodes and pools. NODE=POOL says which pool a machine is in, if nothing else knows.
-If the spec has virtual machines of gen up, it needs -real or -local.
 
 Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a difference, or something is not applied,
 2 wrong usage, 3 the plan refuses, a machine failed, or anything else.`,

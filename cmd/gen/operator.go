@@ -22,8 +22,6 @@ other node is touched. Switch the machine off first: a node that is still Ready 
 NODE is a name of the spec, or the name that a machine of a pool has in the cluster. POOL is a pool that was revoked:
 machines can join with its boot config again. In a restored cluster, reopen also admits a control plane that is added later.
 
-If the spec has virtual machines of gen up, it acts on these, whether they run or not. -real selects the real cluster.
-
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous refused or did not answer, or nobody knows the name.`,
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
@@ -67,8 +65,6 @@ takes a name out again. With -local the spec stays as it is.
 
 A node or pool that has left the spec is still known by its name if a machine came with its boot config. Else name it by its
 folder, as gen diff does: nodes/NODE or pools/POOL.
-
-If the spec has virtual machines of gen up, it needs -real or -local.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the rendezvous refused or did not answer, or nobody knows the name.`,
 		ValidArgsFunction: o.completeMachines,

@@ -109,15 +109,15 @@ type Machine struct {
 	// "*" sets the mirrors of all registries that have none of their own.
 	Registries Map[Registry] `yaml:"registries" keys:"registryName" example:"{docker.io: {mirrors: [\"https://harbor.example.com/dockerhub\"]}}"`
 	// Docker configures Docker, in profiles that use it.
-	Docker Docker `yaml:"docker" example:"{registryMirrors: [\"http://hub-mirror.c.163.com\"]}"`
+	Docker Docker `yaml:"docker" example:"{daemon: {log-opts: {max-size: 10m}}}"`
 	// Containerd configures containerd, in profiles that use it.
-	Containerd Containerd `yaml:"containerd" example:"{registryMirrors: [\"https://mirror.example.com\"]}"`
+	Containerd Containerd `yaml:"containerd" example:"{config: {oom_score: -999}}"`
 	// CRIO configures CRI-O, in profiles that use it.
-	CRIO CRIO `yaml:"crio" example:"{registryMirrors: [\"https://mirror.example.com\"]}"`
+	CRIO CRIO `yaml:"crio" example:"{config: {crio: {runtime: {pids_limit: 4096}}}}"`
 	// Network configures the machine's NICs. Without it the machine uses DHCP. On ec2, gce, azure, hetzner,
 	// digitalocean and openstack it works only with Ignition, because cloud-init reads no network settings from
 	// user-data.
-	Network Network `yaml:"network" example:"{interface: ens33, netmask: 255.255.255.0, gateway: 192.168.31.2}"`
+	Network Network `yaml:"network" example:"{interface: ens33, prefixLength: 24, gateway: 192.168.31.2}"`
 	// System configures the operating system.
 	System System `yaml:"system" example:"{selinux: disabled}"`
 	// Users are people who may log in, merged by name. The image's own default user stays.
@@ -195,21 +195,21 @@ type Kubernetes struct {
 	// charts of Cilium and Calico, and the binaries that systems without Kubernetes packages download.
 	Digests Map[Value[string]] `yaml:"digests" keys:"httpURL" pattern:"sha256Hex" example:"{\"https://dl.k8s.io/release/v1.36.4/bin/linux/amd64/kubeadm\": 10d054585907f2c8bb823c84f6a66b3bd2a474c3d795475f04e9a44f78650fe6}"`
 	// ClusterName is the cluster's name in kubeconfigs. By default it is metadata.name.
-	ClusterName Value[string] `yaml:"clusterName" pattern:"contextName" reserves:"etcd/initial-cluster-token ClusterConfiguration.clusterName" example:"k8s"`
+	ClusterName Value[string] `yaml:"clusterName" pattern:"contextName" reserves:"etcd/initial-cluster-token ClusterConfiguration.clusterName" unlisted:"Few clusters need a second name." example:"k8s"`
 	// ImageRepository is the registry that the control plane's images and the pause image come from.
 	ImageRepository Value[string] `yaml:"imageRepository" pattern:"registryPath" reserves:"ClusterConfiguration.imageRepository" example:"registry.aliyuncs.com/google_containers"`
 	// DNSImageRepository overrides imageRepository for CoreDNS, which has a different path in many mirrors.
 	DNSImageRepository Value[string] `yaml:"dnsImageRepository" pattern:"registryPath" owns:"ClusterConfiguration.dns.imageRepository" example:"nexus.example.com/coredns"`
 	// ControlPlaneEndpoint is the stable HOST or HOST:PORT of the API servers, such as that of your load balancer. The
 	// load balancer must already forward connections when the control planes first boot. By default the endpoint is
-	// api.<clusterName>.muster, which every machine has in /etc/hosts.
+	// api.CLUSTER.muster, with the cluster's name, which every machine has in /etc/hosts.
 	ControlPlaneEndpoint Value[string] `yaml:"controlPlaneEndpoint" reserves:"ClusterConfiguration.controlPlaneEndpoint" example:"k8s.example.com:6443"`
 	// VirtualIP is a virtual IPv4 address (VIP) for the API. keepalived assigns it to a control plane whose API server
 	// responds. Choose a free IP address in the network of the control planes. The VIP is added to the API servers'
 	// certificates. It is also the controlPlaneEndpoint, unless you set that field to a DNS name for the VIP.
 	VirtualIP Value[Address] `yaml:"virtualIP" pattern:"ownAddress" example:"192.168.31.100"`
 	// CertificatesDir is the folder in which kubeadm keeps certificates on a control plane.
-	CertificatesDir Value[string] `yaml:"certificatesDir" pattern:"absolutePath" reserves:"ClusterConfiguration.certificatesDir" example:"/etc/kubernetes/pki"`
+	CertificatesDir Value[string] `yaml:"certificatesDir" pattern:"absolutePath" reserves:"ClusterConfiguration.certificatesDir" unlisted:"Other tools expect the default." example:"/etc/kubernetes/pki"`
 	// RenewCertificates makes each control plane renew kubeadm's certificates by itself before they expire, and restart the
 	// components that use them. Without it they expire a year after the first boot or the last upgrade.
 	RenewCertificates Value[bool] `yaml:"renewCertificates" example:"true"`
@@ -228,7 +228,7 @@ type Kubernetes struct {
 	// FeatureGates are the feature gates of kubeadm itself. Set a component's feature gates in its extraArgs.
 	FeatureGates Map[Value[bool]] `yaml:"featureGates" reserves:"ClusterConfiguration.featureGates" example:"{ControlPlaneKubeletLocalMode: true}"`
 	// DryRun makes kubeadm only print what it would do, so the machines never form a cluster.
-	DryRun Value[bool] `yaml:"dryRun" reserves:"*.dryRun" example:"false"`
+	DryRun Value[bool] `yaml:"dryRun" reserves:"*.dryRun" unlisted:"To try a spec, use gen check or gen up." example:"false"`
 	// Networking configures the networks of pods and services.
 	Networking Networking `yaml:"networking" reserves:"ClusterConfiguration.networking" example:"{podSubnet: 10.244.0.0/16}"`
 	// APIServer configures kube-apiserver.
@@ -243,7 +243,7 @@ type Kubernetes struct {
 	// Proxy configures kube-proxy.
 	Proxy Proxy `yaml:"proxy" example:"{mode: ipvs}"`
 	// BootstrapToken limits the lifetime of the tokens with which machines join.
-	BootstrapToken BootstrapToken `yaml:"bootstrapToken" example:"{ttl: 15m}"`
+	BootstrapToken BootstrapToken `yaml:"bootstrapToken" unlisted:"Nobody handles these tokens, so the default fits." example:"{ttl: 15m}"`
 	// Patches are JSON merge patches (RFC 7396) for the kubeadm configuration that Muster writes. Each key is a kind.
 	// ClusterConfiguration, KubeletConfiguration and KubeProxyConfiguration apply to the whole cluster. The control
 	// plane that runs kubeadm init reads InitConfiguration, and all other machines read JoinConfiguration.
@@ -290,7 +290,7 @@ type Registration struct {
 	// pool replaces the inherited list.
 	IgnorePreflightErrors List[Value[string]] `yaml:"ignorePreflightErrors" reserves:"*.nodeRegistration.ignorePreflightErrors" example:"[NumCPU]"`
 	// CRISocket is the socket of the container runtime. By default the profile decides it.
-	CRISocket Value[string] `yaml:"criSocket" pattern:"socketPath" reserves:"kubelet/container-runtime-endpoint *.nodeRegistration.criSocket" example:"unix:///run/containerd/containerd.sock"`
+	CRISocket Value[string] `yaml:"criSocket" pattern:"socketPath" reserves:"kubelet/container-runtime-endpoint *.nodeRegistration.criSocket" unlisted:"Only a runtime that you have moved needs it." example:"unix:///run/containerd/containerd.sock"`
 	// Kubelet configures the kubelet.
 	Kubelet Kubelet `yaml:"kubelet" example:"{maxPods: 200}"`
 }
@@ -613,10 +613,10 @@ type RegistryLists struct {
 	// RegistryMirrors are URLs of mirrors that the runtime tries before Docker Hub (docker.io). With containerd and
 	// CRI-O, a URL may have a path that contains /v2/, as a proxy cache in Harbor does. That path is used unchanged.
 	// Docker allows no path. To mirror other registries, use registries.
-	RegistryMirrors List[Value[string]] `yaml:"registryMirrors" pattern:"mirrorURL" reserves:"docker:registry-mirrors containerd:registry.mirrors" example:"[\"https://mirror.example.com\"]"`
+	RegistryMirrors List[Value[string]] `yaml:"registryMirrors" pattern:"mirrorURL" reserves:"docker:registry-mirrors containerd:registry.mirrors" unlisted:"The usual way is mirrors in the entry docker.io of registries." example:"[\"https://mirror.example.com\"]"`
 	// InsecureRegistries are registries, as HOST or HOST:PORT, that use plain HTTP or whose certificate is not
 	// verified. Docker also accepts networks in CIDR notation.
-	InsecureRegistries List[Value[string]] `yaml:"insecureRegistries" pattern:"registryOrNetwork" once:"registry" reserves:"docker:insecure-registries crio:crio.image.insecure_registries" example:"[registry.example.com:5000]"`
+	InsecureRegistries List[Value[string]] `yaml:"insecureRegistries" pattern:"registryOrNetwork" once:"registry" reserves:"docker:insecure-registries crio:crio.image.insecure_registries" unlisted:"The usual way is insecure: true in an entry of registries." example:"[registry.example.com:5000]"`
 }
 
 // Network configures a machine's NICs.
@@ -629,9 +629,9 @@ type Network struct {
 	// settings of this block. List additional NICs under ethernets. Bridges are not supported.
 	Interface Value[string] `yaml:"interface" pattern:"interfaceName" example:"ens33"`
 	// Netmask is the mask of the node's network, in dotted form.
-	Netmask Value[Address] `yaml:"netmask" pattern:"netmask" example:"255.255.255.0"`
-	// PrefixLength is the mask of the node's network as a number of bits, an alternative to netmask. Some hosting
-	// providers assign a /32, so that the node reaches all other machines through a router.
+	Netmask Value[Address] `yaml:"netmask" pattern:"netmask" unlisted:"The usual way is prefixLength; write only one of the two." example:"255.255.255.0"`
+	// PrefixLength is the mask of the node's network as a number of bits. Some hosting providers
+	// assign a /32, so that the node reaches all other machines through a router.
 	PrefixLength Value[int] `yaml:"prefixLength" min:"1" max:"32" usual:"24" outside:"no network is a /%d" example:"24"`
 	// Gateway is the IP address of the default gateway. If the node has an IPv6 address, an IPv6 gateway may follow
 	// after a comma: "192.168.31.2,fe80::1". The machine then ignores router advertisements.
