@@ -11,7 +11,7 @@ import (
 // AwaitNotReady gives Kubernetes the time that it needs to notice that a machine is off, which is 50 seconds at most by
 // default. It calls waits before it waits. A node that stays Ready is no error, because Reopen refuses it.
 func (c *Cluster) AwaitNotReady(ctx context.Context, argument string, waits func(limit time.Duration)) error {
-	meant, err := c.find(ctx, argument)
+	meant, _, err := c.find(ctx, argument)
 	if err != nil || meant.Pool {
 		return err
 	}
