@@ -154,7 +154,7 @@ func TestFillIn(t *testing.T) {
 		"saved on Windows":   {"\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), true},
 		"a part of a spec":   {"spec:\n    " + blank + "\n    platform: metal\n", true},
 		"no blank":           {without, false},
-		"an older comment":   {strings.Replace(text, blank, "# secretsFingerprint:             # gen prints it with new secrets", 1), false},
+		"an older comment":   {strings.Replace(text, blank, "# secretsFingerprint: # gen prints it with new secrets", 1), false},
 		"moved to the top":   {blank + "\n" + without, false},
 		"commented out":      {strings.Replace(text, blank, "# "+blank, 1), false},
 		"indented otherwise": {"spec:\n    platform: metal\n  " + blank + "\n", false},
