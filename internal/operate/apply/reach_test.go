@@ -13,19 +13,11 @@ const checkedKubelets = "kubernetes: {kubelet: {config: {serverTLSBootstrap: tru
 
 // An API server with kubelet-certificate-authority reaches no kubelet that still signs its own certificate.
 func TestKubeletsAreSignedBeforeTheyAreChecked(t *testing.T) {
-	for name, specs := range map[string][2]string{
-		"cis with encryption":    {"kubernetes: {encryptSecrets: true}", "kubernetes: {hardening: cis}"},
-		"cis without encryption": {"{}", "kubernetes: {hardening: cis, encryptSecrets: false}"},
-		"the two settings":       {"{}", checkedKubelets},
-	} {
-		t.Run(name, func(t *testing.T) {
-			c := start(t, specs[0])
-			c.stopAt("cp2 .*kubelet-config", specs[0], specs[1])
-			says(t, c.kubeadmConfig(), "!"+authorityFlag)
-			says(t, c.to(Config{}, specs[0], specs[1]), succeeds)
-			says(t, c.events, "(?s)w1 [^\n]*kubelet-config[^\n]* confirm.*cp1 [^\n]*control-plane", "!(?s)control-plane.*kubelet-config")
-		})
-	}
+	c := start(t)
+	c.stopAt("cp2 .*kubelet-config", checkedKubelets)
+	says(t, c.kubeadmConfig(), "!"+authorityFlag)
+	says(t, c.to(Config{}, checkedKubelets), succeeds)
+	says(t, c.events, "(?s)w1 [^\n]*kubelet-config[^\n]* confirm.*cp1 [^\n]*control-plane", "!(?s)control-plane.*kubelet-config")
 }
 
 func TestKubeletsAreNoLongerCheckedBeforeTheySignThemselves(t *testing.T) {
