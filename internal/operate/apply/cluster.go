@@ -204,11 +204,11 @@ func (r *run) compareConfiguration(c *configuration, initFile []byte) {
 	c.proven = change.Merge(tried.After, c.live, tried.Before, true).Value
 	keeps := slices.Contains(r.Keep, c.name)
 	merged := change.Merge(r.record.Given[c.kind], c.proven, c.want, keeps)
-	if c == &r.kubeadm {
+	r.plan.Refusals.add("", change.Refusals(c.proven, merged.Value)...)
+	if c == &r.kubeadm { // this is no change of the spec, so nothing refuses it
 		merged.Value = r.enableAddons(merged.Value, initFile)
 	}
 	next := change.Merge(c.live, c.live, merged.Value, false)
-	r.plan.Refusals.add("", change.Refusals(c.proven, merged.Value)...)
 	if len(merged.Conflicts) > 0 && !keeps && !slices.Contains(r.Overwrite, c.name) {
 		r.plan.Refusals.addf("", "%s in the ConfigMap %s was edited, and the spec changes it too: add -overwrite %[2]s or -keep %[2]s",
 			strings.Join(merged.Conflicts, ", "), c.name)
