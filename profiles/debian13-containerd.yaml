@@ -5,8 +5,9 @@ description: Debian 13 with containerd 1.7 and packages from pkgs.k8s.io (cloud-
 osReleases: [debian-13]
 runtimeVersion: "1.7"
 # Its apt refuses the signatures of older versions' package sources.
-kubernetes: {min: "1.35", default: v1.37.3}
+kubernetes: {min: "1.34", default: v1.37.3}
 containerd: {newerProfile: debian13-containerd2}
+skipsSysctlConf: true
 packages:
   lacks: {ntp: ntpsec, ntpdate: ntpsec-ntpdate, software-properties-common: "", neofetch: "", mlocate: plocate, policykit-1: polkitd}
   # tzdata-legacy has the old names of time zones (US/Pacific), which a spec may use.

@@ -6,6 +6,7 @@ description: Fedora CoreOS with its own containerd and pinned binaries (Ignition
 butane: {variant: fcos, version: 1.6.0}
 kubernetes: {default: v1.37.3}
 paths:
+  trustedCAs: /etc/pki/ca-trust/source/anchors/*
   # /usr/local is a link to /var/usrlocal, which can be written.
   readOnly: [/usr/bin, /usr/etc, /usr/include, /usr/lib, /usr/lib64, /usr/libexec, /usr/sbin, /usr/share, /bin, /sbin, /lib, /lib64]
   # All but /boot, /etc, /run, /tmp, /usr and /var are links into /var or /run.
@@ -13,6 +14,7 @@ paths:
 groups: [adm, audio, cdrom, dialout, disk, docker, kmem, sudo, systemd-journal, tape, tty, users, utmp, video, wheel]
 # etc-group-members of the manifest.
 localGroups: [adm, docker, sudo, systemd-journal, wheel]
+sshSocket: null
 time: {service: chronyd.service, kind: chrony, config: /etc/chrony.conf, rivals: null}
 files:
   - {path: /etc/systemd/network/05-muster-pods.network, contents: null}

@@ -13,11 +13,13 @@ paths:
   kubeletEnvironment: /etc/default/kubelet
   ipvsModules: /opt/muster/ipvs.modules
   cniBin: /opt/cni/bin
+  trustedCAs: /etc/ssl/certs/*.pem
   readOnly: [/usr, /bin, /sbin, /lib, /lib64]
 # From /usr/share/baselayout/group. Ignition makes no groups, so users can be in no others.
 groups: [adm, audio, dialout, disk, docker, kvm, portage, sudo, systemd-journal, systemd-network, systemd-resolve, tty, users, utmp, video, wheel]
 # scripts/flatcar-tmpfiles of baselayout copies these.
 localGroups: [docker, sudo, systemd-journal, wheel]
+sshSocket: sshd.socket
 time:
   service: systemd-timesyncd.service
   kind: timesyncd

@@ -91,6 +91,12 @@ type Profile struct {
 	LocalGroups list[text] `yaml:"localGroups" example:"[sudo, wheel]"`
 	// SudoRS is whether the system uses sudo-rs, which does not accept every sudoers rule.
 	SudoRS flag `yaml:"sudoRS" example:"true"`
+	// SSHSocket is the socket unit that starts an SSH server for each connection, on a system that has one. Such a
+	// server ignores Port in its configuration, so Muster gives the socket the ports of a spec's sshd_config.
+	SSHSocket text `yaml:"sshSocket" example:"sshd.socket"`
+	// SkipsSysctlConf is whether the system does not read /etc/sysctl.conf at boot. If a spec writes that file, Muster
+	// links it into /etc/sysctl.d.
+	SkipsSysctlConf flag `yaml:"skipsSysctlConf" example:"true"`
 	// Time is the time service.
 	Time Time `yaml:"time" required:"true" example:"{service: systemd-timesyncd.service, kind: timesyncd}"`
 	// Firewall says which firewalls the operating system may have.
@@ -185,6 +191,9 @@ type Paths struct {
 	IPVSModules text `yaml:"ipvsModules" required:"true" example:"/usr/local/lib/muster/ipvs.modules"`
 	// CNIBin is the folder of CNI plugins.
 	CNIBin text `yaml:"cniBin" required:"true" example:"/opt/cni/bin"`
+	// TrustedCAs is the path of a file that update-ca-certificates or update-ca-trust adds to the system's CAs, with *
+	// in place of its name. With a package manager, the default is the folder of Debian or of Enterprise Linux.
+	TrustedCAs text `yaml:"trustedCAs" example:"/etc/ssl/certs/*.pem"`
 	// ReadOnly are the read-only folders, and the symbolic links that point into them.
 	ReadOnly list[text] `yaml:"readOnly" example:"[/usr]"`
 	// TopFolders are the top-level folders that may hold files and mounts, on a system where nothing can be created in

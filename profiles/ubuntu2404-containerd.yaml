@@ -11,6 +11,7 @@ kubernetes: {min: "1.30"}
 groups: [adm, admin, audio, backup, cdrom, dialout, dip, disk, floppy, kmem, mail, man, nogroup, operator, plugdev, proxy, shadow, src, staff, sudo,
   systemd-journal, systemd-network, tape, tty, users, utmp, video, www-data]
 otherGroups: [_ssh, clock, crontab, fax, input, kvm, lxd, netdev, rdma, render, sasl, sgx, ssh, ssl-cert, voice]
+skipsSysctlConf: null
 # Its kernel has zfs.
 lacksModules: null
 packages:

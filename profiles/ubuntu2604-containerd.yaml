@@ -7,6 +7,7 @@ runtimeVersion: null
 kubernetes: {min: "1.35"}
 networkInInitramfs: true
 sudoRS: true
+skipsSysctlConf: true
 # Images have chrony, and those of clouds have their own time source in its configuration.
 time:
   service: chrony.service

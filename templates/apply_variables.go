@@ -14,7 +14,7 @@ var JobVariables = []string{
 	"units_on[]", "units_off[]", "units_masked[]", "units_unmasked[]",
 	"packages[]", "urls[]", "url_digests[]", "images[]", "key_ends[]",
 	"arguments_added[]", "arguments_dropped[]", "rules_opened[]", "rules_closed[]", "rules_overlapped[]",
-	"cri_dockerd", "crio_packages[]",
+	"readers[]", "cri_dockerd", "crio_packages[]",
 	"etcd_image", "kubeadm_packages[]", "upgrade[]", "folders[]", "restarts[]",
 	"new_kubelet", "kubelet_packages[]", "flags_added[]", "flags_dropped[]",
 	"cni_files[]", "addons[]",

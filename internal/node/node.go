@@ -29,6 +29,7 @@ type Config struct {
 	PreferFQDN *bool
 
 	Files    []File
+	Symlinks []Symlink
 	Programs []Program
 	Units    []Unit
 	Users    []User
@@ -99,6 +100,14 @@ type File struct {
 	// Fetched is true if the machine fetches the file at its first boot. The boot config leaves it out.
 	Fetched bool
 	// At is the line of the spec that caused the file. It is unknown for files that every machine gets.
+	At problem.At
+}
+
+// Symlink is a symbolic link, which takes the place of what the image has there. Folders above it are made as needed.
+type Symlink struct {
+	// Path is absolute and clean. Target may be relative, and need not exist.
+	Path, Target string
+	// At is the line of the spec that caused the link.
 	At problem.At
 }
 

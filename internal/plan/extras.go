@@ -55,19 +55,15 @@ func (m *machine) addUnit(u node.Unit) {
 // addExtraFiles adds the spec's own files. Those with a URL go to the files that the machine fetches, and all others
 // into the document.
 func (m *machine) addExtraFiles() {
-	var paths, urls, digests, modes, owners []string
 	for _, f := range m.Files.Items {
 		owner, group, _ := strings.Cut(f.Owner.V, ":")
 		switch {
+		case f.Link.Set:
+			m.addSymlink(node.Symlink{Path: f.Path.V, Target: f.Link.V, At: f.Path.At})
 		case isURL(f.Source.V):
-			if m.refuseTaken(f.Path.V, f.Path.At) {
-				continue
+			if !m.refuseTaken(f.Path.V, f.Path.At) {
+				m.downloads = append(m.downloads, f)
 			}
-			paths = append(paths, f.Path.V)
-			urls = append(urls, f.Source.V)
-			digests = append(digests, f.SHA256.V)
-			modes = append(modes, modeText(f.Mode.V))
-			owners = append(owners, ownerText(owner, group))
 		case f.Source.Set:
 			data, err := m.ReadFile(f.Source.V)
 			if err != nil {
@@ -80,6 +76,27 @@ func (m *machine) addExtraFiles() {
 			m.addOwnFile(node.File{Path: f.Path.V, Mode: mode(f.Mode.V), Owner: owner, Group: group, Contents: []byte(f.Contents.V),
 				At: f.Path.At})
 		}
+	}
+}
+
+// contentsOf returns the text of a file of the spec, or "" for a link or a file from a URL.
+func (m *machine) contentsOf(f spec.File) string {
+	if !f.Source.Set || isURL(f.Source.V) {
+		return f.Contents.V
+	}
+	data, _ := m.ReadFile(f.Source.V) // addExtraFiles reports an error
+	return string(data)
+}
+
+func (m *machine) noteDownloads() {
+	var paths, urls, digests, modes, owners []string
+	for _, f := range m.downloads {
+		owner, group, _ := strings.Cut(f.Owner.V, ":")
+		paths = append(paths, f.Path.V)
+		urls = append(urls, f.Source.V)
+		digests = append(digests, f.SHA256.V)
+		modes = append(modes, modeText(f.Mode.V))
+		owners = append(owners, ownerText(owner, group))
 	}
 	for _, l := range []struct {
 		name  string

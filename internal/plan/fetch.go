@@ -95,7 +95,7 @@ func (m Machine) FetchingLike(other Machine, c *spec.Cluster) Machine {
 // fetching returns a copy of the machine that fetches some files. Muster's units lose their comments, which take room too.
 //
 // muster-prepare.service fetches them, and no unit of its own. So whatever the spec or the image orders before that
-// unit, such as the certificate of a proxy or a VPN, counts for the fetch too. muster-modules.service does not wait
+// unit, such as a VPN, counts for the fetch too. muster-modules.service does not wait
 // for the fetch, because it may bring up a part of the network, and because the container runtime would then wait for
 // the network at every boot. At the first boot its work is done after the fetch.
 func (m Machine) fetching(fetched func(node.File) bool) Machine {
@@ -116,6 +116,9 @@ func (m Machine) fetching(fetched func(node.File) bool) Machine {
 	dropIns := map[string]string{
 		"muster-modules.service": "ExecStart=\nExecStart=/bin/sh -c '[ ! -e " + templates.Fetched + " ] || exec " + modules + "'\n",
 		"muster-prepare.service": "ExecStartPre=/bin/bash " + fetcher + "\nExecStartPre=-" + modules + "\n",
+	}
+	if m.trusts {
+		dropIns["muster-prepare.service"] = trustBeforeFetch + dropIns["muster-prepare.service"]
 	}
 	m.Config.Units = slices.Clone(m.Config.Units)
 	for i, u := range m.Config.Units {

@@ -71,7 +71,7 @@ func (m *machine) stopsFirewalls() bool {
 	return m.firewall() == "disabled" || m.firewallManager() == "nftables"
 }
 
-// openings are what a firewall lets in besides SSH: ports as PORT/PROTOCOL, whole protocols, and everything from some networks.
+// openings are what a firewall lets in besides port 22: ports as PORT/PROTOCOL, whole protocols, and everything from some networks.
 type openings struct{ ports, protocols, sources []string }
 
 func (m *machine) openings() openings {
@@ -81,7 +81,7 @@ func (m *machine) openings() openings {
 		open, o.sources = m.portsForPeople(), append(o.sources, trusted...)
 	}
 	seen := map[string]bool{}
-	for _, opening := range append(open, decode.Strings(m.System.FirewallPorts)...) {
+	for _, opening := range slices.Concat(m.sshOpenings(), open, decode.Strings(m.System.FirewallPorts)) {
 		switch {
 		case seen[opening]:
 		case strings.Contains(opening, "/"):

@@ -37,8 +37,31 @@ func (m *machine) planKernel() {
 	}
 	m.addText(modulesFile, strings.Join(modules, "\n")+"\n", m.System.Modules.At)
 	m.conf.setList("MODULES", modules)
+	m.modules = modules
 	m.planIPVS()
 	m.planSysctl(settings)
+}
+
+// neededModules adds to the modules that the machine loads those that the kernel loads when pods or services need them.
+func (m *machine) neededModules() []string {
+	needed := slices.Concat(m.modules, []string{"veth", "nf_conntrack", "nf_nat"})
+	switch {
+	case m.usesIPVS():
+		needed = append(needed, "ip_vs", "ip_vs_rr", "ip_vs_wrr", "ip_vs_sh", "ip_set", "dummy")
+	case m.Cluster.Spec.Kubernetes.Proxy.Mode.V == "nftables":
+		needed = append(needed, "nf_tables")
+	}
+	if m.loadsTable() {
+		needed = append(needed, "nf_tables")
+	}
+	tunnels := map[string]string{"8472/udp": "vxlan", "4789/udp": "vxlan", "6081/udp": "geneve", "51820/udp": "wireguard",
+		"51871/udp": "wireguard"}
+	for _, port := range m.firewallPorts() {
+		if module := tunnels[port]; module != "" {
+			needed = append(needed, module)
+		}
+	}
+	return needed
 }
 
 // plainModule returns a module's name as the kernel has it, with underscores in place of dashes.

@@ -106,7 +106,7 @@ func (m *machine) preroutingRules() []string {
 		byNetwork("saddr", append(m.openings().sources, decode.Strings(m.System.FirewallFrom)...), "accept"),
 		byNetwork("daddr", m.ownNetworks(), "drop"),
 		byPort("", decode.Strings(m.System.FirewallPorts), "accept"),
-		byPort("fib daddr type local ", append([]string{"22/tcp"}, m.portsForPeople()...), "drop"))
+		byPort("fib daddr type local ", slices.Concat([]string{"22/tcp"}, m.sshOpenings(), m.portsForPeople()), "drop"))
 }
 
 // byNetwork returns a rule for each network. side is saddr or daddr.

@@ -27,6 +27,8 @@ type gpgKey struct{ url, fingerprint, file string }
 type packageManager struct {
 	// keys is the folder for the keys that sign packages.
 	keys string
+	// anchors is the pattern of the files with CAs, on the systems that have this package manager.
+	anchors string
 	// sources are the patterns of the files with package sources.
 	sources []string
 	// addSources writes the package sources.
@@ -34,11 +36,11 @@ type packageManager struct {
 }
 
 // packageManagers has all package managers that muster implements, by their names in profiles. Each also has the steps
-// prepare/packages-NAME and prepare/preinstalled-NAME.
+// prepare/packages-NAME, prepare/preinstalled-NAME and prepare/holds-NAME.
 var packageManagers = map[string]packageManager{
-	"apt": {"/etc/apt/keyrings", []string{"/etc/apt/sources.list", "/etc/apt/sources.list.d/*.list", "/etc/apt/sources.list.d/*.sources"},
-		(*machine).addAptSources},
-	"yum": {"/etc/pki/rpm-gpg", []string{"/etc/yum.repos.d/*.repo"}, (*machine).addYumSources},
+	"apt": {"/etc/apt/keyrings", "/usr/local/share/ca-certificates/*.crt",
+		[]string{"/etc/apt/sources.list", "/etc/apt/sources.list.d/*.list", "/etc/apt/sources.list.d/*.sources"}, (*machine).addAptSources},
+	"yum": {"/etc/pki/rpm-gpg", "/etc/pki/ca-trust/source/anchors/*", []string{"/etc/yum.repos.d/*.repo"}, (*machine).addYumSources},
 }
 
 // planPackages writes the package sources (S12) and notes what is installed from them (S9, S11, S13).
@@ -47,6 +49,7 @@ func (m *machine) planPackages() {
 	if m.profile.Packages.Manager.V == "apt" && len(m.Commands.Before.Items)+len(m.Commands.After.Items) > 0 {
 		m.conf.setBool("APT_LISTS", true)
 	}
+	m.conf.setList("PACKAGES_PINNED", m.pinnedPackages())
 	if m.Packages.Preinstalled.V {
 		m.noteKeys(nil)
 		m.notePackages(false)

@@ -57,6 +57,12 @@ type Machine struct {
 	Documents []Document
 	Runtime   Runtime
 	Version   kube.Version
+	// NeededModules are the kernel modules that Muster loads, and those that kube-proxy and the CNI plugin use.
+	NeededModules []string
+	// SSHPorts are the ports that the spec gives to the SSH server, besides 22.
+	SSHPorts []int
+	// trusts is true if the machine adds CAs to those of its system.
+	trusts bool
 	// bundle is nil unless the machine cuts its scripts from it.
 	bundle *Bundle
 }
@@ -99,7 +105,8 @@ func Build(in Input, problems *problem.List) []Machine {
 			m := &machine{shared: all, Target: target, profile: profile, runtime: RuntimeOf(profile)}
 			config := m.build()
 			out[i] = Machine{Config: config, Target: target, Profile: m.profile, Addons: m.addons, Documents: m.documents,
-				Runtime: m.runtime, Version: version}
+				Runtime: m.runtime, Version: version, NeededModules: m.neededModules(), SSHPorts: m.otherSSHPorts(),
+				trusts: len(m.trustFiles) > 0}
 			return nil
 		})
 	}
@@ -149,6 +156,14 @@ type machine struct {
 	nicNames, networkSettings []string
 	// mirrorsSystem is true if the spec's package sources take the place of the image's.
 	mirrorsSystem bool
+	// modules are the kernel modules that the machine loads at every boot.
+	modules []string
+	// downloads are the files that the machine fetches from URLs.
+	downloads []spec.File
+	// lateFiles are written while services run that may read them.
+	lateFiles []string
+	// trustFiles are the files with CAs that the system is to trust.
+	trustFiles []string
 }
 
 // Paths on every machine. etcFolder has credentials and settings. runFolder is empty after each boot.
@@ -208,14 +223,19 @@ func (m *machine) build() node.Config {
 	m.addUsers()
 	m.addProfileExtras()
 	m.addExtraFiles()
+	m.planTrust()
+	m.noteDownloads()
+	m.linkSysctlConf()
 	m.planRestore()
 	m.planEmulation()
 	m.planPatchFolders()
 	m.planFileSystems()
+	m.planSSHSocket()
 	m.addExtraUnits()
 	m.enableDefaultInstances()
 	m.planOpenFiles()
 	m.planLaterUnits()
+	m.planReaders()
 	m.planCommands()
 	m.planScripts()
 	m.planRecord()

@@ -91,6 +91,9 @@ func (m Machine) Facts(c *spec.Cluster) map[string]string {
 			facts[KeyFact(u.Name.V, line)] = ShortDigest(strings.TrimSpace(line))
 		}
 	}
+	for _, l := range m.Config.Symlinks {
+		facts[l.Path] = LinkFact(l.Target)
+	}
 	for _, u := range m.Config.Units {
 		facts["unit:"+u.Name] = unitState(u.Enabled, u.Mask)
 	}

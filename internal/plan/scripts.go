@@ -93,7 +93,10 @@ func (m *machine) conditions() map[string]bool {
 		"prepare/docker-layers":    m.runtime.Name == "docker",
 		"prepare/virtual-ip":       m.hasVirtualIP(),
 		"prepare/images":           len(m.Images.Preload.Items) > 0,
-		"prepare/downloads":        slices.ContainsFunc(m.fileSources(), isURL),
+		"prepare/downloads":        len(m.downloads) > 0,
+		"prepare/downloads-read":   len(m.downloads) > 0,
+		"prepare/readers":          len(m.lateFiles) > 0,
+		"prepare/trust":            len(m.trustFiles) > 0,
 		"prepare/units-off":        len(m.disabledLater) > 0,
 		"prepare/units":            len(m.enabledLater) > 0,
 		"prepare/commands-before":  len(m.commandsBefore) > 0,
@@ -118,6 +121,7 @@ func (m *machine) conditions() map[string]bool {
 		"verify/nginx":             acts && plane && m.Cluster.Spec.Check.Nginx.Image.Set,
 	}
 	for name := range packageManagers {
+		conditions["prepare/holds-"+name] = manager == name && len(m.pinnedPackages()) > 0
 		conditions["prepare/packages-"+name] = installs && manager == name
 		conditions["prepare/preinstalled-"+name] = !installs && manager == name && len(m.Packages.Extra.Items) > 0
 	}
@@ -133,13 +137,4 @@ func (m *machine) tunesCoreDNS() bool {
 	return m.version.AppliesServerSide() && !slices.ContainsFunc(m.Files.Items, func(f spec.File) bool {
 		return strings.HasPrefix(path.Base(f.Path.V), "corednsdeployment")
 	})
-}
-
-// fileSources returns the sources of the spec's files.
-func (m *machine) fileSources() []string {
-	var out []string
-	for _, f := range m.Files.Items {
-		out = append(out, f.Source.V)
-	}
-	return out
 }

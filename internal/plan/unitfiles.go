@@ -10,6 +10,7 @@ import (
 
 // addOwnFile adds a file of the spec.
 func (m *machine) addOwnFile(f node.File) {
+	f.Contents = m.withHolds(f)
 	if !m.addUnitFile(f) {
 		m.addFile(f)
 	}

@@ -64,7 +64,7 @@ func cleanPath(p string) bool {
 	return printablePath.MatchString(p) && path.Clean(p) == p
 }
 
-// checkFiles checks the paths of files and programs.
+// checkFiles checks the paths of files, links and programs.
 func checkFiles(cfg node.Config, refused *problem.List) {
 	written := map[string]problem.At{}
 	for _, f := range cfg.Files {
@@ -84,11 +84,32 @@ func checkFiles(cfg node.Config, refused *problem.List) {
 			checkProgram(p, refused)
 		}
 	}
+	for _, l := range cfg.Symlinks {
+		if checkPath(cfg, l.Path, l.At, written, refused) {
+			checkSymlink(cfg, l, refused)
+		}
+	}
+	for _, l := range cfg.Symlinks {
+		checkFolders(l.Path, l.At, written, refused)
+	}
 	for _, f := range cfg.Files {
 		checkFolders(f.Path, f.At, written, refused)
 	}
 	for _, p := range cfg.Programs {
 		checkFolders(p.Path, p.At, written, refused)
+	}
+}
+
+// checkSymlink refuses a link in place of a folder that the first boot needs.
+func checkSymlink(cfg node.Config, l node.Symlink, refused *problem.List) {
+	if !printablePath.MatchString("/" + l.Target) {
+		refused.Errorf(l.At, "write a path of printable ASCII characters", "%s: %q cannot be the target of a link", l.Path, l.Target)
+	}
+	for _, needed := range []string{node.UnitFolder, cfg.Done} {
+		if strings.HasPrefix(needed, l.Path+"/") {
+			refused.Errorf(l.At, "link a folder below it, or write system.mounts", "%s cannot be a link: the first boot needs %s",
+				l.Path, needed)
+		}
 	}
 }
 

@@ -21,6 +21,9 @@ func carried(format string, cfg node.Config) node.Config {
 		out.Files = append(out.Files, node.File{Path: f.Path, Mode: f.Mode, Owner: cmp.Or(f.Owner, "root"),
 			Group: cmp.Or(f.Group, "root"), Contents: f.Contents})
 	}
+	for _, l := range cfg.Symlinks {
+		out.Symlinks = append(out.Symlinks, node.Symlink{Path: l.Path, Target: l.Target})
+	}
 	for _, p := range cfg.Programs {
 		p.At = problem.At{}
 		out.Programs = append(out.Programs, p)
@@ -101,6 +104,7 @@ func differences(meant, read node.Config) []string {
 		all = append(all, "whether the hostname has its domain")
 	}
 	all = append(all, compare("file", meant.Files, read.Files, func(f node.File) string { return f.Path }, sameFile)...)
+	all = append(all, compare("link", meant.Symlinks, read.Symlinks, func(l node.Symlink) string { return l.Path }, equal)...)
 	all = append(all, compare("program", meant.Programs, read.Programs, func(p node.Program) string { return p.Path }, equal)...)
 	all = append(all, compare("unit", meant.Units, read.Units, func(u node.Unit) string { return u.Name }, equal)...)
 	all = append(all, compare("user", meant.Users, read.Users, func(u node.User) string { return u.Name }, equal)...)

@@ -54,7 +54,7 @@ func TestAdviceAboutKeys(t *testing.T) {
 		{"# more", "pools: [{name: a, role: worker, count: 1}]", "did you mean maxNodes?"},
 		{"# more", "pools: [{name: a, role: worker, maxNodes: 1, frobnicate: 1}]",
 			"the keys here are architecture, commands, containerd, crio, docker, files, images, joinUntil, kubernetes, labels, maxNodes, " +
-				"name, packages, platform, profile, registries, role, system, taints, units, users"},
+				"name, packages, platform, profile, registries, role, system, taints, trustedCAs, units, users"},
 	} {
 		if problems := check(strings.Replace(base, c.old, c.wrong, 1)); len(problems) != 1 || problems[0].Instead != c.advice {
 			t.Errorf("%s: got %v, want one problem with the advice %q", c.wrong, problems, c.advice)

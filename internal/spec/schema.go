@@ -120,11 +120,14 @@ type Machine struct {
 	Network Network `yaml:"network" example:"{interface: ens33, prefixLength: 24, gateway: 192.168.31.2}"`
 	// System configures the operating system.
 	System System `yaml:"system" example:"{selinux: disabled}"`
+	// TrustedCAs are files next to the spec with CA certificates, in PEM or DER. Machines add them to the system's trust
+	// store, which package managers, the container runtime and Muster's downloads use. Pods have their own stores.
+	TrustedCAs List[Value[string]] `yaml:"trustedCAs" pattern:"localFile" once:"file" example:"[./proxy-ca.crt]"`
 	// Users are people who may log in, merged by name. The image's own default user stays.
 	Users List[User] `yaml:"users" example:"[{name: admin, sudo: \"ALL=(ALL) NOPASSWD:ALL\"}]"`
 	// Packages chooses the package sources, and extra packages to install.
 	Packages Packages `yaml:"packages" example:"{extra: [tcpdump]}"`
-	// Files are extra files, merged by path.
+	// Files are extra files and symbolic links, merged by path.
 	Files List[File] `yaml:"files" example:"[{path: /etc/motd, contents: hello}]"`
 	// Units are extra systemd units, merged by name.
 	Units List[Unit] `yaml:"units" example:"[{name: apt-daily.timer, mask: true}]"`
@@ -876,7 +879,7 @@ type Packages struct {
 	Preinstalled Value[bool] `yaml:"preinstalled" example:"false"`
 	// Extra are additional packages to install. yum also accepts groups, such as "@development", and URLs of packages.
 	// A time service, such as chrony, replaces the profile's time service. A runtime package, such as containerd.io,
-	// replaces the profile's runtime package, and is held if you give its version.
+	// replaces the profile's runtime package. A package with a version is held, so that updates leave it alone.
 	Extra List[Value[string]] `yaml:"extra" pattern:"packageName" example:"[nfs-common]"`
 }
 
@@ -907,7 +910,7 @@ type GPGKey struct {
 
 // File is an extra file.
 type File struct {
-	At `oneOf:"contents,source"`
+	At `oneOf:"contents,source,link"`
 	// Path is the file's path on the machine.
 	Path Value[string] `yaml:"path" required:"true" pattern:"absolutePath" once:"file" example:"/etc/motd"`
 	// Mode is the file's mode: four octal digits in quotes. By default it is "0644".
@@ -919,6 +922,8 @@ type File struct {
 	Contents Value[string] `yaml:"contents" example:"hello" text:"any" empty:"true"`
 	// Source is a file next to the spec, or an http or https URL that the machine fetches at its first boot.
 	Source Value[string] `yaml:"source" pattern:"fileOrURL" example:"./motd"`
+	// Link makes the path a symbolic link, and is what it points to. That may be relative, and need not exist.
+	Link Value[string] `yaml:"link" pattern:"linkTarget" example:"/run/motd"`
 	// SHA256 is the digest of the source. A URL needs one.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
 }

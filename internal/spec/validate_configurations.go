@@ -126,7 +126,7 @@ func (v *validator) checkFile(program, reader string, kinds []string, file File,
 	var whole Free
 	var unread problem.List
 	decode.Into(&whole, []byte(v.contentsOf(file)), &unread)
-	if t.mayWrite(file.Path.V) {
+	if t.mayWrite(file.Path.V) || file.Link.Set {
 		return Free{}
 	}
 	if unread.Failed() {

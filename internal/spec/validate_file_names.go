@@ -21,15 +21,30 @@ var startFiles = []struct {
 	{"/etc/modules-load.d", "write the modules as system.modules", appliedBy("modprobe|systemd-modules-load")},
 	{"/etc/modules", "write the modules as system.modules", appliedBy("modprobe|systemd-modules-load")},
 	{"/etc/tmpfiles.d", "add commands: {before: [systemd-tmpfiles --create]}", appliedBy("systemd-tmpfiles")},
+	{"/etc/sysusers.d", "add commands: {before: [systemd-sysusers]}", appliedBy("systemd-sysusers")},
+	{"/etc/binfmt.d", "add commands: {before: [systemctl restart systemd-binfmt]}", appliedBy("systemd-binfmt|update-binfmts")},
+	{"/etc/udev/hwdb.d", "add commands: {before: [systemd-hwdb update && udevadm trigger]}", appliedBy("systemd-hwdb|udevadm")},
 	{"/etc/udev/rules.d", "add commands: {before: [udevadm control --reload && udevadm trigger]}", appliedBy("udevadm")},
 	{"/etc/default/grub.d", "write arguments of the kernel as system.kernelArguments, or add commands: {before: [update-grub, reboot]}",
 		appliedBy("update-grub|grub-mkconfig")},
+	{"/etc/default/grub", "write arguments of the kernel as system.kernelArguments, or add commands: {before: [update-grub, reboot]}",
+		appliedBy("update-grub|grub2?-mkconfig")},
 	{"/etc/resolv.conf", "write network.nameservers and network.search", appliedBy("resolv[.]conf")},
 	{"/etc/netplan", ownNetworkFile + "netplan apply]}", appliedBy("netplan")},
 	{"/etc/network", ownNetworkFile + "ifup INTERFACE]}", appliedBy("ifup|networking")},
 	{"/etc/systemd/network", ownNetworkFile + "networkctl reload]}", appliedBy("networkctl|systemd-networkd|udevadm")},
 	{"/etc/sysconfig/network-scripts", ownNetworkFile + "nmcli connection reload]}", appliedBy("nmcli|ifup|NetworkManager|network")},
 	{"/etc/NetworkManager/system-connections", ownNetworkFile + "nmcli connection reload]}", appliedBy("nmcli|NetworkManager")},
+}
+
+// IsStartFile reports whether the system reads a file only when it starts. No service reads it again.
+func IsStartFile(file string) bool {
+	for _, late := range startFiles {
+		if inTree(file, late.path) {
+			return true
+		}
+	}
+	return false
 }
 
 // ofLaterInterfaces matches a setting that udev applies to each interface when it appears, as those of pods do. Source:
@@ -53,13 +68,18 @@ func appliedBy(programs string) *regexp.Regexp {
 const ownNetworkFile = "write the settings as network, or add commands: {before: ["
 
 // Rule: With cloud-init, no file has settings that the system reads only when it starts, unless a command applies
-// them. cloud-init writes files later, so nothing reads them at the first start (a warning).
+// them. cloud-init writes files later, so nothing reads them at the first start (a warning). With SELinux enforcing,
+// another port of SSH needs a command too.
 func ruleFileLate(v *validator, t Target) {
+	v.checkSSHLabel(t)
 	if v.profile(t).Format.V != "cloud-init" {
 		return
 	}
 	for _, file := range t.Files.Items {
 		if inTree(file.Path.V, "/etc/sysctl.d") && setsLaterInterfaces(v.contentsOf(file)) {
+			continue
+		}
+		if file.Link.Set && file.Path.V == "/etc/resolv.conf" { // programs read it for each lookup, and nothing writes a link anew
 			continue
 		}
 		for _, late := range startFiles {

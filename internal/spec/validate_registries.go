@@ -112,18 +112,29 @@ func ruleRegistryTwice(v *validator, t Target) {
 	}
 }
 
-// Rule: The files of a registry can be read. Its ca has a certificate, and its password one line. An expired ca gets a notice.
+// checkCA checks a file with the CA of a server, which is "registry" or "server".
+func (v *validator) checkCA(name Value[string], server string) {
+	data, read := v.readBeside(name, "certificate")
+	if !read {
+		return
+	}
+	certificates, what, instead := Certificates(data)
+	if what != "" {
+		v.errorf(name.At, instead, "%s %s", name.V, what)
+	} else if end := lastExpiry(certificates); v.facts.Now.After(end) {
+		v.noticef(name.At, "put the "+server+"'s present CA into the file",
+			"%s expired on %s, so machines do not trust the %s by it", name.V, end.Format(time.DateOnly), server)
+	}
+}
+
+// Rule: The files of trustedCAs and of a registry can be read. A CA has a certificate, and a password one line. An
+// expired CA gets a notice.
 func ruleRegistryFiles(v *validator, t Target) {
+	for _, name := range t.TrustedCAs.Items {
+		v.checkCA(name, "server")
+	}
 	for _, r := range t.Registries.Entries {
-		if data, read := v.readBeside(r.Value.CA, "certificate"); read {
-			certificates, what, instead := Certificates(data)
-			if what != "" {
-				v.errorf(r.Value.CA.At, instead, "%s %s", r.Value.CA.V, what)
-			} else if end := lastExpiry(certificates); v.facts.Now.After(end) {
-				v.noticef(r.Value.CA.At, "put the registry's present CA into the file",
-					"%s expired on %s, so machines do not trust the registry by it", r.Value.CA.V, end.Format(time.DateOnly))
-			}
-		}
+		v.checkCA(r.Value.CA, "registry")
 		source := r.Value.Password.Source
 		if data, read := v.readBeside(source, "password"); read {
 			password, what, instead := passwordIn(data)
@@ -183,7 +194,7 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 		hub := RegistryName(r.Key) == DockerHub
 		for at, set := range map[At]bool{r.Value.CA.At: r.Value.CA.Set, r.Value.Insecure.At: r.Value.Insecure.V} {
 			if runtime == "docker" && hub && set {
-				v.programErrorf(at, "leave it out, and see docs/air-gapped.md, \"A proxy with its own CA\"",
+				v.programErrorf(at, "leave it out, and list the CA under trustedCAs",
 					"Docker of %s checks Docker Hub's certificate with the CAs of the system alone", t.Name.V)
 			}
 		}

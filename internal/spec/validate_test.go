@@ -190,7 +190,7 @@ func check(text string) []problem.Problem {
 	return problems.Sorted()
 }
 
-var caseFiles = []string{"testdata/rules.txt", "testdata/rules-network.txt"}
+var caseFiles = []string{"testdata/rules.txt", "testdata/rules-network.txt", "testdata/rules-system.txt"}
 
 func readCases(t *testing.T) (all []cases.Case) {
 	t.Helper()

@@ -13,7 +13,7 @@ say() {
   echo "muster: fetch: $*"
   echo "muster: fetch: $*" >>/dev/console
   for tty in $(grep -o '.* ' /sys/class/tty/console/active); do
-    echo "muster: fetch: $*" | dd "of=/dev/$tty" oflag=append,nonblock,noctty conv=nocreat,notrunc
+    [[ -e /dev/$tty ]] && echo "muster: fetch: $*" | timeout 2 tee -a "/dev/$tty" >/dev/null
   done
   :
 } 2>/dev/null

@@ -32,13 +32,14 @@ say() {
   other_consoles "$*"
 }
 
-# other_consoles TEXT: /dev/console is only the kernel's last console, which on Flatcar is the screen. dd neither waits
-# for a serial line nor makes a device that is missing. The scripts that run without this file have the same dd.
+# other_consoles TEXT: /dev/console is only the kernel's last console, which on Flatcar is the screen. A serial line may
+# block, and a container lacks the devices. dd could write without waiting, but Rust's dd seeks, which fails on a terminal.
+# The scripts that run without this file do the same.
 other_consoles() {
   local ttys=
   read -r ttys 2>/dev/null </sys/class/tty/console/active || :
   while [[ $ttys == *\ * ]]; do
-    echo "muster: $*" | dd "of=/dev/${ttys%% *}" oflag=append,nonblock,noctty conv=nocreat,notrunc 2>/dev/null || :
+    if [[ -e /dev/${ttys%% *} ]]; then echo "muster: $*" | timeout 2 tee -a "/dev/${ttys%% *}" &>/dev/null || :; fi
     ttys=${ttys#* }
   done
 }

@@ -12,7 +12,7 @@ say() {
   echo "muster: $*" | tee -a /dev/console
   read -r ttys 2>/dev/null </sys/class/tty/console/active
   while [[ $ttys == *\ * ]]; do
-    echo "muster: $*" | dd "of=/dev/${ttys%% *}" oflag=append,nonblock,noctty conv=nocreat,notrunc 2>/dev/null
+    [[ -e /dev/${ttys%% *} ]] && echo "muster: $*" | timeout 2 tee -a "/dev/${ttys%% *}" &>/dev/null
     ttys=${ttys#* }
   done
 }

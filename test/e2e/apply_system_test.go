@@ -15,6 +15,7 @@ func TestApply_System(t *testing.T) {
 	a.gen()
 	a.up("cp1")
 	a.part("Many", a.takesManyChanges)
+	a.part("Effects", a.filesTakeEffect)
 	a.part("BadSysctl", a.undoesBadSysctl)
 	a.part("BadRuntime", a.undoesBadRuntime)
 	a.part("Agrees", a.agrees)
@@ -61,6 +62,44 @@ cni: {flannel: {version: v0.28.5, image: `+mirror+`/own/flannel}}`, "backup")
 	a.says(a.carolLogsIn(), "Permission denied")
 	a.everywhere("id -nG carol; sudo -lU carol; ls -d /home/carol; find /opt -name fetched", "(?s)^carol\n.*not allowed.*/home/carol$")
 	a.everywhere("systemctl is-active muster-backup.timer || ls /var/lib/muster/backups", `(?s)^inactive.*cp1\.tar\.gz\.age`)
+}
+
+// filesTakeEffect adds a CA that a download of the same run needs, a link, a held package and a port of sshd, and takes
+// them away again.
+func (a *managed) filesTakeEffect() {
+	const (
+		private = mirror + ":8443"
+		reaches = "curl -so /dev/null https://" + private + "/tree.deb && echo trusted || echo curl says $?"
+		listens = "(: </dev/tcp/127.0.0.1/2222) 2>/dev/null && echo open || echo closed"
+	)
+	restore := a.saveSpec()
+	packages := applyBuild + "/mirror/debian"
+	stop := serveMirror(a.t, gateway+":8443", a.dir+"/private-ca.crt", http.FileServer(http.Dir(packages)), applyBuild+"/patched/etcd.tar")
+	defer stop()
+	a.everywhere(reaches, "^curl says 60$")
+	workloads := a.unchanged("pgrep -lx 'etcd|kube-apiserver|web'")
+	a.change(`trustedCAs: [./private-ca.crt]
+packages: {extra: ["tree=2.*"]}
+files:
+  - {path: /opt/private.deb, source: "https://` + private + `/tree.deb", sha256: "` + digest(a.t, packages+"/tree.deb") + `"}
+  - {path: /opt/links/release, link: ../../etc/debian_version}
+  - {path: /etc/ssh/sshd_config.d/port.conf, contents: "Port 22\nPort 2222\n"}`)
+	a.says(a.apply(0, "-yes"), "ssh.service restarts")
+	workloads()
+	a.everywhere(reaches, "^trusted$")
+	a.everywhere("cat /opt/links/release", `^12\.`)
+	a.everywhere("apt-mark showhold", "(?m)^tree$")
+	a.everywhere(listens, "^open$")
+	a.query("run", "private", "--image="+private+"/own/etcd:3.5.32-0", "--image-pull-policy=Always", "--restart=Never",
+		"--command", "--", "etcd", "--version")
+	a.await(soon, "Successfully pulled", "get", "events", "--field-selector=involvedObject.name=private")
+	a.query("delete", "pod", "private")
+
+	restore()
+	a.apply(0, "-yes")
+	a.everywhere(reaches, "^curl says 60$")
+	a.everywhere("find /opt -path /opt/links/release -o -name private.deb; apt-mark showhold", "^kubeadm\nkubectl\nkubelet$")
+	a.everywhere(listens, "^closed$")
 }
 
 func (a *managed) carolLogsIn() string {

@@ -163,8 +163,6 @@ func (s *cloudSite) withSources(text string) string {
 	}
 	spec = merge(spec, parse(t, fmt.Sprintf(fromMirror, mirror, strings.TrimSpace(read(cloud+"/mirror/kubernetes/FINGERPRINT")),
 		read(cloud+"/mirror/debian/Release.key"))))
-	trust := parse(t, strings.Replace(recipe(t, "A proxy with its own CA")[0], "source: ./proxy-ca.crt",
-		fmt.Sprintf("contents: %q", read(s.authority)), 1))
-	remove(t, trust, "spec.system") // there is a certificate, and no proxy
+	trust := parse(t, fmt.Sprintf("spec: {files: [{path: /usr/local/share/ca-certificates/site.crt, contents: %q}]}", read(s.authority)))
 	return encode(t, merge(spec, trust))
 }

@@ -14,9 +14,11 @@ const prebuilt = build + "/prebuilt" // what machines/prebuilt/machine.mk made
 // their images, and become a cluster. Debian's nginx answers on both addresses, and its pod reaches it by the name of its service.
 func TestPrebuilt_Cluster(t *testing.T) {
 	c := newPrebuilt(t)
+	c.addSystemSettings()
 	c.boot(two...)
 	c.ready(two...)
 	c.works()
+	c.hasSystemSettings()
 	c.cleanJournals()
 	c.says(c.machine("k8s-node1").inside(t, "journalctl", "--identifier=muster"), "the machine has ghcr.io/flannel-io/flannel:")
 	c.wait(soon, "a pod reaches nginx by the name of its service", func() string {
@@ -26,6 +28,27 @@ func TestPrebuilt_Cluster(t *testing.T) {
 		}
 		return ""
 	})
+}
+
+// addSystemSettings takes the mirror's CA out of the image, so that no key, package or image comes without trustedCAs.
+func (c *cluster) addSystemSettings() {
+	c.system.layers = c.system.layers[1:]
+	c.edit("  packages:\n", `  trustedCAs: [./image/usr/local/share/ca-certificates/test.crt]
+  files:
+    - {path: /opt/links/release, link: ../../etc/debian_version}
+    - {path: /etc/systemd/journald.conf.d/size.conf, contents: "[Journal]\nRuntimeMaxUse=123M\nSystemMaxUse=123M\n"}
+  packages:
+    extra: ["ethtool=1:6.*"]
+`)
+}
+
+func (c *cluster) hasSystemSettings() {
+	c.t.Helper()
+	for _, m := range c.machines {
+		c.says(m.inside(c.t, "cat", "/opt/links/release"), `^12\.`)
+		c.says(m.inside(c.t, "apt-mark", "showhold"), "(?m)^ethtool$")
+		c.says(m.inside(c.t, "journalctl", "--unit=systemd-journald"), `max 123\.0M`)
+	}
 }
 
 // newPrebuilt serves the packages and images of prebuilt.yaml, and runs gen on it. kubeadm's own Corefile would crash this

@@ -60,7 +60,7 @@ func makeAuthority(t testing.TB) (tls.Certificate, []byte) {
 	must(t, err)
 	begin := time.Now().Add(-time.Hour)
 	authority := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "Muster's tests"}, NotBefore: begin,
+		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "Muster's tests " + rand.Text()}, NotBefore: begin,
 		NotAfter: begin.AddDate(0, 0, 2).Add(siteAhead),
 		IsCA:     true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}

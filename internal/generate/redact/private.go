@@ -20,7 +20,8 @@ const (
 // placeholders are by the pattern of a field or of a map's keys. Each has the form that plans and encoders need, and a number
 // that keeps different texts apart. A text with another pattern has no placeholder, so a new pattern leaks nothing.
 var placeholders = map[string]string{
-	"absolutePath": "/" + numbered, "mountDevice": "/dev/" + numbered, "devicePath": "/dev/" + numbered,
+	"absolutePath": "/" + numbered, "linkTarget": "/" + numbered,
+	"mountDevice": "/dev/" + numbered, "devicePath": "/dev/" + numbered,
 	"socketPath": "unix:///" + numbered, "unitName": numbered + ".service", "dropInName": numbered + ".conf",
 	"sha256Hex": "%064d", "fingerprint": "%040d", "firewallPort": "%d/tcp", "taggedImage": numbered + ":" + Mark,
 	"httpURL": someURL, "baseURL": someURL, "mirrorURL": someURL, "proxyURL": someURL, "repositoryURL": someURL,

@@ -2,6 +2,7 @@ package diff
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -217,6 +218,9 @@ func describe(cfg node.Config) []byte {
 	}
 	for _, f := range slices.SortedFunc(slices.Values(cfg.Files), func(a, b node.File) int { return strings.Compare(a.Path, b.Path) }) {
 		line("file %s mode %04o owner %s:%s", f.Path, f.Mode, f.Owner, f.Group)
+	}
+	for _, l := range slices.SortedFunc(slices.Values(cfg.Symlinks), func(a, b node.Symlink) int { return cmp.Compare(a.Path, b.Path) }) {
+		line("link %s to %s", l.Path, l.Target)
 	}
 	for _, p := range cfg.Programs {
 		line("program %s mode %04o sha256 %s", p.Path, p.Mode, p.SHA256)

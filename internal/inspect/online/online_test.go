@@ -381,6 +381,18 @@ func TestHostsAndTrustOfTheSpec(t *testing.T) {
 		`notice: .*flannel.*, because only the machines reach 10.0.0.11:5000`)
 }
 
+func TestTrustedCAs(t *testing.T) {
+	s := newSite(t)
+	s.Put("mirror.example.com/file", []byte("text"))
+	s.MakePrivate("mirror.example.com")
+	s.write("ca.crt", s.PrivateCA)
+	file := fmt.Sprintf(`  files: [{path: /opt/a, source: "https://mirror.example.com/file", sha256: %x}]`, sha256.Sum256([]byte("text")))
+	for _, profile := range []string{ubuntu, el9} {
+		s.check(profile, "v1.37.3", file).are("mirror.example.com.*list that under trustedCAs")
+		s.check(profile, "v1.37.3", file+"\n  trustedCAs: [./ca.crt]").are()
+	}
+}
+
 func TestFilesThatPeopleUpload(t *testing.T) {
 	s := newSite(t)
 	s.Put("files.example.com/other", nil)

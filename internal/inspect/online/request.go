@@ -341,7 +341,7 @@ func (r *run) silenceOf(host string, err error) *silence {
 		none.why = "this computer finds no IP address of " + name.Name
 	case errors.As(err, &certificate):
 		none.why = certificate.Err.Error()
-		none.instead = "if it has a private CA, name that under registries, or add it to the system's CAs with files"
+		none.instead = "if it has a private CA, list that under trustedCAs"
 	case strings.Contains(none.why, "Location header"):
 		none.why = "it redirects to something that is no URL"
 	case errors.As(err, &connection) && connection.Op == "proxyconnect":

@@ -14,8 +14,8 @@ import (
 
 // kernelRules are about files, units and commands of the spec that take away what Kubernetes needs of the kernel and the
 // network.
-var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleRulesetStays, ruleCgroupVersion, ruleNamingScheme,
-	ruleAnnouncedAddress}
+var kernelRules = []func(*checker, plan.Machine){ruleForwardingStays, ruleModulesLoad, ruleRulesetStays, ruleCgroupVersion,
+	ruleNamingScheme, ruleAnnouncedAddress}
 
 // saying is a text of the spec that does something on the machine.
 type saying struct {

@@ -226,7 +226,7 @@ func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
 		maps.Copy(config.Relays, m.Proxy.Relays)
 		config.Leases[m.MAC] = m.Address
 		config.Servers = append(config.Servers, m.Servers...)
-		config.Forwards[c.local(sshPort+m.Name)] = []netip.AddrPort{netip.AddrPortFrom(m.Address, 22)}
+		config.Forwards[c.local(sshPort+m.Name)] = w.sshAddresses(m)
 		if m.Ignition {
 			config.Files["/"+m.Digest] = c.file(m.Name, ignitionFile)
 		}
@@ -288,4 +288,17 @@ func (w *Wish) standInForEndpoint(config *vmnet.Config, endpoint string, api []n
 	if address.Is4() && address.IsGlobalUnicast() && !slices.Contains(config.Inside, netip.PrefixFrom(address, 32)) {
 		config.Forwards[netip.AddrPortFrom(address, uint16(port))] = api
 	}
+}
+
+// sshAddresses returns where a machine's SSH server may listen: at port 22, or at a port of the spec.
+func (w *Wish) sshAddresses(m *Machine) (addresses []netip.AddrPort) {
+	for _, n := range w.nodes {
+		if n.Name != m.Name {
+			continue
+		}
+		for _, port := range n.plan.SSHPorts {
+			addresses = append(addresses, netip.AddrPortFrom(m.Address, uint16(port)))
+		}
+	}
+	return append(addresses, netip.AddrPortFrom(m.Address, 22))
 }

@@ -87,6 +87,9 @@ for unit; do
 done
 systemctl mask "$@"`
 
+// linkScript makes a link. write_files cannot. A folder that is in the way stays under another name.
+const linkScript = `set -e; mkdir -p "${1%/*}/"; [ -L "$1" ] || [ ! -d "$1" ] || mv -T "$1" "$1.muster-off"; ln -sfT "$2" "$1"`
+
 // shellCommand returns a command that runs a script with arguments. name is the shell's name for itself in its messages.
 func shellCommand(script, name string, args ...string) command {
 	return append(command{"sh", "-c", text(script), text(name)}, texts(args)...)
@@ -152,6 +155,9 @@ func startCommands(cfg node.Config, files []diskFile, written string) []command 
 		}
 	}
 	all := append([]command{{"set", "-e"}}, chownCommands(files)...)
+	for _, l := range cfg.Symlinks {
+		all = append(all, shellCommand(linkScript, "link", l.Path, l.Target))
+	}
 	if len(off) > 0 {
 		all = append(all, shellCommand(disableScript, "disable", off...))
 	}
@@ -194,6 +200,7 @@ type boot struct {
 	done, start, digest string
 	network             []string
 	owners              map[string]string
+	symlinks            []node.Symlink
 	on, off, masked     []string
 }
 
@@ -229,6 +236,11 @@ func readBoot(doc userData) (boot, error) {
 	rest, err := b.readOwners(doc.RunCmd)
 	if err != nil {
 		return boot{}, err
+	}
+	link := shellCommand(linkScript, "link")
+	for ; len(rest) > 0 && hasPrefix(rest[0], link) && len(rest[0]) == len(link)+2; rest = rest[1:] {
+		words := textStrings(rest[0][len(link):])
+		b.symlinks = append(b.symlinks, node.Symlink{Path: words[0], Target: words[1]})
 	}
 	for _, step := range steps {
 		if len(rest) > 0 && hasPrefix(rest[0], step.prefix) {

@@ -117,6 +117,7 @@ func (doc userData) config() (cfg node.Config, awaited []string, err error) {
 	}
 	cfg = node.Config{Hostname: string(doc.Hostname), PreferFQDN: doc.PreferFQDN, Start: b.start, Done: b.done}
 	cfg.Originals = originals
+	cfg.Symlinks = b.symlinks
 	named := doc.Hostname != ""
 	if doc.FQDN != doc.Hostname || named != (doc.PreserveHostname != nil) || named && !isFalse(doc.PreserveHostname) ||
 		!isFalse(doc.ManageEtcHosts) {

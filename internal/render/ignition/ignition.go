@@ -179,9 +179,9 @@ func prune(value any) bool {
 	return false
 }
 
-// places are the origins of all files, units and users of Butane's configuration.
+// places are the origins of all files, links, units and users of Butane's configuration.
 type places struct {
-	files, units, users []place
+	files, links, units, users []place
 }
 
 type place struct {
@@ -211,6 +211,8 @@ func (p places) find(context path.ContextPath) place {
 	switch context.Path[1] {
 	case "files":
 		list = p.files
+	case "links":
+		list = p.links
 	case "units":
 		list = p.units
 	case "users":
@@ -236,6 +238,11 @@ func document(cfg node.Config, network []node.File, carry func([]byte) butane.Re
 		from.files = append(from.files, place{f.Path, f.At})
 	}
 	doc.Storage.Links = []butane.Link{{Path: resultFile, Target: new(noResult), Overwrite: new(true)}}
+	from.links = []place{{resultFile, cfg.At}}
+	for _, l := range cfg.Symlinks {
+		doc.Storage.Links = append(doc.Storage.Links, butane.Link{Path: l.Path, Target: new(l.Target), Overwrite: new(true)})
+		from.links = append(from.links, place{l.Path, l.At})
+	}
 	for _, p := range cfg.Programs {
 		doc.Storage.Files = append(doc.Storage.Files, program(p))
 		from.files = append(from.files, place{p.Path, p.At})

@@ -98,8 +98,13 @@ func readFiles(s types.Storage, cfg *node.Config) error {
 		}
 	}
 	for _, l := range s.Links {
-		if l.Path != resultFile || or(l.Target, "") != noResult {
+		isSymbolic := l.Hard == nil && l.Overwrite != nil && *l.Overwrite
+		switch {
+		case l.Path == resultFile && or(l.Target, "") == noResult:
+		case l.Path == resultFile || !isSymbolic:
 			return fmt.Errorf("%s is an unknown link", l.Path)
+		default:
+			cfg.Symlinks = append(cfg.Symlinks, node.Symlink{Path: l.Path, Target: or(l.Target, "")})
 		}
 	}
 	var err error

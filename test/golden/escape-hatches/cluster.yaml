@@ -59,6 +59,7 @@ spec:
     - {path: /etc/motd, contents: "Welcome: 100% \"ours\" # {{ not a template }} ${nor this}\n"}
     - {path: /etc/example/secret, mode: "0600", owner: "admin:admin", contents: "no newline at the end"}
     - {path: /etc/example/beside.bin, source: ./beside.bin}
+    - {path: /opt/bin/tool, link: ../example/tool}
     - {path: /opt/example/tool, mode: "0755", source: "https://files.example.com/tool", sha256: 5f70bf18a086007016e948b04aed3b82103a36bea41755b6cddfaf10ace3c6ef}
   units:
     - {name: hello.service, enabled: true, contents: "[Unit]\nDescription=Say hello\n\n[Service]\nType=oneshot\nExecStart=/bin/echo 100%% hello\n\n[Install]\nWantedBy=multi-user.target\n"}

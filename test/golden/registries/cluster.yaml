@@ -5,6 +5,7 @@ metadata: {name: registries}
 spec:
   profile: debian12-containerd
   kubernetes: {version: v1.36.4, imageRepository: harbor.example.com/k8s}
+  trustedCAs: [./harbor.crt]
   registries:
     docker.io: {mirrors: ["https://harbor.example.com/dockerhub", "http://cache.example.com:5000"]}
     quay.io: {mirrors: ["https://harbor.example.com/quay"]}

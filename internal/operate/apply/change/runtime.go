@@ -28,6 +28,9 @@ var runtimes = map[string]struct {
 func (m *Machine) effectOnRuntime(key string) *Effect {
 	runtime := m.Plan.Runtime
 	isCRIO := runtime.Name == "crio"
+	if e := m.effectOnTrust(key); e != nil {
+		return e
+	}
 	switch {
 	case strings.HasSuffix(key, "/20-muster-mounts.conf"), strings.HasSuffix(key, "/10-muster-network.conf"):
 		return nil

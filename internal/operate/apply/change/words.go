@@ -53,7 +53,7 @@ func (m *Machine) summary(group []Difference) string {
 	var titles []string
 	for _, d := range group {
 		switch title := m.Title(d); {
-		case title == d.Name, d.Key == "var:BOOT_LOADER", d.Key == "flag:node-labels":
+		case title == d.Name, d.Key == "var:BOOT_LOADER", d.Key == "flag:node-labels", d.Key == "var:TRUST_FILES":
 		case d.Effect == own && !path.IsAbs(d.Key):
 			titles = append(titles, "node.conf")
 		case d.Effect == own:
@@ -63,7 +63,7 @@ func (m *Machine) summary(group []Difference) string {
 		case d.Key == "var:PACKAGES_EXTRA":
 			titles = append(titles, Without(Items(d.Is), Items(d.Was))...)
 		case d.Effect == firewalld, d.Effect == CRIOPackage,
-			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:MODULES":
+			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:MODULES", d.Key == "var:PACKAGES_PINNED":
 			titles = append(titles, itemTitles(d)...)
 		case d.Is == "" && m.ComesBack(d.Key):
 			titles = append(titles, "bring back the system's "+title)
@@ -93,8 +93,13 @@ func itemTitles(d Difference) (titles []string) {
 func (m *Machine) Lines() (lines []string) {
 	for _, group := range grouped(m.Differences) {
 		line := m.summary(group)
-		if does := group[0].Does; strings.HasSuffix(does, "restarts") && group[0].Effect != Files || restartsRuntime(group[0]) {
+		if does := group[0].Does; strings.HasSuffix(does, "restarts") || restartsRuntime(group[0]) {
 			line += "; " + does
+		}
+		if group[0].Effect == Files {
+			for _, r := range m.RenewedReaders() {
+				line += "; " + r.Unit + " " + r.Way + "s"
+			}
 		}
 		lines = append(lines, line)
 	}
@@ -114,8 +119,12 @@ func (m *Machine) warn() {
 		switch kind, name, _ := strings.Cut(d.Key, ":"); {
 		case d.Key == "var:PACKAGES_EXTRA":
 			for _, gone := range Without(Items(d.Was), Items(d.Is)) {
-				warn("the package %s has left the spec, and stays installed", gone)
+				if !m.hasExtraPackage(gone) {
+					warn("the package %s has left the spec, and stays installed", gone)
+				}
 			}
+		case d.Effect == Files && isOfGRUB(d.Key):
+			warn("%s takes effect only when you make GRUB's configuration anew, and reboot", d.Key)
 		case d.Key == "var:KERNEL_ARGUMENTS" && (m.Plan.Profile.BootLoader.V == "grubby" || m.Plan.Target.Architecture.V == "arm64"):
 			for _, gone := range m.Removed("KERNEL_ARGUMENTS") {
 				warn("the kernel may lose %s even if the image had it too", gone)
@@ -139,6 +148,15 @@ func (m *Machine) warn() {
 	}
 }
 
+// hasExtraPackage reports whether packages.extra has a package, with any version or without one.
+func (m *Machine) hasExtraPackage(written string) bool {
+	name, _ := m.Plan.Profile.Packages.NameOf(written)
+	return slices.ContainsFunc(m.Conf.List("PACKAGES_EXTRA"), func(other string) bool {
+		otherName, _ := m.Plan.Profile.Packages.NameOf(other)
+		return otherName == name
+	})
+}
+
 // AwaitsReboot returns what takes effect only when the machine restarts: of this run, or of an earlier one.
 func (m *Machine) AwaitsReboot() (what []string) {
 	if boot, earlier, _ := strings.Cut(m.Base["reboot"], "\n"); earlier != "" && boot == m.Seen.Word("boot") {
@@ -160,6 +178,8 @@ func (m *Machine) AwaitsReboot() (what []string) {
 			}
 		case d.Effect == Arguments:
 			what = append(what, "the change of kernelArguments")
+		case d.Effect == Files && m.isReadAtBoot(d.Key):
+			what = append(what, "the change of "+d.Key)
 		case d.Effect == Units && path.IsAbs(d.Key):
 			unit, _, _ := strings.Cut(strings.TrimPrefix(d.Key, units), ".d/")
 			if comesOrGoes := (m.Base[units+unit] == "") != (m.Parts[units+unit] == ""); !comesOrGoes {

@@ -54,6 +54,8 @@ spec:
     - path: /etc/a1
       source: ./policy1.yaml
       owner: root # or ops
+    - {path: /opt/link, link: /opt/a1}
+  trustedCAs: [./ca1.crt]
   system:
     firewall: ports
     firewallPorts: [81/tcp]

@@ -1,0 +1,29 @@
+package change
+
+import "muster/internal/plan"
+
+// onDiskFolder is what the call look answers for a folder.
+const onDiskFolder = "folder"
+
+func isLink(value string) bool { return Describe(value).Mode == plan.LinkMode }
+
+// noteLinks describes a link as itself where the plan or the record has one. Elsewhere OnDisk has the file that a link
+// points to, because boot configs write through the links of an image.
+func (m *Machine) noteLinks() {
+	recorded := ParseRecord(m.Seen[RecordFile])
+	for file, value := range ParseRecord(m.Seen["links"]) {
+		if isLink(m.Parts[file]) || isLink(recorded[file]) {
+			m.OnDisk[file] = value
+		}
+	}
+}
+
+// LinkTarget returns what a planned link points to, or "" if the plan has no link there.
+func (w *Wanted) LinkTarget(file string) string {
+	for _, l := range w.Plan.Config.Symlinks {
+		if l.Path == file {
+			return l.Target
+		}
+	}
+	return ""
+}

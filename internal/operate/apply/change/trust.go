@@ -1,0 +1,31 @@
+package change
+
+import (
+	"path"
+	"slices"
+
+	"muster/internal/plan"
+)
+
+// A runtime reads the system's CAs once, so it restarts when they change.
+var (
+	trust = &Effect{Name: "trustedCAs", Fields: "`trustedCAs`, and `files` in the system's folder of CAs", Lent: true,
+		Does: "the system's CAs are updated, and the runtime restarts", Steps: []string{trustStep, "apply/runtime", confirm}}
+	DockerTrust = &Effect{Name: trust.Name, Lent: true, Does: Docker.Does, Steps: trust.Steps}
+)
+
+const trustStep = "apply/trust"
+
+// effectOnTrust returns nil for a part that does not change the system's CAs.
+func (m *Machine) effectOnTrust(key string) *Effect {
+	switch {
+	case key != "var:TRUST_FILES" && !(path.IsAbs(key) && plan.IsAnchor(m.Plan.Profile, key)):
+		return nil
+	case m.Plan.Runtime.Name == "docker":
+		return DockerTrust
+	}
+	return trust
+}
+
+// ChangesTrust reports whether the system's store of CAs has to be made anew after a difference.
+func (d Difference) ChangesTrust() bool { return slices.Contains(d.Steps, trustStep) }

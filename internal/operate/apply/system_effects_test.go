@@ -1,0 +1,103 @@
+package apply
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"muster/internal/operate/apply/change"
+	"muster/internal/plan"
+)
+
+// jobsFor returns the jobs with which w1 would download and change, as lines of "VARIABLE: ITEMS".
+func (c *fakeCluster) jobsFor(patches ...string) (download, changes string) {
+	c.t.Helper()
+	r := &run{Config: Config{Spec: specWith(c.t, patches...)}, cluster: newCluster()}
+	must(c.t, r.readSpec())
+	i := slices.IndexFunc(r.Spec.Machines, func(m plan.Machine) bool { return m.Config.Name == "w1" })
+	w, err := change.Want(r.Spec.Machines[i], r.Spec.Input)
+	must(c.t, err)
+	compared, err := change.Compare(w, c.machines["w1"].look(), "amd64", change.Choices{})
+	must(c.t, err)
+	m := &machine{name: "w1", Machine: compared}
+	text := func(j *job) string {
+		lines := "steps: " + strings.Join(j.steps, " ") + "\n"
+		for name, items := range j.variables {
+			lines += name + ": " + strings.Join(items, ",") + "\n"
+		}
+		return lines
+	}
+	return text(r.downloadJob(m)), text(r.machineJob(m))
+}
+
+func TestCAsAreAddedChangedAndRemoved(t *testing.T) {
+	const file = "/usr/local/share/ca-certificates/muster-1.crt"
+	c := start(t)
+	for _, step := range [][2]string{{"[./ca1.crt]", "add " + file}, {"[./ca2.crt]", file}, {"[]", "remove " + file}} {
+		patch := "trustedCAs: " + step[0]
+		download, changes := c.jobsFor(patch)
+		says(t, download, "steps: .*apply/trust", "file_paths: "+file)
+		says(t, changes, "steps: .*apply/trust apply/runtime")
+		says(t, c.to(Config{}, patch), "trustedCAs: "+step[1]+"; .* the runtime restarts", succeeds)
+		c.agrees(patch)
+	}
+	says(t, c.to(Config{}, "files: [{path: /usr/local/share/ca-certificates/a/b.crt, source: ./ca1.crt}]"), "trustedCAs: add .*b.crt")
+}
+
+func TestDockerIsDrainedForACA(t *testing.T) {
+	const docker = "profile: debian12-docker"
+	says(t, start(t, docker).to(Config{}, docker, "trustedCAs: [./ca1.crt]"), "w1.* drain", "Docker restarts", succeeds)
+}
+
+func TestLinksAreMadeChangedAndRemoved(t *testing.T) {
+	c := start(t, "files: [{path: /opt/x, link: first}]")
+	c.agrees("files: [{path: /opt/x, link: first}]")
+	for _, step := range []struct{ entry, text, access string }{
+		{"link: /srv/second", "/srv/second\n", "link:root:root"},
+		{"contents: plain", "plain", "644:root:root"},
+		{"link: ../third", "../third\n", "link:root:root"},
+	} {
+		patch := "files: [{path: /opt/x, " + step.entry + "}]"
+		says(t, c.to(Config{}, patch), "files: /opt/x", succeeds)
+		if got := c.machines["w1"].files["/opt/x"]; got != (fakeFile{step.text, step.access}) {
+			t.Errorf("%s has led to %v", step.entry, got)
+		}
+		c.agrees(patch)
+	}
+	says(t, c.to(Config{}), "files: remove /opt/x", succeeds)
+}
+
+func TestLinksReplaceNothingUnasked(t *testing.T) {
+	const patch = "files: [{path: /opt/x, link: /srv/x}]"
+	c := start(t)
+	c.machines["w1"].answers["links"] = plan.LinkFact("/srv/other") + " /opt/x\n"
+	says(t, c.to(Config{}, patch), "/opt/x exists, and Muster has not written it")
+	c.machines["w1"].answers["links"] = "folder /opt/x\n"
+	says(t, c.to(Config{}, patch), "w1.*a folder is in the place of the link")
+}
+
+func TestReadersOfChangedFilesRestart(t *testing.T) {
+	const kept = "{path: /etc/same.conf, contents: a}"
+	const patch = "files: [" + kept + ", {path: /etc/multipath.conf, contents: a}, {path: /etc/nftables.conf, contents: a}, " +
+		"{path: /etc/modprobe.d/a.conf, contents: a}]"
+	c := start(t, "files: ["+kept+"]")
+	c.machines["w1"].answers["readers"] = "restart multipathd.service /etc/multipath.conf\nrestart same.service /etc/same.conf\n" +
+		"early nftables.service /etc/nftables.conf\n"
+	_, changes := c.jobsFor(patch)
+	says(t, changes, "steps: .*apply/readers", "readers: restart multipathd.service\n")
+	_, changes = c.jobsFor(patch, "units: [{name: multipathd.service, mask: true}]")
+	says(t, changes, "!readers")
+	says(t, c.to(Config{}, patch), "w1 .*/etc/nftables.conf; multipathd.service restarts\n", "!same.service",
+		"the change of /etc/modprobe.d/a.conf, the change of /etc/nftables.conf, until the machine restarts")
+}
+
+func TestHoldsFollowTheVersions(t *testing.T) {
+	c := start(t, "packages: {extra: [tree=1.0-1]}")
+	for _, step := range [][2]string{{"tree=2.0-1", "add tree=2.0-1, remove tree=1.0-1"}, {"tree", "remove tree=2.0-1"}} {
+		patch := "packages: {extra: [" + step[0] + "]}"
+		_, changes := c.jobsFor(patch)
+		says(t, changes, "steps: .*apply/holds", "packages: "+step[0]+"\n")
+		says(t, c.to(Config{}, patch), "holds: "+step[1], "!has left the spec", succeeds)
+		c.agrees(patch)
+	}
+}

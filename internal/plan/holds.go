@@ -1,0 +1,51 @@
+package plan
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/node"
+)
+
+// pinnedPackages returns the extra packages that have a version, as the spec writes them. With apt it leaves out those
+// that are held together with Kubernetes.
+func (m *machine) pinnedPackages() []string {
+	p := m.profile.Packages
+	var held []string
+	if p.Manager.V == "apt" && !m.Packages.Preinstalled.V {
+		held = m.withHeldRuntime(decode.Strings(p.Hold))
+	}
+	extra, _ := m.extraPackages()
+	return slices.DeleteFunc(extra, func(written string) bool {
+		name, hasVersion := p.NameOf(written)
+		return !hasVersion || slices.Contains(held, name)
+	})
+}
+
+// mainOfYum matches yum's configuration up to the place for more excluded packages: the end of their line in [main], or
+// else the section's title.
+var mainOfYum = regexp.MustCompile(`(?m)^\[main\].*((?:\n(?:[^\[\n].*)?)*?\nexclude(?:pkgs)?[ \t]*=.*)?`)
+
+// withHolds returns the contents of a file of the spec. If it is yum's configuration, it gets the names that the step
+// holds-yum would add. gen apply would take these for an edit by hand.
+func (m *machine) withHolds(f node.File) []byte {
+	if f.Path != "/etc/dnf/dnf.conf" && f.Path != "/etc/yum.conf" {
+		return f.Contents
+	}
+	var names []string
+	for _, written := range m.pinnedPackages() {
+		name, _ := m.profile.Packages.NameOf(written)
+		names = append(names, name)
+	}
+	found := mainOfYum.FindSubmatchIndex(f.Contents)
+	if len(names) == 0 || found == nil {
+		return f.Contents
+	}
+	before := " "
+	if found[2] < 0 {
+		before = "\nexclude="
+	}
+	return slices.Concat(f.Contents[:found[1]], []byte(before+strings.Join(names, " ")), f.Contents[found[1]:])
+}

@@ -1,0 +1,81 @@
+package spec
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Sources: sshd_config(5), and systemd.socket(5). An IPv6 address with a port is in brackets.
+var (
+	sshdPort   = regexp.MustCompile(`(?im)^[ \t]*(?:Port[ \t=]+"?|ListenAddress[ \t=]+"?(?:\[[^]\s]+\]|[^:\s]+):)([0-9]+)\b`)
+	socketPort = regexp.MustCompile(`(?m)^[ \t]*ListenStream[ \t]*=[ \t]*(?:\S+:)?([0-9]+)[ \t\r]*$`)
+	sshSocket  = regexp.MustCompile(`^(/etc/systemd/system/)?sshd?\.socket(\.d/[^/]+\.conf)?$`)
+)
+
+// SSHPort is a port that the spec gives to the SSH server.
+type SSHPort struct {
+	Number int
+	// OfSocket is true if a socket unit has it, and false if sshd's configuration does.
+	OfSocket bool
+	At       At
+}
+
+// SSHPorts returns the ports in the spec's files and units, each once. contentsOf reads a file.
+func (t Target) SSHPorts(contentsOf func(File) string) (ports []SSHPort) {
+	add := func(setting *regexp.Regexp, text string, at At) {
+		for _, found := range setting.FindAllStringSubmatch(text, -1) {
+			number, err := strconv.ParseUint(found[1], 10, 16)
+			known := slices.ContainsFunc(ports, func(p SSHPort) bool { return p.Number == int(number) })
+			if err == nil && number > 0 && !known {
+				ports = append(ports, SSHPort{int(number), setting == socketPort, at})
+			}
+		}
+	}
+	for _, u := range t.Units.Items {
+		if !sshSocket.MatchString(u.Name.V) {
+			continue
+		}
+		add(socketPort, u.Contents.V, u.Name.At)
+		for _, d := range u.DropIns.Items {
+			add(socketPort, d.Contents.V, d.Name.At)
+		}
+	}
+	for _, f := range t.Files.Items {
+		isDropIn := path.Dir(f.Path.V) == "/etc/ssh/sshd_config.d" && path.Ext(f.Path.V) == ".conf"
+		switch {
+		case isDropIn || f.Path.V == "/etc/ssh/sshd_config":
+			add(sshdPort, contentsOf(f), f.Path.At)
+		case sshSocket.MatchString(f.Path.V):
+			add(socketPort, contentsOf(f), f.Path.At)
+		}
+	}
+	return ports
+}
+
+// checkSSHLabel warns of a port that SELinux keeps from sshd. A socket unit is not confined in that way.
+func (v *validator) checkSSHLabel(t Target) {
+	profile := v.profile(t)
+	hasSELinux := profile.Packages.Manager.V != "apt"
+	if cmp.Or(t.System.SELinux.V, profile.Defaults.SELinux.V) != "enforcing" || !hasSELinux || profile.SSHSocket.Set {
+		return
+	}
+	labels := func(text string) bool { return strings.Contains(text, "ssh_port_t") }
+	labelled := slices.ContainsFunc(t.Commands.All(), func(c Value[string]) bool { return labels(c.V) }) ||
+		slices.ContainsFunc(t.Units.Items, func(u Unit) bool { return labels(u.Contents.V) }) ||
+		slices.ContainsFunc(t.Files.Items, func(f File) bool { return labels(v.contentsOf(f)) })
+	for _, port := range t.SSHPorts(v.contentsOf) {
+		if port.Number == 22 || port.OfSocket || labelled {
+			continue
+		}
+		instead := "write selinux: permissive, or load a policy that labels the port ssh_port_t"
+		if profile.Packages.Manager.Set {
+			instead = `add commands: {before: ["yum -y install /usr/sbin/semanage && semanage port -a -t ssh_port_t -p tcp ` +
+				strconv.Itoa(port.Number) + ` && systemctl restart sshd"]}`
+		}
+		v.warnf(port.At, instead, "SELinux does not let the SSH server of %s listen on port %d", t.Name.V, port.Number)
+	}
+}
