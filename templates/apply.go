@@ -8,9 +8,11 @@ var ApplySteps = []Step{
 	{"apply", "accounts", "new users"},
 	{"apply", "units-off", "units that are removed, disabled or masked"},
 	{"apply", "files", "every job"},
+	{"apply", "trust", "trustedCAs"},
 	{"apply", "download", "packages, binaries, files and images that later jobs need"},
 	{"apply", "kernel-arguments", "system.kernelArguments with cloud-init"}, // before a package can run update-grub
 	{"apply", "packages", "added packages.extra"},
+	{"apply", "holds", "packages.extra with a version"},
 	{"apply", "package-keys", "package keys that expire, and have an extended copy"},
 	{"prepare", "modules", "system.modules"},
 	{"apply", "sysctl", "system.sysctl"},
@@ -18,6 +20,7 @@ var ApplySteps = []Step{
 	{"prepare", "firewall-table", "the ports of a firewall with nftables"},
 	{"apply", "firewalld", "the ports of a firewall with firewalld"},
 	{"apply", "offload", "system.offload"},
+	{"apply", "readers", "files that a running service reads"},
 	{"apply", "units", "units that are enabled or unmasked"},
 	{"apply", "crio", "another version of CRI-O"},
 	{"apply", "cri-dockerd", "its unit"},
@@ -42,7 +45,7 @@ var ApplySteps = []Step{
 func ApplyScript(manager string) ([]byte, error) {
 	called := []string{"prepare/packages-" + manager, "prepare/binaries", "prepare/images", "prepare/runtime-containerd",
 		"prepare/runtime-docker", "prepare/runtime-crio", "prepare/offload", "prepare/kernel-arguments", "prepare/raspberry-pi",
-		"bootstrap/kubeconfig", "bootstrap/addons"}
+		"prepare/holds-" + manager, "bootstrap/kubeconfig", "bootstrap/addons"}
 	steps := slices.DeleteFunc(slices.Clone(Steps), func(s Step) bool { return !slices.Contains(called, s.ID()) })
 	lines, err := defining(append(steps, ApplySteps...))
 	return textOf(slices.Concat(declaring(slices.Concat(Variables, JobVariables)), lines, codeOf("scripts/cluster.sh"),
@@ -54,5 +57,5 @@ func ApplyCalls() []byte {
 	return textOf(slices.Concat(declaring(slices.Concat(Variables, CallVariables)),
 		codeOf("scripts/lib.sh"), codeOf("scripts/record.sh"), codeOf("scripts/cluster.sh"), codeOf("scripts/originals.sh"),
 		codeOf("scripts/cri.sh"), codeOf("scripts/keys.sh"), codeOf("scripts/yum.sh"), codeOf("scripts/gaps.sh"),
-		codeOf("scripts/calls.sh")))
+		codeOf("scripts/readers.sh"), codeOf("scripts/calls.sh")))
 }

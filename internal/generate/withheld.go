@@ -179,7 +179,7 @@ func (r *Result) SecretFiles(specFile string) (files []string) {
 	return files
 }
 
-// MissingCA returns the name of a registry's CA that the run did without, or "".
+// MissingCA returns the name of a CA that the run did without, or "".
 func (r *Result) MissingCA() string {
 	for _, name := range r.FilesWithheld {
 		if r.isCA(name) {
@@ -192,6 +192,9 @@ func (r *Result) MissingCA() string {
 func (r *Result) isCA(name string) (is bool) {
 	decode.Walk(r.Cluster, func(p decode.Part) bool {
 		if registry, isRegistry := p.Value.(*spec.Registry); isRegistry && registry.CA.V == name {
+			is = true
+		}
+		if v, isText := p.Value.(*spec.Value[string]); isText && v.V == name && p.Tag.Get("yaml") == "trustedCAs" {
 			is = true
 		}
 		return !is

@@ -88,6 +88,7 @@ complete_job() (
   set -e
   if [[ $lends ]]; then
     put_back
+    if [[ -e $JOB/begun/apply_trust ]]; then renew_trust; fi
   elif [[ -e $JOB/record ]]; then
     keep "$STATE/record"
     place "$JOB/record" "$STATE/record"

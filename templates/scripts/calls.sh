@@ -22,6 +22,8 @@ look() {
   mapfile -t paths < <(printf '%s\n' "${paths[@]}" "${recorded[@]}" "${MANIFESTS[@]}" "${ADDON_FILES[@]}" "${ADDON_VALUES[@]}" \
     "${DOWNLOAD_PATHS[@]}" /etc/sudoers.d/muster-* | sort -u | grep .)
   answer files describe "${paths[@]}"
+  answer links describe_links "${paths[@]}"
+  answer readers readers_of "${paths[@]}"
   answer packaged packaged "${paths[@]}"
   answer originals originals "${paths[@]}"
   for file in "${recorded[@]}"; do # their texts say whether Muster has made them

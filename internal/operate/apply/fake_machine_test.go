@@ -90,6 +90,9 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
 		m.files[f.Path] = fakeFile{string(f.Contents),
 			fmt.Sprintf("%o:%s:%s", f.Mode.Perm(), cmp.Or(f.Owner, "root"), cmp.Or(f.Group, "root"))}
 	}
+	for _, l := range p.Config.Symlinks {
+		m.files[l.Path] = fakeFile{l.Target + "\n", "link:root:root"}
+	}
 	if paths := w.Conf.List("RECORD_FILES"); paths != nil {
 		m.put(change.RecordFile, m.describe(paths)+strings.Join(w.Conf.List("RECORD_FACTS"), "\n")+"\n"+
 			base64.StdEncoding.EncodeToString([]byte(m.files[plan.ConfFile].Text))+" conf\n")

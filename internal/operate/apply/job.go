@@ -91,6 +91,9 @@ func (j *job) take(differences []change.Difference) {
 }
 
 func (j *job) writePlanned(d change.Difference) {
+	if d.ChangesTrust() { // also in the job that only borrows the file for its downloads
+		j.steps = append(j.steps, "apply/trust")
+	}
 	f, carried := j.Files[d.Key]
 	isGiven := j.Base[d.Key] != "" // an earlier job of this run may have had the same difference
 	if d.Is != "" && !isGiven {
@@ -100,6 +103,8 @@ func (j *job) writePlanned(d change.Difference) {
 	case d.Is == "" && !isGiven:
 	case d.Is == "":
 		j.write(d.Key, "", "")
+	case j.LinkTarget(d.Key) != "":
+		j.write(d.Key, d.Is, j.carry([]byte(j.LinkTarget(d.Key)+"\n")))
 	case carried:
 		j.write(d.Key, d.Is, j.carry(f.Contents))
 	default:

@@ -12,7 +12,9 @@ import (
 func (m *machine) restartsRuntime() bool { return m.ConfiguresRuntime() || m.crioPackages != nil }
 
 // endsContainers is also true for another CRI-O, which removes the containers of an older minor version.
-func (m *machine) endsContainers() bool { return m.Needs(change.Docker) || m.crioPackages != nil }
+func (m *machine) endsContainers() bool {
+	return m.Needs(change.Docker) || m.Needs(change.DockerTrust) || m.crioPackages != nil
+}
 
 // addedPackages leaves out those of the runtime, which are never installed without a drain.
 func (m *machine) addedPackages() []string {

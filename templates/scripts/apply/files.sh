@@ -4,6 +4,7 @@ step "writing files" "see the output above"
 
 # as_seen INDEX: checks that nobody has changed a file since gen made its plan.
 as_seen() {
+  if [[ -L ${file_paths[$1]} && $(link_digest "${file_paths[$1]}") == "${file_seen[$1]}" ]]; then return; fi
   if [[ ${file_seen[$1]} ]]; then digest_is "${file_seen[$1]}" "${file_paths[$1]}"; else [[ ! -e ${file_paths[$1]} ]]; fi
 }
 
@@ -42,7 +43,7 @@ run_step() {
   for i in "${!file_paths[@]}"; do
     file=${file_paths[i]}
     as_seen "$i" || fail "$file has changed since the plan was made, or is no plain file"
-    if [[ $file == /etc/sudoers.d/* && ${file_sources[i]} ]] && command -v visudo >/dev/null; then
+    if [[ $file == /etc/sudoers.d/* && ${file_sources[i]} && ${file_modes[i]} != link ]] && command -v visudo >/dev/null; then
       visudo -cf "$APPLY/${file_sources[i]}"
     fi
   done
@@ -50,7 +51,10 @@ run_step() {
   rm -f "${stale_keys[@]}"
   for file in "${new_files[@]}"; do save_original "$file"; done
   for i in "${!file_paths[@]}"; do
-    if [[ ${file_sources[i]} ]]; then
+    if [[ ${file_sources[i]} && ${file_modes[i]} == link ]]; then # the source has the link's target
+      ln -sfT "$(<"$APPLY/${file_sources[i]}")" "$JOB/link"
+      place "$JOB/link" "${file_paths[i]}"
+    elif [[ ${file_sources[i]} ]]; then
       place "$APPLY/${file_sources[i]}" "${file_paths[i]}" "${file_modes[i]}" "${file_owners[i]}"
     else
       bring_back "${file_paths[i]}"

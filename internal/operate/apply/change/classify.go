@@ -58,7 +58,7 @@ func (m *Machine) effectOfChosenPath(key string) *Effect {
 		return m.effectOfPatch(path.Base(key))
 	case m.Parts[key] != "" && len(m.Readers(key)) > 0: // a file goes only when no component needs it any more
 		return ControlPlane
-	case m.Files[key].Template != "":
+	case m.Files[key].Template != "", isLink(m.Parts[key]) && !m.isUsers(key):
 		return own
 	}
 	return nil

@@ -69,7 +69,8 @@ var (
 	Users = &Effect{Name: "users", Fields: "`users`", Does: "keys, passwords, groups and sudo change at once",
 		Steps: []string{"apply/accounts", "apply/logins"},
 		parts: "user:* key:* stranger:* password:* group:* var:KUBECONFIG_USERS /etc/sudoers.d/muster-*"}
-	Files = &Effect{Name: "files", Fields: "`files`, `system.hosts`, the names of nodes", Does: "written or removed; nothing restarts",
+	Files = &Effect{Name: "files", Fields: "`files`, `system.hosts`, the names of nodes",
+		Does:  "written or removed; the [services that read them](system.md#files-and-links) restart, or they wait for `-reboot`",
 		Steps: []string{confirm}, parts: "/etc/hosts /etc/crictl.yaml"}
 	Units = &Effect{Name: "units", Fields: "`units`", Does: "new ones start, and removed ones stop; a changed one waits for `-reboot`",
 		Steps: []string{"apply/units-off", "apply/units", confirm}}
@@ -121,7 +122,7 @@ var (
 			"var:PACKAGES_HOLD var:PACKAGES_KUBERNETES var:PASSWORD_USERS var:PROGRAMS var:RECORD_* var:RENDEZVOUS* var:RUNTIME_* " +
 			"var:SYSCTL_FILE var:UNITS_* var:IPVS* var:KERNEL_MODULES var:FIREWALL_SERVICES var:ARCHITECTURE var:SOURCES_KEPT " +
 			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
-			"var:OS_RELEASES var:NICS"}
+			"var:LATE_FILES var:OS_RELEASES var:NICS"}
 	otherRuntime = &Effect{Name: "runtime", Class: Left,
 		Fields: "the packages of containerd and Docker; where a runtime stores containers",
 		Does:   "drain the machine and change it by hand, or replace it",
@@ -177,6 +178,9 @@ var Effects = []*Effect{
 	{Name: "packages", Fields: "`packages.extra`", Does: "added ones are installed; none is removed",
 		Steps: []string{"apply/packages", confirm},
 		parts: "var:PACKAGES_EXTRA"},
+	{Name: "holds", Fields: "versions in `packages.extra`", Does: "that version is installed and held; without one, the hold is released",
+		Steps: []string{"apply/holds"}, parts: "var:PACKAGES_PINNED"},
+	trust,
 	{Name: "images", Fields: "`images.preload`", Does: "new archives are loaded", parts: "var:IMAGE_SHA256"},
 	{Name: "registries", Fields: "CAs of `registries`, their mirrors with containerd, and their logins with CRI-O",
 		Does: "the runtime reads them at its next pull", Lent: true,

@@ -61,6 +61,7 @@ func Compare(w *Wanted, seen Seen, architecture string, choices Choices) (_ *Mac
 		return nil, err
 	}
 	m.Parts.addRegistration(m.Registration())
+	m.noteLinks()
 	if err := m.readBase(); err != nil {
 		return nil, err
 	}
@@ -142,6 +143,8 @@ func (m *Machine) obstacle(d Difference) string {
 			", or " + replaceIt
 	case d.Effect == crio && fits("/etc/crio/*", d.Key) && m.OnDisk[d.Key] != "" && m.Seen[d.Key] == "":
 		return "the machine's file may say where CRI-O stores containers: " + otherRuntime.Does
+	case m.OnDisk[d.Key] == onDiskFolder:
+		return "a folder is in the place of the link: move it away by hand, or " + replaceIt
 	case d.Effect == Arguments && m.argumentsCutOff():
 		return "with these the machine may boot without its NICs or its disk: " + replaceIt
 	case d.Key == "var:PACKAGES_EXTRA" && m.bringsOtherRuntime(d):
