@@ -705,6 +705,8 @@ func TestGrown(t *testing.T) {
 		}},
 		{"a third one is revoked while the first is off", 1, 3, func(w *world) {
 			w.hosts[0].stop()
+			service := w.hosts[1].serving()
+			service.Members = earlierRelease{service.Members}
 			w.revoke(1, "cp2")
 			w.remove(2)
 			w.hosts[0].boot()

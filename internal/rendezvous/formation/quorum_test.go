@@ -1,6 +1,7 @@
 package formation_test
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -48,3 +49,8 @@ func TestRevokeKeepsTheQuorum(t *testing.T) {
 		})
 	}
 }
+
+// earlierRelease removes a member whatever that means for the quorum.
+type earlierRelease struct{ rendezvous.Members }
+
+func (earlierRelease) CheckQuorum(context.Context, string) error { return nil }
