@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"muster/internal/base/problem"
+	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
 	"muster/internal/plan"
 )
@@ -25,12 +26,52 @@ func (r *run) startRecord(founder *machine) {
 		}
 		r.record.Given[c.kind] = given
 	}
+	if restored {
+		r.settleRestoredProxy()
+	}
 	if founder.Seen.Founded() && !restored {
 		r.record.Addons = namesByDigest(r.addonsIn(founder.Has, founder.OnDisk))
 		return
 	}
 	r.record.Addons = map[string]string{}
 	r.warnOfStrayFlags()
+}
+
+// kubeadmsProxyKeys are the keys of kube-proxy's configuration to which kubeadm gives a value by itself.
+var kubeadmsProxyKeys = []string{"apiVersion", "kind", "bindAddress", "clusterCIDR", "clientConnection.kubeconfig"}
+
+// settleRestoredProxy asks about the settings of kube-proxy that the backup has and the spec lacks. They are edits by
+// hand, or from an older spec.
+func (r *run) settleRestoredProxy() {
+	c := &r.proxy
+	stray := strayIn("", c.live, c.want)
+	switch {
+	case len(stray) == 0 || c.want == nil:
+	case slices.Contains(r.Overwrite, c.name):
+		r.record.Given[c.kind] = decode.Patch(r.record.Given[c.kind], stray).(object)
+	case slices.Contains(r.Keep, c.name):
+		r.plan.Changes.addf("", "keep as it is in %s: %s", c.name, problem.Names(slices.Sorted(maps.Keys(change.Settings(stray)))))
+	default:
+		r.plan.Refusals.addf("", "the restored ConfigMap %s has %s, which the spec lacks, and no record says whether that is an edit: "+
+			"add -overwrite %[1]s or -keep %[1]s", c.name, problem.Names(slices.Sorted(maps.Keys(change.Settings(stray)))))
+	}
+}
+
+// strayIn returns the settings of a block of kube-proxy's configuration that are neither kubeadm's nor wanted.
+func strayIn(at string, live, want object) object {
+	stray := object{}
+	for key, value := range live {
+		block, isBlock := value.(object)
+		wantedBlock, _ := want[key].(object)
+		isEmpty := value == nil || slices.Contains([]string{"", "0", "0s", "false", "[]"}, fmt.Sprint(value))
+		if inner := strayIn(at+key+".", block, wantedBlock); len(inner) > 0 {
+			stray[key] = inner
+		}
+		if !isBlock && !isEmpty && want[key] == nil && !slices.Contains(kubeadmsProxyKeys, at+key) {
+			stray[key] = value
+		}
+	}
+	return stray
 }
 
 // sharedWith returns the keys of a configuration that the cluster has too. kubeadm leaves out empty values.
