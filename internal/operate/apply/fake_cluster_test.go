@@ -46,6 +46,13 @@ nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}, {name: cp2, role: c
 // specWith plans baseSpec with merge patches.
 func specWith(t testing.TB, patches ...string) *generate.Result {
 	t.Helper()
+	result, err := planned("testdata/cluster.yaml", specText(t, patches...))
+	must(t, err)
+	return result
+}
+
+func specText(t testing.TB, patches ...string) []byte {
+	t.Helper()
 	var settings any
 	for _, text := range append([]string{baseSpec}, patches...) {
 		patch := object{}
@@ -54,9 +61,7 @@ func specWith(t testing.TB, patches ...string) *generate.Result {
 	}
 	text, err := yaml.Marshal(object{"apiVersion": "muster/v1", "kind": "Cluster", "metadata": object{"name": "k8s"}, "spec": settings})
 	must(t, err)
-	result, err := planned("testdata/cluster.yaml", text)
-	must(t, err)
-	return result
+	return text
 }
 
 // fakeCluster is an API server with machines behind it. A pool has one machine, with the pool's name.
@@ -301,6 +306,11 @@ func (c *fakeCluster) nodes(name string, patch object) (int, any) {
 	}
 	text, _ := json.Marshal(patch)
 	must(c.t, json.Unmarshal(text, &m.node))
+	labels, _ := decode.Inside(patch, "metadata", "labels").(object)
+	maps.DeleteFunc(m.node.Metadata.Labels, func(key, _ string) bool {
+		value, isPatched := labels[key]
+		return isPatched && value == nil
+	})
 	if strings.Contains(string(text), "unschedulable") {
 		m.node.Spec.Unschedulable = decode.Inside(patch, "spec", "unschedulable") == true
 		c.note(name, "cordoned", m.node.Spec.Unschedulable)
@@ -371,7 +381,7 @@ func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.
 		if strings.HasPrefix(conf.Text("upgrade"), "apply") && m.state == "done" {
 			c.setKubeadmConfig(regexp.MustCompile(`v1\.\d+\.\d+`).ReplaceAllString(c.kubeadmConfig(), conf.Text("version")))
 		}
-		if whole := conf.Text("upgrade") == "apply" || slices.Equal(conf.List("upgrade"), []string{"node"}); whole && m.state == "done" {
+		if upgrade := conf.List("upgrade"); len(upgrade) > 0 && !slices.Contains(upgrade, "phase") && m.state == "done" {
 			c.upgradeAddons(conf.Text("version"))
 		}
 		c.note(m.node.Metadata.Name, strings.ReplaceAll(conf.Text("steps"), "apply_", ""), conf.List("upgrade"), conf.List("units_off"))

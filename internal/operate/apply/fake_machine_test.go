@@ -7,12 +7,15 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/base64"
+	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
+	"net/http/httptest"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"muster/internal/base/problem"
@@ -34,10 +37,13 @@ func must(t testing.TB, err error) {
 
 // planned plans a spec, and spares the time of encoding its boot configs.
 func planned(name string, text []byte) (*generate.Result, error) {
+	return plannedWith(generate.ForTests(), name, text)
+}
+
+func plannedWith(options generate.Options, name string, text []byte) (*generate.Result, error) {
 	var problems problem.List
 	ended, cancel := context.WithCancel(context.Background())
 	cancel()
-	options := generate.ForTests()
 	options.Context = ended
 	result, err := generate.From(generate.Source{Name: name, Text: text, ReadFile: decode.ReadFile}, options, &problems)
 	if problems.Failed() || err != nil && !errors.Is(err, context.Canceled) {
@@ -145,7 +151,15 @@ func (m *fakeMachine) register(t testing.TB, w *change.Wanted) {
 
 func keysOf(user string) string { return "keys:" + user + ":/home/" + user + "/.ssh/authorized_keys" }
 
+// anyCertificate plays that of an API server.
+var anyCertificate = sync.OnceValue(func() string {
+	server := httptest.NewTLSServer(nil)
+	defer server.Close()
+	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+})
+
 func (m *fakeMachine) runPods(version string) {
+	m.answers["certificate"] = anyCertificate()
 	for i, image := range versionIn(version).ImagesFor(nil).ControlPlane {
 		m.answers["image:"+append(slices.Clone(components), "etcd")[i]] = image
 	}

@@ -1,0 +1,263 @@
+package apply
+
+import (
+	"context"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/generate"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/plan"
+	"muster/internal/rendezvous/backup"
+	"muster/test/support/history"
+)
+
+var historySeeds = flag.Uint64("histories", 200, "how many seeds TestHistories tries")
+
+// However a cluster got here, it is what a new one from its last spec is. Apply_Histories asks that of real clusters.
+func TestHistories(t *testing.T) {
+	t.Parallel()
+	for seed := uint64(1); seed <= *historySeeds; seed++ {
+		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
+			t.Parallel()
+			h := history.New(seed, history.RealSteps)
+			t.Log(h.First.Nodes(), h.Steps)
+			l := newLife(t, h.First)
+			for _, step := range h.Steps {
+				l.do(step)
+			}
+			l.finishRun()
+			if diff := cmp.Diff(newLife(t, h.Last()).facts(), l.facts()); diff != "" {
+				t.Errorf("-new +with the history:\n%s", diff)
+			}
+			says(t, l.apply(t.Context(), Config{Spec: l.plan(l.now), DryRun: true}), "nothing to change", "!not applied|warning", succeeds)
+		})
+	}
+}
+
+// life is a fake cluster whose administrator follows the manual.
+type life struct {
+	*fakeCluster
+	now   history.Spec
+	plans map[string]*generate.Result
+	// stopped is true from an interrupted run until a run has ended.
+	stopped bool
+	// backup is etcd as JSON, and backedUp the spec at that time.
+	backup   []byte
+	backedUp history.Spec
+}
+
+// etcd is what a backup has.
+type etcd struct {
+	Objects map[string]any
+	Nodes   map[string]kubeapi.Node
+}
+
+func newLife(t *testing.T, first history.Spec) *life {
+	l := &life{fakeCluster: &fakeCluster{t: t}, now: first, plans: map[string]*generate.Result{}}
+	l.fakeCluster = newFake(t, l.plan(first))
+	l.installAddons(l.machines["cp1"].answers["kubeadm"])
+	return l
+}
+
+func (l *life) plan(spec history.Spec) *generate.Result {
+	key := fmt.Sprint(spec)
+	if l.plans[key] == nil {
+		l.plans[key] = l.planWith(generate.ForTests(), spec)
+	}
+	return l.plans[key]
+}
+
+func (l *life) planWith(options generate.Options, spec history.Spec) *generate.Result {
+	var nodes []string
+	for _, name := range spec.Planes {
+		nodes = append(nodes, fmt.Sprintf("{name: %s, role: control-plane, address: 10.0.0.1%s}", name, name[2:]))
+	}
+	for _, name := range spec.Workers {
+		nodes = append(nodes, fmt.Sprintf("{name: %s, role: worker, address: 10.0.0.2%s}", name, name[1:]))
+	}
+	patches := append(spec.Settings(alice, bob, carol), "nodes: ["+strings.Join(nodes, ", ")+"]")
+	if spec.Upgraded {
+		patches = append(patches, newer)
+	}
+	result, err := plannedWith(options, "testdata/cluster.yaml", specText(l.t, patches...))
+	must(l.t, err)
+	return result
+}
+
+func (l *life) do(step history.Step) {
+	switch step.Operation {
+	case history.Change, history.Upgrade, history.OlderSpec:
+		l.now = step.Spec
+		l.run(step.StopAt)
+	case history.Backup:
+		l.finishRun()
+		l.takeBackup()
+	case history.Restore:
+		l.restoreBackup()
+	case history.Add, history.Replace:
+		l.finishRun()
+		l.now = step.Spec
+		l.bootBlank(step.Node, l.plan(l.now))
+		l.run(0)
+	case history.Remove:
+		l.finishRun()
+		l.now = step.Spec
+		delete(l.machines, step.Node)
+		l.countMembers()
+		l.run(0)
+	case history.Reboot:
+		l.machines[step.Node].answers["boot"] += "+"
+	}
+}
+
+// run applies the spec. If stopAt is above 0, it is interrupted at that job, cordon or backup.
+func (l *life) run(stopAt int) {
+	l.t.Helper()
+	ctx, cancel := context.WithCancel(l.t.Context())
+	defer cancel()
+	l.onEvent = func(string) {
+		stopAt--
+		if stopAt == 0 {
+			cancel()
+		}
+	}
+	config := Config{Spec: l.plan(l.now), Reboot: true, Timeout: time.Minute}
+	said := l.apply(ctx, config)
+	config.Overwrite = history.Answers(said)
+	if len(config.Overwrite) > 0 {
+		said = l.apply(ctx, config)
+	}
+	l.stopped = ctx.Err() != nil
+	if !l.stopped && (!strings.Contains(said, succeeds) || strings.Contains(said, "not applied")) {
+		l.t.Fatalf("%s\n%s", said, l.events)
+	}
+}
+
+func (l *life) finishRun() {
+	if l.stopped {
+		l.run(0)
+	}
+}
+
+func (l *life) bootBlank(name string, spec *generate.Result) {
+	for _, p := range spec.Machines {
+		if p.Config.Name == name {
+			l.machines[name] = boot(l.t, spec, p)
+		}
+	}
+	l.countMembers()
+}
+
+func (l *life) countMembers() {
+	l.members = nil
+	for _, name := range l.now.Planes {
+		l.members = append(l.members, object{"name": name})
+	}
+}
+
+func (l *life) takeBackup() {
+	data := etcd{l.objects, map[string]kubeapi.Node{}}
+	for name, m := range l.machines {
+		data.Nodes[name] = m.node
+	}
+	var err error
+	l.backup, err = json.Marshal(data)
+	must(l.t, err)
+	l.backedUp = l.now
+}
+
+// restoreBackup loses all control planes. The spec of the restore is today's, with the backup's version.
+func (l *life) restoreBackup() {
+	then := l.now
+	then.Upgraded = l.backedUp.Upgraded
+	var data etcd
+	must(l.t, json.Unmarshal(l.backup, &data))
+	options := generate.ForTests()
+	options.Restore = &backup.Mark{SHA256: "0", Size: 1}
+	restoring := l.planWith(options, then)
+	for _, name := range then.Planes {
+		l.bootBlank(name, restoring)
+	}
+	for _, name := range then.Workers {
+		if node, has := data.Nodes[name]; has {
+			node.Status = l.machines[name].node.Status
+			l.machines[name].node = node
+		}
+	}
+	l.objects = data.Objects
+	const proxy = system + "/configmaps/kube-proxy" // kubeadm init writes the other ConfigMaps anew
+	kept := l.objects[proxy]
+	l.found(restoring)
+	l.objects[proxy] = kept
+	l.disable("dns", "proxy") // as the restore of the releases leaves them
+	l.run(0)
+}
+
+// facts describe the cluster. They leave out Muster's own state, an account that nobody can use, and the mark of a
+// restore, by which the rendezvous keeps out control planes that were revoked after the backup.
+func (l *life) facts() map[string]any {
+	facts := map[string]any{}
+	for _, name := range []string{"kubeadm-config", "kubelet-config", "kube-proxy"} {
+		for _, text := range l.objects[system+"/configmaps/"+name].(object)["data"].(object) {
+			var document any
+			must(l.t, yaml.Unmarshal([]byte(text.(string)), &document))
+			flatten(facts, name, document)
+		}
+	}
+	for name, place := range addonPlaces {
+		facts[name+" pods"] = fmt.Sprint(l.objects[place].(object)["spec"])
+	}
+	for name, m := range l.machines {
+		facts[name+" Node"] = fmt.Sprint(m.node.Metadata.Labels, m.node.Spec, m.node.Status.NodeInfo)
+		for path, f := range m.files {
+			if !strings.HasPrefix(path, "/var/lib/muster/") && path != backup.MarkPath {
+				facts[name+" "+path] = f
+			}
+		}
+		for question, answer := range m.answers {
+			if fact := comparableAnswer(question, answer); fact != "" {
+				facts[name+" "+question] = fact
+			}
+		}
+	}
+	return facts
+}
+
+// flatten adds a fact for each value of a document. The order of flags means nothing, and neither does an empty block.
+func flatten(facts map[string]any, key string, value any) {
+	switch value := value.(type) {
+	case object:
+		for name, inner := range value {
+			flatten(facts, key+"."+name, inner)
+		}
+	case []any:
+		for _, item := range value {
+			facts[fmt.Sprint(key, " has ", item)] = true
+		}
+	default:
+		facts[key] = value
+	}
+}
+
+func comparableAnswer(question, answer string) string {
+	kind, name, _ := strings.Cut(question, ":")
+	words := strings.Fields(answer)
+	switch {
+	case kind == "boot", kind == "unit" && answer == "disabled", kind == "password" && answer == plan.ShortDigest(""):
+		return ""
+	case kind == "groups":
+		words = change.Without(words, []string{name})
+	}
+	slices.Sort(words)
+	return strings.Join(words, " ")
+}

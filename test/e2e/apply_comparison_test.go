@@ -1,0 +1,223 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+	"unicode/utf8"
+
+	"muster/test/support/history"
+)
+
+// This file compares two clusters. It reads disks and asks kubectl, and uses neither gen nor any of its code.
+
+// clusterFacts describe a cluster. A key is a machine or "cluster", a kind, and a name: "w1 file /etc/hosts".
+type clusterFacts map[string]string
+
+// allowed has each difference between a cluster with a history and a new one that is no fault.
+var allowed = []struct{ key, reason string }{
+	{`(file|access) /etc/(passwd|shadow|group|gshadow|subuid|subgid)-?$`, "they are compared user by user"},
+	{`(file|access) /home/` + history.FormerUser + `(/|$)`, "a removed user keeps the home folder; its keys are compared as a login"},
+	{`file /home/\w+/\.ssh/authorized_keys$`, "the order of keys means nothing; they are compared as a login"},
+	{`file /etc/(machine-id|ssh/ssh_host_\w+\.pub)$`, "each machine makes its own"},
+	{`file /etc/kubernetes/pki/sa\.pub$`, "each cluster makes its own"},
+	{`^cp\d (file|access) /etc/kubernetes/super-admin\.conf$`, "only the control plane that has run kubeadm init has it"},
+	{`^cp\d flag etcd --initial-cluster(-state)?$`, "it has the members at the time when this one joined, and etcd reads it only then"},
+	{`/etc/muster/rendezvous/restore\.json$`, "by it the rendezvous keeps out control planes that were revoked after the backup"},
+	{`(file|access) /etc/kubernetes/tmp(/|$)`, "kubeadm keeps old manifests there"},
+	{`(file|access) /(root|home/\w+)/\.(kube/cache|cache|gnupg)(/|$)`, "programs keep their caches there"},
+}
+
+func compareClusters(t testing.TB, old, fresh clusterFacts) {
+	t.Helper()
+	keys := slices.Concat(slices.Collect(maps.Keys(old)), slices.Collect(maps.Keys(fresh)))
+	slices.Sort(keys)
+	for _, key := range slices.Compact(keys) {
+		if old[key] == fresh[key] {
+			continue
+		}
+		if reason := whyAllowed(key); reason != "" {
+			t.Logf("%s may differ: %s", key, reason)
+			continue
+		}
+		t.Errorf("%s\n  with the history: %s\n  new: %s", key, linesOnlyIn(old[key], fresh[key]), linesOnlyIn(fresh[key], old[key]))
+	}
+}
+
+func whyAllowed(key string) string {
+	for _, a := range allowed {
+		if regexp.MustCompile(a.key).MatchString(key) {
+			return a.reason
+		}
+	}
+	return ""
+}
+
+func linesOnlyIn(text, other string) string {
+	others := strings.Split(other, "\n")
+	return fmt.Sprintf("%q", slices.DeleteFunc(strings.Split(text, "\n"), func(line string) bool { return slices.Contains(others, line) }))
+}
+
+// observe returns the facts of a healthy cluster, and keeps them next to the consoles under a name.
+func (a *managed) observe(name string) clusterFacts {
+	a.t.Helper()
+	f := clusterFacts{}
+	a.observeObjects(f)
+	for _, name := range a.on() {
+		a.observeFiles(f, name)
+		a.observeLogins(f, name)
+		a.observePrograms(f, name)
+	}
+	text, err := json.MarshalIndent(f, "", " ")
+	must(a.t, err)
+	must(a.t, os.WriteFile(filepath.Join(a.kept, name+".json"), text, 0o600))
+	return f
+}
+
+// flatten adds a fact for each value of a document.
+func (f clusterFacts) flatten(key string, value any) {
+	mapping, isMapping := value.(map[string]any)
+	if !isMapping {
+		f[key] = fmt.Sprint(value)
+	}
+	for name, inner := range mapping {
+		f.flatten(key+"."+name, inner)
+	}
+}
+
+// table adds a fact for each line, whose first word is its name.
+func (f clusterFacts) table(prefix, lines string) {
+	for line := range strings.Lines(lines) {
+		name, value, _ := strings.Cut(strings.TrimSpace(line), " ")
+		f[prefix+name] += "[" + value + "]"
+	}
+}
+
+func (a *managed) observeObjects(f clusterFacts) {
+	for name, key := range map[string]string{"kubeadm-config": "ClusterConfiguration", "kubelet-config": "kubelet", "kube-proxy": `config\.conf`} {
+		f.flatten("cluster ConfigMap "+name, parse(a.t, a.query("-n", "kube-system", "get", "configmap", name, "-o", "jsonpath={.data."+key+"}")))
+	}
+	each := func(fields string, args ...string) string {
+		return a.query(append(args, "-o", `jsonpath={range .items[*]}`+fields+`{"\n"}{end}`)...)
+	}
+	f.table("cluster workload ", each("{.metadata.name} {.spec.template.spec.containers[*].image} {.spec.template.spec.containers[*].command}",
+		"get", "daemonsets,deployments", "-A"))
+	f.table("cluster Node ", each("{.metadata.name} {.metadata.labels} {.spec.taints} {.spec.unschedulable} {.status.nodeInfo.kubeletVersion}",
+		"get", "nodes"))
+	images := strings.Fields(each("{.spec.containers[*].image}", "get", "pods", "-A"))
+	slices.Sort(images)
+	f["cluster images of pods"] = strings.Join(slices.Compact(images), "\n")
+}
+
+// settingFolders are where a machine has all that is no data, cache or log, and no part of a package.
+var settingFolders = []string{"etc", "home", "opt", "root", "srv", "usr/local"}
+
+func (a *managed) observeFiles(f clusterFacts, name string) {
+	m := a.machine(name)
+	users, groups := namesByNumber(read(a.t, m.path("etc/passwd"))), namesByNumber(read(a.t, m.path("etc/group")))
+	add := func(file string, _ fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		info, err := os.Lstat(file)
+		if err != nil {
+			return err
+		}
+		path := strings.Replace(strings.TrimPrefix(file, m.path("")), m.dataPath(""), "/var/lib", 1)
+		owner := info.Sys().(*syscall.Stat_t)
+		f[name+" access "+path] = fmt.Sprint(info.Mode(), " ", users[fmt.Sprint(owner.Uid)], ":", groups[fmt.Sprint(owner.Gid)])
+		switch {
+		case info.Mode().Type() == fs.ModeSymlink:
+			f[name+" file "+path], err = os.Readlink(file)
+		case strings.HasPrefix(path, "/etc/kubernetes/manifests/") && strings.HasSuffix(path, ".yaml"):
+			f.manifest(name, path, read(a.t, file))
+		case info.Mode().IsRegular():
+			f[name+" file "+path] = describeContents(read(a.t, file))
+		}
+		return err
+	}
+	for _, folder := range settingFolders {
+		must(a.t, filepath.WalkDir(m.path(folder), add))
+	}
+	for _, file := range []string{"config.yaml", "kubeadm-flags.env"} {
+		must(a.t, add(m.dataPath("kubelet/"+file), nil, nil))
+	}
+	flags := name + " file /var/lib/kubelet/kubeadm-flags.env"
+	f[flags] = strings.Join(slices.Sorted(slices.Values(regexp.MustCompile(`--[^\s"]+`).FindAllString(f[flags], -1))), "\n")
+}
+
+func namesByNumber(table string) map[string]string {
+	names := map[string]string{}
+	for line := range strings.Lines(table) {
+		fields := strings.Split(line, ":")
+		names[fields[2]] = fields[0]
+	}
+	return names
+}
+
+var podFlag = regexp.MustCompile(`(?m)^ +- (--[\w-]+)=?(.*)\n`)
+
+// manifest adds a static pod, with a fact of its own for each flag.
+func (f clusterFacts) manifest(machine, path, text string) {
+	for _, flag := range podFlag.FindAllStringSubmatch(text, -1) {
+		f[machine+" flag "+strings.TrimSuffix(filepath.Base(path), ".yaml")+" "+flag[1]] += "[" + flag[2] + "]"
+	}
+	f[machine+" file "+path] = podFlag.ReplaceAllString(text, "")
+}
+
+var (
+	// ownToCluster is a key or certificate in a kubeconfig.
+	ownToCluster = regexp.MustCompile(`(?m)^( +[\w-]+-data): .*$`)
+	maybeSecret  = regexp.MustCompile(`(?im)^.*(password|secret|token|auth|\$\d\$).*$`)
+)
+
+// describeContents leaves out what is random in each cluster. Lines that may have a secret become their digests.
+func describeContents(text string) string {
+	block, _ := pem.Decode([]byte(text))
+	switch {
+	case block != nil && strings.HasSuffix(block.Type, "PRIVATE KEY"):
+		return block.Type
+	case block != nil && block.Type == "CERTIFICATE":
+		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
+			return fmt.Sprint(strings.Count(text, "BEGIN"), " certificates, first ", c.Subject, " by ", c.Issuer, " for ",
+				slices.Sorted(slices.Values(c.DNSNames)), slices.Sorted(slices.Values(strings.Fields(strings.Trim(fmt.Sprint(c.IPAddresses), "[]")))))
+		}
+	case len(text) > 1<<16 || !utf8.ValidString(text):
+		return shortDigest(text)
+	}
+	return maybeSecret.ReplaceAllStringFunc(ownToCluster.ReplaceAllString(text, "$1"), shortDigest)
+}
+
+func shortDigest(text string) string { return fmt.Sprintf("digest %.8x", sha256.Sum256([]byte(text))) }
+
+// observeLogins has a fact for each right of a person, and none for an account that has no rights.
+func (a *managed) observeLogins(f clusterFacts, name string) {
+	f.table(name+" login ", a.root(name, `getent passwd | while IFS=: read -r user _ _ _ _ home _; do
+  for group in $(id -nG "$user"); do [ "$group" = "$user" ] || echo "$user/group/$group yes"; done
+  getent shadow "$user" | cut -d: -f2 | grep '^[$]' | while read -r hash; do echo "$user/password $(sha256sum <<<"$hash")"; done
+  cat "$home/.ssh/authorized_keys" 2>/dev/null | grep -o 'AAAA[^ ]*' | while read -r key; do echo "$user/key/$key yes"; done
+done`))
+}
+
+// observePrograms asks what is installed, and what the running programs have read.
+func (a *managed) observePrograms(f clusterFacts, name string) {
+	f.table(name+" package ", a.root(name, `dpkg-query --show --showformat '${Package} ${Version} ${Status}\n'`))
+	f.table(name+" sysctl ", a.root(name, "sysctl net.ipv4.tcp_fin_timeout net.ipv4.ip_forward"))
+	f.table(name+" unit ", a.root(name, "systemctl list-units --plain --no-legend --state=active,failed 'team*' 'muster*.timer'"))
+	f[name+" command of team.service"] = a.root(name, "pgrep -ax sleep | grep -oE 'infinity|9999d' || true")
+	f.flatten(name+" kubelet", parse(a.t, a.kubeletConfig(name)))
+	f.flatten(name+" kube-proxy", parse(a.t, a.root(name, "curl -fsS 127.0.0.1:10249/configz")))
+}
