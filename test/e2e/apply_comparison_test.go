@@ -107,16 +107,20 @@ func (f clusterFacts) table(prefix, lines string) {
 }
 
 func (a *managed) observeObjects(f clusterFacts) {
-	for name, key := range map[string]string{"kubeadm-config": "ClusterConfiguration", "kubelet-config": "kubelet", "kube-proxy": `config\.conf`} {
-		f.flatten("cluster ConfigMap "+name, parse(a.t, a.query("-n", "kube-system", "get", "configmap", name, "-o", "jsonpath={.data."+key+"}")))
+	keys := map[string]string{"kubeadm-config": "ClusterConfiguration", "kubelet-config": "kubelet", "kube-proxy": `config\.conf`}
+	for name, key := range keys {
+		text := a.query("-n", "kube-system", "get", "configmap", name, "-o", "jsonpath={.data."+key+"}")
+		f.flatten("cluster ConfigMap "+name, parse(a.t, text))
 	}
 	each := func(fields string, args ...string) string {
 		return a.query(append(args, "-o", `jsonpath={range .items[*]}`+fields+`{"\n"}{end}`)...)
 	}
-	f.table("cluster workload ", each("{.metadata.name} {.spec.template.spec.containers[*].image} {.spec.template.spec.containers[*].command}",
-		"get", "daemonsets,deployments", "-A"))
-	f.table("cluster Node ", each("{.metadata.name} {.metadata.labels} {.spec.taints} {.spec.unschedulable} {.status.nodeInfo.kubeletVersion}",
-		"get", "nodes"))
+	const (
+		ofWorkloads = "{.metadata.name} {.spec.template.spec.containers[*].image} {.spec.template.spec.containers[*].command}"
+		ofNodes     = "{.metadata.name} {.metadata.labels} {.spec.taints} {.spec.unschedulable} {.status.nodeInfo.kubeletVersion}"
+	)
+	f.table("cluster workload ", each(ofWorkloads, "get", "daemonsets,deployments", "-A"))
+	f.table("cluster Node ", each(ofNodes, "get", "nodes"))
 	images := strings.Fields(each("{.spec.containers[*].image}", "get", "pods", "-A"))
 	slices.Sort(images)
 	f["cluster images of pods"] = strings.Join(slices.Compact(images), "\n")
@@ -192,8 +196,12 @@ func describeContents(text string) string {
 		return block.Type
 	case block != nil && block.Type == "CERTIFICATE":
 		if c, err := x509.ParseCertificate(block.Bytes); err == nil {
-			return fmt.Sprint(strings.Count(text, "BEGIN"), " certificates, first ", c.Subject, " by ", c.Issuer, " for ",
-				slices.Sorted(slices.Values(c.DNSNames)), slices.Sorted(slices.Values(strings.Fields(strings.Trim(fmt.Sprint(c.IPAddresses), "[]")))))
+			names := c.DNSNames
+			for _, address := range c.IPAddresses {
+				names = append(names, address.String())
+			}
+			slices.Sort(names)
+			return fmt.Sprint(strings.Count(text, "BEGIN"), " certificates, first ", c.Subject, " by ", c.Issuer, " for ", names)
 		}
 	case len(text) > 1<<16 || !utf8.ValidString(text):
 		return shortDigest(text)
