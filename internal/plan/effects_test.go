@@ -84,13 +84,14 @@ func TestSSHPortsAreLikePort22(t *testing.T) {
 	sshd := func(file, text string) string {
 		return fmt.Sprintf("  files: [{path: /etc/ssh/%s, contents: %q}]", file, text)
 	}
+	const socket = `  units: [{name: ssh.socket, dropIns: [{name: a.conf, contents: "[Socket]\nListenStream=\nListenStream=[::]:2204\n"}]}]`
 	for more, want := range map[string][]int{
-		sshd("sshd_config.d/10-port.conf", "Port 2222\n"):                                                                         {2222},
-		sshd("sshd_config", "#Port 23\n  port=2200\nPORT\t\"2201\"\nPort 22\n"):                                                   {2200, 2201},
-		sshd("sshd_config", "ListenAddress 10.0.0.1:2202\nListenAddress [fd00::1]:2203\n"):                                        {2202, 2203},
-		sshd("sshd_config", "ListenAddress fd00::1\nGatewayPorts 1\nPort 99999\n"):                                                nil,
-		sshd("ssh_config", "Port 2222\n"):                                                                                         nil,
-		`  units: [{name: ssh.socket, dropIns: [{name: a.conf, contents: "[Socket]\nListenStream=\nListenStream=[::]:2204\n"}]}]`: {2204},
+		sshd("sshd_config.d/10-port.conf", "Port 2222\n"):                                  {2222},
+		sshd("sshd_config", "#Port 23\n  port=2200\nPORT\t\"2201\"\nPort 22\n"):            {2200, 2201},
+		sshd("sshd_config", "ListenAddress 10.0.0.1:2202\nListenAddress [fd00::1]:2203\n"): {2202, 2203},
+		sshd("sshd_config", "ListenAddress fd00::1\nGatewayPorts 1\nPort 99999\n"):         nil,
+		sshd("ssh_config", "Port 2222\n"):                                                  nil,
+		socket:                                                                             {2204},
 	} {
 		nftables, firewalld := plannedWith(t, "ubuntu2404-containerd", firewall+more), plannedWith(t, "el9-containerd", firewall+more)
 		if !slices.Equal(nftables.SSHPorts, want) {
