@@ -48,6 +48,7 @@ var siblings = map[string]map[string]any{
 	"Network.Gateway":     {"prefixLength": 24},
 	"File.SHA256":         {"source": "https://files.example.com/motd", "contents": nil},
 	"File.Source":         {"contents": nil},
+	"File.Link":           {"contents": nil},
 	"Archive.URL":         {"path": nil},
 	"Manifest.URL":        {"file": nil, "sha256": strings.Repeat("0", 64)},
 	"Manifest.SHA256":     {"file": nil, "url": "https://files.example.com/metallb.yaml"},
