@@ -74,7 +74,7 @@ func TestLimitsComeBeforeReading(t *testing.T) {
 		"endless source":      {text: limitedSpec + "  files: [{path: /opt/a, source: ./zero}]", message: endless},
 		"huge manifest":       {text: limitedSpec + "  manifests: [./huge]", message: huge + "64 MiB"},
 		"endless manifest":    {text: limitedSpec + "  manifests: [./zero]", message: endless},
-		"chart of zeros":      {text: limitedSpec + "  charts: [{name: a, namespace: a, chart: ./zeros.tgz}]", message: "than 100 MiB"},
+		"chart of zeros":      {text: limitedSpec + "  charts: [{name: a, namespace: a, chart: ./zeros.tgz}]", message: "100 MiB or more"},
 		"just too deep":       {text: limitedSpec + patch + nested(96) + "}}}", place: "cluster.yaml:7:133", message: deep},
 		"deep":                {text: limitedSpec + patch + nested(9000) + "}}}", place: "cluster.yaml:7:133", message: deep},
 		"deep for the parser": {text: limitedSpec + patch + strings.Repeat("[", 4<<20), message: deep},
