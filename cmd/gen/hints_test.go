@@ -28,6 +28,7 @@ func paste(line string) (*options, *cobra.Command, error) {
 	}
 	o := &options{}
 	root := o.root()
+	o.addCobrasCommands(root)
 	args, _, err := normalise(root, words[1:])
 	if err != nil {
 		return nil, nil, err
