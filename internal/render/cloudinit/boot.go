@@ -87,8 +87,10 @@ for unit; do
 done
 systemctl mask "$@"`
 
-// linkScript makes a link. write_files cannot. A folder that is in the way stays under another name.
-const linkScript = `set -e; mkdir -p "${1%/*}/"; [ -L "$1" ] || [ ! -d "$1" ] || mv -T "$1" "$1.muster-off"; ln -sfT "$2" "$1"`
+// linkScript makes a link. write_files cannot. A folder that is in the way stays under another name. Nothing
+// is written through a link that is in the way, so gen apply must not bring back the old contents of its target.
+const linkScript = `set -e; mkdir -p "${1%/*}/"; [ -L "$1" ] || [ ! -d "$1" ] || mv -T "$1" "$1.muster-off"; ln -sfT "$2" "$1"; ` +
+	`rm -f "` + node.OriginalsFolder + `/linked$1"`
 
 // shellCommand returns a command that runs a script with arguments. name is the shell's name for itself in its messages.
 func shellCommand(script, name string, args ...string) command {
