@@ -28,6 +28,9 @@ import (
 	"muster/templates"
 )
 
+// make test has tried the other seeds.
+func init() { *historySeeds = 3 }
+
 // realMachine is build/chroot-debian12 with an overlay, in namespaces of its own. It gets the calls and jobs that this
 // package builds, and runs the real scripts on them. Only systemctl and kubectl are played.
 type realMachine struct {
