@@ -12,8 +12,9 @@ func TestApply_Files(t *testing.T) {
 		provider = "/opt/providers/team"
 		files    = `files:
 - {path: ` + pam + `, contents: "password required pam_unix.so # of the spec\n"}
-- {path: /etc/providers.yaml, contents: "{apiVersion: kubelet.config.k8s.io/v1, kind: CredentialProviderConfig, providers: [{name: team,
-    matchImages: [a.example], defaultCacheDuration: 1h, apiVersion: credentialprovider.kubelet.k8s.io/v1}]}"}
+- {path: /etc/providers.yaml, contents: "--- {apiVersion: kubelet.config.k8s.io/v1, kind: CredentialProviderConfig,
+    providers: [{name: team, matchImages: [a.example], defaultCacheDuration: 1h,
+    apiVersion: credentialprovider.kubelet.k8s.io/v1}]}"}
 `
 		flags = "kubernetes: {kubelet: {extraArgs: {image-credential-provider-config: /etc/providers.yaml, " +
 			"image-credential-provider-bin-dir: /opt/providers}}}"
