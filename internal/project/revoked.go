@@ -104,6 +104,9 @@ func withRevoked(text string, list []string, keepEmpty bool) (edited string, ok 
 	case key == nil:
 	case items.Style == yaml.FlowStyle || len(items.Content) == 0:
 		from, to = key.Line-1, key.Line
+		if comment := key.LineComment + items.LineComment; comment != "" {
+			own[0] = indent + "revoked: " + strings.TrimSpace(comment) + end
+		}
 	default:
 		from, to = key.Line-1, items.Content[len(items.Content)-1].Line
 		dash = strings.Repeat(" ", items.Column-1) + "- "

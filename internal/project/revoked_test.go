@@ -19,6 +19,8 @@ func TestOnlyTheListOfRevokedChanges(t *testing.T) {
 			"spec:\n  revoked:\n  - nodes/a # lost\n  # leaked\n  - nodes/b\n  - pools/d\n" + rest},
 		"one line": {"spec:\n" + rest + "  revoked: [nodes/a]", "nodes/a nodes/b",
 			"spec:\n" + rest + "  revoked:\n    - nodes/a\n    - nodes/b\n"},
+		"one line with a comment": {"spec:\n  revoked: [nodes/a]  # why\n" + rest, "nodes/a nodes/b",
+			"spec:\n  revoked: # why\n    - nodes/a\n    - nodes/b\n" + rest},
 		"Windows":            {"spec:\r\n    profile: p\r\n", "nodes/a", "spec:\r\n    revoked:\r\n      - nodes/a\r\n    profile: p\r\n"},
 		"JSON":               {`{"spec": {"profile": "p"}}`, "nodes/a", ""},
 		"brackets, 2 lines":  {"spec:\n  revoked: [nodes/a,\n    nodes/b]\n" + rest, "nodes/a", ""},

@@ -30,14 +30,14 @@ look() {
     if [[ $file == /etc/apt/sources.list.d/* || $file == /etc/yum.repos.d/* ]]; then texts+=("$file"); fi
   done
   for file in "${texts[@]}" "${MANIFESTS[@]}"; do
-    if [[ -e $file ]]; then answer "$file" cat "$file"; fi
+    if [[ -f $file ]]; then answer "$file" cat "$file"; fi
   done
   for file in "$PODS"/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler}.yaml; do
     if [[ -e $file ]]; then answer "image:$(basename "$file" .yaml)" image_in "$file"; fi
   done
   for unit in "${units[@]}"; do answer "unit:$unit" maybe systemctl is-enabled "$unit"; done
   for unit in "${services[@]}"; do answer "service:$unit" maybe systemctl cat "$unit"; done
-  answer kubeadm-began maybe stat -c %Y "$STATE"/{init,join}.started
+  answer kubeadm-began maybe stat -c %Y "$STATE"/{kubeadm,join}.started
   answer certificate maybe cat "$CERTIFICATES_DIR/apiserver.crt"
   answer edited edited_since_kubeadm
   answer kubeadm maybe kubeadm version -o short

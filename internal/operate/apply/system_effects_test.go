@@ -76,6 +76,20 @@ func TestLinksReplaceNothingUnasked(t *testing.T) {
 	says(t, c.to(Config{}, patch), "w1.*a folder is in the place of the link")
 }
 
+func TestLinkBecomesAFolderInTwoRuns(t *testing.T) {
+	const patch = "files: [{path: /opt/app/data, contents: new}]"
+	c := start(t, "files: [{path: /opt/app, link: /srv/app}]")
+	says(t, c.to(Config{}, patch), "remove /opt/app", "not applied: .*removes the link /opt/app first", succeeds)
+	says(t, c.to(Config{}, patch), "add /opt/app/data", "!not applied", succeeds)
+}
+
+// cloud-init has written the file through a link of the image.
+func TestFileBehindALinkOfTheImageBecomesALink(t *testing.T) {
+	c := start(t, "files: [{path: /etc/rmt, contents: ours}]")
+	c.machines["w1"].answers["links"] = plan.LinkFact("/usr/sbin/rmt") + " /etc/rmt\n"
+	says(t, c.to(Config{}, "files: [{path: /etc/rmt, link: /srv/rmt}]"), "!edited", succeeds)
+}
+
 func TestReadersOfChangedFilesRestart(t *testing.T) {
 	const kept = "{path: /etc/same.conf, contents: a}"
 	const patch = "files: [" + kept + ", {path: /etc/multipath.conf, contents: a}, {path: /etc/nftables.conf, contents: a}, " +

@@ -1,6 +1,10 @@
 package change
 
-import "muster/internal/plan"
+import (
+	"path"
+
+	"muster/internal/plan"
+)
 
 // onDiskFolder is what the call look answers for a folder.
 const onDiskFolder = "folder"
@@ -12,10 +16,21 @@ func isLink(value string) bool { return Describe(value).Mode == plan.LinkMode }
 func (m *Machine) noteLinks() {
 	recorded := ParseRecord(m.Seen[RecordFile])
 	for file, value := range ParseRecord(m.Seen["links"]) {
-		if isLink(m.Parts[file]) || isLink(recorded[file]) {
+		wasWrittenThrough := recorded[file] != "" && recorded[file] == m.OnDisk[file] && value != m.Parts[file]
+		if isLink(recorded[file]) || (isLink(m.Parts[file]) && !wasWrittenThrough) {
 			m.OnDisk[file] = value
 		}
 	}
+}
+
+// formerLinkAbove returns a link that has left the plan and still leads a path elsewhere, or "".
+func (m *Machine) formerLinkAbove(file string) string {
+	for folder := path.Dir(file); path.IsAbs(file) && folder != "/"; folder = path.Dir(folder) {
+		if isLink(m.OnDisk[folder]) && isLink(m.Base[folder]) && m.Parts[folder] == "" {
+			return folder
+		}
+	}
+	return ""
 }
 
 // LinkTarget returns what a planned link points to, or "" if the plan has no link there.

@@ -145,6 +145,8 @@ func (m *Machine) obstacle(d Difference) string {
 		return "the machine's file may say where CRI-O stores containers: " + otherRuntime.Does
 	case m.OnDisk[d.Key] == onDiskFolder:
 		return "a folder is in the place of the link: move it away by hand, or " + replaceIt
+	case d.Is != "" && m.formerLinkAbove(d.Key) != "":
+		return "this run removes the link " + m.formerLinkAbove(d.Key) + " first: run gen apply again"
 	case d.Effect == Arguments && m.argumentsCutOff():
 		return "with these the machine may boot without its NICs or its disk: " + replaceIt
 	case d.Key == "var:PACKAGES_EXTRA" && m.bringsOtherRuntime(d):
