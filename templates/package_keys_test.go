@@ -380,7 +380,7 @@ func TestKeyURLsOfOtherMinors(t *testing.T) {
 		{"http://a/v1.20/v1.34/key?v=/v1.9/", `true`, strings.Join(tenYears, " ")},
 		{"http://v1.37/key?v=/v1.9/", `true`, "37"},
 	} {
-		out, err := m.run(nil, "/bin/bash", "-c", string(ApplyCalls())+"KEY_URLS=('"+test.url+"')\n"+
+		out, err := m.run(nil, "/bin/bash", "-c", string(ApplyCalls())+"KEY_FILES=(f) KEY_FINGERPRINTS=(A) KEY_URLS=('"+test.url+"')\n"+
 			`fetch_copy() { echo "$2" >&3; `+test.answer+"; }\nfetch_copies 0 3>&1 >/dev/null || :")
 		must(t, err)
 		got := strings.Join(strings.Fields(regexp.MustCompile(`.*v1\.(\d+)/key.*`).ReplaceAllString(out, "$1")), " ")

@@ -50,7 +50,7 @@ const (
 	RotateKeys = "rotate them by hand, as Kubernetes' manual says"
 
 	lostTokens = "the tokens of all pods become invalid, also those of kube-proxy, CoreDNS and the CNI plugin"
-	sameKeys = "write the keys as they were, or " + RotateKeys
+	sameKeys   = "write the keys as they were, or " + RotateKeys
 )
 
 // fixedSetting is something that a cluster gets when it is made, and that it cannot change while it runs.
@@ -143,7 +143,7 @@ var fixedSettings = []fixedSetting{
 
 	// kube-apiserver signs with its first issuer, and accepts all of them. It accepts a token that has one of its audiences.
 	{keys: words(issuers), manual: "an issuer, audience or key of service accounts that no longer accepts the pods' tokens",
-		why: lostTokens,
+		why:    lostTokens,
 		advice: always("write it as it was, and put the new issuer in front of it with one of kubeadm's patches for kube-apiserver"),
 		harmless: func(was, is Settings, key string) bool {
 			return slices.Contains(strings.Split(is.value(key), ","), firstOf(was.value(key)))

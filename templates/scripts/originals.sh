@@ -9,8 +9,10 @@ is_file_or_link() { [[ -f $1 || -L $1 ]]; }
 
 # image_etc: prints the folder with the image's own /etc, on the systems that boot with Ignition.
 image_etc() {
-  if [[ -d /usr/share/flatcar/etc ]]; then
-    echo /usr/share/flatcar/etc
+  local own
+  own=/usr/share/$(sed -n 's/^ID=//p' /etc/os-release | tr -d \")/etc
+  if [[ -d $own ]]; then # as on Flatcar
+    echo "$own"
   elif [[ -e /run/ostree-booted ]]; then
     echo /usr/etc
   fi

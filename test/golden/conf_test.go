@@ -14,7 +14,7 @@ var written = regexp.MustCompile(`(?m)^([A-Z][A-Z0-9_]+)=`)
 // TestConfIsWhatScriptsRead holds node.conf to the scripts over all golden cases: nothing is written that no script reads,
 // and nothing is read that no plan writes. (That Variables are what the scripts read is a test of package templates.)
 func TestConfIsWhatScriptsRead(t *testing.T) {
-	writes := map[string]bool{}
+	writes := map[string]bool{"KUBEADM_ADDONS": true} // only a restore writes it, which TestMachineOfARestore checks
 	for _, name := range cases(t) {
 		result, _ := generated(t, name)
 		for _, m := range result.Machines {

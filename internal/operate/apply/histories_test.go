@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -49,6 +50,7 @@ type life struct {
 	*fakeCluster
 	now   history.Spec
 	plans map[string]*generate.Result
+	clock int64
 	// stopped is true from an interrupted run until a run has ended.
 	stopped bool
 	// backup is etcd as JSON, and backedUp the spec at that time.
@@ -66,6 +68,9 @@ func newLife(t *testing.T, first history.Spec) *life {
 	l := &life{fakeCluster: &fakeCluster{t: t}, now: first, plans: map[string]*generate.Result{}}
 	l.fakeCluster = newFake(t, l.plan(first))
 	l.installAddons(l.machines["cp1"].answers["kubeadm"])
+	for _, m := range l.machines {
+		l.noteBirth(m)
+	}
 	return l
 }
 
@@ -153,9 +158,17 @@ func (l *life) bootBlank(name string, spec *generate.Result) {
 	for _, p := range spec.Machines {
 		if p.Config.Name == name {
 			l.machines[name] = boot(l.t, spec, p)
+			l.noteBirth(l.machines[name])
 		}
 	}
 	l.countMembers()
+}
+
+// noteBirth lets each machine join an hour after the one before.
+func (l *life) noteBirth(m *fakeMachine) {
+	l.clock += 3600
+	m.answers["kubeadm-began"] = fmt.Sprintln(l.clock)
+	m.node.Metadata.CreationTimestamp = time.Unix(l.clock, 0).UTC().Format(time.RFC3339)
 }
 
 func (l *life) countMembers() {
@@ -188,10 +201,9 @@ func (l *life) restoreBackup() {
 	for _, name := range then.Planes {
 		l.bootBlank(name, restoring)
 	}
-	for _, name := range then.Workers {
+	for name, m := range l.machines {
 		if node, has := data.Nodes[name]; has {
-			node.Status = l.machines[name].node.Status
-			l.machines[name].node = node
+			m.getsOldNode(node)
 		}
 	}
 	l.objects = data.Objects
@@ -201,6 +213,18 @@ func (l *life) restoreBackup() {
 	l.objects[proxy] = kept
 	l.disable("dns", "proxy") // as the restore of the releases leaves them
 	l.run(0)
+}
+
+// getsOldNode gives a machine the Node of a backup. If that is of an earlier machine and does not say what it was given,
+// gen apply cannot tell the labels and taints of an old spec from those set by hand. The manual has people remove them.
+func (m *fakeMachine) getsOldNode(old kubeapi.Node) {
+	own := m.node
+	if old.Metadata.CreationTimestamp != own.Metadata.CreationTimestamp && old.Metadata.Annotations[change.GivenAnnotation] == "" {
+		maps.DeleteFunc(old.Metadata.Labels, func(key, _ string) bool { return own.Metadata.Labels[key] == "" })
+		old.Spec.Taints = where(old.Spec.Taints, func(t kubeapi.Taint) bool { return slices.Contains(own.Spec.Taints, t) })
+	}
+	m.node = old
+	m.node.Status = own.Status
 }
 
 // facts describe the cluster. They leave out Muster's own state, an account that nobody can use, and the mark of a
@@ -253,7 +277,7 @@ func comparableAnswer(question, answer string) string {
 	kind, name, _ := strings.Cut(question, ":")
 	words := strings.Fields(answer)
 	switch {
-	case kind == "boot", kind == "unit" && answer == "disabled", kind == "password" && answer == plan.ShortDigest(""):
+	case kind == "boot", kind == "kubeadm-began", kind == "unit" && answer == "disabled", kind == "password" && answer == plan.ShortDigest(""):
 		return ""
 	case kind == "groups":
 		words = change.Without(words, []string{name})

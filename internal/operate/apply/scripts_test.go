@@ -247,6 +247,6 @@ func TestOriginalsOfImagesAndPackages(t *testing.T) {
 	m.write("/etc/b.dpkg-dist", "", 0o644)
 	const ask = "answer originals originals /etc/{a,b,c} /opt/a"
 	says(t, m.call(ask, nil)["originals"], "^kept /etc/b\n$")
-	m.write("/usr/share/flatcar/etc/a", "", 0o644)
+	m.write("/usr/share/debian/etc/a", "", 0o644)
 	says(t, m.call(ask, nil)["originals"], "^kept /etc/a\nkept /etc/b\nabsent /etc/c\nabsent /opt/a\n$")
 }

@@ -54,7 +54,7 @@ spec:
       groups: [systemd-journal]
       sudo: ALL=(ALL) NOPASSWD:ALL
       kubeconfig: true
-  packages: {extra: [tcpdump, rpcbind]}
+  packages: {extra: [tcpdump=4.99.*, rpcbind]}
   files:
     - {path: /etc/motd, contents: "Welcome: 100% \"ours\" # {{ not a template }} ${nor this}\n"}
     - {path: /etc/example/secret, mode: "0600", owner: "admin:admin", contents: "no newline at the end"}
