@@ -26,7 +26,7 @@ func (j systemJob) check(t *testing.T) {
 	t.Parallel()
 	if j.file != "" {
 		j.conf += "\nfile_paths+=(" + j.file + ") file_sources+=(job/text) file_modes[3]=644 file_owners[3]=root:root " +
-			"file_seen+=($(sha256sum " + j.file + " | cut -c-64 || :))"
+			`file_seen+=("$(sha256sum ` + j.file + ` | cut -c-64 || :)")`
 	}
 	m := jobMachine(t, j.steps, j.conf+"\n")
 	m.write("etc/muster/node.conf", baseConf+j.was, 0o600)

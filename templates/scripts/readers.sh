@@ -16,15 +16,15 @@ program_of() {
 # reads FILE: checks whether the unit in $unit and $facts reads a file. A service does if its command line or its
 # environment names the file or its folder, or if it is called like the file, or has a manual page of that name.
 reads() {
-  local program names=" ${facts[Names]} " named=" ${facts[ExecStart]} ${facts[Environment]} "
+  local program unit_names=" ${facts[Names]} " named=" ${facts[ExecStart]} ${facts[Environment]} "
   if [[ $1 == /etc/systemd/system/* ]]; then [[ $1 == "/etc/systemd/system/$unit.d/"* ]]; return; fi
   # Ubuntu makes the ports of this socket from sshd's configuration.
   if [[ $unit == *.socket ]]; then [[ $unit == ssh.socket && $1 == /etc/ssh/sshd_config* ]]; return; fi
   if [[ $named == *[\ =]"$1 "* || ($1 == /*/*/* && ${named//\/ / } == *[\ =]"${1%/*} "*) ]]; then return; fi
   program_of "$1"
   if [[ ! $program ]]; then return 1; fi
-  if [[ $names == *" $program.service "* || $names == *" $program"[d0-9]".service "* ]]; then return; fi
-  [[ ${facts[SubState]} == running && ($names == *" $program-"* || ${facts[Documentation]} == *"man:$program("*) ]]
+  if [[ $unit_names == *" $program.service "* || $unit_names == *" $program"[d0-9]".service "* ]]; then return; fi
+  [[ ${facts[SubState]} == running && ($unit_names == *" $program-"* || ${facts[Documentation]} == *"man:$program("*) ]]
 }
 
 # way_of FILE: prints how the unit in $unit and $facts gets a new file, or nothing if it needs no help.

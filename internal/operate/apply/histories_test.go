@@ -277,7 +277,9 @@ func comparableAnswer(question, answer string) string {
 	kind, name, _ := strings.Cut(question, ":")
 	words := strings.Fields(answer)
 	switch {
-	case kind == "boot", kind == "kubeadm-began", kind == "unit" && answer == "disabled", kind == "password" && answer == plan.ShortDigest(""):
+	case kind == "boot", kind == "kubeadm-began":
+		return ""
+	case kind == "unit" && answer == "disabled", kind == "password" && answer == plan.ShortDigest(""):
 		return ""
 	case kind == "groups":
 		words = change.Without(words, []string{name})
