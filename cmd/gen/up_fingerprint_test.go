@@ -54,9 +54,6 @@ func withoutRights(t *testing.T) bool {
 	if os.Geteuid() != 0 {
 		return true
 	}
-	if exec.Command("unshare", "--map-user=1000", "true").Run() != nil {
-		t.Skip("no user namespace can be made")
-	}
 	if said, err := exec.Command("unshare", "--map-user=1000", os.Args[0], "-test.run", "^"+t.Name()+"$").CombinedOutput(); err != nil {
 		t.Errorf("%s", said)
 	}
