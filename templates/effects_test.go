@@ -105,6 +105,15 @@ func TestJobChangesLinks(t *testing.T) {
 		"done X -> ../none\ndone X\ndone X -> /etc\ndone gone\n755", "X", link))
 }
 
+func TestFolderComesBackWhenItsLinkGoes(t *testing.T) {
+	m := machineForJobs(t, "apt")
+	m.write("opt/x.muster-off/data", "the image's\n", 0o644)
+	remove := func(steps string) string { return fileJob("/opt/x", "", "", "readlink /opt/x", "steps=("+steps+")") }
+	said := m.mustShell("ln -s /srv /opt/x\n" + remove("apply_files apply_confirm") + "readlink /opt/x\n" +
+		remove("apply_files") + "cat /opt/x/data")
+	wantTexts(t, said, "undone confirm /srv\ndone the image's")
+}
+
 func TestLookDescribesLinks(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, nil, "")

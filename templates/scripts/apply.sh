@@ -23,8 +23,18 @@ leave() {
   exit 0
 }
 
+# bring_back_folders: the first boot has renamed a folder that was in a link's place. No undo could take this back, so it
+# waits until the job is done.
+bring_back_folders() {
+  local file
+  for file in "${file_paths[@]}"; do
+    if [[ ! -e $file && ! -L $file && -d $file.muster-off ]]; then mv -T "$file.muster-off" "$file"; fi
+  done
+}
+
 finish() {
   commit apply/state "$1" || exit
+  if [[ $1 == "done" && ! $lends ]]; then bring_back_folders; fi
   leave
 }
 

@@ -90,6 +90,12 @@ func TestFileBehindALinkOfTheImageBecomesALink(t *testing.T) {
 	says(t, c.to(Config{}, "files: [{path: /etc/rmt, link: /srv/rmt}]"), "!edited", succeeds)
 }
 
+func TestDroppedRevocationIsNamed(t *testing.T) {
+	c := start(t, "revoked: [nodes/w7, pools/burst]")
+	says(t, c.to(Config{DryRun: true}, "revoked: [nodes/w7]"), "warning: burst has left the list revoked", "!w7 has left")
+	says(t, c.to(Config{DryRun: true}), "warning: w7 has left the list revoked")
+}
+
 func TestReadersOfChangedFilesRestart(t *testing.T) {
 	const kept = "{path: /etc/same.conf, contents: a}"
 	const patch = "files: [" + kept + ", {path: /etc/multipath.conf, contents: a}, {path: /etc/nftables.conf, contents: a}, " +

@@ -123,6 +123,10 @@ func (m *Machine) warn() {
 					warn("the package %s has left the spec, and stays installed", gone)
 				}
 			}
+		case d.Key == revokedFile:
+			for _, gone := range m.droppedRevocations() {
+				warn("%s has left the list revoked, so a restore could admit it: unless you reopened it, the spec is outdated", gone)
+			}
 		case d.Effect == Files && isOfGRUB(d.Key):
 			warn("%s takes effect only when you make GRUB's configuration anew, and reboot", d.Key)
 		case d.Key == "var:KERNEL_ARGUMENTS" && (m.Plan.Profile.BootLoader.V == "grubby" || m.Plan.Target.Architecture.V == "arm64"):
