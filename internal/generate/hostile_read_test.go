@@ -41,9 +41,16 @@ type atoms map[string]int
 // factDigest matches the digests in a machine's record, which are derived from values that are compared elsewhere.
 var factDigest = regexp.MustCompile(`\b[0-9a-f]{8} (commands|kernelArguments|network|key:|password:|packageGroups)`)
 
+// linkDigest matches the digest of a link's target in that record.
+var linkDigest = regexp.MustCompile(`\b[0-9a-f]{64}:link:`)
+
 func (a atoms) add(kind, text string) {
+	if kind == "conf LATE_FILES" { // only some folders are in this list, so an odd path may leave it
+		return
+	}
 	if kind == "conf RECORD_FACTS" || strings.HasPrefix(text, "RECORD_FACTS=(") {
 		text = factDigest.ReplaceAllString(text, "DIGEST $1")
+		text = linkDigest.ReplaceAllString(text, "DIGEST:link:")
 	}
 	a[kind+" "+text]++
 }

@@ -477,6 +477,9 @@ func (c trial) String() string {
 // TestOddLogins and TestNamesOfRegistries in package plan have them.
 var converted = []string{"Machine.Registries{key}", "Registry.Mirrors[]", "Registry.Username", "Password.Text", "Password.Source"}
 
+// onlyForGen are fields whose values no machine gets.
+var onlyForGen = []string{"AirGapped.Hosts[]", "Check.Accept[]"}
+
 // TestHostileValues puts every hostile string into every string field of the spec. Each is refused at its place, or
 // is in the plan unchanged and changes nothing else. The encoders prove that documents carry the plan. Here their
 // real consumers prove it for a sample.
@@ -488,7 +491,7 @@ func TestHostileValues(t *testing.T) {
 	for b, slots := range chosen(all) {
 		good[b] = b.good(t)
 		for _, s := range slots {
-			if slices.Contains(converted, s.field) || s.field == "AirGapped.Hosts[]" { // no machine has these hosts
+			if slices.Contains(converted, s.field) || slices.Contains(onlyForGen, s.field) {
 				continue
 			}
 			for i, bad := range hostile(s.node.Value) {
