@@ -480,6 +480,10 @@ var converted = []string{"Machine.Registries{key}", "Registry.Mirrors[]", "Regis
 // onlyForGen are fields whose values no machine gets.
 var onlyForGen = []string{"AirGapped.Hosts[]", "Check.Accept[]"}
 
+func (s slot) isLeftOut() bool {
+	return slices.Contains(converted, s.field) || slices.Contains(onlyForGen, s.field)
+}
+
 // TestHostileValues puts every hostile string into every string field of the spec. Each is refused at its place, or
 // is in the plan unchanged and changes nothing else. The encoders prove that documents carry the plan. Here their
 // real consumers prove it for a sample.
@@ -491,7 +495,7 @@ func TestHostileValues(t *testing.T) {
 	for b, slots := range chosen(all) {
 		good[b] = b.good(t)
 		for _, s := range slots {
-			if slices.Contains(converted, s.field) || slices.Contains(onlyForGen, s.field) {
+			if s.isLeftOut() {
 				continue
 			}
 			for i, bad := range hostile(s.node.Value) {
@@ -655,8 +659,8 @@ func consumed(t *testing.T, b *base, worst map[string]*trial) {
 	if err != nil || problems.Failed() {
 		t.Fatalf("%v %v", err, problems.Sorted())
 	}
-	if changed < len(b.slots)/3 {
-		t.Errorf("of %d values only %d are hostile ones", len(b.slots), changed)
+	if tried := len(slices.DeleteFunc(slices.Clone(b.slots), slot.isLeftOut)); changed < tried/3 {
+		t.Errorf("of %d values only %d are hostile ones", tried, changed)
 	}
 	nodes := slices.DeleteFunc(slices.Clone(result.Machines), func(m plan.Machine) bool { return m.Config.Pool })
 	m := nodes[len(nodes)-1]
