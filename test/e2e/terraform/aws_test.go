@@ -233,6 +233,9 @@ func (a *aws) pools(action, id string, form url.Values) string {
 			"HealthCheckGracePeriod", get("HealthCheckGracePeriod"),
 			"LaunchTemplate", xml("LaunchTemplateId", get("LaunchTemplate.LaunchTemplateId"), "Version", get("LaunchTemplate.Version")),
 			"Instances", xml("member", xml("InstanceId", "i-"+id, "HealthStatus", "Healthy", "LifecycleState", "InService"))))
+	case "UpdateAutoScalingGroup": // the earlier example has the least size 0
+		a.change("groups", get("AutoScalingGroupName"), xml("MinSize", "0"), xml("MinSize", cmp.Or(get("MinSize"), "0")))
+		return xml(action+"Result", "")
 	case "DescribeAutoScalingGroups":
 		return xml(action+"Result", xml("AutoScalingGroups", strings.Join(a.items["groups"], "")))
 	case "DescribeScalingActivities":
