@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Makes the source archive of a release: Muster's own files, the Go modules, and Debian's sources of the C libraries in the rendezvous, in
-# exactly the versions that it was linked with. docs/development.md says how to link it again.
+# exactly the versions that it was linked with. contributing/development.md says how to link it again.
 #
 #   mk/source.sh build/package
 set -euo pipefail

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// TestDependencies: docs/decisions.md gives a reason for each module that go.mod names, and for no other.
+// TestDependencies: contributing/decisions.md gives a reason for each module that go.mod names, and for no other.
 func TestDependencies(t *testing.T) {
 	data, err := os.ReadFile("../../go.mod")
 	if err != nil {
@@ -27,7 +27,7 @@ func TestDependencies(t *testing.T) {
 			required = append(required, r.Mod.Path)
 		}
 	}
-	page, err := os.ReadFile("../../docs/decisions.md")
+	page, err := os.ReadFile("../../contributing/decisions.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -44,6 +44,6 @@ func TestDependencies(t *testing.T) {
 	slices.Sort(required)
 	slices.Sort(explained)
 	if diff := cmp.Diff(required, explained); diff != "" {
-		t.Errorf("go.mod (-) and docs/decisions.md (+) differ:\n%s", diff)
+		t.Errorf("go.mod (-) and contributing/decisions.md (+) differ:\n%s", diff)
 	}
 }

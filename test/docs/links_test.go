@@ -15,7 +15,7 @@ import (
 const root = "../.."
 
 // named matches a page that the program, a comment or a template names, and the heading behind it, if there is one.
-var named = regexp.MustCompile(`\bdocs/([a-z-]+\.md)(?:, \\?"([^"\\]+)\\?")?`)
+var named = regexp.MustCompile(`\b((?:docs|contributing)/[a-z-]+\.md)(?:, \\?"([^"\\]+)\\?")?`)
 
 // TestNamedPages: messages and comments name pages that exist, and headings that are in them.
 func TestNamedPages(t *testing.T) {
@@ -31,11 +31,11 @@ func TestNamedPages(t *testing.T) {
 			}
 			for _, page := range named.FindAllStringSubmatch(joined(string(text)), -1) {
 				found++
-				content, err := os.ReadFile(filepath.Join(root, "docs", page[1]))
+				content, err := os.ReadFile(filepath.Join(root, page[1]))
 				if err != nil {
-					t.Errorf("%s names docs/%s, which does not exist", path, page[1])
+					t.Errorf("%s names %s, which does not exist", path, page[1])
 				} else if page[2] != "" && !strings.Contains(string(content), "## "+page[2]+"\n") {
-					t.Errorf("%s: docs/%s has no heading %q", path, page[1], page[2])
+					t.Errorf("%s: %s has no heading %q", path, page[1], page[2])
 				}
 			}
 			return nil

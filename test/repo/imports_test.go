@@ -24,8 +24,8 @@ func goList(t *testing.T, args ...string) []string {
 	return strings.Split(strings.TrimSpace(string(out)), "\n")
 }
 
-// TestWhoImportsWhat: what may be replaced one day is imported in one place (docs/decisions.md), and gen, which is pure
-// Go, gets nothing of the store.
+// TestWhoImportsWhat: what may be replaced one day is imported in one place (contributing/decisions.md), and gen, which
+// is pure Go, gets nothing of the store.
 func TestWhoImportsWhat(t *testing.T) {
 	only := map[string]string{
 		"github.com/coreos/butane/":         "muster/internal/render/ignition",

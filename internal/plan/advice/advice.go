@@ -3,7 +3,7 @@
 // Package spec has the rules about the spec itself.
 //
 // A rule is a function whose comment starts with "Rule:". It is listed in a table at the top of its file, and has cases in a
-// file of testdata. docs/development.md says what a new rule needs.
+// file of testdata. contributing/development.md says what a new rule needs.
 package advice
 
 import (

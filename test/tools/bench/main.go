@@ -1,6 +1,6 @@
 // Command bench measures gen as a user runs it, each figure beside a limit of the same run: copying the finished tree with
 // cp -r, and the commands that people run in its place, butane and cloud-localds, once per node. It owns no figure of its
-// own: what it prints is for docs/development.md, and nothing fails because a machine is slow.
+// own: what it prints is for contributing/figures.md, and nothing fails because a machine is slow.
 //
 //	go run ./test/tools/bench -gen bin/gen -butane build/tools/butane
 package main
