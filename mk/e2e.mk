@@ -102,10 +102,9 @@ $(E2E)/kube-flannel.yml: test/e2e/programs/flannel/go.mod | go
 	GOWORK=off GOFLAGS= go -C $(<D) mod download github.com/flannel-io/flannel
 	install -D -m 644 "$$(GOWORK=off GOFLAGS= go -C $(<D) list -m -f '{{.Dir}}' github.com/flannel-io/flannel)/Documentation/kube-flannel.yml" $@
 
-##@ Test at length
-
 .PHONY: test-page
-test-page: | go ## open the page of gen serve in Chromium (PICTURE=FILE: also write its picture)
+# Open the page of gen serve in Chromium (PICTURE=FILE: also write its picture).
+test-page: | go
 	@test/tools/install-missing.sh chromium
 	go test -tags e2e ./internal/provision/serve -run '^TestPageInBrowser$$' -args -picture '$(abspath $(PICTURE))'
 

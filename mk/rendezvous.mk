@@ -84,7 +84,7 @@ test-race: ## run all tests of the rendezvous with the race detector, and SCHEDU
 # Many more schedules, without the race detector, which makes everything several times slower. test-race runs
 # the first ones with it.
 test-schedules: SCHEDULES = 500
-test-schedules: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go rendezvous-test-deps ## put clusters of the rendezvous through 500 random schedules, or SCHEDULES
+test-schedules: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go rendezvous-test-deps
 	$(rendezvous_test) -timeout 12h -parallel 6 -v -run '^TestSchedules$$' \
 		./cmd/rendezvous -args -schedules $(SCHEDULES)
 

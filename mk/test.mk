@@ -82,7 +82,7 @@ LONG_TESTS := check vet-e2e test-race test-schedules test-package test-unstable 
 	test-ci-job test-pairs test-every-cut test-api-server $(E2E_CASE_TARGETS)
 
 .PHONY: test-long test-pairs test-every-cut test-api-server
-test-long: test-deps build tools ## all long tests and end-to-end cases (hours); a second run goes on where the first was stopped
+test-long: test-deps build tools ## all long tests and end-to-end cases (hours), which test/README.md lists; a second run resumes the first
 	@MAKE='$(MAKE)' mk/resume.sh build/test-long $(LONG_TESTS)
 
 test-pairs: go
@@ -103,16 +103,24 @@ fuzz: test-deps go ## let every fuzz target look for new inputs, for FUZZTIME ea
 	@git grep -o '^func Fuzz[A-Za-z]*' -- '*_test.go' | while IFS=: read -r file name; do \
 		go test -run '^$$' -fuzz "^$${name#func }$$" -fuzztime $(FUZZTIME) "./$${file%/*}" || exit; done
 
+# The last release is built from git's history with the flags of make build, and with its own rendezvous.
+last_release := $(notdir $(patsubst %/rendezvous,%,$(lastword $(RENDEZVOUS_RELEASED))))
+BENCH_RELEASED := build/bench/$(last_release)/gen
+
 .PHONY: bench
-bench: test-deps build tools ## time and memory of gen beside cp -r and beside the tools that people use in its place
-	go run ./test/tools/bench -gen bin/gen -butane build/tools/butane
+bench: build $(BENCH_RELEASED) ## time and memory of gen, next to cp -r and to the last release
+	go run ./test/tools/bench -gen bin/gen -released $(BENCH_RELEASED)
 	$(MAKE) --no-print-directory bench-rendezvous
+
+$(BENCH_RELEASED): $(lastword $(RENDEZVOUS_RELEASED)) test/e2e/machines/apply/released.sh | go
+	OPTIMIZE=yes test/e2e/machines/apply/released.sh $(last_release) $< $@
 
 # The installer of gen serve, on machines under QEMU with a tiny image. Needs root, and 550 MB from Debian's mirror once.
 # The logs of gen, the router and the machine's console stay in build/netboot/CASE.
 
 .PHONY: test-netboot
-test-netboot: test-deps build ## install a tiny image by network boot: BIOS, Secure Boot, HTTP boot, arm64, power cuts, refusals (CASES=TestBIOS: one)
+# Install a tiny image by network boot: BIOS, Secure Boot, HTTP boot, arm64, power cuts, refusals (CASES=TestBIOS: one).
+test-netboot: test-deps build
 	@test/tools/install-missing.sh ovmf qemu-system-arm qemu-efi-aarch64
 	go test -tags e2e -count=1 -timeout 2h -v ./test/e2e/netboot -run '$(CASES)' -args -gen $(CURDIR)/bin/gen -folder $(CURDIR)/build/netboot \
 		-mirror "$$(test/tools/debian-mirror.sh)"
@@ -122,7 +130,8 @@ test-netboot: test-deps build ## install a tiny image by network boot: BIOS, Sec
 TINY := build/tinyguest
 
 .PHONY: test-guests test-guests-deps
-test-guests: $(TINY)/amd64.img $(TINY)/arm64.img | go ## boot tiny guests for amd64 and arm64 in the network of gen up
+# Boot tiny guests for amd64 and arm64 in the network of gen up.
+test-guests: $(TINY)/amd64.img $(TINY)/arm64.img | go
 	CGO_ENABLED=0 go test -c -tags e2e -o $(TINY)/vm.test ./internal/provision/vm
 	$(E2E_ROOT) test/e2e/machines/tinyguest/run.sh $(TINY)
 
@@ -139,7 +148,8 @@ TERRAFORM := build/terraform
 terraform_stamp := $(TERRAFORM)/.stamp@$(call digest,test/tools/terraform.sh)
 
 .PHONY: test-terraform
-test-terraform: build $(terraform_stamp) ## apply examples/terraform with OpenTofu and the real providers, against mocks (needs micromamba)
+# Apply examples/terraform with OpenTofu and the real providers, against mocks (needs micromamba).
+test-terraform: build $(terraform_stamp)
 	go test -tags e2e -count 1 -timeout 30m ./test/e2e/terraform -args -tools $(CURDIR)/$(TERRAFORM) -gen $(CURDIR)/bin/gen
 
 $(terraform_stamp): | test-deps go
@@ -153,7 +163,8 @@ CI_JOB_PACKAGES := go-sops=3.13.1 actionlint=1.7.12
 ci_job_stamp := $(CI_JOB)/.stamp@$(call digest,/dev/null,$(CI_JOB_PACKAGES))
 
 .PHONY: test-ci-job
-test-ci-job: build test-deps $(ci_job_stamp) ## run the CI job of the manual with the real sops, and the weekly job (needs micromamba)
+# Run the CI job of the manual with the real sops, and the weekly job (needs micromamba).
+test-ci-job: build test-deps $(ci_job_stamp)
 	go test -tags e2e -count 1 ./test/docs -run '^Test(CI|Weekly)Job$$' -args -ci-tools $(CURDIR)/$(CI_JOB)/bin -ci-gen $(CURDIR)/bin/gen
 
 $(ci_job_stamp):

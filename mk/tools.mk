@@ -86,10 +86,9 @@ $(TOOL_services): $(TOOL_chroot-debian12)
 $(eval $(call script_tool,chroot-debian13,build/chroot-debian13,test/tools/chroot-newer.sh,\
 	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-newer.sh trixie build/chroot-debian13))
 
-##@ Test at length
-
 # Unstable changes daily, so its root is made anew each time, and CI does not run this.
 .PHONY: test-unstable
-test-unstable: go tools ## hand the golden cases to Debian unstable's cloud-init, netplan, NetworkManager, keepalived, nft and sudo-rs
+# Hand the golden cases to Debian unstable's cloud-init, netplan, NetworkManager, keepalived, nft and sudo-rs.
+test-unstable: go tools
 	$(if $(filter-out 0,$(shell id -u)),sudo) test/tools/chroot-newer.sh sid build/chroot-unstable
 	go test -tags consumers -count 1 -timeout 60m ./test/support/consumer ./test/golden -run '^TestNewer' -args -release unstable

@@ -1,8 +1,8 @@
-// Command bench measures gen as a user runs it, each figure beside a limit of the same run: copying the finished tree with
-// cp -r, and the commands that people run in its place, butane and cloud-localds, once per node. It owns no figure of its
-// own: what it prints is for contributing/figures.md, and nothing fails because a machine is slow.
+// Command bench measures gen as a user runs it. Each figure stands next to two yardsticks of the same run: copying the
+// finished tree with cp -r, and gen of the last release. What it prints is for contributing/figures.md, and nothing
+// fails because a machine is slow.
 //
-//	go run ./test/tools/bench -gen bin/gen -butane build/tools/butane
+//	go run ./test/tools/bench -gen bin/gen -released build/bench/5a62eba5/gen
 package main
 
 import (
@@ -12,30 +12,28 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"text/tabwriter"
 	"time"
 )
 
-// tried is for how many nodes the tools are run; their time for all follows from that, since each run is one node's.
-const tried = 20
-
 // mostNodes is the limit of gen and of Kubernetes.
 const mostNodes = 5000
 
 func main() {
 	gen := flag.String("gen", "bin/gen", "the gen to measure")
-	butane := flag.String("butane", "build/tools/butane", "the butane command")
+	released := flag.String("released", "", "gen of the last release, which make bench builds")
 	only := flag.String("only", "", "measure one part: growth, diff for the growth of gen diff, or copy for 1,000 nodes beside cp -r")
 	flag.Parse()
-	if err := run(*gen, *butane, *only); err != nil {
+	if err := run(*gen, *released, *only); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
 		os.Exit(1)
 	}
 }
 
-func run(gen, butane, only string) error {
+func run(gen, released, only string) error {
 	gen, err := filepath.Abs(gen)
 	if err != nil {
 		return err
@@ -51,12 +49,12 @@ func run(gen, butane, only string) error {
 	case "diff":
 		return growth(gen, folder, mostNodes, []command{render, diff})
 	case "copy":
-		return compare(gen, butane, folder, []cluster{{1000, 1000, 0}})
+		return compare(gen, released, folder, []cluster{{1000, 1000, 0}})
 	case "":
 	default:
 		return fmt.Errorf("there is no part %q: write growth, diff or copy", only)
 	}
-	if err := compare(gen, butane, folder, []cluster{{1, 1, 0}, {100, 100, 0}, {1000, 1000, 0}, {10000, 3, 10}}); err != nil {
+	if err := compare(gen, released, folder, []cluster{{1, 1, 0}, {100, 100, 0}, {1000, 1000, 0}, {10000, 3, 10}}); err != nil {
 		return err
 	}
 	if err := sizes(gen, filepath.Join(folder, "sizes")); err != nil {
@@ -67,13 +65,15 @@ func run(gen, butane, only string) error {
 
 type cluster struct{ machines, nodes, pools int }
 
-// compare prints the time of gen beside that of cp -r and of the tools.
-func compare(gen, butane, folder string, clusters []cluster) error {
+// compare prints the time of gen beside that of cp -r and of the last release.
+func compare(gen, released, folder string, clusters []cluster) error {
+	if released == "" {
+		return errors.New("name gen of the last release with -released, or run make bench")
+	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "MACHINES\tDOCUMENTS\tGEN\tPEAK MEMORY\tCP -R\tGEN/CP\tCP -R, SYNC\tGEN/BOTH\tBUTANE + CLOUD-LOCALDS\tTOOLS/GEN")
+	fmt.Fprintln(table, "MACHINES\tDOCUMENTS\tGEN\tPEAK MEMORY\tCP -R\tGEN/CP\tCP -R, SYNC\tGEN/BOTH\tLAST RELEASE\tGEN/RELEASE")
 	for _, c := range clusters {
-		line, err := measure(gen, butane, filepath.Join(folder, fmt.Sprint(c.machines)), spec(c.nodes, c.pools, c.machines),
-			c.nodes+c.pools)
+		line, err := measure(gen, released, filepath.Join(folder, fmt.Sprint(c.machines)), spec(c.nodes, c.pools, c.machines))
 		if err != nil {
 			return fmt.Errorf("%d machines: %w", c.machines, err)
 		}
@@ -82,9 +82,8 @@ func compare(gen, butane, folder string, clusters []cluster) error {
 	if err := table.Flush(); err != nil {
 		return err
 	}
-	fmt.Printf("\ngen and cp -r are the best of three runs each; cp -r copies what gen wrote, on the same disk. What gen wrote "+
-		"is on the disk when it ends; what cp -r wrote is only after sync. The tools were run for at most %d documents, one "+
-		"process each, and their time taken times the rest.\n", tried)
+	fmt.Println("\nEach time is the best of three runs. cp -r copies what gen wrote, on the same disk. What gen wrote is on the " +
+		"disk when it ends; what cp -r wrote is only after sync.")
 	return nil
 }
 
@@ -149,7 +148,7 @@ func spec(nodes, pools, machines int) string {
 }
 
 // measure is one line of the table.
-func measure(gen, butane, folder, spec string, documents int) (string, error) {
+func measure(gen, released, folder, spec string) (string, error) {
 	if err := os.MkdirAll(folder, 0o700); err != nil {
 		return "", err
 	}
@@ -159,11 +158,16 @@ func measure(gen, butane, folder, spec string, documents int) (string, error) {
 	}
 	// The best of three, in turns: the machine's other work slows both. Nothing is removed in between, because file
 	// systems take longer to make files while others go.
-	var made, copied, synced time.Duration
+	var made, copied, synced, madeBefore []time.Duration
 	var peak int64
 	for i := range 3 {
 		syscall.Sync() // gen has what it writes on the disk, and would wait for what the last cp -r wrote
 		into := out + strings.Repeat("+", i)
+		// The release goes first, because it may not read the secrets that a later gen makes.
+		tookBefore, _, err := timed(exec.Command(released, "-spec", file, "-out", into+"-released"))
+		if err != nil {
+			return "", fmt.Errorf("the last release: %w", err)
+		}
 		took, memory, err := timed(exec.Command(gen, "-spec", file, "-out", into))
 		if err != nil {
 			return "", err
@@ -176,23 +180,19 @@ func measure(gen, butane, folder, spec string, documents int) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		if i == 0 {
-			made = took
-			copied = copying
-			synced = copying + syncing
-		}
-		made = min(made, took)
-		copied = min(copied, copying)
-		synced = min(synced, copying+syncing)
+		madeBefore = append(madeBefore, tookBefore)
+		made = append(made, took)
+		copied = append(copied, copying)
+		synced = append(synced, copying+syncing)
 		peak = max(peak, memory)
 	}
-	tools, err := byTools(butane, out, documents)
-	if err != nil {
-		return "", err
+	best := slices.Min(made)
+	line := fmt.Sprintf("%s\t%d MiB", seconds(best), peak>>10)
+	for _, times := range [][]time.Duration{copied, synced, madeBefore} {
+		yardstick := slices.Min(times)
+		line += fmt.Sprintf("\t%s\t%.2f", seconds(yardstick), best.Seconds()/yardstick.Seconds())
 	}
-	return fmt.Sprintf("%s\t%d MiB\t%s\t%.1f\t%s\t%.1f\t%s\t%.0f", seconds(made), peak>>10, seconds(copied),
-		made.Seconds()/copied.Seconds(),
-		seconds(synced), made.Seconds()/synced.Seconds(), seconds(tools), tools.Seconds()/made.Seconds()), nil
+	return line, nil
 }
 
 func seconds(d time.Duration) string { return fmt.Sprintf("%.2f s", d.Seconds()) }
@@ -209,48 +209,4 @@ func timed(c *exec.Cmd) (time.Duration, int64, error) {
 		return 0, 0, errors.New("this system tells no peak memory")
 	}
 	return took, usage.Maxrss, nil
-}
-
-// byTools makes the same documents as people do without gen: butane for the files, cloud-localds for the medium.
-func byTools(butane, out string, documents int) (time.Duration, error) {
-	folders, err := filepath.Glob(filepath.Join(out, "*s", "*")) // nodes and pools
-	if err != nil || len(folders) != documents {
-		return 0, fmt.Errorf("%d folders of machines in %s: %w", len(folders), out, err)
-	}
-	var total time.Duration
-	some := folders[max(0, len(folders)-tried):] // workers: a control plane's program would be the tools' whole time
-	for _, folder := range some {
-		config, err := butaneConfig(folder)
-		if err != nil {
-			return 0, err
-		}
-		made, _, err := timed(exec.Command(butane, "--strict", "--files-dir", filepath.Join(folder, "files"), "--output",
-			filepath.Join(folder, "tools.ign"), config))
-		if err != nil {
-			return 0, err
-		}
-		packed, _, err := timed(exec.Command("cloud-localds", filepath.Join(folder, "tools.iso"),
-			filepath.Join(folder, "user-data"), filepath.Join(folder, "meta-data")))
-		if err != nil {
-			return 0, err
-		}
-		total += made + packed
-	}
-	return total * time.Duration(documents) / time.Duration(len(some)), nil
-}
-
-// butaneConfig writes the configuration that holds a machine's files.
-func butaneConfig(folder string) (string, error) {
-	root := filepath.Join(folder, "files")
-	text := "variant: flatcar\nversion: 1.1.0\nstorage:\n  files:\n"
-	err := filepath.WalkDir(root, func(path string, d os.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		name, err := filepath.Rel(root, path)
-		text += fmt.Sprintf("    - {path: %q, contents: {local: %q}}\n", "/"+name, name)
-		return err
-	})
-	file := filepath.Join(folder, "tools.bu")
-	return file, errors.Join(err, os.WriteFile(file, []byte(text), 0o600))
 }
