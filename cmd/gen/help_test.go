@@ -73,43 +73,23 @@ func sharedRows(t *testing.T) []string {
 	return slices.DeleteFunc(rows, func(row string) bool { return !slices.Contains(names, strings.Fields(row)[0]) })
 }
 
-// withoutRows replaces the shared rows of a help text with one line of names. A flag with another description stays.
-func withoutRows(help string, shared []string) string {
-	var names []string
-	help = flagRow.ReplaceAllStringFunc(help, func(row string) string {
-		words := strings.Fields(row)
-		if !slices.ContainsFunc(shared, func(other string) bool { return slices.Equal(strings.Fields(other), words) }) {
-			return row
-		}
-		names = append(names, words[0])
-		return ""
-	})
-	if len(names) == 0 {
-		return help
-	}
-	return strings.TrimSuffix(help, "\nFlags:\n") + "\nShared flags: " + strings.Join(names, " ") + "\n"
-}
-
-// TestCommandsPage: the reference of the commands has today's help. make docs rewrites it with -update.
+// TestCommandsPage: the page lists today's commands and shared flags. make docs rewrites it with -update.
 func TestCommandsPage(t *testing.T) {
 	const file = "../../docs/commands.md"
 	intro, err := os.ReadFile("commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	var index, sections strings.Builder
+	var index strings.Builder
 	root := allCommands()
-	shared := sharedRows(t)
 	for _, group := range root.Groups() {
-		fmt.Fprintf(&sections, "\n## %s\n", group.Title)
-		var links []string
+		var names []string
 		for _, c := range commandsOf(root, group) {
-			links = append(links, fmt.Sprintf("[%s](#gen-%[1]s)", c.Name()))
-			fmt.Fprintf(&sections, "\n### gen %s\n\n```text\n%s```\n", c.Name(), withoutRows(helpOf(t, c.Name()), shared))
+			names = append(names, "`"+c.Name()+"`")
 		}
-		fmt.Fprintf(&index, "| %s | %s |\n", group.Title, strings.Join(links, ", "))
+		fmt.Fprintf(&index, "| %s | %s |\n", group.Title, strings.Join(names, ", "))
 	}
-	want := strings.NewReplacer("INDEX\n", index.String(), "SHARED\n", strings.Join(shared, "")).Replace(string(intro)) + sections.String()
+	want := strings.NewReplacer("INDEX\n", index.String(), "SHARED\n", strings.Join(sharedRows(t), "")).Replace(string(intro))
 	if *update {
 		if err := os.WriteFile(file, []byte(want), 0o644); err != nil {
 			t.Fatal(err)

@@ -11,16 +11,19 @@ import (
 	"muster/profiles"
 )
 
-var patchVersion = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
+var (
+	patchVersion = regexp.MustCompile(`v1\.[0-9]+\.[0-9]+`)
+	minorVersion = regexp.MustCompile(`1\.[0-9]+`)
+)
 
-// TestSupportedSystems: docs/support.md has a row for each built-in profile. The row names each version of Kubernetes
-// that an end-to-end case ran with the profile, and no other.
-func TestSupportedSystems(t *testing.T) {
+// versionsThatRan returns the versions of Kubernetes in the results of the end-to-end cases, by profile.
+func versionsThatRan(t *testing.T) map[string][]string {
+	t.Helper()
 	files, err := filepath.Glob(filepath.Join(root, "test/e2e/results/*.json"))
 	if err != nil || len(files) == 0 {
 		t.Fatalf("%d results: %v", len(files), err)
 	}
-	ran := map[string][]string{} // versions by profile
+	ran := map[string][]string{}
 	for _, file := range files {
 		var result struct {
 			Profiles   []string
@@ -33,18 +36,73 @@ func TestSupportedSystems(t *testing.T) {
 			ran[name] = append(ran[name], patchVersion.FindAllString(result.Kubernetes, -1)...)
 		}
 	}
-	page := read(t, "docs/support.md")
+	return ran
+}
+
+func sortedSet(words []string) []string { return slices.Compact(slices.Sorted(slices.Values(words))) }
+
+// TestSupportedSystems: test/e2e/README.md has a row for each built-in profile. The row names each version of
+// Kubernetes that an end-to-end case ran with the profile, and no other. docs/support.md lists the profile in the one
+// tier that follows from that row.
+func TestSupportedSystems(t *testing.T) {
+	ran := versionsThatRan(t)
+	record := read(t, "test/e2e/README.md")
+	page, _, _ := strings.Cut(read(t, "docs/support.md"), "\n## Known issues\n")
+	tiers := strings.Split(page, "\n**Tier ")[1:]
+	if len(tiers) != 3 {
+		t.Fatalf("docs/support.md has %d tiers, not 3", len(tiers))
+	}
 	for _, name := range profiles.Names(profiles.Builtin) {
-		_, row, _ := strings.Cut(page, "\n| "+name+" |")
+		_, row, _ := strings.Cut(record, "\n| "+name+" |")
 		row, _, _ = strings.Cut(row, "\n")
 		cells := strings.Split(row, "|")
 		if len(cells) != 4 {
-			t.Errorf("docs/support.md has no row of four cells for %s", name)
+			t.Errorf("test/e2e/README.md has no row of four cells for %s", name)
 			continue
 		}
-		want := slices.Compact(slices.Sorted(slices.Values(ran[name])))
+		want := sortedSet(ran[name])
 		if got := patchVersion.FindAllString(cells[1], -1); !slices.Equal(got, want) {
-			t.Errorf("docs/support.md says that %s ran %v, and test/e2e/results has %v", name, got, want)
+			t.Errorf("test/e2e/README.md says that %s ran %v, and test/e2e/results has %v", name, got, want)
 		}
+		status := strings.TrimSpace(cells[0])
+		tier := tierOf(status, len(want) > 0)
+		if tier == 0 {
+			t.Errorf("test/e2e/README.md calls %s %q, and test/e2e/results has %v", name, status, want)
+			continue
+		}
+		for i, text := range tiers {
+			if strings.Contains(text, "`"+name+"`") != (i+1 == tier) {
+				t.Errorf("docs/support.md has to list %s in tier %d only; look at tier %d", name, tier, i+1)
+			}
+		}
+	}
+}
+
+// tierOf returns the tier of a profile with a status in test/e2e/README.md, or 0 if the results contradict the status.
+func tierOf(status string, hasResult bool) int {
+	switch {
+	case status == "**Tested**" && hasResult:
+		return 1
+	case strings.HasPrefix(status, "Imitated") && hasResult, status == "Tested once" && !hasResult:
+		return 2
+	case status == "Not tested" && !hasResult:
+		return 3
+	}
+	return 0
+}
+
+// TestSupportedVersions: docs/support.md names each minor version of Kubernetes that a result has, and no other.
+func TestSupportedVersions(t *testing.T) {
+	var want []string
+	for _, versions := range versionsThatRan(t) {
+		for _, version := range versions {
+			want = append(want, minorVersion.FindString(version))
+		}
+	}
+	want = sortedSet(want)
+	_, line, _ := strings.Cut(read(t, "docs/support.md"), "\nTest clusters have been created with Kubernetes ")
+	line, _, _ = strings.Cut(line, "\n")
+	if got := minorVersion.FindAllString(line, -1); !slices.Equal(got, want) {
+		t.Errorf("docs/support.md says that clusters were created with %v, and test/e2e/results has %v", got, want)
 	}
 }

@@ -28,7 +28,7 @@ var agingNodes = map[string]struct {
 	logs    int
 }{"cp1": {"10.77.0.11", 11}, "cp2": {"10.77.0.12", 12}, "cp3": {"10.77.0.13", 5}, "w1": {"10.77.0.21", 21}}
 
-// Three control planes and a worker with settings of their own go from Kubernetes 1.34 to 1.35, with the commands of docs/upgrade.md
+// Three control planes and a worker with settings of their own go from Kubernetes 1.34 to 1.35, with the commands of docs/by-hand.md
 // and packages from apt. Then their certificates are near their end, and they renew them in turn. One loses its power meanwhile.
 func TestDebian12_Upgrade(t *testing.T) {
 	page := readUpgradePage(t)
@@ -124,12 +124,12 @@ func (a aging) shell(name, commands string) string {
 	return string(out)
 }
 
-// upgradePage has the commands of docs/upgrade.md for a machine with Debian and containerd.
+// upgradePage has the commands of docs/by-hand.md for a machine with Debian and containerd.
 type upgradePage struct{ drain, upgrade, uncordon string }
 
 func readUpgradePage(t testing.TB) upgradePage {
 	t.Helper()
-	page, err := os.ReadFile("../../docs/upgrade.md")
+	page, err := os.ReadFile("../../docs/by-hand.md")
 	must(t, err)
 	blocks := func(title string, want int) (commands []string) {
 		_, section, _ := strings.Cut(string(page), "## "+title+"\n")
@@ -140,7 +140,7 @@ func readUpgradePage(t testing.TB) upgradePage {
 			}
 		}
 		if len(commands) != want {
-			t.Fatalf("%q in docs/upgrade.md has %d blocks of commands, not %d", title, len(commands), want)
+			t.Fatalf("%q in docs/by-hand.md has %d blocks of commands, not %d", title, len(commands), want)
 		}
 		return commands
 	}

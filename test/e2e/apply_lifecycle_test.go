@@ -1,0 +1,170 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+// The commands of docs/lifecycle.md run as they are written. They make a cluster with gen up, change it, upgrade it,
+// replace its worker, back it up, and restore it on blank machines. The guests are containers, as in Apply_Local, so
+// the spec gets their system, versions and settings.
+func TestApply_Lifecycle(t *testing.T) {
+	r := &tour{laptop: newLaptop(t)}
+	r.sections = strings.Split(trimmed(t, "../../docs/lifecycle.md"), "\n## ")[1:]
+	r.port = "8080" // the page's, which is free in the network namespace of the cases
+
+	begin := time.Now()
+	r.follow("Make the cluster")
+	r.result = result{Profiles: []string{"debian12-containerd"}, Kubernetes: olderVersion, Installed: true,
+		Seconds: []int{int(time.Since(begin).Seconds())}}
+	runtime := r.get("node/k8s-master", "{.status.nodeInfo.containerRuntimeVersion}")
+	r.result.Runtime = strings.Replace(debianSuffix.ReplaceAllString(runtime, ""), "://", " ", 1)
+	r.hasVersion(olderVersion)
+	r.serves()
+	deployment := r.get("deployment/web", "{.metadata.uid}")
+
+	r.follow("Change it")
+	r.workerIsChanged()
+
+	r.follow("Upgrade it")
+	r.hasVersion(newerVersion)
+	r.serves()
+
+	const identity = "{.status.nodeInfo.machineID} {.metadata.uid}"
+	worker := r.get("node/k8s-node1", identity)
+	r.follow("Replace a node")
+	if r.get("node/k8s-node1", identity) == worker {
+		t.Errorf("the worker is still %s", worker)
+	}
+	r.workerIsChanged()
+	r.hasVersion(newerVersion)
+	r.serves()
+
+	r.follow("Back it up")
+	r.follow("Lose it, and restore it")
+	if now := r.get("deployment/web", "{.metadata.uid}"); now != deployment {
+		t.Errorf("the Deployment is %s, and the backup has %s", now, deployment)
+	}
+	r.workerIsChanged()
+	r.hasVersion(newerVersion)
+	r.serves()
+
+	r.follow("Clean up")
+	if len(r.on()) > 0 || len(r.sections) > 0 {
+		t.Errorf("these machines are still on: %v; sections of the page that have not run: %d", r.on(), len(r.sections))
+	}
+}
+
+// tour is a laptop on which somebody follows docs/lifecycle.md.
+type tour struct {
+	*laptop
+	sections []string // those that have not run yet
+	exports  string   // the page's lines that set variables, which each later line needs
+}
+
+var tourBlock = regexp.MustCompile("(?ms)^```(yaml)?\n(.*?)^```$")
+
+// follow does what each block of the next section says.
+func (r *tour) follow(title string) {
+	r.t.Helper()
+	if len(r.sections) == 0 || !regexp.MustCompile(`^\d\. `+title+`\n`).MatchString(r.sections[0]) {
+		r.t.Fatalf("the next section of docs/lifecycle.md is not %q", title)
+	}
+	blocks := tourBlock.FindAllStringSubmatch(r.sections[0], -1)
+	r.sections = r.sections[1:]
+	for _, block := range blocks {
+		language, text := block[1], block[2]
+		switch {
+		case language == "":
+			for line := range strings.Lines(text) {
+				r.enter(strings.TrimSpace(line))
+			}
+		case strings.HasPrefix(text, "apiVersion:"):
+			r.writeFirstSpec(text)
+		case strings.Contains(text, "version:"):
+			r.setVersion(newerVersion)
+		default:
+			r.change(strings.TrimPrefix(text, "spec:\n"))
+		}
+	}
+}
+
+// writeFirstSpec gives the page's spec the settings for containers. Its nodes have the names of the README's, so the
+// laptop's guests only move to this cluster's folder.
+func (r *tour) writeFirstSpec(text string) {
+	t := r.t
+	t.Helper()
+	settings := firstScreenForContainers(t)["spec"]
+	remove(t, settings, "users")
+	remove(t, settings, "nodes")
+	spec := parse(t, text)
+	merge(spec["spec"], settings)
+	r.writeSpec(encode(t, spec))
+
+	name := spec["metadata"].(map[string]any)["name"].(string)
+	for _, g := range r.guests {
+		g.folder = strings.Replace(g.folder, "/muster/k8s/machines/", "/muster/"+name+"/machines/", 1)
+	}
+	t.Cleanup(func() {
+		if !t.Failed() {
+			return
+		}
+		r.hold("failure")
+		r.debugged = true
+		must(t, r.bash("gen down -delete -cluster "+name).Run())
+	})
+}
+
+// enter runs one line of the page.
+func (r *tour) enter(line string) {
+	r.t.Helper()
+	switch {
+	case strings.HasPrefix(line, "export "):
+		r.exports += line + "; "
+	case strings.Contains(line, " -dry-run"):
+		r.shell(1, r.exports+line) // there is something to do
+	default:
+		r.shell(0, r.exports+line)
+	}
+	r.wipeDeleted()
+}
+
+// wipeDeleted takes the disk from each guest whose machine gen has deleted. The stand-in for QEMU has no real disk.
+func (r *tour) wipeDeleted() {
+	r.t.Helper()
+	for _, g := range r.guests {
+		if _, err := os.Stat(g.folder); err == nil || g.booted.IsZero() {
+			continue
+		}
+		r.wait(soon, g.name+" is off", func() string {
+			g.obey(r.t)
+			return unless(g.host == nil, "it still runs")
+		})
+		g.wipe(r.t)
+	}
+}
+
+// get returns fields of an object. It tries again if kubectl fails, because the API server may be restarting.
+func (r *tour) get(object, fields string) (value string) {
+	r.t.Helper()
+	r.wait(soon, "kubectl gets "+object, func() string {
+		out, err := r.bash(r.exports + "kubectl get " + object + " -o jsonpath='" + fields + "'").Output()
+		value = string(out)
+		return unless(err == nil && value != "", "kubectl fails, or prints nothing")
+	})
+	return value
+}
+
+// workerIsChanged waits until the worker has the label and the room of the page's change.
+func (r *tour) workerIsChanged() {
+	r.t.Helper()
+	r.wait(soon, "the worker has its label, and room for 150 pods", func() string {
+		is := r.get("node/k8s-node1", `{.metadata.labels.example\.com/disk} {.status.capacity.pods}`)
+		return unless(is == "ssd 150", is)
+	})
+}
