@@ -153,6 +153,7 @@ func (n *node) run(ctx context.Context, listener net.Listener) error {
 	})
 	requests.Go(func() { n.service.Watch(ctx) })
 	requests.Go(func() { n.service.RevokeListed(ctx) })
+	requests.Go(func() { n.service.TendPools(ctx) })
 	if n.cfg.ApprovesServing() {
 		requests.Go(func() { n.service.AnswerServingRequests(ctx) })
 	}

@@ -2,7 +2,6 @@ package rendezvous
 
 import (
 	"net/netip"
-	"slices"
 	"time"
 )
 
@@ -206,57 +205,4 @@ func (n *Node) Reopen(now time.Time) {
 func (n *Node) Revoke(now time.Time) {
 	n.Revoked = true
 	n.setStep("revoked", "", now)
-}
-
-// PoolRecord is the record of one pool.
-type PoolRecord struct {
-	Name string `json:"name"`
-	// Members are the names of its machines.
-	Members []string `json:"members,omitempty"`
-	Revoked bool     `json:"revoked,omitempty"`
-}
-
-// State returns open or revoked.
-func (p *PoolRecord) State() string {
-	if p.Revoked {
-		return "revoked"
-	}
-	return "open"
-}
-
-// refused returns an error if the pool's credential is revoked.
-func (p *PoolRecord) refused(pool string) error {
-	if p.Revoked {
-		return Errorf(CodeRevoked, "the credential of pool %s is revoked; `gen reopen %s` takes that back", pool, pool)
-	}
-	return nil
-}
-
-// Admit adds a name to the pool if maxNodes and joinUntil allow it. It returns whether the record has to be written. A
-// name that the pool already has may come back after joinUntil, for example after its machine was off.
-func (p *PoolRecord) Admit(id Identity, name string, now time.Time) (bool, error) {
-	if err := p.refused(id.Name); err != nil {
-		return false, err
-	}
-	if slices.Contains(p.Members, name) {
-		return false, nil
-	}
-	if !id.Pool.JoinUntil.IsZero() && now.After(id.Pool.JoinUntil) {
-		return false, Errorf(CodeForbidden,
-			"pool %s takes machines until %s only: write a later joinUntil, and boot with the new boot config",
-			id.Name, id.Pool.JoinUntil.UTC().Format(time.RFC3339))
-	}
-	if limit := min(id.Pool.MaxNodes, MaxPool); len(p.Members) >= limit {
-		return false, Errorf(CodeForbidden, "pool %s is full: maxNodes is %d; `gen reopen NODE` frees the place of a machine "+
-			"that is gone", id.Name, limit)
-	}
-	p.Name, p.Members = id.Name, append(p.Members, name)
-	return true, nil
-}
-
-// Remove frees the place of a name.
-func (p *PoolRecord) Remove(name string) bool {
-	before := len(p.Members)
-	p.Members = slices.DeleteFunc(p.Members, func(m string) bool { return m == name })
-	return len(p.Members) != before
 }

@@ -29,22 +29,28 @@ func (s *Service) Enrol(ctx context.Context, id Identity, claim Claim, held *Hel
 	if err := s.checkChosenName(id, name); err != nil {
 		return nil, err
 	}
-	before, err := s.Cluster.Node(ctx, name)
+	seen, err := s.lookAtName(ctx, id, name, claim)
 	if err != nil {
-		return nil, clusterError(err)
+		return nil, err
 	}
-	if err := s.admitToPool(ctx, id, name, claim, before); err != nil {
+	if err := s.admitToPool(ctx, id, name, claim, seen); err != nil {
 		return nil, s.refusal(ctx, name, err)
 	}
-	if err := s.denyBefore(ctx, name, claim); err != nil {
+	if err := s.denyBefore(ctx, name, claim, seen); err != nil {
 		return nil, err
 	}
 	token, err := newToken()
 	if err != nil {
 		return nil, Errorf(CodeInternal, "%w", err)
 	}
-	node, err := update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {
-		return true, n.Claim(id, name, claim, before, token.ID, s.now())
+	node, err := update(ctx, s.Store, nodePrefix+name, func(n *Node, version int64) (bool, error) {
+		if seen.takeover {
+			if version != seen.version {
+				return false, Errorf(CodeConflict, "the enrolment of %s was changed meanwhile: ask again", name)
+			}
+			n.forgetMachine()
+		}
+		return true, n.Claim(id, name, claim, seen.object, token.ID, s.now())
 	})
 	if err != nil {
 		s.decided("enrolment", Identity{Name: name}, err)
@@ -84,10 +90,11 @@ func (s *Service) checkChosenName(id Identity, name string) error {
 
 // denyBefore denies the waiting requests for serving certificates of the machine that had the name before this claim.
 // Otherwise they would be approved for its successor.
-func (s *Service) denyBefore(ctx context.Context, name string, claim Claim) error {
-	node, _, err := load[Node](ctx, s.Store, nodePrefix+name)
-	if err != nil || node.Machine == claim.Machine || node.Machine == "" && node.Reopened == 0 {
-		return err
+func (s *Service) denyBefore(ctx context.Context, name string, claim Claim, seen standingOfName) error {
+	node := seen.record
+	unused := node.Machine == "" && node.Reopened == 0
+	if !seen.takeover && (unused || node.Machine == claim.Machine) {
+		return nil
 	}
 	return s.denyServing(ctx, name)
 }
@@ -123,8 +130,10 @@ func (s *Service) makeToken(ctx context.Context, id Identity, name string, token
 	defer cancel()
 	createError := s.Cluster.CreateToken(ctx, token, s.tokenTTL(), name)
 	if err := s.checkClaim(ctx, id, name, token.ID); err != nil {
-		if err := s.deleteToken(ctx, token.ID); err != nil {
-			s.Log.Warn("a token could not be deleted, and stays until it expires", "node", name, "token", token.ID, "error", err)
+		if left := s.deleteToken(ctx, token.ID); left != nil {
+			s.Log.Warn("a token could not be deleted, and stays until it expires", "node", name, "token", token.ID, "error", left)
+		} else if CodeOf(err) == CodeForbidden {
+			s.giveUpClaim(ctx, name, token.ID)
 		}
 		return err
 	}
@@ -157,9 +166,9 @@ func detached(ctx context.Context) (context.Context, context.CancelFunc) {
 }
 
 // checkClaim returns an error if the claim that a token was made for no longer holds: the operator revoked the
-// credential, or another request closed the enrolment or deleted the token's id. That request may have looked for the
-// token before it existed, so the caller has to delete it. checkClaim writes the records unchanged, because a read
-// alone may be stale.
+// credential, or another request closed the enrolment, deleted the token's id or took the place in the pool. That
+// request may have looked for the token before it existed, so the caller has to delete it. checkClaim writes the records
+// even if they are unchanged, because a read alone may be stale.
 func (s *Service) checkClaim(ctx context.Context, id Identity, name, token string) error {
 	_, err := update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {
 		if err := n.refused(); err != nil {
@@ -173,7 +182,10 @@ func (s *Service) checkClaim(ctx context.Context, id Identity, name, token strin
 	if err != nil || id.Pool == nil {
 		return err
 	}
-	_, err = update(ctx, s.Store, poolPrefix+id.Name, func(p *PoolRecord, _ int64) (bool, error) { return true, p.refused(id.Name) })
+	_, err = update(ctx, s.Store, poolPrefix+id.Name, func(p *PoolRecord, _ int64) (bool, error) {
+		_, err := s.givePlace(ctx, p, id, name)
+		return true, err
+	})
 	return err
 }
 
@@ -190,7 +202,11 @@ func (s *Service) checkEnrolment(ctx context.Context, id Identity, claim Claim) 
 	if err := s.checkStore(ctx); err != nil {
 		return "", err
 	}
-	return name, s.checkOpen(ctx, name)
+	err = s.checkOpen(ctx, name)
+	if id.Pool != nil && CodeOf(err) == CodeClosed {
+		return name, nil // the name's machine may be gone, which only the cluster knows
+	}
+	return name, err
 }
 
 // checkJoinLease returns an error if a control plane does not hold the join lease. Workers need none.
@@ -202,23 +218,6 @@ func (s *Service) checkJoinLease(ctx context.Context, id Identity, held *Held) e
 		return Errorf(CodeForbidden, "held: a control plane has to send the run and the epoch of its join lease")
 	}
 	_, err := s.RenewJoin(ctx, id, *held)
-	return err
-}
-
-// admitToPool gives a machine a place in its pool. It checks the name first, because nobody would free the place of a
-// refused name.
-func (s *Service) admitToPool(ctx context.Context, id Identity, name string, claim Claim, before NodeObject) error {
-	if id.Pool == nil {
-		return nil
-	}
-	node, _, err := load[Node](ctx, s.Store, nodePrefix+name)
-	if err != nil {
-		return err
-	}
-	if err := node.checkFree(id, name, claim, before); err != nil {
-		return err
-	}
-	_, err = update(ctx, s.Store, poolPrefix+id.Name, func(p *PoolRecord, _ int64) (bool, error) { return p.Admit(id, name, s.now()) })
 	return err
 }
 
@@ -308,9 +307,15 @@ func (s *Service) Done(ctx context.Context, id Identity, claim Claim) error {
 	if err := s.dropTokens(ctx, name, node.Tokens); err != nil {
 		return err
 	}
+	if err := s.keepPlace(ctx, id, name); err != nil {
+		return err
+	}
 	if node.Role == credential.Worker {
 		labels := map[string]string{WorkerLabel: ""}
 		maps.Copy(labels, id.Labels)
+		if id.Pool != nil {
+			labels[PoolLabel] = id.Name
+		}
 		if err := s.Cluster.Label(ctx, name, labels); err != nil {
 			if !errors.Is(err, ErrRefused) {
 				return clusterError(err) // the worker reports again
@@ -592,7 +597,7 @@ func (s *Service) RevokePool(ctx context.Context, id Identity, pool string) erro
 	return nil
 }
 
-// ReopenPool makes the credential of a revoked pool valid again. The machines that the pool had still count.
+// ReopenPool makes the credential of a revoked pool valid again. The machines that the pool has still count.
 func (s *Service) ReopenPool(ctx context.Context, id Identity, pool string) error {
 	if err := s.checkOperator(ctx, id, pool); err != nil {
 		return err

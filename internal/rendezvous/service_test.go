@@ -1453,7 +1453,7 @@ func TestLabels(t *testing.T) {
 	pool.Pool, pool.Labels = &credential.Pool{MaxNodes: 1}, map[string]string{"spot": "", rendezvous.WorkerLabel: "true"}
 	s.join(pool, "p", rendezvous.Claim{Name: "p", Machine: machine2})
 	for name, want := range map[string]map[string]string{"w": {"rack": "r1", rendezvous.WorkerLabel: ""},
-		"w2": {rendezvous.WorkerLabel: ""}, "p": {"spot": "", rendezvous.WorkerLabel: "true"}} {
+		"w2": {rendezvous.WorkerLabel: ""}, "p": {"spot": "", rendezvous.WorkerLabel: "true", rendezvous.PoolLabel: pool.Name}} {
 		if got := s.k.Labels(name); !reflect.DeepEqual(got, want) {
 			t.Errorf("the labels of %s are %v, want %v", name, got, want)
 		}

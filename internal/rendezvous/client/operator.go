@@ -32,6 +32,18 @@ func (c *Client) Health(ctx context.Context) (rendezvous.Health, error) {
 	return *answer.Machine, nil
 }
 
+// Marks returns the marks of all Nodes. An earlier release ignores the question, as it does that of Health.
+func (c *Client) Marks(ctx context.Context) (map[string]rendezvous.Marks, error) {
+	answer, err := get[rendezvous.MarksAnswer](ctx, c, "/v1/status?of=nodes")
+	if err != nil {
+		return nil, err
+	}
+	if answer.Marks == nil {
+		return nil, rendezvous.NoSuchCall()
+	}
+	return answer.Marks, nil
+}
+
 // Backup writes a new backup of the first server to w. It asks no other server. After an error, w may have a part of it.
 func (c *Client) Backup(ctx context.Context, asked rendezvous.BackupRequest, w io.Writer) error {
 	body, err := json.Marshal(asked)

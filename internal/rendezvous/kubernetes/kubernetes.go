@@ -326,9 +326,10 @@ func (c *Cluster) DeleteToken(ctx context.Context, id string) error {
 // node has the fields of a Node object that are used here.
 type node struct {
 	Metadata struct {
-		Name   string            `json:"name"`
-		UID    string            `json:"uid"`
-		Labels map[string]string `json:"labels"`
+		Name        string            `json:"name"`
+		UID         string            `json:"uid"`
+		Labels      map[string]string `json:"labels"`
+		Annotations map[string]string `json:"annotations"`
 	} `json:"metadata"`
 	Status struct {
 		NodeInfo struct {
@@ -355,18 +356,38 @@ func (c *Cluster) Node(ctx context.Context, name string) (rendezvous.NodeObject,
 // The labels with which kubeadm marks control planes. The second one is used until Kubernetes 1.23.
 var controlPlaneLabels = []string{"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"}
 
-// Nodes implements rendezvous.Cluster. It asks only for metadata, because full objects also list all images of each
-// node.
-func (c *Cluster) Nodes(ctx context.Context) (map[string]rendezvous.Role, error) {
+// listNodes asks only for metadata, because full objects also list all images of each node.
+func (c *Cluster) listNodes(ctx context.Context) ([]node, error) {
 	var list struct {
 		Items []node `json:"items"`
 	}
-	if err := c.api(ctx, http.MethodGet, "/api/v1/nodes", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1",
-		nil, &list); err != nil {
+	err := c.api(ctx, http.MethodGet, "/api/v1/nodes", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1", nil, &list)
+	return list.Items, err
+}
+
+// Marks implements rendezvous.Cluster.
+func (c *Cluster) Marks(ctx context.Context) (map[string]rendezvous.Marks, error) {
+	nodes, err := c.listNodes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	marks := map[string]rendezvous.Marks{}
+	for _, n := range nodes {
+		marks[n.Metadata.Name] = rendezvous.Marks{
+			Pool: n.Metadata.Labels[rendezvous.PoolLabel], BootConfig: n.Metadata.Annotations[rendezvous.BootAnnotation],
+		}
+	}
+	return marks, nil
+}
+
+// Nodes implements rendezvous.Cluster.
+func (c *Cluster) Nodes(ctx context.Context) (map[string]rendezvous.Role, error) {
+	nodes, err := c.listNodes(ctx)
+	if err != nil {
 		return nil, err
 	}
 	roles := map[string]rendezvous.Role{}
-	for _, n := range list.Items {
+	for _, n := range nodes {
 		roles[n.Metadata.Name] = credential.Worker
 		for _, label := range controlPlaneLabels {
 			if _, ok := n.Metadata.Labels[label]; ok {

@@ -89,6 +89,7 @@ func testReleasedRecords(t *testing.T, lines []string) {
 	}
 	k := clustertest.New("k8s")
 	k.Init("cp0")
+	k.SetNode("p1", rendezvous.NodeObject{UID: "p1"})
 	s := &rendezvous.Service{
 		Name:    "k8s",
 		Store:   store,
@@ -119,6 +120,10 @@ func testReleasedRecords(t *testing.T, lines []string) {
 			rendezvous.CodeOf(err) != c.want {
 			t.Errorf("%s %s is answered with %v, want %s", c.id.Name, c.name, err, c.want)
 		}
+	}
+	k.SetNode("p1", rendezvous.NodeObject{})
+	if _, err := s.Enrol(t.Context(), worker("burst", small), rendezvous.Claim{Name: "p2", Machine: machine}, nil); err != nil {
+		t.Errorf("the place of a machine whose Node is deleted: %v", err)
 	}
 	if _, err := s.Enrol(t.Context(), worker("w2", nil), rendezvous.Claim{Machine: machine}, nil); err != nil {
 		t.Errorf("a worker that was about to join: %v", err)

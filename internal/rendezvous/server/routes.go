@@ -279,8 +279,12 @@ func (s *Server) status(r request) (any, error) {
 	if r.id.Role == credential.Worker {
 		return nil, rendezvous.Errorf(rendezvous.CodeForbidden, "this call is for control planes and the operator")
 	}
-	if r.URL.Query().Get("of") == "machine" {
+	switch r.URL.Query().Get("of") {
+	case "machine":
 		return rendezvous.HealthAnswer{Machine: new(s.Plane.Health(r.Context()))}, nil
+	case "nodes":
+		marks, err := s.Service.Marks(r.Context())
+		return rendezvous.MarksAnswer{Marks: marks}, err
 	}
 	return s.Service.Status(r.Context())
 }

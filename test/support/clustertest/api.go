@@ -87,6 +87,9 @@ func (k *Kubernetes) deleteSecret(w http.ResponseWriter, r *http.Request) {
 func (k *Kubernetes) nodeJSON(name string) object {
 	n := k.nodes[name]
 	labels := object{}
+	for key, value := range k.labels[name] {
+		labels[key] = value
+	}
 	if k.roles[name] == credential.ControlPlane {
 		labels["node-role.kubernetes.io/control-plane"] = ""
 	}

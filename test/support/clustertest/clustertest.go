@@ -70,6 +70,7 @@ func (k *Kubernetes) add(node string, role rendezvous.Role) {
 	k.counter++
 	k.nodes[node] = rendezvous.NodeObject{UID: fmt.Sprintf("uid-%d", k.counter), BootID: fmt.Sprintf("boot-%d", k.counter), Ready: true}
 	k.roles[node] = role
+	delete(k.labels, node)
 }
 
 func (k *Kubernetes) addMember(node string, hosts []netip.Addr, learner bool) string {
@@ -253,6 +254,21 @@ func (v View) Nodes(ctx context.Context) (map[string]rendezvous.Role, error) {
 	return maps.Clone(k.roles), nil
 }
 
+// Marks implements rendezvous.Cluster.
+func (v View) Marks(ctx context.Context) (map[string]rendezvous.Marks, error) {
+	k, err := v.enter(ctx)
+	if err != nil {
+		return nil, err
+	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	marks := map[string]rendezvous.Marks{}
+	for name := range k.nodes {
+		marks[name] = rendezvous.Marks{Pool: k.labels[name][rendezvous.PoolLabel]}
+	}
+	return marks, nil
+}
+
 // Label implements rendezvous.Cluster.
 func (v View) Label(ctx context.Context, name string, labels map[string]string) error {
 	k, err := v.enter(ctx)
@@ -269,7 +285,10 @@ func (k *Kubernetes) label(name string, labels map[string]string) {
 	if k.labels == nil {
 		k.labels = map[string]map[string]string{}
 	}
-	k.labels[name] = labels
+	merged := map[string]string{}
+	maps.Copy(merged, k.labels[name])
+	maps.Copy(merged, labels)
+	k.labels[name] = merged
 }
 
 // Labels returns the labels that the rendezvous gave a node.

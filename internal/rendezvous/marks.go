@@ -1,0 +1,30 @@
+package rendezvous
+
+import "context"
+
+const (
+	// PoolLabel has the pool of a Node. A kubelet cannot set it. It is in etcd, so it outlasts the store.
+	PoolLabel = "node-restriction.kubernetes.io/muster-pool"
+	// BootAnnotation has the digest of the boot config from which a Node has joined, until gen apply has compared the machine.
+	BootAnnotation = "muster-boot-config"
+)
+
+// Marks are the values of PoolLabel and BootAnnotation on one Node.
+type Marks struct {
+	Pool       string `json:"pool,omitempty"`
+	BootConfig string `json:"bootConfig,omitempty"`
+}
+
+// MarksAnswer is the answer to a request for the Marks. Earlier releases answer with a StatusReport, which has no such key.
+type MarksAnswer struct {
+	Marks map[string]Marks `json:"marks"`
+}
+
+// Marks returns the marks of all Nodes, by name.
+func (s *Service) Marks(ctx context.Context) (map[string]Marks, error) {
+	marks, err := s.Cluster.Marks(ctx)
+	if err != nil {
+		return nil, clusterError(err)
+	}
+	return marks, nil
+}
