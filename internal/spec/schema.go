@@ -179,8 +179,8 @@ type Pool struct {
 	Name Value[string] `yaml:"name" required:"true" pattern:"dnsLabel" example:"burst"`
 	// Role is the role of the machines in the cluster. Control planes cannot be in a pool.
 	Role Value[string] `yaml:"role" required:"true" enum:"worker" example:"worker"`
-	// MaxNodes is the maximum number of machines that may join with the pool's boot config. Kubernetes supports
-	// clusters of up to 5000 nodes.
+	// MaxNodes is the maximum number of machines that the pool has at one time. A machine's place is free again when its
+	// Node is deleted. Kubernetes supports clusters of up to 5000 nodes.
 	MaxNodes Value[int] `yaml:"maxNodes" required:"true" min:"1" max:"5000" outside:"%d machines cannot join" example:"10"`
 	// JoinUntil is the time after which no further machine may join, in the format of RFC 3339.
 	JoinUntil Value[Moment] `yaml:"joinUntil" pattern:"internetTime" example:"\"2027-12-31T00:00:00Z\""`
