@@ -101,6 +101,7 @@ var Steps = []Step{
 	{"bootstrap", "hardening", "kubernetes.hardening"},
 	{"bootstrap", "addons", "control planes with manifests or charts"},
 	{"bootstrap", "commands-after", "commands.after"},
+	{"bootstrap", "boot-digest", "machines that keep a record for gen apply"},
 	{"bootstrap", "finish", "every machine"},
 	{"verify", "nodes", "control planes"},
 	{"verify", "dns", "control planes"},

@@ -114,6 +114,7 @@ func (m *machine) conditions() map[string]bool {
 		"bootstrap/network-charts": founds && len(m.Cluster.Spec.CNI.Releases()) > 0,
 		"bootstrap/addons":         founds && len(m.Cluster.Spec.Manifests.Items)+len(m.Cluster.Spec.Charts.Items) > 0,
 		"bootstrap/kubeconfig":     acts && plane,
+		"bootstrap/boot-digest":    m.keepsRecord(),
 		"bootstrap/hardening":      acts && m.Cluster.Hardened(),
 		"verify/nodes":             acts && plane,
 		"verify/dns":               acts && plane,

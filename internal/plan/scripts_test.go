@@ -24,7 +24,8 @@ func TestConditionsOfSteps(t *testing.T) {
 	const (
 		always = "prepare_modules prepare_sysctl prepare_time prepare_clock prepare_runtime-containerd " +
 			"prepare_kubelet bootstrap_finish verify_done"
-		both  = "prepare_record prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead prepare_root-disk"
+		both  = "prepare_record prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead prepare_root-disk " +
+			"bootstrap_boot-digest"
 		plane = "bootstrap_control-plane bootstrap_dns-probe bootstrap_token-cleanup bootstrap_cni bootstrap_kubeconfig " +
 			"verify_dns verify_nodes"
 		worker = "bootstrap_worker verify_kubelet"
@@ -57,7 +58,8 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"profile: flatcar-containerd\n  packages: {preinstalled: true}",
 			"-prepare_packages-apt -prepare_root-disk -prepare_firewall +prepare_preinstalled", "", "", plain},
 		{"images: {preload: [{path: /opt/a.tar, sha256: \"0\"}]}", "+prepare_images -prepare_pull-ahead", "", "", plain},
-		{"platform: ec2\n  rendezvous: {delivery: media}", "-prepare_record", "+prepare_rendezvous", "-prepare_pull-ahead", plain},
+		{"platform: ec2\n  rendezvous: {delivery: media}", "-prepare_record -bootstrap_boot-digest", "+prepare_rendezvous",
+			"-prepare_pull-ahead", plain},
 		{"packages: {preinstalled: true, extra: [a]}",
 			"-prepare_packages-apt +prepare_preinstalled +prepare_preinstalled-apt", "", "", plain},
 		{"files: [{path: /opt/a, source: \"http://files.example.com/a\", sha256: \"0\"}]", "+prepare_downloads +prepare_downloads-read",
@@ -83,7 +85,7 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"cni: {none: {}}", "", "-bootstrap_cni", "", plain},
 		{"check: {nginx: {image: \"nginx:1.28\"}}", "", "+verify_nginx", "", plain},
 		{"kubernetes: {dryRun: true}\n  check: {nginx: {image: \"nginx:1.28\"}}\n  rendezvous: {delivery: media}",
-			"-prepare_pull-ahead -prepare_record",
+			"-prepare_pull-ahead -prepare_record -bootstrap_boot-digest",
 			"+bootstrap_dry-run -bootstrap_control-plane -bootstrap_token-cleanup -bootstrap_cni -bootstrap_kubeconfig " +
 				"-bootstrap_dns-probe -verify_dns -verify_nodes", "-bootstrap_worker -verify_kubelet", plain},
 	} {

@@ -1,0 +1,60 @@
+package plan
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"muster/internal/spec"
+)
+
+// The keys of a record that BootDigest leaves out, and the exceptions. A difference in the others means that gen apply
+// has work to do. The step bootstrap/boot-digest has the same patterns.
+var (
+	notDigested = anyOf(
+		// These change with a newer gen or a further node, or only the first boot uses them.
+		"*muster*", "*keepalived*", "/etc/hosts",
+		// cloud-init or the system may change these before the record is written.
+		"/run/*", "/tmp/*", "*/authorized_keys", "/etc/ssh/sshd_config", "/etc/hostname", "/etc/resolv.conf", "/etc/fstab",
+		"/etc/apt/sources.list", "*/debian.sources", "*/ubuntu.sources",
+		"/etc/systemd/network*", "/etc/NetworkManager/*", "/etc/netplan/*", "/etc/network/*", "/etc/sysconfig/network-scripts/*")
+	digestedAnyway = anyOf(joinFile, "/etc/muster/patches/*", "/etc/muster/time/*", "/etc/sudoers.d/*")
+)
+
+// anyOf matches whole texts as the shell's case does: a * is any text.
+func anyOf(patterns ...string) *regexp.Regexp {
+	for i, pattern := range patterns {
+		patterns[i] = strings.ReplaceAll(regexp.QuoteMeta(pattern), `\*`, ".*")
+	}
+	return regexp.MustCompile("^(?:" + strings.Join(patterns, "|") + ")$")
+}
+
+func isDigested(key string) bool {
+	return key != "/etc/muster/patches/README" && (digestedAnyway.MatchString(key) || !notDigested.MatchString(key))
+}
+
+// BootDigest returns what the first boot computes from its record, and writes on its Node. Nodes keep it, so later
+// releases have to compute the same.
+func (m Machine) BootDigest(cluster *spec.Cluster) string {
+	parts := m.Facts(cluster)
+	files := slices.Clone(m.Config.Files)
+	for _, u := range m.Config.Units {
+		files = append(files, u.Files()...)
+	}
+	for _, f := range files {
+		if isDigested(f.Path) { // the others may be large
+			parts[f.Path] = Digest(f)
+		}
+	}
+	var lines []string
+	for key, value := range parts {
+		if strings.HasPrefix(key, "/") {
+			value, _, _ = strings.Cut(value, ":") // a link's fact goes on like a file's mode and owner
+		}
+		if isDigested(key) {
+			lines = append(lines, value+" "+key)
+		}
+	}
+	slices.Sort(lines)
+	return ShortDigest(strings.Join(lines, "\n") + "\n")
+}
