@@ -86,14 +86,14 @@ func (o *options) readsPipe() bool {
 
 // advised matches a command that the rendezvous tells operators to type. The rendezvous does not know the name of
 // their spec.
-var advised = regexp.MustCompile("`gen (reopen|revoke) ([^ `]+)`")
+var advised = regexp.MustCompile("`gen ((?:reopen|revoke|remove|remove -off) [^ `]+|apply)`")
 
 // fitting adds this spec's file to the commands in a text of the rendezvous, because cluster.yaml may be another
 // cluster.
 func (o *options) fitting(text string) string {
 	return advised.ReplaceAllStringFunc(text, func(found string) string {
 		words := advised.FindStringSubmatch(found)
-		return "`" + o.command(words[1:]...) + "`"
+		return "`" + o.command(strings.Fields(words[1])...) + "`"
 	})
 }
 

@@ -2,40 +2,54 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/problem"
+	"muster/internal/generate"
 	"muster/internal/operate"
 	"muster/internal/operate/status"
 	"muster/internal/provision/vm/local"
+	"muster/internal/rendezvous"
 )
 
 // usualTimeout is longer than the ten minutes after which a lease passes on.
 const usualTimeout = 15 * time.Minute
 
 func (o *options) status() *cobra.Command {
-	wait := false
+	wait, check := false, false
 	c := &cobra.Command{
-		Use:   "status -spec cluster.yaml [-wait]",
-		Short: "Ask the cluster's rendezvous how far each machine of the spec has come",
-		Long: `status asks the rendezvous on the control planes how far each machine has come: its step, since when, and what failed
-last. It also lists machines of the spec that have not called yet. For each control plane it shows the age of the last
-backup, when its certificates expire, and etcd's size and alarms. It needs the secrets that the boot configs were made with.
+		Use:   "status -spec cluster.yaml [-wait|-check]",
+		Short: "Show how far each machine has come, and whether the cluster has a problem",
+		Long: `status asks the rendezvous on the control planes how far each machine has come: whether it is Ready, its step, since
+when, and what failed last. It also lists machines of the spec that have not called yet. For each control plane it shows
+the age of the last backup, when its certificates expire, and etcd's size, alarms and free disk. It needs the secrets
+that the boot configs were made with.
+
+With -check it prints only the problems, one line each with what to do, and answers within seconds even if machines are
+dead.
 
 With -wait it goes on until every node of the spec is Ready; it does not wait for pools. On a terminal it redraws a
 table, and elsewhere it prints a line for each change.
 
-Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane answered, nothing changed for the time of
--timeout, or anything else.`,
+Exit codes: 0 good, 1 the spec has problems or, with -check, the cluster has, 2 wrong usage, 3 no control plane answered,
+nothing changed for the time of -timeout, or anything else.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("timeout") && !wait {
 				return wrongUsage("-timeout is for -wait")
+			}
+			if wait && check {
+				return wrongUsage("write -wait or -check, not both")
 			}
 			r, err := o.aside().connect(local.Virtual)
 			if err != nil {
@@ -45,12 +59,16 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane a
 			if wait {
 				return o.waitForAll(c.Context(), r)
 			}
+			if check {
+				return o.checkStatus(c.Context(), r)
+			}
 			return o.showStatus(c.Context(), r)
 		},
 	}
 	o.clusterFlags(c)
 	o.timeoutFlag(c)
 	c.Flags().BoolVar(&wait, "wait", false, "follow the machines until all are Ready")
+	c.Flags().BoolVar(&check, "check", false, "print only the cluster's problems, and exit with 1 if it has any")
 	return c
 }
 
@@ -60,29 +78,107 @@ func (o *options) timeoutFlag(c *cobra.Command) {
 
 func (o *options) showStatus(ctx context.Context, r *operate.Cluster) error {
 	view := r.Look(ctx)
-	switch {
-	case view.Failure != nil && o.format == "json":
+	if view.Failure != nil && o.format == "json" {
 		return view.Failure
-	case o.format == "json":
-		return o.encodeStatus(r, view)
+	}
+	expected := o.expected(ctx, r, &view)
+	if o.format == "json" {
+		return o.encodeStatus(r, view, expected)
 	}
 	var table bytes.Buffer
 	if view.Failure == nil {
-		_ = view.WriteTable(&table) // a Buffer never fails
+		_ = view.Present(expected).WriteTable(&table) // a Buffer never fails
 	}
 	if health := view.Health(); health != "" { // also if the store has no majority
 		table.WriteString("\n" + health)
+	}
+	for _, line := range status.Lines(view.Outdated(expected)) {
+		table.WriteString(line + "\n")
 	}
 	_, err := io.WriteString(o.stdout, o.fitting(table.String()))
 	return errors.Join(view.Failure, err)
 }
 
+func (o *options) checkStatus(ctx context.Context, r *operate.Cluster) error {
+	view := r.Survey(ctx)
+	if view.Failure != nil && len(view.ControlPlanes)+len(view.Earlier) == 0 {
+		return fmt.Errorf("no control plane answers:\n%s", strings.TrimSpace(cmp.Or(view.Health(), view.Summary())))
+	}
+	expected := o.expected(ctx, r, &view)
+	lines := status.Lines(view.Problems(expected))
+	if err := o.printVerdict(r, view, expected, lines); err != nil {
+		return err
+	}
+	if len(lines) > 0 {
+		return errProblems
+	}
+	return nil
+}
+
+func (o *options) printVerdict(r *operate.Cluster, view status.View, expected status.Expected, lines []string) error {
+	if o.format == "json" {
+		return o.encodeStatus(r, view, expected)
+	}
+	count := fmt.Sprint(len(lines), " problems")
+	if len(lines) == 1 {
+		count = "1 problem"
+	}
+	text := strings.Join(append([]string{"cluster " + view.Cluster + ": " + count}, lines...), "\n")
+	_, err := fmt.Fprintln(o.stdout, o.fitting(text))
+	return err
+}
+
+// expected adds the marks of the Nodes to the view, and returns what the spec expects. It plans the spec only if a Node
+// names its boot config. The rest of the status is worth showing without either.
+func (o *options) expected(ctx context.Context, r *operate.Cluster, view *status.View) status.Expected {
+	expected := r.Expected()
+	err := r.AddMarks(ctx, view)
+	if slices.ContainsFunc(slices.Collect(maps.Values(view.Marks)), func(m rendezvous.Marks) bool { return m.BootConfig != "" }) {
+		expected.BootDigests, err = o.bootDigests(ctx, r)
+	}
+	if errors.Is(err, errProblems) {
+		err = fmt.Errorf("the spec has problems, which %s shows", o.command("check"))
+	}
+	if err != nil {
+		o.say(fmt.Sprintf("warning: outdated boot configs are not looked for: %v", err))
+	}
+	return expected
+}
+
+func (o *options) bootDigests(ctx context.Context, r *operate.Cluster) (map[string]string, error) {
+	result, err := o.planRunning(ctx, r)
+	if err != nil {
+		return nil, err
+	}
+	digests := map[string]string{}
+	for _, m := range result.Machines {
+		digests[m.Target.Name.V] = m.BootDigest(result.Cluster)
+	}
+	return digests, nil
+}
+
+func (o *options) planRunning(ctx context.Context, r *operate.Cluster) (*generate.Result, error) {
+	if !r.IsLocal() {
+		return o.project().PlanRunning(ctx, new(problem.List))
+	}
+	machines, err := o.machinesNamed(r.Metadata.Name.V)
+	if err != nil {
+		return nil, err
+	}
+	return local.PlanRunning(ctx, o.project(), machines, r.Bundle(), new(problem.List))
+}
+
 // encodeStatus marks the cluster of gen up, because a program does not read the line on standard error.
-func (o *options) encodeStatus(r *operate.Cluster, view status.View) error {
+func (o *options) encodeStatus(r *operate.Cluster, view status.View, expected status.Expected) error {
+	problems := view.Problems(expected)
+	for i := range problems {
+		problems[i].Text = o.fitting(problems[i].Text)
+	}
 	return o.encode(struct {
 		status.View
-		Local bool `json:"local,omitempty"`
-	}{view, r.IsLocal()})
+		Problems []status.Problem `json:"problems"`
+		Local    bool             `json:"local,omitempty"`
+	}{view.Present(expected), problems, r.IsLocal()})
 }
 
 func (o *options) waitForAll(ctx context.Context, r *operate.Cluster) error {
@@ -91,7 +187,8 @@ func (o *options) waitForAll(ctx context.Context, r *operate.Cluster) error {
 		return err
 	}
 	if o.format == "json" {
-		return o.encodeStatus(r, view)
+		expected := o.expected(ctx, r, &view)
+		return o.encodeStatus(r, view, expected)
 	}
 	if o.readsPipe() {
 		o.say("every machine is Ready")

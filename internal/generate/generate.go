@@ -80,7 +80,7 @@ func From(source Source, options Options, problems *problem.List) (*Result, erro
 	g := read(source, options, true, problems)
 	err := g.run()
 	g.SpecFileSHA256 = fmt.Sprintf("%x", sha256.Sum256(source.Text))
-	g.accepted.Report(problems, err == nil && !problems.Failed() && len(g.FilesWithheld) == 0)
+	g.accepted.Report(problems, err == nil && !problems.Failed() && !options.PlanOnly && len(g.FilesWithheld) == 0)
 	return &g.Result, err
 }
 
@@ -105,7 +105,7 @@ func (g *generator) run() (err error) {
 			return err
 		}
 	}
-	if g.problems.Failed() {
+	if g.problems.Failed() || g.options.PlanOnly {
 		return nil
 	}
 	err = g.documents()

@@ -46,6 +46,8 @@ type Options struct {
 	Edit func(*spec.Cluster, *problem.List)
 	// Emulated may be nil. It says whether the machines of that spec run on emulated CPUs.
 	Emulated func(*spec.Cluster) bool
+	// PlanOnly ends the run before boot configs are encoded. The Result has Machines, and no Tree.
+	PlanOnly bool
 	// Progress may be nil. Several goroutines call it with the number of documents that are done, and of all.
 	Progress func(done, all int)
 }

@@ -26,8 +26,14 @@ func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 		defer fault.Catch()
 		asked <- c.askAll(ctx)
 	}()
-	view := status.View{Silent: map[string]string{}}
-	view.StatusReport, view.Failure = c.any.Status(ctx)
+	report, failure := c.any.Status(ctx)
+	answers := <-asked
+	return c.viewOf(report, failure, answers), answers
+}
+
+// viewOf puts the answers of the control planes together, and adds the machines of the spec.
+func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers []answer) status.View {
+	view := status.View{StatusReport: report, Failure: failure, Silent: map[string]string{}, Earlier: map[string]bool{}}
 	view.GuardsQuorum = false // it is for gen revoke, and no part of what gen status prints
 	view.Cluster = c.Metadata.Name.V
 	for _, n := range c.Spec.Nodes.Items {
@@ -40,13 +46,13 @@ func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 			view.Nodes[i].Error = "the cluster was restored without it; what to do: `gen reopen " + n.Name + "` admits it"
 		}
 	}
-	answers := <-asked
 	for _, a := range answers {
 		var refusal *rendezvous.Error
 		switch {
 		case a.err == nil:
 			view.ControlPlanes = append(view.ControlPlanes, a.health)
 		case rendezvous.LacksCall(a.err):
+			view.Earlier[a.String()] = true
 			view.Silent[a.String()] = "it runs the rendezvous of an earlier release, which makes no backups and tells no more; see " +
 				`docs/upgrade.md, "Update the rendezvous"`
 		case errors.As(a.err, &refusal):
@@ -56,7 +62,7 @@ func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 	if c.options.Local != nil {
 		c.addLocal(&view, answers)
 	}
-	return view, answers
+	return view
 }
 
 // Waiting says how machines are followed.

@@ -26,6 +26,8 @@ type Local struct {
 	Restore *backup.Mark
 	// NewCluster allows to make the project's secrets if there are none.
 	NewCluster bool
+	// PlanOnly is that of generate.Options.
+	PlanOnly bool
 }
 
 // RenderLocal renders the boot configs of gen up in memory. It never changes the output folder. Kept is set if it has
@@ -47,7 +49,8 @@ func (p *Project) RenderLocal(ctx context.Context, local Local, problems *proble
 		}
 		return local.Secrets(own)
 	}
-	options := generate.Options{Program: p.Program, Restore: local.Restore, Edit: local.Edit, Emulated: local.Emulated}
+	options := generate.Options{Program: p.Program, Restore: local.Restore, Edit: local.Edit, Emulated: local.Emulated,
+		PlanOnly: local.PlanOnly}
 	result, err := p.render(ctx, bundle, options, problems)
 	err = p.verdict(problems, err)
 	if err != nil || !local.NewCluster {

@@ -12,3 +12,9 @@ func (p *Project) RenderRunning(ctx context.Context, problems *problem.List) (*g
 	result, err := p.render(ctx, p.bundle, generate.Options{Program: p.Program}, problems)
 	return result, p.verdict(problems, err)
 }
+
+// PlanRunning is RenderRunning without the boot configs. The Result has only the plans of the machines.
+func (p *Project) PlanRunning(ctx context.Context, problems *problem.List) (*generate.Result, error) {
+	result, err := p.render(ctx, p.bundle, generate.Options{Program: p.Program, PlanOnly: true}, problems)
+	return result, p.verdict(problems, err)
+}

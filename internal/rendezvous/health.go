@@ -15,6 +15,8 @@ type Health struct {
 	// CA is the one of the cluster's CAs that expires first. Earlier releases do not send it.
 	CA   CertificateHealth `json:"ca,omitzero"`
 	Etcd EtcdHealth        `json:"etcd,omitzero"`
+	// Kubernetes is the version of this machine's API server. Earlier releases do not send it.
+	Kubernetes string `json:"kubernetes,omitempty"`
 	// Ready says of each Node object whether it is Ready. It is nil if the API does not answer.
 	Ready map[string]bool `json:"ready,omitempty"`
 	// Problems say what could not be found out.
@@ -22,6 +24,12 @@ type Health struct {
 	// Now is the time on this machine.
 	Now time.Time `json:"now"`
 }
+
+// The beginnings of two of Health.Problems, in all releases.
+const (
+	APISilent  = "the API server does not answer"
+	EtcdSilent = "etcd does not answer"
+)
 
 // HealthAnswer is the answer to a request for Health. Earlier releases answer with a StatusReport, which has no such key.
 type HealthAnswer struct {
@@ -56,7 +64,7 @@ type CertificateHealth struct {
 // EtcdHealth is what the machine's member of etcd says about itself.
 type EtcdHealth struct {
 	Version string `json:"version"`
-	// Size is that of the database in bytes. At Quota etcd refuses writes. It is 0 if etcd does not tell it.
+	// Size is that of the database in bytes. At Quota etcd refuses writes. Quota is 0 if it is not known.
 	Size   int64 `json:"size"`
 	Quota  int64 `json:"quota,omitempty"`
 	Leader bool  `json:"hasLeader"`
@@ -64,4 +72,23 @@ type EtcdHealth struct {
 	ClusterID string `json:"clusterID,omitempty"`
 	// Alarms are such as NOSPACE and CORRUPT.
 	Alarms []string `json:"alarms,omitempty"`
+
+	// Earlier releases do not send the following keys.
+
+	// InUse is the part of Size that has data. The rest is freed by a defragmentation.
+	InUse int64 `json:"inUse,omitempty"`
+	// DiskFree and DiskSize are the bytes of the file system with the data. DiskSize is 0 if they are not known.
+	DiskFree int64 `json:"diskFree,omitempty"`
+	DiskSize int64 `json:"diskSize,omitempty"`
+	// Members are nil without a leader.
+	Members []MemberHealth `json:"members,omitempty"`
+	// External is true if the API server uses an etcd on other machines. Nothing else is set then.
+	External bool `json:"external,omitempty"`
+}
+
+// MemberHealth is one member of etcd.
+type MemberHealth struct {
+	// Name is empty until the member has started.
+	Name    string `json:"name"`
+	Learner bool   `json:"learner,omitempty"`
 }

@@ -10,20 +10,34 @@ import (
 )
 
 // WriteTable writes the report for people: one line for each node, in the order of the report, then one for each pool.
-func (r StatusReport) WriteTable(w io.Writer) error {
+func (r StatusReport) WriteTable(w io.Writer) error { return r.WriteTableWithReady(w, nil) }
+
+// WriteTableWithReady adds the column READY, unless ready is nil.
+func (r StatusReport) WriteTableWithReady(w io.Writer, ready func(node string) string) error {
 	var b strings.Builder
 	fmt.Fprintf(&b, "cluster %s: %s\n", r.Cluster, r.Summary())
 	t := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(t, "NAME\tROLE\tSTATE\tSTEP\tSINCE\tNOTE")
+	row := func(name, role, state, isReady string, rest ...string) {
+		cells := []string{name, role, state}
+		if ready != nil {
+			cells = append(cells, isReady)
+		}
+		fmt.Fprintln(t, strings.Join(append(cells, rest...), "\t"))
+	}
+	row("NAME", "ROLE", "STATE", "READY", "STEP", "SINCE", "NOTE")
 	for _, n := range r.Nodes {
 		note := n.Error
 		if note == "" {
 			note = cmp.Or(n.Refused, r.Remarks[n.Name])
 		}
-		fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%s\n", n.Name, n.Role, n.State(), n.Step, Age(r.Now, n.Since), note)
+		isReady := ""
+		if ready != nil {
+			isReady = ready(n.Name)
+		}
+		row(n.Name, string(n.Role), n.State(), isReady, n.Step, Age(r.Now, n.Since), note)
 	}
 	for _, p := range r.Pools {
-		fmt.Fprintf(t, "%s\tpool\t%s\tmachines: %d\t\t\n", p.Name, p.State(), len(p.Members))
+		row(p.Name, "pool", p.State(), "", fmt.Sprint("machines: ", len(p.Members)), "", "")
 	}
 	if err := t.Flush(); err != nil {
 		return err

@@ -39,6 +39,7 @@ func TestFlatcar_BothFormats(t *testing.T) {
 	c.bootInOrder("k8s-node4", "k8s-node2", "k8s-node3", "k8s-master", "k8s-node1")
 	c.ready(all...)
 	c.works()
+	c.hasSoundStatus()
 }
 
 // Ignition sets up one control plane and two workers, and nginx answers on every node's address. One worker runs under QEMU,

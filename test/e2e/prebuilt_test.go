@@ -20,6 +20,7 @@ func TestPrebuilt_Cluster(t *testing.T) {
 	c.works()
 	c.hasSystemSettings()
 	c.cleanJournals()
+	c.hasSoundStatus()
 	c.says(c.machine("k8s-node1").inside(t, "journalctl", "--identifier=muster"), "the machine has ghcr.io/flannel-io/flannel:")
 	c.wait(soon, "a pod reaches nginx by the name of its service", func() string {
 		_, err := c.kubectl("exec", "deployment/nginx", "--", "busybox", "wget", "-q", "-O-", "http://nginx.default.svc.cluster.local/")

@@ -20,7 +20,7 @@ func (v View) Health() string {
 		if !h.InCluster {
 			continue
 		}
-		rows = append(rows, strings.Join([]string{h.Node, backupCell(h), certificateCell(h), etcdCell(h.Etcd)}, "\t"))
+		rows = append(rows, strings.Join([]string{h.Node, backupCell(h), certificateCell(h), etcdCell(h.Etcd), diskCell(h.Etcd)}, "\t"))
 		for _, note := range notesOf(h) {
 			notes = append(notes, h.Node+": "+note)
 		}
@@ -35,7 +35,7 @@ func (v View) Health() string {
 	var text strings.Builder
 	if len(rows) > 0 {
 		t := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-		fmt.Fprintf(t, "CONTROL PLANE\tLAST BACKUP\tCERTIFICATES EXPIRE\tETCD\n%s\n", strings.Join(rows, "\n"))
+		fmt.Fprintf(t, "CONTROL PLANE\tLAST BACKUP\tCERTIFICATES EXPIRE\tETCD\tFREE DISK\n%s\n", strings.Join(rows, "\n"))
 		_ = t.Flush() // a Builder never fails
 	}
 	for _, note := range notes {
@@ -69,6 +69,9 @@ func certificateCell(h rendezvous.Health) string {
 }
 
 func etcdCell(e rendezvous.EtcdHealth) string {
+	if e.External {
+		return "external"
+	}
 	if e.Version == "" {
 		return "no answer"
 	}
@@ -80,6 +83,13 @@ func etcdCell(e rendezvous.EtcdHealth) string {
 		return cell + ", no alarm"
 	}
 	return cell + ", alarm " + strings.Join(slices.Compact(slices.Sorted(slices.Values(e.Alarms))), " ")
+}
+
+func diskCell(e rendezvous.EtcdHealth) string {
+	if e.DiskSize == 0 {
+		return "unknown"
+	}
+	return Size(e.DiskFree) + " of " + Size(e.DiskSize)
 }
 
 // Size is a number of bytes for people.
@@ -121,11 +131,32 @@ func notesOf(h rendezvous.Health) []string {
 	if c := h.Certificate; c != ca && !c.Ends.IsZero() && c.Ends.Sub(h.Now) < soon {
 		notes = append(notes, fmt.Sprintf("the cluster stops when %s expires: see docs/upgrade.md, \"Certificates\"", c.File))
 	}
-	if h.Etcd.Version != "" && !h.Etcd.Leader {
-		notes = append(notes, "etcd has no quorum: switch more than half of the control planes on")
+	return append(notes, notesOfEtcd(h.Etcd)...)
+}
+
+const noteNoQuorum = "etcd has no quorum: switch more than half of the control planes on"
+
+// People are told when etcd has filled this much of its quota, and when this much of its disk is left.
+const (
+	fullPercent = 80
+	freePercent = 10
+)
+
+func notesOfEtcd(e rendezvous.EtcdHealth) (notes []string) {
+	if e.Version != "" && !e.Leader {
+		notes = append(notes, noteNoQuorum)
 	}
-	if len(h.Etcd.Alarms) > 0 {
+	if len(e.Alarms) > 0 {
 		notes = append(notes, "etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps")
+	} else if e.Quota > 0 && e.Size*100 > e.Quota*fullPercent {
+		note := "etcd uses " + Size(e.Size) + " of " + Size(e.Quota)
+		if e.InUse > 0 {
+			note += ", of which " + Size(e.InUse) + " is data"
+		}
+		notes = append(notes, note+": run etcdctl defrag, delete objects, or raise quota-backend-bytes")
+	}
+	if e.DiskFree*100 < e.DiskSize*freePercent {
+		notes = append(notes, "the disk of etcd has only "+diskCell(e)+" free: make room, or make the disk larger")
 	}
 	return notes
 }

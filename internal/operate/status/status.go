@@ -23,7 +23,16 @@ type View struct {
 	Silent        map[string]string   `json:"silent,omitempty"`
 	// Failure says why there is no report of the store.
 	Failure error `json:"-"`
+	// Earlier are those of Silent that answer, but with the rendezvous of a release that tells no health.
+	Earlier map[string]bool `json:"-"`
+	// StoreTroubles say what is wrong with the store on single control planes, if each was asked.
+	StoreTroubles map[string]string `json:"-"`
+	// Marks are nil unless they were asked for.
+	Marks map[string]rendezvous.Marks `json:"-"`
 }
+
+// whatToDo separates an error from its advice.
+const whatToDo = "; what to do: "
 
 // Unheard is the step of a machine that has not called the rendezvous.
 const Unheard = "not heard of yet"
@@ -56,12 +65,7 @@ type Machine struct {
 
 // Machines returns the machines with these names.
 func (v View) Machines(names []string) []Machine {
-	var ready map[string]bool
-	for _, h := range v.ControlPlanes {
-		if ready == nil {
-			ready = h.Ready
-		}
-	}
+	ready := v.Ready()
 	nodes := map[string]rendezvous.Node{}
 	for _, n := range v.Nodes {
 		nodes[n.Name] = n
@@ -77,7 +81,7 @@ func (v View) Machines(names []string) []Machine {
 		if m.Ready = ready[name] && (n.Closed || n.Role == credential.Worker); !m.Ready {
 			m.WaitsFor, m.Advice = v.waitsFor(n, ready != nil)
 		}
-		if failure, advice, found := strings.Cut(n.Error, "; what to do: "); found {
+		if failure, advice, found := strings.Cut(n.Error, whatToDo); found {
 			m.Error, m.Advice = failure, advice
 		} else if m.Error = cmp.Or(n.Error, n.Refused, v.Remarks[name]); n.Error != "" {
 			m.Advice = "see its console, or journalctl -u 'muster-*' -u kubelet there"

@@ -26,7 +26,7 @@ func (c *Cluster) Ready(ctx context.Context) (map[string]bool, error) {
 	}
 	if err := c.api(ctx, http.MethodGet, "/api/v1/nodes?includeObject=None", "application/json;as=Table;g=meta.k8s.io;v=v1", nil,
 		&table); err != nil {
-		return nil, fmt.Errorf("the API server does not answer: %w", err)
+		return nil, fmt.Errorf("%s: %w", rendezvous.APISilent, err)
 	}
 	ready := map[string]bool{}
 	for _, row := range table.Rows {

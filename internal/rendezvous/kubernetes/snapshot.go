@@ -14,12 +14,6 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// EtcdHealth asks this machine's member of etcd about itself. It answers also without a leader.
-func (c *Cluster) EtcdHealth(ctx context.Context) (rendezvous.EtcdHealth, error) {
-	health, _, err := c.etcdHealth(ctx)
-	return health, err
-}
-
 func (c *Cluster) etcdHealth(ctx context.Context) (health rendezvous.EtcdHealth, gateway string, err error) {
 	var status struct {
 		Header struct {
@@ -27,6 +21,7 @@ func (c *Cluster) etcdHealth(ctx context.Context) (health rendezvous.EtcdHealth,
 		} `json:"header"`
 		Version string   `json:"version"`
 		Size    int64    `json:"dbSize,string"`
+		InUse   int64    `json:"dbSizeInUse,string"`
 		Quota   int64    `json:"dbSizeQuota,string"`
 		Leader  uint64   `json:"leader,string"`
 		Errors  []string `json:"errors"` // such as "memberID:1 alarm:NOSPACE "
@@ -37,10 +32,10 @@ func (c *Cluster) etcdHealth(ctx context.Context) (health rendezvous.EtcdHealth,
 		}
 	}
 	if err != nil {
-		return health, "", fmt.Errorf("etcd does not answer: %w", err)
+		return health, "", fmt.Errorf("%s: %w", rendezvous.EtcdSilent, err)
 	}
 	health = rendezvous.EtcdHealth{Version: status.Version, Size: status.Size, Quota: status.Quota, Leader: status.Leader != 0,
-		ClusterID: fmt.Sprintf("%x", status.Header.Cluster)}
+		InUse: status.InUse, ClusterID: fmt.Sprintf("%x", status.Header.Cluster)}
 	for _, text := range status.Errors {
 		if _, alarm, found := strings.Cut(text, "alarm:"); found {
 			health.Alarms = append(health.Alarms, strings.TrimSpace(alarm))

@@ -39,6 +39,8 @@ func (p *Plane) Health(ctx context.Context) rendezvous.Health {
 	asking.Go(func() { h.Ready, ofAPI = p.ready(ctx, mark) })
 	h.Backups, ofBackups = p.backupHealth()
 	h.Certificate, h.CA, ofCertificates = p.Cluster.FirstEnding()
+	manifest, _ := p.Cluster.Manifest() // without it the version is unknown, and the API server does not answer
+	h.Kubernetes = manifest.Version
 	asking.Wait()
 	note(ofEtcd, ofAPI, ofBackups, ofCertificates)
 	return h

@@ -189,6 +189,9 @@ func (p *Plane) handler() http.Handler {
 		}
 		return http.StatusOK, status
 	})
+	handle("POST /v3/cluster/member/list", func(*http.Request) (int, any) {
+		return http.StatusOK, object{"members": []object{{"ID": "1", "name": p.Config.Node}}}
+	})
 	mux.HandleFunc("POST /v3/maintenance/snapshot", p.snapshot)
 	return mux
 }

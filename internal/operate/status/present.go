@@ -1,0 +1,88 @@
+package status
+
+import (
+	"cmp"
+	"io"
+	"maps"
+	"slices"
+
+	"muster/internal/rendezvous"
+)
+
+// Ready says of each Node whether it is Ready. It is nil if no API server answers.
+func (v View) Ready() map[string]bool {
+	for _, h := range v.ControlPlanes {
+		if h.Ready != nil {
+			return h.Ready
+		}
+	}
+	return nil
+}
+
+// record returns the record of a name, or the zero value.
+func (v View) record(name string) rendezvous.Node {
+	for i := range v.Nodes {
+		if v.Nodes[i].Name == name {
+			return v.Nodes[i]
+		}
+	}
+	return rendezvous.Node{}
+}
+
+// poolOf returns the pool of a machine, or "". After a restore only the Node's label has it.
+func (v View) poolOf(name string) string { return cmp.Or(v.record(name).Pool, v.Marks[name].Pool) }
+
+// machinesOf returns the machines of a pool that have a Node.
+func (v View) machinesOf(pool string) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(v.Ready())), func(name string) bool { return v.poolOf(name) != pool })
+}
+
+// Present returns the view without the machines that have left. The store keeps their records. If no API server
+// answers, nobody knows who has left.
+func (v View) Present(e Expected) View {
+	ready := v.Ready()
+	if ready == nil || v.Failure != nil {
+		return v
+	}
+	placed := map[string]bool{}
+	for _, p := range v.Pools {
+		for _, name := range p.Members {
+			placed[name] = true
+		}
+	}
+	v.Nodes = slices.DeleteFunc(slices.Clone(v.Nodes), func(n rendezvous.Node) bool {
+		if _, exists := ready[n.Name]; exists || slices.Contains(e.Nodes, n.Name) {
+			return false
+		}
+		if n.Pool != "" {
+			return n.Closed || !placed[n.Name] // the others are joining
+		}
+		return !n.Revoked && n.Machine == "" && (n.Closed || n.Reopened > 0)
+	})
+	v.Pools = slices.Clone(v.Pools)
+	for _, p := range e.Pools {
+		recorded := slices.ContainsFunc(v.Pools, func(r rendezvous.PoolRecord) bool { return r.Name == p.Name })
+		if !recorded && len(v.machinesOf(p.Name)) > 0 {
+			v.Pools = append(v.Pools, rendezvous.PoolRecord{Name: p.Name})
+		}
+	}
+	for i, p := range v.Pools {
+		v.Pools[i].Members = v.machinesOf(p.Name)
+		v.Pools[i].Counted = false // it is the rendezvous' own note
+	}
+	return v
+}
+
+// WriteTable writes one line for each machine and pool, with the column READY.
+func (v View) WriteTable(w io.Writer) error {
+	ready := v.Ready()
+	return v.WriteTableWithReady(w, func(name string) string {
+		switch {
+		case ready == nil:
+			return "?"
+		case ready[name]:
+			return "yes"
+		}
+		return "no"
+	})
+}

@@ -1,0 +1,147 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+)
+
+const smallQuota = 32 << 20
+
+// gen status -check names each problem of a cluster with one line: a worker from an outdated boot config, a near joinUntil,
+// a failing backup, a full pool, a stopped worker, a missing Node, and a nearly full etcd. The pool's only machine is
+// replaced by one with the same name.
+func TestApply_Status(t *testing.T) {
+	a := newManaged(t, takesPods+fmt.Sprintf(`kubernetes: {etcd: {extraArgs: {quota-backend-bytes: "%d"}}}
+backup: {command: "test ! -e /run/no-backups && cp {} /var/backups/"}
+pools: [{name: burst, role: worker, maxNodes: 1}]`, smallQuota), "w1")
+	a.gen()
+	for _, name := range []string{"cp1", "w1", "p1"} {
+		a.machine(name) // a machine ends with the test that has made it
+	}
+	serveDHCP(t, "10.77.0.200", "10.77.0.210")
+	a.up("cp1", "w1")
+	a.part("Sound", a.hasSoundStatus)
+	a.part("Spec", a.noticesChangedSpec)
+	a.part("Backup", a.noticesFailedBackup)
+	a.part("Machines", a.noticesMachines)
+	a.part("Etcd", a.noticesFullEtcd)
+}
+
+// ofHarness matches the problems that a case cannot avoid: its Kubernetes ages, and its disk is the host's.
+var ofHarness = regexp.MustCompile(`has had no security fixes|the disk of etcd has only`)
+
+// hasProblems waits until gen status -check has one problem for each pattern, in that order, and no other.
+func (c *cluster) hasProblems(patterns ...string) {
+	c.t.Helper()
+	want := regexp.MustCompile("^" + strings.Join(patterns, ".*\n") + ".*$")
+	c.wait(patience, fmt.Sprintf("gen status -check says %q", patterns), func() string {
+		gen := exec.Command(build+"/gen", "status", "-check", "-json", "-spec", c.spec())
+		gen.Env = append(os.Environ(), "HOME="+c.dir)
+		var warnings strings.Builder
+		gen.Stderr = &warnings
+		out, failure := gen.Output()
+		var answer struct {
+			Problems []struct{ Machine, Text string }
+		}
+		if err := json.Unmarshal(out, &answer); err != nil || strings.Contains(warnings.String(), "are not looked for") {
+			return fmt.Sprint(failure, err, warnings.String())
+		}
+		if code := gen.ProcessState.ExitCode(); code != min(1, len(answer.Problems)) {
+			c.t.Fatalf("exit code %d with the problems %v", code, answer.Problems)
+		}
+		var lines []string
+		for _, p := range answer.Problems {
+			if !ofHarness.MatchString(p.Text) {
+				lines = append(lines, p.Machine+": "+p.Text)
+			}
+		}
+		text := strings.Join(lines, "\n")
+		return unless(len(lines) == len(patterns) && want.MatchString(text), text)
+	})
+}
+
+// hasSoundStatus checks that gen status finds no problem, although each Node names its boot config.
+func (c *cluster) hasSoundStatus() {
+	c.t.Helper()
+	digests, err := c.nodes("{.metadata.annotations.muster-boot-config}")
+	must(c.t, err)
+	for _, m := range c.machines {
+		if m.running() {
+			c.says(m.name+" "+digests[m.name], " [0-9a-f]{8}$")
+			m.inside(c.t, "bash", "-c", "systemctl start --no-block muster-backup.service || :") // the timer takes minutes
+		}
+	}
+	c.hasProblems()
+}
+
+func (a *managed) noticesChangedSpec() {
+	restore := a.saveSpec()
+	a.change(`worker: {system: {sysctl: {net.ipv4.tcp_keepalive_probes: "4"}}}`)
+	a.hasProblems("w1: joined from a boot config of another spec")
+	a.says(a.operator(0, "status"), `(?s)w1 +worker +joined +yes.*\nw1: joined from a boot config of another spec`)
+	restore()
+	until := time.Now().AddDate(0, 0, 20).UTC().Format(time.RFC3339)
+	a.change(`pools: [{name: burst, role: worker, maxNodes: 1, joinUntil: "`+until+`"}]`, "pools")
+	a.hasProblems("burst: the pool's joinUntil is on")
+	restore()
+}
+
+func (a *managed) noticesFailedBackup() {
+	a.root("cp1", "touch /run/no-backups; rendezvous backup || :")
+	a.hasProblems("cp1: the last run for backups failed")
+	a.root("cp1", "rm /run/no-backups; rendezvous backup")
+	a.hasProblems()
+}
+
+func (a *managed) noticesMachines() {
+	const full = "burst: the pool is full, with 1 of 1"
+	a.root("w1", "systemctl stop kubelet") // Kubernetes notices that while the pool's machine boots
+	a.fromPool("burst", "p1")
+	a.boot("p1")
+	a.await(patience, "p1", "get", "nodes", "-l", "node-restriction.kubernetes.io/muster-pool=burst", "-o", "name")
+	a.hasProblems("w1: NotReady", full)
+
+	a.machine("p1").cut(a.t)
+	a.query("delete", "node", "p1", "w1")
+	a.hasProblems("w1: it is in the spec and not in the cluster; its Node was deleted")
+	a.lacks(a.operator(0, "status"), `(?m)^p1 `)
+
+	a.root("w1", "systemctl start kubelet")
+	a.machine("p1").wipe(a.t)
+	a.boot("p1")
+	a.ready("cp1", "w1", "p1")
+	a.hasProblems(full)
+	a.operator(0, "revoke", "burst")
+	a.hasProblems()
+}
+
+func (a *managed) noticesFullEtcd() {
+	file := filepath.Join(a.dir, "filling")
+	must(a.t, os.WriteFile(file, []byte(strings.Repeat("x", 900<<10)), 0o600))
+	for i := 0; a.etcdSize() < smallQuota*82/100; i++ {
+		a.mustKubectl("create", "configmap", fmt.Sprint("filling-", i), "--from-file="+file)
+	}
+	a.hasProblems(`cp1: etcd uses \S+ MiB of 32.0 MiB, of which`)
+	a.machine("cp1").cut(a.t)
+	a.says(a.operator(3, "status", "-check"), "no control plane answers")
+}
+
+func (a *managed) etcdSize() int {
+	size := regexp.MustCompile(`"size": (\d+)`).FindStringSubmatch(a.operator(0, "status", "-json"))
+	if size == nil {
+		a.t.Fatal("gen status tells no size of etcd")
+	}
+	bytes, err := strconv.Atoi(size[1])
+	must(a.t, err)
+	return bytes
+}
