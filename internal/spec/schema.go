@@ -92,9 +92,7 @@ type Spec struct {
 	Revoked List[Value[string]] `yaml:"revoked" pattern:"machineFolder" example:"[nodes/w7, pools/spot]"`
 }
 
-// Machine has the settings that can be written for the cluster, a role, a node or a pool. Blocks and maps are
-// merged key by key, files and mounts by path, and units and users by name. Any other list replaces the inherited
-// list.
+// Machine has the settings that can be written for the cluster, a role, a node or a pool.
 type Machine struct {
 	// Profile is the operating system and container runtime: the name of a built-in profile, or a path that starts
 	// with ./ or ../ or / and ends in .yaml.
