@@ -12,7 +12,9 @@ var ApplySteps = []Step{
 	{"apply", "download", "packages, binaries, files and images that later jobs need"},
 	{"apply", "kernel-arguments", "system.kernelArguments with cloud-init"}, // before a package can run update-grub
 	{"apply", "packages", "added packages.extra"},
+	{"apply", "containerd", "other packages of containerd"},
 	{"apply", "holds", "packages.extra with a version"},
+	{"apply", "updates", "-patch"},
 	{"apply", "package-keys", "package keys that expire, and have an extended copy"},
 	{"prepare", "modules", "system.modules"},
 	{"apply", "sysctl", "system.sysctl"},
@@ -38,6 +40,8 @@ var ApplySteps = []Step{
 	{"apply", "health", "every job that changes the machine"},
 	{"apply", "confirm", "changes that can cut the machine off"},
 	{"apply", "logins", "keys, passwords and groups"},
+	{"apply", "retire", "gen remove"},
+	{"apply", "leave", "gen remove"},
 }
 
 // ApplyScript returns the script that runs a job of gen apply. It also has the first boot's steps whose functions
@@ -49,7 +53,8 @@ func ApplyScript(manager string) ([]byte, error) {
 	steps := slices.DeleteFunc(slices.Clone(Steps), func(s Step) bool { return !slices.Contains(called, s.ID()) })
 	lines, err := defining(append(steps, ApplySteps...))
 	return textOf(slices.Concat(declaring(slices.Concat(Variables, JobVariables)), lines, codeOf("scripts/cluster.sh"),
-		codeOf("scripts/originals.sh"), codeOf("scripts/job.sh"), codeOf("scripts/apply.sh"))), err
+		codeOf("scripts/originals.sh"), codeOf("scripts/updates.sh"), codeOf("scripts/removal.sh"), codeOf("scripts/job.sh"),
+		codeOf("scripts/apply.sh"))), err
 }
 
 // ApplyCalls returns the functions that gen apply calls on a machine through its pod.
@@ -57,5 +62,6 @@ func ApplyCalls() []byte {
 	return textOf(slices.Concat(declaring(slices.Concat(Variables, CallVariables)),
 		codeOf("scripts/lib.sh"), codeOf("scripts/record.sh"), codeOf("scripts/cluster.sh"), codeOf("scripts/originals.sh"),
 		codeOf("scripts/cri.sh"), codeOf("scripts/keys.sh"), codeOf("scripts/yum.sh"), codeOf("scripts/gaps.sh"),
+		codeOf("scripts/updates.sh"), codeOf("scripts/list-updates.sh"), codeOf("scripts/reboot.sh"),
 		codeOf("scripts/readers.sh"), codeOf("scripts/calls.sh")))
 }

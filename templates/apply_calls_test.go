@@ -17,16 +17,18 @@ func TestApplyCallsOnlyWhatExists(t *testing.T) {
 exit find flock getent gpasswd grep groupadd head install journalctl kubeadm kubectl kubelet ln mapfile mkdir mv
 printf read readlink rendezvous restorecon return rm rmdir rpm runuser sed set sleep sort stat sync sysctl systemctl tac tail
 tar timeout touch tr trap useradd usermod visudo wait yum
-dpkg-query ethtool firewall-cmd grubby ip apt-get mktemp umask bash`
+dpkg-query ethtool firewall-cmd grubby ip apt-get mktemp umask bash
+apt-cache awk df dpkg dpkg-deb du uname uniq wc xargs`
 	apt, err := ApplyScript("apt")
 	must(t, err)
 	yum, err := ApplyScript("yum")
 	must(t, err)
-	jobs := []string{"scripts/apply.sh", "scripts/job.sh", "scripts/cluster.sh", "scripts/originals.sh"}
+	jobs := []string{"scripts/apply.sh", "scripts/job.sh", "scripts/cluster.sh", "scripts/originals.sh", "scripts/updates.sh",
+		"scripts/removal.sh"}
 	for _, s := range ApplySteps {
 		jobs = append(jobs, "scripts/"+s.ID()+".sh")
 	}
-	calls := []string{"scripts/calls.sh", "scripts/gaps.sh"}
+	calls := []string{"scripts/calls.sh", "scripts/gaps.sh", "scripts/updates.sh", "scripts/list-updates.sh", "scripts/reboot.sh"}
 	for script, files := range map[string][]string{string(apt) + string(yum): jobs, string(ApplyCalls()): calls} {
 		for _, file := range files {
 			parsed, err := syntax.NewParser().Parse(bytes.NewReader(embedded(file)), file)

@@ -14,10 +14,11 @@ var JobVariables = []string{
 	"units_on[]", "units_off[]", "units_masked[]", "units_unmasked[]",
 	"packages[]", "urls[]", "url_digests[]", "images[]", "key_ends[]",
 	"arguments_added[]", "arguments_dropped[]", "rules_opened[]", "rules_closed[]", "rules_overlapped[]",
-	"readers[]", "cri_dockerd", "crio_packages[]",
+	"readers[]", "cri_dockerd", "crio_packages[]", "containerd_packages[]", "old_runtime[]", "patches",
 	"etcd_image", "kubeadm_packages[]", "upgrade[]", "folders[]", "restarts[]",
 	"new_kubelet", "kubelet_packages[]", "flags_added[]", "flags_dropped[]",
 	"cni_files[]", "addons[]",
+	"node_uid", "servers[]", "retired_units[]",
 }
 
 // JobOverrides are the variables of the first boot to which job.conf may give other values.

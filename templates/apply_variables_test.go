@@ -64,15 +64,16 @@ func variablesIn(t *testing.T, files ...string) (read, assigned map[string]bool)
 // its code.
 func TestApplyVariables(t *testing.T) {
 	t.Parallel()
-	jobs := []string{"scripts/apply.sh", "scripts/job.sh"}
+	jobs := []string{"scripts/apply.sh", "scripts/job.sh", "scripts/removal.sh"}
 	for _, s := range ApplySteps {
 		if s.Phase == "apply" {
 			jobs = append(jobs, "scripts/"+s.ID()+".sh")
 		}
 	}
 	for list, test := range map[string]struct{ declared, files, shared []string }{
-		"JobVariables":  {JobVariables, jobs, []string{"scripts/apply.sh", "scripts/job.sh"}},
-		"CallVariables": {CallVariables, []string{"scripts/calls.sh", "scripts/gaps.sh"}, nil},
+		"JobVariables": {JobVariables, jobs, []string{"scripts/apply.sh", "scripts/job.sh"}},
+		"CallVariables": {CallVariables, []string{"scripts/calls.sh", "scripts/gaps.sh", "scripts/list-updates.sh"},
+			[]string{"scripts/gaps.sh"}},
 	} {
 		var want []string
 		for _, v := range test.declared {

@@ -54,6 +54,9 @@ var yumRPMs = map[string][]rpmPackage{
 		{name: "kubeadm", version: "1.17.17-0", head: "Requires: kubelet >= 1.13.0"},
 		{name: "kubernetes-cni", version: "0.8.7-0"},
 	},
+	"unpatched":    {{name: "tool", version: "1-1", config: "/etc/tool.conf", replaces: true, setting: "old"}},
+	"patches":      {{name: "tool", version: "2-1", config: "/etc/tool.conf", replaces: true}},
+	"next-release": {{name: "centos-release", version: "8.5-1.el8", head: "Provides: system-release(releasever) = 8"}},
 	"v1.33": {
 		{name: "kubelet", version: "1.33.4-1", says: "Kubernetes v1.33.4", unit: kubeletUnit, config: "/etc/sysconfig/kubelet"},
 		{name: "kubeadm", version: "1.33.4-1", says: "v1.33.4", unit: kubeadmDropIn},
@@ -77,9 +80,10 @@ type rpmPackage struct {
 	head string
 	// file is the name of the package's file in /opt/packages. The default is the name of the package.
 	file string
-	// config is a configuration file of the package. With replaces it takes the place of one that is there.
-	config   string
-	replaces bool
+	// config is a configuration file of the package, with the text setting. With replaces it takes the place of one that
+	// is there.
+	config, setting string
+	replaces        bool
 	// cuts gives the package scripts in which the power can be cut.
 	cuts bool
 	// says is the output of a program with the package's name, and the text of the file unit.
@@ -110,7 +114,8 @@ func (p rpmPackage) spec() string {
 			directive = "%config "
 		}
 		files += directive + p.config + "\n"
-		install += fmt.Sprintf("mkdir -p %%{buildroot}%s\necho of-the-package >%%{buildroot}%s\n", filepath.Dir(p.config), p.config)
+		install += fmt.Sprintf("mkdir -p %%{buildroot}%s\necho %s >%%{buildroot}%s\n", filepath.Dir(p.config),
+			cmp.Or(p.setting, "of-the-package"), p.config)
 	}
 	return text + "%install\n" + install + "%files\n" + files
 }

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
 	"muster/internal/base/fault"
@@ -29,11 +30,12 @@ import (
 	"muster/internal/spec"
 )
 
-// applying are the flags of gen apply.
+// applying are the flags of gen apply and gen remove.
 type applying struct {
 	apply.Config
 	yes, noBackup              bool
 	folder, kubeconfig, server string
+	maxUnavailable             string
 	folderNamed                bool
 	machines                   *vm.Cluster // nil for the real cluster
 }
@@ -44,8 +46,9 @@ func (o *options) apply() *cobra.Command {
 		Use:   "apply -spec cluster.yaml [-dry-run] [NODE|POOL|NODE=POOL ...]",
 		Short: "Take a running cluster to its spec: version, settings, keys, files and add-ons",
 		Long: `apply compares the cluster and its machines with the spec, shows a plan, and asks. Then it downloads what all machines
-need, takes a backup if the control plane or an add-on changes, and changes one machine at a time. A machine undoes a
-change that leaves it unhealthy, and the run ends there. After a failure or Ctrl+C the same command goes on.
+need, takes a backup if the control plane or an add-on changes, and changes the machines: one first, and then
+batches of workers if the change restarts nothing. A machine undoes a change that leaves it unhealthy, and the run ends
+there. After a failure or Ctrl+C the same command goes on.
 
 It needs no SSH: it reaches each machine through a privileged pod, which it deletes again. It never changes networks or
 disks, and never runs commands; the plan names what is not applied. Edits by hand stay, and one that is in the way stops
@@ -54,6 +57,7 @@ the run until -overwrite or -keep names it.
   gen apply -dry-run
   gen apply
   gen apply -yes k8s-node1
+  gen apply -patch -reboot -max-unavailable 10%
 
 With names it changes only these nodes and pools. NODE=POOL says which pool a machine is in, if nothing else knows.
 
@@ -61,32 +65,52 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 2 wrong usage, 3 the plan refuses, a machine failed, or anything else.`,
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
+			var err error
+			if a.MaxUnavailable, err = apply.ParseLimit(a.maxUnavailable); err != nil {
+				return wrongUsage("-max-unavailable: %v", err)
+			}
+			if c.Flags().Changed("between") && strings.TrimSpace(a.Between) == "" {
+				return wrongUsage("-between needs a command")
+			}
 			if err := a.check(args); err != nil {
 				return err
 			}
 			a.folderNamed = c.Flags().Changed("backup")
-			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+			ctx, stop := untilSignal(c.Context())
 			defer stop()
-			context.AfterFunc(ctx, stop) // a second Ctrl+C ends the cleanup too
 			return o.applySpec(ctx, a)
 		},
 	}
 	o.clusterFlags(c)
 	flags := c.Flags()
-	flags.BoolVar(&a.DryRun, "dry-run", false, "only show the plan")
-	flags.BoolVar(&a.yes, "yes", false, "do not ask")
-	flags.BoolVar(&a.Reboot, "reboot", false, "drain and reboot the machines on which a change waits for that")
-	flags.BoolVar(&a.NoDrain, "no-drain", false, "leave pods on a machine that gets a new minor version or reboots")
-	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain end this pod without a controller, as NAMESPACE/NAME; can be repeated")
+	a.sharedFlags(flags, "how long a drain may be blocked, and a machine may be unhealthy before it undoes a change")
+	flags.BoolVar(&a.Patch, "patch", false, "also install the system's updates, after a drain")
+	flags.BoolVar(&a.Reboot, "reboot", false, "drain and reboot the machines on which a change or an update waits for that")
+	flags.StringVar(&a.maxUnavailable, "max-unavailable", "1", "how many workers are drained or restart at a time, such as 3 or 10%")
+	flags.StringVar(&a.Between, "between", "", "before each drain or restart, repeat this shell command until it succeeds")
+	flags.BoolVar(&a.NoDrain, "no-drain", false, "leave pods on a machine that gets a new minor version or updates, or reboots")
 	flags.StringArrayVar(&a.Overwrite, "overwrite", nil, "let the spec win over edits by hand in this file or ConfigMap; can be repeated")
 	flags.StringArrayVar(&a.Keep, "keep", nil, "leave this file, or what else the plan names, as it is; can be repeated")
+	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "take the credential from here, for a cluster with an old or no rendezvous")
+	return c
+}
+
+// sharedFlags gets the help of -timeout.
+func (a *applying) sharedFlags(flags *pflag.FlagSet, timeout string) {
+	flags.BoolVar(&a.DryRun, "dry-run", false, "only show the plan")
+	flags.BoolVar(&a.yes, "yes", false, "do not ask")
+	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain end this pod without a controller, as NAMESPACE/NAME; can be repeated")
 	flags.StringVar(&a.folder, "backup", ".", "the folder for the backup; the machines of gen up have a folder of their own")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "take no backup, because you have one of your own")
-	flags.DurationVar(&a.Timeout, "timeout", 5*time.Minute,
-		"how long a drain may be blocked, and a machine may be unhealthy before it undoes a change")
-	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "take the credential from here, for a cluster with an old or no rendezvous")
+	flags.DurationVar(&a.Timeout, "timeout", 5*time.Minute, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
-	return c
+}
+
+// untilSignal lets a run clean up after Ctrl+C. A second one ends the cleanup too.
+func untilSignal(ctx context.Context) (context.Context, context.CancelFunc) {
+	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop)
+	return ctx, stop
 }
 
 func (a *applying) check(args []string) (err error) {
@@ -125,24 +149,16 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 		return err
 	}
 	defer r.Close()
-	if err := o.renderForApply(ctx, r, &a); err != nil {
-		return err
-	}
-	config, err := o.applyConfig(ctx, r, a)
+	config, place, err := o.prepareRun(ctx, r, &a)
 	if err != nil {
 		return err
 	}
-	place := r.Place()
-	if a.server != "" {
-		place += ", through the API at " + a.server
+	if a.kubeconfig == "" || len(r.Spec.Pools.Items) > 0 {
+		o.addEnrolled(ctx, r, &config)
 	}
-	o.say("looking in " + place)
 	plan, err := apply.Run(ctx, config)
 	if plan == nil {
-		if errors.Is(err, apply.ErrNoAPI) && a.kubeconfig == "" {
-			err = errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.User))
-		}
-		return err
+		return a.withoutPlan(ctx, r, config, err)
 	}
 	if err := errors.Join(err, o.printResult(plan)); err != nil {
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
@@ -155,12 +171,50 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 			o.say("machines that boot later need boot configs of this spec, which " + o.command("render") + " writes")
 		}
 		fmt.Fprint(o.stderr, plan.Leftovers())
+		if len(plan.RebootsDue) > 0 {
+			o.say("a reboot is due on " + problem.Names(plan.RebootsDue) + ": run " + o.command("apply", "-reboot"))
+		}
 		o.say("done in " + place)
 	}
 	if len(plan.NotApplied) > 0 || a.DryRun && !plan.Agrees {
 		return errProblems
 	}
 	return nil
+}
+
+// prepareRun also says which cluster the run is about, and returns these words.
+func (o *options) prepareRun(ctx context.Context, r *operate.Cluster, a *applying) (config apply.Config, place string, err error) {
+	if err := o.renderForApply(ctx, r, a); err != nil {
+		return config, "", err
+	}
+	if config, err = o.applyConfig(r, *a); err != nil {
+		return config, "", err
+	}
+	place = r.Place()
+	if a.server != "" {
+		place += ", through the API at " + a.server
+	}
+	o.say("looking in " + place)
+	return config, place, nil
+}
+
+// addEnrolled goes on without an answer, because gen apply also works without the rendezvous.
+func (o *options) addEnrolled(ctx context.Context, r *operate.Cluster, config *apply.Config) {
+	enrolled, err := r.Enrolled(ctx)
+	if err != nil && len(r.Spec.Pools.Items) > 0 {
+		o.say("the rendezvous does not say which pools the machines are in, so their own records do")
+	}
+	config.Pools = enrolled.Pools
+	config.Unadmitted = enrolled.Unadmitted
+	config.Admit = r.Admit
+}
+
+// withoutPlan ends the rights of a run that could not reach the API to end them itself.
+func (a *applying) withoutPlan(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
+	if errors.Is(err, apply.ErrNoAPI) && a.kubeconfig == "" {
+		return errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.User))
+	}
+	return err
 }
 
 func (o *options) renderForApply(ctx context.Context, r *operate.Cluster, a *applying) (err error) {
@@ -202,7 +256,7 @@ func (a *applying) noteApplied(ctx context.Context, plan *apply.Plan) error {
 	})
 }
 
-func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applying) (apply.Config, error) {
+func (o *options) applyConfig(r *operate.Cluster, a applying) (apply.Config, error) {
 	for node, pool := range a.Assigned {
 		if !slices.ContainsFunc(r.Spec.Pools.Items, func(p spec.Pool) bool { return p.Name.V == pool }) {
 			return a.Config, wrongUsage("%s=%s: the spec has no such pool", node, pool)
@@ -210,13 +264,6 @@ func (o *options) applyConfig(ctx context.Context, r *operate.Cluster, a applyin
 	}
 	if r.IsLocal() && a.kubeconfig+a.server != "" {
 		return a.Config, wrongUsage("-kubeconfig and -server are for the real cluster")
-	}
-	if len(r.Spec.Pools.Items) > 0 {
-		pools, err := r.PoolsOfNodes(ctx)
-		if err != nil {
-			o.say("the rendezvous does not say which pools the machines are in, so their own records do")
-		}
-		a.Pools = pools
 	}
 	a.User = apply.NewUser()
 	a.By = whoApplies()

@@ -56,8 +56,8 @@ const (
 		"for a newer gen see docs/install.md"
 	byKubeconfig = "gen kubeconfig writes the configuration for kubectl"
 	bySpec       = "add the machine to the spec, run gen render, and boot it with its user-data: it joins by itself"
-	byKubectl    = "docs/nodes.md says how to take a machine out of the cluster with kubectl. gen revoke revokes the credential " +
-		"in its boot config. gen down -delete deletes the virtual machines of gen up"
+	byRemove     = "gen remove takes a machine out of the cluster. gen down -delete deletes the virtual machines of gen up"
+	byPatch      = "gen apply -patch -reboot installs the system's updates, and reboots the machines that need it"
 	byHand = "gen status shows when the certificates expire, and docs/upgrade.md says how to renew them"
 	byPage = "gen status shows what a machine waits for, and docs/troubleshooting.md says what to do about it"
 )
@@ -69,7 +69,8 @@ var notOfGen = map[string]string{
 	"upgrade": byApply, "update": byApply, "sync": byApply,
 	"kubectl": byKubeconfig, "config": byKubeconfig,
 	"join": bySpec, "add": bySpec, "scale": bySpec, "token": bySpec,
-	"remove": byKubectl, "delete": byKubectl, "destroy": byKubectl, "reset": byKubectl, "drain": byKubectl,
+	"delete": byRemove, "destroy": byRemove, "reset": byRemove, "drain": byRemove,
+	"patch": byPatch, "reboot": byPatch,
 	"certs": byHand, "certificates": byHand, "renew": byHand,
 	"logs": byPage, "debug": byPage, "repair": byPage,
 }

@@ -35,7 +35,7 @@ func (o *options) addCommands(root *cobra.Command) {
 
 	group("Use the cluster", o.status(), o.kubeconfig())
 
-	group("Review and make changes", o.diff(), o.apply(), o.golden(), o.explain(), o.reopen(), o.revoke())
+	group("Review and make changes", o.diff(), o.apply(), o.remove(), o.golden(), o.explain(), o.reopen(), o.revoke())
 
 	group("Back up and restore", o.backup(), o.restore())
 

@@ -57,7 +57,7 @@ func (o *options) revoke() *cobra.Command {
 		Use:   "revoke -spec cluster.yaml NODE|POOL",
 		Short: "Revoke the credential of a node or pool whose boot config has leaked",
 		Long: `revoke invalidates the credential of one node or one pool: no machine joins with it any more, until gen reopen. A node
-that has joined stays in the cluster until kubectl delete node; a control plane also leaves the store of the rendezvous.
+that has joined stays in the cluster until gen remove; a control plane also leaves the store of the rendezvous.
 No other node is touched. A control plane that the store needs for its quorum is refused: revoke those that are off first.
 
 It writes all revoked names into the spec, under revoked, so that a restore or a new store refuses them too. gen reopen

@@ -29,7 +29,7 @@ type target struct {
 }
 
 // connecting are the commands that have -local and -real.
-var connecting = []string{"status", "kubeconfig", "backup", "restore", "reopen", "revoke", "apply"}
+var connecting = []string{"status", "kubeconfig", "backup", "restore", "reopen", "revoke", "apply", "remove"}
 
 // clusterFlags are the flags of every command that talks to a running cluster.
 func (o *options) clusterFlags(c *cobra.Command) {

@@ -8,6 +8,7 @@ import (
 
 	"muster/internal/operate/apply/kubeapi"
 	"muster/internal/operate/kubeconfig"
+	"muster/internal/outdir/layout"
 	"muster/internal/secrets"
 )
 
@@ -37,14 +38,32 @@ func (c *Cluster) Login(ctx context.Context, user string, limit time.Duration, w
 // Bundle returns the secrets that this cluster was made from. Those of gen up are not the spec's.
 func (c *Cluster) Bundle() *secrets.Bundle { return c.bundle }
 
-// PoolsOfNodes returns the pool of each machine that the rendezvous has seen join with a pool's boot config.
-func (c *Cluster) PoolsOfNodes(ctx context.Context) (map[string]string, error) {
-	pools := map[string]string{}
+// Enrolled is what gen apply needs of the rendezvous' store.
+type Enrolled struct {
+	// Pools has the pool of each machine that has joined with a pool's boot config.
+	Pools map[string]string
+	// Unadmitted are the spec's control planes that a restored cluster refuses, although they are not revoked.
+	Unadmitted []string
+}
+
+// Enrolled reads the store.
+func (c *Cluster) Enrolled(ctx context.Context) (Enrolled, error) {
 	report, err := c.any.Status(ctx)
+	enrolled := Enrolled{Pools: map[string]string{}}
 	for _, n := range report.Nodes {
 		if n.Pool != "" {
-			pools[n.Name] = n.Pool
+			enrolled.Pools[n.Name] = n.Pool
 		}
 	}
-	return pools, err
+	for _, name := range c.planeNames() {
+		if report.Admitted.Refuses(name) && !slices.Contains(revokedIn(report), layout.Machine(false, name)) {
+			enrolled.Unadmitted = append(enrolled.Unadmitted, name)
+		}
+	}
+	return enrolled, err
+}
+
+// Admit lets a control plane join a cluster that was restored without it.
+func (c *Cluster) Admit(ctx context.Context, name string) error {
+	return c.any.Reopen(ctx, name, false)
 }

@@ -33,9 +33,17 @@ type sighting struct {
 
 // checkQuorum is the rendezvous' guard of the store's quorum, for earlier releases, which lack it.
 func (c *Cluster) checkQuorum(ctx context.Context, name string, report rendezvous.StatusReport) error {
-	if !slices.ContainsFunc(report.Nodes, func(n rendezvous.Node) bool { return n.Name == name && mayBeMember(n) }) {
+	if !isMember(name, report.Nodes) {
 		return nil
 	}
+	return checkSightings(name, report.Nodes, c.sightAll(ctx))
+}
+
+func isMember(name string, nodes []rendezvous.Node) bool {
+	return slices.ContainsFunc(nodes, func(n rendezvous.Node) bool { return n.Name == name && mayBeMember(n) })
+}
+
+func (c *Cluster) sightAll(ctx context.Context) []sighting {
 	seen := make([]sighting, len(c.planes))
 	var asking sync.WaitGroup
 	for i, p := range c.planes {
@@ -45,7 +53,7 @@ func (c *Cluster) checkQuorum(ctx context.Context, name string, report rendezvou
 		})
 	}
 	asking.Wait()
-	return checkSightings(name, report.Nodes, seen)
+	return seen
 }
 
 func mayBeMember(n rendezvous.Node) bool { return n.Role == credential.ControlPlane && !n.Revoked }
@@ -64,11 +72,19 @@ func (p plane) sight(ctx context.Context) (s sighting) {
 	return s
 }
 
-// checkSightings takes the members from the records of the nodes, because earlier releases list them to nobody.
 func checkSightings(leaving string, nodes []rendezvous.Node, seen []sighting) error {
 	if !slices.ContainsFunc(seen, func(s sighting) bool { return s.answers && !s.guards }) {
 		return nil
 	}
+	if err := quorumWithout(leaving, nodes, seen); err != nil {
+		return fmt.Errorf("%w. If all of them run, let this computer reach each one, at the spec's addresses or with -via: their "+
+			"rendezvous is of an earlier release, and does not check this itself", err)
+	}
+	return nil
+}
+
+// quorumWithout takes the members from the records of the nodes, because the rendezvous lists them to nobody.
+func quorumWithout(leaving string, nodes []rendezvous.Node, seen []sighting) error {
 	living := 0
 	var silent []string
 	for _, n := range nodes {
@@ -84,11 +100,7 @@ func checkSightings(leaving string, nodes []rendezvous.Node, seen []sighting) er
 			silent = append(silent, n.Name)
 		}
 	}
-	if err := rendezvous.CheckQuorum(leaving, living, silent); err != nil {
-		return fmt.Errorf("%w. If all of them run, let this computer reach each one, at the spec's addresses or with -via: their "+
-			"rendezvous is of an earlier release, and does not check this itself", err)
-	}
-	return nil
+	return rendezvous.CheckQuorum(leaving, living, silent)
 }
 
 // isAlive goes by the control plane's own answer. For one that gen has no address of, its Node says it.

@@ -36,11 +36,12 @@ apt_update() {
   return "$rc"
 }
 
-# apt_install NAME...: installs packages. Configuration files that exist stay, because the document may have written
-# them.
-apt_install() {
-  unlocked apt-get -q -y -o DPkg::Lock::Timeout="$WAIT" -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install "$@"
+# apt_get ARGUMENT...: changes packages. Configuration files that exist stay, because the document may have written them.
+apt_get() {
+  unlocked apt-get -q -y -o DPkg::Lock::Timeout="$WAIT" -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
 }
+
+apt_install() { apt_get install "$@"; }
 
 # fetch_lists: fetches the package lists if the machine has none, as one of a baked image. Without them apt-get install
 # fails, and apt-get upgrade does nothing. It succeeds in any case, because such a machine may have no package source.

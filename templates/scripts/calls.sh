@@ -47,6 +47,7 @@ look() {
   answer cgroups maybe stat -fc %T /sys/fs/cgroup
   answer free df -m --output=avail /var/lib
   kernel_arguments
+  answer reboot maybe reboot_due
   answer boot cat /proc/sys/kernel/random/boot_id
   if [[ -e $PODS/etcd.yaml ]]; then
     answer etcd-size maybe du -sm "$(flag_in etcd data-dir)/."
@@ -56,6 +57,23 @@ look() {
 }
 
 kernel_arguments() { if ! in_container; then answer cmdline cat /proc/cmdline; fi; }
+
+# after_change: says whether a job has made a reboot due, or how one has gone.
+after_change() {
+  kernel_arguments
+  answer reboot maybe reboot_due
+  answer unbooted maybe unbooted_kernel
+}
+
+# leaving: reads a machine for gen remove, which has no plan of it.
+leaving() {
+  answer conf maybe cat /etc/muster/node.conf
+  answer record maybe grep ' pool$' "$STATE/record"
+  answer state maybe cat "$APPLY/state"
+}
+
+# resolve NAME
+resolve() { answer addresses maybe getent ahosts "$1"; }
 
 # packaged FILE...: prints the files that also belong to a package of the system.
 packaged() {
@@ -112,6 +130,8 @@ plane_health() {
 }
 
 gaps() { answer gaps find_gaps; }
+
+updates() { answer updates list_updates; }
 
 offers() { answer offers maybe key_offers; }
 

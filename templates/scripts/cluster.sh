@@ -16,10 +16,16 @@ own_api() {
 
 # own_etcd_says PATH [ARGUMENT...]: asks this machine's member of etcd.
 own_etcd_says() {
-  local tls=$CERTIFICATES_DIR/etcd urls
+  local urls
   urls=$(flag_in etcd advertise-client-urls)
+  etcd_says "${urls%%,*}" "$@"
+}
+
+# etcd_says URL PATH [ARGUMENT...]
+etcd_says() {
+  local tls=$CERTIFICATES_DIR/etcd
   curl -sS -m 10 --noproxy '*' --http1.1 --cacert "$tls/ca.crt" --cert "$tls/healthcheck-client.crt" --key "$tls/healthcheck-client.key" \
-    "${@:2}" "${urls%%,*}$1"
+    "${@:3}" "$1$2"
 }
 
 # key_files USER: prints the files in which cloud-init and Ignition put SSH keys.

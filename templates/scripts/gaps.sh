@@ -9,15 +9,20 @@
 find_gaps() {
   local i
   set +e
-  # The sources may have passwords, and the package lists may be too large for /run.
-  sources=$(mktemp -d /run/muster-gaps.XXXXXX) || exit
-  trap 'rm -rf "$sources" "$lists"' EXIT
-  lists=$(mktemp -d /var/tmp/muster-gaps.XXXXXX) || exit
-  (umask 077 && copy_sources) || exit
+  copy_sources_aside
   if ((${#packages[@]})); then "ask_$manager" & fi
   for i in "${!images[@]}"; do ask_registry "$i" & done
   for i in "${!urls[@]}"; do ask_server "$i" & done
   wait
+}
+
+# copy_sources_aside: makes the folders $sources and $lists, which go when the shell ends. The sources may have
+# passwords, and the package lists may be too large for /run.
+copy_sources_aside() {
+  sources=$(mktemp -d /run/muster-gaps.XXXXXX) || exit
+  trap 'rm -rf "$sources" "$lists"' EXIT
+  lists=$(mktemp -d /var/tmp/muster-gaps.XXXXXX) || exit
+  (umask 077 && copy_sources) || exit
 }
 
 # copy_sources: copies the machine's package sources and mirrors, and lays the spec's changes over the copy.
@@ -38,16 +43,23 @@ copy_sources() {
 
 all_packages() { printf "$1 packages %s\n" "${!packages[@]}"; }
 
-# ask_apt: the machine may lack the key of a new source. Nothing is installed from these lists, so they need none.
-ask_apt() {
-  local i name said verdict=lacks
-  find "$sources" -name '*.list' -exec sed -i 's|signed-by=/etc/apt/keyrings/muster-[^] ]*|trusted=yes|' {} +
+# update_copy_of_lists SECONDS: the machine may lack the key of a new source. Nothing is installed from these lists, so
+# they need none.
+update_copy_of_lists() {
+  find "$sources" -name '*.list' -exec sed -i 's|signed-by=/etc/apt/keyrings/muster-[^] ]*|& trusted=yes|' {} +
   chmod 711 "$lists" # apt downloads as a user of its own
   cp -a /var/lib/apt/lists/. "$lists/lists"
   printf '%s\n' "Dir::Etc::SourceParts \"$sources/etc/apt/sources.list.d\";" "Dir::State::Lists \"$lists/lists\";" \
     "Dir::Cache::PkgCache \"$lists/cache\";" 'Dir::Cache::SrcPkgCache "";' 'Acquire::Check-Date false;' 'Acquire::Retries 0;' \
     '#clear APT::Update;' >"$sources/apt.conf"
-  said=$(timeout 50 apt-get -qc "$sources/apt.conf" update 2>&1)
+  timeout "$1" apt-get -qc "$sources/apt.conf" update 2>&1
+}
+
+copied_repositories() { echo "--setopt=reposdir=$sources/etc/yum.repos.d,/etc/yum/repos.d,/etc/distro.repos.d"; }
+
+ask_apt() {
+  local i name said verdict=lacks
+  said=$(update_copy_of_lists 50)
   # The line after "Err:" has the cause. A source that is missing as a whole is a gap too.
   if [[ $said != *"Reading package lists"* || $(sed -n '/^Err:/{n;/^ *404 /!p}' <<<"$said") ]] ||
     [[ $(sed -n '/^E: /{/ a Release file\|  404 \|Some index files/!p}' <<<"$said") ]]; then
@@ -67,8 +79,7 @@ ask_apt() {
 
 ask_yum() {
   local i said verdict=lacks
-  said=$(timeout 70 yum --assumeno --nogpgcheck "$(no_excludes)" '--setopt=*.skip_if_unavailable=1' \
-    "--setopt=reposdir=$sources/etc/yum.repos.d,/etc/yum/repos.d,/etc/distro.repos.d" \
+  said=$(timeout 70 yum --assumeno --nogpgcheck "$(no_excludes)" '--setopt=*.skip_if_unavailable=1' "$(copied_repositories)" \
     --setopt={cachedir,system_cachedir,logdir}="$lists" install --downloadonly "${packages[@]}" 2>&1)
   if ! grep -qE '^(Dependencies resolved|Nothing to do|No match for argument)' <<<"$said"; then all_packages unknown && return; fi
   if grep -qE 'Curl error|Status code: ([^4]|4[^0]|40[^4])' <<<"$said"; then verdict=unknown; fi

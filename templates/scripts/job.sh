@@ -141,15 +141,79 @@ reinstall() {
   fi
 }
 
-# keep_crio: keeps all files of CRI-O's package.
-keep_crio() {
-  local file files=() binary
-  binary=$(readlink -f "$(command -v crio)")
+# finish_packages: finishes an installation that has failed or was interrupted. That may need the package sources, so
+# after a boot it waits until the machine is back in the network.
+finish_packages() {
+  if [[ $manager == apt ]]; then DEBIAN_FRONTEND=noninteractive dpkg --force-confdef --force-confold --configure -a || :; fi
+  if recorded apply/job/interrupted; then wait_for healthy || :; fi
+  install_packages
+}
+
+# keep_files_of PACKAGE...
+keep_files_of() {
+  local file files=()
   while IFS= read -r file; do
     if [[ -f $file ]]; then files+=("$file"); fi
-  done < <(if [[ $manager == yum ]]; then rpm -qlf "$binary"; else dpkg-query -L cri-o; fi)
-  keep "$binary" "${files[@]}"
+  done < <(if [[ $manager == yum ]]; then rpm -ql "$@"; else dpkg-query -L "$@"; fi)
+  keep "${files[@]}"
 }
+
+keep_crio() {
+  local binary
+  binary=$(readlink -f "$(command -v crio)")
+  keep "$binary"
+  if [[ $manager == yum ]]; then keep_files_of "$(rpm -qf "$binary")"; else keep_files_of cri-o; fi
+}
+
+# removes_only_the_runtime PACKAGE...: checks what apt would remove for these packages.
+removes_only_the_runtime() {
+  local name
+  for name in $(apt-get -qs install --allow-downgrades --allow-change-held-packages "$@" | sed -n 's/^Remv \([^ ]*\).*/\1/p'); do
+    if [[ " ${old_runtime[*]} " != *" $name "* ]]; then echo "apt would remove $name to install $*" && return 1; fi
+  done
+}
+
+# stay_in_release_apt: the sources may have changed since the plan.
+stay_in_release_apt() {
+  local other
+  other=$(other_release_apt)
+  [[ ! $other ]] || fail "the package sources have another release of the system: $other"
+}
+
+# yum_upgrade [FLAG...]: heeds excludes, and keeps old kernels. Without names dnf would also install what makes a
+# package obsolete.
+yum_upgrade() {
+  local found names
+  found=$(yum_updates)
+  [[ ! $(other_release_yum "$found") ]] || fail "the package sources have another release of the system"
+  if [[ ! $found ]]; then return; fi
+  mapfile -t names < <(cut -d' ' -f1 <<<"$found")
+  yum -y --setopt=obsoletes=0 --setopt=installonly_limit=0 upgrade "$@" "${names[@]}"
+}
+
+# pod_processes: prints the processes of all pods, whichever runtime and cgroup driver they have.
+pod_processes() { { grep -lsE '^[^:]*:[^:]*:/kubepods' /proc/[0-9]*/cgroup || :; } | cut -d/ -f3; }
+
+no_pod_runs() { [[ ! $(pod_processes) ]]; }
+
+# end_containers: stops the kubelet, and gives the containers some seconds to end.
+end_containers() {
+  local signal
+  systemctl stop kubelet.service
+  for signal in TERM KILL; do
+    pod_processes | xargs -r bash -c 'kill "$@"' - "-$signal" 2>/dev/null || :
+    if WAIT=15 wait_for no_pod_runs; then return; fi
+  done
+  fail "these processes of pods do not end: $(pod_processes | xargs)"
+}
+
+# restart_runtime: only the check of the first boot's step is used. Its run_step for containerd would end every container.
+restart_runtime() (
+  borrow_step "prepare_runtime-$RUNTIME"
+  if [[ $RUNTIME == docker ]]; then systemctl reset-failed docker.socket 2>/dev/null || :; fi # it fails with its service
+  service_renew "$RUNTIME_SERVICE" "$RUNTIME_CONFIG" "${RUNTIME_MORE[@]}"
+  start_runtime
+)
 
 # keep_units UNIT...: notes for undo_units whether units are enabled and run.
 keep_units() {

@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"muster/internal/base/fault"
-	"muster/internal/base/terminal"
 	"muster/internal/base/version"
 	"muster/internal/generate"
 	"muster/internal/kube"
@@ -42,6 +41,14 @@ type Config struct {
 	Pools, Assigned map[string]string
 	change.Choices
 	DryRun, Reboot, NoDrain bool
+	// Patch installs the system's updates.
+	Patch          bool
+	MaxUnavailable Limit
+	// Between is a command for this computer's shell. The run waits for its success before it disturbs a machine.
+	Between string
+	// Unadmitted are the spec's control planes that a restored cluster refuses, and Admit ends that.
+	Unadmitted []string
+	Admit      func(ctx context.Context, name string) error
 	// Evict has the pods without a controller that a drain may end, as NAMESPACE/NAME.
 	Evict []string
 	// Timeout is how long a machine may be unhealthy, and how long a drain may be blocked.
@@ -80,6 +87,13 @@ type run struct {
 	// verified is true once a control plane has shown that it was made from the spec's secrets.
 	verified bool
 	printing sync.Mutex
+	// recording guards the cluster's record and the plan while the machines of a batch work.
+	recording sync.Mutex
+	// forcesDrain is true if pods may end although they have no controller, or cannot be evicted.
+	forcesDrain bool
+	// peers are the Ready nodes outside of the present batch.
+	peers      []string
+	planeCheck planeCheck
 }
 
 // phase is a part of a run. Only phases with work are shown.
@@ -94,18 +108,24 @@ func (r *run) phases() []phase {
 		chosen := where(r.machines, needs)
 		return phase{title, len(chosen) > 0, func(ctx context.Context) error { return do(ctx, chosen) }}
 	}
+	batched := func(title string, needs, disturbs func(*machine) bool, do func(context.Context, *machine) error) phase {
+		all := r.batches(where(r.machines, needs), disturbs, false)
+		return phase{title, len(all) > 0, r.inBatches(all, together(do))}
+	}
 	// In an upgrade, kube-proxy and CoreDNS are done before the first drain. Otherwise they may need what machines get.
 	upgrades := r.upgrades()
-	proxy := of("kube-proxy", func(m *machine) bool { return r.awaits(r.proxy.kind, m) }, inTurn(r.restartProxy))
+	proxy := batched("kube-proxy", func(m *machine) bool { return r.awaits(r.proxy.kind, m) }, always, r.restartProxy)
 	addonsOfKubeadm := []phase{proxy, {"CoreDNS and kube-proxy", upgrades || r.writesKubeadmAddons(), r.awaitKubeadmAddons}}
 	planes := []phase{
 		{"kube-proxy's old settings", upgrades && len(r.proxyForBothVersions().Changed) > 0, r.dropProxySettings},
-		of("etcd", func(m *machine) bool { return m.etcdPatch != "" }, inTurn(r.patchEtcd)),
-		of("control planes", func(m *machine) bool { return m.runsKubeadm }, inTurn(r.changeControlPlane)),
+		batched("etcd", func(m *machine) bool { return m.etcdPatch != "" }, always, r.patchEtcd),
+		batched("control planes", func(m *machine) bool { return m.runsKubeadm }, always, r.changeControlPlane),
 	}
+	// A worker tries the updates first, because the cluster can spare it more easily.
+	visits := r.batches(where(r.machines, (*machine).isVisited), r.isDisturbed, r.Patch && !upgrades)
 	machines := []phase{
-		of("machines", (*machine).isVisited, inTurn(r.changeMachine)),
-		of("labels and taints", hasStage(change.OnNode), inTurn(r.changeNode)),
+		{"machines", len(visits) > 0, r.inBatches(visits, r.changeMachines)},
+		batched("labels and taints", hasStage(change.OnNode), (*machine).getsEvictingTaint, r.changeNode),
 	}
 	changes := slices.Concat(planes, machines, addonsOfKubeadm)
 	if r.kubeletsGoFirst() {
@@ -114,24 +134,31 @@ func (r *run) phases() []phase {
 		changes = slices.Concat(planes, addonsOfKubeadm, machines)
 	}
 	return slices.Concat([]phase{
-		of("download", r.downloads, atOnce(r.download)),
+		of("download", r.downloads, r.counted(r.download)),
 		of("rendezvous", hasStage(change.OnRendezvous), inTurn(r.updateRendezvous)),
 		{"backup", r.takesBackup(), r.Backup},
 		{"records", true, r.saveRecords},
 	}, changes, []phase{
-		of("the API's addresses", func(m *machine) bool { return r.awaits(newEndpoint, m) }, inTurn(r.restartCallers)),
+		batched("the API's addresses", func(m *machine) bool { return r.awaits(newEndpoint, m) }, always, r.restartCallers),
 		{"add-ons", len(r.addons) > 0, r.installAddons},
+		of("notes on Nodes", r.hasOldBootDigest, r.counted(r.dropBootDigest)),
+		{"admission", len(r.toAdmit()) > 0, r.admit},
 		// Jobs that install packages fetch the keys themselves. So this is last, and its failure holds up nothing.
-		of("package keys", func(m *machine) bool { return m.keyEnds != nil }, atOnce(r.renewKeys)),
+		of("package keys", func(m *machine) bool { return m.keyEnds != nil }, r.counted(r.renewKeys)),
 	})
 }
 
 // Run looks at the cluster, shows the plan, and carries it out. It returns the plan if it came as far as showing one.
-func Run(ctx context.Context, config Config) (_ *Plan, err error) {
+func Run(ctx context.Context, config Config) (*Plan, error) {
 	r := &run{Config: config}
 	if err := r.readSpec(); err != nil {
 		return nil, err
 	}
+	return r.carryOut(ctx, r.look, r.phases)
+}
+
+// carryOut is what gen apply and gen remove share: the login, the lock, the question, and the cleanup.
+func (r *run) carryOut(ctx context.Context, look func(context.Context) error, phases func() []phase) (_ *Plan, err error) {
 	if r.api, err = kubeapi.New(ctx, r.Login, 15*r.Pause, r.Pause); err != nil {
 		return nil, err
 	}
@@ -146,7 +173,7 @@ func Run(ctx context.Context, config Config) (_ *Plan, err error) {
 	r.api.Patience = r.patience()
 	defer func() { err = errors.Join(err, r.cleanUp(ctx)) }()
 	lock := func(ctx context.Context) error { return r.lock(ctx, abort) }
-	if err := r.through(ctx, []phase{{"lock", !r.DryRun, lock}, {"look", true, r.look}}); err != nil {
+	if err := r.through(ctx, []phase{{"lock", !r.DryRun, lock}, {"look", true, look}}); err != nil {
 		return nil, err
 	}
 	r.Show(&r.plan)
@@ -159,7 +186,7 @@ func Run(ctx context.Context, config Config) (_ *Plan, err error) {
 	if err := r.Confirm(ctx); err != nil {
 		return &r.plan, err
 	}
-	return &r.plan, r.through(ctx, r.phases())
+	return &r.plan, r.through(ctx, phases())
 }
 
 func (r *run) through(ctx context.Context, phases []phase) error {
@@ -170,7 +197,7 @@ func (r *run) through(ctx context.Context, phases []phase) error {
 		r.say("==> %s", p.title)
 		err := p.do(ctx)
 		if ctx.Err() != nil {
-			return fmt.Errorf("%w; a machine finishes or undoes its job alone, and the next gen apply goes on", context.Cause(ctx))
+			return fmt.Errorf("%w; a machine finishes or undoes its job alone, and the same command goes on", context.Cause(ctx))
 		}
 		if err != nil {
 			return err
@@ -181,12 +208,6 @@ func (r *run) through(ctx context.Context, phases []phase) error {
 
 // patience is how long a machine or the API may be out of reach: until a step has failed, and the machine has undone it.
 func (r *run) patience() time.Duration { return 3*r.Timeout + 300*r.Pause }
-
-func (r *run) say(format string, args ...any) {
-	r.printing.Lock()
-	defer r.printing.Unlock()
-	fmt.Fprintln(r.Progress, terminal.Masked(fmt.Sprintf(format, args...)))
-}
 
 // await repeats a check until it succeeds. After the limit it returns the check's last error.
 func (r *run) await(ctx context.Context, limit time.Duration, check func() error) error {
@@ -239,12 +260,21 @@ func inTurn(do func(context.Context, *machine) error) func(context.Context, []*m
 	}
 }
 
-// atOnce works on many machines together, and returns all failures.
+// atOnce works on some machines at a time, and returns all failures.
 func atOnce(do func(context.Context, *machine) error) func(context.Context, []*machine) error {
+	return upTo(16, do)
+}
+
+// together works on all machines of a batch at a time.
+func together(do func(context.Context, *machine) error) func(context.Context, []*machine) error {
+	return upTo(math.MaxInt32, do)
+}
+
+func upTo(limit int, do func(context.Context, *machine) error) func(context.Context, []*machine) error {
 	return func(ctx context.Context, machines []*machine) error {
 		failures := make([]error, len(machines))
 		var group errgroup.Group
-		group.SetLimit(16)
+		group.SetLimit(min(limit, len(machines)))
 		for i := range machines {
 			group.Go(func() error {
 				defer fault.Catch()

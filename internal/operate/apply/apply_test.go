@@ -29,7 +29,7 @@ const (
 )
 
 // says demands that each pattern matches, and that those with a ! in front do not.
-func says(t *testing.T, text string, patterns ...string) {
+func says(t testing.TB, text string, patterns ...string) {
 	t.Helper()
 	for _, pattern := range patterns {
 		plain, negated := strings.CutPrefix(pattern, "!")

@@ -38,7 +38,8 @@ func (r *run) check(ctx context.Context) error {
 	if r.takesBackup() {
 		r.plan.Changes = slices.Insert(r.plan.Changes, 0, Line{Text: "backup"})
 	}
-	if len(r.planes()) < 3 && slices.ContainsFunc(r.planes(), func(m *machine) bool { return m.runsKubeadm || m.reboots }) {
+	restarts := func(m *machine) bool { return m.runsKubeadm || m.reboots || (m.patches && r.Reboot) }
+	if len(r.planes()) < 3 && slices.ContainsFunc(r.planes(), restarts) {
 		r.plan.Warnings.add("", "with fewer than three control planes the API is away while its parts restart; pods keep running")
 	}
 	var ailments Lines
@@ -128,8 +129,8 @@ func (r *run) checkKubelet(m *machine) {
 				"in kubelet.config and ignore the preflight check SystemVerification", r.version)
 	}
 	if runtime := m.node.Status.NodeInfo.ContainerRuntimeVersion; !r.version.SupportsContainerd1() &&
-		strings.HasPrefix(runtime, "containerd://1.") {
-		r.plan.Warnings.addf(m.name, "Kubernetes %s no longer supports %s: docs/upgrade.md says how the machine gets containerd 2",
+		strings.HasPrefix(runtime, "containerd://1.") && m.newContainerd == nil {
+		r.plan.Warnings.addf(m.name, "Kubernetes %s no longer supports %s: docs/patching.md says how the machine gets containerd 2",
 			r.version.MinorNumber(), runtime)
 	}
 }

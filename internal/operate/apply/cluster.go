@@ -300,10 +300,15 @@ func (r *run) rewrite(ctx context.Context, c *configuration, from, to object) er
 // withConfiguration does a machine's work for a configuration. The first machine is the trial: the ConfigMap changes
 // just before it, and changes back if it fails. If gen is killed meanwhile, the next run finds the trial in the record.
 func (r *run) withConfiguration(ctx context.Context, c *configuration, m *machine, do func() error) error {
-	if err := r.beginTrial(ctx, c); err != nil {
+	r.recording.Lock()
+	err := r.beginTrial(ctx, c)
+	r.recording.Unlock()
+	if err != nil {
 		return err
 	}
-	err := do()
+	err = do()
+	r.recording.Lock()
+	defer r.recording.Unlock()
 	var failure *jobFailure
 	if errors.As(err, &failure) && c.awaitedBefore != nil {
 		return errors.Join(err, r.takeBack(ctx, c))

@@ -26,6 +26,10 @@ type work struct {
 	drains, reboots        bool
 	// crioPackages are set if the machine gets another CRI-O.
 	crioPackages []string
+	// newContainerd has packages if the machine gets another containerd.
+	newContainerd []string
+	// patches is true if it gets the system's updates.
+	patches bool
 	// keyEnds is set if the machine gets extended copies of package keys. It has the new end of each key, or 0.
 	keyEnds []string
 }
@@ -46,10 +50,32 @@ func hasStage(stage change.Stage) func(*machine) bool {
 }
 
 func (m *machine) hasJob() bool {
-	return m.kubeletConfig || m.crioPackages != nil || hasStage(change.OnMachine)(m)
+	return m.kubeletConfig || m.crioPackages != nil || m.patches || hasStage(change.OnMachine)(m)
 }
 
 func (m *machine) isVisited() bool { return m.hasJob() || m.reboots || m.isUnfinished() }
+
+// quietSteps restart no service.
+var quietSteps = []string{"apply/accounts", "apply/files", "apply/holds", "prepare/modules", "apply/sysctl", "prepare/firewall-table",
+	"apply/firewalld", "apply/offload", "apply/kubelet-flags", "apply/health", "apply/confirm", "apply/logins"}
+
+// isDisturbed reports whether a machine's visit drains it, or restarts something on it.
+func (r *run) isDisturbed(m *machine) bool {
+	if m.drains || m.reboots || m.kubeletConfig {
+		return true
+	}
+	steps := change.Without(r.machineJob(m).steps, quietSteps)
+	if len(m.addedPackages()) == 0 { // the step only fetches keys then
+		steps = change.Without(steps, []string{"apply/packages"})
+	}
+	return len(steps) > 0
+}
+
+func (m *machine) getsEvictingTaint() bool {
+	return slices.ContainsFunc(m.At(change.OnNode), func(d change.Difference) bool {
+		return d.Is != "" && strings.HasSuffix(d.Key, ":NoExecute")
+	})
+}
 
 // decide finds a machine's work, and writes it into the plan.
 func (r *run) decide(m *machine) {
@@ -60,13 +86,11 @@ func (r *run) decide(m *machine) {
 	m.newKubelet = m.kubelet != r.version || m.lacks("kubelet", r.version)
 	m.kubeletConfig = m.newKubelet || m.Needs(change.KubeletConfig) || r.awaits(r.kubelet.kind, m)
 	m.newKubeadm = (m.runsKubeadm || m.kubeletConfig) && m.lacks("kubeadm", r.version)
-	awaited := strings.Join(m.AwaitsReboot(), ", ")
-	m.reboots = r.Reboot && awaited != ""
-	if !m.reboots { // with a wrong argument all machines would fail later, each at its next boot
-		m.Postpone(change.Arguments)
-	}
+	r.decideUpdates(m)
+	rebootsFor := r.decideReboot(m)
+	r.decideContainerd(m)
 	r.decideCRIO(m)
-	if (m.kubelet.Minor != r.version.Minor || m.reboots || m.endsContainers()) && !r.NoDrain {
+	if (m.kubelet.Minor != r.version.Minor || m.reboots || m.patches || m.endsContainers()) && !r.NoDrain {
 		m.drains = r.hasStandIn(m)
 		if !m.drains {
 			r.plan.Warnings.add(m.name, "it is not drained, because no other machine would take its pods; their containers may restart")
@@ -82,13 +106,15 @@ func (r *run) decide(m *machine) {
 	note(m.newKubelet, "kubelet "+r.version.String())
 	note(!m.newKubelet && r.awaits(r.kubelet.kind, m), "the kubelet restarts with the cluster's new configuration")
 	r.plan.Changes.add(m.name, m.Lines()...)
-	note(m.reboots, "reboot, for "+awaited)
+	if m.patches {
+		r.plan.Changes.add(m.name, m.updates.lines()...)
+	}
+	note(m.reboots, "reboot, for "+rebootsFor)
+	note(!m.reboots && m.patches && r.Reboot, "reboot, if the updates need that")
 	note(m.isUnfinished(), "check it first, because an earlier run has stopped here")
 	note(m.isCordoned(), "uncordon, which an earlier run has left undone")
 	note(r.awaits(r.proxy.kind, m), "kube-proxy restarts")
-	if awaited != "" && !m.reboots {
-		r.plan.NotApplied.addf(m.name, "%s, until the machine restarts: add -reboot", awaited)
-	}
+	r.decideBootDigest(m)
 	r.checkRuntimeRestart(m)
 }
 

@@ -17,7 +17,8 @@ import (
 
 func (r *run) downloads(m *machine) bool {
 	needs := r.downloadJob(m).variables
-	return len(needs["packages"])+len(needs["BINARY_PATHS"])+len(needs["urls"])+len(needs["images"])+len(m.Added("IMAGE_SHA256")) > 0
+	items := len(needs["packages"]) + len(needs["BINARY_PATHS"]) + len(needs["urls"]) + len(needs["images"]) + len(m.Added("IMAGE_SHA256"))
+	return items > 0 || m.patches
 }
 
 func (r *run) download(ctx context.Context, m *machine) error { return r.runJob(ctx, r.downloadJob(m)) }
@@ -27,7 +28,11 @@ func (r *run) downloadJob(m *machine) *job {
 	j := r.newJob(m, "apply/files", "apply/download")
 	j.add("lends", "true")
 	j.takeSources()
-	j.add("packages", append(m.addedPackages(), m.crioPackages...)...)
+	j.add("packages", slices.Concat(m.addedPackages(), m.crioPackages, m.newContainerd)...)
+	j.addContainerd()
+	if m.patches {
+		j.add("patches", "true")
+	}
 	if m.newKubeadm || m.newKubelet {
 		j.add("packages", m.Conf.List("PACKAGES_KUBERNETES")...)
 		names := []string{"BINARY_PATHS", "BINARY_EXTRACT", "BINARY_URLS", "BINARY_DIGESTS"}

@@ -22,14 +22,14 @@ func (m *machine) isCordoned() bool {
 	return m.node.Metadata.Annotations[cordonMark] != ""
 }
 
-// hasStandIn reports whether another machine has no taint that would keep this one's pods off.
-func (r *run) hasStandIn(m *machine) bool {
+// hasStandIn reports whether a machine that is not drained too has no taint that would keep this one's pods off.
+func (r *run) hasStandIn(m *machine, drained ...*machine) bool {
 	repels := func(t kubeapi.Taint) bool {
 		return t.Effect != "PreferNoSchedule" && t.Key != "node.kubernetes.io/unschedulable" &&
 			!slices.ContainsFunc(m.node.Spec.Taints, func(own kubeapi.Taint) bool { return own.Key == t.Key && own.Value == t.Value })
 	}
 	return slices.ContainsFunc(r.all, func(other *machine) bool {
-		return other != m && other.takesPods() && !slices.ContainsFunc(other.node.Spec.Taints, repels)
+		return other != m && other.takesPods() && !slices.ContainsFunc(other.node.Spec.Taints, repels) && !slices.Contains(drained, other)
 	})
 }
 
@@ -48,7 +48,8 @@ func (r *run) evictable(ctx context.Context, m *machine) ([]kubeapi.Pod, error) 
 
 // isBare reports whether an eviction would end a pod for good, and nobody has accepted that.
 func (r *run) isBare(pod kubeapi.Pod) bool {
-	return pod.Controller().Kind == "" && pod.Metadata.DeletionTimestamp == "" && !slices.Contains(r.Evict, pod.String())
+	accepted := r.forcesDrain || slices.Contains(r.Evict, pod.String())
+	return pod.Controller().Kind == "" && pod.Metadata.DeletionTimestamp == "" && !accepted
 }
 
 func errBare(pod kubeapi.Pod) error {
@@ -69,10 +70,10 @@ func (r *run) evict(ctx context.Context, pod kubeapi.Pod, dryRun bool) error {
 	return fmt.Errorf("the pod %s cannot be evicted: %w", pod, err)
 }
 
-// drainage is the state of one machine's drain.
+// drainage is the state of one batch's drain.
 type drainage struct {
 	*run
-	drained *machine
+	drained []*machine
 	// first are the pods that it began with. A replacement that tolerates the cordon may come back, and stays.
 	first  []kubeapi.Pod
 	before replicas
@@ -87,23 +88,29 @@ type drainage struct {
 // drain cordons first, because operators such as Longhorn and CloudNativePG give way only then. It moves one pod of
 // each controller at a time, so that a service without a disruption budget keeps a replica. It returns how many Ready
 // pods each controller had.
-func (r *run) drain(ctx context.Context, m *machine) (replicas, error) {
-	if !m.node.Spec.Unschedulable {
-		err := r.api.Patch(ctx, m.path(), object{"metadata": object{"annotations": object{cordonMark: "true"}},
-			"spec": object{"unschedulable": true}})
+func (r *run) drain(ctx context.Context, machines ...*machine) (replicas, error) {
+	if err := atOnce(r.cordon)(ctx, machines); err != nil {
+		return nil, err
+	}
+	var pods []kubeapi.Pod
+	for _, m := range machines {
+		own, err := r.evictable(ctx, m)
 		if err != nil {
 			return nil, err
 		}
+		if len(own) > 0 || !m.isCordoned() {
+			r.sayStep(m, "drain")
+		}
+		pods = append(pods, own...)
 	}
-	pods, err := r.evictable(ctx, m)
-	if err != nil || (len(pods) == 0 && m.isCordoned()) {
-		return nil, err
+	if len(pods) == 0 {
+		return nil, nil
 	}
-	r.say("  %s: drain", m.name)
-	d := &drainage{run: r, drained: m, first: pods, evicted: map[workload]time.Time{}, unreplaced: map[workload]bool{}}
+	d := &drainage{run: r, drained: machines, first: pods, evicted: map[workload]time.Time{}, unreplaced: map[workload]bool{}}
 	for _, pod := range pods {
 		d.evicted[workloadOf(pod)] = time.Now()
 	}
+	var err error
 	if d.before, err = r.count(ctx, workloadsOf(pods)); err != nil {
 		return nil, err
 	}
@@ -111,13 +118,38 @@ func (r *run) drain(ctx context.Context, m *machine) (replicas, error) {
 	return d.before, r.awaitProgress(ctx, limit, func() (int, error) { return d.evictSome(ctx) })
 }
 
+func (r *run) cordon(ctx context.Context, m *machine) error {
+	if m.node.Spec.Unschedulable {
+		return nil
+	}
+	return r.api.Patch(ctx, m.path(), object{"metadata": object{"annotations": object{cordonMark: "true"}},
+		"spec": object{"unschedulable": true}})
+}
+
+// podsLeft forgets the machines that have none of the first pods any more.
+func (d *drainage) podsLeft(ctx context.Context) (left []kubeapi.Pod, err error) {
+	var open []*machine
+	for _, m := range d.drained {
+		pods, err := d.evictable(ctx, m)
+		if err != nil {
+			return nil, err
+		}
+		pods = where(pods, func(p kubeapi.Pod) bool {
+			return slices.ContainsFunc(d.first, func(old kubeapi.Pod) bool { return old.Metadata.UID == p.Metadata.UID })
+		})
+		if len(pods) > 0 {
+			open = append(open, m)
+		}
+		left = append(left, pods...)
+	}
+	d.drained = open
+	return left, nil
+}
+
 // evictSome counts the pods that are ending once, and those that have gone twice. It returns an error while any is
 // left.
 func (d *drainage) evictSome(ctx context.Context) (progress int, err error) {
-	pods, err := d.evictable(ctx, d.drained)
-	pods = where(pods, func(p kubeapi.Pod) bool {
-		return slices.ContainsFunc(d.first, func(old kubeapi.Pod) bool { return old.Metadata.UID == p.Metadata.UID })
-	})
+	pods, err := d.podsLeft(ctx)
 	if err != nil || len(pods) == 0 {
 		return 0, err
 	}
@@ -130,7 +162,7 @@ func (d *drainage) evictSome(ctx context.Context) (progress int, err error) {
 	for _, pod := range ending {
 		d.grace = max(d.grace, time.Duration(pod.Metadata.DeletionGracePeriodSeconds)*d.Pause)
 	}
-	obstacle := fmt.Errorf("the pod %s is still on %s", pods[0], d.drained.name)
+	obstacle := fmt.Errorf("the pod %s is still on %s", pods[0], pods[0].Spec.NodeName)
 	for _, pod := range pods {
 		w := workloadOf(pod)
 		if isEnding(pod) || (pod.Ready() && !d.maySpare(w, now[w], ending)) {
@@ -240,7 +272,7 @@ func (r *run) uncordon(ctx context.Context, m *machine) error {
 	if _, err := r.holds(ctx); err != nil {
 		return err
 	}
-	r.say("  %s: uncordon", m.name)
+	r.sayStep(m, "uncordon")
 	return r.api.Patch(ctx, m.path(),
 		object{"metadata": object{"annotations": object{cordonMark: nil}}, "spec": object{"unschedulable": nil}})
 }

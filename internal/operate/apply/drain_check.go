@@ -21,22 +21,26 @@ func (r *run) checkDrains(ctx context.Context) error {
 		if err := r.tryEvictions(ctx, m, pods); err != nil {
 			return err
 		}
-		if err := r.checkOutages(ctx, m, pods); err != nil {
+		if err := r.checkOutages(ctx, m, pods, "the machine is uncordoned"); err != nil {
 			return err
 		}
-		var scratch []string
-		for _, pod := range pods {
-			for _, volume := range pod.Spec.Volumes {
-				if volume.EmptyDir != nil {
-					scratch = append(scratch, pod.String())
-				}
-			}
-		}
-		if len(scratch) > 0 {
-			r.plan.Warnings.addf(m.name, "the drain deletes the emptyDir volumes of %s", problem.Names(slices.Compact(scratch)))
-		}
+		r.warnOfEmptyDirs(m, pods)
 	}
 	return nil
+}
+
+func (r *run) warnOfEmptyDirs(m *machine, pods []kubeapi.Pod) {
+	var scratch []string
+	for _, pod := range pods {
+		for _, volume := range pod.Spec.Volumes {
+			if volume.EmptyDir != nil {
+				scratch = append(scratch, pod.String())
+			}
+		}
+	}
+	if len(scratch) > 0 {
+		r.plan.Warnings.addf(m.name, "the drain deletes the emptyDir volumes of %s", problem.Names(slices.Compact(scratch)))
+	}
 }
 
 // tryEvictions makes dry runs. A refusal is only a warning, because the node is not cordoned yet.
@@ -52,8 +56,12 @@ func (r *run) tryEvictions(ctx context.Context, m *machine, pods []kubeapi.Pod) 
 		err := r.evict(ctx, pod, true)
 		var refusal *kubeapi.Status
 		if errors.As(err, &refusal) {
-			r.plan.Warnings.addf(m.name, "the pod %s cannot be evicted now: %v\nunless that changes after the cordon, the run stops at "+
-				"this drain after %s", pod, refusal, r.Timeout)
+			outcome := "the run stops at this drain"
+			if r.forcesDrain {
+				outcome = "-force ends it"
+			}
+			r.plan.Warnings.addf(m.name, "the pod %s cannot be evicted now: %v\nunless that changes after the cordon, %s after %s", pod,
+				refusal, outcome, r.Timeout)
 		} else if err != nil {
 			return err
 		}
@@ -62,7 +70,7 @@ func (r *run) tryEvictions(ctx context.Context, m *machine, pods []kubeapi.Pod) 
 }
 
 // checkOutages names the pods that no other machine can take, and the controllers that have no other Ready pod.
-func (r *run) checkOutages(ctx context.Context, m *machine, pods []kubeapi.Pod) error {
+func (r *run) checkOutages(ctx context.Context, m *machine, pods []kubeapi.Pod, until string) error {
 	here := workloadsOf(pods)
 	everywhere, err := r.count(ctx, here)
 	if err != nil {
@@ -85,7 +93,7 @@ func (r *run) checkOutages(ctx context.Context, m *machine, pods []kubeapi.Pod) 
 		}
 	}
 	if len(bound) > 0 {
-		r.plan.Warnings.addf(m.name, "down until the machine is uncordoned, because a volume or a selector allows no other node: %s",
+		r.plan.Warnings.addf(m.name, "down until %s, because a volume or a selector allows no other node: %s", until,
 			problem.Names(bound))
 	}
 	if len(alone) > 0 {

@@ -70,7 +70,7 @@ func (r *run) restartCallers(ctx context.Context, m *machine) error {
 		return err
 	}
 	for _, old := range where(daemons, r.callsEndpoint) {
-		r.say("  %s: restart %s", m.name, old.Controller().Name)
+		r.sayStep(m, "restart %s", old.Controller().Name)
 		if err := r.api.Delete(ctx, old.Path()); err != nil {
 			return err
 		}
@@ -82,6 +82,8 @@ func (r *run) restartCallers(ctx context.Context, m *machine) error {
 			return err
 		}
 	}
+	r.recording.Lock()
+	defer r.recording.Unlock()
 	r.record.Awaited[newEndpoint] = change.Without(r.record.Awaited[newEndpoint], []string{m.name})
 	return r.saveCluster(ctx)
 }

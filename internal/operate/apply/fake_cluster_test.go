@@ -18,6 +18,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -29,6 +30,7 @@ import (
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/apply/kubeapi"
 	"muster/internal/plan"
+	"muster/internal/spec"
 )
 
 const (
@@ -67,7 +69,7 @@ func specText(t testing.TB, patches ...string) []byte {
 // fakeCluster is an API server with machines behind it. A pool has one machine, with the pool's name.
 type fakeCluster struct {
 	sync.Mutex
-	t        *testing.T
+	t        testing.TB
 	machines map[string]*fakeMachine
 	// objects are all but the Nodes, by their paths.
 	objects map[string]any
@@ -88,9 +90,19 @@ type fakeCluster struct {
 	inPodNetwork object
 	// onEviction may answer in place of the API server, as a webhook does. It may be nil.
 	onEviction func(pod string, dryRun bool) (code int, refusal object)
+	// jobTime is how long a job runs. requests counts all that gen has sent.
+	jobTime  time.Duration
+	requests atomic.Int64
+	// forgets is true if public stays empty.
+	forgets bool
+	// mostJobs is the largest number of jobs that have run at a time.
+	mostJobs int
+	// revoked are the names that the rendezvous has revoked, and storeError its refusal of each change.
+	revoked    []string
+	storeError error
 }
 
-func newFake(t *testing.T, spec *generate.Result) *fakeCluster {
+func newFake(t testing.TB, spec *generate.Result) *fakeCluster {
 	c := &fakeCluster{t: t, machines: map[string]*fakeMachine{}, objects: map[string]any{system: object{}, "/metrics": ""}}
 	for _, p := range spec.Machines {
 		c.machines[p.Config.Name] = boot(t, spec, p)
@@ -171,6 +183,47 @@ func (c *fakeCluster) note(words ...any) {
 // apply returns the plan and the error as text, and demands that the run cleans up.
 func (c *fakeCluster) apply(ctx context.Context, config Config) string {
 	c.t.Helper()
+	return c.serve(ctx, config, Run)
+}
+
+// remove plays the rendezvous too.
+func (c *fakeCluster) remove(ctx context.Context, config Config, asked Removal) string {
+	c.t.Helper()
+	drop := func(call string) func(context.Context) error {
+		return func(context.Context) error {
+			c.Lock()
+			defer c.Unlock()
+			if c.storeError != nil {
+				return c.storeError
+			}
+			if call == "reopen" {
+				delete(c.machines, asked.Node)
+			} else {
+				c.revoked = append(c.revoked, asked.Node)
+			}
+			if c.machines[asked.Node] == nil {
+				c.members = where(c.members, func(member object) bool { return member["name"] != asked.Node })
+			}
+			c.note(call, asked.Node)
+			return nil
+		}
+	}
+	asked.Reopen = drop("reopen")
+	asked.Revoke = drop("revoke")
+	asked.Revoked = asked.Revoked || slices.Contains(c.revoked, asked.Node)
+	asked.IsControlPlane = strings.HasPrefix(asked.Node, "cp")
+	asked.Known = asked.Known || asked.Revoked
+	if asked.CheckStore == nil {
+		asked.CheckStore = context.Cause
+	}
+	return c.serve(ctx, config, func(ctx context.Context, config Config) (*Plan, error) {
+		plan, _, err := Remove(ctx, config, asked)
+		return plan, err
+	})
+}
+
+func (c *fakeCluster) serve(ctx context.Context, config Config, command func(context.Context, Config) (*Plan, error)) string {
+	c.t.Helper()
 	server := httptest.NewUnstartedServer(c)
 	server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	server.StartTLS()
@@ -196,10 +249,11 @@ func (c *fakeCluster) apply(ctx context.Context, config Config) string {
 	}
 	c.events = ""
 	c.objects[bindings+"/muster:"+config.User] = object{"metadata": object{"name": config.User}}
-	shown, err := Run(ctx, config)
+	shown, err := command(ctx, config)
 	server.Close()
 	for place, value := range c.objects {
-		guardsJob := place == leases+"/"+leaseName && strings.HasPrefix(c.machines["cp1"].state, "running")
+		first := c.machines["cp1"]
+		guardsJob := place == leases+"/"+leaseName && first != nil && strings.HasPrefix(first.state, "running")
 		if strings.Contains(fmt.Sprint(value), config.User) && !guardsJob {
 			c.t.Errorf("the run has left %s", place)
 		}
@@ -208,6 +262,7 @@ func (c *fakeCluster) apply(ctx context.Context, config Config) string {
 }
 
 func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
+	c.requests.Add(1)
 	if path.Base(request.URL.Path) == "exec" {
 		websocket.Server{Handler: c.exec}.ServeHTTP(w, request)
 		return
@@ -216,13 +271,19 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	_ = json.NewDecoder(request.Body).Decode(&body) // most have none
 	c.Lock()
 	defer c.Unlock()
-	c.public += fmt.Sprintln(body)
+	c.publish(fmt.Sprintln(body))
 	if c.onRequest != nil {
 		c.onRequest(request.URL.Path)
 	}
 	code, answer := c.answer(request, body)
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(answer) // gen may have gone
+}
+
+func (c *fakeCluster) publish(text string) {
+	if !c.forgets {
+		c.public += text
+	}
 }
 
 func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
@@ -233,6 +294,10 @@ func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
 		}
 	}
 	switch {
+	case strings.HasPrefix(place, "/api/v1/nodes") && request.Method == http.MethodDelete && c.machines[name] != nil:
+		delete(c.machines, name)
+		c.note("delete", name)
+		return 200, nil
 	case strings.HasPrefix(place, "/api/v1/nodes"):
 		return c.nodes(name, body)
 	case name == "eviction" && c.budget:
@@ -252,7 +317,7 @@ func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
 		if c.inPodNetwork != nil && decode.Inside(body, "spec", "hostNetwork") == false {
 			c.objects[place] = object{"status": c.inPodNetwork}
 		}
-	case name == "pods" || name == "daemonsets" || place == bindings:
+	case name == "pods" || name == "daemonsets" || name == "persistentvolumes" || place == bindings:
 		return 200, object{"items": c.collection(request)}
 	case c.objects[place] == nil:
 		return 404, nil
@@ -278,13 +343,17 @@ func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
 func (c *fakeCluster) collection(request *http.Request) (items []any) {
 	label, value, _ := strings.Cut(request.URL.Query().Get("labelSelector"), "=")
 	_, node, _ := strings.Cut(request.URL.Query().Get("fieldSelector"), "=")
-	for _, place := range slices.Sorted(maps.Keys(c.objects)) {
-		item := decode.Free{V: c.objects[place]}
-		if path.Base(path.Dir(place)) != path.Base(request.URL.Path) || item.Text("metadata", "labels", label) != value ||
-			node != "" && item.Text("spec", "nodeName") != node {
-			continue
+	var places []string
+	for place, stored := range c.objects {
+		item := decode.Free{V: stored}
+		if (node == "" || item.Text("spec", "nodeName") == node) && item.Text("metadata", "labels", label) == value &&
+			path.Base(path.Dir(place)) == path.Base(request.URL.Path) {
+			places = append(places, place)
 		}
-		items = append(items, item.V)
+	}
+	slices.Sort(places)
+	for _, place := range places {
+		items = append(items, c.objects[place])
 		if request.Method == http.MethodDelete {
 			delete(c.objects, place)
 		}
@@ -309,6 +378,11 @@ func (c *fakeCluster) nodes(name string, patch object) (int, any) {
 	labels, _ := decode.Inside(patch, "metadata", "labels").(object)
 	maps.DeleteFunc(m.node.Metadata.Labels, func(key, _ string) bool {
 		value, isPatched := labels[key]
+		return isPatched && value == nil
+	})
+	annotations, _ := decode.Inside(patch, "metadata", "annotations").(object)
+	maps.DeleteFunc(m.node.Metadata.Annotations, func(key, _ string) bool {
+		value, isPatched := annotations[key]
 		return isPatched && value == nil
 	})
 	if strings.Contains(string(text), "unschedulable") {
@@ -339,10 +413,20 @@ func (c *fakeCluster) exec(connection *websocket.Conn) {
 	data := read(words[len(words)-1])
 	c.Lock()
 	defer c.Unlock()
-	c.public += address.String()
+	c.publish(address.String())
 	m := c.machines[decode.Free{V: c.objects[path.Dir(address.Path)]}.Text("spec", "nodeName")]
 	if m == nil {
 		return
+	}
+	if words[0] == "job_state" && time.Now().Before(m.busyUntil) {
+		wait := time.Until(m.busyUntil)
+		c.Unlock()
+		time.Sleep(wait)
+		c.Lock()
+	}
+	if words[len(words)-1] == string(orphaned) && m.state == awaitsDrop {
+		m.state = "undone leave"
+		c.note(m.node.Metadata.Name, "stays")
 	}
 	output := []byte{1}
 	for name, text := range c.call(m, words[0], data) {
@@ -352,10 +436,31 @@ func (c *fakeCluster) exec(connection *websocket.Conn) {
 	_ = websocket.Message.Send(connection, []byte("\x03"+`{"status":"Success"}`))
 }
 
+func (c *fakeCluster) countJobs(starting *fakeMachine) {
+	now := time.Now()
+	running := 1
+	for _, m := range c.machines {
+		if now.Before(m.busyUntil) {
+			running++
+		}
+	}
+	c.mostJobs = max(c.mostJobs, running)
+	starting.busyUntil = now.Add(c.jobTime)
+}
+
 func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.Seen {
 	switch function {
-	case "look", "kernel_arguments":
+	case "look", "after_change":
 		return m.look()
+	case "leaving":
+		pool := regexp.MustCompile(`(?m)^.* pool$`).FindString(m.files[change.RecordFile].Text)
+		return change.Seen{"conf": m.files[plan.ConfFile].Text, "record": pool, "state": m.state}
+	case "resolve":
+		var lines string
+		for _, address := range addressesOf(spec.OwnEndpointHost("k8s"), m.files[hostsFile].Text) {
+			lines += address + " STREAM\n"
+		}
+		return change.Seen{"addresses": cmp.Or(m.answers["addresses"], lines)}
 	case "plane_health":
 		members, _ := json.Marshal(object{"members": c.members})
 		return change.Seen{"api": m.answers["api"], "etcd": m.answers["etcd"], "members": string(members)}
@@ -364,7 +469,7 @@ func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.
 			m.state = "undone confirm"
 			return change.Seen{"state": unconfirmed}
 		}
-	case "gaps", "offers":
+	case "gaps", "offers", "updates":
 		return change.Seen{function: m.answers[function]}
 	case "pod_network":
 		return change.Seen{"service": cmp.Or(m.answers["service"], "reached"), "peer": cmp.Or(m.answers["peer"], "reached")}
@@ -374,10 +479,12 @@ func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.
 		m.put(change.RecordFile, string(data))
 	case "restart_machine":
 		m.answers["boot"] += "+"
+		delete(m.answers, "reboot")
 		c.note(m.node.Metadata.Name, "reboot")
 	case "start_job":
 		files, conf := unpack(c.t, data)
 		m.run(c.t, files, conf)
+		c.countJobs(m)
 		if strings.HasPrefix(conf.Text("upgrade"), "apply") && m.state == "done" {
 			c.setKubeadmConfig(regexp.MustCompile(`v1\.\d+\.\d+`).ReplaceAllString(c.kubeadmConfig(), conf.Text("version")))
 		}

@@ -17,6 +17,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"muster/internal/base/problem"
 	"muster/internal/decode"
@@ -63,10 +64,16 @@ type fakeMachine struct {
 	originals map[string]fakeFile
 	// failsAt is a step at which jobs are undone.
 	failsAt, state string
+	busyUntil      time.Time
+	// job has the variables of the last job.
+	job change.Conf
 }
 
 // unconfirmed is the state of a job that waits for gen.
 const unconfirmed = "running confirm"
+
+// awaitsDrop is the state of the job of gen remove.
+const awaitsDrop = "running leave"
 
 const flagsFile = "/var/lib/kubelet/kubeadm-flags.env"
 
@@ -87,7 +94,8 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
 	w, err := change.Want(p, spec.Input)
 	must(t, err)
 	m := &fakeMachine{files: map[string]fakeFile{}, answers: change.Seen{"cgroups": "cgroup2fs", "free": "9000", "boot": "first",
-		"kubeadm": p.Version.String(), "kubelet": p.Version.String(), "api": "ok", "etcd": `{"health":"true"}`}}
+		"kubeadm": p.Version.String(), "kubelet": p.Version.String(), "api": "ok", "updates": "listed\n",
+		"etcd": `{"health":"true"}`}}
 	m.originals = map[string]fakeFile{}
 	for _, path := range p.Config.Originals {
 		m.originals[path] = image[path]
@@ -130,6 +138,9 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
 	m.node.Status.Conditions = kubeapi.Conditions{{Type: "Ready", Status: "True"}}
 	m.node.Status.NodeInfo.KubeletVersion = p.Version.String()
 	m.node.Status.NodeInfo.Architecture = p.Target.Architecture.V
+	if p.Target.Node != nil {
+		m.node.Status.Addresses = []struct{ Type, Address string }{{"InternalIP", p.Target.Node.Address.V.String()}}
+	}
 	return m
 }
 
@@ -208,6 +219,10 @@ func (m *fakeMachine) run(t testing.TB, files map[string]string, conf change.Con
 	if has(m.failsAt) {
 		m.state = "undone " + m.failsAt
 	}
+	m.job = conf
+	if has("leave") && m.state == "done" {
+		m.state = awaitsDrop
+	}
 	if m.state != "done" || conf.Text("lends") != "" {
 		return
 	}
@@ -237,6 +252,12 @@ func (m *fakeMachine) run(t testing.TB, files map[string]string, conf change.Con
 		}), "") + files["keys/"+user+"/added"]
 	}
 	m.changeAccountsAndUnits(files, conf)
+	if has("updates") {
+		if strings.Contains(m.answers["updates"], "update linux-image") {
+			m.answers["reboot"] = "the kernel 6.1.0-99-amd64\n"
+		}
+		m.answers["updates"] = "listed\n"
+	}
 	version := conf.Text("version")
 	if has("kubeadm") {
 		m.answers["kubeadm"] = version

@@ -8,9 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"muster/internal/base/fault"
 	"muster/internal/base/shell"
-	"muster/internal/operate/apply/kubeapi"
 )
 
 // origin says whose job a machine works on. It is the last argument of the call job_state.
@@ -22,15 +20,15 @@ const (
 	orphaned origin = "orphaned"
 )
 
-// follow shows the steps of the machine's job until it has ended.
+// follow shows the steps of the machine's job until it has ended, or until the job of gen remove waits for the cluster.
 func (r *run) follow(ctx context.Context, m *machine, whose origin) error {
-	p := &progress{run: r, name: m.name, step: "start", since: time.Now(), said: time.Now()}
-	defer p.remind(ctx)()
+	p := &progress{run: r, machine: m, step: "start", since: time.Now(), said: time.Now()}
+	defer r.every(ctx, r.Pause, p.remind)()
 	state := ""
 	for {
 		seen, err := r.call(ctx, m, r.patience(), "job_state "+shell.Quote(state)+" "+string(whose), nil)
 		if err != nil {
-			return fmt.Errorf("the machine finishes or undoes its job alone, and the next gen apply goes on from there: %w", err)
+			return fmt.Errorf("the machine finishes or undoes its job alone, and the same command goes on from there: %w", err)
 		}
 		state = seen.Word("state")
 		outcome, step, _ := strings.Cut(state, " ")
@@ -43,6 +41,9 @@ func (r *run) follow(ctx context.Context, m *machine, whose origin) error {
 		case step != "start":
 			p.show(step) // the undo is no step, and the job of an earlier release lists none
 		}
+		if step == "leave" && whose == own {
+			return nil
+		}
 		if step != "confirm" || whose != own {
 			continue
 		}
@@ -54,8 +55,8 @@ func (r *run) follow(ctx context.Context, m *machine, whose origin) error {
 
 // progress is what people know of a job.
 type progress struct {
-	run  *run
-	name string
+	run     *run
+	machine *machine
 	// mu guards the other fields.
 	mu          sync.Mutex
 	shown       []string
@@ -80,26 +81,15 @@ func (p *progress) show(step string) {
 	p.step = step
 	p.since = time.Now()
 	p.said = p.since
-	p.run.say("  %s: step %s", p.name, step)
+	p.run.sayStep(p.machine, "step %s", step)
 }
 
-// remind repeats the present step until stop is called, also while the API is away and no call returns.
-func (p *progress) remind(ctx context.Context) (stop func()) {
-	ctx, cancel := context.WithCancel(ctx)
-	var reminder sync.WaitGroup
-	reminder.Go(func() {
-		defer fault.Catch()
-		for kubeapi.Sleep(ctx, p.run.Pause) == nil {
-			p.mu.Lock()
-			if time.Since(p.said) >= 30*p.run.Pause {
-				p.said = time.Now()
-				p.run.say("  %s: still at %s (%.0f s)", p.name, p.step, time.Since(p.since).Seconds())
-			}
-			p.mu.Unlock()
-		}
-	})
-	return func() {
-		cancel()
-		reminder.Wait()
+// remind repeats the present step, also while the API is away and no call returns.
+func (p *progress) remind() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if time.Since(p.said) >= 30*p.run.Pause {
+		p.said = time.Now()
+		p.run.sayStep(p.machine, "still at %s (%.0f s)", p.step, time.Since(p.since).Seconds())
 	}
 }

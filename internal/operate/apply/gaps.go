@@ -21,10 +21,22 @@ type inquiry struct {
 
 var sourceFile = regexp.MustCompile(`^/etc/(apt/sources\.list\.d|yum\.repos\.d|containerd/certs\.d)/`)
 
+// sourcesOf returns the variables with which a machine copies its package sources and mirrors, as the spec has them.
+func (r *run) sourcesOf(m *machine) map[string][]string {
+	j := r.newJob(m)
+	j.takeSources()
+	arrays := map[string][]string{"manager": {m.manager()}}
+	for _, file := range where(j.variables["file_paths"], sourceFile.MatchString) {
+		arrays["source_paths"] = append(arrays["source_paths"], file)
+		arrays["source_texts"] = append(arrays["source_texts"], string(m.Files[file].Contents))
+	}
+	return arrays
+}
+
 func (r *run) inquiryFor(m *machine) *inquiry {
 	needs := r.downloadJob(m).variables
 	q := &inquiry{titles: map[string][]string{}}
-	arrays := map[string][]string{"manager": needs["manager"]}
+	arrays := r.sourcesOf(m)
 	ask := func(array, item, title string) {
 		arrays[array] = append(arrays[array], item)
 		q.titles[array] = append(q.titles[array], title)
@@ -47,10 +59,6 @@ func (r *run) inquiryFor(m *machine) *inquiry {
 			ask("images", image, "the image "+image)
 		}
 	}
-	for _, file := range where(needs["file_paths"], sourceFile.MatchString) {
-		arrays["source_paths"] = append(arrays["source_paths"], file)
-		arrays["source_texts"] = append(arrays["source_texts"], string(m.Files[file].Contents))
-	}
 	q.script = assignments(arrays)
 	return q
 }
@@ -68,7 +76,7 @@ func (r *run) checkGaps(ctx context.Context) error {
 	asked := map[string]bool{}
 	for _, m := range where(r.machines, r.downloads) {
 		q := r.inquiryFor(m)
-		if key := m.node.Status.NodeInfo.Architecture + q.script; !asked[key] {
+		if key := m.node.Status.NodeInfo.Architecture + q.script; len(q.titles) > 0 && !asked[key] {
 			asked[key] = true
 			inquiries[m] = q
 			askers = append(askers, m)

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"time"
 
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
@@ -52,28 +54,46 @@ func (r *run) ailmentsOf(ctx context.Context, m *machine) (found []string) {
 	if seen.Word("api") != "ok" {
 		found = append(found, "its API server is not ready")
 	}
-	if decode.Inside(r.kubeadm.live, "etcd", "external") == nil {
+	if !r.hasExternalEtcd() {
 		found = append(found, r.etcdAilments(seen)...)
 	}
 	return found
 }
 
-func (r *run) etcdAilments(seen change.Seen) (found []string) {
+func (r *run) hasExternalEtcd() bool { return decode.Inside(r.kubeadm.live, "etcd", "external") != nil }
+
+// etcdTrouble is empty if a machine's member of etcd is healthy.
+func etcdTrouble(seen change.Seen) string {
 	var health struct{ Health, Reason string } // an alarm is a reason
 	if json.Unmarshal([]byte(seen["etcd"]), &health) != nil || health.Health != "true" {
-		return []string{"its member of etcd is not healthy: " + cmp.Or(health.Reason, "it does not answer")}
+		return cmp.Or(health.Reason, "it does not answer")
 	}
-	var list struct {
-		Members []struct {
-			Name      string
-			IsLearner bool
-		}
+	return ""
+}
+
+type etcdMember struct {
+	Name      string
+	IsLearner bool
+}
+
+func membersIn(seen change.Seen) []etcdMember {
+	var list struct{ Members []etcdMember }
+	if json.Unmarshal([]byte(seen["members"]), &list) != nil {
+		return nil
 	}
-	if json.Unmarshal([]byte(seen["members"]), &list) != nil || len(list.Members) == 0 {
+	return list.Members
+}
+
+func (r *run) etcdAilments(seen change.Seen) (found []string) {
+	if trouble := etcdTrouble(seen); trouble != "" {
+		return []string{"its member of etcd is not healthy: " + trouble}
+	}
+	listed := membersIn(seen)
+	if len(listed) == 0 {
 		return []string{"etcd does not list its members at /v3/cluster/member/list"}
 	}
 	var members, planes []string
-	for _, member := range list.Members {
+	for _, member := range listed {
 		members = append(members, member.Name)
 		if member.IsLearner {
 			found = append(found, fmt.Sprintf("etcd's member %q is a learner: let it finish joining, or remove it", member.Name))
@@ -91,11 +111,26 @@ func (r *run) etcdAilments(seen change.Seen) (found []string) {
 	return found
 }
 
+// planeCheck is the last wait for the control plane. The machines of a batch share one.
+type planeCheck struct {
+	sync.Mutex
+	began time.Time
+	err   error
+}
+
 func (r *run) awaitControlPlane(ctx context.Context) error {
-	return r.await(ctx, r.Timeout, func() error {
+	asked, last := time.Now(), &r.planeCheck
+	last.Lock()
+	defer last.Unlock()
+	if last.began.After(asked) {
+		return last.err
+	}
+	last.began = time.Now()
+	last.err = r.await(ctx, r.Timeout, func() error {
 		found, err := r.ailments(ctx)
 		return cmp.Or(err, found.asError())
 	})
+	return last.err
 }
 
 func (m *machine) podsPath() string { return "/api/v1/pods?fieldSelector=spec.nodeName%3D" + m.name }
@@ -137,6 +172,20 @@ func (r *run) daemonsOn(ctx context.Context, m *machine) (names []string, err er
 
 // gated changes a machine while the control plane is healthy, and waits until all that worked before works again.
 func (r *run) gated(ctx context.Context, m *machine, do func() error) error {
+	if err := r.beginChange(ctx, m); err != nil {
+		return err
+	}
+	err := do()
+	if isUndone(err) {
+		return errors.Join(err, r.dropBaseline(ctx, m))
+	}
+	if err != nil {
+		return err
+	}
+	return r.endChange(ctx, m)
+}
+
+func (r *run) beginChange(ctx context.Context, m *machine) error {
 	if err := r.refresh(ctx, m); err != nil {
 		return err
 	}
@@ -145,33 +194,33 @@ func (r *run) gated(ctx context.Context, m *machine, do func() error) error {
 			return fmt.Errorf("it is not changed, because the control plane is not healthy: %w", err)
 		}
 	}
-	inherited := m.isUnfinished()
-	if err := r.takeBaseline(ctx, m); err != nil {
-		return err
-	}
-	err := do()
-	if isUnchanged(err) && !inherited {
-		return errors.Join(err, r.markNode(ctx, m, nil))
-	}
-	if err != nil {
-		return err
-	}
+	m.inherited = m.isUnfinished()
+	return r.takeBaseline(ctx, m)
+}
+
+func (r *run) endChange(ctx context.Context, m *machine) error {
 	if err := r.await(ctx, r.Timeout, func() error { return r.isBack(ctx, m) }); err != nil {
 		return fmt.Errorf("it has the change, but the run stops here: %w", err)
 	}
 	if err := r.awaitControlPlane(ctx); err != nil {
 		return fmt.Errorf("it has the change, but the run stops here: %w", err)
 	}
-	r.say("  %s: done", m.name)
+	r.sayStep(m, "done")
 	return r.markNode(ctx, m, nil)
 }
 
-var errDrain = errors.New("the drain has not ended, and is never forced")
+// dropBaseline is for a machine that has not changed. The baseline of an earlier run stays.
+func (r *run) dropBaseline(ctx context.Context, m *machine) error {
+	if m.inherited {
+		return nil
+	}
+	return r.markNode(ctx, m, nil)
+}
 
-// isUnchanged reports whether a failure has left the machine healthy and as it was.
-func isUnchanged(err error) bool {
+// isUndone reports whether a failure has left the machine healthy and as it was.
+func isUndone(err error) bool {
 	var failure *jobFailure
-	return errors.Is(err, errDrain) || errors.As(err, &failure) && failure.outcome == "undone"
+	return errors.As(err, &failure) && failure.outcome == "undone"
 }
 
 func (r *run) isBack(ctx context.Context, m *machine) error {

@@ -111,15 +111,19 @@ func (l *life) do(step history.Step) {
 		l.restoreBackup()
 	case history.Add, history.Replace:
 		l.finishRun()
+		if step.Operation == history.Replace {
+			l.takeOut(step)
+		}
 		l.now = step.Spec
 		l.bootBlank(step.Node, l.plan(l.now))
 		l.run(0)
 	case history.Remove:
 		l.finishRun()
+		l.takeOut(step)
 		l.now = step.Spec
-		delete(l.machines, step.Node)
-		l.countMembers()
 		l.run(0)
+	case history.Patch:
+		l.patch(step)
 	case history.Reboot:
 		l.machines[step.Node].answers["boot"] += "+"
 	}
@@ -128,15 +132,9 @@ func (l *life) do(step history.Step) {
 // run applies the spec. If stopAt is above 0, it is interrupted at that job, cordon or backup.
 func (l *life) run(stopAt int) {
 	l.t.Helper()
-	ctx, cancel := context.WithCancel(l.t.Context())
+	ctx, cancel := l.stopping(stopAt)
 	defer cancel()
-	l.onEvent = func(string) {
-		stopAt--
-		if stopAt == 0 {
-			cancel()
-		}
-	}
-	config := Config{Spec: l.plan(l.now), Reboot: true, Timeout: time.Minute}
+	config := Config{Spec: l.plan(l.now), Reboot: true, Patch: l.hasUpdates(), MaxUnavailable: Limit{number: 2}, Timeout: time.Minute}
 	said := l.apply(ctx, config)
 	config.Overwrite = history.Answers(said)
 	if len(config.Overwrite) > 0 {
@@ -146,6 +144,51 @@ func (l *life) run(stopAt int) {
 	if !l.stopped && (!strings.Contains(said, succeeds) || strings.Contains(said, "not applied")) {
 		l.t.Fatalf("%s\n%s", said, l.events)
 	}
+}
+
+// takeOut runs gen remove. After an interruption it runs it again.
+func (l *life) takeOut(step history.Step) {
+	l.t.Helper()
+	if step.Dead {
+		l.machines[step.Node].switchOff()
+	}
+	config := Config{Spec: l.plan(step.Spec), Timeout: time.Minute}
+	asked := Removal{Node: step.Node, Off: step.Dead, Known: true}
+	ctx, cancel := l.stopping(step.StopAt)
+	defer cancel()
+	said := l.remove(ctx, config, asked)
+	l.onEvent = nil
+	if ctx.Err() != nil {
+		said = l.remove(l.t.Context(), config, asked)
+	}
+	if !strings.Contains(said, succeeds) || l.machines[step.Node] != nil {
+		l.t.Fatalf("%s\n%s", said, l.events)
+	}
+}
+
+// patch gives all machines a new kernel.
+func (l *life) patch(step history.Step) {
+	for _, m := range l.machines {
+		m.answers["updates"] = kernelUpdate
+	}
+	l.run(step.StopAt)
+}
+
+func (l *life) hasUpdates() bool {
+	machines := slices.Collect(maps.Values(l.machines))
+	return slices.ContainsFunc(machines, func(m *fakeMachine) bool { return m.answers["updates"] == kernelUpdate })
+}
+
+// stopping returns a context that ends at an event, if stopAt is above 0.
+func (l *life) stopping(stopAt int) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancel(l.t.Context())
+	l.onEvent = func(string) {
+		stopAt--
+		if stopAt == 0 {
+			cancel()
+		}
+	}
+	return ctx, cancel
 }
 
 func (l *life) finishRun() {

@@ -58,11 +58,19 @@ type job struct {
 	record, disk change.Record
 }
 
+// newJob returns a job that changes a machine which was compared with its plan.
 func (r *run) newJob(m *machine, steps ...string) *job {
-	j := &job{machine: m, id: randomName(), steps: steps, contents: map[string][]byte{}, record: maps.Clone(m.Base),
-		disk: maps.Clone(m.OnDisk)}
+	j := r.bareJob(m, steps...)
+	j.add("manager", m.manager())
+	j.record = maps.Clone(m.Base)
+	j.disk = maps.Clone(m.OnDisk)
+	return j
+}
+
+func (r *run) bareJob(m *machine, steps ...string) *job {
+	j := &job{machine: m, id: randomName(), steps: steps, contents: map[string][]byte{}}
 	j.variables = map[string][]string{
-		"id": {j.id}, "node": {m.name}, "version": {r.version.String()}, "manager": {m.Plan.Profile.Packages.Manager.V},
+		"id": {j.id}, "node": {m.name}, "version": {r.version.String()},
 		"rendezvous_port": {fmt.Sprint(r.Spec.Cluster.Spec.Rendezvous.Port.V)},
 		"WAIT":            {fmt.Sprint(int(r.Timeout.Seconds()))}, "POLL": {fmt.Sprint(r.Pause.Seconds())},
 		// The first boot's steps install only what a job names.
@@ -139,7 +147,13 @@ func assignments(variables map[string][]string) (text string) {
 
 // archive returns the job's folder as a tar.gz.
 func (j *job) archive() ([]byte, error) {
-	script, err := templates.ApplyScript(j.Plan.Profile.Packages.Manager.V)
+	j.contents["record"] = j.record.Bytes()
+	return j.pack(j.manager(), j.Plan.Runtime.Service, j.NewConf())
+}
+
+// pack gets the machine's package manager, the service of its runtime, and the node.conf for the steps.
+func (j *job) pack(manager, runtime string, conf []byte) ([]byte, error) {
+	script, err := templates.ApplyScript(manager)
 	if err != nil {
 		return nil, err
 	}
@@ -153,12 +167,14 @@ func (j *job) archive() ([]byte, error) {
 			return nil, fmt.Errorf("a fault of gen: no script of a job reads the variable %s", name)
 		}
 	}
-	files := map[string][]byte{"apply.sh": script, "node.conf": j.NewConf(), "record": j.record.Bytes(),
-		"muster-apply.service": fmt.Appendf(nil, jobUnit, j.Plan.Runtime.Service)}
+	files := map[string][]byte{"apply.sh": script, "node.conf": conf, "muster-apply.service": fmt.Appendf(nil, jobUnit, runtime)}
 	maps.Copy(files, j.contents)
 	files["job.conf"] = []byte(assignments(j.variables))
 	var packed bytes.Buffer
-	compressor := gzip.NewWriter(&packed)
+	compressor, err := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
+	if err != nil {
+		return nil, err
+	}
 	writer := tar.NewWriter(compressor)
 	for name, contents := range files {
 		if err := writer.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: int64(len(contents))}); err != nil {
@@ -177,13 +193,7 @@ func (r *run) runJob(ctx context.Context, j *job) error {
 	if err != nil {
 		return err
 	}
-	if _, err := r.holds(ctx); err != nil {
-		return err
-	}
-	if _, err := r.call(ctx, j.machine, r.Timeout, fmt.Sprint("start_job ", j.id, " ", len(archive)), archive); err != nil {
-		return err
-	}
-	if err := r.follow(ctx, j.machine, own); err != nil {
+	if err := r.send(ctx, j, archive); err != nil {
 		return err
 	}
 	if j.variables["lends"] == nil {
@@ -191,6 +201,17 @@ func (r *run) runJob(ctx context.Context, j *job) error {
 		j.OnDisk = j.disk
 	}
 	return nil
+}
+
+// send starts a job, and follows it.
+func (r *run) send(ctx context.Context, j *job, archive []byte) error {
+	if _, err := r.holds(ctx); err != nil {
+		return err
+	}
+	if _, err := r.call(ctx, j.machine, r.Timeout, fmt.Sprint("start_job ", j.id, " ", len(archive)), archive); err != nil {
+		return err
+	}
+	return r.follow(ctx, j.machine, own)
 }
 
 // jobFailure is a job that has ended without its change.
@@ -206,7 +227,7 @@ func (f *jobFailure) verdict() string {
 		return text + "; the machine has its old files again, but is not healthy: see journalctl -u muster-apply there"
 	case f.step == "download":
 		return text + ", so no machine was changed"
-	case f.outcome == "undone" && f.step != "addons":
+	case f.outcome == "undone" && f.step != "addons" && f.step != "updates":
 		return text + ", and the machine has undone the change"
 	}
 	return text
@@ -225,7 +246,7 @@ func (r *run) saveRecords(ctx context.Context) error {
 	if err := r.saveCluster(ctx); err != nil {
 		return err
 	}
-	return atOnce(func(ctx context.Context, m *machine) error {
+	return r.counted(func(ctx context.Context, m *machine) error {
 		if m.KeepsMarks {
 			return r.giveMarks(ctx, m, nil)
 		}

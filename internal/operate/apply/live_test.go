@@ -252,10 +252,10 @@ func TestProgressHasEachStep(t *testing.T) {
 	t.Parallel()
 	var text strings.Builder
 	r := &run{Config: Config{Progress: &text, Pause: time.Millisecond}}
-	p := &progress{run: r, name: "w1"}
+	p := &progress{run: r, machine: &machine{name: "w1"}}
 	p.showBegun([]string{"files"})
 	p.showBegun([]string{"files", "sysctl", "control-plane"})
-	stop := p.remind(t.Context())
+	stop := p.run.every(t.Context(), p.run.Pause, p.remind)
 	must(t, r.await(t.Context(), time.Minute, func() error {
 		r.printing.Lock()
 		defer r.printing.Unlock()

@@ -13,6 +13,7 @@ import (
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/apply/kubeapi"
 	"muster/internal/plan"
+	"muster/internal/rendezvous"
 )
 
 // machine is a Node of the cluster.
@@ -28,6 +29,13 @@ type machine struct {
 	*change.Machine
 	trouble error
 	before  baseline
+	// inherited is true if an earlier run has taken the baseline.
+	inherited bool
+	// firstPeer is the index in the run's peers at which its check of the pod network begins.
+	firstPeer int
+	// hushed is true while its steps are not shown.
+	hushed  bool
+	updates updates
 	work
 }
 
@@ -79,13 +87,16 @@ func (r *run) look(ctx context.Context) error {
 	if !r.verified {
 		return fmt.Errorf("no control plane can be read: %s: %w", r.all[0].name, r.all[0].trouble)
 	}
-	if err := atOnce(r.readMachine)(ctx, r.all[len(r.planes()):]); err != nil {
+	if err := r.counted(r.readMachine)(ctx, r.all[len(r.planes()):]); err != nil {
 		return err
 	}
 	if err := r.readCluster(ctx); err != nil { // a job of an earlier run may have changed it meanwhile
 		return err
 	}
-	r.all = where(r.all, func(m *machine) bool { return !m.gone })
+	if err := r.readUpdates(ctx); err != nil {
+		return err
+	}
+	r.all = where(r.all, isPresent)
 	r.makePlan()
 	err := r.check(ctx)
 	r.plan.Agrees = len(r.plan.Changes)+len(r.plan.NotApplied)+len(r.plan.Refusals) == 0
@@ -99,6 +110,9 @@ func (r *run) makePlan() {
 	r.compareCluster()
 	for _, m := range r.machines {
 		r.decide(m)
+	}
+	for _, name := range r.toAdmit() {
+		r.plan.Changes.add(name, "admit it, because the cluster was restored without it")
 	}
 }
 
@@ -149,7 +163,7 @@ func versionIn(text string) kube.Version {
 
 var (
 	errForeign   = errors.New("it was not made from these secrets, so it belongs to another cluster")
-	errNotInSpec = errors.New("it is not in the spec: add it, or remove it as docs/nodes.md says")
+	errNotInSpec = errors.New("it is not in the spec: add it, or take it out of the cluster with gen remove")
 )
 
 // readMachine fails only if the run must not even show a plan.
@@ -181,7 +195,7 @@ func (r *run) compare(ctx context.Context, m *machine) error {
 		return err
 	}
 	if w == nil {
-		w = r.wantedFor(cmp.Or(r.Pools[m.name], change.ParseRecord(seen[change.RecordFile])["pool"]), true)
+		w = r.wantedFor(cmp.Or(r.Pools[m.name], m.poolLabel(), change.ParseRecord(seen[change.RecordFile])["pool"]), true)
 	}
 	assigned := r.wantedFor(r.Assigned[m.name], true)
 	if w == nil {
@@ -200,17 +214,24 @@ func (r *run) compare(ctx context.Context, m *machine) error {
 	return err
 }
 
+func (m *machine) kubeletIsSilent() bool {
+	return !m.node.Ready() && !slices.Contains(m.node.Status.Conditions, struct{ Type, Status string }{"Ready", "False"})
+}
+
+func (m *machine) poolLabel() string { return m.node.Metadata.Labels[rendezvous.PoolLabel] }
+
 // checkReady lets people name a machine that is not Ready while its kubelet runs, because a job can still mend that one.
 // Unnamed it would end every run whose spec does not mend it.
 func (r *run) checkReady(m *machine) error {
-	kubeletRuns := slices.Contains(m.node.Status.Conditions, struct{ Type, Status string }{"Ready", "False"})
+	kubeletRuns := !m.kubeletIsSilent()
 	switch {
 	case m.node.Ready(), kubeletRuns && slices.Contains(r.Names, m.name):
 		return nil
 	case kubeletRuns:
 		return fmt.Errorf("it is not Ready: see kubectl describe node %s; if this spec mends it, run gen apply %[1]s", m.name)
 	}
-	return errors.New("it is not Ready, and its kubelet is silent: switch it on, or see docs/apply.md, \"A machine that is not Ready\"")
+	return errors.New("it is not Ready, and its kubelet is silent: switch it on, take it out with gen remove -off, or see " +
+		`docs/apply.md, "A machine that is not Ready"`)
 }
 
 const stateFile = "/var/lib/muster/apply/state"

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/base/terminal"
 )
 
@@ -21,6 +22,8 @@ type Plan struct {
 	NotApplied Lines `json:"notApplied"`
 	Refusals   Lines `json:"refusals"`
 	Warnings   Lines `json:"warnings"`
+	// RebootsDue are the machines that the run has given updates which wait for a reboot.
+	RebootsDue []string `json:"rebootsDue,omitempty"`
 }
 
 // Line is about one machine, or without one about the cluster.
@@ -44,6 +47,9 @@ func (l *Lines) addf(machine, format string, args ...any) {
 	l.add(machine, fmt.Sprintf(format, args...))
 }
 
+// mostListed is the number of machines up to which a line names all. The JSON always does.
+const mostListed = 20
+
 // text has one line for all machines with the same text.
 func (l Lines) text(prefix string) string {
 	var order []string
@@ -57,6 +63,9 @@ func (l Lines) text(prefix string) string {
 	var b strings.Builder
 	for _, text := range order {
 		who := strings.Join(machines[text], ", ")
+		if len(machines[text]) > mostListed {
+			who = problem.Names(machines[text])
+		}
 		for line := range strings.SplitSeq(prefix+text, "\n") {
 			fmt.Fprintf(&b, "  %-14s  %s\n", who, terminal.Masked(line))
 			who = ""

@@ -127,9 +127,14 @@ func (r *run) dropPod(ctx context.Context, path string) error {
 }
 
 // exec runs a line with the functions of templates.ApplyCalls as root on a pod's machine, once.
-// It stays in the pod's network, which is the machine's unless the pod was made to try the pod network.
+// It stays in the pod's network, which is the machine's unless the pod was made to try the pod network. A deadline of
+// ctx takes the place of the usual one.
 func (r *run) exec(ctx context.Context, pod, line string, input []byte) (change.Seen, error) {
-	ctx, cancel := context.WithTimeout(ctx, 90*time.Second+time.Duration(len(input)/20_000)*time.Second)
+	deadline, has := ctx.Deadline()
+	if !has {
+		deadline = time.Now().Add(90*time.Second + time.Duration(len(input)/20_000)*time.Second)
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	script := fmt.Appendf(nil, "{\n%s%s\necho ' end'\n}", templates.ApplyCalls(), line) // bash runs no part of a block that was cut
 	command := []string{"/usr/bin/nsenter", "-t", "1", "-m", "-u", "-i", "-p", "--",

@@ -13,7 +13,7 @@ import (
 
 // mayCutPods reports whether a machine's job changes something that its pods' traffic can depend on.
 func (m *machine) mayCutPods() bool {
-	return m.restartsRuntime() || slices.ContainsFunc(m.At(change.OnMachine), func(d change.Difference) bool {
+	return m.restartsRuntime() || m.patches || slices.ContainsFunc(m.At(change.OnMachine), func(d change.Difference) bool {
 		return d.Effect != change.Files && slices.Contains(d.Steps, "apply/confirm")
 	})
 }
@@ -21,14 +21,23 @@ func (m *machine) mayCutPods() bool {
 // errFull says that there is no room for a pod that tries the pod network. No other pod is evicted for it.
 var errFull = final{errors.New("the node has maxPods pods")}
 
-// notePodNetwork adds to the baseline what a new pod on the machine can do now, unless it has that already.
-func (r *run) notePodNetwork(ctx context.Context, m *machine) {
-	var peers []string
+// choosePeers gives the machines of a batch other nodes to try the pod network with, and each one its own if there are
+// enough.
+func (r *run) choosePeers(batch []*machine) {
+	r.peers = nil
 	for _, other := range r.all {
-		if other != m && !other.gone && other.node.Ready() {
-			peers = append(peers, other.name)
+		if !other.gone && other.node.Ready() && !slices.Contains(batch, other) {
+			r.peers = append(r.peers, other.name)
 		}
 	}
+	for i, m := range batch {
+		m.firstPeer = i % max(1, len(r.peers))
+	}
+}
+
+// notePodNetwork adds to the baseline what a new pod on the machine can do now, unless it has that already.
+func (r *run) notePodNetwork(ctx context.Context, m *machine) {
+	peers := slices.Concat(r.peers[m.firstPeer:], r.peers[:m.firstPeer])
 	if !slices.Contains(peers, m.before.Peer) {
 		m.before.Peer = ""
 	}

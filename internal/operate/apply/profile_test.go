@@ -52,11 +52,3 @@ func TestProfileOfAnotherSystemIsNotApplied(t *testing.T) {
 		says(t, c.is+"\n"+plan.String(), "not applied: the whole spec")
 	}
 }
-
-func TestProfileWithContainerd2LeavesOnlyTheRuntime(t *testing.T) {
-	c := start(t)
-	const containerd2 = "profile: debian12-containerd2"
-	says(t, c.to(Config{}, containerd2), "not applied: .*add -keep runtime", "!the whole spec", succeeds)
-	says(t, c.to(keep("runtime"), containerd2), "!not applied", succeeds)
-	c.agrees(containerd2)
-}

@@ -78,7 +78,7 @@ func (r *run) restartProxy(ctx context.Context, m *machine) error {
 	if err := r.refresh(ctx, m); err != nil {
 		return err
 	}
-	r.say("  %s: restart", m.name)
+	r.sayStep(m, "restart")
 	err := r.withConfiguration(ctx, &r.proxy, m, func() error { return r.replaceProxy(ctx, m) })
 	if errors.As(err, new(*jobFailure)) {
 		return errors.Join(err, r.replaceProxy(ctx, m))

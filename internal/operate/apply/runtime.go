@@ -9,11 +9,13 @@ import (
 	"muster/internal/operate/apply/change"
 )
 
-func (m *machine) restartsRuntime() bool { return m.ConfiguresRuntime() || m.crioPackages != nil }
+func (m *machine) restartsRuntime() bool {
+	return m.ConfiguresRuntime() || m.crioPackages != nil || m.newContainerd != nil
+}
 
 // endsContainers is also true for another CRI-O, which removes the containers of an older minor version.
 func (m *machine) endsContainers() bool {
-	return m.Needs(change.Docker) || m.Needs(change.DockerTrust) || m.crioPackages != nil
+	return m.Needs(change.Docker) || m.Needs(change.DockerTrust) || m.crioPackages != nil || m.newContainerd != nil
 }
 
 // addedPackages leaves out those of the runtime, which are never installed without a drain.
@@ -62,5 +64,9 @@ func (j *job) addRuntime() {
 	if j.crioPackages != nil {
 		j.add("crio_packages", j.crioPackages...)
 		j.steps = append(j.steps, "apply/crio", "apply/runtime", "apply/confirm")
+	}
+	if j.newContainerd != nil {
+		j.addContainerd()
+		j.steps = append(j.steps, "apply/containerd", "apply/confirm")
 	}
 }

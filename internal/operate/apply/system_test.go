@@ -97,14 +97,13 @@ func TestPinnedCRIOIsNoOrdinaryPackage(t *testing.T) {
 	says(t, c.variablesFor(withCRIO, "packages: {extra: [cri-o=1.33.5-1.1, tree]}"), ` packages:\[tree\]`)
 }
 
-func TestRuntimeKeepsItsStorageAndPackage(t *testing.T) {
+func TestRuntimeKeepsItsStorage(t *testing.T) {
 	t.Parallel()
 	for profile, setting := range map[string]string{
 		withDocker: "docker: {daemon: {data-root: /data}}", withCRIO: "crio: {config: {crio: {root: /data}}}",
-		"profile: debian12-containerd": "packages: {extra: [containerd=1.6.20-1]}",
 	} {
 		c := newFake(t, specWith(t, profile))
-		says(t, c.to(Config{}, profile, setting), "not applied: .*(another root|replaces the runtime)", succeeds)
+		says(t, c.to(Config{}, profile, setting), "not applied: .*another root", succeeds)
 		says(t, c.events, "!runtime|packages")
 	}
 }

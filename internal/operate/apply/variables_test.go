@@ -18,7 +18,7 @@ import (
 	"muster/templates"
 )
 
-func namesOf(variables ...[]string) (names []string) {
+func variableNames(variables ...[]string) (names []string) {
 	for _, v := range slices.Concat(variables...) {
 		names = append(names, strings.TrimSuffix(v, "[]"))
 	}
@@ -75,7 +75,7 @@ func TestJobVariablesAreDeclared(t *testing.T) {
 			}
 		}
 	}
-	if diff := cmp.Diff(namesOf(templates.JobVariables, templates.JobOverrides), namesOf(used)); diff != "" {
+	if diff := cmp.Diff(variableNames(templates.JobVariables, templates.JobOverrides), variableNames(used)); diff != "" {
 		t.Errorf("templates.JobVariables (-) are not those that jobs get (+):\n%s", diff)
 	}
 }
@@ -110,8 +110,8 @@ func TestCallVariablesAreDeclared(t *testing.T) {
 			set[found[1]] = true
 		}
 	}
-	own := change.Without(slices.Sorted(maps.Keys(set)), namesOf(templates.Variables))
-	if diff := cmp.Diff(namesOf(templates.CallVariables), own); diff != "" {
+	own := change.Without(slices.Sorted(maps.Keys(set)), variableNames(templates.Variables))
+	if diff := cmp.Diff(variableNames(templates.CallVariables), own); diff != "" {
 		t.Errorf("templates.CallVariables (-) are not those that calls get (+):\n%s", diff)
 	}
 }

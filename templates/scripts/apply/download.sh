@@ -24,7 +24,8 @@ download_with_apt() {
   accept_keys
   if [[ -e $MARK ]]; then finish_dpkg; fi
   apt_update || name_refused_keys "$RUN/sources.out"
-  if apt_install --download-only --no-remove --allow-downgrades --allow-change-held-packages "$@"; then return; fi
+  removes_only_the_runtime "$@"
+  if apt_install --download-only --allow-downgrades --allow-change-held-packages "$@"; then return; fi
   name_refused_keys "$RUN/sources.out" || :
   return 1
 }
@@ -37,6 +38,21 @@ download_with_yum() {
   name_refused_keys "$log" || :
   return 1
 }
+
+# download_updates: a source that fails holds up no other one, and the plan has named it. What an interrupted package
+# manager has left is repaired after the drain.
+download_updates() (
+  borrow_step "prepare_packages-$manager"
+  if [[ -e $MARK ]]; then exit 0; fi
+  if [[ $manager == yum ]]; then
+    yum clean expire-cache
+    yum_upgrade --setopt=keepcache=1 --downloadonly
+  elif [[ ! $(dpkg --audit) ]]; then
+    apt_update || :
+    stay_in_release_apt
+    apt_get upgrade --with-new-pkgs --no-remove --download-only
+  fi
+)
 
 # first_boot STEP: runs a step of the first boot. job.conf has given the binaries paths in $STAGED.
 # shellcheck disable=SC2317 # the step images calls it
@@ -70,6 +86,7 @@ attempt() {
 run_step() {
   local i gaps=0
   if ((${#packages[@]})); then attempt download_packages "${packages[@]}"; fi
+  if [[ $patches ]]; then attempt download_updates; fi
   if ((${#BINARY_PATHS[@]})); then STATE=$STAGED attempt first_boot prepare_binaries; fi
   for i in "${!urls[@]}"; do attempt fetch "${urls[i]}" "${url_digests[i]}" "$STAGED/${url_digests[i]}" 600; done
   attempt first_boot prepare_images

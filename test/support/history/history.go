@@ -10,7 +10,7 @@ import (
 )
 
 // RealSeeds have the histories that run on real clusters.
-var RealSeeds = []uint64{13, 14, 15, 17, 18, 25, 26, 39, 50, 64}
+var RealSeeds = []uint64{3, 8, 10, 16, 17, 22, 35, 42, 44, 70}
 
 // RealSteps is the length of these histories.
 const RealSteps = 6
@@ -18,7 +18,7 @@ const RealSteps = 6
 // Operation is a procedure of the manual.
 type Operation string
 
-// The operations. Change, Upgrade and OlderSpec are runs of gen apply.
+// The operations. Change, Upgrade, OlderSpec and Patch are runs of gen apply.
 const (
 	Change    Operation = "change"
 	Upgrade   Operation = "upgrade"
@@ -29,6 +29,7 @@ const (
 	Replace   Operation = "replace"
 	Remove    Operation = "remove"
 	Reboot    Operation = "reboot"
+	Patch     Operation = "patch" // after the package sources have got an update that needs a reboot
 )
 
 // Step is one operation.
@@ -38,7 +39,9 @@ type Step struct {
 	Node string
 	// Spec is the spec after the step.
 	Spec Spec
-	// StopAt is above 0 if gen apply is interrupted, at this one of its moments. The test says what a moment is.
+	// Dead says that the machine which is replaced or removed has died before.
+	Dead bool
+	// StopAt is above 0 if gen is interrupted, at this one of its moments. The test says what a moment is.
 	StopAt int
 	// Killed says that gen gets no time to clean up when it is interrupted.
 	Killed bool
@@ -46,6 +49,9 @@ type Step struct {
 
 func (s Step) String() string {
 	text := strings.TrimSpace(string(s.Operation) + " " + s.Node)
+	if s.Dead {
+		text += " (dead)"
+	}
 	if s.StopAt > 0 {
 		text += fmt.Sprintf(" (stopped at %d)", s.StopAt)
 	}
@@ -92,7 +98,7 @@ type chooser struct {
 
 // often has each operation as often as it should be tried.
 var often = []Operation{Change, Change, Change, Upgrade, Upgrade, OlderSpec, OlderSpec, Backup, Backup, Backup, Restore, Restore,
-	Restore, Restore, Add, Replace, Replace, Remove, Remove, Reboot}
+	Restore, Restore, Add, Replace, Replace, Remove, Remove, Reboot, Patch}
 
 // next tries one operation, when so many steps are left.
 func (c *chooser) next(left int) (_ Step, possible bool) {
@@ -109,6 +115,8 @@ func (c *chooser) next(left int) (_ Step, possible bool) {
 	case OlderSpec:
 		spec.values = History{c.First, c.Steps[:c.IntN(len(c.Steps)+1)]}.Last().values
 		return c.maybeStopped(step), spec.values != c.Last().values
+	case Patch:
+		return c.maybeStopped(step), !slices.ContainsFunc(c.Steps, func(s Step) bool { return s.Operation == Patch })
 	case Backup:
 		return step, !c.hasBackup() && left > 1
 	case Restore:
@@ -117,9 +125,11 @@ func (c *chooser) next(left int) (_ Step, possible bool) {
 		return c.add(step)
 	case Replace:
 		step.Node = oneOf(c, spec.Nodes())
+		step = c.maybeDead(step)
 		return step, slices.Contains(spec.Workers, step.Node) || len(spec.Planes) == 3
 	case Remove:
 		step.Node = oneOf(c, spec.Nodes()[1:])
+		step = c.maybeDead(step)
 		if slices.Contains(spec.Workers, step.Node) {
 			spec.Workers = without(spec.Workers, step.Node)
 			return step, len(spec.Workers) > 0
@@ -166,6 +176,14 @@ func (c *chooser) maybeStopped(step Step) Step {
 		step.StopAt = 1 + c.IntN(8)
 		step.Killed = c.IntN(2) == 0
 	}
+	return step
+}
+
+// maybeDead also may interrupt gen remove, which has fewer moments than gen apply.
+func (c *chooser) maybeDead(step Step) Step {
+	step.Dead = c.IntN(2) == 0
+	step = c.maybeStopped(step)
+	step.StopAt = (step.StopAt + 1) / 2
 	return step
 }
 

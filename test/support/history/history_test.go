@@ -1,6 +1,7 @@
 package history
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"testing"
@@ -22,12 +23,16 @@ func TestRealSeedsHaveEachOperation(t *testing.T) {
 				name += " control plane"
 			}
 			seen[name] = true
+			if step.Operation == Remove || step.Operation == Replace {
+				seen[fmt.Sprint("dead ", step.Dead)] = true
+			}
 			seen["interrupt"] = seen["interrupt"] || step.StopAt > 0
 			seen["upgrade after restore"] = seen["upgrade after restore"] || (restored && step.Operation == Upgrade)
 			restored = restored || step.Operation == Restore
 		}
 	}
-	wanted := []string{"interrupt", "upgrade after restore", "add control plane", "replace control plane", "remove control plane"}
+	wanted := []string{"interrupt", "upgrade after restore", "add control plane", "replace control plane", "remove control plane",
+		"dead true", "dead false"}
 	for _, operation := range slices.Compact(slices.Clone(often)) {
 		wanted = append(wanted, string(operation))
 	}

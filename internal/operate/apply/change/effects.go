@@ -87,6 +87,8 @@ var (
 		Steps: Runtime.Steps}
 	CRIOPackage = &Effect{Name: "cri-o", Fields: "CRI-O's package, which follows the minor version of Kubernetes",
 		Does: "installed after a drain, and all containers may restart", optional: true}
+	ContainerdPackage = &Effect{Name: "runtime", Fields: "the packages of containerd", optional: true, Steps: []string{"apply/holds"},
+		Does: "only with `-reboot`: [installed after a drain](patching.md#containerd-2), and all containers restart"}
 	Docker = &Effect{Name: "docker", Fields: "`docker`; mirrors of `registries` and `system.proxy` with Docker",
 		Does: "after a drain, Docker restarts with all containers", Steps: Runtime.Steps}
 	dockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts", Lent: true,
@@ -124,7 +126,7 @@ var (
 			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
 			"var:LATE_FILES var:OS_RELEASES var:NICS"}
 	otherRuntime = &Effect{Name: "runtime", Class: Left,
-		Fields: "the packages of containerd and Docker; where a runtime stores containers",
+		Fields: "the packages of Docker; where a runtime stores containers",
 		Does:   "drain the machine and change it by hand, or replace it",
 		parts:  "var:PACKAGES_RUNTIME"}
 	keys = &Effect{Name: "keys", Class: Left, Does: plan.RotateKeys,
@@ -195,7 +197,7 @@ var Effects = []*Effect{
 	OnTheNode,
 	{Name: "the labels with which the kubelet registers", Steps: []string{"apply/kubelet-flags"}, parts: "flag:node-labels"},
 	{Name: "shutdown", parts: "/etc/systemd/logind.conf.d/zz-muster.conf"},
-	Runtime, crio, CRIOPackage, Docker, dockerLogins, Proxy, Kubelet, KubeletConfig, ControlPlane,
+	Runtime, ContainerdPackage, crio, CRIOPackage, Docker, dockerLogins, Proxy, Kubelet, KubeletConfig, ControlPlane,
 	{Fields: "`proxy.config`, `proxy.scheduler`", Does: "kube-proxy restarts on one node at a time"},
 	{Fields: "`manifests`, `charts`, the CNI plugin's version and values", Does: "new and changed ones are installed; none is deleted"},
 	{Fields: "`kubernetes.version`", Does: "an [upgrade](upgrade.md), with drains for a minor version"},

@@ -155,7 +155,8 @@ func (m *Machine) obstacle(d Difference) string {
 		return "the system's own settings are gone: write the ones that you want, or " + replaceIt
 	case d.Effect == Clock && m.Base["var:TIME_SERVICE"] != m.Parts["var:TIME_SERVICE"]:
 		return "another time service is set up only at a first boot: " + replaceIt
-	case m.Plan.Target.Packages.Preinstalled.V && (d.Key == "var:PACKAGES_EXTRA" || d.Effect == Sources || d.Effect == CRIOPackage):
+	case m.Plan.Target.Packages.Preinstalled.V &&
+		(d.Key == "var:PACKAGES_EXTRA" || slices.Contains([]*Effect{Sources, CRIOPackage, ContainerdPackage}, d.Effect)):
 		return "with packages.preinstalled they come with the image: " + replaceIt
 	}
 	return ""

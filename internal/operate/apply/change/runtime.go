@@ -41,6 +41,8 @@ func (m *Machine) effectOnRuntime(key string) *Effect {
 		return otherRuntime
 	case isCRIO && key == "var:PACKAGES_RUNTIME":
 		return CRIOPackage
+	case runtime.Name == "containerd" && key == "var:PACKAGES_RUNTIME":
+		return ContainerdPackage
 	case runtime.Name == "docker" && key == "/var/lib/kubelet/config.json":
 		return dockerLogins
 	case m.CRIDockerd() != "" && strings.HasPrefix(key, units+m.CRIDockerd()):
@@ -66,10 +68,10 @@ func (m *Machine) ConfiguresRuntime() bool {
 	return slices.ContainsFunc(m.Differences, restartsRuntime) || m.Needs(criDockerd)
 }
 
-// bringsOtherRuntime reports whether packages.extra gains a package that would replace containerd or Docker.
+// bringsOtherRuntime reports whether packages.extra gains a package that would replace Docker or its containerd.
 func (m *Machine) bringsOtherRuntime(d Difference) bool {
 	replacing := Without(m.Conf.List("PACKAGES_RUNTIME"), append(Items(m.Base["var:PACKAGES_RUNTIME"]), Items(d.Was)...))
-	return m.Plan.Runtime.Name != "crio" && len(Without(replacing, Items(d.Is))) < len(replacing)
+	return m.Plan.Runtime.Name == "docker" && len(Without(replacing, Items(d.Is))) < len(replacing)
 }
 
 // movesStorage reports whether the runtime would not find the containers that run if a file were as planned. The

@@ -62,7 +62,7 @@ func (m *Machine) summary(group []Difference) string {
 			titles = append(titles, "the archives of images.preload")
 		case d.Key == "var:PACKAGES_EXTRA":
 			titles = append(titles, Without(Items(d.Is), Items(d.Was))...)
-		case d.Effect == firewalld, d.Effect == CRIOPackage,
+		case d.Effect == firewalld, d.Effect == CRIOPackage, d.Effect == ContainerdPackage,
 			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:MODULES", d.Key == "var:PACKAGES_PINNED":
 			titles = append(titles, itemTitles(d)...)
 		case d.Is == "" && m.ComesBack(d.Key):
@@ -182,6 +182,8 @@ func (m *Machine) AwaitsReboot() (what []string) {
 			}
 		case d.Effect == Arguments:
 			what = append(what, "the change of kernelArguments")
+		case d.Effect == ContainerdPackage:
+			what = append(what, "the change of containerd's packages")
 		case d.Effect == Files && m.isReadAtBoot(d.Key):
 			what = append(what, "the change of "+d.Key)
 		case d.Effect == Units && path.IsAbs(d.Key):

@@ -62,6 +62,7 @@ type Node struct {
 		Conditions Conditions
 		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, Architecture, BootID string }
 		Images     []struct{ Names []string }
+		Addresses  []struct{ Type, Address string }
 		// Capacity has quantities, such as 8Gi.
 		Capacity map[string]string
 	}

@@ -22,6 +22,14 @@ func (s NodeSelector) Allows(n Node) bool {
 	})
 }
 
+// Names reports whether a term has a value, such as the name of a Node.
+func (s NodeSelector) Names(value string) bool {
+	has := func(r requirement) bool { return r.Operator == "In" && slices.Contains(r.Values, value) }
+	return slices.ContainsFunc(s.NodeSelectorTerms, func(t term) bool {
+		return slices.ContainsFunc(t.MatchExpressions, has) || slices.ContainsFunc(t.MatchFields, has)
+	})
+}
+
 func meets(labels map[string]string, all []requirement) bool {
 	return !slices.ContainsFunc(all, func(r requirement) bool { return !r.isMetBy(labels) })
 }

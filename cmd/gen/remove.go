@@ -1,0 +1,100 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/spf13/cobra"
+
+	"muster/internal/operate"
+	"muster/internal/operate/apply"
+	"muster/internal/outdir/layout"
+	"muster/internal/provision/vm/local"
+)
+
+func (o *options) remove() *cobra.Command {
+	var a applying
+	var off, force bool
+	c := &cobra.Command{
+		Use:   "remove -spec cluster.yaml [-off] NODE",
+		Short: "Take a worker or a control plane out of the cluster, alive or dead",
+		Long: `remove shows a plan and asks. Then it drains the node, stops Kubernetes on the machine for good, and deletes its Node. A
+control plane also leaves etcd and the rendezvous' store, after a backup. It erases no disk, and needs no SSH. After a
+failure or Ctrl+C the same command goes on.
+
+If the node is still in the spec, a blank machine can then join in its place. A machine of a pool frees its place. Any
+other name is revoked, and gen apply then tells the other machines.
+
+  gen remove k8s-node1
+  gen remove -off k8s-node1      # for a machine that is dead
+
+It refuses the last control plane, one that has the API's address, and one that the others need for their quorum.
+
+Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the plan refuses, the drain is blocked, or anything else.`,
+		ValidArgsFunction: o.completeMachines,
+		RunE: func(c *cobra.Command, args []string) error {
+			if len(args) != 1 {
+				return wrongUsage("name one node")
+			}
+			if err := a.check(nil); err != nil {
+				return err
+			}
+			a.folderNamed = c.Flags().Changed("backup")
+			ctx, stop := untilSignal(c.Context())
+			defer stop()
+			return o.removeNode(ctx, a, apply.Removal{Node: args[0], Off: off, Force: force})
+		},
+	}
+	o.clusterFlags(c)
+	a.sharedFlags(c.Flags(), "how long the drain may be blocked")
+	c.Flags().BoolVar(&off, "off", false, "the machine is off, and never starts with its disk again")
+	c.Flags().BoolVar(&force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
+	return c
+}
+
+func (o *options) removeNode(ctx context.Context, a applying, asked apply.Removal) error {
+	r, err := o.connect(local.Unnamed)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	config, place, err := o.prepareRun(ctx, r, &a)
+	if err != nil {
+		return err
+	}
+	removal, revoked, err := r.Removal(ctx, asked.Node)
+	if err != nil {
+		return err
+	}
+	removal.Off = asked.Off
+	removal.Force = asked.Force
+	plan, fate, err := apply.Remove(ctx, config, removal)
+	if plan == nil {
+		return a.withoutPlan(ctx, r, config, err)
+	}
+	if err := errors.Join(err, o.printResult(plan)); err != nil {
+		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
+	}
+	if a.DryRun {
+		return nil
+	}
+	if fate == apply.Revoked {
+		o.listRevoked(r, append(revoked, layout.Machine(false, asked.Node)), nil)
+	}
+	o.say(asked.Node + " is removed from " + place + o.afterRemoval(r, fate))
+	return nil
+}
+
+// afterRemoval says what is left to do.
+func (o *options) afterRemoval(r *operate.Cluster, fate apply.Fate) string {
+	switch {
+	case fate == apply.Freed:
+		return ""
+	case fate == apply.Revoked:
+		return ". " + o.command("apply") + " tells the other machines"
+	case r.IsLocal():
+		return ". A virtual machine with a new disk can take its place"
+	}
+	return ". Switch it off, and boot a blank machine with a new boot config from " + o.command("render")
+}

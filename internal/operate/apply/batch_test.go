@@ -1,0 +1,230 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
+	goruntime "runtime"
+	"strings"
+	"testing"
+	"time"
+)
+
+const newMaxPods = "kubernetes: {kubelet: {maxPods: 200}}"
+
+// withWorkers has one control plane, which takes no pods.
+func withWorkers(count int) string {
+	nodes := "{name: cp1, role: control-plane, address: 10.0.0.1}"
+	for i := range count {
+		nodes += fmt.Sprintf(", {name: w%03d, role: worker, address: 10.0.%d.%d}", i+1, 1+i/200, 1+i%200)
+	}
+	return "{controlPlane: null, kubernetes: {networking: {podSubnet: 10.128.0.0/14}}, nodes: [" + nodes + "]}"
+}
+
+func limitOf(t testing.TB, text string) Limit {
+	limit, err := ParseLimit(text)
+	must(t, err)
+	return limit
+}
+
+func TestLimit(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]int{"1": 1, "7": 7, "10%": 2, "1%": 1, "100%": 25} {
+		if got := limitOf(t, text).of(25); got != want {
+			t.Errorf("%s of 25 is %d, want %d", text, got, want)
+		}
+	}
+	for _, text := range []string{"", "0", "-1", "0%", "101%", "1.5", "%", "two"} {
+		if _, err := ParseLimit(text); err == nil {
+			t.Errorf("%q is accepted", text)
+		}
+	}
+}
+
+// sizesFor returns the sizes of the batches in which a change reaches the machines.
+func (c *fakeCluster) sizesFor(config Config, patches ...string) (sizes []int) {
+	config.Spec = specWith(c.t, patches...)
+	config.DryRun = true
+	said := c.serve(c.t.Context(), config, func(ctx context.Context, config Config) (*Plan, error) {
+		r := &run{Config: config}
+		must(c.t, r.readSpec())
+		plan, err := r.carryOut(ctx, r.look, r.phases)
+		for _, b := range r.batches(where(r.machines, (*machine).isVisited), r.isDisturbed, false) {
+			sizes = append(sizes, len(b.machines))
+		}
+		return plan, err
+	})
+	says(c.t, said, succeeds)
+	return sizes
+}
+
+func TestSizesOfBatches(t *testing.T) {
+	workers := withWorkers(10)
+	c := start(t, workers)
+	for _, test := range []struct {
+		limit, change string
+		reboot        bool
+		want          string
+	}{
+		{"1", onlyAlice, false, "[1 1 2 4 3]"},
+		{"9", newSysctl, false, "[1 1 2 4 3]"},
+		{"1", newMaxPods, false, "[1 1 1 1 1 1 1 1 1 1 1]"},
+		{"4", newLogin, false, "[1 4 4 2]"},
+		{"100%", newMaxPods, false, "[1 10]"},
+		{"100%", "system: {kernelArguments: [nosmt]}", true, "[1 9 1]"}, // one has to take the pods
+		{"50%", "worker: {kubernetes: {kubelet: {maxPods: 200}}}", false, "[1 5 4]"},
+	} {
+		got := c.sizesFor(Config{MaxUnavailable: limitOf(t, test.limit), Reboot: test.reboot}, workers, test.change)
+		if fmt.Sprint(got) != test.want {
+			t.Errorf("%s with %s: %v, want %s", test.change, test.limit, got, test.want)
+		}
+	}
+}
+
+func TestManyWorkersChangeTogetherWithLittleOutput(t *testing.T) {
+	workers := withWorkers(32)
+	c := start(t, workers)
+	c.forgets = true
+	var progress strings.Builder
+	says(t, c.to(Config{Progress: &progress, Timeout: time.Minute}, workers, onlyAlice), "cp1, w001, w002, w003, w004 and 28 more", succeeds)
+	says(t, progress.String(), "w001: done", "\n  w016, w017, .* and 11 more\n", "!w020: ", `32 of 33 machines; about \d+ \w+ left`)
+	for name, m := range c.machines {
+		says(t, name+m.answers[keysOf("admin")], "alice", "!bob")
+	}
+}
+
+func TestFailureStartsNoFurtherBatch(t *testing.T) {
+	workers := withWorkers(7)
+	c := start(t, workers)
+	c.machines["w002"].failsAt = "kubelet"
+	c.jobTime = 500 * time.Millisecond
+	config := Config{MaxUnavailable: limitOf(t, "3"), Timeout: time.Minute}
+	says(t, c.to(config, workers, newMaxPods), "w002: the step kubelet failed")
+	says(t, c.events, "w001", "w003", "!w004")
+	if c.mostJobs < 2 || c.mostJobs > 3 {
+		t.Errorf("%d jobs have run at a time", c.mostJobs)
+	}
+	c.machines["w002"].failsAt = ""
+	c.jobTime = 0
+	says(t, c.to(config, workers, newMaxPods), succeeds)
+	c.agrees(workers, newMaxPods)
+}
+
+// Both replicas of a service are in one batch.
+func TestBatchKeepsAReplica(t *testing.T) {
+	workers := withWorkers(4)
+	c := start(t, workers)
+	for _, name := range []string{"w001", "w002", "w003"} {
+		c.machines[name].answers["reboot"] = "the kernel\n"
+	}
+	c.addPod("first", "w002", "ReplicaSet")
+	c.addPod("second", "w003", "ReplicaSet")
+	looks := 0
+	c.onRequest = func(path string) {
+		if strings.Contains(c.events, "evict first") && path == "/api/v1/namespaces/default/pods" {
+			looks++
+		}
+		if looks == 5 {
+			looks++
+			c.addPod("third", "w004", "ReplicaSet")
+			c.note("replaced")
+		}
+	}
+	c.on("evict second", func() { c.addPod("fourth", "w004", "ReplicaSet") })
+	says(t, c.to(Config{Reboot: true, MaxUnavailable: limitOf(t, "2"), Timeout: time.Minute}, workers), succeeds)
+	says(t, c.events, "(w00[23] cordoned true\n){2}evict first\nreplaced\nevict second\nw00[23] reboot")
+}
+
+func TestBudgetStopsAWholeBatch(t *testing.T) {
+	workers := withWorkers(5)
+	c := start(t, workers)
+	c.answerAll("reboot", "the kernel\n")
+	c.addPod("db", "w002", "StatefulSet")
+	c.onEviction = func(string, bool) (int, object) { return http.StatusTooManyRequests, object{"message": "the budget"} }
+	says(t, c.to(Config{Reboot: true, MaxUnavailable: limitOf(t, "2")}, workers), "w001 and w002: the drain has not ended.*the budget")
+	says(t, c.events, "w001 cordoned false", "w002 cordoned false", "!w00. reboot")
+}
+
+func TestBetween(t *testing.T) {
+	workers := withWorkers(4)
+	c := start(t, workers)
+	log := filepath.Join(t.TempDir(), "log")
+	// Every other call fails.
+	config := Config{Between: fmt.Sprintf(`echo "$MUSTER_NEXT_NODES" >>%q; echo 2 volumes are degraded; exit $(($(wc -l <%[1]q) %% 2))`, log),
+		MaxUnavailable: limitOf(t, "2"), Progress: new(strings.Builder)}
+	says(t, c.to(config, workers, onlyAlice), succeeds)
+	says(t, c.to(config, workers, onlyAlice, newMaxPods), succeeds)
+	calls, err := os.ReadFile(log)
+	must(t, err)
+	says(t, string(calls), "^cp1\ncp1\nw001 w002\nw001 w002\nw003 w004\nw003 w004\n$")
+	says(t, fmt.Sprint(config.Progress), "-between: exit status 1: 2 volumes are degraded", "!wc -l")
+
+	says(t, c.to(Config{Between: "no-such-command"}, workers, onlyAlice), "-between cannot be run: .*no-such-command")
+	says(t, c.events, "^$")
+}
+
+// cost is what it takes to remove an SSH key from all machines.
+type cost struct {
+	took           time.Duration
+	requests, heap float64
+}
+
+func liveHeap() float64 {
+	goruntime.GC()
+	var stats goruntime.MemStats
+	goruntime.ReadMemStats(&stats)
+	return float64(stats.HeapAlloc)
+}
+
+// removeKey reads the heap when the last job starts. It has the planned spec, and all that gen knows of the machines.
+func removeKey(b *testing.B, workers int) (spent cost) {
+	nodes := withWorkers(workers)
+	c := newFake(b, specWith(b, nodes))
+	c.forgets = true
+	c.jobTime = time.Second
+	before := liveHeap()
+	jobs := 0
+	c.onEvent = func(string) {
+		jobs++
+		if jobs == len(c.machines) {
+			spent.heap = liveHeap() - before
+		}
+	}
+	config := Config{Spec: specWith(b, nodes, onlyAlice), Timeout: time.Minute}
+	begin := time.Now()
+	said := c.apply(b.Context(), config)
+	spent.took = time.Since(begin)
+	spent.requests = float64(c.requests.Load())
+	if !strings.Contains(said, succeeds) || jobs != len(c.machines) {
+		b.Fatal(said)
+	}
+	b.ReportMetric(0, "ns/op")
+	b.ReportMetric(spent.took.Seconds(), "s")
+	b.ReportMetric(spent.requests, "requests")
+	b.ReportMetric(spent.heap/mebibyte, "MiB")
+	return spent
+}
+
+// BenchmarkBatches removes an SSH key from the fake cluster, whose jobs take a second each.
+func BenchmarkBatches(b *testing.B) {
+	var small, large cost
+	b.Run("50", func(b *testing.B) { small = removeKey(b, 50) })
+	b.Run("500", func(b *testing.B) {
+		large = removeKey(b, 500)
+		if small.requests > 0 {
+			b.ReportMetric(large.requests/small.requests, "times-the-requests")
+			b.ReportMetric(large.heap/small.heap, "times-the-memory")
+		}
+	})
+	b.Run("500-one-at-a-time", func(b *testing.B) {
+		usual := largestBatch
+		largestBatch = 1
+		defer func() { largestBatch = usual }()
+		took := removeKey(b, 500).took
+		if large.took > 0 {
+			b.ReportMetric(took.Seconds()/large.took.Seconds(), "times-as-long")
+		}
+	})
+}

@@ -1,0 +1,61 @@
+package apply
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"muster/internal/operate/apply/change"
+)
+
+// containerdVersion is empty for another runtime.
+func (m *machine) containerdVersion() string {
+	version, is := strings.CutPrefix(m.node.Status.NodeInfo.ContainerRuntimeVersion, "containerd://")
+	if !is {
+		return ""
+	}
+	return strings.TrimPrefix(version, "v")
+}
+
+// majorOfPackage finds the first number of a version, which may have an epoch.
+var majorOfPackage = regexp.MustCompile(`^(?:\d+:)?(\d+)\.`)
+
+// isOtherContainerd reports whether an update has another major version than the containerd that runs.
+func (m *machine) isOtherContainerd(name, version string) bool {
+	runs, gets := m.containerdVersion(), majorOfPackage.FindStringSubmatch(version)
+	isContainerd := slices.Contains([]string{"containerd", "containerd.io", "moby-containerd"}, name)
+	return isContainerd && runs != "" && gets != nil && !strings.HasPrefix(runs, gets[1]+".")
+}
+
+func (m *machine) withVersion(name, version string) string {
+	if m.manager() == "yum" {
+		return name + "-" + version
+	}
+	return name + "=" + version
+}
+
+// decideContainerd comes after the reboot is decided, without which the spec's packages wait.
+func (r *run) decideContainerd(m *machine) {
+	if m.Needs(change.ContainerdPackage) {
+		m.newContainerd = m.Conf.List("PACKAGES_RUNTIME")
+	}
+	if m.newContainerd != nil && strings.HasPrefix(m.containerdVersion(), "1.6.") {
+		r.plan.Warnings.add(m.name, "containerd's makers support the way to 2 only from 1.7, and this is 1.6; "+
+			"the machine goes back if it is unhealthy")
+	}
+}
+
+// addContainerd also names the packages that may be removed: the old ones, and in an undo the new ones.
+func (j *job) addContainerd() {
+	if j.newContainerd == nil {
+		return
+	}
+	j.add("containerd_packages", j.newContainerd...)
+	var names []string
+	for _, written := range slices.Concat(change.Items(j.Base["var:PACKAGES_RUNTIME"]), j.newContainerd) {
+		name, _ := j.Plan.Profile.Packages.NameOf(written)
+		names = append(names, name)
+	}
+	slices.Sort(names)
+	j.add("old_runtime", slices.Compact(names)...)
+}

@@ -1,0 +1,151 @@
+package apply
+
+import (
+	"strings"
+	"testing"
+)
+
+const (
+	kernelUpdate = "update libc6 2.36-9+deb12u14\nupdate linux-image-6.1.0-99-amd64 6.1.199-1\nboot 900 90\nlisted\n"
+	containerd2  = "profile: debian12-containerd2"
+)
+
+func (c *fakeCluster) answerAll(question, answer string) {
+	for _, m := range c.machines {
+		m.answers[question] = answer
+	}
+}
+
+func (c *fakeCluster) runContainerd(version string) {
+	for _, m := range c.machines {
+		m.node.Status.NodeInfo.ContainerRuntimeVersion = "containerd://" + version
+	}
+}
+
+func TestDueRebootIsOnlyAWarningWithoutTheFlag(t *testing.T) {
+	c := start(t)
+	c.machines["cp2"].answers["reboot"] = "the kernel 6.1.0-99-amd64\n"
+	c.machines["w1"].answers["reboot"] = "a staged update of the system\n"
+	says(t, c.to(Config{}), "cp2 +warning: a reboot is due, for the kernel 6.1.0-99", "w1 +warning: .*staged", "nothing to change\n", succeeds)
+	says(t, c.events, "^$")
+	says(t, c.to(Config{Reboot: true}), "cp2 +reboot, for the kernel", succeeds)
+	says(t, c.events, "^cp2 cordoned true\ncp2 reboot\ncp2 cordoned false\nw1 cordoned true\nw1 reboot\nw1 cordoned false\n$")
+	says(t, c.to(Config{Reboot: true}), "nothing to change", "!warning")
+}
+
+func TestNoRebootWhileAnotherMemberOfEtcdIsDown(t *testing.T) {
+	c := start(t)
+	c.answerAll("reboot", "the kernel 6.1.0-99-amd64\n")
+	c.on("cp1 cordoned true", func() { c.machines["cp2"].answers["etcd"] = "" })
+	says(t, c.to(Config{Reboot: true}), "etcd is not healthy")
+	says(t, c.events, "!reboot")
+}
+
+func TestPatch(t *testing.T) {
+	c := start(t)
+	c.answerAll("updates", kernelUpdate)
+	c.machines["cp2"].answers["updates"] = "update tzdata 2027a-0\nkept vim\nlisted\n"
+	c.agrees()
+	says(t, c.to(Config{Patch: true, Reboot: true}), `cp1, w1 +2 updates: libc6 2\.36-9\+deb12u14, linux-image`, "cp2 +1 update: tzdata",
+		"reboot, if the updates need", "cp2 +warning: kept back, .*: vim", "cannot be undone", succeeds)
+	says(t, c.events, `^(.* download .*\n){3}w1 cordoned true
+w1 files updates health confirm .*
+w1 reboot
+w1 cordoned false
+cp1 cordoned true
+cp1 files updates .*
+cp1 reboot
+cp1 cordoned false
+cp2 cordoned true
+cp2 files updates .*
+cp2 cordoned false
+$`)
+	says(t, c.to(Config{Patch: true, Reboot: true}), "nothing to change")
+}
+
+func TestPatchWithoutRebootNamesTheMachinesThatNeedOne(t *testing.T) {
+	c := start(t)
+	c.machines["w1"].answers["updates"] = kernelUpdate
+	var progress strings.Builder
+	says(t, c.to(Config{Patch: true, Progress: &progress}), succeeds)
+	says(t, progress.String()+c.events, "w1: a reboot is due, for the kernel", "!w1 reboot")
+}
+
+func TestPatchInAnUpgradeBeginsWithTheControlPlanes(t *testing.T) {
+	c := start(t)
+	c.answerAll("updates", kernelUpdate)
+	says(t, c.to(Config{Patch: true}, newer), succeeds)
+	says(t, c.events, "(?s)cp1 [^\n]*updates.*cp2 [^\n]*updates.*w1 [^\n]*updates")
+}
+
+func TestPatchStopsAtTheFirstMachineThatDoesNotComeBack(t *testing.T) {
+	c := start(t)
+	c.answerAll("updates", kernelUpdate)
+	c.machines["w1"].node.Status.NodeInfo.BootID = "first"
+	says(t, c.to(Config{Patch: true, Reboot: true}), "w1 has not come back")
+	says(t, c.events, "w1 reboot\n$")
+	c.machines["w1"].switchOff()
+	says(t, c.to(Config{Patch: true, Reboot: true}), "w1 +refused: an earlier run has stopped at this machine")
+}
+
+func TestWhatPatchRefuses(t *testing.T) {
+	c := start(t)
+	c.runContainerd("1.7.24")
+	for answer, want := range map[string]string{
+		"release trixie\nlisted\n":                        "refused: its package sources have the release trixie",
+		strings.Replace(kernelUpdate, "900", "20", 1):     "refused: /boot has 20 MiB free",
+		"update kubelet 1.33.9-1.1\nlisted\n":             "refused: kubelet is not held",
+		"update containerd.io 2.3.2-1\nlisted\n":          "refused: the updates bring containerd.io 2.3.2-1, .*-reboot",
+		"failed no route to host\n":                       "not applied: its updates, because they cannot be listed\n.*no route",
+		"":                                                "not applied: its updates, because they cannot be listed",
+		"failed http://a/ x InRelease: 404\nlisted\n":     "not applied: the updates of a package source that fails: .*404",
+		"update libc6 2\nboot 20 90\nlisted\n":            "!refused",
+		"update containerd 1.7.24~ds1-7\nlisted\n":        "!refused",
+		"failed http://u:only-for-tests@a/ 404\nlisted\n": "!only-for-tests",
+	} {
+		c.machines["w1"].answers["updates"] = answer
+		says(t, answer[:min(5, len(answer))]+c.to(Config{Patch: true, DryRun: true}), want)
+	}
+}
+
+func TestPatchTakesAMajorVersionOfContainerdWithAllContainersStopped(t *testing.T) {
+	c := start(t, containerd2)
+	c.runContainerd("1.7.28")
+	c.machines["w1"].answers["updates"] = "update containerd.io 2.3.2-1\nlisted\n"
+	says(t, c.to(Config{Patch: true, Reboot: true}, containerd2), "reboot, for the new containerd", succeeds)
+	says(t, c.events, "w1 files containerd updates health confirm .*\nw1 reboot")
+	says(t, c.machines["w1"].job.Text("containerd_packages"), `^containerd\.io=2\.3\.2-1$`)
+}
+
+func TestContainerd2InPlace(t *testing.T) {
+	c := start(t)
+	c.runContainerd("1.6.20")
+	says(t, c.to(Config{}, containerd2), "not applied: the change of containerd's packages, .*add -reboot", "!the whole spec", succeeds)
+	says(t, c.events, "!containerd|cordoned")
+
+	c.machines["cp1"].failsAt = "containerd"
+	says(t, c.to(Config{Reboot: true}, containerd2), "cp1: the step containerd failed, and the machine has undone", "only from 1.7")
+	says(t, c.events, "cp1 cordoned false\n$", "!reboot")
+
+	c.machines["cp1"].failsAt = ""
+	says(t, c.to(Config{Reboot: true}, containerd2), "runtime: add containerd.io, remove containerd", "!not applied", succeeds)
+	says(t, c.events, "w1 cordoned true\nw1 files containerd holds health confirm .*\nw1 reboot\nw1 cordoned false")
+	job := c.machines["w1"].job
+	says(t, job.Text("containerd_packages")+"; "+job.Text("old_runtime"), `^containerd\.io; containerd containerd\.io runc$`)
+	c.agrees(containerd2)
+}
+
+func TestContainerdThatWasChangedByHandIsKept(t *testing.T) {
+	c := start(t)
+	says(t, c.to(keep("runtime"), containerd2), "!not applied", succeeds)
+	says(t, c.events, "!containerd")
+	c.agrees(containerd2)
+}
+
+// Only the step containerd can undo that package, so the step packages must not get it.
+func TestPinnedContainerdIsNoOrdinaryPackage(t *testing.T) {
+	const pinned = "packages: {extra: [containerd=1.6.20-1, tree]}"
+	c := start(t)
+	says(t, c.to(Config{}, pinned), "not applied: the change of containerd's packages", succeeds)
+	says(t, c.machines["w1"].job.Text("packages"), "^tree$")
+}

@@ -1,0 +1,155 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"muster/internal/generate/redact"
+)
+
+// updates is a machine's answer to the call of that name. templates/scripts/list-updates.sh has its format.
+type updates struct {
+	// packages are "NAME VERSION".
+	packages, kept, failures []string
+	otherRelease             string
+	interrupted, listed      bool
+	bootFree, bootNeeded     int
+}
+
+func parseUpdates(answer string) (u updates) {
+	for line := range strings.Lines(answer) {
+		switch kind, rest, _ := strings.Cut(strings.TrimSpace(line), " "); kind {
+		case "update":
+			u.packages = append(u.packages, rest)
+		case "kept":
+			u.kept = append(u.kept, rest)
+		case "failed":
+			u.failures = append(u.failures, redact.Text(rest))
+		case "release":
+			u.otherRelease = rest
+		case "interrupted":
+			u.interrupted = true
+		case "boot":
+			_, _ = fmt.Sscan(rest, &u.bootFree, &u.bootNeeded) // without numbers nothing is refused
+		case "listed":
+			u.listed = true
+		}
+	}
+	slices.Sort(u.packages)
+	return u
+}
+
+func (m *machine) manager() string { return m.Plan.Profile.Packages.Manager.V }
+
+// listLimit is how long a machine may take to fetch its package lists.
+const listLimit = 5 * time.Minute
+
+// readUpdates asks each machine, because no two need have the same packages.
+func (r *run) readUpdates(ctx context.Context) error {
+	if !r.Patch {
+		return nil
+	}
+	asked := where(r.all, func(m *machine) bool { return m.trouble == nil && isCompared(m) && r.names(m) && m.manager() != "" })
+	return r.counted(func(ctx context.Context, m *machine) error {
+		r.sayStep(m, "asking for updates")
+		limited, cancel := context.WithTimeout(ctx, listLimit)
+		defer cancel()
+		seen, err := r.call(limited, m, 0, assignments(r.sourcesOf(m))+"updates", nil)
+		m.updates = parseUpdates(seen["updates"])
+		if err != nil && !errors.Is(err, errGone) {
+			m.updates.failures = []string{err.Error()}
+		}
+		return context.Cause(ctx)
+	})(ctx, asked)
+}
+
+var (
+	kernelPackage = regexp.MustCompile(`^(linux-image-|kernel(-core|[0-9.]*)? )`)
+	// ofKubernetes are the packages whose versions only the spec chooses.
+	ofKubernetes = regexp.MustCompile(`^(kubeadm|kubelet|kubectl|cri-o) `)
+)
+
+func (r *run) decideUpdates(m *machine) {
+	u := m.updates
+	switch {
+	case !r.Patch:
+		return
+	case m.manager() == "":
+		r.plan.Warnings.add(m.name, "-patch installs nothing, because its system has no packages; -reboot boots a staged update")
+		return
+	case u.otherRelease != "":
+		r.plan.Refusals.addf(m.name, "its package sources have the release %s, and -patch never changes that: name the machine's own "+
+			"release in them, or replace the machine", u.otherRelease)
+		return
+	case !u.listed:
+		r.plan.NotApplied.add(m.name, strings.Join(append([]string{"its updates, because they cannot be listed"}, u.failures...), "\n"))
+		return
+	}
+	for _, failure := range u.failures {
+		r.plan.NotApplied.add(m.name, "the updates of a package source that fails: "+failure)
+	}
+	if len(u.kept) > 0 {
+		r.plan.Warnings.add(m.name, wrapped("kept back, because they would remove a package or need a held one:", u.kept))
+	}
+	m.patches = len(u.packages) > 0 || u.interrupted
+	if m.patches {
+		r.plan.Warnings.add("", "updates cannot be undone")
+	}
+	r.checkUpdates(m)
+}
+
+func (r *run) checkUpdates(m *machine) {
+	u := m.updates
+	if u.bootFree < u.bootNeeded && slices.ContainsFunc(u.packages, kernelPackage.MatchString) {
+		r.plan.Refusals.addf(m.name, "/boot has %d MiB free, and a new kernel needs %d: remove old kernels there, which -patch never does",
+			u.bootFree, u.bootNeeded)
+	}
+	for _, update := range u.packages {
+		name, version, _ := strings.Cut(update, " ")
+		switch {
+		case ofKubernetes.MatchString(update):
+			r.plan.Refusals.addf(m.name, "%s is not held, so the updates would bring %s: run apt-mark hold %[1]s there, or with dnf "+
+				"exclude it in its source", name, version)
+		case m.isOtherContainerd(name, version) && !r.Reboot:
+			r.plan.Refusals.addf(m.name, "the updates bring %s, for which all containers have to end: add -reboot, or hold it by a "+
+				"version in packages.extra", update)
+		case m.isOtherContainerd(name, version):
+			m.newContainerd = []string{m.withVersion(name, version)}
+		}
+	}
+}
+
+// lines returns the plan's lines for the updates.
+func (u updates) lines() (lines []string) {
+	if u.interrupted {
+		lines = append(lines, "finish an interrupted installation of packages, and install all updates")
+	}
+	if len(u.packages) == 1 {
+		lines = append(lines, "1 update: "+u.packages[0])
+	} else if len(u.packages) > 1 {
+		lines = append(lines, wrapped(fmt.Sprint(len(u.packages), " updates:"), u.packages))
+	}
+	return lines
+}
+
+// wrapped lists items after a title, in lines that fit next to the names of machines.
+func wrapped(title string, items []string) string {
+	const width = 100
+	lines := []string{title}
+	for i, item := range items {
+		if i < len(items)-1 {
+			item += ","
+		}
+		if last := len(lines) - 1; len(lines[last])+len(item) < width {
+			lines[last] += " " + item
+		} else {
+			lines = append(lines, "  "+item)
+		}
+	}
+	return strings.Join(lines, "\n")
+}

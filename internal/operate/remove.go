@@ -1,0 +1,51 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"muster/internal/operate/apply"
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+)
+
+// Removal returns the rendezvous' part in the removal of a node. revoked has the folders of all that are revoked so far.
+func (c *Cluster) Removal(ctx context.Context, name string) (removal apply.Removal, revoked []string, err error) {
+	report, err := c.any.Status(ctx)
+	if err != nil {
+		return removal, nil, fmt.Errorf("%w; a node can be removed only while the rendezvous' store has its quorum", err)
+	}
+	removal.Node = name
+	if i := slices.IndexFunc(report.Nodes, func(n rendezvous.Node) bool { return n.Name == name }); i >= 0 {
+		record := report.Nodes[i]
+		removal.Known = true
+		removal.IsControlPlane = record.Role == credential.ControlPlane
+		removal.Revoked = record.Revoked
+		removal.Pool = record.Pool
+	}
+	removal.CheckStore = func(ctx context.Context) error {
+		if !isMember(name, report.Nodes) {
+			return nil
+		}
+		return quorumWithout(name, report.Nodes, c.sightAll(ctx))
+	}
+	removal.Revoke = func(ctx context.Context) error { return mayPass(c.any.RevokeNode(ctx, name)) }
+	removal.Reopen = func(ctx context.Context) error {
+		err := c.any.Reopen(ctx, name, true)
+		if rendezvous.CodeOf(err) == rendezvous.CodeNotFound { // it was joined by hand, so its name is open
+			return nil
+		}
+		return mayPass(err)
+	}
+	return removal, revokedIn(report), nil
+}
+
+func mayPass(err error) error {
+	var refusal *rendezvous.Error
+	if errors.As(err, &refusal) && refusal.Code == rendezvous.CodeUnavailable {
+		return fmt.Errorf("%w: %w", apply.ErrBusy, err)
+	}
+	return err
+}

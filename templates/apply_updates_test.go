@@ -1,0 +1,196 @@
+//go:build consumers
+
+package templates
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// These tests patch a machine with the real apt and dnf.
+
+const (
+	downloadUpdates = "lends=true patches=true steps=(apply_download)"
+	installUpdates  = "steps=(apply_updates)"
+)
+
+// runsJob runs a job that changes no file, and demands its final state.
+func (m *machine) runsJob(manager, conf, state string) {
+	m.t.Helper()
+	m.giveJob(manager, conf)
+	yumWorker{m}.ends(startJob, state)
+}
+
+func (m *machine) giveJob(manager, conf string) {
+	m.t.Helper()
+	script, err := ApplyScript(manager)
+	must(m.t, err)
+	for name, text := range map[string]string{
+		"apply.sh": string(script), "node.conf": m.read("etc/muster/node.conf"), "../state": "running start",
+		"job.conf": "WAIT=0 POLL=0 manager=" + manager + " PACKAGES_BASE=() PACKAGES_RUNTIME=() PACKAGES_KUBERNETES=() " + conf,
+	} {
+		m.write(jobFolder+name, text, 0o600)
+	}
+}
+
+func (m *machine) calls(commands string) string {
+	m.t.Helper()
+	out, err := m.run(nil, "/bin/bash", "-c", string(ApplyCalls())+commands)
+	if err != nil {
+		m.t.Fatalf("%v\n%s", err, out)
+	}
+	return out
+}
+
+func (m *machine) listsUpdates(manager, want string) {
+	m.t.Helper()
+	out := m.calls("manager=" + manager + "; list_updates | cat; find /run /var/tmp -name 'muster-gaps*'")
+	if !regexp.MustCompile(`^boot \d+ \d+\n` + want + "$").MatchString(out) {
+		m.t.Errorf("the list is not %q:\n%s", want, out)
+	}
+}
+
+// hasInstalled installs packages, which no source has afterwards.
+func (m *machine) hasInstalled(packages debs) {
+	m.t.Helper()
+	must(m.t, aptSources{www: m.base + "/standin/www"}.repository(m.t.TempDir(), "old", "", packages))
+	m.mustShell("dpkg -i /standin/www/old/*.deb")
+	m.outside("bin/kubectl", "#!/bin/sh\necho True")
+}
+
+func withConffile(version string) map[string]string {
+	return map[string]string{"DEBIAN/conffiles": "/etc/tool.conf\n", "etc/tool.conf": version + "\n"}
+}
+
+func TestPatchWithApt(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	m.hasInstalled(debs{{"tool", "1", "", withConffile("1")}, {"pinned", "1", "", nil}, {"greedy", "1", "", nil}, {"victim", "1", "", nil}})
+	m.mustShell("echo edited >/etc/tool.conf; apt-mark hold pinned")
+	m.offers(debs{{"tool", "2", "Depends: library\n", withConffile("2")}, {"library", "1", "", nil}, {"pinned", "2", "", nil},
+		{"greedy", "2", "Conflicts: victim\n", nil}})
+	m.listsUpdates("apt", "update library 1\nupdate tool 2\nkept greedy\nlisted\n")
+	m.runsJob("apt", downloadUpdates, "done")
+	m.wantDebs(map[string]string{"tool": "1"})
+	must(t, os.Remove(m.base+"/standin/www/base/tool_2_all.deb"))
+	m.runsJob("apt", installUpdates, "done")
+	m.wantDebs(map[string]string{"tool": "2", "library": "1", "pinned": "1", "greedy": "1", "victim": "1"})
+	if got := m.read("etc/tool.conf"); got != "edited\n" {
+		t.Errorf("the edited file has %q", got)
+	}
+	m.write("etc/apt/sources.list.d/gone.list", "deb [trusted=yes] http://127.0.0.1/gone ./\n", 0o644)
+	m.listsUpdates("apt", "failed http://127.0.0.1/gone .*404.*\nkept greedy\nlisted\n")
+}
+
+func TestPatchStaysInItsRelease(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	m.hasInstalled(debs{{"tool", "1", "", nil}})
+	offer := func(version, codename string) {
+		m.offers(debs{{"tool", "2", "", nil},
+			{"base-files", version, "", map[string]string{"usr/lib/os-release": "ID=debian\nVERSION_CODENAME=" + codename + "\n"}}})
+	}
+	offer("12.99", "bookworm")
+	m.listsUpdates("apt", "update base-files 12.99\nupdate tool 2\nlisted\n")
+	offer("13.8", "trixie")
+	m.listsUpdates("apt", "release trixie\nlisted\n")
+	m.runsJob("apt", downloadUpdates, "undone download")
+	m.runsJob("apt", installUpdates, "undone updates")
+	m.wantDebs(map[string]string{"tool": "1"})
+}
+
+func TestPatchFinishesDpkgAfterAPowerCut(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	m.hasInstalled(debs{{"tool", "1", "", nil}})
+	m.offers(debs{{"tool", "2", "", map[string]string{"DEBIAN/postinst": "#!/bin/sh\nmkdir -p /opt/tool; touch /opt/tool/begun\n" +
+		"while [ -e /standin/hang/tool ]; do sleep 0.1; done\n"}}})
+	m.runsJob("apt", downloadUpdates, "done")
+	m.giveJob("apt", installUpdates)
+	m.cutInPackage("tool", "-c", startJob)
+	m.listsUpdates("apt", "interrupted\nlisted\n")
+	yumWorker{m}.ends(bootJob, "undone updates")
+	m.wantDebs(map[string]string{"tool": "2"})
+	m.listsUpdates("apt", "listed\n")
+}
+
+func TestPatchWithDnf(t *testing.T) {
+	m := newYumWorker(t)
+	m.write(yumSource, strings.Replace(m.read(yumSource), "v1.33", "v1.34", 1), 0o644)
+	m.mustShell("cd /standin/www; rpm -i --nodeps --nosignature docker/containerd.io-*.rpm unpatched/*.rpm; echo edited >/etc/tool.conf")
+	source := func(name string) {
+		renamed := strings.NewReplacer("[base]", "["+name+"]", "/base/", "/"+name+"/")
+		m.write("etc/yum.repos.d/patches.repo", renamed.Replace(m.read("etc/yum.repos.d/base.repo")), 0o644)
+	}
+	source("next-release")
+	m.listsUpdates("yum", "release 8\nlisted\n")
+	m.runsJob("yum", installUpdates, "undone updates")
+
+	source("patches")
+	m.listsUpdates("yum", "update ipset 7.5-1.el7\nupdate kernel 6.12.1-1.el10\nupdate tool 2-1\nlisted\n")
+	m.runsJob("yum", downloadUpdates, "done")
+	m.runsJob("yum", installUpdates, "done")
+	const want = "tool-2-1.noarch\nkubelet-1.33.4-1.noarch\ncontainerd.io-1.6.33-3.1.el7.noarch\n2\nedited\nof-the-package\n"
+	if got := m.mustShell("rpm -q tool kubelet containerd.io; rpm -q kernel | wc -l; cat /etc/tool.conf{,.rpmnew}"); got != want {
+		t.Errorf("the machine has:\n%s", got)
+	}
+	m.listsUpdates("yum", "listed\n")
+}
+
+// No source has the old package, and the new one's containerd does not answer.
+func TestContainerdGoesBackToItsFiles(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	runtime := func(version, answer string) map[string]string {
+		return map[string]string{"usr/bin/containerd": "#!/bin/sh\necho " + version, "usr/bin/ctr": "#!/bin/sh\necho " + answer}
+	}
+	const works, replaces = "io.containerd.grpc.v1 cri - ok", "Conflicts: containerd\nReplaces: containerd\n"
+	m.hasInstalled(debs{{"containerd", "1", "", runtime("1", works)}, {"bystander", "1", "", nil}})
+	m.outside("bin/systemctl", "#!/bin/sh\n")
+	for _, test := range []struct{ version, fields, answer, state, runs string }{
+		{"2", replaces + "Breaks: bystander\n", works, "undone containerd", "1\n"},
+		{"3", replaces, "broken", "undone containerd", "1\n"},
+		{"4", replaces, works, "done", "4\n"},
+	} {
+		m.offers(debs{{"containerd.io", test.version, test.fields, runtime(test.version, test.answer)}})
+		m.mustShell("apt-get -qq update")
+		m.runsJob("apt", "steps=(apply_containerd) containerd_packages=(containerd.io) old_runtime=(containerd containerd.io)", test.state)
+		if got := m.mustShell("/usr/bin/containerd"); got != test.runs {
+			t.Errorf("after the package %s, containerd is %s", test.version, got)
+		}
+		m.wantDebs(map[string]string{"bystander": "1"})
+	}
+}
+
+func TestRebootIsDue(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	const (
+		since  = `in_container() { false; }; uname() { echo 6.1.0-9-amd64; }; boot_time() { echo "$began"; }; began=$(($(date +%s) - 60))`
+		staged = "mkdir -p /run/ostree; touch /run/ostree/staged-deployment; ostree() { echo '  fedora-coreos 1.0 (staged)'; }"
+		lists  = "/var/lib/dpkg/info/"
+	)
+	for _, test := range []struct{ before, want string }{
+		{"", ""},
+		{"touch /boot/vmlinuz-6.1.0-{8-amd64,11-cloud-amd64} /boot/vmlinuz-0-rescue-9", ""},
+		{"touch /boot/vmlinuz-6.1.0-10-amd64", "the kernel 6.1.0-10-amd64\n"},
+		{"touch /boot/vmlinuz-6.1.0-10-amd64; began=$(($(date +%s) + 1))", ""}, // the boot loader has passed it over
+		{"touch /boot/vmlinuz-6.1.0-9-amd64", "the kernel 6.1.0-9-amd64\n"},
+		{"uname() { echo 5.14.0-9.el9.x86_64; }; touch /boot/vmlinuz-5.14.0-10.el9_1.x86_64", "the kernel 5.14.0-10.el9_1.x86_64\n"},
+		{"touch /run/reboot-required", "the system's mark /run/reboot-required\n"},
+		{"update_engine_client() { echo CURRENT_OP=UPDATE_STATUS_IDLE; }", ""},
+		{"update_engine_client() { echo CURRENT_OP=UPDATE_STATUS_UPDATED_NEED_REBOOT; }", "a staged update of the system\n"},
+		{staged, "a staged update of the system\n"},
+		{staged + "; touch /run/ostree/staged-deployment-locked", ""},
+		{"touch " + lists + "{libc6:*,intel-microcode}.list", "the update of intel-microcode, libc6\n"},
+		{"commit bootstrap.done", ""}, // the first boot has installed them
+	} {
+		got := m.calls(since + "\ntimeout() { \"${@:2}\"; }; rm -rf /boot/vmlinuz-* /run/ostree /run/reboot-required\n" + test.before +
+			"\nmaybe reboot_due")
+		if got != test.want {
+			t.Errorf("after %s: %q, want %q", test.before, got, test.want)
+		}
+	}
+}

@@ -1,0 +1,53 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # job.conf has the variables
+step "installing the system's updates" "see the output above"
+# shellcheck disable=SC2034 # the runner reads it
+tries=3
+
+update_with_apt() (
+  borrow_step prepare_packages-apt
+  export UCF_FORCE_CONFFOLD=1
+  if [[ -e $MARK || $(dpkg --audit) ]]; then
+    commit "${MARK##*/}"
+    run_step
+  fi
+  stay_in_release_apt
+  commit "${MARK##*/}"
+  apt_get upgrade --with-new-pkgs --no-remove
+  sync
+  rm "$MARK"
+  if [[ ! $new_kubelet ]]; then apt-get clean; fi
+)
+
+update_with_yum() (
+  borrow_step prepare_packages-yum
+  if [[ -e $MARK ]]; then
+    keep_configuration
+    repair
+  fi
+  note_packages
+  yum_upgrade
+  keep_configuration
+  sync
+  rm "$MARK"
+  if [[ ! $new_kubelet ]]; then yum clean packages; fi
+)
+
+# keep_configuration: rpm moves an edited file away, unless its package calls it noreplace.
+keep_configuration() {
+  local saved
+  while read -r saved; do
+    if [[ ! -e ${saved%.*} ]]; then continue; fi
+    mv -fT "${saved%.*}" "${saved%.*}.rpmnew"
+    mv -fT "$saved" "${saved%.*}"
+  done < <(find /etc -name '*.rpmsave' -cnewer "$STATE/packages.started")
+}
+
+run_step() { "update_with_$manager"; }
+
+# Updates cannot be undone, but no package stays half installed.
+undo_step() {
+  if [[ ! -e $STATE/packages.started ]]; then return; fi
+  if [[ $manager == yum ]]; then keep_configuration; fi
+  finish_packages
+}

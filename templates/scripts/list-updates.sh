@@ -1,0 +1,62 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # gen sets manager, and gaps.sh has the copies of sources and lists
+# For the plan of gen apply -patch: lists the system's updates from a copy of the package lists, and changes nothing.
+#
+# It prints lines of these kinds, and "listed" last if it has come to its end:
+#
+#   update NAME VERSION   a package that is updated, or new
+#   kept NAME             one whose update would remove another package, or needs a held one
+#   failed TEXT           a source or the package manager has failed
+#   release NAME          the sources have another release of the system
+#   interrupted           an earlier installation has to be finished first
+#   boot FREE NEEDED      the MiB that /boot has, and that another kernel takes
+
+# list_updates: it needs a subshell.
+list_updates() {
+  set +e
+  copy_sources_aside
+  boot_room
+  "list_with_$manager" && echo listed
+}
+
+list_with_apt() {
+  local said config=$sources/apt.conf release
+  if [[ $(dpkg --audit) || -e $MARK ]]; then echo interrupted && return; fi
+  said=$(update_copy_of_lists 240)
+  if [[ $said != *"Reading package lists"* ]]; then echo "failed apt-get update has not ended: ${said##*$'\n'}" && return 1; fi
+  failed_sources <<<"$said"
+  if ! release=$(other_release_apt -c "$config"); then echo "failed the package with os-release cannot be read" && return 1; fi
+  if [[ $release ]]; then echo "release $release" && return; fi
+  if ! said=$(apt-get -qsc "$config" upgrade --with-new-pkgs 2>&1); then echo "failed ${said##*$'\n'}" && return 1; fi
+  sed -nE 's/^Inst ([^ ]+) (\[[^]]*\] )?\(([^ ]+) .*/update \1 \3/p' <<<"$said"
+  awk '/^[^ ]/ { kept = /kept back/; next } kept { for (i = 1; i <= NF; i++) print "kept " $i }' <<<"$said" |
+    grep -vxFf <(apt-mark showhold | sed 's/^/kept /') || :
+}
+
+# failed_sources: reads the output of apt-get update, in which the line after "Err:" has the cause. The key of a source
+# that this run adds is still missing.
+failed_sources() {
+  sed -n '/^Err:/{N;s/\n */: /;s/^Err:[0-9]* */failed /p;d}; /^E: .* changed its /s/^E:/failed/p' | sort -u |
+    if ((${#source_paths[@]})); then grep -vE 'NO_PUBKEY|Missing key|No such file' || :; else cat; fi
+}
+
+list_with_yum() {
+  local found release
+  if [[ -e $MARK ]]; then echo interrupted; fi
+  cp -a /var/cache/{dnf,libdnf5}/. "$lists" 2>/dev/null
+  if ! found=$(yum_updates --refresh --nogpgcheck '--setopt=*.skip_if_unavailable=0' "$(copied_repositories)" \
+    --setopt={cachedir,system_cachedir,logdir}="$lists" 2>"$sources/errors"); then
+    echo "failed $(tail -n 1 "$sources/errors")"
+    return 1
+  fi
+  release=$(other_release_yum "$found")
+  if [[ $release ]]; then echo "release $release" && return; fi
+  sed -n 's/^./update &/p' <<<"$found"
+}
+
+# boot_room: a kernel takes as much as the one that runs, and half as much again while its initramfs is written.
+boot_room() {
+  local size
+  size=$(du -cm /boot/*"$(uname -r)"* 2>/dev/null | tail -n 1 | cut -f1)
+  echo "boot $(df -m --output=avail /boot | tr -cd 0-9) $((size * 3 / 2))"
+}
