@@ -43,7 +43,7 @@ func (a *managed) healthy() {
 	a.await(soon, `^(\S+=True\s*)+$`, "get", "pods", "-A", "-l", "app.kubernetes.io/name!=muster-apply,!job-name", "-o",
 		`jsonpath={range .items[*]}{.metadata.name}={.status.conditions[?(@.type=="Ready")].status} {end}`)
 	a.wait(soon, "the service answers", func() string {
-		_, err := fetch(webURL)
+		_, err := fetch(a.web)
 		return unless(err == nil, fmt.Sprint(err))
 	})
 }
@@ -143,9 +143,9 @@ func (a *managed) watch(pause time.Duration, fault func() string) (stop func()) 
 }
 
 // watchService demands an answer to each request, without a second try.
-func (a *managed) watchService() {
-	a.watch(100*time.Millisecond, func() string {
-		_, err := fetch(webURL)
+func (a *managed) watchService() (stop func()) {
+	return a.watch(100*time.Millisecond, func() string {
+		_, err := fetch(a.web)
 		return unless(err == nil, fmt.Sprint("a request has failed: ", err))
 	})
 }

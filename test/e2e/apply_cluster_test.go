@@ -23,6 +23,7 @@ type managed struct {
 	*cluster
 	site     *applySite
 	computer string // the folder with the spec and the secrets that gen apply runs in
+	web      string // the URL of the service web
 	debugged bool   // a failure has been held
 }
 
@@ -38,7 +39,7 @@ func newManaged(t testing.TB, settings string, nodes ...string) *managed {
 		placeholder, trimmed(t, folder+"/alice.pub")+", "+trimmed(t, folder+"/bob.pub"),
 		strings.Repeat("0", 40), trimmed(t, applyBuild+"/mirror/kubernetes/FINGERPRINT"),
 	).Replace(readSpec(t, "apply.yaml"))
-	a := &managed{cluster: clusterOf(t, text), site: site, computer: folder}
+	a := &managed{cluster: clusterOf(t, text), site: site, computer: folder, web: webURL}
 	a.system.layers = []string{site.trust, applyBuild + "/mirror/image", plainRoot}
 	a.system.kubectl = prebuilt + "/bin/kubectl"
 	must(t, os.RemoveAll(folder+"/out"))

@@ -13,8 +13,9 @@ import (
 	"muster/test/support/history"
 )
 
-// Ten seeds choose what happens to a cluster: changes, an upgrade, an older spec, interrupted runs, a restore, reboots, and nodes
-// that are added, replaced and removed. Each cluster survives a reboot, and is then what a new one from its last spec is.
+// Ten seeds choose what happens to a cluster: changes, an upgrade, an older spec, interrupted runs, a restore, updates, reboots,
+// and nodes that are added, replaced and removed. Each cluster survives a reboot, and is then what a new one from its
+// last spec is.
 func TestApply_Histories(t *testing.T) {
 	for _, seed := range history.RealSeeds {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) { liveThrough(t, history.New(seed, history.RealSteps)) })
@@ -24,6 +25,7 @@ func TestApply_Histories(t *testing.T) {
 func liveThrough(t *testing.T, h history.History) {
 	t.Log(h.First.Nodes(), h.Steps)
 	l := &life{managed: newManaged(t, takesPods)}
+	l.updates = l.newUpdateSource()
 	l.restoreBase = l.saveSpec()
 	l.start(h.First)
 	for i, step := range h.Steps {
@@ -56,7 +58,9 @@ type life struct {
 	// backedUp is the spec at the last backup. joinedSince has the workers that have joined after it.
 	backedUp    history.Spec
 	joinedSince []string
-	restored    bool
+	updates     *updateSource
+	// patched is true once the source has an update.
+	patched bool
 }
 
 const historyBackup = "history.age"
@@ -88,11 +92,7 @@ func (l *life) do(step history.Step) {
 	switch step.Operation {
 	case history.Change, history.Upgrade, history.OlderSpec:
 		l.write(step.Spec)
-		if step.StopAt > 0 {
-			l.interruptRun(step)
-		} else {
-			l.run()
-		}
+		l.runAsIn(step)
 	case history.Backup:
 		l.finishRun()
 		l.backedUp, l.joinedSince = l.now, nil
@@ -104,10 +104,14 @@ func (l *life) do(step history.Step) {
 		l.add(step)
 	case history.Replace:
 		l.finishRun()
-		l.replace(step.Node)
+		l.replace(step)
 	case history.Remove:
 		l.finishRun()
 		l.remove(step)
+	case history.Patch:
+		l.updates.publish(microcode, "2", "", nil)
+		l.patched = true
+		l.runAsIn(step)
 	case history.Reboot:
 		l.restart((*machine).stop, step.Node)
 		l.ready(l.now.Nodes()...)
@@ -121,7 +125,10 @@ func (l *life) command(code int, args ...string) string {
 
 // startRun answers the questions that a history can raise.
 func (l *life) startRun() *command {
-	flags := []string{"-yes", "-reboot"}
+	flags := []string{"-yes", "-reboot", "-max-unavailable", "2"}
+	if l.patched {
+		flags = append(flags, "-patch")
+	}
 	gen := l.startApply(flags...)
 	gen.reach("==> look.*(==> |refused: |nothing to change|\ngen: )")
 	if !strings.Contains(gen.text(), "refused: ") {
@@ -148,8 +155,16 @@ func (l *life) finishRun() {
 // progressLine is a moment at which a run can be interrupted.
 var progressLine = regexp.MustCompile(`(?m)^ +\S+: (step|drain|reboot)`)
 
-func (l *life) interruptRun(step history.Step) {
-	gen := l.startRun()
+func (l *life) runAsIn(step history.Step) {
+	if step.StopAt == 0 {
+		l.run()
+		return
+	}
+	l.interrupt(l.startRun(), step)
+	l.stopped = true
+}
+
+func (l *life) interrupt(gen *command, step history.Step) {
 	gen.until("it is interrupted", func() bool { return gen.over() || len(progressLine.FindAllString(gen.text(), -1)) >= step.StopAt })
 	signal := os.Interrupt
 	if step.Killed {
@@ -157,55 +172,56 @@ func (l *life) interruptRun(step history.Step) {
 	}
 	_ = gen.gen.Process.Signal(signal) // a short run has ended
 	<-gen.ended
-	l.stopped = true
 	l.expireLease()
 }
 
 func (l *life) add(step history.Step) {
 	l.write(step.Spec)
-	l.gen()
-	if isPlane(step.Node) {
-		l.startRun().endWithoutFailure()
-	} else {
-		l.joinedSince = append(l.joinedSince, step.Node)
-	}
-	l.boot(step.Node)
-	if isPlane(step.Node) && l.restored {
-		l.command(0, "reopen", step.Node)
-	}
-	l.ready(l.now.Nodes()...)
 	l.run()
+	l.bootBlank(step.Node)
 }
 
-// switchOff drains a machine, takes its disk away, and waits until its Node is NotReady.
-func (l *life) switchOff(name string) {
-	l.query("drain", name, "--ignore-daemonsets", "--delete-emptydir-data")
-	l.lose(name)
-	l.wait(patience, name+" is NotReady", func() string { return l.notReady(l.on()) })
-}
-
-func (l *life) replace(name string) {
+func (l *life) bootBlank(name string) {
 	l.gen()
-	l.switchOff(name)
-	l.command(0, "reopen", name)
 	l.boot(name)
 	l.ready(l.now.Nodes()...)
 	if !isPlane(name) {
 		l.joinedSince = append(l.joinedSince, name)
 	}
-	l.run()
+}
+
+// takeOut runs gen remove, again if it is interrupted, and takes the machine's disk away.
+func (l *life) takeOut(step history.Step) {
+	args := []string{"remove", "-yes", step.Node}
+	if step.Dead {
+		l.lose(step.Node)
+		args = append(args, "-off")
+	}
+	if step.StopAt > 0 {
+		l.interrupt(l.startCommand(l.genCommand(args...), l.t.Output()), step)
+	}
+	l.command(0, args...)
+	l.lose(step.Node)
+}
+
+func (l *life) replace(step history.Step) {
+	l.takeOut(step)
+	l.bootBlank(step.Node)
 }
 
 func (l *life) remove(step history.Step) {
-	l.switchOff(step.Node)
-	l.dropNode(step.Node)
 	l.write(step.Spec)
+	l.takeOut(step)
+	l.noteRevoked(step.Node)
 	l.run()
 }
 
-func (l *life) dropNode(name string) {
-	l.query("delete", "node", name, "--ignore-not-found")
-	l.command(0, "revoke", "nodes/"+name)
+// noteRevoked keeps the line that gen remove has written into the spec, also in later specs.
+func (l *life) noteRevoked(name string) {
+	l.restoreBase()
+	l.change("revoked: [nodes/" + name + "]")
+	l.restoreBase = l.saveSpec()
+	l.write(l.now)
 }
 
 // restoreBackup loses all control planes. The spec of the restore is today's, with the backup's version.
@@ -219,11 +235,10 @@ func (l *life) restoreBackup() {
 	restore.waitFor("Boot these")
 	l.boot(today.Planes...)
 	restore.end(0)
-	l.restored = true
 
-	for _, name := range l.backedUp.Workers {
-		if !slices.Contains(today.Workers, name) {
-			l.dropNode(name)
+	for _, name := range l.backedUp.Nodes() {
+		if !slices.Contains(today.Nodes(), name) {
+			l.command(0, "remove", "-yes", "-off", name)
 		}
 	}
 	for _, name := range l.joinedSince {

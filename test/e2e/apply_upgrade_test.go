@@ -139,6 +139,45 @@ func BenchmarkApply(b *testing.B) {
 	})
 }
 
+// BenchmarkApplyWorkers times the workers' part of an upgrade in two equal clusters: with one at a time, and with two. No
+// request may fail. The metric cores says how busy the host was meanwhile.
+func BenchmarkApplyWorkers(b *testing.B) {
+	measure := func(b *testing.B, limit string) time.Duration {
+		workers := []string{"w1", "w2", "w3", "w4"}
+		a := newManaged(b, "{}", workers...)
+		a.gen()
+		a.up(append([]string{"cp1"}, workers...)...)
+		a.setVersion(newerVersion)
+		a.watchService()
+		gen := a.startApply("-yes", "-max-unavailable", limit)
+		gen.reach("cp1: uncordon|1 of 5 machines")
+		begin, busy := time.Now(), busySeconds(b)
+		gen.end(0)
+		took := time.Since(begin)
+		b.ReportMetric((busySeconds(b)-busy)/took.Seconds(), "cores")
+		a.runs(newerVersion)
+		b.ReportMetric(took.Seconds(), "s")
+		b.ReportMetric(0, "ns/op")
+		return took
+	}
+	var single time.Duration
+	b.Run("one", func(b *testing.B) { single = measure(b, "1") })
+	b.Run("two", func(b *testing.B) {
+		took := measure(b, "2")
+		if single > 0 {
+			b.ReportMetric(took.Seconds()/single.Seconds(), "times-as-long")
+		}
+	})
+}
+
+// busySeconds returns the processor time that the host has used since its start.
+func busySeconds(t testing.TB) float64 {
+	var user, nice, system float64
+	_, err := fmt.Sscanf(read(t, "/proc/stat"), "cpu %f %f %f", &user, &nice, &system)
+	must(t, err)
+	return (user + nice + system) / 100
+}
+
 // upgradeByHand does what the manual of earlier releases says.
 func (a *managed) upgradeByHand() {
 	a.t.Helper()

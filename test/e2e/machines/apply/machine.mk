@@ -22,6 +22,7 @@ APPLY_RELEASED := $(RENDEZVOUS_RELEASED:$(RENDEZVOUS_DIR)/released/%/rendezvous=
 
 machine-Apply: $(APPLY)/.mirror $(APPLY)/patched/etcd.tar $(APPLY)/newer/etcd.tar
 case-Apply_Flatcar: $(APPLY)/.flatcar $(TOOL_ignition)
+case-Apply_Patch: $(call e2e_stamps,containerd2)
 case-Apply_Releases case-Apply_UpgradedByHand: $(APPLY_RELEASED)
 
 $(eval $(call e2e_result,apply-older,$(APPLY)/older/bin,test/e2e/programs/conda-kubernetes.sh,$(APPLY_FROM),\
@@ -84,5 +85,6 @@ case-Apply_Dnf: $(DNF)/mirror/KEY $(call e2e_stamps,dnf-image)
 ##@ Boot clusters
 
 .PHONY: bench-apply
-bench-apply: e2e-harness machine-Apply ## time an upgrade of five machines: gen apply next to the commands by hand
-	$(e2e_run) -test.run '^$$' -test.bench '^BenchmarkApply$$' -test.benchtime 1x
+bench-apply: e2e-harness machine-Apply ## time gen apply: batches next to one machine at a time, and an upgrade next to one by hand
+	go test ./internal/operate/apply -run '^$$' -bench '^BenchmarkBatches$$' -benchtime 1x -timeout 1h
+	$(e2e_run) -test.run '^$$' -test.bench '^BenchmarkApply(Workers)?$$' -test.benchtime 1x

@@ -1,0 +1,162 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// The commands of docs/nodes.md add a third control plane to a cluster with a VIP, replace a dead one, and remove the holder of the
+// VIP and then one of the last two. They replace, add and remove a worker. A service fails no request meanwhile. gen remove is
+// killed once, and machines that it has removed are switched on again.
+func TestApply_Nodes(t *testing.T) {
+	a := newManaged(t, "kubernetes: {virtualIP: "+virtualIP+"}", "cp2", "w1", "w2")
+	a.gen()
+	a.up("cp1", "cp2", "w1", "w2")
+	a.web = "http://" + nodeAddress("w2") + ":30080/"
+	a.watchService()
+	p := nodesPage{a, read(t, "../../docs/nodes.md")}
+	a.part("AddControlPlane", func() { p.adds("Add a control plane", "cp3") })
+	a.part("ReplaceDeadControlPlane", p.replacesDeadControlPlane)
+	a.part("RemoveHolderOfVIP", p.removesHolderOfVIP)
+	a.part("RemoveOneOfTwo", p.removesOneOfTwo)
+	a.part("ReplaceWorker", p.replacesWorker)
+	a.part("AddWorker", func() { p.adds("Add a worker", "w3") })
+	a.part("RemoveWorker", func() { p.removes("Remove a worker", "w1") })
+	a.nightly(true)
+	a.startCommand(a.genCommand("status", "-check"), t.Output()).end(0)
+}
+
+// nodesPage runs the commands of docs/nodes.md on the operator's computer.
+type nodesPage struct {
+	*managed
+	text string
+}
+
+// commands returns the arguments of gen in a numbered step, for a node.
+func (p nodesPage) commands(title string, number int, node string) (all [][]string) {
+	p.t.Helper()
+	_, section, _ := strings.Cut(p.text, "# "+title+"\n")
+	section, _, _ = strings.Cut(section, "\n#")
+	step := regexp.MustCompile(fmt.Sprintf(`(?m)^%d\. .*`, number)).FindString(section)
+	for _, found := range regexp.MustCompile("`gen ([^`]+)`").FindAllStringSubmatch(step, -1) {
+		args := strings.Fields(strings.NewReplacer("k8s-master", node, "k8s-node1", node).Replace(found[1]))
+		if args[0] == "apply" || args[0] == "remove" {
+			args = append(args, "-yes")
+		}
+		all = append(all, args)
+	}
+	if len(all) == 0 {
+		p.t.Fatalf("docs/nodes.md has no command in step %d of %q", number, title)
+	}
+	return all
+}
+
+func (p nodesPage) step(title string, number int, node string, flags ...string) {
+	p.t.Helper()
+	for _, args := range p.commands(title, number, node) {
+		p.startCommand(p.genCommand(append(args, flags...)...), p.t.Output()).end(0)
+	}
+}
+
+func (p nodesPage) adds(title, name string) {
+	p.addNode(name)
+	p.step(title, 1, name)
+	p.step(title, 2, name)
+	p.boot(name)
+	p.step(title, 3, name)
+	p.ready(p.on()...)
+	p.healthy()
+}
+
+func (p nodesPage) replacesDeadControlPlane() {
+	const title = "Replace a control plane"
+	p.lose("cp2")
+	p.wait(soon, "cp2 is NotReady", func() string { return p.notReady(p.on()) })
+	p.says(p.startCommand(p.genCommand("remove", "-yes", "cp3"), p.t.Output()).end(3), "refused: .*quorum.*gen remove -off cp2")
+	p.says(p.startCommand(p.genCommand("remove", "-yes", "cp2"), p.t.Output()).end(3), "refused: .*add -off")
+	p.step(title, 1, "cp2", "-off")
+	p.step(title, 2, "cp2")
+	p.boot("cp2")
+	p.step(title, 3, "cp2")
+	p.ready(p.on()...)
+	p.healthy()
+	p.nightly(true)
+}
+
+func (p nodesPage) replacesWorker() {
+	const title = "Replace a worker"
+	p.step(title, 1, "w1")
+	p.staysOut("w1")
+	p.step(title, 2, "w1")
+	p.boot("w1")
+	p.step(title, 3, "w1")
+	p.ready(p.on()...)
+	p.healthy()
+}
+
+func (p nodesPage) removesHolderOfVIP() {
+	const title = "Remove a control plane"
+	holder := p.settled(p.planes()).name
+	p.dropFromSpec(holder)
+	gen := p.startCommand(p.genCommand(p.commands(title, 1, holder)[0]...), p.t.Output())
+	gen.reach(holder + ": step retire")
+	gen.kill()
+	p.expireLease()
+	p.finishesRemoval(title, holder)
+}
+
+// removesOneOfTwo takes away etcd's leader.
+func (p nodesPage) removesOneOfTwo() {
+	planes := p.planes()
+	i := slices.IndexFunc(planes, func(name string) bool {
+		return strings.HasSuffix(p.root(name, "curl -fsS 127.0.0.1:2381/metrics | grep ^etcd_server_is_leader"), " 1")
+	})
+	p.removes("Remove a control plane", planes[max(i, 0)])
+	p.says(p.startCommand(p.genCommand("remove", "-yes", p.planes()[0]), p.t.Output()).end(3), "refused: it is the only control plane")
+}
+
+func (p nodesPage) removes(title, name string) {
+	p.dropFromSpec(name)
+	p.finishesRemoval(title, name)
+}
+
+func (p nodesPage) finishesRemoval(title, name string) {
+	p.step(title, 1, name)
+	p.staysOut(name)
+	p.step(title, 2, name)
+	p.everywhere("cat /etc/hosts | grep -cw "+name+" || :", "^0$")
+	p.says(trimmed(p.t, p.spec()), "revoked:(?s:.*)nodes/"+name)
+	p.healthy()
+}
+
+// staysOut restarts a machine that was removed, and then takes its disk away.
+func (a *managed) staysOut(name string) {
+	a.t.Helper()
+	const running = "pgrep -lx 'kubelet|etcd|kube-apiserver|kube-proxy|flanneld|keepalived|rendezvous|web|nginx' || :"
+	a.wait(soon, name+" stops Kubernetes", func() string { return a.root(name, running) })
+	m := a.machine(name)
+	m.stop(a.t)
+	m.boot(a.t)
+	time.Sleep(20 * time.Second)
+	a.says(a.root(name, "systemctl is-active containerd; "+running), "^active$")
+	if hasAddress(m.firstProcess(), virtualIP) {
+		a.t.Errorf("%s has the VIP", name)
+	}
+	a.lose(name)
+	a.says(a.query("get", "node", name, "--ignore-not-found"), "^$")
+	a.nothingLeft()
+}
+
+func (a *managed) dropFromSpec(name string) {
+	a.t.Helper()
+	spec := parse(a.t, trimmed(a.t, a.spec()))
+	block := spec["spec"].(map[string]any)
+	block["nodes"] = slices.DeleteFunc(block["nodes"].([]any), func(node any) bool { return node.(map[string]any)["name"] == name })
+	a.writeSpec(encode(a.t, spec))
+}

@@ -1,0 +1,91 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+)
+
+// updateSource is a package source of the site, in which packages appear while a case runs.
+type updateSource struct {
+	a      *managed
+	folder string
+	index  string
+	sign   func()
+}
+
+// microcode is a package whose update needs a reboot.
+const microcode = "amd64-microcode"
+
+// newUpdateSource puts the source into the spec, and lets the machines install the first version of microcode.
+func (a *managed) newUpdateSource() *updateSource {
+	s := &updateSource{a: a, folder: a.t.TempDir()}
+	a.site.lose("/updates/", func(w http.ResponseWriter, r *http.Request) {
+		http.ServeFile(w, r, filepath.Join(s.folder, filepath.Base(r.URL.Path)))
+	})
+	home := a.t.TempDir()
+	gpg := func(args ...string) {
+		run(a.t, "gpg", append([]string{"--homedir", home, "--batch", "--quiet", "--yes"}, args...)...)
+	}
+	a.t.Cleanup(func() { run(a.t, "gpgconf", "--homedir", home, "--kill", "all") })
+	gpg("--passphrase", "", "--quick-generate-key", "Muster's tests: updates", "ed25519", "sign", "never")
+	gpg("--armor", "--output", s.folder+"/Release.key", "--export")
+	s.sign = func() { gpg("--clearsign", "--output", s.folder+"/InRelease", s.folder+"/Release") }
+	s.publish(microcode, "1", "", nil)
+	a.change(fmt.Sprintf(`packages:
+  extra: [%s]
+  repositories:
+    - {name: updates, suite: /, baseURL: "https://mirror.example.com/updates/",
+       gpgKeys: [{url: "https://mirror.example.com/updates/Release.key", fingerprint: %q}]}`, microcode, fingerprintIn(a.t, home)))
+	return s
+}
+
+// publish builds a package from files, and adds it to the source. A text that begins with @ is the path of a binary.
+func (s *updateSource) publish(name, version, fields string, files map[string]string) {
+	t := s.a.t
+	t.Helper()
+	tree := t.TempDir()
+	control := fmt.Sprintf("Package: %s\nVersion: %s\nArchitecture: amd64\nMaintainer: Muster <muster@example.org>\n%s"+
+		"Description: made for tests\n", name, version, fields)
+	write := func(file, text string) {
+		mode := os.FileMode(0o644)
+		if binary, is := strings.CutPrefix(text, "@"); is {
+			text = read(t, binary)
+			mode = 0o755
+		} else if strings.HasPrefix(text, "#!") {
+			mode = 0o755
+		}
+		must(t, os.MkdirAll(filepath.Dir(filepath.Join(tree, file)), 0o755))
+		must(t, os.WriteFile(filepath.Join(tree, file), []byte(text), mode))
+	}
+	write("DEBIAN/control", control)
+	for file, text := range files {
+		write(file, text)
+	}
+	must(t, os.Chmod(tree, 0o755))
+	file := fmt.Sprintf("%s_%s.deb", name, version)
+	run(t, "dpkg-deb", "--root-owner-group", "-Znone", "--build", tree, filepath.Join(s.folder, file))
+	built := read(t, filepath.Join(s.folder, file))
+	s.index += fmt.Sprintf("%sFilename: ./%s\nSize: %d\nSHA256: %x\n\n", control, file, len(built), sha256.Sum256([]byte(built)))
+	release := fmt.Sprintf("Suite: updates\nDate: %s\nSHA256:\n %x %d Packages\n", time.Now().UTC().Format(time.RFC1123),
+		sha256.Sum256([]byte(s.index)), len(s.index))
+	must(t, os.WriteFile(s.folder+"/Packages", []byte(s.index), 0o644))
+	must(t, os.WriteFile(s.folder+"/Release", []byte(release), 0o644))
+	s.sign()
+}
+
+func fingerprintIn(t testing.TB, home string) string {
+	t.Helper()
+	listed, err := exec.Command("gpg", "--homedir", home, "--with-colons", "--fingerprint").Output()
+	must(t, err)
+	return regexp.MustCompile(`[0-9A-F]{40}`).FindString(string(listed))
+}
