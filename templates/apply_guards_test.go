@@ -7,7 +7,7 @@ func TestGuardsOfAJob(t *testing.T) {
 		{
 			name: "a sudoers file is written", libraries: "apply/files.sh", run: "run_step",
 			setUp: `APPLY=. file_paths=(./etc/sudoers.d/muster-ops) file_sources=(new); echo valid >new
-visudo() { [[ $1 == -cf ]] && grep -qx valid "$2"; }; keep() { :; }; place() { harm; }`,
+visudo() { [[ $1 == -cf ]] && grep -qx valid "$2"; }; back_up() { :; }; install_file() { harm; }`,
 			spared: []string{"echo broken >new"},
 		},
 		{
@@ -44,13 +44,13 @@ own_ctr() { case $* in "leases ls "*gc.expire*) echo lease ;; "leases rm "*) har
 		{
 			name: "firewalld writes a zone", libraries: "apply/firewalld.sh", run: "run_step",
 			setUp: `JOB=. rules_opened=(port=80/tcp); firewall-cmd() { echo public; }; survey() { :; }; rule() { harm; }
-keep() { [[ " $* " != *"/zones/$unsaved.xml "* ]]; }`,
+back_up() { [[ " $* " != *"/zones/$unsaved.xml "* ]]; }`,
 			spared: []string{"unsaved=public", "unsaved=trusted"},
 		},
 		{
 			name: "the firmware's command line is replaced", libraries: "apply/kernel-arguments.sh", run: "tell_firmware",
 			setUp: `file=etc/default/raspi-extra-cmdline; mkdir -p etc/default; echo root=/dev/sda2 >$file
-keep() { :; }; atomic_write() { harm; exit; }`,
+back_up() { :; }; atomic_write() { harm; exit; }`,
 			spared: []string{"rm $file; mkdir $file"}, // a folder cannot be read
 		},
 	} {
@@ -59,7 +59,7 @@ keep() { :; }; atomic_write() { harm; exit; }`,
 }
 
 func TestRepairOfDpkgKeepsThePrograms(t *testing.T) {
-	out, err := inFolder(t, t.TempDir(), `RUNTIME=crio; command() { echo "$2"; }; keep() { echo "$*"; }; keep_crio() { echo crio; }
+	out, err := inFolder(t, t.TempDir(), `RUNTIME=crio; command() { echo "$2"; }; back_up() { echo "$*"; }; keep_crio() { echo crio; }
 run_step() { echo repair; }; finish_dpkg`, "lib.sh", "runner.sh", "apply/download.sh")
 	if err != nil || out != "kubeadm kubelet kubectl\ncrio\nrepair\n" {
 		t.Errorf("%v: %s", err, out)

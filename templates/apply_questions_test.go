@@ -33,7 +33,7 @@ func TestOnlyAClearAnswerIsAGap(t *testing.T) {
 	} {
 		out, err := m.run(nil, "/bin/bash", "-c", string(ApplyCalls())+`RUNTIME=containerd images=(a) answers=(`+answers+`)
 timeout() { printf 'response.status="%s"\n' "${answers[@]:1}" >&2; return "$answers"; }
-find_gaps`)
+find_missing_downloads`)
 		if err != nil || out != want {
 			t.Errorf("%s: %v\n%s", answers, err, out)
 		}

@@ -12,7 +12,7 @@ import (
 // These tests patch a machine with the real apt and dnf.
 
 const (
-	downloadUpdates = "lends=true patches=true steps=(apply_download)"
+	downloadUpdates = "restore_files=true patches=true steps=(apply_download)"
 	installUpdates  = "steps=(apply_updates)"
 )
 
@@ -46,7 +46,7 @@ func (m *machine) calls(commands string) string {
 
 func (m *machine) listsUpdates(manager, want string) {
 	m.t.Helper()
-	out := m.calls("manager=" + manager + "; list_updates | cat; find /run /var/tmp -name 'muster-gaps*'")
+	out := m.calls("manager=" + manager + "; list_updates | cat; find /run /var/tmp -name 'muster-sources*'")
 	if !regexp.MustCompile(`^boot \d+ \d+\n` + want + "$").MatchString(out) {
 		m.t.Errorf("the list is not %q:\n%s", want, out)
 	}

@@ -8,7 +8,7 @@ import (
 // JobVariables are all variables that gen writes into job.conf, besides those of JobOverrides. A name that ends in []
 // is an array. Tests compare the list with the scripts, and with package apply.
 var JobVariables = []string{
-	"id", "node", "version", "manager", "rendezvous_port", "lends", "steps[]",
+	"id", "node", "version", "manager", "rendezvous_port", "restore_files", "steps[]",
 	"file_paths[]", "file_sources[]", "file_modes[]", "file_owners[]", "file_seen[]", "new_files[]", "also_kept[]", "stale_keys[]",
 	"new_users[]", "key_users[]", "groups_joined[]", "groups_left[]", "kubeconfig_users[]",
 	"units_on[]", "units_off[]", "units_masked[]", "units_unmasked[]",

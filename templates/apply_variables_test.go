@@ -72,8 +72,8 @@ func TestApplyVariables(t *testing.T) {
 	}
 	for list, test := range map[string]struct{ declared, files, shared []string }{
 		"JobVariables": {JobVariables, jobs, []string{"scripts/apply.sh", "scripts/job.sh"}},
-		"CallVariables": {CallVariables, []string{"scripts/calls.sh", "scripts/gaps.sh", "scripts/list-updates.sh"},
-			[]string{"scripts/gaps.sh"}},
+		"CallVariables": {CallVariables, []string{"scripts/calls.sh", "scripts/missing-downloads.sh", "scripts/list-updates.sh"},
+			[]string{"scripts/missing-downloads.sh"}},
 	} {
 		var want []string
 		for _, v := range test.declared {

@@ -16,7 +16,7 @@ const (
 	kubeletUnit   = "/usr/lib/systemd/system/kubelet.service"
 	kubeadmDropIn = kubeletUnit + ".d/10-kubeadm.conf"
 	yumSource     = "/etc/yum.repos.d/kubernetes.repo"
-	downloadJob   = "lends=true steps=(apply_files apply_download) packages=('kubelet-1.34.3-*' 'kubeadm-1.34.3-*')"
+	downloadJob   = "restore_files=true steps=(apply_files apply_download) packages=('kubelet-1.34.3-*' 'kubeadm-1.34.3-*')"
 	upgradeJob    = "steps=(apply_files apply_packages apply_kubeadm apply_kubelet) new_kubelet=true " +
 		"kubeadm_packages=('kubeadm-1.34.3-*') kubelet_packages=('kubelet-1.34.3-*')"
 )
@@ -117,8 +117,8 @@ func TestPlanFindsGapsWithYum(t *testing.T) {
 		m.write("root/source", strings.Replace(source, test.old, test.new, 1), 0o600)
 		out, err := m.run(nil, "/bin/bash", "-c", string(ApplyCalls())+`manager=yum packages=('kubelet-1.34.3-*' 'kubeadm-1.34.77-*')
 source_paths=(`+yumSource+`) source_texts=("$(cat /root/source)")
-find_gaps | cat
-find /run /var/tmp -name 'muster-gaps*'`)
+find_missing_downloads | cat
+find /run /var/tmp -name 'muster-sources*'`)
 		if err != nil || out != test.want {
 			t.Errorf("with %s: %v\n%s", test.new, err, out)
 		}

@@ -82,7 +82,7 @@ func TestJobChangesCAs(t *testing.T) {
 	}
 	const steps = "steps=(apply_files apply_trust)"
 	said := m.mustShell(makeCAs + job("a.crt", steps) + job("b.crt", "steps=(apply_files apply_trust apply_confirm)") +
-		job("b.crt", steps+" lends=true") + job("b.crt", steps) + job("", steps) + "find /etc/ssl/certs -xtype l; echo end")
+		job("b.crt", steps+" restore_files=true") + job("b.crt", steps) + job("", steps) + "find /etc/ssl/certs -xtype l; echo end")
 	wantTexts(t, said, "done reaches: 4431.\nundone confirm reaches: 4431.\ndone reaches: 4431.\ndone reaches: 4432.\ndone reaches:.\nend")
 }
 

@@ -295,7 +295,7 @@ func TestKeyInAPatchUpgrade(t *testing.T) {
 	onEach(t, strictVerifiers, func(t *testing.T, release, manager string) {
 		m := agedMachine(t, release, manager)
 		packages := " packages=(" + m.kubelet("1.34.9") + ")"
-		download := "lends=true steps=(apply_download)" + packages
+		download := "restore_files=true steps=(apply_download)" + packages
 		wantOldFile := func(when string) {
 			if m.read(m.file) != m.expired {
 				t.Errorf("the key's file has changed %s", when)

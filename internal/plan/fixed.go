@@ -238,7 +238,7 @@ func refusal(what, was, is, why, advice string) string {
 }
 
 // CNIRefusals returns a message if the CNI plugin or its backend is another one.
-func CNIRefusals(was, is Lasting) []string {
+func CNIRefusals(was, is Immutable) []string {
 	inBoth := func(name string) bool { return slices.Contains(is.CNI, name) }
 	name := func(workloads []string) string {
 		return strings.Replace(problem.Names(workloads), "kube-flannel-ds", "flannel", 1)

@@ -158,7 +158,7 @@ func digestOfValues(block any) string {
 
 // NeedsOf returns the paths on control planes that a ClusterConfiguration names.
 func NeedsOf(configuration map[string]any) []Need {
-	var l Lasting
+	var l Immutable
 	l.addConfiguration(decode.Free{V: configuration})
 	return l.Needs
 }

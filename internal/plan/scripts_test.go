@@ -24,7 +24,7 @@ func TestConditionsOfSteps(t *testing.T) {
 	const (
 		always = "prepare_modules prepare_sysctl prepare_time prepare_clock prepare_runtime-containerd " +
 			"prepare_kubelet bootstrap_finish verify_done"
-		both  = "prepare_record prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead prepare_root-disk " +
+		both = "prepare_record prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead prepare_root-disk " +
 			"bootstrap_boot-digest"
 		plane = "bootstrap_control-plane bootstrap_dns-probe bootstrap_token-cleanup bootstrap_cni bootstrap_kubeconfig " +
 			"verify_dns verify_nodes"

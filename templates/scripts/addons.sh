@@ -9,7 +9,7 @@ get_helm() {
   fi
   digest_is "$HELM_SHA256" "$STATE/helm.tar.gz" || fetch "$HELM_URL" "$HELM_SHA256" "$STATE/helm.tar.gz"
   tar -xzf "$STATE/helm.tar.gz" -C "$STATE" --no-same-owner --strip-components=1 --wildcards '*/helm'
-  put "$STATE/helm" "${BIN_DIR:-/usr/local/bin}/helm"
+  rename_synced "$STATE/helm" "${BIN_DIR:-/usr/local/bin}/helm"
   rm -f "$STATE/helm.tar.gz"
 }
 

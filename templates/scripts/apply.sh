@@ -34,7 +34,7 @@ bring_back_folders() {
 
 finish() {
   commit apply/state "$1" || exit
-  if [[ $1 == "done" && ! $lends ]]; then bring_back_folders; fi
+  if [[ $1 == "done" && ! $restore_files ]]; then bring_back_folders; fi
   leave
 }
 
@@ -96,12 +96,12 @@ undo() {
 # complete_job: the record is one of the kept files, so the job counts only with the state done.
 complete_job() (
   set -e
-  if [[ $lends ]]; then
+  if [[ $restore_files ]]; then
     put_back
     if [[ -e $JOB/begun/apply_trust ]]; then renew_trust; fi
   elif [[ -e $JOB/record ]]; then
-    keep "$STATE/record"
-    place "$JOB/record" "$STATE/record"
+    back_up "$STATE/record"
+    install_file "$JOB/record" "$STATE/record"
   fi
   sync_system
 )

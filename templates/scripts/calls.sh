@@ -129,7 +129,7 @@ plane_health() {
   fi
 }
 
-gaps() { answer gaps find_gaps; }
+missing_downloads() { answer missing_downloads find_missing_downloads; }
 
 updates() { answer updates list_updates; }
 

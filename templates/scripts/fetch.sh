@@ -30,5 +30,5 @@ fetch() {
     return 1
   fi
   chmod "${4:-644}" "$part"
-  put "$part" "$3"
+  rename_synced "$part" "$3"
 }

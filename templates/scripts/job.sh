@@ -14,22 +14,22 @@ borrow_step() {
   define_step "$1"
 }
 
-# place SOURCE TARGET [MODE OWNER]: replaces a file in one step. The kubelet, sudo and apt ignore the temporary name.
-place() {
+# install_file SOURCE TARGET [MODE OWNER]: replaces a file in one step. The kubelet, sudo and apt ignore the temporary name.
+install_file() {
   local new=${2%/*}/.${2##*/}.muster-new
   mkdir -p "${2%/*}/" && rm -f "$new" || return
   cp -PT --preserve=mode,ownership,timestamps "$1" "$new" || return
   if [[ ${3:-} ]]; then chown -h "$4" "$new" && chmod "$3" "$new" || return; fi
-  if [[ -L $new ]]; then mv -fT "$new" "$2"; else put "$new" "$2"; fi || return
+  if [[ -L $new ]]; then mv -fT "$new" "$2"; else rename_synced "$new" "$2"; fi || return
   if command -v restorecon >/dev/null; then restorecon "$2" || :; fi
 }
 
 # sync_system: a sync of everything would hang on a pod's volume whose server is gone.
 sync_system() { sync -f /etc /opt /usr/local "$CERTIFICATES_DIR" /var/lib/{.,muster,kubelet,containerd} 2>/dev/null || :; }
 
-# keep FILE...: saves files before a step changes them, or notes that they do not exist. A copy counts once its name is
+# back_up FILE...: saves files before a step changes them, or notes that they do not exist. A copy counts once its name is
 # in the list.
-keep() {
+back_up() {
   local file list
   list=$(<"$JOB/kept.done")
   for file; do
@@ -60,7 +60,7 @@ restore() {
   elif [[ $(stat -c "$facts" "$1") == "$(stat -c "$facts" "$2" 2>&1)" ]] && same_contents "$1" "$2"; then
     rm -f "${2%/*}/.${2##*/}.muster-new"
   else
-    place "$1" "$2"
+    install_file "$1" "$2"
   fi
 }
 
@@ -70,9 +70,9 @@ put_back() {
   while IFS= read -r file; do
     copy=$JOB/kept$file
     if [[ $file == "$PODS/etcd.yaml" && -e $copy ]]; then
-      if [[ ! -s $file && -s $JOB/etcd.yaml ]]; then place "$JOB/etcd.yaml" "$file" || rc=1; fi
+      if [[ ! -s $file && -s $JOB/etcd.yaml ]]; then install_file "$JOB/etcd.yaml" "$file" || rc=1; fi
       if [[ -s $file && $(etcd_minor "$file") != "$(etcd_minor "$copy")" ]]; then
-        written "$file"
+        mark_unedited "$file"
         continue
       fi
     fi
@@ -82,8 +82,8 @@ put_back() {
   return $rc
 }
 
-# written FILE...: notes that these files of kubeadm have no edits by hand up to now.
-written() { mkdir -p "$APPLY/written" && (cd "$APPLY/written" && touch "${@##*/}"); }
+# mark_unedited FILE...: notes that these files of kubeadm have no edits by hand up to now.
+mark_unedited() { mkdir -p "$APPLY/written" && (cd "$APPLY/written" && touch "${@##*/}"); }
 
 # install_packages NAME...: runs the first boot's step for these packages alone. job.conf has emptied the other lists.
 install_packages() (
@@ -92,7 +92,7 @@ install_packages() (
   borrow_step "prepare_packages-$manager"
   rm -f "$RUN/keys.asked"
   if done_already; then return; fi
-  keep "${KEY_FILES[@]}"
+  back_up "${KEY_FILES[@]}"
   if [[ $manager == yum && -e $MARK ]]; then # the step first installs again what a power cut has interrupted
     for program in kubeadm kubelet kubectl; do keep_package "$program"; done
   fi
@@ -113,7 +113,7 @@ keep_package() {
   local program units
   program=$(command -v "$1") || return 0
   mapfile -t units < <(rpm -qlf "$program" | grep -E '/systemd/system/.*\.(service|conf)$')
-  keep "$program" "${units[@]}"
+  back_up "$program" "${units[@]}"
 }
 
 # install_program NAME PACKAGE...: installs kubeadm or the kubelet. After an undo the package manager believes that it
@@ -124,7 +124,7 @@ install_program() {
     install_packages "${@:2}"
     if ! has_version "$1"; then (reinstall "${@:2}"); fi
   elif [[ -e $STAGED$BIN_DIR/$1 ]]; then
-    place "$STAGED$BIN_DIR/$1" "$BIN_DIR/$1"
+    install_file "$STAGED$BIN_DIR/$1" "$BIN_DIR/$1"
   fi
   has_version "$1" || fail "$(command -v "$1") is not $version"
 }
@@ -155,13 +155,13 @@ keep_files_of() {
   while IFS= read -r file; do
     if [[ -f $file ]]; then files+=("$file"); fi
   done < <(if [[ $manager == yum ]]; then rpm -ql "$@"; else dpkg-query -L "$@"; fi)
-  keep "${files[@]}"
+  back_up "${files[@]}"
 }
 
 keep_crio() {
   local binary
   binary=$(readlink -f "$(command -v crio)")
-  keep "$binary"
+  back_up "$binary"
   if [[ $manager == yum ]]; then keep_files_of "$(rpm -qf "$binary")"; else keep_files_of cri-o; fi
 }
 
@@ -246,28 +246,28 @@ restart_service() {
 KUBELET_FILES=(/var/lib/kubelet/{config.yaml,instance-config.yaml,kubeadm-flags.env} /etc/kubernetes/kubelet.conf)
 READY='{.status.conditions[?(@.type=="Ready")].status}'
 
-# healthy: checks the runtime, the kubelet and this machine's control plane, or says in $ailing what fails.
+# healthy: checks the runtime, the kubelet and this machine's control plane, or says in $problem what fails.
 healthy() {
   local program
   for program in "$RUNTIME_SERVICE" kubelet.service; do
-    ailing="$program does not run"
+    problem="$program does not run"
     systemctl is-active --quiet "$program" || return
   done
   if [[ $ROLE != worker ]]; then
-    ailing="this machine's API server is not ready"
+    problem="this machine's API server is not ready"
     own_api get --raw /readyz &>/dev/null || return
     for program in etcd kube-apiserver kube-controller-manager kube-scheduler; do
-      ailing="$program is not ready"
+      problem="$program is not ready"
       [[ ! -e $PODS/$program.yaml || $(own_api get pod "$program-$node" -o "jsonpath=$READY" 2>&1) == True ]] || return
     done
   fi
-  ailing="the node is not Ready, or does not reach the API"
+  problem="the node is not Ready, or does not reach the API"
   [[ $(as_node get node "$node" -o "jsonpath=$READY") == True ]]
 }
 
 as_node() { kubectl --kubeconfig /etc/kubernetes/kubelet.conf --cache-dir "$RUN/kubectl" --request-timeout 10s "$@" 2>/dev/null; }
 
-await_health() { wait_for healthy || fail "$ailing after $WAIT s"; }
+await_health() { wait_for healthy || fail "$problem after $WAIT s"; }
 
 # name_socket: kubeadm 1.34 moves the runtime's socket from an annotation of the Node into instance-config.yaml, which an
 # undo removes. With neither, kubeadm refuses every later upgrade (GetNodeRegistration in util/config/cluster.go).

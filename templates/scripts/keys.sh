@@ -136,7 +136,7 @@ accept_key() {
   mkdir -p "${file%/*}"
   ring "${flags[@]}" --export "${wanted[@]}" >"$file.muster-new"
   chmod 644 "$file.muster-new"
-  put "$file.muster-new" "$file"
+  rename_synced "$file.muster-new" "$file"
   rm -f "$STATE/keys/${file##*/}"
 }
 

@@ -77,12 +77,12 @@ atomic_write() {
   local text new=$1.muster-new
   IFS= read -r -d '' text || :
   [[ -f $1 ]] && cmp -s "$1" <(printf %s "$text") && [[ $(stat -c %a "$1") == "${2:-644}" ]] && return
-  mkdir -p "${1%/*}/" && (umask 077 && printf %s "$text" >"$new") && chmod "${2:-644}" "$new" && put "$new" "$1"
+  mkdir -p "${1%/*}/" && (umask 077 && printf %s "$text" >"$new") && chmod "${2:-644}" "$new" && rename_synced "$new" "$1"
 }
 
-# put FILE TARGET: renames a file so that it survives a power cut. sync of coreutils before 8.24 ignores the names with
+# rename_synced FILE TARGET: renames a file so that it survives a power cut. sync of coreutils before 8.24 ignores the names with
 # a message, and syncs everything.
-put() { sync "$1" 2>/dev/null && mv -fT "$1" "$2" && sync "${2%/*}/" 2>/dev/null; }
+rename_synced() { sync "$1" 2>/dev/null && mv -fT "$1" "$2" && sync "${2%/*}/" 2>/dev/null; }
 
 # commit NAME [TEXT]: writes a file into $STATE that says that something is done. recorded NAME [TEXT] checks whether
 # it is there.
@@ -249,7 +249,7 @@ keep_files() {
     if [[ -d $folder ]]; then folders+=("$folder/."); fi
   done
   (umask 077 && tar -cPf "$STATE/kept.new" -T /dev/null "${folders[@]}") # -T allows an empty archive
-  put "$STATE/kept.new" "$STATE/kept"
+  rename_synced "$STATE/kept.new" "$STATE/kept"
 }
 
 # undo_kubeadm: undoes an interrupted kubeadm, because kubeadm cannot continue, and puts the user's files back. Whether
@@ -311,7 +311,7 @@ ask() {
       "https://$server/v1/$1" 2>"$new.err") || code=000
     text=$(sed -n 's/.*"message":"\(\([^"\\]\|\\.\)*\)".*/\1/p' "$new" 2>/dev/null) knows=2
     case $code in
-    200) put "$new" "$3" && return ;;
+    200) rename_synced "$new" "$3" && return ;;
     000) text="$server does not answer ($(sed 's/^curl: //; s/ after .* ms//' "$new.err"))" knows=1 ;;
     503) if grep -q '"code":"waiting"' "$new"; then knows=3; fi ;;
     esac

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# shellcheck disable=SC2154 # gen sets manager, and gaps.sh has the copies of sources and lists
+# shellcheck disable=SC2154 # gen sets manager, and missing-downloads.sh has the copies of sources and lists
 # For the plan of gen apply -patch: lists the system's updates from a copy of the package lists, and changes nothing.
 #
 # It prints lines of these kinds, and "listed" last if it has come to its end:

@@ -24,7 +24,7 @@ has_servers() { [[ ! $TIME_TEXT ]] || recorded time.servers "$(sha256sum <"$TIME
 # give_servers: the image's own file is kept under another name.
 give_servers() {
   if has_servers; then return; fi
-  if [[ -f $TIME_CONFIG && ! -e $TIME_CONFIG.muster-off ]]; then put "$TIME_CONFIG" "$TIME_CONFIG.muster-off"; fi
+  if [[ -f $TIME_CONFIG && ! -e $TIME_CONFIG.muster-off ]]; then rename_synced "$TIME_CONFIG" "$TIME_CONFIG.muster-off"; fi
   atomic_write "$TIME_CONFIG" <"$TIME_TEXT"
   commit time.servers "$(sha256sum <"$TIME_TEXT")"
 }

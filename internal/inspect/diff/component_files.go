@@ -15,7 +15,7 @@ import (
 // change. A control plane that joins takes flags and volumes from the cluster, and the files from its boot config. So
 // the harm may show months later.
 func (c change) componentFiles() (all []string) {
-	was, is, ok := c.lasting()
+	was, is, ok := c.immutable()
 	if !ok {
 		return nil
 	}

@@ -104,7 +104,7 @@ func members(texts map[string]string, withWorkers bool) (all []diff.Member, err 
 			m.Labels = labelsIn(files[plan.GrantFile])
 		} else if role != "worker" {
 			planes++
-			if _, readable := plan.LastingOf(m.Read); !readable {
+			if _, readable := plan.ImmutableOf(m.Read); !readable {
 				return nil, fmt.Errorf("%s does not describe %s", kind, m.Name)
 			}
 		}

@@ -40,7 +40,7 @@ func (r *run) addonsIn(conf change.Conf, files change.Record) (all []addon) {
 // withQuotedManifests returns a machine's parts with the digests that the CNI plugin's manifests have without literal blocks.
 // Earlier releases wrote flannel's so, and a cluster that has got it need not get the same objects again.
 func withQuotedManifests(m *change.Machine) change.Record {
-	parts := maps.Clone(m.Parts)
+	parts := maps.Clone(m.Desired)
 	for _, file := range m.Conf.List("MANIFESTS") {
 		f := m.Files[file]
 		if f.Source != "" { // the user's, as it is
@@ -77,12 +77,12 @@ func (r *run) installed(next addon, wanted []addon) string {
 }
 
 func (r *run) compareAddons(founder *machine) {
-	if was, read := plan.LastingOf(founder.Seen.Read); read && !slices.Contains(r.Keep, "cni") {
-		for _, why := range plan.CNIRefusals(was, founder.Lasting) {
+	if was, read := plan.ImmutableOf(founder.Observed.Read); read && !slices.Contains(r.Keep, "cni") {
+		for _, why := range plan.CNIRefusals(was, founder.Immutable) {
 			r.plan.Refusals.add("", why+" (if you have changed it by hand, add -keep cni)")
 		}
 	}
-	wanted := r.addonsIn(founder.Conf, founder.Parts)
+	wanted := r.addonsIn(founder.Conf, founder.Desired)
 	for i, quoted := range r.addonsIn(founder.Conf, withQuotedManifests(founder.Machine)) {
 		if name := r.record.Addons[quoted.digest]; name != "" {
 			r.record.Addons[wanted[i].digest] = name

@@ -131,7 +131,7 @@ func TestRefusals(t *testing.T) {
 			c.addPod("bare", "w1", "")
 			c.addPod("web", "w1", "ReplicaSet")
 			c.budget = true
-			c.machines["cp1"].answers["gaps"] = "lacks images 0\nlacks packages 1\nunknown packages 0\n"
+			c.machines["cp1"].answers["missing_downloads"] = "lacks images 0\nlacks packages 1\nunknown packages 0\n"
 		}, want: []string{"upgrade to 1.34 first", "podSubnet was", "cgroup v2", "12 MiB free", "etcd's 500 MiB",
 			"-overwrite /etc/kubernetes/manifests/etcd.yaml", "etcd is not healthy", "is a learner", "etcd has the members",
 			"bare has no controller", "disruption budget",

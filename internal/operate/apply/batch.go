@@ -113,7 +113,7 @@ func (r *run) mayJoin(b, single batch) bool {
 		return false
 	}
 	joined := slices.Concat(b.machines, single.machines)
-	return !slices.ContainsFunc(joined, func(m *machine) bool { return m.drains && !r.hasStandIn(m, joined...) })
+	return !slices.ContainsFunc(joined, func(m *machine) bool { return m.drains && !r.hasOtherSchedulableNode(m, joined...) })
 }
 
 // inBatches goes from one batch to the next, and starts none after a failure.

@@ -42,24 +42,24 @@ func (r *run) check(ctx context.Context) error {
 	if len(r.planes()) < 3 && slices.ContainsFunc(r.planes(), restarts) {
 		r.plan.Warnings.add("", "with fewer than three control planes the API is away while its parts restart; pods keep running")
 	}
-	var ailments Lines
+	var unhealthy Lines
 	err := r.await(ctx, 120*r.Pause, func() (err error) { // a controller that has lost its Lease needs a minute to be Ready again
-		if ailments, err = r.ailments(ctx); err != nil || len(r.plan.Refusals) > 0 {
+		if unhealthy, err = r.healthProblems(ctx); err != nil || len(r.plan.Refusals) > 0 {
 			return err
 		}
-		return ailments.asError()
+		return unhealthy.asError()
 	})
-	if len(ailments) == 0 && err != nil {
+	if len(unhealthy) == 0 && err != nil {
 		return err
 	}
-	r.plan.Refusals = append(r.plan.Refusals, ailments...)
-	return errors.Join(r.checkGaps(ctx), r.checkKeys(ctx), r.checkDrains(ctx), r.checkRemovedAPIs(ctx), r.checkKubeadmAddons(ctx))
+	r.plan.Refusals = append(r.plan.Refusals, unhealthy...)
+	return errors.Join(r.checkMissingDownloads(ctx), r.checkKeys(ctx), r.checkDrains(ctx), r.checkRemovedAPIs(ctx), r.checkKubeadmAddons(ctx))
 }
 
 func (r *run) checkVersions() {
 	var running []kube.Version
 	for _, m := range where(r.planes(), isCompared) {
-		running = append(running, versionIn(m.Seen["image:kube-apiserver"]))
+		running = append(running, versionIn(m.Observed["image:kube-apiserver"]))
 	}
 	oldest, newest := slices.MinFunc(running, kube.Version.Compare), slices.MaxFunc(running, kube.Version.Compare)
 	r.plan.Runs = oldest.String()
@@ -84,7 +84,7 @@ func (r *run) checkVersions() {
 func (r *run) checkGen() {
 	own, newest := r.Release.Version, r.record.Gen
 	for _, m := range where(r.planes(), isCompared) {
-		has, _, _ := strings.Cut(strings.TrimPrefix(m.Seen.Word("rendezvous"), "rendezvous "), ",")
+		has, _, _ := strings.Cut(strings.TrimPrefix(m.Observed.Word("rendezvous"), "rendezvous "), ",")
 		if semver.Compare(has, newest) > 0 {
 			newest = has
 		}
@@ -113,9 +113,9 @@ func (r *run) checkKubelet(m *machine) {
 		return
 	}
 	next := r.nextKubelet(m)
-	has := decode.Free{V: change.Document([]byte(m.Seen[change.KubeletFile]), r.kubelet.kind)}
+	has := decode.Free{V: change.Document([]byte(m.Observed[change.KubeletFile]), r.kubelet.kind)}
 	for _, key := range []string{"cpuManagerPolicy", "memoryManagerPolicy"} {
-		if m.Parts["patches"] == "" && !strings.EqualFold(cmp.Or(has.Text(key), "none"), cmp.Or(next.Text(key), "none")) {
+		if m.Desired["patches"] == "" && !strings.EqualFold(cmp.Or(has.Text(key), "none"), cmp.Or(next.Text(key), "none")) {
 			r.plan.Refusals.addf(m.name, "the kubelet does not start with another %s: replace the machine, or name only the others", key)
 		}
 	}
@@ -123,7 +123,7 @@ func (r *run) checkKubelet(m *machine) {
 	if !m.newKubelet {
 		return
 	}
-	if r.version.RefusesCgroupV1() && m.Seen.Word("cgroups") != "cgroup2fs" && decode.Inside(next.V, "failCgroupV1") != false {
+	if r.version.RefusesCgroupV1() && m.Observed.Word("cgroups") != "cgroup2fs" && decode.Inside(next.V, "failCgroupV1") != false {
 		r.plan.Refusals.addf(m.name,
 			"the kubelet %s needs cgroup v2, and the machine has cgroup v1: replace it, or set failCgroupV1: false "+
 				"in kubelet.config and ignore the preflight check SystemVerification", r.version)
@@ -161,15 +161,16 @@ func (r *run) checkPinnedEtcd() {
 // checkEdits finds edits by hand in the files that kubeadm writes anew.
 func (r *run) checkEdits(m *machine) {
 	const encryption = "encryption-provider-config"
-	manifest := m.Seen[change.APIServerFile]
+	manifest := m.Observed[change.APIServerFile]
 	if m.runsKubeadm && strings.Contains(manifest, "--"+encryption) && !r.plansFlag(m, encryption) {
 		r.plan.Refusals.addf(m.name, "only its static pod has --%s, without which no Secret can be read: add the flag and its volume to "+
 			"the ConfigMap kubeadm-config", encryption)
 	}
 	if m.runsKubeadm && strings.Contains(manifest, "muster-certificates-renewed") {
-		r.plan.Warnings.add(m.name, "a renewal hides whether its static pods were edited; kubeadm moves them to /etc/kubernetes/tmp")
+		r.plan.Warnings.add(m.name, "gen cannot tell whether you edited the static pods, because a certificate renewal rewrote "+
+			"them; kubeadm moves them to /etc/kubernetes/tmp")
 	}
-	for _, file := range change.Without(strings.Fields(m.Seen["edited"]), r.Overwrite) {
+	for _, file := range change.Without(strings.Fields(m.Observed["edited"]), r.Overwrite) {
 		rewritten := m.runsKubeadm && (m.writesEtcd || !strings.HasSuffix(file, "/etcd.yaml"))
 		if file == change.KubeletFile {
 			rewritten = m.kubeletConfig || m.wholeUpgrade

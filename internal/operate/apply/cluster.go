@@ -156,7 +156,7 @@ func (r *run) saveCluster(ctx context.Context) error {
 // founder returns the control plane whose first boot is nearest to that of the cluster.
 func (r *run) founder() *machine {
 	planes := where(r.planes(), isCompared)
-	if i := slices.IndexFunc(planes, func(m *machine) bool { return m.Seen.Founded() }); i >= 0 {
+	if i := slices.IndexFunc(planes, func(m *machine) bool { return m.Observed.Founded() }); i >= 0 {
 		return planes[i]
 	}
 	return slices.MinFunc(planes, func(a, b *machine) int {

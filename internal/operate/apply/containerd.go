@@ -52,7 +52,7 @@ func (j *job) addContainerd() {
 	}
 	j.add("containerd_packages", j.newContainerd...)
 	var names []string
-	for _, written := range slices.Concat(change.Items(j.Base["var:PACKAGES_RUNTIME"]), j.newContainerd) {
+	for _, written := range slices.Concat(change.Items(j.LastApplied["var:PACKAGES_RUNTIME"]), j.newContainerd) {
 		name, _ := j.Plan.Profile.Packages.NameOf(written)
 		names = append(names, name)
 	}

@@ -38,7 +38,7 @@ var components = []string{"kube-apiserver", "kube-controller-manager", "kube-sch
 
 func (r *run) isBehind(m *machine) bool {
 	return m.isPlane && isCompared(m) &&
-		slices.ContainsFunc(components, func(name string) bool { return versionIn(m.Seen["image:"+name]) != r.version })
+		slices.ContainsFunc(components, func(name string) bool { return versionIn(m.Observed["image:"+name]) != r.version })
 }
 
 func (r *run) takesBackup() bool {
@@ -91,7 +91,7 @@ func (r *run) decide(m *machine) {
 	r.decideContainerd(m)
 	r.decideCRIO(m)
 	if (m.kubelet.Minor != r.version.Minor || m.reboots || m.patches || m.endsContainers()) && !r.NoDrain {
-		m.drains = r.hasStandIn(m)
+		m.drains = r.hasOtherSchedulableNode(m)
 		if !m.drains {
 			r.plan.Warnings.add(m.name, "it is not drained, because no other machine would take its pods; their containers may restart")
 		}
@@ -150,7 +150,7 @@ func etcdVersion(image string) string {
 
 func (r *run) decideEtcd(m *machine) {
 	images := r.version.ImagesFor(r.kubeadm.next.Value).ControlPlane
-	runs, gets := m.Seen.Word("image:etcd"), images[len(images)-1]
+	runs, gets := m.Observed.Word("image:etcd"), images[len(images)-1]
 	if runs == "" || !m.writesEtcd {
 		return
 	}

@@ -26,7 +26,7 @@ func (r *run) download(ctx context.Context, m *machine) error { return r.runJob(
 // downloadJob has the new package sources and mirrors only while it runs, so a gap leaves all machines as they were.
 func (r *run) downloadJob(m *machine) *job {
 	j := r.newJob(m, "apply/files", "apply/download")
-	j.add("lends", "true")
+	j.add("restore_files", "true")
 	j.takeSources()
 	j.add("packages", slices.Concat(m.addedPackages(), m.crioPackages, m.newContainerd)...)
 	j.addContainerd()
@@ -61,7 +61,7 @@ func (r *run) downloadJob(m *machine) *job {
 // takeSources writes the files that say where packages and images come from.
 func (j *job) takeSources() {
 	for _, d := range j.Differences {
-		if _, carried := j.Files[d.Key]; d.Lent && (carried || d.Is == "" && j.OnDisk[d.Key] != "") {
+		if _, carried := j.Files[d.Key]; d.NeededForDownload && (carried || d.Is == "" && j.OnDisk[d.Key] != "") {
 			j.writePlanned(d)
 			j.record[d.Key] = d.Is
 		}
@@ -74,7 +74,7 @@ func (j *job) dropStaleKeys() {
 	if !j.Changes("var:KEY_FILES") && !j.Changes("var:KEY_FINGERPRINTS") {
 		return
 	}
-	had := j.Has.Rows("KEY_FILES", "KEY_FINGERPRINTS")
+	had := j.LiveConf.Rows("KEY_FILES", "KEY_FINGERPRINTS")
 	for _, key := range j.Conf.Rows("KEY_FILES", "KEY_FINGERPRINTS") {
 		if !slices.ContainsFunc(had, func(old []string) bool { return slices.Equal(old, key) }) {
 			j.steps = append(j.steps, "apply/files")

@@ -22,8 +22,8 @@ func (m *machine) isCordoned() bool {
 	return m.node.Metadata.Annotations[cordonMark] != ""
 }
 
-// hasStandIn reports whether a machine that is not drained too has no taint that would keep this one's pods off.
-func (r *run) hasStandIn(m *machine, drained ...*machine) bool {
+// hasOtherSchedulableNode reports whether a machine that is not drained too has no taint that would keep this one's pods off.
+func (r *run) hasOtherSchedulableNode(m *machine, drained ...*machine) bool {
 	repels := func(t kubeapi.Taint) bool {
 		return t.Effect != "PreferNoSchedule" && t.Key != "node.kubernetes.io/unschedulable" &&
 			!slices.ContainsFunc(m.node.Spec.Taints, func(own kubeapi.Taint) bool { return own.Key == t.Key && own.Value == t.Value })

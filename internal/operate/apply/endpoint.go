@@ -34,7 +34,7 @@ func addressesOf(name, hosts string) (addresses []string) {
 func (r *run) compareEndpoint() {
 	host := r.endpointHost()
 	for _, m := range r.machines {
-		has, gets := addressesOf(host, m.Seen[hostsFile]), addressesOf(host, string(m.Files[hostsFile].Contents))
+		has, gets := addressesOf(host, m.Observed[hostsFile]), addressesOf(host, string(m.Files[hostsFile].Contents))
 		if m.Changes(hostsFile) && !slices.Equal(has, gets) && !r.awaits(newEndpoint, m) {
 			r.awaited[newEndpoint] = append(r.awaited[newEndpoint], m.name)
 			r.record.Awaited[newEndpoint] = slices.Clone(r.awaited[newEndpoint])

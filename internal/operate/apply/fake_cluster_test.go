@@ -448,31 +448,31 @@ func (c *fakeCluster) countJobs(starting *fakeMachine) {
 	starting.busyUntil = now.Add(c.jobTime)
 }
 
-func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.Seen {
+func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.Observed {
 	switch function {
 	case "look", "after_change":
 		return m.look()
 	case "leaving":
 		pool := regexp.MustCompile(`(?m)^.* pool$`).FindString(m.files[change.RecordFile].Text)
-		return change.Seen{"conf": m.files[plan.ConfFile].Text, "record": pool, "state": m.state}
+		return change.Observed{"conf": m.files[plan.ConfFile].Text, "record": pool, "state": m.state}
 	case "resolve":
 		var lines string
 		for _, address := range addressesOf(spec.OwnEndpointHost("k8s"), m.files[hostsFile].Text) {
 			lines += address + " STREAM\n"
 		}
-		return change.Seen{"addresses": cmp.Or(m.answers["addresses"], lines)}
+		return change.Observed{"addresses": cmp.Or(m.answers["addresses"], lines)}
 	case "plane_health":
 		members, _ := json.Marshal(object{"members": c.members})
-		return change.Seen{"api": m.answers["api"], "etcd": m.answers["etcd"], "members": string(members)}
+		return change.Observed{"api": m.answers["api"], "etcd": m.answers["etcd"], "members": string(members)}
 	case "job_state":
 		if m.state == unconfirmed { // gen gets one try
 			m.state = "undone confirm"
-			return change.Seen{"state": unconfirmed}
+			return change.Observed{"state": unconfirmed}
 		}
-	case "gaps", "offers", "updates":
-		return change.Seen{function: m.answers[function]}
+	case "missing_downloads", "offers", "updates":
+		return change.Observed{function: m.answers[function]}
 	case "pod_network":
-		return change.Seen{"service": cmp.Or(m.answers["service"], "reached"), "peer": cmp.Or(m.answers["peer"], "reached")}
+		return change.Observed{"service": cmp.Or(m.answers["service"], "reached"), "peer": cmp.Or(m.answers["peer"], "reached")}
 	case "confirm_job":
 		m.state = "done"
 	case "save_record":
@@ -493,5 +493,5 @@ func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.
 		}
 		c.note(m.node.Metadata.Name, strings.ReplaceAll(conf.Text("steps"), "apply_", ""), conf.List("upgrade"), conf.List("units_off"))
 	}
-	return change.Seen{"state": m.state}
+	return change.Observed{"state": m.state}
 }

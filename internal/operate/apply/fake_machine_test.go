@@ -59,7 +59,7 @@ type fakeFile struct{ Text, Access string }
 type fakeMachine struct {
 	node    kubeapi.Node
 	files   map[string]fakeFile
-	answers change.Seen
+	answers change.Observed
 	// originals are what the system had at the paths of the spec's files. That of a free path is empty.
 	originals map[string]fakeFile
 	// failsAt is a step at which jobs are undone.
@@ -93,7 +93,7 @@ var image = map[string]fakeFile{"/etc/pam.d/common-password": {"the image's", "6
 func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
 	w, err := change.Want(p, spec.Input)
 	must(t, err)
-	m := &fakeMachine{files: map[string]fakeFile{}, answers: change.Seen{"cgroups": "cgroup2fs", "free": "9000", "boot": "first",
+	m := &fakeMachine{files: map[string]fakeFile{}, answers: change.Observed{"cgroups": "cgroup2fs", "free": "9000", "boot": "first",
 		"kubeadm": p.Version.String(), "kubelet": p.Version.String(), "api": "ok", "updates": "listed\n",
 		"etcd": `{"health":"true"}`}}
 	m.originals = map[string]fakeFile{}
@@ -149,8 +149,8 @@ func (m *fakeMachine) register(t testing.TB, w *change.Wanted) {
 	compared, err := change.Compare(w, m.look(), w.Plan.Target.Architecture.V, change.Choices{})
 	must(t, err)
 	m.node.Metadata.Labels = map[string]string{}
-	for _, part := range slices.Sorted(maps.Keys(compared.Parts)) {
-		value := strings.TrimPrefix(compared.Parts[part], "=")
+	for _, part := range slices.Sorted(maps.Keys(compared.Desired)) {
+		value := strings.TrimPrefix(compared.Desired[part], "=")
 		switch words := strings.Split(part, ":"); words[0] {
 		case "label":
 			m.node.Metadata.Labels[words[1]] = value
@@ -183,7 +183,7 @@ func (m *fakeMachine) setFlags(dropped []string, added ...string) {
 	m.put(flagsFile, strings.Join(slices.Sorted(slices.Values(append(flags, added...))), " "))
 }
 
-func (m *fakeMachine) look() change.Seen {
+func (m *fakeMachine) look() change.Observed {
 	seen := maps.Clone(m.answers)
 	seen["files"] += m.describe(slices.Collect(maps.Keys(m.files)))
 	for path, f := range m.files {
@@ -223,7 +223,7 @@ func (m *fakeMachine) run(t testing.TB, files map[string]string, conf change.Con
 	if has("leave") && m.state == "done" {
 		m.state = awaitsDrop
 	}
-	if m.state != "done" || conf.Text("lends") != "" {
+	if m.state != "done" || conf.Text("restore_files") != "" {
 		return
 	}
 	for _, path := range conf.List("new_files") {

@@ -16,12 +16,12 @@ import (
 // kubeadm join takes the cluster's settings, whatever the machine's files say. A restore takes kube-proxy's from the
 // backup.
 func (r *run) startRecord(founder *machine) {
-	initFile := []byte(founder.Seen[plan.InitFile])
+	initFile := []byte(founder.Observed[plan.InitFile])
 	skipped, _ := change.Document(initFile, "InitConfiguration")["skipPhases"].([]any)
 	restored := slices.Contains(skipped, any("addon"))
 	for _, c := range r.configurations() {
 		given := change.Document(initFile, c.kind)
-		if !founder.Seen.Founded() || (restored && c == &r.proxy) {
+		if !founder.Observed.Founded() || (restored && c == &r.proxy) {
 			given = sharedWith(given, c.live)
 		}
 		r.record.Given[c.kind] = given
@@ -29,8 +29,8 @@ func (r *run) startRecord(founder *machine) {
 	if restored {
 		r.settleRestoredProxy()
 	}
-	if founder.Seen.Founded() && !restored {
-		r.record.Addons = namesByDigest(r.addonsIn(founder.Has, founder.OnDisk))
+	if founder.Observed.Founded() && !restored {
+		r.record.Addons = namesByDigest(r.addonsIn(founder.LiveConf, founder.OnDisk))
 		return
 	}
 	r.record.Addons = map[string]string{}

@@ -23,8 +23,8 @@ func (l Lines) asError() error {
 	return errors.New(strings.Join(strings.Fields(strings.ReplaceAll(strings.TrimSpace(l.text("")), "\n", ";")), " "))
 }
 
-// ailments says what is wrong with the control plane. Each machine is asked itself, because a pod's status may be old.
-func (r *run) ailments(ctx context.Context) (found Lines, err error) {
+// healthProblems says what is wrong with the control plane. Each machine is asked itself, because a pod's status may be old.
+func (r *run) healthProblems(ctx context.Context) (found Lines, err error) {
 	pods, err := kubeapi.List[kubeapi.Pod](ctx, r.api, system+"/pods?labelSelector=tier%3Dcontrol-plane")
 	if err != nil {
 		return nil, err
@@ -37,7 +37,7 @@ func (r *run) ailments(ctx context.Context) (found Lines, err error) {
 	planes := where(r.planes(), isCompared)
 	answers := make([][]string, len(planes))
 	err = atOnce(func(ctx context.Context, m *machine) error {
-		answers[slices.Index(planes, m)] = r.ailmentsOf(ctx, m)
+		answers[slices.Index(planes, m)] = r.healthProblemsOf(ctx, m)
 		return nil
 	})(ctx, planes)
 	for i, m := range planes {
@@ -46,7 +46,7 @@ func (r *run) ailments(ctx context.Context) (found Lines, err error) {
 	return found, err
 }
 
-func (r *run) ailmentsOf(ctx context.Context, m *machine) (found []string) {
+func (r *run) healthProblemsOf(ctx context.Context, m *machine) (found []string) {
 	seen, err := r.call(ctx, m, 0, "plane_health", nil)
 	if err != nil {
 		return []string{err.Error()}
@@ -55,7 +55,7 @@ func (r *run) ailmentsOf(ctx context.Context, m *machine) (found []string) {
 		found = append(found, "its API server is not ready")
 	}
 	if !r.hasExternalEtcd() {
-		found = append(found, r.etcdAilments(seen)...)
+		found = append(found, r.etcdProblems(seen)...)
 	}
 	return found
 }
@@ -63,7 +63,7 @@ func (r *run) ailmentsOf(ctx context.Context, m *machine) (found []string) {
 func (r *run) hasExternalEtcd() bool { return decode.Inside(r.kubeadm.live, "etcd", "external") != nil }
 
 // etcdTrouble is empty if a machine's member of etcd is healthy.
-func etcdTrouble(seen change.Seen) string {
+func etcdTrouble(seen change.Observed) string {
 	var health struct{ Health, Reason string } // an alarm is a reason
 	if json.Unmarshal([]byte(seen["etcd"]), &health) != nil || health.Health != "true" {
 		return cmp.Or(health.Reason, "it does not answer")
@@ -76,7 +76,7 @@ type etcdMember struct {
 	IsLearner bool
 }
 
-func membersIn(seen change.Seen) []etcdMember {
+func membersIn(seen change.Observed) []etcdMember {
 	var list struct{ Members []etcdMember }
 	if json.Unmarshal([]byte(seen["members"]), &list) != nil {
 		return nil
@@ -84,7 +84,7 @@ func membersIn(seen change.Seen) []etcdMember {
 	return list.Members
 }
 
-func (r *run) etcdAilments(seen change.Seen) (found []string) {
+func (r *run) etcdProblems(seen change.Observed) (found []string) {
 	if trouble := etcdTrouble(seen); trouble != "" {
 		return []string{"its member of etcd is not healthy: " + trouble}
 	}
@@ -127,7 +127,7 @@ func (r *run) awaitControlPlane(ctx context.Context) error {
 	}
 	last.began = time.Now()
 	last.err = r.await(ctx, r.Timeout, func() error {
-		found, err := r.ailments(ctx)
+		found, err := r.healthProblems(ctx)
 		return cmp.Or(err, found.asError())
 	})
 	return last.err

@@ -108,7 +108,7 @@ func TestGuardFullNodeKeepsItsChange(t *testing.T) {
 
 func TestGuardGapDoesNotShowASignedURL(t *testing.T) {
 	c := start(t)
-	c.machines["cp1"].answers["gaps"] = "lacks urls 0\n"
+	c.machines["cp1"].answers["missing_downloads"] = "lacks urls 0\n"
 	file := `files: [{path: /opt/a, source: "https://example.com/a.tar?sig=/only-for-tests", sha256: ` + strings.Repeat("a", 64) + "}]"
 	says(t, c.to(Config{DryRun: true}, file)+c.public, "refused: .* lack the file a.tar:", "!only-for-tests")
 }

@@ -62,7 +62,7 @@ type job struct {
 func (r *run) newJob(m *machine, steps ...string) *job {
 	j := r.bareJob(m, steps...)
 	j.add("manager", m.manager())
-	j.record = maps.Clone(m.Base)
+	j.record = maps.Clone(m.LastApplied)
 	j.disk = maps.Clone(m.OnDisk)
 	return j
 }
@@ -103,7 +103,7 @@ func (j *job) writePlanned(d change.Difference) {
 		j.steps = append(j.steps, "apply/trust")
 	}
 	f, carried := j.Files[d.Key]
-	isGiven := j.Base[d.Key] != "" // an earlier job of this run may have had the same difference
+	isGiven := j.LastApplied[d.Key] != "" // an earlier job of this run may have had the same difference
 	if d.Is != "" && !isGiven {
 		j.add("new_files", d.Key)
 	}
@@ -196,8 +196,8 @@ func (r *run) runJob(ctx context.Context, j *job) error {
 	if err := r.send(ctx, j, archive); err != nil {
 		return err
 	}
-	if j.variables["lends"] == nil {
-		j.Base = j.record
+	if j.variables["restore_files"] == nil {
+		j.LastApplied = j.record
 		j.OnDisk = j.disk
 	}
 	return nil
@@ -255,7 +255,7 @@ func (r *run) saveRecords(ctx context.Context) error {
 }
 
 func (r *run) saveRecord(ctx context.Context, m *machine) error {
-	text := m.Base.Bytes()
+	text := m.LastApplied.Bytes()
 	_, err := r.call(ctx, m, r.Timeout, fmt.Sprint("save_record ", len(text)), text)
 	return err
 }

@@ -249,7 +249,7 @@ func lookCall(candidates []*change.Wanted) string {
 
 // readSettled reads a machine of this cluster on which no job runs. It waits for the job of a run that was stopped, but
 // never confirms it, because nobody has said yes to this run yet.
-func (r *run) readSettled(ctx context.Context, m *machine, candidates []*change.Wanted) (change.Seen, error) {
+func (r *run) readSettled(ctx context.Context, m *machine, candidates []*change.Wanted) (change.Observed, error) {
 	seen, err := r.call(ctx, m, min(120*r.Pause, r.Timeout), lookCall(candidates), nil)
 	switch {
 	case err != nil:
@@ -286,7 +286,7 @@ func (r *run) names(m *machine) bool {
 	}
 	pool := r.Pools[m.name]
 	if isCompared(m) {
-		pool = m.Parts["pool"]
+		pool = m.Desired["pool"]
 	}
 	return r.wantedFor(m.name, false) == nil && slices.ContainsFunc(r.Names, func(name string) bool {
 		return r.wantedFor(name, true) != nil && cmp.Or(pool, name) == name
@@ -331,5 +331,5 @@ func (r *run) choose() {
 
 // lacks reports whether the binary of kubeadm or of the kubelet on the machine's disk has another version.
 func (m *machine) lacks(program string, version kube.Version) bool {
-	return versionIn(m.Seen[program]) != version
+	return versionIn(m.Observed[program]) != version
 }

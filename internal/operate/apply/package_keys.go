@@ -26,13 +26,13 @@ type keyInquiry struct {
 func (r *run) checkKeys(ctx context.Context) error {
 	var askers []*machine
 	inquiries := map[*machine]*keyInquiry{}
-	for _, m := range where(r.machines, func(m *machine) bool { return m.Seen["expiring"] != "" }) {
+	for _, m := range where(r.machines, func(m *machine) bool { return m.Observed["expiring"] != "" }) {
 		q, err := keyInquiryFor(m)
 		if err != nil {
 			return fmt.Errorf("%s: %w", m.name, err)
 		}
 		i := slices.IndexFunc(askers, func(asker *machine) bool {
-			return asker.Seen["expiring"] == m.Seen["expiring"] && inquiries[asker].script == q.script
+			return asker.Observed["expiring"] == m.Observed["expiring"] && inquiries[asker].script == q.script
 		})
 		if i < 0 {
 			askers = append(askers, m)

@@ -129,7 +129,7 @@ func (r *run) dropPod(ctx context.Context, path string) error {
 // exec runs a line with the functions of templates.ApplyCalls as root on a pod's machine, once.
 // It stays in the pod's network, which is the machine's unless the pod was made to try the pod network. A deadline of
 // ctx takes the place of the usual one.
-func (r *run) exec(ctx context.Context, pod, line string, input []byte) (change.Seen, error) {
+func (r *run) exec(ctx context.Context, pod, line string, input []byte) (change.Observed, error) {
 	deadline, has := ctx.Deadline()
 	if !has {
 		deadline = time.Now().Add(90*time.Second + time.Duration(len(input)/20_000)*time.Second)
@@ -143,7 +143,7 @@ func (r *run) exec(ctx context.Context, pod, line string, input []byte) (change.
 	if err != nil {
 		return nil, err
 	}
-	answers := change.Seen{}
+	answers := change.Observed{}
 	for line := range strings.Lines(string(output)) {
 		encoded, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		if text, err := base64.StdEncoding.DecodeString(encoded); err == nil {
@@ -157,7 +157,7 @@ func (r *run) exec(ctx context.Context, pod, line string, input []byte) (change.
 }
 
 // call repeats exec while the machine is out of reach, and makes its pod when it has none.
-func (r *run) call(ctx context.Context, m *machine, limit time.Duration, line string, input []byte) (answers change.Seen, err error) {
+func (r *run) call(ctx context.Context, m *machine, limit time.Duration, line string, input []byte) (answers change.Observed, err error) {
 	failures := 0
 	err = r.await(ctx, limit, func() (err error) {
 		if m.pod == "" {

@@ -88,7 +88,7 @@ func (r *run) hasItsPodNetwork(ctx context.Context, m *machine) error {
 }
 
 // tryPodNetwork starts a pod with an IP address of its own, which calls the Service kubernetes and a pod on the peer.
-func (r *run) tryPodNetwork(ctx context.Context, m *machine, peer string) (_ change.Seen, err error) {
+func (r *run) tryPodNetwork(ctx context.Context, m *machine, peer string) (_ change.Observed, err error) {
 	pod, err := r.startPod(ctx, m, true)
 	if err != nil {
 		return nil, err

@@ -11,13 +11,13 @@ import (
 )
 
 // dueIn returns why the machine's system waits for a reboot. templates/scripts/reboot.sh finds that out.
-func dueIn(seen change.Seen) []string {
+func dueIn(seen change.Observed) []string {
 	return where(strings.Split(seen["reboot"], "\n"), func(cause string) bool { return cause != "" })
 }
 
 // decideReboot returns what a reboot is for. Only the spec's own changes make a run without -reboot exit with 1.
 func (r *run) decideReboot(m *machine) string {
-	awaited, due := m.AwaitsReboot(), dueIn(m.Seen)
+	awaited, due := m.AwaitsReboot(), dueIn(m.Observed)
 	if m.newContainerd != nil {
 		due = append(due, "the new containerd")
 	}
@@ -67,7 +67,7 @@ func (r *run) reboot(ctx context.Context, m *machine) error {
 		}
 	}
 	r.sayStep(m, "reboot")
-	boot := m.Seen.Word("boot")
+	boot := m.Observed.Word("boot")
 	if _, err := r.call(ctx, m, r.patience(), "restart_machine "+shell.Quote(boot), nil); err != nil {
 		return err
 	}

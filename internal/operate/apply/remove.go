@@ -85,7 +85,7 @@ func (r *removal) drainLeaving(ctx context.Context) error {
 	}
 	moved, err := r.drain(ctx, m)
 	switch {
-	case err == nil && r.hasStandIn(m):
+	case err == nil && r.hasOtherSchedulableNode(m):
 		return r.awaitReplicas(ctx, moved)
 	case err == nil:
 		return nil

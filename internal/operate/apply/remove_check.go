@@ -192,7 +192,7 @@ func (r *removal) readPlanes(ctx context.Context) (members []string) {
 	return members
 }
 
-func votersIn(seen change.Seen) (names []string) {
+func votersIn(seen change.Observed) (names []string) {
 	for _, member := range membersIn(seen) {
 		if !member.IsLearner {
 			names = append(names, member.Name)
@@ -332,7 +332,7 @@ func (r *removal) checkDrain(ctx context.Context) error {
 		return err
 	}
 	pods = slices.DeleteFunc(pods, isEnding)
-	if len(pods) > 0 && !r.hasStandIn(m) {
+	if len(pods) > 0 && !r.hasOtherSchedulableNode(m) {
 		r.plan.Warnings.add(m.name, "no other machine takes its pods, so they stay Pending")
 	}
 	r.warnOfEmptyDirs(m, pods)

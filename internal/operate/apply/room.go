@@ -40,7 +40,7 @@ func (m *machine) capacity(resource string) float64 {
 func (r *run) checkRoom(m *machine) {
 	const needed = 1024 // MiB for the packages and images of one version
 	mebibytes := func(answer string) int {
-		n, _ := strconv.Atoi(number.FindString(m.Seen[answer])) // a worker has no etcd
+		n, _ := strconv.Atoi(number.FindString(m.Observed[answer])) // a worker has no etcd
 		return n
 	}
 	free := mebibytes("free")
@@ -60,7 +60,7 @@ func (r *run) checkRoom(m *machine) {
 // evictsBelow returns the next threshold of the kubelet below the MiB that are free. One that is higher is for another
 // disk, or has been crossed already.
 func (m *machine) evictsBelow(free int) (floor int) {
-	has := decode.Free{V: change.Document([]byte(m.Seen[change.KubeletFile]), "KubeletConfiguration")}
+	has := decode.Free{V: change.Document([]byte(m.Observed[change.KubeletFile]), "KubeletConfiguration")}
 	thresholds := m.kubeletPairs(has, "evictionHard", "eviction-hard")
 	if len(thresholds) == 0 {
 		thresholds = map[string]string{"nodefs.available": "10%", "imagefs.available": "15%"}
@@ -75,7 +75,7 @@ func (m *machine) evictsBelow(free int) (floor int) {
 
 // kubeletText returns a setting of the kubelet. Its flag wins over the key of its configuration.
 func (m *machine) kubeletText(config decode.Free, key, flag string) string {
-	if planned := m.Parts["flag:"+flag]; planned != "" {
+	if planned := m.Desired["flag:"+flag]; planned != "" {
 		return strings.TrimPrefix(planned, "--"+flag+"=")
 	}
 	if value := decode.Inside(config.V, key); value != nil {
@@ -89,7 +89,7 @@ var pair = regexp.MustCompile(`([\w.-]+)[=<]([^,\s]+)`)
 // kubeletPairs is kubeletText for a map.
 func (m *machine) kubeletPairs(config decode.Free, key, flag string) map[string]string {
 	pairs := map[string]string{}
-	if m.Parts["flag:"+flag] != "" {
+	if m.Desired["flag:"+flag] != "" {
 		for _, found := range pair.FindAllStringSubmatch(m.kubeletText(config, key, flag), -1) {
 			pairs[found[1]] = found[2]
 		}
@@ -115,7 +115,7 @@ func (r *run) checkFit(ctx context.Context, m *machine) error {
 	lack := m.lackFor(where(pods, func(p kubeapi.Pod) bool { return !p.Ended() }), r.nextKubelet(m))
 	switch {
 	case lack == "":
-	case !r.NoDrain && r.hasStandIn(m):
+	case !r.NoDrain && r.hasOtherSchedulableNode(m):
 		m.drains = true
 		r.plan.Changes.add(m.name, "drain, because "+lack)
 	default:

@@ -97,9 +97,9 @@ func (m *realMachine) run(script string, input []byte) string {
 	return out.String()
 }
 
-func (m *realMachine) call(line string, input []byte) change.Seen {
+func (m *realMachine) call(line string, input []byte) change.Observed {
 	m.t.Helper()
-	seen := change.Seen{}
+	seen := change.Observed{}
 	for line := range strings.Lines(m.run(string(templates.ApplyCalls())+line, input)) {
 		encoded, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
 		text, err := base64.StdEncoding.DecodeString(encoded)

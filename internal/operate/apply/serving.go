@@ -19,7 +19,7 @@ func (r *run) beginsToCheckKubelets() bool {
 		return strings.Contains(fmt.Sprint(r.kubeadm.next.Value), authorityFlag)
 	}
 	return slices.ContainsFunc(r.machines, func(m *machine) bool { // a patch file may bring it
-		manifest := m.Seen[change.APIServerFile]
+		manifest := m.Observed[change.APIServerFile]
 		return m.runsKubeadm && manifest != "" && !strings.Contains(manifest, authorityFlag) && r.plansFlag(m, authorityFlag)
 	})
 }
@@ -38,7 +38,7 @@ func (r *run) checkServing() {
 	}
 	for _, m := range r.all {
 		inSpec := r.wantedFor(m.name, false) != nil || r.Pools[m.name] != "" || isCompared(m)
-		asks := isCompared(m) && strings.Contains(m.Seen[change.KubeletFile], "serverTLSBootstrap: true")
+		asks := isCompared(m) && strings.Contains(m.Observed[change.KubeletFile], "serverTLSBootstrap: true")
 		switch {
 		case asks || !inSpec:
 		case !slices.Contains(r.machines, m):

@@ -42,7 +42,7 @@ type machine struct {
 	detail, trouble, advice string
 	percent                 int
 	plan                    *installer.Plan
-	// left is true if the last try to take the node out of the cluster has found it out.
+	// left is true once the node is no longer in the cluster.
 	left bool
 	// fresh is true if this run has installed the machine, and interrupted if the last one has left its request undone.
 	fresh, interrupted bool

@@ -7,6 +7,6 @@ run_step() {
   mkdir "$JOB/pki"
   ln -s "$CERTIFICATES_DIR"/ca.{crt,key} "$JOB/pki"
   kubeadm init phase certs apiserver --config "$JOB/certificate.yaml"
-  keep "$CERTIFICATES_DIR"/apiserver.{key,crt}
-  for file in apiserver.{key,crt}; do place "$JOB/pki/$file" "$CERTIFICATES_DIR/$file"; done
+  back_up "$CERTIFICATES_DIR"/apiserver.{key,crt}
+  for file in apiserver.{key,crt}; do install_file "$JOB/pki/$file" "$CERTIFICATES_DIR/$file"; done
 }

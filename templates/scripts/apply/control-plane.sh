@@ -7,7 +7,7 @@ shows "$PHASES"
 # why a component has ended, because the kubelet deletes that log with the pod.
 accompany() {
   while [[ -d /proc/$1 ]]; do
-    if [[ -s $PODS/etcd.yaml ]] && ! cmp -s "$PODS/etcd.yaml" "$JOB/etcd.yaml"; then place "$PODS/etcd.yaml" "$JOB/etcd.yaml" || :; fi
+    if [[ -s $PODS/etcd.yaml ]] && ! cmp -s "$PODS/etcd.yaml" "$JOB/etcd.yaml"; then install_file "$PODS/etcd.yaml" "$JOB/etcd.yaml" || :; fi
     tail -qn 2 /var/log/pods/kube-system_*-"$node"_*/*/*.log 2>/dev/null |
       grep -aoE '(Error: |"command failed"|F[0-9]{4} ).*' >>"$JOB/causes" || :
     sleep 0.5
@@ -34,7 +34,7 @@ restart() {
   if ! cmp -s "$PODS/$1.yaml" "$JOB/kept$PODS/$1.yaml"; then return; fi
   kubectl patch --local=true -f "$PODS/$1.yaml" --type merge -p "{\"metadata\":{\"annotations\":{\"muster-applied\":\"$id\"}}}" \
     -o yaml >"$JOB/manifest"
-  place "$JOB/manifest" "$PODS/$1.yaml" 600 root:root
+  install_file "$JOB/manifest" "$PODS/$1.yaml" 600 root:root
   wait_for restarted "$1" || fail "$1 is not ready with its new files"
 }
 
@@ -86,7 +86,7 @@ reaches_again() {
 
 run_step() {
   local name reached lost manifests=("$PODS"/{etcd,kube-apiserver,kube-controller-manager,kube-scheduler}.yaml)
-  keep "${manifests[@]}" "${KUBELET_FILES[@]}" /etc/kubernetes/{admin,super-admin,controller-manager,scheduler}.conf \
+  back_up "${manifests[@]}" "${KUBELET_FILES[@]}" /etc/kubernetes/{admin,super-admin,controller-manager,scheduler}.conf \
     "$CERTIFICATES_DIR"/{apiserver{,-kubelet-client,-etcd-client},front-proxy-client,etcd/{server,peer,healthcheck-client}}.{crt,key}
   printf '%s\n' /etc/kubernetes/tmp/* | atomic_write "$JOB/copies.before"
   for name in "${folders[@]}"; do [[ -d $name ]] || install -d -m 0700 "$name"; done
@@ -97,9 +97,9 @@ run_step() {
   await_health
   wait_for reaches_again || fail "with this change the API server does not $lost, so gen apply would lose its way to the machines"
   for name in "${manifests[@]}"; do
-    if [[ $name != */etcd.yaml ]] || ! cmp -s "$name" "$JOB/kept$name"; then written "$name"; fi
+    if [[ $name != */etcd.yaml ]] || ! cmp -s "$name" "$JOB/kept$name"; then mark_unedited "$name"; fi
   done
-  if [[ ${upgrade[*]} != *phase* ]]; then written config.yaml; fi
+  if [[ ${upgrade[*]} != *phase* ]]; then mark_unedited config.yaml; fi
   drop_copies
 }
 

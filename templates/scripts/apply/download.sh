@@ -8,14 +8,14 @@ tries=3
 # finish_dpkg: apt repairs a package that a power cut has left half unpacked with its newest version. The present binaries
 # come back at the end of this job, so that the job that replaces them can be undone.
 finish_dpkg() {
-  keep "$(command -v kubeadm)" "$(command -v kubelet)" "$(command -v kubectl)"
+  back_up "$(command -v kubeadm)" "$(command -v kubelet)" "$(command -v kubectl)"
   if [[ $RUNTIME == crio ]]; then keep_crio; fi
   run_step
 }
 
 download_packages() (
   borrow_step "prepare_packages-$manager"
-  keep "${KEY_FILES[@]}"
+  back_up "${KEY_FILES[@]}"
   "download_with_$manager" "$@"
 )
 
@@ -80,19 +80,19 @@ pull() {
 # attempt COMMAND...: goes on after a gap, so that one run names all. A command before || would ignore set -e.
 attempt() {
   "$@" &
-  wait $! || gaps=1
+  wait $! || incomplete=1
 }
 
 run_step() {
-  local i gaps=0
+  local i incomplete=0
   if ((${#packages[@]})); then attempt download_packages "${packages[@]}"; fi
   if [[ $patches ]]; then attempt download_updates; fi
   if ((${#BINARY_PATHS[@]})); then STATE=$STAGED attempt first_boot prepare_binaries; fi
   for i in "${!urls[@]}"; do attempt fetch "${urls[i]}" "${url_digests[i]}" "$STAGED/${url_digests[i]}" 600; done
   attempt first_boot prepare_images
   if [[ $RUNTIME == containerd && ${images[*]} ]]; then note_images; fi
-  for i in "${!images[@]}"; do pull "$i" || gaps=1; done
-  return $gaps
+  for i in "${!images[@]}"; do pull "$i" || incomplete=1; done
+  return $incomplete
 }
 
 own_ctr() { ctr --address "${CRI_SOCKET#unix://}" -n k8s.io "$@"; }

@@ -10,7 +10,7 @@ as_seen() {
 
 # forget_original FILE
 forget_original() {
-  keep "$ORIGINALS"/{files,absent,linked}"$1"
+  back_up "$ORIGINALS"/{files,absent,linked}"$1"
   rm -f "$ORIGINALS"/{files,absent,linked}"$1"
 }
 
@@ -18,21 +18,21 @@ forget_original() {
 save_original() {
   install -d -m 0700 "$ORIGINALS"
   forget_original "$1"
-  if is_file_or_link "$1"; then place "$1" "$ORIGINALS/files$1"; else atomic_write "$ORIGINALS/absent$1" </dev/null; fi
+  if is_file_or_link "$1"; then install_file "$1" "$ORIGINALS/files$1"; else atomic_write "$ORIGINALS/absent$1" </dev/null; fi
 }
 
 # bring_back FILE: gives a path what the system had there. If that is unknown, gen has asked before it names a user's file.
 bring_back() {
   local original target
   find_original "$1"
-  if [[ $original == /* ]]; then place "$original" "$1"; else remove "$1"; fi
+  if [[ $original == /* ]]; then install_file "$original" "$1"; else remove "$1"; fi
   if [[ $original == "$1".* ]]; then
-    keep "$original"
+    back_up "$original"
     rm "$original"
   fi
   if [[ -L $1 && -f $ORIGINALS/linked$1 ]] && target=$(readlink -e "$1"); then
-    keep "$target"
-    place "$ORIGINALS/linked$1" "$target"
+    back_up "$target"
+    install_file "$ORIGINALS/linked$1" "$target"
   fi
   forget_original "$1"
 }
@@ -47,15 +47,15 @@ run_step() {
       visudo -cf "$APPLY/${file_sources[i]}"
     fi
   done
-  keep "${file_paths[@]}" "${also_kept[@]}" "${stale_keys[@]}"
+  back_up "${file_paths[@]}" "${also_kept[@]}" "${stale_keys[@]}"
   rm -f "${stale_keys[@]}"
   for file in "${new_files[@]}"; do save_original "$file"; done
   for i in "${!file_paths[@]}"; do
     if [[ ${file_sources[i]} && ${file_modes[i]} == link ]]; then # the source has the link's target
       ln -sfT "$(<"$APPLY/${file_sources[i]}")" "$JOB/link"
-      place "$JOB/link" "${file_paths[i]}"
+      install_file "$JOB/link" "${file_paths[i]}"
     elif [[ ${file_sources[i]} ]]; then
-      place "$APPLY/${file_sources[i]}" "${file_paths[i]}" "${file_modes[i]}" "${file_owners[i]}"
+      install_file "$APPLY/${file_sources[i]}" "${file_paths[i]}" "${file_modes[i]}" "${file_owners[i]}"
     else
       bring_back "${file_paths[i]}"
     fi

@@ -29,10 +29,10 @@ survey() {
 run_step() {
   local when item zone
   zone=$(firewall-cmd --get-default-zone)
-  keep /etc/firewalld/zones/{"$zone",trusted}.xml # firewalld writes them in place, and does not sync
+  back_up /etc/firewalld/zones/{"$zone",trusted}.xml # firewalld writes them in place, and does not sync
   : >"$RUN/firewalld.changed"
   survey >"$JOB/rules.new"
-  put "$JOB/rules.new" "$JOB/rules.before"
+  rename_synced "$JOB/rules.new" "$JOB/rules.before"
   for when in runtime permanent; do
     for item in "${rules_opened[@]}"; do rule "$when" add "$item"; done
     for item in "${rules_closed[@]}"; do

@@ -10,7 +10,7 @@ has_only_firmware() { [[ $BOOT_LOADER == update-grub && -f /boot/firmware/cmdlin
 tell_firmware() (
   local file line word words stay
   for file in /etc/default/raspi-extra-cmdline /boot/firmware/cmdline.txt; do
-    keep "$file"
+    back_up "$file"
     if [[ ! -e $file ]]; then continue; fi
     line=$(tr '\r\n' '  ' <"$file") # a failed read ends the step only in an assignment
     read -ra words <<<"$line"

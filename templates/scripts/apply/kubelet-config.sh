@@ -5,10 +5,10 @@ step "writing the kubelet's configuration" "see the output above"
 tries=3
 
 run_step() {
-  keep "${KUBELET_FILES[@]}"
+  back_up "${KUBELET_FILES[@]}"
   name_socket # an earlier undo may not have reached the API
   kubeadm upgrade "${upgrade[@]}" --config "$JOB/upgrade.yaml"
-  written config.yaml
+  mark_unedited config.yaml
 }
 
 undo_step() { name_socket; }

@@ -5,7 +5,7 @@ step "writing the kubelet's flags" "see /var/lib/kubelet/kubeadm-flags.env"
 # No upgrade of kubeadm writes the spec's flags. All other flags and lines stay.
 run_step() {
   local file=/var/lib/kubelet/kubeadm-flags.env line word words stay=()
-  keep "$file"
+  back_up "$file"
   grep -q '^KUBELET_KUBEADM_ARGS=".*"$' "$file"
   while IFS= read -r line || [[ $line ]]; do
     if [[ $line =~ ^KUBELET_KUBEADM_ARGS=\"(.*)\"$ ]]; then

@@ -30,10 +30,10 @@ restart_kubelet() {
 run_step() {
   local file
   if [[ $new_kubelet ]]; then
-    keep "$(command -v kubelet)" "$(command -v kubectl)"
+    back_up "$(command -v kubelet)" "$(command -v kubectl)"
     install_program kubelet "${kubelet_packages[@]}"
     for file in "$STAGED$BIN_DIR"/{kubectl,crictl}; do
-      if [[ -e $file ]]; then place "$file" "${file#"$STAGED"}"; fi
+      if [[ -e $file ]]; then install_file "$file" "${file#"$STAGED"}"; fi
     done
   fi
   restart_kubelet

@@ -7,7 +7,7 @@ tries=3
 # key_ends has the date that the plan has found for each key.
 run_step() {
   local i
-  keep "${KEY_FILES[@]}"
+  back_up "${KEY_FILES[@]}"
   if [[ $manager == yum ]]; then accept_yum_keys; else accept_keys; fi
   for i in "${!key_ends[@]}"; do
     (($(key_end "$i") >= key_ends[i])) || fail "no extended copy of the package key in ${KEY_FILES[i]} was found"

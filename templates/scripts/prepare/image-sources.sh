@@ -15,7 +15,7 @@ run_step() {
       copy=$STATE/image-sources/${file##*/}
       if [[ ! -e $copy ]]; then
         install -D -m 600 "$file" "$copy.new" # atomic_write would take a read that fails for the end of the file
-        put "$copy.new" "$copy"
+        rename_synced "$copy.new" "$copy"
       fi
       atomic_write "$file" <<<"# Muster has switched these sources off, because the spec has a mirror. They are kept in $copy."
     done

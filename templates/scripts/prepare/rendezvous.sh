@@ -17,7 +17,7 @@ from_medium() {
     return 1
   fi
   chmod 755 "$new"
-  put "$new" "$RENDEZVOUS_PROGRAM"
+  rename_synced "$new" "$RENDEZVOUS_PROGRAM"
 }
 
 run_step() {

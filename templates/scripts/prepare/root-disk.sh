@@ -42,11 +42,11 @@ follow_disk() {
     if [[ $kind == xfs ]]; then xfs_growfs -d "$1"; else resize2fs "$device"; fi
   fi
   echo "$start $size" >"$2.muster-new"
-  put "$2.muster-new" "$2"
+  rename_synced "$2.muster-new" "$2"
 }
 
 # shellcheck disable=SC2016 # the script expands it
-grow_script() { printf '%s\n' 'set -e' "$(declare -f put switched_off follow_disk)" 'follow_disk "${1:?}" "${2:?}"'; }
+grow_script() { printf '%s\n' 'set -e' "$(declare -f rename_synced switched_off follow_disk)" 'follow_disk "${1:?}" "${2:?}"'; }
 
 done_already() { recorded root-disk "$(grow_script | sha256sum)"; }
 

@@ -17,35 +17,35 @@ const recordFormat = "1"
 
 // readBase finds out what the machine was given last.
 func (m *Machine) readBase() error {
-	m.Base = ParseRecord(m.Seen[RecordFile])
-	m.Adopted = len(m.Base) == 0
-	switch m.Base["format"] {
+	m.LastApplied = ParseRecord(m.Observed[RecordFile])
+	m.Adopted = len(m.LastApplied) == 0
+	switch m.LastApplied["format"] {
 	case recordFormat:
 		return nil
 	case "":
 	default:
 		return fmt.Errorf("%s is of a newer gen: use that one", RecordFile)
 	}
-	first, err := base64.StdEncoding.DecodeString(m.Base["conf"])
+	first, err := base64.StdEncoding.DecodeString(m.LastApplied["conf"])
 	if err != nil {
 		return fmt.Errorf("%s is damaged: delete it, and gen apply writes a new one", RecordFile)
 	}
-	conf, err := ParseConf(cmp.Or(string(first), m.Seen[plan.ConfFile]))
+	conf, err := ParseConf(cmp.Or(string(first), m.Observed[plan.ConfFile]))
 	if err != nil {
 		return err
 	}
-	delete(m.Base, "conf")
-	m.Base["format"] = recordFormat
+	delete(m.LastApplied, "conf")
+	m.LastApplied["format"] = recordFormat
 	if m.Adopted {
 		m.adopt()
 	} else {
-		m.Base[copyKey] = noCopyYet
+		m.LastApplied[copyKey] = noCopyYet
 	}
-	m.Base.addConf(conf)
-	file, kind := m.Seen.registration()
-	m.Base.addRegistration(decode.Free{V: Document([]byte(m.Seen[file]), kind)})
-	m.Base["rendezvousPorts"] = m.Parts["rendezvousPorts"] // for a machine whose rendezvous was removed
-	m.Base.addRendezvous([]byte(m.Seen[settingsFile]))
+	m.LastApplied.addConf(conf)
+	file, kind := m.Observed.registration()
+	m.LastApplied.addRegistration(decode.Free{V: Document([]byte(m.Observed[file]), kind)})
+	m.LastApplied["rendezvousPorts"] = m.Desired["rendezvousPorts"] // for a machine whose rendezvous was removed
+	m.LastApplied.addRendezvous([]byte(m.Observed[settingsFile]))
 	return nil
 }
 
@@ -55,56 +55,56 @@ func (m *Machine) adopt() {
 		kind, name, _ := strings.Cut(key, ":")
 		switch {
 		case path.IsAbs(key):
-			m.Base[key] = m.OnDisk[key]
+			m.LastApplied[key] = m.OnDisk[key]
 			if e := m.effectOf(key); Describe(m.OnDisk[key]).Digest == Describe(wanted).Digest || e.Name == "network" && !m.isUsers(key) {
-				m.Base[key] = wanted
+				m.LastApplied[key] = wanted
 			}
 		case kind == "unit":
-			m.Base[key] = wanted
-			if state := m.Seen.Word(key); slices.Contains([]string{"", "not-found", "enabled", "disabled", "masked"}, state) {
-				m.Base[key] = strings.TrimPrefix(state, "not-found")
+			m.LastApplied[key] = wanted
+			if state := m.Observed.Word(key); slices.Contains([]string{"", "not-found", "enabled", "disabled", "masked"}, state) {
+				m.LastApplied[key] = strings.TrimPrefix(state, "not-found")
 			}
 		case kind == "user" && m.HasUser(name), name == "":
-			m.Base[key] = wanted
+			m.LastApplied[key] = wanted
 		case kind == "group":
 			user, group, _ := strings.Cut(name, ":")
-			if slices.Contains(strings.Fields(m.Seen["groups:"+user]), group) {
-				m.Base[key] = wanted
+			if slices.Contains(strings.Fields(m.Observed["groups:"+user]), group) {
+				m.LastApplied[key] = wanted
 			}
 		case kind == "password":
-			m.Base[key] = m.live(key)
+			m.LastApplied[key] = m.live(key)
 		}
 	}
 	for _, k := range m.Keys() {
 		if m.parts[k.Fact] != "" {
-			m.Base[k.Fact] = plan.ShortDigest(k.Line)
+			m.LastApplied[k.Fact] = plan.ShortDigest(k.Line)
 		} else {
-			m.Base["stranger:"+strings.TrimPrefix(k.Fact, "key:")] = "y"
+			m.LastApplied["stranger:"+strings.TrimPrefix(k.Fact, "key:")] = "y"
 		}
 	}
 	m.adoptFormerUsers()
-	ran := slices.Concat(m.Has.List("COMMANDS_BEFORE"), m.Has.List("COMMANDS_AFTER"))
+	ran := slices.Concat(m.LiveConf.List("COMMANDS_BEFORE"), m.LiveConf.List("COMMANDS_AFTER"))
 	commands := m.Plan.Target.Commands
 	if len(Without(slices.Concat(decode.Strings(commands.Before), decode.Strings(commands.After)), ran)) > 0 {
-		m.Base["commands"] = "other"
+		m.LastApplied["commands"] = "other"
 	}
 	if table := "/etc/muster/firewall.nft"; m.OnDisk[table] != "" && m.parts[table] == "" {
-		m.Base["firewall"] = "ports"
+		m.LastApplied["firewall"] = "ports"
 	}
 }
 
 // adoptFormerUsers finds the users of an earlier spec by what Muster has written for them.
 func (m *Machine) adoptFormerUsers() {
-	users := slices.Concat(m.Has.List("PASSWORD_USERS"), m.Has.List("KUBECONFIG_USERS"))
+	users := slices.Concat(m.LiveConf.List("PASSWORD_USERS"), m.LiveConf.List("KUBECONFIG_USERS"))
 	for file, value := range m.OnDisk {
 		if name, is := strings.CutPrefix(file, "/etc/sudoers.d/muster-"); is && m.parts[file] == "" {
-			m.Base[file] = value
+			m.LastApplied[file] = value
 			users = append(users, strings.ReplaceAll(name, ":", "."))
 		}
 	}
 	for _, user := range users {
 		if m.HasUser(user) {
-			m.Base["user:"+user] = "y"
+			m.LastApplied["user:"+user] = "y"
 		}
 	}
 }
@@ -112,15 +112,15 @@ func (m *Machine) adoptFormerUsers() {
 // noteKeysOfRemovedUsers keeps each later run naming the keys with which a removed user still logs in.
 func (m *Machine) noteKeysOfRemovedUsers() {
 	for _, k := range m.Keys() {
-		if m.Base["user:"+k.User] != "" && m.Parts["user:"+k.User] == "" && m.Base[k.Fact] == "" {
-			m.Base["stranger:"+strings.TrimPrefix(k.Fact, "key:")] = "y"
+		if m.LastApplied["user:"+k.User] != "" && m.Desired["user:"+k.User] == "" && m.LastApplied[k.Fact] == "" {
+			m.LastApplied["stranger:"+strings.TrimPrefix(k.Fact, "key:")] = "y"
 		}
 	}
 }
 
 // HasUser reports whether the machine has an account that is not one of the system's own.
 func (m *Machine) HasUser(name string) bool {
-	_, has := m.Seen["groups:"+name]
+	_, has := m.Observed["groups:"+name]
 	return has
 }
 
@@ -129,10 +129,10 @@ type Key struct{ User, File, Line, Fact string }
 
 // Keys returns the SSH keys of all users of the machine.
 func (m *Machine) Keys() (all []Key) {
-	for _, name := range keysOf(m.Seen) {
+	for _, name := range keysOf(m.Observed) {
 		rest, is := strings.CutPrefix(name, "keys:")
 		user, file, _ := strings.Cut(rest, ":")
-		for line := range strings.Lines(m.Seen[name]) {
+		for line := range strings.Lines(m.Observed[name]) {
 			if line = strings.TrimSpace(line); is && plan.KeyIn(line) != "" && line[0] != '#' {
 				all = append(all, Key{user, file, line, plan.KeyFact(user, line)})
 			}

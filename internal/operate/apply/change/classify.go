@@ -28,12 +28,12 @@ func (m *Machine) effectOf(key string) *Effect {
 	}
 	switch {
 	case listed == Sources && m.isUsers(key):
-		return &Effect{Name: Sources.Name, Lent: true}
+		return &Effect{Name: Sources.Name, NeededForDownload: true}
 	case listed != unknown:
 		return listed
 	case strings.HasPrefix(key, "unit:") || strings.HasPrefix(key, units):
 		return Units
-	case path.IsAbs(key) && (m.isUsers(key) || m.Parts[key] == ""):
+	case path.IsAbs(key) && (m.isUsers(key) || m.Desired[key] == ""):
 		return m.effectOfPlainFile(key)
 	}
 	return unknown
@@ -47,18 +47,18 @@ func (m *Machine) effectOfChosenPath(key string) *Effect {
 		return program
 	case key == m.Plan.Profile.Paths.KubeletEnvironment.V:
 		return Kubelet
-	case key == m.Conf.Text("TIME_CONFIG") || key == m.Has.Text("TIME_CONFIG"),
+	case key == m.Conf.Text("TIME_CONFIG") || key == m.LiveConf.Text("TIME_CONFIG"),
 		slices.Contains(decode.Strings(m.Plan.Profile.Time.Rivals), strings.TrimPrefix(key, "unit:")):
 		return Clock
 	case !path.IsAbs(key):
 		return nil
 	case m.isKey(key):
 		return keys
-	case slices.Contains([]string{ownPatches, m.Parts["patches"], m.Base["patches"]}, path.Dir(key)):
+	case slices.Contains([]string{ownPatches, m.Desired["patches"], m.LastApplied["patches"]}, path.Dir(key)):
 		return m.effectOfPatch(path.Base(key))
-	case m.Parts[key] != "" && len(m.Readers(key)) > 0: // a file goes only when no component needs it any more
+	case m.Desired[key] != "" && len(m.Readers(key)) > 0: // a file goes only when no component needs it any more
 		return ControlPlane
-	case m.Files[key].Template != "", isLink(m.Parts[key]) && !m.isUsers(key):
+	case m.Files[key].Template != "", isLink(m.Desired[key]) && !m.isUsers(key):
 		return own
 	}
 	return nil
@@ -67,9 +67,9 @@ func (m *Machine) effectOfChosenPath(key string) *Effect {
 // bypassesTheSame reports whether NO_PROXY only gains or loses nodes in networks that it has anyway. The control plane
 // reaches nodes by their IP addresses, so it need not restart for each new one.
 func (m *Machine) bypassesTheSame() bool {
-	was := strings.Split(strings.Join(Items(m.Base["var:NO_PROXY"]), ""), ",")
+	was := strings.Split(strings.Join(Items(m.LastApplied["var:NO_PROXY"]), ""), ",")
 	is := strings.Split(m.Conf.Text("NO_PROXY"), ",")
-	changed := Without(append(Without(was, is), Without(is, was)...), append(m.Has.List("NODES"), m.Conf.List("NODES")...))
+	changed := Without(append(Without(was, is), Without(is, was)...), append(m.LiveConf.List("NODES"), m.Conf.List("NODES")...))
 	for _, entry := range is {
 		network, _ := netip.ParsePrefix(entry) // for a name it contains nothing
 		changed = slices.DeleteFunc(changed, func(text string) bool {
@@ -109,7 +109,7 @@ func (m *Machine) isUsers(file string) bool {
 func (m *Machine) isKey(file string) bool {
 	name := strings.TrimPrefix(strings.TrimSuffix(file, path.Ext(file)), m.CertificatesDir()+"/")
 	return slices.Contains([]string{"ca", "sa", "front-proxy-ca", "etcd/ca"}, name) ||
-		slices.ContainsFunc(m.Lasting.Needs, func(n plan.Need) bool { return n.Path == file && n.HarmOfOtherKey() != "" })
+		slices.ContainsFunc(m.Immutable.Needs, func(n plan.Need) bool { return n.Path == file && n.HarmOfOtherKey() != "" })
 }
 
 // CertificatesDir returns kubeadm's folder of certificates.
@@ -121,7 +121,7 @@ func (w *Wanted) CertificatesDir() string {
 func (w *Wanted) Readers(file string) (pods []string) {
 	of := map[string]string{"apiServer": "kube-apiserver", "etcd.external": "kube-apiserver",
 		"controllerManager": "kube-controller-manager", "scheduler": "kube-scheduler"}
-	for _, n := range w.Lasting.Needs {
+	for _, n := range w.Immutable.Needs {
 		if strings.HasPrefix(file+"/", n.Path+"/") {
 			pods = append(pods, of[n.Component])
 		}

@@ -57,7 +57,7 @@ func plainAssignment(statement *syntax.Stmt) (a *syntax.Assign, values []string)
 		if word == nil {
 			continue
 		}
-		value, plain := literal(word.Parts)
+		value, plain := literal(word.Desired)
 		if !plain {
 			return nil, nil
 		}
@@ -74,7 +74,7 @@ func literal(parts []syntax.WordPart) (text string, plain bool) {
 		case *syntax.SglQuoted:
 			text += p.Value
 		case *syntax.DblQuoted:
-			inner, plain := literal(p.Parts)
+			inner, plain := literal(p.Desired)
 			if !plain {
 				return "", false
 			}
@@ -123,19 +123,19 @@ func (c Conf) Rows(names ...string) [][]string {
 
 // NewConf returns the machine's node.conf with the variables that are applied. Without edits it is the plan's.
 func (m *Machine) NewConf() []byte {
-	assigned := maps.Clone(m.Has.assigned)
+	assigned := maps.Clone(m.LiveConf.assigned)
 	for _, d := range m.Differences {
 		if name, is := strings.CutPrefix(d.Key, "var:"); is {
 			assigned[name] = d.Is
 		}
 	}
 	maps.DeleteFunc(assigned, func(_, value string) bool { return value == "" })
-	if maps.Equal(assigned, m.Conf.assigned) && len(m.Has.others) == 0 {
+	if maps.Equal(assigned, m.Conf.assigned) && len(m.LiveConf.others) == 0 {
 		return m.confText
 	}
 	lines := []string{"# Written by muster; read by bash."}
 	for _, name := range slices.Sorted(maps.Keys(assigned)) {
 		lines = append(lines, name+"="+assigned[name])
 	}
-	return []byte(strings.Join(append(lines, m.Has.others...), "\n") + "\n")
+	return []byte(strings.Join(append(lines, m.LiveConf.others...), "\n") + "\n")
 }

@@ -21,8 +21,8 @@ type edit struct {
 // settleEdits names each edit by hand, or takes it back if -overwrite names its place.
 func (m *Machine) settleEdits() {
 	var variables []string
-	for _, key := range keysOf(m.Has.assigned, m.Conf.assigned) {
-		if part := "var:" + key; m.isSettled(part) && m.live(part) != m.Parts[part] && m.effectOf(part).Class == Applied {
+	for _, key := range keysOf(m.LiveConf.assigned, m.Conf.assigned) {
+		if part := "var:" + key; m.isSettled(part) && m.live(part) != m.Desired[part] && m.effectOf(part).Class == Applied {
 			variables = append(variables, key)
 		}
 	}
@@ -39,10 +39,10 @@ func (m *Machine) settleEdits() {
 	}
 }
 
-func (m *Machine) isSettled(key string) bool { return m.Base[key] == m.Parts[key] }
+func (m *Machine) isSettled(key string) bool { return m.LastApplied[key] == m.Desired[key] }
 
 func (m *Machine) edits() (all []edit) {
-	for _, key := range keysOf(m.Parts) {
+	for _, key := range keysOf(m.Desired) {
 		if !m.isSettled(key) {
 			continue
 		}
@@ -51,12 +51,12 @@ func (m *Machine) edits() (all []edit) {
 			continue
 		}
 		e.Key = key
-		e.Is = m.Parts[key]
+		e.Is = m.Desired[key]
 		e.Effect = m.effectOf(key)
 		switch {
 		case e.Class == Applied && m.obstacle(e.Difference) == "":
 			all = append(all, e)
-		case e.Class == Applied, e.Class == Left && m.isUsers(key):
+		case e.Class == Applied, e.Class == NotApplied && m.isUsers(key):
 			m.Warnings = append(m.Warnings, e.what+", and stays so")
 		}
 	}
@@ -79,28 +79,28 @@ func (m *Machine) editOf(key string) edit {
 			return differs("", "/etc/passwd", "the user %s was deleted on the machine", user)
 		}
 	case "group":
-		if m.getsUser(user) && !slices.Contains(strings.Fields(m.Seen["groups:"+user]), group) {
+		if m.getsUser(user) && !slices.Contains(strings.Fields(m.Observed["groups:"+user]), group) {
 			return differs("", m.placeOfAccount(user, "/etc/group"), "%s was taken out of the group %s on the machine", user, group)
 		}
 	case "password":
-		if m.getsUser(user) && m.live(key) != m.Parts[key] && m.hasHash(user) {
+		if m.getsUser(user) && m.live(key) != m.Desired[key] && m.hasHash(user) {
 			return differs(m.live(key), m.placeOfAccount(user, "/etc/shadow"), "the password of %s was changed on the machine", user)
 		}
 	case "key":
 		return m.editOfKey(key, user)
 	case "unit":
-		state := m.Seen.Word(key)
+		state := m.Observed.Word(key)
 		isClear := slices.Contains([]string{"enabled", "disabled", "masked"}, state) && !strings.Contains(name, "@.")
-		if isClear && state != m.Parts[key] {
+		if isClear && state != m.Desired[key] {
 			return differs(state, name, "%s was %s on the machine", name, state)
 		}
 	case "flag":
-		hasSpaces := slices.ContainsFunc(strings.Fields(m.Parts[key]), func(word string) bool { return !strings.HasPrefix(word, "--") })
-		if !hasSpaces && m.live(key) != m.Parts[key] {
+		hasSpaces := slices.ContainsFunc(strings.Fields(m.Desired[key]), func(word string) bool { return !strings.HasPrefix(word, "--") })
+		if !hasSpaces && m.live(key) != m.Desired[key] {
 			return differs(m.live(key), flagsFile, "--%s in %s was edited on the machine", name, flagsFile)
 		}
 	case "label", "taint":
-		if m.marks != nil && m.marks[key] != m.Parts[key] && !isStartupTaint(key) {
+		if m.marks != nil && m.marks[key] != m.Desired[key] && !isStartupTaint(key) {
 			return differs(m.marks[key], OnTheNode.Name, "the %s %s was changed or removed on the Node", kind, name)
 		}
 	}
@@ -131,7 +131,7 @@ func (m *Machine) hasHash(user string) bool {
 }
 
 func (m *Machine) editOfFile(file string) string {
-	has, planned := Describe(m.OnDisk[file]), Describe(m.Parts[file])
+	has, planned := Describe(m.OnDisk[file]), Describe(m.Desired[file])
 	isHardened := m.Conf.Text("HARDENING_SCRIPT") != "" && strings.HasPrefix(file, units+kubeletService) && has.Mode == "600"
 	switch {
 	case has.Digest == "":
@@ -170,7 +170,7 @@ func (m *Machine) plansLine(k Key) bool {
 
 // keyFile returns the name by which people decide about a user's keys.
 func (m *Machine) keyFile(user string) string {
-	for _, name := range keysOf(m.Seen) {
+	for _, name := range keysOf(m.Observed) {
 		if file, is := strings.CutPrefix(name, "keys:"+user+":"); is {
 			return file
 		}
@@ -182,7 +182,7 @@ func (m *Machine) keyFile(user string) string {
 func (m *Machine) addedKeys() (all []edit) {
 	for _, k := range m.Keys() {
 		stranger := "stranger:" + strings.TrimPrefix(k.Fact, "key:")
-		if m.Parts["user:"+k.User] != "" && m.Parts[k.Fact] == "" && m.Base[k.Fact] == "" && m.Base[stranger] == "" {
+		if m.Desired["user:"+k.User] != "" && m.Desired[k.Fact] == "" && m.LastApplied[k.Fact] == "" && m.LastApplied[stranger] == "" {
 			removal := Difference{Key: stranger, Was: "y", Effect: Users}
 			all = append(all, edit{removal, k.File, fmt.Sprintf("the %s was added on the machine", k)})
 		}
@@ -192,9 +192,9 @@ func (m *Machine) addedKeys() (all []edit) {
 
 // unreadKeys says which file with a user's SSH keys cannot be read, and why. It is empty if all can.
 func (m *Machine) unreadKeys(user string) string {
-	for _, name := range keysOf(m.Seen) {
+	for _, name := range keysOf(m.Observed) {
 		if file, is := strings.CutPrefix(name, "unread:"+user+":"); is {
-			why := m.Seen.Word(name)
+			why := m.Observed.Word(name)
 			if why == "" {
 				why = "no answer"
 			}
@@ -207,7 +207,7 @@ func (m *Machine) unreadKeys(user string) string {
 // settleUnreadKeys names each user of the spec, or of an earlier one, whose keys are unknown. Their keys stay in the
 // record, so that a later run removes those that have left the spec.
 func (m *Machine) settleUnreadKeys() {
-	for _, key := range keysOf(m.Base, m.Parts) {
+	for _, key := range keysOf(m.LastApplied, m.Desired) {
 		kind, name, _ := strings.Cut(key, ":")
 		user, _, _ := strings.Cut(name, ":")
 		if kind != "key" && kind != "stranger" {

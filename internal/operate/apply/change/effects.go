@@ -15,12 +15,12 @@ type Class int
 const (
 	// Applied differences reach the machine.
 	Applied Class = iota
-	// Spent parts have done their work at the first boot, so a difference means nothing to a machine that runs.
-	Spent
-	// Left differences are reported, and the machine gets the others.
-	Left
-	// Replace differences are reported, and the machine gets nothing, because the rest of its plan depends on them.
-	Replace
+	// FirstBootOnly parts have done their work at the first boot, so a difference means nothing to a machine that runs.
+	FirstBootOnly
+	// NotApplied differences are reported, and the machine gets the others.
+	NotApplied
+	// NeedsNewMachine differences are reported, and the machine gets nothing, because the rest of its plan depends on them.
+	NeedsNewMachine
 	// Refused differences stop the run.
 	Refused
 )
@@ -45,8 +45,8 @@ type Effect struct {
 	Steps []string
 	// Ours is true for files that are replaced without asking on a machine without a record.
 	Ours bool
-	// Lent is true for files that the downloads need.
-	Lent bool
+	// NeededForDownload is true for files that the downloads need.
+	NeededForDownload bool
 	// optional is true if -keep takes its name although it can be applied.
 	optional bool
 	// parts are patterns of the keys in a record. A * matches any text.
@@ -80,7 +80,7 @@ var (
 		Steps: []string{"apply/units-off", "prepare/clock", "apply/units"},
 		parts: "var:TIMEZONE var:TIME_CONFIG var:TIME_SERVICE /etc/muster/time/*"}
 	Sources = &Effect{Name: "package sources", Fields: "`packages.repositories`", Does: "written, and their keys fetched", Ours: true,
-		Lent: true, Steps: []string{"apply/packages"}, parts: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_*"}
+		NeededForDownload: true, Steps: []string{"apply/packages"}, parts: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_*"}
 	Runtime = &Effect{Name: "containerd", Fields: "`containerd`; logins of `registries` with containerd",
 		Does: "containerd restarts, and containers keep running", Steps: []string{"apply/runtime", confirm}}
 	crio = &Effect{Name: "crio", Fields: "`crio`; mirrors of `registries` with CRI-O", Does: "CRI-O restarts, and containers keep running",
@@ -91,7 +91,7 @@ var (
 		Does: "only with `-reboot`: [installed after a drain](patching.md#containerd-2), and all containers restart"}
 	Docker = &Effect{Name: "docker", Fields: "`docker`; mirrors of `registries` and `system.proxy` with Docker",
 		Does: "after a drain, Docker restarts with all containers", Steps: Runtime.Steps}
-	dockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts", Lent: true,
+	dockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts", NeededForDownload: true,
 		Steps: []string{"apply/kubelet", confirm}}
 	criDockerd = &Effect{Name: "cri-dockerd", Does: "it restarts", Steps: []string{"apply/cri-dockerd", confirm}}
 	firewalld  = &Effect{Name: "firewall", Fields: "`firewallPorts`, `firewallTrusted` with firewalld", optional: true,
@@ -125,44 +125,44 @@ var (
 			"var:SYSCTL_FILE var:UNITS_* var:IPVS* var:KERNEL_MODULES var:FIREWALL_SERVICES var:ARCHITECTURE var:SOURCES_KEPT " +
 			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
 			"var:LATE_FILES var:OS_RELEASES var:NICS"}
-	otherRuntime = &Effect{Name: "runtime", Class: Left,
+	otherRuntime = &Effect{Name: "runtime", Class: NotApplied,
 		Fields: "the packages of Docker; where a runtime stores containers",
 		Does:   "drain the machine and change it by hand, or replace it",
 		parts:  "var:PACKAGES_RUNTIME"}
-	keys = &Effect{Name: "keys", Class: Left, Does: plan.RotateKeys,
+	keys = &Effect{Name: "keys", Class: NotApplied, Does: plan.RotateKeys,
 		Fields: "`files` with the cluster's CAs, or with keys of service accounts or of encryption at rest"}
-	unknown = &Effect{Name: "unknown", Class: Left, Does: "gen apply does not know what this needs: " + replaceIt}
+	unknown = &Effect{Name: "unknown", Class: NotApplied, Does: "gen apply does not know what this needs: " + replaceIt}
 )
 
 // Effects are all effects. The first one whose pattern matches a key is that key's.
 var Effects = []*Effect{
-	{Name: "first boot", Class: Spent, Fields: "`check`, `pxe`, `disk`, `maxNodes`, `joinUntil`, how the rendezvous is delivered",
+	{Name: "first boot", Class: FirstBootOnly, Fields: "`check`, `pxe`, `disk`, `maxNodes`, `joinUntil`, how the rendezvous is delivered",
 		Does: "nothing: only new machines use them",
 		parts: "/etc/muster/rendezvous/grant /etc/muster/rendezvous/node.* /etc/muster/rendezvous/ca.crt " +
 			"/etc/muster/rendezvous/restore* /etc/muster/fetch.* */fetch-scripts.sh */fetch-bundle.sh */20-muster-fetch.conf " +
 			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD"},
 	{Name: "cluster", Class: Refused, Fields: plan.FixedInManual(), parts: strings.Join(plan.FixedParts(), " "),
 		Does: "write it as it was, or make a new cluster. `gen diff`, `render` and `golden` warn of it"},
-	{Name: "system", Class: Replace, Does: replaceIt,
+	{Name: "system", Class: NeedsNewMachine, Does: replaceIt,
 		Fields: "`profile`, unless it extends the machine's; `role`, `address`, `architecture`, `selinux`, `criSocket`",
 		parts: "profile architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
 			"*-muster-selinux+merge.yaml"},
-	{Name: "network", Class: Left, Fields: "`network`, `files` that configure NICs", Does: replaceIt,
+	{Name: "network", Class: NotApplied, Fields: "`network`, `files` that configure NICs", Does: replaceIt,
 		parts: "network var:NIC_NAMES var:NETWORK_SETTINGS /etc/systemd/network* /etc/NetworkManager/* /etc/netplan/* " +
 			"/etc/network/* /etc/sysconfig/network-scripts/* */10-muster-network.conf"},
-	{Name: "disks", Class: Left, Fields: "`system.mounts`, `system.swap`, mount units", Does: replaceIt,
+	{Name: "disks", Class: NotApplied, Fields: "`system.mounts`, `system.swap`, mount units", Does: replaceIt,
 		parts: "swap var:MOUNTS* */20-muster-mounts.conf /etc/fstab /etc/crypttab *.mount *.automount *.swap *.mount.d/*"},
-	{Name: "commands", Class: Left, Fields: "`commands`, groups and URLs in `packages.extra`", Does: "run them by hand, or " + replaceIt,
+	{Name: "commands", Class: NotApplied, Fields: "`commands`, groups and URLs in `packages.extra`", Does: "run them by hand, or " + replaceIt,
 		parts: "commands packageGroups"},
-	{Name: "kernelArguments", Class: Left, Fields: "`system.kernelArguments` with Ignition", Does: replaceIt, parts: "kernelArguments"},
-	{Name: "image", Class: Left, Fields: "adding or removing a mirror of the system; other binaries of a profile", Does: replaceIt,
+	{Name: "kernelArguments", Class: NotApplied, Fields: "`system.kernelArguments` with Ignition", Does: replaceIt, parts: "kernelArguments"},
+	{Name: "image", Class: NotApplied, Fields: "adding or removing a mirror of the system; other binaries of a profile", Does: replaceIt,
 		parts: "var:SOURCES_OFF binaries"},
-	{Name: "registration", Class: Left, Fields: "kubelet flags for its identity, cloud provider, folders, and CPU and memory managers",
+	{Name: "registration", Class: NotApplied, Fields: "kubelet flags for its identity, cloud provider, folders, and CPU and memory managers",
 		Does: replaceIt,
 		parts: "flag:root-dir flag:cert-dir flag:hostname-override flag:provider-id flag:cloud-provider flag:cpu-manager-policy " +
 			"flag:memory-manager-policy flag:register-with-taints"},
 	keys, otherRuntime, own,
-	{Name: "firewall", Class: Left, Fields: "`system.firewall` on or off; with firewalld, `firewallFrom` on or off",
+	{Name: "firewall", Class: NotApplied, Fields: "`system.firewall` on or off; with firewalld, `firewallFrom` on or off",
 		Does: "change it by hand, or " + replaceIt, parts: "firewall"},
 	Users, Files, Units, Sysctl,
 	{Name: "modules", Fields: "`system.modules`", Does: "loaded at once; a removed one waits for `-reboot`",
@@ -185,7 +185,7 @@ var Effects = []*Effect{
 	trust,
 	{Name: "images", Fields: "`images.preload`", Does: "new archives are loaded", parts: "var:IMAGE_SHA256"},
 	{Name: "registries", Fields: "CAs of `registries`, their mirrors with containerd, and their logins with CRI-O",
-		Does: "the runtime reads them at its next pull", Lent: true,
+		Does: "the runtime reads them at its next pull", NeededForDownload: true,
 		parts: "/etc/containerd/certs.d/* /etc/docker/certs.d/* /etc/containers/certs.d/* /etc/crio/registry-logins.json"},
 	{Name: "timers", Fields: "`backup`, `renewCertificates`", Does: "their timers start or stop", Ours: true,
 		Steps: []string{"apply/units-off", "apply/units"},
@@ -230,8 +230,8 @@ func fits(pattern, key string) bool {
 func Table() string {
 	var b strings.Builder
 	b.WriteString("| A change of | What happens |\n|---|---|\n")
-	for class, verdict := range []string{Applied: "", Spent: "", Left: "**not applied:** ",
-		Replace: "**nothing is applied to that machine:** ", Refused: "**refused:** "} {
+	for class, verdict := range []string{Applied: "", FirstBootOnly: "", NotApplied: "**not applied:** ",
+		NeedsNewMachine: "**nothing is applied to that machine:** ", Refused: "**refused:** "} {
 		for _, e := range Effects {
 			if e.Class == Class(class) && e.Fields != "" {
 				fmt.Fprintf(&b, "| %s | %s%s |\n", e.Fields, verdict, e.Does)

@@ -61,14 +61,14 @@ func foresee(before, now diff.Member, p plan.Machine, in plan.Input) []string {
 	if errOld != nil || errPlanned != nil {
 		return nil
 	}
-	if len(old.Has.List("RECORD_FACTS")) > 0 && len(planned.Has.List("RECORD_FACTS")) > 0 {
+	if len(old.LiveConf.List("RECORD_FACTS")) > 0 && len(planned.LiveConf.List("RECORD_FACTS")) > 0 {
 		old.addFacts()
 		planned.addFacts()
 	}
-	files := slices.Concat(old.Has.List("RECORD_FILES"), pathsOf(p.Config))
+	files := slices.Concat(old.LiveConf.List("RECORD_FILES"), pathsOf(p.Config))
 	old.addFiles(before, files)
 	planned.addFiles(now, files)
-	changed := slices.DeleteFunc(keysOf(old.Base, planned.Base), func(key string) bool { return old.Base[key] == planned.Base[key] })
+	changed := slices.DeleteFunc(keysOf(old.LastApplied, planned.LastApplied), func(key string) bool { return old.LastApplied[key] == planned.LastApplied[key] })
 	if len(Without(changed, []string{"/etc/hosts", "var:NODES"})) == 0 { // each new node changes these on all machines
 		return nil
 	}
@@ -78,21 +78,21 @@ func foresee(before, now diff.Member, p plan.Machine, in plan.Input) []string {
 	if m.Wanted, err = Want(p, withoutProgram(in)); err != nil {
 		return nil
 	}
-	m.Parts = maps.Clone(m.parts)
-	m.Parts.addRegistration(m.Registration())
+	m.Desired = maps.Clone(m.parts)
+	m.Desired.addRegistration(m.Registration())
 	if (m.program != "" || m.Conf.Text("ARCHITECTURE") != "") && before.Architecture != "" { // packages fit any machine
-		m.Parts["architecture"] = now.Architecture
+		m.Desired["architecture"] = now.Architecture
 	} else {
 		changed = Without(changed, []string{"architecture"})
 	}
-	base := maps.Clone(m.Parts)
+	base := maps.Clone(m.Desired)
 	for _, key := range changed {
-		base[key] = m.Base[key]
+		base[key] = m.LastApplied[key]
 	}
-	m.Base = base
+	m.LastApplied = base
 	m.OnDisk = base
 	m.acceptExtendedProfile()
-	m.report(slices.DeleteFunc(m.differences(), func(d Difference) bool { return d.Class != Left && d.Class != Replace }))
+	m.report(slices.DeleteFunc(m.differences(), func(d Difference) bool { return d.Class != NotApplied && d.Class != NeedsNewMachine }))
 	return m.NotApplied
 }
 
@@ -106,35 +106,35 @@ func withoutProgram(in plan.Input) plan.Input {
 	return in
 }
 
-// bootedWith returns a machine whose Base has the variables and the registration of a boot config.
+// bootedWith returns a machine whose LastApplied has the variables and the registration of a boot config.
 func bootedWith(member diff.Member) (*Machine, error) {
 	text, err := member.Read(plan.ConfFile)
 	if err != nil {
 		return nil, err
 	}
-	m := &Machine{Base: Record{}, Seen: Seen{}, readAtStart: map[string][]string{}}
-	if m.Has, err = ParseConf(string(text)); err != nil {
+	m := &Machine{LastApplied: Record{}, Observed: Observed{}, readAtStart: map[string][]string{}}
+	if m.LiveConf, err = ParseConf(string(text)); err != nil {
 		return nil, err
 	}
-	m.Base.addConf(m.Has)
-	m.Base["architecture"] = member.Architecture
+	m.LastApplied.addConf(m.LiveConf)
+	m.LastApplied["architecture"] = member.Architecture
 	join, _ := member.Read(joinFile) // a dry run has none
-	m.Base.addRegistration(decode.Free{V: Document(join, "JoinConfiguration")})
+	m.LastApplied.addRegistration(decode.Free{V: Document(join, "JoinConfiguration")})
 	return m, nil
 }
 
 func (m *Machine) addFacts() {
-	maps.Copy(m.Base, ParseRecord(strings.Join(m.Has.List("RECORD_FACTS"), "\n")))
+	maps.Copy(m.LastApplied, ParseRecord(strings.Join(m.LiveConf.List("RECORD_FACTS"), "\n")))
 }
 
 func (m *Machine) addFiles(member diff.Member, paths []string) {
 	for _, file := range paths {
-		if _, known := m.Seen[file]; known || file == plan.ConfFile {
+		if _, known := m.Observed[file]; known || file == plan.ConfFile {
 			continue
 		}
 		if text, err := member.Read(file); err == nil {
-			m.Seen[file] = string(text)
-			m.Base[file] = valueOf(node.File{Contents: text})
+			m.Observed[file] = string(text)
+			m.LastApplied[file] = valueOf(node.File{Contents: text})
 		}
 	}
 }

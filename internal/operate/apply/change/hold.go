@@ -14,7 +14,7 @@ func (m *Machine) HoldBack(needs []plan.Need) (notApplied []string) {
 	m.Differences = slices.DeleteFunc(m.Differences, func(d Difference) bool {
 		held := slices.ContainsFunc(needs, func(n plan.Need) bool {
 			return n.Path == d.Key && (d.Is == "" || n.Flag == "encryption-provider-config") ||
-				d.Is == "" && strings.HasPrefix(d.Key, n.Path+"/") && !slices.Contains(m.Lasting.Needs, n)
+				d.Is == "" && strings.HasPrefix(d.Key, n.Path+"/") && !slices.Contains(m.Immutable.Needs, n)
 		})
 		if held {
 			notApplied = append(notApplied, d.Key+" stays as it is while the ConfigMap kubeadm-config names it")
@@ -32,7 +32,7 @@ var (
 
 // argumentsCutOff reports whether the kernel's arguments change the network or the way to the disk. No undo would run.
 func (m *Machine) argumentsCutOff() bool {
-	was, is := Items(m.Base["var:KERNEL_ARGUMENTS"]), m.Conf.List("KERNEL_ARGUMENTS")
+	was, is := Items(m.LastApplied["var:KERNEL_ARGUMENTS"]), m.Conf.List("KERNEL_ARGUMENTS")
 	dropped := Without(was, is)
 	return slices.ContainsFunc(dropped, findsDisk.MatchString) ||
 		slices.ContainsFunc(append(Without(is, was), dropped...), namesNICs.MatchString)
@@ -42,7 +42,7 @@ func (m *Machine) argumentsCutOff() bool {
 func (m *Machine) ClosedTunnels() []string {
 	closed := slices.DeleteFunc(m.Removed("FIREWALL_PORTS"), func(port string) bool { return !strings.HasSuffix(port, "/udp") })
 	if table := "/etc/muster/firewall.nft"; m.Changes(table) {
-		closed = append(closed, Without(tunnelsIn(m.Seen[table]), tunnelsIn(string(m.Files[table].Contents)))...)
+		closed = append(closed, Without(tunnelsIn(m.Observed[table]), tunnelsIn(string(m.Files[table].Contents)))...)
 	}
 	return append(closed, m.Removed("FIREWALL_PROTOCOLS")...)
 }

@@ -14,10 +14,10 @@ func isLink(value string) bool { return Describe(value).Mode == plan.LinkMode }
 // noteLinks describes a link as itself where the plan or the record has one. Elsewhere OnDisk has the file that a link
 // points to, because boot configs write through the links of an image.
 func (m *Machine) noteLinks() {
-	recorded := ParseRecord(m.Seen[RecordFile])
-	for file, value := range ParseRecord(m.Seen["links"]) {
-		wasWrittenThrough := recorded[file] != "" && recorded[file] == m.OnDisk[file] && value != m.Parts[file]
-		if isLink(recorded[file]) || (isLink(m.Parts[file]) && !wasWrittenThrough) {
+	recorded := ParseRecord(m.Observed[RecordFile])
+	for file, value := range ParseRecord(m.Observed["links"]) {
+		wasWrittenThrough := recorded[file] != "" && recorded[file] == m.OnDisk[file] && value != m.Desired[file]
+		if isLink(recorded[file]) || (isLink(m.Desired[file]) && !wasWrittenThrough) {
 			m.OnDisk[file] = value
 		}
 	}
@@ -26,7 +26,7 @@ func (m *Machine) noteLinks() {
 // formerLinkAbove returns a link that has left the plan and still leads a path elsewhere, or "".
 func (m *Machine) formerLinkAbove(file string) string {
 	for folder := path.Dir(file); path.IsAbs(file) && folder != "/"; folder = path.Dir(folder) {
-		if isLink(m.OnDisk[folder]) && isLink(m.Base[folder]) && m.Parts[folder] == "" {
+		if isLink(m.OnDisk[folder]) && isLink(m.LastApplied[folder]) && m.Desired[folder] == "" {
 			return folder
 		}
 	}

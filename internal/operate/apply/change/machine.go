@@ -31,18 +31,18 @@ type Difference struct {
 type Machine struct {
 	*Wanted
 	Findings
-	Seen Seen
-	// Has is the machine's node.conf, and OnDisk has its files.
-	Has    Conf
-	OnDisk Record
-	// Base is what the machine was given last, and Parts what the spec plans.
-	Base, Parts Record
+	Observed Observed
+	// LiveConf is the machine's node.conf, and OnDisk has its files.
+	LiveConf Conf
+	OnDisk   Record
+	// LastApplied is what the machine was given last, and Desired what the spec plans.
+	LastApplied, Desired Record
 	// Adopted is true if the machine has no record.
 	Adopted bool
 	// Unfit is true if the plan is for another kind of machine. There are no Differences then.
 	Unfit       bool
 	Differences []Difference
-	// Kept are the parts that stay as they are because of -keep. Base has the plan's values for them.
+	// Kept are the parts that stay as they are because of -keep. LastApplied has the plan's values for them.
 	Kept []string
 	// KeepsMarks is true if some of them are labels or taints.
 	KeepsMarks bool
@@ -54,13 +54,13 @@ type Machine struct {
 }
 
 // Compare finds the differences between a machine and its plan. architecture is the one of its Node.
-func Compare(w *Wanted, seen Seen, architecture string, choices Choices) (_ *Machine, err error) {
-	m := &Machine{Wanted: w, Seen: seen, OnDisk: ParseRecord(seen["files"]), Parts: maps.Clone(w.parts), choices: choices,
+func Compare(w *Wanted, seen Observed, architecture string, choices Choices) (_ *Machine, err error) {
+	m := &Machine{Wanted: w, Observed: seen, OnDisk: ParseRecord(seen["files"]), Desired: maps.Clone(w.parts), choices: choices,
 		readAtStart: map[string][]string{}}
-	if m.Has, err = ParseConf(seen[plan.ConfFile]); err != nil {
+	if m.LiveConf, err = ParseConf(seen[plan.ConfFile]); err != nil {
 		return nil, err
 	}
-	m.Parts.addRegistration(m.Registration())
+	m.Desired.addRegistration(m.Registration())
 	m.noteLinks()
 	if err := m.readBase(); err != nil {
 		return nil, err
@@ -69,11 +69,11 @@ func Compare(w *Wanted, seen Seen, architecture string, choices Choices) (_ *Mac
 		return nil, err
 	}
 	if m.OnDisk[w.program] != "" { // the manual has told people to replace it by hand
-		m.Base[w.program] = m.OnDisk[w.program]
+		m.LastApplied[w.program] = m.OnDisk[w.program]
 	}
 	if w.program != "" || w.Conf.Text("ARCHITECTURE") != "" { // packages fit any machine
-		m.Base["architecture"] = architecture
-		m.Parts["architecture"] = w.Plan.Target.Architecture.V
+		m.LastApplied["architecture"] = architecture
+		m.Desired["architecture"] = w.Plan.Target.Architecture.V
 	}
 	m.acceptExtendedProfile()
 	m.noteKeysOfRemovedUsers()
@@ -100,16 +100,16 @@ func Compare(w *Wanted, seen Seen, architecture string, choices Choices) (_ *Mac
 // parts. The record keeps the machine's first profile, so that the spec can return to it.
 func (m *Machine) acceptExtendedProfile() {
 	for _, name := range m.Plan.Profile.Lineage() {
-		if plan.ShortDigest(name) == m.Base["profile"] {
-			m.Parts["profile"] = m.Base["profile"]
+		if plan.ShortDigest(name) == m.LastApplied["profile"] {
+			m.Desired["profile"] = m.LastApplied["profile"]
 		}
 	}
 }
 
 // differences returns the parts whose plan has changed, and that matter to a machine that runs.
 func (m *Machine) differences() (all []Difference) {
-	for _, key := range Without(keysOf(m.Base, m.Parts), []string{"format", "reboot", copyKey, formerKey}) {
-		d := Difference{Key: key, Was: m.Base[key], Is: m.Parts[key]}
+	for _, key := range Without(keysOf(m.LastApplied, m.Desired), []string{"format", "reboot", copyKey, formerKey}) {
+		d := Difference{Key: key, Was: m.LastApplied[key], Is: m.Desired[key]}
 		if d.Was == d.Is {
 			continue
 		}
@@ -117,14 +117,14 @@ func (m *Machine) differences() (all []Difference) {
 		if d.Class == Refused && !m.refuses(key) {
 			d.Effect = own
 		}
-		if d.Class == Spent || d.Effect == unknown && d.Is == "" { // the second is a variable of an earlier release
+		if d.Class == FirstBootOnly || d.Effect == unknown && d.Is == "" { // the second is a variable of an earlier release
 			continue
 		}
 		if f, planned := m.Files[key]; planned && !f.At.Known() && (d.Name == "disks" || d.Name == "network") {
 			continue // a newer profile has it, and no change of the spec is lost
 		}
 		if why := m.obstacle(d); why != "" {
-			d.Effect = &Effect{Name: d.Name, Class: Left, Does: why}
+			d.Effect = &Effect{Name: d.Name, Class: NotApplied, Does: why}
 		}
 		all = append(all, d)
 	}
@@ -133,15 +133,15 @@ func (m *Machine) differences() (all []Difference) {
 
 // obstacle says why this machine cannot get a difference of a kind that others can get.
 func (m *Machine) obstacle(d Difference) string {
-	removed := func(key string) bool { return m.Base[key] != "" && m.Parts[key] == "" }
+	removed := func(key string) bool { return m.LastApplied[key] != "" && m.Desired[key] == "" }
 	switch {
-	case d.anchor != "" && (m.OnDisk[d.anchor] == "" || m.Parts[d.anchor] == ""),
-		d.Effect == firewalld && (m.Base["var:FIREWALL_PORTS"] == "" || m.Parts["var:FIREWALL_PORTS"] == ""):
+	case d.anchor != "" && (m.OnDisk[d.anchor] == "" || m.Desired[d.anchor] == ""),
+		d.Effect == firewalld && (m.LastApplied["var:FIREWALL_PORTS"] == "" || m.Desired["var:FIREWALL_PORTS"] == ""):
 		return "it is switched on or off only at a first boot: " + replaceIt
 	case restartsRuntime(d) && m.movesStorage(d.Key):
 		return "it has another root, state or storage driver than the machine: write the machine's into " + m.Plan.Runtime.Field +
 			", or " + replaceIt
-	case d.Effect == crio && fits("/etc/crio/*", d.Key) && m.OnDisk[d.Key] != "" && m.Seen[d.Key] == "":
+	case d.Effect == crio && fits("/etc/crio/*", d.Key) && m.OnDisk[d.Key] != "" && m.Observed[d.Key] == "":
 		return "the machine's file may say where CRI-O stores containers: " + otherRuntime.Does
 	case m.OnDisk[d.Key] == onDiskFolder:
 		return "a folder is in the place of the link: move it away by hand, or " + replaceIt
@@ -153,7 +153,7 @@ func (m *Machine) obstacle(d Difference) string {
 		return "one of them replaces the runtime: " + otherRuntime.Does
 	case d.Effect == Clock && (removed("var:TIMEZONE") || removed("var:TIME_CONFIG")):
 		return "the system's own settings are gone: write the ones that you want, or " + replaceIt
-	case d.Effect == Clock && m.Base["var:TIME_SERVICE"] != m.Parts["var:TIME_SERVICE"]:
+	case d.Effect == Clock && m.LastApplied["var:TIME_SERVICE"] != m.Desired["var:TIME_SERVICE"]:
 		return "another time service is set up only at a first boot: " + replaceIt
 	case m.Plan.Target.Packages.Preinstalled.V &&
 		(d.Key == "var:PACKAGES_EXTRA" || slices.Contains([]*Effect{Sources, CRIOPackage, ContainerdPackage}, d.Effect)):
@@ -163,7 +163,7 @@ func (m *Machine) obstacle(d Difference) string {
 }
 
 func (m *Machine) keep(d Difference) {
-	m.Base[d.Key] = d.Is
+	m.LastApplied[d.Key] = d.Is
 	m.Kept = append(m.Kept, m.Title(d))
 	m.KeepsMarks = m.KeepsMarks || isMark(d.Key)
 }
@@ -171,7 +171,7 @@ func (m *Machine) keep(d Difference) {
 // settle applies a difference, unless that would destroy something which nobody has named.
 func (m *Machine) settle(d Difference) {
 	if strings.HasPrefix(d.Key, "stranger:") {
-		m.settleStranger(d)
+		m.settleUnknownKey(d)
 		return
 	}
 	place, why := m.conflict(d)
@@ -186,12 +186,12 @@ func (m *Machine) settle(d Difference) {
 	}
 }
 
-// settleStranger is for a key of unknown origin: on a machine that had no record, or of a removed user.
-func (m *Machine) settleStranger(d Difference) {
+// settleUnknownKey is for a key of unknown origin: on a machine that had no record, or of a removed user.
+func (m *Machine) settleUnknownKey(d Difference) {
 	found := m.KeysOf(d.Key)
 	switch {
-	case len(found) == 0 || m.Parts[found[0].Fact] != "":
-		delete(m.Base, d.Key)
+	case len(found) == 0 || m.Desired[found[0].Fact] != "":
+		delete(m.LastApplied, d.Key)
 	case m.choices.keeps(found[0].File):
 		m.keep(d)
 	case m.choices.overwrites(found[0].File):
@@ -238,7 +238,7 @@ func (m *Machine) conflict(d Difference) (place, why string) {
 // editedTimeConfig returns the file of the image's own time service, if it was a copy of a part and is none any more.
 func (m *Machine) editedTimeConfig(d Difference) string {
 	config, was := m.TimeConfigs()[d.Key], Describe(d.Was).Digest
-	if was == "" || !strings.HasPrefix(m.Seen[TimeServersFile], was) || Describe(m.OnDisk[config]).Digest == was {
+	if was == "" || !strings.HasPrefix(m.Observed[TimeServersFile], was) || Describe(m.OnDisk[config]).Digest == was {
 		return ""
 	}
 	return config
@@ -246,7 +246,7 @@ func (m *Machine) editedTimeConfig(d Difference) string {
 
 // onlyGainsLines reports whether a plain list of settings keeps all that it has, as when a newer gen adds a default.
 func (m *Machine) onlyGainsLines(d Difference) bool {
-	has, read := m.Seen[d.Key]
+	has, read := m.Observed[d.Key]
 	isList := d.Effect == Sysctl || d.Name == "modules" || d.Key == m.Plan.Profile.Paths.KubeletEnvironment.V
 	return read && isList && len(Without(strings.Split(has, "\n"), strings.Split(string(m.Files[d.Key].Contents), "\n"))) == 0
 }
@@ -255,17 +255,17 @@ func (m *Machine) onlyGainsLines(d Difference) bool {
 func (m *Machine) live(key string) string {
 	switch kind, name, _ := strings.Cut(key, ":"); kind {
 	case "var":
-		return m.Has.assigned[name]
+		return m.LiveConf.assigned[name]
 	case "flag":
-		words := strings.Fields(strings.ReplaceAll(m.Seen[flagsFile], `"`, " "))
+		words := strings.Fields(strings.ReplaceAll(m.Observed[flagsFile], `"`, " "))
 		return strings.Join(slices.DeleteFunc(words, func(word string) bool { return !strings.HasPrefix(word, "--"+name+"=") }), " ")
 	}
-	return fmt.Sprintf("%.8s", m.Seen[key])
+	return fmt.Sprintf("%.8s", m.Observed[key])
 }
 
 // excerpt shows some lines in which a file differs, if everybody on the machine can read both forms.
 func (m *Machine) excerpt(file string) (text string) {
-	has, read := m.Seen[file]
+	has, read := m.Observed[file]
 	if !read || Describe(m.OnDisk[file]).Mode != "644" || m.Files[file].Mode != 0o644 {
 		return ""
 	}
@@ -287,7 +287,7 @@ func (m *Machine) excerpt(file string) (text string) {
 
 // report has one line for each kind of difference that is not applied.
 func (m *Machine) report(left []Difference) {
-	m.Unfit = slices.ContainsFunc(left, func(d Difference) bool { return d.Class == Replace })
+	m.Unfit = slices.ContainsFunc(left, func(d Difference) bool { return d.Class == NeedsNewMachine })
 	if m.Unfit {
 		m.Differences = nil
 		m.Kept = nil
@@ -299,7 +299,7 @@ func (m *Machine) report(left []Difference) {
 		switch {
 		case e.Class == Refused:
 			m.Refusals = append(m.Refusals, m.refusals(e.Name)...)
-		case e.Class == Replace:
+		case e.Class == NeedsNewMachine:
 			m.NotApplied = append(m.NotApplied, "the whole spec, because it is for another "+text)
 		case !m.Unfit:
 			m.NotApplied = append(m.NotApplied, text)
@@ -327,7 +327,7 @@ func (m *Machine) Added(name string) []string {
 	if !m.Changes("var:" + name) {
 		return nil
 	}
-	return Without(m.Conf.List(name), Items(m.Base["var:"+name]))
+	return Without(m.Conf.List(name), Items(m.LastApplied["var:"+name]))
 }
 
 // Removed returns the items that an array of node.conf loses.
@@ -335,7 +335,7 @@ func (m *Machine) Removed(name string) []string {
 	if !m.Changes("var:" + name) {
 		return nil
 	}
-	return Without(Items(m.Base["var:"+name]), m.Conf.List(name))
+	return Without(Items(m.LastApplied["var:"+name]), m.Conf.List(name))
 }
 
 func keysOf[M ~map[string]V, V any](all ...M) (keys []string) {

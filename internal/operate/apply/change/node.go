@@ -29,7 +29,7 @@ const (
 )
 
 // AddNode lets Compare see the labels and taints that the machine's Node has.
-func (s Seen) AddNode(node kubeapi.Node) error {
+func (s Observed) AddNode(node kubeapi.Node) error {
 	text, err := json.Marshal(node)
 	s[nodeAnswer] = string(text)
 	return err
@@ -58,11 +58,11 @@ func (r Record) Marks() string {
 
 // readNode makes the Node's own labels and taints the base, if it is not the one that the record describes.
 func (m *Machine) readNode() error {
-	if m.Seen[nodeAnswer] == "" {
+	if m.Observed[nodeAnswer] == "" {
 		return nil
 	}
 	var node kubeapi.Node
-	if err := json.Unmarshal([]byte(m.Seen[nodeAnswer]), &node); err != nil {
+	if err := json.Unmarshal([]byte(m.Observed[nodeAnswer]), &node); err != nil {
 		return err
 	}
 	m.marks = Record{}
@@ -73,20 +73,20 @@ func (m *Machine) readNode() error {
 		m.marks["taint:"+t.Key+":"+t.Effect] = "=" + t.Value
 	}
 	given := node.Metadata.Annotations[GivenAnnotation]
-	if given == m.Base.Marks() || (given == "" && m.Base[copyKey] == noCopyYet && !m.isOlderThanMachine(node)) {
+	if given == m.LastApplied.Marks() || (given == "" && m.LastApplied[copyKey] == noCopyYet && !m.isOlderThanMachine(node)) {
 		return nil
 	}
-	isRestored := given != "" || m.Base[copyKey] == hasCopy
+	isRestored := given != "" || m.LastApplied[copyKey] == hasCopy
 	var copied Record
 	_ = json.Unmarshal([]byte(given), &copied) // most Nodes have none
-	for _, key := range append(keysOf(m.Base, m.Parts, copied), strings.Fields(m.Base[formerKey])...) {
+	for _, key := range append(keysOf(m.LastApplied, m.Desired, copied), strings.Fields(m.LastApplied[formerKey])...) {
 		wasRemoved := m.marks[key] == "" && (isStartupTaint(key) || (!isRestored && slices.Contains(kubeadmsMarks, key)))
 		if isMark(key) && !wasRemoved {
-			m.Base[key] = m.marks[key]
+			m.LastApplied[key] = m.marks[key]
 		}
 	}
 	if !isRestored {
-		delete(m.Base, copyKey)
+		delete(m.LastApplied, copyKey)
 	}
 	return nil
 }
@@ -95,21 +95,21 @@ func (m *Machine) readNode() error {
 func (m *Machine) isOlderThanMachine(node kubeapi.Node) bool {
 	const skew = 5 * time.Second
 	created, err := time.Parse(time.RFC3339, node.Metadata.CreationTimestamp)
-	first, _, _ := strings.Cut(m.Seen["kubeadm-began"], "\n")
+	first, _, _ := strings.Cut(m.Observed["kubeadm-began"], "\n")
 	began, _ := strconv.ParseInt(first, 10, 64) // a machine that was joined by hand has no answer
 	return err == nil && created.Add(skew).Before(time.Unix(began, 0))
 }
 
 // NoteMarks writes into the base that the Node gets these differences, and a copy of its labels and taints.
 func (m *Machine) NoteMarks(differences []Difference) {
-	former := strings.Fields(m.Base[formerKey])
+	former := strings.Fields(m.LastApplied[formerKey])
 	for _, d := range differences {
-		m.Base[d.Key] = d.Is
+		m.LastApplied[d.Key] = d.Is
 		former = Without(former, []string{d.Key})
 		if d.Is == "" {
 			former = append(former, d.Key)
 		}
 	}
-	m.Base[formerKey] = strings.Join(former, " ")
-	m.Base[copyKey] = hasCopy
+	m.LastApplied[formerKey] = strings.Join(former, " ")
+	m.LastApplied[copyKey] = hasCopy
 }

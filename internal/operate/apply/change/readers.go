@@ -15,15 +15,15 @@ func (r Reader) isRenewed() bool { return r.Way == "restart" || r.Way == "reload
 
 // readers leaves out the units that the spec stops.
 func (m *Machine) readers() (all []Reader) {
-	for line := range strings.Lines(m.Seen["readers"]) {
+	for line := range strings.Lines(m.Observed["readers"]) {
 		words := strings.Fields(line)
 		if len(words) != 3 {
 			continue
 		}
 		r := Reader{Way: words[0], Unit: words[1], File: words[2]}
 		changes := slices.ContainsFunc(m.Differences, func(d Difference) bool { return d.Key == r.File && d.Effect == Files })
-		isRemoved := m.Changes(units+r.Unit) && m.Parts[units+r.Unit] == ""
-		isOff := m.Changes("unit:"+r.Unit) && slices.Contains([]string{"disabled", "masked"}, m.Parts["unit:"+r.Unit])
+		isRemoved := m.Changes(units+r.Unit) && m.Desired[units+r.Unit] == ""
+		isOff := m.Changes("unit:"+r.Unit) && slices.Contains([]string{"disabled", "masked"}, m.Desired["unit:"+r.Unit])
 		if changes && !isRemoved && !isOff && !spec.IsStartFile(r.File) {
 			all = append(all, r)
 		}

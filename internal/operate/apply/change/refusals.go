@@ -19,14 +19,14 @@ func Refusals(was, is map[string]any) []string {
 // refuses reports whether the table of package plan refuses the change of a part. A machine with another role is
 // replaced instead.
 func (m *Machine) refuses(key string) bool {
-	changed := maps.Clone(m.Base)
-	changed[key] = m.Parts[key]
-	return m.Base["var:ROLE"] == m.Parts["var:ROLE"] && len(plan.Refusals(m.Base.settings(), changed.settings())) > 0
+	changed := maps.Clone(m.LastApplied)
+	changed[key] = m.Desired[key]
+	return m.LastApplied["var:ROLE"] == m.Desired["var:ROLE"] && len(plan.Refusals(m.LastApplied.settings(), changed.settings())) > 0
 }
 
 // refusals explains the differences of the class Refused. keep is the name that -keep takes for them.
 func (m *Machine) refusals(keep string) (all []string) {
-	for _, text := range plan.Refusals(m.Base.settings(), m.Parts.settings()) {
+	for _, text := range plan.Refusals(m.LastApplied.settings(), m.Desired.settings()) {
 		all = append(all, text+" (if you have changed it by hand, add -keep "+keep+")")
 	}
 	return all

@@ -17,23 +17,23 @@ func isOwnPath(file string) bool {
 
 // wasUsers reports whether a part that has left the plan may be an entry of files. Records do not say so.
 func (m *Machine) wasUsers(key string) bool {
-	if !path.IsAbs(key) || m.Parts[key] != "" || isOwnPath(key) || strings.HasPrefix(key, units) {
+	if !path.IsAbs(key) || m.Desired[key] != "" || isOwnPath(key) || strings.HasPrefix(key, units) {
 		return false
 	}
 	if Sources.matches(key) {
-		return !ownSource.MatchString(m.Seen[key])
+		return !ownSource.MatchString(m.Observed[key])
 	}
-	return !slices.Contains([]string{m.Has.Text("TIME_CONFIG"), m.Has.Text("RUNTIME_CONFIG"), m.Has.Text("IPVS_SCRIPT")}, key) &&
+	return !slices.Contains([]string{m.LiveConf.Text("TIME_CONFIG"), m.LiveConf.Text("RUNTIME_CONFIG"), m.LiveConf.Text("IPVS_SCRIPT")}, key) &&
 		!slices.ContainsFunc(Effects, func(e *Effect) bool { return e.writes(key) })
 }
 
 // writes reports whether Muster writes a file for other fields than files.
 func (e *Effect) writes(file string) bool {
-	return e.matches(file) && (e.Lent || e.Ours || e.anchor != "" || e == Files || e == Sysctl || e.Name == "modules")
+	return e.matches(file) && (e.NeededForDownload || e.Ours || e.anchor != "" || e == Files || e == Sysctl || e.Name == "modules")
 }
 
 // ComesBack reports whether the machine has the system's own form of a file, which takes its place when it leaves the spec.
-func (m *Machine) ComesBack(file string) bool { return m.Seen.Lists("originals", "kept "+file) }
+func (m *Machine) ComesBack(file string) bool { return m.Observed.Lists("originals", "kept "+file) }
 
 // againstRemoval says why people have to decide whether a file that has left the spec is deleted, or returns "".
 func (m *Machine) againstRemoval(file string) string {
@@ -44,9 +44,9 @@ func (m *Machine) againstRemoval(file string) string {
 		return "has left the spec, but " + unit + " names it, and may not start again without it"
 	}
 	switch {
-	case m.Seen.Lists("packaged", file):
+	case m.Observed.Lists("packaged", file):
 		return "has left the spec, but a package of the system needs a file there"
-	case m.wasUsers(file) && !m.Seen.Lists("originals", "absent "+file):
+	case m.wasUsers(file) && !m.Observed.Lists("originals", "absent "+file):
 		return "has left the spec and would be deleted, but no record says whether the system had a file there"
 	}
 	return ""

@@ -70,7 +70,7 @@ func (m *Machine) ConfiguresRuntime() bool {
 
 // bringsOtherRuntime reports whether packages.extra gains a package that would replace Docker or its containerd.
 func (m *Machine) bringsOtherRuntime(d Difference) bool {
-	replacing := Without(m.Conf.List("PACKAGES_RUNTIME"), append(Items(m.Base["var:PACKAGES_RUNTIME"]), Items(d.Was)...))
+	replacing := Without(m.Conf.List("PACKAGES_RUNTIME"), append(Items(m.LastApplied["var:PACKAGES_RUNTIME"]), Items(d.Was)...))
 	return m.Plan.Runtime.Name == "docker" && len(Without(replacing, Items(d.Is))) < len(replacing)
 }
 
@@ -79,7 +79,7 @@ func (m *Machine) bringsOtherRuntime(d Difference) bool {
 func (m *Machine) movesStorage(file string) bool {
 	var has, gets map[string]any
 	runtime := runtimes[m.Plan.Runtime.Name]
-	_ = runtime.parse([]byte(m.Seen[file]), &has) // the runtime does not run with a file that cannot be read
+	_ = runtime.parse([]byte(m.Observed[file]), &has) // the runtime does not run with a file that cannot be read
 	_ = runtime.parse(m.Files[file].Contents, &gets)
 	return storageIn(has, runtime.storage) != storageIn(gets, runtime.storage)
 }

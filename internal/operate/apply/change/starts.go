@@ -41,7 +41,7 @@ func (m *Machine) startFiles(service string) []string {
 	if paths, known := m.readAtStart[service]; known {
 		return paths
 	}
-	paths := pathsIn(m.Seen["service:"+service])
+	paths := pathsIn(m.Observed["service:"+service])
 	for _, folder := range []string{units, "/usr/lib/systemd/system/", "/lib/systemd/system/", "/usr/local/lib/systemd/system/"} {
 		paths = append(paths, folder+service, folder+service+".d", folder+"service.d")
 	}
@@ -82,7 +82,7 @@ func (m *Machine) textsAt(place string) (texts []string) {
 			texts = append(texts, string(f.Contents))
 		}
 	}
-	return append(texts, m.Seen[place])
+	return append(texts, m.Observed[place])
 }
 
 // isInFolder leaves out folders such as /etc, which a program names for other reasons than to read all that is there.
@@ -115,7 +115,7 @@ func (m *Machine) unitThatNeeds(file string) string {
 	for _, unitFile := range keysOf(m.Files) {
 		name, isUnit := strings.CutPrefix(unitFile, units)
 		name, _, _ = strings.Cut(name, ".d/")
-		if state := m.Parts["unit:"+name]; !isUnit || state == "masked" || state == "disabled" {
+		if state := m.Desired["unit:"+name]; !isUnit || state == "masked" || state == "disabled" {
 			continue
 		}
 		for _, line := range neededByUnit.FindAllStringSubmatch(string(m.Files[unitFile].Contents), -1) {

@@ -9,9 +9,9 @@ import (
 
 // A runtime reads the system's CAs once, so it restarts when they change.
 var (
-	trust = &Effect{Name: "trustedCAs", Fields: "`trustedCAs`, and `files` in the system's folder of CAs", Lent: true,
+	trust = &Effect{Name: "trustedCAs", Fields: "`trustedCAs`, and `files` in the system's folder of CAs", NeededForDownload: true,
 		Does: "the system's CAs are updated, and the runtime restarts", Steps: []string{trustStep, "apply/runtime", confirm}}
-	DockerTrust = &Effect{Name: trust.Name, Lent: true, Does: Docker.Does, Steps: trust.Steps}
+	DockerTrust = &Effect{Name: trust.Name, NeededForDownload: true, Does: Docker.Does, Steps: trust.Steps}
 )
 
 const trustStep = "apply/trust"

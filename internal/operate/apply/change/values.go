@@ -70,7 +70,7 @@ func Transition(name, was, is string) string {
 // withValues returns the title of a changed part with its old and its new value, or with the settings that change in it.
 func (m *Machine) withValues(d Difference, title string) []string {
 	kind, name, _ := strings.Cut(d.Key, ":")
-	had, known := m.Seen[d.Key]
+	had, known := m.Observed[d.Key]
 	gets := string(m.Files[d.Key].Contents)
 	switch {
 	case kind == "flag":

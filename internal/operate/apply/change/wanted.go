@@ -34,15 +34,15 @@ type Wanted struct {
 	Conf Conf
 	// Files has the planned files with those of units and the rendezvous, but without node.conf.
 	Files map[string]node.File
-	// Lasting is empty for workers.
-	Lasting  plan.Lasting
-	confText []byte
-	program  string
+	// Immutable is empty for workers.
+	Immutable plan.Immutable
+	confText  []byte
+	program   string
 	// parts lacks the registration, which depends on whether the machine has founded the cluster.
 	parts Record
 }
 
-// Want takes a plan apart.
+// Want indexes a plan's files and variables for comparison.
 func Want(p plan.Machine, in plan.Input) (_ *Wanted, err error) {
 	w := &Wanted{Plan: p, Files: map[string]node.File{}, parts: p.Facts(in.Cluster)}
 	files := slices.Clone(p.Config.Files)
@@ -52,7 +52,7 @@ func Want(p plan.Machine, in plan.Input) (_ *Wanted, err error) {
 	for _, f := range files {
 		w.Files[f.Path] = f
 	}
-	w.Lasting, _ = plan.LastingOf(func(file string) ([]byte, error) { return w.Files[file].Contents, nil })
+	w.Immutable, _ = plan.ImmutableOf(func(file string) ([]byte, error) { return w.Files[file].Contents, nil })
 	w.confText = w.Files[plan.ConfFile].Contents
 	delete(w.Files, plan.ConfFile)
 	if w.Conf, err = ParseConf(string(w.confText)); err != nil {
@@ -128,23 +128,25 @@ func (w *Wanted) TimeConfigs() map[string]string {
 	return configs
 }
 
-// Seen has the answers of the call look, by their names. The name of a file's text is its path.
-type Seen map[string]string
+// Observed has the answers of the call look, by their names. The name of a file's text is its path.
+type Observed map[string]string
 
 // Word returns an answer of one line.
-func (s Seen) Word(name string) string { return strings.TrimSpace(s[name]) }
+func (s Observed) Word(name string) string { return strings.TrimSpace(s[name]) }
 
 // Lists reports whether an answer has a line.
-func (s Seen) Lists(name, line string) bool { return strings.Contains("\n"+s[name], "\n"+line+"\n") }
+func (s Observed) Lists(name, line string) bool {
+	return strings.Contains("\n"+s[name], "\n"+line+"\n")
+}
 
 // Founded reports whether the machine has run kubeadm init.
-func (s Seen) Founded() bool { return s[founderFile] != "" }
+func (s Observed) Founded() bool { return s[founderFile] != "" }
 
 // IsSetUp reports whether the first boot has stopped changing the machine.
-func (s Seen) IsSetUp() bool { return cmp.Or(s[templates.SetUp], s[doneFile]) != "" }
+func (s Observed) IsSetUp() bool { return cmp.Or(s[templates.SetUp], s[doneFile]) != "" }
 
 // Read returns the text of a file.
-func (s Seen) Read(file string) ([]byte, error) {
+func (s Observed) Read(file string) ([]byte, error) {
 	text, exists := s[file]
 	if !exists {
 		return nil, fs.ErrNotExist
@@ -155,7 +157,7 @@ func (s Seen) Read(file string) ([]byte, error) {
 // Owns reports whether a machine belongs to the cluster of this plan. A control plane shows that by its secrets, although
 // people may have removed the rendezvous' files. A worker has shown it by being a Node of these control planes: its own
 // files are those of its first boot, also after the cluster has got new secrets.
-func (w *Wanted) Owns(s Seen) bool {
+func (w *Wanted) Owns(s Observed) bool {
 	has, err := ParseConf(s[plan.ConfFile])
 	isNamed := err == nil && has.Text("CLUSTER") == w.Conf.Text("CLUSTER")
 	if !w.Plan.Target.IsControlPlane() && isNamed {
@@ -167,7 +169,7 @@ func (w *Wanted) Owns(s Seen) bool {
 	return isNamed && has.Text("NOT_BEFORE") == w.Conf.Text("NOT_BEFORE")
 }
 
-func (s Seen) registration() (file, kind string) {
+func (s Observed) registration() (file, kind string) {
 	if s.Founded() {
 		return plan.InitFile, "InitConfiguration"
 	}
@@ -176,6 +178,6 @@ func (s Seen) registration() (file, kind string) {
 
 // Registration returns the planned form of the configuration with which the machine came into the cluster.
 func (m *Machine) Registration() decode.Free {
-	file, kind := m.Seen.registration()
+	file, kind := m.Observed.registration()
 	return decode.Free{V: Document(m.Files[file].Contents, kind)}
 }

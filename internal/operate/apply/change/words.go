@@ -141,13 +141,13 @@ func (m *Machine) warn() {
 			warn("the taint %s ends the pods that do not tolerate it, whatever their disruption budgets say", name)
 		case d.Is == "" && kind == "key":
 			for _, k := range m.Keys() {
-				if m.Base[k.Fact] == "" && m.Parts[k.Fact] == "" && strings.HasSuffix(name, ":"+plan.ShortDigest(plan.KeyIn(k.Line))) {
+				if m.LastApplied[k.Fact] == "" && m.Desired[k.Fact] == "" && strings.HasSuffix(name, ":"+plan.ShortDigest(plan.KeyIn(k.Line))) {
 					warn("the %s still logs in: Muster has not added it to %s", k, k.File)
 				}
 			}
 		}
 	}
-	if err := m.LacksArguments(m.Seen); err != nil && len(m.AwaitsReboot()) == 0 {
+	if err := m.LacksArguments(m.Observed); err != nil && len(m.AwaitsReboot()) == 0 {
 		warn("%v", err)
 	}
 }
@@ -163,13 +163,13 @@ func (m *Machine) hasExtraPackage(written string) bool {
 
 // AwaitsReboot returns what takes effect only when the machine restarts: of this run, or of an earlier one.
 func (m *Machine) AwaitsReboot() (what []string) {
-	if boot, earlier, _ := strings.Cut(m.Base["reboot"], "\n"); earlier != "" && boot == m.Seen.Word("boot") {
+	if boot, earlier, _ := strings.Cut(m.LastApplied["reboot"], "\n"); earlier != "" && boot == m.Observed.Word("boot") {
 		what = strings.Split(earlier, "\n")
 	}
 	for _, d := range m.Differences {
 		switch {
 		case d.Effect == Sysctl:
-			for _, key := range Without(settingsIn(m.Seen[plan.SysctlFile]), settingsIn(string(m.Files[d.Key].Contents))) {
+			for _, key := range Without(settingsIn(m.Observed[plan.SysctlFile]), settingsIn(string(m.Files[d.Key].Contents))) {
 				what = append(what, "the removal of "+key)
 			}
 		case d.Key == "var:MODULES":
@@ -188,7 +188,7 @@ func (m *Machine) AwaitsReboot() (what []string) {
 			what = append(what, "the change of "+d.Key)
 		case d.Effect == Units && path.IsAbs(d.Key):
 			unit, _, _ := strings.Cut(strings.TrimPrefix(d.Key, units), ".d/")
-			if comesOrGoes := (m.Base[units+unit] == "") != (m.Parts[units+unit] == ""); !comesOrGoes {
+			if comesOrGoes := (m.LastApplied[units+unit] == "") != (m.Desired[units+unit] == ""); !comesOrGoes {
 				what = append(what, "the change of "+unit)
 			}
 		}
@@ -210,9 +210,9 @@ func featuresIn(assigned string) (features []string) {
 
 // LacksArguments returns an error unless the kernel runs with the arguments that the machine was given last. A
 // container does not answer, because its kernel is the host's.
-func (m *Machine) LacksArguments(seen Seen) error {
+func (m *Machine) LacksArguments(seen Observed) error {
 	line, answered := seen["cmdline"]
-	if missing := Without(Items(m.Base["var:KERNEL_ARGUMENTS"]), strings.Fields(line)); answered && len(missing) > 0 {
+	if missing := Without(Items(m.LastApplied["var:KERNEL_ARGUMENTS"]), strings.Fields(line)); answered && len(missing) > 0 {
 		return fmt.Errorf("the kernel runs without %s: what %s writes has to reach the boot loader", strings.Join(missing, " "),
 			m.Plan.Profile.BootLoader.V)
 	}

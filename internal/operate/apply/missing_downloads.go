@@ -11,7 +11,7 @@ import (
 	"muster/internal/operate/apply/change"
 )
 
-// inquiry asks a machine whether its mirrors have what it would download. templates/scripts/gaps.sh answers it.
+// inquiry asks a machine whether its mirrors have what it would download. templates/scripts/missing-downloads.sh answers it.
 type inquiry struct {
 	script string
 	// titles name the items of the script's arrays. They have no URL, because one may be signed.
@@ -69,8 +69,8 @@ func fileIn(address string) string {
 	return path.Base(address[strings.LastIndex(address, "@")+1:])
 }
 
-// checkGaps lets one machine ask for all that need the same. The download later runs on each of them.
-func (r *run) checkGaps(ctx context.Context) error {
+// checkMissingDownloads lets one machine ask for all that need the same. The download later runs on each of them.
+func (r *run) checkMissingDownloads(ctx context.Context) error {
 	var askers []*machine
 	inquiries := map[*machine]*inquiry{}
 	asked := map[string]bool{}
@@ -84,8 +84,8 @@ func (r *run) checkGaps(ctx context.Context) error {
 	}
 	err := atOnce(func(ctx context.Context, m *machine) error {
 		r.say("  %s: asking its mirrors", m.name)
-		seen, err := r.call(ctx, m, 0, inquiries[m].script+"gaps", nil)
-		inquiries[m].answer = seen["gaps"]
+		seen, err := r.call(ctx, m, 0, inquiries[m].script+"missing_downloads", nil)
+		inquiries[m].answer = seen["missing_downloads"]
 		if err != nil {
 			inquiries[m].answer = "failed"
 			r.say("  %s: %v", m.name, err)

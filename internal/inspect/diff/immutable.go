@@ -16,17 +16,17 @@ import (
 // upgradePage is where people read how a cluster that runs gets another version.
 const upgradePage = "docs/upgrade.md"
 
-// lasting returns what the old and the new boot configs say about the things that a cluster keeps for good. ok is false
+// immutable returns what the old and the new boot configs say about the things that a cluster keeps for good. ok is false
 // if there was no control plane that can be read.
-func (c change) lasting() (was, is plan.Lasting, ok bool) {
-	was, before := plan.LastingOf(c.before.read)
-	is, now := plan.LastingOf(c.now.read)
+func (c change) immutable() (was, is plan.Immutable, ok bool) {
+	was, before := plan.ImmutableOf(c.before.read)
+	is, now := plan.ImmutableOf(c.now.read)
 	return was, is, before && now
 }
 
 // cannotTake returns a warning for each change that gen apply refuses, in the words of package plan.
 func (c change) cannotTake() (all []string) {
-	was, is, ok := c.lasting()
+	was, is, ok := c.immutable()
 	if !ok {
 		return nil
 	}
@@ -90,7 +90,7 @@ func (c cluster) addresses() map[string]string {
 
 // upgrade says what another version of Kubernetes means. It is empty if the version stays.
 func (c change) upgrade() string {
-	was, is, ok := c.lasting()
+	was, is, ok := c.immutable()
 	if !ok || was.Version == is.Version {
 		return ""
 	}

@@ -5,8 +5,8 @@
 # Each function prints "lacks ARRAY INDEX" only if a server says that it has no such thing. After any other failure it
 # prints "unknown ARRAY INDEX", and the download decides.
 
-# find_gaps: asks all at once, because gen waits only 90 seconds for a call. It needs a subshell.
-find_gaps() {
+# find_missing_downloads: asks all at once, because gen waits only 90 seconds for a call. It needs a subshell.
+find_missing_downloads() {
   local i
   set +e
   copy_sources_aside
@@ -19,9 +19,9 @@ find_gaps() {
 # copy_sources_aside: makes the folders $sources and $lists, which go when the shell ends. The sources may have
 # passwords, and the package lists may be too large for /run.
 copy_sources_aside() {
-  sources=$(mktemp -d /run/muster-gaps.XXXXXX) || exit
+  sources=$(mktemp -d /run/muster-sources.XXXXXX) || exit
   trap 'rm -rf "$sources" "$lists"' EXIT
-  lists=$(mktemp -d /var/tmp/muster-gaps.XXXXXX) || exit
+  lists=$(mktemp -d /var/tmp/muster-sources.XXXXXX) || exit
   (umask 077 && copy_sources) || exit
 }
 

@@ -13,9 +13,9 @@ import (
 	"muster/internal/kube"
 )
 
-// Lasting is what a cluster gets when it is made, and cannot change by a new manifest or a new machine. Its single values
+// Immutable is what a cluster gets when it is made, and cannot change by a new manifest or a new machine. Its single values
 // are in Settings.
-type Lasting struct {
+type Immutable struct {
 	Version kube.Version
 	// Needs are the files and folders that the control plane's components read on each control plane. One that joins takes
 	// these paths from the cluster, and the contents from its own boot config.
@@ -38,9 +38,9 @@ type Need struct {
 	Path string
 }
 
-// LastingOf reads it from the files of a control plane, which any release may have written. It reports whether these
+// ImmutableOf reads it from the files of a control plane, which any release may have written. It reports whether these
 // files could be read.
-func LastingOf(read func(onMachine string) ([]byte, error)) (l Lasting, ok bool) {
+func ImmutableOf(read func(onMachine string) ([]byte, error)) (l Immutable, ok bool) {
 	conf, errConf := read(ConfFile)
 	init, errInit := read(InitFile)
 	version, errVersion := kube.Parse(setting(string(conf), "KUBERNETES_VERSION"))
@@ -73,7 +73,7 @@ func LastingOf(read func(onMachine string) ([]byte, error)) (l Lasting, ok bool)
 }
 
 // addConfiguration takes what a ClusterConfiguration says.
-func (l *Lasting) addConfiguration(c decode.Free) {
+func (l *Immutable) addConfiguration(c decode.Free) {
 	for _, key := range []string{"caFile", "certFile", "keyFile"} {
 		if file := c.Text("etcd", "external", key); file != "" {
 			l.Needs = append(l.Needs, Need{"etcd.external", key, file})
@@ -85,7 +85,7 @@ func (l *Lasting) addConfiguration(c decode.Free) {
 }
 
 // addComponent takes the paths in a component's flags, and the volumes without which the kubelet does not start it.
-func (l *Lasting) addComponent(component string, block decode.Free) {
+func (l *Immutable) addComponent(component string, block decode.Free) {
 	volumes := block.Below("extraVolumes").Items()
 	for _, flag := range flagsIn(block.Below("extraArgs")) {
 		files, _, _ := strings.Cut(flag.value, ":") // as in CERTIFICATE,KEY:NAMES
@@ -130,7 +130,7 @@ func onHost(file string, volumes []decode.Free) string {
 func DownloadsOf(conf string) []string { return listSetting(conf, "DOWNLOAD_PATHS") }
 
 // addObject takes what an object in a manifest of the CNI plugin says.
-func (l *Lasting) addObject(o decode.Free) {
+func (l *Immutable) addObject(o decode.Free) {
 	switch o.Text("kind") {
 	case "List":
 		for _, item := range o.Below("items").Items() {
