@@ -191,7 +191,7 @@ func ParseAlone(data []byte, file string, problems *problem.List, rules ...func(
 // hold applies the rules. They are silent about values that could not be read; a file that is no profile has none.
 func (p *Profile) hold(rules []func(*Profile, *problem.List), problems *problem.List) {
 	p.moveRuntimeService(problems)
-	if !p.Known() || !p.Name.Known() && !p.Extends.Known() && !p.Format.Known() {
+	if !p.Known() || (!p.Name.Known() && !p.Extends.Known() && !p.Format.Known()) {
 		return
 	}
 	for _, rule := range rules {

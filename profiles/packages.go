@@ -29,7 +29,7 @@ func (p Packages) replaces(extra, own string) bool {
 	name, _ := p.NameOf(extra)
 	ownName, _ := p.NameOf(own)
 	replaced, _ := p.Replacements.Get(name)
-	return name == ownName && extra != name || slices.Contains(decode.Strings(replaced), ownName)
+	return (name == ownName && extra != name) || slices.Contains(decode.Strings(replaced), ownName)
 }
 
 // RuntimeWith returns the runtime's packages for a machine with extra packages: those of the profile that stay, and

@@ -219,7 +219,7 @@ func ruleConfigVersion(p *Profile, problems *problem.List) {
 // Rule: a profile installs Kubernetes. Otherwise it fits only images that have it (a warning).
 func ruleInstallsKubernetes(p *Profile, problems *problem.List) {
 	names, binaries := p.Packages.Kubernetes, p.Binaries
-	unread := names.Known() && !names.Set || binaries.Known() && !binaries.Set
+	unread := (names.Known() && !names.Set) || (binaries.Known() && !binaries.Set)
 	if p.Extends.Known() || unread || p.InstallsKubernetes() {
 		return
 	}
@@ -245,7 +245,7 @@ func ruleCRIDockerd(p *Profile, problems *problem.List) {
 // Rule: sysctl has net.ipv4.ip_forward: "1", without which kubeadm refuses a machine.
 func ruleForwarding(p *Profile, problems *problem.List) {
 	const key = "net.ipv4.ip_forward"
-	if value, there := p.Sysctl.Get(key); p.Sysctl.Set && (!there && !p.Extends.Known() || value.V == "0") {
+	if value, there := p.Sysctl.Get(key); p.Sysctl.Set && ((!there && !p.Extends.Known()) || value.V == "0") {
 		at := value.At
 		if !at.Known() {
 			at = p.Sysctl.At

@@ -267,8 +267,8 @@ func TestDryRunFailsOnce(t *testing.T) {
 		"muster:   tried again in 0 s",
 		"muster: bootstrap 1/1 dry-run: done (",
 	} {
-		if !strings.Contains(out, want) || strings.HasPrefix(want, "muster:") &&
-			!strings.Contains(m.readOutside("console"), strings.TrimSuffix(want, "\n")) {
+		if !strings.Contains(out, want) || (strings.HasPrefix(want, "muster:") &&
+			!strings.Contains(m.readOutside("console"), strings.TrimSuffix(want, "\n"))) {
 			t.Errorf("journal or console does not say %q:\n%s", want, out)
 		}
 	}

@@ -162,7 +162,7 @@ func (e exercise) bootAfter(t *testing.T, c cut, want map[string]string) {
 	m := e.machine(t)
 	m.goOnAfter(c)
 	out, err := m.run(nil, "/bin/bash", runner, e.phase)
-	if err != nil || !e.cutRetries && strings.Contains(out, "FAILED") {
+	if err != nil || (!e.cutRetries && strings.Contains(out, "FAILED")) {
 		t.Fatalf("cut before %s, then: %v\n%s", c.command, err, out)
 	}
 	sound := !t.Failed()

@@ -213,7 +213,7 @@ func (m *machine) wantRenewed(t *testing.T) {
 		}
 	}
 	for name, text := range m.tree() {
-		if strings.HasSuffix(name, ".muster-new") || strings.Contains(text, "PRIVATE KEY") && !strings.HasPrefix(text, "-rw------- ") {
+		if strings.HasSuffix(name, ".muster-new") || (strings.Contains(text, "PRIVATE KEY") && !strings.HasPrefix(text, "-rw------- ")) {
 			t.Errorf("%s is left over, or others can read a key in it", name)
 		}
 	}

@@ -176,7 +176,7 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 		}
 		o.say("done in " + place)
 	}
-	if len(plan.NotApplied) > 0 || a.DryRun && !plan.Agrees {
+	if len(plan.NotApplied) > 0 || (a.DryRun && !plan.Agrees) {
 		return errProblems
 	}
 	return nil

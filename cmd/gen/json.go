@@ -31,7 +31,7 @@ func (o *options) offerJSON(c *cobra.Command) {
 		if *asked {
 			o.format = "json"
 		}
-		o.resultAsJSON = *asked || o.format == "json" && !slices.Contains(formatIsForProblems, c.Name())
+		o.resultAsJSON = *asked || (o.format == "json" && !slices.Contains(formatIsForProblems, c.Name()))
 		return run(c, args)
 	}
 }

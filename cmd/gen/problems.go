@@ -41,7 +41,7 @@ func (o *options) reported(read func(*problem.List) (*generate.Result, error)) (
 	if err := errors.Join(err, o.print(&problems, sources)); err != nil {
 		return nil, err
 	}
-	if problems.Failed() || o.strict && problems.Count(problem.Warning) > 0 {
+	if problems.Failed() || (o.strict && problems.Count(problem.Warning) > 0) {
 		return nil, errProblems
 	}
 	return result, nil

@@ -63,7 +63,7 @@ func TestJoiningControlPlaneComparesEncryption(t *testing.T) {
 			theirs, err := cluster.Encryption(t.Context())
 			putOrRemove(t, file, c.ours)
 			got := strings.ReplaceAll(checked(t, theirs, err), file, "FILE")
-			if !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
+			if !strings.HasPrefix(got, c.want) || (c.want == "" && got != "") {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			if strings.Contains(fmt.Sprint(got, theirs), keyA[:12]) {

@@ -517,7 +517,7 @@ func (p *plane) once(slot **exec.Cmd, args ...string) int {
 func (p *plane) start(slot **exec.Cmd, args []string) (*exec.Cmd, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.down || p.ended() || p.off && slot == &p.serve {
+	if p.down || p.ended() || (p.off && slot == &p.serve) {
 		return nil, nil
 	}
 	cmd, err := p.process(args...)

@@ -217,7 +217,7 @@ func (b *block) complete(t *testing.T, tree map[string]any) {
 	chosen := len(c.oneOf) == 0 || slices.ContainsFunc(c.oneOf, func(key string) bool { return tree[key] != nil })
 	for _, f := range b.allFields() {
 		_, written := tree[f.key]
-		if written || !f.required && (chosen || f.key != c.oneOf[0]) {
+		if written || (!f.required && (chosen || f.key != c.oneOf[0])) {
 			continue
 		}
 		value, err := readExample(f)

@@ -149,7 +149,7 @@ func TestPageIsWhole(t *testing.T) {
 				_, section, _ = strings.Cut(page, "\n## "+unlistedTitle+"\n")
 				key = code(joinPath(paths(b)[0], f.key))
 			}
-			if !strings.Contains(section, key) || f.shape.leaf().kind != blockOf && !strings.Contains(unwrapped, escape(f.doc)) {
+			if !strings.Contains(section, key) || (f.shape.leaf().kind != blockOf && !strings.Contains(unwrapped, escape(f.doc))) {
 				t.Errorf("%s is not on the page", f.owner)
 			}
 		}

@@ -349,7 +349,7 @@ func advise(found []spot, inside bool, word string) string {
 		kinds[s.field.Name+string(s.field.Tag)] = true
 	}
 	switch {
-	case len(found) == 0 || len(found) > maxPlaces || len(kinds) > maxKinds || len(places) == 0 && word == "":
+	case len(found) == 0 || len(found) > maxPlaces || len(kinds) > maxKinds || (len(places) == 0 && word == ""):
 		return ""
 	case word != "" && inside:
 		return fmt.Sprintf("did you mean %s?", strings.Join(found[0].keys, "."))

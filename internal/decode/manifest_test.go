@@ -46,7 +46,7 @@ func TestManifestMistake(t *testing.T) {
 		if what == "" {
 			got = ""
 		}
-		if c.want == "" && got != "" || !strings.HasPrefix(got, c.want) || (what == "") != (instead == "") {
+		if (c.want == "" && got != "") || !strings.HasPrefix(got, c.want) || (what == "") != (instead == "") {
 			t.Errorf("%s: got %q (%s), want %q", name, got, instead, c.want)
 		}
 	}
@@ -74,7 +74,7 @@ func FuzzManifestMistake(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		at, what, instead := ManifestMistake(data)
 		if lines := len(lineBreak.FindAll(data, -1)) + 1; (what == "") != (instead == "") ||
-			what != "" && (at.Line < 1 || at.Column < 1 || at.Line > lines+1) {
+			(what != "" && (at.Line < 1 || at.Column < 1 || at.Line > lines+1)) {
 			t.Errorf("%v %q %q", at, what, instead)
 		}
 	})

@@ -114,7 +114,7 @@ func withoutOwn(root *yaml.Node, structure reflect.Type, last bool) *yaml.Node {
 	var kept []*yaml.Node
 	about := root.Content[0].HeadComment // the comment at the head of the file belongs to its first key, for the YAML reader
 	for i := 0; i+1 < len(root.Content); i += 2 {
-		if own := fields[root.Content[i].Value].Tag.Get("own"); own == "" || own == "last" && last {
+		if own := fields[root.Content[i].Value].Tag.Get("own"); own == "" || (own == "last" && last) {
 			kept = append(kept, root.Content[i], root.Content[i+1])
 		}
 	}

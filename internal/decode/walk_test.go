@@ -58,7 +58,7 @@ func TestWalkType(t *testing.T) {
 		}
 	}
 	WalkType[scope](func(p Part) bool {
-		if p.At != (At{}) || !p.IsBlock() && len(p.Keys) == 0 {
+		if p.At != (At{}) || (!p.IsBlock() && len(p.Keys) == 0) {
 			t.Errorf("%v of %s: a type has no places", p, reflect.TypeOf(p.Value))
 		}
 		return true

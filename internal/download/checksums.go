@@ -51,7 +51,7 @@ func (s Source) find(list []byte) (listed, error) {
 	for name, l := range all {
 		matches, _ := path.Match(strings.NewReplacer(`[`, `\[`, `?`, `\?`, `\`, `\\`).Replace(pattern), name) // that is well formed
 		// The list of a single file may call "latest" by its version.
-		if matches || !wild && len(all) == 1 && strings.HasPrefix(s.Checksums, s.URL+".") {
+		if matches || (!wild && len(all) == 1 && strings.HasPrefix(s.Checksums, s.URL+".")) {
 			found[name] = l
 		}
 	}

@@ -116,7 +116,7 @@ spec:
 			name, part, _ := strings.Cut(want, ": ")
 			there := false
 			for _, f := range result.Tree {
-				there = there || strings.HasSuffix(f.Path, name) && strings.Contains(string(f.Bytes()), part)
+				there = there || (strings.HasSuffix(f.Path, name) && strings.Contains(string(f.Bytes()), part))
 			}
 			if there == absent {
 				t.Errorf("%s: %q is there: %v", c.fields, want, there)

@@ -124,7 +124,7 @@ func TestSchemaOfProfiles(t *testing.T) {
 			refused++
 		}
 		wrongShape := shapeErrors.MatchString(strings.ReplaceAll(strings.Join(errs, "\n"), " butane: is missing", ""))
-		if len(complaints) > 0 && len(errs) == 0 || len(complaints) == 0 && wrongShape {
+		if (len(complaints) > 0 && len(errs) == 0) || (len(complaints) == 0 && wrongShape) {
 			t.Errorf("%s: the schema says %q, gen %q", name, complaints, errs)
 		}
 	}

@@ -304,7 +304,7 @@ func TestInFolder(t *testing.T) {
 		dir + "/real/out/leads-out": "leads-out",
 		"out":                       ".", "nodes/a": "", dir + "/real/outer": "", dir + "/real": "",
 	} {
-		if below, inside := InFolder(file, "out"); inside != (want != "") || inside && below != want {
+		if below, inside := InFolder(file, "out"); inside != (want != "") || (inside && below != want) {
 			t.Errorf("InFolder(%s) = %q, %t, want %q", file, below, inside, want)
 		}
 	}

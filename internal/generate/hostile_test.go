@@ -335,7 +335,7 @@ func quoted(text string) string {
 			w.WriteByte(text[i])
 		case r == '"' || r == '\\':
 			w.WriteString("\\" + string(r))
-		case r < ' ' || r >= 0x7f && r < 0xa1 || r >= 0x2000 && r < 0x2100 || r == 0xfeff:
+		case r < ' ' || (r >= 0x7f && r < 0xa1) || (r >= 0x2000 && r < 0x2100) || r == 0xfeff:
 			fmt.Fprintf(&w, "\\u%04x", r)
 		default:
 			w.WriteRune(r)
@@ -375,7 +375,7 @@ func (b *base) planned(text string, loaded map[string]*profiles.Profile) (*gener
 		return g, err
 	}
 	g.Machines = plan.Build(g.Input, g.problems)
-	if s := g.Cluster.Spec; g.problems.Failed() || !s.PXE.BaseURL.Set && !s.Rendezvous.FilesURL.Set {
+	if s := g.Cluster.Spec; g.problems.Failed() || (!s.PXE.BaseURL.Set && !s.Rendezvous.FilesURL.Set) {
 		return g, nil
 	}
 	return g, g.documents()
@@ -420,7 +420,7 @@ func chosen(all []*base) map[*base][]slot {
 		whole := b.is("apt.yaml") || b.is("yum.yaml")
 		for _, s := range b.slots {
 			own, id := b.name+s.field+scope(s.path), s.field+scope(s.path)
-			if whole && !seen[own] || !seen[id] {
+			if (whole && !seen[own]) || !seen[id] {
 				out[b] = append(out[b], s)
 			}
 			seen[own], seen[id] = true, true

@@ -152,8 +152,8 @@ func TestNetBootOfBothArchitectures(t *testing.T) {
 		if p.Severity == problem.Error || strings.HasPrefix(p.Message, "assets/") {
 			t.Error(p)
 		}
-		told = told || p.Severity == problem.Notice && strings.HasPrefix(p.Message,
-			"the architecture of cp1 and flat1 is arm64: serve builds for it")
+		told = told || (p.Severity == problem.Notice && strings.HasPrefix(p.Message,
+			"the architecture of cp1 and flat1 is arm64: serve builds for it"))
 	}
 	if !told {
 		t.Errorf("nobody is told that the README's sources are not those of arm64: %v", problems)

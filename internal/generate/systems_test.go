@@ -91,7 +91,7 @@ func TestSpecsForTodaysSystems(t *testing.T) {
 					text += string(bytes.Join(f.Pieces, nil))
 				}
 			}
-			if c.file != "" && text == "" || !strings.Contains(text, c.has) || c.lacks != "" && strings.Contains(text, c.lacks) {
+			if (c.file != "" && text == "") || !strings.Contains(text, c.has) || (c.lacks != "" && strings.Contains(text, c.lacks)) {
 				t.Errorf("%s should have %q and not %q", c.file, c.has, c.lacks)
 			}
 		})

@@ -293,7 +293,7 @@ func (r typeReader) field(path, source string, file *ast.File, field *ast.Field)
 func imported(file *ast.File, name string) string {
 	for _, i := range file.Imports {
 		source, _ := strconv.Unquote(i.Path.Value)
-		if i.Name != nil && i.Name.Name == name || i.Name == nil && strings.HasSuffix(source, "/"+name) {
+		if (i.Name != nil && i.Name.Name == name) || (i.Name == nil && strings.HasSuffix(source, "/"+name)) {
 			return source
 		}
 	}

@@ -151,7 +151,7 @@ func (v Version) takesAPI(entry string) bool {
 	case len(parts) == 3 && !v.atLeast(24) && parts[0] != "extensions": // ignored
 		return slices.ContainsFunc(v.APIs(), func(api string) bool { return strings.HasPrefix(api, parts[0]+"/") })
 	default:
-		return err == nil && (len(parts) == 2 || len(parts) == 3 && parts[2] == strings.ToLower(parts[2])) &&
+		return err == nil && (len(parts) == 2 || (len(parts) == 3 && parts[2] == strings.ToLower(parts[2]))) &&
 			slices.Contains(v.APIs(), parts[0]+"/"+parts[1])
 	}
 }
@@ -199,8 +199,8 @@ var leadingZeros = regexp.MustCompile(`\b0+([0-9])`)
 
 func isIP(value string) bool {
 	_, err := netip.ParseAddr(value)
-	return err == nil || !strings.Contains(value, ":") && leadingZeros.MatchString(value) &&
-		isIP(leadingZeros.ReplaceAllString(value, "$1"))
+	return err == nil || (!strings.Contains(value, ":") && leadingZeros.MatchString(value) &&
+		isIP(leadingZeros.ReplaceAllString(value, "$1")))
 }
 
 func isRangeOfIDs(value string) bool {
@@ -248,7 +248,7 @@ func isIPPort(value string) bool {
 func isNetwork(value string) bool {
 	address, bits, _ := strings.Cut(value, "/")
 	_, err := netip.ParsePrefix(value)
-	return err == nil || isIP(address) && !strings.Contains(address, ":") && isNetwork("0.0.0.0/"+bits)
+	return err == nil || (isIP(address) && !strings.Contains(address, ":") && isNetwork("0.0.0.0/"+bits))
 }
 
 // isCipher takes Go's names, and the two that Kubernetes keeps from older releases of Go.

@@ -241,8 +241,8 @@ func readKinds(t *testing.T, kubernetes string, minor int) map[string]string {
 		}
 		name := strings.TrimPrefix(made.Group+"/"+made.Version+"/"+made.Kind, "/")
 		names[name] = "on"
-		old := strings.HasPrefix(name, "apps/v1beta") || made.Group == "extensions" && made.Kind != "Ingress"
-		if strings.Contains(made.Version, "alpha") || old && minor >= 16 {
+		old := strings.HasPrefix(name, "apps/v1beta") || (made.Group == "extensions" && made.Kind != "Ingress")
+		if strings.Contains(made.Version, "alpha") || (old && minor >= 16) {
 			names[name] = "off"
 		}
 	}

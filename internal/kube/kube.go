@@ -201,7 +201,7 @@ var movedRegistry = map[int]int{22: 17, 23: 15, 24: 9}
 // DefaultImageRepository is where kubeadm of the version takes images from.
 func (v Version) DefaultImageRepository() string {
 	patch, moved := movedRegistry[v.Minor]
-	if v.atLeast(25) || moved && v.Patch >= patch {
+	if v.atLeast(25) || (moved && v.Patch >= patch) {
 		return "registry.k8s.io"
 	}
 	return "k8s.gcr.io"

@@ -199,7 +199,7 @@ func TestFlagNow(t *testing.T) {
 	for program, removed := range removedFlags() {
 		for flag, old := range removed {
 			now, _, _ := strings.Cut(old.now, ":")
-			if in, _, gone := newest.FlagRemovedIn(program, now); gone || now != "" && !newest.HasFlag(program, now) {
+			if in, _, gone := newest.FlagRemovedIn(program, now); gone || (now != "" && !newest.HasFlag(program, now)) {
 				t.Errorf("%s took the place of %s, and %s does not have it (%s)", now, flag, program, in)
 			}
 			if now != "" {

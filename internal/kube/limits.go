@@ -62,7 +62,7 @@ type conditions []string
 func (c conditions) hold(value func(setting string) string) bool {
 	return !slices.ContainsFunc(c, func(condition string) bool {
 		name, words, one := strings.Cut(condition, "=")
-		return value(name) == "" && !one || one && !slices.Contains(strings.Split(words, "|"), value(name))
+		return (value(name) == "" && !one) || (one && !slices.Contains(strings.Split(words, "|"), value(name)))
 	})
 }
 
@@ -140,7 +140,7 @@ func (l Limit) Takes(value string, flag bool) bool {
 	least, _ := Amount(l.Least)
 	most, limited := Amount(l.Most)
 	isDefault := amount == 0 && !flag
-	return !ok || isDefault || amount >= least && (!limited || amount <= most)
+	return !ok || isDefault || (amount >= least && (!limited || amount <= most))
 }
 
 // Instead is what to write in the place of a value that is not taken.

@@ -136,7 +136,7 @@ func (p Pair) compare(words Words) *Mistake {
 	least, read := Amount(less)
 	most, readable := Amount(more)
 	least *= p.setting.times
-	if !lessWritten && !moreWritten || !read || !readable || least < most || least == most && p.relation == "<=" {
+	if (!lessWritten && !moreWritten) || !read || !readable || least < most || (least == most && p.relation == "<=") {
 		return nil
 	}
 	m := &Mistake{Key: p.setting.key, Instead: "write a smaller one, or a larger " + p.other[0].key}

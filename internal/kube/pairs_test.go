@@ -15,7 +15,7 @@ func TestPairs(t *testing.T) {
 				_, number := Amount(s.key)
 				kind, inside, _ := strings.Cut(s.key, ".")
 				parent := FieldKind(table + "." + kind)
-				known := number || newest.HasFlag(table, s.key) || FieldKind(table+"."+s.key) != "" || inside != "" && parent == "map"
+				known := number || newest.HasFlag(table, s.key) || FieldKind(table+"."+s.key) != "" || (inside != "" && parent == "map")
 				if _, _, removed := newest.FlagRemovedIn(table, s.key); !known && !removed {
 					t.Errorf("%s has no setting %s", table, s.key)
 				}

@@ -24,7 +24,7 @@ var ErrNoFile = errors.New("name a file for the backup, so that it can be checke
 // set, it replaces only an older backup of the same cluster. If it leaves the file as it is, the new backup is next to
 // it, and the error says so. An older backup that has data which the new one lacks gets a name with its time.
 func (c *Cluster) FetchBackup(ctx context.Context, path string, replace bool) (Backup, error) {
-	if info, err := os.Stat(path); err == nil && info.IsDir() || path != "" && os.IsPathSeparator(path[len(path)-1]) {
+	if info, err := os.Stat(path); (err == nil && info.IsDir()) || (path != "" && os.IsPathSeparator(path[len(path)-1])) {
 		return c.fetchInto(ctx, path)
 	}
 	if err := c.checkName(path, replace); err != nil {
@@ -103,7 +103,7 @@ func (c *Cluster) freeName(folder, reserved string, at time.Time) string {
 func (c *Cluster) checkName(path string, replace bool) error {
 	info, err := os.Stat(path)
 	switch {
-	case path == "-" || path == "" || err == nil && !info.Mode().IsRegular():
+	case path == "-" || path == "" || (err == nil && !info.Mode().IsRegular()):
 		return ErrNoFile
 	case err != nil || info.Size() == 0:
 		return nil
@@ -132,7 +132,7 @@ type loss struct {
 }
 
 func (c *Cluster) loss(path string, fresh Backup) loss {
-	if info, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) || err == nil && info.Mode().IsRegular() && info.Size() == 0 {
+	if info, err := os.Lstat(path); errors.Is(err, fs.ErrNotExist) || (err == nil && info.Mode().IsRegular() && info.Size() == 0) {
 		return loss{}
 	}
 	old, err := c.checkFile(path)

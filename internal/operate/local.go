@@ -91,7 +91,7 @@ func (c *Cluster) addPaused(view *status.View) {
 func isClosed(err error) bool {
 	var network net.Error
 	return errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET) || errors.Is(err, syscall.EPIPE) ||
-		errors.As(err, &network) && network.Timeout()
+		(errors.As(err, &network) && network.Timeout())
 }
 
 // WaitUsable waits until every virtual machine is Ready, and returns an entry for kubectl. For a minute after a

@@ -186,7 +186,7 @@ func (r *restoration) ours(a answer) bool {
 
 // foreign reports whether a control plane runs that does not belong to this restore.
 func (r *restoration) foreign(a answer) bool {
-	return a.err == nil && !r.ours(a) || rendezvous.LacksCall(a.err)
+	return (a.err == nil && !r.ours(a)) || rendezvous.LacksCall(a.err)
 }
 
 const secondCluster = "A restore is for a cluster whose control planes are all lost, and a second cluster would fight with the " +

@@ -42,7 +42,7 @@ spec:
 		"gpu": "write nodes/gpu or pools/gpu",
 	} {
 		meant, err := subjectOf(argument, result.Cluster, report)
-		if err != nil && !strings.Contains(err.Error(), want) || err == nil && meant.String() != want {
+		if (err != nil && !strings.Contains(err.Error(), want)) || (err == nil && meant.String() != want) {
 			t.Errorf("%s: %v, %v, want %s", argument, meant, err, want)
 		}
 		if is := meant.IsControlPlane(result.Cluster); is != (argument == "cp1") {

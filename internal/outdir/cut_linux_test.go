@@ -139,7 +139,7 @@ func TestCancelAtEveryOperation(t *testing.T) {
 					want = after
 					late++
 				}
-				if res.Written != (err == nil) || err != nil && !errors.Is(err, context.Canceled) {
+				if res.Written != (err == nil) || (err != nil && !errors.Is(err, context.Canceled)) {
 					t.Fatalf("%s: Written is %v, error is %v", ops[n], res.Written, err)
 				}
 				wantSame(t, "tree", want, snapshot(t, out))

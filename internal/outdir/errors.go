@@ -27,7 +27,7 @@ func (f *folder) do(op, p string, operation func() error) error {
 // errors.Is finds the reason.
 func (f *folder) fail(op, p string, err error) error {
 	err = cause(err)
-	if p == "." || (p == runName || p == lockName) && !errors.Is(err, syscall.EISDIR) { // people do not know what only runs use
+	if p == "." || ((p == runName || p == lockName) && !errors.Is(err, syscall.EISDIR)) { // people do not know what only runs use
 		p = f.path
 	}
 	return fmt.Errorf("%s: cannot %s %s: %w: %s", f.name, op, p, err, advice(err))

@@ -33,7 +33,7 @@ func FuzzManifest(f *testing.F) {
 			}
 		}
 		again, err := parseManifest(encodeManifest(m))
-		if err != nil || len(again.Files) != len(m.Files) || len(m.Files) > 0 && !reflect.DeepEqual(again.Files, m.Files) {
+		if err != nil || len(again.Files) != len(m.Files) || (len(m.Files) > 0 && !reflect.DeepEqual(again.Files, m.Files)) {
 			t.Errorf("%+v is %+v, %v when it is read again", m.Files, again.Files, err)
 		}
 	})

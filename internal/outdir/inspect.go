@@ -147,7 +147,7 @@ func (f *folder) strangers(inv *inventory, old map[string]bool, folder string) (
 			return f.fail("read", folder, err)
 		}
 		p := filepath.ToSlash(strings.TrimPrefix(name, f.path+string(filepath.Separator)))
-		if _, written := inv.written[p]; entry.IsDir() && !old[p] || !entry.IsDir() && !written {
+		if _, written := inv.written[p]; (entry.IsDir() && !old[p]) || (!entry.IsDir() && !written) {
 			strangers = append(strangers, p)
 		}
 		return nil
@@ -211,7 +211,7 @@ func compare(inv *inventory, want *tree) Result {
 	}
 	for _, p := range slices.Sorted(maps.Keys(inv.files)) {
 		here := inv.files[p]
-		res.Open = res.Open || letsOthersIn(inv.folders["."]) && letsOthersIn(here.info)
+		res.Open = res.Open || (letsOthersIn(inv.folders["."]) && letsOthersIn(here.info))
 		if _, wanted := want.index[p]; !wanted {
 			res.Removed = append(res.Removed, p)
 		}

@@ -393,7 +393,7 @@ func TestForeignContentIsLeftAlone(t *testing.T) {
 	wantSame(t, "foreign content", before, after)
 	for rel := range before {
 		now := lstat(t, in(rel))
-		if !os.SameFile(now, infos[rel]) || !now.IsDir() && !now.ModTime().Equal(infos[rel].ModTime()) {
+		if !os.SameFile(now, infos[rel]) || (!now.IsDir() && !now.ModTime().Equal(infos[rel].ModTime())) {
 			t.Errorf("%s is another one", rel)
 		}
 	}

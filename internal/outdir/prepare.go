@@ -25,7 +25,7 @@ func (f *folder) prepare(inv *inventory, want *tree) error {
 		if err := f.disks.add(f.in(p), info); err != nil {
 			return f.fail("open", p, err)
 		}
-		if hasMode(info, folderMode) || p != "." && !want.folders[p] {
+		if hasMode(info, folderMode) || (p != "." && !want.folders[p]) {
 			continue
 		}
 		if err := f.do("chmod", p, func() error { return os.Chmod(f.in(p), folderMode) }); err != nil {

@@ -19,7 +19,7 @@ func TestBackupSettings(t *testing.T) {
 		machines, _ := planned(t, small+"    - {name: w1, role: worker, address: 10.0.0.2}\n"+more)
 		var got backup.Settings
 		_ = json.Unmarshal([]byte(fileOf(machines[0], backup.SettingsPath)), &got) // the file may be missing
-		if got.Recipient != "" && !strings.HasPrefix(got.Recipient, "age1") || fileOf(machines[1], backup.SettingsPath) != "" {
+		if (got.Recipient != "" && !strings.HasPrefix(got.Recipient, "age1")) || fileOf(machines[1], backup.SettingsPath) != "" {
 			t.Errorf("%q: the recipient is no public key, or the worker makes backups", more)
 		}
 		got.Recipient = ""

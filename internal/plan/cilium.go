@@ -21,7 +21,7 @@ func (s *shared) deriveCilium() {
 	if v.routesNatively() {
 		v.set(subnet, "ipv4NativeRoutingCIDR") // the agent does not start without it
 		// Somebody has to tell each machine the way to the pods of the others.
-		if told := v.get("autoDirectNodeRoutes"); told == nil && !v.on("bgpControlPlane", "enabled") || told == true {
+		if told := v.get("autoDirectNodeRoutes"); (told == nil && !v.on("bgpControlPlane", "enabled")) || told == true {
 			v.set(true, "autoDirectNodeRoutes")
 			v.set(true, "directRoutingSkipUnreachable") // a machine in another network is no error
 		}
@@ -150,7 +150,7 @@ func (s *shared) checkCiliumKinds() {
 	for _, m := range monitors {
 		at := append(slices.Clone(m.keys), "serviceMonitor", "enabled")
 		measured := v.get(append(slices.Clone(m.keys), "enabled")...)
-		if v.on(at...) && (measured == nil && m.usual || measured != nil && measured != false) && !s.defines("monitoring.coreos.com") {
+		if v.on(at...) && ((measured == nil && m.usual) || (measured != nil && measured != false)) && !s.defines("monitoring.coreos.com") {
 			s.problems.ProgramErrorf(v.own.Place(at...), instead,
 				"Helm does not install Cilium: the cluster has no kind ServiceMonitor of "+
 					"monitoring.coreos.com")

@@ -81,7 +81,7 @@ func (m *machine) planOtherClocks(servers []string) {
 	for _, e := range m.profile.Time.Others.Entries {
 		other := e.Value
 		switchesOff := func(u spec.Unit) bool {
-			return u.Name.V == other.Service.V && (u.Mask.V || u.Enabled.Set && !u.Enabled.V)
+			return u.Name.V == other.Service.V && (u.Mask.V || (u.Enabled.Set && !u.Enabled.V))
 		}
 		switch {
 		case slices.ContainsFunc(m.Units.Items, switchesOff):

@@ -55,7 +55,7 @@ func (m *machine) planFirewall() {
 // loadsTable reports whether the machine has muster's table for nftables. Next to firewalld it is only for
 // firewallFrom: firewalld lets in every packet whose destination kube-proxy has changed, before it looks at any rule.
 func (m *machine) loadsTable() bool {
-	return m.firewallManager() == "nftables" || m.firewallManager() == "firewalld" && len(m.System.FirewallFrom.Items) > 0
+	return m.firewallManager() == "nftables" || (m.firewallManager() == "firewalld" && len(m.System.FirewallFrom.Items) > 0)
 }
 
 // firewallManager returns the program that lets only the cluster's ports in, or "" if the machine needs none.
@@ -204,5 +204,5 @@ func (m *machine) etcdMetricsPorts() []string {
 // loopback reports whether only the machine itself reaches a host.
 func loopback(host string) bool {
 	address, err := netip.ParseAddr(host)
-	return host == "localhost" || err == nil && address.IsLoopback()
+	return host == "localhost" || (err == nil && address.IsLoopback())
 }

@@ -56,7 +56,7 @@ func TestNeighbours(t *testing.T) {
 		machines, _ := planned(t, c.text)
 		settings := contentsOf(t, machines[0], SysctlFile)
 		if want := fmt.Sprintf(limits, c.kept, 2*c.kept, 4*c.kept); c.kept > 0 != strings.Contains(settings, want) ||
-			c.kept == 0 && strings.Contains(settings, "gc_thresh1") {
+			(c.kept == 0 && strings.Contains(settings, "gc_thresh1")) {
 			t.Errorf("%s: the settings are\n%s", name, settings)
 		}
 	}

@@ -78,7 +78,7 @@ func TestVLANNames(t *testing.T) {
 			_, problems := planned(t, strings.Replace(small, "debian12-containerd", profile, 1)+staticNetwork+"interface: "+name+
 				", vlans: {"+name+": {id: 31, link: eth0}}}\n")
 			if refused := ifcfg && says != ""; refused != (len(problems) > 0) ||
-				refused && !strings.HasSuffix(problems[0].String(), profile+" takes the ID of a VLAN from its name, and "+says+instead) {
+				(refused && !strings.HasSuffix(problems[0].String(), profile+" takes the ID of a VLAN from its name, and "+says+instead)) {
 				t.Errorf("%s on %s: problems are %v", name, profile, problems)
 			}
 		}

@@ -15,7 +15,7 @@ func (m *machine) planNodeAddresses() {
 	if m.Node != nil && m.Node.Address.Set {
 		given = m.Node.Address.V.Parts()
 	}
-	if !m.Cluster.DualStack() || len(given) == 0 && m.HasCloudProvider() { // which tells the cluster both addresses
+	if !m.Cluster.DualStack() || (len(given) == 0 && m.HasCloudProvider()) { // which tells the cluster both addresses
 		return
 	}
 	if len(m.names.controlPlanes) == 0 { // gen explain also plans a spec without its nodes

@@ -285,7 +285,7 @@ func (m *machine) heldIn(own spec.Repository) (names []string) {
 	ofProfile, ofSpec := m.Packages.Sources()
 	for _, r := range m.profile.Packages.Repositories.Items {
 		isMirror := replaces(r)
-		if isMirror(own) || !ofProfile && !slices.ContainsFunc(ofSpec, isMirror) {
+		if isMirror(own) || (!ofProfile && !slices.ContainsFunc(ofSpec, isMirror)) {
 			names = append(names, decode.Strings(r.Exclude)...)
 		}
 	}

@@ -126,7 +126,7 @@ func TestNetworkMTU(t *testing.T) {
 		}
 		values, _, _ = valuesOf(t, text+"  cni: {calico: {}}\n")
 		got := decode.Inside(values, calicoNetwork("mtu")...)
-		if number, set := c.want.(int); set && got != number-50 || !set && got != nil {
+		if number, set := c.want.(int); (set && got != number-50) || (!set && got != nil) {
 			t.Errorf("%s: Calico has the MTU %v, want %v less the header of VXLAN", name, got, c.want)
 		}
 	}
@@ -219,7 +219,7 @@ func TestKindsOfCilium(t *testing.T) {
 	} {
 		text := threeMachines + "  cni: {cilium: {values: {" + values + "}}}"
 		_, _, problems := valuesOf(t, text+"\n  manifests: [./other.yaml]")
-		if len(problems) > 1 || len(problems) == 0 != (want == "") || want != "" && !strings.Contains(problems[0].String(), want) {
+		if len(problems) > 1 || len(problems) == 0 != (want == "") || (want != "" && !strings.Contains(problems[0].String(), want)) {
 			t.Errorf("%s: got %v, want %s", values, problems, want)
 		}
 		if _, _, problems = valuesOf(t, text+fetched); len(problems) > 0 {

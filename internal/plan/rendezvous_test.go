@@ -41,7 +41,7 @@ func TestPoolThatIsOverFromTheStart(t *testing.T) {
 	for until, good := range map[string]bool{"2025-12-31T23:59:59Z": false, "2026-01-01T00:59:59+01:00": false,
 		"2026-01-01T00:00:00Z": true, "2026-01-02T00:00:00Z": true} {
 		_, problems := planned(t, small+"  pools: [{name: burst, role: worker, maxNodes: 3, joinUntil: \""+until+"\"}]\n")
-		if good && len(problems) > 0 || !good && (len(problems) != 1 || problems[0].Path != "spec.pools[0].joinUntil") {
+		if (good && len(problems) > 0) || (!good && (len(problems) != 1 || problems[0].Path != "spec.pools[0].joinUntil")) {
 			t.Errorf("%s: problems are %v", until, problems)
 		}
 	}
@@ -71,7 +71,7 @@ func TestAddressesOfWorkers(t *testing.T) {
 			if slices.ContainsFunc(m.Config.Files, func(f node.File) bool { return f.Path == config.AddressesPath }) {
 				got = contentsOf(t, m, config.AddressesPath)
 			}
-			if i == 0 && got != want || i > 0 && got != "" {
+			if (i == 0 && got != want) || (i > 0 && got != "") {
 				t.Errorf("%s with %q: the addresses are %q, want %q", m.Config.Name, kubelet, got, want)
 			}
 		}

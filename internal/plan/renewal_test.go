@@ -20,7 +20,7 @@ func TestRenewalIsByChoice(t *testing.T) {
 		for _, m := range machines {
 			timer := false
 			for _, u := range m.Config.Units {
-				timer = timer || u.Name == renewal+".timer" && u.Enabled != nil && *u.Enabled
+				timer = timer || (u.Name == renewal+".timer" && u.Enabled != nil && *u.Enabled)
 			}
 			script := fileOf(m, "/usr/local/lib/muster/renew-certificates.sh") != ""
 			if want := want && m.Target.IsControlPlane(); timer != want || script != want {

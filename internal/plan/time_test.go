@@ -72,7 +72,7 @@ func TestTimeServiceThatCannotSetTheClock(t *testing.T) {
 			"{ntp: {servers: []}}", ""},
 	} {
 		_, problems := planned(t, small+"  "+c.text+"\n")
-		if good := len(problems) == 0; good != (c.path == "") || !good && (len(problems) > 1 || problems[0].Path != c.path) {
+		if good := len(problems) == 0; good != (c.path == "") || (!good && (len(problems) > 1 || problems[0].Path != c.path)) {
 			t.Errorf("%s: problems are %v, want one at %q", c.text, problems, c.path)
 		}
 	}
@@ -110,7 +110,7 @@ func TestRivalTimeService(t *testing.T) {
 	} {
 		masked := false
 		for _, u := range plannedWith(t, c.profile, c.more).Config.Units {
-			masked = masked || u.Name == "ntpd.service" && u.Mask
+			masked = masked || (u.Name == "ntpd.service" && u.Mask)
 		}
 		if masked != c.want {
 			t.Errorf("%s with %s: ntpd is masked: %v", c.profile, c.more, masked)

@@ -40,7 +40,7 @@ func (m *machine) addUsers() {
 func (m *machine) groupTaken(user string) bool {
 	needed := slices.ContainsFunc(m.Files.Items, func(f spec.File) bool { return strings.HasSuffix(f.Owner.V, ":"+user) })
 	certain := slices.Contains(decode.Strings(m.profile.Groups), user)
-	return user != "root" && (certain || m.profile.MayHaveGroup(user) && !needed)
+	return user != "root" && (certain || (m.profile.MayHaveGroup(user) && !needed))
 }
 
 // planGroups returns the groups that useradd gives a user. It sees only /etc/group. So a group of the system that is

@@ -143,7 +143,7 @@ func (p *Project) render(ctx context.Context, bundle func(context.Context) (*sec
 
 // verdict returns err, or else ErrProblems if the problems end the run.
 func (p *Project) verdict(problems *problem.List, err error) error {
-	if err == nil && (problems.Failed() || p.Strict && problems.Count(problem.Warning) > 0) {
+	if err == nil && (problems.Failed() || (p.Strict && problems.Count(problem.Warning) > 0)) {
 		return ErrProblems
 	}
 	return err

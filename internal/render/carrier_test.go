@@ -20,7 +20,7 @@ func TestWithoutCarrier(t *testing.T) {
 			for _, l := range read.Network.Links() {
 				got = got || l.WithoutCarrier
 			}
-			want := kind.format == render.CloudInit && netplan || kind.butane.Variant == "flatcar"
+			want := (kind.format == render.CloudInit && netplan) || kind.butane.Variant == "flatcar"
 			if got != want || !cfg.Network.Ethernets[0].WithoutCarrier {
 				t.Errorf("%s, netplan %v: the document has the setting: %v", kind.name, netplan, got)
 			}

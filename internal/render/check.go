@@ -191,7 +191,7 @@ func checkUnits(cfg node.Config, refused *problem.List) {
 }
 
 func checkUnit(u node.Unit, isStart bool, refused *problem.List) {
-	enabled := isStart || u.Enabled != nil && *u.Enabled
+	enabled := isStart || (u.Enabled != nil && *u.Enabled)
 	switch {
 	case u.Contents == "" && len(u.DropIns) == 0 && u.Enabled == nil && !u.Mask:
 		refused.Errorf(u.At, "give it contents or a drop-in, enable, disable or mask it", "unit %s says nothing", u.Name)

@@ -30,7 +30,7 @@ func TestConsumersAccept(t *testing.T) {
 		if seed.MetaData["instance-id"] != cfg.InstanceID || (seed.NetworkConfig != nil) != (cfg.Network != nil) {
 			t.Errorf("%s: cloud-init reads meta-data %v and network-config %v", name, seed.MetaData, seed.NetworkConfig)
 		}
-		if hostname, named := seed.MetaData["local-hostname"]; named != (cfg.Hostname != "") || named && hostname != cfg.Hostname {
+		if hostname, named := seed.MetaData["local-hostname"]; named != (cfg.Hostname != "") || (named && hostname != cfg.Hostname) {
 			t.Errorf("%s: cloud-init reads local-hostname %v", name, hostname)
 		}
 		for _, k := range kinds {

@@ -86,7 +86,7 @@ func Encode(format string, butane Butane, cfg node.Config) (Document, error) {
 	if refused.Failed() {
 		return Document{}, refusal(cfg, refused)
 	}
-	if cfg.Network != nil && (format == CloudInit && !cfg.Netplan || format == Ignition && !butane.HasNetworkd()) {
+	if cfg.Network != nil && ((format == CloudInit && !cfg.Netplan) || (format == Ignition && !butane.HasNetworkd())) {
 		cfg.Network = withCarrier(*cfg.Network)
 	}
 	doc, err := encode(format, butane, cfg, refused)

@@ -129,7 +129,7 @@ runcmd:
 func TestPoolHasNoHostname(t *testing.T) {
 	for _, k := range kinds {
 		for _, f := range mustEncode(t, k.format, k.butane, small()).Files {
-			if bytes.Contains(f.Data, []byte("hostname")) && f.Name != render.UserData || bytes.Contains(f.Data, []byte("hostname:")) {
+			if (bytes.Contains(f.Data, []byte("hostname")) && f.Name != render.UserData) || bytes.Contains(f.Data, []byte("hostname:")) {
 				t.Errorf("%s: %s names a hostname", k.name, f.Name)
 			}
 		}

@@ -104,7 +104,7 @@ func (s *Service) owners(ctx context.Context, address netip.Addr) ([]string, err
 // control plane keeps its address until it is revoked, because clients look for the API there.
 func (s *Service) holds(ctx context.Context, c addressClaim, address netip.Addr) (holds, plane bool, err error) {
 	node, _, err := load[Node](ctx, s.Store, nodePrefix+c.Node)
-	if err != nil || c.Machine != "" && c.Machine != node.Machine {
+	if err != nil || (c.Machine != "" && c.Machine != node.Machine) {
 		return false, false, err
 	}
 	if c.Machine != "" && c.Machine == node.From.Machine && address != node.From.Address {
@@ -176,7 +176,7 @@ func (s *Service) addresses() map[string]netip.Addr {
 // isPlane reports whether a node is a control plane. A machine of a pool may have taken the name of one that was added
 // to the spec later.
 func (s *Service) isPlane(name string, node Node) bool {
-	return node.Role == credential.ControlPlane || s.isControlPlane(name) && node.Role != credential.Worker
+	return node.Role == credential.ControlPlane || (s.isControlPlane(name) && node.Role != credential.Worker)
 }
 
 func (s *Service) isControlPlane(name string) bool {

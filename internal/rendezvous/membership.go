@@ -89,7 +89,7 @@ func (c ControlPlanes) Decide(self Membership, foundedBefore bool, answers []Mem
 			continue
 		}
 		heard[a.Node] = a
-		if a.Holds && (!best.Holds || a.Confirmed && !best.Confirmed) {
+		if a.Holds && (!best.Holds || (a.Confirmed && !best.Confirmed)) {
 			best = a
 		}
 	}
@@ -111,12 +111,12 @@ func (c ControlPlanes) Decide(self Membership, foundedBefore bool, answers []Mem
 		} else {
 			verdict.Missing = append(verdict.Missing, name)
 		}
-		if founder == "" || a.InCluster && !running {
+		if founder == "" || (a.InCluster && !running) {
 			founder, running = name, a.InCluster
 		}
 	}
 	again := len(verdict.Missing) == 0 && (self.InCluster || len(c) == 1)
-	if founder == self.Node && (again || !foundedBefore && empty >= c.Majority()) {
+	if founder == self.Node && (again || (!foundedBefore && empty >= c.Majority())) {
 		return Verdict{Decision: Found}
 	}
 	if len(verdict.Missing) == 0 {

@@ -66,7 +66,7 @@ func TestDecide(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			verdict := c.planes.Decide(c.self, c.before, c.answers, func(name string) bool { return slices.Contains(c.revoked, name) })
 			if verdict.Decision != c.want || verdict.From.Node != c.from ||
-				c.want == rendezvous.Wait && !slices.Equal(verdict.Missing, c.missing) {
+				(c.want == rendezvous.Wait && !slices.Equal(verdict.Missing, c.missing)) {
 				t.Errorf("%+v, want %d from %q missing %v", verdict, c.want, c.from, c.missing)
 			}
 		})

@@ -20,7 +20,7 @@ func (s *Service) AcquireInit(ctx context.Context, id Identity, ask Ask) (Lease,
 		return Lease{}, err
 	}
 	lease, err := update(ctx, s.Store, keyInit, func(l *Lease, version int64) (bool, error) {
-		if version == 0 || l.Committed == nil && s.knowsCommitted() {
+		if version == 0 || (l.Committed == nil && s.knowsCommitted()) {
 			return false, errLost()
 		}
 		return true, l.Acquire(ask, s.silent(keyInit, version), s.now())
@@ -160,10 +160,10 @@ func (s *Service) leftovers(ctx context.Context, id Identity, holders []string) 
 		return list, clusterError(err)
 	}
 	for _, m := range members {
-		own := m.Name == id.Name || m.Name == "" && m.hasAddress(id.Addresses)
+		own := m.Name == id.Name || (m.Name == "" && m.hasAddress(id.Addresses))
 		// Members of other nodes are removed only if they are unfinished. A node may have joined, but not reported it
 		// yet. A member without a name never started, and nobody else can be joining, because this node has the lease.
-		if own || m.unfinished() && (m.Name == "" || slices.Contains(holders, m.Name)) {
+		if own || (m.unfinished() && (m.Name == "" || slices.Contains(holders, m.Name))) {
 			list.etcd = append(list.etcd, m)
 		}
 	}

@@ -1378,7 +1378,7 @@ func TestOneEnrolmentASecond(t *testing.T) {
 	}{{"w1", 0, ""}, {"w1", 900 * time.Millisecond, rendezvous.CodeConflict}, {"w2", 0, ""}, {"w1", 100 * time.Millisecond, ""}} {
 		s.clock = s.clock.Add(c.wait)
 		_, err := s.Enrol(t.Context(), worker(c.name), claim1, nil)
-		if (err != nil) != (c.want != "") || err != nil && rendezvous.CodeOf(err) != c.want {
+		if (err != nil) != (c.want != "") || (err != nil && rendezvous.CodeOf(err) != c.want) {
 			t.Errorf("%s after %s: %v, want %q", c.name, c.wait, err, c.want)
 		}
 	}

@@ -153,7 +153,7 @@ func (s *Service) servingFacts(ctx context.Context, r ServingRequest) (servingFa
 	}
 	_, given := s.addresses()[name]
 	f.plane = s.isPlane(name, f.node)
-	f.taken = !f.plane && (s.isControlPlane(name) || given && f.node.Pool != "")
+	f.taken = !f.plane && (s.isControlPlane(name) || (given && f.node.Pool != ""))
 	if f.api, err = s.Cluster.APIServer(); err != nil {
 		return f, clusterError(err)
 	}

@@ -208,5 +208,5 @@ func (a APIServer) covers(name string) bool {
 // that have a Service called NAME.
 func isService(name string, namespaces []string) bool {
 	_, namespace, found := strings.Cut(name, ".")
-	return !found && len(namespaces) > 0 || slices.Contains(namespaces, namespace)
+	return (!found && len(namespaces) > 0) || slices.Contains(namespaces, namespace)
 }

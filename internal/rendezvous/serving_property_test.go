@@ -154,7 +154,7 @@ func (w *servingWorld) enrol(m *servingMachine, address string) {
 	}
 	delete(w.gone, m.name)
 	for _, other := range w.machines {
-		other.lost = other.lost || other != m && other.name == m.name
+		other.lost = other.lost || (other != m && other.name == m.name)
 	}
 	if !slices.Contains(w.machines, m) {
 		w.machines = append(w.machines, m)
@@ -243,7 +243,7 @@ func (w *servingWorld) wrong(a servingAsk) string {
 		return "the machine lost its name"
 	case !slices.Equal(a.names, []string{m.name}):
 		return "it has another machine's name"
-	case slices.Contains(w.planes, m.name) || pool && (slices.Contains(othersNames, m.name) && m.name != "w3" && m.name != "cp3"):
+	case slices.Contains(w.planes, m.name) || (pool && (slices.Contains(othersNames, m.name) && m.name != "w3" && m.name != "cp3")):
 		return "its name is not its own"
 	case pool && w.given[m.name].IsValid():
 		return "the spec gives its name to another machine"

@@ -255,7 +255,7 @@ func TestAddressOfAnotherNode(t *testing.T) {
 				t.Errorf("%s, gone %v: approved is %v, want %v\n%s", what, gone, approved, want, log)
 			}
 			newServingRequest(c.owner, c.address).ask(t, s)
-			if approved, log := answered(t, s, time.Minute); slices.Contains(approved, "csr-"+c.owner) == (gone && c.free || c.doubt) {
+			if approved, log := answered(t, s, time.Minute); slices.Contains(approved, "csr-"+c.owner) == ((gone && c.free) || c.doubt) {
 				t.Errorf("%s, gone %v: approved is %v\n%s", what, gone, approved, log)
 			}
 		}
@@ -280,7 +280,7 @@ func TestNamesOfOthers(t *testing.T) {
 		pool.Pool = &credential.Pool{MaxNodes: 1}
 		claim := rendezvous.Claim{Name: name, Machine: strings.Repeat("3", 32)}
 		_, err := s.Enrol(t.Context(), pool, claim, nil)
-		if (err == nil) != want.enrols || err != nil && rendezvous.CodeOf(err) != rendezvous.CodeForbidden {
+		if (err == nil) != want.enrols || (err != nil && rendezvous.CodeOf(err) != rendezvous.CodeForbidden) {
 			t.Errorf("%s enrols: %v", name, err)
 		}
 		for key, value := range map[string]string{ // what the release of commit 9495d7a0 wrote, which checked less

@@ -97,7 +97,7 @@ func (p *acceptedPlace) covers(keys, labels []string) bool {
 		return false
 	}
 	for i, key := range p.keys {
-		if key != keys[i] && (labels[i] == "" || key != "" && key != labels[i]) {
+		if key != keys[i] && (labels[i] == "" || (key != "" && key != labels[i])) {
 			return false
 		}
 	}

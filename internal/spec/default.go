@@ -151,7 +151,7 @@ func (c *Cluster) defaultCNI() {
 
 // UsesFlannel reports whether flannel is the pod network, by choice or by default.
 func (c CNI) UsesFlannel() bool {
-	return c.Flannel.Known() || !c.Cilium.Known() && !c.Calico.Known() && !c.Manifests.Known() && !c.None.Known()
+	return c.Flannel.Known() || (!c.Cilium.Known() && !c.Calico.Known() && !c.Manifests.Known() && !c.None.Known())
 }
 
 // defaultBindPort follows the flag secure-port, because kubeadm probes the API server at bindPort whatever its flags say.
@@ -167,5 +167,5 @@ func (k *Kubernetes) defaultBindPort() {
 func (c CNI) UsesNodeNetworks() bool {
 	cilium := decode.Inside(c.Cilium.Values.V, "ipam", "mode")
 	calico := decode.Inside(c.Calico.Values.V, "installation", "cni", "ipam", "type")
-	return c.UsesFlannel() || c.Cilium.Known() && (cilium == nil || cilium == "kubernetes") || c.Calico.Known() && calico == "HostLocal"
+	return c.UsesFlannel() || (c.Cilium.Known() && (cilium == nil || cilium == "kubernetes")) || (c.Calico.Known() && calico == "HostLocal")
 }

@@ -185,7 +185,7 @@ func firewallPortMistake(text string) (what, instead string) {
 	}
 	first, _ := strconv.Atoi(parts[1]) // they are digits
 	last, _ := strconv.Atoi(parts[3])
-	if first < 1 || max(first, last) > 65535 || parts[3] != "" && last < first {
+	if first < 1 || max(first, last) > 65535 || (parts[3] != "" && last < first) {
 		return "there are no ports " + text, "write ports from 1 to 65535, the smaller one first"
 	}
 	return "", ""

@@ -132,7 +132,7 @@ func qualifiedMistake(key string) (what, instead string) {
 
 // labelValueMistake is for the values of labels and taints.
 func labelValueMistake(value string) (what, instead string) {
-	if value == "" || qualifiedName.MatchString(value) && len(value) <= maxLabel {
+	if value == "" || (qualifiedName.MatchString(value) && len(value) <= maxLabel) {
 		return "", ""
 	}
 	return fmt.Sprintf("%.70q is not the value of a label or taint", value),

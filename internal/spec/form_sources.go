@@ -19,7 +19,7 @@ var plainURL = regexp.MustCompile(`^[A-Za-z0-9:/?#\[\]@!&()*+,;=._~%-]+$`)
 func urlMistake(text string) (what, instead string) {
 	u, err := url.Parse(text)
 	switch {
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
+	case err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "":
 		return "this is not an http or https URL", "write it like https://mirror.example.com/path"
 	case !plainURL.MatchString(text):
 		return "the URL holds characters that a file or shell reads as something else", "percent-encode them"
@@ -85,7 +85,7 @@ func proxyMistake(text string) (what, instead string) {
 		return "a #, / or ? in the user or password ends the name of the server", "write %23 for #, %2F for / and %3F for ?"
 	}
 	u, err := url.Parse(web)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" {
 		return "this is not an http, https or socks5 URL", "write it like http://proxy.example.com:3128"
 	}
 	if strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {

@@ -44,7 +44,7 @@ func (s Scope) RegistryAt(address string) (name string, found Registry, known bo
 	bare := func(name string) string { return strings.TrimSuffix(RegistryName(name), port) }
 	for _, exactly := range []bool{true, false} {
 		for _, r := range s.Registries.Entries {
-			if RegistryName(r.Key) == RegistryName(u.Host) || !exactly && bare(r.Key) == bare(u.Host) {
+			if RegistryName(r.Key) == RegistryName(u.Host) || (!exactly && bare(r.Key) == bare(u.Host)) {
 				return RegistryName(r.Key), r.Value, true
 			}
 		}
@@ -56,7 +56,7 @@ func (s Scope) RegistryAt(address string) (name string, found Registry, known bo
 // the rules refuse, both are empty.
 func (r Registry) Login(readFile func(string) ([]byte, error)) (user string, password decode.Secret) {
 	source := r.Password.Source
-	if r.Password.Text.Set && scopeRank(r.Password.Text.Path) >= scopeRank(source.Path) || !source.Set {
+	if (r.Password.Text.Set && scopeRank(r.Password.Text.Path) >= scopeRank(source.Path)) || !source.Set {
 		return r.Username.V, r.Password.Text.V
 	}
 	data, err := readFile(source.V)

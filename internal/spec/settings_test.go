@@ -21,7 +21,7 @@ func versionsWith(t *testing.T, spelling string) (minors []int) {
 		}
 		program, flag, isFlag := strings.Cut(spelling, "/")
 		kind, inside, _ := strings.Cut(spelling, ".")
-		if isFlag && version.HasFlag(program, flag) || !isFlag && kube.FieldKind(version.Document(kind)+"."+inside) != "" {
+		if (isFlag && version.HasFlag(program, flag)) || (!isFlag && kube.FieldKind(version.Document(kind)+"."+inside) != "") {
 			minors = append(minors, minor)
 		}
 	}

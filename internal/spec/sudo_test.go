@@ -52,7 +52,7 @@ func TestSudoersFile(t *testing.T) {
 	} {
 		file := "files: [{path: /etc/sudoers.d/mine, mode: \"0440\", contents: " + strconv.Quote(line+"\n") + "}]"
 		found := check(strings.Replace(base, "# more", file, 1))
-		if refused != (len(found) == 1 && strings.Contains(found[0].Message, "sudo skips the line")) || !refused && len(found) > 0 {
+		if refused != (len(found) == 1 && strings.Contains(found[0].Message, "sudo skips the line")) || (!refused && len(found) > 0) {
 			t.Errorf("%s: %v", line, found)
 		}
 	}

@@ -27,7 +27,7 @@ func TestTablesOfRules(t *testing.T) {
 		}
 	}
 	for flag, kind := range configurationKinds {
-		if kube.FlagPath(flag) != kube.ReadsFile || kube.FieldKind(kind) == "" && kind != "Config" { // Config is a kubeconfig
+		if kube.FlagPath(flag) != kube.ReadsFile || (kube.FieldKind(kind) == "" && kind != "Config") { // Config is a kubeconfig
 			t.Errorf("configurationKinds: no program reads a %s by the flag %s", kind, flag)
 		}
 	}

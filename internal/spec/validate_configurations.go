@@ -269,12 +269,12 @@ func (v *validator) checkConfiguration(program string, part Free, document strin
 func (v *validator) checkNeeded(program string, part Free, value map[string]any, document string) {
 	missing := func(key string) bool {
 		list, is := value[key].([]any)
-		return value[key] == nil || value[key] == "" || is && len(list) == 0
+		return value[key] == nil || value[key] == "" || (is && len(list) == 0)
 	}
 	for _, end := range slices.Sorted(maps.Keys(neededKeys)) {
 		for _, example := range neededKeys[end] {
 			key, _, _ := strings.Cut(example, ":")
-			if (document == end || end[0] == '.' && strings.HasSuffix(document, end)) && missing(key) {
+			if (document == end || (end[0] == '.' && strings.HasSuffix(document, end))) && missing(key) {
 				v.errorf(part.Place(key), "write for example "+example, "is missing or empty, and %s does not start without it", program)
 			}
 		}
@@ -328,7 +328,7 @@ func (v *validator) checkAnonymous(part Free) {
 	for _, condition := range part.Below("conditions").Items() {
 		paths = append(paths, condition.Text("path"))
 	}
-	whole := len(paths) == 0 || slices.Contains(paths, "/livez") && slices.Contains(paths, "/readyz")
+	whole := len(paths) == 0 || (slices.Contains(paths, "/livez") && slices.Contains(paths, "/readyz"))
 	switch {
 	case flag.Set:
 		v.errorf(part.At, "leave the flag anonymous-auth out", "kube-apiserver does not start with both this and the flag anonymous-auth")

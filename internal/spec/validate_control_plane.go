@@ -127,7 +127,7 @@ func ruleSomePods(v *validator) {
 func ruleWaitEnds(v *validator) {
 	addons := len(v.Spec.Manifests.Items) + len(v.Spec.Charts.Items)
 	mayInstall := func(t Target) bool { // commands run after the add-ons
-		return addons == 0 && len(t.Commands.After.Items) > 0 ||
+		return (addons == 0 && len(t.Commands.After.Items) > 0) ||
 			slices.ContainsFunc(t.Files.Items, func(f File) bool { return f.Inside("/etc/cni") })
 	}
 	waiting := v.Spec.Manifests.At.Or(v.Spec.Charts.At).Or(v.Spec.Check.Nginx.At)
@@ -149,7 +149,7 @@ func rulePodRoom(v *validator, t Target) {
 	if !told {
 		pods, setting.At = usualPods, flag.Value.At
 	}
-	if !v.Spec.CNI.UsesNodeNetworks() || !v.cutsPodSubnet() || length < 1 || length > 30 || v.failed[flag.Value.Path] && flag.Known() {
+	if !v.Spec.CNI.UsesNodeNetworks() || !v.cutsPodSubnet() || length < 1 || length > 30 || (v.failed[flag.Value.Path] && flag.Known()) {
 		return
 	}
 	if room := int64(1)<<(32-length) - 3; pods > room {

@@ -104,8 +104,8 @@ var kubeconfigs = []string{"admin.conf", "super-admin.conf", "kubelet.conf", "bo
 // hasFile reports whether a machine may have a file when kubeadm runs. The image may bring it.
 func (v *validator) hasFile(t Target, file string) bool {
 	return !path.IsAbs(file) || v.madeByKubeadm(file) || t.mayWrite(file) ||
-		v.Spec.Kubernetes.EncryptSecrets.V && file == v.Spec.Kubernetes.encryptionPath() ||
-		path.Dir(file) == "/etc/kubernetes" && slices.Contains(kubeconfigs, path.Base(file)) ||
+		(v.Spec.Kubernetes.EncryptSecrets.V && file == v.Spec.Kubernetes.encryptionPath()) ||
+		(path.Dir(file) == "/etc/kubernetes" && slices.Contains(kubeconfigs, path.Base(file))) ||
 		slices.ContainsFunc(imageFolders, func(folder string) bool { return inTree(file, folder) }) ||
 		slices.ContainsFunc(t.Files.Items, func(f File) bool { return f.Path.V == file })
 }

@@ -113,8 +113,8 @@ func (t Target) replacesField(flag, value string) bool {
 		key, text, hasValue := strings.Cut(pair, "=")
 		wrongKey, _ := qualifiedMistake(key)
 		wrongValue, _ := labelValueMistake(text)
-		return wrongKey+wrongValue != "" || labels && (hasEffect || !hasValue || !KubeletSets(key)) ||
-			taints && !slices.Contains(taintEffects, effect)
+		return wrongKey+wrongValue != "" || (labels && (hasEffect || !hasValue || !KubeletSets(key))) ||
+			(taints && !slices.Contains(taintEffects, effect))
 	})
 }
 
@@ -202,7 +202,7 @@ func ruleFlagKind(v *validator, t Target) {
 
 func letsNodesJoin(modes []string) bool {
 	has := func(mode string) bool { return slices.Contains(modes, mode) }
-	return has("Node") && has("RBAC") || has("Webhook") || has("ABAC") || has("AlwaysAllow")
+	return (has("Node") && has("RBAC")) || has("Webhook") || has("ABAC") || has("AlwaysAllow")
 }
 
 // Rule: runtime-config leaves kube-apiserver an API, and the one of its priority and fairness. Otherwise kube-apiserver

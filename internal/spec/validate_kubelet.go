@@ -226,7 +226,7 @@ func ruleKubeletHealth(v *validator, t Target) {
 func ruleKubeletAddress(v *validator, t Target) {
 	setting := v.KubeletSetting(t, "address")
 	listen, err := netip.ParseAddr(setting.Text())
-	if err != nil || t.Node != nil && t.Node.Address.V.Parsed == listen {
+	if err != nil || (t.Node != nil && t.Node.Address.V.Parsed == listen) {
 		return
 	}
 	for _, node := range v.Spec.Nodes.Items {

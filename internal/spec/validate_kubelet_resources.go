@@ -59,7 +59,7 @@ func ruleReservedMemory(v *validator, t Target) { // Source: validateReservedMem
 	for key, resource := range map[string]string{"kubeReserved": "memory", "systemReserved": "memory", "evictionHard": "memory.available"} {
 		amounts, written := v.KubeletSetting(t, key).V.(map[string]any)
 		amount := amounts[resource]
-		if key == "evictionHard" && (!written || amount == nil && v.KubeletSetting(t, "mergeDefaultEvictionSettings").V == true) {
+		if key == "evictionHard" && (!written || (amount == nil && v.KubeletSetting(t, "mergeDefaultEvictionSettings").V == true)) {
 			amount = "100Mi"
 		}
 		if amount != nil && !add(&needed, amount) { // such as a percentage

@@ -181,7 +181,7 @@ func (v *validator) checkCard(t Target, name Value[string]) {
 	given := func(f File) bool { // a .link file or a rule of udev
 		return (f.Inside("/etc/systemd/network") || f.Inside("/etc/udev/rules.d")) && strings.Contains(v.contentsOf(f), name.V)
 	}
-	if cardName.MatchString(name.V) || listed && !strings.HasPrefix(name.Path, t.Network.Ethernets.Path) ||
+	if cardName.MatchString(name.V) || (listed && !strings.HasPrefix(name.Path, t.Network.Ethernets.Path)) ||
 		slices.ContainsFunc(t.Files.Items, given) {
 		return
 	}
@@ -421,7 +421,7 @@ func rulePodSubnetSize(v *validator) {
 	subnet := v.Spec.Kubernetes.Networking.PodSubnet
 	flag, length := v.nodeMask()
 	gate, set := v.Spec.Kubernetes.FeatureGates.Get("IPv6DualStack")
-	if !subnet.V.Parsed.IsValid() || v.failed[flag.Value.Path] && flag.Known() || !v.cutsPodSubnet() {
+	if !subnet.V.Parsed.IsValid() || (v.failed[flag.Value.Path] && flag.Known()) || !v.cutsPodSubnet() {
 		return
 	}
 	if subnet.V.Parsed.Bits() > defaultNodeMask && v.versionKnown && v.version.Between(21, 22) && (!set || gate.V) {

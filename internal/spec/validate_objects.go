@@ -59,7 +59,7 @@ func ruleObjectKind(v *validator) {
 	config, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("runtime-config")
 	for _, o := range v.readObjects() {
 		known, always := v.version.Serves(o.api, o.kind)
-		if !v.versionKnown || always || known && config.V != "" || !kube.OwnGroup(o.api) {
+		if !v.versionKnown || always || (known && config.V != "") || !kube.OwnGroup(o.api) {
 			continue
 		}
 		instead := "correct the kind, or take a release of the manifest that is for Kubernetes " + v.version.MinorNumber()

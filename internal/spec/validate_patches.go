@@ -142,10 +142,10 @@ func (v *validator) writtenAnyway(key string, value any) bool {
 			"advertiseAddress": planes[0].Address.V.String()}
 	}
 	list, _ := value.([]any)
-	nothing := value == nil || list != nil && len(list) == 0
+	nothing := value == nil || (list != nil && len(list) == 0)
 	sets := func(t Target) bool {
-		return t.Taints.Set && strings.HasSuffix(key, ".taints") ||
-			strings.HasSuffix(key, ".ignorePreflightErrors") && (t.Kubernetes.IgnorePreflightErrors.Set || t.System.Swap.V == "keep")
+		return (t.Taints.Set && strings.HasSuffix(key, ".taints")) ||
+			(strings.HasSuffix(key, ".ignorePreflightErrors") && (t.Kubernetes.IgnorePreflightErrors.Set || t.System.Swap.V == "keep"))
 	}
 	switch {
 	case value == nil && strings.HasSuffix(key, ".taints"), nothing && strings.HasSuffix(key, ".ignorePreflightErrors"):
@@ -284,13 +284,13 @@ func ofKind(value any, kind string) bool {
 		return kind == "list"
 	case string:
 		_, err := time.ParseDuration(value)
-		return kind == "text" || kind == "duration" && err == nil
+		return kind == "text" || (kind == "duration" && err == nil)
 	case bool:
 		return kind == "boolean"
 	case int64:
 		return kind == "integer" || kind == "number"
 	case float64:
-		return kind == "number" || kind == "integer" && value == math.Trunc(value)
+		return kind == "number" || (kind == "integer" && value == math.Trunc(value))
 	default: // null removes the key
 		return true
 	}

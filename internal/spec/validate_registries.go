@@ -51,7 +51,7 @@ func registryMistake(text string) (what, instead string) {
 		return "the name of a registry has no user or password", "write username and password below its name under registries"
 	case slices.Contains([]string{"mirrors", "config", "configs"}, text): // as k3s and Talos have them
 		return "the names of registries belong here", "write for example registries: {docker.io: {mirrors: [https://mirror.example.com]}}"
-	case !registryName.MatchString(text) || port != "" && !validPort(port) || len(text) > maxSubdomain:
+	case !registryName.MatchString(text) || (port != "" && !validPort(port)) || len(text) > maxSubdomain:
 		return "this is not the name of a registry",
 			"write HOST or HOST:PORT, such as registry.example.com:5000: without a scheme or a path, and IPv6 in brackets"
 	default:

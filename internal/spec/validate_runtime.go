@@ -68,7 +68,7 @@ func ruleRegistryFile(v *validator, t Target) {
 		registry, _, _ := strings.Cut(inside, "/")
 		same := func(insecure Value[string]) bool {
 			host, port, err := net.SplitHostPort(insecure.V)
-			return registry == insecure.V || err == nil && registry == host+"_"+port+"_" // containerd looks in this folder first
+			return registry == insecure.V || (err == nil && registry == host+"_"+port+"_") // containerd looks in this folder first
 		}
 		mirrored := registry == DockerHub && len(t.Containerd.RegistryMirrors.Items) > 0
 		if below && (mirrored || slices.ContainsFunc(t.Containerd.InsecureRegistries.Items, same)) {

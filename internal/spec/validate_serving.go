@@ -21,7 +21,7 @@ func ruleServerListens(v *validator, t Target) {
 	bind, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("bind-address")
 	at, err := netip.ParseAddr(bind.V)
 	own, static := t.StaticAddress()
-	if err != nil || at.IsUnspecified() || !t.IsControlPlane() || v.patchesPods() || !at.IsLoopback() && (!static || own.Addr() == at) {
+	if err != nil || at.IsUnspecified() || !t.IsControlPlane() || v.patchesPods() || (!at.IsLoopback() && (!static || own.Addr() == at)) {
 		return
 	}
 	v.warnf(bind.At, "leave it out", "kubeadm fails on %s: kube-apiserver does not listen at the machine's own address", t.Name.V)
@@ -63,7 +63,7 @@ func ruleEtcdListens(v *validator, t Target) {
 			address, _ := netip.ParseAddr(read.Hostname()) // at [::] it listens for IPv4 as well
 			own, _ := t.StaticAddress()
 			itself = itself || address.IsUnspecified() || address.IsLoopback() || read.Hostname() == "localhost"
-			others = others || address.IsUnspecified() || address.IsValid() && address == own.Addr()
+			others = others || address.IsUnspecified() || (address.IsValid() && address == own.Addr())
 		}
 		instead := "leave it out, or write https://0.0.0.0:" + port
 		switch {

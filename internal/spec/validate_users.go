@@ -255,7 +255,7 @@ func unreadBySudoRS(rule string) string {
 		words := strings.Fields(command)
 		for i, word := range words {
 			wild := arguments && strings.ContainsAny(word, "*?") && (word != "*" || i < len(words)-1)
-			if wild || strings.HasPrefix(word, "^") || !arguments && sudoRSOption.MatchString(word) {
+			if wild || strings.HasPrefix(word, "^") || (!arguments && sudoRSOption.MatchString(word)) {
 				return word
 			}
 			arguments = arguments || strings.Contains(word, "/") || strings.HasSuffix(word, "sudoedit")
@@ -318,7 +318,7 @@ func (v *validator) workersOnly(s Scope) bool {
 		return true
 	}
 	return slices.ContainsFunc(v.targets, func(t Target) bool {
-		own := t.Node != nil && t.Node.Path == s.Path || t.Pool != nil && t.Pool.Path == s.Path
+		own := (t.Node != nil && t.Node.Path == s.Path) || (t.Pool != nil && t.Pool.Path == s.Path)
 		return own && !t.IsControlPlane()
 	})
 }
@@ -336,7 +336,7 @@ func ruleNobodyLogsIn(v *validator) {
 // is reported already.
 func (v *validator) logsIn(u User) bool {
 	keys := u.SSHAuthorizedKeys
-	return len(keys.Items) > 0 || keys.Known() && !keys.Set || u.PasswordHash.Known() && !u.locked() || v.unread[u.Path]
+	return len(keys.Items) > 0 || (keys.Known() && !keys.Set) || (u.PasswordHash.Known() && !u.locked()) || v.unread[u.Path]
 }
 
 // groupAccounts are accounts that systems have next to a group of the same name.
@@ -368,7 +368,7 @@ func ruleSudoPassword(v *validator, t Target) {
 	own := slices.ContainsFunc(t.Files.Items, func(f File) bool { return f.Inside("/etc/sudoers.d") }) // it may have the rule
 	for _, user := range t.Users.Items {
 		const asks = "sudo will ask %s for a password, and this user has none"
-		if user.PasswordHash.Known() && !user.locked() || len(user.SSHAuthorizedKeys.Items) == 0 || user.Name.V == "root" {
+		if (user.PasswordHash.Known() && !user.locked()) || len(user.SSHAuthorizedKeys.Items) == 0 || user.Name.V == "root" {
 			continue
 		}
 		if user.Sudo.Set && !strings.Contains(user.Sudo.V, "NOPASSWD") {

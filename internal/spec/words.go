@@ -154,7 +154,7 @@ func (t wordTable) addFlags() {
 		owned := reservedFlags(p.program)
 		for _, flag := range newest.Flags(p.program) {
 			spelling := decode.PlainSpelling(flag)
-			if keys[spelling] || t.answered["anywhere "+spelling] || p.program == "kubelet" && owned[flag] != "" {
+			if keys[spelling] || t.answered["anywhere "+spelling] || (p.program == "kubelet" && owned[flag] != "") {
 				continue
 			}
 			t.add(p.block, flag, cmp.Or(owned[flag], "write extraArgs: {"+flag+": ...}"))

@@ -5,7 +5,8 @@
 # the interrupted run, and may be deleted. If the folder is a disk of its own, it may have lost+found. A folder that
 # cannot be read is not empty, so find's complaint counts as its contents.
 own_etcd() {
-  if [[ ! -e /var/lib/etcd && ! -L /var/lib/etcd || ! $(find /var/lib/etcd/. -mindepth 1 -maxdepth 1 ! -name lost+found 2>&1) ]]; then
+  if [[ (! -e /var/lib/etcd && ! -L /var/lib/etcd) ||
+    ! $(find /var/lib/etcd/. -mindepth 1 -maxdepth 1 ! -name lost+found 2>&1) ]]; then
     commit etcd.ours
   fi
 }

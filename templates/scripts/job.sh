@@ -14,7 +14,8 @@ borrow_step() {
   define_step "$1"
 }
 
-# install_file SOURCE TARGET [MODE OWNER]: replaces a file in one step. The kubelet, sudo and apt ignore the temporary name.
+# install_file SOURCE TARGET [MODE OWNER]: replaces a file in one step. The kubelet, sudo and apt ignore the
+# temporary name.
 install_file() {
   local new=${2%/*}/.${2##*/}.muster-new
   mkdir -p "${2%/*}/" && rm -f "$new" || return

@@ -2,7 +2,7 @@
 # For the steps docker-layers and images.
 
 # keep_layers: copies Docker's records of images, whose layers must be on the disk already. If the spec lets containerd
-# back_up Docker's images, there are no records.
+# keep Docker's images, there are no records.
 keep_layers() {
   local records
   records=$(docker info -f '{{.DockerRootDir}}/image/{{.Driver}}')

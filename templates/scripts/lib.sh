@@ -80,8 +80,8 @@ atomic_write() {
   mkdir -p "${1%/*}/" && (umask 077 && printf %s "$text" >"$new") && chmod "${2:-644}" "$new" && rename_synced "$new" "$1"
 }
 
-# rename_synced FILE TARGET: renames a file so that it survives a power cut. sync of coreutils before 8.24 ignores the names with
-# a message, and syncs everything.
+# rename_synced FILE TARGET: renames a file so that it survives a power cut. sync of coreutils before 8.24 ignores the
+# names with a message, and syncs everything.
 rename_synced() { sync "$1" 2>/dev/null && mv -fT "$1" "$2" && sync "${2%/*}/" 2>/dev/null; }
 
 # commit NAME [TEXT]: writes a file into $STATE that says that something is done. recorded NAME [TEXT] checks whether

@@ -27,7 +27,7 @@ reset)
 prepare | bootstrap | verify) ;;
 *) echo "there is no phase $phase" >&2 && exit 2 ;;
 esac
-[[ -e $STATE/done || -e $STATE/bootstrap.done && $phase != verify ]] && exit 0
+[[ -e $STATE/done || (-e $STATE/bootstrap.done && $phase != verify) ]] && exit 0
 mkdir -p "$STATE" "$RUN" && chmod 0700 "$RUN" || exit # discovery.conf in it is secret
 exec 3>&1 9>"$RUN/$phase.lock"
 flock 9 # a second runner waits, and then finds that all is done

@@ -27,7 +27,7 @@ other_system() (
   [[ ${OS_RELEASES[*]} ]] && . /etc/os-release 2>/dev/null || exit 0
   for id in $ID $ID_LIKE; do
     for release in "${OS_RELEASES[@]}"; do
-      if [[ $id-$VERSION_ID. == "$release".* || $1 && $id == "${release%-*}" ]]; then exit 0; fi
+      if [[ $id-$VERSION_ID. == "$release".* || ($1 && $id == "${release%-*}") ]]; then exit 0; fi
     done
   done
   echo "this system is $ID${VERSION_ID:+-$VERSION_ID}, and the profile is for ${OS_RELEASES[0]}"

@@ -109,7 +109,7 @@ func runCIJob(t *testing.T, step, inItsPlace string) {
 		said, code := "", 0
 		user("git clone -q . " + clone)
 		for _, step := range parsed.Jobs["cluster"].Steps {
-			if code != 0 || step.If != "" && step.If != "github.event_name == '"+event+"'" {
+			if code != 0 || (step.If != "" && step.If != "github.event_name == '"+event+"'") {
 				continue
 			}
 			added, _ := os.ReadFile(temporary + "/path") // no step has written it at first

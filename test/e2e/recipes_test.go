@@ -137,7 +137,7 @@ func listedFiles(t testing.TB, folder string, packages, urls []string) http.Hand
 		name, _, _ := strings.Cut(strings.TrimSuffix(path.Base(r.URL.Path), ".deb"), "_")
 		isPackage := strings.HasSuffix(r.URL.Path, ".deb")
 		isKey := strings.HasSuffix(r.URL.Path, ".key")
-		if isPackage && !has[name] || isKey && !slices.Contains(urls, "https://"+mirror+r.URL.Path) {
+		if (isPackage && !has[name]) || (isKey && !slices.Contains(urls, "https://"+mirror+r.URL.Path)) {
 			t.Errorf("a machine asks for %s, which gen does not list", r.URL.Path)
 			http.NotFound(w, r)
 			return

@@ -160,7 +160,7 @@ func pinned(t *testing.T, name string, result *generate.Result) map[string]strin
 				}
 			}
 		}
-		if samples.MatchString(name+"/"+file) || file == outdir.ManifestName && slices.Contains(withManifest, name) {
+		if samples.MatchString(name+"/"+file) || (file == outdir.ManifestName && slices.Contains(withManifest, name)) {
 			kept[file] = text
 		}
 	}

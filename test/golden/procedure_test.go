@@ -115,7 +115,7 @@ func isField(t *testing.T, path string) bool {
 	for _, key := range strings.Split(path, ".") {
 		name, list := strings.CutSuffix(key, "[]")
 		next, ok := at.Properties[name]
-		if !ok || list && next.Items == nil {
+		if !ok || (list && next.Items == nil) {
 			return false
 		}
 		if list {
@@ -140,8 +140,8 @@ func TestProcedure(t *testing.T) {
 		for i, m := range result.Machines {
 			has := contents(filesOf(result, m), m)
 			for _, c := range all {
-				if c.on == "first" && i != 0 || c.on == "others" && i == 0 ||
-					c.on == "asked" && (i != 0 || !result.Cluster.Spec.Check.Nginx.Image.Set) {
+				if (c.on == "first" && i != 0) || (c.on == "others" && i == 0) ||
+					(c.on == "asked" && (i != 0 || !result.Cluster.Spec.Check.Nginx.Image.Set)) {
 					continue
 				}
 				if !slices.ContainsFunc(c.alternatives, func(tokens []string) bool {

@@ -53,7 +53,7 @@ func places() string {
 		folder, name := path.Split(function)
 		name, _, _ = strings.Cut(name, ".")
 		below, own := strings.CutPrefix(folder+name, "muster/")
-		if own || below == "main" || len(found) == 0 && below != "runtime" {
+		if own || below == "main" || (len(found) == 0 && below != "runtime") {
 			found = append(found, fmt.Sprintf("%s/%s:%d", below, path.Base(frame.File), frame.Line))
 		}
 	}

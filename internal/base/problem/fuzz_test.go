@@ -31,7 +31,7 @@ func FuzzPrint(f *testing.F) {
 				t.Errorf("%d lines: %q", n, text)
 			}
 			for _, r := range text {
-				if unicode.IsControl(r) && r != '\n' && r != '\t' || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp) {
+				if (unicode.IsControl(r) && r != '\n' && r != '\t') || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp) {
 					t.Errorf("the character U+%04X reaches the terminal: %q", r, text)
 				}
 			}

@@ -188,7 +188,7 @@ func wordLength(line []rune) int {
 		return len(line)
 	}
 	for i, r := range line {
-		ends := unicode.IsSpace(r) || strings.ContainsRune(",]}", r) || r == ':' && (i+1 == len(line) || unicode.IsSpace(line[i+1]))
+		ends := unicode.IsSpace(r) || strings.ContainsRune(",]}", r) || (r == ':' && (i+1 == len(line) || unicode.IsSpace(line[i+1])))
 		if ends {
 			return max(i, 1)
 		}

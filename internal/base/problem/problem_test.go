@@ -75,13 +75,13 @@ func TestDistance(t *testing.T) {
 // it can be searched.
 func TestWideTable(t *testing.T) {
 	for i, span := range wide {
-		if span[0] > span[1] || i > 0 && wide[i-1][1] >= span[0] {
+		if span[0] > span[1] || (i > 0 && wide[i-1][1] >= span[0]) {
 			t.Fatalf("run %d of the table, %x, is out of order", i, span)
 		}
 	}
 	for r := rune(0x80); r < unicode.MaxRune; r++ {
-		narrow := r < 0x2e80 && !unicode.In(r, unicode.Latin, unicode.Greek, unicode.Cyrillic, unicode.Arabic, unicode.Hebrew) ||
-			r >= 0xff61 && r <= 0xffdc
+		narrow := (r < 0x2e80 && !unicode.In(r, unicode.Latin, unicode.Greek, unicode.Cyrillic, unicode.Arabic, unicode.Hebrew)) ||
+			(r >= 0xff61 && r <= 0xffdc)
 		switch {
 		case narrow || unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf):
 			continue

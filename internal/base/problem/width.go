@@ -11,7 +11,7 @@ func width(r rune) int {
 	switch {
 	case r < 0x300:
 		return 1
-	case unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf) || r >= 0x1160 && r <= 0x11ff: // the latter join into a Hangul syllable
+	case unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf) || (r >= 0x1160 && r <= 0x11ff): // the latter join into a Hangul syllable
 		return 0
 	}
 	_, found := slices.BinarySearchFunc(wide, r, func(span [2]rune, r rune) int {

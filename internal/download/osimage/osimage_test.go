@@ -74,14 +74,14 @@ func TestEveryCurrentProfileNamesItsImages(t *testing.T) {
 		for architecture, machine := range map[string]string{"amd64": "x86_64", "arm64": "aarch64"} {
 			p, cache := profile(t, name), &download.Cache{Folder: t.TempDir(), From: t.TempDir()}
 			source, _ := p.Image.Sources.Get(architecture)
-			if strings.HasPrefix(name, "rhel") || name == "centos7-docker" && architecture == "arm64" {
+			if strings.HasPrefix(name, "rhel") || (name == "centos7-docker" && architecture == "arm64") {
 				if _, err := Get(t.Context(), cache, p, architecture, ""); err == nil || !strings.Contains(err.Error(), "-image FILE") {
 					t.Errorf("%s on %s: %v", name, architecture, err)
 				}
 				continue
 			}
 			address := strings.ReplaceAll(source.URL.V, "*", "1.0")
-			if !strings.Contains(address, architecture) && !strings.Contains(address, machine) || !isOf(name, address) {
+			if (!strings.Contains(address, architecture) && !strings.Contains(address, machine)) || !isOf(name, address) {
 				t.Errorf("%s on %s has the image %q", name, architecture, address)
 			}
 			list := []byte(digest + "  " + download.Name(address))

@@ -208,7 +208,7 @@ func mapping(m map[string]any) map[string]any {
 			values["extra"] = keysOnly(values["extra"])
 			out[key] = values
 		} else {
-			out[key] = tree(inner, isSecretName(key) || key == "value" && isSecretName(name))
+			out[key] = tree(inner, isSecretName(key) || (key == "value" && isSecretName(name)))
 		}
 	}
 	return out

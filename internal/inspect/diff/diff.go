@@ -307,7 +307,7 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 	onMachine, embedded := layout.OnMachine(f.Path)
 	_, isProgram := layout.Architecture(f.Path)
 	switch {
-	case embedded && (c.secret[onMachine] || f.Change != Added && c.wasSecret(f.Change, machine, onMachine)):
+	case embedded && (c.secret[onMachine] || (f.Change != Added && c.wasSecret(f.Change, machine, onMachine))):
 		f.Note = "secret content differs"
 		f.Old = nil
 		f.New = nil

@@ -71,7 +71,7 @@ func (r *Report) parts() map[string][]string {
 		names := f.parts
 		if onMachine, embedded := layout.OnMachine(f.Path); embedded {
 			names = []string{onMachine}
-		} else if !isDocument(f.Path) && rest != layout.Seed || f.ByHand != "" {
+		} else if (!isDocument(f.Path) && rest != layout.Seed) || f.ByHand != "" {
 			names = append(slices.Clone(names), rest)
 		}
 		for _, name := range names {

@@ -40,7 +40,8 @@ func TestWrite(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			if _, err := files.Write(folder); (err == nil) != (c.refusal == "") || err != nil && !strings.Contains(err.Error(), c.refusal) {
+			if _, err := files.Write(folder); (err == nil) != (c.refusal == "") || (err != nil &&
+				!strings.Contains(err.Error(), c.refusal)) {
 				t.Errorf("got the error %v, want %q", err, c.refusal)
 			}
 			got, want := map[string]string{}, c.after

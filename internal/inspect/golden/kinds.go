@@ -65,7 +65,7 @@ func ownLinesWithVariables(s section, users map[section]int, variables []variabl
 // withVariables replaces the values that are whole words, outside of placeholders.
 func withVariables(line string, variables []variable) string {
 	inWord := func(at int) bool {
-		return at >= 0 && at < len(line) && ('0' <= line[at] && line[at] <= '9' || 'a' <= line[at]|0x20 && line[at]|0x20 <= 'z')
+		return at >= 0 && at < len(line) && (('0' <= line[at] && line[at] <= '9') || ('a' <= line[at]|0x20 && line[at]|0x20 <= 'z'))
 	}
 	var out strings.Builder
 	for at := 0; at < len(line); {

@@ -76,7 +76,7 @@ func ofBlock(part decode.Part) (Missing, bool) {
 	}
 	for _, name := range []string{"URL", "Chart", "Source", "File"} {
 		source := field(name)
-		if !source.Known() || !strings.HasPrefix(source.V, "http://") && !strings.HasPrefix(source.V, "https://") {
+		if !source.Known() || (!strings.HasPrefix(source.V, "http://") && !strings.HasPrefix(source.V, "https://")) {
 			continue
 		}
 		m := Missing{At: source.At, URL: source.V}

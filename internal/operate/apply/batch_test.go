@@ -88,7 +88,8 @@ func TestManyWorkersChangeTogetherWithLittleOutput(t *testing.T) {
 	c := start(t, workers)
 	c.forgets = true
 	var progress strings.Builder
-	says(t, c.to(Config{Progress: &progress, Timeout: time.Minute}, workers, onlyAlice), "cp1, w001, w002, w003, w004 and 28 more", succeeds)
+	says(t, c.to(Config{Progress: &progress, Timeout: time.Minute}, workers, onlyAlice), "cp1, w001, w002, w003, w004 and 28 more",
+		succeeds)
 	says(t, progress.String(), "w001: done", "\n  w016, w017, .* and 11 more\n", "!w020: ", `32 of 33 machines; about \d+ \w+ left`)
 	for name, m := range c.machines {
 		says(t, name+m.answers[keysOf("admin")], "alice", "!bob")

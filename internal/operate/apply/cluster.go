@@ -322,7 +322,7 @@ func (r *run) withConfiguration(ctx context.Context, c *configuration, m *machin
 		delete(r.record.Trials, c.kind)
 	}
 	for work, names := range r.record.Awaited {
-		if work == c.kind || c == &r.kubeadm && (work == newCertificate || work == newEtcd || work == newImages) {
+		if work == c.kind || (c == &r.kubeadm && (work == newCertificate || work == newEtcd || work == newImages)) {
 			r.record.Awaited[work] = change.Without(names, []string{m.name})
 		}
 	}

@@ -61,7 +61,7 @@ func (r *run) downloadJob(m *machine) *job {
 // takeSources writes the files that say where packages and images come from.
 func (j *job) takeSources() {
 	for _, d := range j.Differences {
-		if _, carried := j.Files[d.Key]; d.NeededForDownload && (carried || d.Is == "" && j.OnDisk[d.Key] != "") {
+		if _, carried := j.Files[d.Key]; d.NeededForDownload && (carried || (d.Is == "" && j.OnDisk[d.Key] != "")) {
 			j.writePlanned(d)
 			j.record[d.Key] = d.Is
 		}

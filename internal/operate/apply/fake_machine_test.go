@@ -47,7 +47,7 @@ func plannedWith(options generate.Options, name string, text []byte) (*generate.
 	cancel()
 	options.Context = ended
 	result, err := generate.From(generate.Source{Name: name, Text: text, ReadFile: decode.ReadFile}, options, &problems)
-	if problems.Failed() || err != nil && !errors.Is(err, context.Canceled) {
+	if problems.Failed() || (err != nil && !errors.Is(err, context.Canceled)) {
 		return nil, fmt.Errorf("%v %v", err, problems.Sorted())
 	}
 	return result, nil

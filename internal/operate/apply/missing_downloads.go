@@ -108,7 +108,7 @@ func (q *inquiry) with(verdict string) string {
 	var titles []string
 	for _, array := range []string{"packages", "urls", "images"} {
 		for i, title := range q.titles[array] {
-			if strings.Contains(q.answer, fmt.Sprintln(verdict, array, i)) || q.answer == "failed" && verdict == "unknown" {
+			if strings.Contains(q.answer, fmt.Sprintln(verdict, array, i)) || (q.answer == "failed" && verdict == "unknown") {
 				titles = append(titles, title)
 			}
 		}

@@ -24,7 +24,7 @@ func parse(text []byte) (document, error) {
 		return document{}, errors.New("it is not YAML") // the parser's error may quote a key
 	}
 	var more any
-	if err := decoder.Decode(&more); more != nil || err != nil && err != io.EOF {
+	if err := decoder.Decode(&more); more != nil || (err != nil && err != io.EOF) {
 		return document{}, errors.New("it has several documents, and kubectl reads only the first")
 	}
 	if len(root.Content) == 0 || root.Content[0].Tag == "!!null" {
@@ -32,7 +32,7 @@ func parse(text []byte) (document, error) {
 	}
 	d := document{&root}
 	kind := textAt(root.Content[0], "kind")
-	if root.Content[0].Kind != yaml.MappingNode || kind != "Config" && (kind != "" || child(root.Content[0], "clusters") == nil) ||
+	if root.Content[0].Kind != yaml.MappingNode || (kind != "Config" && (kind != "" || child(root.Content[0], "clusters") == nil)) ||
 		slices.ContainsFunc(kinds, func(kind string) bool { return d.list(kind).Kind != yaml.SequenceNode }) {
 		return d, errors.New("it is no kubeconfig")
 	}
@@ -118,7 +118,7 @@ func set(mapping *yaml.Node, key, text string) {
 // list returns the list of a kind. kubectl writes null for an empty one.
 func (d document) list(kind string) *yaml.Node {
 	list := valueOf(d.Content[0], kind+"s")
-	if list.Tag == "!!null" || list.Kind == yaml.SequenceNode && len(list.Content) == 0 {
+	if list.Tag == "!!null" || (list.Kind == yaml.SequenceNode && len(list.Content) == 0) {
 		*list = yaml.Node{Kind: yaml.SequenceNode}
 	}
 	return list

@@ -142,7 +142,7 @@ func load(path, name string, merge bool) (f file, err error) {
 		return f, fmt.Errorf("%s: %w: mend it, or name another file", path, err)
 	}
 	own := regexp.MustCompile(`^` + regexp.QuoteMeta(name) + `(-[0-9]+)?$`)
-	if names := f.names(); !merge && (len(names) > 1 || len(names) == 1 && !own.MatchString(names[0])) {
+	if names := f.names(); !merge && (len(names) > 1 || (len(names) == 1 && !own.MatchString(names[0]))) {
 		return f, fmt.Errorf("%s: %w", path, ErrOthers)
 	}
 	f.listed, err = listedWith(path)
@@ -167,7 +167,7 @@ func (f file) mayTake(name, ca string) bool {
 	if context != nil && (textAt(context, "context", "cluster") != name || textAt(context, "context", "user") != name) {
 		return false
 	}
-	return f.find("cluster", name) == nil && f.find("user", name) == nil || f.caOf(name) == ca
+	return (f.find("cluster", name) == nil && f.find("user", name) == nil) || f.caOf(name) == ca
 }
 
 // mayBeCurrent reports whether there is no current context and no other context. People with several clusters may have

@@ -20,7 +20,7 @@ func listedWith(path string) (others []document, err error) {
 		return nil, nil
 	}
 	for _, listed := range slices.DeleteFunc(list, isOwn) {
-		if info, err := os.Stat(listed); errors.Is(err, fs.ErrNotExist) || err == nil && !info.Mode().IsRegular() {
+		if info, err := os.Stat(listed); errors.Is(err, fs.ErrNotExist) || (err == nil && !info.Mode().IsRegular()) {
 			continue
 		}
 		var root yaml.Node

@@ -107,7 +107,7 @@ func (v View) waitsFor(n rendezvous.Node, apiAnswers bool) (whom, advice string)
 			"; if the machine was reinstalled, run `gen reopen " + n.Name + "`"
 	case v.refuses(n.Name):
 		return "", notListening
-	case v.Silent[n.Name] != "" || n.Role == credential.Worker && n.Step == Unheard && v.Init.Committed != nil:
+	case v.Silent[n.Name] != "" || (n.Role == credential.Worker && n.Step == Unheard && v.Init.Committed != nil):
 		return "", "switch it on with its user-data, or see its console"
 	case v.Store.UID == "" && len(silent) > 0 && !slices.ContainsFunc(silent, func(name string) bool { return !v.refuses(name) }):
 		return problem.Names(silent), "see the consoles of the control planes, which are on"

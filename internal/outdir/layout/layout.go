@@ -33,7 +33,7 @@ func Machine(pool bool, name string) string {
 // Split splits the path of a file after the folder of its machine. machine is empty if the file belongs to none.
 func Split(file string) (machine, rest string) {
 	parts := strings.SplitN(file, "/", 3)
-	if len(parts) < 3 || parts[0] != nodes && parts[0] != pools {
+	if len(parts) < 3 || (parts[0] != nodes && parts[0] != pools) {
 		return "", file
 	}
 	return parts[0] + "/" + parts[1], parts[2]

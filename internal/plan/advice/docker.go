@@ -55,7 +55,7 @@ func ruleDockerKey(c *checker, m plan.Machine) {
 	for key, value := range spec.InOrder(daemon.Value) {
 		right, known := dockerTypes()[key]
 		switch at := daemon.Where(key); {
-		case !known || first && slices.Contains(notInFirstDocker, key):
+		case !known || (first && slices.Contains(notInFirstDocker, key)):
 			instead := "leave it out, unless your Docker is newer and has it"
 			if near := problem.Nearest(key, slices.Sorted(maps.Keys(dockerTypes()))); near != "" && !known {
 				instead = "did you mean " + near + "?"

@@ -131,7 +131,7 @@ func ruleNamingScheme(c *checker, m plan.Machine) {
 	for _, nic := range m.Config.Network.Ethernets {
 		byKernel := kernelName.MatchString(nic.Name)
 		switch {
-		case nic.MAC != "" || !byKernel && !udevName.MatchString(nic.Name):
+		case nic.MAC != "" || (!byKernel && !udevName.MatchString(nic.Name)):
 		case byKernel != off:
 			c.warn(argument.At, instead, "with this argument %s has no NIC %s", m.Config.Name, nic.Name)
 		case m.Profile.Format.V == "cloud-init" && off != offInImage:

@@ -129,7 +129,7 @@ func firstInside(folder string, paths []string) string {
 func ruleCommandStops(c *checker, m plan.Machine) {
 	for _, command := range m.Target.Commands.All() {
 		for _, words := range shell.Calls(command.V, "systemctl") {
-			if len(words) == 0 || words[0] != "disable" && words[0] != "mask" {
+			if len(words) == 0 || (words[0] != "disable" && words[0] != "mask") {
 				continue
 			}
 			for _, unit := range slices.Concat(nodeUnits(m), networkUnits(m)) {

@@ -185,7 +185,7 @@ func (i *image) chooseFiles() {
 			}
 		case publicKeys.Match(f.Contents):
 			i.files = append(i.files, f)
-		case isUsers(i.model, f.Path) || f.Secret && path.Base(f.Path) != "hosts.toml":
+		case isUsers(i.model, f.Path) || (f.Secret && path.Base(f.Path) != "hosts.toml"):
 			left = append(left, f.Path)
 		default:
 			i.files = append(i.files, f)

@@ -72,7 +72,7 @@ func (s *Server) answerDHCP(packet []byte, direct bool) []byte {
 		asks, answers = dhcpv4.MessageTypeRequest, dhcpv4.MessageTypeAck
 	}
 	class, _, _ := strings.Cut(request.ClassIdentifier(), ":")
-	if request.MessageType() != asks || class != "PXEClient" && class != "HTTPClient" {
+	if request.MessageType() != asks || (class != "PXEClient" && class != "HTTPClient") {
 		return nil
 	}
 	f := firmwares[append(request.ClientArch(), 0)[0]]

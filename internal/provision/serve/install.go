@@ -73,7 +73,7 @@ func (s *Server) checkRestore(m *machine) *installer.Refusal {
 		return nil
 	}
 	mark := s.Mark()
-	if mark.SHA256 == "" || mark.SHA256 == s.Restore.SHA256 && mark.Began == s.Restore.Began {
+	if mark.SHA256 == "" || (mark.SHA256 == s.Restore.SHA256 && mark.Began == s.Restore.Began) {
 		return nil
 	}
 	return &installer.Refusal{
@@ -138,7 +138,7 @@ func (s *Server) decided(m *machine, before record, report *installer.Report, d 
 // begin records that a disk is about to be written. The caller holds the lock.
 func (s *Server) begin(m *machine, disk installer.Disk, erases bool) bool {
 	r := *m.record
-	r.Left = m.left || r.Begun && r.Left
+	r.Left = m.left || (r.Begun && r.Left)
 	r.Installed = false
 	r.Joined = false
 	r.Begun = true

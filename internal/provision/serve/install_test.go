@@ -376,7 +376,7 @@ func FuzzRequests(f *testing.F) {
 		for _, from := range []string{w1, unknown, elsewhere} {
 			_, got := s.ask(from, path)
 			_, posted := s.ask(from, path, body)
-			if strings.Contains(got+posted, "CD001") || from == elsewhere && !strings.HasPrefix(got, "no node") {
+			if strings.Contains(got+posted, "CD001") || (from == elsewhere && !strings.HasPrefix(got, "no node")) {
 				t.Fatalf("%s gets %.80q", from, got)
 			}
 		}

@@ -18,7 +18,7 @@ func (s *Server) leave(ctx context.Context, m *machine, d installer.Decision) *i
 	s.mu.Lock()
 	before := *m.record
 	s.mu.Unlock()
-	if before.Reinstall == "" || before.Begun && before.Left {
+	if before.Reinstall == "" || (before.Begun && before.Left) {
 		return nil
 	}
 	view := s.Cluster.Look(ctx)

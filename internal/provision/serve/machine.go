@@ -73,7 +73,7 @@ func (m *machine) outdated() bool { return m.changed() && !m.Joined }
 
 // reach notes a step of the boot. Firmware that fails begins again and again, and the place where it stops stays in view.
 func (m *machine) reach(p phase, now time.Time) {
-	if !m.due() || p <= m.phase && m.phase < checking {
+	if !m.due() || (p <= m.phase && m.phase < checking) {
 		return
 	}
 	if p != m.phase {

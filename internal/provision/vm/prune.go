@@ -69,7 +69,7 @@ func Images(cache *download.Cache, ids []string) ([]CachedImage, error) {
 	all := []CachedImage{}
 	for _, e := range entries {
 		image := CachedImage{ID: e.Digest[:12], entry: e}
-		if len(e.Files) > 0 && !slices.ContainsFunc(e.Files, osimage.IsImage) || len(ids) > 0 && !slices.Contains(ids, image.ID) {
+		if (len(e.Files) > 0 && !slices.ContainsFunc(e.Files, osimage.IsImage)) || (len(ids) > 0 && !slices.Contains(ids, image.ID)) {
 			continue
 		}
 		if err := image.describe(disks); err != nil {

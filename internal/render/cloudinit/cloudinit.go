@@ -79,7 +79,7 @@ func compactConfiguration(cfg node.Config) ([]byte, error) {
 		return readable.Bytes(), nil
 	}
 	quick := shortest(cfg, readable, readable.Gzip())
-	if cfg.UserDataLimit == 0 || len(quick) <= cfg.UserDataLimit && !bytes.HasPrefix(quick, []byte(gzipMagic)) {
+	if cfg.UserDataLimit == 0 || (len(quick) <= cfg.UserDataLimit && !bytes.HasPrefix(quick, []byte(gzipMagic))) {
 		return quick, nil
 	}
 	return shortest(cfg, readable, payload.Gzip(readable.Bytes())), nil // every byte counts

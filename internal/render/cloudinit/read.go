@@ -119,7 +119,7 @@ func (doc userData) config() (cfg node.Config, awaited []string, err error) {
 	cfg.Originals = originals
 	cfg.Symlinks = b.symlinks
 	named := doc.Hostname != ""
-	if doc.FQDN != doc.Hostname || named != (doc.PreserveHostname != nil) || named && !isFalse(doc.PreserveHostname) ||
+	if doc.FQDN != doc.Hostname || named != (doc.PreserveHostname != nil) || (named && !isFalse(doc.PreserveHostname)) ||
 		!isFalse(doc.ManageEtcHosts) {
 		return node.Config{}, nil, fmt.Errorf("hostname, fqdn, preserve_hostname and manage_etc_hosts do not fit together")
 	}

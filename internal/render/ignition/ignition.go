@@ -335,7 +335,7 @@ func escape(contents []byte) string {
 	const digits = "0123456789ABCDEF"
 	var b strings.Builder
 	for _, c := range contents {
-		if '0' <= c && c <= '9' || 'A' <= c && c <= 'Z' || 'a' <= c && c <= 'z' || strings.IndexByte(allowed, c) >= 0 {
+		if ('0' <= c && c <= '9') || ('A' <= c && c <= 'Z') || ('a' <= c && c <= 'z') || strings.IndexByte(allowed, c) >= 0 {
 			b.WriteByte(c)
 		} else {
 			b.Write([]byte{'%', digits[c>>4], digits[c&15]})

@@ -339,7 +339,7 @@ func (r *networkReader) network() (*node.Network, error) {
 		device := r.devices[l.Name]
 		if !r.virtuals[i] {
 			e := node.Ethernet{Link: l, MAC: r.macs[i]}
-			if want := rename(e); (e.MAC != "") != (device != nil) || device != nil && string(device.bytes()) != string(want.bytes()) {
+			if want := rename(e); (e.MAC != "") != (device != nil) || (device != nil && string(device.bytes()) != string(want.bytes())) {
 				return nil, fmt.Errorf("interface %s is not renamed as its MAC demands", l.Name)
 			}
 			n.Ethernets = append(n.Ethernets, e)

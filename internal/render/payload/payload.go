@@ -40,7 +40,7 @@ func Plain[T ~string | ~[]byte](contents T) bool {
 	for i := range len(contents) {
 		switch c := contents[i]; {
 		case ' ' <= c && c <= '~':
-		case c != '\n' || contents[i-1] == ' ' || contents[i-1] == '\n' && i == len(contents)-1:
+		case c != '\n' || contents[i-1] == ' ' || (contents[i-1] == '\n' && i == len(contents)-1):
 			return false
 		}
 	}

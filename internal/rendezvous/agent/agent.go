@@ -424,7 +424,7 @@ func (a *Agent) underLease(ctx context.Context, renew func(context.Context) (ren
 		}
 	})
 	err := work(ctx)
-	if fenced(err) || errors.Is(context.Cause(ctx), errFenced) && err != nil {
+	if fenced(err) || (errors.Is(context.Cause(ctx), errFenced) && err != nil) {
 		err = errFenced
 	}
 	cancel(nil)

@@ -377,7 +377,7 @@ func (m *machine) kubeadmJoin(ctx context.Context) error {
 		if err := pause(ctx, long); err != nil {
 			return err
 		}
-		if m.w.chance(10) || m.mortal && m.w.chance(40) {
+		if m.w.chance(10) || (m.mortal && m.w.chance(40)) {
 			return errors.New("kubeadm join failed")
 		}
 		if err := step(); err != nil {

@@ -72,7 +72,7 @@ func damaged(format string, args ...any) error {
 
 // Write never fails, because the rest of the backup has to be read too.
 func (d *database) Write(p []byte) (int, error) {
-	if d.err != nil || d.nodes != nil && d.next >= d.pages {
+	if d.err != nil || (d.nodes != nil && d.next >= d.pages) {
 		return len(p), nil
 	}
 	d.window = append(d.window, p...)
@@ -163,7 +163,7 @@ func parseNode(data []byte, inline bool) *outline {
 	}
 	kind, count := le.Uint16(data[8:]), uint64(le.Uint16(data[10:]))
 	end := headerSize + count*elementSize
-	if kind != leafPage && (kind != branchPage || count == 0 || inline) || end > uint64(len(data)) {
+	if (kind != leafPage && (kind != branchPage || count == 0 || inline)) || end > uint64(len(data)) {
 		return nil
 	}
 	o := &outline{}
@@ -259,7 +259,7 @@ func (w *walk) visit(to link, bucket string, low, high []byte, depth int) error 
 	switch {
 	case o == nil || depth > maxDepth:
 		return damaged("page %d cannot be read", to.page)
-	case o.first != nil && (bytes.Compare(o.first, low) < 0 || high != nil && bytes.Compare(o.last, high) >= 0):
+	case o.first != nil && (bytes.Compare(o.first, low) < 0 || (high != nil && bytes.Compare(o.last, high) >= 0)):
 		return damaged("page %d has keys that belong elsewhere", to.page)
 	}
 	for page := to.page; page < to.page+o.pages; page++ {

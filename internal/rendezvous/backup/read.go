@@ -127,7 +127,7 @@ func unpack(r io.Reader, identity age.Identity, snapshot io.Writer) (entries map
 			return nil, nil, err
 		}
 		name, sum := header.Name, sha256.New()
-		if _, twice := entries[name]; twice || len(entries) == maxEntries || name != snapshotEntry && header.Size > maxEntry {
+		if _, twice := entries[name]; twice || len(entries) == maxEntries || (name != snapshotEntry && header.Size > maxEntry) {
 			return nil, nil, ErrDamaged
 		}
 		var data []byte

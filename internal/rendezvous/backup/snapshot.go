@@ -28,7 +28,7 @@ func (s *checkedSnapshot) Read(p []byte) (int, error) {
 	s.sum.Write(p[:data])
 	s.end = append(s.end, p[data:n]...)
 	s.read += int64(n)
-	if s.read > s.size || err == io.EOF && !bytes.Equal(s.end, s.sum.Sum(nil)) {
+	if s.read > s.size || (err == io.EOF && !bytes.Equal(s.end, s.sum.Sum(nil))) {
 		return 0, errSnapshot
 	}
 	return n, err

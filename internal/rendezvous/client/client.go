@@ -140,7 +140,7 @@ func (c *Client) call(ctx context.Context, method, path string, body any) ([]byt
 	for i := range c.servers {
 		at := (first + i) % len(c.servers)
 		answer, err := c.ask(ctx, method, c.servers[at], path, data)
-		if code := rendezvous.CodeOf(err); err == nil || code != rendezvous.CodeUnavailable && code != rendezvous.CodeInternal {
+		if code := rendezvous.CodeOf(err); err == nil || (code != rendezvous.CodeUnavailable && code != rendezvous.CodeInternal) {
 			c.mu.Lock()
 			c.first = at
 			c.mu.Unlock()

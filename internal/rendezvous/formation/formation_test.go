@@ -70,7 +70,7 @@ func (w *world) intN(n int) int {
 }
 
 // reach reports whether two hosts reach each other.
-func (w *world) reach(a, b *host) bool { return a == b || !a.cut && !b.cut }
+func (w *world) reach(a, b *host) bool { return a == b || (!a.cut && !b.cut) }
 
 // quorum returns the store that a host can use now.
 func (h *host) quorum() (*group, error) {
@@ -995,7 +995,7 @@ type recordless struct{ rendezvous.Store }
 
 func (r recordless) Put(ctx context.Context, key string, value []byte, version int64) (int64, error) {
 	record, err := r.Get(ctx, "cluster")
-	if key == "cluster" || key == "member/cp0" && record.Version == 0 {
+	if key == "cluster" || (key == "member/cp0" && record.Version == 0) {
 		return 0, errors.Join(rendezvous.ErrStore, err)
 	}
 	return r.Store.Put(ctx, key, value, version)

@@ -64,7 +64,7 @@ func (f *Formation) giveUpUnneeded(ctx context.Context, s state, answers map[str
 	}
 	missing := f.missing(answers)
 	alone := !s.Founder && !same && len(missing) == 0
-	if s.Confirmed || !alone && !confirmed && (ours || !theirs) {
+	if s.Confirmed || (!alone && !confirmed && (ours || !theirs)) {
 		if s.Phase == joining && !same {
 			f.say("the store of the control planes waits for %s: nobody else has the one that this control plane began to join",
 				strings.Join(missing, ", "))

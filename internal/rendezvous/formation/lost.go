@@ -113,7 +113,7 @@ func (f *Formation) trouble(format string, args ...any) {
 // knowInit tells the Service that an init is committed, if this machine knows that: it has seen the init in the store,
 // or it is the store's only member and in the cluster.
 func (f *Formation) knowInit(s state) {
-	if _, running := f.InCluster(); s.Init || running && s.Formed && len(s.Members) == 1 {
+	if _, running := f.InCluster(); s.Init || (running && s.Formed && len(s.Members) == 1) {
 		f.Service.KnowCommitted()
 	}
 }
@@ -176,7 +176,7 @@ func (f *Formation) goOnAlone(ctx context.Context, s state) error {
 		return errors.New("the store has no leader, and more members than this control plane knows of")
 	}
 	// A machine that has just joined may not have the list of members yet. It knows every control plane, see join.
-	two := len(s.Members) == 2 || len(s.Members) < 2 && len(planes.order) == 2
+	two := len(s.Members) == 2 || (len(s.Members) < 2 && len(planes.order) == 2)
 	if s.Confirmed && !two {
 		return errors.New("the store has no leader")
 	}

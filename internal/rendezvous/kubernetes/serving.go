@@ -58,7 +58,7 @@ func pendingServing(object []byte) (rendezvous.ServingRequest, bool, error) {
 		return rendezvous.ServingRequest{}, false, fmt.Errorf("a request for a serving certificate: %w", err)
 	}
 	serving := r.Spec.SignerName == rendezvous.ServingSigner ||
-		r.Spec.SignerName == "" && strings.HasPrefix(r.Spec.Username, "system:node:") && slices.Contains(r.Spec.Usages, "server auth")
+		(r.Spec.SignerName == "" && strings.HasPrefix(r.Spec.Username, "system:node:") && slices.Contains(r.Spec.Usages, "server auth"))
 	if !serving || len(r.Status.Conditions) > 0 {
 		return rendezvous.ServingRequest{}, false, nil
 	}

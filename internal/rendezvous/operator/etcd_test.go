@@ -49,7 +49,7 @@ func testEtcd(t *testing.T, minor string) {
 	first.until("maintenance/status", "{}", "NOSPACE")
 	old.Cluster.Etcd = first.client
 	if e := old.Health(t.Context()).Etcd; !strings.HasPrefix(e.Version, minor) || e.Size < 2e6 || !e.Leader ||
-		!slices.Contains(e.Alarms, "NOSPACE") || minor >= "3.6" && e.Quota != 3e6 {
+		!slices.Contains(e.Alarms, "NOSPACE") || (minor >= "3.6" && e.Quota != 3e6) {
 		t.Errorf("the health is %+v", e)
 	}
 	was := first.header()

@@ -30,7 +30,7 @@ func TestRevocationsTravelInTheBackup(t *testing.T) {
 		blank, _, err := sent(t, old)
 		must(t, err)
 		got, err := blank.RestoredRevocations()
-		if err != nil || revoked != nil && !reflect.DeepEqual(got, *revoked) {
+		if err != nil || (revoked != nil && !reflect.DeepEqual(got, *revoked)) {
 			t.Errorf("%+v became %+v, %v", revoked, got, err)
 		}
 	}

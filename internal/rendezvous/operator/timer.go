@@ -77,7 +77,7 @@ func (p *Plane) addBackup(ctx context.Context, s backup.Settings, onlyDue bool) 
 	last, err := p.lastBackup(s)
 	young := p.Now().Sub(last.Time) < time.Duration(s.EveryHours)*time.Hour-dueEarlier
 	newest = last.Path
-	if err != nil || onlyDue && young && last.Recipient == s.Recipient {
+	if err != nil || (onlyDue && young && last.Recipient == s.Recipient) {
 		return newest, err
 	}
 	recipient, err := age.ParseX25519Recipient(s.Recipient)

@@ -41,7 +41,7 @@ func FuzzDecode(f *testing.F) {
 				continue
 			}
 			var known *rendezvous.Error
-			if !errors.As(err, &known) || known.Code != rendezvous.CodeInvalid && known.Code != rendezvous.CodeTooLarge {
+			if !errors.As(err, &known) || (known.Code != rendezvous.CodeInvalid && known.Code != rendezvous.CodeTooLarge) {
 				t.Errorf("%s: %q: %v", name, body, err)
 			}
 			if (known.Code == rendezvous.CodeTooLarge) != (len(body) > rendezvous.MaxBody) && known.Code == rendezvous.CodeTooLarge {

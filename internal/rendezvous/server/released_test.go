@@ -146,7 +146,7 @@ func TestRefusalNamesReleases(t *testing.T) {
 	} {
 		e := rendezvous.Errorf(rendezvous.CodeInvalid, "%s", c.message)
 		e.BetweenReleases("cp0:7443", c.theirs, c.ours)
-		if c.want == "" && e.Message != c.message || !strings.Contains(e.Message, c.want) {
+		if (c.want == "" && e.Message != c.message) || !strings.Contains(e.Message, c.want) {
 			t.Errorf("%+v: %s", c, e.Message)
 		}
 	}

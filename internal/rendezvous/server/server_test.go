@@ -342,7 +342,7 @@ func TestRefusedCredentials(t *testing.T) {
 		"huge": strings.Repeat("A", 6000),
 	} {
 		a, err := s.ask(call{by: h, path: "/v1/enrol", bearer: bearer, body: claim})
-		if err != nil || a.status != http.StatusUnauthorized || bearer != "" && strings.Contains(a.body, bearer) {
+		if err != nil || a.status != http.StatusUnauthorized || (bearer != "" && strings.Contains(a.body, bearer)) {
 			t.Errorf("%s: %+v, %v", what, a, err)
 		}
 	}
@@ -660,7 +660,7 @@ func TestPathsAndMethods(t *testing.T) {
 		"/v1/leases", "/v1/leases/init", "/v1/leases/other/acquire", "/debug/pprof/", "/v1\\enrol",
 	} {
 		a, err := s.ask(call{by: h, path: path, bearer: grant, body: claim})
-		if err != nil || a.status != http.StatusNotFound && a.status != http.StatusBadRequest || a.header.Get("Location") != "" {
+		if err != nil || (a.status != http.StatusNotFound && a.status != http.StatusBadRequest) || a.header.Get("Location") != "" {
 			t.Errorf("%s: %+v, %v", path, a, err)
 		}
 	}

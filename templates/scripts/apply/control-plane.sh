@@ -7,7 +7,9 @@ shows "$PHASES"
 # why a component has ended, because the kubelet deletes that log with the pod.
 accompany() {
   while [[ -d /proc/$1 ]]; do
-    if [[ -s $PODS/etcd.yaml ]] && ! cmp -s "$PODS/etcd.yaml" "$JOB/etcd.yaml"; then install_file "$PODS/etcd.yaml" "$JOB/etcd.yaml" || :; fi
+    if [[ -s $PODS/etcd.yaml ]] && ! cmp -s "$PODS/etcd.yaml" "$JOB/etcd.yaml"; then
+      install_file "$PODS/etcd.yaml" "$JOB/etcd.yaml" || :
+    fi
     tail -qn 2 /var/log/pods/kube-system_*-"$node"_*/*/*.log 2>/dev/null |
       grep -aoE '(Error: |"command failed"|F[0-9]{4} ).*' >>"$JOB/causes" || :
     sleep 0.5

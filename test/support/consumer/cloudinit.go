@@ -73,8 +73,8 @@ func extractSeed(tb testing.TB, image string) string {
 		res.fail(tb, image+": blkid finds no file system")
 	}
 	lines := "\n" + res.stdout
-	if !strings.Contains(lines, "\nTYPE=iso9660\n") || !strings.Contains(lines, "\nLABEL=cidata\n") &&
-		!strings.Contains(lines, "\nLABEL=CIDATA\n") {
+	if !strings.Contains(lines, "\nTYPE=iso9660\n") || (!strings.Contains(lines, "\nLABEL=cidata\n") &&
+		!strings.Contains(lines, "\nLABEL=CIDATA\n")) {
 		tb.Fatalf("%s: cloud-init looks for an iso9660 file system labelled cidata, blkid says\n%s", image, res.stdout)
 	}
 	folder := tempDir(tb, "")

@@ -133,7 +133,7 @@ func spec(nodes, pools, machines int) string {
 		"{node-cidr-mask-size: \"24\"}}}\n  nodes:\n")
 	for i := range nodes {
 		role := "worker"
-		if i == 0 || i < 3 && nodes >= 3 {
+		if i == 0 || (i < 3 && nodes >= 3) {
 			role = "control-plane"
 		}
 		fmt.Fprintf(&b, "    - {name: n%04d, role: %s, address: 10.1.%d.%d}\n", i, role, i/250, i%250+1)

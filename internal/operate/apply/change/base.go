@@ -56,7 +56,7 @@ func (m *Machine) adopt() {
 		switch {
 		case path.IsAbs(key):
 			m.LastApplied[key] = m.OnDisk[key]
-			if e := m.effectOf(key); Describe(m.OnDisk[key]).Digest == Describe(wanted).Digest || e.Name == "network" && !m.isUsers(key) {
+			if e := m.effectOf(key); Describe(m.OnDisk[key]).Digest == Describe(wanted).Digest || (e.Name == "network" && !m.isUsers(key)) {
 				m.LastApplied[key] = wanted
 			}
 		case kind == "unit":

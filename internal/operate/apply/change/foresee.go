@@ -68,7 +68,9 @@ func foresee(before, now diff.Member, p plan.Machine, in plan.Input) []string {
 	files := slices.Concat(old.LiveConf.List("RECORD_FILES"), pathsOf(p.Config))
 	old.addFiles(before, files)
 	planned.addFiles(now, files)
-	changed := slices.DeleteFunc(keysOf(old.LastApplied, planned.LastApplied), func(key string) bool { return old.LastApplied[key] == planned.LastApplied[key] })
+	changed := slices.DeleteFunc(keysOf(old.LastApplied, planned.LastApplied), func(key string) bool {
+		return old.LastApplied[key] == planned.LastApplied[key]
+	})
 	if len(Without(changed, []string{"/etc/hosts", "var:NODES"})) == 0 { // each new node changes these on all machines
 		return nil
 	}

@@ -13,8 +13,8 @@ import (
 func (m *Machine) HoldBack(needs []plan.Need) (notApplied []string) {
 	m.Differences = slices.DeleteFunc(m.Differences, func(d Difference) bool {
 		held := slices.ContainsFunc(needs, func(n plan.Need) bool {
-			return n.Path == d.Key && (d.Is == "" || n.Flag == "encryption-provider-config") ||
-				d.Is == "" && strings.HasPrefix(d.Key, n.Path+"/") && !slices.Contains(m.Immutable.Needs, n)
+			return (n.Path == d.Key && (d.Is == "" || n.Flag == "encryption-provider-config")) ||
+				(d.Is == "" && strings.HasPrefix(d.Key, n.Path+"/") && !slices.Contains(m.Immutable.Needs, n))
 		})
 		if held {
 			notApplied = append(notApplied, d.Key+" stays as it is while the ConfigMap kubeadm-config names it")

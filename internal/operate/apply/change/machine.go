@@ -117,7 +117,7 @@ func (m *Machine) differences() (all []Difference) {
 		if d.Class == Refused && !m.refuses(key) {
 			d.Effect = own
 		}
-		if d.Class == FirstBootOnly || d.Effect == unknown && d.Is == "" { // the second is a variable of an earlier release
+		if d.Class == FirstBootOnly || (d.Effect == unknown && d.Is == "") { // the second is a variable of an earlier release
 			continue
 		}
 		if f, planned := m.Files[key]; planned && !f.At.Known() && (d.Name == "disks" || d.Name == "network") {
@@ -212,7 +212,7 @@ func (m *Machine) conflict(d Difference) (place, why string) {
 		kind, _, _ := strings.Cut(d.Key, ":")
 		place = fileOfKind[kind]
 		switch has := m.live(d.Key); {
-		case place == "" || has == d.Is || kind == "password" && d.Is == "":
+		case place == "" || has == d.Is || (kind == "password" && d.Is == ""):
 		case has != d.Was, kind == "password" && m.Adopted && has != "":
 			return place, edited
 		}

@@ -211,7 +211,7 @@ func matches(text, pattern string) bool {
 		_, rest, found := strings.Cut(text, part)
 		text, ok = rest, ok && found
 	}
-	return ok && (len(parts) == 1 && text == "" || len(parts) > 1 && strings.HasSuffix(text, parts[len(parts)-1]))
+	return ok && ((len(parts) == 1 && text == "") || (len(parts) > 1 && strings.HasSuffix(text, parts[len(parts)-1])))
 }
 
 // Disks of earlier releases have these, and would count as strangers' after a change.

@@ -12,7 +12,7 @@ import (
 func (d Disk) marked() bool { return bytes.Equal(d.head, mark) && d.signature == "" }
 
 // free reports whether writing to the disk loses nothing.
-func (d Disk) free() bool { return d.marked() || d.content == "blank" && d.signature == "" }
+func (d Disk) free() bool { return d.marked() || (d.content == "blank" && d.signature == "") }
 
 func (d Disk) is(name string) bool { return name == d.Device || slices.Contains(d.Links, name) }
 

@@ -100,7 +100,7 @@ func TestWhatIsOffered(t *testing.T) {
 		want bool
 	}{{Job{}, true}, {Job{Installed: true}, false}, {Job{Begun: true}, false}, {Job{Reinstall: "r"}, false}} {
 		d := Decide(withOwnInstaller(c.job), parsed(t, data("sda", "ext4")))
-		if d.Offered != c.want || d.Offered && d.Disk.Identity() != sdaIdentity {
+		if d.Offered != c.want || (d.Offered && d.Disk.Identity() != sdaIdentity) {
 			t.Errorf("%+v: offered is %t, for %s", c.job, d.Offered, d.Disk)
 		}
 	}

@@ -25,7 +25,7 @@ func (j Job) requestID() string { return hex.EncodeToString(j.diskGUID()[8:]) }
 // noted reads a note about this node. Those of the first release have no request, and may begin with "written".
 func (j Job) noted(d Disk) (request string, found bool) {
 	words := strings.Fields(string(bytes.TrimRight(d.note, "\x00")))
-	if len(words) < 3 || words[0] != "begun" && words[0] != "written" || words[1] != j.Cluster || words[2] != j.Node {
+	if len(words) < 3 || (words[0] != "begun" && words[0] != "written") || words[1] != j.Cluster || words[2] != j.Node {
 		return "", false
 	}
 	return strings.Join(words[3:], " "), true

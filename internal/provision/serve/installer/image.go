@@ -95,8 +95,8 @@ func (i *Image) readTable(size int64) (err error) {
 	}
 	t, gpt := readTable(i.head)
 	damaged := errors.New("its partition table is damaged or full: get the image again, or take another")
-	if !gpt && freeRecord(i.head) == nil ||
-		gpt && (crc32.ChecksumIEEE(t.entries) != le.Uint32(t.header[atEntriesCRC:]) || t.freeEntry() == nil) {
+	if (!gpt && freeRecord(i.head) == nil) ||
+		(gpt && (crc32.ChecksumIEEE(t.entries) != le.Uint32(t.header[atEntriesCRC:]) || t.freeEntry() == nil)) {
 		return damaged
 	}
 	i.gpt, i.end = gpt, mib

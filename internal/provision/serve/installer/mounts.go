@@ -50,7 +50,7 @@ func (d Disk) names(device string) bool {
 	}
 	pool, _, _ := strings.Cut(device, "/")
 	return d.is(device) || d.is(partitionEnding.ReplaceAllString(device, "")) || d.hasPartition(device) ||
-		has(device) || has("TYPE=zfs_member") && has("LABEL="+pool)
+		has(device) || (has("TYPE=zfs_member") && has("LABEL="+pool))
 }
 
 // hasPartition knows the kernel's names: sda1 is on sda, and nvme0n1p1 on nvme0n1.
@@ -88,7 +88,7 @@ func (j Job) missesKernelName(all []Disk) bool {
 func (j Job) mountOf(d Disk, all []Disk) string {
 	for _, mount := range j.Mounts {
 		device := canonical(mount)
-		if d.names(device) || !isFound(device, all) && d.hasSerialOf(device) {
+		if d.names(device) || (!isFound(device, all) && d.hasSerialOf(device)) {
 			return mount
 		}
 	}
@@ -108,7 +108,7 @@ func (j Job) checkMounts(d Disk, all []Disk) *Refusal {
 		return refuse("give the system and the mount a disk each, both by their names below /dev/disk/by-id",
 			"%s is never written, because the spec mounts it as %s", d, printable(mount, 200))
 	}
-	if !d.mayHide() || lastingName.MatchString(j.Disk) && len(filter(all, Disk.mayHide)) > 1 {
+	if !d.mayHide() || (lastingName.MatchString(j.Disk) && len(filter(all, Disk.mayHide)) > 1) {
 		return nil
 	}
 	for _, mount := range j.Mounts {

@@ -41,7 +41,7 @@ func (r *run) restoreIfAsked(ctx context.Context) error {
 		return nil
 	}
 	err := r.restore(ctx, restore)
-	if nodes, failure := r.machines.Nodes(); err == nil || failure == nil && len(nodes) == 0 {
+	if nodes, failure := r.machines.Nodes(); err == nil || (failure == nil && len(nodes) == 0) {
 		return errors.Join(err, r.machines.EndRestore())
 	}
 	return err

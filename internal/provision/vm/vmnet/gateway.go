@@ -189,8 +189,8 @@ func (n *Network) isOutside(address netip.Addr) bool {
 			return false
 		}
 	}
-	return address == n.config.Gateway || address.IsGlobalUnicast() && !n.announced[address] &&
-		!slices.ContainsFunc(n.config.Inside, func(p netip.Prefix) bool { return p.Contains(address) })
+	return address == n.config.Gateway || (address.IsGlobalUnicast() && !n.announced[address] &&
+		!slices.ContainsFunc(n.config.Inside, func(p netip.Prefix) bool { return p.Contains(address) }))
 }
 
 // isForClosedPort reports whether a packet is for one of Config.Closed. TCP and UDP have the port at the same place.
