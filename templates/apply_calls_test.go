@@ -28,7 +28,8 @@ apt-cache awk df dpkg dpkg-deb du uname uniq wc xargs`
 	for _, s := range ApplySteps {
 		jobs = append(jobs, "scripts/"+s.ID()+".sh")
 	}
-	calls := []string{"scripts/calls.sh", "scripts/missing-downloads.sh", "scripts/updates.sh", "scripts/list-updates.sh", "scripts/reboot.sh"}
+	calls := []string{"scripts/calls.sh", "scripts/missing-downloads.sh", "scripts/updates.sh", "scripts/list-updates.sh",
+		"scripts/reboot.sh"}
 	for script, files := range map[string][]string{string(apt) + string(yum): jobs, string(ApplyCalls()): calls} {
 		for _, file := range files {
 			parsed, err := syntax.NewParser().Parse(bytes.NewReader(embedded(file)), file)

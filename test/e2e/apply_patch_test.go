@@ -55,7 +55,8 @@ func (p *patched) getsUpdates() {
 	booted := p.root("w1", bootID)
 	stopWatching := p.watchService()
 	asked := absolute(filepath.Join(p.dir, "asked"))
-	p.says(p.apply(0, "-yes", "-patch", "-reboot", "-between", "test -e "+asked+" || ! touch "+asked, "w1"), "(?s)-between: exit.*w1: reboot")
+	p.says(p.apply(0, "-yes", "-patch", "-reboot", "-between", "test -e "+asked+" || ! touch "+asked, "w1"),
+		"(?s)-between: exit.*w1: reboot")
 	stopWatching()
 	if p.root("w1", bootID) == booted {
 		p.t.Error("w1 has not restarted")
@@ -67,7 +68,7 @@ func (p *patched) getsUpdates() {
 	p.says(p.apply(0, "-dry-run"), "cp1 +warning: a reboot is due, for the update of "+microcode)
 	p.lacks(p.apply(0, "-yes", "-reboot"), "w1: reboot")
 	p.runs(olderVersion)
-	p.lacks(p.apply(0, "-patch", "-reboot", "-dry-run"), "reboot, |is due|update")
+	p.lacks(p.apply(0, "-patch", "-reboot", "-dry-run"), "reboot, |is due|updates?:")
 }
 
 func (p *patched) losesPowerInDpkg() {

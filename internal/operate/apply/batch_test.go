@@ -153,8 +153,8 @@ func TestBetween(t *testing.T) {
 	c := start(t, workers)
 	log := filepath.Join(t.TempDir(), "log")
 	// Every other call fails.
-	config := Config{Between: fmt.Sprintf(`echo "$MUSTER_NEXT_NODES" >>%q; echo 2 volumes are degraded; exit $(($(wc -l <%[1]q) %% 2))`, log),
-		MaxUnavailable: limitOf(t, "2"), Progress: new(strings.Builder)}
+	const command = `echo "$MUSTER_NEXT_NODES" >>%q; echo 2 volumes are degraded; exit $(($(wc -l <%[1]q) %% 2))`
+	config := Config{Between: fmt.Sprintf(command, log), MaxUnavailable: limitOf(t, "2"), Progress: new(strings.Builder)}
 	says(t, c.to(config, workers, onlyAlice), succeeds)
 	says(t, c.to(config, workers, onlyAlice, newMaxPods), succeeds)
 	calls, err := os.ReadFile(log)

@@ -53,7 +53,8 @@ func (r *run) check(ctx context.Context) error {
 		return err
 	}
 	r.plan.Refusals = append(r.plan.Refusals, unhealthy...)
-	return errors.Join(r.checkMissingDownloads(ctx), r.checkKeys(ctx), r.checkDrains(ctx), r.checkRemovedAPIs(ctx), r.checkKubeadmAddons(ctx))
+	return errors.Join(r.checkMissingDownloads(ctx), r.checkKeys(ctx), r.checkDrains(ctx), r.checkRemovedAPIs(ctx),
+		r.checkKubeadmAddons(ctx))
 }
 
 func (r *run) checkVersions() {

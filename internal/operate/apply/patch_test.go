@@ -26,7 +26,8 @@ func TestDueRebootIsOnlyAWarningWithoutTheFlag(t *testing.T) {
 	c := start(t)
 	c.machines["cp2"].answers["reboot"] = "the kernel 6.1.0-99-amd64\n"
 	c.machines["w1"].answers["reboot"] = "a staged update of the system\n"
-	says(t, c.to(Config{}), "cp2 +warning: a reboot is due, for the kernel 6.1.0-99", "w1 +warning: .*staged", "nothing to change\n", succeeds)
+	says(t, c.to(Config{}), "cp2 +warning: a reboot is due, for the kernel 6.1.0-99", "w1 +warning: .*staged", "nothing to change\n",
+		succeeds)
 	says(t, c.events, "^$")
 	says(t, c.to(Config{Reboot: true}), "cp2 +reboot, for the kernel", succeeds)
 	says(t, c.events, "^cp2 cordoned true\ncp2 reboot\ncp2 cordoned false\nw1 cordoned true\nw1 reboot\nw1 cordoned false\n$")

@@ -254,7 +254,8 @@ func (r *removal) checkEndpoint(ctx context.Context) []string {
 func (r *removal) checkHostsFiles(ctx context.Context, host string) []string {
 	const advice = "run gen apply first, with a spec that has all control planes"
 	if waiting := where(r.record.Awaited[newEndpoint], r.run.hasNode); len(waiting) > 0 {
-		return []string{fmt.Sprintf("kube-proxy on %s has not got the addresses of the control planes yet: %s", problem.Names(waiting), advice)}
+		return []string{fmt.Sprintf("kube-proxy on %s has not got the addresses of the control planes yet: %s", problem.Names(waiting),
+			advice)}
 	}
 	var others []string
 	for _, m := range r.staying {
@@ -320,7 +321,8 @@ func (r *removal) checkVolumes(ctx context.Context) error {
 	case r.Force:
 		r.plan.Warnings.addf(r.Node, "the cluster loses the local volumes of the claims %s", problem.Names(claims))
 	default:
-		r.refuse(fmt.Sprintf("only it has the volumes of the claims %s: move their data and delete them, or add -force", problem.Names(claims)))
+		r.refuse(fmt.Sprintf("only it has the volumes of the claims %s: move their data and delete them, or add -force",
+			problem.Names(claims)))
 	}
 	return nil
 }

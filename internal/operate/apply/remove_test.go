@@ -94,7 +94,8 @@ func TestWhatRemoveRefuses(t *testing.T) {
 	volume := func(source string, key string, values ...string) func(*fakeCluster) {
 		return func(c *fakeCluster) {
 			c.machines["w1"].node.Metadata.Labels[key] = values[0]
-			required := object{"nodeSelectorTerms": []object{{"matchExpressions": []object{{"key": key, "operator": "In", "values": values}}}}}
+			required := object{"nodeSelectorTerms": []object{{"matchExpressions": []object{{"key": key, "operator": "In",
+				"values": values}}}}}
 			c.objects["/api/v1/persistentvolumes/a"] = object{"status": object{"phase": "Bound"}, "spec": object{source: object{},
 				"claimRef": object{"namespace": "db", "name": "data"}, "nodeAffinity": object{"required": required}}}
 		}
@@ -105,9 +106,10 @@ func TestWhatRemoveRefuses(t *testing.T) {
 		asked  Removal
 		want   string
 	}{
-		"misspelt":     {asked: Removal{Node: "w11"}, want: "no node w11, did you mean w1"},
-		"on":           {asked: Removal{Node: "w1", Off: true}, want: "refused: its kubelet still reports"},
-		"bare pod":     {asked: Removal{Node: "w1"}, before: func(c *fakeCluster) { c.addPod("bare", "w1", "") }, want: "refused: .*-evict"},
+		"misspelt": {asked: Removal{Node: "w11"}, want: "no node w11, did you mean w1"},
+		"on":       {asked: Removal{Node: "w1", Off: true}, want: "refused: its kubelet still reports"},
+		"bare pod": {asked: Removal{Node: "w1"}, before: func(c *fakeCluster) { c.addPod("bare", "w1", "") },
+			want: "refused: .*-evict"},
 		"local volume": {asked: Removal{Node: "w1"}, before: volume("local", "disk", "a"), want: "refused: .*db/data.*-force"},
 		"CSI volume":   {asked: Removal{Node: "w1"}, before: volume("csi", "topolvm.io/node", "w1"), want: "refused: .*db/data"},
 		"zone":         {asked: Removal{Node: "w1"}, before: volume("csi", "zone", "a"), want: "!refused"},

@@ -130,7 +130,8 @@ func FuzzDHCP(f *testing.F) {
 		}
 		a, err := dhcpv4.FromBytes(answer)
 		must(t, err)
-		if mac := a.ClientHWAddr.String(); (mac != macOf(cp) && !strings.HasPrefix(mac, "52:54:00:00:01:")) || !a.YourIPAddr.IsUnspecified() {
+		if mac := a.ClientHWAddr.String(); (mac != macOf(cp) && !strings.HasPrefix(mac, "52:54:00:00:01:")) ||
+			!a.YourIPAddr.IsUnspecified() {
 			t.Fatal(a.Summary())
 		}
 	})

@@ -57,7 +57,7 @@ func plainAssignment(statement *syntax.Stmt) (a *syntax.Assign, values []string)
 		if word == nil {
 			continue
 		}
-		value, plain := literal(word.Desired)
+		value, plain := literal(word.Parts)
 		if !plain {
 			return nil, nil
 		}
@@ -74,7 +74,7 @@ func literal(parts []syntax.WordPart) (text string, plain bool) {
 		case *syntax.SglQuoted:
 			text += p.Value
 		case *syntax.DblQuoted:
-			inner, plain := literal(p.Desired)
+			inner, plain := literal(p.Parts)
 			if !plain {
 				return "", false
 			}

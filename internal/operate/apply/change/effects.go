@@ -91,8 +91,9 @@ var (
 		Does: "only with `-reboot`: [installed after a drain](patching.md#containerd-2), and all containers restart"}
 	Docker = &Effect{Name: "docker", Fields: "`docker`; mirrors of `registries` and `system.proxy` with Docker",
 		Does: "after a drain, Docker restarts with all containers", Steps: Runtime.Steps}
-	dockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts", NeededForDownload: true,
-		Steps: []string{"apply/kubelet", confirm}}
+	dockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts",
+		NeededForDownload: true,
+		Steps:             []string{"apply/kubelet", confirm}}
 	criDockerd = &Effect{Name: "cri-dockerd", Does: "it restarts", Steps: []string{"apply/cri-dockerd", confirm}}
 	firewalld  = &Effect{Name: "firewall", Fields: "`firewallPorts`, `firewallTrusted` with firewalld", optional: true,
 		Does: "opened or closed without a reload; other rules stay", Steps: []string{"apply/firewalld", confirm},
@@ -152,13 +153,16 @@ var Effects = []*Effect{
 			"/etc/network/* /etc/sysconfig/network-scripts/* */10-muster-network.conf"},
 	{Name: "disks", Class: NotApplied, Fields: "`system.mounts`, `system.swap`, mount units", Does: replaceIt,
 		parts: "swap var:MOUNTS* */20-muster-mounts.conf /etc/fstab /etc/crypttab *.mount *.automount *.swap *.mount.d/*"},
-	{Name: "commands", Class: NotApplied, Fields: "`commands`, groups and URLs in `packages.extra`", Does: "run them by hand, or " + replaceIt,
+	{Name: "commands", Class: NotApplied, Fields: "`commands`, groups and URLs in `packages.extra`",
+		Does:  "run them by hand, or " + replaceIt,
 		parts: "commands packageGroups"},
-	{Name: "kernelArguments", Class: NotApplied, Fields: "`system.kernelArguments` with Ignition", Does: replaceIt, parts: "kernelArguments"},
+	{Name: "kernelArguments", Class: NotApplied, Fields: "`system.kernelArguments` with Ignition", Does: replaceIt,
+		parts: "kernelArguments"},
 	{Name: "image", Class: NotApplied, Fields: "adding or removing a mirror of the system; other binaries of a profile", Does: replaceIt,
 		parts: "var:SOURCES_OFF binaries"},
-	{Name: "registration", Class: NotApplied, Fields: "kubelet flags for its identity, cloud provider, folders, and CPU and memory managers",
-		Does: replaceIt,
+	{Name: "registration", Class: NotApplied,
+		Fields: "kubelet flags for its identity, cloud provider, folders, and CPU and memory managers",
+		Does:   replaceIt,
 		parts: "flag:root-dir flag:cert-dir flag:hostname-override flag:provider-id flag:cloud-provider flag:cpu-manager-policy " +
 			"flag:memory-manager-policy flag:register-with-taints"},
 	keys, otherRuntime, own,

@@ -23,7 +23,8 @@ func (m *Machine) wasUsers(key string) bool {
 	if Sources.matches(key) {
 		return !ownSource.MatchString(m.Observed[key])
 	}
-	return !slices.Contains([]string{m.LiveConf.Text("TIME_CONFIG"), m.LiveConf.Text("RUNTIME_CONFIG"), m.LiveConf.Text("IPVS_SCRIPT")}, key) &&
+	return !slices.Contains([]string{m.LiveConf.Text("TIME_CONFIG"), m.LiveConf.Text("RUNTIME_CONFIG"),
+		m.LiveConf.Text("IPVS_SCRIPT")}, key) &&
 		!slices.ContainsFunc(Effects, func(e *Effect) bool { return e.writes(key) })
 }
 

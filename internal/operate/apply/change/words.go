@@ -141,7 +141,8 @@ func (m *Machine) warn() {
 			warn("the taint %s ends the pods that do not tolerate it, whatever their disruption budgets say", name)
 		case d.Is == "" && kind == "key":
 			for _, k := range m.Keys() {
-				if m.LastApplied[k.Fact] == "" && m.Desired[k.Fact] == "" && strings.HasSuffix(name, ":"+plan.ShortDigest(plan.KeyIn(k.Line))) {
+				if m.LastApplied[k.Fact] == "" && m.Desired[k.Fact] == "" &&
+					strings.HasSuffix(name, ":"+plan.ShortDigest(plan.KeyIn(k.Line))) {
 					warn("the %s still logs in: Muster has not added it to %s", k, k.File)
 				}
 			}
