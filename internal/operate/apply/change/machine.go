@@ -151,6 +151,8 @@ func (m *Machine) obstacle(d Difference) string {
 		return "with these the machine may boot without its NICs or its disk: " + replaceIt
 	case d.Key == "var:PACKAGES_EXTRA" && m.bringsOtherRuntime(d):
 		return "one of them replaces the runtime: " + otherRuntime.Does
+	case d.Effect == ContainerdPackage && d.Was == "":
+		return "the machine's containerd has come with its image: " + otherRuntime.Does
 	case d.Effect == Clock && (removed("var:TIMEZONE") || removed("var:TIME_CONFIG")):
 		return "the system's own settings are gone: write the ones that you want, or " + replaceIt
 	case d.Effect == Clock && m.LastApplied["var:TIME_SERVICE"] != m.Desired["var:TIME_SERVICE"]:
