@@ -111,14 +111,25 @@ const forEmulation = `spec:
       ClusterConfiguration: {encryptionAlgorithm: ECDSA-P256}
   files:
     - path: /etc/kubeadm/kube-apiserver.yaml
-      contents: "spec: {containers: [{name: kube-apiserver, livenessProbe: {failureThreshold: 90}, env: [{name: GOGC, value: '300'}]}]}\n"
-    - path: /etc/systemd/system/muster-bootstrap.service.d/slow.conf
-      contents: "[Service]\nEnvironment=MUSTER_POLL=10\n"
-    - path: /etc/systemd/system/muster-verify.service.d/slow.conf
-      contents: "[Service]\nEnvironment=MUSTER_POLL=10\n"
-    - path: /etc/kubeadm/etcd.yaml
-      contents: "spec: {containers: [{name: etcd, livenessProbe: {failureThreshold: 90}, env: [{name: GOGC, value: '300'}]}]}\n"
+      contents: |
+        spec: {containers: [{name: kube-apiserver, env: [{name: GOGC, value: '300'}], livenessProbe: {failureThreshold: 90},
+          startupProbe: {failureThreshold: 180}, readinessProbe: {periodSeconds: 10}}]}
+    - {path: /etc/kubeadm/etcd.yaml, contents: "spec: {containers: [{name: etcd, readinessProbe: {periodSeconds: 10}, ` + slowPod + `}]}"}
+    - {path: /etc/kubeadm/kube-scheduler.yaml, contents: "spec: {containers: [{name: kube-scheduler, ` + slowPod + `}]}"}
+    - {path: /etc/kubeadm/kube-controller-manager.yaml, contents: "spec: {containers: [{name: kube-controller-manager, ` + slowPod + `}]}"}
+    - {path: /etc/systemd/system/containerd.service.d/slow.conf, contents: "` + slowService + `"}
+    - {path: /etc/systemd/system/kubelet.service.d/slow.conf, contents: "` + slowService + `"}
+    - {path: /etc/systemd/system/muster-rendezvous.service.d/slow.conf, contents: "` + slowService + `"}
+    - {path: /etc/systemd/system/muster-bootstrap.service.d/slow.conf, contents: "` + slowService + `Environment=MUSTER_POLL=10\n"}
+    - {path: /etc/systemd/system/muster-verify.service.d/slow.conf, contents: "` + slowService + `Environment=MUSTER_POLL=10\n"}
 `
+
+// These are what gen up gives its own machines, in internal/plan/emulation.go.
+const (
+	slowPod = `env: [{name: GOGC, value: '300'}, {name: GOMAXPROCS, value: '1'}], livenessProbe: {failureThreshold: 90}, ` +
+		`startupProbe: {failureThreshold: 180}`
+	slowService = `[Service]\nTimerSlackNSec=20ms\nEnvironment=GOGC=300 GOMAXPROCS=1\n`
+)
 
 // fromMirror takes the server, the fingerprint of Kubernetes' key, and the key of the system's packages. That key is a
 // file because the image has no gpg to check a fingerprint with.

@@ -236,7 +236,8 @@ func (f *jobFailure) verdict() string {
 func (f *jobFailure) Error() string {
 	text := f.verdict()
 	for line := range strings.Lines(redact.Text(f.log)) {
-		text += "\n  | " + terminal.Masked(strings.TrimSpace(line))
+		line = strings.TrimSpace(line)
+		text += "\n  | " + terminal.Masked(line[strings.LastIndex(line, "\r")+1:]) // dpkg overwrites its line
 	}
 	return text
 }
