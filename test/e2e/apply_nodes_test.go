@@ -29,7 +29,7 @@ func TestApply_Nodes(t *testing.T) {
 	a.part("AddWorker", func() { p.adds("Add a worker", "w3") })
 	a.part("RemoveWorker", func() { p.removes("Remove a worker", "w1") })
 	a.nightly(true)
-	a.startCommand(a.genCommand("status", "-check"), t.Output()).end(0)
+	a.hasProblems()
 }
 
 // nodesPage runs the commands of docs/nodes.md on the operator's computer.
