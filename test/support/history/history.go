@@ -10,7 +10,7 @@ import (
 )
 
 // RealSeeds have the histories that run on real clusters.
-var RealSeeds = []uint64{3, 8, 10, 16, 17, 22, 35, 42, 44, 70}
+var RealSeeds = []uint64{3, 8, 10, 16, 17, 34, 35, 42, 44, 70}
 
 // RealSteps is the length of these histories.
 const RealSteps = 6
