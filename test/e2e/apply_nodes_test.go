@@ -11,20 +11,22 @@ import (
 	"time"
 )
 
-// The commands of docs/nodes.md add a third control plane to a cluster with a VIP, replace a dead one, and remove the holder of the
-// VIP and then one of the last two. They replace, add and remove a worker. A service fails no request meanwhile. gen remove is
-// killed once, and machines that it has removed are switched on again.
+// The commands of docs/nodes.md replace a dead control plane of three, remove the holder of the VIP and then etcd's leader, and add
+// a new one. They replace, add and remove a worker. A service fails no request meanwhile. gen remove is killed once, and
+// machines that it has removed are switched on again.
 func TestApply_Nodes(t *testing.T) {
-	a := newManaged(t, "kubernetes: {virtualIP: "+virtualIP+"}", "cp2", "w1", "w2")
+	a := newManaged(t, "kubernetes: {virtualIP: "+virtualIP+"}", "cp2", "cp3", "w1", "w2")
 	a.gen()
-	a.up("cp1", "cp2", "w1", "w2")
+	a.up("cp1", "cp2", "cp3", "w1", "w2")
+	a.machine("cp4") // one that a part makes would end with that part
+	a.machine("w3")
 	a.web = "http://" + nodeAddress("w2") + ":30080/"
 	a.watchService()
 	p := nodesPage{a, read(t, "../../docs/nodes.md")}
-	a.part("AddControlPlane", func() { p.adds("Add a control plane", "cp3") })
 	a.part("ReplaceDeadControlPlane", p.replacesDeadControlPlane)
 	a.part("RemoveHolderOfVIP", p.removesHolderOfVIP)
 	a.part("RemoveOneOfTwo", p.removesOneOfTwo)
+	a.part("AddControlPlane", func() { p.adds("Add a control plane", "cp4") })
 	a.part("ReplaceWorker", p.replacesWorker)
 	a.part("AddWorker", func() { p.adds("Add a worker", "w3") })
 	a.part("RemoveWorker", func() { p.removes("Remove a worker", "w1") })
