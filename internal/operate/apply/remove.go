@@ -159,6 +159,9 @@ func (r *removal) drop(ctx context.Context) error {
 	if _, err := r.holds(ctx); err != nil {
 		return err
 	}
+	if err := r.checkSameNode(ctx); err != nil {
+		return err
+	}
 	tell := r.Reopen
 	if r.fate == Revoked {
 		tell = r.Revoke
@@ -179,6 +182,23 @@ func (r *removal) drop(ctx context.Context) error {
 		return nil
 	}
 	return r.tellRendezvous(ctx, r.Revoke)
+}
+
+// checkSameNode notices what has happened since the plan: a blank machine has joined, or one that was off has returned.
+func (r *removal) checkSameNode(ctx context.Context) error {
+	now := &machine{}
+	err := r.api.Get(ctx, r.leaving.path(), &now.node)
+	switch {
+	case kubeapi.Is(err, http.StatusNotFound):
+		return nil
+	case err != nil:
+		return err
+	case now.node.Metadata.UID != r.leaving.node.Metadata.UID:
+		return fmt.Errorf("another machine has joined as %s since the plan, so nothing is removed", r.Node)
+	case r.Off && !now.kubeletIsSilent():
+		return fmt.Errorf("the kubelet of %s reports again, so the machine is on, and stays: leave out -off", r.Node)
+	}
+	return nil
 }
 
 // ErrBusy is a part of an error of Removal's functions that may pass, as while a leader is elected.

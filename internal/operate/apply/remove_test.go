@@ -153,6 +153,24 @@ func TestMachineComesBackIfTheRendezvousRefuses(t *testing.T) {
 	c.agrees()
 }
 
+func TestMachineThatAppearsAfterThePlanStays(t *testing.T) {
+	c := start(t)
+	w1 := c.machines["w1"]
+	removes := func(meanwhile func()) string {
+		confirm := func(context.Context) error {
+			c.Lock()
+			defer c.Unlock()
+			meanwhile()
+			return nil
+		}
+		return c.remove(t.Context(), Config{Spec: specWith(t), Confirm: confirm}, Removal{Node: "w1", Off: true, Known: true}) + c.events
+	}
+	w1.switchOff()
+	says(t, removes(func() { w1.node.Status.Conditions[0].Status = "True" }), "reports again", "!reopen")
+	delete(c.machines, "w1")
+	says(t, removes(func() { c.machines["w1"] = w1 }), "another machine has joined as w1", "!reopen")
+}
+
 func TestQuorumIsCheckedAgainAfterTheDrain(t *testing.T) {
 	all := nodesNamed("cp1 cp2 cp3")
 	c := start(t, all)
