@@ -4,6 +4,7 @@ kind: Cluster
 metadata: {name: boot-time}
 spec:
   profile: debian12-containerd
+  platform: libvirt
   kubernetes:
     version: v1.37.3
     networking: {podSubnet: 10.244.0.0/16, serviceSubnet: 10.96.0.0/12}
