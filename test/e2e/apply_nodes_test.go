@@ -140,7 +140,7 @@ func (p nodesPage) finishesRemoval(title, name string) {
 // staysOut restarts a machine that was removed, and then takes its disk away.
 func (a *managed) staysOut(name string) {
 	a.t.Helper()
-	const running = "pgrep -lx 'kubelet|etcd|kube-apiserver|kube-proxy|flanneld|keepalived|rendezvous|web|nginx' || :"
+	const running = "ps -eo comm= | grep -xE 'kubelet|etcd|kube-apiserver|kube-proxy|flanneld|keepalived|rendezvous|web|nginx' || :"
 	a.wait(soon, name+" stops Kubernetes", func() string { return a.root(name, running) })
 	m := a.machine(name)
 	m.stop(a.t)
