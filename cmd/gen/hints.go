@@ -98,7 +98,7 @@ func (o *options) fitting(text string) string {
 }
 
 // unquoted matches the commands that advice about a spec or a change tells people to run.
-var unquoted = regexp.MustCompile(`\bgen revoke (?:nodes|pools)/[\w.-]*\w|\brun gen pin\b`)
+var unquoted = regexp.MustCompile(`\bgen (?:remove|revoke) (?:nodes|pools)/[\w.-]*\w|\brun gen pin\b`)
 
 // fittingAdvice is fitting for advice about a spec or a change.
 func (o *options) fittingAdvice(text string) string {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -43,7 +44,8 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the plan refuses, 
 			a.folderNamed = c.Flags().Changed("backup")
 			ctx, stop := untilSignal(c.Context())
 			defer stop()
-			return o.removeNode(ctx, a, apply.Removal{Node: args[0], Off: off, Force: force})
+			name := strings.TrimPrefix(args[0], layout.Machine(false, "")) // as gen render names it
+			return o.removeNode(ctx, a, apply.Removal{Node: name, Off: off, Force: force})
 		},
 	}
 	o.clusterFlags(c)

@@ -295,7 +295,8 @@ func (r *restoration) leftToDo(view status.View) []string {
 		"when the workers are back, take them and the add-ons to the spec: " + r.options.Command("apply"),
 		"revoke again the rights and tokens that were revoked after " + moment(r.Backup.Time) +
 			", and the nodes and pools that neither the backup nor the spec lists as revoked",
-		"for each control plane that you add from now on: " + r.options.Command("reopen", "NAME"),
+		"before a control plane that you add from now on boots: " + r.options.Command("apply") +
+			", or for Kubernetes before 1.31 " + r.options.Command("reopen", "NAME"),
 	}
 	var gone []string
 	for _, n := range view.Nodes {

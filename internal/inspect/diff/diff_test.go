@@ -475,8 +475,8 @@ func TestWhatToDoWithMachinesThatAreGone(t *testing.T) {
 	}
 	r := compared(t, dir, generated(t, node1, "{name: other, role: worker", "{name: k8s-flat,", "{name: flat,"))
 	for folder, want := range map[string]string{
-		"nodes/k8s-node1": "run kubeadm reset on it, delete its Node, run gen revoke nodes/k8s-node1",
-		"nodes/k8s-flat":  "drain it, delete its Node, run gen revoke nodes/k8s-flat",
+		"nodes/k8s-node1": "member of etcd; if it is still in the cluster, run gen remove nodes/k8s-node1",
+		"nodes/k8s-flat":  "as it is; if it is still in the cluster, run gen remove nodes/k8s-flat",
 		"pools/burst":     "until gen revoke pools/burst",
 	} {
 		if got := meaning(t, r, folder); !strings.Contains(got, want) {

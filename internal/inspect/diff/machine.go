@@ -50,13 +50,12 @@ const (
 	leaveRunning = "one that runs cannot take it"
 )
 
-// What Gone means. FOLDER stands for the machine's folder, which gen revoke accepts as a name.
+// What Gone means. FOLDER stands for the machine's folder, which gen remove and gen revoke accept as a name.
 const (
-	goneWorker = "gone from the spec: its machine stays as it is; to take it out drain it, delete its Node, run gen " +
-		"revoke FOLDER, and wipe it"
-	goneControlPlane = "gone from the spec: its machine stays as it is, with a member of etcd; to take it out drain it, run " +
-		"kubeadm reset on it, delete its Node, run gen revoke FOLDER while it is on, and wipe it"
-	goneAllPlanes = "gone from the spec, which keeps no control plane of the cluster: without them the cluster is lost, so " +
+	goneWorker       = "gone from the spec: its machine stays as it is" + takeOut
+	goneControlPlane = "gone from the spec: its machine stays as it is, and so does its member of etcd" + takeOut
+	takeOut          = "; if it is still in the cluster, run gen remove FOLDER, and wipe it; if it has never joined, run gen revoke FOLDER"
+	goneAllPlanes    = "gone from the spec, which keeps no control plane of the cluster: without them the cluster is lost, so " +
 		"leave its machine alone"
 	gonePool       = "gone from the spec: its machines stay as they are, and its boot config still lets others join until gen revoke FOLDER"
 	goneServed     = "gone from the spec: it need not be served any more"
