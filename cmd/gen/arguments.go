@@ -58,8 +58,8 @@ const (
 	bySpec       = "add the machine to the spec, run gen render, and boot it with its user-data: it joins by itself"
 	byRemove     = "gen remove takes a machine out of the cluster. gen down -delete deletes the virtual machines of gen up"
 	byPatch      = "gen apply -patch -reboot installs the system's updates, and reboots the machines that need it"
-	byHand = "gen status shows when the certificates expire, and docs/upgrade.md says how to renew them"
-	byPage = "gen status shows what a machine waits for, and docs/troubleshooting.md says what to do about it"
+	byHand       = "gen status shows when the certificates expire, and docs/upgrade.md says how to renew them"
+	byPage       = "gen status shows what a machine waits for, and docs/troubleshooting.md says what to do about it"
 )
 
 // notOfGen answers words for what gen does not do, with the way to do it.
