@@ -16,7 +16,7 @@ var (
 		"*muster*", "*keepalived*", "/etc/hosts",
 		// cloud-init or the system may change these before the record is written.
 		"/run/*", "/tmp/*", "*/authorized_keys", "/etc/ssh/sshd_config", "/etc/hostname", "/etc/resolv.conf", "/etc/fstab",
-		"/etc/apt/sources.list", "*/debian.sources", "*/ubuntu.sources",
+		"/etc/apt/sources.list", "/etc/apt/*.sources",
 		"/etc/systemd/network*", "/etc/NetworkManager/*", "/etc/netplan/*", "/etc/network/*", "/etc/sysconfig/network-scripts/*")
 	digestedAnyway = anyOf(joinFile, "/etc/muster/patches/*", "/etc/muster/time/*", "/etc/sudoers.d/*")
 )

@@ -11,7 +11,7 @@ boot_digest() {
     /etc/muster/patches/README) continue ;;
     /etc/muster/kubeadm-join.yaml | /etc/muster/patches/* | /etc/muster/time/* | /etc/sudoers.d/*) ;;
     '' | conf | *muster* | *keepalived* | /run/* | /tmp/* | */authorized_keys | /etc/ssh/sshd_config) continue ;;
-    /etc/hosts | /etc/hostname | /etc/resolv.conf | /etc/fstab | /etc/apt/sources.list | */debian.sources | */ubuntu.sources) continue ;;
+    /etc/hosts | /etc/hostname | /etc/resolv.conf | /etc/fstab | /etc/apt/sources.list | /etc/apt/*.sources) continue ;;
     /etc/systemd/network* | /etc/NetworkManager/* | /etc/netplan/* | /etc/network/* | /etc/sysconfig/network-scripts/*) continue ;;
     esac
     if [[ $key == /* ]]; then value=${value%%:*}; fi
