@@ -36,19 +36,27 @@ var hostPID, errHostPID = os.Readlink("/proc/self")
 const heldScript = `
 if [ "$(readlink "/proc/$pid/ns/net")" != "$network" ]; then echo "this cluster is gone" >&2; exit 1; fi
 enter() { exec nsenter --target "$pid" --mount --net --pid env --chdir="$folder" HOME="$folder" "$@"; }
-verb=${1:?write run, on, retry, next or end}
+answer() {
+  echo "$1" >"$folder/answer.new" && mv "$folder/answer.new" "$folder/answer"
+  while [ -e "$folder/answer" ]; do sleep 1; done
+}
+verb=${1:?write run, on, boot, cut, wipe, retry, next or end}
 shift
 case $verb in
 run) enter "$@" ;;
 on) first=$(cat "$folder/$1.pid") && shift && enter HOME=/root PATH="/opt/bin:$PATH" nsenter --all --root --wd --target "$first" "$@" ;;
-retry | next | end) printf %s "$verb" >"$folder/answer" ;;
-*) echo "write run, on, retry, next or end" >&2; exit 2 ;;
+boot | cut | wipe) answer "$verb ${1:?write the name of a machine} $2" ;;
+retry | next | end) answer "$verb" ;;
+*) echo "write run, on, boot, cut, wipe, retry, next or end" >&2; exit 2 ;;
 esac
 `
 
 const heldHelp = `the cluster is held after its %[1]s. Its spec is %[3]s. As root:
   %[2]s run /PATH/gen apply -yes   runs a command next to the spec, in the machines' network
   %[2]s on cp1 kubectl get nodes   runs a command on a machine, or a shell without one
+  %[2]s boot w1 [POOL]             switches a machine on; a blank one takes its boot config, or its pool's, from out/
+  %[2]s cut w1                     cuts its power
+  %[2]s wipe w1                    cuts its power, and gives it a blank disk
   %[2]s retry                      runs a part that has failed again, with the gen that is now %[4]s
   %[2]s next                       goes on with the next part
   %[2]s end                        ends the case`
@@ -74,10 +82,42 @@ func (c *cluster) hold(moment string) string {
 			must(c.t, os.WriteFile(file+".new", []byte(strconv.Itoa(m.firstProcess())), 0o600))
 			must(c.t, os.Rename(file+".new", file))
 		}
-		if answer, _ := os.ReadFile(c.dir + "/answer"); len(answer) > 0 {
+		text, _ := os.ReadFile(c.dir + "/answer") // mostly there is none
+		answer := strings.Fields(string(text))
+		if len(answer) > 1 {
+			c.switchMachine(answer[0], answer[1], answer[2:])
+		}
+		if len(answer) > 0 {
 			must(c.t, os.Remove(c.dir+"/answer"))
-			return string(answer)
+		}
+		if len(answer) == 1 {
+			return answer[0]
 		}
 		time.Sleep(2 * time.Second)
+	}
+}
+
+// switchMachine does for a person what they would do at the machine. A mistake of theirs does not end the case.
+func (c *cluster) switchMachine(verb, name string, pools []string) {
+	m := c.machine(name)
+	seed := m.seed
+	if len(pools) > 0 {
+		seed = filepath.Join(c.dir, "out/pools", pools[0])
+	}
+	_, missing := os.Stat(seed + "/user-data")
+	switch {
+	case verb == "cut":
+		m.cut(c.t)
+	case verb == "wipe":
+		c.lose(name)
+	case m.running():
+		c.t.Logf("%s is on already", name)
+	case missing != nil:
+		c.t.Logf("%s has no boot config: %v", name, missing)
+	case len(pools) > 0:
+		c.fromPool(pools[0], name)
+		m.boot(c.t)
+	default:
+		m.boot(c.t)
 	}
 }
