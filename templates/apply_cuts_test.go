@@ -5,6 +5,7 @@ package templates
 import (
 	"maps"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,7 +15,7 @@ import (
 // everyStep gives the steps work, plays the programs that need a cluster, and keeps a cut after each step.
 const everyStep = `WAIT=20 POLL=0 manager=apt node=node1 version=new new_kubelet=true upgrade=(node) etcd_image=etcd:3.5.33-0
 new_users=(new) groups_joined=(new:adm) units_off=(old.service) units_on=(new.service) flags_added=(--new) cni_files=(/etc/changed)
-cri_dockerd=containerd.service BOOT_LOADER=true
+cri_dockerd=containerd.service old_runtime=(not-installed) BOOT_LOADER=true
 reinstall() { echo new >/opt/bin/crio; }
 firewall-cmd() { :; }
 in_container() { true; }
@@ -54,9 +55,12 @@ upgrade)
   echo new | tee /` + apiPod + ` /etc/kubernetes/admin.conf /var/lib/kubelet/{instance-,}config.yaml
 esac`
 
+// changingSteps are all but those of gen remove, after which nothing runs.
+var changingSteps = slices.DeleteFunc(slices.Clone(ApplySteps), func(s Step) bool { return s.Name == "retire" || s.Name == "leave" })
+
 func everyStepMachine(t *testing.T) *machine {
 	var steps []string
-	for _, s := range ApplySteps {
+	for _, s := range changingSteps {
 		steps = append(steps, s.Phase+"_"+s.Name)
 	}
 	m := jobMachine(t, "", everyStep+"steps=("+strings.Join(steps, " ")+")")
@@ -105,11 +109,11 @@ func TestJobIsCutAfterEachStep(t *testing.T) {
 	}
 	out, err := m.runAndCut("cp -a /" + jobFolder + " /standin/job; touch /run/cuts\n" + services + startJob)
 	cuts := m.cuts(false)
-	if err != nil || len(cuts) != len(ApplySteps) {
+	if err != nil || len(cuts) != len(changingSteps) {
 		t.Fatalf("%v, and %d cuts:\n%s", err, len(cuts), out)
 	}
 	for i, c := range cuts {
-		step := ApplySteps[i].Name
+		step := changingSteps[i].Name
 		if !all && step != "files" && step != "kubelet" {
 			continue
 		}
