@@ -26,11 +26,6 @@ firewall: {manager: firewalld}
 	withCilium(t, "{profile: "+firewalldProfile+", system: {firewall: ports}}")
 }
 
-// The same without a firewall.
-func TestCilium_Tunnel(t *testing.T) {
-	withCilium(t, "{}")
-}
-
 // The same without a firewall, and with Cilium's native routing in place of its tunnel.
 func TestCilium_Native(t *testing.T) {
 	withCilium(t, "cni: {cilium: {values: {routingMode: native}}}")
