@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"muster/internal/base/durable"
 )
 
 // folder is the output folder in one run.
@@ -122,11 +124,11 @@ func (f *folder) lock() (unlock func(), err error) {
 		}
 		var held *os.File
 		err = f.do("lock", ".", func() (err error) {
-			held, err = lockFolder(f.path)
+			held, err = durable.Lock(f.path)
 			return err
 		})
 		switch {
-		case errors.Is(err, errLocked):
+		case errors.Is(err, durable.ErrLocked):
 			return nil, f.busy()
 		case errors.Is(err, fs.ErrNotExist):
 			continue // another run made the folder, failed, and removed it

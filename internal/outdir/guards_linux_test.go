@@ -4,6 +4,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"muster/internal/base/durable"
 )
 
 func TestFolderInThePlaceOfAnOldFileStays(t *testing.T) {
@@ -21,7 +23,7 @@ func TestTreeThatWasMovedAsideComesBackOnlyToAFreePlace(t *testing.T) {
 	out, aside := filepath.Join(base, "out"), filepath.Join(base, ".out.muster-old")
 	mustWrite(t, aside, text("a", "old"))
 	put(t, filepath.Join(base, ".out.muster-lock"), "")
-	held, err := lockFolder(filepath.Join(base, ".out.muster-lock"))
+	held, err := durable.Lock(filepath.Join(base, ".out.muster-lock"))
 	must(t, err)
 	_, err = Read(out)
 	wantError(t, err, "another run is writing it")

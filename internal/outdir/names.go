@@ -9,8 +9,7 @@ import (
 
 // Names in the folder that only runs use. No file of a tree can have them.
 const (
-	runName         = ".muster-run"  // the manifest that becomes manifest.json when all files are in place; see the package comment
-	lockName        = ".muster-lock" // where a folder itself cannot be locked
+	runName         = ".muster-run" // the manifest that becomes manifest.json when all files are in place; see the package comment
 	temporaryPrefix = ".muster-"
 )
 

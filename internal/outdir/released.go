@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+
+	"muster/internal/base/durable"
 )
 
 // Leftovers returns the names next to the folder at dir that an interrupted run of gen's first release left. That
@@ -37,8 +39,8 @@ func (f *folder) restore() error {
 	if _, err := os.Lstat(f.path); err == nil {
 		return nil
 	}
-	held, err := lockFolder(besideFolder(f.path, "lock"))
-	if errors.Is(err, errLocked) {
+	held, err := durable.Lock(besideFolder(f.path, "lock"))
+	if errors.Is(err, durable.ErrLocked) {
 		return f.busy()
 	}
 	if err == nil {

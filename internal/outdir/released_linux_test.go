@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"muster/internal/base/durable"
 )
 
 // leftByRelease returns what killed runs of the first release left, one for each set of names next to the folder.
@@ -88,7 +90,7 @@ func TestFirstReleaseAtWork(t *testing.T) {
 	mustWrite(t, out, text("a", "A"))
 	must(t, os.Rename(out, filepath.Join(base, ".out.muster-old")))
 	put(t, filepath.Join(base, ".out.muster-lock"), "")
-	held, err := lockFolder(filepath.Join(base, ".out.muster-lock"))
+	held, err := durable.Lock(filepath.Join(base, ".out.muster-lock"))
 	must(t, err)
 	_, err = Read(out)
 	wantError(t, err, "another run is writing it")

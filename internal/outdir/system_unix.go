@@ -26,28 +26,6 @@ var systemAdvice = []struct {
 	{unix.ENAMETOOLONG, "choose an -out with a shorter path"},
 }
 
-// errLocked is lockFolder's error if another run has locked the folder.
-var errLocked = unix.EWOULDBLOCK
-
-// lockFolder locks a folder until the returned file is closed, or the process ends. Over NFS the lock counts on this
-// machine only.
-func lockFolder(path string) (*os.File, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		f.Close()
-		return nil, err
-	}
-	locked, errStat := f.Stat()
-	if named, err := os.Stat(path); err != nil || errStat != nil || !os.SameFile(locked, named) {
-		f.Close()
-		return nil, fs.ErrNotExist // it was removed since it was opened
-	}
-	return f, nil
-}
-
 // create makes a new file with the mode of files, less the umask. os.OpenFile would first try to poll the file, which
 // takes five more system calls.
 func create(name string) (*os.File, error) {

@@ -1,4 +1,4 @@
-// Package durable writes and reads files that have to survive a power cut. It must not know what is in them.
+// Package durable writes, reads and locks files that have to survive a power cut. It must not know what is in them.
 package durable
 
 import (
@@ -138,3 +138,6 @@ func ReadJSON(path string, value any) error {
 	}
 	return nil
 }
+
+// LockName is the file that Lock makes in a folder where a folder itself cannot be locked.
+const LockName = ".muster-lock"

@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/term"
 
+	"muster/internal/base/durable"
 	"muster/internal/base/fault"
 	"muster/internal/base/terminal"
 )
@@ -85,7 +86,7 @@ func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
 		_, err := io.WriteString(out, c.shown(node, 16<<20))
 		return err
 	}
-	only, err := lockFile(c.file(node, consoleLog)) // QEMU would keep a second terminal waiting without a word
+	only, err := durable.Lock(c.file(node, consoleLog)) // QEMU would keep a second terminal waiting without a word
 	if err != nil {
 		return fmt.Errorf("another terminal has the console of %s: leave it there with Ctrl+], or read %s", node, c.file(node, consoleLog))
 	}

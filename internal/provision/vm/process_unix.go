@@ -15,26 +15,6 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-var errLocked = unix.EWOULDBLOCK
-
-// lockFile locks a file or folder until the result is closed, and does not wait.
-func lockFile(path string) (*os.File, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return nil, err
-	}
-	if err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB); err != nil {
-		f.Close()
-		return nil, err
-	}
-	locked, errStat := f.Stat()
-	if named, err := os.Stat(path); err != nil || errStat != nil || !os.SameFile(locked, named) {
-		f.Close()
-		return nil, fs.ErrNotExist // it was removed since it was opened
-	}
-	return f, nil
-}
-
 // holdPIDFile does what QEMU's -pidfile does. The lock ends with the process, or when the result is closed.
 func holdPIDFile(path string) (*os.File, error) {
 	f, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o600)

@@ -6,12 +6,8 @@ import (
 	"os/exec"
 )
 
-var (
-	errLocked  = errors.New("locked")
-	errWindows = errors.New("gen runs no virtual machines on Windows: run it in WSL 2, or see docs/virtual-machines.md, \"Hyper-V\"")
-)
+var errWindows = errors.New("gen runs no virtual machines on Windows: run it in WSL 2, or see docs/virtual-machines.md, \"Hyper-V\"")
 
-func lockFile(string) (*os.File, error)    { return nil, errWindows }
 func holdPIDFile(string) (*os.File, error) { return nil, errWindows }
 func runs(string) bool                     { return false }
 func end(string) error                     { return errWindows }

@@ -309,12 +309,12 @@ func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 		if err := os.MkdirAll(c.Folder, 0o700); err != nil {
 			return nil, fmt.Errorf("%w: set %s to a folder that you may write, on a disk with room", err, StateVariable)
 		}
-		folder, err := lockFile(c.Folder)
+		folder, err := durable.Lock(c.Folder)
 		switch {
 		case err == nil:
 			nodes, _ := c.Nodes() // the caller reads them again, and reports an error
 			return func() error { return errors.Join(c.tidy(len(nodes) > 0), folder.Close()) }, nil
-		case !errors.Is(err, errLocked) && !errors.Is(err, fs.ErrNotExist):
+		case !errors.Is(err, durable.ErrLocked) && !errors.Is(err, fs.ErrNotExist):
 			return nil, err
 		case !said:
 			c.Say("waiting for another gen that starts or stops " + c.Name)

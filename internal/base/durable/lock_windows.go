@@ -1,0 +1,27 @@
+package durable
+
+import (
+	"os"
+	"path/filepath"
+
+	"golang.org/x/sys/windows"
+)
+
+// ErrLocked is Lock's error if another process has the lock.
+var ErrLocked error = windows.ERROR_SHARING_VIOLATION
+
+// Lock locks a folder until the result is closed. Windows cannot lock a folder, so the lock is the file LockName in it,
+// which only one process can open. Windows removes the file with the handle, also after a kill.
+func Lock(path string) (*os.File, error) {
+	lock := filepath.Join(path, LockName)
+	name, err := windows.UTF16PtrFromString(lock)
+	if err != nil {
+		return nil, err
+	}
+	handle, err := windows.CreateFile(name, windows.GENERIC_READ|windows.GENERIC_WRITE|windows.DELETE, 0, nil,
+		windows.OPEN_ALWAYS, windows.FILE_ATTRIBUTE_NORMAL|windows.FILE_FLAG_DELETE_ON_CLOSE, 0)
+	if err != nil {
+		return nil, err
+	}
+	return os.NewFile(uintptr(handle), lock), nil
+}
