@@ -50,7 +50,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the plan refuses, 
 	}
 	o.clusterFlags(c)
 	a.sharedFlags(c.Flags(), "how long the drain may be blocked")
-	c.Flags().BoolVar(&off, "off", false, "the machine is off, and never starts with its disk again")
+	c.Flags().BoolVar(&off, "off", false, "the machine is dead or switched off")
 	c.Flags().BoolVar(&force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
 	return c
 }

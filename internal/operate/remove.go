@@ -25,6 +25,7 @@ func (c *Cluster) Removal(ctx context.Context, name string) (removal apply.Remov
 		removal.Revoked = record.Revoked
 		removal.Pool = record.Pool
 	}
+	removal.Readmits = !slices.ContainsFunc(c.askAll(ctx), isTooOldToReadmit)
 	removal.CheckStore = func(ctx context.Context) error {
 		if !isMember(name, report.Nodes) {
 			return nil
@@ -40,6 +41,10 @@ func (c *Cluster) Removal(ctx context.Context, name string) (removal apply.Remov
 		return mayPass(err)
 	}
 	return removal, revokedIn(report), nil
+}
+
+func isTooOldToReadmit(a answer) bool {
+	return rendezvous.LacksCall(a.err) || (a.err == nil && !a.health.Readmits)
 }
 
 func mayPass(err error) error {

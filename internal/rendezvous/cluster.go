@@ -18,7 +18,7 @@ import (
 type Cluster interface {
 	// Discovery returns the kubeconfig with which a node finds the cluster. It has the server, its CA and the token.
 	Discovery(ctx context.Context, token Token) ([]byte, error)
-	// CreateToken makes a bootstrap token for a node. It ends after ttl.
+	// CreateToken makes a bootstrap token for a node. It ends after ttl. It also ends the policy KeptOut for that name.
 	CreateToken(ctx context.Context, token Token, ttl time.Duration, node string) error
 	// DeleteToken deletes the token with this id, if there is one.
 	DeleteToken(ctx context.Context, id string) error

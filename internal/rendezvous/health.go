@@ -5,7 +5,7 @@ import "time"
 // Health is what one control plane sees by itself, without the store.
 type Health struct {
 	Node string `json:"node"`
-	// InCluster is true if kubeadm has ended on this machine. Without it only Restore is set.
+	// InCluster is true if kubeadm has ended on this machine. Without it only Restore and Readmits are set.
 	InCluster bool `json:"inCluster"`
 	// Restore is set if the machine's document was written by gen restore.
 	Restore RestoreHealth `json:"restore,omitzero"`
@@ -19,6 +19,8 @@ type Health struct {
 	Kubernetes string `json:"kubernetes,omitempty"`
 	// Ready says of each Node object whether it is Ready. It is nil if the API does not answer.
 	Ready map[string]bool `json:"ready,omitempty"`
+	// Readmits says that a join token ends the policy KeptOut. Earlier releases do not do that.
+	Readmits bool `json:"readmits,omitempty"`
 	// Problems say what could not be found out.
 	Problems []string `json:"problems,omitempty"`
 	// Now is the time on this machine.

@@ -232,6 +232,12 @@ func (a *managed) genCommand(args ...string) *exec.Cmd {
 	return gen
 }
 
+// command runs gen, demands its exit code, and returns its output.
+func (a *managed) command(code int, args ...string) string {
+	a.t.Helper()
+	return a.startCommand(a.genCommand(args...), a.t.Output()).end(code)
+}
+
 func (a *managed) startApply(args ...string) *command {
 	a.t.Helper()
 	return a.startCommand(a.genCommand(append([]string{"apply"}, args...)...), a.t.Output())

@@ -118,11 +118,6 @@ func (l *life) do(step history.Step) {
 	}
 }
 
-func (l *life) command(code int, args ...string) string {
-	l.t.Helper()
-	return l.startCommand(l.genCommand(args...), l.t.Output()).end(code)
-}
-
 // startRun answers the questions that a history can raise.
 func (l *life) startRun() *command {
 	flags := []string{"-yes", "-reboot", "-max-unavailable", "2"}

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"fmt"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -62,7 +63,7 @@ func (p nodesPage) commands(title string, number int, node string) (all [][]stri
 func (p nodesPage) step(title string, number int, node string, flags ...string) {
 	p.t.Helper()
 	for _, args := range p.commands(title, number, node) {
-		p.startCommand(p.genCommand(append(args, flags...)...), p.t.Output()).end(0)
+		p.command(0, append(args, flags...)...)
 	}
 }
 
@@ -78,14 +79,17 @@ func (p nodesPage) adds(title, name string) {
 
 func (p nodesPage) replacesDeadControlPlane() {
 	const title = "Replace a control plane"
-	p.lose("cp2")
+	p.machine("cp2").cut(p.t)
 	p.wait(soon, "cp2 is NotReady", func() string { return p.notReady(p.on()) })
-	p.says(p.startCommand(p.genCommand("remove", "-yes", "cp3"), p.t.Output()).end(3), "refused: .*quorum.*gen remove -off cp2")
-	p.says(p.startCommand(p.genCommand("remove", "-yes", "cp2"), p.t.Output()).end(3), "refused: .*add -off")
+	p.hasProblems("cp2: .*gen remove -off cp2")
+	p.says(p.command(3, "remove", "-yes", "cp3"), "refused: .*quorum.*gen remove -off cp2")
+	p.says(p.command(3, "remove", "-yes", "cp2"), "refused: .*add -off")
 	p.step(title, 1, "cp2", "-off")
+	p.isRefused("cp2")
 	p.step(title, 2, "cp2")
 	p.boot("cp2")
 	p.step(title, 3, "cp2")
+	p.lacks(p.query("get", "validatingadmissionpolicies,validatingadmissionpolicybindings", "-o", "name"), "cp2")
 	p.ready(p.on()...)
 	p.healthy()
 	p.nightly(true)
@@ -116,11 +120,18 @@ func (p nodesPage) removesHolderOfVIP() {
 // removesOneOfTwo takes away etcd's leader.
 func (p nodesPage) removesOneOfTwo() {
 	planes := p.planes()
+	p.machine(planes[1]).cut(p.t)
+	p.wait(soon, "gen status misses the quorum", func() string {
+		out, _ := p.genCommand("status", "-check").CombinedOutput() // it exits with 1
+		return unless(strings.Contains(string(out), "cluster: etcd has no quorum"), string(out))
+	})
+	p.boot(planes[1])
+	p.healthy()
 	i := slices.IndexFunc(planes, func(name string) bool {
 		return strings.HasSuffix(p.root(name, "curl -fsS 127.0.0.1:2381/metrics | grep ^etcd_server_is_leader"), " 1")
 	})
 	p.removes("Remove a control plane", planes[max(i, 0)])
-	p.says(p.startCommand(p.genCommand("remove", "-yes", p.planes()[0]), p.t.Output()).end(3), "refused: it is the only control plane")
+	p.says(p.command(3, "remove", "-yes", p.planes()[0]), "refused: it is the only control plane")
 }
 
 func (p nodesPage) removes(title, name string) {
@@ -153,6 +164,22 @@ func (a *managed) staysOut(name string) {
 	a.lose(name)
 	a.says(a.query("get", "node", name, "--ignore-not-found"), "^$")
 	a.nothingLeft()
+}
+
+// isRefused switches a machine on that was removed while it was off, and then takes its disk away.
+func (a *managed) isRefused(name string) {
+	a.t.Helper()
+	m := a.machine(name)
+	m.boot(a.t)
+	a.wait(soon, "the API refuses "+name, func() string {
+		journal, err := exec.Command("journalctl", "--directory="+m.kept+"/journal", "--unit=kubelet").Output()
+		return unless(strings.Contains(string(journal), "gen remove has taken this machine out"), fmt.Sprint("not yet: ", err))
+	})
+	if hasAddress(m.firstProcess(), virtualIP) {
+		a.t.Errorf("%s has the VIP", name)
+	}
+	a.lose(name)
+	a.says(a.query("get", "node", name, "--ignore-not-found"), "^$")
 }
 
 func (a *managed) dropFromSpec(name string) {

@@ -17,15 +17,15 @@ import (
 
 const smallQuota = 32 << 20
 
-// gen status -check names each problem of a cluster with one line: a worker from an outdated boot config, a near joinUntil,
-// a failing backup, a full pool, a stopped worker, a missing Node, and a nearly full etcd. The pool's only machine is
-// replaced by one with the same name.
+// gen status -check names each problem of a cluster with one line: an old Kubernetes, a worker from an outdated boot config, a
+// near joinUntil, a failing backup, an expiring certificate, a full disk, a stray member of etcd, a full pool, a stopped worker, a
+// missing Node, and a full etcd. The pool's only machine dies, and the next one waits for its place.
 func TestApply_Status(t *testing.T) {
 	a := newManaged(t, takesPods+fmt.Sprintf(`kubernetes: {etcd: {extraArgs: {quota-backend-bytes: "%d"}}}
 backup: {command: "test ! -e /run/no-backups && cp {} /var/backups/"}
 pools: [{name: burst, role: worker, maxNodes: 1}]`, smallQuota), "w1")
 	a.gen()
-	for _, name := range []string{"cp1", "w1", "p1"} {
+	for _, name := range []string{"cp1", "w1", "p1", "p2"} {
 		a.machine(name) // a machine ends with the test that has made it
 	}
 	serveDHCP(t, "10.77.0.200", "10.77.0.210")
@@ -33,11 +33,13 @@ pools: [{name: burst, role: worker, maxNodes: 1}]`, smallQuota), "w1")
 	a.part("Sound", a.hasSoundStatus)
 	a.part("Spec", a.noticesChangedSpec)
 	a.part("Backup", a.noticesFailedBackup)
+	a.part("ControlPlane", a.noticesControlPlane)
 	a.part("Machines", a.noticesMachines)
 	a.part("Etcd", a.noticesFullEtcd)
 }
 
 // ofHarness matches the problems that a case cannot avoid: its Kubernetes ages, and its disk is the host's.
+// They count only where a check asks for them.
 var ofHarness = regexp.MustCompile(`has had no security fixes|the disk of etcd has only`)
 
 // hasProblems waits until gen status -check has one problem for each pattern, in that order, and no other.
@@ -61,7 +63,7 @@ func (c *cluster) hasProblems(patterns ...string) {
 		}
 		var lines []string
 		for _, p := range answer.Problems {
-			if !ofHarness.MatchString(p.Text) {
+			if strings.Contains(want.String(), ofHarness.FindString(p.Text)) {
 				lines = append(lines, p.Machine+": "+p.Text)
 			}
 		}
@@ -90,6 +92,9 @@ func (a *managed) noticesChangedSpec() {
 	a.hasProblems("w1: joined from a boot config of another spec")
 	a.says(a.operator(0, "status"), `(?s)w1 +worker +joined +yes.*\nw1: joined from a boot config of another spec`)
 	restore()
+	a.change("packages: {extra: [tree]}")
+	a.hasProblems("cp1: joined from a boot config of another spec", "w1: joined from a boot config of another spec")
+	restore()
 	until := time.Now().AddDate(0, 0, 20).UTC().Format(time.RFC3339)
 	a.change(`pools: [{name: burst, role: worker, maxNodes: 1, joinUntil: "`+until+`"}]`, "pools")
 	a.hasProblems("burst: the pool's joinUntil is on")
@@ -103,6 +108,32 @@ func (a *managed) noticesFailedBackup() {
 	a.hasProblems()
 }
 
+func (a *managed) noticesControlPlane() {
+	a.hasProblems(": Kubernetes 1.33 has had no security fixes")
+
+	pki := a.machine("cp1").path("etc/kubernetes/pki/front-proxy-")
+	sign := func(days string) {
+		run(a.t, "openssl", "x509", "-in", pki+"client.crt", "-CA", pki+"ca.crt", "-CAkey", pki+"ca.key", "-days", days, "-out", pki+"new")
+		must(a.t, os.Rename(pki+"new", pki+"client.crt"))
+	}
+	sign("20")
+	a.hasProblems("cp1: the cluster stops when front-proxy-client.crt expires")
+	sign("300")
+
+	// etcd's container keeps the folder that it has.
+	a.root("cp1", "mount --make-rprivate /var/lib/etcd; mount -t tmpfs -o size=1m full /var/lib/etcd; fallocate -l 1000k /var/lib/etcd/a")
+	a.root("cp1", "systemctl restart muster-rendezvous")
+	a.hasProblems("cp1: the disk of etcd has only 24 KiB")
+	a.root("cp1", "umount /var/lib/etcd; systemctl restart muster-rendezvous")
+
+	const members = "cd /etc/kubernetes/pki/etcd; curl -fsS --cacert ca.crt --cert peer.crt --key peer.key " +
+		"https://127.0.0.1:2379/v3/cluster/member/"
+	added := a.root("cp1", members+`add -d '{"peerURLs": ["https://10.77.0.19:2380"], "isLearner": true}'`)
+	a.hasProblems(": etcd has a member that has never started")
+	a.root("cp1", members+"remove -d '{"+regexp.MustCompile(`"ID":"\d+"`).FindString(added)+"}'")
+	a.hasProblems()
+}
+
 func (a *managed) noticesMachines() {
 	const full = "burst: the pool is full, with 1 of 1"
 	a.root("w1", "systemctl stop kubelet") // Kubernetes notices that while the pool's machine boots
@@ -111,15 +142,18 @@ func (a *managed) noticesMachines() {
 	a.await(patience, "p1", "get", "nodes", "-l", "node-restriction.kubernetes.io/muster-pool=burst", "-o", "name")
 	a.hasProblems("w1: NotReady", full)
 
-	a.machine("p1").cut(a.t)
-	a.query("delete", "node", "p1", "w1")
-	a.hasProblems("w1: it is in the spec and not in the cluster; its Node was deleted")
-	a.lacks(a.operator(0, "status"), `(?m)^p1 `)
-
+	a.query("delete", "node", "w1")
+	a.hasProblems("w1: it is in the spec and not in the cluster; its Node was deleted", full)
 	a.root("w1", "systemctl start kubelet")
-	a.machine("p1").wipe(a.t)
-	a.boot("p1")
-	a.ready("cp1", "w1", "p1")
+
+	a.machine("p1").cut(a.t)
+	a.fromPool("burst", "p2")
+	a.boot("p2")
+	a.wait(patience, "p2 is refused", func() string { return a.machine("p2").hasSaid("pool burst is full") })
+	a.command(0, "remove", "-yes", "-off", "p1")
+	a.isRefused("p1")
+	a.ready("cp1", "w1", "p2")
+	a.lacks(a.operator(0, "status"), `(?m)^p1 `)
 	a.hasProblems(full)
 	a.operator(0, "revoke", "burst")
 	a.hasProblems()
@@ -132,6 +166,12 @@ func (a *managed) noticesFullEtcd() {
 		a.mustKubectl("create", "configmap", fmt.Sprint("filling-", i), "--from-file="+file)
 	}
 	a.hasProblems(`cp1: etcd uses \S+ MiB of 32.0 MiB, of which`)
+	for i := 0; a.etcdSize() < 2*smallQuota; i++ {
+		if _, err := a.kubectl("create", "configmap", fmt.Sprint("more-", i), "--from-file="+file); err != nil {
+			break
+		}
+	}
+	a.says(a.operator(1, "status", "-check"), "cp1: etcd refuses writes")
 	a.machine("cp1").cut(a.t)
 	a.says(a.operator(3, "status", "-check"), "no control plane answers")
 }

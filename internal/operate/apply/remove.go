@@ -15,11 +15,13 @@ import (
 // Removal is the node that gen remove takes out of the cluster, and what the rendezvous knows of it.
 type Removal struct {
 	Node string
-	// Off says that the machine never starts with its disk again. Force accepts the loss of pods and of local volumes.
+	// Off says that the machine is switched off. Force accepts the loss of pods and of local volumes.
 	Off, Force bool
 	// Known is true if the rendezvous has a record of the name. The next three are from that record.
 	Known, IsControlPlane, Revoked bool
 	Pool                           string
+	// Readmits is true if each rendezvous that answers ends the policy that keeps a removed machine out.
+	Readmits bool
 	// CheckStore returns an error if the rendezvous' store would lose its quorum.
 	CheckStore func(context.Context) error
 	// Reopen deletes the Node and the members of etcd and the store, and lets a machine join with the name. Revoke removes
@@ -154,13 +156,18 @@ func (r *removal) callBack(ctx context.Context) error {
 	return r.uncordon(ctx, m)
 }
 
-// drop lets the rendezvous go first, so that its refusal changes nothing.
+// drop lets the rendezvous go first, so that the Node stays if it refuses.
 func (r *removal) drop(ctx context.Context) error {
 	if _, err := r.holds(ctx); err != nil {
 		return err
 	}
 	if err := r.checkSameNode(ctx); err != nil {
 		return err
+	}
+	if r.keepsOut() {
+		if err := r.keepOut(ctx); err != nil {
+			return err
+		}
 	}
 	tell := r.Reopen
 	if r.fate == Revoked {

@@ -163,7 +163,7 @@ func (r *removal) describe() {
 		note(true, "it is not in the spec, so its boot config is revoked")
 	}
 	if r.Off {
-		r.plan.Warnings.add(m.name, "never start it with its old disk, or its kubelet registers again")
+		r.describeOff()
 	}
 	if m.isPlane {
 		r.plan.Warnings.add(m.name, "its disk keeps the cluster's keys and Secrets, so wipe it")

@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
 
@@ -88,6 +89,35 @@ func TestRemoveADeadControlPlaneBeforeALivingOne(t *testing.T) {
 	says(t, c.events, "^backup\nreopen cp3\n$")
 	says(t, c.removes(Removal{Node: "cp2"}, all), succeeds)
 	says(t, c.removes(Removal{Node: "cp1"}, all), "refused: it is the only control plane")
+}
+
+const policyOfW1, bindingOfW1 = rendezvous.Policies + "/muster-removed-w1", rendezvous.PolicyBindings + "/muster-removed-w1"
+
+func TestMachineThatIsOffIsKeptOut(t *testing.T) {
+	c := start(t)
+	c.machines["w1"].node.Status.NodeInfo.MachineID = "0a1b"
+	c.machines["w1"].switchOff()
+	c.objects[policyOfW1] = object{"spec": object{"validations": "of an earlier machine"}}
+	var beforeReopen any
+	c.on("reopen", func() { beforeReopen = c.objects[bindingOfW1] })
+	asked := Removal{Node: "w1", Off: true, Readmits: true, Known: true}
+	says(t, c.removes(asked), "the API refuses its Node", "!never start", succeeds)
+	says(t, fmt.Sprint(beforeReopen), "policyName:muster-removed-w1")
+	says(t, c.removes(asked), succeeds)
+	says(t, fmt.Sprint(c.objects[policyOfW1]), `resourceNames:\[w1\]`, `machineID.* != "0a1b"`)
+}
+
+// A machine that gen has stopped needs no policy, and an earlier rendezvous would never end one.
+func TestNoPolicyUnlessItIsNeededAndEnds(t *testing.T) {
+	t.Parallel()
+	for _, asked := range []Removal{{Node: "w1", Off: true}, {Node: "w1", Readmits: true}} {
+		c := newFake(t, specWith(t))
+		if asked.Off {
+			c.machines["w1"].switchOff()
+		}
+		says(t, c.removes(asked), "!the API refuses", succeeds)
+		says(t, fmt.Sprint(c.objects[policyOfW1], c.objects[bindingOfW1]), "^<nil> <nil>$")
+	}
 }
 
 func TestWhatRemoveRefuses(t *testing.T) {

@@ -298,6 +298,9 @@ const tokenNamespace = "/api/v1/namespaces/kube-system/secrets"
 // CreateToken implements rendezvous.Cluster. It makes a Secret in the form that Kubernetes' bootstrap token
 // authentication expects.
 func (c *Cluster) CreateToken(ctx context.Context, token rendezvous.Token, ttl time.Duration, node string) error {
+	if err := c.readmit(ctx, node); err != nil {
+		return err
+	}
 	now, err := c.now(ctx)
 	if err != nil {
 		return err
@@ -312,6 +315,17 @@ func (c *Cluster) CreateToken(ctx context.Context, token rendezvous.Token, ttl t
 			"auth-extra-groups": "system:bootstrappers:kubeadm:default-node-token",
 		},
 	}, nil)
+}
+
+// readmit deletes the policy that keeps a removed machine out. Mostly there is none.
+func (c *Cluster) readmit(ctx context.Context, node string) error {
+	for _, collection := range []string{rendezvous.PolicyBindings, rendezvous.Policies} {
+		err := c.api(ctx, http.MethodDelete, collection+"/"+url.PathEscape(rendezvous.KeptOut(node)), plainJSON, nil, nil)
+		if err != nil && !isStatus(err, http.StatusNotFound) {
+			return err
+		}
+	}
+	return nil
 }
 
 // DeleteToken implements rendezvous.Cluster.

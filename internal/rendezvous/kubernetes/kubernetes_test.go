@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -78,6 +79,34 @@ func TestTokens(t *testing.T) {
 	}
 	if len(s.k.Tokens()) != 0 {
 		t.Error("the token is still there")
+	}
+}
+
+func TestTokenEndsThePolicyAgainstARemovedMachine(t *testing.T) {
+	s := open(t)
+	handler := s.server.Config.Handler
+	var calls []string
+	code := http.StatusInternalServerError
+	s.server.Config.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method != http.MethodDelete {
+			handler.ServeHTTP(w, r)
+			return
+		}
+		calls = append(calls, r.URL.Path)
+		w.WriteHeader(code)
+	})
+	token, err := rendezvous.NewToken(bytes.NewReader(bytes.Repeat([]byte("0a1b2c3d"), 9)))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.cluster.CreateToken(t.Context(), token, time.Minute, "w1"); err == nil || len(s.k.Tokens()) > 0 {
+		t.Errorf("a token was made although the policy stays: %v", err)
+	}
+	calls, code = nil, http.StatusOK
+	err = s.cluster.CreateToken(t.Context(), token, time.Minute, "w1")
+	want := []string{rendezvous.PolicyBindings + "/muster-removed-w1", rendezvous.Policies + "/muster-removed-w1"}
+	if err != nil || !slices.Equal(calls, want) {
+		t.Errorf("%v, and these were deleted: %v", err, calls)
 	}
 }
 

@@ -15,7 +15,7 @@ const healthPatience = 5 * time.Second
 
 // Health returns what this machine sees.
 func (p *Plane) Health(ctx context.Context) rendezvous.Health {
-	h := rendezvous.Health{Node: p.Config.Node, InCluster: p.Cluster.Joined(), Now: p.Now()}
+	h := rendezvous.Health{Node: p.Config.Node, InCluster: p.Cluster.Joined(), Readmits: true, Now: p.Now()}
 	note := func(errs ...error) {
 		for _, err := range errs {
 			if err != nil {

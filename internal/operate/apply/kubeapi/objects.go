@@ -60,7 +60,7 @@ type Node struct {
 	}
 	Status struct {
 		Conditions Conditions
-		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, Architecture, BootID string }
+		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, Architecture, BootID, MachineID string }
 		Images     []struct{ Names []string }
 		Addresses  []struct{ Type, Address string }
 		// Capacity has quantities, such as 8Gi.

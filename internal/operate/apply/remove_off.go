@@ -1,0 +1,62 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/rendezvous"
+)
+
+// keepsOut reports whether the API is to refuse a machine that gen could not stop.
+func (r *removal) keepsOut() bool { return r.Off && r.Readmits }
+
+func (r *removal) describeOff() {
+	if r.keepsOut() {
+		r.plan.Changes.add(r.Node, "the API refuses its Node if it starts again, until a blank machine joins with its name")
+		return
+	}
+	r.plan.Warnings.add(r.Node, "never start it with its old disk, or its kubelet registers again; "+
+		"gen can prevent that only after gen apply has updated the rendezvous")
+}
+
+// keepOut has to come before the name is reopened, because the token of a blank machine ends the policy.
+func (r *removal) keepOut(ctx context.Context) error {
+	name := rendezvous.KeptOut(r.Node)
+	if r.hasNode() { // a restore may have brought back the policy for an earlier machine
+		if err := r.api.Delete(ctx, rendezvous.Policies+"/"+name); err != nil {
+			return err
+		}
+	}
+	create := func(collection, kind string, spec object) error {
+		err := r.api.Do(ctx, http.MethodPost, collection, object{"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind,
+			"metadata": object{"name": name}, "spec": spec}, nil)
+		if err != nil && !kubeapi.Is(err, http.StatusConflict) {
+			return fmt.Errorf("%s cannot be kept out: %w", r.Node, err)
+		}
+		return nil
+	}
+	if err := create(rendezvous.Policies, "ValidatingAdmissionPolicy", r.policy(name)); err != nil {
+		return err
+	}
+	return create(rendezvous.PolicyBindings, "ValidatingAdmissionPolicyBinding",
+		object{"policyName": name, "validationActions": []string{"Deny"}})
+}
+
+// policy spares a machine with another machine-id, which a restore of the policy would otherwise lock out.
+func (r *removal) policy(name string) object {
+	allowed := "false"
+	if id := r.leaving.node.Status.NodeInfo.MachineID; id != "" {
+		allowed = `object.?status.?nodeInfo.?machineID.orValue("") != ` + strconv.Quote(id)
+	}
+	newNode := object{"apiGroups": []string{""}, "apiVersions": []string{"v1"}, "operations": []string{"CREATE"},
+		"resources": []string{"nodes"}, "resourceNames": []string{r.Node}}
+	message := "gen remove has taken this machine out of the cluster, so wipe it. If it is a new machine, run " +
+		"kubectl delete validatingadmissionpolicybinding " + name
+	return object{
+		"matchConstraints": object{"resourceRules": []object{newNode}},
+		"validations":      []object{{"expression": allowed, "message": message, "reason": "Forbidden"}},
+	}
+}
