@@ -173,11 +173,12 @@ resource "aws_launch_template" "pool" {
 }
 
 # desired_capacity is left to AWS. With it, each apply would end the machines that an autoscaler or the console has added.
+# max_size leaves a tenth of maxNodes for the successors of broken machines, which count until their Nodes are deleted.
 resource "aws_autoscaling_group" "pool" {
   for_each            = local.pools
   name                = "${local.cluster.name}-${each.key}"
   min_size            = var.pool_sizes[each.key]
-  max_size            = each.value.maxNodes
+  max_size            = max(var.pool_sizes[each.key], floor(each.value.maxNodes * 0.9))
   vpc_zone_identifier = [aws_subnet.cluster["pools"].id]
 
   launch_template {
