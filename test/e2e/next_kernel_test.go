@@ -1,0 +1,59 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const nextKernel = build + "/next-kernel" // what machines/debian12/next-kernel.sh made
+
+// The worker is a whole machine with Debian's kernel and GRUB. gen apply -patch installs the kernel of Debian's security
+// updates, and says that a reboot is due. With -reboot the machine is drained, and comes back with that kernel.
+func TestDebian12VM_NextKernel(t *testing.T) {
+	serve(t, nextKernel)
+	spec := parse(t, withRecipes(t, debian, ""))
+	remove(t, spec["spec"], "images") // the whole machine has them already
+	remove(t, spec["spec"], "nodes")
+	merge(spec["spec"], parse(t, `
+files: [{path: /etc/apt/sources.list, contents: "deb [trusted=yes] http://`+webAddress+`/ ./\n"}]
+nodes:
+  - {name: k8s-master, role: control-plane, address: 10.77.0.130, taints: []}
+  - name: k8s-node1
+    role: worker
+    address: `+address+`
+    system: {ntp: {servers: [10.77.0.1]}}
+    users: [{name: reader, sshAuthorizedKeys: [`+placeholder+`]}]
+    network: {interface: enp0s3}`))
+	c := clusterOf(t, encode(t, spec))
+	a := &managed{cluster: c, computer: c.dir}
+	v := newVM(c, "k8s-node1")
+	v.grub = true
+	v.letIn()
+	serveTime(t, gateway)
+	c.boot("k8s-master")
+	v.boot()
+	v.done()
+	c.ready(two...)
+
+	before := strings.TrimSpace(v.tell("uname -r"))
+	next := regexp.MustCompile(`Package: linux-image-(\d\S+)`).FindStringSubmatch(read(t, nextKernel+"/Packages"))[1]
+	if before == next {
+		t.Fatalf("Debian's security updates have no newer kernel than %s", before)
+	}
+	apply := func(flags ...string) *command { return a.startApply(append(flags, "-timeout", "20m")...) }
+	a.says(apply("-yes", "-patch").end(0), "(?s)k8s-node1 +2 updates: linux-image-"+next+".*a reboot is due on k8s-node1")
+	a.says(apply("-dry-run").end(0), "k8s-node1 +warning: a reboot is due, for the kernel "+next)
+
+	gen := apply("-yes", "-reboot")
+	gen.until("the machine restarts", func() bool { return !v.running() }) // QEMU ends then
+	v.boot()
+	a.lacks(gen.end(0), "k8s-master: reboot")
+	v.shows(look{"uname -r", "^" + next + "\n$"})
+	v.shows(look{"ls /boot", "vmlinuz-" + before})
+	c.ready(two...)
+	a.cordoned("")
+	a.lacks(apply("-patch", "-reboot", "-dry-run").end(0), "reboot, |is due|updates?:")
+}
