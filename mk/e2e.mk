@@ -80,7 +80,7 @@ $(E2E_CASE_TARGETS): e2e-%:
 ##@ Test, as CI does
 
 .PHONY: test-boot
-test-boot: machine-Prebuilt machine-Host e2e-harness ## boot a control plane and a worker to Ready and nginx, from prebuilt programs (needs micromamba)
+test-boot: machine-Prebuilt machine-Host e2e-harness ## boot two machines from prebuilt programs to Ready and nginx, and apply a change (needs micromamba)
 	$(e2e_run) -test.run '^Test(Prebuilt_Cluster$$|Host_)' -test.timeout 45m -record=false
 
 ##@ Boot clusters

@@ -17,14 +17,16 @@ test: build ## the golden files, the tests of all packages, and the rendezvous o
 	$(lazy_gc) go test -vet=off -timeout 60m ./...
 	$(lazy_gc) $(MAKE) --no-print-directory test-rendezvous
 
-# consumer_packages are those in which the tag changes something. make test has run all others.
-consumer_packages = $(sort $(dir $(shell grep -rlE --include='*.go' '^//go:build .*consumers|ManySchedules' \
-	./cmd ./internal ./profiles ./templates ./test)))
+# consumer_files have the tests that the tag adds or changes. make test has run all others.
+files_with = $(shell grep -rlE --include='*.go' '$(1)' ./cmd ./internal ./profiles ./templates ./test)
+consumer_files = $(call files_with,^//go:build .*consumers) $(wildcard $(addsuffix *_test.go,$(dir $(call files_with,ManySchedules))))
+consumer_packages = $(sort $(dir $(consumer_files)))
+consumer_tests = $(shell sed -nE 's/^func ((Test|Fuzz)\w*).*/\1/p' $(consumer_files) | sort -u | paste -sd'|')
 
 # The two longest come first, so that no core is idle at the end.
 .PHONY: test-consumers
 test-consumers: test-deps build tools ## the tests with the programs that read boot configs: cloud-init, Ignition, kubeadm (needs root)
-	$(lazy_gc) go test -tags consumers -vet=off -timeout 60m ./templates/ ./test/golden/ $(consumer_packages)
+	@$(lazy_gc) go test -tags consumers -vet=off -timeout 60m -run '^($(consumer_tests))$$' ./templates/ ./test/golden/ $(consumer_packages)
 
 check_format = @unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
 	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted"; exit 1; }

@@ -12,6 +12,7 @@ const prebuilt = build + "/prebuilt" // what machines/prebuilt/machine.mk made
 
 // The case that CI runs. A control plane and a worker with plain Debian 12 install containerd and Kubernetes with apt, pull
 // their images, and become a cluster. Debian's nginx answers on both addresses, and its pod reaches it by the name of its service.
+// Then gen apply brings both machines a change.
 func TestPrebuilt_Cluster(t *testing.T) {
 	c := newPrebuilt(t)
 	c.addSystemSettings()
@@ -29,6 +30,16 @@ func TestPrebuilt_Cluster(t *testing.T) {
 		}
 		return ""
 	})
+	c.takesAChange()
+}
+
+func (c *cluster) takesAChange() {
+	a := &managed{cluster: c, computer: c.dir}
+	a.change(`{system: {sysctl: {net.ipv4.tcp_keepalive_probes: "4"}}, worker: {labels: {disk: fast}}}`)
+	a.apply(0, "-yes")
+	a.everywhere("sysctl -n net.ipv4.tcp_keepalive_probes", "^4$")
+	a.says(a.query("get", "nodes", "-l", "disk=fast", "-o", "name"), "^node/k8s-node1\n$")
+	a.nightly(true)
 }
 
 // addSystemSettings takes the mirror's CA out of the image, so that no key, package or image comes without trustedCAs.

@@ -45,18 +45,36 @@ func TestConsumersHaveTheirTag(t *testing.T) {
 	}
 }
 
-// make finds the packages by a search, and Go knows in which of them the tag adds a file.
-func TestConsumerPackagesAreAll(t *testing.T) {
-	listed, err := exec.Command("make", "-sC", "../..", "--eval", "list: ; @echo $(consumer_packages)", "list").Output()
+// make finds the packages and their tests by a search, and Go knows which files the tag adds.
+func TestConsumerTestsAreAll(t *testing.T) {
+	listed, err := exec.Command("make", "-sC", "../..", "--eval", "list: ; @echo $(consumer_packages) $(subst |, ,$(consumer_tests))",
+		"list").Output()
 	if err != nil {
 		t.Fatal(err)
+	}
+	found := strings.Fields(string(listed))
+	const testFiles = `{{range .TestGoFiles}}{{$.Dir}}/{{.}} {{end}}{{range .XTestGoFiles}}{{$.Dir}}/{{.}} {{end}}`
+	usual := strings.Fields(strings.Join(goList(t, "-f", testFiles, "./..."), " "))
+	for file := range strings.FieldsSeq(strings.Join(goList(t, "-tags", "libsqlite3,consumers", "-f", testFiles, "./..."), " ")) {
+		if slices.Contains(usual, file) {
+			continue
+		}
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, test := range regexp.MustCompile(`(?m)^func (Test\w*|Fuzz\w*|Example\w*)\(`).FindAllStringSubmatch(string(text), -1) {
+			if !slices.Contains(found, test[1]) {
+				t.Errorf("make test-consumers leaves out %s of %s", test[1], file)
+			}
+		}
 	}
 	const files = "{{.ImportPath}} {{.GoFiles}} {{.TestGoFiles}} {{.XTestGoFiles}}"
 	without := goList(t, "-f", files, "./...")
 	for _, line := range goList(t, "-tags", "libsqlite3,consumers", "-f", files, "./...") {
 		name, _, _ := strings.Cut(line, " ")
 		folder := "." + strings.TrimPrefix(name, "muster") + "/"
-		if !slices.Contains(without, line) && !slices.Contains(strings.Fields(string(listed)), folder) {
+		if !slices.Contains(without, line) && !slices.Contains(found, folder) {
 			t.Errorf("make test-consumers leaves out %s", folder)
 		}
 	}

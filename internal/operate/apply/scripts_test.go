@@ -28,9 +28,6 @@ import (
 	"muster/templates"
 )
 
-// make test has tried the other seeds.
-func init() { *historySeeds = 3 }
-
 // realMachine is build/chroot-debian12 with an overlay, in namespaces of its own. It gets the calls and jobs that this
 // package builds, and runs the real scripts on them. Only systemctl and kubectl are played.
 type realMachine struct {
