@@ -21,6 +21,10 @@ var (
 	digestedAnyway = anyOf(joinFile, "/etc/muster/patches/*", "/etc/muster/time/*", "/etc/sudoers.d/*")
 )
 
+// digestedVariables have the settings of a spec that are in no other file than the ConfFile.
+var digestedVariables = []string{"KUBERNETES_VERSION", "PACKAGES_EXTRA", "MODULES", "TIMEZONE", "OFFLOAD", "FIREWALL_PORTS",
+	"DOWNLOAD_PATHS", "DOWNLOAD_SHA256", "IMAGE_SHA256"}
+
 // anyOf matches whole texts as the shell's case does: a * is any text.
 func anyOf(patterns ...string) *regexp.Regexp {
 	for i, pattern := range patterns {
@@ -54,6 +58,10 @@ func (m Machine) BootDigest(cluster *spec.Cluster) string {
 		if isDigested(key) {
 			lines = append(lines, value+" "+key)
 		}
+	}
+	variables := m.Variables()
+	for _, name := range digestedVariables {
+		lines = append(lines, variables.Text(name)+" "+name)
 	}
 	slices.Sort(lines)
 	return ShortDigest(strings.Join(lines, "\n") + "\n")

@@ -6,6 +6,35 @@ import (
 	"muster/internal/base/shell"
 )
 
+// ConfFile is the file on every machine with everything that differs between machines.
+const ConfFile = etcFolder + "/node.conf"
+
+// Variables are those of a ConfFile. A string is a list with one item.
+type Variables map[string][]string
+
+// VariablesIn reads a ConfFile of any release. One that bash cannot read has none.
+func VariablesIn(conf []byte) Variables {
+	all := Variables{}
+	assignments, _, _ := shell.Assignments(string(conf))
+	for _, a := range assignments {
+		all[a.Name] = a.Values
+	}
+	return all
+}
+
+// Variables returns those of the machine's ConfFile.
+func (m Machine) Variables() Variables {
+	for _, f := range m.Config.Files {
+		if f.Path == ConfFile {
+			return VariablesIn(f.Contents)
+		}
+	}
+	return Variables{}
+}
+
+// Text returns a string, or the items of a list with spaces between them.
+func (v Variables) Text(name string) string { return strings.Join(v[name], " ") }
+
 // conf has the settings that the scripts on a machine read: bash assignments, in the order in which they are set. The
 // scripts are the same on every machine, and all differences are here. An empty value is left out, because bash reads
 // an unset name in the same way, and a worker's document has to stay small.

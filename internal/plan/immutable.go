@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"maps"
 	"path"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,9 +40,10 @@ type Need struct {
 // ImmutableOf reads it from the files of a control plane, which any release may have written. It reports whether these
 // files could be read.
 func ImmutableOf(read func(onMachine string) ([]byte, error)) (l Immutable, ok bool) {
-	conf, errConf := read(ConfFile)
+	text, errConf := read(ConfFile)
+	conf := VariablesIn(text)
 	init, errInit := read(InitFile)
-	version, errVersion := kube.Parse(setting(string(conf), "KUBERNETES_VERSION"))
+	version, errVersion := kube.Parse(conf.Text("KUBERNETES_VERSION"))
 	if errConf != nil || errInit != nil || errVersion != nil {
 		return l, false
 	}
@@ -53,11 +53,11 @@ func ImmutableOf(read func(onMachine string) ([]byte, error)) (l Immutable, ok b
 			l.addConfiguration(decode.Free{V: object})
 		}
 	}
-	names := listSetting(string(conf), "ADDON_NAMES")
-	if charts, _ := strconv.Atoi(setting(string(conf), "ADDONS_OF_NETWORK")); charts > 0 && charts <= len(names) {
+	names := conf["ADDON_NAMES"]
+	if charts, _ := strconv.Atoi(conf.Text("ADDONS_OF_NETWORK")); charts > 0 && charts <= len(names) {
 		l.CNI = append(l.CNI, names[charts-1]) // those before it bring namespaces and CRDs
 	}
-	for _, file := range listSetting(string(conf), "MANIFESTS") {
+	for _, file := range conf["MANIFESTS"] {
 		text, err := read(path.Clean(file))
 		if err != nil {
 			return l, false
@@ -126,9 +126,6 @@ func onHost(file string, volumes []decode.Free) string {
 	return file
 }
 
-// DownloadsOf returns the paths of the files that a machine fetches from URLs of the spec, from the text of its ConfFile.
-func DownloadsOf(conf string) []string { return listSetting(conf, "DOWNLOAD_PATHS") }
-
 // addObject takes what an object in a manifest of the CNI plugin says.
 func (l *Immutable) addObject(o decode.Free) {
 	switch o.Text("kind") {
@@ -144,19 +141,4 @@ func (l *Immutable) addObject(o decode.Free) {
 			l.Backend = flannel.Backend.Type
 		}
 	}
-}
-
-// word matches one word that quote has made.
-var word = regexp.MustCompile(`'(?:'\\''|[^'])*'|\S+`)
-
-// listSetting returns the items of an array that setList has written.
-func listSetting(conf, name string) (items []string) {
-	list := strings.TrimSuffix(strings.TrimPrefix(setting(conf, name), "("), ")")
-	for _, item := range word.FindAllString(list, -1) {
-		if len(item) > 1 && item[0] == '\'' {
-			item = strings.ReplaceAll(item[1:len(item)-1], `'\''`, "'")
-		}
-		items = append(items, item)
-	}
-	return items
 }

@@ -13,23 +13,23 @@ import (
 func TestSettingsForOtherImages(t *testing.T) {
 	const (
 		ubuntu   = "ubuntu2404-containerd"
-		held     = "(kubelet kubeadm kubectl"
+		held     = "kubelet kubeadm kubectl"
 		external = "\n  kubernetes: {kubelet: {extraArgs: {cloud-provider: external}"
 		servers  = "system: {ntp: {servers: [ntp.example.com]}}"
 	)
 	for _, c := range []struct{ profile, more, name, want string }{
-		{ubuntu, `packages: {extra: [jq, "containerd.io=2.3.*"]}`, "PACKAGES_RUNTIME", "('containerd.io=2.3.*')"},
-		{ubuntu, `packages: {extra: [jq=1.7, "containerd.io=2.3.*"]}`, "PACKAGES_HOLD", held + " containerd.io)"},
-		{ubuntu, `packages: {extra: [containerd.io]}`, "PACKAGES_HOLD", held + ")"},
-		{ubuntu, `packages: {extra: ["containerd=1.7.*"]}`, "PACKAGES_RUNTIME", "(runc 'containerd=1.7.*')"},
-		{ubuntu, `packages: {extra: ["containerd=1.7.*", "runc=1.*"]}`, "PACKAGES_HOLD", held + " containerd runc)"},
-		{"ubuntu2604-containerd", `packages: {extra: [containerd.io/resolute]}`, "PACKAGES_RUNTIME", "(containerd.io/resolute)"},
-		{"debian12-docker", `packages: {extra: [docker-ce]}`, "PACKAGES_RUNTIME", "(apparmor docker-ce)"},
-		{"debian12-crio", `packages: {extra: [containerd.io]}`, "PACKAGES_RUNTIME", "(cri-o)"},
+		{ubuntu, `packages: {extra: [jq, "containerd.io=2.3.*"]}`, "PACKAGES_RUNTIME", "containerd.io=2.3.*"},
+		{ubuntu, `packages: {extra: [jq=1.7, "containerd.io=2.3.*"]}`, "PACKAGES_HOLD", held + " containerd.io"},
+		{ubuntu, `packages: {extra: [containerd.io]}`, "PACKAGES_HOLD", held},
+		{ubuntu, `packages: {extra: ["containerd=1.7.*"]}`, "PACKAGES_RUNTIME", "runc containerd=1.7.*"},
+		{ubuntu, `packages: {extra: ["containerd=1.7.*", "runc=1.*"]}`, "PACKAGES_HOLD", held + " containerd runc"},
+		{"ubuntu2604-containerd", `packages: {extra: [containerd.io/resolute]}`, "PACKAGES_RUNTIME", "containerd.io/resolute"},
+		{"debian12-docker", `packages: {extra: [docker-ce]}`, "PACKAGES_RUNTIME", "apparmor docker-ce"},
+		{"debian12-crio", `packages: {extra: [containerd.io]}`, "PACKAGES_RUNTIME", "cri-o"},
 		{"centos7-docker", `packages: {extra: [docker-ce-cli, docker-ce-20.10.9-3.el7]}`, "PACKAGES_RUNTIME",
-			"(docker-ce-cli-19.03.15-3.el7 containerd.io docker-ce-20.10.9-3.el7)"},
+			"docker-ce-cli-19.03.15-3.el7 containerd.io docker-ce-20.10.9-3.el7"},
 		{ubuntu, "", "TIME_PACKAGE", "systemd-timesyncd"},
-		{ubuntu, servers, "TIME_OTHERS", "('chrony chrony.service /etc/chrony/chrony.conf /etc/muster/time/chrony.conf')"},
+		{ubuntu, servers, "TIME_OTHERS", "chrony chrony.service /etc/chrony/chrony.conf /etc/muster/time/chrony.conf"},
 		{ubuntu, servers + "\n  units: [{name: chrony.service, mask: true}]", "TIME_OTHERS", ""},
 		{ubuntu, "packages: {extra: [systemd-timesyncd]}", "TIME_OTHERS", ""},
 		{ubuntu, "files: [{path: /etc/systemd/timesyncd.conf, contents: a}]", "TIME_OTHERS", ""},
@@ -44,10 +44,10 @@ func TestSettingsForOtherImages(t *testing.T) {
 		{ubuntu, "platform: ec2" + external + ", config: {providerID: own}}}", "CLOUD", ""},
 		{ubuntu, "platform: ec2" + external + `, config: {providerID: "{{ ds.meta_data.id }}"}}}`, "CLOUD", "ec2"},
 		{ubuntu, `network: {interface: bond0, bonds: {bond0: {interfaces: [eno1]}}, ethernets: {usb0: {dhcp4: true, optional: true}, ` +
-			`lan1: {dhcp4: true, match: {macaddress: BC-24-11-AA-00-1A}}}}`, "NICS", "(bc:24:11:aa:00:1a eno1)"},
+			`lan1: {dhcp4: true, match: {macaddress: BC-24-11-AA-00-1A}}}}`, "NICS", "bc:24:11:aa:00:1a eno1"},
 		{ubuntu, "kubernetes: {version: 1.37.3}", "KUBERNETES_VERSION", "v1.37.3"},
 	} {
-		if got := setting(fileOf(plannedWith(t, c.profile, "  "+c.more), ConfFile), c.name); got != c.want {
+		if got := plannedWith(t, c.profile, "  "+c.more).Variables().Text(c.name); got != c.want {
 			t.Errorf("%s with %s: %s is %q, want %q", c.profile, c.more, c.name, got, c.want)
 		}
 	}

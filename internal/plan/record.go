@@ -40,6 +40,20 @@ func (m *machine) planRecord() {
 	}
 	m.conf.setList("RECORD_FILES", paths)
 	m.conf.setList("RECORD_FACTS", lines)
+	m.conf.setList("RECORD_MARKS", m.markNames())
+}
+
+// markNames returns the names of the spec's labels and taints, as a record has them. The first boot writes them on its
+// Node, where they outlast the machine.
+func (m *machine) markNames() (names []string) {
+	for _, label := range m.Labels.Entries {
+		names = append(names, "label:"+label.Key)
+	}
+	for _, taint := range m.Taints.Items {
+		names = append(names, "taint:"+taint.Key.V+":"+taint.Effect.V)
+	}
+	slices.Sort(names)
+	return names
 }
 
 // WithoutRecord returns a copy of the machine whose first boot writes no record, and whether it would have written one.

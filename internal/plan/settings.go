@@ -38,10 +38,10 @@ func SettingsOf(read func(onMachine string) ([]byte, error)) Settings {
 		return contents
 	}
 	s := Settings{}
-	conf := string(text(ConfFile))
+	conf := VariablesIn(text(ConfFile))
 	for _, part := range FixedParts() {
 		if name, is := strings.CutPrefix(part, "var:"); is {
-			s[part] = strings.Trim(setting(conf, name), "'")
+			s[part] = conf.Text(name)
 		}
 	}
 	for _, document := range decode.Objects(text(InitFile)) {

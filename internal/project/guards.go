@@ -78,7 +78,7 @@ func clusterIn(folder string, manifest outdir.Manifest) string {
 			continue
 		}
 		text, err := os.ReadFile(filepath.Join(folder, filepath.FromSlash(entry.Path)))
-		if name := plan.ClusterOf(string(text)); err == nil && name != "" {
+		if name := plan.VariablesIn(text).Text("CLUSTER"); err == nil && name != "" {
 			return name
 		}
 	}

@@ -10,7 +10,10 @@ flag_in() { sed -n "s/^ *- --$2=//p" "$PODS/$1.yaml" | tail -n 1; }
 
 # own_api ARGUMENT...: runs kubectl with this machine's own API server.
 own_api() {
-  kubectl --kubeconfig "$ADMIN" --server "https://$(flag_in kube-apiserver advertise-address):$(flag_in kube-apiserver secure-port)" \
+  local host
+  host=$(flag_in kube-apiserver advertise-address)
+  if [[ $host == *:* ]]; then host=[$host]; fi
+  kubectl --kubeconfig "$ADMIN" --server "https://$host:$(flag_in kube-apiserver secure-port)" \
     --cache-dir "$RUN/kubectl" --request-timeout 10s -n kube-system "$@"
 }
 

@@ -95,7 +95,7 @@ func sayTheSame(a, b []byte) bool {
 // brings reports whether the boot config gives the machine a file, or some file in a folder.
 func (m Member) brings(place string) bool {
 	conf, _ := m.Read(plan.ConfFile) // without it nothing is fetched
-	files := slices.Concat(m.Files, plan.DownloadsOf(string(conf)))
+	files := slices.Concat(m.Files, plan.VariablesIn(conf)["DOWNLOAD_PATHS"])
 	return slices.ContainsFunc(files, func(file string) bool { return isAtOrBelow(file, place) })
 }
 

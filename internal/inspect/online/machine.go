@@ -23,7 +23,7 @@ type machine struct {
 }
 
 func (r *run) machine(boot Boot) *machine {
-	m := &machine{run: r, Boot: boot, settings: mirror.Settings(boot.Machine)}
+	m := &machine{run: r, Boot: boot, settings: boot.Variables()}
 	m.route = m.ownRoute()
 	return m
 }

@@ -148,6 +148,9 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *fakeMachine {
 func (m *fakeMachine) register(t testing.TB, w *change.Wanted) {
 	compared, err := change.Compare(w, m.look(), w.Plan.Target.Architecture.V, change.Choices{})
 	must(t, err)
+	if names := w.Conf.Text("RECORD_MARKS"); names != "" {
+		m.node.Metadata.Annotations = map[string]string{change.FirstBootAnnotation: names}
+	}
 	m.node.Metadata.Labels = map[string]string{}
 	for _, part := range slices.Sorted(maps.Keys(compared.Desired)) {
 		value := strings.TrimPrefix(compared.Desired[part], "=")

@@ -246,7 +246,8 @@ func (l *life) restoreBackup() {
 	}
 	for name, m := range l.machines {
 		if node, has := data.Nodes[name]; has {
-			m.getsOldNode(node)
+			node.Status = m.node.Status
+			m.node = node
 		}
 	}
 	l.objects = data.Objects
@@ -256,18 +257,6 @@ func (l *life) restoreBackup() {
 	l.objects[proxy] = kept
 	l.disable("dns", "proxy") // as the restore of the releases leaves them
 	l.run(0)
-}
-
-// getsOldNode gives a machine the Node of a backup. If that is of an earlier machine and does not say what it was given,
-// gen apply cannot tell the labels and taints of an old spec from those set by hand. The manual has people remove them.
-func (m *fakeMachine) getsOldNode(old kubeapi.Node) {
-	own := m.node
-	if old.Metadata.CreationTimestamp != own.Metadata.CreationTimestamp && old.Metadata.Annotations[change.GivenAnnotation] == "" {
-		maps.DeleteFunc(old.Metadata.Labels, func(key, _ string) bool { return own.Metadata.Labels[key] == "" })
-		old.Spec.Taints = where(old.Spec.Taints, func(t kubeapi.Taint) bool { return slices.Contains(own.Spec.Taints, t) })
-	}
-	m.node = old
-	m.node.Status = own.Status
 }
 
 // facts describe the cluster. They leave out Muster's own state, an account that nobody can use, and the mark of a

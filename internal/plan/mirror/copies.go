@@ -145,7 +145,7 @@ func isWeb(url string) bool {
 func FileCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
 	found := copies{}
 	for _, m := range machines {
-		settings := Settings(m)
+		settings := m.Variables()
 		originals := originalFiles(m, settings)
 		urls := Files(m)
 		for _, url := range settings["KEY_URLS"] {

@@ -19,7 +19,7 @@ type Image struct {
 
 // SharedImages returns the images that a control plane makes every machine pull, and those for control planes alone.
 func SharedImages(controlPlane plan.Machine) (everywhere, ofControlPlanes []Image) {
-	settings := Settings(controlPlane)
+	settings := controlPlane.Variables()
 	of := controlPlane.Version.ImagesFor(clusterConfiguration(controlPlane))
 	everywhere = images(of.Everywhere, problem.At{}, false)
 	everywhere = append(everywhere, images(settings["NGINX_IMAGE"], problem.At{}, true)...)

@@ -7,13 +7,9 @@
 package mirror
 
 import (
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"mvdan.cc/sh/v3/expand"
-	"mvdan.cc/sh/v3/syntax"
 
 	"muster/internal/decode"
 	"muster/internal/kube"
@@ -52,7 +48,7 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 	charts := map[string]plan.Addon{}
 	usesImageSources := false
 	for _, m := range machines {
-		settings := Settings(m)
+		settings := m.Variables()
 		packages.add(packagesOf(m, settings)...)
 		packages.add(slices.DeleteFunc(decode.Strings(m.Target.Packages.Extra), isURL)...)
 		urls.add(Files(m)...)
@@ -72,7 +68,7 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 		if !m.Target.IsControlPlane() {
 			continue
 		}
-		settings := Settings(m)
+		settings := m.Variables()
 		images.add(settings["NGINX_IMAGE"]...)
 		of := version.ImagesFor(clusterConfiguration(m))
 		images.add(of.Everywhere...)
@@ -99,7 +95,7 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 // Files returns the URLs of the files that a machine fetches, without those that gen itself writes.
 func Files(m plan.Machine) []string {
 	urls := set{}
-	for name, values := range Settings(m) {
+	for name, values := range m.Variables() {
 		if !isServed[name] && (strings.HasSuffix(name, "_URL") || strings.HasSuffix(name, "_URLS")) {
 			urls.add(values...)
 		}
@@ -138,35 +134,6 @@ func packagesOf(m plan.Machine, settings map[string][]string) []string {
 	}
 	if m.Profile.Packages.Manager.V == "apt" && len(settings["KEY_FILES"]) > 0 { // what fetches and checks the keys
 		all = append(all, "ca-certificates", "curl", "gpg")
-	}
-	return all
-}
-
-// Settings returns the settings that the scripts on a machine read. A string is a list with one item.
-func Settings(m plan.Machine) map[string][]string {
-	all := map[string][]string{}
-	file, err := syntax.NewParser(syntax.Variant(syntax.LangBash)).Parse(strings.NewReader(string(contents(m, plan.ConfFile))), "")
-	if err != nil {
-		panic(fmt.Sprintf("the settings of %s are not bash: %v", m.Config.Name, err)) // a plan writes nothing else
-	}
-	for _, statement := range file.Stmts {
-		call, _ := statement.Cmd.(*syntax.CallExpr)
-		if call == nil {
-			continue
-		}
-		for _, assign := range call.Assigns {
-			words := []*syntax.Word{assign.Value}
-			if assign.Array != nil {
-				words = nil
-				for _, item := range assign.Array.Elems {
-					words = append(words, item.Value)
-				}
-			}
-			for _, word := range words {
-				text, _ := expand.Literal(nil, word) // plain or in single quotes
-				all[assign.Name.Value] = append(all[assign.Name.Value], text)
-			}
-		}
 	}
 	return all
 }

@@ -38,7 +38,7 @@ func Sources(m plan.Machine) (all []Source) {
 
 // KeepsImageSources reports whether a machine that installs packages also uses the package sources of its image.
 func KeepsImageSources(m plan.Machine) bool {
-	return m.Profile.Packages.Manager.Set && !m.Target.Packages.Preinstalled.V && len(Settings(m)["SOURCES_OFF"]) == 0
+	return m.Profile.Packages.Manager.Set && !m.Target.Packages.Preinstalled.V && len(m.Variables()["SOURCES_OFF"]) == 0
 }
 
 // aptLine matches: deb [OPTIONS] URL SUITE COMPONENT...

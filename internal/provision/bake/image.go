@@ -10,7 +10,6 @@ import (
 	"muster/internal/decode"
 	"muster/internal/node"
 	"muster/internal/plan"
-	"muster/internal/plan/mirror"
 	"muster/internal/spec"
 )
 
@@ -29,7 +28,7 @@ func imageOf(machines []plan.Machine, pull []string) *image {
 	installing := slices.DeleteFunc(slices.Clone(machines), func(m plan.Machine) bool { return m.Target.Packages.Preinstalled.V })
 	candidates := slices.Concat(installing, machines)
 	i := &image{model: candidates[max(0, slices.IndexFunc(installing, func(m plan.Machine) bool { return m.Target.IsControlPlane() }))]}
-	i.settings = mirror.Settings(i.model)
+	i.settings = i.model.Variables()
 	i.settings["ARCHITECTURE"] = []string{i.model.Target.Architecture.V}
 	for _, h := range i.model.Target.System.Hosts.Items {
 		i.settings["HOSTS"] = append(i.settings["HOSTS"], h.Address.V.String()+" "+strings.Join(decode.Strings(h.Names), " "))
@@ -62,7 +61,7 @@ func (i *image) choosePackages(machines []plan.Machine) {
 	wanted := map[string]int{}
 	var later []string
 	for _, m := range machines {
-		settings := mirror.Settings(m)
+		settings := m.Variables()
 		var own []string
 		for _, list := range packageLists {
 			own = append(own, settings[list]...)

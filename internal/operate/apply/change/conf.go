@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"mvdan.cc/sh/v3/syntax"
-
 	"muster/internal/base/shell"
 )
 
@@ -22,68 +20,20 @@ type Conf struct {
 // ParseConf returns an error that quotes nothing, because the text may have a password.
 func ParseConf(text string) (Conf, error) {
 	c := Conf{assigned: map[string]string{}}
-	file, err := syntax.NewParser().Parse(strings.NewReader(text), "")
+	assignments, others, err := shell.Assignments(text)
 	if err != nil {
 		return c, errors.New("bash cannot read /etc/muster/node.conf")
 	}
-	for _, statement := range file.Stmts {
-		a, values := plainAssignment(statement)
+	c.others = others
+	for _, a := range assignments {
 		switch {
-		case a == nil:
-			c.others = append(c.others, text[statement.Pos().Offset():statement.End().Offset()])
-		case a.Array != nil && len(values) > 0:
-			c.assigned[a.Name.Value] = Array(values)
-		case len(values) > 0 && values[0] != "":
-			c.assigned[a.Name.Value] = shell.Word(values[0])
+		case a.IsArray && len(a.Values) > 0:
+			c.assigned[a.Name] = Array(a.Values)
+		case len(a.Values) > 0 && a.Values[0] != "":
+			c.assigned[a.Name] = shell.Word(a.Values[0])
 		}
 	}
 	return c, nil
-}
-
-// plainAssignment returns nil unless the statement assigns one variable, and expands nothing.
-func plainAssignment(statement *syntax.Stmt) (a *syntax.Assign, values []string) {
-	call, ok := statement.Cmd.(*syntax.CallExpr)
-	if !ok || len(call.Args) > 0 || len(call.Assigns) != 1 || call.Assigns[0].Append || call.Assigns[0].Index != nil {
-		return nil, nil
-	}
-	a = call.Assigns[0]
-	words := []*syntax.Word{a.Value}
-	if a.Array != nil {
-		for _, element := range a.Array.Elems {
-			words = append(words, element.Value)
-		}
-	}
-	for _, word := range words {
-		if word == nil {
-			continue
-		}
-		value, plain := literal(word.Parts)
-		if !plain {
-			return nil, nil
-		}
-		values = append(values, value)
-	}
-	return a, values
-}
-
-func literal(parts []syntax.WordPart) (text string, plain bool) {
-	for _, part := range parts {
-		switch p := part.(type) {
-		case *syntax.Lit:
-			text += strings.ReplaceAll(p.Value, `\'`, "'")
-		case *syntax.SglQuoted:
-			text += p.Value
-		case *syntax.DblQuoted:
-			inner, plain := literal(p.Parts)
-			if !plain {
-				return "", false
-			}
-			text += inner
-		default:
-			return "", false
-		}
-	}
-	return text, true
 }
 
 // Array returns values as an array of bash.
@@ -97,12 +47,11 @@ func Array(values []string) string {
 
 // Items returns the values in the right side of an assignment.
 func Items(assigned string) []string {
-	file, err := syntax.NewParser().Parse(strings.NewReader("x="+assigned), "")
-	if err != nil {
+	assignments, _, err := shell.Assignments("x=" + assigned)
+	if err != nil || len(assignments) == 0 {
 		return nil
 	}
-	_, values := plainAssignment(file.Stmts[0])
-	return values
+	return assignments[0].Values
 }
 
 // List returns the items of an array, and Text the value of another variable.

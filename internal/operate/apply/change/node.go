@@ -18,6 +18,9 @@ import (
 const (
 	// GivenAnnotation has the copy.
 	GivenAnnotation = "muster-applied"
+	// FirstBootAnnotation has the names of the labels and taints that the Node was made with. Earlier releases, and
+	// machines without a record, write none.
+	FirstBootAnnotation = "muster-first-boot"
 	// copyKey says in a record whether the Node was given a copy. Records of earlier releases lack it.
 	copyKey = "nodeCopy"
 	// noCopyYet is its value while the Node has only the labels and taints of the first boot.
@@ -79,7 +82,11 @@ func (m *Machine) readNode() error {
 	isRestored := given != "" || m.LastApplied[copyKey] == hasCopy
 	var copied Record
 	_ = json.Unmarshal([]byte(given), &copied) // most Nodes have none
-	for _, key := range append(keysOf(m.LastApplied, m.Desired, copied), strings.Fields(m.LastApplied[formerKey])...) {
+	former := strings.Fields(m.LastApplied[formerKey])
+	if given == "" && m.isOlderThanMachine(node) {
+		former = append(former, strings.Fields(node.Metadata.Annotations[FirstBootAnnotation])...)
+	}
+	for _, key := range append(keysOf(m.LastApplied, m.Desired, copied), former...) {
 		wasRemoved := m.marks[key] == "" && (isStartupTaint(key) || (!isRestored && slices.Contains(kubeadmsMarks, key)))
 		if isMark(key) && !wasRemoved {
 			m.LastApplied[key] = m.marks[key]

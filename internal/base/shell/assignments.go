@@ -1,0 +1,77 @@
+package shell
+
+import (
+	"strings"
+
+	"mvdan.cc/sh/v3/syntax"
+)
+
+// Assignment gives a variable of bash its value, or an array its items.
+type Assignment struct {
+	Name    string
+	Values  []string
+	IsArray bool
+}
+
+// Assignments returns the statements of a text that assign one variable and expand nothing, and the text of the others.
+// The error may quote the text.
+func Assignments(text string) (assignments []Assignment, others []string, err error) {
+	file, err := syntax.NewParser().Parse(strings.NewReader(text), "")
+	if err != nil {
+		return nil, nil, err
+	}
+	for _, statement := range file.Stmts {
+		if a, values := plainAssignment(statement); a != nil {
+			assignments = append(assignments, Assignment{Name: a.Name.Value, Values: values, IsArray: a.Array != nil})
+		} else {
+			others = append(others, text[statement.Pos().Offset():statement.End().Offset()])
+		}
+	}
+	return assignments, others, nil
+}
+
+// plainAssignment returns nil unless the statement assigns one variable, and expands nothing.
+func plainAssignment(statement *syntax.Stmt) (a *syntax.Assign, values []string) {
+	call, ok := statement.Cmd.(*syntax.CallExpr)
+	if !ok || len(call.Args) > 0 || len(call.Assigns) != 1 || call.Assigns[0].Append || call.Assigns[0].Index != nil {
+		return nil, nil
+	}
+	a = call.Assigns[0]
+	words := []*syntax.Word{a.Value}
+	if a.Array != nil {
+		for _, element := range a.Array.Elems {
+			words = append(words, element.Value)
+		}
+	}
+	for _, word := range words {
+		if word == nil {
+			continue
+		}
+		value, isPlain := plainText(word.Parts)
+		if !isPlain {
+			return nil, nil
+		}
+		values = append(values, value)
+	}
+	return a, values
+}
+
+func plainText(parts []syntax.WordPart) (text string, isPlain bool) {
+	for _, part := range parts {
+		switch p := part.(type) {
+		case *syntax.Lit:
+			text += strings.ReplaceAll(p.Value, `\'`, "'")
+		case *syntax.SglQuoted:
+			text += p.Value
+		case *syntax.DblQuoted:
+			inner, isPlain := plainText(p.Parts)
+			if !isPlain {
+				return "", false
+			}
+			text += inner
+		default:
+			return "", false
+		}
+	}
+	return text, true
+}
