@@ -310,7 +310,9 @@ func (o *options) login(ctx context.Context, r *operate.Cluster, a applying) (ac
 	if a.kubeconfig != "" {
 		access, err = kubeapi.FromKubeconfig(a.kubeconfig, r.APIAddresses())
 	} else {
-		access, err = r.Login(ctx, a.User, 2*a.Timeout, sync.OnceFunc(func() { o.say("waiting for the API") }))
+		var once sync.Once
+		waiting := func(cause error) { once.Do(func() { o.say("waiting for the API: " + cause.Error()) }) }
+		access, err = r.Login(ctx, a.User, 2*a.Timeout, waiting)
 	}
 	if a.server != "" {
 		access.Servers = []string{a.server}

@@ -44,8 +44,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the plan refuses, 
 			a.folderNamed = c.Flags().Changed("backup")
 			ctx, stop := untilSignal(c.Context())
 			defer stop()
-			name := strings.TrimPrefix(args[0], layout.Machine(false, "")) // as gen render names it
-			return o.removeNode(ctx, a, apply.Removal{Node: name, Off: off, Force: force})
+			return o.removeNode(ctx, a, apply.Removal{Node: withoutKind(args[0]), Off: off, Force: force})
 		},
 	}
 	o.clusterFlags(c)
@@ -53,6 +52,14 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the plan refuses, 
 	c.Flags().BoolVar(&off, "off", false, "the machine is dead or switched off")
 	c.Flags().BoolVar(&force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
 	return c
+}
+
+// withoutKind takes a name as gen render and kubectl print it, too.
+func withoutKind(name string) string {
+	for _, kind := range []string{layout.Machine(false, ""), layout.Machine(true, ""), "node/"} {
+		name = strings.TrimPrefix(name, kind)
+	}
+	return name
 }
 
 func (o *options) removeNode(ctx context.Context, a applying, asked apply.Removal) error {

@@ -14,7 +14,7 @@ import (
 
 // Login makes a user an administrator, with a key that stays in memory. While a rendezvous answers and the API does
 // not, as when the only API server restarts, it calls waiting and tries again, up to the limit.
-func (c *Cluster) Login(ctx context.Context, user string, limit time.Duration, waiting func()) (kubeapi.Access, error) {
+func (c *Cluster) Login(ctx context.Context, user string, limit time.Duration, waiting func(cause error)) (kubeapi.Access, error) {
 	var entry kubeconfig.Entry
 	for end := time.Now().Add(limit); ; {
 		err := c.first(c.planes, "sign your key", func(p plane) error { return sign(ctx, p, user, &entry) })
@@ -24,7 +24,7 @@ func (c *Cluster) Login(ctx context.Context, user string, limit time.Duration, w
 		if time.Now().After(end) || !slices.ContainsFunc(c.askAll(ctx), func(a answer) bool { return a.health.InCluster }) {
 			return kubeapi.Access{}, err
 		}
-		waiting()
+		waiting(err)
 		if err := kubeapi.Sleep(ctx, 3*time.Second); err != nil {
 			return kubeapi.Access{}, err
 		}

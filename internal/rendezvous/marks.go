@@ -7,12 +7,15 @@ const (
 	PoolLabel = "node-restriction.kubernetes.io/muster-pool"
 	// BootAnnotation has the digest of the boot config from which a Node has joined, until gen apply has compared the machine.
 	BootAnnotation = "muster-boot-config"
+	// CordonAnnotation is on a Node that gen has cordoned, until gen uncordons it.
+	CordonAnnotation = "muster-apply-cordoned"
 )
 
-// Marks are the values of PoolLabel and BootAnnotation on one Node.
+// Marks are what PoolLabel and the annotations say of one Node.
 type Marks struct {
 	Pool       string `json:"pool,omitempty"`
 	BootConfig string `json:"bootConfig,omitempty"`
+	Cordoned   bool   `json:"cordoned,omitempty"`
 }
 
 // MarksAnswer is the answer to a request for the Marks. Earlier releases answer with a StatusReport, which has no such key.

@@ -32,6 +32,7 @@ pools: [{name: burst, role: worker, maxNodes: 1}]`, smallQuota), "w1")
 	a.up("cp1", "w1")
 	a.part("Sound", a.hasSoundStatus)
 	a.part("Spec", a.noticesChangedSpec)
+	a.part("Cordon", a.noticesCordon)
 	a.part("Backup", a.noticesFailedBackup)
 	a.part("ControlPlane", a.noticesControlPlane)
 	a.part("Machines", a.noticesMachines)
@@ -99,6 +100,12 @@ func (a *managed) noticesChangedSpec() {
 	a.change(`pools: [{name: burst, role: worker, maxNodes: 1, joinUntil: "`+until+`"}]`, "pools")
 	a.hasProblems("burst: the pool's joinUntil is on")
 	restore()
+}
+
+func (a *managed) noticesCordon() {
+	a.query("annotate", "node", "w1", "muster-apply-cordoned=true")
+	a.hasProblems("w1: gen apply or gen remove has cordoned it")
+	a.query("annotate", "node", "w1", "muster-apply-cordoned-")
 }
 
 func (a *managed) noticesFailedBackup() {

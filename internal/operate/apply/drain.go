@@ -8,10 +8,11 @@ import (
 	"time"
 
 	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/rendezvous"
 )
 
 // cordonMark is on Nodes that gen apply has cordoned. Any other cordon is somebody else's, and stays.
-const cordonMark = "muster-apply-cordoned"
+const cordonMark = rendezvous.CordonAnnotation
 
 func (m *machine) isCordoned() bool {
 	for _, writer := range m.node.Metadata.Writers("f:spec", "f:unschedulable") {

@@ -54,9 +54,9 @@ const mostListed = 20
 func (l Lines) text(prefix string) string {
 	var order []string
 	machines := map[string][]string{}
-	for _, line := range l {
+	for i, line := range l {
 		if machines[line.Text] == nil {
-			order = append(order, line.Text)
+			order = slices.Insert(order, placeIn(order, line.Machine, l[i+1:]), line.Text)
 		}
 		machines[line.Text] = append(machines[line.Text], cmp.Or(line.Machine, "cluster"))
 	}
@@ -72,6 +72,19 @@ func (l Lines) text(prefix string) string {
 		}
 	}
 	return b.String()
+}
+
+// placeIn returns where a machine's text belongs among those of the others: before what the machine does later.
+func placeIn(order []string, machine string, later Lines) int {
+	for _, line := range later {
+		if line.Machine != machine {
+			break
+		}
+		if i := slices.Index(order, line.Text); i >= 0 {
+			return i
+		}
+	}
+	return len(order)
 }
 
 func (p *Plan) String() string {

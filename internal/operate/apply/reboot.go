@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -71,12 +72,16 @@ func (r *run) reboot(ctx context.Context, m *machine) error {
 	if _, err := r.call(ctx, m, r.patience(), "restart_machine "+shell.Quote(boot), nil); err != nil {
 		return err
 	}
+	restarts := fmt.Errorf("%s is restarting", m.name)
 	err := r.await(ctx, r.patience(), func() error {
 		if err := r.refresh(ctx, m); err != nil || m.node.Status.NodeInfo.BootID != boot {
 			return err
 		}
-		return fmt.Errorf("%s has not come back from its reboot: see its console", m.name)
+		return restarts
 	})
+	if errors.Is(err, restarts) {
+		return fmt.Errorf("%s has not come back from its reboot: see its console", m.name)
+	}
 	if err != nil {
 		return err
 	}

@@ -74,6 +74,7 @@ func (v View) Problems(e Expected) []Problem {
 	j := &verdict{View: v, Expected: e, ready: v.Ready(), problems: []Problem{}, explained: map[string]bool{}}
 	j.judgeControlPlanes()
 	j.judgeNodes()
+	j.judgeCordons()
 	j.judgeMembers()
 	j.judgePools()
 	j.judgeVersion()
@@ -186,6 +187,14 @@ func (j *verdict) judgeNodes() {
 			j.explain(name, "it is in the cluster and not in the spec; add it to the spec, or run %s", j.removal(name))
 		case !j.ready[name]:
 			j.explainNotReady(name)
+		}
+	}
+}
+
+func (j *verdict) judgeCordons() {
+	for _, name := range slices.Sorted(maps.Keys(j.Marks)) {
+		if j.Marks[name].Cordoned && !j.explained[name] {
+			j.add(name, "gen apply or gen remove has cordoned it and not finished; unless that is still at work, run it again")
 		}
 	}
 }

@@ -72,6 +72,8 @@ func TestOneLineForEachCause(t *testing.T) {
 		"machine that left a pool": {func(s *site) { delete(s.ready, "p1") }, ""},
 		"worker left the spec": {func(s *site) { s.expected.Nodes = s.expected.ControlPlanes },
 			"w1: .*not in the spec.*`gen remove w1`"},
+		"left cordoned": {func(s *site) { s.Marks["w1"] = rendezvous.Marks{BootConfig: "1", Cordoned: true} },
+			"w1: .* has cordoned it and not finished"},
 		"pool left the spec":       {func(s *site) { s.expected.Pools = nil }, "p1: .*not in the spec"},
 		"restored without a label": {func(s *site) { s.join(rendezvous.Node{Name: "p2", Role: worker}) }, ""},
 		"restored with a label": {func(s *site) {

@@ -389,6 +389,7 @@ func (c *Cluster) Marks(ctx context.Context) (map[string]rendezvous.Marks, error
 	for _, n := range nodes {
 		marks[n.Metadata.Name] = rendezvous.Marks{
 			Pool: n.Metadata.Labels[rendezvous.PoolLabel], BootConfig: n.Metadata.Annotations[rendezvous.BootAnnotation],
+			Cordoned: n.Metadata.Annotations[rendezvous.CordonAnnotation] != "",
 		}
 	}
 	return marks, nil
