@@ -129,14 +129,16 @@ func TestPatchWithDnf(t *testing.T) {
 	m.runsJob("yum", installUpdates, "undone updates")
 
 	source("patches")
-	m.listsUpdates("yum", "update ipset 7.5-1.el7\nupdate kernel 6.12.1-1.el10\nupdate tool 2-1\nlisted\n")
+	const kept = "kept greedy\nkept helper\nkept needy\n"
+	m.listsUpdates("yum", kept+"update ipset 7.5-1.el7\nupdate kernel 6.12.1-1.el10\nupdate tool 2-1\nlisted\n")
 	m.runsJob("yum", downloadUpdates, "done")
 	m.runsJob("yum", installUpdates, "done")
-	const want = "tool-2-1.noarch\nkubelet-1.33.4-1.noarch\ncontainerd.io-1.6.33-3.1.el7.noarch\n2\nedited\nof-the-package\n"
-	if got := m.mustShell("rpm -q tool kubelet containerd.io; rpm -q kernel | wc -l; cat /etc/tool.conf{,.rpmnew}"); got != want {
+	const want = "victim-1-1.noarch\ntool-2-1.noarch\nkubelet-1.33.4-1.noarch\ncontainerd.io-1.6.33-3.1.el7.noarch\n2\nedited\nof-the-package\n"
+	got := m.mustShell("rpm -q victim tool kubelet containerd.io; rpm -q kernel | wc -l; cat /etc/tool.conf{,.rpmnew}")
+	if got != want {
 		t.Errorf("the machine has:\n%s", got)
 	}
-	m.listsUpdates("yum", "listed\n")
+	m.listsUpdates("yum", kept+"listed\n")
 }
 
 // No source has the old package, and the new one's containerd does not answer.

@@ -54,8 +54,17 @@ var yumRPMs = map[string][]rpmPackage{
 		{name: "kubeadm", version: "1.17.17-0", head: "Requires: kubelet >= 1.13.0"},
 		{name: "kubernetes-cni", version: "0.8.7-0"},
 	},
-	"unpatched":    {{name: "tool", version: "1-1", config: "/etc/tool.conf", replaces: true, setting: "old"}},
-	"patches":      {{name: "tool", version: "2-1", config: "/etc/tool.conf", replaces: true}},
+	"unpatched": {
+		{name: "tool", version: "1-1", config: "/etc/tool.conf", replaces: true, setting: "old"},
+		{name: "greedy", version: "1-1"}, {name: "needy", version: "1-1"}, {name: "victim", version: "1-1"},
+	},
+	"patches": {
+		{name: "tool", version: "2-1", config: "/etc/tool.conf", replaces: true, head: "Requires: tool-data"},
+		{name: "tool-data", version: "2-1", head: "Obsoletes: tool < 2"}, // split off
+		{name: "greedy", version: "2-1", head: "Obsoletes: victim"},
+		{name: "needy", version: "2-1", head: "Requires: helper"},
+		{name: "helper", version: "1-1", head: "Obsoletes: victim"},
+	},
 	"next-release": {{name: "centos-release", version: "8.5-1.el8", head: "Provides: system-release(releasever) = 8"}},
 	"v1.33": {
 		{name: "kubelet", version: "1.33.4-1", says: "Kubernetes v1.33.4", unit: kubeletUnit, config: "/etc/sysconfig/kubelet"},

@@ -181,15 +181,15 @@ stay_in_release_apt() {
   [[ ! $other ]] || fail "the package sources have another release of the system: $other"
 }
 
-# yum_upgrade [FLAG...]: heeds excludes, and keeps old kernels. Without names dnf would also install what makes a
-# package obsolete.
+# yum_upgrade [FLAG...]: heeds excludes, and removes no package.
 yum_upgrade() {
-  local found names
+  local found names kept
   found=$(yum_updates)
   [[ ! $(other_release_yum "$found") ]] || fail "the package sources have another release of the system"
-  if [[ ! $found ]]; then return; fi
-  mapfile -t names < <(cut -d' ' -f1 <<<"$found")
-  yum -y --setopt=obsoletes=0 --setopt=installonly_limit=0 upgrade "$@" "${names[@]}"
+  found=$(yum_verdicts "$found")
+  mapfile -t names < <(awk '$1 == "update" { print $2 }' <<<"$found")
+  mapfile -t kept < <(sed -n 's/^kept /--exclude=/p' <<<"$found")
+  if [[ ${names[*]} ]]; then yum -y "${YUM_CAREFUL[@]}" "${kept[@]}" upgrade "$@" "${names[@]}"; fi
 }
 
 # pod_processes: prints the processes of all pods, whichever runtime and cgroup driver they have.

@@ -41,18 +41,17 @@ failed_sources() {
 }
 
 list_with_yum() {
-  local found release
+  local found release aside
   if [[ -e $MARK ]]; then echo interrupted; fi
   cp -a /var/cache/{dnf,libdnf5}/. "$lists" 2>/dev/null
-  if ! found=$(yum_updates --refresh --nogpgcheck '--setopt=*.skip_if_unavailable=0' "$(copied_repositories)" \
-    --setopt={cachedir,system_cachedir,logdir}="$lists" 2>"$sources/errors"); then
-    echo "failed $(tail -n 1 "$sources/errors")"
-    return 1
-  fi
+  aside=(--nogpgcheck '--setopt=*.skip_if_unavailable=0' "$(copied_repositories)" --setopt={cachedir,system_cachedir,logdir}"=$lists")
+  found=$(yum_updates --refresh "${aside[@]}" 2>"$sources/errors") || yum_has_failed || return
   release=$(other_release_yum "$found")
   if [[ $release ]]; then echo "release $release" && return; fi
-  sed -n 's/^./update &/p' <<<"$found"
+  yum_verdicts "$found" "${aside[@]}" 2>"$sources/errors" || yum_has_failed
 }
+
+yum_has_failed() { echo "failed $(tail -n 1 "$sources/errors")" && return 1; }
 
 # boot_room: a kernel takes as much as the one that runs, and half as much again while its initramfs is written.
 boot_room() {
