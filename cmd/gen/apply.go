@@ -2,13 +2,11 @@ package main
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"os/signal"
-	"os/user"
 	"slices"
 	"strings"
 	"sync"
@@ -25,7 +23,6 @@ import (
 	"muster/internal/operate"
 	"muster/internal/operate/apply"
 	"muster/internal/operate/apply/kubeapi"
-	"muster/internal/provision/vm"
 	"muster/internal/provision/vm/local"
 	"muster/internal/spec"
 )
@@ -37,7 +34,7 @@ type applying struct {
 	folder, kubeconfig, server string
 	maxUnavailable             string
 	folderNamed                bool
-	machines                   *vm.Cluster // nil for the real cluster
+	running                    local.Running
 }
 
 func (o *options) apply() *cobra.Command {
@@ -163,7 +160,7 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 	if err := errors.Join(err, o.printResult(plan)); err != nil {
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
-	if err := a.noteApplied(ctx, plan); err != nil {
+	if err := a.running.NoteApplied(ctx, config, plan); err != nil {
 		o.say(fmt.Sprintf("warning: gen up will go on saying that the boot configs have changed: %v", err))
 	}
 	if !a.DryRun && len(plan.Changes) > 0 {
@@ -219,41 +216,19 @@ func (a *applying) withoutPlan(ctx context.Context, r *operate.Cluster, config a
 
 func (o *options) renderForApply(ctx context.Context, r *operate.Cluster, a *applying) (err error) {
 	o.reportedOnce = true
-	if !r.IsLocal() {
-		a.Spec, err = o.reported(func(problems *problem.List) (*generate.Result, error) {
-			return o.project().RenderRunning(ctx, problems)
-		})
+	if a.running, err = o.running(r); err != nil {
 		return err
 	}
-	a.machines, err = o.machinesNamed(r.Metadata.Name.V)
-	if err != nil {
-		return err
-	}
-	a.Spec, err = o.reported(func(problems *problem.List) (*generate.Result, error) {
-		return local.RenderRunning(ctx, o.project(), a.machines, r.Bundle(), problems)
-	})
+	a.Spec, err = o.reported(func(problems *problem.List) (*generate.Result, error) { return a.running.Render(ctx, problems) })
 	return err
 }
 
 // backupFolder keeps a rehearsal's backup from becoming the newest one among those of the real cluster.
 func (a *applying) backupFolder() string {
-	if a.machines != nil && !a.folderNamed {
-		return a.machines.Backups()
+	if a.running.Machines != nil && !a.folderNamed {
+		return a.running.Machines.Backups()
 	}
 	return a.folder
-}
-
-// noteApplied tells gen up which virtual machines have the whole spec now. A node that is not in the cluster has a
-// warning and no change.
-func (a *applying) noteApplied(ctx context.Context, plan *apply.Plan) error {
-	if a.machines == nil || a.DryRun || len(plan.NotApplied) > 0 {
-		return nil
-	}
-	return a.machines.NoteApplied(ctx, vm.Fit(a.Spec, new(problem.List)), func(m vm.Machine) bool {
-		about := func(line apply.Line) bool { return line.Machine == m.Name }
-		chosen := len(a.Names) == 0 || slices.Contains(a.Names, m.Name)
-		return chosen && (slices.ContainsFunc(plan.Changes, about) || !slices.ContainsFunc(plan.Warnings, about))
-	})
 }
 
 func (o *options) applyConfig(r *operate.Cluster, a applying) (apply.Config, error) {
@@ -266,7 +241,7 @@ func (o *options) applyConfig(r *operate.Cluster, a applying) (apply.Config, err
 		return a.Config, wrongUsage("-kubeconfig and -server are for the real cluster")
 	}
 	a.User = apply.NewUser()
-	a.By = whoApplies()
+	a.By = apply.WhoApplies()
 	a.Release = o.release
 	a.Pause = time.Second
 	a.Salt = r.BackupKey().Reveal()
@@ -294,16 +269,6 @@ func (o *options) applyConfig(r *operate.Cluster, a applying) (apply.Config, err
 		}
 	}
 	return a.Config, nil
-}
-
-// whoApplies names the person for whom a CI job runs, or the account and the computer.
-func whoApplies() string {
-	name := cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), os.Getenv("SUDO_USER"))
-	if account, err := user.Current(); name == "" && err == nil {
-		name = account.Username
-	}
-	host, _ := os.Hostname() // the name alone helps too
-	return strings.Trim(name+"@"+host, "@")
 }
 
 func (o *options) login(ctx context.Context, r *operate.Cluster, a applying) (access kubeapi.Access, err error) {

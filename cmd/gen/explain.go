@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/inspect/explain"
 	"muster/internal/inspect/field"
@@ -83,35 +82,17 @@ func (o *options) showExplanation(argument string) error {
 		return err
 	}
 	name := o.inTree(file)
-	e, err := explain.Of(o.explainInput(result), name, line)
+	e, err := explain.Of(explain.Input{Spec: o.spec, Sources: result.Sources, Profiles: result.Profiles, Machines: result.Machines,
+		Tree: result.Tree, Replan: result.Replan}, name, line)
 	if err != nil {
 		return err
 	}
-	o.placeInFiles(e)
+	e.PlaceInFiles(o.spec, o.project().Layers().Origin)
 	o.warnIfStale(result.Tree, name)
 	if o.format == "json" {
 		return o.encode(e)
 	}
 	return explain.Print(o.stdout, e, o.out)
-}
-
-// placeInFiles turns the places in a merged spec into those in its files.
-func (o *options) placeInFiles(e *explain.Explanation) {
-	place := func(p *explain.Place) {
-		if p.File == o.spec {
-			in := o.project().Layers().Origin(problem.At{Path: p.Path, Line: p.Line, Column: p.Column})
-			*p = explain.Place{File: in.File, Line: in.At.Line, Column: in.At.Column, Path: in.At.Path}
-		}
-	}
-	if e.Machine != nil {
-		place(&e.Machine.Where)
-		place(&e.Machine.ProfileWhere)
-	}
-	for _, values := range [][]explain.Value{e.Values, e.Existence} {
-		for i := range values {
-			place(&values[i].Where)
-		}
-	}
 }
 
 // inTree returns a file's path below the output folder. The user may have typed that path or the path of the file
@@ -121,10 +102,6 @@ func (o *options) inTree(file string) string {
 		return filepath.ToSlash(below)
 	}
 	return filepath.ToSlash(filepath.Clean(file))
-}
-
-func (o *options) explainInput(r *generate.Result) explain.Input {
-	return explain.Input{Spec: o.spec, Sources: r.Sources, Profiles: r.Profiles, Machines: r.Machines, Tree: r.Tree, Replan: r.Replan}
 }
 
 // warnIfStale warns if a file is not what the spec gives now, because its lines may have moved.

@@ -62,20 +62,10 @@ func (o *options) targetFlag(words []string) string {
 		return ""
 	case t.chosen == local.Virtual:
 		return "-local"
-	case t.real || hasMachines(t.cluster):
+	case t.real || local.HasMachines(t.cluster):
 		return "-real"
 	}
 	return ""
-}
-
-// hasMachines reports whether this computer may have virtual machines of a cluster with a name.
-func hasMachines(name string) bool {
-	machines, err := vm.Find(name)
-	if err != nil {
-		return false
-	}
-	nodes, err := machines.Nodes()
-	return err != nil || len(nodes) > 0
 }
 
 // namedTarget returns the cluster that the flags name.
@@ -256,6 +246,15 @@ func (o *options) connectTo(result *generate.Result, machines *vm.Cluster) (*ope
 		return nil, wrongUsage("-via: %v", err)
 	}
 	return r, err
+}
+
+// running returns what a connected cluster is rendered from.
+func (o *options) running(r *operate.Cluster) (running local.Running, err error) {
+	running = local.Running{Project: o.project(), Secrets: r.Bundle()}
+	if r.IsLocal() {
+		running.Machines, err = o.machinesNamed(r.Metadata.Name.V)
+	}
+	return running, err
 }
 
 func (o *options) operating() operate.Options {

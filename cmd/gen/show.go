@@ -47,12 +47,6 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the file is no boo
 	return c
 }
 
-// bootFiles are the files of a machine's folder that it boots with.
-var bootFiles = []string{render.UserData, render.IgnitionConfig, render.MetaData, render.NetworkConfig}
-
-// largestBootConfig is in bytes. It has room for the largest binary in base64.
-const largestBootConfig = 256 << 20
-
 func (o *options) showBootConfig(c *cobra.Command, argument string, reveal bool) error {
 	files, err := o.bootFilesOf(c, argument)
 	if err != nil {
@@ -81,17 +75,17 @@ func (o *options) showBootConfig(c *cobra.Command, argument string, reveal bool)
 // bootFilesOf reads a file or a machine's folder, and takes any other word for the name of a node or pool.
 func (o *options) bootFilesOf(c *cobra.Command, argument string) ([]render.File, error) {
 	if argument == standardInput {
-		data, err := decode.ReadOpen(os.Stdin, largestBootConfig)
+		data, err := decode.ReadOpen(os.Stdin, show.LargestFile)
 		return []render.File{{Name: "standard input", Data: data}}, err
 	}
-	if files, err := bootFilesIn(argument); err != nil || len(files) > 0 {
+	if files, err := show.ReadFolder(argument); err != nil || len(files) > 0 {
 		return files, err
 	}
 	info, err := os.Stat(argument)
 	isPath := strings.ContainsAny(argument, `/\`)
 	switch {
 	case err == nil && !info.IsDir():
-		data, err := decode.ReadFile(argument, largestBootConfig)
+		data, err := decode.ReadFile(argument, show.LargestFile)
 		return []render.File{{Name: argument, Data: data}}, err
 	case err == nil && isPath:
 		return nil, wrongUsage("%s has neither %s nor %s: name a machine's folder, such as out/nodes/NAME", argument,
@@ -105,24 +99,8 @@ func (o *options) bootFilesOf(c *cobra.Command, argument string) ([]render.File,
 	return o.renderedFor(argument)
 }
 
-// bootFilesIn returns nothing if folder is none, or is not a machine's.
-func bootFilesIn(folder string) (files []render.File, err error) {
-	for _, name := range bootFiles {
-		name = filepath.Join(folder, name)
-		if _, err := os.Stat(name); err != nil {
-			continue
-		}
-		data, err := decode.ReadFile(name, largestBootConfig)
-		if err != nil {
-			return nil, err
-		}
-		files = append(files, render.File{Name: name, Data: data})
-	}
-	return files, nil
-}
-
 // renderedFor returns what the spec gives a node or pool now.
-func (o *options) renderedFor(name string) (files []render.File, err error) {
+func (o *options) renderedFor(name string) ([]render.File, error) {
 	result, err := o.readAside()
 	if err != nil {
 		return nil, err
@@ -133,12 +111,7 @@ func (o *options) renderedFor(name string) (files []render.File, err error) {
 			others = append(others, m.Config.Name)
 			continue
 		}
-		for _, file := range bootFiles {
-			if f := result.File(m, file); f.Path != "" {
-				files = append(files, render.File{Name: f.Path, Data: f.Bytes()})
-			}
-		}
-		return files, nil
+		return show.FilesOf(result, m), nil
 	}
 	return nil, wrongUsage("%s is no file, and no node or pool of %s, which has %s", name, o.spec, problem.Names(others))
 }

@@ -14,8 +14,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/base/problem"
-	"muster/internal/generate"
 	"muster/internal/operate"
 	"muster/internal/operate/status"
 	"muster/internal/provision/vm/local"
@@ -146,26 +144,11 @@ func (o *options) expected(ctx context.Context, r *operate.Cluster, view *status
 }
 
 func (o *options) bootDigests(ctx context.Context, r *operate.Cluster) (map[string]string, error) {
-	result, err := o.planRunning(ctx, r)
+	running, err := o.running(r)
 	if err != nil {
 		return nil, err
 	}
-	digests := map[string]string{}
-	for _, m := range result.Machines {
-		digests[m.Target.Name.V] = m.BootDigest(result.Cluster)
-	}
-	return digests, nil
-}
-
-func (o *options) planRunning(ctx context.Context, r *operate.Cluster) (*generate.Result, error) {
-	if !r.IsLocal() {
-		return o.project().PlanRunning(ctx, new(problem.List))
-	}
-	machines, err := o.machinesNamed(r.Metadata.Name.V)
-	if err != nil {
-		return nil, err
-	}
-	return local.PlanRunning(ctx, o.project(), machines, r.Bundle(), new(problem.List))
+	return running.BootDigests(ctx)
 }
 
 // encodeStatus marks the cluster of gen up, because a program does not read the line on standard error.

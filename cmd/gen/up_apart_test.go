@@ -17,6 +17,7 @@ import (
 
 	"muster/internal/base/durable"
 	"muster/internal/provision/vm"
+	"muster/internal/provision/vm/local"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/kubernetes"
@@ -338,8 +339,8 @@ func TestRehearsalKeepsItsBackupsApart(t *testing.T) {
 	machines := &vm.Cluster{Folder: "/state/k8s"}
 	for want, a := range map[string]applying{
 		".":                  {folder: "."},
-		"/state/k8s/backups": {folder: ".", machines: machines},
-		"mine":               {folder: "mine", folderNamed: true, machines: machines},
+		"/state/k8s/backups": {folder: ".", running: local.Running{Machines: machines}},
+		"mine":               {folder: "mine", folderNamed: true, running: local.Running{Machines: machines}},
 	} {
 		if got := a.backupFolder(); got != want {
 			t.Errorf("the backup goes to %s, want %s", got, want)

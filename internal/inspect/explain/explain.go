@@ -385,3 +385,22 @@ func (e *explainer) networkBoot(cluster *spec.Cluster) {
 		}
 	}
 }
+
+// PlaceInFiles turns the places in a merged spec into those in its files.
+func (e *Explanation) PlaceInFiles(merged string, origin func(decode.At) decode.Origin) {
+	place := func(p *Place) {
+		if p.File == merged {
+			in := origin(decode.At{Path: p.Path, Line: p.Line, Column: p.Column})
+			*p = Place{File: in.File, Line: in.At.Line, Column: in.At.Column, Path: in.At.Path}
+		}
+	}
+	if e.Machine != nil {
+		place(&e.Machine.Where)
+		place(&e.Machine.ProfileWhere)
+	}
+	for _, values := range [][]Value{e.Values, e.Existence} {
+		for i := range values {
+			place(&values[i].Where)
+		}
+	}
+}

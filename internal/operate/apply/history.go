@@ -5,6 +5,8 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"fmt"
+	"os"
+	"os/user"
 	"slices"
 	"strings"
 	"time"
@@ -123,4 +125,14 @@ func (r *run) remember(edits []edit) {
 		marks += len(runs[oldest].Replaced)
 	}
 	r.record.Runs = runs[oldest:]
+}
+
+// WhoApplies names the person for whom a CI job runs, or the account and the computer.
+func WhoApplies() string {
+	name := cmp.Or(os.Getenv("GITHUB_ACTOR"), os.Getenv("GITLAB_USER_LOGIN"), os.Getenv("SUDO_USER"))
+	if account, err := user.Current(); name == "" && err == nil {
+		name = account.Username
+	}
+	host, _ := os.Hostname() // the name alone helps too
+	return strings.Trim(name+"@"+host, "@")
 }

@@ -2,42 +2,82 @@ package local
 
 import (
 	"context"
+	"slices"
 
 	"muster/internal/base/problem"
 	"muster/internal/generate"
+	"muster/internal/operate/apply"
 	"muster/internal/project"
 	"muster/internal/provision/vm"
 	"muster/internal/secrets"
 	"muster/internal/spec"
 )
 
-// RenderRunning renders in memory for virtual machines that exist, with their own secrets and with Up's edits of the
-// spec. They get the real cluster's storage and the host's proxy only as Up has given them these. It says what it
-// leaves out, because no plan will show that.
-func RenderRunning(ctx context.Context, p *project.Project, machines *vm.Cluster, own *secrets.Bundle,
-	problems *problem.List) (*generate.Result, error) {
+// Running is the cluster of a spec that a command is about.
+type Running struct {
+	Project *project.Project
+	// Machines are nil for the real cluster. Secrets are their own.
+	Machines *vm.Cluster
+	Secrets  *secrets.Bundle
+}
+
+// Render renders in memory. Virtual machines get their own secrets and Up's edits of the spec. They get the real
+// cluster's storage and the host's proxy only as Up has given them these. It says what it leaves out, because no plan
+// will show that.
+func (r Running) Render(ctx context.Context, problems *problem.List) (*generate.Result, error) {
+	if r.Machines == nil {
+		return r.Project.RenderRunning(ctx, problems)
+	}
 	var notices problem.List
-	virtual, err := asRunning(machines, own, &notices)
+	virtual, err := asRunning(r.Machines, r.Secrets, &notices)
 	if err != nil {
 		return nil, err
 	}
-	result, _, err := p.RenderLocal(ctx, virtual, problems)
+	result, _, err := r.Project.RenderLocal(ctx, virtual, problems)
 	for _, notice := range notices.Sorted() {
-		machines.Say(notice.Message)
+		r.Machines.Say(notice.Message)
 	}
 	return result, err
 }
 
-// PlanRunning is RenderRunning without the boot configs, and says nothing.
-func PlanRunning(ctx context.Context, p *project.Project, machines *vm.Cluster, own *secrets.Bundle,
-	problems *problem.List) (*generate.Result, error) {
-	virtual, err := asRunning(machines, own, new(problem.List))
+// BootDigests returns those of the spec's boot configs, by node or pool. It says nothing.
+func (r Running) BootDigests(ctx context.Context) (map[string]string, error) {
+	result, err := r.plan(ctx)
+	if err != nil {
+		return nil, err
+	}
+	digests := map[string]string{}
+	for _, m := range result.Machines {
+		digests[m.Target.Name.V] = m.BootDigest(result.Cluster)
+	}
+	return digests, nil
+}
+
+func (r Running) plan(ctx context.Context) (*generate.Result, error) {
+	unsaid := new(problem.List)
+	if r.Machines == nil {
+		return r.Project.PlanRunning(ctx, unsaid)
+	}
+	virtual, err := asRunning(r.Machines, r.Secrets, new(problem.List))
 	if err != nil {
 		return nil, err
 	}
 	virtual.PlanOnly = true
-	result, _, err := p.RenderLocal(ctx, virtual, problems)
+	result, _, err := r.Project.RenderLocal(ctx, virtual, unsaid)
 	return result, err
+}
+
+// NoteApplied tells gen up which virtual machines have the whole spec after a run. A node that is not in the cluster has
+// a warning and no change.
+func (r Running) NoteApplied(ctx context.Context, run apply.Config, plan *apply.Plan) error {
+	if r.Machines == nil || run.DryRun || len(plan.NotApplied) > 0 {
+		return nil
+	}
+	return r.Machines.NoteApplied(ctx, vm.Fit(run.Spec, new(problem.List)), func(m vm.Machine) bool {
+		about := func(line apply.Line) bool { return line.Machine == m.Name }
+		chosen := len(run.Names) == 0 || slices.Contains(run.Names, m.Name)
+		return chosen && (slices.ContainsFunc(plan.Changes, about) || !slices.ContainsFunc(plan.Warnings, about))
+	})
 }
 
 // asRunning returns how the spec was changed for the virtual machines that exist.

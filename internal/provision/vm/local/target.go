@@ -51,6 +51,16 @@ func hasOnlyExampleAddresses(cluster *spec.Cluster) bool {
 	return !slices.ContainsFunc(cluster.ControlPlanes(), func(n *spec.Node) bool { return !spec.IsExampleAddress(n.Address.V.Parsed) })
 }
 
+// HasMachines reports whether this computer may have virtual machines of a cluster with a name.
+func HasMachines(name string) bool {
+	machines, err := vm.Find(name)
+	if err != nil {
+		return false
+	}
+	nodes, err := machines.Nodes()
+	return err != nil || len(nodes) > 0
+}
+
 // Secrets returns the secrets of machines that were loaded, or of those that gen up would make.
 func Secrets(machines *vm.Cluster, bundle *secrets.Bundle) *secrets.Bundle {
 	if machines.SharesSecrets() {
