@@ -159,7 +159,7 @@ func (m *machine) run(ctx context.Context, argv []string) error {
 // SaveCertificates unpacks the shared certificates into kubeadm's folder.
 func (m *machine) SaveCertificates(r io.Reader) error {
 	return kubernetes.Unpack(r, func(name string, data []byte) error {
-		return durable.Replace(filepath.Join(m.cfg.PKI, filepath.FromSlash(name)), data)
+		return kubernetes.SaveShared(m.cfg.PKI, name, data)
 	})
 }
 

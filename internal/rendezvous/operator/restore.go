@@ -133,7 +133,7 @@ func (p *Plane) BeforeInit(mark backup.Mark, etcdFolder string) error {
 		if len(data) == 0 {
 			return fmt.Errorf("the backup has no %s", name)
 		}
-		if err := durable.Replace(filepath.Join(p.Config.PKI, name), data); err != nil {
+		if err := kubernetes.SaveShared(p.Config.PKI, name, data); err != nil {
 			return err
 		}
 	}
