@@ -338,5 +338,5 @@ func (r *removal) checkDrain(ctx context.Context) error {
 		r.plan.Warnings.add(m.name, "no other machine takes its pods, so they stay Pending")
 	}
 	r.warnOfEmptyDirs(m, pods)
-	return errors.Join(r.tryEvictions(ctx, m, pods), r.checkOutages(ctx, m, pods, "another machine can take them"))
+	return errors.Join(r.tryEvictions(ctx, m, pods), r.checkOutages(ctx, m, pods, "you change that, or delete their claims"))
 }

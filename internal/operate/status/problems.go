@@ -142,8 +142,15 @@ func (j *verdict) whySilent(name string) string {
 		return notListening
 	case !slices.Contains(j.Expected.ControlPlanes, name): // an address of -via
 		return j.Silent[name] + "; switch the machine on, or correct -via"
+	case j.Failure == nil && j.ready != nil && j.record(name).Name == "" && !j.hasNode(name):
+		return j.Silent[name] + "; it has never joined: boot it with its boot config, or take it out of the spec"
 	}
 	return fmt.Sprintf("%s; switch it on, or run `gen remove -off %s` if it is gone for good", j.Silent[name], name)
+}
+
+func (j *verdict) hasNode(name string) bool {
+	_, exists := j.ready[name]
+	return exists
 }
 
 func (j *verdict) judgeHealth(h rendezvous.Health, noQuorum bool) {

@@ -72,6 +72,10 @@ func TestOneLineForEachCause(t *testing.T) {
 		"machine that left a pool": {func(s *site) { delete(s.ready, "p1") }, ""},
 		"worker left the spec": {func(s *site) { s.expected.Nodes = s.expected.ControlPlanes },
 			"w1: .*not in the spec.*`gen remove w1`"},
+		"control plane that has never booted": {func(s *site) {
+			s.expected.Nodes, s.expected.ControlPlanes = append(s.expected.Nodes, "cp4"), append(s.expected.ControlPlanes, "cp4")
+			s.Silent["cp4"] = "timeout"
+		}, "cp4: timeout; it has never joined: boot it"},
 		"left cordoned": {func(s *site) { s.Marks["w1"] = rendezvous.Marks{BootConfig: "1", Cordoned: true} },
 			"w1: .* has cordoned it and not finished"},
 		"pool left the spec":       {func(s *site) { s.expected.Pools = nil }, "p1: .*not in the spec"},
