@@ -133,7 +133,8 @@ func TestPatchWithDnf(t *testing.T) {
 	m.listsUpdates("yum", kept+"update ipset 7.5-1.el7\nupdate kernel 6.12.1-1.el10\nupdate tool 2-1\nlisted\n")
 	m.runsJob("yum", downloadUpdates, "done")
 	m.runsJob("yum", installUpdates, "done")
-	const want = "victim-1-1.noarch\ntool-2-1.noarch\nkubelet-1.33.4-1.noarch\ncontainerd.io-1.6.33-3.1.el7.noarch\n2\nedited\nof-the-package\n"
+	const want = "victim-1-1.noarch\ntool-2-1.noarch\nkubelet-1.33.4-1.noarch\ncontainerd.io-1.6.33-3.1.el7.noarch\n" +
+		"2\nedited\nof-the-package\n"
 	got := m.mustShell("rpm -q victim tool kubelet containerd.io; rpm -q kernel | wc -l; cat /etc/tool.conf{,.rpmnew}")
 	if got != want {
 		t.Errorf("the machine has:\n%s", got)

@@ -293,7 +293,7 @@ func TestDone(t *testing.T) {
 	m.mustRun("verify")
 	result := m.read("var/lib/muster/done")
 	if !doneLine.MatchString(result) || !strings.Contains(m.readOutside("console"), "muster: "+result) ||
-		m.issue() != "muster: node1: "+result {
+		m.issue() != "muster: node1: node1 (worker) is in cluster k8s\n" {
 		t.Errorf("done says %q, console %q, login screen %q", result, m.readOutside("console"), m.issue())
 	}
 	before := m.tree()
