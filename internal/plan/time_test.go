@@ -45,7 +45,8 @@ func TestOtherTimeService(t *testing.T) {
 				t.Errorf("%s: want %q in\n%s", extra, want, conf)
 			}
 		}
-		if base := VariablesIn([]byte(conf)).Text("PACKAGES_BASE"); strings.Contains(base, "systemd-timesyncd") && strings.Contains(base, "chrony") {
+		base := VariablesIn([]byte(conf)).Text("PACKAGES_BASE")
+		if strings.Contains(base, "systemd-timesyncd") && strings.Contains(base, "chrony") {
 			t.Errorf("%s: two time services are wanted:\n%s", extra, conf)
 		}
 		if servers := contentsOf(t, machines[0], c.config); !strings.Contains(servers, "ntp.example.com") {

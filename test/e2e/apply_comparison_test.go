@@ -39,6 +39,14 @@ var allowed = []struct{ key, reason string }{
 	{`/etc/muster/rendezvous/restore\.json$`, "by it the rendezvous keeps out control planes that were revoked after the backup"},
 	{`(file|access) /etc/kubernetes/tmp(/|$)`, "kubeadm keeps old manifests there"},
 	{`(file|access) /(root|home/\w+)/\.(kube/cache|cache|gnupg)(/|$)`, "programs keep their caches there"},
+	{`access /(opt/team(/deep)?|etc/containerd/certs\.d)$`, "a folder stays when its last file has left the spec: others may use it"},
+}
+
+// allowedLines has the lines in which a file may differ.
+var allowedLines = []struct{ key, line, reason string }{
+	{`/90-cloud-init-users$`, `^# Created by cloud-init`, "cloud-init writes the time"},
+	{`(\.conf|/\.kube/config)$`, `^preferences: \{\}$`, "kubeadm before 1.34 writes this empty block into a kubeconfig"},
+	{`/kubeadm-flags\.env$`, `^--pod-infra-container-image=`, "no upgrade of kubeadm renews this flag, which the kubelet ignores"},
 }
 
 func compareClusters(t testing.TB, old, fresh clusterFacts) {
@@ -49,7 +57,7 @@ func compareClusters(t testing.TB, old, fresh clusterFacts) {
 		if old[key] == fresh[key] {
 			continue
 		}
-		if reason := whyAllowed(key); reason != "" {
+		if reason := whyAllowed(key, old[key], fresh[key]); reason != "" {
 			t.Logf("%s may differ: %s", key, reason)
 			continue
 		}
@@ -57,7 +65,15 @@ func compareClusters(t testing.TB, old, fresh clusterFacts) {
 	}
 }
 
-func whyAllowed(key string) string {
+func whyAllowed(key, old, fresh string) string {
+	for _, a := range allowedLines {
+		others := func(text string) []string {
+			return slices.DeleteFunc(strings.Split(text, "\n"), regexp.MustCompile(a.line).MatchString)
+		}
+		if regexp.MustCompile(a.key).MatchString(key) && slices.Equal(others(old), others(fresh)) {
+			return a.reason
+		}
+	}
 	for _, a := range allowed {
 		if regexp.MustCompile(a.key).MatchString(key) {
 			return a.reason
@@ -87,10 +103,16 @@ func (a *managed) observe(name string) clusterFacts {
 	return f
 }
 
-// flatten adds a fact for each value of a document.
+// flatten adds a fact for each value of a document. Kubernetes takes null and 0s for a value that is not set, and the
+// order of flags with different names means nothing.
 func (f clusterFacts) flatten(key string, value any) {
 	mapping, isMapping := value.(map[string]any)
-	if !isMapping {
+	if flags, isList := value.([]any); isList && strings.HasSuffix(key, ".extraArgs") {
+		for _, flag := range flags {
+			name, value := flag.(map[string]any)["name"], flag.(map[string]any)["value"]
+			f[fmt.Sprint(key, " --", name)] += fmt.Sprintf("[%v]", value)
+		}
+	} else if !isMapping && value != nil && value != "0s" {
 		f[key] = fmt.Sprint(value)
 	}
 	for name, inner := range mapping {

@@ -120,7 +120,8 @@ func (a *managed) noticesControlPlane() {
 
 	pki := a.machine("cp1").path("etc/kubernetes/pki/front-proxy-")
 	sign := func(days string) {
-		run(a.t, "openssl", "x509", "-in", pki+"client.crt", "-CA", pki+"ca.crt", "-CAkey", pki+"ca.key", "-days", days, "-out", pki+"new")
+		run(a.t, "openssl", "req", "-x509", "-key", pki+"client.key", "-subj", "/CN=front-proxy-client", "-CA", pki+"ca.crt",
+			"-CAkey", pki+"ca.key", "-days", days, "-out", pki+"new")
 		must(a.t, os.Rename(pki+"new", pki+"client.crt"))
 	}
 	sign("20")
