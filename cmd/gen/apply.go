@@ -202,6 +202,7 @@ func (o *options) addEnrolled(ctx context.Context, r *operate.Cluster, config *a
 		o.say("the rendezvous does not say which pools the machines are in, so their own records do")
 	}
 	config.Pools = enrolled.Pools
+	config.Revoked = enrolled.Revoked
 	config.Unadmitted = enrolled.Unadmitted
 	config.Admit = r.Admit
 }

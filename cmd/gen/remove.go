@@ -91,19 +91,22 @@ func (o *options) removeNode(ctx context.Context, a applying, asked apply.Remova
 	if fate == apply.Revoked {
 		o.listRevoked(r, append(revoked, layout.Machine(false, asked.Node)), nil)
 	}
-	o.say(asked.Node + " is removed from " + place + o.afterRemoval(r, fate))
+	o.say(asked.Node + " is removed from " + place + o.afterRemoval(r, fate, asked.Off))
 	return nil
 }
 
 // afterRemoval says what is left to do.
-func (o *options) afterRemoval(r *operate.Cluster, fate apply.Fate) string {
+func (o *options) afterRemoval(r *operate.Cluster, fate apply.Fate, isOff bool) string {
+	blank := "boot a blank machine with a new boot config from " + o.command("render")
 	switch {
 	case fate == apply.Freed:
 		return ""
 	case fate == apply.Revoked:
-		return ". " + o.command("apply") + " tells the other machines"
+		return ". Wipe it. " + o.command("apply") + " tells the other machines"
 	case r.IsLocal():
 		return ". A virtual machine with a new disk can take its place"
+	case isOff:
+		return ". Wipe it, and " + blank
 	}
-	return ". Switch it off, and boot a blank machine with a new boot config from " + o.command("render")
+	return ". Switch it off, and " + blank
 }

@@ -42,6 +42,8 @@ func (c *Cluster) Bundle() *secrets.Bundle { return c.bundle }
 type Enrolled struct {
 	// Pools has the pool of each machine that has joined with a pool's boot config.
 	Pools map[string]string
+	// Revoked are the names with which no machine can join.
+	Revoked []string
 	// Unadmitted are the spec's control planes that a restored cluster refuses, although they are not revoked.
 	Unadmitted []string
 }
@@ -53,6 +55,9 @@ func (c *Cluster) Enrolled(ctx context.Context) (Enrolled, error) {
 	for _, n := range report.Nodes {
 		if n.Pool != "" {
 			enrolled.Pools[n.Name] = n.Pool
+		}
+		if n.Revoked {
+			enrolled.Revoked = append(enrolled.Revoked, n.Name)
 		}
 	}
 	for _, name := range c.planeNames() {

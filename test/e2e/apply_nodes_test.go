@@ -169,6 +169,7 @@ func (a *managed) staysOut(name string) {
 // isRefused switches a machine on that was removed while it was off, and then takes its disk away.
 func (a *managed) isRefused(name string) {
 	a.t.Helper()
+	a.says(a.query("get", "pods", "-A", "--field-selector=spec.nodeName="+name, "-o", "name"), "^$")
 	m := a.machine(name)
 	m.boot(a.t)
 	a.wait(soon, "the API refuses "+name, func() string {

@@ -46,6 +46,8 @@ type Config struct {
 	MaxUnavailable Limit
 	// Between is a command for this computer's shell. The run waits for its success before it disturbs a machine.
 	Between string
+	// Revoked are the nodes that the rendezvous refuses.
+	Revoked []string
 	// Unadmitted are the spec's control planes that a restored cluster refuses, and Admit ends that.
 	Unadmitted []string
 	Admit      func(ctx context.Context, name string) error

@@ -325,6 +325,10 @@ func (c *fakeCluster) answer(request *http.Request, body object) (int, any) {
 		c.revision++
 		c.objects[place] = decode.Patch(c.objects[place], object{"metadata": object{"uid": fmt.Sprint(c.revision)}})
 		c.note("restart", name)
+	case request.Method == http.MethodDelete && body["gracePeriodSeconds"] == 0.0 && strings.Contains(place, "/default/pods/"):
+		delete(c.objects, place)
+		c.note("kill", name)
+		return 200, nil
 	case request.Method == http.MethodDelete:
 		delete(c.objects, place)
 	}

@@ -323,8 +323,12 @@ func (r *run) choose() {
 		}
 	}
 	for _, w := range r.wanted {
-		if c := w.Plan.Config; !c.Pool && !r.hasNode(c.Name) {
-			r.plan.Warnings.add(c.Name, "it is not in the cluster: it joins when it boots with its boot config")
+		switch c := w.Plan.Config; {
+		case c.Pool || r.hasNode(c.Name):
+		case slices.Contains(r.Revoked, c.Name):
+			r.plan.Warnings.addf(c.Name, "it is not in the cluster, and is revoked: take it out of the spec, or run gen reopen %s", c.Name)
+		default:
+			r.plan.Warnings.add(c.Name, "it is not in the cluster: a blank machine joins when it boots with its boot config")
 		}
 	}
 }

@@ -164,6 +164,10 @@ func (r *removal) drop(ctx context.Context) error {
 	if err := r.checkSameNode(ctx); err != nil {
 		return err
 	}
+	pods, err := r.podsLeft(ctx) // before a blank machine can get some
+	if err != nil {
+		return err
+	}
 	if r.keepsOut() {
 		if err := r.keepOut(ctx); err != nil {
 			return err
@@ -180,11 +184,12 @@ func (r *removal) drop(ctx context.Context) error {
 		return nil
 	}
 	only := object{"preconditions": object{"uid": r.leaving.node.Metadata.UID}} // a blank machine may have joined already
-	err := r.api.Do(ctx, http.MethodDelete, r.leaving.path(), only, nil)
+	err = r.api.Do(ctx, http.MethodDelete, r.leaving.path(), only, nil)
 	if err != nil && !kubeapi.Is(err, http.StatusNotFound) && !kubeapi.Is(err, http.StatusConflict) {
 		return err
 	}
 	r.say("  %s: its Node is deleted", r.Node)
+	r.deletePods(ctx, pods)
 	if r.fate != Revoked || !r.leaving.isPlane {
 		return nil
 	}

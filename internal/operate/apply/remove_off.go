@@ -45,7 +45,8 @@ func (r *removal) keepOut(ctx context.Context) error {
 		object{"policyName": name, "validationActions": []string{"Deny"}})
 }
 
-// policy spares a machine with another machine-id, which a restore of the policy would otherwise lock out.
+// policy spares a machine with another machine-id, which a restore of the policy would otherwise lock out. It gives no
+// reason, because a kubelet does not log the message of Forbidden.
 func (r *removal) policy(name string) object {
 	allowed := "false"
 	if id := r.leaving.node.Status.NodeInfo.MachineID; id != "" {
@@ -57,6 +58,27 @@ func (r *removal) policy(name string) object {
 		"kubectl delete validatingadmissionpolicybinding " + name
 	return object{
 		"matchConstraints": object{"resourceRules": []object{newNode}},
-		"validations":      []object{{"expression": allowed, "message": message, "reason": "Forbidden"}},
+		"validations":      []object{{"expression": allowed, "message": message}},
+	}
+}
+
+// podsLeft returns the pods of a machine that is off.
+func (r *removal) podsLeft(ctx context.Context) ([]kubeapi.Pod, error) {
+	if !r.Off || !r.hasNode() {
+		return nil, nil
+	}
+	return kubeapi.List[kubeapi.Pod](ctx, r.api, r.leaving.podsPath())
+}
+
+// deletePods does at once what Kubernetes would do a minute after the Node is gone. Until then the machine could start
+// them again, and their controllers would not replace them.
+func (r *removal) deletePods(ctx context.Context, pods []kubeapi.Pod) {
+	for _, pod := range pods {
+		options := object{"gracePeriodSeconds": 0, "preconditions": object{"uid": pod.Metadata.UID}}
+		err := r.api.Do(ctx, http.MethodDelete, pod.Path(), options, nil)
+		if err != nil && !kubeapi.Is(err, http.StatusNotFound) && !kubeapi.Is(err, http.StatusConflict) {
+			r.say("  warning: its pods stay until Kubernetes deletes them, in about a minute: %v", err)
+			return
+		}
 	}
 }

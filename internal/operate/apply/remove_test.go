@@ -39,6 +39,7 @@ func TestRemoveAWorker(t *testing.T) {
 	says(t, c.events, "^w1 cordoned true\nevict web\nw1 retire leave .*\nrevoke w1\ndelete w1\n$")
 	says(t, w1.job.Text("retired_units")+"; "+w1.job.Text("servers"), `^kubelet\.service; 10\.0\.0\.11:6443$`)
 	says(t, c.to(Config{}, rest), "!not applied", succeeds)
+	says(t, c.to(Config{DryRun: true, Revoked: []string{"w1"}}, nodesNamed("cp1 w1 w2")), "w1 +warning: .*revoked.*gen reopen w1")
 	c.agrees(rest)
 }
 
@@ -98,10 +99,13 @@ func TestMachineThatIsOffIsKeptOut(t *testing.T) {
 	c.machines["w1"].node.Status.NodeInfo.MachineID = "0a1b"
 	c.machines["w1"].switchOff()
 	c.objects[policyOfW1] = object{"spec": object{"validations": "of an earlier machine"}}
+	c.addPod("its", "w1", "StatefulSet")
+	c.addPod("other", "cp1", "StatefulSet")
 	var beforeReopen any
 	c.on("reopen", func() { beforeReopen = c.objects[bindingOfW1] })
 	asked := Removal{Node: "w1", Off: true, Readmits: true, Known: true}
 	says(t, c.removes(asked), "the API refuses its Node", "!never start", succeeds)
+	says(t, c.events, "^reopen w1\nkill its\n$")
 	says(t, fmt.Sprint(beforeReopen), "policyName:muster-removed-w1")
 	says(t, c.removes(asked), succeeds)
 	says(t, fmt.Sprint(c.objects[policyOfW1]), `resourceNames:\[w1\]`, `machineID.* != "0a1b"`)
