@@ -172,9 +172,13 @@ func (a *managed) isRefused(name string) {
 	a.says(a.query("get", "pods", "-A", "--field-selector=spec.nodeName="+name, "-o", "name"), "^$")
 	m := a.machine(name)
 	m.boot(a.t)
+	refusal := "gen remove has taken this machine out"
+	if isPlane(name) { // its kubelet asks its own API server, which has no etcd
+		refusal = "Unable to register node"
+	}
 	a.wait(soon, "the API refuses "+name, func() string {
-		journal, err := exec.Command("journalctl", "--directory="+m.kept+"/journal", "--unit=kubelet").Output()
-		return unless(strings.Contains(string(journal), "gen remove has taken this machine out"), fmt.Sprint("not yet: ", err))
+		journal, err := exec.Command("journalctl", "--directory="+m.kept+"/journal", "--unit=kubelet", "--since=-1min").Output()
+		return unless(strings.Contains(string(journal), refusal), fmt.Sprint("not yet: ", err))
 	})
 	if hasAddress(m.firstProcess(), virtualIP) {
 		a.t.Errorf("%s has the VIP", name)
