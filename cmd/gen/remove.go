@@ -54,9 +54,9 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the plan refuses, 
 	return c
 }
 
-// withoutKind takes a name as gen render and kubectl print it, too.
+// withoutKind takes nodes/ or node/ off a name. pools/ stays, or a pool would stand for a node with the same name.
 func withoutKind(name string) string {
-	for _, kind := range []string{layout.Machine(false, ""), layout.Machine(true, ""), "node/"} {
+	for _, kind := range []string{layout.Machine(false, ""), "node/"} {
 		name = strings.TrimPrefix(name, kind)
 	}
 	return name
