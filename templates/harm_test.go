@@ -32,8 +32,10 @@ exec 3>&1`
 func relocated(t *testing.T, name string) string {
 	text, err := FS.ReadFile("scripts/" + name)
 	must(t, err)
-	return strings.NewReplacer("/var/lib/", "./", "/etc/", "./etc/", "/proc/[", "./proc/[").Replace(string(text))
+	return intoFolder.Replace(string(text))
 }
+
+var intoFolder = strings.NewReplacer("/var/lib/", "./", "/etc/", "./etc/", "/proc/[", "./proc/[")
 
 func TestGuardsOfTheFirstBoot(t *testing.T) {
 	for _, g := range []guarded{
@@ -130,7 +132,7 @@ func TestOnlyUnfinishedReleasesAreDeleted(t *testing.T) {
 }
 
 func TestGuardsOfTheRenewal(t *testing.T) {
-	functions, _, found := strings.Cut(relocated(t, "renew-certificates.sh"), "\ncase ${1:-} in")
+	functions, _, found := strings.Cut(intoFolder.Replace(string(RenewCertificates())), "\ncase ${1:-} in")
 	if !found {
 		t.Fatal("the end of the functions is not found")
 	}
@@ -139,19 +141,19 @@ func TestGuardsOfTheRenewal(t *testing.T) {
 		{
 			name: "the control plane restarts", run: "renew ''",
 			setUp: `due=yes first=0 pod=True; look() { :; }; answers() { :; }; clock_is_right() { :; }; write_new() { harm; exit; }
-api() { case $2 in lease) echo "$held" ;; pods) echo "etcd-cp2 $pod" ;; *) cat ;; esac; }`,
-			spared: []string{"due=", "answers() { false; }", "clock_is_right() { false; }", "pod=False", "api() { false; }",
+own_api() { case $2 in lease) echo "$held" ;; pods) echo "etcd-cp2 $pod" ;; *) cat ;; esac; }`,
+			spared: []string{"due=", "answers() { false; }", "clock_is_right() { false; }", "pod=False", "own_api() { false; }",
 				`urgent=yes held="1 cp2 $(date -u +%FT%TZ)"`, "mkdir -p proc/7; echo kubeadm >proc/7/comm"},
 		},
 		{
 			name: "the next program restarts", run: "restart_all",
-			setUp: `mkdir -p $manifests; touch $manifests/{etcd,kube-apiserver}.yaml $state/restarting
-restart() { [[ $1 == etcd ]] || harm; }; restarted() { :; }`,
-			spared: []string{"restarted() { false; }"},
+			setUp: `mkdir -p $PODS; touch $PODS/{etcd,kube-apiserver}.yaml $state/restarting
+restart() { [[ $1 == etcd ]] || harm; }; is_back() { :; }`,
+			spared: []string{"is_back() { false; }"},
 		},
 		{
 			name: "the lease is deleted", run: "end_turn",
-			setUp:  `api() { if [[ $1 == get ]]; then echo "${holder:-cp1}"; else harm; fi; }`,
+			setUp:  `own_api() { if [[ $1 == get ]]; then echo "${holder:-cp1}"; else harm; fi; }`,
 			spared: []string{"holder=cp2"},
 		},
 		{

@@ -258,9 +258,6 @@ func Harden() []byte { return embedded("scripts/harden.sh") }
 // VirtualIP returns the script that keepalived and its unit run.
 func VirtualIP() []byte { return embedded("scripts/virtual-ip.sh") }
 
-// RenewCertificates returns the script that renews the certificates of a control plane.
-func RenewCertificates() []byte { return embedded("scripts/renew-certificates.sh") }
-
 func embedded(file string) []byte {
 	text, err := FS.ReadFile(file)
 	if err != nil {

@@ -24,7 +24,7 @@ func (m *machine) planRenewal() {
 		return
 	}
 	at, script := k.RenewCertificates.At, path.Join(m.profile.Paths.Scripts.V, "renew-certificates.sh")
-	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.RenewCertificates(), Template: "scripts/renew-certificates.sh",
+	m.addFile(node.File{Path: script, Mode: 0o755, Contents: templates.RenewCertificates(), Template: templates.RenewalTemplate,
 		At: at})
 	m.addUnit(node.Unit{Name: renewal + ".service", At: at, Contents: `[Unit]
 Description=Muster: renew the certificates of this control plane if their end is near

@@ -3,6 +3,7 @@
 
 # shellcheck disable=SC2034 # jobs and calls use them
 APPLY=$STATE/apply JOB=$STATE/apply/job STAGED=$STATE/apply/staged PODS=/etc/kubernetes/manifests UNIT=muster-apply.service
+READY='{.status.conditions[?(@.type=="Ready")].status}'
 
 # image_in MANIFEST, flag_in PROGRAM FLAG: print values of static pods.
 image_in() { sed -n 's/^[ -]*image: *//p' "$1" | tr -d "\"'" | sed -n 1p; }
@@ -16,6 +17,18 @@ own_api() {
   kubectl --kubeconfig "$ADMIN" --server "https://$host:$(flag_in kube-apiserver secure-port)" \
     --cache-dir "$RUN/kubectl" --request-timeout 10s -n kube-system "$@"
 }
+
+# restart_pod PROGRAM ANNOTATION VALUE: the kubelet makes a static pod anew when its manifest changes, with every runtime.
+# It ignores names with a dot first.
+restart_pod() {
+  local new=$PODS/.$1.muster-new
+  cp -p "$PODS/$1.yaml" "$new"
+  kubectl patch --local=true -f "$PODS/$1.yaml" --type merge -p "{\"metadata\":{\"annotations\":{\"$2\":\"$3\"}}}" -o yaml >"$new"
+  rename_synced "$new" "$PODS/$1.yaml"
+}
+
+# pod_restarted POD ANNOTATION VALUE: checks that the pod which restart_pod has caused is ready.
+pod_restarted() { [[ $(own_api get pod "$1" -o "jsonpath={.metadata.annotations.$2} $READY" 2>&1) == "$3 True" ]]; }
 
 # own_etcd_says PATH [ARGUMENT...]: asks this machine's member of etcd.
 own_etcd_says() {

@@ -245,7 +245,6 @@ restart_service() {
 
 # shellcheck disable=SC2034 # the steps use it
 KUBELET_FILES=(/var/lib/kubelet/{config.yaml,instance-config.yaml,kubeadm-flags.env} /etc/kubernetes/kubelet.conf)
-READY='{.status.conditions[?(@.type=="Ready")].status}'
 
 # healthy: checks the runtime, the kubelet and this machine's control plane, or says in $problem what fails.
 healthy() {

@@ -1,5 +1,6 @@
-#!/bin/bash
+# shellcheck shell=bash
 # muster-renew-certificates.timer runs this script every hour on control planes with kubernetes.renewCertificates.
+# renewal.go lists the functions that it gets from lib.sh and cluster.sh.
 #
 # renew-certificates.sh: renews kubeadm's certificates if their end is near, and restarts the programs that use them.
 # renew-certificates.sh now: does so at once, as if the end were very near.
@@ -12,32 +13,22 @@
 #   2. The new files get the names of the old ones. Then $state/written is renamed to $state/restarting.
 #   3. The programs restart. Then $state/restarting is deleted.
 set -eo pipefail
-# shellcheck source=/dev/null
-. /etc/muster/node.conf
-export LC_ALL=C PATH=${BIN_DIR:+$BIN_DIR:}/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+load_conf /etc/muster/node.conf
+export LC_ALL=C
 unset HTTPS_PROXY https_proxy
 umask 077
-pki=${CERTIFICATES_DIR:-/etc/kubernetes/pki} admin=/etc/kubernetes/admin.conf manifests=/etc/kubernetes/manifests
+# shellcheck disable=SC2034 # the libraries use them
+RUN=/run/muster PODS=/etc/kubernetes/manifests READY='{.status.conditions[?(@.type=="Ready")].status}'
+pki=$CERTIFICATES_DIR
 state=/var/lib/muster/renewal lease=muster-renew-certificates mark=muster-certificates-renewed
 # In seconds: the longest wait for a program, the pause between two checks, and how long a control plane may keep its turn.
-patience=${MUSTER_WAIT:-300} pause=${MUSTER_POLL:-5} turn=1800
+# shellcheck disable=SC2034 # wait_for uses POLL
+WAIT=${MUSTER_WAIT:-300} POLL=${MUSTER_POLL:-5} turn=1800
 
 fail() { echo "$*" >&2 && exit 1; }
 
-# save FILE...: sync of coreutils before 8.24 ignores the names with a message, and syncs everything.
-save() { sync "$@" 2>/dev/null; }
-
 # note NAME TEXT: writes a file into $state, which a power cut leaves whole or not at all.
-note() { echo "$2" >"$state/new" && save "$state/new" && mv -fT "$state/new" "$state/$1" && save "$state" "${state%/*}"; }
-
-# wait_for SECONDS COMMAND...: repeats the command until it succeeds.
-wait_for() {
-  local end=$((SECONDS + $1))
-  until "${@:2}"; do
-    ((SECONDS < end)) || return 1
-    sleep "$pause"
-  done
-}
+note() { echo "$2" >"$state/new" && rename_synced "$state/new" "$state/$1" && sync "${state%/*}" 2>/dev/null; }
 
 # add CA FILE...: adds files that the CA signs to $files. kubeadm renews only what exists, and nothing without the CA's key.
 add() {
@@ -84,16 +75,7 @@ look() {
 
 day() { date -u -d "@$1" '+%F %R UTC'; }
 
-# api ARGUMENT...: runs kubectl with this machine's own API server, which answers only while this machine's etcd does.
-api() {
-  local host port
-  host=$(sed -n 's/^ *- --advertise-address=//p' "$manifests/kube-apiserver.yaml" | tail -n 1)
-  port=$(sed -n 's/^ *- --secure-port=//p' "$manifests/kube-apiserver.yaml" | tail -n 1)
-  if [[ $host == *:* ]]; then host=[$host]; fi
-  kubectl --kubeconfig "$admin" --server "https://$host:$port" --cache-dir /run/muster/kubectl --request-timeout 20s -n kube-system "$@"
-}
-
-answers() { api get --raw /healthz &>/dev/null; }
+answers() { own_api get --raw /healthz &>/dev/null; }
 
 # take_turn: takes the Lease that only one control plane has at a time, or says in $obstacle why not. If two ask at once, the API server
 # refuses one: create because the Lease exists, and replace because its resourceVersion has changed.
@@ -102,27 +84,27 @@ take_turn() {
   obstacle="kubeadm runs on this machine"
   if grep -qsx kubeadm /proc/[0-9]*/comm; then return 1; fi
   obstacle="the API server gives no turn"
-  found=$(api get lease "$lease" --ignore-not-found -o 'jsonpath={.metadata.resourceVersion} {.spec.holderIdentity} {.spec.renewTime}') ||
-    return
+  found=$(own_api get lease "$lease" --ignore-not-found \
+    -o 'jsonpath={.metadata.resourceVersion} {.spec.holderIdentity} {.spec.renewTime}') || return
   read -r version holder since <<<"$found"
   if [[ $version ]]; then verb=replace; fi
   if [[ $since && $holder != "$NODE_NAME" ]] && (($(date +%s) < $(date -d "$since" +%s) + turn)); then
     obstacle="it is the turn of $holder" && return 1
   fi
   if [[ ! $urgent ]]; then
-    found=$(api get pods -l tier=control-plane -o "jsonpath={range .items[*]}{.metadata.name} $ready{'\n'}{end}") || return
+    found=$(own_api get pods -l tier=control-plane -o "jsonpath={range .items[*]}{.metadata.name} $READY{'\n'}{end}") || return
     found=$(awk '$2 != "True" {printf " %s", $1}' <<<"$found")
     if [[ $found ]]; then obstacle="these pods are not ready:$found" && return 1; fi
   fi
   printf '{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"name":"%s","resourceVersion":"%s"},"spec":%s}' "$lease" \
     "$version" "{\"holderIdentity\":\"$NODE_NAME\",\"leaseDurationSeconds\":$turn,\"renewTime\":\"$(date -u +%FT%T.000000Z)\"}" |
-    api "$verb" --validate=false -f - >/dev/null
+    own_api "$verb" --validate=false -f - >/dev/null
 }
-ready='{.status.conditions[?(@.type=="Ready")].status}'
 
 # end_turn: if this fails, the turn ends by its time.
 end_turn() {
-  if [[ $(api get lease "$lease" -o 'jsonpath={.spec.holderIdentity}') == "$NODE_NAME" ]]; then api delete lease "$lease" >/dev/null; fi
+  if [[ $(own_api get lease "$lease" -o 'jsonpath={.spec.holderIdentity}') != "$NODE_NAME" ]]; then return; fi
+  own_api delete lease "$lease" >/dev/null
 }
 
 # write_new: kubeadm overwrites files in place and does not sync them. So it runs with mounts of its own, which show it a copy of each file
@@ -140,7 +122,7 @@ write_new() {
   fi
   look .muster-new "${files[@]}"
   if [[ $due ]]; then fail "nothing is changed: kubeadm did not renew $due"; fi
-  save "${files[@]/%/.muster-new}" "$pki" /etc/kubernetes
+  sync "${files[@]/%/.muster-new}" "$pki" /etc/kubernetes 2>/dev/null
   note written "$(date -u +%FT%TZ)"
 }
 
@@ -153,42 +135,34 @@ rename_new() {
     for file in "${files[@]}"; do
       if [[ -e $file.muster-new ]]; then mv -fT "$file.muster-new" "$file"; fi
     done
-    save "${files[@]%/*}"
-    mv -fT "$state/written" "$state/restarting"
-    save "$state"
+    sync "${files[@]%/*}" 2>/dev/null
+    rename_synced "$state/written" "$state/restarting"
   } 8>>"$state/rename.lock"
 }
 
-# restart PROGRAM: the kubelet makes a static pod anew when its manifest changes, with every runtime. It ignores names with a dot first.
 restart() {
-  local new=$manifests/.$1.muster-new
-  if grep -qF "$stamp" "$manifests/$1.yaml"; then return; fi
+  if grep -qF "$stamp" "$PODS/$1.yaml"; then return; fi
   echo "restarting $1"
-  cp -p "$manifests/$1.yaml" "$new"
-  kubectl patch --local=true -f "$manifests/$1.yaml" --type merge -p "{\"metadata\":{\"annotations\":{\"$mark\":\"$stamp\"}}}" \
-    -o yaml >"$new"
-  save "$new"
-  mv -fT "$new" "$manifests/$1.yaml"
-  save "$manifests"
+  restart_pod "$1" "$mark" "$stamp"
 }
 
-restarted() { [[ $(api get pod "$1-$NODE_NAME" -o "jsonpath={.metadata.annotations.$mark} $ready" 2>&1) == "$stamp True" ]] && answers; }
+is_back() { pod_restarted "$1-$NODE_NAME" "$mark" "$stamp" && answers; }
 
 # restart_all: without an API server that answers, nothing shows that a program is back, so all restart before the first wait.
 restart_all() {
   local program programs=()
   stamp=$(<"$state/restarting")
   for program in etcd kube-apiserver kube-controller-manager kube-scheduler; do
-    if [[ -e $manifests/$program.yaml ]]; then programs+=("$program"); fi
+    if [[ -e $PODS/$program.yaml ]]; then programs+=("$program"); fi
   done
   if [[ $alone ]]; then for program in "${programs[@]}"; do restart "$program"; done; fi
   for program in "${programs[@]}"; do
     restart "$program"
-    wait_for "$patience" restarted "$program" ||
-      fail "$program is not ready after $patience s: see journalctl -u kubelet, and /var/log/pods. The next run goes on from here"
+    wait_for is_back "$program" ||
+      fail "$program is not ready after $WAIT s: see journalctl -u kubelet, and /var/log/pods. The next run goes on from here"
   done
   rm "$state/restarting"
-  save "$state"
+  sync "$state" 2>/dev/null
 }
 
 digest() { printf %s "${1##* }" | sha256sum; }
@@ -217,8 +191,8 @@ update_copy() {
 # update_copies: admin.conf also changes with each upgrade. $state/admin-keys has the digests of all keys that it has had.
 update_copies() {
   local user key certificate sum known failed=""
-  key=$(sed -n 's/^ *client-key-data: //p' "$admin") certificate=$(sed -n 's/^ *client-certificate-data: //p' "$admin")
-  [[ $key && $certificate ]] || fail "$admin has no certificate and key"
+  key=$(sed -n 's/^ *client-key-data: //p' "$ADMIN") certificate=$(sed -n 's/^ *client-certificate-data: //p' "$ADMIN")
+  [[ $key && $certificate ]] || fail "$ADMIN has no certificate and key"
   sum=$(digest "$key")
   if grep -qsxF "$sum" "$state/copied"; then return; fi
   known=$(grep -svxF "$sum" "$state/admin-keys" || :)
@@ -228,9 +202,7 @@ update_copies() {
 }
 
 # clock_is_right: certificates from a wrong clock are of no use when it is right again. In a container the clock is the host's.
-clock_is_right() {
-  systemd-detect-virt --container --quiet || timedatectl | grep -E '(NTP|System clock) synchronized: yes' >/dev/null
-}
+clock_is_right() { in_container || synchronised; }
 
 clean_up() {
   if [[ ! -e $state/written ]]; then rm -f "${files[@]/%/.muster-new}"; fi
@@ -255,7 +227,7 @@ renew_kubelet() {
   file=$(sed -n 's/^ *client-certificate: //p' "$conf") key_file=$(sed -n 's/^ *client-key: //p' "$conf")
   if [[ $file != "$key_file" || $file == [!/]* ]] || lasts "${file:=$conf}"; then return; fi
   if [[ $1 != now ]]; then
-    wait_for "$patience" clock_is_right || { trouble=$(unsure_of_clock "the kubelet needs a new certificate") && return; }
+    wait_for clock_is_right || { trouble=$(unsure_of_clock "the kubelet needs a new certificate") && return; }
     if lasts "$file"; then return; fi
   fi
   made=$(unshare --mount sh -ec 'mount --make-rprivate /; mount -t tmpfs none /run; "$@" >&2; cat /run/kubelet.conf' sh \
@@ -270,9 +242,7 @@ renew_kubelet() {
   else
     sed -f <(printf 's|^\\( *client-%s-data: \\).*|\\1%s|\n' certificate "$certificate" key "$key") "$file"
   fi >"$file.muster-new"
-  save "$file.muster-new"
-  mv -fT "$file.muster-new" "$file"
-  save "${file%/*}"
+  rename_synced "$file.muster-new" "$file"
   echo "the kubelet has a new certificate: restarting it"
   systemctl restart --no-block kubelet
 }
@@ -283,7 +253,7 @@ renew_kubelet() {
 renew() {
   local forced="" silent=""
   if [[ $1 == now || -e $state/restarting ]]; then forced=yes; fi
-  wait_for "$patience" answers || silent="this machine's API server does not answer"
+  wait_for answers || silent="this machine's API server does not answer"
   look "" "${files[@]}" # the clock may have been set meanwhile
   if [[ $forced ]]; then urgent=yes; elif [[ ! $due ]]; then return; fi
   if [[ $silent && ! $urgent ]]; then fail "the certificates end on $(day "$first"), and the renewal has to wait: $silent"; fi
@@ -295,7 +265,7 @@ renew() {
     echo "$silent: going on without a turn"
     alone=yes
   else
-    wait_for $((4 * patience)) take_turn || fail "the certificates end on $(day "$first"), and the renewal has to wait: $obstacle"
+    WAIT=$((4 * WAIT)) wait_for take_turn || fail "the certificates end on $(day "$first"), and the renewal has to wait: $obstacle"
   fi
   trap clean_up EXIT
   if [[ $1 == now || $due ]]; then
@@ -314,7 +284,7 @@ finish)
 now | '') ;;
 *) echo "usage: $0 [now]" >&2 && exit 2 ;;
 esac
-[[ -e $admin && (-e ${state%/*}/init.done || -e ${state%/*}/join.done || -e ${state%/*}/bootstrap.done) ]] ||
+[[ -e $ADMIN && (-e ${state%/*}/init.done || -e ${state%/*}/join.done || -e ${state%/*}/bootstrap.done) ]] ||
   fail "this machine is not a control plane of a cluster"
 ((${#files[@]})) || fail "no certificate can be renewed: $pki has no key of a CA"
 mkdir -p "$state"

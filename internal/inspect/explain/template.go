@@ -65,8 +65,11 @@ func (e *explainer) templates(f node.File, line int) error {
 
 // linesOf returns the lines of a file that is made of templates.
 func linesOf(f node.File) ([]templates.Line, error) {
-	if f.Template == joined {
+	switch f.Template {
+	case joined:
 		return templates.Origins(f.Contents)
+	case templates.RenewalTemplate:
+		return templates.RenewalLines(), nil
 	}
 	lines := make([]templates.Line, countLines(f.Contents))
 	for i := range lines {

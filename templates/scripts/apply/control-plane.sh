@@ -29,15 +29,11 @@ run_kubeadm() {
   done
 }
 
-restarted() { [[ $(own_api get pod "$1-$node" -o "jsonpath={.metadata.annotations.muster-applied} $READY" 2>&1) == "$id True" ]]; }
-
 # restart PROGRAM: for a component whose files have changed, unless kubeadm has restarted it.
 restart() {
   if ! cmp -s "$PODS/$1.yaml" "$JOB/kept$PODS/$1.yaml"; then return; fi
-  kubectl patch --local=true -f "$PODS/$1.yaml" --type merge -p "{\"metadata\":{\"annotations\":{\"muster-applied\":\"$id\"}}}" \
-    -o yaml >"$JOB/manifest"
-  install_file "$JOB/manifest" "$PODS/$1.yaml" 600 root:root
-  wait_for restarted "$1" || fail "$1 is not ready with its new files"
+  restart_pod "$1" muster-applied "$id"
+  wait_for pod_restarted "$1-$node" muster-applied "$id" || fail "$1 is not ready with its new files"
 }
 
 # drop_copies: deletes the copies of etcd's data, with every Secret, that kubeadm has made in this job.
