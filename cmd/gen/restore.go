@@ -21,7 +21,7 @@ machines to boot, sends them the backup, and follows them until they are Ready. 
 again. Workers that survived come back by themselves. Everything that changed after the backup is lost.
 
 What was revoked stays revoked. The restored cluster takes only the control planes that are in the spec now, and later ones
-after gen reopen NAME.
+after gen apply.
 
 It refuses to run while the old cluster answers. It refuses a backup that is damaged, of another cluster or minor version,
 or signed by a control plane that is neither in the spec nor named by -signer. If it is interrupted, run it again.

@@ -272,7 +272,9 @@ func TestRestore(t *testing.T) {
 		t.Errorf("gen would take the mark away without a word:\n%s", &out)
 	}
 	d.join()
+	d.plane.SetReady("w9", false)
 	d.gen(0, `k8s is back, and out has the ordinary boot configs again.*`+
+		`blank: \S+ reopen NAME.*w9 is in the backup.*kubectl delete node w9.*`+
 		`revoke again the rights and tokens.*"todo": \[`,
 		"restore", "file", "-json")
 	if (&project.Project{Out: "out"}).Mark() != (backup.Mark{}) {

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -288,25 +289,43 @@ func (r *restoration) send(ctx context.Context, answers []answer) error {
 	return nil
 }
 
-func (r *restoration) leftToDo(view status.View) []string {
-	lines := []string{
-		"see the workers come back: " + r.options.Command("status", "-wait"),
-		"for each worker that was lost too, before it boots blank: " + r.options.Command("reopen", "NAME"),
-		"when the workers are back, take them and the add-ons to the spec: " + r.options.Command("apply"),
-		"revoke again the rights and tokens that were revoked after " + moment(r.Backup.Time) +
-			", and the nodes and pools that neither the backup nor the spec lists as revoked",
-		"before a control plane that you add from now on boots: " + r.options.Command("apply") +
-			", or for Kubernetes before 1.31 " + r.options.Command("reopen", "NAME"),
-	}
-	var gone []string
-	for _, n := range view.Nodes {
-		if n.Role == spec.ControlPlane && !slices.Contains(r.planeNames(), n.Name) {
-			gone = append(gone, n.Name)
+// removedSince returns the Nodes that the spec lacks. A restored record names no pool, so with pools a worker counts only
+// if it is revoked.
+func (r *restoration) removedSince(view status.View) (names []string) {
+	for _, name := range slices.Sorted(maps.Keys(view.Ready())) {
+		inSpec := slices.ContainsFunc(r.Spec.Nodes.Items, func(n spec.Node) bool { return n.Name.V == name })
+		inNoPool := slices.ContainsFunc(view.Nodes, func(n rendezvous.Node) bool {
+			return n.Name == name && (n.Role == spec.ControlPlane || n.Revoked)
+		})
+		if !inSpec && (inNoPool || len(r.Spec.Pools.Items) == 0) {
+			names = append(names, name)
 		}
 	}
-	if len(gone) > 0 {
-		lines = append(lines, "remove the control planes that are no longer in the spec: kubectl delete node "+strings.Join(gone, " "))
+	return names
+}
+
+func (r *restoration) leftToDo(view status.View) []string {
+	version, _ := kube.Parse(r.Spec.Kubernetes.Version.V) // the rules refuse other texts
+	replace, admit := r.options.Command("reopen", "NAME"), r.options.Command("reopen", "NAME")
+	if version.Applies() {
+		replace, admit = r.options.Command("remove", "-off", "NAME"), r.options.Command("apply")
 	}
+	lines := []string{
+		"see the workers come back: " + r.options.Command("status", "-wait"),
+		"for each worker that was lost too, before it boots blank: " + replace,
+	}
+	for _, name := range r.removedSince(view) {
+		removal := "kubectl delete node " + name
+		if version.Applies() {
+			removal = r.options.Command("remove", "-off", name)
+		}
+		lines = append(lines, name+" is in the backup, and no longer in the spec; if it is gone for good: "+removal)
+	}
+	lines = append(lines,
+		"when the workers are back, take them and the add-ons to the spec: "+r.options.Command("apply"),
+		"revoke again the rights and tokens that were revoked after "+moment(r.Backup.Time)+
+			", and the nodes and pools that neither the backup nor the spec lists as revoked",
+		"before a control plane that you add from now on boots: "+admit)
 	k := r.Spec.Kubernetes
 	host, port, _ := net.SplitHostPort(k.ControlPlaneEndpoint.V)
 	var added []string

@@ -9,11 +9,11 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/rendezvous"
+	"muster/internal/spec"
 )
 
-// TestUnknownNamesAreRefused: gen accepts only names that the spec or the rendezvous knows, so that a typing error does not look
-// like a revocation.
-func TestUnknownNamesAreRefused(t *testing.T) {
+// withPools returns a spec with cp1 and two pools.
+func withPools(t *testing.T) *spec.Cluster {
 	path := filepath.Join(t.TempDir(), "cluster.yaml")
 	if err := os.WriteFile(path, []byte(`apiVersion: muster/v1
 kind: Cluster
@@ -30,6 +30,13 @@ spec:
 	if err != nil || problems.Failed() {
 		t.Fatal(err, problems.Sorted())
 	}
+	return result.Cluster
+}
+
+// TestUnknownNamesAreRefused: gen accepts only names that the spec or the rendezvous knows, so that a typing error does not look
+// like a revocation.
+func TestUnknownNamesAreRefused(t *testing.T) {
+	cluster := withPools(t)
 	report := rendezvous.StatusReport{
 		Nodes: []rendezvous.Node{{Name: "cp1"}, {Name: "w9"}, {Name: "burst-1", Pool: "burst"}, {Name: "gpu", Pool: "gpu"}},
 		Pools: []rendezvous.PoolRecord{{Name: "burst"}, {Name: "gpu"}, {Name: "spot"}},
@@ -41,11 +48,11 @@ spec:
 		"w8":  "a node or pool w8, did you mean w9?",
 		"gpu": "write nodes/gpu or pools/gpu",
 	} {
-		meant, err := subjectOf(argument, result.Cluster, report)
+		meant, err := subjectOf(argument, cluster, report)
 		if (err != nil && !strings.Contains(err.Error(), want)) || (err == nil && meant.String() != want) {
 			t.Errorf("%s: %v, %v, want %s", argument, meant, err, want)
 		}
-		if is := meant.IsControlPlane(result.Cluster); is != (argument == "cp1") {
+		if is := meant.IsControlPlane(cluster); is != (argument == "cp1") {
 			t.Errorf("%s is a control plane of the spec: %v", argument, is)
 		}
 	}

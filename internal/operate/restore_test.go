@@ -1,0 +1,30 @@
+package operate
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+
+	"muster/internal/operate/status"
+	"muster/internal/rendezvous"
+	"muster/internal/spec"
+)
+
+func TestRestoreNamesTheNodesThatWereRemovedSince(t *testing.T) {
+	c := &Cluster{Cluster: withPools(t), options: Options{Command: func(words ...string) string { return strings.Join(words, " ") }}}
+	r := &restoration{Cluster: c}
+	ready := map[string]bool{"cp1": true, "cp2": false, "w1": false, "burst-1": false}
+	view := status.View{ControlPlanes: []rendezvous.Health{{Ready: ready}}}
+	view.Nodes = []rendezvous.Node{{Name: "cp1", Role: spec.ControlPlane}, {Name: "cp2", Role: spec.ControlPlane},
+		{Name: "w1", Revoked: true}, {Name: "w2", Revoked: true}, {Name: "burst-1"}}
+	check := func(want string) {
+		t.Helper()
+		said := strings.Join(r.leftToDo(view), "\n")
+		if got := regexp.MustCompile(`remove -off \S+`).FindAllString(said, -1); strings.Join(got, ", ") != want {
+			t.Errorf("want %s:\n%s", want, said)
+		}
+	}
+	check("remove -off NAME, remove -off cp2, remove -off w1")
+	c.Spec.Pools.Items = nil
+	check("remove -off NAME, remove -off burst-1, remove -off cp2, remove -off w1")
+}
