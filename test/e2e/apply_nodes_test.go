@@ -35,6 +35,30 @@ func TestApply_Nodes(t *testing.T) {
 	a.hasProblems()
 }
 
+// The commands of docs/nodes.md add a control plane to one that has a VIP and firewalld. The two hear each other, so only one holds
+// the VIP, and the other takes it when that one's keepalived stops.
+func TestApply_Firewalld(t *testing.T) {
+	besideSpec(t, firewalldProfile, "extends: debian12-containerd\nname: debian12-firewalld\nfirewall: {manager: firewalld}\n")
+	a := newManaged(t, takesPods+"\nprofile: "+firewalldProfile+"\nsystem: {firewall: ports}\nkubernetes: {virtualIP: "+virtualIP+"}")
+	a.system.layers = []string{a.site.trust, applyBuild + "/mirror/image", build + "/firewalld/root"}
+	a.gen()
+	a.up("cp1")
+	rules := "firewall-cmd --list-rich-rules; firewall-cmd --permanent --list-rich-rules"
+	a.lacks(a.root("cp1", rules), nodeAddress("cp2"))
+
+	nodesPage{a, read(t, "../../docs/nodes.md")}.adds("Add a control plane", "cp2")
+	a.says(a.root("cp1", rules), `(?s)(`+nodeAddress("cp2")+`" protocol value="112" accept.*){2}`)
+	holder := a.settled(a.planes())
+	a.root(holder.name, "systemctl stop keepalived")
+	if a.settled(a.planes()) == holder {
+		t.Errorf("%s still has the VIP", holder.name)
+	}
+	a.root(holder.name, "systemctl start keepalived")
+	time.Sleep(10 * time.Second) // one that heard nothing would have taken the VIP by now
+	a.settled(a.planes())
+	a.nightly(true)
+}
+
 // nodesPage runs the commands of docs/nodes.md on the operator's computer.
 type nodesPage struct {
 	*managed

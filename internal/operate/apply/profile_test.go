@@ -21,8 +21,9 @@ func TestExtendedProfileChangesWhatItAdds(t *testing.T) {
 	says(t, c.to(Config{}), "!another", succeeds) // and back
 }
 
-// testdata/released-facts.txt has RECORD_FACTS of the worker of baseSpec, as the gen of 5a62eba5 wrote them.
-func TestExtendedProfileUpgradesAMachineOfARelease(t *testing.T) {
+// withReleasedWorker reads testdata/released-facts.txt, which has RECORD_FACTS of the worker of baseSpec, as the gen of
+// 5a62eba5 wrote them.
+func withReleasedWorker(t *testing.T) *fakeCluster {
 	c := start(t)
 	facts, err := os.ReadFile("testdata/released-facts.txt")
 	must(t, err)
@@ -34,6 +35,22 @@ func TestExtendedProfileUpgradesAMachineOfARelease(t *testing.T) {
 		}
 	}
 	worker.put(change.RecordFile, record)
+	return c
+}
+
+func TestDebianOfAReleaseReachesTheNewestKubernetes(t *testing.T) {
+	c := withReleasedWorker(t)
+	c.runContainerd("1.6.20")
+	says(t, c.to(Config{Reboot: true}, containerd2), "add containerd.io", "!not applied", succeeds)
+	const newest = "v1.38.0"
+	for _, next := range []string{"v1.34.13", "v1.35.11", "v1.36.7", "v1.37.3", newest} {
+		says(t, c.to(Config{}, containerd2, keepsIPVS, atVersion(next)), "kubelet "+next, "!not applied", "!containerd 1", succeeds)
+	}
+	c.agrees(containerd2, keepsIPVS, atVersion(newest))
+}
+
+func TestExtendedProfileUpgradesAMachineOfARelease(t *testing.T) {
+	c := withReleasedWorker(t)
 	says(t, c.to(Config{}, extendedProfile, newer), "!not applied", succeeds)
 	c.agrees(extendedProfile, newer)
 }
