@@ -369,6 +369,15 @@ func TestPoolsAndAbsentMachines(t *testing.T) {
 	c.agrees(pools, shared)
 }
 
+// A machine that has just died is still Ready, and would hold up the run.
+func TestRunReadsNoWorkerThatItWasNotAskedToChange(t *testing.T) {
+	const pool = "pools: [{name: p1, role: worker, maxNodes: 2}]"
+	c := start(t, pool)
+	c.public = ""
+	says(t, c.to(Config{Names: []string{"cp1"}, Pools: map[string]string{"p1": "p1"}}, pool, newSysctl), succeeds)
+	says(t, c.public, "nodeName:cp1", "!nodeName:(w1|p1)")
+}
+
 func TestLease(t *testing.T) {
 	c := start(t)
 	take := func(seconds int) {

@@ -168,7 +168,8 @@ var (
 
 // readMachine fails only if the run must not even show a plan.
 func (r *run) readMachine(ctx context.Context, m *machine) error {
-	if !m.isPlane && r.wantedFor(m.name, false) != nil && !r.names(m) {
+	isKnown := r.wantedFor(m.name, false) != nil || r.Pools[m.name] != ""
+	if !m.isPlane && isKnown && !r.names(m) {
 		return nil
 	}
 	m.trouble = r.compare(ctx, m)
