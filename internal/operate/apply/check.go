@@ -19,6 +19,8 @@ import (
 	"muster/internal/plan"
 )
 
+const apiGoesAway = "with fewer than three control planes the API is away while its parts restart; that alone stops no pod"
+
 // check adds to the plan all that speaks against it.
 func (r *run) check(ctx context.Context) error {
 	r.checkVersions()
@@ -40,7 +42,7 @@ func (r *run) check(ctx context.Context) error {
 	}
 	restarts := func(m *machine) bool { return m.runsKubeadm || m.reboots || (m.patches && r.Reboot) }
 	if len(r.planes()) < 3 && slices.ContainsFunc(r.planes(), restarts) {
-		r.plan.Warnings.add("", "with fewer than three control planes the API is away while its parts restart; pods keep running")
+		r.plan.Warnings.add("", apiGoesAway)
 	}
 	var unhealthy Lines
 	err := r.await(ctx, 120*r.Pause, func() (err error) { // a controller that has lost its Lease needs a minute to be Ready again

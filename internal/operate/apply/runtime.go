@@ -55,7 +55,7 @@ func (r *run) checkRuntimeRestart(m *machine) {
 			"add -no-drain to accept that")
 	}
 	if m.isPlane && len(r.planes()) < 3 {
-		r.plan.Warnings.add("", "with fewer than three control planes the API is away while the runtime of one restarts")
+		r.plan.Warnings.add("", apiGoesAway)
 	}
 }
 
