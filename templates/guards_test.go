@@ -197,3 +197,22 @@ cat deleted`
 		t.Errorf("deleted are %q: %v", out, err)
 	}
 }
+
+// apt 2.6 has printed the lines with the number 3 for a source without a Release file, which works.
+func TestSourceFailsOnlyIfAptGivesUp(t *testing.T) {
+	out, err := inFolder(t, t.TempDir(), `source_paths=(); failed_sources <<'end'
+Ign:2 http://flat ./ Release
+Err:3 http://flat ./ Packages
+  404  File not found
+Get:13 http://changed stable InRelease [151 kB]
+Get:3 http://flat ./ Packages [2116 B]
+Err:13 http://changed stable InRelease
+  The following signatures were invalid
+E: Repository 'http://changed stable InRelease' changed its 'Codename' value
+end`, "list-updates.sh")
+	const want = "failed Repository 'http://changed stable InRelease' changed its 'Codename' value\n" +
+		"failed http://changed stable InRelease: The following signatures were invalid\n"
+	if err != nil || out != want {
+		t.Errorf("%v: %s", err, out)
+	}
+}

@@ -99,7 +99,7 @@ func (a *applying) sharedFlags(flags *pflag.FlagSet, timeout string) {
 	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain end this pod without a controller, as NAMESPACE/NAME; can be repeated")
 	flags.StringVar(&a.folder, "backup", ".", "the folder for the backup; the machines of gen up have a folder of their own")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "take no backup, because you have one of your own")
-	flags.DurationVar(&a.Timeout, "timeout", 5*time.Minute, timeout)
+	flags.DurationVar(&a.Timeout, "timeout", apply.UsualTimeout, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
 }
 

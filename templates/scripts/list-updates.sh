@@ -33,10 +33,14 @@ list_with_apt() {
     grep -vxFf <(apt-mark showhold | sed 's/^/kept /') || :
 }
 
-# failed_sources: reads the output of apt-get update, in which the line after "Err:" has the cause. The key of a source
-# that this run adds is still missing.
+# failed_sources: reads the output of apt-get update, in which the line after "Err:" has the cause. apt may go on with
+# another compression or mirror under the same number, so the last line with a number counts. The key of a source that
+# this run adds is still missing.
 failed_sources() {
-  sed -n '/^Err:/{N;s/\n */: /;s/^Err:[0-9]* */failed /p;d}; /^E: .* changed its /s/^E:/failed/p' | sort -u |
+  awk '/^(Get|Hit|Ign|Err):/ { number = substr($1, 5); delete failed[number] } '\
+'/^Err:/ { sub(/^[^ ]* +/, ""); getline cause; sub(/^ */, "", cause); failed[number] = $0 ": " cause } '\
+'/^E: .* changed its / { print "failed" substr($0, 3) } '\
+'END { for (number in failed) print "failed " failed[number] }' | sort -u |
     if ((${#source_paths[@]})); then grep -vE 'NO_PUBKEY|Missing key|No such file' || :; else cat; fi
 }
 

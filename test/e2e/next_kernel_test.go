@@ -45,13 +45,15 @@ nodes:
 		t.Fatalf("Debian's security updates have no newer kernel than %s", before)
 	}
 	apply := func(flags ...string) *command { return a.startApply(append(flags, "-timeout", "20m")...) }
-	a.says(apply("-yes", "-patch").end(0), "(?s)k8s-node1 +2 updates: linux-image-"+next+".*a reboot is due on k8s-node1")
-	a.says(apply("-dry-run").end(0), "k8s-node1 +warning: a reboot is due, for the kernel "+next)
-
+	a.part("Patch", func() {
+		a.says(apply("-yes", "-patch").end(0), "(?s)k8s-node1 +2 updates: linux-image-"+next+".*a reboot is due on k8s-node1")
+	})
 	gen := apply("-yes", "-reboot")
 	gen.until("the machine restarts", func() bool { return !v.running() }) // QEMU ends then
 	v.boot()
-	a.lacks(gen.end(0), "k8s-master: reboot")
+	said := gen.end(0)
+	a.says(said, "k8s-node1 +reboot, for the kernel "+next)
+	a.lacks(said, "k8s-master: reboot")
 	v.shows(look{"uname -r", "^" + next + "\n$"})
 	v.shows(look{"ls /boot", "vmlinuz-" + before})
 	c.ready(two...)

@@ -211,6 +211,14 @@ func (r *run) through(ctx context.Context, phases []phase) error {
 // patience is how long a machine or the API may be out of reach: until a step has failed, and the machine has undone it.
 func (r *run) patience() time.Duration { return 3*r.Timeout + 300*r.Pause }
 
+// UsualTimeout is the default of Config.Timeout.
+const UsualTimeout = 5 * time.Minute
+
+// stretched lets a longer timeout give slow machines more time for a short task too.
+func (r *run) stretched(limit time.Duration) time.Duration {
+	return time.Duration(float64(limit) * max(1, float64(r.Timeout)/float64(UsualTimeout)))
+}
+
 // await repeats a check until it succeeds. After the limit it returns the check's last error.
 func (r *run) await(ctx context.Context, limit time.Duration, check func() error) error {
 	begin, said := time.Now(), time.Now()

@@ -251,7 +251,7 @@ func lookCall(candidates []*change.Wanted) string {
 // readSettled reads a machine of this cluster on which no job runs. It waits for the job of a run that was stopped, but
 // never confirms it, because nobody has said yes to this run yet.
 func (r *run) readSettled(ctx context.Context, m *machine, candidates []*change.Wanted) (change.Observed, error) {
-	seen, err := r.call(ctx, m, min(120*r.Pause, r.Timeout), lookCall(candidates), nil)
+	seen, err := r.call(ctx, m, min(r.stretched(120*r.Pause), r.Timeout), lookCall(candidates), nil)
 	switch {
 	case err != nil:
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"strings"
 	"time"
 
@@ -98,7 +99,7 @@ func (r *run) startPod(ctx context.Context, m *machine, podNetwork bool) (string
 	if err != nil && !kubeapi.Is(err, http.StatusConflict) {
 		return "", final{fmt.Errorf("the cluster refuses the privileged pod %s in kube-system: %w", podName, err)}
 	}
-	err = r.await(ctx, min(60*r.Pause, r.Timeout), func() error {
+	err = r.await(ctx, min(r.stretched(60*r.Pause), r.Timeout), func() error {
 		var pod kubeapi.Pod
 		if err := r.api.Get(ctx, path, &pod); err != nil || pod.Status.Phase == "Running" {
 			return err
@@ -132,7 +133,7 @@ func (r *run) dropPod(ctx context.Context, path string) error {
 func (r *run) exec(ctx context.Context, pod, line string, input []byte) (change.Observed, error) {
 	deadline, has := ctx.Deadline()
 	if !has {
-		deadline = time.Now().Add(90*time.Second + time.Duration(len(input)/20_000)*time.Second)
+		deadline = time.Now().Add(r.stretched(90*time.Second) + time.Duration(len(input)/20_000)*time.Second)
 	}
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
@@ -189,6 +190,9 @@ func (r *run) call(ctx context.Context, m *machine, limit time.Duration, line st
 // adviceFor knows the refusal in a cluster whose control plane has joined with a newer kubeadm than the cluster's. From
 // 1.35.5 and 1.36.1 on its API server needs a binding that only kubeadm init and kubeadm upgrade apply create.
 func adviceFor(err error) string {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return "; a longer -timeout gives a slow machine more time"
+	}
 	if !strings.Contains(err.Error(), "user=kube-apiserver-kubelet-client") {
 		return ""
 	}

@@ -117,7 +117,7 @@ func (r *removal) awaitSilence(ctx context.Context) error {
 // readRunning waits for the job of an earlier run, as readSettled does.
 func (r *removal) readRunning(ctx context.Context) error {
 	m := r.leaving
-	seen, err := r.call(ctx, m, min(60*r.Pause, r.Timeout), "leaving", nil)
+	seen, err := r.call(ctx, m, min(r.stretched(60*r.Pause), r.Timeout), "leaving", nil)
 	switch {
 	case err != nil:
 		return err
@@ -277,7 +277,7 @@ func (r *removal) checkHostsFiles(ctx context.Context, host string) []string {
 
 // resolve asks a machine for the IP addresses of a name.
 func (r *run) resolve(ctx context.Context, m *machine, host string) (addresses []string, err error) {
-	seen, err := r.call(ctx, m, min(60*r.Pause, r.Timeout), "resolve "+shell.Quote(host), nil)
+	seen, err := r.call(ctx, m, min(r.stretched(60*r.Pause), r.Timeout), "resolve "+shell.Quote(host), nil)
 	for line := range strings.Lines(seen["addresses"]) {
 		address, _, _ := strings.Cut(line, " ")
 		addresses = append(addresses, address)
