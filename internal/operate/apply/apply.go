@@ -11,6 +11,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -229,7 +230,8 @@ func (r *run) await(ctx context.Context, limit time.Duration, check func() error
 		}
 		if time.Since(said) > 30*time.Second {
 			said = time.Now()
-			r.say("  waiting: %v", err)
+			cause, _, _ := strings.Cut(err.Error(), "\n") // advice follows, which is too early while it may pass
+			r.say("  waiting: %s", cause)
 		}
 		if err := kubeapi.Sleep(ctx, r.Pause); err != nil {
 			return err

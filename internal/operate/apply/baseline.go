@@ -61,7 +61,7 @@ func (r *run) markNode(ctx context.Context, m *machine, value any) error {
 func (r *run) hasItsDaemons(ctx context.Context, m *machine) error {
 	now, err := r.daemonsOn(ctx, m)
 	if missing := change.Without(m.before.Daemons, now); err == nil && len(missing) > 0 {
-		return fmt.Errorf("the pod of %s is not Ready again; if that is as intended, run: kubectl annotate node %s %s-",
+		return fmt.Errorf("the pod of %s is not Ready again\n  if that is as intended, run: kubectl annotate node %s %s-",
 			strings.Join(missing, ", "), m.name, baselineMark)
 	}
 	return err

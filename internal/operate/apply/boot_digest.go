@@ -17,7 +17,7 @@ func (r *run) hasOldBootDigest(m *machine) bool {
 func (r *run) decideBootDigest(m *machine) {
 	isAbout := func(line Line) bool { return line.Machine == m.name }
 	if r.hasOldBootDigest(m) && !slices.ContainsFunc(r.plan.Changes, isAbout) {
-		r.plan.Changes.add(m.name, "note on its Node that its outdated boot config no longer matters")
+		r.plan.Changes.add(m.name, "note on its Node that it has caught up with the spec since its first boot")
 	}
 }
 

@@ -41,7 +41,10 @@ func (r *removal) look(ctx context.Context) error {
 	if !r.hasNode() {
 		return nil
 	}
-	if err := r.checkVolumes(ctx); err != nil || r.conf == "" {
+	switch err := r.checkVolumes(ctx); {
+	case err == nil && r.Off:
+		return r.warnOfLostPods(ctx)
+	case err != nil || r.conf == "":
 		return err
 	}
 	return r.checkDrain(ctx)

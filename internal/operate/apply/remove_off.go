@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"muster/internal/base/problem"
 	"muster/internal/operate/apply/kubeapi"
 	"muster/internal/rendezvous"
 )
@@ -20,6 +21,21 @@ func (r *removal) describeOff() {
 	}
 	r.plan.Warnings.add(r.Node, "never start it with its old disk, or its kubelet registers again; "+
 		"gen can prevent that only after gen apply has updated the rendezvous")
+}
+
+// warnOfLostPods only warns, because no drain could save the pods of a machine that is off.
+func (r *removal) warnOfLostPods(ctx context.Context) error {
+	pods, err := r.evictable(ctx, r.leaving)
+	var names []string
+	for _, pod := range pods {
+		if pod.Controller().Kind == "" {
+			names = append(names, pod.String())
+		}
+	}
+	if len(names) > 0 {
+		r.plan.Warnings.addf(r.Node, "these pods are deleted, and have no controller that starts them again: %s", problem.Names(names))
+	}
+	return err
 }
 
 // keepOut has to come before the name is reopened, because the token of a blank machine ends the policy.

@@ -111,6 +111,14 @@ func TestMachineThatIsOffIsKeptOut(t *testing.T) {
 	says(t, fmt.Sprint(c.objects[policyOfW1]), `resourceNames:\[w1\]`, `machineID.* != "0a1b"`)
 }
 
+func TestPlanNamesThePodsThatEndWithAMachineThatIsOff(t *testing.T) {
+	c := start(t)
+	c.machines["w1"].switchOff()
+	c.addPod("bare", "w1", "")
+	c.addPod("web", "w1", "ReplicaSet")
+	says(t, c.removes(Removal{Node: "w1", Off: true}), "w1 +warning: .*no controller .*: default/bare\n", succeeds)
+}
+
 // A machine that gen has stopped needs no policy, and an earlier rendezvous would never end one.
 func TestNoPolicyUnlessItIsNeededAndEnds(t *testing.T) {
 	t.Parallel()
@@ -225,7 +233,7 @@ func TestApplyEndsTheNoticeOfAnOutdatedBootConfig(t *testing.T) {
 	note()
 	c.agrees()
 	c.machines["w1"].failsAt = "logins"
-	says(t, c.to(Config{}, onlyAlice)+noted(), "!no longer matters", "undone the change[0-9a-f]{8}$")
+	says(t, c.to(Config{}, onlyAlice)+noted(), "!has caught up", "undone the change[0-9a-f]{8}$")
 	c.machines["w1"].failsAt = ""
 	says(t, c.to(Config{}, onlyAlice)+noted(), succeeds+"$")
 	note()
