@@ -69,8 +69,9 @@ func TestPatchWithApt(t *testing.T) {
 	m := newMachine(t, nil, "")
 	m.hasInstalled(debs{{"tool", "1", "", withConffile("1")}, {"pinned", "1", "", nil}, {"greedy", "1", "", nil}, {"victim", "1", "", nil}})
 	m.mustShell("echo edited >/etc/tool.conf; apt-mark hold pinned")
-	m.offers(debs{{"tool", "2", "Depends: library\n", withConffile("2")}, {"library", "1", "", nil}, {"pinned", "2", "", nil},
-		{"greedy", "2", "Conflicts: victim\n", nil}})
+	m.write("etc/apt/apt.conf.d/zz-as-by-default", "APT::Install-Recommends true;\n", 0o644)
+	m.offers(debs{{"tool", "2", "Depends: library\n", withConffile("2")}, {"library", "1", "Recommends: absent, nice\n", nil},
+		{"nice", "1", "", nil}, {"pinned", "2", "", nil}, {"greedy", "2", "Conflicts: victim\n", nil}})
 	m.listsUpdates("apt", "update library 1\nupdate tool 2\nkept greedy\nlisted\n")
 	m.runsJob("apt", downloadUpdates, "done")
 	m.wantDebs(map[string]string{"tool": "1"})

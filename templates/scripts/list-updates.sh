@@ -27,7 +27,7 @@ list_with_apt() {
   failed_sources <<<"$said"
   if ! release=$(other_release_apt -c "$config"); then echo "failed the package with os-release cannot be read" && return 1; fi
   if [[ $release ]]; then echo "release $release" && return; fi
-  if ! said=$(apt-get -qsc "$config" upgrade --with-new-pkgs 2>&1); then echo "failed ${said##*$'\n'}" && return 1; fi
+  if ! said=$(apt-get -qsc "$config" "${APT_UPGRADE[@]}" 2>&1); then echo "failed ${said##*$'\n'}" && return 1; fi
   sed -nE 's/^Inst ([^ ]+) (\[[^]]*\] )?\(([^ ]+) .*/update \1 \3/p' <<<"$said"
   awk '/^[^ ]/ { kept = /kept back/; next } kept { for (i = 1; i <= NF; i++) print "kept " $i }' <<<"$said" |
     grep -vxFf <(apt-mark showhold | sed 's/^/kept /') || :

@@ -21,6 +21,10 @@ codename_in() { sed -n 's/^VERSION_CODENAME=//p' | tr -d "\"'"; }
 # yum_updates [FLAG...]: prints the name and the version of each update that no exclude hides.
 yum_updates() { yum -q "$@" repoquery --upgrades --latest-limit=1 --qf '%{name} %{evr}\n' | sed '/^$/d' | sort -u; }
 
+# apt would keep a new kernel back if no source has a package that it recommends, and else install that, such as AppArmor.
+# shellcheck disable=SC2034 # the list, the download and the step use it
+APT_UPGRADE=(upgrade --with-new-pkgs --no-install-recommends)
+
 # With these dnf follows no renaming, keeps old kernels, and leaves out an update whose dependencies it cannot meet.
 YUM_CAREFUL=(--setopt={obsoletes=0,installonly_limit=0,best=0})
 

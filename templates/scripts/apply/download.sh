@@ -50,7 +50,7 @@ download_updates() (
   elif [[ ! $(dpkg --audit) ]]; then
     apt_update || :
     stay_in_release_apt
-    apt_get upgrade --with-new-pkgs --no-remove --download-only
+    apt_get "${APT_UPGRADE[@]}" --no-remove --download-only
   fi
 )
 

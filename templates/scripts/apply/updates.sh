@@ -13,7 +13,7 @@ update_with_apt() (
   fi
   stay_in_release_apt
   commit "${MARK##*/}"
-  apt_get upgrade --with-new-pkgs --no-remove
+  apt_get "${APT_UPGRADE[@]}" --no-remove
   sync
   rm "$MARK"
   if [[ ! $new_kubelet ]]; then apt-get clean; fi
