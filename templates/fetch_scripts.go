@@ -39,6 +39,7 @@ func AllScripts() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	all = append(all, RenewCertificates()...)
 	err = fs.WalkDir(FS, "scripts", func(file string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
