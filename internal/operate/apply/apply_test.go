@@ -428,3 +428,10 @@ func TestFilesAreThoseOfAFirstBoot(t *testing.T) {
 		c.agrees(patches...)
 	}
 }
+
+func TestLongerTimeoutGivesASlowMachineMoreTime(t *testing.T) {
+	for timeout, want := range map[time.Duration]string{time.Minute: "1m30s", UsualTimeout: "1m30s", 20 * time.Minute: "6m0s"} {
+		r := &run{Config: Config{Timeout: timeout}}
+		says(t, r.stretched(90*time.Second).String(), "^"+want+"$")
+	}
+}
