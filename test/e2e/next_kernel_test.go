@@ -31,7 +31,6 @@ nodes:
 	a := &managed{cluster: c, computer: c.dir}
 	v := newVM(c, "k8s-node1")
 	v.grub = true
-	v.more = []string{"-smp", "1"} // two emulated CPUs wait for each other when the control plane takes a core
 	v.letIn()
 	serveTime(t, gateway)
 	c.boot("k8s-master")
