@@ -187,12 +187,13 @@ func (r *run) call(ctx context.Context, m *machine, limit time.Duration, line st
 	return answers, err
 }
 
-// adviceFor knows the refusal in a cluster whose control plane has joined with a newer kubeadm than the cluster's. From
-// 1.35.5 and 1.36.1 on its API server needs a binding that only kubeadm init and kubeadm upgrade apply create.
+// adviceFor returns what to do about a call that has failed, or "".
 func adviceFor(err error) string {
 	if errors.Is(err, os.ErrDeadlineExceeded) {
 		return "; a longer -timeout gives a slow machine more time"
 	}
+	// A control plane has joined with a newer kubeadm than the cluster's. From 1.35.5 and 1.36.1 on its API server needs a
+	// binding that only kubeadm init and kubeadm upgrade apply create.
 	if !strings.Contains(err.Error(), "user=kube-apiserver-kubelet-client") {
 		return ""
 	}

@@ -41,11 +41,14 @@ func (r *removal) look(ctx context.Context) error {
 	if !r.hasNode() {
 		return nil
 	}
-	switch err := r.checkVolumes(ctx); {
-	case err == nil && r.Off:
-		return r.warnOfLostPods(ctx)
-	case err != nil || r.conf == "":
+	if err := r.checkVolumes(ctx); err != nil {
 		return err
+	}
+	if r.Off {
+		return r.warnOfLostPods(ctx)
+	}
+	if r.conf == "" { // it is refused
+		return nil
 	}
 	return r.checkDrain(ctx)
 }
