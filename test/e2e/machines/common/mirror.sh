@@ -45,6 +45,7 @@ package_kubernetes() {
   for name in kubeadm kubelet kubectl; do install -D -m 755 "$2/usr/bin/$name" "$work/$name/usr/bin/$name"; done
   mkdir -p "$work"/{kubelet,kubeadm}/usr/lib/systemd/system "$work/kubernetes-cni/opt/cni/bin"
   cp "$2/usr/lib/systemd/system/kubelet.service" "$work/kubelet/usr/lib/systemd/system/"
+  install -D -m 644 /dev/null "$work/kubelet/etc/kubernetes/manifests/.kubelet-keep"
   cp -r "$2/usr/lib/systemd/system/kubelet.service.d" "$work/kubeadm/usr/lib/systemd/system/"
   install -m 755 "$cni"/{bridge,loopback,host-local,portmap} "$work/kubernetes-cni/opt/cni/bin"
   package "$1" kubernetes-cni 1.8.0-1.1 ''
