@@ -3,31 +3,19 @@
 package e2e
 
 import (
+	"fmt"
 	"regexp"
 	"strings"
 	"testing"
 )
 
-const nextKernel = build + "/next-kernel" // what machines/debian12/next-kernel.sh made
+const nextKernel = prebuilt + "/next-kernel" // what machines/prebuilt/next-kernel.sh made
 
 // The worker is a whole machine with Debian's kernel and GRUB. gen apply -patch installs the kernel of Debian's security
 // updates, and says that a reboot is due. With -reboot the machine is drained, and comes back with that kernel.
-func TestDebian12VM_NextKernel(t *testing.T) {
+func TestPrebuiltVM_NextKernel(t *testing.T) {
 	serve(t, nextKernel)
-	spec := parse(t, withRecipes(t, debian, ""))
-	remove(t, spec["spec"], "images") // the whole machine has them already
-	remove(t, spec["spec"], "nodes")
-	merge(spec["spec"], parse(t, `
-files: [{path: /etc/apt/sources.list, contents: "deb [trusted=yes] http://`+webAddress+`/ ./\n"}]
-nodes:
-  - {name: k8s-master, role: control-plane, address: 10.77.0.130, taints: []}
-  - name: k8s-node1
-    role: worker
-    address: `+address+`
-    system: {ntp: {servers: [10.77.0.1]}}
-    users: [{name: reader, sshAuthorizedKeys: [`+placeholder+`]}]
-    network: {interface: enp0s3}`))
-	c := clusterOf(t, encode(t, spec))
+	c := newPrebuiltWithGuest(t)
 	a := &managed{cluster: c, computer: c.dir}
 	v := newVM(c, "k8s-node1")
 	v.grub = true
@@ -58,4 +46,36 @@ nodes:
 	c.ready(two...)
 	a.cordoned("")
 	a.lacks(apply("-patch", "-reboot", "-dry-run").end(0), "reboot, |is due|updates?:")
+}
+
+// newPrebuiltWithGuest is the cluster of prebuilt.yaml with Kubernetes in the machines' images, which spares an emulated
+// worker the installation. Its only package source is the web server.
+func newPrebuiltWithGuest(t *testing.T) *cluster {
+	t.Helper()
+	machines := debianWith(build + "/root")
+	machines.layers[0] = prebuilt + "/layer"
+	machines.kubectl = prebuilt + "/bin/kubectl"
+	machines.whole.disk = prebuilt + "/disk"
+	archive := func(file string) string { return fmt.Sprintf("{path: %s, sha256: %q}", file, digest(t, machines.find(t, file))) }
+
+	writeCorefile(t)
+	spec := parse(t, readSpec(t, "prebuilt.yaml")+otherCorefile)
+	for _, block := range []string{"packages", "check", "nodes"} {
+		remove(t, spec["spec"], block)
+	}
+	merge(spec["spec"], parse(t, `
+packages: {preinstalled: true}
+files: [{path: /etc/apt/sources.list, contents: "deb [trusted=yes] http://`+webAddress+`/ ./\n"}]
+controlPlane: {images: {preload: [`+archive("/opt/images/node.tar")+`, `+archive("/opt/images/control-plane.tar")+`]}}
+nodes:
+  - {name: k8s-master, role: control-plane, address: 10.77.0.130, taints: []}
+  - name: k8s-node1
+    role: worker
+    address: `+address+`
+    system: {ntp: {servers: [10.77.0.1]}}
+    users: [{name: reader, sshAuthorizedKeys: [`+placeholder+`]}]
+    network: {interface: enp0s3}`))
+	c := clusterOf(t, encode(t, spec))
+	c.system = machines
+	return c
 }

@@ -68,7 +68,7 @@ func (c *cluster) hasSystemSettings() {
 func newPrebuilt(t *testing.T) *cluster {
 	t.Helper()
 	image := serveSites(t, prebuilt+"/mirror", prebuilt+"/layer", plainRoot)
-	besideSpec(t, "corefile.yaml", strings.Replace(read(t, "machines/prebuilt/corefile.yaml"), "name: coredns", "name: corefile", 1))
+	writeCorefile(t)
 	fingerprint := strings.TrimSpace(read(t, prebuilt+"/mirror/kubernetes/FINGERPRINT"))
 	c := clusterOf(t, strings.Replace(readSpec(t, "prebuilt.yaml"), strings.Repeat("0", 40), fingerprint, 1))
 	c.system.layers = []string{image, prebuilt + "/mirror/image", plainRoot}
@@ -76,6 +76,12 @@ func newPrebuilt(t *testing.T) *cluster {
 	t.Cleanup(c.showConsoles)
 	c.edit("  nodes:\n", otherCorefile+"  nodes:\n")
 	return c
+}
+
+// writeCorefile writes the ConfigMap that otherCorefile gives to CoreDNS.
+func writeCorefile(t *testing.T) {
+	t.Helper()
+	besideSpec(t, "corefile.yaml", strings.Replace(read(t, "machines/prebuilt/corefile.yaml"), "name: coredns", "name: corefile", 1))
 }
 
 const otherCorefile = `  controlPlane:

@@ -4,7 +4,6 @@
 #
 #   mirror           what a cluster without the internet installs its packages from
 #   kube-router      the image of kube-router
-#   next-kernel      a package source with a newer kernel
 #   firewalld/root   the root with firewalld and nft
 #   virtual-ip/root  the root with keepalived
 #   upgrade/bin      the programs of the Kubernetes that an upgrade begins with, one minor version before that of the layer
@@ -20,10 +19,6 @@ case-Debian12_AirGapped case-Debian12_BakedImage: $(E2E)/.stamps/mirror
 $(E2E)/.stamps/mirror: $(E2E)/.stamps/layer test/e2e/machines/common/mirror.sh $(call rebuild_if_gone,$(E2E)/mirror)
 	$(E2E_ROOT) test/e2e/machines/common/mirror.sh $(E2E)/root $(E2E)/layer $(E2E)/bin/cni $(E2E)/mirror
 	@touch $@
-
-$(eval $(call e2e_result,next-kernel,$(E2E)/next-kernel,test/e2e/machines/debian12/next-kernel.sh,,\
-	test/e2e/machines/debian12/next-kernel.sh $(E2E)/next-kernel))
-case-Debian12VM_NextKernel: $(call e2e_stamps,next-kernel)
 
 # kube-router's image, whose base has iproute2 too.
 KUBE_ROUTER := $(E2E)/kube-router

@@ -7,12 +7,18 @@
 #   base    what the container images have in addition to their programs, with nginx
 #   layer   the packages' files, and the archives of container images
 #   mirror  the package sources that take the place of Debian's and Kubernetes' own
+#
+# PrebuiltVM has the same programs in its image, and runs under QEMU:
+#
+#   disk         the layer over the root of common/machine.mk
+#   next-kernel  a package source with a newer kernel
 
 PREBUILT := $(E2E)/prebuilt
 PREBUILT_KUBERNETES := $(shell sed -n 's|^    version: v||p' test/e2e/specs/prebuilt.yaml)
 PREBUILT_ETCD := $(shell sed -n 's|.*imageTag: \([^}]*\)}.*|\1|p' test/e2e/specs/prebuilt.yaml)
 
 machine-Prebuilt: $(PREBUILT)/.mirror
+machine-PrebuiltVM: $(PREBUILT)/.disk
 
 $(eval $(call e2e_result,prebuilt,$(PREBUILT)/bin,test/e2e/machines/prebuilt/programs.sh test/e2e/programs/conda-kubernetes.sh,$(PREBUILT_KUBERNETES),\
 	test/e2e/machines/prebuilt/programs.sh $(PREBUILT_KUBERNETES) $(PREBUILT)/bin))
@@ -32,3 +38,11 @@ $(PREBUILT)/.layer: $(call e2e_stamps,prebuilt prebuilt-base flanneld flannel) $
 $(PREBUILT)/.mirror: $(PREBUILT)/.layer $(call e2e_stamps,root-plain) test/e2e/machines/common/mirror.sh $(call rebuild_if_gone,$(PREBUILT)/mirror)
 	$(E2E_ROOT) test/e2e/machines/common/mirror.sh $(PLAIN)/root $(PREBUILT)/layer $(PREBUILT)/bin/cni $(PREBUILT)/mirror containerd runc
 	@touch $@
+
+$(PREBUILT)/.disk: $(PREBUILT)/.layer $(call e2e_stamps,root) test/e2e/machines/common/disk.sh $(call rebuild_if_gone,$(PREBUILT)/disk)
+	$(E2E_ROOT) test/e2e/machines/common/disk.sh $(E2E)/root $(PREBUILT)/layer $(PREBUILT)/disk systemd-timesyncd
+	@touch $@
+
+$(eval $(call e2e_result,next-kernel,$(PREBUILT)/next-kernel,test/e2e/machines/prebuilt/next-kernel.sh,,\
+	test/e2e/machines/prebuilt/next-kernel.sh $(PREBUILT)/next-kernel))
+case-PrebuiltVM_NextKernel: $(call e2e_stamps,next-kernel)

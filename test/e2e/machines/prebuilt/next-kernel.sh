@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Makes an unsigned package source with the kernel of Debian 12's security updates, which is newer than that of disk.sh.
 #
-#   test/e2e/machines/debian12/next-kernel.sh build/e2e/next-kernel
+#   test/e2e/machines/prebuilt/next-kernel.sh build/e2e/prebuilt/next-kernel
 set -euo pipefail
 
 target=${1:?usage: next-kernel.sh TARGET_FOLDER}
