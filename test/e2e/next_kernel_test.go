@@ -56,7 +56,9 @@ func newPrebuiltWithGuest(t *testing.T) *cluster {
 	machines.layers[0] = prebuilt + "/layer"
 	machines.kubectl = prebuilt + "/bin/kubectl"
 	machines.whole.disk = prebuilt + "/disk"
-	archive := func(file string) string { return fmt.Sprintf("{path: %s, sha256: %q}", file, digest(t, machines.find(t, file))) }
+	archive := func(file string) string {
+		return fmt.Sprintf("{path: %s, sha256: %q}", file, digest(t, machines.find(t, file)))
+	}
 
 	writeCorefile(t)
 	spec := parse(t, readSpec(t, "prebuilt.yaml")+otherCorefile)

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
+	"io"
 	"maps"
 	"net/http"
 	"os"
@@ -157,9 +158,13 @@ func copyImages(t testing.TB, target string, names []string, archives ...string)
 	}
 	var chosen []archivedImage
 	for _, archive := range archives {
-		contents := readArchive(t, archive)
+		for name, file := range openArchive(t, archive) {
+			contents, err := io.ReadAll(file)
+			must(t, err)
+			files[name] = contents
+		}
 		var images []archivedImage
-		must(t, json.Unmarshal(contents["manifest.json"], &images))
+		must(t, json.Unmarshal(files["manifest.json"], &images))
 		for _, image := range images {
 			image.RepoTags = slices.DeleteFunc(image.RepoTags, func(tag string) bool { return !missing[path.Base(tag)] })
 			if len(image.RepoTags) > 0 {
@@ -169,7 +174,6 @@ func copyImages(t testing.TB, target string, names []string, archives ...string)
 				delete(missing, path.Base(tag))
 			}
 		}
-		maps.Copy(files, contents)
 	}
 	if len(missing) > 0 {
 		t.Fatalf("gen lists images that no machine of these tests has: %v", slices.Sorted(maps.Keys(missing)))

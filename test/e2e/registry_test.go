@@ -82,12 +82,12 @@ const manifestType = "application/vnd.oci.image.manifest.v1+json"
 // so that one image is there by the names of several registries.
 func registryOf(t testing.TB, archives ...string) http.Handler {
 	t.Helper()
-	blobs := map[string][]byte{}     // by digest
-	manifests := map[string]string{} // digests, by the last word of the name with its tag
+	blobs := map[string]*io.SectionReader{} // by digest
+	manifests := map[string]string{}        // digests, by the last word of the name with its tag
 	for _, archive := range archives {
-		files := readArchive(t, archive)
+		files := openArchive(t, archive)
 		var images []archivedImage
-		must(t, json.Unmarshal(files["manifest.json"], &images))
+		must(t, json.NewDecoder(files["manifest.json"]).Decode(&images))
 		for _, image := range images {
 			digest := image.addTo(t, blobs, files)
 			for _, tag := range image.RepoTags {
@@ -112,7 +112,7 @@ func registryOf(t testing.TB, archives ...string) http.Handler {
 			http.NotFound(w, r)
 		default:
 			w.Header().Set("Content-Type", mediaType)
-			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(blob))
+			http.ServeContent(w, r, "", time.Time{}, fromStart(blob))
 		}
 	})
 }
@@ -124,15 +124,18 @@ type archivedImage struct {
 }
 
 // addTo adds what a registry has of an image, and returns the digest of its manifest.
-func (i archivedImage) addTo(t testing.TB, blobs, files map[string][]byte) string {
+func (i archivedImage) addTo(t testing.TB, blobs, files map[string]*io.SectionReader) string {
 	t.Helper()
 	type descriptor struct {
 		MediaType string `json:"mediaType"`
 		Digest    string `json:"digest"`
-		Size      int    `json:"size"`
+		Size      int64  `json:"size"`
 	}
-	add := func(mediaType string, blob []byte) descriptor {
-		d := descriptor{mediaType, fmt.Sprintf("sha256:%x", sha256.Sum256(blob)), len(blob)}
+	add := func(mediaType string, blob *io.SectionReader) descriptor {
+		sum := sha256.New()
+		_, err := io.Copy(sum, fromStart(blob))
+		must(t, err)
+		d := descriptor{mediaType, fmt.Sprintf("sha256:%x", sum.Sum(nil)), blob.Size()}
 		blobs[d.Digest] = blob
 		return d
 	}
@@ -143,22 +146,29 @@ func (i archivedImage) addTo(t testing.TB, blobs, files map[string][]byte) strin
 	manifest, err := json.Marshal(map[string]any{"schemaVersion": 2, "mediaType": manifestType,
 		"config": add("application/vnd.oci.image.config.v1+json", files[i.Config]), "layers": layers})
 	must(t, err)
-	return add(manifestType, manifest).Digest
+	return add(manifestType, io.NewSectionReader(bytes.NewReader(manifest), 0, int64(len(manifest)))).Digest
 }
 
-func readArchive(t testing.TB, name string) map[string][]byte {
+// fromStart returns a reader with a position of its own, because machines pull a layer at the same time.
+func fromStart(blob *io.SectionReader) *io.SectionReader {
+	return io.NewSectionReader(blob, 0, blob.Size())
+}
+
+// openArchive leaves the files on the disk, because the images of one case can take a gigabyte.
+func openArchive(t testing.TB, name string) map[string]*io.SectionReader {
 	t.Helper()
 	file, err := os.Open(name)
 	must(t, err)
-	defer file.Close()
-	files := map[string][]byte{}
+	t.Cleanup(func() { file.Close() })
+	files := map[string]*io.SectionReader{}
 	for archive := tar.NewReader(file); ; {
 		header, err := archive.Next()
 		if err == io.EOF {
 			return files
 		}
 		must(t, err)
-		files[header.Name], err = io.ReadAll(archive)
+		offset, err := file.Seek(0, io.SeekCurrent)
 		must(t, err)
+		files[header.Name] = io.NewSectionReader(file, offset, header.Size)
 	}
 }
