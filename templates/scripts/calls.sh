@@ -14,8 +14,17 @@ answer() {
 maybe() { "$@" 2>/dev/null || :; }
 
 # look: reads the machine, and changes nothing. gen sets paths, texts, units and services.
-# shellcheck disable=SC2154
+# It answers "unsettled" if a job ran at any time meanwhile, because some answers may then be out of date.
 look() {
+  local before
+  before=$(last_job)
+  read_machine
+  if [[ $before == running* || $(last_job) != "$before" ]]; then answer unsettled echo yes; fi
+}
+last_job() { maybe cat "$APPLY/state" "$APPLY/id"; }
+
+# shellcheck disable=SC2154
+read_machine() {
   local file unit recorded=()
   if [[ ! -e /etc/muster/node.conf ]]; then return; fi
   if [[ -e $STATE/record ]]; then mapfile -t recorded < <(sed -n 's|^[^ ]* /|/|p' "$STATE/record"); fi

@@ -188,6 +188,9 @@ func (m *fakeMachine) setFlags(dropped []string, added ...string) {
 
 func (m *fakeMachine) look() change.Observed {
 	seen := maps.Clone(m.answers)
+	if strings.HasPrefix(m.state, "running") {
+		seen["unsettled"] = "yes"
+	}
 	seen["files"] += m.describe(slices.Collect(maps.Keys(m.files)))
 	for path, f := range m.files {
 		seen[path] = f.Text

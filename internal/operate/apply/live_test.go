@@ -31,7 +31,6 @@ func TestReadingConfirmsNoJob(t *testing.T) {
 			c := start(t)
 			w1 := c.machines["w1"]
 			w1.state = unconfirmed
-			c.onRequest = func(string) { w1.put(stateFile, w1.state) }
 			c.to(test.config, test.spec)
 			says(t, w1.state, "!^done")
 		})
@@ -266,4 +265,12 @@ func TestProgressHasEachStep(t *testing.T) {
 	}))
 	stop()
 	says(t, text.String(), "^  w1: step files\n  w1: step sysctl\n  w1: step control-plane\n  w1: still at control-plane")
+}
+
+func TestMachineIsReadAgainAfterAJob(t *testing.T) {
+	c := start(t)
+	c.machines["w1"].state = unconfirmed
+	says(t, c.to(Config{DryRun: true}), "w1 .*a job of another gen apply runs on it")
+	says(t, c.to(Config{}), succeeds, "nothing to change")
+	says(t, c.machines["w1"].state, "^undone")
 }

@@ -235,11 +235,9 @@ func (r *run) checkReady(m *machine) error {
 		`docs/apply.md, "A machine that is not Ready"`)
 }
 
-const stateFile = "/var/lib/muster/apply/state"
-
 // lookCall returns the call that reads a machine with one of these plans.
 func lookCall(candidates []*change.Wanted) string {
-	variables := map[string][]string{"texts": {stateFile}}
+	variables := map[string][]string{}
 	for _, w := range candidates {
 		for name, items := range w.Questions() {
 			variables[name] = append(variables[name], change.Without(items, variables[name])...)
@@ -261,7 +259,7 @@ func (r *run) readSettled(ctx context.Context, m *machine, candidates []*change.
 		return nil, errForeign
 	case !seen.IsSetUp():
 		return nil, errors.New("its first boot has not ended: see gen status")
-	case !strings.HasPrefix(seen[stateFile], "running"):
+	case seen["unsettled"] == "":
 		return seen, nil
 	case r.DryRun:
 		return nil, errors.New("a job of another gen apply runs on it")

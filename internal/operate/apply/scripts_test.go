@@ -247,3 +247,26 @@ func TestOriginalsOfImagesAndPackages(t *testing.T) {
 	m.write("/usr/share/debian/etc/a", "", 0o644)
 	says(t, m.call(ask, nil)["originals"], "^kept /etc/a\nkept /etc/b\nabsent /etc/c\nabsent /opt/a\n$")
 }
+
+// The job of a run that was killed goes on while the next run reads the machine. Here it does so when the kubelet is
+// asked for its version, which is after the files were read.
+func TestLookNoticesAJobThatRanMeanwhile(t *testing.T) {
+	m := newRealMachine(t)
+	m.boot()
+	r, _ := m.compare(change.Choices{})
+	for name, test := range map[string]struct{ state, meanwhile, want string }{
+		"none":      {"done", ":", ""},
+		"goes on":   {"running files", ":", "yes"},
+		"ends":      {"running files", "echo done >state", "yes"},
+		"begins":    {"done", "echo running start >state", "yes"},
+		"whole job": {"done", "echo second >id", "yes"},
+	} {
+		m.write("/var/lib/muster/apply/state", test.state+"\n", 0o600)
+		m.write("/var/lib/muster/apply/id", "first\n", 0o600)
+		m.write("/usr/local/sbin/kubelet", "#!/bin/sh\ncd /var/lib/muster/apply && "+test.meanwhile, 0o755)
+		seen := m.call(lookCall([]*change.Wanted{r.wantedFor("w1", false)}), nil)
+		if got := seen.Word("unsettled"); got != test.want {
+			t.Errorf("%s: unsettled is %q, want %q", name, got, test.want)
+		}
+	}
+}
