@@ -46,6 +46,8 @@ var allowed = []struct{ key, reason string }{
 var allowedLines = []struct{ key, line, reason string }{
 	{`/90-cloud-init-users$`, `^# Created by cloud-init`, "cloud-init writes the time"},
 	{`(\.conf|/\.kube/config)$`, `^preferences: \{\}$`, "kubeadm before 1.34 writes this empty block into a kubeconfig"},
+	{`^cp\d file /etc/kubernetes/kubelet\.conf$`, `^[ -]*(name|cluster|user|namespace|current-context): `,
+		"kubeadm init and kubeadm join name the entries differently, and any control plane may found a cluster"},
 	{`/kubeadm-flags\.env$`, `^--pod-infra-container-image=`, "no upgrade of kubeadm renews this flag, which the kubelet ignores"},
 }
 
@@ -66,12 +68,18 @@ func compareClusters(t testing.TB, old, fresh clusterFacts) {
 }
 
 func whyAllowed(key, old, fresh string) string {
+	var reasons []string
+	oldLines, freshLines := strings.Split(old, "\n"), strings.Split(fresh, "\n")
 	for _, a := range allowedLines {
-		others := func(text string) []string {
-			return slices.DeleteFunc(strings.Split(text, "\n"), regexp.MustCompile(a.line).MatchString)
+		if !regexp.MustCompile(a.key).MatchString(key) {
+			continue
 		}
-		if regexp.MustCompile(a.key).MatchString(key) && slices.Equal(others(old), others(fresh)) {
-			return a.reason
+		isAllowed := regexp.MustCompile(a.line).MatchString
+		oldLines = slices.DeleteFunc(oldLines, isAllowed)
+		freshLines = slices.DeleteFunc(freshLines, isAllowed)
+		reasons = append(reasons, a.reason)
+		if slices.Equal(oldLines, freshLines) {
+			return strings.Join(reasons, "; ")
 		}
 	}
 	for _, a := range allowed {
@@ -207,7 +215,8 @@ func (f clusterFacts) manifest(machine, path, text string) {
 var (
 	// ownToCluster is a key or certificate in a kubeconfig.
 	ownToCluster = regexp.MustCompile(`(?m)^( +[\w-]+-data): .*$`)
-	maybeSecret  = regexp.MustCompile(`(?im)^.*(password|secret|token|auth|\$\d\$).*$`)
+	// maybeSecret leaves out a line that ends with auth, as the name of the kubelet's user does.
+	maybeSecret = regexp.MustCompile(`(?im)^.*(password|secret|token|auth.|\$\d\$).*$`)
 )
 
 // describeContents leaves out what is random in each cluster. Lines that may have a secret become their digests.
