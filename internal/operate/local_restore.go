@@ -47,6 +47,7 @@ func (c *Cluster) Adopt(from *Cluster, b Backup, path string) error {
 	contents.Node = c.planeNames()[0]
 	contents.Endpoint = ""
 	contents.Addresses = nil
+	contents.NewCAs = true
 	contents.PKI, err = newPKI(c.options.Now())
 	if err != nil {
 		return err

@@ -53,6 +53,7 @@ func TestApply_Lifecycle(t *testing.T) {
 	r.workerIsChanged()
 	r.hasVersion(newerVersion)
 	r.serves()
+	r.trustsNewCA()
 
 	r.follow("Clean up")
 	if len(r.on()) > 0 || len(r.sections) > 0 {
@@ -167,4 +168,15 @@ func (r *tour) workerIsChanged() {
 		is := r.get("node/k8s-node1", `{.metadata.labels.example\.com/disk} {.status.capacity.pods}`)
 		return unless(is == "ssd 150", is)
 	})
+}
+
+// trustsNewCA checks the pods that start first in the restored cluster. kube-proxy is Ready even if it cannot call the API.
+func (r *tour) trustsNewCA() {
+	r.t.Helper()
+	r.wait(soon, "a pod reaches nginx by the name of its service", func() string {
+		call := "kubectl exec deployment/web -- busybox wget -q -O- http://web.default.svc.cluster.local/"
+		out, err := r.bash(r.exports + call).CombinedOutput()
+		return unless(err == nil, string(out))
+	})
+	r.lacks(r.shell(0, r.exports+"kubectl -n kube-system logs -l k8s-app=kube-proxy --tail=-1"), "unknown authority")
 }

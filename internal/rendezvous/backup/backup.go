@@ -56,6 +56,8 @@ type Description struct {
 	Networks   Networks   `json:"networks,omitzero"`
 	// Revoked is nil if it is not known what was revoked, as in the backups of earlier releases.
 	Revoked *Revoked `json:"revoked,omitempty"`
+	// NewCAs is true in the copy that gen up restores. The objects in its snapshot know only the original's CAs.
+	NewCAs bool `json:"newCAs,omitempty"`
 }
 
 // Corrupt reports whether etcd had found that its members have different data.

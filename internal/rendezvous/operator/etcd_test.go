@@ -117,6 +117,67 @@ func testEtcd(t *testing.T, minor string) {
 	}
 }
 
+// Only a cluster with new CAs loses objects, and only those that Kubernetes makes again.
+func TestRealEtcdWithNewCAs(t *testing.T) {
+	for _, minor := range []string{"3.4", "3.7"} {
+		t.Run(minor, func(t *testing.T) {
+			t.Parallel()
+			testNewCAs(t, minor)
+		})
+	}
+}
+
+func testNewCAs(t *testing.T, minor string) {
+	const recreated = "/registry/configmaps/default/kube-root-ca.crt"
+	isStale := map[string]bool{
+		recreated: true,
+		"/" + strings.Repeat("long-prefix", 20) + "/configmaps/a/kube-root-ca.crt": true,
+		"/registry/leases/kube-system/kube-controller-manager":                     true,
+		"/registry/leases/kube-system/kube-scheduler":                              true,
+		"/registry/leases/team/kube-scheduler":                                     false,
+		"/registry/configmaps/default/kube-root-ca.crt.old":                        false,
+		"/registry/secrets/default/kube-root-ca.crt":                               false,
+	}
+	old, identity := newPlane(t, "cp1")
+	lost := newEtcd(t, minor, old, "a")
+	lost.start("--initial-cluster", "a="+lost.peer)
+	lost.until("kv/put", keyValue(recreated, "first"), `"revision"`)
+	lost.until("kv/deleterange", keyValue(recreated, ""), `"deleted"`)
+	for key := range isStale {
+		lost.until("kv/put", keyValue(key, "earlier"), `"revision"`)
+		lost.until("kv/put", keyValue(key, recreated), `"revision"`) // a value that looks like a stale key
+	}
+	old.Cluster.Etcd = lost.client
+	original, _, _ := fetch(t, old, identity)
+	var snapshot bytes.Buffer
+	contents, err := backup.Read(bytes.NewReader(original), identity, backup.Trust{Cluster: "k8s", CA: old.CA}, &snapshot)
+	must(t, err)
+
+	for _, newCAs := range []bool{false, true} {
+		contents.NewCAs = newCAs
+		var file bytes.Buffer
+		data := bytes.NewReader(snapshot.Bytes())
+		must(t, backup.Write(&file, identity.Recipient(), old.Credential, contents, data, data.Size()))
+		fileKey, mark := keyAndMark(t, file.Bytes(), identity)
+		blank, _ := newPlane(t, "cp1")
+		blank.Joined.Store(false)
+		blank.WriteJSON(backup.MarkPath, mark)
+		must(t, blank.Restore(fileKey, &file))
+		restored := newEtcd(t, minor, old, "a")
+		mark.PeerURL = restored.peer
+		must(t, blank.BeforeInit(mark, restored.data))
+		restored.start("--initial-cluster", "a="+restored.peer)
+		for key, stale := range isStale {
+			gone := !strings.Contains(restored.until("kv/range", keyValue(key, ""), `"revision"`), `"kvs"`)
+			if gone != (stale && newCAs) {
+				t.Errorf("with new CAs %v, %s is gone: %v", newCAs, key, gone)
+			}
+		}
+		restored.until("kv/put", keyValue(recreated, "new"), `"revision"`)
+		restored.until("kv/range", keyValue(recreated, ""), text("new"))
+	}
+}
+
 func text(s string) string { return base64.StdEncoding.EncodeToString([]byte(s)) }
 
 func keyValue(key, value string) string {

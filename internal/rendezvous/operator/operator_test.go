@@ -45,9 +45,15 @@ func fetch(t *testing.T, p *planetest.Plane, identity *age.X25519Identity) (file
 	t.Helper()
 	var b bytes.Buffer
 	must(t, p.Backup(t.Context(), rendezvous.BackupRequest{Recipient: identity.Recipient().String()}, &b))
-	key, err := backup.FileKey(bytes.NewReader(b.Bytes()), identity)
+	key, mark = keyAndMark(t, b.Bytes(), identity)
+	return b.Bytes(), key, mark
+}
+
+func keyAndMark(t *testing.T, file []byte, identity *age.X25519Identity) (credential.Secret, backup.Mark) {
+	t.Helper()
+	key, err := backup.FileKey(bytes.NewReader(file), identity)
 	must(t, err)
-	return b.Bytes(), key, backup.Mark{SHA256: fmt.Sprintf("%x", sha256.Sum256(b.Bytes())), Size: int64(b.Len()), Began: time.Now().Unix()}
+	return key, backup.Mark{SHA256: fmt.Sprintf("%x", sha256.Sum256(file)), Size: int64(len(file)), Began: time.Now().Unix()}
 }
 
 func TestOnlyTheBackupOfTheMarkIsTaken(t *testing.T) {

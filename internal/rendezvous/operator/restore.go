@@ -11,6 +11,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 
 	"muster/internal/base/durable"
@@ -119,6 +120,12 @@ func (p *Plane) open(snapshot io.Writer) (backup.Contents, error) {
 	return c, durable.Replace(place, c.EncryptionFile.Reveal())
 }
 
+// staleWithNewCAs matches the objects that a cluster with new CAs has to make anew. A pod that started with the old
+// kube-root-ca.crt would never trust the API server. Without it, the pod waits until the controller manager has published
+// the new one. The old leaders' Leases would delay that, by minutes if their machines were emulated.
+var staleWithNewCAs = regexp.MustCompile(
+	`/(configmaps/[^/]+/kube-root-ca\.crt|leases/kube-system/kube-(controller-manager|scheduler))$`)
+
 // BeforeInit puts the backup where kubeadm init finds it: the shared certificates, and etcd's data.
 func (p *Plane) BeforeInit(mark backup.Mark, etcdFolder string) error {
 	var c backup.Contents
@@ -127,6 +134,11 @@ func (p *Plane) BeforeInit(mark backup.Mark, etcdFolder string) error {
 		return err
 	}); err != nil {
 		return err
+	}
+	if c.NewCAs {
+		if err := etcddata.DeleteKeys(etcdFolder, staleWithNewCAs); err != nil {
+			return err
+		}
 	}
 	for _, name := range kubernetes.Shared {
 		data := c.PKI[name].Reveal()

@@ -1,0 +1,51 @@
+package etcddata
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"regexp"
+
+	"go.etcd.io/bbolt"
+)
+
+// DeleteKeys removes all revisions of the keys that match. The folder is one of Restore, which no etcd has opened yet.
+func DeleteKeys(folder string, keys *regexp.Regexp) error {
+	db, err := bbolt.Open(filepath.Join(folder, "member", "snap", "db"), 0o600, &bbolt.Options{NoFreelistSync: true})
+	if err != nil {
+		return fmt.Errorf("etcd's snapshot: %w", err)
+	}
+	err = db.Update(func(tx *bbolt.Tx) error {
+		records := tx.Bucket([]byte("key"))
+		for _, revision := range revisionsOf(records, keys) {
+			if err := records.Delete(revision); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	return errors.Join(err, db.Close())
+}
+
+func revisionsOf(records *bbolt.Bucket, keys *regexp.Regexp) (revisions [][]byte) {
+	cursor := records.Cursor()
+	for revision, record := cursor.First(); revision != nil; revision, record = cursor.Next() {
+		if keys.Match(keyIn(record)) {
+			revisions = append(revisions, bytes.Clone(revision))
+		}
+	}
+	return revisions
+}
+
+// keyIn returns the first field of the protobuf message mvccpb.KeyValue. The record of raiseRevision has none.
+func keyIn(record []byte) []byte {
+	const firstField = 1<<3 | 2 // a field with a length
+	rest, found := bytes.CutPrefix(record, []byte{firstField})
+	length, size := binary.Uvarint(rest)
+	if !found || size <= 0 || length > uint64(len(rest)-size) {
+		return nil
+	}
+	return rest[size:][:length]
+}
