@@ -117,6 +117,7 @@ func (a *managed) bootWithService(names ...string) {
 	t := a.t
 	t.Cleanup(func() {
 		if t.Failed() && !a.debugged {
+			a.debugged = true
 			a.hold("failure")
 		}
 	})
