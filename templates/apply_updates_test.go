@@ -117,6 +117,28 @@ func TestPatchFinishesDpkgAfterAPowerCut(t *testing.T) {
 	m.listsUpdates("apt", "listed\n")
 }
 
+// The source still has the old version, as a distribution has next to its security updates.
+func TestPatchUnpacksAgainAfterAPowerCut(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	m.hasInstalled(debs{{"amd64-microcode", "1", "", nil}, {"tool", "1", "", nil}})
+	m.offers(debs{{"amd64-microcode", "2", "", map[string]string{"DEBIAN/preinst": "#!/bin/sh\nsleep 1\n"}}, {"tool", "1", "", nil},
+		{"tool", "2", "", map[string]string{"DEBIAN/preinst": "#!/bin/sh\nmkdir -p /opt/tool; touch /opt/tool/begun\n" +
+			"while [ -e /standin/hang/tool ]; do sleep 0.1; done\n"}}})
+	m.runsJob("apt", downloadUpdates, "done")
+	m.giveJob("apt", installUpdates)
+	m.cutInPackage("tool", "-c", startJob)
+	m.write("ask", string(ApplyCalls())+"boot_time() { date +%s; }; maybe reboot_due >/due", 0o600)
+	yumWorker{m}.ends("("+bootJob+"); bash /ask", "undone updates")
+	if audit := m.mustShell("dpkg --audit"); audit != "" {
+		t.Error(audit)
+	}
+	if due := m.read("due"); due != "the update of amd64-microcode\n" {
+		t.Errorf("a reboot is due for %q", due)
+	}
+	m.listsUpdates("apt", "update tool 2\nlisted\n")
+}
+
 func TestPatchWithDnf(t *testing.T) {
 	m := newYumWorker(t)
 	m.write(yumSource, strings.Replace(m.read(yumSource), "v1.33", "v1.34", 1), 0o644)

@@ -1,10 +1,11 @@
 # shellcheck shell=bash
 # For gen apply: finds out whether the machine's system waits for a reboot.
 
-# reboot_due: prints each cause on a line. Only what is newer than this boot counts, so a reboot ends every cause.
+# reboot_due: prints each cause on a line. Only what is newer than this boot counts, or what this boot has finished
+# installing, so a reboot ends every cause.
 reboot_due() {
   local booted
-  booted=$(boot_time)
+  booted=$( (boot_time && maybe stat -c %Y "$RUN/updates.began") | sort -n | sed -n 1p)
   if ! in_container; then new_kernel "$booted"; fi
   if [[ -e /run/reboot-required ]]; then echo "the system's mark /run/reboot-required"; fi
   new_core_packages "$booted"

@@ -43,11 +43,21 @@ keep_configuration() {
   done < <(find /etc -name '*.rpmsave' -cnewer "$STATE/packages.started")
 }
 
-run_step() { "update_with_$manager"; }
+# note_interruption: what was unpacked before a power cut is set up only now, so this boot has not had it. reboot_due
+# reads the time at which that installation began.
+note_interruption() {
+  if [[ -e $STATE/packages.started && ! -e $RUN/updates.began ]]; then touch -r "$STATE/packages.started" "$RUN/updates.began"; fi
+}
+
+run_step() {
+  note_interruption
+  "update_with_$manager"
+}
 
 # Updates cannot be undone, but no package stays half installed.
 undo_step() {
   if [[ ! -e $STATE/packages.started ]]; then return; fi
+  note_interruption
   if [[ $manager == yum ]]; then keep_configuration; fi
   finish_packages
 }

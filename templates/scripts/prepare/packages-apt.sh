@@ -29,6 +29,13 @@ missing() {
 # missing.
 complete() { if [[ $(dpkg --audit) ]]; then apt_install -f; fi; }
 
+# unpack_again: apt-get -f leaves a package that was cut off while it was unpacked, as long as a source has its version.
+unpack_again() {
+  local names
+  mapfile -t names < <(dpkg-query -W -f '${db:Status-Eflag} ${binary:Package}=${Version}\n' | sed -n 's/^reinstreq //p')
+  if ((${#names[@]})); then apt_install --reinstall --allow-change-held-packages "${names[@]}"; fi
+}
+
 # renew_conffiles: installs packages again whose configuration files a power cut has emptied. dpkg does not sync these
 # files, and takes an empty one for the user's. Files of the document are older than $MARK. find gets $MARK as well, because
 # without any path it would search the current folder.
@@ -116,6 +123,7 @@ run_step() {
   complete
   renew_conffiles
   install_all
+  unpack_again
   if ((${#PACKAGES_HOLD[@]})); then apt-mark hold "${PACKAGES_HOLD[@]}"; fi
   sync
   rm -f "$MARK"
