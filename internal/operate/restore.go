@@ -304,16 +304,30 @@ func (r *restoration) removedSince(view status.View) (names []string) {
 	return names
 }
 
+// addedSince returns the spec's workers that have no Node. A kubelet registers its Node only when it starts.
+func (r *restoration) addedSince(view status.View) (names []string) {
+	nodes := view.Ready()
+	for _, n := range r.Spec.Nodes.Items {
+		if _, has := nodes[n.Name.V]; !has && n.Role.V != spec.ControlPlane {
+			names = append(names, n.Name.V)
+		}
+	}
+	return names
+}
+
 func (r *restoration) leftToDo(view status.View) []string {
 	version, _ := kube.Parse(r.Spec.Kubernetes.Version.V) // the rules refuse other texts
 	replace, admit := r.options.Command("reopen", "NAME"), r.options.Command("reopen", "NAME")
 	if version.Applies() {
 		replace, admit = r.options.Command("remove", "-off", "NAME"), r.options.Command("apply")
 	}
-	lines := []string{
-		"see the workers come back: " + r.options.Command("status", "-wait"),
-		"for each worker that was lost too, before it boots blank: " + replace,
+	var lines []string
+	for _, name := range r.addedSince(view) {
+		lines = append(lines, name+" is not in the backup; if it has joined since, reboot it or restart its kubelet")
 	}
+	lines = append(lines,
+		"see the workers come back: "+r.options.Command("status", "-wait"),
+		"for each worker that was lost too, before it boots blank: "+replace)
 	for _, name := range r.removedSince(view) {
 		removal := "kubectl delete node " + name
 		if version.Applies() {

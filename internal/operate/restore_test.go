@@ -28,3 +28,19 @@ func TestRestoreNamesTheNodesThatWereRemovedSince(t *testing.T) {
 	c.Spec.Pools.Items = nil
 	check("remove -off NAME, remove -off burst-1, remove -off cp2, remove -off w1")
 }
+
+// gen status -wait would wait for ever for such a worker, so it comes first.
+func TestRestoreNamesTheWorkersThatTheBackupLacks(t *testing.T) {
+	c := &Cluster{Cluster: withPools(t), options: Options{Command: func(words ...string) string { return strings.Join(words, " ") }}}
+	for _, name := range []string{"old", "new"} {
+		var worker spec.Node
+		worker.Name.V = name
+		worker.Role.V = spec.Worker
+		c.Spec.Nodes.Items = append(c.Spec.Nodes.Items, worker)
+	}
+	view := status.View{ControlPlanes: []rendezvous.Health{{Ready: map[string]bool{"cp1": true, "old": false}}}}
+	said := strings.Join((&restoration{Cluster: c}).leftToDo(view), "\n")
+	if !regexp.MustCompile(`^new is not in the backup.*restart its kubelet\nsee the workers`).MatchString(said) {
+		t.Error(said)
+	}
+}

@@ -4,6 +4,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"muster/internal/secrets/credential"
 )
 
 // WithoutLost removes the answers of control planes that hold the store of a cluster which a restore has replaced. Such
@@ -107,4 +109,26 @@ func (s *Service) closeNodes(ctx context.Context, nodes map[string]Role) error {
 		}
 	}
 	return nil
+}
+
+// closeIfJoinedSinceBackup closes the enrolment of a worker that has a kubelet in a restored cluster, although no machine
+// has enrolled with its name. It joined after the backup, so closeRestored has not seen its Node.
+func (s *Service) closeIfJoinedSinceBackup(ctx context.Context, name string, object NodeObject) error {
+	if object.BootID == "" || slices.Contains(s.ControlPlanes(), name) {
+		return nil
+	}
+	_, restored, err := load[admittedRecord](ctx, s.Store, keyAdmitted)
+	if err != nil || restored == 0 {
+		return err
+	}
+	_, err = update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {
+		if n.Machine != "" || n.Reopened > 0 || n.Closed || n.Revoked {
+			return false, nil
+		}
+		n.Name = name
+		n.Role = credential.Worker
+		n.Close(s.now())
+		return true, nil
+	})
+	return err
 }

@@ -74,3 +74,59 @@ func TestRestoreClosesEnrolments(t *testing.T) {
 		t.Errorf("%v, %v, %v", states, err, unread)
 	}
 }
+
+// Its kubelet registers the Node again, and from then on its user-data has to be worth nothing too.
+func TestWorkerThatJoinedAfterTheBackupGetsNoSecondToken(t *testing.T) {
+	running := rendezvous.NodeObject{UID: "1", BootID: "b", Ready: true}
+	for name, test := range map[string]struct {
+		restored, reopened, refused bool
+		object                      rendezvous.NodeObject
+	}{
+		"joined since":           {restored: true, object: running, refused: true},
+		"never joined":           {restored: true},
+		"Node without a kubelet": {restored: true, object: rendezvous.NodeObject{UID: "1"}},
+		"reopened":               {restored: true, object: running, reopened: true},
+		"no restore":             {object: running},
+	} {
+		t.Run(name, func(t *testing.T) {
+			k := clustertest.New("")
+			s := founded(t, k, test.restored)
+			k.SetNode("w2", test.object)
+			if test.reopened {
+				if err := s.Reopen(t.Context(), rendezvous.Identity{Role: credential.Operator}, "w2", true); err != nil {
+					t.Fatal(err)
+				}
+			}
+			worker := rendezvous.Identity{Role: credential.Worker, Name: "w2"}
+			_, err := s.Enrol(t.Context(), worker, rendezvous.Claim{Machine: strings.Repeat("b", 32)}, nil)
+			refused := err != nil && rendezvous.CodeOf(err) == rendezvous.CodeClosed
+			if refused != test.refused || (len(k.Tokens()) == 0) != test.refused {
+				t.Errorf("%v, and %d tokens", err, len(k.Tokens()))
+			}
+		})
+	}
+}
+
+// founded returns the service of a cluster whose init cp1 has committed.
+func founded(t *testing.T, k *clustertest.Kubernetes, restored bool) *rendezvous.Service {
+	t.Helper()
+	s := &rendezvous.Service{Store: rendezvous.NewMemoryStore(), Cluster: clustertest.Certain(k), Log: slog.New(slog.DiscardHandler),
+		ControlPlanes: func() rendezvous.ControlPlanes { return []string{"cp1"} }}
+	if restored {
+		s.RestoredNodes = func(context.Context, string) (map[string]rendezvous.Role, error) { return nil, nil }
+		s.RestoredRevocations = func() (none rendezvous.Revocations, _ error) { return none, nil }
+	}
+	if err := s.Form(t.Context(), "u", "cp1"); err != nil {
+		t.Fatal(err)
+	}
+	id, run := rendezvous.Identity{Role: credential.ControlPlane, Name: "cp1"}, strings.Repeat("a", 32)
+	lease, err := s.AcquireInit(t.Context(), id, rendezvous.Ask{Machine: run, Run: run, Attempt: 1})
+	if err != nil {
+		t.Fatal(err)
+	}
+	k.Init("cp1")
+	if _, err := s.CommitInit(t.Context(), id, rendezvous.Held{Run: run, Epoch: lease.Epoch}); err != nil {
+		t.Fatal(err)
+	}
+	return s
+}

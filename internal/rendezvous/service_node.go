@@ -33,6 +33,11 @@ func (s *Service) Enrol(ctx context.Context, id Identity, claim Claim, held *Hel
 	if err != nil {
 		return nil, err
 	}
+	if id.Role == credential.Worker && id.Pool == nil {
+		if err := s.closeIfJoinedSinceBackup(ctx, name, seen.object); err != nil {
+			return nil, err
+		}
+	}
 	if err := s.admitToPool(ctx, id, name, claim, seen); err != nil {
 		return nil, s.refusal(ctx, name, err)
 	}
@@ -412,6 +417,9 @@ func (s *Service) Progress(ctx context.Context, id Identity, report Report) erro
 func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bool) error {
 	node, err := s.nodeToReopen(ctx, id, name)
 	if CodeOf(err) == CodeNotFound {
+		node, err = s.unrecordedNode(ctx, id, name)
+	}
+	if CodeOf(err) == CodeNotFound {
 		if added, err := s.admit(ctx, name); added || err != nil {
 			return err
 		}
@@ -472,6 +480,16 @@ func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bo
 		}
 	}
 	return s.denyServing(ctx, name)
+}
+
+// unrecordedNode is nodeToReopen for a name without a record, which may be a worker that a restored cluster has forgotten.
+func (s *Service) unrecordedNode(ctx context.Context, id Identity, name string) (Node, error) {
+	if object, err := s.Cluster.Node(ctx, name); err == nil { // a control plane is admitted without the API too
+		if err := s.closeIfJoinedSinceBackup(ctx, name, object); err != nil {
+			return Node{}, err
+		}
+	}
+	return s.nodeToReopen(ctx, id, name)
 }
 
 // checkRemoval returns an error if this control plane cannot take a node out of the store, or must not.

@@ -229,7 +229,7 @@ func (l *life) restoreBackup() {
 	restore := l.startCommand(l.genCommand("restore", historyBackup), l.t.Output())
 	restore.waitFor("Boot these")
 	l.boot(today.Planes...)
-	restore.end(0)
+	said := restore.end(0)
 
 	for _, name := range l.backedUp.Nodes() {
 		if !slices.Contains(today.Nodes(), name) {
@@ -238,6 +238,9 @@ func (l *life) restoreBackup() {
 	}
 	for _, name := range l.joinedSince {
 		if slices.Contains(today.Workers, name) {
+			if !slices.Contains(l.backedUp.Workers, name) {
+				l.says(said, name+" is not in the backup")
+			}
 			l.root(name, "systemctl restart kubelet")
 		}
 	}
