@@ -11,7 +11,6 @@ import (
 	"io"
 	"math"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -230,8 +229,7 @@ func (r *run) await(ctx context.Context, limit time.Duration, check func() error
 		}
 		if time.Since(said) > 30*time.Second {
 			said = time.Now()
-			cause, _, _ := strings.Cut(err.Error(), "\n") // advice follows, which is too early while it may pass
-			r.say("  waiting: %s", cause)
+			r.say("  waiting: %s", withoutAdvice(err))
 		}
 		if err := kubeapi.Sleep(ctx, r.Pause); err != nil {
 			return err

@@ -48,7 +48,7 @@ func (r *run) follow(ctx context.Context, m *machine, whose origin) error {
 			continue
 		}
 		if err := r.confirm(ctx, m); err != nil {
-			r.say("  %s: %v", m.name, err)
+			r.say("  %s: not confirmed yet: %s", m.name, withoutAdvice(err))
 		}
 	}
 }

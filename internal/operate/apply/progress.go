@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -19,7 +20,17 @@ const mostShown = 8
 func (r *run) say(format string, args ...any) {
 	r.printing.Lock()
 	defer r.printing.Unlock()
-	fmt.Fprintln(r.Progress, terminal.Masked(fmt.Sprintf(format, args...)))
+	lines := strings.Split(fmt.Sprintf(format, args...), "\n")
+	for i, line := range lines {
+		lines[i] = terminal.Masked(line)
+	}
+	fmt.Fprintln(r.Progress, strings.Join(lines, "\n    "))
+}
+
+// withoutAdvice returns the first line of an error. The advice that follows is too early while the cause may pass.
+func withoutAdvice(err error) string {
+	cause, _, _ := strings.Cut(err.Error(), "\n")
+	return cause
 }
 
 // sayStep says what a machine does, unless it is one of many.

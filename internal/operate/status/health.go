@@ -115,7 +115,8 @@ func notesOf(h rendezvous.Health) []string {
 	if b.Failure != "" {
 		notes = append(notes, "the last run for backups failed: "+strings.ReplaceAll(b.Failure, "\n", "; "))
 	} else if b.EveryHours > 0 && b.Last.IsZero() {
-		notes = append(notes, "it has no backup yet: one comes after its first boot, or else see systemctl status muster-backup there")
+		notes = append(notes, "it has no backup yet: one comes some minutes after its first boot, "+
+			"or else see systemctl status muster-backup there")
 	} else if b.EveryHours > 0 && h.Now.Sub(b.Last) > time.Duration(b.EveryHours+2)*time.Hour {
 		notes = append(notes, "a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there")
 	}
