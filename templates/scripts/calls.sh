@@ -47,6 +47,7 @@ read_machine() {
   for unit in "${units[@]}"; do answer "unit:$unit" maybe systemctl is-enabled "$unit"; done
   for unit in "${services[@]}"; do answer "service:$unit" maybe systemctl cat "$unit"; done
   answer kubeadm-began maybe stat -c %Y "$STATE"/{kubeadm,join}.started
+  answer kubeadm-ended maybe stat -c %Y "$STATE"/{init,join}.done
   answer certificate maybe cat "$CERTIFICATES_DIR/apiserver.crt"
   answer edited edited_since_kubeadm
   answer kubeadm maybe kubeadm version -o short

@@ -26,6 +26,7 @@ import (
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/apply/kubeapi"
 	"muster/internal/plan"
+	"muster/internal/spec"
 	"muster/templates"
 )
 
@@ -152,6 +153,9 @@ func (m *fakeMachine) register(t testing.TB, w *change.Wanted) {
 		m.node.Metadata.Annotations = map[string]string{change.FirstBootAnnotation: names}
 	}
 	m.node.Metadata.Labels = map[string]string{}
+	if !w.Plan.Target.IsControlPlane() {
+		m.node.Metadata.Labels[spec.WorkerLabel] = ""
+	}
 	for _, part := range slices.Sorted(maps.Keys(compared.Desired)) {
 		value := strings.TrimPrefix(compared.Desired[part], "=")
 		switch words := strings.Split(part, ":"); words[0] {
@@ -161,6 +165,13 @@ func (m *fakeMachine) register(t testing.TB, w *change.Wanted) {
 			m.node.Spec.Taints = append(m.node.Spec.Taints, kubeapi.Taint{Key: words[1], Value: value, Effect: words[2]})
 		}
 	}
+}
+
+// registerAgain is what the kubelet does when it starts and has no Node.
+func (m *fakeMachine) registerAgain(now int64) {
+	maps.DeleteFunc(m.node.Metadata.Labels, func(key, _ string) bool { return !spec.KubeletSets(key) })
+	m.node.Metadata.Annotations = nil
+	m.node.Metadata.CreationTimestamp = time.Unix(now, 0).UTC().Format(time.RFC3339)
 }
 
 func keysOf(user string) string { return "keys:" + user + ":/home/" + user + "/.ssh/authorized_keys" }

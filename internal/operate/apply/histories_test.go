@@ -211,6 +211,7 @@ func (l *life) bootBlank(name string, spec *generate.Result) {
 func (l *life) noteBirth(m *fakeMachine) {
 	l.clock += 3600
 	m.answers["kubeadm-began"] = fmt.Sprintln(l.clock)
+	m.answers["kubeadm-ended"] = fmt.Sprintln(l.clock)
 	m.node.Metadata.CreationTimestamp = time.Unix(l.clock, 0).UTC().Format(time.RFC3339)
 }
 
@@ -248,6 +249,8 @@ func (l *life) restoreBackup() {
 		if node, has := data.Nodes[name]; has {
 			node.Status = m.node.Status
 			m.node = node
+		} else if slices.Contains(then.Workers, name) {
+			m.registerAgain(l.clock)
 		}
 	}
 	l.objects = data.Objects
@@ -309,7 +312,7 @@ func comparableAnswer(question, answer string) string {
 	kind, name, _ := strings.Cut(question, ":")
 	words := strings.Fields(answer)
 	switch {
-	case kind == "boot", kind == "kubeadm-began":
+	case kind == "boot", kind == "kubeadm-began", kind == "kubeadm-ended":
 		return ""
 	case kind == "unit" && answer == "disabled", kind == "password" && answer == plan.ShortDigest(""):
 		return ""

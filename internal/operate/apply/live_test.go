@@ -90,6 +90,43 @@ func TestNodeOfAnEarlierMachineOrRelease(t *testing.T) {
 	}
 }
 
+// That happens to a worker that has joined after the backup, and after kubectl delete node.
+func TestNodeThatItsKubeletRegistersAgainGetsItsLabels(t *testing.T) {
+	const restricted = "worker: {labels: {zone: a, topology.kubernetes.io/rack: r1}}"
+	c := start(t, restricted)
+	w1 := c.machines["w1"]
+	want := w1.marks()
+	for _, m := range []*fakeMachine{w1, c.machines["cp2"]} {
+		m.answers["kubeadm-ended"] = "1000\n"
+		m.registerAgain(2000)
+	}
+	says(t, c.to(Config{}, restricted), "w1 +Node: .*label node-role.kubernetes.io/worker", "!w1 +warning", succeeds)
+	if w1.marks() != want {
+		t.Errorf("the Node has %s, want %s", w1.marks(), want)
+	}
+	says(t, c.machines["cp2"].marks(), "node-role.kubernetes.io/control-plane:", "!worker")
+	c.agrees(restricted)
+
+	delete(w1.node.Metadata.Labels, "node-role.kubernetes.io/worker")
+	says(t, c.to(Config{}, restricted), "nothing to change")
+}
+
+func TestRoleThatWasRemovedByHandStaysAway(t *testing.T) {
+	c := start(t)
+	w1 := c.machines["w1"]
+	w1.answers["kubeadm-ended"] = "1000\n"
+	w1.node.Metadata.CreationTimestamp = time.Unix(999, 0).UTC().Format(time.RFC3339)
+	w1.node.Metadata.Labels = nil
+	c.agrees()
+}
+
+func TestWorkerKeepsItsRoleWhenTheLabelLeavesTheSpec(t *testing.T) {
+	c := start(t, `worker: {labels: {node-role.kubernetes.io/worker: "true"}}`)
+	says(t, c.to(Config{}), succeeds)
+	says(t, c.machines["w1"].marks(), "node-role.kubernetes.io/worker:]")
+	c.agrees()
+}
+
 func TestKeptLabelsStay(t *testing.T) {
 	c := start(t)
 	restore := c.machines["w1"].backUpNode()
@@ -273,4 +310,11 @@ func TestMachineIsReadAgainAfterAJob(t *testing.T) {
 	says(t, c.to(Config{DryRun: true}), "w1 .*a job of another gen apply runs on it")
 	says(t, c.to(Config{}), succeeds, "nothing to change")
 	says(t, c.machines["w1"].state, "^undone")
+}
+
+func TestProgressKeepsTheLinesOfAnError(t *testing.T) {
+	var said strings.Builder
+	r := &run{Config: Config{Progress: &said}}
+	r.say("  warning: %v", errors.Join(errors.New("one"), errors.New("two\x1b")))
+	says(t, said.String(), "^  warning: one\n    two", "!\x1b")
 }

@@ -128,7 +128,7 @@ func (r *run) readNodes(ctx context.Context) error {
 		m.readBaseline()
 		w := r.wantedFor(m.name, false)
 		planned := w != nil && w.Plan.Target.IsControlPlane()
-		_, labelled := node.Metadata.Labels["node-role.kubernetes.io/control-plane"]
+		_, labelled := node.Metadata.Labels[change.ControlPlaneLabel]
 		m.isPlane = planned || labelled
 		known = known || planned
 		if m.isPlane {

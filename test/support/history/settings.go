@@ -48,7 +48,11 @@ var settings = [...][]string{
 	{"", service + `/bin/sleep infinity\n"}]`, service + `/bin/sleep 9999d\n"}]`},
 	{"", `system: {sysctl: {net.ipv4.tcp_fin_timeout: "41"}}`, `system: {sysctl: {net.ipv4.tcp_fin_timeout: "43"}}`},
 	{"", "system: {hosts: [{address: 10.77.0.99, names: [nas.example.com]}]}"},
-	{"", "worker: {labels: {disk: fast}}", "worker: {labels: {disk: slow, rack: a}, taints: [{key: spare, effect: PreferNoSchedule}]}"},
+	{
+		"",
+		"worker: {labels: {disk: fast}}",
+		"worker: {labels: {disk: slow, topology.kubernetes.io/rack: a}, taints: [{key: spare, effect: PreferNoSchedule}]}",
+	},
 	{"", "controlPlane: {labels: {rack: b}}"},
 	{"", "kubernetes: {kubelet: {maxPods: 150}}", "kubernetes: {kubelet: {maxPods: 180, config: {containerLogMaxFiles: 7}}}"},
 	{"", "kubernetes: {apiServer: {extraArgs: {event-ttl: 2h}}}", "kubernetes: {apiServer: {certSANs: [api.example.com]}}"},

@@ -1,6 +1,7 @@
 package change
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"regexp"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/rendezvous"
 )
 
 // A Node is in etcd, and a machine's record on its disk, so a restore takes only one of them back. A Node therefore has
@@ -30,6 +32,9 @@ const (
 	// nodeAnswer has the Node among the answers of a machine.
 	nodeAnswer = "node"
 )
+
+// ControlPlaneLabel is the label with which kubeadm gives control planes their role.
+const ControlPlaneLabel = "node-role.kubernetes.io/control-plane"
 
 // AddNode lets Compare see the labels and taints that the machine's Node has.
 func (s Observed) AddNode(node kubeapi.Node) error {
@@ -59,7 +64,6 @@ func (r Record) Marks() string {
 	return string(text)
 }
 
-// readNode makes the Node's own labels and taints the base, if it is not the one that the record describes.
 func (m *Machine) readNode() error {
 	if m.Observed[nodeAnswer] == "" {
 		return nil
@@ -75,9 +79,17 @@ func (m *Machine) readNode() error {
 	for _, t := range node.Spec.Taints {
 		m.marks["taint:"+t.Key+":"+t.Effect] = "=" + t.Value
 	}
+	m.rebaseMarks(node)
+	m.wantJoinLabels(node)
+	return nil
+}
+
+// rebaseMarks makes the Node's own labels and taints the base, if it is not the one that the record describes.
+func (m *Machine) rebaseMarks(node kubeapi.Node) {
 	given := node.Metadata.Annotations[GivenAnnotation]
-	if given == m.LastApplied.Marks() || (given == "" && m.LastApplied[copyKey] == noCopyYet && !m.isOlderThanMachine(node)) {
-		return nil
+	isOfFirstBoot := !m.isOlderThanMachine(node) && !m.wasRegisteredAgain(node)
+	if given == m.LastApplied.Marks() || (given == "" && m.LastApplied[copyKey] == noCopyYet && isOfFirstBoot) {
+		return
 	}
 	isRestored := given != "" || m.LastApplied[copyKey] == hasCopy
 	var copied Record
@@ -95,16 +107,53 @@ func (m *Machine) readNode() error {
 	if !isRestored {
 		delete(m.LastApplied, copyKey)
 	}
-	return nil
 }
+
+// wantJoinLabels is for the labels that kubeadm and the rendezvous set once, and that no spec has to name. They become
+// a part of the record only when the Node has lost them, or the spec had a value of its own.
+func (m *Machine) wantJoinLabels(node kubeapi.Node) {
+	labels := map[string]string{rendezvous.WorkerLabel: ""}
+	if m.Plan.Target.IsControlPlane() {
+		labels = map[string]string{ControlPlaneLabel: ""}
+	} else if m.Plan.Config.Pool {
+		labels[rendezvous.PoolLabel] = m.Plan.Config.Name
+	}
+	isBare := node.Metadata.Annotations[GivenAnnotation] == "" && m.wasRegisteredAgain(node)
+	for name, value := range labels {
+		key := "label:" + name
+		if (isBare && m.marks[key] == "") || m.LastApplied[key] != "" {
+			m.Desired[key] = cmp.Or(m.Desired[key], "="+value)
+		}
+	}
+}
+
+// clockSkew is how far the clocks of a machine and an API server may differ.
+const clockSkew = 5 * time.Second
 
 // isOlderThanMachine is true after a restore, for a machine that has replaced another one since the backup.
 func (m *Machine) isOlderThanMachine(node kubeapi.Node) bool {
-	const skew = 5 * time.Second
+	return m.createdAfter(node, "kubeadm-began") < -clockSkew
+}
+
+// wasRegisteredAgain is true if the kubelet has made the Node anew, with only the labels that it may set. That follows
+// kubectl delete node, and the restore of a backup from before the machine has joined.
+func (m *Machine) wasRegisteredAgain(node kubeapi.Node) bool {
+	return m.createdAfter(node, "kubeadm-ended") > clockSkew
+}
+
+// createdAfter returns the time from a moment that the machine has answered to the creation of its Node. It is 0 if one
+// of them is unknown, as for a machine that was joined by hand.
+func (m *Machine) createdAfter(node kubeapi.Node, answer string) time.Duration {
 	created, err := time.Parse(time.RFC3339, node.Metadata.CreationTimestamp)
-	first, _, _ := strings.Cut(m.Observed["kubeadm-began"], "\n")
-	began, _ := strconv.ParseInt(first, 10, 64) // a machine that was joined by hand has no answer
-	return err == nil && created.Add(skew).Before(time.Unix(began, 0))
+	if err != nil {
+		return 0
+	}
+	first, _, _ := strings.Cut(m.Observed[answer], "\n")
+	moment, err := strconv.ParseInt(first, 10, 64)
+	if err != nil {
+		return 0
+	}
+	return created.Sub(time.Unix(moment, 0))
 }
 
 // NoteMarks writes into the base that the Node gets these differences, and a copy of its labels and taints.
