@@ -98,6 +98,10 @@ func linesOnlyIn(text, other string) string {
 // observe returns the facts of a healthy cluster, and keeps them next to the consoles under a name.
 func (a *managed) observe(name string) clusterFacts {
 	a.t.Helper()
+	a.wait(soon, "Kubernetes has taken its own taints from the nodes that have become Ready", func() string {
+		taints := a.query("get", "nodes", "-o", "jsonpath={.items[*].spec.taints[*].key}")
+		return unless(!strings.Contains(taints, "node.kubernetes.io/"), taints)
+	})
 	f := clusterFacts{}
 	a.observeObjects(f)
 	for _, name := range a.on() {
