@@ -103,7 +103,7 @@ func (r *removal) readLeaving(ctx context.Context) error {
 
 // awaitSilence gives Kubernetes the time to notice that a machine is off, which is 50 seconds at most by default.
 func (r *removal) awaitSilence(ctx context.Context) error {
-	m, reports := r.leaving, errors.New("Kubernetes has not missed its kubelet yet")
+	m, reports := r.leaving, errors.New("Kubernetes has not noticed yet that it is off")
 	if !m.kubeletIsSilent() {
 		r.say("  %s: waiting until Kubernetes notices that it is off", m.name)
 	}

@@ -118,10 +118,10 @@ func (m *Machine) wantJoinLabels(node kubeapi.Node) {
 	} else if m.Plan.Config.Pool {
 		labels[rendezvous.PoolLabel] = m.Plan.Config.Name
 	}
-	isBare := node.Metadata.Annotations[GivenAnnotation] == "" && m.wasRegisteredAgain(node)
+	hasLostThem := node.Metadata.Annotations[GivenAnnotation] == "" && m.wasRegisteredAgain(node)
 	for name, value := range labels {
 		key := "label:" + name
-		if (isBare && m.marks[key] == "") || m.LastApplied[key] != "" {
+		if (hasLostThem && m.marks[key] == "") || m.LastApplied[key] != "" {
 			m.Desired[key] = cmp.Or(m.Desired[key], "="+value)
 		}
 	}
