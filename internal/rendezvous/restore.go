@@ -40,6 +40,12 @@ func (s *Service) restoring(ctx context.Context) (bool, error) {
 	return false, err
 }
 
+// wasRestored reports whether the cluster has come from a backup.
+func (s *Service) wasRestored(ctx context.Context) (bool, error) {
+	_, version, err := load[admittedRecord](ctx, s.Store, keyAdmitted)
+	return version != 0, err
+}
+
 // closeRestored writes down whose credentials do not count in a cluster that a control plane has just restored. This is
 // done before the init is committed, and nobody can enrol until then.
 func (s *Service) closeRestored(ctx context.Context, restorer string) error {
@@ -117,8 +123,8 @@ func (s *Service) closeIfJoinedSinceBackup(ctx context.Context, name string, obj
 	if object.BootID == "" || slices.Contains(s.ControlPlanes(), name) {
 		return nil
 	}
-	_, restored, err := load[admittedRecord](ctx, s.Store, keyAdmitted)
-	if err != nil || restored == 0 {
+	restored, err := s.wasRestored(ctx)
+	if err != nil || !restored {
 		return err
 	}
 	_, err = update(ctx, s.Store, nodePrefix+name, func(n *Node, _ int64) (bool, error) {

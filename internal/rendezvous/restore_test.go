@@ -107,6 +107,23 @@ func TestWorkerThatJoinedAfterTheBackupGetsNoSecondToken(t *testing.T) {
 	}
 }
 
+func TestReopenAdmitsNobodyWhileTheAPIIsSilent(t *testing.T) {
+	operator := rendezvous.Identity{Role: credential.Operator}
+	for restored, want := range map[bool]rendezvous.Code{true: rendezvous.CodeUnavailable, false: rendezvous.CodeNotFound} {
+		k := clustertest.New("")
+		s := founded(t, k, restored)
+		k.Fail(errors.New("no answer"))
+		if err := s.Reopen(t.Context(), operator, "new", false); err == nil || rendezvous.CodeOf(err) != want {
+			t.Errorf("restored %t: %v, want %s", restored, err, want)
+		}
+		k.Fail(nil)
+		// This succeeds only for a name that is not admitted yet.
+		if err := s.Reopen(t.Context(), operator, "new", false); (err == nil) != restored {
+			t.Errorf("restored %t, with the API: %v", restored, err)
+		}
+	}
+}
+
 // founded returns the service of a cluster whose init cp1 has committed.
 func founded(t *testing.T, k *clustertest.Kubernetes, restored bool) *rendezvous.Service {
 	t.Helper()

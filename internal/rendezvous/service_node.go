@@ -483,8 +483,17 @@ func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bo
 }
 
 // unrecordedNode is nodeToReopen for a name without a record, which may be a worker that a restored cluster has forgotten.
+// Only the API tells such a worker from a new control plane, which would be admitted.
 func (s *Service) unrecordedNode(ctx context.Context, id Identity, name string) (Node, error) {
-	if object, err := s.Cluster.Node(ctx, name); err == nil { // a control plane is admitted without the API too
+	restored, err := s.wasRestored(ctx)
+	if err != nil {
+		return Node{}, err
+	}
+	if restored {
+		object, err := s.Cluster.Node(ctx, name)
+		if err != nil {
+			return Node{}, clusterError(err)
+		}
 		if err := s.closeIfJoinedSinceBackup(ctx, name, object); err != nil {
 			return Node{}, err
 		}
