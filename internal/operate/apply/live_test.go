@@ -111,6 +111,17 @@ func TestNodeThatItsKubeletRegistersAgainGetsItsLabels(t *testing.T) {
 	says(t, c.to(Config{}, restricted), "nothing to change")
 }
 
+func TestMachineOfAPoolThatRegistersAgainGetsThePoolsLabel(t *testing.T) {
+	const pool = "pools: [{name: p1, role: worker, maxNodes: 2}]"
+	c := start(t, pool)
+	p1 := c.machines["p1"]
+	p1.answers["kubeadm-ended"] = "1000\n"
+	p1.registerAgain(2000)
+	says(t, c.to(Config{}, pool), succeeds)
+	says(t, p1.marks(), "muster-pool:p1")
+	c.agrees(pool)
+}
+
 func TestRoleThatWasRemovedByHandStaysAway(t *testing.T) {
 	c := start(t)
 	w1 := c.machines["w1"]
