@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"muster/internal/base/problem"
+	"muster/internal/operate/apply/change"
 )
 
 // pastRun is a run that has changed the cluster.
@@ -33,6 +34,8 @@ type edit struct {
 	machine, title string
 	// part is the same in each run. was and is may be secrets.
 	part, was, is string
+	// followsRemoval is true if the part loses a node that was removed. It may then be as before that node was added.
+	followsRemoval bool
 }
 
 func (r *run) digest(kind string, texts ...string) string {
@@ -46,13 +49,22 @@ func (r *run) markOf(part, value string) string {
 }
 
 // editsOf leaves out Muster's own files, which only follow from the other parts and from the release of gen.
-func editsOf(m *machine) (edits []edit) {
+func (r *run) editsOf(m *machine) (edits []edit) {
+	losesRemovedNode := slices.ContainsFunc(r.Revoked, func(name string) bool {
+		return addressesOf(name, m.Observed[hostsFile]) != nil && addressesOf(name, string(m.Files[hostsFile].Contents)) == nil
+	})
 	for _, d := range m.Differences {
 		if d.Name != "Muster's files" && d.Name != "rendezvous binary" {
-			edits = append(edits, edit{m.name, m.Title(d), m.Plan.Folder() + " " + d.Key, d.Was, d.Is})
+			edits = append(edits, edit{machine: m.name, title: m.Title(d), part: m.Plan.Folder() + " " + d.Key, was: d.Was, is: d.Is,
+				followsRemoval: losesRemovedNode && listsNodes(d)})
 		}
 	}
 	return edits
+}
+
+// listsNodes reports whether a part has the addresses of other nodes.
+func listsNodes(d change.Difference) bool {
+	return d.Key == hostsFile || slices.Contains([]string{"virtualIP", "firewall", "rendezvous"}, d.Name)
 }
 
 // checkHistory warns if a part gets back a value that an earlier run has replaced, as with a spec from an old branch.
@@ -60,9 +72,9 @@ func editsOf(m *machine) (edits []edit) {
 func (r *run) checkHistory() {
 	edits := r.edits
 	for _, m := range r.machines {
-		edits = append(edits, editsOf(m)...)
+		edits = append(edits, r.editsOf(m)...)
 	}
-	r.warnOfReturns(edits)
+	r.warnOfReturns(where(edits, func(e edit) bool { return !e.followsRemoval }))
 	r.remember(edits)
 }
 

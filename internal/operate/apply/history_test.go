@@ -33,6 +33,19 @@ func TestRunThatGoesOnTakesNothingBack(t *testing.T) {
 	says(t, c.to(Config{}, onlyAlice, newFlag), "!takes back", succeeds)
 }
 
+func TestRemovalOfAnAddedNodeTakesNothingBack(t *testing.T) {
+	const vip = "kubernetes: {virtualIP: 10.0.0.100}"
+	const firewall = "system: {firewall: ports}"
+	few := nodesNamed("cp1 cp2")
+	c := start(t, vip, firewall, few)
+	says(t, c.to(Config{}, vip, firewall, nodesNamed("cp1 cp2 cp3"), newSysctl), succeeds)
+	says(t, c.to(Config{DryRun: true}, vip, firewall, few, newSysctl), "takes back .*/etc/hosts")
+
+	removed := Config{DryRun: true, Revoked: []string{"cp3"}}
+	says(t, c.to(removed, vip, firewall, few, newSysctl), "/etc/hosts", "!takes back")
+	says(t, c.to(removed, vip, firewall, few), "takes back .*sysctl")
+}
+
 func TestRecordKeepsTheLastRuns(t *testing.T) {
 	t.Parallel()
 	r := &run{}
