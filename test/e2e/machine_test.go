@@ -58,6 +58,9 @@ func newMachine(t testing.TB, system system, name, seed, disk, kept string) *mac
 	t.Cleanup(func() {
 		m.cut(t)
 		m.writeJournal(t)
+		if t.Failed() {
+			m.keepPodLogs(t)
+		}
 		m.wipe(t)
 		console.Close()
 	})
@@ -290,6 +293,18 @@ func (m *machine) writeJournal(t testing.TB) {
 	show.Stderr = text
 	if err := show.Run(); err != nil {
 		t.Errorf("%s: cannot read the journal: %v; see %s", m.name, err, text.Name())
+	}
+}
+
+// keepPodLogs copies the logs of the pods from the disk. The journal does not have them.
+func (m *machine) keepPodLogs(t testing.TB) {
+	t.Helper()
+	const logs = "var/log/pods"
+	if !m.has(logs) {
+		return
+	}
+	if out, err := exec.Command("cp", "-r", m.path(logs), m.kept).CombinedOutput(); err != nil {
+		t.Errorf("%s: cannot keep the logs of the pods: %v: %s", m.name, err, out)
 	}
 }
 
