@@ -46,6 +46,13 @@ func TestRemovalOfAnAddedNodeTakesNothingBack(t *testing.T) {
 	says(t, c.to(removed, vip, firewall, few), "takes back .*sysctl")
 }
 
+func TestRemovalDoesNotHideThatARevocationIsTakenBack(t *testing.T) {
+	few := nodesNamed("cp1 cp2")
+	c := start(t, few)
+	says(t, c.to(Config{}, nodesNamed("cp1 cp2 cp3"), "revoked: [nodes/stolen]"), succeeds)
+	says(t, c.to(Config{DryRun: true, Revoked: []string{"cp3"}}, few), "stolen has left the list revoked", "!takes back .*/etc/hosts")
+}
+
 func TestRecordKeepsTheLastRuns(t *testing.T) {
 	t.Parallel()
 	r := &run{}
