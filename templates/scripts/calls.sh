@@ -139,6 +139,14 @@ plane_health() {
   fi
 }
 
+plane_ages() { answer ages ages_of etcd kube-apiserver kube-controller keepalived; }
+
+# ages_of NAME...: prints for how many seconds each program has run, if it runs. The kernel keeps 15 characters of a name.
+# The oldest process counts, because keepalived forks for each check.
+ages_of() {
+  ps -e -o etimes= -o comm= --sort=start_time | awk -v names=" $* " 'index(names, " " $2 " ") && !seen[$2]++ {print $1}'
+}
+
 missing_downloads() { answer missing_downloads find_missing_downloads; }
 
 updates() { answer updates list_updates; }

@@ -143,6 +143,9 @@ func (r *run) installAddons(ctx context.Context) error {
 	for _, a := range r.addons {
 		j.add(a.variable, a.item)
 	}
+	if err := r.awaitReconnects(ctx); err != nil {
+		return err
+	}
 	if err := r.noteRollouts(ctx); err != nil {
 		return err
 	}

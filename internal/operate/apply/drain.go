@@ -107,6 +107,9 @@ func (r *run) drain(ctx context.Context, machines ...*machine) (replicas, error)
 	if len(pods) == 0 {
 		return nil, nil
 	}
+	if err := r.awaitReconnects(ctx); err != nil {
+		return nil, err
+	}
 	d := &drainage{run: r, drained: machines, first: pods, evicted: map[workload]time.Time{}, unreplaced: map[workload]bool{}}
 	for _, pod := range pods {
 		d.evicted[workloadOf(pod)] = time.Now()

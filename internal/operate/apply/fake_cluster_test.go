@@ -222,6 +222,8 @@ func (c *fakeCluster) remove(ctx context.Context, config Config, asked Removal) 
 	})
 }
 
+const fakeSecond = 10 * time.Millisecond
+
 func (c *fakeCluster) serve(ctx context.Context, config Config, command func(context.Context, Config) (*Plan, error)) string {
 	c.t.Helper()
 	server := httptest.NewUnstartedServer(c)
@@ -235,7 +237,7 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 	}
 	config.User = NewUser()
 	config.Timeout = cmp.Or(config.Timeout, 300*time.Millisecond)
-	config.Pause = 10 * time.Millisecond
+	config.Pause = fakeSecond
 	config.Progress = cmp.Or(config.Progress, io.Discard)
 	config.Show = func(*Plan) {}
 	if config.Confirm == nil {
@@ -468,6 +470,8 @@ func (c *fakeCluster) call(m *fakeMachine, function string, data []byte) change.
 	case "plane_health":
 		members, _ := json.Marshal(object{"members": c.members})
 		return change.Observed{"api": m.answers["api"], "etcd": m.answers["etcd"], "members": string(members)}
+	case "plane_ages":
+		return change.Observed{"ages": m.answers["ages"]}
 	case "job_state":
 		if m.state == unconfirmed { // gen gets one try
 			m.state = "undone confirm"

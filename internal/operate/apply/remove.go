@@ -229,7 +229,7 @@ func (r *removal) tellRendezvous(ctx context.Context, tell func(context.Context)
 // awaitMembers ends when the control planes that were healthy are healthy again, without the member that has left.
 func (r *removal) awaitMembers(ctx context.Context) error {
 	before := r.staying
-	return r.await(ctx, r.Timeout, func() error {
+	err := r.await(ctx, r.Timeout, func() error {
 		members := r.readPlanes(ctx)
 		if slices.Contains(members, r.Node) {
 			return fmt.Errorf("etcd still has the member %s: see docs/upgrade.md, \"etcd\"", r.Node)
@@ -239,4 +239,8 @@ func (r *removal) awaitMembers(ctx context.Context) error {
 		}
 		return nil
 	})
+	if err != nil || r.conf == "" {
+		return err
+	}
+	return r.waitOutReconnects(ctx, 0, r.Node+" has left") // the drain of the next command could not find that out
 }

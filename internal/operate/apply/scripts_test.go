@@ -270,3 +270,12 @@ func TestLookNoticesAJobThatRanMeanwhile(t *testing.T) {
 		}
 	}
 }
+
+func TestPlaneAgesWithTheRealPs(t *testing.T) {
+	t.Parallel()
+	seen := newRealMachine(t).call(`start() { ln -sf /bin/sleep "/$1"; "/$1" 600 &>/dev/null & }
+start keepalived; start kube-controller-manager; sleep 3
+start keepalived; start etcdctl
+plane_ages`, nil)
+	says(t, seen["ages"], `^(([2-9]|\d\d+)\n){2}$`)
+}

@@ -1,0 +1,67 @@
+package apply
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+)
+
+// waitsAsEvents puts the run's waits for reconnects among the cluster's events.
+type waitsAsEvents struct{ *fakeCluster }
+
+func (c waitsAsEvents) Write(line []byte) (int, error) {
+	if text := strings.TrimSpace(string(line)); strings.Contains(text, "reconnect") {
+		c.Lock()
+		defer c.Unlock()
+		c.note(text)
+	}
+	return len(line), nil
+}
+
+func TestPodsEndOnlyAfterNodesHaveReconnected(t *testing.T) {
+	const waits = "waiting 34 s .* on cp2 has just started\n"
+	for name, tc := range map[string]struct{ ages, spec, events string }{
+		"drain":             {"900\n26\n30\n", newer, waits + "evict web"},
+		"old control plane": {"900\n60\n", newer, "!waiting"},
+		"no answer":         {"?", newer, "waiting 60 s .*cp2 may have restarted.*\nevict web"},
+		"taint that evicts": {"26", "worker: {taints: [{key: a, effect: NoExecute}]}", waits},
+		"other taint":       {"26", "worker: {taints: [{key: a, effect: NoSchedule}]}", "!waiting"},
+		"add-on":            {"26", "manifests: [./addon.yaml]", waits + "cp1 .*addons"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t)
+			c.addPod("web", "w1", "ReplicaSet")
+			c.machines["cp2"].answers["ages"] = tc.ages
+			says(t, c.to(Config{Progress: waitsAsEvents{c}}, tc.spec), succeeds)
+			says(t, c.events, tc.events)
+		})
+	}
+}
+
+func TestRemoveWaitsForReconnects(t *testing.T) {
+	nodes := nodesNamed("cp1 cp2 cp3 w1 w2")
+	c := start(t, nodes)
+	c.addPod("web", "w1", "ReplicaSet")
+	c.machines["cp2"].answers["ages"] = "10"
+	config := Config{Spec: specWith(t, nodes), Progress: waitsAsEvents{c}}
+
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	c.on("waiting", cancel)
+	says(t, c.remove(ctx, config, Removal{Node: "w1"}), "context canceled")
+	says(t, c.events, "!evict", "w1 cordoned false")
+
+	var waited time.Duration
+	c.on("waiting 50 s", func() {
+		begin := time.Now()
+		c.on("evict web", func() { waited = time.Since(begin) })
+	})
+	says(t, c.remove(t.Context(), config, Removal{Node: "w1"}), succeeds)
+	if waited < 50*fakeSecond {
+		t.Errorf("the pod was evicted after %s:\n%s", waited, c.events)
+	}
+
+	says(t, c.remove(t.Context(), config, Removal{Node: "cp3"}), succeeds)
+	says(t, c.events, "reopen cp3\nwaiting 60 s .*cp3 has left\n$")
+}
