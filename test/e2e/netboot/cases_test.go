@@ -73,7 +73,7 @@ func TestBIOS(t *testing.T) {
 	s.serve(image, "/dev/disk/by-id/ata-QEMU_HARDDISK_USED, system: {mounts: [{path: /data, device: LABEL=data, fsType: ext4}]}",
 		"-reinstall", "n1")
 	console := s.boot(machine)
-	console.says(`muster: .*serial USED, 128 MiB\) is never written, because system.mounts names it as LABEL=data`)
+	console.says(`muster: .*serial USED, 128 MiB\) is never written, because the spec mounts it as LABEL=data`)
 	s.serve(image, "")
 	console.says(`muster: installing n1 on /dev/sd. \(QEMU HARDDISK, serial BLANK, 128 MiB\)`)
 	console.says(`muster: 3\d% written`)
