@@ -65,3 +65,13 @@ func TestRemoveWaitsForReconnects(t *testing.T) {
 	says(t, c.remove(t.Context(), config, Removal{Node: "cp3"}), succeeds)
 	says(t, c.events, "reopen cp3\nwaiting 60 s .*cp3 has left\n$")
 }
+
+// The VIP has left such a machine before Kubernetes notices that it is off.
+func TestRemoveOfADeadControlPlaneDoesNotWaitForReconnects(t *testing.T) {
+	nodes := nodesNamed("cp1 cp2 cp3 w1")
+	c := start(t, nodes)
+	c.machines["cp3"].switchOff()
+	config := Config{Spec: specWith(t, nodes), Progress: waitsAsEvents{c}}
+	says(t, c.remove(t.Context(), config, Removal{Node: "cp3", Off: true}), succeeds)
+	says(t, c.events, "reopen cp3", "!waiting")
+}

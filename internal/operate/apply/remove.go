@@ -239,8 +239,10 @@ func (r *removal) awaitMembers(ctx context.Context) error {
 		}
 		return nil
 	})
-	if err != nil || r.conf == "" {
+	if err != nil || r.Off {
 		return err
 	}
-	return r.waitOutReconnects(ctx, 0, r.Node+" has left") // the drain of the next command could not find that out
+	// The drain of the next command could not find out that it has left. Nor can this run, if an interrupted one has
+	// deleted the Node, so it waits the whole time again.
+	return r.waitOutReconnects(ctx, 0, r.Node+" has left")
 }

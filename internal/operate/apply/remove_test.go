@@ -66,12 +66,14 @@ func TestRemoveTheHolderOfTheVIP(t *testing.T) {
 func TestRemoveGoesOnAfterEachInterruption(t *testing.T) {
 	t.Parallel()
 	rest := specWith(t, nodesNamed("cp1 cp2 w1"))
-	for _, event := range []string{"backup", "cordoned", "retire", "revoke", "delete"} {
+	for _, event := range []string{"backup", "cordoned", "retire", "revoke", "delete", "has left"} {
 		c := newFake(t, specWith(t, nodesNamed("cp1 cp2 cp3 w1")))
+		config := Config{Spec: rest, Progress: waitsAsEvents{c}}
 		ctx, cancel := context.WithCancel(t.Context())
 		c.on(event, cancel)
-		says(t, c.remove(ctx, Config{Spec: rest}, Removal{Node: "cp3"}), "context canceled")
-		says(t, event+c.remove(t.Context(), Config{Spec: rest}, Removal{Node: "cp3"}), succeeds)
+		says(t, c.remove(ctx, config, Removal{Node: "cp3"}), "context canceled")
+		says(t, event+c.remove(t.Context(), config, Removal{Node: "cp3"}), succeeds)
+		says(t, event+"\n"+c.events, "waiting 60 s .*cp3 has left\n$")
 		if len(c.members) != 2 || c.machines["cp3"] != nil {
 			t.Errorf("after %s etcd has %v", event, c.members)
 		}
