@@ -34,8 +34,9 @@ type edit struct {
 	machine, title string
 	// part is the same in each run. was and is may be secrets.
 	part, was, is string
-	// followsRemoval is true if the part loses a node that was removed. It may then be as before that node was added.
-	followsRemoval bool
+	// hostsPart is set if the part loses a node that was removed, so that it may be as before that node was added. It is
+	// the machine's /etc/hosts, whose marks tell which runs have added or removed nodes.
+	hostsPart string
 }
 
 func (r *run) digest(kind string, texts ...string) string {
@@ -54,13 +55,19 @@ func (r *run) editsOf(m *machine) (edits []edit) {
 		return addressesOf(name, m.Observed[hostsFile]) != nil && addressesOf(name, string(m.Files[hostsFile].Contents)) == nil
 	})
 	for _, d := range m.Differences {
-		if d.Name != "Muster's files" && d.Name != "rendezvous binary" {
-			edits = append(edits, edit{machine: m.name, title: m.Title(d), part: m.Plan.Folder() + " " + d.Key, was: d.Was, is: d.Is,
-				followsRemoval: losesRemovedNode && listsNodes(d)})
+		if d.Name == "Muster's files" || d.Name == "rendezvous binary" {
+			continue
 		}
+		e := edit{machine: m.name, title: m.Title(d), part: m.partName(d.Key), was: d.Was, is: d.Is}
+		if losesRemovedNode && listsNodes(d) {
+			e.hostsPart = m.partName(hostsFile)
+		}
+		edits = append(edits, e)
 	}
 	return edits
 }
+
+func (m *machine) partName(key string) string { return m.Plan.Folder() + " " + key }
 
 // listsNodes reports whether a part has the addresses of other nodes.
 func listsNodes(d change.Difference) bool {
@@ -74,7 +81,7 @@ func (r *run) checkHistory() {
 	for _, m := range r.machines {
 		edits = append(edits, r.editsOf(m)...)
 	}
-	r.warnOfReturns(where(edits, func(e edit) bool { return !e.followsRemoval }))
+	r.warnOfReturns(edits)
 	r.remember(edits)
 }
 
@@ -87,6 +94,9 @@ func (r *run) warnOfReturns(edits []edit) {
 	titles := map[group][]string{}
 	for _, e := range edits {
 		for _, i := range r.takenBack(r.markOf(e.part, e.is)) {
+			if e.hostsPart != "" && r.record.Runs[i].hasChangedPartOf(r.markOf(e.hostsPart, "")) {
+				continue
+			}
 			g := group{i, e.machine}
 			if titles[g] == nil {
 				order = append(order, g)
@@ -103,14 +113,17 @@ func (r *run) warnOfReturns(edits []edit) {
 
 // takenBack returns the run that has replaced a value, and the later ones that have changed the same part.
 func (r *run) takenBack(mark string) (runs []int) {
-	part, _, _ := strings.Cut(mark, ":")
-	isOfPart := func(other string) bool { return strings.HasPrefix(other, part) }
 	for i, past := range r.record.Runs {
-		if slices.Contains(past.Replaced, mark) || (len(runs) > 0 && slices.ContainsFunc(past.Replaced, isOfPart)) {
+		if slices.Contains(past.Replaced, mark) || (len(runs) > 0 && past.hasChangedPartOf(mark)) {
 			runs = append(runs, i)
 		}
 	}
 	return runs
+}
+
+func (p pastRun) hasChangedPartOf(mark string) bool {
+	part, _, _ := strings.Cut(mark, ":")
+	return slices.ContainsFunc(p.Replaced, func(other string) bool { return strings.HasPrefix(other, part) })
 }
 
 // remember adds this run to the record, which is saved only after people have said yes.

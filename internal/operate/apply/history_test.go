@@ -46,6 +46,28 @@ func TestRemovalOfAnAddedNodeTakesNothingBack(t *testing.T) {
 	says(t, c.to(removed, vip, firewall, few), "takes back .*sysctl")
 }
 
+func TestRemovalDoesNotHideThatAPortIsTakenBack(t *testing.T) {
+	const vip = "kubernetes: {virtualIP: 10.0.0.100}\n" // with it the firewall lists the control planes
+	const closed = vip + "system: {firewall: ports}"
+	const open = vip + "system: {firewall: ports, firewallPorts: [9100/tcp]}"
+	few, more := nodesNamed("cp1 cp2"), nodesNamed("cp1 cp2 cp3")
+	for name, opensFirst := range map[string]bool{"before the node was added": true, "after it": false} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, closed, few)
+			if opensFirst {
+				says(t, c.to(Config{By: "ann"}, open, few), succeeds)
+				says(t, c.to(Config{By: "ben"}, open, more), succeeds)
+			} else {
+				says(t, c.to(Config{By: "ben"}, closed, more), succeeds)
+				says(t, c.to(Config{By: "ann"}, open, more), succeeds)
+			}
+			removed := Config{DryRun: true, Revoked: []string{"cp3"}}
+			says(t, c.to(removed, open, few), "firewall", "!takes back")
+			says(t, c.to(removed, closed, few), "takes back what ann .*firewall", "!takes back what ben")
+		})
+	}
+}
+
 func TestRemovalDoesNotHideThatARevocationIsTakenBack(t *testing.T) {
 	few := nodesNamed("cp1 cp2")
 	c := start(t, few)
