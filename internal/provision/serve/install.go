@@ -185,6 +185,7 @@ func (s *Server) servePiece(w http.ResponseWriter, r *http.Request, m *machine, 
 	}
 	s.mu.Lock()
 	m.percent = plan.Percent(n)
+	m.zerosAhead = plan.ZerosAfter(n)
 	m.moved = s.Now()
 	s.mu.Unlock()
 	w.Header().Set("Content-Length", strconv.FormatInt(size, 10))

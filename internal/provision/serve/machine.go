@@ -42,6 +42,8 @@ type machine struct {
 	detail, trouble, advice string
 	percent                 int
 	plan                    *installer.Plan
+	// zerosAhead are the bytes that the installer writes before it asks for the next piece.
+	zerosAhead int64
 	// left is true once the node is no longer in the cluster.
 	left bool
 	// fresh is true if this run has installed the machine, and interrupted if the last one has left its request undone.
@@ -61,6 +63,7 @@ func (m *machine) enter(p phase, now time.Time) {
 	m.since = now
 	m.detail = ""
 	m.percent = 0
+	m.zerosAhead = 0
 	m.refused = time.Time{}
 	m.stop("", "")
 }

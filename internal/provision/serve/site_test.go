@@ -117,9 +117,13 @@ func siteOf(t testing.TB, text string) *site {
 		s.put(name, name)
 		s.put(name+".DIGESTS", fmt.Sprintf("# SHA512 HASH\n%x  %s\n", sha512.Sum512([]byte(name)), name))
 	}
-	s.put("debian-13-generic-amd64.qcow2", string(smallImage()))
-	s.put("SHA512SUMS", fmt.Sprintf("%x  debian-13-generic-amd64.qcow2\n", sha512.Sum512(smallImage())))
+	s.putImage(smallImage())
 	return s
+}
+
+func (s *site) putImage(image []byte) {
+	s.put("debian-13-generic-amd64.qcow2", string(image))
+	s.put("SHA512SUMS", fmt.Sprintf("%x  debian-13-generic-amd64.qcow2\n", sha512.Sum512(image)))
 }
 
 func (s *site) put(name, text string) {
@@ -151,13 +155,15 @@ func reinstall(names ...string) func(*Options) { return func(o *Options) { o.Rei
 
 func withPool(o *Options) { o.Pools = []string{"burst=52-54-00-00-01"} }
 
-// smallImage is a raw disk for BIOS with one partition of a sector.
-func smallImage() []byte {
-	le, image := binary.LittleEndian, make([]byte, 1<<20+4096)
+func smallImage() []byte { return imageWith(1) }
+
+// imageWith returns a raw disk for BIOS with one partition, of which only the first byte is not zero.
+func imageWith(sectors uint64) []byte {
+	le, image := binary.LittleEndian, make([]byte, 1<<20+(sectors+7)*512)
 	image[100], image[1<<20] = 1, 1
 	copy(image[510:], "\x55\xaaEFI PART")
 	entries := image[1024:][:128*128]
-	copy(entries, le.AppendUint64(le.AppendUint64([]byte("a type of 16 ...an ID of 16 ...."), 2048), 2048))
+	copy(entries, le.AppendUint64(le.AppendUint64([]byte("a type of 16 ...an ID of 16 ...."), 2048), 2047+sectors))
 	le.PutUint32(image[512+12:], 92)
 	le.PutUint64(image[512+72:], 2)
 	le.PutUint32(image[512+80:], 128)

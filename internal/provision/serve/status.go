@@ -64,6 +64,9 @@ var phases = map[phase]struct {
 	running: {stage: 4, step: "starts its system"},
 }
 
+// slowestDisk is in bytes a second. The installer reads a part of a disk, writes it and reads it again, also on an SD card.
+const slowestDisk = 1 << 20
+
 // status returns what there is to see. With drain it has only the new notices.
 func (s *Server) status(drain bool) Status {
 	s.mu.Lock()
@@ -107,6 +110,7 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 	if m.phase == running && !m.Config.Pool { // the installer's address is gone
 		row.Address = m.Target.Node.Address.V.String()
 	}
+	p.patience += time.Duration(m.zerosAhead/slowestDisk) * time.Second
 	if m.phase == writing && m.usesIPXE() { // it tells no progress
 		p.patience = 30 * time.Minute
 	}

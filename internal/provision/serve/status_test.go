@@ -46,6 +46,31 @@ func TestWhereItStopped(t *testing.T) {
 	has(t, s.rowOf("cp"), "switch Secure Boot off")
 }
 
+func TestMachineThatWritesZerosHasNotFallenSilent(t *testing.T) {
+	s := siteOf(t, head)
+	s.putImage(imageWith(80 << 20 / 512)) // 16 MiB with data, and 64 of zeros
+	must(t, s.start())
+	_, answer := s.machine(cp).report()
+	paths, _ := pieces(answer)
+	const mark, data, seed = 0, 1, 2
+	for _, c := range []struct {
+		piece  int
+		after  time.Duration
+		silent bool
+	}{
+		{mark, 4 * time.Minute, true},
+		{data, 4 * time.Minute, false},
+		{data, 5 * time.Minute, true},
+		{seed, 4 * time.Minute, true},
+	} {
+		s.ask(cp, paths[c.piece])
+		s.now = s.now.Add(c.after)
+		if row := s.rowOf("cp"); (row.Trouble == "it has fallen silent") != c.silent {
+			t.Errorf("%s after piece %d: %+v", c.after, c.piece, row)
+		}
+	}
+}
+
 // busySite has a machine in each state.
 func busySite(t testing.TB) *site {
 	text := head + worker

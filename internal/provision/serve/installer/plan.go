@@ -143,6 +143,17 @@ func (p *Plan) Percent(n int) int {
 	return 100 * min(max(n, 0), len(p.pieces)) / len(p.pieces)
 }
 
+// ZerosAfter returns how many bytes of zeros follow a piece. The machine makes no call while it checks and writes them.
+func (p *Plan) ZerosAfter(n int) (size int64) {
+	for _, piece := range p.pieces[n+1:] {
+		if piece.source != nil {
+			break
+		}
+		size += piece.size
+	}
+	return size
+}
+
 func (p *Plan) lines(disk Disk) []string {
 	lines := []string{"disk " + disk.Device}
 	for n, piece := range p.pieces {
