@@ -109,6 +109,9 @@ func (r *runningSite) tftp(from, request string) (string, error) {
 		if err != nil {
 			continue
 		}
+		if file != "" && server.String() != to.String() {
+			continue // a request that was sent again has started a second transfer, from another port
+		}
 		to = server
 		if packet[1] != 3 {
 			return string(packet[2:n]), nil
