@@ -31,7 +31,7 @@ rendezvous_host := $(shell dpkg --print-architecture 2>/dev/null)
 
 ##@ Build
 
-.PHONY: rendezvous rendezvous-always rendezvous-test-deps test-rendezvous test-race test-schedules bench-rendezvous
+.PHONY: rendezvous rendezvous-always rendezvous-test-deps test-rendezvous test-race test-race-clusters test-schedules bench-rendezvous
 rendezvous: $(RENDEZVOUS_ARCHITECTURES:%=bin/rendezvous-%) ## build the control planes' static binary for amd64 and arm64, and the copies that gen embeds
 	@ln -sf rendezvous-$(rendezvous_host) bin/rendezvous
 	@$(foreach a,$(RENDEZVOUS_ARCHITECTURES),mk/rendezvous-check.sh bin/rendezvous-$(a) $(RENDEZVOUS_EMBEDDED)/rendezvous-$(a).gz $(a) &&) true
@@ -67,22 +67,26 @@ $(RENDEZVOUS_RELEASED): $(RENDEZVOUS_DIR)/released/%/rendezvous: mk/rendezvous-r
 # Tests are compiled and linked like the product, static and with libdqlite. They make network namespaces, as root.
 rendezvous_test = $(call rendezvous_env,$(rendezvous_host)) go test -trimpath -vet=off -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' \
 	$(if $(filter-out 0,$(shell id -u)),-exec sudo)
-test-rendezvous test-race: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp $(RENDEZVOUS_RELEASED) | go rendezvous-test-deps
+test-rendezvous test-race test-race-clusters: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp $(RENDEZVOUS_RELEASED) | go rendezvous-test-deps
 
 # The clusters of these tests mostly wait, so more of them run at once than there are cores.
 test-rendezvous: ## run the tests of the rendezvous that need libdqlite, with two random schedules
 	$(rendezvous_test) -timeout 30m ./internal/rendezvous/dqlite
 	$(rendezvous_test) -timeout 30m -parallel 8 ./cmd/rendezvous -args -schedules 2
 
-SCHEDULES ?= 20
-test-race: ## run all tests of the rendezvous with the race detector, and SCHEDULES random schedules
+# Five schedules have each size of cluster.
+test-race: ## run the rendezvous' packages and five random schedules with the race detector
 	$(rendezvous_test) -race -timeout 30m ./internal/rendezvous/...
-	$(rendezvous_test) -race -timeout 12h -parallel 4 ./cmd/rendezvous -args -schedules $(SCHEDULES)
+	$(rendezvous_test) -race -timeout 30m -parallel 4 -run '^TestSchedules$$' ./cmd/rendezvous -args -schedules 5
 
 ##@ Test at length
 
-# Many more schedules, without the race detector, which makes everything several times slower. test-race runs
-# the first ones with it.
+# Run all tests with clusters of real processes with the race detector, and SCHEDULES random schedules.
+test-race-clusters: SCHEDULES = 20
+test-race-clusters:
+	$(rendezvous_test) -race -timeout 12h -parallel 4 ./cmd/rendezvous -args -schedules $(SCHEDULES)
+
+# Many more schedules, without the race detector, which makes everything several times slower.
 test-schedules: SCHEDULES = 500
 test-schedules: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go rendezvous-test-deps
 	$(rendezvous_test) -timeout 12h -parallel 6 -v -run '^TestSchedules$$' \

@@ -23,10 +23,10 @@ consumer_files = $(call files_with,^//go:build .*consumers) $(wildcard $(addsuff
 consumer_packages = $(sort $(dir $(consumer_files)))
 consumer_tests = $(shell sed -nE 's/^func ((Test|Fuzz)\w*).*/\1/p' $(consumer_files) | sort -u | paste -sd'|')
 
-# The two longest come first, so that no core is idle at the end.
+# The two longest come first, so that no core is idle at the end. Several packages mostly wait, so one more runs than there are cores.
 .PHONY: test-consumers
 test-consumers: test-deps build tools ## the tests with the programs that read boot configs: cloud-init, Ignition, kubeadm (needs root)
-	@$(lazy_gc) go test -tags consumers -vet=off -timeout 60m -run '^($(consumer_tests))$$' ./templates/ ./test/golden/ $(consumer_packages)
+	@$(lazy_gc) go test -tags consumers -vet=off -timeout 60m -p $$(($$(nproc) + 1)) -run '^($(consumer_tests))$$' ./templates/ ./test/golden/ $(consumer_packages)
 
 check_format = @unformatted=$$(gofmt -l $$(git ls-files --cached --others --exclude-standard '*.go')); \
 	[ -z "$$unformatted" ] || { echo "not gofmt-ed: $$unformatted"; exit 1; }
@@ -80,15 +80,18 @@ test-deps: ## install the Debian packages that the tests need, when missing
 
 ##@ Test at length
 
-LONG_TESTS := check vet-e2e test-race test-schedules test-package test-unstable test-guests test-terraform test-netboot test-page \
-	test-ci-job test-pairs test-every-cut test-api-server $(E2E_CASE_TARGETS)
+LONG_TESTS := check vet-e2e test-race test-race-clusters test-schedules test-package test-unstable test-guests test-terraform \
+	test-netboot test-page test-ci-job test-pairs test-histories test-every-cut test-api-server $(E2E_CASE_TARGETS)
 
-.PHONY: test-long test-pairs test-every-cut test-api-server
+.PHONY: test-long test-pairs test-histories test-every-cut test-api-server
 test-long: test-deps build tools ## all long tests and end-to-end cases (hours), which test/README.md lists; a second run resumes the first
 	@MAKE='$(MAKE)' mk/resume.sh build/test-long $(LONG_TESTS)
 
 test-pairs: go
 	go test -timeout 1h ./test/golden -run '^TestPairs$$' -args -partners 1000
+
+test-histories: go
+	$(lazy_gc) go test -timeout 1h ./internal/operate/apply -run '^TestHistories$$' -args -histories 200
 
 test-every-cut: build tools
 	MUSTER_TEST_EVERY_CUT=yes go test -tags consumers -timeout 4h ./templates

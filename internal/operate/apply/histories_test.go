@@ -22,7 +22,7 @@ import (
 	"muster/test/support/history"
 )
 
-var historySeeds = flag.Uint64("histories", 200, "how many seeds TestHistories tries")
+var historySeeds = flag.Uint64("histories", 40, "how many seeds TestHistories tries; make test-long takes more")
 
 // However a cluster got here, it is what a new one from its last spec is. Apply_Histories asks that of real clusters.
 func TestHistories(t *testing.T) {
