@@ -12,9 +12,9 @@ import (
 	"time"
 )
 
-// The commands of docs/nodes.md replace a dead control plane of three, remove the holder of the VIP and then etcd's leader, and add
-// a new one. They replace, add and remove a worker. A service fails no request meanwhile. gen remove is killed once, and
-// machines that it has removed are switched on again.
+// The commands of docs/nodes.md replace the dead founder among three control planes, remove the holder of the VIP and then
+// etcd's leader, and add a new one. They replace, add and remove a worker. A service fails no request meanwhile.
+// gen remove is killed once, and machines that it has removed are switched on again.
 func TestApply_Nodes(t *testing.T) {
 	a := newManaged(t, "kubernetes: {virtualIP: "+virtualIP+"}", "cp2", "cp3", "w1", "w2")
 	a.gen()
@@ -24,7 +24,7 @@ func TestApply_Nodes(t *testing.T) {
 	a.web = "http://" + nodeAddress("w2") + ":30080/"
 	a.watchService()
 	p := nodesPage{a, read(t, "../../docs/nodes.md")}
-	a.part("ReplaceDeadControlPlane", p.replacesDeadControlPlane)
+	a.part("ReplaceDeadFounder", p.replacesDeadFounder)
 	a.part("RemoveHolderOfVIP", p.removesHolderOfVIP)
 	a.part("RemoveOneOfTwo", p.removesOneOfTwo)
 	a.part("AddControlPlane", func() { p.adds("Add a control plane", "cp4") })
@@ -101,21 +101,29 @@ func (p nodesPage) adds(title, name string) {
 	p.healthy()
 }
 
-func (p nodesPage) replacesDeadControlPlane() {
+// replacesDeadFounder takes away the only machine that knows the add-ons, because no gen apply has written a record yet.
+func (p nodesPage) replacesDeadFounder() {
 	const title = "Replace a control plane"
-	p.machine("cp2").cut(p.t)
-	p.wait(soon, "cp2 is NotReady", func() string { return p.notReady(p.on()) })
-	p.hasProblems("cp2: .*gen remove -off cp2")
-	p.says(p.command(3, "remove", "-yes", "cp3"), "refused: .*quorum.*gen remove -off cp2")
-	p.says(p.command(3, "remove", "-yes", "cp2"), "refused: .*add -off")
-	p.step(title, 1, "cp2", "-off")
-	p.isRefused("cp2")
-	p.step(title, 2, "cp2")
-	p.boot("cp2")
-	p.step(title, 3, "cp2")
-	p.lacks(p.query("get", "validatingadmissionpolicies,validatingadmissionpolicybindings", "-o", "name"), "cp2")
+	planes := p.planes()
+	i := slices.IndexFunc(planes, func(name string) bool { return p.root(name, "find /var/lib/muster -name init.done") != "" })
+	if i < 0 {
+		p.t.Fatal("no control plane has run kubeadm init")
+	}
+	dead, other := planes[i], planes[(i+1)%len(planes)]
+	p.machine(dead).cut(p.t)
+	p.wait(soon, dead+" is NotReady", func() string { return p.notReady(p.on()) })
+	p.hasProblems(dead + ": .*gen remove -off " + dead)
+	p.says(p.command(3, "remove", "-yes", other), "refused: .*quorum.*gen remove -off "+dead)
+	p.says(p.command(3, "remove", "-yes", dead), "refused: .*add -off")
+	p.step(title, 1, dead, "-off")
+	p.isRefused(dead)
+	p.step(title, 2, dead)
+	p.boot(dead)
+	p.step(title, 3, dead)
+	p.lacks(p.query("get", "validatingadmissionpolicies,validatingadmissionpolicybindings", "-o", "name"), dead)
 	p.ready(p.on()...)
 	p.healthy()
+	p.says(p.apply(0, "-yes"), "(?s)install the add-on flannel.yaml.*warning: all add-ons count as changed")
 	p.nightly(true)
 }
 

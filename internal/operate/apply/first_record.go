@@ -34,7 +34,17 @@ func (r *run) startRecord(founder *machine) {
 		return
 	}
 	r.record.Addons = map[string]string{}
+	r.warnOfUnknownAddons(founder)
 	r.warnOfStrayFlags()
+}
+
+// warnOfUnknownAddons says why the plan has add-ons that nobody has changed in the spec.
+func (r *run) warnOfUnknownAddons(founder *machine) {
+	wanted := slices.Sorted(maps.Values(namesByDigest(r.addonsIn(founder.Conf, founder.Desired))))
+	if names := change.Without(wanted, r.Keep); len(names) > 0 {
+		r.plan.Warnings.addf("", "all add-ons count as changed, because the cluster has no record of them yet, and gen finds no control "+
+			"plane that has installed them; to keep your edits of an add-on's objects, name it as in -keep %s", names[0])
+	}
 }
 
 // kubeadmsProxyKeys are the keys of kube-proxy's configuration to which kubeadm gives a value by itself.

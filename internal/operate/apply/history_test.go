@@ -115,3 +115,14 @@ func TestAllControlPlanesWereReplacedBeforeTheFirstRun(t *testing.T) {
 		"install the add-on flannel", "!kubelet-config|kube-proxy", succeeds)
 	c.agrees(newFlag)
 }
+
+func TestPlanSaysWhyUnchangedAddonsAreInstalled(t *testing.T) {
+	const why = "warning: all add-ons count as changed, .* -keep flannel.yaml"
+	c := start(t)
+	says(t, c.to(Config{DryRun: true}), "nothing to change", "!add-on")
+	delete(c.machines["cp1"].files, "/var/lib/muster/init.done")
+	says(t, c.to(Config{DryRun: true}), "install the add-on flannel.yaml", why)
+	says(t, c.to(Config{Choices: change.Choices{Keep: []string{"flannel.yaml"}}}), "keep the add-on flannel.yaml", "!"+why, succeeds)
+	says(t, c.events, "!addons")
+	says(t, c.to(Config{}), "nothing to change", "!add-on")
+}

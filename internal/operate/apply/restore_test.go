@@ -40,7 +40,8 @@ spec:
 
 			ordinary, err := planned("cluster.yaml", text)
 			must(t, err)
-			says(t, newFake(t, restoring).apply(t.Context(), Config{Spec: ordinary}), "!not applied", succeeds)
+			says(t, newFake(t, restoring).apply(t.Context(), Config{Spec: ordinary}), "warning: all add-ons count as changed",
+				"!not applied", succeeds)
 		})
 	}
 }
