@@ -9,7 +9,8 @@ if [ ! -e .git ] || ! command -v git >/dev/null; then exit 0; fi
 # programs anyway.
 clone() { git -c safe.directory="$PWD" "$@"; }
 
-changed=$(clone status --porcelain)
+# A case that writes its result must not change the gen of another case that still runs.
+changed=$(clone status --porcelain -- ':!test/e2e/results')
 commit=$(clone log -1 --format='%H %cI')
 tag=$(clone describe --tags --match 'v[0-9]*' 2>/dev/null) || tag= # git before 2.35 has no format for this
 echo "$commit $tag${changed:+ +dirty}"

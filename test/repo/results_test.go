@@ -54,6 +54,16 @@ func (c clone) must(script string) string {
 	return out
 }
 
+func TestResultLeavesTheVersionAlone(t *testing.T) {
+	c := newClone(t)
+	if version := c.must("mk/version.sh"); strings.Contains(version, "+dirty") {
+		t.Errorf("with a new result: %s", version)
+	}
+	if version := c.must("echo x >internal/plan/plan.go; mk/version.sh"); !strings.Contains(version, "+dirty") {
+		t.Errorf("with changed code: %s", version)
+	}
+}
+
 func TestResultsComeFromMain(t *testing.T) {
 	newClone(t).must("mk/main-commit.sh") // a new result is no change
 	for change, want := range map[string]string{
