@@ -181,9 +181,9 @@ func (m *Machine) keyFile(user string) string {
 // addedKeys returns the keys with which the spec's users can log in although no spec had them.
 func (m *Machine) addedKeys() (all []edit) {
 	for _, k := range m.Keys() {
-		stranger := "stranger:" + strings.TrimPrefix(k.Fact, "key:")
-		if m.Desired["user:"+k.User] != "" && m.Desired[k.Fact] == "" && m.LastApplied[k.Fact] == "" && m.LastApplied[stranger] == "" {
-			removal := Difference{Key: stranger, Was: "y", Effect: Users}
+		unknownKey := "stranger:" + strings.TrimPrefix(k.Fact, "key:")
+		if m.Desired["user:"+k.User] != "" && m.Desired[k.Fact] == "" && m.LastApplied[k.Fact] == "" && m.LastApplied[unknownKey] == "" {
+			removal := Difference{Key: unknownKey, Was: "y", Effect: Users}
 			all = append(all, edit{removal, k.File, fmt.Sprintf("the %s was added on the machine", k)})
 		}
 	}
