@@ -75,9 +75,10 @@ test-rendezvous: ## run the tests of the rendezvous that need libdqlite, with tw
 	$(rendezvous_test) -timeout 30m -parallel 8 ./cmd/rendezvous -args -schedules 2
 
 # Five schedules have each size of cluster.
-test-race: ## run the rendezvous' packages and five random schedules with the race detector
+test-race: SCHEDULES = 5
+test-race: ## run the rendezvous' packages and SCHEDULES random schedules with the race detector
 	$(rendezvous_test) -race -timeout 30m ./internal/rendezvous/...
-	$(rendezvous_test) -race -timeout 30m -parallel 4 -run '^TestSchedules$$' ./cmd/rendezvous -args -schedules 5
+	$(rendezvous_test) -race -timeout 12h -parallel 4 -run '^TestSchedules$$' ./cmd/rendezvous -args -schedules $(SCHEDULES)
 
 ##@ Test at length
 
