@@ -4,6 +4,7 @@ package templates
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -126,13 +127,18 @@ func (m keyMachine) kubelet(version string) string {
 
 // publish replaces the sources. Their files get a later time, or the server would call them unchanged.
 func (m keyMachine) publish(signed string) {
+	later := time.Now().Add(time.Duration(m.boot) * time.Minute)
 	for _, kind := range []string{"deb", "rpm"} {
 		folder := filepath.Join(m.base, "standin/www", kind)
 		must(m.t, os.RemoveAll(folder))
 		must(m.t, os.CopyFS(folder, os.DirFS(filepath.Join(m.www, kind+"-"+signed))))
+		must(m.t, filepath.WalkDir(folder, func(path string, _ fs.DirEntry, err error) error {
+			if err != nil {
+				return err
+			}
+			return os.Chtimes(path, later, later)
+		}))
 	}
-	later := time.Now().Add(time.Duration(m.boot) * time.Minute)
-	must(m.t, os.Chtimes(filepath.Join(m.base, "standin/www/deb/InRelease"), later, later))
 }
 
 func (m keyMachine) offer(minor, key string) { m.outside("www/"+minor+"/key", key) }
