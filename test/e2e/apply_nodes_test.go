@@ -123,7 +123,9 @@ func (p nodesPage) replacesDeadFounder() {
 	p.lacks(p.query("get", "validatingadmissionpolicies,validatingadmissionpolicybindings", "-o", "name"), dead)
 	p.ready(p.on()...)
 	p.healthy()
-	p.says(p.apply(0, "-yes"), "(?s)install the add-on flannel.yaml.*warning: all add-ons count as changed")
+	// This is the whole plan, so the run hides no other difference from the nightly check.
+	p.says(p.apply(0, "-yes"), `the spec says \S+\n +cluster +backup\n +cluster +install the add-on flannel.yaml\n`+
+		` +cluster +warning: all add-ons count.*\n==> `)
 	p.nightly(true)
 }
 
