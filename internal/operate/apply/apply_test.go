@@ -16,6 +16,7 @@ import (
 
 	"muster/internal/operate/apply/change"
 	"muster/internal/plan"
+	"muster/test/support/fake"
 )
 
 const (
@@ -28,50 +29,30 @@ const (
 	succeeds  = "error: <nil>"
 )
 
-// says demands that each pattern matches, and that those with a ! in front do not.
-func says(t testing.TB, text string, patterns ...string) {
-	t.Helper()
-	for _, pattern := range patterns {
-		plain, negated := strings.CutPrefix(pattern, "!")
-		if regexp.MustCompile(plain).MatchString(text) == negated {
-			t.Errorf("want %q in:\n%s", pattern, text)
-		}
-	}
-}
-
 func start(t *testing.T, patches ...string) *fakeCluster {
 	t.Parallel()
 	return newFake(t, specWith(t, patches...))
 }
 
 func (c *fakeCluster) to(config Config, patches ...string) string {
-	c.t.Helper()
-	config.Spec = specWith(c.t, patches...)
-	return c.apply(c.t.Context(), config)
+	c.T.Helper()
+	config.Spec = specWith(c.T, patches...)
+	return c.apply(c.T.Context(), config)
 }
 
 func (c *fakeCluster) agrees(patches ...string) {
-	c.t.Helper()
-	says(c.t, c.to(Config{}, patches...), "nothing to change", "!not applied", succeeds)
-	says(c.t, c.events, "^$")
-}
-
-func (c *fakeCluster) on(event string, happen func()) {
-	c.onEvent = func(line string) {
-		if regexp.MustCompile(event).MatchString(line) {
-			c.onEvent = nil
-			happen()
-		}
-	}
+	c.T.Helper()
+	says(c.T, c.to(Config{}, patches...), "nothing to change", "!not applied", succeeds)
+	says(c.T, c.Events, "^$")
 }
 
 // stopAt ends a run at an event.
 func (c *fakeCluster) stopAt(event string, patches ...string) {
-	c.t.Helper()
-	ctx, cancel := context.WithCancel(c.t.Context())
+	c.T.Helper()
+	ctx, cancel := context.WithCancel(c.T.Context())
 	defer cancel()
-	c.on(event, cancel)
-	says(c.t, c.apply(ctx, Config{Spec: specWith(c.t, patches...)}), "context canceled")
+	c.On(event, cancel)
+	says(c.T, c.apply(ctx, Config{Spec: specWith(c.T, patches...)}), "context canceled")
 }
 
 func overwrite(names ...string) Config { return Config{Choices: change.Choices{Overwrite: names}} }
@@ -80,13 +61,13 @@ func keep(names ...string) Config      { return Config{Choices: change.Choices{K
 func TestUpgradeGoesInOrder(t *testing.T) {
 	c := start(t)
 	c.agrees()
-	c.machines["cp2"].node.Spec.Unschedulable = true // somebody else's cordon
+	c.Machines["cp2"].Node.Spec.Unschedulable = true // somebody else's cordon
 	says(t, c.to(Config{DryRun: true}, newer), "etcd 3.5.21 -> 3.5.32", succeeds)
-	says(t, c.events, "^$")
+	says(t, c.Events, "^$")
 	says(t, c.to(Config{Confirm: func(context.Context) error { return errors.New("no") }}, newer), "error: no")
-	says(t, c.events, "^$")
+	says(t, c.Events, "^$")
 	says(t, c.to(Config{}, newer), succeeds)
-	says(t, c.events, `^(.* download .*\n){3}backup
+	says(t, c.Events, `^(.* download .*\n){3}backup
 cp1 etcd .*
 cp2 etcd .*
 cp1 files kubeadm control-plane .apply v1.34.3.*
@@ -107,10 +88,10 @@ func TestStoppedRunsGoOn(t *testing.T) {
 	events := ""
 	for _, event := range []string{"download", "cp1 etcd", "cp1 .*control-plane", "cp1 .*kubelet", "w1 .*kubelet"} {
 		c.stopAt(event, newer)
-		events += c.events
+		events += c.Events
 	}
 	says(t, c.to(Config{}, newer), succeeds)
-	says(t, events+c.events, "!(?s)cp1 cordoned true.*cp1 cordoned true", "w1 cordoned false\n$")
+	says(t, events+c.Events, "!(?s)cp1 cordoned true.*cp1 cordoned true", "w1 cordoned false\n$")
 	c.agrees(newer)
 }
 
@@ -122,16 +103,16 @@ func TestRefusals(t *testing.T) {
 		want   []string
 	}{
 		"together": {spec: "kubernetes: {version: v1.35.12, networking: {podSubnet: 10.9.0.0/16}}", before: func(c *fakeCluster) {
-			c.machines["w1"].answers["cgroups"] = "tmpfs"
-			c.machines["w1"].answers["free"] = "Avail\n12"
-			c.machines["cp1"].answers["etcd-size"] = "500"
-			c.machines["cp1"].answers["edited"] = "/etc/kubernetes/manifests/etcd.yaml"
-			c.machines["cp2"].answers["etcd"] = ""
-			c.members = append(c.members, object{"name": "zombie", "isLearner": true})
-			c.addPod("bare", "w1", "")
-			c.addPod("web", "w1", "ReplicaSet")
-			c.budget = true
-			c.machines["cp1"].answers["missing_downloads"] = "lacks images 0\nlacks packages 1\nunknown packages 0\n"
+			c.Machines["w1"].Answers["cgroups"] = "tmpfs"
+			c.Machines["w1"].Answers["free"] = "Avail\n12"
+			c.Machines["cp1"].Answers["etcd-size"] = "500"
+			c.Machines["cp1"].Answers["edited"] = "/etc/kubernetes/manifests/etcd.yaml"
+			c.Machines["cp2"].Answers["etcd"] = ""
+			c.Members = append(c.Members, object{"name": "zombie", "isLearner": true})
+			c.AddPod("bare", "w1", "")
+			c.AddPod("web", "w1", "ReplicaSet")
+			c.Budget = true
+			c.Machines["cp1"].Answers["missing_downloads"] = "lacks images 0\nlacks packages 1\nunknown packages 0\n"
 		}, want: []string{"upgrade to 1.34 first", "podSubnet was", "cgroup v2", "12 MiB free", "etcd's 500 MiB",
 			"-overwrite /etc/kubernetes/manifests/etcd.yaml", "etcd is not healthy", "is a learner", "etcd has the members",
 			"bare has no controller", "disruption budget",
@@ -143,16 +124,16 @@ func TestRefusals(t *testing.T) {
 		"misspelt":    {spec: newSysctl, names: []string{"w7"}, want: []string{"w7 is no node"}},
 		"CPU manager": {spec: "kubernetes: {kubelet: {config: {cpuManagerPolicy: static, reservedSystemCPUs: '0'}}}",
 			want: []string{"refused: .*cpuManagerPolicy"}},
-		"plane is off": {spec: newSysctl, before: func(c *fakeCluster) { c.machines["cp2"].node.Status.Conditions = nil },
+		"plane is off": {spec: newSysctl, before: func(c *fakeCluster) { c.Machines["cp2"].Node.Status.Conditions = nil },
 			want: []string{"cp2 +refused: .*not Ready"}},
-		"skew": {spec: newer, before: func(c *fakeCluster) { c.machines["w1"].node.Status.NodeInfo.KubeletVersion = "v1.30.1" },
+		"skew": {spec: newer, before: func(c *fakeCluster) { c.Machines["w1"].Node.Status.NodeInfo.KubeletVersion = "v1.30.1" },
 			want: []string{"too old"}},
 		"encrypted by hand": {spec: newFlag, want: []string{"no Secret can be read"},
-			before: func(c *fakeCluster) { c.machines["cp1"].put(change.APIServerFile, "- --encryption-provider-config=/a") }},
-		"other secrets": {spec: newSysctl, before: func(c *fakeCluster) { c.machines["cp1"].put(plan.CAFile, "other") },
+			before: func(c *fakeCluster) { c.Machines["cp1"].Put(change.APIServerFile, "- --encryption-provider-config=/a") }},
+		"other secrets": {spec: newSysctl, before: func(c *fakeCluster) { c.Machines["cp1"].Put(plan.CAFile, "other") },
 			want: []string{"another cluster"}},
 		"foreign file": {spec: "files: [{path: /etc/motd, contents: new}]",
-			before: func(c *fakeCluster) { c.machines["w1"].put("/etc/motd", "old") },
+			before: func(c *fakeCluster) { c.Machines["w1"].Put("/etc/motd", "old") },
 			want:   []string{"Muster has not written it", "machine: old"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -161,50 +142,50 @@ func TestRefusals(t *testing.T) {
 				test.before(c)
 			}
 			says(t, c.to(Config{Names: test.names}, test.spec), append(test.want, "!"+succeeds)...)
-			says(t, c.events, "^$")
-			says(t, c.public, "!"+recordName)
+			says(t, c.Events, "^$")
+			says(t, c.Public, "!"+recordName)
 		})
 	}
 }
 
 func TestFailureStopsAtOneMachine(t *testing.T) {
 	c := start(t)
-	c.machines["w1"].failsAt = "download"
+	c.Machines["w1"].FailsAt = "download"
 	says(t, c.to(Config{}, newer), "w1: the step download failed")
-	says(t, c.events, `^(.* download .*\n)+$`)
+	says(t, c.Events, `^(.* download .*\n)+$`)
 
-	c.machines["cp1"].failsAt = "control-plane"
+	c.Machines["cp1"].FailsAt = "control-plane"
 	says(t, c.to(Config{}, newFlag), "has undone the change")
-	says(t, c.events+c.kubeadmConfig(), "!cp2", "!scheduler")
+	says(t, c.Events+c.KubeadmConfig(), "!cp2", "!scheduler")
 	c.agrees()
 
 	c.stopAt("cp1 control-plane", newFlag)
-	says(t, c.kubeadmConfig(), "scheduler")
-	c.machines["cp1"].failsAt = ""
+	says(t, c.KubeadmConfig(), "scheduler")
+	c.Machines["cp1"].FailsAt = ""
 	says(t, c.to(Config{}), succeeds)
-	says(t, c.kubeadmConfig(), "!scheduler")
+	says(t, c.KubeadmConfig(), "!scheduler")
 
-	c.on("cp1 control-plane", func() { c.machines["cp1"].answers["etcd"] = "" })
+	c.On("cp1 control-plane", func() { c.Machines["cp1"].Answers["etcd"] = "" })
 	says(t, c.to(Config{}, newFlag), "the run stops here")
-	says(t, c.events, "!cp2")
+	says(t, c.Events, "!cp2")
 }
 
 func TestEditsStay(t *testing.T) {
 	c := start(t)
-	w1 := c.machines["w1"]
-	w1.put(runtime, "edited")
-	w1.put(plan.ConfFile, w1.files[plan.ConfFile].Text+"NO_PROXY=mine\nexport A=$B\n")
-	w1.answers[keysOf("admin")] += carol + "\n"
-	c.setKubeadmConfig(c.kubeadmConfig() + `scheduler: {extraArgs: [{name: v, value: "9"}, {name: mine, value: x}]}`)
+	w1 := c.Machines["w1"]
+	w1.Put(runtime, "edited")
+	w1.Put(plan.ConfFile, w1.Files[plan.ConfFile].Text+"NO_PROXY=mine\nexport A=$B\n")
+	w1.Answers[fake.KeysOf("admin")] += carol + "\n"
+	c.SetKubeadmConfig(c.KubeadmConfig() + `scheduler: {extraArgs: [{name: v, value: "9"}, {name: mine, value: x}]}`)
 	says(t, c.to(Config{}, newSysctl, onlyAlice), "remove SSH key .* bob of admin", succeeds)
-	says(t, w1.answers[keysOf("admin")], "alice", "!bob", "carol")
-	says(t, w1.files[runtime].Text+w1.files[plan.ConfFile].Text, "^edited", "NO_PROXY=mine", `export A=\$B`)
+	says(t, w1.Answers[fake.KeysOf("admin")], "alice", "!bob", "carol")
+	says(t, w1.Files[runtime].Text+w1.Files[plan.ConfFile].Text, "^edited", "NO_PROXY=mine", `export A=\$B`)
 
 	all := []string{newSysctl, onlyAlice, newLogin, newFlag}
 	says(t, c.to(Config{}, all...), "w1 +refused: .*-overwrite "+runtime, "-keep kubeadm-config", "!only-for-tests")
 	says(t, c.to(Config{Choices: change.Choices{Keep: []string{runtime}, Overwrite: []string{"kubeadm-config"}}}, all...), succeeds)
-	says(t, w1.files[runtime].Text+c.kubeadmConfig(), "^edited", "mine", `"4"`)
-	says(t, c.public, "!only-for-tests")
+	says(t, w1.Files[runtime].Text+c.KubeadmConfig(), "^edited", "mine", `"4"`)
+	says(t, c.Public, "!only-for-tests")
 	c.agrees(all...)
 }
 
@@ -212,12 +193,12 @@ func TestRemovals(t *testing.T) {
 	c := start(t, newSysctl, `files: [{path: /etc/ssh/sshd_config, contents: x}]
 units: [{name: ssh.service, enabled: true},
   {name: mine.service, enabled: true, contents: "[Service]\nExecStart=/bin/true\n[Install]\nWantedBy=multi-user.target\n"}]`)
-	c.machines["w1"].answers["packaged"] = "/etc/ssh/sshd_config\n"
+	c.Machines["w1"].Answers["packaged"] = "/etc/ssh/sshd_config\n"
 	says(t, c.to(Config{}), "refused: .*a package of the system")
 	says(t, c.to(keep("/etc/ssh/sshd_config")), "not applied: the removal of vm.swappiness", succeeds)
-	says(t, c.events, `\[mine.service\]`, "!reboot")
+	says(t, c.Events, `\[mine.service\]`, "!reboot")
 	says(t, c.to(Config{Reboot: true}), succeeds)
-	says(t, c.events, "w1 cordoned true\nw1 reboot\nw1 cordoned false")
+	says(t, c.Events, "w1 cordoned true\nw1 reboot\nw1 cordoned false")
 	c.agrees()
 }
 
@@ -226,69 +207,69 @@ func TestLeftoversAreNamedUntilKept(t *testing.T) {
 	const left = "{commands: {after: [date]}, system: {firewall: ports}}"
 	for range 2 {
 		says(t, c.to(Config{}, left), "not applied: commands", "not applied: firewall", succeeds)
-		says(t, c.events+c.machines["w1"].look()["files"], "!firewall")
+		says(t, c.Events+c.Machines["w1"].Look()["files"], "!firewall")
 	}
 	says(t, c.to(keep("commands", "firewall"), left), succeeds)
 	c.agrees(left)
 	says(t, c.to(Config{}, left, newSysctl, "worker: {profile: ubuntu2404-containerd}"), "w1 +not applied: the whole spec")
-	says(t, c.events, "cp2", "!w1")
+	says(t, c.Events, "cp2", "!w1")
 }
 
 func TestMachineWithoutRecord(t *testing.T) {
 	c := start(t, "files: [{path: /etc/old, contents: x}]")
-	w1 := c.machines["w1"]
-	delete(w1.files, change.RecordFile)
-	w1.put("/usr/local/lib/muster/muster.sh", "of an earlier release")
+	w1 := c.Machines["w1"]
+	delete(w1.Files, change.RecordFile)
+	w1.Put("/usr/local/lib/muster/muster.sh", "of an earlier release")
 	says(t, c.to(Config{}, onlyAlice, newLogin), "refused: "+runtime, "!refused: .*muster.sh")
 	says(t, c.to(overwrite(runtime), onlyAlice, newLogin), "not applied: the spec lacks the SSH key .* bob", succeeds)
-	says(t, w1.answers[keysOf("admin")]+w1.look()["files"], "bob", "/etc/old", "!grant")
+	says(t, w1.Answers[fake.KeysOf("admin")]+w1.Look()["files"], "bob", "/etc/old", "!grant")
 	says(t, c.to(overwrite("/home/admin/.ssh/authorized_keys"), onlyAlice, newLogin), succeeds)
-	says(t, w1.answers[keysOf("admin")], "alice", "!bob")
+	says(t, w1.Answers[fake.KeysOf("admin")], "alice", "!bob")
 	c.agrees(onlyAlice, newLogin)
 }
 
 func TestBlockedDrainEndsTheRun(t *testing.T) {
 	c := start(t)
-	c.addPod("web", "cp1", "ReplicaSet")
-	c.on("backup", func() { c.budget = true })
+	c.AddPod("web", "cp1", "ReplicaSet")
+	c.On("backup", func() { c.Budget = true })
 	says(t, c.to(Config{}, newer), "never forced.*disruption budget")
-	says(t, c.events, "cp1 cordoned true\ncp1 cordoned false\n$")
+	says(t, c.Events, "cp1 cordoned true\ncp1 cordoned false\n$")
 }
 
 func TestDrainLeavesAPodThatComesBack(t *testing.T) {
 	c := start(t)
-	c.addPod("first", "cp1", "ReplicaSet")
-	c.on("evict", func() { c.addPod("second", "cp1", "ReplicaSet") })
+	c.AddPod("first", "cp1", "ReplicaSet")
+	c.On("evict", func() { c.AddPod("second", "cp1", "ReplicaSet") })
 	says(t, c.to(Config{}, newer), succeeds)
-	says(t, c.events, "evict first", "!evict second")
+	says(t, c.Events, "evict first", "!evict second")
 }
 
 func TestNextRunBreaksNoFurtherMachine(t *testing.T) {
 	c := start(t)
-	c.addPod("agent", "cp1", "DaemonSet")
-	c.on("cp1", func() { delete(c.objects, "/api/v1/namespaces/default/pods/agent") })
+	c.AddPod("agent", "cp1", "DaemonSet")
+	c.On("cp1", func() { delete(c.Objects, "/api/v1/namespaces/default/pods/agent") })
 	for range 2 {
 		says(t, c.to(Config{}, newSysctl), "not Ready again")
-		says(t, c.events, "!cp2")
+		says(t, c.Events, "!cp2")
 	}
 }
 
 func TestFilesInUseStay(t *testing.T) {
 	c := start(t, "kubernetes: {audit: Metadata}")
-	cp1 := c.machines["cp1"]
-	cp1.put(runtime, `root = "/data"`)
+	cp1 := c.Machines["cp1"]
+	cp1.Put(runtime, `root = "/data"`)
 	config := overwrite(runtime)
 	config.Names = []string{"cp1"}
 	says(t, c.to(config, newLogin), "not applied: .*policy.yaml stays", "not applied: .*another root", succeeds)
-	says(t, cp1.look()["files"]+cp1.files[runtime].Text, "audit/policy.yaml", "/data")
+	says(t, cp1.Look()["files"]+cp1.Files[runtime].Text, "audit/policy.yaml", "/data")
 }
 
 func TestRemovedUserIsNamedWhileTheyCanLogIn(t *testing.T) {
 	c := start(t, "users: [{name: ops, sudo: ALL=(ALL) ALL, sshAuthorizedKeys: ["+bob+"]}]")
-	c.machines["cp1"].answers[keysOf("ops")] += carol + "\n"
-	delete(c.machines["w1"].files, change.RecordFile)
+	c.Machines["cp1"].Answers[fake.KeysOf("ops")] += carol + "\n"
+	delete(c.Machines["w1"].Files, change.RecordFile)
 	says(t, c.to(overwrite("/etc/sudoers.d/muster-ops")), "w1 .*remove user ops", succeeds)
-	says(t, c.machines["w1"].look()["files"], "!muster-ops")
+	says(t, c.Machines["w1"].Look()["files"], "!muster-ops")
 	says(t, c.to(Config{}), "cp1 +not applied: .*carol", "w1 +not applied: .*bob")
 }
 
@@ -301,31 +282,31 @@ func TestNewNodeBehindAProxy(t *testing.T) {
 	const proxy = `system: {proxy: {http: "http://proxy:3128", "no": [10.0.0.0/24]}}`
 	c := start(t, proxy)
 	for address, want := range map[string]string{"10.0.0.9": "!kubeadm writes", "10.0.1.9": "kubeadm writes"} {
-		more := strings.TrimSuffix(baseSpec, "]") + ", {name: w2, role: worker, address: " + address + "}]"
+		more := strings.TrimSuffix(fake.BaseSpec, "]") + ", {name: w2, role: worker, address: " + address + "}]"
 		says(t, c.to(Config{DryRun: true}, more, proxy), want, succeeds)
 	}
 }
 
 func TestNoControlPlaneChangesWithoutBackupAndHealth(t *testing.T) {
 	c := start(t)
-	c.backupError = errors.New("the disk is full")
+	c.BackupError = errors.New("the disk is full")
 	says(t, c.to(Config{}, newFlag), "the disk is full")
-	says(t, c.events, "^backup\n$")
-	c.backupError = nil
-	c.on("backup", func() { c.machines["cp2"].answers["etcd"] = "" })
+	says(t, c.Events, "^backup\n$")
+	c.BackupError = nil
+	c.On("backup", func() { c.Machines["cp2"].Answers["etcd"] = "" })
 	says(t, c.to(Config{}, newFlag), "it is not changed")
-	says(t, c.events, "^backup\n$")
+	says(t, c.Events, "^backup\n$")
 }
 
 func TestWhatBelongsToOthersStays(t *testing.T) {
 	c := start(t)
 	must(t, json.Unmarshal([]byte(`{"spec": {"unschedulable": true}, "metadata": {"annotations": {"`+cordonMark+`": "true"},
-"managedFields": [{"manager": "kubectl", "fieldsV1": {"f:spec": {"f:unschedulable": {}}}}]}}`), &c.machines["w1"].node))
+"managedFields": [{"manager": "kubectl", "fieldsV1": {"f:spec": {"f:unschedulable": {}}}}]}}`), &c.Machines["w1"].Node))
 	for _, name := range []string{"muster:alice", "muster:gen-apply-ci", "muster:gen-apply-deaddead"} {
-		c.objects[bindings+"/"+name] = object{"metadata": object{"name": name}}
+		c.Objects[bindings+"/"+name] = object{"metadata": object{"name": name}}
 	}
 	c.agrees()
-	says(t, fmt.Sprint(c.objects), "muster:alice", "gen-apply-ci", "!deaddead")
+	says(t, fmt.Sprint(c.Objects), "muster:alice", "gen-apply-ci", "!deaddead")
 }
 
 // Defaults that depend on the version must not keep the plainest spec from an upgrade without a way out.
@@ -352,20 +333,20 @@ func TestOnlyMachineIsNotDrained(t *testing.T) {
 	const single = "nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}]"
 	c := start(t, single)
 	says(t, c.to(Config{}, single, newer), "it is not drained", succeeds)
-	says(t, c.events, "!cordoned")
+	says(t, c.Events, "!cordoned")
 }
 
 func TestPoolsAndAbsentMachines(t *testing.T) {
 	const pools = "{pools: [{name: p1, role: worker, maxNodes: 2}, {name: p2, role: worker, maxNodes: 2}]}"
 	const shared = "kubernetes: {patches: {KubeletConfiguration: {containerLogMaxFiles: 7}}}"
 	c := start(t, pools)
-	delete(c.machines["p2"].files, change.RecordFile)
-	c.machines["w1"].node.Status.Conditions[0].Status = "Unknown"
-	c.on("cp1", func() { delete(c.machines, "p1") })
+	delete(c.Machines["p2"].Files, change.RecordFile)
+	c.Machines["w1"].Node.Status.Conditions[0].Status = "Unknown"
+	c.On("cp1", func() { delete(c.Machines, "p1") })
 	says(t, c.to(Config{}, pools, shared), "w1 +not applied", "p2=POOL", succeeds)
-	c.machines["w1"].node.Status.Conditions[0].Status = "True"
+	c.Machines["w1"].Node.Status.Conditions[0].Status = "True"
 	says(t, c.to(Config{Assigned: map[string]string{"p2": "p2"}}, pools, shared), succeeds)
-	says(t, c.events, "^p2 .*kubelet-config.*\nw1 .*kubelet-config.*\n$")
+	says(t, c.Events, "^p2 .*kubelet-config.*\nw1 .*kubelet-config.*\n$")
 	c.agrees(pools, shared)
 }
 
@@ -373,27 +354,27 @@ func TestPoolsAndAbsentMachines(t *testing.T) {
 func TestRunReadsNoWorkerThatItWasNotAskedToChange(t *testing.T) {
 	const pool = "pools: [{name: p1, role: worker, maxNodes: 2}]"
 	c := start(t, pool)
-	c.public = ""
+	c.Public = ""
 	says(t, c.to(Config{Names: []string{"cp1"}, Pools: map[string]string{"p1": "p1"}}, pool, newSysctl), succeeds)
-	says(t, c.public, "nodeName:cp1", "!nodeName:(w1|p1)")
+	says(t, c.Public, "nodeName:cp1", "!nodeName:(w1|p1)")
 }
 
 func TestLease(t *testing.T) {
 	c := start(t)
 	take := func(seconds int) {
-		c.objects[leases+"/"+leaseName] = object{"metadata": object{"resourceVersion": "theirs"},
+		c.Objects[leases+"/"+leaseName] = object{"metadata": object{"resourceVersion": "theirs"},
 			"spec": object{"holderIdentity": "cp1", "leaseDurationSeconds": seconds, "renewTime": time.Now()}}
 	}
 	take(1800)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	says(t, c.apply(ctx, Config{Spec: specWith(t, newSysctl)}), "deadline")
-	says(t, c.events+fmt.Sprint(c.objects[leases+"/"+leaseName]), "^map.*cp1")
+	says(t, c.Events+fmt.Sprint(c.Objects[leases+"/"+leaseName]), "^map.*cp1")
 
 	take(3)
-	c.on("cp1", func() { take(3) })
+	c.On("cp1", func() { take(3) })
 	says(t, c.to(Config{}, newSysctl), "lost the Lease")
-	says(t, c.events, "cp1", "!cp2")
+	says(t, c.Events, "cp1", "!cp2")
 }
 
 // Each machine goes through a chain of specs, and has the files and keys of a first boot after each one.
@@ -417,11 +398,11 @@ func TestFilesAreThoseOfAFirstBoot(t *testing.T) {
 			patches = append(patches, strings.ReplaceAll(choice, "NUMBER", fmt.Sprint(20+random.IntN(70))))
 		}
 		says(t, c.to(Config{Reboot: true}, patches...), "!not applied", succeeds)
-		for name, fresh := range newFake(t, specWith(t, patches...)).machines {
-			m := c.machines[name]
-			fresh.files[change.RecordFile] = m.files[change.RecordFile]
-			keys := func(m *fakeMachine) []string { return slices.Sorted(strings.Lines(m.answers[keysOf("admin")])) }
-			if diff := cmp.Diff(fresh.files, m.files) + cmp.Diff(keys(fresh), keys(m)); diff != "" {
+		for name, fresh := range newFake(t, specWith(t, patches...)).Machines {
+			m := c.Machines[name]
+			fresh.Files[change.RecordFile] = m.Files[change.RecordFile]
+			keys := func(m *fake.Machine) []string { return slices.Sorted(strings.Lines(m.Answers[fake.KeysOf("admin")])) }
+			if diff := cmp.Diff(fresh.Files, m.Files) + cmp.Diff(keys(fresh), keys(m)); diff != "" {
 				t.Fatalf("%s with %q:\n%s", name, patches, diff)
 			}
 		}

@@ -10,18 +10,11 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"muster/test/support/fake"
 )
 
 const newMaxPods = "kubernetes: {kubelet: {maxPods: 200}}"
-
-// withWorkers has one control plane, which takes no pods.
-func withWorkers(count int) string {
-	nodes := "{name: cp1, role: control-plane, address: 10.0.0.1}"
-	for i := range count {
-		nodes += fmt.Sprintf(", {name: w%03d, role: worker, address: 10.0.%d.%d}", i+1, 1+i/200, 1+i%200)
-	}
-	return "{controlPlane: null, kubernetes: {networking: {podSubnet: 10.128.0.0/14}}, nodes: [" + nodes + "]}"
-}
 
 func limitOf(t testing.TB, text string) Limit {
 	limit, err := ParseLimit(text)
@@ -45,23 +38,23 @@ func TestLimit(t *testing.T) {
 
 // sizesFor returns the sizes of the batches in which a change reaches the machines.
 func (c *fakeCluster) sizesFor(config Config, patches ...string) (sizes []int) {
-	config.Spec = specWith(c.t, patches...)
+	config.Spec = specWith(c.T, patches...)
 	config.DryRun = true
-	said := c.serve(c.t.Context(), config, func(ctx context.Context, config Config) (*Plan, error) {
+	said := c.serve(c.T.Context(), config, func(ctx context.Context, config Config) (*Plan, error) {
 		r := &run{Config: config}
-		must(c.t, r.readSpec())
+		must(c.T, r.readSpec())
 		plan, err := r.carryOut(ctx, r.look, r.phases)
 		for _, b := range r.batches(where(r.machines, (*machine).isVisited), r.isDisturbed, false) {
 			sizes = append(sizes, len(b.machines))
 		}
 		return plan, err
 	})
-	says(c.t, said, succeeds)
+	says(c.T, said, succeeds)
 	return sizes
 }
 
 func TestSizesOfBatches(t *testing.T) {
-	workers := withWorkers(10)
+	workers := fake.WithWorkers(10)
 	c := start(t, workers)
 	for _, test := range []struct {
 		limit, change string
@@ -84,68 +77,68 @@ func TestSizesOfBatches(t *testing.T) {
 }
 
 func TestManyWorkersChangeTogetherWithLittleOutput(t *testing.T) {
-	workers := withWorkers(32)
+	workers := fake.WithWorkers(32)
 	c := start(t, workers)
-	c.forgets = true
+	c.Forgets = true
 	var progress strings.Builder
 	says(t, c.to(Config{Progress: &progress, Timeout: time.Minute}, workers, onlyAlice), "cp1, w001, w002, w003, w004 and 28 more",
 		succeeds)
 	says(t, progress.String(), "w001: done", "\n  w016, w017, .* and 11 more\n", "!w020: ", `32 of 33 machines; about \d+ \w+ left`)
-	for name, m := range c.machines {
-		says(t, name+m.answers[keysOf("admin")], "alice", "!bob")
+	for name, m := range c.Machines {
+		says(t, name+m.Answers[fake.KeysOf("admin")], "alice", "!bob")
 	}
 }
 
 func TestFailureStartsNoFurtherBatch(t *testing.T) {
-	workers := withWorkers(7)
+	workers := fake.WithWorkers(7)
 	c := start(t, workers)
-	c.machines["w002"].failsAt = "kubelet"
-	c.together = []string{"w002", "w003"}
+	c.Machines["w002"].FailsAt = "kubelet"
+	c.Together = []string{"w002", "w003"}
 	config := Config{MaxUnavailable: limitOf(t, "3"), Timeout: time.Minute}
 	says(t, c.to(config, workers, newMaxPods), "w002: the step kubelet failed")
-	says(t, c.events, "w001", "w003", "!w004")
-	c.machines["w002"].failsAt = ""
+	says(t, c.Events, "w001", "w003", "!w004")
+	c.Machines["w002"].FailsAt = ""
 	says(t, c.to(config, workers, newMaxPods), succeeds)
 	c.agrees(workers, newMaxPods)
 }
 
 // Both replicas of a service are in one batch.
 func TestBatchKeepsAReplica(t *testing.T) {
-	workers := withWorkers(4)
+	workers := fake.WithWorkers(4)
 	c := start(t, workers)
 	for _, name := range []string{"w001", "w002", "w003"} {
-		c.machines[name].answers["reboot"] = "the kernel\n"
+		c.Machines[name].Answers["reboot"] = "the kernel\n"
 	}
-	c.addPod("first", "w002", "ReplicaSet")
-	c.addPod("second", "w003", "ReplicaSet")
+	c.AddPod("first", "w002", "ReplicaSet")
+	c.AddPod("second", "w003", "ReplicaSet")
 	looks := 0
-	c.onRequest = func(path string) {
-		if strings.Contains(c.events, "evict first") && path == "/api/v1/namespaces/default/pods" {
+	c.OnRequest = func(path string) {
+		if strings.Contains(c.Events, "evict first") && path == "/api/v1/namespaces/default/pods" {
 			looks++
 		}
 		if looks == 5 {
 			looks++
-			c.addPod("third", "w004", "ReplicaSet")
-			c.note("replaced")
+			c.AddPod("third", "w004", "ReplicaSet")
+			c.Note("replaced")
 		}
 	}
-	c.on("evict second", func() { c.addPod("fourth", "w004", "ReplicaSet") })
+	c.On("evict second", func() { c.AddPod("fourth", "w004", "ReplicaSet") })
 	says(t, c.to(Config{Reboot: true, MaxUnavailable: limitOf(t, "2"), Timeout: time.Minute}, workers), succeeds)
-	says(t, c.events, "(w00[23] cordoned true\n){2}evict first\nreplaced\nevict second\nw00[23] reboot")
+	says(t, c.Events, "(w00[23] cordoned true\n){2}evict first\nreplaced\nevict second\nw00[23] reboot")
 }
 
 func TestBudgetStopsAWholeBatch(t *testing.T) {
-	workers := withWorkers(5)
+	workers := fake.WithWorkers(5)
 	c := start(t, workers)
-	c.answerAll("reboot", "the kernel\n")
-	c.addPod("db", "w002", "StatefulSet")
-	c.onEviction = func(string, bool) (int, object) { return http.StatusTooManyRequests, object{"message": "the budget"} }
+	c.AnswerAll("reboot", "the kernel\n")
+	c.AddPod("db", "w002", "StatefulSet")
+	c.OnEviction = func(string, bool) (int, object) { return http.StatusTooManyRequests, object{"message": "the budget"} }
 	says(t, c.to(Config{Reboot: true, MaxUnavailable: limitOf(t, "2")}, workers), "w001 and w002: the drain has not ended.*the budget")
-	says(t, c.events, "w001 cordoned false", "w002 cordoned false", "!w00. reboot")
+	says(t, c.Events, "w001 cordoned false", "w002 cordoned false", "!w00. reboot")
 }
 
 func TestBetween(t *testing.T) {
-	workers := withWorkers(4)
+	workers := fake.WithWorkers(4)
 	c := start(t, workers)
 	log := filepath.Join(t.TempDir(), "log")
 	// Every other call fails.
@@ -159,7 +152,7 @@ func TestBetween(t *testing.T) {
 	says(t, fmt.Sprint(config.Progress), "-between: exit status 1: 2 volumes are degraded", "!wc -l")
 
 	says(t, c.to(Config{Between: "no-such-command"}, workers, onlyAlice), "-between cannot be run: .*no-such-command")
-	says(t, c.events, "^$")
+	says(t, c.Events, "^$")
 }
 
 // cost is what it takes to remove an SSH key from all machines.
@@ -177,15 +170,15 @@ func liveHeap() float64 {
 
 // removeKey reads the heap when the last job starts. It has the planned spec, and all that gen knows of the machines.
 func removeKey(b *testing.B, workers int) (spent cost) {
-	nodes := withWorkers(workers)
+	nodes := fake.WithWorkers(workers)
 	c := newFake(b, specWith(b, nodes))
-	c.forgets = true
-	c.jobTime = time.Second
+	c.Forgets = true
+	c.JobTime = time.Second
 	before := liveHeap()
 	jobs := 0
-	c.onEvent = func(string) {
+	c.OnEvent = func(string) {
 		jobs++
-		if jobs == len(c.machines) {
+		if jobs == len(c.Machines) {
 			spent.heap = liveHeap() - before
 		}
 	}
@@ -193,8 +186,8 @@ func removeKey(b *testing.B, workers int) (spent cost) {
 	begin := time.Now()
 	said := c.apply(b.Context(), config)
 	spent.took = time.Since(begin)
-	spent.requests = float64(c.requests.Load())
-	if !strings.Contains(said, succeeds) || jobs != len(c.machines) {
+	spent.requests = float64(c.Requests.Load())
+	if !strings.Contains(said, succeeds) || jobs != len(c.Machines) {
 		b.Fatal(said)
 	}
 	b.ReportMetric(0, "ns/op")

@@ -6,33 +6,27 @@ import (
 	"testing"
 	"time"
 
-	"muster/internal/decode"
+	"muster/test/support/fake"
 )
-
-const defaultPods = "/api/v1/namespaces/default/pods/"
-
-func (c *fakeCluster) patchPod(name string, patch object) {
-	c.objects[defaultPods+name] = decode.Patch(c.objects[defaultPods+name], patch)
-}
 
 // Longhorn and CloudNativePG keep a budget that allows no eviction, and lift it some time after the cordon.
 func TestBudgetThatLiftsAfterTheCordon(t *testing.T) {
 	for name, spec := range map[string]string{"upgrade": newer, "reboot": "system: {kernelArguments: [quiet]}"} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t)
-			c.addPod("instance-manager", "w1", "InstanceManager")
-			c.budget = true
-			c.on("evict", func() { c.addPod("next", "w1", "InstanceManager") })
+			c.AddPod("instance-manager", "w1", "InstanceManager")
+			c.Budget = true
+			c.On("evict", func() { c.AddPod("next", "w1", "InstanceManager") })
 			looks := 0
-			c.onRequest = func(string) {
-				if c.machines["w1"].node.Spec.Unschedulable {
+			c.OnRequest = func(string) {
+				if c.Machines["w1"].Node.Spec.Unschedulable {
 					looks++
 				}
-				c.budget = looks < 20
+				c.Budget = looks < 20
 			}
 			says(t, c.to(Config{Timeout: time.Minute, Reboot: true}, spec), "w1 +warning: .*instance-manager cannot be evicted now",
 				succeeds)
-			says(t, c.events, "w1 cordoned true\nevict instance-manager\n")
+			says(t, c.Events, "w1 cordoned true\nevict instance-manager\n")
 		})
 	}
 }
@@ -42,13 +36,13 @@ func TestWebhookThatMovesThePodItself(t *testing.T) {
 	for _, code := range []int{429, 500, 403} {
 		t.Run(fmt.Sprint(code), func(t *testing.T) {
 			c := start(t)
-			c.addPod("broker", "w1", "StrimziPodSet")
+			c.AddPod("broker", "w1", "StrimziPodSet")
 			asked := map[bool]int{}
-			c.onEviction = func(pod string, dryRun bool) (int, object) {
+			c.OnEviction = func(pod string, dryRun bool) (int, object) {
 				asked[dryRun]++
 				if asked[false] == 3 {
-					delete(c.objects, defaultPods+pod)
-					c.addPod("moved", "cp1", "StrimziPodSet")
+					delete(c.Objects, fake.DefaultPods+pod)
+					c.AddPod("moved", "cp1", "StrimziPodSet")
 				}
 				return code, object{"status": "Failure", "message": `admission webhook "x" denied the request: it will be rolled`}
 			}
@@ -60,10 +54,10 @@ func TestWebhookThatMovesThePodItself(t *testing.T) {
 
 func TestPodOfANamespaceThatEnds(t *testing.T) {
 	c := start(t)
-	c.addPod("web", "w1", "ReplicaSet")
-	c.onEviction = func(pod string, dryRun bool) (int, object) {
+	c.AddPod("web", "w1", "ReplicaSet")
+	c.OnEviction = func(pod string, dryRun bool) (int, object) {
 		if !dryRun {
-			delete(c.objects, defaultPods+pod)
+			delete(c.Objects, fake.DefaultPods+pod)
 		}
 		return 403, object{"details": object{"causes": []object{{"reason": "NamespaceTerminating"}}}}
 	}
@@ -72,18 +66,18 @@ func TestPodOfANamespaceThatEnds(t *testing.T) {
 
 func TestDrainWaitsForTheGracePeriod(t *testing.T) {
 	c := start(t)
-	c.addPod("db", "w1", "Cluster")
+	c.AddPod("db", "w1", "Cluster")
 	var end time.Time
-	c.onEviction = func(pod string, dryRun bool) (int, object) {
+	c.OnEviction = func(pod string, dryRun bool) (int, object) {
 		if !dryRun {
 			end = time.Now().Add(time.Second) // the timeout is shorter
-			c.patchPod(pod, object{"metadata": object{"deletionTimestamp": "soon", "deletionGracePeriodSeconds": 1800}})
+			c.PatchPod(pod, object{"metadata": object{"deletionTimestamp": "soon", "deletionGracePeriodSeconds": 1800}})
 		}
 		return 201, nil
 	}
-	c.onRequest = func(string) {
+	c.OnRequest = func(string) {
 		if !end.IsZero() && time.Now().After(end) {
-			delete(c.objects, defaultPods+"db")
+			delete(c.Objects, fake.DefaultPods+"db")
 		}
 	}
 	says(t, c.to(Config{}, newer), succeeds)
@@ -92,21 +86,21 @@ func TestDrainWaitsForTheGracePeriod(t *testing.T) {
 func TestReplicasWithoutAnotherPlaceEndOneByOne(t *testing.T) {
 	c := start(t)
 	for i := range 4 {
-		c.addPod(fmt.Sprint("web", i), "w1", "ReplicaSet")
+		c.AddPod(fmt.Sprint("web", i), "w1", "ReplicaSet")
 	}
 	ending, looks := "", 0
-	c.onEviction = func(pod string, dryRun bool) (int, object) {
+	c.OnEviction = func(pod string, dryRun bool) (int, object) {
 		if !dryRun {
 			says(t, "ending: "+ending, "ending: $")
 			ending = pod
-			c.patchPod(pod, object{"metadata": object{"deletionTimestamp": "soon", "deletionGracePeriodSeconds": 1800}})
+			c.PatchPod(pod, object{"metadata": object{"deletionTimestamp": "soon", "deletionGracePeriodSeconds": 1800}})
 		}
 		return 201, nil
 	}
-	c.onRequest = func(string) {
+	c.OnRequest = func(string) {
 		looks++
 		if ending != "" && looks%10 == 0 {
-			delete(c.objects, defaultPods+ending)
+			delete(c.Objects, fake.DefaultPods+ending)
 			ending = ""
 		}
 	}
@@ -115,42 +109,42 @@ func TestReplicasWithoutAnotherPlaceEndOneByOne(t *testing.T) {
 
 func TestPodWithoutAControllerNeedsItsName(t *testing.T) {
 	c := start(t)
-	c.addPod("debug", "w1", "")
+	c.AddPod("debug", "w1", "")
 	says(t, c.to(Config{Evict: []string{"other/debug"}}, newer), "refused: .*-evict default/debug")
 	says(t, c.to(Config{Evict: []string{"default/debug"}}, newer), "ends the pod default/debug for good", succeeds)
-	says(t, c.events, "cp1 cordoned true", "evict debug")
+	says(t, c.Events, "cp1 cordoned true", "evict debug")
 }
 
 func TestPodOfADeletedDaemonSetIsEvicted(t *testing.T) {
 	c := start(t)
 	for _, name := range []string{"orphan", "agent"} {
-		c.addPod(name, "w1", "")
+		c.AddPod(name, "w1", "")
 		owner := object{"apiVersion": "apps/v1", "kind": "DaemonSet", "name": name, "controller": true}
-		c.patchPod(name, object{"metadata": object{"ownerReferences": []object{owner}}})
+		c.PatchPod(name, object{"metadata": object{"ownerReferences": []object{owner}}})
 	}
-	c.objects[daemonSets+"/agent"] = object{"metadata": object{"namespace": "default", "name": "agent"}}
+	c.Objects[daemonSets+"/agent"] = object{"metadata": object{"namespace": "default", "name": "agent"}}
 	says(t, c.to(Config{}, newer), succeeds)
-	says(t, c.events, "evict orphan", "!evict agent")
+	says(t, c.Events, "evict orphan", "!evict agent")
 }
 
 func TestPlanNamesOutages(t *testing.T) {
 	c := start(t)
-	for name, m := range c.machines {
-		m.node.Metadata.Labels = map[string]string{"host": name}
+	for name, m := range c.Machines {
+		m.Node.Metadata.Labels = map[string]string{"host": name}
 	}
 	on := func(nodes ...string) object {
 		return object{"nodeSelectorTerms": []object{{"matchExpressions": []object{{"key": "host", "operator": "In", "values": nodes}}}}}
 	}
 	for name, nodes := range map[string][]string{"local": {"w1"}, "zonal": {"w1", "cp2"}} {
-		c.addPod(name, "w1", name)
-		c.patchPod(name, object{"spec": object{"volumes": []object{{"persistentVolumeClaim": object{"claimName": name}}}}})
-		c.objects["/api/v1/namespaces/default/persistentvolumeclaims/"+name] = object{"spec": object{"volumeName": name}}
-		c.objects["/api/v1/persistentvolumes/"+name] = object{"spec": object{"nodeAffinity": object{"required": on(nodes...)}}}
+		c.AddPod(name, "w1", name)
+		c.PatchPod(name, object{"spec": object{"volumes": []object{{"persistentVolumeClaim": object{"claimName": name}}}}})
+		c.Objects["/api/v1/namespaces/default/persistentvolumeclaims/"+name] = object{"spec": object{"volumeName": name}}
+		c.Objects["/api/v1/persistentvolumes/"+name] = object{"spec": object{"nodeAffinity": object{"required": on(nodes...)}}}
 	}
-	c.addPod("pinned", "w1", "pinned")
-	c.patchPod("pinned", object{"spec": object{"nodeSelector": object{"host": "w1"}}})
-	c.addPod("web1", "w1", "ReplicaSet")
-	c.addPod("web2", "cp1", "ReplicaSet")
+	c.AddPod("pinned", "w1", "pinned")
+	c.PatchPod("pinned", object{"spec": object{"nodeSelector": object{"host": "w1"}}})
+	c.AddPod("web1", "w1", "ReplicaSet")
+	c.AddPod("web2", "cp1", "ReplicaSet")
 	says(t, c.to(Config{DryRun: true}, newer), "down until the machine is uncordoned.*: default/local and default/pinned\n",
 		"down until a new pod is Ready.*: default/zonal\n", "!web", succeeds)
 }
@@ -169,11 +163,11 @@ func TestNodeThatBecomesTooSmallIsDrained(t *testing.T) {
 	} {
 		t.Run(kubelet, func(t *testing.T) {
 			c := start(t)
-			c.machines["w1"].node.Status.Capacity = map[string]string{"cpu": "4", "memory": "16777216Ki", "pods": "110"}
+			c.Machines["w1"].Node.Status.Capacity = map[string]string{"cpu": "4", "memory": "16777216Ki", "pods": "110"}
 			for i := range 40 {
 				requests := object{"resources": object{"requests": object{"cpu": "50m", "memory": "256Mi"}}}
-				c.addPod(fmt.Sprint("web", i), "w1", "ReplicaSet")
-				c.patchPod(fmt.Sprint("web", i), object{"spec": object{"containers": []object{requests}}})
+				c.AddPod(fmt.Sprint("web", i), "w1", "ReplicaSet")
+				c.PatchPod(fmt.Sprint("web", i), object{"spec": object{"containers": []object{requests}}})
 			}
 			spec := "worker: {kubernetes: {kubelet: {" + kubelet + "}}}"
 			if want == "" {
@@ -185,7 +179,7 @@ func TestNodeThatBecomesTooSmallIsDrained(t *testing.T) {
 				return
 			}
 			says(t, c.to(Config{}, spec), "w1 +drain, because .*"+want, succeeds)
-			says(t, c.events, "^w1 cordoned true\n"+strings.Repeat("evict .*\n", 40)+"w1 .*kubelet")
+			says(t, c.Events, "^w1 cordoned true\n"+strings.Repeat("evict .*\n", 40)+"w1 .*kubelet")
 		})
 	}
 }

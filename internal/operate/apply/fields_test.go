@@ -19,6 +19,7 @@ import (
 	"muster/internal/generate"
 	"muster/internal/operate/apply/change"
 	"muster/internal/spec"
+	"muster/test/support/fake"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/fields.txt and the manual's table")
@@ -29,21 +30,21 @@ const anotherMachine = "another machine"
 // compare makes the plan for a spec without the API, and without the checks of health.
 func (c *fakeCluster) compare(to *generate.Result) *Plan {
 	r := &run{Config: Config{Spec: to}, cluster: newCluster()}
-	must(c.t, r.readSpec())
+	must(c.T, r.readSpec())
 	for _, one := range r.configurations() {
-		one.live = change.Document([]byte(decode.Free{V: c.objects[system+"/configmaps/"+one.name]}.Text("data", one.key)), one.kind)
+		one.live = change.Document([]byte(decode.Free{V: c.Objects[system+"/configmaps/"+one.name]}.Text("data", one.key)), one.kind)
 	}
 	for _, w := range r.wanted {
-		fake := c.machines[w.Plan.Config.Name]
-		if fake == nil {
+		m := c.Machines[w.Plan.Config.Name]
+		if m == nil {
 			return &Plan{NotApplied: Lines{{Text: anotherMachine}}}
 		}
-		info := fake.node.Status.NodeInfo
-		compared, err := change.Compare(w, fake.look(), info.Architecture, change.Choices{})
-		must(c.t, err)
+		info := m.Node.Status.NodeInfo
+		compared, err := change.Compare(w, m.Look(), info.Architecture, change.Choices{})
+		must(c.T, err)
 		r.all = append(r.all,
-			&machine{name: w.Plan.Config.Name, node: fake.node, Machine: compared, kubelet: versionIn(info.KubeletVersion),
-				isPlane: fake.answers["image:kube-apiserver"] != ""})
+			&machine{name: w.Plan.Config.Name, node: m.Node, Machine: compared, kubelet: versionIn(info.KubeletVersion),
+				isPlane: m.Answers["image:kube-apiserver"] != ""})
 	}
 	r.makePlan()
 	r.checkVersions()
@@ -130,14 +131,14 @@ func TestEveryField(t *testing.T) {
 	for _, file := range append(own, golden...) {
 		text, err := os.ReadFile(file)
 		must(t, err)
-		before, err := planned(file, text)
+		before, err := fake.Planned(file, text)
 		must(t, err)
 		if !before.Machines[0].Version.Applies() {
 			continue
 		}
 		c := newFake(t, before)
 		knowsAllParts(t, c, before)
-		if c.machines[before.Machines[0].Config.Name].files[change.RecordFile].Text == "" {
+		if c.Machines[before.Machines[0].Config.Name].Files[change.RecordFile].Text == "" {
 			continue
 		}
 		says(t, file+c.compare(before).String(), "nothing to change|first record", "!not applied|warning")
@@ -169,7 +170,7 @@ func withOther(t *testing.T, file string, root, n *yaml.Node) *generate.Result {
 	for _, n.Value = range othersFor(n) {
 		text, err := yaml.Marshal(root)
 		must(t, err)
-		after, err := planned(file, text)
+		after, err := fake.Planned(file, text)
 		if err == nil {
 			return after
 		}
@@ -185,7 +186,7 @@ func knowsAllParts(t *testing.T, c *fakeCluster, of *generate.Result) {
 	for _, p := range of.Machines {
 		w, err := change.Want(p, of.Input)
 		must(t, err)
-		seen := c.machines[p.Config.Name].look()
+		seen := c.Machines[p.Config.Name].Look()
 		seen[change.RecordFile] = "1 format\n"
 		m, err := change.Compare(w, seen, p.Target.Architecture.V, change.Choices{Keep: []string{"system"}})
 		must(t, err)

@@ -9,6 +9,7 @@ import (
 	"muster/internal/base/yamltext"
 	"muster/internal/decode"
 	"muster/internal/generate"
+	"muster/test/support/fake"
 )
 
 // Neither plain boot configs nor the literal blocks in flannel's manifest are a change for a cluster.
@@ -21,9 +22,9 @@ spec:
   kubernetes: {version: v1.34.4}
   nodes: [{name: cp1, role: control-plane, address: 192.168.31.130}]
 `
-	packed, err := planned("cluster.yaml", []byte(text))
+	packed, err := fake.Planned("cluster.yaml", []byte(text))
 	must(t, err)
-	plain, err := planned("cluster.yaml", []byte(text+"  platform: libvirt\n"))
+	plain, err := fake.Planned("cluster.yaml", []byte(text+"  platform: libvirt\n"))
 	must(t, err)
 	for mask, want := range map[string]string{"--ip-masq": "needs nothing", "--ip-masq=false": "applied"} {
 		c := newFake(t, packed)
@@ -40,7 +41,7 @@ spec:
 			if string(quoted) == string(f.Contents) {
 				t.Fatal("flannel's manifest has no literal blocks")
 			}
-			c.machines["cp1"].put(f.Path, string(quoted))
+			c.Machines["cp1"].Put(f.Path, string(quoted))
 		}
 		if p := c.compare(plain); verdictOf(p) != want {
 			t.Errorf("with %s in the manifest: %s, want %s: %+v", mask, verdictOf(p), want, p)
@@ -60,9 +61,9 @@ spec:
 	const script = "/usr/local/lib/muster/muster.sh"
 	options := generate.ForTests()
 	options.PlanOnly = true
-	compact, err := plannedWith(options, "cluster.yaml", []byte(text))
+	compact, err := fake.PlannedWith(options, "cluster.yaml", []byte(text))
 	must(t, err)
-	commented, err := plannedWith(options, "cluster.yaml", []byte(text+"  platform: libvirt\n"))
+	commented, err := fake.PlannedWith(options, "cluster.yaml", []byte(text+"  platform: libvirt\n"))
 	must(t, err)
 	if compact.Machines[0].HasComments() || !commented.Machines[0].HasComments() {
 		t.Fatal("the platform does not choose the form")

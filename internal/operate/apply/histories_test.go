@@ -19,6 +19,7 @@ import (
 	"muster/internal/operate/apply/kubeapi"
 	"muster/internal/plan"
 	"muster/internal/rendezvous/backup"
+	"muster/test/support/fake"
 	"muster/test/support/history"
 )
 
@@ -65,10 +66,10 @@ type etcd struct {
 }
 
 func newLife(t *testing.T, first history.Spec) *life {
-	l := &life{fakeCluster: &fakeCluster{t: t}, now: first, plans: map[string]*generate.Result{}}
+	l := &life{fakeCluster: &fakeCluster{&fake.Cluster{T: t}}, now: first, plans: map[string]*generate.Result{}}
 	l.fakeCluster = newFake(t, l.plan(first))
-	l.installAddons(l.machines["cp1"].answers["kubeadm"])
-	for _, m := range l.machines {
+	l.InstallAddons(l.Machines["cp1"].Answers["kubeadm"])
+	for _, m := range l.Machines {
 		l.noteBirth(m)
 	}
 	return l
@@ -94,8 +95,8 @@ func (l *life) planWith(options generate.Options, spec history.Spec) *generate.R
 	if spec.Upgraded {
 		patches = append(patches, newer)
 	}
-	result, err := plannedWith(options, "testdata/cluster.yaml", specText(l.t, patches...))
-	must(l.t, err)
+	result, err := fake.PlannedWith(options, "testdata/cluster.yaml", fake.SpecText(l.T, patches...))
+	must(l.T, err)
 	return result
 }
 
@@ -125,13 +126,13 @@ func (l *life) do(step history.Step) {
 	case history.Patch:
 		l.patch(step)
 	case history.Reboot:
-		l.machines[step.Node].answers["boot"] += "+"
+		l.Machines[step.Node].Answers["boot"] += "+"
 	}
 }
 
 // run applies the spec. If stopAt is above 0, it is interrupted at that job, cordon or backup.
 func (l *life) run(stopAt int) {
-	l.t.Helper()
+	l.T.Helper()
 	ctx, cancel := l.stopping(stopAt)
 	defer cancel()
 	config := Config{Spec: l.plan(l.now), Reboot: true, Patch: l.hasUpdates(), MaxUnavailable: Limit{number: 2}, Timeout: time.Minute}
@@ -142,47 +143,47 @@ func (l *life) run(stopAt int) {
 	}
 	l.stopped = ctx.Err() != nil
 	if !l.stopped && (!strings.Contains(said, succeeds) || strings.Contains(said, "not applied")) {
-		l.t.Fatalf("%s\n%s", said, l.events)
+		l.T.Fatalf("%s\n%s", said, l.Events)
 	}
 }
 
 // takeOut runs gen remove. After an interruption it runs it again.
 func (l *life) takeOut(step history.Step) {
-	l.t.Helper()
+	l.T.Helper()
 	if step.Dead {
-		l.machines[step.Node].switchOff()
+		l.Machines[step.Node].SwitchOff()
 	}
 	config := Config{Spec: l.plan(step.Spec), Timeout: time.Minute}
 	asked := Removal{Node: step.Node, Off: step.Dead, Known: true}
 	ctx, cancel := l.stopping(step.StopAt)
 	defer cancel()
 	said := l.remove(ctx, config, asked)
-	l.onEvent = nil
+	l.OnEvent = nil
 	if ctx.Err() != nil {
-		said = l.remove(l.t.Context(), config, asked)
+		said = l.remove(l.T.Context(), config, asked)
 	}
-	if !strings.Contains(said, succeeds) || l.machines[step.Node] != nil {
-		l.t.Fatalf("%s\n%s", said, l.events)
+	if !strings.Contains(said, succeeds) || l.Machines[step.Node] != nil {
+		l.T.Fatalf("%s\n%s", said, l.Events)
 	}
 }
 
 // patch gives all machines a new kernel.
 func (l *life) patch(step history.Step) {
-	for _, m := range l.machines {
-		m.answers["updates"] = kernelUpdate
+	for _, m := range l.Machines {
+		m.Answers["updates"] = kernelUpdate
 	}
 	l.run(step.StopAt)
 }
 
 func (l *life) hasUpdates() bool {
-	machines := slices.Collect(maps.Values(l.machines))
-	return slices.ContainsFunc(machines, func(m *fakeMachine) bool { return m.answers["updates"] == kernelUpdate })
+	machines := slices.Collect(maps.Values(l.Machines))
+	return slices.ContainsFunc(machines, func(m *fake.Machine) bool { return m.Answers["updates"] == kernelUpdate })
 }
 
 // stopping returns a context that ends at an event, if stopAt is above 0.
 func (l *life) stopping(stopAt int) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(l.t.Context())
-	l.onEvent = func(string) {
+	ctx, cancel := context.WithCancel(l.T.Context())
+	l.OnEvent = func(string) {
 		stopAt--
 		if stopAt == 0 {
 			cancel()
@@ -200,36 +201,36 @@ func (l *life) finishRun() {
 func (l *life) bootBlank(name string, spec *generate.Result) {
 	for _, p := range spec.Machines {
 		if p.Config.Name == name {
-			l.machines[name] = boot(l.t, spec, p)
-			l.noteBirth(l.machines[name])
+			l.Machines[name] = fake.Boot(l.T, spec, p)
+			l.noteBirth(l.Machines[name])
 		}
 	}
 	l.countMembers()
 }
 
 // noteBirth lets each machine join an hour after the one before.
-func (l *life) noteBirth(m *fakeMachine) {
+func (l *life) noteBirth(m *fake.Machine) {
 	l.clock += 3600
-	m.answers["kubeadm-began"] = fmt.Sprintln(l.clock)
-	m.answers["kubeadm-ended"] = fmt.Sprintln(l.clock)
-	m.node.Metadata.CreationTimestamp = time.Unix(l.clock, 0).UTC().Format(time.RFC3339)
+	m.Answers["kubeadm-began"] = fmt.Sprintln(l.clock)
+	m.Answers["kubeadm-ended"] = fmt.Sprintln(l.clock)
+	m.Node.Metadata.CreationTimestamp = time.Unix(l.clock, 0).UTC().Format(time.RFC3339)
 }
 
 func (l *life) countMembers() {
-	l.members = nil
+	l.Members = nil
 	for _, name := range l.now.Planes {
-		l.members = append(l.members, object{"name": name})
+		l.Members = append(l.Members, object{"name": name})
 	}
 }
 
 func (l *life) takeBackup() {
-	data := etcd{l.objects, map[string]kubeapi.Node{}}
-	for name, m := range l.machines {
-		data.Nodes[name] = m.node
+	data := etcd{l.Objects, map[string]kubeapi.Node{}}
+	for name, m := range l.Machines {
+		data.Nodes[name] = m.Node
 	}
 	var err error
 	l.backup, err = json.Marshal(data)
-	must(l.t, err)
+	must(l.T, err)
 	l.backedUp = l.now
 }
 
@@ -238,26 +239,26 @@ func (l *life) restoreBackup() {
 	then := l.now
 	then.Upgraded = l.backedUp.Upgraded
 	var data etcd
-	must(l.t, json.Unmarshal(l.backup, &data))
+	must(l.T, json.Unmarshal(l.backup, &data))
 	options := generate.ForTests()
 	options.Restore = &backup.Mark{SHA256: "0", Size: 1}
 	restoring := l.planWith(options, then)
 	for _, name := range then.Planes {
 		l.bootBlank(name, restoring)
 	}
-	for name, m := range l.machines {
+	for name, m := range l.Machines {
 		if node, has := data.Nodes[name]; has {
-			node.Status = m.node.Status
-			m.node = node
+			node.Status = m.Node.Status
+			m.Node = node
 		} else if slices.Contains(then.Workers, name) {
-			m.registerAgain(l.clock)
+			m.RegisterAgain(l.clock)
 		}
 	}
-	l.objects = data.Objects
+	l.Objects = data.Objects
 	const proxy = system + "/configmaps/kube-proxy" // kubeadm init writes the other ConfigMaps anew
-	kept := l.objects[proxy]
-	l.found(restoring)
-	l.objects[proxy] = kept
+	kept := l.Objects[proxy]
+	l.Found(restoring)
+	l.Objects[proxy] = kept
 	l.disable("dns", "proxy") // as the restore of the releases leaves them
 	l.run(0)
 }
@@ -267,23 +268,23 @@ func (l *life) restoreBackup() {
 func (l *life) facts() map[string]any {
 	facts := map[string]any{}
 	for _, name := range []string{"kubeadm-config", "kubelet-config", "kube-proxy"} {
-		for _, text := range l.objects[system+"/configmaps/"+name].(object)["data"].(object) {
+		for _, text := range l.Objects[system+"/configmaps/"+name].(object)["data"].(object) {
 			var document any
-			must(l.t, yaml.Unmarshal([]byte(text.(string)), &document))
+			must(l.T, yaml.Unmarshal([]byte(text.(string)), &document))
 			flatten(facts, name, document)
 		}
 	}
-	for name, place := range addonPlaces {
-		facts[name+" pods"] = fmt.Sprint(l.objects[place].(object)["spec"])
+	for name, place := range fake.AddonPlaces {
+		facts[name+" pods"] = fmt.Sprint(l.Objects[place].(object)["spec"])
 	}
-	for name, m := range l.machines {
-		facts[name+" Node"] = fmt.Sprint(m.node.Metadata.Labels, m.node.Spec, m.node.Status.NodeInfo)
-		for path, f := range m.files {
+	for name, m := range l.Machines {
+		facts[name+" Node"] = fmt.Sprint(m.Node.Metadata.Labels, m.Node.Spec, m.Node.Status.NodeInfo)
+		for path, f := range m.Files {
 			if !strings.HasPrefix(path, "/var/lib/muster/") && path != backup.MarkPath {
 				facts[name+" "+path] = f
 			}
 		}
-		for question, answer := range m.answers {
+		for question, answer := range m.Answers {
 			if fact := comparableAnswer(question, answer); fact != "" {
 				facts[name+" "+question] = fact
 			}

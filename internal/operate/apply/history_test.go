@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"muster/internal/operate/apply/change"
+	"muster/test/support/fake"
 )
 
 func ttl(value string) string {
@@ -23,7 +24,7 @@ func TestPlanSaysWhoseRunItTakesBack(t *testing.T) {
 		`cp1, cp2, w1 +`+back+`ann@laptop applied at 20\d\d-.* UTC.*: SSH key .*bob`, back+"ann@laptop .*event-ttl",
 		back+"ben@ci .*event-ttl", back+"ben@ci .*sysctl", "!"+back+".*containerd", succeeds)
 	says(t, c.to(Config{DryRun: true}, onlyAlice, ttl("3h"), newLogin), back+"cy .*bob", "!ann|ben")
-	says(t, c.public, "!only-for-tests")
+	says(t, c.Public, "!only-for-tests")
 }
 
 func TestRunThatGoesOnTakesNothingBack(t *testing.T) {
@@ -36,9 +37,9 @@ func TestRunThatGoesOnTakesNothingBack(t *testing.T) {
 func TestRemovalOfAnAddedNodeTakesNothingBack(t *testing.T) {
 	const vip = "kubernetes: {virtualIP: 10.0.0.100}"
 	const firewall = "system: {firewall: ports}"
-	few := nodesNamed("cp1 cp2")
+	few := fake.NodesNamed("cp1 cp2")
 	c := start(t, vip, firewall, few)
-	says(t, c.to(Config{}, vip, firewall, nodesNamed("cp1 cp2 cp3"), newSysctl), succeeds)
+	says(t, c.to(Config{}, vip, firewall, fake.NodesNamed("cp1 cp2 cp3"), newSysctl), succeeds)
 	says(t, c.to(Config{DryRun: true}, vip, firewall, few, newSysctl), "takes back .*/etc/hosts")
 
 	removed := Config{DryRun: true, Revoked: []string{"cp3"}}
@@ -50,7 +51,7 @@ func TestRemovalDoesNotHideThatAPortIsTakenBack(t *testing.T) {
 	const vip = "kubernetes: {virtualIP: 10.0.0.100}\n" // with it the firewall lists the control planes
 	const closed = vip + "system: {firewall: ports}"
 	const open = vip + "system: {firewall: ports, firewallPorts: [9100/tcp]}"
-	few, more := nodesNamed("cp1 cp2"), nodesNamed("cp1 cp2 cp3")
+	few, more := fake.NodesNamed("cp1 cp2"), fake.NodesNamed("cp1 cp2 cp3")
 	for name, opensFirst := range map[string]bool{"before the node was added": true, "after it": false} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t, closed, few)
@@ -69,9 +70,9 @@ func TestRemovalDoesNotHideThatAPortIsTakenBack(t *testing.T) {
 }
 
 func TestRemovalDoesNotHideThatARevocationIsTakenBack(t *testing.T) {
-	few := nodesNamed("cp1 cp2")
+	few := fake.NodesNamed("cp1 cp2")
 	c := start(t, few)
-	says(t, c.to(Config{}, nodesNamed("cp1 cp2 cp3"), "revoked: [nodes/stolen]"), succeeds)
+	says(t, c.to(Config{}, fake.NodesNamed("cp1 cp2 cp3"), "revoked: [nodes/stolen]"), succeeds)
 	says(t, c.to(Config{DryRun: true, Revoked: []string{"cp3"}}, few), "stolen has left the list revoked", "!takes back .*/etc/hosts")
 }
 
@@ -109,8 +110,8 @@ func TestValuesThatMayBeSecretAreNotShown(t *testing.T) {
 // kubeadm join takes its settings from the ConfigMap, so new control planes have the old ones.
 func TestAllControlPlanesWereReplacedBeforeTheFirstRun(t *testing.T) {
 	c := start(t, newFlag)
-	delete(c.machines["cp1"].files, "/var/lib/muster/init.done")
-	c.setKubeadmConfig(newFake(t, specWith(t, ttl("2h"))).kubeadmConfig())
+	delete(c.Machines["cp1"].Files, "/var/lib/muster/init.done")
+	c.SetKubeadmConfig(newFake(t, specWith(t, ttl("2h"))).KubeadmConfig())
 	says(t, c.to(Config{}, newFlag), `kubeadm-config: scheduler.extraArgs.v \(not set -> 4\)\n`, "warning: the spec lacks .*event-ttl",
 		"install the add-on flannel", "!kubelet-config|kube-proxy", succeeds)
 	c.agrees(newFlag)
@@ -120,9 +121,9 @@ func TestPlanSaysWhyUnchangedAddonsAreInstalled(t *testing.T) {
 	const why = "warning: all add-ons count as changed, .* -keep flannel.yaml"
 	c := start(t)
 	says(t, c.to(Config{DryRun: true}), "nothing to change", "!add-on")
-	delete(c.machines["cp1"].files, "/var/lib/muster/init.done")
+	delete(c.Machines["cp1"].Files, "/var/lib/muster/init.done")
 	says(t, c.to(Config{DryRun: true}), "install the add-on flannel.yaml", why)
 	says(t, c.to(Config{Choices: change.Choices{Keep: []string{"flannel.yaml"}}}), "keep the add-on flannel.yaml", "!"+why, succeeds)
-	says(t, c.events, "!addons")
+	says(t, c.Events, "!addons")
 	says(t, c.to(Config{}), "nothing to change", "!add-on")
 }

@@ -8,17 +8,18 @@ import (
 	"muster/internal/base/yamltext"
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
+	"muster/test/support/fake"
 )
 
 func (c *fakeCluster) mapText(name, key string) string {
-	return decode.Free{V: c.objects[system+"/configmaps/"+name]}.Text("data", key)
+	return decode.Free{V: c.Objects[system+"/configmaps/"+name]}.Text("data", key)
 }
 
 // editMap does what kubectl edit does to one of kubeadm's ConfigMaps.
 func (c *fakeCluster) editMap(of configuration, patch object) {
 	text, err := yamltext.Marshal(decode.Patch(change.Document([]byte(c.mapText(of.name, of.key)), of.kind), patch))
-	must(c.t, err)
-	c.objects[system+"/configmaps/"+of.name] = object{"data": object{of.key: string(text)}}
+	must(c.T, err)
+	c.Objects[system+"/configmaps/"+of.name] = object{"data": object{of.key: string(text)}}
 }
 
 func (c *fakeCluster) disable(keys ...string) {
@@ -28,27 +29,27 @@ func (c *fakeCluster) disable(keys ...string) {
 }
 
 func (c *fakeCluster) addonImages() string {
-	return fmt.Sprint(c.objects[addonPlaces["kube-proxy"]], c.objects[addonPlaces["coredns"]])
+	return fmt.Sprint(c.Objects[fake.AddonPlaces["kube-proxy"]], c.Objects[fake.AddonPlaces["coredns"]])
 }
 
 func TestUpgradeAfterRestore(t *testing.T) {
 	c := start(t)
-	c.installAddons("v1.33.4")
+	c.InstallAddons("v1.33.4")
 	c.disable("dns", "proxy")
 	says(t, c.to(Config{}, newer), `dns.disabled \(true -> not set\)`, "kube-proxy v1.33.4 -> v1.34.3", succeeds)
-	says(t, c.kubeadmConfig()+c.addonImages(), "!disabled", "kube-proxy:v1.34.3", "coredns:v1.12.1")
+	says(t, c.KubeadmConfig()+c.addonImages(), "!disabled", "kube-proxy:v1.34.3", "coredns:v1.12.1")
 	c.agrees(newer)
 }
 
 func TestClusterThatWasRestoredAndUpgradedIsMended(t *testing.T) {
 	c := start(t, newer)
-	c.installAddons("v1.33.4")
+	c.InstallAddons("v1.33.4")
 	c.disable("dns", "proxy")
 	says(t, c.to(Config{Names: []string{"w1"}}, newer), "not applied: .*proxy.disabled", "!refused")
 	c.stopAt("download", newer)
 	says(t, c.to(Config{}, newer), "coredns v1.12.0 -> v1.12.1", succeeds)
-	says(t, c.events, `cp2 .*control-plane.*\[node\]`, "!cordoned")
-	says(t, c.kubeadmConfig()+c.addonImages(), "!disabled", "kube-proxy:v1.34.3", "coredns:v1.12.1")
+	says(t, c.Events, `cp2 .*control-plane.*\[node\]`, "!cordoned")
+	says(t, c.KubeadmConfig()+c.addonImages(), "!disabled", "kube-proxy:v1.34.3", "coredns:v1.12.1")
 	c.agrees(newer)
 }
 
@@ -64,71 +65,71 @@ func TestAddonsThatAreMeantToBeOffStayOff(t *testing.T) {
 		"by hand":     {"{}", func(*fakeCluster) {}, "warning: no upgrade touches coredns"},
 		"deleted": {"{}", func(c *fakeCluster) {
 			c.disable("proxy")
-			delete(c.objects, addonPlaces["coredns"])
+			delete(c.Objects, fake.AddonPlaces["coredns"])
 		}, "warning: no upgrade touches coredns"},
 		"from a chart": {"{}", func(c *fakeCluster) {
 			c.disable("proxy")
-			c.objects[addonPlaces["coredns"]] = decode.Patch(c.objects[addonPlaces["coredns"]], helm)
+			c.Objects[fake.AddonPlaces["coredns"]] = decode.Patch(c.Objects[fake.AddonPlaces["coredns"]], helm)
 		}, "warning: no upgrade touches coredns"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t, test.spec)
-			c.installAddons("v1.33.4")
+			c.InstallAddons("v1.33.4")
 			c.disable("dns")
 			test.before(c)
 			says(t, c.to(Config{}, test.spec, newer), test.want, succeeds)
-			says(t, c.kubeadmConfig()+c.addonImages(), `dns:\s+disabled: true`, "kube-proxy:v1.34.3", "!coredns:v1.12.1")
+			says(t, c.KubeadmConfig()+c.addonImages(), `dns:\s+disabled: true`, "kube-proxy:v1.34.3", "!coredns:v1.12.1")
 		})
 	}
 }
 
 func TestAddonThatLagsIsUpgradedUnlessItWasEdited(t *testing.T) {
 	c := start(t, newer)
-	c.installAddons("v1.33.4")
+	c.InstallAddons("v1.33.4")
 	says(t, c.to(Config{}, newer), "kube-proxy v1.33.4 -> v1.34.3", succeeds)
 	c.agrees(newer)
 
-	c.installAddons("v1.34.2")
+	c.InstallAddons("v1.34.2")
 	fields := object{"f:spec": object{"f:template": object{"f:spec": object{"f:containers": object{
 		`k:{"name":"kube-proxy"}`: object{"f:image": object{}}}}}}}
 	managers := []object{{"manager": "kubeadm", "fieldsV1": object{}}, {"manager": "kubectl-set", "fieldsV1": fields}}
-	place := addonPlaces["kube-proxy"]
-	c.objects[place] = decode.Patch(c.objects[place], object{"metadata": object{"managedFields": managers}})
+	place := fake.AddonPlaces["kube-proxy"]
+	c.Objects[place] = decode.Patch(c.Objects[place], object{"metadata": object{"managedFields": managers}})
 	says(t, c.to(Config{}, newer), "warning: the image of kube-proxy was edited by kubectl-set", "nothing to change")
 }
 
 func TestUpgradeFailsIfKubeadmLeavesOutAnAddon(t *testing.T) {
 	c := start(t)
-	c.installAddons("v1.33.4")
-	c.on("cp2 .*control-plane", func() { c.installAddons("v1.33.4") })
+	c.InstallAddons("v1.33.4")
+	c.On("cp2 .*control-plane", func() { c.InstallAddons("v1.33.4") })
 	says(t, c.to(Config{}, newer), "error: kubeadm has left out kube-proxy")
 }
 
 func TestNoDrainWithoutCoreDNS(t *testing.T) {
 	c := start(t)
-	c.on("cp2 .*control-plane", func() {
-		c.objects[system+"/pods/coredns-new"] = object{
+	c.On("cp2 .*control-plane", func() {
+		c.Objects[system+"/pods/coredns-new"] = object{
 			"metadata": object{"namespace": "kube-system", "name": "coredns-new", "labels": object{"k8s-app": "kube-dns"}}}
 	})
 	for range 2 {
 		says(t, c.to(Config{}, newer), "error: the pod kube-system/coredns-new is not Ready.*-keep coredns")
-		says(t, c.events, "!cordoned")
+		says(t, c.Events, "!cordoned")
 	}
 	says(t, c.to(keep("coredns"), newer), succeeds)
 }
 
 func TestNoDrainDuringTheRolloutOfKubeProxy(t *testing.T) {
 	c := start(t)
-	c.installAddons("v1.33.4")
-	place, updated := addonPlaces["kube-proxy"], 0
-	c.onRequest = func(asked string) {
+	c.InstallAddons("v1.33.4")
+	place, updated := fake.AddonPlaces["kube-proxy"], 0
+	c.OnRequest = func(asked string) {
 		if asked == place && strings.Contains(c.addonImages(), "v1.34.3") {
 			updated = min(updated+1, 40) // that takes longer than the timeout
 		}
 		status := object{"desiredNumberScheduled": 40, "updatedNumberScheduled": updated}
-		c.objects[place] = decode.Patch(c.objects[place], object{"status": status})
+		c.Objects[place] = decode.Patch(c.Objects[place], object{"status": status})
 	}
-	c.on("cordoned", func() { says(t, fmt.Sprint(updated), "40") })
+	c.On("cordoned", func() { says(t, fmt.Sprint(updated), "40") })
 	says(t, c.to(Config{}, newer), succeeds)
 }
 
@@ -136,13 +137,13 @@ const oldGate = "kubernetes: {version: v1.35.12, proxy: {config: {featureGates: 
 
 // runProxy gives each node a kube-proxy, which is Ready as long as the function says so.
 func (c *fakeCluster) runProxy(works func() bool) {
-	c.onRequest = func(string) {
+	c.OnRequest = func(string) {
 		ready := "False"
 		if works() {
 			ready = "True"
 		}
-		for node := range c.machines {
-			c.objects[system+"/pods/kube-proxy-"+node] = object{"spec": object{"nodeName": node},
+		for node := range c.Machines {
+			c.Objects[system+"/pods/kube-proxy-"+node] = object{"spec": object{"nodeName": node},
 				"status": object{"conditions": []object{{"type": "Ready", "status": ready}}},
 				"metadata": object{"name": "kube-proxy-" + node, "namespace": "kube-system", "labels": object{"k8s-app": "kube-proxy"},
 					"ownerReferences": []object{{"kind": "DaemonSet", "name": "kube-proxy", "controller": true}}}}
@@ -155,7 +156,7 @@ func (c *fakeCluster) runProxy(works func() bool) {
 func TestProxyGetsOnlyWhatItsVersionTakes(t *testing.T) {
 	const newGate = "kubernetes: {version: v1.36.7, proxy: {config: {featureGates: {TopologyAwareWorkloadScheduling: false}}}}"
 	c := start(t, oldGate)
-	c.on("cp1 .*control-plane", func() { says(t, c.mapText("kube-proxy", "config.conf"), "!TopologyAware") })
+	c.On("cp1 .*control-plane", func() { says(t, c.mapText("kube-proxy", "config.conf"), "!TopologyAware") })
 	says(t, c.to(Config{}, newGate), succeeds)
 	says(t, c.mapText("kube-proxy", "config.conf"), "!Hints", "WorkloadScheduling")
 	c.agrees(newGate)
@@ -163,7 +164,7 @@ func TestProxyGetsOnlyWhatItsVersionTakes(t *testing.T) {
 
 func TestOldSpecBringsBackTheGateOfAFailedUpgrade(t *testing.T) {
 	c := start(t, oldGate)
-	c.machines["cp1"].failsAt = "control-plane"
+	c.Machines["cp1"].FailsAt = "control-plane"
 	says(t, c.to(Config{}, atVersion("v1.36.7")), "has undone the change")
 	says(t, c.to(Config{}, oldGate), succeeds)
 	says(t, c.mapText("kube-proxy", "config.conf"), "TopologyAwareHints")
@@ -173,10 +174,10 @@ func TestOldSpecBringsBackTheGateOfAFailedUpgrade(t *testing.T) {
 func TestRunMendsTheProxyThatAnUpgradeHasStopped(t *testing.T) {
 	c := start(t, oldGate)
 	for _, name := range []string{"cp1", "cp2"} {
-		c.machines[name].runPods("v1.36.7")
+		c.Machines[name].RunPods("v1.36.7")
 	}
 	c.editMap(newCluster().kubeadm, object{"kubernetesVersion": "v1.36.7"})
-	c.machines["cp1"].node.Metadata.Annotations = map[string]string{baselineMark: `{"daemonSets": ["kube-system/kube-proxy"]}`}
+	c.Machines["cp1"].Node.Metadata.Annotations = map[string]string{baselineMark: `{"daemonSets": ["kube-system/kube-proxy"]}`}
 	c.runProxy(func() bool { return !strings.Contains(c.mapText("kube-proxy", "config.conf"), "TopologyAwareHints") })
 	says(t, c.to(Config{}, atVersion("v1.36.7")), succeeds)
 }

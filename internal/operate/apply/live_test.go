@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -13,6 +11,7 @@ import (
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/apply/kubeapi"
 	"muster/internal/plan"
+	"muster/test/support/fake"
 )
 
 // These tests are about what machines and Nodes have, whatever their records say.
@@ -29,63 +28,52 @@ func TestReadingConfirmsNoJob(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t)
-			w1 := c.machines["w1"]
-			w1.state = unconfirmed
+			w1 := c.Machines["w1"]
+			w1.State = fake.Unconfirmed
 			c.to(test.config, test.spec)
-			says(t, w1.state, "!^done")
+			says(t, w1.State, "!^done")
 		})
 	}
 }
 
 const marked = "worker: {labels: {zone: b}, taints: [{key: gpu, effect: NoSchedule}]}"
 
-// backUpNode returns a function that restores the Node, while the machine keeps its record.
-func (m *fakeMachine) backUpNode() (restore func()) {
-	node := m.node
-	node.Metadata.Labels = maps.Clone(node.Metadata.Labels)
-	node.Metadata.Annotations = maps.Clone(node.Metadata.Annotations)
-	node.Spec.Taints = slices.Clone(node.Spec.Taints)
-	return func() { m.node = node }
-}
-
-func (m *fakeMachine) marks() string { return fmt.Sprint(m.node.Metadata.Labels, m.node.Spec.Taints) }
-
 func TestRestoredNodeGetsItsLabelsAndTaintsAgain(t *testing.T) {
 	const first = "worker: {labels: {zone: a, old: x}}"
 	c := start(t, first)
-	w1 := c.machines["w1"]
+	w1 := c.Machines["w1"]
 	for _, spec := range []string{marked, first} { // the second backup has the Node's annotation
-		restore := w1.backUpNode()
+		restore := w1.BackUpNode()
 		says(t, c.to(Config{}, spec), succeeds)
-		want := w1.marks()
+		want := w1.Marks()
 		restore()
 		says(t, c.to(Config{}, spec), "w1 +Node: .*label zone", "!warning", succeeds)
-		if w1.marks() != want {
-			t.Errorf("the Node has %s, want %s", w1.marks(), want)
+		if w1.Marks() != want {
+			t.Errorf("the Node has %s, want %s", w1.Marks(), want)
 		}
 		c.agrees(spec)
 	}
 }
 
 func TestNodeOfAnEarlierMachineOrRelease(t *testing.T) {
-	for name, history := range map[string]func(*fakeMachine){
-		"replaced since the backup": func(m *fakeMachine) {
-			m.node.Metadata.CreationTimestamp = time.Unix(1000, 0).UTC().Format(time.RFC3339)
-			m.answers["kubeadm-began"] = "2000\n"
+	for name, history := range map[string]func(*fake.Machine){
+		"replaced since the backup": func(m *fake.Machine) {
+			m.Node.Metadata.CreationTimestamp = time.Unix(1000, 0).UTC().Format(time.RFC3339)
+			m.Answers["kubeadm-began"] = "2000\n"
 		},
-		"no record": func(m *fakeMachine) { delete(m.files, change.RecordFile) },
+		"no record": func(m *fake.Machine) { delete(m.Files, change.RecordFile) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			const startup = "{controlPlane: {taints: null}, worker: {taints: [{key: gpu, effect: NoSchedule}, " +
 				"{key: node.cilium.io/agent-not-ready, effect: NoExecute}]}}"
 			c := start(t, marked, startup)
-			for _, m := range c.machines {
-				m.node.Metadata.Labels = nil
-				m.node.Spec.Taints = nil
+			for _, m := range c.Machines {
+				m.Node.Metadata.Labels = nil
+				m.Node.Spec.Taints = nil
 				history(m)
 			}
 			says(t, c.to(Config{}, marked, startup), "cp1, cp2 +warning: the taint node-role", "!agent-not-ready", succeeds)
-			says(t, c.machines["w1"].marks()+c.machines["cp1"].marks(), "zone:b", "gpu", "!control-plane")
+			says(t, c.Machines["w1"].Marks()+c.Machines["cp1"].Marks(), "zone:b", "gpu", "!control-plane")
 		})
 	}
 }
@@ -94,58 +82,58 @@ func TestNodeOfAnEarlierMachineOrRelease(t *testing.T) {
 func TestNodeThatItsKubeletRegistersAgainGetsItsLabels(t *testing.T) {
 	const restricted = "worker: {labels: {zone: a, topology.kubernetes.io/rack: r1}}"
 	c := start(t, restricted)
-	w1 := c.machines["w1"]
-	want := w1.marks()
-	for _, m := range []*fakeMachine{w1, c.machines["cp2"]} {
-		m.answers["kubeadm-ended"] = "1000\n"
-		m.registerAgain(2000)
+	w1 := c.Machines["w1"]
+	want := w1.Marks()
+	for _, m := range []*fake.Machine{w1, c.Machines["cp2"]} {
+		m.Answers["kubeadm-ended"] = "1000\n"
+		m.RegisterAgain(2000)
 	}
 	says(t, c.to(Config{}, restricted), "w1 +Node: .*label node-role.kubernetes.io/worker", "!w1 +warning", succeeds)
-	if w1.marks() != want {
-		t.Errorf("the Node has %s, want %s", w1.marks(), want)
+	if w1.Marks() != want {
+		t.Errorf("the Node has %s, want %s", w1.Marks(), want)
 	}
-	says(t, c.machines["cp2"].marks(), "node-role.kubernetes.io/control-plane:", "!worker")
+	says(t, c.Machines["cp2"].Marks(), "node-role.kubernetes.io/control-plane:", "!worker")
 	c.agrees(restricted)
 
-	delete(w1.node.Metadata.Labels, "node-role.kubernetes.io/worker")
+	delete(w1.Node.Metadata.Labels, "node-role.kubernetes.io/worker")
 	says(t, c.to(Config{}, restricted), "nothing to change")
 }
 
 func TestMachineOfAPoolThatRegistersAgainGetsThePoolsLabel(t *testing.T) {
 	const pool = "pools: [{name: p1, role: worker, maxNodes: 2}]"
 	c := start(t, pool)
-	p1 := c.machines["p1"]
-	p1.answers["kubeadm-ended"] = "1000\n"
-	p1.registerAgain(2000)
+	p1 := c.Machines["p1"]
+	p1.Answers["kubeadm-ended"] = "1000\n"
+	p1.RegisterAgain(2000)
 	says(t, c.to(Config{}, pool), succeeds)
-	says(t, p1.marks(), "muster-pool:p1")
+	says(t, p1.Marks(), "muster-pool:p1")
 	c.agrees(pool)
 }
 
 func TestRoleThatWasRemovedByHandStaysAway(t *testing.T) {
 	c := start(t)
-	w1 := c.machines["w1"]
-	w1.answers["kubeadm-ended"] = "1000\n"
-	w1.node.Metadata.CreationTimestamp = time.Unix(999, 0).UTC().Format(time.RFC3339)
-	w1.node.Metadata.Labels = nil
+	w1 := c.Machines["w1"]
+	w1.Answers["kubeadm-ended"] = "1000\n"
+	w1.Node.Metadata.CreationTimestamp = time.Unix(999, 0).UTC().Format(time.RFC3339)
+	w1.Node.Metadata.Labels = nil
 	c.agrees()
 }
 
 func TestWorkerKeepsItsRoleWhenTheLabelLeavesTheSpec(t *testing.T) {
 	c := start(t, `worker: {labels: {node-role.kubernetes.io/worker: "true"}}`)
 	says(t, c.to(Config{}), succeeds)
-	says(t, c.machines["w1"].marks(), "node-role.kubernetes.io/worker:]")
+	says(t, c.Machines["w1"].Marks(), "node-role.kubernetes.io/worker:]")
 	c.agrees()
 }
 
 func TestKeptLabelsStay(t *testing.T) {
 	c := start(t)
-	restore := c.machines["w1"].backUpNode()
+	restore := c.Machines["w1"].BackUpNode()
 	says(t, c.to(Config{}, marked), succeeds)
 	restore()
 	says(t, c.to(keep("Node"), marked), "keep as it is: label zone", succeeds)
 	c.agrees(marked)
-	says(t, c.machines["w1"].marks(), "!zone")
+	says(t, c.Machines["w1"].Marks(), "!zone")
 }
 
 // Each edit is named and stays, until -overwrite takes it back.
@@ -158,32 +146,32 @@ kubernetes: {kubelet: {extraArgs: {v: "3"}}},
 users: [{name: admin, groups: [adm], passwordHash: "$5$onlyfortests$HDwkfvP7F8x1.n5XryIG6UadhWdV1m6nlQNk6mVjsS6",
   sshAuthorizedKeys: [` + alice + `]}]}`
 	)
-	answer := func(name, text string) func(*fakeMachine) { return func(m *fakeMachine) { m.answers[name] = text } }
-	file := func(text, access string) func(*fakeMachine) {
-		return func(m *fakeMachine) { m.files[token] = fakeFile{text, access} }
+	answer := func(name, text string) func(*fake.Machine) { return func(m *fake.Machine) { m.Answers[name] = text } }
+	file := func(text, access string) func(*fake.Machine) {
+		return func(m *fake.Machine) { m.Files[token] = fake.File{Text: text, Access: access} }
 	}
 	for name, test := range map[string]struct {
-		edit        func(*fakeMachine)
+		edit        func(*fake.Machine)
 		want, place string
 	}{
 		"text":        {file("y", "600:root:root"), "was edited", token},
 		"mode":        {file("x", "666:root:root"), "the mode 666 in place of 600", token},
 		"owner":       {file("x", "600:root:adm"), "the owner root:adm", token},
-		"deleted":     {func(m *fakeMachine) { delete(m.files, token) }, "was deleted", token},
-		"removed key": {answer(keysOf("admin"), ""), "alice of admin was removed", keys},
-		"added key":   {answer(keysOf("admin"), alice+"\n"+carol+"\n"), "carol of admin was added", keys},
-		"key options": {answer(keysOf("admin"), "no-pty "+alice+"\n"), "alice of admin was edited", keys},
+		"deleted":     {func(m *fake.Machine) { delete(m.Files, token) }, "was deleted", token},
+		"removed key": {answer(fake.KeysOf("admin"), ""), "alice of admin was removed", keys},
+		"added key":   {answer(fake.KeysOf("admin"), alice+"\n"+carol+"\n"), "carol of admin was added", keys},
+		"key options": {answer(fake.KeysOf("admin"), "no-pty "+alice+"\n"), "alice of admin was edited", keys},
 		"group":       {answer("groups:admin", "admin"), "out of the group adm", "/etc/group"},
 		"password":    {answer("password:admin", "12345678"), "the password of admin", "/etc/shadow"},
-		"user":        {func(m *fakeMachine) { delete(m.answers, "groups:admin") }, "admin was deleted", "/etc/passwd"},
+		"user":        {func(m *fake.Machine) { delete(m.Answers, "groups:admin") }, "admin was deleted", "/etc/passwd"},
 		"unit":        {answer("unit:ssh.service", "masked\n"), "ssh.service was masked", "ssh.service"},
-		"flag":        {func(m *fakeMachine) { m.setFlags([]string{"--v"}, "--v=9") }, "--v in", flagsFile},
-		"label":       {func(m *fakeMachine) { m.node.Metadata.Labels["zone"] = "c" }, "the label zone", "Node"},
-		"taint":       {func(m *fakeMachine) { m.node.Spec.Taints = nil }, "the taint gpu", "Node"},
+		"flag":        {func(m *fake.Machine) { m.SetFlags([]string{"--v"}, "--v=9") }, "--v in", fake.FlagsFile},
+		"label":       {func(m *fake.Machine) { m.Node.Metadata.Labels["zone"] = "c" }, "the label zone", "Node"},
+		"taint":       {func(m *fake.Machine) { m.Node.Spec.Taints = nil }, "the taint gpu", "Node"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t, spec, marked)
-			test.edit(c.machines["w1"])
+			test.edit(c.Machines["w1"])
 			says(t, c.to(Config{}, spec, marked), "w1 +warning: .*"+test.want+".*-overwrite "+test.place, "nothing to change", succeeds)
 			says(t, c.to(overwrite(test.place), spec, marked), "!cp1", succeeds)
 			says(t, c.to(Config{}, spec, marked), "nothing to change", "!warning")
@@ -193,22 +181,22 @@ users: [{name: admin, groups: [adm], passwordHash: "$5$onlyfortests$HDwkfvP7F8x1
 
 func TestEditOfNodeConfIsNamed(t *testing.T) {
 	c := start(t)
-	w1 := c.machines["w1"]
-	w1.put(plan.ConfFile, w1.files[plan.ConfFile].Text+"HTTP_PROXY=http://u:only-for-tests@mine\n")
+	w1 := c.Machines["w1"]
+	w1.Put(plan.ConfFile, w1.Files[plan.ConfFile].Text+"HTTP_PROXY=http://u:only-for-tests@mine\n")
 	says(t, c.to(Config{DryRun: true}), "w1 +warning: HTTP_PROXY in /etc/muster/node.conf", "!only-for-tests")
 }
 
 func TestUnreadKeysAreNotGone(t *testing.T) {
 	c := start(t)
-	answers := c.machines["w1"].answers
-	keys, unread := answers[keysOf("admin")], strings.Replace(keysOf("admin"), "keys", "unread", 1)
-	delete(answers, keysOf("admin"))
+	answers := c.Machines["w1"].Answers
+	keys, unread := answers[fake.KeysOf("admin")], strings.Replace(fake.KeysOf("admin"), "keys", "unread", 1)
+	delete(answers, fake.KeysOf("admin"))
 	answers[unread] = "Permission denied\n"
 	says(t, c.to(Config{}, onlyAlice), "w1 +not applied: the SSH keys of admin, .*Permission denied", "!gone already", succeeds)
 	delete(answers, unread)
-	answers[keysOf("admin")] = keys
+	answers[fake.KeysOf("admin")] = keys
 	says(t, c.to(Config{}, onlyAlice), "w1 +users: remove SSH key .*bob", succeeds)
-	says(t, answers[keysOf("admin")], "alice", "!bob")
+	says(t, answers[fake.KeysOf("admin")], "alice", "!bob")
 }
 
 // These files are read only at a start, so a fault in them would show at the next reboot of each machine.
@@ -233,10 +221,10 @@ func TestReaderOfAFileRestarts(t *testing.T) {
 	} {
 		with := func(text string) string { return fmt.Sprintf("files: [{path: %s, contents: '# %s'}]", test.file, text) }
 		c := newFake(t, specWith(t, test.both, with("first")))
-		c.machines["w1"].answers["service:kubelet.service"] = test.live
+		c.Machines["w1"].Answers["service:kubelet.service"] = test.live
 		for _, spec := range []string{with("second"), ""} {
 			says(t, c.to(Config{Names: []string{"w1"}}, test.both, spec), succeeds)
-			says(t, test.file+": "+c.events, test.want)
+			says(t, test.file+": "+c.Events, test.want)
 		}
 	}
 }
@@ -251,10 +239,10 @@ func TestFileThatAUnitNeedsStays(t *testing.T) {
 
 func TestNamedMachineThatIsNotReadyGetsItsJob(t *testing.T) {
 	c := start(t)
-	w1 := c.machines["w1"]
-	w1.node.Status.Conditions = kubeapi.Conditions{{Type: "Ready", Status: "False"}}
+	w1 := c.Machines["w1"]
+	w1.Node.Status.Conditions = kubeapi.Conditions{{Type: "Ready", Status: "False"}}
 	says(t, c.to(Config{}, newSysctl), "w1 +not applied: .*run gen apply w1", succeeds)
-	c.on("w1 ", func() { w1.node.Status.Conditions[0].Status = "True" })
+	c.On("w1 ", func() { w1.Node.Status.Conditions[0].Status = "True" })
 	says(t, c.to(Config{Names: []string{"w1"}}, newSysctl), succeeds)
 	c.agrees(newSysctl)
 }
@@ -262,11 +250,11 @@ func TestNamedMachineThatIsNotReadyGetsItsJob(t *testing.T) {
 func TestRemovalBringsBackWhatTheSystemHad(t *testing.T) {
 	const pam, motd = "/etc/pam.d/common-password", "/etc/motd"
 	c := start(t, "files: [{path: "+pam+", contents: x}, {path: /etc/new, contents: x}]")
-	w1 := c.machines["w1"]
-	w1.put(motd, "the system's")
+	w1 := c.Machines["w1"]
+	w1.Put(motd, "the system's")
 	says(t, c.to(overwrite(motd), "files: [{path: "+motd+", contents: x}]"), "bring back the system's "+pam, "remove /etc/new", succeeds)
 	says(t, c.to(Config{}), succeeds)
-	says(t, w1.files[pam].Text+", "+w1.files[motd].Text+", "+w1.files["/etc/new"].Access, "^the image's, the system's, $")
+	says(t, w1.Files[pam].Text+", "+w1.Files[motd].Text+", "+w1.Files["/etc/new"].Access, "^the image's, the system's, $")
 	c.agrees()
 }
 
@@ -274,8 +262,8 @@ func TestUnknownOriginalNeedsAChoice(t *testing.T) {
 	files := []string{"/etc/pam.d/common-password", "/etc/apt/sources.list.d/debian.sources", "/opt/site"}
 	c := start(t, newLogin, "kubernetes: {audit: Metadata}", "system: {modules: [dummy]}",
 		"files: [{path: "+strings.Join(files, ", contents: x}, {path: ")+", contents: x}]")
-	for _, m := range c.machines {
-		clear(m.originals)
+	for _, m := range c.Machines {
+		clear(m.Originals)
 	}
 	shown := c.to(Config{})
 	for _, file := range files {
@@ -287,11 +275,11 @@ func TestUnknownOriginalNeedsAChoice(t *testing.T) {
 // The manual's steps for stolen secrets give only the control planes new files.
 func TestWorkerOfEarlierSecrets(t *testing.T) {
 	c := start(t)
-	w1 := c.machines["w1"]
-	w1.put(plan.CAFile, "of the stolen secrets")
+	w1 := c.Machines["w1"]
+	w1.Put(plan.CAFile, "of the stolen secrets")
 	says(t, c.to(Config{}, onlyAlice), "!not applied", succeeds)
-	says(t, w1.answers[keysOf("admin")], "!bob")
-	w1.put(plan.ConfFile, w1.files[plan.ConfFile].Text+"CLUSTER=other\n")
+	says(t, w1.Answers[fake.KeysOf("admin")], "!bob")
+	w1.Put(plan.ConfFile, w1.Files[plan.ConfFile].Text+"CLUSTER=other\n")
 	says(t, c.to(Config{}, onlyAlice), "w1 +not applied: .*another cluster")
 }
 
@@ -317,10 +305,10 @@ func TestProgressHasEachStep(t *testing.T) {
 
 func TestMachineIsReadAgainAfterAJob(t *testing.T) {
 	c := start(t)
-	c.machines["w1"].state = unconfirmed
+	c.Machines["w1"].State = fake.Unconfirmed
 	says(t, c.to(Config{DryRun: true}), "w1 .*a job of another gen apply runs on it")
 	says(t, c.to(Config{}), succeeds, "nothing to change")
-	says(t, c.machines["w1"].state, "^undone")
+	says(t, c.Machines["w1"].State, "^undone")
 }
 
 func TestProgressKeepsTheLinesOfAnError(t *testing.T) {

@@ -14,12 +14,12 @@ func TestGuardLeaseOutlastsCtrlCWhileAControlPlaneWorks(t *testing.T) {
 			c := start(t)
 			ctx, cancel := context.WithCancel(t.Context())
 			defer cancel()
-			c.on(name+" .*files", func() {
-				c.machines[name].state = "running files"
+			c.On(name+" .*files", func() {
+				c.Machines[name].State = "running files"
 				cancel()
 			})
 			says(t, c.apply(ctx, Config{Spec: specWith(t, newSysctl)}), "context canceled")
-			if _, found := c.objects[leases+"/"+leaseName]; found != stays {
+			if _, found := c.Objects[leases+"/"+leaseName]; found != stays {
 				t.Errorf("the Lease is there: %v", found)
 			}
 		})
@@ -28,23 +28,23 @@ func TestGuardLeaseOutlastsCtrlCWhileAControlPlaneWorks(t *testing.T) {
 
 func TestGuardLeaseOutlastsAFailedRunWhileAControlPlaneWorks(t *testing.T) {
 	c := start(t)
-	c.backupError = errors.New("no backup")
-	c.on("backup", func() { c.machines["cp1"].state = "running undo" })
+	c.BackupError = errors.New("no backup")
+	c.On("backup", func() { c.Machines["cp1"].State = "running undo" })
 	says(t, c.to(Config{}, newFlag), "no backup")
-	if _, found := c.objects[leases+"/"+leaseName]; !found {
+	if _, found := c.Objects[leases+"/"+leaseName]; !found {
 		t.Error("the Lease is gone")
 	}
 }
 
 func TestGuardLeaseStaysIfAControlPlaneDoesNotAnswer(t *testing.T) {
 	c := start(t)
-	c.backupError = errors.New("no backup")
-	c.on("backup", func() {
-		c.machines["cp1"].state = "running etcd"
-		maps.DeleteFunc(c.objects, func(place string, _ any) bool { return strings.Contains(place, "/pods/"+podName) })
+	c.BackupError = errors.New("no backup")
+	c.On("backup", func() {
+		c.Machines["cp1"].State = "running etcd"
+		maps.DeleteFunc(c.Objects, func(place string, _ any) bool { return strings.Contains(place, "/pods/"+podName) })
 	})
 	says(t, c.to(Config{}, newFlag), "no backup")
-	if _, found := c.objects[leases+"/"+leaseName]; !found {
+	if _, found := c.Objects[leases+"/"+leaseName]; !found {
 		t.Error("the Lease is gone")
 	}
 }

@@ -9,12 +9,12 @@ import (
 func TestRunningNodesGetTheirNamesPinned(t *testing.T) {
 	const pool = "pools: [{name: burst, role: worker, maxNodes: 3}]"
 	c := start(t, pool)
-	for _, m := range c.machines {
-		delete(m.files, templates.NameDropIn)
+	for _, m := range c.Machines {
+		delete(m.Files, templates.NameDropIn)
 	}
 	says(t, c.to(Config{}, pool), "pin the node's name", "!not applied|drain|restarts", succeeds)
-	for name, m := range c.machines {
-		says(t, m.job.Text("node")+": "+m.job.Text("steps"), "^"+name+": apply_node-name apply_files apply_health$")
+	for name, m := range c.Machines {
+		says(t, m.Job.Text("node")+": "+m.Job.Text("steps"), "^"+name+": apply_node-name apply_files apply_health$")
 	}
 	c.agrees(pool)
 }
@@ -25,7 +25,7 @@ func TestFlagWithTheOwnNameNeedsNoNewMachine(t *testing.T) {
 	const without, with = nodes + "}]", nodes + ", kubernetes: {kubelet: {extraArgs: {hostname-override: cp1}}}}]"
 	c := start(t, with)
 	says(t, c.to(Config{}, without), "kubelet: remove --hostname-override", "!not applied", succeeds)
-	c.machines["cp1"].setFlags(nil, "--hostname-override=cp1") // as the drop-in does
+	c.Machines["cp1"].SetFlags(nil, "--hostname-override=cp1") // as the drop-in does
 	c.agrees(without)
 	says(t, c.to(Config{}, with), "kubelet: add --hostname-override", "!not applied", succeeds)
 }

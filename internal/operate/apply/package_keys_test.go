@@ -11,27 +11,27 @@ const (
 )
 
 func (c *fakeCluster) offerKey(offer string) {
-	for _, m := range c.machines {
-		m.answers["expiring"] = keyEnd
-		m.answers["offers"] = keyEnd + offer
+	for _, m := range c.Machines {
+		m.Answers["expiring"] = keyEnd
+		m.Answers["offers"] = keyEnd + offer
 	}
 }
 
 func TestExpiredKeyIsRenewedWithAnUnchangedSpec(t *testing.T) {
 	c := start(t)
 	c.offerKey(extendedKeyEnd + dayAfterTheEnd)
-	delete(c.machines["cp2"].answers, "expiring")
+	delete(c.Machines["cp2"].Answers, "expiring")
 	says(t, c.to(Config{DryRun: true}), "cp1, w1 +an extended copy of the package key DE15B1.*, which expired on 2026-12-29", succeeds)
-	says(t, c.events, "^$")
+	says(t, c.Events, "^$")
 	says(t, c.to(Config{}), succeeds)
-	says(t, c.events, "cp1 package-keys", "w1 package-keys", "!cp2", "!cordoned")
+	says(t, c.Events, "cp1 package-keys", "w1 package-keys", "!cp2", "!cordoned")
 }
 
 func TestKeyIsRenewedBeforeItExpires(t *testing.T) {
 	c := start(t)
 	c.offerKey(extendedKeyEnd + weekBefore)
 	says(t, c.to(Config{}), "an extended copy of the package key .*, which expires on 2026-12-29", succeeds)
-	says(t, c.events, "w1 package-keys")
+	says(t, c.Events, "w1 package-keys")
 }
 
 func TestKeyWithoutAValidCopyIsAWarning(t *testing.T) {
@@ -40,14 +40,14 @@ func TestKeyWithoutAValidCopyIsAWarning(t *testing.T) {
 		c.offerKey(offered + dayAfterTheEnd)
 		says(t, c.to(Config{}), `warning: the package key DE15B1\w+ expired on 2026-12-29, .* add {url: URL, fingerprint: DE15B1\w+} to`,
 			"nothing to change", succeeds)
-		says(t, c.events, "^$")
+		says(t, c.Events, "^$")
 	}
 }
 
 func TestFailedRenewalOfAKeyHoldsUpNothing(t *testing.T) {
 	c := start(t)
 	c.offerKey(extendedKeyEnd + dayAfterTheEnd)
-	c.machines["cp1"].failsAt = "package-keys"
+	c.Machines["cp1"].FailsAt = "package-keys"
 	says(t, c.to(Config{}, newSysctl), "cp1: the step package-keys failed")
-	says(t, c.events, "w1 files sysctl", "w1 package-keys")
+	says(t, c.Events, "w1 files sysctl", "w1 package-keys")
 }

@@ -10,46 +10,40 @@ const (
 	containerd2  = "profile: debian12-containerd2"
 )
 
-func (c *fakeCluster) answerAll(question, answer string) {
-	for _, m := range c.machines {
-		m.answers[question] = answer
-	}
-}
-
 func (c *fakeCluster) runContainerd(version string) {
-	for _, m := range c.machines {
-		m.node.Status.NodeInfo.ContainerRuntimeVersion = "containerd://" + version
+	for _, m := range c.Machines {
+		m.Node.Status.NodeInfo.ContainerRuntimeVersion = "containerd://" + version
 	}
 }
 
 func TestDueRebootIsOnlyAWarningWithoutTheFlag(t *testing.T) {
 	c := start(t)
-	c.machines["cp2"].answers["reboot"] = "the kernel 6.1.0-99-amd64\n"
-	c.machines["w1"].answers["reboot"] = "a staged update of the system\n"
+	c.Machines["cp2"].Answers["reboot"] = "the kernel 6.1.0-99-amd64\n"
+	c.Machines["w1"].Answers["reboot"] = "a staged update of the system\n"
 	says(t, c.to(Config{}), "cp2 +warning: a reboot is due, for the kernel 6.1.0-99", "w1 +warning: .*staged", "nothing to change\n",
 		succeeds)
-	says(t, c.events, "^$")
+	says(t, c.Events, "^$")
 	says(t, c.to(Config{Reboot: true}), "cp2 +reboot, for the kernel", succeeds)
-	says(t, c.events, "^cp2 cordoned true\ncp2 reboot\ncp2 cordoned false\nw1 cordoned true\nw1 reboot\nw1 cordoned false\n$")
+	says(t, c.Events, "^cp2 cordoned true\ncp2 reboot\ncp2 cordoned false\nw1 cordoned true\nw1 reboot\nw1 cordoned false\n$")
 	says(t, c.to(Config{Reboot: true}), "nothing to change", "!warning")
 }
 
 func TestNoRebootWhileAnotherMemberOfEtcdIsDown(t *testing.T) {
 	c := start(t)
-	c.answerAll("reboot", "the kernel 6.1.0-99-amd64\n")
-	c.on("cp1 cordoned true", func() { c.machines["cp2"].answers["etcd"] = "" })
+	c.AnswerAll("reboot", "the kernel 6.1.0-99-amd64\n")
+	c.On("cp1 cordoned true", func() { c.Machines["cp2"].Answers["etcd"] = "" })
 	says(t, c.to(Config{Reboot: true}), "etcd is not healthy")
-	says(t, c.events, "!reboot")
+	says(t, c.Events, "!reboot")
 }
 
 func TestPatch(t *testing.T) {
 	c := start(t)
-	c.answerAll("updates", kernelUpdate)
-	c.machines["cp2"].answers["updates"] = "update tzdata 2027a-0\nkept vim\nlisted\n"
+	c.AnswerAll("updates", kernelUpdate)
+	c.Machines["cp2"].Answers["updates"] = "update tzdata 2027a-0\nkept vim\nlisted\n"
 	c.agrees()
 	says(t, c.to(Config{Patch: true, Reboot: true}), `cp1, w1 +2 updates: libc6 2\.36-9\+deb12u14, linux-image`, "cp2 +1 update: tzdata",
 		"reboot, if the updates need", "cp2 +warning: kept back, .*: vim", "cannot be undone", succeeds)
-	says(t, c.events, `^(.* download .*\n){3}w1 cordoned true
+	says(t, c.Events, `^(.* download .*\n){3}w1 cordoned true
 w1 files updates health confirm .*
 w1 reboot
 w1 cordoned false
@@ -66,26 +60,26 @@ $`)
 
 func TestPatchWithoutRebootNamesTheMachinesThatNeedOne(t *testing.T) {
 	c := start(t)
-	c.machines["w1"].answers["updates"] = kernelUpdate
+	c.Machines["w1"].Answers["updates"] = kernelUpdate
 	var progress strings.Builder
 	says(t, c.to(Config{Patch: true, Progress: &progress}), succeeds)
-	says(t, progress.String()+c.events, "w1: a reboot is due, for the kernel", "!w1 reboot")
+	says(t, progress.String()+c.Events, "w1: a reboot is due, for the kernel", "!w1 reboot")
 }
 
 func TestPatchInAnUpgradeBeginsWithTheControlPlanes(t *testing.T) {
 	c := start(t)
-	c.answerAll("updates", kernelUpdate)
+	c.AnswerAll("updates", kernelUpdate)
 	says(t, c.to(Config{Patch: true}, newer), succeeds)
-	says(t, c.events, "(?s)cp1 [^\n]*updates.*cp2 [^\n]*updates.*w1 [^\n]*updates")
+	says(t, c.Events, "(?s)cp1 [^\n]*updates.*cp2 [^\n]*updates.*w1 [^\n]*updates")
 }
 
 func TestPatchStopsAtTheFirstMachineThatDoesNotComeBack(t *testing.T) {
 	c := start(t)
-	c.answerAll("updates", kernelUpdate)
-	c.machines["w1"].node.Status.NodeInfo.BootID = "first"
+	c.AnswerAll("updates", kernelUpdate)
+	c.Machines["w1"].Node.Status.NodeInfo.BootID = "first"
 	says(t, c.to(Config{Patch: true, Reboot: true}), "w1 has not come back")
-	says(t, c.events, "w1 reboot\n$")
-	c.machines["w1"].switchOff()
+	says(t, c.Events, "w1 reboot\n$")
+	c.Machines["w1"].SwitchOff()
 	says(t, c.to(Config{Patch: true, Reboot: true}), "w1 +refused: an earlier run has stopped at this machine")
 }
 
@@ -104,7 +98,7 @@ func TestWhatPatchRefuses(t *testing.T) {
 		"update containerd 1.7.24~ds1-7\nlisted\n":        "!refused",
 		"failed http://u:only-for-tests@a/ 404\nlisted\n": "!only-for-tests",
 	} {
-		c.machines["w1"].answers["updates"] = answer
+		c.Machines["w1"].Answers["updates"] = answer
 		says(t, answer[:min(5, len(answer))]+c.to(Config{Patch: true, DryRun: true}), want)
 	}
 }
@@ -112,26 +106,26 @@ func TestWhatPatchRefuses(t *testing.T) {
 func TestPatchTakesAMajorVersionOfContainerdWithAllContainersStopped(t *testing.T) {
 	c := start(t, containerd2)
 	c.runContainerd("1.7.28")
-	c.machines["w1"].answers["updates"] = "update containerd.io 2.3.2-1\nlisted\n"
+	c.Machines["w1"].Answers["updates"] = "update containerd.io 2.3.2-1\nlisted\n"
 	says(t, c.to(Config{Patch: true, Reboot: true}, containerd2), "reboot, for the new containerd", succeeds)
-	says(t, c.events, "w1 files containerd updates health confirm .*\nw1 reboot")
-	says(t, c.machines["w1"].job.Text("containerd_packages"), `^containerd\.io=2\.3\.2-1$`)
+	says(t, c.Events, "w1 files containerd updates health confirm .*\nw1 reboot")
+	says(t, c.Machines["w1"].Job.Text("containerd_packages"), `^containerd\.io=2\.3\.2-1$`)
 }
 
 func TestContainerd2InPlace(t *testing.T) {
 	c := start(t)
 	c.runContainerd("1.6.20")
 	says(t, c.to(Config{}, containerd2), "not applied: the change of containerd's packages, .*add -reboot", "!the whole spec", succeeds)
-	says(t, c.events, "!containerd|cordoned")
+	says(t, c.Events, "!containerd|cordoned")
 
-	c.machines["cp1"].failsAt = "containerd"
+	c.Machines["cp1"].FailsAt = "containerd"
 	says(t, c.to(Config{Reboot: true}, containerd2), "cp1: the step containerd failed, and the machine has undone", "up to 2.0")
-	says(t, c.events, "cp1 cordoned false\n$", "!reboot")
+	says(t, c.Events, "cp1 cordoned false\n$", "!reboot")
 
-	c.machines["cp1"].failsAt = ""
+	c.Machines["cp1"].FailsAt = ""
 	says(t, c.to(Config{Reboot: true}, containerd2), "runtime: add containerd.io, remove containerd", "!not applied", succeeds)
-	says(t, c.events, "w1 cordoned true\nw1 files containerd holds health confirm .*\nw1 reboot\nw1 cordoned false")
-	job := c.machines["w1"].job
+	says(t, c.Events, "w1 cordoned true\nw1 files containerd holds health confirm .*\nw1 reboot\nw1 cordoned false")
+	job := c.Machines["w1"].Job
 	says(t, job.Text("containerd_packages")+"; "+job.Text("old_runtime"), `^containerd\.io; containerd containerd\.io runc$`)
 	c.agrees(containerd2)
 }
@@ -139,7 +133,7 @@ func TestContainerd2InPlace(t *testing.T) {
 func TestContainerdThatWasChangedByHandIsKept(t *testing.T) {
 	c := start(t)
 	says(t, c.to(keep("runtime"), containerd2), "!not applied", succeeds)
-	says(t, c.events, "!containerd")
+	says(t, c.Events, "!containerd")
 	c.agrees(containerd2)
 }
 
@@ -148,5 +142,5 @@ func TestPinnedContainerdIsNoOrdinaryPackage(t *testing.T) {
 	const pinned = "packages: {extra: [containerd=1.6.20-1, tree]}"
 	c := start(t)
 	says(t, c.to(Config{}, pinned), "not applied: the change of containerd's packages", succeeds)
-	says(t, c.machines["w1"].job.Text("packages"), "^tree$")
+	says(t, c.Machines["w1"].Job.Text("packages"), "^tree$")
 }

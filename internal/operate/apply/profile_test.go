@@ -16,7 +16,7 @@ const (
 func TestExtendedProfileChangesWhatItAdds(t *testing.T) {
 	c := start(t)
 	says(t, c.to(Config{}, tunedProfile), "!not applied", succeeds)
-	says(t, c.events, "w1 files .*sysctl")
+	says(t, c.Events, "w1 files .*sysctl")
 	c.agrees(tunedProfile)
 	says(t, c.to(Config{}), "!another", succeeds) // and back
 }
@@ -27,14 +27,14 @@ func withReleasedWorker(t *testing.T) *fakeCluster {
 	c := start(t)
 	facts, err := os.ReadFile("testdata/released-facts.txt")
 	must(t, err)
-	worker := c.machines["w1"]
+	worker := c.Machines["w1"]
 	record := string(facts)
-	for line := range strings.Lines(worker.files[change.RecordFile].Text) {
+	for line := range strings.Lines(worker.Files[change.RecordFile].Text) {
 		if strings.Contains(line, " /") || strings.HasSuffix(line, " conf\n") {
 			record += line
 		}
 	}
-	worker.put(change.RecordFile, record)
+	worker.Put(change.RecordFile, record)
 	return c
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"muster/internal/decode"
 	"muster/internal/operate/apply/kubeapi"
+	"muster/test/support/fake"
 )
 
 const checkedKubelets = "kubernetes: {kubelet: {config: {serverTLSBootstrap: true}}, " +
@@ -15,44 +16,44 @@ const checkedKubelets = "kubernetes: {kubelet: {config: {serverTLSBootstrap: tru
 func TestKubeletsAreSignedBeforeTheyAreChecked(t *testing.T) {
 	c := start(t)
 	c.stopAt("cp2 .*kubelet-config", checkedKubelets)
-	says(t, c.kubeadmConfig(), "!"+authorityFlag)
+	says(t, c.KubeadmConfig(), "!"+authorityFlag)
 	says(t, c.to(Config{}, checkedKubelets), succeeds)
-	says(t, c.events, "(?s)w1 [^\n]*kubelet-config[^\n]* confirm.*cp1 [^\n]*control-plane", "!(?s)control-plane.*kubelet-config")
+	says(t, c.Events, "(?s)w1 [^\n]*kubelet-config[^\n]* confirm.*cp1 [^\n]*control-plane", "!(?s)control-plane.*kubelet-config")
 }
 
 func TestKubeletsAreNoLongerCheckedBeforeTheySignThemselves(t *testing.T) {
 	c := start(t, checkedKubelets)
 	says(t, c.to(Config{}), succeeds)
-	says(t, c.events, "(?s)cp2 [^\n]*control-plane.*cp1 [^\n]*kubelet-config")
+	says(t, c.Events, "(?s)cp2 [^\n]*control-plane.*cp1 [^\n]*kubelet-config")
 }
 
 func TestNoKubeletIsLockedOut(t *testing.T) {
 	c := start(t)
 	says(t, c.to(Config{}, checkedKubelets, newer), "refused: .*in a run of its own")
 	says(t, c.to(Config{Names: []string{"cp1", "cp2"}}, checkedKubelets), "w1 +refused: with "+authorityFlag)
-	c.machines["w1"].node.Status.Conditions = nil
+	c.Machines["w1"].Node.Status.Conditions = nil
 	says(t, c.to(Config{}, checkedKubelets), "w1 +refused: with "+authorityFlag)
 }
 
 func TestSettingOfTheControlPlaneThatLocksGenOutIsUndone(t *testing.T) {
 	c := start(t)
-	c.on("cp1 .*control-plane.* confirm", func() {
-		c.machines["cp1"].state = "undone confirm"
+	c.On("cp1 .*control-plane.* confirm", func() {
+		c.Machines["cp1"].State = "undone confirm"
 	})
 	says(t, c.to(Config{}, newFlag), "cp1: the step confirm failed")
-	says(t, c.events+c.kubeadmConfig(), "!cp2", "!scheduler")
+	says(t, c.Events+c.KubeadmConfig(), "!cp2", "!scheduler")
 }
 
 func TestDryRunReadsANodeUnderPressureUnlessItIsFull(t *testing.T) {
 	c := start(t)
-	status := &c.machines["w1"].node.Status
+	status := &c.Machines["w1"].Node.Status
 	status.Conditions = append(status.Conditions, kubeapi.Conditions{{Type: "DiskPressure", Status: "True"}}...)
-	c.addPod("web", "w1", "ReplicaSet")
+	c.AddPod("web", "w1", "ReplicaSet")
 	for pods, want := range map[string]int{"1": 0, "110": 1} {
 		status.Capacity = map[string]string{"pods": pods}
-		c.public = ""
+		c.Public = ""
 		says(t, c.to(Config{DryRun: true}), succeeds)
-		if got := strings.Count(c.public, "system-node-critical"); got != want {
+		if got := strings.Count(c.Public, "system-node-critical"); got != want {
 			t.Errorf("with room for %s pods, %d are critical", pods, got)
 		}
 	}
@@ -60,10 +61,10 @@ func TestDryRunReadsANodeUnderPressureUnlessItIsFull(t *testing.T) {
 
 func TestPodThatDoesNotStartIsExplained(t *testing.T) {
 	c := start(t)
-	c.objects[system+"/events"] = object{"items": []object{{"message": "no space left on device"}}}
-	c.onRequest = func(place string) {
-		if (decode.Free{V: c.objects[place]}).Text("spec", "nodeName") == "w1" {
-			c.objects[place] = decode.Patch(c.objects[place], object{"status": object{"phase": "Pending"}})
+	c.Objects[system+"/events"] = object{"items": []object{{"message": "no space left on device"}}}
+	c.OnRequest = func(place string) {
+		if (decode.Free{V: c.Objects[place]}).Text("spec", "nodeName") == "w1" {
+			c.Objects[place] = decode.Patch(c.Objects[place], object{"status": object{"phase": "Pending"}})
 		}
 	}
 	says(t, c.to(Config{}, newSysctl), "w1 +not applied: .*no space left on device")
@@ -71,24 +72,24 @@ func TestPodThatDoesNotStartIsExplained(t *testing.T) {
 
 // Without a VIP, kube-proxy and flannel find the API in their copies of /etc/hosts.
 func TestPodsLearnOfANewControlPlane(t *testing.T) {
-	more := strings.TrimSuffix(baseSpec, "]") + ", {name: new, role: ROLE, address: 10.0.0.4}]"
+	more := strings.TrimSuffix(fake.BaseSpec, "]") + ", {name: new, role: ROLE, address: 10.0.0.4}]"
 	plane, worker := strings.Replace(more, "ROLE", "control-plane", 1), strings.Replace(more, "ROLE", "worker", 1)
 	c := start(t)
 	for _, name := range []string{"kube-proxy", "flannel", "exporter"} {
-		c.addPod(name, "w1", "DaemonSet")
+		c.AddPod(name, "w1", "DaemonSet")
 	}
 	container := object{"env": []object{{"name": "KUBERNETES_SERVICE_HOST", "value": "api.k8s.muster"}}}
-	c.patchPod("flannel", object{"spec": object{"hostNetwork": true, "containers": []object{container}}})
-	c.patchPod("kube-proxy", object{"metadata": object{"namespace": "kube-system", "labels": object{"k8s-app": "kube-proxy"}}})
-	c.objects[system+"/pods/kube-proxy"] = c.objects[defaultPods+"kube-proxy"]
-	delete(c.objects, defaultPods+"kube-proxy")
+	c.PatchPod("flannel", object{"spec": object{"hostNetwork": true, "containers": []object{container}}})
+	c.PatchPod("kube-proxy", object{"metadata": object{"namespace": "kube-system", "labels": object{"k8s-app": "kube-proxy"}}})
+	c.Objects[system+"/pods/kube-proxy"] = c.Objects[fake.DefaultPods+"kube-proxy"]
+	delete(c.Objects, fake.DefaultPods+"kube-proxy")
 
 	says(t, c.to(Config{DryRun: true}, worker), "/etc/hosts", "!kube-proxy")
 	says(t, c.to(Config{DryRun: true}, plane), "cp1, cp2, w1 +kube-proxy and the CNI plugin's agent restart")
 	c.stopAt("w1 .*files", plane)
 	says(t, c.to(Config{}, plane), succeeds)
-	says(t, c.events, "restart flannel\n", "restart kube-proxy\n", "!exporter")
+	says(t, c.Events, "restart flannel\n", "restart kube-proxy\n", "!exporter")
 	c.agrees(plane)
 	says(t, c.to(Config{}), succeeds)
-	says(t, c.events, "(?s)w1 [^\n]*files.*restart kube-proxy")
+	says(t, c.Events, "(?s)w1 [^\n]*files.*restart kube-proxy")
 }

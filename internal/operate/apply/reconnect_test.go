@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"muster/test/support/fake"
 )
 
 // waitsAsEvents puts the run's waits for reconnects among the cluster's events.
@@ -14,7 +16,7 @@ func (c waitsAsEvents) Write(line []byte) (int, error) {
 	if text := strings.TrimSpace(string(line)); strings.Contains(text, "reconnect") {
 		c.Lock()
 		defer c.Unlock()
-		c.note(text)
+		c.Note(text)
 	}
 	return len(line), nil
 }
@@ -31,47 +33,47 @@ func TestPodsEndOnlyAfterNodesHaveReconnected(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t)
-			c.addPod("web", "w1", "ReplicaSet")
-			c.machines["cp2"].answers["ages"] = tc.ages
+			c.AddPod("web", "w1", "ReplicaSet")
+			c.Machines["cp2"].Answers["ages"] = tc.ages
 			says(t, c.to(Config{Progress: waitsAsEvents{c}}, tc.spec), succeeds)
-			says(t, c.events, tc.events)
+			says(t, c.Events, tc.events)
 		})
 	}
 }
 
 func TestRemoveWaitsForReconnects(t *testing.T) {
-	nodes := nodesNamed("cp1 cp2 cp3 w1 w2")
+	nodes := fake.NodesNamed("cp1 cp2 cp3 w1 w2")
 	c := start(t, nodes)
-	c.addPod("web", "w1", "ReplicaSet")
-	c.machines["cp2"].answers["ages"] = "10"
+	c.AddPod("web", "w1", "ReplicaSet")
+	c.Machines["cp2"].Answers["ages"] = "10"
 	config := Config{Spec: specWith(t, nodes), Progress: waitsAsEvents{c}}
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	c.on("waiting", cancel)
+	c.On("waiting", cancel)
 	says(t, c.remove(ctx, config, Removal{Node: "w1"}), "context canceled")
-	says(t, c.events, "!evict", "w1 cordoned false")
+	says(t, c.Events, "!evict", "w1 cordoned false")
 
 	var waited time.Duration
-	c.on("waiting 50 s", func() {
+	c.On("waiting 50 s", func() {
 		begin := time.Now()
-		c.on("evict web", func() { waited = time.Since(begin) })
+		c.On("evict web", func() { waited = time.Since(begin) })
 	})
 	says(t, c.remove(t.Context(), config, Removal{Node: "w1"}), succeeds)
-	if waited < 50*fakeSecond {
-		t.Errorf("the pod was evicted after %s:\n%s", waited, c.events)
+	if waited < 50*fake.Second {
+		t.Errorf("the pod was evicted after %s:\n%s", waited, c.Events)
 	}
 
 	says(t, c.remove(t.Context(), config, Removal{Node: "cp3"}), succeeds)
-	says(t, c.events, "reopen cp3\nwaiting 60 s .*cp3 has left\n$")
+	says(t, c.Events, "reopen cp3\nwaiting 60 s .*cp3 has left\n$")
 }
 
 // The VIP has left such a machine before Kubernetes notices that it is off.
 func TestRemoveOfADeadControlPlaneDoesNotWaitForReconnects(t *testing.T) {
-	nodes := nodesNamed("cp1 cp2 cp3 w1")
+	nodes := fake.NodesNamed("cp1 cp2 cp3 w1")
 	c := start(t, nodes)
-	c.machines["cp3"].switchOff()
+	c.Machines["cp3"].SwitchOff()
 	config := Config{Spec: specWith(t, nodes), Progress: waitsAsEvents{c}}
 	says(t, c.remove(t.Context(), config, Removal{Node: "cp3", Off: true}), succeeds)
-	says(t, c.events, "reopen cp3", "!waiting")
+	says(t, c.Events, "reopen cp3", "!waiting")
 }

@@ -10,6 +10,7 @@ import (
 
 	"muster/internal/generate"
 	"muster/test/released"
+	"muster/test/support/fake"
 )
 
 // Only a record tells gen apply that a file, a key or a flag came from the spec, and so has to go with it.
@@ -29,7 +30,7 @@ func testRecords(t *testing.T, folder string) {
 		for _, part := range parts {
 			rest = strings.Replace(rest, part, "", 1)
 		}
-		spec, err := planned("spec.yaml", []byte(rest))
+		spec, err := fake.Planned("spec.yaml", []byte(rest))
 		must(t, err)
 		return spec
 	}
@@ -37,16 +38,16 @@ func testRecords(t *testing.T, folder string) {
 	must(t, err)
 	var state struct {
 		ConfigMaps map[string]any
-		Files      map[string]map[string]fakeFile
-		Originals  map[string]map[string]fakeFile // nil for a release that kept none
+		Files      map[string]map[string]fake.File
+		Originals  map[string]map[string]fake.File // nil for a release that kept none
 	}
 	must(t, json.Unmarshal(stored, &state))
 	c := newFake(t, specWithout())
-	maps.Copy(c.objects, state.ConfigMaps)
+	maps.Copy(c.Objects, state.ConfigMaps)
 	for name, files := range state.Files {
-		c.machines[name].files = files
-		clear(c.machines[name].originals)
-		maps.Copy(c.machines[name].originals, state.Originals[name])
+		c.Machines[name].Files = files
+		clear(c.Machines[name].Originals)
+		maps.Copy(c.Machines[name].Originals, state.Originals[name])
 	}
 
 	less := specWithout(`files: [{path: /etc/site.conf, contents: "site=one\n"}]`, ", "+bob, `, scheduler: {extraArgs: {v: "4"}}`)
@@ -58,12 +59,12 @@ func testRecords(t *testing.T, folder string) {
 	}
 	deleting.Spec = less
 	says(t, c.apply(t.Context(), deleting), succeeds, "!refused", "!not applied", "!no record")
-	for name, m := range c.machines {
-		if _, left := m.files["/etc/site.conf"]; left {
+	for name, m := range c.Machines {
+		if _, left := m.Files["/etc/site.conf"]; left {
 			t.Errorf("%s still has the file", name)
 		}
-		says(t, m.answers[keysOf("admin")], "alice", "!bob")
+		says(t, m.Answers[fake.KeysOf("admin")], "alice", "!bob")
 	}
-	says(t, c.kubeadmConfig(), "!scheduler:\n +extraArgs")
+	says(t, c.KubeadmConfig(), "!scheduler:\n +extraArgs")
 	says(t, c.apply(t.Context(), Config{Spec: less}), "nothing to change", succeeds)
 }

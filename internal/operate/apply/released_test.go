@@ -11,6 +11,7 @@ import (
 	"muster/internal/operate/apply/change"
 	"muster/internal/plan"
 	"muster/test/released"
+	"muster/test/support/fake"
 )
 
 // With an unchanged spec, machines with the files of an earlier release need at most a choice about some files.
@@ -22,7 +23,7 @@ func TestMachinesOfEarlierReleases(t *testing.T) {
 		file := filepath.Join(folder, "../../cluster.yaml")
 		text, err := os.ReadFile(file)
 		must(t, err)
-		spec, err := planned(file, text)
+		spec, err := fake.Planned(file, text)
 		must(t, err)
 		if !spec.Machines[0].Version.Applies() {
 			continue
@@ -45,10 +46,10 @@ func clusterOfRelease(t *testing.T, spec *generate.Result, out string) *fakeClus
 		if _, err := os.Stat(filepath.Join(out, p.Folder(), "files", plan.ConfFile)); err != nil {
 			continue // the archives leave out some control planes
 		}
-		m := c.machines[p.Config.Name]
-		for path := range m.files {
+		m := c.Machines[p.Config.Name]
+		for path := range m.Files {
 			if !strings.HasPrefix(path, "/var/") || path == change.RecordFile {
-				delete(m.files, path)
+				delete(m.Files, path)
 			}
 		}
 		files := os.DirFS(filepath.Join(out, p.Folder(), "files"))
@@ -57,10 +58,10 @@ func clusterOfRelease(t *testing.T, spec *generate.Result, out string) *fakeClus
 				return err
 			}
 			text, err := fs.ReadFile(files, path)
-			m.put("/"+path, string(text))
+			m.Put("/"+path, string(text))
 			return err
 		}))
 	}
-	c.found(spec)
+	c.Found(spec)
 	return c
 }

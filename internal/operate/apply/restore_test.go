@@ -8,6 +8,7 @@ import (
 	"muster/internal/generate"
 	"muster/internal/operate/apply/change"
 	"muster/internal/rendezvous/backup"
+	"muster/test/support/fake"
 )
 
 // The first boot of a restore enables the add-ons that the spec has, and gen apply knows all that it leaves on the
@@ -38,7 +39,7 @@ spec:
 			says(t, strings.Join(w.Conf.List("KUBEADM_ADDONS"), " "), "^"+want+"$")
 			says(t, string(w.Files["/usr/local/lib/muster/muster.sh"].Contents), "bootstrap_restored")
 
-			ordinary, err := planned("cluster.yaml", text)
+			ordinary, err := fake.Planned("cluster.yaml", text)
 			must(t, err)
 			says(t, newFake(t, restoring).apply(t.Context(), Config{Spec: ordinary}), "warning: all add-ons count as changed",
 				"!not applied", succeeds)

@@ -26,6 +26,7 @@ import (
 	"muster/internal/plan"
 	"muster/internal/render/cloudinit"
 	"muster/templates"
+	"muster/test/support/fake"
 )
 
 // realMachine is build/chroot-debian12 with an overlay, in namespaces of its own. It gets the calls and jobs that this
@@ -138,7 +139,7 @@ func (m *realMachine) boot(patches ...string) {
 	must(m.t, err)
 	m.write("/record.sh", string(record), 0o644)
 	m.run(script+"bash /record.sh prepare; echo done >"+templates.SetUp, nil)
-	m.write(flagsFile, `KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.3"`, 0o644)
+	m.write(fake.FlagsFile, `KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.3"`, 0o644)
 }
 
 func (m *realMachine) compare(choices change.Choices, patches ...string) (*run, *machine) {
@@ -204,8 +205,9 @@ func TestJobsRunWithTheRealScripts(t *testing.T) {
 
 	says(t, m.apply(motd, second...), done, `steps: .accounts units-off files units kubelet-flags health confirm logins\]`)
 	says(t, m.run("id -nG admin; cat ~{admin,carol}/.ssh/*; getent shadow admin; grep . /units/{old,new,masked,other}.service; cat "+
-		flagsFile+"; stat -c '%a %U' /etc/motd", nil), "^admin adm staff\n", "alice", "carol", "!bob", `\$ABwkfv`, "old.service:disabled",
-		"new.service:enabled", "masked.service:disabled", "other.service:masked", "--node-labels=zone=b", "640 carol")
+		fake.FlagsFile+"; stat -c '%a %U' /etc/motd", nil), "^admin adm staff\n", "alice", "carol", "!bob", `\$ABwkfv`,
+		"old.service:disabled", "new.service:enabled", "masked.service:disabled", "other.service:masked",
+		"--node-labels=zone=b", "640 carol")
 	_, compared := m.compare(change.Choices{}, second...)
 	says(t, fmt.Sprint(compared.Lines(), compared.Findings), `^.Node: add label zone. \{.. .. ..\}$`)
 

@@ -7,18 +7,19 @@ import (
 
 	"muster/internal/operate/apply/change"
 	"muster/internal/plan"
+	"muster/test/support/fake"
 )
 
 // jobsFor returns the jobs with which w1 would download and change, as lines of "VARIABLE: ITEMS".
 func (c *fakeCluster) jobsFor(patches ...string) (download, changes string) {
-	c.t.Helper()
-	r := &run{Config: Config{Spec: specWith(c.t, patches...)}, cluster: newCluster()}
-	must(c.t, r.readSpec())
+	c.T.Helper()
+	r := &run{Config: Config{Spec: specWith(c.T, patches...)}, cluster: newCluster()}
+	must(c.T, r.readSpec())
 	i := slices.IndexFunc(r.Spec.Machines, func(m plan.Machine) bool { return m.Config.Name == "w1" })
 	w, err := change.Want(r.Spec.Machines[i], r.Spec.Input)
-	must(c.t, err)
-	compared, err := change.Compare(w, c.machines["w1"].look(), "amd64", change.Choices{})
-	must(c.t, err)
+	must(c.T, err)
+	compared, err := change.Compare(w, c.Machines["w1"].Look(), "amd64", change.Choices{})
+	must(c.T, err)
 	m := &machine{name: "w1", Machine: compared}
 	text := func(j *job) string {
 		lines := "steps: " + strings.Join(j.steps, " ") + "\n"
@@ -59,7 +60,7 @@ func TestLinksAreMadeChangedAndRemoved(t *testing.T) {
 	} {
 		patch := "files: [{path: /opt/x, " + step.entry + "}]"
 		says(t, c.to(Config{}, patch), "files: /opt/x", succeeds)
-		if got := c.machines["w1"].files["/opt/x"]; got != (fakeFile{step.text, step.access}) {
+		if got := c.Machines["w1"].Files["/opt/x"]; got != (fake.File{Text: step.text, Access: step.access}) {
 			t.Errorf("%s has led to %v", step.entry, got)
 		}
 		c.agrees(patch)
@@ -70,9 +71,9 @@ func TestLinksAreMadeChangedAndRemoved(t *testing.T) {
 func TestLinksReplaceNothingUnasked(t *testing.T) {
 	const patch = "files: [{path: /opt/x, link: /srv/x}]"
 	c := start(t)
-	c.machines["w1"].answers["links"] = plan.LinkFact("/srv/other") + " /opt/x\n"
+	c.Machines["w1"].Answers["links"] = plan.LinkFact("/srv/other") + " /opt/x\n"
 	says(t, c.to(Config{}, patch), "/opt/x exists, and Muster has not written it")
-	c.machines["w1"].answers["links"] = "folder /opt/x\n"
+	c.Machines["w1"].Answers["links"] = "folder /opt/x\n"
 	says(t, c.to(Config{}, patch), "w1.*a folder is in the place of the link")
 }
 
@@ -86,7 +87,7 @@ func TestLinkBecomesAFolderInTwoRuns(t *testing.T) {
 // cloud-init has written the file through a link of the image.
 func TestFileBehindALinkOfTheImageBecomesALink(t *testing.T) {
 	c := start(t, "files: [{path: /etc/rmt, contents: ours}]")
-	c.machines["w1"].answers["links"] = plan.LinkFact("/usr/sbin/rmt") + " /etc/rmt\n"
+	c.Machines["w1"].Answers["links"] = plan.LinkFact("/usr/sbin/rmt") + " /etc/rmt\n"
 	says(t, c.to(Config{}, "files: [{path: /etc/rmt, link: /srv/rmt}]"), "!edited", succeeds)
 }
 
@@ -101,7 +102,7 @@ func TestReadersOfChangedFilesRestart(t *testing.T) {
 	const patch = "files: [" + kept + ", {path: /etc/multipath.conf, contents: a}, {path: /etc/nftables.conf, contents: a}, " +
 		"{path: /etc/modprobe.d/a.conf, contents: a}]"
 	c := start(t, "files: ["+kept+"]")
-	c.machines["w1"].answers["readers"] = "restart multipathd.service /etc/multipath.conf\nrestart same.service /etc/same.conf\n" +
+	c.Machines["w1"].Answers["readers"] = "restart multipathd.service /etc/multipath.conf\nrestart same.service /etc/same.conf\n" +
 		"early nftables.service /etc/nftables.conf\n"
 	_, changes := c.jobsFor(patch)
 	says(t, changes, "steps: .*apply/readers", "readers: restart multipathd.service\n")

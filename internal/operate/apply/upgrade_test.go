@@ -6,13 +6,14 @@ import (
 
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
+	"muster/test/support/fake"
 )
 
 func TestOldContainerdGetsAWarning(t *testing.T) {
 	const last = "{profile: ./next-profile.yaml, kubernetes: {version: v1.37.3}}"
 	c := start(t, last)
-	c.machines["cp1"].node.Status.NodeInfo.ContainerRuntimeVersion = "containerd://2.1.4"
-	c.machines["w1"].node.Status.NodeInfo.ContainerRuntimeVersion = "containerd://1.7.28"
+	c.Machines["cp1"].Node.Status.NodeInfo.ContainerRuntimeVersion = "containerd://2.1.4"
+	c.Machines["w1"].Node.Status.NodeInfo.ContainerRuntimeVersion = "containerd://1.7.28"
 	says(t, c.to(Config{}, last, "kubernetes: {version: v1.38.0}"), `(?m)^  w1 +warning: .*no longer supports containerd://1.7.28`,
 		"!cp1.*no longer supports", succeeds)
 }
@@ -32,7 +33,7 @@ func TestPlanNamesEditsOfKubeadmsAddons(t *testing.T) {
 		systemApps + "/daemonsets/kube-proxy": {wrote("kubeadm", "spec", "template", "spec"), wrote("r", "spec", "template", "metadata")},
 		system + "/configmaps/kube-proxy":     {wrote("ansible", "data", "kubeconfig.conf"), wrote("muster-gen", "data", "config.conf")},
 	} {
-		c.objects[place] = decode.Patch(c.objects[place], object{"metadata": object{"managedFields": managers}})
+		c.Objects[place] = decode.Patch(c.Objects[place], object{"metadata": object{"managedFields": managers}})
 	}
 	says(t, c.to(Config{DryRun: true}, newFlag), "!was edited")
 	says(t, c.to(Config{DryRun: true}, newer), "coredns was edited by kubectl-edit", "kubeconfig.conf .* by ansible",
@@ -43,7 +44,7 @@ func TestOldestKubeadmReplacesCoreDNSForAFlag(t *testing.T) {
 	oldest := atVersion("v1.31.4")
 	c := start(t, oldest)
 	edit := object{"manager": "kubectl-edit", "fieldsV1": object{"f:spec": object{"f:template": object{"f:spec": object{}}}}}
-	c.objects[systemApps+"/deployments/coredns"] = object{"metadata": object{"managedFields": []any{edit}}}
+	c.Objects[systemApps+"/deployments/coredns"] = object{"metadata": object{"managedFields": []any{edit}}}
 	says(t, c.to(Config{DryRun: true}, oldest, newSysctl), "!was edited")
 	says(t, c.to(Config{DryRun: true}, oldest, newFlag), "coredns was edited by kubectl-edit")
 }
@@ -51,12 +52,12 @@ func TestOldestKubeadmReplacesCoreDNSForAFlag(t *testing.T) {
 // A control plane has joined a 1.35 cluster with the boot config of 1.34.
 func TestControlPlaneWithAnOlderKubelet(t *testing.T) {
 	c := start(t, atVersion("v1.35.12"))
-	cp2 := c.machines["cp2"]
-	cp2.node.Status.NodeInfo.KubeletVersion = "v1.34.3"
-	cp2.answers["kubelet"] = "v1.34.3"
-	cp2.setFlags(nil, "--pod-infra-container-image=pause")
+	cp2 := c.Machines["cp2"]
+	cp2.Node.Status.NodeInfo.KubeletVersion = "v1.34.3"
+	cp2.Answers["kubelet"] = "v1.34.3"
+	cp2.SetFlags(nil, "--pod-infra-container-image=pause")
 	says(t, c.to(Config{}, atVersion("v1.35.12")), succeeds)
-	says(t, cp2.files[flagsFile].Text, "!pod-infra")
+	says(t, cp2.Files[fake.FlagsFile].Text, "!pod-infra")
 }
 
 // kubeadm 1.36 gives etcd --feature-gates, which 3.5 does not have.
@@ -64,7 +65,7 @@ func TestPinnedEtcdIsTooOld(t *testing.T) {
 	const pinned = "kubernetes: {patches: {ClusterConfiguration: {etcd: {local: {imageTag: 3.5.32-0}}}}}"
 	c := start(t, atVersion("v1.35.11"), pinned)
 	for _, name := range []string{"cp1", "cp2"} {
-		c.machines[name].answers["image:etcd"] = "registry.k8s.io/etcd:3.5.32-0"
+		c.Machines[name].Answers["image:etcd"] = "registry.k8s.io/etcd:3.5.32-0"
 	}
 	says(t, c.to(Config{DryRun: true}, atVersion("v1.35.12"), pinned), succeeds)
 	says(t, c.to(Config{DryRun: true}, atVersion("v1.36.7"), pinned), "refused: etcd 3.5.32-0 does not start")
@@ -73,11 +74,11 @@ func TestPinnedEtcdIsTooOld(t *testing.T) {
 
 func TestDownloadMakesNoKubeletEvict(t *testing.T) {
 	c := start(t)
-	w1 := c.machines["w1"]
-	w1.node.Status.Capacity = map[string]string{"ephemeral-storage": "100Gi"}
+	w1 := c.Machines["w1"]
+	w1.Node.Status.Capacity = map[string]string{"ephemeral-storage": "100Gi"}
 	for free, want := range map[string]string{"17000": succeeds, "16000": "evicts pods below 15360", "13000": succeeds,
 		"11000": "evicts pods below 10240"} {
-		w1.answers["free"] = free
+		w1.Answers["free"] = free
 		says(t, c.to(Config{DryRun: true}, newer), want)
 	}
 }

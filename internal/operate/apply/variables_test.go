@@ -91,10 +91,10 @@ func TestJobWithAnUndeclaredVariableIsNotSent(t *testing.T) {
 }
 
 func (c *fakeCluster) workerFor(patches ...string) (*run, *machine) {
-	r := &run{Config: Config{Spec: specWith(c.t, patches...)}}
-	must(c.t, r.readSpec())
-	compared, err := change.Compare(r.wantedFor("w1", false), c.machines["w1"].look(), "amd64", change.Choices{})
-	must(c.t, err)
+	r := &run{Config: Config{Spec: specWith(c.T, patches...)}}
+	must(c.T, r.readSpec())
+	compared, err := change.Compare(r.wantedFor("w1", false), c.Machines["w1"].Look(), "amd64", change.Choices{})
+	must(c.T, err)
 	return r, &machine{Machine: compared}
 }
 

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"muster/internal/base/version"
+	"muster/test/support/fake"
 )
 
 const keepsIPVS = "kubernetes: {proxy: {mode: ipvs}}"
@@ -28,7 +29,7 @@ func TestEachMinorVersion(t *testing.T) {
 func TestNewDefaultOfTheProxyMode(t *testing.T) {
 	c := start(t, newer)
 	says(t, c.to(Config{}, atVersion("v1.35.12")), `refused: .*nftables .*1.35.*write proxy: \{mode: ipvs\} under kubernetes`)
-	says(t, c.events, "^$")
+	says(t, c.Events, "^$")
 	says(t, c.to(Config{}, atVersion("v1.35.12"), keepsIPVS), "!kube-proxy", succeeds)
 }
 
@@ -37,17 +38,17 @@ func TestSettingsWithTheOldestKubeadm(t *testing.T) {
 	oldest := atVersion("v1.31.4")
 	c := start(t, oldest)
 	says(t, c.to(Config{}, oldest, newFlag, "kubernetes: {kubelet: {config: {containerLogMaxFiles: 7}}}"), succeeds)
-	says(t, c.events, "!node phase", "cp1 .*--skip-phases=preflight,kubeconfig,kubelet-config]",
+	says(t, c.Events, "!node phase", "cp1 .*--skip-phases=preflight,kubeconfig,kubelet-config]",
 		"w1 .*--skip-phases=preflight,control-plane,kubeconfig]")
 }
 
 func TestWorkerThatHasMissedAVersion(t *testing.T) {
 	c := start(t, atVersion("v1.36.2"))
-	w1 := c.machines["w1"]
-	w1.node.Status.NodeInfo.KubeletVersion = "v1.34.3"
-	w1.setFlags(nil, "--pod-infra-container-image=pause", "--v=3")
+	w1 := c.Machines["w1"]
+	w1.Node.Status.NodeInfo.KubeletVersion = "v1.34.3"
+	w1.SetFlags(nil, "--pod-infra-container-image=pause", "--v=3")
 	says(t, c.to(Config{}, atVersion("v1.36.2")), succeeds)
-	says(t, w1.files[flagsFile].Text, "!pod-infra", "--v=3")
+	says(t, w1.Files[fake.FlagsFile].Text, "!pod-infra", "--v=3")
 }
 
 func TestPatchOfKubeProxy(t *testing.T) {
@@ -56,7 +57,7 @@ func TestPatchOfKubeProxy(t *testing.T) {
 files: [{path: /etc/patches/kubeproxydaemonset.yaml, contents: "spec: {minReadySeconds: %d}"}]`
 	c := start(t, fmt.Sprintf(patched, 1))
 	says(t, c.to(Config{}, fmt.Sprintf(patched, 2)), succeeds)
-	says(t, c.events, `cp2 .*control-plane confirm \[node\]`)
+	says(t, c.Events, `cp2 .*control-plane confirm \[node\]`)
 }
 
 func TestGuardOlderGen(t *testing.T) {
@@ -66,12 +67,12 @@ func TestGuardOlderGen(t *testing.T) {
 		config.Release = version.Release{Version: name}
 		return config
 	}
-	cp2 := c.machines["cp2"]
-	cp2.answers["rendezvous"] = fmt.Sprintln("rendezvous", version.Release{Version: "v1.10.0", Commit: "abc", Date: "today"})
+	cp2 := c.Machines["cp2"]
+	cp2.Answers["rendezvous"] = fmt.Sprintln("rendezvous", version.Release{Version: "v1.10.0", Commit: "abc", Date: "today"})
 	says(t, c.to(gen("v1.9.0")), "nothing to change", succeeds)
-	cp2.put("/usr/local/bin/rendezvous", "newer")
+	cp2.Put("/usr/local/bin/rendezvous", "newer")
 	says(t, c.to(gen("v1.9.0")), "refused: .*gen v1.10.0, .*older gen v1.9.0.*-overwrite gen")
-	says(t, c.events, "^$")
+	says(t, c.Events, "^$")
 	says(t, c.to(Config{DryRun: true}), "warning: .*without a version.*v1.10.0", succeeds)
 
 	oneWorker := gen("v1.11.0")

@@ -1,0 +1,151 @@
+package fake
+
+import (
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+
+	"golang.org/x/net/websocket"
+
+	"muster/internal/decode"
+	"muster/internal/operate/apply/kubeapi"
+)
+
+func (c *Cluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
+	c.Requests.Add(1)
+	if path.Base(request.URL.Path) == "exec" {
+		websocket.Server{Handler: c.exec}.ServeHTTP(w, request)
+		return
+	}
+	var body object
+	_ = json.NewDecoder(request.Body).Decode(&body) // most have none
+	c.Lock()
+	defer c.Unlock()
+	c.publish(fmt.Sprintln(body))
+	if c.OnRequest != nil {
+		c.OnRequest(request.URL.Path)
+	}
+	code, answer := c.answer(request, body)
+	w.WriteHeader(code)
+	_ = json.NewEncoder(w).Encode(answer) // gen may have gone
+}
+
+func (c *Cluster) publish(text string) {
+	if !c.Forgets {
+		c.Public += text
+	}
+}
+
+func (c *Cluster) answer(request *http.Request, body object) (int, any) {
+	place, name := request.URL.Path, path.Base(request.URL.Path)
+	if name == "eviction" && c.OnEviction != nil {
+		if code, answer := c.OnEviction(path.Base(path.Dir(place)), request.URL.Query().Has("dryRun")); code != 0 {
+			return code, answer
+		}
+	}
+	switch {
+	case strings.HasPrefix(place, "/api/v1/nodes") && request.Method == http.MethodDelete && c.Machines[name] != nil:
+		delete(c.Machines, name)
+		c.Note("delete", name)
+		return 200, nil
+	case strings.HasPrefix(place, "/api/v1/nodes"):
+		return c.nodes(name, body)
+	case name == "eviction" && c.Budget:
+		return 429, object{"message": "it would violate the pod's disruption budget"}
+	case name == "eviction":
+		if !request.URL.Query().Has("dryRun") {
+			delete(c.Objects, path.Dir(place))
+			c.Note("evict", path.Base(path.Dir(place)))
+		}
+		return 201, nil
+	case request.Method == http.MethodPost:
+		place += "/" + decode.Free{V: body}.Text("metadata", "name")
+		if c.Objects[place] != nil {
+			return 409, nil
+		}
+		c.Objects[place] = object{"status": object{"phase": "Running"}}
+		if c.InPodNetwork != nil && decode.Inside(body, "spec", "hostNetwork") == false {
+			c.Objects[place] = object{"status": c.InPodNetwork}
+		}
+	case name == "pods" || name == "daemonsets" || name == "persistentvolumes" || place == bindings:
+		return 200, object{"items": c.collection(request)}
+	case c.Objects[place] == nil:
+		return 404, nil
+	case request.Method == http.MethodDelete && strings.Contains(fmt.Sprint(c.Objects[place]), "kind:DaemonSet"):
+		c.revision++
+		c.Objects[place] = decode.Patch(c.Objects[place], object{"metadata": object{"uid": fmt.Sprint(c.revision)}})
+		c.Note("restart", name)
+	case request.Method == http.MethodDelete && body["gracePeriodSeconds"] == 0.0 && strings.Contains(place, "/default/pods/"):
+		delete(c.Objects, place)
+		c.Note("kill", name)
+		return 200, nil
+	case request.Method == http.MethodDelete:
+		delete(c.Objects, place)
+	}
+	if body != nil {
+		revision := []string{"metadata", "resourceVersion"}
+		if read := (decode.Free{V: body}).Text(revision...); read != "" && read != decode.Inside(c.Objects[place], revision...) {
+			return 409, nil
+		}
+		c.revision++
+		c.Objects[place] = decode.Patch(decode.Patch(c.Objects[place], body),
+			object{"metadata": object{"resourceVersion": fmt.Sprint(c.revision)}})
+	}
+	return 200, c.Objects[place]
+}
+
+func (c *Cluster) collection(request *http.Request) (items []any) {
+	label, value, _ := strings.Cut(request.URL.Query().Get("labelSelector"), "=")
+	_, node, _ := strings.Cut(request.URL.Query().Get("fieldSelector"), "=")
+	var places []string
+	for place, stored := range c.Objects {
+		item := decode.Free{V: stored}
+		if (node == "" || item.Text("spec", "nodeName") == node) && item.Text("metadata", "labels", label) == value &&
+			path.Base(path.Dir(place)) == path.Base(request.URL.Path) {
+			places = append(places, place)
+		}
+	}
+	slices.Sort(places)
+	for _, place := range places {
+		items = append(items, c.Objects[place])
+		if request.Method == http.MethodDelete {
+			delete(c.Objects, place)
+		}
+	}
+	return items
+}
+
+func (c *Cluster) nodes(name string, patch object) (int, any) {
+	if name == "nodes" {
+		var items []kubeapi.Node
+		for _, name := range slices.Sorted(maps.Keys(c.Machines)) {
+			items = append(items, c.Machines[name].Node)
+		}
+		return 200, object{"items": items}
+	}
+	m := c.Machines[name]
+	if m == nil {
+		return 404, nil
+	}
+	text, _ := json.Marshal(patch)
+	Must(c.T, json.Unmarshal(text, &m.Node))
+	labels, _ := decode.Inside(patch, "metadata", "labels").(object)
+	maps.DeleteFunc(m.Node.Metadata.Labels, func(key, _ string) bool {
+		value, isPatched := labels[key]
+		return isPatched && value == nil
+	})
+	annotations, _ := decode.Inside(patch, "metadata", "annotations").(object)
+	maps.DeleteFunc(m.Node.Metadata.Annotations, func(key, _ string) bool {
+		value, isPatched := annotations[key]
+		return isPatched && value == nil
+	})
+	if strings.Contains(string(text), "unschedulable") {
+		m.Node.Spec.Unschedulable = decode.Inside(patch, "spec", "unschedulable") == true
+		c.Note(name, "cordoned", m.Node.Spec.Unschedulable)
+	}
+	return 200, m.Node
+}
