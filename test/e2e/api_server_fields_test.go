@@ -85,6 +85,7 @@ func TestDebian12_EncryptionAuditPodSecurity(t *testing.T) {
 	}
 	c.says(c.mustKubectl("get", "secret", "on-first", "-o", "go-template={{.data.word | base64decode}}"), word)
 	holds("restored")
+	c.judge()
 }
 
 // fileWith returns a file below a folder that has some bytes, or "".

@@ -35,6 +35,7 @@ func liveThrough(t *testing.T, h history.History) {
 	l.finishRun()
 	l.healthy()
 	old := l.observe("old")
+	l.judge()
 
 	l.restart((*machine).stop, l.on()...)
 	l.ready(l.now.Nodes()...)

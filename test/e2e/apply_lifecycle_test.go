@@ -61,6 +61,12 @@ func TestApply_Lifecycle(t *testing.T) {
 	r.hasVersion(newerVersion)
 	r.serves()
 	r.trustsNewCA()
+	r.judgeWith(func(args ...string) (string, error) {
+		kubectl := r.bash(r.exports + `kubectl "$@"`)
+		kubectl.Args = append(append(kubectl.Args, "bash"), args...)
+		out, err := kubectl.Output()
+		return string(out), err
+	})
 
 	r.follow("Clean up")
 	if len(r.on()) > 0 || len(r.sections) > 0 {

@@ -48,6 +48,7 @@ func TestPrebuilt_Hardened(t *testing.T) {
 	c.ready(plane, worker)
 	c.hardened(plane, worker)
 	c.says(c.mustKubectl("get", "secret", "kept", "-o", "go-template={{.data.word | base64decode}}"), "test-secret")
+	c.judge()
 }
 
 // hardened checks that exactly the checks remain which docs/security.md lists, and that the admission plugins work.

@@ -92,6 +92,7 @@ func TestDebian12_Restore(t *testing.T) {
 	c.says(c.operator(0, "backup", file), `revoked: +pools/late\n`)
 	c.oneInit()
 	c.noTokens()
+	c.judge()
 }
 
 // All three control planes are lost. One of them is switched on again with its old disk during the restore, and does no harm.
@@ -151,6 +152,7 @@ func TestDebian12_RestoreThree(t *testing.T) {
 	c.ready(all...)
 	c.nginxAnswers(1)
 	c.oneInit()
+	c.judge()
 	c.machine("cp1").cut(t) // the other two are a majority only if all three are members of one etcd
 	c.wait(patience, "the cluster works without cp1", func() string {
 		if _, err := c.kubectl("label", "--overwrite", "configmap", "restored", "written=again"); err != nil {

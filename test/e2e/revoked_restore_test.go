@@ -135,6 +135,7 @@ func TestDebian12_RestoreAfterRevocation(t *testing.T) {
 	}
 	c.operator(0, "reopen", "cp3")
 	c.ready("cp1", "cp3", "w1")
+	c.judge()
 	t.Logf("%s", c.operator(0, "status"))
 }
 
