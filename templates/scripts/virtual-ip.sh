@@ -22,6 +22,13 @@ starting() {
   read -r seconds < <(ps -C kube-apiserver -o etimes= --sort=start_time) && ((seconds < 3))
 }
 
+# may_hold PORT OTHER...: a busy API server may need some time, and one that has ended refuses at once. But the kubelet
+# may have restarted it since the last check.
+may_hold() {
+  if ! starting && answers 3 "127.0.0.1:$1"; then return 0; fi
+  ! read -r _ < <(for other in "${@:2}"; do { answers 2 "$other" && echo ready; } & done; wait)
+}
+
 case $1 in
 start)
   if [[ $5 ]]; then
@@ -39,9 +46,17 @@ start)
   if [[ -e /sys/fs/selinux/enforce ]]; then setsebool keepalived_connect_any on || :; fi
   ;;
 check)
-  # A busy API server may need some time, and one that has ended refuses at once. But the kubelet may have restarted
-  # it since the last check.
-  if ! starting && answers 3 "127.0.0.1:$2"; then exit 0; fi
-  if read -r _ < <(for other in "${@:3}"; do { answers 2 "$other" && echo ready; } & done; wait); then exit 1; fi
+  # keepalived 2.2.7 starts a check each second even if the last one still runs, which would starve a busy machine.
+  # Such a check repeats the last result. SELinux lets keepalived's scripts make files directly in /run.
+  exec 9<>/run/keepalived-muster.check
+  flock -n 9
+  if (($? == 1)); then # any other failure leaves the check without a lock
+    read -r result <&9
+    exit "${result:-0}"
+  fi
+  may_hold "${@:2}"
+  result=$?
+  echo "$result" >&9
+  exit "$result"
   ;;
 esac
