@@ -217,6 +217,7 @@ var libraries = []struct {
 		"bootstrap/load-balancers", "bootstrap/cni", "bootstrap/network-charts", "bootstrap/addons", "verify/nodes", "verify/dns",
 		"verify/nginx", "bootstrap/dns-probe", "bootstrap/restored"}},
 	{"scripts/cri.sh", []string{"prepare/pull-ahead", "image/runtime", "image/pull", "apply/download"}},
+	{"scripts/subnets.sh", []string{"bootstrap/restored"}},
 	{"scripts/bake.sh", []string{"image/clean"}},
 	{"scripts/commands.sh", []string{"prepare/commands-before", "bootstrap/commands-after"}},
 }

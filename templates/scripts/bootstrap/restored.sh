@@ -42,12 +42,14 @@ restart_flannel() { kubectl_admin -n kube-flannel delete pods -l app=flannel --f
 # run_step: a webhook whose pods are not back yet must not hold up the restore.
 run_step() {
   local task
-  for task in enable_addons end_gen_apply restart_flannel; do
+  for task in enable_addons end_gen_apply restart_flannel renew_bridges; do
     if "$task"; then continue; fi
     readiness >/dev/null # if the API server does not answer, the step fails and is tried again
     if "$task"; then continue; fi
     if [[ $task == restart_flannel ]]; then
       say "$LABEL: the cluster refuses to restart flannel: run kubectl -n kube-flannel delete pods -l app=flannel later"
+    elif [[ $task == renew_bridges ]]; then
+      say "$LABEL: the cluster refuses the Jobs that check the pod subnets: reboot each worker that was replaced since the backup"
     else
       say "$LABEL: the cluster refuses a change, which the next gen apply makes"
     fi
