@@ -28,6 +28,9 @@ type Node struct {
 	Revoked bool `json:"revoked,omitempty"`
 	// Reopened counts how often the operator reopened the node.
 	Reopened int `json:"reopened,omitempty"`
+	// FormerPool is what Pool was when the node was reopened last. It is nil if that is not known: a store that is made
+	// from the cluster has no pools, and earlier releases drop the key.
+	FormerPool *string `json:"formerPool,omitempty"`
 	// Step is what the node does, and Since when that began, by the clock of the control plane that was told.
 	Step  string    `json:"step,omitempty"`
 	Since time.Time `json:"since,omitzero"`
@@ -188,6 +191,9 @@ func (n *Node) Close(now time.Time) {
 func (n *Node) Reopen(now time.Time) {
 	if !n.Closed && !n.Revoked && n.Machine == "" {
 		return // a repeated call
+	}
+	if n.Machine != "" {
+		n.FormerPool = new(n.Pool)
 	}
 	n.Closed = false
 	n.Revoked = false

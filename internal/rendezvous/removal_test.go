@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"time"
 
 	"muster/internal/rendezvous"
 )
@@ -64,4 +65,20 @@ func TestFormerHolderRemovesNoJoiningMember(t *testing.T) {
 	_, err := s.acquireJoin(plane("cp1"), ask(machine2, run1, 1))
 	wantCode(t, "the paused request", err, rendezvous.CodeSuperseded)
 	s.wantEtcdMembers(2)
+}
+
+func TestReopenedNameRemembersItsPool(t *testing.T) {
+	for _, pool := range []string{"burst", ""} {
+		n := rendezvous.Node{Pool: pool, Machine: machine1, Closed: true}
+		n.Reopen(time.Now())
+		n.Reopen(time.Now())
+		if n.FormerPool == nil || *n.FormerPool != pool {
+			t.Errorf("with the pool %q: %+v", pool, n)
+		}
+	}
+	restored := rendezvous.Node{Closed: true}
+	restored.Reopen(time.Now())
+	if restored.FormerPool != nil {
+		t.Error("a restored record does not know its pool")
+	}
 }
