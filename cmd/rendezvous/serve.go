@@ -18,6 +18,7 @@ import (
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/agent"
 	"muster/internal/rendezvous/config"
+	"muster/internal/rendezvous/coredns"
 	"muster/internal/rendezvous/formation"
 	"muster/internal/rendezvous/server"
 )
@@ -34,6 +35,7 @@ type node struct {
 	formation *formation.Formation
 	server    *server.Server
 	revoked   *formation.Revocations
+	dns       *coredns.Spreader
 }
 
 // serve runs until ctx ends, or until the member of the store has to begin anew. systemd then starts the service
@@ -83,10 +85,11 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 	if err != nil {
 		return nil, err
 	}
+	n.dns = coredns.NewSpreader(plane.Cluster, n.log)
 	store := &formation.LateStore{}
 	n.service = &rendezvous.Service{
 		Name: cfg.Cluster, Store: store, Log: n.log, TokenTTL: cfg.TTL(), EnrolEvery: time.Second, Now: clock.now,
-		Cluster: plane.Cluster,
+		Cluster: plane.Cluster, Joined: n.dns.Joined,
 	}
 	if mark.SHA256 != "" {
 		n.service.RestoredNodes, n.service.RestoredRevocations = restoredNodes(cfg), plane.RestoredRevocations
@@ -154,6 +157,7 @@ func (n *node) run(ctx context.Context, listener net.Listener) error {
 	requests.Go(func() { n.service.Watch(ctx) })
 	requests.Go(func() { n.service.RevokeListed(ctx) })
 	requests.Go(func() { n.service.TendPools(ctx) })
+	requests.Go(func() { n.dns.Run(ctx) })
 	if n.cfg.ApprovesServing() {
 		requests.Go(func() { n.service.AnswerServingRequests(ctx) })
 	}

@@ -42,6 +42,8 @@ type Service struct {
 	Listed Revocations
 	// Remembered returns what was revoked when this machine last read a store, or nil. It may be nil.
 	Remembered func() *Revocations
+	// Joined is called when a node has reported its join. It may be nil.
+	Joined func()
 	// Log gets one line for each decision, without secrets.
 	Log *slog.Logger
 	// Now is the clock, time.Now if nil. Leases use only its monotonic part.

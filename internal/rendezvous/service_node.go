@@ -339,6 +339,9 @@ func (s *Service) Done(ctx context.Context, id Identity, claim Claim) error {
 		return true, nil
 	})
 	s.decided("enrolment closed", Identity{Name: name}, err)
+	if s.Joined != nil { // also after an error, because the write may have succeeded
+		s.Joined()
+	}
 	return err
 }
 

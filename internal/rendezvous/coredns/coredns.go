@@ -1,0 +1,73 @@
+// Package coredns gets CoreDNS onto a second node. Its pods all go to the first node that is Ready, and Kubernetes never
+// moves a pod by itself. kubeadm's Deployment prefers different nodes, so it is enough to evict one of them.
+package coredns
+
+import (
+	"cmp"
+	"context"
+	"net/url"
+	"slices"
+	"strings"
+)
+
+const podsPath = "/api/v1/namespaces/kube-system/pods"
+
+// Get reads a path of the Kubernetes API.
+type Get func(ctx context.Context, path string, into any) error
+
+// Placement says where the pods of CoreDNS are.
+type Placement struct {
+	// Spread is true if they are on several nodes.
+	Spread bool
+	// Movable is the pod to evict, if all are on one node although another one can take it. Otherwise it is nil.
+	Movable *Pod
+}
+
+// Look reads the Nodes only if all pods are on one of them. It names no pod during a rollout or a drain.
+func Look(ctx context.Context, get Get) (Placement, error) {
+	var list struct{ Items []Pod }
+	if err := get(ctx, podsPath+"?labelSelector=k8s-app%3Dkube-dns", &list); err != nil {
+		return Placement{}, err
+	}
+	pods := slices.DeleteFunc(list.Items, func(p Pod) bool { return !p.counts() })
+	isUnsettled := func(p Pod) bool { return p.Spec.NodeName == "" || p.replicaSet() != pods[0].replicaSet() }
+	if len(pods) < 2 || slices.ContainsFunc(pods, isUnsettled) {
+		return Placement{}, nil
+	}
+	if slices.ContainsFunc(pods, func(p Pod) bool { return p.Spec.NodeName != pods[0].Spec.NodeName }) {
+		return Placement{Spread: true}, nil
+	}
+	pod := leastNeeded(pods)
+	moves, err := canMove(ctx, get, pod)
+	if err != nil || !moves {
+		return Placement{}, err
+	}
+	return Placement{Movable: &pod}, nil
+}
+
+// leastNeeded never takes the only pod that answers. Control planes that look at the same time choose the same one.
+func leastNeeded(pods []Pod) Pod {
+	slices.SortFunc(pods, func(a, b Pod) int { return cmp.Compare(a.Metadata.Name, b.Metadata.Name) })
+	unready := slices.IndexFunc(pods, func(p Pod) bool { return !p.Status.Conditions.ready() })
+	return pods[max(unready, 0)]
+}
+
+func canMove(ctx context.Context, get Get, pod Pod) (bool, error) {
+	var nodes []node
+	for _, selector := range pod.nodeSelectors() {
+		var list struct{ Items []node }
+		if err := get(ctx, "/api/v1/nodes?labelSelector="+url.QueryEscape(selector), &list); err != nil {
+			return false, err
+		}
+		nodes = append(nodes, list.Items...)
+	}
+	isDrained := func(n node) bool { return n.Metadata.Name == pod.Spec.NodeName && n.Spec.Unschedulable }
+	isOther := func(n node) bool { return n.Metadata.Name != pod.Spec.NodeName && n.takes(pod) }
+	return !slices.ContainsFunc(nodes, isDrained) && slices.ContainsFunc(nodes, isOther), nil
+}
+
+// counts reports whether the pod is of kubeadm's Deployment, and stays.
+func (p Pod) counts() bool {
+	ends := p.Metadata.DeletionTimestamp != "" || p.Status.Phase == "Failed" || p.Status.Phase == "Succeeded"
+	return !ends && strings.HasPrefix(p.replicaSet(), "coredns-")
+}
