@@ -304,7 +304,8 @@ func (r *restoration) removedSince(view status.View) (names []string) {
 	return names
 }
 
-// addedSince returns the spec's workers that have no Node. A kubelet registers its Node only when it starts.
+// addedSince returns the spec's workers that have no Node. A kubelet registers its Node only when it starts, and
+// that Node gets another pod subnet.
 func (r *restoration) addedSince(view status.View) (names []string) {
 	nodes := view.Ready()
 	for _, n := range r.Spec.Nodes.Items {
@@ -323,7 +324,10 @@ func (r *restoration) leftToDo(view status.View) []string {
 	}
 	var lines []string
 	for _, name := range r.addedSince(view) {
-		lines = append(lines, name+" is not in the backup; if it has joined since, reboot it or restart its kubelet")
+		lines = append(lines, name+" is not in the backup; if it has joined since, reboot it")
+	}
+	if !r.Spec.CNI.UsesFlannel() {
+		lines = append(lines, "reboot each worker that was replaced since the backup, because its pod subnet may have changed")
 	}
 	lines = append(lines,
 		"see the workers come back: "+r.options.Command("status", "-wait"),

@@ -238,11 +238,10 @@ func (l *life) restoreBackup() {
 		}
 	}
 	for _, name := range l.joinedSince {
-		if slices.Contains(today.Workers, name) {
-			if !slices.Contains(l.backedUp.Workers, name) {
-				l.says(said, name+" is not in the backup")
-			}
-			l.root(name, "systemctl restart kubelet")
+		if slices.Contains(today.Workers, name) && !slices.Contains(l.backedUp.Workers, name) {
+			l.says(said, name+" is not in the backup.*reboot it")
+			l.machine(name).stop(l.t)
+			l.boot(name)
 		}
 	}
 	l.ready(today.Nodes()...)
