@@ -56,7 +56,7 @@ upgrade)
 esac`
 
 // changingSteps are all but those of gen remove, after which nothing runs, and the one that is never undone.
-var changingSteps = slices.DeleteFunc(slices.Clone(ApplySteps), func(s Step) bool {
+var changingSteps = slices.DeleteFunc(slices.Clone(ApplySteps), func(s JobStep) bool {
 	return s.Name == "retire" || s.Name == "leave" || s.Name == "node-name"
 })
 

@@ -14,6 +14,7 @@ import (
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
 	"muster/internal/plan"
+	"muster/templates"
 )
 
 // addon is a manifest or a chart. It is known by its contents, because its index changes when another one is added.
@@ -151,7 +152,7 @@ func (r *run) checkTunnels(cni []addon) {
 // installAddons finds the files on the machine, where the phase before has put them.
 func (r *run) installAddons(ctx context.Context) error {
 	m := r.founder()
-	j := r.newJob(m, "apply/addons")
+	j := r.newJob(m, templates.StepAddons)
 	for _, a := range r.addons {
 		j.add(a.variable, a.item)
 	}

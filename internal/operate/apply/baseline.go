@@ -51,7 +51,7 @@ func (r *run) takeBaseline(ctx context.Context, m *machine) error {
 	if m.isPlane {
 		m.before.Servers = r.api.Reachable(ctx)
 	}
-	if m.mayCutPods() {
+	if m.mayCutPods() || m.before.PodNetwork {
 		r.notePodNetwork(ctx, m)
 	}
 	text, err := json.Marshal(m.before)
@@ -69,10 +69,21 @@ func (r *run) markNode(ctx context.Context, m *machine, value any) error {
 func (r *run) hasItsDaemons(ctx context.Context, m *machine) error {
 	now, err := r.daemonsOn(ctx, m)
 	if missing := change.Without(m.before.Daemons, now); err == nil && len(missing) > 0 {
-		return fmt.Errorf("the pod of %s is not Ready again\n  if that is as intended, run: kubectl annotate node %s %s-",
-			strings.Join(missing, ", "), m.name, baselineMark)
+		return m.lost("the pod of " + strings.Join(missing, ", ") + " is not Ready again")
 	}
 	return err
+}
+
+// lost says that a part of the baseline no longer works.
+func (m *machine) lost(what string) error {
+	return fmt.Errorf("%s\n  if that is as intended, run: kubectl annotate node %s %s-", what, m.name, baselineMark)
+}
+
+func (r *run) hasItsBaseline(ctx context.Context, m *machine) error {
+	if err := r.hasItsDaemons(ctx, m); err != nil {
+		return err
+	}
+	return r.hasItsPodNetwork(ctx, m)
 }
 
 // confirm lets a machine keep its change if all of its baseline still works.
@@ -82,10 +93,7 @@ func (r *run) confirm(ctx context.Context, m *machine) error {
 			return fmt.Errorf("this computer no longer reaches %s", strings.Join(lost, ", "))
 		}
 	}
-	if err := r.hasItsDaemons(ctx, m); err != nil {
-		return err
-	}
-	if err := r.hasItsPodNetwork(ctx, m); err != nil {
+	if err := r.hasItsBaseline(ctx, m); err != nil {
 		return err
 	}
 	pod, err := r.startPod(ctx, m, false)

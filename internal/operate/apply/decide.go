@@ -58,20 +58,15 @@ func (m *machine) hasJob() bool {
 
 func (m *machine) isVisited() bool { return m.hasJob() || m.reboots || m.isUnfinished() }
 
-// quietSteps restart no service.
-var quietSteps = []string{"apply/accounts", "apply/files", "apply/holds", "prepare/modules", "apply/sysctl", "prepare/firewall-table",
-	"apply/firewalld", "apply/offload", "apply/kubelet-flags", "apply/health", "apply/confirm", "apply/logins", "apply/node-name"}
-
 // isDisturbed reports whether a machine's visit drains it, or restarts something on it.
 func (r *run) isDisturbed(m *machine) bool {
 	if m.drains || m.reboots || m.kubeletConfig {
 		return true
 	}
-	steps := change.Without(r.machineJob(m).steps, quietSteps)
-	if len(m.addedPackages()) == 0 { // the step only fetches keys then
-		steps = change.Without(steps, []string{"apply/packages"})
-	}
-	return len(steps) > 0
+	return slices.ContainsFunc(r.machineJob(m).steps, func(s templates.JobStep) bool {
+		onlyFetchesKeys := s == templates.StepPackages && len(m.addedPackages()) == 0
+		return s.Impact != templates.Quiet && !onlyFetchesKeys
+	})
 }
 
 func (m *machine) getsEvictingTaint() bool {
@@ -95,7 +90,7 @@ func (r *run) decide(m *machine) {
 	r.decideContainerd(m)
 	r.decideCRIO(m)
 	if (m.kubelet.Minor != r.version.Minor || m.reboots || m.patches || m.endsContainers()) && !r.NoDrain {
-		m.drains = r.hasOtherSchedulableNode(m)
+		m.drains = r.mayDrain(m)
 		if !m.drains {
 			r.plan.Warnings.add(m.name, "it is not drained, because no other machine would take its pods; their containers may restart")
 		}

@@ -13,6 +13,7 @@ import (
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
 	"muster/internal/plan"
+	"muster/templates"
 )
 
 func (r *run) downloads(m *machine) bool {
@@ -25,7 +26,7 @@ func (r *run) download(ctx context.Context, m *machine) error { return r.runJob(
 
 // downloadJob has the new package sources and mirrors only while it runs, so a gap leaves all machines as they were.
 func (r *run) downloadJob(m *machine) *job {
-	j := r.newJob(m, "apply/files", "apply/download")
+	j := r.newJob(m, templates.StepFiles, templates.StepDownload)
 	j.add("restore_files", "true")
 	j.takeSources()
 	j.add("packages", slices.Concat(m.addedPackages(), m.crioPackages, m.newContainerd)...)
@@ -77,7 +78,7 @@ func (j *job) dropStaleKeys() {
 	had := j.LiveConf.Rows("KEY_FILES", "KEY_FINGERPRINTS")
 	for _, key := range j.Conf.Rows("KEY_FILES", "KEY_FINGERPRINTS") {
 		if !slices.ContainsFunc(had, func(old []string) bool { return slices.Equal(old, key) }) {
-			j.steps = append(j.steps, "apply/files")
+			j.steps = append(j.steps, templates.StepFiles)
 			j.add("stale_keys", key[0])
 		}
 	}

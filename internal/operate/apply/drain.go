@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 
 	"muster/internal/operate/apply/kubeapi"
@@ -25,13 +26,34 @@ func (m *machine) isCordoned() bool {
 
 // hasOtherSchedulableNode reports whether a machine that is not drained too has no taint that would keep this one's pods off.
 func (r *run) hasOtherSchedulableNode(m *machine, drained ...*machine) bool {
-	repels := func(t kubeapi.Taint) bool {
-		return t.Effect != "PreferNoSchedule" && t.Key != "node.kubernetes.io/unschedulable" &&
-			!slices.ContainsFunc(m.node.Spec.Taints, func(own kubeapi.Taint) bool { return own.Key == t.Key && own.Value == t.Value })
-	}
 	return slices.ContainsFunc(r.all, func(other *machine) bool {
-		return other != m && other.takesPods() && !slices.ContainsFunc(other.node.Spec.Taints, repels) && !slices.Contains(drained, other)
+		return other != m && other.takesPods() && !slices.ContainsFunc(other.node.Spec.Taints, m.isRepelledBy) &&
+			!slices.Contains(drained, other)
 	})
+}
+
+func (m *machine) isRepelledBy(t kubeapi.Taint) bool {
+	return t.Effect != "PreferNoSchedule" && t.Key != "node.kubernetes.io/unschedulable" &&
+		!slices.ContainsFunc(m.node.Spec.Taints, func(own kubeapi.Taint) bool { return own.Key == t.Key && own.Value == t.Value })
+}
+
+// isOfCondition reports whether Kubernetes gives a Node the taint only while it is unwell.
+func isOfCondition(t kubeapi.Taint) bool {
+	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasPrefix(t.Key, "node.cloudprovider.kubernetes.io/")
+}
+
+// mayDrain is false if no other machine takes a machine's pods. It refuses the run if one would, but is out of service.
+func (r *run) mayDrain(m *machine) bool {
+	if r.hasOtherSchedulableNode(m) {
+		return true
+	}
+	repels := func(t kubeapi.Taint) bool { return m.isRepelledBy(t) && !isOfCondition(t) }
+	away := where(r.all, func(other *machine) bool { return other != m && !slices.ContainsFunc(other.node.Spec.Taints, repels) })
+	if len(away) > 0 {
+		r.plan.Refusals.addf(m.name, "its pods could only move to nodes that are cordoned or unhealthy: uncordon or mend %s, or add "+
+			"-no-drain, which stops pods whatever their disruption budgets say", namesOf(away))
+	}
+	return len(away) > 0
 }
 
 // takesPods reports whether a machine is Ready, and has no cordon that outlasts the run.

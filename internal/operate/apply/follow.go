@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"muster/internal/base/shell"
+	"muster/templates"
 )
 
 // origin says whose job a machine works on. It is the last argument of the call job_state.
@@ -32,12 +33,13 @@ func (r *run) follow(ctx context.Context, m *machine, whose origin) error {
 		}
 		state = seen.Word("state")
 		outcome, step, _ := strings.Cut(state, " ")
-		p.showBegun(strings.Fields(seen["begun"]))
+		begun := strings.Fields(seen["begun"])
+		p.showBegun(begun)
 		switch {
 		case outcome == "done":
 			return nil
 		case outcome != "running":
-			return &jobFailure{outcome, step, seen["log"]}
+			return &jobFailure{outcome, step, seen["log"], hasLastingStep(append(begun, step))}
 		case step != "start":
 			p.show(step) // the undo is no step, and the job of an earlier release lists none
 		}
@@ -51,6 +53,12 @@ func (r *run) follow(ctx context.Context, m *machine, whose origin) error {
 			r.say("  %s: not confirmed yet: %s", m.name, withoutAdvice(err))
 		}
 	}
+}
+
+func hasLastingStep(names []string) bool {
+	return slices.ContainsFunc(templates.ApplySteps, func(s templates.JobStep) bool {
+		return s.Impact == templates.Lasting && slices.Contains(names, s.Name)
+	})
 }
 
 // progress is what people know of a job.

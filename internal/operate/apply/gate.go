@@ -195,6 +195,7 @@ func (r *run) beginChange(ctx context.Context, m *machine) error {
 		}
 	}
 	m.inherited = m.isUnfinished()
+	m.leftCordoned = m.isCordoned()
 	return r.takeBaseline(ctx, m)
 }
 
@@ -220,7 +221,7 @@ func (r *run) dropBaseline(ctx context.Context, m *machine) error {
 // isUndone reports whether a failure has left the machine healthy and as it was.
 func isUndone(err error) bool {
 	var failure *jobFailure
-	return errors.As(err, &failure) && failure.outcome == "undone"
+	return errors.As(err, &failure) && failure.outcome == "undone" && !failure.lasts
 }
 
 func (r *run) isBack(ctx context.Context, m *machine) error {
@@ -229,6 +230,9 @@ func (r *run) isBack(ctx context.Context, m *machine) error {
 	}
 	if !m.node.Ready() || versionIn(m.node.Status.NodeInfo.KubeletVersion) != m.kubelet {
 		return fmt.Errorf("%s is not Ready with the kubelet %s", m.name, m.kubelet)
+	}
+	if m.rebooted || m.inherited { // no confirmation of a job has seen it in this state
+		return r.hasItsBaseline(ctx, m)
 	}
 	return r.hasItsDaemons(ctx, m)
 }

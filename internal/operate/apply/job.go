@@ -49,7 +49,7 @@ WantedBy=multi-user.target
 type job struct {
 	*machine
 	id    string
-	steps []string
+	steps []templates.JobStep
 	// variables are the arrays of job.conf. Bash reads an array of one item like a string.
 	variables map[string][]string
 	// contents are further files in jobFolder.
@@ -59,7 +59,7 @@ type job struct {
 }
 
 // newJob returns a job that changes a machine which was compared with its plan.
-func (r *run) newJob(m *machine, steps ...string) *job {
+func (r *run) newJob(m *machine, steps ...templates.JobStep) *job {
 	j := r.bareJob(m, steps...)
 	j.add("manager", m.manager())
 	j.record = maps.Clone(m.LastApplied)
@@ -67,7 +67,7 @@ func (r *run) newJob(m *machine, steps ...string) *job {
 	return j
 }
 
-func (r *run) bareJob(m *machine, steps ...string) *job {
+func (r *run) bareJob(m *machine, steps ...templates.JobStep) *job {
 	j := &job{machine: m, id: randomName(), steps: steps, contents: map[string][]byte{}}
 	j.variables = map[string][]string{
 		"id": {j.id}, "node": {m.name}, "version": {r.version.String()},
@@ -93,14 +93,14 @@ func (j *job) take(differences []change.Difference) {
 			j.writePlanned(d)
 		}
 		if j.KubeletReads(d.Key) {
-			j.steps = append(j.steps, "apply/kubelet", "apply/confirm")
+			j.steps = append(j.steps, templates.StepKubelet, templates.StepConfirm)
 		}
 	}
 }
 
 func (j *job) writePlanned(d change.Difference) {
 	if d.ChangesTrust() { // also in the job that only borrows the file for its downloads
-		j.steps = append(j.steps, "apply/trust")
+		j.steps = append(j.steps, templates.StepTrust)
 	}
 	f, carried := j.Files[d.Key]
 	isGiven := j.LastApplied[d.Key] != "" // an earlier job of this run may have had the same difference
@@ -128,7 +128,7 @@ func (j *job) carry(contents []byte) (source string) {
 
 // write gives a file the value of a record. Without a source the path gets back what the system had there.
 func (j *job) write(file, value, source string) {
-	j.steps = append(j.steps, "apply/files")
+	j.steps = append(j.steps, templates.StepFiles)
 	j.add("file_paths", file)
 	j.add("file_sources", source)
 	j.add("file_modes", change.Describe(value).Mode)
@@ -158,8 +158,13 @@ func (j *job) pack(manager, runtime string, conf []byte) ([]byte, error) {
 		return nil, err
 	}
 	for _, s := range templates.ApplySteps {
-		if slices.Contains(j.steps, s.ID()) {
+		if slices.Contains(j.steps, s) {
 			j.add("steps", s.Phase+"_"+s.Name)
+		}
+	}
+	for _, s := range j.steps {
+		if !slices.Contains(templates.ApplySteps, s) {
+			return nil, fmt.Errorf("a fault of gen: no job has the step %s", s.ID())
 		}
 	}
 	for name := range j.variables {
@@ -218,6 +223,8 @@ func (r *run) send(ctx context.Context, j *job, archive []byte) error {
 type jobFailure struct {
 	// outcome is "undone" if the machine is healthy again, and "failed" if it is not.
 	outcome, step, log string
+	// lasts is true if a step without an undo has begun.
+	lasts bool
 }
 
 func (f *jobFailure) verdict() string {
@@ -227,7 +234,7 @@ func (f *jobFailure) verdict() string {
 		return text + "; the machine has its old files again, but is not healthy: see journalctl -u muster-apply there"
 	case f.step == "download":
 		return text + ", so no machine was changed"
-	case f.outcome == "undone" && f.step != "addons" && f.step != "updates":
+	case f.outcome == "undone" && !f.lasts:
 		return text + ", and the machine has undone the change"
 	}
 	return text

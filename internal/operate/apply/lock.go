@@ -186,7 +186,7 @@ func (r *run) sweepMachines(ctx context.Context) bool {
 			busy.Store(true)
 		}
 		return err
-	})(ctx, r.machines)
+	})(ctx, where(r.all, func(m *machine) bool { return m.entered && !m.gone }))
 	return busy.Load()
 }
 

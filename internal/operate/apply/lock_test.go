@@ -6,6 +6,8 @@ import (
 	"maps"
 	"strings"
 	"testing"
+
+	"muster/test/support/fake"
 )
 
 func TestGuardLeaseOutlastsCtrlCWhileAControlPlaneWorks(t *testing.T) {
@@ -46,5 +48,17 @@ func TestGuardLeaseStaysIfAControlPlaneDoesNotAnswer(t *testing.T) {
 	says(t, c.to(Config{}, newFlag), "no backup")
 	if _, found := c.Objects[leases+"/"+leaseName]; !found {
 		t.Error("the Lease is gone")
+	}
+}
+
+func TestGuardLeaseOutlastsCtrlCWhileAControlPlaneLeaves(t *testing.T) {
+	all := fake.NodesNamed("cp1 cp2 cp3 w1")
+	c := start(t, all)
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	c.On("cp1 retire", cancel)
+	says(t, c.remove(ctx, Config{Spec: specWith(t, all)}, Removal{Node: "cp1"}), "context canceled")
+	if c.Objects[fake.Lease] == nil {
+		t.Errorf("the Lease is gone, and the job on cp1 is %q", c.Machines["cp1"].State)
 	}
 }

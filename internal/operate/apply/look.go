@@ -25,12 +25,17 @@ type machine struct {
 	// pod is the path of its pod in the API, or empty.
 	pod  string
 	gone bool
+	// entered is true once it has had a pod of this run, so that it may have a job.
+	entered bool
 	// Machine is nil if it was not compared. If the run was to change it, trouble says why.
 	*change.Machine
 	trouble error
 	before  baseline
 	// inherited is true if an earlier run has taken the baseline.
 	inherited bool
+	// leftCordoned is true if that run has not uncordoned it.
+	leftCordoned bool
+	rebooted     bool
 	// firstPeer is the index in the run's peers at which its check of the pod network begins.
 	firstPeer int
 	// hushed is true while its steps are not shown.

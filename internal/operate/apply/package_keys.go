@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"muster/internal/operate/apply/change"
+	"muster/templates"
 )
 
 // keyInquiry asks a machine whether its expiring package keys have extended copies. key_offers in
@@ -101,7 +102,7 @@ func (r *run) decideKeys(m *machine, q *keyInquiry) {
 }
 
 func (r *run) renewKeys(ctx context.Context, m *machine) error {
-	j := r.newJob(m, "apply/package-keys")
+	j := r.newJob(m, templates.StepPackageKeys)
 	j.add("key_ends", m.keyEnds...)
 	return r.runJob(ctx, j)
 }

@@ -171,6 +171,7 @@ func (r *run) call(ctx context.Context, m *machine, limit time.Duration, line st
 			if m.pod, err = r.startPod(ctx, m, false); err != nil {
 				return err
 			}
+			m.entered = true
 		}
 		if answers, err = r.exec(ctx, m.pod, line, input); err == nil {
 			return nil

@@ -3,18 +3,18 @@ package apply
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 
 	"muster/internal/base/shell"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/apply/kubeapi"
+	"muster/templates"
 )
 
-// mayCutPods reports whether a machine's job changes something that its pods' traffic can depend on.
+// mayCutPods reports whether a machine's visit changes something that its pods' traffic can depend on.
 func (m *machine) mayCutPods() bool {
-	return m.restartsRuntime() || m.patches || slices.ContainsFunc(m.At(change.OnMachine), func(d change.Difference) bool {
-		return d.Effect != change.Files && slices.Contains(d.Steps, "apply/confirm")
+	return m.restartsRuntime() || m.patches || m.reboots || slices.ContainsFunc(m.At(change.OnMachine), func(d change.Difference) bool {
+		return d.Effect != change.Files && slices.Contains(d.Steps, templates.StepConfirm)
 	})
 }
 
@@ -80,9 +80,9 @@ func (r *run) hasItsPodNetwork(ctx context.Context, m *machine) error {
 	case err != nil:
 		return err
 	case m.before.Service && seen.Word("service") != "reached":
-		return errors.New("a new pod no longer reaches the Service kubernetes")
+		return m.lost("a new pod no longer reaches the Service kubernetes")
 	case m.before.Peer != "" && seen.Word("peer") != "reached":
-		return fmt.Errorf("a new pod no longer reaches a pod on %s", m.before.Peer)
+		return m.lost("a new pod no longer reaches a pod on " + m.before.Peer)
 	}
 	return nil
 }

@@ -68,6 +68,7 @@ func (r *run) reboot(ctx context.Context, m *machine) error {
 		}
 	}
 	r.sayStep(m, "reboot")
+	m.rebooted = true
 	boot := m.Observed.Word("boot")
 	if _, err := r.call(ctx, m, r.patience(), "restart_machine "+shell.Quote(boot), nil); err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/apply/kubeapi"
+	"muster/templates"
 )
 
 // Removal is the node that gen remove takes out of the cluster, and what the rendezvous knows of it.
@@ -122,7 +123,7 @@ func (r *removal) sendLeaveJob(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	j := r.bareJob(m, "apply/retire", "apply/leave")
+	j := r.bareJob(m, templates.StepRetire, templates.StepLeave)
 	j.add("node_uid", m.node.Metadata.UID)
 	j.add("retired_units", "kubelet.service")
 	if m.isPlane {
@@ -188,6 +189,7 @@ func (r *removal) drop(ctx context.Context) error {
 	if err != nil && !kubeapi.Is(err, http.StatusNotFound) && !kubeapi.Is(err, http.StatusConflict) {
 		return err
 	}
+	r.leaving.gone = true
 	r.say("  %s: its Node is deleted", r.Node)
 	r.deletePods(ctx, pods)
 	if r.fate != Revoked || !r.leaving.isPlane {

@@ -115,7 +115,7 @@ func (r *run) checkFit(ctx context.Context, m *machine) error {
 	lack := m.lackFor(where(pods, func(p kubeapi.Pod) bool { return !p.Ended() }), r.nextKubelet(m))
 	switch {
 	case lack == "":
-	case !r.NoDrain && r.hasOtherSchedulableNode(m):
+	case !r.NoDrain && r.mayDrain(m):
 		m.drains = true
 		r.plan.Changes.add(m.name, "drain, because "+lack)
 	default:

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/mod/semver"
 
 	"muster/internal/operate/apply/change"
+	"muster/templates"
 )
 
 func (m *machine) restartsRuntime() bool {
@@ -63,10 +64,10 @@ func (j *job) addRuntime() {
 	j.add("cri_dockerd", j.CRIDockerd())
 	if j.crioPackages != nil {
 		j.add("crio_packages", j.crioPackages...)
-		j.steps = append(j.steps, "apply/crio", "apply/runtime", "apply/confirm")
+		j.steps = append(j.steps, templates.StepCRIO, templates.StepRuntime, templates.StepConfirm)
 	}
 	if j.newContainerd != nil {
 		j.addContainerd()
-		j.steps = append(j.steps, "apply/containerd", "apply/confirm")
+		j.steps = append(j.steps, templates.StepContainerd, templates.StepConfirm)
 	}
 }

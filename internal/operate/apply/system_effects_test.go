@@ -22,7 +22,11 @@ func (c *fakeCluster) jobsFor(patches ...string) (download, changes string) {
 	must(c.T, err)
 	m := &machine{name: "w1", Machine: compared}
 	text := func(j *job) string {
-		lines := "steps: " + strings.Join(j.steps, " ") + "\n"
+		lines := "steps:"
+		for _, s := range j.steps {
+			lines += " " + s.ID()
+		}
+		lines += "\n"
 		for name, items := range j.variables {
 			lines += name + ": " + strings.Join(items, ",") + "\n"
 		}

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"fmt"
 	"go/ast"
 	"go/parser"
 	"go/token"
@@ -88,6 +89,15 @@ func TestJobWithAnUndeclaredVariableIsNotSent(t *testing.T) {
 	if _, err := j.archive(); err == nil || !strings.Contains(err.Error(), "groups_lefft") {
 		t.Errorf("the error is %v", err)
 	}
+}
+
+func TestJobWithAnUnknownStepIsNotSent(t *testing.T) {
+	c := start(t)
+	r, m := c.workerFor(newSysctl)
+	j := r.machineJob(m)
+	j.steps = append(j.steps, templates.JobStep{Step: templates.Step{Phase: "apply", Name: "confirms"}})
+	_, err := j.archive()
+	says(t, fmt.Sprint(err), "no job has the step apply/confirms")
 }
 
 func (c *fakeCluster) workerFor(patches ...string) (*run, *machine) {

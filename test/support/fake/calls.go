@@ -130,5 +130,17 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 		}
 		c.Note(m.Node.Metadata.Name, strings.ReplaceAll(conf.Text("steps"), "apply_", ""), conf.List("upgrade"), conf.List("units_off"))
 	}
-	return change.Observed{"state": m.State}
+	return change.Observed{"state": m.State, "begun": m.begun()}
+}
+
+// begun returns the steps of the last job, up to the one that its state names.
+func (m *Machine) begun() (lines string) {
+	for _, step := range m.Job.List("steps") {
+		_, name, _ := strings.Cut(step, "_")
+		lines += name + "\n"
+		if strings.HasSuffix(m.State, " "+name) {
+			break
+		}
+	}
+	return lines
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"muster/internal/plan"
+	"muster/templates"
 )
 
 // Class says whether a difference is applied.
@@ -41,8 +42,8 @@ type Effect struct {
 	Name, Fields, Does string
 	Class              Class
 	Stage              Stage
-	// Steps are the IDs of templates.ApplySteps that run after the files are written.
-	Steps []string
+	// Steps run after the files are written.
+	Steps []templates.JobStep
 	// Ours is true for files that are replaced without asking on a machine without a record.
 	Ours bool
 	// NeededForDownload is true for files that the downloads need.
@@ -61,51 +62,54 @@ const (
 	settingsFile = "/etc/muster/rendezvous/config.json"
 	ownPatches   = "/etc/muster/patches"
 	replaceIt    = "replace the machine"
-	confirm      = "apply/confirm"
 )
+
+type steps = []templates.JobStep
+
+var confirm = templates.StepConfirm
 
 // The effects that code asks for by name.
 var (
 	Users = &Effect{Name: "users", Fields: "`users`", Does: "keys, passwords, groups and sudo change at once",
-		Steps: []string{"apply/accounts", "apply/logins"},
+		Steps: steps{templates.StepAccounts, templates.StepLogins},
 		parts: "user:* key:* stranger:* password:* group:* var:KUBECONFIG_USERS /etc/sudoers.d/muster-*"}
 	Files = &Effect{Name: "files", Fields: "`files`, `system.hosts`, the names of nodes",
 		Does:  "written or removed; the [services that read them](system.md#files-and-links) restart, or they wait for `-reboot`",
-		Steps: []string{confirm}, parts: "/etc/hosts /etc/crictl.yaml"}
+		Steps: steps{confirm}, parts: "/etc/hosts /etc/crictl.yaml"}
 	Units = &Effect{Name: "units", Fields: "`units`", Does: "new ones start, and removed ones stop; a changed one waits for `-reboot`",
-		Steps: []string{"apply/units-off", "apply/units", confirm}}
+		Steps: steps{templates.StepUnitsOff, templates.StepUnits, confirm}}
 	Sysctl = &Effect{Name: "sysctl", Fields: "`system.sysctl`", Does: "set at once; a removed one waits for `-reboot`",
-		Steps: []string{"apply/sysctl", confirm}, parts: "/etc/sysctl.d/kubernetes.conf"}
+		Steps: steps{templates.StepSysctl, confirm}, parts: "/etc/sysctl.d/kubernetes.conf"}
 	Clock = &Effect{Name: "time", Fields: "`system.ntp`, `system.timezone`", Does: "the time service restarts; a removal is not applied",
-		Steps: []string{"apply/units-off", "prepare/clock", "apply/units"},
+		Steps: steps{templates.StepUnitsOff, templates.StepClock, templates.StepUnits},
 		parts: "var:TIMEZONE var:TIME_CONFIG var:TIME_SERVICE /etc/muster/time/*"}
 	Sources = &Effect{Name: "package sources", Fields: "`packages.repositories`", Does: "written, and their keys fetched", Ours: true,
-		NeededForDownload: true, Steps: []string{"apply/packages"}, parts: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_*"}
+		NeededForDownload: true, Steps: steps{templates.StepPackages}, parts: "/etc/apt/sources.list.d/* /etc/yum.repos.d/* var:KEY_*"}
 	Runtime = &Effect{Name: "containerd", Fields: "`containerd`; logins of `registries` with containerd",
-		Does: "containerd restarts, and containers keep running", Steps: []string{"apply/runtime", confirm}}
+		Does: "containerd restarts, and containers keep running", Steps: steps{templates.StepRuntime, confirm}}
 	crio = &Effect{Name: "crio", Fields: "`crio`; mirrors of `registries` with CRI-O", Does: "CRI-O restarts, and containers keep running",
 		Steps: Runtime.Steps}
 	CRIOPackage = &Effect{Name: "cri-o", Fields: "CRI-O's package, which follows the minor version of Kubernetes",
 		Does: "installed after a drain, and all containers may restart", optional: true}
-	ContainerdPackage = &Effect{Name: "runtime", Fields: "the packages of containerd", optional: true, Steps: []string{"apply/holds"},
+	ContainerdPackage = &Effect{Name: "runtime", Fields: "the packages of containerd", optional: true, Steps: steps{templates.StepHolds},
 		Does: "only with `-reboot`: [installed after a drain](patching.md#containerd-2), and all containers restart"}
 	Docker = &Effect{Name: "docker", Fields: "`docker`; mirrors of `registries` and `system.proxy` with Docker",
 		Does: "after a drain, Docker restarts with all containers", Steps: Runtime.Steps}
 	dockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts",
 		NeededForDownload: true,
-		Steps:             []string{"apply/kubelet", confirm}}
-	criDockerd = &Effect{Name: "cri-dockerd", Does: "it restarts", Steps: []string{"apply/cri-dockerd", confirm}}
+		Steps:             steps{templates.StepKubelet, confirm}}
+	criDockerd = &Effect{Name: "cri-dockerd", Does: "it restarts", Steps: steps{templates.StepCRIDockerd, confirm}}
 	firewalld  = &Effect{Name: "firewall", Fields: "`firewallPorts`, `firewallTrusted` with firewalld", optional: true,
-		Does: "opened or closed without a reload; other rules stay", Steps: []string{"apply/firewalld", confirm},
+		Does: "opened or closed without a reload; other rules stay", Steps: steps{templates.StepFirewalld, confirm},
 		parts: "var:FIREWALL_*"}
 	Arguments = &Effect{Name: "kernelArguments", Fields: "`system.kernelArguments` with cloud-init", optional: true,
-		Does: "only with `-reboot`: the boot loader gets them after a drain", Steps: []string{"apply/kernel-arguments"},
+		Does: "only with `-reboot`: the boot loader gets them after a drain", Steps: steps{templates.StepKernelArguments},
 		parts: "var:KERNEL_ARGUMENTS var:BOOT_LOADER /etc/default/grub.d/zz-muster.cfg"}
 	Kubelet = &Effect{Name: "kubelet", Fields: "`kubelet.maxPods`, `kubelet.extraArgs`, the kubelet's unit", Does: "the kubelet restarts",
-		Steps: []string{"apply/kubelet-flags", "apply/kubelet", confirm}, parts: "flag:* " + units + "kubelet.service*"}
+		Steps: steps{templates.StepKubeletFlags, templates.StepKubelet, confirm}, parts: "flag:* " + units + "kubelet.service*"}
 	KubeletConfig = &Effect{Name: "kubelet.config", Fields: "`kubelet.config`, `patches.KubeletConfiguration`",
 		Does:  "kubeadm writes the configuration, and the kubelet restarts",
-		Steps: []string{"apply/kubelet-config", "apply/kubelet", confirm}, parts: "patches"}
+		Steps: steps{templates.StepKubeletConfig, templates.StepKubelet, confirm}, parts: "patches"}
 	ControlPlane = &Effect{Name: "control plane", Stage: OnControlPlane,
 		Fields: "`extraArgs` and their files, `certSANs`, `audit`, `podSecurity`, `featureGates`, `imageRepository`, kubeadm's patches",
 		Does:   "after a backup, the components that change restart"}
@@ -114,8 +118,9 @@ var (
 		parts: "var:HTTP_PROXY var:HTTPS_PROXY var:NO_PROXY"}
 	OnTheNode = &Effect{Name: "Node", Fields: "`labels`, `taints`", Does: "set on the Node; those that the spec did not set stay",
 		Stage: OnNode, optional: true, parts: "label:* taint:*"}
-	program = &Effect{Name: "rendezvous binary", Stage: OnRendezvous, Ours: true, Steps: []string{"apply/rendezvous"}, anchor: settingsFile}
-	own     = &Effect{Name: "Muster's files", Fields: "a newer `gen`", Does: "Muster's scripts and units are replaced", Ours: true,
+	program = &Effect{Name: "rendezvous binary", Stage: OnRendezvous, Ours: true, Steps: steps{templates.StepRendezvous},
+		anchor: settingsFile}
+	own = &Effect{Name: "Muster's files", Fields: "a newer `gen`", Does: "Muster's scripts and units are replaced", Ours: true,
 		parts: units + "muster.target " + units + "muster-prepare.service " + units + "muster-bootstrap.service " +
 			units + "muster-verify.service " + units + "muster-modules.service " + units +
 			"kubelet.service.d/20-muster-certificates.conf " +
@@ -170,36 +175,36 @@ var Effects = []*Effect{
 		Does: "change it by hand, or " + replaceIt, parts: "firewall"},
 	Users, Files, Units, Sysctl,
 	{Name: "modules", Fields: "`system.modules`", Does: "loaded at once; a removed one waits for `-reboot`",
-		Steps: []string{"prepare/modules", confirm}, parts: "var:MODULES /etc/modules-load.d/kubernetes.conf"},
+		Steps: steps{templates.StepModules, confirm}, parts: "var:MODULES /etc/modules-load.d/kubernetes.conf"},
 	Arguments, Clock,
 	{Name: "offload", Fields: "`system.offload`", Does: "set at once; a removed feature waits for `-reboot`", optional: true,
-		Steps: []string{"apply/offload", confirm}, parts: "var:OFFLOAD */90-muster-offload.rules"},
+		Steps: steps{templates.StepOffload, confirm}, parts: "var:OFFLOAD */90-muster-offload.rules"},
 	firewalld,
 	{Name: "firewall", Fields: "`firewallPorts`, `firewallTrusted`, `firewallFrom` with nftables", Does: "the table is loaded again",
-		Steps: []string{"prepare/firewall-table", confirm}, anchor: "/etc/muster/firewall.nft",
+		Steps: steps{templates.StepFirewallTable, confirm}, anchor: "/etc/muster/firewall.nft",
 		parts: "/etc/muster/firewall.nft *muster-firewall.*"},
-	{Name: "virtualIP", Fields: "the peers of `virtualIP`", Does: "keepalived restarts", Steps: []string{"prepare/virtual-ip", confirm},
+	{Name: "virtualIP", Fields: "the peers of `virtualIP`", Does: "keepalived restarts", Steps: steps{templates.StepVirtualIP, confirm},
 		anchor: "/etc/keepalived/keepalived.conf", parts: "/etc/keepalived/keepalived.conf " + units + "keepalived.service*"},
 	Sources,
 	{Name: "packages", Fields: "`packages.extra`", Does: "added ones are installed; none is removed",
-		Steps: []string{"apply/packages", confirm},
+		Steps: steps{templates.StepPackages, confirm},
 		parts: "var:PACKAGES_EXTRA"},
 	{Name: "holds", Fields: "versions in `packages.extra`", Does: "that version is installed and held; without one, the hold is released",
-		Steps: []string{"apply/holds"}, parts: "var:PACKAGES_PINNED"},
+		Steps: steps{templates.StepHolds}, parts: "var:PACKAGES_PINNED"},
 	trust,
 	{Name: "images", Fields: "`images.preload`", Does: "new archives are loaded", parts: "var:IMAGE_SHA256"},
 	{Name: "registries", Fields: "CAs of `registries`, their mirrors with containerd, and their logins with CRI-O",
 		Does: "the runtime reads them at its next pull", NeededForDownload: true,
 		parts: "/etc/containerd/certs.d/* /etc/docker/certs.d/* /etc/containers/certs.d/* /etc/crio/registry-logins.json"},
 	{Name: "timers", Fields: "`backup`, `renewCertificates`", Does: "their timers start or stop", Ours: true,
-		Steps: []string{"apply/units-off", "apply/units"},
+		Steps: steps{templates.StepUnitsOff, templates.StepUnits},
 		parts: "/etc/muster/rendezvous/backup.json *muster-backup.* *muster-renew-certificates.*"},
 	{Name: "rendezvous", Fields: "control planes that are added or removed; `revoked`; a newer `gen`", Ours: true,
-		Does: "the rendezvous restarts", Steps: []string{"apply/rendezvous"}, anchor: units + "muster-rendezvous.service",
+		Does: "the rendezvous restarts", Steps: steps{templates.StepRendezvous}, anchor: units + "muster-rendezvous.service",
 		parts: settingsFile + " /etc/muster/rendezvous/addresses.json /etc/muster/rendezvous/revoked.json " +
 			units + "muster-rendezvous.service"},
 	OnTheNode,
-	{Name: "the labels with which the kubelet registers", Steps: []string{"apply/kubelet-flags"}, parts: "flag:node-labels"},
+	{Name: "the labels with which the kubelet registers", Steps: steps{templates.StepKubeletFlags}, parts: "flag:node-labels"},
 	{Name: "shutdown", parts: "/etc/systemd/logind.conf.d/zz-muster.conf"},
 	Runtime, ContainerdPackage, crio, CRIOPackage, Docker, dockerLogins, Proxy, Kubelet, KubeletConfig, ControlPlane,
 	{Fields: "`proxy.config`, `proxy.scheduler`", Does: "kube-proxy restarts on one node at a time"},

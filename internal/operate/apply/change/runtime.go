@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"github.com/pelletier/go-toml/v2"
+
+	"muster/templates"
 )
 
 // runtimes has what a change of each runtime's settings needs, and the settings that say where its containers are, with
@@ -61,7 +63,7 @@ func (w *Wanted) CRIDockerd() string {
 	return ""
 }
 
-func restartsRuntime(d Difference) bool { return slices.Contains(d.Steps, "apply/runtime") }
+func restartsRuntime(d Difference) bool { return slices.Contains(d.Steps, templates.StepRuntime) }
 
 // ConfiguresRuntime reports whether the runtime, or cri-dockerd, restarts with other settings.
 func (m *Machine) ConfiguresRuntime() bool {

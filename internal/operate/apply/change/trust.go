@@ -5,16 +5,15 @@ import (
 	"slices"
 
 	"muster/internal/plan"
+	"muster/templates"
 )
 
 // A runtime reads the system's CAs once, so it restarts when they change.
 var (
 	trust = &Effect{Name: "trustedCAs", Fields: "`trustedCAs`, and `files` in the system's folder of CAs", NeededForDownload: true,
-		Does: "the system's CAs are updated, and the runtime restarts", Steps: []string{trustStep, "apply/runtime", confirm}}
+		Does: "the system's CAs are updated, and the runtime restarts", Steps: steps{templates.StepTrust, templates.StepRuntime, confirm}}
 	DockerTrust = &Effect{Name: trust.Name, NeededForDownload: true, Does: Docker.Does, Steps: trust.Steps}
 )
-
-const trustStep = "apply/trust"
 
 // effectOnTrust returns nil for a part that does not change the system's CAs.
 func (m *Machine) effectOnTrust(key string) *Effect {
@@ -28,4 +27,4 @@ func (m *Machine) effectOnTrust(key string) *Effect {
 }
 
 // ChangesTrust reports whether the system's store of CAs has to be made anew after a difference.
-func (d Difference) ChangesTrust() bool { return slices.Contains(d.Steps, trustStep) }
+func (d Difference) ChangesTrust() bool { return slices.Contains(d.Steps, templates.StepTrust) }
