@@ -21,7 +21,11 @@ var must, says, specWith = fake.Must, fake.Says, fake.SpecWith
 type fakeCluster struct{ *fake.Cluster }
 
 func newFake(t testing.TB, spec *generate.Result) *fakeCluster {
-	return &fakeCluster{fake.New(t, spec)}
+	c := &fakeCluster{fake.New(t, spec)}
+	if *transcripts != "" {
+		c.recordInto(*transcripts)
+	}
+	return c
 }
 
 // apply returns the plan and the error as text, and demands that the run cleans up.
@@ -55,6 +59,9 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 	config.Timeout = cmp.Or(config.Timeout, 30*fake.Second)
 	config.Pause = fake.Second
 	config.Progress = cmp.Or(config.Progress, io.Discard)
+	if c.Transcript != nil {
+		config.Progress = io.MultiWriter(config.Progress, c.Transcript)
+	}
 	config.Show = func(*Plan) {}
 	if config.Confirm == nil {
 		config.Confirm = context.Cause
@@ -62,5 +69,9 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 	c.Begin(fake.Run{User: config.User})
 	defer c.End()
 	shown, err := command(ctx, config)
-	return fmt.Sprintf("%verror: %v", shown, err)
+	said := fmt.Sprintf("%verror: %v", shown, err)
+	if c.Transcript != nil {
+		c.Transcript.Section("==> result\n" + said)
+	}
+	return said
 }

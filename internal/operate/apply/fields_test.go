@@ -22,7 +22,7 @@ import (
 	"muster/test/support/fake"
 )
 
-var update = flag.Bool("update", false, "rewrite testdata/fields.txt and the manual's table")
+var update = flag.Bool("update", false, "rewrite testdata/fields.txt, the transcripts and the manual's table")
 
 // anotherMachine is the verdict on a node that gets another name.
 const anotherMachine = "another machine"

@@ -29,6 +29,7 @@ func (c *Cluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	if c.OnRequest != nil {
 		c.OnRequest(request.URL.Path)
 	}
+	c.noteRequest(request, body)
 	code, answer := c.answer(request, body)
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(answer) // gen may have gone

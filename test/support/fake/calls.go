@@ -49,6 +49,7 @@ func (c *Cluster) exec(connection *websocket.Conn) {
 	if m == nil {
 		return
 	}
+	c.noteCall(m, lines, data)
 	if words[0] == "job_state" && time.Now().Before(m.busyUntil) {
 		wait := time.Until(m.busyUntil)
 		c.Unlock()

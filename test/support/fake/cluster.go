@@ -65,6 +65,8 @@ type Cluster struct {
 	// Revoked are the names that the rendezvous has revoked, and StoreError its refusal of each change.
 	Revoked    []string
 	StoreError error
+	// Transcript may be nil.
+	Transcript *Transcript
 
 	run    Run
 	server *httptest.Server
