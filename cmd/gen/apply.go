@@ -22,7 +22,9 @@ import (
 	"muster/internal/generate"
 	"muster/internal/operate"
 	"muster/internal/operate/apply"
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
 	"muster/internal/provision/vm/local"
 	"muster/internal/spec"
 )
@@ -63,7 +65,7 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
 			var err error
-			if a.MaxUnavailable, err = apply.ParseLimit(a.maxUnavailable); err != nil {
+			if a.MaxUnavailable, err = rolling.ParseLimit(a.maxUnavailable); err != nil {
 				return wrongUsage("-max-unavailable: %v", err)
 			}
 			if c.Flags().Changed("between") && strings.TrimSpace(a.Between) == "" {
@@ -94,12 +96,12 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 
 // sharedFlags gets the help of -timeout.
 func (a *applying) sharedFlags(flags *pflag.FlagSet, timeout string) {
-	flags.BoolVar(&a.DryRun, "dry-run", false, "only show the plan")
+	flags.BoolVar(&a.Common.DryRun, "dry-run", false, "only show the plan")
 	flags.BoolVar(&a.yes, "yes", false, "do not ask")
 	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain end this pod without a controller, as NAMESPACE/NAME; can be repeated")
 	flags.StringVar(&a.folder, "backup", ".", "the folder for the backup; the machines of gen up have a folder of their own")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "take no backup, because you have one of your own")
-	flags.DurationVar(&a.Timeout, "timeout", apply.UsualTimeout, timeout)
+	flags.DurationVar(&a.Common.Timeout, "timeout", session.UsualTimeout, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
 }
 
@@ -132,9 +134,9 @@ func (a *applying) check(args []string) (err error) {
 	switch {
 	case a.folder == "":
 		return wrongUsage("-backup needs a folder")
-	case a.Timeout < 30*time.Second:
+	case a.Common.Timeout < 30*time.Second:
 		return wrongUsage("-timeout is 30s at least, because machines would undo changes that work")
-	case !a.yes && !a.DryRun && !term.IsTerminal(int(os.Stdin.Fd())):
+	case !a.yes && !a.Common.DryRun && !term.IsTerminal(int(os.Stdin.Fd())):
 		return wrongUsage("there is no terminal to ask at: add -yes, or -dry-run")
 	}
 	return nil
@@ -163,7 +165,7 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 	if err := a.running.NoteApplied(ctx, config, plan); err != nil {
 		o.say(fmt.Sprintf("warning: gen up will go on saying that the boot configs have changed: %v", err))
 	}
-	if !a.DryRun && len(plan.Changes) > 0 {
+	if !a.Common.DryRun && len(plan.Changes) > 0 {
 		if !r.IsLocal() {
 			o.say("machines that boot later need boot configs of this spec, which " + o.command("render") + " writes")
 		}
@@ -173,7 +175,7 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 		}
 		o.say("done in " + place)
 	}
-	if len(plan.NotApplied) > 0 || (a.DryRun && !plan.Agrees) {
+	if len(plan.NotApplied) > 0 || (a.Common.DryRun && !plan.Agrees) {
 		return errProblems
 	}
 	return nil
@@ -209,8 +211,8 @@ func (o *options) addEnrolled(ctx context.Context, r *operate.Cluster, config *a
 
 // withoutPlan ends the rights of a run that could not reach the API to end them itself.
 func (a *applying) withoutPlan(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
-	if errors.Is(err, apply.ErrNoAPI) && a.kubeconfig == "" {
-		return errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.User))
+	if errors.Is(err, session.ErrNoAPI) && a.kubeconfig == "" {
+		return errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.Common.User))
 	}
 	return err
 }
@@ -241,23 +243,23 @@ func (o *options) applyConfig(r *operate.Cluster, a applying) (apply.Config, err
 	if r.IsLocal() && a.kubeconfig+a.server != "" {
 		return a.Config, wrongUsage("-kubeconfig and -server are for the real cluster")
 	}
-	a.User = apply.NewUser()
+	a.Common.User = session.NewUser()
 	a.By = apply.WhoApplies()
 	a.Release = o.release
-	a.Pause = time.Second
+	a.Common.Pause = time.Second
 	a.Salt = r.BackupKey().Reveal()
-	a.Progress = o.stderr
-	a.Login = func(ctx context.Context) (kubeapi.Access, error) { return o.login(ctx, r, a) }
-	a.Show = func(plan *apply.Plan) {
+	a.Common.Progress = o.stderr
+	a.Common.Login = func(ctx context.Context) (kubeapi.Access, error) { return o.login(ctx, r, a) }
+	a.Common.Show = func(plan *session.Plan) {
 		if o.resultAsJSON {
 			fmt.Fprint(o.stderr, plan)
 		} else {
 			fmt.Fprint(o.stdout, plan)
 		}
 	}
-	a.Confirm = o.askToGoOn
+	a.Common.Confirm = o.askToGoOn
 	if a.yes {
-		a.Confirm = context.Cause
+		a.Common.Confirm = context.Cause
 	}
 	if !a.noBackup {
 		a.Backup = func(ctx context.Context) error {
@@ -278,7 +280,7 @@ func (o *options) login(ctx context.Context, r *operate.Cluster, a applying) (ac
 	} else {
 		var once sync.Once
 		waiting := func(cause error) { once.Do(func() { o.say("waiting for the API: " + cause.Error()) }) }
-		access, err = r.Login(ctx, a.User, 2*a.Timeout, waiting)
+		access, err = r.Login(ctx, a.Common.User, 2*a.Common.Timeout, waiting)
 	}
 	if a.server != "" {
 		access.Servers = []string{a.server}

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/operate"
-	"muster/internal/operate/apply"
+	"muster/internal/operate/remove"
 	"muster/internal/outdir/layout"
 	"muster/internal/provision/vm/local"
 )
@@ -44,7 +44,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the plan refuses, 
 			a.folderNamed = c.Flags().Changed("backup")
 			ctx, stop := untilSignal(c.Context())
 			defer stop()
-			return o.removeNode(ctx, a, apply.Removal{Node: withoutKind(args[0]), Off: off, Force: force})
+			return o.removeNode(ctx, a, remove.Removal{Node: withoutKind(args[0]), Off: off, Force: force})
 		},
 	}
 	o.clusterFlags(c)
@@ -62,7 +62,7 @@ func withoutKind(name string) string {
 	return name
 }
 
-func (o *options) removeNode(ctx context.Context, a applying, asked apply.Removal) error {
+func (o *options) removeNode(ctx context.Context, a applying, asked remove.Removal) error {
 	r, err := o.connect(local.Unnamed)
 	if err != nil {
 		return err
@@ -78,17 +78,18 @@ func (o *options) removeNode(ctx context.Context, a applying, asked apply.Remova
 	}
 	removal.Off = asked.Off
 	removal.Force = asked.Force
-	plan, fate, err := apply.Remove(ctx, config, removal)
+	run := remove.Config{Common: config.Common, Spec: config.Spec, Evict: config.Evict, Backup: config.Backup}
+	plan, fate, err := remove.Run(ctx, run, removal)
 	if plan == nil {
 		return a.withoutPlan(ctx, r, config, err)
 	}
 	if err := errors.Join(err, o.printResult(plan)); err != nil {
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
-	if a.DryRun {
+	if a.Common.DryRun {
 		return nil
 	}
-	if fate == apply.Revoked {
+	if fate == remove.Revoked {
 		o.listRevoked(r, append(revoked, layout.Machine(false, asked.Node)), nil)
 	}
 	o.say(asked.Node + " is removed from " + place + o.afterRemoval(r, fate, asked.Off))
@@ -96,12 +97,12 @@ func (o *options) removeNode(ctx context.Context, a applying, asked apply.Remova
 }
 
 // afterRemoval says what is left to do.
-func (o *options) afterRemoval(r *operate.Cluster, fate apply.Fate, isOff bool) string {
+func (o *options) afterRemoval(r *operate.Cluster, fate remove.Fate, isOff bool) string {
 	blank := "boot a blank machine with a new boot config from " + o.command("render")
 	switch {
-	case fate == apply.Freed:
+	case fate == remove.Freed:
 		return ""
-	case fate == apply.Revoked:
+	case fate == remove.Revoked:
 		return ". Wipe it. " + o.command("apply") + " tells the other machines"
 	case r.IsLocal():
 		return ". A virtual machine with a new disk can take its place"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/kubeconfig"
 	"muster/internal/outdir/layout"
 	"muster/internal/secrets"

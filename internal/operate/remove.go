@@ -6,13 +6,13 @@ import (
 	"fmt"
 	"slices"
 
-	"muster/internal/operate/apply"
+	"muster/internal/operate/remove"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
 )
 
 // Removal returns the rendezvous' part in the removal of a node. revoked has the folders of all that are revoked so far.
-func (c *Cluster) Removal(ctx context.Context, name string) (removal apply.Removal, revoked []string, err error) {
+func (c *Cluster) Removal(ctx context.Context, name string) (removal remove.Removal, revoked []string, err error) {
 	report, err := c.any.Status(ctx)
 	if err != nil {
 		return removal, nil, fmt.Errorf("%w; a node can be removed only while the rendezvous' store has its quorum", err)
@@ -26,21 +26,34 @@ func (c *Cluster) Removal(ctx context.Context, name string) (removal apply.Remov
 		removal.Pool = record.Pool
 	}
 	removal.Readmits = !slices.ContainsFunc(c.askAll(ctx), isTooOldToReadmit)
-	removal.CheckStore = func(ctx context.Context) error {
-		if !isMember(name, report.Nodes) {
-			return nil
-		}
-		return quorumWithout(name, report.Nodes, c.sightAll(ctx))
-	}
-	removal.Revoke = func(ctx context.Context) error { return mayPass(c.any.RevokeNode(ctx, name)) }
-	removal.Reopen = func(ctx context.Context) error {
-		err := c.any.Reopen(ctx, name, true)
-		if rendezvous.CodeOf(err) == rendezvous.CodeNotFound { // it was joined by hand, so its name is open
-			return nil
-		}
-		return mayPass(err)
-	}
+	removal.Rendezvous = leavingNode{c, name, report.Nodes}
 	return removal, revokedIn(report), nil
+}
+
+// leavingNode is the rendezvous as gen remove needs it.
+type leavingNode struct {
+	cluster *Cluster
+	name    string
+	records []rendezvous.Node
+}
+
+func (l leavingNode) CheckStore(ctx context.Context) error {
+	if !isMember(l.name, l.records) {
+		return nil
+	}
+	return quorumWithout(l.name, l.records, l.cluster.sightAll(ctx))
+}
+
+func (l leavingNode) Revoke(ctx context.Context) error {
+	return mayPass(l.cluster.any.RevokeNode(ctx, l.name))
+}
+
+func (l leavingNode) Reopen(ctx context.Context) error {
+	err := l.cluster.any.Reopen(ctx, l.name, true)
+	if rendezvous.CodeOf(err) == rendezvous.CodeNotFound { // it was joined by hand, so its name is open
+		return nil
+	}
+	return mayPass(err)
 }
 
 func isTooOldToReadmit(a answer) bool {
@@ -50,7 +63,7 @@ func isTooOldToReadmit(a answer) bool {
 func mayPass(err error) error {
 	var refusal *rendezvous.Error
 	if errors.As(err, &refusal) && refusal.Code == rendezvous.CodeUnavailable {
-		return fmt.Errorf("%w: %w", apply.ErrBusy, err)
+		return fmt.Errorf("%w: %w", remove.ErrBusy, err)
 	}
 	return err
 }

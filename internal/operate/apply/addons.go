@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/base/yamltext"
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
@@ -24,7 +25,7 @@ type addon struct {
 	variable, item string
 }
 
-func (r *run) addonsIn(conf change.Conf, files change.Record) (all []addon) {
+func (r *request) addonsIn(conf change.Conf, files change.Record) (all []addon) {
 	digest := func(parts ...string) string { return r.digest("add-on", parts...) }
 	of := func(file string) string { return change.Describe(files[file]).Digest }
 	for _, file := range conf.List("MANIFESTS") {
@@ -68,9 +69,9 @@ func namesByDigest(addons []addon) map[string]string {
 }
 
 // installed returns the digest of the add-on that a new one replaces, or "".
-func (r *run) installed(next addon, wanted []addon) string {
-	for _, digest := range slices.Sorted(maps.Keys(r.record.Addons)) {
-		if r.record.Addons[digest] == next.name && namesByDigest(wanted)[digest] == "" {
+func (c *cluster) installed(next addon, wanted []addon) string {
+	for _, digest := range slices.Sorted(maps.Keys(c.record.Addons)) {
+		if c.record.Addons[digest] == next.name && namesByDigest(wanted)[digest] == "" {
 			return digest
 		}
 	}
@@ -78,97 +79,100 @@ func (r *run) installed(next addon, wanted []addon) string {
 }
 
 // checkCNI refuses another CNI plugin than the one in the founder's files.
-func (r *run) checkCNI(founder *machine) {
-	if slices.Contains(r.Keep, "cni") {
+func (p *clusterPlanner) checkCNI(founder *machine) {
+	if slices.Contains(p.Keep, "cni") {
 		return
 	}
 	was, err := plan.ImmutableOf(founder.Observed.Read)
 	if err != nil {
-		r.plan.Warnings.addf(founder.name, "%v, so gen cannot tell whether the spec has another CNI plugin or backend than the "+
+		p.plan.Warnings.Addf(founder.Name, "%v, so gen cannot tell whether the spec has another CNI plugin or backend than the "+
 			"cluster, which would cut its pods off: check that yourself", err)
 		return
 	}
 	for _, why := range plan.CNIRefusals(was, founder.Immutable) {
-		r.plan.Refusals.add("", why+" (if you have changed it by hand, add -keep cni)")
+		p.plan.Refusals.Add("", why+" (if you have changed it by hand, add -keep cni)")
 	}
 }
 
-func (r *run) compareAddons(founder *machine) {
-	r.checkCNI(founder)
-	wanted := r.addonsIn(founder.Conf, founder.Desired)
-	for i, quoted := range r.addonsIn(founder.Conf, withQuotedManifests(founder.Machine)) {
-		if name := r.record.Addons[quoted.digest]; name != "" {
-			r.record.Addons[wanted[i].digest] = name
+func (p *clusterPlanner) compareAddons(founder *machine) {
+	p.checkCNI(founder)
+	wanted := p.addonsIn(founder.Conf, founder.Desired)
+	for i, quoted := range p.addonsIn(founder.Conf, withQuotedManifests(founder.Machine)) {
+		if name := p.record.Addons[quoted.digest]; name != "" {
+			p.record.Addons[wanted[i].digest] = name
 		}
 	}
 	for _, a := range wanted {
 		switch {
-		case r.record.Addons[a.digest] != "":
-		case slices.Contains(r.Keep, a.name):
-			r.record.Addons[a.digest] = a.name
-			r.plan.Changes.addf("", "keep the add-on %s as it is", a.name)
-		case r.hasAllPlanes():
-			r.addons = append(r.addons, a)
-			r.plan.Changes.addf("", "install the add-on %s", a.name)
+		case p.record.Addons[a.digest] != "":
+		case slices.Contains(p.Keep, a.name):
+			p.record.Addons[a.digest] = a.name
+			p.plan.Changes.Addf("", "keep the add-on %s as it is", a.name)
+		case p.hasAllPlanes():
+			p.addons = append(p.addons, a)
+			p.plan.Changes.Addf("", "install the add-on %s", a.name)
 			title := "the add-on " + a.name
-			r.edits = append(r.edits, edit{title: title, part: title, was: r.installed(a, wanted), is: a.digest})
+			p.edits = append(p.edits, edit{title: title, part: title, was: p.installed(a, wanted), is: a.digest})
 			if path.Base(a.name) == "cilium" {
-				r.plan.Warnings.add("", "Cilium's agents read most values only when they start: the value rollOutCiliumPods: true "+
+				p.plan.Warnings.Add("", "Cilium's agents read most values only when they start: the value rollOutCiliumPods: true "+
 					"restarts them")
 			}
 		default:
-			r.plan.NotApplied.addf("", "the add-on %s; %s", a.name, needsAllPlanes)
+			p.plan.NotApplied.Addf("", "the add-on %s; %s", a.name, needsAllPlanes)
 		}
 	}
 	charts, _ := strconv.Atoi(founder.Conf.Text("ADDONS_OF_NETWORK")) // it is empty for none
-	r.checkTunnels(wanted[:len(founder.Conf.List("MANIFESTS"))+charts])
-	if !r.hasAllPlanes() {
+	p.checkTunnels(wanted[:len(founder.Conf.List("MANIFESTS"))+charts])
+	if !p.hasAllPlanes() {
 		return
 	}
-	if len(r.addons) == 0 {
-		r.record.Rollouts = nil
+	if len(p.addons) == 0 {
+		p.record.Rollouts = nil
 	}
 	// An old form is forgotten before the new one is installed. If that fails halfway, the old spec installs it again.
 	names := namesByDigest(wanted)
-	for _, name := range change.Without(slices.Sorted(maps.Values(r.record.Addons)), slices.Collect(maps.Values(names))) {
-		r.plan.Warnings.addf("", "the add-on %s has left the spec, and stays in the cluster: remove it with kubectl or helm", name)
+	for _, name := range pick.Without(slices.Sorted(maps.Values(p.record.Addons)), slices.Collect(maps.Values(names))) {
+		p.plan.Warnings.Addf("", "the add-on %s has left the spec, and stays in the cluster: remove it with kubectl or helm", name)
 	}
-	maps.DeleteFunc(r.record.Addons, func(digest, _ string) bool { return names[digest] == "" })
+	maps.DeleteFunc(p.record.Addons, func(digest, _ string) bool { return names[digest] == "" })
 }
 
 // checkTunnels keeps a firewall from cutting the pod network, because machines change before add-ons do.
-func (r *run) checkTunnels(cni []addon) {
-	if !slices.ContainsFunc(cni, func(a addon) bool { return r.record.Addons[a.digest] == "" }) {
+func (p *clusterPlanner) checkTunnels(cni []addon) {
+	if !slices.ContainsFunc(cni, func(a addon) bool { return p.record.Addons[a.digest] == "" }) {
 		return
 	}
-	for _, m := range r.machines {
+	for _, m := range p.machines {
 		if closed := m.ClosedTunnels(); len(closed) > 0 {
-			r.plan.Refusals.addf(m.name, "the firewall would close %s before the CNI plugin changes: keep that in firewallPorts for "+
+			p.plan.Refusals.Addf(m.Name, "the firewall would close %s before the CNI plugin changes: keep that in firewallPorts for "+
 				"this run, or change the plugin by hand and name its add-on with -keep", strings.Join(closed, ", "))
 		}
 	}
 }
 
+// addonChanger changes what runs in pods: the spec's add-ons, and those of kubeadm.
+type addonChanger struct{ *changer }
+
 // installAddons finds the files on the machine, where the phase before has put them.
-func (r *run) installAddons(ctx context.Context) error {
-	m := r.founder()
-	j := r.newJob(m, templates.StepAddons)
-	for _, a := range r.addons {
-		j.add(a.variable, a.item)
+func (c *addonChanger) installAddons(ctx context.Context) error {
+	m := c.founder()
+	j := c.jobs.newJob(m, templates.StepAddons)
+	for _, a := range c.addons {
+		j.Add(a.variable, a.item)
 	}
-	if err := r.awaitReconnects(ctx); err != nil {
+	if err := c.plane.AwaitReconnects(ctx); err != nil {
 		return err
 	}
-	if err := r.noteRollouts(ctx); err != nil {
+	if err := c.noteRollouts(ctx); err != nil {
 		return err
 	}
-	if err := r.runJob(ctx, j); err != nil {
-		return fmt.Errorf("%s: %w", m.name, err)
+	if err := c.runJob(ctx, j); err != nil {
+		return fmt.Errorf("%s: %w", m.Name, err)
 	}
-	if err := r.awaitRollouts(ctx); err != nil {
+	if err := c.awaitRollouts(ctx); err != nil {
 		return err
 	}
-	r.record.Rollouts = nil
-	maps.Copy(r.record.Addons, namesByDigest(r.addons))
-	return r.saveCluster(ctx)
+	c.record.Rollouts = nil
+	maps.Copy(c.record.Addons, namesByDigest(c.addons))
+	return c.record.Save(ctx, c.API)
 }

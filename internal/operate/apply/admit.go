@@ -4,23 +4,25 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"muster/internal/base/pick"
 )
 
 // toAdmit returns the new control planes that a restored cluster would refuse. One that has a Node is left to gen reopen,
 // because its admission deletes that.
-func (r *run) toAdmit() []string {
-	return where(r.Unadmitted, func(name string) bool {
-		return !r.hasNode(name) && (len(r.Names) == 0 || slices.Contains(r.Names, name))
+func (s *survey) toAdmit() []string {
+	return pick.Where(s.Unadmitted, func(name string) bool {
+		return !s.all.Has(name) && (len(s.Names) == 0 || slices.Contains(s.Names, name))
 	})
 }
 
 // admit comes after the other machines have learnt of the new ones.
-func (r *run) admit(ctx context.Context) error {
-	for _, name := range r.toAdmit() {
-		if err := r.Admit(ctx, name); err != nil {
+func (c *planeChanger) admit(ctx context.Context) error {
+	for _, name := range c.toAdmit() {
+		if err := c.Admit(ctx, name); err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
-		r.say("  %s: done", name)
+		c.Say("  %s: done", name)
 	}
 	return nil
 }

@@ -14,8 +14,11 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/session"
 	"muster/internal/plan"
+	"muster/internal/rendezvous"
 	"muster/test/support/fake"
 )
 
@@ -62,9 +65,9 @@ func TestUpgradeGoesInOrder(t *testing.T) {
 	c := start(t)
 	c.agrees()
 	c.Machines["cp2"].Node.Spec.Unschedulable = true // somebody else's cordon
-	says(t, c.to(Config{DryRun: true}, newer), "etcd 3.5.21 -> 3.5.32", succeeds)
+	says(t, c.to(Config{Common: dryRun}, newer), "etcd 3.5.21 -> 3.5.32", succeeds)
 	says(t, c.Events, "^$")
-	says(t, c.to(Config{Confirm: func(context.Context) error { return errors.New("no") }}, newer), "error: no")
+	says(t, c.to(Config{Common: session.Config{Confirm: func(context.Context) error { return errors.New("no") }}}, newer), "error: no")
 	says(t, c.Events, "^$")
 	says(t, c.to(Config{}, newer), succeeds)
 	says(t, c.Events, `^(.* download .*\n){3}backup
@@ -143,7 +146,7 @@ func TestRefusals(t *testing.T) {
 			}
 			says(t, c.to(Config{Names: test.names}, test.spec), append(test.want, "!"+succeeds)...)
 			says(t, c.Events, "^$")
-			says(t, c.Public, "!"+recordName)
+			says(t, c.Public, "!"+change.ClusterRecordName)
 		})
 	}
 }
@@ -275,7 +278,7 @@ func TestRemovedUserIsNamedWhileTheyCanLogIn(t *testing.T) {
 
 func TestPlanNamesAddedThresholds(t *testing.T) {
 	const partial = "kubernetes: {kubelet: {config: {evictionHard: {memory.available: 1Gi}}}}"
-	says(t, start(t).to(Config{DryRun: true}, partial), "imagefs.available is below 15%")
+	says(t, start(t).to(Config{Common: dryRun}, partial), "imagefs.available is below 15%")
 }
 
 func TestNewNodeBehindAProxy(t *testing.T) {
@@ -283,7 +286,7 @@ func TestNewNodeBehindAProxy(t *testing.T) {
 	c := start(t, proxy)
 	for address, want := range map[string]string{"10.0.0.9": "!kubeadm writes", "10.0.1.9": "kubeadm writes"} {
 		more := strings.TrimSuffix(fake.BaseSpec, "]") + ", {name: w2, role: worker, address: " + address + "}]"
-		says(t, c.to(Config{DryRun: true}, more, proxy), want, succeeds)
+		says(t, c.to(Config{Common: dryRun}, more, proxy), want, succeeds)
 	}
 }
 
@@ -300,10 +303,10 @@ func TestNoControlPlaneChangesWithoutBackupAndHealth(t *testing.T) {
 
 func TestWhatBelongsToOthersStays(t *testing.T) {
 	c := start(t)
-	must(t, json.Unmarshal([]byte(`{"spec": {"unschedulable": true}, "metadata": {"annotations": {"`+cordonMark+`": "true"},
+	must(t, json.Unmarshal([]byte(`{"spec": {"unschedulable": true}, "metadata": {"annotations": {"`+rendezvous.CordonAnnotation+`": "true"},
 "managedFields": [{"manager": "kubectl", "fieldsV1": {"f:spec": {"f:unschedulable": {}}}}]}}`), &c.Machines["w1"].Node))
 	for _, name := range []string{"muster:alice", "muster:gen-apply-ci", "muster:gen-apply-deaddead"} {
-		c.Objects[bindings+"/"+name] = object{"metadata": object{"name": name}}
+		c.Objects["/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/"+name] = object{"metadata": object{"name": name}}
 	}
 	c.agrees()
 	says(t, fmt.Sprint(c.Objects), "muster:alice", "gen-apply-ci", "!deaddead")
@@ -362,14 +365,14 @@ func TestRunReadsNoWorkerThatItWasNotAskedToChange(t *testing.T) {
 func TestLease(t *testing.T) {
 	c := start(t)
 	take := func(seconds int) {
-		c.Objects[leases+"/"+leaseName] = object{"metadata": object{"resourceVersion": "theirs"},
+		c.Objects[fake.Lease] = object{"metadata": object{"resourceVersion": "theirs"},
 			"spec": object{"holderIdentity": "cp1", "leaseDurationSeconds": seconds, "renewTime": time.Now()}}
 	}
 	take(1800)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	says(t, c.apply(ctx, Config{Spec: specWith(t, newSysctl)}), "deadline")
-	says(t, c.Events+fmt.Sprint(c.Objects[leases+"/"+leaseName]), "^map.*cp1")
+	says(t, c.Events+fmt.Sprint(c.Objects[fake.Lease]), "^map.*cp1")
 
 	take(3)
 	c.On("cp1", func() { take(3) })
@@ -394,7 +397,7 @@ func TestFilesAreThoseOfAFirstBoot(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 2))
 	for range 10 {
 		patches := []string{firewall}
-		for _, choice := range where(choices, func(string) bool { return random.IntN(2) == 0 }) {
+		for _, choice := range pick.Where(choices, func(string) bool { return random.IntN(2) == 0 }) {
 			patches = append(patches, strings.ReplaceAll(choice, "NUMBER", fmt.Sprint(20+random.IntN(70))))
 		}
 		says(t, c.to(Config{Reboot: true}, patches...), "!not applied", succeeds)
@@ -407,12 +410,5 @@ func TestFilesAreThoseOfAFirstBoot(t *testing.T) {
 			}
 		}
 		c.agrees(patches...)
-	}
-}
-
-func TestLongerTimeoutGivesASlowMachineMoreTime(t *testing.T) {
-	for timeout, want := range map[time.Duration]string{time.Minute: "1m30s", UsualTimeout: "1m30s", 20 * time.Minute: "6m0s"} {
-		r := &run{Config: Config{Timeout: timeout}}
-		says(t, r.stretched(90*time.Second).String(), "^"+want+"$")
 	}
 }

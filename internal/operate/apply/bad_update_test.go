@@ -3,7 +3,7 @@ package apply
 import (
 	"testing"
 
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
 	"muster/test/support/fake"
 )
 

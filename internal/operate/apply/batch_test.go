@@ -11,43 +11,33 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/base/pick"
+	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
 	"muster/test/support/fake"
 )
 
 const newMaxPods = "kubernetes: {kubelet: {maxPods: 200}}"
 
-func limitOf(t testing.TB, text string) Limit {
-	limit, err := ParseLimit(text)
+func limitOf(t testing.TB, text string) rolling.Limit {
+	limit, err := rolling.ParseLimit(text)
 	must(t, err)
 	return limit
-}
-
-func TestLimit(t *testing.T) {
-	t.Parallel()
-	for text, want := range map[string]int{"1": 1, "7": 7, "10%": 2, "1%": 1, "100%": 25} {
-		if got := limitOf(t, text).of(25); got != want {
-			t.Errorf("%s of 25 is %d, want %d", text, got, want)
-		}
-	}
-	for _, text := range []string{"", "0", "-1", "0%", "101%", "1.5", "%", "two"} {
-		if _, err := ParseLimit(text); err == nil {
-			t.Errorf("%q is accepted", text)
-		}
-	}
 }
 
 // sizesFor returns the sizes of the batches in which a change reaches the machines.
 func (c *fakeCluster) sizesFor(config Config, patches ...string) (sizes []int) {
 	config.Spec = specWith(c.T, patches...)
-	config.DryRun = true
-	said := c.serve(c.T.Context(), config, func(ctx context.Context, config Config) (*Plan, error) {
-		r := &run{Config: config}
-		must(c.T, r.readSpec())
-		plan, err := r.carryOut(ctx, r.look, r.phases)
-		for _, b := range r.batches(where(r.machines, (*machine).isVisited), r.isDisturbed, false) {
-			sizes = append(sizes, len(b.machines))
-		}
-		return plan, err
+	config.Common.DryRun = true
+	said := c.serve(c.T.Context(), config, func(ctx context.Context, config Config) (*session.Plan, error) {
+		return session.Run(ctx, config.Common, config.Spec.Cluster, func(ctx context.Context, s *session.Session) (session.Work, error) {
+			found, err := look(ctx, s, requestFor(c.T, config))
+			must(c.T, err)
+			for _, b := range found.batcher.Divide(pick.Where(found.machines, (*machine).isVisited), found.jobs.isDisturbed, false) {
+				sizes = append(sizes, len(b.Machines))
+			}
+			return session.Work{Plan: found.plan}, nil
+		})
 	})
 	says(c.T, said, succeeds)
 	return sizes
@@ -81,7 +71,8 @@ func TestManyWorkersChangeTogetherWithLittleOutput(t *testing.T) {
 	c := start(t, workers)
 	c.Forgets = true
 	var progress strings.Builder
-	says(t, c.to(Config{Progress: &progress, Timeout: time.Minute}, workers, onlyAlice), "cp1, w001, w002, w003, w004 and 28 more",
+	says(t, c.to(Config{Common: session.Config{Progress: &progress, Timeout: time.Minute}}, workers, onlyAlice),
+		"cp1, w001, w002, w003, w004 and 28 more",
 		succeeds)
 	says(t, progress.String(), "w001: done", "\n  w016, w017, .* and 11 more\n", "!w020: ", `32 of 33 machines; about \d+ \w+ left`)
 	for name, m := range c.Machines {
@@ -94,7 +85,7 @@ func TestFailureStartsNoFurtherBatch(t *testing.T) {
 	c := start(t, workers)
 	c.Machines["w002"].FailsAt = "kubelet"
 	c.Together = []string{"w002", "w003"}
-	config := Config{MaxUnavailable: limitOf(t, "3"), Timeout: time.Minute}
+	config := Config{Common: patient, MaxUnavailable: limitOf(t, "3")}
 	says(t, c.to(config, workers, newMaxPods), "w002: the step kubelet failed")
 	says(t, c.Events, "w001", "w003", "!w004")
 	c.Machines["w002"].FailsAt = ""
@@ -123,7 +114,7 @@ func TestBatchKeepsAReplica(t *testing.T) {
 		}
 	}
 	c.On("evict second", func() { c.AddPod("fourth", "w004", "ReplicaSet") })
-	says(t, c.to(Config{Reboot: true, MaxUnavailable: limitOf(t, "2"), Timeout: time.Minute}, workers), succeeds)
+	says(t, c.to(Config{Common: patient, Reboot: true, MaxUnavailable: limitOf(t, "2")}, workers), succeeds)
 	says(t, c.Events, "(w00[23] cordoned true\n){2}evict first\nreplaced\nevict second\nw00[23] reboot")
 }
 
@@ -143,13 +134,14 @@ func TestBetween(t *testing.T) {
 	log := filepath.Join(t.TempDir(), "log")
 	// Every other call fails.
 	const command = `echo "$MUSTER_NEXT_NODES" >>%q; echo 2 volumes are degraded; exit $(($(wc -l <%[1]q) %% 2))`
-	config := Config{Between: fmt.Sprintf(command, log), MaxUnavailable: limitOf(t, "2"), Progress: new(strings.Builder)}
+	config := Config{Common: session.Config{Progress: new(strings.Builder)}, Between: fmt.Sprintf(command, log),
+		MaxUnavailable: limitOf(t, "2")}
 	says(t, c.to(config, workers, onlyAlice), succeeds)
 	says(t, c.to(config, workers, onlyAlice, newMaxPods), succeeds)
 	calls, err := os.ReadFile(log)
 	must(t, err)
 	says(t, string(calls), "^cp1\ncp1\nw001 w002\nw001 w002\nw003 w004\nw003 w004\n$")
-	says(t, fmt.Sprint(config.Progress), "-between: exit status 1: 2 volumes are degraded", "!wc -l")
+	says(t, fmt.Sprint(config.Common.Progress), "-between: exit status 1: 2 volumes are degraded", "!wc -l")
 
 	says(t, c.to(Config{Between: "no-such-command"}, workers, onlyAlice), "-between cannot be run: .*no-such-command")
 	says(t, c.Events, "^$")
@@ -182,7 +174,7 @@ func removeKey(b *testing.B, workers int) (spent cost) {
 			spent.heap = liveHeap() - before
 		}
 	}
-	config := Config{Spec: specWith(b, nodes, onlyAlice), Timeout: time.Minute}
+	config := Config{Common: patient, Spec: specWith(b, nodes, onlyAlice)}
 	begin := time.Now()
 	said := c.apply(b.Context(), config)
 	spent.took = time.Since(begin)
@@ -209,9 +201,9 @@ func BenchmarkBatches(b *testing.B) {
 		}
 	})
 	b.Run("500-one-at-a-time", func(b *testing.B) {
-		usual := largestBatch
-		largestBatch = 1
-		defer func() { largestBatch = usual }()
+		usual := rolling.LargestBatch
+		rolling.LargestBatch = 1
+		defer func() { rolling.LargestBatch = usual }()
 		took := removeKey(b, 500).took
 		if large.took > 0 {
 			b.ReportMetric(took.Seconds()/large.took.Seconds(), "times-as-long")

@@ -8,8 +8,11 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"muster/internal/generate"
+	"muster/internal/operate/remove"
+	"muster/internal/operate/session"
 	"muster/test/support/fake"
 )
 
@@ -17,7 +20,19 @@ const alice, bob, carol = fake.Alice, fake.Bob, fake.Carol
 
 var must, says, specWith = fake.Must, fake.Says, fake.SpecWith
 
-// fakeCluster runs this package's commands.
+var dryRun, patient = session.Config{DryRun: true}, session.Config{Timeout: time.Minute}
+
+func requestFor(t testing.TB, config Config) *request {
+	r, err := newRequest(config)
+	must(t, err)
+	return r
+}
+
+func builderFor(t testing.TB, config Config) *jobBuilder {
+	return &jobBuilder{requestFor(t, config), newCluster()}
+}
+
+// fakeCluster runs gen apply and gen remove.
 type fakeCluster struct{ *fake.Cluster }
 
 func newFake(t testing.TB, spec *generate.Result) *fakeCluster {
@@ -34,39 +49,47 @@ func (c *fakeCluster) apply(ctx context.Context, config Config) string {
 	return c.serve(ctx, config, Run)
 }
 
+type fakeRendezvous struct {
+	cluster *fake.Cluster
+	node    string
+}
+
+func (fakeRendezvous) CheckStore(ctx context.Context) error { return context.Cause(ctx) }
+func (r fakeRendezvous) Reopen(context.Context) error       { return r.cluster.Reopen(r.node) }
+func (r fakeRendezvous) Revoke(context.Context) error       { return r.cluster.Revoke(r.node) }
+
 // remove plays the rendezvous too.
-func (c *fakeCluster) remove(ctx context.Context, config Config, asked Removal) string {
+func (c *fakeCluster) remove(ctx context.Context, config Config, asked remove.Removal) string {
 	c.T.Helper()
-	asked.Reopen = func(context.Context) error { return c.Reopen(asked.Node) }
-	asked.Revoke = func(context.Context) error { return c.Revoke(asked.Node) }
 	asked.Revoked = asked.Revoked || slices.Contains(c.Revoked, asked.Node)
 	asked.IsControlPlane = strings.HasPrefix(asked.Node, "cp")
 	asked.Known = asked.Known || asked.Revoked
-	if asked.CheckStore == nil {
-		asked.CheckStore = context.Cause
+	if asked.Rendezvous == nil {
+		asked.Rendezvous = fakeRendezvous{c.Cluster, asked.Node}
 	}
-	return c.serve(ctx, config, func(ctx context.Context, config Config) (*Plan, error) {
-		plan, _, err := Remove(ctx, config, asked)
+	return c.serve(ctx, config, func(ctx context.Context, config Config) (*session.Plan, error) {
+		run := remove.Config{Common: config.Common, Spec: config.Spec, Evict: config.Evict, Backup: config.Backup}
+		plan, _, err := remove.Run(ctx, run, asked)
 		return plan, err
 	})
 }
 
-func (c *fakeCluster) serve(ctx context.Context, config Config, command func(context.Context, Config) (*Plan, error)) string {
+func (c *fakeCluster) serve(ctx context.Context, config Config, command func(context.Context, Config) (*session.Plan, error)) string {
 	c.T.Helper()
-	config.User = NewUser()
-	config.Login = c.Login
+	config.Common.User = session.NewUser()
+	config.Common.Login = c.Login
 	config.Backup = c.Backup
-	config.Timeout = cmp.Or(config.Timeout, 30*fake.Second)
-	config.Pause = fake.Second
-	config.Progress = cmp.Or(config.Progress, io.Discard)
+	config.Common.Timeout = cmp.Or(config.Common.Timeout, 30*fake.Second)
+	config.Common.Pause = fake.Second
+	config.Common.Progress = cmp.Or(config.Common.Progress, io.Discard)
 	if c.Transcript != nil {
-		config.Progress = io.MultiWriter(config.Progress, c.Transcript)
+		config.Common.Progress = io.MultiWriter(config.Common.Progress, c.Transcript)
 	}
-	config.Show = func(*Plan) {}
-	if config.Confirm == nil {
-		config.Confirm = context.Cause
+	config.Common.Show = func(*session.Plan) {}
+	if config.Common.Confirm == nil {
+		config.Common.Confirm = context.Cause
 	}
-	c.Begin(fake.Run{User: config.User})
+	c.Begin(fake.Run{User: config.Common.User})
 	defer c.End()
 	shown, err := command(ctx, config)
 	said := fmt.Sprintf("%verror: %v", shown, err)

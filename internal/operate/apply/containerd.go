@@ -10,7 +10,7 @@ import (
 
 // containerdVersion is empty for another runtime.
 func (m *machine) containerdVersion() string {
-	version, is := strings.CutPrefix(m.node.Status.NodeInfo.ContainerRuntimeVersion, "containerd://")
+	version, is := strings.CutPrefix(m.Object.Status.NodeInfo.ContainerRuntimeVersion, "containerd://")
 	if !is {
 		return ""
 	}
@@ -35,12 +35,12 @@ func (m *machine) withVersion(name, version string) string {
 }
 
 // decideContainerd comes after the reboot is decided, without which the spec's packages wait.
-func (r *run) decideContainerd(m *machine) {
+func (p *machinePlanner) decideContainerd(m *machine) {
 	if m.Needs(change.ContainerdPackage) {
 		m.newContainerd = m.Conf.List("PACKAGES_RUNTIME")
 	}
 	if m.newContainerd != nil && strings.HasPrefix(m.containerdVersion(), "1.6.") {
-		r.plan.Warnings.add(m.name, "containerd's makers support upgrades from 1.6 only up to 2.0; "+
+		p.plan.Warnings.Add(m.Name, "containerd's makers support upgrades from 1.6 only up to 2.0; "+
 			"the machine goes back if it is unhealthy")
 	}
 }
@@ -50,12 +50,12 @@ func (j *job) addContainerd() {
 	if j.newContainerd == nil {
 		return
 	}
-	j.add("containerd_packages", j.newContainerd...)
+	j.Add("containerd_packages", j.newContainerd...)
 	var names []string
 	for _, written := range slices.Concat(change.Items(j.LastApplied["var:PACKAGES_RUNTIME"]), j.newContainerd) {
 		name, _ := j.Plan.Profile.Packages.NameOf(written)
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	j.add("old_runtime", slices.Compact(names)...)
+	j.Add("old_runtime", slices.Compact(names)...)
 }

@@ -9,6 +9,8 @@ import (
 	"muster/internal/decode"
 	"muster/internal/kube"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
 	"muster/internal/plan"
 	"muster/templates"
 )
@@ -39,13 +41,13 @@ type work struct {
 
 var components = []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler"}
 
-func (r *run) isBehind(m *machine) bool {
-	return m.isPlane && isCompared(m) &&
-		slices.ContainsFunc(components, func(name string) bool { return versionIn(m.Observed["image:"+name]) != r.version })
+func (r *request) isBehind(m *machine) bool {
+	return m.IsPlane &&
+		slices.ContainsFunc(components, func(name string) bool { return session.VersionIn(m.Observed["image:"+name]) != r.version })
 }
 
-func (r *run) takesBackup() bool {
-	return r.Backup != nil && (len(r.addons) > 0 || slices.ContainsFunc(r.machines, func(m *machine) bool { return m.runsKubeadm }))
+func (s *survey) takesBackup() bool {
+	return s.Backup != nil && (len(s.addons) > 0 || slices.ContainsFunc(s.machines, func(m *machine) bool { return m.runsKubeadm }))
 }
 
 func hasStage(stage change.Stage) func(*machine) bool {
@@ -56,14 +58,16 @@ func (m *machine) hasJob() bool {
 	return m.kubeletConfig || m.crioPackages != nil || m.patches || m.pinsName || hasStage(change.OnMachine)(m)
 }
 
-func (m *machine) isVisited() bool { return m.hasJob() || m.reboots || m.isUnfinished() }
+func (m *machine) isVisited() bool { return m.hasJob() || m.reboots || rolling.IsUnfinished(m.Node) }
+
+func isDrained(m *machine) bool { return m.drains }
 
 // isDisturbed reports whether a machine's visit drains it, or restarts something on it.
-func (r *run) isDisturbed(m *machine) bool {
+func (b *jobBuilder) isDisturbed(m *machine) bool {
 	if m.drains || m.reboots || m.kubeletConfig {
 		return true
 	}
-	return slices.ContainsFunc(r.machineJob(m).steps, func(s templates.JobStep) bool {
+	return slices.ContainsFunc(b.machineJob(m).Steps, func(s templates.JobStep) bool {
 		onlyFetchesKeys := s == templates.StepPackages && len(m.addedPackages()) == 0
 		return s.Impact != templates.Quiet && !onlyFetchesKeys
 	})
@@ -76,68 +80,68 @@ func (m *machine) getsEvictingTaint() bool {
 }
 
 // decide finds a machine's work, and writes it into the plan.
-func (r *run) decide(m *machine) {
-	if m.isPlane {
-		r.plan.NotApplied.add(m.name, m.HoldBack(plan.NeedsOf(r.kubeadm.next.Value))...)
-		r.decideControlPlane(m)
+func (p *machinePlanner) decide(m *machine) {
+	if m.IsPlane {
+		p.plan.NotApplied.Add(m.Name, m.HoldBack(plan.NeedsOf(p.kubeadm.next.Value))...)
+		p.decideControlPlane(m)
 	}
-	m.newKubelet = m.kubelet != r.version || m.lacks("kubelet", r.version)
-	m.kubeletConfig = m.newKubelet || m.Needs(change.KubeletConfig) || r.awaits(r.kubelet.kind, m)
-	m.newKubeadm = (m.runsKubeadm || m.kubeletConfig) && m.lacks("kubeadm", r.version)
+	m.newKubelet = m.Kubelet != p.version || m.lacks("kubelet", p.version)
+	m.kubeletConfig = m.newKubelet || m.Needs(change.KubeletConfig) || p.awaits(p.kubelet.kind, m)
+	m.newKubeadm = (m.runsKubeadm || m.kubeletConfig) && m.lacks("kubeadm", p.version)
 	m.pinsName = m.OnDisk[templates.NameDropIn] == ""
-	r.decideUpdates(m)
-	rebootsFor := r.decideReboot(m)
-	r.decideContainerd(m)
-	r.decideCRIO(m)
-	if (m.kubelet.Minor != r.version.Minor || m.reboots || m.patches || m.endsContainers()) && !r.NoDrain {
-		m.drains = r.mayDrain(m)
+	p.decideUpdates(m)
+	rebootsFor := p.decideReboot(m)
+	p.decideContainerd(m)
+	p.decideCRIO(m)
+	if (m.Kubelet.Minor != p.version.Minor || m.reboots || m.patches || m.endsContainers()) && !p.NoDrain {
+		m.drains = p.mayDrain(m)
 		if !m.drains {
-			r.plan.Warnings.add(m.name, "it is not drained, because no other machine would take its pods; their containers may restart")
+			p.plan.Warnings.Add(m.Name, "it is not drained, because no other machine would take its pods; their containers may restart")
 		}
 	}
 	note := func(needed bool, text string) {
 		if needed {
-			r.plan.Changes.add(m.name, text)
+			p.plan.Changes.Add(m.Name, text)
 		}
 	}
 	note(m.drains, "drain")
 	note(m.pinsName, "pin the node's name, so that it survives a change of the hostname")
 	note(m.crioPackages != nil, "install "+strings.Join(m.crioPackages, ", ")+"; CRI-O restarts")
-	note(m.newKubelet, "kubelet "+r.version.String())
-	note(!m.newKubelet && r.awaits(r.kubelet.kind, m), "the kubelet restarts with the cluster's new configuration")
-	r.plan.Changes.add(m.name, m.Lines()...)
+	note(m.newKubelet, "kubelet "+p.version.String())
+	note(!m.newKubelet && p.awaits(p.kubelet.kind, m), "the kubelet restarts with the cluster's new configuration")
+	p.plan.Changes.Add(m.Name, m.Lines()...)
 	if m.patches {
-		r.plan.Changes.add(m.name, m.updates.lines()...)
+		p.plan.Changes.Add(m.Name, m.updates.lines()...)
 	}
 	note(m.reboots, "reboot, for "+rebootsFor)
-	note(!m.reboots && m.patches && r.Reboot, "reboot, if the updates need that")
-	note(m.isUnfinished(), "check it first, because an earlier run has stopped here")
-	note(m.isCordoned(), "uncordon, which an earlier run has left undone")
-	note(r.awaits(r.proxy.kind, m), "kube-proxy restarts")
-	r.decideBootDigest(m)
-	r.checkRuntimeRestart(m)
+	note(!m.reboots && m.patches && p.Reboot, "reboot, if the updates need that")
+	note(rolling.IsUnfinished(m.Node), "check it first, because an earlier run has stopped here")
+	note(rolling.IsCordoned(m.Node), "uncordon, which an earlier run has left undone")
+	note(p.awaits(p.proxy.kind, m), "kube-proxy restarts")
+	p.decideBootDigest(m)
+	p.checkRuntimeRestart(m)
 }
 
-func (r *run) decideControlPlane(m *machine) {
+func (p *machinePlanner) decideControlPlane(m *machine) {
 	patches := func(target string) bool {
 		return m.Changes("patches") ||
 			slices.ContainsFunc(m.At(change.OnControlPlane), func(d change.Difference) bool { return strings.Contains(d.Key, "/"+target) })
 	}
-	m.wholeUpgrade = r.isBehind(m) || r.awaits(newImages, m) || m.Needs(change.Proxy) || patches("corednsdeployment") ||
+	m.wholeUpgrade = p.isBehind(m) || p.awaits(change.NewImages, m) || m.Needs(change.Proxy) || patches("corednsdeployment") ||
 		patches("kubeproxydaemonset")
-	m.writesEtcd = r.isBehind(m) || r.awaits(newImages, m) || r.awaits(newEtcd, m) || patches("etcd")
-	m.runsKubeadm = m.wholeUpgrade || r.awaits(r.kubeadm.kind, m) || m.Needs(change.ControlPlane)
+	m.writesEtcd = p.isBehind(m) || p.awaits(change.NewImages, m) || p.awaits(change.NewEtcd, m) || patches("etcd")
+	m.runsKubeadm = m.wholeUpgrade || p.awaits(p.kubeadm.kind, m) || m.Needs(change.ControlPlane)
 	if !m.runsKubeadm {
 		return
 	}
-	r.decideEtcd(m)
-	if r.awaits(newCertificate, m) {
-		r.plan.Changes.add(m.name, "a new certificate for the API server")
+	p.decideEtcd(m)
+	if p.awaits(change.NewCertificate, m) {
+		p.plan.Changes.Add(m.Name, "a new certificate for the API server")
 	}
-	if r.isBehind(m) {
-		r.plan.Changes.add(m.name, "control plane "+r.version.String())
+	if p.isBehind(m) {
+		p.plan.Changes.Add(m.Name, "control plane "+p.version.String())
 	} else {
-		r.plan.Changes.add(m.name, "kubeadm writes the static pods, and those that change restart")
+		p.plan.Changes.Add(m.Name, "kubeadm writes the static pods, and those that change restart")
 	}
 }
 
@@ -148,27 +152,47 @@ func etcdVersion(image string) string {
 	return "v" + strings.TrimPrefix(version, "v")
 }
 
-func (r *run) decideEtcd(m *machine) {
-	images := r.version.ImagesFor(r.kubeadm.next.Value).ControlPlane
+func (p *machinePlanner) decideEtcd(m *machine) {
+	images := p.version.ImagesFor(p.kubeadm.next.Value).ControlPlane
 	runs, gets := m.Observed.Word("image:etcd"), images[len(images)-1]
 	if runs == "" || !m.writesEtcd {
 		return
 	}
 	has, wants := etcdVersion(runs), etcdVersion(gets)
 	patch := kube.EtcdBefore[semver.MajorMinor(wants)]
-	changesEtcd := slices.ContainsFunc(r.kubeadm.next.Changed, func(key string) bool { return strings.HasPrefix(key, "etcd.") })
+	changesEtcd := slices.ContainsFunc(p.kubeadm.next.Changed, func(key string) bool { return strings.HasPrefix(key, "etcd.") })
 	switch {
 	case semver.Compare(has, wants) > 0 && changesEtcd:
-		r.plan.Refusals.addf(m.name, "etcd is %s, and kubeadm changes no etcd that is newer than its own %s: write the tag that runs "+
+		p.plan.Refusals.Addf(m.Name, "etcd is %s, and kubeadm changes no etcd that is newer than its own %s: write the tag that runs "+
 			"as etcd.local.imageTag under patches.ClusterConfiguration", has, wants)
 	case semver.Compare(has, wants) >= 0 || semver.MajorMinor(has) == semver.MajorMinor(wants) || patch == "":
 	case semver.MajorMinor(has) != semver.MajorMinor(patch):
-		r.plan.Refusals.addf(m.name, "etcd skips no minor version, so it cannot go from %s to %s: go to %s first", has, wants, patch)
+		p.plan.Refusals.Addf(m.Name, "etcd skips no minor version, so it cannot go from %s to %s: go to %s first", has, wants, patch)
 	case semver.Compare(has, patch) >= 0:
-	case decode.Inside(r.kubeadm.next.Value, "etcd", "local", "imageTag") != nil:
-		r.plan.Refusals.addf(m.name, "etcd needs %s or later before %s: apply that imageTag first", patch, wants)
+	case decode.Inside(p.kubeadm.next.Value, "etcd", "local", "imageTag") != nil:
+		p.plan.Refusals.Addf(m.Name, "etcd needs %s or later before %s: apply that imageTag first", patch, wants)
 	default:
 		m.etcdPatch = gets[:strings.LastIndex(gets, ":")+1] + patch[1:] + "-0"
-		r.plan.Changes.addf(m.name, "etcd %s -> %s, before %s", has[1:], patch[1:], wants[1:])
+		p.plan.Changes.Addf(m.Name, "etcd %s -> %s, before %s", has[1:], patch[1:], wants[1:])
 	}
+}
+
+// mayDrain is false if no other machine takes a machine's pods. It refuses the run if one would, but is out of service.
+func (d *draft) mayDrain(m *machine) bool {
+	if rolling.HasOtherSchedulableNode(d.all, m.Node) {
+		return true
+	}
+	away := rolling.Alternatives(d.all, m.Node)
+	if len(away) > 0 {
+		d.plan.Refusals.Addf(m.Name, "its pods could only move to nodes that are cordoned or unhealthy: uncordon or mend %s, or add "+
+			"-no-drain, which stops pods whatever their disruption budgets say", session.NamesOf(away))
+	}
+	return len(away) > 0
+}
+
+// mayCutPods reports whether a machine's visit changes something that its pods' traffic can depend on.
+func (m *machine) mayCutPods() bool {
+	return m.restartsRuntime() || m.patches || m.reboots || slices.ContainsFunc(m.At(change.OnMachine), func(d change.Difference) bool {
+		return d.Effect != change.Files && slices.Contains(d.Steps, templates.StepConfirm)
+	})
 }

@@ -10,50 +10,53 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
 	"muster/internal/plan"
 	"muster/templates"
 )
 
-func (r *run) downloads(m *machine) bool {
-	needs := r.downloadJob(m).variables
+func (b *jobBuilder) downloads(m *machine) bool {
+	needs := b.downloadJob(m).Variables
 	items := len(needs["packages"]) + len(needs["BINARY_PATHS"]) + len(needs["urls"]) + len(needs["images"]) + len(m.Added("IMAGE_SHA256"))
 	return items > 0 || m.patches
 }
 
-func (r *run) download(ctx context.Context, m *machine) error { return r.runJob(ctx, r.downloadJob(m)) }
+func (c *machineChanger) download(ctx context.Context, m *machine) error {
+	return c.runJob(ctx, c.jobs.downloadJob(m))
+}
 
 // downloadJob has the new package sources and mirrors only while it runs, so a gap leaves all machines as they were.
-func (r *run) downloadJob(m *machine) *job {
-	j := r.newJob(m, templates.StepFiles, templates.StepDownload)
-	j.add("restore_files", "true")
+func (b *jobBuilder) downloadJob(m *machine) *job {
+	j := b.newJob(m, templates.StepFiles, templates.StepDownload)
+	j.Add("restore_files", "true")
 	j.takeSources()
-	j.add("packages", slices.Concat(m.addedPackages(), m.crioPackages, m.newContainerd)...)
+	j.Add("packages", slices.Concat(m.addedPackages(), m.crioPackages, m.newContainerd)...)
 	j.addContainerd()
 	if m.patches {
-		j.add("patches", "true")
+		j.Add("patches", "true")
 	}
 	if m.newKubeadm || m.newKubelet {
-		j.add("packages", m.Conf.List("PACKAGES_KUBERNETES")...)
+		j.Add("packages", m.Conf.List("PACKAGES_KUBERNETES")...)
 		names := []string{"BINARY_PATHS", "BINARY_EXTRACT", "BINARY_URLS", "BINARY_DIGESTS"}
-		for _, row := range where(m.Conf.Rows(names...), change.IsOfKubernetes) {
+		for _, row := range pick.Where(m.Conf.Rows(names...), change.IsOfKubernetes) {
 			row[0] = stagedFolder + row[0]
 			for i, name := range names {
-				j.add(name, row[i])
+				j.Add(name, row[i])
 			}
 		}
 	}
 	for _, row := range m.Conf.Rows("DOWNLOAD_PATHS", "DOWNLOAD_URLS", "DOWNLOAD_SHA256") {
 		if m.Changes(row[0]) {
-			j.add("urls", row[1])
-			j.add("url_digests", strings.ToLower(row[2]))
+			j.Add("urls", row[1])
+			j.Add("url_digests", strings.ToLower(row[2]))
 		}
 	}
-	for i, image := range r.imagesFor(m) {
-		j.add("images", image)
+	for i, image := range b.imagesFor(m) {
+		j.Add("images", image)
 		for try, request := range m.pullRequests(image) {
-			j.contents[fmt.Sprintf("images/%d/%d", i, try)] = request
+			j.Contents[fmt.Sprintf("images/%d/%d", i, try)] = request
 		}
 	}
 	return j
@@ -78,15 +81,15 @@ func (j *job) dropStaleKeys() {
 	had := j.LiveConf.Rows("KEY_FILES", "KEY_FINGERPRINTS")
 	for _, key := range j.Conf.Rows("KEY_FILES", "KEY_FINGERPRINTS") {
 		if !slices.ContainsFunc(had, func(old []string) bool { return slices.Equal(old, key) }) {
-			j.steps = append(j.steps, templates.StepFiles)
-			j.add("stale_keys", key[0])
+			j.Steps = append(j.Steps, templates.StepFiles)
+			j.Add("stale_keys", key[0])
 		}
 	}
 }
 
-func (r *run) imagesFor(m *machine) (images []string) {
-	of := r.version.ImagesFor(r.kubeadm.next.Value)
-	if m.newKubelet || m.wholeUpgrade || len(r.awaited[newImages]) > 0 {
+func (b *jobBuilder) imagesFor(m *machine) (images []string) {
+	of := b.version.ImagesFor(b.kubeadm.next.Value)
+	if m.newKubelet || m.wholeUpgrade || len(b.awaited[change.NewImages]) > 0 {
 		images = of.Everywhere
 	}
 	if m.wholeUpgrade {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/operate/kubeapi"
 	"muster/test/support/fake"
 )
 
@@ -24,7 +25,7 @@ func TestBudgetThatLiftsAfterTheCordon(t *testing.T) {
 				}
 				c.Budget = looks < 20
 			}
-			says(t, c.to(Config{Timeout: time.Minute, Reboot: true}, spec), "w1 +warning: .*instance-manager cannot be evicted now",
+			says(t, c.to(Config{Common: patient, Reboot: true}, spec), "w1 +warning: .*instance-manager cannot be evicted now",
 				succeeds)
 			says(t, c.Events, "w1 cordoned true\nevict instance-manager\n")
 		})
@@ -46,7 +47,7 @@ func TestWebhookThatMovesThePodItself(t *testing.T) {
 				}
 				return code, object{"status": "Failure", "message": `admission webhook "x" denied the request: it will be rolled`}
 			}
-			says(t, c.to(Config{Timeout: time.Minute}, newer), "warning: .*it will be rolled", succeeds)
+			says(t, c.to(Config{Common: patient}, newer), "warning: .*it will be rolled", succeeds)
 			says(t, fmt.Sprint(asked), `^map\[false:3 true:1\]$`)
 		})
 	}
@@ -122,7 +123,7 @@ func TestPodOfADeletedDaemonSetIsEvicted(t *testing.T) {
 		owner := object{"apiVersion": "apps/v1", "kind": "DaemonSet", "name": name, "controller": true}
 		c.PatchPod(name, object{"metadata": object{"ownerReferences": []object{owner}}})
 	}
-	c.Objects[daemonSets+"/agent"] = object{"metadata": object{"namespace": "default", "name": "agent"}}
+	c.Objects[kubeapi.DaemonSets+"/agent"] = object{"metadata": object{"namespace": "default", "name": "agent"}}
 	says(t, c.to(Config{}, newer), succeeds)
 	says(t, c.Events, "evict orphan", "!evict agent")
 }
@@ -145,7 +146,7 @@ func TestPlanNamesOutages(t *testing.T) {
 	c.PatchPod("pinned", object{"spec": object{"nodeSelector": object{"host": "w1"}}})
 	c.AddPod("web1", "w1", "ReplicaSet")
 	c.AddPod("web2", "cp1", "ReplicaSet")
-	says(t, c.to(Config{DryRun: true}, newer), "down until the machine is uncordoned.*: default/local and default/pinned\n",
+	says(t, c.to(Config{Common: dryRun}, newer), "down until the machine is uncordoned.*: default/local and default/pinned\n",
 		"down until a new pod is Ready.*: default/zonal\n", "!web", succeeds)
 }
 
@@ -171,10 +172,10 @@ func TestNodeThatBecomesTooSmallIsDrained(t *testing.T) {
 			}
 			spec := "worker: {kubernetes: {kubelet: {" + kubelet + "}}}"
 			if want == "" {
-				says(t, c.to(Config{DryRun: true}, spec), "!drain", succeeds)
+				says(t, c.to(Config{Common: dryRun}, spec), "!drain", succeeds)
 				return
 			}
-			says(t, c.to(Config{DryRun: true, NoDrain: true}, spec), "w1 +warning: .*ends some pods.*"+want)
+			says(t, c.to(Config{Common: dryRun, NoDrain: true}, spec), "w1 +warning: .*ends some pods.*"+want)
 			if kubelet != "maxPods: 20" {
 				return
 			}

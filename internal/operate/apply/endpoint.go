@@ -6,15 +6,17 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/rolling"
 	"muster/internal/spec"
 )
 
 const hostsFile = "/etc/hosts"
 
 // endpointHost is the API's name in a cluster without a VIP or controlPlaneEndpoint. Only /etc/hosts has it.
-func (r *run) endpointHost() string {
+func (r *request) endpointHost() string {
 	return spec.OwnEndpointHost(r.Spec.Cluster.Spec.Kubernetes.ClusterName.V)
 }
 
@@ -31,22 +33,22 @@ func addressesOf(name, hosts string) (addresses []string) {
 
 // compareEndpoint finds the machines whose /etc/hosts gains or loses a control plane. A pod has the copy from its
 // start. The record has this work before the file changes, because nothing shows it afterwards.
-func (r *run) compareEndpoint() {
-	host := r.endpointHost()
-	for _, m := range r.machines {
+func (p *clusterPlanner) compareEndpoint() {
+	host := p.endpointHost()
+	for _, m := range p.machines {
 		has, gets := addressesOf(host, m.Observed[hostsFile]), addressesOf(host, string(m.Files[hostsFile].Contents))
-		if m.Changes(hostsFile) && !slices.Equal(has, gets) && !r.awaits(newEndpoint, m) {
-			r.awaited[newEndpoint] = append(r.awaited[newEndpoint], m.name)
-			r.record.Awaited[newEndpoint] = slices.Clone(r.awaited[newEndpoint])
+		if m.Changes(hostsFile) && !slices.Equal(has, gets) && !p.awaits(change.NewEndpoint, m) {
+			p.awaited[change.NewEndpoint] = append(p.awaited[change.NewEndpoint], m.Name)
+			p.record.Awaited[change.NewEndpoint] = slices.Clone(p.awaited[change.NewEndpoint])
 		}
-		if r.awaits(newEndpoint, m) {
-			r.plan.Changes.addf(m.name, "kube-proxy and the CNI plugin's agent restart, to get the new addresses of %s", host)
+		if p.awaits(change.NewEndpoint, m) {
+			p.plan.Changes.Addf(m.Name, "kube-proxy and the CNI plugin's agent restart, to get the new addresses of %s", host)
 		}
 	}
 }
 
 // callsEndpoint reports whether a pod finds the API by its copy of the machine's /etc/hosts.
-func (r *run) callsEndpoint(pod kubeapi.Pod) bool {
+func (r *request) callsEndpoint(pod kubeapi.Pod) bool {
 	if pod.Metadata.Namespace == "kube-system" && pod.Metadata.Labels["k8s-app"] == "kube-proxy" {
 		return true
 	}
@@ -61,29 +63,28 @@ func (r *run) callsEndpoint(pod kubeapi.Pod) bool {
 }
 
 // restartCallers replaces these pods of DaemonSets, one after the other.
-func (r *run) restartCallers(ctx context.Context, m *machine) error {
-	if err := r.refresh(ctx, m); err != nil {
+func (c *addonChanger) restartCallers(ctx context.Context, m *machine) error {
+	if err := c.Refresh(ctx, m.Node); err != nil {
 		return err
 	}
-	daemons, _, err := r.sortPods(ctx, m)
+	daemons, _, err := rolling.SortPods(ctx, c.Session, m.Node)
 	if err != nil {
 		return err
 	}
-	for _, old := range where(daemons, r.callsEndpoint) {
-		r.sayStep(m, "restart %s", old.Controller().Name)
-		if err := r.api.Delete(ctx, old.Path()); err != nil {
+	for _, old := range pick.Where(daemons, c.callsEndpoint) {
+		namespace, owner := old.Metadata.Namespace, old.Controller()
+		c.SayStep(m.Node, "restart %s", owner.Name)
+		if err := c.API.Delete(ctx, old.Path()); err != nil {
 			return err
 		}
 		isNew := func(p kubeapi.Pod) bool {
-			return workloadOf(p) == workloadOf(old) && p.Metadata.UID != old.Metadata.UID && p.Ready()
+			return p.Metadata.Namespace == namespace && p.Controller().Kind == owner.Kind && p.Controller().Name == owner.Name &&
+				p.Metadata.UID != old.Metadata.UID && p.Ready()
 		}
-		failure := fmt.Errorf("the new pod of %s is not Ready: see kubectl -n %s get pods", workloadOf(old), old.Metadata.Namespace)
-		if err := r.awaitSteady(ctx, m.podsPath(), isNew, failure); err != nil {
+		failure := fmt.Errorf("the new pod of the DaemonSet %s/%s is not Ready: see kubectl -n %[1]s get pods", namespace, owner.Name)
+		if err := c.awaitSteady(ctx, m.PodsPath(), isNew, failure); err != nil {
 			return err
 		}
 	}
-	r.recording.Lock()
-	defer r.recording.Unlock()
-	r.record.Awaited[newEndpoint] = change.Without(r.record.Awaited[newEndpoint], []string{m.name})
-	return r.saveCluster(ctx)
+	return c.store.noteDone(ctx, change.NewEndpoint, m)
 }

@@ -15,9 +15,12 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"gopkg.in/yaml.v3"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/generate"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
 	"muster/internal/spec"
 	"muster/test/support/fake"
 )
@@ -28,32 +31,33 @@ var update = flag.Bool("update", false, "rewrite testdata/fields.txt, the transc
 const anotherMachine = "another machine"
 
 // compare makes the plan for a spec without the API, and without the checks of health.
-func (c *fakeCluster) compare(to *generate.Result) *Plan {
-	r := &run{Config: Config{Spec: to}, cluster: newCluster()}
-	must(c.T, r.readSpec())
-	for _, one := range r.configurations() {
-		one.live = change.Document([]byte(decode.Free{V: c.Objects[system+"/configmaps/"+one.name]}.Text("data", one.key)), one.kind)
+func (c *fakeCluster) compare(to *generate.Result) *session.Plan {
+	r, found := requestFor(c.T, Config{Spec: to}), newCluster()
+	var readings []*reading
+	for _, one := range found.configurations() {
+		one.live = change.Document([]byte(decode.Free{V: c.Objects[kubeapi.System+"/configmaps/"+one.name]}.Text("data", one.key)),
+			one.kind)
 	}
 	for _, w := range r.wanted {
 		m := c.Machines[w.Plan.Config.Name]
 		if m == nil {
-			return &Plan{NotApplied: Lines{{Text: anotherMachine}}}
+			return &session.Plan{NotApplied: session.Lines{{Text: anotherMachine}}}
 		}
 		info := m.Node.Status.NodeInfo
 		compared, err := change.Compare(w, m.Look(), info.Architecture, change.Choices{})
 		must(c.T, err)
-		r.all = append(r.all,
-			&machine{name: w.Plan.Config.Name, node: m.Node, Machine: compared, kubelet: versionIn(info.KubeletVersion),
-				isPlane: m.Answers["image:kube-apiserver"] != ""})
+		n := session.NewNode(m.Node)
+		n.IsPlane = m.Answers["image:kube-apiserver"] != ""
+		readings = append(readings, &reading{Node: n, machine: &machine{Node: n, Machine: compared}})
 	}
-	r.makePlan()
-	r.checkVersions()
-	return &r.plan
+	d := newDraft(newSurvey(r, found, readings))
+	(&checker{d}).checkVersions()
+	return d.plan
 }
 
 var bookkeeping = regexp.MustCompile("^Muster's files|first record")
 
-func verdictOf(p *Plan) string {
+func verdictOf(p *session.Plan) string {
 	switch {
 	case len(p.Refusals) == 1 && strings.Contains(p.Refusals[0].Text, "-no-drain"):
 		return "applied with a drain or -no-drain"
@@ -63,7 +67,7 @@ func verdictOf(p *Plan) string {
 		return "applied with -reboot"
 	case len(p.NotApplied) > 0:
 		return "not applied"
-	case slices.ContainsFunc(p.Changes, func(l Line) bool { return !bookkeeping.MatchString(l.Text) }):
+	case slices.ContainsFunc(p.Changes, func(l session.Line) bool { return !bookkeeping.MatchString(l.Text) }):
 		return "applied"
 	}
 	return "needs nothing"
@@ -190,7 +194,7 @@ func knowsAllParts(t *testing.T, c *fakeCluster, of *generate.Result) {
 		seen[change.RecordFile] = "1 format\n"
 		m, err := change.Compare(w, seen, p.Target.Architecture.V, change.Choices{Keep: []string{"system"}})
 		must(t, err)
-		for _, line := range where(m.NotApplied, func(line string) bool { return strings.HasPrefix(line, "unknown") }) {
+		for _, line := range pick.Where(m.NotApplied, func(line string) bool { return strings.HasPrefix(line, "unknown") }) {
 			t.Fatalf("add this to change.Effects: %s", line)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
@@ -15,34 +16,34 @@ import (
 // startRecord finds out what a cluster without a record was given. Only a machine that has run kubeadm init knows:
 // kubeadm join takes the cluster's settings, whatever the machine's files say. A restore takes kube-proxy's from the
 // backup.
-func (r *run) startRecord(founder *machine) {
+func (p *clusterPlanner) startRecord(founder *machine) {
 	initFile := []byte(founder.Observed[plan.InitFile])
 	skipped, _ := change.Document(initFile, "InitConfiguration")["skipPhases"].([]any)
 	restored := slices.Contains(skipped, any("addon"))
-	for _, c := range r.configurations() {
+	for _, c := range p.configurations() {
 		given := change.Document(initFile, c.kind)
-		if !founder.Observed.Founded() || (restored && c == &r.proxy) {
+		if !founder.Observed.Founded() || (restored && c == &p.proxy) {
 			given = sharedWith(given, c.live)
 		}
-		r.record.Given[c.kind] = given
+		p.record.Given[c.kind] = given
 	}
 	if restored {
-		r.settleRestoredProxy()
+		p.settleRestoredProxy()
 	}
 	if founder.Observed.Founded() && !restored {
-		r.record.Addons = namesByDigest(r.addonsIn(founder.LiveConf, founder.OnDisk))
+		p.record.Addons = namesByDigest(p.addonsIn(founder.LiveConf, founder.OnDisk))
 		return
 	}
-	r.record.Addons = map[string]string{}
-	r.warnOfUnknownAddons(founder)
-	r.warnOfStrayFlags()
+	p.record.Addons = map[string]string{}
+	p.warnOfUnknownAddons(founder)
+	p.warnOfStrayFlags()
 }
 
 // warnOfUnknownAddons says why the plan has add-ons that nobody has changed in the spec.
-func (r *run) warnOfUnknownAddons(founder *machine) {
-	wanted := slices.Sorted(maps.Values(namesByDigest(r.addonsIn(founder.Conf, founder.Desired))))
-	if names := change.Without(wanted, r.Keep); len(names) > 0 {
-		r.plan.Warnings.addf("", "all add-ons count as changed, because the cluster has no record of them yet, and gen finds no control "+
+func (p *clusterPlanner) warnOfUnknownAddons(founder *machine) {
+	wanted := slices.Sorted(maps.Values(namesByDigest(p.addonsIn(founder.Conf, founder.Desired))))
+	if names := pick.Without(wanted, p.Keep); len(names) > 0 {
+		p.plan.Warnings.Addf("", "all add-ons count as changed, because the cluster has no record of them yet, and gen finds no control "+
 			"plane that has installed them; to keep your edits of an add-on's objects, name it as in -keep %s", names[0])
 	}
 }
@@ -52,17 +53,17 @@ var kubeadmsProxyKeys = []string{"apiVersion", "kind", "bindAddress", "clusterCI
 
 // settleRestoredProxy asks about the settings of kube-proxy that the backup has and the spec lacks. They are edits by
 // hand, or from an older spec.
-func (r *run) settleRestoredProxy() {
-	c := &r.proxy
+func (p *clusterPlanner) settleRestoredProxy() {
+	c := &p.proxy
 	stray := strayIn("", c.live, c.want)
 	switch {
 	case len(stray) == 0 || c.want == nil:
-	case slices.Contains(r.Overwrite, c.name):
-		r.record.Given[c.kind] = decode.Patch(r.record.Given[c.kind], stray).(object)
-	case slices.Contains(r.Keep, c.name):
-		r.plan.Changes.addf("", "keep as it is in %s: %s", c.name, problem.Names(slices.Sorted(maps.Keys(change.Settings(stray)))))
+	case slices.Contains(p.Overwrite, c.name):
+		p.record.Given[c.kind] = decode.Patch(p.record.Given[c.kind], stray).(object)
+	case slices.Contains(p.Keep, c.name):
+		p.plan.Changes.Addf("", "keep as it is in %s: %s", c.name, problem.Names(slices.Sorted(maps.Keys(change.Settings(stray)))))
 	default:
-		r.plan.Refusals.addf("", "the restored ConfigMap %s has %s, which the spec lacks, and no record says whether that is an edit: "+
+		p.plan.Refusals.Addf("", "the restored ConfigMap %s has %s, which the spec lacks, and no record says whether that is an edit: "+
 			"add -overwrite %[1]s or -keep %[1]s", c.name, problem.Names(slices.Sorted(maps.Keys(change.Settings(stray)))))
 	}
 }
@@ -105,13 +106,13 @@ func sharedWith(given, live object) object {
 }
 
 // warnOfStrayFlags names the flags of the control plane that stay, because nothing says whether an older spec had them.
-func (r *run) warnOfStrayFlags() {
-	wanted, given := change.Settings(r.kubeadm.want), change.Settings(r.record.Given[r.kubeadm.kind])
-	stray := where(slices.Sorted(maps.Keys(change.Settings(r.kubeadm.live))), func(key string) bool {
+func (p *clusterPlanner) warnOfStrayFlags() {
+	wanted, given := change.Settings(p.kubeadm.want), change.Settings(p.record.Given[p.kubeadm.kind])
+	stray := pick.Where(slices.Sorted(maps.Keys(change.Settings(p.kubeadm.live))), func(key string) bool {
 		return strings.Contains(key, ".extraArgs.") && wanted[key] == "" && given[key] == ""
 	})
 	if len(stray) > 0 {
-		r.plan.Warnings.addf("", "the spec lacks %s of the ConfigMap kubeadm-config, and no machine says where that is from, so it stays",
+		p.plan.Warnings.Addf("", "the spec lacks %s of the ConfigMap kubeadm-config, and no machine says where that is from, so it stays",
 			problem.Names(stray))
 	}
 }

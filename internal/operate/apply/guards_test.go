@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/session"
 	"muster/internal/plan"
 	"muster/test/support/fake"
 )
@@ -20,7 +21,7 @@ func TestGuardNoChangesNothing(t *testing.T) {
 	delete(c.Machines["w1"].Files, change.RecordFile)
 	state := func() string { return fmt.Sprint(c.Objects, *c.Machines["cp1"], *c.Machines["cp2"], *c.Machines["w1"]) }
 	before := state()
-	says(t, c.to(Config{Confirm: func(context.Context) error { return errors.New("no") }}, newFlag), "error: no$")
+	says(t, c.to(Config{Common: session.Config{Confirm: func(context.Context) error { return errors.New("no") }}}, newFlag), "error: no$")
 	says(t, c.Events, "^$")
 	if state() != before {
 		t.Error("an object or a machine has changed")
@@ -49,7 +50,8 @@ func TestGuardOneReplicaAtATime(t *testing.T) {
 			c.Note("replaced")
 		}
 	}
-	says(t, c.to(Config{Reboot: true, Names: []string{"w1"}, Timeout: time.Hour}), succeeds) // so the drain never hurries
+	says(t, c.to(Config{Common: session.Config{Timeout: time.Hour}, Reboot: true, Names: []string{"w1"}}),
+		succeeds) // so the drain never hurries
 	says(t, c.Events, "evict first\nreplaced\nevict second\n")
 }
 
@@ -103,7 +105,7 @@ func TestGuardFullNodeKeepsItsChange(t *testing.T) {
 		c.InPodNetwork = object{"phase": "Failed", "reason": "OutOfpods"}
 	})
 	var progress strings.Builder
-	says(t, c.to(Config{Progress: &progress}, newSysctl), succeeds)
+	says(t, c.to(Config{Common: session.Config{Progress: &progress}}, newSysctl), succeeds)
 	says(t, progress.String(), "cp1: its pod network is not checked: the node has maxPods")
 }
 
@@ -111,7 +113,7 @@ func TestGuardGapDoesNotShowASignedURL(t *testing.T) {
 	c := start(t)
 	c.Machines["cp1"].Answers["missing_downloads"] = "lacks urls 0\n"
 	file := `files: [{path: /opt/a, source: "https://example.com/a.tar?sig=/only-for-tests", sha256: ` + strings.Repeat("a", 64) + "}]"
-	says(t, c.to(Config{DryRun: true}, file)+c.Public, "refused: .* lack the file a.tar:", "!only-for-tests")
+	says(t, c.to(Config{Common: dryRun}, file)+c.Public, "refused: .* lack the file a.tar:", "!only-for-tests")
 }
 
 func TestGuardPackageKeyWithAnEditedFingerprintStays(t *testing.T) {

@@ -14,9 +14,10 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"gopkg.in/yaml.v3"
 
+	"muster/internal/base/pick"
 	"muster/internal/generate"
-	"muster/internal/operate/apply/change"
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/remove"
 	"muster/internal/plan"
 	"muster/internal/rendezvous/backup"
 	"muster/test/support/fake"
@@ -41,7 +42,8 @@ func TestHistories(t *testing.T) {
 			if diff := cmp.Diff(newLife(t, h.Last()).facts(), l.facts()); diff != "" {
 				t.Errorf("-new +with the history:\n%s", diff)
 			}
-			says(t, l.apply(t.Context(), Config{Spec: l.plan(l.now), DryRun: true}), "nothing to change", "!not applied|warning", succeeds)
+			says(t, l.apply(t.Context(), Config{Common: dryRun, Spec: l.plan(l.now)}), "nothing to change", "!not applied|warning",
+				succeeds)
 		})
 	}
 }
@@ -135,7 +137,7 @@ func (l *life) run(stopAt int) {
 	l.T.Helper()
 	ctx, cancel := l.stopping(stopAt)
 	defer cancel()
-	config := Config{Spec: l.plan(l.now), Reboot: true, Patch: l.hasUpdates(), MaxUnavailable: Limit{number: 2}, Timeout: time.Minute}
+	config := Config{Common: patient, Spec: l.plan(l.now), Reboot: true, Patch: l.hasUpdates(), MaxUnavailable: limitOf(l.T, "2")}
 	said := l.apply(ctx, config)
 	config.Overwrite = history.Answers(said)
 	if len(config.Overwrite) > 0 {
@@ -153,8 +155,8 @@ func (l *life) takeOut(step history.Step) {
 	if step.Dead {
 		l.Machines[step.Node].SwitchOff()
 	}
-	config := Config{Spec: l.plan(step.Spec), Timeout: time.Minute}
-	asked := Removal{Node: step.Node, Off: step.Dead, Known: true}
+	config := Config{Common: patient, Spec: l.plan(step.Spec)}
+	asked := remove.Removal{Node: step.Node, Off: step.Dead, Known: true}
 	ctx, cancel := l.stopping(step.StopAt)
 	defer cancel()
 	said := l.remove(ctx, config, asked)
@@ -255,7 +257,7 @@ func (l *life) restoreBackup() {
 		}
 	}
 	l.Objects = data.Objects
-	const proxy = system + "/configmaps/kube-proxy" // kubeadm init writes the other ConfigMaps anew
+	const proxy = kubeapi.System + "/configmaps/kube-proxy" // kubeadm init writes the other ConfigMaps anew
 	kept := l.Objects[proxy]
 	l.Found(restoring)
 	l.Objects[proxy] = kept
@@ -268,7 +270,7 @@ func (l *life) restoreBackup() {
 func (l *life) facts() map[string]any {
 	facts := map[string]any{}
 	for _, name := range []string{"kubeadm-config", "kubelet-config", "kube-proxy"} {
-		for _, text := range l.Objects[system+"/configmaps/"+name].(object)["data"].(object) {
+		for _, text := range l.Objects[kubeapi.System+"/configmaps/"+name].(object)["data"].(object) {
 			var document any
 			must(l.T, yaml.Unmarshal([]byte(text.(string)), &document))
 			flatten(facts, name, document)
@@ -318,7 +320,7 @@ func comparableAnswer(question, answer string) string {
 	case kind == "unit" && answer == "disabled", kind == "password" && answer == plan.ShortDigest(""):
 		return ""
 	case kind == "groups":
-		words = change.Without(words, []string{name})
+		words = pick.Without(words, []string{name})
 	}
 	slices.Sort(words)
 	return strings.Join(words, " ")

@@ -23,7 +23,7 @@ func TestPlanSaysWhoseRunItTakesBack(t *testing.T) {
 	says(t, c.to(Config{By: "cy"}, stale...), `event-ttl \(3h -> 1h\)`,
 		`cp1, cp2, w1 +`+back+`ann@laptop applied at 20\d\d-.* UTC.*: SSH key .*bob`, back+"ann@laptop .*event-ttl",
 		back+"ben@ci .*event-ttl", back+"ben@ci .*sysctl", "!"+back+".*containerd", succeeds)
-	says(t, c.to(Config{DryRun: true}, onlyAlice, ttl("3h"), newLogin), back+"cy .*bob", "!ann|ben")
+	says(t, c.to(Config{Common: dryRun}, onlyAlice, ttl("3h"), newLogin), back+"cy .*bob", "!ann|ben")
 	says(t, c.Public, "!only-for-tests")
 }
 
@@ -40,9 +40,9 @@ func TestRemovalOfAnAddedNodeTakesNothingBack(t *testing.T) {
 	few := fake.NodesNamed("cp1 cp2")
 	c := start(t, vip, firewall, few)
 	says(t, c.to(Config{}, vip, firewall, fake.NodesNamed("cp1 cp2 cp3"), newSysctl), succeeds)
-	says(t, c.to(Config{DryRun: true}, vip, firewall, few, newSysctl), "takes back .*/etc/hosts")
+	says(t, c.to(Config{Common: dryRun}, vip, firewall, few, newSysctl), "takes back .*/etc/hosts")
 
-	removed := Config{DryRun: true, Revoked: []string{"cp3"}}
+	removed := Config{Common: dryRun, Revoked: []string{"cp3"}}
 	says(t, c.to(removed, vip, firewall, few, newSysctl), "/etc/hosts", "!takes back")
 	says(t, c.to(removed, vip, firewall, few), "takes back .*sysctl")
 }
@@ -62,7 +62,7 @@ func TestRemovalDoesNotHideThatAPortIsTakenBack(t *testing.T) {
 				says(t, c.to(Config{By: "ben"}, closed, more), succeeds)
 				says(t, c.to(Config{By: "ann"}, open, more), succeeds)
 			}
-			removed := Config{DryRun: true, Revoked: []string{"cp3"}}
+			removed := Config{Common: dryRun, Revoked: []string{"cp3"}}
 			says(t, c.to(removed, open, few), "firewall", "!takes back")
 			says(t, c.to(removed, closed, few), "takes back what ann .*firewall", "!takes back what ben")
 		})
@@ -73,12 +73,12 @@ func TestRemovalDoesNotHideThatARevocationIsTakenBack(t *testing.T) {
 	few := fake.NodesNamed("cp1 cp2")
 	c := start(t, few)
 	says(t, c.to(Config{}, fake.NodesNamed("cp1 cp2 cp3"), "revoked: [nodes/stolen]"), succeeds)
-	says(t, c.to(Config{DryRun: true, Revoked: []string{"cp3"}}, few), "stolen has left the list revoked", "!takes back .*/etc/hosts")
+	says(t, c.to(Config{Common: dryRun, Revoked: []string{"cp3"}}, few), "stolen has left the list revoked", "!takes back .*/etc/hosts")
 }
 
 func TestRecordKeepsTheLastRuns(t *testing.T) {
 	t.Parallel()
-	r := &run{}
+	r := &historian{&draft{survey: newSurvey(&request{}, newCluster(), nil)}}
 	for i := range mostRuns + 5 {
 		r.remember([]edit{{part: "a", was: strings.Repeat("x", i), is: "new"}})
 	}
@@ -93,7 +93,7 @@ func TestPlanShowsBothValuesOfAMachine(t *testing.T) {
   kubernetes: {kubelet: {extraArgs: {v: "N"}}}}`, "N", value)
 	}
 	c := start(t, with("3"))
-	says(t, c.to(Config{DryRun: true}, with("4")), `label zone \(z3 -> z4\)`, `vm.swappiness \(3 -> 4\)`, `--v \(3 -> 4\)`)
+	says(t, c.to(Config{Common: dryRun}, with("4")), `label zone \(z3 -> z4\)`, `vm.swappiness \(3 -> 4\)`, `--v \(3 -> 4\)`)
 }
 
 func TestValuesThatMayBeSecretAreNotShown(t *testing.T) {
@@ -120,9 +120,9 @@ func TestAllControlPlanesWereReplacedBeforeTheFirstRun(t *testing.T) {
 func TestPlanSaysWhyUnchangedAddonsAreInstalled(t *testing.T) {
 	const why = "warning: all add-ons count as changed, .* -keep flannel.yaml"
 	c := start(t)
-	says(t, c.to(Config{DryRun: true}), "nothing to change", "!add-on")
+	says(t, c.to(Config{Common: dryRun}), "nothing to change", "!add-on")
 	delete(c.Machines["cp1"].Files, "/var/lib/muster/init.done")
-	says(t, c.to(Config{DryRun: true}), "install the add-on flannel.yaml", why)
+	says(t, c.to(Config{Common: dryRun}), "install the add-on flannel.yaml", why)
 	says(t, c.to(Config{Choices: change.Choices{Keep: []string{"flannel.yaml"}}}), "keep the add-on flannel.yaml", "!"+why, succeeds)
 	says(t, c.Events, "!addons")
 	says(t, c.to(Config{}), "nothing to change", "!add-on")

@@ -11,9 +11,10 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
 	"muster/internal/plan"
 	"muster/templates"
 )
@@ -43,14 +44,14 @@ type addonObject struct {
 	Status struct{ ObservedGeneration, Replicas, UpdatedReplicas, DesiredNumberScheduled, UpdatedNumberScheduled int }
 }
 
-func (r *run) readKubeadmAddons(ctx context.Context) error {
-	r.kubeadmAddons = []kubeadmAddon{
+func (c *cluster) readKubeadmAddons(ctx context.Context, api *kubeapi.Client) error {
+	c.kubeadmAddons = []kubeadmAddon{
 		{name: "kube-proxy", kind: "DaemonSet", key: "proxy", app: "kube-proxy"},
 		{name: "coredns", kind: "Deployment", key: "dns", app: "kube-dns"},
 	}
-	for i := range r.kubeadmAddons {
-		a := &r.kubeadmAddons[i]
-		err := r.api.Get(ctx, systemApps+"/"+strings.ToLower(a.kind)+"s/"+a.name, &a.found)
+	for i := range c.kubeadmAddons {
+		a := &c.kubeadmAddons[i]
+		err := api.Get(ctx, systemApps+"/"+strings.ToLower(a.kind)+"s/"+a.name, &a.found)
 		if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
 			return err
 		}
@@ -73,20 +74,20 @@ func (a kubeadmAddon) isKubeadms() bool {
 
 // enableAddons returns a ClusterConfiguration without the marks of a restore. That skips kubeadm's phase addon, for
 // which kubeadm disables both add-ons in all later upgrades. Releases up to 5a62eba5 left it so.
-func (r *run) enableAddons(next object, initFile []byte) object {
+func (p *clusterPlanner) enableAddons(next object, initFile []byte) object {
 	skipped, _ := change.Document(initFile, "InitConfiguration")["skipPhases"].([]any)
-	wanted := plan.AddonsOfKubeadm(r.kubeadm.want, skipped)
-	disabled := where(r.kubeadmAddons, func(a kubeadmAddon) bool { return a.isDisabledIn(next) })
-	restored := len(disabled) == len(r.kubeadmAddons) && !slices.Contains(r.Keep, r.kubeadm.name)
+	wanted := plan.AddonsOfKubeadm(p.kubeadm.want, skipped)
+	disabled := pick.Where(p.kubeadmAddons, func(a kubeadmAddon) bool { return a.isDisabledIn(next) })
+	restored := len(disabled) == len(p.kubeadmAddons) && !slices.Contains(p.Keep, p.kubeadm.name)
 	for _, a := range disabled {
 		switch {
 		case !slices.Contains(wanted, a.key):
 		case restored && a.isKubeadms():
 			next = decode.Patch(next, object{a.key: object{"disabled": nil}}).(object)
-			r.plan.Warnings.addf("", "no upgrade has touched %s since a restore set %s.disabled in kubeadm-config; to keep that, "+
+			p.plan.Warnings.Addf("", "no upgrade has touched %s since a restore set %s.disabled in kubeadm-config; to keep that, "+
 				"write it under patches.ClusterConfiguration", a.name, a.key)
 		default:
-			r.plan.Warnings.addf("", "no upgrade touches %s, because kubeadm-config has %s.disabled: remove that key with kubectl edit, "+
+			p.plan.Warnings.Addf("", "no upgrade touches %s, because kubeadm-config has %s.disabled: remove that key with kubectl edit, "+
 				"or write it under patches.ClusterConfiguration", a.name, a.key)
 		}
 	}
@@ -100,11 +101,11 @@ func tagOf(image string) string {
 }
 
 // lag says that an add-on is older than the one that kubeadm installs. It is empty otherwise.
-func (r *run) lag(a kubeadmAddon) string {
-	if !a.isKubeadms() || r.patchesImage(a) {
+func (s *survey) lag(a kubeadmAddon) string {
+	if !a.isKubeadms() || s.patchesImage(a) {
 		return ""
 	}
-	for _, image := range r.version.ImagesFor(r.kubeadm.next.Value).Everywhere {
+	for _, image := range s.version.ImagesFor(s.kubeadm.next.Value).Everywhere {
 		for _, c := range a.found.Spec.Template.Spec.Containers {
 			has, wants := tagOf(c.Image), tagOf(image)
 			if c.Name == a.name && strings.Contains(image, "/"+a.name+":") && semver.IsValid(has) && semver.Compare(has, wants) < 0 {
@@ -116,7 +117,7 @@ func (r *run) lag(a kubeadmAddon) string {
 }
 
 // patchesImage reports whether one of kubeadm's patch files may choose the add-on's image.
-func (r *run) patchesImage(a kubeadmAddon) bool {
+func (r *request) patchesImage(a kubeadmAddon) bool {
 	target := strings.ToLower(strings.ReplaceAll(a.name, "-", "") + a.kind)
 	for _, w := range r.wanted {
 		for file, f := range w.Files {
@@ -129,78 +130,78 @@ func (r *run) patchesImage(a kubeadmAddon) bool {
 }
 
 // compareAddonVersions finds the add-ons that an upgrade has left behind.
-func (r *run) compareAddonVersions() {
-	for _, a := range r.kubeadmAddons {
-		lag := r.lag(a)
+func (p *clusterPlanner) compareAddonVersions() {
+	for _, a := range p.kubeadmAddons {
+		lag := p.lag(a)
 		if lag == "" {
 			continue
 		}
 		image := []string{"f:spec", "f:template", "f:spec", "f:containers", `k:{"name":"` + a.name + `"}`, "f:image"}
-		editors := change.Without(a.found.Metadata.Writers(image...), notUsers)
+		editors := pick.Without(a.found.Metadata.Writers(image...), notUsers)
 		switch {
-		case len(editors) > 0 && len(r.workFor(&r.kubeadm)[newImages]) == 0:
-			r.plan.Warnings.addf("", "the image of %s was edited by %s, and stays until the next upgrade: %s", a.name, editors[0], lag)
-		case r.hasAllPlanes():
-			r.addonsLag = true
-			r.plan.Changes.add("", lag)
+		case len(editors) > 0 && len(p.workFor(&p.kubeadm)[change.NewImages]) == 0:
+			p.plan.Warnings.Addf("", "the image of %s was edited by %s, and stays until the next upgrade: %s", a.name, editors[0], lag)
+		case p.hasAllPlanes():
+			p.addonsLag = true
+			p.plan.Changes.Add("", lag)
 		default:
-			r.plan.NotApplied.add("", lag+"; "+needsAllPlanes)
+			p.plan.NotApplied.Add("", lag+"; "+needsAllPlanes)
 		}
 	}
 }
 
 // writesKubeadmAddons reports whether kubeadm writes CoreDNS and kube-proxy anew in this run.
-func (r *run) writesKubeadmAddons() bool {
-	return slices.ContainsFunc(r.machines, func(m *machine) bool {
-		return m.wholeUpgrade || (m.runsKubeadm && !r.version.HasAddonPhase())
+func (s *survey) writesKubeadmAddons() bool {
+	return slices.ContainsFunc(s.machines, func(m *machine) bool {
+		return m.wholeUpgrade || (m.runsKubeadm && !s.version.HasAddonPhase())
 	})
 }
 
 // upgrades reports whether any part of Kubernetes gets another version or image. An earlier run may have begun that.
-func (r *run) upgrades() bool {
-	return slices.ContainsFunc(r.machines, func(m *machine) bool { return m.newKubelet || r.isBehind(m) || r.awaits(newImages, m) })
+func (s *survey) upgrades() bool {
+	return slices.ContainsFunc(s.machines, func(m *machine) bool { return m.newKubelet || s.isBehind(m) || s.awaits(change.NewImages, m) })
 }
 
 // checkKubeadmAddons names the edits that kubeadm will replace. The API server knows who has written each field.
-func (r *run) checkKubeadmAddons(ctx context.Context) error {
-	if !r.writesKubeadmAddons() {
+func (in *inquirer) checkKubeadmAddons(ctx context.Context) error {
+	if !in.writesKubeadmAddons() {
 		return nil
 	}
 	warn := func(title string, of kubeapi.Metadata, fields ...string) {
-		for _, editor := range change.Without(of.Writers(fields...), notUsers) {
-			r.plan.Warnings.addf("", "%s was edited by %s, and kubeadm writes it anew: repeat the edit after this run", title, editor)
+		for _, editor := range pick.Without(of.Writers(fields...), notUsers) {
+			in.plan.Warnings.Addf("", "%s was edited by %s, and kubeadm writes it anew: repeat the edit after this run", title, editor)
 		}
 	}
-	for _, a := range r.kubeadmAddons {
-		if a.found != nil && !a.isDisabledIn(r.kubeadm.next.Value) { // neither kubectl scale nor rollout restart is an edit
+	for _, a := range in.kubeadmAddons {
+		if a.found != nil && !a.isDisabledIn(in.kubeadm.next.Value) { // neither kubectl scale nor rollout restart is an edit
 			warn("the "+a.kind+" "+a.name, a.found.Metadata, "f:spec", "f:template", "f:spec")
 		}
 	}
-	found, err := r.readMap(ctx, r.proxy.name)
+	found, err := in.API.ReadMap(ctx, in.proxy.name)
 	warn("kubeconfig.conf in the ConfigMap kube-proxy", found.Metadata, "f:data", "f:kubeconfig.conf")
 	return err
 }
 
 // awaitKubeadmAddons is needed because kubeadm does not wait for their new pods. An upgrade drains no machine without
 // them. Other runs only warn, because the add-ons have the versions that they had.
-func (r *run) awaitKubeadmAddons(ctx context.Context) error {
-	limit := r.Timeout
-	if !r.upgrades() {
-		limit = 60 * r.Pause
+func (c *addonChanger) awaitKubeadmAddons(ctx context.Context) error {
+	limit := c.Timeout
+	if !c.upgrades() {
+		limit = 60 * c.Pause
 	}
-	for i, a := range r.kubeadmAddons {
-		if slices.Contains(r.Keep, a.name) || a.isDisabledIn(r.kubeadm.next.Value) {
+	for i, a := range c.kubeadmAddons {
+		if slices.Contains(c.Keep, a.name) || a.isDisabledIn(c.kubeadm.next.Value) {
 			continue
 		}
-		err := r.awaitProgress(ctx, func() time.Duration { return limit }, func() (int, error) { return r.staysUp(ctx, i) })
-		if lag := r.lag(r.kubeadmAddons[i]); err == nil && lag != "" && r.addonsLag {
+		err := c.AwaitProgress(ctx, func() time.Duration { return limit }, func() (int, error) { return c.staysUp(ctx, i) })
+		if lag := c.lag(c.kubeadmAddons[i]); err == nil && lag != "" && c.addonsLag {
 			err = fmt.Errorf("kubeadm has left out %s: see journalctl -u muster-apply on the last control plane", lag)
 		}
-		if err != nil && r.upgrades() {
+		if err != nil && c.upgrades() {
 			return fmt.Errorf("%w; to go on without that, add -keep %s", err, a.name)
 		}
 		if err != nil {
-			r.say("  warning: %v", err)
+			c.Say("  warning: %v", err)
 		}
 	}
 	return nil
@@ -208,15 +209,15 @@ func (r *run) awaitKubeadmAddons(ctx context.Context) error {
 
 // staysUp looks several times, because kube-proxy has no readiness probe, and is Ready for a moment before each crash.
 // It counts the new pods.
-func (r *run) staysUp(ctx context.Context, index int) (updated int, err error) {
+func (c *addonChanger) staysUp(ctx context.Context, index int) (updated int, err error) {
 	for range 5 {
-		if err := r.readKubeadmAddons(ctx); err != nil {
+		if err := c.readKubeadmAddons(ctx, c.API); err != nil {
 			return 0, err
 		}
-		if updated, err = r.isUp(ctx, r.kubeadmAddons[index]); err != nil {
+		if updated, err = c.isUp(ctx, c.kubeadmAddons[index]); err != nil {
 			return updated, err
 		}
-		if err := kubeapi.Sleep(ctx, r.Pause); err != nil {
+		if err := kubeapi.Sleep(ctx, c.Pause); err != nil {
 			return updated, err
 		}
 	}
@@ -224,22 +225,22 @@ func (r *run) staysUp(ctx context.Context, index int) (updated int, err error) {
 }
 
 // isUp leaves out the Nodes that are not Ready. One of these also holds up a rollout.
-func (r *run) isUp(ctx context.Context, a kubeadmAddon) (updated int, err error) {
-	nodes, err := kubeapi.List[kubeapi.Node](ctx, r.api, "/api/v1/nodes")
+func (c *addonChanger) isUp(ctx context.Context, a kubeadmAddon) (updated int, err error) {
+	nodes, err := kubeapi.List[kubeapi.Node](ctx, c.API, "/api/v1/nodes")
 	if err != nil {
 		return 0, err
 	}
 	away := map[string]bool{}
-	for _, n := range where(nodes, func(n kubeapi.Node) bool { return !n.Ready() }) {
+	for _, n := range pick.Where(nodes, func(n kubeapi.Node) bool { return !n.Ready() }) {
 		away[n.Metadata.Name] = true
 	}
-	pods, err := kubeapi.List[kubeapi.Pod](ctx, r.api, system+"/pods?labelSelector=k8s-app%3D"+a.app)
+	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, kubeapi.System+"/pods?labelSelector=k8s-app%3D"+a.app)
 	if err != nil {
 		return 0, err
 	}
 	updated, whole := a.rollout()
 	for _, pod := range pods {
-		if !pod.Ready() && !pod.Ended() && !isEnding(pod) && !away[pod.Spec.NodeName] {
+		if !pod.Ready() && !pod.Ended() && !pod.Ending() && !away[pod.Spec.NodeName] {
 			return updated, fmt.Errorf("the pod %s is not Ready: see kubectl -n kube-system describe pod %s", pod, pod.Metadata.Name)
 		}
 	}

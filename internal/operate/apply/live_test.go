@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"muster/internal/operate/apply/change"
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
 	"muster/internal/plan"
 	"muster/test/support/fake"
 )
@@ -21,10 +22,10 @@ func TestReadingConfirmsNoJob(t *testing.T) {
 		config Config
 		spec   string
 	}{
-		"no":      {Config{Confirm: func(context.Context) error { return errors.New("no") }}, newSysctl},
+		"no":      {Config{Common: session.Config{Confirm: func(context.Context) error { return errors.New("no") }}}, newSysctl},
 		"refused": {Config{}, "kubernetes: {version: v1.33.3}"},
 		"nothing": {Config{}, "{}"},
-		"dry run": {Config{DryRun: true}, "{}"},
+		"dry run": {Config{Common: dryRun}, "{}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t)
@@ -183,7 +184,7 @@ func TestEditOfNodeConfIsNamed(t *testing.T) {
 	c := start(t)
 	w1 := c.Machines["w1"]
 	w1.Put(plan.ConfFile, w1.Files[plan.ConfFile].Text+"HTTP_PROXY=http://u:only-for-tests@mine\n")
-	says(t, c.to(Config{DryRun: true}), "w1 +warning: HTTP_PROXY in /etc/muster/node.conf", "!only-for-tests")
+	says(t, c.to(Config{Common: dryRun}), "w1 +warning: HTTP_PROXY in /etc/muster/node.conf", "!only-for-tests")
 }
 
 func TestUnreadKeysAreNotGone(t *testing.T) {
@@ -283,37 +284,10 @@ func TestWorkerOfEarlierSecrets(t *testing.T) {
 	says(t, c.to(Config{}, onlyAlice), "w1 +not applied: .*another cluster")
 }
 
-func TestProgressHasEachStep(t *testing.T) {
-	t.Parallel()
-	var text strings.Builder
-	r := &run{Config: Config{Progress: &text, Pause: time.Millisecond}}
-	p := &progress{run: r, machine: &machine{name: "w1"}}
-	p.showBegun([]string{"files"})
-	p.showBegun([]string{"files", "sysctl", "control-plane"})
-	stop := p.run.every(t.Context(), p.run.Pause, p.remind)
-	must(t, r.await(t.Context(), time.Minute, func() error {
-		r.printing.Lock()
-		defer r.printing.Unlock()
-		if !strings.Contains(text.String(), "still") {
-			return errors.New("no reminder")
-		}
-		return nil
-	}))
-	stop()
-	says(t, text.String(), "^  w1: step files\n  w1: step sysctl\n  w1: step control-plane\n  w1: still at control-plane")
-}
-
 func TestMachineIsReadAgainAfterAJob(t *testing.T) {
 	c := start(t)
 	c.Machines["w1"].State = fake.Unconfirmed
-	says(t, c.to(Config{DryRun: true}), "w1 .*a job of another gen apply runs on it")
+	says(t, c.to(Config{Common: dryRun}), "w1 .*a job of another gen apply runs on it")
 	says(t, c.to(Config{}), succeeds, "nothing to change")
 	says(t, c.Machines["w1"].State, "^undone")
-}
-
-func TestProgressKeepsTheLinesOfAnError(t *testing.T) {
-	var said strings.Builder
-	r := &run{Config: Config{Progress: &said}}
-	r.say("  warning: %v", errors.Join(errors.New("one"), errors.New("two\x1b")))
-	says(t, said.String(), "^  warning: one\n    two", "!\x1b")
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/operate/remove"
+	"muster/internal/operate/session"
 	"muster/test/support/fake"
 )
 
@@ -21,7 +23,7 @@ func TestGuardLeaseOutlastsCtrlCWhileAControlPlaneWorks(t *testing.T) {
 				cancel()
 			})
 			says(t, c.apply(ctx, Config{Spec: specWith(t, newSysctl)}), "context canceled")
-			if _, found := c.Objects[leases+"/"+leaseName]; found != stays {
+			if _, found := c.Objects[fake.Lease]; found != stays {
 				t.Errorf("the Lease is there: %v", found)
 			}
 		})
@@ -33,7 +35,7 @@ func TestGuardLeaseOutlastsAFailedRunWhileAControlPlaneWorks(t *testing.T) {
 	c.BackupError = errors.New("no backup")
 	c.On("backup", func() { c.Machines["cp1"].State = "running undo" })
 	says(t, c.to(Config{}, newFlag), "no backup")
-	if _, found := c.Objects[leases+"/"+leaseName]; !found {
+	if _, found := c.Objects[fake.Lease]; !found {
 		t.Error("the Lease is gone")
 	}
 }
@@ -43,10 +45,10 @@ func TestGuardLeaseStaysIfAControlPlaneDoesNotAnswer(t *testing.T) {
 	c.BackupError = errors.New("no backup")
 	c.On("backup", func() {
 		c.Machines["cp1"].State = "running etcd"
-		maps.DeleteFunc(c.Objects, func(place string, _ any) bool { return strings.Contains(place, "/pods/"+podName) })
+		maps.DeleteFunc(c.Objects, func(place string, _ any) bool { return strings.Contains(place, "/pods/"+session.PodName) })
 	})
 	says(t, c.to(Config{}, newFlag), "no backup")
-	if _, found := c.Objects[leases+"/"+leaseName]; !found {
+	if _, found := c.Objects[fake.Lease]; !found {
 		t.Error("the Lease is gone")
 	}
 }
@@ -57,7 +59,7 @@ func TestGuardLeaseOutlastsCtrlCWhileAControlPlaneLeaves(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	c.On("cp1 retire", cancel)
-	says(t, c.remove(ctx, Config{Spec: specWith(t, all)}, Removal{Node: "cp1"}), "context canceled")
+	says(t, c.remove(ctx, Config{Spec: specWith(t, all)}, remove.Removal{Node: "cp1"}), "context canceled")
 	if c.Objects[fake.Lease] == nil {
 		t.Errorf("the Lease is gone, and the job on cp1 is %q", c.Machines["cp1"].State)
 	}

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/session"
 )
 
 // inquiry asks a machine whether its mirrors have what it would download. templates/scripts/missing-downloads.sh answers it.
@@ -22,21 +24,21 @@ type inquiry struct {
 var sourceFile = regexp.MustCompile(`^/etc/(apt/sources\.list\.d|yum\.repos\.d|containerd/certs\.d)/`)
 
 // sourcesOf returns the variables with which a machine copies its package sources and mirrors, as the spec has them.
-func (r *run) sourcesOf(m *machine) map[string][]string {
-	j := r.newJob(m)
+func (b *jobBuilder) sourcesOf(m *machine) map[string][]string {
+	j := b.newJob(m)
 	j.takeSources()
 	arrays := map[string][]string{"manager": {m.manager()}}
-	for _, file := range where(j.variables["file_paths"], sourceFile.MatchString) {
+	for _, file := range pick.Where(j.Variables["file_paths"], sourceFile.MatchString) {
 		arrays["source_paths"] = append(arrays["source_paths"], file)
 		arrays["source_texts"] = append(arrays["source_texts"], string(m.Files[file].Contents))
 	}
 	return arrays
 }
 
-func (r *run) inquiryFor(m *machine) *inquiry {
-	needs := r.downloadJob(m).variables
+func (b *jobBuilder) inquiryFor(m *machine) *inquiry {
+	needs := b.downloadJob(m).Variables
 	q := &inquiry{titles: map[string][]string{}}
-	arrays := r.sourcesOf(m)
+	arrays := b.sourcesOf(m)
 	ask := func(array, item, title string) {
 		arrays[array] = append(arrays[array], item)
 		q.titles[array] = append(q.titles[array], title)
@@ -59,7 +61,7 @@ func (r *run) inquiryFor(m *machine) *inquiry {
 			ask("images", image, "the image "+image)
 		}
 	}
-	q.script = assignments(arrays)
+	q.script = session.Assignments(arrays)
 	return q
 }
 
@@ -70,34 +72,34 @@ func fileIn(address string) string {
 }
 
 // checkMissingDownloads lets one machine ask for all that need the same. The download later runs on each of them.
-func (r *run) checkMissingDownloads(ctx context.Context) error {
+func (in *inquirer) checkMissingDownloads(ctx context.Context) error {
 	var askers []*machine
 	inquiries := map[*machine]*inquiry{}
 	asked := map[string]bool{}
-	for _, m := range where(r.machines, r.downloads) {
-		q := r.inquiryFor(m)
-		if key := m.node.Status.NodeInfo.Architecture + q.script; len(q.titles) > 0 && !asked[key] {
+	for _, m := range pick.Where(in.machines, in.jobs.downloads) {
+		q := in.jobs.inquiryFor(m)
+		if key := m.Object.Status.NodeInfo.Architecture + q.script; len(q.titles) > 0 && !asked[key] {
 			asked[key] = true
 			inquiries[m] = q
 			askers = append(askers, m)
 		}
 	}
-	err := atOnce(func(ctx context.Context, m *machine) error {
-		r.say("  %s: asking its mirrors", m.name)
-		seen, err := r.call(ctx, m, 0, inquiries[m].script+"missing_downloads", nil)
+	err := session.AtOnce(func(ctx context.Context, m *machine) error {
+		in.Say("  %s: asking its mirrors", m.Name)
+		seen, err := in.Call(ctx, m.Node, 0, inquiries[m].script+"missing_downloads", nil)
 		inquiries[m].answer = seen["missing_downloads"]
 		if err != nil {
 			inquiries[m].answer = "failed"
-			r.say("  %s: %v", m.name, err)
+			in.Say("  %s: %v", m.Name, err)
 		}
 		return context.Cause(ctx)
 	})(ctx, askers)
 	for _, m := range askers {
 		if lacks := inquiries[m].with("lacks"); lacks != "" {
-			r.plan.Refusals.addf(m.name, "its mirrors and sources lack %s: copy what gen list prints there, or correct the spec", lacks)
+			in.plan.Refusals.Addf(m.Name, "its mirrors and sources lack %s: copy what gen list prints there, or correct the spec", lacks)
 		}
 		if unknown := inquiries[m].with("unknown"); unknown != "" {
-			r.plan.Warnings.addf(m.name, "only the download, which comes before any change, can show whether it gets %s", unknown)
+			in.plan.Warnings.Addf(m.Name, "only the download, which comes before any change, can show whether it gets %s", unknown)
 		}
 	}
 	return err

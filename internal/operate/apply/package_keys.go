@@ -7,7 +7,9 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/session"
 	"muster/templates"
 )
 
@@ -24,13 +26,13 @@ type keyInquiry struct {
 
 // checkKeys plans the renewal of package keys. A key expires while the spec stays the same, so no difference shows it.
 // Only a copy that exists is a change, or else the cluster would not agree with its spec until the publisher has one.
-func (r *run) checkKeys(ctx context.Context) error {
+func (in *inquirer) checkKeys(ctx context.Context) error {
 	var askers []*machine
 	inquiries := map[*machine]*keyInquiry{}
-	for _, m := range where(r.machines, func(m *machine) bool { return m.Observed["expiring"] != "" }) {
+	for _, m := range pick.Where(in.machines, func(m *machine) bool { return m.Observed["expiring"] != "" }) {
 		q, err := keyInquiryFor(m)
 		if err != nil {
-			return fmt.Errorf("%s: %w", m.name, err)
+			return fmt.Errorf("%s: %w", m.Name, err)
 		}
 		i := slices.IndexFunc(askers, func(asker *machine) bool {
 			return asker.Observed["expiring"] == m.Observed["expiring"] && inquiries[asker].script == q.script
@@ -43,16 +45,16 @@ func (r *run) checkKeys(ctx context.Context) error {
 		}
 		q.machines = append(q.machines, m)
 	}
-	err := atOnce(func(ctx context.Context, m *machine) error {
-		r.say("  %s: asking for extended package keys", m.name)
-		seen, err := r.call(ctx, m, 0, inquiries[m].script+"offers", nil)
+	err := session.AtOnce(func(ctx context.Context, m *machine) error {
+		in.Say("  %s: asking for extended package keys", m.Name)
+		seen, err := in.Call(ctx, m.Node, 0, inquiries[m].script+"offers", nil)
 		inquiries[m].answer = seen["offers"]
 		inquiries[m].err = err
 		return context.Cause(ctx)
 	})(ctx, askers)
 	for _, asker := range askers {
 		for _, m := range inquiries[asker].machines {
-			r.decideKeys(m, inquiries[asker])
+			in.decideKeys(m, inquiries[asker])
 		}
 	}
 	return err
@@ -71,16 +73,16 @@ func keyInquiryFor(m *machine) (*keyInquiry, error) {
 	return q, nil
 }
 
-func (r *run) decideKeys(m *machine, q *keyInquiry) {
+func (in *inquirer) decideKeys(m *machine, q *keyInquiry) {
 	if q.err != nil {
-		r.plan.Warnings.addf(m.name, "a package key has expired or does so soon, and the question for an extended copy failed: %v", q.err)
+		in.plan.Warnings.Addf(m.Name, "a package key has expired or does so soon, and the question for an extended copy failed: %v", q.err)
 	}
 	fingerprints := q.conf.List("KEY_FINGERPRINTS")
 	for line := range strings.Lines(q.answer) {
 		var i int
 		var end, offered, now int64
 		if _, err := fmt.Sscan(line, &i, &end, &offered, &now); err != nil || i < 0 || i >= len(fingerprints) {
-			r.plan.Warnings.addf(m.name, "its answer about a package key cannot be read: %q", line)
+			in.plan.Warnings.Addf(m.Name, "its answer about a package key cannot be read: %q", line)
 			continue
 		}
 		expiry := "expires on "
@@ -89,11 +91,11 @@ func (r *run) decideKeys(m *machine, q *keyInquiry) {
 		}
 		expiry += time.Unix(end, 0).UTC().Format(time.DateOnly)
 		if offered <= max(end, now) {
-			r.plan.Warnings.addf(m.name, "the package key %s %s, and no extended copy was found: run gen apply again when there is one, "+
+			in.plan.Warnings.Addf(m.Name, "the package key %s %s, and no extended copy was found: run gen apply again when there is one, "+
 				"or in packages.repositories add {url: URL, fingerprint: %[1]s} to the source's gpgKeys", fingerprints[i], expiry)
 			continue
 		}
-		r.plan.Changes.addf(m.name, "an extended copy of the package key %s, which %s", fingerprints[i], expiry)
+		in.plan.Changes.Addf(m.Name, "an extended copy of the package key %s, which %s", fingerprints[i], expiry)
 		if m.keyEnds == nil {
 			m.keyEnds = slices.Repeat([]string{"0"}, len(fingerprints))
 		}
@@ -101,8 +103,8 @@ func (r *run) decideKeys(m *machine, q *keyInquiry) {
 	}
 }
 
-func (r *run) renewKeys(ctx context.Context, m *machine) error {
-	j := r.newJob(m, templates.StepPackageKeys)
-	j.add("key_ends", m.keyEnds...)
-	return r.runJob(ctx, j)
+func (c *machineChanger) renewKeys(ctx context.Context, m *machine) error {
+	j := c.jobs.newJob(m, templates.StepPackageKeys)
+	j.Add("key_ends", m.keyEnds...)
+	return c.runJob(ctx, j)
 }

@@ -21,7 +21,7 @@ func TestExpiredKeyIsRenewedWithAnUnchangedSpec(t *testing.T) {
 	c := start(t)
 	c.offerKey(extendedKeyEnd + dayAfterTheEnd)
 	delete(c.Machines["cp2"].Answers, "expiring")
-	says(t, c.to(Config{DryRun: true}), "cp1, w1 +an extended copy of the package key DE15B1.*, which expired on 2026-12-29", succeeds)
+	says(t, c.to(Config{Common: dryRun}), "cp1, w1 +an extended copy of the package key DE15B1.*, which expired on 2026-12-29", succeeds)
 	says(t, c.Events, "^$")
 	says(t, c.to(Config{}), succeeds)
 	says(t, c.Events, "cp1 package-keys", "w1 package-keys", "!cp2", "!cordoned")

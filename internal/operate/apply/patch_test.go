@@ -3,6 +3,8 @@ package apply
 import (
 	"strings"
 	"testing"
+
+	"muster/internal/operate/session"
 )
 
 const (
@@ -62,7 +64,7 @@ func TestPatchWithoutRebootNamesTheMachinesThatNeedOne(t *testing.T) {
 	c := start(t)
 	c.Machines["w1"].Answers["updates"] = kernelUpdate
 	var progress strings.Builder
-	says(t, c.to(Config{Patch: true, Progress: &progress}), succeeds)
+	says(t, c.to(Config{Common: session.Config{Progress: &progress}, Patch: true}), succeeds)
 	says(t, progress.String()+c.Events, "w1: a reboot is due, for the kernel", "!w1 reboot")
 }
 
@@ -99,7 +101,7 @@ func TestWhatPatchRefuses(t *testing.T) {
 		"failed http://u:only-for-tests@a/ 404\nlisted\n": "!only-for-tests",
 	} {
 		c.Machines["w1"].Answers["updates"] = answer
-		says(t, answer[:min(5, len(answer))]+c.to(Config{Patch: true, DryRun: true}), want)
+		says(t, answer[:min(5, len(answer))]+c.to(Config{Common: dryRun, Patch: true}), want)
 	}
 }
 

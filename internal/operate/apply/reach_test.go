@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"muster/internal/decode"
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
 	"muster/test/support/fake"
 )
 
@@ -52,7 +52,7 @@ func TestDryRunReadsANodeUnderPressureUnlessItIsFull(t *testing.T) {
 	for pods, want := range map[string]int{"1": 0, "110": 1} {
 		status.Capacity = map[string]string{"pods": pods}
 		c.Public = ""
-		says(t, c.to(Config{DryRun: true}), succeeds)
+		says(t, c.to(Config{Common: dryRun}), succeeds)
 		if got := strings.Count(c.Public, "system-node-critical"); got != want {
 			t.Errorf("with room for %s pods, %d are critical", pods, got)
 		}
@@ -61,7 +61,7 @@ func TestDryRunReadsANodeUnderPressureUnlessItIsFull(t *testing.T) {
 
 func TestPodThatDoesNotStartIsExplained(t *testing.T) {
 	c := start(t)
-	c.Objects[system+"/events"] = object{"items": []object{{"message": "no space left on device"}}}
+	c.Objects[kubeapi.System+"/events"] = object{"items": []object{{"message": "no space left on device"}}}
 	c.OnRequest = func(place string) {
 		if (decode.Free{V: c.Objects[place]}).Text("spec", "nodeName") == "w1" {
 			c.Objects[place] = decode.Patch(c.Objects[place], object{"status": object{"phase": "Pending"}})
@@ -81,11 +81,11 @@ func TestPodsLearnOfANewControlPlane(t *testing.T) {
 	container := object{"env": []object{{"name": "KUBERNETES_SERVICE_HOST", "value": "api.k8s.muster"}}}
 	c.PatchPod("flannel", object{"spec": object{"hostNetwork": true, "containers": []object{container}}})
 	c.PatchPod("kube-proxy", object{"metadata": object{"namespace": "kube-system", "labels": object{"k8s-app": "kube-proxy"}}})
-	c.Objects[system+"/pods/kube-proxy"] = c.Objects[fake.DefaultPods+"kube-proxy"]
+	c.Objects[kubeapi.System+"/pods/kube-proxy"] = c.Objects[fake.DefaultPods+"kube-proxy"]
 	delete(c.Objects, fake.DefaultPods+"kube-proxy")
 
-	says(t, c.to(Config{DryRun: true}, worker), "/etc/hosts", "!kube-proxy")
-	says(t, c.to(Config{DryRun: true}, plane), "cp1, cp2, w1 +kube-proxy and the CNI plugin's agent restart")
+	says(t, c.to(Config{Common: dryRun}, worker), "/etc/hosts", "!kube-proxy")
+	says(t, c.to(Config{Common: dryRun}, plane), "cp1, cp2, w1 +kube-proxy and the CNI plugin's agent restart")
 	c.stopAt("w1 .*files", plane)
 	says(t, c.to(Config{}, plane), succeeds)
 	says(t, c.Events, "restart flannel\n", "restart kube-proxy\n", "!exporter")

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/operate/remove"
+	"muster/internal/operate/session"
 	"muster/test/support/fake"
 )
 
@@ -35,7 +37,7 @@ func TestPodsEndOnlyAfterNodesHaveReconnected(t *testing.T) {
 			c := start(t)
 			c.AddPod("web", "w1", "ReplicaSet")
 			c.Machines["cp2"].Answers["ages"] = tc.ages
-			says(t, c.to(Config{Progress: waitsAsEvents{c}}, tc.spec), succeeds)
+			says(t, c.to(Config{Common: session.Config{Progress: waitsAsEvents{c}}}, tc.spec), succeeds)
 			says(t, c.Events, tc.events)
 		})
 	}
@@ -46,12 +48,12 @@ func TestRemoveWaitsForReconnects(t *testing.T) {
 	c := start(t, nodes)
 	c.AddPod("web", "w1", "ReplicaSet")
 	c.Machines["cp2"].Answers["ages"] = "10"
-	config := Config{Spec: specWith(t, nodes), Progress: waitsAsEvents{c}}
+	config := Config{Common: session.Config{Progress: waitsAsEvents{c}}, Spec: specWith(t, nodes)}
 
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	c.On("waiting", cancel)
-	says(t, c.remove(ctx, config, Removal{Node: "w1"}), "context canceled")
+	says(t, c.remove(ctx, config, remove.Removal{Node: "w1"}), "context canceled")
 	says(t, c.Events, "!evict", "w1 cordoned false")
 
 	var waited time.Duration
@@ -59,12 +61,12 @@ func TestRemoveWaitsForReconnects(t *testing.T) {
 		begin := time.Now()
 		c.On("evict web", func() { waited = time.Since(begin) })
 	})
-	says(t, c.remove(t.Context(), config, Removal{Node: "w1"}), succeeds)
+	says(t, c.remove(t.Context(), config, remove.Removal{Node: "w1"}), succeeds)
 	if waited < 50*fake.Second {
 		t.Errorf("the pod was evicted after %s:\n%s", waited, c.Events)
 	}
 
-	says(t, c.remove(t.Context(), config, Removal{Node: "cp3"}), succeeds)
+	says(t, c.remove(t.Context(), config, remove.Removal{Node: "cp3"}), succeeds)
 	says(t, c.Events, "reopen cp3\nwaiting 60 s .*cp3 has left\n$")
 }
 
@@ -73,7 +75,7 @@ func TestRemoveOfADeadControlPlaneDoesNotWaitForReconnects(t *testing.T) {
 	nodes := fake.NodesNamed("cp1 cp2 cp3 w1")
 	c := start(t, nodes)
 	c.Machines["cp3"].SwitchOff()
-	config := Config{Spec: specWith(t, nodes), Progress: waitsAsEvents{c}}
-	says(t, c.remove(t.Context(), config, Removal{Node: "cp3", Off: true}), succeeds)
+	config := Config{Common: session.Config{Progress: waitsAsEvents{c}}, Spec: specWith(t, nodes)}
+	says(t, c.remove(t.Context(), config, remove.Removal{Node: "cp3", Off: true}), succeeds)
 	says(t, c.Events, "reopen cp3", "!waiting")
 }

@@ -7,39 +7,46 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/operate/remove"
+	"muster/internal/operate/session"
 	"muster/internal/rendezvous"
 	"muster/test/support/fake"
 )
 
-func (c *fakeCluster) removes(asked Removal, patches ...string) string {
+func (c *fakeCluster) removes(asked remove.Removal, patches ...string) string {
 	c.T.Helper()
 	return c.remove(c.T.Context(), Config{Spec: specWith(c.T, patches...)}, asked)
 }
+
+type storeAtItsQuorum struct{ remove.Rendezvous }
+
+func (storeAtItsQuorum) CheckStore(context.Context) error { return errors.New("no quorum") }
 
 func TestRemoveAWorker(t *testing.T) {
 	c := start(t, fake.NodesNamed("cp1 w1 w2"))
 	c.AddPod("web", "w1", "ReplicaSet")
 	c.On("evict", func() { c.AddPod("new", "w2", "ReplicaSet") })
 	w1, rest := c.Machines["w1"], fake.NodesNamed("cp1 w2")
-	says(t, c.to(Config{DryRun: true}, rest), "w1 +not applied: .*gen remove")
-	says(t, c.remove(t.Context(), Config{Spec: specWith(t, rest), DryRun: true}, Removal{Node: "w1"}), "w1 +drain", "is revoked", succeeds)
+	says(t, c.to(Config{Common: dryRun}, rest), "w1 +not applied: .*gen remove")
+	says(t, c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, rest)}, remove.Removal{Node: "w1"}), "w1 +drain", "is revoked",
+		succeeds)
 	says(t, c.Events, "^$")
-	says(t, c.removes(Removal{Node: "w1"}, rest), succeeds)
+	says(t, c.removes(remove.Removal{Node: "w1"}, rest), succeeds)
 	says(t, c.Events, "^w1 cordoned true\nevict web\nw1 retire leave .*\nrevoke w1\ndelete w1\n$")
 	says(t, w1.Job.Text("retired_units")+"; "+w1.Job.Text("servers"), `^kubelet\.service; 10\.0\.0\.11:6443$`)
 	says(t, c.to(Config{}, rest), "!not applied", succeeds)
-	says(t, c.to(Config{DryRun: true, Revoked: []string{"w1"}}, fake.NodesNamed("cp1 w1 w2")), "w1 +warning: .*revoked.*gen reopen w1")
+	says(t, c.to(Config{Common: dryRun, Revoked: []string{"w1"}}, fake.NodesNamed("cp1 w1 w2")), "w1 +warning: .*revoked.*gen reopen w1")
 	c.agrees(rest)
 }
 
 func TestFateOfTheName(t *testing.T) {
 	const pool = "pools: [{name: p1, role: worker, maxNodes: 2}]"
 	c := start(t, pool)
-	says(t, c.removes(Removal{Node: "p1"}, pool), "its place in its pool is free", succeeds)
+	says(t, c.removes(remove.Removal{Node: "p1"}, pool), "its place in its pool is free", succeeds)
 	says(t, c.Events, "reopen p1", "!revoke")
-	says(t, c.removes(Removal{Node: "w1", Revoked: true}, pool), "stays revoked", succeeds)
+	says(t, c.removes(remove.Removal{Node: "w1", Revoked: true}, pool), "stays revoked", succeeds)
 	says(t, c.Events, "revoke w1\ndelete w1", "!reopen")
-	says(t, c.removes(Removal{Node: "cp2"}, pool), "a blank machine can join", succeeds)
+	says(t, c.removes(remove.Removal{Node: "cp2"}, pool), "a blank machine can join", succeeds)
 	says(t, c.Events, "^backup\ncp2 cordoned true\ncp2 retire leave .*\nreopen cp2\n$")
 }
 
@@ -47,7 +54,7 @@ func TestRemoveTheHolderOfTheVIP(t *testing.T) {
 	const vip = "kubernetes: {virtualIP: 10.0.0.100}"
 	c := start(t, vip, fake.NodesNamed("cp1 cp2 cp3"))
 	cp1 := c.Machines["cp1"]
-	says(t, c.removes(Removal{Node: "cp1"}, vip, fake.NodesNamed("cp2 cp3")), "wipe it", "two control planes stay", succeeds)
+	says(t, c.removes(remove.Removal{Node: "cp1"}, vip, fake.NodesNamed("cp2 cp3")), "wipe it", "two control planes stay", succeeds)
 	says(t, c.Events, "revoke cp1\ndelete cp1\nrevoke cp1\n$")
 	says(t, cp1.Job.Text("retired_units")+"; "+cp1.Job.Text("servers"), "muster-rendezvous", `keepalived\.service; \S+12:6443 \S+13:6443$`)
 }
@@ -57,11 +64,11 @@ func TestRemoveGoesOnAfterEachInterruption(t *testing.T) {
 	rest := specWith(t, fake.NodesNamed("cp1 cp2 w1"))
 	for _, event := range []string{"backup", "cordoned", "retire", "revoke", "delete", "has left"} {
 		c := newFake(t, specWith(t, fake.NodesNamed("cp1 cp2 cp3 w1")))
-		config := Config{Spec: rest, Progress: waitsAsEvents{c}}
+		config := Config{Common: session.Config{Progress: waitsAsEvents{c}}, Spec: rest}
 		ctx, cancel := context.WithCancel(t.Context())
 		c.On(event, cancel)
-		says(t, c.remove(ctx, config, Removal{Node: "cp3"}), "context canceled")
-		says(t, event+c.remove(t.Context(), config, Removal{Node: "cp3"}), succeeds)
+		says(t, c.remove(ctx, config, remove.Removal{Node: "cp3"}), "context canceled")
+		says(t, event+c.remove(t.Context(), config, remove.Removal{Node: "cp3"}), succeeds)
 		says(t, event+"\n"+c.Events, "waiting 60 s .*cp3 has left\n$")
 		if len(c.Members) != 2 || c.Machines["cp3"] != nil {
 			t.Errorf("after %s etcd has %v", event, c.Members)
@@ -74,13 +81,13 @@ func TestRemoveADeadControlPlaneBeforeALivingOne(t *testing.T) {
 	all := fake.NodesNamed("cp1 cp2 cp3 w1")
 	c := start(t, all)
 	c.Machines["cp3"].SwitchOff()
-	says(t, c.removes(Removal{Node: "cp2"}, all), "refused: without it etcd would lose its quorum.*gen remove -off cp3")
-	says(t, c.removes(Removal{Node: "cp3"}, all), "refused: its kubelet is silent.*add -off")
-	says(t, c.removes(Removal{Node: "w1"}, all), succeeds)
-	says(t, c.removes(Removal{Node: "cp3", Off: true}, all), "never start it", succeeds)
+	says(t, c.removes(remove.Removal{Node: "cp2"}, all), "refused: without it etcd would lose its quorum.*gen remove -off cp3")
+	says(t, c.removes(remove.Removal{Node: "cp3"}, all), "refused: its kubelet is silent.*add -off")
+	says(t, c.removes(remove.Removal{Node: "w1"}, all), succeeds)
+	says(t, c.removes(remove.Removal{Node: "cp3", Off: true}, all), "never start it", succeeds)
 	says(t, c.Events, "^backup\nreopen cp3\n$")
-	says(t, c.removes(Removal{Node: "cp2"}, all), succeeds)
-	says(t, c.removes(Removal{Node: "cp1"}, all), "refused: it is the only control plane")
+	says(t, c.removes(remove.Removal{Node: "cp2"}, all), succeeds)
+	says(t, c.removes(remove.Removal{Node: "cp1"}, all), "refused: it is the only control plane")
 }
 
 const policyOfW1, bindingOfW1 = rendezvous.Policies + "/muster-removed-w1", rendezvous.PolicyBindings + "/muster-removed-w1"
@@ -94,7 +101,7 @@ func TestMachineThatIsOffIsKeptOut(t *testing.T) {
 	c.AddPod("other", "cp1", "StatefulSet")
 	var beforeReopen any
 	c.On("reopen", func() { beforeReopen = c.Objects[bindingOfW1] })
-	asked := Removal{Node: "w1", Off: true, Readmits: true, Known: true}
+	asked := remove.Removal{Node: "w1", Off: true, Readmits: true, Known: true}
 	says(t, c.removes(asked), "the API refuses its Node", "!never start", succeeds)
 	says(t, c.Events, "^reopen w1\nkill its\n$")
 	says(t, fmt.Sprint(beforeReopen), "policyName:muster-removed-w1")
@@ -107,13 +114,13 @@ func TestPlanNamesThePodsThatEndWithAMachineThatIsOff(t *testing.T) {
 	c.Machines["w1"].SwitchOff()
 	c.AddPod("bare", "w1", "")
 	c.AddPod("web", "w1", "ReplicaSet")
-	says(t, c.removes(Removal{Node: "w1", Off: true}), "w1 +warning: .*no controller .*: default/bare\n", succeeds)
+	says(t, c.removes(remove.Removal{Node: "w1", Off: true}), "w1 +warning: .*no controller .*: default/bare\n", succeeds)
 }
 
 // A machine that gen has stopped needs no policy, and an earlier rendezvous would never end one.
 func TestNoPolicyUnlessItIsNeededAndEnds(t *testing.T) {
 	t.Parallel()
-	for _, asked := range []Removal{{Node: "w1", Off: true}, {Node: "w1", Readmits: true}} {
+	for _, asked := range []remove.Removal{{Node: "w1", Off: true}, {Node: "w1", Readmits: true}} {
 		c := newFake(t, specWith(t))
 		if asked.Off {
 			c.Machines["w1"].SwitchOff()
@@ -136,26 +143,28 @@ func TestWhatRemoveRefuses(t *testing.T) {
 	for name, test := range map[string]struct {
 		spec   string
 		before func(*fakeCluster)
-		asked  Removal
+		asked  remove.Removal
 		want   string
 	}{
-		"misspelt": {asked: Removal{Node: "w11"}, want: "no node w11, did you mean w1"},
-		"on":       {asked: Removal{Node: "w1", Off: true}, want: "refused: its kubelet still reports"},
-		"bare pod": {asked: Removal{Node: "w1"}, before: func(c *fakeCluster) { c.AddPod("bare", "w1", "") },
+		"misspelt": {asked: remove.Removal{Node: "w11"}, want: "no node w11, did you mean w1"},
+		"on":       {asked: remove.Removal{Node: "w1", Off: true}, want: "refused: its kubelet still reports"},
+		"bare pod": {asked: remove.Removal{Node: "w1"}, before: func(c *fakeCluster) { c.AddPod("bare", "w1", "") },
 			want: "refused: .*-evict"},
-		"local volume": {asked: Removal{Node: "w1"}, before: volume("local", "disk", "a"), want: "refused: .*db/data.*-force"},
-		"CSI volume":   {asked: Removal{Node: "w1"}, before: volume("csi", "topolvm.io/node", "w1"), want: "refused: .*db/data"},
-		"zone":         {asked: Removal{Node: "w1"}, before: volume("csi", "zone", "a"), want: "!refused"},
-		"forced":       {asked: Removal{Node: "w1", Force: true}, before: volume("local", "disk", "a"), want: "warning: .*loses .*db/data"},
-		"address": {asked: Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "10.0.0.1:6443"}`,
+		"local volume": {asked: remove.Removal{Node: "w1"}, before: volume("local", "disk", "a"), want: "refused: .*db/data.*-force"},
+		"CSI volume":   {asked: remove.Removal{Node: "w1"}, before: volume("csi", "topolvm.io/node", "w1"), want: "refused: .*db/data"},
+		"zone":         {asked: remove.Removal{Node: "w1"}, before: volume("csi", "zone", "a"), want: "!refused"},
+		"forced": {asked: remove.Removal{Node: "w1", Force: true}, before: volume("local", "disk", "a"),
+			want: "warning: .*loses .*db/data"},
+		"address": {asked: remove.Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "10.0.0.1:6443"}`,
 			want: "refused: all machines reach the API at 10.0.0.1:6443"},
-		"name": {asked: Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`,
+		"name": {asked: remove.Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`,
 			before: func(c *fakeCluster) { c.AnswerAll("addresses", "10.0.0.1 STREAM\n") }, want: "refused: .*at api.example.com"},
-		"load balancer": {asked: Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`,
+		"load balancer": {asked: remove.Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`,
 			before: func(c *fakeCluster) { c.AnswerAll("addresses", "10.0.0.9 STREAM\n") }, want: "!refused"},
-		"hosts": {asked: Removal{Node: "cp1"}, before: func(c *fakeCluster) { c.Machines["w1"].Answers["addresses"] = "10.0.0.1 STREAM\n" },
-			want: "refused: machines could lose the API .w1: .*gen apply first"},
-		"store": {asked: Removal{Node: "cp1", CheckStore: func(context.Context) error { return errors.New("no quorum") }},
+		"hosts": {asked: remove.Removal{Node: "cp1"},
+			before: func(c *fakeCluster) { c.Machines["w1"].Answers["addresses"] = "10.0.0.1 STREAM\n" },
+			want:   "refused: machines could lose the API .w1: .*gen apply first"},
+		"store": {asked: remove.Removal{Node: "cp1", Rendezvous: storeAtItsQuorum{}},
 			want: "refused: no quorum"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -163,7 +172,7 @@ func TestWhatRemoveRefuses(t *testing.T) {
 			if test.before != nil {
 				test.before(c)
 			}
-			says(t, c.remove(t.Context(), Config{Spec: specWith(t, test.spec), DryRun: true}, test.asked), test.want)
+			says(t, c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, test.spec)}, test.asked), test.want)
 		})
 	}
 }
@@ -172,16 +181,16 @@ func TestBlockedDrainKeepsTheNodeUnlessItIsForced(t *testing.T) {
 	c := start(t)
 	c.AddPod("db", "w1", "StatefulSet")
 	c.Budget = true
-	says(t, c.removes(Removal{Node: "w1"}), "w1 stays, because its drain has not ended.*budget")
+	says(t, c.removes(remove.Removal{Node: "w1"}), "w1 stays, because its drain has not ended.*budget")
 	says(t, c.Events, "^w1 cordoned true\nw1 cordoned false\n$")
-	says(t, c.removes(Removal{Node: "w1", Force: true}), "-force ends it", succeeds)
+	says(t, c.removes(remove.Removal{Node: "w1", Force: true}), "-force ends it", succeeds)
 	says(t, c.Events, "reopen w1")
 }
 
 func TestMachineComesBackIfTheRendezvousRefuses(t *testing.T) {
 	c := start(t)
 	c.StoreError = errors.New("the store would lose its quorum")
-	says(t, c.removes(Removal{Node: "cp2"}), "the store would lose")
+	says(t, c.removes(remove.Removal{Node: "cp2"}), "the store would lose")
 	says(t, c.Events, "cp2 retire leave .*\ncp2 stays\ncp2 cordoned false\n$")
 	c.agrees()
 }
@@ -196,7 +205,8 @@ func TestMachineThatAppearsAfterThePlanStays(t *testing.T) {
 			meanwhile()
 			return nil
 		}
-		return c.remove(t.Context(), Config{Spec: specWith(t), Confirm: confirm}, Removal{Node: "w1", Off: true, Known: true}) + c.Events
+		return c.remove(t.Context(), Config{Common: session.Config{Confirm: confirm}, Spec: specWith(t)},
+			remove.Removal{Node: "w1", Off: true, Known: true}) + c.Events
 	}
 	w1.SwitchOff()
 	says(t, removes(func() { w1.Node.Status.Conditions[0].Status = "True" }), "reports again", "!reopen")
@@ -208,7 +218,7 @@ func TestQuorumIsCheckedAgainAfterTheDrain(t *testing.T) {
 	all := fake.NodesNamed("cp1 cp2 cp3")
 	c := start(t, all)
 	c.On("cp3 cordoned", func() { c.Machines["cp2"].Answers["etcd"] = "" })
-	says(t, c.removes(Removal{Node: "cp3"}, all), "cp3 stays: without it etcd would lose its quorum")
+	says(t, c.removes(remove.Removal{Node: "cp3"}, all), "cp3 stays: without it etcd would lose its quorum")
 	says(t, c.Events, "!retire")
 }
 

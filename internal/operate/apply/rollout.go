@@ -5,46 +5,31 @@ import (
 	"fmt"
 	"slices"
 
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/base/pick"
+	"muster/internal/operate/kubeapi"
 )
 
-const daemonSets = "/apis/apps/v1/daemonsets"
-
-type daemonSet struct {
-	Metadata struct {
-		Name, Namespace, UID string
-		Generation           int
-	}
-	Spec   struct{ UpdateStrategy struct{ Type string } }
-	Status struct{ ObservedGeneration, DesiredNumberScheduled, UpdatedNumberScheduled, NumberAvailable int }
-}
-
-func (d daemonSet) isRolledOut() bool {
-	s := d.Status
-	return s.ObservedGeneration >= d.Metadata.Generation && min(s.UpdatedNumberScheduled, s.NumberAvailable) >= s.DesiredNumberScheduled
-}
-
-func (r *run) noteRollouts(ctx context.Context) error {
-	now, err := kubeapi.List[daemonSet](ctx, r.api, daemonSets)
+func (c *addonChanger) noteRollouts(ctx context.Context) error {
+	now, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSets)
 	if err != nil {
 		return err
 	}
-	if r.record.Rollouts == nil {
-		r.record.Rollouts = map[string]int{}
+	if c.record.Rollouts == nil {
+		c.record.Rollouts = map[string]int{}
 	}
-	for _, d := range where(now, daemonSet.isRolledOut) {
-		r.record.Rollouts[d.Metadata.UID] = d.Metadata.Generation
+	for _, d := range pick.Where(now, kubeapi.DaemonSet.IsRolledOut) {
+		c.record.Rollouts[d.Metadata.UID] = d.Metadata.Generation
 	}
-	return r.saveCluster(ctx)
+	return c.record.Save(ctx, c.API)
 }
 
 // awaitRollouts waits for the DaemonSets that add-ons have changed, such as the CNI plugin's, as long as they make
 // progress. It leaves out one that lacked a pod before, because a node that is off holds up a rollout.
-func (r *run) awaitRollouts(ctx context.Context) error {
+func (c *addonChanger) awaitRollouts(ctx context.Context) error {
 	for most := -1; ; {
-		var open []daemonSet
-		err := r.await(ctx, r.Timeout, func() error {
-			changed, err := r.changedDaemonSets(ctx)
+		var open []kubeapi.DaemonSet
+		err := c.Await(ctx, c.Timeout, func() error {
+			changed, err := c.changedDaemonSets(ctx)
 			if err != nil {
 				return err
 			}
@@ -54,7 +39,7 @@ func (r *run) awaitRollouts(ctx context.Context) error {
 					updated += d.Status.UpdatedNumberScheduled
 				}
 			}
-			open = slices.DeleteFunc(changed, daemonSet.isRolledOut)
+			open = slices.DeleteFunc(changed, kubeapi.DaemonSet.IsRolledOut)
 			if len(open) > 0 && updated <= most {
 				return fmt.Errorf("the new pods of the DaemonSet %s/%s are not Ready", open[0].Metadata.Namespace, open[0].Metadata.Name)
 			}
@@ -71,10 +56,10 @@ func (r *run) awaitRollouts(ctx context.Context) error {
 	}
 }
 
-func (r *run) changedDaemonSets(ctx context.Context) ([]daemonSet, error) {
-	now, err := kubeapi.List[daemonSet](ctx, r.api, daemonSets)
-	return where(now, func(d daemonSet) bool {
-		before, wasWhole := r.record.Rollouts[d.Metadata.UID]
+func (c *addonChanger) changedDaemonSets(ctx context.Context) ([]kubeapi.DaemonSet, error) {
+	now, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSets)
+	return pick.Where(now, func(d kubeapi.DaemonSet) bool {
+		before, wasWhole := c.record.Rollouts[d.Metadata.UID]
 		return wasWhole && before < d.Metadata.Generation && d.Spec.UpdateStrategy.Type != "OnDelete"
 	}), err
 }

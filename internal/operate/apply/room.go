@@ -4,40 +4,22 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"regexp"
 	"strconv"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
 )
 
 const mebibyte = 1 << 20
 
 var number = regexp.MustCompile(`\d+`)
 
-// amountOf reads a quantity of Kubernetes, or a percentage of a whole. Any other text is 0.
-func amountOf(text string, whole float64) float64 {
-	digits := strings.TrimRight(text, "%numkKMGTPEi")
-	amount, _ := strconv.ParseFloat(digits, 64)
-	unit := text[len(digits):]
-	if unit == "%" {
-		return amount * whole / 100
-	}
-	if prefix, binary := strings.CutSuffix(unit, "i"); binary {
-		return amount * math.Pow(1024, float64(strings.Index("KMGTPE", prefix)+1))
-	}
-	return amount * math.Pow(1000, float64(strings.Index("num kMGTPE", cmp.Or(unit, " "))-3))
-}
-
-func (m *machine) capacity(resource string) float64 {
-	return amountOf(m.node.Status.Capacity[resource], 0)
-}
-
 // checkRoom keeps the downloads, which all machines do at once, from making their kubelets evict pods.
-func (r *run) checkRoom(m *machine) {
+func (c *checker) checkRoom(m *machine) {
 	const needed = 1024 // MiB for the packages and images of one version
 	mebibytes := func(answer string) int {
 		n, _ := strconv.Atoi(number.FindString(m.Observed[answer])) // a worker has no etcd
@@ -47,13 +29,13 @@ func (r *run) checkRoom(m *machine) {
 	switch floor := m.evictsBelow(free); {
 	case !m.newKubelet:
 	case free < needed:
-		r.plan.Refusals.addf(m.name, "/var/lib has %d MiB free, and a new version needs %d: make room", free, needed+floor)
+		c.plan.Refusals.Addf(m.Name, "/var/lib has %d MiB free, and a new version needs %d: make room", free, needed+floor)
 	case free < needed+floor:
-		r.plan.Refusals.addf(m.name, "/var/lib has %d MiB free, a new version needs %d, and the kubelet evicts pods below %d: make room",
+		c.plan.Refusals.Addf(m.Name, "/var/lib has %d MiB free, a new version needs %d, and the kubelet evicts pods below %d: make room",
 			free, needed, floor)
 	}
 	if free, size := mebibytes("etcd-room"), mebibytes("etcd-size"); m.writesEtcd && free < size+size/2 {
-		r.plan.Refusals.addf(m.name, "/etc/kubernetes has %d MiB free, and kubeadm copies etcd's %d MiB there: make room", free, size)
+		c.plan.Refusals.Addf(m.Name, "/etc/kubernetes has %d MiB free, and kubeadm copies etcd's %d MiB there: make room", free, size)
 	}
 }
 
@@ -66,7 +48,7 @@ func (m *machine) evictsBelow(free int) (floor int) {
 		thresholds = map[string]string{"nodefs.available": "10%", "imagefs.available": "15%"}
 	}
 	for _, signal := range []string{"nodefs.available", "imagefs.available"} {
-		if threshold := int(amountOf(thresholds[signal], m.capacity("ephemeral-storage")) / mebibyte); threshold < free {
+		if threshold := int(kubeapi.Amount(thresholds[signal], m.Capacity("ephemeral-storage")) / mebibyte); threshold < free {
 			floor = max(floor, threshold)
 		}
 	}
@@ -104,30 +86,30 @@ func (m *machine) kubeletPairs(config decode.Free, key, flag string) map[string]
 
 // checkFit drains a machine that becomes too small for its pods. A kubelet that starts admits them anew, and ends those
 // that do not fit, whatever their disruption budgets say.
-func (r *run) checkFit(ctx context.Context, m *machine) error {
+func (in *inquirer) checkFit(ctx context.Context, m *machine) error {
 	if m.drains || (!m.kubeletConfig && !m.Needs(change.Kubelet)) {
 		return nil
 	}
-	pods, err := r.podsOn(ctx, m)
+	pods, err := in.PodsOn(ctx, m.Node)
 	if err != nil {
 		return err
 	}
-	lack := m.lackFor(where(pods, func(p kubeapi.Pod) bool { return !p.Ended() }), r.nextKubelet(m))
+	lack := m.lackFor(pick.Where(pods, func(p kubeapi.Pod) bool { return !p.Ended() }), in.nextKubelet(m))
 	switch {
 	case lack == "":
-	case !r.NoDrain && r.mayDrain(m):
+	case !in.NoDrain && in.mayDrain(m):
 		m.drains = true
-		r.plan.Changes.add(m.name, "drain, because "+lack)
+		in.plan.Changes.Add(m.Name, "drain, because "+lack)
 	default:
-		r.plan.Warnings.addf(m.name, "it is not drained, and the kubelet ends some pods when it restarts, because %s", lack)
+		in.plan.Warnings.Addf(m.Name, "it is not drained, and the kubelet ends some pods when it restarts, because %s", lack)
 	}
 	return nil
 }
 
 // lackFor says what the machine will have too little of. It is empty if all pods fit.
 func (m *machine) lackFor(pods []kubeapi.Pod, next decode.Free) string {
-	most := cmp.Or(amountOf(m.kubeletText(next, "maxPods", "max-pods"), 0), 110)
-	if perCore := amountOf(m.kubeletText(next, "podsPerCore", "pods-per-core"), 0) * m.capacity("cpu"); perCore > 0 {
+	most := cmp.Or(kubeapi.Amount(m.kubeletText(next, "maxPods", "max-pods"), 0), 110)
+	if perCore := kubeapi.Amount(m.kubeletText(next, "podsPerCore", "pods-per-core"), 0) * m.Capacity("cpu"); perCore > 0 {
 		most = min(most, perCore)
 	}
 	if float64(len(pods)) > most {
@@ -138,7 +120,7 @@ func (m *machine) lackFor(pods []kubeapi.Pod, next decode.Free) string {
 		for _, pod := range pods {
 			requested += requestOf(pod, resource)
 		}
-		if reserved := m.reserved(next, resource); reserved > 0 && requested > m.capacity(resource)-reserved {
+		if reserved := m.reserved(next, resource); reserved > 0 && requested > m.Capacity(resource)-reserved {
 			return "its pods request more " + resource + " than the kubelet will leave them"
 		}
 	}
@@ -151,21 +133,21 @@ func (m *machine) reserved(config decode.Free, resource string) (sum float64) {
 	if cpus := m.kubeletText(config, "reservedSystemCPUs", "reserved-cpus"); resource == "cpu" && cpus != "" {
 		for span := range strings.SplitSeq(cpus, ",") {
 			first, last, _ := strings.Cut(span, "-")
-			sum += amountOf(cmp.Or(last, first), 0) - amountOf(first, 0) + 1
+			sum += kubeapi.Amount(cmp.Or(last, first), 0) - kubeapi.Amount(first, 0) + 1
 		}
 		return sum
 	}
 	signals := map[string]string{"memory": "memory.available", "ephemeral-storage": "nodefs.available"}
 	thresholds := m.kubeletPairs(config, "evictionHard", "eviction-hard")
-	if len(thresholds) == 0 && m.capacity(resource) > 0 {
+	if len(thresholds) == 0 && m.Capacity(resource) > 0 {
 		thresholds = map[string]string{"memory.available": "100Mi", "nodefs.available": "10%"}
 	}
-	sum = amountOf(thresholds[signals[resource]], m.capacity(resource))
-	sum += amountOf(m.kubeletPairs(config, "systemReserved", "system-reserved")[resource], 0)
-	sum += amountOf(m.kubeletPairs(config, "kubeReserved", "kube-reserved")[resource], 0)
-	for name := range m.node.Status.Capacity {
+	sum = kubeapi.Amount(thresholds[signals[resource]], m.Capacity(resource))
+	sum += kubeapi.Amount(m.kubeletPairs(config, "systemReserved", "system-reserved")[resource], 0)
+	sum += kubeapi.Amount(m.kubeletPairs(config, "kubeReserved", "kube-reserved")[resource], 0)
+	for name := range m.Object.Status.Capacity {
 		if resource == "memory" && strings.HasPrefix(name, "hugepages-") {
-			sum += m.capacity(name)
+			sum += m.Capacity(name)
 		}
 	}
 	return sum
@@ -175,14 +157,14 @@ func (m *machine) reserved(config decode.Free, resource string) (sum float64) {
 func requestOf(pod kubeapi.Pod, resource string) float64 {
 	var together, peak float64
 	for _, c := range pod.Spec.InitContainers {
-		request := amountOf(c.Resources.Requests[resource], 0)
+		request := kubeapi.Amount(c.Resources.Requests[resource], 0)
 		peak = max(peak, together+request)
 		if c.RestartPolicy == "Always" {
 			together += request
 		}
 	}
 	for _, c := range pod.Spec.Containers {
-		together += amountOf(c.Resources.Requests[resource], 0)
+		together += kubeapi.Amount(c.Resources.Requests[resource], 0)
 	}
-	return max(together, peak) + amountOf(pod.Spec.Overhead[resource], 0)
+	return max(together, peak) + kubeapi.Amount(pod.Spec.Overhead[resource], 0)
 }

@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/templates"
 )
@@ -21,13 +22,13 @@ func (m *machine) endsContainers() bool {
 
 // addedPackages leaves out those of the runtime, which are never installed without a drain.
 func (m *machine) addedPackages() []string {
-	return change.Without(m.Added("PACKAGES_EXTRA"), m.Conf.List("PACKAGES_RUNTIME"))
+	return pick.Without(m.Added("PACKAGES_EXTRA"), m.Conf.List("PACKAGES_RUNTIME"))
 }
 
 // decideCRIO gives CRI-O the minor version of Kubernetes, unless the spec names a version.
-func (r *run) decideCRIO(m *machine) {
-	runs, isCRIO := strings.CutPrefix(m.node.Status.NodeInfo.ContainerRuntimeVersion, "cri-o://")
-	minor := r.version.MinorNumber()
+func (p *machinePlanner) decideCRIO(m *machine) {
+	runs, isCRIO := strings.CutPrefix(m.Object.Status.NodeInfo.ContainerRuntimeVersion, "cri-o://")
+	minor := p.version.MinorNumber()
 	behind := isCRIO && semver.Compare(semver.MajorMinor("v"+runs), "v"+minor) < 0
 	packages := m.Conf.List("PACKAGES_RUNTIME")
 	unpinned := slices.Index(packages, "cri-o")
@@ -38,36 +39,36 @@ func (r *run) decideCRIO(m *machine) {
 		}
 	}
 	switch {
-	case slices.Contains(r.Keep, change.CRIOPackage.Name):
+	case slices.Contains(p.Keep, change.CRIOPackage.Name):
 	case m.Needs(change.CRIOPackage), behind && unpinned >= 0:
 		m.crioPackages = packages
 	case behind:
-		r.plan.NotApplied.addf(m.name, "CRI-O %s, because the spec or the image chooses %s: change that, or add -keep cri-o", minor, runs)
+		p.plan.NotApplied.Addf(m.Name, "CRI-O %s, because the spec or the image chooses %s: change that, or add -keep cri-o", minor, runs)
 	}
 }
 
 // checkRuntimeRestart lets no setting stop the pods of a machine that cannot be drained, unless people have asked for it.
-func (r *run) checkRuntimeRestart(m *machine) {
+func (p *machinePlanner) checkRuntimeRestart(m *machine) {
 	if !m.endsContainers() {
 		return
 	}
-	if !m.drains && !m.reboots && !r.NoDrain {
-		r.plan.Refusals.add(m.name, "its containers end when its runtime restarts, and no other machine would take its pods: "+
+	if !m.drains && !m.reboots && !p.NoDrain {
+		p.plan.Refusals.Add(m.Name, "its containers end when its runtime restarts, and no other machine would take its pods: "+
 			"add -no-drain to accept that")
 	}
-	if m.isPlane && len(r.planes()) < 3 {
-		r.plan.Warnings.add("", apiGoesAway)
+	if m.IsPlane && len(p.all.Planes()) < 3 {
+		p.plan.Warnings.Add("", apiGoesAway)
 	}
 }
 
 func (j *job) addRuntime() {
-	j.add("cri_dockerd", j.CRIDockerd())
+	j.Add("cri_dockerd", j.CRIDockerd())
 	if j.crioPackages != nil {
-		j.add("crio_packages", j.crioPackages...)
-		j.steps = append(j.steps, templates.StepCRIO, templates.StepRuntime, templates.StepConfirm)
+		j.Add("crio_packages", j.crioPackages...)
+		j.Steps = append(j.Steps, templates.StepCRIO, templates.StepRuntime, templates.StepConfirm)
 	}
 	if j.newContainerd != nil {
 		j.addContainerd()
-		j.steps = append(j.steps, templates.StepContainerd, templates.StepConfirm)
+		j.Steps = append(j.Steps, templates.StepContainerd, templates.StepConfirm)
 	}
 }

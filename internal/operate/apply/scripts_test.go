@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
@@ -23,6 +24,7 @@ import (
 	"muster/internal/base/shell"
 	"muster/internal/node"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/session"
 	"muster/internal/plan"
 	"muster/internal/render/cloudinit"
 	"muster/templates"
@@ -109,8 +111,7 @@ func (m *realMachine) call(line string, input []byte) change.Observed {
 
 // boot does what cloud-init does for a worker, with the real command that saves the originals, and the real step record.
 func (m *realMachine) boot(patches ...string) {
-	r := &run{Config: Config{Spec: specWith(m.t, patches...)}}
-	must(m.t, r.readSpec())
+	r := builderFor(m.t, Config{Spec: specWith(m.t, patches...)})
 	w := r.wantedFor("w1", false)
 	config := w.Plan.Config
 	documents, err := cloudinit.Encode(node.Config{Start: config.Start, Done: config.Done, Originals: config.Originals}, new(problem.List))
@@ -142,14 +143,13 @@ func (m *realMachine) boot(patches ...string) {
 	m.write(fake.FlagsFile, `KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.3"`, 0o644)
 }
 
-func (m *realMachine) compare(choices change.Choices, patches ...string) (*run, *machine) {
+func (m *realMachine) compare(choices change.Choices, patches ...string) (*jobBuilder, *machine) {
 	m.t.Helper()
-	r := &run{Config: Config{Spec: specWith(m.t, patches...), Timeout: 2 * time.Second, Pause: time.Second / 10}}
-	must(m.t, r.readSpec())
+	r := builderFor(m.t, Config{Common: session.Config{Timeout: 2 * time.Second, Pause: time.Second / 10}, Spec: specWith(m.t, patches...)})
 	w := r.wantedFor("w1", false)
 	compared, err := change.Compare(w, m.call(lookCall([]*change.Wanted{w}), nil), "amd64", choices)
 	must(m.t, err)
-	return r, &machine{name: "w1", Machine: compared}
+	return r, &machine{Node: &session.Node{Name: "w1"}, Machine: compared}
 }
 
 // apply returns the findings, and the state, steps and log of the job.
@@ -157,9 +157,9 @@ func (m *realMachine) apply(choices change.Choices, patches ...string) string {
 	m.t.Helper()
 	r, compared := m.compare(choices, patches...)
 	j := r.machineJob(compared)
-	archive, err := j.archive()
+	archive, err := j.Pack(j.complete())
 	must(m.t, err)
-	seen := m.call(fmt.Sprint("start_job ", j.id, " ", len(archive), "\njob_state ''"), archive)
+	seen := m.call(fmt.Sprint("start_job ", j.ID, " ", len(archive), "\njob_state ''"), archive)
 	return fmt.Sprintf("%v\nstate: %ssteps: %s\n%s", compared.Findings, seen["state"], strings.Fields(seen["begun"]), seen["log"])
 }
 

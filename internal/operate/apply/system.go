@@ -14,16 +14,16 @@ func (j *job) addClock() {
 	if !j.Needs(change.Clock) {
 		return
 	}
-	j.add("also_kept", "/etc/localtime", "/etc/timezone", change.TimeServersFile)
+	j.Add("also_kept", "/etc/localtime", "/etc/timezone", change.TimeServersFile)
 	for _, config := range j.TimeConfigs() {
-		j.add("also_kept", config, config+".muster-off")
+		j.Add("also_kept", config, config+".muster-off")
 	}
 }
 
 func (j *job) addArguments() {
-	j.add("BOOT_LOADER", j.Plan.Profile.BootLoader.V)
-	j.add("arguments_added", j.Added("KERNEL_ARGUMENTS")...)
-	j.add("arguments_dropped", j.Removed("KERNEL_ARGUMENTS")...)
+	j.Add("BOOT_LOADER", j.Plan.Profile.BootLoader.V)
+	j.Add("arguments_added", j.Added("KERNEL_ARGUMENTS")...)
+	j.Add("arguments_dropped", j.Removed("KERNEL_ARGUMENTS")...)
 }
 
 // addFirewalld names rules as the options of firewall-cmd do.
@@ -32,15 +32,15 @@ func (j *job) addFirewalld() {
 		{"FIREWALL_PORTS", "port="}, {"FIREWALL_PROTOCOLS", "protocol="}, {"FIREWALL_SOURCES", "source="}, {"FIREWALL_RULES", "rich-rule="},
 	} {
 		for _, item := range j.Added(kind.variable) {
-			j.add("rules_opened", kind.option+item)
+			j.Add("rules_opened", kind.option+item)
 		}
 		for _, item := range j.Removed(kind.variable) {
-			j.add("rules_closed", kind.option+item)
+			j.Add("rules_closed", kind.option+item)
 		}
 	}
 	for _, port := range j.Conf.List("FIREWALL_PORTS") {
 		if slices.ContainsFunc(j.Removed("FIREWALL_PORTS"), parsePorts(port).overlaps) {
-			j.add("rules_overlapped", "port="+port)
+			j.Add("rules_overlapped", "port="+port)
 		}
 	}
 }

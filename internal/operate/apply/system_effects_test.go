@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/session"
 	"muster/internal/plan"
 	"muster/test/support/fake"
 )
@@ -13,21 +14,20 @@ import (
 // jobsFor returns the jobs with which w1 would download and change, as lines of "VARIABLE: ITEMS".
 func (c *fakeCluster) jobsFor(patches ...string) (download, changes string) {
 	c.T.Helper()
-	r := &run{Config: Config{Spec: specWith(c.T, patches...)}, cluster: newCluster()}
-	must(c.T, r.readSpec())
+	r := builderFor(c.T, Config{Spec: specWith(c.T, patches...)})
 	i := slices.IndexFunc(r.Spec.Machines, func(m plan.Machine) bool { return m.Config.Name == "w1" })
 	w, err := change.Want(r.Spec.Machines[i], r.Spec.Input)
 	must(c.T, err)
 	compared, err := change.Compare(w, c.Machines["w1"].Look(), "amd64", change.Choices{})
 	must(c.T, err)
-	m := &machine{name: "w1", Machine: compared}
+	m := &machine{Node: &session.Node{Name: "w1"}, Machine: compared}
 	text := func(j *job) string {
 		lines := "steps:"
-		for _, s := range j.steps {
+		for _, s := range j.Steps {
 			lines += " " + s.ID()
 		}
 		lines += "\n"
-		for name, items := range j.variables {
+		for name, items := range j.Variables {
 			lines += name + ": " + strings.Join(items, ",") + "\n"
 		}
 		return lines
@@ -97,8 +97,8 @@ func TestFileBehindALinkOfTheImageBecomesALink(t *testing.T) {
 
 func TestDroppedRevocationIsNamed(t *testing.T) {
 	c := start(t, "revoked: [nodes/w7, pools/burst]")
-	says(t, c.to(Config{DryRun: true}, "revoked: [nodes/w7]"), "warning: burst has left the list revoked", "!w7 has left")
-	says(t, c.to(Config{DryRun: true}), "warning: w7 has left the list revoked")
+	says(t, c.to(Config{Common: dryRun}, "revoked: [nodes/w7]"), "warning: burst has left the list revoked", "!w7 has left")
+	says(t, c.to(Config{Common: dryRun}), "warning: w7 has left the list revoked")
 }
 
 func TestReadersOfChangedFilesRestart(t *testing.T) {

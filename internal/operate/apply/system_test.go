@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
 )
 
 const (
@@ -15,11 +17,10 @@ const (
 
 // variablesFor returns what the worker's job would get.
 func (c *fakeCluster) variablesFor(patches ...string) string {
-	r := &run{Config: Config{Spec: specWith(c.T, patches...)}}
-	must(c.T, r.readSpec())
+	r := builderFor(c.T, Config{Spec: specWith(c.T, patches...)})
 	compared, err := change.Compare(r.wantedFor("w1", false), c.Machines["w1"].Look(), "amd64", change.Choices{})
 	must(c.T, err)
-	return fmt.Sprint(r.machineJob(&machine{Machine: compared}).variables)
+	return fmt.Sprint(r.machineJob(&machine{Node: &session.Node{Name: "w1"}, Machine: compared}).Variables)
 }
 
 func TestFirewalld(t *testing.T) {
@@ -141,7 +142,7 @@ func TestAddonWaitsForItsDaemonSet(t *testing.T) {
 	const flannel = "cni: {flannel: {version: v0.28.5}}"
 	c := start(t)
 	set := func(generation, available int) {
-		c.Objects[daemonSets+"/flannel"] = object{"metadata": object{"name": "flannel", "generation": generation}, "status": object{
+		c.Objects[kubeapi.DaemonSets+"/flannel"] = object{"metadata": object{"name": "flannel", "generation": generation}, "status": object{
 			"observedGeneration": generation, "desiredNumberScheduled": 3, "updatedNumberScheduled": 3, "numberAvailable": available}}
 	}
 	set(1, 3)

@@ -8,10 +8,10 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"muster/internal/operate/remove"
 	"muster/test/support/fake"
 )
 
@@ -32,25 +32,24 @@ func (c *fakeCluster) recordInto(folder string) {
 func TestTranscripts(t *testing.T) {
 	t.Parallel()
 	small, large := fake.NodesNamed("cp1 w1 w2"), fake.NodesNamed("cp1 cp2 cp3 w1")
-	patient := Config{Timeout: time.Minute}
 	for name, test := range map[string]struct {
 		nodes string
 		do    func(*fakeCluster)
 	}{
-		"upgrade":  {small, func(c *fakeCluster) { c.to(patient, small, newer) }},
-		"settings": {small, func(c *fakeCluster) { c.to(patient, small, onlyAlice, newSysctl, newFlag) }},
+		"upgrade":  {small, func(c *fakeCluster) { c.to(Config{Common: patient}, small, newer) }},
+		"settings": {small, func(c *fakeCluster) { c.to(Config{Common: patient}, small, onlyAlice, newSysctl, newFlag) }},
 		"undo": {small, func(c *fakeCluster) {
 			c.Machines["cp1"].FailsAt = "kubelet"
-			c.to(patient, small, newMaxPods)
+			c.to(Config{Common: patient}, small, newMaxPods)
 		}},
 		"patch": {large, func(c *fakeCluster) {
 			c.AnswerAll("updates", kernelUpdate)
-			c.to(Config{Timeout: time.Minute, Patch: true, Reboot: true, MaxUnavailable: limitOf(c.T, "2")}, large)
+			c.to(Config{Common: patient, Patch: true, Reboot: true, MaxUnavailable: limitOf(c.T, "2")}, large)
 		}},
 		"remove": {large, func(c *fakeCluster) {
 			c.AddPod("web", "cp3", "ReplicaSet")
 			c.On("evict", func() { c.AddPod("new", "w1", "ReplicaSet") })
-			c.remove(c.T.Context(), Config{Timeout: time.Minute, Spec: specWith(c.T, large)}, Removal{Node: "cp3"})
+			c.remove(c.T.Context(), Config{Common: patient, Spec: specWith(c.T, large)}, remove.Removal{Node: "cp3"})
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {

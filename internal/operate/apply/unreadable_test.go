@@ -4,6 +4,8 @@ import (
 	"testing"
 
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/remove"
+	"muster/internal/operate/rolling"
 	"muster/internal/plan"
 	"muster/internal/rendezvous/config"
 	"muster/test/support/fake"
@@ -14,14 +16,14 @@ func TestUnreadableMembersOfEtcdStopARemoval(t *testing.T) {
 	c := start(t, all)
 	c.Machines["cp3"].SwitchOff()
 	c.Members = nil
-	says(t, c.removes(Removal{Node: "cp2"}, all), "refused: etcd does not list its members.*quorum")
+	says(t, c.removes(remove.Removal{Node: "cp2"}, all), "refused: etcd does not list its members.*quorum")
 	says(t, c.Events, "^$")
 }
 
 func TestUnreadableMembersOfEtcdProveNoRemoval(t *testing.T) {
 	c := start(t)
 	c.On("retire", func() { c.Members = nil })
-	says(t, c.removes(Removal{Node: "cp2"}), "error: .*etcd does not list its members")
+	says(t, c.removes(remove.Removal{Node: "cp2"}), "error: .*etcd does not list its members")
 }
 
 func TestUnreadableRecordIsNotTakenForNone(t *testing.T) {
@@ -29,7 +31,7 @@ func TestUnreadableRecordIsNotTakenForNone(t *testing.T) {
 	w1 := c.Machines["w1"]
 	for _, text := range []string{"\x00\x00\x00", w1.Files[change.RecordFile].Text + "%zz /etc/a\n"} {
 		w1.Put(change.RecordFile, text)
-		says(t, c.to(Config{DryRun: true}), "w1.*record is damaged: delete it")
+		says(t, c.to(Config{Common: dryRun}), "w1.*record is damaged: delete it")
 	}
 	delete(w1.Files, change.RecordFile)
 	says(t, c.to(Config{}), "!damaged", succeeds)
@@ -37,7 +39,7 @@ func TestUnreadableRecordIsNotTakenForNone(t *testing.T) {
 
 func TestUnreadableBaselineIsNotTakenForNone(t *testing.T) {
 	c := start(t)
-	c.Machines["w1"].Node.Metadata.Annotations = map[string]string{baselineMark: `{"daemonSets": [`}
+	c.Machines["w1"].Node.Metadata.Annotations = map[string]string{rolling.BaselineMark: `{"daemonSets": [`}
 	says(t, c.to(Config{}, newSysctl), "error: w1 has an unfinished change.*kubectl annotate node w1 muster-apply-baseline-")
 	says(t, c.Events, "^$")
 }
@@ -45,7 +47,7 @@ func TestUnreadableBaselineIsNotTakenForNone(t *testing.T) {
 func TestUnreadableVersionIsNotTakenForAnOldOne(t *testing.T) {
 	c := start(t)
 	c.Machines["cp1"].Answers["image:kube-apiserver"] = "example.com/kube-apiserver:mine"
-	says(t, c.to(Config{DryRun: true}), "cp1 +refused: .*:mine. names no version", "!1.31 or later")
+	says(t, c.to(Config{Common: dryRun}), "cp1 +refused: .*:mine. names no version", "!1.31 or later")
 }
 
 func TestUnreadableConfigOfTheRuntimeIsNamed(t *testing.T) {
@@ -63,7 +65,7 @@ func TestUnreadableRevocationsAreNamed(t *testing.T) {
 
 func TestUnreadableCNIPluginIsNamed(t *testing.T) {
 	c := start(t)
-	says(t, c.to(Config{DryRun: true}), "!cannot tell")
+	says(t, c.to(Config{Common: dryRun}), "!cannot tell")
 	delete(c.Machines["cp1"].Files, plan.InitFile)
-	says(t, c.to(Config{DryRun: true}), "warning: .*kubeadm-init.yaml is missing, so gen cannot tell .* CNI plugin")
+	says(t, c.to(Config{Common: dryRun}), "warning: .*kubeadm-init.yaml is missing, so gen cannot tell .* CNI plugin")
 }

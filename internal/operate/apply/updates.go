@@ -9,7 +9,9 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/pick"
 	"muster/internal/generate/redact"
+	"muster/internal/operate/session"
 )
 
 // updates is a machine's answer to the call of that name. templates/scripts/list-updates.sh has its format.
@@ -50,18 +52,19 @@ func (m *machine) manager() string { return m.Plan.Profile.Packages.Manager.V }
 const listLimit = 5 * time.Minute
 
 // readUpdates asks each machine, because no two need have the same packages.
-func (r *run) readUpdates(ctx context.Context) error {
+func (r *reader) readUpdates(ctx context.Context, all []*reading, jobs *jobBuilder) error {
 	if !r.Patch {
 		return nil
 	}
-	asked := where(r.all, func(m *machine) bool { return m.trouble == nil && isCompared(m) && r.names(m) && m.manager() != "" })
-	return r.counted(func(ctx context.Context, m *machine) error {
-		r.sayStep(m, "asking for updates")
+	named := machinesOf(pick.Where(all, func(m *reading) bool { return m.trouble == nil && r.names(m) }))
+	asked := pick.Where(named, func(m *machine) bool { return m.manager() != "" })
+	return session.Counted(r.Pacer, func(ctx context.Context, m *machine) error {
+		r.SayStep(m.Node, "asking for updates")
 		limited, cancel := context.WithTimeout(ctx, listLimit)
 		defer cancel()
-		seen, err := r.call(limited, m, 0, assignments(r.sourcesOf(m))+"updates", nil)
+		seen, err := r.Call(limited, m.Node, 0, session.Assignments(jobs.sourcesOf(m))+"updates", nil)
 		m.updates = parseUpdates(seen["updates"])
-		if err != nil && !errors.Is(err, errGone) {
+		if err != nil && !errors.Is(err, session.ErrGone) {
 			m.updates.failures = []string{err.Error()}
 		}
 		return context.Cause(ctx)
@@ -74,49 +77,49 @@ var (
 	ofKubernetes = regexp.MustCompile(`^(kubeadm|kubelet|kubectl|cri-o) `)
 )
 
-func (r *run) decideUpdates(m *machine) {
+func (p *machinePlanner) decideUpdates(m *machine) {
 	u := m.updates
 	switch {
-	case !r.Patch:
+	case !p.Patch:
 		return
 	case m.manager() == "":
-		r.plan.Warnings.add(m.name, "-patch installs nothing, because its system has no packages; -reboot boots a staged update")
+		p.plan.Warnings.Add(m.Name, "-patch installs nothing, because its system has no packages; -reboot boots a staged update")
 		return
 	case u.otherRelease != "":
-		r.plan.Refusals.addf(m.name, "its package sources have the release %s, and -patch never changes that: name the machine's own "+
+		p.plan.Refusals.Addf(m.Name, "its package sources have the release %s, and -patch never changes that: name the machine's own "+
 			"release in them, or replace the machine", u.otherRelease)
 		return
 	case !u.listed:
-		r.plan.NotApplied.add(m.name, strings.Join(append([]string{"its updates, because they cannot be listed"}, u.failures...), "\n"))
+		p.plan.NotApplied.Add(m.Name, strings.Join(append([]string{"its updates, because they cannot be listed"}, u.failures...), "\n"))
 		return
 	}
 	for _, failure := range u.failures {
-		r.plan.NotApplied.add(m.name, "the updates of a package source that fails: "+failure)
+		p.plan.NotApplied.Add(m.Name, "the updates of a package source that fails: "+failure)
 	}
 	if len(u.kept) > 0 {
-		r.plan.Warnings.add(m.name, wrapped("kept back, because they would remove a package or need a held one:", u.kept))
+		p.plan.Warnings.Add(m.Name, wrapped("kept back, because they would remove a package or need a held one:", u.kept))
 	}
 	m.patches = len(u.packages) > 0 || u.interrupted
 	if m.patches {
-		r.plan.Warnings.add("", "updates cannot be undone")
+		p.plan.Warnings.Add("", "updates cannot be undone")
 	}
-	r.checkUpdates(m)
+	p.checkUpdates(m)
 }
 
-func (r *run) checkUpdates(m *machine) {
+func (p *machinePlanner) checkUpdates(m *machine) {
 	u := m.updates
 	if u.bootFree < u.bootNeeded && slices.ContainsFunc(u.packages, kernelPackage.MatchString) {
-		r.plan.Refusals.addf(m.name, "/boot has %d MiB free, and a new kernel needs %d: remove old kernels there, which -patch never does",
+		p.plan.Refusals.Addf(m.Name, "/boot has %d MiB free, and a new kernel needs %d: remove old kernels there, which -patch never does",
 			u.bootFree, u.bootNeeded)
 	}
 	for _, update := range u.packages {
 		name, version, _ := strings.Cut(update, " ")
 		switch {
 		case ofKubernetes.MatchString(update):
-			r.plan.Refusals.addf(m.name, "%s is not held, so the updates would bring %s: run apt-mark hold %[1]s there, or with dnf "+
+			p.plan.Refusals.Addf(m.Name, "%s is not held, so the updates would bring %s: run apt-mark hold %[1]s there, or with dnf "+
 				"exclude it in its source", name, version)
-		case m.isOtherContainerd(name, version) && !r.Reboot:
-			r.plan.Refusals.addf(m.name, "the updates bring %s, for which all containers have to end: add -reboot, or hold it by a "+
+		case m.isOtherContainerd(name, version) && !p.Reboot:
+			p.plan.Refusals.Addf(m.Name, "the updates bring %s, for which all containers have to end: add -reboot, or hold it by a "+
 				"version in packages.extra", update)
 		case m.isOtherContainerd(name, version):
 			m.newContainerd = []string{m.withVersion(name, version)}

@@ -6,6 +6,8 @@ import (
 
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
 	"muster/test/support/fake"
 )
 
@@ -30,13 +32,15 @@ func TestPlanNamesEditsOfKubeadmsAddons(t *testing.T) {
 	for place, managers := range map[string][]any{
 		systemApps + "/deployments/coredns": {wrote("kubectl-edit", "spec", "template", "spec"), wrote("scaler", "spec", "replicas"),
 			wrote("muster-first-boot", "spec", "template", "spec")},
-		systemApps + "/daemonsets/kube-proxy": {wrote("kubeadm", "spec", "template", "spec"), wrote("r", "spec", "template", "metadata")},
-		system + "/configmaps/kube-proxy":     {wrote("ansible", "data", "kubeconfig.conf"), wrote("muster-gen", "data", "config.conf")},
+		systemApps + "/daemonsets/kube-proxy": {wrote("kubeadm", "spec", "template", "spec"),
+			wrote("r", "spec", "template", "metadata")},
+		kubeapi.System + "/configmaps/kube-proxy": {wrote("ansible", "data", "kubeconfig.conf"),
+			wrote("muster-gen", "data", "config.conf")},
 	} {
 		c.Objects[place] = decode.Patch(c.Objects[place], object{"metadata": object{"managedFields": managers}})
 	}
-	says(t, c.to(Config{DryRun: true}, newFlag), "!was edited")
-	says(t, c.to(Config{DryRun: true}, newer), "coredns was edited by kubectl-edit", "kubeconfig.conf .* by ansible",
+	says(t, c.to(Config{Common: dryRun}, newFlag), "!was edited")
+	says(t, c.to(Config{Common: dryRun}, newer), "coredns was edited by kubectl-edit", "kubeconfig.conf .* by ansible",
 		"!scaler|DaemonSet|muster-gen|first-boot", succeeds)
 }
 
@@ -45,8 +49,8 @@ func TestOldestKubeadmReplacesCoreDNSForAFlag(t *testing.T) {
 	c := start(t, oldest)
 	edit := object{"manager": "kubectl-edit", "fieldsV1": object{"f:spec": object{"f:template": object{"f:spec": object{}}}}}
 	c.Objects[systemApps+"/deployments/coredns"] = object{"metadata": object{"managedFields": []any{edit}}}
-	says(t, c.to(Config{DryRun: true}, oldest, newSysctl), "!was edited")
-	says(t, c.to(Config{DryRun: true}, oldest, newFlag), "coredns was edited by kubectl-edit")
+	says(t, c.to(Config{Common: dryRun}, oldest, newSysctl), "!was edited")
+	says(t, c.to(Config{Common: dryRun}, oldest, newFlag), "coredns was edited by kubectl-edit")
 }
 
 // A control plane has joined a 1.35 cluster with the boot config of 1.34.
@@ -67,9 +71,9 @@ func TestPinnedEtcdIsTooOld(t *testing.T) {
 	for _, name := range []string{"cp1", "cp2"} {
 		c.Machines[name].Answers["image:etcd"] = "registry.k8s.io/etcd:3.5.32-0"
 	}
-	says(t, c.to(Config{DryRun: true}, atVersion("v1.35.12"), pinned), succeeds)
-	says(t, c.to(Config{DryRun: true}, atVersion("v1.36.7"), pinned), "refused: etcd 3.5.32-0 does not start")
-	says(t, c.to(Config{DryRun: true}, atVersion("v1.35.11")), succeeds)
+	says(t, c.to(Config{Common: dryRun}, atVersion("v1.35.12"), pinned), succeeds)
+	says(t, c.to(Config{Common: dryRun}, atVersion("v1.36.7"), pinned), "refused: etcd 3.5.32-0 does not start")
+	says(t, c.to(Config{Common: dryRun}, atVersion("v1.35.11")), succeeds)
 }
 
 func TestDownloadMakesNoKubeletEvict(t *testing.T) {
@@ -79,7 +83,7 @@ func TestDownloadMakesNoKubeletEvict(t *testing.T) {
 	for free, want := range map[string]string{"17000": succeeds, "16000": "evicts pods below 15360", "13000": succeeds,
 		"11000": "evicts pods below 10240"} {
 		w1.Answers["free"] = free
-		says(t, c.to(Config{DryRun: true}, newer), want)
+		says(t, c.to(Config{Common: dryRun}, newer), want)
 	}
 }
 
@@ -88,14 +92,14 @@ func TestShortTimeoutDoesNotHurryKubeadm(t *testing.T) {
 	spec := specWith(t)
 	wanted, err := change.Want(spec.Machines[0], spec.Input)
 	must(t, err)
-	r := &run{Config: Config{Spec: spec, Timeout: 30 * time.Second}}
-	j := r.newJob(&machine{Machine: &change.Machine{Wanted: wanted}})
+	r := builderFor(t, Config{Common: session.Config{Timeout: 30 * time.Second}, Spec: spec})
+	j := r.newJob(&machine{Node: &session.Node{Name: "w1"}, Machine: &change.Machine{Wanted: wanted}})
 	must(t, r.addUpgrade(j, "node"))
-	says(t, string(j.contents["upgrade.yaml"]), "upgradeManifests: .?5m0s")
+	says(t, string(j.Contents["upgrade.yaml"]), "upgradeManifests: .?5m0s")
 }
 
 func TestPreinstalledControlPlaneIsNotReplacedToUpgrade(t *testing.T) {
 	const preinstalled = "packages: {preinstalled: true}"
-	says(t, start(t, preinstalled).to(Config{DryRun: true}, preinstalled, newer), `cp1, cp2 +not applied: .*"By hand"`,
+	says(t, start(t, preinstalled).to(Config{Common: dryRun}, preinstalled, newer), `cp1, cp2 +not applied: .*"By hand"`,
 		"w1 +not applied: .*replace the machine")
 }

@@ -15,7 +15,9 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/session"
 	"muster/templates"
 )
 
@@ -32,11 +34,11 @@ func jobVariablesIn(n ast.Node) (names []ast.Expr) {
 	isVariables := func(e ast.Expr) bool {
 		selector, is := e.(*ast.SelectorExpr)
 		name, _ := e.(*ast.Ident)
-		return (is && selector.Sel.Name == "variables") || (name != nil && name.Name == "needs")
+		return (is && selector.Sel.Name == "Variables") || (name != nil && name.Name == "needs")
 	}
 	switch n := n.(type) {
 	case *ast.CallExpr:
-		if method, is := n.Fun.(*ast.SelectorExpr); is && method.Sel.Name == "add" {
+		if method, is := n.Fun.(*ast.SelectorExpr); is && method.Sel.Name == "Add" {
 			if receiver, is := method.X.(*ast.Ident); is && receiver.Name == "j" {
 				return n.Args[:1]
 			}
@@ -59,7 +61,7 @@ func jobVariablesIn(n ast.Node) (names []ast.Expr) {
 func TestJobVariablesAreDeclared(t *testing.T) {
 	t.Parallel()
 	used := []string{"addons", "cni_files"} // addonsIn has them
-	files, _ := filepath.Glob("*.go")       // the pattern is valid
+	files, _ := filepath.Glob("../*/*.go")  // the pattern is valid
 	for _, file := range files {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
@@ -85,8 +87,8 @@ func TestJobWithAnUndeclaredVariableIsNotSent(t *testing.T) {
 	c := start(t)
 	r, m := c.workerFor(newSysctl)
 	j := r.machineJob(m)
-	j.add("groups_lefft", "admin:sudo")
-	if _, err := j.archive(); err == nil || !strings.Contains(err.Error(), "groups_lefft") {
+	j.Add("groups_lefft", "admin:sudo")
+	if _, err := j.Pack(j.complete()); err == nil || !strings.Contains(err.Error(), "groups_lefft") {
 		t.Errorf("the error is %v", err)
 	}
 }
@@ -95,17 +97,16 @@ func TestJobWithAnUnknownStepIsNotSent(t *testing.T) {
 	c := start(t)
 	r, m := c.workerFor(newSysctl)
 	j := r.machineJob(m)
-	j.steps = append(j.steps, templates.JobStep{Step: templates.Step{Phase: "apply", Name: "confirms"}})
-	_, err := j.archive()
+	j.Steps = append(j.Steps, templates.JobStep{Step: templates.Step{Phase: "apply", Name: "confirms"}})
+	_, err := j.Pack(j.complete())
 	says(t, fmt.Sprint(err), "no job has the step apply/confirms")
 }
 
-func (c *fakeCluster) workerFor(patches ...string) (*run, *machine) {
-	r := &run{Config: Config{Spec: specWith(c.T, patches...)}}
-	must(c.T, r.readSpec())
+func (c *fakeCluster) workerFor(patches ...string) (*jobBuilder, *machine) {
+	r := builderFor(c.T, Config{Spec: specWith(c.T, patches...)})
 	compared, err := change.Compare(r.wantedFor("w1", false), c.Machines["w1"].Look(), "amd64", change.Choices{})
 	must(c.T, err)
-	return r, &machine{Machine: compared}
+	return r, &machine{Node: &session.Node{Name: "w1"}, Machine: compared}
 }
 
 func TestCallVariablesAreDeclared(t *testing.T) {
@@ -120,7 +121,7 @@ func TestCallVariablesAreDeclared(t *testing.T) {
 			set[found[1]] = true
 		}
 	}
-	own := change.Without(slices.Sorted(maps.Keys(set)), variableNames(templates.Variables))
+	own := pick.Without(slices.Sorted(maps.Keys(set)), variableNames(templates.Variables))
 	if diff := cmp.Diff(variableNames(templates.CallVariables), own); diff != "" {
 		t.Errorf("templates.CallVariables (-) are not those that calls get (+):\n%s", diff)
 	}

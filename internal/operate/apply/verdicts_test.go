@@ -6,14 +6,16 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/base/pick"
 	"muster/internal/generate"
 	"muster/internal/inspect/diff"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/session"
 )
 
 // sameVerdict demands that gen diff, render and golden warn of a change if and only if gen apply refuses it, and with the
 // same advice. TestDangers in package golden shows that golden files and out/ give what the plans give.
-func sameVerdict(t *testing.T, what string, before, after *generate.Result, p *Plan) (warnings []string) {
+func sameVerdict(t *testing.T, what string, before, after *generate.Result, p *session.Plan) (warnings []string) {
 	t.Helper()
 	warnings = slices.DeleteFunc(diff.Dangers(diff.Planned(before.Machines), diff.Planned(after.Machines)), func(text string) bool {
 		return !strings.Contains(text, "a running cluster cannot take")
@@ -23,7 +25,7 @@ func sameVerdict(t *testing.T, what string, before, after *generate.Result, p *P
 	}
 	for _, warning := range warnings {
 		_, advice, _ := strings.Cut(warning, "; ")
-		if !slices.ContainsFunc(p.Refusals, func(l Line) bool { return strings.Contains(l.Text, "; "+advice) }) {
+		if !slices.ContainsFunc(p.Refusals, func(l session.Line) bool { return strings.Contains(l.Text, "; "+advice) }) {
 			t.Errorf("%s: gen apply does not advise %q, but says %v", what, advice, p.Refusals)
 		}
 	}
@@ -34,7 +36,7 @@ func sameVerdict(t *testing.T, what string, before, after *generate.Result, p *P
 }
 
 // sameLeftovers demands that these commands name what gen apply would not apply, in its words, and nothing else.
-func sameLeftovers(t *testing.T, what string, before, after *generate.Result, p *Plan) {
+func sameLeftovers(t *testing.T, what string, before, after *generate.Result, p *session.Plan) {
 	t.Helper()
 	var want, got []string
 	for _, l := range p.NotApplied {
@@ -46,7 +48,7 @@ func sameLeftovers(t *testing.T, what string, before, after *generate.Result, p 
 		_, text, _ := strings.Cut(line, ": ")
 		got = append(got, text)
 	}
-	if len(change.Without(want, got)) > 0 || len(change.Without(got, want)) > 0 {
+	if len(pick.Without(want, got)) > 0 || len(pick.Without(got, want)) > 0 {
 		t.Errorf("%s: gen apply does not apply %q, and the other commands name %q", what, want, got)
 	}
 }

@@ -73,7 +73,7 @@ func TestGuardOlderGen(t *testing.T) {
 	cp2.Put("/usr/local/bin/rendezvous", "newer")
 	says(t, c.to(gen("v1.9.0")), "refused: .*gen v1.10.0, .*older gen v1.9.0.*-overwrite gen")
 	says(t, c.Events, "^$")
-	says(t, c.to(Config{DryRun: true}), "warning: .*without a version.*v1.10.0", succeeds)
+	says(t, c.to(Config{Common: dryRun}), "warning: .*without a version.*v1.10.0", succeeds)
 
 	oneWorker := gen("v1.11.0")
 	oneWorker.Names = []string{"w1"}

@@ -12,7 +12,7 @@ import (
 	"golang.org/x/net/websocket"
 
 	"muster/internal/decode"
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
 )
 
 func (c *Cluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {

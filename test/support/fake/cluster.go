@@ -17,7 +17,7 @@ import (
 	"muster/internal/decode"
 	"muster/internal/generate"
 	"muster/internal/operate/apply/change"
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
 	"muster/internal/plan"
 )
 

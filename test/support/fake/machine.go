@@ -17,12 +17,13 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/generate"
 	"muster/internal/kube"
 	"muster/internal/node"
 	"muster/internal/operate/apply/change"
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
 	"muster/internal/plan"
 	"muster/internal/spec"
 	"muster/templates"
@@ -293,7 +294,7 @@ func (m *Machine) changeAccountsAndUnits(files map[string]string, conf change.Co
 	}
 	for _, member := range conf.List("groups_left") {
 		user, group, _ := strings.Cut(member, ":")
-		m.Answers["groups:"+user] = strings.Join(change.Without(strings.Fields(m.Answers["groups:"+user]), []string{group}), " ")
+		m.Answers["groups:"+user] = strings.Join(pick.Without(strings.Fields(m.Answers["groups:"+user]), []string{group}), " ")
 	}
 	for line := range strings.Lines(files["passwords"]) {
 		user, hash, _ := strings.Cut(strings.TrimSpace(line), ":")

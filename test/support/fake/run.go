@@ -11,7 +11,7 @@ import (
 	"strings"
 	"time"
 
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/operate/kubeapi"
 )
 
 const Second = 10 * time.Millisecond

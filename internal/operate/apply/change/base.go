@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/plan"
 )
@@ -85,7 +86,7 @@ func (m *Machine) adopt() {
 	m.adoptFormerUsers()
 	ran := slices.Concat(m.LiveConf.List("COMMANDS_BEFORE"), m.LiveConf.List("COMMANDS_AFTER"))
 	commands := m.Plan.Target.Commands
-	if len(Without(slices.Concat(decode.Strings(commands.Before), decode.Strings(commands.After)), ran)) > 0 {
+	if len(pick.Without(slices.Concat(decode.Strings(commands.Before), decode.Strings(commands.After)), ran)) > 0 {
 		m.LastApplied["commands"] = "other"
 	}
 	if table := "/etc/muster/firewall.nft"; m.OnDisk[table] != "" && m.parts[table] == "" {
@@ -164,9 +165,4 @@ func (w *Wanted) PlannedKey(part string) Key {
 		}
 	}
 	return Key{}
-}
-
-// Without returns the items of a list that another one lacks.
-func Without(list, other []string) []string {
-	return slices.DeleteFunc(slices.Clone(list), func(item string) bool { return slices.Contains(other, item) })
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/plan"
 )
@@ -79,7 +80,8 @@ func (m *Machine) effectOfChosenPath(key string) *Effect {
 func (m *Machine) bypassesTheSame() bool {
 	was := strings.Split(strings.Join(Items(m.LastApplied["var:NO_PROXY"]), ""), ",")
 	is := strings.Split(m.Conf.Text("NO_PROXY"), ",")
-	changed := Without(append(Without(was, is), Without(is, was)...), append(m.LiveConf.List("NODES"), m.Conf.List("NODES")...))
+	changed := pick.Without(append(pick.Without(was, is), pick.Without(is, was)...),
+		append(m.LiveConf.List("NODES"), m.Conf.List("NODES")...))
 	for _, entry := range is {
 		network, _ := netip.ParsePrefix(entry) // for a name it contains nothing
 		changed = slices.DeleteFunc(changed, func(text string) bool {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/base/shell"
 	"muster/internal/node"
 	"muster/internal/plan"
@@ -216,7 +217,7 @@ func (m *Machine) settleUnreadKeys() {
 		if why := m.unreadKeys(user); why != "" {
 			text := fmt.Sprintf("the SSH keys of %s, because %s: mend the owner and mode of that file and its folders, or delete it",
 				user, why)
-			m.NotApplied = append(Without(m.NotApplied, []string{text}), text)
+			m.NotApplied = append(pick.Without(m.NotApplied, []string{text}), text)
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/inspect/diff"
@@ -85,7 +86,7 @@ func foresee(before, now diff.Member, p plan.Machine, in plan.Input) ([]string, 
 	changed := slices.DeleteFunc(keysOf(old.LastApplied, planned.LastApplied), func(key string) bool {
 		return old.LastApplied[key] == planned.LastApplied[key]
 	})
-	if len(Without(changed, []string{"/etc/hosts", "var:NODES"})) == 0 { // each new node changes these on all machines
+	if len(pick.Without(changed, []string{"/etc/hosts", "var:NODES"})) == 0 { // each new node changes these on all machines
 		return nil, nil
 	}
 
@@ -98,7 +99,7 @@ func foresee(before, now diff.Member, p plan.Machine, in plan.Input) ([]string, 
 	if (m.program != "" || m.Conf.Text("ARCHITECTURE") != "") && before.Architecture != "" { // packages fit any machine
 		m.Desired["architecture"] = now.Architecture
 	} else {
-		changed = Without(changed, []string{"architecture"})
+		changed = pick.Without(changed, []string{"architecture"})
 	}
 	base := maps.Clone(m.Desired)
 	for _, key := range changed {

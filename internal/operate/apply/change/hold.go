@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/plan"
 )
 
@@ -33,16 +34,16 @@ var (
 // argumentsCutOff reports whether the kernel's arguments change the network or the way to the disk. No undo would run.
 func (m *Machine) argumentsCutOff() bool {
 	was, is := Items(m.LastApplied["var:KERNEL_ARGUMENTS"]), m.Conf.List("KERNEL_ARGUMENTS")
-	dropped := Without(was, is)
+	dropped := pick.Without(was, is)
 	return slices.ContainsFunc(dropped, findsDisk.MatchString) ||
-		slices.ContainsFunc(append(Without(is, was), dropped...), namesNICs.MatchString)
+		slices.ContainsFunc(append(pick.Without(is, was), dropped...), namesNICs.MatchString)
 }
 
 // ClosedTunnels returns the UDP ports and the protocols that the firewall stops letting in.
 func (m *Machine) ClosedTunnels() []string {
 	closed := slices.DeleteFunc(m.Removed("FIREWALL_PORTS"), func(port string) bool { return !strings.HasSuffix(port, "/udp") })
 	if table := "/etc/muster/firewall.nft"; m.Changes(table) {
-		closed = append(closed, Without(tunnelsIn(m.Observed[table]), tunnelsIn(string(m.Files[table].Contents)))...)
+		closed = append(closed, pick.Without(tunnelsIn(m.Observed[table]), tunnelsIn(string(m.Files[table].Contents)))...)
 	}
 	return append(closed, m.Removed("FIREWALL_PROTOCOLS")...)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/base/shell"
 	"muster/internal/generate/redact"
 	"muster/internal/plan"
@@ -109,7 +110,7 @@ func (m *Machine) acceptExtendedProfile() {
 
 // differences returns the parts whose plan has changed, and that matter to a machine that runs.
 func (m *Machine) differences() (all []Difference) {
-	for _, key := range Without(keysOf(m.LastApplied, m.Desired), []string{"format", "reboot", copyKey, formerKey}) {
+	for _, key := range pick.Without(keysOf(m.LastApplied, m.Desired), []string{"format", "reboot", copyKey, formerKey}) {
 		d := Difference{Key: key, Was: m.LastApplied[key], Is: m.Desired[key]}
 		if d.Was == d.Is {
 			continue
@@ -251,7 +252,7 @@ func (m *Machine) editedTimeConfig(d Difference) string {
 func (m *Machine) onlyGainsLines(d Difference) bool {
 	has, read := m.Observed[d.Key]
 	isList := d.Effect == Sysctl || d.Name == "modules" || d.Key == m.Plan.Profile.Paths.KubeletEnvironment.V
-	return read && isList && len(Without(strings.Split(has, "\n"), strings.Split(string(m.Files[d.Key].Contents), "\n"))) == 0
+	return read && isList && len(pick.Without(strings.Split(has, "\n"), strings.Split(string(m.Files[d.Key].Contents), "\n"))) == 0
 }
 
 // live returns the value that the machine has for a variable, a flag of the kubelet or a password.
@@ -283,8 +284,8 @@ func (m *Machine) excerpt(file string) (text string) {
 			text += fmt.Sprintf("\n  %s %.120s", side, line)
 		}
 	}
-	add("machine:", Without(was, is))
-	add("spec:   ", Without(is, was))
+	add("machine:", pick.Without(was, is))
+	add("spec:   ", pick.Without(is, was))
 	return text
 }
 
@@ -330,7 +331,7 @@ func (m *Machine) Added(name string) []string {
 	if !m.Changes("var:" + name) {
 		return nil
 	}
-	return Without(m.Conf.List(name), Items(m.LastApplied["var:"+name]))
+	return pick.Without(m.Conf.List(name), Items(m.LastApplied["var:"+name]))
 }
 
 // Removed returns the items that an array of node.conf loses.
@@ -338,7 +339,7 @@ func (m *Machine) Removed(name string) []string {
 	if !m.Changes("var:" + name) {
 		return nil
 	}
-	return Without(Items(m.LastApplied["var:"+name]), m.Conf.List(name))
+	return pick.Without(Items(m.LastApplied["var:"+name]), m.Conf.List(name))
 }
 
 func keysOf[M ~map[string]V, V any](all ...M) (keys []string) {

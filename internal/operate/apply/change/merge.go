@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 )
 
@@ -82,7 +83,7 @@ func (m *Merged) list(at string, base, live, want any) any {
 	is, added := byName(want)
 	merged := m.blocks(at, was, has, is)
 	var items []any
-	for _, name := range append(order, Without(added, order)...) {
+	for _, name := range append(order, pick.Without(added, order)...) {
 		named, _ := merged[name].([]any)
 		items = append(items, named...)
 	}

@@ -10,7 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"muster/internal/operate/apply/kubeapi"
+	"muster/internal/base/pick"
+	"muster/internal/operate/kubeapi"
 	"muster/internal/rendezvous"
 )
 
@@ -32,9 +33,6 @@ const (
 	// nodeAnswer has the Node among the answers of a machine.
 	nodeAnswer = "node"
 )
-
-// ControlPlaneLabel is the label with which kubeadm gives control planes their role.
-const ControlPlaneLabel = "node-role.kubernetes.io/control-plane"
 
 // AddNode lets Compare see the labels and taints that the machine's Node has.
 func (s Observed) AddNode(node kubeapi.Node) error {
@@ -114,7 +112,7 @@ func (m *Machine) rebaseMarks(node kubeapi.Node) {
 func (m *Machine) wantJoinLabels(node kubeapi.Node) {
 	labels := map[string]string{rendezvous.WorkerLabel: ""}
 	if m.Plan.Target.IsControlPlane() {
-		labels = map[string]string{ControlPlaneLabel: ""}
+		labels = map[string]string{kubeapi.ControlPlaneLabel: ""}
 	} else if m.Plan.Config.Pool {
 		labels[rendezvous.PoolLabel] = m.Plan.Config.Name
 	}
@@ -161,7 +159,7 @@ func (m *Machine) NoteMarks(differences []Difference) {
 	former := strings.Fields(m.LastApplied[formerKey])
 	for _, d := range differences {
 		m.LastApplied[d.Key] = d.Is
-		former = Without(former, []string{d.Key})
+		former = pick.Without(former, []string{d.Key})
 		if d.Is == "" {
 			former = append(former, d.Key)
 		}

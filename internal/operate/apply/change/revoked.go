@@ -3,6 +3,7 @@ package change
 import (
 	"encoding/json"
 
+	"muster/internal/base/pick"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/config"
 )
@@ -20,5 +21,5 @@ func (m *Machine) droppedRevocations() ([]string, error) {
 		return nil, err
 	}
 	_ = json.Unmarshal(m.Files[revokedFile].Contents, &planned) // the plan has encoded it, or has none
-	return append(Without(has.Nodes, planned.Nodes), Without(has.Pools, planned.Pools)...), nil
+	return append(pick.Without(has.Nodes, planned.Nodes), pick.Without(has.Pools, planned.Pools)...), nil
 }

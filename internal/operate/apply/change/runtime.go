@@ -8,6 +8,7 @@ import (
 
 	"github.com/pelletier/go-toml/v2"
 
+	"muster/internal/base/pick"
 	"muster/templates"
 )
 
@@ -72,8 +73,8 @@ func (m *Machine) ConfiguresRuntime() bool {
 
 // bringsOtherRuntime reports whether packages.extra gains a package that would replace Docker or its containerd.
 func (m *Machine) bringsOtherRuntime(d Difference) bool {
-	replacing := Without(m.Conf.List("PACKAGES_RUNTIME"), append(Items(m.LastApplied["var:PACKAGES_RUNTIME"]), Items(d.Was)...))
-	return m.Plan.Runtime.Name == "docker" && len(Without(replacing, Items(d.Is))) < len(replacing)
+	replacing := pick.Without(m.Conf.List("PACKAGES_RUNTIME"), append(Items(m.LastApplied["var:PACKAGES_RUNTIME"]), Items(d.Was)...))
+	return m.Plan.Runtime.Name == "docker" && len(pick.Without(replacing, Items(d.Is))) < len(replacing)
 }
 
 // movesStorage reports whether the runtime would not find the containers that run if a file were as planned. The

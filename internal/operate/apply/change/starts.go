@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 )
 
@@ -26,7 +27,7 @@ var (
 
 // services returns the units whose files decide whether the machine can run pods.
 func (w *Wanted) services() []string {
-	return Without([]string{kubeletService, w.Plan.Runtime.Service, w.CRIDockerd()}, []string{""})
+	return pick.Without([]string{kubeletService, w.Plan.Runtime.Service, w.CRIDockerd()}, []string{""})
 }
 
 func pathsIn(text string) (paths []string) {
@@ -64,7 +65,7 @@ func (m *Machine) startFiles(service string) []string {
 	}
 	for i := 0; i < len(paths); i++ {
 		for _, text := range m.textsAt(paths[i]) {
-			paths = append(paths, Without(pathsIn(text), paths)...)
+			paths = append(paths, pick.Without(pathsIn(text), paths)...)
 		}
 	}
 	m.readAtStart[service] = paths

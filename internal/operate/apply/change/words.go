@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/plan"
 )
 
@@ -61,7 +62,7 @@ func (m *Machine) summary(group []Difference) string {
 		case d.Key == "var:IMAGE_SHA256":
 			titles = append(titles, "the archives of images.preload")
 		case d.Key == "var:PACKAGES_EXTRA":
-			titles = append(titles, Without(Items(d.Is), Items(d.Was))...)
+			titles = append(titles, pick.Without(Items(d.Is), Items(d.Was))...)
 		case d.Effect == firewalld, d.Effect == CRIOPackage, d.Effect == ContainerdPackage,
 			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:MODULES", d.Key == "var:PACKAGES_PINNED":
 			titles = append(titles, itemTitles(d)...)
@@ -80,10 +81,10 @@ func (m *Machine) summary(group []Difference) string {
 
 // itemTitles names what an array of node.conf gains and loses.
 func itemTitles(d Difference) (titles []string) {
-	for _, item := range Without(Items(d.Is), Items(d.Was)) {
+	for _, item := range pick.Without(Items(d.Is), Items(d.Was)) {
 		titles = append(titles, "add "+item)
 	}
-	for _, item := range Without(Items(d.Was), Items(d.Is)) {
+	for _, item := range pick.Without(Items(d.Was), Items(d.Is)) {
 		titles = append(titles, "remove "+item)
 	}
 	return titles
@@ -118,7 +119,7 @@ func (m *Machine) warn() {
 	for _, d := range m.Differences {
 		switch kind, name, _ := strings.Cut(d.Key, ":"); {
 		case d.Key == "var:PACKAGES_EXTRA":
-			for _, gone := range Without(Items(d.Was), Items(d.Is)) {
+			for _, gone := range pick.Without(Items(d.Was), Items(d.Is)) {
 				if !m.hasExtraPackage(gone) {
 					warn("the package %s has left the spec, and stays installed", gone)
 				}
@@ -141,7 +142,7 @@ func (m *Machine) warn() {
 				warn("the kernel may lose %s even if the image had it too", gone)
 			}
 		case d.Key == "var:KUBECONFIG_USERS":
-			for _, gone := range Without(Items(d.Was), Items(d.Is)) {
+			for _, gone := range pick.Without(Items(d.Was), Items(d.Is)) {
 				warn("%s keeps ~/.kube/config, a copy of admin.conf that is valid until it expires", gone)
 			}
 		case kind == "taint" && d.Is != "" && strings.HasSuffix(name, ":NoExecute"):
@@ -177,15 +178,15 @@ func (m *Machine) AwaitsReboot() (what []string) {
 	for _, d := range m.Differences {
 		switch {
 		case d.Effect == Sysctl:
-			for _, key := range Without(settingsIn(m.Observed[plan.SysctlFile]), settingsIn(string(m.Files[d.Key].Contents))) {
+			for _, key := range pick.Without(settingsIn(m.Observed[plan.SysctlFile]), settingsIn(string(m.Files[d.Key].Contents))) {
 				what = append(what, "the removal of "+key)
 			}
 		case d.Key == "var:MODULES":
-			for _, module := range Without(Items(d.Was), Items(d.Is)) {
+			for _, module := range pick.Without(Items(d.Was), Items(d.Is)) {
 				what = append(what, "the removal of the module "+module)
 			}
 		case d.Key == "var:OFFLOAD":
-			for _, feature := range Without(featuresIn(d.Was), featuresIn(d.Is)) {
+			for _, feature := range pick.Without(featuresIn(d.Was), featuresIn(d.Is)) {
 				what = append(what, "the removal of "+feature)
 			}
 		case d.Effect == Arguments:
@@ -220,7 +221,7 @@ func featuresIn(assigned string) (features []string) {
 // container does not answer, because its kernel is the host's.
 func (m *Machine) LacksArguments(seen Observed) error {
 	line, answered := seen["cmdline"]
-	if missing := Without(Items(m.LastApplied["var:KERNEL_ARGUMENTS"]), strings.Fields(line)); answered && len(missing) > 0 {
+	if missing := pick.Without(Items(m.LastApplied["var:KERNEL_ARGUMENTS"]), strings.Fields(line)); answered && len(missing) > 0 {
 		return fmt.Errorf("the kernel runs without %s: what %s writes has to reach the boot loader", strings.Join(missing, " "),
 			m.Plan.Profile.BootLoader.V)
 	}

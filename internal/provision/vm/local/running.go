@@ -7,6 +7,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/operate/apply"
+	"muster/internal/operate/session"
 	"muster/internal/project"
 	"muster/internal/provision/vm"
 	"muster/internal/secrets"
@@ -69,12 +70,12 @@ func (r Running) plan(ctx context.Context) (*generate.Result, error) {
 
 // NoteApplied tells gen up which virtual machines have the whole spec after a run. A node that is not in the cluster has
 // a warning and no change.
-func (r Running) NoteApplied(ctx context.Context, run apply.Config, plan *apply.Plan) error {
-	if r.Machines == nil || run.DryRun || len(plan.NotApplied) > 0 {
+func (r Running) NoteApplied(ctx context.Context, run apply.Config, plan *session.Plan) error {
+	if r.Machines == nil || run.Common.DryRun || len(plan.NotApplied) > 0 {
 		return nil
 	}
 	return r.Machines.NoteApplied(ctx, vm.Fit(run.Spec, new(problem.List)), func(m vm.Machine) bool {
-		about := func(line apply.Line) bool { return line.Machine == m.Name }
+		about := func(line session.Line) bool { return line.Machine == m.Name }
 		chosen := len(run.Names) == 0 || slices.Contains(run.Names, m.Name)
 		return chosen && (slices.ContainsFunc(plan.Changes, about) || !slices.ContainsFunc(plan.Warnings, about))
 	})

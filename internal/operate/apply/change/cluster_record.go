@@ -1,0 +1,100 @@
+package change
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/operate/kubeapi"
+)
+
+// ClusterRecordName is the ConfigMap in kube-system with the cluster's record. It is in etcd, so a restore brings the
+// record that fits the backup.
+const ClusterRecordName = "muster-applied"
+
+// ClusterRecord is what the cluster as a whole was given last. The files of a control plane cannot say that, because
+// one that joined later has a newer spec than the cluster.
+type ClusterRecord struct {
+	// Given has the spec's configurations by their kind.
+	Given map[string]kubeapi.Object `yaml:"given"`
+	// Trials are the changes of ConfigMaps that have not yet worked on any machine, by kind.
+	Trials map[string]Trial `yaml:"trials"`
+	// Awaited has the nodes that still need a piece of work: a kind of configuration, or one of those below.
+	Awaited map[string][]string `yaml:"awaited"`
+	// DroppedNames have left certSANs. Other names in a certificate stay, because people may have added them by hand.
+	DroppedNames []string `yaml:"droppedNames"`
+	// Addons has the names of manifests and charts by their digests.
+	Addons map[string]string `yaml:"addons"`
+	// Rollouts has the generations of the DaemonSets that were whole before add-ons were installed, by their UIDs.
+	// It stays until they are whole again, so that a second run does not accept what the first one has broken.
+	Rollouts map[string]int `yaml:"rollouts,omitempty"`
+	// Gen is the version of the gen that has changed the cluster last.
+	Gen string `yaml:"gen,omitempty"`
+	// Runs are the last ones, the oldest first.
+	Runs []PastRun `yaml:"runs,omitempty"`
+}
+
+// Trial is a ConfigMap before and after a change.
+type Trial struct {
+	Before kubeapi.Object `yaml:"before"`
+	After  kubeapi.Object `yaml:"after"`
+}
+
+// The pieces of work in Awaited.
+const (
+	NewCertificate = "certificate"
+	NewEtcd        = "etcd"
+	NewImages      = "images"
+	NewEndpoint    = "endpoint"
+)
+
+// PastRun is a run that has changed the cluster.
+type PastRun struct {
+	By string `yaml:"by"`
+	At string `yaml:"at"`
+	// Replaced has a mark for each value that the run has replaced: the digests of the part and of the value.
+	Replaced []string `yaml:"replaced,flow"`
+}
+
+// HasChangedPartOf reports whether the run has replaced any value of the part that a mark is about.
+func (p PastRun) HasChangedPartOf(mark string) bool {
+	part, _, _ := strings.Cut(mark, ":")
+	return slices.ContainsFunc(p.Replaced, func(other string) bool { return strings.HasPrefix(other, part) })
+}
+
+// NewClusterRecord returns an empty one.
+func NewClusterRecord() ClusterRecord {
+	return ClusterRecord{Given: map[string]kubeapi.Object{}, Trials: map[string]Trial{}, Awaited: map[string][]string{}}
+}
+
+// ReadClusterRecord returns an empty record if the cluster has none.
+func ReadClusterRecord(ctx context.Context, api *kubeapi.Client) (ClusterRecord, error) {
+	record := NewClusterRecord()
+	found, err := api.ReadMap(ctx, ClusterRecordName)
+	if err != nil || found.Data == nil {
+		return record, err
+	}
+	if err := yaml.Unmarshal([]byte(found.Data["record"]), &record); err != nil {
+		return record, fmt.Errorf("the ConfigMap %s in kube-system is damaged: delete it, and gen apply writes a new one",
+			ClusterRecordName)
+	}
+	return record, nil
+}
+
+// Save writes the record into the cluster.
+func (r *ClusterRecord) Save(ctx context.Context, api *kubeapi.Client) error {
+	text, err := yaml.Marshal(r)
+	if err != nil {
+		return err
+	}
+	body := kubeapi.Object{"metadata": kubeapi.Object{"name": ClusterRecordName}, "data": kubeapi.Object{"record": string(text)}}
+	err = api.Do(ctx, http.MethodPost, kubeapi.System+"/configmaps", body, nil)
+	if kubeapi.Is(err, http.StatusConflict) {
+		return api.Patch(ctx, kubeapi.System+"/configmaps/"+ClusterRecordName, body)
+	}
+	return err
+}

@@ -1,0 +1,78 @@
+package apply
+
+import (
+	"errors"
+	"slices"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
+)
+
+// draft is a plan that is being written. It has no way into the cluster.
+type draft struct {
+	*survey
+	plan *session.Plan
+}
+
+// clusterPlanner decides what all machines share: kubeadm's ConfigMaps, and the add-ons.
+type clusterPlanner struct{ *draft }
+
+// machinePlanner decides the work of each machine.
+type machinePlanner struct{ *draft }
+
+// newDraft returns the changes that take a cluster to its spec.
+func newDraft(found *survey) *draft {
+	d := &draft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}
+	d.choose()
+	unfinished := pick.Where(d.machines, func(m *machine) bool { return rolling.IsUnfinished(m.Node) })
+	d.machines = append(unfinished, pick.Without(d.machines, unfinished)...)
+	(&clusterPlanner{d}).compareCluster()
+	for _, m := range d.machines {
+		(&machinePlanner{d}).decide(m)
+	}
+	for _, name := range d.toAdmit() {
+		d.plan.Changes.Add(name, "admit it, because the cluster was restored without it")
+	}
+	return d
+}
+
+// choose finds the machines that the run may change, and names all others.
+func (d *draft) choose() {
+	for _, n := range d.readings {
+		switch m := n.machine; {
+		case n.trouble != nil && n.IsPlane:
+			d.plan.Refusals.Addf(n.Name, "all control planes have to take part: %v", n.trouble)
+		case !d.names(n):
+		case n.trouble != nil && rolling.IsUnfinished(n.Node):
+			d.plan.Refusals.Addf(n.Name, "an earlier run has stopped at this machine: %v; to go on without it, name the others", n.trouble)
+		case errors.Is(n.trouble, errNotInSpec):
+			d.plan.NotApplied.Addf(n.Name, "this machine is skipped, because %v", n.trouble)
+		case n.trouble != nil:
+			d.plan.NotApplied.Addf(n.Name, "the whole spec, because %v", n.trouble)
+		case m.Plan.Target.Packages.Preinstalled.V && (m.lacks("kubelet", d.version) || m.lacks("kubeadm", d.version)):
+			advice := "replace the machine, or install kubeadm and the kubelet by hand"
+			if m.IsPlane { // kubeadm join would start a kubelet that is newer than its API server
+				advice = `upgrade it as docs/upgrade.md says under "By hand", because a new control plane keeps the cluster's version`
+			}
+			d.plan.NotApplied.Addf(m.Name, "the whole spec, because with packages.preinstalled %s comes with an image: %s", d.version,
+				advice)
+		default:
+			d.plan.NotApplied.Add(m.Name, m.NotApplied...)
+			d.plan.Refusals.Add(m.Name, m.Refusals...)
+			d.plan.Warnings.Add(m.Name, m.Warnings...)
+			if !m.Unfit {
+				d.machines = append(d.machines, m)
+			}
+		}
+	}
+	for _, w := range d.wanted {
+		switch c := w.Plan.Config; {
+		case c.Pool || d.all.Has(c.Name):
+		case slices.Contains(d.Revoked, c.Name):
+			d.plan.Warnings.Addf(c.Name, "it is not in the cluster, and is revoked: take it out of the spec, or run gen reopen %s", c.Name)
+		default:
+			d.plan.Warnings.Add(c.Name, "it is not in the cluster: a blank machine joins when it boots with its boot config")
+		}
+	}
+}

@@ -1,0 +1,91 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
+)
+
+// inquirer asks the cluster and its machines what speaks against a plan.
+type inquirer struct {
+	*session.Session
+	*draft
+	plane   *rolling.ControlPlane
+	drainer *rolling.Drainer
+}
+
+// check adds to the plan all that speaks against it.
+func (in *inquirer) check(ctx context.Context) error {
+	known := &checker{in.draft}
+	known.checkVersions()
+	known.checkGen()
+	known.checkPinnedEtcd()
+	known.checkProxyGates()
+	known.checkServing()
+	(&historian{in.draft}).checkHistory()
+	for _, m := range in.machines {
+		known.checkKubelet(m)
+		known.checkRoom(m)
+		known.checkEdits(m)
+		if err := in.checkFit(ctx, m); err != nil {
+			return err
+		}
+	}
+	if in.takesBackup() {
+		in.plan.Changes = slices.Insert(in.plan.Changes, 0, session.Line{Text: "backup"})
+	}
+	restarts := func(m *machine) bool { return m.runsKubeadm || m.reboots || (m.patches && in.Reboot) }
+	if len(in.all.Planes()) < 3 && slices.ContainsFunc(in.comparedPlanes(), restarts) {
+		in.plan.Warnings.Add("", apiGoesAway)
+	}
+	var unhealthy session.Lines
+	err := in.Await(ctx, 120*in.Pause, func() (err error) { // a controller that has lost its Lease needs a minute to be Ready again
+		if unhealthy, err = in.plane.Problems(ctx, session.NodesOf(in.comparedPlanes())); err != nil || len(in.plan.Refusals) > 0 {
+			return err
+		}
+		return unhealthy.AsError()
+	})
+	if len(unhealthy) == 0 && err != nil {
+		return err
+	}
+	in.plan.Refusals = append(in.plan.Refusals, unhealthy...)
+	return errors.Join(in.checkMissingDownloads(ctx), in.checkKeys(ctx), in.checkDrains(ctx), in.checkRemovedAPIs(ctx),
+		in.checkKubeadmAddons(ctx))
+}
+
+// checkDrains says what the drains will cost, and what may hold them up.
+func (in *inquirer) checkDrains(ctx context.Context) error {
+	forecast := in.drainer.Forecast(in.plan)
+	for _, m := range pick.Where(in.machines, isDrained) {
+		if err := forecast.Drain(ctx, m.Node); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+var removedAPI = regexp.MustCompile(
+	`(?m)^apiserver_requested_deprecated_apis\{group="(.*?)",removed_release="1\.(\d+)",resource="(.*?)",.*version="(.*?)"`)
+
+// checkRemovedAPIs knows only the calls that one API server has had since its start.
+func (in *inquirer) checkRemovedAPIs(ctx context.Context) error {
+	if session.VersionIn(in.plan.Runs).Minor >= in.version.Minor {
+		return nil
+	}
+	var metrics []byte
+	if err := in.API.Get(ctx, "/metrics", &metrics); err != nil {
+		return err
+	}
+	for _, call := range removedAPI.FindAllStringSubmatch(string(metrics), -1) {
+		if minor, _ := strconv.Atoi(call[2]); minor <= in.version.Minor {
+			in.plan.Warnings.Addf("", "something uses %s of %s/%s, which 1.%d removes", call[3], call[1], call[4], minor)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,70 @@
+package apply
+
+import (
+	"context"
+	"slices"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
+)
+
+// schedule puts the work of a plan in order.
+type schedule struct {
+	*changer
+	plan    *session.Plan
+	drainer *rolling.Drainer
+	batcher rolling.Batcher[*machine]
+}
+
+func (s *schedule) phases() []session.Phase {
+	of := func(title string, needs func(*machine) bool, do func(context.Context, []*machine) error) session.Phase {
+		chosen := pick.Where(s.machines, needs)
+		return session.NewPhase(title, len(chosen) > 0, func(ctx context.Context) error { return do(ctx, chosen) })
+	}
+	batched := func(title string, needs, disturbs func(*machine) bool, do func(context.Context, *machine) error) session.Phase {
+		all := s.batcher.Divide(pick.Where(s.machines, needs), disturbs, false)
+		return session.NewPhase(title, len(all) > 0, s.batcher.InBatches(all, session.Together(do)))
+	}
+	ofAddons, ofPlanes := &addonChanger{s.changer}, &planeChanger{s.changer}
+	ofMachines := &machineChanger{changer: s.changer, drainer: s.drainer, rebootsDue: &s.plan.RebootsDue}
+	// In an upgrade, kube-proxy and CoreDNS are done before the first drain. Otherwise they may need what machines get.
+	upgrades := s.upgrades()
+	proxy := batched("kube-proxy", func(m *machine) bool { return s.awaits(s.proxy.kind, m) }, always, ofAddons.restartProxy)
+	addonsOfKubeadm := []session.Phase{proxy,
+		session.NewPhase("CoreDNS and kube-proxy", upgrades || s.writesKubeadmAddons(), ofAddons.awaitKubeadmAddons)}
+	planes := []session.Phase{
+		session.NewPhase("kube-proxy's old settings", upgrades && len(s.proxyForBothVersions().Changed) > 0, s.store.dropProxySettings),
+		batched("etcd", func(m *machine) bool { return m.etcdPatch != "" }, always, ofPlanes.patchEtcd),
+		batched("control planes", func(m *machine) bool { return m.runsKubeadm }, always, ofPlanes.changeControlPlane),
+	}
+	// A worker tries the updates first, because the cluster can spare it more easily.
+	visits := s.batcher.Divide(pick.Where(s.machines, (*machine).isVisited), s.jobs.isDisturbed, s.Patch && !upgrades)
+	machines := []session.Phase{
+		session.NewPhase("machines", len(visits) > 0, s.batcher.InBatches(visits, ofMachines.changeMachines)),
+		batched("labels and taints", hasStage(change.OnNode), (*machine).getsEvictingTaint, ofMachines.changeNode),
+	}
+	changes := slices.Concat(planes, machines, addonsOfKubeadm)
+	if s.kubeletsGoFirst() {
+		changes = slices.Concat(machines, planes, addonsOfKubeadm)
+	} else if upgrades {
+		changes = slices.Concat(planes, addonsOfKubeadm, machines)
+	}
+	return slices.Concat([]session.Phase{
+		of("download", s.jobs.downloads, session.Counted(s.Pacer, ofMachines.download)),
+		of("rendezvous", hasStage(change.OnRendezvous), session.InTurn(ofPlanes.updateRendezvous)),
+		session.NewPhase("backup", s.takesBackup(), s.Backup),
+		session.NewPhase("records", true, s.saveRecords),
+	}, changes, []session.Phase{
+		batched("the API's addresses", func(m *machine) bool { return s.awaits(change.NewEndpoint, m) }, always,
+			ofAddons.restartCallers),
+		session.NewPhase("add-ons", len(s.addons) > 0, ofAddons.installAddons),
+		of("notes on Nodes", s.hasOldBootDigest, session.Counted(s.Pacer, ofMachines.dropBootDigest)),
+		session.NewPhase("admission", len(s.toAdmit()) > 0, ofPlanes.admit),
+		// Jobs that install packages fetch the keys themselves. So this is last, and its failure holds up nothing.
+		of("package keys", func(m *machine) bool { return m.keyEnds != nil }, session.Counted(s.Pacer, ofMachines.renewKeys)),
+	})
+}
+
+func always(*machine) bool { return true }

@@ -1,0 +1,81 @@
+package apply
+
+import (
+	"slices"
+	"strings"
+
+	"muster/internal/base/pick"
+	"muster/internal/kube"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/session"
+)
+
+// survey is what a run has found in the cluster.
+type survey struct {
+	*request
+	*cluster
+	// all are the cluster's Nodes, and readings has one entry for each of them.
+	all      session.Nodes
+	readings []*reading
+	// machines are those that this run may change.
+	machines []*machine
+	jobs     *jobBuilder
+}
+
+func newSurvey(asked *request, found *cluster, readings []*reading) *survey {
+	return &survey{request: asked, cluster: found, all: session.NodesOf(readings), readings: readings, jobs: &jobBuilder{asked, found}}
+}
+
+// reading is the result of a look at a Node.
+type reading struct {
+	*session.Node
+	// machine is nil if it was not compared. If the run was to change it, trouble says why.
+	machine *machine
+	trouble error
+}
+
+// machine is a Node that was compared with its plan.
+type machine struct {
+	*session.Node
+	*change.Machine
+	updates updates
+	work
+}
+
+func machinesOf(readings []*reading) (compared []*machine) {
+	for _, n := range readings {
+		if n.machine != nil {
+			compared = append(compared, n.machine)
+		}
+	}
+	return compared
+}
+
+func (s *survey) comparedPlanes() []*machine {
+	return pick.Where(machinesOf(s.readings), func(m *machine) bool { return m.IsPlane })
+}
+
+// founder returns the control plane whose first boot is nearest to that of the cluster.
+func (s *survey) founder() *machine {
+	planes := s.comparedPlanes()
+	if i := slices.IndexFunc(planes, func(m *machine) bool { return m.Observed.Founded() }); i >= 0 {
+		return planes[i]
+	}
+	return slices.MinFunc(planes, func(a, b *machine) int {
+		return strings.Compare(a.Object.Metadata.CreationTimestamp, b.Object.Metadata.CreationTimestamp)
+	})
+}
+
+// hasAllPlanes reports whether the run may change what all machines share.
+func (s *survey) hasAllPlanes() bool {
+	return !slices.ContainsFunc(s.readings, func(n *reading) bool {
+		return n.IsPlane && n.trouble == nil && !slices.Contains(s.machines, n.machine)
+	})
+}
+
+const needsAllPlanes = "that needs a run in which all control planes take part"
+
+// lacks reports whether the binary of kubeadm or of the kubelet on the machine's disk has another version.
+func (m *machine) lacks(program string, version kube.Version) bool {
+	return session.VersionIn(m.Observed[program]) != version
+}

@@ -1,0 +1,251 @@
+// Package kubeapi is the small part of Kubernetes' API that gen uses. It outlasts restarts of API servers.
+package kubeapi
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// Access is the way to a cluster.
+type Access struct {
+	// Servers are HOST:PORT, the best first.
+	Servers []string
+	TLS     *tls.Config
+	// Token is empty if TLS has a client certificate.
+	Token string
+	// Proxy is the proxy-url of a kubeconfig, or nil.
+	Proxy *url.URL
+}
+
+// Client makes a new connection for each request, so that an answer proves that the server can be reached now.
+type Client struct {
+	// Patience is how long a request is repeated while no API server answers, and Pause the time between tries.
+	Patience, Pause time.Duration
+	login           func(context.Context) (Access, error)
+	access          atomic.Pointer[Access]
+	turn            atomic.Int64
+}
+
+// New logs in. It does so again if the rights are gone, since another run deletes the bindings that it finds.
+func New(ctx context.Context, login func(context.Context) (Access, error), patience, pause time.Duration) (*Client, error) {
+	c := &Client{Patience: patience, Pause: pause, login: login}
+	return c, c.logIn(ctx)
+}
+
+func (c *Client) logIn(ctx context.Context) error {
+	access, err := c.login(ctx)
+	if err == nil {
+		c.access.Store(&access)
+	}
+	return err
+}
+
+// Status is an API server's refusal.
+type Status struct {
+	Code    int
+	Status  string
+	Reason  string
+	Message string
+	Details struct{ Causes []Cause }
+}
+
+// Cause is a detail of a refusal.
+type Cause struct{ Reason, Message string }
+
+// Has reports whether an error is a refusal with a cause, such as NamespaceTerminating.
+func Has(err error, reason string) bool {
+	var status *Status
+	return errors.As(err, &status) && slices.ContainsFunc(status.Details.Causes, func(c Cause) bool { return c.Reason == reason })
+}
+
+func (s *Status) Error() string {
+	text := s.Message
+	for _, cause := range s.Details.Causes {
+		text += " " + cause.Message
+	}
+	return text
+}
+
+// Is reports whether an error is a refusal with an HTTP status.
+func Is(err error, code int) bool {
+	var status *Status
+	return errors.As(err, &status) && status.Code == code
+}
+
+// Object is a part of a request.
+type Object = map[string]any
+
+// Get reads an object into a struct, or the whole answer into a *[]byte.
+func (c *Client) Get(ctx context.Context, path string, into any) error {
+	return c.Do(ctx, http.MethodGet, path, nil, into)
+}
+
+// Patch sends a merge patch.
+func (c *Client) Patch(ctx context.Context, path string, patch Object) error {
+	return c.Do(ctx, http.MethodPatch, path, patch, nil)
+}
+
+// Delete also succeeds if the object is gone.
+func (c *Client) Delete(ctx context.Context, path string) error {
+	err := c.Do(ctx, http.MethodDelete, path, nil, nil)
+	if Is(err, http.StatusNotFound) {
+		return nil
+	}
+	return err
+}
+
+// List returns the items at a path.
+func List[T any](ctx context.Context, c *Client, path string) ([]T, error) {
+	var list struct{ Items []T }
+	err := c.Get(ctx, path, &list)
+	return list.Items, err
+}
+
+// Do sends a request until an API server gives an answer of its own. The request may take effect more than once.
+func (c *Client) Do(ctx context.Context, method, path string, body, into any) error {
+	return c.send(ctx, method, path, body, into, (*Status).passes)
+}
+
+// Evict asks for the eviction of a pod, and returns the first answer of an API server. Disruption budgets and webhooks
+// refuse with the codes of a busy server, so only the caller can decide how long to try.
+func (c *Client) Evict(ctx context.Context, pod Pod, dryRun bool) error {
+	path, options := pod.Path()+"/eviction", Object{"preconditions": Object{"uid": pod.Metadata.UID}}
+	if dryRun { // webhooks look at one or the other
+		path += "?dryRun=All"
+		options["dryRun"] = []string{"All"}
+	}
+	body := Object{"apiVersion": "policy/v1", "kind": "Eviction", "metadata": Object{"name": pod.Metadata.Name}, "deleteOptions": options}
+	return c.send(ctx, http.MethodPost, path, body, nil, func(s *Status, _ int) bool { return s.isOfGateway() })
+}
+
+// send repeats a request while no server answers, or while its refusal passes.
+func (c *Client) send(ctx context.Context, method, path string, body, into any, passes func(s *Status, tries int) bool) error {
+	forbidden, refused := 0, 0
+	for end := time.Now().Add(c.Patience); ; {
+		turn := c.turn.Load()
+		err := c.once(ctx, turn, method, path, body, into)
+		var status *Status
+		switch {
+		case err == nil:
+			return nil
+		case errors.As(err, &status) && status.lacksRights() && forbidden < 20: // a server that starts has not read the bindings yet
+			forbidden++
+			if forbidden%5 == 0 {
+				_ = c.logIn(ctx) // if this fails, the request does
+			}
+		case status != nil && !passes(status, refused):
+			return err
+		case status != nil && time.Now().After(end):
+			return fmt.Errorf("the API has refused for %s: %w", c.Patience, err)
+		case time.Now().After(end):
+			return fmt.Errorf("no API server has answered for %s: %w", c.Patience, err)
+		}
+		if status != nil {
+			refused++
+		}
+		c.turn.CompareAndSwap(turn, turn+1)
+		if err := Sleep(ctx, c.Pause); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *Status) lacksRights() bool {
+	return s.Code == http.StatusForbidden && strings.Contains(s.Message, `" cannot `)
+}
+
+func refusalIn(response *http.Response, text []byte) *Status {
+	status := &Status{Code: response.StatusCode, Message: "the API server answers " + response.Status}
+	_ = json.Unmarshal(text, status) // a load balancer sends no JSON
+	return status
+}
+
+// passes reports whether the refusal comes from a server that is busy, starts or stops. A webhook may deny with the
+// same codes, and one that is down gets time for a restart. The API server writes both beginnings itself. Source:
+// pkg/admission/plugin/webhook/errors and pkg/util/webhook of k8s.io/apiserver 0.35.12.
+func (s *Status) passes(tries int) bool {
+	switch {
+	case strings.HasPrefix(s.Message, `admission webhook "`):
+		return false
+	case strings.HasPrefix(s.Message, "Internal error occurred: failed calling webhook"):
+		return tries < 60
+	}
+	return s.Code >= 500 || s.Code == http.StatusTooManyRequests
+}
+
+// isOfGateway reports whether a load balancer has answered for an API server that is away.
+func (s *Status) isOfGateway() bool { return s.Code > http.StatusInternalServerError && s.Status == "" }
+
+// Sleep waits, or returns why the context has ended.
+func Sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+	return context.Cause(ctx)
+}
+
+// Manager is the name under which the API server notes the fields that this client has written.
+const Manager = "muster-gen"
+
+func (a *Access) header() http.Header {
+	header := http.Header{"User-Agent": {Manager}}
+	if a.Token != "" {
+		header.Set("Authorization", "Bearer "+a.Token)
+	}
+	return header
+}
+
+func (c *Client) once(ctx context.Context, turn int64, method, path string, body, into any) (err error) {
+	var text []byte
+	if body != nil {
+		if text, err = json.Marshal(body); err != nil {
+			return err
+		}
+	}
+	access := c.access.Load()
+	way := access.route(turn)
+	request, err := http.NewRequestWithContext(ctx, method, "https://"+way.server+path, bytes.NewReader(text))
+	if err != nil {
+		return err
+	}
+	request.Header = access.header()
+	request.Header.Set("Content-Type", "application/json")
+	if method == http.MethodPatch {
+		request.Header.Set("Content-Type", "application/merge-patch+json")
+	}
+	client := http.Client{Timeout: 2 * time.Minute, Transport: &http.Transport{TLSClientConfig: access.TLS, DisableKeepAlives: true,
+		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return way.dial(ctx) },
+		TLSHandshakeTimeout: handshakeTimeout, ResponseHeaderTimeout: 20 * time.Second}}
+	response, err := client.Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if text, err = io.ReadAll(response.Body); err != nil {
+		return err
+	}
+	if response.StatusCode >= 300 {
+		return refusalIn(response, text)
+	}
+	switch into := into.(type) {
+	case nil:
+		return nil
+	case *[]byte:
+		*into = text
+		return nil
+	}
+	return json.Unmarshal(text, into)
+}

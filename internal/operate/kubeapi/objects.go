@@ -1,0 +1,162 @@
+package kubeapi
+
+import (
+	"slices"
+
+	"muster/internal/decode"
+)
+
+// Metadata is what all objects have.
+type Metadata struct {
+	Name, Namespace, UID, ResourceVersion  string
+	CreationTimestamp, DeletionTimestamp   string
+	Generation, DeletionGracePeriodSeconds int
+	Labels, Annotations                    map[string]string
+	OwnerReferences                        []Owner
+	ManagedFields                          []struct {
+		Manager  string
+		FieldsV1 Object
+	}
+}
+
+// Writers returns the field managers that own something at a path, such as f:spec.
+func (m Metadata) Writers(fields ...string) (managers []string) {
+	for _, written := range m.ManagedFields {
+		if decode.Inside(written.FieldsV1, fields...) != nil {
+			managers = append(managers, written.Manager)
+		}
+	}
+	return managers
+}
+
+// Owner is an object that has made another one.
+type Owner struct {
+	APIVersion, Kind, Name, UID string
+	Controller                  bool
+}
+
+// Conditions are those of a Node or a Pod.
+type Conditions []struct{ Type, Status string }
+
+// Has reports whether a condition is true.
+func (c Conditions) Has(name string) bool {
+	return slices.Contains(c, struct{ Type, Status string }{name, "True"})
+}
+
+// Taint keeps pods off a Node.
+type Taint struct {
+	Key       string `json:"key"`
+	Value     string `json:"value,omitempty"`
+	Effect    string `json:"effect"`
+	TimeAdded string `json:"timeAdded,omitempty"`
+}
+
+// ControlPlaneLabel is the label with which kubeadm gives control planes their role.
+const ControlPlaneLabel = "node-role.kubernetes.io/control-plane"
+
+// Node is a machine as the cluster knows it.
+type Node struct {
+	Metadata Metadata
+	Spec     struct {
+		Unschedulable bool
+		Taints        []Taint
+	}
+	Status struct {
+		Conditions Conditions
+		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, Architecture, BootID, MachineID string }
+		Images     []struct{ Names []string }
+		Addresses  []struct{ Type, Address string }
+		// Capacity has quantities, such as 8Gi.
+		Capacity map[string]string
+	}
+}
+
+// Ready reports the condition of that name.
+func (n Node) Ready() bool { return n.Status.Conditions.Has("Ready") }
+
+// Pod has what drains and gates look at.
+type Pod struct {
+	Metadata Metadata
+	Spec     struct {
+		NodeName                   string
+		HostNetwork                bool
+		Containers, InitContainers []Container
+		Overhead, NodeSelector     map[string]string
+		Affinity                   struct {
+			NodeAffinity struct{ RequiredDuringSchedulingIgnoredDuringExecution NodeSelector }
+		}
+		Volumes []struct {
+			EmptyDir              *struct{}
+			PersistentVolumeClaim struct{ ClaimName string }
+		}
+	}
+	Status struct {
+		Phase, Reason, Message, PodIP string
+		Conditions                    Conditions
+		ContainerStatuses             []struct {
+			State struct {
+				Waiting struct{ Reason, Message string }
+			}
+		}
+	}
+}
+
+// Container is a part of a pod.
+type Container struct {
+	Name, Image, RestartPolicy string
+	Env                        []struct{ Value string }
+	Resources                  struct{ Requests map[string]string }
+}
+
+// Ready reports whether the pod serves, and is not being deleted.
+func (p Pod) Ready() bool {
+	return p.Status.Conditions.Has("Ready") && p.Metadata.DeletionTimestamp == ""
+}
+
+// Ending reports whether the pod is being deleted.
+func (p Pod) Ending() bool { return p.Metadata.DeletionTimestamp != "" }
+
+// Ended reports whether all containers have ended for good.
+func (p Pod) Ended() bool { return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" }
+
+// Controller returns the owner that would make the pod again. It is empty if there is none.
+func (p Pod) Controller() Owner {
+	for _, owner := range p.Metadata.OwnerReferences {
+		if owner.Controller {
+			return owner
+		}
+	}
+	return Owner{}
+}
+
+// Path returns the pod's place in the API.
+func (p Pod) Path() string {
+	return "/api/v1/namespaces/" + p.Metadata.Namespace + "/pods/" + p.Metadata.Name
+}
+
+func (p Pod) String() string { return p.Metadata.Namespace + "/" + p.Metadata.Name }
+
+// ConfigMap has texts by their names.
+type ConfigMap struct {
+	Metadata Metadata
+	Data     map[string]string
+}
+
+// DaemonSets is the path of those of all namespaces.
+const DaemonSets = "/apis/apps/v1/daemonsets"
+
+// DaemonSet has what drains and rollouts look at.
+type DaemonSet struct {
+	Metadata struct {
+		Name, Namespace, UID string
+		Generation           int
+	}
+	Spec   struct{ UpdateStrategy struct{ Type string } }
+	Status struct{ ObservedGeneration, DesiredNumberScheduled, UpdatedNumberScheduled, NumberAvailable int }
+}
+
+// IsRolledOut reports whether all its pods are new and available.
+func (d DaemonSet) IsRolledOut() bool {
+	s := d.Status
+	return s.ObservedGeneration >= d.Metadata.Generation && min(s.UpdatedNumberScheduled, s.NumberAvailable) >= s.DesiredNumberScheduled
+}

@@ -1,0 +1,183 @@
+package remove
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
+	"muster/templates"
+)
+
+func (r *removal) drainLeaving(ctx context.Context) error {
+	n := r.leaving
+	if err := r.Refresh(ctx, n); err != nil {
+		return fmt.Errorf("%s: %w", n.Name, err)
+	}
+	moved, err := r.drainer.Drain(ctx, n)
+	switch {
+	case err == nil && rolling.HasOtherSchedulableNode(r.Nodes(), n):
+		return r.drainer.AwaitReplicas(ctx, moved)
+	case err == nil:
+		return nil
+	case r.Force && ctx.Err() == nil:
+		r.Say("  warning: going on, because of -force: %v", err)
+		return nil
+	}
+	return errors.Join(fmt.Errorf("%s stays, because its drain has not ended: %w\n-force ends such pods", n.Name, err),
+		r.drainer.Uncordon(ctx, n))
+}
+
+// leave starts the machine's job first, because nothing reaches a machine that has no Node.
+func (r *removal) leave(ctx context.Context) error {
+	n := r.leaving
+	if n.IsPlane { // the drain may have taken minutes
+		if refusals := r.checkQuorums(ctx); len(refusals) > 0 {
+			return errors.Join(fmt.Errorf("%s stays: %s", n.Name, refusals[0]), r.drainer.Uncordon(ctx, n))
+		}
+	}
+	if err := r.sendLeaveJob(ctx); err != nil {
+		return fmt.Errorf("%s: %w", n.Name, err)
+	}
+	err := r.drop(ctx)
+	if err == nil || ctx.Err() != nil {
+		return err
+	}
+	return errors.Join(err, r.callBack(ctx))
+}
+
+func (r *removal) sendLeaveJob(ctx context.Context) error {
+	n := r.leaving
+	conf, err := change.ParseConf(r.conf)
+	if err != nil {
+		return err
+	}
+	j := session.NewJobMaker(r.Common, r.Spec.Cluster, r.version()).New(n, templates.StepRetire, templates.StepLeave)
+	j.Until = templates.StepLeave
+	j.Add("node_uid", n.Object.Metadata.UID)
+	j.Add("retired_units", "kubelet.service")
+	if n.IsPlane {
+		j.Add("retired_units", "muster-rendezvous.service", "muster-backup.timer", "muster-renew-certificates.timer")
+	}
+	if n.IsPlane && r.Spec.Cluster.Spec.Kubernetes.VirtualIP.Set {
+		j.Add("retired_units", "keepalived.service")
+	}
+	for _, p := range r.Spec.Machines {
+		if t := p.Target; t.IsControlPlane() && t.Name.V != n.Name && r.Nodes().Has(t.Name.V) {
+			j.Add("servers", net.JoinHostPort(t.Node.Address.V.String(), fmt.Sprint(t.Kubernetes.APIServer.BindPort.V)))
+		}
+	}
+	return r.Send(ctx, j, session.Setup{Runtime: conf.Text("RUNTIME_SERVICE"), Conf: []byte(r.conf)})
+}
+
+// callBack ends the wait of the machine's job after the cluster has refused to drop it.
+func (r *removal) callBack(ctx context.Context) error {
+	n := r.leaving
+	if r.Refresh(ctx, n) != nil {
+		return errors.New("its Node is deleted already: run the same command again")
+	}
+	if err := r.AwaitOrphan(ctx, n); !session.IsUndone(err) {
+		return err
+	}
+	r.Say("  %s: it works as before", n.Name)
+	return r.drainer.Uncordon(ctx, n)
+}
+
+// drop lets the rendezvous go first, so that the Node stays if it refuses.
+func (r *removal) drop(ctx context.Context) error {
+	if err := r.CheckLease(ctx); err != nil {
+		return err
+	}
+	if err := r.checkSameNode(ctx); err != nil {
+		return err
+	}
+	pods, err := r.podsLeft(ctx) // before a blank machine can get some
+	if err != nil {
+		return err
+	}
+	if r.keepsOut() {
+		if err := r.keepOut(ctx); err != nil {
+			return err
+		}
+	}
+	tell := r.Reopen
+	if r.fate == Revoked {
+		tell = r.Revoke
+	}
+	if err := r.tellRendezvous(ctx, tell); err != nil {
+		return err
+	}
+	if !r.hasNode() {
+		return nil
+	}
+	only := object{"preconditions": object{"uid": r.leaving.Object.Metadata.UID}} // a blank machine may have joined already
+	err = r.API.Do(ctx, http.MethodDelete, r.leaving.Path(), only, nil)
+	if err != nil && !kubeapi.Is(err, http.StatusNotFound) && !kubeapi.Is(err, http.StatusConflict) {
+		return err
+	}
+	r.leaving.Forget()
+	r.Say("  %s: its Node is deleted", r.Node)
+	r.deletePods(ctx, pods)
+	if r.fate != Revoked || !r.leaving.IsPlane {
+		return nil
+	}
+	return r.tellRendezvous(ctx, r.Revoke)
+}
+
+// checkSameNode notices what has happened since the plan: a blank machine has joined, or one that was off has returned.
+func (r *removal) checkSameNode(ctx context.Context) error {
+	now := &session.Node{}
+	err := r.API.Get(ctx, r.leaving.Path(), &now.Object)
+	switch {
+	case kubeapi.Is(err, http.StatusNotFound):
+		return nil
+	case err != nil:
+		return err
+	case now.Object.Metadata.UID != r.leaving.Object.Metadata.UID:
+		return fmt.Errorf("another machine has joined as %s since the plan, so nothing is removed", r.Node)
+	case r.Off && !now.KubeletIsSilent():
+		return fmt.Errorf("the kubelet of %s reports again, so the machine is on, and stays: leave out -off", r.Node)
+	}
+	return nil
+}
+
+func (r *removal) tellRendezvous(ctx context.Context, tell func(context.Context) error) error {
+	return r.Await(ctx, min(60*r.Pause, r.Timeout), func() error {
+		err := tell(ctx)
+		if err != nil && !errors.Is(err, ErrBusy) {
+			return session.Final(err)
+		}
+		return err
+	})
+}
+
+// awaitMembers ends when the control planes that were healthy are healthy again, without the member that has left.
+func (r *removal) awaitMembers(ctx context.Context) error {
+	before := r.staying
+	err := r.Await(ctx, r.Timeout, func() error {
+		members, err := r.readPlanes(ctx)
+		if err != nil {
+			return err
+		}
+		if slices.Contains(members, r.Node) {
+			return fmt.Errorf("etcd still has the member %s: see docs/upgrade.md, \"etcd\"", r.Node)
+		}
+		if ill := pick.Where(before, func(n *session.Node) bool { return !slices.Contains(r.staying, n) }); len(ill) > 0 {
+			return fmt.Errorf("%s is removed, but %s is not healthy since: see gen status -check", r.Node, session.NamesOf(ill))
+		}
+		return nil
+	})
+	if err != nil || r.Off {
+		return err
+	}
+	// The drain of the next command could not find out that it has left. Nor can this run, if an interrupted one has
+	// deleted the Node, so it waits the whole time again.
+	return r.plane.WaitOutReconnects(ctx, 0, r.Node+" has left")
+}

@@ -1,0 +1,101 @@
+package remove
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"strconv"
+
+	"muster/internal/base/problem"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/rolling"
+	"muster/internal/rendezvous"
+)
+
+// keepsOut reports whether the API is to refuse a machine that gen could not stop.
+func (r *removal) keepsOut() bool { return r.Off && r.Readmits }
+
+func (p *planner) describeOff() {
+	if p.keepsOut() {
+		p.plan.Changes.Add(p.Node, "the API refuses its Node if it starts again, until a blank machine joins with its name")
+		return
+	}
+	p.plan.Warnings.Add(p.Node, "never start it with its old disk, or its kubelet registers again; "+
+		"gen can prevent that only after gen apply has updated the rendezvous")
+}
+
+// warnOfLostPods only warns, because no drain could save the pods of a machine that is off.
+func (p *planner) warnOfLostPods(ctx context.Context) error {
+	pods, err := rolling.Evictable(ctx, p.Session, p.leaving)
+	var names []string
+	for _, pod := range pods {
+		if pod.Controller().Kind == "" {
+			names = append(names, pod.String())
+		}
+	}
+	if len(names) > 0 {
+		p.plan.Warnings.Addf(p.Node, "these pods are deleted, and have no controller that starts them again: %s", problem.Names(names))
+	}
+	return err
+}
+
+// keepOut has to come before the name is reopened, because the token of a blank machine ends the policy.
+func (r *removal) keepOut(ctx context.Context) error {
+	name := rendezvous.KeptOut(r.Node)
+	if r.hasNode() { // a restore may have brought back the policy for an earlier machine
+		if err := r.API.Delete(ctx, rendezvous.Policies+"/"+name); err != nil {
+			return err
+		}
+	}
+	create := func(collection, kind string, spec object) error {
+		err := r.API.Do(ctx, http.MethodPost, collection, object{"apiVersion": "admissionregistration.k8s.io/v1", "kind": kind,
+			"metadata": object{"name": name}, "spec": spec}, nil)
+		if err != nil && !kubeapi.Is(err, http.StatusConflict) {
+			return fmt.Errorf("%s cannot be kept out: %w", r.Node, err)
+		}
+		return nil
+	}
+	if err := create(rendezvous.Policies, "ValidatingAdmissionPolicy", r.policy(name)); err != nil {
+		return err
+	}
+	return create(rendezvous.PolicyBindings, "ValidatingAdmissionPolicyBinding",
+		object{"policyName": name, "validationActions": []string{"Deny"}})
+}
+
+// policy spares a machine with another machine-id, which a restore of the policy would otherwise lock out. It gives no
+// reason, because a kubelet does not log the message of Forbidden.
+func (r *removal) policy(name string) object {
+	allowed := "false"
+	if id := r.leaving.Object.Status.NodeInfo.MachineID; id != "" {
+		allowed = `object.?status.?nodeInfo.?machineID.orValue("") != ` + strconv.Quote(id)
+	}
+	newNode := object{"apiGroups": []string{""}, "apiVersions": []string{"v1"}, "operations": []string{"CREATE"},
+		"resources": []string{"nodes"}, "resourceNames": []string{r.Node}}
+	message := "gen remove has taken this machine out of the cluster, so wipe it. If it is a new machine, run " +
+		"kubectl delete validatingadmissionpolicybinding " + name
+	return object{
+		"matchConstraints": object{"resourceRules": []object{newNode}},
+		"validations":      []object{{"expression": allowed, "message": message}},
+	}
+}
+
+// podsLeft returns the pods of a machine that is off.
+func (r *removal) podsLeft(ctx context.Context) ([]kubeapi.Pod, error) {
+	if !r.Off || !r.hasNode() {
+		return nil, nil
+	}
+	return kubeapi.List[kubeapi.Pod](ctx, r.API, r.leaving.PodsPath())
+}
+
+// deletePods does at once what Kubernetes would do a minute after the Node is gone. Until then the machine could start
+// them again, and their controllers would not replace them.
+func (r *removal) deletePods(ctx context.Context, pods []kubeapi.Pod) {
+	for _, pod := range pods {
+		options := object{"gracePeriodSeconds": 0, "preconditions": object{"uid": pod.Metadata.UID}}
+		err := r.API.Do(ctx, http.MethodDelete, pod.Path(), options, nil)
+		if err != nil && !kubeapi.Is(err, http.StatusNotFound) && !kubeapi.Is(err, http.StatusConflict) {
+			r.Say("  warning: its pods stay until Kubernetes deletes them, in about a minute: %v", err)
+			return
+		}
+	}
+}

@@ -1,0 +1,171 @@
+package remove
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/base/problem"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/session"
+)
+
+// planner makes the plan of a removal.
+type planner struct {
+	*removal
+	plan *session.Plan
+}
+
+// look reads the cluster and the machine that leaves, and makes the plan. Unlike gen apply it needs no healthy cluster.
+func (p *planner) look(ctx context.Context) error {
+	p.plan.Runs = p.Kubeadm.Text("kubernetesVersion")
+	if p.leaving.IsPlane {
+		p.refuse(p.checkQuorums(ctx)...)
+		p.refuse(p.checkEndpoint(ctx)...)
+	}
+	if err := p.readLeaving(ctx); err != nil {
+		return err
+	}
+	p.describe()
+	if !p.hasNode() {
+		return nil
+	}
+	if err := p.checkVolumes(ctx); err != nil {
+		return err
+	}
+	if p.Off {
+		return p.warnOfLostPods(ctx)
+	}
+	if p.conf == "" { // it is refused
+		return nil
+	}
+	return p.drainer.Forecast(p.plan).LastDrain(ctx, p.leaving)
+}
+
+func (p *planner) refuse(texts ...string) { p.plan.Refusals.Add(p.Node, texts...) }
+
+func findLeaving(all session.Nodes, config Config, asked Removal) (*session.Node, error) {
+	var names []string
+	for _, n := range all {
+		names = append(names, n.Name)
+	}
+	if i := slices.Index(names, asked.Node); i >= 0 {
+		all[i].IsPlane = all[i].IsPlane || asked.IsControlPlane // its label may be gone
+		return all[i], nil
+	}
+	switch near := problem.Nearest(asked.Node, names); {
+	case asked.Known:
+		return &session.Node{Name: asked.Node, IsPlane: asked.IsControlPlane}, nil
+	case config.isInSpec(asked.Node, false):
+		return nil, fmt.Errorf("%s has never joined, so there is nothing to remove; gen revoke %[1]s makes its boot config invalid",
+			asked.Node)
+	case config.isInSpec(asked.Node, true):
+		return nil, fmt.Errorf("%s is a pool: name one of its machines, as gen status does", asked.Node)
+	case near != "":
+		return nil, fmt.Errorf("the cluster has no node %s, did you mean %s?", asked.Node, near)
+	}
+	return nil, fmt.Errorf("the cluster has no node %s: gen status lists them", asked.Node)
+}
+
+const switchItOff = "switch it off for good, and add -off"
+
+// readLeaving makes sure that the machine is either off or in reach. If one that is only cut off lost its Node, a
+// StatefulSet's pod could run twice.
+func (p *planner) readLeaving(ctx context.Context) error {
+	n := p.leaving
+	switch {
+	case !p.hasNode() && !p.Off:
+		p.plan.Warnings.Add(n.Name, "it has no Node, so gen cannot reach it: unless gen remove has stopped it, switch it off and wipe it")
+	case !p.hasNode(), len(p.plan.Refusals) > 0:
+	case p.Off:
+		return p.awaitSilence(ctx)
+	case n.KubeletIsSilent():
+		p.refuse("its kubelet is silent, and the machine may only be cut off: " + switchItOff)
+	default:
+		if err := p.readRunning(ctx); err != nil {
+			p.refuse(fmt.Sprintf("gen cannot stop it: %v; %s", err, switchItOff))
+		}
+	}
+	return context.Cause(ctx)
+}
+
+// awaitSilence gives Kubernetes the time to notice that a machine is off, which is 50 seconds at most by default.
+func (p *planner) awaitSilence(ctx context.Context) error {
+	n, reports := p.leaving, errors.New("Kubernetes has not noticed yet that it is off")
+	if !n.KubeletIsSilent() {
+		p.Say("  %s: waiting until Kubernetes notices that it is off", n.Name)
+	}
+	err := p.Await(ctx, 70*p.Pause, func() error {
+		if err := p.Refresh(ctx, n); err != nil || n.KubeletIsSilent() {
+			return err
+		}
+		return reports
+	})
+	if !errors.Is(err, reports) {
+		return err
+	}
+	p.refuse("its kubelet still reports, so the machine is on: check the name, or leave out -off")
+	return nil
+}
+
+// readRunning waits for the job of an earlier run.
+func (p *planner) readRunning(ctx context.Context) error {
+	n := p.leaving
+	seen, err := p.Call(ctx, n, min(p.Stretched(60*p.Pause), p.Timeout), "leaving", nil)
+	switch {
+	case err != nil:
+		return err
+	case seen["conf"] == "":
+		return errors.New("Muster has not set it up")
+	case strings.HasPrefix(seen["state"], "running") && !p.DryRun:
+		p.Say("  %s: waiting for the job of an earlier run", n.Name)
+		if err := p.AwaitOrphan(ctx, n); err != nil && !errors.As(err, new(*session.JobFailure)) {
+			return err
+		}
+	}
+	p.conf = seen["conf"]
+	p.Pool = cmp.Or(p.Pool, change.ParseRecord(seen["record"])["pool"])
+	return nil
+}
+
+// describe decides the fate of the name, and writes the plan's changes.
+func (p *planner) describe() {
+	n := p.leaving
+	note := func(needed bool, text string) {
+		if needed {
+			p.plan.Changes.Add(n.Name, text)
+		}
+	}
+	if n.IsPlane && p.Backup != nil {
+		p.plan.Changes.Add("", "backup")
+	}
+	note(p.conf != "", "drain")
+	note(p.conf != "", "Kubernetes stops on it for good; its disk is not erased")
+	note(n.IsPlane, "it leaves etcd and the rendezvous' store")
+	note(p.hasNode(), "its Node is deleted")
+	p.fate = Revoked
+	switch {
+	case p.Revoked:
+		note(true, "its boot config stays revoked")
+	case p.isInSpec(n.Name, false):
+		p.fate = Reopened
+		note(true, "it is in the spec, so a blank machine can join in its place")
+	case cmp.Or(p.Pool, n.PoolLabel()) != "":
+		p.fate = Freed
+		note(true, "its place in its pool is free again")
+	default:
+		note(true, "it is not in the spec, so its boot config is revoked")
+	}
+	if p.Off {
+		p.describeOff()
+	}
+	if n.IsPlane {
+		p.plan.Warnings.Add(n.Name, "its disk keeps the cluster's keys and Secrets, so wipe it")
+	}
+	if n.IsPlane && len(p.staying) == 2 && p.fate == Revoked {
+		p.plan.Warnings.Add("", "two control planes stay, and the cluster stops if either of them does")
+	}
+}

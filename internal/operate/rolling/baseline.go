@@ -1,0 +1,98 @@
+package rolling
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/session"
+)
+
+// BaselineMark is on a Node from before its change until it has passed the gate. The next run begins with that
+// machine, and holds it to the same baseline. Otherwise each run would break one more.
+const BaselineMark = "muster-apply-baseline"
+
+// baseline is what worked on a machine before its change.
+type baseline struct {
+	Daemons []string `json:"daemonSets"`
+	// PodNetwork is true if a pod with an IP address of its own has started. That is tried only if the job may cut pods off.
+	PodNetwork bool `json:"podNetwork"`
+	// Service is true if that pod has reached the Service kubernetes, and Peer is the node on which it has reached a pod.
+	Service bool   `json:"service"`
+	Peer    string `json:"peer"`
+	// Servers are the API's addresses that gen has reached.
+	Servers []string `json:"servers"`
+}
+
+// IsUnfinished reports whether an earlier run has stopped at a machine.
+func IsUnfinished(n *session.Node) bool {
+	return n.Object.Metadata.Annotations[BaselineMark] != "" || IsCordoned(n)
+}
+
+func (v *Visit) readBaseline() error {
+	mark := v.node.Object.Metadata.Annotations[BaselineMark]
+	if mark == "" {
+		return nil
+	}
+	if err := json.Unmarshal([]byte(mark), &v.before); err != nil {
+		return fmt.Errorf("%s has an unfinished change, and the note of what worked before is damaged (%w): if the node works, run "+
+			"kubectl annotate node %[1]s %[3]s-", v.node.Name, err, BaselineMark)
+	}
+	return nil
+}
+
+func (v *Visit) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPods bool) error {
+	daemons, err := daemonsOn(ctx, v.Session, v.node)
+	if err != nil {
+		return err
+	}
+	v.before.Daemons = append(pick.Without(v.before.Daemons, daemons), daemons...)
+	if v.node.IsPlane {
+		v.before.Servers = v.API.Reachable(ctx)
+	}
+	if mayCutPods || v.before.PodNetwork {
+		v.notePodNetwork(ctx, v.peersOutside(batch))
+	}
+	text, err := json.Marshal(v.before)
+	if err != nil {
+		return err
+	}
+	return v.markNode(ctx, string(text))
+}
+
+// markNode removes the mark if the value is nil.
+func (v *Visit) markNode(ctx context.Context, value any) error {
+	return v.API.Patch(ctx, v.node.Path(), object{"metadata": object{"annotations": object{BaselineMark: value}}})
+}
+
+func (v *Visit) hasItsDaemons(ctx context.Context) error {
+	now, err := daemonsOn(ctx, v.Session, v.node)
+	if missing := pick.Without(v.before.Daemons, now); err == nil && len(missing) > 0 {
+		return v.lost("the pod of " + strings.Join(missing, ", ") + " is not Ready again")
+	}
+	return err
+}
+
+// lost says that a part of the baseline no longer works.
+func (v *Visit) lost(what string) error {
+	return fmt.Errorf("%s\n  if that is as intended, run: kubectl annotate node %s %s-", what, v.node.Name, BaselineMark)
+}
+
+func (v *Visit) hasItsBaseline(ctx context.Context) error {
+	if err := v.hasItsDaemons(ctx); err != nil {
+		return err
+	}
+	return v.hasItsPodNetwork(ctx)
+}
+
+// Check lets a machine keep its change if all of its baseline still works.
+func (v *Visit) Check(ctx context.Context) error {
+	if len(v.before.Servers) > 0 { // another API server would still reach its kubelet
+		if lost := pick.Without(v.before.Servers, v.API.Reachable(ctx)); len(lost) > 0 {
+			return fmt.Errorf("this computer no longer reaches %s", strings.Join(lost, ", "))
+		}
+	}
+	return v.hasItsBaseline(ctx)
+}

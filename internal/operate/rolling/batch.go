@@ -1,0 +1,169 @@
+package rolling
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"muster/internal/operate/session"
+)
+
+// Limit is how many workers may be drained or restart something at a time. The zero value is one.
+type Limit struct {
+	number    int
+	isPercent bool
+}
+
+// ParseLimit reads a number, or a percentage of the cluster's workers.
+func ParseLimit(text string) (Limit, error) {
+	digits, isPercent := strings.CutSuffix(text, "%")
+	number, err := strconv.Atoi(digits)
+	if err != nil || number < 1 || (isPercent && number > 100) {
+		return Limit{}, errors.New("write a number of workers such as 3, or a percentage from 1% to 100%")
+	}
+	return Limit{number, isPercent}, nil
+}
+
+// Of rounds down, as Kubernetes does for the maxUnavailable of a Deployment.
+func (l Limit) Of(workers int) int {
+	if l.isPercent {
+		return max(1, workers*l.number/100)
+	}
+	return max(1, l.number)
+}
+
+// LargestBatch is the size up to which the batches of a change without restarts grow. A benchmark lowers it.
+var LargestBatch = 64
+
+// kind says which machines can be in one batch. The kinds take their turns in this order.
+type kind int
+
+const (
+	controlPlane kind = iota
+	quietWorker
+	disturbedWorker
+)
+
+// Batch is machines that change at the same time.
+type Batch[M session.Machine] struct {
+	Machines []M
+	kind     kind
+	// disturbs is true if they are drained, or restart something.
+	disturbs bool
+	// resumes is true if an earlier run has stopped at them.
+	resumes bool
+}
+
+// Batcher takes machines through a phase, a few at a time.
+type Batcher[M session.Machine] struct {
+	*session.Pacer
+	nodes   session.Nodes
+	limit   Limit
+	between between
+	drains  func(M) bool
+}
+
+// NewBatcher gets the command of -between or "", and a function that says which machines are drained.
+func NewBatcher[M session.Machine](s *session.Session, limit Limit, command string, drains func(M) bool) Batcher[M] {
+	return Batcher[M]{s.Pacer, s.Nodes(), limit, between{s.Pacer, command}, drains}
+}
+
+// Divide makes the batches of a phase. The first one goes alone, and so does each control plane. Those at which an
+// earlier run has stopped come first.
+func (r Batcher[M]) Divide(machines []M, disturbs func(M) bool, workersFirst bool) (all []Batch[M]) {
+	var singles []Batch[M]
+	for _, n := range machines {
+		singles = append(singles, batchOf(n, disturbs(n)))
+	}
+	slices.SortStableFunc(singles, func(a, b Batch[M]) int { return cmp.Compare(a.turn(workersFirst), b.turn(workersFirst)) })
+	limit := r.limit.Of(len(r.nodes) - len(r.nodes.Planes()))
+	room, nextQuiet := 0, 1
+	for _, single := range singles {
+		if last := len(all) - 1; room > 0 && r.mayJoin(all[last], single) {
+			all[last].Machines = append(all[last].Machines, single.Machines...)
+			room--
+			continue
+		}
+		size := 1
+		if single.kind == quietWorker {
+			size = nextQuiet
+			nextQuiet = min(2*nextQuiet, LargestBatch)
+		} else if single.kind == disturbedWorker && len(all) > 0 {
+			size = limit
+		}
+		all = append(all, single)
+		room = size - 1
+	}
+	return all
+}
+
+func batchOf[M session.Machine](n M, disturbs bool) Batch[M] {
+	b := Batch[M]{Machines: []M{n}, kind: quietWorker, disturbs: disturbs, resumes: IsUnfinished(n.AsNode())}
+	if n.AsNode().IsPlane {
+		b.kind = controlPlane
+	} else if disturbs {
+		b.kind = disturbedWorker
+	}
+	return b
+}
+
+func (b Batch[M]) turn(workersFirst bool) int {
+	const kinds = int(disturbedWorker) + 1
+	turn := int(b.kind)
+	if workersFirst && b.kind == controlPlane {
+		turn = kinds
+	}
+	if !b.resumes {
+		turn += kinds + 1
+	}
+	return turn
+}
+
+// mayJoin keeps a batch from draining all the nodes that could take its pods.
+func (r Batcher[M]) mayJoin(b, single Batch[M]) bool {
+	if b.kind != single.kind || b.resumes != single.resumes {
+		return false
+	}
+	joined := slices.Concat(b.Machines, single.Machines)
+	nodes := session.NodesOf(joined)
+	return !slices.ContainsFunc(joined, func(n M) bool { return r.drains(n) && !HasOtherSchedulableNode(r.nodes, n.AsNode(), nodes...) })
+}
+
+// InBatches goes from one batch to the next, and starts none after a failure.
+func (r Batcher[M]) InBatches(all []Batch[M], do func(context.Context, []M) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		total, done := 0, 0
+		for _, b := range all {
+			total += len(b.Machines)
+		}
+		begin := time.Now()
+		for i, b := range all {
+			if err := r.changeBatch(ctx, b, do); err != nil {
+				return err
+			}
+			done += len(b.Machines)
+			if len(all) > 2 && done < total {
+				r.Say("  %d of %d machines%s", done, total, session.TimeLeft(begin, i+1, len(all)))
+			}
+		}
+		return nil
+	}
+}
+
+func (r Batcher[M]) changeBatch(ctx context.Context, b Batch[M], do func(context.Context, []M) error) error {
+	machines := session.Present(b.Machines)
+	if len(machines) == 0 {
+		return nil
+	}
+	if b.disturbs {
+		if err := r.between.await(ctx, session.NodesOf(machines)); err != nil {
+			return err
+		}
+	}
+	defer r.Summarize(ctx, session.NodesOf(machines))()
+	return do(ctx, machines)
+}

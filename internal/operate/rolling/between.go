@@ -1,0 +1,73 @@
+package rolling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	goruntime "runtime"
+	"strings"
+	"time"
+
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
+)
+
+// between is a command for this computer's shell. The run waits for its success before it disturbs a machine.
+type between struct {
+	*session.Pacer
+	command string
+}
+
+// await repeats the command of -between until it succeeds. It also runs before the first machine, because an
+// earlier run may have been stopped while it waited.
+func (b between) await(ctx context.Context, next []*session.Node) error {
+	if b.command == "" {
+		return nil
+	}
+	b.Say("  waiting for -between, before %s", session.NamesOf(next))
+	begin := time.Now()
+	defer session.Every(ctx, 60*b.Pause, func() { b.Say("  still waiting for -between (%.0f s)", time.Since(begin).Seconds()) })()
+	var said time.Time
+	for {
+		err := b.run(ctx, next)
+		if err == nil || session.IsFinal(err) {
+			return err
+		}
+		if ctx.Err() == nil && time.Since(said) >= 60*b.Pause {
+			said = time.Now()
+			b.Say("  -between: %v", err)
+		}
+		if err := kubeapi.Sleep(ctx, 5*b.Pause); err != nil {
+			return err
+		}
+	}
+}
+
+// run returns an error with the command's last line. The command itself is in no message: it may have a token.
+func (b between) run(ctx context.Context, next []*session.Node) error {
+	command := exec.CommandContext(ctx, "/bin/sh", "-c", b.command)
+	if goruntime.GOOS == "windows" {
+		command = exec.CommandContext(ctx, "cmd", "/C", b.command)
+	}
+	var names []string
+	for _, n := range next {
+		names = append(names, n.Name)
+	}
+	command.Env = append(os.Environ(), "MUSTER_NEXT_NODES="+strings.Join(names, " "))
+	command.WaitDelay = time.Second
+	output, err := command.CombinedOutput()
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // it has succeeded, and left a process behind
+		return nil
+	}
+	text := strings.TrimSpace(string(output))
+	if text != "" {
+		err = fmt.Errorf("%w: %.300s", err, text[strings.LastIndex(text, "\n")+1:])
+	}
+	const notExecutable, notFound = 126, 127
+	if code := command.ProcessState.ExitCode(); command.ProcessState == nil || code == notExecutable || code == notFound {
+		return session.Final(fmt.Errorf("the command of -between cannot be run: %w", err))
+	}
+	return err
+}

@@ -1,0 +1,157 @@
+package rolling
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"muster/internal/decode"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
+)
+
+// ControlPlane asks the control planes how they are. A run has one.
+type ControlPlane struct {
+	*session.Session
+	// asking lets the machines of a batch share the control planes' pods, and the last wait: its start and its result.
+	asking sync.Mutex
+	began  time.Time
+	err    error
+}
+
+// NewControlPlane returns that of a session.
+func NewControlPlane(s *session.Session) *ControlPlane { return &ControlPlane{Session: s} }
+
+// PlaneHealth is what a control plane says of itself. With an external etcd it has only APIIsReady.
+type PlaneHealth struct {
+	APIIsReady bool
+	// EtcdTrouble is empty if its member is healthy.
+	EtcdTrouble string
+	// Members are all of etcd, unless Unlisted says why they are not known.
+	Members  []EtcdMember
+	Unlisted error
+}
+
+// EtcdMember has the name of its node.
+type EtcdMember struct {
+	Name      string
+	IsLearner bool
+}
+
+// Ask tries to reach a control plane up to a limit.
+func (c *ControlPlane) Ask(ctx context.Context, n *session.Node, limit time.Duration) (h PlaneHealth, err error) {
+	seen, err := c.Call(ctx, n, limit, "plane_health", nil)
+	if err != nil {
+		return h, err
+	}
+	h.APIIsReady = seen.Word("api") == "ok"
+	if !c.hasExternalEtcd() {
+		h.EtcdTrouble = etcdTrouble(seen)
+		h.Members, h.Unlisted = membersIn(seen)
+	}
+	return h, nil
+}
+
+func (c *ControlPlane) hasExternalEtcd() bool {
+	return decode.Inside(c.Kubeadm.V, "etcd", "external") != nil
+}
+
+// etcdTrouble is empty if a machine's member of etcd is healthy.
+func etcdTrouble(seen session.Answers) string {
+	var health struct{ Health, Reason string } // an alarm is a reason
+	if json.Unmarshal([]byte(seen["etcd"]), &health) != nil || health.Health != "true" {
+		return cmp.Or(health.Reason, "it does not answer")
+	}
+	return ""
+}
+
+func membersIn(seen session.Answers) ([]EtcdMember, error) {
+	var list struct{ Members []EtcdMember }
+	if json.Unmarshal([]byte(seen["members"]), &list) != nil || len(list.Members) == 0 {
+		return nil, errors.New("etcd does not list its members at /v3/cluster/member/list")
+	}
+	return list.Members, nil
+}
+
+// Problems says what is wrong with the control plane. Each machine is asked itself, because a pod's status may be old.
+func (c *ControlPlane) Problems(ctx context.Context, planes session.Nodes) (found session.Lines, err error) {
+	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, kubeapi.System+"/pods?labelSelector=tier%3Dcontrol-plane")
+	if err != nil {
+		return nil, err
+	}
+	for _, pod := range pods {
+		if !pod.Ready() && pod.Controller().Kind == "Node" {
+			found.Addf(pod.Spec.NodeName, "the pod %s is not Ready", pod)
+		}
+	}
+	answers := make([][]string, len(planes))
+	err = session.AtOnce(func(ctx context.Context, n *session.Node) error {
+		answers[slices.Index(planes, n)] = c.problemsOf(ctx, n)
+		return nil
+	})(ctx, planes)
+	for i, n := range planes {
+		found.Add(n.Name, answers[i]...)
+	}
+	return found, err
+}
+
+func (c *ControlPlane) problemsOf(ctx context.Context, n *session.Node) (found []string) {
+	h, err := c.Ask(ctx, n, 0)
+	if err != nil {
+		return []string{err.Error()}
+	}
+	if !h.APIIsReady {
+		found = append(found, "its API server is not ready")
+	}
+	if !c.hasExternalEtcd() {
+		found = append(found, c.etcdProblems(h)...)
+	}
+	return found
+}
+
+func (c *ControlPlane) etcdProblems(h PlaneHealth) (found []string) {
+	if h.EtcdTrouble != "" {
+		return []string{"its member of etcd is not healthy: " + h.EtcdTrouble}
+	}
+	if h.Unlisted != nil {
+		return []string{h.Unlisted.Error()}
+	}
+	var members, planes []string
+	for _, member := range h.Members {
+		members = append(members, member.Name)
+		if member.IsLearner {
+			found = append(found, fmt.Sprintf("etcd's member %q is a learner: let it finish joining, or remove it", member.Name))
+		}
+	}
+	for _, n := range c.Nodes().Planes() {
+		planes = append(planes, n.Name)
+	}
+	slices.Sort(members)
+	slices.Sort(planes)
+	if !slices.Equal(members, planes) {
+		found = append(found,
+			fmt.Sprintf("etcd has the members %q, and the control planes are %q: see docs/upgrade.md, \"etcd\"", members, planes))
+	}
+	return found
+}
+
+// AwaitHealth waits until no control plane has a problem.
+func (c *ControlPlane) AwaitHealth(ctx context.Context) error {
+	asked := time.Now()
+	c.asking.Lock()
+	defer c.asking.Unlock()
+	if c.began.After(asked) {
+		return c.err
+	}
+	c.began = time.Now()
+	c.err = c.Await(ctx, c.Timeout, func() error {
+		found, err := c.Problems(ctx, c.Nodes().Planes())
+		return cmp.Or(err, found.AsError())
+	})
+	return c.err
+}

@@ -1,0 +1,118 @@
+package rolling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"muster/internal/operate/session"
+)
+
+// Gate has a Visit for each Node of a session.
+type Gate struct{ visits map[*session.Node]*Visit }
+
+// NewGate reads the baselines that earlier runs have left.
+func NewGate(drainer *Drainer) (*Gate, error) {
+	g := &Gate{map[*session.Node]*Visit{}}
+	for _, n := range drainer.Nodes() {
+		g.visits[n] = &Visit{Session: drainer.Session, plane: drainer.plane, drainer: drainer, node: n}
+		if err := g.visits[n].readBaseline(); err != nil {
+			return nil, err
+		}
+	}
+	return g, nil
+}
+
+// At returns the visit of a machine.
+func (g *Gate) At(n session.Machine) *Visit { return g.visits[n.AsNode()] }
+
+// Visit is one machine's way through a change: Begin, and then End, GiveUp or ReleaseIfSound.
+type Visit struct {
+	*session.Session
+	plane   *ControlPlane
+	drainer *Drainer
+	node    *session.Node
+	before  baseline
+	// inherited is true if an earlier run has taken the baseline, and leftCordoned if it has not uncordoned the machine.
+	inherited, leftCordoned bool
+	rebooted                bool
+}
+
+// Around changes a machine while the control plane is healthy, and waits until all that worked before works again.
+func (v *Visit) Around(ctx context.Context, mayCutPods bool, do func() error) error {
+	if err := v.Begin(ctx, session.Nodes{v.node}, mayCutPods); err != nil {
+		return err
+	}
+	err := do()
+	if session.IsUndone(err) {
+		return errors.Join(err, v.dropBaseline(ctx))
+	}
+	if err != nil {
+		return err
+	}
+	return v.End(ctx)
+}
+
+// Begin notes what works on the machine. batch has all that change with it.
+func (v *Visit) Begin(ctx context.Context, batch session.Nodes, mayCutPods bool) error {
+	if err := v.Refresh(ctx, v.node); err != nil {
+		return err
+	}
+	if v.node.IsPlane { // another one may have failed since the last gate
+		if err := v.plane.AwaitHealth(ctx); err != nil {
+			return fmt.Errorf("it is not changed, because the control plane is not healthy: %w", err)
+		}
+	}
+	v.inherited = IsUnfinished(v.node)
+	v.leftCordoned = IsCordoned(v.node)
+	return v.takeBaseline(ctx, batch, mayCutPods)
+}
+
+// End waits until the machine and the control plane are as healthy as before.
+func (v *Visit) End(ctx context.Context) error {
+	if err := v.Await(ctx, v.Timeout, func() error { return v.isBack(ctx) }); err != nil {
+		return fmt.Errorf("it has the change, but the run stops here: %w", err)
+	}
+	if err := v.plane.AwaitHealth(ctx); err != nil {
+		return fmt.Errorf("it has the change, but the run stops here: %w", err)
+	}
+	v.SayStep(v.node, "done")
+	return v.markNode(ctx, nil)
+}
+
+func (v *Visit) isBack(ctx context.Context) error {
+	if err := v.Refresh(ctx, v.node); err != nil {
+		return err
+	}
+	if !v.node.Object.Ready() || session.VersionIn(v.node.Object.Status.NodeInfo.KubeletVersion) != v.node.Kubelet {
+		return fmt.Errorf("%s is not Ready with the kubelet %s", v.node.Name, v.node.Kubelet)
+	}
+	if v.rebooted || v.inherited { // no confirmation of a job has seen it in this state
+		return v.hasItsBaseline(ctx)
+	}
+	return v.hasItsDaemons(ctx)
+}
+
+// GiveUp is for a machine that is as this run has found it.
+func (v *Visit) GiveUp(ctx context.Context) error {
+	if v.leftCordoned {
+		return v.ReleaseIfSound(ctx)
+	}
+	return errors.Join(v.dropBaseline(ctx), v.drainer.Uncordon(ctx, v.node))
+}
+
+// ReleaseIfSound is for a machine that may have a part of a change.
+func (v *Visit) ReleaseIfSound(ctx context.Context) error {
+	if err := v.hasItsBaseline(ctx); err != nil {
+		return fmt.Errorf("it is not uncordoned, and the next run begins with it: %w", err)
+	}
+	return errors.Join(v.dropBaseline(ctx), v.drainer.Uncordon(ctx, v.node))
+}
+
+// dropBaseline is for a machine that has not changed. The baseline of an earlier run stays.
+func (v *Visit) dropBaseline(ctx context.Context) error {
+	if v.inherited {
+		return nil
+	}
+	return v.markNode(ctx, nil)
+}

@@ -1,0 +1,38 @@
+package rolling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"muster/internal/base/shell"
+	"muster/internal/operate/session"
+)
+
+// Reboot ends the boot with an ID, and returns what the machine says when it is back.
+func (v *Visit) Reboot(ctx context.Context, boot string) (session.Answers, error) {
+	if v.node.IsPlane { // the drain may have taken minutes
+		if err := v.plane.AwaitHealth(ctx); err != nil {
+			return nil, err
+		}
+	}
+	v.SayStep(v.node, "reboot")
+	v.rebooted = true
+	if _, err := v.Call(ctx, v.node, v.Patience(), "restart_machine "+shell.Quote(boot), nil); err != nil {
+		return nil, err
+	}
+	restarts := fmt.Errorf("%s is restarting", v.node.Name)
+	err := v.Await(ctx, v.Patience(), func() error {
+		if err := v.Refresh(ctx, v.node); err != nil || v.node.Object.Status.NodeInfo.BootID != boot {
+			return err
+		}
+		return restarts
+	})
+	if errors.Is(err, restarts) {
+		return nil, fmt.Errorf("%s has not come back from its reboot: see its console", v.node.Name)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return v.Call(ctx, v.node, v.Timeout, "after_change", nil) // until pods start, their status is that of the last boot
+}

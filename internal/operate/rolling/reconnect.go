@@ -1,0 +1,65 @@
+package rolling
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
+)
+
+// reconnectSeconds is how long nodes may miss changes after a part of the control plane has started. The VIP moves in
+// the first seconds, and client-go takes up to 45 more to notice that its connection is dead. Until then kube-proxy
+// sends requests to pods that have ended.
+const reconnectSeconds = 60
+
+// AwaitReconnects comes before anything that ends pods. It asks the control planes, because an earlier run or a renewal
+// of certificates may have restarted them.
+func (c *ControlPlane) AwaitReconnects(ctx context.Context) error {
+	c.asking.Lock()
+	defer c.asking.Unlock()
+	for _, n := range c.Nodes().Planes() {
+		if n.KubeletIsSilent() {
+			continue
+		}
+		cause := "the control plane on " + n.Name + " has just started"
+		age, err := c.planeAge(ctx, n)
+		if err != nil {
+			cause = fmt.Sprintf("%s may have restarted (%s)", n.Name, session.WithoutAdvice(err))
+		}
+		if err := c.WaitOutReconnects(ctx, age, cause); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// planeAge returns the seconds since the last start of a control plane's program, and reconnectSeconds at most.
+func (c *ControlPlane) planeAge(ctx context.Context, n *session.Node) (int, error) {
+	seen, err := c.Call(ctx, n, 10*c.Pause, "plane_ages", nil)
+	if err != nil {
+		return 0, err
+	}
+	youngest := reconnectSeconds
+	for word := range strings.FieldsSeq(seen["ages"]) {
+		age, err := strconv.Atoi(word)
+		if err != nil {
+			return 0, err
+		}
+		youngest = min(youngest, age)
+	}
+	return youngest, nil
+}
+
+// WaitOutReconnects waits for what is left of that time after a change of the control plane.
+func (c *ControlPlane) WaitOutReconnects(ctx context.Context, secondsAgo int, cause string) error {
+	left := reconnectSeconds - secondsAgo
+	if left <= 0 || ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	c.Say("  waiting %d s for the nodes to reconnect to the API, because %s", left, cause)
+	return kubeapi.Sleep(ctx, time.Duration(left)*c.Pause)
+}

@@ -1,0 +1,115 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"muster/internal/base/shell"
+	"muster/internal/operate/kubeapi"
+	"muster/templates"
+)
+
+// Answers are those of a call, by their names.
+type Answers map[string]string
+
+// Word returns an answer of one line.
+func (a Answers) Word(name string) string { return strings.TrimSpace(a[name]) }
+
+// Assignments returns variables as arrays of bash.
+func Assignments(variables map[string][]string) (text string) {
+	for _, name := range slices.Sorted(maps.Keys(variables)) {
+		var words []string
+		for _, item := range variables[name] {
+			words = append(words, shell.Word(item))
+		}
+		text += name + "=(" + strings.Join(words, " ") + ")\n"
+	}
+	return text
+}
+
+var applyCalls = sync.OnceValue(templates.ApplyCalls)
+
+// Exec runs a line with the functions of templates.ApplyCalls as root on a pod's machine, once.
+// It stays in the pod's network, which is the machine's unless the pod was made to try the pod network. A deadline of
+// ctx takes the place of the usual one.
+func (s *Session) Exec(ctx context.Context, pod, line string, input []byte) (Answers, error) {
+	deadline, has := ctx.Deadline()
+	if !has {
+		deadline = time.Now().Add(s.Stretched(90*time.Second) + time.Duration(len(input)/20_000)*time.Second)
+	}
+	ctx, cancel := context.WithDeadline(ctx, deadline)
+	defer cancel()
+	script := fmt.Appendf(nil, "{\n%s%s\necho ' end'\n}", applyCalls(), line) // bash runs no part of a block that was cut
+	command := []string{"/usr/bin/nsenter", "-t", "1", "-m", "-u", "-i", "-p", "--",
+		"/bin/bash", "-c", fmt.Sprintf(`eval "$(/usr/bin/head -c %d)"`, len(script))}
+	output, err := s.API.Exec(ctx, pod, command, append(script, input...))
+	if err != nil {
+		return nil, err
+	}
+	answers := Answers{}
+	for line := range strings.Lines(string(output)) {
+		encoded, name, _ := strings.Cut(strings.TrimSuffix(line, "\n"), " ")
+		if text, err := base64.StdEncoding.DecodeString(encoded); err == nil { // other lines are stray output, and no answers
+			answers[name] = string(text)
+		}
+	}
+	if _, whole := answers["end"]; !whole {
+		return nil, errors.New("the machine's answer was cut")
+	}
+	return answers, nil
+}
+
+// Call repeats Exec while the machine is out of reach, and makes its pod when it has none.
+func (s *Session) Call(ctx context.Context, n *Node, limit time.Duration, line string, input []byte) (answers Answers, err error) {
+	failures := 0
+	err = s.Await(ctx, limit, func() (err error) {
+		if n.pod == "" {
+			if err := s.Refresh(ctx, n); err != nil {
+				return err
+			}
+			if n.pod, err = s.StartPod(ctx, n, false); err != nil {
+				return err
+			}
+			n.entered = true
+		}
+		if answers, err = s.Exec(ctx, n.pod, line, input); err == nil {
+			return nil
+		}
+		if errors.Is(err, kubeapi.ErrExit) { // so does a command that a restart has killed
+			failures++
+		}
+		if failures == 3 {
+			return Final(err)
+		}
+		var pod kubeapi.Pod
+		if kubeapi.Is(s.API.Get(ctx, n.pod, &pod), http.StatusNotFound) || pod.Ended() {
+			n.pod = ""
+		}
+		return cmp.Or(s.Refresh(ctx, n), fmt.Errorf("%s does not answer: %w%s", n.Name, err, adviceFor(err)))
+	})
+	return answers, err
+}
+
+// adviceFor returns what to do about a call that has failed, or "".
+func adviceFor(err error) string {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		return "; a longer -timeout gives a slow machine more time"
+	}
+	// A control plane has joined with a newer kubeadm than the cluster's. From 1.35.5 and 1.36.1 on its API server needs a
+	// binding that only kubeadm init and kubeadm upgrade apply create.
+	if !strings.Contains(err.Error(), "user=kube-apiserver-kubelet-client") {
+		return ""
+	}
+	return "; run: kubectl create clusterrolebinding kubeadm:apiserver-kubelet-client --clusterrole=system:kubelet-api-admin " +
+		"--user=kube-apiserver-kubelet-client"
+}

@@ -1,0 +1,77 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/rendezvous"
+)
+
+const (
+	bindings   = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
+	userPrefix = "gen-apply-"
+)
+
+// NewUser returns a name for one run.
+func NewUser() string { return userPrefix + randomName() }
+
+func randomName() string { return strings.ToLower(rand.Text()[:8]) }
+
+// cleanUp also runs after Ctrl+C. The holder of the Lease removes what killed runs have left too.
+func (s *Session) cleanUp(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Minute)
+	defer cancel()
+	s.Say("==> clean up")
+	sweeps := s.CheckLease(ctx) == nil && s.verified
+	selector := runLabel + "%3D" + s.user
+	var failures []error
+	busy := false
+	if sweeps {
+		busy = s.sweepMachines(ctx)
+		selector = nameLabel + "%3D" + PodName
+		failures = append(failures, s.sweepRights(ctx))
+	}
+	failures = append(failures, s.API.Delete(ctx, kubeapi.System+"/pods?gracePeriodSeconds=0&labelSelector="+selector))
+	failures = append(failures, s.lock.unlock(ctx, busy))
+	failures = append(failures, s.API.Delete(ctx, bindings+"/"+rendezvous.AccessPrefix+s.user))
+	if err := cmp.Or(failures...); err != nil {
+		return fmt.Errorf("pods or rights of this run may be left, which the next gen apply removes: %w", err)
+	}
+	return nil
+}
+
+// sweepMachines removes downloads, and reports whether a job may still run on a control plane. One that does not
+// answer may be restarting its kubelet or etcd.
+func (s *Session) sweepMachines(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
+	defer cancel()
+	var busy atomic.Bool
+	_ = AtOnce(func(ctx context.Context, n *Node) error { // only root can read what stays, and the next run tries again
+		seen, err := s.Exec(ctx, n.pod, "clean_up", nil)
+		if n.IsPlane && (err != nil || strings.HasPrefix(seen["state"], "running")) {
+			busy.Store(true)
+		}
+		return err
+	})(ctx, pick.Where(s.Nodes(), func(n *Node) bool { return n.entered }))
+	return busy.Load()
+}
+
+// sweepRights removes the rights of other runs. One that lives logs in again.
+func (s *Session) sweepRights(ctx context.Context) error {
+	others, err := kubeapi.List[struct{ Metadata kubeapi.Metadata }](ctx, s.API, bindings)
+	for _, b := range others {
+		id, ours := strings.CutPrefix(b.Metadata.Name, rendezvous.AccessPrefix+userPrefix)
+		if ours && len(id) == len(randomName()) && userPrefix+id != s.user {
+			err = errors.Join(err, s.API.Delete(ctx, bindings+"/"+b.Metadata.Name))
+		}
+	}
+	return err
+}

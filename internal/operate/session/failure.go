@@ -1,0 +1,54 @@
+package session
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"muster/internal/base/terminal"
+	"muster/internal/generate/redact"
+	"muster/templates"
+)
+
+// JobFailure is a job that has ended without its change.
+type JobFailure struct {
+	// Outcome is "undone" if the machine is healthy again, and "failed" if it is not.
+	Outcome, Step, Log string
+	// Lasts is true if a step without an undo has begun.
+	Lasts bool
+}
+
+// Verdict says what has become of the machine.
+func (f *JobFailure) Verdict() string {
+	text := "the step " + f.Step + " failed"
+	switch {
+	case f.Outcome == "failed":
+		return text + "; the machine has its old files again, but is not healthy: see journalctl -u muster-apply there"
+	case f.Step == "download":
+		return text + ", so no machine was changed"
+	case f.Outcome == "undone" && !f.Lasts:
+		return text + ", and the machine has undone the change"
+	}
+	return text
+}
+
+func (f *JobFailure) Error() string {
+	text := f.Verdict()
+	for line := range strings.Lines(redact.Text(f.Log)) {
+		line = strings.TrimSpace(line)
+		text += "\n  | " + terminal.Masked(line[strings.LastIndex(line, "\r")+1:]) // dpkg overwrites its line
+	}
+	return text
+}
+
+// IsUndone reports whether a failure has left the machine healthy and as it was.
+func IsUndone(err error) bool {
+	var failure *JobFailure
+	return errors.As(err, &failure) && failure.Outcome == "undone" && !failure.Lasts
+}
+
+func hasLastingStep(names []string) bool {
+	return slices.ContainsFunc(templates.ApplySteps, func(s templates.JobStep) bool {
+		return s.Impact == templates.Lasting && slices.Contains(names, s.Name)
+	})
+}

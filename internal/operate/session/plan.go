@@ -1,0 +1,121 @@
+package session
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/base/problem"
+	"muster/internal/base/terminal"
+	"muster/internal/kube"
+)
+
+// Plan is what a run would do, and what it would not.
+type Plan struct {
+	Cluster string `json:"cluster"`
+	// Runs is the version of the oldest API server, and Wants that of the spec.
+	Runs  string `json:"runs"`
+	Wants string `json:"wants"`
+	// Agrees is true if there is nothing but warnings.
+	Agrees     bool  `json:"agrees"`
+	Changes    Lines `json:"changes"`
+	NotApplied Lines `json:"notApplied"`
+	Refusals   Lines `json:"refusals"`
+	Warnings   Lines `json:"warnings"`
+	// RebootsDue are the machines that the run has given updates which wait for a reboot.
+	RebootsDue []string `json:"rebootsDue,omitempty"`
+}
+
+// NewPlan returns an empty plan, whose JSON has lists.
+func NewPlan(cluster string, wants kube.Version) *Plan {
+	return &Plan{Cluster: cluster, Wants: wants.String(), Changes: Lines{}, NotApplied: Lines{}, Refusals: Lines{}, Warnings: Lines{}}
+}
+
+// Line is about one machine, or without one about the cluster.
+type Line struct {
+	Machine string `json:"machine"`
+	Text    string `json:"text"`
+}
+
+// Lines has each line once.
+type Lines []Line
+
+// Add leaves out the lines that are there already.
+func (l *Lines) Add(machine string, texts ...string) {
+	for _, text := range texts {
+		if line := (Line{machine, text}); !slices.Contains(*l, line) {
+			*l = append(*l, line)
+		}
+	}
+}
+
+// Addf adds one formatted line.
+func (l *Lines) Addf(machine, format string, args ...any) {
+	l.Add(machine, fmt.Sprintf(format, args...))
+}
+
+// AsError returns all lines in one, or nil.
+func (l Lines) AsError() error {
+	if len(l) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(strings.Fields(strings.ReplaceAll(strings.TrimSpace(l.text("")), "\n", ";")), " "))
+}
+
+// mostListed is the number of machines up to which a line names all. The JSON always does.
+const mostListed = 20
+
+// text has one line for all machines with the same text.
+func (l Lines) text(prefix string) string {
+	var order []string
+	machines := map[string][]string{}
+	for i, line := range l {
+		if machines[line.Text] == nil {
+			order = slices.Insert(order, placeIn(order, line.Machine, l[i+1:]), line.Text)
+		}
+		machines[line.Text] = append(machines[line.Text], cmp.Or(line.Machine, "cluster"))
+	}
+	var b strings.Builder
+	for _, text := range order {
+		who := strings.Join(machines[text], ", ")
+		if len(machines[text]) > mostListed {
+			who = problem.Names(machines[text])
+		}
+		for line := range strings.SplitSeq(prefix+text, "\n") {
+			fmt.Fprintf(&b, "  %-14s  %s\n", who, terminal.Masked(line))
+			who = ""
+		}
+	}
+	return b.String()
+}
+
+// placeIn returns where a machine's text belongs among those of the others: before what the machine does later.
+func placeIn(order []string, machine string, later Lines) int {
+	for _, line := range later {
+		if line.Machine != machine {
+			break
+		}
+		if i := slices.Index(order, line.Text); i >= 0 {
+			return i
+		}
+	}
+	return len(order)
+}
+
+func (p *Plan) String() string {
+	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.Runs, p.Wants) + p.Changes.text("") + p.Warnings.text("warning: ") +
+		p.Leftovers() + p.Refusals.text("refused: ")
+	switch {
+	case len(p.Changes)+len(p.Refusals) > 0:
+	case len(p.NotApplied) > 0:
+		text += "nothing to change but the above, which this run cannot apply\n"
+	default:
+		text += "nothing to change\n"
+	}
+	return text
+}
+
+// Leftovers returns the lines of what is not applied.
+func (p *Plan) Leftovers() string { return p.NotApplied.text("not applied: ") }

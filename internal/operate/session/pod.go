@@ -1,0 +1,131 @@
+package session
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"strings"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/kubeapi"
+)
+
+const (
+	// PodName begins the names of a run's pods.
+	PodName   = "muster-apply"
+	nameLabel = "app.kubernetes.io/name"
+	runLabel  = "app.kubernetes.io/instance"
+)
+
+// IsOfARun reports whether this run or another one has made a pod.
+func IsOfARun(pod kubeapi.Pod) bool { return pod.Metadata.Labels[nameLabel] == PodName }
+
+// ErrFull says that there is no room for a pod that tries the pod network. No other pod is evicted for it.
+var ErrFull = Final(errors.New("the node has maxPods pods"))
+
+// pauseImage returns one that the machine has, so that the pod starts while a registry refuses its old password.
+func (s *Session) pauseImage(n *Node) string {
+	repository := cmp.Or(s.Kubeadm.Text("imageRepository"), n.Kubelet.DefaultImageRepository())
+	usual, other := n.Kubelet.PauseImage(repository), ""
+	for _, image := range n.Object.Status.Images {
+		for _, name := range image.Names {
+			if name == usual {
+				return usual
+			}
+			if strings.HasPrefix(name, repository+"/pause:") { // anybody who runs pods can bring another registry's
+				other = name
+			}
+		}
+	}
+	return cmp.Or(other, usual)
+}
+
+// podFor has the machine's own programs, so that it needs no image with a shell.
+func (s *Session) podFor(n *Node, name string, podNetwork, critical bool) object {
+	folders := []string{"/usr", "/lib", "/lib64"}
+	if n.Object.Status.NodeInfo.Architecture != "amd64" {
+		folders[2] = "/usr/lib64" // the runtime makes a folder that is missing, and packages expect /lib64 to be a link
+	}
+	var volumes, mounts []object
+	for _, folder := range folders {
+		base := folder[strings.LastIndex(folder, "/")+1:]
+		volumes = append(volumes, object{"name": base, "hostPath": object{"path": folder}})
+		mounts = append(mounts, object{"name": base, "mountPath": "/" + base, "readOnly": true})
+	}
+	spec := object{
+		"nodeName": n.Name, "hostPID": true, "hostNetwork": !podNetwork, "automountServiceAccountToken": false,
+		"tolerations": []object{{"operator": "Exists"}}, "activeDeadlineSeconds": 4 * 3600, "terminationGracePeriodSeconds": 1,
+		"enableServiceLinks": false, "volumes": volumes,
+		"containers": []object{{"name": "host", "image": s.pauseImage(n), "imagePullPolicy": "IfNotPresent", "volumeMounts": mounts,
+			"securityContext": object{"privileged": true, "runAsUser": 0, "runAsGroup": 0}}},
+	}
+	if critical {
+		spec["priorityClassName"] = "system-node-critical"
+	}
+	return object{"metadata": object{"name": name, "labels": object{nameLabel: PodName, runLabel: s.user}}, "spec": spec}
+}
+
+// isCritical says whether the pod has to start on any node. On a full one the kubelet ends another pod for it, so a dry
+// run asks for that only on a node that has room, and that would turn other pods away.
+func (s *Session) isCritical(ctx context.Context, n *Node) bool {
+	if !s.DryRun || len(n.pressures()) == 0 {
+		return !s.DryRun
+	}
+	pods, err := s.PodsOn(ctx, n)
+	running := pick.Where(pods, func(p kubeapi.Pod) bool { return !p.Ended() })
+	return err == nil && float64(len(running)) < n.Capacity("pods")
+}
+
+func (n *Node) pressures() []string {
+	return pick.Where([]string{"DiskPressure", "MemoryPressure", "PIDPressure"}, n.Object.Status.Conditions.Has)
+}
+
+// whyPending returns the kubelet's last complaint about a pod, whose status may only say ContainerCreating.
+func (s *Session) whyPending(ctx context.Context, name string) string {
+	events, err := kubeapi.List[struct{ Message string }](ctx, s.API,
+		kubeapi.System+"/events?fieldSelector=type%3DWarning,involvedObject.name%3D"+name)
+	if err != nil || len(events) == 0 {
+		return ""
+	}
+	return events[len(events)-1].Message
+}
+
+// StartPod returns the path of a new pod on the machine when it runs.
+func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (string, error) {
+	name := PodName + "-" + randomName()
+	path := kubeapi.System + "/pods/" + name
+	critical := !podNetwork && s.isCritical(ctx, n)
+	err := s.API.Do(ctx, http.MethodPost, kubeapi.System+"/pods", s.podFor(n, name, podNetwork, critical), nil)
+	if err != nil && !kubeapi.Is(err, http.StatusConflict) {
+		return "", Final(fmt.Errorf("the cluster refuses the privileged pod %s in kube-system: %w", PodName, err))
+	}
+	err = s.Await(ctx, min(s.Stretched(60*s.Pause), s.Timeout), func() error {
+		var pod kubeapi.Pod
+		if err := s.API.Get(ctx, path, &pod); err != nil || pod.Status.Phase == "Running" {
+			return err
+		}
+		if podNetwork && pod.Status.Reason == "OutOfpods" {
+			return ErrFull
+		}
+		why := cmp.Or(pod.Status.Message, pod.Status.Phase)
+		for _, c := range pod.Status.ContainerStatuses {
+			why = cmp.Or(c.State.Waiting.Message, c.State.Waiting.Reason, why)
+		}
+		err := fmt.Errorf("the pod %s does not start on %s: %s", PodName, n.Name, cmp.Or(s.whyPending(ctx, name), why))
+		if podNetwork && pod.Ended() { // the kubelet has turned it away
+			return Final(err)
+		}
+		return err
+	})
+	if err != nil {
+		return "", errors.Join(err, s.DropPod(ctx, path))
+	}
+	return path, nil
+}
+
+// DropPod deletes a pod of StartPod at once.
+func (s *Session) DropPod(ctx context.Context, path string) error {
+	return s.API.Delete(ctx, path+"?gracePeriodSeconds=0")
+}

@@ -1,0 +1,173 @@
+// Package session is what each operation on a running cluster stands on: the login, the Lease, the plan, and the
+// cleanup. It reaches machines through short-lived pods, and gives them jobs that they finish or undo alone.
+package session
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"muster/internal/decode"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/spec"
+)
+
+// Config is what all operations are told.
+type Config struct {
+	// User is the run's name in the cluster, from NewUser. Login gives it its rights.
+	User  string
+	Login func(context.Context) (kubeapi.Access, error)
+	// DryRun takes no Lease, and ends with the plan.
+	DryRun bool
+	// Timeout is how long a machine may be unhealthy, and how long a drain may be blocked.
+	Timeout time.Duration
+	// Pause is the time between two looks at something that the run waits for. Shorter waits are multiples of it.
+	Pause time.Duration
+	// Show gets the plan. Confirm is called after it, if the run would change something.
+	Show    func(*Plan)
+	Confirm func(context.Context) error
+	// Progress gets a line for each phase and step.
+	Progress io.Writer
+}
+
+// UsualTimeout is the default of Config.Timeout.
+const UsualTimeout = 5 * time.Minute
+
+// ErrRefused says that the plan has refusals.
+var ErrRefused = errors.New("nothing was changed, because of what the plan refuses")
+
+// ErrNoAPI says that the run has got its rights, but cannot reach the API to use them or to give them back.
+var ErrNoAPI = errors.New("open the port of the API for this computer, or name another address with -server HOST:PORT")
+
+type object = kubeapi.Object
+
+// Operation looks at the cluster, in which it creates only pods, and returns what it would do.
+type Operation func(context.Context, *Session) (Work, error)
+
+// Work is the result of a look.
+type Work struct {
+	Plan *Plan
+	// Phases is called only if the plan has changes and no refusals, and people have said yes.
+	Phases func() []Phase
+}
+
+// Phase is a part of a run. Only phases with work are shown.
+type Phase struct {
+	title  string
+	needed bool
+	do     func(context.Context) error
+}
+
+// NewPhase returns a phase, which is left out unless it is needed.
+func NewPhase(title string, needed bool, do func(context.Context) error) Phase {
+	return Phase{title, needed, do}
+}
+
+// Session is one run's way into the cluster and its machines.
+type Session struct {
+	*Pacer
+	API    *kubeapi.Client
+	DryRun bool
+	// Kubeadm is the ClusterConfiguration as the run has found it.
+	Kubeadm decode.Free
+	user    string
+	lock    *lock
+	nodes   Nodes
+	// verified is false while this may be another cluster, in which the run cleans up only what it has made itself.
+	verified bool
+}
+
+// Run logs in, takes the Lease, lets an operation look, shows its plan, asks, carries the plan out, and cleans up. It
+// returns the plan if it came as far as showing one.
+func Run(ctx context.Context, config Config, cluster *spec.Cluster, operation Operation) (_ *Plan, err error) {
+	s, err := connect(ctx, config)
+	if err != nil {
+		return nil, err
+	}
+	ctx, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
+	defer func() { err = errors.Join(err, s.cleanUp(ctx)) }()
+	var work Work
+	lock := func(ctx context.Context) error { return s.lock.take(ctx, abort) }
+	look := func(ctx context.Context) (err error) {
+		if err := s.readCluster(ctx, cluster); err != nil {
+			return err
+		}
+		work, err = operation(ctx, s)
+		return err
+	}
+	if err := s.through(ctx, []Phase{{"lock", !s.DryRun, lock}, {"look", true, look}}); err != nil {
+		return nil, err
+	}
+	config.Show(work.Plan)
+	if len(work.Plan.Refusals) > 0 {
+		return work.Plan, ErrRefused
+	}
+	if s.DryRun || len(work.Plan.Changes) == 0 {
+		return work.Plan, nil
+	}
+	if err := config.Confirm(ctx); err != nil {
+		return work.Plan, err
+	}
+	return work.Plan, s.through(ctx, work.Phases())
+}
+
+func connect(ctx context.Context, config Config) (*Session, error) {
+	api, err := kubeapi.New(ctx, config.Login, 15*config.Pause, config.Pause)
+	if err != nil {
+		return nil, err
+	}
+	if err := api.Get(ctx, kubeapi.System, nil); err != nil {
+		if errors.As(err, new(*kubeapi.Status)) || errors.As(err, new(*tls.CertificateVerificationError)) {
+			return nil, fmt.Errorf("%w: the credential has expired, lacks rights, or is for another cluster", err)
+		}
+		return nil, fmt.Errorf("%w: %w", err, ErrNoAPI)
+	}
+	pacer := &Pacer{Timeout: config.Timeout, Pause: config.Pause, progress: config.Progress}
+	api.Patience = pacer.Patience()
+	return &Session{Pacer: pacer, API: api, DryRun: config.DryRun, user: config.User,
+		lock: &lock{Pacer: pacer, api: api, user: config.User}}, nil
+}
+
+func (s *Session) readCluster(ctx context.Context, cluster *spec.Cluster) (err error) {
+	if s.nodes, err = readNodes(ctx, s.API, cluster); err != nil {
+		return err
+	}
+	s.Kubeadm.V, _, err = s.API.ReadConfiguration(ctx, "kubeadm-config", "ClusterConfiguration", "ClusterConfiguration")
+	s.verified = err == nil
+	return err
+}
+
+// Verify is for an operation whose login does not prove that this is the spec's cluster. If its check fails, the
+// cleanup leaves machines and other runs alone.
+func (s *Session) Verify(check func() error) error {
+	err := check()
+	s.verified = err == nil
+	return err
+}
+
+// CheckLease comes before a step that no two runs may take.
+func (s *Session) CheckLease(ctx context.Context) error {
+	_, err := s.lock.holds(ctx)
+	return err
+}
+
+func (s *Session) through(ctx context.Context, phases []Phase) error {
+	for _, p := range phases {
+		if !p.needed {
+			continue
+		}
+		s.Say("==> %s", p.title)
+		err := p.do(ctx)
+		if ctx.Err() != nil {
+			return fmt.Errorf("%w; a machine finishes or undoes its job alone, and the same command goes on", context.Cause(ctx))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

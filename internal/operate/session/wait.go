@@ -1,0 +1,80 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"io"
+	"math"
+	"sync"
+	"time"
+
+	"muster/internal/operate/kubeapi"
+)
+
+// Pacer waits, and tells people how far the run is.
+type Pacer struct {
+	// Timeout and Pause are those of Config.
+	Timeout, Pause time.Duration
+	printing       sync.Mutex
+	progress       io.Writer
+}
+
+// Patience is how long a machine or the API may be out of reach: until a step has failed, and the machine has undone it.
+func (p *Pacer) Patience() time.Duration { return 3*p.Timeout + 300*p.Pause }
+
+// Stretched lets a longer timeout give slow machines more time for a short task too.
+func (p *Pacer) Stretched(limit time.Duration) time.Duration {
+	return time.Duration(float64(limit) * max(1, float64(p.Timeout)/float64(UsualTimeout)))
+}
+
+// Await repeats a check until it succeeds. After the limit it returns the check's last error.
+func (p *Pacer) Await(ctx context.Context, limit time.Duration, check func() error) error {
+	begin, said := time.Now(), time.Now()
+	for {
+		err := check()
+		if err == nil || time.Since(begin) >= limit || IsFinal(err) {
+			return err
+		}
+		if time.Since(said) > 30*time.Second {
+			said = time.Now()
+			p.Say("  waiting: %s", WithoutAdvice(err))
+		}
+		if err := kubeapi.Sleep(ctx, p.Pause); err != nil {
+			return err
+		}
+	}
+}
+
+// AwaitProgress is Await, but its limit begins again whenever the check has counted more than ever before.
+func (p *Pacer) AwaitProgress(ctx context.Context, limit func() time.Duration, check func() (done int, err error)) error {
+	most, since := 0, time.Now()
+	return p.Await(ctx, math.MaxInt64, func() error {
+		done, err := check()
+		if done > most {
+			most = done
+			since = time.Now()
+		}
+		if err != nil && time.Since(since) >= limit() {
+			return Final(err)
+		}
+		return err
+	})
+}
+
+// AwaitOrWarn fails only if the run is stopped.
+func (p *Pacer) AwaitOrWarn(ctx context.Context, limit time.Duration, check func() error) error {
+	if err := p.Await(ctx, limit, check); err != nil && ctx.Err() == nil {
+		p.Say("  warning: %v", err)
+	}
+	return context.Cause(ctx)
+}
+
+type final struct{ error }
+
+func (f final) Unwrap() error { return f.error }
+
+// Final marks an error that waiting does not mend.
+func Final(err error) error { return final{err} }
+
+// IsFinal reports whether an error has that mark.
+func IsFinal(err error) bool { return errors.As(err, new(final)) }
