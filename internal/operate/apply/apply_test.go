@@ -303,7 +303,8 @@ func TestNoControlPlaneChangesWithoutBackupAndHealth(t *testing.T) {
 
 func TestWhatBelongsToOthersStays(t *testing.T) {
 	c := start(t)
-	must(t, json.Unmarshal([]byte(`{"spec": {"unschedulable": true}, "metadata": {"annotations": {"`+rendezvous.CordonAnnotation+`": "true"},
+	must(t, json.Unmarshal([]byte(`{"spec": {"unschedulable": true},
+		"metadata": {"annotations": {"`+rendezvous.CordonAnnotation+`": "true"},
 "managedFields": [{"manager": "kubectl", "fieldsV1": {"f:spec": {"f:unschedulable": {}}}}]}}`), &c.Machines["w1"].Node))
 	for _, name := range []string{"muster:alice", "muster:gen-apply-ci", "muster:gen-apply-deaddead"} {
 		c.Objects["/apis/rbac.authorization.k8s.io/v1/clusterrolebindings/"+name] = object{"metadata": object{"name": name}}

@@ -179,15 +179,15 @@ func (p *machinePlanner) decideEtcd(m *machine) {
 
 // mayDrain is false if no other machine takes a machine's pods. It refuses the run if one would, but is out of service.
 func (d *draft) mayDrain(m *machine) bool {
-	if rolling.HasOtherSchedulableNode(d.all, m.Node) {
+	others := rolling.Alternatives(d.all, m.Node, m.pods)
+	if slices.ContainsFunc(others, rolling.TakesPods) {
 		return true
 	}
-	away := rolling.Alternatives(d.all, m.Node)
-	if len(away) > 0 {
+	if len(others) > 0 {
 		d.plan.Refusals.Addf(m.Name, "its pods could only move to nodes that are cordoned or unhealthy: uncordon or mend %s, or add "+
-			"-no-drain, which stops pods whatever their disruption budgets say", session.NamesOf(away))
+			"-no-drain, which stops pods whatever their disruption budgets say", session.NamesOf(others))
 	}
-	return len(away) > 0
+	return len(others) > 0
 }
 
 // mayCutPods reports whether a machine's visit changes something that its pods' traffic can depend on.

@@ -10,6 +10,7 @@ import (
 
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/rolling"
 	"muster/internal/operate/session"
 	"muster/internal/plan"
 )
@@ -39,7 +40,23 @@ func (r *reader) read(ctx context.Context) (*survey, error) {
 	if err := r.readUpdates(ctx, all, &jobBuilder{r.request, found}); err != nil {
 		return nil, err
 	}
+	if err := r.readPods(ctx, machinesOf(all)); err != nil {
+		return nil, err
+	}
 	return newSurvey(r.request, found, session.Present(all)), nil
+}
+
+func (r *reader) readPods(ctx context.Context, machines []*machine) (err error) {
+	nodes := r.Nodes()
+	for _, m := range machines {
+		if rolling.HasOtherSchedulableNode(nodes, m.Node) {
+			continue
+		}
+		if m.pods, err = rolling.Evictable(ctx, r.Session, m.Node); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // readPlanes fails unless the cluster has the named nodes, and a control plane that was made from the spec's secrets.

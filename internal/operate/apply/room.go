@@ -153,8 +153,13 @@ func (m *machine) reserved(config decode.Free, resource string) (sum float64) {
 	return sum
 }
 
-// requestOf returns what the kubelet counts for a pod: all that runs together, or its largest init container.
+// requestOf returns what the kubelet counts for a pod: its own request, or else all that runs together, or its largest
+// init container.
 func requestOf(pod kubeapi.Pod, resource string) float64 {
+	overhead := kubeapi.Amount(pod.Spec.Overhead[resource], 0)
+	if own, has := pod.Spec.Resources.Requests[resource]; has {
+		return kubeapi.Amount(own, 0) + overhead
+	}
 	var together, peak float64
 	for _, c := range pod.Spec.InitContainers {
 		request := kubeapi.Amount(c.Resources.Requests[resource], 0)
@@ -166,5 +171,5 @@ func requestOf(pod kubeapi.Pod, resource string) float64 {
 	for _, c := range pod.Spec.Containers {
 		together += kubeapi.Amount(c.Resources.Requests[resource], 0)
 	}
-	return max(together, peak) + kubeapi.Amount(pod.Spec.Overhead[resource], 0)
+	return max(together, peak) + overhead
 }

@@ -7,6 +7,7 @@ import (
 	"muster/internal/base/pick"
 	"muster/internal/kube"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
 )
 
@@ -39,6 +40,8 @@ type machine struct {
 	*session.Node
 	*change.Machine
 	updates updates
+	// pods are those that a drain would move. They are read only if the taints alone show no other place for them.
+	pods []kubeapi.Pod
 	work
 }
 

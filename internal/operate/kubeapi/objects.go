@@ -82,6 +82,8 @@ type Pod struct {
 		HostNetwork                bool
 		Containers, InitContainers []Container
 		Overhead, NodeSelector     map[string]string
+		Tolerations                []toleration
+		Resources                  struct{ Requests map[string]string }
 		Affinity                   struct {
 			NodeAffinity struct{ RequiredDuringSchedulingIgnoredDuringExecution NodeSelector }
 		}

@@ -3,6 +3,7 @@ package kubeapi
 import (
 	"slices"
 	"strconv"
+	"strings"
 )
 
 // NodeSelector says where a pod or a volume can be. Without terms it allows every Node.
@@ -54,8 +55,35 @@ func (r requirement) isMetBy(labels map[string]string) bool {
 	return (r.Operator == "Gt" && has > bound) || (r.Operator == "Lt" && has < bound)
 }
 
-// Allows reports whether the pod's nodeSelector and node affinity let it run on a Node.
-func (p Pod) Allows(n Node) bool {
+type toleration struct{ Key, Operator, Value, Effect string }
+
+// isToleratedBy follows ToleratesTaint in core/v1 of k8s.io/api.
+func (t Taint) isToleratedBy(o toleration) bool {
+	if (o.Effect != "" && o.Effect != t.Effect) || (o.Key != "" && o.Key != t.Key) {
+		return false
+	}
+	if o.Operator == "" || o.Operator == "Equal" {
+		return o.Value == t.Value
+	}
+	return requirement{t.Key, o.Operator, []string{o.Value}}.isMetBy(map[string]string{t.Key: t.Value})
+}
+
+// IsOfCondition reports whether a Node has the taint only while it is cordoned or unwell.
+func (t Taint) IsOfCondition() bool {
+	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasPrefix(t.Key, "node.cloudprovider.kubernetes.io/")
+}
+
+// Repels reports whether the taint keeps pods off a Node that is healthy and uncordoned.
+func (t Taint) Repels() bool { return t.Effect != "PreferNoSchedule" && !t.IsOfCondition() }
+
+// Fits reports whether the pod's tolerations, nodeSelector and node affinity let it run on a Node, once that is healthy
+// and uncordoned.
+func (p Pod) Fits(n Node) bool {
+	for _, t := range n.Spec.Taints {
+		if t.Repels() && !slices.ContainsFunc(p.Spec.Tolerations, t.isToleratedBy) {
+			return false
+		}
+	}
 	for key, value := range p.Spec.NodeSelector {
 		if has, exists := n.Metadata.Labels[key]; !exists || has != value {
 			return false

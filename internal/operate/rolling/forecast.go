@@ -48,7 +48,7 @@ func (f *Forecast) LastDrain(ctx context.Context, n *session.Node) error {
 		return err
 	}
 	pods = slices.DeleteFunc(pods, kubeapi.Pod.Ending)
-	if len(pods) > 0 && !HasOtherSchedulableNode(f.Nodes(), n) {
+	if len(pods) > 0 && !slices.ContainsFunc(Alternatives(f.Nodes(), n, pods), TakesPods) {
 		f.plan.Warnings.Add(n.Name, "no other machine takes its pods, so they stay Pending")
 	}
 	f.warnOfEmptyDirs(n, pods)
@@ -119,7 +119,7 @@ func (f *Forecast) checkOutages(ctx context.Context, n *session.Node, pods []kub
 		}
 	}
 	if len(bound) > 0 {
-		f.plan.Warnings.Addf(n.Name, "down until %s, because a volume or a selector allows no other node: %s", until,
+		f.plan.Warnings.Addf(n.Name, "down until %s, because a volume, a selector or a taint allows no other node: %s", until,
 			problem.Names(bound))
 	}
 	if len(alone) > 0 {
@@ -128,9 +128,9 @@ func (f *Forecast) checkOutages(ctx context.Context, n *session.Node, pods []kub
 	return nil
 }
 
-// canMove reports whether a pod's selectors and volumes allow another Node that takes pods.
+// canMove reports whether a pod's selectors, tolerations and volumes allow another Node that takes pods.
 func (f *Forecast) canMove(ctx context.Context, n *session.Node, pod kubeapi.Pod) (bool, error) {
-	others := pick.Where(f.Nodes(), func(other *session.Node) bool { return other != n && takesPods(other) && pod.Allows(other.Object) })
+	others := pick.Where(f.Nodes(), func(other *session.Node) bool { return other != n && TakesPods(other) && pod.Fits(other.Object) })
 	for _, volume := range pod.Spec.Volumes {
 		if volume.PersistentVolumeClaim.ClaimName == "" {
 			continue

@@ -2,7 +2,6 @@ package rolling
 
 import (
 	"slices"
-	"strings"
 
 	"muster/internal/base/pick"
 	"muster/internal/operate/kubeapi"
@@ -20,33 +19,35 @@ func IsCordoned(n *session.Node) bool {
 	return n.Object.Metadata.Annotations[rendezvous.CordonAnnotation] != ""
 }
 
-// takesPods reports whether a machine is Ready, and has no cordon that outlasts the run.
-func takesPods(n *session.Node) bool {
-	return n.Object.Ready() && (!n.Object.Spec.Unschedulable || IsCordoned(n))
+// TakesPods reports whether a machine is well, and has no cordon that outlasts the run.
+func TakesPods(n *session.Node) bool {
+	isUnwell := slices.ContainsFunc(n.Object.Spec.Taints, func(t kubeapi.Taint) bool {
+		return t.IsOfCondition() && t.Key != "node.kubernetes.io/unschedulable"
+	})
+	return n.Object.Ready() && !isUnwell && (!n.Object.Spec.Unschedulable || IsCordoned(n))
 }
 
 // HasOtherSchedulableNode reports whether a machine that is not drained too has no taint that would keep this one's pods off.
 func HasOtherSchedulableNode(all session.Nodes, n *session.Node, drained ...*session.Node) bool {
-	repels := func(t kubeapi.Taint) bool { return repelsPodsOf(n, t) }
 	return slices.ContainsFunc(all, func(other *session.Node) bool {
-		return other != n && takesPods(other) && !slices.ContainsFunc(other.Object.Spec.Taints, repels) && !slices.Contains(drained, other)
+		return other != n && TakesPods(other) && hasOnlyTaintsOf(other, n) && !slices.Contains(drained, other)
 	})
 }
 
-// Alternatives returns the machines that would take this one's pods if all were healthy and uncordoned.
-func Alternatives(all session.Nodes, n *session.Node) session.Nodes {
-	repels := func(t kubeapi.Taint) bool { return repelsPodsOf(n, t) && !isOfCondition(t) }
+func hasOnlyTaintsOf(other, n *session.Node) bool {
+	return !slices.ContainsFunc(other.Object.Spec.Taints, func(t kubeapi.Taint) bool {
+		isSame := func(own kubeapi.Taint) bool { return own.Key == t.Key && own.Value == t.Value }
+		return t.Repels() && !slices.ContainsFunc(n.Object.Spec.Taints, isSame)
+	})
+}
+
+// Alternatives returns the machines that would take pods of this one if all were healthy and uncordoned. A tainted
+// control plane has to suit all of the users' pods, because in each cluster a few pods tolerate it.
+func Alternatives(all session.Nodes, n *session.Node, pods []kubeapi.Pod) session.Nodes {
+	pods = pick.Where(pods, func(p kubeapi.Pod) bool { return p.Metadata.Namespace != "kube-system" })
 	return pick.Where(all, func(other *session.Node) bool {
-		return other != n && !slices.ContainsFunc(other.Object.Spec.Taints, repels)
+		fitting := len(pick.Where(pods, func(p kubeapi.Pod) bool { return p.Fits(other.Object) }))
+		suits := fitting > 0 && (!other.IsPlane || fitting == len(pods))
+		return other != n && (suits || hasOnlyTaintsOf(other, n))
 	})
-}
-
-func repelsPodsOf(n *session.Node, t kubeapi.Taint) bool {
-	return t.Effect != "PreferNoSchedule" && t.Key != "node.kubernetes.io/unschedulable" &&
-		!slices.ContainsFunc(n.Object.Spec.Taints, func(own kubeapi.Taint) bool { return own.Key == t.Key && own.Value == t.Value })
-}
-
-// isOfCondition reports whether Kubernetes gives a Node the taint only while it is unwell.
-func isOfCondition(t kubeapi.Taint) bool {
-	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasPrefix(t.Key, "node.cloudprovider.kubernetes.io/")
 }
