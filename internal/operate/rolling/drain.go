@@ -21,16 +21,17 @@ type Consent struct {
 	Force bool
 }
 
-// Drainer moves pods off machines.
+// Drainer moves pods off machines, one batch at a time.
 type Drainer struct {
 	*session.Session
 	plane   *ControlPlane
 	consent Consent
+	census  *census
 }
 
 // NewDrainer gets the control plane, because no pod may end just after that has restarted.
 func NewDrainer(plane *ControlPlane, consent Consent) *Drainer {
-	return &Drainer{plane.Session, plane, consent}
+	return &Drainer{plane.Session, plane, consent, &census{plane.API, map[workload]source{}}}
 }
 
 // isBare reports whether an eviction would end a pod for good, and nobody has accepted that.
@@ -101,8 +102,11 @@ func (d *Drainer) Drain(ctx context.Context, machines ...*session.Node) (Replica
 	for _, pod := range pods {
 		state.evicted[workloadOf(pod)] = time.Now()
 	}
-	var err error
-	if state.before, err = d.count(ctx, workloadsOf(pods)); err != nil {
+	err := d.census.learn(ctx, pods)
+	if err != nil {
+		return nil, err
+	}
+	if state.before, err = d.census.count(ctx, workloadsOf(pods)); err != nil {
 		return nil, err
 	}
 	limit := func() time.Duration { return d.Timeout + state.grace }
@@ -144,7 +148,7 @@ func (d *drainage) evictSome(ctx context.Context) (progress int, err error) {
 	if err != nil || len(pods) == 0 {
 		return 0, err
 	}
-	now, err := d.count(ctx, d.before)
+	now, err := d.census.count(ctx, workloadsOf(pods))
 	if err != nil {
 		return 0, err
 	}

@@ -17,11 +17,13 @@ type Forecast struct {
 	*session.Session
 	drainer *Drainer
 	plan    *session.Plan
+	// counted lets the plan read each list once.
+	counted map[source]Replicas
 }
 
 // Forecast returns the one for all drains of a plan.
 func (d *Drainer) Forecast(plan *session.Plan) *Forecast {
-	return &Forecast{Session: d.Session, drainer: d, plan: plan}
+	return &Forecast{Session: d.Session, drainer: d, plan: plan, counted: map[source]Replicas{}}
 }
 
 // Drain is for a machine that takes pods again afterwards.
@@ -97,8 +99,10 @@ func (f *Forecast) tryEvictions(ctx context.Context, n *session.Node, pods []kub
 
 // checkOutages names the pods that no other machine can take, and the controllers that have no other Ready pod.
 func (f *Forecast) checkOutages(ctx context.Context, n *session.Node, pods []kubeapi.Pod, until string) error {
-	here := workloadsOf(pods)
-	everywhere, err := f.drainer.count(ctx, here)
+	if err := f.drainer.census.learn(ctx, pods); err != nil {
+		return err
+	}
+	everywhere, err := f.drainer.census.countCached(ctx, workloadsOf(pods), f.counted)
 	if err != nil {
 		return err
 	}

@@ -3,6 +3,7 @@ package rolling
 import (
 	"context"
 	"fmt"
+	"maps"
 
 	"muster/internal/base/pick"
 	"muster/internal/operate/kubeapi"
@@ -31,36 +32,20 @@ func workloadsOf(pods []kubeapi.Pod) Replicas {
 	return all
 }
 
-func (d *Drainer) count(ctx context.Context, of Replicas) (Replicas, error) {
-	now, read := Replicas{}, map[string]bool{}
-	for w := range of {
-		if read[w.namespace] {
-			continue
-		}
-		read[w.namespace] = true
-		pods, err := kubeapi.List[kubeapi.Pod](ctx, d.API, "/api/v1/namespaces/"+w.namespace+"/pods")
-		if err != nil {
-			return nil, err
-		}
-		for _, pod := range pick.Where(pods, kubeapi.Pod.Ready) {
-			if _, asked := of[workloadOf(pod)]; asked {
-				now[workloadOf(pod)]++
-			}
-		}
-	}
-	return now, nil
-}
-
 // AwaitReplicas keeps the next drain from taking a service's last replica. It is no failure if some stay away, because
 // their controller may have been scaled down.
 func (d *Drainer) AwaitReplicas(ctx context.Context, before Replicas) error {
+	missing := maps.Clone(before)
+	maps.DeleteFunc(missing, func(w workload, _ int) bool { return w.kind == "Job" })
 	return d.AwaitOrWarn(ctx, d.Timeout, func() error {
-		now, err := d.count(ctx, before)
-		for w, had := range before {
-			if err == nil && now[w] < had && w.kind != "Job" && w.kind != "" {
-				return fmt.Errorf("%s has %d Ready pods, and had %d", w, now[w], had)
-			}
+		now, err := d.census.count(ctx, missing)
+		if err != nil {
+			return err
 		}
-		return err
+		maps.DeleteFunc(missing, func(w workload, had int) bool { return now[w] >= had })
+		for w, had := range missing {
+			return fmt.Errorf("%s has %d Ready pods, and had %d", w, now[w], had)
+		}
+		return nil
 	})
 }
