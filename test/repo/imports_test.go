@@ -112,6 +112,42 @@ func TestWhatPackagesNeverSee(t *testing.T) {
 	}
 }
 
+// What operations share knows none of them, and no operation can reach the state of another.
+func TestOperationsStayApart(t *testing.T) {
+	for user, forbidden := range map[string]string{
+		"operate/kubeapi": "generate operate/apply/change operate/session",
+		"operate/session": "generate operate/apply/change operate/rolling",
+		"operate/rolling": "generate operate/apply/change",
+		"operate/apply":   "operate/remove",
+		"operate/remove":  "operate/apply",
+		"operate":         "operate/apply",
+	} {
+		imported := goList(t, "-deps", "./internal/"+user)
+		for path := range strings.FieldsSeq(forbidden) {
+			if slices.Contains(imported, "muster/internal/"+path) {
+				t.Errorf("%s depends on %s", user, path)
+			}
+		}
+	}
+}
+
+// yaml.v3 is archived, so the places that give it text are kept few (contributing/decisions.md).
+func TestWhoParsesYAML(t *testing.T) {
+	allowed := []string{"decode", "generate/redact", "operate/apply/change", "operate/kubeconfig", "project", "provision/vm",
+		"render/cloudinit"}
+	eachFileOfGen(t, func(pkg string, file *ast.File, place func(ast.Node) token.Position) {
+		if slices.Contains(allowed, strings.TrimPrefix(pkg, "muster/internal/")) {
+			return
+		}
+		for n := range ast.Preorder(file) {
+			selector, ok := n.(*ast.SelectorExpr)
+			if ok && slices.Contains([]string{"yaml.Unmarshal", "yaml.NewDecoder"}, types.ExprString(selector)) {
+				t.Errorf("%s: read YAML through internal/decode", place(n))
+			}
+		}
+	})
+}
+
 // eachFileOfGen parses the files that gen is made of, without tests.
 func eachFileOfGen(t *testing.T, visit func(pkg string, file *ast.File, place func(ast.Node) token.Position)) {
 	t.Helper()
