@@ -146,7 +146,7 @@ func TestRefusals(t *testing.T) {
 			}
 			says(t, c.to(Config{Names: test.names}, test.spec), append(test.want, "!"+succeeds)...)
 			says(t, c.Events, "^$")
-			says(t, c.Public, "!"+change.ClusterRecordName)
+			says(t, c.Public.String(), "!"+change.ClusterRecordName)
 		})
 	}
 }
@@ -188,7 +188,7 @@ func TestEditsStay(t *testing.T) {
 	says(t, c.to(Config{}, all...), "w1 +refused: .*-overwrite "+runtime, "-keep kubeadm-config", "!only-for-tests")
 	says(t, c.to(Config{Choices: change.Choices{Keep: []string{runtime}, Overwrite: []string{"kubeadm-config"}}}, all...), succeeds)
 	says(t, w1.Files[runtime].Text+c.KubeadmConfig(), "^edited", "mine", `"4"`)
-	says(t, c.Public, "!only-for-tests")
+	says(t, c.Public.String(), "!only-for-tests")
 	c.agrees(all...)
 }
 
@@ -358,9 +358,9 @@ func TestPoolsAndAbsentMachines(t *testing.T) {
 func TestRunReadsNoWorkerThatItWasNotAskedToChange(t *testing.T) {
 	const pool = "pools: [{name: p1, role: worker, maxNodes: 2}]"
 	c := start(t, pool)
-	c.Public = ""
+	c.Public.Reset()
 	says(t, c.to(Config{Names: []string{"cp1"}, Pools: map[string]string{"p1": "p1"}}, pool, newSysctl), succeeds)
-	says(t, c.Public, "nodeName:cp1", "!nodeName:(w1|p1)")
+	says(t, c.Public.String(), "nodeName:cp1", "!nodeName:(w1|p1)")
 }
 
 func TestLease(t *testing.T) {

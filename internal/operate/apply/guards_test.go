@@ -113,7 +113,7 @@ func TestGuardGapDoesNotShowASignedURL(t *testing.T) {
 	c := start(t)
 	c.Machines["cp1"].Answers["missing_downloads"] = "lacks urls 0\n"
 	file := `files: [{path: /opt/a, source: "https://example.com/a.tar?sig=/only-for-tests", sha256: ` + strings.Repeat("a", 64) + "}]"
-	says(t, c.to(Config{Common: dryRun}, file)+c.Public, "refused: .* lack the file a.tar:", "!only-for-tests")
+	says(t, c.to(Config{Common: dryRun}, file)+c.Public.String(), "refused: .* lack the file a.tar:", "!only-for-tests")
 }
 
 func TestGuardPackageKeyWithAnEditedFingerprintStays(t *testing.T) {

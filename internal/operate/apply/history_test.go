@@ -24,7 +24,7 @@ func TestPlanSaysWhoseRunItTakesBack(t *testing.T) {
 		`cp1, cp2, w1 +`+back+`ann@laptop applied at 20\d\d-.* UTC.*: SSH key .*bob`, back+"ann@laptop .*event-ttl",
 		back+"ben@ci .*event-ttl", back+"ben@ci .*sysctl", "!"+back+".*containerd", succeeds)
 	says(t, c.to(Config{Common: dryRun}, onlyAlice, ttl("3h"), newLogin), back+"cy .*bob", "!ann|ben")
-	says(t, c.Public, "!only-for-tests")
+	says(t, c.Public.String(), "!only-for-tests")
 }
 
 func TestRunThatGoesOnTakesNothingBack(t *testing.T) {

@@ -51,9 +51,9 @@ func TestDryRunReadsANodeUnderPressureUnlessItIsFull(t *testing.T) {
 	c.AddPod("web", "w1", "ReplicaSet")
 	for pods, want := range map[string]int{"1": 0, "110": 1} {
 		status.Capacity = map[string]string{"pods": pods}
-		c.Public = ""
+		c.Public.Reset()
 		says(t, c.to(Config{Common: dryRun}), succeeds)
-		if got := strings.Count(c.Public, "system-node-critical"); got != want {
+		if got := strings.Count(c.Public.String(), "system-node-critical"); got != want {
 			t.Errorf("with room for %s pods, %d are critical", pods, got)
 		}
 	}

@@ -55,6 +55,7 @@ func TestTranscripts(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c := start(t, test.nodes)
 			c.Transcript = new(fake.Transcript)
+			c.OverTLS = true
 			test.do(c)
 			file, got := "testdata/transcripts/"+name+".txt", c.Transcript.WithoutDigests()
 			if *update {

@@ -27,6 +27,14 @@ type Access struct {
 	Token string
 	// Proxy is the proxy-url of a kubeconfig, or nil.
 	Proxy *url.URL
+	// InProcess takes the place of all connections, unless it is nil.
+	InProcess Server
+}
+
+// Server is an API server in this process. With it tests do without handshakes, which would be half of their time.
+type Server interface {
+	http.RoundTripper
+	Exec(ctx context.Context, pod string, command []string, input []byte) ([]byte, error)
 }
 
 // Client makes a new connection for each request, so that an answer proves that the server can be reached now.
@@ -226,9 +234,7 @@ func (c *Client) once(ctx context.Context, turn int64, method, path string, body
 	if method == http.MethodPatch {
 		request.Header.Set("Content-Type", "application/merge-patch+json")
 	}
-	client := http.Client{Timeout: 2 * time.Minute, Transport: &http.Transport{TLSClientConfig: access.TLS, DisableKeepAlives: true,
-		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return way.dial(ctx) },
-		TLSHandshakeTimeout: handshakeTimeout, ResponseHeaderTimeout: 20 * time.Second}}
+	client := http.Client{Timeout: 2 * time.Minute, Transport: access.transport(way)}
 	response, err := client.Do(request)
 	if err != nil {
 		return err
@@ -248,4 +254,13 @@ func (c *Client) once(ctx context.Context, turn int64, method, path string, body
 		return nil
 	}
 	return json.Unmarshal(text, into)
+}
+
+func (a *Access) transport(way route) http.RoundTripper {
+	if a.InProcess != nil {
+		return a.InProcess
+	}
+	return &http.Transport{TLSClientConfig: a.TLS, DisableKeepAlives: true,
+		DialContext:         func(ctx context.Context, _, _ string) (net.Conn, error) { return way.dial(ctx) },
+		TLSHandshakeTimeout: handshakeTimeout, ResponseHeaderTimeout: 20 * time.Second}
 }

@@ -37,6 +37,9 @@ const (
 // the input, so the command has to know its length.
 func (c *Client) Exec(ctx context.Context, pod string, command []string, input []byte) ([]byte, error) {
 	access, turn := c.access.Load(), c.turn.Load()
+	if access.InProcess != nil {
+		return access.InProcess.Exec(ctx, pod, command, input)
+	}
 	query := url.Values{"command": command, "stdin": {"true"}, "stdout": {"true"}, "stderr": {"true"}}
 	connection, err := access.open(ctx, access.route(turn), pod+"/exec?"+query.Encode())
 	if err != nil {

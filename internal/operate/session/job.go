@@ -2,8 +2,6 @@ package session
 
 import (
 	"archive/tar"
-	"bytes"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -97,7 +95,7 @@ func (j *Job) Add(variable string, items ...string) {
 
 // Pack returns the job's folder as a tar.gz.
 func (j *Job) Pack(on Setup) ([]byte, error) {
-	script, err := templates.ApplyScript(on.Manager)
+	script, err := packedScript(on.Manager)
 	if err != nil {
 		return nil, err
 	}
@@ -116,26 +114,11 @@ func (j *Job) Pack(on Setup) ([]byte, error) {
 			return nil, fmt.Errorf("a fault of gen: no script of a job reads the variable %s", name)
 		}
 	}
-	files := map[string][]byte{"apply.sh": script, "node.conf": on.Conf,
-		"muster-apply.service": fmt.Appendf(nil, jobUnit, on.Runtime)}
+	files := map[string][]byte{"node.conf": on.Conf, "muster-apply.service": fmt.Appendf(nil, jobUnit, on.Runtime)}
 	maps.Copy(files, j.Contents)
 	files["job.conf"] = []byte(Assignments(j.Variables))
-	var packed bytes.Buffer
-	compressor, err := gzip.NewWriterLevel(&packed, gzip.BestSpeed)
-	if err != nil {
-		return nil, err
-	}
-	writer := tar.NewWriter(compressor)
-	for name, contents := range files {
-		if err := writer.WriteHeader(&tar.Header{Name: name, Mode: 0o600, Size: int64(len(contents))}); err != nil {
-			return nil, err
-		}
-		if _, err := writer.Write(contents); err != nil {
-			return nil, err
-		}
-	}
-	err = errors.Join(writer.Close(), compressor.Close())
-	return packed.Bytes(), err
+	rest, err := pack(files, (*tar.Writer).Close)
+	return slices.Concat(script, rest), err
 }
 
 // Send starts a job, and follows it.

@@ -1,10 +1,12 @@
 package fake
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
 	"net/http"
+	"net/http/httptest"
 	"path"
 	"slices"
 	"strings"
@@ -16,11 +18,11 @@ import (
 )
 
 func (c *Cluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
-	c.Requests.Add(1)
 	if path.Base(request.URL.Path) == "exec" {
-		websocket.Server{Handler: c.exec}.ServeHTTP(w, request)
+		websocket.Server{Handler: c.serveExec}.ServeHTTP(w, request)
 		return
 	}
+	c.Requests.Add(1)
 	var body object
 	_ = json.NewDecoder(request.Body).Decode(&body) // most have none
 	c.Lock()
@@ -35,9 +37,19 @@ func (c *Cluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	_ = json.NewEncoder(w).Encode(answer) // gen may have gone
 }
 
+// RoundTrip answers without a connection.
+func (c *Cluster) RoundTrip(request *http.Request) (*http.Response, error) {
+	if err := context.Cause(request.Context()); err != nil {
+		return nil, err
+	}
+	recorder := httptest.NewRecorder()
+	c.ServeHTTP(recorder, request)
+	return recorder.Result(), nil
+}
+
 func (c *Cluster) publish(text string) {
 	if !c.Forgets {
-		c.Public += text
+		c.Public.WriteString(text)
 	}
 }
 

@@ -1,11 +1,13 @@
 package fake
 
 import (
+	"bytes"
 	"cmp"
+	"context"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
-	"net/http"
 	"path"
 	"regexp"
 	"slices"
@@ -23,35 +25,56 @@ import (
 
 var number = regexp.MustCompile(`\d+`)
 
-func (c *Cluster) exec(connection *websocket.Conn) {
-	var input []byte
-	read := func(size string) []byte {
-		n, _ := strconv.Atoi(size)
-		for len(input) < n {
-			var message []byte
-			if websocket.Message.Receive(connection, &message) != nil {
-				panic(http.ErrAbortHandler)
-			}
-			input = append(input, message[1:]...)
-		}
-		defer func() { input = input[n:] }()
-		return input[:n]
+// splitInput returns the script, and the words of its call, which is followed by the end of a block. The last word is
+// the length of the data, if there is any.
+func splitInput(command []string, input []byte) (script []byte, call []string, data []byte, whole bool) {
+	size, _ := strconv.Atoi(number.FindString(command[len(command)-1]))
+	if len(input) < size {
+		return nil, nil, nil, false
 	}
-	address := connection.Request().URL
-	command := address.Query()["command"]
-	lines := strings.Split(string(read(number.FindString(command[len(command)-1]))), "\n")
-	words := strings.Fields(lines[len(lines)-3])
-	data := read(words[len(words)-1])
-	c.Lock()
-	defer c.Unlock()
-	c.publish(address.String())
-	m := c.Machines[decode.Free{V: c.Objects[path.Dir(address.Path)]}.Text("spec", "nodeName")]
-	if m == nil {
+	script, data = input[:size], input[size:]
+	lines := bytes.TrimSuffix(script, []byte("\necho ' end'\n}"))
+	call = strings.Fields(string(lines[bytes.LastIndexByte(lines, '\n')+1:]))
+	length, _ := strconv.Atoi(call[len(call)-1])
+	return script, call, data, len(data) >= length
+}
+
+func (c *Cluster) serveExec(connection *websocket.Conn) {
+	request := connection.Request()
+	command := request.URL.Query()["command"]
+	var input []byte
+	for whole := false; !whole; _, _, _, whole = splitInput(command, input) {
+		var message []byte
+		if websocket.Message.Receive(connection, &message) != nil {
+			return
+		}
+		input = append(input, message[1:]...)
+	}
+	output, err := c.Exec(request.Context(), path.Dir(request.URL.Path), command, input)
+	if err != nil {
 		return
 	}
-	c.noteCall(m, lines, data)
-	if words[0] == "job_state" && time.Now().Before(m.busyUntil) {
-		wait := time.Until(m.busyUntil)
+	_ = websocket.Message.Send(connection, append([]byte{1}, output...)) // gen may have gone
+	_ = websocket.Message.Send(connection, []byte("\x03"+`{"status":"Success"}`))
+}
+
+// Exec makes a call on the machine of a pod.
+func (c *Cluster) Exec(ctx context.Context, pod string, command []string, input []byte) (output []byte, err error) {
+	if err := context.Cause(ctx); err != nil {
+		return nil, err
+	}
+	c.Requests.Add(1)
+	script, words, data, _ := splitInput(command, input)
+	c.Lock()
+	defer c.Unlock()
+	c.publish(fmt.Sprintln(pod, command))
+	m := c.Machines[decode.Free{V: c.Objects[pod]}.Text("spec", "nodeName")]
+	if m == nil {
+		return nil, errors.New("the connection to the pod has ended")
+	}
+	c.noteCall(m, words[0], script, data)
+	if words[0] == "job_state" { // the other machines of a batch get their turn
+		wait := max(time.Until(m.busyUntil), Second/10)
 		c.Unlock()
 		time.Sleep(wait)
 		c.Lock()
@@ -60,12 +83,11 @@ func (c *Cluster) exec(connection *websocket.Conn) {
 		m.State = "undone leave"
 		c.Note(m.Node.Metadata.Name, "stays")
 	}
-	output := []byte{1}
 	for name, text := range c.call(m, words[0], data) {
-		output = fmt.Appendf(output, "%s %s\n", base64.StdEncoding.EncodeToString([]byte(text)), name)
+		output = base64.StdEncoding.AppendEncode(output, []byte(text))
+		output = append(output, " "+name+"\n"...)
 	}
-	_ = websocket.Message.Send(connection, append(output, " end\n"...)) // gen may have gone
-	_ = websocket.Message.Send(connection, []byte("\x03"+`{"status":"Success"}`))
+	return append(output, " end\n"...), nil
 }
 
 func (c *Cluster) awaitsOtherJob(m *Machine) bool {
@@ -120,7 +142,9 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 		delete(m.Answers, "reboot")
 		c.Note(m.Node.Metadata.Name, "reboot")
 	case "start_job":
-		files, conf := unpack(c.T, data)
+		files := unpack(c.T, withoutScript(c.T, data))
+		conf, err := change.ParseConf(files["job.conf"])
+		Must(c.T, err)
 		m.run(c.T, files, conf)
 		m.busyUntil = time.Now().Add(c.JobTime)
 		if strings.HasPrefix(conf.Text("upgrade"), "apply") && m.State == "done" {

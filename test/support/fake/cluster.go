@@ -42,7 +42,7 @@ type Cluster struct {
 	Events  string
 	OnEvent func(string)
 	// Public has all that an audit log could have.
-	Public      string
+	Public      strings.Builder
 	Members     []object
 	Budget      bool
 	revision    int
@@ -65,6 +65,8 @@ type Cluster struct {
 	// Revoked are the names that the rendezvous has revoked, and StoreError its refusal of each change.
 	Revoked    []string
 	StoreError error
+	// OverTLS makes commands connect, and not call the cluster within the process.
+	OverTLS bool
 	// Transcript may be nil.
 	Transcript *Transcript
 

@@ -1,14 +1,10 @@
 package fake
 
 import (
-	"archive/tar"
-	"bytes"
 	"cmp"
-	"compress/gzip"
 	"encoding/base64"
 	"encoding/pem"
 	"fmt"
-	"io"
 	"maps"
 	"net/http/httptest"
 	"slices"
@@ -55,11 +51,22 @@ const FlagsFile = "/var/lib/kubelet/kubeadm-flags.env"
 
 func (m *Machine) Put(path, text string) { m.Files[path] = File{text, "644:root:root"} }
 
-func (m *Machine) Describe(paths []string) (lines string) {
+// knownDigests has the digests of the machines' files, by their texts.
+var knownDigests sync.Map
+
+// Describe returns the lines of a record for some files.
+func (m *Machine) Describe(paths []string) string {
+	var lines strings.Builder
 	for _, path := range paths {
-		lines += fmt.Sprintf("%s:%s %s\n", plan.Digest(node.File{Contents: []byte(m.Files[path].Text)}), m.Files[path].Access, path)
+		f := m.Files[path]
+		digest, known := knownDigests.Load(f.Text)
+		if !known {
+			digest = plan.Digest(node.File{Contents: []byte(f.Text)})
+			knownDigests.Store(f.Text, digest)
+		}
+		fmt.Fprintf(&lines, "%s:%s %s\n", digest, f.Access, path)
 	}
-	return lines
+	return lines.String()
 }
 
 // image has the files of the system that a spec may replace.
@@ -198,20 +205,6 @@ func (m *Machine) Look() change.Observed {
 		}
 	}
 	return seen
-}
-
-func unpack(t testing.TB, archive []byte) (map[string]string, change.Conf) {
-	plain, err := gzip.NewReader(bytes.NewReader(archive))
-	Must(t, err)
-	files, reader := map[string]string{}, tar.NewReader(plain)
-	for header, err := reader.Next(); err == nil; header, err = reader.Next() {
-		text, err := io.ReadAll(reader)
-		Must(t, err)
-		files[header.Name] = string(text)
-	}
-	conf, err := change.ParseConf(files["job.conf"])
-	Must(t, err)
-	return files, conf
 }
 
 func (m *Machine) run(t testing.TB, files map[string]string, conf change.Conf) {

@@ -29,7 +29,11 @@ func (c *Cluster) Begin(run Run) {
 	c.Objects[bindings+"/muster:"+run.User] = object{"metadata": object{"name": run.User}}
 	c.server = httptest.NewUnstartedServer(c)
 	c.server.Config.ErrorLog = log.New(io.Discard, "", 0)
-	c.server.StartTLS()
+	if c.OverTLS {
+		c.server.StartTLS()
+	} else {
+		c.server.Start() // gen checks that it can connect
+	}
 }
 
 // End stops the API server, and demands that the command has cleaned up.
@@ -54,9 +58,13 @@ func (c *Cluster) hasBusyPlane() bool {
 
 // Login returns the way to the API server.
 func (c *Cluster) Login(context.Context) (kubeapi.Access, error) {
+	servers := append([]string{c.server.Listener.Addr().String()}, c.OtherServers...)
+	if !c.OverTLS {
+		return kubeapi.Access{Servers: servers, InProcess: c}, nil
+	}
 	settings := c.server.Client().Transport.(*http.Transport).TLSClientConfig.Clone()
 	// Each request has a connection. TLS 1.2 resumes a session without a signature or a key exchange, which are slow.
 	settings.ClientSessionCache = tls.NewLRUClientSessionCache(1)
 	settings.MaxVersion = tls.VersionTLS12
-	return kubeapi.Access{Servers: append([]string{c.server.Listener.Addr().String()}, c.OtherServers...), TLS: settings}, nil
+	return kubeapi.Access{Servers: servers, TLS: settings}, nil
 }

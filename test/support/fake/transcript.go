@@ -105,16 +105,15 @@ func (c *Cluster) noteRequest(request *http.Request, body object) {
 	c.Transcript.add(machine, line)
 }
 
-// noteCall gets the lines of the script, the last three of which are the call and the end of its block.
-func (c *Cluster) noteCall(m *Machine, script []string, input []byte) {
+func (c *Cluster) noteCall(m *Machine, function string, script, input []byte) {
 	if c.Transcript == nil {
 		return
 	}
 	name := m.Node.Metadata.Name
-	switch function := strings.Fields(script[len(script)-3])[0]; function {
+	switch function {
 	case "job_state":
 	case "start_job":
-		files, _ := unpack(c.T, input)
+		files := unpack(c.T, input)
 		text := "job " + digestOf(fmt.Sprint(files))
 		for line := range strings.Lines(files["job.conf"]) {
 			if !strings.HasSuffix(line, "=()\n") {
@@ -123,6 +122,6 @@ func (c *Cluster) noteCall(m *Machine, script []string, input []byte) {
 		}
 		c.Transcript.add(name, text)
 	default:
-		c.Transcript.add(name, "call "+function+" "+digestOf(strings.Join(script, "\n")+string(input)))
+		c.Transcript.add(name, "call "+function+" "+digestOf(string(script)+string(input)))
 	}
 }
