@@ -29,21 +29,59 @@ type clusterFacts map[string]string
 
 // allowed has each difference between a cluster with a history and a new one that is no fault.
 var allowed = []struct{ key, reason string }{
-	{`(file|access) /etc/(passwd|shadow|group|gshadow|subuid|subgid)-?$`, "they are compared user by user"},
-	{`(file|access) /home/` + history.FormerUser + `(/|$)`, "a removed user keeps the home folder; its keys are compared as a login"},
+	{`file /etc/(passwd|shadow|group|gshadow)$`, "they are compared user by user"},
+	{`file /etc/(passwd|shadow|group|gshadow|subuid|subgid)-$`, "it has the text from before the last change"},
 	{`file /home/\w+/\.ssh/authorized_keys$`, "the order of keys means nothing; they are compared as a login"},
 	{`file /etc/(machine-id|ssh/ssh_host_\w+\.pub)$`, "each machine makes its own"},
 	{`file /etc/kubernetes/pki/sa\.pub$`, "each cluster makes its own"},
-	{`^cp\d (file|access) /etc/kubernetes/super-admin\.conf$`, "only the control plane that has run kubeadm init has it"},
 	{`^cp\d flag etcd --initial-cluster(-state)?$`, "it has the members at the time when this one joined, and etcd reads it only then"},
-	{`/etc/muster/rendezvous/restore\.json$`, "by it the rendezvous keeps out control planes that were revoked after the backup"},
 	{`(file|access) /etc/kubernetes/tmp(/|$)`, "kubeadm keeps old manifests there"},
 	{`(file|access) /(root|home/\w+)/\.(kube/cache|cache|gnupg)(/|$)`, "programs keep their caches there"},
-	{`access /(opt/team(/deep)?|etc/containerd/certs\.d)$`, "a folder stays when its last file has left the spec: others may use it"},
+}
+
+type leftover struct{ key, reason string }
+
+// leftovers returns what the cluster with the history may have and the new one lack. If both have it, it is compared.
+func leftovers(last history.Spec) []leftover {
+	all := []leftover{
+		{`^cp\d (file|access) /etc/muster/rendezvous/restore\.json$`, "by it the rendezvous keeps out revoked control planes"},
+		{`access /(opt/team(/deep)?|etc/containerd/certs\.d)$`, "a folder stays when its last file has left the spec: others may use it"},
+	}
+	if !last.HasFormerUser() {
+		const user = history.FormerUser
+		all = append(all, leftover{`(file|access) /home/` + user + `(/|$)| account ` + user + `/`,
+			"a removed user keeps the account and the home folder; their rights are compared as a login"})
+	}
+	return all
+}
+
+var (
+	ofFounder = regexp.MustCompile(`^cp\d (file|access) /etc/kubernetes/super-admin\.conf$`)
+	keptOut   = regexp.MustCompile(`^cluster policy \w+/muster-removed-(\w+)$`)
+)
+
+// whyOneLacks returns why only one of the clusters may have a fact.
+func whyOneLacks(last history.Spec, key, old, fresh string) string {
+	if match := ofFounder.FindStringSubmatch(key); match != nil && (match[1] == "file" || old+fresh == "-rw------- root:root") {
+		return "only the control plane that has run kubeadm init has it"
+	}
+	if fresh != "" {
+		return ""
+	}
+	if match := keptOut.FindStringSubmatch(key); match != nil && !slices.Contains(last.Nodes(), match[1]) {
+		return "it keeps out a dead machine that no other has replaced"
+	}
+	for _, l := range leftovers(last) {
+		if regexp.MustCompile(l.key).MatchString(key) {
+			return l.reason
+		}
+	}
+	return ""
 }
 
 // allowedLines has the lines in which a file may differ.
 var allowedLines = []struct{ key, line, reason string }{
+	{`file /etc/sub[ug]id$`, `^` + history.FormerUser + `:`, "it is compared as a part of the account"},
 	{`/90-cloud-init-users$`, `^# Created by cloud-init`, "cloud-init writes the time"},
 	{`(\.conf|/\.kube/config)$`, `^preferences: \{\}$`, "kubeadm before 1.34 writes this empty block into a kubeconfig"},
 	{`^cp\d file /etc/kubernetes/kubelet\.conf$`, `^[ -]*(name|cluster|user|namespace|current-context): `,
@@ -51,7 +89,7 @@ var allowedLines = []struct{ key, line, reason string }{
 	{`/kubeadm-flags\.env$`, `^--pod-infra-container-image=`, "no upgrade of kubeadm renews this flag, which the kubelet ignores"},
 }
 
-func compareClusters(t testing.TB, old, fresh clusterFacts) {
+func compareClusters(t testing.TB, last history.Spec, old, fresh clusterFacts) {
 	t.Helper()
 	keys := slices.Concat(slices.Collect(maps.Keys(old)), slices.Collect(maps.Keys(fresh)))
 	slices.Sort(keys)
@@ -59,7 +97,11 @@ func compareClusters(t testing.TB, old, fresh clusterFacts) {
 		if old[key] == fresh[key] {
 			continue
 		}
-		if reason := whyAllowed(key, old[key], fresh[key]); reason != "" {
+		reason := whyAllowed(key, old[key], fresh[key])
+		if reason == "" && (old[key] == "" || fresh[key] == "") {
+			reason = whyOneLacks(last, key, old[key], fresh[key])
+		}
+		if reason != "" {
 			t.Logf("%s may differ: %s", key, reason)
 			continue
 		}
@@ -103,7 +145,9 @@ func (a *managed) observe(name string) clusterFacts {
 		return unless(!strings.Contains(taints, "node.kubernetes.io/"), taints)
 	})
 	f := clusterFacts{}
+	a.planesShareTheirKeys()
 	a.observeObjects(f)
+	a.observeRights(f)
 	for _, name := range a.on() {
 		a.observeFiles(f, name)
 		a.observeLogins(f, name)
@@ -113,6 +157,19 @@ func (a *managed) observe(name string) clusterFacts {
 	must(a.t, err)
 	must(a.t, os.WriteFile(filepath.Join(a.kept, name+".json"), text, 0o600))
 	return f
+}
+
+// planesShareTheirKeys compares within one cluster what each cluster makes for itself.
+func (a *managed) planesShareTheirKeys() {
+	planes := a.planes()
+	for file := range strings.FieldsSeq("ca.crt ca.key sa.key sa.pub front-proxy-ca.crt front-proxy-ca.key etcd/ca.crt etcd/ca.key") {
+		on := func(name string) string { return trimmed(a.t, a.machine(name).path("etc/kubernetes/pki/"+file)) }
+		for _, name := range planes {
+			if on(name) != on(planes[0]) {
+				a.t.Errorf("%s has another %s than %s", name, file, planes[0])
+			}
+		}
+	}
 }
 
 // flatten adds a fact for each value of a document. Kubernetes takes null and 0s for a value that is not set, and the
@@ -146,18 +203,34 @@ func (a *managed) observeObjects(f clusterFacts) {
 		text := a.query("-n", "kube-system", "get", "configmap", name, "-o", "jsonpath={.data."+key+"}")
 		f.flatten("cluster ConfigMap "+name, parse(a.t, text))
 	}
-	each := func(fields string, args ...string) string {
-		return a.query(append(args, "-o", `jsonpath={range .items[*]}`+fields+`{"\n"}{end}`)...)
+	for name, key := range map[string]string{"coredns": "Corefile", "kube-proxy": `kubeconfig\.conf`} {
+		f["cluster text in ConfigMap "+name] = a.query("-n", "kube-system", "get", "configmap", name, "-o", "jsonpath={.data."+key+"}")
 	}
 	const (
 		ofWorkloads = "{.metadata.name} {.spec.template.spec.containers[*].image} {.spec.template.spec.containers[*].command}"
 		ofNodes     = "{.metadata.name} {.metadata.labels} {.spec.taints} {.spec.unschedulable} {.status.nodeInfo.kubeletVersion}"
 	)
-	f.table("cluster workload ", each(ofWorkloads, "get", "daemonsets,deployments", "-A"))
-	f.table("cluster Node ", each(ofNodes, "get", "nodes"))
-	images := strings.Fields(each("{.spec.containers[*].image}", "get", "pods", "-A"))
+	f.table("cluster workload ", a.eachItem(ofWorkloads, "get", "daemonsets,deployments", "-A"))
+	f.table("cluster Node ", a.eachItem(ofNodes, "get", "nodes"))
+	images := strings.Fields(a.eachItem("{.spec.containers[*].image}", "get", "pods", "-A"))
 	slices.Sort(images)
 	f["cluster images of pods"] = strings.Join(slices.Compact(images), "\n")
+}
+
+// eachItem returns a line with some fields of each object that kubectl lists.
+func (a *managed) eachItem(fields string, args ...string) string {
+	return a.query(append(args, "-o", `jsonpath={range .items[*]}`+fields+`{"\n"}{end}`)...)
+}
+
+// observeRights leaves out the rules of Kubernetes' own roles, to which an upgrade only adds.
+func (a *managed) observeRights(f clusterFacts) {
+	const name = "{.kind}/{.metadata.namespace}/{.metadata.name} "
+	f.table("cluster binding ", a.eachItem(name+"{.roleRef} {.subjects}", "get", "clusterrolebindings,rolebindings", "-A"))
+	f.table("cluster role ", a.eachItem(name+"{.rules}", "get", "clusterroles,roles", "-A", "-l", "!kubernetes.io/bootstrapping"))
+	f.table("cluster policy ", a.eachItem("{.kind}/{.metadata.name} {.spec}",
+		"get", "validatingadmissionpolicies,validatingadmissionpolicybindings"))
+	f.table("cluster token ", a.query("get", "secrets", "-A", "--field-selector", "type=bootstrap.kubernetes.io/token", "-o",
+		`go-template={{range .items}}{{or .data.description "" | base64decode}}{{"\n"}}{{end}}`))
 }
 
 // settingFolders are where a machine has all that is no data, cache or log, and no part of a package.
@@ -246,11 +319,15 @@ func describeContents(text string) string {
 
 func shortDigest(text string) string { return fmt.Sprintf("digest %.8x", sha256.Sum256([]byte(text))) }
 
-// observeLogins has a fact for each right of a person, and none for an account that has no rights.
+// observeLogins has a fact for each account, and one for each of its rights.
 func (a *managed) observeLogins(f clusterFacts, name string) {
+	f.table(name+" account ", a.root(name, `awk -F: '{print $1 "/user", $3 == 0, $4 == 0, $6, $7}' /etc/passwd
+awk -F: '{print $1 "/expiry", $5, $7, $8}' /etc/shadow
+awk -F: '{print $1 "/group", $3 == 0}' /etc/group
+awk -F: '{print $1 "/subordinates", $3}' /etc/subuid /etc/subgid`))
 	f.table(name+" login ", a.root(name, `getent passwd | while IFS=: read -r user _ _ _ _ home _; do
   for group in $(id -nG "$user"); do [ "$group" = "$user" ] || echo "$user/group/$group yes"; done
-  getent shadow "$user" | cut -d: -f2 | grep '^[$]' | while read -r hash; do echo "$user/password $(sha256sum <<<"$hash")"; done
+  getent shadow "$user" | cut -d: -f2 | grep -v '^[!*]' | while read -r hash; do echo "$user/password $(sha256sum <<<"$hash")"; done
   cat "$home/.ssh/authorized_keys" 2>/dev/null | grep -o 'AAAA[^ ]*' | while read -r key; do echo "$user/key/$key yes"; done
 done`))
 }

@@ -26,6 +26,7 @@ func liveThrough(t *testing.T, h history.History) {
 	t.Log(h.First.Nodes(), h.Steps)
 	l := &life{managed: newManaged(t, takesPods)}
 	l.updates = l.newUpdateSource()
+	run(t, "cp", "../../internal/operate/apply/testdata/"+history.CA, l.dir)
 	l.restoreBase = l.saveSpec()
 	l.start(h.First)
 	for i, step := range h.Steps {
@@ -46,7 +47,7 @@ func liveThrough(t *testing.T, h history.History) {
 	l.lose(l.on()...)
 	must(t, os.RemoveAll(l.dir+"/out"))
 	l.start(h.Last())
-	compareClusters(t, old, l.observe("new"))
+	compareClusters(t, h.Last(), old, l.observe("new"))
 }
 
 // life is a cluster whose administrator follows the manual.

@@ -14,24 +14,60 @@ import (
 	"testing"
 )
 
-// The first release has made a cluster, and each later one has added a worker. gen apply upgrades them all, and the
-// rendezvous. Edits by hand stay, and no worker gets its credential back.
+// The first release has made a cluster, and each later one has added a worker. The last release changes two workers.
+// gen apply takes that back, and upgrades all machines and the rendezvous. Edits by hand stay, and no worker gets its
+// credential back.
 func TestApply_Releases(t *testing.T) {
-	a := newManaged(t, "", "w1", "w2", "w3")
+	releases := releasedCommits(t)
+	names := []string{"cp1"}
+	for i := range releases[1:] {
+		names = append(names, fmt.Sprint("w", i+1))
+	}
+	a := newManaged(t, "", names[1:]...)
 	must(t, os.Remove(a.dir+"/cluster.secrets"))
-	a.renderWith("adb4383", "cp1")
-	a.renderWith("9495d7a0", "w1")
-	a.renderWith("a96065f8", "w2")
-	a.renderWith("a035e59e", "w3")
-	a.up("cp1", "w1", "w2", "w3")
+	for i, release := range releases {
+		a.renderWith(release, names[i])
+	}
+	a.up(names...)
+	// The first rendezvous gives nobody access to the cluster.
+	kubeconfig := absolute(a.dir + "/admin.conf")
+	run(t, "cp", a.machine("cp1").path("etc/kubernetes/admin.conf"), kubeconfig)
+	a.part("LastRelease", func() { a.changeWith(releases[len(releases)-1], kubeconfig, names[len(names)-2:]) })
 	a.part("Minor", func() {
-		// That rendezvous gives nobody access to the cluster.
-		kubeconfig := absolute(a.dir + "/admin.conf")
-		run(a.t, "cp", a.machine("cp1").path("etc/kubernetes/admin.conf"), kubeconfig)
 		a.watchOrder()
-		a.adopt("-kubeconfig", kubeconfig)
+		a.adopt("-kubeconfig", kubeconfig, "-max-unavailable", "2")
 		a.hasBackup()
+		a.everywhere("find /etc -name team.txt", "^$")
+		a.lacks(a.query("get", "nodes", "--show-labels"), "disk=fast")
 	})
+}
+
+// releasedCommits returns the releases whose programs make builds, the oldest first.
+func releasedCommits(t testing.TB) []string {
+	t.Helper()
+	list := regexp.MustCompile(`(?m)^RENDEZVOUS_RELEASED := .*,([0-9a-f ]+)\)$`).FindStringSubmatch(read(t, "../../mk/rendezvous.mk"))
+	if list == nil {
+		t.Fatal("mk/rendezvous.mk has no list RENDEZVOUS_RELEASED")
+	}
+	return strings.Fields(list[1])
+}
+
+func releasedGen(release string) string {
+	return absolute(filepath.Join(applyBuild, "released", release, "gen"))
+}
+
+// changeWith lets an earlier release give some workers a file and a label, of which only its records know afterwards.
+func (a *managed) changeWith(release, kubeconfig string, workers []string) {
+	defer a.saveSpec()()
+	a.change("worker: {labels: {disk: fast}, files: [{path: /etc/team.txt, contents: released}]}")
+	gen := a.genCommand(append([]string{"apply", "-yes", "-kubeconfig", kubeconfig}, workers...)...)
+	gen.Path = releasedGen(release)
+	a.says(a.startCommand(gen, a.t.Output()).end(1), "not applied: .*all control planes take part")
+	a.query("-n", "kube-system", "get", "configmap", "muster-applied")
+	for _, name := range workers {
+		a.says(a.root(name, "cat /etc/team.txt"), "^released$")
+		a.says(a.query("get", "node", name, "--show-labels"), "disk=fast")
+	}
 }
 
 // A machine of the last release was upgraded by hand, so its own files name the wrong version. gen apply refuses the old
@@ -55,7 +91,7 @@ func TestApply_UpgradedByHand(t *testing.T) {
 func (a *managed) renderWith(release, name string) {
 	a.t.Helper()
 	out := filepath.Join(a.dir, "out-"+release)
-	run(a.t, filepath.Join(applyBuild, "released", release, "gen"), "-spec", a.spec(), "-out", out)
+	run(a.t, releasedGen(release), "-spec", a.spec(), "-out", out)
 	a.machine(name).seed = absolute(filepath.Join(out, "nodes", name))
 }
 

@@ -14,7 +14,7 @@ const RealSteps = 6
 func RealSeeds(first uint64) []uint64 {
 	always := []uint64{3, 42}
 	wanted := []string{"interrupt", "upgrade after restore", "add control plane", "replace control plane", "remove control plane",
-		"dead true", "dead false"}
+		"dead true", "dead false", "upgrade of three control planes"}
 	for _, operation := range often {
 		wanted = append(wanted, string(operation))
 	}
@@ -49,6 +49,9 @@ func eventsOf(seed uint64) map[string]bool {
 		}
 		if step.StopAt > 0 {
 			has["interrupt"] = true
+		}
+		if step.Operation == Upgrade && len(step.Spec.Planes) == 3 {
+			has["upgrade of three control planes"] = true
 		}
 		if step.Operation == Upgrade && has[string(Restore)] {
 			has["upgrade after restore"] = true

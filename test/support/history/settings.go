@@ -9,11 +9,20 @@ import (
 // systemFile is a file that the system has before a spec replaces it.
 const systemFile = "/etc/issue.net"
 
-// Answers returns what people have to let gen apply overwrite, if its refusal has a question that a history can raise.
+// CA is a certificate that has to be next to the spec.
+const CA = "ca1.crt"
+
+// questions are the refusals that a history can raise, each with its answer. Nobody edits anything in a history.
+var questions = []struct{ refusal, place string }{
+	{systemFile + " exists, and Muster has not written it", systemFile},
+	{"the restored ConfigMap kube-proxy has .*, and no record says whether that is an edit", "kube-proxy"},
+}
+
+// Answers returns what people have to let gen apply overwrite.
 func Answers(plan string) (places []string) {
-	for _, place := range []string{systemFile, "kube-proxy"} {
-		if regexp.MustCompile("refused: .*-overwrite " + place).MatchString(plan) {
-			places = append(places, place)
+	for _, q := range questions {
+		if regexp.MustCompile("refused: " + q.refusal + ": add -overwrite " + q.place).MatchString(plan) {
+			places = append(places, q.place)
 		}
 	}
 	return places
@@ -41,19 +50,19 @@ var settings = [...][]string{
 	},
 	{
 		"",
-		`files: [{path: /etc/team.txt, mode: "0644", contents: one}]`,
+		`files: [{path: /etc/team.txt, mode: "0644", contents: one}, {path: /etc/team.link, link: team.txt}]`,
 		`files: [{path: /etc/team.txt, mode: "0600", owner: daemon, contents: one}, {path: ` + systemFile + `, contents: ours}]`,
 		`files: [{path: /etc/team.txt, mode: "0640", contents: two}, {path: /opt/team/deep/run, mode: "0755", contents: "#!/bin/sh"}]`,
 	},
 	{"", service + `/bin/sleep infinity\n"}]`, service + `/bin/sleep 9999d\n"}]`},
 	{"", `system: {sysctl: {net.ipv4.tcp_fin_timeout: "41"}}`, `system: {sysctl: {net.ipv4.tcp_fin_timeout: "43"}}`},
-	{"", "system: {hosts: [{address: 10.77.0.99, names: [nas.example.com]}]}"},
+	{"", "system: {hosts: [{address: 10.77.0.99, names: [nas.example.com]}]}\ntrustedCAs: [./" + CA + "]"},
 	{
 		"",
 		"worker: {labels: {disk: fast}}",
 		"worker: {labels: {disk: slow, topology.kubernetes.io/rack: a}, taints: [{key: spare, effect: PreferNoSchedule}]}",
 	},
-	{"", "controlPlane: {labels: {rack: b}}"},
+	{"packages: {extra: [tree]}", "packages: {extra: ['tree=2.*']}\ncontrolPlane: {labels: {rack: b}}"},
 	{"", "kubernetes: {kubelet: {maxPods: 150}}", "kubernetes: {kubelet: {maxPods: 180, config: {containerLogMaxFiles: 7}}}"},
 	{"", "kubernetes: {apiServer: {extraArgs: {event-ttl: 2h}}}", "kubernetes: {apiServer: {certSANs: [api.example.com]}}"},
 	{"", "kubernetes: {audit: Metadata}"},
@@ -76,6 +85,9 @@ type Spec struct {
 
 // Nodes returns the names of all nodes, control planes first.
 func (s Spec) Nodes() []string { return slices.Concat(s.Planes, s.Workers) }
+
+// HasFormerUser reports whether FormerUser is in the spec.
+func (s Spec) HasFormerUser() bool { return strings.Contains(settings[0][s.values[0]], FormerUser) }
 
 // Settings returns parts of the block spec, as YAML. It gets three public SSH keys.
 func (s Spec) Settings(alice, bob, carol string) (parts []string) {
