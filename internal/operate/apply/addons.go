@@ -97,9 +97,11 @@ func (p *clusterPlanner) checkCNI(founder *machine) {
 func (p *clusterPlanner) compareAddons(founder *machine) {
 	p.checkCNI(founder)
 	wanted := p.addonsIn(founder.Conf, founder.Desired)
-	for i, quoted := range p.addonsIn(founder.Conf, withQuotedManifests(founder.Machine)) {
-		if name := p.record.Addons[quoted.digest]; name != "" {
-			p.record.Addons[wanted[i].digest] = name
+	if slices.ContainsFunc(wanted, func(a addon) bool { return p.record.Addons[a.digest] == "" }) {
+		for i, quoted := range p.addonsIn(founder.Conf, withQuotedManifests(founder.Machine)) {
+			if name := p.record.Addons[quoted.digest]; name != "" {
+				p.record.Addons[wanted[i].digest] = name
+			}
 		}
 	}
 	for _, a := range wanted {

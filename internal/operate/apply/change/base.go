@@ -132,9 +132,12 @@ type Key struct{ User, File, Line, Fact string }
 func (m *Machine) Keys() (all []Key) {
 	for _, name := range keysOf(m.Observed) {
 		rest, is := strings.CutPrefix(name, "keys:")
+		if !is {
+			continue
+		}
 		user, file, _ := strings.Cut(rest, ":")
 		for line := range strings.Lines(m.Observed[name]) {
-			if line = strings.TrimSpace(line); is && plan.KeyIn(line) != "" && line[0] != '#' {
+			if line = strings.TrimSpace(line); plan.KeyIn(line) != "" && line[0] != '#' {
 				all = append(all, Key{user, file, line, plan.KeyFact(user, line)})
 			}
 		}

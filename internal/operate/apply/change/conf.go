@@ -47,6 +47,9 @@ func Array(values []string) string {
 
 // Items returns the values in the right side of an assignment.
 func Items(assigned string) []string {
+	if assigned == "" {
+		return nil
+	}
 	assignments, _, err := shell.Assignments("x=" + assigned)
 	if err != nil || len(assignments) == 0 {
 		return nil
