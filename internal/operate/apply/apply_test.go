@@ -370,9 +370,14 @@ func TestLease(t *testing.T) {
 			"spec": object{"holderIdentity": "cp1", "leaseDurationSeconds": seconds, "renewTime": time.Now()}}
 	}
 	take(1800)
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	says(t, c.apply(ctx, Config{Spec: specWith(t, newSysctl)}), "deadline")
+	c.OnRequest = func(string) {
+		if c.Requests.Load() > 100 {
+			cancel()
+		}
+	}
+	says(t, c.apply(ctx, Config{Spec: specWith(t, newSysctl)}), "context canceled")
 	says(t, c.Events+fmt.Sprint(c.Objects[fake.Lease]), "^map.*cp1")
 
 	take(3)

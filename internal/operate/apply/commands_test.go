@@ -54,9 +54,9 @@ type fakeRendezvous struct {
 	node    string
 }
 
-func (fakeRendezvous) CheckStore(ctx context.Context) error { return context.Cause(ctx) }
-func (r fakeRendezvous) Reopen(context.Context) error       { return r.cluster.Reopen(r.node) }
-func (r fakeRendezvous) Revoke(context.Context) error       { return r.cluster.Revoke(r.node) }
+func (r fakeRendezvous) CheckStore(context.Context) error { return r.cluster.CheckStore(r.node) }
+func (r fakeRendezvous) Reopen(context.Context) error     { return r.cluster.Reopen(r.node) }
+func (r fakeRendezvous) Revoke(context.Context) error     { return r.cluster.Revoke(r.node) }
 
 // remove plays the rendezvous too.
 func (c *fakeCluster) remove(ctx context.Context, config Config, asked remove.Removal) string {
@@ -67,6 +67,8 @@ func (c *fakeCluster) remove(ctx context.Context, config Config, asked remove.Re
 	if asked.Rendezvous == nil {
 		asked.Rendezvous = fakeRendezvous{c.Cluster, asked.Node}
 	}
+	config.Names = []string{asked.Node} // these two are for the rules
+	config.NoDrain = asked.Force
 	return c.serve(ctx, config, func(ctx context.Context, config Config) (*session.Plan, error) {
 		run := remove.Config{Common: config.Common, Spec: config.Spec, Evict: config.Evict, Backup: config.Backup}
 		plan, _, err := remove.Run(ctx, run, asked)
@@ -85,11 +87,12 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 	if c.Transcript != nil {
 		config.Common.Progress = io.MultiWriter(config.Common.Progress, c.Transcript)
 	}
-	config.Common.Show = func(*session.Plan) {}
+	config.Common.Show = func(plan *session.Plan) { c.Show(plan.String()) }
 	if config.Common.Confirm == nil {
 		config.Common.Confirm = context.Cause
 	}
-	c.Begin(fake.Run{User: config.Common.User})
+	c.Begin(fake.Run{User: config.Common.User, DryRun: config.Common.DryRun, MaxUnavailable: config.MaxUnavailable.Of(c.Workers()),
+		EndsPods: config.NoDrain, NamesMachines: config.Names != nil})
 	defer c.End()
 	shown, err := command(ctx, config)
 	said := fmt.Sprintf("%verror: %v", shown, err)

@@ -1,11 +1,11 @@
 package apply
 
 import (
-	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"maps"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -17,7 +17,6 @@ import (
 	"muster/internal/base/pick"
 	"muster/internal/generate"
 	"muster/internal/operate/kubeapi"
-	"muster/internal/operate/remove"
 	"muster/internal/plan"
 	"muster/internal/rendezvous/backup"
 	"muster/test/support/fake"
@@ -33,27 +32,52 @@ func TestHistories(t *testing.T) {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			t.Parallel()
 			h := history.New(seed, history.RealSteps)
-			t.Log(h.First.Nodes(), h.Steps)
-			l := newLife(t, h.First)
+			t.Logf("%v %+v %v", h.First.Nodes(), siteOf(seed), h.Steps)
+			l := newLife(t, seed, h.First)
 			for _, step := range h.Steps {
 				l.do(step)
 			}
 			l.finishRun()
-			if diff := cmp.Diff(newLife(t, h.Last()).facts(), l.facts()); diff != "" {
+			if diff := cmp.Diff(l.anew().facts(), l.facts()); diff != "" {
 				t.Errorf("-new +with the history:\n%s", diff)
 			}
 			says(t, l.apply(t.Context(), Config{Common: dryRun, Spec: l.plan(l.now)}), "nothing to change", "!not applied|warning",
 				succeeds)
+			says(t, fmt.Sprint(slices.Sorted(maps.Keys(l.Objects))), "!gen-apply-|pods/muster-apply|leases")
 		})
 	}
+}
+
+// site is what a fake cluster has beyond its history, which has to fit a host of real machines too.
+type site struct {
+	moreWorkers []string
+	pool, vip   bool
+	limit       string
+}
+
+// poolMachine is the name of the pool, and of its machine.
+const poolMachine = "p1"
+
+func siteOf(seed uint64) site {
+	s := site{pool: seed%2 == 0, vip: seed%5 < 2, limit: "2"}
+	if seed%4 == 1 {
+		s.moreWorkers = []string{"w11", "w12", "w13"}
+	}
+	if seed%7 == 0 {
+		s.limit = "1"
+	}
+	return s
 }
 
 // life is a fake cluster whose administrator follows the manual.
 type life struct {
 	*fakeCluster
-	now   history.Spec
-	plans map[string]*generate.Result
-	clock int64
+	site
+	// random chooses repeats and accidents.
+	random *rand.Rand
+	now    history.Spec
+	plans  map[string]*generate.Result
+	clock  int64
 	// stopped is true from an interrupted run until a run has ended.
 	stopped bool
 	// backup is etcd as JSON, and backedUp the spec at that time.
@@ -67,14 +91,22 @@ type etcd struct {
 	Nodes   map[string]kubeapi.Node
 }
 
-func newLife(t *testing.T, first history.Spec) *life {
-	l := &life{fakeCluster: &fakeCluster{&fake.Cluster{T: t}}, now: first, plans: map[string]*generate.Result{}}
-	l.fakeCluster = newFake(t, l.plan(first))
+func newLife(t *testing.T, seed uint64, first history.Spec) *life {
+	l := &life{fakeCluster: &fakeCluster{&fake.Cluster{T: t}}, site: siteOf(seed), random: rand.New(rand.NewPCG(seed, 1)), now: first,
+		plans: map[string]*generate.Result{}}
+	return l.anew()
+}
+
+// anew returns a new cluster from the present spec.
+func (l life) anew() *life {
+	l.fakeCluster = newFake(l.T, l.plan(l.now))
+	l.Forgets = true
+	l.Deploy(3, 2)
 	l.InstallAddons(l.Machines["cp1"].Answers["kubeadm"])
 	for _, m := range l.Machines {
 		l.noteBirth(m)
 	}
-	return l
+	return &l
 }
 
 func (l *life) plan(spec history.Spec) *generate.Result {
@@ -86,14 +118,13 @@ func (l *life) plan(spec history.Spec) *generate.Result {
 }
 
 func (l *life) planWith(options generate.Options, spec history.Spec) *generate.Result {
-	var nodes []string
-	for _, name := range spec.Planes {
-		nodes = append(nodes, fmt.Sprintf("{name: %s, role: control-plane, address: 10.0.0.1%s}", name, name[2:]))
+	patches := append(spec.Settings(alice, bob, carol), fake.NodesNamed(strings.Join(append(spec.Nodes(), l.moreWorkers...), " ")))
+	if l.pool {
+		patches = append(patches, "pools: [{name: "+poolMachine+", role: worker, maxNodes: 2}]")
 	}
-	for _, name := range spec.Workers {
-		nodes = append(nodes, fmt.Sprintf("{name: %s, role: worker, address: 10.0.0.2%s}", name, name[1:]))
+	if l.vip {
+		patches = append(patches, "{kubernetes: {virtualIP: 10.0.0.100}, system: {firewall: ports}}")
 	}
-	patches := append(spec.Settings(alice, bob, carol), "nodes: ["+strings.Join(nodes, ", ")+"]")
 	if spec.Upgraded {
 		patches = append(patches, newer)
 	}
@@ -103,10 +134,13 @@ func (l *life) planWith(options generate.Options, spec history.Spec) *generate.R
 }
 
 func (l *life) do(step history.Step) {
+	if l.pool && step.Operation == history.Replace && slices.Contains(l.now.Workers, step.Node) && l.sometimes() {
+		step.Node = poolMachine
+	}
 	switch step.Operation {
 	case history.Change, history.Upgrade, history.OlderSpec:
 		l.now = step.Spec
-		l.run(step.StopAt)
+		l.run(step)
 	case history.Backup:
 		l.finishRun()
 		l.takeBackup()
@@ -119,53 +153,16 @@ func (l *life) do(step history.Step) {
 		}
 		l.now = step.Spec
 		l.bootBlank(step.Node, l.plan(l.now))
-		l.run(0)
+		l.run(history.Step{})
 	case history.Remove:
 		l.finishRun()
 		l.takeOut(step)
 		l.now = step.Spec
-		l.run(0)
+		l.run(history.Step{})
 	case history.Patch:
 		l.patch(step)
 	case history.Reboot:
 		l.Machines[step.Node].Answers["boot"] += "+"
-	}
-}
-
-// run applies the spec. If stopAt is above 0, it is interrupted at that job, cordon or backup.
-func (l *life) run(stopAt int) {
-	l.T.Helper()
-	ctx, cancel := l.stopping(stopAt)
-	defer cancel()
-	config := Config{Common: patient, Spec: l.plan(l.now), Reboot: true, Patch: l.hasUpdates(), MaxUnavailable: limitOf(l.T, "2")}
-	said := l.apply(ctx, config)
-	config.Overwrite = history.Answers(said)
-	if len(config.Overwrite) > 0 {
-		said = l.apply(ctx, config)
-	}
-	l.stopped = ctx.Err() != nil
-	if !l.stopped && (!strings.Contains(said, succeeds) || strings.Contains(said, "not applied")) {
-		l.T.Fatalf("%s\n%s", said, l.Events)
-	}
-}
-
-// takeOut runs gen remove. After an interruption it runs it again.
-func (l *life) takeOut(step history.Step) {
-	l.T.Helper()
-	if step.Dead {
-		l.Machines[step.Node].SwitchOff()
-	}
-	config := Config{Common: patient, Spec: l.plan(step.Spec)}
-	asked := remove.Removal{Node: step.Node, Off: step.Dead, Known: true}
-	ctx, cancel := l.stopping(step.StopAt)
-	defer cancel()
-	said := l.remove(ctx, config, asked)
-	l.OnEvent = nil
-	if ctx.Err() != nil {
-		said = l.remove(l.T.Context(), config, asked)
-	}
-	if !strings.Contains(said, succeeds) || l.Machines[step.Node] != nil {
-		l.T.Fatalf("%s\n%s", said, l.Events)
 	}
 }
 
@@ -174,7 +171,7 @@ func (l *life) patch(step history.Step) {
 	for _, m := range l.Machines {
 		m.Answers["updates"] = kernelUpdate
 	}
-	l.run(step.StopAt)
+	l.run(step)
 }
 
 func (l *life) hasUpdates() bool {
@@ -182,21 +179,9 @@ func (l *life) hasUpdates() bool {
 	return slices.ContainsFunc(machines, func(m *fake.Machine) bool { return m.Answers["updates"] == kernelUpdate })
 }
 
-// stopping returns a context that ends at an event, if stopAt is above 0.
-func (l *life) stopping(stopAt int) (context.Context, context.CancelFunc) {
-	ctx, cancel := context.WithCancel(l.T.Context())
-	l.OnEvent = func(string) {
-		stopAt--
-		if stopAt == 0 {
-			cancel()
-		}
-	}
-	return ctx, cancel
-}
-
 func (l *life) finishRun() {
 	if l.stopped {
-		l.run(0)
+		l.run(history.Step{})
 	}
 }
 
@@ -262,7 +247,7 @@ func (l *life) restoreBackup() {
 	l.Found(restoring)
 	l.Objects[proxy] = kept
 	l.disable("dns", "proxy") // as the restore of the releases leaves them
-	l.run(0)
+	l.run(history.Step{})
 }
 
 // facts describe the cluster. They leave out Muster's own state, an account that nobody can use, and the mark of a

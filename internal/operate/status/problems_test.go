@@ -99,6 +99,8 @@ func TestOneLineForEachCause(t *testing.T) {
 			s.kill("cp3")
 			s.Silent = map[string]string{"203.0.113.7": "timeout"}
 		}, "203.0.113.7: timeout"},
+		"learner": {func(s *site) { s.onAll(func(h *rendezvous.Health) { h.Etcd.Members[2].Learner = true }) },
+			"cp3: it is no voting member of etcd"},
 		"-via asks one": {func(s *site) { s.ControlPlanes = s.ControlPlanes[:1] }, ""},
 		"no quorum": {func(s *site) {
 			s.kill("cp2")

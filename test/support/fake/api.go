@@ -27,11 +27,19 @@ func (c *Cluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	_ = json.NewDecoder(request.Body).Decode(&body) // most have none
 	c.Lock()
 	defer c.Unlock()
+	if c.killed {
+		w.WriteHeader(http.StatusUnauthorized) // gen would repeat a request without an answer
+		return
+	}
 	c.publish(fmt.Sprintln(body))
 	if c.OnRequest != nil {
 		c.OnRequest(request.URL.Path)
 	}
 	c.noteRequest(request, body)
+	c.beforeRequest(request)
+	if request.Method == http.MethodGet && request.URL.Path+"/" == DefaultPods {
+		c.reconcile()
+	}
 	code, answer := c.answer(request, body)
 	w.WriteHeader(code)
 	_ = json.NewEncoder(w).Encode(answer) // gen may have gone
@@ -67,7 +75,7 @@ func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 		return 200, nil
 	case strings.HasPrefix(place, "/api/v1/nodes"):
 		return c.nodes(name, body)
-	case name == "eviction" && c.Budget:
+	case name == "eviction" && (c.Budget || !c.budgetsAllow([]string{path.Base(path.Dir(place))})):
 		return 429, object{"message": "it would violate the pod's disruption budget"}
 	case name == "eviction":
 		if !request.URL.Query().Has("dryRun") {
@@ -156,8 +164,15 @@ func (c *Cluster) nodes(name string, patch object) (int, any) {
 		value, isPatched := annotations[key]
 		return isPatched && value == nil
 	})
+	if value, isPatched := annotations[baseline]; isPatched {
+		m.atGate = value != nil
+	}
 	if strings.Contains(string(text), "unschedulable") {
 		m.Node.Spec.Unschedulable = decode.Inside(patch, "spec", "unschedulable") == true
+		m.cordonedNow = m.Node.Spec.Unschedulable
+		if m.cordonedNow {
+			c.beforeCordon(m)
+		}
 		c.Note(name, "cordoned", m.Node.Spec.Unschedulable)
 	}
 	return 200, m.Node

@@ -69,7 +69,7 @@ func (c *Cluster) Exec(ctx context.Context, pod string, command []string, input 
 	defer c.Unlock()
 	c.publish(fmt.Sprintln(pod, command))
 	m := c.Machines[decode.Free{V: c.Objects[pod]}.Text("spec", "nodeName")]
-	if m == nil {
+	if m == nil || m.isOff() || c.killed {
 		return nil, errors.New("the connection to the pod has ended")
 	}
 	c.noteCall(m, words[0], script, data)
@@ -78,6 +78,7 @@ func (c *Cluster) Exec(ctx context.Context, pod string, command []string, input 
 		c.Unlock()
 		time.Sleep(wait)
 		c.Lock()
+		m.unasked = false
 	}
 	if words[len(words)-1] == "orphaned" && m.State == awaitsDrop {
 		m.State = "undone leave"
@@ -106,7 +107,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 		return m.Look()
 	case "leaving":
 		pool := regexp.MustCompile(`(?m)^.* pool$`).FindString(m.Files[change.RecordFile].Text)
-		return change.Observed{"conf": m.Files[plan.ConfFile].Text, "record": pool, "state": m.State}
+		return change.Observed{"conf": m.Files[plan.ConfFile].Text, "record": pool, "state": m.state()}
 	case "resolve":
 		var lines string
 		for line := range strings.Lines(m.Files["/etc/hosts"].Text) {
@@ -138,6 +139,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 	case "save_record":
 		m.Put(change.RecordFile, string(data))
 	case "restart_machine":
+		c.beforeHarm(m, endsPods)
 		m.Answers["boot"] += "+"
 		delete(m.Answers, "reboot")
 		c.Note(m.Node.Metadata.Name, "reboot")
@@ -145,7 +147,9 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 		files := unpack(c.T, withoutScript(c.T, data))
 		conf, err := change.ParseConf(files["job.conf"])
 		Must(c.T, err)
+		c.beforeJob(m, conf.List("steps"))
 		m.run(c.T, files, conf)
+		m.unasked = true
 		m.busyUntil = time.Now().Add(c.JobTime)
 		if strings.HasPrefix(conf.Text("upgrade"), "apply") && m.State == "done" {
 			c.SetKubeadmConfig(regexp.MustCompile(`v1\.\d+\.\d+`).ReplaceAllString(c.KubeadmConfig(), conf.Text("version")))
@@ -155,7 +159,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 		}
 		c.Note(m.Node.Metadata.Name, strings.ReplaceAll(conf.Text("steps"), "apply_", ""), conf.List("upgrade"), conf.List("units_off"))
 	}
-	return change.Observed{"state": m.State, "begun": m.begun()}
+	return change.Observed{"state": m.state(), "begun": m.begun()}
 }
 
 // begun returns the steps of the last job, up to the one that its state names.

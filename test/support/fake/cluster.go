@@ -70,8 +70,10 @@ type Cluster struct {
 	// Transcript may be nil.
 	Transcript *Transcript
 
-	run    Run
-	server *httptest.Server
+	run      Run
+	server   *httptest.Server
+	killed   bool
+	workload *workload
 }
 
 func New(t testing.TB, spec *generate.Result) *Cluster {

@@ -3,6 +3,7 @@ package fake
 import (
 	"cmp"
 	"encoding/base64"
+	"encoding/json"
 	"encoding/pem"
 	"fmt"
 	"maps"
@@ -39,6 +40,33 @@ type Machine struct {
 	busyUntil      time.Time
 	// Job has the variables of the last job.
 	Job change.Conf
+	// StoreIsDown is true if its rendezvous does not answer.
+	StoreIsDown bool
+	// unasked is true from the start of a job until gen asks for its state. For so long the job runs.
+	unasked bool
+	// harmed is true if that job restarts something.
+	harmed bool
+	// atGate and cordonedNow are true while the Node has the baseline and the cordon of the present run.
+	atGate, cordonedNow bool
+}
+
+func (m *Machine) name() string { return m.Node.Metadata.Name }
+
+func (m *Machine) isPlane() bool { return m.Answers["image:kube-apiserver"] != "" }
+
+func (m *Machine) works() bool { return m.unasked || strings.HasPrefix(m.State, "running") }
+
+func (m *Machine) isBusyPlane() bool { return m.isPlane() && m.works() && !m.isOff() }
+
+func (m *Machine) isOff() bool {
+	return len(m.Node.Status.Conditions) > 0 && m.Node.Status.Conditions[0].Status == "Unknown"
+}
+
+func (m *Machine) state() string {
+	if m.unasked {
+		return "running start"
+	}
+	return m.State
 }
 
 // Unconfirmed is the state of a job that waits for gen.
@@ -72,8 +100,32 @@ func (m *Machine) Describe(paths []string) string {
 // image has the files of the system that a spec may replace.
 var image = map[string]File{"/etc/pam.d/common-password": {"the image's", "644:root:root"}}
 
+// booted has the new machines of each shared spec, by their names.
+var booted sync.Map
+
 // Boot returns a machine after its first boot.
 func Boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
+	machines, isShared := booted.Load(spec)
+	if !isShared {
+		return boot(t, spec, p)
+	}
+	first, _ := machines.(*sync.Map).LoadOrStore(p.Config.Name, sync.OnceValue(func() *Machine { return boot(t, spec, p) }))
+	return first.(func() *Machine)().clone(t)
+}
+
+func (m *Machine) clone(t testing.TB) *Machine {
+	other := *m
+	other.Files = maps.Clone(m.Files)
+	other.Answers = maps.Clone(m.Answers)
+	other.Originals = maps.Clone(m.Originals)
+	other.Node = kubeapi.Node{}
+	text, err := json.Marshal(m.Node)
+	Must(t, err)
+	Must(t, json.Unmarshal(text, &other.Node))
+	return &other
+}
+
+func boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
 	w, err := change.Want(p, spec.Input)
 	Must(t, err)
 	m := &Machine{Files: map[string]File{}, Answers: change.Observed{"cgroups": "cgroup2fs", "free": "9000", "boot": "first",
@@ -99,6 +151,7 @@ func Boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
 	}
 	delete(m.Files, plan.GrantFile)
 	m.Put(templates.SetUp, "done")
+	m.SetFlags(nil)
 	m.Put(templates.NameDropIn, "pinned")
 	join := decode.Free{V: change.Document(w.Files["/etc/muster/kubeadm-join.yaml"].Contents, "JoinConfiguration")}
 	for _, flag := range join.Below("nodeRegistration").Below("kubeletExtraArgs").Items() {
@@ -190,7 +243,7 @@ func (m *Machine) SetFlags(dropped []string, added ...string) {
 
 func (m *Machine) Look() change.Observed {
 	seen := maps.Clone(m.Answers)
-	if strings.HasPrefix(m.State, "running") {
+	if m.works() {
 		seen["unsettled"] = "yes"
 	}
 	seen["files"] += m.Describe(slices.Collect(maps.Keys(m.Files)))
@@ -302,6 +355,8 @@ func (m *Machine) changeAccountsAndUnits(files map[string]string, conf change.Co
 }
 
 func (m *Machine) SwitchOff() { m.Node.Status.Conditions[0].Status = "Unknown" }
+
+func (m *Machine) SwitchOn() { m.Node.Status.Conditions[0].Status = "True" }
 
 // BackUpNode returns a function that restores the Node, while the machine keeps its record.
 func (m *Machine) BackUpNode() (restore func()) {

@@ -2,6 +2,7 @@ package fake
 
 import (
 	"context"
+	"errors"
 	"slices"
 )
 
@@ -11,6 +12,16 @@ func (c *Cluster) Backup(context.Context) error {
 	defer c.Unlock()
 	c.Note("backup")
 	return c.BackupError
+}
+
+// CheckStore returns an error if the store cannot do without a machine.
+func (c *Cluster) CheckStore(name string) error {
+	c.Lock()
+	defer c.Unlock()
+	if !c.store().survivesLoss(name) {
+		return errors.New("the store would lose its quorum")
+	}
+	return nil
 }
 
 // Reopen deletes a Node and its member of etcd, as the rendezvous does.
@@ -25,9 +36,14 @@ func (c *Cluster) drop(call, name string) error {
 	if c.StoreError != nil {
 		return c.StoreError
 	}
+	if c.killed {
+		return errors.New("gen is killed")
+	}
+	c.checkHolder(name + " is removed")
+	c.beforeLoss(name)
 	if call == "reopen" {
 		delete(c.Machines, name)
-	} else {
+	} else if !slices.Contains(c.Revoked, name) {
 		c.Revoked = append(c.Revoked, name)
 	}
 	if c.Machines[name] == nil {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/decode"
 	"muster/internal/operate/kubeapi"
 )
 
@@ -19,14 +20,22 @@ const Second = 10 * time.Millisecond
 // Run is one command, with what its user has allowed.
 type Run struct {
 	// User is its name in the cluster.
-	User string
+	User   string
+	DryRun bool
+	// MaxUnavailable is the number of workers that may be down together. 0 means one.
+	MaxUnavailable int
+	// EndsPods is the consent that pods end against their budgets, as by -force and -no-drain.
+	EndsPods bool
+	// NamesMachines is true if the command is only for some machines.
+	NamesMachines bool
 }
 
 // Begin starts the API server for a command.
 func (c *Cluster) Begin(run Run) {
 	c.run = run
+	c.killed = false
 	c.Events = ""
-	c.Objects[bindings+"/muster:"+run.User] = object{"metadata": object{"name": run.User}}
+	c.Objects[bindings+"/muster:"+run.User] = object{"metadata": object{"name": "muster:" + run.User}}
 	c.server = httptest.NewUnstartedServer(c)
 	c.server.Config.ErrorLog = log.New(io.Discard, "", 0)
 	if c.OverTLS {
@@ -36,24 +45,39 @@ func (c *Cluster) Begin(run Run) {
 	}
 }
 
-// End stops the API server, and demands that the command has cleaned up.
+// Show gets the plan. Whoever accepts its warning that a machine is not drained has given their consent.
+func (c *Cluster) Show(plan string) {
+	c.Lock()
+	defer c.Unlock()
+	c.run.EndsPods = c.run.EndsPods || strings.Contains(plan, "warning: it is not drained")
+}
+
+// Kill is for OnEvent. Nothing that the command does afterwards reaches the cluster.
+func (c *Cluster) Kill() { c.killed = true }
+
+// End stops the API server, and demands that the command has cleaned up. A Lease that stays is about to expire.
 func (c *Cluster) End() {
 	c.T.Helper()
 	c.server.Close()
+	mayWork := c.namesWhere(func(m *Machine) bool { return m.isPlane() && (m.works() || m.isOff()) })
 	for place, value := range c.Objects {
-		if strings.Contains(fmt.Sprint(value), c.run.User) && (place != Lease || !c.hasBusyPlane()) {
+		switch {
+		case !strings.Contains(fmt.Sprint(value), c.run.User):
+		case place == Lease && (c.killed || len(mayWork) > 0):
+			c.Objects[place] = decode.Patch(value, object{"spec": object{"leaseDurationSeconds": 1}})
+		case !c.killed:
 			c.T.Errorf("the run has left %s", place)
 		}
 	}
+	for _, m := range c.Machines {
+		m.atGate = false
+		m.cordonedNow = false
+	}
 }
 
-func (c *Cluster) hasBusyPlane() bool {
-	for _, m := range c.Machines {
-		if m.Answers["image:kube-apiserver"] != "" && strings.HasPrefix(m.State, "running") {
-			return true
-		}
-	}
-	return false
+// Workers counts the machines that are no control planes.
+func (c *Cluster) Workers() int {
+	return len(c.namesWhere(func(m *Machine) bool { return !m.isPlane() }))
 }
 
 // Login returns the way to the API server.

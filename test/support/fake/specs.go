@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"testing"
 
 	"gopkg.in/yaml.v3"
@@ -26,11 +27,22 @@ nodes: [{name: cp1, role: control-plane, address: 10.0.0.1}, {name: cp2, role: c
   {name: w1, role: worker, address: 10.0.0.3}]`
 )
 
-// SpecWith plans BaseSpec with merge patches.
+// specs has the results of SpecWith, by their texts.
+var specs sync.Map
+
+// SpecWith plans BaseSpec with merge patches. Tests share the result, so none may change it.
 func SpecWith(t testing.TB, patches ...string) *generate.Result {
 	t.Helper()
-	result, err := Planned("testdata/cluster.yaml", SpecText(t, patches...))
+	text := SpecText(t, patches...)
+	if result, known := specs.Load(string(text)); known {
+		return result.(*generate.Result)
+	}
+	result, err := Planned("testdata/cluster.yaml", text)
 	Must(t, err)
+	if _, isTest := t.(*testing.T); isTest { // a benchmark counts its memory
+		specs.Store(string(text), result)
+		booted.Store(result, new(sync.Map))
+	}
 	return result
 }
 

@@ -36,7 +36,7 @@ var (
 
 func masked(text string) string { return varying.ReplaceAllString(text, "$1$2$3$4*") }
 
-func digestOf(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(masked(text)))) }
+func digestOf(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
 
 // Write takes a line of a command's progress.
 func (t *Transcript) Write(line []byte) (int, error) {
@@ -100,7 +100,7 @@ func (c *Cluster) noteRequest(request *http.Request, body object) {
 	case isNode:
 		line += " " + string(text)
 	default:
-		line += " " + digestOf(string(text))
+		line += " " + digestOf(masked(string(text)))
 	}
 	c.Transcript.add(machine, line)
 }
@@ -114,6 +114,7 @@ func (c *Cluster) noteCall(m *Machine, function string, script, input []byte) {
 	case "job_state":
 	case "start_job":
 		files := unpack(c.T, input)
+		files["job.conf"] = masked(files["job.conf"])
 		text := "job " + digestOf(fmt.Sprint(files))
 		for line := range strings.Lines(files["job.conf"]) {
 			if !strings.HasSuffix(line, "=()\n") {
@@ -122,6 +123,6 @@ func (c *Cluster) noteCall(m *Machine, function string, script, input []byte) {
 		}
 		c.Transcript.add(name, text)
 	default:
-		c.Transcript.add(name, "call "+function+" "+digestOf(string(script)+string(input)))
+		c.Transcript.add(name, "call "+function+" "+digestOf(string(script)+masked(string(input))))
 	}
 }
