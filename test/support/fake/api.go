@@ -42,7 +42,10 @@ func (c *Cluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 	code, answer := c.answer(request, body)
 	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(answer) // gen may have gone
+	text, err := json.Marshal(answer)
+	Must(c.T, err)
+	c.ObjectBytes += len(text)
+	_, _ = w.Write(text) // gen may have gone
 }
 
 // RoundTrip answers without a connection.
@@ -63,6 +66,9 @@ func (c *Cluster) publish(text string) {
 
 func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 	place, name := request.URL.Path, path.Base(request.URL.Path)
+	if answer := c.answerForCrowd(request); answer != nil {
+		return 200, answer
+	}
 	if name == "eviction" && c.OnEviction != nil {
 		if code, answer := c.OnEviction(path.Base(path.Dir(place)), request.URL.Query().Has("dryRun")); code != 0 {
 			return code, answer

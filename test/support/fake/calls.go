@@ -88,6 +88,7 @@ func (c *Cluster) Exec(ctx context.Context, pod string, command []string, input 
 		output = base64.StdEncoding.AppendEncode(output, []byte(text))
 		output = append(output, " "+name+"\n"...)
 	}
+	c.CallBytes += len(output)
 	return append(output, " end\n"...), nil
 }
 

@@ -58,6 +58,9 @@ type Cluster struct {
 	// JobTime is how long a job runs. Requests counts all that gen has sent.
 	JobTime  time.Duration
 	Requests atomic.Int64
+	// ObjectBytes counts what the API has answered itself, and CallBytes what machines have.
+	ObjectBytes, CallBytes int
+	crowd                  crowd
 	// Forgets is true if Public stays empty.
 	Forgets bool
 	// Together are machines whose jobs go on until each of them has one.

@@ -88,5 +88,5 @@ case-Apply_Dnf: $(DNF)/mirror/KEY $(call e2e_stamps,dnf-image)
 
 .PHONY: bench-apply
 bench-apply: e2e-harness machine-Apply ## time gen apply: batches next to one machine at a time, and an upgrade next to one by hand
-	go test ./internal/operate/apply -run '^$$' -bench '^BenchmarkBatches$$' -benchtime 1x -timeout 1h
+	go test ./internal/operate/apply -run '^$$' -bench '^Benchmark(Batches|Drains)$$' -benchtime 1x -timeout 1h
 	$(e2e_run) -test.run '^$$' -test.bench '^BenchmarkApply(Workers)?$$' -test.benchtime 1x

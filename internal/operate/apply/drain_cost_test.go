@@ -1,0 +1,80 @@
+package apply
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"muster/internal/generate"
+	"muster/test/support/fake"
+)
+
+// crowded has workers with 30 pods each, which all wait for a reboot.
+func crowded(t testing.TB, workers int) *fakeCluster {
+	c := newFake(t, specWith(t, fake.WithWorkers(workers)))
+	c.Forgets = true
+	c.Crowd()
+	c.AnswerAll("reboot", "the kernel\n")
+	return c
+}
+
+// planBytes counts the objects that a plan with a drain of each machine reads.
+func (c *fakeCluster) planBytes(spec *generate.Result) float64 {
+	c.ObjectBytes = 0
+	says(c.T, c.apply(c.T.Context(), Config{Common: dryRun, Spec: spec, Reboot: true}), "w001, .* drain\n", "!no other", succeeds)
+	return float64(c.ObjectBytes)
+}
+
+// drainBytes counts from the cordon of one worker to the end of the run.
+func (c *fakeCluster) drainBytes(spec *generate.Result) float64 {
+	c.On("cordoned true", func() { c.ObjectBytes = 0 })
+	says(c.T, c.apply(c.T.Context(), Config{Common: patient, Spec: spec, Reboot: true, Names: []string{"w001"}}), succeeds)
+	says(c.T, c.Events, "(evict .*\n){30}w001 reboot")
+	return float64(c.ObjectBytes)
+}
+
+func TestDrainsReadNoPodsOfOtherNodes(t *testing.T) {
+	t.Parallel()
+	var plans, drains []float64
+	for _, workers := range []int{6, 12} {
+		c, spec := crowded(t, workers), specWith(t, fake.WithWorkers(workers))
+		plans = append(plans, c.planBytes(spec))
+		drains = append(drains, c.drainBytes(spec))
+	}
+	if plans[1] > 2.1*plans[0] || drains[1] > 1.01*drains[0] {
+		t.Errorf("with twice the workers, plans read %v bytes, and drains %v", plans, drains)
+	}
+}
+
+// drainCosts reads the heap at the plan's last eviction. It has the planned spec, and all that gen knows of the cluster.
+func drainCosts(b *testing.B, workers int) map[string]float64 {
+	c, costs := crowded(b, workers), map[string]float64{}
+	before := liveHeap()
+	last := fmt.Sprintf("/w%03d-29/eviction", workers)
+	c.OnRequest = func(path string) {
+		if strings.HasSuffix(path, last) {
+			costs["memory"] = liveHeap() - before
+		}
+	}
+	spec := specWith(b, fake.WithWorkers(workers))
+	costs["plan-objects"] = c.planBytes(spec)
+	costs["plan-with-calls"] = costs["plan-objects"] + float64(c.CallBytes)
+	costs["drain"] = c.drainBytes(spec)
+	b.ReportMetric(0, "ns/op")
+	for name, size := range costs {
+		b.ReportMetric(size/1024, "KiB-"+name)
+	}
+	return costs
+}
+
+// BenchmarkDrains plans a reboot of all machines, and then drains one.
+func BenchmarkDrains(b *testing.B) {
+	var small map[string]float64
+	b.Run("50", func(b *testing.B) { small = drainCosts(b, 50) })
+	b.Run("500", func(b *testing.B) {
+		large := drainCosts(b, 500)
+		for name := range small {
+			b.ReportMetric(large[name]/small[name], "times-the-"+name)
+		}
+	})
+}

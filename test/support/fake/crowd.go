@@ -1,0 +1,92 @@
+package fake
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/base/pick"
+)
+
+const crowdPods = "/api/v1/namespaces/crowd/pods"
+
+// crowd is many pods in one namespace. They have indexes, and are not among the Objects, which each list reads.
+type crowd struct {
+	byName        map[string]*crowdPod
+	byNode, byApp map[string][]*crowdPod
+}
+
+type crowdPod struct {
+	name, app, node string
+	// unready is how many more lists show it as not Ready.
+	unready int
+}
+
+// Crowd gives each worker 30 pods: ten of ReplicaSets with a pod on every worker, and both pods of ten others. The
+// status of a ReplicaSet never shows an eviction, as if its controller were slow.
+func (c *Cluster) Crowd() {
+	c.crowd = crowd{map[string]*crowdPod{}, map[string][]*crowdPod{}, map[string][]*crowdPod{}}
+	for _, node := range c.namesWhere(func(m *Machine) bool { return !m.isPlane() }) {
+		for i := range 30 {
+			p := &crowdPod{name: fmt.Sprint(node, "-", i), app: fmt.Sprint(node, "-pair-", i/2), node: node}
+			if i < 10 {
+				p.app = fmt.Sprint("wide-", i)
+			}
+			c.crowd.byName[p.name] = p
+			c.crowd.byNode[node] = append(c.crowd.byNode[node], p)
+			c.crowd.byApp[p.app] = append(c.crowd.byApp[p.app], p)
+		}
+	}
+}
+
+// answerForCrowd returns nil if a request is about something else.
+func (c *Cluster) answerForCrowd(request *http.Request) object {
+	place, query := request.URL.Path, request.URL.Query()
+	node := strings.TrimPrefix(query.Get("fieldSelector"), "spec.nodeName=")
+	app, isSelected := strings.CutPrefix(query.Get("labelSelector"), "app=")
+	switch {
+	case place == "/api/v1/pods" && c.crowd.byNode[node] != nil:
+		return object{"items": append(c.collection(request), listed(c.crowd.byNode[node])...)}
+	case place == crowdPods && isSelected:
+		return object{"items": listed(c.crowd.byApp[app])}
+	case place == crowdPods:
+		return object{"items": listed(slices.Collect(maps.Values(c.crowd.byName)))}
+	case path.Dir(place) == "/apis/apps/v1/namespaces/crowd/replicasets":
+		return object{"spec": object{"selector": object{"matchLabels": object{"app": path.Base(place)}}},
+			"status": object{"readyReplicas": len(c.crowd.byApp[path.Base(place)])}}
+	case strings.HasPrefix(place, crowdPods) && path.Base(place) == "eviction":
+		if !query.Has("dryRun") {
+			c.moveAway(c.crowd.byName[path.Base(path.Dir(place))])
+		}
+		return object{}
+	}
+	return nil
+}
+
+func (c *Cluster) moveAway(p *crowdPod) {
+	c.crowd.byNode[p.node] = pick.Without(c.crowd.byNode[p.node], []*crowdPod{p})
+	p.node = "elsewhere"
+	p.unready = 2
+	if !slices.ContainsFunc(c.crowd.byApp[p.app], func(other *crowdPod) bool { return other.unready == 0 }) {
+		c.T.Errorf("%s has lost its last Ready pod", p.app)
+	}
+	c.Note("evict", p.name)
+}
+
+func listed(pods []*crowdPod) (items []any) {
+	for _, p := range pods {
+		ready := "True"
+		if p.unready > 0 {
+			p.unready--
+			ready = "False"
+		}
+		items = append(items, object{"spec": object{"nodeName": p.node},
+			"status": object{"conditions": []object{{"type": "Ready", "status": ready}}},
+			"metadata": object{"name": p.name, "uid": p.name, "namespace": "crowd", "labels": object{"app": p.app},
+				"ownerReferences": []object{{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": p.app, "controller": true}}}})
+	}
+	return items
+}
