@@ -37,6 +37,8 @@ type cluster struct {
 	kubeadmAddons []kubeadmAddon
 	// addonsLag is true if kubeadm has to upgrade one of kubeadmAddons.
 	addonsLag bool
+	// movesDNS is true if all pods of CoreDNS are on one node without need.
+	movesDNS bool
 }
 
 func newCluster() *cluster {

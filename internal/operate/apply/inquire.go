@@ -56,7 +56,7 @@ func (in *inquirer) check(ctx context.Context) error {
 	}
 	in.plan.Refusals = append(in.plan.Refusals, unhealthy...)
 	return errors.Join(in.checkMissingDownloads(ctx), in.checkKeys(ctx), in.checkDrains(ctx), in.checkRemovedAPIs(ctx),
-		in.checkKubeadmAddons(ctx))
+		in.checkKubeadmAddons(ctx), in.checkDNS(ctx))
 }
 
 // checkDrains says what the drains will cost, and what may hold them up.

@@ -60,6 +60,7 @@ func (s *schedule) phases() []session.Phase {
 		batched("the API's addresses", func(m *machine) bool { return s.awaits(change.NewEndpoint, m) }, always,
 			ofAddons.restartCallers),
 		session.NewPhase("add-ons", len(s.addons) > 0, ofAddons.installAddons),
+		session.NewPhase("DNS on two nodes", s.spreadsDNS(), ofAddons.spreadDNS),
 		of("notes on Nodes", s.hasOldBootDigest, session.Counted(s.Pacer, ofMachines.dropBootDigest)),
 		session.NewPhase("admission", len(s.toAdmit()) > 0, ofPlanes.admit),
 		// Jobs that install packages fetch the keys themselves. So this is last, and its failure holds up nothing.

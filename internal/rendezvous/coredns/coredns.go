@@ -17,8 +17,8 @@ type Get func(ctx context.Context, path string, into any) error
 
 // Placement says where the pods of CoreDNS are.
 type Placement struct {
-	// Spread is true if they are on several nodes.
-	Spread bool
+	// Spread is true if they are on several nodes, and Ready if all of them answer there.
+	Spread, Ready bool
 	// Movable is the pod to evict, if all are on one node although another one can take it. Otherwise it is nil.
 	Movable *Pod
 }
@@ -35,7 +35,7 @@ func Look(ctx context.Context, get Get) (Placement, error) {
 		return Placement{}, nil
 	}
 	if slices.ContainsFunc(pods, func(p Pod) bool { return p.Spec.NodeName != pods[0].Spec.NodeName }) {
-		return Placement{Spread: true}, nil
+		return Placement{Spread: true, Ready: !slices.ContainsFunc(pods, Pod.isUnready)}, nil
 	}
 	pod := leastNeeded(pods)
 	moves, err := canMove(ctx, get, pod)
@@ -48,9 +48,10 @@ func Look(ctx context.Context, get Get) (Placement, error) {
 // leastNeeded never takes the only pod that answers. Control planes that look at the same time choose the same one.
 func leastNeeded(pods []Pod) Pod {
 	slices.SortFunc(pods, func(a, b Pod) int { return cmp.Compare(a.Metadata.Name, b.Metadata.Name) })
-	unready := slices.IndexFunc(pods, func(p Pod) bool { return !p.Status.Conditions.ready() })
-	return pods[max(unready, 0)]
+	return pods[max(slices.IndexFunc(pods, Pod.isUnready), 0)]
 }
+
+func (p Pod) isUnready() bool { return !p.Status.Conditions.ready() }
 
 func canMove(ctx context.Context, get Get, pod Pod) (bool, error) {
 	var nodes []node
