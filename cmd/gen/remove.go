@@ -16,7 +16,7 @@ import (
 
 func (o *options) remove() *cobra.Command {
 	var a applying
-	var off, force bool
+	var asked remove.Removal
 	c := &cobra.Command{
 		Use:   "remove -spec cluster.yaml [-off] NODE",
 		Short: "Take a worker or a control plane out of the cluster, alive or dead",
@@ -44,13 +44,15 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the plan refuses, 
 			a.folderNamed = c.Flags().Changed("backup")
 			ctx, stop := untilSignal(c.Context())
 			defer stop()
-			return o.removeNode(ctx, a, remove.Removal{Node: withoutKind(args[0]), Off: off, Force: force})
+			asked.Node = withoutKind(args[0])
+			return o.removeNode(ctx, a, asked)
 		},
 	}
 	o.clusterFlags(c)
-	a.sharedFlags(c.Flags(), "how long the drain may be blocked")
-	c.Flags().BoolVar(&off, "off", false, "the machine is dead or switched off")
-	c.Flags().BoolVar(&force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
+	a.sharedFlags(c.Flags(), "how long the drain may be blocked, and volumes may take to detach")
+	c.Flags().BoolVar(&asked.Off, "off", false, "the machine is dead or switched off")
+	c.Flags().BoolVar(&asked.LoseVolumes, "lose-volumes", false, "give up the machine's local volumes; disruption budgets still hold")
+	c.Flags().BoolVar(&asked.Force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
 	return c
 }
 
@@ -77,9 +79,10 @@ func (o *options) removeNode(ctx context.Context, a applying, asked remove.Remov
 		return err
 	}
 	removal.Off = asked.Off
+	removal.LoseVolumes = asked.LoseVolumes
 	removal.Force = asked.Force
 	run := remove.Config{Common: config.Common, Spec: config.Spec, Evict: config.Evict, Backup: config.Backup}
-	plan, fate, err := remove.Run(ctx, run, removal)
+	plan, outcome, err := remove.Run(ctx, run, removal)
 	if plan == nil {
 		return a.withoutPlan(ctx, r, config, err)
 	}
@@ -89,10 +92,15 @@ func (o *options) removeNode(ctx context.Context, a applying, asked remove.Remov
 	if a.Common.DryRun {
 		return nil
 	}
-	if fate == remove.Revoked {
+	if outcome.Fate == remove.Revoked {
 		o.listRevoked(r, append(revoked, layout.Machine(false, asked.Node)), nil)
 	}
-	o.say(asked.Node + " is removed from " + place + o.afterRemoval(r, fate, asked.Off))
+	o.say(asked.Node + " is removed from " + place + o.afterRemoval(r, outcome.Fate, asked.Off))
+	for _, claim := range outcome.LostClaims {
+		namespace, name, _ := strings.Cut(claim, "/")
+		o.say(fmt.Sprintf("the claim %s is still Bound, so its pod stays Pending or starts without its data. For a new volume, run "+
+			"kubectl -n %s delete pvc %s --wait=false, and delete the pod", claim, namespace, name))
+	}
 	return nil
 }
 
@@ -100,8 +108,10 @@ func (o *options) removeNode(ctx context.Context, a applying, asked remove.Remov
 func (o *options) afterRemoval(r *operate.Cluster, fate remove.Fate, isOff bool) string {
 	blank := "boot a blank machine with a new boot config from " + o.command("render")
 	switch {
-	case fate == remove.Freed:
+	case fate == remove.Freed && r.IsLocal():
 		return ""
+	case fate == remove.Freed:
+		return ". Wipe it, or in a cloud terminate its instance: until then that costs money, and its scaling group may not replace it"
 	case fate == remove.Revoked:
 		return ". Wipe it. " + o.command("apply") + " tells the other machines"
 	case r.IsLocal():

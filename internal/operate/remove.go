@@ -23,11 +23,22 @@ func (c *Cluster) Removal(ctx context.Context, name string) (removal remove.Remo
 		removal.Known = true
 		removal.IsControlPlane = record.Role == credential.ControlPlane
 		removal.Revoked = record.Revoked
-		removal.Pool = record.Pool
+		removal.Pool, removal.PoolUnknown = poolOf(record)
 	}
 	removal.Readmits = !slices.ContainsFunc(c.askAll(ctx), isTooOldToReadmit)
 	removal.Rendezvous = leavingNode{c, name, report.Nodes}
 	return removal, revokedIn(report), nil
+}
+
+// poolOf also knows the pool of a name that was freed, so that a repeated removal does not revoke it.
+func poolOf(record rendezvous.Node) (pool string, unknown bool) {
+	switch {
+	case record.Machine != "" || record.Reopened == 0 || record.Role != credential.Worker:
+		return record.Pool, false
+	case record.FormerPool == nil:
+		return "", true
+	}
+	return *record.FormerPool, false
 }
 
 // leavingNode is the rendezvous as gen remove needs it.

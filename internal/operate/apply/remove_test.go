@@ -150,7 +150,7 @@ func TestWhatRemoveRefuses(t *testing.T) {
 		"on":       {asked: remove.Removal{Node: "w1", Off: true}, want: "refused: its kubelet still reports"},
 		"bare pod": {asked: remove.Removal{Node: "w1"}, before: func(c *fakeCluster) { c.AddPod("bare", "w1", "") },
 			want: "refused: .*-evict"},
-		"local volume": {asked: remove.Removal{Node: "w1"}, before: volume("local", "disk", "a"), want: "refused: .*db/data.*-force"},
+		"local volume": {asked: remove.Removal{Node: "w1"}, before: volume("local", "disk", "a"), want: "refused: .*db/data.*-lose"},
 		"CSI volume":   {asked: remove.Removal{Node: "w1"}, before: volume("csi", "topolvm.io/node", "w1"), want: "refused: .*db/data"},
 		"zone":         {asked: remove.Removal{Node: "w1"}, before: volume("csi", "zone", "a"), want: "!refused"},
 		"forced": {asked: remove.Removal{Node: "w1", Force: true}, before: volume("local", "disk", "a"),

@@ -67,7 +67,8 @@ type Node struct {
 		Images     []struct{ Names []string }
 		Addresses  []struct{ Type, Address string }
 		// Capacity has quantities, such as 8Gi.
-		Capacity map[string]string
+		Capacity        map[string]string
+		VolumesAttached []struct{ Name string }
 	}
 }
 

@@ -22,6 +22,11 @@ type planner struct {
 // look reads the cluster and the machine that leaves, and makes the plan. Unlike gen apply it needs no healthy cluster.
 func (p *planner) look(ctx context.Context) error {
 	p.plan.Runs = p.Kubeadm.Text("kubernetesVersion")
+	if p.Off && p.hasNode() { // first, because other control planes may have died with it, and still count as Ready
+		if err := p.awaitSilence(ctx); err != nil {
+			return err
+		}
+	}
 	if p.leaving.IsPlane {
 		p.refuse(p.checkQuorums(ctx)...)
 		p.refuse(p.checkEndpoint(ctx)...)
@@ -30,6 +35,9 @@ func (p *planner) look(ctx context.Context) error {
 		return err
 	}
 	p.describe()
+	if err := p.describeAttached(ctx); err != nil {
+		return err
+	}
 	if !p.hasNode() {
 		return nil
 	}
@@ -79,9 +87,7 @@ func (p *planner) readLeaving(ctx context.Context) error {
 	switch {
 	case !p.hasNode() && !p.Off:
 		p.plan.Warnings.Add(n.Name, "it has no Node, so gen cannot reach it: unless gen remove has stopped it, switch it off and wipe it")
-	case !p.hasNode(), len(p.plan.Refusals) > 0:
-	case p.Off:
-		return p.awaitSilence(ctx)
+	case p.Off, len(p.plan.Refusals) > 0:
 	case n.KubeletIsSilent():
 		p.refuse("its kubelet is silent, and the machine may only be cut off: " + switchItOff)
 	default:
@@ -156,6 +162,11 @@ func (p *planner) describe() {
 	case cmp.Or(p.Pool, n.PoolLabel()) != "":
 		p.fate = Freed
 		note(true, "its place in its pool is free again")
+	case p.PoolUnknown && !p.hasNode() && len(p.Spec.Cluster.Spec.Pools.Items) > 0:
+		p.fate = Freed
+		note(true, "its name stays free")
+		p.plan.Warnings.Addf(n.Name, "the rendezvous no longer knows whether it was of a pool: if it was a node of the spec, "+
+			"run gen revoke nodes/%s", n.Name)
 	default:
 		note(true, "it is not in the spec, so its boot config is revoked")
 	}

@@ -15,7 +15,7 @@ import (
 func (r *removal) readPlanes(ctx context.Context) (voters []string, unlisted error) {
 	r.staying = nil
 	for _, n := range r.Nodes().Planes() {
-		if n == r.leaving || n.KubeletIsSilent() {
+		if n == r.leaving || r.Refresh(ctx, n) != nil || n.KubeletIsSilent() {
 			continue
 		}
 		h, err := r.plane.Ask(ctx, n, 10*r.Pause)

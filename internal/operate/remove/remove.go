@@ -34,11 +34,13 @@ func (c Config) isInSpec(name string, pool bool) bool {
 // Removal is the node that gen remove takes out of the cluster, and what the rendezvous knows of it.
 type Removal struct {
 	Node string
-	// Off says that the machine is switched off. Force accepts the loss of pods and of local volumes.
-	Off, Force bool
+	// Off says that the machine is switched off. LoseVolumes accepts the loss of local volumes, and Force that of pods too.
+	Off, LoseVolumes, Force bool
 	// Known is true if the rendezvous has a record of the name. The next three are from that record.
 	Known, IsControlPlane, Revoked bool
 	Pool                           string
+	// PoolUnknown is true for a worker whose name was freed, if the record does not say whether it was of a pool.
+	PoolUnknown bool
 	// Readmits is true if each rendezvous that answers ends the policy that keeps a removed machine out.
 	Readmits bool
 	Rendezvous
@@ -69,6 +71,13 @@ const (
 	Revoked Fate = "revoked"
 )
 
+// Outcome is what people have to know after a removal.
+type Outcome struct {
+	Fate Fate
+	// LostClaims have lost their local volumes, and are still Bound. Each is NAMESPACE/NAME.
+	LostClaims []string
+}
+
 type object = kubeapi.Object
 
 // removal is the state of one call of Run.
@@ -84,13 +93,16 @@ type removal struct {
 	// conf is the node.conf of a machine that runs, and empty for one that is off.
 	conf string
 	// staying are the other control planes that are healthy.
-	staying []*session.Node
+	staying    []*session.Node
+	lostClaims []string
+	// hasAttached is true if its Node has volumes to detach.
+	hasAttached bool
 }
 
 // Run returns the plan if it came as far as showing one.
-func Run(ctx context.Context, config Config, asked Removal) (shown *session.Plan, fate Fate, err error) {
+func Run(ctx context.Context, config Config, asked Removal) (shown *session.Plan, outcome Outcome, err error) {
 	if version := config.version(); !version.Applies() {
-		return nil, "", fmt.Errorf("gen remove needs Kubernetes 1.31 or later, and the spec says %s: see docs/by-hand.md", version)
+		return nil, outcome, fmt.Errorf("gen remove needs Kubernetes 1.31 or later, and the spec says %s: see docs/by-hand.md", version)
 	}
 	look := func(ctx context.Context, s *session.Session) (session.Work, error) {
 		leaving, err := findLeaving(s.Nodes(), config, asked)
@@ -102,11 +114,11 @@ func Run(ctx context.Context, config Config, asked Removal) (shown *session.Plan
 		r := &removal{Session: s, Config: config, Removal: asked, plane: plane, drainer: drainer, leaving: leaving}
 		p := &planner{r, session.NewPlan(config.Spec.Cluster.Metadata.Name.V, config.version())}
 		err = p.look(ctx)
-		fate = r.fate
+		outcome = Outcome{r.fate, r.lostClaims}
 		return session.Work{Plan: p.plan, Phases: r.phases}, err
 	}
 	shown, err = session.Run(ctx, config.Common, config.Spec.Cluster, look)
-	return shown, fate, err
+	return shown, outcome, err
 }
 
 func (r *removal) hasNode() bool { return r.leaving.Object.Metadata.UID != "" }
@@ -116,8 +128,9 @@ func (r *removal) phases() []session.Phase {
 	return []session.Phase{
 		session.NewPhase("backup", isPlane && r.Backup != nil, r.Backup),
 		session.NewPhase("drain", runs, r.drainLeaving),
+		session.NewPhase("volumes", runs && r.hasAttached, r.awaitDrainedVolumes),
 		session.NewPhase("leave", runs, r.leave),
-		session.NewPhase("drop", !runs, r.drop),
+		session.NewPhase("drop", !runs, r.dropOff),
 		session.NewPhase("control planes", isPlane, r.awaitMembers),
 	}
 }

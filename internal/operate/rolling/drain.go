@@ -27,11 +27,13 @@ type Drainer struct {
 	plane   *ControlPlane
 	consent Consent
 	census  *census
+	// stranded are the pods of a machine that leaves which no other one can take. No drain waits for their replacements.
+	stranded []string
 }
 
 // NewDrainer gets the control plane, because no pod may end just after that has restarted.
 func NewDrainer(plane *ControlPlane, consent Consent) *Drainer {
-	return &Drainer{plane.Session, plane, consent, &census{plane.API, map[workload]source{}}}
+	return &Drainer{Session: plane.Session, plane: plane, consent: consent, census: &census{plane.API, map[workload]source{}}}
 }
 
 // isBare reports whether an eviction would end a pod for good, and nobody has accepted that.
@@ -171,6 +173,9 @@ func (d *drainage) evictSome(ctx context.Context) (progress int, err error) {
 		if pod.Ready() {
 			now[w]--
 			d.evicted[w] = time.Now()
+		}
+		if pod.Ready() && slices.Contains(d.stranded, pod.String()) {
+			d.before[w]--
 		}
 	}
 	return 2*(len(d.first)-len(pods)) + len(ending), obstacle

@@ -36,7 +36,7 @@ func (f *Forecast) Drain(ctx context.Context, n *session.Node) error {
 	if err := f.tryEvictions(ctx, n, pods); err != nil {
 		return err
 	}
-	if err := f.checkOutages(ctx, n, pods, "the machine is uncordoned"); err != nil {
+	if _, err := f.checkOutages(ctx, n, pods, "the machine is uncordoned"); err != nil {
 		return err
 	}
 	f.warnOfEmptyDirs(n, pods)
@@ -54,7 +54,11 @@ func (f *Forecast) LastDrain(ctx context.Context, n *session.Node) error {
 		f.plan.Warnings.Add(n.Name, "no other machine takes its pods, so they stay Pending")
 	}
 	f.warnOfEmptyDirs(n, pods)
-	return errors.Join(f.tryEvictions(ctx, n, pods), f.checkOutages(ctx, n, pods, "you change that, or delete their claims"))
+	if err := f.tryEvictions(ctx, n, pods); err != nil {
+		return err
+	}
+	f.drainer.stranded, err = f.checkOutages(ctx, n, pods, "a node suits them, or you delete the claims of their local volumes")
+	return err
 }
 
 func (f *Forecast) warnOfEmptyDirs(n *session.Node, pods []kubeapi.Pod) {
@@ -97,14 +101,15 @@ func (f *Forecast) tryEvictions(ctx context.Context, n *session.Node, pods []kub
 	return nil
 }
 
-// checkOutages names the pods that no other machine can take, and the controllers that have no other Ready pod.
-func (f *Forecast) checkOutages(ctx context.Context, n *session.Node, pods []kubeapi.Pod, until string) error {
+// checkOutages names the pods that no other machine can take, and the controllers that have no other Ready pod. It
+// returns the former.
+func (f *Forecast) checkOutages(ctx context.Context, n *session.Node, pods []kubeapi.Pod, until string) ([]string, error) {
 	if err := f.drainer.census.learn(ctx, pods); err != nil {
-		return err
+		return nil, err
 	}
 	everywhere, err := f.drainer.census.countCached(ctx, workloadsOf(pods), f.counted)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	var bound, alone []string
 	for _, pod := range pick.Where(pods, kubeapi.Pod.Ready) {
@@ -115,7 +120,7 @@ func (f *Forecast) checkOutages(ctx context.Context, n *session.Node, pods []kub
 		moves, err := f.canMove(ctx, n, pod)
 		switch {
 		case err != nil:
-			return err
+			return nil, err
 		case !moves:
 			bound = append(bound, pod.String())
 		case everywhere[w] == 1:
@@ -129,7 +134,7 @@ func (f *Forecast) checkOutages(ctx context.Context, n *session.Node, pods []kub
 	if len(alone) > 0 {
 		f.plan.Warnings.Addf(n.Name, "down until a new pod is Ready, because there is no other replica: %s", problem.Names(alone))
 	}
-	return nil
+	return bound, nil
 }
 
 // canMove reports whether a pod's selectors, tolerations and volumes allow another Node that takes pods.

@@ -98,7 +98,7 @@ func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 		if c.InPodNetwork != nil && decode.Inside(body, "spec", "hostNetwork") == false {
 			c.Objects[place] = object{"status": c.InPodNetwork}
 		}
-	case name == "pods" || name == "daemonsets" || name == "persistentvolumes" || place == bindings:
+	case name == "pods" || name == "daemonsets" || name == "persistentvolumes" || name == "volumeattachments" || place == bindings:
 		return 200, object{"items": c.collection(request)}
 	case c.Objects[place] == nil:
 		return 404, nil
