@@ -51,7 +51,8 @@ func TestNodesOutOfServiceSwitchNoDrainOff(t *testing.T) {
 	c.Machines["w001"].Answers["reboot"] = "the kernel\n"
 	c.Machines["w002"].Node.Spec.Unschedulable = true
 	c.Machines["w003"].SwitchOff()
-	c.Machines["w003"].Node.Spec.Taints = []kubeapi.Taint{{Key: "node.kubernetes.io/unreachable", Effect: "NoExecute"}}
+	c.Machines["w003"].Node.Spec.Taints = []kubeapi.Taint{{Key: "node.kubernetes.io/unreachable", Effect: "NoExecute"},
+		{Key: "node.cilium.io/agent-not-ready", Effect: "NoSchedule"}}
 	says(t, c.to(Config{Reboot: true}, workers), "w001 +refused: .*mend w002 and w003, or add -no-drain")
 	says(t, c.Events, "^$")
 	says(t, c.to(Config{Reboot: true, NoDrain: true}, workers), succeeds)

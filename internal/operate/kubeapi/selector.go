@@ -70,7 +70,8 @@ func (t Taint) isToleratedBy(o toleration) bool {
 
 // IsOfCondition reports whether a Node has the taint only while it is cordoned or unwell.
 func (t Taint) IsOfCondition() bool {
-	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasPrefix(t.Key, "node.cloudprovider.kubernetes.io/")
+	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasPrefix(t.Key, "node.cloudprovider.kubernetes.io/") ||
+		strings.HasSuffix(t.Key, "/agent-not-ready") // as of Cilium
 }
 
 // Repels reports whether the taint keeps pods off a Node that is healthy and uncordoned.
