@@ -64,3 +64,28 @@ func TestGuardLeaseOutlastsCtrlCWhileAControlPlaneLeaves(t *testing.T) {
 		t.Errorf("the Lease is gone, and the job on cp1 is %q", c.Machines["cp1"].State)
 	}
 }
+
+// stopsAtLine is a run's progress, and ends the run at a text.
+type stopsAtLine struct {
+	text string
+	stop func()
+}
+
+func (s stopsAtLine) Write(line []byte) (int, error) {
+	if strings.Contains(string(line), s.text) {
+		s.stop()
+	}
+	return len(line), nil
+}
+
+func TestGuardLeaseOutlastsCtrlCDuringTheJobOfAnEarlierRun(t *testing.T) {
+	c := start(t)
+	c.Machines["cp1"].State = "running etcd"
+	ctx, cancel := context.WithCancel(t.Context())
+	defer cancel()
+	common := session.Config{Progress: stopsAtLine{"waiting for the job", cancel}}
+	says(t, c.apply(ctx, Config{Common: common, Spec: specWith(t)}), "context canceled")
+	if c.Objects[fake.Lease] == nil {
+		t.Error("the Lease is gone")
+	}
+}

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -33,7 +34,7 @@ func (s *Session) cleanUp(ctx context.Context) error {
 	sweeps := s.CheckLease(ctx) == nil && s.verified
 	selector := runLabel + "%3D" + s.user
 	var failures []error
-	busy := false
+	busy := slices.ContainsFunc(s.Nodes().Planes(), func(n *Node) bool { return n.works })
 	if sweeps {
 		busy = s.sweepMachines(ctx)
 		selector = nameLabel + "%3D" + PodName

@@ -25,6 +25,7 @@ func (s *Session) follow(ctx context.Context, n *Node, own *Job) error {
 	if own == nil {
 		whose = "orphaned"
 	}
+	n.works = true
 	for {
 		seen, err := s.Call(ctx, n, s.Patience(), "job_state "+shell.Quote(state)+" "+whose, nil)
 		if err != nil {
@@ -32,6 +33,7 @@ func (s *Session) follow(ctx context.Context, n *Node, own *Job) error {
 		}
 		state = seen.Word("state")
 		outcome, step, _ := strings.Cut(state, " ")
+		n.works = outcome == "running"
 		begun := strings.Fields(seen["begun"])
 		p.showBegun(begun)
 		switch {

@@ -29,6 +29,8 @@ type Node struct {
 	pod string
 	// entered is true once it has had a pod of this run, so that it may have a job.
 	entered bool
+	// works is true while the run follows a job on it, and stays so if the run does not see its end.
+	works bool
 	// hushed is true while its steps are not shown.
 	hushed bool
 	gone   atomic.Bool
