@@ -6,11 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -103,13 +101,6 @@ func (a *applying) sharedFlags(flags *pflag.FlagSet, timeout string) {
 	flags.BoolVar(&a.noBackup, "no-backup", false, "take no backup, because you have one of your own")
 	flags.DurationVar(&a.Common.Timeout, "timeout", session.UsualTimeout, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
-}
-
-// untilSignal lets a run clean up after Ctrl+C. A second one ends the cleanup too.
-func untilSignal(ctx context.Context) (context.Context, context.CancelFunc) {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
-	context.AfterFunc(ctx, stop)
-	return ctx, stop
 }
 
 func (a *applying) check(args []string) (err error) {

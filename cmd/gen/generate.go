@@ -4,13 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"os/signal"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -56,9 +53,8 @@ func (o *options) renderFlags(c *cobra.Command) {
 // generate is the main job. An interrupt leaves the output folder as it was and no other files. A second interrupt
 // ends gen at once.
 func (o *options) generate(ctx context.Context) error {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	ctx, stop := untilSignal(ctx)
 	defer stop()
-	context.AfterFunc(ctx, stop)
 	result, w, err := o.write(ctx)
 	if err != nil {
 		return err

@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"os/signal"
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -67,9 +65,8 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 stopped before the
 }
 
 func (o *options) install(ctx context.Context, run *serve.Command, from string) (err error) {
-	ctx, stop := signal.NotifyContext(ctx, os.Interrupt, syscall.SIGTERM)
+	ctx, stop := untilSignal(ctx)
 	defer stop()
-	context.AfterFunc(ctx, stop)
 	run.Archive.Cache, err = o.downloads()
 	if err != nil {
 		return err

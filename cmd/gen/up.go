@@ -5,9 +5,7 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/signal"
 	"strings"
-	"syscall"
 
 	"github.com/spf13/cobra"
 
@@ -83,9 +81,8 @@ Exit codes: 0 good, 1 the spec has problems or cannot run here, 2 wrong usage, 3
 			if err := flags.parse(); err != nil {
 				return err
 			}
-			ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
+			ctx, stop := untilSignal(c.Context())
 			defer stop()
-			context.AfterFunc(ctx, stop)
 			o.target.chosen = local.Virtual
 			cache, errCache := o.downloads() // machines that exist need none
 			if errCache == nil {
