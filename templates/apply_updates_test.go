@@ -139,6 +139,65 @@ func TestPatchUnpacksAgainAfterAPowerCut(t *testing.T) {
 	m.listsUpdates("apt", "update tool 2\nlisted\n")
 }
 
+func TestPackageWhoseScriptFailsIsMended(t *testing.T) {
+	t.Parallel()
+	fails := map[string]string{"DEBIAN/postinst": "#!/bin/sh\ntest -e /opt/mend\n"}
+	for name, test := range map[string]struct {
+		mend              debs
+		download, job, is string
+	}{
+		"by its update": {debs{{"tool", "3", "", nil}}, "", installUpdates, "3"},
+		"by another one's, with a new source": {debs{{"helper", "2", "", map[string]string{"opt/mend": ""}}}, "",
+			"steps=(apply_packages apply_updates)", "2"},
+		"by its old version": {debs{{"tool", "1", "", nil}}, "packages=(tool=1)", "steps=(apply_packages) packages=(tool=1)", "1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			m := newMachine(t, nil, "")
+			m.hasInstalled(debs{{"tool", "1", "", nil}, {"helper", "1", "", nil}})
+			m.offers(debs{{"tool", "2", "", fails}})
+			m.mustShell("apt-get -qq update")
+			m.runsJob("apt", installUpdates, "undone updates")
+			m.logs("wait for an update", "is still unfinished")
+			m.offers(test.mend)
+			m.runsJob("apt", downloadUpdates+" "+test.download, "done")
+			m.runsJob("apt", test.job, "done")
+			m.wantDebs(map[string]string{"tool": test.is})
+			m.mustShell("[[ ! $(dpkg --audit) && ! -e /var/lib/muster/packages.started ]]")
+		})
+	}
+}
+
+func (m *machine) logs(texts ...string) {
+	m.t.Helper()
+	for _, text := range texts {
+		if log := m.read("var/lib/muster/apply/log"); !strings.Contains(log, text) {
+			m.t.Errorf("the log lacks %q:\n%s", text, log)
+		}
+	}
+}
+
+// A mirror keeps its URL, and gets Kubernetes' next minor version.
+func TestSourceGetsAnotherOrigin(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	m.hasInstalled(debs{{"tool", "1", "", nil}})
+	offer := func(version, codename string) {
+		m.offers(debs{{"tool", version, "", nil}})
+		m.outside("www/base/Release", "Origin: v"+version+"\nLabel: v"+version+"\nCodename: "+codename+"\n"+
+			m.readOutside("www/base/Release"))
+		m.mustShell("touch -d '" + version + " minutes' /standin/www/base/*")
+	}
+	offer("1", "deb")
+	m.mustShell("apt-get -qq update")
+	offer("2", "deb")
+	m.listsUpdates("apt", "update tool 2\nlisted\n")
+	m.runsJob("apt", "steps=(apply_download) packages=(tool=2)", "done")
+	offer("3", "other")
+	m.runsJob("apt", "steps=(apply_download) packages=(tool=3)", "undone download")
+	m.mustShell("tail -n 4 /var/lib/muster/apply/log | grep \"changed its 'Codename'\"")
+}
+
 func TestPatchWithDnf(t *testing.T) {
 	m := newYumWorker(t)
 	m.write(yumSource, strings.Replace(m.read(yumSource), "v1.33", "v1.34", 1), 0o644)
@@ -205,6 +264,8 @@ func TestRebootIsDue(t *testing.T) {
 		{"touch /boot/vmlinuz-6.1.0-10-amd64; began=$(($(date +%s) + 1))", ""}, // the boot loader has passed it over
 		{"touch /boot/vmlinuz-6.1.0-9-amd64", "the kernel 6.1.0-9-amd64\n"},
 		{"uname() { echo 5.14.0-9.el9.x86_64; }; touch /boot/vmlinuz-5.14.0-10.el9_1.x86_64", "the kernel 5.14.0-10.el9_1.x86_64\n"},
+		{"uname() { echo 5.14.0-9.el9_1.x86_64; }; touch /boot/vmlinuz-5.14.0-9.el9_1.0.1.x86_64",
+			"the kernel 5.14.0-9.el9_1.0.1.x86_64\n"},
 		{"touch /run/reboot-required", "the system's mark /run/reboot-required\n"},
 		{"update_engine_client() { echo CURRENT_OP=UPDATE_STATUS_IDLE; }", ""},
 		{"update_engine_client() { echo CURRENT_OP=UPDATE_STATUS_UPDATED_NEED_REBOOT; }", "a staged update of the system\n"},

@@ -101,6 +101,16 @@ install_packages() (
   done_already
 )
 
+# mend_and_install NAME...: is install_packages for the steps before the updates, which an unfinished dpkg would keep
+# the job from reaching.
+mend_and_install() {
+  if [[ $manager == apt && " ${steps[*]} " == *" apply_updates "* && $(dpkg --audit) ]]; then
+    or_with_updates install_packages "$@"
+  else
+    install_packages "$@"
+  fi
+}
+
 has_version() {
   case $1 in
   kubeadm) [[ $(kubeadm version -o short) == "$version" ]] ;;

@@ -51,7 +51,7 @@ update_copy_of_lists() {
   cp -a /var/lib/apt/lists/. "$lists/lists"
   printf '%s\n' "Dir::Etc::SourceParts \"$sources/etc/apt/sources.list.d\";" "Dir::State::Lists \"$lists/lists\";" \
     "Dir::Cache::PkgCache \"$lists/cache\";" 'Dir::Cache::SrcPkgCache "";' 'Acquire::Check-Date false;' 'Acquire::Retries 0;' \
-    '#clear APT::Update;' >"$sources/apt.conf"
+    'Acquire::AllowReleaseInfoChange { Origin true; Label true; };' '#clear APT::Update;' >"$sources/apt.conf"
   timeout "$1" apt-get -qc "$sources/apt.conf" update 2>&1
 }
 

@@ -18,14 +18,15 @@ boot_time() { echo $(($(sed -n 's/^btime //p' /proc/stat) + $(cut -d' ' -f22 /pr
 # flavour_of RELEASE: prints what follows a kernel's numbers, such as -cloud-amd64.
 flavour_of() { sed -E 's/^[0-9][^-]*(-[0-9][^-]*)*//' <<<"$1"; }
 
-# newest_kernel: prints the newest installed release of the flavour that runs.
+# newest_kernel: prints the newest installed release of the flavour that runs. sort would take rpm's architecture for a
+# part of the version.
 newest_kernel() {
   local file release running
   running=$(uname -r)
   for file in /boot/vmlinuz-[1-9]* "$running"; do
     release=${file#/boot/vmlinuz-}
     if [[ $release != *\* && $(flavour_of "$release") == "$(flavour_of "$running")" ]]; then echo "$release"; fi
-  done | sort -V | tail -n 1
+  done | sed -E 's/\.(x86_64|aarch64)/ &/' | sort -k1,1V | tail -n 1 | tr -d ' '
 }
 
 # new_kernel BOOT_TIME: a newer kernel that is older than this boot was passed over by the boot loader. Debian also

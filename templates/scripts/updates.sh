@@ -68,3 +68,19 @@ other_release_yum() {
     if [[ $offered && $offered != "${has%%.*}" ]]; then echo "$offered" && return; fi
   done < <(rpm -q --qf '%{NAME} %{VERSION}\n' --whatprovides system-release 'system-release(releasever)')
 }
+
+# or_with_updates COMMAND...: the command finishes an installation. A package's script may fail until an update mends
+# it, so the command gets a second try after the updates. A command before || would ignore set -e.
+or_with_updates() {
+  "$@" &
+  if wait $!; then return; fi
+  # shellcheck disable=SC2154 # the caller has the variable
+  if [[ $manager == yum ]]; then
+    yum_upgrade
+  else
+    [[ $(dpkg --audit) ]] || return 1
+    stay_in_release_apt
+    DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 UCF_FORCE_CONFFOLD=1 apt_get "${APT_UPGRADE[@]}" --no-remove --fix-broken
+  fi
+  "$@"
+}

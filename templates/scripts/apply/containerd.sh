@@ -41,7 +41,7 @@ replace_packages() (
 # No source may have the old packages any more, so their files are kept too.
 run_step() {
   local old
-  install_packages
+  mend_and_install
   mapfile -t old < <(present_packages)
   keep_files_of "${old[@]%=*}"
   commit apply/job/containerd.before "${old[*]}"

@@ -6,11 +6,13 @@ advises 'no valid copy was found' "a package key needs another copy: see Package
 tries=3
 
 # finish_dpkg: apt repairs a package that a power cut has left half unpacked with its newest version. The present binaries
-# come back at the end of this job, so that the job that replaces them can be undone.
+# come back at the end of this job, so that the job that replaces them can be undone. A package whose script fails may
+# need what this job downloads.
 finish_dpkg() {
   back_up "$(command -v kubeadm)" "$(command -v kubelet)" "$(command -v kubectl)"
   if [[ $RUNTIME == crio ]]; then keep_crio; fi
-  run_step
+  run_step &
+  wait $! || [[ $(dpkg --audit) ]]
 }
 
 download_packages() (
@@ -26,6 +28,7 @@ download_with_apt() {
   apt_update || name_refused_keys "$RUN/sources.out"
   removes_only_the_runtime "$@"
   if apt_install --download-only --allow-downgrades --allow-change-held-packages "$@"; then return; fi
+  cat "$RUN/sources.out" # a source may be the reason
   name_refused_keys "$RUN/sources.out" || :
   return 1
 }

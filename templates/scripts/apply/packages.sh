@@ -4,4 +4,4 @@ step "installing packages" "see the output above"
 # shellcheck disable=SC2034 # the runner reads it
 tries=3
 
-run_step() { install_packages "${packages[@]}"; }
+run_step() { mend_and_install "${packages[@]}"; }

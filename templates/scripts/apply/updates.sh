@@ -1,6 +1,8 @@
 # shellcheck shell=bash
 # shellcheck disable=SC2154 # job.conf has the variables
 step "installing the system's updates" "see the output above"
+advises 'dpkg: error processing|scriptlet failed' \
+  "mend the cause on the machine, or wait for an update that does, or name a version that works in packages.extra; then run -patch again"
 # shellcheck disable=SC2034 # the runner reads it
 tries=3
 
@@ -9,7 +11,7 @@ update_with_apt() (
   export UCF_FORCE_CONFFOLD=1
   if [[ -e $MARK || $(dpkg --audit) ]]; then
     commit "${MARK##*/}"
-    run_step
+    or_with_updates run_step
   fi
   stay_in_release_apt
   commit "${MARK##*/}"
@@ -21,10 +23,7 @@ update_with_apt() (
 
 update_with_yum() (
   borrow_step prepare_packages-yum
-  if [[ -e $MARK ]]; then
-    keep_configuration
-    repair
-  fi
+  if [[ -e $MARK ]]; then or_with_updates finish_rpm; fi
   note_packages
   yum_upgrade
   keep_configuration
@@ -32,6 +31,11 @@ update_with_yum() (
   rm "$MARK"
   if [[ ! $new_kubelet ]]; then yum clean packages; fi
 )
+
+finish_rpm() {
+  keep_configuration
+  repair
+}
 
 # keep_configuration: rpm moves an edited file away, unless its package calls it noreplace.
 keep_configuration() {
@@ -54,10 +58,12 @@ run_step() {
   "update_with_$manager"
 }
 
-# Updates cannot be undone, but no package stays half installed.
+# Updates cannot be undone, but no package stays half installed, unless its own script fails. That alone does not make
+# the machine unhealthy.
 undo_step() {
   if [[ ! -e $STATE/packages.started ]]; then return; fi
   note_interruption
   if [[ $manager == yum ]]; then keep_configuration; fi
-  finish_packages
+  finish_packages &
+  wait $! || echo "the installation of packages is still unfinished" >>"$APPLY/log"
 }

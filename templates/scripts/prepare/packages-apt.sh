@@ -120,10 +120,11 @@ run_step() {
   # A source that is gone does not stop the step. Backports, for example, leave the mirrors long before their system's
   # end. If a package was only there, its installation fails later.
   apt_update || name_refused_keys "$RUN/sources.out"
-  complete
+  complete || : # the next lines may replace a package whose script fails
   renew_conffiles
   install_all
   unpack_again
+  complete
   if ((${#PACKAGES_HOLD[@]})); then apt-mark hold "${PACKAGES_HOLD[@]}"; fi
   sync
   rm -f "$MARK"
