@@ -17,6 +17,7 @@ func (m *machine) planSystem() {
 	m.planSELinux()
 	m.planFirewall()
 	m.planNodeAddresses()
+	m.planMemoryManager()
 	m.conf.set("TIMEZONE", m.System.Timezone.V)
 	m.planClock()
 	m.planProxy()
