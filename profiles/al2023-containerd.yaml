@@ -17,6 +17,7 @@ packages:
   lacks: {htop: null, screen: null}
   runtime: [containerd, runc]
   replacements: {containerd.io: [containerd, runc], docker-ce: [containerd, runc]}
+  lockedRelease: true
   imageSources: [amazonlinux]
   repositories:
     - {name: docker-ce, baseURL: null}

@@ -249,6 +249,9 @@ type Packages struct {
 	// the running kernel. If no source has that version any more, the machine installs the newest kernel with its
 	// modules, and reboots once. With apt, the package is installed only if the kernel lacks one of system.modules.
 	KernelModules text `yaml:"kernelModules" example:"kernel-modules-extra"`
+	// LockedRelease is whether dnf sees only the packages of the image's own release until /etc/dnf/vars/releasever
+	// names another one. gen apply -patch warns of that.
+	LockedRelease flag `yaml:"lockedRelease" example:"true"`
 	// OnImage are packages that every image of this system has, but that images of other systems lack.
 	OnImage list[text] `yaml:"onImage" example:"[git]"`
 	// Lacks maps well-known packages that the system's own sources do not have to their substitutes. An empty string

@@ -29,6 +29,7 @@ var (
 	StepDownload = jobStep(Restarting, "apply", "download", "packages, binaries, files and images that later jobs need")
 	// StepKernelArguments comes before a package can run update-grub.
 	StepKernelArguments = jobStep(Restarting, "apply", "kernel-arguments", "system.kernelArguments with cloud-init")
+	StepOldKernels      = jobStep(Lasting, "apply", "old-kernels", "-patch")
 	StepPackages        = jobStep(Restarting, "apply", "packages", "added packages.extra")
 	StepContainerd      = jobStep(Restarting, "apply", "containerd", "other packages of containerd")
 	StepHolds           = jobStep(Quiet, "apply", "holds", "packages.extra with a version")

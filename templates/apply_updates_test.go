@@ -44,6 +44,7 @@ func (m *machine) calls(commands string) string {
 	return out
 }
 
+// listsUpdates takes further variables after the name of the manager.
 func (m *machine) listsUpdates(manager, want string) {
 	m.t.Helper()
 	out := m.calls("manager=" + manager + "; list_updates | cat; find /run /var/tmp -name 'muster-sources*'")
@@ -67,12 +68,15 @@ func withConffile(version string) map[string]string {
 func TestPatchWithApt(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, nil, "")
-	m.hasInstalled(debs{{"tool", "1", "", withConffile("1")}, {"pinned", "1", "", nil}, {"greedy", "1", "", nil}, {"victim", "1", "", nil}})
+	m.hasInstalled(debs{{"tool", "1", "", withConffile("1")}, {"pinned", "1", "", nil}, {"greedy", "1", "", nil}, {"victim", "1", "", nil},
+		{"phased", "1", "", nil}})
 	m.mustShell("echo edited >/etc/tool.conf; apt-mark hold pinned")
 	m.write("etc/apt/apt.conf.d/zz-as-by-default", "APT::Install-Recommends true;\n", 0o644)
 	m.offers(debs{{"tool", "2", "Depends: library\n", withConffile("2")}, {"library", "1", "Recommends: absent, nice\n", nil},
-		{"nice", "1", "", nil}, {"pinned", "2", "", nil}, {"greedy", "2", "Conflicts: victim\n", nil}})
-	m.listsUpdates("apt", "update library 1\nupdate tool 2\nkept greedy\nlisted\n")
+		{"nice", "1", "", nil}, {"pinned", "2", "", nil}, {"greedy", "2", "Conflicts: victim\n", nil},
+		{"phased", "2", "Phased-Update-Percentage: 0\n", nil}})
+	m.write("etc/apt/apt.conf.d/zz-phases", "APT::Get::Never-Include-Phased-Updates true;\n", 0o644)
+	m.listsUpdates("apt", "update library 1\nupdate tool 2\nkept greedy\nsize 1\nlisted\n")
 	m.runsJob("apt", downloadUpdates, "done")
 	m.wantDebs(map[string]string{"tool": "1"})
 	must(t, os.Remove(m.base+"/standin/www/base/tool_2_all.deb"))
@@ -94,7 +98,7 @@ func TestPatchStaysInItsRelease(t *testing.T) {
 			{"base-files", version, "", map[string]string{"usr/lib/os-release": "ID=debian\nVERSION_CODENAME=" + codename + "\n"}}})
 	}
 	offer("12.99", "bookworm")
-	m.listsUpdates("apt", "update base-files 12.99\nupdate tool 2\nlisted\n")
+	m.listsUpdates("apt", "update base-files 12.99\nupdate tool 2\nsize [01]\nlisted\n")
 	offer("13.8", "trixie")
 	m.listsUpdates("apt", "release trixie\nlisted\n")
 	m.runsJob("apt", downloadUpdates, "undone download")
@@ -111,7 +115,7 @@ func TestPatchFinishesDpkgAfterAPowerCut(t *testing.T) {
 	m.runsJob("apt", downloadUpdates, "done")
 	m.giveJob("apt", installUpdates)
 	m.cutInPackage("tool", "-c", startJob)
-	m.listsUpdates("apt", "interrupted\nlisted\n")
+	m.listsUpdates("apt", "interrupted\nsize 0\nlisted\n")
 	yumWorker{m}.ends(bootJob, "undone updates")
 	m.wantDebs(map[string]string{"tool": "2"})
 	m.listsUpdates("apt", "listed\n")
@@ -136,7 +140,7 @@ func TestPatchUnpacksAgainAfterAPowerCut(t *testing.T) {
 	if due := m.read("due"); due != "the update of amd64-microcode\n" {
 		t.Errorf("a reboot is due for %q", due)
 	}
-	m.listsUpdates("apt", "update tool 2\nlisted\n")
+	m.listsUpdates("apt", "update tool 2\nsize [01]\nlisted\n")
 }
 
 func TestPackageWhoseScriptFailsIsMended(t *testing.T) {
@@ -191,7 +195,7 @@ func TestSourceGetsAnotherOrigin(t *testing.T) {
 	offer("1", "deb")
 	m.mustShell("apt-get -qq update")
 	offer("2", "deb")
-	m.listsUpdates("apt", "update tool 2\nlisted\n")
+	m.listsUpdates("apt", "update tool 2\nsize [01]\nlisted\n")
 	m.runsJob("apt", "steps=(apply_download) packages=(tool=2)", "done")
 	offer("3", "other")
 	m.runsJob("apt", "steps=(apply_download) packages=(tool=3)", "undone download")
@@ -212,7 +216,7 @@ func TestPatchWithDnf(t *testing.T) {
 
 	source("patches")
 	const kept = "kept greedy\nkept helper\nkept needy\n"
-	m.listsUpdates("yum", kept+"update ipset 7.5-1.el7\nupdate kernel 6.12.1-1.el10\nupdate tool 2-1\nlisted\n")
+	m.listsUpdates("yum", kept+"update ipset 7.5-1.el7\nupdate kernel 6.12.1-1.el10\nupdate tool 2-1\nsize 1\nlisted\n")
 	m.runsJob("yum", downloadUpdates, "done")
 	m.runsJob("yum", installUpdates, "done")
 	const want = "victim-1-1.noarch\ntool-2-1.noarch\nkubelet-1.33.4-1.noarch\ncontainerd.io-1.6.33-3.1.el7.noarch\n" +
@@ -279,5 +283,41 @@ func TestRebootIsDue(t *testing.T) {
 		if got != test.want {
 			t.Errorf("after %s: %q, want %q", test.before, got, test.want)
 		}
+	}
+}
+
+func TestPatchAfterAKeyHasExpired(t *testing.T) {
+	onEach(t, "debian12-apt", func(t *testing.T, release, manager string) {
+		m := newKeyMachine(t, release, manager, "before")
+		m.mustShell("mv /etc/apt/sources.list /etc/apt/sources.list.d/kubernetes.list")
+		m.offer("v1.37", m.extended)
+		m.mustRun("prepare")
+		m.age()
+		m.publish("after")
+		list := m.calls("manager=apt; list_updates | cat")
+		if !strings.Contains(list, "update kubelet") || strings.Contains(list, "failed") {
+			t.Error(list)
+		}
+		if m.read(m.file) != m.expired {
+			t.Error("the list has changed the key")
+		}
+		m.wantJob(downloadUpdates, "done")
+		m.wantJob(installUpdates, "done")
+		m.wantDebs(map[string]string{"kubelet": "1.34.9-1.1"})
+	})
+}
+
+func TestJobNamesTheHolderOfAptsLock(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	m.write("hold", "import fcntl, time\nf = open('/var/lib/dpkg/lock-frontend', 'w')\nfcntl.lockf(f, fcntl.LOCK_EX)\n"+
+		"open('/held', 'w')\ntime.sleep(600)\n", 0o600)
+	out := m.calls(string(embedded("scripts/apt.sh")) + `WAIT=60; mkdir -p $RUN; python3 /hold & holder=$!
+wait_for test -e /held
+apt_get install >/dev/null &
+is_named() { lock_holder | grep .; }
+wait_for is_named; kill $holder; wait; lock_holder`)
+	if len(regexp.MustCompile(`python3 \(process \d+\)`).FindAllString(out, -1)) != 1 {
+		t.Error(out)
 	}
 }

@@ -12,9 +12,9 @@ var JobVariables = []string{
 	"file_paths[]", "file_sources[]", "file_modes[]", "file_owners[]", "file_seen[]", "new_files[]", "also_kept[]", "stale_keys[]",
 	"new_users[]", "key_users[]", "groups_joined[]", "groups_left[]", "kubeconfig_users[]",
 	"units_on[]", "units_off[]", "units_masked[]", "units_unmasked[]",
-	"packages[]", "urls[]", "url_digests[]", "images[]", "key_ends[]",
+	"packages[]", "urls[]", "url_digests[]", "images[]", "key_ends[]", "disk_floor",
 	"arguments_added[]", "arguments_dropped[]", "rules_opened[]", "rules_closed[]", "rules_overlapped[]",
-	"readers[]", "cri_dockerd", "crio_packages[]", "containerd_packages[]", "old_runtime[]", "patches",
+	"readers[]", "cri_dockerd", "crio_packages[]", "containerd_packages[]", "old_runtime[]", "patches", "old_kernels[]",
 	"etcd_image", "kubeadm_packages[]", "upgrade[]", "folders[]", "restarts[]",
 	"new_kubelet", "kubelet_packages[]", "flags_added[]", "flags_dropped[]",
 	"cni_files[]", "addons[]",
@@ -35,7 +35,7 @@ func IsJobVariable(name string) bool {
 // CallVariables are all variables that gen sets for a function of ApplyCalls, besides some of Variables.
 var CallVariables = []string{
 	"paths[]", "texts[]", "units[]", "services[]",
-	"manager", "packages[]", "urls[]", "images[]", "source_paths[]", "source_texts[]",
+	"manager", "packages[]", "urls[]", "images[]", "source_paths[]", "source_texts[]", "disk_floor",
 }
 
 // declaring returns lines that make variables empty, because node.conf and gen leave out empty ones. From there on,

@@ -71,9 +71,9 @@ func TestApplyVariables(t *testing.T) {
 		}
 	}
 	for list, test := range map[string]struct{ declared, files, shared []string }{
-		"JobVariables": {JobVariables, jobs, []string{"scripts/apply.sh", "scripts/job.sh"}},
-		"CallVariables": {CallVariables, []string{"scripts/calls.sh", "scripts/missing-downloads.sh", "scripts/list-updates.sh"},
-			[]string{"scripts/missing-downloads.sh"}},
+		"JobVariables": {JobVariables, jobs, []string{"scripts/apply.sh", "scripts/job.sh", "scripts/room.sh"}},
+		"CallVariables": {CallVariables, []string{"scripts/calls.sh", "scripts/missing-downloads.sh", "scripts/list-updates.sh",
+			"scripts/room.sh"}, []string{"scripts/missing-downloads.sh", "scripts/room.sh"}},
 	} {
 		var want []string
 		for _, v := range test.declared {

@@ -65,6 +65,10 @@ var yumRPMs = map[string][]rpmPackage{
 		{name: "needy", version: "2-1", head: "Requires: helper"},
 		{name: "helper", version: "1-1", head: "Obsoletes: victim"},
 	},
+	"old-kernels": {
+		{name: "kernel", version: "6.10.1-1.el10_0.with.a.release.that.is.too.long.for.one.line.of.the.table", file: "kernel-6.10.1"},
+		{name: "kernel", version: "6.10.2-1.el10", file: "kernel-6.10.2"},
+	},
 	"next-release": {{name: "centos-release", version: "8.5-1.el8", head: "Provides: system-release(releasever) = 8"}},
 	"v1.33": {
 		{name: "kubelet", version: "1.33.4-1", says: "Kubernetes v1.33.4", unit: kubeletUnit, config: "/etc/sysconfig/kubelet"},

@@ -29,7 +29,7 @@ unlocked() {
 # apt_update [FLAG...]: runs apt-get update. If the clock is not synchronised, the dates of the package lists are not
 # checked, only their signatures. A new machine takes any origin and label, and Kubernetes' have the minor version.
 apt_update() {
-  local flags=(--option=Acquire::AllowReleaseInfoChange::{Origin,Label}=true "$@") rc
+  local flags=("--option=Acquire::AllowReleaseInfoChange::"{Origin,Label}"=true" "$@") rc
   synchronised || flags+=(-o Acquire::Check-Date=false)
   unlocked apt-get -q "${flags[@]}" update && rc=0 || rc=$?
   grep '^[EW]:' "$RUN/packages.out" >"$RUN/sources.out" || :

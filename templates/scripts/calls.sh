@@ -215,6 +215,14 @@ job_state() {
   answer state echo "$state"
   answer begun maybe cat "$APPLY/begun"
   answer log maybe tail -n 15 "$APPLY/log"
+  answer lock maybe lock_holder
+}
+
+# lock_holder: names the process for whose lock apt, dpkg or dnf waits.
+lock_holder() {
+  local id
+  id=$(maybe tail -qn 4 "$RUN/packages.out" "$APPLY/log" | sed -nE 's/.*(held by process|process with pid) ([0-9]+).*/\2/p' | tail -n 1)
+  if [[ $id && -e /proc/$id ]]; then echo "$(<"/proc/$id/comm") (process $id)"; fi
 }
 
 confirm_job() { if [[ -d $JOB ]]; then : >"$JOB/confirmed"; fi; }

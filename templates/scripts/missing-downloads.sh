@@ -10,7 +10,7 @@ find_missing_downloads() {
   local i
   set +e
   copy_sources_aside
-  if ((${#packages[@]})); then "ask_$manager" & fi
+  if ((${#packages[@]})); then ask_for_packages & fi
   for i in "${!images[@]}"; do ask_registry "$i" & done
   for i in "${!urls[@]}"; do ask_server "$i" & done
   wait
@@ -28,7 +28,7 @@ copy_sources_aside() {
 # copy_sources: copies the machine's package sources and mirrors, and lays the spec's changes over the copy.
 copy_sources() {
   local folder i file
-  for folder in /etc/apt/sources.list.d /etc/yum.repos.d /etc/containerd/certs.d; do
+  for folder in /etc/apt/{sources.list,preferences}.d /etc/yum.repos.d /etc/dnf/vars /etc/containerd/certs.d; do
     mkdir -p "$sources$folder" || return
     if [[ -d $folder ]]; then cp -RL "$folder/." "$sources$folder" || return; fi
   done
@@ -37,8 +37,13 @@ copy_sources() {
     mkdir -p "${file%/*}" || return
     printf %s "${source_texts[i]}" >"$file" || return
   done
-  find "$sources/etc/containerd/certs.d" -mindepth 1 -empty -delete || return
+  find "$sources"/etc/{containerd/certs.d,dnf/vars} -mindepth 1 -empty -delete || return
   find "$sources" -name hosts.toml -exec sed -i "s|\"/etc/containerd/certs.d/|\"$sources/etc/containerd/certs.d/|g" {} +
+}
+
+ask_for_packages() {
+  within_room "ask_$manager"
+  if [[ $outcome == full ]]; then rm -rf "$lists" && all_packages unknown; fi
 }
 
 all_packages() { printf "$1 packages %s\n" "${!packages[@]}"; }
@@ -50,12 +55,14 @@ update_copy_of_lists() {
   chmod 711 "$lists" # apt downloads as a user of its own
   cp -a /var/lib/apt/lists/. "$lists/lists"
   printf '%s\n' "Dir::Etc::SourceParts \"$sources/etc/apt/sources.list.d\";" "Dir::State::Lists \"$lists/lists\";" \
+    "Dir::Etc::PreferencesParts \"$sources/etc/apt/preferences.d\";" \
     "Dir::Cache::PkgCache \"$lists/cache\";" 'Dir::Cache::SrcPkgCache "";' 'Acquire::Check-Date false;' 'Acquire::Retries 0;' \
     'Acquire::AllowReleaseInfoChange { Origin true; Label true; };' '#clear APT::Update;' >"$sources/apt.conf"
-  timeout "$1" apt-get -qc "$sources/apt.conf" update 2>&1
+  timeout --foreground "$1" apt-get -qc "$sources/apt.conf" update 2>&1
 }
 
 copied_repositories() { echo "--setopt=reposdir=$sources/etc/yum.repos.d,/etc/yum/repos.d,/etc/distro.repos.d"; }
+copied_variables() { echo "--setopt=varsdir=/usr/share/dnf5/vars.d,/etc/yum/vars,$sources/etc/dnf/vars"; }
 
 ask_apt() {
   local i name said verdict=lacks
@@ -79,8 +86,9 @@ ask_apt() {
 
 ask_yum() {
   local i said verdict=lacks
-  said=$(timeout 70 yum --assumeno --nogpgcheck "$(no_excludes)" '--setopt=*.skip_if_unavailable=1' "$(copied_repositories)" \
-    --setopt={cachedir,system_cachedir,logdir}="$lists" install --downloadonly "${packages[@]}" 2>&1)
+  said=$(timeout --foreground 70 yum --assumeno --nogpgcheck "$(no_excludes)" '--setopt=*.skip_if_unavailable=1' \
+    "$(copied_repositories)" "$(copied_variables)" --setopt={cachedir,system_cachedir,logdir}="$lists" \
+    install --downloadonly "${packages[@]}" 2>&1)
   if ! grep -qE '^(Dependencies resolved|Nothing to do|No match for argument)' <<<"$said"; then all_packages unknown && return; fi
   if grep -qE 'Curl error|Status code: ([^4]|4[^0]|40[^4])' <<<"$said"; then verdict=unknown; fi
   for i in "${!packages[@]}"; do

@@ -63,7 +63,7 @@ func (p *patched) getsUpdates() {
 	}
 	p.says(p.root("w1", "cat /etc/team-tool.conf"), "^edited$")
 
-	p.says(p.apply(0, "-yes", "-patch"), "a reboot is due on cp1")
+	p.says(p.apply(0, "-yes", "-patch"), "(?s)==> backup.*a reboot is due on cp1")
 	p.says(p.root("cp1", "cat /etc/team-tool.conf"), "^of version 2$")
 	p.says(p.apply(0, "-dry-run"), "cp1 +warning: a reboot is due, for the update of "+microcode)
 	p.lacks(p.apply(0, "-yes", "-reboot"), "w1: reboot")

@@ -82,7 +82,8 @@ func look(ctx context.Context, s *session.Session, asked *request) (*schedule, e
 	}
 	d.plan.Agrees = len(d.plan.Changes)+len(d.plan.NotApplied)+len(d.plan.Refusals) == 0
 	batcher := rolling.NewBatcher(s, asked.MaxUnavailable, asked.Between, isDrained)
-	shared := &changer{Session: s, survey: found, store: &store{Session: s, survey: found}, plane: plane, gate: gate}
+	batcher.Lasting = (*machine).lastingChanges
+	shared := &changer{Session: s, survey: d.survey, store: &store{Session: s, survey: d.survey}, plane: plane, gate: gate}
 	return &schedule{shared, d.plan, drainer, batcher}, nil
 }
 

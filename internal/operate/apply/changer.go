@@ -20,6 +20,9 @@ type changer struct {
 
 func (c *changer) runJob(ctx context.Context, j *job) error {
 	j.Check = c.gate.At(j).Check
+	if j.mayBeMended() {
+		j.Check = c.gate.At(j).CheckReach
+	}
 	if err := c.Send(ctx, j.Job, j.complete()); err != nil {
 		return err
 	}

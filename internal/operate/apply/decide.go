@@ -47,7 +47,10 @@ func (r *request) isBehind(m *machine) bool {
 }
 
 func (s *survey) takesBackup() bool {
-	return s.Backup != nil && (len(s.addons) > 0 || slices.ContainsFunc(s.machines, func(m *machine) bool { return m.runsKubeadm }))
+	risksEtcd := func(m *machine) bool {
+		return m.runsKubeadm || (m.IsPlane && (m.patches || m.reboots || m.endsContainers()))
+	}
+	return s.Backup != nil && (len(s.addons) > 0 || slices.ContainsFunc(s.machines, risksEtcd))
 }
 
 func hasStage(stage change.Stage) func(*machine) bool {
@@ -110,6 +113,7 @@ func (p *machinePlanner) decide(m *machine) {
 	note(m.newKubelet, "kubelet "+p.version.String())
 	note(!m.newKubelet && p.awaits(p.kubelet.kind, m), "the kubelet restarts with the cluster's new configuration")
 	p.plan.Changes.Add(m.Name, m.Lines()...)
+	note(m.RecountsHugePages(), "the kubelet restarts, so that it offers the huge pages")
 	if m.patches {
 		p.plan.Changes.Add(m.Name, m.updates.lines()...)
 	}
@@ -180,10 +184,13 @@ func (p *machinePlanner) decideEtcd(m *machine) {
 // mayDrain is false if no other machine takes a machine's pods. It refuses the run if one would, but is out of service.
 func (d *draft) mayDrain(m *machine) bool {
 	others := rolling.Alternatives(d.all, m.Node, m.pods)
-	if slices.ContainsFunc(others, rolling.TakesPods) {
+	takesPods := func(n *session.Node) bool { // a machine outside of the run keeps its cordon
+		return rolling.TakesPods(n) && (!n.Object.Spec.Unschedulable || session.NodesOf(d.machines).Has(n.Name))
+	}
+	if slices.ContainsFunc(others, takesPods) {
 		return true
 	}
-	if len(others) > 0 {
+	if len(others) > 0 && !rolling.IsCordoned(m.Node) { // a drained one has to get the update that mends it
 		d.plan.Refusals.Addf(m.Name, "its pods could only move to nodes that are cordoned or unhealthy: uncordon or mend %s, or add "+
 			"-no-drain, which stops pods whatever their disruption budgets say", session.NamesOf(others))
 	}

@@ -31,6 +31,7 @@ func (c *machineChanger) download(ctx context.Context, m *machine) error {
 func (b *jobBuilder) downloadJob(m *machine) *job {
 	j := b.newJob(m, templates.StepFiles, templates.StepDownload)
 	j.Add("restore_files", "true")
+	j.Add("disk_floor", m.diskFloor())
 	j.takeSources()
 	j.Add("packages", slices.Concat(m.addedPackages(), m.crioPackages, m.newContainerd)...)
 	j.addContainerd()

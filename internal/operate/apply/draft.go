@@ -25,7 +25,7 @@ type machinePlanner struct{ *draft }
 func newDraft(found *survey) *draft {
 	d := &draft{found, session.NewPlan(found.Spec.Cluster.Metadata.Name.V, found.version)}
 	d.choose()
-	unfinished := pick.Where(d.machines, func(m *machine) bool { return rolling.IsUnfinished(m.Node) })
+	unfinished := pick.Where(d.machines, func(m *machine) bool { return rolling.IsUnfinished(m.Node) || m.updates.interrupted })
 	d.machines = append(unfinished, pick.Without(d.machines, unfinished)...)
 	(&clusterPlanner{d}).compareCluster()
 	for _, m := range d.machines {
@@ -40,8 +40,11 @@ func newDraft(found *survey) *draft {
 // choose finds the machines that the run may change, and names all others.
 func (d *draft) choose() {
 	for _, n := range d.readings {
+		if why := rolling.WhyBroken(n.Node); why != "" {
+			d.plan.Warnings.Add(n.Name, "an earlier run has left it broken: "+why)
+		}
 		switch m := n.machine; {
-		case n.trouble != nil && n.IsPlane:
+		case n.trouble != nil && n.IsPlane && !n.isDeadPlane():
 			d.plan.Refusals.Addf(n.Name, "all control planes have to take part: %v", n.trouble)
 		case !d.names(n):
 		case n.trouble != nil && rolling.IsUnfinished(n.Node):
@@ -64,6 +67,11 @@ func (d *draft) choose() {
 			if !m.Unfit {
 				d.machines = append(d.machines, m)
 			}
+		}
+	}
+	for _, n := range d.readings {
+		if n.trouble == nil && d.names(n) && rolling.WhyBroken(n.Node) != "" && !slices.Contains(d.machines, n.machine) {
+			d.plan.Refusals.Add(n.Name, "it is broken, and this spec cannot be applied to it: replace it, or name the others")
 		}
 	}
 	for _, w := range d.wanted {

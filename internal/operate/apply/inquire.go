@@ -44,17 +44,13 @@ func (in *inquirer) check(ctx context.Context) error {
 	if len(in.all.Planes()) < 3 && slices.ContainsFunc(in.comparedPlanes(), restarts) {
 		in.plan.Warnings.Add("", apiGoesAway)
 	}
-	var unhealthy session.Lines
-	err := in.Await(ctx, 120*in.Pause, func() (err error) { // a controller that has lost its Lease needs a minute to be Ready again
-		if unhealthy, err = in.plane.Problems(ctx, session.NodesOf(in.comparedPlanes())); err != nil || len(in.plan.Refusals) > 0 {
-			return err
-		}
-		return unhealthy.AsError()
-	})
-	if len(unhealthy) == 0 && err != nil {
+	unwell, err := in.checkPlanes(ctx)
+	if err != nil {
 		return err
 	}
-	in.plan.Refusals = append(in.plan.Refusals, unhealthy...)
+	if err := in.keepToUsers(ctx, unwell); err != nil || in.onlyUsers {
+		return err
+	}
 	return errors.Join(in.checkMissingDownloads(ctx), in.checkKeys(ctx), in.checkDrains(ctx), in.checkRemovedAPIs(ctx),
 		in.checkKubeadmAddons(ctx), in.checkDNS(ctx))
 }

@@ -21,7 +21,7 @@ type inquiry struct {
 	answer string
 }
 
-var sourceFile = regexp.MustCompile(`^/etc/(apt/sources\.list\.d|yum\.repos\.d|containerd/certs\.d)/`)
+var sourceFile = regexp.MustCompile(`^/etc/(apt/(sources\.list|preferences)\.d|dnf/vars|yum\.repos\.d|containerd/certs\.d)/`)
 
 // sourcesOf returns the variables with which a machine copies its package sources and mirrors, as the spec has them.
 func (b *jobBuilder) sourcesOf(m *machine) map[string][]string {
@@ -86,7 +86,7 @@ func (in *inquirer) checkMissingDownloads(ctx context.Context) error {
 	}
 	err := session.AtOnce(func(ctx context.Context, m *machine) error {
 		in.Say("  %s: asking its mirrors", m.Name)
-		seen, err := in.Call(ctx, m.Node, 0, inquiries[m].script+"missing_downloads", nil)
+		seen, err := in.Call(ctx, m.Node, 0, m.floorOfCalls()+inquiries[m].script+"missing_downloads", nil)
 		inquiries[m].answer = seen["missing_downloads"]
 		if err != nil {
 			inquiries[m].answer = "failed"

@@ -26,7 +26,7 @@ func TestDueRebootIsOnlyAWarningWithoutTheFlag(t *testing.T) {
 		succeeds)
 	says(t, c.Events, "^$")
 	says(t, c.to(Config{Reboot: true}), "cp2 +reboot, for the kernel", succeeds)
-	says(t, c.Events, "^cp2 cordoned true\ncp2 reboot\ncp2 cordoned false\nw1 cordoned true\nw1 reboot\nw1 cordoned false\n$")
+	says(t, c.Events, "^backup\ncp2 cordoned true\ncp2 reboot\ncp2 cordoned false\nw1 cordoned true\nw1 reboot\nw1 cordoned false\n$")
 	says(t, c.to(Config{Reboot: true}), "nothing to change", "!warning")
 }
 
@@ -45,7 +45,8 @@ func TestPatch(t *testing.T) {
 	c.agrees()
 	says(t, c.to(Config{Patch: true, Reboot: true}), `cp1, w1 +2 updates: libc6 2\.36-9\+deb12u14, linux-image`, "cp2 +1 update: tzdata",
 		"reboot, if the updates need", "cp2 +warning: kept back, .*: vim", "cannot be undone", succeeds)
-	says(t, c.Events, `^(.* download .*\n){3}w1 cordoned true
+	says(t, c.Events, `^(.* download .*\n){3}backup
+w1 cordoned true
 w1 files updates health confirm .*
 w1 reboot
 w1 cordoned false
@@ -145,4 +146,13 @@ func TestPinnedContainerdIsNoOrdinaryPackage(t *testing.T) {
 	c := start(t)
 	says(t, c.to(Config{}, pinned), "not applied: the change of containerd's packages", succeeds)
 	says(t, c.Machines["w1"].Job.Text("packages"), "^tree$")
+}
+
+func TestPatchWarnsOfALockedRelease(t *testing.T) {
+	const amazon, latest = "profile: al2023-containerd", "files: [{path: /etc/dnf/vars/releasever, contents: latest}]"
+	c := start(t, amazon)
+	c.Machines["w1"].Answers["updates"] = "releasever\n" + kernelUpdate
+	says(t, c.to(Config{Common: dryRun, Patch: true}, amazon), "cp1, cp2 +warning: its system gets no updates.*/etc/dnf/vars/releasever")
+	jobs, m := c.workerFor(amazon, latest)
+	says(t, strings.Join(jobs.sourcesOf(m)["source_paths"], " "), "^/etc/dnf/vars/releasever$")
 }

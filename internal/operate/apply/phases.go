@@ -45,6 +45,11 @@ func (s *schedule) phases() []session.Phase {
 		session.NewPhase("machines", len(visits) > 0, s.batcher.InBatches(visits, ofMachines.changeMachines)),
 		batched("labels and taints", hasStage(change.OnNode), (*machine).getsEvictingTaint, ofMachines.changeNode),
 	}
+	records := session.NewPhase("records", true, s.saveRecords)
+	if s.onlyUsers {
+		return append([]session.Phase{records}, machines...)
+	}
+	recheck := func(ctx context.Context, m *machine) error { return s.gate.At(m).Recheck(ctx) }
 	changes := slices.Concat(planes, machines, addonsOfKubeadm)
 	if s.kubeletsGoFirst() {
 		changes = slices.Concat(machines, planes, addonsOfKubeadm)
@@ -52,10 +57,11 @@ func (s *schedule) phases() []session.Phase {
 		changes = slices.Concat(planes, addonsOfKubeadm, machines)
 	}
 	return slices.Concat([]session.Phase{
+		of("broken machines", s.holdsUpPlanes, session.InTurn(recheck)),
 		of("download", s.jobs.downloads, session.Counted(s.Pacer, ofMachines.download)),
 		of("rendezvous", hasStage(change.OnRendezvous), session.InTurn(ofPlanes.updateRendezvous)),
 		session.NewPhase("backup", s.takesBackup(), s.Backup),
-		session.NewPhase("records", true, s.saveRecords),
+		records,
 	}, changes, []session.Phase{
 		batched("the API's addresses", func(m *machine) bool { return s.awaits(change.NewEndpoint, m) }, always,
 			ofAddons.restartCallers),

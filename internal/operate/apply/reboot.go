@@ -7,6 +7,7 @@ import (
 
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/rolling"
 )
 
 // dueIn returns why the machine's system waits for a reboot. templates/scripts/reboot.sh finds that out.
@@ -19,6 +20,9 @@ func (p *machinePlanner) decideReboot(m *machine) string {
 	awaited, due := m.AwaitsReboot(), dueIn(m.Observed)
 	if m.newContainerd != nil {
 		due = append(due, "the new containerd")
+	}
+	if p.Reboot && (m.patches || len(m.addedPackages()) > 0) && rolling.WhyBroken(m.Node) != "" {
+		due = append(due, "the packages that may mend it")
 	}
 	causes := strings.Join(slices.Concat(awaited, due), ", ")
 	m.reboots = p.Reboot && causes != ""

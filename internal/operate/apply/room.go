@@ -12,29 +12,59 @@ import (
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
 )
 
 const mebibyte = 1 << 20
 
 var number = regexp.MustCompile(`\d+`)
 
+// numberIn returns the first number of a machine's answer, or 0.
+func numberIn(answer string) int {
+	n, _ := strconv.Atoi(number.FindString(answer))
+	return n
+}
+
+// downloadMargin is the MiB above the kubelet's threshold at which a machine stops a download.
+const downloadMargin = 32
+
+// diskFloor returns the variable disk_floor of templates/scripts/room.sh.
+func (m *machine) diskFloor() string {
+	return strconv.Itoa(m.evictsBelow(numberIn(m.Observed["free"])) + downloadMargin)
+}
+
+func (m *machine) floorOfCalls() string {
+	return session.Assignments(map[string][]string{"disk_floor": {m.diskFloor()}})
+}
+
+// roomNeeded returns the MiB of the downloads whose size is known, and the subject and verb for a message.
+func (m *machine) roomNeeded() (int, string) {
+	const version = 1024 // its packages and images
+	switch hasUpdates := m.patches && m.updates.size > 0; {
+	case m.newKubelet && hasUpdates:
+		return version + m.updates.size, "a new version and the updates need"
+	case m.newKubelet:
+		return version, "a new version needs"
+	case hasUpdates:
+		return m.updates.size + downloadMargin, "the updates need"
+	}
+	return 0, ""
+}
+
 // checkRoom keeps the downloads, which all machines do at once, from making their kubelets evict pods.
 func (c *checker) checkRoom(m *machine) {
-	const needed = 1024 // MiB for the packages and images of one version
-	mebibytes := func(answer string) int {
-		n, _ := strconv.Atoi(number.FindString(m.Observed[answer])) // a worker has no etcd
-		return n
-	}
-	free := mebibytes("free")
+	needed, need := m.roomNeeded()
+	free := numberIn(m.Observed["free"])
 	switch floor := m.evictsBelow(free); {
-	case !m.newKubelet:
+	case m.Object.Status.Conditions.Has("DiskPressure") && c.jobs.downloads(m):
+		c.plan.Refusals.Add(m.Name, "it has DiskPressure, so a download would make the kubelet evict pods: make room, or name the others")
 	case free < needed:
-		c.plan.Refusals.Addf(m.Name, "/var/lib has %d MiB free, and a new version needs %d: make room", free, needed+floor)
+		c.plan.Refusals.Addf(m.Name, "/var/lib has %d MiB free, and %s %d: make room", free, need, needed+floor)
 	case free < needed+floor:
-		c.plan.Refusals.Addf(m.Name, "/var/lib has %d MiB free, a new version needs %d, and the kubelet evicts pods below %d: make room",
-			free, needed, floor)
+		c.plan.Refusals.Addf(m.Name, "/var/lib has %d MiB free, %s %d, and the kubelet evicts pods below %d: make room",
+			free, need, needed, floor)
 	}
-	if free, size := mebibytes("etcd-room"), mebibytes("etcd-size"); m.writesEtcd && free < size+size/2 {
+	if free, size := numberIn(m.Observed["etcd-room"]), numberIn(m.Observed["etcd-size"]); m.writesEtcd && free < size+size/2 {
 		c.plan.Refusals.Addf(m.Name, "/etc/kubernetes has %d MiB free, and kubeadm copies etcd's %d MiB there: make room", free, size)
 	}
 }
@@ -47,8 +77,10 @@ func (m *machine) evictsBelow(free int) (floor int) {
 	if len(thresholds) == 0 {
 		thresholds = map[string]string{"nodefs.available": "10%", "imagefs.available": "15%"}
 	}
-	for _, signal := range []string{"nodefs.available", "imagefs.available"} {
-		if threshold := int(kubeapi.Amount(thresholds[signal], m.Capacity("ephemeral-storage")) / mebibyte); threshold < free {
+	soft := m.kubeletPairs(has, "evictionSoft", "eviction-soft")
+	const node, images = "nodefs.available", "imagefs.available"
+	for _, written := range []string{thresholds[node], thresholds[images], soft[node], soft[images]} {
+		if threshold := int(kubeapi.Amount(written, m.Capacity("ephemeral-storage")) / mebibyte); threshold < free {
 			floor = max(floor, threshold)
 		}
 	}
@@ -87,7 +119,7 @@ func (m *machine) kubeletPairs(config decode.Free, key, flag string) map[string]
 // checkFit drains a machine that becomes too small for its pods. A kubelet that starts admits them anew, and ends those
 // that do not fit, whatever their disruption budgets say.
 func (in *inquirer) checkFit(ctx context.Context, m *machine) error {
-	if m.drains || (!m.kubeletConfig && !m.Needs(change.Kubelet)) {
+	if m.drains || (!m.kubeletConfig && !m.Needs(change.Kubelet) && !m.RecountsHugePages()) {
 		return nil
 	}
 	pods, err := in.PodsOn(ctx, m.Node)
@@ -149,6 +181,9 @@ func (m *machine) reserved(config decode.Free, resource string) (sum float64) {
 		if resource == "memory" && strings.HasPrefix(name, "hugepages-") {
 			sum += m.Capacity(name)
 		}
+	}
+	if resource == "memory" && m.RecountsHugePages() { // of the usual size
+		sum += float64(numberIn(m.NewHugePages()))*2*mebibyte - m.Capacity("hugepages-2Mi")
 	}
 	return sum
 }

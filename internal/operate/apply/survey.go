@@ -21,6 +21,8 @@ type survey struct {
 	// machines are those that this run may change.
 	machines []*machine
 	jobs     *jobBuilder
+	// onlyUsers is true if the run leaves all else to a later one.
+	onlyUsers bool
 }
 
 func newSurvey(asked *request, found *cluster, readings []*reading) *survey {

@@ -12,6 +12,7 @@ import (
 	"muster/internal/base/pick"
 	"muster/internal/generate/redact"
 	"muster/internal/operate/session"
+	"muster/templates"
 )
 
 // updates is a machine's answer to the call of that name. templates/scripts/list-updates.sh has its format.
@@ -20,7 +21,11 @@ type updates struct {
 	packages, kept, failures []string
 	otherRelease             string
 	interrupted, listed      bool
-	bootFree, bootNeeded     int
+	// oldKernels are the packages that the system's own limit removes.
+	oldKernels []string
+	// These are MiB.
+	bootFree, bootNeeded, bootFreed, size int
+	hasReleasever                         bool
 }
 
 func parseUpdates(answer string) (u updates) {
@@ -38,6 +43,14 @@ func parseUpdates(answer string) (u updates) {
 			u.interrupted = true
 		case "boot":
 			_, _ = fmt.Sscan(rest, &u.bootFree, &u.bootNeeded) // without numbers nothing is refused
+		case "old":
+			u.oldKernels = append(u.oldKernels, rest)
+		case "freed":
+			u.bootFreed = numberIn(rest)
+		case "size":
+			u.size = numberIn(rest)
+		case "releasever":
+			u.hasReleasever = true
 		case "listed":
 			u.listed = true
 		}
@@ -60,9 +73,13 @@ func (r *reader) readUpdates(ctx context.Context, all []*reading, jobs *jobBuild
 	asked := pick.Where(named, func(m *machine) bool { return m.manager() != "" })
 	return session.Counted(r.Pacer, func(ctx context.Context, m *machine) error {
 		r.SayStep(m.Node, "asking for updates")
+		keys, err := keyInquiryFor(m)
+		if err != nil {
+			return err
+		}
 		limited, cancel := context.WithTimeout(ctx, listLimit)
 		defer cancel()
-		seen, err := r.Call(limited, m.Node, 0, session.Assignments(jobs.sourcesOf(m))+"updates", nil)
+		seen, err := r.Call(limited, m.Node, 0, session.Assignments(jobs.sourcesOf(m))+keys.script+m.floorOfCalls()+"updates", nil)
 		m.updates = parseUpdates(seen["updates"])
 		if err != nil && !errors.Is(err, session.ErrGone) {
 			m.updates.failures = []string{err.Error()}
@@ -96,6 +113,10 @@ func (p *machinePlanner) decideUpdates(m *machine) {
 	for _, failure := range u.failures {
 		p.plan.NotApplied.Add(m.Name, "the updates of a package source that fails: "+failure)
 	}
+	if m.Plan.Profile.Packages.LockedRelease.V && !u.hasReleasever {
+		p.plan.Warnings.Add(m.Name, "its system gets no updates, because dnf sees only the release of its image: add "+
+			"{path: /etc/dnf/vars/releasever, contents: latest} to files")
+	}
 	if len(u.kept) > 0 {
 		p.plan.Warnings.Add(m.Name, wrapped("kept back, because they would remove a package or need a held one:", u.kept))
 	}
@@ -108,9 +129,9 @@ func (p *machinePlanner) decideUpdates(m *machine) {
 
 func (p *machinePlanner) checkUpdates(m *machine) {
 	u := m.updates
-	if u.bootFree < u.bootNeeded && slices.ContainsFunc(u.packages, kernelPackage.MatchString) {
-		p.plan.Refusals.Addf(m.Name, "/boot has %d MiB free, and a new kernel needs %d: remove old kernels there, which -patch never does",
-			u.bootFree, u.bootNeeded)
+	if u.bootFree+u.bootFreed < u.bootNeeded && slices.ContainsFunc(u.packages, kernelPackage.MatchString) {
+		p.plan.Refusals.Addf(m.Name, "/boot has %d MiB free, and a new kernel needs %d: remove kernels there that the system's own "+
+			"limit keeps", u.bootFree+u.bootFreed, u.bootNeeded)
 	}
 	for _, update := range u.packages {
 		name, version, _ := strings.Cut(update, " ")
@@ -127,10 +148,35 @@ func (p *machinePlanner) checkUpdates(m *machine) {
 	}
 }
 
+// lastingChanges names what no undo takes back.
+func (m *machine) lastingChanges() (items []string) {
+	if m.patches {
+		items = m.updates.packages
+	}
+	if m.reboots {
+		items = slices.Concat(items, dueIn(m.Observed), m.AwaitsReboot())
+	}
+	return slices.Concat(items, m.addedPackages())
+}
+
+func (j *job) addUpdates() {
+	if !j.patches {
+		return
+	}
+	j.Steps = append(j.Steps, templates.StepUpdates, templates.StepConfirm)
+	if len(j.updates.oldKernels) > 0 {
+		j.Steps = append(j.Steps, templates.StepOldKernels)
+		j.Add("old_kernels", j.updates.oldKernels...)
+	}
+}
+
 // lines returns the plan's lines for the updates.
 func (u updates) lines() (lines []string) {
 	if u.interrupted {
 		lines = append(lines, "finish an interrupted installation of packages, and install all updates")
+	}
+	if len(u.oldKernels) > 0 {
+		lines = append(lines, wrapped("remove old kernels:", u.oldKernels))
 	}
 	if len(u.packages) == 1 {
 		lines = append(lines, "1 update: "+u.packages[0])

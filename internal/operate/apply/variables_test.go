@@ -116,7 +116,7 @@ func TestCallVariablesAreDeclared(t *testing.T) {
 	keys, err := keyInquiryFor(m)
 	must(t, err)
 	set := map[string]bool{}
-	for _, script := range []string{lookCall(r.wanted), r.inquiryFor(m).script, keys.script} {
+	for _, script := range []string{lookCall(r.wanted), r.inquiryFor(m).script, keys.script, m.floorOfCalls()} {
 		for _, found := range regexp.MustCompile(`(?m)^(\w+)=\(`).FindAllStringSubmatch(script, -1) {
 			set[found[1]] = true
 		}

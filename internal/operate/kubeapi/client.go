@@ -81,7 +81,9 @@ func Has(err error, reason string) bool {
 func (s *Status) Error() string {
 	text := s.Message
 	for _, cause := range s.Details.Causes {
-		text += " " + cause.Message
+		if !strings.Contains(text, cause.Message) {
+			text += " " + cause.Message
+		}
 	}
 	return text
 }

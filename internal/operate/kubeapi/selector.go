@@ -71,7 +71,7 @@ func (t Taint) isToleratedBy(o toleration) bool {
 // IsOfCondition reports whether a Node has the taint only while it is cordoned or unwell.
 func (t Taint) IsOfCondition() bool {
 	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasPrefix(t.Key, "node.cloudprovider.kubernetes.io/") ||
-		strings.HasSuffix(t.Key, "/agent-not-ready") // as of Cilium
+		strings.HasSuffix(t.Key, "/agent-not-ready") || t.Key == "ToBeDeletedByClusterAutoscaler" || t.Key == "karpenter.sh/disrupted"
 }
 
 // Repels reports whether the taint keeps pods off a Node that is healthy and uncordoned.

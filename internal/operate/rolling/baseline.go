@@ -24,6 +24,8 @@ type baseline struct {
 	Peer    string `json:"peer"`
 	// Servers are the API's addresses that gen has reached.
 	Servers []string `json:"servers"`
+	// Broken says what has failed after the change. gen status reads it too.
+	Broken string `json:"broken,omitempty"`
 }
 
 // IsUnfinished reports whether an earlier run has stopped at a machine.
@@ -31,16 +33,16 @@ func IsUnfinished(n *session.Node) bool {
 	return n.Object.Metadata.Annotations[BaselineMark] != "" || IsCordoned(n)
 }
 
-func (v *Visit) readBaseline() error {
-	mark := v.node.Object.Metadata.Annotations[BaselineMark]
+func baselineOf(n *session.Node) (before baseline, err error) {
+	mark := n.Object.Metadata.Annotations[BaselineMark]
 	if mark == "" {
-		return nil
+		return before, nil
 	}
-	if err := json.Unmarshal([]byte(mark), &v.before); err != nil {
-		return fmt.Errorf("%s has an unfinished change, and the note of what worked before is damaged (%w): if the node works, run "+
-			"kubectl annotate node %[1]s %[3]s-", v.node.Name, err, BaselineMark)
+	if err := json.Unmarshal([]byte(mark), &before); err != nil {
+		return before, fmt.Errorf("%s has an unfinished change, and the note of what worked before is damaged (%w): if the node "+
+			"works, run kubectl annotate node %[1]s %[3]s-", n.Name, err, BaselineMark)
 	}
-	return nil
+	return before, nil
 }
 
 func (v *Visit) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPods bool) error {
@@ -55,6 +57,10 @@ func (v *Visit) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPod
 	if mayCutPods || v.before.PodNetwork {
 		v.notePodNetwork(ctx, v.peersOutside(batch))
 	}
+	return v.saveBaseline(ctx)
+}
+
+func (v *Visit) saveBaseline(ctx context.Context) error {
 	text, err := json.Marshal(v.before)
 	if err != nil {
 		return err
@@ -89,10 +95,18 @@ func (v *Visit) hasItsBaseline(ctx context.Context) error {
 
 // Check lets a machine keep its change if all of its baseline still works.
 func (v *Visit) Check(ctx context.Context) error {
+	if err := v.CheckReach(ctx); err != nil {
+		return err
+	}
+	return v.hasItsBaseline(ctx)
+}
+
+// CheckReach is the part of Check that a broken machine has to pass too.
+func (v *Visit) CheckReach(ctx context.Context) error {
 	if len(v.before.Servers) > 0 { // another API server would still reach its kubelet
 		if lost := pick.Without(v.before.Servers, v.API.Reachable(ctx)); len(lost) > 0 {
 			return fmt.Errorf("this computer no longer reaches %s", strings.Join(lost, ", "))
 		}
 	}
-	return v.hasItsBaseline(ctx)
+	return nil
 }

@@ -65,11 +65,13 @@ type Batcher[M session.Machine] struct {
 	limit   Limit
 	between between
 	drains  func(M) bool
+	// Lasting may name what a machine gets for good, such as its updates. The first one to get an item goes alone.
+	Lasting func(M) []string
 }
 
 // NewBatcher gets the command of -between or "", and a function that says which machines are drained.
 func NewBatcher[M session.Machine](s *session.Session, limit Limit, command string, drains func(M) bool) Batcher[M] {
-	return Batcher[M]{s.Pacer, s.Nodes(), limit, between{s.Pacer, command}, drains}
+	return Batcher[M]{s.Pacer, s.Nodes(), limit, between{s.Pacer, command}, drains, func(M) []string { return nil }}
 }
 
 // Divide makes the batches of a phase. The first one goes alone, and so does each control plane. Those at which an
@@ -82,7 +84,17 @@ func (r Batcher[M]) Divide(machines []M, disturbs func(M) bool, workersFirst boo
 	slices.SortStableFunc(singles, func(a, b Batch[M]) int { return cmp.Compare(a.turn(workersFirst), b.turn(workersFirst)) })
 	limit := r.limit.Of(len(r.nodes) - len(r.nodes.Planes()))
 	room, nextQuiet := 0, 1
+	tried := map[string]bool{}
 	for _, single := range singles {
+		known := len(tried)
+		for _, item := range r.Lasting(single.Machines[0]) {
+			tried[item] = true
+		}
+		if len(tried) > known {
+			all = append(all, single)
+			room = 0
+			continue
+		}
 		if last := len(all) - 1; room > 0 && r.mayJoin(all[last], single) {
 			all[last].Machines = append(all[last].Machines, single.Machines...)
 			room--
@@ -159,7 +171,9 @@ func (r Batcher[M]) changeBatch(ctx context.Context, b Batch[M], do func(context
 	if len(machines) == 0 {
 		return nil
 	}
-	if b.disturbs {
+	// An earlier run has waited before it drained these machines, and the command may wait for their pods.
+	isDrained := b.resumes && !slices.ContainsFunc(machines, func(n M) bool { return !n.AsNode().Object.Spec.Unschedulable })
+	if b.disturbs && !isDrained {
 		if err := r.between.await(ctx, session.NodesOf(machines)); err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
@@ -22,10 +23,22 @@ type ControlPlane struct {
 	asking sync.Mutex
 	began  time.Time
 	err    error
+	// excused are the control planes whose problems do not count.
+	excused session.Nodes
 }
 
 // NewControlPlane returns that of a session.
 func NewControlPlane(s *session.Session) *ControlPlane { return &ControlPlane{Session: s} }
+
+// Excuse lets a plan do without the health of some control planes. That of a visited one counts again at the visit's end.
+func (c *ControlPlane) Excuse(planes session.Nodes) { c.excused = append(c.excused, planes...) }
+
+// recall needs no lock, because a control plane is alone in its batch.
+func (c *ControlPlane) recall(n *session.Node) {
+	if n.IsPlane {
+		c.excused = pick.Without(c.excused, session.Nodes{n})
+	}
+}
 
 // PlaneHealth is what a control plane says of itself. With an external etcd it has only APIIsReady.
 type PlaneHealth struct {
@@ -85,10 +98,11 @@ func (c *ControlPlane) Problems(ctx context.Context, planes session.Nodes) (foun
 		return nil, err
 	}
 	for _, pod := range pods {
-		if !pod.Ready() && pod.Controller().Kind == "Node" {
+		if !pod.Ready() && pod.Controller().Kind == "Node" && !c.excused.Has(pod.Spec.NodeName) {
 			found.Addf(pod.Spec.NodeName, "the pod %s is not Ready", pod)
 		}
 	}
+	planes = pick.Without(planes, c.excused)
 	answers := make([][]string, len(planes))
 	err = session.AtOnce(func(ctx context.Context, n *session.Node) error {
 		answers[slices.Index(planes, n)] = c.problemsOf(ctx, n)
@@ -98,6 +112,12 @@ func (c *ControlPlane) Problems(ctx context.Context, planes session.Nodes) (foun
 		found.Add(n.Name, answers[i]...)
 	}
 	return found, err
+}
+
+// hasOwnProblem is false if only other control planes are unhealthy.
+func (c *ControlPlane) hasOwnProblem(ctx context.Context, n *session.Node) bool {
+	found, err := c.Problems(ctx, session.Nodes{n})
+	return err == nil && slices.ContainsFunc(found, func(l session.Line) bool { return l.Machine == n.Name })
 }
 
 func (c *ControlPlane) problemsOf(ctx context.Context, n *session.Node) (found []string) {

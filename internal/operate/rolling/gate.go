@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"muster/internal/base/pick"
 	"muster/internal/operate/session"
 )
 
@@ -15,10 +16,11 @@ type Gate struct{ visits map[*session.Node]*Visit }
 func NewGate(drainer *Drainer) (*Gate, error) {
 	g := &Gate{map[*session.Node]*Visit{}}
 	for _, n := range drainer.Nodes() {
-		g.visits[n] = &Visit{Session: drainer.Session, plane: drainer.plane, drainer: drainer, node: n}
-		if err := g.visits[n].readBaseline(); err != nil {
+		before, err := baselineOf(n)
+		if err != nil {
 			return nil, err
 		}
+		g.visits[n] = &Visit{Session: drainer.Session, plane: drainer.plane, drainer: drainer, node: n, before: before}
 	}
 	return g, nil
 }
@@ -26,7 +28,7 @@ func NewGate(drainer *Drainer) (*Gate, error) {
 // At returns the visit of a machine.
 func (g *Gate) At(n session.Machine) *Visit { return g.visits[n.AsNode()] }
 
-// Visit is one machine's way through a change: Begin, and then End, GiveUp or ReleaseIfSound.
+// Visit is one machine's way through a change: Begin, and then End, GiveUp, ReleaseIfSound or Hold.
 type Visit struct {
 	*session.Session
 	plane   *ControlPlane
@@ -34,8 +36,8 @@ type Visit struct {
 	node    *session.Node
 	before  baseline
 	// inherited is true if an earlier run has taken the baseline, and leftCordoned if it has not uncordoned the machine.
-	inherited, leftCordoned bool
-	rebooted                bool
+	inherited, leftCordoned   bool
+	rebooted, cordonsIfBroken bool
 }
 
 // Around changes a machine while the control plane is healthy, and waits until all that worked before works again.
@@ -65,19 +67,29 @@ func (v *Visit) Begin(ctx context.Context, batch session.Nodes, mayCutPods bool)
 	}
 	v.inherited = IsUnfinished(v.node)
 	v.leftCordoned = IsCordoned(v.node)
+	v.cordonsIfBroken = mayCutPods && len(Alternatives(pick.Without(v.Nodes(), batch), v.node, nil)) > 0
 	return v.takeBaseline(ctx, batch, mayCutPods)
 }
 
 // End waits until the machine and the control plane are as healthy as before.
 func (v *Visit) End(ctx context.Context) error {
-	if err := v.Await(ctx, v.Timeout, func() error { return v.isBack(ctx) }); err != nil {
-		return fmt.Errorf("it has the change, but the run stops here: %w", err)
+	if err := v.awaitReturn(ctx); err != nil {
+		return fmt.Errorf("it has the change, but the run stops here: %w", v.Hold(ctx, err))
 	}
 	if err := v.plane.AwaitHealth(ctx); err != nil {
+		if v.node.IsPlane && v.plane.hasOwnProblem(ctx, v.node) {
+			err = v.Hold(ctx, err)
+		}
 		return fmt.Errorf("it has the change, but the run stops here: %w", err)
 	}
 	v.SayStep(v.node, "done")
+	v.before.Broken = ""
 	return v.markNode(ctx, nil)
+}
+
+func (v *Visit) awaitReturn(ctx context.Context) error {
+	v.plane.recall(v.node)
+	return v.Await(ctx, v.Timeout, func() error { return v.isBack(ctx) })
 }
 
 func (v *Visit) isBack(ctx context.Context) error {
@@ -96,15 +108,22 @@ func (v *Visit) isBack(ctx context.Context) error {
 // GiveUp is for a machine that is as this run has found it.
 func (v *Visit) GiveUp(ctx context.Context) error {
 	if v.leftCordoned {
-		return v.ReleaseIfSound(ctx)
+		return v.ReleaseIfSound(ctx, false)
 	}
 	return errors.Join(v.dropBaseline(ctx), v.drainer.Uncordon(ctx, v.node))
 }
 
-// ReleaseIfSound is for a machine that may have a part of a change.
-func (v *Visit) ReleaseIfSound(ctx context.Context) error {
-	if err := v.hasItsBaseline(ctx); err != nil {
-		return fmt.Errorf("it is not uncordoned, and the next run begins with it: %w", err)
+// ReleaseIfSound is for a machine that may have a part of a change, which no undo rules out. If it is known to have one,
+// the next run begins with it in any case.
+func (v *Visit) ReleaseIfSound(ctx context.Context, hasPart bool) error {
+	if err := v.Await(ctx, v.Timeout, func() error { return v.hasItsBaseline(ctx) }); err != nil {
+		return fmt.Errorf("it is not uncordoned, because it does not work as before: %w", v.Hold(ctx, err))
+	}
+	switch {
+	case v.before.Broken != "": // only End shows that it is mended
+		return nil
+	case hasPart:
+		return v.drainer.Uncordon(ctx, v.node)
 	}
 	return errors.Join(v.dropBaseline(ctx), v.drainer.Uncordon(ctx, v.node))
 }

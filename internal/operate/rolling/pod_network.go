@@ -15,7 +15,7 @@ import (
 // are enough.
 func (v *Visit) peersOutside(batch session.Nodes) (peers []string) {
 	for _, other := range pick.Without(v.Nodes(), batch) {
-		if other.Object.Ready() {
+		if other.Object.Ready() && WhyBroken(other) == "" {
 			peers = append(peers, other.Name)
 		}
 	}
@@ -23,11 +23,19 @@ func (v *Visit) peersOutside(batch session.Nodes) (peers []string) {
 	return slices.Concat(peers[first:], peers[:first])
 }
 
+// keepPeer replaces the baseline's peer if that has gone or failed since. Without one, a machine that is cut off would pass.
+func (v *Visit) keepPeer(peers []string) {
+	switch {
+	case len(peers) == 0:
+		v.before.Peer = ""
+	case v.before.Peer != "" && !slices.Contains(peers, v.before.Peer):
+		v.before.Peer = peers[0]
+	}
+}
+
 // notePodNetwork adds to the baseline what a new pod on the machine can do now, unless it has that already.
 func (v *Visit) notePodNetwork(ctx context.Context, peers []string) {
-	if !slices.Contains(peers, v.before.Peer) {
-		v.before.Peer = ""
-	}
+	v.keepPeer(peers)
 	if v.before.PodNetwork {
 		return
 	}

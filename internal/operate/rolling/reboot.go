@@ -29,10 +29,14 @@ func (v *Visit) Reboot(ctx context.Context, boot string) (session.Answers, error
 		return restarts
 	})
 	if errors.Is(err, restarts) {
-		return nil, fmt.Errorf("%s has not come back from its reboot: see its console", v.node.Name)
+		return nil, v.Hold(ctx, fmt.Errorf("%s has not come back from its reboot: see its console", v.node.Name))
 	}
 	if err != nil {
 		return nil, err
 	}
-	return v.Call(ctx, v.node, v.Timeout, "after_change", nil) // until pods start, their status is that of the last boot
+	seen, err := v.Call(ctx, v.node, v.Timeout, "after_change", nil) // until pods start, their status is that of the last boot
+	if err != nil {
+		return nil, v.Hold(ctx, err)
+	}
+	return seen, nil
 }

@@ -95,6 +95,9 @@ func (s *Session) Call(ctx context.Context, n *Node, limit time.Duration, line s
 		if kubeapi.Is(s.API.Get(ctx, n.pod, &pod), http.StatusNotFound) || pod.Ended() {
 			n.pod = ""
 		}
+		if kubeapi.Is(err, http.StatusNotFound) {
+			err = errors.New("gen's pod does not run there, as while the runtime or the machine restarts")
+		}
 		return cmp.Or(s.Refresh(ctx, n), fmt.Errorf("%s does not answer: %w%s", n.Name, err, adviceFor(err)))
 	})
 	return answers, err

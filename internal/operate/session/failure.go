@@ -16,6 +16,8 @@ type JobFailure struct {
 	Outcome, Step, Log string
 	// Lasts is true if a step without an undo has begun.
 	Lasts bool
+	// Objection is why gen has not confirmed the job, or nil.
+	Objection error
 }
 
 // Verdict says what has become of the machine.
@@ -34,6 +36,9 @@ func (f *JobFailure) Verdict() string {
 
 func (f *JobFailure) Error() string {
 	text := f.Verdict()
+	if f.Objection != nil {
+		return text + ": " + WithoutAdvice(f.Objection)
+	}
 	for line := range strings.Lines(redact.Text(f.Log)) {
 		line = strings.TrimSpace(line)
 		text += "\n  | " + terminal.Masked(line[strings.LastIndex(line, "\r")+1:]) // dpkg overwrites its line

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"muster/internal/base/shell"
+	"muster/internal/base/terminal"
 	"muster/templates"
 )
 
@@ -26,6 +27,7 @@ func (s *Session) follow(ctx context.Context, n *Node, own *Job) error {
 		whose = "orphaned"
 	}
 	n.works = true
+	var objection error
 	for {
 		seen, err := s.Call(ctx, n, s.Patience(), "job_state "+shell.Quote(state)+" "+whose, nil)
 		if err != nil {
@@ -36,11 +38,12 @@ func (s *Session) follow(ctx context.Context, n *Node, own *Job) error {
 		n.works = outcome == "running"
 		begun := strings.Fields(seen["begun"])
 		p.showBegun(begun)
+		p.showLock(seen.Word("lock"))
 		switch {
 		case outcome == "done":
 			return nil
 		case outcome != "running":
-			return &JobFailure{outcome, step, seen["log"], hasLastingStep(append(begun, step))}
+			return &JobFailure{outcome, step, seen["log"], hasLastingStep(append(begun, step)), objection}
 		case step != "start":
 			p.show(step) // the undo is no step, and the job of an earlier release lists none
 		}
@@ -50,8 +53,8 @@ func (s *Session) follow(ctx context.Context, n *Node, own *Job) error {
 		if own == nil || step != templates.StepConfirm.Name {
 			continue
 		}
-		if err := s.confirm(ctx, own); err != nil {
-			s.Say("  %s: not confirmed yet: %s", n.Name, WithoutAdvice(err))
+		if objection = s.confirm(ctx, own); objection != nil {
+			s.Say("  %s: not confirmed yet: %s", n.Name, WithoutAdvice(objection))
 		}
 	}
 }
@@ -76,13 +79,23 @@ type progress struct {
 	// mu guards the other fields.
 	mu          sync.Mutex
 	shown       []string
-	step        string
+	step, lock  string
 	since, said time.Time
 }
 
 func (p *progress) showBegun(steps []string) {
 	for _, step := range steps {
 		p.show(step)
+	}
+}
+
+// showLock names each holder of the package manager's lock once.
+func (p *progress) showLock(holder string) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if holder != "" && holder != p.lock {
+		p.lock = holder
+		p.pacer.Say("  %s: waiting for %s, which holds the package manager's lock", p.machine.Name, terminal.Masked(holder))
 	}
 }
 

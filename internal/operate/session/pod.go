@@ -98,6 +98,9 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 	path := kubeapi.System + "/pods/" + name
 	critical := !podNetwork && s.isCritical(ctx, n)
 	err := s.API.Do(ctx, http.MethodPost, kubeapi.System+"/pods", s.podFor(n, name, podNetwork, critical), nil)
+	if kubeapi.Is(err, http.StatusForbidden) || kubeapi.Is(err, http.StatusUnprocessableEntity) || kubeapi.Is(err, http.StatusBadRequest) {
+		err = fmt.Errorf("%w; if that is a policy, exempt the pods with the label %s=%s in kube-system", err, nameLabel, PodName)
+	}
 	if err != nil && !kubeapi.Is(err, http.StatusConflict) {
 		return "", Final(fmt.Errorf("the cluster refuses the privileged pod %s in kube-system: %w", PodName, err))
 	}

@@ -2,6 +2,7 @@
 # shellcheck disable=SC2154 # job.conf has the variables
 step "downloading" "this machine must reach its package sources and registries, and they must have what gen list names"
 advises 'no valid copy was found' "a package key needs another copy: see Package keys in docs/air-gapped.md"
+advises 'would evict pods' "make room in /var, or make the disk larger"
 # shellcheck disable=SC2034 # the runner reads it
 tries=3
 
@@ -47,6 +48,10 @@ download_with_yum() {
 download_updates() (
   borrow_step "prepare_packages-$manager"
   if [[ -e $MARK ]]; then exit 0; fi
+  if [[ $(expiring_keys) ]] || ! keys_in_place; then
+    back_up "${KEY_FILES[@]}"
+    if [[ $manager == yum ]]; then accept_yum_keys; else accept_keys; fi
+  fi
   if [[ $manager == yum ]]; then
     yum clean expire-cache
     yum_upgrade --setopt=keepcache=1 --downloadonly
@@ -80,21 +85,34 @@ pull() {
   return 1
 }
 
-# attempt COMMAND...: goes on after a gap, so that one run names all. A command before || would ignore set -e.
+# attempt COMMAND...: goes on after a gap, so that one run names all.
 attempt() {
-  "$@" &
-  wait $! || incomplete=1
+  within_room "$@"
+  if [[ $outcome == full ]]; then give_room_back; fi
+  if [[ $outcome != "done" ]]; then incomplete=1; fi
+  stop_if_full
 }
+
+# give_room_back: does not wait for the undo, because the kubelet looks at the disk every ten seconds.
+give_room_back() {
+  rm -rf "$STAGED" "$STATE"/images/*.tar*
+  if [[ $manager == yum ]]; then yum clean packages || :; elif [[ $manager ]]; then unlocked apt-get clean || :; fi
+  if [[ -s $JOB/images.before ]]; then drop_pulls; fi
+  : >"$JOB/full"
+}
+
+stop_if_full() { [[ ! -e $JOB/full ]] || fail "the download was stopped at $disk_floor free MiB, or the kubelet would evict pods"; }
 
 run_step() {
   local i incomplete=0
+  stop_if_full
   if ((${#packages[@]})); then attempt download_packages "${packages[@]}"; fi
   if [[ $patches ]]; then attempt download_updates; fi
   if ((${#BINARY_PATHS[@]})); then STATE=$STAGED attempt first_boot prepare_binaries; fi
   for i in "${!urls[@]}"; do attempt fetch "${urls[i]}" "${url_digests[i]}" "$STAGED/${url_digests[i]}" 600; done
   attempt first_boot prepare_images
   if [[ $RUNTIME == containerd && ${images[*]} ]]; then note_images; fi
-  for i in "${!images[@]}"; do pull "$i" || incomplete=1; done
+  for i in "${!images[@]}"; do attempt pull "$i"; done
   return $incomplete
 }
 

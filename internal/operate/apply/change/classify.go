@@ -31,7 +31,7 @@ func (m *Machine) effectOf(key string) *Effect {
 		return chosen
 	}
 	switch {
-	case listed == Sources && m.isUsers(key):
+	case listed == Sources && m.isUsers(key), path.Dir(key) == "/etc/dnf/vars", path.Dir(key) == "/etc/apt/preferences.d":
 		return &Effect{Name: Sources.Name, NeededForDownload: true}
 	case listed != unknown:
 		return listed

@@ -78,7 +78,8 @@ var (
 		Steps: steps{confirm}, parts: "/etc/hosts /etc/crictl.yaml"}
 	Units = &Effect{Name: "units", Fields: "`units`", Does: "new ones start, and removed ones stop; a changed one waits for `-reboot`",
 		Steps: steps{templates.StepUnitsOff, templates.StepUnits, confirm}}
-	Sysctl = &Effect{Name: "sysctl", Fields: "`system.sysctl`", Does: "set at once; a removed one waits for `-reboot`",
+	Sysctl = &Effect{Name: "sysctl", Fields: "`system.sysctl`",
+		Does:  "set at once, and for huge pages the kubelet restarts; a removed one waits for `-reboot`",
 		Steps: steps{templates.StepSysctl, confirm}, parts: "/etc/sysctl.d/kubernetes.conf"}
 	Clock = &Effect{Name: "time", Fields: "`system.ntp`, `system.timezone`", Does: "the time service restarts; a removal is not applied",
 		Steps: steps{templates.StepUnitsOff, templates.StepClock, templates.StepUnits},

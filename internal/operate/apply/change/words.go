@@ -59,6 +59,8 @@ func (m *Machine) summary(group []Difference) string {
 			titles = append(titles, "node.conf")
 		case d.Effect == own:
 			titles = append(titles, path.Base(d.Key))
+		case strings.HasPrefix(d.Key, "var:KEY_"):
+			titles = append(titles, "their keys")
 		case d.Key == "var:IMAGE_SHA256":
 			titles = append(titles, "the archives of images.preload")
 		case d.Key == "var:PACKAGES_EXTRA":
@@ -201,6 +203,9 @@ func (m *Machine) AwaitsReboot() (what []string) {
 				what = append(what, "the change of "+unit)
 			}
 		}
+	}
+	if m.NewHugePages() != "" && !m.RecountsHugePages() {
+		what = append(what, "the kubelet's count of huge pages")
 	}
 	slices.Sort(what)
 	return slices.Compact(what)

@@ -1,0 +1,104 @@
+package apply
+
+import (
+	"context"
+	"slices"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
+	"muster/templates"
+)
+
+// isDeadPlane reports whether a control plane was not read, because it is not Ready.
+func (n *reading) isDeadPlane() bool { return n.IsPlane && n.trouble != nil && !n.Object.Ready() }
+
+// mayBeMended reports whether a broken machine gets something that it cannot be judged by until its visit ends.
+func (m *machine) mayBeMended() bool {
+	return (m.patches || m.reboots) && rolling.WhyBroken(m.Node) != ""
+}
+
+// checkPlanes refuses the run for control planes that are dead or unhealthy, and returns these. A dead one does not
+// stop harmless changes, and a broken one not its own mending.
+func (in *inquirer) checkPlanes(ctx context.Context) (unwell session.Nodes, err error) {
+	dead := pick.Where(in.readings, (*reading).isDeadPlane)
+	in.plane.Excuse(session.NodesOf(dead))
+	if len(dead) > 0 && !in.isHarmless() {
+		for _, n := range dead {
+			in.plan.Refusals.Add(n.Name, "all control planes have to take part in a change that restarts something, or could cut "+
+				"one off, and it is not Ready: bring it back, or take it out with gen remove -off")
+		}
+	}
+	// It goes before the other control planes only if no other one is unfinished.
+	unfinished := pick.Where(in.machines, func(m *machine) bool { return m.IsPlane && rolling.IsUnfinished(m.Node) })
+	if len(unfinished) == 1 && unfinished[0].mayBeMended() {
+		in.plane.Excuse(session.NodesOf(unfinished))
+	}
+	var unhealthy session.Lines
+	err = in.Await(ctx, 120*in.Pause, func() (err error) { // a controller that has lost its Lease needs a minute to be Ready again
+		if unhealthy, err = in.plane.Problems(ctx, session.NodesOf(in.comparedPlanes())); err != nil || len(in.plan.Refusals) > 0 {
+			return err
+		}
+		return unhealthy.AsError()
+	})
+	if len(unhealthy) == 0 && (err != nil || len(dead) == 0 || in.isHarmless()) {
+		return nil, err
+	}
+	in.plan.Refusals = append(in.plan.Refusals, unhealthy...)
+	return session.NodesOf(pick.Where(in.readings, func(n *reading) bool {
+		return n.isDeadPlane() || slices.ContainsFunc(unhealthy, func(l session.Line) bool { return l.Machine == n.Name })
+	})), nil
+}
+
+// isHarmless reports whether the run restarts nothing, and cannot cut a control plane off.
+func (s *survey) isHarmless() bool {
+	changesShared := slices.ContainsFunc(s.configurations(), func(c *configuration) bool { return len(c.next.Changed) > 0 })
+	return !changesShared && len(s.addons) == 0 && !slices.ContainsFunc(s.machines, func(m *machine) bool {
+		return m.runsKubeadm || hasStage(change.OnRendezvous)(m) || m.getsEvictingTaint() || s.jobs.isDisturbed(m) ||
+			s.awaits(s.proxy.kind, m) || s.awaits(change.NewEndpoint, m) ||
+			(m.IsPlane && slices.Contains(s.jobs.machineJob(m).Steps, templates.StepConfirm))
+	})
+}
+
+// keepToUsers replaces a plan that unwell control planes stop by one that only changes users, so that no leaked key has
+// to wait. A control plane is healthy only while etcd has its quorum, so one is enough.
+func (in *inquirer) keepToUsers(ctx context.Context, unwell session.Nodes) error {
+	isWell := func(m *machine) bool { return !slices.Contains(unwell, m.Node) }
+	getsUsers := func(m *machine) bool { return isWell(m) && m.Needs(change.Users) }
+	if len(unwell) == 0 || !slices.ContainsFunc(in.comparedPlanes(), isWell) || !slices.ContainsFunc(in.machines, getsUsers) {
+		return nil
+	}
+	untouched, err := readCluster(ctx, in.API) // the first plan has written into the record
+	if err != nil {
+		return err
+	}
+	whole := in.plan
+	*in.draft = draft{newSurvey(in.request, untouched, in.readings), session.NewPlan(whole.Cluster, in.version)}
+	in.onlyUsers = true
+	in.plane.Excuse(unwell)
+	in.choose()
+	in.machines = pick.Where(in.machines, func(m *machine) bool { return getsUsers(m) || (isWell(m) && rolling.IsUnfinished(m.Node)) })
+	for _, m := range in.machines {
+		m.work = work{}
+		m.Differences = pick.Where(m.Differences, func(d change.Difference) bool { return d.Effect == change.Users })
+		in.plan.Changes.Add(m.Name, m.Lines()...)
+	}
+	in.plan.Runs = whole.Runs
+	in.plan.NotApplied.Addf("", "all but these changes of users, while the control plane is not healthy on %s: see gen status -check",
+		session.NamesOf(unwell))
+	(&checker{in.draft}).checkGen()
+	(&historian{in.draft}).checkHistory()
+	return nil
+}
+
+// holdsUpPlanes reports whether a machine that an earlier run has broken has to be judged before its own turn,
+// because other machines change earlier.
+func (s *survey) holdsUpPlanes(m *machine) bool {
+	if rolling.WhyBroken(m.Node) == "" || m.runsKubeadm { // then it is the first of them
+		return false
+	}
+	return slices.ContainsFunc(s.machines, func(other *machine) bool {
+		return other != m && (other.runsKubeadm || hasStage(change.OnRendezvous)(other))
+	})
+}

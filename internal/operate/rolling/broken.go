@@ -1,0 +1,46 @@
+package rolling
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"muster/internal/operate/session"
+)
+
+// WhyBroken returns what an earlier run has found broken on a machine after its change, or "".
+func WhyBroken(n *session.Node) string {
+	before, _ := baselineOf(n) // NewGate reports a damaged one
+	return before.Broken
+}
+
+// Hold is for a machine that its change has broken. It notes the cause for later runs and for gen status. A machine
+// that was not drained is cordoned too, unless no other one could take its pods.
+func (v *Visit) Hold(ctx context.Context, cause error) error {
+	if ctx.Err() != nil || errors.Is(cause, session.ErrGone) {
+		return cause
+	}
+	v.before.Broken = session.WithoutAdvice(cause)
+	cause = fmt.Errorf("%w\n  later runs stop at %s until it works: see docs/patching.md, \"A broken machine\"", cause, v.node.Name)
+	if err := v.CheckLease(ctx); err != nil {
+		return errors.Join(cause, err)
+	}
+	if v.Refresh(ctx, v.node) != nil { // the name may be another machine's by now
+		return cause
+	}
+	if err := v.saveBaseline(ctx); err != nil || !v.cordonsIfBroken {
+		return errors.Join(cause, err)
+	}
+	return errors.Join(cause, v.drainer.cordon(ctx, v.node))
+}
+
+// Recheck fails while a machine at which an earlier run has stopped does not work.
+func (v *Visit) Recheck(ctx context.Context) error {
+	v.inherited = true
+	v.keepPeer(v.peersOutside(session.Nodes{v.node}))
+	if err := v.awaitReturn(ctx); err != nil {
+		return fmt.Errorf("it does not work yet, so no other machine changes: %w\n  a run that names only %s can mend it",
+			err, v.node.Name)
+	}
+	return v.plane.AwaitHealth(ctx)
+}

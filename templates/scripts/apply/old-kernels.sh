@@ -1,0 +1,24 @@
+# shellcheck shell=bash
+# shellcheck disable=SC2154 # job.conf has the variables
+step "removing old kernels" "see the output above"
+
+# dpkg and rpm remove nothing but what the plan has listed. The machine may have booted one of these kernels since.
+run_step() {
+  local name names=() mark=$STATE/packages.started
+  for name in "${old_kernels[@]}"; do
+    [[ $name != *"-$(uname -r)" ]] || fail "$name is of the kernel that runs"
+    if [[ $manager == apt ]] || rpm --quiet -q "$name"; then names+=("$name"); fi
+  done
+  if [[ ! ${names[*]} ]]; then return; fi
+  if [[ $manager == yum ]]; then
+    rpm -e "${names[@]}"
+  elif [[ -e $mark ]]; then
+    purge "${names[@]}"
+  else
+    commit "${mark##*/}"
+    purge "${names[@]}"
+    rm "$mark"
+  fi
+}
+
+purge() { DEBIAN_FRONTEND=noninteractive unlocked dpkg --purge "$@"; }
