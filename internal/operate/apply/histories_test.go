@@ -140,6 +140,7 @@ func (l *life) do(step history.Step) {
 	switch step.Operation {
 	case history.Change, history.Upgrade, history.OlderSpec:
 		l.now = step.Spec
+		l.beginUnwell()
 		l.run(step)
 	case history.Backup:
 		l.finishRun()
@@ -168,9 +169,11 @@ func (l *life) do(step history.Step) {
 
 // patch gives all machines a new kernel.
 func (l *life) patch(step history.Step) {
-	for _, m := range l.Machines {
-		m.Answers["updates"] = kernelUpdate
+	if !l.sometimes() {
+		l.bringBadUpdate()
 	}
+	l.AnswerAll("updates", kernelUpdate)
+	l.beginUnwell()
 	l.run(step)
 }
 
