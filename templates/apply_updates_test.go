@@ -160,9 +160,13 @@ func TestPackageWhoseScriptFailsIsMended(t *testing.T) {
 			m := newMachine(t, nil, "")
 			m.hasInstalled(debs{{"tool", "1", "", nil}, {"helper", "1", "", nil}})
 			m.offers(debs{{"tool", "2", "", fails}})
-			m.mustShell("apt-get -qq update")
-			m.runsJob("apt", installUpdates, "undone updates")
-			m.logs("wait for an update", "is still unfinished")
+			if test.job == installUpdates {
+				m.mustShell("apt-get -qq update")
+				m.runsJob("apt", installUpdates, "undone updates")
+				m.logs("wait for an update", "is still unfinished")
+			} else { // this leaves the same, and is quicker
+				m.calls("commit packages.started; ! dpkg -i /standin/www/base/tool_2_all.deb")
+			}
 			m.offers(test.mend)
 			m.runsJob("apt", downloadUpdates+" "+test.download, "done")
 			m.runsJob("apt", test.job, "done")
@@ -320,4 +324,13 @@ wait_for is_named; kill $holder; wait; lock_holder`)
 	if len(regexp.MustCompile(`python3 \(process \d+\)`).FindAllString(out, -1)) != 1 {
 		t.Error(out)
 	}
+}
+
+// dnf cannot install the unfinished package again, because the source has only its update by now.
+func TestPatchMendsWhatDnfCannotRepair(t *testing.T) {
+	m := newYumWorker(t)
+	m.calls("note_packages; rpm -i --nosignature /standin/www/unpatched/tool-1.rpm; cd /etc/yum.repos.d; rm docker.repo kernels.repo\n" +
+		"sed -i 's/base\\b/patches/' base.repo")
+	m.runsJob("yum", installUpdates, "done")
+	m.wantPackages(t, "tool 2-1")
 }

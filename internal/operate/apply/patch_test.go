@@ -118,7 +118,8 @@ func TestPatchTakesAMajorVersionOfContainerdWithAllContainersStopped(t *testing.
 func TestContainerd2InPlace(t *testing.T) {
 	c := start(t)
 	c.runContainerd("1.6.20")
-	says(t, c.to(Config{}, containerd2), "not applied: the change of containerd's packages, .*add -reboot", "!the whole spec", succeeds)
+	says(t, c.to(Config{}, containerd2), "not applied: the change of containerd's packages, .*add -reboot", "!the whole spec",
+		"their keys", "!KEY_", succeeds)
 	says(t, c.Events, "!containerd|cordoned")
 
 	c.Machines["cp1"].FailsAt = "containerd"

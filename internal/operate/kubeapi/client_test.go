@@ -133,3 +133,10 @@ func TestProxyOfTheEnvironmentIsTheSecondWay(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestRefusalHasEachCauseOnce(t *testing.T) {
+	const answer = `{"message": "forbidden: no root.", "details": {"causes": [{"message": "no root."}, {"message": "Ask Ann."}]}}`
+	if got := refusalIn(&http.Response{}, []byte(answer)).Error(); got != "forbidden: no root. Ask Ann." {
+		t.Error(got)
+	}
+}

@@ -44,3 +44,12 @@ func TestLongerTimeoutGivesASlowMachineMoreTime(t *testing.T) {
 		says(t, r.Stretched(90*time.Second).String(), "^"+want+"$")
 	}
 }
+
+func TestProgressNamesTheHolderOfALockOnce(t *testing.T) {
+	var text strings.Builder
+	p := &progress{pacer: &Pacer{progress: &text}, machine: &Node{Name: "w1"}}
+	for _, holder := range []string{"", "apt (process 7)", "apt (process 7)"} {
+		p.showLock(holder)
+	}
+	says(t, text.String(), "^  w1: waiting for apt .process 7., which holds the package manager's lock\n$")
+}
