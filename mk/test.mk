@@ -108,6 +108,7 @@ test-deps: ## install the Debian packages that the tests need, when missing
 ##@ Test at length
 
 LONG_TESTS := check vet-e2e test-rendezvous test-race test-race-clusters test-schedules test-package test-unstable test-guests test-terraform \
+	test-disks \
 	test-netboot test-page test-ci-job test-pairs test-every-spec test-histories test-every-cut test-api-server $(E2E_CASE_TARGETS)
 
 .PHONY: test-long test-pairs test-every-spec test-histories test-every-cut test-api-server
@@ -160,6 +161,15 @@ test-netboot: test-deps build
 	@test/tools/install-missing.sh ovmf qemu-system-arm qemu-efi-aarch64
 	go test -tags e2e -count=1 -timeout 2h -v ./test/e2e/netboot -run '$(CASES)' -args -gen $(CURDIR)/bin/gen -folder $(CURDIR)/build/netboot \
 		-mirror "$$(test/tools/debian-mirror.sh)"
+
+.PHONY: test-disks
+# Boot guests with selectors, decoys and the recipes for disks and networks (CASES=TestRecipes: one), and try more seeds.
+test-disks: build/disks/root.img tools
+	go test -tags e2e -count=1 -timeout 2h -v ./test/e2e/disks -run '$(CASES)'
+	go test -tags consumers -timeout 1h ./templates -run '^TestRandomDisksAndCuts$$' -args -volume-seeds 100
+
+build/disks/root.img: test/e2e/disks/image.sh | test-deps
+	$< $(@D)
 
 # gen up's network and QEMU's command lines, with guests that boot in seconds. Needs E2E_ROOT of e2e.mk.
 

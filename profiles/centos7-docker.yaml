@@ -26,6 +26,8 @@ modules: [overlay, br_netfilter]
 # Its kernel is 3.10; wireguard came with 5.6.
 lacksModules: [wireguard, zfs, drbd, nvme_tcp]
 lacksBPF: true
+# It has util-linux 2.23.
+lacksGPT: true
 # It has keepalived 1.3.5.
 lacksVRRP3: true
 sysctl:

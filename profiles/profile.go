@@ -109,6 +109,8 @@ type Profile struct {
 	// LacksBPF is whether the operating system's own kernel is too old for the eBPF programs of CNI plugins such as Cilium. They
 	// need Linux 5.10, or 4.18 of Enterprise Linux 8.
 	LacksBPF flag `yaml:"lacksBPF" example:"true"`
+	// LacksGPT is whether the system's sfdisk is too old to make a GPT, which a mount with a diskSelector needs.
+	LacksGPT flag `yaml:"lacksGPT" example:"true"`
 	// LacksVRRP3 is whether the system's keepalived sends faulty VRRP 3 packets, as versions before 1.3.6 do. If other
 	// control planes have a newer keepalived, a failover of kubernetes.virtualIP takes two seconds longer.
 	LacksVRRP3 flag `yaml:"lacksVRRP3" example:"true"`

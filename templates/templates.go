@@ -72,6 +72,9 @@ var Steps = []Step{
 	{"prepare", "firewall-ports", "system.firewall: ports, with firewalld"},
 	{"prepare", "firewall-table", "system.firewall: ports, with nftables or firewallFrom"},
 	{"prepare", "offload", "system.offload"},
+	{"prepare", "commands-before-mounts", "commands.beforeMounts"},
+	{"prepare", "volumes", "system.mounts with a diskSelector"},
+	{"prepare", "volume-ids", "system.mounts with a diskSelector"},
 	{"prepare", "mounts", "system.mounts"},
 	{"prepare", "root-disk", "cloud-init"},
 	{"prepare", "downloads", "files with a source"},
@@ -199,7 +202,7 @@ var libraries = []struct {
 }{
 	{"scripts/keys.sh", []string{"prepare/packages-apt", "prepare/packages-yum", "prepare/kernel-modules"}},
 	{"scripts/apt.sh", []string{"prepare/packages-apt", "prepare/preinstalled-apt", "prepare/extra-modules", "prepare/commands-before",
-		"bootstrap/commands-after", "prepare/holds-apt"}},
+		"prepare/commands-before-mounts", "bootstrap/commands-after", "prepare/holds-apt"}},
 	{"scripts/time-service.sh", []string{"prepare/time", "prepare/packages-apt", "prepare/clock"}},
 	{"scripts/newest-kernel.sh", []string{"prepare/kernel-modules", "prepare/extra-modules"}},
 	{"scripts/yum.sh", []string{"prepare/packages-yum", "prepare/kernel-modules", "prepare/preinstalled-yum", "prepare/holds-yum"}},
@@ -211,6 +214,7 @@ var libraries = []struct {
 		"bootstrap/network-charts", "bootstrap/addons"}},
 	{"scripts/addons.sh", []string{"bootstrap/network-charts", "bootstrap/addons"}},
 	{"scripts/record.sh", []string{"prepare/record", "apply/files"}},
+	{"scripts/disks.sh", []string{"prepare/volumes"}},
 	{"scripts/layers.sh", []string{"prepare/docker-layers"}},
 	{"scripts/runtime.sh", []string{"prepare/runtime-containerd", "prepare/runtime-docker", "prepare/runtime-crio"}},
 	{"scripts/control-plane.sh", []string{"bootstrap/control-plane", "bootstrap/dry-run", "bootstrap/token-cleanup",
@@ -219,7 +223,7 @@ var libraries = []struct {
 	{"scripts/cri.sh", []string{"prepare/pull-ahead", "image/runtime", "image/pull", "apply/download"}},
 	{"scripts/subnets.sh", []string{"bootstrap/restored"}},
 	{"scripts/bake.sh", []string{"image/clean"}},
-	{"scripts/commands.sh", []string{"prepare/commands-before", "bootstrap/commands-after"}},
+	{"scripts/commands.sh", []string{"prepare/commands-before-mounts", "prepare/commands-before", "bootstrap/commands-after"}},
 }
 
 // librariesOf returns the files with functions for these steps.
@@ -268,7 +272,7 @@ var Variables = []string{
 	"KUBEADM_ADDONS[]", "KUBEADM_FLAGS[]", "KUBEADM_INIT", "KUBEADM_JOIN",
 	"KUBECONFIG_USERS[]", "RECORD_FACTS[]", "RECORD_FILES[]", "RECORD_MARKS[]",
 	"KUBERNETES_VERSION",
-	"MANIFESTS[]", "MODULES[]", "MOUNTS[]", "MOUNTS_FORMAT[]",
+	"MANIFESTS[]", "MODULES[]", "MOUNTS[]", "MOUNTS_FORMAT[]", "MOUNTS_NAMED[]", "MOUNTS_SELECTED[]", "COMMANDS_BEFORE_MOUNTS[]",
 	"NETWORK_SETTINGS[]", "NIC_NAMES[]",
 	"NGINX_IMAGE", "NGINX_NAMESPACE", "NODES[]", "NODE_NAME", "NOT_BEFORE", "NO_PROXY", "OFFLOAD[]",
 	"PACKAGES_BASE[]", "PACKAGES_EXTRA[]", "PACKAGES_HOLD[]", "PACKAGES_KUBERNETES[]", "PACKAGES_RUNTIME[]", "PASSWORD_USERS[]",

@@ -29,6 +29,7 @@ DRY_RUN=false APPLY_FLAGS=() CERTIFICATES_DIR=/etc/kubernetes/pki FIREWALL_SOURC
 RENDEZVOUS=(10.0.0.1:7443 10.0.0.2:7443) CURL_ARGS=() RENDEZVOUS_MEDIUM= RENDEZVOUS_PROGRAM=/usr/local/bin/rendezvous
 RENDEZVOUS_SHA256= RENDEZVOUS_URL= FILES_URL= HELM_URL= HELM_SHA256= ADDONS_OF_NETWORK= ADDON_NAMES=() ADDON_NAMESPACES=()
 ADDON_FILES=() ADDON_URLS=() ADDON_SHA256=() ADDON_VALUES=() INIT_FLAGS=() PASSWORD_USERS=()
+COMMANDS_BEFORE_MOUNTS=() MOUNTS_NAMED=() MOUNTS_SELECTED=()
 MOUNTS=() MOUNTS_FORMAT=() OFFLOAD=() SOURCES_KEPT=() SOURCES_OFF=() NETWORK_SETTINGS=() NIC_NAMES=() PROGRAMS=() NEEDED_IMAGES=()
 `
 
@@ -190,6 +191,7 @@ func TestVariables(t *testing.T) {
 	setToo := []string{"NODE_NAME", "CERTIFICATES_DIR", "CRI_SOCKET", "HTTP_PROXY", "HTTPS_PROXY", "NO_PROXY"}
 	setToo = append(setToo, "TIME_SERVICE", "TIME_CONFIG") // for an image that has another time service
 	setToo = append(setToo, "SYSCTL_FILE")                 // for the undo of gen apply
+	setToo = append(setToo, "MOUNTS")                      // for the UUIDs of volumes
 	var got []string
 	for name := range used {
 		if !made[name] || slices.Contains(setToo, name) {

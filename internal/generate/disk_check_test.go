@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"muster/internal/base/problem"
-	"muster/internal/generate/netboot"
 	"muster/internal/render"
 )
 
@@ -60,7 +59,7 @@ func TestEveryWayToMountProtectsItsDisk(t *testing.T) {
 			t.Errorf("%s: %v %v", setting, err, problems.Sorted())
 			continue
 		}
-		if got := strings.Join(netboot.MountedDevices(r.Machines[0]), " "); got != want {
+		if got := strings.Join(r.Machines[0].MountedDevices(), " "); got != want {
 			t.Errorf("%s: the installers spare %q, want %q", setting, got, want)
 		}
 	}

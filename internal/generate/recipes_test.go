@@ -32,7 +32,7 @@ spec:
 // TestRecipes: gen reports no problem in the first part of a spec that each section of these pages shows.
 func TestRecipes(t *testing.T) {
 	var sections []string
-	for _, name := range []string{"recipes.md", "networking.md", "air-gapped.md", "clouds.md"} {
+	for _, name := range []string{"recipes.md", "networking.md", "air-gapped.md", "clouds.md", "disks.md"} {
 		page, err := os.ReadFile("../../docs/" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -59,7 +59,7 @@ func TestRecipes(t *testing.T) {
 				"encryption.yaml": "apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\n" +
 					"resources: [{resources: [secrets], providers: [{identity: {}}]}]\n",
 				"example-ca.crt": string(certificate), "puller.txt": "only-for-tests\n",
-				"proxy-ca.crt": string(certificate), "activation.env": "KEY=k8s",
+				"proxy-ca.crt": string(certificate), "activation.env": "KEY=k8s", "vault.key": "only-for-tests\n",
 			} {
 				if err := os.WriteFile(filepath.Join(folder, name), []byte(contents), 0o600); err != nil {
 					t.Fatal(err)

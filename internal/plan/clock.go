@@ -105,7 +105,7 @@ func (m *machine) choosesClock() bool {
 	if _, install := m.clock(); install != own.Package.V {
 		return true
 	}
-	texts := slices.Concat(decode.Strings(m.Packages.Extra), decode.Strings(m.Commands.Before), decode.Strings(m.Commands.After))
+	texts := slices.Concat(decode.Strings(m.Packages.Extra), m.Commands.Texts())
 	for _, f := range m.Files.Items {
 		texts = append(texts, f.Path.V)
 	}

@@ -181,6 +181,7 @@ func (m *machine) planLaterUnits() {
 
 // planCommands notes the commands that run before and after kubeadm.
 func (m *machine) planCommands() {
+	m.conf.setList("COMMANDS_BEFORE_MOUNTS", decode.Strings(m.Commands.BeforeMounts))
 	if _, others := m.extraPackages(); len(others) > 0 {
 		m.commandsBefore = append(m.commandsBefore, installOthers(others))
 	}

@@ -24,12 +24,12 @@ func (m *machine) planFileSystems() {
 	for _, f := range mounts {
 		options := append(decode.Strings(f.Options), "nofail", "x-systemd.before=kubelet.service")
 		check := 0
-		if !hasOption(f, "bind", "rbind") && (strings.HasPrefix(f.Device.V, "/dev/") || strings.Contains(f.Device.V, "=")) {
+		if !hasOption(f, "bind", "rbind") && (strings.HasPrefix(f.Device.V, "/dev/") || strings.Contains(f.Source(), "=")) {
 			check = 2 // by fsck, after the root file system
 		}
 		folder := strings.ReplaceAll(f.Path.V, `\`, `\134`)
-		lines = append(lines, fmt.Sprintf("%s %s %s %s 0 %d", f.Device.V, folder, f.FSType.V, strings.Join(options, ","), check))
-		if f.Format.V {
+		lines = append(lines, fmt.Sprintf("%s %s %s %s 0 %d", f.Source(), folder, f.FSType.V, strings.Join(options, ","), check))
+		if f.Format.V && f.Device.Set {
 			blank = append(blank, f.Device.V)
 		}
 	}

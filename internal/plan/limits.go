@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/decode"
 	"muster/internal/node"
 )
 
@@ -30,7 +29,7 @@ func (m *machine) planOpenFiles() {
 // inotifyLimits returns the limits of inotify, which all pods of one user share. At Linux's 128 instances they fail with
 // "too many open files". A limit that a file or command of the spec sets is left out, because Muster's settings come last.
 func (m *machine) inotifyLimits() map[string]string {
-	texts := slices.Concat(decode.Strings(m.Commands.Before), decode.Strings(m.Commands.After))
+	texts := m.Commands.Texts()
 	for _, f := range m.Files.Items {
 		if !strings.Contains(f.Path.V, "sysctl") {
 			continue

@@ -46,7 +46,7 @@ var packageManagers = map[string]packageManager{
 // planPackages writes the package sources (S12) and notes what is installed from them (S9, S11, S13).
 func (m *machine) planPackages() {
 	m.conf.setList("OS_RELEASES", decode.Strings(m.profile.OSReleases))
-	if m.profile.Packages.Manager.V == "apt" && len(m.Commands.Before.Items)+len(m.Commands.After.Items) > 0 {
+	if m.profile.Packages.Manager.V == "apt" && len(m.Commands.All()) > 0 {
 		m.conf.setBool("APT_LISTS", true)
 	}
 	m.conf.setList("PACKAGES_PINNED", m.pinnedPackages())

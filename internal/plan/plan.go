@@ -237,6 +237,7 @@ func (m *machine) build() node.Config {
 	m.planLaterUnits()
 	m.planReaders()
 	m.planCommands()
+	m.planVolumes()
 	m.planScripts()
 	m.planRecord()
 	m.addFile(node.File{Path: ConfFile, Mode: 0o600, Contents: m.conf.bytes()})

@@ -69,6 +69,8 @@ func (m *machine) conditions() map[string]bool {
 		"prepare/firewall-table":   m.loadsTable(),
 		"prepare/offload":          len(m.System.Offload.Items) > 0,
 		"prepare/mounts":           len(m.System.Mounts.Items) > 0,
+		"prepare/volumes":          len(m.volumes()) > 0,
+		"prepare/volume-ids":       len(m.volumes()) > 0,
 		"prepare/selinux":          selinux != "",
 		"prepare/image-sources":    m.mirrorsSystem,
 		"prepare/kernel-modules":   installs && manager == "yum" && m.profile.Packages.KernelModules.Set,
@@ -111,6 +113,7 @@ func (m *machine) conditions() map[string]bool {
 		"verify/kubelet":           acts && !plane,
 		"verify/nginx":             acts && plane && m.Cluster.Spec.Check.Nginx.Image.Set,
 	}
+	conditions["prepare/commands-before-mounts"] = len(m.Commands.BeforeMounts.Items) > 0
 	for name := range packageManagers {
 		conditions["prepare/holds-"+name] = manager == name && len(m.pinnedPackages()) > 0
 		conditions["prepare/packages-"+name] = installs && manager == name

@@ -20,7 +20,8 @@ func TestAdviceAboutTypes(t *testing.T) {
 		{"cni: {flannel: }", "write for example flannel: {version: v0.28.4}, or leave the key out", "cni: {flannel: {version: v0.28.4}}"},
 		{"check: {nginx: true}", "write for example nginx: {image: nginx:1.28-alpine}; the keys here are image",
 			"check: {nginx: {image: nginx:1.28-alpine}}"},
-		{"commands: [udevadm settle]", `write for example commands: {before: ["udevadm settle"]}; the keys here are after, before`,
+		{"commands: [udevadm settle]",
+			`write for example commands: {before: ["udevadm settle"]}; the keys here are after, before, beforeMounts`,
 			`commands: {before: ["udevadm settle"]}`},
 		{`system: {proxy: "http://p:3128"}`, `write for example proxy: {http: "http://proxy.example.com:3128", https: ` +
 			`"http://proxy.example.com:3128"}; the keys here are http, https, no`,
@@ -53,8 +54,9 @@ func TestAdviceAboutKeys(t *testing.T) {
 			"did you mean parameters?"},
 		{"# more", "pools: [{name: a, role: worker, count: 1}]", "did you mean maxNodes?"},
 		{"# more", "pools: [{name: a, role: worker, maxNodes: 1, frobnicate: 1}]",
-			"the keys here are architecture, commands, containerd, crio, docker, files, images, joinUntil, kubernetes, labels, maxNodes, " +
-				"name, packages, platform, profile, registries, role, system, taints, trustedCAs, units, users"},
+			"the keys here are architecture, commands, containerd, crio, diskSelector, docker, files, images, joinUntil, kubernetes, " +
+				"labels, maxNodes, name, packages, platform, profile, registries, role, rootSize, " +
+				"system, taints, trustedCAs, units, users"},
 	} {
 		if problems := check(strings.Replace(base, c.old, c.wrong, 1)); len(problems) != 1 || problems[0].Instead != c.advice {
 			t.Errorf("%s: got %v, want one problem with the advice %q", c.wrong, problems, c.advice)

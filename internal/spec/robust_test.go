@@ -238,7 +238,7 @@ func TestKeysOfOtherNetworks(t *testing.T) {
 		"interfaces: []":                           "write interface: eth0 and its settings here",
 		"dns: [192.168.31.2]":                      "did you mean nameservers?",
 		"gateway4: 192.168.31.2":                   "did you mean gateway?",
-		"bridges: {br0: {interfaces: [ens34]}}":    "muster makes none",
+		"bridges: {br0: {interfaces: [ens34]}}":    "A bridge",
 		"dhcp4: true":                              "asks DHCP",
 		"dhcp: true":                               "asks DHCP",
 		"address: 192.168.31.5":                    "nodes[].address",

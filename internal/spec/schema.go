@@ -120,6 +120,12 @@ type Machine struct {
 	Network Network `yaml:"network" example:"{interface: ens33, prefixLength: 24, gateway: 192.168.31.2}"`
 	// System configures the operating system.
 	System System `yaml:"system" example:"{selinux: disabled}"`
+	// DiskSelector chooses the blank disk on which gen serve installs the system, unless the node has a disk. It never
+	// allows erasing. See docs/disks.md, "Choose a disk by what it is".
+	DiskSelector DiskSelector `yaml:"diskSelector" example:"{transport: sata, maxSize: 600G}"`
+	// RootSize is how much of its disk the system gets from gen serve, with its boot partitions. The rest becomes the
+	// partition muster-data, which a reinstall keeps. It needs a profile with cloud-init.
+	RootSize Value[string] `yaml:"rootSize" pattern:"diskSize" example:"100Gi"`
 	// TrustedCAs are files next to the spec with CA certificates, in PEM or DER. Machines add them to the system's trust
 	// store, which package managers, the container runtime and Muster's downloads use. Pods have their own stores.
 	TrustedCAs List[Value[string]] `yaml:"trustedCAs" pattern:"localFile" once:"file" example:"[./proxy-ca.crt]"`
@@ -789,12 +795,18 @@ type System struct {
 
 // FileSystem is a file system that the machine mounts. Each becomes a line of /etc/fstab.
 type FileSystem struct {
-	At
+	At `oneOf:"device,diskSelector"`
 	// Path is the mount point. The mount hides any files that were in this folder.
 	Path Value[string] `yaml:"path" required:"true" pattern:"absolutePath" once:"mount" example:"/var/lib/etcd"`
 	// Device is what to mount: a device, LABEL=NAME, UUID=ID, or a network share such as nas:/media. For a disk, use a
 	// path in /dev/disk/by-id, because /dev/sdb may be another disk after a reboot.
-	Device Value[string] `yaml:"device" required:"true" pattern:"mountDevice" example:"/dev/disk/by-id/virtio-etcd"`
+	Device Value[string] `yaml:"device" pattern:"mountDevice" example:"/dev/disk/by-id/virtio-etcd"`
+	// DiskSelector chooses a blank disk at the first boot, in place of device. It needs label and format: true, and
+	// never allows erasing. See docs/disks.md, "Choose a disk by what it is".
+	DiskSelector DiskSelector `yaml:"diskSelector" example:"{minSize: 900G, rotational: false}"`
+	// Label is the name by which the disk of diskSelector is found again, also after a reinstall. That disk gets the
+	// partition muster-disk-LABEL.
+	Label Value[string] `yaml:"label" pattern:"volumeLabel" example:"longhorn"`
 	// FSType is the file system type, such as ext4, xfs or nfs. If it needs a package, add the package to
 	// packages.extra.
 	FSType Value[string] `yaml:"fsType" required:"true" pattern:"mountType" example:"ext4"`
@@ -804,6 +816,22 @@ type FileSystem struct {
 	// signature that wipefs recognizes, or data behind a damaged header.
 	// See docs/recipes.md, "Which disks are formatted".
 	Format Value[bool] `yaml:"format" example:"true"`
+}
+
+// DiskSelector describes a disk. A disk matches if it fits all keys.
+type DiskSelector struct {
+	At
+	// MinSize is the smallest size, with the unit M, G, T, Mi, Gi or Ti.
+	MinSize Value[string] `yaml:"minSize" pattern:"diskSize" example:"400G"`
+	// MaxSize is the largest size. Leave some room: a disk that is sold as 1 TB has a little more than 1T.
+	MaxSize Value[string] `yaml:"maxSize" pattern:"diskSize" example:"1.1T"`
+	// Model is the disk's whole model, as lsblk shows it, in any letter case. A * stands for any text.
+	Model Value[string] `yaml:"model" pattern:"diskModel" example:"\"Samsung SSD 9*\""`
+	// Transport is the disk's bus. Every disk at a SAS controller is sas. The volumes of RAID controllers and the disks
+	// of virtio-scsi are scsi.
+	Transport Value[string] `yaml:"transport" enum:"nvme,sata,sas,scsi,virtio,mmc" example:"nvme"`
+	// Rotational is true for a hard disk, and false for an SSD. RAID controllers and hypervisors often report true for both.
+	Rotational Value[bool] `yaml:"rotational" example:"false"`
 }
 
 // Offload has features of network interfaces.
@@ -960,6 +988,10 @@ type DropIn struct {
 // Commands run before and after kubeadm, in bash, each once and in the order of the list.
 type Commands struct {
 	At
+	// BeforeMounts are commands that run after the packages and kernel modules, and before system.mounts and the
+	// downloads of files. They can make a RAID, LVM or LUKS. They run again after a reinstall, and nothing keeps them
+	// from erasing data: see docs/disks.md, "Commands before the mounts".
+	BeforeMounts List[Value[string]] `yaml:"beforeMounts" example:"[vgchange --activate y]" text:"lines"`
 	// Before are commands that run before kubeadm, after the container runtime has started.
 	Before List[Value[string]] `yaml:"before" example:"[udevadm settle]" text:"lines"`
 	// After are commands that run after kubeadm has finished. On the control plane that has created a new cluster,

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"muster/internal/base/shell"
+	"muster/internal/decode"
 )
 
 var commandScopeRules = []func(*validator, Scope){ruleCommandKubeadm}
@@ -21,4 +22,12 @@ func ruleCommandKubeadm(v *validator, s Scope) {
 }
 
 // All returns the commands in the order in which they run.
-func (c Commands) All() []Value[string] { return slices.Concat(c.Before.Items, c.After.Items) }
+func (c Commands) All() []Value[string] { return slices.Concat(c.BeforeKubeadm(), c.After.Items) }
+
+// BeforeKubeadm returns the commands that have run when kubeadm starts.
+func (c Commands) BeforeKubeadm() []Value[string] {
+	return slices.Concat(c.BeforeMounts.Items, c.Before.Items)
+}
+
+// Texts returns the text of each of All.
+func (c Commands) Texts() []string { return decode.Strings(List[Value[string]]{Items: c.All()}) }

@@ -121,7 +121,7 @@ func (t Target) mayWrite(file string) bool {
 	named := func(text Value[string]) bool {
 		return strings.Contains(text.V, file) || strings.Contains(text.V, path.Dir(file)+"/ ")
 	}
-	return slices.ContainsFunc(t.Commands.Before.Items, named) ||
+	return slices.ContainsFunc(t.Commands.BeforeKubeadm(), named) ||
 		slices.ContainsFunc(t.Units.Items, func(u Unit) bool { return named(u.Contents) })
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-var fileSystemRules = []func(*validator, Scope){ruleFormatsDevice}
+var fileSystemRules = []func(*validator, Scope){ruleDevicePattern, ruleFormatsDevice}
 
 // fstabWord matches a field of /etc/fstab: it has no space, and begins neither a comment nor an option of a command.
 var fstabWord = regexp.MustCompile(`^[A-Za-z0-9_/\[][!-~]*$`)
@@ -24,6 +24,16 @@ func mountOptionMistake(text string) (what, instead string) {
 		return fmt.Sprintf("%.70q is not an option of mount", text), "write one option per entry, such as noatime"
 	}
 	return "", ""
+}
+
+// Rule: The device of a mount has no wildcard, because mount expands none.
+func ruleDevicePattern(v *validator, s Scope) {
+	for _, f := range s.System.Mounts.Items {
+		if strings.HasPrefix(f.Device.V, "/dev/") && strings.ContainsAny(f.Device.V, "*?") {
+			v.programErrorf(f.Device.At, `write its whole name, or a diskSelector such as {model: "Samsung*"} in its place`,
+				"a device cannot have a wildcard")
+		}
+	}
 }
 
 // countedDisk matches the names that the kernel gives to disks in the order in which it finds them.

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# For the two steps that run the spec's commands.
+# For the steps that run the spec's commands.
 
 # commands_done WHEN COMMAND...: checks that all commands have run. A command is recorded with its number and a digest
 # of its text.

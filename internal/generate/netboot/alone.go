@@ -12,6 +12,7 @@ import (
 	"muster/internal/plan"
 	"muster/internal/render"
 	"muster/internal/render/pxe"
+	"muster/templates"
 )
 
 // Served is what gen serve has for one node or pool.
@@ -59,9 +60,10 @@ func Alone(m plan.Machine, doc render.Document, base string, encode Encode, prob
 }
 
 // DiskFunctions is the part of the scripts that is the same for all systems: it reports disks, and writes pieces.
-//
+var DiskFunctions = diskScript + templates.DiskFacts()
+
 //go:embed disks.sh
-var DiskFunctions string
+var diskScript string
 
 //go:embed guard.sh
 var guardScript string

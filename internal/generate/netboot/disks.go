@@ -18,7 +18,7 @@ var checkScript string
 
 // checked returns an installer of out/pxe with a check before it. No server sees its disks, so it checks them itself.
 func checked(m plan.Machine, install profiles.NetBoot) profiles.NetBoot {
-	mounts := slices.DeleteFunc(MountedDevices(m), func(device string) bool { return !strings.HasPrefix(device, "/dev/") })
+	mounts := slices.DeleteFunc(m.MountedDevices(), func(device string) bool { return !strings.HasPrefix(device, "/dev/") })
 	labels := decode.Strings(install.Labels)
 	if m.Profile.Format.V == render.CloudInit {
 		labels = append(labels, "cidata", "CIDATA")

@@ -2,11 +2,10 @@
 # shellcheck shell=dash
 # What every machine of gen serve does with its disks: it reports them, and writes the pieces that gen names. It
 # decides nothing. These functions run in BusyBox and in bash. The script that follows them defines ask.
+# gen adds templates/scripts/disks.sh, which says what a disk is.
 
-MIB=1048576 WORK=/tmp BLOCK=/sys/block VARIABLES=/sys/firmware/efi/efivars
+WORK=/tmp VARIABLES=/sys/firmware/efi/efivars
 GLOBAL=8be4df61-93ca-11d2-aa0d-00e098032b8c SHIM=605dab50-e046-4300-abb6-3dd810dd8b23
-# The digests of a MiB.
-ZEROS=b6d81b360a5672d80c27430f39153e2c ONES=2fdd6851b32ae931637d4845c037b550
 failed=''
 
 # line KEY VALUE: prints a line of the report.
@@ -14,30 +13,6 @@ line() { printf '%s %s\n' "$1" "$(printf %s "$2" | tr '\n' ' ')"; }
 
 # module DEVICE: prints the module that drives a device of sysfs.
 module() { basename "$(readlink "$1/driver/module")"; }
-
-# read_disk DISK OFFSET LENGTH: reads from the disk itself, and not from the kernel's cache.
-read_disk() { dd if="$1" bs=$MIB skip="$2" count="$3" iflag=direct,skip_bytes,count_bytes 2>/dev/null; }
-
-# content DISK SIZE: prints "blank", or "data" or "unreadable" with the place in MiB. It reads 8 MiB at both ends, where
-# partition tables, RAID, LVM and ZFS have their signatures, the places of ext4's spare superblocks and Ceph's spare
-# labels, and 15 places between. Erased flash may read as ones. blkid is not enough: it finds nothing if reads fail.
-content() {
-  local size=$(($2 / MIB)) spares="128 129 1152 1153 1024 10240 102400 1024000" at from
-  for at in $(seq 0 7) $(seq $((size - 8)) $size) $spares $(seq $((size / 16)) $((size / 16 + 1)) $size); do
-    if [ "$at" -lt 0 ] || [ "$at" -gt $size ]; then continue; fi
-    from=$((at < size ? at * MIB : $2 - MIB))
-    case $(read_disk "$1" $from $MIB | md5sum) in "$ZEROS "* | "$ONES "*) continue ;; esac
-    if [ "$(read_disk "$1" $from $MIB | wc -c)" = $MIB ]; then echo "data $at"; else echo "unreadable $at"; fi
-    return
-  done
-  echo blank
-}
-
-# signature DISK: prints what blkid finds. Its status 8 means several signatures.
-signature() {
-  blkid -p -o value -s TYPE -s PTTYPE "$1"
-  if [ $? = 8 ]; then echo "several signatures"; fi
-}
 
 # volume DEVICE: reports the names by which a system finds what is on a disk or a partition.
 volume() {
@@ -47,15 +22,10 @@ volume() {
 # note_at SIZE: prints where a system's own installer leaves its note.
 note_at() { echo $(($1 - 64 * MIB)); }
 
-# sequence DISK: prints a number that the kernel changes when another disk gets this name.
-sequence() { cat "$BLOCK/${1##*/}/diskseq" 2>/dev/null; }
-
 report_disk() {
   local disk=/dev/${1##*/} size path link found partition
-  if [ ! -e "$1/device" ] || [ ! -b "$disk" ]; then return; fi
+  is_disk "$1" || return 0
   size=$(($(cat "$1/size") * 512)) path=$(realpath "$1")
-  case $disk in /dev/sr* | /dev/fd* | /dev/mtd* | /dev/mmcblk*boot*) return ;; esac
-  if [ $size = 0 ]; then return; fi
   sequence "$disk" >"$WORK/sequence.${1##*/}"
   udevadm info -q property -n "$disk" >"$WORK/udev"
   line disk "$disk"
@@ -64,10 +34,9 @@ report_disk() {
   line model "$(cat "$1/device/model" "$1/device/name")"
   line serial "$({ sed -n 's/^ID_SERIAL_SHORT=//p' "$WORK/udev" && sed -n 's/^ID_SERIAL=//p' "$WORK/udev"; } | head -n 1)"
   for link in $(udevadm info -q symlink -n "$disk"); do line link "/dev/$link"; done
-  case $(cat "$1/removable"):$(cat "$1/device/type"):$path in 1:* | *:SD:* | */usb*) line removable yes ;; esac
-  # Fibre Channel, iSCSI, and NVMe over a network.
-  case $path in */rport-* | */session[0-9]*) line shared yes ;; esac
-  if grep -qsxE 'fc|tcp|rdma' "$1"/device/transport "$1"/device/nvme*/transport; then line shared yes; fi
+  line kind "$(disk_kind "$1")"
+  if is_removable "$1"; then line removable yes; fi
+  if is_shared "$1"; then line shared yes; fi
   if [ "$(cat "$1/ro")" = 1 ]; then line protected yes; fi
   while [ "$path" ] && [ "$(realpath "$path/subsystem")" != /sys/bus/pci ]; do path=${path%/*}; done
   line driver "$(module "$path")"
@@ -102,12 +71,6 @@ report() {
   echo end
 }
 
-# settle: waits until no more disks appear.
-settle() {
-  local before=''
-  while udevadm settle; [ "$before" != "$(echo "$BLOCK"/*)" ]; do before=$(echo "$BLOCK"/*) && sleep 3; done
-}
-
 # seconds: prints for how long the machine has run. Its clock may be set meanwhile.
 seconds() { cut -d . -f 1 /proc/uptime; }
 
@@ -122,7 +85,7 @@ has() { [ "$(md5sum)" = "$1  -" ]; }
 put() {
   if [ "$(sequence "$disk")" != "$(cat "$WORK/sequence.${disk##*/}" 2>/dev/null)" ]; then
     failed="$disk has gone, or is another disk now"
-  elif ! dd if="$1" of="$disk" bs=$MIB seek="$2" count="$3" iflag=count_bytes,fullblock oflag=direct,seek_bytes \
+  elif ! dd if="$1" of="$disk" bs="$MIB" seek="$2" count="$3" iflag=count_bytes,fullblock oflag=direct,seek_bytes \
     conv=notrunc,fsync 2>"$WORK/error"; then
     failed="$disk cannot be written at $(($2 / MIB)) MiB: $(head -n 1 "$WORK/error")"
   elif ! read_disk "$disk" "$2" "$3" | has "$4"; then

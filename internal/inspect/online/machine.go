@@ -59,7 +59,7 @@ var packageFolders = []string{"/etc/apt/", "/etc/yum", "/etc/dnf/"}
 // Most units only make the machine trust a CA, but gen cannot tell.
 func (m *machine) runsOwnCode() bool {
 	isWritten := func(u spec.Unit) bool { return u.Known() } // gen up adds units of its own
-	return len(m.Target.Commands.Before.Items) > 0 || slices.ContainsFunc(m.Target.Units.Items, isWritten)
+	return len(m.Target.Commands.BeforeKubeadm()) > 0 || slices.ContainsFunc(m.Target.Units.Items, isWritten)
 }
 
 // ownFiles returns the files of the spec whose paths begin in one of some ways.

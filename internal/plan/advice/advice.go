@@ -19,7 +19,7 @@ import (
 
 // rules check one machine each, in this order.
 var rules = slices.Concat(runtimeRules, containerdRules, containerdVersionRules, dockerRules, systemRules, kernelRules, firewallRules,
-	containerdDropInRules, diskRules, networkRules, airGapRules)
+	containerdDropInRules, diskRules, mountOrderRules, networkRules, airGapRules)
 
 // Check reports what keeps planned machines from coming up, or has no effect on them.
 func Check(cluster *spec.Cluster, machines []plan.Machine, problems *problem.List) {
@@ -80,6 +80,6 @@ func mappingIn(value any, keys ...string) map[string]any {
 
 // mentions reports whether a command before kubeadm or a unit has a text, such as the path of a file that it may write.
 func mentions(m plan.Machine, text string) bool {
-	return slices.ContainsFunc(m.Target.Commands.Before.Items, func(c spec.Value[string]) bool { return strings.Contains(c.V, text) }) ||
+	return slices.ContainsFunc(m.Target.Commands.BeforeKubeadm(), func(c spec.Value[string]) bool { return strings.Contains(c.V, text) }) ||
 		slices.ContainsFunc(m.Config.Units, func(u node.Unit) bool { return strings.Contains(u.Contents, text) })
 }

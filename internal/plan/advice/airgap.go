@@ -238,7 +238,7 @@ func (s *site) checkCommands(m plan.Machine) {
 				"it only mentions the URL"})
 		}
 	}
-	for _, command := range slices.Concat(m.Target.Commands.Before.Items, m.Target.Commands.After.Items) {
+	for _, command := range m.Target.Commands.All() {
 		check(command.At, command.V)
 	}
 	check(s.spec.Backup.Command.At, s.spec.Backup.Command.V)

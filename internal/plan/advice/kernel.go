@@ -42,7 +42,7 @@ func sayings(m plan.Machine) []saying {
 			all = append(all, saying{at: d.Contents.At, text: d.Contents.V})
 		}
 	}
-	for _, c := range m.Target.Commands.Before.Items {
+	for _, c := range m.Target.Commands.BeforeKubeadm() {
 		all = append(all, saying{at: c.At, text: c.V, early: true})
 	}
 	for _, c := range m.Target.Commands.After.Items {

@@ -53,7 +53,7 @@ func networkUnits(m plan.Machine) []string {
 	case m.Profile.NetworkManager():
 		return []string{"NetworkManager.service"}
 	case slices.ContainsFunc(m.Target.Files.Items, func(f spec.File) bool { return asksOwnServer(f.Path.V) }) ||
-		slices.ContainsFunc(m.Target.Commands.Before.Items, func(c spec.Value[string]) bool { return asksOwnServer(c.V) }):
+		slices.ContainsFunc(m.Target.Commands.BeforeKubeadm(), func(c spec.Value[string]) bool { return asksOwnServer(c.V) }):
 		return nil
 	case m.Profile.Packages.Manager.V == "", slices.ContainsFunc(m.Target.Packages.Extra.Items, otherNetwork): // it may have NetworkManager
 		return []string{"systemd-resolved.service"}

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"muster/internal/decode"
-	"muster/internal/generate/netboot"
 	"muster/internal/provision/serve/installer"
+	"muster/internal/spec"
 	"muster/profiles"
 )
 
@@ -20,11 +20,20 @@ func (s *Server) job(m *machine, r record) installer.Job {
 		job.Labels = decode.Strings(m.Profile.PXE.Install.Labels)
 	} else {
 		job.Image, job.Seed = m.image, m.seed.Bytes()
+		job.RootSize = spec.DiskBytes(m.Target.RootSize.V)
 	}
 	if s.Image == "" && !profiles.IsPath(m.Target.Profile.V) { // another image may be a build for older processors
 		job.CPULevel = m.Profile.Image.CPULevel.V
 	}
-	job.Mounts = netboot.MountedDevices(m.Machine)
+	job.Mounts = m.MountedDevices()
+	if selector := m.Target.DiskSelector; selector.Known() {
+		job.Selector = new(selector.Match())
+	}
+	for _, f := range m.Target.System.Mounts.Items {
+		if f.DiskSelector.Known() {
+			job.Volumes = append(job.Volumes, f)
+		}
+	}
 	return job
 }
 
@@ -55,6 +64,9 @@ func (m *machine) reinstallAdvice() string {
 	}
 	if named := m.Target.Node.Disk.V; strings.HasPrefix(named, "/dev/disk/") {
 		disk = named
+	}
+	if m.Target.RootSize.Set {
+		disk += ", apart from a partition " + spec.DataPartition
 	}
 	return fmt.Sprintf("`gen serve -reinstall %s` installs it anew, and erases %s", m.name, disk)
 }

@@ -126,7 +126,7 @@ func (s *Server) decided(m *machine, before record, report *installer.Report, d 
 	case d.Refusal != nil:
 		m.reach(checking, s.Now())
 		m.plan = nil
-		m.stop(d.Refusal.Cause, d.Refusal.WayOut)
+		m.stop(d.Refusal.Details(), d.Refusal.WayOut)
 		return true
 	case !s.begin(m, d.Disk, d.Erases):
 		return false
@@ -152,7 +152,7 @@ func (s *Server) begin(m *machine, disk installer.Disk, erases bool) bool {
 		return false
 	}
 	if erases {
-		s.notice("%s: erasing %s", m.name, disk)
+		s.notice("%s: erasing %s", m.name, disk.ToErase())
 	}
 	m.reach(writing, s.Now())
 	m.detail = disk.String()

@@ -8,7 +8,6 @@ import (
 	"net"
 	"net/netip"
 	"path"
-	"regexp"
 	"slices"
 
 	"muster/internal/base/problem"
@@ -35,6 +34,8 @@ type wished struct {
 	Machine
 	plan       plan.Machine
 	bootConfig []byte
+	// sizes are those of the disks that selectors ask for, by their serials.
+	sizes map[string]int64
 	// inOtherForm returns the boot config packed if it is plain, and plain if it is packed.
 	inOtherForm func() (outdir.File, error)
 }
@@ -127,23 +128,6 @@ func (n *wished) fitNIC(problems *problem.List) {
 	default:
 		problems.Errorf(name.At, "give each node a mac, by which its NIC gets any name",
 			"gen up cannot make a NIC that is called %s", name.V)
-	}
-}
-
-var (
-	// virtioDisk has the serial, of which virtio keeps 20 characters.
-	virtioDisk = regexp.MustCompile(`^/dev/disk/by-id/virtio-([A-Za-z0-9_.-]{1,20})$`)
-	localDisk  = regexp.MustCompile(`^(/dev/|(PART)?(LABEL|UUID)=)`)
-)
-
-func (n *wished) fitDisks(problems *problem.List) {
-	for _, mount := range n.plan.Target.System.Mounts.Items {
-		if found := virtioDisk.FindStringSubmatch(mount.Device.V); found != nil && mount.Format.V {
-			n.Serials = append(n.Serials, found[1])
-		} else if localDisk.MatchString(mount.Device.V) {
-			problems.Errorf(mount.Device.At, "write /dev/disk/by-id/virtio-NAME and format: true, for which it makes a blank disk",
-				"a machine of gen up has no file system on %s", mount.Device.V)
-		}
 	}
 }
 

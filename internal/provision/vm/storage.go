@@ -127,7 +127,7 @@ var ownTypes = []string{"tmpfs", "ramfs", "hugetlbfs", "bpf", "cgroup", "cgroup2
 // counts that is not known to be in the machine.
 func isRemote(f spec.FileSystem) bool {
 	switch device := f.Device.V; {
-	case slices.Contains(ownTypes, f.FSType.V), localDisk.MatchString(device):
+	case f.DiskSelector.Known(), slices.Contains(ownTypes, f.FSType.V), localDisk.MatchString(device):
 		return false
 	case strings.HasPrefix(device, "//"), !strings.HasPrefix(device, "/"):
 		return true
@@ -165,7 +165,7 @@ func NoticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
 		}
 	}
 	for _, scope := range scopesOf(cluster) {
-		note("commands", len(scope.Commands.Before.Items)+len(scope.Commands.After.Items), scope.Commands.At)
+		note("commands", len(scope.Commands.All()), scope.Commands.At)
 		units := slices.DeleteFunc(slices.Clone(scope.Units.Items), func(u spec.Unit) bool { return u.Name.V == clockUnit })
 		note("units", len(units), scope.Units.At)
 		for _, f := range scope.Files.Items {

@@ -384,13 +384,17 @@ func (s *starting) create(ctx context.Context, m *Machine) error {
 	for name, contents := range files {
 		err = errors.Join(err, durable.Replace(in(name), contents))
 	}
-	size := strconv.FormatInt(max(int64(cmp.Or(s.Disk.of(m), usualDisk))<<20, m.Image.Size), 10)
-	disks := map[string][]string{diskFile: {"-b", imageFile, "-F", m.Image.Format}}
+	size := max(int64(cmp.Or(s.Disk.of(m), usualDisk))<<20, m.Image.Size)
+	sizes := map[string]int64{diskFile: size}
 	for _, serial := range m.Serials {
-		disks[dataFile(serial)] = nil
+		sizes[dataFile(serial)] = cmp.Or(s.wish.node(m.Name).sizes[serial], size)
 	}
-	for name, backing := range disks {
-		args := slices.Concat([]string{"create", "-q", "-f", "qcow2"}, backing, []string{in(name), size})
+	for name, size := range sizes {
+		args := []string{"create", "-q", "-f", "qcow2"}
+		if name == diskFile {
+			args = append(args, "-b", imageFile, "-F", m.Image.Format)
+		}
+		args = append(args, in(name), strconv.FormatInt(size, 10))
 		if said, failure := exec.CommandContext(ctx, "qemu-img", args...).CombinedOutput(); failure != nil {
 			return fmt.Errorf("qemu-img makes no disk for %s (%w): %s", m.Name, cmp.Or(ctx.Err(), failure), said)
 		}

@@ -55,7 +55,9 @@ func fit(t *testing.T, lines string, nodes ...string) (*Wish, string) {
 	text := "apiVersion: muster/v1\nkind: Cluster\nmetadata: {name: k8s}\nspec:\n  " + strings.ReplaceAll(lines, "\n", "\n  ") +
 		"\n  nodes: [" + strings.Join(nodes, ", ") + "]\n"
 	var problems, own problem.List
-	result, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(text)}, generate.ForTests(), &problems)
+	options := generate.ForTests()
+	options.Edit = FitSelectors
+	result, err := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(text)}, options, &problems)
 	if err != nil || problems.Failed() {
 		t.Fatalf("%v %v\n%s", err, problems.Sorted(), text)
 	}

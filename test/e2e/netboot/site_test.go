@@ -137,6 +137,8 @@ type site struct {
 	gen    *program
 	// architecture is that of the machine.
 	architecture string
+	// node has more keys of the node, each after a comma.
+	node string
 }
 
 const mac, otherMAC = "52:54:00:78:00:01", "52:54:00:78:00:02"
@@ -179,7 +181,7 @@ spec:
   network: {prefixLength: 24, gateway: 10.78.0.1, nameservers: [10.78.0.1]}
   nodes:
     - {name: n1, role: control-plane, address: 10.78.0.10, architecture: %s, mac: "%s"%s}
-`, s.architecture, mac, disk), 0o600))
+`, s.architecture, mac, disk+s.node), 0o600))
 	cmd := exec.Command(*genPath, append([]string{"serve", "-spec", "cluster.yaml", "-image", image, "-mirror", *mirror},
 		more...)...)
 	cmd.Dir = s.folder

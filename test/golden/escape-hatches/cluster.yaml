@@ -83,9 +83,14 @@ spec:
       address: 10.2.0.21
       files:
         - {path: /etc/motd, contents: "only here\n"}
-      commands: {after: []}
+      commands: {after: [], beforeMounts: [udevadm settle]}
+      diskSelector: {transport: sata}
+      rootSize: 100Gi
     - name: flat-worker
       role: worker
       address: 10.2.0.22
       profile: flatcar-containerd
       packages: {extra: []}
+      system:
+        mounts:
+          - {path: /var/lib/longhorn, label: longhorn, diskSelector: {model: "Samsung SSD*", minSize: 1T}, fsType: ext4, format: true}

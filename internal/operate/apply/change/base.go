@@ -84,9 +84,8 @@ func (m *Machine) adopt() {
 		}
 	}
 	m.adoptFormerUsers()
-	ran := slices.Concat(m.LiveConf.List("COMMANDS_BEFORE"), m.LiveConf.List("COMMANDS_AFTER"))
-	commands := m.Plan.Target.Commands
-	if len(pick.Without(slices.Concat(decode.Strings(commands.Before), decode.Strings(commands.After)), ran)) > 0 {
+	ran := slices.Concat(m.LiveConf.List("COMMANDS_BEFORE_MOUNTS"), m.LiveConf.List("COMMANDS_BEFORE"), m.LiveConf.List("COMMANDS_AFTER"))
+	if len(pick.Without(m.Plan.Target.Commands.Texts(), ran)) > 0 {
 		m.LastApplied["commands"] = "other"
 	}
 	if table := "/etc/muster/firewall.nft"; m.OnDisk[table] != "" && m.parts[table] == "" {

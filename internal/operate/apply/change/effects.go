@@ -143,7 +143,8 @@ var (
 
 // Effects are all effects. The first one whose pattern matches a key is that key's.
 var Effects = []*Effect{
-	{Name: "first boot", Class: FirstBootOnly, Fields: "`check`, `pxe`, `disk`, `maxNodes`, `joinUntil`, how the rendezvous is delivered",
+	{Name: "first boot", Class: FirstBootOnly, 
+		Fields: "`check`, `pxe`, `disk`, `diskSelector`, `rootSize`, `maxNodes`, `joinUntil`, how the rendezvous is delivered",
 		Does: "nothing: only new machines use them",
 		parts: "/etc/muster/rendezvous/grant /etc/muster/rendezvous/node.* /etc/muster/rendezvous/ca.crt " +
 			"/etc/muster/rendezvous/restore* /etc/muster/fetch.* */fetch-scripts.sh */fetch-bundle.sh */20-muster-fetch.conf " +

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"strings"
+
+	"muster/internal/spec"
 )
 
 // Job is a node that a machine is to become.
@@ -14,6 +16,11 @@ type Job struct {
 	MAC, Disk string
 	// Mounts are the devices of the node's mounts. A disk that one of them names is never written.
 	Mounts []string
+	// Selector is for the system's disk, and may be nil. Volumes are the mounts that have selectors.
+	Selector *spec.DiskMatch
+	Volumes  []spec.FileSystem
+	// RootSize is the system's part of its disk in bytes, or 0 for all of it. It needs an Image.
+	RootSize int64
 	// Image is nil for a system with an installer of its own. Labels are those by which such a system boots.
 	Image  *Image
 	Labels []string
@@ -33,7 +40,11 @@ type Job struct {
 }
 
 // Refusal says why nothing is written. The machine reports again and again, so it goes on when the cause is gone.
-type Refusal struct{ Cause, WayOut string }
+type Refusal struct {
+	Cause, WayOut string
+	// disks get a line each on the console.
+	disks []string
+}
 
 func refuse(wayOut, format string, args ...any) *Refusal {
 	return &Refusal{Cause: fmt.Sprintf(format, args...), WayOut: wayOut}
@@ -56,7 +67,11 @@ type Decision struct {
 // Answer returns the body for the call report.
 func (d Decision) Answer() []byte {
 	if d.Refusal != nil {
-		return Wait(d.Refusal.Cause + "; " + d.Refusal.WayOut)
+		var listed []byte
+		for _, disk := range d.Refusal.disks {
+			listed = fmt.Appendln(listed, say(disk))
+		}
+		return append(listed, Wait(d.Refusal.Cause+"; "+d.Refusal.WayOut)...)
 	}
 	return []byte(strings.Join(d.lines, "\n") + "\nend\n")
 }
@@ -98,7 +113,7 @@ func Decide(j Job, r *Report) Decision {
 	if j.Image == nil {
 		d.Plan = handOver(j, disk)
 	} else {
-		d.Plan = newPlan(j, disk.Size)
+		d.Plan = newPlan(j, disk)
 	}
 	d.lines = append([]string{say(fmt.Sprintf("installing %s on %s", j.Node, disk))}, d.Plan.lines(disk)...)
 	return d
@@ -113,7 +128,8 @@ func (j Job) pick(r *Report, disks []Disk) (Disk, *Refusal) {
 	if disk.protected {
 		return Disk{}, refuse(anotherDisk, "%s is write-protected", disk)
 	}
-	return disk, cmp.Or(j.checkMounts(disk, disks), j.checkFit(r, disk), j.checkRivals(disk, disks))
+	return disk, cmp.Or(j.checkData(disk), j.checkMounts(disk, disks), j.checkFit(r, disk), j.checkRootSize(disk),
+		j.checkRivals(disk, disks))
 }
 
 // refuseInstalled says what a request to reinstall would do to the disks that are left.
@@ -123,13 +139,14 @@ func (j Job) refuseInstalled(r *Report, disks []Disk) *Refusal {
 	switch {
 	case refusal != nil:
 	case disk.free():
-		return refuse(fmt.Sprintf("%s installs it again on %s, which is blank", j.reinstall(), disk), "%s", lost)
+		return refuse(fmt.Sprintf("%s installs it again on %s, which %s", j.reinstall(), disk, disk.state()), "%s", lost)
 	case j.isMeant(disk, disks):
 		refusal = j.adviseErasing(disk)
 	default:
 		refusal = j.demandName(disk)
 	}
-	return refuse(refusal.WayOut, "%s; %s", lost, refusal.Cause)
+	refusal.Cause = lost + "; " + refusal.Cause
+	return refusal
 }
 
 func (j Job) reinstall() string { return "gen serve -reinstall " + j.Node }

@@ -67,7 +67,7 @@ func installed(name string, change func(*Job)) string {
 	if change != nil {
 		change(&j)
 	}
-	p := newPlan(j, 20<<30)
+	p := newPlan(j, Disk{Size: 20 << 30})
 	body, _, _ := p.Piece(len(p.pieces) - 1)
 	head, _ := io.ReadAll(body)
 	return disk(name, "signature gpt", "content data 0", headLine(head))

@@ -9,9 +9,11 @@ import (
 
 // marked reports whether an installation was cut off on this disk. RAID and ZFS leave the first block as it is, so a
 // signature says that the disk has been used since.
-func (d Disk) marked() bool { return bytes.Equal(d.head, mark) && d.signature == "" }
+func (d Disk) marked() bool {
+	return (bytes.Equal(d.head, mark) || d.markedToKeep()) && d.signature == ""
+}
 
-// free reports whether writing to the disk loses nothing.
+// free reports whether writing to the disk loses nothing, provided that checkData agrees.
 func (d Disk) free() bool { return d.marked() || (d.content == "blank" && d.signature == "") }
 
 func (d Disk) is(name string) bool { return name == d.Device || slices.Contains(d.Links, name) }
@@ -19,6 +21,8 @@ func (d Disk) is(name string) bool { return name == d.Device || slices.Contains(
 // state completes a sentence about the disk.
 func (d Disk) state() string {
 	switch {
+	case d.markedToKeep():
+		return "has an unfinished system, and data that are kept"
 	case d.free():
 		return "is blank"
 	case d.signature != "":
@@ -52,18 +56,23 @@ func filter(disks []Disk, keep func(Disk) bool) []Disk {
 	return slices.DeleteFunc(slices.Clone(disks), func(d Disk) bool { return !keep(d) })
 }
 
+// condition is state, with what keeps the disk from being a fixed one.
+func (d Disk) condition() string {
+	text := d.state()
+	if d.removable {
+		text += ", and is removable"
+	}
+	if d.shared {
+		text += ", and is in a storage network"
+	}
+	return text
+}
+
 // list names disks as the spec can.
 func list(disks []Disk) string {
 	var all []string
 	for _, d := range disks {
-		text := d.Name() + strings.TrimPrefix(d.String(), d.Device) + " " + d.state()
-		if d.removable {
-			text += ", and is removable"
-		}
-		if d.shared {
-			text += ", and is in a storage network"
-		}
-		all = append(all, text)
+		all = append(all, d.Name()+strings.TrimPrefix(d.String(), d.Device)+" "+d.condition())
 	}
 	return strings.Join(all, "; ")
 }
@@ -90,6 +99,9 @@ func (j Job) choose(disks []Disk) (Disk, *Refusal) {
 	}
 	unmounted := filter(disks, func(d Disk) bool { return j.mountOf(d, disks) == "" })
 	fixed := filter(unmounted, func(d Disk) bool { return !d.removable && !d.shared && !d.protected })
+	if j.selects() {
+		return j.chooseBySelectors(fixed, disks)
+	}
 	known := func(d Disk) bool { return j.isKnown(d, disks) }
 	for _, keep := range []func(Disk) bool{j.hasNode, Disk.marked, Disk.free, known} {
 		candidates := filter(fixed, keep)
@@ -158,7 +170,7 @@ func isUnique(d Disk, all []Disk) bool {
 }
 
 func (j Job) adviseErasing(d Disk) *Refusal {
-	return refuse(j.reinstall()+" erases "+d.String(), "%s %s", d, d.state())
+	return refuse(j.reinstall()+" erases "+d.ToErase(), "%s %s", d, d.state())
 }
 
 // demandName refuses a disk with data that may be anybody's.

@@ -15,6 +15,8 @@ const (
 	sector    = 512
 	mib       = 1 << 20
 	entrySize = 128
+	// backupSectors is what a usual table takes at the end of its disk.
+	backupSectors = 33
 
 	// Places in the header.
 	atHeaderSize, atHeaderCRC, atOwnLBA, atOtherLBA, atLastLBA, atDiskGUID = 12, 16, 24, 32, 48, 56
@@ -78,16 +80,18 @@ func (t table) freeEntry() []byte {
 	return nil
 }
 
-// fitTable returns an image's first MiB as a disk of that size needs it, with the seed as one more partition, and the
+// fitTable returns an image's first MiB as a disk of that size needs it, with more partitions, and the
 // last MiB of that disk, which ends with the backup table.
-func fitTable(imageHead []byte, diskSize int64, diskGUID []byte, seed partition) (head, tail []byte) {
+func fitTable(imageHead []byte, diskSize int64, diskGUID []byte, added ...partition) (head, tail []byte) {
 	head, tail = bytes.Clone(imageHead), make([]byte, mib)
 	t, _ := readTable(head)
 	last := uint64(diskSize/sector - 1)
 	entrySectors := (len(t.entries) + sector - 1) / sector
-	entry := le.AppendUint64(le.AppendUint64([]byte(seed.kind+seed.guid), seed.first), seed.last)
-	entry = append(le.AppendUint64(entry, 0), wide(seedLabel)...)
-	copy(t.freeEntry(), append(entry, make([]byte, entrySize)...))
+	for _, p := range added {
+		entry := le.AppendUint64(le.AppendUint64([]byte(p.kind+p.guid), p.first), p.last)
+		entry = append(le.AppendUint64(entry, 0), wide(p.name)...)
+		copy(t.freeEntry(), append(entry, make([]byte, entrySize)...))
+	}
 	copy(t.header[atDiskGUID:], diskGUID)
 	le.PutUint64(t.header[atLastLBA:], last-uint64(entrySectors)-1)
 	le.PutUint32(t.header[atEntriesCRC:], crc32.ChecksumIEEE(t.entries))

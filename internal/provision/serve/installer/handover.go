@@ -5,6 +5,8 @@ import (
 	"encoding/hex"
 	"slices"
 	"strings"
+
+	"muster/internal/spec"
 )
 
 // noteFromEnd is the place of the note that says for which node a system's own installer got a disk. Such systems
@@ -13,7 +15,7 @@ const noteFromEnd = 64 * mib
 
 // handOver prepares a disk for the system's own installer, which replaces the mark by its partition table.
 func handOver(j Job, d Disk) *Plan {
-	p := beginPlan(d.Size)
+	p := beginPlan(mark, d.Size, mib)
 	note := strings.Join([]string{"begun", j.Cluster, j.Node, j.requestID()}, " ")
 	p.add(d.Size-noteFromEnd, padded([]byte(note), int(d.sector)))
 	p.handsOver = true
@@ -40,10 +42,14 @@ func (j Job) isNotedOn(d Disk) (node, request bool) {
 }
 
 // recognize gives the mark to a disk on which the first release was cut off, which left only its note. The record has
-// to say so too, and marked still demands that the disk has no signature.
+// to say so too, and marked still demands that the disk has no signature. It also leaves out what is on a data
+// partition that is kept, because a mount of that is no reason to spare the rest of the disk.
 func (j Job) recognize(disks []Disk) []Disk {
 	disks = slices.Clone(disks)
 	for i, d := range disks {
+		if _, found := d.entry(spec.DataPartition); found && j.RootSize > 0 {
+			disks[i].holds = withoutData(d.holds)
+		}
 		request, found := j.noted(d)
 		if found && request == "" && bytes.HasPrefix(d.note, []byte("begun ")) && j.Begun && j.Known == (Identity{}) && d.signature == "" {
 			disks[i].head = mark

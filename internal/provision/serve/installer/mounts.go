@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"muster/internal/spec"
 )
 
 var (
@@ -113,6 +115,10 @@ func (j Job) checkMounts(d Disk, all []Disk) *Refusal {
 	}
 	for _, mount := range j.Mounts {
 		device := canonical(mount)
+		isOwnPartition := device == "PARTLABEL="+spec.DataPartition || strings.HasPrefix(device, "PARTLABEL="+spec.VolumePrefix)
+		if isOwnPartition && d.content != "unreadable" { // it is never inside LVM, LUKS or RAID
+			continue
+		}
 		if (tagged.MatchString(device) || stacked.MatchString(device)) && !isFound(device, all) {
 			return refuse("name the system's disk by its ID, and connect the disk of that mount or take the mount out of the spec",
 				"%s is not written, because the spec mounts %s, which may be on it: it %s", d, printable(mount, 200), d.state())

@@ -3,6 +3,7 @@ package installer
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"crypto/md5"
 	"crypto/rand"
 	"crypto/sha256"
@@ -86,37 +87,48 @@ func (j Job) room() int64 { return (j.Image.end+mib-1)/mib*mib + j.seedRoom() + 
 
 func (j Job) seedRoom() int64 { return (int64(len(j.Seed))/mib + 1) * mib }
 
-// newPlan puts the seed at the end of the disk, so that the root partition can grow up to it. The disk cannot boot from
-// the first piece on, until the last.
-func newPlan(j Job, diskSize int64) *Plan {
-	usable := diskSize / mib * mib
+// newPlan puts the seed at the end of the system's part of the disk, so that the root partition can grow up to it. The
+// disk cannot boot from the first piece on, until the last.
+func newPlan(j Job, d Disk) *Plan {
+	usable := cmp.Or(j.systemSize(), d.Size/mib*mib)
 	if !j.Image.gpt {
 		usable = min(usable, mbrLimit)
 	}
 	seedAt := usable - mib - j.seedRoom()
 	guid := j.diskGUID()
-	seed := partition{kind: linuxType, guid: string(j.seedGUID()), first: uint64(seedAt / sector), last: uint64((usable-mib)/sector - 1)}
+	seed := partition{kind: linuxType, guid: string(j.seedGUID()), name: seedLabel,
+		first: uint64(seedAt / sector), last: uint64((usable-mib)/sector - 1)}
 	var head, tail []byte
-	if j.Image.gpt {
-		head, tail = fitTable(j.Image.head, diskSize, guid, seed)
-	} else {
+	p := beginPlan(mark, d.Size, mib)
+	switch {
+	case !j.Image.gpt:
 		head, tail = fitMBR(j.Image.head, guid, seed)
+	case j.RootSize == 0:
+		head, tail = fitTable(j.Image.head, d.Size, guid, seed)
+	default:
+		data, kept := j.dataPartition(d)
+		head, tail = fitTable(j.Image.head, d.Size, guid, seed, data)
+		tail = tail[max(0, data.end()-(d.Size-mib)):] // people may have enlarged the partition
+		if kept {
+			p = beginPlan(slices.Concat(keepingMark, head[len(keepingMark):blockSize]), d.Size, data.end())
+		} else {
+			p.pieces = append(p.pieces, zeros(data.start(), oldSignatures), zeros(data.end()-oldSignatures, oldSignatures))
+		}
 	}
 
-	p := beginPlan(diskSize)
 	p.pieces = append(p.pieces, j.Image.body...)
 	p.add(seedAt, padded(j.Seed, sector))
-	p.add(diskSize-mib, tail)
+	p.add(d.Size-int64(len(tail)), tail)
 	p.add(blockSize, head[blockSize:])
 	p.add(0, head[:blockSize])
 	return p
 }
 
-// beginPlan marks a disk, and erases the signatures at both of its ends.
-func beginPlan(diskSize int64) *Plan {
+// beginPlan marks a disk, and erases the signatures at both of its ends. At its end it erases nothing before spared.
+func beginPlan(firstBlock []byte, diskSize, spared int64) *Plan {
 	p := &Plan{ID: rand.Text()}
-	p.add(0, mark)
-	erased := min(oldSignatures, diskSize-mib)
+	p.add(0, firstBlock)
+	erased := min(oldSignatures, diskSize-spared)
 	p.pieces = append(p.pieces, zeros(diskSize-erased, erased), zeros(blockSize, mib-blockSize))
 	return p
 }

@@ -47,6 +47,8 @@ type Disk struct {
 	holds []string
 	// driver is the module of its controller, and signature what blkid finds.
 	driver, signature string
+	// kind has its transport, whether it is rotational, and its whole model. Earlier releases send none.
+	kind string
 	// content is "blank", "data" or "unreadable", and at the place of the last two in MiB.
 	content, at string
 	// head is the first block, and tail the last sector. note is the sector of noteFromEnd.
@@ -186,6 +188,8 @@ func (d *Disk) take(key, value string) bool {
 		d.sector, err = strconv.ParseInt(text, 10, 32)
 	case "model":
 		d.Model = text
+	case "kind":
+		d.kind = text
 	case "serial":
 		d.Serial = text
 	case "link":

@@ -18,6 +18,8 @@ func (j Job) rivalry(d Disk) string {
 		return "an earlier installation"
 	case d.hasSeed():
 		return "an earlier installation or a seed ISO (" + seedLabel + ")"
+	case j.RootSize > 0 && d.hasData():
+		return "the data partition of an earlier installation"
 	}
 	for _, name := range j.bootNames() {
 		if slices.Contains(d.holds, name) {

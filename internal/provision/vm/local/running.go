@@ -89,6 +89,7 @@ func asRunning(machines *vm.Cluster, own *secrets.Bundle, notices *problem.List)
 	}
 	edit := func(cluster *spec.Cluster, _ *problem.List) {
 		vm.FollowHostClock(cluster)
+		vm.FitSelectors(cluster, notices)
 		vm.PassProxyOn(cluster, made, vm.Proxy{})
 		vm.KeepStorage(cluster, made, notices)
 		vm.NoticeOwnCode(cluster, notices)

@@ -140,6 +140,7 @@ func (r *run) render(ctx context.Context, mark *backup.Mark) (made rendering, er
 func (r *run) edit(cluster *spec.Cluster, problems *problem.List) {
 	r.cluster = cluster
 	vm.FollowHostClock(cluster)
+	vm.FitSelectors(cluster, problems)
 	var err error
 	r.realAddresses, err = r.Project.RealAddresses(cluster.Metadata.Name.V)
 	if err != nil {

@@ -1,4 +1,4 @@
-package netboot
+package plan
 
 import (
 	"regexp"
@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"muster/internal/decode"
-	"muster/internal/plan"
 	"muster/internal/spec"
 	"muster/profiles"
 )
@@ -20,11 +19,17 @@ var (
 )
 
 // MountedDevices returns the devices that the spec mounts on a machine: with system.mounts, with a unit, or through
-// /etc/fstab or /etc/crypttab. It includes those of options such as logdev= and device=.
-func MountedDevices(m plan.Machine) (devices []string) {
+// /etc/fstab or /etc/crypttab. It includes those of options such as logdev= and device=, and the disks from which
+// commands.beforeMounts may make volumes.
+func (m Machine) MountedDevices() (devices []string) {
 	for _, mount := range m.Target.System.Mounts.Items {
-		devices = append(devices, mount.Device.V)
+		devices = append(devices, mount.Source())
 		devices = append(devices, devicesInOptions(decode.Strings(mount.Options))...)
+	}
+	for _, disk := range DisksInCommands(m.Target.Commands.BeforeMounts.Items) {
+		if n := m.Target.Node; n == nil || !n.Disk.Set || !IsOnDisk(disk, n.Disk.V) { // a command may add a partition to the system's
+			devices = append(devices, disk)
+		}
 	}
 	for _, u := range m.Config.Units {
 		if !mountUnit.MatchString(u.Name) || !isUsersUnit(m, u.Name) {
@@ -48,9 +53,35 @@ func MountedDevices(m plan.Machine) (devices []string) {
 	return devices
 }
 
+// diskPath matches the names of real disks and their partitions.
+var diskPath = regexp.MustCompile(`/dev/(disk/by-(id|path)/[-\w.:+]+|(sd|vd|xvd)[a-z]+[0-9]*|nvme[0-9]+n[0-9p]+)`)
+
+// DisksInCommands returns the disks and partitions that commands name.
+func DisksInCommands(commands []spec.Value[string]) (disks []string) {
+	for _, command := range commands {
+		disks = append(disks, diskPath.FindAllString(command.V, -1)...)
+	}
+	return disks
+}
+
+// IsOnDisk reports whether a device is a disk or one of its partitions. It goes by the names of udev and the kernel:
+// ID-part4, sda4, and nvme0n1p4 after a digit.
+func IsOnDisk(device, disk string) bool {
+	const digits = "0123456789"
+	switch {
+	case device == disk:
+		return true
+	case strings.HasPrefix(disk, "/dev/disk/"):
+		disk += "-part"
+	case strings.TrimRight(disk, digits) != disk:
+		disk += "p"
+	}
+	return device != disk && strings.TrimRight(device, digits) == disk
+}
+
 // isUsersUnit reports whether the spec or the profile writes a unit or one of its drop-ins. Plans make units of files in systemd's
 // folder.
-func isUsersUnit(m plan.Machine, name string) bool {
+func isUsersUnit(m Machine, name string) bool {
 	isOfUnit := func(file string) bool { return strings.Contains(file, "/"+name) }
 	return slices.ContainsFunc(m.Target.Units.Items, func(u spec.Unit) bool { return u.Name.V == name }) ||
 		slices.ContainsFunc(m.Target.Files.Items, func(f spec.File) bool { return isOfUnit(f.Path.V) }) ||

@@ -1,0 +1,72 @@
+package advice
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"muster/internal/plan"
+	"muster/internal/spec"
+)
+
+var mountOrderRules = []func(*checker, plan.Machine){ruleMountAwaitsCommand}
+
+// Rule: No entry of mounts needs a device or a file system that only commands.before or commands.after make. These run
+// when all is mounted (a warning).
+func ruleMountAwaitsCommand(c *checker, m plan.Machine) {
+	commands := m.Target.Commands
+	for _, f := range m.Target.System.Mounts.Items {
+		makes := func(command spec.Value[string]) bool { return mayMake(withScripts(m, command.V), f) }
+		if !f.Device.Set || slices.ContainsFunc(commands.BeforeMounts.Items, makes) {
+			continue
+		}
+		all := commands.All()
+		if i := slices.IndexFunc(all, makes); i >= 0 {
+			c.warn(f.At, "move that command to commands.beforeMounts",
+				"the first boot waits for %s, and %s, which seems to make it, runs only after the mounts", f.Device.V, all[i].Path)
+		}
+	}
+}
+
+// withScripts returns a command, and the contents of the spec's files that it names.
+func withScripts(m plan.Machine, command string) string {
+	texts := []string{command}
+	for _, f := range m.Config.Files {
+		isOwn := slices.ContainsFunc(m.Target.Files.Items, func(own spec.File) bool { return own.Path.V == f.Path })
+		if isOwn && strings.Contains(command, path.Base(f.Path)) {
+			texts = append(texts, string(f.Contents))
+		}
+	}
+	return strings.Join(texts, "\n")
+}
+
+// deviceMakers are kinds of devices, and the commands that make them. If the device's pattern has a group, the command
+// has to have that word too.
+var deviceMakers = []struct{ device, command *regexp.Regexp }{
+	{regexp.MustCompile(`^/dev/(?:md|disk/by-id/md-)`), regexp.MustCompile(`\bmdadm\b.* (--create|--assemble|-[CA])`)},
+	{regexp.MustCompile(`^/dev/(?:[^/]+/|disk/by-id/dm-name-)(?:[^/]*-)?([^/-]+)$`),
+		regexp.MustCompile(`\b(lvcreate|dmsetup create|cryptdisks_start)\b|cryptsetup(@|.* (open|luksOpen|attach)\b)`)},
+	{regexp.MustCompile(`^/dev/loop`), regexp.MustCompile(`\blosetup\b`)},
+	{regexp.MustCompile(`^/dev/disk/by-path/ip-`), regexp.MustCompile(`\biscsiadm\b`)},
+	{regexp.MustCompile(`^(?:/dev/zvol/)?(\w[\w.-]*)(?:/.*)?$`), regexp.MustCompile(`\b(zpool|zfs) (create|import)\b`)},
+	{regexp.MustCompile(`^(/dev/.+?)(?:-part|p)?[0-9]+$`), partitioner},
+	{regexp.MustCompile(`^(?:PARTLABEL=|/dev/disk/by-partlabel/)(.+)`), partitioner},
+	{regexp.MustCompile(`^(?:LABEL=|UUID=|/dev/disk/by-(?:label|uuid)/)(.+)`), formatter},
+}
+
+var formatter = regexp.MustCompile(`\b(mkfs|mke2fs|e2label)\b`)
+
+// mayMake reports whether a text of bash seems to make what a mount needs.
+func mayMake(text string, f spec.FileSystem) bool {
+	has := func(word string) bool {
+		return strings.Contains(text, word) && regexp.MustCompile(`(^|\W)`+regexp.QuoteMeta(word)+`($|[^\w/])`).MatchString(text)
+	}
+	for _, maker := range deviceMakers {
+		found := maker.device.FindStringSubmatch(f.Device.V)
+		if found != nil && maker.command.MatchString(text) && (len(found) == 1 || has(found[1])) {
+			return true
+		}
+	}
+	return !f.Format.V && formatter.MatchString(text) && has(f.Device.V)
+}

@@ -1,0 +1,35 @@
+package plan
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/spec"
+)
+
+// volumes returns a line of MOUNTS_SELECTED for each mount with a diskSelector.
+func (m *machine) volumes() (lines []string) {
+	for _, f := range inMountOrder(m.System.Mounts.Items) {
+		if f.DiskSelector.Known() {
+			match := f.DiskSelector.Match()
+			name := spec.VolumePrefix + f.Label.V
+			lines = append(lines, fmt.Sprintf("%s %s %d %d %s", name, f.FSType.V, match.MinSize, match.MaxSize, match.Kind))
+		}
+	}
+	return lines
+}
+
+// planVolumes notes the selectors of mounts, and the devices that they have to leave to other parts of the spec.
+func (m *machine) planVolumes() {
+	volumes := m.volumes()
+	if len(volumes) == 0 {
+		return
+	}
+	named := Machine{Config: m.config, Target: m.Target, Profile: m.profile}.MountedDevices()
+	named = append(named, DisksInCommands(m.Commands.All())...)
+	named = slices.DeleteFunc(named, func(device string) bool { return !strings.HasPrefix(device, "/dev/") })
+	slices.Sort(named)
+	m.conf.setList("MOUNTS_SELECTED", volumes)
+	m.conf.setList("MOUNTS_NAMED", slices.Compact(named))
+}

@@ -1,0 +1,77 @@
+package vm
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+
+	"muster/internal/base/problem"
+	"muster/internal/plan"
+	"muster/internal/spec"
+)
+
+var (
+	// virtioDisk has the serial, of which virtio keeps 20 characters.
+	virtioDisk = regexp.MustCompile(`^/dev/disk/by-id/virtio-([A-Za-z0-9_.-]{1,20})$`)
+	localDisk  = regexp.MustCompile(`^(/dev/|(PART)?(LABEL|UUID)=)`)
+)
+
+// FitSelectors changes a spec so that virtio disks can match the selectors of its mounts: each asks only for one size
+// within its limits. QEMU cannot imitate every model on every bus. The data partition becomes such a disk too.
+func FitSelectors(cluster *spec.Cluster, problems *problem.List) {
+	for _, scope := range scopesOf(cluster) {
+		if scope.RootSize.Set {
+			problems.Noticef(scope.RootSize.At, "gen up makes no partition %s: a mount of it gets a disk of its own", spec.DataPartition)
+		}
+		for i := range scope.System.Mounts.Items {
+			f := &scope.System.Mounts.Items[i]
+			if f.IsOnDataPartition() && f.Format.V {
+				f.Device.V = "/dev/disk/by-id/virtio-" + spec.DataPartition
+			}
+			if !f.DiskSelector.Known() {
+				continue
+			}
+			match := f.DiskSelector.Match()
+			mib := max(min(usualDisk, match.MaxSize>>20), (match.MinSize+1<<20-1)>>20, 1)
+			size := spec.Value[string]{At: f.DiskSelector.At, V: fmt.Sprintf("%dMi", mib), Set: true}
+			f.DiskSelector = spec.DiskSelector{At: size.At, MinSize: size, MaxSize: size}
+			problems.Noticef(size.At, "gen up gives %s a blank virtio disk of %s, and selects it by that size alone", f.Path.V, size.V)
+		}
+	}
+}
+
+// fitDisks gives the machine a blank disk for each mount that formats one, and for each that commands.beforeMounts name.
+func (n *wished) fitDisks(problems *problem.List) {
+	commands := n.plan.Target.Commands.BeforeMounts
+	for _, disk := range plan.DisksInCommands(commands.Items) {
+		if found := virtioDisk.FindStringSubmatch(disk); found != nil {
+			n.addDisk(found[1])
+		} else {
+			problems.Warnf(commands.At, "write /dev/disk/by-id/virtio-NAME, for which it makes a blank disk",
+				"a machine of gen up may lack %s", disk)
+		}
+	}
+	n.sizes = map[string]int64{}
+	for i, mount := range n.plan.Target.System.Mounts.Items {
+		found := virtioDisk.FindStringSubmatch(mount.Device.V)
+		switch {
+		case mount.DiskSelector.Known():
+			serial := fmt.Sprint("muster-selected-", i)
+			n.addDisk(serial)
+			n.sizes[serial] = mount.DiskSelector.Match().MinSize
+		case found != nil && mount.Format.V:
+			n.addDisk(found[1])
+		case found != nil && slices.Contains(n.Serials, found[1]):
+		case len(commands.Items) > 0 && len(plan.DisksInCommands([]spec.Value[string]{mount.Device})) == 0: // they may make it
+		case localDisk.MatchString(mount.Device.V):
+			problems.Errorf(mount.Device.At, "write /dev/disk/by-id/virtio-NAME and format: true, for which it makes a blank disk",
+				"a machine of gen up has no file system on %s", mount.Device.V)
+		}
+	}
+}
+
+func (n *wished) addDisk(serial string) {
+	if !slices.Contains(n.Serials, serial) {
+		n.Serials = append(n.Serials, serial)
+	}
+}

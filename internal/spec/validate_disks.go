@@ -1,0 +1,101 @@
+package spec
+
+var (
+	diskScopeRules  = []func(*validator, Scope){ruleSelectedMount}
+	diskTargetRules = []func(*validator, Target){ruleDiskSelector, ruleVolumes, ruleSystemDisk, ruleRootSize}
+)
+
+// Rule: A diskSelector has a key, and its minSize is not above its maxSize.
+func ruleDiskSelector(v *validator, t Target) {
+	v.checkSelector(t.DiskSelector)
+	for _, f := range t.System.Mounts.Items {
+		v.checkSelector(f.DiskSelector)
+	}
+}
+
+func (v *validator) checkSelector(s DiskSelector) {
+	if !s.Known() {
+		return
+	}
+	if !s.MinSize.At.Or(s.MaxSize.At).Or(s.Model.At).Or(s.Transport.At).Or(s.Rotational.At).Known() {
+		v.errorf(s.At, `write minSize, maxSize, model, transport or rotational; model: "*" matches every disk`, "the selector is empty")
+	}
+	if match := s.Match(); match.MinSize > match.MaxSize {
+		v.errorf(s.MaxSize.At, "write a maxSize above minSize", "no disk has at least %s and at most %s", s.MinSize.V, s.MaxSize.V)
+	}
+}
+
+// Rule: An entry of mounts with a diskSelector has a label and format: true. Other entries have no label.
+func ruleSelectedMount(v *validator, s Scope) {
+	for _, f := range s.System.Mounts.Items {
+		if f.Device.Known() == f.DiskSelector.Known() { // ruleChoice reports it
+			continue
+		}
+		if f.Device.Known() && f.Label.Known() {
+			v.errorf(f.Label.At, "leave it out; to mount a file system by its label, write device: LABEL=NAME",
+				"only a mount with a diskSelector has a label")
+		}
+		if f.DiskSelector.Known() && !f.Label.Known() {
+			v.errorf(below(f.At, "label"), "write a name such as label: data", "label is missing, by which the chosen disk is found again")
+		}
+		if f.DiskSelector.Known() && !f.Format.V {
+			v.errorf(below(f.At, "format"), "write format: true; for a file system that exists already, write its device",
+				"a selector chooses a blank disk, which has no file system")
+		}
+	}
+}
+
+// Rule: The mounts of a machine have different labels, and its system can make the partitions of selectors.
+func ruleVolumes(v *validator, t Target) {
+	paths := map[string]string{}
+	for _, f := range t.System.Mounts.Items {
+		if !f.DiskSelector.Known() || !f.Label.Set {
+			continue
+		}
+		if other, taken := paths[f.Label.V]; taken {
+			v.errorf(f.Label.At, "give each mount a label of its own", "the mount at %s has this label too", other)
+		}
+		paths[f.Label.V] = f.Path.V
+		if v.profile(t).LacksGPT.V {
+			v.programErrorf(f.DiskSelector.At, "write the disk as device", "the sfdisk of %s cannot make a GPT", t.Profile.V)
+		}
+	}
+}
+
+// Rule: The diskSelector and rootSize of the system's disk are for nodes that gen serve installs. A node does not have
+// both disk and diskSelector. The installers of pxe use neither (a warning).
+func ruleSystemDisk(v *validator, t Target) {
+	const forData = "leave it out here; for a data disk, write diskSelector in an entry of system.mounts"
+	if t.Pool != nil {
+		if at := t.Pool.DiskSelector.At.Or(t.Pool.RootSize.At); at.Known() {
+			v.errorf(at, forData, "gen serve runs the machines of a pool from memory, so they have no system disk")
+		}
+		return
+	}
+	if t.Node.Disk.Known() && t.Node.DiskSelector.Known() {
+		v.errorf(t.Node.DiskSelector.At, "keep one of the two", "disk and diskSelector do not go together")
+	}
+	for _, at := range []At{t.DiskSelector.At, t.RootSize.At} {
+		switch {
+		case !at.Known():
+		case Platforms[t.Platform.V].IsCloud():
+			v.errorf(at, forData, "only gen serve uses this, and %s is on %s", t.Name.V, t.Platform.V)
+		case v.Spec.PXE.BaseURL.Set:
+			v.warnf(at, "install with gen serve, or leave it out", "the installers of out/pxe do not use this")
+		}
+	}
+}
+
+// Rule: rootSize needs a profile with cloud-init. A mount of the partition muster-data needs a node with rootSize (a warning).
+func ruleRootSize(v *validator, t Target) {
+	limited := t.Node != nil && t.RootSize.Known()
+	if limited && v.profile(t).Format.V == "ignition" {
+		v.errorf(t.RootSize.At, "write it only for nodes with cloud-init, and give this one a second disk",
+			"the installer of %s gives the whole disk to the system of %s", t.Profile.V, t.Name.V)
+	}
+	for _, f := range t.System.Mounts.Items {
+		if f.IsOnDataPartition() && !limited {
+			v.warnf(f.Device.At, "write the mount only for nodes that have a rootSize", "nothing makes this partition on %s", t.Name.V)
+		}
+	}
+}
