@@ -86,7 +86,7 @@ func (o *options) readsPipe() bool {
 
 // advised matches a command that the rendezvous tells operators to type. The rendezvous does not know the name of
 // their spec.
-var advised = regexp.MustCompile("`gen ((?:reopen|revoke|remove|remove -off) [^ `]+|apply)`")
+var advised = regexp.MustCompile("`gen ((?:reopen|revoke|remove|remove -off|apply -patch -reboot) [^ `]+|apply|status -check -pods)`")
 
 // fitting adds this spec's file to the commands in a text of the rendezvous, because cluster.yaml may be another
 // cluster.

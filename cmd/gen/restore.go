@@ -67,6 +67,9 @@ func (o *options) restoreFrom(ctx context.Context, r *operate.Cluster, b operate
 	if err != nil {
 		return err
 	}
+	for _, line := range r.NotWorking(ctx) {
+		left = append(left, "look after "+o.fitting(line))
+	}
 	fmt.Fprintf(o.stderr, "gen: %s is back, and %s has the ordinary boot configs again. What is left to do:\n", r.Metadata.Name.V, o.out)
 	for _, line := range left {
 		fmt.Fprintf(o.stderr, "  - %s\n", line)

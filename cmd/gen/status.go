@@ -75,7 +75,7 @@ func (o *options) timeoutFlag(c *cobra.Command) {
 }
 
 func (o *options) showStatus(ctx context.Context, r *operate.Cluster) error {
-	view := r.Look(ctx)
+	view := r.Checked(ctx, r.Look)
 	if view.Failure != nil && o.format == "json" {
 		return view.Failure
 	}
@@ -90,7 +90,7 @@ func (o *options) showStatus(ctx context.Context, r *operate.Cluster) error {
 	if health := view.Health(); health != "" { // also if the store has no majority
 		table.WriteString("\n" + health)
 	}
-	for _, line := range status.Lines(view.Outdated(expected)) {
+	for _, line := range status.Lines(view.BelowTables(expected)) {
 		table.WriteString(line + "\n")
 	}
 	_, err := io.WriteString(o.stdout, o.fitting(table.String()))
@@ -98,7 +98,7 @@ func (o *options) showStatus(ctx context.Context, r *operate.Cluster) error {
 }
 
 func (o *options) checkStatus(ctx context.Context, r *operate.Cluster) error {
-	view := r.Survey(ctx)
+	view := r.Checked(ctx, r.Survey)
 	if view.Failure != nil && len(view.ControlPlanes)+len(view.Earlier) == 0 {
 		return fmt.Errorf("no control plane answers:\n%s", strings.TrimSpace(cmp.Or(view.Health(), view.Summary())))
 	}
@@ -121,6 +121,9 @@ func (o *options) printVerdict(r *operate.Cluster, view status.View, expected st
 	if len(lines) == 1 {
 		count = "1 problem"
 	}
+	for _, note := range status.Lines(view.Notes(expected)) {
+		lines = append(lines, "note: "+note)
+	}
 	text := strings.Join(append([]string{"cluster " + view.Cluster + ": " + count}, lines...), "\n")
 	_, err := fmt.Fprintln(o.stdout, o.fitting(text))
 	return err
@@ -131,7 +134,8 @@ func (o *options) printVerdict(r *operate.Cluster, view status.View, expected st
 func (o *options) expected(ctx context.Context, r *operate.Cluster, view *status.View) status.Expected {
 	expected := r.Expected()
 	err := r.AddMarks(ctx, view)
-	if slices.ContainsFunc(slices.Collect(maps.Values(view.Marks)), func(m rendezvous.Marks) bool { return m.BootConfig != "" }) {
+	hasDigest := func(m rendezvous.Marks) bool { return m.BootConfig != "" && m.BootConfig != rendezvous.BootApplied }
+	if slices.ContainsFunc(slices.Collect(maps.Values(view.Marks)), hasDigest) {
 		expected.BootDigests, err = o.bootDigests(ctx, r)
 	}
 	if errors.Is(err, errProblems) {
@@ -153,15 +157,18 @@ func (o *options) bootDigests(ctx context.Context, r *operate.Cluster) (map[stri
 
 // encodeStatus marks the cluster of gen up, because a program does not read the line on standard error.
 func (o *options) encodeStatus(r *operate.Cluster, view status.View, expected status.Expected) error {
-	problems := view.Problems(expected)
-	for i := range problems {
-		problems[i].Text = o.fitting(problems[i].Text)
+	fitting := func(problems []status.Problem) []status.Problem {
+		for i := range problems {
+			problems[i].Text = o.fitting(problems[i].Text)
+		}
+		return problems
 	}
 	return o.encode(struct {
 		status.View
 		Problems []status.Problem `json:"problems"`
+		Notes    []status.Problem `json:"notes"`
 		Local    bool             `json:"local,omitempty"`
-	}{view.Present(expected), problems, r.IsLocal()})
+	}{view.Present(expected), fitting(view.Problems(expected)), fitting(view.Notes(expected)), r.IsLocal()})
 }
 
 func (o *options) waitForAll(ctx context.Context, r *operate.Cluster) error {
@@ -170,6 +177,7 @@ func (o *options) waitForAll(ctx context.Context, r *operate.Cluster) error {
 		return err
 	}
 	if o.format == "json" {
+		view = r.Checked(ctx, func(context.Context) status.View { return view })
 		expected := o.expected(ctx, r, &view)
 		return o.encodeStatus(r, view, expected)
 	}

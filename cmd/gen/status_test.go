@@ -39,7 +39,7 @@ func TestStatusCheck(t *testing.T) {
 		_, out, _ = strings.Cut(out, "cluster k8s: ")
 		var got []string
 		for _, line := range strings.Split(strings.TrimSpace(out), "\n")[1:] {
-			if !strings.Contains(line, "the cluster stops when") {
+			if !strings.Contains(line, "the cluster stops when") && !strings.HasPrefix(line, "note: ") {
 				got = append(got, line)
 			}
 		}
@@ -59,6 +59,12 @@ func TestStatusCheck(t *testing.T) {
 	d.plane.SetReady("w1", true)
 	problems()
 
+	d.gen(1, `\nnote: cluster: the pod network and DNS were not tried; .\S+ status -check -pods -via`, "status", "-check")
+	d.plane.WithoutDNS.Store(true)
+	problems("cluster: no pod of CoreDNS serves")
+	d.gen(0, `\ncluster: no pod of CoreDNS serves`, "status")
+	d.plane.WithoutDNS.Store(false)
+
 	d.plane.Write("manifests/etcd.yaml", fmt.Appendf(nil, "    - --quota-backend-bytes=1000\n    - --data-dir=%s\n", d.dir))
 	d.plane.SetDatabase(make([]byte, 801))
 	d.gen(1, `cp1: etcd uses 1 KiB of 1 KiB`, "status", "-check")
@@ -71,8 +77,8 @@ func TestStatusCheck(t *testing.T) {
 	d.service.Cluster = marked{d.service.Cluster, map[string]rendezvous.Marks{"cp1": {}, "w1": {BootConfig: digest}}}
 	problems()
 	d.addToSpec("  system: {sysctl: {vm.swappiness: \"3\"}}\n")
-	problems("w1: joined from a boot config of another spec")
-	d.gen(0, `\nw1: joined from a boot config of another spec; run .\S+ apply -via`, "status")
+	problems("w1: the spec has changed since its boot config")
+	d.gen(0, `\nw1: the spec has changed since its boot config; run .\S+ apply -via`, "status")
 
 	d.off()
 	d.gen(3, `no control plane answers`, "status", "-check")

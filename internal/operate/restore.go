@@ -341,6 +341,7 @@ func (r *restoration) leftToDo(view status.View) []string {
 	}
 	lines = append(lines,
 		"when the workers are back, take them and the add-ons to the spec: "+r.options.Command("apply"),
+		"then try new pods on every node: "+r.options.Command("status", "-check", "-pods"),
 		"revoke again the rights and tokens that were revoked after "+moment(r.Backup.Time)+
 			", and the nodes and pools that neither the backup nor the spec lists as revoked",
 		"before a control plane that you add from now on boots: "+admit)

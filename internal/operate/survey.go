@@ -11,6 +11,7 @@ import (
 	"muster/internal/base/fault"
 	"muster/internal/base/problem"
 	"muster/internal/operate/status"
+	"muster/internal/plan"
 	"muster/internal/rendezvous"
 )
 
@@ -25,9 +26,27 @@ func (c *Cluster) Expected() status.Expected {
 	c.Accept(&accepting)
 	_, e.AnyVersion = accepting.Accepted(c.Spec.Kubernetes.Version.At.Path)
 	for _, p := range c.Spec.Pools.Items {
-		e.Pools = append(e.Pools, status.Pool{Name: p.Name.V, MaxNodes: p.MaxNodes.V, JoinUntil: p.JoinUntil.V.Parsed})
+		e.Pools = append(e.Pools, status.Pool{Name: p.Name.V, JoinUntil: p.JoinUntil.V.Parsed})
+	}
+	e.VirtualIP = c.wanted().VirtualIP
+	for _, t := range c.Targets() {
+		if plan.KeepsRecord(c.Cluster, t) {
+			e.Digested = append(e.Digested, t.Name.V)
+		}
 	}
 	return e
+}
+
+// Checked returns the view of Look or Survey, with what the control planes' check has found meanwhile.
+func (c *Cluster) Checked(ctx context.Context, look func(context.Context) status.View) status.View {
+	checks := make(chan status.Checks)
+	go func() {
+		defer fault.Catch()
+		checks <- c.checkAll(ctx)
+	}()
+	view := look(ctx)
+	view.Checks = <-checks
+	return view
 }
 
 // Survey is Look within seconds: it asks all control planes for everything at the same time.

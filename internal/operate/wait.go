@@ -36,6 +36,7 @@ func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers 
 	view := status.View{StatusReport: report, Failure: failure, Silent: map[string]string{}, Earlier: map[string]bool{}}
 	view.GuardsQuorum = false // it is for gen revoke, and no part of what gen status prints
 	view.Cluster = c.Metadata.Name.V
+	view.Renews = c.Spec.Kubernetes.RenewCertificates.V
 	for _, n := range c.Spec.Nodes.Items {
 		if i := slices.IndexFunc(view.Nodes, func(k rendezvous.Node) bool { return k.Name == n.Name.V }); i < 0 {
 			view.Nodes = append(view.Nodes, rendezvous.Node{Name: n.Name.V, Role: credential.Role(n.Role.V), Step: status.Unheard})

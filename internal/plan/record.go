@@ -9,14 +9,18 @@ import (
 	"strings"
 
 	"muster/internal/decode"
+	"muster/internal/kube"
 	"muster/internal/spec"
 )
 
-// keepsRecord reports whether the first boot writes down what it was given, for gen apply. On EC2 user-data has no
+func (m *machine) keepsRecord() bool { return KeepsRecord(m.Cluster, m.Target) }
+
+// KeepsRecord reports whether the first boot writes down what it was given, for gen apply. On EC2 user-data has no
 // room for that, and the first gen apply writes the record.
-func (m *machine) keepsRecord() bool {
-	limit := spec.Platforms[m.Platform.V].UserDataLimit
-	return (limit == 0 || limit > 16<<10) && m.version.Applies() && !m.Cluster.Spec.Kubernetes.DryRun.V
+func KeepsRecord(cluster *spec.Cluster, target spec.Target) bool {
+	limit := spec.Platforms[target.Platform.V].UserDataLimit
+	version, _ := kube.Parse(cluster.Spec.Kubernetes.Version.V) // the rules refuse other texts
+	return (limit == 0 || limit > 16<<10) && version.Applies() && !cluster.Spec.Kubernetes.DryRun.V
 }
 
 // planRecord notes the paths of all files, whose digests the machine computes, and the facts.

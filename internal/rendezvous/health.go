@@ -61,6 +61,8 @@ type BackupHealth struct {
 type CertificateHealth struct {
 	File string    `json:"file"`
 	Ends time.Time `json:"ends"`
+	// Begins is zero for a CA, and from earlier releases.
+	Begins time.Time `json:"begins,omitzero"`
 }
 
 // EtcdHealth is what the machine's member of etcd says about itself.

@@ -59,6 +59,7 @@ type Service struct {
 	committed bool                 // see KnowCommitted
 	trouble   string               // see Trouble
 	serving   *ServingState        // see Serving
+	refusals  map[string]refusedEnrolment
 }
 
 // sighting says since when this process has seen the present version of a record.

@@ -13,6 +13,14 @@ import (
 // Enrol makes a bootstrap token for a node, and returns the kubeconfig with which the node finds the cluster. It
 // deletes the tokens of the node's earlier requests. A control plane has to hold the join lease.
 func (s *Service) Enrol(ctx context.Context, id Identity, claim Claim, held *Held) ([]byte, error) {
+	discovery, err := s.enrol(ctx, id, claim, held)
+	if id.Pool != nil { // a node of the spec is missed by its name
+		s.noteEnrolment(clip(claim.Name), err)
+	}
+	return discovery, err
+}
+
+func (s *Service) enrol(ctx context.Context, id Identity, claim Claim, held *Held) ([]byte, error) {
 	name, err := s.checkEnrolment(ctx, id, claim)
 	if err != nil {
 		return nil, err

@@ -81,7 +81,6 @@ func (c *cluster) hasSoundStatus() {
 	for _, m := range c.machines {
 		if m.running() {
 			c.says(m.name+" "+digests[m.name], " [0-9a-f]{8}$")
-			m.inside(c.t, "bash", "-c", "systemctl start --no-block muster-backup.service || :") // the timer takes minutes
 		}
 	}
 	c.hasProblems()
@@ -90,11 +89,11 @@ func (c *cluster) hasSoundStatus() {
 func (a *managed) noticesChangedSpec() {
 	restore := a.saveSpec()
 	a.change(`worker: {system: {sysctl: {net.ipv4.tcp_keepalive_probes: "4"}}}`)
-	a.hasProblems("w1: joined from a boot config of another spec")
-	a.says(a.operator(0, "status"), `(?s)w1 +worker +joined +yes.*\nw1: joined from a boot config of another spec`)
+	a.hasProblems("w1: the spec has changed since its boot config")
+	a.says(a.operator(0, "status"), `(?s)w1 +worker +joined +yes.*\nw1: the spec has changed since its boot config`)
 	restore()
 	a.change("packages: {extra: [tree]}")
-	a.hasProblems("cp1: joined from a boot config of another spec", "w1: joined from a boot config of another spec")
+	a.hasProblems("cp1: the spec has changed since its boot config", "w1: the spec has changed since its boot config")
 	restore()
 	until := time.Now().AddDate(0, 0, 20).UTC().Format(time.RFC3339)
 	a.change(`pools: [{name: burst, role: worker, maxNodes: 1, joinUntil: "`+until+`"}]`, "pools")
@@ -143,27 +142,27 @@ func (a *managed) noticesControlPlane() {
 }
 
 func (a *managed) noticesMachines() {
-	const full = "burst: the pool is full, with 1 of 1"
 	a.root("w1", "systemctl stop kubelet") // Kubernetes notices that while the pool's machine boots
 	a.fromPool("burst", "p1")
 	a.boot("p1")
 	a.await(patience, "p1", "get", "nodes", "-l", "node-restriction.kubernetes.io/muster-pool=burst", "-o", "name")
-	a.hasProblems("w1: NotReady", full)
+	a.hasProblems("w1: NotReady")
 
 	a.query("delete", "node", "w1")
-	a.hasProblems("w1: it is in the spec and not in the cluster; its Node was deleted", full)
+	a.hasProblems("w1: it is in the spec and not in the cluster; its Node was deleted")
 	a.root("w1", "systemctl start kubelet")
 
 	a.machine("p1").cut(a.t)
 	a.fromPool("burst", "p2")
 	a.boot("p2")
 	a.wait(patience, "p2 is refused", func() string { return a.machine("p2").hasSaid("pool burst is full") })
+	a.says(a.verdict(), "p2: it asks to join, and is refused: pool burst is full")
 	a.command(0, "remove", "-yes", "-off", "p1")
 	a.isRefused("p1")
 	a.ready("cp1", "w1", "p2")
 	a.lacks(a.operator(0, "status"), `(?m)^p1 `)
-	a.hasProblems(full)
-	a.operator(0, "revoke", "burst")
+	a.hasProblems("w1: its Node does not name its boot config")
+	a.apply(0, "-yes", "w1")
 	a.hasProblems()
 }
 

@@ -21,7 +21,7 @@ func (v View) Health() string {
 			continue
 		}
 		rows = append(rows, strings.Join([]string{h.Node, backupCell(h), certificateCell(h), etcdCell(h.Etcd), diskCell(h.Etcd)}, "\t"))
-		for _, note := range notesOf(h) {
+		for _, note := range v.notesOf(h) {
 			notes = append(notes, h.Node+": "+note)
 		}
 	}
@@ -109,15 +109,48 @@ const (
 	soonCA = 365 * 24 * time.Hour
 )
 
-func notesOf(h rendezvous.Health) []string {
+// firstBackupTime is how long the timer may wait for the end of a first boot, and then take for a backup.
+const firstBackupTime = 30 * time.Minute
+
+// isNew reports whether a machine has made the last step of its first boot within some time.
+func (v View) isNew(name string, within time.Duration) bool {
+	since := v.record(name).Since
+	return !since.IsZero() && v.Now.Sub(since) < within
+}
+
+// wasRemoved reports whether a control plane has started with its old disk after gen remove or gen reopen.
+func (v View) wasRemoved(h rendezvous.Health) bool {
+	record := v.record(h.Node)
+	return h.InCluster && record.Reopened > 0 && record.Machine == "" && !record.Closed
+}
+
+const noteRemoved = "it was removed from the cluster, and has started with its old disk; wipe it, and boot it with a new boot config"
+
+// noteOnCertificate leaves the timer half of its time: renew-certificates.sh begins in the last 30 days, or in the
+// last third of a shorter life.
+func (v View) noteOnCertificate(c rendezvous.CertificateHealth, now time.Time) []string {
+	limit, advice := soon, `see docs/upgrade.md, "Certificates"`
+	if v.Renews {
+		limit = min(soon, c.Ends.Sub(c.Begins)/3) / 2
+		advice = "its renewal is overdue, see journalctl -u muster-renew-certificates there"
+	}
+	if c.Ends.IsZero() || c.Ends.Sub(now) >= limit {
+		return nil
+	}
+	return []string{fmt.Sprintf("the cluster stops when %s expires on %s: %s", c.File, c.Ends.UTC().Format(time.DateOnly), advice)}
+}
+
+func (v View) notesOf(h rendezvous.Health) []string {
+	if v.wasRemoved(h) {
+		return []string{noteRemoved}
+	}
 	notes := slices.Clone(h.Problems)
 	b := h.Backups
 	if b.Failure != "" {
 		notes = append(notes, "the last run for backups failed: "+strings.ReplaceAll(b.Failure, "\n", "; "))
-	} else if b.EveryHours > 0 && b.Last.IsZero() {
-		notes = append(notes, "it has no backup yet: one comes some minutes after its first boot, "+
-			"or else see systemctl status muster-backup there")
-	} else if b.EveryHours > 0 && h.Now.Sub(b.Last) > time.Duration(b.EveryHours+2)*time.Hour {
+	} else if b.EveryHours > 0 && b.Last.IsZero() && !v.isNew(h.Node, firstBackupTime) {
+		notes = append(notes, "it has no backup yet: see systemctl status muster-backup there")
+	} else if b.EveryHours > 0 && !b.Last.IsZero() && h.Now.Sub(b.Last) > time.Duration(b.EveryHours+2)*time.Hour {
 		notes = append(notes, "a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there")
 	}
 	ca := h.CA
@@ -129,8 +162,8 @@ func notesOf(h rendezvous.Health) []string {
 			`have the same one: see "Manual Rotation of CA Certificates" in Kubernetes' documentation`, ca.File,
 			ca.Ends.UTC().Format(time.DateOnly)))
 	}
-	if c := h.Certificate; c != ca && !c.Ends.IsZero() && c.Ends.Sub(h.Now) < soon {
-		notes = append(notes, fmt.Sprintf("the cluster stops when %s expires: see docs/upgrade.md, \"Certificates\"", c.File))
+	if h.Certificate != ca {
+		notes = append(notes, v.noteOnCertificate(h.Certificate, h.Now)...)
 	}
 	return append(notes, notesOfEtcd(h.Etcd)...)
 }

@@ -12,6 +12,7 @@ import (
 	"muster/internal/base/terminal"
 	"muster/internal/kube"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/health"
 	"muster/internal/secrets/credential"
 )
 
@@ -25,13 +26,15 @@ type Expected struct {
 	AnyVersion bool
 	// BootDigests are those of the spec's boot configs, by node or pool. They are nil if the spec was not planned.
 	BootDigests map[string]string
-	Now         time.Time
+	// Digested are the nodes and pools whose first boot writes that digest on the Node.
+	Digested  []string
+	VirtualIP string
+	Now       time.Time
 }
 
 // Pool is a pool of the spec.
 type Pool struct {
 	Name      string
-	MaxNodes  int
 	JoinUntil time.Time
 }
 
@@ -59,6 +62,15 @@ func Lines(problems []Problem) []string {
 	return lines
 }
 
+// BelowTables returns the problems that the two tables and their notes do not show.
+func (v View) BelowTables(e Expected) []Problem {
+	j := v.newVerdict(e)
+	j.judgeControlPlanes()
+	j.problems = nil
+	j.judgeFindings()
+	return append(j.problems, v.outdated(e)...)
+}
+
 // verdict collects the problems of one View.
 type verdict struct {
 	View
@@ -69,16 +81,22 @@ type verdict struct {
 	explained map[string]bool
 }
 
+func (v View) newVerdict(e Expected) *verdict {
+	return &verdict{View: v, Expected: e, ready: v.Ready(), problems: []Problem{}, explained: map[string]bool{}}
+}
+
 // Problems returns all problems, one for each cause.
 func (v View) Problems(e Expected) []Problem {
-	j := &verdict{View: v, Expected: e, ready: v.Ready(), problems: []Problem{}, explained: map[string]bool{}}
+	j := v.newVerdict(e)
+	j.judgeChanges()
 	j.judgeControlPlanes()
 	j.judgeNodes()
 	j.judgeCordons()
 	j.judgeMembers()
+	j.judgeFindings()
 	j.judgePools()
 	j.judgeVersion()
-	for _, p := range v.Outdated(e) {
+	for _, p := range v.outdated(e) {
 		if !j.explained[p.Machine] {
 			j.problems = append(j.problems, p)
 		}
@@ -163,11 +181,17 @@ func (j *verdict) hasNode(name string) bool {
 
 func (j *verdict) judgeHealth(h rendezvous.Health, noQuorum bool) {
 	etcdDown := h.Etcd.Version == "" && !h.Etcd.External
-	for _, note := range notesOf(h) {
+	for _, note := range j.notesOf(h) {
 		ofAPI := strings.HasPrefix(note, rendezvous.APISilent)
 		switch {
-		case ofAPI && (noQuorum || etcdDown), note == noteNoQuorum && noQuorum:
+		case note == noteRemoved:
+			j.explain(h.Node, "%s", note)
+		case note == noteNoQuorum && noQuorum:
+			j.explained[h.Node] = true
+		case ofAPI && (noQuorum || etcdDown || j.Checks.explainsAPI(h.Node)):
 		case ofAPI && len(j.silent()) > 0 && j.ready == nil: // the endpoint may be the silent one's address
+		case ofAPI && j.Expected.VirtualIP != "":
+			j.explain(h.Node, "%s; it was asked at the VIP, so %s, and then /var/log/pods", note, health.SeeKeepalived)
 		case ofAPI, strings.HasPrefix(note, rendezvous.EtcdSilent):
 			j.explain(h.Node, "%s; see journalctl -u kubelet and /var/log/pods there", note)
 		case note == noteNoQuorum:
@@ -243,7 +267,7 @@ func (j *verdict) whyAbsent(m Machine) string {
 	case record.Error != "":
 		return m.trouble()
 	case record.Closed:
-		return "its Node was deleted: restart its kubelet, or run `gen reopen " + m.Name + "` and install it again"
+		return "its Node was deleted: reboot it, or run `gen reopen " + m.Name + "` and install it again"
 	case m.WaitsFor != "":
 		return "it waits for " + m.WaitsFor + ": " + m.Advice
 	case record.Machine == "" && record.Reopened > 0:
@@ -315,10 +339,6 @@ func (j *verdict) judgePools() {
 		default:
 			j.add(p.Name, "the pool's joinUntil is on %s; %s", until, later)
 		}
-		if count := len(j.machinesOf(p.Name)); count >= p.MaxNodes {
-			j.add(p.Name, "the pool is full, with %d of %d machines; raise maxNodes and renew its boot config, or run %s", count,
-				p.MaxNodes, onPurpose)
-		}
 	}
 }
 
@@ -342,13 +362,30 @@ func (j *verdict) judgeVersion() {
 	}
 }
 
-// Outdated returns the machines that have joined from another boot config than the spec's.
-func (v View) Outdated(e Expected) (problems []Problem) {
+// outdated returns the machines that have joined from another boot config than the spec's.
+func (v View) outdated(e Expected) (problems []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.Marks)) {
 		has := v.Marks[name].BootConfig
 		want := e.BootDigests[cmp.Or(v.poolOf(name), name)]
-		if has != "" && want != "" && has != want {
-			problems = append(problems, Problem{Machine: name, Text: "joined from a boot config of another spec; run `gen apply`"})
+		if has != "" && has != rendezvous.BootApplied && want != "" && has != want {
+			problems = append(problems, Problem{Machine: name, Text: "the spec has changed since its boot config; run `gen apply`"})
+		}
+	}
+	if len(v.Checks.Older) == 0 { // else the last gen apply was of a release that left no mark, and Notes has the line
+		problems = append(problems, v.undigested(e)...)
+	}
+	return problems
+}
+
+// digestTime is how long a machine may take to write its digest after it has joined.
+const digestTime = 2 * time.Minute
+
+// undigested returns the machines that gen apply has never compared, and that do not say what they have booted from.
+func (v View) undigested(e Expected) (problems []Problem) {
+	for _, name := range slices.Sorted(maps.Keys(v.Marks)) {
+		if v.Marks[name].BootConfig == "" && slices.Contains(e.Digested, cmp.Or(v.poolOf(name), name)) && !v.isNew(name, digestTime) {
+			problems = append(problems, Problem{Machine: name, Text: "its Node does not name its boot config, which may be an outdated " +
+				"one of an earlier release; run `gen apply`"})
 		}
 	}
 	return problems

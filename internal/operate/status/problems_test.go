@@ -23,7 +23,7 @@ type site struct {
 func soundSite() *site {
 	planes := []string{"cp1", "cp2", "cp3"}
 	s := &site{ready: map[string]bool{}, expected: Expected{Nodes: append(slices.Clone(planes), "w1"), ControlPlanes: planes,
-		Pools: []Pool{{Name: "burst", MaxNodes: 2}}, Version: "v1.37.0", Now: now,
+		Pools: []Pool{{Name: "burst"}}, Version: "v1.37.0", Now: now,
 		BootDigests: map[string]string{"w1": "1", "burst": "2"}}}
 	s.Cluster, s.Store.UID, s.Init.Committed = "k8s", "u", &rendezvous.Commit{Node: "cp1"}
 	s.Silent, s.Earlier = map[string]string{}, map[string]bool{}
@@ -83,7 +83,7 @@ func TestOneLineForEachCause(t *testing.T) {
 		"restored with a label": {func(s *site) {
 			s.join(rendezvous.Node{Name: "p2", Role: worker})
 			s.Marks["p2"] = rendezvous.Marks{Pool: "burst"}
-		}, "burst: the pool is full, with 2 of 2"},
+		}, ""},
 		"dead control plane left the spec": {func(s *site) {
 			s.kill("cp3")
 			delete(s.Silent, "cp3")
@@ -146,14 +146,14 @@ func TestOneLineForEachCause(t *testing.T) {
 		"joinUntil is past": {func(s *site) { s.expected.Pools[0].JoinUntil = now.AddDate(0, 0, -1) },
 			"burst: .*has passed.*revoke burst"},
 		"closed on purpose": {func(s *site) {
-			s.expected.Pools[0] = Pool{Name: "burst", MaxNodes: 1, JoinUntil: now}
+			s.expected.Pools[0] = Pool{Name: "burst", JoinUntil: now}
 			s.Pools[0].Revoked = true
 		}, ""},
 		"old version":      {func(s *site) { s.ControlPlanes[1].Kubernetes = "v1.30.1" }, "cluster: Kubernetes 1.30 has had no security"},
 		"accepted version": {func(s *site) { s.expected.Version, s.expected.AnyVersion = "v1.30.1", true }, ""},
 		"outdated": {func(s *site) {
 			s.expected.BootDigests = map[string]string{"w1": "3", "burst": "4", "cp1": "5"}
-		}, "p1 and w1: joined from a boot config of another spec"},
+		}, "p1 and w1: the spec has changed since its boot config"},
 	} {
 		s := soundSite()
 		c.cause(s)

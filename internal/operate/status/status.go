@@ -29,6 +29,10 @@ type View struct {
 	StoreTroubles map[string]string `json:"-"`
 	// Marks are nil unless they were asked for.
 	Marks map[string]rendezvous.Marks `json:"-"`
+	// Checks are empty unless they were asked for.
+	Checks Checks `json:"-"`
+	// Renews is true if a timer renews the certificates.
+	Renews bool `json:"-"`
 }
 
 // whatToDo separates an error from its advice.

@@ -155,12 +155,12 @@ a              3h0m ago, copied              2027-10-29, in 300d  5.0 MiB of 2.0
 b              3d ago, only on this machine  2027-01-05, in 3d    2.0 GiB, alarm NOSPACE        unknown
 c              none yet                      2027-01-01, expired  no answer                     unknown
 b: a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there
-b: the cluster stops when apiserver.crt expires: see docs/upgrade.md, "Certificates"
+b: the cluster stops when apiserver.crt expires on 2027-01-05: see docs/upgrade.md, "Certificates"
 b: etcd has no quorum: switch more than half of the control planes on
 b: etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps
 c: no etcd
 c: the last run for backups failed: no space
-c: the cluster stops when apiserver.crt expires: see docs/upgrade.md, "Certificates"
+c: the cluster stops when apiserver.crt expires on 2027-01-01: see docs/upgrade.md, "Certificates"
 cp2: no answer
 `
 	if diff := cmp.Diff(want, v.Health()); diff != "" {
@@ -179,7 +179,7 @@ func TestNotesOnBackupsAndCAs(t *testing.T) {
 		"CA etcd/ca.crt expires":    {Certificate: in("etcd/ca.crt", 3)}, // of an earlier release
 	} {
 		h.Now = now
-		if notes := notesOf(h); len(notes) != min(1, len(want)) || !strings.Contains(fmt.Sprint(notes), want) {
+		if notes := (View{}).notesOf(h); len(notes) != min(1, len(want)) || !strings.Contains(fmt.Sprint(notes), want) {
 			t.Errorf("the notes are %q, want %q", notes, want)
 		}
 	}

@@ -8,9 +8,11 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/url"
 	"time"
 
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/health"
 	"muster/internal/secrets/credential"
 )
 
@@ -42,6 +44,22 @@ func (c *Client) Marks(ctx context.Context) (map[string]rendezvous.Marks, error)
 		return nil, rendezvous.NoSuchCall()
 	}
 	return answer.Marks, nil
+}
+
+// Check asks whether the cluster works. An earlier release ignores the question, as it does that of Health.
+func (c *Client) Check(ctx context.Context, wanted health.Wanted) (health.Report, error) {
+	text, err := json.Marshal(wanted)
+	if err != nil {
+		return health.Report{}, err
+	}
+	answer, err := get[health.Answer](ctx, c, "/v1/status?of=cluster&wanted="+url.QueryEscape(string(text)))
+	if err != nil {
+		return health.Report{}, err
+	}
+	if answer.Health == nil {
+		return health.Report{}, rendezvous.NoSuchCall()
+	}
+	return *answer.Health, nil
 }
 
 // Backup writes a new backup of the first server to w. It asks no other server. After an error, w may have a part of it.

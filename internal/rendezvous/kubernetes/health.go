@@ -67,7 +67,7 @@ func (c *Cluster) FirstEnding() (first, ca rendezvous.CertificateHealth, err err
 	if err != nil {
 		return first, ca, err
 	}
-	first = rendezvous.CertificateHealth{File: filepath.Base(c.AdminConf), Ends: a.own.NotAfter}
+	first = rendezvous.CertificateHealth{File: filepath.Base(c.AdminConf), Begins: a.own.NotBefore, Ends: a.own.NotAfter}
 	for _, name := range slices.Concat(ownCertificates, ownCAs) {
 		certificate, err := readCertificate(filepath.Join(c.PKI, name))
 		if errors.Is(err, fs.ErrNotExist) { // people may have left out a phase of kubeadm
@@ -77,7 +77,7 @@ func (c *Cluster) FirstEnding() (first, ca rendezvous.CertificateHealth, err err
 			return first, ca, err
 		}
 		if certificate.NotAfter.Before(first.Ends) {
-			first = rendezvous.CertificateHealth{File: name, Ends: certificate.NotAfter}
+			first = rendezvous.CertificateHealth{File: name, Begins: certificate.NotBefore, Ends: certificate.NotAfter}
 		}
 		if slices.Contains(ownCAs, name) && (ca.File == "" || certificate.NotAfter.Before(ca.Ends)) {
 			ca = rendezvous.CertificateHealth{File: name, Ends: certificate.NotAfter}

@@ -8,6 +8,7 @@ import (
 
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/backup"
+	"muster/internal/rendezvous/health"
 )
 
 // healthPatience is how long Health waits for etcd and the API server. People ask when these are in trouble.
@@ -44,6 +45,15 @@ func (p *Plane) Health(ctx context.Context) rendezvous.Health {
 	asking.Wait()
 	note(ofEtcd, ofAPI, ofBackups, ofCertificates)
 	return h
+}
+
+// Check says whether the cluster works.
+func (p *Plane) Check(ctx context.Context, wanted health.Wanted) (health.Report, error) {
+	if !p.Cluster.Joined() {
+		return health.Report{Node: p.Config.Node}, nil
+	}
+	report, err := p.Cluster.Check(ctx, p.Config.Node, wanted, p.Now())
+	return report, p.unavailable(err)
 }
 
 // ready says which nodes are Ready. For a minute after a restore Kubernetes says what the backup says, also of machines

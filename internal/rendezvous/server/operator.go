@@ -3,12 +3,14 @@ package server
 import (
 	"context"
 	"encoding/base64"
+	"encoding/json"
 	"io"
 	"net/http"
 	"time"
 
 	"muster/internal/base/version"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/health"
 	"muster/internal/secrets/credential"
 )
 
@@ -24,6 +26,8 @@ type Plane interface {
 	Probe(ctx context.Context, asked rendezvous.ProbeRequest) (rendezvous.Probe, error)
 	// Health returns what this machine sees by itself.
 	Health(ctx context.Context) rendezvous.Health
+	// Check says whether the cluster works.
+	Check(ctx context.Context, wanted health.Wanted) (health.Report, error)
 }
 
 // streamSilence is how long a backup may make no progress on its way. The whole one may take as long as it needs.
@@ -45,6 +49,19 @@ func (s *Server) access(r request) (any, error) {
 		return nil, err
 	}
 	return s.Plane.Access(r.Context(), body)
+}
+
+func (s *Server) check(r request) (any, error) {
+	if err := onlyOperator(r.id); err != nil {
+		return nil, err
+	}
+	var wanted health.Wanted
+	if text := r.URL.Query().Get("wanted"); text != "" && json.Unmarshal([]byte(text), &wanted) != nil {
+		return nil, rendezvous.Errorf(rendezvous.CodeInvalid, "wanted is not the JSON object that this call takes"+rendezvous.SeeAPI)
+	}
+	report, err := s.Plane.Check(r.Context(), wanted)
+	report.Refused = s.Service.Refusals()
+	return health.Answer{Health: &report}, err
 }
 
 func (s *Server) probe(r request) (any, error) {

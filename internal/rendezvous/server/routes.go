@@ -282,6 +282,8 @@ func (s *Server) status(r request) (any, error) {
 	switch r.URL.Query().Get("of") {
 	case "machine":
 		return rendezvous.HealthAnswer{Machine: new(s.Plane.Health(r.Context()))}, nil
+	case "cluster":
+		return s.check(r)
 	case "nodes":
 		marks, err := s.Service.Marks(r.Context())
 		return rendezvous.MarksAnswer{Marks: marks}, err

@@ -46,6 +46,8 @@ type Plane struct {
 	Joined, Leaderless, Corrupt, Breaks atomic.Bool
 	// Restored gives etcd another cluster ID.
 	Restored atomic.Bool
+	// WithoutDNS leaves the Service kube-dns without a pod.
+	WithoutDNS atomic.Bool
 	// Revoked is what the machine knows to be revoked.
 	Revoked atomic.Pointer[rendezvous.Revocations]
 
@@ -81,7 +83,7 @@ func New(t testing.TB, authority *secrets.Authority, name string) *Plane {
 		DataDir: p.Path("state/rendezvous"), CA: p.Path("rendezvous/ca.crt"), AdminConf: p.Path("admin.conf"), PKI: p.Path("pki"),
 		Etcd: server.URL}
 	p.Write("admin.conf", p.Certificates.AdminConf(server.URL))
-	p.Write("manifests/kube-apiserver.yaml", []byte("    image: example.com/kube-apiserver:v1.21.14\n"))
+	p.writeManifest("")
 	for _, file := range kubernetes.Shared {
 		if filepath.Ext(file) == ".crt" {
 			p.Write("pki/"+file, p.Certificates.CA)
@@ -132,8 +134,13 @@ func (p *Plane) WriteJSON(path string, value any) {
 // Encrypts makes the API server encrypt at rest, with a file that has this text.
 func (p *Plane) Encrypts(text string) {
 	p.Write("encryption.yaml", []byte(text))
-	p.Write("manifests/kube-apiserver.yaml", fmt.Appendf(nil, "    - --encryption-provider-config=%s\n"+
-		"    image: example.com/kube-apiserver:v1.21.14\n", p.Path("encryption.yaml")))
+	p.writeManifest("    - --encryption-provider-config=" + p.Path("encryption.yaml") + "\n")
+}
+
+func (p *Plane) writeManifest(flags string) {
+	api := netip.MustParseAddrPort(p.API)
+	p.Write("manifests/kube-apiserver.yaml", fmt.Appendf(nil, "%s    - --advertise-address=%s\n    - --secure-port=%d\n"+
+		"    image: example.com/kube-apiserver:v1.21.14\n", flags, api.Addr(), api.Port()))
 }
 
 // SetDatabase sets what etcd's snapshots have.
@@ -171,6 +178,12 @@ func (p *Plane) handler() http.Handler {
 			"spec": object{"renewTime": "2020-01-01T00:00:00.000000Z"}},
 			{"metadata": object{"name": "renewing"}, "spec": object{"renewTime": time.Now()}}}}
 	})
+	handle("GET /api/v1/namespaces/kube-system/endpoints/kube-dns", func(*http.Request) (int, any) {
+		if p.WithoutDNS.Load() {
+			return http.StatusOK, object{}
+		}
+		return http.StatusOK, object{"subsets": []object{{"addresses": []object{{"ip": "10.244.0.2"}}}}}
+	})
 	handle("GET /api/v1/namespaces/kube-system", p.authorise)
 	const bindings = "/apis/rbac.authorization.k8s.io/v1/clusterrolebindings"
 	handle("POST "+bindings, p.bind)
@@ -205,7 +218,7 @@ func (p *Plane) nodes(*http.Request) (int, any) {
 		}
 		rows = append(rows, object{"cells": []string{name, cell}})
 		items = append(items, object{"metadata": object{"name": name}, "status": object{"conditions": []object{{"type": "Ready",
-			"status": status, "lastHeartbeatTime": p.reported[name]}}}})
+			"status": status, "lastHeartbeatTime": p.reported[name], "lastTransitionTime": time.Now()}}}})
 	}
 	return http.StatusOK, object{"rows": rows, "items": items} // as a table and as a list
 }

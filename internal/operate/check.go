@@ -1,0 +1,108 @@
+package operate
+
+import (
+	"context"
+	"errors"
+	"net/netip"
+	"slices"
+	"sync"
+	"time"
+
+	"muster/internal/base/fault"
+	"muster/internal/operate/status"
+	"muster/internal/plan"
+	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/health"
+)
+
+// wanted returns what a cluster of this spec needs in order to work.
+func (c *Cluster) wanted() health.Wanted {
+	k, cni := c.Spec.Kubernetes, c.Spec.CNI
+	cluster, _ := k.Patches.Get("ClusterConfiguration")
+	init, _ := k.Patches.Get("InitConfiguration")
+	skipped, _ := init.Below("skipPhases").V.([]any)
+	addons := plan.AddonsOfKubeadm(cluster.V, skipped)
+	w := health.Wanted{DNS: slices.Contains(addons, "dns")}
+	switch {
+	case cni.UsesFlannel():
+		w.Daemons = []string{"kube-flannel-ds"}
+		if slices.Contains(addons, "proxy") && k.Proxy.Mode.V != "none" { // the other plugins can take its place at any time
+			w.Daemons = append(w.Daemons, "kube-proxy")
+		}
+	case cni.Cilium.Known():
+		w.Daemons = []string{"cilium"}
+	case cni.Calico.Known():
+		w.Daemons = []string{"calico-node"}
+	}
+	if parts := k.Networking.PodSubnet.V.Parts(); cni.UsesNodeNetworks() && len(parts) > 0 {
+		w.PodSubnet, _ = netip.ParsePrefix(parts[0]) // the rules refuse other texts
+	}
+	if k.VirtualIP.Set {
+		w.VirtualIP = k.VirtualIP.V.String()
+	}
+	return w
+}
+
+// checkAll lets all control planes check the cluster at the same time.
+func (c *Cluster) checkAll(ctx context.Context) status.Checks {
+	ctx, cancel := context.WithTimeout(ctx, health.Patience+3*time.Second)
+	defer cancel()
+	wanted := c.wanted()
+	reports := make([]health.Report, len(c.planes))
+	failures := make([]error, len(c.planes))
+	var asking sync.WaitGroup
+	for i, p := range c.planes {
+		asking.Go(func() {
+			defer fault.Catch()
+			reports[i], failures[i] = p.Check(ctx, wanted)
+		})
+	}
+	asking.Wait()
+	checks := status.Checks{Failures: map[string]error{}}
+	for i, p := range c.planes {
+		switch {
+		case failures[i] == nil:
+			checks.Reports = append(checks.Reports, reports[i])
+		case rendezvous.LacksCall(failures[i]):
+			checks.Older = append(checks.Older, p.String())
+		default:
+			checks.Failures[p.String()] = failures[i]
+		}
+	}
+	return checks
+}
+
+// Findings returns what package health finds now. It fails unless a control plane has read everything.
+func (c *Cluster) Findings(ctx context.Context) ([]health.Finding, error) {
+	checks := c.checkAll(ctx)
+	findings := health.Merge(checks.Reports)
+	for _, f := range findings {
+		if f.About == health.AboutReading {
+			return findings, errors.New(f.Text)
+		}
+	}
+	return findings, checks.Unread()
+}
+
+// NotWorking gives a restored cluster a minute to settle, and returns a line for each problem that is left. It does not
+// wait for dead nodes, which may have been lost too.
+func (c *Cluster) NotWorking(ctx context.Context) []string {
+	mayPass := func(f health.Finding) bool {
+		return f.Level == health.Starting || (f.Level == health.Broken && f.About != health.AboutNode)
+	}
+	findings, err := c.Findings(ctx)
+	for end := time.Now().Add(30 * AskEvery); slices.ContainsFunc(findings, mayPass) && time.Now().Before(end); {
+		time.Sleep(AskEvery)
+		findings, err = c.Findings(ctx)
+	}
+	var problems []status.Problem
+	if err != nil && len(findings) == 0 {
+		problems = append(problems, status.Problem{Text: "whether it works is not known: " + err.Error()})
+	}
+	for _, f := range findings {
+		if f.Level != health.Note {
+			problems = append(problems, status.Problem{Machine: f.Machine, Text: f.Text})
+		}
+	}
+	return status.Lines(problems)
+}

@@ -1,0 +1,111 @@
+package status
+
+import (
+	"errors"
+	"maps"
+	"slices"
+
+	"muster/internal/rendezvous/health"
+)
+
+// Checks are the answers to the question whether the cluster works.
+type Checks struct {
+	Reports []health.Report
+	// Older are the control planes whose rendezvous has no such check, and Failures say why others gave no report.
+	Older    []string
+	Failures map[string]error
+	// Trial is what short-lived pods have found, if Tried is true.
+	Tried bool
+	Trial []health.Finding
+}
+
+const olderRendezvous = `the rendezvous is of an earlier release; see docs/upgrade.md, "Update the rendezvous"`
+
+// Unread says why no control plane has read the cluster's objects, or is nil.
+func (c Checks) Unread() error {
+	switch {
+	case slices.ContainsFunc(c.Reports, func(r health.Report) bool { return r.Read }):
+		return nil
+	case len(c.Older) > 0:
+		return errors.New(olderRendezvous)
+	case len(c.Reports) > 0:
+		return errors.New("no API server is ready")
+	}
+	return errors.New("no rendezvous has given a report")
+}
+
+// AllowTrial is false if a new pod would only show again, and slowly, that a part of the whole cluster is down.
+func (c Checks) AllowTrial() bool {
+	isOutage := func(f health.Finding) bool { return f.Level == health.Broken && (f.Machine == "" || c.Unread() != nil) }
+	return !slices.ContainsFunc(health.Merge(c.Reports), isOutage)
+}
+
+func (c Checks) findings() []health.Finding { return append(health.Merge(c.Reports), c.Trial...) }
+
+// explainsAPI reports whether a control plane has told its own API server from the endpoint.
+func (c Checks) explainsAPI(node string) bool {
+	return slices.ContainsFunc(c.Reports, func(r health.Report) bool { return r.Node == node && len(r.Own) > 0 })
+}
+
+// judgeChanges comes first, because a bad change is the cause of whatever else its machine has.
+func (j *verdict) judgeChanges() {
+	for _, f := range j.Checks.findings() {
+		if f.About == health.AboutChange && f.Level == health.Broken {
+			j.explain(f.Machine, "%s", f.Text)
+		}
+	}
+}
+
+func (j *verdict) judgeFindings() {
+	for _, f := range j.Checks.findings() {
+		isCordon := f.About == health.AboutChange && f.Level == health.Risk && j.Marks[f.Machine].Cordoned
+		if f.IsProblem() && !isCordon && !j.explained[f.Machine] && !j.mayBeSilent(f.Machine) {
+			j.add(f.Machine, "%s", f.Text)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(j.Checks.Failures)) {
+		j.explain(name, "it has not checked the cluster: %v; try again, or see journalctl -u muster-rendezvous there",
+			j.Checks.Failures[name])
+	}
+	for _, r := range j.Checks.Reports {
+		for _, name := range slices.Sorted(maps.Keys(r.Refused)) {
+			if !j.hasNode(name) {
+				j.explain(name, "%s", j.whyRefused(name, r.Refused[name]))
+			}
+		}
+	}
+}
+
+func (j *verdict) whyRefused(name, refusal string) string {
+	if j.record(name).Revoked {
+		return "it asks to join, and its name is revoked; switch it off, or run `gen reopen " + name + "`"
+	}
+	return "it asks to join, and is refused: " + refusal
+}
+
+// Notes say what the verdict does not cover, and what is no problem of the cluster.
+func (v View) Notes(e Expected) []Problem {
+	notes := []Problem{}
+	for _, f := range v.Checks.findings() {
+		if !f.IsProblem() {
+			notes = append(notes, Problem{f.Machine, f.Text})
+		}
+	}
+	if err := v.Checks.Unread(); err != nil {
+		notes = append(notes, Problem{"", "the Leases, pressure conditions, pods and webhooks were not read, because " + err.Error()})
+	}
+	for _, name := range v.Checks.Older {
+		notes = append(notes, Problem{name, "its own API server was not asked, because its rendezvous is of an earlier release"})
+	}
+	if len(v.Checks.Older) > 0 {
+		notes = append(notes, v.undigested(e)...)
+	}
+	switch {
+	case v.Checks.Tried:
+	case !v.Checks.AllowTrial():
+		notes = append(notes, Problem{"", "the pod network and DNS were not tried; mend the cluster's problems first"})
+	default:
+		notes = append(notes, Problem{"", "the pod network and DNS were not tried; `gen status -check -pods` does that"})
+	}
+	return notes
+}

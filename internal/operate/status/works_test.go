@@ -1,0 +1,107 @@
+package status
+
+import (
+	"errors"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/health"
+)
+
+func (s *site) finds(level health.Level, machine, about string) {
+	report := &s.Checks.Reports[0]
+	report.Cluster = append(report.Cluster, health.Finding{Level: level, Machine: machine, About: about, Text: "found " + about})
+}
+
+func (s *site) hasCertificate(renews bool, life, left int) {
+	s.Renews = renews
+	s.ControlPlanes[0].Certificate = rendezvous.CertificateHealth{File: "a.crt", Ends: now.AddDate(0, 0, left)}
+	if life > 0 {
+		s.ControlPlanes[0].Certificate.Begins = now.AddDate(0, 0, left-life)
+	}
+}
+
+func (s *site) losesVIP() {
+	s.expected.VirtualIP = "192.0.2.9"
+	s.ControlPlanes = s.ControlPlanes[:1]
+	s.ControlPlanes[0].Ready = nil
+	s.ControlPlanes[0].Problems = []string{rendezvous.APISilent}
+}
+
+func TestVerdictWithChecks(t *testing.T) {
+	const unread = "note: cluster: the Leases.* were not read.*earlier release\nnote: cp1: its own API server was not asked"
+	older := Checks{Older: []string{"cp1"}, Tried: true}
+	withoutBackup := func(age time.Duration) func(*site) {
+		return func(s *site) {
+			s.ControlPlanes[0].Backups.EveryHours = 12
+			s.Nodes[0].Since = now.Add(-age)
+		}
+	}
+	for _, c := range []struct {
+		cause func(*site)
+		want  string
+	}{
+		{func(s *site) { s.Checks.Tried = false }, "note: cluster: the pod network and DNS were not tried"},
+		{func(s *site) { s.Checks = older }, unread},
+		{func(s *site) { s.Checks.Failures = map[string]error{"cp2": errors.New("late")} }, "cp2: it has not checked the cluster: late"},
+		{func(s *site) { s.finds(health.Broken, "", "DNS") }, "cluster: found DNS"},
+		{func(s *site) { s.finds(health.Risk, "w1", "DNS") }, "w1: found DNS"},
+		{func(s *site) { s.finds(health.Starting, "", "DNS") }, "note: cluster: found DNS"},
+		{func(s *site) {
+			s.ready["w1"] = false
+			s.finds(health.Broken, "w1", health.AboutNode)
+		}, "w1: NotReady"},
+		{func(s *site) {
+			s.ready["w1"] = false
+			s.finds(health.Broken, "w1", health.AboutChange)
+		}, "w1: found change"},
+		{func(s *site) {
+			s.losesVIP()
+			s.Checks.Reports[0].Own = []health.Finding{{Level: health.Broken, Machine: "cp1", About: health.AboutEndpoint, Text: "VIP"}}
+		}, "cluster: VIP"},
+		{func(s *site) {
+			s.losesVIP()
+			s.Checks = older
+		}, "cp1: .*VIP.*keepalived\n" + unread},
+		{func(s *site) { s.Checks.Reports[0].Refused = map[string]string{"p1": "full", "p2": "full"} }, "p2: it asks to join.*full"},
+		{func(s *site) {
+			s.Nodes[2].Reopen(now)
+			delete(s.ready, "cp3")
+			s.ControlPlanes[2].Etcd = rendezvous.EtcdHealth{}
+			s.ControlPlanes[2].Problems = []string{rendezvous.EtcdSilent}
+		}, "cp3: it was removed .*wipe it"},
+		{withoutBackup(29 * time.Minute), ""},
+		{withoutBackup(31 * time.Minute), "cp1: it has no backup yet"},
+		{func(s *site) { s.hasCertificate(false, 365, 29) }, "cp1: the cluster stops when a.crt expires on 2027-01-31"},
+		{func(s *site) { s.hasCertificate(true, 365, 16) }, ""},
+		{func(s *site) { s.hasCertificate(true, 365, 14) }, "cp1: .*renewal is overdue"},
+		{func(s *site) { s.hasCertificate(true, 30, 6) }, ""},
+		{func(s *site) { s.hasCertificate(true, 30, 4) }, "cp1: .*renewal is overdue"},
+		{func(s *site) { s.hasCertificate(true, 0, 16) }, ""},
+		{func(s *site) { s.hasCertificate(true, 0, 14) }, "cp1: .*renewal is overdue"},
+		{func(s *site) { s.Marks["w1"] = rendezvous.Marks{BootConfig: rendezvous.BootApplied} }, ""},
+		{func(s *site) { s.Marks["cp1"] = rendezvous.Marks{} }, ""}, // as on EC2
+		{func(s *site) { s.Marks["w1"] = rendezvous.Marks{} }, "w1: its Node does not name its boot config"},
+		{func(s *site) {
+			s.Marks["w1"] = rendezvous.Marks{}
+			s.Checks = older
+		}, unread + "\nnote: w1: its Node does not name its boot config"},
+	} {
+		s := soundSite()
+		s.Now = now
+		s.expected.Digested = []string{"w1"}
+		s.Checks = Checks{Reports: []health.Report{{Node: "cp1", Read: true}}, Tried: true}
+		c.cause(s)
+		lines := Lines(s.Problems(s.expected))
+		for _, note := range Lines(s.Notes(s.expected)) {
+			lines = append(lines, "note: "+note)
+		}
+		got := strings.Join(lines, "\n")
+		if !regexp.MustCompile("^"+strings.ReplaceAll(c.want, "\n", ".*\n")+".*$").MatchString(got) || (c.want == "" && got != "") {
+			t.Errorf("the lines are\n%s\nwant\n%s", got, c.want)
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package health
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"muster/internal/rendezvous/coredns"
+)
+
+const (
+	// firstBootTime is how long a new cluster may be without DNS, while a pod of it starts.
+	firstBootTime = 15 * time.Minute
+	// spreadTime is how long a new node may be without a pod of CoreDNS, while another node has all.
+	spreadTime = 2 * time.Minute
+)
+
+// serves reports whether a Service has a Ready pod. The status of a pod on a dead node is old.
+func (c *check) serves(e endpoints) bool {
+	for _, subset := range e.Subsets {
+		for _, address := range subset.Addresses {
+			if address.NodeName == "" || c.alive[address.NodeName] {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+func (c *check) checkDNS() {
+	pods := slices.DeleteFunc(slices.Clone(c.system), func(p pod) bool { return p.Metadata.Labels["k8s-app"] != "kube-dns" || p.isOver() })
+	switch {
+	case c.serves(c.dns):
+	case !c.wanted.DNS && c.dns.Metadata.Name == "":
+		c.add(Note, "", "DNS", "its DNS is not checked, because it has no Service kube-dns")
+	case !c.isOlder(c.dns.Metadata.CreationTimestamp, firstBootTime) && slices.ContainsFunc(pods, c.isStarting):
+		c.add(Starting, "", "DNS", "its DNS is still starting")
+	default:
+		c.add(Broken, "", "DNS", "no pod of CoreDNS serves, so pods resolve no names; see kubectl -n kube-system get "+
+			"deployments,services,pods -l k8s-app=kube-dns")
+	}
+}
+
+func (c *check) checkSpread(ctx context.Context) error {
+	isNew := func(n node) bool { return !c.isOlder(n.readySince(), spreadTime) }
+	if !c.serves(c.dns) || slices.ContainsFunc(c.nodes.Items, isNew) {
+		return nil
+	}
+	placement, err := coredns.Look(ctx, func(ctx context.Context, path string, into any) error {
+		return c.api.get(ctx, path, plainJSON, into)
+	})
+	if p := placement.Movable; p != nil {
+		c.add(Risk, p.Spec.NodeName, "DNS", "it has all pods of CoreDNS, so names fail if it is lost; run "+
+			"kubectl -n kube-system delete pod %s, or `gen apply`", p.Metadata.Name)
+	}
+	return err
+}

@@ -1,0 +1,113 @@
+// Package health is the one definition of a cluster that works. Each control plane runs Check, because it needs no new
+// credential for that, which a dead controller manager would not sign. gen status, apply, remove and restore merge the reports.
+package health
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+)
+
+// Wanted is what the spec says about the cluster.
+type Wanted struct {
+	// DNS is true if the cluster has kubeadm's CoreDNS.
+	DNS bool `json:"dns,omitempty"`
+	// Daemons are the DaemonSets of which each node needs a pod.
+	Daemons []string `json:"daemons,omitempty"`
+	// PodSubnet is set if pods get their IP addresses from their Node's part of it.
+	PodSubnet netip.Prefix `json:"podSubnet,omitzero"`
+	VirtualIP string       `json:"virtualIP,omitempty"`
+}
+
+// Level says what a finding means for people.
+type Level string
+
+const (
+	// Broken is something that does not work, or that should have been read and could not be.
+	Broken Level = "broken"
+	// Risk needs a person, although the cluster works.
+	Risk Level = "risk"
+	// Starting is a part of the system that has not had its time yet.
+	Starting Level = "starting"
+	// Note is no problem of the cluster.
+	Note Level = "note"
+)
+
+// The subjects that callers treat in their own way.
+const (
+	AboutNode     = "node"
+	AboutChange   = "change"
+	AboutOwnAPI   = "kube-apiserver"
+	AboutEndpoint = "endpoint"
+	AboutReading  = "reading"
+)
+
+// Finding is one thing to say.
+type Finding struct {
+	Level Level `json:"level"`
+	// Machine is empty for the whole cluster.
+	Machine string `json:"machine,omitempty"`
+	// About stays the same while the cause does. Text may change, as with the name of a pod.
+	About string `json:"about"`
+	// Text says what is wrong, and what to do.
+	Text string `json:"text"`
+}
+
+func (f Finding) String() string { return cmp.Or(f.Machine, "cluster") + ": " + f.Text }
+
+// IsProblem reports whether a person has to act.
+func (f Finding) IsProblem() bool { return f.Level == Broken || f.Level == Risk }
+
+// Same reports whether two findings have the same cause.
+func (f Finding) Same(other Finding) bool {
+	return f.Machine == other.Machine && f.About == other.About
+}
+
+// Report is what one control plane has found.
+type Report struct {
+	Node string `json:"node"`
+	// Own is what only this control plane can know.
+	Own []Finding `json:"own,omitempty"`
+	// Read is true if an API server has answered. Cluster is what its objects show.
+	Read    bool      `json:"read"`
+	Cluster []Finding `json:"cluster,omitempty"`
+	// Refused says why its rendezvous refuses machines of pools, by their names.
+	Refused map[string]string `json:"refused,omitempty"`
+}
+
+// Answer is the answer to a request for a Report. Earlier releases answer with a StatusReport, which has no such key.
+type Answer struct {
+	Health *Report `json:"health"`
+}
+
+func has(findings []Finding, about string) bool {
+	return slices.ContainsFunc(findings, func(f Finding) bool { return f.About == about })
+}
+
+// Merge returns one finding for each cause.
+func Merge(reports []Report) []Finding {
+	var own []Finding
+	var best Report
+	endpointWorks := false
+	for _, r := range reports {
+		own = append(own, r.Own...)
+		if !r.Read {
+			continue
+		}
+		endpointWorks = endpointWorks || !has(r.Own, AboutEndpoint)
+		if !best.Read || has(best.Cluster, AboutReading) {
+			best = r
+		}
+	}
+	var merged []Finding
+	for _, f := range slices.Concat(own, best.Cluster) {
+		if !endpointWorks && f.About == AboutEndpoint {
+			f.Machine = ""
+		}
+		follows := !endpointWorks && f.About == AboutNode // kubelets report through the endpoint
+		if !follows && !slices.ContainsFunc(merged, f.Same) {
+			merged = append(merged, f)
+		}
+	}
+	return merged
+}

@@ -1,0 +1,151 @@
+package health
+
+import (
+	"context"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"muster/internal/base/fault"
+)
+
+type list[T any] struct{ Items []T }
+
+type metadata struct {
+	Name, Namespace, UID                 string
+	CreationTimestamp, DeletionTimestamp time.Time
+	Labels, Annotations                  map[string]string
+	OwnerReferences                      []struct{ Kind, Name string }
+	ManagedFields                        []struct{ Time time.Time }
+}
+
+type condition struct {
+	Type, Status       string
+	LastTransitionTime time.Time
+}
+
+type conditions []condition
+
+func (all conditions) named(name string) condition {
+	for _, c := range all {
+		if c.Type == name {
+			return c
+		}
+	}
+	return condition{}
+}
+
+func (all conditions) have(name string) bool { return all.named(name).Status == "True" }
+
+type taint struct{ Key, Effect string }
+
+type node struct {
+	Metadata metadata
+	Spec     struct {
+		Unschedulable bool
+		PodCIDR       netip.Prefix
+		Taints        []taint
+	}
+	Status struct{ Conditions conditions }
+}
+
+func (n node) readySince() time.Time { return n.Status.Conditions.named("Ready").LastTransitionTime }
+
+type lease struct {
+	Metadata metadata
+	Spec     struct {
+		RenewTime            time.Time
+		LeaseDurationSeconds int
+	}
+}
+
+type containerStatus struct {
+	RestartCount     int
+	State, LastState struct {
+		Waiting    struct{ Reason string }
+		Running    struct{ StartedAt time.Time }
+		Terminated struct {
+			ExitCode              int
+			StartedAt, FinishedAt time.Time
+		}
+	}
+}
+
+type pod struct {
+	Metadata metadata
+	Spec     struct {
+		NodeName, PriorityClassName string
+		Containers                  []struct{ Command []string }
+	}
+	Status struct {
+		Phase, PodIP                             string
+		StartTime                                time.Time
+		Conditions                               conditions
+		InitContainerStatuses, ContainerStatuses []containerStatus
+	}
+}
+
+// endpoints are read in place of EndpointSlices, which Kubernetes has only from 1.21 on.
+type endpoints struct {
+	Metadata metadata
+	Subsets  []struct{ Addresses []struct{ NodeName string } }
+}
+
+// table is what kubectl get -o wide prints. It has a thirtieth of the objects' size.
+type table struct {
+	ColumnDefinitions []struct{ Name string }
+	Rows              []struct{ Cells []any }
+}
+
+// systemNamespaces have the pods of Kubernetes, and of the CNI plugins that Muster installs.
+var systemNamespaces = [...]string{"kube-system", "kube-flannel", "calico-system"}
+
+// objects are what every check reads.
+type objects struct {
+	nodes                    list[node]
+	nodeLeases, systemLeases list[lease]
+	system                   []pod
+	pending                  list[pod]
+	running                  table
+	dns                      endpoints
+	mutating, validating     list[webhookConfiguration]
+}
+
+func (o *objects) read(ctx context.Context, a api, wanted Wanted) error {
+	const (
+		cached    = "?resourceVersion=0" // spares etcd
+		leases    = "/apis/coordination.k8s.io/v1/namespaces/"
+		admission = "/apis/admissionregistration.k8s.io/v1/"
+		inPhase   = "/api/v1/pods" + cached + "&fieldSelector=spec.nodeName%21%3D,status.phase%3D"
+	)
+	var reading errgroup.Group
+	get := func(path, accept string, into any) {
+		reading.Go(func() error {
+			defer fault.Catch()
+			return a.get(ctx, path, accept, into)
+		})
+	}
+	get("/api/v1/nodes"+cached, plainJSON, &o.nodes)
+	get(leases+"kube-node-lease/leases", plainJSON, &o.nodeLeases)
+	get(leases+"kube-system/leases", plainJSON, &o.systemLeases)
+	get(inPhase+"Pending", plainJSON, &o.pending)
+	get("/api/v1/namespaces/kube-system/endpoints/kube-dns", plainJSON, &o.dns)
+	get(admission+"mutatingwebhookconfigurations", plainJSON, &o.mutating)
+	get(admission+"validatingwebhookconfigurations", plainJSON, &o.validating)
+	if wanted.PodSubnet.IsValid() {
+		get(inPhase+"Running&includeObject=None", plainJSON+";as=Table;g=meta.k8s.io;v=v1", &o.running)
+	}
+	var system [len(systemNamespaces)]list[pod]
+	for i, namespace := range systemNamespaces {
+		get("/api/v1/namespaces/"+namespace+"/pods"+cached, plainJSON, &system[i])
+	}
+	err := reading.Wait()
+	for _, pods := range system {
+		o.system = append(o.system, pods.Items...)
+	}
+	slices.SortFunc(o.nodes.Items, func(a, b node) int { return strings.Compare(a.Metadata.Name, b.Metadata.Name) })
+	return err
+}

@@ -1,0 +1,204 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"time"
+)
+
+// The times that a pod has to get its network, to get Ready once it runs, and to pull its images.
+const (
+	sandboxTime = 30 * time.Second
+	readyTime   = time.Minute
+	pullTime    = 5 * time.Minute
+)
+
+func (p pod) owner(kind string) string {
+	for _, o := range p.Metadata.OwnerReferences {
+		if o.Kind == kind {
+			return o.Name
+		}
+	}
+	return ""
+}
+
+// component is a name that the pod's successor has too.
+func (p pod) component() string {
+	if p.owner("Node") != "" || p.Metadata.Labels["tier"] == "control-plane" {
+		return strings.TrimSuffix(p.Metadata.Name, "-"+p.Spec.NodeName)
+	}
+	deployment := strings.TrimSuffix(p.owner("ReplicaSet"), "-"+p.Metadata.Labels["pod-template-hash"])
+	return cmp.Or(p.owner("DaemonSet"), deployment, p.Metadata.Name)
+}
+
+func (p pod) isOver() bool {
+	return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" || !p.Metadata.DeletionTimestamp.IsZero()
+}
+
+// isOfSystem tells the system's pods from whatever else people and gen run in its namespaces.
+func (p pod) isOfSystem() bool {
+	lasts := p.owner("ReplicaSet") != "" || p.owner("Node") != "" || p.Metadata.Labels["tier"] == "control-plane"
+	return p.owner("DaemonSet") != "" || (lasts && strings.HasPrefix(p.Spec.PriorityClassName, "system-"))
+}
+
+func (p pod) containers() []containerStatus {
+	return slices.Concat(p.Status.InitContainerStatuses, p.Status.ContainerStatuses)
+}
+
+func (p pod) started() time.Time { return cmp.Or(p.Status.StartTime, p.Metadata.CreationTimestamp) }
+
+func (p pod) see(verb string) string {
+	return fmt.Sprintf("see kubectl -n %s %s %s", p.Metadata.Namespace, verb, p.Metadata.Name)
+}
+
+// obstacle returns why a container cannot be made, such as ImagePullBackOff, or "".
+func (p pod) obstacle() string {
+	for _, s := range p.containers() {
+		if reason := s.State.Waiting.Reason; reason != "" && reason != "ContainerCreating" && reason != "PodInitializing" {
+			return reason
+		}
+	}
+	return ""
+}
+
+// crashes also knows a container between two crashes, when it is Ready if it has no probe.
+func (c *check) crashes(s containerStatus) bool {
+	last := s.LastState.Terminated
+	lasted := last.FinishedAt.Sub(last.StartedAt)
+	again := s.RestartCount > 1 && last.ExitCode != 0 && lasted < readyTime && !c.isOlder(s.State.Running.StartedAt, lasted+5*time.Second)
+	return again || s.State.Terminated.ExitCode != 0 || s.State.Waiting.Reason == "CrashLoopBackOff"
+}
+
+func (c *check) isStarting(p pod) bool {
+	if p.Status.Phase == "Pending" {
+		return !c.isOlder(p.started(), pullTime)
+	}
+	return slices.ContainsFunc(p.containers(), func(s containerStatus) bool {
+		return s.RestartCount == 0 && !c.isOlder(s.State.Running.StartedAt, readyTime)
+	})
+}
+
+func (c *check) checkSystemPods() {
+	for _, p := range c.system {
+		node, name := p.Spec.NodeName, p.component()
+		switch {
+		case !c.alive[node], p.isOver(), !p.isOfSystem():
+		case slices.ContainsFunc(p.containers(), c.crashes):
+			c.add(Broken, node, name, "%s crashes; %s", name, p.see("logs --all-containers"))
+		case p.Status.Conditions.have("Ready"):
+		case p.obstacle() != "":
+			c.add(Broken, node, name, "%s cannot start: %s; %s", name, p.obstacle(), p.see("describe pod"))
+		case c.isStarting(p):
+			c.add(Starting, node, name, "%s is still starting", name)
+		default:
+			c.add(Broken, node, name, "%s is not Ready; %s", name, p.see("describe pod"))
+		}
+	}
+}
+
+func (c *check) checkMissingPods() {
+	runs := map[string][]string{}
+	for _, p := range c.system {
+		runs[p.Spec.NodeName] = append(runs[p.Spec.NodeName], p.component())
+	}
+	for _, n := range c.nodes.Items {
+		name := n.Metadata.Name
+		if !c.alive[name] || !c.isOlder(n.readySince(), readyTime) {
+			continue
+		}
+		for _, daemon := range c.wanted.Daemons {
+			if !slices.Contains(runs[name], daemon) {
+				c.add(Broken, name, daemon, "it has no pod of %s; see whether kubectl get daemonsets -A has that for this node", daemon)
+			}
+		}
+		for _, leader := range leaders {
+			if slices.Contains(runs[name], AboutOwnAPI) && !slices.Contains(runs[name], leader.name) {
+				c.add(Broken, name, leader.name, "it has no pod of %s; see /etc/kubernetes/manifests and journalctl -u kubelet there",
+					leader.name)
+			}
+		}
+	}
+}
+
+const aboutPodNetwork = "pod network"
+
+// checkAddresses finds a machine whose Node has got another subnet, as by a restore. Pods in the machine's own network
+// are outside of the cluster's pod subnet.
+func (c *check) checkAddresses() {
+	subnets := map[string]netip.Prefix{}
+	for _, n := range c.nodes.Items {
+		subnets[n.Metadata.Name] = n.Spec.PodCIDR
+	}
+	cell := func(cells []any, column string) string {
+		i := slices.Index(c.running.ColumnDefinitions, struct{ Name string }{column})
+		if i < 0 || i >= len(cells) {
+			return ""
+		}
+		return fmt.Sprint(cells[i])
+	}
+	for _, row := range c.running.Rows {
+		node := cell(row.Cells, "Node")
+		address, _ := netip.ParseAddr(cell(row.Cells, "IP")) // <none> is in no subnet
+		if subnet := subnets[node]; c.alive[node] && subnet.IsValid() && c.wanted.PodSubnet.Contains(address) && !subnet.Contains(address) {
+			c.add(Broken, node, aboutPodNetwork, "the pod %s has %s, outside the node's subnet %s, so other nodes do not reach it; "+
+				"reboot the machine", cell(row.Cells, "Name"), address, subnet)
+		}
+	}
+}
+
+// checkImages finds no problem of the cluster, because a mistyped image looks like a registry that is down.
+func (c *check) checkImages() {
+	for _, p := range c.pending.Items {
+		if c.alive[p.Spec.NodeName] && !p.isOver() && strings.Contains(p.obstacle(), "ImagePull") {
+			c.add(Note, p.Spec.NodeName, "images", "a pod cannot pull its image; %s", p.see("describe pod"))
+		}
+	}
+}
+
+// checkSandboxes finds the pods that their node cannot start. Only events tell them from those that wait for a volume
+// or an image.
+func (c *check) checkSandboxes(ctx context.Context) error {
+	waiting := slices.DeleteFunc(slices.Clone(c.pending.Items), func(p pod) bool {
+		networkStarts := func(f Finding) bool {
+			return f.Level == Starting && f.Machine == p.Spec.NodeName && slices.Contains(c.wanted.Daemons, f.About)
+		}
+		return !c.alive[p.Spec.NodeName] || p.isOver() || p.Status.PodIP != "" || !c.isOlder(p.started(), sandboxTime) ||
+			slices.ContainsFunc(c.findings, networkStarts)
+	})
+	if len(waiting) == 0 {
+		return nil
+	}
+	failed, err := c.events(ctx, "FailedCreatePodSandBox")
+	if err != nil || len(failed) == 0 {
+		return err
+	}
+	pulling, err := c.events(ctx, "Pulling") // these have got their sandbox at a later try
+	if err != nil {
+		return err
+	}
+	for _, p := range waiting {
+		if why := failed[p.Metadata.UID]; why != "" && pulling[p.Metadata.UID] == "" {
+			c.add(Broken, p.Spec.NodeName, aboutPodNetwork, "a pod cannot start there: %s; %s, and reboot the machine if its subnet has "+
+				"changed", shortened(why), p.see("describe pod"))
+		}
+	}
+	return nil
+}
+
+// events returns the last message with a reason, by the UID of its object.
+func (c *check) events(ctx context.Context, reason string) (map[string]string, error) {
+	var events list[struct {
+		InvolvedObject struct{ UID string }
+		Message        string
+	}]
+	err := c.api.get(ctx, "/api/v1/events?fieldSelector=reason%3D"+reason, plainJSON, &events)
+	messages := map[string]string{}
+	for _, e := range events.Items {
+		messages[e.InvolvedObject.UID] = e.Message
+	}
+	return messages, err
+}

@@ -1,0 +1,109 @@
+package health
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+)
+
+type webhookConfiguration struct {
+	Metadata metadata
+	Webhooks []webhook
+}
+
+type webhook struct {
+	Name, FailurePolicy string
+	Rules               []struct{}
+	ClientConfig        struct{ Service service }
+	// configuration is the kind and name of its object, for kubectl.
+	configuration string
+}
+
+type service struct{ Namespace, Name string }
+
+// blocking returns the webhooks without whose answer the API refuses requests.
+func blocking(kind string, configurations []webhookConfiguration) (all []webhook) {
+	for _, c := range configurations {
+		for _, w := range c.Webhooks {
+			if w.FailurePolicy == "Fail" && len(w.Rules) > 0 {
+				w.configuration = kind + "webhookconfiguration " + c.Metadata.Name
+				all = append(all, w)
+			}
+		}
+	}
+	return all
+}
+
+func (c *check) checkWebhooks(ctx context.Context) error {
+	webhooks := slices.Concat(blocking("mutating", c.mutating.Items), blocking("validating", c.validating.Items))
+	before := len(c.findings)
+	asked := map[service]bool{{}: true} // a webhook with a URL has no Service
+	for _, w := range webhooks {
+		s := w.ClientConfig.Service
+		if asked[s] {
+			continue
+		}
+		asked[s] = true
+		serves, err := c.hasServer(ctx, s)
+		if err != nil {
+			return err
+		}
+		if !serves {
+			c.blocks(w, fmt.Sprintf("its Service %s/%s has no Ready pod", s.Namespace, s.Name))
+		}
+	}
+	if len(webhooks) == 0 || len(c.findings) > before {
+		return nil
+	}
+	return c.tryAdmission(ctx, webhooks)
+}
+
+func (c *check) blocks(w webhook, why string) {
+	c.add(Broken, "", w.configuration, "the webhook %s makes the API refuse requests: %s; bring its server back, or run kubectl delete %s",
+		w.Name, why, w.configuration)
+}
+
+func (c *check) hasServer(ctx context.Context, s service) (bool, error) {
+	namespace := "/api/v1/namespaces/" + s.Namespace
+	var e endpoints
+	if err := c.api.get(ctx, namespace+"/endpoints/"+s.Name, plainJSON, &e); err != nil || e.Metadata.Name != "" {
+		return c.serves(e), err
+	}
+	var found struct{ Metadata metadata } // a Service without a selector leads to something that only a call can judge
+	err := c.api.get(ctx, namespace+"/services/"+s.Name, plainJSON, &found)
+	return found.Metadata.Name != "", err
+}
+
+// The objects of the dry runs. The pod passes the strictest level of Pod Security, which comes before validating webhooks.
+const (
+	samplePod = `{"metadata": {"generateName": "muster-check-", "labels": {"app": "muster-check"}}, "spec": {"containers": [
+		{"name": "none", "image": "registry.k8s.io/pause:3.10", "securityContext": {"runAsNonRoot": true, "capabilities": {"drop": ["ALL"]},
+		"allowPrivilegeEscalation": false, "seccompProfile": {"type": "RuntimeDefault"}}}]}}`
+	sampleDeployment = `{"metadata": {"generateName": "muster-check-"},
+		"spec": {"selector": {"matchLabels": {"app": "muster-check"}}, "template": ` + samplePod + `}}`
+)
+
+// tryAdmission finds a webhook that cannot be called for another reason, such as its certificate. One that denies works.
+func (c *check) tryAdmission(ctx context.Context, webhooks []webhook) error {
+	for _, try := range []struct{ path, object string }{
+		{"/api/v1/namespaces/default/pods", samplePod}, {"/apis/apps/v1/namespaces/default/deployments", sampleDeployment},
+	} {
+		err := c.api.call(ctx, http.MethodPost, try.path+"?dryRun=All", plainJSON, try.object, nil)
+		if err == nil {
+			continue
+		}
+		if !errors.As(err, new(*refusal)) {
+			return fmt.Errorf("the dry run of a new pod does not end, as when a webhook hangs: %w", err)
+		}
+		for _, w := range webhooks {
+			if _, why, failed := strings.Cut(err.Error(), fmt.Sprintf("failed calling webhook %q: ", w.Name)); failed {
+				c.blocks(w, shortened(why))
+				return nil
+			}
+		}
+	}
+	return nil
+}
