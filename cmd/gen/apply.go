@@ -240,6 +240,7 @@ func (o *options) applyConfig(r *operate.Cluster, a applying) (apply.Config, err
 	a.Common.Pause = time.Second
 	a.Salt = r.BackupKey().Reveal()
 	a.Common.Progress = o.stderr
+	a.Common.Findings = r.Findings
 	a.Common.Login = func(ctx context.Context) (kubeapi.Access, error) { return o.login(ctx, r, a) }
 	a.Common.Show = func(plan *session.Plan) {
 		if o.resultAsJSON {

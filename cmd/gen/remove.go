@@ -10,6 +10,7 @@ import (
 
 	"muster/internal/operate"
 	"muster/internal/operate/remove"
+	"muster/internal/operate/session"
 	"muster/internal/outdir/layout"
 	"muster/internal/provision/vm/local"
 )
@@ -86,7 +87,8 @@ func (o *options) removeNode(ctx context.Context, a applying, asked remove.Remov
 	if plan == nil {
 		return a.withoutPlan(ctx, r, config, err)
 	}
-	if err := errors.Join(err, o.printResult(plan)); err != nil {
+	err = errors.Join(err, o.printResult(plan))
+	if err != nil && !errors.Is(err, session.ErrWorse) { // with that, the node is out
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
 	if a.Common.DryRun {
@@ -101,7 +103,7 @@ func (o *options) removeNode(ctx context.Context, a applying, asked remove.Remov
 		o.say(fmt.Sprintf("the claim %s is still Bound, so its pod stays Pending or starts without its data. For a new volume, run "+
 			"kubectl -n %s delete pvc %s --wait=false, and delete the pod", claim, namespace, name))
 	}
-	return nil
+	return err
 }
 
 // afterRemoval says what is left to do.

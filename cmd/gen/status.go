@@ -24,9 +24,9 @@ import (
 const usualTimeout = 15 * time.Minute
 
 func (o *options) status() *cobra.Command {
-	wait, check := false, false
+	var wait, check, pods bool
 	c := &cobra.Command{
-		Use:   "status -spec cluster.yaml [-wait|-check]",
+		Use:   "status -spec cluster.yaml [-wait|-check [-pods]]",
 		Short: "Show how far each machine has come, and whether the cluster has a problem",
 		Long: `status asks the rendezvous on the control planes how far each machine has come: whether it is Ready, its step, since
 when, and what failed last. It also lists machines of the spec that have not called yet. For each control plane it shows
@@ -34,7 +34,7 @@ the age of the last backup, when its certificates expire, and etcd's size, alarm
 that the boot configs were made with.
 
 With -check it prints only the problems, one line each with what to do, and answers within seconds even if machines are
-dead.
+dead. It starts no pod, unless -pods lets it try the pod network and DNS with a short-lived one on each node.
 
 With -wait it goes on until every node of the spec is Ready; it does not wait for pools. On a terminal it redraws a
 table, and elsewhere it prints a line for each change.
@@ -45,6 +45,9 @@ nothing changed for the time of -timeout, or anything else.`,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("timeout") && !wait {
 				return wrongUsage("-timeout is for -wait")
+			}
+			if pods && !check {
+				return wrongUsage("-pods is for -check")
 			}
 			if wait && check {
 				return wrongUsage("write -wait or -check, not both")
@@ -58,7 +61,7 @@ nothing changed for the time of -timeout, or anything else.`,
 				return o.waitForAll(c.Context(), r)
 			}
 			if check {
-				return o.checkStatus(c.Context(), r)
+				return o.checkStatus(c.Context(), r, pods)
 			}
 			return o.showStatus(c.Context(), r)
 		},
@@ -67,6 +70,7 @@ nothing changed for the time of -timeout, or anything else.`,
 	o.timeoutFlag(c)
 	c.Flags().BoolVar(&wait, "wait", false, "follow the machines until all are Ready")
 	c.Flags().BoolVar(&check, "check", false, "print only the cluster's problems, and exit with 1 if it has any")
+	c.Flags().BoolVar(&pods, "pods", false, "with -check, also try the pod network and DNS with short-lived pods")
 	return c
 }
 
@@ -97,12 +101,20 @@ func (o *options) showStatus(ctx context.Context, r *operate.Cluster) error {
 	return errors.Join(view.Failure, err)
 }
 
-func (o *options) checkStatus(ctx context.Context, r *operate.Cluster) error {
+func (o *options) checkStatus(ctx context.Context, r *operate.Cluster, withPods bool) error {
 	view := r.Checked(ctx, r.Survey)
 	if view.Failure != nil && len(view.ControlPlanes)+len(view.Earlier) == 0 {
 		return fmt.Errorf("no control plane answers:\n%s", strings.TrimSpace(cmp.Or(view.Health(), view.Summary())))
 	}
 	expected := o.expected(ctx, r, &view)
+	if withPods && view.Checks.AllowTrial() {
+		found, err := o.tryPods(ctx, r)
+		if err != nil {
+			return err
+		}
+		view.Checks.Trial = found
+		view.Checks.Tried = true
+	}
 	lines := status.Lines(view.Problems(expected))
 	if err := o.printVerdict(r, view, expected, lines); err != nil {
 		return err

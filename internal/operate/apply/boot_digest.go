@@ -5,13 +5,17 @@ import (
 	"slices"
 
 	"muster/internal/operate/session"
+	"muster/internal/plan"
 	"muster/internal/rendezvous"
 )
 
 // hasOldBootDigest reports whether gen status names the machine for its boot config.
 func (r *request) hasOldBootDigest(m *machine) bool {
 	noted := m.Object.Metadata.Annotations[rendezvous.BootAnnotation]
-	return noted != "" && noted != m.Plan.BootDigest(r.Spec.Cluster)
+	if noted == "" {
+		return plan.KeepsRecord(r.Spec.Cluster, m.Plan.Target)
+	}
+	return noted != rendezvous.BootApplied && noted != m.Plan.BootDigest(r.Spec.Cluster)
 }
 
 // decideBootDigest gives the plan a change if it has none for the machine, as after a restore of its old Node.
@@ -26,5 +30,6 @@ func (c *machineChanger) dropBootDigest(ctx context.Context, m *machine) error {
 	if err := c.Refresh(ctx, m.Node); err != nil {
 		return err
 	}
-	return c.API.Patch(ctx, m.Path(), object{"metadata": object{"annotations": object{rendezvous.BootAnnotation: nil}}})
+	applied := object{rendezvous.BootAnnotation: rendezvous.BootApplied}
+	return c.API.Patch(ctx, m.Path(), object{"metadata": object{"annotations": applied}})
 }

@@ -236,9 +236,11 @@ func TestApplyEndsTheNoticeOfAnOutdatedBootConfig(t *testing.T) {
 	c.Machines["w1"].FailsAt = "logins"
 	says(t, c.to(Config{}, onlyAlice)+noted(), "!has caught up", "undone the change[0-9a-f]{8}$")
 	c.Machines["w1"].FailsAt = ""
-	says(t, c.to(Config{}, onlyAlice)+noted(), succeeds+"$")
+	says(t, c.to(Config{}, onlyAlice)+noted(), succeeds+"applied$")
 	note()
-	says(t, c.to(Config{}, onlyAlice)+noted(), "w1 +note on its Node", succeeds+"$")
+	says(t, c.to(Config{}, onlyAlice)+noted(), "w1 +note on its Node", succeeds+"applied$")
+	delete(c.Machines["w1"].Node.Metadata.Annotations, rendezvous.BootAnnotation) // as from an earlier release
+	says(t, c.to(Config{}, onlyAlice)+noted(), "w1 +note on its Node", succeeds+"applied$")
 	c.agrees(onlyAlice)
 }
 

@@ -4,15 +4,17 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 
 	"muster/internal/base/pick"
 	"muster/internal/operate/session"
+	"muster/internal/rendezvous"
 )
 
 // BaselineMark is on a Node from before its change until it has passed the gate. The next run begins with that
 // machine, and holds it to the same baseline. Otherwise each run would break one more.
-const BaselineMark = "muster-apply-baseline"
+const BaselineMark = rendezvous.BaselineAnnotation
 
 // baseline is what worked on a machine before its change.
 type baseline struct {
@@ -22,6 +24,10 @@ type baseline struct {
 	// Service is true if that pod has reached the Service kubernetes, and Peer is the node on which it has reached a pod.
 	Service bool   `json:"service"`
 	Peer    string `json:"peer"`
+	// NoDNS is true if that pod has resolved no name, although the pod on the peer has.
+	NoDNS bool `json:"noDNS,omitempty"`
+	// Problems are the subjects of those that package health has found on it. They are looked for with the pod network.
+	Problems []string `json:"problems,omitempty"`
 	// Servers are the API's addresses that gen has reached.
 	Servers []string `json:"servers"`
 	// Broken says what has failed after the change. gen status reads it too.
@@ -51,6 +57,11 @@ func (v *Visit) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPod
 		return err
 	}
 	v.before.Daemons = append(pick.Without(v.before.Daemons, daemons), daemons...)
+	if mayCutPods && !v.before.PodNetwork {
+		for _, f := range v.ProblemsOf(ctx, v.node) {
+			v.before.Problems = append(v.before.Problems, f.About)
+		}
+	}
 	if v.node.IsPlane {
 		v.before.Servers = v.API.Reachable(ctx)
 	}
@@ -79,6 +90,18 @@ func (v *Visit) hasItsDaemons(ctx context.Context) error {
 		return v.lost("the pod of " + strings.Join(missing, ", ") + " is not Ready again")
 	}
 	return err
+}
+
+func (v *Visit) hasNoNewProblem(ctx context.Context) error {
+	if !v.before.PodNetwork {
+		return nil
+	}
+	for _, f := range v.ProblemsOf(ctx, v.node) {
+		if !slices.Contains(v.before.Problems, f.About) {
+			return v.lost(f.Text)
+		}
+	}
+	return nil
 }
 
 // lost says that a part of the baseline no longer works.

@@ -99,6 +99,9 @@ func (v *Visit) isBack(ctx context.Context) error {
 	if !v.node.Object.Ready() || session.VersionIn(v.node.Object.Status.NodeInfo.KubeletVersion) != v.node.Kubelet {
 		return fmt.Errorf("%s is not Ready with the kubelet %s", v.node.Name, v.node.Kubelet)
 	}
+	if err := v.hasNoNewProblem(ctx); err != nil {
+		return err
+	}
 	if v.rebooted || v.inherited { // no confirmation of a job has seen it in this state
 		return v.hasItsBaseline(ctx)
 	}

@@ -50,6 +50,7 @@ func (v *Visit) notePodNetwork(ctx context.Context, peers []string) {
 		}
 		v.before.PodNetwork = true
 		v.before.Service = seen.Word("service") == "reached"
+		v.before.NoDNS = seen.Word("dns") == "lost"
 		if seen.Word("peer") == "reached" {
 			v.before.Peer = peer
 			break
@@ -78,6 +79,8 @@ func (v *Visit) hasItsPodNetwork(ctx context.Context) error {
 		return v.lost("a new pod no longer reaches the Service kubernetes")
 	case v.before.Peer != "" && seen.Word("peer") != "reached":
 		return v.lost("a new pod no longer reaches a pod on " + v.before.Peer)
+	case !v.before.NoDNS && seen.Word("dns") == "lost":
+		return v.lost("a new pod no longer resolves names")
 	}
 	return nil
 }
@@ -102,7 +105,24 @@ func TryPodNetwork(ctx context.Context, s *session.Session, n *session.Node, pee
 	if err := s.API.Get(ctx, other, &target); err != nil {
 		return nil, err
 	}
-	return s.Exec(ctx, pod, "pod_network "+shell.Quote(target.Status.PodIP), nil)
+	seen, err := s.Exec(ctx, pod, "pod_network "+shell.Quote(target.Status.PodIP), nil)
+	if err != nil || seen.Word("peer") != "reached" {
+		return seen, err
+	}
+	lacks, err := lacksDNS(ctx, s, pod, other)
+	if lacks {
+		seen["dns"] = "lost"
+	}
+	return seen, err
+}
+
+// lacksDNS blames a machine only if its peer has DNS, because a drain may have left CoreDNS without a node.
+func lacksDNS(ctx context.Context, s *session.Session, pod, peer string) (bool, error) {
+	const name = "kubernetes.default"
+	if resolves, err := s.Resolves(ctx, pod, name); resolves || err != nil {
+		return false, err
+	}
+	return s.Resolves(ctx, peer, name)
 }
 
 // startPeer reads the Node itself, because another goroutine may be reading that machine.

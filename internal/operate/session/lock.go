@@ -8,12 +8,12 @@ import (
 
 	"muster/internal/base/fault"
 	"muster/internal/operate/kubeapi"
+	"muster/internal/rendezvous"
 )
 
 const (
-	leases = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
-	// leaseName is the Lease that the renewal timers of all releases heed.
-	leaseName    = "muster-renew-certificates"
+	leases       = "/apis/coordination.k8s.io/v1/namespaces/kube-system/leases"
+	leaseName    = rendezvous.RunLease
 	leaseSeconds = 60
 )
 

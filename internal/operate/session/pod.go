@@ -64,8 +64,11 @@ func (s *Session) podFor(n *Node, name string, podNetwork, critical bool) object
 	if critical {
 		spec["priorityClassName"] = "system-node-critical"
 	}
-	return object{"metadata": object{"name": name, "labels": object{nameLabel: PodName, runLabel: s.user}}, "spec": spec}
+	return object{"metadata": object{"name": name, "labels": s.PodLabels()}, "spec": spec}
 }
+
+// PodLabels select the pods of this run.
+func (s *Session) PodLabels() kubeapi.Object { return object{nameLabel: PodName, runLabel: s.user} }
 
 // isCritical says whether the pod has to start on any node. On a full one the kubelet ends another pod for it, so a dry
 // run asks for that only on a node that has room, and that would turn other pods away.

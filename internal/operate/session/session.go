@@ -12,6 +12,7 @@ import (
 
 	"muster/internal/decode"
 	"muster/internal/operate/kubeapi"
+	"muster/internal/rendezvous/health"
 	"muster/internal/spec"
 )
 
@@ -20,6 +21,8 @@ type Config struct {
 	// User is the run's name in the cluster, from NewUser. Login gives it its rights.
 	User  string
 	Login func(context.Context) (kubeapi.Access, error)
+	// Findings says what does not work in the cluster. It is nil for a run that changes nothing.
+	Findings func(context.Context) ([]health.Finding, error)
 	// DryRun takes no Lease, and ends with the plan.
 	DryRun bool
 	// Timeout is how long a machine may be unhealthy, and how long a drain may be blocked.
@@ -76,6 +79,7 @@ type Session struct {
 	user    string
 	lock    *lock
 	nodes   Nodes
+	works   works
 	// verified is false while this may be another cluster, in which the run cleans up only what it has made itself.
 	verified bool
 }
@@ -102,6 +106,7 @@ func Run(ctx context.Context, config Config, cluster *spec.Cluster, operation Op
 	if err := s.through(ctx, []Phase{{"lock", !s.DryRun, lock}, {"look", true, look}}); err != nil {
 		return nil, err
 	}
+	s.warnOfProblems(ctx, work.Plan)
 	config.Show(work.Plan)
 	if len(work.Plan.Refusals) > 0 {
 		return work.Plan, ErrRefused
@@ -112,7 +117,7 @@ func Run(ctx context.Context, config Config, cluster *spec.Cluster, operation Op
 	if err := config.Confirm(ctx); err != nil {
 		return work.Plan, err
 	}
-	return work.Plan, s.through(ctx, work.Phases())
+	return work.Plan, s.carryOut(ctx, work.Phases())
 }
 
 func connect(ctx context.Context, config Config) (*Session, error) {
@@ -128,7 +133,7 @@ func connect(ctx context.Context, config Config) (*Session, error) {
 	}
 	pacer := &Pacer{Timeout: config.Timeout, Pause: config.Pause, progress: config.Progress}
 	api.Patience = pacer.Patience()
-	return &Session{Pacer: pacer, API: api, DryRun: config.DryRun, user: config.User,
+	return &Session{Pacer: pacer, API: api, DryRun: config.DryRun, user: config.User, works: works{find: config.Findings},
 		lock: &lock{Pacer: pacer, api: api, user: config.User}}, nil
 }
 

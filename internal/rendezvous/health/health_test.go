@@ -125,8 +125,9 @@ const (
 
 func TestEachFaultAndItsSoundNeighbour(t *testing.T) {
 	const (
-		proxy     = "{status: *ready => {status: "
-		crashed   = "{<<: *ready, containerStatuses: [{restartCount: 2, lastState: {terminated: {exitCode: 1, startedAt: 99s, finishedAt: 69s}}, "
+		proxy   = "{status: *ready => {status: "
+		crashed = "{<<: *ready, containerStatuses: [{restartCount: 2, " +
+			"lastState: {terminated: {exitCode: 1, startedAt: 99s, finishedAt: 69s}}, "
 		noDNS     = "addresses: [{nodeName: cp1}] => addresses: []"
 		dnsStarts = " | w1}, status: *ready}]} => w1}, status: {phase: Pending, startTime: 9s}}]}"
 		oneNode   = "*dns, spec: {nodeName: w1} => *dns, spec: {nodeName: cp1}"

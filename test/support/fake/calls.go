@@ -19,6 +19,7 @@ import (
 
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/kubeapi"
 	"muster/internal/plan"
 	"muster/internal/spec"
 )
@@ -39,11 +40,14 @@ func splitInput(command []string, input []byte) (script []byte, call []string, d
 	return script, call, data, len(data) >= length
 }
 
+// isLookup reports whether a command resolves a name inside its pod.
+func isLookup(command []string) bool { return strings.Contains(fmt.Sprint(command), "/getent ") }
+
 func (c *Cluster) serveExec(connection *websocket.Conn) {
 	request := connection.Request()
 	command := request.URL.Query()["command"]
 	var input []byte
-	for whole := false; !whole; _, _, _, whole = splitInput(command, input) {
+	for whole := isLookup(command); !whole; _, _, _, whole = splitInput(command, input) {
 		var message []byte
 		if websocket.Message.Receive(connection, &message) != nil {
 			return
@@ -64,7 +68,6 @@ func (c *Cluster) Exec(ctx context.Context, pod string, command []string, input 
 		return nil, err
 	}
 	c.Requests.Add(1)
-	script, words, data, _ := splitInput(command, input)
 	c.Lock()
 	defer c.Unlock()
 	c.publish(fmt.Sprintln(pod, command))
@@ -72,6 +75,13 @@ func (c *Cluster) Exec(ctx context.Context, pod string, command []string, input 
 	if m == nil || m.isOff() || c.killed {
 		return nil, errors.New("the connection to the pod has ended")
 	}
+	if isLookup(command) && m.Answers["dns"] == "lost" {
+		return nil, kubeapi.ErrExit
+	}
+	if isLookup(command) {
+		return nil, nil
+	}
+	script, words, data, _ := splitInput(command, input)
 	c.noteCall(m, words[0], script, data)
 	if words[0] == "job_state" { // the other machines of a batch get their turn
 		wait := max(time.Until(m.busyUntil), Second/10)

@@ -22,6 +22,7 @@ import (
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/plan"
+	"muster/internal/rendezvous"
 	"muster/internal/spec"
 	"muster/templates"
 )
@@ -185,8 +186,9 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
 func (m *Machine) register(t testing.TB, w *change.Wanted) {
 	compared, err := change.Compare(w, m.Look(), w.Plan.Target.Architecture.V, change.Choices{})
 	Must(t, err)
+	m.Node.Metadata.Annotations = map[string]string{rendezvous.BootAnnotation: rendezvous.BootApplied}
 	if names := w.Conf.Text("RECORD_MARKS"); names != "" {
-		m.Node.Metadata.Annotations = map[string]string{change.FirstBootAnnotation: names}
+		m.Node.Metadata.Annotations[change.FirstBootAnnotation] = names
 	}
 	m.Node.Metadata.Labels = map[string]string{}
 	if !w.Plan.Target.IsControlPlane() {

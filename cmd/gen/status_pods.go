@@ -1,0 +1,44 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"time"
+
+	"muster/internal/operate"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/probe"
+	"muster/internal/operate/session"
+	"muster/internal/rendezvous/health"
+)
+
+// tryPods is the part of gen status -check -pods that logs in.
+func (o *options) tryPods(ctx context.Context, r *operate.Cluster) ([]health.Finding, error) {
+	ctx, stop := untilSignal(ctx)
+	defer stop()
+	config := session.Config{User: session.NewUser(), Timeout: 2 * session.UsualTimeout, Pause: time.Second, Progress: io.Discard}
+	hasLoggedIn := false
+	config.Login = func(ctx context.Context) (kubeapi.Access, error) {
+		access, err := r.Login(ctx, config.User, 0, func(error) {})
+		hasLoggedIn = hasLoggedIn || err == nil
+		return access, err
+	}
+	o.say("trying new pods in " + r.Place())
+	findings, err := probe.Run(ctx, config, r.Cluster)
+	if !hasLoggedIn || errors.Is(err, session.ErrNoAPI) {
+		_ = r.RevokeAccess(context.WithoutCancel(ctx), config.User) // there may be no rights, and the next gen apply removes any
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	if errors.Is(err, session.ErrNoAPI) {
+		err = errors.New("this computer does not reach the API at " + strings.Join(r.APIAddresses(), " or ") + "; open its port")
+	}
+	if err != nil {
+		text := "new pods could not be tried: " + strings.Join(strings.Fields(err.Error()), " ")
+		findings = append(findings, health.Finding{Level: health.Broken, Text: text})
+	}
+	return findings, nil
+}
