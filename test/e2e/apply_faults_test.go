@@ -101,12 +101,14 @@ func TestApply_Faults(t *testing.T) {
 	a := newManaged(t, "kubernetes: {renewCertificates: true, virtualIP: "+virtualIP+"}", "w1", "w2")
 	a.gen()
 	a.bootWithService("cp1", "w1", "w2")
+	begin := time.Now()
+	a.judge()
+	judgeNeeds := min(time.Since(begin), time.Minute) // with less, it would fail on a slow host without any fault
 	a.part("New", func() {
-		a.judge()
 		a.says(a.verdict(), "^note: cluster: the pod network and DNS were not tried.*\n$")
 	})
 	for _, f := range faults {
-		a.part(f.name, func() { a.suffer(f) })
+		a.part(f.name, func() { a.suffer(f, judgeNeeds) })
 	}
 	a.part("Mended", func() {
 		a.says(a.verdict("-pods"), "^$")
@@ -130,9 +132,8 @@ func (a *managed) verdict(flags ...string) string {
 	return strings.Join(slices.DeleteFunc(slices.Collect(strings.Lines(text)), ofHarness.MatchString), "")
 }
 
-func (a *managed) suffer(f outage) {
+func (a *managed) suffer(f outage, judgeNeeds time.Duration) {
 	a.root(f.on, f.cause)
-	complaint := a.judgeSays(10 * time.Second)
 	var flags []string
 	if f.needsPods {
 		flags = []string{"-pods"}
@@ -143,9 +144,7 @@ func (a *managed) suffer(f outage) {
 		line = regexp.MustCompile("(?m)^" + f.named + ".*").FindString(said)
 		return unless(line != "", said)
 	})
-	if complaint == "" && !f.unnoticed { // the fault had not taken effect yet
-		complaint = a.judgeSays(10 * time.Second)
-	}
+	complaint := a.judgeSays(judgeNeeds)
 	a.t.Logf("the judge says: %s\ngen status says:\n%s", complaint, said)
 	if complaint == "" && !f.unnoticed {
 		a.t.Error("the fault does no harm")
