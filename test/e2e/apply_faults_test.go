@@ -83,7 +83,7 @@ var faults = []outage{
 	badFlag("ControllerManager", "kube-controller-manager", "cluster: no kube-controller-manager holds its Lease"),
 	stoppedUnit("Runtime", "w1", "containerd", "w1: NotReady"),
 	{name: "DiskPressure", on: "w2", named: "w2: DiskPressure",
-		cause: "sed -i.sound 's/nodefs.available: .*/nodefs.available: 1Pi/' /var/lib/kubelet/config.yaml; systemctl restart kubelet",
+		cause: "sed -i.sound 's/nodefs.available: .*/nodefs.available: 99%/' /var/lib/kubelet/config.yaml; systemctl restart kubelet",
 		mend:  "mv /var/lib/kubelet/config.yaml{.sound,}; systemctl restart kubelet"},
 	// A restore does this to a worker that was replaced since the backup.
 	{name: "OtherSubnet", on: "cp1", named: "w1: the pod .* outside the node's subnet 10.244.99.0/24",

@@ -83,6 +83,7 @@ func checkCluster(ctx context.Context, a api, wanted Wanted, now time.Time) []Fi
 	c.checkSystemPods()
 	c.checkMissingPods()
 	c.checkAddresses()
+	c.checkIgnoredPods()
 	c.checkImages()
 	c.checkDNS()
 	for _, further := range []func(context.Context) error{c.checkSpread, c.checkSandboxes, c.checkWebhooks} {

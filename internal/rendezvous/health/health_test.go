@@ -171,6 +171,8 @@ func TestEachFaultAndItsSoundNeighbour(t *testing.T) {
 		{sandbox + " | 31s => 29s", ""},
 		{sandbox + " | uid: pulling => uid: db", ""},
 		{"31s => 31s, containerStatuses: [{state: {waiting: {reason: ImagePullBackOff}}}]", "note w1: a pod cannot pull"},
+		{"startTime: 31s => conditions: [{type: PodScheduled, lastTransitionTime: 61s}]", "broken w1: its kubelet does not start"},
+		{"startTime: 31s => conditions: [{type: PodScheduled, lastTransitionTime: 59s}]", ""},
 		{noDNS + dnsStarts, "broken cluster: no pod of CoreDNS"},
 		{noDNS + dnsStarts + " | 904s => 99s", "starting cluster: its DNS"},
 		{"endpoints/kube-dns => deleted", "broken cluster: no pod of CoreDNS"},

@@ -150,6 +150,17 @@ func (c *check) checkAddresses() {
 	}
 }
 
+// checkIgnoredPods finds a kubelet that crashes at each start, but only after it has renewed its Lease.
+func (c *check) checkIgnoredPods() {
+	for _, p := range c.pending.Items {
+		bound := cmp.Or(p.Status.Conditions.named("PodScheduled").LastTransitionTime, p.Metadata.CreationTimestamp)
+		if c.alive[p.Spec.NodeName] && !p.isOver() && p.owner("Node") == "" && p.Status.StartTime.IsZero() && c.isOlder(bound, readyTime) {
+			c.add(Broken, p.Spec.NodeName, "kubelet", "its kubelet does not start the pod %s/%s; see journalctl -u kubelet there",
+				p.Metadata.Namespace, p.Metadata.Name)
+		}
+	}
+}
+
 // checkImages finds no problem of the cluster, because a mistyped image looks like a registry that is down.
 func (c *check) checkImages() {
 	for _, p := range c.pending.Items {
