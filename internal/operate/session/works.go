@@ -80,6 +80,7 @@ func (s *Session) carryOut(ctx context.Context, phases []Phase) error {
 }
 
 // awaitWorks ends a run. It also waits for the pods that the run has started.
+// Without a report it only warns, because the one rendezvous that this computer reaches may be the one that was removed.
 func (s *Session) awaitWorks(ctx context.Context) error {
 	var fresh []health.Finding
 	err := s.Await(ctx, s.Timeout, func() error {
@@ -97,7 +98,7 @@ func (s *Session) awaitWorks(ctx context.Context) error {
 	switch {
 	case err == nil:
 		return nil
-	case len(fresh) == 0 || slices.ContainsFunc(fresh, isBroken):
+	case slices.ContainsFunc(fresh, isBroken):
 		return fmt.Errorf("%w: %w", ErrWorse, err)
 	}
 	s.Say("  warning: %v", err)
