@@ -16,6 +16,9 @@ func (v *Visit) Reboot(ctx context.Context, boot string) (session.Answers, error
 			return nil, err
 		}
 	}
+	if err := v.CheckLease(ctx); err != nil {
+		return nil, err
+	}
 	v.SayStep(v.node, "reboot")
 	v.rebooted = true
 	if _, err := v.Call(ctx, v.node, v.Patience(), "restart_machine "+shell.Quote(boot), nil); err != nil {
