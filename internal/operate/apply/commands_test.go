@@ -82,7 +82,7 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 	config.Common.Login = c.Login
 	config.Backup = c.Backup
 	config.Common.Timeout = cmp.Or(config.Common.Timeout, 30*fake.Second)
-	config.Common.Pause = fake.Second
+	config.Common.Pause = cmp.Or(config.Common.Pause, fake.Second)
 	config.Common.Progress = cmp.Or(config.Common.Progress, io.Discard)
 	if c.Transcript != nil {
 		config.Common.Progress = io.MultiWriter(config.Common.Progress, c.Transcript)

@@ -100,7 +100,7 @@ func TestReplicasWithoutAnotherPlaceEndOneByOne(t *testing.T) {
 	}
 	c.OnRequest = func(string) {
 		looks++
-		if ending != "" && looks%10 == 0 {
+		if ending != "" && looks%90 == 0 { // longer than the wait for a replacement
 			delete(c.Objects, fake.DefaultPods+ending)
 			ending = ""
 		}

@@ -75,6 +75,8 @@ func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 		}
 	}
 	switch {
+	case c.isForAnother(place, body):
+		return 409, nil
 	case strings.HasPrefix(place, "/api/v1/nodes") && request.Method == http.MethodDelete && c.Machines[name] != nil:
 		delete(c.Machines, name)
 		c.Note("delete", name)
@@ -123,6 +125,20 @@ func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 			object{"metadata": object{"resourceVersion": fmt.Sprint(c.revision)}})
 	}
 	return 200, c.Objects[place]
+}
+
+// isForAnother reports whether a request has the UID of an earlier object with that name, or an old version of a Node.
+func (c *Cluster) isForAnother(place string, body object) bool {
+	differs := func(has string, keys ...string) bool {
+		wanted := decode.Free{V: body}.Text(keys...)
+		return wanted != "" && has != "" && wanted != has
+	}
+	if m := c.Machines[strings.TrimPrefix(place, "/api/v1/nodes/")]; m != nil {
+		has := m.Node.Metadata
+		return differs(has.UID, "preconditions", "uid") || differs(has.ResourceVersion, "metadata", "resourceVersion")
+	}
+	uid := decode.Free{V: c.Objects[strings.TrimSuffix(place, "/eviction")]}.Text("metadata", "uid")
+	return differs(uid, "preconditions", "uid") || differs(uid, "deleteOptions", "preconditions", "uid")
 }
 
 func (c *Cluster) collection(request *http.Request) (items []any) {

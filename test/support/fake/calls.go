@@ -150,6 +150,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 	case "save_record":
 		m.Put(change.RecordFile, string(data))
 	case "restart_machine":
+		c.checkHolder("a machine reboots")
 		c.beforeHarm(m, endsPods)
 		m.Answers["boot"] += "+"
 		delete(m.Answers, "reboot")

@@ -77,6 +77,8 @@ type Cluster struct {
 	server   *httptest.Server
 	killed   bool
 	workload *workload
+	// planes are the control planes with which the run has begun.
+	planes []*Machine
 }
 
 func New(t testing.TB, spec *generate.Result) *Cluster {

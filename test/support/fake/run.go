@@ -6,11 +6,14 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"time"
 
+	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/operate/kubeapi"
 )
@@ -34,6 +37,7 @@ type Run struct {
 func (c *Cluster) Begin(run Run) {
 	c.run = run
 	c.killed = false
+	c.planes = pick.Where(slices.Collect(maps.Values(c.Machines)), (*Machine).isPlane)
 	c.Events = ""
 	c.Objects[bindings+"/muster:"+run.User] = object{"metadata": object{"name": "muster:" + run.User}}
 	c.server = httptest.NewUnstartedServer(c)
@@ -59,11 +63,11 @@ func (c *Cluster) Kill() { c.killed = true }
 func (c *Cluster) End() {
 	c.T.Helper()
 	c.server.Close()
-	mayWork := c.namesWhere(func(m *Machine) bool { return m.isPlane() && (m.works() || m.isOff()) })
+	mayWork := slices.ContainsFunc(c.planes, func(m *Machine) bool { return m.works() || m.isOff() })
 	for place, value := range c.Objects {
 		switch {
 		case !strings.Contains(fmt.Sprint(value), c.run.User):
-		case place == Lease && (c.killed || len(mayWork) > 0):
+		case place == Lease && (c.killed || mayWork):
 			c.Objects[place] = decode.Patch(value, object{"spec": object{"leaseDurationSeconds": 1}})
 		case !c.killed:
 			c.T.Errorf("the run has left %s", place)

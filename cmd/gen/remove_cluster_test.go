@@ -1,0 +1,113 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"encoding/json"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
+	"muster/test/support/clustertest"
+	"muster/test/support/fake"
+)
+
+// removalDesk has the real rendezvous of cp1, and a fake cluster that gen reaches with -server.
+type removalDesk struct {
+	*desk
+	cluster *fake.Cluster
+}
+
+func newRemovalDesk(t *testing.T) removalDesk {
+	const pool = "pools: [{name: p1, role: worker, maxNodes: 2}]"
+	d := removalDesk{newDesk(t), fake.New(t, fake.SpecWith(t, pool, fake.NodesNamed("cp1 cp2 cp3 w1 w2")))}
+	d.must(os.WriteFile("cluster.yaml", fake.SpecText(t, pool, fake.NodesNamed("cp1 cp2 cp3 w1")), 0o644))
+	kubernetes := clustertest.New("k8s")
+	kubernetes.Init("cp1")
+	d.service.Cluster = clustertest.Certain(kubernetes)
+	d.service.Members = storeMembers{d.cluster}
+	for _, n := range []rendezvous.Node{
+		{Name: "cp2", Role: credential.ControlPlane}, {Name: "cp3", Role: credential.ControlPlane},
+		{Name: "w1", Role: credential.Worker}, {Name: "w2", Role: credential.Worker},
+		{Name: "p1", Role: credential.Worker, Pool: "p1"},
+	} {
+		n.Machine = n.Name
+		n.Closed = true
+		record, err := json.Marshal(n)
+		d.must(err)
+		_, err = d.service.Store.Put(t.Context(), "node/"+n.Name, record, 0)
+		d.must(err)
+		d.plane.SetReady(n.Name, true)
+	}
+	return d
+}
+
+// storeMembers guard no quorum, like those of the first releases.
+type storeMembers struct{ cluster *fake.Cluster }
+
+func (storeMembers) CanRemove(string) error                        { return nil }
+func (storeMembers) CheckQuorum(context.Context, string) error     { return nil }
+func (s storeMembers) Remove(_ context.Context, name string) error { return s.cluster.Reopen(name) }
+
+// remove runs gen remove -yes, and returns the cluster's events.
+func (d removalDesk) remove(code int, pattern string, args ...string) string {
+	d.t.Helper()
+	var first sync.Once
+	api := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		first.Do(func() {
+			user := strings.TrimPrefix(r.TLS.PeerCertificates[0].Subject.CommonName, rendezvous.AccessPrefix)
+			d.cluster.Begin(fake.Run{User: user, DryRun: slices.Contains(args, "-dry-run"), EndsPods: slices.Contains(args, "-force")})
+		})
+		d.cluster.ServeHTTP(w, r)
+	}))
+	api.TLS = d.plane.Certificates.TLS()
+	api.TLS.CurvePreferences = []tls.CurveID{tls.X25519} // the quickest
+	api.StartTLS()
+	defer api.Close()
+	d.gen(code, pattern, append([]string{"remove", "-yes", "-server", api.Listener.Addr().String()}, args...)...)
+	d.cluster.End()
+	return d.cluster.Events
+}
+
+func TestRemoveWorkers(t *testing.T) {
+	d := newRemovalDesk(t)
+	d.cluster.AddPod("bare", "w2", "")
+	d.remove(3, "refused: .*-evict default/bare", "w2")
+	fake.Says(t, d.remove(0, "ends the pod default/bare", "-dry-run", "-force", "w2"), "^$")
+	fake.Says(t, d.read("cluster.yaml"), "!revoked")
+	fake.Says(t, d.remove(0, "w2 is removed from the real cluster.*Wipe it", "-evict", "default/bare", "nodes/w2"),
+		"^w2 cordoned true\nevict bare\nw2 retire leave .*\ndelete w2\n$")
+	fake.Says(t, d.remove(0, "stays revoked", "w2"), "^$")
+
+	d.cluster.AddLocalVolume("w1")
+	d.cluster.Machines["w1"].SwitchOff()
+	d.remove(3, "its kubelet is silent", "-force", "w1")
+	d.remove(0, "warning: .*loses .*db/data", "-dry-run", "-off", "-force", "w1")
+	d.remove(3, "refused: .*db/data", "-off", "w1")
+	fake.Says(t, d.remove(0, "the API refuses its Node.*boot a blank machine", "-off", "-lose-volumes", "w1"), "delete w1\n$")
+
+	d.cluster.Machines["p1"].SwitchOff()
+	for range 2 {
+		d.remove(0, "its place in its pool is free", "-off", "p1")
+	}
+	fake.Says(t, d.read("cluster.yaml"), "nodes/w2", "!nodes/[wp]1")
+	d.gen(0, `w1 +worker +open.*w2 +worker +revoked`, "status")
+}
+
+func TestRemoveControlPlanes(t *testing.T) {
+	d := newRemovalDesk(t)
+	d.plane.SetReady("cp3", false)
+	d.remove(3, "refused: .*without cp2 the store would lose its quorum", "-dry-run", "cp2")
+	d.cluster.Machines["cp3"].SwitchOff()
+	fake.Says(t, d.remove(0, `wrote \S+.tar.gz.age.*cp3 is removed`, "-off", "cp3"), "reopen cp3\n$")
+	fake.Says(t, d.read("cluster.yaml"), "!revoked")
+	d.remove(0, "cp2 +.*it leaves etcd", "-dry-run", "-no-backup", "cp2")
+}
