@@ -19,6 +19,7 @@ var ourCode = []string{
 	`'s/^ *client-key: //p'`,
 	`*' client-key-data: '*`,
 	`X-aws-ec2-metadata-token: $token`,
+	`automountServiceAccountToken: false`,
 }
 
 // withoutSecrets returns the text of a file without credentials, and without what looks like a secret.
