@@ -65,6 +65,7 @@ var Steps = []Step{
 	{"prepare", "holds-apt", "packages.extra with a version, by apt"},
 	{"prepare", "holds-yum", "packages.extra with a version, by yum"},
 	{"prepare", "raspberry-pi", "arm64 with update-grub, system.kernelArguments"},
+	{"prepare", "updates", "packages.upgrade"},
 	{"prepare", "kernel-arguments", "cloud-init, system.kernelArguments"},
 	{"prepare", "modules", "every machine"},
 	{"prepare", "sysctl", "every machine"},
@@ -206,6 +207,10 @@ var libraries = []struct {
 	{"scripts/time-service.sh", []string{"prepare/time", "prepare/packages-apt", "prepare/clock"}},
 	{"scripts/newest-kernel.sh", []string{"prepare/kernel-modules", "prepare/extra-modules"}},
 	{"scripts/yum.sh", []string{"prepare/packages-yum", "prepare/kernel-modules", "prepare/preinstalled-yum", "prepare/holds-yum"}},
+	{"scripts/shorthands.sh", []string{"prepare/updates"}},
+	{"scripts/updates.sh", []string{"prepare/updates"}},
+	{"scripts/install-updates.sh", []string{"prepare/updates", "apply/updates"}},
+	{"scripts/reboot.sh", []string{"prepare/updates"}},
 	{"scripts/holds.sh", []string{"prepare/holds-apt", "prepare/holds-yum"}},
 	{"scripts/readers.sh", []string{"prepare/readers", "prepare/downloads-read", "apply/readers"}},
 	{"scripts/trust.sh", []string{"prepare/trust", "prepare/downloads-read", "apply/trust"}},
@@ -281,7 +286,7 @@ var Variables = []string{
 	"RUNTIME", "RUNTIME_CONFIG", "RUNTIME_PROGRAM", "RUNTIME_SERVICE", "SOURCES_KEPT[]", "SOURCES_OFF[]",
 	"SELINUX", "SYSCTL_FILE", "TIMEZONE", "TIME_CONFIG", "TIME_SERVICE", "UNITS_DISABLED[]", "UNITS_ENABLED[]",
 	"APT_LISTS", "CLOUD", "EXTRA_MODULES", "NICS[]", "OS_RELEASES[]", "TIME_OTHERS[]", "TIME_PACKAGE",
-	"LATE_FILES[]", "PACKAGES_PINNED[]", "TRUST_FILES[]",
+	"LATE_FILES[]", "PACKAGES_PINNED[]", "TRUST_FILES[]", "UPDATES_WITH",
 }
 
 // SetUp is a file that exists when the phase bootstrap has ended. After that, neither the first-boot steps nor

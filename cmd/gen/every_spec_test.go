@@ -22,7 +22,7 @@ import (
 var everySpec = flag.Bool("every-spec", false, "run all rows of the tests EverySpec, as make test-long does")
 
 // usualRows have each delivery, format and form of boot configs. Each row takes about a second.
-var usualRows = regexp.MustCompile(`/examples/|Spec/test/golden/(rendezvous-.*|fetched-scripts|pxe|dry-run|addons)$|` +
+var usualRows = regexp.MustCompile(`/examples/|Spec/test/golden/(rendezvous-.*|fetched-scripts|pxe|dry-run|snippets|addons)$|` +
 	`/init/(ec2|proxmox)/flatcar|/commands/(aws-signed|proxmox-iso|flatcar-gce)$|/specs/test/golden/rendezvous-`)
 
 func row(t *testing.T, name string, test func(t *testing.T)) {

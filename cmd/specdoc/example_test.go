@@ -64,6 +64,7 @@ var siblings = map[string]map[string]any{
 	"Registry.Username":     {"password": "only-for-tests"},
 	"Registry.Password":     {"username": "puller"},
 	"Password.Source":       {"text": nil},
+	"Snippet.Text":          {"source": nil},
 	"Unit.Name":             {"enabled": true},
 	"Rendezvous.URL":        {"delivery": "url", "sha256": strings.Repeat("0", 64)},
 	"Rendezvous.SHA256":     {"delivery": "url", "url": "https://files.example.com/rendezvous-amd64"},
@@ -132,6 +133,8 @@ func (m *model) example(t *testing.T, f field, at place) example {
 	e.refused = !slices.Contains(m.where[below], at.scope)
 	parsed := e.tree["spec"].(map[string]any)
 	switch runtime, _, _ := strings.Cut(below, "."); runtime {
+	case "butane", "butane[]":
+		parsed["profile"] = "flatcar-containerd"
 	case "docker":
 		parsed["profile"], parsed["kubernetes"] = "centos7-docker", map[string]any{"version": "v1.17.4"}
 	case "crio":

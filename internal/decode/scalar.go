@@ -57,6 +57,7 @@ func (d *decoder) scalar(v view, n *yaml.Node, path string) {
 		var text string
 		text, *v.set = d.text(n, *v.at, false)
 		*target = NewSecret(text)
+		*v.indent = d.blockIndent(n)
 	case *int:
 		*target, *v.set = d.integer(n, *v.at)
 	case *bool:

@@ -17,6 +17,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/generate/redact"
+	"muster/internal/generate/snippet"
 	"muster/internal/node"
 	"muster/internal/outdir"
 	"muster/internal/plan"
@@ -87,6 +88,7 @@ func From(source Source, options Options, problems *problem.List) (*Result, erro
 // run runs the stages after the rules, unless the spec has errors.
 func (g *generator) run() (err error) {
 	if g.problems.Failed() {
+		g.snippets.Report(g.Cluster, nil, g.problems)
 		return nil
 	}
 	if g.options.Edit != nil {
@@ -124,6 +126,7 @@ func (g *generator) run() (err error) {
 
 func (g *generator) plan() {
 	g.Machines = plan.Build(g.Input, g.problems)
+	defer g.snippets.Report(g.Cluster, g.Machines, g.problems) // their errors do not keep the advice back
 	if !g.problems.Failed() {
 		g.advise()
 		g.tellOfCopies()
@@ -165,7 +168,8 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 	problems.File = path
 	g := &generator{
 		path: path, read: source.ReadFile, problems: problems, options: options, programs: map[string]node.Program{},
-		Result: Result{Cluster: &spec.Cluster{}, Sources: map[string][]byte{path: data}, Profiles: map[string]*profiles.Text{}},
+		snippets: &snippet.Set{},
+		Result:   Result{Cluster: &spec.Cluster{}, Sources: map[string][]byte{path: data}, Profiles: map[string]*profiles.Text{}},
 	}
 	decode.Into(g.Cluster, data, problems)
 	g.accepted = g.Cluster.Accept(problems)
@@ -184,8 +188,12 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 		g.measureAhead()
 	}
 	g.Cluster.Validate(facts, problems)
+	if beside {
+		g.snippets = snippet.Read(g.Cluster, loaded, path, g.readFile)
+	}
 	g.accountForFiles()
 	g.Input = plan.Input{Cluster: g.Cluster, Profiles: loaded, ReadFile: g.readForPlan, Restore: options.Restore}
+	g.Input.Snippets = g.snippets.Plans()
 	return g
 }
 
@@ -198,6 +206,7 @@ type generator struct {
 	// accepted silences problems of which the user knows better.
 	accepted *spec.Accepted
 	options  Options
+	snippets *snippet.Set
 	// programs are the builds of the rendezvous by architecture, as far as they were needed.
 	programs  map[string]node.Program
 	measuring sync.Mutex

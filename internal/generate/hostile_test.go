@@ -475,8 +475,9 @@ func (c trial) String() string {
 
 // converted are fields whose values come out in another form: a login in base64, and a mirror as each runtime has it.
 // TestOddLogins and TestNamesOfRegistries in package plan have them. A model becomes a pattern: see TestModelsMatchAlikeInBash.
+// Package snippet tests its own texts.
 var converted = []string{"Machine.Registries{key}", "Registry.Mirrors[]", "Registry.Username", "Password.Text", "Password.Source",
-	"DiskSelector.Model"}
+	"DiskSelector.Model", "Snippet.Text", "Snippet.Source"}
 
 // onlyForGen are fields whose values no machine gets.
 var onlyForGen = []string{"AirGapped.Hosts[]", "Check.Accept[]"}

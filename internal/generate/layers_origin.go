@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"muster/internal/base/problem"
 	"muster/internal/decode"
@@ -38,7 +39,14 @@ func (l *Layers) Placed(problems *problem.List) []problem.Problem {
 	if l.merged == nil {
 		return found
 	}
+	otherPlace := regexp.MustCompile(`(spec\S*) \(` + regexp.QuoteMeta(l.last()) + `:(\d+)\)`) // as a snippet's collision has it
 	for i, p := range found {
+		if parts := otherPlace.FindStringSubmatch(p.Message); parts != nil {
+			line, _ := strconv.Atoi(parts[2]) // digits
+			origin := l.OriginNextTo(decode.At{Path: parts[1], Line: line, Column: 1})
+			p.Message = strings.Replace(p.Message, parts[0], fmt.Sprintf("%s (%s:%d)", origin.At.Path, origin.File, origin.At.Line), 1)
+			found[i] = p
+		}
 		if p.File != l.last() || slices.Contains(l.placed, p) {
 			continue
 		}

@@ -121,6 +121,9 @@ func largestParts(m plan.Machine) string {
 	for _, f := range files {
 		add(f.Path, f.Contents)
 	}
+	for _, s := range m.Config.Snippets {
+		add("a snippet", s.Contents)
+	}
 	var keys []string
 	for _, u := range m.Config.Users {
 		keys = append(keys, u.SSHAuthorizedKeys...)

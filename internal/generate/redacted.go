@@ -41,6 +41,9 @@ func (g *generator) planRedacted() error {
 		data, err := g.readForPlan(name)
 		return []byte(redact.Text(string(data))), err
 	}
+	g.Input.Snippets = g.snippets.Redacted(func(at spec.At) bool {
+		return g.options.Private != nil && g.options.Private(decode.Part{At: at})
+	})
 	g.Machines = plan.Build(g.Input, g.problems)
 	certificate := authority.Certificate()
 	for i := range g.Machines {

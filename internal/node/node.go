@@ -34,6 +34,7 @@ type Config struct {
 	Units    []Unit
 	Users    []User
 	Network  *Network
+	Snippets []Snippet
 
 	// Originals are the paths at which cloud-init saves what the image has into OriginalsFolder, before it writes files.
 	// The systems that boot with Ignition keep their own /etc anyway.
@@ -99,6 +100,8 @@ type File struct {
 	Source string
 	// Fetched is true if the machine fetches the file at its first boot. The boot config leaves it out.
 	Fetched bool
+	// AfterSnippets is true if cloud-init puts the file in its place only when the snippets have run.
+	AfterSnippets bool
 	// At is the line of the spec that caused the file. It is unknown for files that every machine gets.
 	At problem.At
 }

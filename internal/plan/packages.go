@@ -50,6 +50,9 @@ func (m *machine) planPackages() {
 		m.conf.setBool("APT_LISTS", true)
 	}
 	m.conf.setList("PACKAGES_PINNED", m.pinnedPackages())
+	if m.Packages.Upgrade.V {
+		m.conf.set("UPDATES_WITH", m.profile.Packages.Manager.V)
+	}
 	if m.Packages.Preinstalled.V {
 		m.noteKeys(nil)
 		m.notePackages(false)

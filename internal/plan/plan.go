@@ -36,6 +36,8 @@ type Input struct {
 	Profiles map[string]*profiles.Profile
 	// ReadFile reads a file that the spec names, by its path from the spec.
 	ReadFile func(name string) ([]byte, error)
+	// Snippets has those of each node and pool, by its path in the spec.
+	Snippets map[string]Snippets
 	// Rendezvous has what machines need to join.
 	Rendezvous Rendezvous
 	// Restore is set if the control planes are to wait for a backup, and bring its cluster back.
@@ -238,6 +240,7 @@ func (m *machine) build() node.Config {
 	m.planReaders()
 	m.planCommands()
 	m.planVolumes()
+	m.planSnippets()
 	m.planScripts()
 	m.planRecord()
 	m.addFile(node.File{Path: ConfFile, Mode: 0o600, Contents: m.conf.bytes()})

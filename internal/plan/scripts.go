@@ -77,6 +77,7 @@ func (m *machine) conditions() map[string]bool {
 		"prepare/extra-modules":    m.mayInstallModules(),
 		"prepare/root-disk":        m.profile.Format.V == "cloud-init",
 		"prepare/provider-id":      m.asksProviderID(),
+		"prepare/updates":          m.Packages.Upgrade.V,
 		"prepare/kernel-arguments": arguments,
 		"prepare/raspberry-pi":     arguments && m.Architecture.V == "arm64" && m.profile.BootLoader.V == "update-grub",
 		"prepare/binaries":         installs && (m.profile.Binaries.Set || m.profile.Programs.Set),

@@ -41,6 +41,9 @@ func carried(format string, cfg node.Config) node.Config {
 		u.Groups, u.SSHAuthorizedKeys = some(u.Groups), some(u.SSHAuthorizedKeys)
 		out.Users = append(out.Users, u)
 	}
+	for _, s := range cfg.Snippets {
+		out.Snippets = append(out.Snippets, node.Snippet{Contents: s.Contents})
+	}
 	if cfg.Network != nil {
 		out.Network = carriedNetwork(*cfg.Network)
 	}
@@ -99,6 +102,9 @@ func differences(meant, read node.Config) []string {
 	}
 	if !slices.Equal(meant.Originals, read.Originals) {
 		all = append(all, "the paths whose originals are saved")
+	}
+	if !equal(meant.Snippets, read.Snippets) {
+		all = append(all, "the snippets")
 	}
 	if !equal(meant.PreferFQDN, read.PreferFQDN) {
 		all = append(all, "whether the hostname has its domain")

@@ -54,7 +54,8 @@ func TestAdviceAboutKeys(t *testing.T) {
 			"did you mean parameters?"},
 		{"# more", "pools: [{name: a, role: worker, count: 1}]", "did you mean maxNodes?"},
 		{"# more", "pools: [{name: a, role: worker, maxNodes: 1, frobnicate: 1}]",
-			"the keys here are architecture, commands, containerd, crio, diskSelector, docker, files, images, joinUntil, kubernetes, " +
+			"the keys here are architecture, butane, cloudConfig, commands, " +
+				"containerd, crio, diskSelector, docker, files, images, joinUntil, kubernetes, " +
 				"labels, maxNodes, name, packages, platform, profile, registries, role, rootSize, " +
 				"system, taints, trustedCAs, units, users"},
 	} {

@@ -139,6 +139,12 @@ type Machine struct {
 	Units List[Unit] `yaml:"units" example:"[{name: apt-daily.timer, mask: true}]"`
 	// Commands run before and after kubeadm, each once.
 	Commands Commands `yaml:"commands" example:"{before: [\"udevadm settle\"]}"`
+	// CloudConfig has snippets of cloud-config, which gen merges into the user-data of machines with cloud-init. A machine
+	// gets those of the cluster, of its role, and its own. Only the first boot runs them. See docs/snippets.md.
+	CloudConfig List[Snippet] `yaml:"cloudConfig" example:"[./site.cfg, {text: \"locale: C.UTF-8\"}]"`
+	// Butane has snippets of Butane, which are merged into the config of machines with Ignition. A machine gets those of
+	// the cluster, of its role, and its own. Only the first boot runs them. See docs/snippets.md.
+	Butane List[Snippet] `yaml:"butane" example:"[./site.bu]"`
 	// Images are archives of container images, which machines load before kubeadm runs.
 	Images Images `yaml:"images" example:"{preload: [{path: /opt/images/flannel.tar, sha256: \"0000000000000000000000000000000000000000000000000000000000000000\"}]}"`
 }
@@ -906,6 +912,9 @@ type Packages struct {
 	// Preinstalled says that the image already has the container runtime and Kubernetes. The first boot then installs
 	// nothing, and only checks that these and packages.extra are present.
 	Preinstalled Value[bool] `yaml:"preinstalled" example:"false"`
+	// Upgrade installs the system's updates at the first boot, as gen apply -patch does later. If they need a reboot, the
+	// machine reboots once before it joins.
+	Upgrade Value[bool] `yaml:"upgrade" example:"true"`
 	// Extra are additional packages to install. yum also accepts groups, such as "@development", and URLs of packages.
 	// A time service, such as chrony, replaces the profile's time service. A runtime package, such as containerd.io,
 	// replaces the profile's runtime package. A package with a version is held, so that updates leave it alone.
@@ -935,6 +944,15 @@ type GPGKey struct {
 	URL Value[string] `yaml:"url" required:"true" pattern:"httpURL" example:"https://mirror.example.com/key.asc"`
 	// Fingerprint is the key's whole fingerprint, 40 hexadecimal digits.
 	Fingerprint Value[string] `yaml:"fingerprint" required:"true" pattern:"fingerprint" example:"DE15B14486CD377B9E876E1A234654DA9A296436"`
+}
+
+// Snippet is cloud-config or Butane of your own. You can write the path of a file in place of the block.
+type Snippet struct {
+	At `oneOf:"source,text"`
+	// Source is a file next to the spec.
+	Source Value[string] `yaml:"source" alone:"true" pattern:"localFile" example:"./site.cfg"`
+	// Text is the snippet itself, usually as a block after |.
+	Text Value[decode.Secret] `yaml:"text" example:"\"locale: C.UTF-8\""`
 }
 
 // File is an extra file.

@@ -65,6 +65,9 @@ func appliedBy(programs string) *regexp.Regexp {
 	return regexp.MustCompile(`\b(` + programs + `|reboot)\b`)
 }
 
+// sharedKey matches the keys of cloud-config that Muster's user-data has too.
+var sharedKey = regexp.MustCompile(`(?m)^(write_files|users|bootcmd|runcmd) *:`)
+
 const ownNetworkFile = "write the settings as network, or add commands: {before: ["
 
 // Rule: With cloud-init, no file has settings that the system reads only when it starts, unless a command applies
@@ -81,6 +84,10 @@ func ruleFileLate(v *validator, t Target) {
 		}
 		if file.Link.Set && file.Path.V == "/etc/resolv.conf" { // programs read it for each lookup, and nothing writes a link anew
 			continue
+		}
+		if file.Inside("/etc/cloud/cloud.cfg.d") && sharedKey.MatchString(v.contentsOf(file)) {
+			v.warnf(file.Path.At, "name the file under cloudConfig, which merges it",
+				"the write_files, users, bootcmd and runcmd of this file have no effect on %s: Muster's user-data replaces them", t.Name.V)
 		}
 		for _, late := range startFiles {
 			applied := func(c Value[string]) bool { return late.programs.MatchString(c.V) }

@@ -90,7 +90,7 @@ func ruleGroupMade(v *validator, t Target) {
 			case later:
 				v.errorf(group.At, "write the user "+group.V+" before "+user.Name.V,
 					"the group %s comes with the user of that name, who is made later", group.V)
-			case v.profile(t).Format.V == "ignition":
+			case v.profile(t).Format.V == "ignition" && !v.maySnippetHave(t, group.V):
 				v.programErrorf(group.At, fmt.Sprintf(`write one of %s, or commands: {before: ["groupadd --force %s; usermod --append `+
 					`--groups %s %s"]}`, strings.Join(groups, ", "), group.V, group.V, user.Name.V),
 					"%s has no group %s, and Ignition makes none", t.Profile.V, group.V)
@@ -392,5 +392,6 @@ func (t Target) ownsSomething(user string) bool {
 
 // letsIn reports whether somebody can log in to a machine, as far as the spec shows.
 func (v *validator) letsIn(t Target) bool {
-	return Platforms[t.Platform.V].givesKey || slices.ContainsFunc(t.Users.Items, v.logsIn)
+	return Platforms[t.Platform.V].givesKey || slices.ContainsFunc(t.Users.Items, v.logsIn) ||
+		v.maySnippetHave(t, "authorized_keys", "authorized-keys", "ssh_import_id", "password", "_passwd")
 }

@@ -11,7 +11,6 @@ answer() {
   "${@:2}" </dev/null | base64 -w0
   echo " $1"
 }
-maybe() { "$@" 2>/dev/null || :; }
 
 # look: reads the machine, and changes nothing. gen sets paths, texts, units and services.
 # It answers "unsettled" if a job ran at any time meanwhile, because some answers may then be out of date.

@@ -2,18 +2,6 @@
 # shellcheck disable=SC2154 # job.conf has the variables
 # For the steps of gen apply, and for undoing them.
 
-# fail MESSAGE: ends a step, by set -e.
-fail() {
-  echo "$1"
-  return 1
-}
-
-# borrow_step PHASE_NAME: defines a step of the first boot, which takes a variable that is not set for an empty one.
-borrow_step() {
-  set +u
-  define_step "$1"
-}
-
 # install_file SOURCE TARGET [MODE OWNER]: replaces a file in one step. The kubelet, sudo and apt ignore the
 # temporary name.
 install_file() {
@@ -182,24 +170,6 @@ removes_only_the_runtime() {
   for name in $(apt-get -qs install --allow-downgrades --allow-change-held-packages "$@" | sed -n 's/^Remv \([^ ]*\).*/\1/p'); do
     if [[ " ${old_runtime[*]} " != *" $name "* ]]; then echo "apt would remove $name to install $*" && return 1; fi
   done
-}
-
-# stay_in_release_apt: the sources may have changed since the plan.
-stay_in_release_apt() {
-  local other
-  other=$(other_release_apt)
-  [[ ! $other ]] || fail "the package sources have another release of the system: $other"
-}
-
-# yum_upgrade [FLAG...]: heeds excludes, and removes no package.
-yum_upgrade() {
-  local found names kept
-  found=$(yum_updates)
-  [[ ! $(other_release_yum "$found") ]] || fail "the package sources have another release of the system"
-  found=$(yum_verdicts "$found")
-  mapfile -t names < <(awk '$1 == "update" { print $2 }' <<<"$found")
-  mapfile -t kept < <(sed -n 's/^kept /--exclude=/p' <<<"$found")
-  if [[ ${names[*]} ]]; then yum -y "${YUM_CAREFUL[@]}" "${kept[@]}" upgrade "$@" "${names[@]}"; fi
 }
 
 # pod_processes: prints the processes of all pods, whichever runtime and cgroup driver they have.

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# For gen apply: finds out whether the machine's system waits for a reboot.
+# Finds out whether the machine's system waits for a reboot.
 
 # reboot_due: prints each cause on a line. Only what is newer than this boot counts, or what this boot has finished
 # installing, so a reboot ends every cause.

@@ -1,8 +1,9 @@
 # shellcheck shell=bash
-# For gen apply -patch: what the plan and the jobs both need to know about the system's updates.
+# What both listing and installing the system's updates need.
 
 # other_release_apt [FLAG...]: prints the codename of the sources' release, if it is another than the machine's. It
 # reads the package with os-release, because a mirror may have any label, and a suite such as stable moves on.
+# shellcheck disable=SC2120 # the list has flags
 other_release_apt() (
   set -e
   owner=$(dpkg-query -S /usr/lib/os-release | sed -n '/^diversion /!s/:.*//p')
@@ -19,6 +20,7 @@ other_release_apt() (
 codename_in() { sed -n 's/^VERSION_CODENAME=//p' | tr -d "\"'"; }
 
 # yum_updates [FLAG...]: prints the name and the version of each update that no exclude hides.
+# shellcheck disable=SC2120 # the list has flags
 yum_updates() { yum -q "$@" repoquery --upgrades --latest-limit=1 --qf '%{name} %{evr}\n' | sed '/^$/d' | sort -u; }
 
 # apt would keep a new kernel back if no source has a package that it recommends, and else install that, such as AppArmor.
@@ -67,20 +69,4 @@ other_release_yum() {
     offered=$(awk -v name="$name" '$1 == name { sub(/^[0-9]+:/, "", $2); sub(/[.-].*/, "", $2); print $2 }' <<<"$1")
     if [[ $offered && $offered != "${has%%.*}" ]]; then echo "$offered" && return; fi
   done < <(rpm -q --qf '%{NAME} %{VERSION}\n' --whatprovides system-release 'system-release(releasever)')
-}
-
-# or_with_updates COMMAND...: the command finishes an installation. A package's script may fail until an update mends
-# it, so the command gets a second try after the updates. A command before || would ignore set -e.
-or_with_updates() {
-  "$@" &
-  if wait $!; then return; fi
-  # shellcheck disable=SC2154 # the caller has the variable
-  if [[ $manager == yum ]]; then
-    yum_upgrade
-  else
-    [[ $(dpkg --audit) ]] || return 1
-    stay_in_release_apt
-    DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1 UCF_FORCE_CONFFOLD=1 apt_get "${APT_UPGRADE[@]}" --no-remove --fix-broken
-  fi
-  "$@"
 }

@@ -106,6 +106,9 @@ func onDisk(t *testing.T, m plan.Machine, root string) {
 	t.Helper()
 	for _, f := range m.Config.Files {
 		path := filepath.Join(root, f.Path)
+		if f.AfterSnippets { // runcmd renames it
+			path += ".muster.disabled"
+		}
 		data, err := os.ReadFile(path)
 		if f.Fetched {
 			if err == nil {

@@ -134,7 +134,7 @@ func TestOperationsStayApart(t *testing.T) {
 // yaml.v3 is archived, so the places that give it text are kept few (contributing/decisions.md).
 func TestWhoParsesYAML(t *testing.T) {
 	allowed := []string{"decode", "generate/redact", "operate/apply/change", "operate/kubeconfig", "project", "provision/vm",
-		"render/cloudinit"}
+		"render/cloudinit", "generate/snippet"}
 	eachFileOfGen(t, func(pkg string, file *ast.File, place func(ast.Node) token.Position) {
 		if slices.Contains(allowed, strings.TrimPrefix(pkg, "muster/internal/")) {
 			return

@@ -200,6 +200,10 @@ func (p *Plan) way(m plan.Machine) (profiles.NetBoot, bool) {
 // and stops if it has to. It also does not fetch network-config with the other documents.
 func (p *Plan) checkMemory(m plan.Machine, doc render.Document) {
 	disk, installable := "write disk: /dev/vda", m.Profile.PXE.Install.Known() && !m.Config.Pool
+	if upgrade := m.Target.Packages.Upgrade; upgrade.V {
+		p.errorf(m, upgrade.At, "write upgrade: false there, and serve a current image",
+			"the system of "+theirs+" runs from memory, so each reboot for the updates would lose them")
+	}
 	if slices.ContainsFunc(doc.Files, func(f render.File) bool { return f.Name == render.NetworkConfig }) {
 		instead := "leave network out and let the DHCP server know the address"
 		if installable {

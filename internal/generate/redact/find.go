@@ -1,7 +1,9 @@
 package redact
 
 import (
+	"bytes"
 	"reflect"
+	"slices"
 
 	"muster/internal/decode"
 	"muster/internal/spec"
@@ -26,6 +28,9 @@ func holdsSecret(p decode.Part) bool {
 	case *spec.User:
 		return v.Password() != ""
 	case *spec.Value[decode.Secret]:
+		if slices.Contains(p.Keys, "cloudConfig") || slices.Contains(p.Keys, "butane") {
+			return bytes.Contains(Snippet([]byte(v.V.Reveal())), []byte(Mark))
+		}
 		return p.Tag.Get("yaml") != "passwordHash" // which may be a locked one
 	case *spec.Value[string]:
 		return Text(v.V) != v.V || (isSecretFlag(p.Keys) && !isHarmless(v.V))

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"muster/internal/generate/netboot"
+	"muster/internal/generate/redact"
 	"muster/internal/node"
 	"muster/internal/outdir/layout"
 	"muster/internal/plan"
@@ -166,6 +167,9 @@ func documentNotes(old, wanted node.Config, described bool) []string {
 			notes = append(notes, "secret content differs: the password of user "+u.Name)
 		}
 	}
+	if !described && !reflect.DeepEqual(old.Snippets, wanted.Snippets) {
+		notes = append(notes, "secret content differs: a snippet")
+	}
 	switch {
 	case len(notes) > 0 || described:
 	case !reflect.DeepEqual(old.Network, wanted.Network): // user-data, which waits for the addresses that network-config gives
@@ -248,6 +252,11 @@ func describe(cfg node.Config) []byte {
 	}
 	if cfg.Network != nil {
 		describeNetwork(line, *cfg.Network)
+	}
+	for _, s := range cfg.Snippets {
+		for text := range bytes.Lines(redact.Snippet(s.Contents)) {
+			line("%s %s", node.SnippetPart, bytes.TrimSuffix(text, []byte("\n")))
+		}
 	}
 	if cfg.Start != "" {
 		line("start %s unless %s is there", cfg.Start, cfg.Done)

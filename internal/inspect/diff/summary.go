@@ -9,6 +9,7 @@ import (
 
 	"muster/internal/base/problem"
 	"muster/internal/base/terminal"
+	"muster/internal/node"
 	"muster/internal/outdir/layout"
 )
 
@@ -102,6 +103,7 @@ func partsOf(words []string) (parts []string) {
 		fields := strings.Fields(line[1:])
 		name := fields[0]
 		switch {
+		case name == node.SnippetPart:
 		case len(fields) > 1 && strings.HasPrefix(fields[1], "/"):
 			name = fields[1]
 		case len(fields) > 1 && name != "hostname" && name != "start":

@@ -20,9 +20,12 @@ func (e *explainer) document(name string, data []byte) error {
 		return fmt.Errorf("%s is an image and has no lines: explain the files in it, or leave the line out", e.out.File)
 	case name == render.MetaData || name == render.NetworkConfig:
 		e.text(data, line)
+	case e.snippetLine(data):
+		return nil
 	case line > 0 && bytes.HasPrefix(data, []byte(cloudinit.Header)):
 		// Its text may be a password.
 	default:
+		e.snippets()
 		e.carries(name)
 		e.out.Notes = append(e.out.Notes, "what it holds is explained by the files that it carries")
 		return nil

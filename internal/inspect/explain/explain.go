@@ -274,6 +274,9 @@ func (e *explainer) embedded(path string, line int) error {
 		}
 	}
 	e.source(file, line)
+	if path == plan.SnippetsFile {
+		e.snippets()
+	}
 	e.bundled(file, line)
 	return e.templates(file, line)
 }

@@ -122,6 +122,10 @@ func (o *opener) machine(m plan.Machine, files []outdir.File) (sections, error) 
 			written = append(written, m.Fetched()...)
 		}
 		for _, w := range written {
+			if w.Path == node.SnippetPart {
+				s[prefix+"snippets"] += "---\n" + o.text(w.Contents)
+				continue
+			}
 			text := cmp.Or(copyOf(w.Contents), o.file(w))
 			if own, has := s[titleOf(w)]; has && own == text && !isOwn {
 				text = "<<as in the machine's own boot config>>\n"

@@ -24,6 +24,9 @@ var ourCode = []string{
 
 // withoutSecrets returns the text of a file without credentials, and without what looks like a secret.
 func withoutSecrets(f node.File) string {
+	if f.Path == node.SnippetPart {
+		return string(redact.Snippet(f.Contents))
+	}
 	text := string(redact.Credentials(f.Path, f.Contents))
 	var unmask []string
 	for i, code := range ourCode {

@@ -173,6 +173,10 @@ func NoticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
 				note("files", 1, f.Path.At)
 			}
 		}
+		for _, s := range slices.Concat(scope.CloudConfig.Items, scope.Butane.Items) {
+			problems.Warnf(s.At, "leave it out in a copy of the spec if it does",
+				"this snippet runs under gen up as it is written, and may mount real storage or register with real servers")
+		}
 		if profiles.IsPath(scope.Profile.V) {
 			note("the profile's files and units", 1, scope.Profile.At)
 		}

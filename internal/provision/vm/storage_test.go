@@ -47,3 +47,13 @@ func TestAllThatMayRunGetsANotice(t *testing.T) {
 		t.Errorf("what gen adds itself gets a notice: %s", said)
 	}
 }
+
+func TestSnippetsGetAWarning(t *testing.T) {
+	var c spec.Cluster
+	c.Spec.Worker.Butane.Items = []spec.Snippet{{}}
+	var problems problem.List
+	NoticeOwnCode(&c, &problems)
+	if problems.Count(problem.Warning) != 1 {
+		t.Error(problems.Sorted())
+	}
+}

@@ -22,17 +22,22 @@ func Open(userData []byte) (outline []byte, files []node.File, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	b, _, err := doc.readBootAndOriginals()
+	own := doc.withoutSnippet()
+	b, _, err := own.readBootAndOriginals()
 	if err != nil {
 		return nil, nil, err
 	}
-	written, err := doc.files(b)
+	written, err := own.files(b)
 	if err != nil {
 		return nil, nil, err
 	}
 	for _, f := range written {
 		files = append(files, node.File{Path: f.path, Mode: fs.FileMode(f.mode), Owner: f.owner, Group: f.group, Contents: f.contents})
 	}
+	if doc.snippet != nil {
+		files = append(files, node.File{Path: node.SnippetPart, Contents: doc.snippet})
+	}
+	doc.snippet = nil
 	doc.WriteFiles = nil
 	rest, err := doc.marshal(plainForm)
 	if err != nil {

@@ -37,7 +37,7 @@ func Read(docs Documents) (node.Config, error) {
 	if err := unmarshal(docs.MetaData, &meta); err != nil {
 		return node.Config{}, fmt.Errorf("meta-data: %w", err)
 	}
-	cfg, awaited, err := user.config()
+	cfg, awaited, err := user.withoutSnippet().config()
 	if err != nil {
 		return node.Config{}, fmt.Errorf("user-data: %w", err)
 	}
@@ -45,6 +45,9 @@ func Read(docs Documents) (node.Config, error) {
 		return node.Config{}, fmt.Errorf("user-data: holds more than the parts that were read from it")
 	}
 	cfg.Programs = programs
+	if user.snippet != nil {
+		cfg.Snippets = []node.Snippet{{Contents: user.snippet}}
+	}
 	if string(meta.LocalHostname) != cfg.Hostname {
 		return node.Config{}, fmt.Errorf("meta-data: local-hostname %q is not user-data's hostname %q", meta.LocalHostname, cfg.Hostname)
 	}
@@ -93,10 +96,12 @@ func readUserData(document []byte) (user userData, err error) {
 	if !isConfig {
 		return user, fmt.Errorf("does not start with %q", Header)
 	}
+	body, snippet, _ := splitSnippet(body)
 	user, err = parseUserData(body)
 	if err != nil {
 		return user, err
 	}
+	user.snippet = snippet
 	for _, in := range []*form{compactForm, plainForm} {
 		again, err := user.marshal(in)
 		if err != nil {

@@ -109,8 +109,11 @@ func surveyScript(data []byte) ([]node.File, error) {
 	return []node.File{{Path: "boothook", Contents: hook[0]}, program}, err
 }
 
-// surveyConfig returns a configuration without write_files, and then its files.
+var errNoFiles = errors.New("write_files is not a list of files")
+
+// surveyConfig returns a configuration without write_files, and then its snippet and its files.
 func surveyConfig(data []byte) ([]node.File, error) {
+	data, snippet, _ := splitSnippet(bytes.ReplaceAll(data, []byte("\r\n"), []byte("\n")))
 	var document yaml.Node
 	if err := yaml.Unmarshal(configStart.ReplaceAll(data, []byte("\n")), &document); err != nil {
 		return nil, fmt.Errorf("cloud-config: %w", err)
@@ -125,7 +128,7 @@ func surveyConfig(data []byte) ([]node.File, error) {
 			continue
 		}
 		if top.Content[i+1].Decode(&entries) != nil { // the error quotes values
-			return nil, errors.New("write_files is not a list of files")
+			return nil, errNoFiles
 		}
 		top.Content = slices.Delete(top.Content, i, i+2)
 		break
@@ -136,6 +139,9 @@ func surveyConfig(data []byte) ([]node.File, error) {
 		return nil, err
 	}
 	all := []node.File{{Path: "cloud-config", Contents: settings}}
+	if snippet != nil {
+		all = append(all, node.File{Path: node.SnippetPart, Contents: snippet})
+	}
 	for _, e := range entries {
 		f, err := e.file()
 		if err != nil {

@@ -67,6 +67,8 @@ type userData struct {
 	Users            []user      `yaml:"users"`
 	BootCmd          []command   `yaml:"bootcmd"`
 	RunCmd           []command   `yaml:"runcmd"`
+	// snippet has further keys, and further items of these lists.
+	snippet []byte
 }
 
 // writeFile is one entry of write_files. It has no defer, which cloud-init 19.4 does not know.
@@ -153,7 +155,7 @@ func userDataOf(cfg node.Config, in *form) userData {
 	for _, f := range files {
 		doc.WriteFiles = append(doc.WriteFiles, writeFileOf(f, in))
 	}
-	return doc
+	return doc.withSnippet(cfg)
 }
 
 func writeFileOf(f diskFile, in *form) writeFile {
@@ -196,6 +198,7 @@ func (doc userData) marshal(in *form) (all payload.Pieces, err error) {
 		all = append(all, payload.Piece{Data: slices.Clip(to)}, payload.Piece{Data: content, Shared: true})
 		to = to[len(to):]
 	}
+	to = doc.appendSnippet(to, "write_files", true)
 	if doc.Hostname != "" {
 		to = appendYAML(to, "hostname: ", doc.Hostname)
 	}
@@ -218,8 +221,12 @@ func (doc userData) marshal(in *form) (all payload.Pieces, err error) {
 		}
 		to = append(to, users...)
 	}
+	to = doc.appendSnippet(to, "users", len(doc.Users) > 0)
 	to = appendCommands(append(to, "bootcmd:\n"...), doc.BootCmd, in)
-	to = appendCommands(append(to, "runcmd:\n"...), doc.RunCmd, in)
+	to = doc.appendSnippet(to, "bootcmd", true)
+	to = doc.appendSnippet(append(to, "runcmd:\n"...), "runcmd", true) // first, because Muster's last command starts the steps
+	to = appendCommands(to, doc.RunCmd, in)
+	to = doc.appendSnippet(to, otherKeys, false)
 	return append(all, payload.Piece{Data: to}), nil
 }
 

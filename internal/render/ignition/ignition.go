@@ -247,6 +247,9 @@ func document(cfg node.Config, network []node.File, carry func([]byte) butane.Re
 		doc.Storage.Files = append(doc.Storage.Files, program(p))
 		from.files = append(from.files, place{p.Path, p.At})
 	}
+	for _, s := range cfg.Snippets {
+		doc.Ignition.Config.Merge = append(doc.Ignition.Config.Merge, carry(s.Contents))
+	}
 	for _, a := range cfg.KernelArguments {
 		doc.KernelArguments.ShouldExist = append(doc.KernelArguments.ShouldExist, butane.KernelArgument(a))
 	}

@@ -56,6 +56,10 @@ func (l *largeURLs) take(url string) string {
 func (l *largeURLs) takeFromConfig(doc butane.Config) butane.Config {
 	doc.Storage.Files = slices.Clone(doc.Storage.Files)
 	resources := []*butane.Resource{&doc.Ignition.Config.Replace}
+	doc.Ignition.Config.Merge = slices.Clone(doc.Ignition.Config.Merge)
+	for i := range doc.Ignition.Config.Merge {
+		resources = append(resources, &doc.Ignition.Config.Merge[i])
+	}
 	for i := range doc.Storage.Files {
 		resources = append(resources, &doc.Storage.Files[i].Contents)
 	}
@@ -121,6 +125,9 @@ func (l *largeURLs) takeFromJSON(document []byte) (short []byte) {
 // putIntoConfig gives a parsed document its URLs back.
 func (l *largeURLs) putIntoConfig(parsed *types.Config) error {
 	sources := []*string{parsed.Ignition.Config.Replace.Source}
+	for _, child := range parsed.Ignition.Config.Merge {
+		sources = append(sources, child.Source)
+	}
 	for _, f := range parsed.Storage.Files {
 		sources = append(sources, f.Contents.Source)
 	}

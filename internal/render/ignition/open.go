@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"io/fs"
+	"strings"
 
 	"gopkg.in/yaml.v3"
 
@@ -27,6 +28,9 @@ func Open(document []byte) (outline []byte, files []node.File, err error) {
 		if err != nil {
 			return nil, nil, err
 		}
+	}
+	if files, err = snippetParts(parsed); err != nil {
+		return nil, nil, err
 	}
 	for _, f := range parsed.Storage.Files {
 		var file node.File
@@ -53,6 +57,16 @@ func outlineOf(document []byte) ([]byte, error) {
 	storage, _ := tree["storage"].(map[string]any)
 	delete(storage, "files")
 	dropContents(tree["systemd"])
+	children, _ := objectIn(tree, "ignition", "config")["merge"].([]any)
+	for i, child := range children {
+		if source, _ := objectIn(child)["source"].(string); strings.HasPrefix(source, "data:") {
+			children[i] = node.SnippetPart
+		}
+	}
+	return asYAML(tree)
+}
+
+func asYAML(tree any) ([]byte, error) {
 	var out bytes.Buffer
 	e := yaml.NewEncoder(&out)
 	e.SetIndent(2)

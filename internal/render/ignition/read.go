@@ -34,6 +34,9 @@ func Read(document []byte) (node.Config, error) {
 		}
 	}
 	var cfg node.Config
+	if cfg.Snippets, err = snippetsIn(parsed); err != nil {
+		return node.Config{}, err
+	}
 	if err := readFiles(parsed.Storage, &cfg); err != nil {
 		return node.Config{}, err
 	}

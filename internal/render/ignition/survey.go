@@ -27,7 +27,10 @@ func Survey(document []byte) ([]node.File, error) {
 			return nil, fmt.Errorf("ignition.config.replace: %w", err)
 		}
 	}
-	var files []node.File
+	files, err := snippetParts(parsed)
+	if err != nil {
+		return nil, err
+	}
 	for _, f := range parsed.Storage.Files {
 		if !isInline(f.Contents) || len(f.Append) > 0 {
 			return nil, fmt.Errorf("%s is not a file as gen writes them: it has no contents of its own, or appends", f.Path)

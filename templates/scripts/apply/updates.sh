@@ -6,47 +6,6 @@ advises 'dpkg: error processing|scriptlet failed' \
 # shellcheck disable=SC2034 # the runner reads it
 tries=3
 
-update_with_apt() (
-  borrow_step prepare_packages-apt
-  export UCF_FORCE_CONFFOLD=1
-  if [[ -e $MARK || $(dpkg --audit) ]]; then
-    commit "${MARK##*/}"
-    or_with_updates run_step
-  fi
-  stay_in_release_apt
-  commit "${MARK##*/}"
-  apt_get "${APT_UPGRADE[@]}" --no-remove
-  sync
-  rm "$MARK"
-  if [[ ! $new_kubelet ]]; then apt-get clean; fi
-)
-
-update_with_yum() (
-  borrow_step prepare_packages-yum
-  if [[ -e $MARK ]]; then or_with_updates finish_rpm; fi
-  note_packages
-  yum_upgrade
-  keep_configuration
-  sync
-  rm "$MARK"
-  if [[ ! $new_kubelet ]]; then yum clean packages; fi
-)
-
-finish_rpm() {
-  keep_configuration
-  repair
-}
-
-# keep_configuration: rpm moves an edited file away, unless its package calls it noreplace.
-keep_configuration() {
-  local saved
-  while read -r saved; do
-    if [[ ! -e ${saved%.*} ]]; then continue; fi
-    mv -fT "${saved%.*}" "${saved%.*}.rpmnew"
-    mv -fT "$saved" "${saved%.*}"
-  done < <(find /etc -name '*.rpmsave' -cnewer "$STATE/packages.started")
-}
-
 # note_interruption: what was unpacked before a power cut is set up only now, so this boot has not had it. reboot_due
 # reads the time at which that installation began.
 note_interruption() {

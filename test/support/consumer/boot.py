@@ -11,7 +11,7 @@ datasource_list: [NoCloud]
 datasource: {NoCloud: {seedfrom: /run/consumer/seed/}}
 network: {config: disabled}
 cloud_init_modules: [bootcmd, write-files, set_hostname, update_hostname, update_etc_hosts, users-groups]
-cloud_config_modules: [runcmd]
+cloud_config_modules: [timezone, runcmd]
 cloud_final_modules: [write-files-deferred]
 """
 STAGES = [["init", "--local"], ["init"], ["modules", "--mode=config"], ["modules", "--mode=final"]]

@@ -179,7 +179,7 @@ func readTree(tb testing.TB, root string) map[string]string {
 // with modes and owners; the rest of Debian 12 is not in it. Users and groups that the document names are created in
 // root's etc/passwd.
 //
-// What runs: boothooks, bootcmd, write-files (deferred ones too), users-groups and the writing of runcmd's script, but
+// What runs: boothooks, bootcmd, write-files (deferred ones too), users-groups, timezone and the writing of runcmd's script, but
 // not the script itself: there is no systemd. A second call with the same root is a second boot with the same
 // instance-id, semaphores and all. The network is cut off. Every warning in cloud-init's log fails the test.
 func CloudInitApply(tb testing.TB, userData []byte, root string) {
@@ -197,5 +197,16 @@ func CloudInitApply(tb testing.TB, userData []byte, root string) {
 		}
 		res.stdout += string(log)
 		res.fail(tb, "cloud-init applies user-data")
+	}
+}
+
+// CloudInitCommands runs the script that CloudInitApply has made of runcmd. systemctl only writes its arguments to
+// systemctl.log in root, and sync does nothing.
+func CloudInitCommands(tb testing.TB, root string) {
+	tb.Helper()
+	const script = `systemctl() { echo "$*" >>/systemctl.log; }; ln -s /bin/true /run/sync; PATH=/run:$PATH; ` +
+		`. /var/lib/cloud/instance/scripts/runcmd`
+	if res, _ := (sandbox{Root: root}).run(tb, "sh", "-c", script); res.err != nil {
+		res.fail(tb, "the script of runcmd")
 	}
 }

@@ -84,6 +84,9 @@ func (m *Machine) adopt() {
 		}
 	}
 	m.adoptFormerUsers()
+	if had := m.OnDisk[plan.SnippetsFile]; had != "" {
+		m.LastApplied[plan.SnippetsFile] = had
+	}
 	ran := slices.Concat(m.LiveConf.List("COMMANDS_BEFORE_MOUNTS"), m.LiveConf.List("COMMANDS_BEFORE"), m.LiveConf.List("COMMANDS_AFTER"))
 	if len(pick.Without(m.Plan.Target.Commands.Texts(), ran)) > 0 {
 		m.LastApplied["commands"] = "other"

@@ -14,6 +14,9 @@ import (
 
 // effectOf returns what a difference in a part needs. Paths that the profile or the spec chooses come before the table.
 func (m *Machine) effectOf(key string) *Effect {
+	if m.movesToSnippet(key) {
+		return snippets
+	}
 	if e := m.effectOnRuntime(key); e != nil {
 		return e
 	}

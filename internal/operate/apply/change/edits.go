@@ -182,6 +182,9 @@ func (m *Machine) keyFile(user string) string {
 // addedKeys returns the keys with which the spec's users can log in although no spec had them.
 func (m *Machine) addedKeys() (all []edit) {
 	for _, k := range m.Keys() {
+		if m.isFromSnippet("key:" + plan.KeyIn(k.Line)) {
+			continue
+		}
 		unknownKey := "stranger:" + strings.TrimPrefix(k.Fact, "key:")
 		if m.Desired["user:"+k.User] != "" && m.Desired[k.Fact] == "" && m.LastApplied[k.Fact] == "" && m.LastApplied[unknownKey] == "" {
 			removal := Difference{Key: unknownKey, Was: "y", Effect: Users}

@@ -143,12 +143,13 @@ var (
 
 // Effects are all effects. The first one whose pattern matches a key is that key's.
 var Effects = []*Effect{
-	{Name: "first boot", Class: FirstBootOnly, 
-		Fields: "`check`, `pxe`, `disk`, `diskSelector`, `rootSize`, `maxNodes`, `joinUntil`, how the rendezvous is delivered",
+	{Name: "first boot", Class: FirstBootOnly,
+		Fields: "`check`, `pxe`, `packages.upgrade`, `disk`, `diskSelector`, `rootSize`, `maxNodes`, `joinUntil`, " +
+			"how the rendezvous is delivered",
 		Does: "nothing: only new machines use them",
 		parts: "/etc/muster/rendezvous/grant /etc/muster/rendezvous/node.* /etc/muster/rendezvous/ca.crt " +
 			"/etc/muster/rendezvous/restore* /etc/muster/fetch.* */fetch-scripts.sh */fetch-bundle.sh */20-muster-fetch.conf " +
-			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD"},
+			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD var:UPDATES_WITH"},
 	{Name: "cluster", Class: Refused, Fields: plan.FixedInManual(), parts: strings.Join(plan.FixedParts(), " "),
 		Does: "write it as it was, or make a new cluster. `gen diff`, `render` and `golden` warn of it"},
 	{Name: "system", Class: NeedsNewMachine, Does: replaceIt,
@@ -172,7 +173,7 @@ var Effects = []*Effect{
 		Does:   replaceIt,
 		parts: "flag:root-dir flag:cert-dir flag:hostname-override flag:provider-id flag:cloud-provider flag:cpu-manager-policy " +
 			"flag:memory-manager-policy flag:register-with-taints"},
-	keys, otherRuntime, own,
+	snippets, keys, otherRuntime, own,
 	{Name: "firewall", Class: NotApplied, Fields: "`system.firewall` on or off; with firewalld, `firewallFrom` on or off",
 		Does: "change it by hand, or " + replaceIt, parts: "firewall"},
 	Users, Files, Units, Sysctl,

@@ -229,6 +229,8 @@ func (m *Machine) conflict(d Difference) (place, why string) {
 	case has == Describe(d.Is).Digest, m.Adopted && (d.Ours || m.onlyGainsLines(d)), d.Effect == own && d.Was == "":
 	case d.Is == "" && m.againstRemoval(d.Key) != "":
 		why = m.againstRemoval(d.Key)
+	case has != "" && (m.Adopted || d.Was == "") && m.isFromSnippet(d.Key):
+		why = "has come from a snippet, and the spec now has other contents for it"
 	case m.Adopted && has != "":
 		why = "differs from the spec, and the machine has no record that says whether it was edited"
 	case d.Was == "" && has != "":

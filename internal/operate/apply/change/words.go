@@ -55,6 +55,9 @@ func (m *Machine) summary(group []Difference) string {
 	for _, d := range group {
 		switch title := m.Title(d); {
 		case title == d.Name, d.Key == "var:BOOT_LOADER", d.Key == "flag:node-labels", d.Key == "var:TRUST_FILES":
+		case d.Key == plan.SnippetsFile:
+		case d.Effect == snippets:
+			titles = append(titles, title+" has moved into one")
 		case d.Effect == own && !path.IsAbs(d.Key):
 			titles = append(titles, "node.conf")
 		case d.Effect == own:

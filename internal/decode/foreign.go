@@ -1,0 +1,126 @@
+package decode
+
+import (
+	"iter"
+	"slices"
+
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/base/problem"
+)
+
+// mostForeignNodes ends aliases that multiply each other, and deepestForeign those that contain themselves.
+const (
+	mostForeignNodes = 200_000
+	deepestForeign   = 100
+)
+
+// Foreign reads a document in another program's format. The tree has no comments, aliases or merge keys, and each key
+// once. Scalars keep their style, because that program decides what yes and 0644 mean. The result is nil after an error.
+func Foreign(data []byte, advice Advice, problems *problem.List) *yaml.Node {
+	d := &decoder{problems: problems, advice: advice}
+	root := d.parse(data)
+	if root == nil {
+		return nil
+	}
+	if isOfSOPS(root) {
+		d.refuseEncrypted("SOPS")
+		return nil
+	}
+	e := expansion{problems: problems}
+	expanded := e.copy(root, 0)
+	if e.nodes > mostForeignNodes {
+		problems.Errorf(place(root, ""), "write the values out", "with its aliases this has no end, or over %d values", mostForeignNodes)
+	}
+	if problems.Failed() {
+		return nil
+	}
+	return expanded
+}
+
+type expansion struct {
+	problems *problem.List
+	nodes    int
+}
+
+func (e *expansion) copy(n *yaml.Node, depth int) *yaml.Node {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	out := &yaml.Node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line, Column: n.Column}
+	e.nodes++
+	if depth > deepestForeign {
+		e.nodes += mostForeignNodes
+	}
+	if e.nodes > mostForeignNodes {
+		return out
+	}
+	for _, inner := range n.Content {
+		out.Content = append(out.Content, e.copy(inner, depth+1))
+	}
+	if n.Kind == yaml.MappingNode {
+		out.Content = e.pairs(out)
+	}
+	return out
+}
+
+// pairs returns the keys and values of a mapping, and then those that it inherits.
+func (e *expansion) pairs(mapping *yaml.Node) (all []*yaml.Node) {
+	index := map[string]int{}
+	var parents []*yaml.Node
+	for key, value := range Pairs(mapping) {
+		switch i, twice := index[key.Value]; {
+		case key.Kind != yaml.ScalarNode:
+			e.problems.Errorf(place(key, ""), "put a text with braces in quotes", "a key has to be a string, not %s", describe(key))
+		case key.Tag == "!!merge" && value.Kind == yaml.SequenceNode:
+			parents = append(parents, value.Content...)
+		case key.Tag == "!!merge":
+			parents = append(parents, value)
+		case twice:
+			e.problems.Warnf(place(all[i], ""), "write both values under one key", "this has no effect, because the key comes again")
+			all[i], all[i+1] = key, value
+		default:
+			index[key.Value] = len(all)
+			all = append(all, key, value)
+		}
+	}
+	for _, parent := range parents {
+		if parent.Kind != yaml.MappingNode {
+			e.problems.Errorf(place(parent, ""), "let << name a mapping", noMapping, describe(parent))
+		}
+		for key, value := range Pairs(parent) {
+			if _, own := index[key.Value]; !own {
+				index[key.Value] = len(all)
+				all = append(all, key, value)
+			}
+		}
+	}
+	return all
+}
+
+// Pairs yields the keys and values of a mapping. Anything else has none.
+func Pairs(n *yaml.Node) iter.Seq2[*yaml.Node, *yaml.Node] {
+	return func(yield func(key, value *yaml.Node) bool) {
+		if n.Kind != yaml.MappingNode {
+			return
+		}
+		for pair := range slices.Chunk(n.Content, 2) {
+			if !yield(pair[0], pair[1]) {
+				return
+			}
+		}
+	}
+}
+
+// Child returns the value below some keys. If there is none, it returns a node that IsZero.
+func Child(n *yaml.Node, keys ...string) *yaml.Node {
+	if len(keys) == 0 {
+		return n
+	}
+	for key, value := range Pairs(n) {
+		if key.Value == keys[0] {
+			return Child(value, keys[1:]...)
+		}
+	}
+	return &yaml.Node{}
+}

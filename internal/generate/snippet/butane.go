@@ -1,0 +1,263 @@
+package snippet
+
+import (
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/decode"
+	"muster/internal/generate/redact"
+	"muster/internal/node"
+	"muster/internal/render/cloudinit"
+	"muster/internal/render/ignition"
+	"muster/internal/spec"
+)
+
+const seeButane = "see Butane's specification of this variant and version"
+
+func (s *snippet) readButane(text []byte) {
+	if !s.checkVariant() {
+		return
+	}
+	if _, _, err := ignition.Translate(text); err != nil { // of the text itself, because such errors have only its lines
+		s.refuseUnread(err)
+		return
+	}
+	for key, value := range decode.Pairs(decode.Child(s.root, "storage")) {
+		switch {
+		case isEmpty(value):
+		case key.Value == "trees":
+			s.errorf(key, "write each file under storage.files, with contents.local", "gen reads no folders")
+			value.Content = nil
+		case slices.Contains([]string{"disks", "raid", "luks", "filesystems"}, key.Value):
+			s.warnOfDisks(key)
+		}
+	}
+	if device := decode.Child(s.root, "boot_device"); !isEmpty(device) {
+		s.warnOfDisks(device)
+	}
+	if other := decode.Child(s.root, "ignition", "config", "replace"); !isEmpty(other) {
+		s.errorf(other, "list that config's Butane under butane", "a snippet adds to Muster's config, and cannot replace it")
+	}
+	for _, other := range items(s.root, "ignition", "config", "merge") {
+		s.warnf(other, "list its Butane under butane", "gen does not check this config, which can replace Muster's files and erase disks")
+	}
+	s.embedLocal(s.root)
+	s.translate()
+	s.noteStorage()
+	s.noteUnits()
+	for _, user := range items(s.root, "passwd", "users") {
+		name := decode.Child(user, "name")
+		s.makes("user:"+name.Value, name)
+	}
+}
+
+// checkVariant reports whether Butane has the snippet's variant and version.
+func (s *snippet) checkVariant() bool {
+	variant, version := decode.Child(s.root, "variant"), decode.Child(s.root, "version")
+	own := ignition.Butane{Variant: s.profile.Butane.Variant.V, Version: s.profile.Butane.Version.V}
+	instead := fmt.Sprintf("write variant: %s and version: %s", own.Variant, own.Version)
+	needed := ignition.Butane{Variant: variant.Value, Version: version.Value}.Specification()
+	switch {
+	case !decode.Child(s.root, "ignition", "version").IsZero() && variant.IsZero():
+		s.errorf(s.root, "name the Butane that it was made from", "this is an Ignition config")
+	case variant.IsZero() || version.IsZero():
+		s.errorf(s.root, instead+"; cloud-config belongs under cloudConfig", "Butane needs a variant and a version")
+	case needed == "":
+		s.errorf(version, instead, "Butane makes no stable Ignition config of this variant and version")
+	case needed > own.Specification():
+		s.warnf(version, instead, "this needs Ignition's specification %s, and an image that knows only the profile's %s does not boot",
+			needed, own.Specification())
+	case variant.Value != own.Variant:
+		s.warnf(variant, instead, "this is for another system than the profile %s", s.profile.Name.V)
+	}
+	return needed != ""
+}
+
+var (
+	// mistakeInLine matches one mistake in an error of yaml.v3.
+	mistakeInLine = regexp.MustCompile(`(?m)^ *line (\d+): (.*)`)
+	wrongType     = regexp.MustCompile("(?s) `.{0,12}` into")
+)
+
+func (s *snippet) refuseUnread(err error) {
+	message := wrongType.ReplaceAllString(err.Error(), " into")
+	mistakes := mistakeInLine.FindAllStringSubmatch(message, -1)
+	for _, mistake := range mistakes {
+		line, _ := strconv.Atoi(mistake[1]) // digits
+		s.errorf(cmp.Or(lastInLine(s.root, line), &yaml.Node{Line: line, Column: 1}), seeButane, "Butane: %s", mistake[2])
+	}
+	if mistakes == nil {
+		s.errorf(s.root, seeButane, "Butane: %s", message)
+	}
+}
+
+func lastInLine(n *yaml.Node, line int) (found *yaml.Node) {
+	if n.Line == line {
+		found = n
+	}
+	if found != nil && n.Style&yaml.FlowStyle != 0 { // it has several values in this line
+		return found
+	}
+	for _, inner := range n.Content {
+		found = cmp.Or(lastInLine(inner, line), found)
+	}
+	return found
+}
+
+// embedLocal puts the files that a snippet names into it. Butane would read them from the disk, also where the spec is of
+// another commit, or a file has to stay out of golden files.
+func (s *snippet) embedLocal(n *yaml.Node) {
+	for _, inner := range n.Content {
+		s.embedLocal(inner)
+	}
+	var kept []*yaml.Node
+	for key, value := range decode.Pairs(n) {
+		name, isLocal := embeddedAs[key.Value]
+		if !isLocal || isEmpty(value) {
+			kept = append(kept, key, value)
+			continue
+		}
+		s.embed(name, value)
+		if written := decode.Child(n, name); written.IsZero() {
+			key.Value = name
+			kept = append(kept, key, value)
+		} else if written.Kind == yaml.SequenceNode {
+			written.Content = append(written.Content, value.Content...)
+		} else {
+			s.errorf(key, "keep one of the two", "%s is written too", name)
+		}
+	}
+	if n.Kind == yaml.MappingNode {
+		n.Content = kept
+	}
+}
+
+// embeddedAs has Butane's keys that name local files, and those that take their contents.
+var embeddedAs = map[string]string{"local": "source", "contents_local": "contents", "ssh_authorized_keys_local": "ssh_authorized_keys"}
+
+func (s *snippet) embed(key string, value *yaml.Node) {
+	value.Style = yaml.DoubleQuotedStyle
+	switch key {
+	case "source":
+		value.Value = "data:;base64," + base64.StdEncoding.EncodeToString(s.local(value))
+	case "contents":
+		value.Value = s.localText(value)
+	default:
+		files := value.Content
+		value.Content = nil
+		for _, file := range files {
+			for line := range strings.FieldsFuncSeq(s.localText(file), func(r rune) bool { return r == '\n' }) {
+				value.Content = append(value.Content, quoted(line))
+			}
+		}
+	}
+}
+
+func (s *snippet) localText(name *yaml.Node) string {
+	return strings.ReplaceAll(strings.TrimPrefix(string(decode.UTF8(s.local(name))), "\ufeff"), "\r\n", "\n")
+}
+
+// local reads a file as Butane does if --files-dir is the snippet's folder.
+func (s *snippet) local(name *yaml.Node) []byte {
+	const instead = "name a file in the snippet's folder, or below it"
+	if !filepath.IsLocal(name.Value) {
+		s.errorf(name, instead, "Butane reads no file outside of its folder")
+		return nil
+	}
+	data, err := s.set.readFile("./" + path.Join(path.Dir(s.Source.V), name.Value))
+	if errors.Is(err, spec.ErrWithheld) {
+		return []byte("# " + redact.Mark + " " + name.Value + "\n")
+	}
+	if err != nil {
+		s.errorf(name, instead, "the file cannot be read: %v", err)
+	}
+	return data
+}
+
+func (s *snippet) translate() {
+	text, err := cloudinit.MarshalSnippet(s.root)
+	if err != nil {
+		s.errorf(s.root, "save the files that it names as UTF-8", "the snippet cannot be written: %v", err)
+		return
+	}
+	translated, complaints, err := ignition.Translate(text)
+	if err != nil {
+		s.refuseUnread(err)
+	}
+	s.translated = translated
+	for _, c := range complaints {
+		report := s.warnf
+		if c.IsFatal {
+			report = s.errorf
+		}
+		report(nearest(s.root, c.Keys), seeButane, "Butane: %s", redact.Text(c.Message))
+	}
+}
+
+// nearest follows keys as far as the snippet's own text has them.
+func nearest(n *yaml.Node, keys []string) *yaml.Node {
+	at := n
+	for _, name := range keys {
+		next := decode.Child(n, name)
+		i, err := strconv.Atoi(name)
+		switch {
+		case !next.IsZero():
+			at = n.Content[slices.Index(n.Content, next)-1]
+		case err == nil && i >= 0 && i < len(items(n)) && n.Content[i].Line > 0:
+			next = n.Content[i]
+			at = next
+		default:
+			return at
+		}
+		n = next
+	}
+	return at
+}
+
+func (s *snippet) noteStorage() {
+	for _, entry := range slices.Concat(items(s.root, "storage", "files"), items(s.root, "storage", "links")) {
+		name := decode.Child(entry, "path")
+		s.makes(path.Clean(name.Value), name)
+		if script := decode.Child(entry, "contents", "inline"); changesDisks.MatchString(script.Value) {
+			s.warnOfDisks(script)
+		}
+	}
+	for _, entry := range items(s.root, "storage", "directories") {
+		name := decode.Child(entry, "path")
+		s.makes(path.Clean(name.Value)+"/", name)
+	}
+	for _, entry := range items(s.root, "storage", "filesystems") {
+		if name := decode.Child(entry, "path"); !name.IsZero() {
+			s.makes("mount:"+path.Clean(name.Value), name)
+		}
+	}
+}
+
+func (s *snippet) noteUnits() {
+	for _, unit := range items(s.root, "systemd", "units") {
+		name, contents := decode.Child(unit, "name"), decode.Child(unit, "contents")
+		if !isEmpty(contents) {
+			s.makes(node.UnitFolder+name.Value, name)
+		}
+		if changesDisks.MatchString(contents.Value) {
+			s.warnOfDisks(contents)
+		}
+		if !isEmpty(decode.Child(unit, "enabled")) || !isEmpty(decode.Child(unit, "mask")) {
+			s.makes("unit:"+name.Value, name)
+		}
+		for _, dropIn := range items(unit, "dropins") {
+			file := decode.Child(dropIn, "name")
+			s.makes(node.UnitFolder+name.Value+".d/"+file.Value, file)
+		}
+	}
+}

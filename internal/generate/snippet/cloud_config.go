@@ -1,0 +1,214 @@
+package snippet
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/base/problem"
+	"muster/internal/decode"
+	"muster/internal/plan"
+	"muster/internal/render/cloudinit"
+)
+
+// knownKeys are those of cloud-init's schema. A test compares the two.
+var knownKeys = strings.Fields(`allow_public_ssh_keys ansible apk_repos apt apt_pipelining apt_reboot_if_required apt_update apt_upgrade
+	authkey_hash autoinstall bootcmd byobu_by_default ca-certs ca_certs chef chpasswd cloud_config_modules cloud_final_modules
+	cloud_init_modules create_hostname_file device_aliases disable_ec2_metadata disable_root disable_root_opts disk_setup drivers fan
+	final_message fqdn fs_setup groups growpart grub-dpkg grub_dpkg hostname keyboard landscape launch-index locale locale_configfile lxd
+	manage_etc_hosts manage_resolv_conf mcollective merge_how merge_type migrate mount_default_fields mounts no_ssh_fingerprints ntp
+	output package_reboot_if_required package_update package_upgrade packages password phone_home power_state prefer_fqdn_over_hostname
+	preserve_hostname puppet random_seed reporting resize_rootfs resolv_conf rh_subscription rsyslog runcmd salt_minion snap spacewalk
+	ssh ssh_authorized_keys ssh_deletekeys ssh_fp_console_blacklist ssh_genkeytypes ssh_import_id ssh_key_console_blacklist ssh_keys
+	ssh_publish_hostkeys ssh_pwauth ssh_quiet_keygen swap system_info timezone ubuntu_advantage ubuntu_pro updates user users
+	vendor_data version wireguard write_files yum_repo_dir yum_repos zypper`)
+
+// neededModules run Muster's part of user-data.
+var neededModules = map[string][]string{
+	"cloud_init_modules":   {"bootcmd", "write_files", "set_hostname", "users_groups"},
+	"cloud_config_modules": {"runcmd"},
+	"cloud_final_modules":  {"scripts_user"},
+}
+
+const forReboot = "write packages: {upgrade: true} for updates, or commands: {before: [reboot]}"
+
+func (s *snippet) readCloudConfig() {
+	for _, key := range []string{"variant", "ignition"} {
+		if n := decode.Child(s.root, key); !n.IsZero() {
+			s.errorf(n, "name Butane under butane, for Flatcar and Fedora CoreOS", "this is no cloud-config: it is for Ignition")
+			return
+		}
+	}
+	if users := decode.Child(s.root, "users"); users.Tag == "!!str" { // names with commas, which an item may have too
+		names := *users
+		*users = yaml.Node{Kind: yaml.SequenceNode, Content: []*yaml.Node{&names}}
+	}
+	for key, value := range decode.Pairs(s.root) {
+		if !isEmpty(value) {
+			s.checkKey(key, value)
+		}
+	}
+	for _, entry := range items(s.root, "write_files") {
+		s.readFile(entry)
+	}
+	for _, command := range s.commands() {
+		s.checkCommand(command)
+	}
+	s.noteUsers()
+	s.noteSources()
+	for _, mount := range items(s.root, "mounts") {
+		if fields := items(mount); len(fields) > 1 {
+			s.makes("mount:"+path.Clean(fields[1].Value), fields[1])
+		}
+	}
+}
+
+func (s *snippet) checkKey(key, value *yaml.Node) {
+	if slices.Contains(cloudinit.SharedLists, key.Value) && value.Kind != yaml.SequenceNode {
+		s.errorf(key, "write each item behind a dash", "a list is expected here, because Muster adds its own items")
+		return
+	}
+	switch key.Value {
+	case "manage_etc_hosts":
+		if !isFalse(value) {
+			s.errorf(key, "leave it out, and write further names as system.hosts", "Muster writes /etc/hosts, with the nodes and the API")
+		}
+	case "cloud_init_modules", "cloud_config_modules", "cloud_final_modules":
+		listed := strings.ReplaceAll(lineOf(value), "-", "_")
+		isListed := func(name string) bool { return strings.Contains(listed, name) }
+		lacking := slices.DeleteFunc(slices.Clone(neededModules[key.Value]), isListed)
+		if len(lacking) > 0 {
+			s.programErrorf(key, "leave it out; for work at every boot write units",
+				"this replaces the image's list, and Muster's first boot needs %s", problem.Names(lacking))
+		}
+	case "power_state":
+		if !isFalse(decode.Child(value, "condition")) {
+			s.programErrorf(key, forReboot, "cloud-init would shut the machine down in the middle of Muster's first boot")
+		}
+	case "autoinstall":
+		s.errorf(key, "take only what is below its user-data; gen serve installs to nodes[].disk", "this is for Ubuntu's installer")
+	case "launch-index":
+		s.errorf(key, "write the snippet under one of nodes or pools", "other machines would ignore Muster's user-data too")
+	case "network":
+		s.programErrorf(key, "write the settings as network in the spec", "cloud-init reads no network settings from user-data")
+	case "bootcmd":
+		s.warnf(key, "write units for work at every boot",
+			"this runs only until the machine has joined: Muster then switches cloud-init off")
+	case "package_upgrade", "apt_upgrade":
+		if !isFalse(value) && !isTrue(decode.Child(s.root, "package_reboot_if_required")) {
+			s.warnf(key, "write packages: {upgrade: true} in the spec", "after these updates the machine joins with its old kernel")
+		}
+	case "disk_setup", "fs_setup", "mounts":
+		s.warnOfDisks(key)
+	}
+	if !slices.Contains(knownKeys, key.Value) {
+		instead := "leave it out, unless the image's cloud-init knows it"
+		if near := problem.Nearest(key.Value, knownKeys); near != "" {
+			instead = "did you mean " + near + "?"
+		}
+		s.warnf(key, instead, "cloud-init has no such key")
+	}
+}
+
+func isFalse(n *yaml.Node) bool {
+	return slices.Contains([]string{"false", "no", "off", "0"}, strings.ToLower(n.Value))
+}
+func isTrue(n *yaml.Node) bool {
+	return slices.Contains([]string{"true", "yes", "on", "1"}, strings.ToLower(n.Value))
+}
+
+func (s *snippet) readFile(entry *yaml.Node) {
+	name := decode.Child(entry, "path")
+	if name.Tag != "!!str" {
+		s.errorf(entry, "write path and content", "this file has no path")
+		return
+	}
+	s.makes(path.Join("/", name.Value), name)
+	if content := decode.Child(entry, "content"); changesDisks.MatchString(content.Value) {
+		s.warnOfDisks(content)
+	}
+	if isHostKey, _ := path.Match("/etc/ssh/ssh_host_*key*", name.Value); isHostKey && !isTrue(decode.Child(entry, "defer")) &&
+		!isFalse(decode.Child(s.root, "ssh_deletekeys")) {
+		s.warnf(name, "write it under ssh_keys", "cloud-init deletes this file, and makes new host keys")
+	}
+}
+
+func (s *snippet) commands() []*yaml.Node {
+	return slices.DeleteFunc(slices.Concat(items(s.root, "bootcmd"), items(s.root, "runcmd")), isEmpty)
+}
+
+// lineOf returns a text, or the words of a list.
+func lineOf(n *yaml.Node) string {
+	line := n.Value
+	for _, word := range n.Content {
+		line += lineOf(word) + " "
+	}
+	return line
+}
+
+// running matches a program at the beginning of a line. Elsewhere it may have a condition.
+func running(program string) *regexp.Regexp {
+	return regexp.MustCompile(`(?m)^(sudo +)?(/[a-z/]*bin/)?(` + program + `)(\s|;|$)`)
+}
+
+var (
+	shutsDown   = running(`(systemctl +)?(reboot|poweroff|halt)|shutdown`)
+	runsKubeadm = running(`kubeadm +(init|join)`)
+	needsJoin   = running(`kubectl|crictl|ctr`)
+)
+
+// checkCommand refuses what cloud-init's shellify does. It then runs no command of the list, and so none of Muster's.
+func (s *snippet) checkCommand(command *yaml.Node) {
+	isSwitch := command.Style == 0 && (isTrue(command) || isFalse(command))
+	switch line := lineOf(command); {
+	case command.Kind != yaml.SequenceNode && (command.Tag != "!!str" || isSwitch):
+		s.errorf(command, "put the whole command in quotes", "YAML takes this for something else than a text, so no command would run")
+	case shutsDown.MatchString(line):
+		s.programErrorf(command, forReboot, "this runs before Muster starts, and so again after each reboot")
+	case runsKubeadm.MatchString(line):
+		s.programErrorf(command, "leave it out, and write its settings under kubernetes", "Muster runs kubeadm itself")
+	case needsJoin.MatchString(line):
+		s.warnf(command, "write it under commands.after", "this runs before Muster installs Kubernetes and the container runtime")
+	case changesDisks.MatchString(line):
+		s.warnOfDisks(command)
+	}
+}
+
+func (s *snippet) noteUsers() {
+	for _, user := range slices.Concat(items(s.root, "users"), []*yaml.Node{decode.Child(s.root, "user")}) {
+		names := user
+		if user.Kind == yaml.MappingNode {
+			names = decode.Child(user, "name")
+		}
+		if !isEmpty(user) && !isEmpty(names) && names.Kind == yaml.ScalarNode && names.Tag != "!!str" {
+			s.errorf(names, "put it in quotes", "YAML takes this name for something else than a text")
+		}
+		for name := range strings.FieldsSeq(strings.ReplaceAll(lineOf(names), ",", " ")) {
+			if name != "default" {
+				s.makes("user:"+name, names)
+			}
+		}
+	}
+	for _, line := range items(s.root, "ssh_authorized_keys") {
+		s.makes("key:"+plan.KeyIn(line.Value), line)
+	}
+}
+
+// noteSources names files as cloud-init's cc_apt_configure.py and cc_yum_add_repo.py do.
+func (s *snippet) noteSources() {
+	for key, source := range decode.Pairs(decode.Child(s.root, "apt", "sources")) {
+		name := key
+		if own := decode.Child(source, "filename"); !own.IsZero() {
+			name = own
+		}
+		if !decode.Child(source, "source").IsZero() {
+			s.makes("/etc/apt/sources.list.d/"+strings.TrimSuffix(path.Base(name.Value), ".list")+".list", name)
+		}
+	}
+	for key := range decode.Pairs(decode.Child(s.root, "yum_repos")) {
+		s.makes("/etc/yum.repos.d/"+key.Value+".repo", key)
+	}
+}

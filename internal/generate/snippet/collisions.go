@@ -1,0 +1,207 @@
+package snippet
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/decode"
+	"muster/internal/node"
+	"muster/internal/plan"
+	"muster/internal/render/ignition"
+	"muster/internal/spec"
+)
+
+const keepOne = "keep one of the two"
+
+// partsOf returns what a machine gets without its snippets, and the places in the spec that cause it.
+func partsOf(m plan.Machine) map[string]spec.At {
+	parts := map[string]spec.At{}
+	variables := m.Variables()
+	for _, file := range slices.Concat(variables["BINARY_PATHS"], variables["KEY_FILES"], variables["RENDEZVOUS_PROGRAM"]) {
+		parts[file] = spec.At{}
+	}
+	for _, f := range m.Config.Files {
+		parts[f.Path] = f.At
+	}
+	for _, p := range m.Config.Programs {
+		parts[p.Path] = p.At
+	}
+	for _, l := range m.Config.Symlinks {
+		parts[l.Path] = l.At
+	}
+	for _, u := range m.Config.Units {
+		for _, f := range u.Files() {
+			parts[f.Path] = u.At
+		}
+		if u.Mask {
+			parts[node.UnitFolder+u.Name] = u.At
+		}
+	}
+	for _, f := range m.Target.Files.Items {
+		parts[f.Path.V] = f.At
+	}
+	for _, u := range m.Config.Users {
+		parts["user:"+u.Name] = u.At
+	}
+	for _, f := range m.Target.System.Mounts.Items {
+		parts["mount:"+f.Path.V] = f.At
+	}
+	return parts
+}
+
+// checkAgainst reports where the snippet and the rest of a machine's plan say different things.
+func (s *snippet) checkAgainst(c *spec.Cluster, m plan.Machine) {
+	own := partsOf(m)
+	for _, p := range s.parts {
+		if strings.HasPrefix(p.name, "/") {
+			s.checkPath(m, own, p)
+		} else if at, taken := own[p.name]; taken {
+			s.collides(p.at, at, keepOne, "has the "+strings.Replace(p.name, ":", " ", 1)+" too")
+		}
+	}
+	if s.isButane() {
+		s.checkUnits(m)
+		s.checkArguments(c, m)
+		return
+	}
+	s.checkSettings(c, m)
+	for _, command := range s.commands() {
+		for _, found := range editsFile.FindAllStringSubmatch(lineOf(command), -1) {
+			if at, taken := own[found[1]]; taken {
+				s.warnf(command, fieldFor(m, found[1], at),
+					"%s writes %s, so gen apply would take this change back", s.nameOf(at), found[1])
+			}
+		}
+	}
+}
+
+var editsFile = regexp.MustCompile(`(?:> *|\btee +(?:-a +)?|\bsed +-i.* )(/[\w./-]+)`)
+
+// nameOf names a place in the spec, in the form that generate.Layers moves to the right file.
+func (s *snippet) nameOf(at spec.At) string {
+	if !at.Known() || !strings.HasPrefix(at.Path, "spec") {
+		return "Muster"
+	}
+	return fmt.Sprintf("%s (%s:%d)", at.Path, s.set.specFile, at.Line)
+}
+
+func (s *snippet) collides(n *yaml.Node, other spec.At, instead, does string) {
+	s.errorf(n, instead, "%s %s", s.nameOf(other), does)
+}
+
+// fieldFor returns what to write in place of one of Muster's files.
+func fieldFor(m plan.Machine, file string, at spec.At) string {
+	switch {
+	case file == m.Runtime.Config:
+		return "write " + m.Runtime.Field
+	case file == plan.SysctlFile:
+		return "write system.sysctl"
+	case strings.HasPrefix(file, "/etc/modules-load.d/"):
+		return "write system.modules"
+	case at.Known():
+		return cmp.Or(spec.OwnedPath(file), keepOne)
+	case strings.HasPrefix(file, node.UnitFolder):
+		return "write a drop-in with a name of its own"
+	}
+	return cmp.Or(spec.OwnedPath(file), "leave it out, or choose another path")
+}
+
+func (s *snippet) checkPath(m plan.Machine, own map[string]spec.At, p part) {
+	file, isFolder := strings.CutSuffix(p.name, "/")
+	for _, other := range slices.Sorted(maps.Keys(own)) {
+		switch at := own[other]; {
+		case other == file && !isFolder:
+			s.collides(p.at, at, fieldFor(m, file, at), "writes "+file+" too")
+		case strings.HasPrefix(p.name, other+"/") && !slices.Contains(m.Variables()["BINARY_PATHS"], other), // or an archive's folder
+			strings.HasPrefix(other, p.name+"/"):
+			s.collides(p.at, at, "choose another path", "writes "+other+", and one of the two would have to be a folder")
+		}
+	}
+	if instead := spec.OwnedPath(file); instead != "" && !isFolder {
+		s.collides(p.at, spec.At{}, instead, "or kubeadm writes "+file)
+	}
+	if s.isButane() && ignition.OwnsPath(file) {
+		s.collides(p.at, spec.At{}, "choose another name", "keeps "+file+" for its own files")
+	}
+	for _, folder := range decode.Strings(m.Profile.Paths.ReadOnly) {
+		if strings.HasPrefix(file, folder+"/") {
+			s.programErrorf(p.at, "write a path below /opt or /etc", "%s is read-only on %s", folder, m.Target.Profile.V)
+		}
+	}
+	for _, mount := range m.Target.System.Mounts.Items {
+		if strings.HasPrefix(file, mount.Path.V+"/") {
+			s.warnf(p.at, "write it with commands.before", "%s is mounted later, and hides this", s.nameOf(mount.At))
+		}
+	}
+	switch {
+	case file == "/etc/cloud/cloud-init.disabled":
+		s.programErrorf(p.at, "leave it out: Muster writes it after the join", "cloud-init would stop before it starts Muster")
+	case s.isButane() && m.Config.Network != nil && configuresNIC.MatchString(file):
+		s.warnf(p.at, "write this NIC there too", "%s configures NICs too, and a NIC takes only one file", s.nameOf(m.Target.Network.At))
+	}
+}
+
+var configuresNIC = regexp.MustCompile(`^/etc/.*\.(network|nmconnection)$`)
+
+// checkUnits refuses another state of a unit than the plan has or needs.
+func (s *snippet) checkUnits(m plan.Machine) {
+	for _, unit := range items(s.root, "systemd", "units") {
+		name, enabled, mask := decode.Child(unit, "name"), decode.Child(unit, "enabled"), decode.Child(unit, "mask")
+		isOff := isFalse(enabled) || isTrue(mask)
+		if isOff && (name.Value == m.Runtime.Service || name.Value == "kubelet.service" || strings.HasPrefix(name.Value, "muster")) {
+			s.collides(name, spec.At{}, "leave it out; profile chooses the container runtime", "needs "+name.Value)
+		}
+		for _, own := range m.Config.Units {
+			switch isOn := own.Enabled != nil && *own.Enabled; {
+			case own.Name != name.Value:
+			case isOn && isOff, own.Contents != "" && isTrue(mask):
+				s.collides(name, own.At, "write its state under units", "uses "+own.Name)
+			case own.Mask && isFalse(mask), (own.Mask || own.Enabled != nil) && !isOn && isTrue(enabled):
+				s.collides(name, own.At, "write its state under units", "switches "+own.Name+" off")
+			}
+		}
+	}
+}
+
+func (s *snippet) checkArguments(c *spec.Cluster, m plan.Machine) {
+	arguments := decode.Child(s.root, "kernel_arguments")
+	for _, argument := range items(arguments, "should_not_exist") {
+		if slices.Contains(m.Config.KernelArguments, argument.Value) {
+			s.collides(argument, m.Target.System.KernelArguments.At, keepOne, "adds this argument")
+		}
+	}
+	n := m.Target.Node
+	if c.Spec.PXE.BaseURL.Set && (n == nil || (n.MAC.Set && !n.Disk.Set)) && !isEmpty(arguments) {
+		s.programErrorf(arguments, "write system.kernelArguments", "%s runs from memory, where Ignition fails for lack of a boot loader",
+			m.Config.Name)
+	}
+}
+
+// checkSettings compares the keys of cloud-config with the fields that mean the same.
+func (s *snippet) checkSettings(c *spec.Cluster, m plan.Machine) {
+	const forName = "leave it out: a machine's name is nodes[].name, and in a pool the platform's"
+	t := m.Target
+	for key, value := range decode.Pairs(s.root) {
+		switch name := key.Value; {
+		case isEmpty(value):
+		case (name == "hostname" || name == "fqdn") && value.Value != m.Config.Hostname,
+			name == "preserve_hostname" && !isFalse(value), name == "create_hostname_file" && isFalse(value) && t.Node != nil,
+			name == "prefer_fqdn_over_hostname" && m.Config.PreferFQDN != nil:
+			s.collides(key, t.Name.At, forName, "decides the hostname, under which the machine joins")
+		case name == "timezone" && t.System.Timezone.Set && t.System.Timezone.V != value.Value:
+			s.collides(key, t.System.Timezone.At, keepOne, "sets another time zone")
+		case name == "ntp" && t.System.NTP.Known() && !isFalse(decode.Child(value, "enabled")):
+			s.collides(key, t.System.NTP.At, keepOne, "configures the time service too")
+		case name == "swap" && t.System.Swap.V == "disabled" && decode.Child(value, "size").Value != "0":
+			s.collides(key, t.System.Swap.At, "write system: {swap: keep}", "switches swap off")
+		case name == "packages" && (c.Spec.AirGapped.Known() || t.System.Proxy.Known() || m.Variables()["SOURCES_OFF"] != nil):
+			s.warnf(key, "write them as packages.extra", "cloud-init installs these before Muster has set up the spec's proxy and mirrors")
+		}
+	}
+}

@@ -1,0 +1,175 @@
+package snippet
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"regexp"
+
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/base/problem"
+	"muster/internal/decode"
+	"muster/internal/spec"
+	"muster/profiles"
+)
+
+// otherKinds are the kinds of user-data that are no cloud-config, by their beginnings.
+var otherKinds = []struct {
+	start         *regexp.Regexp
+	what, instead string
+}{
+	{regexp.MustCompile(`^\s*(#!|#cloud-boothook)`), "a script", "write it under files, and run it with commands.before"},
+	{regexp.MustCompile(`(?is)^\s*## *template: *jinja.*\{[{%#]`), "a Jinja template, which cannot be merged",
+		"write the values out, or ask for them in a command: $(cloud-init query v1.region)"},
+	{regexp.MustCompile(`(?i)^\s*(#include\b|#cloud-config-|Content-Type:|MIME-Version:)`), "user-data of several parts",
+		"list each cloud-config in it as a snippet of its own"},
+}
+
+var advice = decode.Advice{Empty: "write keys and values, or leave the snippet out", TooLarge: "let machines fetch large files",
+	Second: "list each document as a snippet of its own", Foreign: "name a file of cloud-config or Butane"}
+
+func (set *Set) read(item spec.Snippet, profile *profiles.Profile) *snippet {
+	s := &snippet{Snippet: item, set: set, profile: profile, paths: map[*yaml.Node]string{}, reported: map[*yaml.Node]bool{},
+		refused: map[*yaml.Node]bool{}}
+	text, atHand := s.text()
+	if !atHand {
+		return s
+	}
+	s.root = s.parse(text)
+	if s.root == nil {
+		return s
+	}
+	s.notePaths(s.root, "")
+	if s.isButane() {
+		s.readButane(text)
+	} else {
+		s.readCloudConfig()
+	}
+	sum := sha256.New()
+	writeValues(sum, s.root)
+	s.digest = string(sum.Sum(nil))
+	return s
+}
+
+// text returns the snippet in UTF-8. The spec's rules report a file that cannot be read.
+func (s *snippet) text() (text []byte, atHand bool) {
+	if s.Text.Set || !s.Source.Set {
+		return []byte(s.Text.V.Reveal()), s.Text.Set
+	}
+	data, err := s.set.readFile(s.Source.V)
+	return bytes.TrimPrefix(decode.UTF8(data), []byte("\ufeff")), err == nil
+}
+
+func (s *snippet) parse(text []byte) *yaml.Node {
+	for _, kind := range otherKinds {
+		if kind.start.Match(text) {
+			s.errorf(&yaml.Node{Line: 1, Column: 1}, kind.instead, "this is %s", kind.what)
+			return nil
+		}
+	}
+	var found problem.List
+	root := decode.Foreign(text, advice, &found)
+	for _, p := range found.Sorted() {
+		s.add(&yaml.Node{Line: p.Line, Column: p.Column}, p, p.Severity != problem.Error)
+	}
+	if root != nil && root.Kind != yaml.MappingNode {
+		s.errorf(root, advice.Foreign, "a mapping is expected here")
+		return nil
+	}
+	return root
+}
+
+// notePaths also refuses the tags of other tools, for which a machine would drop its whole boot config.
+func (s *snippet) notePaths(n *yaml.Node, path string) {
+	s.paths[n] = path
+	if n.Style&yaml.TaggedStyle != 0 && (!knownTag.MatchString(n.Tag) || n.Decode(new(any)) != nil) {
+		s.errorf(n, "write the value itself, in quotes if it begins with !", "machines cannot read this value with its tag")
+	}
+	for key, value := range decode.Pairs(n) {
+		s.notePaths(key, decode.JoinPath(path, key.Value))
+		s.notePaths(value, s.paths[key])
+	}
+	for i, item := range items(n) {
+		s.notePaths(item, fmt.Sprintf("%s[%d]", path, i))
+	}
+}
+
+var knownTag = regexp.MustCompile(`^!!(str|int|float|bool|null|binary|seq|map)$`)
+
+// items returns those of the list below some keys. Anything else has none.
+func items(n *yaml.Node, keys ...string) []*yaml.Node {
+	if list := decode.Child(n, keys...); list.Kind == yaml.SequenceNode {
+		return list.Content
+	}
+	return nil
+}
+
+// isEmpty reports whether a value is missing, null, or has no items.
+func isEmpty(n *yaml.Node) bool {
+	return n.Tag == "!!null" || (n.Kind != yaml.ScalarNode && len(n.Content) == 0)
+}
+
+func writeValues(w io.Writer, n *yaml.Node) {
+	fmt.Fprintf(w, "%s %d %d %s\n", n.Tag, len(n.Content), len(n.Value), n.Value)
+	for _, inner := range n.Content {
+		writeValues(w, inner)
+	}
+}
+
+// place returns where a node is, in the snippet's file or in the spec.
+func (s *snippet) place(n *yaml.Node) problem.At {
+	if s.Source.Set {
+		return problem.At{Path: s.paths[n], Line: n.Line, Column: n.Column}
+	}
+	at := s.Text.LineAt(n.Line - 1)
+	if s.Text.Indent > 0 {
+		at.Column += n.Column - 1
+	}
+	return at
+}
+
+// add notes a problem, unless the node has one. check.accept names it by the snippet and the path in it.
+func (s *snippet) add(n *yaml.Node, p problem.Problem, canBeSilenced bool) {
+	if s.refused[n] || (s.reported[n] && canBeSilenced) {
+		return
+	}
+	s.reported[n] = true
+	p.At = s.place(n)
+	if s.Source.Set {
+		p.File = spec.Beside(s.set.specFile, s.Source.V)
+	} else if s.paths[n] != "" {
+		p.Message = s.paths[n] + ": " + p.Message
+	}
+	if canBeSilenced {
+		p.Accept = s.Path + "." + cmp.Or(s.paths[n], "duplicates") // only the warning of a repeated key has no path
+	} else {
+		s.refused[n] = true
+	}
+	s.set.found = append(s.set.found, p)
+}
+
+func (s *snippet) errorf(n *yaml.Node, instead, format string, args ...any) {
+	s.add(n, problem.Problem{Message: fmt.Sprintf(format, args...), Instead: instead}, false)
+}
+
+// programErrorf is for an error about which people may know better.
+func (s *snippet) programErrorf(n *yaml.Node, instead, format string, args ...any) {
+	s.add(n, problem.Problem{Message: fmt.Sprintf(format, args...), Instead: instead}, true)
+}
+
+func (s *snippet) warnf(n *yaml.Node, instead, format string, args ...any) {
+	s.add(n, problem.Problem{Severity: problem.Warning, Message: fmt.Sprintf(format, args...), Instead: instead}, true)
+}
+
+// changesDisks matches the programs that overwrite disks.
+var changesDisks = regexp.MustCompile(`(?m)^[^#\n]*(\b(mkfs(\.\w+)?|mke2fs|mkswap|wipefs|blkdiscard|sgdisk|sfdisk|parted|pvcreate|` +
+	`luksFormat|zpool create|mdadm (--create|-C)) |\bof=/dev/(disk|[shv]d|xvd|nvme|mmc))`)
+
+func (s *snippet) warnOfDisks(n *yaml.Node) {
+	s.warnf(n, "write system.mounts, which formats only blank disks",
+		"Muster's guards do not cover what a snippet does to disks: it runs again on a reinstalled machine, and gen serve does not "+
+			"know which disks it uses")
+}

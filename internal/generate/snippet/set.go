@@ -1,0 +1,156 @@
+// Package snippet reads the cloud-config and Butane that a spec names, checks them, and merges them for each machine. Problems
+// are reported at the snippet's own lines, and quote no value but paths and names.
+package snippet
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/base/problem"
+	"muster/internal/generate/redact"
+	"muster/internal/node"
+	"muster/internal/plan"
+	"muster/internal/render"
+	"muster/internal/render/ignition"
+	"muster/internal/spec"
+	"muster/profiles"
+)
+
+// Set has the snippets of a cluster. It keeps their problems until Report, so that machines are planned in spite of them, and
+// one run finds the collisions too.
+type Set struct {
+	specFile string
+	readFile func(name string) ([]byte, error)
+	// ofTarget has the snippets of each node and pool, by its path in the spec.
+	ofTarget map[string][]*snippet
+	found    []problem.Problem
+}
+
+// Read reads and checks each snippet that some machine gets. readFile takes a path from the spec.
+func Read(c *spec.Cluster, loaded map[string]*profiles.Profile, specFile string, readFile func(string) ([]byte, error)) *Set {
+	set := &Set{specFile: specFile, readFile: readFile, ofTarget: map[string][]*snippet{}}
+	known := map[string]*snippet{}
+	for _, t := range c.Targets() {
+		profile := loaded[t.Profile.V]
+		if profile == nil {
+			continue
+		}
+		own, _ := t.Snippets(profile.Format.V)
+		for _, item := range own {
+			key := t.Profile.V + " " + item.Path
+			if known[key] == nil {
+				known[key] = set.read(item, profile)
+			}
+			s := known[key]
+			isSame := func(other *snippet) bool { return s.root != nil && other.digest == s.digest }
+			set.ofTarget[t.At.Path] = append(slices.DeleteFunc(set.ofTarget[t.At.Path], isSame), s)
+		}
+	}
+	return set
+}
+
+// Plans returns the value of plan.Input.Snippets.
+func (set *Set) Plans() map[string]plan.Snippets { return set.each(merge) }
+
+// Redacted is Plans without secrets. It leaves out the snippets that are withheld, or whose place in the spec is private.
+func (set *Set) Redacted(isPrivate func(spec.At) bool) map[string]plan.Snippets {
+	return set.each(func(all []*snippet) plan.Snippets {
+		isHidden := func(s *snippet) bool { return s.root == nil || isPrivate(s.Source.At.Or(s.Text.At)) }
+		public := slices.DeleteFunc(slices.Clone(all), isHidden)
+		out := merge(public)
+		out.Digest = redact.Mark
+		for i, s := range out.Merged {
+			out.Merged[i] = node.Snippet{Contents: redact.Snippet(s.Contents)}
+		}
+		switch {
+		case len(public) == len(all):
+		case len(out.Merged) > 0 && !all[0].isButane():
+			out.Merged[0].Contents = append(out.Merged[0].Contents, redact.WholeSnippet...)
+		default:
+			out.Merged = append(out.Merged, node.Snippet{Contents: []byte(redact.WholeSnippet)})
+		}
+		return out
+	})
+}
+
+// each calls a function once for all targets that have the same snippets.
+func (set *Set) each(planOf func([]*snippet) plan.Snippets) map[string]plan.Snippets {
+	plans, made := map[string]plan.Snippets{}, map[string]plan.Snippets{}
+	for target, all := range set.ofTarget {
+		key := ""
+		for _, s := range all {
+			key += s.Path + " "
+		}
+		if _, known := made[key]; !known {
+			made[key] = planOf(all)
+		}
+		plans[target] = made[key]
+	}
+	return plans
+}
+
+func merge(all []*snippet) (out plan.Snippets) {
+	all = slices.DeleteFunc(slices.Clone(all), func(s *snippet) bool { return s.root == nil || len(s.refused) > 0 })
+	if len(all) == 0 {
+		return out
+	}
+	digests := ""
+	for _, s := range all {
+		digests += s.digest
+		for _, p := range s.parts {
+			out.Parts = append(out.Parts, p.name)
+		}
+		out.Merged = append(out.Merged, node.Snippet{Contents: s.translated})
+	}
+	out.Digest = fmt.Sprintf("%x", sha256.Sum256([]byte(digests)))
+	last := all[len(all)-1]
+	if !last.isButane() {
+		out.Merged = mergeCloudConfig(all)
+	} else if err := ignition.CheckMerged(out.Merged); err != nil {
+		last.errorf(last.root, "change one of them", "Ignition cannot merge this with the snippets before it: %v", err)
+	}
+	return out
+}
+
+// Report adds the snippets' problems, and their collisions with the machines that could be planned.
+func (set *Set) Report(c *spec.Cluster, machines []plan.Machine, problems *problem.List) {
+	for _, m := range machines {
+		for _, s := range set.ofTarget[m.Target.At.Path] {
+			if s.root != nil {
+				s.checkAgainst(c, m)
+			}
+		}
+	}
+	for _, p := range set.found {
+		problems.Add(p)
+	}
+}
+
+// snippet is one item of cloudConfig or butane.
+type snippet struct {
+	spec.Snippet
+	set     *Set
+	profile *profiles.Profile
+	// root is nil if the snippet is withheld, or is no mapping of YAML.
+	root *yaml.Node
+	// paths has the path of each key and value below root.
+	paths map[*yaml.Node]string
+	// reported has the nodes with a problem, and refused those with an error. A thousand machines may meet the same one.
+	reported, refused map[*yaml.Node]bool
+	parts             []part
+	digest            string
+	translated        []byte
+}
+
+// part is one of plan.Snippets.Parts, with its place.
+type part struct {
+	name string
+	at   *yaml.Node
+}
+
+func (s *snippet) isButane() bool { return s.profile.Format.V == render.Ignition }
+
+func (s *snippet) makes(name string, at *yaml.Node) { s.parts = append(s.parts, part{name, at}) }

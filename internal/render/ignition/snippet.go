@@ -1,0 +1,183 @@
+package ignition
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/coreos/butane/config"
+	"github.com/coreos/butane/config/common"
+	"github.com/coreos/ignition/v2/config/v3_6"
+	"github.com/coreos/ignition/v2/config/v3_6/types"
+	"github.com/coreos/ignition/v2/config/validate"
+
+	"muster/internal/node"
+	"muster/internal/render/payload"
+)
+
+// Complaint is an entry of Butane's report.
+type Complaint struct {
+	// Keys lead to the value. An item of a list has its index.
+	Keys    []string
+	Message string
+	IsFatal bool
+}
+
+// Translate has Butane check a snippet, and make the contents of a node.Snippet. These are nil if a complaint is fatal. The
+// error is for a text that Butane cannot read at all, and may quote it.
+func Translate(butane []byte) (contents []byte, complaints []Complaint, err error) {
+	translated, report, err := config.TranslateBytes(butane, common.TranslateBytesOptions{TranslateOptions: options, Raw: true})
+	for _, entry := range report.Entries {
+		c := Complaint{Message: entry.Message, IsFatal: entry.Kind.IsFatal()}
+		for _, key := range entry.Context.Path {
+			c.Keys = append(c.Keys, fmt.Sprint(key))
+		}
+		complaints = append(complaints, c)
+	}
+	if report.IsFatal() {
+		return nil, complaints, nil
+	}
+	if err != nil {
+		return nil, complaints, err
+	}
+	if _, _, err := v3_6.ParseCompatibleVersion(translated); err != nil {
+		return nil, complaints, err
+	}
+	contents, err = overwriting(translated)
+	return contents, complaints, err
+}
+
+// overwriting lets the files of a config overwrite, unless they say otherwise: see file.
+func overwriting(translated []byte) ([]byte, error) {
+	var tree map[string]any
+	if err := json.Unmarshal(translated, &tree); err != nil {
+		return nil, err
+	}
+	files, _ := objectIn(tree, "storage")["files"].([]any)
+	for _, f := range files {
+		if file := objectIn(f); file["overwrite"] == nil && objectIn(file, "contents")["source"] != nil {
+			file["overwrite"] = true
+		}
+	}
+	return canonical(tree, oneLine)
+}
+
+// objectIn returns the object below some keys of JSON, or nil.
+func objectIn(value any, keys ...string) map[string]any {
+	object, _ := value.(map[string]any)
+	if len(keys) == 0 {
+		return object
+	}
+	return objectIn(object[keys[0]], keys[1:]...)
+}
+
+// CheckMerged merges translated snippets as Ignition will, and returns why it would refuse the result.
+func CheckMerged(snippets []node.Snippet) error {
+	var merged types.Config
+	for _, s := range snippets {
+		child, _, err := v3_6.ParseCompatibleVersion(s.Contents)
+		if err != nil {
+			return err
+		}
+		merged = v3_6.Merge(merged, child)
+	}
+	for _, entry := range validate.ValidateWithContext(merged, nil).Entries {
+		if entry.Kind.IsFatal() {
+			return fmt.Errorf("%s: %s", entry.Context, entry.Message)
+		}
+	}
+	return nil
+}
+
+// Specification returns the version of Ignition's specification that Butane makes of a variant and version, or "".
+func (b Butane) Specification() string {
+	empty, _, _ := Translate(fmt.Appendf(nil, "{variant: %q, version: %q}", b.Variant, b.Version))
+	var made struct{ Ignition struct{ Version string } }
+	if json.Unmarshal(empty, &made) != nil {
+		return ""
+	}
+	return made.Ignition.Version
+}
+
+// OwnsPath reports whether the encoder may write a path that no configuration names.
+func OwnsPath(path string) bool {
+	begins := func(prefix string) bool { return strings.HasPrefix(path, prefix) }
+	return path == syncFile || path == resultFile || slices.ContainsFunc([]string{virtualPrefix, ethernetPrefix, keyfilePrefix}, begins)
+}
+
+// snippetsIn returns the configs that a document carries and merges.
+func snippetsIn(parsed types.Config) (all []node.Snippet, err error) {
+	for _, child := range parsed.Ignition.Config.Merge {
+		if !isInline(child) {
+			continue
+		}
+		contents, err := unpackAny(child)
+		if err != nil {
+			return nil, fmt.Errorf("ignition.config.merge: %w", err)
+		}
+		all = append(all, node.Snippet{Contents: contents})
+	}
+	return all, nil
+}
+
+// snippetParts is snippetsIn for people.
+func snippetParts(parsed types.Config) (parts []node.File, err error) {
+	all, err := snippetsIn(parsed)
+	if err != nil {
+		return nil, err
+	}
+	for _, s := range all {
+		readable, err := Readable(s.Contents)
+		if err != nil {
+			return nil, err
+		}
+		parts = append(parts, node.File{Path: node.SnippetPart, Contents: readable})
+	}
+	return parts, nil
+}
+
+// Readable returns a translated snippet as YAML, with texts in place of data URLs. YAML stays as it is.
+func Readable(snippet []byte) ([]byte, error) {
+	if !bytes.HasPrefix(snippet, []byte("{")) {
+		return snippet, nil
+	}
+	var tree map[string]any
+	if json.Unmarshal(snippet, &tree) != nil {
+		return nil, errors.New("a merged config is no JSON")
+	}
+	unpackSources(tree)
+	return asYAML(tree)
+}
+
+func unpackSources(value any) {
+	items, _ := value.([]any)
+	for _, item := range items {
+		unpackSources(item)
+	}
+	object := objectIn(value)
+	for _, inner := range object {
+		unpackSources(inner)
+	}
+	if mode, has := object["mode"].(float64); has {
+		object["mode"] = fmt.Sprintf("%04o", int(mode))
+	}
+	source, _ := object["source"].(string)
+	compression, _ := object["compression"].(string)
+	resource := types.Resource{Source: &source, Compression: &compression}
+	if !isInline(resource) {
+		return
+	}
+	clear(object) // a digest would help to guess a secret in the text
+	switch data, err := unpackAny(resource); {
+	case err != nil:
+		object["damaged"] = true
+	case len(data) == 0 || payload.IsText(data):
+		object["inline"] = string(data)
+	default:
+		object["binary"] = fmt.Sprintf("%d bytes, sha256 %x", len(data), sha256.Sum256(data))
+	}
+}

@@ -1,0 +1,81 @@
+package spec
+
+import (
+	"path"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+)
+
+// Package snippet checks what is in a snippet.
+var snippetClusterRules = []func(*validator){ruleSnippetFormat}
+
+// MergeKey returns the file or the text, so that a machine gets the snippets of all its scopes, each once.
+func (s Snippet) MergeKey() string { return path.Clean(s.Source.V) + " " + s.Text.V.Reveal() }
+
+// Snippets returns the snippets for a format of boot configs, and those for the other one.
+func (m Machine) Snippets(format string) (own, others []Snippet) {
+	if format == "ignition" {
+		return m.Butane.Items, m.CloudConfig.Items
+	}
+	return m.CloudConfig.Items, m.Butane.Items
+}
+
+// Rule: A snippet can be read, and has the format of some machine that it is written for. A machine that gets none, although its scope
+// has one in the other format, gets a warning.
+func ruleSnippetFormat(v *validator) {
+	used := map[string]bool{}
+	for _, t := range v.targets {
+		if v.profile(t) == noProfile {
+			return
+		}
+		own, _ := t.Snippets(v.profile(t).Format.V)
+		for _, s := range own {
+			used[s.Path] = true
+			v.readBeside(s.Source, "snippet")
+		}
+	}
+	for _, t := range v.targets {
+		format, field := "cloud-init", "cloudConfig"
+		if v.profile(t).Format.V == "ignition" {
+			format, field = "Ignition", "butane"
+		}
+		own, others := t.Snippets(v.profile(t).Format.V)
+		for _, s := range others {
+			if !used[s.Path] {
+				v.errorf(s.At, "write a snippet in that format under "+field, "no machine gets this: %s boots with %s", t.Name.V, format)
+			} else if len(own) == 0 {
+				v.warnf(s.At, "write one under "+field+" too, or move this to the machines that it is for",
+					"%s does not get this, because it boots with %s", t.Name.V, format)
+			}
+		}
+	}
+}
+
+// Rule: The text of a snippet is not written in place of its file's name.
+func ruleSnippetText(v *validator, s stringValue) {
+	isSnippet := strings.Contains(s.Path, ".cloudConfig[") || strings.Contains(s.Path, ".butane[")
+	if isSnippet && s.form == "localFile" && strings.Contains(s.text, "\n") {
+		v.errorf(s.At, `write "- text: |", and indent the lines below the word text`, "the name of a file is expected here")
+	}
+}
+
+// maySnippetHave reports whether a snippet of the machine has one of the words, or cannot be read.
+func (v *validator) maySnippetHave(t Target, words ...string) bool {
+	own, _ := t.Snippets(v.profile(t).Format.V)
+	return slices.ContainsFunc(own, func(s Snippet) bool {
+		text := s.Text.V.Reveal() + string(decode.UTF8([]byte(v.contentsOf(File{Source: s.Source}))))
+		return text == "" || slices.ContainsFunc(words, func(word string) bool { return strings.Contains(text, word) })
+	})
+}
+
+// OwnedPath returns what to write in place of a file that Muster or kubeadm writes on every machine, or "".
+func OwnedPath(file string) (instead string) {
+	for folder, instead := range ownedPaths {
+		if inTree(file, folder) && !slices.Contains(systemFiles, folder) {
+			return instead
+		}
+	}
+	return ""
+}
