@@ -109,7 +109,7 @@ test-deps: ## install the Debian packages that the tests need, when missing
 
 LONG_TESTS := check vet-e2e test-rendezvous test-race test-race-clusters test-schedules test-package test-unstable test-guests test-terraform \
 	test-disks \
-	test-netboot test-page test-ci-job test-pairs test-every-spec test-histories test-every-cut test-api-server $(E2E_CASE_TARGETS)
+	test-netboot test-page test-ci-job test-pairs test-every-spec test-histories test-every-cut test-api-server test-charts $(E2E_CASE_TARGETS)
 
 .PHONY: test-long test-pairs test-every-spec test-histories test-every-cut test-api-server
 test-long: test-deps build tools ## all long tests and end-to-end cases (hours), which test/README.md lists; a second run resumes the first
@@ -207,6 +207,20 @@ test-terraform: build $(terraform_stamp)
 
 $(terraform_stamp): | test-deps go
 	test/tools/terraform.sh $(TERRAFORM)
+	@touch $@
+
+# Charts with the real Helm 3 and 4, Debian's docker-registry and a real API server, in network namespaces.
+
+charts_stamp := build/charts/.stamp@$(call digest,test/tools/charts.sh)
+
+.PHONY: test-charts
+# Pin, pull and upgrade charts without a cluster (needs root and micromamba).
+test-charts: build $(charts_stamp) $(call e2e_stamps,prebuilt)
+	go test -tags e2e -count 1 -timeout 30m ./test/e2e/charts -run '^Test(Sources|ValuesAsHelm|Upgrades)$$' \
+		-args -tools $(CURDIR)/build/charts -kubernetes $(CURDIR)/build/e2e/prebuilt/bin
+
+$(charts_stamp): | test-deps
+	test/tools/charts.sh build/charts
 	@touch $@
 
 # The CI job of docs/git-and-ci.md, run with the real sops and age, and checked by actionlint.

@@ -39,3 +39,15 @@ find_missing_downloads`)
 		}
 	}
 }
+
+func TestFailedDownloadHasNoDigest(t *testing.T) {
+	t.Parallel()
+	m := jobMachine(t, "apply_download", "")
+	m.outside("www/a.tgz", "a chart")
+	for file, want := range map[string]string{"a.tgz": digest("a chart") + "\n", "missing.tgz": ""} {
+		out, err := m.run(nil, "/bin/bash", "-c", string(ApplyCalls())+"urls=(http://127.0.0.1/"+file+")\nmaybe hash_download")
+		if err != nil || out != want {
+			t.Errorf("%s: %v\n%s", file, err, out)
+		}
+	}
+}

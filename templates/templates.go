@@ -218,6 +218,7 @@ var libraries = []struct {
 	{"scripts/fetch.sh", []string{"prepare/binaries", "prepare/downloads", "prepare/rendezvous", "prepare/images", "prepare/trust",
 		"bootstrap/network-charts", "bootstrap/addons"}},
 	{"scripts/addons.sh", []string{"bootstrap/network-charts", "bootstrap/addons"}},
+	{"scripts/crds.sh", []string{"bootstrap/network-charts", "bootstrap/addons"}},
 	{"scripts/record.sh", []string{"prepare/record", "apply/files"}},
 	{"scripts/disks.sh", []string{"prepare/volumes"}},
 	{"scripts/layers.sh", []string{"prepare/docker-layers"}},
@@ -265,6 +266,7 @@ func embedded(file string) []byte {
 // Variables are all variables that the scripts read from node.conf. The plan writes those that are not empty. A name
 // that ends in [] is an array. Arrays with the same first word (BINARY, DOWNLOAD, IMAGE, KEY) have the same length.
 var Variables = []string{
+	"ADDON_CHARTS[]", "ADDON_DEFAULT_NAMESPACES[]", "HELM_PULL_ADDONS[]", "HELM_PULL_ARGS[]", "HELM_PULL_CAS[]",
 	"ADDONS_OF_NETWORK", "ADDON_FILES[]", "ADDON_NAMES[]", "ADDON_NAMESPACES[]", "ADDON_SHA256[]", "ADDON_URLS[]", "ADDON_VALUES[]",
 	"APPLY_FLAGS[]", "ARCHITECTURE", "BINARY_DIGESTS[]", "BINARY_EXTRACT[]", "BINARY_PATHS[]", "BINARY_URLS[]", "BIN_DIR", "BOOT_LOADER",
 	"CERTIFICATES_DIR", "CLUSTER", "COMMANDS_AFTER[]", "COMMANDS_BEFORE[]", "CRI_SOCKET", "CURL_ARGS[]",

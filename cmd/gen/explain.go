@@ -83,7 +83,8 @@ func (o *options) showExplanation(argument string) error {
 	}
 	name := o.inTree(file)
 	e, err := explain.Of(explain.Input{Spec: o.spec, Sources: result.Sources, Profiles: result.Profiles, Machines: result.Machines,
-		Tree: result.Tree, Replan: result.Replan}, name, line)
+		Tree: result.Tree, Replan: result.Replan,
+		ReadFile: result.Input.ReadFile}, name, line)
 	if err != nil {
 		return err
 	}

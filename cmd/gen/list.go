@@ -21,32 +21,34 @@ var lists = []cobra.Completion{
 	cobra.CompletionWithDesc("images", "container images"),
 	cobra.CompletionWithDesc("packages", "packages, with their versions"),
 	cobra.CompletionWithDesc("urls", "keys, binaries, charts, manifests and other files"),
+	cobra.CompletionWithDesc("charts", "charts from registries and Helm repositories"),
 }
 
 func (o *options) list() *cobra.Command {
 	var withMirror bool
 	c := &cobra.Command{
-		Use:   "list images|packages|urls -spec cluster.yaml [NODE|POOL...]",
+		Use:   "list images|packages|urls|charts -spec cluster.yaml [NODE|POOL...]",
 		Short: "Print what the machines fetch at their first boot, one a line, to fill a mirror from it",
 		Long: `list prints what the machines of a spec fetch at their first boot, one a line, so that a mirror for an air-gapped
 site can be filled from it. With names of nodes or pools it prints only what these need.
 
   gen list images      container images: Kubernetes', the CNI plugin's, those of add-ons and of the check
   gen list packages    packages as apt-get or yum take them, with the versions of Kubernetes; they have dependencies
-  gen list urls        files: keys of package sources, binaries, archives of images, charts and manifests
+  gen list urls        files: keys of package sources, binaries, archives of images, packed charts and manifests
+  gen list charts      charts from registries and Helm repositories, as helm pull takes them
 
 With -mirror, each line has a source and its destination: where the publisher has it, and where the machines ask for it. For
-packages these are the repositories, and those of apt have their suite and components after them.
+packages these are the repositories, and those of apt have their suite and components after them. Charts have Helm's flags there.
 
   gen list images -mirror | while read -r from to; do skopeo copy --all "docker://$from" "docker://$to"; done
 
 What gen cannot know, such as the images in a chart, it says on stderr, with a command that lists it.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return wrongUsage("say what to list: images, packages or urls")
+				return wrongUsage("say what to list: images, packages, urls or charts")
 			}
-			if !slices.Contains([]string{"images", "packages", "urls"}, args[0]) {
-				return wrongUsage("%q cannot be listed: write images, packages or urls", args[0])
+			if !slices.Contains([]string{"images", "packages", "urls", "charts"}, args[0]) {
+				return wrongUsage("%q cannot be listed: write images, packages, urls or charts", args[0])
 			}
 			return nil
 		},
@@ -83,6 +85,8 @@ What gen cannot know, such as the images in a chart, it says on stderr, with a c
 				lines = found.Images
 			case "packages":
 				lines = found.Packages
+			case "charts":
+				lines = found.NamedCharts
 			case "urls":
 				lines = slices.Sorted(slices.Values(slices.Concat(found.URLs, found.KeyCopies)))
 			}
@@ -138,6 +142,9 @@ func (o *options) tellUnknown(what string, found mirror.List, r *generate.Result
 		}
 		say("each package also needs those that it depends on. They come from %s", packageOrigins(found))
 	case "urls":
+		if len(found.NamedCharts) > 0 {
+			say("gen list charts prints the charts from registries and Helm repositories")
+		}
 		if len(found.KeyCopies) > 0 {
 			say("a package key is listed for several minor versions, because only some have its extended copy. Leave out those " +
 				"that do not exist: see \"Package keys\" in docs/air-gapped.md")
@@ -173,7 +180,9 @@ func (o *options) template(chart plan.Addon, machines []plan.Machine) string {
 		return shell.Word(filepath.Join(o.renderedOut(), machines[i].Folder(), layout.Embedded(file)))
 	}
 	source := shell.Word(chart.URL)
-	if chart.URL == "" {
+	if chart.Chart.Known() {
+		source = chart.ForHelm()
+	} else if chart.URL == "" {
 		source = local(chart.File)
 	}
 	values := ""

@@ -18,6 +18,8 @@ func (o *options) printCopies(what string, r *generate.Result, machines []plan.M
 		copies = mirror.ImageCopies(r.Cluster, machines, r.Machines)
 	case "packages":
 		copies = mirror.SourceCopies(r.Cluster, machines)
+	case "charts":
+		copies = mirror.ChartCopies(machines)
 	case "urls":
 		copies = mirror.FileCopies(r.Cluster, machines)
 	}
@@ -35,8 +37,16 @@ func (o *options) printCopies(what string, r *generate.Result, machines []plan.M
 			entry["suite"] = words[0]
 			entry["components"] = words[1:]
 		}
+		further := c.Suite
+		if c.Version != "" {
+			entry["version"] = c.Version
+			further = strings.Join(spec.NameChart(c.From, c.Repo, c.Version).Flags(), " ")
+		}
+		if c.Repo != "" {
+			entry["repo"] = c.Repo
+		}
 		objects = append(objects, entry)
-		lines = append(lines, strings.TrimSpace(c.From+" "+to+" "+c.Suite))
+		lines = append(lines, strings.TrimSpace(c.From+" "+to+" "+further))
 	}
 	if len(others) > 0 {
 		fmt.Fprintf(o.stderr, "gen: these are not in the list, because the spec has no mirror for them, or gen does not know their "+

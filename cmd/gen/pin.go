@@ -1,14 +1,17 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"net/http"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/base/problem"
 	"muster/internal/download"
 	"muster/internal/generate"
+	"muster/internal/inspect/online"
 	"muster/internal/inspect/pin"
 )
 
@@ -23,48 +26,78 @@ type pinned struct {
 	// Write is the text for the spec.
 	Write string `json:"write,omitempty"`
 	Error string `json:"error,omitempty"`
+	// Written is true if -write has put it there.
+	Written bool `json:"written,omitempty"`
 }
 
 func (o *options) pin() *cobra.Command {
+	var write bool
 	c := &cobra.Command{
 		Use:   "pin -spec cluster.yaml",
-		Short: "Download each URL of the spec that has no SHA-256, and print the checksums to add",
+		Short: "Find the SHA-256 of each URL and chart that has none in the spec, and print or write it",
 		Long: `pin downloads each Helm chart, manifest, binary, file and image archive that the spec names by URL without its SHA-256.
+For a chart with a version it asks the registry or repository, and then its mirrors, with the spec's CAs and logins.
 It prints the line to add to the spec, with the place of the URL:
 
   cluster.yaml:12:7: spec.charts[0].sha256: write sha256: 0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b
 
 Machines then accept only the file that is there now. Compare the checksum with its publisher's, if there is one.
-pin follows no redirect from https to http, and changes no file.`,
+pin follows no redirect from https to http.
+
+With -write it adds each checksum to the file that has the URL or version, and keeps your comments and layout.
+In the last file of the spec, a new version's entry in kubernetes.digests replaces that of the old version.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			ctx, stop := untilSignal(c.Context())
 			defer stop()
-			return o.printPins(ctx)
+			return o.printPins(ctx, write)
 		},
 	}
 	o.specFlags(c)
+	c.Flags().BoolVar(&write, "write", false, "write the checksums into the spec")
 	return c
 }
 
-func (o *options) printPins(ctx context.Context) error {
-	missing, err := o.missingDigests()
-	if err != nil {
-		return err
-	}
+// findDigests returns the answers by the URLs of missing.
+func (o *options) findDigests(ctx context.Context, read *generate.Result, missing []pin.Missing) map[string]pin.Found {
 	var urls []string
+	var charts []pin.Missing
 	for _, m := range missing {
-		urls = append(urls, m.URL)
+		if m.Chart.Known() {
+			charts = append(charts, m)
+		} else {
+			urls = append(urls, m.URL)
+		}
 	}
 	bar := newProgress(o.stderr)
 	fetcher := pin.Usual
 	fetcher.Progress = bar.of("files")
 	found := fetcher.Digests(ctx, urls)
 	bar.clear()
+	checker := online.Checker{Limits: online.Thorough, Network: online.Network{Dial: dialPublisher, Proxy: http.ProxyFromEnvironment}}
+	for i, m := range charts {
+		bar.of("charts")(i, len(charts))
+		digest, mirror, err := checker.ChartDigest(ctx, read, m.Chart)
+		bar.clear()
+		found[m.URL] = pin.Found{Digest: digest, Err: err}
+		if mirror != "" {
+			fmt.Fprintf(o.stderr, "gen: the digest of %s is from %s, because its publisher gave none\n", m.URL, download.Shown(mirror))
+		}
+	}
+	return found
+}
+
+func (o *options) printPins(ctx context.Context, write bool) error {
+	read, missing, err := o.missingDigests()
+	if err != nil {
+		return err
+	}
+	found := o.findDigests(ctx, read, missing)
 	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted: %w", ctx.Err())
 	}
 	all, failed := []pinned{}, 0
+	var unwritten error
 	for _, m := range missing {
 		in := o.project().Layers().OriginNextTo(m.At)
 		p := pinned{File: in.File, Line: in.At.Line, Column: in.At.Column, Path: in.At.Path, URL: download.Shown(m.URL)}
@@ -74,12 +107,19 @@ func (o *options) printPins(ctx context.Context) error {
 		} else {
 			p.SHA256, p.Write = answer.Digest, m.Line(answer.Digest)
 		}
+		if write && p.Error == "" {
+			err := o.project().Pin(m, p.SHA256)
+			p.Written = err == nil
+			unwritten = cmp.Or(unwritten, err)
+		}
 		all = append(all, p)
 	}
 	if err := o.printDigests(all); err != nil {
 		return err
 	}
 	switch {
+	case unwritten != nil:
+		return fmt.Errorf("a digest is not written (%w): add the lines that say \"write\" yourself", unwritten)
 	case failed > 0:
 		return fmt.Errorf("%d of %s could not be fetched", failed, number(len(all), "digest"))
 	case len(all) == 0 && o.format == "text":
@@ -98,7 +138,11 @@ func (o *options) printDigests(all []pinned) error {
 			fmt.Fprintf(o.stderr, "gen: %s: %s: %s\n", place, p.URL, p.Error)
 			continue
 		}
-		if _, err := fmt.Fprintf(o.stdout, "%s: write %s\n", place, p.Write); err != nil {
+		verb := "write"
+		if p.Written {
+			verb = "wrote"
+		}
+		if _, err := fmt.Fprintf(o.stdout, "%s: %s %s\n", place, verb, p.Write); err != nil {
 			return err
 		}
 	}
@@ -107,9 +151,9 @@ func (o *options) printDigests(all []pinned) error {
 
 // missingDigests reads the spec, and passes over its errors, because a missing digest is one. If none is missing, the errors may be the
 // reason, and are printed.
-func (o *options) missingDigests() (missing []pin.Missing, err error) {
+func (o *options) missingDigests() (read *generate.Result, missing []pin.Missing, err error) {
 	var passed problem.List
-	_, err = o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
+	read, err = o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
 		read, err := o.project().Layers().Read(&passed)
 		if err != nil {
 			return nil, err
@@ -124,5 +168,5 @@ func (o *options) missingDigests() (missing []pin.Missing, err error) {
 		}
 		return read, nil
 	})
-	return missing, err
+	return read, missing, err
 }

@@ -53,6 +53,8 @@ var siblings = map[string]map[string]any{
 	"Manifest.URL":        {"file": nil, "sha256": strings.Repeat("0", 64)},
 	"Manifest.SHA256":     {"file": nil, "url": "https://files.example.com/metallb.yaml"},
 	"Chart.SHA256":        {"chart": "https://files.example.com/traefik.tgz"},
+	"Chart.Repo":          {"chart": "traefik", "version": "37.1.0"},
+	"Chart.Version":       {"chart": "traefik", "repo": "https://traefik.github.io/charts"},
 	"NetworkChart.SHA256": {"chart": "https://files.example.com/cilium-1.20.2.tgz"},
 	"Calico.SHA256":       {"chart": "https://files.example.com/tigera-operator-v3.32.1.tgz", "crds": "./crds.tgz"},
 	"CRDChart.SHA256":     {"chart": "https://files.example.com/crd.projectcalico.org.v1-v3.32.2.tgz"},
@@ -142,6 +144,10 @@ func (m *model) example(t *testing.T, f field, at place) example {
 	}
 	if below == "kubernetes.digests" { // its example is a program that these machines fetch
 		parsed["profile"], parsed["kubernetes"] = "flatcar-containerd", map[string]any{"version": "v1.36.4"}
+	}
+	if strings.Contains(key.full, "charts[]") {
+		digests := map[string]any{"https://traefik.github.io/charts/traefik:37.1.0": strings.Repeat("0", 64)}
+		parsed["kubernetes"] = map[string]any{"digests": digests}
 	}
 	e.put(t, m, e.tree, m.blocks[0], strings.Split(key.full, "."), "")
 	return e

@@ -162,7 +162,7 @@ func isBuiltin(name string, text []byte) bool {
 	return err == nil && bytes.Equal(builtin, text)
 }
 
-// read decodes and validates a spec. Without beside it does not look at the files that the spec names, except profiles.
+// read decodes and validates a spec. Without beside it does not need the files that the spec names, except profiles.
 func read(source Source, options Options, beside bool, problems *problem.List) *generator {
 	path, data := source.Name, decode.UTF8(source.Text)
 	problems.File = path
@@ -181,8 +181,13 @@ func read(source Source, options Options, beside bool, problems *problem.List) *
 	if options.Redacted {
 		g.refuseKeptOutProfiles()
 	}
-	g.Cluster.Default(facts)
 	g.secretFiles = redact.Sources(g.Cluster)
+	ofValues := problems
+	if !beside { // defaults follow from the values that are at hand
+		ofValues = &problem.List{}
+	}
+	g.Cluster.MergeValuesFiles(g.readFile, ofValues)
+	g.Cluster.Default(facts)
 	if beside {
 		facts.ReadFile, facts.Now = g.readFile, options.Now
 		g.measureAhead()

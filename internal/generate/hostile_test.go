@@ -482,8 +482,11 @@ var converted = []string{"Machine.Registries{key}", "Registry.Mirrors[]", "Regis
 // onlyForGen are fields whose values no machine gets.
 var onlyForGen = []string{"AirGapped.Hosts[]", "Check.Accept[]"}
 
+// inDigestKeys are fields with which any other value lacks its digest. That is reported at the version.
+var inDigestKeys = []string{"Chart.Repo"}
+
 func (s slot) isLeftOut() bool {
-	return slices.Contains(converted, s.field) || slices.Contains(onlyForGen, s.field)
+	return slices.Contains(slices.Concat(converted, onlyForGen, inDigestKeys), s.field)
 }
 
 // TestHostileValues puts every hostile string into every string field of the spec. Each is refused at its place, or

@@ -265,6 +265,11 @@ func movedPaths(c *spec.Cluster, way string) map[decode.At]string {
 		moved[v.At] = path
 		return true
 	})
+	for _, chart := range c.Spec.Charts.Items {
+		if chart.Repo.Known() { // its name is no path
+			delete(moved, chart.Chart.At)
+		}
+	}
 	return moved
 }
 

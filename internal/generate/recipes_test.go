@@ -1,10 +1,6 @@
 package generate
 
 import (
-	"archive/tar"
-	"bytes"
-	"compress/gzip"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -13,6 +9,7 @@ import (
 	"testing"
 
 	"muster/internal/base/problem"
+	"muster/internal/decode"
 )
 
 const recipesBase = `apiVersion: muster/v1
@@ -32,7 +29,7 @@ spec:
 // TestRecipes: gen reports no problem in the first part of a spec that each section of these pages shows.
 func TestRecipes(t *testing.T) {
 	var sections []string
-	for _, name := range []string{"recipes.md", "networking.md", "air-gapped.md", "clouds.md", "disks.md"} {
+	for _, name := range []string{"recipes.md", "networking.md", "air-gapped.md", "clouds.md", "disks.md", "charts.md"} {
 		page, err := os.ReadFile("../../docs/" + name)
 		if err != nil {
 			t.Fatal(err)
@@ -55,7 +52,7 @@ func TestRecipes(t *testing.T) {
 			block, _, _ = strings.Cut(block, "```\n")
 			folder := t.TempDir()
 			for name, contents := range map[string]string{
-				"cluster.yaml": recipesBase + block,
+				"cluster.yaml": withMadeUpDigests(t, recipesBase+block),
 				"encryption.yaml": "apiVersion: apiserver.config.k8s.io/v1\nkind: EncryptionConfiguration\n" +
 					"resources: [{resources: [secrets], providers: [{identity: {}}]}]\n",
 				"example-ca.crt": string(certificate), "puller.txt": "only-for-tests\n",
@@ -78,9 +75,8 @@ func TestRecipes(t *testing.T) {
 }
 
 var (
-	recipeFile  = regexp.MustCompile("(?s)```yaml\n# ([a-z-]+\\.yaml)\n(.*?)```")
-	recipeMade  = regexp.MustCompile(`>([a-z-]+\.yaml)\n`)
-	recipeChart = regexp.MustCompile(`chart: \./([a-z0-9-]+)-(v?[0-9.]+)\.tgz`)
+	recipeFile = regexp.MustCompile("(?s)```yaml\n# ([a-z-]+\\.yaml)\n(.*?)```")
+	recipeMade = regexp.MustCompile(`>([a-z-]+\.yaml)\n`)
 )
 
 // writeRecipeFiles writes the files next to the spec that a recipe shows, and plays those that its commands fetch.
@@ -97,16 +93,26 @@ func writeRecipeFiles(t *testing.T, folder, text string) {
 	for _, shown := range recipeFile.FindAllStringSubmatch(text, -1) {
 		write(shown[1], []byte(shown[2]))
 	}
-	for _, chart := range recipeChart.FindAllStringSubmatch(text, -1) {
-		var packed bytes.Buffer
-		zipped := gzip.NewWriter(&packed)
-		archive := tar.NewWriter(zipped)
-		about := fmt.Sprintf("apiVersion: v2\nname: %s\nversion: %s\n", chart[1], chart[2])
-		if err := archive.WriteHeader(&tar.Header{Name: chart[1] + "/Chart.yaml", Mode: 0o644, Size: int64(len(about))}); err != nil {
+}
+
+// withMadeUpDigests plays gen pin -write.
+func withMadeUpDigests(t *testing.T, text string) string {
+	digest := strings.Repeat("ab", 32)
+	data := []byte(text)
+	keep := func(edited []byte, err error) {
+		if err != nil {
 			t.Fatal(err)
 		}
-		_, _ = archive.Write([]byte(about)) // to memory
-		_, _ = archive.Close(), zipped.Close()
-		write(fmt.Sprintf("%s-%s.tgz", chart[1], chart[2]), packed.Bytes())
+		data = edited
 	}
+	s := partOf(data).Spec
+	for _, r := range s.Releases() {
+		keep(decode.SetBelow(data, []string{"spec", "kubernetes", "digests", r.DigestKey()}, digest, nil))
+	}
+	for _, m := range s.Manifests.Items {
+		if m.URL.Set && !m.SHA256.Set {
+			keep(decode.SetNextTo(data, m.Path, [2]string{"url", m.URL.V}, [2]string{"sha256", digest}))
+		}
+	}
+	return string(data)
 }

@@ -67,6 +67,12 @@ func (g *generator) hidePrivate() (placeholders []string) {
 	*g.Cluster = spec.Cluster{}
 	decode.Into(g.Cluster, g.Sources[g.path], &problem.List{})
 	hidden := redact.Private(g.Cluster, g.options.Private)
+	g.Cluster.MergeValuesFiles(func(name string) ([]byte, error) {
+		if slices.Contains(hidden.Placeholders, name) {
+			return nil, spec.ErrWithheld
+		}
+		return g.readFile(name)
+	}, g.problems)
 	g.Cluster.Default(factsOf(g.Input.Profiles))
 	g.Unredacted = hidden.Left
 	g.FilesRead = slices.DeleteFunc(g.FilesRead, func(name string) bool { return len(g.placesOf(name)) == 0 })

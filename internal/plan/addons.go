@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/shell"
 	"muster/internal/base/yamltext"
 	"muster/internal/node"
 	"muster/internal/spec"
@@ -19,6 +20,28 @@ type Addon struct {
 	File, URL, SHA256 string
 	// Values is the path of the chart's values, if it has any.
 	Values string
+	// Chart is known for a chart from a registry or repository. Helm pulls it from the first of Sources that has it,
+	// unless URL leads to a copy.
+	Chart   spec.NamedChart
+	Sources []spec.ChartSource
+	// DefaultNamespace is for the objects of a manifest that name none.
+	DefaultNamespace string
+}
+
+// ForHelm returns the arguments of Helm that name Chart, as a shell reads them.
+func (a Addon) ForHelm() string {
+	words := append([]string{a.Chart.Chart}, a.Chart.Flags()...)
+	for i, word := range words {
+		words[i] = shell.Word(word)
+	}
+	return strings.Join(words, " ")
+}
+
+func (a Addon) chartKey() string {
+	if !a.Chart.Known() {
+		return ""
+	}
+	return a.Chart.Key()
 }
 
 // planAddons gives control planes the charts of the pod network, and the add-ons. The machine that ran kubeadm init
@@ -42,7 +65,9 @@ func (m *machine) planAddons() {
 	}
 	ofNetwork := len(network)
 	for _, manifest := range s.Manifests.Items {
-		all = append(all, m.manifest(len(all), manifest))
+		a := m.manifest(len(all), manifest)
+		a.DefaultNamespace = manifest.Namespace.V
+		all = append(all, a)
 	}
 	for _, release := range s.Releases() {
 		all = append(all, m.addChart(len(all), release))
@@ -55,23 +80,8 @@ func (m *machine) planAddons() {
 	if len(all) == 0 {
 		return
 	}
-	for _, column := range []struct {
-		name string
-		of   func(Addon) string
-	}{
-		{"ADDON_NAMES", func(a Addon) string { return a.Name }},
-		{"ADDON_NAMESPACES", func(a Addon) string { return a.Namespace }},
-		{"ADDON_FILES", func(a Addon) string { return a.File }},
-		{"ADDON_URLS", func(a Addon) string { return a.URL }},
-		{"ADDON_SHA256", func(a Addon) string { return a.SHA256 }},
-		{"ADDON_VALUES", func(a Addon) string { return a.Values }},
-	} {
-		values := make([]string, len(all))
-		for i, a := range all {
-			values[i] = column.of(a)
-		}
-		m.conf.setList(column.name, values)
-	}
+	m.setAddonVariables(all)
+	m.planChartPulls(all)
 	m.conf.set("ADDONS_OF_NETWORK", fmt.Sprint(ofNetwork))
 	if len(network)+len(s.Charts.Items) > 0 {
 		url, sha256 := s.Helm.Source(m.Architecture.V)
@@ -81,6 +91,28 @@ func (m *machine) planAddons() {
 		m.conf.set("HELM_URL", url)
 		m.conf.set("HELM_SHA256", sha256)
 	}
+}
+
+func (m *machine) setAddonVariables(all []Addon) {
+	column := func(of func(Addon) string) (values []string) {
+		for _, a := range all {
+			values = append(values, of(a))
+		}
+		return values
+	}
+	setIfUsed := func(name string, values []string) {
+		if slices.Max(values) != "" {
+			m.conf.setList(name, values)
+		}
+	}
+	m.conf.setList("ADDON_NAMES", column(func(a Addon) string { return a.Name }))
+	m.conf.setList("ADDON_NAMESPACES", column(func(a Addon) string { return a.Namespace }))
+	m.conf.setList("ADDON_FILES", column(func(a Addon) string { return a.File }))
+	m.conf.setList("ADDON_URLS", column(func(a Addon) string { return a.URL }))
+	m.conf.setList("ADDON_SHA256", column(func(a Addon) string { return a.SHA256 }))
+	m.conf.setList("ADDON_VALUES", column(func(a Addon) string { return a.Values }))
+	setIfUsed("ADDON_CHARTS", column(Addon.chartKey))
+	setIfUsed("ADDON_DEFAULT_NAMESPACES", column(func(a Addon) string { return a.DefaultNamespace }))
 }
 
 // namespacesOf returns the namespaces of charts, and that of kube-proxy.
@@ -133,11 +165,19 @@ func (m *machine) manifest(i int, manifest spec.Manifest) Addon {
 func (m *machine) addChart(i int, release spec.Release) Addon {
 	a := Addon{Name: release.Name, Namespace: release.Namespace}
 	file := fmt.Sprintf("%02d.tgz", i)
-	if strings.Contains(release.Chart.V, "://") {
+	a.File = path.Join(manifests, addonsFolder, file)
+	switch {
+	case release.Named.Known():
+		a.Chart = release.Named
+		a.SHA256 = release.SHA256
+		a.URL = m.Cluster.Spec.AirGapped.ChartOnMirror(a.Chart, m.System.Hosts.Items)
+		if a.URL == "" {
+			a.Sources = m.chartSources(a.Chart)
+		}
+	case strings.Contains(release.Chart.V, "://"):
 		a.URL = release.Chart.V
 		a.SHA256 = release.SHA256
-		a.File = path.Join(manifests, addonsFolder, file)
-	} else {
+	default:
 		a.File = m.addBeside(file, release.Chart)
 	}
 	if !release.Values.Set {

@@ -37,6 +37,9 @@ func (m Machine) Variables() Variables {
 	return Variables{}
 }
 
+// List returns the items of a list.
+func (v Variables) List(name string) []string { return v[name] }
+
 // Text returns a string, or the items of a list with spaces between them.
 func (v Variables) Text(name string) string { return strings.Join(v[name], " ") }
 

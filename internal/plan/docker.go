@@ -9,7 +9,6 @@ import (
 
 	"muster/internal/decode"
 	"muster/internal/node"
-	"muster/internal/spec"
 )
 
 // SizedLogs are Docker's log drivers whose options limit the size of the logs.
@@ -68,12 +67,7 @@ const kubeletLogins = "/var/lib/kubelet/config.json"
 // none. kubeadm sends none either, so a command pulls its images before it runs. cri-dockerd pulls the pause image, and looks
 // for a login in its working folder (NewDockerKeyring in core/sandbox_helpers.go of cri-dockerd 0.3).
 func (m *machine) addDockerLogins(registries []registry) {
-	logins := loginFile(registries, func(r registry) string {
-		if r.name == spec.DockerHub {
-			return "https://index.docker.io/v1/" // as docker login writes it
-		}
-		return r.name
-	})
+	logins := loginFile(registries, nameForDocker)
 	if logins == nil {
 		return
 	}

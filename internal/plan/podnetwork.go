@@ -14,6 +14,8 @@ type chartValues struct {
 	own spec.Free
 	// derived are those that follow from the spec.
 	derived any
+	// keepsNulls passes a null on to Helm, as files of values expect. Otherwise it only removes a derived value.
+	keepsNulls bool
 }
 
 // planNetworkChart finds the values for the chart of the pod network, if it has one. They are the same for all machines,
@@ -21,13 +23,13 @@ type chartValues struct {
 func (s *shared) planNetworkChart() {
 	switch cni := s.Cluster.Spec.CNI; {
 	case cni.Cilium.Known():
-		s.chart = chartValues{own: cni.Cilium.Values, derived: object{}}
+		s.chart = chartValues{own: cni.Cilium.Values, derived: object{}, keepsNulls: len(cni.Cilium.ValuesFiles.Items) > 0}
 		s.deriveCilium()
 		s.checkCiliumKinds()
 		s.checkBPF(cni.Cilium.At, "write cni: {flannel: {}}")
 		s.checkChartVersion("Cilium", cni.Cilium.At, cni.Cilium.Chart)
 	case cni.Calico.Known():
-		s.chart = chartValues{own: cni.Calico.Values, derived: object{}}
+		s.chart = chartValues{own: cni.Calico.Values, derived: object{}, keepsNulls: len(cni.Calico.ValuesFiles.Items) > 0}
 		s.deriveCalico()
 		if s.chart.get(calicoNetwork("linuxDataplane")...) == "BPF" {
 			s.checkBPF(cni.Calico.At, "write kubernetes: {proxy: {mode: iptables}}")
@@ -99,6 +101,9 @@ func (v chartValues) port(usual int, keys ...string) string {
 func (v chartValues) all() any {
 	if !v.own.Set {
 		return v.derived
+	}
+	if own, isMapping := v.own.V.(object); isMapping && v.keepsNulls {
+		return decode.MergeValues(v.derived.(object), own)
 	}
 	return decode.Patch(v.derived, v.own.V)
 }

@@ -101,6 +101,14 @@ func loginFile(registries []registry, nameOf func(registry) string) []byte {
 	return append(text, '\n')
 }
 
+// nameForDocker returns a registry's name as docker login writes it.
+func nameForDocker(r registry) string {
+	if r.name == spec.DockerHub {
+		return "https://index.docker.io/v1/"
+	}
+	return r.name
+}
+
 // addCAs writes the CA of each registry into a folder with the registry's name, where the runtime looks for it.
 func (m *machine) addCAs(folder string, registries []registry) {
 	for _, r := range registries {

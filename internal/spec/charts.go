@@ -11,10 +11,13 @@ import (
 type Release struct {
 	At
 	Name, Namespace string
-	// Chart is a file next to the spec, or a URL with its SHA256.
-	Chart  Value[string]
-	SHA256 string
-	Values Free
+	// Chart is a file next to the spec, or a URL with its SHA256, unless Named is known.
+	Chart Value[string]
+	Named NamedChart
+	// VersionAt is where the spec chooses the version of a chart whose digest belongs in kubernetes.digests.
+	VersionAt At
+	SHA256    string
+	Values    Free
 }
 
 // networkPlugin is a CNI plugin that comes as charts.
@@ -89,22 +92,34 @@ func (c Calico) isKnown() bool {
 	return !c.Chart.Known() && (!c.Version.Set || slices.Contains(calico.known, c.Version.V))
 }
 
-// VersionAt returns the place of the version of Cilium or Calico.
-func (c CNI) VersionAt() At { return c.Cilium.Version.At.Or(c.Calico.Version.At) }
+// DigestKey returns the chart's key in kubernetes.digests, or "" for a packed chart that the spec names.
+func (r Release) DigestKey() string {
+	switch {
+	case r.Named.Known():
+		return r.Named.Key()
+	case r.Chart.Known():
+		return ""
+	}
+	return r.Chart.V
+}
 
-// NetworkReleases returns the releases of the CNI plugin, with the digests that kubernetes.digests has for them.
-func (s Spec) NetworkReleases() []Release {
-	releases := s.CNI.Releases()
+func (s Spec) withDigests(releases []Release) []Release {
 	for i, r := range releases {
-		if given, has := s.Kubernetes.Digests.Get(r.Chart.V); has && !r.Chart.Known() {
+		if given, has := s.Kubernetes.Digests.Get(r.DigestKey()); has {
 			releases[i].SHA256 = given.V
 		}
 	}
 	return releases
 }
 
-// UnpinnedCharts returns the URLs of the charts of the CNI plugin's version whose digests neither Muster nor the spec has.
-func (s Spec) UnpinnedCharts() (urls []string) {
+// NetworkReleases returns the releases of the CNI plugin, with the digests that kubernetes.digests has for them.
+func (s Spec) NetworkReleases() []Release { return s.withDigests(s.CNI.Releases()) }
+
+// AllReleases returns those of the CNI plugin and of the add-ons.
+func (s Spec) AllReleases() []Release { return append(s.NetworkReleases(), s.Releases()...) }
+
+// unpinnedCharts returns the URLs of the charts of the CNI plugin's version whose digests neither Muster nor the spec has.
+func (s Spec) unpinnedCharts() (urls []string) {
 	for _, r := range s.NetworkReleases() {
 		if !r.Chart.Known() && r.SHA256 == "" {
 			urls = append(urls, r.Chart.V)
@@ -117,13 +132,14 @@ func (s Spec) UnpinnedCharts() (urls []string) {
 func (c CNI) Releases() []Release {
 	switch {
 	case c.Cilium.Known():
-		return c.Cilium.releases(c.Cilium.At, c.Cilium.Version.V, cilium)
+		return c.Cilium.releases(c.Cilium.At, c.Cilium.Version, cilium)
 	case c.Calico.Known():
 		chart := NetworkChart{Chart: c.Calico.Chart, SHA256: c.Calico.SHA256, Values: c.Calico.Values}
-		releases := chart.releases(c.Calico.At, c.Calico.Version.V, calico)
+		releases := chart.releases(c.Calico.At, c.Calico.Version, calico)
 		if crds := c.Calico.CRDs; crds.Chart.Known() {
 			releases = []Release{
-				{At: crds.At, Name: "calico-crds", Namespace: calicoNamespace, Chart: crds.Chart, SHA256: crds.SHA256.V},
+				{At: crds.At, Name: "calico-crds", Namespace: calicoNamespace, Chart: crds.Chart, SHA256: crds.SHA256.V,
+					Named: NameChart(crds.Chart.V, "", ""), VersionAt: crds.Chart.At},
 				releases[len(releases)-1],
 			}
 		}
@@ -134,7 +150,8 @@ func (c CNI) Releases() []Release {
 
 // releases returns the charts of a version, or of the newest one if none is chosen. A chart of the user's replaces
 // all of them.
-func (n NetworkChart) releases(at At, version string, plugin networkPlugin) []Release {
+func (n NetworkChart) releases(at At, chosen Value[string], plugin networkPlugin) []Release {
+	version := chosen.V
 	if !plugin.takes(version) { // ruleNetworkChart refuses all but ""
 		version = plugin.known[0]
 	}
@@ -142,9 +159,11 @@ func (n NetworkChart) releases(at At, version string, plugin networkPlugin) []Re
 	if n.Chart.Set {
 		charts = charts[len(charts)-1:]
 		charts[0].Chart, charts[0].SHA256 = n.Chart, n.SHA256.V
+		charts[0].Named = NameChart(n.Chart.V, "", "")
 	}
 	for i := range charts {
 		charts[i].At = at
+		charts[i].VersionAt = n.Chart.At.Or(chosen.At)
 	}
 	charts[len(charts)-1].Values = n.Values
 	return charts
@@ -153,9 +172,11 @@ func (n NetworkChart) releases(at At, version string, plugin networkPlugin) []Re
 // Releases returns what Helm installs as add-ons.
 func (s Spec) Releases() (out []Release) {
 	for _, c := range s.Charts.Items {
-		out = append(out, Release{c.At, c.Name.V, cmp.Or(c.Namespace.V, "default"), c.Chart, c.SHA256.V, c.Values})
+		out = append(out, Release{At: c.At, Name: c.Name.V, Namespace: cmp.Or(c.Namespace.V, "default"), Chart: c.Chart,
+			Named: NameChart(c.Chart.V, c.Repo.V, c.Version.V), VersionAt: c.Version.At.Or(c.Chart.At),
+			SHA256: c.SHA256.V, Values: c.Values})
 	}
-	return out
+	return s.withDigests(out)
 }
 
 // HelmVersion is the release of Helm that control planes fetch.

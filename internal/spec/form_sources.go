@@ -143,26 +143,49 @@ func manifestFileMistake(text string) (what, instead string) {
 	return localFileMistake(text)
 }
 
-// chartMistake is for a packed chart.
+// chartMistake is for a packed chart, one in a registry, or the name of one in a repository.
 func chartMistake(text string) (what, instead string) {
-	if strings.HasPrefix(text, "oci://") {
-		return "muster does not fetch charts from image registries", pullAdvice(text)
+	chart := NameChart(text, "", "")
+	host, repository, tag := chart.Image()
+	switch {
+	case !chart.Known():
+		return fileOrURLMistake(text)
+	case strings.Contains(host, "@"):
+		return loginOfChart, loginIntoRegistries
+	case strings.Contains(text, "@"):
+		return "Muster pins the chart's file, which has another digest", "write the version in place of @..., and run gen pin -write"
+	case !registryName.MatchString(host) || !registryPath.MatchString("host/"+repository):
+		return "this is not the name of a chart in a registry", "write it like oci://registry.example.com/charts/web"
+	case tag != "" && !chartVersion.MatchString(chart.Version):
+		return "the tag is not a chart's version", "write one such as 1.2.3"
 	}
-	return fileOrURLMistake(text)
+	return "", ""
 }
 
-// pullAdvice says how to get the file of a chart at oci://HOST/NAME, which may end with a tag or a digest.
-func pullAdvice(address string) string {
-	folder, last := path.Split(strings.TrimRight(address, "/"))
-	name, tag, hasTag := strings.Cut(last, ":")
+const (
+	loginOfChart        = "a login would be in files that everybody reads"
+	loginIntoRegistries = "write username and password under the host's name in registries"
+)
+
+// chartRepoMistake is for the URL of a Helm repository.
+func chartRepoMistake(text string) (what, instead string) {
 	switch {
-	case strings.Contains(last, "@"):
-		return "run helm pull " + folder + last + ", and write the path of the file that it saves"
-	case hasTag:
-		version := strings.ReplaceAll(tag, "_", "+") // a tag cannot have the + of a version
-		return "run helm pull " + folder + name + " --version " + version + ", and write ./" + name + "-" + version + ".tgz"
+	case strings.HasPrefix(text, ociScheme):
+		return "a registry is no Helm repository", "leave repo out, and write chart: oci://HOST/PATH/NAME"
+	case login.MatchString(text):
+		return loginOfChart, loginIntoRegistries
+	case strings.HasSuffix(text, ".git"), strings.HasSuffix(text, "/index.yaml"), strings.Contains(text, "?"):
+		return "this is not the folder that has the repository's index.yaml", "write the URL of helm repo add, without ?..."
 	}
-	return "run helm pull " + folder + name + ", and write ./" + name + "-VERSION.tgz"
+	return urlMistake(text)
+}
+
+// digestKeyMistake is for a URL, or a chart with its version.
+func digestKeyMistake(text string) (what, instead string) {
+	if strings.HasPrefix(text, ociScheme) {
+		return chartMistake(text)
+	}
+	return urlMistake(text)
 }
 
 // registryPath matches HOST[:PORT][/PATH]: imageRepository, or the name of an image without its tag.

@@ -5,6 +5,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"muster/internal/decode"
 )
 
 // AllRegistries is the name in registries whose mirrors are for each registry that has none of its own.
@@ -66,4 +68,28 @@ func (m Mirror) Project() (project string, found bool) {
 	}
 	project = strings.TrimPrefix(m.URL.Path, "/v2")
 	return project, !slices.Contains(strings.Split(project, "/"), "v2")
+}
+
+// MirrorsOf returns the URLs of the mirrors that are asked before a registry, in their order. ofHub are a runtime's
+// registryMirrors.
+func (s Scope) MirrorsOf(registry string, ofHub []string) []string {
+	var own, forAll []string
+	if registry == DockerHub {
+		own = slices.Clone(ofHub)
+	}
+	hasOwn := len(own) > 0
+	for _, e := range s.Registries.Entries {
+		switch RegistryName(e.Key) {
+		case registry:
+			own = append(own, decode.Strings(e.Value.Mirrors)...)
+			hasOwn = hasOwn || e.Value.Mirrors.Set
+		case AllRegistries:
+			forAll = decode.Strings(e.Value.Mirrors)
+		}
+	}
+	isMirror := func(address string) bool { name, _, _ := s.RegistryAt(address); return name == registry }
+	if hasOwn || slices.ContainsFunc(forAll, isMirror) {
+		return own
+	}
+	return forAll
 }

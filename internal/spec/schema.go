@@ -206,9 +206,9 @@ type Kubernetes struct {
 	// Version is the Kubernetes version, as vMAJOR.MINOR.PATCH. By default the profile of the first control plane
 	// decides it.
 	Version Value[string] `yaml:"version" pattern:"versionPattern" reserves:"ClusterConfiguration.kubernetesVersion" example:"v1.34.4"`
-	// Digests maps download URLs to SHA-256 digests, for releases whose digests Muster does not know. It covers the
-	// charts of Cilium and Calico, and the binaries that systems without Kubernetes packages download.
-	Digests Map[Value[string]] `yaml:"digests" keys:"httpURL" pattern:"sha256Hex" example:"{\"https://dl.k8s.io/release/v1.36.4/bin/linux/amd64/kubeadm\": 10d054585907f2c8bb823c84f6a66b3bd2a474c3d795475f04e9a44f78650fe6}"`
+	// Digests maps download URLs to SHA-256 digests, for releases whose digests Muster does not know. It covers charts
+	// with a version, and the binaries that systems without Kubernetes packages download. gen pin -write fills it in.
+	Digests Map[Value[string]] `yaml:"digests" keys:"digestKey" pattern:"sha256Hex" example:"{\"https://dl.k8s.io/release/v1.36.4/bin/linux/amd64/kubeadm\": 10d054585907f2c8bb823c84f6a66b3bd2a474c3d795475f04e9a44f78650fe6}"`
 	// ClusterName is the cluster's name in kubeconfigs. By default it is metadata.name.
 	ClusterName Value[string] `yaml:"clusterName" pattern:"contextName" reserves:"etcd/initial-cluster-token ClusterConfiguration.clusterName" unlisted:"Few clusters need a second name." example:"k8s"`
 	// ImageRepository is the registry that the control plane's images and the pause image come from.
@@ -464,12 +464,16 @@ type Calico struct {
 	// Version is Calico's version, v3.26 or later. By default it is the newest one whose digests Muster knows. For an
 	// unknown version, gen pin prints the lines to add to kubernetes.digests.
 	Version Value[string] `yaml:"version" example:"v3.32.1"`
-	// Chart replaces the operator's default chart. It is a file next to the spec, or a URL, which needs sha256.
+	// Chart replaces the operator's default chart. It is oci://HOST/PATH:VERSION, a file next to the spec, or a URL,
+	// which needs sha256.
 	Chart Value[string] `yaml:"chart" pattern:"chart" example:"./tigera-operator-v3.31.2.tgz"`
 	// SHA256 is the chart's digest. A chart from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"563f75f29bdbb13dde13a1d51244b96f42b4fe0eef5be763fb55fa9756f31c93"`
 	// Values are extra values for the chart.
 	Values Free `yaml:"values" example:"{whisker: {enabled: false}}"`
+	// ValuesFiles are files of values next to the spec, as Helm's --values takes them. They are merged in their order,
+	// and values comes last.
+	ValuesFiles List[Value[string]] `yaml:"valuesFiles" pattern:"localFile" example:"[./values.yaml]"`
 	// CRDs is the chart with the CRDs of Calico. If you set chart to Calico 3.32 or later, set
 	// this too.
 	CRDs CRDChart `yaml:"crds" example:"./crd.projectcalico.org.v1-v3.32.2.tgz"`
@@ -478,7 +482,7 @@ type Calico struct {
 // CRDChart is the chart with the CRDs of a CNI plugin. You can write the path of a chart in place of the block.
 type CRDChart struct {
 	At
-	// Chart is a file next to the spec, or a URL with its sha256.
+	// Chart is oci://HOST/PATH:VERSION, a file next to the spec, or a URL with its sha256.
 	Chart Value[string] `yaml:"chart" pattern:"chart" required:"true" alone:"true" example:"./crd.projectcalico.org.v1-v3.32.2.tgz"`
 	// SHA256 is the chart's digest. A chart from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"0fa7fa4fc7df7942f6a2472d7ac52a26929b6864c9f3563034e2284c6fcce6f0"`
@@ -486,12 +490,16 @@ type CRDChart struct {
 
 // NetworkChart is the chart of a CNI plugin.
 type NetworkChart struct {
-	// Chart replaces the default chart. It is a file next to the spec, or a URL, which needs sha256.
+	// Chart replaces the default chart. It is oci://HOST/PATH:VERSION, a file next to the spec, or a URL, which needs
+	// sha256.
 	Chart Value[string] `yaml:"chart" pattern:"chart" example:"./chart.tgz"`
 	// SHA256 is the chart's digest. A chart from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"00112233445566778899aabbccddeeff00112233445566778899aabbccddeeff"`
 	// Values are extra values for the chart.
 	Values Free `yaml:"values" example:"{resources: {requests: {memory: 256Mi}}}"`
+	// ValuesFiles are files of values next to the spec, as Helm's --values takes them. They are merged in their order,
+	// and values comes last.
+	ValuesFiles List[Value[string]] `yaml:"valuesFiles" pattern:"localFile" example:"[./values.yaml]"`
 }
 
 // Manifest is a file of Kubernetes objects. You can write the path of a file in place of the block.
@@ -501,6 +509,9 @@ type Manifest struct {
 	File Value[string] `yaml:"file" alone:"true" pattern:"manifestFile" example:"./metallb.yaml"`
 	// URL is the URL from which the machine fetches the manifest. The manifest then takes no room in boot configs.
 	URL Value[string] `yaml:"url" pattern:"httpURL" example:"https://files.example.com/metallb.yaml"`
+	// Namespace is for the objects that name none, and is created if it does not exist. If you leave it out, they go
+	// into the namespace "default".
+	Namespace Value[string] `yaml:"namespace" pattern:"dnsLabel" example:"argocd"`
 	// SHA256 is the manifest's digest. A manifest from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
 }
@@ -513,10 +524,19 @@ type Chart struct {
 	// Namespace is the namespace of the release, which is created if it does not exist. If you leave it out, the
 	// release goes into the namespace "default".
 	Namespace Value[string] `yaml:"namespace" pattern:"dnsLabel" example:"ingress"`
-	// Chart is the packed chart: a file next to the spec, or a URL with its sha256.
+	// Chart is oci://HOST/PATH, or the chart's name in repo. It can also be a packed chart: a file next to the spec, or
+	// a URL with its sha256.
 	Chart Value[string] `yaml:"chart" pattern:"chart" required:"true" example:"./traefik.tgz"`
-	// SHA256 is the chart's digest. A chart from a URL needs it.
+	// Repo is the URL of a Helm repository, as helm repo add takes it. Put its CA and login under its host in
+	// registries.
+	Repo Value[string] `yaml:"repo" pattern:"chartRepo" example:"https://traefik.github.io/charts"`
+	// Version is the version of a chart from oci:// or repo. gen pin -write adds its digest to kubernetes.digests.
+	Version Value[string] `yaml:"version" pattern:"chartVersion" example:"37.1.0"`
+	// SHA256 is the digest of a packed chart. One from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
+	// ValuesFiles are files of values next to the spec, as Helm's --values takes them. They are merged in their order,
+	// and values comes last.
+	ValuesFiles List[Value[string]] `yaml:"valuesFiles" pattern:"localFile" example:"[./values.yaml]"`
 	// Values are values for the chart.
 	Values Free `yaml:"values" example:"{deployment: {kind: DaemonSet}}"`
 }

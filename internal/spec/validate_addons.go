@@ -6,7 +6,7 @@ import (
 	"strings"
 )
 
-var addonClusterRules = []func(*validator){ruleChartName, ruleNetworkChart, ruleCalicoCRDs, ruleProxyNone}
+var addonClusterRules = []func(*validator){ruleChartName, ruleChartVersion, ruleNamedChart, ruleNetworkChart, ruleCalicoCRDs, ruleProxyNone}
 
 // longestRelease is the largest length of a release's name in Helm.
 const longestRelease = 53
@@ -31,16 +31,54 @@ func ruleChartName(v *validator) {
 	}
 }
 
+// Rule: Only a chart from oci:// or repo has a version, and a tag does not contradict it. That of a CNI plugin has a tag.
+func ruleChartVersion(v *validator) {
+	for _, c := range v.Spec.Charts.Items {
+		tagged := NameChart(c.Chart.V, "", "")
+		switch {
+		case !c.Version.Set || c.Repo.Known() || !c.Chart.Set:
+		case !tagged.Known() && (isURL(c.Chart.V) || strings.HasSuffix(c.Chart.V, "gz")):
+			v.errorf(c.Version.At, "leave it out", "a packed chart has its version in it")
+		case !tagged.Known():
+			v.errorf(c.Chart.At, "write the URL of helm repo add as repo, and the name alone as chart; or write oci://HOST/PATH",
+				"this does not say where the chart is")
+		case tagged.Version != "" && tagged.Version != c.Version.V:
+			v.errorf(c.Chart.At, "leave the tag out", "the tag and version differ")
+		}
+	}
+	for _, r := range v.Spec.CNI.Releases() {
+		if r.Named.Known() && r.Named.Version == "" {
+			v.errorf(r.Chart.At, "write "+r.Named.Chart+":VERSION", "the chart needs its version")
+		}
+	}
+}
+
+// Rule: A chart from oci:// or repo has a version, and kubernetes.digests has the digest of that version.
+func ruleNamedChart(v *validator) {
+	for _, r := range v.Spec.AllReleases() {
+		if !r.Named.Known() || v.failed[r.Chart.Path] || v.failed[r.VersionAt.Path] {
+			continue
+		}
+		if what, instead := r.Named.mistake(); what != "" {
+			v.errorf(r.Chart.At, instead, "%s", what)
+		} else if sha256, written := v.places[below(r.At, "sha256").Path]; written {
+			v.errorf(sha256, "leave it out, and run gen pin -write", "the digest of a chart with a version belongs in kubernetes.digests")
+		} else if r.SHA256 == "" && r.Named.IsWellFormed() {
+			v.errorf(r.VersionAt, "run gen pin -write", "the spec needs the digest of %s", r.Named.Key())
+		}
+	}
+}
+
 // Rule: The version of a CNI plugin is a release, and Muster or kubernetes.digests has the digests of its charts.
 func ruleNetworkChart(v *validator) {
 	check := func(version Value[string], plugin networkPlugin) {
 		known := strings.Join(plugin.known, " or ")
-		switch missing := v.Spec.UnpinnedCharts(); {
+		switch missing := v.Spec.unpinnedCharts(); {
 		case !version.Set:
 		case !plugin.takes(version.V):
 			v.errorf(version.At, "write "+known+", or chart and sha256", "muster does not know the chart of %.40q", version.V)
 		case len(missing) > 0:
-			v.errorf(version.At, "run gen pin, and write what it prints under kubernetes.digests; or write "+known,
+			v.errorf(version.At, "run gen pin -write, or write "+known,
 				"the spec needs the digest of %s", strings.Join(missing, " and of "))
 		}
 	}
@@ -48,8 +86,8 @@ func ruleNetworkChart(v *validator) {
 	check(v.Spec.CNI.Calico.Version, calico)
 }
 
-// versionOfChart finds the version in the file name that helm package gives to a chart.
-var versionOfChart = regexp.MustCompile(`-v?(\d+)\.(\d+)\.\d+[^/]*\.tgz$`)
+// versionOfChart finds the version in the file name that helm package gives to a chart, or in its tag.
+var versionOfChart = regexp.MustCompile(`[-:]v?(\d+)\.(\d+)\.\d+([^/]*\.tgz)?$`)
 
 // Rule: If chart is Calico 3.32 or later, crds has the chart with Calico's resources. Only the chart's file name tells its
 // release (a warning).

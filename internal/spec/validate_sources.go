@@ -70,9 +70,11 @@ func (v *validator) sources() []source {
 	all = append(all, source{"chart", cni.Cilium.Chart, cni.Cilium.SHA256}, source{"chart", cni.Calico.Chart, cni.Calico.SHA256},
 		source{"chart", cni.Calico.CRDs.Chart, cni.Calico.CRDs.SHA256})
 	for _, c := range v.Spec.Charts.Items {
-		all = append(all, source{"chart", c.Chart, c.SHA256})
+		if !c.Repo.Known() && !c.Version.Known() {
+			all = append(all, source{"chart", c.Chart, c.SHA256})
+		}
 	}
-	return all
+	return slices.DeleteFunc(all, func(s source) bool { return strings.HasPrefix(s.name.V, ociScheme) }) // see ruleNamedChart
 }
 
 // Rule: What machines fetch from a URL has a sha256. Text in the spec itself has none.
@@ -124,6 +126,9 @@ func (v *validator) readBeside(name Value[string], what string) (data []byte, re
 		instead := "name a file next to the spec"
 		if errors.As(err, new(decode.TooLargeError)) && what == "file" {
 			instead = "let machines fetch it: write its URL as source, and its sha256"
+		}
+		if what == "chart" && !strings.Contains(name.V, ".") {
+			instead += ", or also write repo and version"
 		}
 		v.errorf(name.At, instead, "the %s cannot be read: %v", what, err)
 	}

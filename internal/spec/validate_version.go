@@ -114,9 +114,13 @@ func ruleProgramDigests(v *validator, t Target) {
 	v.errorf(at, strings.Join(ways, ", or "), "the profile %s has no digests of the binaries of %s", t.Profile.V, v.version)
 }
 
-// Rule: kubernetes.digests has only binaries and charts that some machine fetches.
+// Rule: kubernetes.digests has only binaries and charts that some machine fetches. Charts from oci:// or repo may be
+// unused, because a later file of the spec may choose another version.
 func ruleDigests(v *validator) {
 	for _, e := range v.Spec.Kubernetes.Digests.Entries {
+		if chartKey.MatchString(e.Key) {
+			continue
+		}
 		fetches := func(t Target) bool {
 			programs, _ := v.profile(t).Fetched(v.version, t.Architecture.V)
 			fetched := slices.ContainsFunc(programs, func(p profiles.Program) bool { return p.URL == e.Key })

@@ -148,6 +148,8 @@ ages_of() {
 
 missing_downloads() { answer missing_downloads find_missing_downloads; }
 
+digest_at_url() { answer digest_at_url maybe hash_download; }
+
 updates() { answer updates list_updates; }
 
 offers() { answer offers maybe key_offers; }

@@ -124,3 +124,9 @@ ask_server() {
   *) echo "unknown urls $1" ;;
   esac
 }
+
+# hash_download: prints the SHA-256 of the first URL's file, if all of it comes in time.
+hash_download() {
+  local sum
+  sum=$(echo "url=${urls[0]}" | curl -gfsL -K - --connect-timeout 20 -m 70 | sha256sum) && echo "${sum%% *}"
+}

@@ -111,6 +111,7 @@ func testPair(t *testing.T, dir string, was, is *generate.Result, random *rand.R
 	input := explain.Input{
 		Spec: filepath.Join(path.Base(t.Name()), "cluster.yaml"), Sources: is.Sources, Profiles: is.Profiles, Machines: is.Machines,
 		Tree: is.Tree, Replan: is.Replan,
+		ReadFile: is.Input.ReadFile,
 	}
 	explanation, err := explain.Of(input, file.Path, line)
 	if err != nil && strings.HasSuffix(err.Error(), "served over the network are not traced: leave the line out") {

@@ -25,7 +25,7 @@ var placeholders = map[string]string{
 	"socketPath": "unix:///" + numbered, "unitName": numbered + ".service", "dropInName": numbered + ".conf",
 	"sha256Hex": "%064d", "fingerprint": "%040d", "firewallPort": "%d/tcp", "taggedImage": numbered + ":" + Mark,
 	"httpURL": someURL, "baseURL": someURL, "mirrorURL": someURL, "proxyURL": someURL, "repositoryURL": someURL,
-	"localFile": numbered, "manifestFile": numbered, "fileOrURL": numbered, "chart": numbered,
+	"localFile": numbered, "manifestFile": numbered, "fileOrURL": numbered, "chart": numbered, "chartRepo": someURL,
 	"componentName": numbered, "dnsLabel": numbered, "fileOwner": numbered, "flagName": numbered, "host": numbered,
 	"hostsName": numbered, "imageName": numbered, "kernelArgument": numbered, "labelKey": numbered, "labelValue": numbered,
 	"loginName": numbered, "moduleName": numbered, "mountOption": numbered, "mountType": numbered, "offloadName": numbered,
@@ -65,7 +65,7 @@ func Private(c *spec.Cluster, isPrivate func(decode.Part) bool) Hidden {
 // isUsersText reports whether a part is a text or a key that the user has made up, and has not chosen from what Muster knows.
 func isUsersText(p decode.Part) bool {
 	if _, isKey := p.Value.(*string); isKey {
-		return p.Tag.Get("words") == "" && p.Tag.Get("yaml") != "digests" // whose keys are URLs of a profile
+		return p.Tag.Get("words") == "" && p.Tag.Get("yaml") != "digests" // whose keys are only looked up
 	}
 	value, _ := p.Scalar()
 	text, isText := value.(string)

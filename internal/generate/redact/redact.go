@@ -16,7 +16,7 @@ import (
 )
 
 // Mark takes the place of a secret. It needs no quotes in YAML, a URL or a shell.
-const Mark = "REDACTED"
+const Mark = spec.Withheld
 
 // Sources returns the clean names of the files next to the spec that are secret as a whole.
 func Sources(c *spec.Cluster) map[string]bool {

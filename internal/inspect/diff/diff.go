@@ -48,7 +48,7 @@ type Report struct {
 	// Commands bring new charts and manifests to a running cluster, after gen has written the folder. There are none
 	// if it cannot take one of the changes.
 	Commands []string `json:"commands,omitempty"`
-	// Warnings are those of the functions Warnings and NewScripts.
+	// Warnings are those of the functions Warnings and NewScripts, and those about forgotten digests.
 	Warnings []string `json:"warnings,omitempty"`
 	// NotApplied are the changes that gen apply would only report. The caller of Of sets them.
 	NotApplied []string `json:"notApplied,omitempty"`
@@ -128,7 +128,7 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 	if !harmful {
 		c.report.Upgrade, c.report.Commands = c.change.upgrade(), c.commands()
 	}
-	c.report.Warnings = c.change.warnings()
+	c.report.Warnings = append(c.change.warnings(), c.keptDigests()...)
 	return &c.report, nil
 }
 

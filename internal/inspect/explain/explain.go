@@ -35,6 +35,8 @@ type Input struct {
 	// Machines and Tree are what they came to.
 	Machines []plan.Machine
 	Tree     []outdir.File
+	// ReadFile reads a file that the spec names.
+	ReadFile func(name string) ([]byte, error)
 	// Replan plans one machine of a cluster, by its index among the targets. The cluster has its defaults and was not
 	// validated, so the plan may panic.
 	Replan func(c *spec.Cluster, loaded map[string]*profiles.Profile, index int) plan.Machine

@@ -23,7 +23,8 @@ func input(t testing.TB, path string) explain.Input {
 	if err != nil || problems.Failed() {
 		t.Fatal(err, problems.Sorted())
 	}
-	return explain.Input{Spec: path, Sources: r.Sources, Profiles: r.Profiles, Machines: r.Machines, Tree: r.Tree, Replan: r.Replan}
+	return explain.Input{Spec: path, Sources: r.Sources, Profiles: r.Profiles, Machines: r.Machines, Tree: r.Tree, Replan: r.Replan,
+		ReadFile: r.Input.ReadFile}
 }
 
 func golden(t *testing.T, name string) explain.Input {

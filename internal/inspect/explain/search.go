@@ -145,6 +145,8 @@ func (s *search) list() {
 func (s *search) defaulted() *spec.Cluster {
 	c := *s.cluster
 	foundedAgain(&c)
+	c.Spec.Charts.Items = slices.Clone(c.Spec.Charts.Items)
+	c.MergeValuesFiles(s.ReadFile, &problem.List{}) // a changed name is that of no file
 	c.Default(factsOf(s.profiles))
 	return &c
 }

@@ -18,17 +18,13 @@ import (
 )
 
 // The largest files whose digests are compared. Of larger ones only the beginning is read. Manifests are needed whole,
-// for their images.
+// for their images, and charts have the same limit.
 const (
 	smallFile    = 256 << 10
 	manifestSize = 8 << 20
 )
 
-// digestOf has the settings with digests, by the settings with the URLs.
-var digestOf = map[string]string{"ADDON_URLS": "ADDON_SHA256", "BINARY_URLS": "BINARY_DIGESTS", "DOWNLOAD_URLS": "DOWNLOAD_SHA256",
-	"HELM_URL": "HELM_SHA256", "IMAGE_URLS": "IMAGE_SHA256"}
-
-var digestSettings = slices.Collect(maps.Values(digestOf))
+var digestSettings = slices.Collect(maps.Values(plan.DigestVariables))
 
 func isURLs(setting string) bool {
 	return strings.HasSuffix(setting, "_URL") || strings.HasSuffix(setting, "_URLS")
@@ -49,8 +45,8 @@ func (m *machine) files() (all []file) {
 			continue
 		}
 		for i, address := range urls {
-			f := file{url: address, digest: item(m.settings[digestOf[name]], i), limit: smallFile, weight: fatal}
-			if name == "ADDON_URLS" && item(m.settings["ADDON_NAMESPACES"], i) == "" {
+			f := file{url: address, digest: item(m.settings[plan.DigestVariables[name]], i), limit: smallFile, weight: fatal}
+			if name == "ADDON_URLS" {
 				f.limit = manifestSize
 			}
 			if (name == "ADDON_URLS" || name == "HELM_URL") && i >= ofNetwork { // nodes are Ready before the other add-ons

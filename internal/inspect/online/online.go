@@ -98,6 +98,9 @@ type run struct {
 	// everywhere and ofControlPlanes are the cluster's container images.
 	everywhere, ofControlPlanes []mirror.Image
 
+	// pins is true if answers are trusted, and not compared with a digest.
+	pins bool
+
 	// results has what once has made.
 	results       sync.Map
 	counting      sync.Mutex
@@ -131,6 +134,7 @@ func (r *run) check(ctx context.Context, machines []Boot) Summary {
 			func() { m.checkImages(ctx, m.images()) },
 			func() { m.checkImages(ctx, r.controlPlane.imagesOfFetchedManifests(ctx)) },
 			func() { m.checkFiles(ctx) },
+			func() { m.checkCharts(ctx) },
 			func() { m.checkCloudImage(ctx) },
 		)
 	})

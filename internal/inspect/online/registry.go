@@ -31,12 +31,31 @@ type document struct {
 		Platform *platform
 	}
 	Config struct{ Digest string }
+	Layers []struct{ MediaType, Digest string }
+}
+
+// unaskable returns an error if the endpoint's password or CA is not at hand.
+func (e endpoint) unaskable() error {
+	if e.withheld == "" {
+		return nil
+	}
+	return &silence{host: e.host(), why: "it was not asked, because " + e.withheld + " is not at hand"}
+}
+
+// firstDocument turns an insecure endpoint to plain HTTP if it does not answer with TLS.
+func (r *run) firstDocument(ctx context.Context, e *endpoint, repository, path string) (document, error) {
+	d, err := r.document(ctx, *e, repository, path)
+	if !isSilence(err) || !e.orHTTP {
+		return d, err
+	}
+	e.url = "http" + strings.TrimPrefix(e.url, "https")
+	return r.document(ctx, *e, repository, path)
 }
 
 // resolve checks that an endpoint has an image for the machine's architecture. It reads no layer.
 func (m *machine) resolve(ctx context.Context, e endpoint, name reference.Named) error {
-	if e.withheld != "" {
-		return &silence{host: e.host(), why: "it was not asked, because " + e.withheld + " is not at hand"}
+	if err := e.unaskable(); err != nil {
+		return err
 	}
 	var version string
 	switch name := name.(type) {
@@ -46,11 +65,7 @@ func (m *machine) resolve(ctx context.Context, e endpoint, name reference.Named)
 		version = name.Tag()
 	}
 	repository := reference.Path(name)
-	top, err := m.document(ctx, e, repository, "manifests/"+version)
-	if isSilence(err) && e.orHTTP {
-		e.url = "http" + strings.TrimPrefix(e.url, "https")
-		top, err = m.document(ctx, e, repository, "manifests/"+version)
-	}
+	top, err := m.firstDocument(ctx, &e, repository, "manifests/"+version)
 	if err != nil {
 		return err
 	}

@@ -209,6 +209,9 @@ func (r *run) send(ctx context.Context, q request, u *url.URL) (a answer, err er
 		if a.elsewhere {
 			next.Header.Del("Authorization")
 		}
+		if r.pins && before[len(before)-1].URL.Scheme == "https" && next.URL.Scheme != "https" {
+			return errors.New("it redirects from https to http")
+		}
 		if len(before) >= 10 {
 			return errRedirects
 		}
@@ -394,7 +397,12 @@ func (a answer) portal() error {
 
 // get returns a file that has no more than limit bytes.
 func (r *run) get(ctx context.Context, by route, address string, limit int64) ([]byte, error) {
-	a, err := r.ask(ctx, request{route: by, url: address, limit: limit})
+	return r.whole(ctx, request{route: by, url: address, limit: limit})
+}
+
+// whole is get for any request.
+func (r *run) whole(ctx context.Context, q request) ([]byte, error) {
+	a, err := r.ask(ctx, q)
 	if err != nil {
 		return nil, err
 	}

@@ -4,6 +4,7 @@ package pin
 import (
 	"cmp"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -22,6 +23,12 @@ type Missing struct {
 	URL string
 	// Kind says how the digest is written.
 	Kind Kind
+	// Chart is known for a chart from a registry or repository. URL is then its key in kubernetes.digests.
+	Chart spec.NamedChart
+	// Outdated are the keys in kubernetes.digests for other versions of it, which the spec does not use.
+	Outdated []string
+	// field is the key that the URL has next to sha256.
+	field string
 }
 
 // Kind says how a digest is written.
@@ -46,12 +53,7 @@ func Of(read *generate.Result) []Missing {
 		}
 		return true
 	})
-	all = append(all, programs(read)...)
-	for _, url := range read.Cluster.Spec.UnpinnedCharts() {
-		at := read.Cluster.Spec.CNI.VersionAt()
-		at.Path = decode.JoinPath("spec.kubernetes.digests", url)
-		all = append(all, Missing{At: at, URL: url, Kind: Program})
-	}
+	all = append(all, ofDigests(read)...)
 	slices.SortStableFunc(all, func(a, b Missing) int {
 		return cmp.Or(cmp.Compare(a.At.Line, b.At.Line), cmp.Compare(a.At.Column, b.At.Column))
 	})
@@ -79,11 +81,12 @@ func ofBlock(part decode.Part) (Missing, bool) {
 		if !source.Known() || (!strings.HasPrefix(source.V, "http://") && !strings.HasPrefix(source.V, "https://")) {
 			continue
 		}
-		m := Missing{At: source.At, URL: source.V}
+		m := Missing{At: source.At, URL: source.V, field: strings.ToLower(name)}
 		m.At.Path = decode.JoinPath(part.At.Path, "sha256")
 		switch alone := source.Line == part.At.Line && source.Column == part.At.Column; {
 		case name == "File":
 			m.Kind, m.At.Path = Manifest, part.At.Path
+			m.field = "url"
 		case name == "Chart" && alone:
 			m.Kind, m.At.Path = Chart, part.At.Path
 		}
@@ -92,8 +95,49 @@ func ofBlock(part decode.Part) (Missing, bool) {
 	return Missing{}, false
 }
 
-// programs returns the programs of Kubernetes whose digest neither gen nor the spec has.
-func programs(read *generate.Result) (all []Missing) {
+// keyed is something whose digest can be in kubernetes.digests.
+type keyed struct {
+	Missing
+	known bool
+}
+
+var anyVersion = regexp.MustCompile(`v?[0-9]+\.[0-9]+\.[0-9]+(-(alpha|beta|rc)\.[0-9]+)?`)
+
+// withoutVersion is the same for all versions of a chart or a program.
+func withoutVersion(key string) string {
+	if colon := strings.LastIndexByte(key, ':'); colon > strings.LastIndexByte(key, '/') {
+		return key[:colon]
+	}
+	return anyVersion.ReplaceAllString(key, "")
+}
+
+// ofDigests returns what kubernetes.digests lacks.
+func ofDigests(read *generate.Result) (all []Missing) {
+	used := programs(read)
+	for _, r := range read.Cluster.Spec.AllReleases() {
+		if r.DigestKey() != "" && (!r.Named.Known() || r.Named.IsWellFormed()) {
+			used = append(used, keyed{Missing{At: r.VersionAt, URL: r.DigestKey(), Chart: r.Named}, r.SHA256 != ""})
+		}
+	}
+	firstUse := func(key string) int { return slices.IndexFunc(used, func(k keyed) bool { return k.URL == key }) }
+	for i, k := range used {
+		if k.known || firstUse(k.URL) != i {
+			continue
+		}
+		k.Kind = Program
+		k.At.Path = decode.JoinPath("spec.kubernetes.digests", k.URL)
+		for _, e := range read.Cluster.Spec.Kubernetes.Digests.Entries {
+			if firstUse(e.Key) < 0 && withoutVersion(e.Key) == withoutVersion(k.URL) {
+				k.Outdated = append(k.Outdated, e.Key)
+			}
+		}
+		all = append(all, k.Missing)
+	}
+	return all
+}
+
+// programs returns the programs that machines fetch.
+func programs(read *generate.Result) (all []keyed) {
 	kubernetes := read.Cluster.Spec.Kubernetes
 	version, err := kube.Parse(kubernetes.Version.V)
 	if err != nil {
@@ -115,12 +159,11 @@ func programs(read *generate.Result) (all []Missing) {
 		}
 		for _, program := range fetched {
 			_, given := kubernetes.Digests.Get(program.URL)
-			if program.URL == "" || given || seen[program.URL] || program.OrInRelease().Digest != "" {
+			if program.URL == "" || seen[program.URL] {
 				continue
 			}
 			seen[program.URL] = true
-			at.Path = decode.JoinPath("spec.kubernetes.digests", program.URL)
-			all = append(all, Missing{At: at, URL: program.URL, Kind: Program})
+			all = append(all, keyed{Missing{At: at, URL: program.URL}, given || program.OrInRelease().Digest != ""})
 		}
 	}
 	return all
@@ -139,6 +182,14 @@ func (m Missing) Line(digest string) string {
 	default:
 		return "sha256: " + digest
 	}
+}
+
+// WriteInto returns a file of the spec with the digest. At has to be a place in that file.
+func (m Missing) WriteInto(file []byte, digest string) ([]byte, error) {
+	if m.Kind == Program {
+		return decode.SetBelow(file, []string{"spec", "kubernetes", "digests", m.URL}, digest, m.Outdated)
+	}
+	return decode.SetNextTo(file, strings.TrimSuffix(m.At.Path, ".sha256"), [2]string{m.field, m.URL}, [2]string{"sha256", digest})
 }
 
 // quoted returns a text with quotes if YAML would not read it as a text inside braces. A digest may look like a number.

@@ -23,18 +23,28 @@ type addon struct {
 	name, digest string
 	// variable is the array of the job that gets item.
 	variable, item string
+	isChart        bool
+}
+
+// planned returns the line of the plan.
+func (a addon) planned() string {
+	if a.isChart {
+		return "install the add-on " + a.name + ", with its CRDs"
+	}
+	return "install the add-on " + a.name
 }
 
 func (r *request) addonsIn(conf change.Conf, files change.Record) (all []addon) {
 	digest := func(parts ...string) string { return r.digest("add-on", parts...) }
 	of := func(file string) string { return change.Describe(files[file]).Digest }
 	for _, file := range conf.List("MANIFESTS") {
-		all = append(all, addon{path.Base(file), digest(of(file)), "cni_files", file})
+		all = append(all, addon{path.Base(file), digest(of(file)), "cni_files", file, false})
 	}
-	for i, row := range conf.Rows("ADDON_NAMES", "ADDON_NAMESPACES", "ADDON_FILES", "ADDON_SHA256", "ADDON_VALUES") {
+	rows := conf.Rows("ADDON_NAMES", "ADDON_NAMESPACES", "ADDON_FILES", "ADDON_SHA256", "ADDON_VALUES", "ADDON_DEFAULT_NAMESPACES")
+	for i, row := range rows {
 		name, _, _ := strings.Cut(row[0], "?") // a URL may have a login or a signature
-		name = path.Join(row[1], path.Base(name))
-		all = append(all, addon{name, digest(name, cmp.Or(row[3], of(row[2])), of(row[4])), "addons", strconv.Itoa(i)})
+		name = path.Join(cmp.Or(row[1], row[5]), path.Base(name))
+		all = append(all, addon{name, digest(name, cmp.Or(row[3], of(row[2])), of(row[4])), "addons", strconv.Itoa(i), row[1] != ""})
 	}
 	return all
 }
@@ -112,7 +122,7 @@ func (p *clusterPlanner) compareAddons(founder *machine) {
 			p.plan.Changes.Addf("", "keep the add-on %s as it is", a.name)
 		case p.hasAllPlanes():
 			p.addons = append(p.addons, a)
-			p.plan.Changes.Addf("", "install the add-on %s", a.name)
+			p.plan.Changes.Add("", a.planned())
 			title := "the add-on " + a.name
 			p.edits = append(p.edits, edit{title: title, part: title, was: p.installed(a, wanted), is: a.digest})
 			if path.Base(a.name) == "cilium" {

@@ -52,7 +52,7 @@ func (in *inquirer) check(ctx context.Context) error {
 		return err
 	}
 	return errors.Join(in.checkMissingDownloads(ctx), in.checkKeys(ctx), in.checkDrains(ctx), in.checkRemovedAPIs(ctx),
-		in.checkKubeadmAddons(ctx), in.checkDNS(ctx))
+		in.checkKubeadmAddons(ctx), in.checkDNS(ctx), in.checkMovedFiles(ctx))
 }
 
 // checkDrains says what the drains will cost, and what may hold them up.

@@ -25,6 +25,7 @@ func ruleAirGapped(c *checker, m plan.Machine) {
 	}
 	c.site.checkSources(m)
 	c.site.checkFiles(m)
+	c.site.checkCharts(m)
 	c.site.checkImages(m)
 	c.site.checkHiddenImages(m)
 	c.site.checkServers(m)
@@ -136,6 +137,28 @@ func (s *site) checkFiles(m plan.Machine) {
 	}
 }
 
+func (s *site) checkCharts(m plan.Machine) {
+	releases := s.spec.AllReleases()
+	for _, a := range m.Addons {
+		for _, source := range a.Sources {
+			release := releases[slices.IndexFunc(releases, func(r spec.Release) bool { return r.Named == a.Chart })]
+			u := use{at: release.Chart.At, address: source.Server, what: "the chart " + a.Name}
+			switch host, _, _ := source.Image(); {
+			case source.Mirror != "":
+				u.at = s.places[source.Mirror]
+				u.instead = "write a mirror inside the site"
+			case source.Repo != "":
+				u.instead = "write mirror: URL under airGapped, or a repo inside the site"
+			case m.Runtime.Name == "docker":
+				u.instead = "name a copy inside the site"
+			default:
+				u.instead = mirrorAdvice(m, spec.RegistryName(host))
+			}
+			s.check(m, u)
+		}
+	}
+}
+
 // checkImages takes no offence at a registry that has a mirror. A runtime asks it only for what the mirror lacks.
 func (s *site) checkImages(m plan.Machine) {
 	unless := mirror.ImagesDoubt(m)
@@ -169,7 +192,7 @@ func isForAll(e decode.Entry[spec.Registry]) bool { return e.Key == spec.AllRegi
 // checkHiddenImages is for add-ons whose manifests only the machine sees. Their images can be in any registry.
 func (s *site) checkHiddenImages(m plan.Machine) {
 	hidden := map[problem.At]string{}
-	for _, release := range slices.Concat(s.spec.NetworkReleases(), s.spec.Releases()) {
+	for _, release := range s.spec.AllReleases() {
 		hidden[release.At] = "the chart " + release.Name
 	}
 	for _, manifest := range s.spec.Manifests.Items {

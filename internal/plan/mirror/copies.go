@@ -19,6 +19,8 @@ type Copy struct {
 	From, To string
 	// Suite is that of a source for apt, with its components.
 	Suite string
+	// Repo and Version are those of a chart.
+	Repo, Version string
 }
 
 // copies has nothing twice.
@@ -28,12 +30,13 @@ func (c copies) add(from, to, suite string) {
 	if from == to {
 		from = ""
 	}
-	c[Copy{from, to, suite}] = true
+	c[Copy{From: from, To: to, Suite: suite}] = true
 }
 
 func (c copies) sorted() []Copy {
 	return slices.SortedFunc(maps.Keys(c), func(a, b Copy) int {
-		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To), cmp.Compare(a.Suite, b.Suite))
+		return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To), cmp.Compare(a.Suite, b.Suite),
+			cmp.Compare(a.Version, b.Version))
 	})
 }
 
@@ -110,6 +113,25 @@ func pulledAs(m plan.Machine, image string) string {
 	return first.URL.Host + project + "/" + rest
 }
 
+// ChartCopies returns the charts that some machines have from registries and repositories.
+func ChartCopies(machines []plan.Machine) []Copy {
+	found := copies{}
+	for _, m := range machines {
+		for _, a := range m.Addons {
+			switch chart := a.Chart; {
+			case !chart.Known():
+			case a.URL != "":
+				found[Copy{From: chart.Chart, To: a.URL, Repo: chart.Repo, Version: chart.Version}] = true
+			case a.Sources[0].Mirror != "":
+				found[Copy{From: chart.Chart, To: a.Sources[0].Chart, Version: chart.Version}] = true
+			default:
+				found.add("", chart.Key(), "")
+			}
+		}
+	}
+	return found.sorted()
+}
+
 // SourceCopies returns the package sources of some machines, with their architectures in place of the variables.
 func SourceCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
 	found := copies{}
@@ -147,7 +169,9 @@ func FileCopies(cluster *spec.Cluster, machines []plan.Machine) []Copy {
 	for _, m := range machines {
 		settings := m.Variables()
 		originals := originalFiles(m, settings)
-		urls := Files(m)
+		urls := slices.DeleteFunc(Files(m), func(url string) bool { // ChartCopies has these
+			return slices.ContainsFunc(m.Addons, func(a plan.Addon) bool { return a.Chart.Known() && a.URL == url })
+		})
 		for _, url := range settings["KEY_URLS"] {
 			urls = append(urls, copiesOfKey(url, m.Version)...)
 		}

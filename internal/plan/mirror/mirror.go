@@ -25,6 +25,8 @@ type List struct {
 	Packages []string
 	// URLs are the addresses of files: keys of package sources, programs, archives of images, charts and manifests.
 	URLs []string
+	// NamedCharts are the arguments of helm pull for each chart from a registry or repository.
+	NamedCharts []string
 	// KeyCopies are further addresses at which machines look for the keys in URLs. They need not exist.
 	KeyCopies []string
 	// Sources are the addresses of the package sources that muster writes.
@@ -42,6 +44,7 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 	images := set{}
 	packages := set{}
 	urls := set{}
+	namedCharts := set{}
 	keyCopies := set{}
 	sources := set{}
 	manifests := set{}
@@ -52,6 +55,11 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 		packages.add(packagesOf(m, settings)...)
 		packages.add(slices.DeleteFunc(decode.Strings(m.Target.Packages.Extra), isURL)...)
 		urls.add(Files(m)...)
+		for _, a := range m.Addons {
+			if a.Chart.Known() {
+				namedCharts.add(a.ForHelm())
+			}
+		}
 		for _, url := range settings["KEY_URLS"] {
 			keyCopies.add(copiesOfKey(url, version)...)
 		}
@@ -88,7 +96,7 @@ func Of(version kube.Version, machines, all []plan.Machine) List {
 	}
 	maps.DeleteFunc(keyCopies, func(url string, _ bool) bool { return urls[url] })
 	return List{Images: images.sorted(), Packages: packages.sorted(), URLs: urls.sorted(), KeyCopies: keyCopies.sorted(),
-		Sources: sources.sorted(), UsesImageSources: usesImageSources, Manifests: manifests.sorted(),
+		Sources: sources.sorted(), UsesImageSources: usesImageSources, Manifests: manifests.sorted(), NamedCharts: namedCharts.sorted(),
 		Charts: slices.SortedFunc(maps.Values(charts), func(a, b plan.Addon) int { return strings.Compare(a.Name, b.Name) })}
 }
 

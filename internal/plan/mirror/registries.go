@@ -27,26 +27,7 @@ func RuntimeLists(m plan.Machine) spec.RegistryLists {
 
 // OfRegistry returns the URLs of the mirrors that a machine asks before a registry, in their order.
 func OfRegistry(m plan.Machine, registry string) []string {
-	var own, forAll []string
-	hasOwn := false
-	if registry == spec.DockerHub {
-		own = decode.Strings(RuntimeLists(m).RegistryMirrors)
-		hasOwn = len(own) > 0
-	}
-	for _, e := range m.Target.Registries.Entries {
-		switch spec.RegistryName(e.Key) {
-		case registry:
-			own = append(own, decode.Strings(e.Value.Mirrors)...)
-			hasOwn = hasOwn || e.Value.Mirrors.Set
-		case spec.AllRegistries:
-			forAll = decode.Strings(e.Value.Mirrors)
-		}
-	}
-	isMirror := func(address string) bool { name, _, _ := m.Target.RegistryAt(address); return name == registry }
-	if hasOwn || slices.ContainsFunc(forAll, isMirror) {
-		return own
-	}
-	return forAll
+	return m.Target.MirrorsOf(registry, decode.Strings(RuntimeLists(m).RegistryMirrors))
 }
 
 // ImagesDoubt says why the machine may get an image without the registries and their mirrors, or returns "".

@@ -141,7 +141,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 			m.State = "undone confirm"
 			return change.Observed{"state": Unconfirmed}
 		}
-	case "missing_downloads", "offers", "updates":
+	case "missing_downloads", "digest_at_url", "offers", "updates":
 		return change.Observed{function: m.Answers[function]}
 	case "pod_network":
 		return change.Observed{"service": cmp.Or(m.Answers["service"], "reached"), "peer": cmp.Or(m.Answers["peer"], "reached")}

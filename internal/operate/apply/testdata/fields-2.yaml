@@ -12,7 +12,7 @@ spec:
       scheduler: rr # or wrr
   crio: {config: {crio: {runtime: {pids_limit: 2001}}}}
   helm: {url: "https://example.com/helm1.tar.gz", sha256: a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1}
-  cni: {cilium: {chart: "https://example.com/cilium-1.19.1.tgz", sha256: a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1}}
+  cni: {cilium: {chart: "https://example.com/cilium-1.19.1.tgz", valuesFiles: [./values1.yaml], sha256: a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1}}
   system:
     firewall: disabled # or ports
   network:

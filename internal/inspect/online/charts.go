@@ -1,0 +1,238 @@
+package online
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/Masterminds/semver/v3"
+
+	"muster/internal/decode"
+	"muster/internal/generate"
+	"muster/internal/plan"
+	"muster/internal/spec"
+)
+
+// checkCharts is for the charts that Helm pulls.
+func (m *machine) checkCharts(ctx context.Context) {
+	each(m.Addons, func(a plan.Addon) { m.checkChart(ctx, a) })
+}
+
+// checkChart reports each source that fails before one has the chart, as checkImage does.
+func (m *machine) checkChart(ctx context.Context, a plan.Addon) {
+	g := gap{m.placeOfAddon(a), harmful, "the chart " + a.Chart.Key(), "correct its name, version or digest, or copy it there"}
+	if slices.ContainsFunc(m.result.Cluster.Spec.CNI.Releases(), func(r spec.Release) bool { return r.Named == a.Chart }) {
+		g.weight = fatal
+	}
+	var refusals []string
+	for _, source := range a.Sources {
+		digest, err := m.chartDigest(ctx, source)
+		if err == nil && digest == a.SHA256 {
+			m.found(goodFile, a.Chart.Key())
+			g.weight = likely
+			g.instead = "the machines will pull it from " + source.Server + ", if they reach that"
+			break
+		}
+		switch {
+		case err == nil:
+			refusals = append(refusals, fmt.Sprintf("at %s its SHA-256 is %s, and not %s", source.Server, digest, a.SHA256))
+		case errors.Is(err, errTooLarge):
+			m.cannotCheck(g.at, "%s: %v", g.what, err)
+		case isSilence(err):
+			m.failed(g, err)
+		default:
+			refusals = append(refusals, err.Error())
+		}
+		if isUnknown(err) {
+			g.weight = likely
+		}
+	}
+	if len(refusals) > 0 {
+		m.failed(g, errors.New(strings.Join(refusals, ", and ")))
+	}
+}
+
+// ChartDigest returns the SHA-256 of the file that helm pull saves. It asks the chart's publisher, and then the mirrors,
+// with the CAs and logins of a control plane. mirror is the one that has answered, or "". The spec may have errors.
+func (c Checker) ChartDigest(ctx context.Context, read *generate.Result, chart spec.NamedChart) (digest, mirror string, err error) {
+	m, err := c.unplanned(read)
+	if err != nil {
+		return "", "", err
+	}
+	ctx, cancel := context.WithTimeout(ctx, c.Whole)
+	defer cancel()
+	sources := m.Target.ChartSources(chart)
+	last := len(sources) - 1
+	var refusals []string
+	for _, source := range slices.Concat(sources[last:], sources[:last]) {
+		if err := m.readsFilesOf(source.Server); err != nil {
+			return "", "", err
+		}
+		digest, err := m.chartDigest(ctx, source)
+		if err == nil {
+			return digest, source.Mirror, nil
+		}
+		if none, is := errors.AsType[*silence](err); is && none.instead != "" {
+			err = fmt.Errorf("%w: %s", err, none.instead)
+		}
+		refusals = append(refusals, err.Error())
+	}
+	site := read.Cluster.Spec.AirGapped
+	if address := site.ChartOnMirror(chart, m.Target.System.Hosts.Items); address != "" {
+		digest, err := m.digestOfPacked(ctx, request{route: m.route, url: address})
+		if err == nil {
+			return digest, site.Mirror.V, nil
+		}
+		refusals = append(refusals, err.Error())
+	}
+	return "", "", errors.New(strings.Join(refusals, ", and "))
+}
+
+// unplanned returns the first control plane of a spec without plans. It takes this computer's proxy, and not the spec's.
+func (c Checker) unplanned(read *generate.Result) (*machine, error) {
+	targets := read.Cluster.Targets()
+	first := slices.IndexFunc(targets, spec.Target.IsControlPlane)
+	if first < 0 {
+		return nil, errors.New("the spec has no control plane, whose registries say how to reach it")
+	}
+	m := (&run{Checker: c, result: read, pins: true}).machine(Boot{Machine: plan.Machine{Target: targets[first]}})
+	m.route = route{hosts: m.route.hosts, ofGen: true}
+	for _, name := range decode.Strings(m.Target.TrustedCAs) {
+		data, err := read.Input.ReadFile(name)
+		if err != nil {
+			return nil, err
+		}
+		certificates, _, _ := spec.Certificates(data) // gen check reports a file without one
+		m.route.cas += string(certificates)
+	}
+	return m, nil
+}
+
+// readsFilesOf returns an error if the CA or password of a server cannot be read.
+func (m *machine) readsFilesOf(server string) error {
+	_, settings, _ := m.Target.RegistryAt(server)
+	for _, name := range []spec.Value[string]{settings.CA, settings.Password.Source} {
+		if !name.Set {
+			continue
+		}
+		if _, err := m.result.Input.ReadFile(name.V); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *machine) chartDigest(ctx context.Context, source spec.ChartSource) (string, error) {
+	server, err := url.Parse(source.Server)
+	if err != nil {
+		return "", errors.New("its server's URL cannot be read")
+	}
+	e := m.endpoint(*server)
+	if err := e.unaskable(); err != nil {
+		return "", err
+	}
+	e.route.insecure = source.Insecure
+	if source.Repo != "" {
+		return m.digestInRepository(ctx, e, source.NamedChart)
+	}
+	e.url += "/v2"
+	e.orHTTP = source.Insecure && source.Mirror == ""
+	return m.digestInRegistry(ctx, e, source.NamedChart)
+}
+
+// chartLayers are the media types of the layer that is the packed chart. Source: pkg/registry of Helm 4.2.
+var chartLayers = []string{"application/vnd.cncf.helm.chart.content.v1.tar+gzip", "application/tar+gzip"}
+
+var layerDigest = regexp.MustCompile(`^sha256:([0-9a-f]{64})$`)
+
+func (m *machine) digestInRegistry(ctx context.Context, e endpoint, chart spec.NamedChart) (string, error) {
+	_, repository, tag := chart.Image()
+	manifest, err := m.firstDocument(ctx, &e, repository, "manifests/"+tag)
+	if errors.Is(err, errMissing) {
+		other, hadV := strings.CutPrefix(tag, "v")
+		if !hadV {
+			other = "v" + tag
+		}
+		if m.hasManifest(ctx, e, repository, other) == nil {
+			return "", fmt.Errorf("%s calls this version %s", e.host(), strings.ReplaceAll(other, "_", "+"))
+		}
+	}
+	if err != nil {
+		return "", err
+	}
+	for _, layer := range manifest.Layers {
+		if found := layerDigest.FindStringSubmatch(layer.Digest); found != nil && slices.Contains(chartLayers, layer.MediaType) {
+			return found[1], nil
+		}
+	}
+	return "", fmt.Errorf("what %s has under this name is no chart", e.host())
+}
+
+// digestInRepository hashes the download, because the digests in an index are sometimes wrong, and Helm ignores that.
+func (m *machine) digestInRepository(ctx context.Context, e endpoint, chart spec.NamedChart) (string, error) {
+	q := request{route: e.route, url: below(e.url, "index.yaml"), authorization: e.login, limit: 4 * m.List}
+	text, err := m.whole(ctx, q)
+	if err != nil {
+		return "", fmt.Errorf("its index.yaml: %w", err)
+	}
+	index, err := decode.HelmIndex(text)
+	if err != nil {
+		return "", doubtf("%s: %v", q.url, err)
+	}
+	listed, err := listedURL(index[chart.Chart], chart.Version)
+	if err != nil {
+		return "", fmt.Errorf("%s %w", q.url, err)
+	}
+	if inRegistry := spec.NameChart(listed, "", ""); inRegistry.Known() {
+		inRegistry.Version = cmp.Or(inRegistry.Version, chart.Version)
+		sources := m.Target.ChartSources(inRegistry)
+		return m.chartDigest(ctx, sources[len(sources)-1]) // Helm follows the index, past any mirror
+	}
+	base, _ := url.Parse(q.url) // it has answered
+	address, err := base.Parse(listed)
+	if err != nil {
+		return "", fmt.Errorf("%s has no valid URL for it", q.url)
+	}
+	q.url = address.String()
+	if address.Scheme != base.Scheme || address.Host != base.Host {
+		q.authorization = ""
+	}
+	return m.digestOfPacked(ctx, q)
+}
+
+// listedURL chooses as Helm does: the same text, or else the same version with another v or build.
+func listedURL(entries []decode.IndexEntry, version string) (string, error) {
+	if len(entries) == 0 {
+		return "", errors.New("has no chart of this name")
+	}
+	i := slices.IndexFunc(entries, func(e decode.IndexEntry) bool { return e.Version == version })
+	if wanted, err := semver.NewVersion(version); i < 0 && err == nil {
+		i = slices.IndexFunc(entries, func(e decode.IndexEntry) bool {
+			listed, err := semver.NewVersion(e.Version)
+			return err == nil && listed.Equal(wanted)
+		})
+	}
+	if i < 0 || len(entries[i].URLs) == 0 {
+		return "", fmt.Errorf("does not have this version; the first that it lists is %.40q", entries[0].Version)
+	}
+	return entries[i].URLs[0], nil
+}
+
+func (m *machine) digestOfPacked(ctx context.Context, q request) (string, error) {
+	q.limit = m.List
+	packed, err := m.whole(ctx, q)
+	if err != nil {
+		return "", fmt.Errorf("%s: %w", shown(q.url), err)
+	}
+	if !bytes.HasPrefix(packed, []byte("\x1f\x8b")) {
+		return "", fmt.Errorf("%s is not a packed chart", shown(q.url))
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(packed)), nil
+}

@@ -1,0 +1,103 @@
+package plan
+
+import (
+	"fmt"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/base/yamltext"
+	"muster/internal/node"
+	"muster/internal/spec"
+)
+
+// chartSources returns the places from which Helm tries to pull a chart. It leaves out a registry outside an air-gapped
+// site if that has a mirror.
+func (m *machine) chartSources(chart spec.NamedChart) []spec.ChartSource {
+	all := m.ChartSources(chart)
+	last := len(all) - 1
+	if site := m.Cluster.Spec.AirGapped; last > 0 && site.Known() && !site.Has(spec.HostOf(all[last].Server), m.System.Hosts.Items) {
+		return all[:last]
+	}
+	return all
+}
+
+// planChartPulls tells pull_chart of addons.sh what to try, in order. Helm does not read the container runtime's settings,
+// so it gets the CAs and logins of registries in files of its own.
+func (m *machine) planChartPulls(addons []Addon) {
+	if !slices.ContainsFunc(addons, func(a Addon) bool { return len(a.Sources) > 0 }) {
+		return
+	}
+	registries := m.knownRegistries()
+	logins := slices.Clone(registries) // the index of a repository may lead to any of them
+	var indexes, cas, arguments []string
+	var repositories []any
+	for i, a := range addons {
+		for _, source := range a.Sources {
+			r, _ := m.registryAt(registries, source.Server)
+			ca := m.addChartCA(r, cas)
+			if source.Repo != "" {
+				alias := fmt.Sprint("repo", i)
+				source.Chart = alias + "/" + source.Chart
+				repositories = append(repositories, object{"name": alias, "url": source.Repo, "insecure_skip_tls_verify": source.Insecure,
+					"username": r.username, "password": r.password.Reveal()})
+			} else {
+				r.name, _, _ = source.Image() // Helm does not know that port 443 may be left out
+				logins = append(logins, r)
+			}
+			for _, words := range pullArguments(source) {
+				indexes = append(indexes, strconv.Itoa(i))
+				cas = append(cas, ca)
+				arguments = append(arguments, words)
+			}
+		}
+	}
+	m.conf.setList("HELM_PULL_ADDONS", indexes)
+	m.conf.setList("HELM_PULL_ARGS", arguments)
+	m.conf.setList("HELM_PULL_CAS", cas)
+	if text := loginFile(logins, nameForDocker); text != nil {
+		m.addManifest(node.File{Path: path.Join(addonsFolder, "logins.json"), Mode: 0o600, Contents: text, At: m.Registries.At})
+	}
+	m.addChartRepositories(repositories)
+}
+
+// pullArguments returns those of helm pull for each try at a source. No word has a blank.
+func pullArguments(source spec.ChartSource) []string {
+	chart := source.Chart + " --version " + source.Version
+	const unverified, plain = " --insecure-skip-tls-verify", " --plain-http"
+	switch {
+	case source.Repo == "" && strings.HasPrefix(source.Server, "http:"):
+		return []string{chart + plain}
+	case !source.Insecure:
+		return []string{chart}
+	case source.Repo == "" && source.Mirror == "":
+		return []string{chart + unverified, chart + plain}
+	}
+	return []string{chart + unverified}
+}
+
+// addChartCA returns the path of a registry's CA, or "" if it has none.
+func (m *machine) addChartCA(r registry, written []string) string {
+	if r.ca == nil {
+		return ""
+	}
+	file := caFile(path.Join(manifests, addonsFolder), r)
+	if !slices.Contains(written, file) {
+		m.addFile(node.File{Path: file, Mode: 0o644, Contents: r.ca, At: r.at})
+	}
+	return file
+}
+
+// addChartRepositories writes what helm repo add would, because helm pull --repo takes a password only as an argument.
+func (m *machine) addChartRepositories(repositories []any) {
+	if len(repositories) == 0 {
+		return
+	}
+	at := m.Cluster.Spec.Charts.At
+	text, err := yamltext.Marshal(object{"repositories": repositories})
+	if err != nil {
+		m.problems.Errorf(at, "", "Helm's repositories cannot be written: %v", err)
+	}
+	m.addManifest(node.File{Path: path.Join(addonsFolder, "repositories.yaml"), Mode: 0o600, Contents: text, At: at})
+}

@@ -1,0 +1,14 @@
+package project
+
+import "muster/internal/inspect/pin"
+
+// Pin writes a digest into the file of the spec that has its URL or version.
+func (p *Project) Pin(m pin.Missing, digest string) error {
+	in := p.Layers().OriginNextTo(m.At)
+	m.At = in.At
+	if in.File != p.Spec { // other clusters that share the file may be at those versions
+		m.Outdated = nil
+	}
+	_, err := editSpec(in.File, func(text []byte) ([]byte, error) { return m.WriteInto(text, digest) })
+	return err
+}

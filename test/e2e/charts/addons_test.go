@@ -1,0 +1,43 @@
+//go:build e2e
+
+package charts
+
+import (
+	"flag"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"testing"
+)
+
+var tools = flag.String("tools", "", "the folder that test/tools/charts.sh has filled")
+
+// withEachHelm runs a script, which prints only what is wrong.
+func withEachHelm(t *testing.T, command ...string) {
+	root, err := filepath.Abs("../../..")
+	must(t, err)
+	for _, helm := range []string{"helm3", "helm4"} {
+		t.Run(helm, func(t *testing.T) {
+			folder := t.TempDir()
+			script := exec.Command(command[0], command[1:]...)
+			script.Env = []string{"ROOT=" + root, "HOME=" + folder, "TOOLS=" + *tools, "HELM=" + helm, "PATH=" + os.Getenv("PATH")}
+			if out, err := script.CombinedOutput(); err != nil || len(out) > 0 {
+				log, _ := os.ReadFile(folder + "/log") // the script may not have got so far
+				t.Errorf("%v\n%s\nThe log:\n%s", err, out, log)
+			}
+		})
+	}
+}
+
+// gen pins and checks charts in real registries and repositories, and a control plane's script pulls them.
+func TestSources(t *testing.T) {
+	withEachHelm(t, "unshare", "--net", "--pid", "--fork", "--kill-child", "bash", "sources.sh")
+}
+
+// Helm sees the same values in a file as in what gen makes of it.
+func TestValuesAsHelm(t *testing.T) { withEachHelm(t, "bash", "values.sh") }
+
+// The step of gen apply leaves the CRDs that a new cluster gets, and deletes none.
+func TestUpgrades(t *testing.T) {
+	withEachHelm(t, "../../../templates/testdata/kubectl/server.sh", *programs, "upgrades.sh")
+}

@@ -1,0 +1,40 @@
+# shellcheck shell=bash
+# Plays a control plane in the folder $HOME, with the files that gen renders and the real scripts.
+cd "$HOME" || exit
+exec 4>&1 &>log
+PATH=$TOOLS/$HELM/bin:$TOOLS/usr/bin:$ROOT/bin:$PATH
+
+wrong() { echo "WRONG: $*" | tee /dev/fd/4; }
+must() { "$@" || wrong "this failed: $*"; }
+same() { [[ $2 == "$3" ]] || wrong "$1: got '$2', want '$3'"; }
+
+# says TEXT COMMAND...
+says() { grep -qE "$1" <<<"$("${@:2}" 2>&1 | tee said)" || wrong "${*:2} does not say '$1', but: $(<said)"; }
+
+# spec LINE...
+spec() {
+  printf '%s\n' 'apiVersion: muster/v1' 'kind: Cluster' 'metadata: {name: k8s}' 'spec:' >cluster.yaml
+  printf '  %s\n' 'profile: debian12-containerd' 'nodes: [{name: cp1, role: control-plane, address: 10.9.0.11}]' "$@" >>cluster.yaml
+}
+
+# chart FOLDER VERSION
+chart() {
+  mkdir -p "$1"/{crds,templates}
+  printf 'apiVersion: v2\nname: %s\nversion: %s\n' "${1##*/}" "$2" >"$1/Chart.yaml"
+}
+
+render() {
+  rm -rf out
+  gen -spec cluster.yaml -out out &>rendered || wrong "$(<rendered)"
+  sed "s|/etc/muster/|$HOME/out/nodes/cp1/files&|g" out/nodes/cp1/files/etc/muster/node.conf >node.conf
+}
+
+# on_machine FUNCTION ARGUMENT...: it is a new shell, because bash ignores set -e in a condition.
+on_machine() {
+  bash -ec 'step() { :; }
+    for file in lib fetch control-plane addons crds apply/addons; do . "$ROOT/templates/scripts/$file.sh"; done
+    . ./node.conf
+    STATE=$HOME/state SCRATCH=$HOME/run/addon
+    set -o pipefail
+    "$@"' bash "$@"
+}

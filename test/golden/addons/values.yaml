@@ -1,0 +1,1 @@
+podLabels: {team: platform}
