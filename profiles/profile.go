@@ -515,6 +515,10 @@ func AllNames() []string {
 
 // Find returns the text of a built-in profile, and the name of its file; an error is fs.ErrNotExist if no profile has the name.
 func Find(name string) (file string, data []byte, err error) {
+	// Only an alias needs the headers of all profiles.
+	if data, err := Builtin.ReadFile(name + ".yaml"); err == nil {
+		return name + ".yaml", data, nil
+	}
 	file, known := files()[name]
 	if !known {
 		return "", nil, fs.ErrNotExist

@@ -93,6 +93,8 @@ func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata", RequireExplicitExec: true, RequireUniqueNames: true, UpdateScripts: *update,
 		Setup: func(env *testscript.Env) error {
+			// The scripts start gen a thousand times, and collecting its small heap is a sixth of their time.
+			env.Vars = append(env.Vars, "GOGC=off", "GOMEMLIMIT=256MiB")
 			spec, err := os.ReadFile("../../examples/tutorial/cluster.yaml")
 			if err != nil {
 				return err
