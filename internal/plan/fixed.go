@@ -59,7 +59,7 @@ type fixedSetting struct {
 	keys []string
 	// name is what messages call it. Without a name they have the last element of the key.
 	name string
-	// manual is its entry in the manual's table, unless another row's covers it.
+	// manual is its entry in the manual's list, unless another row's covers it.
 	manual string
 	why    string
 	// advice gets the old value. If it is nil, the advice is asItWas.
@@ -94,7 +94,7 @@ var fixedSettings = []fixedSetting{
 		why: "its kubeconfigs keep the old name"},
 	{keys: words(AdvertiseAddress), name: "the address of a control plane", manual: "a control plane's address",
 		why: "etcd and its certificates keep the old one", advice: always(MovePlanes), harmless: onOneSideOnly},
-	{keys: words(BindPort), name: "apiServer.bindPort", manual: "ports", follows: words(endpoint),
+	{keys: words(BindPort), name: "apiServer.bindPort", manual: "the ports of the API and the rendezvous", follows: words(endpoint),
 		why: "its API servers keep the old port", harmless: onOneSideOnly},
 	{keys: words(ofAPIServer + "secure-port"), why: "its kubeconfigs and probes keep the old port"},
 	{keys: words(RendezvousPort), name: "the rendezvous' port", harmless: onOneSideOnly,
@@ -103,7 +103,7 @@ var fixedSettings = []fixedSetting{
 		why:    "the members of the store keep the old port, so a new control plane does not reach them",
 		advice: func(was string) string { return "write rendezvous: {raftPort: " + was + "}" }},
 
-	{keys: words(podSubnet, ofCluster+"*.extraArgs.cluster-cidr", proxyCIDR), manual: "`networking`",
+	{keys: words(podSubnet, ofCluster+"*.extraArgs.cluster-cidr", proxyCIDR), manual: "`networking`: subnets and DNS domain",
 		why: "its nodes keep their parts of the old network"},
 	{keys: words(ofControllers + "node-cidr-mask-size*"), manual: "`node-cidr-mask-size`", follows: words(podSubnet),
 		why: "its nodes keep their parts of the network"},
@@ -292,7 +292,7 @@ func FixedParts() (parts []string) {
 	return parts
 }
 
-// FixedInManual lists what a running cluster cannot take, for the manual's table.
+// FixedInManual returns the manual's list of what a running cluster cannot take.
 func FixedInManual() string {
 	var entries []string
 	for _, row := range fixedSettings {
@@ -300,5 +300,6 @@ func FixedInManual() string {
 			entries = append(entries, row.manual)
 		}
 	}
-	return strings.Join(append(entries, "another CNI plugin or backend", "an older or skipped version"), "; ")
+	entries = append(entries, "another CNI plugin or backend", "an older or skipped version")
+	return "- " + strings.Join(entries, "\n- ") + "\n"
 }

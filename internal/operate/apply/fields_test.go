@@ -21,6 +21,7 @@ import (
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
+	"muster/internal/plan"
 	"muster/internal/spec"
 	"muster/test/support/fake"
 )
@@ -213,4 +214,5 @@ func isUpToDate(t *testing.T, file, part, want string) {
 
 func TestTableInManual(t *testing.T) {
 	isUpToDate(t, "../../../docs/apply.md", `\| A change of .*\n(\|.*\n)*`, change.Table())
+	isUpToDate(t, "../../../docs/how-it-works.md", `- .metadata\.name.\n(- .*\n)*`, plan.FixedInManual())
 }

@@ -150,8 +150,9 @@ var Effects = []*Effect{
 		parts: "/etc/muster/rendezvous/grant /etc/muster/rendezvous/node.* /etc/muster/rendezvous/ca.crt " +
 			"/etc/muster/rendezvous/restore* /etc/muster/fetch.* */fetch-scripts.sh */fetch-bundle.sh */20-muster-fetch.conf " +
 			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD var:UPDATES_WITH"},
-	{Name: "cluster", Class: Refused, Fields: plan.FixedInManual(), parts: strings.Join(plan.FixedParts(), " "),
-		Does: "write it as it was, or make a new cluster. `gen diff`, `render` and `golden` warn of it"},
+	{Name: "cluster", Class: Refused, parts: strings.Join(plan.FixedParts(), " "),
+		Fields: "[what cannot change later](how-it-works.md#what-cannot-change-later)",
+		Does:   "write it as it was, or make a new cluster. `gen diff`, `render` and `golden` warn of it"},
 	{Name: "system", Class: NeedsNewMachine, Does: replaceIt,
 		Fields: "`profile`, unless it extends the machine's; `role`, `address`, `architecture`, `selinux`, `criSocket`",
 		parts: "profile architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
