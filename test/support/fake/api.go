@@ -44,7 +44,9 @@ func (c *Cluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	w.WriteHeader(code)
 	text, err := json.Marshal(answer)
 	Must(c.T, err)
-	c.ObjectBytes += len(text)
+	if request.URL.Path != Lease { // a slow host renews it more often
+		c.ObjectBytes += len(text)
+	}
 	_, _ = w.Write(text) // gen may have gone
 }
 
