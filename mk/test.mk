@@ -59,7 +59,7 @@ vet: go ## check formatting, the length of lines and go.mod, and run go vet, sta
 	go mod tidy -diff
 	$(lazy_gc) go vet ./...
 	$(lazy_gc) go vet -tags consumers ./...
-	go vet -tags e2e ./test/e2e ./test/e2e/netboot ./test/e2e/charts ./test/e2e/terraform ./internal/rendezvous/kubernetes
+	go vet -tags e2e ./test/e2e ./test/e2e/netboot ./test/e2e/charts ./test/e2e/disks ./test/e2e/terraform ./internal/rendezvous/kubernetes
 	$(staticcheck) -tags consumers,e2e ./...
 	for os in darwin windows; do GOOS=$$os GOFLAGS="$(types_only)" $(staticcheck) $(system_packages) || exit; done
 	@$(MAKE) --no-print-directory vet-rendezvous
@@ -108,8 +108,8 @@ test-deps: ## install the Debian packages that the tests need, when missing
 ##@ Test at length
 
 LONG_TESTS := check vet-e2e test-rendezvous test-race test-race-clusters test-schedules test-package test-unstable test-guests test-terraform \
-	test-disks \
-	test-netboot test-page test-ci-job test-pairs test-every-spec test-histories test-every-cut test-api-server test-charts $(E2E_CASE_TARGETS)
+	test-disks test-netboot test-page test-ci-job test-pairs test-every-spec test-histories test-every-cut test-api-server test-charts \
+	$(E2E_CASE_TARGETS)
 
 .PHONY: test-long test-pairs test-every-spec test-histories test-every-cut test-api-server
 test-long: test-deps build tools ## all long tests and end-to-end cases (hours), which test/README.md lists; a second run resumes the first
