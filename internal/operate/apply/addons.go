@@ -143,8 +143,12 @@ func (p *clusterPlanner) compareAddons(founder *machine) {
 	}
 	// An old form is forgotten before the new one is installed. If that fails halfway, the old spec installs it again.
 	names := namesByDigest(wanted)
+	advice := "remove it with kubectl or helm"
+	if len(p.addons) > 0 { // another namespace or file name makes another add-on
+		advice = "if a new add-on takes its place, do not delete it as a whole, because they may share objects such as CRDs"
+	}
 	for _, name := range pick.Without(slices.Sorted(maps.Values(p.record.Addons)), slices.Collect(maps.Values(names))) {
-		p.plan.Warnings.Addf("", "the add-on %s has left the spec, and stays in the cluster: remove it with kubectl or helm", name)
+		p.plan.Warnings.Addf("", "the add-on %s has left the spec, and stays in the cluster: %s", name, advice)
 	}
 	maps.DeleteFunc(p.record.Addons, func(digest, _ string) bool { return names[digest] == "" })
 }

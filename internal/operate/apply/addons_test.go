@@ -25,3 +25,15 @@ func TestNewSourceWithTheOldDigest(t *testing.T) {
 	says(t, c.to(Config{}, named("2.0.0", old)), "refused: .*web:2.0.0 has the digest of another version")
 	says(t, c.to(Config{}, named("2.0.0", other)), succeeds, "install the add-on default/web, with its CRDs")
 }
+
+func TestAddonWithAnotherNameMayShareItsObjects(t *testing.T) {
+	at := func(namespace, file string) string {
+		return `manifests: [{url: "https://example.com/` + file + `", namespace: ` + namespace +
+			", sha256: " + strings.Repeat("a", 64) + "}]"
+	}
+	c := start(t, at("one", "v1.yaml"))
+	for _, next := range []string{at("two", "v1.yaml"), at("one", "v2.yaml")} {
+		says(t, c.to(Config{Common: dryRun}, next), "one/v1.yaml has left the spec", "do not delete it as a whole", "!remove it with")
+	}
+	says(t, c.to(Config{Common: dryRun}), "one/v1.yaml has left the spec.*remove it with")
+}
