@@ -184,15 +184,17 @@ func (p *machinePlanner) decideEtcd(m *machine) {
 // mayDrain is false if no other machine takes a machine's pods. It refuses the run if one would, but is out of service.
 func (d *draft) mayDrain(m *machine) bool {
 	others := rolling.Alternatives(d.all, m.Node, m.pods)
-	takesPods := func(n *session.Node) bool { // a machine outside of the run keeps its cordon
-		return rolling.TakesPods(n) && (!n.Object.Spec.Unschedulable || session.NodesOf(d.machines).Has(n.Name))
-	}
-	if slices.ContainsFunc(others, takesPods) {
+	visited := session.NodesOf(d.machines)
+	if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.TakesPods(n, visited) }) {
 		return true
 	}
 	if len(others) > 0 && !rolling.IsCordoned(m.Node) { // a drained one has to get the update that mends it
-		d.plan.Refusals.Addf(m.Name, "its pods could only move to nodes that are cordoned or unhealthy: uncordon or mend %s, or add "+
-			"-no-drain, which stops pods whatever their disruption budgets say", session.NamesOf(others))
+		advice := "uncordon or mend"
+		if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.WhyBroken(n) != "" }) {
+			advice = "mend"
+		}
+		d.plan.Refusals.Addf(m.Name, "its pods could only move to nodes that are cordoned or unhealthy: %s %s, or add "+
+			"-no-drain, which stops pods whatever their disruption budgets say", advice, session.NamesOf(others))
 	}
 	return len(others) > 0
 }

@@ -40,9 +40,7 @@ func newDraft(found *survey) *draft {
 // choose finds the machines that the run may change, and names all others.
 func (d *draft) choose() {
 	for _, n := range d.readings {
-		if why := rolling.WhyBroken(n.Node); why != "" {
-			d.plan.Warnings.Add(n.Name, "an earlier run has left it broken: "+why)
-		}
+		rolling.WarnIfBroken(d.plan, n.Node)
 		switch m := n.machine; {
 		case n.trouble != nil && n.IsPlane && !n.isDeadPlane():
 			d.plan.Refusals.Addf(n.Name, "all control planes have to take part: %v", n.trouble)

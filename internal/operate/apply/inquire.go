@@ -57,7 +57,7 @@ func (in *inquirer) check(ctx context.Context) error {
 
 // checkDrains says what the drains will cost, and what may hold them up.
 func (in *inquirer) checkDrains(ctx context.Context) error {
-	forecast := in.drainer.Forecast(in.plan)
+	forecast := in.drainer.Forecast(in.plan, session.NodesOf(in.machines))
 	for _, m := range pick.Where(in.machines, isDrained) {
 		if err := forecast.Drain(ctx, m.Node); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/remove"
 	"muster/internal/operate/rolling"
 	"muster/internal/operate/session"
 	"muster/test/support/fake"
@@ -158,4 +159,18 @@ func TestBetweenDoesNotWaitForTheMachineThatIsDrainedAlready(t *testing.T) {
 	var progress strings.Builder
 	says(t, c.to(Config{Common: session.Config{Progress: &progress}, Patch: true, Reboot: true, Between: "exit 0"}), succeeds)
 	says(t, progress.String(), "w1: reboot", "!-between, before w1", "-between, before cp1")
+}
+
+func TestNoPlanCountsOnABrokenMachineThatItDoesNotCheck(t *testing.T) {
+	workers := fake.WithWorkers(2)
+	c := start(t, workers)
+	c.breaksAtBoot("w001", "peer", Config{}, workers)
+	c.AddPod("web", "w002", "ReplicaSet")
+	for _, cordoned := range []bool{true, false} {
+		c.Machines["w001"].Node.Spec.Unschedulable = cordoned
+		says(t, c.to(Config{Common: dryRun, Patch: true, Names: []string{"w002"}}, workers), "w002 +refused: .*: mend w001")
+		says(t, c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, workers)}, remove.Removal{Node: "w002"}),
+			"w001 +warning: .*left it broken", "w002 +warning: no other machine")
+		says(t, c.to(Config{Common: dryRun, Patch: true}, workers), "!refused|allows no other node")
+	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"muster/internal/base/problem"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/rolling"
 	"muster/internal/operate/session"
 )
 
@@ -35,6 +36,9 @@ func (p *planner) look(ctx context.Context) error {
 		return err
 	}
 	p.describe()
+	for _, n := range p.Nodes() {
+		rolling.WarnIfBroken(p.plan, n)
+	}
 	if err := p.describeAttached(ctx); err != nil {
 		return err
 	}
@@ -50,7 +54,7 @@ func (p *planner) look(ctx context.Context) error {
 	if p.conf == "" { // it is refused
 		return nil
 	}
-	return p.drainer.Forecast(p.plan).LastDrain(ctx, p.leaving)
+	return p.drainer.Forecast(p.plan, nil).LastDrain(ctx, p.leaving)
 }
 
 func (p *planner) refuse(texts ...string) { p.plan.Refusals.Add(p.Node, texts...) }

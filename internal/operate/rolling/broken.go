@@ -14,6 +14,13 @@ func WhyBroken(n *session.Node) string {
 	return before.Broken
 }
 
+// WarnIfBroken writes that into a plan.
+func WarnIfBroken(plan *session.Plan, n *session.Node) {
+	if why := WhyBroken(n); why != "" {
+		plan.Warnings.Add(n.Name, "an earlier run has left it broken: "+why)
+	}
+}
+
 // Hold is for a machine that its change has broken. It notes the cause for later runs and for gen status. A machine
 // that was not drained is cordoned too, unless no other one could take its pods.
 func (v *Visit) Hold(ctx context.Context, cause error) error {

@@ -17,14 +17,17 @@ type Forecast struct {
 	*session.Session
 	drainer *Drainer
 	plan    *session.Plan
+	visited session.Nodes
 	// counted lets the plan read each list once.
 	counted map[source]Replicas
 }
 
-// Forecast returns the one for all drains of a plan.
-func (d *Drainer) Forecast(plan *session.Plan) *Forecast {
-	return &Forecast{Session: d.Session, drainer: d, plan: plan, counted: map[source]Replicas{}}
+// Forecast returns the one for all drains of a plan. visited is as for TakesPods.
+func (d *Drainer) Forecast(plan *session.Plan, visited session.Nodes) *Forecast {
+	return &Forecast{Session: d.Session, drainer: d, plan: plan, visited: visited, counted: map[source]Replicas{}}
 }
+
+func (f *Forecast) takesPods(n *session.Node) bool { return TakesPods(n, f.visited) }
 
 // Drain is for a machine that takes pods again afterwards.
 func (f *Forecast) Drain(ctx context.Context, n *session.Node) error {
@@ -50,7 +53,7 @@ func (f *Forecast) LastDrain(ctx context.Context, n *session.Node) error {
 		return err
 	}
 	pods = slices.DeleteFunc(pods, kubeapi.Pod.Ending)
-	if len(pods) > 0 && !slices.ContainsFunc(Alternatives(f.Nodes(), n, pods), TakesPods) {
+	if len(pods) > 0 && !slices.ContainsFunc(Alternatives(f.Nodes(), n, pods), f.takesPods) {
 		f.plan.Warnings.Add(n.Name, "no other machine takes its pods, so they stay Pending")
 	}
 	f.warnOfEmptyDirs(n, pods)
@@ -139,7 +142,7 @@ func (f *Forecast) checkOutages(ctx context.Context, n *session.Node, pods []kub
 
 // canMove reports whether a pod's selectors, tolerations and volumes allow another Node that takes pods.
 func (f *Forecast) canMove(ctx context.Context, n *session.Node, pod kubeapi.Pod) (bool, error) {
-	others := pick.Where(f.Nodes(), func(other *session.Node) bool { return other != n && TakesPods(other) && pod.Fits(other.Object) })
+	others := pick.Where(f.Nodes(), func(other *session.Node) bool { return other != n && f.takesPods(other) && pod.Fits(other.Object) })
 	for _, volume := range pod.Spec.Volumes {
 		if volume.PersistentVolumeClaim.ClaimName == "" {
 			continue

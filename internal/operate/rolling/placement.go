@@ -19,18 +19,25 @@ func IsCordoned(n *session.Node) bool {
 	return n.Object.Metadata.Annotations[rendezvous.CordonAnnotation] != ""
 }
 
-// TakesPods reports whether a machine is well, and has no cordon that outlasts the run.
-func TakesPods(n *session.Node) bool {
+// TakesPods reports whether a machine is well, and has no cordon that outlasts the run. A run checks and uncordons
+// only the machines that it visits, so all others stay as an earlier run has left them.
+func TakesPods(n *session.Node, visited session.Nodes) bool {
 	isUnwell := slices.ContainsFunc(n.Object.Spec.Taints, func(t kubeapi.Taint) bool {
 		return t.IsOfCondition() && t.Key != "node.kubernetes.io/unschedulable"
 	})
-	return n.Object.Ready() && !isUnwell && (!n.Object.Spec.Unschedulable || IsCordoned(n))
+	if !n.Object.Ready() || isUnwell {
+		return false
+	}
+	if n.Object.Spec.Unschedulable {
+		return IsCordoned(n) && visited.Has(n.Name)
+	}
+	return WhyBroken(n) == "" || visited.Has(n.Name)
 }
 
 // HasOtherSchedulableNode reports whether a machine that is not drained too has no taint that would keep this one's pods off.
 func HasOtherSchedulableNode(all session.Nodes, n *session.Node, drained ...*session.Node) bool {
 	return slices.ContainsFunc(all, func(other *session.Node) bool {
-		return other != n && TakesPods(other) && hasOnlyTaintsOf(other, n) && !slices.Contains(drained, other)
+		return other != n && TakesPods(other, nil) && hasOnlyTaintsOf(other, n) && !slices.Contains(drained, other)
 	})
 }
 
