@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 
@@ -38,6 +39,23 @@ func (d Disk) hasData() bool {
 	return found || slices.Contains(d.holds, "PARTLABEL="+spec.DataPartition)
 }
 
+// hasOnlyBackupTable reports whether the first copy of a GPT is damaged. blkid then reads the backup, and the kernel
+// finds no partitions. The checksum alone does not tell, because there may be entries after the first block.
+func (d Disk) hasOnlyBackupTable() bool {
+	if d.signature != "gpt" || d.sector != sector || slices.ContainsFunc(d.holds, isPartitionID) {
+		return false
+	}
+	t, found := readTable(d.head)
+	if !found {
+		return true
+	}
+	entries := make([]byte, min(int64(le.Uint32(t.header[atEntryCount:]))*entrySize, mib))
+	copy(entries, t.entries)
+	return crc32.ChecksumIEEE(entries) != le.Uint32(t.header[atEntriesCRC:])
+}
+
+func isPartitionID(name string) bool { return strings.HasPrefix(name, "PARTUUID=") }
+
 // systemSize is where the data partition starts. The seed is before it, so neither the image nor the seed moves it.
 func (j Job) systemSize() int64 { return j.RootSize / mib * mib }
 
@@ -56,12 +74,11 @@ func (j Job) dataPartition(d Disk) (_ partition, kept bool) {
 // and UUID after those of its contents.
 func withoutData(holds []string) []string {
 	last := slices.Index(holds, "PARTLABEL="+spec.DataPartition) + 1
-	isEnd := func(name string) bool { return strings.HasPrefix(name, "PARTUUID=") }
-	if last == 0 || last == len(holds) || !isEnd(holds[last]) {
+	if last == 0 || last == len(holds) || !isPartitionID(holds[last]) {
 		return holds
 	}
 	first := last
-	for first > 0 && !isEnd(holds[first-1]) {
+	for first > 0 && !isPartitionID(holds[first-1]) {
 		first--
 	}
 	return slices.Concat(holds[:first], holds[last+1:])
@@ -74,6 +91,9 @@ func (j Job) checkData(d Disk) *Refusal {
 	switch {
 	case !found && (d.hasData() || (j.RootSize > 0 && len(d.head) < blockSize && !d.free())):
 		return refuse(repair, "the partition table of %s cannot be read, so %s cannot be kept", d, spec.DataPartition)
+	case !found && j.RootSize > 0 && d.hasOnlyBackupTable():
+		return refuse("restore it from its backup: run sfdisk --relocate gpt-bak-std "+d.Name()+" in a live system",
+			"the partition table of %s is damaged, and may have had %s", d, spec.DataPartition)
 	case found && (data.first > data.last || data.last >= uint64(d.Size/sector-backupSectors)):
 		return refuse(repair, "%s does not fit on %s", spec.DataPartition, d)
 	case found && data.start() != j.systemSize():
@@ -117,7 +137,7 @@ func (j Job) checkRootSize(d Disk) *Refusal {
 	case j.systemSize() < j.room():
 		return refuse("write a larger one, with room for packages and container images", "rootSize is too small: %s needs %d MiB",
 			i.name, j.room()/mib)
-	case d.Size < j.systemSize()+3*oldSignatures:
+	case d.Size < j.systemSize()+blankStart+oldSignatures:
 		return refuse("write a smaller one, or "+anotherDisk, "rootSize leaves no room for data on %s", d)
 	}
 	return nil

@@ -20,6 +20,8 @@ const (
 	blockSize = 4096
 	// oldSignatures is the part at the end of a disk that is erased.
 	oldSignatures = 8 * mib
+	// blankStart is the part at the start of a new data partition that is erased. The recipes of docs/disks.md check it.
+	blankStart = 16 * mib
 )
 
 // mark is the first block of a disk while it is being written. No firmware boots from it. Later releases have to know
@@ -112,7 +114,7 @@ func newPlan(j Job, d Disk) *Plan {
 		if kept {
 			p = beginPlan(slices.Concat(keepingMark, head[len(keepingMark):blockSize]), d.Size, data.end())
 		} else {
-			p.pieces = append(p.pieces, zeros(data.start(), oldSignatures), zeros(data.end()-oldSignatures, oldSignatures))
+			p.pieces = append(p.pieces, zeros(data.start(), blankStart), zeros(data.end()-oldSignatures, oldSignatures))
 		}
 	}
 
