@@ -179,3 +179,31 @@ func TestOverlappingSelectors(t *testing.T) {
 	r := newRack(t, 0, `MOUNTS_SELECTED=(muster-disk-{a,b}' ext4 0 5000000 data' 'muster-disk-c ext4 0 5000000 fast')`)
 	r.want(firstBoot, "mounts: done", r.add(""), r.add(""), r.add("echo DATA FAST >device/model"))
 }
+
+// A volume meets reinstalls with other specs, and one during which its disk is missing.
+func TestVolumeAfterChanges(t *testing.T) {
+	t.Parallel()
+	r := newRack(t, 0, `MOUNTS=("${MOUNTS[@]/$OLD/$NEW}") MOUNTS_SELECTED=("${MOUNTS_SELECTED[@]/$OLD/$NEW}")`)
+	old := r.add("")
+	r.want(firstBoot+" && echo precious >/srv/a/file", "mounts: done", old)
+	r.want(newSystem+"OLD=disk-a NEW=disk-b "+firstBoot, "match is 0")
+
+	r.disks = nil
+	r.want(newSystem+firstBoot, "match is 0")
+	r.disks = []*testDisk{old}
+	spare := r.add("echo OTHER >device/model")
+	r.want(firstBoot+"; cat /srv/a/file", "precious", old)
+	r.want(newSystem+"OLD=data NEW=other "+firstBoot+"; cat /srv/a/file", "precious", old)
+	r.want(newSystem+"OLD=/srv/a NEW=/srv/b "+firstBoot+"; cat /srv/b/file", "precious", old)
+
+	// The machine goes on when the disk of another type is replaced.
+	r.want(newSystem+"OLD=ext4 NEW=ext2 "+firstBoot, "muster-disk-a has ext4, and is not formatted as ext2")
+	r.disks = []*testDisk{spare}
+	spare.more = ""
+	r.want("OLD=ext4 NEW=ext2 "+firstBoot, "mounts: done", spare)
+	r.want(newSystem+firstBoot, "mounts: done", spare) // ext4 mounts ext2
+
+	r.disks = []*testDisk{old}
+	shell(t, `wipefs --all --force "$0"`, old.loop)
+	r.want(newSystem+firstBoot, "match is 0")
+}

@@ -105,12 +105,18 @@ finish_volume() {
   udevadm settle || :
 }
 
-# note_volume DISK NAME: writes down the UUID, which the step volume-ids gives to the mount.
+# note_volume DISK NAME TYPE: writes down the UUID, which the step volume-ids gives to the mount. That is final, so it
+# refuses a file system that cannot be mounted as that type.
 note_volume() {
-  local id partition
+  local id partition kind
   partition=$(partition_of "$1" 1)
   id=$(blkid -p -o value -s UUID "$partition" || :)
   if [[ ! $id ]]; then echo "$2 has no file system that can be read, and is not formatted again: repair $partition" && return 1; fi
+  kind=$(blkid -p -o value -s TYPE "$partition")
+  case $kind:$3 in
+  "$3:$3" | ext[23]:ext4 | vfat:msdos) ;;
+  *) echo "$2 has $kind, and is not formatted as $3: correct fsType and reinstall, or replace $1 with a blank disk" && return 1 ;;
+  esac
   commit "$2" "$id"
   states[$1]="has $2"
   say "$LABEL: $2 is on $1"
@@ -166,7 +172,7 @@ find_volume() {
     return 0
   fi
   if [[ ${states[${found[0]}]} == "has the unfinished $name" ]]; then finish_volume "${found[0]}" "$name" "$type"; fi
-  note_volume "${found[0]}" "$name"
+  note_volume "${found[0]}" "$name" "$type"
 }
 
 done_already() {
