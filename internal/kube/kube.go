@@ -251,6 +251,16 @@ func (v Version) ForbidsCriticalPods() bool { return !v.atLeast(17) }
 // IPVSDeprecated reports whether kube-proxy warns of ipvs mode (1.35).
 func (v Version) IPVSDeprecated() bool { return v.atLeast(35) }
 
+// IPVSNeedsGate reports whether kube-proxy exits in ipvs mode without the gate KubeProxyIPVS (planned for 1.40, KEP-5495).
+func (v Version) IPVSNeedsGate() bool { return v.atLeast(40) }
+
+// TooOldForNFTables reports whether a kernel's release is known to be before 5.13, which kube-proxy's nftables mode demands.
+func TooOldForNFTables(kernel string) bool {
+	var major, minor int
+	_, err := fmt.Sscanf(kernel, "%d.%d", &major, &minor)
+	return err == nil && (major < 5 || (major == 5 && minor < 13))
+}
+
 // HasDockershim reports whether the kubelet talks to Docker without a program between them (up to 1.23).
 func (v Version) HasDockershim() bool { return !v.atLeast(24) }
 

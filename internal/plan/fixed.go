@@ -110,12 +110,12 @@ var fixedSettings = []fixedSetting{
 	{keys: words(serviceSubnet, ofCluster+"*.extraArgs.service-cluster-ip-range"),
 		why: "its Services and its API certificate keep the old addresses"},
 	{keys: words(dnsDomain, clusterDomain), why: "its kubelets and its API certificate keep the old domain"},
-	{keys: words(proxyMode), name: "proxy.mode", manual: "`proxy.mode`, also by its default",
-		why:    "its nodes keep the rules of the old mode (the default changes with 1.35)",
-		advice: func(was string) string { return "write proxy: {mode: " + cmp.Or(was, "none") + "} under kubernetes" }},
+	{keys: words(proxyMode), name: "proxy.mode", manual: "`proxy.mode` to or from `none`, or with Calico",
+		why: "gen apply only moves kube-proxy from ipvs or iptables to nftables, and back", advice: writeProxyMode,
+		harmless: func(was, is Settings, key string) bool { return ProxyCleansUp(was[key], is[key]) }},
 	{keys: words(ofCluster + "proxy.disabled"), name: "proxy.disabled", follows: words(proxyMode),
 		why: "kube-proxy is installed only when a cluster is made, and never removed", advice: always("write proxy.mode as it was")},
-	{keys: words(ofCluster + "dns.disabled"), name: "dns.disabled",
+	{keys: words(ofCluster + "dns.disabled"), name: "dns.disabled", manual: "`dns.disabled`",
 		why: "CoreDNS is installed only when a cluster is made, and never removed"},
 
 	{keys: words(certificatesDir, "var:CERTIFICATES_DIR"), name: "certificatesDir", manual: "`certificatesDir`",
@@ -123,7 +123,7 @@ var fixedSettings = []fixedSetting{
 		harmless: func(was, is Settings, key string) bool {
 			return path.Clean(was.value(key)) == path.Clean(is.value(key))
 		}},
-	{keys: words(ofCluster + "encryptionAlgorithm"), why: "its CAs keep their keys"},
+	{keys: words(ofCluster + "encryptionAlgorithm"), manual: "`encryptionAlgorithm`", why: "its CAs keep their keys"},
 	{keys: words(hardening), name: "hardening", manual: "adding `hardening`",
 		why:      "only a first boot makes all of its settings, so it is not hardened",
 		advice:   always("leave the line out, or make a new cluster"),
@@ -139,7 +139,7 @@ var fixedSettings = []fixedSetting{
 	{keys: words(ofAPIServer+"etcd-prefix", ofAPIServer+"etcd-servers*"), why: "its API servers would not find its data"},
 	{keys: words(ofEtcd+"name", ofEtcd+"force-new-cluster"), why: "etcd would lose its members"},
 	{keys: words("KubeletConfiguration.cgroupDriver"), manual: "`cgroupDriver`", why: "its pods run in the cgroups of the old driver"},
-	{keys: words("KubeletConfiguration.staticPodPath"), why: "its kubelets would stop the control plane"},
+	{keys: words("KubeletConfiguration.staticPodPath"), manual: "`staticPodPath`", why: "its kubelets would stop the control plane"},
 
 	// kube-apiserver signs with its first issuer, and accepts all of them. It accepts a token that has one of its audiences.
 	{keys: words(issuers), manual: "an issuer, audience or key of service accounts that no longer accepts the pods' tokens",

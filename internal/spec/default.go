@@ -139,6 +139,12 @@ func (c *Cluster) defaultProxyMode() {
 	set(&c.Spec.Kubernetes.Proxy.Mode, "spec.kubernetes.proxy.mode", mode)
 }
 
+// NamesProxyMode reports whether people have written kube-proxy's mode, in any of its places.
+func (c *Cluster) NamesProxyMode() bool {
+	patch, _ := c.Spec.Kubernetes.Patches.Get("KubeProxyConfiguration")
+	return c.Spec.Kubernetes.Proxy.Mode.Known() || decode.Inside(patch.V, "mode") != nil
+}
+
 // defaultCNI completes the settings of flannel. Package plan chooses the images by the version.
 func (c *Cluster) defaultCNI() {
 	cni := &c.Spec.CNI

@@ -22,6 +22,21 @@ func (t Target) InterfaceNames() []string {
 	return names
 }
 
+// FurtherAddresses returns a machine's IP addresses besides the node's. For one from DHCP it returns the NIC's name.
+func (t Target) FurtherAddresses() (places []string) {
+	for _, l := range allLinks(t.Network) {
+		for _, address := range l.Addresses.Items {
+			places = append(places, address.V.Parsed.Addr().String())
+		}
+	}
+	for _, nic := range t.Network.Ethernets.Entries {
+		if nic.Value.DHCP4.V && nic.Key != t.Network.Card() {
+			places = append(places, nic.Key)
+		}
+	}
+	return places
+}
+
 // Bits returns the prefix length of the node's network, from netmask or prefixLength. ok is false if neither is set,
 // or if the value is wrong.
 func (n Network) Bits() (length int, ok bool) {

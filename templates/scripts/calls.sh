@@ -154,6 +154,9 @@ updates() { answer updates list_updates; }
 
 offers() { answer offers maybe key_offers; }
 
+# proxy_mode URL
+proxy_mode() { answer proxy_mode maybe curl -fsg -m 5 --noproxy '*' "$1"; }
+
 # pod_network [ADDRESS]: runs in a pod with an IP address of its own, and calls the Service kubernetes and another pod.
 # Nothing listens in that pod, so its kernel answers with a refusal.
 pod_network() {

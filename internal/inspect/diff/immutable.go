@@ -31,7 +31,9 @@ func (c change) cannotTake() (all []string) {
 		return nil
 	}
 	was, is := before[0].immutable, now[0].immutable
-	return slices.Concat(fixedSettings(before, now), movedPlanes(before, now), plan.CNIRefusals(was, is),
+	move := plan.ProxyMove{From: before[0].settings.ProxyMode(), To: now[0].settings.ProxyMode(),
+		Upgrades: was.Version != is.Version, Workloads: is.CNI}
+	return slices.Concat(fixedSettings(before, now), move.Refusals(), movedPlanes(before, now), plan.CNIRefusals(was, is),
 		plan.VersionRefusals(was.Version, was.Version, is.Version))
 }
 

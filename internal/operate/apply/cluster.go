@@ -58,6 +58,20 @@ func (c *cluster) awaits(work string, m *machine) bool {
 	return slices.Contains(c.awaited[work], m.Name)
 }
 
+// doneWith returns the pieces of work that a machine has done once it runs with a configuration.
+func (c *cluster) doneWith(of *configuration) []string {
+	work := []string{of.kind}
+	switch of {
+	case &c.kubeadm:
+		work = append(work, change.NewCertificate, change.NewEtcd, change.NewImages)
+	case &c.proxy:
+		for _, mode := range change.ProxyModes {
+			work = append(work, change.LeaveMode(mode))
+		}
+	}
+	return work
+}
+
 func (c *configuration) read(ctx context.Context, api *kubeapi.Client) (live object, version string, err error) {
 	return api.ReadConfiguration(ctx, c.name, c.key, c.kind)
 }
@@ -161,6 +175,10 @@ func (s *survey) workFor(c *configuration) map[string][]string {
 	for _, key := range c.next.Changed {
 		work[c.kind] = names
 		switch {
+		case c == &s.proxy && key == "mode":
+			for _, mode := range pick.Without([]string{change.ProxyModeIn(c.live), s.provenProxyMode()}, []string{s.proxyMode()}) {
+				work[change.LeaveMode(mode)] = names
+			}
 		case c != &s.kubeadm:
 		case strings.HasPrefix(key, "apiServer.certSANs."):
 			work[change.NewCertificate] = names

@@ -35,6 +35,8 @@ type work struct {
 	patches bool
 	// pinsName is true if its kubelet may still take the node's name from the hostname.
 	pinsName bool
+	// movesProxy is true if its kube-proxy may run in another mode than the cluster's next one.
+	movesProxy bool
 	// keyEnds is set if the machine gets extended copies of package keys. It has the new end of each key, or 0.
 	keyEnds []string
 }
@@ -121,7 +123,7 @@ func (p *machinePlanner) decide(m *machine) {
 	note(!m.reboots && m.patches && p.Reboot, "reboot, if the updates need that")
 	note(rolling.IsUnfinished(m.Node), "check it first, because an earlier run has stopped here")
 	note(rolling.IsCordoned(m.Node), "uncordon, which an earlier run has left undone")
-	note(p.awaits(p.proxy.kind, m), "kube-proxy restarts")
+	p.decideProxy(m)
 	p.decideBootDigest(m)
 	p.checkRuntimeRestart(m)
 }

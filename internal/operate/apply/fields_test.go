@@ -53,6 +53,7 @@ func (c *fakeCluster) compare(to *generate.Result) *session.Plan {
 	}
 	d := newDraft(newSurvey(r, found, readings))
 	(&checker{d}).checkVersions()
+	(&checker{d}).refuseProxyMove(nil)
 	return d.plan
 }
 

@@ -36,6 +36,7 @@ func TestHistories(t *testing.T) {
 			l := newLife(t, seed, h.First)
 			for _, step := range h.Steps {
 				l.do(step)
+				l.maybeMoveProxy()
 			}
 			l.finishRun()
 			if diff := cmp.Diff(l.anew().facts(), l.facts()); diff != "" {
@@ -52,14 +53,19 @@ func TestHistories(t *testing.T) {
 type site struct {
 	moreWorkers []string
 	pool, vip   bool
-	limit       string
+	// otherMode is the mode of kube-proxy that takes turns with nftables.
+	otherMode string
+	limit     string
 }
 
 // poolMachine is the name of the pool, and of its machine.
 const poolMachine = "p1"
 
 func siteOf(seed uint64) site {
-	s := site{pool: seed%2 == 0, vip: seed%5 < 2, limit: "2"}
+	s := site{pool: seed%2 == 0, vip: seed%5 < 2, limit: "2", otherMode: "ipvs"}
+	if seed%4 == 3 {
+		s.otherMode = "iptables"
+	}
 	if seed%4 == 1 {
 		s.moreWorkers = []string{"w11", "w12", "w13"}
 	}
@@ -76,8 +82,10 @@ type life struct {
 	// random chooses repeats and accidents.
 	random *rand.Rand
 	now    history.Spec
-	plans  map[string]*generate.Result
-	clock  int64
+	// mode is kube-proxy's in the spec. The real histories keep theirs, because containers lack ipvs.
+	mode  string
+	plans map[string]*generate.Result
+	clock int64
 	// stopped is true from an interrupted run until a run has ended.
 	stopped bool
 	// backup is etcd as JSON, and backedUp the spec at that time.
@@ -93,7 +101,7 @@ type etcd struct {
 
 func newLife(t *testing.T, seed uint64, first history.Spec) *life {
 	l := &life{fakeCluster: &fakeCluster{&fake.Cluster{T: t}}, site: siteOf(seed), random: rand.New(rand.NewPCG(seed, 1)), now: first,
-		plans: map[string]*generate.Result{}}
+		plans: map[string]*generate.Result{}, mode: siteOf(seed).otherMode}
 	return l.anew()
 }
 
@@ -102,6 +110,7 @@ func (l life) anew() *life {
 	l.fakeCluster = newFake(l.T, l.plan(l.now))
 	l.Forgets = true
 	l.Deploy(3, 2)
+	l.RunProxy()
 	l.InstallAddons(l.Machines["cp1"].Answers["kubeadm"])
 	for _, m := range l.Machines {
 		l.noteBirth(m)
@@ -110,7 +119,7 @@ func (l life) anew() *life {
 }
 
 func (l *life) plan(spec history.Spec) *generate.Result {
-	key := fmt.Sprint(spec)
+	key := fmt.Sprint(spec, l.mode)
 	if l.plans[key] == nil {
 		l.plans[key] = l.planWith(generate.ForTests(), spec)
 	}
@@ -119,6 +128,7 @@ func (l *life) plan(spec history.Spec) *generate.Result {
 
 func (l *life) planWith(options generate.Options, spec history.Spec) *generate.Result {
 	patches := append(spec.Settings(alice, bob, carol), fake.NodesNamed(strings.Join(append(spec.Nodes(), l.moreWorkers...), " ")))
+	patches = append(patches, inMode(l.mode))
 	if l.pool {
 		patches = append(patches, "pools: [{name: "+poolMachine+", role: worker, maxNodes: 2}]")
 	}
@@ -164,7 +174,21 @@ func (l *life) do(step history.Step) {
 		l.patch(step)
 	case history.Reboot:
 		l.Machines[step.Node].Answers["boot"] += "+"
+		l.StartProxy(step.Node)
 	}
+}
+
+// maybeMoveProxy may be interrupted, and may then turn back half-way.
+func (l *life) maybeMoveProxy() {
+	if l.random.IntN(6) > 0 {
+		return
+	}
+	l.finishRun()
+	for range 1 + l.random.IntN(2) {
+		l.mode = pick.Without([]string{"nftables", l.otherMode}, []string{l.mode})[0]
+		l.run(history.Step{StopAt: l.random.IntN(2 * len(l.Machines)), Killed: l.sometimes()})
+	}
+	l.finishRun()
 }
 
 // patch gives all machines a new kernel.
@@ -193,6 +217,7 @@ func (l *life) bootBlank(name string, spec *generate.Result) {
 		if p.Config.Name == name {
 			l.Machines[name] = fake.Boot(l.T, spec, p)
 			l.noteBirth(l.Machines[name])
+			l.StartProxy(name)
 		}
 	}
 	l.countMembers()
@@ -250,6 +275,13 @@ func (l *life) restoreBackup() {
 	l.Found(restoring)
 	l.Objects[proxy] = kept
 	l.disable("dns", "proxy") // as the restore of the releases leaves them
+	maps.DeleteFunc(l.Objects, func(place string, _ any) bool { return strings.HasPrefix(place, fake.ProxyPods) })
+	l.RunProxy()
+	if wanted := l.mode; then.Upgraded != l.now.Upgraded && wanted != l.ProxyMode() { // as the refusal advises
+		l.mode = l.ProxyMode()
+		l.run(history.Step{})
+		l.mode = wanted
+	}
 	l.run(history.Step{})
 }
 

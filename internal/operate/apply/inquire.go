@@ -28,6 +28,9 @@ func (in *inquirer) check(ctx context.Context) error {
 	known.checkPinnedEtcd()
 	known.checkProxyGates()
 	known.checkServing()
+	if err := in.checkProxyMode(ctx); err != nil {
+		return err
+	}
 	(&historian{in.draft}).checkHistory()
 	for _, m := range in.machines {
 		known.checkKubelet(m)

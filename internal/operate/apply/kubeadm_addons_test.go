@@ -190,15 +190,6 @@ func TestGateThatWasAddedByHandStopsTheUpgrade(t *testing.T) {
 	says(t, c.to(Config{}, atVersion("v1.36.7")), "refused: kube-proxy v1.36.7 does not start .*TopologyAwareHints")
 }
 
-// docs/upgrade.md describes this way.
-func TestProxyModeChangesByHand(t *testing.T) {
-	const nftables = "kubernetes: {proxy: {mode: nftables}}"
-	c := start(t, newer)
-	c.editMap(newCluster().proxy, object{"mode": "nftables"})
-	says(t, c.to(Config{}, newer, nftables), "!not applied", succeeds)
-	c.agrees(newer, nftables)
-}
-
 func TestSettingThatStopsKubeProxyIsTakenBack(t *testing.T) {
 	c := start(t)
 	c.runProxy(func() bool { return !strings.Contains(c.mapText("kube-proxy", "config.conf"), "17s") })

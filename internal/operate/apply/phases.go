@@ -31,7 +31,8 @@ func (s *schedule) phases() []session.Phase {
 	ofMachines := &machineChanger{changer: s.changer, drainer: s.drainer, rebootsDue: &s.plan.RebootsDue}
 	// In an upgrade, kube-proxy and CoreDNS are done before the first drain. Otherwise they may need what machines get.
 	upgrades := s.upgrades()
-	proxy := batched("kube-proxy", func(m *machine) bool { return s.awaits(s.proxy.kind, m) }, always, ofAddons.restartProxy)
+	onlyRestarts := func(m *machine) bool { return s.awaits(s.proxy.kind, m) && !m.movesProxy }
+	proxy := batched("kube-proxy", onlyRestarts, always, ofAddons.restartProxy)
 	addonsOfKubeadm := []session.Phase{proxy,
 		session.NewPhase("CoreDNS and kube-proxy", upgrades || s.writesKubeadmAddons(), ofAddons.awaitKubeadmAddons)}
 	planes := []session.Phase{
@@ -50,11 +51,12 @@ func (s *schedule) phases() []session.Phase {
 		return append([]session.Phase{records}, machines...)
 	}
 	recheck := func(ctx context.Context, m *machine) error { return s.gate.At(m).Recheck(ctx) }
-	changes := slices.Concat(planes, machines, addonsOfKubeadm)
+	earlyMoves, lateMoves := s.proxyMoves()
+	changes := slices.Concat(earlyMoves, planes, machines, lateMoves, addonsOfKubeadm)
 	if s.kubeletsGoFirst() {
-		changes = slices.Concat(machines, planes, addonsOfKubeadm)
+		changes = slices.Concat(earlyMoves, machines, lateMoves, planes, addonsOfKubeadm)
 	} else if upgrades {
-		changes = slices.Concat(planes, addonsOfKubeadm, machines)
+		changes = slices.Concat(planes, earlyMoves, addonsOfKubeadm, machines, lateMoves)
 	}
 	return slices.Concat([]session.Phase{
 		of("broken machines", s.holdsUpPlanes, session.InTurn(recheck)),

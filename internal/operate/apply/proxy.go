@@ -13,7 +13,9 @@ import (
 	"muster/internal/operate/session"
 )
 
-const proxyPods = kubeapi.System + "/pods?labelSelector=k8s-app%3Dkube-proxy"
+func proxyPodsOn(m *machine) string {
+	return kubeapi.System + "/pods?labelSelector=k8s-app%3Dkube-proxy&fieldSelector=spec.nodeName%3D" + m.Name
+}
 
 // checkProxyGates finds gates that people have put into the ConfigMap, and with which the new kube-proxy does not
 // start.
@@ -60,6 +62,9 @@ func (s *survey) proxyForBothVersions() change.Merged {
 // dropProxySettings comes before kubeadm, which gives all nodes the new kube-proxy with whatever the ConfigMap has.
 func (s *store) dropProxySettings(ctx context.Context) error {
 	c, both := &s.proxy, s.proxyForBothVersions().Value
+	if c.written { // with a new mode, and so without a new version
+		return nil
+	}
 	s.record.Awaited[c.kind] = s.awaited[c.kind]
 	if err := s.record.Save(ctx, s.API); err != nil {
 		return err
@@ -88,7 +93,7 @@ func (c *addonChanger) restartProxy(ctx context.Context, m *machine) error {
 }
 
 func (c *addonChanger) replaceProxy(ctx context.Context, m *machine) error {
-	selected := proxyPods + "&fieldSelector=spec.nodeName%3D" + m.Name
+	selected := proxyPodsOn(m)
 	pods, err := kubeapi.List[kubeapi.Pod](ctx, c.API, selected)
 	if err != nil || len(pods) == 0 {
 		return err
@@ -96,8 +101,15 @@ func (c *addonChanger) replaceProxy(ctx context.Context, m *machine) error {
 	if err := c.API.Delete(ctx, selected); err != nil {
 		return err
 	}
-	return c.awaitSteady(ctx, selected, kubeapi.Pod.Ready,
+	// A kube-proxy removes the rules of the other mode before it fails, so waiting longer would prolong an outage.
+	givesUp := func(pod kubeapi.Pod) bool { return m.movesProxy && keepsCrashing(pod) }
+	return c.awaitSteady(ctx, selected, func(pod kubeapi.Pod) bool { return pod.Ready() || givesUp(pod) },
 		&session.JobFailure{Step: "kube-proxy", Log: "kube-proxy does not keep running on " + m.Name})
+}
+
+// keepsCrashing is for a new pod.
+func keepsCrashing(pod kubeapi.Pod) bool {
+	return !pod.Ending() && !pod.Ready() && len(pod.Status.ContainerStatuses) > 0 && pod.Status.ContainerStatuses[0].RestartCount >= 2
 }
 
 // awaitSteady waits until a list has a good pod several times in a row.

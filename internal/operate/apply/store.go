@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"slices"
 	"sync"
 
 	"muster/internal/base/pick"
@@ -70,7 +71,7 @@ func (s *store) withConfiguration(ctx context.Context, c *configuration, m *mach
 	defer s.recording.Unlock()
 	var failure *session.JobFailure
 	if errors.As(err, &failure) && c.awaitedBefore != nil {
-		return errors.Join(err, s.takeBack(ctx, c))
+		return errors.Join(err, s.takeBack(ctx, c, m))
 	}
 	if err != nil {
 		return err
@@ -81,7 +82,7 @@ func (s *store) withConfiguration(ctx context.Context, c *configuration, m *mach
 		delete(s.record.Trials, c.kind)
 	}
 	for work, names := range s.record.Awaited {
-		if work == c.kind || (c == &s.kubeadm && (work == change.NewCertificate || work == change.NewEtcd || work == change.NewImages)) {
+		if slices.Contains(s.doneWith(c), work) {
 			s.record.Awaited[work] = pick.Without(names, []string{m.Name})
 		}
 	}
@@ -107,12 +108,16 @@ func (s *store) beginTrial(ctx context.Context, c *configuration) error {
 	return s.rewrite(ctx, c, c.proven, c.next.Value)
 }
 
-func (s *store) takeBack(ctx context.Context, c *configuration) error {
+func (s *store) takeBack(ctx context.Context, c *configuration, m *machine) error {
 	if err := s.rewrite(ctx, c, c.next.Value, c.proven); err != nil {
 		return fmt.Errorf("the ConfigMap %s still has the change, which the next gen apply takes back: %w", c.name, err)
 	}
 	s.Say("  the ConfigMap %s is as it was", c.name)
 	s.record.Awaited = c.awaitedBefore
+	if c == &s.proxy && m.movesProxy { // no job undoes that if gen is killed now
+		work := change.LeaveMode(s.proxyMode())
+		s.record.Awaited[work] = append(slices.Clone(s.record.Awaited[work]), m.Name)
+	}
 	delete(s.record.Trials, c.kind)
 	return s.record.Save(ctx, s.API)
 }

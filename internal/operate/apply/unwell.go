@@ -56,7 +56,7 @@ func (s *survey) isHarmless() bool {
 	changesShared := slices.ContainsFunc(s.configurations(), func(c *configuration) bool { return len(c.next.Changed) > 0 })
 	return !changesShared && len(s.addons) == 0 && !slices.ContainsFunc(s.machines, func(m *machine) bool {
 		return m.runsKubeadm || hasStage(change.OnRendezvous)(m) || m.getsEvictingTaint() || s.jobs.isDisturbed(m) ||
-			s.awaits(s.proxy.kind, m) || s.awaits(change.NewEndpoint, m) ||
+			m.movesProxy || s.awaits(s.proxy.kind, m) || s.awaits(change.NewEndpoint, m) ||
 			(m.IsPlane && slices.Contains(s.jobs.machineJob(m).Steps, templates.StepConfirm))
 	})
 }

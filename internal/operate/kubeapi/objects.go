@@ -63,7 +63,7 @@ type Node struct {
 	}
 	Status struct {
 		Conditions Conditions
-		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, Architecture, BootID, MachineID string }
+		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, KernelVersion, Architecture, BootID, MachineID string }
 		Images     []struct{ Names []string }
 		Addresses  []struct{ Type, Address string }
 		// Capacity has quantities, such as 8Gi.
@@ -97,7 +97,8 @@ type Pod struct {
 		Phase, Reason, Message, PodIP string
 		Conditions                    Conditions
 		ContainerStatuses             []struct {
-			State struct {
+			RestartCount int
+			State        struct {
 				Waiting struct{ Reason, Message string }
 			}
 		}

@@ -110,6 +110,12 @@ func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 		c.revision++
 		c.Objects[place] = decode.Patch(c.Objects[place], object{"metadata": object{"uid": fmt.Sprint(c.revision)}})
 		c.Note("restart", name)
+		if node, isProxy := strings.CutPrefix(place, ProxyPods); isProxy && c.Machines[node] != nil {
+			c.restartProxy(c.Machines[node])
+		} else if isProxy {
+			delete(c.Objects, place)
+			return 200, nil
+		}
 	case request.Method == http.MethodDelete && body["gracePeriodSeconds"] == 0.0 && strings.Contains(place, "/default/pods/"):
 		delete(c.Objects, place)
 		c.Note("kill", name)
@@ -159,6 +165,9 @@ func (c *Cluster) collection(request *http.Request) (items []any) {
 		items = append(items, c.Objects[place])
 		if request.Method == http.MethodDelete {
 			delete(c.Objects, place)
+			if place == ProxyPods+node {
+				c.restartProxy(c.Machines[node])
+			}
 		}
 	}
 	return items

@@ -141,7 +141,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 			m.State = "undone confirm"
 			return change.Observed{"state": Unconfirmed}
 		}
-	case "missing_downloads", "digest_at_url", "offers", "updates":
+	case "missing_downloads", "digest_at_url", "offers", "updates", "proxy_mode":
 		return change.Observed{function: m.Answers[function]}
 	case "pod_network":
 		return change.Observed{"service": cmp.Or(m.Answers["service"], "reached"), "peer": cmp.Or(m.Answers["peer"], "reached")}
@@ -155,12 +155,13 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 		m.Answers["boot"] += "+"
 		delete(m.Answers, "reboot")
 		c.Note(m.Node.Metadata.Name, "reboot")
+		c.restartProxy(m)
 	case "start_job":
 		files := unpack(c.T, withoutScript(c.T, data))
 		conf, err := change.ParseConf(files["job.conf"])
 		Must(c.T, err)
 		c.beforeJob(m, conf.List("steps"))
-		m.run(c.T, files, conf)
+		c.keepingLoadBalancers(m, func() { m.run(c.T, files, conf) })
 		m.unasked = true
 		m.busyUntil = time.Now().Add(c.JobTime)
 		if strings.HasPrefix(conf.Text("upgrade"), "apply") && m.State == "done" {

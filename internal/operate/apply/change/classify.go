@@ -55,7 +55,7 @@ func (m *Machine) keepsName() bool {
 
 func (m *Machine) effectOfChosenPath(key string) *Effect {
 	switch {
-	case key == "var:NO_PROXY" && m.bypassesTheSame():
+	case key == "var:NO_PROXY" && m.bypassesTheSame(), key == m.LiveConf.Text("IPVS_SCRIPT") && !m.isUsers(key):
 		return own
 	case key == m.program:
 		return program

@@ -129,7 +129,7 @@ var (
 			"var:ADDON* var:APPLY_FLAGS var:BINARY_* var:COMMANDS_* var:CURL_ARGS var:DOWNLOAD_* var:HELM_* var:KUBEADM_* " +
 			"var:KUBERNETES_VERSION var:MANIFESTS var:NEEDED_IMAGES var:NGINX_* var:NODES var:NOT_BEFORE var:PACKAGES_BASE " +
 			"var:PACKAGES_HOLD var:PACKAGES_KUBERNETES var:PASSWORD_USERS var:PROGRAMS var:RECORD_* var:RENDEZVOUS* var:RUNTIME_* " +
-			"var:SYSCTL_FILE var:UNITS_* var:IPVS* var:KERNEL_MODULES var:FIREWALL_SERVICES var:ARCHITECTURE var:SOURCES_KEPT " +
+			"var:SYSCTL_FILE var:UNITS_* var:IPVS_SCRIPT var:KERNEL_MODULES var:FIREWALL_SERVICES var:ARCHITECTURE var:SOURCES_KEPT " +
 			"var:IMAGE_PATHS var:IMAGE_URLS var:NODE_NAME var:EXTRA_MODULES var:TIME_PACKAGE var:TIME_OTHERS var:APT_LISTS " +
 			"var:LATE_FILES var:OS_RELEASES var:NICS"}
 	otherRuntime = &Effect{Name: "runtime", Class: NotApplied,
@@ -179,7 +179,7 @@ var Effects = []*Effect{
 		Does: "change it by hand, or " + replaceIt, parts: "firewall"},
 	Users, Files, Units, Sysctl,
 	{Name: "modules", Fields: "`system.modules`", Does: "loaded at once; a removed one waits for `-reboot`",
-		Steps: steps{templates.StepModules, confirm}, parts: "var:MODULES /etc/modules-load.d/kubernetes.conf"},
+		Steps: steps{templates.StepModules, confirm}, parts: "var:MODULES var:IPVS /etc/modules-load.d/kubernetes.conf"},
 	Arguments, Clock,
 	{Name: "offload", Fields: "`system.offload`", Does: "set at once; a removed feature waits for `-reboot`", optional: true,
 		Steps: steps{templates.StepOffload, confirm}, parts: "var:OFFLOAD */90-muster-offload.rules"},
@@ -212,6 +212,7 @@ var Effects = []*Effect{
 	{Name: "shutdown", parts: "/etc/systemd/logind.conf.d/zz-muster.conf"},
 	Runtime, ContainerdPackage, crio, CRIOPackage, Docker, dockerLogins, Proxy, Kubelet, KubeletConfig, ControlPlane,
 	{Fields: "`proxy.config`, `proxy.scheduler`", Does: "kube-proxy restarts on one node at a time"},
+	{Fields: "`proxy.mode`", Does: "[to nftables and back](networking.md#change-the-mode), on one node at a time"},
 	{Fields: "`manifests`, `charts`, the CNI plugin's version and values", Does: "new and changed ones are installed; none is deleted"},
 	{Fields: "`kubernetes.version`", Does: "an [upgrade](upgrade.md), with drains for a minor version"},
 }

@@ -66,10 +66,16 @@ func (m *Machine) summary(group []Difference) string {
 			titles = append(titles, "their keys")
 		case d.Key == "var:IMAGE_SHA256":
 			titles = append(titles, "the archives of images.preload")
+		case d.Key == "var:IPVS" && m.GainsIPVS():
+			titles = append(titles, "add those of ipvs")
+		case d.Key == "var:IPVS":
+			titles = append(titles, "remove those of ipvs")
+		case d.Key == "var:MODULES":
+			titles = append(titles, itemTitles(Difference{Was: Array(m.allModules(d.Was)), Is: Array(m.allModules(d.Is))})...)
 		case d.Key == "var:PACKAGES_EXTRA":
 			titles = append(titles, pick.Without(Items(d.Is), Items(d.Was))...)
 		case d.Effect == firewalld, d.Effect == CRIOPackage, d.Effect == ContainerdPackage,
-			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:MODULES", d.Key == "var:PACKAGES_PINNED":
+			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:PACKAGES_PINNED":
 			titles = append(titles, itemTitles(d)...)
 		case d.Is == "" && m.ComesBack(d.Key):
 			titles = append(titles, "bring back the system's "+title)
@@ -187,7 +193,7 @@ func (m *Machine) AwaitsReboot() (what []string) {
 				what = append(what, "the removal of "+key)
 			}
 		case d.Key == "var:MODULES":
-			for _, module := range pick.Without(Items(d.Was), Items(d.Is)) {
+			for _, module := range pick.Without(m.allModules(d.Was), m.allModules(d.Is)) {
 				what = append(what, "the removal of the module "+module)
 			}
 		case d.Key == "var:OFFLOAD":

@@ -1,0 +1,53 @@
+package plan
+
+import (
+	"cmp"
+	"slices"
+)
+
+// ProxyMode returns the mode of kube-proxy, or "" for a cluster without it.
+func (s Settings) ProxyMode() string { return s[proxyMode] }
+
+// ProxyCleansUp reports whether a kube-proxy that starts in one mode removes the rules of another one.
+// Source: platformCleanup in cmd/kube-proxy/app/server_linux.go.
+func ProxyCleansUp(was, is string) bool {
+	return was != "" && is != "" && (was == "nftables") != (is == "nftables")
+}
+
+// ProxyMove is a change of kube-proxy's mode, with what may speak against it.
+type ProxyMove struct {
+	From, To string
+	// Upgrades is true if the control plane gets another version too.
+	Upgrades bool
+	// ByDefault is true if the spec is known to name no mode. Boot configs do not show that.
+	ByDefault bool
+	// Workloads has the names of the CNI plugin's chart or workloads, and may have others.
+	Workloads []string
+}
+
+// Refusals returns a message if this cluster cannot take a move that the table of fixed settings allows.
+func (m ProxyMove) Refusals() []string {
+	refuse := func(why, more string) []string {
+		return []string{refusal("proxy.mode", m.From, m.To, why, writeProxyMode(m.From)+more)}
+	}
+	switch {
+	case !ProxyCleansUp(m.From, m.To):
+		return nil
+	case slices.ContainsFunc(m.Workloads, isCalico):
+		return refuse("Calico's dataplane has to change with it, which gen apply does not do", "")
+	case m.Upgrades:
+		return refuse("an upgrade restarts kube-proxy without any check (the default changes with 1.35)",
+			", or apply mode: "+m.To+" in a run of its own, before or after the upgrade")
+	case m.ByDefault:
+		return refuse("the spec names no mode, and a default moves no cluster", ", or mode: "+m.To+" to move it")
+	}
+	return nil
+}
+
+func isCalico(workload string) bool {
+	return slices.Contains([]string{"calico", "calico-node", "tigera-operator", "canal"}, workload)
+}
+
+func writeProxyMode(mode string) string {
+	return "write proxy: {mode: " + cmp.Or(mode, "none") + "} under kubernetes"
+}
