@@ -126,9 +126,10 @@ type Formation struct {
 	remark    string     // what people should know about this machine until the next start
 
 	// Only Run's goroutine uses these.
-	running  bool      // the member was started
-	lostAt   time.Time // when the store was first seen without its data, zero if it has them
-	remarked bool      // the remark is in the store
+	running    bool      // the member was started
+	lostAt     time.Time // when the store was first seen without its data, zero if it has them
+	unlistedAt time.Time // see handleUnlisted
+	remarked   bool      // the remark is in the store
 
 	mu     sync.Mutex // guards the fields below
 	planes *planes

@@ -47,6 +47,7 @@ func (f *Formation) checkLoss(ctx context.Context, s state) (bool, error) {
 		return false, f.noteInit(brief, s)
 	}
 	f.clearMissed()
+	f.unlistedAt = time.Time{}
 	if f.lostAt.IsZero() {
 		f.lostAt = time.Now()
 	}
@@ -133,8 +134,7 @@ func (f *Formation) noteInit(ctx context.Context, s state) error {
 	return err
 }
 
-// missedLong notes that the store has no leader, or that the leader does not list this member. It reports whether that
-// has lasted for missedFor.
+// missedLong notes that the store has no leader. It reports whether that has lasted for missedFor.
 func (f *Formation) missedLong() bool {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"muster/internal/base/durable"
 	"muster/internal/rendezvous"
@@ -20,23 +21,34 @@ func (f *Formation) watch(ctx context.Context, s state) error {
 	defer cancel()
 	members, err := f.Engine.Members(brief)
 	if err != nil || len(members) == 0 {
+		f.unlistedAt = time.Time{}
 		if f.missedLong() {
 			return f.goOnAlone(ctx, s)
 		}
 		return err
 	}
-	if !slices.ContainsFunc(members, func(m Member) bool { return m.ID == s.ID }) {
-		if !f.missedLong() {
-			return nil
-		}
-		f.say("this control plane was removed from the store; beginning anew")
-		return f.giveUp(ctx, true)
-	}
 	f.clearMissed()
+	if !slices.ContainsFunc(members, func(m Member) bool { return m.ID == s.ID }) {
+		return f.handleUnlisted(ctx)
+	}
+	f.unlistedAt = time.Time{}
 	if slices.Equal(members, s.Members) {
 		return learnt
 	}
 	return errors.Join(learnt, f.noteMembers(brief))
+}
+
+// handleUnlisted begins anew if the leader has not listed this member for missedFor. A time without a leader does not
+// count: a founder that returns with a damaged disk lists only itself, and checkLoss needs a round to notice that.
+func (f *Formation) handleUnlisted(ctx context.Context) error {
+	if f.unlistedAt.IsZero() {
+		f.unlistedAt = time.Now()
+	}
+	if time.Since(f.unlistedAt) < missedFor {
+		return nil
+	}
+	f.say("this control plane was removed from the store; beginning anew")
+	return f.giveUp(ctx, true)
 }
 
 // noteMembers writes the members down. It does so only while no change is under way: Admit writes a new member down
