@@ -109,7 +109,7 @@ test-deps: ## install the Debian packages that the tests need, when missing
 
 LONG_TESTS := check vet-e2e test-rendezvous test-race test-race-clusters test-schedules test-package test-unstable test-guests test-terraform \
 	test-disks test-netboot test-page test-ci-job test-pairs test-every-spec test-histories test-every-cut test-api-server test-charts \
-	$(E2E_CASE_TARGETS)
+	test-proxy $(E2E_CASE_TARGETS)
 
 .PHONY: test-long test-pairs test-every-spec test-histories test-every-cut test-api-server
 test-long: test-deps build tools ## all long tests and end-to-end cases (hours), which test/README.md lists; a second run resumes the first
@@ -165,8 +165,13 @@ test-netboot: test-deps build
 .PHONY: test-disks
 # Boot guests with selectors, decoys and the recipes for disks and networks (CASES=TestRecipes: one), and try more seeds.
 test-disks: build/disks/root.img tools
-	go test -tags e2e -count=1 -timeout 2h -v ./test/e2e/disks -run '$(CASES)'
+	go test -tags e2e -count=1 -timeout 2h -v ./test/e2e/disks -run '$(CASES)' -skip TestProxyModes
 	go test -tags consumers -timeout 1h ./templates -run '^TestRandomDisksAndCuts$$' -args -volume-seeds 100
+
+.PHONY: test-proxy
+# Let kube-proxy go from ipvs to nftables and back in that guest, behind gen's firewall (needs micromamba).
+test-proxy: build/disks/root.img $(call e2e_stamps,prebuilt prebuilt-base) | go
+	go test -tags e2e -count=1 -timeout 1h -v ./test/e2e/disks -run TestProxyModes
 
 build/disks/root.img: test/e2e/disks/image.sh | test-deps
 	$< $(@D)

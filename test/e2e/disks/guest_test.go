@@ -78,8 +78,8 @@ spec:
 
 var diskSteps = []string{"commands-before-mounts", "volumes", "volume-ids", "mounts", "commands-before"}
 
-// give renders baseSpec with more lines. In the guest, "first_boot NAME" then runs the worker's steps that are diskSteps.
-func (g *guest) give(name, lines string) {
+// render takes baseSpec with more lines.
+func (g *guest) render(lines string) *generate.Result {
 	g.t.Helper()
 	file := g.folder + "/cluster.yaml"
 	must(0, os.WriteFile(file, []byte(baseSpec+lines), 0o600))
@@ -88,6 +88,13 @@ func (g *guest) give(name, lines string) {
 	if problems.Failed() {
 		g.t.Fatal(problems.Sorted())
 	}
+	return r
+}
+
+// give renders baseSpec with more lines. In the guest, "first_boot NAME" then runs the worker's steps that are diskSteps.
+func (g *guest) give(name, lines string) {
+	g.t.Helper()
+	r := g.render(lines)
 	worker := r.Machines[1]
 	for _, f := range worker.Config.Files {
 		if f.Template == "scripts" {
