@@ -35,6 +35,8 @@ var scopeOf = map[string]scope{
 // table against the rules.
 var refusedAt = map[string][]scope{
 	"network":              {ofPool},
+	"diskSelector":         {ofPool},
+	"rootSize":             {ofPool},
 	"kubernetes.apiServer": {ofWorker, ofPool},
 	"users[].kubeconfig":   {ofWorker, ofPool},
 }

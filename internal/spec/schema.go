@@ -972,7 +972,7 @@ type Snippet struct {
 	// Source is a file next to the spec.
 	Source Value[string] `yaml:"source" alone:"true" pattern:"localFile" example:"./site.cfg"`
 	// Text is the snippet itself, usually as a block after |.
-	Text Value[decode.Secret] `yaml:"text" example:"\"locale: C.UTF-8\""`
+	Text Value[decode.Secret] `yaml:"text" example:"\"locale: C.UTF-8\"" text:"any" empty:"true"`
 }
 
 // File is an extra file.
