@@ -22,6 +22,8 @@ var (
 	fetches = func(setting string) bool { return !strings.Contains(setting, "PROXY") && !mirror.IsServed[setting] }
 )
 
+var chartInRepository = regexp.MustCompile(`^(.*)/([^/]+):([^/:]+)$`)
+
 // TestEveryAddress: each address that the scripts of a machine are given is in the list, whatever the spec.
 func TestEveryAddress(t *testing.T) {
 	specs, err := filepath.Glob("../../../test/golden/*/cluster.yaml")
@@ -45,7 +47,8 @@ func TestEveryAddress(t *testing.T) {
 				name, values, _ := strings.Cut(line, "=")
 				for _, url := range address.FindAllString(values, -1) {
 					url = strings.TrimRight(url, ")")
-					if fetches(name) && !slices.Contains(list.URLs, url) {
+					isChart := slices.Contains(list.NamedCharts, chartInRepository.ReplaceAllString(url, "$2 --repo $1 --version $3"))
+					if fetches(name) && !slices.Contains(list.URLs, url) && !isChart {
 						t.Errorf("%s: %s fetches %s of %s, which is not in the list", spec, m.Config.Name, url, name)
 					}
 					found++
