@@ -21,7 +21,8 @@ func TestReinstallKeepsData(t *testing.T) {
 	again.Image = must(open(t, tinyimage.Image{BIOS: true, RootLast: true}.Write(t)))
 	again.Reinstall, again.Seed = "request", noise(2*mib)
 	for change, want := range map[string]string{
-		"true": "erases*",
+		"true":            "erases*",
+		`growpart "$0" 1`: "erases*",
 		`sgdisk -d 3 -n 3:16M:0 -c 3:muster-data "$0"`: "erases*",
 		`wipefs --all "$0"`:                            "erases*",
 		zero + "count=2048":                            "erases*",
