@@ -75,10 +75,8 @@ first_boot data 'sfdisk() { command sfdisk "$@"; say CUT; sleep 60; }'`, "muster
 // awaitMounts waits for what systemd mounts by itself.
 const awaitMounts = "while systemctl list-jobs | grep -q mount; do sleep 3; done\n"
 
-// The recipes for RAID, LVM, LUKS, a bridge and a routing rule boot and reboot as the manual has them. Those for disks
-// keep their data in a reinstall, and so does the mount of a data partition.
-func TestRecipes(t *testing.T) {
-	g := newGuest(t)
+// giveRecipes takes the specs from the manual.
+func (g *guest) giveRecipes() {
 	manual := string(must(os.ReadFile("../../../docs/disks.md"))) + string(must(os.ReadFile("../../../docs/networking.md")))
 	for name, title := range map[string]string{"raid": "RAID", "lvm": "LVM", "luks": "An encrypted data disk", "bridge": "A bridge",
 		"rule": "A routing rule", "room": "Room for data on the system's disk"} {
@@ -87,6 +85,13 @@ func TestRecipes(t *testing.T) {
 		block, _, _ = strings.Cut(block, "```")
 		g.give(name, block)
 	}
+}
+
+// The recipes for RAID, LVM, LUKS, a bridge and a routing rule boot and reboot as the manual has them. Those for disks
+// keep their data in a reinstall, and so does the mount of a data partition.
+func TestRecipes(t *testing.T) {
+	g := newGuest(t)
+	g.giveRecipes()
 	var disks string
 	for _, name := range []string{"raid-a", "raid-b", "lvm", "vault", "room"} {
 		g.shell("truncate -s 48M " + name)
@@ -102,7 +107,7 @@ func TestRecipes(t *testing.T) {
 		read      = `echo "data:" $(cat /var/mnt/*/file /var/lib/containerd/file)` + "\n"
 		data      = "data: local mirror vault containerd"
 		network   = `until ip address show eth2 | grep -q 10.20.0.11 && bridge link | grep -q forwarding; do sleep 3; done
-for to in 198.51.100.7 10.244.1.5; do ip route get $to from 10.20.0.11; done; ip route get 198.51.100.8
+for to in 198.51.100.7 10.244.1.5; do ip -color=never route get $to from 10.20.0.11; done; ip -color=never route get 198.51.100.8
 ip address add 10.30.0.9/24 dev br1; busybox ping -c 1 10.30.0.1; busybox ping -c 1 192.168.31.1`
 	)
 	routes := []string{data, "100.7 from 10.20.0.11 via 10.20.0.1 dev eth2", "10.244.1.5 from .* dev eth0", "100.8 via .* dev eth0"}
@@ -115,4 +120,16 @@ first_boot bridge; rm -r /var/lib/muster/commands; first_boot rule
 	g.boot(disks, makeDisks+read+`umount /var/mnt/mirror /var/lib/containerd; rm -r /var/lib/muster/commands; : >/etc/fstab
 systemctl daemon-reload; mdadm --stop /dev/md/mirror; vgchange --activate n; first_boot raid; first_boot lvm
 `+read, "(?s)"+data+".*"+data)
+
+	// At another reinstall a member of the mirror is new, the volume group is on another disk, and the key is wrong.
+	g.reinstall()
+	g.shell("rm raid-b; truncate -s 48M raid-b")
+	before := g.shell("cksum lvm vault")
+	g.boot(strings.Replace(disks, "serial=lvm", "serial=stranger", 1), `echo wrong >/specs/luks/etc/cryptsetup-keys.d/vault.key
+for name in lvm luks; do first_boot $name || echo "$name waits"; done
+udevadm wait --timeout 300 /dev/md/mirror; first_boot raid; echo "data:" $(cat /var/mnt/*/file)
+mdadm /dev/md/mirror --add /dev/disk/by-id/virtio-raid-b`, "lvm waits", "luks waits", "data: mirror", "mdadm: added")
+	if g.shell("cksum lvm vault") != before {
+		t.Error("a recipe has changed a volume that is not its own")
+	}
 }

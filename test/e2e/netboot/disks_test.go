@@ -55,6 +55,7 @@ func TestSelectorAndRootSize(t *testing.T) {
 	tinyimage.Run(t, "mkfs.ext4", "-q", "-F", "-L", "kept", "-E", "nodiscard,offset=83886080", system, "40M")
 	data := must(os.ReadFile(system))[80<<20 : 120<<20]
 
+	s.serve(image, "") // ends the first request, so that the next -reinstall is a new one
 	serve(selector, "90Mi")
 	console = s.boot(machine)
 	console.says("which this spec would move or erase; write rootSize: 80Mi")
