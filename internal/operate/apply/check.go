@@ -91,6 +91,7 @@ func (c *checker) checkKubelet(m *machine) {
 			c.plan.Refusals.Addf(m.Name, "the kubelet does not start with another %s: replace the machine, or name only the others", key)
 		}
 	}
+	c.checkReservedMemory(m, has, next)
 	c.checkThresholds(m, has)
 	if !m.newKubelet {
 		return

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"muster/internal/operate/apply/change"
 	"muster/internal/operate/kubeapi"
 )
 
@@ -41,4 +42,16 @@ func TestKubeletRestartsForHugePages(t *testing.T) {
 		"reservedMemory: [{numaNode: 0, limits: {memory: 100Mi}}]}}}}"
 	c = newFake(t, specWith(t, static))
 	says(t, c.to(Config{}, static, pages), "not applied: the kubelet's count of huge pages, until", "!kubelet restarts", succeeds)
+}
+
+func TestOtherReservedMemoryNeedsANewState(t *testing.T) {
+	reserving := func(amount string) string {
+		return "worker: {kubernetes: {kubelet: {config: {memoryManagerPolicy: Static, evictionHard: {memory.available: " + amount +
+			"}, reservedMemory: [{numaNode: 0, limits: {memory: " + amount + "}}]}}}}"
+	}
+	c := newFake(t, specWith(t, reserving("1Gi")))
+	c.Machines["w1"].Put(change.KubeletFile,
+		"kind: KubeletConfiguration\nmemoryManagerPolicy: Static\nreservedMemory: [{numaNode: 0, limits: {memory: 1Gi}}]\n")
+	says(t, c.to(Config{Common: dryRun}, reserving("2Gi")), "w1 +warning: .*delete memory_manager_state")
+	says(t, c.to(Config{Common: dryRun}, reserving("1024Mi")), "kubelet restarts", "!memory_manager_state")
 }

@@ -1,0 +1,32 @@
+package apply
+
+import (
+	"fmt"
+	"maps"
+
+	"muster/internal/decode"
+	"muster/internal/operate/kubeapi"
+)
+
+// checkReservedMemory only warns, because people may have deleted the static memory manager's state already.
+func (c *checker) checkReservedMemory(m *machine, has, next decode.Free) {
+	staysStatic := has.Text("memoryManagerPolicy") == "Static" && next.Text("memoryManagerPolicy") == "Static"
+	if staysStatic && !maps.Equal(reservedMemory(has), reservedMemory(next)) {
+		c.plan.Warnings.Addf(m.Name, "the kubelet does not start with another reservedMemory, unless you first drain the machine and "+
+			"delete memory_manager_state in the kubelet's folder, by default /var/lib/kubelet; then run gen apply %s", m.Name)
+	}
+}
+
+// reservedMemory returns the bytes for each NUMA node and resource, because kubeadm may write an amount in another unit.
+func reservedMemory(config decode.Free) map[string]float64 {
+	amounts := map[string]float64{}
+	entries, _ := decode.Inside(config.V, "reservedMemory").([]any)
+	for _, entry := range entries {
+		node := numberIn(fmt.Sprint(decode.Inside(entry, "numaNode")))
+		limits, _ := decode.Inside(entry, "limits").(object)
+		for resource, amount := range limits {
+			amounts[fmt.Sprint(node, " ", resource)] = kubeapi.Amount(fmt.Sprint(amount), 0)
+		}
+	}
+	return amounts
+}
