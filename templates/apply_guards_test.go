@@ -19,7 +19,7 @@ load_conf() { :; }; flock() { if [[ $1 == -n ]]; then false; else exit; fi; }; d
 			spared: []string{": >$STATE/renewal/written", ": >$STATE/renewal/restarting"},
 		},
 		{
-			name: "a job's folder is deleted", libraries: "cluster.sh calls.sh", run: "clean_up",
+			name: "a job's folder is deleted", libraries: "cluster.sh shorthands.sh calls.sh", run: "clean_up",
 			setUp:  `busy() { false; }; rm() { harm; }; commit apply/state done`,
 			spared: []string{"commit apply/state 'running start'", "busy() { true; }", "commit apply/job/kept.done", "flock() { false; }"},
 		},

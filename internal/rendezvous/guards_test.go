@@ -86,6 +86,16 @@ func TestRevokedClaimFreesItsPlace(t *testing.T) {
 	s.join(pool, "b", claimOf("b", 2))
 }
 
+func TestPoolTakesNoRevokedName(t *testing.T) {
+	s := committed(t)
+	pool := poolOf("burst", 1)
+	s.join(pool, "a", claimOf("a", 1))
+	s.ok(s.RevokeNode(t.Context(), operator, "a"))
+	s.deleteNode("a")
+	_, err := s.Enrol(t.Context(), pool, claimOf("a", 2))
+	wantCode(t, "another machine", err, rendezvous.CodeRevoked)
+}
+
 func TestTokenLastsNoLongerThanTheLimit(t *testing.T) {
 	s := committed(t)
 	s.TokenTTL = 2 * rendezvous.MaxTokenTTL

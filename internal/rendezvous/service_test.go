@@ -249,6 +249,8 @@ func TestSameNodeAgain(t *testing.T) {
 	}
 	_, err := s.acquireInit(plane("cp0"), ask(machine1, run1, 1))
 	wantCode(t, "the first request, which arrives late", err, rendezvous.CodeSuperseded)
+	_, err = s.acquireInit(plane("cp0"), ask(machine1, run1, 2))
+	wantCode(t, "a copy of the last request", err, rendezvous.CodeSuperseded)
 	_, err = s.acquireInit(plane("cp0"), ask(machine2, run2, 1))
 	wantCode(t, "a copied disk", err, rendezvous.CodeHeld)
 	reboot := s.must(s.acquireInit(plane("cp0"), ask(machine1, run2, 1)))
