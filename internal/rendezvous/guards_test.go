@@ -92,7 +92,7 @@ func TestPoolTakesNoRevokedName(t *testing.T) {
 	s.join(pool, "a", claimOf("a", 1))
 	s.ok(s.RevokeNode(t.Context(), operator, "a"))
 	s.deleteNode("a")
-	_, err := s.Enrol(t.Context(), pool, claimOf("a", 2))
+	_, err := s.Enrol(t.Context(), pool, claimOf("a", 2), nil)
 	wantCode(t, "another machine", err, rendezvous.CodeRevoked)
 }
 
