@@ -209,6 +209,20 @@ func TestWhatADrainLeaves(t *testing.T) {
 	says(t, c.Events, "!evict")
 }
 
+func TestDrainLeavesASuccessorThatToleratesTheCordon(t *testing.T) {
+	c := start(t)
+	c.Machines["w1"].Answers["reboot"] = dueKernel
+	c.AddPod("db", "w1", "StatefulSet")
+	c.OnEviction = func(_ string, dryRun bool) (int, object) {
+		if !dryRun {
+			c.PatchPod("db", object{"metadata": object{"uid": "next"}})
+		}
+		return 0, nil
+	}
+	says(t, c.to(Config{Common: patient, Reboot: true}), succeeds)
+	says(t, c.Events, "!evict")
+}
+
 func TestBarePodThatAppearsAfterThePlanStays(t *testing.T) {
 	c := start(t)
 	c.Machines["w1"].Answers["reboot"] = dueKernel

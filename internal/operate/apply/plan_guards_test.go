@@ -42,6 +42,8 @@ func TestWhatAPlanNotices(t *testing.T) {
 		"add-on for one": {spec: "manifests: [./addon.yaml]", names: []string{"cp1"}, want: "not applied: the add-on"},
 		"unfinished trial": {before: func(c *fakeCluster) { c.stopAt("cp1 control-plane", newFlag) }, names: []string{"w1"},
 			want: "refused: .*left this unfinished"},
+		"foreign member": {before: func(c *fakeCluster) { c.Members[1]["name"] = "old" }, spec: newFlag,
+			want: "refused: etcd has the members"},
 		"external etcd": {want: succeeds, before: func(c *fakeCluster) {
 			c.AnswerAll("etcd", "")
 			c.editMap(newCluster().kubeadm, object{"etcd": object{"external": object{"endpoints": []any{"https://etcd:2379"}}}})
