@@ -7,6 +7,7 @@
 #   newer     etcd 3.6, and an archive with its image. All else of the newer version is in build/e2e/prebuilt
 #   mirror    the package sources of both versions
 #   flatcar   a root in Flatcar's shape, and the archive of CNI plugins that it fetches
+#   debian13  a plain root of Debian 13, and its package source
 #   released  gen of each earlier release
 #
 # Below build/e2e/dnf is what Apply_Dnf has in their place:
@@ -23,6 +24,7 @@ APPLY_RELEASED := $(RENDEZVOUS_RELEASED:$(RENDEZVOUS_DIR)/released/%/rendezvous=
 machine-Apply: $(APPLY)/.mirror $(APPLY)/patched/etcd.tar $(APPLY)/newer/etcd.tar
 case-Apply_Flatcar: $(APPLY)/.flatcar $(TOOL_ignition)
 case-Apply_Firewalld: $(call e2e_stamps,root-firewalld)
+case-Apply_NextSystem: $(APPLY)/.debian13
 case-Apply_Patch: $(call e2e_stamps,containerd2)
 case-Apply_Releases case-Apply_UpgradedByHand: $(APPLY_RELEASED)
 case-Prebuilt_Hostnames: $(APPLY)/released/87d275a7/gen
@@ -60,6 +62,16 @@ $(APPLY)/newer/etcd.tar: $(TOOL_etcd-3.6) $(PREBUILT)/.layer
 $(APPLY)/.flatcar: $(APPLY)/.mirror test/e2e/machines/apply/flatcar.sh test/e2e/machines/flatcar/root.sh \
 		$(shell find test/e2e/machines/flatcar/files -type f) $(call rebuild_if_gone,$(APPLY)/flatcar)
 	$(E2E_ROOT) test/e2e/machines/apply/flatcar.sh $(PLAIN)/root $(APPLY)/mirror/debian $(PREBUILT)/bin/cni $(APPLY)/flatcar
+	@touch $@
+
+$(eval $(call e2e_result,root-plain13,$(APPLY)/debian13/root,$(E2E_ROOT_FILES),,\
+	$(E2E_ROOT) env SUITE=trixie test/e2e/machines/common/root.sh $(APPLY)/debian13/root))
+
+$(APPLY)/.debian13: $(PREBUILT)/.layer $(call e2e_stamps,root-plain13) test/e2e/machines/common/mirror.sh \
+		$(call rebuild_if_gone,$(APPLY)/debian13/mirror)
+	$(E2E_ROOT) env SUITE=trixie test/e2e/machines/common/mirror.sh $(APPLY)/debian13/root $(PREBUILT)/layer $(PREBUILT)/bin/cni \
+		$(APPLY)/debian13/mirror containerd runc keepalived tzdata tzdata-legacy
+	$(E2E_ROOT) sed -i 's|/debian /|/debian13 /|' $(APPLY)/debian13/mirror/image/etc/apt/sources.list
 	@touch $@
 
 $(APPLY_RELEASED): $(APPLY)/released/%/gen: $(RENDEZVOUS_DIR)/released/%/rendezvous test/e2e/machines/apply/released.sh | go
