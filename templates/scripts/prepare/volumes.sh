@@ -138,7 +138,7 @@ matches_of() {
   local disk least most pattern
   read -r least most pattern <<<"$1"
   for disk in "${disks[@]}"; do
-    if [[ ${states[$disk]} == 'is blank' && ${kinds[$disk],,} =~ $pattern ]] && ((${sizes[$disk]} >= least && ${sizes[$disk]} <= most))
+    if [[ ${states[$disk]} == 'is blank' && ${traits[$disk],,} =~ $pattern ]] && ((${sizes[$disk]} >= least && ${sizes[$disk]} <= most))
     then echo "$disk"; fi
   done
 }
@@ -182,13 +182,13 @@ done_already() {
 
 run_step() {
   local disk size number state kind volume disks=() troubles
-  declare -A sizes numbers states kinds
+  declare -A sizes numbers states traits
   # Ubuntu's dd in Rust may fail to read past the cache.
   if hash gnudd 2>/dev/null; then hash -p "$(command -v gnudd)" dd; fi
   survey_disks >"$RUN/disks"
   while IFS='|' read -r disk size number state kind; do
     disks+=("$disk")
-    sizes[$disk]=$size numbers[$disk]=$number states[$disk]=$state kinds[$disk]=$kind
+    sizes[$disk]=$size numbers[$disk]=$number states[$disk]=$state traits[$disk]=$kind
     say "  $disk (size: $((size / 1000000))M, $kind) $state"
   done <"$RUN/disks"
   # When one mount has taken its disk, a wider selector may have only one left.
