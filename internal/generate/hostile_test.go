@@ -464,6 +464,8 @@ type trial struct {
 	// local is true if the value names a file next to the spec. Then the plan has the file's contents and the last
 	// part of its name.
 	local bool
+	// copied is that file under the hostile name, if a file can have it.
+	copied string
 	// atoms and confs are what the plan says with it.
 	atoms atoms
 	confs [][]byte
@@ -507,6 +509,11 @@ func TestHostileValues(t *testing.T) {
 				c := &trial{base: b, slot: s, which: i, old: s.node.Value, bad: bad}
 				if c.taken(t) {
 					accepted = append(accepted, c)
+				}
+				if c.copied != "" && !strings.HasPrefix(b.name, "testdata/") { // or the next field's value would name this file
+					if err := os.Remove(c.copied); err != nil {
+						t.Fatal(err)
+					}
 				}
 			}
 		}
@@ -580,7 +587,8 @@ func (c *trial) rename(t *testing.T) {
 	data, err := os.ReadFile(filepath.Join(c.folder, c.old))
 	c.local = err == nil && c.old != ""
 	if c.local && filepath.IsLocal(c.bad) && !strings.Contains(c.bad, "\x00") && len(c.bad) < 200 {
-		write(t, filepath.Join(c.folder, c.bad), data)
+		c.copied = filepath.Join(c.folder, c.bad)
+		write(t, c.copied, data)
 	}
 }
 

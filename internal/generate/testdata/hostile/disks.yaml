@@ -6,7 +6,7 @@ spec:
   profile: debian12-containerd
   diskSelector: {minSize: 200G, maxSize: 600G, model: System SSD, transport: sata, rotational: false}
   rootSize: 100Gi
-  commands: {beforeMounts: [true before the mounts]}
+  commands: {beforeMounts: [true before the mounts, true for a mirror, true for a group, true for a key]}
   system:
     mounts:
       - {path: /srv/bulk, label: chosen, diskSelector: {minSize: 2T, maxSize: 9T, model: bulky, transport: sas}, fsType: ext4, format: true}
