@@ -77,7 +77,7 @@ func TestNewerConsumers(t *testing.T) {
 			}
 		}
 	}
-	const atOnce = 15 // few enough for the time limit of one program
+	const atOnce = 6 // few enough for the time limit of one program, also on a busy host
 	for begin := 0; begin < len(boots); begin += atOnce {
 		for i, booted := range r.CloudInitStatus(t, boots[begin:min(begin+atOnce, len(boots))]...) {
 			if booted.Complaints != "" {
