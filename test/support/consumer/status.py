@@ -75,7 +75,8 @@ def enter(folder):
         mount -t sysfs -o ro sysfs disk/sys
         mount --mkdir --bind "$1" "disk$2"
         # These would wait for the host's disks, for a network, or for services that do not run.
-        for program in sync sleep udevadm systemctl; do ln -sf true disk/usr/bin/$program; done""", folder, HERE)
+        for program in sync sleep udevadm systemctl; do ln -sf true disk/usr/bin/$program; done
+        ln -sf ../bin/true disk/usr/sbin/service""", folder, HERE)
     os.chroot("/mnt/disk")
     os.chdir("/")
 
