@@ -152,7 +152,9 @@ var configuresNIC = regexp.MustCompile(`^/etc/.*\.(network|nmconnection)$`)
 // checkUnits refuses another state of a unit than the plan has or needs.
 func (s *snippet) checkUnits(m plan.Machine) {
 	for _, unit := range items(s.root, "systemd", "units") {
-		name, enabled, mask := decode.Child(unit, "name"), decode.Child(unit, "enabled"), decode.Child(unit, "mask")
+		name := decode.Child(unit, "name")
+		enabled := decode.Child(unit, "enabled")
+		mask := decode.Child(unit, "mask")
 		isOff := isFalse(enabled) || isTrue(mask)
 		if isOff && (name.Value == m.Runtime.Service || name.Value == "kubelet.service" || strings.HasPrefix(name.Value, "muster")) {
 			s.collides(name, spec.At{}, "leave it out; profile chooses the container runtime", "needs "+name.Value)
