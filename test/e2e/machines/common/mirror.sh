@@ -6,6 +6,7 @@
 #   [SUITE=trixie] test/e2e/machines/common/mirror.sh build/e2e/root build/e2e/layer build/e2e/bin/cni build/e2e/mirror [PACKAGE...]
 #
 # With OLDER=FOLDER, a layer with another version of Kubernetes, that version gets the repository kubernetes-older, with the same key.
+# It is signed last, as when the publisher's latest patch was for the older version.
 #
 # Debian's repository also gets the packages that the caller names, with those that they depend on and ROOT does not have.
 # With ADDED=FOLDER it gets the packages in that folder too.
@@ -37,9 +38,9 @@ package() {
   dpkg-deb --root-owner-group -Zgzip -z1 --build "$work/$2" "$target/$1/$2_$3_amd64.deb" >/dev/null
 }
 
-# package_kubernetes REPOSITORY LAYER
+# package_kubernetes REPOSITORY LAYER: also begins the Release file as the publisher does.
 package_kubernetes() {
-  local name version
+  local name version label
   version=$("$2/usr/bin/kubeadm" version -o short)
   version=${version#v}-1.1
   for name in kubeadm kubelet kubectl; do install -D -m 755 "$2/usr/bin/$name" "$work/$name/usr/bin/$name"; done
@@ -52,6 +53,8 @@ package_kubernetes() {
   package "$1" kubelet "$version" 'kubernetes-cni'
   package "$1" kubectl "$version" ''
   package "$1" kubeadm "$version" 'kubelet, kubectl'
+  label=isv:kubernetes:core:stable:v${version%.*-*}
+  printf '%s\n' "Origin: obs://build.opensuse.org/$label/deb" "Label: $label" 'Codename: deb' >"$target/$1/Release"
 }
 package_kubernetes kubernetes "$layer"
 if [ -n "${OLDER:-}" ]; then package_kubernetes kubernetes-older "$OLDER"; fi
@@ -78,8 +81,8 @@ sign() (
     dpkg-deb --field "$file"
     printf 'Filename: ./%s\nSize: %s\nSHA256: %s\n\n' "$file" "$(stat --format %s "$file")" "$(sha256sum "$file" | cut -d' ' -f1)"
   done >Packages
-  printf 'Suite: %s\nDate: %s\nSHA256:\n %s %s Packages\n' "${1##*/}" "$(date --utc --rfc-email)" \
-    "$(sha256sum Packages | cut -d' ' -f1)" "$(stat --format %s Packages)" >Release
+  printf 'Date: %s\nSHA256:\n %s %s Packages\n' "$(date --utc --rfc-email)" \
+    "$(sha256sum Packages | cut -d' ' -f1)" "$(stat --format %s Packages)" >>Release
   export GNUPGHOME=$work/$2
   if [ ! -e "$GNUPGHOME" ]; then
     mkdir -m 700 "$GNUPGHOME"
@@ -90,7 +93,11 @@ sign() (
   gpg --batch --quiet --clearsign --output InRelease Release
 )
 sign "$target/kubernetes" kubernetes
-if [ -n "${OLDER:-}" ]; then sign "$target/kubernetes-older" kubernetes; fi
+if [ -n "${OLDER:-}" ]; then
+  sleep 1
+  sign "$target/kubernetes-older" kubernetes
+fi
+echo 'Suite: debian' >"$target/debian/Release"
 sign "$target/debian" debian
 cp "$target/debian/Release.key" "$target/image/etc/apt/keyrings/mirror.asc"
 echo "deb [signed-by=/etc/apt/keyrings/mirror.asc] https://mirror.example.com/debian /" >"$target/image/etc/apt/sources.list"
