@@ -15,7 +15,7 @@ func ApplyScript(manager string) ([]byte, error) {
 	lines, err := defining(steps)
 	return textOf(slices.Concat(declaring(slices.Concat(Variables, JobVariables)), lines, codeOf("scripts/cluster.sh"),
 		codeOf("scripts/originals.sh"), codeOf("scripts/updates.sh"), codeOf("scripts/removal.sh"), codeOf("scripts/job.sh"),
-		codeOf("scripts/room.sh"), codeOf("scripts/shorthands.sh"), codeOf("scripts/apply.sh"))), err
+		codeOf("scripts/room.sh"), codeOf("scripts/minor-lists.sh"), codeOf("scripts/shorthands.sh"), codeOf("scripts/apply.sh"))), err
 }
 
 // ApplyCalls returns the functions that gen apply calls on a machine through its pod.
@@ -25,5 +25,5 @@ func ApplyCalls() []byte {
 		codeOf("scripts/cri.sh"), codeOf("scripts/keys.sh"), codeOf("scripts/yum.sh"), codeOf("scripts/missing-downloads.sh"),
 		codeOf("scripts/updates.sh"), codeOf("scripts/list-updates.sh"), codeOf("scripts/reboot.sh"),
 		codeOf("scripts/room.sh"), codeOf("scripts/old-kernels.sh"), codeOf("scripts/readers.sh"), codeOf("scripts/shorthands.sh"),
-		codeOf("scripts/calls.sh")))
+		codeOf("scripts/minor-lists.sh"), codeOf("scripts/calls.sh")))
 }

@@ -206,6 +206,33 @@ func TestSourceGetsAnotherOrigin(t *testing.T) {
 	m.mustShell("tail -n 4 /var/lib/muster/apply/log | grep \"changed its 'Codename'\"")
 }
 
+// The publisher's latest patch was for the older minor version, and the mirror keeps the dates.
+func TestNextMinorHasEarlierDate(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	offer := func(minor, year string) {
+		m.offers(debs{{"kubeadm", minor + ".1", "", nil}})
+		m.outside("www/base/Release", "Label: isv:kubernetes:core:stable:v"+minor+"\n"+
+			strings.Replace(m.readOutside("www/base/Release"), "Jan 2099", "Jan "+year, 1))
+		m.mustShell("touch -d " + year + "-01-01 /standin/www/base/*")
+	}
+	const packages = "packages=(kubeadm=1.37.1)"
+	plans := func(want string) {
+		t.Helper()
+		out, err := m.run(nil, "/bin/bash", "-c", string(ApplyCalls())+"manager=apt "+packages+"\nfind_missing_downloads | cat")
+		if err != nil || out != want {
+			t.Errorf("the plan finds %q, want %q: %v", out, want, err)
+		}
+	}
+	offer("1.36", "2026")
+	m.mustShell("apt-get -qq update")
+	plans("lacks packages 0\n")
+	offer("1.37", "2025")
+	plans("")
+	m.mustShell("apt-cache show kubeadm=1.36.1") // the plan has changed nothing
+	m.runsJob("apt", "steps=(apply_download) "+packages, "done")
+}
+
 func TestPatchWithDnf(t *testing.T) {
 	m := newYumWorker(t)
 	m.write(yumSource, strings.Replace(m.read(yumSource), "v1.33", "v1.34", 1), 0o644)

@@ -48,12 +48,13 @@ ask_for_packages() {
 
 all_packages() { printf "$1 packages %s\n" "${!packages[@]}"; }
 
-# update_copy_of_lists SECONDS: the machine may lack the key of a new source. Nothing is installed from these lists, so
-# they need none.
+# update_copy_of_lists SECONDS [PACKAGE...]: the machine may lack the key of a new source. Nothing is installed from these
+# lists, so they need none.
 update_copy_of_lists() {
   find "$sources" -name '*.list' -exec sed -i 's|signed-by=/etc/apt/keyrings/muster-[^] ]*|& trusted=yes|' {} +
   chmod 711 "$lists" # apt downloads as a user of its own
   cp -a /var/lib/apt/lists/. "$lists/lists"
+  forget_other_minor "$lists/lists" "${@:2}"
   printf '%s\n' "Dir::Etc::SourceParts \"$sources/etc/apt/sources.list.d\";" "Dir::State::Lists \"$lists/lists\";" \
     "Dir::Etc::PreferencesParts \"$sources/etc/apt/preferences.d\";" \
     "Dir::Cache::PkgCache \"$lists/cache\";" 'Dir::Cache::SrcPkgCache "";' 'Acquire::Check-Date false;' 'Acquire::Retries 0;' \
@@ -66,7 +67,7 @@ copied_variables() { echo "--setopt=varsdir=/usr/share/dnf5/vars.d,/etc/yum/vars
 
 ask_apt() {
   local i name said verdict=lacks
-  said=$(update_copy_of_lists 50)
+  said=$(update_copy_of_lists 50 "${packages[@]}")
   # The line after "Err:" has the cause. A source that is missing as a whole is a gap too.
   if [[ $said != *"Reading package lists"* || $(sed -n '/^Err:/{n;/^ *404 /!p}' <<<"$said") ]] ||
     [[ $(sed -n '/^E: /{/ a Release file\|  404 \|Some index files/!p}' <<<"$said") ]]; then

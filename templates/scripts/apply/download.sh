@@ -26,6 +26,7 @@ download_packages() (
 download_with_apt() {
   accept_keys
   if [[ -e $MARK ]]; then finish_dpkg; fi
+  forget_other_minor /var/lib/apt/lists "$@"
   apt_update || name_refused_keys "$RUN/sources.out"
   removes_only_the_runtime "$@"
   if apt_install --download-only --allow-downgrades --allow-change-held-packages "$@"; then return; fi
