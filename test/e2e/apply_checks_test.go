@@ -58,7 +58,7 @@ func (a *managed) runs(version string) {
 	for _, program := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 		want[program+" "+version] = len(a.planes())
 	}
-	count := processCounter(a.t)
+	count := a.upgrade.processCounter(a.t)
 	a.wait(time.Minute, fmt.Sprintf("these processes run: %v", want), func() string {
 		is := count()
 		return unless(maps.Equal(is, want), fmt.Sprint(is))
@@ -77,15 +77,15 @@ func (a *managed) runs(version string) {
 
 // processCounter returns a function that counts the servers on all machines, by names such as "kubelet v1.34.3". It
 // knows a binary by its size. etcd has the version of the Kubernetes that brings it, or "patched".
-func processCounter(t testing.TB) func() map[string]int {
+func (u minorUpgrade) processCounter(t testing.TB) func() map[string]int {
 	t.Helper()
-	files := map[string]string{"etcd patched": applyBuild + "/patched/etcd"}
-	for version, folder := range binariesOf {
+	files := map[string]string{"etcd patched": u.patchedEtcd}
+	for version, folder := range map[string]string{u.from: u.fromFolder, u.to: u.toFolder} {
 		for _, program := range []string{"etcd", "kubelet", "kube-proxy", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 			files[program+" "+version] = folder + "/" + program
 		}
 	}
-	files["etcd "+newerVersion] = applyBuild + "/newer/etcd"
+	files["etcd "+u.to] = u.newEtcd
 	names := map[int64]string{}
 	for name, file := range files {
 		info, err := os.Stat(file)
@@ -150,18 +150,18 @@ func (a *managed) watchService() (stop func()) {
 	})
 }
 
-// watchOrder demands that no kubelet is newer than an API server, and that all of etcd is patched before 3.6 starts.
+// watchOrder demands that no kubelet is newer than an API server, and that all of etcd is patched before its next version starts.
 func (a *managed) watchOrder() {
-	count := processCounter(a.t)
+	count := a.upgrade.processCounter(a.t)
 	members := len(a.planes())
 	patched := false
 	a.watch(500*time.Millisecond, func() string {
 		is := count()
 		patched = patched || is["etcd patched"] == members
 		switch {
-		case is["kubelet "+newerVersion] > 0 && is["kube-apiserver "+olderVersion] > 0:
+		case is["kubelet "+a.upgrade.to] > 0 && is["kube-apiserver "+a.upgrade.from] > 0:
 			return "a kubelet is newer than an API server"
-		case is["etcd "+newerVersion] > 0 && !patched:
+		case is["etcd "+a.upgrade.to] > 0 && !patched:
 			return "etcd has a new minor version before all members had the patch"
 		}
 		return ""

@@ -22,6 +22,7 @@ import (
 type managed struct {
 	*cluster
 	site     *applySite
+	upgrade  minorUpgrade
 	computer string // the folder with the spec and the secrets that gen apply runs in
 	web      string // the URL of the service web
 	debugged bool   // a failure has been held
@@ -39,7 +40,7 @@ func newManaged(t testing.TB, settings string, nodes ...string) *managed {
 		placeholder, trimmed(t, folder+"/alice.pub")+", "+trimmed(t, folder+"/bob.pub"),
 		strings.Repeat("0", 40), trimmed(t, applyBuild+"/mirror/kubernetes/FINGERPRINT"),
 	).Replace(readSpec(t, "apply.yaml"))
-	a := &managed{cluster: clusterOf(t, text), site: site, computer: folder, web: webURL}
+	a := &managed{cluster: clusterOf(t, text), site: site, upgrade: prebuiltUpgrade, computer: folder, web: webURL}
 	a.system.layers = []string{site.trust, applyBuild + "/mirror/image", plainRoot}
 	a.system.kubectl = prebuilt + "/bin/kubectl"
 	must(t, os.RemoveAll(folder+"/out"))
@@ -103,7 +104,7 @@ func (a *managed) setVersion(version string) {
 func (a *managed) up(names ...string) {
 	a.t.Helper()
 	a.bootWithService(names...)
-	a.runs(olderVersion)
+	a.runs(a.upgrade.from)
 	if a.hold("boot") == "end" {
 		a.debugged = true
 		a.t.Fatal("ended while it was held")

@@ -166,7 +166,7 @@ func (l *laptop) hasVersion(version string) {
 	for _, program := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kube-scheduler"} {
 		want[program+" "+version] = 1
 	}
-	count := processCounter(l.t)
+	count := prebuiltUpgrade.processCounter(l.t)
 	l.wait(patience, fmt.Sprintf("these processes run: %v", want), func() string {
 		is := count()
 		return unless(maps.Equal(is, want), fmt.Sprint(is))

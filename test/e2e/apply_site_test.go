@@ -25,6 +25,20 @@ const (
 // binariesOf has the folder with the binaries of each version.
 var binariesOf = map[string]string{olderVersion: applyBuild + "/older/bin", newerVersion: prebuilt + "/bin"}
 
+// minorUpgrade has two versions of Kubernetes, the folders with their binaries, and the binaries that etcd gets on the way.
+type minorUpgrade struct {
+	from, fromFolder     string
+	to, toFolder         string
+	patchedEtcd, newEtcd string
+}
+
+// prebuiltUpgrade needs no build of Kubernetes, so most cases take it.
+var prebuiltUpgrade = minorUpgrade{
+	from: olderVersion, fromFolder: binariesOf[olderVersion],
+	to: newerVersion, toFolder: binariesOf[newerVersion],
+	patchedEtcd: applyBuild + "/patched/etcd", newEtcd: applyBuild + "/newer/etcd",
+}
+
 // newerImages are the archives with all images that the upgrade needs.
 var newerImages = []string{applyBuild + "/patched/etcd.tar", applyBuild + "/newer/etcd.tar",
 	prebuilt + "/layer/opt/images/node.tar", prebuilt + "/layer/opt/images/control-plane.tar"}

@@ -86,13 +86,13 @@ func (a *managed) refusesTogether() {
 
 func (a *managed) upgradesWithoutOutage() {
 	a.keptSettings()
-	a.setVersion(newerVersion)
+	a.setVersion(a.upgrade.to)
 	a.watchService()
 	a.watchOrder()
 	cordons := a.watchCordons()
 	a.apply(0, "-yes")
 	cordons(a.on()...)
-	a.runs(newerVersion)
+	a.runs(a.upgrade.to)
 	a.keptSettings()
 	a.hasBackup()
 	a.agrees()

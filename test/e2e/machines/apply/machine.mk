@@ -15,6 +15,13 @@
 #   v1.*      bin and layer of each version of Kubernetes
 #   image     to be laid over the root: rpm and dnf
 #   mirror    the repositories of RPMs
+#
+# Below build/e2e/current is that of Apply_Current:
+#
+#   bin, layer  Kubernetes 1.36 with its etcd
+#   patched     the patch of etcd 3.6, and an archive with its image
+#   newer       bin and layer of the Kubernetes and etcd of debian13/machine.mk
+#   mirror      the package sources of both versions
 
 APPLY := $(E2E)/apply
 APPLY_FROM := $(shell sed -n 's|^    version: v||p' test/e2e/specs/apply.yaml)
@@ -95,6 +102,37 @@ $(DNF)/mirror/KEY: $(DNF_LAYERS) $(APPLY)/.mirror test/e2e/machines/apply/rpms.s
 	test/e2e/machines/apply/rpms.sh $(APPLY)/mirror/debian $(@D) $(DNF_VERSIONS:%=$(DNF)/%/layer)
 
 case-Apply_Dnf: $(DNF)/mirror/KEY $(call e2e_stamps,dnf-image)
+
+CURRENT := $(E2E)/current
+CURRENT_MODULE := test/e2e/programs/kubernetes-v1.36
+CURRENT_FROM := $(shell sed -n 's|^require k8s.io/kubernetes ||p' $(CURRENT_MODULE)/go.mod)
+CURRENT_ETCD := 3.6.11
+
+case-Apply_Current: $(CURRENT)/.mirror $(CURRENT)/patched/etcd.tar
+
+# Go calls etcd's binary after its package, server.
+$(eval $(call e2e_result,kubernetes-v1.36,$(CURRENT)/bin/kubeadm,$(wildcard $(CURRENT_MODULE)/*),$(DEBIAN13_PROGRAMS),\
+	$(call debian13_build,$(CURRENT_MODULE)) $(quick_build) -ldflags '$(call kubeadm_ldflags,$(CURRENT_FROM))' \
+		-o '$(CURDIR)/$(CURRENT)/bin/' $(DEBIAN13_PROGRAMS) go.etcd.io/etcd/server/v3 && mv $(CURRENT)/bin/server $(CURRENT)/bin/etcd))
+$(eval $(call e2e_result,current-etcd,$(CURRENT)/patched/etcd,$(wildcard test/e2e/programs/etcd/v$(CURRENT_ETCD).*),,\
+	$(call debian13_build,test/e2e/programs/etcd) $(quick_build) -modfile=v$(CURRENT_ETCD).mod -ldflags '-s -w' \
+		-o '$(CURDIR)/$(CURRENT)/patched/etcd' go.etcd.io/etcd/server/v3))
+
+$(CURRENT)/patched/etcd.tar: $(call e2e_stamps,current-etcd) $(PREBUILT)/.layer
+	$(call apply_etcd_image,-etcd-tag $(CURRENT_ETCD)-0)
+
+# Both versions have the CoreDNS of the newer one, each under its own tag.
+$(CURRENT)/.mirror: $(call e2e_stamps,kubernetes-v1.36 kubernetes-v1.37 etcd-v3.7.0 coredns-v1.14.6 root-plain) $(PREBUILT)/.layer \
+		test/e2e/machines/common/mirror.sh $(call rebuild_if_gone,$(CURRENT)/mirror)
+	mkdir -p $(CURRENT)/newer/bin
+	ln -srf -t $(CURRENT)/newer/bin $(addprefix $(DEBIAN13)/bin/,etcd $(E2E_KUBERNETES_PROGRAMS))
+	for folder in $(CURRENT) $(CURRENT)/newer; do \
+		ln -srf -t $$folder/bin $(DEBIAN13)/bin/coredns $(addprefix $(PREBUILT)/bin/,cni flanneld images pause web) && \
+		$(E2E_ROOT) test/e2e/machines/common/layer.sh $$folder/bin $(PREBUILT)/base $$folder/layer || exit; \
+	done
+	$(E2E_ROOT) env OLDER=$(CURRENT)/layer test/e2e/machines/common/mirror.sh $(PLAIN)/root $(CURRENT)/newer/layer $(PREBUILT)/bin/cni \
+		$(CURRENT)/mirror containerd runc keepalived
+	@touch $@
 
 ##@ Boot clusters
 
