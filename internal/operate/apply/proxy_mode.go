@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -121,13 +122,17 @@ func (c *proxyMover) runsWith(ctx context.Context, m *machine, configuration obj
 	return nil
 }
 
-// lastWords returns the last line of a pod's log, which the way back deletes.
+// lastEntry matches the end of a log of klog, which indents the further lines of an entry.
+var lastEntry = regexp.MustCompile(`.*(\n[ \t].*)*$`)
+
+// lastWords returns the last entry of a pod's log, which the way back deletes.
 func (c *proxyMover) lastWords(ctx context.Context, pod kubeapi.Pod) string {
 	var text []byte
-	if err := c.API.Get(ctx, pod.Path()+"/log?tailLines=1&limitBytes=1000", &text); err != nil {
+	if err := c.API.Get(ctx, pod.Path()+"/log?tailLines=20&limitBytes=20000", &text); err != nil {
 		return "its log cannot be read: " + err.Error()
 	}
-	return terminal.Masked(redact.Text(strings.TrimSpace(string(text))))
+	entry := redact.Text(lastEntry.FindString(strings.TrimSpace(string(text))))
+	return terminal.Masked(strings.Join(strings.Fields(entry), " "))
 }
 
 // proxyModeURL returns where a machine asks its own kube-proxy. metricsBindAddress may lack the port.

@@ -96,9 +96,9 @@ func TestProxyModeIsUndoneByTheFirstNode(t *testing.T) {
 	for cause, fail := range map[string]func(*fakeCluster){
 		"no longer reaches the Service": func(c *fakeCluster) { c.losesServicesIn("nftables", "cp1") },
 		"runs in ipvs mode, although":   func(c *fakeCluster) { c.Machines["cp1"].Answers["proxy_mode"] = "ipvs" },
-		"does not keep running: .*no nft": func(c *fakeCluster) {
+		"does not keep running: E0101 err=< no nft >": func(c *fakeCluster) {
 			const pod = fake.ProxyPods + "cp1"
-			c.Objects[pod+"/log"] = "no nft"
+			c.Objects[pod+"/log"] = []byte("I0101 starting\nE0101 err=<\n\tno nft\n >\n")
 			status := object{"conditions": nil, "containerStatuses": []object{{"restartCount": 2}}}
 			c.Objects[pod] = decode.Patch(c.Objects[pod], object{"status": status})
 		},

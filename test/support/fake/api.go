@@ -44,6 +44,9 @@ func (c *Cluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	w.WriteHeader(code)
 	text, err := json.Marshal(answer)
 	Must(c.T, err)
+	if log, is := answer.([]byte); is {
+		text = log
+	}
 	if request.URL.Path != Lease { // a slow host renews it more often
 		c.ObjectBytes += len(text)
 	}
