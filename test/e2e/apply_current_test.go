@@ -39,7 +39,7 @@ func TestApply_Current(t *testing.T) {
 	a.part("Minor", func() {
 		a.upgradesWithoutOutage()
 		a.hasSourceAndEtcd("v1.37", "3.7")
-		a.says(a.verdict(), "^$")
+		a.says(a.verdict("-pods"), "^$")
 		a.judge()
 	})
 }
@@ -73,6 +73,8 @@ func (a *managed) hasSourceAndEtcd(minor, etcd string) {
 	label := "isv:kubernetes:core:stable:" + minor
 	a.everywhere("apt-cache policy", mirror+`/kubernetes +Packages\s+release o=\S+/`+label+"/deb,n=deb,l="+label)
 	for _, name := range a.planes() {
-		a.says(a.root(name, "curl -fsS 127.0.0.1:2381/metrics | grep ^etcd_cluster_version"), `cluster_version="`+etcd+`"} 1`)
+		a.says(a.root(name, `cd /etc/kubernetes/pki/etcd
+curl -fsS --cacert ca.crt --cert healthcheck-client.crt --key healthcheck-client.key https://127.0.0.1:2379/version`),
+			`"etcdcluster":"`+etcd)
 	}
 }
