@@ -231,6 +231,8 @@ func TestNextMinorHasEarlierDate(t *testing.T) {
 	plans("")
 	m.mustShell("apt-cache show kubeadm=1.36.1") // the plan has changed nothing
 	m.runsJob("apt", "steps=(apply_download) "+packages, "done")
+	offer("1.36", "2024") // apt still ignores a replay, because the lists of the wanted version stay
+	plans("")
 }
 
 func TestPatchWithDnf(t *testing.T) {
