@@ -645,6 +645,7 @@ func run(t *testing.T, seed uint64) {
 					t.Errorf("seed %d: %s did not join: %v", seed, m.name, err)
 				}
 			})
+			synctest.Wait() // the machines draw from one source, so a seed repeats its schedule only if they take turns
 		}
 		for i := range workers {
 			group.Go(func() {
@@ -652,6 +653,7 @@ func run(t *testing.T, seed uint64) {
 					t.Errorf("seed %d: w%d did not join: %v", seed, i, err)
 				}
 			})
+			synctest.Wait()
 		}
 		group.Wait()
 		time.Sleep(time.Hour) // late requests arrive
@@ -715,9 +717,7 @@ func (w *world) check(workers int) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(report.Nodes) != len(w.planes)+workers {
-		t.Errorf("seed %d: %d nodes are known, want %d", w.seed, len(report.Nodes), len(w.planes)+workers)
-	}
+	w.checkKnown(report.Nodes, workers)
 	tokens := made.Tokens()
 	for _, n := range report.Nodes {
 		if !n.Closed && !w.isDead(n.Name) {
@@ -729,6 +729,26 @@ func (w *world) check(workers int) {
 	}
 	if len(tokens) != 0 {
 		t.Errorf("seed %d: there are tokens that no record names: %v", w.seed, tokens)
+	}
+}
+
+// checkKnown checks that the rendezvous knows each machine, and no other. It need not know one that died without a
+// token, because the note of its step and the report of its failure may both be lost.
+func (w *world) checkKnown(nodes []rendezvous.Node, workers int) {
+	var known, want []string
+	for _, n := range nodes {
+		known = append(known, n.Name)
+	}
+	for _, m := range w.planes {
+		if !m.dead || m.token != "" || slices.Contains(known, m.name) {
+			want = append(want, m.name)
+		}
+	}
+	for i := range workers {
+		want = append(want, fmt.Sprintf("w%d", i))
+	}
+	if !slices.Equal(known, want) {
+		w.t.Errorf("seed %d: the known nodes are %v, want %v", w.seed, known, want)
 	}
 }
 
