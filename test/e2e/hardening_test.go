@@ -54,7 +54,7 @@ func TestPrebuilt_Hardened(t *testing.T) {
 // hardened checks that exactly the checks remain which docs/security.md lists, and that the admission plugins work.
 func (c *cluster) hardened(plane, worker string) {
 	c.t.Helper()
-	ofNodes := []string{"4.1.3", "4.1.4", "4.2.9"}
+	ofNodes := []string{"4.1.3", "4.1.4", "4.2.7", "4.2.9"}
 	c.remain(worker, 25, ofNodes, nodeChecks)
 	c.remain(plane, 92, append([]string{"1.1.9", "1.2.1", "1.2.11"}, ofNodes...), nodeChecks, fileChecks, apiServerChecks, otherChecks)
 
