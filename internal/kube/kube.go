@@ -85,7 +85,8 @@ func (v Version) MinorNumber() string { return fmt.Sprintf("%d.%d", v.Major, v.M
 
 // Fill puts the version into the places of a text that wait for it: {version} is MAJOR.MINOR.PATCH, and {minor} is MAJOR.MINOR.
 func (v Version) Fill(text string) string {
-	return strings.NewReplacer("{version}", v.Number(), "{minor}", v.MinorNumber()).Replace(text)
+	text = strings.ReplaceAll(text, "{version}", v.Number())
+	return strings.ReplaceAll(text, "{minor}", v.MinorNumber())
 }
 
 // Compare orders versions by their age.

@@ -9,17 +9,22 @@ import (
 
 	"muster/internal/generate"
 	"muster/internal/inspect/diff"
+	"muster/internal/render/payload"
 	"muster/internal/rendezvous/binaries"
 )
 
-// BuiltinProgram returns the rendezvous binary that gen gives to control planes, as a gzip stream.
+// BuiltinProgram returns the rendezvous binary that gen gives to control planes, as a gzip stream. Nobody may change it.
 func BuiltinProgram(architecture string) ([]byte, error) {
-	program, err := binaries.Get(architecture)
-	if err != nil {
-		return nil, err
-	}
-	return generate.WithScripts(program)
+	return builtinPrograms.Get([]byte(architecture), func() ([]byte, error) {
+		program, err := binaries.Get(architecture)
+		if err != nil {
+			return nil, err
+		}
+		return generate.WithScripts(program)
+	})
 }
+
+var builtinPrograms payload.Cache[[]byte]
 
 // lacksProgram reports whether gen was built by Go alone, without the control planes' program. Such a gen can read a
 // spec and an output folder.

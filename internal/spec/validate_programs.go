@@ -99,9 +99,13 @@ func ruleLimit(v *validator) {
 			}
 		}
 	}
+	limits := map[string][]kube.Limit{}
 	for _, s := range all {
+		if _, known := limits[s.table]; !known {
+			limits[s.table] = v.version.Limits(s.table)
+		}
 		value := func(key string) string { words, _ := s.words(key); return strings.Join(words, ",") }
-		for _, limit := range v.version.Limits(s.table) {
+		for _, limit := range limits[s.table] {
 			key := strings.TrimSuffix(strings.TrimPrefix(limit.Key, s.table+"."), "[]")
 			if setting := s.get(key); setting.V != nil && limit.Checked(value) {
 				v.checkLimit(s, limit, setting)

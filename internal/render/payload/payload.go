@@ -133,7 +133,22 @@ func Gunzip(packed []byte) ([]byte, error) {
 	if !isOurs {
 		return nil, errors.New("the gzip stream's header is not the one that it should have")
 	}
-	rest := bytes.NewReader(deflated)
+	end := max(0, len(deflated)-len(gzipTrailer(nil)))
+	contents, err := inflatePieces(deflated[:end])
+	if err != nil {
+		return nil, err
+	}
+	if !bytes.Equal(deflated[end:], gzipTrailer(contents)) {
+		return nil, errNoSum
+	}
+	return contents, nil
+}
+
+var errNoSum = errors.New("the gzip stream does not end with the sum of what it holds")
+
+// inflate returns the contents of a deflate stream with nothing after it, ProgramLimit bytes at most.
+func inflate(stream []byte) ([]byte, error) {
+	rest := bytes.NewReader(stream)
 	r := inflaters.Get().(io.ReadCloser)
 	defer inflaters.Put(r)
 	if err := r.(stdflate.Resetter).Reset(rest, nil); err != nil {
@@ -146,8 +161,8 @@ func Gunzip(packed []byte) ([]byte, error) {
 	if out.Len() > ProgramLimit {
 		return nil, fmt.Errorf("more than %d bytes come out of the gzip stream", ProgramLimit)
 	}
-	if !bytes.HasSuffix(packed, gzipTrailer(out.Bytes())) || rest.Len() != len(gzipTrailer(nil)) {
-		return nil, errors.New("the gzip stream does not end with the sum of what it holds")
+	if rest.Len() > 0 {
+		return nil, errNoSum
 	}
 	return out.Bytes(), nil
 }
@@ -165,8 +180,7 @@ func GunzipAny(packed []byte) ([]byte, error) {
 	return contents, err
 }
 
-// measured keeps the results of Measure by the digest of the stream, because all control planes have the same
-// program.
+// measured keeps the results of Measure, because all control planes have the same program.
 var measured Cache[program]
 
 type program struct {
@@ -177,8 +191,7 @@ type program struct {
 // Measure returns the SHA-256 (in lower-case hexadecimal) and the size in bytes of a gzip stream's contents, without
 // keeping them. More than most bytes are an error.
 func Measure(packed []byte, most int64) (digest string, size int64, err error) {
-	key := sha256.Sum256(packed)
-	p, err := measured.Get(key[:], func() (program, error) { return measure(packed, most) })
+	p, err := measured.Get(packed, func() (program, error) { return measure(packed, most) })
 	if err != nil {
 		return "", 0, err
 	}

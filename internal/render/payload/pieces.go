@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"hash/crc32"
+	"slices"
 
 	"github.com/klauspost/compress/flate"
 )
@@ -82,4 +83,32 @@ func deflate(data []byte) []byte {
 	_, err := w.Write(data)
 	neverFails(errors.Join(err, w.Flush()))
 	return blocks.Bytes()
+}
+
+// pieceEnd is the length of the empty stored block with which deflate ends a piece (RFC 1951, 3.2.4).
+const pieceEnd = "\x00\x00\xff\xff"
+
+var inflated Cache[[]byte]
+
+// inflatePieces is inflate, which unpacks a Large piece once for all documents that have it. The bytes of pieceEnd may also
+// be inside a block. Then a piece cannot be read by itself, and the stream is read as a whole.
+func inflatePieces(stream []byte) ([]byte, error) {
+	if !bytes.HasSuffix(stream, []byte(pieceEnd+lastBlock)) {
+		return inflate(stream)
+	}
+	var parts [][]byte
+	size := 0
+	for blocks := range bytes.SplitAfterSeq(stream[:len(stream)-len(lastBlock)], []byte(pieceEnd)) {
+		part, err := Once(&inflated, blocks, inflatePiece)
+		size += len(part)
+		if err != nil || size > ProgramLimit {
+			return inflate(stream)
+		}
+		parts = append(parts, part)
+	}
+	return bytes.Join(parts, nil), nil
+}
+
+func inflatePiece(blocks []byte) ([]byte, error) {
+	return inflate(slices.Concat(blocks, []byte(lastBlock)))
 }
