@@ -99,11 +99,19 @@ test-official: e2e-harness ## run gen up with the official image of each profile
 	@test/tools/install-missing.sh qemu-system-x86 qemu-utils ovmf openssh-client iproute2 $(if $(shell command -v kubectl),,kubernetes-client)
 	cd test/e2e && ../../$(E2E)/e2e.test -test.v -test.timeout 12h -test.run '^TestCloud_Up$$' -official '$(PROFILES)'
 
+# The last release is built from git's history with the flags of make build, and with its own rendezvous.
+last_release := $(notdir $(patsubst %/rendezvous,%,$(lastword $(RENDEZVOUS_RELEASED))))
+BENCH_RELEASED := build/bench/$(last_release)/gen
+
+$(BENCH_RELEASED): $(lastword $(RENDEZVOUS_RELEASED)) test/e2e/machines/apply/released.sh | go
+	OPTIMIZE=yes test/e2e/machines/apply/released.sh $(last_release) $< $@
+
 # ROUNDS=1 boots once in each way. BOOT=WithoutRouter times the wait for an IPv6 router instead.
 ROUNDS ?= 3
 .PHONY: bench-boot
-bench-boot: e2e-harness $(if $(BOOT),machine-Debian12,machine-Plain $(E2E)/kube-flannel.yml) ## time a cluster from power-on until a pod resolves a name, next to a plain script and a baked image
-	$(e2e_run) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)$$' -test.benchtime 1x $(if $(BOOT),-test.count,-rounds) $(ROUNDS)
+bench-boot: e2e-harness $(if $(BOOT),machine-Debian12,machine-Plain $(E2E)/kube-flannel.yml $(BENCH_RELEASED)) ## time a cluster from power-on until a pod resolves a name, next to a plain script, a baked image and the last release
+	$(e2e_run) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)$$' -test.benchtime 1x $(if $(BOOT),-test.count,-rounds) $(ROUNDS) \
+		-released $(abspath $(BENCH_RELEASED))
 
 $(E2E)/kube-flannel.yml: test/e2e/programs/flannel/go.mod | go
 	GOWORK=off GOFLAGS= go -C $(<D) mod download github.com/flannel-io/flannel

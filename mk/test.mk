@@ -140,17 +140,10 @@ fuzz: test-deps go ## let every fuzz target look for new inputs, for FUZZTIME ea
 	@git grep -o '^func Fuzz[A-Za-z]*' -- '*_test.go' | while IFS=: read -r file name; do \
 		go test -run '^$$' -fuzz "^$${name#func }$$" -fuzztime $(FUZZTIME) "./$${file%/*}" || exit; done
 
-# The last release is built from git's history with the flags of make build, and with its own rendezvous.
-last_release := $(notdir $(patsubst %/rendezvous,%,$(lastword $(RENDEZVOUS_RELEASED))))
-BENCH_RELEASED := build/bench/$(last_release)/gen
-
 .PHONY: bench
 bench: build $(BENCH_RELEASED) ## time and memory of gen, next to cp -r and to the last release
 	go run ./test/tools/bench -gen bin/gen -released $(BENCH_RELEASED)
 	$(MAKE) --no-print-directory bench-rendezvous
-
-$(BENCH_RELEASED): $(lastword $(RENDEZVOUS_RELEASED)) test/e2e/machines/apply/released.sh | go
-	OPTIMIZE=yes test/e2e/machines/apply/released.sh $(last_release) $< $@
 
 # The installer of gen serve, on machines under QEMU with a tiny image. Needs root, and 550 MB from Debian's mirror once.
 # The logs of gen, the router and the machine's console stay in build/netboot/CASE.

@@ -16,7 +16,7 @@ import (
 // and two workers boot from that image with their usual user-data. Each has its own machine-id and SSH host keys.
 func TestDebian12_BakedImage(t *testing.T) {
 	c, stopMirror := clusterWithMirror(t)
-	builder, identity := c.bake("k8s-master")
+	builder, identity := c.bake("builder", "k8s-master")
 	c.useImage(builder, three...)
 	stopMirror()
 	c.boot(three...)
@@ -68,10 +68,10 @@ func (m *machine) inside(t testing.TB, command ...string) string {
 
 // bake does what Packer does: it boots a blank machine, runs the script of gen image there, and switches it off. The machine
 // borrows the address of a node. bake returns it with the identity that it had.
-func (c *cluster) bake(node string) (*machine, map[string]string) {
+func (c *cluster) bake(name, node string) (*machine, map[string]string) {
 	t := c.t
 	t.Helper()
-	seed := filepath.Join(c.dir, "builder-seed")
+	seed := filepath.Join(c.dir, name+"-seed")
 	t.Logf("%s", c.gen("image", "-out", seed))
 	scripts, err := filepath.Glob(seed + "/*.sh")
 	if err != nil || len(scripts) != 1 {
@@ -81,7 +81,7 @@ func (c *cluster) bake(node string) (*machine, map[string]string) {
 	must(t, os.WriteFile(seed+"/meta-data", []byte("instance-id: builder\nlocal-hostname: builder\n"), 0o644))
 	must(t, os.WriteFile(seed+"/user-data", []byte("#cloud-config\n{}\n"), 0o644))
 
-	m := newMachine(t, c.system, "builder", seed, filepath.Join(c.dir, "builder"), filepath.Join(c.kept, "builder"))
+	m := newMachine(t, c.system, name, seed, filepath.Join(c.dir, name), filepath.Join(c.kept, name))
 	m.boot(t)
 	c.wait(patience, "the blank machine has booted", func() string {
 		if !m.has("var/lib/cloud/data/result.json") {

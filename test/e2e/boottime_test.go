@@ -17,13 +17,14 @@ import (
 
 var (
 	bootRounds = flag.Int("rounds", 3, "how often BenchmarkBoot boots in each way")
-	bootWays   = flag.String("ways", "script tuned muster baked", "the ways in which BenchmarkBoot boots")
+	bootWays   = flag.String("ways", "script tuned release muster release-baked baked", "the ways in which BenchmarkBoot boots")
+	lastGen    = flag.String("released", "", "gen of the last release, which make bench-boot builds")
 )
 
 // BenchmarkBoot times a control plane and a worker from power-on until a pod on the worker resolves a name. They boot from a
 // script with kubeadm's commands, from that script tuned with Muster's flannel and burst, from Muster's user-data, and from
-// that with an image of gen image. The ways take turns, so that a slow minute of the host does not hit only one of them.
-// The baking is not counted.
+// that with an image of gen image. The last two ways also run with gen of the last release. The ways take turns, so that a slow
+// minute of the host does not hit only one of them. The baking is not counted.
 func BenchmarkBoot(b *testing.B) {
 	const mirrored = build + "/plain/mirror"
 	must(b, preferThisRun())
@@ -36,9 +37,14 @@ func BenchmarkBoot(b *testing.B) {
 		return c
 	}
 	ways := strings.Fields(*bootWays)
-	var builder *machine
+	var builder, oldBuilder *machine
+	baker := blank(b)
 	if slices.Contains(ways, "baked") {
-		builder, _ = blank(b).bake("k8s-master")
+		builder, _ = baker.bake("builder", "k8s-master")
+	}
+	if slices.Contains(ways, "release-baked") {
+		baker.useLastRelease()
+		oldBuilder, _ = baker.bake("old-builder", "k8s-master")
 	}
 	timelines := map[string][]timeline{}
 	for round := range *bootRounds {
@@ -54,9 +60,14 @@ func BenchmarkBoot(b *testing.B) {
 					c.writeScripts()
 				case "baked":
 					c.useImage(builder, two...)
+				case "release":
+					c.useLastRelease()
+				case "release-baked":
+					c.useLastRelease()
+					c.useImage(oldBuilder, two...)
 				case "muster":
 				default:
-					b.Fatalf("there is no way %s: write script, tuned, muster or baked", way)
+					b.Fatalf("there is no way %s: write script, tuned, muster, baked, release or release-baked", way)
 				}
 				times := c.timeBoot()
 				timelines[way] = append(timelines[way], times)
@@ -158,12 +169,24 @@ func printTimelines(ways []string, timelines map[string][]timeline) {
 		}
 		fmt.Println()
 	}
-	row("median seconds after power-on", "%8s", func(way string) any { return way })
+	row("median seconds after power-on", "%14s", func(way string) any { return way })
 	for _, m := range milestones {
-		row(m.name, "%8.1f", func(way string) any { return medianOf(timelines[way], m.name) })
+		row(m.name, "%14.1f", func(way string) any { return medianOf(timelines[way], m.name) })
 	}
 	first := medianOf(timelines[ways[0]], nameResolved)
-	row("times as long as "+ways[0], "%8.2f", func(way string) any { return medianOf(timelines[way], nameResolved) / first })
+	row("times as long as "+ways[0], "%14.2f", func(way string) any { return medianOf(timelines[way], nameResolved) / first })
+}
+
+// useLastRelease renders again with gen of the last release, which may not read what a later gen has written.
+func (c *cluster) useLastRelease() {
+	c.t.Helper()
+	if *lastGen == "" {
+		c.t.Fatal("name gen of the last release with -released, or run make bench-boot")
+	}
+	must(c.t, os.RemoveAll(filepath.Join(c.dir, "out")))
+	must(c.t, os.Remove(filepath.Join(c.dir, "cluster.secrets")))
+	c.otherGen = *lastGen
+	c.gen()
 }
 
 // usePublishedFlannel replaces gen's manifest by that of flannel's release, with the tag that the registry has of its plugin.

@@ -36,6 +36,7 @@ type cluster struct {
 	web      *webServer // nil where machines fetch nothing
 	machines []*machine
 	result   result
+	otherGen string // runs in place of the gen under test
 }
 
 // newCluster takes a spec of test/e2e/specs and runs gen on it.
@@ -106,7 +107,7 @@ func (c *cluster) writeSpec(text string) {
 // gen runs gen on the present spec.
 func (c *cluster) gen(args ...string) string {
 	c.t.Helper()
-	command := exec.Command(build+"/gen", append(args, "-spec", c.spec())...)
+	command := exec.Command(cmp.Or(c.otherGen, build+"/gen"), append(args, "-spec", c.spec())...)
 	if len(args) == 0 {
 		command.Args = append(command.Args, "-out", filepath.Join(c.dir, "out"))
 	}
