@@ -53,7 +53,7 @@ func (s *scene) loseStore() {
 	}
 }
 
-// boot does what a worker's first boot does: it asks again after a conflict, and stops at a refusal.
+// boot does what one try of a worker's first boot does: it asks again after a conflict, and stops at a refusal.
 func (s *scene) boot(id rendezvous.Identity, c rendezvous.Claim) {
 	data, err := s.Enrol(s.t.Context(), id, c, nil)
 	for err != nil && rendezvous.CodeOf(err) == rendezvous.CodeConflict {
@@ -124,12 +124,20 @@ func TestPoolNeverRunsDry(t *testing.T) {
 				plain := s.Store
 				s.Store = &jittery{Store: plain, random: rand.New(rand.NewPCG(seed, uint64(round)))}
 				var booting sync.WaitGroup
+				var claims []rendezvous.Claim
 				for i := range 30 {
 					claim := claimOf(fmt.Sprint("m", random.IntN(12)), 100*round+i+1)
+					claims = append(claims, claim)
 					booting.Go(func() { s.boot(pool, claim) })
 				}
 				booting.Wait()
 				s.Store = plain
+				// Of two machines with one name, one may get the name and the other the place. Both are refused, and try again.
+				for _, claim := range claims {
+					if len(s.k.NodeNames()[1:]) < places {
+						s.boot(pool, claim)
+					}
+				}
 				names := s.k.NodeNames()[1:]
 				if len(names) != places || slices.Contains(names, "m0") || len(s.k.Tokens()) > 0 {
 					t.Fatalf("seed %d, round %d: the Nodes %v, and %d tokens", seed, round, names, len(s.k.Tokens()))
