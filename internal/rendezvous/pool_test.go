@@ -2,6 +2,7 @@ package rendezvous_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"math/rand/v2"
 	"net/netip"
@@ -71,6 +72,25 @@ func (s *scene) boot(id rendezvous.Identity, c rendezvous.Claim) {
 	}
 }
 
+// openClaims returns the names that machines of a pool have claimed, and neither joined with nor given up.
+func (s *scene) openClaims() (names []string) {
+	s.t.Helper()
+	records, err := s.Store.List(s.t.Context(), "node/")
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	for _, r := range records {
+		var n rendezvous.Node
+		if err := json.Unmarshal(r.Value, &n); err != nil {
+			s.t.Fatal(err)
+		}
+		if n.Pool != "" && !n.Closed {
+			names = append(names, n.Name)
+		}
+	}
+	return names
+}
+
 // jittery lets the calls of many requests overtake each other.
 type jittery struct {
 	rendezvous.Store
@@ -132,6 +152,9 @@ func TestPoolNeverRunsDry(t *testing.T) {
 				}
 				booting.Wait()
 				s.Store = plain
+				if open := s.openClaims(); len(open) > 0 {
+					t.Fatalf("seed %d, round %d: refused machines keep the names %v", seed, round, open)
+				}
 				// Of two machines with one name, one may get the name and the other the place. Both are refused, and try again.
 				for _, claim := range claims {
 					if len(s.k.NodeNames()[1:]) < places {
