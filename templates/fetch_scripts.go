@@ -21,8 +21,11 @@ func Uncommented(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
 		line = strings.TrimLeft(line, " ")
-		if strings.HasPrefix(line, "# ") && !strings.HasPrefix(line, "# shellcheck ") {
+		if strings.HasPrefix(line, "# ") {
 			line = "\n"
+			if out.Len() == 0 { // a text that begins with a blank line would be in base64, which takes more room
+				line = "#\n"
+			}
 		}
 		out.WriteString(line)
 	}

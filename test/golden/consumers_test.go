@@ -16,6 +16,7 @@ import (
 	"muster/internal/generate"
 	"muster/internal/plan"
 	"muster/internal/rendezvous/backup"
+	"muster/templates"
 	"muster/test/support/consumer"
 )
 
@@ -187,6 +188,9 @@ func scripts(t *testing.T, m plan.Machine, files map[string][]byte) {
 		t.Error("the machine has no scripts")
 	}
 	for name, script := range scripts {
+		if strings.HasPrefix(name, "fetch-") { // their boot configs have no room for shellcheck's directives
+			script = templates.Commented(script)
+		}
 		once(t, func() { consumer.Shellcheck(t, map[string][]byte{name: script}) }, "shellcheck", name, script)
 	}
 }
