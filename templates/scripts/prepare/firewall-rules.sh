@@ -17,7 +17,9 @@ refusing() {
 # remove_rules PROGRAM: the files come first, because the next boot loads them after a power cut.
 remove_rules() {
   local rules pattern file text files=()
-  rules=$("$1-save" 2>/dev/null | sed -n "${FILTER_TABLE}p") || return 0 # the image or its kernel may lack it
+  rules=$("$1-save" 2>/dev/null) || return 0 # the image or its kernel may lack it
+  [[ $rules =~ DROP|REJECT ]] || return 0
+  rules=$(sed -n "${FILTER_TABLE}p" <<<"$rules")
   pattern=$(refusing "$rules")
   rules=$(grep -E "^$pattern" <<<"$rules") || return 0
   while read -r file; do
