@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/decode"
 	"muster/internal/spec"
 )
 
@@ -29,7 +30,10 @@ func (m *machine) planPulls() {
 		images = of.ControlPlane
 		slices.Reverse(images)
 	}
-	// CoreDNS runs on two nodes only.
-	images = append(images, slices.DeleteFunc(of.Everywhere, func(image string) bool { return strings.Contains(image, "/coredns:") })...)
+	images = append(images, of.Everywhere...)
+	// kubeadm pulls CoreDNS on a control plane. A tag that the spec names must not change the boot configs of workers either.
+	if m.IsControlPlane() || decode.Inside(cluster, "dns", "imageTag") != nil {
+		images = slices.DeleteFunc(images, func(image string) bool { return strings.Contains(image, "/coredns:") })
+	}
 	m.conf.setList("NEEDED_IMAGES", images)
 }

@@ -163,12 +163,24 @@ func TestProgramsAndPulls(t *testing.T) {
 	for i, wants := range [][]string{
 		{"\nPROGRAMS=(keepalived nft)\n", "\nNEEDED_IMAGES=(mirror.example.com/etcd:"},
 		{"\nPROGRAMS=(nft)\n",
-			"\nNEEDED_IMAGES=(mirror.example.com/pause:3.10.1 mirror.example.com/kube-proxy:v1.35.12)\n"},
+			"\nNEEDED_IMAGES=(mirror.example.com/pause:3.10.1 mirror.example.com/kube-proxy:v1.35.12 mirror.example.com/coredns:v1.13.1)\n"},
 	} {
 		for _, want := range wants {
 			if got := contentsOf(t, machines[i], ConfFile); !strings.Contains(got, want) {
 				t.Errorf("%s has no %q:\n%s", machines[i].Config.Name, want, got)
 			}
 		}
+	}
+}
+
+func TestOwnTagOfCoreDNSIsNotInWorkers(t *testing.T) {
+	machines, problems := planned(t, small+`    - {name: w1, role: worker, address: 10.0.0.2}
+  kubernetes: {version: v1.35.12, patches: {ClusterConfiguration: {dns: {imageTag: v1.14.0}}}}
+`, func(*profiles.Profile) {})
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	if got := contentsOf(t, machines[1], ConfFile); !strings.Contains(got, "/kube-proxy:v1.35.12)\n") {
+		t.Errorf("the worker's images do not end with kube-proxy:\n%s", got)
 	}
 }
