@@ -29,7 +29,7 @@ func FuzzReadBack(f *testing.F) {
 			f.Add(false, texts[0], texts[1], texts[2])
 		}
 	}
-	for _, cfg := range []node.Config{one(), small()} { // all that documents can say, and a start of it, in few bytes
+	for _, cfg := range []node.Config{one(), small(), withScript(largeScript())} { // all that documents can say, and a start of it
 		for _, format := range []string{render.CloudInit, render.Ignition} {
 			doc, err := render.Encode(format, flatcar, cfg)
 			if err != nil {

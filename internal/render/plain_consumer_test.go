@@ -15,6 +15,7 @@ import (
 // The real cloud-init writes every awkward text exactly, from a bare cloud-config and from a MIME message.
 func TestCloudInitWritesPlainForm(t *testing.T) {
 	cfg := awkward()
+	cfg.Files = append(cfg.Files, largeScript())
 	var paths []string
 	for _, f := range cfg.Files {
 		paths = append(paths, f.Path)

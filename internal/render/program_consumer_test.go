@@ -189,3 +189,25 @@ func TestRealIgnitionWritesPrograms(t *testing.T) {
 	consumer.IgnitionApply(t, config, root)
 	checkProgramFile(t, program, 0o755, contents)
 }
+
+// The repair of write_files does not know a script in a boothook.
+func TestRealCloudInitRepairsScript(t *testing.T) {
+	script := largeScript()
+	userData := bootConfig(t, render.CloudInit, withScript(script))
+	root := t.TempDir()
+	path := filepath.Join(root, script.Path)
+	consumer.CloudInitApply(t, userData, root)
+	inRoot(t, root, "sh", "/"+runScript)
+	check(t, os.Truncate(path, 0))
+	consumer.CloudInitApply(t, userData, root)
+	checkProgramFile(t, path, script.Mode, script.Contents)
+
+	edited := func(text []byte) []byte { return bytes.ReplaceAll(text, []byte("From here"), []byte("From there")) }
+	consumer.CloudInitApply(t, edited(userData), root)
+	checkProgramFile(t, path, script.Mode, edited(script.Contents))
+
+	write(t, root, doneFile, "")
+	write(t, root, script.Path, "of a later release")
+	consumer.CloudInitApply(t, userData, root)
+	checkProgramFile(t, path, script.Mode, []byte("of a later release"))
+}

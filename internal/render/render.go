@@ -169,7 +169,7 @@ func encode(format string, butane Butane, cfg node.Config, refused *problem.List
 
 // ReadBack returns the configuration that a document gives a machine, by the rules of the format's own reader. What
 // documents do not carry is empty: Name, Pool, places, templates and secrecy, and for Ignition also InstanceID, Start
-// and Done. The order of units and of interfaces may differ.
+// and Done. The order of files, of units and of interfaces may differ.
 func ReadBack(format string, doc Document) (node.Config, error) {
 	byName := map[string][]byte{}
 	for _, f := range doc.Files {

@@ -45,8 +45,8 @@ func (c *comparison) document(f *File) error {
 	if err != nil {
 		return fmt.Errorf("%s: the new boot config cannot be read back: %w", f.Path, err)
 	}
-	old = withCompactScripts(old)
-	wanted = withCompactScripts(wanted)
+	old = inOneForm(old)
+	wanted = inOneForm(wanted)
 	if served {
 		f.onlyForm = reflect.DeepEqual(withoutInstalled(old), withoutInstalled(wanted))
 		f.Words = append(differingLines(describe(old), describe(wanted)), embeddedLines(old, wanted)...)
@@ -70,9 +70,10 @@ func (c *comparison) document(f *File) error {
 	return nil
 }
 
-// withCompactScripts returns a configuration without the comments of Muster's scripts, which mean nothing to a machine.
-func withCompactScripts(cfg node.Config) node.Config {
-	cfg.Files = slices.Clone(cfg.Files)
+// inOneForm returns a configuration without what means nothing to a machine: the order of the files, and the comments of
+// Muster's scripts.
+func inOneForm(cfg node.Config) node.Config {
+	cfg.Files = slices.SortedFunc(slices.Values(cfg.Files), func(a, b node.File) int { return strings.Compare(a.Path, b.Path) })
 	for i, f := range cfg.Files {
 		cfg.Files[i].Contents = templates.FormsOf(f.Contents).Compact
 	}

@@ -54,13 +54,14 @@ func Encode(cfg node.Config, refused *problem.List) (Documents, error) {
 // encodeUserData returns the plain form if the platform has room for it, and else the compact one.
 func encodeUserData(cfg node.Config) ([][]byte, error) {
 	if cfg.Readable {
-		configuration, err := userDataOf(cfg, plainForm).marshal(plainForm)
+		rest, scripts := withoutScripts(cfg)
+		configuration, err := userDataOf(rest, plainForm).marshal(plainForm)
 		if err != nil {
 			return nil, err
 		}
 		pieces := configuration.Parts()
 		if len(cfg.Programs) > 0 {
-			pieces = withPrograms(configuration.Bytes(), cfg.Programs, cfg.Done)
+			pieces = withHooks(configuration.Bytes(), hooks{scripts, cfg.Programs}, cfg.Done)
 		}
 		size := 0
 		for _, piece := range pieces {
@@ -74,7 +75,7 @@ func encodeUserData(cfg node.Config) ([][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return withPrograms(configuration, cfg.Programs, cfg.Done), nil
+	return withHooks(configuration, hooks{programs: cfg.Programs}, cfg.Done), nil
 }
 
 // compactConfiguration returns user-data with readable texts, or packed if that is too large for some platform. It

@@ -6,7 +6,7 @@
 // The machine does this, in this order:
 //
 //  0. At every boot until the machine is done, programs install themselves. They are separate parts of user-data, because
-//     YAML's reader would need seconds for them. See boothook.
+//     YAML's reader would need seconds for them. See boothook. Large scripts next to them do the same: see withoutScripts.
 //  1. At every boot until the machine is done, bootcmd repairs what a power cut left. If cloud-init did not write the
 //     network's files, it restarts the machine. If runcmd did not finish, it makes cloud-init repeat the modules below.
 //     cloud-init would not do that by itself: it marks a module as run before it runs the module, and syncs nothing.

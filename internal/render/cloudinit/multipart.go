@@ -13,7 +13,7 @@ import (
 )
 
 // User-data with programs is a MIME message: the configuration, readable or packed, and then a boothook for each
-// program.
+// large script and each program.
 //
 // The boundary is in no part. Its line begins with a hyphen. No line of base64 and of our scripts does, and the
 // configuration indents its lists and texts. The line feed before the boundary belongs to it, not to the part.
@@ -27,10 +27,16 @@ const (
 	boothookType = "text/cloud-boothook"
 )
 
-// withPrograms returns user-data with the configuration and the programs, in pieces. Without programs it is the
+// hooks are what the boothooks of user-data install.
+type hooks struct {
+	scripts  []node.File
+	programs []node.Program
+}
+
+// withHooks returns user-data with the configuration and the boothooks, in pieces. Without programs it is the
 // configuration alone.
-func withPrograms(configuration []byte, programs []node.Program, done string) [][]byte {
-	if len(programs) == 0 {
+func withHooks(configuration []byte, h hooks, done string) [][]byte {
+	if len(h.programs) == 0 {
 		return [][]byte{configuration}
 	}
 	start := multipartHeader + partStart
@@ -38,7 +44,10 @@ func withPrograms(configuration []byte, programs []node.Program, done string) []
 		start += partHeader(cloudConfig)
 	}
 	message := [][]byte{[]byte(start), configuration} // a packed one has its part's header already
-	for _, p := range programs {
+	for _, f := range h.scripts {
+		message = append(message, []byte(partStart+partHeader(boothookType)), scriptHook(f, done))
+	}
+	for _, p := range h.programs {
 		message = append(message, []byte(partStart+partHeader(boothookType)), boothookOf(p, done).text)
 	}
 	return append(message, []byte(messageEnd))
@@ -60,54 +69,63 @@ func partHeader(contentType string) string {
 	return "MIME-Version: 1.0\nContent-Type: " + contentType + "; charset=\"us-ascii\"\nContent-Transfer-Encoding: 7bit\n\n"
 }
 
-// splitPrograms is the inverse of withPrograms. It uses a MIME reader that is not ours. To see that there is nothing
+// splitHooks is the inverse of withHooks. It uses a MIME reader that is not ours. To see that there is nothing
 // else, the caller makes the message again and compares.
-func splitPrograms(userData []byte) (configuration []byte, programs []node.Program, err error) {
+func splitHooks(userData []byte) (configuration []byte, h hooks, err error) {
 	if !bytes.HasPrefix(userData, []byte(multipartHeader)) {
-		return userData, nil, nil
+		return userData, hooks{}, nil
 	}
 	message, err := mail.ReadMessage(bytes.NewReader(userData))
 	if err != nil {
-		return nil, nil, err
+		return nil, hooks{}, err
 	}
 	_, parameters, err := mime.ParseMediaType(message.Header.Get("Content-Type"))
 	if err != nil {
-		return nil, nil, err
+		return nil, hooks{}, err
 	}
 	rest := userData[len(multipartHeader):]
 	r := multipart.NewReader(message.Body, parameters["boundary"])
 	for {
 		part, err := r.NextRawPart()
 		if errors.Is(err, io.EOF) {
-			return configuration, programs, nil
+			return configuration, h, nil
 		}
 		if err != nil {
-			return nil, nil, err
+			return nil, hooks{}, err
 		}
 		size, err := io.Copy(io.Discard, part) // a program has megabytes, which are there already
 		if err != nil {
-			return nil, nil, err
+			return nil, hooks{}, err
 		}
 		if _, rest, _ = bytes.Cut(rest, []byte("\n\n")); size > int64(len(rest)) {
-			return nil, nil, errMore
+			return nil, hooks{}, errMore
 		}
 		body := rest[:size:size]
 		rest = rest[size:]
 		switch contentType, _, err := mime.ParseMediaType(part.Header.Get("Content-Type")); {
 		case err != nil:
-			return nil, nil, err
+			return nil, hooks{}, err
 		case configuration == nil && contentType == cloudConfig:
 			configuration = body
 		case configuration == nil && contentType == packedType:
 			configuration = append([]byte(packedHeader), body...)
 		case contentType == boothookType:
-			p, err := readProgram(body)
-			if err != nil {
-				return nil, nil, err
+			if err := h.add(body); err != nil {
+				return nil, hooks{}, err
 			}
-			programs = append(programs, p)
 		default:
-			return nil, nil, fmt.Errorf("a part of type %s is unknown or one too many", contentType)
+			return nil, hooks{}, fmt.Errorf("a part of type %s is unknown or one too many", contentType)
 		}
 	}
+}
+
+// add reads a boothook. To see that the rest of it is right, the caller makes it again and compares.
+func (h *hooks) add(hook []byte) error {
+	if script, err := cutHook(hook, scriptBody); err == nil {
+		h.scripts = append(h.scripts, script)
+		return nil
+	}
+	p, err := readProgram(hook)
+	h.programs = append(h.programs, p)
+	return err
 }

@@ -8,9 +8,10 @@ import (
 )
 
 // Open takes user-data apart for people to read. The outline is the unpacked configuration without write_files, and after it
-// each boothook without its program. The digest of the files is left out of it, because it changes with every one of them.
+// each program's boothook without the program. It is the same for both forms, so a script in a boothook is just a file. The
+// digest of the files is left out of it, because it changes with every one of them.
 func Open(userData []byte) (outline []byte, files []node.File, err error) {
-	configuration, programs, err := splitPrograms(userData)
+	configuration, hooked, err := splitHooks(userData)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -34,6 +35,7 @@ func Open(userData []byte) (outline []byte, files []node.File, err error) {
 	for _, f := range written {
 		files = append(files, node.File{Path: f.path, Mode: fs.FileMode(f.mode), Owner: f.owner, Group: f.group, Contents: f.contents})
 	}
+	files = append(files, hooked.scripts...)
 	if doc.snippet != nil {
 		files = append(files, node.File{Path: node.SnippetPart, Contents: doc.snippet})
 	}
@@ -45,7 +47,7 @@ func Open(userData []byte) (outline []byte, files []node.File, err error) {
 	}
 	outline = bytes.Replace(rest.Bytes(), []byte(filesKey), nil, 1)
 	outline = bytes.ReplaceAll(outline, []byte(b.digest), []byte("DIGEST"))
-	for _, p := range programs {
+	for _, p := range hooked.programs {
 		head, _, _ := bytes.Cut(boothookOf(p, b.done).text, []byte(programBody))
 		outline = append(append(append(outline, "#cloud-boothook\n"...), head...), programBody...)
 	}

@@ -25,8 +25,9 @@ import (
 // the shells and coreutils of CentOS 7 have (sync takes no file there). Like write_files, it sets the SELinux label
 // that the policy has for the path.
 const (
-	programHead = "#!/bin/sh\n"
-	programBody = `set -e
+	programHead   = "#!/bin/sh\n"
+	decodeProgram = " | base64 -d | gzip -d"
+	programBody   = `set -e
 umask 022
 [ ! -e "$done" ] || exit 0
 whole() { [ -f "$1" ] && [ "$(sha256sum <"$1")" = "$digest  -" ]; }
@@ -34,7 +35,7 @@ if ! whole "$file"; then
   new=$file.unpacking
   rm -rf -- "$new"
   mkdir -p -- "$(dirname -- "$file")"
-  sed '1,/^exit$/d' "$0" | base64 -d | gzip -d >"$new" || :
+  sed '1,/^exit$/d' "$0"` + decodeProgram + ` >"$new" || :
   if ! whole "$new"; then
     echo "$file cannot be unpacked: is the disk full?" >&2
     rm -f -- "$new"
@@ -69,13 +70,33 @@ var boothooks payload.Cache[boothook]
 
 // boothookOf returns the boothook of a program. done is the machine's file of that name.
 func boothookOf(p node.Program, done string) boothook {
-	head := fmt.Appendf(nil, "%sfile=%s\nmode=%04o\ndigest=%s\ndone=%s\n%s", programHead, shell.Quote(p.Path), p.Mode.Perm(), p.SHA256,
-		shell.Quote(done), programBody)
+	head := append(hookValues(p.Path, p.Mode, p.SHA256, done), programBody...)
 	made, _ := boothooks.Get(head, func() (boothook, error) { return newBoothook(head, p.Gzip), nil })
 	if !bytes.Equal(made.gzip, p.Gzip) { // the same program, compressed in another way
 		return newBoothook(head, p.Gzip)
 	}
 	return made
+}
+
+// hookValues returns the lines of a boothook before its body.
+func hookValues(path string, mode fs.FileMode, digest, done string) []byte {
+	return fmt.Appendf(nil, "%sfile=%s\nmode=%04o\ndigest=%s\ndone=%s\n", programHead, shell.Quote(path), mode.Perm(), digest,
+		shell.Quote(done))
+}
+
+// cutHook returns the file that a boothook with this body installs. Its contents are as the boothook has them.
+func cutHook(hook []byte, body string) (node.File, error) {
+	lines := bytes.SplitN(hook, []byte("\n"), 6)
+	contents, isHook := bytes.CutPrefix(lines[len(lines)-1], []byte(body))
+	if !isHook {
+		return node.File{}, fmt.Errorf("a part is not the boothook of a program or a script")
+	}
+	mode, err := strconv.ParseUint(strings.TrimPrefix(string(lines[2]), "mode="), 8, 12)
+	if err != nil {
+		return node.File{}, fmt.Errorf("a boothook's mode: %w", err)
+	}
+	path := unquote(strings.TrimPrefix(string(lines[1]), "file="))
+	return node.File{Path: path, Mode: fs.FileMode(mode), Owner: root, Group: root, Contents: contents}, nil
 }
 
 func newBoothook(head, gzip []byte) boothook {
@@ -103,17 +124,12 @@ func readProgram(text []byte) (node.Program, error) {
 
 // readBoothook returns a program with the digest and size of its real bytes.
 func readBoothook(text []byte) (node.Program, error) {
-	head, body, isHook := bytes.Cut(text, []byte(programBody))
-	values := strings.Split(string(head), "\n")
-	if !isHook || len(values) != 6 {
-		return node.Program{}, fmt.Errorf("a part is not the boothook of a program")
-	}
-	mode, err := strconv.ParseUint(strings.TrimPrefix(values[2], "mode="), 8, 12)
+	f, err := cutHook(text, programBody)
 	if err != nil {
-		return node.Program{}, fmt.Errorf("a boothook's mode: %w", err)
+		return node.Program{}, err
 	}
-	p := node.Program{Path: unquote(strings.TrimPrefix(values[1], "file=")), Mode: fs.FileMode(mode)}
-	if p.Gzip, err = base64.StdEncoding.Strict().AppendDecode(nil, body); err != nil {
+	p := node.Program{Path: f.Path, Mode: f.Mode}
+	if p.Gzip, err = base64.StdEncoding.Strict().AppendDecode(nil, f.Contents); err != nil {
 		return node.Program{}, fmt.Errorf("the boothook of %s: %w", p.Path, err)
 	}
 	if p.SHA256, p.Size, err = payload.Measure(p.Gzip, payload.ProgramLimit); err != nil {

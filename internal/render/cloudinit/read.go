@@ -21,7 +21,7 @@ import (
 // everything that only the spec knows (places, templates, secrecy) stay empty. Files in systemd's folder come back as
 // units. An error names the document and the fault, and never shows contents.
 func Read(docs Documents) (node.Config, error) {
-	configuration, programs, err := splitPrograms(docs.UserData)
+	configuration, hooked, err := splitHooks(docs.UserData)
 	if err != nil {
 		return node.Config{}, fmt.Errorf("user-data: %w", err)
 	}
@@ -41,10 +41,11 @@ func Read(docs Documents) (node.Config, error) {
 	if err != nil {
 		return node.Config{}, fmt.Errorf("user-data: %w", err)
 	}
-	if !consistsOf(docs.UserData, withPrograms(configuration, programs, cfg.Done)) {
+	if !consistsOf(docs.UserData, withHooks(configuration, hooked, cfg.Done)) {
 		return node.Config{}, fmt.Errorf("user-data: holds more than the parts that were read from it")
 	}
-	cfg.Programs = programs
+	cfg.Files = append(cfg.Files, hooked.scripts...)
+	cfg.Programs = hooked.programs
 	if user.snippet != nil {
 		cfg.Snippets = []node.Snippet{{Contents: user.snippet}}
 	}

@@ -27,7 +27,7 @@ import (
 var (
 	messageStart = regexp.MustCompile(`^(?i:MIME-Version|Content-Type):`)
 	configStart  = regexp.MustCompile(`^#cloud-config\r?\n`)
-	// programHook matches the script of a boothook with a program, in every release. Its groups are the path and the mode.
+	// programHook matches the script of a boothook with a file, in every release. Its groups are the path and the mode.
 	programHook = regexp.MustCompile(`^#!/bin/sh\nfile=(.*)\nmode=([0-7]+)\n(?s:.*?)\nexit\n`)
 )
 
@@ -98,15 +98,18 @@ func surveyPart(header textproto.MIMEHeader, body io.Reader, depth int) (all []n
 	}
 }
 
-// surveyScript returns a part that is no configuration, and the program in it.
+// surveyScript returns a part that is no configuration, and the file that it installs.
 func surveyScript(data []byte) ([]node.File, error) {
 	hook := programHook.FindSubmatch(data)
 	if hook == nil {
 		return []node.File{{Path: "script", Contents: data}}, nil
 	}
-	program, err := surveyed{Path: unquote(string(hook[1])), Permissions: string(hook[2]), Encoding: encodingGzip,
-		Content: string(data[len(hook[0]):])}.file()
-	return []node.File{{Path: "boothook", Contents: hook[0]}, program}, err
+	entry := surveyed{Path: unquote(string(hook[1])), Permissions: string(hook[2]), Content: string(data[len(hook[0]):])}
+	if bytes.Contains(hook[0], []byte(decodeProgram)) {
+		entry.Encoding = encodingGzip
+	}
+	installed, err := entry.file()
+	return []node.File{{Path: "boothook", Contents: hook[0]}, installed}, err
 }
 
 var errNoFiles = errors.New("write_files is not a list of files")
