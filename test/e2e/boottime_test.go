@@ -47,8 +47,9 @@ func BenchmarkBoot(b *testing.B) {
 		oldBuilder, _ = baker.bake("old-builder", "k8s-master")
 	}
 	timelines := map[string][]timeline{}
+	order := slices.Clone(ways)
 	for round := range *bootRounds {
-		for _, way := range ways {
+		for _, way := range order {
 			passed := b.Run(fmt.Sprint(way, round+1), func(b *testing.B) {
 				c := blank(b)
 				switch way {
@@ -78,6 +79,7 @@ func BenchmarkBoot(b *testing.B) {
 				return
 			}
 		}
+		slices.Reverse(order) // a boot may suffer from the one before it
 	}
 	printTimelines(ways, timelines)
 }
