@@ -20,7 +20,11 @@ func TestFirstSpecsGivePlainUserData(t *testing.T) {
 			t.Fatal(err, problems.Sorted())
 		}
 		for _, m := range r.Machines {
-			for _, want := range []string{"#cloud-config\n", "\n      # say TEXT: ", "\n      say() {\n        echo "} {
+			line := "\n      " // of a file in write_files
+			if m.Target.IsControlPlane() {
+				line = "\n" // of a boothook
+			}
+			for _, want := range []string{"#cloud-config\n", line + "# say TEXT: ", line + "say() {" + line + "  echo "} {
 				if !bytes.Contains(r.File(m, render.UserData).Bytes(), []byte(want)) {
 					t.Errorf("the user-data of %s lacks %q", m.Config.Name, want)
 				}
