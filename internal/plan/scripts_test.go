@@ -163,7 +163,8 @@ func TestProgramsAndPulls(t *testing.T) {
 	for i, wants := range [][]string{
 		{"\nPROGRAMS=(keepalived nft)\n", "\nNEEDED_IMAGES=(mirror.example.com/etcd:"},
 		{"\nPROGRAMS=(nft)\n",
-			"\nNEEDED_IMAGES=(mirror.example.com/pause:3.10.1 mirror.example.com/kube-proxy:v1.35.12 mirror.example.com/coredns:v1.13.1)\n"},
+			"\nNEEDED_IMAGES=(mirror.example.com/pause:3.10.1 mirror.example.com/kube-proxy:v1.35.12 " +
+				"mirror.example.com/coredns:v1.13.1)\n"},
 	} {
 		for _, want := range wants {
 			if got := contentsOf(t, machines[i], ConfFile); !strings.Contains(got, want) {
