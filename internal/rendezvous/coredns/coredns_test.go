@@ -124,3 +124,25 @@ func TestOnePodMovesForEachJoin(t *testing.T) {
 		}
 	})
 }
+
+func TestPodsMayStartBeforeOneMoves(t *testing.T) {
+	for later, within := range map[string]time.Duration{"": 3 * time.Second, unready: startPatience} {
+		synctest.Test(t, func(t *testing.T) {
+			c := &testCluster{change: map[string]string{"a": unready, "b": unready}}
+			s := NewSpreader(c, slog.New(slog.DiscardHandler))
+			go s.Run(t.Context())
+			s.Joined()
+			time.Sleep(10 * time.Second)
+			c.Lock()
+			early := c.evicted
+			c.change = map[string]string{"a": later, "b": later}
+			c.Unlock()
+			time.Sleep(within)
+			c.Lock()
+			defer c.Unlock()
+			if early != "" || c.evicted != "a" {
+				t.Errorf("evicted %q while the pods started, and %q after the change {%s}", early, c.evicted, later)
+			}
+		})
+	}
+}

@@ -9,6 +9,10 @@ import (
 // joinPatience is how long a node that has joined may need until it takes pods.
 const joinPatience = time.Hour
 
+// startPatience is how long after a join a pod that is not ready counts as starting. It may be the first to answer, so
+// its eviction would keep a new cluster without DNS for longer.
+const startPatience = time.Minute
+
 // Cluster has the calls that a Spreader makes.
 type Cluster interface {
 	Get(ctx context.Context, path string, into any) error
@@ -48,8 +52,9 @@ func (s *Spreader) Run(ctx context.Context) {
 			joined = time.Now()
 		case <-again:
 		}
-		done, err := s.spread(ctx)
-		switch waited := time.Since(joined); {
+		waited := time.Since(joined)
+		done, err := s.spread(ctx, waited)
+		switch {
 		case done:
 			again = nil
 		case waited < joinPatience:
@@ -60,11 +65,14 @@ func (s *Spreader) Run(ctx context.Context) {
 	}
 }
 
-func (s *Spreader) spread(ctx context.Context) (done bool, err error) {
+func (s *Spreader) spread(ctx context.Context, waited time.Duration) (done bool, err error) {
 	placement, err := Look(ctx, s.cluster.Get)
 	pod := placement.Movable
 	if pod == nil {
 		return placement.Spread, err
+	}
+	if pod.isUnready() && waited < startPatience {
+		return false, nil
 	}
 	if err := s.cluster.EvictSystemPod(ctx, pod.Metadata.Name, pod.Metadata.UID); err != nil {
 		return false, err
