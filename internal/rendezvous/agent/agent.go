@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"strings"
 	"sync"
 	"time"
 
@@ -399,7 +400,7 @@ func (a *Agent) acquire(ctx context.Context, ask func(context.Context, rendezvou
 			}
 		}
 		if pause > 0 {
-			a.say("waiting: %v", err)
+			a.say("waiting: %s", strings.TrimPrefix(err.Error(), string(rendezvous.CodeWaiting)+": "))
 		}
 		if err := a.sleep(ctx, pause); err != nil {
 			return lease, err

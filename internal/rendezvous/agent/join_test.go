@@ -316,3 +316,17 @@ func TestResetFailsAfterLostLease(t *testing.T) {
 		}
 	})
 }
+
+func TestWaitingIsSaidOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		j := &joining{acquire: func() error { return rendezvous.Errorf(rendezvous.CodeWaiting, "no store yet") }}
+		f := &fenced{committed: &committed{joining: j}}
+		a := &agent.Agent{API: j, Machine: f, Node: "cp1", MachineID: "m", Run: "r"}
+		err := a.Join(ctx)
+		if text := strings.Join(f.said, "\n"); text != "waiting: no store yet" {
+			t.Errorf("the lines for people are %q: %v", text, err)
+		}
+	})
+}
