@@ -3,10 +3,13 @@
 package templates
 
 import (
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"muster/internal/rendezvous"
 )
 
 const initConf = "ROLE=control-plane INIT=true KUBEADM_INIT=/etc/muster/kubeadm.yaml MANIFESTS=(/etc/muster/flannel.yaml) " +
@@ -225,6 +228,25 @@ func TestJoinOfAControlPlaneFailsOnce(t *testing.T) {
 	}
 	if m.read("etc/kubernetes/pki/sa.pub") != "the user's key" || m.exists("var/lib/muster/kept") {
 		t.Error("the user's key is lost, or a copy of it is left")
+	}
+}
+
+// The first answer of the service comes before its store is formed.
+func TestControlPlaneWaitsForItsStore(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	for name, store := range map[string]rendezvous.StoreRecord{"answer": {}, "formed": {UID: "1", Founder: "node1"}} {
+		report, err := json.MarshalIndent(rendezvous.StatusReport{Store: store}, "", "  ")
+		must(t, err)
+		m.outside(name, string(report))
+	}
+	m.write("srv/step.sh", string(embedded("scripts/lib.sh"))+"step() { :; }\nshows() { :; }\nsystemctl() { :; }\n"+
+		"rendezvous() { cd /standin; echo $* >>asked; cat answer; cp formed answer; }\n"+
+		string(embedded("scripts/bootstrap/control-plane.sh")), 0o644)
+	const stoppedClock = `unset SECONDS; SECONDS=0; timeout() { "${@:2}"; }` // so that a slow host does not end the wait
+	out, err := m.run(nil, "/usr/bin/timeout", "60", "/bin/bash", "-c", ". /srv/step.sh; "+stoppedClock+"; await_store")
+	if asked := m.readOutside("asked"); err != nil || asked != "status --json\nstatus --json\n" {
+		t.Errorf("the rendezvous was asked %q: %v\n%s", asked, err, out)
 	}
 }
 

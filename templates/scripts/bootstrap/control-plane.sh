@@ -48,9 +48,12 @@ restart_soon() {
   printf '[Service]\nRestartSec=1\nStartLimitInterval=0\n' >/run/systemd/system/kubelet.service.d/muster.conf
 }
 
+# store_formed: checks that the store has a founder, because the service answers before it has one.
+store_formed() { [[ $(timeout 1 rendezvous status --json) == *'"founder": "'[!\"]* ]]; }
+
 # await_store: the service has started a moment ago. If rendezvous init came before its store, it would pause for two seconds.
 await_store() {
-  if systemctl is-active --quiet muster-rendezvous.service; then POLL=0.1 WAIT=2 wait_for timeout 1 rendezvous status &>/dev/null || :; fi
+  if systemctl is-active --quiet muster-rendezvous.service; then POLL=0.1 WAIT=2 wait_for store_formed &>/dev/null || :; fi
 }
 
 # relay_rendezvous SHELL: the rendezvous writes only to /dev/console. Until the shell ends, this copies the lines of its
