@@ -10,6 +10,7 @@ work=$(mktemp -d)
 trap 'rm -rf --one-file-system "$work"' EXIT
 root=$work/root tree=$work/tree
 packages=systemd,udev,dbus,kmod,fdisk,e2fsprogs,xfsprogs,mdadm,lvm2,cryptsetup-bin,systemd-cryptsetup,netplan.io,iproute2,busybox-static
+packages+=,nftables
 
 # The kernel is only unpacked, which spares building an initramfs.
 # shellcheck disable=SC2016 # for the hook's shell
