@@ -16,7 +16,7 @@ case-Cilium_Firewall case-Cilium_DualStack: $(call e2e_stamps,root-firewalld)
 CILIUM_PROGRAMS := $(addprefix $(CILIUM_MODULE)/,daemon operator plugins/cilium-cni cilium-dbg cilium-health cilium-health/responder \
 	tools/mount tools/sysctlfix)
 $(eval $(call e2e_result,cilium,$(CILIUM)/bin/daemon,test/e2e/programs/cilium/go.mod test/e2e/programs/cilium/go.sum,$(CILIUM_PROGRAMS),\
-	mkdir -p $(CILIUM)/bin && GOWORK=off GOFLAGS= CGO_ENABLED=0 go -C test/e2e/programs/cilium build -mod=readonly -buildvcs=false \
+	mkdir -p $(CILIUM)/bin && $$(lazy_gc) GOWORK=off GOFLAGS= CGO_ENABLED=0 go -C test/e2e/programs/cilium build -mod=readonly -buildvcs=false $(quick_build) \
 		-tags osusergo$$(comma)ipam_provider_operator -ldflags '-s -w -X $(CILIUM_MODULE)/pkg/version.ciliumVersion=$(CILIUM_VERSION)' \
 		-o '$(CURDIR)/$(CILIUM)/bin/' $(CILIUM_PROGRAMS)))
 

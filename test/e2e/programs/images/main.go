@@ -93,6 +93,7 @@ func main() {
 	etcd := flag.Bool("etcd", false, "write only the archive etcd.tar")
 	kubeRouter := flag.String("kube-router", "", "write only the archive kube-router.tar, with the image of this name")
 	cilium := flag.String("cilium", "", "write only the archive cilium.tar, with the images of this version")
+	postgres := flag.String("postgres", "", "write only the archive postgres.tar, with the base as the image of this name")
 	flag.Parse()
 
 	programs := folders(filepath.SplitList(*list))
@@ -103,6 +104,8 @@ func main() {
 		archives["kube-router"] = []image{{*kubeRouter, true, map[string]string{program: "kube-router"}, program}}
 	case *cilium != "":
 		archives["cilium"] = ciliumImages(*cilium)
+	case *postgres != "":
+		archives["postgres"] = []image{{reference: *postgres, based: true}}
 	default:
 		kubernetes, err := kubeadmImages(programs.find("kubeadm"), *repository)
 		if err != nil {
