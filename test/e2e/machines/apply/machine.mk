@@ -77,7 +77,7 @@ $(eval $(call e2e_result,root-plain13,$(APPLY)/debian13/root,$(E2E_ROOT_FILES),,
 $(APPLY)/.debian13: $(PREBUILT)/.layer $(call e2e_stamps,root-plain13) test/e2e/machines/common/mirror.sh \
 		$(call rebuild_if_gone,$(APPLY)/debian13/mirror)
 	$(E2E_ROOT) env SUITE=trixie test/e2e/machines/common/mirror.sh $(APPLY)/debian13/root $(PREBUILT)/layer $(PREBUILT)/bin/cni \
-		$(APPLY)/debian13/mirror containerd runc keepalived tzdata tzdata-legacy
+		$(APPLY)/debian13/mirror containerd runc keepalived tzdata tzdata-legacy e2fsprogs nftables rclone tree
 	$(E2E_ROOT) sed -i 's|/debian /|/debian13 /|' $(APPLY)/debian13/mirror/image/etc/apt/sources.list
 	@touch $@
 
