@@ -28,7 +28,7 @@ peer lan 192.168.31.131 192.168.31.9; peer nic2 10.20.0.11 10.20.0.9; peer web 1
 ip address add 192.168.31.100/32 dev lan; ip route add default via 192.168.31.9; ip -n lan route add 192.168.31.240 via 192.168.31.131
 mkdir /www; echo ok >/www/index.html; ip netns exec web busybox httpd -p 8080 -h /www
 /image/oneservice &
-table() { chroot /image nft -f /specs/$1/firewall.nft; }
+table() { nft -f /specs/$1/firewall.nft; }
 restart() {
   if [[ $proxy ]]; then kill $proxy; wait $proxy || :; fi
   : >/run/log
