@@ -84,14 +84,23 @@ func TestSSHPortsAreLikePort22(t *testing.T) {
 	sshd := func(file, text string) string {
 		return fmt.Sprintf("  files: [{path: /etc/ssh/%s, contents: %q}]", file, text)
 	}
+	edit := func(command string) string {
+		return fmt.Sprintf("  commands: {before: [%q]}", command+" >>/etc/ssh/sshd_config")
+	}
 	const socket = `  units: [{name: ssh.socket, dropIns: [{name: a.conf, contents: "[Socket]\nListenStream=\nListenStream=[::]:2204\n"}]}]`
 	for more, want := range map[string][]int{
 		sshd("sshd_config.d/10-port.conf", "Port 2222\n"):                                  {2222},
 		sshd("sshd_config", "#Port 23\n  port=2200\nPORT\t\"2201\"\nPort 22\n"):            {2200, 2201},
 		sshd("sshd_config", "ListenAddress 10.0.0.1:2202\nListenAddress [fd00::1]:2203\n"): {2202, 2203},
 		sshd("sshd_config", "ListenAddress fd00::1\nGatewayPorts 1\nPort 99999\n"):         nil,
+		sshd("sshd_config", "ListenAddress 2001:470::1\n"):                                 nil,
 		sshd("ssh_config", "Port 2222\n"):                                                  nil,
 		socket:                                                                             {2204},
+		edit(`echo port 2205`):                                                             {2205},
+		edit(`printf 'Port=2206\nPORT 2207\n'`):                                            {2206, 2207},
+		edit(`echo "ListenAddress [fd00::1]:2208"`):                                        {2208},
+		edit(`echo ListenAddress 0.0.0.0:2209`):                                            {2209},
+		edit(`port=81; agent --port 82 -m "port 83 is open"; echo ListenAddress fd00::1`):  nil,
 	} {
 		nftables, firewalld := plannedWith(t, "ubuntu2404-containerd", firewall+more), plannedWith(t, "el9-containerd", firewall+more)
 		if !slices.Equal(nftables.SSHPorts, want) {

@@ -9,9 +9,15 @@ import (
 	"strings"
 )
 
-// Sources: sshd_config(5), and systemd.socket(5). An IPv6 address with a port is in brackets.
+// An IPv6 address with a port is in brackets. In one without a port, a colon follows the second group.
+const (
+	hostAndColon = `(?:\[[^]\s]+\]|[^:\s]+):`
+	portNumber   = `([0-9]+)(?:[^\w:]|$)`
+)
+
+// Sources: sshd_config(5), and systemd.socket(5).
 var (
-	sshdPort   = regexp.MustCompile(`(?im)^[ \t]*(?:Port[ \t=]+"?|ListenAddress[ \t=]+"?(?:\[[^]\s]+\]|[^:\s]+):)([0-9]+)\b`)
+	sshdPort   = regexp.MustCompile(`(?im)^[ \t]*(?:Port[ \t=]+"?|ListenAddress[ \t=]+"?` + hostAndColon + `)` + portNumber)
 	socketPort = regexp.MustCompile(`(?m)^[ \t]*ListenStream[ \t]*=[ \t]*(?:\S+:)?([0-9]+)[ \t\r]*$`)
 	sshSocket  = regexp.MustCompile(`^(/etc/systemd/system/)?sshd?\.socket(\.d/[^/]+\.conf)?$`)
 )
@@ -56,8 +62,12 @@ func (t Target) SSHPorts(contentsOf func(File) string) (ports []SSHPort) {
 	return ports
 }
 
-// portInEdit finds the port in commands such as sed -i 's/^#Port 22/Port 2222/' and echo Port 2222 >>FILE.
-var portInEdit = regexp.MustCompile(`(?:\b|\\n|[/$][aci])(?:Port[ \t]+|ListenStream=(?:\S+:)?)([0-9]+)\b`)
+// portsInEdits find the port in commands such as sed -i 's/^#Port 22/Port 2222/' and echo Port 2222 >>FILE. sshd ignores
+// case, but "port" is also an ordinary word and a flag, so the second pattern matches it only as a whole line of text.
+var portsInEdits = []*regexp.Regexp{
+	regexp.MustCompile(`(?:\b|[/$][aci])(?:Port[ \t]+|ListenStream=(?:\S+:)?|(?i:ListenAddress)[ \t=]+` + hostAndColon + `)` + portNumber),
+	regexp.MustCompile(`(?m)(?:^|['"/]|\becho +)(?:(?i:port)[ \t]+|Port=)([0-9]+)(?:['"/]|[ \t]*(?:[>|]|$))`),
+}
 
 // ScriptedSSHPorts returns the ports in commands, scripts and units that seem to edit the SSH server's configuration.
 func (t Target) ScriptedSSHPorts(contentsOf func(File) string) (ports []int) {
@@ -66,10 +76,17 @@ func (t Target) ScriptedSSHPorts(contentsOf func(File) string) (ports []int) {
 			continue
 		}
 		for _, line := range JoinedLines(text, "#") {
-			for _, found := range portInEdit.FindAllStringSubmatch(line, -1) {
-				if number, err := strconv.ParseUint(found[1], 10, 16); err == nil && number > 0 {
-					ports = append(ports, int(number))
-				}
+			ports = append(ports, editedPorts(strings.ReplaceAll(line, `\n`, "\n"))...)
+		}
+	}
+	return ports
+}
+
+func editedPorts(line string) (ports []int) {
+	for _, pattern := range portsInEdits {
+		for _, found := range pattern.FindAllStringSubmatch(line, -1) {
+			if number, err := strconv.ParseUint(found[1], 10, 16); err == nil && number > 0 {
+				ports = append(ports, int(number))
 			}
 		}
 	}
