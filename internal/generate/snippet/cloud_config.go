@@ -9,6 +9,7 @@ import (
 	"gopkg.in/yaml.v3"
 
 	"muster/internal/base/problem"
+	"muster/internal/base/shell"
 	"muster/internal/decode"
 	"muster/internal/plan"
 	"muster/internal/render/cloudinit"
@@ -167,9 +168,20 @@ func running(program string) *regexp.Regexp {
 }
 
 var (
-	shutsDown = running(`(systemctl +)?(reboot|poweroff|halt)|shutdown`)
+	shutsDown = running(`(systemctl +)?(reboot|poweroff|halt)|shutdown|(tel)?init +[06]`)
 	needsJoin = running(`kubectl|crictl|ctr`)
+	condition = regexp.MustCompile(`\|\||\[ |\b(if|case|test|grep)\b`)
 )
+
+// seemsToReboot finds commands such as: apt-get -y upgrade && reboot.
+func seemsToReboot(line string) bool {
+	if condition.MatchString(line) {
+		return false
+	}
+	isReboot := func(words []string) bool { return slices.Contains(words, "reboot") }
+	calls := slices.Concat(shell.Calls(line, "reboot"), shell.Calls(line, "shutdown"))
+	return len(calls) > 0 || slices.ContainsFunc(shell.Calls(line, "systemctl"), isReboot)
+}
 
 // checkCommand refuses what cloud-init's shellify does. It then runs no command of the list, and so none of Muster's.
 func (s *snippet) checkCommand(command *yaml.Node) {
@@ -183,6 +195,8 @@ func (s *snippet) checkCommand(command *yaml.Node) {
 		s.warnf(command, "write it under commands.after", "this runs before Muster installs Kubernetes and the container runtime")
 	case changesDisks.MatchString(line):
 		s.warnOfDisks(command)
+	case seemsToReboot(shellLine(command)):
+		s.noticef(command, forReboot, "if this command always reboots, the machine never joins, because it runs again at each boot")
 	}
 }
 

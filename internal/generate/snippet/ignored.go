@@ -71,7 +71,8 @@ func (s *snippet) dropHostNameFile(files *yaml.Node) {
 	})
 }
 
-var onlyReboots = regexp.MustCompile(`^(sudo +)?(/[a-z/]*bin/)?((systemctl +)?reboot|shutdown +(-r|--reboot))( +[\w+-]+)*$`)
+var onlyReboots = regexp.MustCompile(`^((sync|sleep +\w+) *(;|&&) *)*(sudo +)?(/[a-z/]*bin/)?` +
+	`((systemctl +)?reboot|shutdown +(-r|--reboot)|(tel)?init +6)( +([\w+.!-]+|"[^"$]*"|'[^']*'))*$`)
 
 // finalReboot returns the last entry of runcmd if it only reboots, or else nil.
 func (s *snippet) finalReboot() *yaml.Node {
