@@ -42,12 +42,19 @@ func mistakesOf(before, now Member) []string {
 		messages = append(messages, file.Source+" is a new URL with an old digest: unless it serves the same file, remove the digest "+
 			"and run gen pin -write")
 	}
-	// Placeholders in golden files are numbered, so they change when another private text is added.
-	messages = slices.DeleteFunc(messages, func(message string) bool { return strings.Contains(message, redact.Mark) })
+	messages = slices.DeleteFunc(messages, hasPlaceholder)
 	for i, message := range messages {
 		messages[i] = urltext.Hide(message)
 	}
 	return messages
+}
+
+var hiddenQueryValue = regexp.MustCompile(`[?&=]` + redact.Mark)
+
+// hasPlaceholder reports whether a message is about a private name or URL in golden files. These are numbered, so they
+// change when another private text is added.
+func hasPlaceholder(message string) bool {
+	return strings.Contains(hiddenQueryValue.ReplaceAllString(message, ""), redact.Mark)
 }
 
 // release is a Helm release. Its chart has no version, and is empty for a local file.
