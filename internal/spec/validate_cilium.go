@@ -18,7 +18,8 @@ func isInside(network, outer netip.Prefix) bool {
 }
 
 // Rule: The cluster pools and the native routing CIDRs in Cilium's values match podSubnet. It is an error if pods get
-// the addresses of nodes, a warning if the firewall or native routing relies on podSubnet, and otherwise a notice.
+// the addresses of nodes. It is a warning if they get those of Services, or if the firewall or native routing relies on
+// podSubnet. Otherwise it is a notice.
 func ruleCiliumPools(v *validator) {
 	subnets := v.Spec.Kubernetes.Networking.PodSubnet.V
 	v.checkCiliumPools("IPv4", subnets.Parsed, 24)
@@ -46,6 +47,7 @@ func (v *validator) checkCiliumPools(family string, subnet netip.Prefix, nodeBit
 	if own, err := strconv.Atoi(fmt.Sprint(operator.Below("clusterPool" + family + "MaskSize").V)); err == nil {
 		nodeBits = own
 	}
+	services := v.Spec.Kubernetes.Networking.ServiceSubnet.V
 	const fix = "remove it, because Muster sets it to podSubnet; or change kubernetes.networking.podSubnet"
 	const outside = "Cilium's pool %s is not inside podSubnet, which is %s"
 	for text := range strings.FieldsSeq(strings.Join(textsOf(list.V), " ")) {
@@ -58,6 +60,8 @@ func (v *validator) checkCiliumPools(family string, subnet netip.Prefix, nodeBit
 		switch {
 		case v.nodeIn(allocated) != "":
 			v.programErrorf(list.At, fix, outside+", and pods would get addresses in the network of %s", pool, subnet, v.nodeIn(allocated))
+		case allocated.Overlaps(services.Parsed), allocated.Overlaps(services.IPv6):
+			v.warnf(list.At, fix, outside+", and pods would get addresses in serviceSubnet", pool, subnet)
 		case slices.ContainsFunc(v.targets, func(t Target) bool { return v.firewallBlocks(t, pool) }):
 			v.warnf(list.At, fix, outside+", so the firewall does not trust the pods", pool, subnet)
 		case isNative && !isInside(pool, routedNetwork):
