@@ -66,10 +66,10 @@ is_upgrade() {
   [[ $(printf '%s\n' "$versions" "$version" | sort -V | tail -n 1) == "$version" ]]
 }
 
-# why_kept INDEX NAME FILE: prints why an existing CRD must not be replaced by the one in FILE, or nothing. It prints
-# "same" for another writer's CRD that has the same schemas.
+# why_kept INDEX NAME FILE [IS_OWN]: prints why an existing CRD must not be replaced by the one in FILE, or nothing. It
+# prints "same" for another writer's CRD that has the same schemas.
 why_kept() {
-  local own is_own='' release source owners side format='jsonpath-as-json={.spec.versions}'
+  local own is_own=${4:-} release source owners side format='jsonpath-as-json={.spec.versions}'
   own=$(addon_name "$1")
   read -r _ release _ source owners < <(grep -F "$2 " "$SCRATCH/live")
   owners=$(tr ' ' '\n' <<<"$owners" | sort -u | paste -sd,)
@@ -140,20 +140,48 @@ annotate_kept() {
     "$SCRATCH/kept" | kubectl_admin apply --server-side --force-conflicts --field-manager muster-keep -f -
 }
 
+# list_templated INDEX: lists the objects of a chart's templates in $SCRATCH/new, if they may have CRDs. Some charts need
+# the cluster's API versions. If both attempts fail, the upgrade reports the error.
+list_templated() {
+  local render=(helm_template "$1" "${ADDON_FILES[$1]}" --no-hooks) file=$SCRATCH/new.yaml
+  "${render[@]}" >"$file" 2>/dev/null || "${render[@]}" --validate --is-upgrade >"$file" 2>/dev/null || : >"$file"
+  crds_in "$file" >"$SCRATCH/new"
+}
+
+# templated_crd NAME: prints one object of $SCRATCH/new.
+templated_crd() {
+  local number
+  if [[ ! -e $SCRATCH/new.json ]]; then objects_in "$SCRATCH/new.yaml" json >"$SCRATCH/new.json"; fi
+  number=$(grep -m1 -nxF "$1" "$SCRATCH/new")
+  awk -v wanted="${number%%:*}" '/^[{]/ { n++ } n == wanted' "$SCRATCH/new.json"
+}
+
+# spare_crds INDEX: lists the release's CRDs that its templates must not replace, as in a rollback. The post-renderer
+# omits them, and annotate_kept prevents their deletion. gen has checked those of the last revision for other writers.
+spare_crds() {
+  local name why is_checked upgrades=''
+  awk 'FILENAME == ARGV[1] { new[$1]; next } $1 in new' "$SCRATCH/new" "$SCRATCH/kept" >"$SCRATCH/staying"
+  if [[ -s $SCRATCH/staying ]] && is_upgrade "$1"; then upgrades=yes; fi
+  while read -r name; do
+    is_checked=$(grep -xF "$name" "$SCRATCH/old") || :
+    if [[ ($upgrades && $is_checked) || " ${overwritten[*]} " == *" ${name#*/} "* ]]; then continue; fi
+    templated_crd "$name" >"$SCRATCH/staying.json"
+    why=$(why_kept "$1" "$name" "$SCRATCH/staying.json" "$is_checked")
+    if [[ ! $why || $why == same ]]; then continue; fi
+    echo "$name" >>"$SCRATCH/spared"
+    echo "$(addon_name "$1") ${name#*/} $why" >>"$APPLY/kept-crds"
+  done <"$SCRATCH/staying"
+}
+
 # adopt_crds INDEX: Helm refuses a CRD that has moved from crds/ to the templates, unless it is marked as the release's.
-# If the templates cannot be rendered without the cluster, Helm's own error names such a CRD.
 adopt_crds() {
-  local name managers number why
-  if ! helm_template "$1" "${ADDON_FILES[$1]}" --no-hooks >"$SCRATCH/new.yaml" 2>/dev/null; then return; fi
-  crds_in "$SCRATCH/new.yaml" >"$SCRATCH/new"
+  local name managers why
   awk 'NF == 1 { new[$1]; next } $2 == "/" && $1 in new' "$SCRATCH/new" "$SCRATCH/live" >"$SCRATCH/moved"
   if [[ ! -s $SCRATCH/moved ]]; then return; fi
   of_other_addons "$1" >"$SCRATCH/others"
-  objects_in "$SCRATCH/new.yaml" json >"$SCRATCH/new.json"
   while read -r name _ managers _; do
     if [[ " ${overwritten[*]} " != *" ${name#*/} "* ]]; then
-      number=$(grep -m1 -nxF "$name" "$SCRATCH/new")
-      awk -v wanted="${number%%:*}" '/^[{]/ { n++ } n == wanted' "$SCRATCH/new.json" >"$SCRATCH/moved.json"
+      templated_crd "$name" >"$SCRATCH/moved.json"
       why=$(why_kept "$1" "$name" "$SCRATCH/moved.json")
       if [[ $why == same ]] && { [[ ,$managers != *,helm:* ]] || grep -qxF "$name" "$SCRATCH/others"; }; then
         why="another tool or add-on has installed it"

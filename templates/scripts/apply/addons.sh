@@ -16,13 +16,18 @@ with_kept_count() {
   objects_in "$2" yaml | awk -v usual="$1" -v list="${kept_replicas[*]}" "$program"
 }
 
+# split_documents FOLDER: writes each YAML document on standard input to a numbered file.
+split_documents() {
+  rm -rf "$1"
+  mkdir "$1"
+  awk -v to="$1" 'NR == 1 || /^---/ { close(file); file = sprintf("%s/%06d.yaml", to, ++n) } { print >file }'
+}
+
 # rewrite_counts NAMESPACE: copies a manifest from standard input, and rewrites only the documents that may have a count.
 # kubectl gets one object at a time, because it prints no separators, and Helm deletes an object that is lost here.
 rewrite_counts() {
   local document object parts=$SCRATCH/parts
-  rm -rf "$parts"
-  mkdir "$parts"
-  awk -v to="$parts" 'NR == 1 || /^---/ { close(file); file = sprintf("%s/%06d.yaml", to, ++n) } { print >file }'
+  split_documents "$parts"
   for document in "$parts"/*.yaml; do
     if [[ ! -e $document ]]; then continue; fi
     if ! grep -q replicas "$document" || ! grep -q apps/v1 "$document"; then
@@ -50,14 +55,31 @@ keep_replicas() {
 
 is_scaled() { [[ " ${scaled_addons[*]} " == *" $1 "* ]]; }
 
-# write_renderer NAMESPACE: writes keep_replicas as a post-renderer. Helm 3 takes a script, and Helm 4 a plugin.
+# without_spared: copies a manifest from standard input, without the CRDs that spare_crds has listed.
+without_spared() {
+  local document names parts=$SCRATCH/documents
+  split_documents "$parts"
+  for document in "$parts"/*.yaml; do
+    if [[ ! -e $document ]]; then continue; fi
+    names=$(crds_in "$document")
+    if ! grep -qxFe "$names" "$SCRATCH/spared"; then
+      cat "$document"
+    elif [[ $names == *$'\n'* ]]; then
+      fail "cannot keep a CRD that is an item of a List: add -overwrite with the CRD's name" >&2
+    fi
+  done
+}
+
+# write_renderer INDEX: writes a post-renderer that keeps CRDs and counts. Helm 3 takes a script, and Helm 4 a plugin.
 write_renderer() {
-  local plugin=$SCRATCH/plugins/replicas
+  local plugin=$SCRATCH/plugins/keep filters=cat
+  if [[ -s $SCRATCH/spared ]]; then filters+=' | without_spared'; fi
+  if is_scaled "$1"; then filters+=" | keep_replicas $(printf %q "${ADDON_NAMESPACES[$1]}")"; fi
   mkdir -p "$plugin"
   {
-    declare -p ADMIN SCRATCH kept_replicas
-    declare -f kubectl_admin fail objects_in with_kept_count rewrite_counts keep_replicas
-    printf 'set -eo pipefail\nkeep_replicas %q\n' "$1"
+    declare -p ADMIN SCRATCH ${kept_replicas:+kept_replicas}
+    declare -f kubectl_admin fail objects_in crds_in split_documents with_kept_count rewrite_counts keep_replicas without_spared
+    printf '%s\n' 'set -eo pipefail' "$filters"
   } >"$SCRATCH/renderer"
   printf '%s\n' 'apiVersion: v1' 'type: postrenderer/v1' 'name: bash' 'version: 1.0.0' 'runtime: subprocess' \
     'runtimeConfig: {platformCommand: [{command: bash}]}' >"$plugin/plugin.yaml"
@@ -83,11 +105,13 @@ upgrade_chart() {
   list_crds >"$SCRATCH/live"
   crds_of_release "$1" >"$SCRATCH/kept"
   annotate_kept 'annotations: {helm.sh/resource-policy: keep}'
+  list_templated "$1"
+  spare_crds "$1"
   adopt_crds "$1"
   if [[ -s $SCRATCH/kept || -s $SCRATCH/moved ]]; then list_crds >"$SCRATCH/live"; fi # their managers have changed
   apply_crds "$1" may_replace
-  if is_scaled "$1"; then
-    write_renderer "${ADDON_NAMESPACES[$1]}"
+  if is_scaled "$1" || [[ -s $SCRATCH/spared ]]; then
+    write_renderer "$1"
     flags+=(--post-renderer bash --post-renderer-args "$SCRATCH/renderer")
   fi
   if [[ " ${forced_addons[*]} " == *" $1 "* ]] && ! is_helm3; then flags+=(--server-side=true --force-conflicts); fi
@@ -118,10 +142,10 @@ may_pass() {
 # As at the first boot, one that fails does not hold up the others, whose CRDs it may need.
 run_step() {
   set +u # it calls the first boot's functions
-  local item failure end='' failed failures permanent='' left=("${cni_files[@]}" "${addons[@]}")
+  local item failure end='' failed temporary permanent left=("${cni_files[@]}" "${addons[@]}")
   : >"$APPLY/kept-crds"
   while :; do
-    failed=() failures=()
+    failed=() temporary=() permanent=()
     for item in "${left[@]}"; do
       case $item in
       /*) try_addon "${item##*/}" upgrade_manifest "$item" "$item" ;;
@@ -129,16 +153,15 @@ run_step() {
       esac >&3
       if [[ ! $failure ]]; then continue; fi
       echo "$failure" >&3
-      failed+=("$item") failures+=("$failure")
-      if ! may_pass "$item"; then permanent=${permanent:-$failure}; fi
+      failed+=("$item")
+      if may_pass "$item"; then temporary+=("$failure"); else permanent+=("$failure"); fi
     done
     if ((!${#failed[@]})); then return; fi
     end=${end:-$((SECONDS + WAIT))}
-    if [[ $permanent ]] || ((SECONDS >= end)); then break; fi
+    if ((${#permanent[@]} || SECONDS >= end)); then break; fi
     left=("${failed[@]}")
     sleep "$POLL" "$POLL" "$POLL"
   done
-  if recorded addons.paused; then tell "bootstrap addons" "${permanent:-${failures[0]}}" || :; fi
-  printf '%s\n' "${failures[@]}"
+  printf '%s\n' "${temporary[@]}" "${permanent[@]}" # gen status shows the last one
   return 1
 }

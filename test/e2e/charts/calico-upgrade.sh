@@ -44,5 +44,6 @@ for step in '2 1300' '1 1400' '2 1350 forced_addons=(2)'; do
   calico "$version" "$size"
   JOB="addons=(1 2) $job" must on_machine run_step
   await "$size" mtu
+  await blockSize k get installation default -o 'jsonpath={.spec.calicoNetwork.ipPools}' # the operator adds its defaults again
   same "the IP pool after $step" "$(pool)" "$before"
 done

@@ -117,3 +117,37 @@ must k delete validatingwebhookconfiguration starting
 must wait $!
 says 'failed calling webhook' cat attempts
 must k get configmap seed
+
+echo "== A rollback keeps the fields of a CRD in the templates, and changes the rest."
+for v in 1 2 3; do
+  chart $v/mesh $v.0.0
+  cat >$v/mesh/templates/word.yaml <<'END'
+{{- if not (.Capabilities.APIVersions.Has "example.com/v1") }}{{ fail "this chart needs the cluster" }}{{ end }}
+apiVersion: v1
+kind: ConfigMap
+metadata: {name: mesh}
+data: {word: "{{ .Values.word }}"}
+END
+done
+{ crd paths a && crd peers a; } >1/mesh/templates/crds.yaml
+{ crd paths a b && crd peers a; } >2/mesh/templates/crds.yaml
+{ crd paths a b c && crd peers a; } >3/mesh/templates/crds.yaml
+must helm package {1,2,3}/mesh
+mesh() { echo "$(fields | grep -o 'paths:.*')$(k get configmap mesh -o 'jsonpath={.data.word}')"; }
+use mesh 2 new
+must on_machine install_addon 0
+must k create -f - <<<'{"apiVersion": "example.com/v1", "kind": "Kpaths", "metadata": {"name": "data"}, "b": "mine"}'
+for word in old again; do
+  use mesh 1 $word
+  must upgrade
+  same "the chart after the rollback ($word)" "$(mesh)" "paths:ab peers:a $word"
+  same 'the kept CRDs' "$(<state/kept-crds)" 'default/mesh paths.example.com it has fields from a later version of the chart'
+done
+use mesh 3 next
+must upgrade
+same 'the chart after the next upgrade' "$(mesh)" 'paths:abc peers:a next'
+same "the user's field" "$(k get paths.example.com data -o 'jsonpath={.b}')" mine
+use mesh 1 old
+must upgrade
+must upgrade 'overwritten=(paths.example.com) forced_addons=(0)'
+same 'the chart after -overwrite' "$(mesh)" 'paths:a peers:a old'
