@@ -102,7 +102,7 @@ func (in *addonInspector) inspectChart(ctx context.Context, a addon) (found insp
 	if a.isCNI { // Calico's operator fills in defaults, and maintains the CRDs of its own version
 		found.Edits = pick.Where(found.Edits, func(e drift.Edit) bool { return e.Manager != "operator" })
 	}
-	blocking := pick.Where(found.Edits, func(e drift.Edit) bool { return isGitOps(e.Manager) || e.IsOfSchema() })
+	blocking := pick.Where(found.Edits, func(e drift.Edit) bool { return isGitOps(e.Manager) || e.IsOfSchema() || e.IsOfImage() })
 	if found.drift == "" && len(blocking) > 0 {
 		found.drift = "has drifted: " + describeEdits(blocking)
 	}
@@ -151,6 +151,14 @@ func describeEdits(edits []drift.Edit) string {
 	return problem.Names(texts)
 }
 
+func describeLosses(losses []drift.Loss) string {
+	var texts []string
+	for _, l := range losses {
+		texts = append(texts, fmt.Sprintf("the %s %s would lose %s", l.Kind, path.Join(l.Namespace, l.Name), l.Field))
+	}
+	return problem.Names(texts)
+}
+
 func (in *addonInspector) inspectManifest(ctx context.Context, a addon) (found inspection, err error) {
 	text, err := in.readFile(ctx, a.fileDigest, a.url)
 	if errors.Is(err, errNoFile) { // this run may bring the CA or proxy for it, and looks again before it installs
@@ -172,6 +180,8 @@ func (in *addonInspector) inspectManifest(ctx context.Context, a addon) (found i
 	}
 	if len(found.Edits) > 0 {
 		found.drift = "has drifted: " + describeEdits(found.Edits)
+	} else if len(found.Losses) > 0 {
+		found.drift = "has a CRD without fields that are in use: " + describeLosses(found.Losses)
 	}
 	return found, nil
 }

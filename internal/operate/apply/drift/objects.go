@@ -35,6 +35,9 @@ func (e Edit) IsOfSchema() bool {
 	return e.Kind == "CustomResourceDefinition" && e.Field == ".spec.versions"
 }
 
+// IsOfImage reports whether a container has another image, which may well be a newer one.
+func (e Edit) IsOfImage() bool { return strings.HasSuffix(e.Field, "].image") }
+
 // Scaled is a Deployment or StatefulSet whose replica count another writer has set.
 type Scaled struct {
 	ID
@@ -46,6 +49,8 @@ type Comparison struct {
 	Edits  []Edit
 	Scaled []Scaled
 	Claims []Claim
+	// Losses has at most one custom resource for each CRD.
+	Losses []Loss
 }
 
 // Comparer compares manifests with the cluster. It changes nothing.
@@ -124,7 +129,14 @@ func (c *Comparer) compare(ctx context.Context, o Object, found *Comparison) err
 		count, _ := decode.Inside(live.Spec, "replicas").(float64)
 		found.Scaled = append(found.Scaled, Scaled{o.ID, int(count)})
 	}
-	return nil
+	if c.Manager != Muster || o.Kind != "CustomResourceDefinition" { // Helm's objects are those of the installed revision
+		return nil
+	}
+	loss, err := c.findLoss(ctx, o, live)
+	if loss != nil {
+		found.Losses = append(found.Losses, *loss)
+	}
+	return err
 }
 
 // ignoreUnavailable lets the spec fix an add-on whose conversion webhook is down. Nobody can read or write its objects.
