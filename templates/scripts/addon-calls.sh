@@ -18,6 +18,20 @@ download_addon() { echo "url=$1" | curl -gfsL -K - --connect-timeout 20 -m 70; }
 
 kept_crds() { answer kept_crds maybe cat "$APPLY/kept-crds"; }
 
+# report_addon_failure SIZE: makes gen status show the text on standard input.
+report_addon_failure() {
+  local text phase=apply
+  IFS= read -r -N "$1" text
+  if recorded addons.paused; then phase=bootstrap; fi
+  commit addons.failed
+  tell "$phase addons" "$text; what to do: correct the spec, and run gen apply"
+}
+
+clear_addon_failure() {
+  tell "apply done"
+  rm -f "$STATE/addons.failed"
+}
+
 # first_boot: says whether the first boot is at a step that installs add-ons, and which ones it has installed. Each step
 # creates its log when it begins.
 first_boot() {

@@ -46,12 +46,24 @@ spec:
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, description: %s}}}]
 `
 
+// cartCRD has the fields of its argument.
+const cartCRD = `apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: carts.example.com}
+spec:
+  group: example.com
+  scope: Cluster
+  names: {plural: carts, kind: Cart}
+  versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, properties: {%s}}}}]
+`
+
 // gen apply fixes a wrong chart value that blocks the first boot of an earlier release. It keeps what others have done to a
 // release, a CRD and a Deployment, also without a record. It fails for a wrong image, and repairs the CNI plugin of a NotReady node.
 func TestApply_Addons(t *testing.T) {
 	a := newManaged(t, takesPods+"charts: []")
 	a.writeFile("shop/templates/all.yaml", shopTemplates)
-	for _, version := range []string{"1.0.0", "2.0.0"} {
+	for version, fields := range map[string]string{"1.0.0": "", "2.0.0": "owner: {type: string}"} {
+		a.writeFile("shop/templates/crd.yaml", fmt.Sprintf(cartCRD, fields))
 		a.writeFile("shop/Chart.yaml", "apiVersion: v2\nname: shop\nversion: "+version+"\n")
 		run(t, "tar", "-czf", a.dir+"/shop-"+version+".tgz", "-C", a.dir, "shop")
 	}
@@ -66,7 +78,9 @@ helm: {url: "https://` + mirror + `/helm.tar.gz", sha256: "` + digest(t, applyBu
 	a.part("FirstBoot", a.fixesFirstBoot)
 	a.part("Writers", a.keepsObjectsOfOthers)
 	a.part("Release", a.keepsUpgradedRelease)
+	a.part("Fields", a.keepsFieldsInUse)
 	a.part("CNI", a.repairsCNI)
+	a.part("WrongValue", a.reportsWrongValue)
 	a.part("WrongImage", a.failsForWrongImage)
 }
 
@@ -109,8 +123,12 @@ func (a *managed) keepsObjectsOfOthers() {
 	a.writeFile("routes.yaml", fmt.Sprintf(routeCRD, "second"))
 	a.writeSettings("new")
 	a.setShop(a.system.nginx, 81)
-	a.says(a.apply(1, "-yes", "-no-backup"),
-		"(?s)kubectl-set has changed the Deployment shop.*not applied: the add-on routes.yaml has drifted")
+	said := a.apply(1, "-yes", "-no-backup")
+	a.says(said, "not applied: the add-on routes.yaml has drifted")
+	a.says(said, "not applied: the add-on default/shop has drifted: kubectl-set has changed the Deployment shop")
+	a.says(a.query("get", "deployment", "shop", "-o", "jsonpath={..image}"), "^manual$")
+	a.query("set", "image", "deployment", "shop", "shop="+a.system.nginx)
+	a.lacks(a.apply(1, "-yes", "-no-backup"), "default/shop has drifted")
 	a.says(a.query("get", "crd/routes.example.com", "deployment/shop", "service/shop", "configmap/settings", "-o",
 		"jsonpath={..description} {.items[1].spec.replicas} {..port} {..data}"), `^newer 0 81 {"is":"new","new":"x"}$`)
 }
@@ -122,8 +140,26 @@ func (a *managed) keepsUpgradedRelease() {
 	a.root("cp1", "kubectl -n kube-system delete configmap muster-applied; mv /var/lib/muster/{init,join}.done")
 	a.says(a.apply(1, "-yes", "-no-backup"), "not applied: the add-on default/shop has drifted: .*version 2.0.0 .*the spec has 1.0.0")
 	a.query("get", "pvc", "shop")
-	a.apply(0, "-yes", "-no-backup", "-overwrite", "default/shop", "-keep", "routes.yaml")
+	a.create("{apiVersion: example.com/v1, kind: Cart, metadata: {name: mine}, owner: alice}")
+	a.says(a.apply(0, "-yes", "-no-backup", "-overwrite", "default/shop", "-keep", "routes.yaml"), "the CRD carts.example.com .* was kept")
 	a.await(soon, "^$", "get", "pvc", "-o", "name")
+	a.says(a.query("get", "cart", "mine", "-o", "jsonpath={.owner}"), "^alice$")
+}
+
+func (a *managed) create(object string) {
+	a.writeFile("object.yaml", "---\n"+object)
+	a.query("create", "-f", a.dir+"/object.yaml")
+}
+
+func (a *managed) keepsFieldsInUse() {
+	a.writeFile("routes.yaml", fmt.Sprintf(routeCRD, "third, properties: {retry: {type: integer}}"))
+	a.apply(0, "-yes", "-no-backup", "-overwrite", "routes.yaml")
+	a.create("{apiVersion: example.com/v1, kind: Route, metadata: {name: web}, retry: 3}")
+	a.writeFile("routes.yaml", fmt.Sprintf(routeCRD, "second"))
+	a.says(a.apply(1, "-yes", "-no-backup"), "not applied: the add-on routes.yaml .*the Route web would lose .retry")
+	a.says(a.query("get", "route", "web", "-o", "jsonpath={.retry}"), "^3$")
+	a.query("delete", "route", "web")
+	a.apply(0, "-yes", "-no-backup")
 }
 
 func (a *managed) repairsCNI() {
@@ -134,10 +170,21 @@ func (a *managed) repairsCNI() {
 	a.says(a.query("get", "nodes"), " Ready")
 }
 
+func (a *managed) reportsWrongValue() {
+	const failure = "the add-on default/shop failed: .*88888"
+	a.setShop(a.system.nginx, 88888)
+	a.says(a.apply(3, "-yes", "-no-backup"), failure)
+	a.hasProblems(": the last gen apply did not finish: " + failure)
+	a.apply(0, "-yes", "-no-backup", "-keep", "default/shop")
+	a.hasProblems()
+}
+
 func (a *managed) failsForWrongImage() {
 	a.setShop(mirror+"/missing:1", 80)
 	a.says(a.apply(3, "-yes", "-no-backup", "-timeout", "45s"), "Deployment default/shop are not Ready")
+	a.hasProblems(": the last gen apply did not finish: .*Deployment default/shop are not Ready")
 	a.setShop(a.system.nginx, 80)
 	a.apply(0, "-yes", "-no-backup")
+	a.hasProblems()
 	a.agrees()
 }

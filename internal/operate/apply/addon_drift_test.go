@@ -147,3 +147,55 @@ func TestZeroReplicasOfAManifestSurviveASecondRun(t *testing.T) {
 	says(t, c.to(Config{}, "manifests: [./shop.yaml]"), "scaled to 0, and keeps that count", succeeds)
 	says(t, c.Machines["cp1"].Job.Text("kept_replicas"), "^Deployment/default/shop=0$")
 }
+
+func TestImageOfAnotherWriterIsDrift(t *testing.T) {
+	c := start(t, addonsOf(1))
+	c.Conflicts = map[string]string{".spec.template.spec.nodeSelector": "kubectl-edit"}
+	says(t, c.to(Config{}, addonsOf(3)), "warning: .*may reset these fields.*nodeSelector", "!not applied", succeeds)
+	c.Conflicts = map[string]string{`.spec.template.spec.containers[name="shop"].image`: "kubectl-set"}
+	says(t, c.to(Config{}, addonsOf(5)), "not applied: .*kubectl-set has changed the Deployment shop .*image")
+	says(t, c.Events, "!addons")
+	says(t, c.to(overwrite(shop), addonsOf(5)), "!not applied", succeeds)
+}
+
+func TestManifestRemovesNoFieldThatIsInUse(t *testing.T) {
+	c := start(t, addonsOf(1))
+	schema := object{"properties": object{"retry": object{"type": "integer"}}}
+	c.ApplyCRD(routes, "kubectl-muster", []any{object{"name": "v1", "storage": true, "schema": object{"openAPIV3Schema": schema}}})
+	c.Objects[fake.CRDs+routes] = decode.Patch(c.Objects[fake.CRDs+routes],
+		object{"spec": object{"group": "example.com", "names": object{"plural": "routes", "kind": "Route"}}})
+	route := object{"metadata": object{"name": "web"}, "status": object{"ready": true}}
+	c.Objects["/apis/example.com/v1/routes"] = object{"items": []any{route}}
+	says(t, c.to(Config{Common: dryRun}, addonsOf(2)), "install the add-on routes2.yaml", "!not applied")
+	route["retry"] = 3
+	says(t, c.to(Config{}, addonsOf(2)), "not applied: the add-on routes2.yaml .*the Route web would lose .retry")
+	says(t, c.to(overwrite("routes2.yaml"), addonsOf(2)), "install the add-on routes2.yaml", "!not applied", succeeds)
+}
+
+func TestFailureIsReportedUntilItIsResolved(t *testing.T) {
+	for name, resolve := range map[string]func(*fakeCluster) string{
+		"fixed":       func(c *fakeCluster) string { return c.to(Config{}, addonsOf(5)) },
+		"rolled back": func(c *fakeCluster) string { return c.to(Config{}, addonsOf(1)) },
+		"accepted":    func(c *fakeCluster) string { return c.to(keep(shop), addonsOf(3)) },
+		"removed":     func(c *fakeCluster) string { return c.to(Config{}, "manifests: [./routes1.yaml]") },
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, addonsOf(1))
+			cp1 := c.Machines["cp1"]
+			cp1.FailsAt = "addons"
+			says(t, c.to(Config{}, addonsOf(3)), "the step addons failed")
+			cp1.FailsAt = ""
+			c.Scale(shop, "argocd-controller", 1)
+			says(t, c.to(Config{}, addonsOf(3), onlyAlice), "not applied", succeeds)
+			says(t, cp1.Files[fake.AddonFailure].Text, "the step addons failed")
+			c.Scale(shop, "helm", 1)
+			says(t, resolve(c), succeeds)
+			says(t, cp1.Files[fake.AddonFailure].Text, "^$")
+		})
+	}
+}
+
+func TestSummaryOfAFailureHasHelmsError(t *testing.T) {
+	log := "the add-on a.yaml failed: no matches for kind\nthe add-on a/b failed: bad port\nwhat to do: correct the spec\n"
+	says(t, summarizeFailure(fmt.Errorf("cp1: %w", &session.JobFailure{Log: log})), "^the add-on a/b failed: bad port$")
+}

@@ -99,7 +99,7 @@ func (c *addonChanger) cniRepairPhases() []session.Phase {
 		session.NewPhase("pause the first boot", len(unfinished) > 0, func(ctx context.Context) error {
 			return session.InTurn(c.pauseFirstBoot)(ctx, unfinished)
 		}),
-		session.NewPhase("add-ons", len(c.addons) > 0, c.installAddons),
+		session.NewPhase("add-ons", len(c.addons) > 0, c.withReport(c.installAddons)),
 		session.NewPhase("control planes", len(c.addons) > 0, func(ctx context.Context) error {
 			return session.InTurn(c.awaitReady)(ctx, c.machines)
 		}),

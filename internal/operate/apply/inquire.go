@@ -55,6 +55,7 @@ func (in *inquirer) check(ctx context.Context) error {
 		return err
 	}
 	in.planNetworkTest()
+	in.planClearedReports()
 	return errors.Join(in.checkMissingDownloads(ctx), in.checkKeys(ctx), in.checkDrains(ctx), in.checkRemovedAPIs(ctx),
 		in.checkKubeadmAddons(ctx), in.checkDNS(ctx), in.checkMovedFiles(ctx))
 }

@@ -68,7 +68,8 @@ func (s *schedule) phases() []session.Phase {
 	}, changes, []session.Phase{
 		batched("the API's addresses", func(m *machine) bool { return s.awaits(change.NewEndpoint, m) }, always,
 			ofAddons.restartCallers),
-		session.NewPhase("add-ons", len(s.addons) > 0 || s.testsNetwork(), ofAddons.installAndTest),
+		session.NewPhase("add-ons", len(s.addons) > 0 || s.testsNetwork(), ofAddons.withReport(ofAddons.installAndTest)),
+		of("add-on status", reportsAddonFailure, session.InTurn(ofAddons.clearReport)),
 		of("finish the first boot", s.resumesFirstBoot, session.InTurn(ofAddons.resumeFirstBoot)),
 		session.NewPhase("DNS on two nodes", s.spreadsDNS(), ofAddons.spreadDNS),
 		of("notes on Nodes", s.hasOldBootDigest, session.Counted(s.Pacer, ofMachines.dropBootDigest)),

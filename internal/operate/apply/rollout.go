@@ -47,8 +47,8 @@ func (c *addonChanger) awaitRollouts(ctx context.Context) error {
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("%w: see kubectl get pods -A; gen apply with the old spec installs the old add-on again, "+
-				"and -keep with its name accepts the new one", err)
+			return fmt.Errorf("%w: see kubectl get pods -A\n  correct the spec, or restore the previous one, and run gen apply again\n"+
+				"  to accept the add-on as it is, add -keep with its name", err)
 		}
 		if len(open) == 0 {
 			return nil

@@ -21,3 +21,13 @@ func TestFailedAddonIsAProblemOfAReadyNode(t *testing.T) {
 		}
 	}
 }
+
+func TestFailedAddonOfGenApplyIsAProblem(t *testing.T) {
+	s := soundSite()
+	s.Nodes[0].Step = "apply addons"
+	s.Nodes[0].Error = "the add-on a/b failed: bad port; what to do: correct the spec, and run gen apply"
+	const want = "cluster: the last gen apply did not finish: the add-on a/b failed: bad port; correct the spec, and run `gen apply`"
+	if got := strings.Join(Lines(s.Problems(s.expected)), "\n"); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -25,6 +25,9 @@ import (
 // CRDs is the path of all CustomResourceDefinitions.
 const CRDs = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/"
 
+// AddonFailure is the file that marks a reported failure. On a fake machine it has the report's text.
+const AddonFailure = "/var/lib/muster/addons.failed"
+
 // ReleasePath returns the path of the Secret that has the newest revision of the release NAMESPACE/NAME.
 func ReleasePath(release string) string {
 	return "/api/v1/namespaces/" + path.Dir(release) + "/secrets/sh.helm.release.v1." + path.Base(release)
@@ -119,17 +122,26 @@ func (c *Cluster) answerForAddons(request *http.Request, body object) (int, any)
 	case isOfHelm:
 		return 200, object{"items": []any{c.Objects[place+"/sh.helm.release.v1."+release]}}
 	case query.Has("dryRun") && query.Has("fieldManager"):
-		return tryApply(decode.Free{V: c.Objects[place]}, query.Get("fieldManager"), body)
+		return c.tryApply(decode.Free{V: c.Objects[place]}, query.Get("fieldManager"), body)
 	}
 	return 0, nil
 }
 
-func tryApply(live decode.Free, manager string, body object) (int, any) {
+func conflict(manager, field string) (int, any) {
+	cause := object{"reason": "FieldManagerConflict", "message": `conflict with "` + manager + `"`, "field": field}
+	return 409, object{"details": object{"causes": []object{cause}}}
+}
+
+func (c *Cluster) tryApply(live decode.Free, manager string, body object) (int, any) {
+	for field, owner := range c.Conflicts {
+		if body["kind"] == "Deployment" {
+			return conflict(owner, field)
+		}
+	}
 	for _, entry := range live.Below("metadata", "managedFields").Items() {
 		for field, value := range decode.Inside(live.V, "spec").(object) {
 			if owner := entry.Text("manager"); owner != manager && fmt.Sprint(value) != fmt.Sprint(decode.Inside(body, "spec", field)) {
-				cause := object{"reason": "FieldManagerConflict", "message": `conflict with "` + owner + `"`, "field": ".spec." + field}
-				return 409, object{"details": object{"causes": []object{cause}}}
+				return conflict(owner, ".spec."+field)
 			}
 		}
 	}
@@ -148,6 +160,10 @@ func (c *Cluster) callForAddons(m *Machine, function string, data []byte) change
 	case "resume_first_boot":
 		m.Put(templates.SetUp, "done")
 		c.Note(m.name(), function)
+	case "report_addon_failure":
+		m.Put(AddonFailure, string(data))
+	case "clear_addon_failure":
+		delete(m.Files, AddonFailure)
 	case "pause_first_boot":
 		c.Note(m.name(), function)
 	}

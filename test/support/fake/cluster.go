@@ -65,6 +65,8 @@ type Cluster struct {
 	Forgets bool
 	// Together are machines whose jobs go on until each of them has one.
 	Together []string
+	// Conflicts are fields of each Deployment that other writers have changed, with their managers.
+	Conflicts map[string]string
 	// Revoked are the names that the rendezvous has revoked, and StoreError its refusal of each change.
 	Revoked    []string
 	StoreError error

@@ -20,6 +20,7 @@ import (
 const (
 	RecordFile    = "/var/lib/muster/record"
 	founderFile   = "/var/lib/muster/init.done"
+	addonsFailed  = "/var/lib/muster/addons.failed"
 	doneFile      = "/var/lib/muster/done"
 	flagsFile     = "/var/lib/kubelet/kubeadm-flags.env"
 	APIServerFile = "/etc/kubernetes/manifests/kube-apiserver.yaml"
@@ -102,7 +103,7 @@ func (w *Wanted) addProgram(in plan.Input) error {
 func (w *Wanted) Questions() map[string][]string {
 	var unitNames []string
 	texts := []string{RecordFile, founderFile, doneFile, templates.SetUp, flagsFile, KubeletFile, plan.ConfFile, plan.InitFile, joinFile,
-		w.Plan.Runtime.Config, APIServerFile, TimeServersFile, revokedFile, plan.SnippetsFile, crypttab}
+		w.Plan.Runtime.Config, APIServerFile, TimeServersFile, revokedFile, plan.SnippetsFile, crypttab, addonsFailed}
 	paths := append(slices.Sorted(maps.Values(w.TimeConfigs())), plan.ConfFile, templates.NameDropIn, plan.SnippetsFile)
 	for _, e := range Effects {
 		if e.anchor != "" {
@@ -147,6 +148,9 @@ func (s Observed) Lists(name, line string) bool {
 
 // Founded reports whether the machine has run kubeadm init.
 func (s Observed) Founded() bool { return s[founderFile] != "" }
+
+// ReportsAddonFailure reports whether gen status shows an add-on's failure as the machine's progress.
+func (s Observed) ReportsAddonFailure() bool { return s[addonsFailed] != "" }
 
 // IsSetUp reports whether the first boot has stopped changing the machine.
 func (s Observed) IsSetUp() bool { return cmp.Or(s[templates.SetUp], s[doneFile]) != "" }

@@ -1,0 +1,73 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"muster/internal/generate/redact"
+	"muster/internal/operate/session"
+)
+
+// gen status has no access to the Kubernetes API. So a control plane reports a failed add-on as its progress, as during
+// the first boot, and a later run clears the report.
+
+func reportsAddonFailure(m *machine) bool { return m.Observed.ReportsAddonFailure() }
+
+// hasUnfinishedAddons is true from the start of an installation until it has passed its checks, or is accepted.
+func (s *survey) hasUnfinishedAddons() bool {
+	for _, state := range s.record.AddonStates {
+		if state.Unfinished {
+			return true
+		}
+	}
+	return s.record.NetworkTest != nil
+}
+
+// planClearedReports is for a failed add-on that the user has accepted, or has removed from the spec.
+func (d *draft) planClearedReports() {
+	for _, m := range d.machines {
+		if reportsAddonFailure(m) && len(d.addons) == 0 && !d.hasUnfinishedAddons() {
+			d.plan.Changes.Add(m.Name, "clear the add-on failure that gen status reports")
+		}
+	}
+}
+
+// withReport returns a phase that also reports its failure to gen status.
+func (c *addonChanger) withReport(install func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		failure := install(ctx)
+		if failure == nil || ctx.Err() != nil || !c.hasUnfinishedAddons() {
+			return failure
+		}
+		text := []byte(summarizeFailure(failure))
+		if _, err := c.Call(ctx, c.founder().Node, c.Timeout, fmt.Sprint("report_addon_failure ", len(text)), text); err != nil {
+			c.Say("  warning: gen status will not show this failure: %v", err)
+		}
+		return failure
+	}
+}
+
+// summarizeFailure returns one line. A job prints the failures that retries cannot fix last.
+func summarizeFailure(err error) string {
+	summary := session.WithoutAdvice(err)
+	if job, is := errors.AsType[*session.JobFailure](err); is {
+		for line := range strings.Lines(redact.Text(job.Log)) {
+			if strings.HasPrefix(line, "the add-on ") {
+				summary = strings.TrimSpace(line)
+			}
+		}
+	}
+	return summary
+}
+
+func (c *addonChanger) clearReport(ctx context.Context, m *machine) error {
+	if c.hasUnfinishedAddons() {
+		return nil
+	}
+	if _, err := c.Call(ctx, m.Node, c.Timeout, "clear_addon_failure", nil); err != nil {
+		c.Say("  warning: gen status shows the old add-on failure until a later run reaches the rendezvous on %s: %v", m.Name, err)
+	}
+	return context.Cause(ctx)
+}
