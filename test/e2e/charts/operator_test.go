@@ -28,7 +28,8 @@ const oldestForCalico = 21
 // Kubernetes that it fits. What the operator makes has to work on such a machine.
 func TestCalicoOperator(t *testing.T) {
 	operator := filepath.Join(t.TempDir(), "operator")
-	build := exec.Command("go", "build", "-mod=readonly", "-o", operator, ".")
+	build := exec.Command("go", "build", "-mod=readonly", "-buildvcs=false", "-gcflags=all=-l -dwarf=false", "-ldflags=-s -w",
+		"-o", operator, ".")
 	build.Dir, build.Env = "calico-operator", append(os.Environ(), "GOWORK=off", "GOFLAGS=")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
