@@ -1,12 +1,15 @@
 package apply
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 
 	"muster/internal/inspect/diff"
 	"muster/internal/operate/apply/change"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
 	"muster/test/support/fake"
 )
 
@@ -139,10 +142,40 @@ func TestMountThatIsLostStopsTheRun(t *testing.T) {
 	says(t, c.to(Config{Reboot: true}, spec...)+c.Events, "w2 reboot", succeeds)
 }
 
+func TestRemovedMountDoesNotMoveToAnotherOfTheSameSource(t *testing.T) {
+	const first, second = "{path: /srv/a, device: tmpfs, fsType: tmpfs}", "{path: /srv/b, device: tmpfs, fsType: tmpfs}"
+	c := start(t, mounts(first, second))
+	says(t, c.to(Config{Common: dryRun}, mounts(second)), "not applied: .*/srv/a is removed")
+}
+
 func TestMountThatIsNewHasToStay(t *testing.T) {
 	c := start(t)
 	w1 := c.Machines["w1"]
 	w1.Answers["plan_mounts"] = blankA
 	c.On("w1 files mounts", func() { w1.Answers["missing-mounts"] = "/srv/a\n" })
 	says(t, c.to(formatting("/srv/a"), mounts(selectedA)), "error: .*nothing is mounted at /srv/a")
+}
+
+// unreadableMounts is a cluster whose machines fail to list their mounts after a change.
+type unreadableMounts struct{ *fake.Cluster }
+
+func (c unreadableMounts) Exec(ctx context.Context, pod string, command []string, input []byte) ([]byte, error) {
+	if strings.HasSuffix(string(input), "\nread_mounts\necho ' end'\n}") {
+		return nil, kubeapi.ErrExit
+	}
+	return c.Cluster.Exec(ctx, pod, command, input)
+}
+
+func TestUnreadableMountsStopOnlyAMachineThatHasSome(t *testing.T) {
+	c := start(t, mounts(selectedA))
+	said := c.serve(t.Context(), Config{Spec: specWith(t, mounts(selectedA), newSysctl)},
+		func(ctx context.Context, config Config) (*session.Plan, error) {
+			config.Common.Login = func(ctx context.Context) (kubeapi.Access, error) {
+				access, err := c.Login(ctx)
+				access.InProcess = unreadableMounts{c.Cluster}
+				return access, err
+			}
+			return Run(ctx, config)
+		})
+	says(t, said, "error: .*w1: .*"+kubeapi.ErrExit.Error(), "!error: .*cp")
 }

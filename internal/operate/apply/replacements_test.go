@@ -36,7 +36,7 @@ func TestUnreadyReplacementStopsLaterRunsUntilItsNodeIsFixed(t *testing.T) {
 		says(t, c.Events, "!cordoned|evict| updates ")
 	}
 	says(t, c.remove(t.Context(), Config{Spec: specWith(t, planeAndTwoWorkers)}, remove.Removal{Node: "w002"}), unreadyReplacement)
-	says(t, c.Events, "!evict")
+	says(t, c.Events, "!cordoned|evict")
 
 	c.Machines["w001"].Answers["updates"] = kernelUpdate
 	c.On("w001 reboot", func() { delete(c.Machines["w001"].Answers, "pull") })
@@ -51,6 +51,12 @@ func TestUnreadyReplacementBlocksNeitherAKeyNorTheRemovalOfItsNode(t *testing.T)
 	says(t, c.to(Config{}, planeAndTwoWorkers, onlyAlice), unreadyReplacement)
 	says(t, fmt.Sprint(c.withBobsKey()), `^\[]$`)
 	says(t, c.remove(t.Context(), Config{Common: patient, Spec: specWith(t, planeAndTwoWorkers)}, remove.Removal{Node: "w001"}), succeeds)
+}
+
+func TestForcedRemovalCordonsDespiteAnUnreadyReplacement(t *testing.T) {
+	c := afterUpdateThatBreaksPulls(t)
+	says(t, c.removes(remove.Removal{Node: "w002", Force: true}, planeAndTwoWorkers), succeeds)
+	says(t, c.Events, "^w002 cordoned true\n")
 }
 
 func TestDamagedListOfEvictedPods(t *testing.T) {
