@@ -56,6 +56,37 @@ func TestAdviceEndsWhenTheNodeHasJoined(t *testing.T) {
 	has(t, s.machine(w1).withSerial("CEPH").write(), "nothing shows")
 }
 
+func TestRecordKnowsTheDiskOfAnUnfinishedInstallation(t *testing.T) {
+	s := newSite(t, head+worker)
+	s.machine(w1).report()
+	must(t, s.start(reinstall("w1")))
+	has(t, s.machine(w1).withSerial("CEPH").write(), "nothing shows")
+	must(t, s.machine(w1).withSerial("S1").write())
+}
+
+func TestAdviceForAReinstallSaysWhatIsErased(t *testing.T) {
+	s := newSite(t, head+worker)
+	must(t, s.machine(w1).install())
+	s.bootsDisk(w1)
+	s.Result = resultOf(t, head+strings.Replace(worker, "}", ", disk: /dev/disk/by-id/ata-a, rootSize: 10Gi}", 1))
+	must(t, s.start())
+	has(t, s.byMAC[macOf(w1)].reinstallAdvice(), "erases /dev/disk/by-id/ata-a, apart from a partition muster-data")
+}
+
+func TestSelectorsAndRootSizeReachTheDecision(t *testing.T) {
+	const report = "architecture x86_64\ndisk /dev/sda\nsize 21474836480\nsector 512\ncontent blank\n" +
+		"kind transport: sata, rotational: true, model: \"M\"\nend\n"
+	for fields, want := range map[string]string{
+		"diskSelector: {transport: nvme}": "the selectors leave no blank",
+		"rootSize: 30Gi":                  "rootSize ",
+		"system: {mounts: [{path: /a, label: a, diskSelector: {transport: sata}, fsType: ext4, format: true}]}": "matches the mount /a",
+	} {
+		s := newSite(t, head+strings.Replace(worker, "}", ", "+fields+"}", 1))
+		_, answer := s.ask(w1, calls+"/report", report)
+		has(t, answer, want)
+	}
+}
+
 func TestReleasedRecordsHaveNoSerial(t *testing.T) {
 	s, machines := releasedSite(t, reinstall("installed"))
 	has(t, machines["installed"].withSerial("CEPH").write(), "nothing shows")

@@ -225,4 +225,10 @@ func TestReinstallWarnsOfAKeptEtcdDisk(t *testing.T) {
 	const mount = "  controlPlane: {system: {mounts: [{path: /var/lib/etcd, device: LABEL=etcd, fsType: ext4}]}}\n"
 	s := newSite(t, withPlanes(1)+mount, reinstall("cp"))
 	has(t, s.status(true).Notices, "does not erase the mount /var/lib/etcd of cp")
+	for _, other := range []string{"/var/lib/et, device: LABEL=a, fsType: ext4", "/var/lib/etcd, device: tmpfs, fsType: tmpfs"} {
+		s := newSite(t, withPlanes(1)+"  controlPlane: {system: {mounts: [{path: "+other+"}]}}\n", reinstall("cp"))
+		if found := s.controlPlanes()[0].etcdMount(); found != "" {
+			t.Errorf("gen warns of %s", found)
+		}
+	}
 }

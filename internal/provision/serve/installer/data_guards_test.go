@@ -14,6 +14,11 @@ func withRootSize(j *Job) { j.RootSize = testRootSize }
 // entryOf returns an entry of the disk's table: 1 is the ESP, 2 the seed, and 3 the data.
 func entryOf(d *Disk, number int) []byte { return d.head[2*sector+(number-1)*entrySize:][:entrySize] }
 
+// addPartition puts a partition of the user into the disk's table, from one sector to another.
+func addPartition(d *Disk, first, last uint64) {
+	copy(entryOf(d, 4), le.AppendUint64(le.AppendUint64([]byte(linuxType+"0123456789abcdeF"), first), last))
+}
+
 // guardCase changes a job and the first disk of a report. Its outcome depends on a single condition.
 type guardCase struct {
 	name, disks string
@@ -76,6 +81,16 @@ func TestGuardsOfTheDataPartition(t *testing.T) {
 		{"4K sectors", whole + "sector 4096\n", eraseHeader, "*has sectors of 4096"},
 		{"the entry is left", limited, eraseHeader, "erases"},
 		{"it ends before its start", limited, func(_ *Job, d *Disk) { le.PutUint64(entryOf(d, 3)[40:], 1) }, "muster-data does not fit"},
+		{"it reaches into the backup table", limited, func(_ *Job, d *Disk) {
+			le.PutUint64(entryOf(d, 3)[40:], uint64(d.Size/sector-backupSectors))
+		}, "muster-data does not fit"},
+		{"damaged entries", whole, func(_ *Job, d *Disk) { clear(entryOf(d, 2)) }, "*is damaged, and may have had muster-data"},
+		{"a partition after the seed", limited + "holds PART_ENTRY_UUID 1\n", func(_ *Job, d *Disk) {
+			clear(entryOf(d, 3))
+			addPartition(d, testRootSize/sector, testRootSize/sector+1)
+		}, "only muster-data is kept, and partition 4"},
+		{"a partition that reaches into it", limited, func(_ *Job, d *Disk) { addPartition(d, 8192, testRootSize/sector) },
+			"only muster-data is kept, and partition 4"},
 		{"no seed", limited, func(_ *Job, d *Disk) { clear(entryOf(d, 2)) }, "erases"},
 		{"an added partition without rootSize", limited, func(j *Job, d *Disk) {
 			j.RootSize = 0
@@ -133,12 +148,18 @@ func TestGuardsOfAReinstall(t *testing.T) {
 	}, []guardCase{
 		{"another machine's system", other, nil, unproven},
 		{"another disk in the port", other, all(byPort, begun), unproven},
+		{"only offered before", other, all(byPort, func(j *Job, _ *Disk) { j.Installed = false }), "erases"},
+		{"the node's GUID, and the user's partitions", installed("sda", nil), func(_ *Job, d *Disk) {
+			clear(d.head[2*sector:])
+			addPartition(d, 2048, 4095)
+		}, unproven},
 		{"no disk was recorded", other, all(byPort, func(j *Job, _ *Disk) { j.Known = Identity{} }), "erases"},
 		{"it has no other name", other, all(byPort, func(_ *Job, d *Disk) { d.Links = []string{port} }), "erases"},
 		{"its serial is not unique", other + data("sdb", "xfs", "serial other"), byPort, "erases"},
 		{"named by its ID", other, func(j *Job, _ *Disk) { j.Disk = sdaByID }, "erases"},
 		{"selected and installed", remains, selected, "erases"},
 		{"selected and begun", remains, all(selected, begun), "erases"},
+		{"selected, and only offered", remains, all(selected, func(j *Job, _ *Disk) { j.Installed = false }), none},
 		{"selected, and another's", other, selected, none},
 		{"selected, and a data disk now", data("sda", "xfs"), selected, none},
 		{"selected and mounted", remains, all(selected, func(j *Job, _ *Disk) { j.Mounts = []string{sdaByID} }), "*the spec names it"},
