@@ -100,7 +100,9 @@ func (c command) run(gen, folder string) (usage, error) {
 	process.Dir = folder
 	begin := time.Now()
 	said, err := process.CombinedOutput()
-	if err != nil && !strings.Contains(string(said), "next first boot") { // differences have an exit code
+	// gen diff exits with 1 both for differences and for a bad spec.
+	differs := process.ProcessState.ExitCode() == 1 && strings.Contains(string(said), "the spec changed")
+	if err != nil && !differs {
 		return usage{}, fmt.Errorf("gen %s: %w: %.2000s", c.args[0], err, said)
 	}
 	state := process.ProcessState
