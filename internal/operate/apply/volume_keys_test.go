@@ -44,6 +44,7 @@ func TestVolumeKeyIsAddedAndRotated(t *testing.T) {
 	says(t, c.to(Config{}, with("first")), "!not applied", succeeds)
 
 	w1.Put(key, "second")
+	w1.Answers["readers"] = "boot systemd-cryptsetup@vault.service " + key + "\n"
 	says(t, c.to(overwrite(key), with("first")), "was edited on the machine, and stays so\n")
 	says(t, c.to(Config{}, with("second")), "!not applied", succeeds)
 	c.agrees(with("second"))

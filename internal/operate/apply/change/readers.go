@@ -13,6 +13,9 @@ type Reader struct{ Way, Unit, File string }
 // isRenewed reports whether a job lets the unit read the file again. If not, the file waits for a reboot.
 func (r Reader) isRenewed() bool { return r.Way == "restart" || r.Way == "reload" }
 
+// hasUsedKey reports whether the unit has opened an encrypted volume with the file. An open volume no longer needs it.
+func (r Reader) hasUsedKey() bool { return strings.HasPrefix(r.Unit, "systemd-cryptsetup@") }
+
 // readers leaves out the units that the spec stops.
 func (m *Machine) readers() (all []Reader) {
 	for line := range strings.Lines(m.Observed["readers"]) {
@@ -24,7 +27,7 @@ func (m *Machine) readers() (all []Reader) {
 		changes := slices.ContainsFunc(m.Differences, func(d Difference) bool { return d.Key == r.File && d.Effect == Files })
 		isRemoved := m.Changes(units+r.Unit) && m.Desired[units+r.Unit] == ""
 		isOff := m.Changes("unit:"+r.Unit) && slices.Contains([]string{"disabled", "masked"}, m.Desired["unit:"+r.Unit])
-		if changes && !isRemoved && !isOff && !spec.IsStartFile(r.File) {
+		if changes && !isRemoved && !isOff && !r.hasUsedKey() && !spec.IsStartFile(r.File) {
 			all = append(all, r)
 		}
 	}
