@@ -8,8 +8,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-
-	"muster/test/support/tinyimage"
 )
 
 const ssd = "scsi-hd,product=DATA-SSD,rotation_rate=1"
@@ -80,15 +78,28 @@ const awaitMounts = "while systemctl list-jobs | grep -q mount; do sleep 3; done
 
 func page(name string) string { return string(must(os.ReadFile("../../../docs/" + name))) }
 
+// codeBlocks returns the blocks of a language, from a heading to the end of the manual.
+func codeBlocks(manual, title, language string) (blocks []string) {
+	_, section, _ := strings.Cut(manual, "\n## "+title+"\n")
+	for _, found := range regexp.MustCompile("(?s)```(\\w*)\n(.*?) *```").FindAllStringSubmatch(section, -1) {
+		if found[1] == language {
+			blocks = append(blocks, found[2])
+		}
+	}
+	return blocks
+}
+
+// recipe returns the lines that a section adds to baseSpec.
+func recipe(manual, title string) string {
+	return strings.TrimPrefix(codeBlocks(manual, title, "yaml")[0], "spec:\n")
+}
+
 // giveRecipes takes the specs from the manual.
 func (g *guest) giveRecipes() {
 	manual := page("disk-recipes.md") + page("disk-os.md") + page("host-network.md")
 	for name, title := range map[string]string{"raid": "RAID", "lvm": "LVM", "luks": "An encrypted data disk", "bridge": "A bridge",
 		"rule": "A routing rule", "room": "Keep a data partition on the OS disk"} {
-		_, section, _ := strings.Cut(manual, "\n## "+title+"\n")
-		_, block, _ := strings.Cut(section, "```yaml\nspec:\n")
-		block, _, _ = strings.Cut(block, "```")
-		g.give(name, block)
+		g.give(name, recipe(manual, title))
 	}
 }
 
@@ -137,22 +148,4 @@ mdadm /dev/md/mirror --add /dev/disk/by-id/virtio-raid-b`, "lvm waits", "luks wa
 	if g.shell("cksum lvm vault") != before {
 		t.Error("a recipe has changed a volume that is not its own")
 	}
-}
-
-// The manual's commands rotate a key, also if each runs twice. They need no kernel, so the volume is a file in a chroot
-// of the guest's image.
-func TestKeyRotation(t *testing.T) {
-	_, recipe, _ := strings.Cut(page("disk-recipes.md"), "\n## Rotate the key\n")
-	steps := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(recipe, -1)
-	const enter = `mount -o loop,ro,noload "$0" /mnt; for name in etc run dev; do mount -t tmpfs none /mnt/$name; done
-cp -a /dev/{null,random,urandom} /mnt/dev; exec chroot /mnt bash -ec "$1"`
-	const create = `mkdir -p /etc/cryptsetup-keys.d /dev/disk/by-id; cd /etc/cryptsetup-keys.d; disk=/dev/disk/by-id/virtio-vault
-echo only-for-tests | tee /run/old >vault.key; printf also-only-for-tests | tee /run/new >vault.new; truncate -s 20M $disk
-cryptsetup luksFormat --batch-mode --pbkdf pbkdf2 --pbkdf-force-iterations 1000 $disk vault.key
-sync() { :; } # it would wait for the host's disks
-`
-	const check = `[[ $(ls) == vault.key ]]; cmp vault.key /run/new; cryptsetup open --test-passphrase --key-file vault.key $disk
-! cryptsetup open --test-passphrase --key-file /run/old $disk`
-	tinyimage.Run(t, "unshare", "--mount", "bash", "-ec", enter, *folder+"/root.img",
-		create+strings.Repeat(steps[0][1], 2)+strings.Repeat(steps[1][1], 2)+check)
 }

@@ -136,6 +136,10 @@ modprobe -a virtio_rng virtio_net virtio_scsi sd_mod ata_piix nvme
 printf '[Service]\nExecStart=\nExecStart=` + trigger + `\n' >systemd-udev-trigger.service.d/few.conf
 for unit in modprobe@.service systemd-{sysusers,random-seed,journal-flush,binfmt,network-generator,udev-load-credentials}.service \
   {dev-hugepages,dev-mqueue,sys-kernel-debug,sys-kernel-tracing,tmp}.mount; do : >$unit; done
+mkdir ../system-generators
+for generator in /usr/lib/systemd/system-generators/*; do
+  [[ $generator =~ fstab|cryptsetup|netplan ]] || : >../system-generators/${generator##*/}
+done
 cd /; exec /usr/lib/systemd/systemd`
 	startBare = `ln -s /proc/self/fd /dev/fd; /usr/lib/systemd/systemd-udevd --daemon; ` + trigger + `
 systemctl() { :; }; export -f systemctl

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"testing"
 	"time"
 
 	"muster/internal/base/shell"
@@ -35,6 +34,11 @@ type worker struct {
 
 const (
 	sleepingUnit = "[Service]\nExecStart=/bin/sleep infinity\n"
+	// skipMissingDisks ends systemd's wait for disks that are gone. A short timeout would also hit those of a slow guest.
+	skipMissingDisks = `systemctl list-jobs --no-legend 'dev-disk-*.device' | while read -r job unit _; do
+  [[ -e $(systemd-escape --unescape --path "${unit%.device}") ]] || systemctl cancel $job
+done
+`
 	// agent runs the commands that arrive on a serial port. Each message begins with a line of numbers.
 	agent = `
 modprobe virtio_console; until [[ -e $(echo /dev/vport*p1) ]]; do sleep 1; done
@@ -54,12 +58,16 @@ cut_after() {
 `
 )
 
-// newWorker has the files of a first boot with baseSpec.
-func newWorker(t *testing.T) *worker {
-	g := newGuest(t)
-	spec := g.render("")
+// newWorker has the files and disks of a first boot, for baseSpec with more lines.
+func newWorker(g *guest, lines string) *worker {
+	t := g.t
+	spec := g.render(lines)
 	w := &worker{guest: g, Cluster: fake.New(t, spec)}
 	install := "cp -r /specs/worker/. /\n"
+	if lines != "" {
+		g.give("first", lines)
+		install = "first_boot first\n" + install
+	}
 	modes := map[string][]string{}
 	add := func(path, text, mode string) {
 		g.files["specs/worker"+path] = []byte(text)
@@ -76,7 +84,7 @@ func newWorker(t *testing.T) *worker {
 	for mode, paths := range modes {
 		install += "chmod " + mode + " " + strings.Join(paths, " ") + "\n"
 	}
-	g.files["install"] = []byte(install + "sync")
+	g.files["install"] = []byte(install + "systemctl enable --quiet --no-reload muster.target; systemctl start containerd; sync")
 	g.files["etc/systemd/system/kubelet.service"] = []byte(sleepingUnit)
 	g.files["etc/systemd/system/containerd.service"] = []byte(sleepingUnit)
 	g.files["etc/systemd/system/job.service.d/a.conf"] = []byte("[Unit]\nWants=kubelet.service containerd.service muster-apply.service\n")
@@ -90,7 +98,7 @@ func (w *worker) powerOn() {
 	w.running.Go(func() {
 		defer listener.Close()
 		w.runUntilOff(w.devices+" -chardev socket,id=port,path=port -device virtio-serial-pci -device virtserialport,chardev=port,nr=1",
-			"[[ -e /etc/muster ]] || bash -e /install\n"+w.atBoot+agent)
+			"if [[ ! -e /etc/muster ]]; then . /install; fi\n"+skipMissingDisks+w.atBoot+agent)
 	})
 	w.port = must(listener.Accept())
 }
@@ -150,11 +158,23 @@ func (w *worker) run(commands string, patterns ...string) string {
 	return string(output)
 }
 
+// powerOff cuts the power. The next command boots the guest again.
+func (w *worker) powerOff() {
+	w.t.Helper()
+	if _, err := w.send("sync; echo CUT >/dev/console; sleep 600", nil); err == nil {
+		w.t.Fatal("the guest is still running")
+	}
+	w.running.Wait()
+}
+
 // apply runs gen apply for baseSpec with more lines. meanwhile runs in the guest between the plan and the job.
 func (w *worker) apply(lines string, config apply.Config, meanwhile string, patterns ...string) {
 	w.t.Helper()
 	config.Spec = w.render(lines)
-	config.Common = session.Config{User: session.NewUser(), Timeout: 15 * time.Minute, Pause: time.Second, Progress: w.t.Output()}
+	config.Common.User = session.NewUser()
+	config.Common.Timeout = 15 * time.Minute
+	config.Common.Pause = time.Second
+	config.Common.Progress = w.t.Output()
 	config.Common.Show = func(plan *session.Plan) { w.t.Log(plan) }
 	config.Common.Confirm = func(context.Context) error {
 		_, err := w.send(diskCommands+meanwhile, nil)
@@ -165,7 +185,7 @@ func (w *worker) apply(lines string, config apply.Config, meanwhile string, patt
 		access.InProcess = w
 		return access, err
 	}
-	w.Begin(fake.Run{User: config.Common.User})
+	w.Begin(fake.Run{User: config.Common.User, DryRun: config.Common.DryRun})
 	plan, err := apply.Run(w.t.Context(), config)
 	w.End()
 	w.t.Log("error:", err)
