@@ -18,6 +18,7 @@ const searches = {
   "drift": /^drift\.html/,
   "proxmox": /^proxmox\.html/,
   "private registry": /^registries\.html/,
+  "custom CA certificate": /^system\.html/,
   "replace node": /^nodes\.html/,
   "upgrade kubernetes": /^upgrade\.html/,
   "flux": /^flux\.html/,
