@@ -7,15 +7,14 @@ import (
 	"muster/internal/decode"
 )
 
-// Image is the official cloud image of the system.
+// Image is the official cloud image of the OS.
 type Image struct {
 	decode.At
 	// Sources are the image's URLs, by architecture.
 	Sources table[ImageSource] `yaml:"sources" example:"{amd64: {url: https://images.example.com/os.qcow2, checksums: https://images.example.com/SHA256SUMS}}"`
 	// Aliases are image URLs for the profile's aliases. Each key is the start of an alias, such as alma.
 	Aliases table[table[ImageSource]] `yaml:"aliases" example:"{rhel: {}}"`
-	// CPULevel is the x86-64 microarchitecture level that the system needs. gen serve checks it before it writes a
-	// disk.
+	// CPULevel is the x86-64 microarchitecture level that the OS needs. gen serve checks it before it writes a disk.
 	CPULevel text `yaml:"cpuLevel" enum:"x86-64-v2,x86-64-v3" example:"x86-64-v2"`
 }
 

@@ -35,7 +35,7 @@ type (
 type Profile struct {
 	decode.At
 	// Extends is the profile to inherit from: the name of a built-in profile, or a path relative to this file. You
-	// then write only the keys that differ.
+	// then set only the keys that differ.
 	Extends text `yaml:"extends" own:"true" example:"debian12-containerd"`
 	// Name is the profile's name. A built-in profile has the same name as its file.
 	Name text `yaml:"name" required:"true" example:"debian12-containerd"`
@@ -53,7 +53,7 @@ type Profile struct {
 	// Butane is the variant and version of Butane that makes the Ignition config.
 	Butane Butane `yaml:"butane" example:"{variant: flatcar, version: 1.1.0}"`
 	// NetworkRenderer is the network renderer that cloud-init uses on this system. Every renderer except netplan drops
-	// route metrics and DHCP overrides. If the system uses networkd, be sure to set this key: otherwise a NIC that is
+	// route metrics and DHCP overrides. If the OS uses networkd, be sure to set this key: otherwise a NIC that is
 	// matched by its MAC address loses its name and its network at the next boot. Without a value, gen assumes that it
 	// may be any renderer.
 	NetworkRenderer text `yaml:"networkRenderer" enum:"netplan,sysconfig,eni,network-manager,networkd" example:"netplan"`
@@ -64,8 +64,8 @@ type Profile struct {
 	// NetworkInInitramfs is whether the initramfs starts DHCP before cloud-init runs, so that cloud-init cannot rename
 	// NICs. With netplan, a step of the first boot then renames the NICs that are matched by MAC address.
 	NetworkInInitramfs flag `yaml:"networkInInitramfs" example:"true"`
-	// NetworkCard is the name of the first NIC, if it is the same in all cloud images of the system. gen init
-	// writes it into the spec.
+	// NetworkCard is the name of the first NIC, if it is the same in all cloud images of the OS. gen init writes it
+	// into the spec.
 	NetworkCard text `yaml:"networkCard" example:"eth0"`
 	// Runtime is the container runtime: a name such as containerd, or a block that also overrides its defaults.
 	Runtime Runtime `yaml:"runtime" required:"true" example:"containerd"`
@@ -73,13 +73,13 @@ type Profile struct {
 	// settings the runtime has. If you extend a profile and install another version, set this key to that version or
 	// to null.
 	RuntimeVersion text `yaml:"runtimeVersion" example:"\"1.6\""`
-	// RuntimeService is another way to write runtime.service.
+	// RuntimeService is an alias of runtime.service.
 	RuntimeService text `yaml:"runtimeService" example:"containerd.service"`
 	// Kubernetes is the range of supported versions.
 	Kubernetes Kubernetes `yaml:"kubernetes" required:"true" example:"{min: \"1.24\", max: \"1.35\", default: v1.34.4}"`
 	// Containerd says which configuration file containerd of this system reads.
 	Containerd Containerd `yaml:"containerd" example:"{configVersion: 2}"`
-	// Paths are folders and files of the operating system.
+	// Paths are directories and files of the operating system.
 	Paths Paths `yaml:"paths" required:"true" example:"{scripts: /usr/local/lib/muster}"`
 	// Groups are the usual groups that every image has, to which users and files may belong.
 	Groups list[text] `yaml:"groups" example:"[adm, systemd-journal]"`
@@ -89,13 +89,13 @@ type Profile struct {
 	// LocalGroups are the entries of groups that are in /etc/group, on a system that keeps the other groups in /usr.
 	// useradd does not find the groups in /usr, so a command of the first boot adds users to them.
 	LocalGroups list[text] `yaml:"localGroups" example:"[sudo, wheel]"`
-	// SudoRS is whether the system uses sudo-rs, which does not accept every sudoers rule.
+	// SudoRS is whether the OS uses sudo-rs, which does not accept every sudoers rule.
 	SudoRS flag `yaml:"sudoRS" example:"true"`
 	// SSHSocket is the socket unit that starts an SSH server for each connection, on a system that has one. Such a
 	// server ignores Port in its configuration, so Muster gives the socket the ports of a spec's sshd_config.
 	SSHSocket text `yaml:"sshSocket" example:"sshd.socket"`
-	// SkipsSysctlConf is whether the system does not read /etc/sysctl.conf at boot. If a spec writes that file, Muster
-	// links it into /etc/sysctl.d.
+	// SkipsSysctlConf is whether the OS ignores /etc/sysctl.conf at boot. If a spec writes that file, Muster links it
+	// into /etc/sysctl.d.
 	SkipsSysctlConf flag `yaml:"skipsSysctlConf" example:"true"`
 	// Time is the time service.
 	Time Time `yaml:"time" required:"true" example:"{service: systemd-timesyncd.service, kind: timesyncd}"`
@@ -109,9 +109,9 @@ type Profile struct {
 	// LacksBPF is whether the operating system's own kernel is too old for the eBPF programs of CNI plugins such as Cilium. They
 	// need Linux 5.10, or 4.18 of Enterprise Linux 8.
 	LacksBPF flag `yaml:"lacksBPF" example:"true"`
-	// LacksGPT is whether the system's sfdisk is too old to make a GPT, which a mount with a diskSelector needs.
+	// LacksGPT is whether the OS's sfdisk is too old to make a GPT, which a mount with a diskSelector needs.
 	LacksGPT flag `yaml:"lacksGPT" example:"true"`
-	// LacksVRRP3 is whether the system's keepalived sends faulty VRRP 3 packets, as versions before 1.3.6 do. If other
+	// LacksVRRP3 is whether the OS's keepalived sends faulty VRRP 3 packets, as versions before 1.3.6 do. If other
 	// control planes have a newer keepalived, a failover of kubernetes.virtualIP takes two seconds longer.
 	LacksVRRP3 flag `yaml:"lacksVRRP3" example:"true"`
 	// Sysctl are kernel settings that Kubernetes needs.
@@ -126,7 +126,7 @@ type Profile struct {
 	// Keepalived is a system extension (sysext) with keepalived, which control planes download if kubernetes.virtualIP
 	// is set. Systems with a package manager install the package keepalived instead.
 	Keepalived Binary `yaml:"keepalived" example:"{path: /etc/extensions/keepalived.raw, sources: {amd64: {url: https://files.example.com/keepalived.raw}}}"`
-	// CurlArgs are arguments that the system's curl needs to connect to the rendezvous.
+	// CurlArgs are arguments that the OS's curl needs to connect to the rendezvous.
 	CurlArgs list[text] `yaml:"curlArgs" example:"[--tlsv1.2]"`
 	// Defaults are the defaults of a spec's system block.
 	Defaults Defaults `yaml:"defaults" example:"{selinux: disabled}"`
@@ -180,26 +180,26 @@ type Containerd struct {
 	NewerProfile text `yaml:"newerProfile" example:"debian12-containerd2"`
 }
 
-// Paths are folders and files of the operating system.
+// Paths are directories and files of the operating system.
 type Paths struct {
 	decode.At
-	// Scripts is the folder of Muster's own scripts.
+	// Scripts is the directory of Muster's own scripts.
 	Scripts text `yaml:"scripts" required:"true" pattern:"programFolder" example:"/usr/local/lib/muster"`
-	// Bin is a folder that is put in front of PATH, for systems whose binaries are fetched.
+	// Bin is a directory that is put in front of PATH, for systems whose binaries are fetched.
 	Bin text `yaml:"bin" pattern:"programFolder" example:"/opt/bin"`
 	// KubeletEnvironment is the file that kubeadm's drop-in for the kubelet reads KUBELET_EXTRA_ARGS from.
 	KubeletEnvironment text `yaml:"kubeletEnvironment" required:"true" example:"/etc/default/kubelet"`
 	// IPVSModules is the script that loads the modules of ipvs.
 	IPVSModules text `yaml:"ipvsModules" required:"true" example:"/usr/local/lib/muster/ipvs.modules"`
-	// CNIBin is the folder of CNI plugins.
+	// CNIBin is the directory of CNI plugins.
 	CNIBin text `yaml:"cniBin" required:"true" example:"/opt/cni/bin"`
-	// TrustedCAs is the path of a file that update-ca-certificates or update-ca-trust adds to the system's CAs, with *
-	// in place of its name. With a package manager, the default is the folder of Debian or of Enterprise Linux.
+	// TrustedCAs is the path of a file that update-ca-certificates or update-ca-trust adds to the OS's CAs, with * in
+	// place of its name. With a package manager, the default is the directory of Debian or of Enterprise Linux.
 	TrustedCAs text `yaml:"trustedCAs" example:"/etc/ssl/certs/*.pem"`
-	// ReadOnly are the read-only folders, and the symbolic links that point into them.
+	// ReadOnly are the read-only directories, and the symbolic links that point into them.
 	ReadOnly list[text] `yaml:"readOnly" example:"[/usr]"`
-	// TopFolders are the top-level folders that may hold files and mounts, on a system where nothing can be created in
-	// / itself.
+	// TopFolders are the top-level directories that may hold files and mounts, on a system where nothing can be
+	// created in / itself.
 	TopFolders list[text] `yaml:"topFolders" example:"[/etc, /var]"`
 }
 
@@ -247,17 +247,17 @@ type Packages struct {
 	Manager text `yaml:"manager" required:"true" enum:"apt,yum" example:"apt"`
 	// Base are tools that come from the operating system's own sources and are installed first.
 	Base list[text] `yaml:"base" example:"[ipset, ipvsadm]"`
-	// KernelModules is the package with the kernel modules that the system's cloud images lack. It is installed for
-	// the running kernel. If no source has that version any more, the machine installs the newest kernel with its
-	// modules, and reboots once. With apt, the package is installed only if the kernel lacks one of system.modules.
+	// KernelModules is the package with the kernel modules that the OS's cloud images lack. It is installed for the
+	// running kernel. If no source has that version any more, the machine installs the newest kernel with its modules,
+	// and reboots once. With apt, the package is installed only if the kernel lacks one of system.modules.
 	KernelModules text `yaml:"kernelModules" example:"kernel-modules-extra"`
 	// LockedRelease is whether dnf sees only the packages of the image's own release until /etc/dnf/vars/releasever
 	// names another one. gen apply -patch warns of that.
 	LockedRelease flag `yaml:"lockedRelease" example:"true"`
 	// OnImage are packages that every image of this system has, but that images of other systems lack.
 	OnImage list[text] `yaml:"onImage" example:"[git]"`
-	// Lacks maps well-known packages that the system's own sources do not have to their substitutes. An empty string
-	// means that there is no substitute.
+	// Lacks maps well-known packages that the OS's own sources do not have to their substitutes. An empty string means
+	// that there is no substitute.
 	Lacks table[text] `yaml:"lacks" example:"{ntp: ntpsec}"`
 	// Runtime are the container runtime's packages.
 	Runtime list[text] `yaml:"runtime" example:"[containerd]"`
@@ -270,9 +270,9 @@ type Packages struct {
 	Hold list[text] `yaml:"hold" example:"[kubelet, kubeadm, kubectl]"`
 	// Repositories are the package sources.
 	Repositories list[Repository] `yaml:"repositories" example:"[]"`
-	// ImageSources are the names of the system's own package sources. If a spec has repositories with all these names,
-	// and uses no source of the profile, Muster treats them as a mirror of the system. It then disables the sources in
-	// the image.
+	// ImageSources are the names of the OS's own package sources. If a spec has repositories with all these names, and
+	// uses no source of the profile, Muster treats them as a mirror of the OS. It then disables the sources in the
+	// image.
 	ImageSources list[text] `yaml:"imageSources" example:"[baseos, appstream]"`
 	// Architectures are the processor architectures that the repositories have packages for. By default all are
 	// allowed.
@@ -285,7 +285,7 @@ type Repository struct {
 	// Name is the source's name, unique in the profile.
 	Name text `yaml:"name" required:"true" example:"kubernetes"`
 	// File is the name of the source's file, without its extension. By default it is the source's name. Use the name
-	// of one of the system's own files to replace that file, for example with the vault of an old release.
+	// of one of the OS's own files to replace that file, for example with the vault of an old release.
 	File text `yaml:"file" example:"CentOS-Base"`
 	// BaseURL is the URL of the source.
 	BaseURL text `yaml:"baseURL" required:"true" example:"https://pkgs.k8s.io/core:/stable:/v{minor}/deb/"`
@@ -302,7 +302,7 @@ type Repository struct {
 // GPGKey is a signing key. It is fetched, or is on the image, and is accepted only with its fingerprint.
 type GPGKey struct {
 	decode.At
-	// URL is the URL of the key. Write file:///PATH for a key that is in the image.
+	// URL is the URL of the key. Use file:///PATH for a key that is in the image.
 	URL text `yaml:"url" required:"true" example:"https://pkgs.k8s.io/core:/stable:/v{minor}/deb/Release.key"`
 	// Fingerprint is the key's fingerprint, in 40 hexadecimal digits.
 	Fingerprint text `yaml:"fingerprint" required:"true" pattern:"fingerprint" example:"DE15B14486CD377B9E876E1A234654DA9A296436"`
@@ -311,7 +311,7 @@ type GPGKey struct {
 // Binary is a binary, or an archive of binaries, that is fetched with a digest for each architecture.
 type Binary struct {
 	decode.At
-	// Path is the path of the binary. With extract it is the folder that an archive (.tar.gz) is unpacked into.
+	// Path is the path of the binary. With extract it is the directory that an archive (.tar.gz) is unpacked into.
 	Path text `yaml:"path" required:"true" example:"/opt/bin/kubeadm"`
 	// Extract unpacks an archive.
 	Extract flag `yaml:"extract" example:"true"`
@@ -324,8 +324,8 @@ type Source struct {
 	decode.At
 	// URL is the download URL.
 	URL text `yaml:"url" required:"true" example:"https://dl.k8s.io/release/v1.34.4/bin/linux/amd64/kubeadm"`
-	// SHA256 is the file's digest, in hexadecimal. You can leave it out for the many releases of Kubernetes, crictl,
-	// the CNI plugins and cri-dockerd whose digests Muster knows.
+	// SHA256 is the file's digest, in hexadecimal. You can omit it for the many releases of Kubernetes, crictl, the
+	// CNI plugins and cri-dockerd whose digests Muster knows.
 	SHA256 text `yaml:"sha256" pattern:"digest" example:"b967f1fa0e36621c402d38bb560eb4a943954d5cf5a00e5150842f6f5da73455"`
 }
 
@@ -354,12 +354,12 @@ type Unit struct {
 	decode.At
 	// Name is the unit's name with its suffix.
 	Name text `yaml:"name" required:"true" example:"kubelet.service"`
-	// Contents are the text of the unit file. Leave it out for a unit of the operating system. {pauseImage} stands for
-	// the pause image of Kubernetes, which some runtimes need as an argument.
+	// Contents are the text of the unit file. Omit it for a unit of the operating system. {pauseImage} stands for the
+	// pause image of Kubernetes, which some runtimes need as an argument.
 	Contents text `yaml:"contents" example:"\"\""`
-	// Enabled is whether the unit starts at boot. If you leave it out, the unit keeps its state. With cloud-init, a
-	// unit without contents is enabled or disabled only after the packages are installed, because a package may
-	// provide it. Disabling such a unit also stops it.
+	// Enabled is whether the unit starts at boot. If it is not set, the unit keeps its state. With cloud-init, a unit
+	// without contents is enabled or disabled only after the packages are installed, because a package may provide it.
+	// Disabling such a unit also stops it.
 	Enabled flag `yaml:"enabled" example:"true"`
 	// DropIns are changes to the unit.
 	DropIns list[DropIn] `yaml:"dropIns" example:"[]"`
@@ -368,17 +368,17 @@ type Unit struct {
 // DropIn is a change to a unit.
 type DropIn struct {
 	decode.At
-	// Name is the file's name in the unit's folder of drop-ins.
+	// Name is the file's name in the unit's directory of drop-ins.
 	Name text `yaml:"name" required:"true" example:"10-muster.conf"`
 	// Contents are the text of the drop-in.
 	Contents text `yaml:"contents" required:"true" example:"\"\""`
 }
 
-// PXE is how machines boot over the network. Its values may contain placeholders. {assets} is the URL of the
-// folder with kernels, initrds and images. {documents} is the URL of the folder with the machine's boot config.
-// {disk} is the node's disk. Three more work only in args. {config} is the URL of the Ignition config. {instance}
-// is cloud-init's instance-id. {hostname} is the node's name, or the pool's name with the machine's MAC address.
-// No placeholder needs quoting in a shell, a unit or a kernel command line.
+// PXE is how machines boot over the network. Its values may contain placeholders. {assets} is the URL of the directory
+// with kernels, initrds and images. {documents} is the URL of the directory with the machine's boot config. {disk} is
+// the node's disk. Three more work only in args. {config} is the URL of the Ignition config. {instance} is
+// cloud-init's instance-id. {hostname} is the node's name, or the pool's name with the machine's MAC address. No
+// placeholder needs quoting in a shell, a unit or a kernel command line.
 type PXE struct {
 	decode.At
 	// Boot runs the operating system from the network. It is used for pools, and for nodes that do not set disk.
@@ -394,11 +394,11 @@ type PXE struct {
 // NetBoot is what a machine boots over the network.
 type NetBoot struct {
 	decode.At
-	// Kernel is the kernel's path, relative to the assets folder.
+	// Kernel is the kernel's path, relative to the assets directory.
 	Kernel text `yaml:"kernel" required:"true" example:"debian12/vmlinuz"`
-	// Initrds are the paths of the initrds, relative to the assets folder.
+	// Initrds are the paths of the initrds, relative to the assets directory.
 	Initrds list[text] `yaml:"initrds" example:"[debian12/initrd.img]"`
-	// Assets are other files that the machine fetches from the assets folder.
+	// Assets are other files that the machine fetches from the assets directory.
 	Assets list[text] `yaml:"assets" example:"[debian12/filesystem.squashfs]"`
 	// Source tells people where kernel, initrds and assets come from.
 	Source text `yaml:"source" required:"true" example:"the release's page"`

@@ -105,9 +105,9 @@ func code(text string) string { return "`" + text + "`" }
 func choiceText(c choice) string {
 	switch {
 	case len(c.oneOf) > 0:
-		return "Write exactly one of " + codes(c.oneOf, "and") + "."
+		return "Set exactly one of " + codes(c.oneOf, "and") + "."
 	case len(c.atMostOne) > 0:
-		return "Write only one of " + codes(c.atMostOne, "and") + "."
+		return "Set only one of " + codes(c.atMostOne, "and") + "."
 	default:
 		return ""
 	}

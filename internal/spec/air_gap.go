@@ -11,7 +11,7 @@ import (
 // names without a dot, and names that end in .internal, .local or .home.arpa.
 type AirGapped struct {
 	At
-	// Mirror is the URL of a web server that has each publisher's files in a folder with the publisher's host name.
+	// Mirror is the URL of a web server that has each upstream host's files in a directory named after that host.
 	// From there machines get what Muster and the profile choose: package repositories, keys, binaries, Helm and the
 	// chart of the CNI plugin. URLs in the spec stay as they are. For container images, use registries.
 	Mirror Value[string] `yaml:"mirror" pattern:"baseURL" example:"https://mirror.example.com"`

@@ -74,7 +74,7 @@ type Spec struct {
 	// AirGapped says that machines reach nothing outside your site. gen then reports each outside host that they would
 	// need. See docs/air-gapped.md.
 	AirGapped AirGapped `yaml:"airGapped" example:"{mirror: \"https://mirror.example.com\"}"`
-	// PXE makes gen write the files with which machines boot over the network.
+	// PXE generates the files for network boot.
 	PXE PXE `yaml:"pxe" example:"{baseURL: http://192.0.2.1:8080}"`
 	// Backup configures scheduled backups, which each control plane encrypts and writes to /var/lib/muster/backups.
 	Backup Backup `yaml:"backup" example:"{command: \"rclone copy {} s3:backups\"}"`
@@ -84,12 +84,12 @@ type Spec struct {
 	ControlPlane Scope `yaml:"controlPlane" example:"{system: {firewall: ports}}"`
 	// Worker has the settings for all workers. They override the cluster-wide settings.
 	Worker Scope `yaml:"worker" example:"{packages: {extra: [nfs-common]}}"`
-	// Nodes are the machines that have a name of their own.
+	// Nodes are the individually named machines.
 	Nodes List[Node] `yaml:"nodes" nonEmpty:"true" example:"[{name: k8s-master, role: control-plane, address: 192.168.31.130}]"`
 	// Pools are groups of machines that boot from the same boot config.
 	Pools List[Pool] `yaml:"pools" example:"[{name: burst, role: worker, maxNodes: 10}]"`
 	// Revoked are the nodes and pools whose boot configs no longer work, as nodes/NAME or pools/NAME. gen revoke and
-	// gen reopen write this list. With it the names stay revoked after a restore and in a new store.
+	// gen reopen update this list. It keeps the names revoked after a restore or a reset of the store.
 	Revoked List[Value[string]] `yaml:"revoked" pattern:"machineFolder" example:"[nodes/w7, pools/spot]"`
 }
 
@@ -107,7 +107,7 @@ type Machine struct {
 	Architecture Value[string] `yaml:"architecture" enum:"amd64,arm64" example:"arm64"`
 	// Registries configures image pulls. Each key is a registry's name as it appears in image names, such as
 	// docker.io. Put a mirror's CA and login into a separate entry, under the mirror's name. With containerd, the key
-	// "*" sets the mirrors of all registries that have none of their own.
+	// "*" sets the default mirrors for all other registries.
 	Registries Map[Registry] `yaml:"registries" keys:"registryName" example:"{docker.io: {mirrors: [\"https://harbor.example.com/dockerhub\"]}}"`
 	// Docker configures Docker, in profiles that use it.
 	Docker Docker `yaml:"docker" example:"{daemon: {log-opts: {max-size: 10m}}}"`
@@ -121,13 +121,13 @@ type Machine struct {
 	Network Network `yaml:"network" example:"{interface: ens33, prefixLength: 24, gateway: 192.168.31.2}"`
 	// System configures the operating system.
 	System System `yaml:"system" example:"{selinux: disabled}"`
-	// DiskSelector chooses the blank disk on which gen serve installs the system, unless the node has a disk. It never
+	// DiskSelector chooses the blank disk on which gen serve installs the OS, unless the node has a disk. It never
 	// allows erasing. See docs/disks.md, "Choose a disk by what it is".
 	DiskSelector DiskSelector `yaml:"diskSelector" example:"{transport: sata, maxSize: 600G}"`
-	// RootSize is how much of its disk the system gets from gen serve, with its boot partitions. The rest becomes the
+	// RootSize is the disk space that gen serve gives to the OS, including its boot partitions. The rest becomes the
 	// partition muster-data, which a reinstall keeps. It needs a profile with cloud-init.
 	RootSize Value[string] `yaml:"rootSize" pattern:"diskSize" example:"100Gi"`
-	// TrustedCAs are files next to the spec with CA certificates, in PEM or DER. Machines add them to the system's trust
+	// TrustedCAs are files next to the spec with CA certificates, in PEM or DER. Machines add them to the OS's trust
 	// store, which package managers, the container runtime and Muster's downloads use. Pods have their own stores.
 	TrustedCAs List[Value[string]] `yaml:"trustedCAs" pattern:"localFile" once:"file" example:"[./proxy-ca.crt]"`
 	// Users are people who may log in, merged by name. The image's own default user stays.
@@ -158,14 +158,14 @@ type Scope struct {
 	Kubernetes MachineKubernetes `yaml:"kubernetes" example:"{kubelet: {maxPods: 200}}"`
 	// Labels are labels of the machines' Node objects. A kubelet may not set some labels, such as
 	// node-role.kubernetes.io/storage, so a control plane sets those after the machine has joined. They are missing if
-	// you recreate the Node by hand.
+	// you recreate the Node manually.
 	Labels Map[Value[string]] `yaml:"labels" keys:"labelKey" pattern:"labelValue" reserves:"kubelet/node-labels *.nodeRegistration.kubeletExtraArgs" example:"{example.com/rack: a}" empty:"true"`
 	// Taints are taints of the machines' Node objects. On a control plane they replace kubeadm's own taint, so an empty
 	// list lets ordinary pods run there.
 	Taints List[Taint] `yaml:"taints" reserves:"kubelet/register-with-taints *.nodeRegistration.taints" example:"[{key: dedicated, value: db, effect: NoSchedule}]" empty:"true"`
 }
 
-// Node is one machine with a name of its own.
+// Node is one named machine.
 type Node struct {
 	Scope `yaml:",inline"`
 	// Name is the machine's host name and the name of its Node object: a DNS-1123 subdomain.
@@ -224,10 +224,10 @@ type Kubernetes struct {
 	// responds. Choose a free IP address in the network of the control planes. The VIP is added to the API servers'
 	// certificates. It is also the controlPlaneEndpoint, unless you set that field to a DNS name for the VIP.
 	VirtualIP Value[Address] `yaml:"virtualIP" pattern:"ownAddress" example:"192.168.31.100"`
-	// CertificatesDir is the folder in which kubeadm keeps certificates on a control plane.
+	// CertificatesDir is the directory in which kubeadm keeps certificates on a control plane.
 	CertificatesDir Value[string] `yaml:"certificatesDir" pattern:"absolutePath" reserves:"ClusterConfiguration.certificatesDir" unlisted:"Other tools expect the default." example:"/etc/kubernetes/pki"`
-	// RenewCertificates makes each control plane renew kubeadm's certificates by itself before they expire, and restart the
-	// components that use them. Without it they expire a year after the first boot or the last upgrade.
+	// RenewCertificates makes each control plane renew kubeadm's certificates automatically before they expire, and
+	// restart the components that use them. Without it they expire a year after the first boot or the last upgrade.
 	RenewCertificates Value[bool] `yaml:"renewCertificates" example:"true"`
 	// Hardening applies the settings of the CIS Kubernetes Benchmark to all machines if it is cis. These include audit
 	// and encryptSecrets, and your own settings override them. Set it before you create the cluster. See
@@ -271,7 +271,7 @@ type Audit struct {
 	At `atMostOne:"level,policy"`
 	// Level is how much of each request is logged. For Secrets, ConfigMaps and tokens it is always Metadata.
 	Level Value[string] `yaml:"level" alone:"true" enum:"Metadata,Request,RequestResponse" example:"Metadata"`
-	// Policy is an audit policy of your own, in a file next to the spec.
+	// Policy is a custom audit policy, in a file next to the spec.
 	Policy Value[string] `yaml:"policy" pattern:"localFile" example:"./audit-policy.yaml"`
 }
 
@@ -316,8 +316,8 @@ type Kubelet struct {
 	At
 	// MaxPods is the maximum number of pods on one machine. The kubelet's default is 110.
 	MaxPods Value[int] `yaml:"maxPods" min:"1" max:"2147483647" usual:"110" outside:"no machine runs %d pods" owns:"kubelet/max-pods KubeletConfiguration.maxPods" example:"200"`
-	// Config has the fields of KubeletConfiguration that have no key of their own in the spec. Write null to remove a
-	// value that is inherited from the cluster or the role.
+	// Config has the fields of KubeletConfiguration that the spec has no key for. Use null to remove a value that is
+	// inherited from the cluster or the role.
 	Config Free `yaml:"config" reserves:"kubelet/config" example:"{systemReserved: {cpu: 500m}}"`
 	// ExtraArgs are additional flags, without their leading dashes. gen refuses a flag that this Kubernetes version
 	// does not have.
@@ -385,7 +385,7 @@ type Proxy struct {
 	Mode Value[string] `yaml:"mode" enum:"ipvs,iptables,nftables,none" reserves:"KubeProxyConfiguration.mode" example:"ipvs"`
 	// Scheduler is how ipvs chooses a pod for each connection.
 	Scheduler Value[string] `yaml:"scheduler" enum:"rr,wrr,lc,wlc,lblc,lblcr,sh,dh,sed,nq,mh" reserves:"KubeProxyConfiguration.ipvs.scheduler" example:"rr"`
-	// Config has the fields of KubeProxyConfiguration that have no key of their own here.
+	// Config has the fields of KubeProxyConfiguration that the spec has no key for.
 	Config Free `yaml:"config" example:"{ipvs: {strictARP: true}}"`
 }
 
@@ -410,9 +410,9 @@ type Rendezvous struct {
 	// SHA256 is the digest of the binary, if delivery is url. By default it is the digest of the binary that gen
 	// writes. If you set it, a newer gen with a different binary fails, which reminds you to upload that binary.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
-	// FilesURL is the URL at which you serve the folder rendezvous/ of the output. Control planes fetch the binary from
-	// there if delivery is url. A machine whose boot config is too large for its platform fetches Muster's scripts from
-	// there. By default it is rendezvous.url without the file name, unless that URL has a query string.
+	// FilesURL is the URL at which you serve the directory rendezvous/ of the output. Control planes fetch the binary
+	// from there if delivery is url. A machine whose boot config is too large for its platform fetches Muster's
+	// scripts from there. By default it is rendezvous.url without the file name, unless that URL has a query string.
 	FilesURL Value[string] `yaml:"filesURL" pattern:"baseURL" example:"https://files.example.com/muster"`
 	// Port is the HTTPS port of the rendezvous.
 	Port Value[int] `yaml:"port" min:"1" max:"65535" outside:"there is no port %d" usual:"7443" example:"7443"`
@@ -420,7 +420,7 @@ type Rendezvous struct {
 	RaftPort Value[int] `yaml:"raftPort" min:"1" max:"65535" outside:"there is no port %d" usual:"7444" example:"7444"`
 }
 
-// Backup configures the backups that each control plane writes by itself.
+// Backup configures the backups that each control plane takes automatically.
 type Backup struct {
 	At
 	// Command is a command that copies a backup off the machine. bash runs it as root, and both {} and $BACKUP stand
@@ -480,7 +480,7 @@ type Calico struct {
 	CRDs CRDChart `yaml:"crds" example:"./crd.projectcalico.org.v1-v3.32.2.tgz"`
 }
 
-// CRDChart is the chart with the CRDs of a CNI plugin. You can write the path of a chart in place of the block.
+// CRDChart is the chart with the CRDs of a CNI plugin. A chart's path can replace the whole block.
 type CRDChart struct {
 	At
 	// Chart is oci://HOST/PATH:VERSION, a file next to the spec, or a URL with its sha256.
@@ -503,15 +503,15 @@ type NetworkChart struct {
 	ValuesFiles List[Value[string]] `yaml:"valuesFiles" pattern:"localFile" example:"[./values.yaml]"`
 }
 
-// Manifest is a file of Kubernetes objects. You can write the path of a file in place of the block.
+// Manifest is a file of Kubernetes objects. A file's path can replace the whole block.
 type Manifest struct {
 	At `oneOf:"file,url"`
 	// File is the path of a file next to the spec.
 	File Value[string] `yaml:"file" alone:"true" pattern:"manifestFile" example:"./metallb.yaml"`
 	// URL is the URL from which the machine fetches the manifest. The manifest then takes no room in boot configs.
 	URL Value[string] `yaml:"url" pattern:"httpURL" example:"https://files.example.com/metallb.yaml"`
-	// Namespace is for the objects that name none, and is created if it does not exist. If you leave it out, they go
-	// into the namespace "default".
+	// Namespace is for the objects that name none, and is created if it does not exist. By default they go into the
+	// namespace "default".
 	Namespace Value[string] `yaml:"namespace" pattern:"dnsLabel" example:"argocd"`
 	// SHA256 is the manifest's digest. A manifest from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
@@ -522,8 +522,8 @@ type Chart struct {
 	At
 	// Name is the name of Helm's release.
 	Name Value[string] `yaml:"name" required:"true" pattern:"dnsLabel" example:"traefik"`
-	// Namespace is the namespace of the release, which is created if it does not exist. If you leave it out, the
-	// release goes into the namespace "default".
+	// Namespace is the namespace of the release, which is created if it does not exist. By default the release goes
+	// into the namespace "default".
 	Namespace Value[string] `yaml:"namespace" pattern:"dnsLabel" example:"ingress"`
 	// Chart is oci://HOST/PATH, or the chart's name in repo. It can also be a packed chart: a file next to the spec, or
 	// a URL with its sha256.
@@ -567,10 +567,10 @@ type Flannel struct {
 	CNIPluginImage Value[string] `yaml:"cniPluginImage" pattern:"taggedImage" example:"ghcr.io/flannel-io/flannel-cni-plugin:v1.8.0-flannel1"`
 }
 
-// PXE makes gen write the files with which machines boot over the network.
+// PXE generates the files for network boot.
 type PXE struct {
 	At
-	// BaseURL is the URL at which you serve the folder pxe/ of gen's output.
+	// BaseURL is the URL at which you serve the directory pxe/ of gen's output.
 	BaseURL Value[string] `yaml:"baseURL" required:"true" pattern:"baseURL" example:"http://192.0.2.1:8080"`
 }
 
@@ -595,7 +595,7 @@ type NginxCheck struct {
 // Registry has the settings for one registry.
 type Registry struct {
 	At
-	// Mirrors are URLs of mirrors, which the runtime tries in order before the registry itself. Write them as Harbor,
+	// Mirrors are URLs of mirrors, which the runtime tries in order before the registry itself. Copy them as Harbor,
 	// Nexus or Artifactory show them. A URL with /v2 in its path is used unchanged. Docker supports mirrors only for
 	// docker.io.
 	Mirrors List[Value[string]] `yaml:"mirrors" pattern:"mirrorURL" example:"[\"https://harbor.example.com/dockerhub\"]"`
@@ -611,7 +611,7 @@ type Registry struct {
 	Password Password `yaml:"password" example:"{source: ./puller.txt}"`
 }
 
-// Password is a secret text. You can write the text in place of the block.
+// Password is a secret text. A plain string can replace the whole block.
 type Password struct {
 	At `oneOf:"text,source"`
 	// Text is the password itself.
@@ -660,12 +660,12 @@ type Network struct {
 	At `atMostOne:"netmask,prefixLength"`
 	// Interface is the name of the machine's main NIC. Cloud images of Enterprise Linux 9 and Alma 10 call it eth0.
 	// Other images often call it enp1s0 on libvirt, ens18 on Proxmox and ens192 on VMware. If you do not know the
-	// name, leave it out and set mac for each node. The NIC is then renamed to lan0, so a VLAN on it needs link: lan0.
-	// You can also name an entry of vlans or bonds, which then gets the node's address, the gateway and the other
-	// settings of this block. List additional NICs under ethernets. Bridges are not supported.
+	// name, omit this field and set mac for each node. The NIC is then renamed to lan0, so a VLAN on it needs link:
+	// lan0. You can also name an entry of vlans or bonds, which then gets the node's address, the gateway and the
+	// other settings of this block. List additional NICs under ethernets. Bridges are not supported.
 	Interface Value[string] `yaml:"interface" pattern:"interfaceName" example:"ens33"`
 	// Netmask is the mask of the node's network, in dotted form.
-	Netmask Value[Address] `yaml:"netmask" pattern:"netmask" unlisted:"The usual way is prefixLength; write only one of the two." example:"255.255.255.0"`
+	Netmask Value[Address] `yaml:"netmask" pattern:"netmask" unlisted:"Prefer prefixLength, and set only one of the two." example:"255.255.255.0"`
 	// PrefixLength is the mask of the node's network as a number of bits. Some hosting providers
 	// assign a /32, so that the node reaches all other machines through a router.
 	PrefixLength Value[int] `yaml:"prefixLength" min:"1" max:"32" usual:"24" outside:"no network is a /%d" example:"24"`
@@ -776,8 +776,8 @@ type System struct {
 	// SELinux is the mode of SELinux. With enforcing the runtime also confines containers. It has no effect on a
 	// kernel that runs without SELinux. By default the profile decides it.
 	SELinux Value[string] `yaml:"selinux" enum:"disabled,permissive,enforcing" example:"disabled"`
-	// Firewall is what happens to the system's firewall: "disabled" turns it off, "ports" allows only SSH and the
-	// cluster's ports, and "keep" leaves it unchanged. By default the profile decides it.
+	// Firewall configures the host firewall: "disabled" disables it, "ports" allows only SSH and the cluster's ports,
+	// and "keep" leaves it unchanged. By default the profile decides it.
 	Firewall Value[string] `yaml:"firewall" enum:"disabled,ports,keep" example:"disabled"`
 	// FirewallPorts are additional ports to open if firewall is "ports", as PORT/PROTOCOL or FIRST-LAST/PROTOCOL.
 	// Muster already opens the ports of Kubernetes and of the CNI plugin, including those that depend on its chart's
@@ -807,7 +807,8 @@ type System struct {
 	// it has installed the packages, and before the container runtime and the kubelet use them. Later boots mount them
 	// too.
 	Mounts List[FileSystem] `yaml:"mounts" example:"[{path: /var/lib/etcd, device: /dev/disk/by-id/virtio-etcd, fsType: ext4, format: true}]"`
-	// Offload switches features of network interfaces on and off, as ethtool -K does, whenever such an interface appears.
+	// Offload enables or disables features of network interfaces, as ethtool -K does, whenever such an interface
+	// appears.
 	Offload List[Offload] `yaml:"offload" example:"[{interfaces: [ens33], features: {tx-checksum-ip-generic: false}}]"`
 	// Timezone is the time zone, by its name in the tz database.
 	Timezone Value[string] `yaml:"timezone" pattern:"timezoneName" example:"Asia/Shanghai"`
@@ -823,7 +824,7 @@ type System struct {
 // FileSystem is a file system that the machine mounts. Each becomes a line of /etc/fstab.
 type FileSystem struct {
 	At `oneOf:"device,diskSelector"`
-	// Path is the mount point. The mount hides any files that were in this folder.
+	// Path is the mount point. The mount hides any files that were in this directory.
 	Path Value[string] `yaml:"path" required:"true" pattern:"absolutePath" once:"mount" example:"/var/lib/etcd"`
 	// Device is what to mount: a device, LABEL=NAME, UUID=ID, or a network share such as nas:/media. For a disk, use a
 	// path in /dev/disk/by-id, because /dev/sdb may be another disk after a reboot.
@@ -919,7 +920,7 @@ type User struct {
 	Groups List[Value[string]] `yaml:"groups" pattern:"loginName" once:"group" example:"[systemd-journal]"`
 	// Sudo is a sudoers rule without the user's name.
 	Sudo Value[string] `yaml:"sudo" pattern:"sudoRule" tabs:"true" example:"ALL=(ALL) NOPASSWD:ALL"`
-	// Kubeconfig copies the admin kubeconfig into the user's home folder on control planes.
+	// Kubeconfig copies the admin kubeconfig into the user's home directory on control planes.
 	Kubeconfig Value[bool] `yaml:"kubeconfig" example:"true"`
 }
 
@@ -935,10 +936,10 @@ type Packages struct {
 	Repositories List[Repository] `yaml:"repositories" example:"[{name: kubernetes, baseURL: \"https://mirror.example.com/kubernetes/\", gpgKeys: [{url: \"https://mirror.example.com/key.asc\", fingerprint: DE15B14486CD377B9E876E1A234654DA9A296436}]}]"`
 	// GPGCheck is whether the signatures of packages are checked.
 	GPGCheck Value[bool] `yaml:"gpgCheck" example:"true"`
-	// Preinstalled says that the image already has the container runtime and Kubernetes. The first boot then installs
-	// nothing, and only checks that these and packages.extra are present.
+	// Preinstalled declares that the image already has the container runtime and Kubernetes. The first boot then
+	// installs nothing, and only checks that these and packages.extra are present.
 	Preinstalled Value[bool] `yaml:"preinstalled" example:"false"`
-	// Upgrade installs the system's updates at the first boot, as gen apply -patch does later. If they need a reboot, the
+	// Upgrade installs OS updates at the first boot, as gen apply -patch does later. If they need a reboot, the
 	// machine reboots once before it joins.
 	Upgrade Value[bool] `yaml:"upgrade" example:"true"`
 	// Extra are additional packages to install. yum also accepts groups, such as "@development", and URLs of packages.
@@ -972,7 +973,7 @@ type GPGKey struct {
 	Fingerprint Value[string] `yaml:"fingerprint" required:"true" pattern:"fingerprint" example:"DE15B14486CD377B9E876E1A234654DA9A296436"`
 }
 
-// Snippet is cloud-config or Butane of your own. You can write the path of a file in place of the block.
+// Snippet is your own cloud-config or Butane. A file's path can replace the whole block.
 type Snippet struct {
 	At `oneOf:"source,text"`
 	// Source is a file next to the spec.
@@ -1007,12 +1008,11 @@ type Unit struct {
 	// Name is the unit's name with its suffix. A mount unit is named after its path, as systemd-escape --path prints
 	// it: 'mnt-disk\x2d1.mount' for /mnt/disk-1.
 	Name Value[string] `yaml:"name" required:"true" pattern:"unitName" once:"unit" example:"node-exporter.service"`
-	// Contents is the text of the unit file. Leave it out for a unit of the operating system.
+	// Contents is the text of the unit file. Omit it for a unit of the operating system.
 	Contents Value[string] `yaml:"contents" example:"\"[Service]\\nExecStart=/usr/bin/true\\n\"" text:"lines"`
-	// Enabled is whether the unit starts at boot. If you leave it out, the unit keeps its state. With cloud-init, a
-	// unit without contents is enabled or disabled only after the packages are installed, because a package may
-	// provide it. Disabling such a unit also stops it. For a template unit, Muster enables the DefaultInstance in its
-	// contents.
+	// Enabled is whether the unit starts at boot. If it is not set, the unit keeps its state. With cloud-init, a unit
+	// without contents is enabled or disabled only after the packages are installed, because a package may provide it.
+	// Disabling such a unit also stops it. For a template unit, Muster enables the DefaultInstance in its contents.
 	Enabled Value[bool] `yaml:"enabled" example:"true"`
 	// Mask prevents every start of the unit.
 	Mask Value[bool] `yaml:"mask" example:"false"`
@@ -1033,8 +1033,8 @@ type DropIn struct {
 type Commands struct {
 	At
 	// BeforeMounts are commands that run after the packages and kernel modules, and before system.mounts and the
-	// downloads of files. They can make a RAID, LVM or LUKS. They run again after a reinstall, and nothing keeps them
-	// from erasing data: see docs/disk-recipes.md, "Commands before the mounts".
+	// downloads of files. They can set up RAID, LVM or LUKS. They run again after a reinstall, and nothing prevents
+	// them from erasing data: see docs/disk-recipes.md, "Commands before the mounts".
 	BeforeMounts List[Value[string]] `yaml:"beforeMounts" example:"[vgchange --activate y]" text:"lines"`
 	// Before are commands that run before kubeadm, after the container runtime has started.
 	Before List[Value[string]] `yaml:"before" example:"[udevadm settle]" text:"lines"`
