@@ -42,25 +42,25 @@ func (o *options) apply() *cobra.Command {
 	var a applying
 	c := &cobra.Command{
 		Use:   "apply -spec cluster.yaml [-dry-run] [NODE|POOL|NODE=POOL ...]",
-		Short: "Take a running cluster to its spec: version, settings, keys, files and add-ons",
-		Long: `apply compares the cluster and its machines with the spec, shows a plan, and asks. Then it downloads what all machines
-need, takes a backup if the control plane or an add-on changes, and changes the machines: one first, and then
-batches of workers if the change restarts nothing. A machine undoes a change that leaves it unhealthy, and the run ends
-there. After a failure or Ctrl+C the same command goes on.
+		Short: "Update a running cluster to match its spec: version, settings, keys, files and add-ons",
+		Long: `apply compares the cluster and its machines with the spec, prints a plan, and asks for confirmation. It downloads what
+the machines need, and takes a backup if the control plane or an add-on changes. Then it changes one machine first, and
+the workers in batches if the change restarts nothing. If a change leaves a machine unhealthy, the machine rolls back
+and the run stops. After a failure or Ctrl+C, run the same command to resume.
 
-It needs no SSH: it reaches each machine through a privileged pod, which it deletes again. It never changes networks or
-existing mounts, and never runs commands; the plan names what is not applied. Edits by hand stay, and one that is in the
-way stops the run until -overwrite or -keep names it.
+It needs no SSH: it reaches each machine through a temporary privileged pod. It never changes networks or existing
+mounts, and never runs commands; the plan lists what is not applied. Manual edits (drift) are kept. If one conflicts
+with a change, the run stops until you pass -overwrite or -keep for it.
 
   gen apply -dry-run
   gen apply
   gen apply -yes k8s-node1
   gen apply -patch -reboot -max-unavailable 10%
 
-With names it changes only these nodes and pools. NODE=POOL says which pool a machine is in, if nothing else knows.
+To change only some nodes or pools, pass their names. Use NODE=POOL if gen cannot determine the pool of a machine.
 
-Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a difference, or something is not applied,
-2 wrong usage, 3 the plan refuses, a machine failed, or anything else.`,
+Exit codes: 0 the cluster matches the spec; 1 the spec has problems, -dry-run finds a difference, or a change is not
+applied; 2 wrong usage; 3 a change is refused, a machine failed, or any other error.`,
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
 			var err error
@@ -84,16 +84,16 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 	}
 	o.clusterFlags(c)
 	flags := c.Flags()
-	a.sharedFlags(flags, "how long a drain may be blocked, and a machine may be unhealthy before it undoes a change")
-	flags.BoolVar(&a.Patch, "patch", false, "also install the system's updates, after a drain")
-	flags.BoolVar(&a.Reboot, "reboot", false, "drain and reboot the machines on which a change or an update waits for that")
+	a.sharedFlags(flags, "how long a drain may be blocked, or a machine be unhealthy before it rolls back")
+	flags.BoolVar(&a.Patch, "patch", false, "also install OS updates, after a drain")
+	flags.BoolVar(&a.Reboot, "reboot", false, "drain and reboot the machines that need a reboot for a change or an update")
 	flags.StringVar(&a.maxUnavailable, "max-unavailable", "1", "how many workers are drained or restart at a time, such as 3 or 10%")
 	flags.StringVar(&a.Between, "between", "", "before each drain or restart, repeat this shell command until it succeeds")
 	flags.BoolVar(&a.NoDrain, "no-drain", false, "leave pods on a machine that gets a new minor version or updates, or reboots")
-	flags.StringArrayVar(&a.Overwrite, "overwrite", nil, "let the spec win over edits by hand in this file or ConfigMap; can be repeated")
+	flags.StringArrayVar(&a.Overwrite, "overwrite", nil, "overwrite manual edits (drift) in this file or ConfigMap; can be repeated")
 	flags.StringArrayVar(&a.Format, "format-disk", nil, "allow formatting a blank disk for the mount at this path; can be repeated")
-	flags.StringArrayVar(&a.Keep, "keep", nil, "leave this file, or what else the plan names, as it is; can be repeated")
-	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "take the credential from here, for a cluster with an old or no rendezvous")
+	flags.StringArrayVar(&a.Keep, "keep", nil, "leave this file, or another item of the plan, unchanged; can be repeated")
+	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "use this kubeconfig, for a cluster with an old or no rendezvous")
 	flags.StringVar(&a.oldSecrets, "old-secrets", "", `only rotate the cluster from this secrets file, or "lost", to that of -secrets`)
 	return c
 }
@@ -102,9 +102,9 @@ Exit codes: 0 cluster and spec agree, 1 the spec has problems, -dry-run finds a 
 func (a *applying) sharedFlags(flags *pflag.FlagSet, timeout string) {
 	flags.BoolVar(&a.Common.DryRun, "dry-run", false, "only show the plan")
 	flags.BoolVar(&a.yes, "yes", false, "do not ask")
-	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain end this pod without a controller, as NAMESPACE/NAME; can be repeated")
-	flags.StringVar(&a.folder, "backup", ".", "the folder for the backup; the machines of gen up have a folder of their own")
-	flags.BoolVar(&a.noBackup, "no-backup", false, "take no backup, because you have one of your own")
+	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain evict this pod without a controller, as NAMESPACE/NAME; can be repeated")
+	flags.StringVar(&a.folder, "backup", ".", "the directory for the backup; gen up's clusters use a separate one")
+	flags.BoolVar(&a.noBackup, "no-backup", false, "skip the backup, because you already have one")
 	flags.DurationVar(&a.Common.Timeout, "timeout", session.UsualTimeout, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
 }
@@ -120,7 +120,7 @@ func (a *applying) check(args []string) (err error) {
 	}
 	for _, name := range a.Keep {
 		if slices.Contains(a.Overwrite, name) {
-			return wrongUsage("-keep and -overwrite both name %s: write one of them", name)
+			return wrongUsage("%s is passed to both -keep and -overwrite: remove one of the flags", name)
 		}
 	}
 	if a.server != "" {
@@ -130,11 +130,11 @@ func (a *applying) check(args []string) (err error) {
 	}
 	switch {
 	case a.folder == "":
-		return wrongUsage("-backup needs a folder")
+		return wrongUsage("-backup needs a directory")
 	case a.Common.Timeout < 30*time.Second:
-		return wrongUsage("-timeout is 30s at least, because machines would undo changes that work")
+		return wrongUsage("-timeout must be at least 30s, or machines would roll back working changes")
 	case !a.yes && !a.Common.DryRun && !term.IsTerminal(int(os.Stdin.Fd())):
-		return wrongUsage("there is no terminal to ask at: add -yes, or -dry-run")
+		return wrongUsage("cannot ask for confirmation without a terminal: add -yes or -dry-run")
 	}
 	return nil
 }
@@ -160,7 +160,7 @@ func (o *options) applySpec(ctx context.Context, a applying) error {
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
 	if err := a.running.NoteApplied(ctx, config, plan); err != nil {
-		o.say(fmt.Sprintf("warning: gen up will go on saying that the boot configs have changed: %v", err))
+		o.say(fmt.Sprintf("warning: gen up will keep reporting that the boot configs have changed: %v", err))
 	}
 	if !a.Common.DryRun && len(plan.Changes) > 0 {
 		if !r.IsLocal() {
@@ -198,7 +198,7 @@ func (o *options) prepareRun(ctx context.Context, r *operate.Cluster, a *applyin
 func (o *options) addEnrolled(ctx context.Context, r *operate.Cluster, config *apply.Config) {
 	enrolled, err := r.Enrolled(ctx)
 	if err != nil && len(r.Spec.Pools.Items) > 0 {
-		o.say("the rendezvous does not say which pools the machines are in, so their own records do")
+		o.say("the rendezvous does not report the machines' pools, so gen uses the records on the machines")
 	}
 	config.Pools = enrolled.Pools
 	config.Revoked = enrolled.Revoked
@@ -263,7 +263,7 @@ func (o *options) applyConfig(r *operate.Cluster, a applying) (apply.Config, err
 		a.Backup = func(ctx context.Context) error {
 			b, err := r.FetchBackup(ctx, a.backupFolder()+string(os.PathSeparator), false)
 			if err != nil {
-				return fmt.Errorf("%w\nIf you have a backup of your own, add -no-backup", err)
+				return fmt.Errorf("%w\nIf you already have a backup, add -no-backup", err)
 			}
 			o.describeFetched(ctx, r, &b)
 			return nil
@@ -304,5 +304,5 @@ func (o *options) askToGoOn(ctx context.Context) error {
 	case <-ctx.Done():
 	case <-time.After(15 * time.Minute):
 	}
-	return errors.New("nothing was changed, because nobody said yes")
+	return errors.New("nothing was changed, because the plan was not confirmed")
 }

@@ -189,7 +189,7 @@ func TestStatusWaits(t *testing.T) {
 	d := newDesk(t)
 	d.gen(0, `w1 +worker +open +no +not heard of yet.*cp1 +off +\S+, in \dd +\d+ KiB of 2.0 GiB, no alarm`, "status")
 	d.gen(0, `"nodes": \[.*"controlPlanes": \[.*"hasLeader": true`, "status", "-format", "json")
-	d.gen(3, `cp1: Ready\n.*nothing has changed for 50ms.*\n  w1: not heard of yet; what to do: switch it on`, "status", "-wait",
+	d.gen(3, `cp1: Ready\n.*nothing has changed for 50ms.*\n  w1: not heard of yet; what to do: boot it`, "status", "-wait",
 		"-timeout",
 		"50ms")
 	d.gen(2, `-timeout is for -wait`, "status", "-timeout", "1m")

@@ -26,20 +26,20 @@ func (o *options) status() *cobra.Command {
 	var wait, check, pods bool
 	c := &cobra.Command{
 		Use:   "status -spec cluster.yaml [-wait|-check [-pods]]",
-		Short: "Show how far each machine has come, and whether the cluster has a problem",
-		Long: `status asks the rendezvous on the control planes how far each machine has come: whether it is Ready, its step, since
-when, and what failed last. It also lists machines of the spec that have not called yet. For each control plane it shows
-the age of the last backup, when its certificates expire, and etcd's size, alarms and free disk. It needs the secrets
-that the boot configs were made with, or a read-only credential of gen secrets -reader.
+		Short: "Show each machine's progress and the cluster's health",
+		Long: `status shows each machine's progress: whether it is Ready, its current step and for how long, and its last error. It
+also lists machines of the spec that have not contacted the rendezvous yet. For each control plane it shows the age of
+the last backup, when its certificates expire, and etcd's size, alarms and free disk space. It needs the cluster's
+secrets, or a read-only credential from gen secrets -reader.
 
-With -check it prints only the problems, one line each with what to do, and answers within seconds even if machines are
-dead. It starts no pod, unless -pods lets it try the pod network and DNS with a short-lived one on each node.
+With -check it prints only the problems, each on one line with its fix, and answers within seconds even if machines are
+down. It starts no pod, unless you add -pods to test the pod network and DNS with a short-lived pod on each node.
 
-With -wait it goes on until every node of the spec is Ready; it does not wait for pools. On a terminal it redraws a
-table, and elsewhere it prints a line for each change.
+With -wait it runs until every node of the spec is Ready; it does not wait for pools. On a terminal it redraws a table,
+and elsewhere it prints a line for each change.
 
-Exit codes: 0 good, 1 the spec has problems or, with -check, the cluster has, 2 wrong usage, 3 no control plane answered,
-nothing changed for the time of -timeout, or anything else.`,
+Exit codes: 0 success; 1 the spec has problems, or -check found one in the cluster; 2 wrong usage; 3 no control plane
+answered, there was no progress for -timeout, or any other error.`,
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("timeout") && !wait {
@@ -49,7 +49,7 @@ nothing changed for the time of -timeout, or anything else.`,
 				return wrongUsage("-pods is for -check")
 			}
 			if wait && check {
-				return wrongUsage("write -wait or -check, not both")
+				return wrongUsage("-wait and -check cannot be combined: remove one of them")
 			}
 			r, err := o.aside().connectToRead(pods)
 			if err != nil {
@@ -69,7 +69,7 @@ nothing changed for the time of -timeout, or anything else.`,
 	o.timeoutFlag(c)
 	c.Flags().BoolVar(&wait, "wait", false, "follow the machines until all are Ready")
 	c.Flags().BoolVar(&check, "check", false, "print only the cluster's problems, and exit with 1 if it has any")
-	c.Flags().BoolVar(&pods, "pods", false, "with -check, also try the pod network and DNS with short-lived pods")
+	c.Flags().BoolVar(&pods, "pods", false, "with -check, also test the pod network and DNS with short-lived pods")
 	return c
 }
 

@@ -50,8 +50,8 @@ func TestStatusCheck(t *testing.T) {
 		}
 	}
 	d.gen(2, `-pods is for -check`, "status", "-pods")
-	d.gen(2, `not both`, "status", "-check", "-wait")
-	problems("w1: it is in the spec and not in the cluster; switch it on", "cluster: Kubernetes 1.21 has had no security fixes")
+	d.gen(2, `cannot be combined`, "status", "-check", "-wait")
+	problems("w1: it is in the spec and not in the cluster; boot it", "cluster: Kubernetes 1.21 has had no security fixes")
 	d.addToSpec("  check: {accept: [spec.kubernetes.version]}\n")
 	d.plane.SetReady("w1", false)
 	problems("remove -off w1")

@@ -48,7 +48,7 @@ const (
 	MovePlanes = `write it as it was, or replace one machine at a time, as docs/nodes.md says under "Replace a control plane". ` +
 		`If all of them move, make a backup and restore it on blank machines, as docs/backup.md says under "Restore"`
 	// RotateKeys is the advice for files with the cluster's keys.
-	RotateKeys = "rotate them by hand, as Kubernetes' manual says"
+	RotateKeys = "rotate them manually, as the Kubernetes documentation describes"
 
 	lostTokens = "the tokens of all pods become invalid, also those of kube-proxy, CoreDNS and the CNI plugin"
 	sameKeys   = "write the keys as they were, or " + RotateKeys

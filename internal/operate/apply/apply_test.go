@@ -124,7 +124,7 @@ func TestRefusals(t *testing.T) {
 		"encryption":  {spec: "kubernetes: {encryptSecrets: true}", want: []string{"refused: .*encryption-provider-config"}},
 		"CNI":         {spec: "cni: {cilium: {}}", want: []string{"refused: the CNI plugin"}},
 		"worker only": {spec: newer, names: []string{"w1"}, want: []string{"refused: the control plane gets"}},
-		"misspelt":    {spec: newSysctl, names: []string{"w7"}, want: []string{"w7 is no node"}},
+		"misspelt":    {spec: newSysctl, names: []string{"w7"}, want: []string{"w7 is neither a node"}},
 		"CPU manager": {spec: "kubernetes: {kubelet: {config: {cpuManagerPolicy: static, reservedSystemCPUs: '0'}}}",
 			want: []string{"refused: .*cpuManagerPolicy"}},
 		"plane is off": {spec: newSysctl, before: func(c *fakeCluster) { c.Machines["cp2"].Node.Status.Conditions = nil },
@@ -197,7 +197,7 @@ func TestRemovals(t *testing.T) {
 units: [{name: ssh.service, enabled: true},
   {name: mine.service, enabled: true, contents: "[Service]\nExecStart=/bin/true\n[Install]\nWantedBy=multi-user.target\n"}]`)
 	c.Machines["w1"].Answers["packaged"] = "/etc/ssh/sshd_config\n"
-	says(t, c.to(Config{}), "refused: .*a package of the system")
+	says(t, c.to(Config{}), "refused: .*an OS package needs")
 	says(t, c.to(keep("/etc/ssh/sshd_config")), "not applied: the removal of vm.swappiness", succeeds)
 	says(t, c.Events, `\[mine.service\]`, "!reboot")
 	says(t, c.to(Config{Reboot: true}), succeeds)

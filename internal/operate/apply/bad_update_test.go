@@ -53,7 +53,7 @@ func TestNodesOutOfServiceSwitchNoDrainOff(t *testing.T) {
 	c.Machines["w003"].SwitchOff()
 	c.Machines["w003"].Node.Spec.Taints = []kubeapi.Taint{{Key: "node.kubernetes.io/unreachable", Effect: "NoExecute"},
 		{Key: "node.cilium.io/agent-not-ready", Effect: "NoSchedule"}}
-	says(t, c.to(Config{Reboot: true}, workers), "w001 +refused: .*mend w002 and w003, or add -no-drain")
+	says(t, c.to(Config{Reboot: true}, workers), "w001 +refused: .*fix w002 and w003, or add -no-drain")
 	says(t, c.Events, "^$")
 	says(t, c.to(Config{Reboot: true, NoDrain: true}, workers), succeeds)
 	says(t, c.Events, "^w001 reboot\n$")

@@ -198,12 +198,12 @@ func (d *draft) mayDrain(m *machine) bool {
 		return true
 	}
 	if len(others) > 0 && !rolling.IsCordoned(m.Node) { // a drained one has to get the update that mends it
-		advice := "uncordon or mend"
+		advice := "uncordon or fix"
 		if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.WhyBroken(n) != "" }) {
-			advice = "mend"
+			advice = "fix"
 		}
 		d.plan.Refusals.Addf(m.Name, "its pods could only move to nodes that are cordoned or unhealthy: %s %s, or add "+
-			"-no-drain, which stops pods whatever their disruption budgets say", advice, session.NamesOf(others))
+			"-no-drain, which stops pods regardless of their disruption budgets", advice, session.NamesOf(others))
 	}
 	return len(others) > 0
 }

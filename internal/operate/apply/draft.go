@@ -46,13 +46,14 @@ func (d *draft) choose() {
 			d.plan.Refusals.Addf(n.Name, "all control planes have to take part: %v", n.trouble)
 		case !d.names(n):
 		case n.trouble != nil && rolling.IsUnfinished(n.Node):
-			d.plan.Refusals.Addf(n.Name, "an earlier run has stopped at this machine: %v; to go on without it, name the others", n.trouble)
+			d.plan.Refusals.Addf(n.Name, "an earlier run has stopped at this machine: %v; to continue without it, "+
+				"pass the names of the other machines", n.trouble)
 		case errors.Is(n.trouble, errNotInSpec):
 			d.plan.NotApplied.Addf(n.Name, "this machine is skipped, because %v", n.trouble)
 		case n.trouble != nil:
 			d.plan.NotApplied.Addf(n.Name, "the whole spec, because %v", n.trouble)
 		case m.Plan.Target.Packages.Preinstalled.V && (m.lacks("kubelet", d.version) || m.lacks("kubeadm", d.version)):
-			advice := "replace the machine, or install kubeadm and the kubelet by hand"
+			advice := "replace the machine, or install kubeadm and the kubelet manually"
 			if m.IsPlane { // kubeadm join would start a kubelet that is newer than its API server
 				advice = `upgrade it as docs/upgrade.md says under "By hand", because a new control plane keeps the cluster's version`
 			}
@@ -76,7 +77,7 @@ func (d *draft) choose() {
 		switch c := w.Plan.Config; {
 		case c.Pool || d.all.Has(c.Name):
 		case slices.Contains(d.Revoked, c.Name):
-			d.plan.Warnings.Addf(c.Name, "it is not in the cluster, and is revoked: take it out of the spec, or run gen reopen %s", c.Name)
+			d.plan.Warnings.Addf(c.Name, "it is not in the cluster, and is revoked: remove it from the spec, or run gen reopen %s", c.Name)
 		default:
 			d.plan.Warnings.Add(c.Name, "it is not in the cluster: a blank machine joins when it boots with its boot config")
 		}

@@ -140,7 +140,7 @@ func TestGuardUndoneUpgradeTakesItsVersionBack(t *testing.T) {
 
 func TestGuardWrongAssignmentToAPool(t *testing.T) {
 	const pools = "pools: [{name: p1, role: worker, maxNodes: 2}, {name: p2, role: worker, maxNodes: 2}]"
-	for node, want := range map[string]string{"typo": "typo is no node", "p1": "no machine changes its pool"} {
+	for node, want := range map[string]string{"typo": "typo is neither a node", "p1": "cannot move to another pool"} {
 		t.Run(node, func(t *testing.T) {
 			c := start(t, pools)
 			says(t, c.to(Config{Assigned: map[string]string{node: "p2"}}, pools, newSysctl), want)

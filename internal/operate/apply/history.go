@@ -102,7 +102,7 @@ func (h *historian) warnOfReturns(edits []edit) {
 	}
 	for _, g := range order {
 		past := h.record.Runs[g.run]
-		h.plan.Warnings.Addf(g.machine, "this takes back what %s applied at %s, so the spec may be outdated: %s", past.By, past.At,
+		h.plan.Warnings.Addf(g.machine, "this reverts what %s applied at %s, so the spec may be outdated: %s", past.By, past.At,
 			problem.Names(titles[g]))
 	}
 }

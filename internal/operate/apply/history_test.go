@@ -13,7 +13,7 @@ func ttl(value string) string {
 }
 
 func TestPlanSaysWhoseRunItTakesBack(t *testing.T) {
-	const back = `warning: this takes back what `
+	const back = `warning: this reverts what `
 	c := start(t, ttl("1h"))
 	says(t, c.to(Config{By: "ann@laptop"}, onlyAlice, ttl("2h")), "!"+back, succeeds)
 	says(t, c.to(Config{By: "ben@ci"}, onlyAlice, ttl("3h"), newSysctl), "!"+back, succeeds)
@@ -30,8 +30,8 @@ func TestPlanSaysWhoseRunItTakesBack(t *testing.T) {
 func TestRunThatGoesOnTakesNothingBack(t *testing.T) {
 	c := start(t)
 	c.stopAt("cp1", onlyAlice, newFlag)
-	says(t, c.to(Config{Names: []string{"cp1", "cp2"}}, onlyAlice, newFlag), "!takes back", succeeds)
-	says(t, c.to(Config{}, onlyAlice, newFlag), "!takes back", succeeds)
+	says(t, c.to(Config{Names: []string{"cp1", "cp2"}}, onlyAlice, newFlag), "!this reverts", succeeds)
+	says(t, c.to(Config{}, onlyAlice, newFlag), "!this reverts", succeeds)
 }
 
 func TestRemovalOfAnAddedNodeTakesNothingBack(t *testing.T) {
@@ -40,11 +40,11 @@ func TestRemovalOfAnAddedNodeTakesNothingBack(t *testing.T) {
 	few := fake.NodesNamed("cp1 cp2")
 	c := start(t, vip, firewall, few)
 	says(t, c.to(Config{}, vip, firewall, fake.NodesNamed("cp1 cp2 cp3"), newSysctl), succeeds)
-	says(t, c.to(Config{Common: dryRun}, vip, firewall, few, newSysctl), "takes back .*/etc/hosts")
+	says(t, c.to(Config{Common: dryRun}, vip, firewall, few, newSysctl), "this reverts .*/etc/hosts")
 
 	removed := Config{Common: dryRun, Revoked: []string{"cp3"}}
-	says(t, c.to(removed, vip, firewall, few, newSysctl), "/etc/hosts", "!takes back")
-	says(t, c.to(removed, vip, firewall, few), "takes back .*sysctl")
+	says(t, c.to(removed, vip, firewall, few, newSysctl), "/etc/hosts", "!this reverts")
+	says(t, c.to(removed, vip, firewall, few), "this reverts .*sysctl")
 }
 
 func TestRemovalDoesNotHideThatAPortIsTakenBack(t *testing.T) {
@@ -63,8 +63,8 @@ func TestRemovalDoesNotHideThatAPortIsTakenBack(t *testing.T) {
 				says(t, c.to(Config{By: "ann"}, open, more), succeeds)
 			}
 			removed := Config{Common: dryRun, Revoked: []string{"cp3"}}
-			says(t, c.to(removed, open, few), "firewall", "!takes back")
-			says(t, c.to(removed, closed, few), "takes back what ann .*firewall", "!takes back what ben")
+			says(t, c.to(removed, open, few), "firewall", "!this reverts")
+			says(t, c.to(removed, closed, few), "reverts what ann .*firewall", "!reverts what ben")
 		})
 	}
 }
@@ -73,7 +73,7 @@ func TestRemovalDoesNotHideThatARevocationIsTakenBack(t *testing.T) {
 	few := fake.NodesNamed("cp1 cp2")
 	c := start(t, few)
 	says(t, c.to(Config{}, fake.NodesNamed("cp1 cp2 cp3"), "revoked: [nodes/stolen]"), succeeds)
-	says(t, c.to(Config{Common: dryRun, Revoked: []string{"cp3"}}, few), "stolen has left the list revoked", "!takes back .*/etc/hosts")
+	says(t, c.to(Config{Common: dryRun, Revoked: []string{"cp3"}}, few), "stolen has left the list revoked", "!this reverts .*/etc/hosts")
 }
 
 func TestRecordKeepsTheLastRuns(t *testing.T) {

@@ -268,7 +268,7 @@ func TestUnknownOriginalNeedsAChoice(t *testing.T) {
 	}
 	shown := c.to(Config{})
 	for _, file := range files {
-		says(t, shown, "refused: "+file+" has left the spec and would be deleted")
+		says(t, shown, "refused: "+file+" was removed from the spec and would be deleted")
 	}
 	says(t, c.to(overwrite(files...)), succeeds)
 }
@@ -287,7 +287,7 @@ func TestWorkerOfEarlierSecrets(t *testing.T) {
 func TestMachineIsReadAgainAfterAJob(t *testing.T) {
 	c := start(t)
 	c.Machines["w1"].State = fake.Unconfirmed
-	says(t, c.to(Config{Common: dryRun}), "w1 .*a job of another gen apply runs on it")
+	says(t, c.to(Config{Common: dryRun}), "w1 .*another gen apply is running a job on it")
 	says(t, c.to(Config{}), succeeds, "nothing to change")
 	says(t, c.Machines["w1"].State, "^undone")
 }

@@ -64,7 +64,7 @@ func (r *reader) readPods(ctx context.Context, machines []*machine) (err error) 
 func (r *reader) readPlanes(ctx context.Context, planes []*reading) error {
 	for _, name := range slices.AppendSeq(slices.Clone(r.Names), maps.Keys(r.Assigned)) {
 		if r.wantedFor(name, true) == nil && !r.Nodes().Has(name) {
-			return fmt.Errorf("%s is no node of the cluster, and no pool of the spec", name)
+			return fmt.Errorf("%s is neither a node of the cluster nor a pool of the spec", name)
 		}
 	}
 	if err := session.AtOnce(r.readMachine)(ctx, planes); err != nil {
@@ -77,8 +77,8 @@ func (r *reader) readPlanes(ctx context.Context, planes []*reading) error {
 }
 
 var (
-	errForeign   = errors.New("it was not made from these secrets, so it belongs to another cluster")
-	errNotInSpec = errors.New("it is not in the spec: add it, or take it out of the cluster with gen remove")
+	errForeign   = errors.New("it was not created with these secrets, so it belongs to another cluster")
+	errNotInSpec = errors.New("it is not in the spec: add it, or remove it from the cluster with gen remove")
 )
 
 // readMachine fails only if the run must not even show a plan.
@@ -123,11 +123,11 @@ func (r *reader) compare(ctx context.Context, m *reading) error {
 	if w == nil {
 		w = assigned
 	} else if assigned != nil && assigned != w {
-		return fmt.Errorf("it was made as %s, and no machine changes its pool: leave out %s=%s", w.Plan.Folder(), m.Name,
+		return fmt.Errorf("it was created as %s, and cannot move to another pool: remove the argument %s=%s", w.Plan.Folder(), m.Name,
 			r.Assigned[m.Name])
 	}
 	if w == nil {
-		return fmt.Errorf("it is no node of the spec, and in none of its pools as far as is known: add the argument %s=POOL", m.Name)
+		return fmt.Errorf("it is not a node of the spec, and its pool is unknown: add the argument %s=POOL", m.Name)
 	}
 	if err := seen.AddNode(m.Object); err != nil {
 		return err
@@ -151,9 +151,9 @@ func (r *reader) checkReady(m *reading) error {
 	case m.Object.Ready(), kubeletRuns && slices.Contains(r.Names, m.Name):
 		return nil
 	case kubeletRuns:
-		return fmt.Errorf("it is not Ready: see kubectl describe node %s; if this spec mends it, run gen apply %[1]s", m.Name)
+		return fmt.Errorf("it is not Ready: see kubectl describe node %s; if this spec fixes it, run gen apply %[1]s", m.Name)
 	}
-	return errors.New("it is not Ready, and its kubelet is silent: switch it on, take it out with gen remove -off, or see " +
+	return errors.New("it is not Ready, and its kubelet is silent: power it on, remove it with gen remove -off, or see " +
 		`docs/apply.md, "A machine that is not Ready"`)
 }
 
@@ -182,7 +182,7 @@ func (r *reader) readSettled(ctx context.Context, m *reading, candidates []*chan
 	case seen["unsettled"] == "":
 		return seen, nil
 	case r.DryRun:
-		return nil, errors.New("a job of another gen apply runs on it")
+		return nil, errors.New("another gen apply is running a job on it")
 	}
 	r.Say("  %s: waiting for the job of an earlier run, which this run does not confirm", m.Name)
 	var failure *session.JobFailure

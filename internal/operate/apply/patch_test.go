@@ -44,7 +44,7 @@ func TestPatch(t *testing.T) {
 	c.Machines["cp2"].Answers["updates"] = "update tzdata 2027a-0\nkept vim\nlisted\n"
 	c.agrees()
 	says(t, c.to(Config{Patch: true, Reboot: true}), `cp1, w1 +2 updates: libc6 2\.36-9\+deb12u14, linux-image`, "cp2 +1 update: tzdata",
-		"reboot, if the updates need", "cp2 +warning: kept back, .*: vim", "cannot be undone", succeeds)
+		"reboot, if the updates need", "cp2 +warning: kept back, .*: vim", "cannot be rolled back", succeeds)
 	says(t, c.Events, `^(.* download .*\n){3}backup
 w1 cordoned true
 w1 files updates health confirm .*

@@ -33,7 +33,7 @@ func TestTolerationsDecideADrain(t *testing.T) {
 		says(t, fmt.Sprintln(test.toleration)+c.apply(t.Context(), config), test.want, succeeds)
 	}
 	c.Machines["w2"].Node.Spec.Unschedulable = true
-	says(t, c.apply(t.Context(), config), "w1 +refused: .*mend w2")
+	says(t, c.apply(t.Context(), config), "w1 +refused: .*fix w2")
 }
 
 func TestRequestOfAWholePodCounts(t *testing.T) {

@@ -22,7 +22,7 @@ func (p *machinePlanner) decideReboot(m *machine) string {
 		due = append(due, "the new containerd")
 	}
 	if p.Reboot && (m.patches || len(m.addedPackages()) > 0) && rolling.WhyBroken(m.Node) != "" {
-		due = append(due, "the packages that may mend it")
+		due = append(due, "the packages that may fix it")
 	}
 	causes := strings.Join(slices.Concat(awaited, due), ", ")
 	m.reboots = p.Reboot && causes != ""

@@ -53,7 +53,7 @@ func testRecords(t *testing.T, folder string) {
 	less := specWithout(`files: [{path: /etc/site.conf, contents: "site=one\n"}]`, ", "+bob, `, scheduler: {extraArgs: {v: "4"}}`)
 	var deleting Config
 	if state.Originals == nil {
-		says(t, c.apply(t.Context(), Config{Spec: less}), "refused: /etc/site.conf .*whether the system had a file",
+		says(t, c.apply(t.Context(), Config{Spec: less}), "refused: /etc/site.conf .*the OS may have had a file",
 			"!(?s)refused: .*refused: ")
 		deleting = overwrite("/etc/site.conf")
 	}

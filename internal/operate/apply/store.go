@@ -110,7 +110,7 @@ func (s *store) beginTrial(ctx context.Context, c *configuration) error {
 
 func (s *store) takeBack(ctx context.Context, c *configuration, m *machine) error {
 	if err := s.rewrite(ctx, c, c.next.Value, c.proven); err != nil {
-		return fmt.Errorf("the ConfigMap %s still has the change, which the next gen apply takes back: %w", c.name, err)
+		return fmt.Errorf("the ConfigMap %s still has the change, which the next gen apply rolls back: %w", c.name, err)
 	}
 	s.Say("  the ConfigMap %s is as it was", c.name)
 	s.record.Awaited = c.awaitedBefore

@@ -78,7 +78,7 @@ func TestLinksReplaceNothingUnasked(t *testing.T) {
 	c.Machines["w1"].Answers["links"] = plan.LinkFact("/srv/other") + " /opt/x\n"
 	says(t, c.to(Config{}, patch), "/opt/x exists, and Muster has not written it")
 	c.Machines["w1"].Answers["links"] = "folder /opt/x\n"
-	says(t, c.to(Config{}, patch), "w1.*a folder is in the place of the link")
+	says(t, c.to(Config{}, patch), "w1.*a directory is in the place of the link")
 }
 
 func TestLinkBecomesAFolderInTwoRuns(t *testing.T) {
@@ -122,7 +122,7 @@ func TestHoldsFollowTheVersions(t *testing.T) {
 		patch := "packages: {extra: [" + step[0] + "]}"
 		_, changes := c.jobsFor(patch)
 		says(t, changes, "steps: .*apply/holds", "packages: "+step[0]+"\n")
-		says(t, c.to(Config{}, patch), "holds: "+step[1], "!has left the spec", succeeds)
+		says(t, c.to(Config{}, patch), "holds: "+step[1], "!was removed from the spec", succeeds)
 		c.agrees(patch)
 	}
 }

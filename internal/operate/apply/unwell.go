@@ -27,7 +27,7 @@ func (in *inquirer) checkPlanes(ctx context.Context) (unwell session.Nodes, err 
 	if len(dead) > 0 && !in.isHarmless() {
 		for _, n := range dead {
 			in.plan.Refusals.Add(n.Name, "all control planes have to take part in a change that restarts something, or could cut "+
-				"one off, and it is not Ready: bring it back, or take it out with gen remove -off")
+				"one off, and it is not Ready: repair it, or remove it with gen remove -off")
 		}
 	}
 	// It goes before the other control planes only if no other one is unfinished.

@@ -115,7 +115,7 @@ func TestBrokenMachineHoldsUpAllOthersUntilTheyAreNamed(t *testing.T) {
 	says(t, c.to(Config{Patch: true, Names: []string{"w002"}}, workers), "w001 +warning: .*left it broken", succeeds)
 	c.Machines["w002"].SwitchOff()
 	c.Machines["w002"].Node.Spec.Taints = []kubeapi.Taint{{Key: "node.cilium.io/agent-not-ready", Effect: "NoSchedule"}}
-	says(t, c.to(Config{Patch: true, Names: []string{"w003"}}, workers), "w003 +refused: .*mend w001 and w002")
+	says(t, c.to(Config{Patch: true, Names: []string{"w003"}}, workers), "w003 +refused: .*fix w001 and w002")
 }
 
 func TestPackageThatOutlastsItsUndoStaysOnOneMachine(t *testing.T) {
@@ -168,7 +168,7 @@ func TestNoPlanCountsOnABrokenMachineThatItDoesNotCheck(t *testing.T) {
 	c.AddPod("web", "w002", "ReplicaSet")
 	for _, cordoned := range []bool{true, false} {
 		c.Machines["w001"].Node.Spec.Unschedulable = cordoned
-		says(t, c.to(Config{Common: dryRun, Patch: true, Names: []string{"w002"}}, workers), "w002 +refused: .*: mend w001")
+		says(t, c.to(Config{Common: dryRun, Patch: true, Names: []string{"w002"}}, workers), "w002 +refused: .*: fix w001")
 		says(t, c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, workers)}, remove.Removal{Node: "w002"}),
 			"w001 +warning: .*left it broken", "w002 +warning: no other machine")
 		says(t, c.to(Config{Common: dryRun, Patch: true}, workers), "!refused|allows no other node")

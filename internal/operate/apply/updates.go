@@ -122,7 +122,7 @@ func (p *machinePlanner) decideUpdates(m *machine) {
 	}
 	m.patches = len(u.packages) > 0 || u.interrupted
 	if m.patches {
-		p.plan.Warnings.Add("", "updates cannot be undone")
+		p.plan.Warnings.Add("", "OS updates cannot be rolled back")
 	}
 	p.checkUpdates(m)
 }

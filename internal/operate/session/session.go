@@ -40,10 +40,10 @@ type Config struct {
 const UsualTimeout = 5 * time.Minute
 
 // ErrRefused says that the plan has refusals.
-var ErrRefused = errors.New("nothing was changed, because of what the plan refuses")
+var ErrRefused = errors.New("nothing was changed, because the plan has refused changes")
 
 // ErrNoAPI says that the run has got its rights, but cannot reach the API to use them or to give them back.
-var ErrNoAPI = errors.New("open the port of the API for this computer, or name another address with -server HOST:PORT")
+var ErrNoAPI = errors.New("allow this computer to reach the API port, or pass another address with -server HOST:PORT")
 
 type object = kubeapi.Object
 

@@ -168,7 +168,7 @@ func (v View) notesOf(h rendezvous.Health) []string {
 	return append(notes, notesOfEtcd(h.Etcd)...)
 }
 
-const noteNoQuorum = "etcd has no quorum: switch more than half of the control planes on"
+const noteNoQuorum = "etcd has no quorum: power on more than half of the control planes"
 
 // People are told when etcd has filled this much of its quota, and when this much of its disk is left.
 const (
@@ -190,7 +190,7 @@ func notesOfEtcd(e rendezvous.EtcdHealth) (notes []string) {
 		notes = append(notes, note+": run etcdctl defrag, delete objects, or raise quota-backend-bytes")
 	}
 	if e.DiskFree*100 < e.DiskSize*freePercent {
-		notes = append(notes, "the disk of etcd has only "+diskCell(e)+" free: make room, or make the disk larger")
+		notes = append(notes, "the disk of etcd has only "+diskCell(e)+" free: delete files, or enlarge the disk")
 	}
 	return notes
 }

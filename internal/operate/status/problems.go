@@ -143,8 +143,8 @@ func (j *verdict) judgeControlPlanes() {
 	}
 	const seeStore = `see docs/troubleshooting.md, "Reset the store"`
 	if j.Failure != nil && !noQuorum && len(j.ControlPlanes)+len(j.Earlier) > 0 {
-		j.add("", "the store of the rendezvous does not answer, so no machine can join; switch more than half of the control planes "+
-			"on, or %s", seeStore)
+		j.add("", "the store of the rendezvous does not answer, so no machine can join; power on more than half of the control "+
+			"planes, or %s", seeStore)
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.StoreTroubles)) {
 		if j.Failure == nil && !j.explained[name] {
@@ -161,11 +161,11 @@ func (j *verdict) whySilent(name string) string {
 	case j.refuses(name):
 		return notListening
 	case !slices.Contains(j.Expected.ControlPlanes, name): // an address of -via
-		return j.Silent[name] + "; switch the machine on, or correct -via"
+		return j.Silent[name] + "; power the machine on, or correct -via"
 	case j.Failure == nil && j.ready != nil && j.record(name).Name == "" && !j.hasNode(name):
 		return j.Silent[name] + "; it has never joined: boot it with its boot config, or remove it from the spec"
 	}
-	return fmt.Sprintf("%s; switch it on, or %s if it is permanently lost", j.Silent[name], j.afterLoss(name))
+	return fmt.Sprintf("%s; power it on, or %s if it is permanently lost", j.Silent[name], j.afterLoss(name))
 }
 
 // afterLoss says what to do about a dead machine. The only control plane cannot be removed.
@@ -299,7 +299,7 @@ func (j *verdict) judgeMembers() {
 			first = h
 		}
 		if h.Etcd.ClusterID != first.Etcd.ClusterID {
-			j.explain(h.Node, "its etcd is of another cluster than that of %s; switch the one off that has the wrong data", first.Node)
+			j.explain(h.Node, "its etcd and that of %s belong to different clusters; power off the one with the wrong data", first.Node)
 		}
 	}
 	if first.Node == "" {
@@ -313,7 +313,7 @@ func (j *verdict) judgeMembers() {
 			j.add("", "etcd has a member that has never started; remove it with etcdctl member remove")
 		case m.Name == "":
 		case !slices.Contains(j.Expected.ControlPlanes, m.Name):
-			j.explain(m.Name, "it is a member of etcd, and no control plane of the spec; add it to the spec, or run %s",
+			j.explain(m.Name, "it is an etcd member, but not a control plane of the spec; add it to the spec, or run %s",
 				j.removal(m.Name))
 		case !m.Learner:
 			voters = append(voters, m.Name)
@@ -321,7 +321,7 @@ func (j *verdict) judgeMembers() {
 	}
 	for _, name := range j.Expected.ControlPlanes {
 		if !slices.Contains(voters, name) && !j.mayBeSilent(name) {
-			j.explain(name, "it is no voting member of etcd; run %s, and install it again", j.removal(name))
+			j.explain(name, "it is not a voting member of etcd; run %s, and install it again", j.removal(name))
 		}
 	}
 }
@@ -332,7 +332,7 @@ func (j *verdict) judgePools() {
 			continue
 		}
 		onPurpose := "`gen revoke " + p.Name + "` if the pool is to take no more machines"
-		later := "write a later one and renew its boot config, or run " + onPurpose
+		later := "set a later date and renew its boot config, or run " + onPurpose
 		until := p.JoinUntil.UTC().Format(time.DateOnly)
 		switch left := p.JoinUntil.Sub(j.Expected.Now); {
 		case p.JoinUntil.IsZero() || left >= soon:

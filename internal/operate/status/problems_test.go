@@ -94,13 +94,13 @@ func TestOneLineForEachCause(t *testing.T) {
 			s.kill("cp3")
 			s.StoreTroubles = map[string]string{"cp3": "timeout"}
 			s.onAll(func(h *rendezvous.Health) { h.Etcd.Members = h.Etcd.Members[:2] })
-		}, "cp3: timeout; switch it on"},
+		}, "cp3: timeout; power it on"},
 		"dead at an address of -via": {func(s *site) {
 			s.kill("cp3")
 			s.Silent = map[string]string{"203.0.113.7": "timeout"}
 		}, "203.0.113.7: timeout"},
 		"learner": {func(s *site) { s.onAll(func(h *rendezvous.Health) { h.Etcd.Members[2].Learner = true }) },
-			"cp3: it is no voting member of etcd"},
+			"cp3: it is not a voting member of etcd"},
 		"-via asks one": {func(s *site) { s.ControlPlanes = s.ControlPlanes[:1] }, ""},
 		"no quorum": {func(s *site) {
 			s.kill("cp2")
@@ -121,8 +121,8 @@ func TestOneLineForEachCause(t *testing.T) {
 		}, ""},
 		"other members": {func(s *site) {
 			s.onAll(func(h *rendezvous.Health) { h.Etcd.Members[2].Name = "old" })
-		}, "old: it is a member of etcd\ncp3: it is no voting member"},
-		"two clusters": {func(s *site) { s.ControlPlanes[2].Etcd.ClusterID = "2" }, "cp3: its etcd is of another cluster"},
+		}, "old: it is an etcd member\ncp3: it is not a voting member"},
+		"two clusters": {func(s *site) { s.ControlPlanes[2].Etcd.ClusterID = "2" }, "cp3: its etcd and that of"},
 		"quota":        {func(s *site) { s.ControlPlanes[1].Etcd.Size++ }, "cp2: etcd uses 80.0 MiB of 100.0 MiB"},
 		"alarm": {func(s *site) {
 			s.onAll(func(h *rendezvous.Health) { h.Etcd.Size, h.Etcd.Alarms = h.Etcd.Quota, []string{"NOSPACE"} })

@@ -88,7 +88,7 @@ func (v View) Machines(names []string) []Machine {
 		if failure, advice, found := strings.Cut(n.Error, whatToDo); found {
 			m.Error, m.Advice = failure, advice
 		} else if m.Error = cmp.Or(n.Error, n.Refused, v.Remarks[name]); n.Error != "" {
-			m.Advice = "see its console, or journalctl -u 'muster-*' -u kubelet there"
+			m.Advice = "see its console, or run journalctl -u 'muster-*' -u kubelet on it"
 		}
 		all[i] = m
 	}
@@ -101,7 +101,7 @@ func (v View) waitsFor(n rendezvous.Node, apiAnswers bool) (whom, advice string)
 	silent := slices.Sorted(maps.Keys(v.Silent))
 	switch {
 	case n.Revoked:
-		return "you", "its credential is revoked: `gen reopen " + n.Name + "` takes that back"
+		return "you", "its credential is revoked: to let it join again, run `gen reopen " + n.Name + "`"
 	case own >= 0 && v.ControlPlanes[own].Restore.Waits:
 		return "the backup", "run gen restore with the backup that its boot config was written for"
 	case n.Closed && !apiAnswers:
@@ -112,11 +112,11 @@ func (v View) waitsFor(n rendezvous.Node, apiAnswers bool) (whom, advice string)
 	case v.refuses(n.Name):
 		return "", notListening
 	case v.Silent[n.Name] != "" || (n.Role == credential.Worker && n.Step == Unheard && v.Init.Committed != nil):
-		return "", "switch it on with its user-data, or see its console"
+		return "", "boot it with its boot config, or see its console"
 	case v.Store.UID == "" && len(silent) > 0 && !slices.ContainsFunc(silent, func(name string) bool { return !v.refuses(name) }):
 		return problem.Names(silent), "see the consoles of the control planes, which are on"
 	case v.Store.UID == "" && len(silent) > 0:
-		return problem.Names(silent), "switch on the first control plane of the spec, and a majority of all"
+		return problem.Names(silent), "power on the spec's first control plane, and enough others for a quorum"
 	case v.Store.UID == "":
 		return "the store of the control planes", "see the consoles of the control planes"
 	case v.Init.Committed == nil && v.Init.Holder == "":

@@ -156,7 +156,7 @@ b              3d ago, only on this machine  2027-01-05, in 3d    2.0 GiB, alarm
 c              none yet                      2027-01-01, expired  no answer                     unknown
 b: a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there
 b: the cluster stops when apiserver.crt expires on 2027-01-05: see docs/upgrade.md, "Certificates"
-b: etcd has no quorum: switch more than half of the control planes on
+b: etcd has no quorum: power on more than half of the control planes
 b: etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps
 c: no etcd
 c: the last run for backups failed: no space
@@ -198,7 +198,8 @@ func TestMachineThatIsOnIsNotCalledOff(t *testing.T) {
 		t.Errorf("its step is %q", step)
 	}
 	v.Silent["cp2"] = "10.0.0.2:7443 cannot be reached: dial tcp: connect: no route to host"
-	if text := Stuck(v.Machines(names)) + v.Health(); !strings.Contains(text, "switch it on") || strings.Contains(text, "is on") {
+	text := Stuck(v.Machines(names)) + v.Health()
+	if !strings.Contains(text, "boot it with its boot config") || strings.Contains(text, "is on") {
 		t.Errorf("while it is off:\n%s", text)
 	}
 }

@@ -89,7 +89,7 @@ func (j *verdict) judgeFindings() {
 
 func (j *verdict) whyRefused(name, refusal string) string {
 	if j.record(name).Revoked {
-		return "it asks to join, and its name is revoked; switch it off, or run `gen reopen " + name + "`"
+		return "it asks to join, and its name is revoked; power it off, or run `gen reopen " + name + "`"
 	}
 	for _, code := range []rendezvous.Code{rendezvous.CodeForbidden, rendezvous.CodeRevoked, rendezvous.CodeClosed} {
 		refusal = strings.TrimPrefix(refusal, string(code)+": ")

@@ -35,7 +35,7 @@ func (m *Machine) settleEdits() {
 		if m.choices.overwrites(e.place) {
 			m.Differences = append(m.Differences, e.Difference)
 		} else {
-			m.Warnings = append(m.Warnings, fmt.Sprintf("%s, and stays so; -overwrite %s takes that back", e.what, shell.Word(e.place)))
+			m.Warnings = append(m.Warnings, fmt.Sprintf("%s, and stays so; to revert it, add -overwrite %s", e.what, shell.Word(e.place)))
 		}
 	}
 }
@@ -218,7 +218,7 @@ func (m *Machine) settleUnreadKeys() {
 			continue
 		}
 		if why := m.unreadKeys(user); why != "" {
-			text := fmt.Sprintf("the SSH keys of %s, because %s: mend the owner and mode of that file and its folders, or delete it",
+			text := fmt.Sprintf("the SSH keys of %s, because %s: fix the owner and mode of that file and its directories, or delete it",
 				user, why)
 			m.NotApplied = append(pick.Without(m.NotApplied, []string{text}), text)
 		}

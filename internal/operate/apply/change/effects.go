@@ -134,7 +134,7 @@ var (
 			"var:LATE_FILES var:OS_RELEASES var:NICS"}
 	otherRuntime = &Effect{Name: "runtime", Class: NotApplied,
 		Fields: "the packages of Docker; where a runtime stores containers",
-		Does:   "drain the machine and change it by hand, or replace it",
+		Does:   "drain the machine and change it manually, or replace it",
 		parts:  "var:PACKAGES_RUNTIME"}
 	keys = &Effect{Name: "keys", Class: NotApplied, Does: plan.RotateKeys,
 		Fields: "`files` with the cluster's CAs, or with keys of service accounts or of encryption at rest"}
@@ -152,7 +152,7 @@ var Effects = []*Effect{
 			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD var:UPDATES_WITH var:MOUNTS_*"},
 	{Name: "cluster", Class: Refused, parts: strings.Join(plan.FixedParts(), " "),
 		Fields: "[what cannot change later](changes.md#immutable-settings)",
-		Does:   "write it as it was, or make a new cluster. `gen diff`, `render` and `golden` warn of it"},
+		Does:   "restore the old value, or create a new cluster. `gen diff`, `render` and `golden` warn about it"},
 	{Name: "system", Class: NeedsNewMachine, Does: replaceIt,
 		Fields: "`profile`, unless it extends the machine's; `role`, `address`, `architecture`, `selinux`, `criSocket`",
 		parts: "profile architecture var:ROLE var:RUNTIME var:BIN_DIR var:CRI_SOCKET var:SELINUX flag:node-ip " +
@@ -164,20 +164,20 @@ var Effects = []*Effect{
 		Does:  "change it manually, or " + replaceIt,
 		parts: "swap var:MOUNTS */20-muster-mounts.conf /etc/fstab /etc/crypttab *.mount *.automount *.swap *.mount.d/*"},
 	{Name: "commands", Class: NotApplied, Fields: "`commands`, groups and URLs in `packages.extra`",
-		Does:  "run them by hand, or " + replaceIt,
+		Does:  "run them manually, or " + replaceIt,
 		parts: "commands packageGroups"},
 	{Name: "kernelArguments", Class: NotApplied, Fields: "`system.kernelArguments` with Ignition", Does: replaceIt,
 		parts: "kernelArguments"},
-	{Name: "image", Class: NotApplied, Fields: "adding or removing a mirror of the system; other binaries of a profile", Does: replaceIt,
+	{Name: "image", Class: NotApplied, Fields: "adding or removing a mirror of the OS; other binaries of a profile", Does: replaceIt,
 		parts: "var:SOURCES_OFF binaries"},
 	{Name: "registration", Class: NotApplied,
-		Fields: "kubelet flags for its identity, cloud provider, folders, and CPU and memory managers",
+		Fields: "kubelet flags for its identity, cloud provider, directories, and CPU and memory managers",
 		Does:   replaceIt,
 		parts: "flag:root-dir flag:cert-dir flag:hostname-override flag:provider-id flag:cloud-provider flag:cpu-manager-policy " +
 			"flag:memory-manager-policy flag:register-with-taints"},
 	snippets, keys, volumeKeys, rootSize, otherRuntime, own,
 	{Name: "firewall", Class: NotApplied, Fields: "`system.firewall` on or off; with firewalld, `firewallFrom` on or off",
-		Does: "change it by hand, or " + replaceIt, parts: "firewall"},
+		Does: "change it manually, or " + replaceIt, parts: "firewall"},
 	Users, Files, Units, Mounts, Sysctl,
 	{Name: "modules", Fields: "`system.modules`", Does: "loaded at once; a removed one waits for `-reboot`",
 		Steps: steps{templates.StepModules, confirm}, parts: "var:MODULES var:IPVS /etc/modules-load.d/kubernetes.conf"},

@@ -146,7 +146,7 @@ func (m *Machine) obstacle(d Difference) string {
 	switch {
 	case d.anchor != "" && (m.OnDisk[d.anchor] == "" || m.Desired[d.anchor] == ""),
 		d.Effect == firewalld && (m.LastApplied["var:FIREWALL_PORTS"] == "" || m.Desired["var:FIREWALL_PORTS"] == ""):
-		return "it is switched on or off only at a first boot: " + replaceIt
+		return "only a first boot can enable or disable it: " + replaceIt
 	case m.mayCloseSSHPortOfSnippet(d):
 		return "it closes a TCP port, on which the previous snippet may have made sshd listen: check that, and then add -keep snippets"
 	case restartsRuntime(d) && m.movesStorage(d.Key):
@@ -155,7 +155,7 @@ func (m *Machine) obstacle(d Difference) string {
 	case d.Effect == crio && fits("/etc/crio/*", d.Key) && m.OnDisk[d.Key] != "" && m.Observed[d.Key] == "":
 		return "the machine's file may say where CRI-O stores containers: " + otherRuntime.Does
 	case m.OnDisk[d.Key] == onDiskFolder:
-		return "a folder is in the place of the link: move it away by hand, or " + replaceIt
+		return "a directory is in the place of the link: move it manually, or " + replaceIt
 	case d.Is != "" && m.formerLinkAbove(d.Key) != "":
 		return "this run removes the link " + m.formerLinkAbove(d.Key) + " first: run gen apply again"
 	case d.Effect == Arguments && m.argumentsCutOff():
@@ -165,7 +165,7 @@ func (m *Machine) obstacle(d Difference) string {
 	case d.Effect == ContainerdPackage && d.Was == "":
 		return "the machine's containerd has come with its image: " + otherRuntime.Does
 	case d.Effect == Clock && (removed("var:TIMEZONE") || removed("var:TIME_CONFIG")):
-		return "the system's own settings are gone: write the ones that you want, or " + replaceIt
+		return "the OS's original settings cannot be restored: set the ones that you want, or " + replaceIt
 	case d.Effect == Clock && m.LastApplied["var:TIME_SERVICE"] != m.Desired["var:TIME_SERVICE"]:
 		return "another time service is set up only at a first boot: " + replaceIt
 	case m.Plan.Target.Packages.Preinstalled.V &&
@@ -311,7 +311,7 @@ func (m *Machine) report(left []Difference) {
 	}
 	for _, group := range grouped(left) {
 		e := group[0].Effect
-		text := fmt.Sprintf("%s; %s (if you have changed it by hand, add -keep %s)", m.summary(group), e.Does, shell.Word(e.Name))
+		text := fmt.Sprintf("%s; %s (if you have changed it manually, add -keep %s)", m.summary(group), e.Does, shell.Word(e.Name))
 		switch {
 		case e.Class == Refused:
 			m.Refusals = append(m.Refusals, m.refusals(e.Name)...)

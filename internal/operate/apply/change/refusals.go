@@ -27,7 +27,7 @@ func (m *Machine) refuses(key string) bool {
 // refusals explains the differences of the class Refused. keep is the name that -keep takes for them.
 func (m *Machine) refusals(keep string) (all []string) {
 	for _, text := range plan.Refusals(m.LastApplied.settings(), m.Desired.settings()) {
-		all = append(all, text+" (if you have changed it by hand, add -keep "+keep+")")
+		all = append(all, text+" (if you have changed it manually, add -keep "+keep+")")
 	}
 	return all
 }

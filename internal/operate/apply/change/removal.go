@@ -46,9 +46,9 @@ func (m *Machine) againstRemoval(file string) string {
 	}
 	switch {
 	case m.Observed.Lists("packaged", file):
-		return "has left the spec, but a package of the system needs a file there"
+		return "was removed from the spec, but an OS package needs a file at that path"
 	case m.wasUsers(file) && !m.Observed.Lists("originals", "absent "+file):
-		return "has left the spec and would be deleted, but no record says whether the system had a file there"
+		return "was removed from the spec and would be deleted, but the OS may have had a file at that path"
 	}
 	return ""
 }

@@ -10,7 +10,7 @@ import (
 )
 
 var snippets = &Effect{Name: "snippets", Class: NotApplied, Fields: "[`cloudConfig`, `butane`](snippets.md)",
-	Does: "only a first boot runs them: make the change by hand, or " + replaceIt, parts: plan.SnippetsFile}
+	Does: "only a first boot runs them: make the change manually, or " + replaceIt, parts: plan.SnippetsFile}
 
 // movesToSnippet reports whether a part has left the spec's own fields for a snippet. A new machine would have it, so it stays.
 func (m *Machine) movesToSnippet(key string) bool {

@@ -10,8 +10,8 @@ import (
 
 // A runtime reads the system's CAs once, so it restarts when they change.
 var (
-	trust = &Effect{Name: "trustedCAs", Fields: "`trustedCAs`, and `files` in the system's folder of CAs", NeededForDownload: true,
-		Does: "the system's CAs are updated, and the runtime restarts", Steps: steps{templates.StepTrust, templates.StepRuntime, confirm}}
+	trust = &Effect{Name: "trustedCAs", Fields: "`trustedCAs`, and `files` in the OS's CA directory", NeededForDownload: true,
+		Does: "the trust store is updated, and the runtime restarts", Steps: steps{templates.StepTrust, templates.StepRuntime, confirm}}
 	DockerTrust = &Effect{Name: trust.Name, NeededForDownload: true, Does: Docker.Does, Steps: trust.Steps}
 )
 

@@ -139,7 +139,7 @@ func (m *Machine) warn() {
 		case d.Key == "var:PACKAGES_EXTRA":
 			for _, gone := range pick.Without(Items(d.Was), Items(d.Is)) {
 				if !m.hasExtraPackage(gone) {
-					warn("the package %s has left the spec, and stays installed", gone)
+					warn("the package %s was removed from the spec, and stays installed", gone)
 				}
 			}
 		case d.Key == m.Plan.Runtime.Config && m.hasDamagedRuntimeConfig():
@@ -154,7 +154,7 @@ func (m *Machine) warn() {
 				warn("%s has left the list revoked, so a restore could admit it: unless you reopened it, the spec is outdated", gone)
 			}
 		case d.Effect == Files && isOfGRUB(d.Key):
-			warn("%s takes effect only when you make GRUB's configuration anew, and reboot", d.Key)
+			warn("%s takes effect only after you regenerate GRUB's configuration and reboot", d.Key)
 		case d.Key == "var:KERNEL_ARGUMENTS" && (m.Plan.Profile.BootLoader.V == "grubby" || m.Plan.Target.Architecture.V == "arm64"):
 			for _, gone := range m.Removed("KERNEL_ARGUMENTS") {
 				warn("the kernel may lose %s even if the image had it too", gone)
@@ -164,7 +164,7 @@ func (m *Machine) warn() {
 				warn("%s keeps ~/.kube/config, a copy of admin.conf that is valid until it expires", gone)
 			}
 		case kind == "taint" && d.Is != "" && strings.HasSuffix(name, ":NoExecute"):
-			warn("the taint %s ends the pods that do not tolerate it, whatever their disruption budgets say", name)
+			warn("the taint %s evicts the pods that do not tolerate it, regardless of their disruption budgets", name)
 		case d.Is == "" && kind == "key":
 			for _, k := range m.Keys() {
 				if m.LastApplied[k.Fact] == "" && m.Desired[k.Fact] == "" &&
