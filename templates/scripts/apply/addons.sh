@@ -55,6 +55,18 @@ keep_replicas() {
 
 is_scaled() { [[ " ${scaled_addons[*]} " == *" $1 "* ]]; }
 
+# mark_zero_counts: scaling to zero leaves the count without a manager. A server-side apply would make Helm its only one,
+# and the next run would take the count for the chart's.
+mark_zero_counts() {
+  local kept kind namespace name count
+  for kept in "${kept_replicas[@]}"; do
+    IFS=/= read -r kind namespace name count <<<"$kept"
+    if [[ $count != 0 ]]; then continue; fi
+    printf '%s\n' 'apiVersion: apps/v1' "kind: $kind" "metadata: {namespace: '$namespace', name: '$name'}" 'spec: {replicas: 0}' |
+      kubectl_admin apply --server-side --field-manager muster-scaled -f -
+  done
+}
+
 # without_spared: copies a manifest from standard input, without the CRDs that spare_crds has listed.
 without_spared() {
   local document names parts=$SCRATCH/documents
@@ -114,7 +126,10 @@ upgrade_chart() {
     write_renderer "$1"
     flags+=(--post-renderer bash --post-renderer-args "$SCRATCH/renderer")
   fi
-  if [[ " ${forced_addons[*]} " == *" $1 "* ]] && ! is_helm3; then flags+=(--server-side=true --force-conflicts); fi
+  if [[ " ${forced_addons[*]} " == *" $1 "* ]] && ! is_helm3; then
+    if is_scaled "$1"; then mark_zero_counts; fi
+    flags+=(--server-side=true --force-conflicts)
+  fi
   install_chart "$1" "${flags[@]}"
   annotate_kept ''
 }

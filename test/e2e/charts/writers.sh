@@ -90,6 +90,15 @@ for run in first second; do
   says 'own.example.com it has fields from a later version' cat state/kept-crds
 done
 
+echo "== A count of zero keeps a manager other than Helm, by which gen recognizes it in the next run."
+must k scale deployment web --replicas 0
+must upgrade 'scaled_addons=(0) kept_replicas=(Deployment/default/web=0) forced_addons=(0)'
+says '^0 web:two' web
+managers=$(k get deployment web -o 'jsonpath={.metadata.managedFields[?(@.fieldsV1.f:spec.f:replicas)].manager}')
+if [[ $managers == helm ]]; then wrong 'Helm is the only manager of the count'; fi
+must upgrade 'forced_addons=(0)'
+says '^1 web:two' web
+
 echo "== The first boot leaves a deployed release alone."
 use web 1 three
 must on_machine install_addon 0
