@@ -26,6 +26,9 @@ type managed struct {
 	computer string // the folder with the spec and the secrets that gen apply runs in
 	web      string // the URL of the service web
 	debugged bool   // a failure has been held
+
+	base        string   // a spec that gen merges cluster.yaml into, or ""
+	environment []string // more variables for gen
 }
 
 // newManaged writes a spec with cp1, further nodes, and settings for the block spec.
@@ -225,13 +228,25 @@ func (a *managed) mustSSH(person, name, commands string) {
 
 // genCommand returns gen on the administrator's computer.
 func (a *managed) genCommand(args ...string) *exec.Cmd {
-	a.t.Logf("%s $ gen %s", time.Now().Format(time.TimeOnly), strings.Join(args, " "))
+	return a.program(absolute(build+"/gen"), args...)
+}
+
+func (a *managed) program(path string, args ...string) *exec.Cmd {
+	a.t.Logf("%s $ %s %s", time.Now().Format(time.TimeOnly), filepath.Base(path), strings.Join(args, " "))
 	ctx, cancel := context.WithTimeout(a.t.Context(), 3*patience)
 	a.t.Cleanup(cancel)
-	gen := exec.CommandContext(ctx, absolute(build+"/gen"), args...)
-	gen.Dir = a.computer
-	gen.Env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + absolute(a.computer)}
-	return gen
+	program := exec.CommandContext(ctx, path, args...)
+	program.Dir = a.computer
+	program.Env = append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + absolute(a.computer)}, a.environment...)
+	return program
+}
+
+// withSpec adds the flags for a spec that takes the place of cluster.yaml.
+func (a *managed) withSpec(file string, args ...string) []string {
+	if a.base != "" {
+		args = append(args, "-spec", a.base)
+	}
+	return append(args, "-spec", file)
 }
 
 // command runs gen, demands its exit code, and returns its output.

@@ -30,6 +30,7 @@ type machine struct {
 	disk   string // the folder of what the machine writes
 	kept   string // the folder of what is kept for reading
 	noNIC  bool   // it starts without one, and is not on the bridge
+	device string // a loop device of the host that it has as a data disk, or ""
 
 	host    *exec.Cmd
 	ended   chan struct{}
@@ -138,6 +139,9 @@ func (m *machine) nspawn() []string {
 	}
 	for _, name := range m.system.folders {
 		command = append(command, "--bind="+filepath.Join(m.disk, name)+":/var/lib/"+name)
+	}
+	if m.device != "" {
+		command = append(command, "--bind="+m.device)
 	}
 	return command
 }

@@ -1,0 +1,4 @@
+# Debian 13's apt refuses the signatures of Kubernetes 1.33's packages, but accepts those of the test's own.
+extends: debian13-containerd
+name: debian13-older
+kubernetes: {min: "1.33"}

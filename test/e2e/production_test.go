@@ -1,0 +1,137 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"regexp"
+	"testing"
+	"time"
+)
+
+// The commands of docs/production.md create examples/production, with three control planes, two workers and Cilium. A client
+// writes to PostgreSQL while a Cilium value changes, someone upgrades a chart, the machines are patched and rebooted, Kubernetes is
+// upgraded, a control plane is replaced, the secrets are rotated, and all control planes are lost and restored from the bucket.
+func TestProduction_Life(t *testing.T) {
+	p := newProduction(t)
+	p.create()
+	p.startWorkload()
+	p.query("-n", "flux-system", "scale", "deployment", "controller", "--replicas=2")
+	p.query("label", "node", "w2", "example.com/rack=b")
+	p.hold("boot")
+	p.step("Idle", func() {})
+	p.step("CiliumValue", p.changesCiliumValue)
+	p.step("OutsideUpgrade", p.upgradesChartFromOutside)
+	p.step("PatchAndReboot", p.patchesAndReboots)
+	p.step("Upgrade", p.upgradesKubernetes)
+	p.step("ReplaceControlPlane", p.replacesControlPlane)
+	p.step("RotateSecrets", p.rotatesSecrets)
+	p.step("Restore", p.restoresFromBucket)
+}
+
+// step runs a part of the case. Afterwards the workload has to work, the changes of others have to be there, and gen status has
+// to agree.
+func (p *production) step(name string, change func()) {
+	p.part(name, func() {
+		p.writer.takeCounts()
+		p.shopper.takeCounts()
+		begin := time.Now()
+		change()
+		took := time.Since(begin)
+		p.workloadWorks()
+		p.keepsOutsideChanges()
+		p.judge()
+		p.says(p.verdict("-pods"), "^(note: .*\n)+$")
+		line := fmt.Sprintf("| %s | %.0f | %s | %s |\n", name, took.Seconds(), p.writer.takeCounts(), p.shopper.takeCounts())
+		p.t.Log(line)
+		p.summary.WriteString(line)
+	})
+}
+
+func (p *production) keepsOutsideChanges() {
+	p.t.Helper()
+	p.says(p.query("-n", "flux-system", "get", "deployment", "controller", "-o", "jsonpath={.spec.replicas}"), "^2$")
+	p.says(p.query("get", "nodes", "-l", "example.com/rack=b", "-o", "name"), "^node/w2\n$")
+	p.says(p.root("cp2", "helm list -n flux-system"), "deployed\\s+flux2-"+regexp.QuoteMeta(p.fluxVersion))
+	if p.fluxVersion == newerFlux {
+		p.says(p.query("-n", "flux-system", "get", "pvc", "-o", "name"), "/cache\n$")
+	}
+}
+
+func (p *production) changesCiliumValue() {
+	agents := []string{"-n", "kube-system", "get", "pods", "-l", "k8s-app=cilium", "-o", "name"}
+	before := p.query(agents...)
+	p.shell("echo 'bpf: {monitorAggregation: maximum}' >>cilium.yaml")
+	p.says(p.apply(0, "-yes"), "the CNI change reaches all nodes")
+	for _, pod := range regexp.MustCompile(`pod/\S+`).FindAllString(before, -1) {
+		p.lacks(p.query(agents...), pod)
+	}
+	p.says(p.query("-n", "kube-system", "logs", "daemonset/cilium", "-c", "cilium-agent"), "--monitor-aggregation='maximum'")
+}
+
+func (p *production) upgradesChartFromOutside() {
+	p.root("cp2", "helm upgrade flux "+fluxChart+" --version "+newerFlux+" -n flux-system --reuse-values --server-side=false")
+	p.fluxVersion = newerFlux
+	p.change(`worker: {labels: {example.com/disk: ssd}}`)
+	p.says(p.apply(0, "-yes"), "flux-system/flux has drifted")
+	p.says(p.query("get", "nodes", "-l", "example.com/disk=ssd", "-o", "name"), "^node/w1\nnode/w2\n$")
+}
+
+func (p *production) patchesAndReboots() {
+	boots := map[string]string{}
+	for _, name := range p.on() {
+		boots[name] = p.root(name, bootID)
+	}
+	p.updates.publish(microcode, "2", "", nil)
+	p.apply(0, "-yes", "-patch", "-reboot")
+	p.everywhere("dpkg-query -W "+microcode, "2$")
+	for name, before := range boots {
+		if p.root(name, bootID) == before {
+			p.t.Errorf("%s has not rebooted", name)
+		}
+	}
+	p.cordoned("")
+}
+
+func (p *production) upgradesKubernetes() {
+	p.setVersion(newerVersion)
+	p.apply(0, "-yes")
+	p.says(p.ofAllNodes("{.status.nodeInfo.kubeletVersion}"), "^"+newerVersion+"$")
+	p.says(p.query("get", "--raw", "/version"), `"gitVersion": "`+newerVersion)
+	p.says(p.query("-n", "kube-system", "get", "daemonsets", "-o", "name"), "^daemonset.apps/cilium\n$")
+	p.cordoned("")
+}
+
+// replacesControlPlane follows docs/nodes.md for the machine that has the VIP.
+func (p *production) replacesControlPlane() {
+	const title = "Replace a control plane"
+	name := p.settled(productionPlanes).name
+	page := nodesPage{p.managed, read(p.t, "../../docs/nodes.md")}
+	page.step(title, 1, name)
+	p.lose(name)
+	page.step(title, 2, name)
+	p.boot(name)
+	page.step(title, 3, name)
+	p.ready(p.on()...)
+	p.apply(0, "-yes")
+}
+
+func (p *production) rotatesSecrets() {
+	p.rotateSecrets()
+	p.lacks(p.apply(0, "-yes"), "==> add-ons")
+}
+
+func (p *production) restoresFromBucket() {
+	begin := time.Now()
+	p.root("cp3", "rendezvous backup")
+	name := p.awaitCopies(begin)
+	p.lose(productionPlanes...)
+	p.shell("rclone --config private/rclone.conf copy backups:production-backups/" + name + " " + p.backups)
+	restore := p.startCommand(p.genCommand("restore", p.backups+"/"+name), p.t.Output())
+	restore.waitFor("Boot these")
+	p.boot(productionPlanes...)
+	restore.end(0)
+	p.ready(p.on()...)
+	p.oneInit()
+	p.apply(0, "-yes")
+}
