@@ -13,6 +13,7 @@ import (
 
 func (o *options) restore() *cobra.Command {
 	var signer, oldSecrets string
+	var newCAs bool
 	c := &cobra.Command{
 		Use:   "restore -spec cluster.yaml -out out/ FILE",
 		Short: "Bring a cluster back from a backup, when all its control planes are lost",
@@ -26,7 +27,8 @@ after gen apply.
 It refuses to run while the old cluster answers. It refuses a backup that is damaged, of another cluster or minor version,
 or signed by a control plane that is neither in the spec nor named by -signer. If it is interrupted, run it again.
 
-A backup from before a rotation needs -old-secrets.
+A backup from before a rotation needs -old-secrets. After a theft, add -new-cas: all existing Kubernetes certificates and
+service account tokens stop working, and you have to reinstall every worker.
 
 It restores the real cluster. gen up -restore FILE rehearses it with virtual machines.
 
@@ -55,8 +57,8 @@ anything else.`,
 				return err
 			}
 			defer b.Close()
-			if owner != r {
-				return o.restoreCopy(c.Context(), r, owner, b)
+			if owner != r || newCAs {
+				return o.restoreCopy(c.Context(), r, owner, b, newCAs)
 			}
 			return o.restoreFrom(c.Context(), r, b, b)
 		},
@@ -65,6 +67,7 @@ anything else.`,
 	o.timeoutFlag(c)
 	signerFlag(c, &signer)
 	oldSecretsFlag(c, &oldSecrets)
+	c.Flags().BoolVar(&newCAs, "new-cas", false, "issue new Kubernetes CAs and a new key for service accounts")
 	c.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
 	return c
 }

@@ -17,13 +17,13 @@ func oldSecretsFlag(c *cobra.Command, file *string) {
 
 // restoreCopy restores a copy of a backup that is encrypted for r's secrets. The copy stays next to the output directory
 // for as long as the boot configs there wait for it.
-func (o *options) restoreCopy(ctx context.Context, r, owner *operate.Cluster, b operate.Backup) error {
+func (o *options) restoreCopy(ctx context.Context, r, owner *operate.Cluster, b operate.Backup, newCAs bool) error {
 	out, err := filepath.Abs(o.out)
 	if err != nil {
 		return err
 	}
 	o.say("preparing a copy of the backup for the new control planes")
-	copied, err := r.Reissue(owner, b, out+"-restore")
+	copied, err := r.Reissue(owner, b, out+"-restore", newCAs)
 	if err != nil {
 		return err
 	}

@@ -108,3 +108,31 @@ func TestRestoreWithOldSecrets(t *testing.T) {
 		t.Error("the restore has replaced the CA")
 	}
 }
+
+func TestRestoreWithNewCAs(t *testing.T) {
+	d := newDesk(t)
+	d.gen(0, "", "backup", "file")
+	restore := []string{"restore", "file", "-new-cas", "-timeout", "20ms"}
+	d.gen(3, "answers", restore...)
+	d.switchSecrets()
+	restore = append(restore, "-old-secrets", "old")
+	d.gen(3, "the API of the cluster answers", restore...) // with a certificate of the old CA
+	old := map[string]string{}
+	for _, name := range []string{"ca.key", "front-proxy-ca.key", "etcd/ca.key", "sa.key"} {
+		old[name] = d.read(d.plane.Path("pki/" + name))
+	}
+	blank := planetest.New(t, d.authority, "cp1")
+	blank.Joined.Store(false)
+	d.lose()
+	d.gen(3, "Boot these", "restore", "file", "-old-secrets", "old", "-timeout", "20ms") // leaves a copy with the old CAs
+	d.gen(3, "Boot these", restore...)
+	blank.WriteJSON(backup.MarkPath, d.mark())
+	d.boot(blank)
+	d.gen(3, "cp1 has the backup", restore...)
+	d.must(blank.BeforeInit(d.mark(), blank.Path("etcd")))
+	for name, key := range old {
+		if d.read(blank.Path("pki/"+name)) == key {
+			t.Errorf("the restore has kept %s", name)
+		}
+	}
+}

@@ -37,6 +37,11 @@ func (c *Cluster) BeginRestore(ctx context.Context, with Restoring) (backup.Mark
 func (c *Cluster) Adopt(from *Cluster, b Backup, path string) error {
 	b.Endpoint = ""
 	b.Addresses = nil
+	return c.writeWithNewCAs(from, b, path)
+}
+
+// writeWithNewCAs is writeCopy with new CAs and a new key for service accounts.
+func (c *Cluster) writeWithNewCAs(from *Cluster, b Backup, path string) error {
 	b.NewCAs = true
 	var err error
 	if b.PKI, err = newPKI(c.options.Now()); err != nil {

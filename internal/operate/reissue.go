@@ -8,14 +8,19 @@ import (
 	"os"
 )
 
-// Reissue returns a copy of a backup that c can restore, although from has other secrets. The copy's path begins with
-// prefix. Every copy has other bytes, and control planes wait for exactly one, so an existing copy is reused. The caller
-// closes it, and removes it after the restore.
-func (c *Cluster) Reissue(from *Cluster, b Backup, prefix string) (Backup, error) {
+// Reissue returns a copy of a backup that c can restore, although from may have other secrets. With newCAs the copy has
+// new Kubernetes CAs. Its path begins with prefix. Every copy has other bytes, and control planes wait for exactly one,
+// so an existing copy is reused. The caller closes it, and removes it after the restore.
+func (c *Cluster) Reissue(from *Cluster, b Backup, prefix string, newCAs bool) (Backup, error) {
+	write := c.writeCopy
+	if newCAs {
+		write = c.writeWithNewCAs
+		prefix += "-new-cas"
+	}
 	id := sha256.Sum256(fmt.Appendln(nil, b.sha256, c.bundle.Fingerprint(), c.planeNames()[0]))
 	path := fmt.Sprintf("%s-%.4x.tar.gz.age", prefix, id)
 	if _, err := os.Stat(path); errors.Is(err, fs.ErrNotExist) {
-		if err := c.writeCopy(from, b, path); err != nil {
+		if err := write(from, b, path); err != nil {
 			return Backup{}, err
 		}
 	}
@@ -36,6 +41,21 @@ func (r *restoration) original() backupSource {
 		return *r.Backup.source
 	}
 	return backupSource{r.Backup, r.Cluster}
+}
+
+// replacesCAs reports whether the user has asked for new CAs. The copy of gen up has them too, but no machine of
+// the original cluster belongs to it.
+func (r *restoration) replacesCAs() bool { return r.Backup.source != nil && r.Backup.NewCAs }
+
+// afterNewCAs lists what the user has to do after a restore with new CAs.
+func (r *restoration) afterNewCAs() []string {
+	return []string{
+		"no old worker can reconnect. Shut each one down, run this, and boot it with a blank OS disk: " +
+			r.options.Command("reopen", "-force", "NAME"),
+		"old kubeconfigs and service account tokens no longer work; to get a new kubeconfig: " + r.options.Command("kubeconfig"),
+		"delete the bootstrap tokens, role bindings and workloads that you do not recognize, because the backup's objects are all back",
+		`change the encryption key and the passwords in your Secrets: see docs/lost-secrets.md, "Issue new Kubernetes CAs"`,
+	}
 }
 
 // keyCommand returns the command that prints the key of the original backup.

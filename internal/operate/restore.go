@@ -211,7 +211,7 @@ func (r *restoration) refuseRunning(ctx context.Context, answers []answer) error
 
 // lostCluster says how the API of the backup's cluster is known, and where it was.
 func (r *restoration) lostCluster() rendezvous.ProbeRequest {
-	lost := rendezvous.ProbeRequest{CA: string(r.Backup.PKI["ca.crt"].Reveal())}
+	lost := rendezvous.ProbeRequest{CA: string(r.original().PKI["ca.crt"].Reveal())}
 	host, endpointPort, _ := net.SplitHostPort(r.Backup.Endpoint)
 	if port, err := strconv.Atoi(endpointPort); err == nil {
 		lost.Ports = append(lost.Ports, port)
@@ -316,13 +316,8 @@ func (r *restoration) addedSince(view status.View) (names []string) {
 	return names
 }
 
-func (r *restoration) leftToDo(view status.View) []string {
-	version, _ := kube.Parse(r.Spec.Kubernetes.Version.V) // the rules refuse other texts
-	replace, admit := r.options.Command("reopen", "NAME"), r.options.Command("reopen", "NAME")
-	if version.Applies() {
-		replace, admit = r.options.Command("remove", "-off", "NAME"), r.options.Command("apply")
-	}
-	var lines []string
+// afterSameCAs lists what the user has to do about the workers and kubeconfigs that a restored cluster still accepts.
+func (r *restoration) afterSameCAs(view status.View, replaceCommand string) (lines []string) {
 	if r.original().owner != r.Cluster {
 		lines = append(lines, "the backup's kubeconfigs work again; to revoke them: "+
 			"kubectl delete clusterrolebindings -l app.kubernetes.io/managed-by=muster")
@@ -333,9 +328,21 @@ func (r *restoration) leftToDo(view status.View) []string {
 	if !r.Spec.CNI.UsesFlannel() {
 		lines = append(lines, "reboot each worker that was replaced since the backup, because its pod subnet may have changed")
 	}
-	lines = append(lines,
+	return append(lines,
 		"see the workers come back: "+r.options.Command("status", "-wait"),
-		"for each worker that was lost too, before it boots blank: "+replace)
+		"for each worker that was lost too, before it boots blank: "+replaceCommand)
+}
+
+func (r *restoration) leftToDo(view status.View) []string {
+	version, _ := kube.Parse(r.Spec.Kubernetes.Version.V) // the rules refuse other texts
+	replace, admit := r.options.Command("reopen", "NAME"), r.options.Command("reopen", "NAME")
+	if version.Applies() {
+		replace, admit = r.options.Command("remove", "-off", "NAME"), r.options.Command("apply")
+	}
+	lines := r.afterSameCAs(view, replace)
+	if r.replacesCAs() {
+		lines = r.afterNewCAs()
+	}
 	for _, name := range r.removedSince(view) {
 		removal := "kubectl delete node " + name
 		if version.Applies() {

@@ -14,7 +14,7 @@ import (
 )
 
 // A cluster that db74ed67 has created and changed gets new secrets under load, and again after the file is lost. A monitor
-// uses a read-only credential. An old backup is restored. The runbooks for the encryption
+// uses a read-only credential. An old backup is restored, also with new CAs. The runbooks for the encryption
 // key and for DNS run as written.
 func TestApply_Rotation(t *testing.T) {
 	a := newManaged(t, takesPods+`kubernetes: {encryptSecrets: true, audit: Metadata}
@@ -28,6 +28,7 @@ helm: {url: "https://`+mirror+`/helm.tar.gz", sha256: "`+digest(t, applyBuild+"/
 	a.part("Released", a.rotatesReleased)
 	a.part("Lost", a.rotatesLostSecrets)
 	a.part("OldBackup", func() { a.says(a.restoresOldBackup(), "cp1") })
+	a.part("NewCAs", a.restoresWithNewCAs)
 	a.part("EncryptionKey", a.rotatesEncryptionKey)
 	a.part("DNS", a.changesDNSAndGateway)
 }
@@ -157,14 +158,14 @@ func (a *managed) rotatesLostSecrets() {
 }
 
 // restoresOldBackup loses all machines, and restores cp1 with new secrets. It returns what the old admin.conf gets.
-func (a *managed) restoresOldBackup() string {
+func (a *managed) restoresOldBackup(flags ...string) string {
 	name := fmt.Sprint("kept-", time.Now().Unix())
 	a.query("create", "secret", "generic", name, "--from-literal=word=only-for-tests")
 	a.command(0, "backup", name)
 	run(a.t, "cp", a.machine("cp1").path("etc/kubernetes/admin.conf"), a.onComputer("old-admin.conf"))
 	a.beginRotation()
 	must(a.t, os.RemoveAll(a.onComputer("out")))
-	args := []string{"restore", name, "-secrets", "new.secrets", "-old-secrets", "cluster.secrets"}
+	args := append([]string{"restore", name, "-secrets", "new.secrets", "-old-secrets", "cluster.secrets"}, flags...)
 	a.says(a.command(3, args...), "the API of the cluster answers")
 	a.lose(a.on()...)
 	restore := a.startCommand(a.genCommand(args...), a.t.Output())
@@ -178,6 +179,16 @@ func (a *managed) restoresOldBackup() string {
 	// The client trusts the present CA, so it is the server that decides.
 	return a.kubectlWith(a.onComputer("old-admin.conf"), "--server=https://"+nodeAddress("cp1")+":6443",
 		"--certificate-authority="+a.machine("cp1").path("etc/kubernetes/pki/ca.crt"), "get", "nodes")
+}
+
+func (a *managed) restoresWithNewCAs() {
+	oldCA := trimmed(a.t, a.machine("cp1").path("etc/kubernetes/pki/ca.crt"))
+	a.says(a.restoresOldBackup("-new-cas"), "You must be logged in")
+	trusted := a.query("-n", "kube-system", "get", "configmap", "extension-apiserver-authentication", "-o",
+		"jsonpath={.data.client-ca-file}")
+	a.says(trusted, "BEGIN CERTIFICATE")
+	a.lacks(trusted, regexp.QuoteMeta(oldCA))
+	a.judge()
 }
 
 func (a *managed) resumesKilledRotation() {

@@ -56,7 +56,7 @@ type Description struct {
 	Networks   Networks   `json:"networks,omitzero"`
 	// Revoked is nil if it is not known what was revoked, as in the backups of earlier releases.
 	Revoked *Revoked `json:"revoked,omitempty"`
-	// NewCAs is true in the copy that gen up restores. The objects in its snapshot know only the original's CAs.
+	// NewCAs is true in a copy for gen up or gen restore -new-cas. Its objects know only the original's CAs.
 	NewCAs bool `json:"newCAs,omitempty"`
 }
 

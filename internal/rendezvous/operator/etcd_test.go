@@ -134,6 +134,7 @@ func testNewCAs(t *testing.T, minor string) {
 		"/" + strings.Repeat("long-prefix", 20) + "/configmaps/a/kube-root-ca.crt": true,
 		"/registry/leases/kube-system/kube-controller-manager":                     true,
 		"/registry/leases/kube-system/kube-scheduler":                              true,
+		"/registry/configmaps/kube-system/extension-apiserver-authentication":      true,
 		"/registry/leases/team/kube-scheduler":                                     false,
 		"/registry/configmaps/default/kube-root-ca.crt.old":                        false,
 		"/registry/secrets/default/kube-root-ca.crt":                               false,

@@ -123,8 +123,9 @@ func (p *Plane) open(snapshot io.Writer) (backup.Contents, error) {
 // staleWithNewCAs matches the objects that a cluster with new CAs has to make anew. A pod that started with the old
 // kube-root-ca.crt would never trust the API server. Without it, the pod waits until the controller manager has published
 // the new one. The old leaders' Leases would delay that, by minutes if their machines were emulated.
-var staleWithNewCAs = regexp.MustCompile(
-	`/(configmaps/[^/]+/kube-root-ca\.crt|leases/kube-system/kube-(controller-manager|scheduler))$`)
+// The API server only adds CAs to extension-apiserver-authentication, so extension API servers would trust the old ones.
+var staleWithNewCAs = regexp.MustCompile(`/(configmaps/[^/]+/kube-root-ca\.crt|configmaps/kube-system/extension-apiserver-authentication|` +
+	`leases/kube-system/kube-(controller-manager|scheduler))$`)
 
 // BeforeInit puts the backup where kubeadm init finds it: the shared certificates, and etcd's data.
 func (p *Plane) BeforeInit(mark backup.Mark, etcdFolder string) error {
