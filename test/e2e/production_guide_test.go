@@ -71,6 +71,7 @@ func (p *production) create() {
 	p.wait(patience, "a control plane founds the cluster", func() string { return unless(len(p.initialised()) > 0, "none has") })
 	p.query("apply", "-f", "machines/prebuilt/corefile.yaml")
 	p.ready(p.on()...)
+	p.judge() // Cilium compiles a program for a node's first pod, which can take longer here than gen status waits
 	p.part("Guide", func() {
 		p.follow("Boot the machines")
 		p.awaitCopies(time.Time{})

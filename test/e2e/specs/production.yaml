@@ -54,6 +54,6 @@ spec:
             ciliumAgent: [CHOWN, KILL, NET_ADMIN, NET_RAW, IPC_LOCK, SYS_MODULE, SYS_ADMIN, DAC_OVERRIDE, FOWNER, SETGID, SETUID, SYSLOG]
             cleanCiliumState: [NET_ADMIN, SYS_MODULE, SYS_ADMIN]
   # amd64-microcode is the package that the case updates.
-  controlPlane: {packages: {extra: [rclone, amd64-microcode]}}
+  controlPlane: {packages: {extra: [rclone, e2fsprogs, amd64-microcode]}}
   # A selector does not take loop devices, so each worker gets the example's mount with its own device.
   worker: null
