@@ -143,7 +143,8 @@ func (w *worker) Exec(ctx context.Context, pod string, command []string, input [
 	if node != "w1" || !inHostNetwork || !slices.Contains(command, "/bin/bash") {
 		return w.Cluster.Exec(ctx, pod, command, input)
 	}
-	const awaitJob = "while grep -qs ^running /var/lib/muster/apply/state; do sleep 3; done; " // gen's polling slows an emulated CPU
+	// gen's polling slows an emulated CPU, so a call waits until the job has ended or needs gen's confirmation.
+	const awaitJob = "while grep -s ^running /var/lib/muster/apply/state | grep -qv confirm; do sleep 3; done; "
 	return w.send(awaitJob+"exec bash -c "+shell.Quote(command[len(command)-1]), input)
 }
 
