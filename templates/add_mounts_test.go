@@ -58,3 +58,18 @@ func TestJobFormatsOnlyAnUnusedDevice(t *testing.T) {
 	shell(t, `mkswap "$0"`, d.loop)
 	r.want("plan", "refuse - - /dev/sda has a partition table or a volume")
 }
+
+func TestPlanChecksAnExistingFileSystem(t *testing.T) {
+	t.Parallel()
+	r := newRunningRack(t, `replaced_mounts=(/srv/a)
+if [[ ${DEVICE-} ]]; then MOUNTS=("$DEVICE /srv/a ext4 nofail 0 2") MOUNTS_SELECTED=(); fi
+MOUNTS=("${MOUNTS[@]/ext4/${TYPE:-ext4}}")`)
+	d := r.add("")
+	r.want("plan; job", "job: done", d)
+	r.want("plan", "/srv/a mount /dev/sda")
+	r.want("TYPE=xfs plan", "refuse - - /dev/sda1 has ext4, but fsType is xfs")
+	r.want("echo newer-disk >/var/lib/muster/muster-disk-a; plan", "/srv/a switch /dev/sda")
+	shell(t, `wipefs -aq "$0" && mkfs.ext4 -qF "$0"`, d.loop)
+	r.want("DEVICE=/dev/sda TYPE=xfs plan", "refuse - - /dev/sda has ext4, but fsType is xfs")
+	r.want("DEVICE=/dev/sda TYPE=auto plan", "/srv/a mount /dev/sda")
+}

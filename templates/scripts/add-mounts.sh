@@ -59,20 +59,33 @@ choose_new_volumes() {
   choose_volumes "${MOUNTS_SELECTED[@]}"
 }
 
-# decide_volume NAME
+# decide_file_system ACTION DISK DEVICE TYPE: refuses a type that is certain to fail. Others, such as auto, may work.
+decide_file_system() {
+  local found known='^(ext|xfs|btrfs|f2fs)$'
+  found=$(maybe blkid -p -o value -s TYPE "$3")
+  if [[ ${found%[234]} =~ $known && ${4%[234]} =~ $known && ${found%[234]} != "${4%[234]}" ]]; then
+    echo "refuse - - $3 has $found, but fsType is $4: correct fsType, or use a blank disk"
+  else
+    echo "$1 $(identify "$2")"
+  fi
+}
+
+# decide_volume NAME TYPE: a disk that was replaced still has the volume's name, but not the recorded UUID.
 decide_volume() {
-  local disk=${chosen[$1]}
+  local disk=${chosen[$1]} partition action=mount
   if [[ ! $disk ]]; then
     echo "refuse - - ${troubles[$1]}"
     list_disks
   elif [[ ${states[$disk]} == "has $1" ]]; then
-    echo "mount $(identify "$disk")"
+    partition=$(partition_of "$disk" 1)
+    if is_noted "$1" && [[ $(<"$STATE/$1") != "$(maybe blkid -p -o value -s UUID "$partition")" ]]; then action=switch; fi
+    decide_file_system "$action" "$disk" "$partition" "$2"
   else
     echo "format $(identify "$disk")"
   fi
 }
 
-# decide_device DEVICE: set -e has to act in examine, so that function runs outside of any condition.
+# decide_device DEVICE TYPE: set -e has to act in examine, so that function runs outside of any condition.
 decide_device() {
   local device found
   case $1 in
@@ -87,7 +100,7 @@ decide_device() {
   elif is_pod_volume "$device"; then
     echo "refuse - - $1 is a Kubernetes volume: choose another disk"
   elif [[ $(maybe blkid -p -o value -s USAGE "$device") == filesystem ]]; then
-    echo "mount $(identify "$device")"
+    decide_file_system mount "$device" "$device" "$2"
   elif [[ " ${MOUNTS_FORMAT[*]} " != *" $1 "* ]]; then
     echo "refuse - - $1 has no file system: set format: true if it is a new disk"
   else
@@ -100,21 +113,22 @@ decide_device() {
   fi
 }
 
-# decide_mounts: prints "DIRECTORY format|mount|refuse DEVICE ID TEXT" for each mount. Indented lines continue a text.
+# decide_mounts: prints "DIRECTORY format|mount|switch|refuse DEVICE ID TEXT" for each mount. switch mounts another file
+# system than the last one. Indented lines continue a text.
 decide_mounts() {
-  local line source directory problem
+  local line source directory type problem
   if ((${#MOUNTS_SELECTED[@]})); then choose_new_volumes; fi
   for line in "${MOUNTS[@]}"; do
-    read -r source directory _ <<<"$line"
+    read -r source directory type _ <<<"$line"
     directory=${directory//\\134/\\}
     problem=$(mount_point_problem "$directory")
     printf '%s ' "$directory"
     if [[ $problem ]]; then
       echo "refuse - - $problem"
     elif is_selected "$source"; then
-      decide_volume "${source#*=}"
+      decide_volume "${source#*=}" "$type"
     else
-      decide_device "$source"
+      decide_device "$source" "$type"
     fi
   done
 }

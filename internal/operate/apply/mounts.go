@@ -21,6 +21,8 @@ type mountDecision struct {
 	// problem is empty if the mount can be set up. disk then describes what is mounted.
 	problem, disk string
 	formats       bool
+	// switches is true if the disk has another file system than the one that was last mounted at this path.
+	switches bool
 	// answer is the machine's own line. The job formats nothing unless the machine gives the same line again.
 	answer string
 }
@@ -84,7 +86,7 @@ func (m *machine) mountVariables(mounts []change.Mount) map[string][]string {
 }
 
 // decisionLine matches what decide_mounts in templates/scripts/add-mounts.sh prints.
-var decisionLine = regexp.MustCompile(`(?m)^(\S+) (format|mount|refuse) \S+ \S+ (.*(?:\n .*)*)`)
+var decisionLine = regexp.MustCompile(`(?m)^(\S+) (format|mount|switch|refuse) \S+ \S+ (.*(?:\n .*)*)`)
 
 func (m *machine) decisionFor(mount change.Mount) mountDecision {
 	if file := m.FileBelow(mount); file != "" {
@@ -100,7 +102,7 @@ func (m *machine) decisionFor(mount change.Mount) mountDecision {
 		if action == "refuse" {
 			return mountDecision{Mount: mount, problem: text}
 		}
-		return mountDecision{Mount: mount, disk: text, formats: action == "format", answer: found[0]}
+		return mountDecision{Mount: mount, disk: text, formats: action == "format", switches: action == "switch", answer: found[0]}
 	}
 	return mountDecision{Mount: mount, problem: "the machine did not report its disks: run gen apply again"}
 }
@@ -128,6 +130,10 @@ func (p *machinePlanner) decideMounts(m *machine) {
 		}
 		if d.formats && m.Replaces(d.Path) {
 			p.plan.Warnings.Addf(m.Name, "%s will be empty, and its old disk is no longer mounted if it returns", d.Path)
+		}
+		if d.switches {
+			p.plan.Warnings.Addf(m.Name, "%s gets another file system than it last had, so its data may be outdated; "+
+				"if the last disk is only late, wait for it", d.Path)
 		}
 	}
 	p.warnOfMounts(m)

@@ -77,7 +77,9 @@ func TestMountIsReplacedOnlyOnANamedNode(t *testing.T) {
 	w1.Answers["plan_mounts"] = "/srv/b mount /dev/vdb boot:2 /dev/vdb\n"
 	late := replacing("/srv/b")
 	late.Common = dryRun
-	says(t, c.to(late, both), "without formatting", "!will be empty")
+	says(t, c.to(late, both), "without formatting", "!will be empty|outdated")
+	w1.Answers["plan_mounts"] = "/srv/b switch /dev/vdb boot:2 /dev/vdb\n"
+	says(t, c.to(late, both), "without formatting", "warning: /srv/b gets another file system than it last had")
 	w1.Answers["plan_mounts"] = blankB
 
 	otherSerial := strings.Replace(both, "virtio-b", "virtio-c", 1)

@@ -26,7 +26,7 @@ add_mount() {
     make_volume "${source#*=}" "$type"
     line="UUID=$(<"$STATE/${source#*=}") ${line#* }"
   elif [[ $action == format ]]; then
-    [[ "$directory $(decide_device "$source")" == "$2" ]] || fail "$source has changed since the plan was made"
+    [[ "$directory $(decide_device "$source" "$type")" == "$2" ]] || fail "$source has changed since the plan was made"
     format "$source" "$type"
   fi
   if is_replaced "$directory"; then drop_fstab_line "$directory"; fi
