@@ -128,7 +128,8 @@ func (a *managed) adopt(flags ...string) {
 }
 
 // gen apply upgrades a machine in Flatcar's shape, which has no packages and a read-only /usr, and takes an SSH key away
-// that Ignition has written. The site has no registry by then, so the new images come from archives.
+// that Ignition has written. The site has no registry by then, so the new images come from archives. Before that,
+// gen status tests its pods with a bash that has no /dev/tcp.
 func TestApply_Flatcar(t *testing.T) {
 	a := newManaged(t, takesPods)
 	besideSpec(t, flatcarProfile, flatcarWithBothVersions(t))
@@ -138,6 +139,10 @@ func TestApply_Flatcar(t *testing.T) {
 	a.gen()
 	a.up("cp1")
 	a.part("Fresh", a.agrees)
+	a.part("Pods", func() {
+		a.root("cp1", "bash -c ': </dev/tcp/127.0.0.1/6443' 2>&1 | grep 'No such file'")
+		a.says(a.verdict("-pods"), "^(note: .*\n)+$")
+	})
 	a.part("Minor", func() {
 		const people = "grep -rhoE '(alice|bob)$' /home/admin/.ssh | sort -u"
 		a.everywhere(people, "^alice\nbob$")

@@ -16,6 +16,8 @@ import (
 // specs/production.yaml.
 type production struct {
 	*managed
+	controlPlanes   []string
+	workers         []string
 	updates         *updateSource
 	writer, shopper *loadClient
 	fluxVersion     string // that the cluster has to run
@@ -23,12 +25,7 @@ type production struct {
 	summary         strings.Builder
 }
 
-var (
-	productionPlanes  = []string{"cp1", "cp2", "cp3"}
-	productionWorkers = []string{"w1", "w2"}
-)
-
-func newProduction(t *testing.T) *production {
+func newProduction(t *testing.T, controlPlanes, workers []string) *production {
 	t.Helper()
 	must(t, checkRoom())
 	site := serveProductionSite(t)
@@ -40,14 +37,18 @@ func newProduction(t *testing.T) *production {
 	c.system.layers = []string{site.trust, applyBuild + "/debian13/mirror/image", applyBuild + "/debian13/root"}
 	c.system.kubectl = prebuilt + "/bin/kubectl"
 	a := &managed{cluster: c, site: site, computer: folder, web: shopURL(nodeAddress("w1")), base: "example.yaml"}
-	programs := []string{absolute(build), absolute(prebuilt + "/bin"), absolute(productionBuild + "/rclone/bin"), os.Getenv("PATH")}
+	programs := []string{
+		absolute(build), absolute(prebuilt + "/bin"), absolute(applyBuild + "/helm/bin"), absolute(productionBuild + "/rclone/bin"),
+		os.Getenv("PATH"),
+	}
 	a.environment = []string{
 		"MUSTER_SPEC=example.yaml:cluster.yaml", "PATH=" + strings.Join(programs, ":"),
 		"HTTPS_PROXY=http://" + proxyAddress, "NO_PROXY=10.77.0.0/24",
 		"SSL_CERT_FILE=" + absolute(site.trust+"/usr/local/share/ca-certificates/test.crt"),
 		"GIT_AUTHOR_NAME=tester", "GIT_COMMITTER_NAME=tester", "EMAIL=tester@example.com",
 	}
-	p := &production{managed: a, fluxVersion: fluxVersion, backups: absolute(folder + "/backups")}
+	p := &production{managed: a, controlPlanes: controlPlanes, workers: workers, fluxVersion: fluxVersion}
+	p.backups = absolute(folder + "/backups")
 	t.Cleanup(func() { t.Logf("step, seconds, failed writes, failed requests to the shop:\n%s", &p.summary) })
 	return p
 }
@@ -61,8 +62,8 @@ func (p *production) create() {
 	p.follow("Pin the chart, and check the downloads")
 	p.follow("Render the boot configs")
 
-	p.boot(productionPlanes...)
-	p.boot(productionWorkers...)
+	p.boot(p.controlPlanes...)
+	p.boot(p.workers...)
 	p.t.Cleanup(func() {
 		if p.t.Failed() && !p.debugged {
 			p.hold("failure")
@@ -94,11 +95,11 @@ func (p *production) editFiles() {
 		"CILIUM", digest(p.t, ciliumChart(p.t)),
 		"FINGERPRINT", trimmed(p.t, applyBuild+"/mirror/kubernetes/FINGERPRINT"),
 	).Replace(readSpec(p.t, "production.yaml")))
-	for _, name := range productionPlanes {
+	for _, name := range p.controlPlanes {
 		p.machine(name)
 		p.change(fmt.Sprintf("nodes: [{name: %s, role: control-plane, address: %s}]", name, nodeAddress(name)))
 	}
-	for _, name := range productionWorkers {
+	for _, name := range p.workers {
 		m := p.machine(name)
 		m.device = blankDisk(p.t, filepath.Join(p.dir, "..", name+".img"))
 		p.change(fmt.Sprintf(`nodes: [{name: %s, role: worker, address: %s,

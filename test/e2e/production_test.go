@@ -9,24 +9,37 @@ import (
 	"time"
 )
 
-// The commands of docs/production.md create examples/production, with three control planes, two workers and Cilium. A client
-// writes to PostgreSQL while a Cilium value changes, someone upgrades a chart, the machines are patched and rebooted, Kubernetes is
-// upgraded, a control plane is replaced, the secrets are rotated, and all control planes are lost and restored from the bucket.
-func TestProduction_Life(t *testing.T) {
-	p := newProduction(t)
-	p.create()
-	p.startWorkload()
-	p.query("-n", "flux-system", "scale", "deployment", "controller", "--replicas=2")
-	p.query("label", "node", "w2", "example.com/rack=b")
-	p.hold("boot")
-	p.step("Idle", func() {})
+// The commands of docs/production.md create examples/production, with one control plane, two workers and Cilium. A client writes
+// to PostgreSQL while a Cilium value changes, someone upgrades a chart, the machines are patched and rebooted, and Kubernetes is
+// upgraded.
+func TestProduction_Updates(t *testing.T) {
+	p := newProduction(t, []string{"cp1"}, []string{"w1", "w2"})
+	p.start()
 	p.step("CiliumValue", p.changesCiliumValue)
 	p.step("OutsideUpgrade", p.upgradesChartFromOutside)
 	p.step("PatchAndReboot", p.patchesAndReboots)
 	p.step("Upgrade", p.upgradesKubernetes)
-	p.step("ReplaceControlPlane", p.replacesControlPlane)
+}
+
+// The same example has three control planes and one worker. A client writes to PostgreSQL while someone upgrades a chart, the secrets
+// are rotated, a control plane is replaced, and all control planes are lost and restored from the bucket.
+func TestProduction_Recovery(t *testing.T) {
+	p := newProduction(t, []string{"cp1", "cp2", "cp3"}, []string{"w1"})
+	p.start()
+	p.step("OutsideUpgrade", p.upgradesChartFromOutside)
 	p.step("RotateSecrets", p.rotatesSecrets)
+	p.step("ReplaceControlPlane", p.replacesControlPlane)
 	p.step("Restore", p.restoresFromBucket)
+}
+
+// start creates the cluster and its workload, and changes it as other people would.
+func (p *production) start() {
+	p.create()
+	p.startWorkload()
+	p.query("-n", "flux-system", "scale", "deployment", "controller", "--replicas=2")
+	p.query("label", "node", "w1", "example.com/rack=b")
+	p.hold("boot")
+	p.step("Idle", func() {})
 }
 
 // step runs a part of the case. Afterwards the workload has to work, the changes of others have to be there, and gen status has
@@ -48,11 +61,17 @@ func (p *production) step(name string, change func()) {
 	})
 }
 
+// helm runs Helm on the administrator's computer, in Flux's namespace.
+func (p *production) helm(args string) string {
+	p.t.Helper()
+	return p.shell("helm --kubeconfig " + absolute(p.machine("cp1").path("etc/kubernetes/admin.conf")) + " -n flux-system " + args)
+}
+
 func (p *production) keepsOutsideChanges() {
 	p.t.Helper()
 	p.says(p.query("-n", "flux-system", "get", "deployment", "controller", "-o", "jsonpath={.spec.replicas}"), "^2$")
-	p.says(p.query("get", "nodes", "-l", "example.com/rack=b", "-o", "name"), "^node/w2\n$")
-	p.says(p.root("cp2", "helm list -n flux-system"), "deployed\\s+flux2-"+regexp.QuoteMeta(p.fluxVersion))
+	p.says(p.query("get", "nodes", "-l", "example.com/rack=b", "-o", "name"), "^node/w1\n$")
+	p.says(p.helm("list"), "deployed\\s+flux2-"+regexp.QuoteMeta(p.fluxVersion))
 	if p.fluxVersion == newerFlux {
 		p.says(p.query("-n", "flux-system", "get", "pvc", "-o", "name"), "/cache\n$")
 	}
@@ -70,11 +89,11 @@ func (p *production) changesCiliumValue() {
 }
 
 func (p *production) upgradesChartFromOutside() {
-	p.root("cp2", "helm upgrade flux "+fluxChart+" --version "+newerFlux+" -n flux-system --reuse-values --server-side=false")
+	p.helm("upgrade flux " + fluxChart + " --version " + newerFlux + " --reuse-values --server-side=false")
 	p.fluxVersion = newerFlux
 	p.change(`worker: {labels: {example.com/disk: ssd}}`)
 	p.says(p.apply(0, "-yes"), "flux-system/flux has drifted")
-	p.says(p.query("get", "nodes", "-l", "example.com/disk=ssd", "-o", "name"), "^node/w1\nnode/w2\n$")
+	p.says(p.query("get", "nodes", "-l", "example.com/disk=ssd", "-o", "name"), fmt.Sprintf(`^(node/w\d\n){%d}$`, len(p.workers)))
 }
 
 func (p *production) patchesAndReboots() {
@@ -105,7 +124,7 @@ func (p *production) upgradesKubernetes() {
 // replacesControlPlane follows docs/nodes.md for the machine that has the VIP.
 func (p *production) replacesControlPlane() {
 	const title = "Replace a control plane"
-	name := p.settled(productionPlanes).name
+	name := p.settled(p.controlPlanes).name
 	page := nodesPage{p.managed, read(p.t, "../../docs/nodes.md")}
 	page.step(title, 1, name)
 	p.lose(name)
@@ -125,11 +144,11 @@ func (p *production) restoresFromBucket() {
 	begin := time.Now()
 	p.root("cp3", "rendezvous backup")
 	name := p.awaitCopies(begin)
-	p.lose(productionPlanes...)
+	p.lose(p.controlPlanes...)
 	p.shell("rclone --config private/rclone.conf copy backups:production-backups/" + name + " " + p.backups)
 	restore := p.startCommand(p.genCommand("restore", p.backups+"/"+name), p.t.Output())
 	restore.waitFor("Boot these")
-	p.boot(productionPlanes...)
+	p.boot(p.controlPlanes...)
 	restore.end(0)
 	p.ready(p.on()...)
 	p.oneInit()

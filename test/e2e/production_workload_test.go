@@ -29,10 +29,10 @@ func (p *production) startClient(request func(address string, number int) error)
 	sender.Go(func() {
 		node := 0
 		for number := 1; ctx.Err() == nil; number++ {
-			err := request(nodeAddress(productionWorkers[node]), number)
+			err := request(nodeAddress(p.workers[node]), number)
 			c.note(number, err)
 			if err != nil {
-				node = (node + 1) % len(productionWorkers)
+				node = (node + 1) % len(p.workers)
 			}
 			time.Sleep(time.Second)
 		}

@@ -8,7 +8,7 @@ spec:
     virtualIP: 10.77.0.100
     ignorePreflightErrors: [SystemVerification]
     etcd: {extraArgs: {heartbeat-interval: "300", election-timeout: "3000"}}
-    # Five machines share two cores, so a leader may be late to renew its Lease.
+    # The machines share two cores, so a leader may be late to renew its Lease.
     controllerManager: {extraArgs: {leader-elect-lease-duration: 60s, leader-elect-renew-deadline: 45s, leader-elect-retry-period: 8s}}
     scheduler: {extraArgs: {leader-elect-lease-duration: 60s, leader-elect-renew-deadline: 45s, leader-elect-retry-period: 8s}}
     patches:
