@@ -95,7 +95,7 @@ func (a *managed) endRotation() {
 	must(a.t, os.RemoveAll(a.onComputer("out")))
 	a.command(0, "render")
 	a.says(a.kubectlWith(a.onComputer("bob.kubeconfig"), "get", "nodes"), "Forbidden")
-	a.says(a.command(3, a.withSpec("old.yaml", "kubeconfig")...), "secrets were rotated")
+	a.says(a.command(3, a.withSpec("old.yaml", "kubeconfig", "denied.kubeconfig")...), "secrets were rotated")
 	a.says(a.command(3, a.withSpec("old.yaml", "status", "-check", "-secrets", "monitor.secrets")...), "secrets were rotated")
 	for _, plane := range a.planes() {
 		a.says(a.callWithBootConfigs("out", plane), "^(200 )+$")

@@ -126,9 +126,17 @@ func (p *production) workloadWorks() {
 	}
 	p.await(soon, "^2$", "get", "deployment", "shop", "-o", "jsonpath={.status.readyReplicas}")
 
-	// The shop accepts connections from everywhere, but its own pods may open none.
-	address := p.query("get", "service", "shop", "-o", "jsonpath={.spec.clusterIP}")
-	request := []string{"--", "busybox", "sh", "-c", "busybox timeout 4 busybox wget -q -O- http://" + address + "/ || echo denied"}
-	p.await(soon, "^shop-", append([]string{"-n", "flux-system", "exec", "deployment/controller"}, request...)...)
-	p.says(p.query(append([]string{"exec", "deployment/shop"}, request...)...), "^denied\n$")
+	// The shop accepts connections from everywhere, but its own pods may open none. Its Service would not show that,
+	// because a pod may always reach itself.
+	get := func(namespace, deployment, address string) []string {
+		script := "busybox timeout 4 busybox wget -q -O- http://" + address + "/ || echo denied"
+		return []string{"-n", namespace, "exec", "deployment/" + deployment, "--", "busybox", "sh", "-c", script}
+	}
+	shop := p.query("get", "service", "shop", "-o", "jsonpath={.spec.clusterIP}")
+	p.await(soon, "^shop-", get("flux-system", "controller", shop)...)
+	p.await(soon, "^2$", "-n", "flux-system", "get", "deployment", "controller", "-o", "jsonpath={.status.readyReplicas}")
+	controller := p.query("-n", "flux-system", "get", "pods", "--field-selector=status.phase=Running", "-o",
+		"jsonpath={.items[0].status.podIP}")
+	p.await(soon, "^controller-", get("flux-system", "controller", controller)...)
+	p.says(p.query(get("default", "shop", controller)...), "^denied\n$")
 }
