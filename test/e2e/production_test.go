@@ -36,7 +36,7 @@ func TestProduction_Recovery(t *testing.T) {
 func (p *production) start() {
 	p.create()
 	p.startWorkload()
-	p.query("-n", "flux-system", "scale", "deployment", "controller", "--replicas=2")
+	p.scaleController()
 	p.query("label", "node", "w1", "example.com/rack=b")
 	p.hold("boot")
 	p.step("Idle", func() {})
@@ -67,6 +67,11 @@ func (p *production) helm(args string) string {
 	return p.shell("helm --kubeconfig " + absolute(p.machine("cp1").path("etc/kubernetes/admin.conf")) + " -n flux-system " + args)
 }
 
+func (p *production) scaleController() {
+	p.t.Helper()
+	p.query("-n", "flux-system", "scale", "deployment", "controller", "--replicas=2")
+}
+
 func (p *production) keepsOutsideChanges() {
 	p.t.Helper()
 	p.says(p.query("-n", "flux-system", "get", "deployment", "controller", "-o", "jsonpath={.spec.replicas}"), "^2$")
@@ -91,6 +96,7 @@ func (p *production) changesCiliumValue() {
 func (p *production) upgradesChartFromOutside() {
 	p.helm("upgrade flux " + fluxChart + " --version " + newerFlux + " --reuse-values --server-side=false")
 	p.fluxVersion = newerFlux
+	p.scaleController() // Helm has reset the count
 	p.change(`worker: {labels: {example.com/disk: ssd}}`)
 	p.says(p.apply(0, "-yes"), "flux-system/flux has drifted")
 	p.says(p.query("get", "nodes", "-l", "example.com/disk=ssd", "-o", "name"), fmt.Sprintf(`^(node/w\d\n){%d}$`, len(p.workers)))
