@@ -34,7 +34,7 @@ func newProduction(t *testing.T, controlPlanes, workers []string) *production {
 	must(t, os.RemoveAll(c.kept))
 	t.Cleanup(c.keepResult)
 	c.system = debianWith("")
-	c.system.layers = []string{site.trust, applyBuild + "/debian13/mirror/image", applyBuild + "/debian13/root"}
+	c.system.layers = []string{"machines/production/root", site.trust, applyBuild + "/debian13/mirror/image", applyBuild + "/debian13/root"}
 	c.system.kubectl = prebuilt + "/bin/kubectl"
 	a := &managed{cluster: c, site: site, computer: folder, web: shopURL(nodeAddress("w1")), base: "example.yaml"}
 	programs := []string{
