@@ -36,16 +36,15 @@ helm: {url: "https://`+mirror+`/helm.tar.gz", sha256: "`+digest(t, applyBuild+"/
 // Two control planes get new secrets, and a third one joins. Then all three get new secrets: undisturbed, with gen killed
 // after each phase, and with a power cut in each job.
 func TestApply_RotationThree(t *testing.T) {
-	a := newManaged(t, takesPods, "cp2", "cp3")
+	a := newManaged(t, takesPods, "cp2")
 	a.gen()
-	all := []string{"cp1", "cp2", "cp3"}
-	for _, name := range all {
-		a.machine(name)
-	}
 	a.up("cp1", "cp2")
+	a.addNode("cp3")
 	a.part("Two", func() { a.says(a.rotateSecrets(), "cp3 .*needs a new boot config") })
+	a.apply(0, "-yes")
+	a.command(0, "render")
 	a.boot("cp3")
-	a.ready(all...)
+	a.ready(a.on()...)
 	a.healthy()
 	a.part("Killed", a.resumesKilledRotation)
 	a.part("PowerCuts", a.resumesRotationAfterPowerCuts)
