@@ -8,6 +8,7 @@ import (
 
 	"muster/internal/base/pick"
 	"muster/internal/base/shell"
+	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/apply/drift"
 )
@@ -132,9 +133,15 @@ func (p *clusterPlanner) planInstallation(a addon, found inspection) {
 				scaled.Replicas, shell.Word(a.name))
 		}
 	}
-	if path.Base(a.name) == "cilium" {
+	if path.Base(a.name) == "cilium" && !restartsAgents(p.addonFiles[a.valuesDigest]) {
 		p.plan.Warnings.Add("", "Cilium's agents read most values only when they start: the value rollOutCiliumPods: true restarts them")
 	}
+}
+
+// restartsAgents reports whether Cilium's values make the chart restart its agents after a change.
+func restartsAgents(values []byte) bool {
+	set, unreadable := decode.HelmValues(values)
+	return unreadable == nil && set["rollOutCiliumPods"] == true
 }
 
 // versions returns the end of the plan's line.
@@ -156,7 +163,7 @@ func (p *clusterPlanner) warnOfRemovedAddons(wanted []addon) {
 			advice = "Helm cannot move a release, so the new one fails if both have the same cluster-scoped objects; " +
 				`see docs/addon-upgrades.md, "Move a chart to another namespace"`
 		case len(p.addons) > 0: // another namespace or file name makes another add-on
-			advice = "if a new add-on takes its place, do not delete it as a whole, because they may share objects such as CRDs"
+			advice = "if a new add-on replaces it, do not delete it as a whole, because they may share objects such as CRDs"
 		}
 		p.plan.Warnings.Addf("", "the add-on %s has left the spec, and stays in the cluster: %s", name, advice)
 	}

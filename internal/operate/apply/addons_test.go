@@ -37,3 +37,13 @@ func TestAddonWithAnotherNameMayShareItsObjects(t *testing.T) {
 	}
 	says(t, c.to(Config{Common: dryRun}), "one/v1.yaml has left the spec.*remove it with")
 }
+
+func TestWarnsUnlessCiliumRestarts(t *testing.T) {
+	with := func(values string) string {
+		return `charts: [{name: cilium, chart: "https://example.com/cilium.tgz", sha256: ` + strings.Repeat("a", 64) +
+			", values: " + values + "}]"
+	}
+	c := start(t, with("{edition: 1}"))
+	says(t, c.to(Config{Common: dryRun}, with("{edition: 2}")), "install the add-on", "warning: Cilium's agents")
+	says(t, c.to(Config{Common: dryRun}, with("{rollOutCiliumPods: true}")), "install the add-on", "!Cilium's agents")
+}
