@@ -94,7 +94,7 @@ func (p *Profile) Extension(architecture string) Program {
 	return p.Keepalived.program(source, kube.Version{})
 }
 
-// program is what a machine fetches from a source. Its digest is the source's own one, or the one that muster knows.
+// program is what a machine fetches from a source. Its digest is the source's own one, or the one that Muster supports.
 func (b Binary) program(source Source, version kube.Version) Program {
 	url := version.Fill(source.URL.V)
 	p := Program{Path: b.Path.V, URL: url, Digest: digests()[url]}

@@ -67,7 +67,7 @@ func TestReleasedDigests(t *testing.T) {
 	}
 }
 
-// TestDigestOfProfile: a profile can leave out the digests that muster knows, and its own one comes first.
+// TestDigestOfProfile: a profile can leave out the digests that Muster supports, and its own one comes first.
 func TestDigestOfProfile(t *testing.T) {
 	const known = "https://dl.k8s.io/release/v1.36.4/bin/linux/amd64/kubeadm"
 	own := strings.Repeat("a", 64)

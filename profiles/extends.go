@@ -126,7 +126,7 @@ func base(read decode.ReadFunc, extends text, file string, above []decode.File, 
 	case err == nil && !bytes.Equal(above[same].Text, data): // a file of the user's own that is called like a built-in one
 		return decode.File{Name: "built-in " + next, Text: data}, true
 	case err == nil:
-		return refuse("extend another profile, or write the keys out", "%s extends this file in turn", name)
+		return refuse("extend another profile, or repeat the keys instead", "%s extends this file in turn", name)
 	case IsPath(name):
 		return refuse("name a built-in profile, or a file by its path from this one", "the profile cannot be read: %v", err)
 	case path:

@@ -120,17 +120,17 @@ func TestExtendsReportsAtTheLine(t *testing.T) {
 		"unknown name": {"extends: debian12-containrd\n", "",
 			`mine.yaml:1:10: extends: there is no profile "debian12-containrd"; did you mean debian12-containerd?`},
 		"path without its ./": {"extends: other.yaml\n", "",
-			"mine.yaml:1:10: extends: a profile's path starts with ./, ../ or /; write ./other.yaml"},
+			"mine.yaml:1:10: extends: a profile's path starts with ./, ../ or /; use ./other.yaml"},
 		"address": {"extends: https://example.com/other.yaml\n", "",
-			"mine.yaml:1:10: extends: a profile's path starts with ./, ../ or /; download the file, and write its path"},
+			"mine.yaml:1:10: extends: a profile's path starts with ./, ../ or /; download the file, and use its path"},
 		"missing file": {"extends: ./none.yaml\n", "",
 			"mine.yaml:1:10: extends: the profile cannot be read: open none.yaml: " +
 				"no such file or directory; name a built-in profile, or a file by its path from this one"},
 		"itself": {"extends: ./mine.yaml\n", "",
-			"mine.yaml:1:10: extends: ./mine.yaml extends this file in turn; extend another profile, or write the keys out"},
+			"mine.yaml:1:10: extends: ./mine.yaml extends this file in turn; extend another profile, or repeat the keys instead"},
 		"in a circle": {"extends: ./other.yaml\n", "extends: ./mine.yaml\n",
-			"other.yaml:1:10: extends: ./mine.yaml extends this file in turn; extend another profile, or write the keys out"},
-		"no name": {"extends: [a]\n", "", "mine.yaml:1:10: extends: a string is expected here, not a list; write for example extends: " +
+			"other.yaml:1:10: extends: ./mine.yaml extends this file in turn; extend another profile, or repeat the keys instead"},
+		"no name": {"extends: [a]\n", "", "mine.yaml:1:10: extends: a string is expected here, not a list; use, for example, extends: " +
 			"debian12-containerd"},
 		"an unknown key, and an unknown profile": {"extends: suse\nmodulse: []\n", "",
 			`mine.yaml:1:10: extends: there is no profile "suse"; ` + Instead("suse", AllNames()) +
@@ -138,22 +138,22 @@ func TestExtendsReportsAtTheLine(t *testing.T) {
 		"a mistake in the other file": {"extends: ./other.yaml\n", head + "runtime: dokcer\n",
 			`other.yaml:3:10: runtime: "dokcer" is not known here; did you mean docker? It may be containerd, docker, crio`},
 		"a required key taken away": {head + "paths:\n  scripts: null\n", "",
-			"mine.yaml:4:3: paths.scripts: is missing; write for example scripts: /usr/local/lib/muster"},
+			"mine.yaml:4:3: paths.scripts: is missing; use, for example, scripts: /usr/local/lib/muster"},
 		"a required block taken away": {head + "time: null\n", "",
-			"mine.yaml:1:1: time: is missing; write for example time: {service: systemd-timesyncd.service, kind: timesyncd}"},
+			"mine.yaml:1:1: time: is missing; use, for example, time: {service: systemd-timesyncd.service, kind: timesyncd}"},
 		"an item that lacks a key": {head + "files:\n  - {path: /etc/a}\n", "",
-			"mine.yaml:4:5: files[0].contents: is missing; write for example contents: \"\""},
+			"mine.yaml:4:5: files[0].contents: is missing; use, for example, contents: \"\""},
 		"a new entry that lacks a key": {head + "time: {others: {x: {kind: chrony}}}\n", "",
-			"mine.yaml:3:20: time.others.x.service: is missing; write for example service: systemd-timesyncd.service"},
+			"mine.yaml:3:20: time.others.x.service: is missing; use, for example, service: systemd-timesyncd.service"},
 		"a key without a value": {head + "pxe:\n", "",
 			"mine.yaml:3:5: pxe: a mapping is expected here, not nothing (null); " +
-				"write for example pxe: {boot: {kernel: flatcar/flatcar_production_pxe.vmlinuz, source: the release's page}}, " +
-				"or leave the key out"},
+				"use, for example, pxe: {boot: {kernel: flatcar/flatcar_production_pxe.vmlinuz, source: the release's page}}, " +
+				"or remove the key"},
 		"nothing to take away": {head + "curlArgs: null\nfiles: [{path: /etc/a, contents: null}]\n", "",
-			"mine.yaml:3:1: warning: curlArgs: there is nothing here to take away; leave it out\n" +
-				"mine.yaml:4:9: warning: files[0]: there is nothing here to take away; leave it out"},
+			"mine.yaml:3:1: warning: curlArgs: there is nothing to remove here; remove it\n" +
+				"mine.yaml:4:9: warning: files[0]: there is nothing to remove here; remove it"},
 		"null where nothing is extended": {"name: null\ndescription: x\nformat: cloud-init\n", "", "mine.yaml:1:7: name: there is no " +
-			"value here (null); write for example name: debian12-containerd"},
+			"value here (null); use, for example, name: debian12-containerd"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, _, got := resolved(t, map[string]string{"mine.yaml": c.mine, "other.yaml": c.other})

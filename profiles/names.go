@@ -18,9 +18,9 @@ func IsPath(profile string) bool {
 // LooksLikePath reports whether somebody meant a path, but did not write ./ before it. The advice is what to write.
 func LooksLikePath(profile string) (advice string, looks bool) {
 	if strings.Contains(profile, "://") {
-		return "download the file, and write its path", true
+		return "download the file, and use its path", true
 	}
-	return "write ./" + profile, strings.Contains(profile, "/") || strings.HasSuffix(profile, ".yaml")
+	return "use ./" + profile, strings.Contains(profile, "/") || strings.HasSuffix(profile, ".yaml")
 }
 
 // system finds the name of the operating system at the start of a profile's name.
@@ -35,7 +35,7 @@ func Instead(name string, names []string) string {
 	if near != "" && problem.Distance(name, near) <= 2 { // a typing error
 		return "did you mean " + near + "?"
 	}
-	const own = "for another system write mine.yaml, with extends: %s and what differs, and name it with " +
+	const own = "for another OS create mine.yaml, with extends: %s and what differs, and select it with " +
 		"profile: ./mine.yaml; see docs/profile.md"
 	called := system.FindString(strings.ToLower(name))
 	related := slices.DeleteFunc(slices.Clone(names), func(n string) bool { return called == "" || system.FindString(n) != called })

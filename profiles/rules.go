@@ -40,11 +40,11 @@ func ruleRange(p *Profile, problems *problem.List) {
 			continue
 		}
 		readable = false
-		instead := fmt.Sprintf(`write MAJOR.MINOR, "1.%d" to "1.%d"`, kube.OldestMinor, kube.NewestMinor)
+		instead := fmt.Sprintf(`use MAJOR.MINOR, "1.%d" to "1.%d"`, kube.OldestMinor, kube.NewestMinor)
 		if m := minorOf.FindStringSubmatch(v.V); m != nil && kube.MinorOf(m[1]) > 0 {
-			instead = fmt.Sprintf("write %q", m[1])
+			instead = fmt.Sprintf("use %q", m[1])
 		}
-		problems.Errorf(v.At, instead, "%q is not a minor version that this muster knows", v.V)
+		problems.Errorf(v.At, instead, "%q is not a minor version that this gen supports", v.V)
 	}
 	if readable && newest.Set && kube.MinorOf(oldest.V) > kube.MinorOf(newest.V) {
 		problems.Errorf(oldest.At, "exchange min and max", "the oldest version, %s, is newer than the newest, %s", oldest.V, newest.V)
@@ -55,7 +55,7 @@ func ruleRange(p *Profile, problems *problem.List) {
 func ruleButane(p *Profile, problems *problem.List) {
 	if p.Format.V == "ignition" && !p.Butane.Known() && !p.Extends.Known() { // which a merged profile does not have
 		problems.Errorf(problem.At{Path: "butane", Line: p.Line, Column: p.Column},
-			"write for example butane: {variant: flatcar, version: 1.1.0}", "is missing")
+			"use, for example, butane: {variant: flatcar, version: 1.1.0}", "is missing")
 	}
 }
 
@@ -69,7 +69,7 @@ var programFolder = regexp.MustCompile(`^(/[A-Za-z0-9._-]+)+$`)
 func rulePath(p *Profile, problems *problem.List) {
 	for _, v := range []text{p.Paths.Scripts, p.Paths.Bin} {
 		if v.Set && !programFolder.MatchString(v.V) {
-			problems.Errorf(v.At, "write an absolute path of letters, digits, and . _ - /", "%q is not a folder for binaries", v.V)
+			problems.Errorf(v.At, "use an absolute path of letters, digits, and . _ - /", "%q is not a directory for binaries", v.V)
 		}
 	}
 	all := append([]text{p.Paths.KubeletEnvironment, p.Paths.IPVSModules, p.Paths.CNIBin, p.Time.Config}, p.Paths.ReadOnly.Items...)
@@ -81,7 +81,7 @@ func rulePath(p *Profile, problems *problem.List) {
 	}
 	for _, v := range all {
 		if v.Set && !strings.HasPrefix(v.V, "/") {
-			problems.Errorf(v.At, "write the whole path, which starts with /", "%q is not an absolute path", v.V)
+			problems.Errorf(v.At, "use the full path, which starts with /", "%q is not an absolute path", v.V)
 		}
 	}
 }
@@ -98,7 +98,7 @@ func ruleReadOnly(p *Profile, problems *problem.List) {
 	for _, v := range written {
 		for _, folder := range p.Paths.ReadOnly.Items {
 			if v.Set && folder.Set && strings.HasPrefix(v.V+"/", folder.V+"/") {
-				problems.Warnf(v.At, "write a path below /opt or /etc", "nothing can be written to %s, because %s is read-only", v.V,
+				problems.Warnf(v.At, "use a path below /opt or /etc", "nothing can be written to %s, because %s is read-only", v.V,
 					folder.V)
 				break
 			}
@@ -123,7 +123,7 @@ func rulePackageVersion(p *Profile, problems *problem.List) {
 	}
 	for _, name := range slices.Concat(p.Packages.Base.Items, p.Packages.Runtime.Items, p.Packages.Kubernetes.Items) {
 		if p.Packages.Manager.Set && strings.Contains(name.V, written) {
-			problems.Errorf(name.At, "write "+strings.Replace(name.V, written, right, 1), "%s does not read a version like this",
+			problems.Errorf(name.At, "use "+strings.Replace(name.V, written, right, 1), "%s does not read a version like this",
 				p.Packages.Manager.V)
 		}
 	}
@@ -148,7 +148,7 @@ func rulePlaceholder(p *Profile, problems *problem.List) {
 	for _, v := range all {
 		for _, found := range placeholder.FindAllString(v.V, -1) {
 			if found != "{version}" && found != "{minor}" {
-				problems.Errorf(v.At, "write {version} for MAJOR.MINOR.PATCH, or {minor} for MAJOR.MINOR", "%s stands for nothing here",
+				problems.Errorf(v.At, "use {version} for MAJOR.MINOR.PATCH, or {minor} for MAJOR.MINOR", "%s stands for nothing here",
 					found)
 				break
 			}
@@ -166,19 +166,19 @@ func ruleSource(p *Profile, problems *problem.List) {
 	for _, b := range p.allPrograms() {
 		for _, source := range b.Sources.Entries {
 			if url := source.Value.URL; url.Set && !webAddress.MatchString(url.V) {
-				problems.Errorf(url.At, "write it like https://dl.k8s.io/release/v1.34.4/bin/linux/amd64/kubeadm",
+				problems.Errorf(url.At, "use a URL such as https://dl.k8s.io/release/v1.34.4/bin/linux/amd64/kubeadm",
 					"this is not an http or https URL of a file")
 			}
 			if sum := source.Value.SHA256; sum.Set && !digest.MatchString(sum.V) {
-				problems.Errorf(sum.At, "write the 64 hexadecimal digits that sha256sum prints for the file",
+				problems.Errorf(sum.At, "use the 64 hexadecimal digits that sha256sum prints for the file",
 					"%d characters are not a SHA-256", len(sum.V))
 			}
 			url := source.Value.URL
 			known := b.program(source.Value, kube.Version{}).OrInRelease().Digest != ""
 			if url.Set && !source.Value.SHA256.Known() && !known && !placeholder.MatchString(url.V) {
 				problems.Errorf(problem.At{Path: source.Value.Path + ".sha256", Line: source.Value.Line, Column: source.Value.Column},
-					"write the 64 hexadecimal digits that sha256sum prints for the file",
-					"is missing, and muster does not know the digest of %s", url.V)
+					"use the 64 hexadecimal digits that sha256sum prints for the file",
+					"is missing, and Muster does not know the digest of %s", url.V)
 			}
 		}
 	}
@@ -200,10 +200,10 @@ func ruleDefaultVersion(p *Profile, problems *problem.List) {
 	case err != nil:
 		problems.Errorf(says.Default.At, "", "%v", err)
 	case oldest > 0 && newest >= oldest && !version.Between(oldest, newest):
-		problems.Errorf(says.Default.At, "write a version from min to max, or change these", "%s is not within %s to %s", says.Default.V,
+		problems.Errorf(says.Default.At, "use a version from min to max, or change these", "%s is not within %s to %s", says.Default.V,
 			says.Min.V, says.Max.V)
 	case len(pinned) > 0 && !slices.Contains(pinned, says.Default.V):
-		problems.Errorf(says.Default.At, "write one of "+strings.Join(pinned, ", ")+", or add its binaries",
+		problems.Errorf(says.Default.At, "use one of "+strings.Join(pinned, ", ")+", or add its binaries",
 			"there are no binaries of %s", says.Default.V)
 	}
 }
@@ -211,8 +211,8 @@ func ruleDefaultVersion(p *Profile, problems *problem.List) {
 // Rule: containerd.configVersion is 2 or 3.
 func ruleConfigVersion(p *Profile, problems *problem.List) {
 	if v := p.Containerd.ConfigVersion; v.Set && v.V != 2 && v.V != 3 {
-		problems.Errorf(v.At, "write 2 for containerd 1.x and 2.0, or 3 for 2.1 and later",
-			"muster writes no version %d of containerd's configuration", v.V)
+		problems.Errorf(v.At, "use 2 for containerd 1.x and 2.0, or 3 for 2.1 and later",
+			"Muster does not support version %d of containerd's configuration", v.V)
 	}
 }
 
@@ -227,7 +227,7 @@ func ruleInstallsKubernetes(p *Profile, problems *problem.List) {
 	if p.Packages.Known() {
 		at.Line, at.Column = p.Packages.Line, p.Packages.Column
 	}
-	problems.Warnf(at, "write packages.kubernetes, or binaries; without them it fits only images that have Kubernetes, "+
+	problems.Warnf(at, "set packages.kubernetes or binaries; without them it fits only images that have Kubernetes, "+
 		"and specs with packages: {preinstalled: true}", "nothing installs kubeadm, kubelet and kubectl")
 }
 
@@ -238,7 +238,7 @@ func ruleCRIDockerd(p *Profile, problems *problem.List) {
 		slices.ContainsFunc(p.Brings(), func(name string) bool { return strings.Contains(name, "cri-docker") }) {
 		return
 	}
-	problems.Warnf(p.Runtime.At, "write its package under packages.runtime and its unit under units, or extend debian12-docker",
+	problems.Warnf(p.Runtime.At, "list its package under packages.runtime and its unit under units, or extend debian12-docker",
 		"the kubelet reaches Docker only through cri-dockerd from Kubernetes 1.24 on, and nothing installs that")
 }
 
@@ -250,7 +250,7 @@ func ruleForwarding(p *Profile, problems *problem.List) {
 		if !at.Known() {
 			at = p.Sysctl.At
 		}
-		problems.Errorf(at, `write `+key+`: "1"`, "kubeadm refuses a machine that forwards no packets")
+		problems.Errorf(at, `set `+key+`: "1"`, "kubeadm refuses a machine that forwards no packets")
 	}
 }
 
@@ -262,9 +262,9 @@ func ruleArchitecture(p *Profile, problems *problem.List) {
 	check := func(at problem.At, name string) {
 		switch usual, known := architectures[name]; {
 		case !known:
-			problems.Errorf(at, "write amd64 or arm64", "%q is not an architecture that muster knows", name)
+			problems.Errorf(at, "use amd64 or arm64", "%q is not an architecture that Muster supports", name)
 		case usual != "":
-			problems.Errorf(at, "write "+usual, "%s has another name here", name)
+			problems.Errorf(at, "use "+usual, "%s has another name here", name)
 		}
 	}
 	for _, v := range p.Packages.Architectures.Items {
@@ -286,8 +286,8 @@ func ruleClock(p *Profile, problems *problem.List) {
 		services = append(services, other.Value)
 	}
 	missing := func(s TimeService, key, example string) {
-		problems.Errorf(problem.At{Path: s.Path + "." + key, Line: s.Line, Column: s.Column}, "write for example "+key+": "+example+
-			", or leave both out", "kind and config set the time servers together, and one is missing")
+		problems.Errorf(problem.At{Path: s.Path + "." + key, Line: s.Line, Column: s.Column}, "use, for example, "+key+": "+example+
+			", or remove both", "kind and config set the time servers together, and one is missing")
 	}
 	for _, s := range services {
 		switch {
@@ -304,13 +304,13 @@ func ruleHold(p *Profile, problems *problem.List) {
 	switch hold := p.Packages.Hold; p.Packages.Manager.V {
 	case "yum":
 		if len(hold.Items) > 0 {
-			problems.Errorf(hold.At, "write exclude: ["+strings.Join(decode.Strings(hold), ", ")+"] in the repository that has them",
+			problems.Errorf(hold.At, "set exclude: ["+strings.Join(decode.Strings(hold), ", ")+"] in the repository that has them",
 				"yum does not read hold")
 		}
 	case "apt":
 		for _, r := range p.Packages.Repositories.Items {
 			if len(r.Exclude.Items) > 0 {
-				problems.Errorf(r.Exclude.At, "write packages.hold: ["+strings.Join(decode.Strings(r.Exclude), ", ")+"]",
+				problems.Errorf(r.Exclude.At, "set packages.hold: ["+strings.Join(decode.Strings(r.Exclude), ", ")+"]",
 					"apt does not read exclude")
 			}
 		}

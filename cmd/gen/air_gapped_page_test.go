@@ -77,7 +77,7 @@ func TestAirGappedPage(t *testing.T) {
 				bash.Dir = filepath.Dir(specFile)
 				bash.Stderr = &said
 				out, err := bash.Output()
-				if err != nil || strings.Contains(said.String(), "not in the list") {
+				if err != nil || strings.Contains(said.String(), "not listed") {
 					t.Fatalf("%s: %v\n%s", script, err, said.String())
 				}
 				return string(out)

@@ -17,10 +17,10 @@ func noArguments(c *cobra.Command, args []string) error {
 	}
 	word := args[0]
 	if isSpec(word) && c.Flags().Lookup("spec") != nil {
-		return wrongUsage("write -spec in front of %s", word)
+		return wrongUsage("put -spec before %s", word)
 	}
 	if !c.HasSubCommands() {
-		return wrongUsage("%s takes no arguments: leave out %q", c.Name(), word)
+		return wrongUsage("%s takes no arguments: remove %q", c.Name(), word)
 	}
 	var names []string
 	for _, sub := range c.Commands() {
@@ -34,7 +34,7 @@ func noArguments(c *cobra.Command, args []string) error {
 	case slices.Contains(names, near):
 		return wrongUsage("%q is not a command, did you mean %q?", word, near)
 	case c.HasParent():
-		return wrongUsage("%q is not a command: write one of %s", word, strings.Join(names, ", "))
+		return wrongUsage("%q is not a command: use one of %s", word, strings.Join(names, ", "))
 	default:
 		return wrongUsage("%q is neither a flag nor a command", word)
 	}
@@ -52,14 +52,13 @@ var otherCommands = map[string]string{
 const (
 	atFirstBoot = "machines read their user-data at their first boot. Boot each machine with its own boot config, which " +
 		"gen -spec cluster.yaml -out out/ renders"
-	byApply = "change the spec, and gen apply takes the running cluster to it; " +
-		"for a newer gen see docs/install.md"
+	byApply      = "edit the spec, and run gen apply to update the running cluster; to update gen, see docs/install.md"
 	byKubeconfig = "gen kubeconfig writes the configuration for kubectl"
-	bySpec       = "add the machine to the spec, run gen render, and boot it with its user-data: it joins by itself"
-	byRemove     = "gen remove takes a machine out of the cluster. gen down -delete deletes the virtual machines of gen up"
-	byPatch      = "gen apply -patch -reboot installs the system's updates, and reboots the machines that need it"
-	byHand       = "gen status shows when the certificates expire, and docs/upgrade.md says how to renew them"
-	byPage       = "gen status shows what a machine waits for, and docs/troubleshooting.md says what to do about it"
+	bySpec       = "add the machine to the spec, run gen render, and boot it with its user-data: it joins automatically"
+	byRemove     = "gen remove removes a machine from the cluster. gen down -delete deletes the virtual machines of gen up"
+	byPatch      = "gen apply -patch -reboot installs OS updates, and reboots the machines that need it"
+	byHand       = "gen status shows when the certificates expire; to renew them, see docs/upgrade.md"
+	byPage       = "gen status shows what a machine is waiting for; for fixes, see docs/troubleshooting.md"
 )
 
 // notOfGen answers words for what gen does not do, with the way to do it.
@@ -89,7 +88,7 @@ func arguments(least, most int, what string) cobra.PositionalArgs {
 		case len(args) == 0:
 			return wrongUsage("%s needs %s", c.Name(), what)
 		case len(args) > most && isSpec(args[0]) && c.Flags().Lookup("spec") != nil:
-			return wrongUsage("write -spec in front of %s", args[0])
+			return wrongUsage("put -spec before %s", args[0])
 		default:
 			return wrongUsage("%s takes %s, not %d", c.Name(), what, len(args))
 		}

@@ -18,7 +18,7 @@ func (o *options) backup() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup -spec cluster.yaml FILE",
 		Short: "Fetch a new, encrypted backup of the cluster",
-		Long: `backup has a control plane take a backup, verifies it, and writes it to FILE. If FILE is a folder, the name gets a
+		Long: `backup has a control plane take a backup, verifies it, and writes it to FILE. If FILE is a directory, the name gets a
 timestamp. A backup has etcd's snapshot, the cluster's CAs and keys, the keys of encryption at rest, and what was revoked.
 Only cluster.secrets decrypts it, so keep a copy of that elsewhere. gen restore brings the cluster back from it.
 

@@ -94,7 +94,7 @@ func TestBackupThatIsNeededIsNotReplaced(t *testing.T) {
 		why    string
 		change func()
 	}{
-		{"of another cluster .* may be an empty one", func() { d.makes(planetest.New(t, d.authority, "cp1"), "file") }},
+		{"belongs to another cluster .* may be an empty one", func() { d.makes(planetest.New(t, d.authority, "cp1"), "file") }},
 		{"etcd had no leader", func() { d.plane.Leaderless.Store(true) }},
 		{"etcd had the alarm CORRUPT", func() { d.plane.Corrupt.Store(true) }},
 		{"newer data, up to etcd's revision 100", func() { d.setRevision(99) }},
@@ -225,7 +225,7 @@ func TestBackupsInAFolderAllStay(t *testing.T) {
 		}
 	}
 	d.replace(planetest.New(t, d.authority, "cp1"))
-	d.gen(0, `warning: keep far/k8s_\S+: it is of another cluster`, "backup", "far")
+	d.gen(0, `warning: keep far/k8s_\S+: it belongs to another cluster`, "backup", "far")
 	if all, _ := filepath.Glob("far/*"); len(all) != 3 {
 		t.Errorf("the folder has %v", all)
 	}
@@ -280,7 +280,7 @@ func TestSignerOutsideTheSpecIsNotCalledGood(t *testing.T) {
 	removed := planetest.New(t, d.authority, "removed")
 	removed.Now = func() time.Time { return d.options(io.Discard).now().AddDate(1, 0, 0) }
 	d.makes(removed, "file")
-	d.gen(3, `its signer removed is no control plane of the spec.*add -signer removed`, "backup", "-check", "file")
+	d.gen(3, `its signer removed is not a control plane of the spec.*add -signer removed`, "backup", "-check", "file")
 	d.gen(3, `add -signer removed`, "restore", "-signer", "cp1", "file")
 	d.gen(0, `file is good.*warning: its time is in the future`, "backup", "-check", "-signer", "removed", "file")
 	d.gen(3, `file is good.*cp1 answers`, "restore", "-signer", "removed", "file")

@@ -109,7 +109,7 @@ func (o *options) execute(ctx context.Context, args []string) error {
 	}
 	if len(args) == 0 {
 		if _, err := os.Stat(unnamedSpec()); err == nil {
-			return wrongUsage("write %s render to render %s; %[1]s -help lists all commands", self(), unnamedSpec())
+			return wrongUsage("run %s render to render %s; %[1]s -help lists all commands", self(), unnamedSpec())
 		}
 		root.SetOut(o.stderr)
 		return errors.Join(root.Help(), errHelp)

@@ -13,7 +13,7 @@ import (
 )
 
 // errDiffers ends a run of gen diff that has shown differences.
-var errDiffers = fmt.Errorf("the output folder would change (%w)", errProblems)
+var errDiffers = fmt.Errorf("the output directory would change (%w)", errProblems)
 
 func (o *options) diff() *cobra.Command {
 	full := false
@@ -55,7 +55,7 @@ func (o *options) showDiff(ctx context.Context, full bool, machine []string) err
 	}
 	if len(machine) > 0 && !report.Only(machine[0]) {
 		if isSpec(machine[0]) {
-			return wrongUsage("write -spec in front of %s", machine[0])
+			return wrongUsage("put -spec before %s", machine[0])
 		}
 		return wrongUsage("neither the spec nor %s has a node or pool %q", o.out, machine[0])
 	}

@@ -23,12 +23,12 @@ import (
 func (o *options) explain() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "explain -spec cluster.yaml FILE[:LINE] | FIELD",
-		Short: "Say where a file of the output folder, or one line of it, comes from; or describe a field",
-		Long: `explain says which line of the spec, which profile and which template a file of the output folder, or one line of
-it, comes from. It names each value that would change the file if it were another one; those that are not in the spec
-are shown as defaults. It writes nothing. Lines and values from private files are REDACTED unless you add -reveal.
+		Short: "Show where a generated file or line comes from, or describe a field",
+		Long: `explain shows which line of the spec, which profile and which template a generated file, or one line of it, comes
+from. It lists each value that affects the file; values that are not in the spec are shown as defaults.
+It writes nothing. Lines and values from private files are REDACTED unless you add -reveal.
 
-FILE is a path of a file in the output folder, or its path below that:
+FILE is the path of a file in the output directory, or its path relative to that directory:
 
   gen explain -spec cluster.yaml out/nodes/k8s-node1/files/etc/hosts:8
   gen explain -spec cluster.yaml nodes/k8s-master/user-data
@@ -43,7 +43,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 		RunE:              func(c *cobra.Command, args []string) error { return o.explainFieldOrFile(c, args[0]) },
 	}
 	o.specFlags(c)
-	c.Flags().StringVar(&o.out, "out", "out", "folder that FILE is in")
+	c.Flags().StringVar(&o.out, "out", "out", "directory that contains FILE")
 	c.Flags().BoolVar(&o.reveal, "reveal", false, "print lines and values from private files")
 	return c
 }

@@ -114,8 +114,8 @@ func (o *options) tellUploads(r *generate.Result) {
 			continue
 		}
 		if o.target.chosen == local.Virtual && !layout.HasDigest(u.Path) { // the binary of another release would block real control planes
-			fmt.Fprintf(o.stderr, "gen: the virtual control planes fetch the rendezvous binary from %s, as the real ones do. If another "+
-				"release of gen has written that binary, do not replace it: leave delivery: url and platform out in a copy of the spec\n",
+			fmt.Fprintf(o.stderr, "gen: the virtual control planes download the rendezvous binary from %s, like the real ones. If that "+
+				"binary is from another release of gen, do not replace it: use a copy of the spec without delivery: url and platform\n",
 				u.URL)
 			continue
 		}
@@ -141,8 +141,8 @@ func (o *options) tellOfFolder(w project.Written) {
 		fmt.Fprintf(o.stderr, "gen: %s had been edited manually and was %s\n", filepath.Join(o.out, name), became)
 	}
 	for _, name := range w.Strangers {
-		fmt.Fprintf(o.stderr, "gen: the spec has no machine for %s, which may hold credentials: "+
-			"remove it, if you do not keep files of your own there\n", name)
+		fmt.Fprintf(o.stderr, "gen: the spec has no machine for %s, which may contain credentials: delete it, unless you keep your own "+
+			"files there\n", name)
 	}
 	if left := w.Leftovers; len(left) > 0 {
 		fmt.Fprintf(o.stderr, "gen: an earlier version of gen was killed while it wrote %s, and left %s, where credentials can be: "+

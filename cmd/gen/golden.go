@@ -47,7 +47,7 @@ Exit codes: 0 success, 1 an invalid spec, 2 wrong usage, 3 any other error, 4 -c
 		Args: noArguments,
 		RunE: func(c *cobra.Command, _ []string) error {
 			if c.Flags().Changed("against") && (flags.against == "" || strings.HasPrefix(flags.against, "-")) {
-				return wrongUsage("-against names no commit: write a branch or a tag, such as origin/main")
+				return wrongUsage("-against is empty: specify a branch or a tag, such as origin/main")
 			}
 			return o.writeGolden(c.Context(), flags)
 		},
@@ -65,7 +65,7 @@ Exit codes: 0 success, 1 an invalid spec, 2 wrong usage, 3 any other error, 4 -c
 func (o *options) writeGolden(ctx context.Context, flags goldenFlags) error {
 	folder := flags.folder
 	if folder == "" {
-		return wrongUsage("-out names no folder")
+		return wrongUsage("-out is empty: specify a directory")
 	}
 	var g project.Golden
 	result, err := o.reported(func(problems *problem.List) (_ *generate.Result, err error) {

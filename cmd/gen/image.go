@@ -28,7 +28,7 @@ The scripts contain no secrets, and this command does not need the secrets file.
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
 			if folder == "" {
-				return wrongUsage("-out names no folder")
+				return wrongUsage("-out is empty: specify a directory")
 			}
 			result, err := o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
 				r, err := o.project().Check(c.Context(), problems)
@@ -41,14 +41,14 @@ The scripts contain no secrets, and this command does not need the secrets file.
 		},
 	}
 	o.specFlags(c)
-	c.Flags().StringVar(&folder, "out", "image", "folder to write")
+	c.Flags().StringVar(&folder, "out", "image", "output directory")
 	return c
 }
 
 func (o *options) writeImageScripts(folder string, result *generate.Result, names []string) error {
 	say := o.hinter(result)
 	if ca := result.MissingCA(); ca != "" {
-		return fmt.Errorf("the scripts need the registry's CA %s, which is not at hand: bring it, or commit it, since it is public", ca)
+		return fmt.Errorf("the scripts need the registry's CA %s, which is missing: copy it here, or commit it, because it is public", ca)
 	}
 	machines, err := named(result.Machines, names)
 	if err != nil {

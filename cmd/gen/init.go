@@ -108,7 +108,7 @@ func (o *options) complete(c *starter.Choices) (err error) {
 	var unread []error
 	c.Keys, unread = starter.OwnKeys()
 	for _, err := range unread {
-		fmt.Fprintf(o.stderr, "gen: the spec may lack one of your SSH keys: %v\n", err)
+		fmt.Fprintf(o.stderr, "gen: one of your SSH keys may be missing from the spec: %v\n", err)
 	}
 	if asks && len(c.Keys) == 0 {
 		c.Keys = o.askForKey(in)

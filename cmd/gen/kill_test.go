@@ -501,7 +501,7 @@ func noRight(t *testing.T, gen string) {
 		t.Fatal(err)
 	}
 	code, said := asNobody(p.args("large.yaml")...)
-	p.refused(code, said, "out: cannot chmod ", ": operation not permitted: run gen as the owner of the folder, or choose another -out")
+	p.refused(code, said, "out: cannot chmod ", ": operation not permitted: run gen as the owner of the directory, or choose another -out")
 	if err := os.Chmod(p.path("out"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -609,10 +609,10 @@ func symlinksInOut(t *testing.T, gen string) {
 		says string
 	}{
 		"nodes/cp1/user-data": {exitGood, "out/nodes/cp1/user-data had been edited manually and was replaced"},
-		"nodes/cp1": {exitOther, "not written by muster and in the way of the new tree: nodes/cp1: move that " +
-			"elsewhere (what gen wrote on another branch can go) or choose another -out"},
-		"nodes": {exitOther, "not written by muster and in the way of the new tree: nodes: move that elsewhere " +
-			"(what gen wrote on another branch can go) or choose another -out"},
+		"nodes/cp1": {exitOther, "gen did not write, and that are in the way: nodes/cp1: move them " +
+			"elsewhere (files that gen wrote on another branch can be deleted), or choose another -out"},
+		"nodes": {exitOther, "gen did not write, and that are in the way: nodes: move them elsewhere " +
+			"(files that gen wrote on another branch can be deleted), or choose another -out"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p := filled(t, gen)
@@ -648,7 +648,7 @@ func outOverSpec(t *testing.T, gen string) {
 	before := snapshot(t, p.folder)
 	for _, out := range []string{p.folder, filepath.Dir(p.folder), p.path("small.yaml"), p.path("out/.."), "/"} {
 		code, said := p.run("-spec", p.path("small.yaml"), "-secrets", p.path("k8s.secrets"), "-out", out)
-		p.refused(code, said, "gen: -out "+out+" holds the spec itself: choose a folder of its own")
+		p.refused(code, said, "gen: -out "+out+" contains the spec itself: choose a separate directory")
 	}
 	// gen reads the bundle before it writes anything, and never replaces it by a tree.
 	aside := p.path("aside")

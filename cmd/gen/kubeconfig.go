@@ -79,7 +79,7 @@ func checkUser(name string) (string, error) {
 
 func (o *options) revokeAccess(ctx context.Context, a access) error {
 	if a != (access{revoke: a.revoke}) {
-		return wrongUsage("-revoke takes a name and writes no file: leave out the rest")
+		return wrongUsage("-revoke takes only a name: remove the other arguments")
 	}
 	name, err := checkUser(a.revoke)
 	if err != nil {
@@ -104,7 +104,7 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 	if a.user == "" {
 		login, err := user.Current()
 		if err != nil {
-			return wrongUsage("your login name is not known: write -user NAME")
+			return wrongUsage("cannot determine your login name: add -user NAME")
 		}
 		a.user = login.Username[strings.LastIndex(login.Username, `\`)+1:]
 	}
@@ -164,7 +164,7 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 func usualKubeconfig(cluster string, merge bool) (string, error) {
 	home, err := os.UserHomeDir()
 	if err != nil {
-		return "", wrongUsage("you have no home folder: name a file")
+		return "", wrongUsage("you have no home directory: specify a file")
 	}
 	if merge {
 		return filepath.Join(home, ".kube", "config"), nil

@@ -46,10 +46,10 @@ URLs, followed by the suite and components for apt. For charts, Helm's flags fol
 For items that gen cannot determine, such as the images in a chart, it prints a command on stderr that lists them.`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) == 0 {
-				return wrongUsage("say what to list: images, packages, urls or charts")
+				return wrongUsage("specify what to list: images, packages, urls or charts")
 			}
 			if !slices.Contains([]string{"images", "packages", "urls", "charts"}, args[0]) {
-				return wrongUsage("%q cannot be listed: write images, packages, urls or charts", args[0])
+				return wrongUsage("%q cannot be listed: use images, packages, urls or charts", args[0])
 			}
 			return nil
 		},
@@ -147,8 +147,8 @@ func (o *options) tellUnknown(what string, found mirror.List, r *generate.Result
 			say("gen list charts prints the charts from registries and Helm repositories")
 		}
 		if len(found.KeyCopies) > 0 {
-			say("a package key is listed for several minor versions, because only some have its extended copy. Leave out those " +
-				"that do not exist: see \"Package keys\" in docs/air-gapped.md")
+			say("a package key is listed for several minor versions, because only some have its extended copy. Skip the URLs that do not " +
+				"exist: see \"Package keys\" in docs/air-gapped.md")
 		}
 	case "images":
 		if known := kube.NewestWithImages(version.Minor); version.Compare(known) > 0 {

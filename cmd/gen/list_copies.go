@@ -50,8 +50,8 @@ func (o *options) printCopies(what string, r *generate.Result, machines []plan.M
 		lines = append(lines, strings.TrimSpace(c.From+" "+to+" "+further))
 	}
 	if len(others) > 0 {
-		fmt.Fprintf(o.stderr, "gen: these are not in the list, because the spec has no mirror for them, or gen does not know their "+
-			"publisher. Machines ask for them here:\n  %s\n", strings.Join(others, "\n  "))
+		fmt.Fprintf(o.stderr, "gen: these are not listed, because the spec has no mirror for them, or gen does not know their upstream. "+
+			"Machines download them from:\n  %s\n", strings.Join(others, "\n  "))
 	}
 	if o.format == "json" {
 		return o.encode(objects)

@@ -30,8 +30,8 @@ func newOptions(stdout, stderr io.Writer) *options {
 func (o *options) main() {
 	fault.Handle(func(what string) {
 		o.bar.clear()
-		fmt.Fprintf(o.stderr, "gen: internal error: this is gen's own fault. Please report it with your command and the next line:\n"+
-			"gen: %s, in gen %s\n", what, o.release)
+		fmt.Fprintf(o.stderr, "gen: internal error: this is a bug in gen. Please report it with your command and the next line:\ngen: "+
+			"%s, in gen %s\n", what, o.release)
 		os.Exit(exitOther)
 	})
 	defer fault.Catch()

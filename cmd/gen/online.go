@@ -36,14 +36,14 @@ func foundOnline(s online.Summary) string {
 	text := fmt.Sprintf("; the servers have %s, %s, %s, %s and %s", number(s.Keys, "key"), number(s.Sources, "package source"),
 		number(s.Packages, "package"), number(s.Images, "container image"), number(s.Files, "file"))
 	if s.Unchecked > 0 {
-		text += ". The notices say what was not checked"
+		text += ". The notices list what was not checked"
 	}
 	return text
 }
 
 // askBeforeUp makes gen up ask the servers before it makes machines, and adds the flag that prevents this.
 func (o *options) askBeforeUp(c *cobra.Command, config *local.Config) {
-	skip := c.Flags().Bool("no-online-check", false, "make new machines without asking for what they will fetch")
+	skip := c.Flags().Bool("no-online-check", false, "create machines without checking their downloads first")
 	config.Ask = func(ctx context.Context, fresh local.Fresh) error {
 		if *skip {
 			return nil
@@ -71,7 +71,7 @@ func (o *options) askBeforeUp(c *cobra.Command, config *local.Config) {
 			return err
 		}
 		if problems.Failed() {
-			o.say("no machine was made, because it would not become Ready; " + o.command("up", "-no-online-check") + " tries nevertheless")
+			o.say("no machine was created, because it would not become Ready; " + o.command("up", "-no-online-check") + " skips this check")
 			return errProblems
 		}
 		return nil

@@ -66,14 +66,14 @@ func TestUpAsksFirst(t *testing.T) {
 	d, gen := withMachines(t)
 	dials := withMirror(t, d)
 	// Should the check let it pass, the wrong name stops gen up before it fetches the cloud image.
-	gen(1, `cluster.yaml:\d+:26: spec.cni.flannel.image: .* does not have it.*no machine was made.* up .*-no-online-check.* tries`,
+	gen(1, `cluster.yaml:\d+:26: spec.cni.flannel.image: .* does not have it.*no machine was created.* up .*-no-online-check.* skips`,
 		"up", "-memory", "nobody=1G")
 	gen(0, `k8s has no virtual machines`, "down")
 
 	// The user's image may have what is missing.
 	gen(3, `warning: spec.cni.flannel.image: .* does not have it.*started cp1`, startOnly...)
 	dials.Store(0)
-	gen(0, `switched off`, "down")
+	gen(0, `powered off`, "down")
 	gen(3, `started cp1`, "up", "-timeout", "1ms")
 	gen(0, `deleted`, "down", "-delete")
 	gen(3, `started cp1`, append(startOnly, "-no-online-check")...)

@@ -40,7 +40,8 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the rendezvous refused
 				}
 				fmt.Fprintf(o.stderr, "gen: %s is reopened\n", meant)
 				if !r.IsLocal() {
-					o.say("boot it with a new boot config from " + o.command("render") + ": an old one brings back what has left the spec")
+					o.say("boot it with a new boot config from " + o.command("render") +
+						": an old one restores settings that the spec no longer has")
 				}
 				o.listRevoked(r, nil, []string{meant.Folder()})
 				return o.printChange(r, object{"reopened": meant.Name})
@@ -48,7 +49,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the rendezvous refused
 		},
 	}
 	o.clusterFlags(c)
-	c.Flags().BoolVar(&force, "force", false, "take a node out of the cluster although it is Ready")
+	c.Flags().BoolVar(&force, "force", false, "remove a node from the cluster even if it is Ready")
 	return c
 }
 
@@ -77,8 +78,8 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the rendezvous refused
 				fmt.Fprintf(o.stderr, "gen: %s is revoked\n", meant)
 				o.listRevoked(r, all, nil)
 				if meant.IsControlPlane(r.Cluster) {
-					fmt.Fprintf(o.stderr, "gen: take %s out of the spec and run %s before further machines boot: whoever has its key "+
-						"can still answer them at its address\n", meant.Name, o.command("render"))
+					fmt.Fprintf(o.stderr, "gen: remove %s from the spec and run %s before more machines boot: anyone with its key can "+
+						"still impersonate it at its IP address\n", meant.Name, o.command("render"))
 				}
 				return o.printChange(r, object{"revoked": meant.Name})
 			})

@@ -81,7 +81,7 @@ func (o *options) findDigests(ctx context.Context, read *generate.Result, missin
 		bar.clear()
 		found[m.URL] = pin.Found{Digest: digest, Err: err}
 		if mirror != "" {
-			fmt.Fprintf(o.stderr, "gen: the digest of %s is from %s, because its publisher gave none\n",
+			fmt.Fprintf(o.stderr, "gen: the digest of %s is from %s, because upstream publishes none\n",
 				urltext.Hide(m.URL), urltext.Hide(mirror))
 		}
 	}

@@ -25,7 +25,7 @@ boot config, and running ones from gen apply. Use this command to copy it to a c
 		},
 		RunE: func(_ *cobra.Command, args []string) error {
 			if args[0] != "amd64" && args[0] != "arm64" {
-				return wrongUsage("there is no rendezvous binary for %q: write amd64 or arm64", args[0])
+				return wrongUsage("there is no rendezvous binary for %q: use amd64 or arm64", args[0])
 			}
 			packed, err := o.program(args[0])
 			if err != nil {

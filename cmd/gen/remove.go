@@ -51,7 +51,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the plan was refused, 
 	}
 	o.clusterFlags(c)
 	a.sharedFlags(c.Flags(), "how long the drain may be blocked, and volumes may take to detach")
-	c.Flags().BoolVar(&asked.Off, "off", false, "the machine is dead or switched off")
+	c.Flags().BoolVar(&asked.Off, "off", false, "the machine is dead or powered off")
 	c.Flags().BoolVar(&asked.LoseVolumes, "lose-volumes", false, "give up the machine's local volumes; disruption budgets still hold")
 	c.Flags().BoolVar(&asked.Force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
 	return c
@@ -117,9 +117,9 @@ func (o *options) afterRemoval(r *operate.Cluster, fate remove.Fate, isOff bool)
 	case fate == remove.Revoked:
 		return ". Wipe it. " + o.command("apply") + " tells the other machines"
 	case r.IsLocal():
-		return ". A virtual machine with a new disk can take its place"
+		return ". You can replace it with a virtual machine that has a new disk"
 	case isOff:
 		return ". Wipe it, and " + blank
 	}
-	return ". Switch it off, and " + blank
+	return ". Power it off, and " + blank
 }

@@ -81,7 +81,7 @@ func TestRemoveWorkers(t *testing.T) {
 	d := newRemovalDesk(t)
 	d.cluster.AddPod("bare", "w2", "")
 	d.remove(3, "refused: .*-evict default/bare", "w2")
-	fake.Says(t, d.remove(0, "ends the pod default/bare", "-dry-run", "-force", "w2"), "^$")
+	fake.Says(t, d.remove(0, "permanently deletes the pod default/bare", "-dry-run", "-force", "w2"), "^$")
 	fake.Says(t, d.read("cluster.yaml"), "!revoked")
 	fake.Says(t, d.remove(0, "w2 is removed from the real cluster.*Wipe it", "-evict", "default/bare", "nodes/w2"),
 		"^w2 cordoned true\nevict bare\nw2 retire leave .*\ndelete w2\n$")

@@ -19,7 +19,7 @@ func (o *options) restore() *cobra.Command {
 		Short: "Bring a cluster back from a backup, when all its control planes are lost",
 		Long: `restore verifies the backup in FILE, and writes boot configs with which blank control planes wait for it. It says which
 machines to boot, sends them the backup, and follows them until they are Ready. Then it writes the ordinary boot configs
-again. Workers that survived come back by themselves. Everything that changed after the backup is lost.
+again. Workers that survived come back automatically. Everything that changed after the backup is lost.
 
 What was revoked stays revoked. The restored cluster takes only the control planes that are in the spec now, and later ones
 after gen apply.
@@ -68,7 +68,7 @@ anything else.`,
 	signerFlag(c, &signer)
 	oldSecretsFlag(c, &oldSecrets)
 	c.Flags().BoolVar(&newCAs, "new-cas", false, "issue new Kubernetes CAs and a new key for service accounts")
-	c.Flags().StringVar(&o.out, "out", usualOut, "folder to write")
+	c.Flags().StringVar(&o.out, "out", usualOut, "output directory")
 	return c
 }
 
@@ -84,8 +84,10 @@ func (o *options) restoreFrom(ctx context.Context, r *operate.Cluster, b, named 
 	if err != nil {
 		return err
 	}
-	for _, line := range r.NotWorking(ctx) {
-		left = append(left, "look after "+o.fitting(line))
+	if !b.ReplacesCAs() { // with new CAs every worker is cut off, and left already covers that
+		for _, line := range r.NotWorking(ctx) {
+			left = append(left, "look after "+o.fitting(line))
+		}
 	}
 	fmt.Fprintf(o.stderr, "gen: %s is back, and %s has the ordinary boot configs again. What is left to do:\n", r.Metadata.Name.V, o.out)
 	for _, line := range left {

@@ -80,7 +80,7 @@ func TestRevokedControlPlaneIsNotRestored(t *testing.T) {
 	d.plane.Revoked.Store(&rendezvous.Revocations{Nodes: []string{"cp1"}})
 	d.gen(0, ``, "backup", "file")
 	d.lose()
-	d.gen(3, `cp1 was revoked.*take it out of the spec`, "restore", "file", "-timeout", "20ms")
+	d.gen(3, `cp1 was revoked.*remove it from the spec`, "restore", "file", "-timeout", "20ms")
 }
 
 func TestRestoreWarnsBeforeMachinesBoot(t *testing.T) {
@@ -147,7 +147,7 @@ func TestSpecChoosesThePlaceOfTheEncryptionFile(t *testing.T) {
 			t.Errorf("the mark has %+v, want %s", d.mark().Encryption, want)
 		}
 	}
-	d.gen(3, `the spec does not tell the API server of that file`, "restore", "part", "-timeout", "20ms")
+	d.gen(3, `the spec does not pass that file to the API server`, "restore", "part", "-timeout", "20ms")
 }
 
 // gen serve renders before it looks for its interface, so it opens no port here.

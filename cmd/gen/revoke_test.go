@@ -38,7 +38,7 @@ func TestSpecKeepsRevocations(t *testing.T) {
 	}
 
 	d.must(os.Chmod("cluster.yaml", 0o444))
-	d.gen(0, `w1 is revoked\ngen: warning: .*read-only.*write revoked: \[nodes/w1\]`, "revoke", "w1")
+	d.gen(0, `w1 is revoked\ngen: warning: .*read-only.*add revoked: \[nodes/w1\]`, "revoke", "w1")
 	if strings.Contains(d.read("cluster.yaml"), "revoked") {
 		t.Error("a read-only spec was changed")
 	}
@@ -48,5 +48,5 @@ func TestControlPlaneThatTheSpecRevokesIsNotRestored(t *testing.T) {
 	d := newDesk(t)
 	d.gen(0, `wrote`, "backup", "file")
 	d.must(os.WriteFile("cluster.yaml", []byte(d.read("cluster.yaml")+"  revoked: [nodes/cp1]\n"), 0o644))
-	d.gen(3, `cp1 was revoked.*take it out of the spec`, "restore", "file", "-timeout", "20ms")
+	d.gen(3, `cp1 was revoked.*remove it from the spec`, "restore", "file", "-timeout", "20ms")
 }

@@ -134,7 +134,7 @@ func (o *options) rotate(ctx context.Context, both operate.Rotation, a applying)
 		return errProblems
 	}
 	fmt.Fprintf(o.stderr, `gen: every control plane rejects the old secrets. Next steps (docs/rotate-secrets.md):
-  - use %s everywhere, and commit the spec; keep the old file only to restore older backups
+  - use %s everywhere, and commit the spec; an old file is needed only to restore older backups
   - delete the old output directory, and render new boot configs: %s
   - issue new kubeconfigs and read-only credentials
   - apply the rest of the spec, which this run has skipped: %s

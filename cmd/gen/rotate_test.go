@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"muster/internal/operate"
@@ -134,5 +135,11 @@ func TestRestoreWithNewCAs(t *testing.T) {
 		if d.read(blank.Path("pki/"+name)) == key {
 			t.Errorf("the restore has kept %s", name)
 		}
+	}
+	d.join()
+	d.plane.SetReady("w9", false)
+	said := d.gen(0, "no old worker can reconnect", "restore", "file", "-new-cas", "-old-secrets", "old")
+	if strings.Contains(said, "look after w9") {
+		t.Errorf("gen advises repairing a worker that has to be reinstalled:\n%s", said)
 	}
 }

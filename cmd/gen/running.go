@@ -42,7 +42,8 @@ func (o *options) clusterFlags(c *cobra.Command) {
 	if !slices.Contains(connecting, c.Name()) {
 		return
 	}
-	c.Flags().BoolVar(&o.target.local, "local", false, "act on the virtual machines of gen up; if the spec has some, write this or -real")
+	c.Flags().BoolVar(&o.target.local, "local", false, "act on the virtual machines of gen up; if the spec has any, this flag or -real is "+
+		"required")
 	c.Flags().BoolVar(&o.target.real, "real", false, "act on the real cluster")
 	c.PostRun = func(*cobra.Command, []string) {
 		if o.target.changed != "" {
@@ -77,7 +78,7 @@ func (o *options) namedTarget() (local.Target, error) {
 	switch {
 	case o.target.local && named:
 		return local.Unnamed, wrongUsage(
-			"-local is for the virtual machines, and -real and -via are for the real cluster: write one of them")
+			"-local is for the virtual machines, and -real and -via are for the real cluster: use only one of them")
 	case o.target.local:
 		return local.Virtual, nil
 	case named:
@@ -226,7 +227,7 @@ func (o *options) withOwner(r *operate.Cluster, path string, failure error) erro
 	}
 	switch local.OwnerOf(path, r.Cluster, bundle) {
 	case local.Virtual:
-		return fmt.Errorf("%s is a backup of the virtual machines of gen up, and not of the real cluster: %s makes them from it", path,
+		return fmt.Errorf("%s is a backup of the virtual machines of gen up, not of the real cluster: %s recreates them from it", path,
 			o.command("up", "-restore", path))
 	case local.Real:
 		if o.target.chosen != local.Virtual {

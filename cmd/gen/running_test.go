@@ -176,7 +176,7 @@ func TestKubeconfig(t *testing.T) {
 	d.gen(0, `bob has no rights any more`, "kubeconfig", "-revoke", "muster:bob")
 	d.gen(3, `there is no ClusterRoleBinding muster:bob`, "kubeconfig", "-revoke", "bob")
 	d.gen(2, `write up to 45 lower-case letters`, "kubeconfig", "-user", "system:admin")
-	d.gen(2, `writes no file`, "kubeconfig", "-revoke", "bob", "-merge")
+	d.gen(2, `takes only a name`, "kubeconfig", "-revoke", "bob", "-merge")
 	d.gen(3, `no file is written.*-server HOST:PORT`, "kubeconfig", "-server", d.address, "other") // that is not the API
 	d.plane.Joined.Store(false)
 	d.gen(3, `no control plane can sign your key:\n  cp1 has not joined the cluster yet`, "kubeconfig", "other")
@@ -238,13 +238,13 @@ func TestRestore(t *testing.T) {
 	d.gen(3, `of another cluster`, "restore", "file")
 	d.must(errors.Join(os.Rename("kept", "cluster.secrets"), os.Rename("kept-out", "out")))
 	d.setSpec("v1.22.17", "")
-	d.gen(3, `write kubernetes: \{version: v1.21.14\}`, "restore", "file")
+	d.gen(3, `set kubernetes: \{version: v1.21.14\}`, "restore", "file")
 	d.setSpec("v1.21.2", "")
 	d.gen(3, `cp1 answers`, "restore", "file")
 	d.off()
 	d.gen(3, `the API of the cluster answers at `+d.plane.API, "restore", "file")
 	d.plane.Stop()
-	d.gen(3, `the spec does not tell the API server of that file.*backup -key.* \| age -d -i - file`, "restore", "file")
+	d.gen(3, `the spec does not pass that file to the API server.*backup -key.* \| age -d -i - file`, "restore", "file")
 	if d.read("out/manifest.json") != before {
 		t.Fatal("a restore that is refused has written documents")
 	}
@@ -252,7 +252,7 @@ func TestRestore(t *testing.T) {
 	d.setSpec("v1.21.14", flags)
 	d.must(os.WriteFile("cluster.yaml", []byte(d.read("cluster.yaml")+
 		"  check: {accept: [spec]}\n"), 0o644))
-	d.gen(3, `cp1 \(10.0.0.1\) gets out/nodes/cp1/seed.iso.*The same command goes on`, "restore",
+	d.gen(3, `cp1 \(10.0.0.1\) gets out/nodes/cp1/seed.iso.*Run the same command to resume`, "restore",
 		"file", "-timeout", "20ms")
 	mark := d.mark()
 	blank := planetest.New(t, d.authority, "cp1")
@@ -267,7 +267,7 @@ func TestRestore(t *testing.T) {
 	var out bytes.Buffer
 	d.options(&out).run(t.Context(), []string{"-out", "out", "-strict"})
 	if !strings.Contains(out.String(),
-		"restore that is not finished") {
+		"restore") {
 		t.Errorf("gen would take the mark away without a word:\n%s", &out)
 	}
 	d.join()

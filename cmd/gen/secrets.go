@@ -95,7 +95,7 @@ func (o *options) commitFingerprint() string {
 	if len(o.bases) > 0 {
 		where += " in " + o.spec
 	}
-	return "Write this public line " + where + " and commit it, so that nobody makes a second cluster by accident:"
+	return "Add this public line " + where + " and commit it, so that nobody creates a second cluster by accident:"
 }
 
 func fingerprintLine(k project.Kept) string { return "  secretsFingerprint: " + k.Fingerprint }
@@ -129,13 +129,13 @@ func (o *options) leadToFingerprint(k project.Kept) {
 		o.say(fmt.Sprintf("the fingerprint of %s cannot be filled in: %v", o.secretsFile(), k.NotFilledIn))
 	}
 	if k.Earlier != "" {
-		o.say(fmt.Sprintf("other secrets were made for %s before, with the fingerprint %s. If the cluster has those, name them with "+
-			"-secrets, and uncomment the spec's secretsFingerprint. Only if it has %s, write this line under spec:", o.spec, k.Earlier,
+		o.say(fmt.Sprintf("other secrets were created for %s before, with the fingerprint %s. If the cluster uses those, pass them with "+
+			"-secrets, and uncomment secretsFingerprint in the spec. Only if it uses %s, add this line under spec:", o.spec, k.Earlier,
 			o.secretsFile()))
 		return
 	}
 	if k.FilledIn {
-		o.say(fmt.Sprintf("wrote the fingerprint of %s into %s. Commit this public line, so that nobody makes a second cluster by "+
+		o.say(fmt.Sprintf("wrote the fingerprint of %s into %s. Commit this public line, so that nobody creates a second cluster by "+
 			"accident:", o.secretsFile(), o.spec))
 		return
 	}
@@ -154,7 +154,7 @@ func (o *options) tellNewSecrets(k project.Kept) {
 
 func (o *options) tellUnignored(lines map[string][]string) {
 	for _, file := range slices.Sorted(maps.Keys(lines)) {
-		fmt.Fprintf(o.stderr, "gen: git would add credentials of the cluster to the repository. Unless nobody else reads it, write into "+
-			"%s:\n  %s\n", file, strings.Join(lines[file], "\n  "))
+		fmt.Fprintf(o.stderr, "gen: git would add the cluster's credentials to the repository. If anyone else can read it, add these "+
+			"lines to %s:\n  %s\n", file, strings.Join(lines[file], "\n  "))
 	}
 }

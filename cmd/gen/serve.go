@@ -50,14 +50,14 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 stopped before the clu
 	}
 	o.clusterFlags(c)
 	f := c.Flags()
-	f.StringVar(&o.out, "out", usualOut, "folder to write")
+	f.StringVar(&o.out, "out", usualOut, "output directory")
 	f.StringVar(&run.Interface, "interface", "", "answer on this interface (default: the one in the network of the nodes)")
 	f.Uint16Var(&run.Port, "port", 7480, "TCP port for the machines, and of the page on 127.0.0.1")
 	f.StringSliceVar(&run.Reinstall, "reinstall", nil, "erase and install these comma-separated nodes when they boot from the network")
 	f.StringSliceVar(&run.Pools, "pool", nil, "boot machines with this MAC prefix as members of the pool NAME; implies -keep")
 	f.BoolVar(&run.Keep, "keep", false, "keep serving after the cluster is Ready")
-	f.StringVar(&run.Image, "image", "", "write this qcow2 or raw image in place of the profile's official one")
-	f.StringVar(&from, "from", "", "take all downloads from this folder, in place of the network")
+	f.StringVar(&run.Image, "image", "", "install this qcow2 or raw image instead of the profile's official one")
+	f.StringVar(&from, "from", "", "read all downloads from this directory instead of the network")
 	f.StringVar(&run.Archive.Mirror, "mirror", "", "URL of the Debian mirror with the installer (default: that of apt)")
 	f.StringVar(&run.Archive.Keyring, "keyring", "", "file with the keys of a mirror that signs its own index")
 	return c
@@ -104,7 +104,7 @@ func (o *options) writeToServe(ctx context.Context, restore backup.Mark) (*gener
 		return nil, err
 	}
 	if len(result.Uploads()) > 0 {
-		o.say("gen serve does not answer at these URLs; machines need none if you leave delivery: url and platform out of the spec")
+		o.say("gen serve does not serve these URLs; machines do not need them if you remove delivery: url and platform from the spec")
 	}
 	return result, nil
 }
@@ -130,7 +130,7 @@ func (o *options) tellEndOfServe(err error) error {
 	if stopped.Keep {
 		return nil
 	}
-	return fmt.Errorf("%w; the same command goes on from here", err)
+	return fmt.Errorf("%w; run the same command to resume", err)
 }
 
 // quotedCommand matches a command in a text of gen serve or of the rendezvous, which do not know the name of the spec.

@@ -140,7 +140,7 @@ func bootFilesOf(argument string) ([]render.File, error) {
 		data, err := decode.ReadFile(argument, show.LargestFile)
 		return []render.File{{Name: argument, Data: data}}, err
 	case err == nil && isPath:
-		return nil, wrongUsage("%s has neither %s nor %s: name a machine's folder, such as out/nodes/NAME", argument,
+		return nil, wrongUsage("%s has neither %s nor %s: specify a machine's directory, such as out/nodes/NAME", argument,
 			render.UserData, render.IgnitionConfig)
 	case isPath:
 		return nil, err

@@ -97,7 +97,7 @@ Exit codes: 0 success, 1 the spec is invalid or cannot run here, 2 invalid usage
 			ready, err := local.Up(ctx, o.upConfig(flags.Config, c.Flags().Changed("timeout")))
 			o.bar.clear()
 			if err != nil && ctx.Err() != nil {
-				return fmt.Errorf("interrupted. Machines that were started go on: %s continues, and %s stops them", o.command("up"),
+				return fmt.Errorf("interrupted. Started machines keep running: %s resumes, and %s stops them", o.command("up"),
 					o.command("down"))
 			}
 			if err != nil {
@@ -111,7 +111,7 @@ Exit codes: 0 success, 1 the spec is invalid or cannot run here, 2 invalid usage
 	o.specFlags(c)
 	o.timeoutFlag(c)
 	c.Flags().Lookup("timeout").Usage += "; three times as long under emulation"
-	c.Flags().StringVar(&o.out, "out", usualOut, "the real cluster's output folder, which is only read")
+	c.Flags().StringVar(&o.out, "out", usualOut, "the real cluster's output directory, which is only read")
 	c.Flags().StringVar(&flags.Start.OwnImage, "image", "",
 		"a qcow2 or raw cloud image for new machines (default: the profile's official one)")
 	c.Flags().StringSliceVar(&flags.memory, "memory", nil, "memory of each machine (default: control-plane=3G,worker=2G)")
@@ -121,7 +121,7 @@ Exit codes: 0 success, 1 the spec is invalid or cannot run here, 2 invalid usage
 	c.Flags().StringSliceVar(&flags.forwards, "forward", nil, "TCP ports of 127.0.0.1 to forward: PORT:NODEPORT, PORT:NODE:PORT, "+
 		"PORT:ADDRESS:PORT or none")
 	c.Flags().BoolVar(&flags.RealStorage, "real-storage", false, "let new machines run backup.command and mount the spec's servers")
-	c.Flags().StringVar(&flags.Backup, "restore", "", "make the cluster from this backup, with new CAs")
+	c.Flags().StringVar(&flags.Backup, "restore", "", "create the cluster from this backup, with new CAs")
 	c.Flags().BoolVar(&flags.NoHostProxy, "no-host-proxy", false, "do not pass HTTP_PROXY, HTTPS_PROXY and NO_PROXY on to new machines")
 	o.askBeforeUp(c, &flags.Config)
 	signerFlag(c, &flags.Signer)
@@ -145,7 +145,7 @@ func (o *options) fitToHost(c *starter.Choices) {
 		return
 	}
 	if !c.Single {
-		o.say("the spec is for amd64; for gen up on this computer, write architecture: arm64 into it")
+		o.say("the spec is for amd64; to run gen up on this computer, set architecture: arm64")
 		return
 	}
 	*c = native
@@ -283,7 +283,7 @@ If the spec is invalid, or the spec or secrets file is missing, select the clust
 				return nil
 			}
 			if err := o.findSpec(c); err != nil {
-				return wrongUsage("there is no %s here: write -spec FILE, or -cluster NAME", o.spec)
+				return wrongUsage("there is no %s here: add -spec FILE or -cluster NAME", o.spec)
 			}
 			return nil
 		},
@@ -304,7 +304,7 @@ If the spec is invalid, or the spec or secrets file is missing, select the clust
 			case len(nodes) == 0:
 				o.say(machines.Name + " has no virtual machines on this computer")
 			case !stop.Delete:
-				o.say(fmt.Sprintf("switched off %s; %s starts them", which, o.command("up")))
+				o.say(fmt.Sprintf("powered off %s; %s starts them", which, o.command("up")))
 			case left:
 				o.say(fmt.Sprintf("deleted %s. If one had joined, %s lets it join again, while a control plane runs", which,
 					o.command("reopen", "NODE")))

@@ -110,7 +110,7 @@ func TestTargetDoesNotDependOnWhatRuns(t *testing.T) {
 		"backup nightly/": true, "status -real": true, "revoke -real w1": true, "reopen -via 10.0.0.1 w1": true}
 	gen(3, `started w1`, startOnly...)
 	check(withMachines)
-	gen(0, `switched off`, "down")
+	gen(0, `powered off`, "down")
 	check(withMachines)
 	gen(0, `deleted w1.* reopen NODE -local`, "down", "-delete", "w1")
 	check(withMachines)
@@ -137,7 +137,7 @@ func TestChangesNameTheirCluster(t *testing.T) {
 	gen(2, `add -real for the real cluster, or -local`, "kubeconfig", "-revoke", "bob")
 	gen(2, `up -restore file restores new virtual machines, and \S+ restore file -real the real`, "restore", "file")
 	gen(2, `restore file -out prod -signer cp9 -real the real`, "restore", "file", "-out", "prod", "-signer", "cp9")
-	gen(2, `write one of them`, "revoke", "w1", "-local", "-via", d.address)
+	gen(2, `use only one of them`, "revoke", "w1", "-local", "-via", d.address)
 	gen(0, `node w1 is revoked`+last, "revoke", "w1", "-local")
 	gen(3, "`\\S+ reopen w1 -local`", "status", "-wait", "-timeout", "1ms")
 	gen(0, `node w1 is reopened`+last, "reopen", "w1")
@@ -190,7 +190,7 @@ func TestExampleSpecNeedsNoFlag(t *testing.T) {
 	d, gen := withMachines(t)
 	d.must(os.WriteFile("cluster.yaml", []byte(strings.ReplaceAll(d.read("cluster.yaml"), "10.0.0.", "192.0.2.")), 0o644))
 	gen(3, `started w1`, startOnly...)
-	gen(0, `switched off`, "down")
+	gen(0, `powered off`, "down")
 	gen(3, `virtual machines of k8s are off`, "backup", "file")
 	gen(3, `virtual machines of k8s are off`, "revoke", "w1")
 }
@@ -261,7 +261,7 @@ func TestUpReachesRealStorageOnlyOnRequest(t *testing.T) {
 	if !strings.Contains(d.read(stateFile("cluster.json")), `"RealStorage"`) {
 		t.Error("the ports of storage servers stay closed")
 	}
-	gen(3, `cp1 was made with -real-storage, and goes on using backup.command`, "up", "-timeout", "1ms")
+	gen(3, `cp1 was created with -real-storage, and keeps using backup.command`, "up", "-timeout", "1ms")
 }
 
 func TestUpRestoresRealBackupWithNewKeys(t *testing.T) {

@@ -39,7 +39,7 @@ gen down -cluster NAME stops a cluster, and deletes it with -delete.`,
 func (o *options) showClusters(all []vm.Usage) error {
 	if len(all) == 0 {
 		folder, _ := vm.StateFolder() // it was just read
-		o.say(fmt.Sprintf("%s has no clusters: %s up makes one", folder, self()))
+		o.say(fmt.Sprintf("%s has no clusters: %s up creates one", folder, self()))
 		return nil
 	}
 	table := tabwriter.NewWriter(o.stdout, 0, 0, 2, ' ', 0)

@@ -43,7 +43,7 @@ func TestReadOnlySpecGetsItsLinePrinted(t *testing.T) {
 	if err := os.Chmod("cluster.yaml", 0o444); err != nil {
 		t.Fatal(err)
 	}
-	want := regexp.MustCompile(`cannot be filled in: cluster.yaml is read-only\ngen: Write this public line.*\n  secretsFingerprint: `)
+	want := regexp.MustCompile(`cannot be filled in: cluster.yaml is read-only\ngen: Add this public line.*\n  secretsFingerprint: `)
 	if said := gen("render"); !want.MatchString(said) {
 		t.Errorf("gen render says\n%s", said)
 	}

@@ -57,7 +57,7 @@ func TestClustersAndPrune(t *testing.T) {
 	gen(0, `"clusters": \[\]`, "clusters", "-json")
 	gen(0, `has no images`, "prune", "-delete")
 	gen(3, `started w1`, startOnly...)
-	gen(0, `switched off`, "down", "w1")
+	gen(0, `powered off`, "down", "w1")
 	t.Chdir(t.TempDir())
 	gen(0, `k8s +1 running, 1 off +2 +3 GiB +\d+ MiB +/\S+/cluster.yaml\n$`, "clusters")
 	gen(0, `"memoryBytes": 3221225472,\s+"diskBytes": [1-9].*"state": "off",\s+"image": "image.raw"`, "clusters", "-json")

@@ -44,7 +44,7 @@ func TestUpKeepsMachinesOfRelease(t *testing.T) {
 	d, gen := withReleasedMachines(t)
 	folder := filepath.Join(os.Getenv(vm.StateVariable), "k8s")
 	seed := d.read(folder + "/machines/cp1/seed.iso")
-	gen(3, `older gen made these .* real cluster's credentials.* down -delete && \S+ up\n`+
+	gen(3, `older gen created these .* real cluster's credentials.* down -delete && \S+ up\n`+
 		`.*started cp1.*started w1 at 10.0.0.2: 2 CPUs, 1 GiB`, "up", "-timeout", "1ms")
 	d.plane.SetReady("cp1", true)
 	d.plane.SetReady("w1", true)
@@ -56,7 +56,7 @@ func TestUpKeepsMachinesOfRelease(t *testing.T) {
 		t.Error("a new node cannot join the machines that exist")
 	}
 	gen(0, `muster: prepare 3/9`, "console", "w1")
-	gen(0, `switched off cp1 and w1`, "down")
+	gen(0, `powered off cp1 and w1`, "down")
 	if d.read(folder+"/machines/cp1/seed.iso") != seed {
 		t.Error("cp1 has another boot config")
 	}

@@ -71,9 +71,9 @@ func TestUp(t *testing.T) {
 	d, gen := withMachines(t)
 	secrets := d.read("cluster.secrets")
 	gen(0, `k8s has no virtual machines`, "down")
-	gen(3, `k8s has no virtual machines on this computer: \S*gen\S* up makes them`, "console", "cp1")
-	gen(2, `-memory: write 4G`, "up", "-memory", "4096")
-	gen(3, `has to emulate.*started cp1.*started w1.*w1: prepare 3/9 installing.*nothing has changed.*The machines go on`,
+	gen(3, `k8s has no virtual machines on this computer: \S*gen\S* up creates them`, "console", "cp1")
+	gen(2, `-memory: use 4G`, "up", "-memory", "4096")
+	gen(3, `has to emulate.*started cp1.*started w1.*w1: prepare 3/9 installing.*nothing has changed.*The machines keep running`,
 		"up", "-image", "image.raw", "-timeout", "50ms")
 	gen(0, "^muster: prepare 3/9 installing\n$", "console", "w1")
 
@@ -93,9 +93,9 @@ func TestUp(t *testing.T) {
 	gen(0, `alice administers k8s at `+strings.TrimSpace(strings.TrimPrefix(server, "server: https://")), "kubeconfig", "-user", "alice")
 	gen(0, `"local": true`, "status", "-format", "json")
 
-	gen(0, `switched off w1`, "down", "w1")
-	gen(3, `w1: off;.*it is switched off; what to do: \S+ up starts it`, "status", "-wait", "-timeout", "50ms")
-	gen(0, `switched off cp1 and w1`, "down")
+	gen(0, `powered off w1`, "down", "w1")
+	gen(3, `w1: off;.*it is powered off; what to do: \S+ up starts it`, "status", "-wait", "-timeout", "50ms")
+	gen(0, `powered off cp1 and w1`, "down")
 	gen(0, `file is good`, "backup", "-local", "-check", "file")
 	// Kubernetes still says Ready, but no kubelet has reported since the start.
 	gen(3, `cp1: starting; waits for its kubelet.*nothing has changed`, "up", "-timeout", "50ms")
@@ -130,7 +130,7 @@ func TestUpEndsWhenMachineGoesOff(t *testing.T) {
 	r, err := o.connectTo(result, machines)
 	d.must(err)
 	defer r.Close()
-	gen(0, `switched off w1`, "down", "w1")
+	gen(0, `powered off w1`, "down", "w1")
 	o.timeout = time.Second
 	if _, err := r.WaitUsable(t.Context(), o.waiting(), "alice"); err == nil || !strings.Contains(err.Error(), "w1 has gone off") {
 		t.Error(err)
@@ -147,7 +147,7 @@ func TestUpWithOtherSecrets(t *testing.T) {
 	d.must(os.WriteFile("cluster.yaml", []byte(spec), 0o644))
 	gen(3, `down -cluster NAME stops the machines`, "down")
 	for _, args := range [][]string{{"up"}, {"down", "-delete"}, {"ssh", "cp1"}, {"console", "cp1"}} {
-		gen(3, `virtual machines of a cluster k8s with other secrets, made from `+d.dir+`/cluster.yaml`, args...)
+		gen(3, `virtual machines of a cluster k8s with other secrets, created from `+d.dir+`/cluster.yaml`, args...)
 	}
 	if said := gen(0, ``, "backup", "-key"); strings.Contains(said, "virtual machines") {
 		t.Error("gen takes the machines of another cluster for its own")
@@ -157,5 +157,5 @@ func TestUpWithOtherSecrets(t *testing.T) {
 	gen(1, `down -cluster NAME stops the machines`, "down")
 	gen(2, `name a spec or a cluster`, "down", "-cluster", "k8s", "-spec", "cluster.yaml")
 	gen(2, `-cluster names no cluster`, "down", "-cluster", "", "-delete")
-	gen(0, `switched off cp1 and w1 .* up -spec `+d.dir+`/cluster.yaml starts them`, "down", "-cluster", "k8s")
+	gen(0, `powered off cp1 and w1 .* up -spec `+d.dir+`/cluster.yaml starts them`, "down", "-cluster", "k8s")
 }

@@ -45,8 +45,8 @@ func (o *options) findOut(p *project.Project) {
 	switch {
 	case p.Twin == "":
 	case p.LastOut() == p.Out:
-		fmt.Fprintf(o.stderr, "gen: both %s and %s have boot configs of this cluster, and this run uses %[1]s: remove the folder that "+
-			"is out of date\n", p.Out, p.Twin)
+		fmt.Fprintf(o.stderr, "gen: both %s and %s contain boot configs of this cluster, and this run uses %[1]s: delete the outdated "+
+			"directory\n", p.Out, p.Twin)
 	case o.outOnlyRead:
 		p.Out = p.Twin
 		p.Twin = ""
@@ -194,7 +194,7 @@ func (o *options) documentOf(r *generate.Result, m plan.Machine) string {
 		how += "; an image with open-vm-tools can instead take " + render.UserData + " as guestinfo.userdata, and " +
 			render.MetaData + " as guestinfo.metadata, as docs/hypervisors.md shows"
 	case m.Target.Platform.V == "gce":
-		document, how = render.UserData, "as its user-data; the image needs cloud-init, which some of Google's lack"
+		document, how = render.UserData, "as its user-data; the image needs cloud-init, which some of Google's images do not include"
 	default:
 		document, how = render.UserData, "as its user-data"
 	}

@@ -35,7 +35,7 @@ const byteOrderMark = "\ufeff"
 
 // badCharacter finds the first byte that YAML cannot carry, because yaml.v3 would report it without its place.
 func badCharacter(data []byte) (at At, what, instead string) {
-	const asText = "save the file as UTF-8 text; a binary value belongs into a file of its own"
+	const asText = "save the file as UTF-8 text; put a binary value in a separate file"
 	data = bytes.TrimPrefix(data, []byte(byteOrderMark))
 	at = At{Line: 1, Column: 1}
 	for i := 0; i < len(data); {

@@ -95,10 +95,10 @@ func adviceOf(target any) (advice Advice, ownFormat bool) {
 		own = a.Advice()
 	}
 	return Advice{
-		Empty:    cmp.Or(own.Empty, "write keys and values"),
+		Empty:    cmp.Or(own.Empty, "use a mapping of keys and values"),
 		TooLarge: cmp.Or(own.TooLarge, "split it into several files"),
-		Second:   cmp.Or(own.Second, "keep one document a file"),
-		Alias:    cmp.Or(own.Alias, "write the value out"),
+		Second:   cmp.Or(own.Second, "use one YAML document per file"),
+		Alias:    cmp.Or(own.Alias, "repeat the value instead"),
 		Foreign:  cmp.Or(own.Foreign, "look whether this is the file that you meant"),
 		PipeFlag: own.PipeFlag,
 	}, own.Foreign != ""
@@ -190,7 +190,7 @@ type field struct {
 }
 
 // example is an advice to write the field's example.
-func (f field) example() string { return "write for example " + f.key + ": " + f.Tag.Get("example") }
+func (f field) example() string { return "use, for example, " + f.key + ": " + f.Tag.Get("example") }
 
 // ifMissing is what to write if the field is missing.
 func (f field) ifMissing() string {
@@ -208,7 +208,7 @@ func (f field) orNothing(advice string) string {
 	if f.Tag.Get("required") != "" {
 		return advice
 	}
-	return advice + ", or leave the key out"
+	return advice + ", or remove the key"
 }
 
 func place(n *yaml.Node, path string) At { return At{Path: path, Line: n.Line, Column: n.Column} }
@@ -217,13 +217,13 @@ func place(n *yaml.Node, path string) At { return At{Path: path, Line: n.Line, C
 func (d *decoder) checkTree(n *yaml.Node, path string) {
 	switch {
 	case n.Kind == yaml.AliasNode:
-		d.problems.Errorf(place(n, path), d.advice.Alias, "aliases (*%s) are not read", n.Value)
+		d.problems.Errorf(place(n, path), d.advice.Alias, "aliases (*%s) are not supported", n.Value)
 		return
 	case n.Anchor != "":
-		d.problems.Errorf(place(n, path), "write the value without &"+n.Anchor, "anchors (&%s) are not read", n.Anchor)
+		d.problems.Errorf(place(n, path), "remove &"+n.Anchor, "anchors (&%s) are not supported", n.Anchor)
 	}
 	if tagged(n) {
-		d.problems.Errorf(place(n, path), "write the value without the tag", "the tag %s is not read", n.Tag)
+		d.problems.Errorf(place(n, path), "remove the tag", "the tag %s is not supported", n.Tag)
 	}
 	switch n.Kind {
 	case yaml.SequenceNode:
@@ -241,7 +241,7 @@ func (d *decoder) checkPairs(n *yaml.Node, path string) {
 		below := JoinPath(path, key.Value)
 		switch {
 		case key.Tag == "!!merge":
-			d.problems.Errorf(place(key, path), "write the keys out", "merge keys (<<) are not read")
+			d.problems.Errorf(place(key, path), "repeat the keys instead", "merge keys (<<) are not supported")
 			continue
 		case key.Kind == yaml.ScalarNode:
 			d.checkTree(key, below)
@@ -359,7 +359,7 @@ func (d *decoder) read(v reflect.Value, f field, n *yaml.Node) {
 	d.field = f
 	defer func() { d.field = outer }()
 	if isSecret(v.Type()) && misreadSecret(n, fieldsOf(v.Type())) {
-		d.problems.Errorf(place(n, f.path), "put single quotes around all of it", "YAML takes this for something else than a text")
+		d.problems.Errorf(place(n, f.path), "put the whole value in single quotes", "YAML does not parse this as a string")
 		*n = yaml.Node{Kind: yaml.ScalarNode, Tag: "!!null", Line: n.Line, Column: n.Column} // later messages would repeat it
 		setAt(v, place(n, f.path))
 		return
@@ -421,13 +421,13 @@ func (d *decoder) block(n *yaml.Node, path string, structure reflect.Type) strin
 	case advice != "":
 		return advice
 	case f.key == "":
-		return "write keys and values"
+		return "use a mapping of keys and values"
 	case len(fields) == 0 && n.Value == "false":
-		return "leave the key out"
+		return "remove the key"
 	case len(fields) == 0: // it is there or not
-		return "write " + f.key + ": {}"
+		return "use " + f.key + ": {}"
 	case ok && f.path == path:
-		return fmt.Sprintf("write %s: {%s: %s}", f.key, n.Value, named.Tag.Get("example"))
+		return fmt.Sprintf("use %s: {%s: %s}", f.key, n.Value, named.Tag.Get("example"))
 	case n.Tag == "!!null" && f.path == path:
 		return f.orNothing(f.example())
 	default:
@@ -462,7 +462,7 @@ func (d *decoder) pairs(n *yaml.Node, path string, f func(key, value *yaml.Node)
 		case tagged(key) && key.Kind == yaml.ScalarNode: // reported as well; the key is what it looks like
 			f(key, value)
 		case key.Kind != yaml.ScalarNode || key.Tag != "!!str":
-			d.problems.Errorf(place(key, path), "write the key in quotes", "a key has to be a string, not %s", describe(key))
+			d.problems.Errorf(place(key, path), "put the key in quotes", "a key has to be a string, not %s", describe(key))
 		case first[key.Value] != 0:
 			d.problems.Errorf(place(key, JoinPath(path, key.Value)), "keep one of the two", "line %d has this key already",
 				first[key.Value])

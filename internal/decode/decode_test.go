@@ -55,7 +55,7 @@ type item struct {
 
 type load struct {
 	decode.At
-	Sum decode.Value[string] `yaml:"sum" required:"true" missing:"write the sum" example:"\"00\""`
+	Sum decode.Value[string] `yaml:"sum" required:"true" missing:"add the sum" example:"\"00\""`
 }
 
 type bond struct {
@@ -93,24 +93,24 @@ func read(text string) (file, []string) {
 }
 
 const (
-	emptyFile = "1:1 : the file is empty; write keys and values"
+	emptyFile = "1:1 : the file is empty; use a mapping of keys and values"
 	notYAML   = "; look at this line and the one before it: indentation, a missing colon, an unclosed quote"
 	openQuote = "a quote opens in this line and is not closed in it; close it in this line"
-	ownColon  = "; put quotes around the value that holds a colon of its own"
+	ownColon  = "; quote the value that contains a colon"
 	quotes    = "; put quotes around the text that starts with "
-	fence     = "three backquotes belong to the page that the text was copied from; leave out this line, and the other one like it"
-	split     = "a string is expected here, and YAML makes a mapping of one that holds a colon and a space; "
+	fence     = "three backquotes belong to the page that the text was copied from; remove this line, and the other one like it"
+	split     = "a string is expected here, but YAML parses a value with a colon and a space as a mapping; "
 	noTab     = "; indent with spaces: a tab is not indentation in YAML"
-	noAlias   = "; write the value out"
-	saveAsUTF = "; save the file as UTF-8 text; a binary value belongs into a file of its own"
+	noAlias   = "; repeat the value instead"
+	saveAsUTF = "; save the file as UTF-8 text; put a binary value in a separate file"
 	lineFeed  = "; end each line with a line feed (LF)"
-	noString  = "; write it in quotes"
-	digits    = "; write plain decimal digits, without quotes"
-	mapping   = "; write keys and values"
-	orLeave   = ", or leave the key out"
-	size      = "; write for example inner: {size: 1}; the keys here are size"
-	noNull    = "there is no value here (null); write a value, or leave the key out"
-	nothing   = "there is no value here (null); write for example "
+	noString  = "; put it in quotes"
+	digits    = "; use decimal digits, without quotes"
+	mapping   = "; use a mapping of keys and values"
+	orLeave   = ", or remove the key"
+	size      = "; use, for example, inner: {size: 1}; the keys here are size"
+	noNull    = "there is no value here (null); set a value, or remove the key"
+	nothing   = "there is no value here (null); use, for example, "
 )
 
 // wrong are files with mistakes, and everything that has to be reported about each.
@@ -124,8 +124,8 @@ var wrong = []struct {
 	{"null document", "~\n", []string{emptyFile}},
 	{"list document", "- a\n", []string{"1:1 : a mapping is expected here, not a list" + mapping}},
 	{"scalar document", "hello\n", []string{"1:1 : a mapping is expected here, not a string" + mapping}},
-	{"second document", "name: a\n---\nname: b\n", []string{"2:1 : a second document starts here; keep one document a file"}},
-	{"second empty document", "name: a\n---\n", []string{"2:1 : a second document starts here; keep one document a file"}},
+	{"second document", "name: a\n---\nname: b\n", []string{"2:1 : a second document starts here; use one YAML document per file"}},
+	{"second empty document", "name: a\n---\n", []string{"2:1 : a second document starts here; use one YAML document per file"}},
 	{"error in a second document", "name: a\n---\n'\n", []string{"3:1 : this is not YAML: " + openQuote}},
 
 	{"NUL", "name: a\nport: \x00\n", []string{"2:7 : the text contains the control character U+0000" + saveAsUTF}},
@@ -143,7 +143,7 @@ var wrong = []struct {
 	{"control character behind a byte order mark", "\ufeffname: \x00\n",
 		[]string{"1:7 : the text contains the control character U+0000" + saveAsUTF}},
 	{"no YAML behind a byte order mark", "\ufeffname: a: b\n",
-		[]string{"1:1 : this is not YAML: a colon makes a key of the text before it, and no key can be here" + ownColon}},
+		[]string{"1:1 : this is not YAML: a colon turns the text before it into a key, and a key is not allowed here" + ownColon}},
 	{"no character", "name: \ufffe\n", []string{"1:7 : the text contains U+FFFE, which is not a character" + saveAsUTF}},
 
 	{"unclosed bracket", "name: a\nwords: [a,\n", []string{"2:1 : this is not YAML: a value was expected here" + notYAML}},
@@ -152,40 +152,40 @@ var wrong = []struct {
 		[]string{"2:1 : this is not YAML: " + openQuote}},
 	{"unclosed quote in braces", "name: a\ninner: {a: 'x, b: c}\nwords: ['b']\n", []string{"2:1 : this is not YAML: " + openQuote}},
 	{"two colons", "name: a: b\n",
-		[]string{"1:1 : this is not YAML: a colon makes a key of the text before it, and no key can be here" + ownColon}},
+		[]string{"1:1 : this is not YAML: a colon turns the text before it into a key, and a key is not allowed here" + ownColon}},
 	{"two colons behind a text of several lines", "title: \"x\n  y\"\nname: a: b\n",
-		[]string{"3:1 : this is not YAML: a colon makes a key of the text before it, and no key can be here" + ownColon}},
+		[]string{"3:1 : this is not YAML: a colon turns the text before it into a key, and a key is not allowed here" + ownColon}},
 	{"two colons in an item", "words:\n  - a b: c: d\n",
-		[]string{"2:3 : this is not YAML: a colon makes a key of the text before it, and no key can be here" + ownColon}},
+		[]string{"2:3 : this is not YAML: a colon turns the text before it into a key, and a key is not allowed here" + ownColon}},
 	{"two colons in braces", "name: a\ninner: {a: b c: d}\n", []string{
-		"2:1 : this is not YAML: a comma or a closing } is missing; write a comma between two keys, or put quotes around the " +
-			"value that holds a colon of its own",
+		"2:1 : this is not YAML: a comma or a closing } is missing; add a comma between the keys, or quote the " +
+			"value that contains a colon",
 	}},
 	{"key below a value", "name: a\n  title: b\n",
-		[]string{"2:3 : this is not YAML: a colon makes a key of the text before it, and no key can be here" + notYAML}},
+		[]string{"2:3 : this is not YAML: a colon turns the text before it into a key, and a key is not allowed here" + notYAML}},
 	{"tab as indentation", "name: a\ninner:\n\tsize: 1\n",
 		[]string{"3:2 : this is not YAML: no value can start with this character" + noTab}},
 	{"tab behind a dash", "name: a\nwords:\n  -\t\tb: c\n",
 		[]string{"3:3 : this is not YAML: no value can start with this character" + noTab}},
 	{"wrong indentation", "name: a\ninner:\n    size: 1\n  port: 1\n",
-		[]string{"4:3 : this line starts with 2 spaces, which fits none of the lines around it; write no space or 4 spaces " +
+		[]string{"4:3 : this line starts with 2 spaces, which fits none of the lines around it; use no space or 4 spaces " +
 			"in front of it"}},
 	{"wrong indentation far down", "name: a\nlabels:\n    a: b\n    c: d\n    e: f\n   g: h\nport: 1\n",
-		[]string{"6:4 : this line starts with 3 spaces, which fits none of the lines around it; write 4 spaces in front of it"}},
+		[]string{"6:4 : this line starts with 3 spaces, which fits none of the lines around it; use 4 spaces in front of it"}},
 	{"wrong indentation before a comment", "name: a\nlabels:\n   a: b\n    # c\n    c: d\n    e: f\nport: 1\n",
-		[]string{"3:4 : this line starts with 3 spaces, which fits none of the lines around it; write 4 spaces in front of it"}},
+		[]string{"3:4 : this line starts with 3 spaces, which fits none of the lines around it; use 4 spaces in front of it"}},
 	{"keys below the dash of their item", "name: a\nlinks:\n  - path: /a\n  text: b\n  port: 1\n", []string{"4:3 : this line starts " +
-		"below the dash of an item, and not below its first key; write 4 spaces in front of it"}},
+		"below the dash of an item, and not below its first key; use 4 spaces in front of it"}},
 	{"last key below the dash of its item", "name: a\nlinks:\n  - path: /a\n    text: b\n  port: 1\n  - path: /b\n", []string{"5:3 : " +
-		"this line starts below the dash of an item, and not below its first key; write 4 spaces in front of it"}},
+		"this line starts below the dash of an item, and not below its first key; use 4 spaces in front of it"}},
 	{"item in the line of its key", "name: a\nwords: - a\ntitle: b\n", []string{"2:1 : this is not YAML: no item of a list can be here; " +
-		"write each item with its dash in a line of its own, or all of them in brackets: [a, b]"}},
+		"start each item on its own line with a dash, or put all items in brackets: [a, b]"}},
 	{"no-break space before a comment", "name: a\nlabels:\n   \u00a0a: b\n    # c\n    c: d\n",
-		[]string{"3:4 : this is a no-break space (U+00A0), which YAML takes for a letter; write plain spaces in the place of each"}},
-	{"no space after a colon", "name:a\nport: 1\n", []string{"1:1 : a space is missing after the colon; write name: and then a space, " +
+		[]string{"3:4 : this is a no-break space (U+00A0), which YAML does not treat as white space; replace each one with a plain space"}},
+	{"no space after a colon", "name:a\nport: 1\n", []string{"1:1 : a space is missing after the colon; use name: with a space " +
 		"before the value"}},
 	{"no space after a colon between braces", "name: a\ninner: {size:1}\n", []string{`2:9 inner["size:1"]: a space is missing after the ` +
-		"colon; write size: and then a space, before the value"}},
+		"colon; use size: with a space before the value"}},
 	{"missing colon", "name: a\nport 6443\nmode: ipvs\n", []string{"2:1 : this is not YAML: a key has no colon after it" + notYAML}},
 	{"reserved character", "name: @x\n", []string{"1:1 : this is not YAML: no value can start with this character" + quotes + "@"}},
 	{"reserved character in an item", "words:\n  - %x\n",
@@ -198,69 +198,68 @@ var wrong = []struct {
 	{"directive of another YAML", "%YAML 1.2\n---\nname: a\n", []string{"1:1 : this is not YAML: found incompatible " +
 		"YAML document" + notYAML}},
 
-	{"anchor", "name: &n a\n", []string{"1:7 name: anchors (&n) are not read; write the value without &n"}},
-	{"anchor on a mapping", "name: a\ninner: &i\n  size: 1\n", []string{"2:8 inner: anchors (&i) are not read; write the " +
-		"value without &i"}},
-	{"anchor on a key", "&n name: a\n", []string{"1:1 name: anchors (&n) are not read; write the value without &n"}},
+	{"anchor", "name: &n a\n", []string{"1:7 name: anchors (&n) are not supported; remove &n"}},
+	{"anchor on a mapping", "name: a\ninner: &i\n  size: 1\n", []string{"2:8 inner: anchors (&i) are not supported; remove &i"}},
+	{"anchor on a key", "&n name: a\n", []string{"1:1 name: anchors (&n) are not supported; remove &n"}},
 	{"alias", "name: &n a\ntitle: *n\n", []string{
-		"1:7 name: anchors (&n) are not read; write the value without &n",
-		"2:8 title: aliases (*n) are not read" + noAlias,
+		"1:7 name: anchors (&n) are not supported; remove &n",
+		"2:8 title: aliases (*n) are not supported" + noAlias,
 	}},
 	{"alias of a required value", "title: &n a\nname: *n\n", []string{
-		"1:8 title: anchors (&n) are not read; write the value without &n",
-		"2:7 name: aliases (*n) are not read" + noAlias,
+		"1:8 title: anchors (&n) are not supported; remove &n",
+		"2:7 name: aliases (*n) are not supported" + noAlias,
 	}},
 	{"alias in a list", "name: a\nwords: [&w a, *w]\n", []string{
-		"2:9 words[0]: anchors (&w) are not read; write the value without &w",
-		"2:15 words[1]: aliases (*w) are not read" + noAlias,
+		"2:9 words[0]: anchors (&w) are not supported; remove &w",
+		"2:15 words[1]: aliases (*w) are not supported" + noAlias,
 	}},
 	{"alias in a free part", "name: &n a\npatch: {a: [*n]}\n", []string{
-		"1:7 name: anchors (&n) are not read; write the value without &n",
-		"2:13 patch.a[0]: aliases (*n) are not read" + noAlias,
+		"1:7 name: anchors (&n) are not supported; remove &n",
+		"2:13 patch.a[0]: aliases (*n) are not supported" + noAlias,
 	}},
 	{"alias as key", "name: &n a\nlabels: {*n : b}\n", []string{
-		"1:7 name: anchors (&n) are not read; write the value without &n",
-		"2:10 labels: aliases (*n) are not read" + noAlias,
+		"1:7 name: anchors (&n) are not supported; remove &n",
+		"2:10 labels: aliases (*n) are not supported" + noAlias,
 	}},
-	{"merge key", "name: a\ninner: {<<: {size: 1}}\n", []string{"2:9 inner: merge keys (<<) are not read; write the keys out"}},
+	{"merge key", "name: a\ninner: {<<: {size: 1}}\n", []string{"2:9 inner: merge keys (<<) are not supported; repeat the keys instead"}},
 	{"merge key of an alias", "name: a\nlinks: {a: &a {path: /a}, b: {<<: *a, text: b}}\n", []string{
-		"2:12 links.a: anchors (&a) are not read; write the value without &a",
-		"2:31 links.b: merge keys (<<) are not read; write the keys out",
+		"2:12 links.a: anchors (&a) are not supported; remove &a",
+		"2:31 links.b: merge keys (<<) are not supported; repeat the keys instead",
 	}},
 	{"merge key in a free part", "name: a\npatch: {a: {<<: {b: 1}}}\n",
-		[]string{"2:13 patch.a: merge keys (<<) are not read; write the keys out"}},
-	{"tag", "name: !!str a\n", []string{"1:7 name: the tag !!str is not read; write the value without the tag"}},
-	{"tag of one's own", "name: a\nport: !port 80\n", []string{"2:7 port: the tag !port is not read; write the value without the tag"}},
-	{"tag on a mapping", "name: a\ninner: !x {size: 1}\n", []string{"2:8 inner: the tag !x is not read; write the value without the tag"}},
-	{"tag on a key", "!!str name: a\n", []string{"1:1 name: the tag !!str is not read; write the value without the tag"}},
+		[]string{"2:13 patch.a: merge keys (<<) are not supported; repeat the keys instead"}},
+	{"tag", "name: !!str a\n", []string{"1:7 name: the tag !!str is not supported; remove the tag"}},
+	{"tag of one's own", "name: a\nport: !port 80\n", []string{"2:7 port: the tag !port is not supported; remove the tag"}},
+	{"tag on a mapping", "name: a\ninner: !x {size: 1}\n", []string{"2:8 inner: the tag !x is not supported; remove the tag"}},
+	{"tag on a key", "!!str name: a\n", []string{"1:1 name: the tag !!str is not supported; remove the tag"}},
 	{"tag in a free part", "name: a\npatch: {a: !!binary aGk=}\n",
-		[]string{"2:12 patch.a: the tag !!binary is not read; write the value without the tag"}},
+		[]string{"2:12 patch.a: the tag !!binary is not supported; remove the tag"}},
 
 	{"repeated key", "name: a\nport: 1\nname: b\n", []string{"3:1 name: line 1 has this key already; keep one of the two"}},
 	{"repeated key of a map", "name: a\nlabels:\n  x/y: a\n  x/y: b\n",
 		[]string{`4:3 labels["x/y"]: line 3 has this key already; keep one of the two`}},
 	{"repeated key of a free part", "name: a\npatch: {a: 1, a: 2}\n",
 		[]string{"2:15 patch.a: line 2 has this key already; keep one of the two"}},
-	{"number as key", "name: a\nlabels: {1: a}\n", []string{"2:10 labels: a key has to be a string, not a number; write the " +
+	{"number as key", "name: a\nlabels: {1: a}\n", []string{"2:10 labels: a key has to be a string, not a number; put the " +
 		"key in quotes"}},
-	{"null as key", "name: a\nlabels: {~: a}\n", []string{"2:10 labels: a key has to be a string, not nothing (null); write the " +
+	{"null as key", "name: a\nlabels: {~: a}\n", []string{"2:10 labels: a key has to be a string, not nothing (null); put the " +
 		"key in quotes"}},
-	{"list as key", "name: a\nlabels: {[x]: a}\n", []string{"2:10 labels: a key has to be a string, not a list; write the key in quotes"}},
+	{"list as key", "name: a\nlabels: {[x]: a}\n", []string{"2:10 labels: a key has to be a string, not a list; put the key in quotes"}},
 
-	{"missing key", "title: a\n", []string{"1:1 name: is missing; write for example name: k8s"}},
+	{"missing key", "title: a\n", []string{"1:1 name: is missing; use, for example, name: k8s"}},
 	{"missing key of an item", "name: a\nitems:\n  - text: x\n",
-		[]string{"3:5 items[0].path: is missing; write for example path: /etc/motd"}},
-	{"missing key with a choice", "name: a\nbonds: {b: {}}\n", []string{"2:12 bonds.b.mode: is missing; write for example mode: " +
+		[]string{"3:5 items[0].path: is missing; use, for example, path: /etc/motd"}},
+	{"missing key with a choice", "name: a\nbonds: {b: {}}\n", []string{"2:12 bonds.b.mode: is missing; use, for example, mode: " +
 		"slow; it may be slow, fast"}},
-	{"missing key without an example", "name: a\nloads: {l: {}}\n", []string{"2:12 loads.l.sum: is missing; write the sum"}},
+	{"missing key without an example", "name: a\nloads: {l: {}}\n", []string{"2:12 loads.l.sum: is missing; add the sum"}},
 	{"missing key of a map's value", "name: a\nlinks: {l: {}}\n",
-		[]string{"2:12 links.l.path: is missing; write for example path: /etc/motd"}},
+		[]string{"2:12 links.l.path: is missing; use, for example, path: /etc/motd"}},
 	{"unknown key with a near one", "name: a\nprot: 1\n", []string{"2:1 prot: unknown key; did you mean port?"}},
 	{"misspelt required key", "nam: a\n", []string{"1:1 nam: unknown key; did you mean name?"}},
 	{"misspelt required key of an item", "name: a\nitems: [{pth: /a}]\n", []string{"2:10 items[0].pth: unknown key; did you mean path?"}},
 	{"required key and a misspelt one", "nam: b\nname: 1\n", []string{
 		"1:1 nam: unknown key; did you mean name?",
-		`2:7 name: a string is expected here, not a number; write "1", in quotes`,
+		`2:7 name: a string is expected here, not a number; use "1", in quotes`,
 	}},
 	{"unknown key in another case", "name: a\nLabels: {}\n", []string{"2:1 Labels: unknown key; did you mean labels?"}},
 	{"unknown key with none near", "name: a\ninner: {quite-different: 1}\n",
@@ -269,60 +268,60 @@ var wrong = []struct {
 	{"unknown key that is no word", "name: a\n\"a b\\n\": 1\n",
 		[]string{`2:1 ["a b\n"]: unknown key; the keys here are bonds, check, engine, hash, inner, items, labels, links, loads, mode,` +
 			` name, none, patch, port, rest, title, words`}},
-	{"key of a block without keys", "name: a\nnone: {a: b}\n", []string{"2:8 none.a: unknown key; leave it out and write none: {}"}},
+	{"key of a block without keys", "name: a\nnone: {a: b}\n", []string{"2:8 none.a: unknown key; remove it, and set none: {}"}},
 	{"refused key", "name: a\ninner: {token: abcdef.0123456789abcdef}\n",
 		[]string{"2:9 inner.token: there is no token here; tokens never stand in a file"}},
 	{"value outside an enumeration, near", "name: a\nmode: ipsv\n",
 		[]string{`2:7 mode: "ipsv" is not known here; did you mean ipvs? It may be ipvs, iptables, nftables`}},
 	{"value outside an enumeration", "name: a\nmode: userspace\n",
-		[]string{`2:7 mode: "userspace" is not known here; write one of ipvs, iptables, nftables`}},
+		[]string{`2:7 mode: "userspace" is not known here; use one of ipvs, iptables, nftables`}},
 	{"enumeration in another case", "name: a\nmode: IPVS\n", []string{`2:7 mode: "IPVS" is not known here; did you mean ipvs? ` +
 		`It may be ipvs, iptables, nftables`}},
 
-	{"boolean word for an enumeration", "name: a\nmode: on\n", []string{`2:7 mode: "on" is not known here; write one of ipvs, ` +
+	{"boolean word for an enumeration", "name: a\nmode: on\n", []string{`2:7 mode: "on" is not known here; use one of ipvs, ` +
 		`iptables, nftables`}},
 	{"number for an enumeration", "name: a\nmode: 1\n",
-		[]string{`2:7 mode: "1" is not known here; write one of ipvs, iptables, nftables`}},
+		[]string{`2:7 mode: "1" is not known here; use one of ipvs, iptables, nftables`}},
 	{"null for an enumeration", "name: a\nmode:\n", []string{"2:6 mode: " + nothing + "mode: ipvs" + orLeave}},
-	{"list for an enumeration", "name: a\nmode: [ipvs]\n", []string{"2:7 mode: a string is expected here, not a list; write for " +
-		"example mode: ipvs"}},
-	{"tag for an enumeration", "name: a\nmode: !x ipvs\n", []string{"2:7 mode: the tag !x is not read; write the value without the tag"}},
+	{"list for an enumeration", "name: a\nmode: [ipvs]\n", []string{"2:7 mode: a string is expected here, not a list; use, for " +
+		"example, mode: ipvs"}},
+	{"tag for an enumeration", "name: a\nmode: !x ipvs\n", []string{"2:7 mode: the tag !x is not supported; remove the tag"}},
 
 	{"null string", "name:\n", []string{"1:6 name: " + nothing + "name: k8s"}},
 	{"tilde string", "name: ~\n", []string{"1:7 name: " + nothing + "name: k8s"}},
 	{"null number", "name: a\nport: null\n", []string{"2:7 port: " + nothing + "port: 6443" + orLeave}},
-	{"null list", "name: a\nwords:\nport: 1\n", []string{"2:7 words: a list is expected here, not nothing (null); write for " +
-		"example words: [a]" + orLeave}},
+	{"null list", "name: a\nwords:\nport: 1\n", []string{"2:7 words: a list is expected here, not nothing (null); use, for " +
+		"example, words: [a]" + orLeave}},
 	{"null item", "name: a\nwords:\n  -\n  - b\n", []string{"3:4 words[0]: " + noNull}},
-	{"null mapping", "name: a\ninner:\n", []string{"2:7 inner: a mapping is expected here, not nothing (null); write for example " +
+	{"null mapping", "name: a\ninner:\n", []string{"2:7 inner: a mapping is expected here, not nothing (null); use, for example, " +
 		"inner: {size: 1}" + orLeave}},
-	{"null map", "name: a\nlabels: ~\n", []string{"2:9 labels: a mapping is expected here, not nothing (null); write for example " +
+	{"null map", "name: a\nlabels: ~\n", []string{"2:9 labels: a mapping is expected here, not nothing (null); use, for example, " +
 		"labels: {a: b}" + orLeave}},
 
-	{"number for a string", "name: 1\n", []string{`1:7 name: a string is expected here, not a number; write "1", in quotes`}},
-	{"version for a string", "name: 1.10\n", []string{`1:7 name: a string is expected here, not a number; write "1.10", in quotes`}},
-	{"octal for a string", "name: 0644\n", []string{`1:7 name: a string is expected here, not a number; write "0644", in quotes`}},
-	{"no octal for a string", "name: 0888\n", []string{`1:7 name: a string is expected here, not a number; write "0888", in quotes`}},
-	{"hexadecimal for a string", "name: 0x1f\n", []string{`1:7 name: a string is expected here, not a number; write "0x1f", in quotes`}},
-	{"underscores for a string", "name: 1_000\n", []string{`1:7 name: a string is expected here, not a number; write "1_000", in quotes`}},
-	{"exponent for a string", "name: 1e3\n", []string{`1:7 name: a string is expected here, not a number; write "1e3", in quotes`}},
-	{"infinity for a string", "name: .inf\n", []string{`1:7 name: a string is expected here, not a number; write ".inf", in quotes`}},
-	{"boolean for a string", "name: true\n", []string{`1:7 name: a string is expected here, not a boolean; write "true", in quotes`}},
-	{"date for a string", "name: 2027-12-31\n", []string{`1:7 name: a string is expected here, not a date; write "2027-12-31", in quotes`}},
-	{"on for a string", "name: on\n", []string{`1:7 name: a string is expected here, not a word that YAML readers take for a ` +
-		`boolean; write "on", in quotes`}},
-	{"No for a string", "name: No\n", []string{`1:7 name: a string is expected here, not a word that YAML readers take for a ` +
-		`boolean; write "No", in quotes`}},
+	{"number for a string", "name: 1\n", []string{`1:7 name: a string is expected here, not a number; use "1", in quotes`}},
+	{"version for a string", "name: 1.10\n", []string{`1:7 name: a string is expected here, not a number; use "1.10", in quotes`}},
+	{"octal for a string", "name: 0644\n", []string{`1:7 name: a string is expected here, not a number; use "0644", in quotes`}},
+	{"no octal for a string", "name: 0888\n", []string{`1:7 name: a string is expected here, not a number; use "0888", in quotes`}},
+	{"hexadecimal for a string", "name: 0x1f\n", []string{`1:7 name: a string is expected here, not a number; use "0x1f", in quotes`}},
+	{"underscores for a string", "name: 1_000\n", []string{`1:7 name: a string is expected here, not a number; use "1_000", in quotes`}},
+	{"exponent for a string", "name: 1e3\n", []string{`1:7 name: a string is expected here, not a number; use "1e3", in quotes`}},
+	{"infinity for a string", "name: .inf\n", []string{`1:7 name: a string is expected here, not a number; use ".inf", in quotes`}},
+	{"boolean for a string", "name: true\n", []string{`1:7 name: a string is expected here, not a boolean; use "true", in quotes`}},
+	{"date for a string", "name: 2027-12-31\n", []string{`1:7 name: a string is expected here, not a date; use "2027-12-31", in quotes`}},
+	{"on for a string", "name: on\n", []string{`1:7 name: a string is expected here, not a word that YAML parsers treat as a ` +
+		`boolean; use "on", in quotes`}},
+	{"No for a string", "name: No\n", []string{`1:7 name: a string is expected here, not a word that YAML parsers treat as a ` +
+		`boolean; use "No", in quotes`}},
 	{"y for a string", "name: a\nlabels: {a: y}\n", []string{`2:13 labels.a: a string is expected here, not a word that YAML ` +
-		`readers take for a boolean; write "y", in quotes`}},
-	{"list for a string", "name: [a]\n", []string{"1:7 name: a string is expected here, not a list; write for example name: k8s"}},
-	{"mapping for a string", "name: {a: b}\n", []string{"1:7 name: a string is expected here, not a mapping; write for example name: k8s"}},
+		`parsers treat as a boolean; use "y", in quotes`}},
+	{"list for a string", "name: [a]\n", []string{"1:7 name: a string is expected here, not a list; use, for example, name: k8s"}},
+	{"mapping for a string", "name: {a: b}\n", []string{"1:7 name: a string is expected here, not a mapping; use, for example, name: k8s"}},
 	{"colon in a text", "name: a\nwords:\n  - a \"b: c\"\n  - a 'b: c'\n  - it's \"b: c\"\n  - a b:\n  - a: b\n", []string{
-		"3:5 words[0]: " + split + "put single quotes around all of it",
+		"3:5 words[0]: " + split + "put the whole value in single quotes",
 		"4:5 words[1]: " + split + "put double quotes around all of it",
-		"5:5 words[2]: " + split + "write |- here, and the text in the next line, indented further",
-		"6:5 words[3]: " + split + "put single quotes around all of it",
-		"7:5 words[4]: a string is expected here, not a mapping; write one value",
+		"5:5 words[2]: " + split + "put |- here, and indent the text on the next line",
+		"6:5 words[3]: " + split + "put the whole value in single quotes",
+		"7:5 words[4]: a string is expected here, not a mapping; use a single value",
 	}},
 	{"number for a secret", "name: a\nhash: 123456\n", []string{"2:7 hash: a string is expected here, not a number" + noString}},
 
@@ -333,87 +332,87 @@ var wrong = []struct {
 	{"underscore in a number", "name: a\nport: 6_443\n", []string{`2:7 port: a whole number is expected here, not "6_443"` + digits}},
 	{"plus before a number", "name: a\nport: +80\n", []string{`2:7 port: a whole number is expected here, not "+80"` + digits}},
 	{"fraction for a number", "name: a\nport: 80.0\n", []string{`2:7 port: a whole number is expected here, not "80.0"` + digits}},
-	{"huge number", "name: a\nport: 99999999999999999999\n", []string{"2:7 port: 99999999999999999999 is too large; write a " +
+	{"huge number", "name: a\nport: 99999999999999999999\n", []string{"2:7 port: 99999999999999999999 is too large; use a " +
 		"number of at most 18 digits"}},
 	{"list for a number", "name: a\nport: [80]\n",
-		[]string{"2:7 port: a number is expected here, not a list; write for example port: 6443"}},
+		[]string{"2:7 port: a number is expected here, not a list; use, for example, port: 6443"}},
 
 	{"yes for a boolean", "name: a\ncheck: yes\n", nil},
 	{"True for a boolean", "name: a\ncheck: True\n", nil},
 	{"string for a boolean", "name: a\ncheck: \"true\"\n",
-		[]string{`2:8 check: a boolean is expected here, not "true"; write true or false`}},
-	{"number for a boolean", "name: a\ncheck: 1\n", []string{`2:8 check: a boolean is expected here, not "1"; write true or false`}},
-	{"mapping for a boolean", "name: a\ncheck: {}\n", []string{"2:8 check: true or false is expected here, not a mapping; write " +
-		"for example check: true"}},
+		[]string{`2:8 check: a boolean is expected here, not "true"; use true or false`}},
+	{"number for a boolean", "name: a\ncheck: 1\n", []string{`2:8 check: a boolean is expected here, not "1"; use true or false`}},
+	{"mapping for a boolean", "name: a\ncheck: {}\n", []string{"2:8 check: true or false is expected here, not a mapping; use, " +
+		"for example, check: true"}},
 
 	{"string for a list", "name: a\nwords: b\n",
-		[]string{"2:8 words: a list is expected here, not a string; write for example words: [a]"}},
-	{"mapping for a list", "name: a\nitems: {path: /a}\n", []string{"2:8 items: a list is expected here, not a mapping; write for " +
-		"example items: [{path: /a}]"}},
+		[]string{"2:8 words: a list is expected here, not a string; use, for example, words: [a]"}},
+	{"mapping for a list", "name: a\nitems: {path: /a}\n", []string{"2:8 items: a list is expected here, not a mapping; use, for " +
+		"example, items: [{path: /a}]"}},
 	{"number in a list", "name: a\nwords: [b, 1]\n",
-		[]string{`2:12 words[1]: a string is expected here, not a number; write "1", in quotes`}},
-	{"string for an item", "name: a\nitems: [x]\n", []string{"2:9 items[0]: a mapping is expected here, not a string; write for " +
-		"example items: [{path: /a}]; the keys here are path, text"}},
+		[]string{`2:12 words[1]: a string is expected here, not a number; use "1", in quotes`}},
+	{"string for an item", "name: a\nitems: [x]\n", []string{"2:9 items[0]: a mapping is expected here, not a string; use, for " +
+		"example, items: [{path: /a}]; the keys here are path, text"}},
 	{"name of a key for a structure", "name: a\ninner: size\n",
-		[]string{"2:8 inner: a mapping is expected here, not a string; write inner: {size: 1}"}},
+		[]string{"2:8 inner: a mapping is expected here, not a string; use inner: {size: 1}"}},
 	{"name of a key for an item", "name: a\nitems: [path]\n", []string{"2:9 items[0]: a mapping is expected here, not a string; " +
-		"write for example items: [{path: /a}]; " +
+		"use, for example, items: [{path: /a}]; " +
 		"the keys here are path, text"}},
 	{"example of a field around an item", "name: a\nitems: [{path: /a}, x]\n",
-		[]string{"2:21 items[1]: a mapping is expected here, not a string; write for example items: [{path: /a}]; " +
+		[]string{"2:21 items[1]: a mapping is expected here, not a string; use, for example, items: [{path: /a}]; " +
 			"the keys here are path, text"}},
 	{"boolean for a block without keys", "name: a\nnone: true\n",
-		[]string{"2:7 none: a mapping is expected here, not a boolean; write none: {}"}},
+		[]string{"2:7 none: a mapping is expected here, not a boolean; use none: {}"}},
 	{"false for a block without keys", "name: a\nnone: false\n",
-		[]string{"2:7 none: a mapping is expected here, not a boolean; leave the key out"}},
+		[]string{"2:7 none: a mapping is expected here, not a boolean; remove the key"}},
 	{"null for a block without keys", "name: a\nnone:\n", []string{"2:6 none: a mapping is expected here, not nothing (null); " +
-		"write none: {}"}},
+		"use none: {}"}},
 	{"null for a list that may be empty", "name: a\nrest: ~\n",
-		[]string{"2:7 rest: a list is expected here, not nothing (null); write for example rest: [b], or rest: [] for none"}},
+		[]string{"2:7 rest: a list is expected here, not nothing (null); use, for example, rest: [b], or rest: [] for none"}},
 	{"null for a secret", "name: a\nhash: ~\n", []string{"2:7 hash: " + noNull}},
-	{"list for a map", "name: a\nlabels: [a]\n", []string{"2:9 labels: a mapping is expected here, not a list; write for example " +
+	{"list for a map", "name: a\nlabels: [a]\n", []string{"2:9 labels: a mapping is expected here, not a list; use, for example, " +
 		"labels: {a: b}"}},
 	{"list for a structure", "name: a\ninner: [1]\n", []string{"2:8 inner: a mapping is expected here, not a list" + size}},
 	{"unknown word for a structure that may be one", "name: a\nengine: fats\n",
 		[]string{`2:9 engine: "fats" is not known here; did you mean fast? It may be slow, fast`}},
 	{"unknown word in a structure that may be one", "name: a\nengine: {kind: x}\n",
-		[]string{`2:16 engine.kind: "x" is not known here; write one of slow, fast`}},
+		[]string{`2:16 engine.kind: "x" is not known here; use one of slow, fast`}},
 	{"null for a structure that may be a word", "name: a\nengine:\n",
-		[]string{"2:8 engine: a mapping is expected here, not nothing (null); write for example engine: fast, or leave the key out"}},
+		[]string{"2:8 engine: a mapping is expected here, not nothing (null); use, for example, engine: fast, or remove the key"}},
 	{"structure that may be a word, without it", "name: a\nengine: {size: 1}\n",
-		[]string{"2:9 engine.kind: is missing; write for example kind: fast; it may be slow, fast"}},
+		[]string{"2:9 engine.kind: is missing; use, for example, kind: fast; it may be slow, fast"}},
 	{"string for a structure", "name: a\ninner: 主机\n", []string{"2:8 inner: a mapping is expected here, not a string" + size}},
 
 	{"no octal in a free part", "name: a\npatch: {m: 0888}\n", []string{`2:12 patch.m: 0888 would not come out as it is written ` +
-		`here; write "0888" in quotes for a string, or a plain decimal number`}},
+		`here; use "0888" in quotes for a string, or a plain decimal number`}},
 	{"octal in a free part", "name: a\npatch: {m: 0644}\n", []string{`2:12 patch.m: 0644 would not come out as it is written here; ` +
-		`write "0644" in quotes for a string, or a plain decimal number`}},
+		`use "0644" in quotes for a string, or a plain decimal number`}},
 	{"version in a free part", "name: a\npatch: {m: [1.10]}\n",
-		[]string{`2:13 patch.m[0]: 1.10 would not come out as it is written here; write "1.10" in quotes for a string, or a plain ` +
+		[]string{`2:13 patch.m[0]: 1.10 would not come out as it is written here; use "1.10" in quotes for a string, or a plain ` +
 			`decimal number`}},
 	{"infinity in a free part", "name: a\npatch: {m: .inf}\n", []string{`2:12 patch.m: .inf would not come out as it is written ` +
-		`here; write ".inf" in quotes for a string, or a plain decimal number`}},
+		`here; use ".inf" in quotes for a string, or a plain decimal number`}},
 	{"huge number in a free part", "name: a\npatch: {m: 18446744073709551615}\n",
-		[]string{`2:12 patch.m: 18446744073709551615 would not come out as it is written here; write "18446744073709551615" in ` +
+		[]string{`2:12 patch.m: 18446744073709551615 would not come out as it is written here; use "18446744073709551615" in ` +
 			`quotes for a string, or a number of at most 18 digits`}},
-	{"off in a free part", "name: a\npatch: {m: off}\n", []string{`2:12 patch.m: off is a word that YAML readers take for a ` +
-		`boolean; write false, or "off" in quotes for a string`}},
-	{"yes in a free part", "name: a\npatch: {m: yes}\n", []string{`2:12 patch.m: yes is a word that YAML readers take for a ` +
-		`boolean; write true, or "yes" in quotes for a string`}},
+	{"off in a free part", "name: a\npatch: {m: off}\n", []string{`2:12 patch.m: off is a word that YAML parsers treat as a ` +
+		`boolean; use false, or "off" in quotes for a string`}},
+	{"yes in a free part", "name: a\npatch: {m: yes}\n", []string{`2:12 patch.m: yes is a word that YAML parsers treat as a ` +
+		`boolean; use true, or "yes" in quotes for a string`}},
 	{"TRUE in a free part", "name: a\npatch: {m: TRUE}\n", nil},
-	{"ON in a free part", "name: a\npatch: {m: ON}\n", []string{`2:12 patch.m: ON is a word that YAML readers take for a ` +
-		`boolean; write true, or "ON" in quotes for a string`}},
+	{"ON in a free part", "name: a\npatch: {m: ON}\n", []string{`2:12 patch.m: ON is a word that YAML parsers treat as a ` +
+		`boolean; use true, or "ON" in quotes for a string`}},
 	{"date in a free part", "name: a\npatch: {m: 2027-12-31}\n",
-		[]string{`2:12 patch.m: a string is expected here, not a date; write "2027-12-31", in quotes`}},
+		[]string{`2:12 patch.m: a string is expected here, not a date; use "2027-12-31", in quotes`}},
 	{"number as key of a free part", "name: a\npatch: {1: 2}\n",
-		[]string{"2:9 patch: a key has to be a string, not a number; write the key in quotes"}},
+		[]string{"2:9 patch: a key has to be a string, not a number; put the key in quotes"}},
 
 	{"several at once", "prot: 1\nmode: ipsv\nitems: [{}, {path: 5, x: 1}]\n", []string{
-		"1:1 name: is missing; write for example name: k8s",
+		"1:1 name: is missing; use, for example, name: k8s",
 		"1:1 prot: unknown key; did you mean port?",
 		`2:7 mode: "ipsv" is not known here; did you mean ipvs? It may be ipvs, iptables, nftables`,
-		"3:9 items[0].path: is missing; write for example path: /etc/motd",
-		`3:20 items[1].path: a string is expected here, not a number; write "5", in quotes`,
+		"3:9 items[0].path: is missing; use, for example, path: /etc/motd",
+		`3:20 items[1].path: a string is expected here, not a number; use "5", in quotes`,
 		"3:23 items[1].x: unknown key; the keys here are path, text",
 	}},
 }
@@ -438,7 +437,7 @@ func TestAdvice(t *testing.T) {
 	for text, want := range map[string]string{
 		"":                        "begin",
 		"name: a\n---\nname: b\n": "split",
-		"name: &a b\ntitle: *a\n": "write the value out",
+		"name: &a b\ntitle: *a\n": "repeat the value instead",
 	} {
 		var problems problem.List
 		decode.Into(&advised{}, []byte(text), &problems)

@@ -17,7 +17,7 @@ const MaxDepth = 100
 
 func tooDeep(at At) problem.Problem {
 	return problem.Problem{At: at, Message: fmt.Sprintf("lists and mappings are nested more than %d levels deep here", MaxDepth),
-		Instead: "look for brackets that are not closed, or write the value with fewer levels"}
+		Instead: "check for unclosed brackets, or reduce the nesting"}
 }
 
 // deepNode returns the place of the first list or mapping that is beyond the limit. n is inside of depth others.

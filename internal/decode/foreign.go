@@ -33,7 +33,8 @@ func Foreign(data []byte, advice Advice, problems *problem.List) *yaml.Node {
 	e := expansion{problems: problems}
 	expanded := e.copy(root, 0)
 	if e.nodes > mostForeignNodes {
-		problems.Errorf(place(root, ""), "write the values out", "with its aliases this has no end, or over %d values", mostForeignNodes)
+		problems.Errorf(place(root, ""), "replace the aliases with their "+
+			"values", "the aliases are recursive, or expand to more than %d values", mostForeignNodes)
 	}
 	if e.bytes > len(data)+mostAliasBytes {
 		problems.Errorf(place(root, ""), fewerAliases, aliasesTooLarge)
@@ -85,7 +86,7 @@ func (e *expansion) pairs(mapping *yaml.Node) (all []*yaml.Node) {
 		case key.Tag == "!!merge":
 			parents = append(parents, value)
 		case twice:
-			e.problems.Warnf(place(all[i], ""), "write both values under one key", "this has no effect, because the key comes again")
+			e.problems.Warnf(place(all[i], ""), "merge both values under one key", "this has no effect, because the key is repeated later")
 			all[i], all[i+1] = key, value
 		default:
 			index[key.Value] = len(all)

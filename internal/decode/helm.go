@@ -69,7 +69,7 @@ func (r *valuesReader) fail(n *yaml.Node, what, instead string) {
 }
 
 func (r *valuesReader) document(text []byte) map[string]any {
-	const foreign = "name a file that helm install --values takes"
+	const foreign = "use a file that helm install --values accepts"
 	root, p := parseDocument(text, foreign)
 	switch {
 	case root == nil:
@@ -141,7 +141,7 @@ func (r *valuesReader) mergeInto(all map[string]any, n *yaml.Node) {
 	for _, source := range slices.Backward(sources) {
 		keys, isMapping := r.value(source).(map[string]any)
 		if !isMapping {
-			r.fail(source, "only mappings can be merged with <<", "write the alias of a mapping")
+			r.fail(source, "only mappings can be merged with <<", "use the alias of a mapping")
 		}
 		maps.Copy(all, keys)
 	}
@@ -165,7 +165,7 @@ func (r *valuesReader) scalar(n *yaml.Node) any {
 	}
 	var value any
 	if n.Decode(&value) != nil { // the error quotes the value
-		r.fail(n, "the value does not fit its tag", "leave the tag out")
+		r.fail(n, "the value does not match its tag", "remove the tag")
 	}
 	switch number := value.(type) {
 	case int:

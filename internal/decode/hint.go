@@ -275,7 +275,7 @@ func (s spot) answer(spelling string) string {
 	hints := s.words.hints(wordsOf{s.structure, false})
 	if meant := hints.Meant[spelling]; meant != "" {
 		if at, ok := s.follow(strings.Split(meant, ".")); ok {
-			return "write it as " + JoinPath(at.path, at.key())
+			return "use " + JoinPath(at.path, at.key())
 		}
 	}
 	instead := cmp.Or(hints.Refused[spelling], hints.Instead[spelling])
@@ -285,13 +285,13 @@ func (s spot) answer(spelling string) string {
 	return instead
 }
 
-// startsWithKey matches an advice to write a key into the block that it is about.
-var startsWithKey = regexp.MustCompile(`^write [a-zA-Z]+: `)
+// startsWithKey matches advice to add a key to the block that it is about.
+var startsWithKey = regexp.MustCompile(`^(set|use|add) [a-zA-Z]+: `)
 
 // mayStand lists the keys that a structure has, for a key that means nothing.
 func mayStand(keys []string, path string) string {
 	if len(keys) == 0 { // a block without keys, which is there or not
-		return fmt.Sprintf("leave it out and write %s: {}", path[strings.LastIndex(path, ".")+1:])
+		return fmt.Sprintf("remove it, and set %s: {}", path[strings.LastIndex(path, ".")+1:])
 	}
 	return "the keys here are " + strings.Join(keys, ", ")
 }
@@ -354,13 +354,13 @@ func advise(found []spot, inside bool, word string) string {
 	case word != "" && inside:
 		return fmt.Sprintf("did you mean %s?", strings.Join(found[0].keys, "."))
 	case word != "":
-		return "write it as " + JoinPath(found[0].path, found[0].key())
+		return "use " + JoinPath(found[0].path, found[0].key())
 	case !inside:
 		return fmt.Sprintf("a key %s belongs under %s", found[0].key(), either(places))
 	case !found[0].fits && len(kinds) == 1:
-		return fmt.Sprintf("write it under %s, for example %s: %s", either(places), found[0].key(), found[0].field.Tag.Get("example"))
+		return fmt.Sprintf("move it under %s, for example %s: %s", either(places), found[0].key(), found[0].field.Tag.Get("example"))
 	default:
-		return "write it under " + either(places)
+		return "move it under " + either(places)
 	}
 }
 
@@ -455,6 +455,6 @@ func takes(t reflect.Type, n *yaml.Node) bool {
 // noBreakSpace looks like a space, but YAML takes it for a letter. Texts that were copied from a web page have it.
 const (
 	noBreakSpace   = "\u00a0"
-	noBreakMessage = "this is a no-break space (U+00A0), which YAML takes for a letter"
-	plainSpaces    = "write plain spaces in the place of each"
+	noBreakMessage = "this is a no-break space (U+00A0), which YAML does not treat as white space"
+	plainSpaces    = "replace each one with a plain space"
 )

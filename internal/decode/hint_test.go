@@ -57,12 +57,12 @@ type stem struct {
 func (tree) OtherWords() decode.Words {
 	return decode.Words{In: map[reflect.Type]decode.Hints{reflect.TypeFor[root](): {
 		Meant: map[string]string{"rain": "water", "tall": "crown.height", "who": "name"},
-		Instead: map[string]string{"sap": "write soup", "shape: ball": "write a ball", "root: bush": "write a tree", "worm*": "call a bird",
+		Instead: map[string]string{"sap": "use soup", "shape: ball": "use a ball", "root: bush": "use a tree", "worm*": "call a bird",
 			"worm_hole": "fill it"},
 		Wraps: map[string]string{"pot": ".", "nursery": "crown"},
 	}, reflect.TypeFor[stem](): {Unfit: []string{"thorns"}}, reflect.TypeFor[bark](): {
-		Meant: map[string]string{"paint": "color"}, Instead: map[string]string{"moss": "write color: green"},
-		Refused: map[string]string{"lichen": "leave it out"},
+		Meant: map[string]string{"paint": "color"}, Instead: map[string]string{"moss": "use color: green"},
+		Refused: map[string]string{"lichen": "remove it"},
 	}}}
 }
 
@@ -70,16 +70,16 @@ func (tree) OtherWords() decode.Words {
 func TestHints(t *testing.T) {
 	const rooted = "kind: Tree\nroot: {water: 1}\n"
 	for _, c := range []struct{ name, text, want string }{
-		{"key of a block below", "kind: Tree\nroot: {water: 1, color: red}\n", "root.color: unknown key; write it under root.bark"},
-		{"key of a block below that", rooted + "color: red\n", "color: unknown key; write it under root.bark"},
-		{"required key of a block that is missing", "kind: Tree\nwater: 1\n", "water: unknown key; write it under root"},
-		{"the nearest of two places", "kind: Tree\nroot: {water: 1, height: 1}\n", "root.height: unknown key; write it under root.crown"},
-		{"two places", "kind: Tree\nroot: {water: 1, tint: {red: 1}}\n", "root.tint: unknown key; write it under root.bark or root.crown"},
+		{"key of a block below", "kind: Tree\nroot: {water: 1, color: red}\n", "root.color: unknown key; move it under root.bark"},
+		{"key of a block below that", rooted + "color: red\n", "color: unknown key; move it under root.bark"},
+		{"required key of a block that is missing", "kind: Tree\nwater: 1\n", "water: unknown key; move it under root"},
+		{"the nearest of two places", "kind: Tree\nroot: {water: 1, height: 1}\n", "root.height: unknown key; move it under root.crown"},
+		{"two places", "kind: Tree\nroot: {water: 1, tint: {red: 1}}\n", "root.tint: unknown key; move it under root.bark or root.crown"},
 		{"value that fits nowhere", "kind: Tree\nroot: {water: 1, red: {}}\n",
-			"root.red: unknown key; write it under root.bark.tint or root.crown.tint, for example red: 1"},
+			"root.red: unknown key; move it under root.bark.tint or root.crown.tint, for example red: 1"},
 		{"value that does not fit the only place", rooted + "color: [red]\n",
-			"color: unknown key; write it under root.bark, for example color: red"},
-		{"item of a list, key of a map", rooted + "leaf: a\n", "leaf: unknown key; write it under stems[] or twigs.NAME"},
+			"color: unknown key; move it under root.bark, for example color: red"},
+		{"item of a list, key of a map", rooted + "leaf: a\n", "leaf: unknown key; move it under stems[] or twigs.NAME"},
 		{"what is not proposed", rooted + "thorns: 1\n",
 			"thorns: unknown key; the keys here are kind, name, other, root, soil, stems, twigs"},
 		{"key of a block around", rooted + "stems: [{leaf: a, shape: deep}]\n",
@@ -88,24 +88,24 @@ func TestHints(t *testing.T) {
 			"root.stems: unknown key; the keys here are bark, crown, shape, water"},
 		{"other word", "kind: Tree\nroot: {rain: 1}\n", "root.rain: unknown key; did you mean water?"},
 		{"other word for a key below", "kind: Tree\nroot: {water: 1, tall: 1}\n", "root.tall: unknown key; did you mean crown.height?"},
-		{"other word for a key around", "kind: Tree\nroot: {water: 1, who: oak}\n", "root.who: unknown key; write it as name"},
-		{"word of another tool", "kind: Tree\nroot: {water: 1, sap: 1}\n", "root.sap: unknown key; write soup"},
+		{"other word for a key around", "kind: Tree\nroot: {water: 1, who: oak}\n", "root.who: unknown key; use name"},
+		{"word of another tool", "kind: Tree\nroot: {water: 1, sap: 1}\n", "root.sap: unknown key; use soup"},
 		{"beginning of a word", "kind: Tree\nroot: {water: 1, worm-food: 1}\n", "root.worm-food: unknown key; call a bird"},
 		{"word with an answer of its own", "kind: Tree\nroot: {water: 1, wormHole: 1}\n", "root.wormHole: unknown key; fill it"},
-		{"word of a block below", rooted + "paint: red\n", "paint: unknown key; write it as root.bark.color"},
-		{"advice of a block below", rooted + "moss: 1\n", "moss: unknown key; under root.bark write color: green"},
-		{"refused word of a block around", rooted + "stems: [{leaf: a, lichen: 1}]\n", "stems[0].lichen: unknown key; leave it out"},
+		{"word of a block below", rooted + "paint: red\n", "paint: unknown key; use root.bark.color"},
+		{"advice of a block below", rooted + "moss: 1\n", "moss: unknown key; under root.bark use color: green"},
+		{"refused word of a block around", rooted + "stems: [{leaf: a, lichen: 1}]\n", "stems[0].lichen: unknown key; remove it"},
 		{"keys below a word for the structure itself", "kind: Tree\nroot: {water: 1, pot: {shape: deep, rain: 1, color: red}}\n",
 			"root.pot: unknown key; the keys here are bark, crown, shape, water|root.pot.rain: unknown key; did you mean water?|" +
-				"root.pot.color: unknown key; write it under root.bark"},
+				"root.pot.color: unknown key; move it under root.bark"},
 		{"keys below a word for a block", "kind: Tree\nroot: {water: 1, nursery: {height: 1, hight: 1}}\n",
 			"root.nursery: unknown key; the keys here are bark, crown, shape, water|root.nursery.hight: unknown key; did you mean height?"},
-		{"value of another tool", "kind: Tree\nroot: {water: 1, shape: Ball}\n", `root.shape: "Ball" is not known here; write a ball`},
-		{"word for a block", "kind: Tree\nroot: bush\n", "root: a mapping is expected here, not a string; write a tree"},
-		{"enumeration of one", "kind: Trees\nroot: {water: 1}\n", `kind: "Trees" is not known here; write Tree`},
-		{"key of an empty block", rooted + "soil: {wet: 1}\n", "soil.wet: unknown key; leave it out and write soil: {}"},
+		{"value of another tool", "kind: Tree\nroot: {water: 1, shape: Ball}\n", `root.shape: "Ball" is not known here; use a ball`},
+		{"word for a block", "kind: Tree\nroot: bush\n", "root: a mapping is expected here, not a string; use a tree"},
+		{"enumeration of one", "kind: Trees\nroot: {water: 1}\n", `kind: "Trees" is not known here; use Tree`},
+		{"key of an empty block", rooted + "soil: {wet: 1}\n", "soil.wet: unknown key; remove it, and set soil: {}"},
 		{"file of another kind", "name: a\nusers: []\n", ": the file has no kind or root; look whether this is the file that you meant"},
-		{"misspelt file", "kin: Tree\n", "kin: unknown key; did you mean kind?|root: is missing; write for example root: {water: 1}"},
+		{"misspelt file", "kin: Tree\n", "kin: unknown key; did you mean kind?|root: is missing; use, for example, root: {water: 1}"},
 		{"no-break space behind a key", "kind: Tree\nroot:\n  water:\u00a01\n", "root: " + noBreak},
 		{"no-break space behind a key, more below", "kind: Tree\nroot:\n  water:\u00a01\n\n  shape: deep\n", ": " + noBreak},
 		{"no-break space in the indentation", "kind: Tree\nroot:\n \u00a0water: 1\n  shape: deep\n", ": " + noBreak},
@@ -133,7 +133,7 @@ func TestHints(t *testing.T) {
 	}
 }
 
-const noBreak = "this is a no-break space (U+00A0), which YAML takes for a letter; write plain spaces in the place of each"
+const noBreak = "this is a no-break space (U+00A0), which YAML does not treat as white space; replace each one with a plain space"
 
 // TestNoBreakSpacePlace: if such a space breaks the YAML, the problem is at the character itself. In a text it is
 // allowed.

@@ -118,7 +118,8 @@ func (o *overlay) warnIfEmpty(wide, narrow *yaml.Node) {
 	}
 	at := o.spots[narrow]
 	o.problems.Add(problem.Problem{Severity: problem.Warning, File: at.File, At: at.At,
-		Message: "an empty value removes nothing of " + o.spots[wide].File, Instead: "write null to remove it all, or leave it out"})
+		Message: "an empty value removes nothing from " + o.spots[wide].File,
+		Instead: "set it to null to remove everything, or delete the key"})
 }
 
 // LineOrigin returns where a line of Text was written.

@@ -16,8 +16,7 @@ import (
 // of YAML or JSON, each an object with apiVersion and kind. It says nothing of the rest of the objects, which may be
 // secret. what is empty for a manifest.
 func ManifestMistake(data []byte) (at At, what, instead string) {
-	const objects = "name a file of objects that kubectl apply takes; an address that does not exist is often answered by a " +
-		"page that says so"
+	const objects = "use a manifest that kubectl apply accepts; this may be a server's error page for a URL that does not exist"
 	if isJSON(data) {
 		if at, found := deepAhead(data); found {
 			p := tooDeep(at)

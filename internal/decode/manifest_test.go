@@ -30,7 +30,7 @@ func TestManifestMistake(t *testing.T) {
 		"a word":         {"x\n", "1:1: this is not an object of Kubernetes"},
 		"a list of YAML": {"- " + strings.ReplaceAll(object, "\n", "\n  "), "1:1: this is not an object of Kubernetes"},
 		"a page": {"<!DOCTYPE html>\n<html><body>404: Not Found</body></html>\n",
-			"2:1: this is not YAML: a colon makes a key of the text before it, and no key can be here"},
+			"2:1: this is not YAML: a colon turns the text before it into a key, and a key is not allowed here"},
 		"no kind": {object + "---\n\napiVersion: v1\nmetadata: {name: a}\n",
 			"6:1: the object that starts here has no kind"},
 		"no apiVersion":            {"kind: Namespace\n", "1:1: the object that starts here has no apiVersion"},

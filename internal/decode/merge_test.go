@@ -156,7 +156,7 @@ func TestMergeOfUnreadableValues(t *testing.T) {
 type demanding struct {
 	At
 	Name  Value[string]       `yaml:"name" required:"merged" example:"a"`
-	Words List[Value[string]] `yaml:"words" required:"merged" missing:"write words" example:"[a]"`
+	Words List[Value[string]] `yaml:"words" required:"merged" missing:"use words" example:"[a]"`
 	Inner struct {
 		At
 		Mode Value[string] `yaml:"mode" required:"merged" enum:"x,y" example:"x"`
@@ -167,8 +167,8 @@ type demanding struct {
 func TestMissing(t *testing.T) {
 	for _, c := range []struct{ wide, narrow, want string }{
 		{"{name: a, words: []}", "{inner: {mode: x}}", ""},
-		{"{name: a}", "{name: b}", "inner: write for example inner: {mode: x}|words: write words"},
-		{"{name: a, words: [], inner: {}}", "{}", "inner.mode: write for example mode: x; it may be x, y"},
+		{"{name: a}", "{name: b}", "inner: use, for example, inner: {mode: x}|words: use words"},
+		{"{name: a, words: [], inner: {}}", "{}", "inner.mode: use, for example, mode: x; it may be x, y"},
 		{"{nam: a, words: [], inner: {mode: z}}", "{}", ""},
 	} {
 		var wide, narrow demanding

@@ -235,7 +235,7 @@ func (o *overlay) like(n, at *yaml.Node) *yaml.Node {
 func (o *overlay) idle(n *yaml.Node) {
 	at := o.spots[n]
 	o.problems.Add(problem.Problem{Severity: problem.Warning, File: at.File, At: at.At,
-		Message: "there is nothing here to take away", Instead: "leave it out"})
+		Message: "there is nothing to remove here", Instead: "remove it"})
 }
 
 // pairOf returns a key of a mapping with its value, or nil.

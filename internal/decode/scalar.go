@@ -28,7 +28,7 @@ func booleanWord(n *yaml.Node) (meant, is bool) {
 	return meant, is
 }
 
-const takenForBoolean = "a word that YAML readers take for a boolean"
+const takenForBoolean = "a word that YAML parsers treat as a boolean"
 
 // scalar reads a Value.
 func (d *decoder) scalar(v view, n *yaml.Node, path string) {
@@ -37,16 +37,16 @@ func (d *decoder) scalar(v view, n *yaml.Node, path string) {
 		instead = func(_ *yaml.Node, _, otherwise string) string { return otherwise }
 	}
 	if text, split := splitText(n); split && wanted == aString {
-		d.problems.Errorf(*v.at, quotesFor(text), "%s is expected here, and YAML makes a mapping of one that holds a "+
-			"colon and a space", aString)
+		d.problems.Errorf(*v.at, quotesFor(text), "%s is expected here, but YAML parses a value with a colon and a space as a mapping",
+			aString)
 		return
 	}
 	if n.Kind != yaml.ScalarNode {
-		d.problems.Errorf(*v.at, instead(n, path, "write one value"), "%s is expected here, not %s", wanted, describe(n))
+		d.problems.Errorf(*v.at, instead(n, path, "use a single value"), "%s is expected here, not %s", wanted, describe(n))
 		return
 	}
 	if n.Tag == "!!null" {
-		d.problems.Errorf(*v.at, instead(n, path, "write a value, or leave the key out"), "there is no value here (null)")
+		d.problems.Errorf(*v.at, instead(n, path, "set a value, or remove the key"), "there is no value here (null)")
 		return
 	}
 	switch target := v.contents.(type) {
@@ -112,11 +112,11 @@ func splitText(n *yaml.Node) (string, bool) {
 func quotesFor(text string) string {
 	switch {
 	case !strings.Contains(text, "'"):
-		return "put single quotes around all of it"
+		return "put the whole value in single quotes"
 	case !strings.ContainsAny(text, `"\\`):
 		return "put double quotes around all of it"
 	default:
-		return "write |- here, and the text in the next line, indented further"
+		return "put |- here, and indent the text on the next line"
 	}
 }
 
@@ -141,9 +141,9 @@ func (d *decoder) text(n *yaml.Node, at At, show bool) (string, bool) {
 	if _, boolean := booleanWord(n); n.Tag == "!!str" && !boolean {
 		return n.Value, true
 	}
-	instead, what := "write it in quotes", describe(n)
+	instead, what := "put it in quotes", describe(n)
 	if show {
-		instead = "write " + strconv.Quote(n.Value) + ", in quotes"
+		instead = "use " + strconv.Quote(n.Value) + ", in quotes"
 	}
 	if n.Tag == "!!str" {
 		what = takenForBoolean
@@ -155,11 +155,11 @@ func (d *decoder) text(n *yaml.Node, at At, show bool) (string, bool) {
 func (d *decoder) integer(n *yaml.Node, at At) (int, bool) {
 	i, err := strconv.Atoi(n.Value)
 	if errors.Is(err, strconv.ErrRange) {
-		d.problems.Errorf(at, "write a number of at most 18 digits", "%s is too large", n.Value)
+		d.problems.Errorf(at, "use a number of at most 18 digits", "%s is too large", n.Value)
 		return 0, false
 	}
 	if n.Tag != "!!int" || err != nil || strconv.Itoa(i) != n.Value {
-		d.problems.Errorf(at, "write plain decimal digits, without quotes", "a whole number is expected here, not %q", n.Value)
+		d.problems.Errorf(at, "use decimal digits, without quotes", "a whole number is expected here, not %q", n.Value)
 		return 0, false
 	}
 	return i, true
@@ -169,14 +169,14 @@ func (d *decoder) integer(n *yaml.Node, at At) (int, bool) {
 func (d *decoder) boolean(n *yaml.Node, at At) (bool, bool) {
 	meant, is := booleanWord(n)
 	if !is {
-		d.problems.Errorf(at, "write true or false", "a boolean is expected here, not %s", strconv.Quote(n.Value))
+		d.problems.Errorf(at, "use true or false", "a boolean is expected here, not %s", strconv.Quote(n.Value))
 	}
 	return meant, is
 }
 
 func (d *decoder) list(l view, n *yaml.Node, path string) {
 	if n.Kind != yaml.SequenceNode {
-		instead := d.instead(n, path, "write [..., ...], or one line each that starts with a dash")
+		instead := d.instead(n, path, "use [..., ...], or start each item on its own line with a dash")
 		if n.Tag == "!!null" && d.field.Tag.Get("empty") != "" {
 			instead = d.field.example() + ", or " + d.field.key + ": [] for none"
 		}
@@ -198,7 +198,7 @@ func (d *decoder) list(l view, n *yaml.Node, path string) {
 
 func (d *decoder) table(m view, n *yaml.Node, path string) {
 	if n.Kind != yaml.MappingNode {
-		d.problems.Errorf(*m.at, d.instead(n, path, "write keys and values"), noMapping, describe(n))
+		d.problems.Errorf(*m.at, d.instead(n, path, "use a mapping of keys and values"), noMapping, describe(n))
 		return
 	}
 	*m.set = true
@@ -246,7 +246,7 @@ func (d *decoder) freeScalar(n *yaml.Node, path string) any {
 	}
 	if meant, is := booleanWord(n); is {
 		if n.Tag != "!!bool" { // YAML 1.2 has True and TRUE too, and takes yes and on for text
-			d.problems.Errorf(at, fmt.Sprintf("write %t, or %q in quotes for a string", meant, n.Value), "%s is %s", n.Value,
+			d.problems.Errorf(at, fmt.Sprintf("use %t, or %q in quotes for a string", meant, n.Value), "%s is %s", n.Value,
 				takenForBoolean)
 		}
 		return meant
@@ -275,7 +275,7 @@ func (d *decoder) freeNumber(n *yaml.Node, at At) any {
 	} else if f, err := strconv.ParseFloat(n.Value, 64); err == nil && strconv.FormatFloat(f, 'f', -1, 64) == n.Value {
 		return f
 	}
-	d.problems.Errorf(at, fmt.Sprintf("write %q in quotes for a string, or %s", n.Value, number),
+	d.problems.Errorf(at, fmt.Sprintf("use %q in quotes for a string, or %s", n.Value, number),
 		"%s would not come out as it is written here", n.Value)
 	return nil
 }
@@ -287,15 +287,15 @@ func (d *decoder) oneOf(v *Value[string], values []string, n *yaml.Node, path st
 		v.V, v.Set = d.text(n, v.At, true)
 		return
 	}
-	instead := "write one of " + strings.Join(values, ", ")
+	instead := "use one of " + strings.Join(values, ", ")
 	around := d.around[len(d.around)-1].structure
 	switch advice, near := d.words.of(around).Instead[PlainSpelling(d.field.key+": "+n.Value)], problem.Nearest(n.Value, values); {
 	case advice != "":
 		instead = advice
 	case len(values) == 1 && isLater(n.Value, values[0]):
-		instead = "use a newer gen, or write " + values[0]
+		instead = "update gen, or use " + values[0]
 	case len(values) == 1:
-		instead = "write " + values[0]
+		instead = "use " + values[0]
 	case near != "":
 		instead = fmt.Sprintf("did you mean %s? It may be %s", near, strings.Join(values, ", "))
 	}

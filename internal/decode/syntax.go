@@ -54,11 +54,11 @@ func syntaxProblem(err error, data []byte, foreign string) problem.Problem {
 	switch {
 	case bytes.HasPrefix(shown, []byte("```")):
 		text, instead = "three backquotes belong to the page that the text "+
-			"was copied from", "leave out this line, and the other one like it"
+			"was copied from", "remove this line, and the other one like it"
 	case tabIndent.Match(shown):
 		instead = "indent with spaces: a tab is not indentation in YAML"
 	case itemBehindKey.Match(shown) && text == "block sequence entries are not allowed in this context":
-		instead = "write each item with its dash in a line of its own, or all of them in brackets: [a, b]"
+		instead = "start each item on its own line with a dash, or put all items in brackets: [a, b]"
 	}
 	if strings.HasPrefix(text, "unknown anchor") { // its name may be a password without quotes
 		text = "a star begins an alias here, and the file has no such value"
@@ -75,7 +75,7 @@ func syntaxProblem(err error, data []byte, foreign string) problem.Problem {
 
 // plainErrors are plain words for yaml.v3's errors about frequent mistakes.
 var plainErrors = map[string]string{
-	"mapping values are not allowed in this context":         "a colon makes a key of the text before it, and no key can be here",
+	"mapping values are not allowed in this context":         "a colon turns the text before it into a key, and a key is not allowed here",
 	"mapping keys are not allowed in this context":           "no key can be here",
 	"block sequence entries are not allowed in this context": "no item of a list can be here",
 	"did not find expected key":                              "a key was expected here",
@@ -144,9 +144,9 @@ func quotesMissing(lines [][]byte, text string) string {
 		rest := line[first[1]:]
 		if plain := colonInside.ReplaceAll(rest, []byte(";$1")); !bytes.Equal(plain, rest) &&
 			syntaxError(before, line[:first[1]], plain) != text {
-			const quotes = "put quotes around the value that holds a colon of its own"
+			const quotes = "quote the value that contains a colon"
 			if strings.Contains(text, "','") { // between braces or brackets
-				return "write a comma between two keys, or " + quotes
+				return "add a comma between the keys, or " + quotes
 			}
 			return quotes
 		}
@@ -213,7 +213,7 @@ var noSpace = regexp.MustCompile(`^([ -]*[A-Za-z][A-Za-z0-9_]*:)([^ \t\r\n/].*\s
 
 const noSpaceMessage = "a space is missing after the colon"
 
-func spaceAfter(key string) string { return "write " + key + ": and then a space, before the value" }
+func spaceAfter(key string) string { return "use " + key + ": with a space before the value" }
 
 // lacksSpace reports whether a text begins with a key of a structure and a colon that has no space after it.
 func lacksSpace(text string, fields map[string]reflect.StructField) (key string, lacks bool) {
@@ -253,7 +253,7 @@ func misplaced(lines [][]byte, line int) (found problem.Problem, ok bool) {
 		moved := func(indent int) []byte { return slices.Concat(bytes.Repeat([]byte(" "), indent), lines[i][own:]) }
 		if indent := itemIndent(lines[:i], lines[i]); indent > 0 && mends(i, moved(indent)) {
 			return problem.Problem{At: At{Line: i + 1, Column: 1 + own}, Message: "this line starts below the dash of an item, and not " +
-				"below its first key", Instead: "write " + spaces(indent) + " in front of it"}, true
+				"below its first key", Instead: "use " + spaces(indent) + " in front of it"}, true
 		}
 		if parts := noSpace.FindSubmatch(lines[i]); parts != nil && mends(i, slices.Concat(parts[1], []byte(" "), parts[2])) {
 			return problem.Problem{At: At{Line: i + 1, Column: 1 + own}, Message: noSpaceMessage,
@@ -287,7 +287,7 @@ func misplaced(lines [][]byte, line int) (found problem.Problem, ok bool) {
 		}
 		fewest = uses[own]
 		found = problem.Problem{At: At{Line: i + 1, Column: 1 + own}, Message: fmt.Sprintf("this line starts with %s, which fits none "+
-			"of the lines around it", spaces(own)), Instead: "write " + either(ways) + " in front of it"}
+			"of the lines around it", spaces(own)), Instead: "use " + either(ways) + " in front of it"}
 	}
 	return found, fewest < math.MaxInt
 }

@@ -63,7 +63,7 @@ func UsualFolder() (string, error) {
 	}
 	folder, err := os.UserCacheDir()
 	if err != nil {
-		return "", fmt.Errorf("there is no folder for downloads: %w; name one with %s", err, FolderVariable)
+		return "", fmt.Errorf("there is no directory for downloads: %w; specify one with %s", err, FolderVariable)
 	}
 	return filepath.Join(folder, "muster"), nil
 }
@@ -126,7 +126,7 @@ func (c *Cache) File(ctx context.Context, address, digest string) (string, error
 		}
 	})
 	if errors.As(err, new(broken)) {
-		err = fmt.Errorf("%w; the next run goes on from there", err)
+		err = fmt.Errorf("%w; the next run resumes the download", err)
 	}
 	if err != nil {
 		return "", fmt.Errorf("cannot fetch %s: %w", urltext.Hide(address), err)
@@ -201,7 +201,7 @@ func (c *Cache) open(ctx context.Context, r Request) (body io.ReadCloser, from, 
 	}
 	u, err := url.Parse(r.URL)
 	if err != nil {
-		return nil, 0, 0, errors.New("this is no URL")
+		return nil, 0, 0, errors.New("this is not a URL")
 	}
 	long := filepath.Join(c.From, filepath.Clean("/"+u.Hostname()+u.Path))
 	file, size, err := openRegular(long)
@@ -257,7 +257,7 @@ func (c *Cache) keep(ctx context.Context, key, name string, fill func(part *os.F
 		return path, err
 	}
 	if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.MkdirAll(filepath.Dir(partial), 0o700)); err != nil {
-		return "", fmt.Errorf("%w; name another folder for downloads with %s", err, FolderVariable)
+		return "", fmt.Errorf("%w; specify another download directory with %s", err, FolderVariable)
 	}
 	lock := flock.New(partial + ".lock")
 	defer func() { _ = lock.Close() }()

@@ -174,7 +174,7 @@ func TestTheNextRunGoesOn(t *testing.T) {
 	address := strings.Replace(s.URL, "//", "//user:test-password@", 1) + "/os.img"
 	_, err := cache.File(t.Context(), address, sum256(content))
 	fails(t, err, "***@")
-	fails(t, err, "502 Bad Gateway; the next run goes on from there")
+	fails(t, err, "502 Bad Gateway; the next run resumes the download")
 	if kept := cache.has("files/*"); len(kept) > 0 {
 		t.Errorf("a part is kept as a file: %q", kept)
 	}
@@ -193,7 +193,7 @@ func TestARunThatWasKilledWithAWholePart(t *testing.T) {
 func TestAServerThatAlwaysBreaksOff(t *testing.T) {
 	s := serve(t, func(_ int, w http.ResponseWriter, _ *http.Request) { cut(w, content[:10]) })
 	_, err := (&Cache{Folder: t.TempDir()}).File(t.Context(), s.URL+"/os.img", sum256(content))
-	fails(t, err, "only 10 bytes came: unexpected EOF; the next run goes on from there")
+	fails(t, err, "only 10 bytes came: unexpected EOF; the next run resumes the download")
 }
 
 func TestAWrongDigestLeavesNothing(t *testing.T) {

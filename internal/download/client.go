@@ -92,7 +92,7 @@ func (c Client) Open(outer context.Context, r Request) (*Body, error) {
 	case status != http.StatusOK:
 		err = fmt.Errorf("the server answers %s", response.Status)
 	case kind == "text/html" && !strings.HasPrefix(path.Ext(Name(r.URL)), ".htm"):
-		err = errors.New("the server answers with a web page: write the URL of the file itself")
+		err = errors.New("the server returns a web page: use the URL of the file itself")
 	default:
 		return b, nil
 	}
@@ -118,7 +118,7 @@ func (gone) Is(target error) bool { return target == ErrGone }
 func ask(ctx context.Context, client *http.Client, r Request) (*http.Response, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, r.URL, nil)
 	if err != nil {
-		return nil, errors.New("this is no URL")
+		return nil, errors.New("this is not a URL")
 	}
 	if r.From > 0 {
 		request.Header.Set("Range", fmt.Sprintf("bytes=%d-", r.From))
@@ -136,7 +136,7 @@ func ask(ctx context.Context, client *http.Client, r Request) (*http.Response, e
 func (r Request) checkRedirect(next *http.Request, before []*http.Request) error {
 	switch {
 	case !r.Checked && before[0].URL.Scheme == "https" && next.URL.Scheme != "https":
-		return fmt.Errorf("%w to http://%s, without TLS: take the digest from the file's publisher", errRedirect, next.URL.Host)
+		return fmt.Errorf("%w to http://%s, without TLS: get the digest from the upstream project", errRedirect, next.URL.Host)
 	case len(before) >= 10:
 		return fmt.Errorf("%w more than 10 times", errRedirect)
 	}

@@ -115,7 +115,7 @@ func writeFrom(file *os.File, at int64, from io.Reader) error {
 		n, err := from.Read(block)
 		if !bytes.Equal(block[:n], zeros[:n]) {
 			if _, err := file.WriteAt(block[:n], at); err != nil {
-				return fmt.Errorf("%w; make room there, or name another folder with %s", err, FolderVariable)
+				return fmt.Errorf("%w; free up disk space, or specify another directory with %s", err, FolderVariable)
 			}
 		}
 		at += int64(n)

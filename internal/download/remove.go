@@ -54,7 +54,7 @@ func (c *Cache) hold(ctx context.Context) error {
 		return nil
 	}
 	if err := os.MkdirAll(c.Folder, 0o700); err != nil {
-		return fmt.Errorf("%w; name another folder for downloads with %s", err, FolderVariable)
+		return fmt.Errorf("%w; specify another download directory with %s", err, FolderVariable)
 	}
 	lock := c.newLock()
 	_, err := lock.TryRLockContext(ctx, 100*time.Millisecond)

@@ -213,7 +213,7 @@ spec:
 			}
 			continue
 		}
-		want := "let the machines fetch Muster's scripts: write " + c.write + ", and serve rendezvous/ of the output folder there"
+		want := "let the machines fetch Muster's scripts: set " + c.write + ", and serve rendezvous/ of the output directory there"
 		if _, problems := run(t, text); len(errorsOf(problems)) != 1 || problems[0].Instead != want {
 			t.Errorf("%s: problems are %v", c.rendezvous, problems)
 		}

@@ -69,7 +69,7 @@ func (g *generator) tellOfBundle() {
 	}
 	if len(names) > 0 {
 		g.problems.Noticef(at, "the boot config of %s has no room for Muster's scripts, so they are fetched from a control plane, before "+
-			"packages and commands: if another version of gen made the cluster, update its rendezvous first (gen rendezvous), or write "+
+			"packages and commands: if another version of gen created the cluster, update its rendezvous first (gen rendezvous), or set "+
 			"rendezvous.filesURL", problem.Names(names))
 	}
 }

@@ -64,7 +64,7 @@ func TestLateProblemsHaveTheirLine(t *testing.T) {
 		"what cloud-init cannot carry": {"    - name: w1\n      role: worker\n      profile: debian12-containerd\n      files:\n" +
 			"        - {path: /home/x/y, contents: mine}\n", 15, "spec.nodes[1].files[0]", "/home"},
 		"a document that is too large": {"    - name: w1\n      role: worker\n      platform: ec2\n      files:\n        - " +
-			"{path: /opt/x, contents: " + noise(40000) + "}\n", 13, "spec.nodes[1].platform", "ec2 takes 16384"},
+			"{path: /opt/x, contents: " + noise(40000) + "}\n", 13, "spec.nodes[1].platform", "the limit of ec2 is 16384"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, problems := run(t, head+c.more)
@@ -150,18 +150,18 @@ func TestNetworkOfAProfile(t *testing.T) {
 		"DHCP beside nameservers": {gateway + ", nameservers: [10.0.0.53], ethernets: {eth0: {dhcp4: true}}", "", ""},
 		"DHCP beside DHCP":        {"interface: eth1, ethernets: {eth0: {dhcp4: true}}", "", ""},
 		"a card that may be missing": {none + ", ethernets: {eth0: {dhcp4: true, optional: true}}",
-			"spec.network.ethernets.eth0", "leave optional out"},
+			"spec.network.ethernets.eth0", "remove optional"},
 		"a metric": {gateway + ", routes: [{to: 10.2.0.0/16, via: 10.0.0.3, metric: 5}]",
-			"spec.network.routes[0].metric", "leave the metric out"},
+			"spec.network.routes[0].metric", "remove the metric"},
 		"a second default route": {gateway + ", routes: [{to: default, via: 10.0.0.3, metric: 5}]",
-			"spec.network.routes[0].metric", "leave the route out"},
+			"spec.network.routes[0].metric", "remove the route"},
 		"a next hop somewhere else": {gateway + ", routes: [{to: 10.2.0.0/16, via: 172.31.1.1, on-link: true}]",
 			"spec.network.routes[0].on-link", "network of 172.31.1.1"},
 		"a next hop beyond a card": {gateway + ", ethernets: {eth0: {addresses: [10.1.0.1/24], routes: [{to: 10.2.0.0/16, " +
 			"via: 172.31.1.1, on-link: true}]}}", "spec.network.ethernets.eth0.routes[0].on-link", "network of 172.31.1.1"},
 		"a next hop in the network": {gateway + ", routes: [{to: 10.2.0.0/16, via: 10.0.0.3}]", "", ""},
 		"the metric of a card's route": {gateway + ", ethernets: {eth0: {addresses: [10.1.0.1/24], routes: [{to: 10.2.0.0/16, " +
-			"via: 10.1.0.3, metric: 5}]}}", "spec.network.ethernets.eth0.routes[0].metric", "leave the metric out"},
+			"via: 10.1.0.3, metric: 5}]}}", "spec.network.ethernets.eth0.routes[0].metric", "remove the metric"},
 	} {
 		for _, profile := range []string{"centos7-docker", "debian12-containerd", "flatcar-containerd"} {
 			_, problems := run(t, "apiVersion: muster/v1\nkind: Cluster\nmetadata: {name: k8s}\nspec:\n  profile: "+profile+
@@ -194,8 +194,8 @@ func TestProgramByURL(t *testing.T) {
 	for name, c := range map[string]struct{ digest, instead string }{
 		"none":  {"", ""},
 		"right": {digest, ""},
-		"another": {strings.Repeat("0", 64), "write " + digest +
-			" or leave it out, and serve rendezvous/rendezvous-amd64 of the output folder"},
+		"another": {strings.Repeat("0", 64), "use " + digest +
+			" or remove it, and serve rendezvous/rendezvous-amd64 of the output directory"},
 	} {
 		text := small
 		if c.digest != "" {
@@ -231,11 +231,11 @@ func TestPlatformsTakeDocuments(t *testing.T) {
 	for name, c := range map[string]struct{ old, new, begins, instead string }{
 		"ec2":       {"nodes:", "files: [{path: /opt/x, contents: " + noise(9000) + "}]\n  nodes:", gzip, ""},
 		"openstack": {"ec2", "openstack", message, ""},
-		"ec2, with a file": {"nodes:", files, "", "move large files and manifests to a URL (source with sha256), or leave something out: " +
+		"ec2, with a file": {"nodes:", files, "", "move large files and manifests to a URL (source with sha256), or remove something: " +
 			"the largest parts are /opt/x ("},
 		"ec2, with the rendezvous": {delivery, "{delivery: embed}", "",
 			"let control planes fetch the rendezvous (rendezvous: {delivery: url, filesURL: " +
-				"\"https://files.example.com/muster\"}, where you serve rendezvous/ of the output folder)"},
+				"\"https://files.example.com/muster\"}, where you serve rendezvous/ of the output directory)"},
 	} {
 		result, problems := run(t, strings.Replace(small, c.old, c.new, 1))
 		problems = slices.DeleteFunc(problems, func(p problem.Problem) bool { return p.Severity != problem.Error })

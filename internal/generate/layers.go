@@ -150,12 +150,12 @@ func (l *Layers) standsAlone(text []byte, problems *problem.List) bool {
 	whole := c.Metadata.Name.Set && len(targets) > 0 && !slices.ContainsFunc(targets, func(t spec.Target) bool { return !t.Profile.Set })
 	switch {
 	case whole && isCluster:
-		problems.Noticef(c.APIVersion.At, "this file is a whole spec, so nothing of %s applies; to merge it, leave out apiVersion and kind",
+		problems.Noticef(c.APIVersion.At, "this file is a complete spec, so nothing in %s applies; to merge it, remove apiVersion and kind",
 			earlier)
 		return true
 	case isCluster:
-		problems.Noticef(c.APIVersion.At, "leave out apiVersion and kind: with them, this file is no longer merged into %s once it has "+
-			"a name, nodes and a profile", earlier)
+		problems.Noticef(c.APIVersion.At, "remove apiVersion and kind: with them, this file is no longer merged into %s once it has a "+
+			"name, nodes and a profile", earlier)
 	}
 	return false
 }
@@ -298,9 +298,9 @@ func (l *Layers) digest() string {
 
 func (l *Layers) warnOfSharedName(c *spec.Cluster, problems *problem.List) {
 	if name := c.Metadata.Name; l.Origin(name.At).File != l.last() {
-		problems.Warnf(name.At, "write metadata: {name: NAME} there, or put the cluster's own file last",
-			"%s decides which secrets apply, but has no name of its own, so two clusters can get the name %s, and replace each other's "+
-				"golden files and kubeconfigs", l.last(), name.V)
+		problems.Warnf(name.At, "set metadata: {name: NAME} there, or put the cluster's own file last",
+			"%s selects the secrets, but sets no name, so two clusters can get the name %s and overwrite each other's golden files and "+
+				"kubeconfigs", l.last(), name.V)
 	}
 }
 
@@ -324,8 +324,8 @@ func (l *Layers) warnOfInherited(c *spec.Cluster, problems *problem.List) {
 			problems.Warnf(at, "replace or remove it in "+l.last(), "the cluster %s gets this from the cluster %s, and both would use it",
 				name, other)
 		case slices.Contains(exclusive, at):
-			problems.Warnf(at, fmt.Sprintf("move it to %s; if %s is only for this cluster, write metadata: {name: %s} there too",
-				own[0], file, name), "only one cluster can have this, but every cluster that is made from %s gets it", file)
+			problems.Warnf(at, fmt.Sprintf("move it to %s; if %s is only for this cluster, set metadata: {name: %s} there too",
+				own[0], file, name), "only one cluster can use this value, but every cluster based on %s gets it", file)
 		}
 	}
 }

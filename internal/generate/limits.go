@@ -17,7 +17,7 @@ func (g *generator) refuseTooManyNodes() bool {
 	if max(planes, all-planes) <= mostNodes {
 		return false
 	}
-	return g.problems.ProgramErrorf(s.Nodes.At.Or(s.Pools.At), "split the cluster, or write a pool for machines that come and go",
+	return g.problems.ProgramErrorf(s.Nodes.At.Or(s.Pools.At), "split the cluster, or use a pool for machines that come and go",
 		"the spec has %d nodes and pools, and Kubernetes supports %d workers", all, mostNodes)
 }
 

@@ -203,7 +203,7 @@ func TestNetBootRefusals(t *testing.T) {
 		{"static network in memory", strings.Replace(spec, `"52:54:00:12:34:57"}`,
 			`"52:54:00:12:34:57", address: 192.0.2.12, network: {prefixLength: 24}}`, 1), nil, 11,
 			"a static network does not work for live1"},
-		{"no way at all", own, with(""), 5, "profile ./own.yaml does not say how to boot cp1, live1 and live over the network"},
+		{"no way at all", own, with(""), 5, "profile ./own.yaml does not support booting cp1, live1 and live over the network"},
 		{"no installer", own, with("pxe:\n  boot:\n    " + kernel), 10, "profile ./own.yaml installs nothing over the network"},
 		{"only an installer", own, with("pxe:\n  install:\n    " + kernel), 11,
 			"profile ./own.yaml only installs over the network, and there is no disk for live1 and live"},
@@ -219,9 +219,9 @@ func TestNetBootRefusals(t *testing.T) {
 		{"unit", own, with("pxe:\n  boot:\n    " + kernel + "  install:\n    kernel: k\n    source: somewhere\n    units: " +
 			"[{name: a, contents: b}]\n"), 5, "pxe.install: "},
 		{"two parameters", own, with("pxe:\n  boot:\n    " + kernel + "  install:\n    " + kernel + "    args: [\"a b\"]\n"), 10,
-			`the kernel argument "a b" has blanks`},
+			`the kernel argument "a b" has spaces`},
 		{"iPXE's settings", own, with("pxe:\n  boot:\n    " + kernel + "  install:\n    " + kernel +
-			"    args: [\"a=${net0/mac}\"]\n"), 10, "has blanks, quotes or characters"},
+			"    args: [\"a=${net0/mac}\"]\n"), 10, "has spaces, quotes or characters"},
 		{"path", own, with("pxe:\n  boot:\n    " + kernel + "  install:\n    " + strings.Replace(kernel, "k\n", "../k\n", 1)),
 			10, `"../k" cannot be the path of a kernel`},
 		{"two initrds", own, with("pxe:\n  boot:\n    " + kernel + "  install:\n    " + kernel + "    initrds: [a/i, b/i]\n"),

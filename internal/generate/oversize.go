@@ -60,12 +60,12 @@ func (o oversizes) report(r spec.Rendezvous, problems *problem.List) {
 			if first.Profile.Format.V == render.Ignition { // it has no seed.iso
 				instead = large.smaller(r)
 			} else if len(first.Config.Programs) > 0 {
-				instead += ", and write rendezvous: {delivery: media}"
+				instead += ", and set rendezvous: {delivery: media}"
 			}
 			problems.Noticef(large.At, "%s, too many for a Proxmox snippet: %s", large, instead)
 			continue
 		}
-		problems.Errorf(large.At, large.smaller(r), "%s, and %s takes %d", large, large.platform, large.limit)
+		problems.Errorf(large.At, large.smaller(r), "%s, and the limit of %s is %d", large, large.platform, large.limit)
 	}
 }
 
@@ -85,7 +85,7 @@ func (o *oversize) String() string {
 func (o *oversize) smaller(r spec.Rendezvous) string {
 	if slices.ContainsFunc(o.machines, func(m plan.Machine) bool { return len(m.Config.Programs) > 0 }) {
 		return `let control planes fetch the rendezvous (rendezvous: {delivery: url, filesURL: "https://files.example.com/muster"}, ` +
-			"where you serve " + layout.Served + "/ of the output folder)"
+			"where you serve " + layout.Served + "/ of the output directory)"
 	}
 	var ways []string
 	if o.lacksFolder {
@@ -95,13 +95,13 @@ func (o *oversize) smaller(r spec.Rendezvous) string {
 		} else {
 			line = "rendezvous: {" + line + "}"
 		}
-		ways = append(ways, "let the machines fetch Muster's scripts: write "+line+", and serve "+layout.Served+
-			"/ of the output folder there")
+		ways = append(ways, "let the machines fetch Muster's scripts: set "+line+", and serve "+layout.Served+
+			"/ of the output directory there")
 	}
 	// A machine that would fit if it had a folder to fetch from is still the complete one.
 	if i := slices.IndexFunc(o.machines, func(m plan.Machine) bool { return len(m.Fetched()) > 0 || bootsFromSeed(m) }); i >= 0 {
-		ways = append(ways, "move large files and manifests to a URL (source with sha256), or leave something out: "+
-			"the largest parts are "+largestParts(o.machines[i]))
+		ways = append(ways, "move large files and manifests to a URL (source with sha256), or remove something: the largest parts "+
+			"are "+largestParts(o.machines[i]))
 	}
 	return strings.Join(ways, "; also ")
 }

@@ -16,41 +16,41 @@ func TestProfilesKeepTheRulesOfSpecs(t *testing.T) {
 	const key = "fingerprint: DE15B14486CD377B9E876E1A234654DA9A296436"
 	for name, c := range map[string]struct{ old, new, want string }{
 		"as gpg prints it": {key, "fingerprint: DE15 B144 86CD 377B 9E87  6E1A 2346 54DA 9A29 6436",
-			"packages.repositories[0].gpgKeys[0].fingerprint: a fingerprint is written in upper case without spaces; write " +
+			"packages.repositories[0].gpgKeys[0].fingerprint: a fingerprint is written in upper case without spaces; use " +
 				"DE15B14486CD377B9E876E1A234654DA9A296436"},
 		"lower case": {key, strings.ToLower(key),
-			"packages.repositories[0].gpgKeys[0].fingerprint: a fingerprint is written in upper case without spaces; write " +
+			"packages.repositories[0].gpgKeys[0].fingerprint: a fingerprint is written in upper case without spaces; use " +
 				"DE15B14486CD377B9E876E1A234654DA9A296436"},
 		"module's file": {"modules: [overlay, br_netfilter]", "modules: [overlay, br_netfilter.ko]",
-			"modules[1]: \"br_netfilter.ko\" is not a module; write the name that lsmod shows, such as nvme_tcp; parameters go " +
-				"into a file below /etc/modprobe.d"},
+			"modules[1]: \"br_netfilter.ko\" is not a module; use the name that lsmod shows, such as nvme_tcp; put parameters " +
+				"in a file in /etc/modprobe.d"},
 		"comment in a setting": {"net.ipv4.ip_forward: \"1\"", "net.ipv4.ip_forward: \"1 # yes\"",
 			"sysctl[\"net.ipv4.ip_forward\"]: the value of net.ipv4.ip_forward has a comment, which the kernel would get " +
-				"too; write the value alone, such as \"262144\""},
+				"too; use only the value, such as \"262144\""},
 		"URL": {"baseURL: https://pkgs", "baseURL: pkgs", "packages.repositories[0].baseURL: this is not an http or https URL; " +
-			"write it like https://mirror.example.com/path"},
+			"use a URL such as https://mirror.example.com/path"},
 		"mode": {"files:\n", "files:\n  - {path: /etc/a, mode: rw, contents: \"\"}\n",
-			"files[0].mode: \"rw\" is not a mode; write four octal digits in quotes, such as \"0644\""},
+			"files[0].mode: \"rw\" is not a mode; use four octal digits in quotes, such as \"0644\""},
 		"unit": {"files:\n", "units: [{name: kubelet, enabled: true, contents: \"\"}]\nfiles:\n",
-			"units[0].name: \"kubelet\" is not a unit; write it with its suffix, such as node-exporter.service"},
+			"units[0].name: \"kubelet\" is not a unit; include its suffix, as in node-exporter.service"},
 		"service without its suffix": {"runtime: containerd", "runtime: containerd\nruntimeService: containerd",
-			"runtimeService: \"containerd\" is not a unit; write it with its suffix, such as node-exporter.service"},
+			"runtimeService: \"containerd\" is not a unit; include its suffix, as in node-exporter.service"},
 		"service without its suffix, in the block": {"runtime: containerd", "runtime: {name: containerd, service: containerd}",
-			"runtime.service: \"containerd\" is not a unit; write it with its suffix, such as node-exporter.service"},
+			"runtime.service: \"containerd\" is not a unit; include its suffix, as in node-exporter.service"},
 		"service said twice": {"runtime: containerd", "runtime: {name: containerd, service: a.service}\nruntimeService: b.service",
 			"runtimeService: runtime.service says already which unit the runtime is; keep one of the two"},
 		"socket": {"runtime: containerd", "runtime: {name: containerd, socket: containerd.sock}",
-			"runtime.socket: \"containerd.sock\" is not a socket; write it like unix:///run/containerd/containerd.sock"},
+			"runtime.socket: \"containerd.sock\" is not a socket; use a value such as unix:///run/containerd/containerd.sock"},
 		"configuration file": {"runtime: containerd", "runtime: {name: containerd, config: config.toml}",
-			"runtime.config: \"config.toml\" is not an absolute path; write the whole path, which starts with /"},
+			"runtime.config: \"config.toml\" is not an absolute path; use the full path, which starts with /"},
 		"another runtime's service": {"runtime: containerd", "runtime: crio\nruntimeService: containerd.service",
-			"runtimeService: containerd.service is containerd; write the service of crio, such as crio.service"},
+			"runtimeService: containerd.service is containerd; use the service of crio, such as crio.service"},
 		"unknown runtime": {"runtime: containerd", "runtime: podman",
-			"runtime: \"podman\" is not known here; write one of containerd, docker, crio"},
+			"runtime: \"podman\" is not known here; use one of containerd, docker, crio"},
 		"unknown runtime in the block": {"runtime: containerd", "runtime: {name: dockerd}",
 			"runtime.name: \"dockerd\" is not known here; did you mean docker? It may be containerd, docker, crio"},
 		"unknown package manager": {"manager: apt", "manager: zypper",
-			"packages.manager: \"zypper\" is not known here; write one of apt, yum"},
+			"packages.manager: \"zypper\" is not known here; use one of apt, yum"},
 		"a key of the image": {"url: \"https://pkgs.k8s.io/core:/stable:/v1.37/deb/Release.key\"",
 			"url: \"file:///etc/apt/keyrings/a.asc\"", ""},
 	} {

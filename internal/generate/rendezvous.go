@@ -116,7 +116,7 @@ func (g *generator) addServedPrograms() error {
 		g.add(file, plain)
 		if r.SHA256.Set && !g.options.ProgramUnknown && program.SHA256 != r.SHA256.V {
 			corrected := strings.Replace(file, r.SHA256.V, program.SHA256, 1)
-			g.problems.Errorf(r.SHA256.At, "write "+program.SHA256+" or leave it out, and serve "+corrected+" of the output folder",
+			g.problems.Errorf(r.SHA256.At, "use "+program.SHA256+" or remove it, and serve "+corrected+" of the output directory",
 				"the rendezvous binary that this gen carries for %s has another digest", architecture.V)
 		}
 	}

@@ -60,7 +60,7 @@ func TestNoticeOfManyCopies(t *testing.T) {
 }
 
 func TestOnlyTheFirstUnknownKeysAreLookedFor(t *testing.T) {
-	for others, want := range map[int]string{0: "write it under", 50: "the keys here are"} {
+	for others, want := range map[int]string{0: "move it under", 50: "the keys here are"} {
 		text := withWorkers(1)
 		for i := range others {
 			text += fmt.Sprintf("  zzzz%d: 1\n", i)

@@ -121,7 +121,7 @@ func (g *generator) accountForFiles() {
 		}
 		switch {
 		case !g.options.Redacted:
-			g.noteWithheld(at, "%s is not at hand, and %s: gen goes on without what is in it, but needs it for boot configs", name, why)
+			g.noteWithheld(at, "%s is missing, and %s: gen continues without its contents, but needs it for boot configs", name, why)
 		case strings.HasPrefix(at.Path, "spec.cni.") && strings.Contains(at.Path, ".valuesFiles"):
 			g.noteWithheld(at, "%s is not read, because %s: golden files have %s in its place, and use the chart's defaults for "+
 				"firewall ports and other derived settings; move values that are not secret to a committed file", name, why, redact.Mark)
@@ -181,7 +181,7 @@ func (g *generator) refuseKeptOutProfiles() {
 			}
 			if why := g.keptOut(file); why != "" && why != InSubmodule {
 				g.problems.ProgramErrorf(name.At, "commit the profile, and move its secrets to files of the spec",
-					"golden files would show what %s says, although %s", file, why)
+					"golden files would show the contents of %s, although %s", file, why)
 			}
 		}
 	}

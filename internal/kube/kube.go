@@ -42,7 +42,7 @@ var versionPattern = regexp.MustCompile(`^v(0|[1-9]\d{0,2})\.(0|[1-9]\d{0,2})\.(
 func Parse(text string) (Version, error) {
 	m := versionPattern.FindStringSubmatch(text)
 	if m == nil || (m[4] != "" && len(m[2]) <= 2 && m[2] < strconv.Itoa(firstWithCandidates)) {
-		return Version{}, fmt.Errorf("%q is not a version: write it as vMAJOR.MINOR.PATCH, such as v1.34.4", text)
+		return Version{}, fmt.Errorf("%q is not a version: use vMAJOR.MINOR.PATCH, such as v1.34.4", text)
 	}
 	var v Version
 	for i, part := range []*int{&v.Major, &v.Minor, &v.Patch} {
@@ -50,7 +50,7 @@ func Parse(text string) (Version, error) {
 	}
 	v.Candidate = m[4]
 	if v.Major != 1 || v.Minor < OldestMinor || v.Minor > latestMinor {
-		return v, fmt.Errorf("%s is not known: this muster knows v1.%d to v1.%d", text, OldestMinor, NewestMinor)
+		return v, fmt.Errorf("%s is not supported: this gen supports v1.%d to v1.%d", text, OldestMinor, NewestMinor)
 	}
 	return v, nil
 }

@@ -149,18 +149,18 @@ func (l Limit) Instead() string {
 	names := l.Names()
 	switch {
 	case l.Least != "" && l.Most == "":
-		return "write " + l.Least + " or more"
+		return "use " + l.Least + " or more"
 	case l.Least != "":
-		return "write " + l.Least + " to " + l.Most
+		return "use " + l.Least + " to " + l.Most
 	case forms[l.Words[0]].instead != "":
-		return "write " + forms[l.Words[0]].instead
+		return "use " + forms[l.Words[0]].instead
 	case len(names) == 0:
-		return "leave it out"
+		return "remove it"
 	case len(names) == 1:
-		return "write " + names[0]
+		return "use " + names[0]
 	case len(names) < 10:
-		return "write one of " + strings.Join(names, ", ")
+		return "use one of " + strings.Join(names, ", ")
 	default:
-		return "leave it out"
+		return "remove it"
 	}
 }

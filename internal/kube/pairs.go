@@ -111,13 +111,13 @@ func (p Pair) Mistake(words Words) *Mistake {
 	case p.relation == "needs" && !found && p.other[0].key == p.setting.key:
 		return wrong("with these words in "+p.setting.key, "")
 	case p.relation == "needs" && !found:
-		return wrong("with "+setting+" alone", "write "+p.other[0].name(0)+" as well")
+		return wrong("with "+setting+" alone", "set "+p.other[0].name(0)+" as well")
 	case p.relation == "excludes" && found:
 		return wrong("with both "+setting+" and "+other, "keep one of the two")
 	}
 	for i, word := range list {
 		if p.relation == "once" && slices.Contains(list[:i], word) {
-			return wrong(fmt.Sprintf("with %.40q twice in %s", word, setting), "write it once")
+			return wrong(fmt.Sprintf("with %.40q twice in %s", word, setting), "list it only once")
 		}
 		if p.relation != "apart" {
 			continue
@@ -139,9 +139,9 @@ func (p Pair) compare(words Words) *Mistake {
 	if (!lessWritten && !moreWritten) || !read || !readable || least < most || (least == most && p.relation == "<=") {
 		return nil
 	}
-	m := &Mistake{Key: p.setting.key, Instead: "write a smaller one, or a larger " + p.other[0].key}
+	m := &Mistake{Key: p.setting.key, Instead: "use a smaller value, or a larger " + p.other[0].key}
 	if !lessWritten {
-		m.Key, m.Instead = p.other[0].key, "write a larger one, or a smaller "+p.setting.key
+		m.Key, m.Instead = p.other[0].key, "use a larger value, or a smaller "+p.setting.key
 	}
 	bound := p.other[0].key
 	if moreWritten || p.other[0].usual != "" {

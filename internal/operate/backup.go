@@ -152,7 +152,7 @@ func (b Backup) CheckAlarms() error {
 	if !b.Corrupt() {
 		return nil
 	}
-	return fmt.Errorf("%s: %s: keep an older backup, or one of another control plane. gen restore takes this one all the same",
+	return fmt.Errorf("%s: %s: keep an older backup, or one from another control plane. gen restore still accepts this one",
 		b.Path, b.Doubt())
 }
 
@@ -195,15 +195,15 @@ func (c *Cluster) OpenBackup(path, signer string) (Backup, error) {
 	case err == nil && (b.Node == signer || slices.Contains(c.planeNames(), b.Node)):
 		return b, nil
 	case err == nil:
-		err = fmt.Errorf("its signer %s is no control plane of the spec, and whoever has that machine's user-data can forge a backup "+
-			"with any time. If that never leaked, add -signer %[1]s. The file says it is %s", b.Node, b)
+		err = fmt.Errorf("its signer %s is not a control plane of the spec, and anyone with that machine's user-data can forge a backup "+
+			"with any time. If that never leaked, add -signer %[1]s. The file claims to be %s", b.Node, b)
 	case errors.Is(err, backup.ErrOtherKey):
 		err = fmt.Errorf("%w; the key comes from %s and metadata.name, so both have to be those of the backup's cluster. "+
 			"For a backup from before a rotation, add -old-secrets FILE", err, c.options.Secrets)
 	case errors.Is(err, backup.ErrDamaged):
-		err = fmt.Errorf("%w: copy it again, as binary data, or take another one", err)
+		err = fmt.Errorf("%w: copy it again in binary mode, or use another backup", err)
 	case errors.Is(err, backup.ErrDatabase):
-		err = fmt.Errorf("%w. It was so on %s already: take a backup of another control plane, or an older one", err, b.Node)
+		err = fmt.Errorf("%w. It was already damaged on %s: use a backup from another control plane, or an older one", err, b.Node)
 	}
 	return b, errors.Join(fmt.Errorf("%s: %w", path, err), file.Close())
 }

@@ -97,7 +97,7 @@ func (c *Cluster) NotWorking(ctx context.Context) []string {
 	}
 	var problems []status.Problem
 	if err != nil && len(findings) == 0 {
-		problems = append(problems, status.Problem{Text: "whether it works is not known: " + err.Error()})
+		problems = append(problems, status.Problem{Text: "cannot check the cluster's health: " + err.Error()})
 	}
 	for _, f := range findings {
 		if f.Level != health.Note {

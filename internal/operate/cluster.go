@@ -72,7 +72,7 @@ func (p plane) String() string {
 }
 
 // ErrAddress is a part of the error for a text that is not HOST or HOST:PORT.
-var ErrAddress = errors.New("write HOST or HOST:PORT")
+var ErrAddress = errors.New("use HOST or HOST:PORT")
 
 // Connect makes the operator's credential from the secrets. It opens no connection yet. The caller has to close the Cluster.
 func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, options Options) (_ *Cluster, err error) {
@@ -107,7 +107,7 @@ func (c *Cluster) withClients(ca []byte, pair credential.KeyPair) (*Cluster, err
 	if options.Local != nil {
 		nodes = slices.DeleteFunc(nodes, func(n *spec.Node) bool { return options.Local.Rendezvous(n.Name.V) == "" })
 		if len(nodes) == 0 {
-			return nil, fmt.Errorf("no control plane of the spec has a virtual machine: %s makes them", options.Command("up"))
+			return nil, fmt.Errorf("no control plane of the spec has a virtual machine: %s creates them", options.Command("up"))
 		}
 	}
 	for _, n := range nodes {

@@ -108,8 +108,8 @@ func (c *Cluster) checkName(path string, replace bool) error {
 	case err != nil || info.Size() == 0:
 		return nil
 	case backup.IsName(filepath.Base(path)) && !replace:
-		return fmt.Errorf("%s is there already, and its name has the time of that backup: check it with %s, name its folder for a "+
-			"new one, or add -replace", path, c.options.Command("backup", "-check", path))
+		return fmt.Errorf("%s already exists, and its name has the time of that backup: check it with %s, specify its directory to get a "+
+			"new file, or add -replace", path, c.options.Command("backup", "-check", path))
 	}
 	file, err := os.Open(path)
 	if err != nil {
@@ -143,15 +143,15 @@ func (c *Cluster) loss(path string, fresh Backup) loss {
 	case err != nil && !errors.Is(err, backup.ErrDatabase):
 		return loss{why: fmt.Sprintf("it cannot be read, so what it has is not known (%v)", err)}
 	case !old.sameCluster(fresh):
-		return loss{why: fmt.Sprintf("it is of another cluster (%s). The one that answers may be an empty one that blank machines "+
-			"have made", old.origin())}
+		return loss{why: fmt.Sprintf("it belongs to another cluster (%s). The cluster that answers may be an empty one that blank "+
+			"machines have created, or one that was restored with -new-cas", old.origin())}
 	case fresh.Doubt() != "":
 		return loss{why: "the new backup's " + fresh.Doubt()}
 	case old.Revision > fresh.Revision:
 		return loss{why: fmt.Sprintf("it has newer data, up to etcd's revision %d. The cluster that answers may be one that a restore "+
 			"has replaced", old.Revision)}
 	case old.precedesRestoreOf(fresh):
-		return loss{why: "the cluster was restored since, so it may be the only copy of data that the restore has undone", made: old.Time}
+		return loss{why: "the cluster was restored since, so it may be the only copy of data that the restore rolled back", made: old.Time}
 	case err == nil && old.ZeroedPages == 0 && fresh.ZeroedPages > 0:
 		return loss{why: "its database has no pages of zeros, and that of the new backup has", made: old.Time}
 	}

@@ -39,7 +39,7 @@ func (c *Cluster) addLocal(view *status.View, answers []answer) {
 			closed++
 			view.Silent[a.String()] = "connection refused"
 			if local.Started(a.String()).IsZero() {
-				view.Silent[a.String()] = "it is switched off"
+				view.Silent[a.String()] = "it is powered off"
 			}
 		}
 	}
@@ -50,7 +50,7 @@ func (c *Cluster) addLocal(view *status.View, answers []answer) {
 		switch {
 		case !slices.Contains(c.nodeNames(), n.Name):
 		case local.Started(n.Name).IsZero():
-			view.Nodes[i].Step, view.Nodes[i].Error = "off", "it is switched off; what to do: "+c.options.Command("up")+" starts it"
+			view.Nodes[i].Step, view.Nodes[i].Error = "off", "it is powered off; what to do: "+c.options.Command("up")+" starts it"
 			for _, h := range view.ControlPlanes {
 				delete(h.Ready, n.Name)
 			}

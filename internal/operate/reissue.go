@@ -45,7 +45,8 @@ func (r *restoration) original() backupSource {
 
 // replacesCAs reports whether the user has asked for new CAs. The copy of gen up has them too, but no machine of
 // the original cluster belongs to it.
-func (r *restoration) replacesCAs() bool { return r.Backup.source != nil && r.Backup.NewCAs }
+// ReplacesCAs reports whether the backup is a copy that has new Kubernetes CAs.
+func (b Backup) ReplacesCAs() bool { return b.source != nil && b.NewCAs }
 
 // afterNewCAs lists what the user has to do after a restore with new CAs.
 func (r *restoration) afterNewCAs() []string {

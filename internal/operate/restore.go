@@ -67,7 +67,7 @@ func (c *Cluster) Restore(ctx context.Context, with Restoring) (leftToDo []strin
 	r.Boot(result)
 	view, err := c.follow(ctx, r.Waiting, c.planeNames(), nil, func(answers []answer) error { return r.send(ctx, answers) })
 	if err != nil {
-		return nil, fmt.Errorf("%w\nThe restore is not finished. The same command goes on with it", err)
+		return nil, fmt.Errorf("%w\nThe restore is not finished. Run the same command to resume it", err)
 	}
 	if _, err := r.Write(ctx, nil, nil); err != nil {
 		return nil, err
@@ -93,11 +93,11 @@ func (r *restoration) checkSpec() error {
 	k := r.Spec.Kubernetes
 	is, _ := kube.Parse(k.Version.V) // the rules refuse other texts
 	if !strings.HasPrefix(r.Backup.Kubernetes, "v"+is.MinorNumber()+".") {
-		return fmt.Errorf("the backup is of Kubernetes %s, and the spec has %s: write kubernetes: {version: %[1]s}, and upgrade when the "+
+		return fmt.Errorf("the backup is from Kubernetes %s, and the spec has %s: set kubernetes: {version: %[1]s}, and upgrade when the "+
 			"cluster is back", r.Backup.Kubernetes, is)
 	}
 	if k.DryRun.V {
-		return errors.New("with kubernetes.dryRun no machine restores anything: leave it out")
+		return errors.New("with kubernetes.dryRun no machine restores anything: remove that field")
 	}
 	revoked := r.Revocations().Nodes
 	if r.Backup.Revoked != nil {
@@ -105,8 +105,8 @@ func (r *restoration) checkSpec() error {
 	}
 	for _, name := range r.planeNames() {
 		if slices.Contains(revoked, name) {
-			return fmt.Errorf("the control plane %s was revoked, and would get the same credential again: take it out of the spec, or "+
-				"give it another name", name)
+			return fmt.Errorf("the control plane %s was revoked, and would get the same credential again: remove it from the spec, or "+
+				"rename it", name)
 		}
 	}
 	return nil
@@ -127,8 +127,8 @@ func (r *restoration) warn(result *generate.Result) {
 		{"dnsDomain", was.DNSDomain, is.DNSDomain.V},
 	} {
 		if n[1] != "" && n[1] != n[2] {
-			r.Say(fmt.Sprintf("warning: kubernetes.networking.%s is %s in the backup and %s in the spec, so the control planes will "+
-				"not fit the restored objects: write the backup's value, and run this again before they boot", n[0], n[1], n[2]))
+			r.Say(fmt.Sprintf("warning: kubernetes.networking.%s is %s in the backup and %s in the spec, so the control planes will not "+
+				"match the restored objects: set the backup's value, and run this again before they boot", n[0], n[1], n[2]))
 		}
 	}
 	if slices.ContainsFunc(result.Machines, func(m plan.Machine) bool {
@@ -153,13 +153,13 @@ func (r *restoration) checkEncryption(result *generate.Result) error {
 			return fmt.Errorf("the mark of %s: %w", m.Config.Name, err)
 		}
 		if own.Encryption.Path == "" {
-			return fmt.Errorf("the backup's Secrets are encrypted at rest with %s, and the spec does not tell the API server of that "+
-				"file: add it as docs/recipes.md says under \"Secrets encrypted at rest\". This takes the file out of the backup:\n  %s",
+			return fmt.Errorf("the backup's Secrets are encrypted at rest with %s, and the spec does not pass that file to the API "+
+				"server: add it (see \"Secrets encrypted at rest\" in docs/recipes.md). To extract the file from the backup, run:\n  %s",
 				terminal.Masked(e.Flag), extract)
 		}
 		if given := contentsOf(m, own.Encryption.Path); given != nil && !bytes.Equal(given, r.Backup.EncryptionFile.Reveal()) {
-			r.sayOnce("the spec has another %s than the backup. The restored control planes take that of the backup. Put it into the "+
-				"spec before you add further ones: %s", own.Encryption.Path, extract)
+			r.sayOnce("the spec has another %s than the backup. The restored control planes use the backup's. Copy it into the spec "+
+				"before you add more control planes: %s", own.Encryption.Path, extract)
 		}
 	}
 	return nil
@@ -190,8 +190,8 @@ func (r *restoration) foreign(a answer) bool {
 	return (a.err == nil && !r.ours(a)) || rendezvous.LacksCall(a.err)
 }
 
-const secondCluster = "A restore is for a cluster whose control planes are all lost, and a second cluster would fight with the " +
-	"first. If you want to go back to the backup, switch all control planes off first. If only some are lost, see " +
+const secondCluster = "A restore is for a cluster whose control planes are all lost, and a second cluster would conflict with the first. " +
+	"To roll back to the backup, power off all control planes first. If only some are lost, see " +
 	`docs/troubleshooting.md, "Quorum is lost"`
 
 // refuseRunning returns an error if a cluster answers this computer before any machine has the backup.
@@ -253,8 +253,8 @@ func (r *restoration) refuseHeard(ctx context.Context, a answer) error {
 func (r *restoration) send(ctx context.Context, answers []answer) error {
 	for _, a := range answers {
 		if r.foreign(a) {
-			r.sayOnce("the machine at %s has ordinary user-data or an old disk: switch it off, and boot it blank with its new user-data",
-				a.host)
+			r.sayOnce("the machine at %s has ordinary user-data or an old disk: power it off, and boot it with a blank disk and its new "+
+				"user-data", a.host)
 		}
 		if !r.ours(a) || !a.health.Restore.Waits {
 			continue
@@ -340,7 +340,7 @@ func (r *restoration) leftToDo(view status.View) []string {
 		replace, admit = r.options.Command("remove", "-off", "NAME"), r.options.Command("apply")
 	}
 	lines := r.afterSameCAs(view, replace)
-	if r.replacesCAs() {
+	if r.Backup.ReplacesCAs() {
 		lines = r.afterNewCAs()
 	}
 	for _, name := range r.removedSince(view) {
@@ -351,7 +351,7 @@ func (r *restoration) leftToDo(view status.View) []string {
 		lines = append(lines, name+" is in the backup, and no longer in the spec; if it is gone for good: "+removal)
 	}
 	lines = append(lines,
-		"when the workers are back, take them and the add-ons to the spec: "+r.options.Command("apply"),
+		"when the workers are back, apply the spec to them and the add-ons: "+r.options.Command("apply"),
 		"then try new pods on every node: "+r.options.Command("status", "-check", "-pods"),
 		"revoke again the rights and tokens that were revoked after "+moment(r.Backup.Time)+
 			", and the nodes and pools that neither the backup nor the spec lists as revoked",

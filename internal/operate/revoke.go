@@ -107,7 +107,7 @@ func subjectOf(argument string, cluster *spec.Cluster, report rendezvous.StatusR
 	node, pool := Subject{argument, false}, Subject{argument, true}
 	switch {
 	case known[node] && known[pool]:
-		return Subject{}, fmt.Errorf("%s is the name of a node and of a pool: write %s or %s", argument,
+		return Subject{}, fmt.Errorf("%s is the name of a node and of a pool: use %s or %s", argument,
 			layout.Machine(false, argument), layout.Machine(true, argument))
 	case known[node]:
 		return node, nil
@@ -123,7 +123,6 @@ func subjectOf(argument string, cluster *spec.Cluster, report rendezvous.StatusR
 	if near := problem.Nearest(argument, names); near != "" {
 		meant = fmt.Sprintf(", did you mean %s?", near)
 	}
-	return Subject{}, fmt.Errorf("neither the spec nor the rendezvous knows a node or pool %s%s (one that left the spec before "+
-		"a machine came with its boot config: write %s or %s)",
-		argument, meant, layout.Machine(false, argument), layout.Machine(true, argument))
+	return Subject{}, fmt.Errorf("neither the spec nor the rendezvous knows a node or pool %s%s (if it was removed from the spec before a "+
+		"machine booted with it, use %s or %s)", argument, meant, layout.Machine(false, argument), layout.Machine(true, argument))
 }

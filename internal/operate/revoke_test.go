@@ -46,7 +46,7 @@ func TestUnknownNamesAreRefused(t *testing.T) {
 		"w9": "node w9", "spot": "pool spot", // gone from the spec
 		"nodes/w7": "node w7", "pools/w7": "pool w7", // gone before anybody came
 		"w8":  "a node or pool w8, did you mean w9?",
-		"gpu": "write nodes/gpu or pools/gpu",
+		"gpu": "use nodes/gpu or pools/gpu",
 	} {
 		meant, err := subjectOf(argument, cluster, report)
 		if (err != nil && !strings.Contains(err.Error(), want)) || (err == nil && meant.String() != want) {

@@ -55,7 +55,8 @@ func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers 
 			view.ControlPlanes = append(view.ControlPlanes, a.health)
 		case rendezvous.LacksCall(a.err):
 			view.Earlier[a.String()] = true
-			view.Silent[a.String()] = "it runs the rendezvous of an earlier release, which makes no backups and tells no more; see " +
+			view.Silent[a.String()] = "it runs the rendezvous of an earlier release, which does not support backups or detailed status; " +
+				"see " +
 				`docs/upgrade.md, "Update the rendezvous"`
 		case errors.As(a.err, &refusal):
 			view.Silent[a.String()] = refusal.Message
@@ -94,7 +95,7 @@ func (c *Cluster) WaitReady(ctx context.Context, w Waiting) (status.View, error)
 		if slices.ContainsFunc(answers, func(a answer) bool { return !rendezvous.LacksCall(a.err) }) {
 			return nil
 		}
-		return fmt.Errorf("no control plane can say which machines are Ready:\n  %s", c.bringProgram(answers[0].plane))
+		return fmt.Errorf("no control plane can report which machines are Ready:\n  %s", c.bringProgram(answers[0].plane))
 	})
 }
 

@@ -106,7 +106,7 @@ func TestFailureOfEveryOperation(t *testing.T) {
 				if !res.Written {
 					wantSame(t, "tree after the failed "+failed, before, snapshot(t, out))
 					wantNoLeftovers(t, out)
-				} else if !strings.Contains(err.Error(), "the next gen goes on with that") {
+				} else if !strings.Contains(err.Error(), "the next run of gen finishes that") {
 					t.Errorf("%s: error is %v", failed, err)
 				}
 				mustWrite(t, out, newFiles...)

@@ -44,8 +44,8 @@ func (f *folder) refuseTaken(taken []string) error {
 		more = fmt.Sprintf(" and %d more", len(taken)-shown)
 		taken = taken[:shown]
 	}
-	return fmt.Errorf("%s: not written by muster and in the way of the new tree: %s%s: "+
-		"move that elsewhere (what gen wrote on another branch can go) or choose another -out", f.name, strings.Join(taken, ", "), more)
+	return fmt.Errorf("%s: has files that gen did not write, and that are in the way: %s%s: move them elsewhere (files that gen wrote on "+
+		"another branch can be deleted), or choose another -out", f.name, strings.Join(taken, ", "), more)
 }
 
 // cause removes wrapping that repeats the operation and the path.

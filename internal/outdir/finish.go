@@ -62,7 +62,7 @@ func (f *folder) finish(last, next Manifest) error {
 	t.needed = foldersOf(t.wanted)
 	err := t.run(last, next)
 	if err != nil {
-		return fmt.Errorf("%w (the new tree is complete, but not all of it is in place: the next gen goes on with that)", err)
+		return fmt.Errorf("%w (the new output is complete, but not all of it is in place: the next run of gen finishes that)", err)
 	}
 	return nil
 }

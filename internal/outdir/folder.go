@@ -27,11 +27,11 @@ type folder struct {
 
 func open(dir string, options Options) (*folder, error) {
 	if dir == "" {
-		return nil, errors.New("output folder has no name: pass -out with one")
+		return nil, errors.New("the output directory has no name: pass one with -out")
 	}
 	path, err := filepath.Abs(dir)
 	if err != nil {
-		return nil, fmt.Errorf("%s: cannot tell the current folder: %w: pass an absolute -out", dir, cause(err))
+		return nil, fmt.Errorf("%s: cannot determine the current directory: %w: pass an absolute -out", dir, cause(err))
 	}
 	if err := checkDots(dir); err != nil {
 		return nil, err
@@ -96,13 +96,13 @@ func (f *folder) stat() (fs.FileInfo, error) {
 	case errors.Is(err, fs.ErrNotExist):
 		// Another run may just have made the folder.
 		if link, err := os.Lstat(f.path); err == nil && link.Mode()&fs.ModeSymlink != 0 {
-			return nil, fmt.Errorf("%s: is a symlink that leads nowhere: remove it or choose another -out", f.name)
+			return nil, fmt.Errorf("%s: is a broken symlink: remove it or choose another -out", f.name)
 		}
 		return nil, nil
 	case err != nil:
 		return nil, f.fail("look at", ".", err)
 	case !info.IsDir():
-		return nil, fmt.Errorf("%s: is not a folder: choose another -out", f.name)
+		return nil, fmt.Errorf("%s: is not a directory: choose another -out", f.name)
 	}
 	return info, nil
 }

@@ -145,14 +145,14 @@ func Read(dir string) (Manifest, error) {
 		return Manifest{}, err
 	}
 	if info == nil {
-		return Manifest{}, fmt.Errorf("%s: %w: write it first", dir, fs.ErrNotExist)
+		return Manifest{}, fmt.Errorf("%s: %w: render it first", dir, fs.ErrNotExist)
 	}
 	m, raw, err := f.loadTree()
 	if err != nil {
 		return Manifest{}, err
 	}
 	if raw == nil {
-		return Manifest{}, fmt.Errorf("%s: no tree of muster's yet (%w): write it first", dir, fs.ErrNotExist)
+		return Manifest{}, fmt.Errorf("%s: has no output of gen yet (%w): render it first", dir, fs.ErrNotExist)
 	}
 	return m, nil
 }

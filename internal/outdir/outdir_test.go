@@ -212,8 +212,8 @@ func TestTakeover(t *testing.T) {
 		"manifest is a folder": {func(t *testing.T, out string) {
 			put(t, filepath.Join(out, ManifestName, "x"), "")
 		}, "its manifest.json is not a file"},
-		"file":             {func(t *testing.T, out string) { put(t, out, "") }, "is not a folder: choose another -out"},
-		"dangling symlink": {func(t *testing.T, out string) { must(t, os.Symlink("nowhere", out)) }, "is a symlink that leads nowhere"},
+		"file":             {func(t *testing.T, out string) { put(t, out, "") }, "is not a directory: choose another -out"},
+		"dangling symlink": {func(t *testing.T, out string) { must(t, os.Symlink("nowhere", out)) }, "is a broken symlink"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			base := t.TempDir()
@@ -269,7 +269,7 @@ func TestPlaces(t *testing.T) {
 	must(t, os.MkdirAll(filepath.Join(base, "far/away/deep"), 0o755))
 	must(t, os.Symlink("far/away", filepath.Join(base, "elsewhere")))
 	for _, c := range []struct{ cwd, dir, want string }{
-		{base, "", "output folder has no name"},
+		{base, "", "the output directory has no name"},
 		{base, "/", "/: holds "},
 		{base, "file/out", "file/out: "},
 		{base, "elsewhere/../new", "elsewhere/../new: goes up with .. from a symlink, which can be meant in two ways: pass an " +
@@ -336,8 +336,8 @@ func TestPaths(t *testing.T) {
 		{"manifest.json/x", "is reserved"},
 		{".muster-run", "is reserved"},
 		{"twice", `file path "twice" is used twice`},
-		{"folder", `path "folder" is wanted as a file and as a folder`},
-		{"folder/deep", `path "folder/deep" is wanted as a file and as a folder`},
+		{"folder", `path "folder" is needed as a file and as a directory`},
+		{"folder/deep", `path "folder/deep" is needed as a file and as a directory`},
 	} {
 		t.Run(c.path, func(t *testing.T) {
 			out := filepath.Join(t.TempDir(), "out")
@@ -406,7 +406,7 @@ func TestForeignContentInTheWay(t *testing.T) {
 	}{
 		"file at a file": {func(t *testing.T, out string) {
 			put(t, filepath.Join(out, "nodes/b/user-data"), "")
-		}, "way of the new tree: nodes/b/user-data: move"},
+		}, "way: nodes/b/user-data: move"},
 		"file at a folder": {func(t *testing.T, out string) { put(t, filepath.Join(out, "nodes/b"), "") }, "nodes/b: move"},
 		"folder at a file": {func(t *testing.T, out string) { must(t, os.Mkdir(filepath.Join(out, "c"), 0o755)) }, "c: move"},
 		"symlink at a folder": {func(t *testing.T, out string) {
@@ -432,7 +432,7 @@ func TestForeignContentInTheWay(t *testing.T) {
 			before := snapshot(t, base)
 			next := []File{text("nodes/a/user-data", "A2"), text("nodes/b/user-data", "B"), text("c", "C"), text("turns", "T")}
 			_, err := Write(out, next, Options{})
-			wantError(t, err, out+": not written by muster and in the way of the new tree: ", c.want)
+			wantError(t, err, out+": has files that gen did not write, and that are in the way: ", c.want)
 			wantSame(t, "everything", before, snapshot(t, base))
 			_, err = Compare(out, next)
 			wantError(t, err, c.want)
@@ -529,8 +529,8 @@ func TestFileThatAppearsMeanwhile(t *testing.T) {
 				}
 				return nil
 			}})
-			stuck := "in the way of the new tree: " + c.stuck + ": move that elsewhere"
-			wantError(t, err, stuck, "the next gen goes on with that")
+			stuck := "in the way: " + c.stuck + ": move them elsewhere"
+			wantError(t, err, stuck, "the next run of gen finishes that")
 			if !res.Written {
 				t.Error("Written is false, though a part of the new tree is there")
 			}

@@ -20,8 +20,8 @@ var systemAdvice = []struct {
 	{unix.ENOSPC, "free some space there or choose another -out"},
 	{unix.EDQUOT, "free some of the quota or choose another -out"},
 	{unix.EROFS, "choose another -out, on a file system that can be written"},
-	{unix.EACCES, "make the folder and its parent writable for this user, or choose another -out"},
-	{unix.EPERM, "run gen as the owner of the folder, or choose another -out"},
+	{unix.EACCES, "make the directory and its parent writable for this user, or choose another -out"},
+	{unix.EPERM, "run gen as the owner of the directory, or choose another -out"},
 	{unix.EBUSY, "unmount what is mounted there or choose another -out"},
 	{unix.ENAMETOOLONG, "choose an -out with a shorter path"},
 }

@@ -21,8 +21,8 @@ var systemAdvice = []struct {
 }{
 	{windows.ERROR_DISK_FULL, "free some space there or choose another -out"},
 	{windows.ERROR_WRITE_PROTECT, "choose another -out, on a volume that can be written"},
-	{windows.ERROR_SHARING_VIOLATION, "close the programs that use the folder"},
-	{windows.ERROR_ACCESS_DENIED, "close the programs that use the folder, make it writable for this user, or choose another -out"},
+	{windows.ERROR_SHARING_VIOLATION, "close the programs that use the directory"},
+	{windows.ERROR_ACCESS_DENIED, "close the programs that use the directory, make it writable for this user, or choose another -out"},
 }
 
 // create makes a new file.

@@ -46,7 +46,7 @@ func newTree(files []File) (*tree, error) {
 	w.folders = foldersOf(w.index)
 	for _, f := range w.files {
 		if w.folders[f.Path] {
-			problems = append(problems, fmt.Errorf("path %q is wanted as a file and as a folder: rename one of them", f.Path))
+			problems = append(problems, fmt.Errorf("path %q is needed as a file and as a directory: rename one of them", f.Path))
 		}
 	}
 	if err := errors.Join(problems...); err != nil {
@@ -96,11 +96,11 @@ func checkPath(p string) error {
 	case strings.ContainsRune(p, 0):
 		return fmt.Errorf("file path %q holds a NUL byte: remove it", p)
 	case path.IsAbs(p):
-		return fmt.Errorf("file path %q is absolute: make it relative to the folder", p)
+		return fmt.Errorf("file path %q is absolute: make it relative to the directory", p)
 	case !fs.ValidPath(p) || p == ".":
 		return fmt.Errorf("file path %q is not a plain relative path: use UTF-8 names between single slashes, none of them . or ..", p)
 	case first == ManifestName || strings.HasPrefix(first, temporaryPrefix):
-		return fmt.Errorf("file path %q is reserved for muster's own use: choose another name", p)
+		return fmt.Errorf("file path %q is reserved for gen: choose another name", p)
 	}
 	if _, err := filepath.Localize(p); err != nil {
 		return fmt.Errorf("file path %q cannot be used on this operating system: choose another name", p)

@@ -20,8 +20,8 @@ func (m *machine) planArguments() {
 	case m.profile.Format.V == "ignition":
 		m.config.KernelArguments = decode.Strings(arguments)
 	case !m.profile.BootLoader.Set:
-		m.problems.Errorf(arguments.At, "write bootLoader: update-grub, or grubby, into the profile",
-			"the profile %s does not say how a machine gets arguments for its kernel", m.Target.Profile.V)
+		m.problems.Errorf(arguments.At, "set bootLoader to update-grub or grubby in the profile",
+			"the profile %s does not define how to set kernel arguments", m.Target.Profile.V)
 	default:
 		m.conf.setList("KERNEL_ARGUMENTS", decode.Strings(arguments))
 		m.conf.set("BOOT_LOADER", m.profile.BootLoader.V)

@@ -19,7 +19,7 @@ func (m *machine) planBackups() {
 	}
 	identity, err := backup.Identity(m.authority.BackupKey())
 	if err != nil {
-		m.problems.Errorf(b.At, "", "no key for backups can be made: %v", err)
+		m.problems.Errorf(b.At, "", "cannot derive the backup key: %v", err)
 		return
 	}
 	settings := backup.Settings{Recipient: identity.Recipient().String(), EveryHours: b.EveryHours.V, Keep: b.Keep.V}

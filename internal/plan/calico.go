@@ -65,11 +65,11 @@ func (s *shared) deriveCalicoDataplane() {
 		s.checkCalicoEndpoint()
 	case proxy.V != "nftables":
 	case calico.Before(29):
-		s.problems.Warnf(or(calico.Chart, calico.Version).At, "write kubernetes: {proxy: {mode: iptables}}, or take Calico 3.29 or later",
+		s.problems.Warnf(or(calico.Chart, calico.Version).At, "set kubernetes: {proxy: {mode: iptables}}, or use Calico 3.29 or later",
 			"this release of Calico does not work with kube-proxy's mode nftables")
 	default:
 		if v.has(dataplane...) && v.get(dataplane...) == "Iptables" {
-			s.problems.Warnf(v.own.Place(dataplane...), "leave it out, or write kubernetes: {proxy: {mode: iptables}}",
+			s.problems.Warnf(v.own.Place(dataplane...), "remove it, or set kubernetes: {proxy: {mode: iptables}}",
 				"Calico's rules and those of kube-proxy have to be of one kind, and kube-proxy uses nftables")
 		}
 		v.set("Nftables", dataplane...)

@@ -86,14 +86,14 @@ func (s *shared) checkOldCilium() {
 	switch tunnel := fmt.Sprint(v.get("tunnel")); tunnel {
 	case "<nil>", "":
 	case "disabled":
-		problems.ProgramErrorf(v.own.Place("tunnel"), "write routingMode: native", message, "tunnel")
+		problems.ProgramErrorf(v.own.Place("tunnel"), "set routingMode: native", message, "tunnel")
 	default:
-		problems.ProgramErrorf(v.own.Place("tunnel"), "write tunnelProtocol: "+tunnel, message, "tunnel")
+		problems.ProgramErrorf(v.own.Place("tunnel"), "set tunnelProtocol: "+tunnel, message, "tunnel")
 	}
 	// Without kube-proxy only true is accepted in any case.
 	replaces := fmt.Sprint(v.get("kubeProxyReplacement"))
 	if !s.withoutProxyProgram() && !slices.Contains([]string{"true", "false", "<nil>", ""}, replaces) {
-		problems.ProgramErrorf(v.own.Place("kubeProxyReplacement"), "leave it out: it follows from kubernetes.proxy.mode", message,
+		problems.ProgramErrorf(v.own.Place("kubeProxyReplacement"), "remove it: it is derived from kubernetes.proxy.mode", message,
 			"kubeProxyReplacement: "+replaces)
 	}
 }
@@ -155,7 +155,7 @@ var monitors = []struct {
 // without a pod network no add-on can bring them. Kinds in manifests are defined before the pod network.
 func (s *shared) checkCiliumKinds() {
 	v := s.chart
-	const instead = "name a manifest that defines it under spec.manifests, or leave it out"
+	const instead = "add a manifest that defines it to spec.manifests, or remove it"
 	for _, m := range monitors {
 		at := append(slices.Clone(m.keys), "serviceMonitor", "enabled")
 		measured := v.get(append(slices.Clone(m.keys), "enabled")...)

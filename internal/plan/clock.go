@@ -43,8 +43,8 @@ func (m *machine) planClock() {
 		return
 	}
 	if !clock.Kind.Set || !clock.Config.Set {
-		m.problems.Errorf(m.System.NTP.Servers.At, "write its configuration under files, and servers: [] here",
-			"muster does not know how to configure the servers of %s", clock.Service.V)
+		m.problems.Errorf(m.System.NTP.Servers.At, "add its configuration under files, and set servers: [] here",
+			"Muster cannot configure the servers of %s", clock.Service.V)
 		return
 	}
 	m.conf.set("TIME_CONFIG", clock.Config.V)
@@ -128,10 +128,10 @@ func (m *machine) checkClockRuns(service string) {
 		case disabled && !u.Mask.V && spec.InSnippet(u.At):
 			m.problems.Warnf(u.Enabled.At, "set mask: true if something else sets the clock", "Muster enables %s again", service)
 		case asked && (u.Mask.V || disabled):
-			m.problems.Errorf(u.Name.At, "leave the unit out, or write system: {ntp: {servers: []}} and mask: true",
+			m.problems.Errorf(u.Name.At, "remove the unit, or set system: {ntp: {servers: []}} and mask: true",
 				"%s is the service that asks the time servers", service)
 		case disabled && !u.Mask.V:
-			m.problems.Errorf(u.Enabled.At, "leave it out, or write mask: true if something else sets the clock",
+			m.problems.Errorf(u.Enabled.At, "remove it, or set mask: true if something else sets the clock",
 				"the first boot starts %s to set the clock", service)
 		}
 	}

@@ -64,7 +64,7 @@ func (m *machine) planCNI() {
 // backend. An image may have another kernel.
 func (m *machine) checkBackend() {
 	if backend := m.Cluster.Spec.CNI.Flannel.Backend; slices.Contains(decode.Strings(m.profile.LacksModules), backend.V) {
-		m.problems.Warnf(backend.At, "write vxlan, unless your image has another kernel", "the kernel of profile %s has no %s",
+		m.problems.Warnf(backend.At, "use vxlan, unless your image has another kernel", "the kernel of profile %s has no %s",
 			m.profile.Name.V, backend.V)
 	}
 }
@@ -85,7 +85,7 @@ func checkCNIBin(in Input, targets []spec.Target, problems *problem.List) {
 	first := in.Profiles[targets[0].Profile.V]
 	for _, t := range targets {
 		if bin := in.Profiles[t.Profile.V].Paths.CNIBin.V; bin != first.Paths.CNIBin.V {
-			problems.Errorf(t.Profile.At, "take profiles whose paths.cniBin agree, or a CNI plugin from manifests",
+			problems.Errorf(t.Profile.At, "use profiles with the same paths.cniBin, or a CNI plugin from manifests",
 				"profile %s has CNI plugins in %s, and profile %s in %s", t.Profile.V, bin, first.Name.V, first.Paths.CNIBin.V)
 		}
 	}

@@ -36,7 +36,7 @@ func (m *machine) planContainerd() {
 	m.patchRuntime("containerd", config, m.Containerd.Config) // without muster's logins, which nobody may print
 	text, err := toml.Marshal(written)
 	if err != nil {
-		m.problems.Errorf(m.Containerd.Config.At, "write what TOML can hold: no nulls in lists, one type in a list",
+		m.problems.Errorf(m.Containerd.Config.At, "use values that TOML supports: no nulls in lists, and one type per list",
 			"config.toml cannot be written: %v", err)
 		return
 	}
@@ -74,7 +74,7 @@ func (m *machine) containerdLogins(registries []registry) map[string]any {
 // warnOfKeys warns of what containerd cannot read as the name of a table: before version 2 its TOML library takes no brackets there.
 func (m *machine) warnOfKeys(at problem.At, names ...string) {
 	if m.profile.Containerd.ConfigVersion.V < 3 && strings.Contains(strings.Join(names, ""), "[") {
-		m.problems.Warnf(at, "write a name, with this address under system.hosts",
+		m.problems.Warnf(at, "use a host name, and add this IP address to system.hosts",
 			"containerd before version 2 cannot read its settings for a registry at an IPv6 address")
 	}
 }

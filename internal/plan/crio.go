@@ -96,7 +96,8 @@ func (m *machine) crioMirrors(urls []string, registries []registry) (mirrors []a
 func (m *machine) addTOML(path string, value any, at problem.At) {
 	text, err := toml.Marshal(value)
 	if err != nil {
-		m.problems.Errorf(at, "write what TOML can hold: no nulls in lists, one type in a list", "%s cannot be written: %v", path, err)
+		m.problems.Errorf(at, "use values that TOML supports: no nulls in lists, and one type per list", "%s cannot be written: %v",
+			path, err)
 		return
 	}
 	m.addText(path, string(text), at)

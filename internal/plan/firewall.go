@@ -37,7 +37,7 @@ func (m *machine) planFirewall() {
 		"firewallPorts": m.System.FirewallPorts, "firewallTrusted": m.System.FirewallTrusted, "firewallFrom": m.System.FirewallFrom,
 	} {
 		if m.firewall() != "ports" && len(list.Items) > 0 {
-			m.problems.Warnf(list.At, "write firewall: ports as well, or leave "+key+" out", "muster opens no ports with firewall: %s",
+			m.problems.Warnf(list.At, "set firewall: ports as well, or remove "+key, "Muster opens no ports with firewall: %s",
 				m.firewall())
 		}
 	}

@@ -43,15 +43,15 @@ const (
 
 // Advice that several refusals share.
 const (
-	asItWas = "write it as it was, or make a new cluster"
+	asItWas = "restore the previous value, or create a new cluster"
 	// MovePlanes is the advice for control planes that get other IP addresses.
-	MovePlanes = `write it as it was, or replace one machine at a time, as docs/nodes.md says under "Replace a control plane". ` +
-		`If all of them move, make a backup and restore it on blank machines, as docs/backup.md says under "Restore"`
+	MovePlanes = `restore the previous value, or replace one machine at a time (see "Replace a control plane" in docs/nodes.md). ` +
+		`If all of them move, take a backup and restore it on blank machines (see "Restore" in docs/backup.md)`
 	// RotateKeys is the advice for files with the cluster's keys.
 	RotateKeys = "rotate them manually, as the Kubernetes documentation describes"
 
 	lostTokens = "the tokens of all pods become invalid, also those of kube-proxy, CoreDNS and the CNI plugin"
-	sameKeys   = "write the keys as they were, or " + RotateKeys
+	sameKeys   = "restore the previous keys, or " + RotateKeys
 )
 
 // fixedSetting is something that a cluster gets when it is made, and that it cannot change while it runs.
@@ -81,12 +81,12 @@ var fixedSettings = []fixedSetting{
 	{keys: words("var:CLUSTER"), name: "metadata.name", manual: "`metadata.name`",
 		why: "the credentials of its machines have the old name"},
 	{keys: words(dryRun), name: "dryRun", manual: "`dryRun`", why: "machines with such boot configs join no cluster",
-		advice:   always("leave the line out, or give the dry run an -out of its own"),
+		advice:   always("remove the line, or give the dry run a separate -out"),
 		harmless: func(_, is Settings, key string) bool { return is.value(key) == "false" }},
 	{keys: words(endpoint, ofCluster+"controlPlaneEndpoint"), name: "the endpoint", manual: "`controlPlaneEndpoint`",
 		why: "it sends new machines to the old one, where they may not find it", harmless: inDryRun,
 		advice: func(was string) string {
-			return "write " + endpointInSpec(was) + " in spec.kubernetes, or change the cluster first (kubeadm-config, the API " +
+			return "set " + endpointInSpec(was) + " in spec.kubernetes, or change the cluster first (kubeadm-config, the API " +
 				"servers' certificates, admin.conf, kube-proxy, the CNI plugin)"
 		}},
 	{keys: words("virtualIP"), manual: "`virtualIP`", follows: words(endpoint), harmless: inDryRun,
@@ -102,7 +102,7 @@ var fixedSettings = []fixedSetting{
 		why: "its control planes do not listen there, so neither new machines nor gen status reach them", advice: portAdvice},
 	{keys: words(RaftPort), name: "the rendezvous' raftPort", harmless: onOneSideOnly,
 		why:    "the members of the store keep the old port, so a new control plane does not reach them",
-		advice: func(was string) string { return "write rendezvous: {raftPort: " + was + "}" }},
+		advice: func(was string) string { return "set rendezvous: {raftPort: " + was + "}" }},
 
 	{keys: words(podSubnet, ofCluster+"*.extraArgs.cluster-cidr", proxyCIDR), manual: "`networking`: subnets and DNS domain",
 		why: "its nodes keep their parts of the old network"},
@@ -115,24 +115,24 @@ var fixedSettings = []fixedSetting{
 		why: "gen apply only moves kube-proxy from ipvs or iptables to nftables, and back", advice: writeProxyMode,
 		harmless: func(was, is Settings, key string) bool { return ProxyCleansUp(was[key], is[key]) }},
 	{keys: words(ofCluster + "proxy.disabled"), name: "proxy.disabled", follows: words(proxyMode),
-		why: "kube-proxy is installed only when a cluster is made, and never removed", advice: always("write proxy.mode as it was")},
+		why:    "kube-proxy is installed only when a cluster is created, and never removed",
+		advice: always("restore the previous proxy.mode")},
 	{keys: words(ofCluster + "dns.disabled"), name: "dns.disabled", manual: "`dns.disabled`",
-		why: "CoreDNS is installed only when a cluster is made, and never removed"},
+		why: "CoreDNS is installed only when a cluster is created, and never removed"},
 
 	{keys: words(certificatesDir, "var:CERTIFICATES_DIR"), name: "certificatesDir", manual: "`certificatesDir`",
-		why: "kubeadm on a new control plane looks in the old folder",
+		why: "kubeadm on a new control plane looks in the old directory",
 		harmless: func(was, is Settings, key string) bool {
 			return path.Clean(was.value(key)) == path.Clean(is.value(key))
 		}},
 	{keys: words(ofCluster + "encryptionAlgorithm"), manual: "`encryptionAlgorithm`", why: "its CAs keep their keys"},
 	{keys: words(hardening), name: "hardening", manual: "adding `hardening`",
-		why:      "only a first boot makes all of its settings, so it is not hardened",
-		advice:   always("leave the line out, or make a new cluster"),
+		why:      "only a first boot applies all of its settings, so it is not hardened",
+		advice:   always("remove the line, or create a new cluster"),
 		harmless: func(was, is Settings, key string) bool { return was[key] != "" || is[key] == "" }},
 	{keys: words(ofAPIServer + "encryption-provider-config"), manual: "`encryptSecrets`", follows: words(hardening),
-		why: "its Secrets stay as they are stored, and its API servers have to agree on the keys",
-		advice: always("write encryptSecrets and that flag as they were, or first change the cluster by hand, as Kubernetes' " +
-			"manual says")},
+		why:    "its Secrets stay as they are stored, and its API servers have to agree on the keys",
+		advice: always("restore encryptSecrets and that flag, or first change the cluster manually, as the Kubernetes docs describe")},
 
 	{keys: words(etcdEndpoints), name: "etcd.external.endpoints", manual: "where etcd has the data", why: "its data stay where they are",
 		harmless: overlap},
@@ -145,7 +145,7 @@ var fixedSettings = []fixedSetting{
 	// kube-apiserver signs with its first issuer, and accepts all of them. It accepts a token that has one of its audiences.
 	{keys: words(issuers), manual: "an issuer, audience or key of service accounts that no longer accepts the pods' tokens",
 		why:    lostTokens,
-		advice: always("write it as it was, and put the new issuer in front of it with one of kubeadm's patches for kube-apiserver"),
+		advice: always("restore the previous value, and put the new issuer before it with a kubeadm patch for kube-apiserver"),
 		harmless: func(was, is Settings, key string) bool {
 			return slices.Contains(strings.Split(is.value(key), ","), firstOf(was.value(key)))
 		}},
@@ -173,7 +173,7 @@ func firstOf(list string) string {
 }
 
 func portAdvice(was string) string {
-	return fmt.Sprintf("write rendezvous: {port: %s}, or change the port in %s on each of them first, and restart muster-rendezvous there",
+	return fmt.Sprintf("set rendezvous: {port: %s}, or change the port in %s on each of them first, and restart muster-rendezvous there",
 		was, config.Path)
 }
 
@@ -264,7 +264,7 @@ func VersionRefusals(oldest, newest, next kube.Version) []string {
 			"again, or roll back with gen restore", newest, next, newest)}
 	case next.Minor > oldest.Minor+1:
 		return []string{refusal("Kubernetes", oldest.String(), next.String(), "kubeadm skips no minor version",
-			fmt.Sprintf("upgrade to %d.%d first, as docs/upgrade.md says", oldest.Major, oldest.Minor+1))}
+			fmt.Sprintf("upgrade to %d.%d first: see docs/upgrade.md", oldest.Major, oldest.Minor+1))}
 	}
 	return nil
 }

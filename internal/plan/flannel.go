@@ -71,8 +71,8 @@ func (m *machine) checkPluginImage() {
 	major, _ := strconv.Atoi(tag[1]) // a number that is too large gives the largest
 	minor, _ := strconv.Atoi(tag[2])
 	if major > 1 || (major == 1 && minor > newestPlugin) {
-		m.problems.Noticef(image.At, "flannel's pods start only if %s has cp, which is known up to v1.%d; "+
-			"if they show Init:RunContainerError, take an earlier tag", image.V, newestPlugin)
+		m.problems.Noticef(image.At, "flannel's pods start only if %s has cp, which is known up to v1.%d; if they show "+
+			"Init:RunContainerError, use an earlier tag", image.V, newestPlugin)
 	}
 }
 

@@ -126,16 +126,16 @@ func (m *machine) sysctl() map[string]string {
 	for _, e := range m.System.Sysctl.Entries {
 		settings[e.Key] = e.Value.V
 		if value, known := dualStackSysctl[e.Key]; known && m.Cluster.DualStack() && e.Value.V != value {
-			m.problems.Errorf(e.Value.At, "leave it out", "podSubnet has IPv6, which needs %s = %s", e.Key, value)
+			m.problems.Errorf(e.Value.At, "remove it", "podSubnet has IPv6, which needs %s = %s", e.Key, value)
 		}
 		if value, known := kubeletSysctl[e.Key]; known && protects && e.Value.V != value {
-			m.problems.ProgramErrorf(e.Value.At, "leave it out",
+			m.problems.ProgramErrorf(e.Value.At, "remove it",
 				"the kubelet of %s does not start: with protectKernelDefaults it wants %s = %s", m.Name.V, e.Key, value)
 		}
 	}
 	if off := m.System.KernelArgument("ipv6.disable"); off.Set && off.V != "0" {
 		if m.Cluster.DualStack() {
-			m.problems.Errorf(off.At, "leave it out, or leave IPv6 out of podSubnet", "podSubnet has IPv6, and this kernel has none")
+			m.problems.Errorf(off.At, "remove it, or remove IPv6 from podSubnet", "podSubnet has IPv6, and this kernel has none")
 		}
 		// Such a kernel does not have these settings.
 		maps.DeleteFunc(settings, func(key, _ string) bool { return strings.HasPrefix(strings.ReplaceAll(key, "/", "."), "net.ipv6.") })

@@ -325,7 +325,7 @@ func controllerManagerArgs(in Input, targets []spec.Target, problems *problem.Li
 				continue
 			}
 			if known, met := out[e.Key]; met && known != e.Value.V {
-				problems.Errorf(t.Profile.At, "take profiles that agree, or set it in kubernetes.controllerManager.extraArgs",
+				problems.Errorf(t.Profile.At, "use profiles that agree, or set it in kubernetes.controllerManager.extraArgs",
 					"%s of kube-controller-manager is one for all control planes; profile %s needs %s, and another profile %s",
 					e.Key, t.Profile.V, e.Value.V, known)
 				continue

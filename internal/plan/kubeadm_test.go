@@ -162,9 +162,9 @@ func TestProfilesThatCannotShareACluster(t *testing.T) {
 		"both": {mixed, []string{
 			"cluster.yaml:8:68: spec.nodes[1].profile: flex-volume-plugin-dir of kube-controller-manager is one for all control " +
 				"planes; profile flatcar-containerd needs /opt/libexec/kubernetes/kubelet-plugins/volume/exec/, and another " +
-				"profile /elsewhere; take profiles that agree, or set it in kubernetes.controllerManager.extraArgs",
+				"profile /elsewhere; use profiles that agree, or set it in kubernetes.controllerManager.extraArgs",
 			"cluster.yaml:8:68: spec.nodes[1].profile: profile flatcar-containerd has CNI plugins in /opt/cni/bin, and profile " +
-				"debian12-containerd in /usr/lib/cni; take profiles whose paths.cniBin agree, or a CNI plugin from manifests",
+				"debian12-containerd in /usr/lib/cni; use profiles with the same paths.cniBin, or a CNI plugin from manifests",
 		}},
 		"said in the spec": {strings.Replace(mixed, "v1.34.11}",
 			"v1.34.11, controllerManager: {extraArgs: {flex-volume-plugin-dir: /mine}}}\n  cni: {none: {}}", 1), nil},

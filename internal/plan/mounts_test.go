@@ -17,7 +17,7 @@ func TestMountedFiles(t *testing.T) {
 		return fmt.Sprintf("{hostPath:%s mountPath:%s name:%s pathType:%s}", path, path, name, rest)
 	}
 	for name, c := range map[string]struct{ block, kubernetes, want string }{
-		"a folder of its own": {"apiServer", "apiServer: {extraArgs: {audit-policy-file: /etc/audit/policy.yaml}}",
+		"a separate directory": {"apiServer", "apiServer: {extraArgs: {audit-policy-file: /etc/audit/policy.yaml}}",
 			volume("muster-audit-policy-file", "/etc/audit", "Directory readOnly:true")},
 		"a file next to kubeconfigs": {"apiServer", "apiServer: {extraArgs: {encryption-provider-config: /etc/kubernetes/enc.yaml}}",
 			volume("muster-encryption-provider-config", "/etc/kubernetes/enc.yaml", "File readOnly:true")},

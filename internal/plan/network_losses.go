@@ -131,6 +131,7 @@ func (m *machine) checkVLANNames(vlans []node.VLAN) {
 		if dotted := fmt.Sprint(v.Parent, ".", v.ID); len(dotted) <= 15 {
 			names += " or " + dotted
 		}
-		m.problems.Errorf(v.At, "call it "+names, "%s takes the ID of a VLAN from its name, and %s %s", m.profile.Name.V, v.Name, has)
+		m.problems.Errorf(v.At, "rename it to "+names, "%s derives the ID of a VLAN from its name, and %s %s", m.profile.Name.V,
+			v.Name, has)
 	}
 }

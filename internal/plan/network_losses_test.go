@@ -68,7 +68,7 @@ func TestSettingsForNetworkManager(t *testing.T) {
 
 // TestVLANNames: an ifcfg file of cloud-init has the ID of a VLAN only in its name.
 func TestVLANNames(t *testing.T) {
-	const instead = "; call it vlan31 or eth0.31"
+	const instead = "; rename it to vlan31 or eth0.31"
 	for name, says := range map[string]string{
 		"vlan31": "", "vlan0031": "", "eth0.31": "", "storage.31": "",
 		"nodes": "nodes has none", "vlan100": "vlan100 says 100", "eth0.310": "eth0.310 says 310", "net31": "net31 has none",
@@ -78,7 +78,8 @@ func TestVLANNames(t *testing.T) {
 			_, problems := planned(t, strings.Replace(small, "debian12-containerd", profile, 1)+staticNetwork+"interface: "+name+
 				", vlans: {"+name+": {id: 31, link: eth0}}}\n")
 			if refused := ifcfg && says != ""; refused != (len(problems) > 0) ||
-				(refused && !strings.HasSuffix(problems[0].String(), profile+" takes the ID of a VLAN from its name, and "+says+instead)) {
+				(refused && !strings.HasSuffix(problems[0].String(),
+					profile+" derives the ID of a VLAN from its name, and "+says+instead)) {
 				t.Errorf("%s on %s: problems are %v", name, profile, problems)
 			}
 		}

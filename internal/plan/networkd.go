@@ -18,8 +18,8 @@ func (m *machine) planNetworkd(network *node.Network) {
 	}
 	if len(network.Bonds)+len(network.VLANs) > 0 {
 		n := m.Network
-		m.problems.Warnf(n.Bonds.At.Or(n.VLANs.At), "take a profile of another system, or set them up in the image",
-			"cloud-init makes no bonds and VLANs on %s", m.profile.Name.V)
+		m.problems.Warnf(n.Bonds.At.Or(n.VLANs.At), "use a profile of another OS, or set them up in the image",
+			"cloud-init cannot create bonds and VLANs on %s", m.profile.Name.V)
 		return
 	}
 	written := false

@@ -35,7 +35,7 @@ func (m *machine) planNodeAddresses() {
 	m.addUnit(node.Unit{Name: "kubelet.service", At: at, DropIns: []node.DropIn{{Name: "20-muster-addresses.conf",
 		Contents: "[Service]\nExecStartPre=-" + command("kubelet") + "\n"}}})
 	if m.Cluster.AsksServingCertificate(m.Target) {
-		m.problems.Warnf(at, "write both addresses at each node, or approve these requests with kubectl certificate approve",
+		m.problems.Warnf(at, "set both IP addresses for each node, or approve these requests with kubectl certificate approve",
 			"the rendezvous approves no serving certificate of a kubelet whose IPv6 address is not in the spec")
 	}
 }

@@ -22,7 +22,7 @@ func (m *machine) planOffload() {
 			features += " " + f.Key + " " + state
 		}
 		if features == "" {
-			m.problems.Errorf(o.Features.At, "write one, such as {tx-checksum-ip-generic: false}", "there is no feature")
+			m.problems.Errorf(o.Features.At, "add one, such as {tx-checksum-ip-generic: false}", "there is no feature")
 		}
 		for _, name := range o.Interfaces.Items {
 			calls = append(calls, name.V+features)

@@ -257,8 +257,8 @@ func (m *machine) repositories() []repository {
 			continue
 		}
 		if has := decode.Strings(m.profile.Packages.Architectures); len(has) > 0 && !slices.Contains(has, m.Architecture.V) {
-			m.problems.Errorf(m.Architecture.At, "choose another profile, or write packages: {source: repositories} with "+
-				"repositories that have them",
+			m.problems.Errorf(m.Architecture.At,
+				"choose another profile, or set packages: {source: repositories} with repositories that have them",
 				"the sources of profile %s have no packages for %s", m.profile.Name.V, m.Architecture.V)
 		}
 		for _, k := range r.GPGKeys.Items {
@@ -382,7 +382,7 @@ func (m *machine) planBinaries() {
 	}
 	for _, p := range programs {
 		if p.URL == "" {
-			m.problems.Errorf(m.Architecture.At, "choose another profile, or add the build in a profile of your own",
+			m.problems.Errorf(m.Architecture.At, "choose another profile, or add the build in a custom profile",
 				"profile %s has no build of %s for %s", m.profile.Name.V, p.Path, m.Architecture.V)
 		}
 		if given, ok := m.Cluster.Spec.Kubernetes.Digests.Get(p.URL); ok {

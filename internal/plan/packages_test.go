@@ -137,7 +137,7 @@ func TestRepositories(t *testing.T) {
 func TestArchitectureWithoutPackages(t *testing.T) {
 	const small = small + "    - {name: w1, role: worker}\n  architecture: arm64\n"
 	const refused = "cluster.yaml:11:17: spec.architecture: the sources of profile centos7-docker have no packages for arm64; " +
-		"choose another profile, or write packages: {source: repositories} with repositories that have them"
+		"choose another profile, or set packages: {source: repositories} with repositories that have them"
 	for _, c := range []struct{ profile, more, want string }{
 		{"centos7-docker", "", refused}, {"debian12-containerd", "", ""}, {"centos7-docker", "packages: {preinstalled: true}", ""},
 		{"centos7-docker", "packages: {source: repositories, repositories: [{name: all, baseURL: " +

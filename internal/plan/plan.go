@@ -91,7 +91,7 @@ func Build(in Input, problems *problem.List) []Machine {
 	name := in.Cluster.Metadata.Name
 	authority, err := in.Rendezvous.Secrets.Authority(name.V)
 	if err != nil {
-		problems.Errorf(name.At, "", "no credentials can be made: %v", err)
+		problems.Errorf(name.At, "", "cannot create credentials: %v", err)
 		return nil
 	}
 	targets := in.withSnippets(in.Cluster.Targets())
@@ -281,11 +281,11 @@ func (m *machine) refuseTaken(path string, at problem.At) bool {
 		at = at.Or(m.config.Files[i].At)
 	}
 	if path == m.runtime.Config {
-		m.problems.Errorf(at, "write "+m.runtime.Field, "muster, kubeadm or the operating system writes %s", path)
+		m.problems.Errorf(at, "use "+m.runtime.Field, "Muster, kubeadm or the OS writes %s", path)
 		return true
 	}
 	m.problems.Errorf(at, "use the field of the spec that the file comes from, or choose another path",
-		"muster writes %s itself", path)
+		"Muster writes %s itself", path)
 	return true
 }
 

@@ -95,11 +95,11 @@ func contentsOf(t *testing.T, m Machine, path string) string {
 func TestOnePathHasOneAuthor(t *testing.T) {
 	const several = small + "    - {name: cp2, role: control-plane, address: 10.0.0.2}\n    - {name: w1, role: worker}\n"
 	says := func(path string) string {
-		return "muster writes " + path + " itself; use the field of the spec that the file comes from, or choose another path"
+		return "Muster writes " + path + " itself; use the field of the spec that the file comes from, or choose another path"
 	}
 	for file, message := range map[string]string{
-		"{path: /etc/containerd/config.toml, contents: mine}": "muster, kubeadm or the operating system writes " +
-			"/etc/containerd/config.toml; write containerd.config",
+		"{path: /etc/containerd/config.toml, contents: mine}": "Muster, kubeadm or the OS writes " +
+			"/etc/containerd/config.toml; use containerd.config",
 		"{path: /etc/crictl.yaml, contents: mine}":                                         says("/etc/crictl.yaml"),
 		"{path: /etc/crictl.yaml, source: \"https://files.example.com/x\", sha256: \"0\"}": says("/etc/crictl.yaml"),
 		"{path: /usr/local/bin/rendezvous, source: ./mine}":                                says("/usr/local/bin/rendezvous"),

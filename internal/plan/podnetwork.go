@@ -26,13 +26,13 @@ func (s *shared) planNetworkChart() {
 		s.chart = chartValues{own: cni.Cilium.Values, derived: object{}, keepsNulls: len(cni.Cilium.ValuesFiles.Items) > 0}
 		s.deriveCilium()
 		s.checkCiliumKinds()
-		s.checkBPF(cni.Cilium.At, "write cni: {flannel: {}}")
+		s.checkBPF(cni.Cilium.At, "set cni: {flannel: {}}")
 		s.checkChartVersion("Cilium", cni.Cilium.At, cni.Cilium.Chart)
 	case cni.Calico.Known():
 		s.chart = chartValues{own: cni.Calico.Values, derived: object{}, keepsNulls: len(cni.Calico.ValuesFiles.Items) > 0}
 		s.deriveCalico()
 		if s.chart.get(calicoNetwork("linuxDataplane")...) == "BPF" {
-			s.checkBPF(cni.Calico.At, "write kubernetes: {proxy: {mode: iptables}}")
+			s.checkBPF(cni.Calico.At, "set kubernetes: {proxy: {mode: iptables}}")
 		}
 		s.checkChartVersion("Calico", cni.Calico.At, cni.Calico.Chart)
 	}
@@ -45,7 +45,7 @@ const oldestForCharts = 21
 // checkChartVersion refuses a version of Kubernetes that a pod network does not work with, unless the user chose its chart.
 func (s *shared) checkChartVersion(network string, at problem.At, chart spec.Value[string]) {
 	if s.version.Between(0, oldestForCharts-1) && !chart.Set {
-		s.problems.Errorf(at, "write cni: {flannel: {}}, or a newer version of Kubernetes", "%s needs Kubernetes 1.%d", network,
+		s.problems.Errorf(at, "set cni: {flannel: {}}, or use a newer version of Kubernetes", "%s needs Kubernetes 1.%d", network,
 			oldestForCharts)
 	}
 }
@@ -71,7 +71,7 @@ func (v *chartValues) set(value any, keys ...string) {
 // mustWithoutProxy sets a value, and refuses another one of the user's: nobody would do the work of kube-proxy then.
 func (v *chartValues) mustWithoutProxy(problems *problem.List, value any, keys ...string) {
 	if reached, own := decode.Follow(v.own.V, keys); len(reached) == len(keys) && fmt.Sprint(own) != fmt.Sprint(value) {
-		problems.Errorf(v.own.Place(keys...), "leave it out, or change kubernetes.proxy.mode",
+		problems.Errorf(v.own.Place(keys...), "remove it, or change kubernetes.proxy.mode",
 			"there is no kube-proxy, so that nothing could reach a service: this has to be %v", value)
 	}
 	v.set(value, keys...)

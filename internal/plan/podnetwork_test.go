@@ -140,19 +140,19 @@ func TestRefusedNetworkValues(t *testing.T) {
 	const noProxy = "there is no kube-proxy, so that nothing could reach a service: this has to be "
 	for more, want := range map[string]string{
 		"kubernetes: {proxy: {mode: none}}\n  cni: {cilium: {values: {kubeProxyReplacement: false}}}": "cluster.yaml:12:27: " +
-			"spec.cni.cilium.values.kubeProxyReplacement: " + noProxy + "true; leave it out, or change kubernetes.proxy.mode",
+			"spec.cni.cilium.values.kubeProxyReplacement: " + noProxy + "true; remove it, or change kubernetes.proxy.mode",
 		"kubernetes: {proxy: {mode: none}}\n  cni: {" + calico + "}": "cluster.yaml:12:58: " + place + noProxy +
-			"BPF; leave it out, or change kubernetes.proxy.mode",
+			"BPF; remove it, or change kubernetes.proxy.mode",
 		"kubernetes: {proxy: {mode: nftables}}\n  cni: {" + calico + "}": "cluster.yaml:12:58: warning: " + place +
-			"Calico's rules and those of kube-proxy have to be of one kind, and kube-proxy uses nftables; leave it out, or write " +
+			"Calico's rules and those of kube-proxy have to be of one kind, and kube-proxy uses nftables; remove it, or set " +
 			"kubernetes: {proxy: {mode: iptables}}",
 		"kubernetes: {proxy: {mode: nftables}}\n  cni: {calico: {chart: ./tigera-operator-v3.28.2.tgz}}": "cluster.yaml:12:25: warning: " +
 			"spec.cni.calico.chart: this release of Calico does not work with kube-proxy's mode nftables; " +
-			"write kubernetes: {proxy: {mode: iptables}}, or take Calico 3.29 or later",
+			"set kubernetes: {proxy: {mode: iptables}}, or use Calico 3.29 or later",
 		"cni: {cilium: {values: {k8sServiceHost: 10.0.0.1, kubeProxyReplacement: true}}}": "",
 		extra: "cluster.yaml:11:52: warning: " +
-			"spec.worker.system.firewallPorts: muster opens no ports with firewall: keep; write firewall: ports as well, " +
-			"or leave firewallPorts out",
+			"spec.worker.system.firewallPorts: Muster opens no ports with firewall: keep; set firewall: ports as well, " +
+			"or remove firewallPorts",
 	} {
 		_, _, problems := valuesOf(t, threeMachines+"  "+more+"\n")
 		var got string
@@ -231,9 +231,9 @@ func TestKindsOfCilium(t *testing.T) {
 // TestOldValuesOfCilium: values that the chart does not have any more are refused, unless the user chose an older chart.
 func TestOldValuesOfCilium(t *testing.T) {
 	for values, want := range map[string]string{
-		"tunnel: disabled":             "write routingMode: native",
-		"tunnel: geneve":               "write tunnelProtocol: geneve",
-		"kubeProxyReplacement: strict": "leave it out: it follows from kubernetes.proxy.mode",
+		"tunnel: disabled":             "set routingMode: native",
+		"tunnel: geneve":               "set tunnelProtocol: geneve",
+		"kubeProxyReplacement: strict": "remove it: it is derived from kubernetes.proxy.mode",
 	} {
 		text := threeMachines + "  cni: {cilium: {values: {" + values + "}"
 		_, _, problems := valuesOf(t, text+"}}")

@@ -37,7 +37,7 @@ func (m ProxyMove) Refusals() []string {
 		return refuse("Calico's dataplane has to change with it, which gen apply does not do", ", or follow docs/calico-nftables.md")
 	case m.Upgrades:
 		return refuse("an upgrade restarts kube-proxy without any check (the default changes with 1.35)",
-			", or apply mode: "+m.To+" in a run of its own, before or after the upgrade")
+			", or apply mode: "+m.To+" in a separate run, before or after the upgrade")
 	case m.ByDefault:
 		return refuse("the spec names no mode, and a default moves no cluster", ", or mode: "+m.To+" to move it")
 	}
@@ -49,5 +49,5 @@ func isCalico(workload string) bool {
 }
 
 func writeProxyMode(mode string) string {
-	return "write proxy: {mode: " + cmp.Or(mode, "none") + "} under kubernetes"
+	return "set proxy: {mode: " + cmp.Or(mode, "none") + "} under kubernetes"
 }

@@ -73,7 +73,7 @@ func (m *machine) planRendezvous() {
 		add = m.addRendezvousServer
 	}
 	if err := add(); err != nil {
-		m.problems.Errorf(m.Name.At, "", "no credential can be made for %s: %v", m.Name.V, err)
+		m.problems.Errorf(m.Name.At, "", "cannot create a credential for %s: %v", m.Name.V, err)
 	}
 }
 
@@ -108,8 +108,8 @@ func (m *machine) grant() (credential.Secret, error) {
 	}
 	until := m.Pool.JoinUntil
 	if until.Set && until.V.Parsed.Before(m.Rendezvous.Secrets.Created()) {
-		m.problems.Errorf(until.At, "write a later time, or leave it out",
-			"no machine can ever join: this is before the cluster's secrets were made")
+		m.problems.Errorf(until.At, "set a later time, or remove the field",
+			"no machine can ever join: this is before the cluster's secrets were created")
 	}
 	return m.authority.PoolGrant(m.Name.V, m.Pool.MaxNodes.V, until.V.Parsed)
 }

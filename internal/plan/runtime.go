@@ -55,7 +55,7 @@ func CheckRuntime(p *profiles.Profile, problems *problem.List) {
 	}
 	for _, r := range runtimes {
 		if r.Service == service.V && r.Name != p.Runtime.Name.V {
-			problems.Errorf(service.At, "write the service of "+p.Runtime.Name.V+", such as "+RuntimeOf(&profiles.Profile{
+			problems.Errorf(service.At, "use the service of "+p.Runtime.Name.V+", such as "+RuntimeOf(&profiles.Profile{
 				Runtime: profiles.Runtime{Name: p.Runtime.Name}}).Service, "%s is %s", service.V, r.Name)
 		}
 	}

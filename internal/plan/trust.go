@@ -86,8 +86,8 @@ func (m *machine) addAnchors(data []byte, at problem.At) {
 func (m *machine) nextAnchor(at problem.At) string {
 	folder, suffix, starred := strings.Cut(anchorPattern(m.profile), "*")
 	if !starred {
-		m.problems.Errorf(at, "write paths.trustedCAs in the profile, such as /etc/ssl/certs/*.pem",
-			"profile %s does not say where its system takes CAs from", m.profile.Name.V)
+		m.problems.Errorf(at, "set paths.trustedCAs in the profile, such as /etc/ssl/certs/*.pem",
+			"profile %s does not define where its OS reads CAs from", m.profile.Name.V)
 	}
 	file := fmt.Sprintf("%smuster-%d%s", folder, len(m.trustFiles)+1, cmp.Or(suffix, ".crt"))
 	m.trustFiles = append(m.trustFiles, file)

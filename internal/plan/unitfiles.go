@@ -42,7 +42,7 @@ func (m *machine) addUnitFile(f node.File) bool {
 		m.problems.Errorf(f.At, "keep one of the two", "units have %s already", f.Path)
 	case slices.ContainsFunc(m.config.Units, written):
 		m.problems.Errorf(f.At, "use the field of the spec that the file comes from, or choose another path",
-			"muster writes %s itself", f.Path)
+			"Muster writes %s itself", f.Path)
 	default:
 		m.addUnit(unit)
 	}

@@ -48,7 +48,7 @@ func committedBaseline(ctx context.Context, files golden.Files, folder, ref stri
 	}
 	name := folder + " at " + ref
 	if meant != "" {
-		problems.Noticef(problem.At{}, "the commit %s says %q, so it takes the place of %s", meant, MeantLine, ref)
+		problems.Noticef(problem.At{}, "the commit %s has %q, so it is used instead of %s", meant, MeantLine, ref)
 		commit = meant
 		name = folder + " at " + meant
 	}

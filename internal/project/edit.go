@@ -14,7 +14,7 @@ import (
 func editSpec(file string, change func(text []byte) ([]byte, error)) (changed bool, err error) {
 	info, err := os.Stat(file)
 	if isPiped(file) || (err == nil && !info.Mode().IsRegular()) {
-		return false, errors.New("it is no file")
+		return false, errors.New("it is not a file")
 	}
 	if err != nil {
 		return false, err

@@ -25,16 +25,16 @@ func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, pr
 	if mark, err := p.Mark(); err != nil {
 		problems.Warnf(problem.At{}, "", "%v", err)
 	} else if mark.SHA256 != "" {
-		problems.Warnf(problem.At{}, "run gen restore again, unless the cluster is back", "%s held the boot configs of a restore that is "+
-			"not finished: blank control planes with the new ones make an empty cluster", p.Out)
+		problems.Warnf(problem.At{}, "run gen restore again, unless the cluster is back", "%s held the boot configs of an unfinished "+
+			"restore: blank control planes that boot the new ones create an empty cluster", p.Out)
 	}
 	folder := p.LastOut()
 	if folder != p.Out {
 		manifest, _ = outdir.Read(folder) // ChooseOut has read it
 	}
 	if made := manifest.Origin; made != nil && p.Release.OlderThan(made.Gen) {
-		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: "+
-			"it undoes what later releases changed in boot configs", folder, made.Gen.Version, p.Release.Version)
+		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: it reverts what later "+
+			"releases changed in boot configs", folder, made.Gen.Version, p.Release.Version)
 	}
 	for _, warning := range diff.Warnings(folder, manifest, result.Machines) {
 		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", folder, warning)
@@ -55,8 +55,8 @@ func (p *Project) sameCluster(result *generate.Result) (outdir.Manifest, error) 
 	}
 	is := result.Cluster.Metadata.Name.V
 	if was := clusterIn(p.Out, manifest); was != "" && was != is {
-		return manifest, fmt.Errorf("%s holds the boot configs of the cluster %s, and metadata.name is %s now, which no machine "+
-			"that runs would belong to: write metadata: {name: %s} again; for a new cluster choose another -out, or move %s elsewhere",
+		return manifest, fmt.Errorf("%s holds the boot configs of the cluster %s, but metadata.name is now %s, and no running machine "+
+			"belongs to that cluster: restore metadata: {name: %s}; for a new cluster choose another -out, or move %s elsewhere",
 			p.Out, was, is, was, p.Out)
 	}
 	authority, err := result.Input.Rendezvous.Secrets.Authority(is)
@@ -64,8 +64,8 @@ func (p *Project) sameCluster(result *generate.Result) (outdir.Manifest, error) 
 		return manifest, err
 	}
 	if ca := authorityIn(manifest); ca != "" && ca != fmt.Sprintf("%x", sha256.Sum256(authority.Certificate())) {
-		return manifest, fmt.Errorf("%s holds the boot configs of another cluster, made with other secrets than %s: "+
-			"choose this cluster's own -out; if it is this one, name its secrets file with -secrets. After a rotation, delete %[1]s",
+		return manifest, fmt.Errorf("%s holds the boot configs of another cluster, rendered with other secrets than %s: choose this "+
+			"cluster's own -out; if it is this one, pass its secrets file with -secrets. After a rotation, delete %[1]s",
 			p.Out, p.SecretsFile())
 	}
 	return manifest, nil
@@ -100,7 +100,7 @@ func authorityIn(manifest outdir.Manifest) string {
 }
 
 func (p *Project) holdsSpec() error {
-	return fmt.Errorf("-out %s holds the spec itself: choose a folder of its own", p.Out)
+	return fmt.Errorf("-out %s contains the spec itself: choose a separate directory", p.Out)
 }
 
 // Mark returns the mark of the unfinished restore whose boot configs are in the output folder or its twin, or the zero value.

@@ -14,16 +14,16 @@ import (
 
 func TestWriteLeavesTheFolderOfAClusterAlone(t *testing.T) {
 	for want, change := range map[string]func(t *testing.T, p *project.Project, spec string){
-		"metadata.name is lab now": func(t *testing.T, p *project.Project, spec string) {
+		"metadata.name is now lab": func(t *testing.T, p *project.Project, spec string) {
 			must(t, os.WriteFile(p.Spec, []byte(strings.Replace(spec, "k8s", "lab", 1)), 0o600))
 		},
-		"made with other secrets": func(t *testing.T, p *project.Project, _ string) {
+		"rendered with other secrets": func(t *testing.T, p *project.Project, _ string) {
 			other := project.Project{Secrets: filepath.Join(t.TempDir(), "other.secrets"), Now: p.Now}
 			_, _, err := other.EnsureSecrets(t.Context(), &problem.List{})
 			must(t, err)
 			p.Secrets = other.Secrets
 		},
-		"holds the spec itself": func(t *testing.T, p *project.Project, spec string) {
+		"contains the spec itself": func(t *testing.T, p *project.Project, spec string) {
 			p.Secrets = p.SecretsFile()
 			p.Spec = filepath.Join(p.Out, "cluster.yaml")
 			must(t, os.WriteFile(p.Spec, []byte(spec), 0o600))

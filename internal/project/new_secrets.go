@@ -122,7 +122,7 @@ func (p *Project) keep(bundle *secrets.Bundle, cluster *spec.Cluster) (Kept, err
 	similar := p.similar()
 	err := bundle.Create(p.SecretsFile())
 	if errors.Is(err, fs.ErrExist) {
-		return Kept{}, fmt.Errorf("%s was made by another run meanwhile: run this command again", p.SecretsFile())
+		return Kept{}, fmt.Errorf("another run has just created %s: run this command again", p.SecretsFile())
 	}
 	if err != nil {
 		return Kept{}, err
@@ -140,8 +140,8 @@ func (p *Project) refuseSecondSecrets(cluster *spec.Cluster) error {
 	for _, file := range p.Layers().OwnFiles() {
 		existing := secretsNextTo(file)
 		if _, err := os.Lstat(existing); err == nil && file != p.Spec {
-			return fmt.Errorf("the cluster %s has its secrets in %s, and %s would get other ones under the same name: add -secrets %[2]s; "+
-				"for a cluster of its own, give %[3]s another metadata.name", cluster.Metadata.Name.V, existing, p.Spec)
+			return fmt.Errorf("the cluster %s has its secrets in %s, and %s would get other ones under the same name: add -secrets "+
+				"%[2]s; for a separate cluster, give %[3]s another metadata.name", cluster.Metadata.Name.V, existing, p.Spec)
 		}
 	}
 	return nil

@@ -82,7 +82,7 @@ func (pr privacy) report(l *generate.Layers, r *generate.Result, problems *probl
 			continue
 		}
 		if !pr.hidden || !pr.isPrivate(file) {
-			problems.Noticef(problem.At{}, "golden files show what %s says, although %s: read them before you commit them", file, why)
+			problems.Noticef(problem.At{}, "golden files show the contents of %s, although %s: read them before you commit them", file, why)
 			continue
 		}
 		problems.Noticef(problem.At{}, "golden files have %s in place of the texts of %s, because %s", redact.Mark, file, why)
@@ -100,10 +100,10 @@ func (pr privacy) report(l *generate.Layers, r *generate.Result, problems *probl
 		case fields == nil:
 		case pr.refused:
 			problems.Errorf(first, "move these to a file of the spec that you commit, or add -public-spec if the spec has no secret",
-				"no placeholder can stand for %s, so golden files would show a part of this file, although %s", problem.Names(fields), why)
+				"%s cannot be redacted, so golden files would show a part of this file, although %s", problem.Names(fields), why)
 		default:
-			problems.Noticef(first, "no placeholder can stand for %s, so golden files show that part of this file; if the spec has "+
-				"no secret, -public-spec shows the rest too", problem.Names(fields))
+			problems.Noticef(first, "%s cannot be redacted, so golden files show that part of this file; if the spec has no secret, "+
+				"-public-spec shows the rest too", problem.Names(fields))
 		}
 	}
 }
@@ -114,8 +114,8 @@ func (pr privacy) explainLack(err error) error {
 	if !is || !pr.refused || !pr.isPrivate(lacking.Path) || isPiped(lacking.Path) {
 		return err
 	}
-	return fmt.Errorf("%w; a clone lacks this file, because %s. A copy with made-up secrets gives the same golden files: write "+
-		"-spec - <COPY in its place", err, pr.why[lacking.Path])
+	return fmt.Errorf("%w; a clone does not have this file, because %s. A copy with dummy secrets gives the same golden files: use -spec "+
+		"- <COPY instead", err, pr.why[lacking.Path])
 }
 
 // noteUndecided names the files of the spec that may be meant as private, and that git neither tracks nor ignores yet.
@@ -137,8 +137,8 @@ func (p *Project) noteUndecided(ctx context.Context, pr privacy, r *generate.Res
 				f.Name, f.Secret.Path)
 			continue
 		}
-		problems.Noticef(problem.At{}, "golden files show the texts of %s, which git neither tracks nor ignores: if it is private, "+
-			"list it in .gitignore, and write them again before you commit", f.Name)
+		problems.Noticef(problem.At{}, "golden files show the contents of %s, which git neither tracks nor ignores: if it is private, "+
+			"add it to .gitignore, and regenerate them before you commit", f.Name)
 	}
 }
 

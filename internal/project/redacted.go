@@ -26,7 +26,7 @@ func (p *Project) Redacted(ctx context.Context, preview *generate.Result, machin
 			continue
 		}
 		if why := p.keptOut(spec.Beside(p.Spec, file)); why != "" {
-			notes = append(notes, fmt.Sprintf("no placeholder can stand for the profile %s, so it is shown, although %s", file, why))
+			notes = append(notes, fmt.Sprintf("the profile %s cannot be redacted, so it is shown, although %s", file, why))
 		}
 	}
 	keptOut := map[string]string{} // without the profiles, which would be refused
@@ -55,7 +55,7 @@ func (p *Project) Redacted(ctx context.Context, preview *generate.Result, machin
 		shown = append(shown, p.Layers().Origin(at).At.Path)
 	}
 	if len(shown) > 0 {
-		notes = append(notes, "no placeholder can stand for "+problem.Names(shown)+", so that part of the spec is shown")
+		notes = append(notes, "cannot redact "+problem.Names(shown)+", so that part of the spec is shown")
 	}
 	return result, notes, nil
 }

@@ -42,7 +42,7 @@ func (r repository) ask(files []string) (map[string]answer, error) {
 		}
 		q := &query{name: filepath.ToSlash(below)}
 		if strings.HasPrefix(q.name, ".git/") {
-			q.why = "it is in git's own folder"
+			q.why = "it is in the .git directory"
 		}
 		all = append(all, q)
 	}

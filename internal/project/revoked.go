@@ -45,7 +45,7 @@ func (p *Project) ListRevoked(cluster *spec.Cluster, add, remove []string) (file
 		return []byte(edited), nil
 	})
 	if list := updated(was, news, remove); err != nil && !slices.Equal(list, was) {
-		return "", fmt.Errorf("the spec is not changed (%w): write revoked: [%s] under spec yourself", err, strings.Join(list, ", "))
+		return "", fmt.Errorf("the spec is not changed (%w): add revoked: [%s] under spec manually", err, strings.Join(list, ", "))
 	}
 	if !changed {
 		return "", nil

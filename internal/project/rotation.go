@@ -37,8 +37,8 @@ func (p *Project) CheckNewSecrets(ctx context.Context, cluster *spec.Cluster) er
 		return err
 	}
 	if want := cluster.Spec.SecretsFingerprint; want.Set && want.V != bundle.Fingerprint() {
-		return fmt.Errorf("%s does not match %s. Pass the new file as -secrets. If this is the new file, set:\n  secretsFingerprint: %s",
-			p.SecretsName(), p.fingerprintAt(cluster), bundle.Fingerprint())
+		return fmt.Errorf("%s does not match %s. Check that -secrets is the new file and -old-secrets the current one. "+
+			"If so, set:\n  secretsFingerprint: %s", p.SecretsName(), p.fingerprintAt(cluster), bundle.Fingerprint())
 	}
 	return nil
 }

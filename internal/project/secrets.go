@@ -65,7 +65,7 @@ func (p *Project) checkNames() error {
 		return UsageError(fmt.Sprintf(`%s takes the name of a file, and got the secrets themselves: pipe them in, as in `+
 			`printenv VARIABLE | gen -secrets -`, p.namedBy()))
 	case slices.ContainsFunc(p.SpecFiles(), isStandardInput) && isStandardInput(p.SecretsFile()):
-		return UsageError("standard input cannot bring both the spec and the secrets: name a file for one, or write -secrets <(COMMAND)")
+		return UsageError("the spec and the secrets cannot both come from standard input: use a file for one, or -secrets <(COMMAND)")
 	}
 	return nil
 }
@@ -107,8 +107,7 @@ func (p *Project) load(ctx context.Context) (*secrets.Bundle, error) {
 	return p.loaded.bundle, p.loaded.err
 }
 
-var errDangling = errors.New("is a symlink that leads nowhere: bring back what it leads to; for a new cluster name the file itself " +
-	"with -secrets")
+var errDangling = errors.New("is a broken symlink: restore its target; for a new cluster, pass the file itself with -secrets")
 
 func readSecrets(file string) (*secrets.Bundle, error) {
 	if isStandardInput(file) {
@@ -130,12 +129,12 @@ func readSecrets(file string) (*secrets.Bundle, error) {
 // readStandardInput asks for no owner and mode: whoever redirects a file has chosen to trust it.
 func readStandardInput() (bundle *secrets.Bundle, err error) {
 	if terminal.Is(os.Stdin) {
-		err = errors.New("it is neither a pipe nor a file: write COMMAND | gen -secrets -, or gen -secrets - <FILE")
+		err = errors.New("it is neither a pipe nor a file: use COMMAND | gen -secrets -, or gen -secrets - <FILE")
 	} else if bundle, err = secrets.Read(os.Stdin); err == nil {
 		return bundle, nil
 	}
 	if _, statErr := os.Stat(StandardInput); statErr == nil { // earlier releases took the dash for the name of a file
-		err = fmt.Errorf("%w; for the file that is called - write -secrets ./-", err)
+		err = fmt.Errorf("%w; for a file named - use -secrets ./-", err)
 	}
 	return nil, fmt.Errorf("the secrets on standard input: %w", err)
 }
@@ -158,7 +157,7 @@ func (p *Project) bundle(ctx context.Context) (*secrets.Bundle, error) {
 	}
 	bundle, err := p.load(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("the secrets file that the cluster was made with is needed: %w", err)
+		return nil, fmt.Errorf("the secrets file that the cluster was created with is needed: %w", err)
 	}
 	return bundle, nil
 }
@@ -175,8 +174,8 @@ func (p *Project) match(cluster *spec.Cluster) error {
 	have := p.loaded.bundle.Fingerprint()
 	advice := fmt.Sprintf("Name this cluster's own with -secrets or %s; only for a new cluster remove that line", SecretsVariable)
 	if usual := p.usualSecrets(); fingerprintOf(usual) == want.V { // a run without -secrets may have made them, and filled the line in
-		advice = fmt.Sprintf("That is the fingerprint of %s: use that file. Only if it was made by mistake, and the machines were made "+
-			"with %s, write %s into that line, and move %[1]s and its boot configs away", usual, p.SecretsName(), have)
+		advice = fmt.Sprintf("That is the fingerprint of %s: use that file. Only if it was created by mistake, and the machines booted "+
+			"with %s, put %s in that line, and move %[1]s and its boot configs away", usual, p.SecretsName(), have)
 	}
 	return fmt.Errorf("%s has the secrets of another cluster: their fingerprint is %s, and %s names %s. %s", p.SecretsName(), have,
 		p.fingerprintAt(cluster), want.V, advice)
@@ -190,8 +189,8 @@ func (p *Project) demand(cluster *spec.Cluster) error {
 	if !errors.Is(p.loaded.err, fs.ErrNotExist) {
 		return p.loaded.err
 	}
-	return fmt.Errorf("%s is not there, and %s says that this cluster has secrets: bring them back, or name them with -secrets or %s; "+
-		"only for a new cluster remove that line", p.SecretsFile(), p.fingerprintAt(cluster), SecretsVariable)
+	return fmt.Errorf("%s is missing, and %s shows that this cluster has secrets: restore them, or pass them with -secrets or %s; remove "+
+		"that line only for a new cluster", p.SecretsFile(), p.fingerprintAt(cluster), SecretsVariable)
 }
 
 func (p *Project) fingerprintAt(cluster *spec.Cluster) string {
@@ -204,8 +203,8 @@ func (p *Project) fingerprintAt(cluster *spec.Cluster) string {
 func (p *Project) loadNamed(ctx context.Context) (*secrets.Bundle, error) {
 	bundle, err := p.load(ctx)
 	if errors.Is(err, fs.ErrNotExist) && p.namedBy() == SecretsVariable {
-		return nil, fmt.Errorf("%s names %s, which is not there: correct the name, or make the secrets of a new cluster with gen secrets",
-			SecretsVariable, p.SecretsFile())
+		return nil, fmt.Errorf("%s points to %s, which does not exist: correct the path, or create the secrets of a new cluster with gen "+
+			"secrets", SecretsVariable, p.SecretsFile())
 	}
 	return bundle, err
 }
@@ -238,6 +237,6 @@ func (p *Project) lacksSecrets() bool { return p.loaded != nil && p.loaded.bundl
 
 // bundleGone is the error if boot configs exist and their bundle does not.
 func (p *Project) bundleGone() error {
-	return fmt.Errorf("%s is not there, and the boot configs in %s were made with a secrets file: bring it back, or name it with "+
-		"-secrets; for a new cluster choose another -out, or move %s elsewhere", p.SecretsFile(), p.Out, p.Out)
+	return fmt.Errorf("%s is missing, and the boot configs in %s were rendered with a secrets file: restore it, or pass it with -secrets; "+
+		"for a new cluster choose another -out, or move %s elsewhere", p.SecretsFile(), p.Out, p.Out)
 }

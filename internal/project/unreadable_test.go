@@ -17,10 +17,10 @@ import (
 // A damaged file in the output folder switches no guard off in silence, and the next render mends it.
 func TestUnreadableOutputIsNamed(t *testing.T) {
 	for _, c := range []struct{ file, text, want string }{
-		{plan.ConfFile, "A='only-for-tests", "(bash cannot read /etc/muster/node.conf), so nothing warns"},
+		{plan.ConfFile, "A='only-for-tests", "(bash cannot read /etc/muster/node.conf), so there are no warnings"},
 		{plan.ConfFile, "A=(", "what is not applied to cp, whose files cannot be compared"},
 		{plan.ConfFile, "", "KUBERNETES_VERSION in /etc/muster/node.conf"},
-		{plan.InitFile, "kind: InitConfiguration\n---\na: [only-for-tests", "kubeadm-init.yaml is damaged), so nothing warns"},
+		{plan.InitFile, "kind: InitConfiguration\n---\na: [only-for-tests", "kubeadm-init.yaml is damaged), so there are no warnings"},
 		{plan.InitFile, "", "kubeadm-init.yaml is damaged"},
 		{config.Path, "{", "config.json is damaged"},
 		{backup.MarkPath, "{", "a restore is not finished, and "},

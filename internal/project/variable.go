@@ -23,9 +23,9 @@ func (p *Project) refuseTwoClusters(cluster *spec.Cluster) error {
 	if own == "" || own == p.loaded.bundle.Fingerprint() {
 		return nil
 	}
-	return fmt.Errorf("%s names %s, and %s next to the spec has the secrets of another cluster: say which are those of "+
-		"this spec, with -secrets %s or -secrets %s; with that flag gen secrets prints the spec's secretsFingerprint, which settles "+
-		"it for good", SecretsVariable, p.SecretsName(), usual, shell.Word(p.SecretsFile()), shell.Word(usual))
+	return fmt.Errorf("%s points to %s, and %s next to the spec has the secrets of another cluster: choose with -secrets %s or -secrets "+
+		"%s; with that flag, gen secrets prints a secretsFingerprint for the spec, which makes the choice "+
+		"permanent", SecretsVariable, p.SecretsName(), usual, shell.Word(p.SecretsFile()), shell.Word(usual))
 }
 
 // fingerprintOf returns "" for what is no file with secrets, such as an encrypted copy. The mode does not matter, because

@@ -106,7 +106,7 @@ func (p *Project) WriteRestore(ctx context.Context, mark *backup.Mark, check fun
 func (p *Project) prepare(ctx context.Context, bundle func(context.Context) (*secrets.Bundle, error), mark *backup.Mark,
 	problems *problem.List, look func(*generate.Result, outdir.Manifest) error) (w Written, err error) {
 	if p.Out == "" {
-		return w, UsageError("-out names no folder")
+		return w, UsageError("-out is empty: specify a directory")
 	}
 	if w.Finished, err = p.finish(); err != nil {
 		return w, err

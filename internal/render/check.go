@@ -39,12 +39,12 @@ var notKept = []string{"/proc/", "/sys/", "/dev/"}
 func check(cfg node.Config, refused *problem.List) {
 	if !instanceID.MatchString(cfg.InstanceID) {
 		refused.Errorf(cfg.At, "use letters, digits, dots, hyphens and underscores",
-			"the instance-id %q cannot be a folder's name", cfg.InstanceID)
+			"the instance-id %q is not a valid directory name", cfg.InstanceID)
 	}
 	switch {
 	case cfg.Hostname == "":
 	case cfg.Pool:
-		refused.Errorf(cfg.At, "leave the hostname out", "pool %s: all its machines would have the hostname %q", cfg.Name, cfg.Hostname)
+		refused.Errorf(cfg.At, "remove the hostname", "pool %s: all its machines would have the hostname %q", cfg.Name, cfg.Hostname)
 	case len(cfg.Hostname) > hostnameMax || !hostname.MatchString(cfg.Hostname):
 		refused.Errorf(cfg.At, "use letters, digits, hyphens and dots, 64 at most", "%q is not a hostname", cfg.Hostname)
 	}
@@ -103,11 +103,11 @@ func checkFiles(cfg node.Config, refused *problem.List) {
 // checkSymlink refuses a link in place of a folder that the first boot needs.
 func checkSymlink(cfg node.Config, l node.Symlink, refused *problem.List) {
 	if !printablePath.MatchString("/" + l.Target) {
-		refused.Errorf(l.At, "write a path of printable ASCII characters", "%s: %q cannot be the target of a link", l.Path, l.Target)
+		refused.Errorf(l.At, "use a path of printable ASCII characters", "%s: %q cannot be the target of a link", l.Path, l.Target)
 	}
 	for _, needed := range []string{node.UnitFolder, cfg.Done} {
 		if strings.HasPrefix(needed, l.Path+"/") {
-			refused.Errorf(l.At, "link a folder below it, or write system.mounts", "%s cannot be a link: the first boot needs %s",
+			refused.Errorf(l.At, "link a directory below it, or use system.mounts", "%s cannot be a link: the first boot needs %s",
 				l.Path, needed)
 		}
 	}
@@ -118,19 +118,19 @@ func checkPath(cfg node.Config, p string, at problem.At, written map[string]prob
 	before, twice := written[p]
 	switch {
 	case !cleanPath(p):
-		refused.Errorf(at, "write an absolute path of printable ASCII characters without . and .. in it",
+		refused.Errorf(at, "use an absolute path of printable ASCII characters, without . and ..",
 			"%q cannot be the path of a file", p)
 		return false
 	case twice:
-		refused.Errorf(at.Or(before), "write it once", "%s is written twice", p)
+		refused.Errorf(at.Or(before), "list it only once", "%s is written twice", p)
 	case p == "/etc/hostname" && cfg.Hostname != "":
-		refused.Errorf(at, "leave the file out", "%s is written from the hostname", p)
+		refused.Errorf(at, "remove the file", "%s is written from the hostname", p)
 	case strings.HasPrefix(p, node.UnitFolder):
-		refused.Errorf(at, "write it as a unit or as a drop-in of one", "%s is a file of systemd's units", p)
+		refused.Errorf(at, "define it as a unit or a drop-in", "%s is a file of systemd's units", p)
 	case strings.HasPrefix(p, "/etc/systemd/network/10-muster-"), strings.HasPrefix(p, "/etc/systemd/network/20-muster-"):
 		refused.Errorf(at, "give it another name", "%s is a name of the files that the network is written to", p)
 	case slices.ContainsFunc(notKept, func(folder string) bool { return strings.HasPrefix(p, folder) }):
-		refused.Errorf(at, "write it to a folder that is kept", "%s does not stay on the disk", p)
+		refused.Errorf(at, "move it to a persistent directory", "%s does not stay on the disk", p)
 	}
 	written[p] = at
 	return true
@@ -176,11 +176,11 @@ func checkUnits(cfg node.Config, refused *problem.List) {
 	seen := map[string]bool{}
 	for _, u := range cfg.Units {
 		if !unitName.MatchString(u.Name) && !templateName.MatchString(u.Name) {
-			refused.Errorf(u.At, "write a name such as mine.service", "%q cannot be the name of a systemd unit", u.Name)
+			refused.Errorf(u.At, "use a name such as mine.service", "%q cannot be the name of a systemd unit", u.Name)
 			continue
 		}
 		if seen[u.Name] {
-			refused.Errorf(u.At, "write it once", "unit %s is there twice", u.Name)
+			refused.Errorf(u.At, "list it only once", "unit %s is listed twice", u.Name)
 		}
 		seen[u.Name] = true
 		checkUnit(u, u.Name == cfg.Start, refused)
@@ -194,27 +194,27 @@ func checkUnit(u node.Unit, isStart bool, refused *problem.List) {
 	enabled := isStart || (u.Enabled != nil && *u.Enabled)
 	switch {
 	case u.Contents == "" && len(u.DropIns) == 0 && u.Enabled == nil && !u.Mask:
-		refused.Errorf(u.At, "give it contents or a drop-in, enable, disable or mask it", "unit %s says nothing", u.Name)
+		refused.Errorf(u.At, "give it contents or a drop-in, enable, disable or mask it", "unit %s is empty", u.Name)
 	case u.Mask && (u.Contents != "" || len(u.DropIns) > 0 || u.Enabled != nil || isStart):
-		refused.Errorf(u.At, "leave everything else out", "unit %s is masked and cannot say anything else", u.Name)
+		refused.Errorf(u.At, "remove its other settings", "unit %s is masked, and cannot have other settings", u.Name)
 	case isStart && u.Enabled != nil && !*u.Enabled:
 		refused.Errorf(u.At, "enable it", "unit %s has to start at every boot", u.Name)
 	case enabled && templateName.MatchString(u.Name):
 		refused.Errorf(u.At, "name an instance, such as mine@1.service", "unit %s is a template and cannot be enabled", u.Name)
 	case enabled && u.Contents != "" && !node.Installable(u.Contents):
-		refused.Errorf(u.At, "add [Install] with WantedBy=", "unit %s says nowhere what it is enabled for", u.Name)
+		refused.Errorf(u.At, "add [Install] with WantedBy=", "unit %s is enabled, but has no install target", u.Name)
 	}
 	checkUnitText(u, u.Name, u.Contents, refused)
 	seen := map[string]bool{}
 	for _, d := range u.DropIns {
 		switch {
 		case !dropInName.MatchString(d.Name):
-			refused.Errorf(u.At, "write a name such as 10-mine.conf", "unit %s: %q cannot be the name of a drop-in", u.Name, d.Name)
+			refused.Errorf(u.At, "use a name such as 10-mine.conf", "unit %s: %q cannot be the name of a drop-in", u.Name, d.Name)
 			continue
 		case seen[d.Name]:
-			refused.Errorf(u.At, "write it once", "unit %s: drop-in %s is there twice", u.Name, d.Name)
+			refused.Errorf(u.At, "list it only once", "unit %s: drop-in %s is listed twice", u.Name, d.Name)
 		case d.Contents == "":
-			refused.Errorf(u.At, "give it contents", "unit %s: drop-in %s says nothing", u.Name, d.Name)
+			refused.Errorf(u.At, "give it contents", "unit %s: drop-in %s is empty", u.Name, d.Name)
 		}
 		seen[d.Name] = true
 		checkUnitText(u, u.Name+": "+d.Name, d.Contents, refused)
@@ -224,7 +224,7 @@ func checkUnit(u node.Unit, isStart bool, refused *problem.List) {
 // checkUnitText refuses what a JSON string or a systemd unit cannot hold.
 func checkUnitText(u node.Unit, name, contents string, refused *problem.List) {
 	if !utf8.ValidString(contents) || strings.ContainsRune(contents, 0) {
-		refused.Errorf(u.At, "write text in UTF-8", "unit %s holds bytes that are not text", name)
+		refused.Errorf(u.At, "use UTF-8 text", "unit %s holds bytes that are not text", name)
 	}
 }
 
@@ -237,7 +237,7 @@ func checkUsers(cfg node.Config, refused *problem.List) {
 			continue
 		}
 		if seen[u.Name] {
-			refused.Errorf(u.At, "write it once", "user %s is there twice", u.Name)
+			refused.Errorf(u.At, "list it only once", "user %s is listed twice", u.Name)
 		}
 		seen[u.Name] = true
 		checkUser(u, refused)
@@ -246,18 +246,18 @@ func checkUsers(cfg node.Config, refused *problem.List) {
 
 func checkUser(u node.User, refused *problem.List) {
 	if u.PasswordHash != "" && !passwordHash.MatchString(u.PasswordHash) {
-		refused.Errorf(u.At, "write what mkpasswd prints", "user %s: the password hash has characters that no hash has", u.Name)
+		refused.Errorf(u.At, "use the output of mkpasswd", "user %s: the password hash has characters that no hash has", u.Name)
 	}
 	if u.Shell != "" && (!loginShell.MatchString(u.Shell) || path.Clean(u.Shell) != u.Shell) {
-		refused.Errorf(u.At, "write an absolute path", "user %s: %q is not a shell", u.Name, u.Shell)
+		refused.Errorf(u.At, "use an absolute path", "user %s: %q is not a shell", u.Name, u.Shell)
 	}
 	for i, key := range u.SSHAuthorizedKeys {
 		switch {
 		case !authorizedKey.MatchString(key):
-			refused.Errorf(u.At, "write one line of ASCII, without white space around it",
+			refused.Errorf(u.At, "use one line of ASCII, without surrounding white space",
 				"user %s: SSH key %d is not a line of authorized_keys", u.Name, i+1)
 		case slices.Contains(u.SSHAuthorizedKeys[:i], key):
-			refused.Errorf(u.At, "write it once", "user %s: SSH key %d is there twice", u.Name, i+1)
+			refused.Errorf(u.At, "list it only once", "user %s: SSH key %d is listed twice", u.Name, i+1)
 		}
 	}
 	for i, group := range u.Groups {
@@ -265,7 +265,7 @@ func checkUser(u node.User, refused *problem.List) {
 		case !accountName.MatchString(group):
 			refused.Errorf(u.At, "use the name of a group", "user %s: %q cannot be the name of a group", u.Name, group)
 		case slices.Contains(u.Groups[:i], group):
-			refused.Errorf(u.At, "write it once", "user %s: group %s is there twice", u.Name, group)
+			refused.Errorf(u.At, "list it only once", "user %s: group %s is listed twice", u.Name, group)
 		}
 	}
 }

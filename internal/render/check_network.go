@@ -31,7 +31,7 @@ const (
 // format.
 func checkNetwork(n node.Network, whole problem.At, refused *problem.List) {
 	if len(n.Ethernets) == 0 {
-		refused.Errorf(whole, "leave the network out for DHCP", "a network without an ethernet interface reaches nobody")
+		refused.Errorf(whole, "remove the network to use DHCP", "a network without an ethernet interface reaches nobody")
 	}
 	c := networkCheck{refused: refused, names: map[string]bool{}, macs: map[string]bool{}, members: map[string]bool{}}
 	for _, e := range n.Ethernets {
@@ -62,28 +62,28 @@ func (c networkCheck) link(l node.Link) {
 	case !interfaceName.MatchString(l.Name):
 		fail("use letters, digits, dots, hyphens and underscores, 15 at most", "cannot be the name of an interface")
 	case c.names[l.Name]:
-		fail("write it once", "is there twice")
+		fail("list it only once", "is listed twice")
 	}
 	c.names[l.Name] = true
 	if l.MTU != 0 && (l.MTU < mtuMin || l.MTU > mtuMax) {
-		fail("write 68 to 65535", "the MTU %d does not exist", l.MTU)
+		fail("use 68 to 65535", "the MTU %d does not exist", l.MTU)
 	}
 	if l.DHCPMetric < 0 || (!l.DHCP4 && (l.DHCPMetric != 0 || l.DHCPWithoutDNS)) {
-		fail("leave it out, or ask DHCP", "what it takes of DHCP cannot be said")
+		fail("remove it, or enable DHCP", "DHCP options do not apply to it")
 	}
 	for _, a := range l.Addresses {
 		if !plainPrefix(a) {
-			fail("write it as 192.0.2.1/24", "%s is not an address with a prefix length", a)
+			fail("use a value such as 192.0.2.1/24", "%s is not an address with a prefix length", a)
 		}
 	}
 	for _, a := range l.Nameservers {
 		if !plainAddr(a) {
-			fail("write it as 192.0.2.53", "%s is not an address of a nameserver", a)
+			fail("use a value such as 192.0.2.53", "%s is not an address of a nameserver", a)
 		}
 	}
 	for _, s := range l.Search {
 		if !searchDomain.MatchString(s) {
-			fail("write a domain name", "%q is not a search domain", s)
+			fail("use a domain name", "%q is not a search domain", s)
 		}
 	}
 	c.routing(l, fail)
@@ -95,21 +95,21 @@ func (c networkCheck) routing(l node.Link, fail func(instead, format string, arg
 		switch {
 		case !gateway.IsValid():
 		case gateway.Is4() != (i == 0):
-			fail("write it as the gateway of its family", "the gateway %s is of the other family", gateway)
+			fail("set it as the gateway of its IP family", "the gateway %s is of the other family", gateway)
 		case !plainAddr(gateway) || !hasFamily(l.Addresses, gateway):
-			fail("write an address of the same family as well", "the gateway %s is not reached by any of its addresses", gateway)
+			fail("add an address of the same IP family", "the gateway %s is not reached by any of its addresses", gateway)
 		}
 	}
 	for _, r := range l.Routes {
 		switch {
 		case !plainPrefix(r.To) || r.To != r.To.Masked():
-			fail("write it as 192.0.2.0/24", "%s is not a destination of a route", r.To)
+			fail("use a value such as 192.0.2.0/24", "%s is not a destination of a route", r.To)
 		case !plainAddr(r.Via) || r.Via.Is4() != r.To.Addr().Is4():
-			fail("write an address of the same family", "the route to %s cannot go through %s", r.To, r.Via)
+			fail("use an address of the same IP family", "the route to %s cannot go through %s", r.To, r.Via)
 		case !l.DHCP4 && len(l.Addresses) == 0:
-			fail("write an address as well", "has the route to %s and no address", r.To)
+			fail("add an IP address", "has the route to %s and no address", r.To)
 		case r.Metric < 0:
-			fail("write a positive number", "the route to %s has the metric %d", r.To, r.Metric)
+			fail("use a positive number", "the route to %s has the metric %d", r.To, r.Metric)
 		}
 	}
 }
@@ -119,10 +119,10 @@ func (c networkCheck) ethernet(e node.Ethernet) {
 		return
 	}
 	if !macAddress.MatchString(e.MAC) {
-		c.refused.Errorf(e.At, "write six lower-case bytes with colons", "interface %q: %q is not a MAC address", e.Name, e.MAC)
+		c.refused.Errorf(e.At, "use six lower-case bytes with colons", "interface %q: %q is not a MAC address", e.Name, e.MAC)
 	}
 	if c.macs[e.MAC] {
-		c.refused.Errorf(e.At, "write it once", "interface %q: the MAC address %s is there twice", e.Name, e.MAC)
+		c.refused.Errorf(e.At, "list it only once", "interface %q: the MAC address %s is listed twice", e.Name, e.MAC)
 	}
 	c.macs[e.MAC] = true
 }
@@ -142,7 +142,7 @@ func (c networkCheck) bond(b node.Bond, n node.Network) {
 		case c.members[name]:
 			fail("name it once", "%s is in a bond already", name)
 		case hasTraffic(n.Ethernets[i].Link):
-			fail("give them to the bond", "%s has addresses or routes of its own", name)
+			fail("move them to the bond", "%s has its own addresses or routes", name)
 		}
 		c.members[name] = true
 	}
@@ -158,7 +158,7 @@ func (c networkCheck) bond(b node.Bond, n node.Network) {
 
 func (c networkCheck) vlan(v node.VLAN) {
 	if v.ID < vlanIDMin || v.ID > vlanIDMax {
-		c.refused.Errorf(v.At, "write 1 to 4094", "vlan %q: the ID %d does not exist", v.Name, v.ID)
+		c.refused.Errorf(v.At, "use 1 to 4094", "vlan %q: the ID %d does not exist", v.Name, v.ID)
 	}
 	if !c.names[v.Parent] || c.members[v.Parent] {
 		c.refused.Errorf(v.At, "name an ethernet interface or a bond", "vlan %q: cannot lie on %q", v.Name, v.Parent)

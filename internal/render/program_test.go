@@ -144,7 +144,7 @@ func TestProgramIsRefused(t *testing.T) {
 	good.Path = "/home/admin/program"
 	cfg.Programs = []node.Program{good}
 	_, err := render.Encode(render.CloudInit, render.Butane{}, cfg)
-	checkRefused(t, render.CloudInit, err, "home folder")
+	checkRefused(t, render.CloudInit, err, "home directory")
 	good.Path, good.Mode = "/opt/program", 0o620
 	cfg.Programs = []node.Program{good}
 	_, err = render.Encode(render.Ignition, flatcar, cfg)

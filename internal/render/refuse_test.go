@@ -54,7 +54,7 @@ var refusals = map[string]struct {
 		c.Files = append(c.Files, node.File{Path: c.Files[0].Path + "/a"})
 	}, "which is a file"},
 	"file of the hostname": {everyKind, withFile(node.File{Path: "/etc/hostname"}), "written from the hostname"},
-	"file that is a unit":  {everyKind, withFile(node.File{Path: "/etc/systemd/system/a.service"}), "write it as a unit"},
+	"file that is a unit":  {everyKind, withFile(node.File{Path: "/etc/systemd/system/a.service"}), "define it as a unit"},
 	"file of the network": {everyKind, withFile(node.File{Path: "/etc/systemd/network/20-muster-ens33.network"}),
 		"the network is written to"},
 	"file in /proc":           {everyKind, withFile(node.File{Path: "/proc/a"}), "does not stay"},
@@ -62,7 +62,7 @@ var refusals = map[string]struct {
 	"file that is a link":     {everyKind, withFile(node.File{Path: "/etc/a", Mode: fs.ModeSymlink | 0o777}), "more than permissions"},
 	"owner with a colon":      {everyKind, withFile(node.File{Path: "/etc/a", Owner: "a:b"}), "cannot own"},
 	"group by number":         {everyKind, withFile(node.File{Path: "/etc/a", Group: "0"}), "cannot own"},
-	"file in a home":          {render.CloudInit, withFile(node.File{Path: "/home/admin/a"}), "home folder"},
+	"file in a home":          {render.CloudInit, withFile(node.File{Path: "/home/admin/a"}), "home directory"},
 	"mode that looks decimal": {render.Ignition, withFile(node.File{Path: "/etc/a", Mode: 0o620}), "/etc/a: ignition: "},
 	"unit with a slash":       {everyKind, withUnit(node.Unit{Name: "../a.service", Contents: service}), "name of a systemd unit"},
 	"unit of no kind":         {everyKind, withUnit(node.Unit{Name: "a.unit", Contents: service}), "name of a systemd unit"},
@@ -70,7 +70,7 @@ var refusals = map[string]struct {
 	"unit that is an option": {everyKind, withUnit(node.Unit{Name: "--root=a.service", Contents: service}),
 		"name of a systemd unit"},
 	"unit twice":                {everyKind, withUnit(node.Unit{Name: "mine.service", Contents: service}), "twice"},
-	"unit that says nothing":    {everyKind, withUnit(node.Unit{Name: "a.service"}), "says nothing"},
+	"unit that says nothing":    {everyKind, withUnit(node.Unit{Name: "a.service"}), "is empty"},
 	"unit masked and enabled":   {everyKind, withUnit(node.Unit{Name: "a.service", Mask: true, Enabled: new(true)}), "masked"},
 	"unit masked with contents": {everyKind, withUnit(node.Unit{Name: "a.service", Mask: true, Contents: service}), "masked"},
 	"template enabled":          {everyKind, withUnit(node.Unit{Name: "a@.service", Contents: install, Enabled: new(true)}), "template"},
@@ -86,7 +86,7 @@ var refusals = map[string]struct {
 	"drop-in twice": {everyKind, withUnit(node.Unit{Name: "a.service",
 		DropIns: []node.DropIn{{Name: "a.conf", Contents: service}, {Name: "a.conf", Contents: service}}}), "twice"},
 	"drop-in that says nothing": {everyKind, withUnit(node.Unit{Name: "a.service", DropIns: []node.DropIn{{Name: "a.conf"}}}),
-		"says nothing"},
+		"is empty"},
 	"drop-in with a NUL": {everyKind, withUnit(node.Unit{Name: "a.service",
 		DropIns: []node.DropIn{{Name: "a.conf", Contents: "\x00"}}}), "not text"},
 	"drop-in with a cut section": {render.Ignition, withUnit(node.Unit{Name: "a.service",
@@ -137,16 +137,16 @@ var refusals = map[string]struct {
 	}), "the metric of route 10.0.0.0/8"},
 	"default route with a metric": {render.CloudInit, withoutNetplan(func(l *node.Link) {
 		l.Routes = []node.Route{{To: netip.MustParsePrefix("0.0.0.0/0"), Via: netip.MustParseAddr("192.0.2.1"), Metric: 5}}
-	}), "leave the route out, or"},
+	}), "remove the route, or"},
 	"route that is on-link": {render.CloudInit, withoutNetplan(func(l *node.Link) {
 		l.Routes = []node.Route{{To: netip.MustParsePrefix("10.0.0.0/8"), Via: netip.MustParseAddr("172.31.1.1"), OnLink: true}}
 	}), "on-link is lost"},
 	"DHCP without nameservers": {render.CloudInit, withoutNetplan(func(l *node.Link) { l.DHCP4, l.DHCPWithoutDNS = true, true }),
 		"nameservers"},
 	"optional interface":       {render.CloudInit, withoutNetplan(func(l *node.Link) { l.Optional = true }), "optional"},
-	"DHCP's metric alone":      {everyKind, withLink(func(l *node.Link) { l.DHCPMetric = 5 }), "of DHCP"},
-	"DHCP's metric below zero": {everyKind, withLink(func(l *node.Link) { l.DHCP4, l.DHCPMetric = true, -5 }), "of DHCP"},
-	"nameservers of no DHCP":   {everyKind, withLink(func(l *node.Link) { l.DHCPWithoutDNS = true }), "of DHCP"},
+	"DHCP's metric alone":      {everyKind, withLink(func(l *node.Link) { l.DHCPMetric = 5 }), "DHCP options"},
+	"DHCP's metric below zero": {everyKind, withLink(func(l *node.Link) { l.DHCP4, l.DHCPMetric = true, -5 }), "DHCP options"},
+	"nameservers of no DHCP":   {everyKind, withLink(func(l *node.Link) { l.DHCPWithoutDNS = true }), "DHCP options"},
 	"route below zero": {everyKind, withLink(func(l *node.Link) {
 		l.Routes = []node.Route{{To: netip.MustParsePrefix("10.0.0.0/8"), Via: netip.MustParseAddr("192.0.2.1"), Metric: -5}}
 	}), "metric"},
@@ -159,7 +159,7 @@ var refusals = map[string]struct {
 	"bond of nothing":               {everyKind, withBond(func(b *node.Bond) { b.Interfaces = nil }), "no interfaces"},
 	"bond of what is not there":     {everyKind, withBond(func(b *node.Bond) { b.Interfaces = []string{"eth8"} }), "an ethernet interface"},
 	"bond of what is in a bond":     {everyKind, withBond(func(b *node.Bond) { b.Interfaces = []string{"eth2"} }), "already"},
-	"bond of what has addresses":    {everyKind, withBond(func(b *node.Bond) { b.Interfaces = []string{"1e3"} }), "of its own"},
+	"bond of what has addresses":    {everyKind, withBond(func(b *node.Bond) { b.Interfaces = []string{"1e3"} }), "has its own"},
 	"bond of no mode":               {everyKind, withBond(func(b *node.Bond) { b.Mode = "" }), "not a mode"},
 	"bond with a rate that is none": {everyKind, withBond(func(b *node.Bond) { b.LACPRate = "fast\n" }), "rate"},
 	"VLAN 0": {everyKind, func(c *node.Config) { c.Network.VLANs[0].ID, c.Network.VLANs[0].At = 0, here },

@@ -187,5 +187,5 @@ func ReadBack(format string, doc Document) (node.Config, error) {
 }
 
 func unknown(format string) error {
-	return fmt.Errorf("format %q is unknown; write %s or %s", format, CloudInit, Ignition)
+	return fmt.Errorf("format %q is unknown; use %s or %s", format, CloudInit, Ignition)
 }

@@ -75,9 +75,9 @@ var (
 	ErrTestBundle = errors.New("this is the public secrets file of tests, it protects nothing: name another file, and gen will create it")
 	errForeign    = errors.New("this is not a secrets file: restore it from a backup, or name another file")
 	errTruncated  = errors.New("the secrets file is cut short: restore it from a backup, or name another file")
-	errEmpty      = errors.New("it is empty: if a command should have written the secrets there, look at what that command says")
+	errEmpty      = errors.New("it is empty: if a command should have written the secrets, check that command's output")
 	errNotJSON    = errors.New("these secrets are not JSON, as gen wrote them: if SOPS converted them, decrypt with --output-type json")
-	errNewer      = errors.New("a newer gen made this secrets file: use a newer gen")
+	errNewer      = errors.New("a newer gen created this secrets file: use a newer gen")
 	errDamaged    = errors.New("the secrets file was edited or damaged (its checksum differs): restore it from a backup")
 )
 

@@ -76,7 +76,7 @@ func createFile(path string, text []byte) error {
 		case errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT):
 			instead = "free some space there, or name a file elsewhere"
 		case errors.Is(err, fs.ErrNotExist) || (errors.Is(err, fs.ErrPermission) && !errors.As(err, new(*os.LinkError))):
-			instead = "name a file in a folder that you can write to"
+			instead = "specify a file in a writable directory"
 		}
 		return fmt.Errorf("%s: cannot be created: %w: %s", path, err, instead)
 	}

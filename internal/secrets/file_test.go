@@ -319,7 +319,7 @@ func TestModeWhateverTheUmask(t *testing.T) {
 // TestNoFolder: what cannot be created is told with what helps.
 func TestNoFolder(t *testing.T) {
 	_, _, err := loadOrCreate(filepath.Join(t.TempDir(), "none/s"), rand.Reader, testNow)
-	if err == nil || !strings.HasSuffix(err.Error(), "name a file in a folder that you can write to") {
+	if err == nil || !strings.HasSuffix(err.Error(), "specify a file in a writable directory") {
 		t.Errorf("%v", err)
 	}
 }

@@ -132,9 +132,9 @@ func (a *Accepted) Report(problems *problem.List, complete bool) {
 		}
 		switch {
 		case slices.ContainsFunc(found, firm):
-			problems.Noticef(entry.At, "gen cannot go on with the error at %s, so nothing silences it", entry.V)
+			problems.Noticef(entry.At, "gen cannot continue with the error at %s, so it cannot be accepted", entry.V)
 		case complete && !entry.used:
-			problems.Noticef(entry.At, "no message is about %s; write it as the message names it, or leave it out if the message is gone",
+			problems.Noticef(entry.At, "no message is about %s; copy the entry from the message, or remove it if the message is gone",
 				entry.V)
 		}
 	}

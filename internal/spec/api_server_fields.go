@@ -183,6 +183,6 @@ func ruleAPIServerFields(v *validator) {
 		}
 	}
 	if k.PodSecurity.Enforce.Set && v.versionKnown && v.version.PodSecurityAPI() == "" {
-		v.errorf(k.PodSecurity.At, "leave it out, or take v1.23 or later", "Kubernetes %s has no Pod Security", v.version.MinorNumber())
+		v.errorf(k.PodSecurity.At, "remove it, or use v1.23 or later", "Kubernetes %s has no Pod Security", v.version.MinorNumber())
 	}
 }

@@ -121,11 +121,11 @@ var (
 func (n NamedChart) mistake() (what, instead string) {
 	switch {
 	case n.Repo != "" && (isURL(n.Chart) || strings.HasPrefix(n.Chart, ".") || strings.HasSuffix(n.Chart, ".tgz")):
-		return "with repo, chart is only the chart's name", "leave repo out, or write the name"
+		return "with repo, chart is only the chart's name", "remove repo, or use only the name"
 	case n.Repo != "" && !nameInRepo.MatchString(n.Chart):
-		return "this is not the name of a chart", "write the name alone, without the alias of helm repo add and its slash"
+		return "this is not the name of a chart", "use only the name, without the alias from helm repo add and its slash"
 	case n.Version == "":
-		return "the chart needs its version", "also write version, which helm show chart prints"
+		return "the chart needs its version", "add version, which helm show chart prints"
 	}
 	return "", ""
 }

@@ -28,7 +28,7 @@ func (c *Cluster) MergeValuesFiles(readFile func(string) ([]byte, error), proble
 			return nil
 		}
 		if len(data) == 0 { // as a failed decryption leaves it
-			problems.Warnf(name.At, "write {} into it if you mean no values", "%s is empty", name.V)
+			problems.Warnf(name.At, "put {} in the file if it should have no values", "%s is empty", name.V)
 		}
 		values, mistake := decode.HelmValues(data)
 		if mistake != nil {

@@ -36,7 +36,7 @@ func noticesIn(t *testing.T, year int, fields string) string {
 
 // The notice does not go away when the last version that gen knows loses its support.
 func TestGenIsOlderThanAllSupportedVersions(t *testing.T) {
-	const want = "Kubernetes 1.35 has had no security fixes since 2027-02-28; look for a newer gen"
+	const want = "Kubernetes 1.35 has had no security fixes since 2027-02-28; update gen"
 	if got := noticesIn(t, 2100, "profile: ./supported.yaml, kubernetes: {version: v1.35.12}"); !strings.Contains(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

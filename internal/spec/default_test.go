@@ -275,7 +275,7 @@ func TestDefaultsFollow(t *testing.T) {
 		{"no mode without a version", "  kubernetes: {version: latest}", mode, ""},
 		{"the spec's mode stays", "  kubernetes: {version: v1.35.0, proxy: {mode: iptables}}", mode, "iptables"},
 		{"the spec's version stays", "  kubernetes: {version: v1.33.1}", version, "v1.33.1"},
-		{"the version is that of the control planes' profile", "  controlPlane: {profile: centos7-docker}", version, "v1.17.4"},
+		{"the version is already used by the control planes' profile", "  controlPlane: {profile: centos7-docker}", version, "v1.17.4"},
 		{"no version of an unknown profile", "  controlPlane: {profile: no-such}", version, ""},
 		{"flannel's version by default", "  cni: {flannel: {backend: host-gw}}",
 			func(c *Cluster) string { return c.Spec.CNI.Flannel.Version.V }, DefaultFlannelVersion},

@@ -45,7 +45,7 @@ func diskSizeMistake(text string) (what, instead string) {
 	if DiskBytes(text) > 0 {
 		return "", ""
 	}
-	return fmt.Sprintf("%.70q is not a size of a disk", text), "write a number with M, G, T, Mi, Gi or Ti, such as 500G or 1.5Ti"
+	return fmt.Sprintf("%.70q is not a disk size", text), "use a number with M, G, T, Mi, Gi or Ti, such as 500G or 1.5Ti"
 }
 
 // DiskMatch is a selector in the form that both the installer and the first boot use.

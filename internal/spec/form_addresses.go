@@ -33,15 +33,15 @@ func ipv4Mistake(text string) (what, instead string) {
 		return "", ""
 	}
 	if plain, _, cut := strings.Cut(text, "/"); cut && ipv4Like(plain) {
-		return err.Error(), "write " + plain + "; the prefix length is network.prefixLength"
+		return err.Error(), "use " + plain + "; the prefix length is network.prefixLength"
 	}
-	return err.Error(), "write an IPv4 address such as {example}"
+	return err.Error(), "use an IPv4 address such as {example}"
 }
 
 // reachableMistake is for an IPv4 address that other machines can reach.
 func reachableMistake(text string) (what, instead string) {
 	if address := parseOne[netip.Addr](text).Parsed; address.IsValid() && !reachable(address) {
-		return "other machines cannot reach " + text, "write an address that other machines can reach"
+		return "other machines cannot reach " + text, "use an IP address that other machines can reach"
 	}
 	return ipv4Mistake(text)
 }
@@ -54,7 +54,7 @@ func reachable(a netip.Addr) bool {
 func netmaskMistake(text string) (what, instead string) {
 	mask := parseOne[netip.Addr](text)
 	if mask.Err != nil {
-		return mask.Err.Error(), "write it like {example}"
+		return mask.Err.Error(), "use a value such as {example}"
 	}
 	if _, ok := maskBits(mask.Parsed); ok {
 		return "", ""
@@ -70,7 +70,7 @@ func netmaskMistake(text string) (what, instead string) {
 // prefixMistake is for an IPv4 address with its prefix length.
 func prefixMistake(text string) (what, instead string) {
 	if err := parseOne[netip.Prefix](text).Err; err != nil {
-		return err.Error(), "write an address with its prefix length, such as {example}"
+		return err.Error(), "use an IP address with its prefix length, such as {example}"
 	}
 	return "", ""
 }
@@ -79,10 +79,10 @@ func prefixMistake(text string) (what, instead string) {
 func networkMistake(text string) (what, instead string) {
 	network := parseOne[netip.Prefix](text)
 	if network.Err != nil {
-		return network.Err.Error(), "write a network such as {example}"
+		return network.Err.Error(), "use a network such as {example}"
 	}
 	if masked := network.Parsed.Masked(); masked != network.Parsed {
-		return text + " has bits set after its prefix", "write " + masked.String()
+		return text + " has bits set after its prefix", "use " + masked.String()
 	}
 	return "", ""
 }
@@ -92,7 +92,7 @@ func networkMistake(text string) (what, instead string) {
 func serviceSubnetMistake(text string) (what, instead string) {
 	network := parseOne[netip.Prefix](text).Parsed
 	if length := network.Bits(); network.IsValid() && (length < 12 || length > 28) {
-		return fmt.Sprintf("a service network of /%d does not work", length), "write a prefix length from 12 to 28, such as {example}"
+		return fmt.Sprintf("a service network of /%d does not work", length), "use a prefix length from 12 to 28, such as {example}"
 	}
 	return networkMistake(text)
 }
@@ -103,7 +103,7 @@ func destinationMistake(text string) (what, instead string) {
 		return "", ""
 	}
 	what, instead = networkMistake(text)
-	return what, strings.Replace(instead, "write a network", "write default, or a network", 1)
+	return what, strings.Replace(instead, "use a network", "use default, or a network", 1)
 }
 
 // isDefaultRoute reports whether a destination means all networks.
@@ -114,11 +114,11 @@ func macMistake(text string) (what, instead string) {
 	parsed, err := net.ParseMAC(text)
 	switch {
 	case err != nil || len(parsed) != 6:
-		return fmt.Sprintf("%q is not a MAC address", text), "write it like {example}"
+		return fmt.Sprintf("%q is not a MAC address", text), "use a value such as {example}"
 	case parsed[0]&1 == 1:
-		return text + " is a multicast address", "write the interface's own address; the first pair of one is even"
+		return text + " is a multicast address", "use the interface's own MAC address, whose first byte is even"
 	case slices.Equal(parsed, make(net.HardwareAddr, 6)):
-		return "no interface has the address " + text, "write the interface's own address, or leave it out"
+		return "no interface has the address " + text, "use the interface's own MAC address, or remove the field"
 	default:
 		return "", ""
 	}
@@ -130,16 +130,16 @@ var interfaceName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,14}$`)
 var otherMAC = regexp.MustCompile(`^[0-9A-Fa-f]{2}([:-]?[0-9A-Fa-f]{2}){5}$|^[0-9A-Fa-f]{4}(\.[0-9A-Fa-f]{4}){2}$`)
 
 // asShown is the advice for a name that Linux refuses.
-const asShown = "write the name that ip link shows, such as ens33"
+const asShown = "use the name that ip link shows, such as ens33"
 
 // ownCardMistake is for network.interface.
 func ownCardMistake(name string) (what, instead string) {
-	return interfaceMistake(name, "leave it out, and write mac at the node")
+	return interfaceMistake(name, "remove it, and set the node's mac")
 }
 
 // linkMistake is for the names of other cards, VLANs and bonds.
 func linkMistake(name string) (what, instead string) {
-	return interfaceMistake(name, "write a name such as lan1, and ethernets: {lan1: {match: {macaddress: ...}}} in network")
+	return interfaceMistake(name, "use a name such as lan1, and set ethernets: {lan1: {match: {macaddress: ...}}} in network")
 }
 
 // interfaceMistake is for the name of a network interface, in Linux and in all files that muster writes. byMAC is the advice
@@ -150,7 +150,7 @@ func interfaceMistake(name, byMAC string) (what, instead string) {
 		return name + " is a NIC's MAC address, and not its name", byMAC
 	case strings.Trim(name, "0123456789.") == "" || !interfaceName.MatchString(name):
 		return fmt.Sprintf("%.70q is not an interface name", name), // systemd refuses names without letters
-			"write at most 15 characters, such as {example}: what ip link shows before any @ or colon"
+			"use at most 15 characters, such as {example}: what ip link shows before any @ or colon"
 	default:
 		return "", ""
 	}
@@ -164,7 +164,7 @@ const (
 
 // tokenLifeMistake is for the life of a token, as a Go duration.
 func tokenLifeMistake(text string) (what, instead string) {
-	instead = "write 1m to 24h, such as {example}"
+	instead = "use 1m to 24h, such as {example}"
 	switch life, err := time.ParseDuration(text); {
 	case err != nil:
 		return fmt.Sprintf("%.40q is not a duration", text), instead
@@ -181,12 +181,12 @@ var firewallPort = regexp.MustCompile(`^([0-9]{1,5})(-([0-9]{1,5}))?/(tcp|udp|sc
 func firewallPortMistake(text string) (what, instead string) {
 	parts := firewallPort.FindStringSubmatch(text)
 	if parts == nil {
-		return fmt.Sprintf("%.40q is not a port of the firewall", text), "write it like 9100/tcp or 8000-8100/udp"
+		return fmt.Sprintf("%.40q is not a port of the firewall", text), "use a value such as 9100/tcp or 8000-8100/udp"
 	}
 	first, _ := strconv.Atoi(parts[1]) // they are digits
 	last, _ := strconv.Atoi(parts[3])
 	if first < 1 || max(first, last) > 65535 || (parts[3] != "" && last < first) {
-		return "there are no ports " + text, "write ports from 1 to 65535, the smaller one first"
+		return "there are no ports " + text, "use ports from 1 to 65535, the smaller one first"
 	}
 	return "", ""
 }
@@ -194,7 +194,7 @@ func firewallPortMistake(text string) (what, instead string) {
 // timeMistake is for a time in the format of RFC 3339.
 func timeMistake(text string) (what, instead string) {
 	if _, err := time.Parse(time.RFC3339, text); err != nil {
-		return fmt.Sprintf("%q is not a time in RFC 3339", text), "write it like 2027-12-31T00:00:00Z, in quotes"
+		return fmt.Sprintf("%q is not a time in RFC 3339", text), "use a value such as 2027-12-31T00:00:00Z, in quotes"
 	}
 	return "", ""
 }

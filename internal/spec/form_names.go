@@ -46,7 +46,7 @@ func subdomainMistake(name string) (what, instead string) {
 		return "", ""
 	}
 	return fmt.Sprintf("%.70q is not a DNS name", name), nameLike(name, "_",
-		"write parts of at most 63 lower case letters, digits and dashes, with a letter or digit at both ends, and at most 253 in all")
+		"use parts of at most 63 lower case letters, digits and dashes, with a letter or digit at both ends, and at most 253 in total")
 }
 
 // labelMistake is subdomainMistake for a name without dots.
@@ -55,7 +55,7 @@ func labelMistake(name string) (what, instead string) {
 		return "", ""
 	}
 	return fmt.Sprintf("%.70q is not a name of at most 63 lower case letters, digits and dashes", name),
-		nameLike(name, "_ .", "write at most 63 lower case letters, digits and dashes, with a letter or digit at both ends")
+		nameLike(name, "_ .", "use at most 63 lower case letters, digits and dashes, with a letter or digit at both ends")
 }
 
 // nameLike returns the advice to write a name in lower case, with dashes in the place of some characters. If that is no DNS name
@@ -63,7 +63,7 @@ func labelMistake(name string) (what, instead string) {
 func nameLike(name, breaks, otherwise string) string {
 	words := strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return strings.ContainsRune(breaks, r) })
 	if meant := strings.Trim(strings.Join(words, "-"), ".-"); isSubdomain(meant) {
-		return "write " + meant
+		return "use " + meant
 	}
 	return otherwise
 }
@@ -81,12 +81,12 @@ func meansItself(name string) bool {
 func nodeNameMistake(name string) (what, instead string) {
 	switch what, instead = subdomainMistake(name); {
 	case ipv4Like(name):
-		return fmt.Sprintf("%q is an address, not a name", name), "write a name that starts with a letter"
+		return fmt.Sprintf("%q is an address, not a name", name), "use a name that starts with a letter"
 	case meansItself(name):
-		return name + " is each machine's name for itself", "write another name"
+		return name + " is each machine's name for itself", "choose another name"
 	case what == "" && len(name) > maxNodeName:
 		return fmt.Sprintf("a node's name becomes the label kubernetes.io/hostname and has at most %d characters, this has %d",
-			maxNodeName, len(name)), "write a shorter name"
+			maxNodeName, len(name)), "choose a shorter name"
 	default:
 		return what, instead
 	}
@@ -107,7 +107,7 @@ func lookupMistake(name string) (what, instead string) {
 // hostsNameMistake is for names of other machines in /etc/hosts.
 func hostsNameMistake(name string) (what, instead string) {
 	if what, instead = lookupMistake(name); what == "" && (meansItself(strings.ToLower(name)) || ipv4Like(name)) {
-		return name + " already has another meaning", "write another name"
+		return name + " already has another meaning", "choose another name"
 	}
 	return what, instead
 }
@@ -120,12 +120,12 @@ func qualifiedMistake(key string) (what, instead string) {
 	}
 	switch what, _ := subdomainMistake(prefix); {
 	case prefixed && what != "":
-		return fmt.Sprintf("the part before the slash of %q is not a DNS name", key), "write it like example.com/rack"
+		return fmt.Sprintf("the part before the slash of %q is not a DNS name", key), "use a key such as example.com/rack"
 	case !qualifiedName.MatchString(name):
 		return fmt.Sprintf("%q is not a key", key),
-			"write letters, digits, dashes, dots and underscores, with a letter or digit at both ends"
+			"use letters, digits, dashes, dots and underscores, with a letter or digit at both ends"
 	case len(name) > maxLabel:
-		return fmt.Sprintf("the name has %d characters, more than %d", len(name), maxLabel), "write a shorter key"
+		return fmt.Sprintf("the name has %d characters, more than %d", len(name), maxLabel), "use a shorter key"
 	}
 	return "", ""
 }
@@ -136,7 +136,7 @@ func labelValueMistake(value string) (what, instead string) {
 		return "", ""
 	}
 	return fmt.Sprintf("%.70q is not the value of a label or taint", value),
-		"write at most 63 letters, digits, dashes, dots and underscores, with a letter or digit at both ends"
+		"use at most 63 letters, digits, dashes, dots and underscores, with a letter or digit at both ends"
 }
 
 // sysctlKey matches a key of sysctl.d: names with dots between them. A dot inside a name is written as a slash.
@@ -151,16 +151,16 @@ func sysctlKeyMistake(key string) (what, instead string) {
 	dotted := strings.NewReplacer("/", ".", ".", "/").Replace(strings.TrimPrefix(key, "/proc/sys/"))
 	switch vlan := vlanSysctl.FindStringSubmatch(key); {
 	case strings.Contains(key, "*"):
-		return "a pattern is not a key", "write each key; for interfaces that come later, such as those of pods, write a file: files: " +
+		return "a pattern is not a key", "list each key; for interfaces that appear later, such as those of pods, add a file: files: " +
 			"[{path: /etc/sysctl.d/90-mine.conf, contents: \"" + key + " = VALUE\\n\"}]"
 	case vlan != nil:
-		return "a dot inside an interface's name is written as a slash", fmt.Sprintf("write %s/%s.%s", vlan[1], vlan[2], vlan[3])
+		return "a dot inside an interface's name is written as a slash", fmt.Sprintf("use %s/%s.%s", vlan[1], vlan[2], vlan[3])
 	case sysctlKey.MatchString(key):
 		return "", ""
 	case sysctlKey.MatchString(dotted):
-		return "a sysctl key is written with dots", "write " + dotted
+		return "a sysctl key is written with dots", "use " + dotted
 	default:
-		return fmt.Sprintf("%.70q is not a sysctl key", key), "write it like {example}"
+		return fmt.Sprintf("%.70q is not a sysctl key", key), "use a value such as {example}"
 	}
 }
 
@@ -182,7 +182,7 @@ func timezoneMistake(name string) (what, instead string) {
 	for _, zone := range timezones {
 		cities = append(cities, path.Base(zone))
 	}
-	instead = "write Area/City, such as Asia/Shanghai, or UTC"
+	instead = "use Area/City, such as Asia/Shanghai, or UTC"
 	i := slices.Index(cities, problem.Nearest(path.Base(name), cities))
 	if i >= 0 && (len(name) > 4 || strings.EqualFold(name, cities[i])) {
 		instead = "did you mean " + timezones[i] + "?"

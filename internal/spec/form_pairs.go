@@ -17,7 +17,7 @@ const ipv4Expression = `([0-9]{1,3}\.){3}[0-9]{1,3}`
 func pair(expression string, four, six func(string) (what, instead string), example string) Form {
 	return Form{`^` + expression + `(,[0-9A-Fa-f:.]+(/[0-9]{1,3})?)?$`, func(text string) (what, instead string) {
 		first, second, both := strings.Cut(text, ",")
-		switch like := `write it like "{example},` + example + `"`; {
+		switch like := `use a value such as "{example},` + example + `"`; {
 		case !both && strings.Count(first, ":") > 1:
 			return "IPv6 alone is not supported", like
 		case both && (strings.Contains(first, ":") || strings.Count(second, ":") < 2 || strings.ContainsAny(text[len(first)+1:], ", ")):
@@ -35,9 +35,9 @@ func pair(expression string, four, six func(string) (what, instead string), exam
 func ipv6AddressMistake(text string) (what, instead string) {
 	switch address, _ := netip.ParseAddr(text); {
 	case !decode.IsIPv6(address):
-		return fmt.Sprintf("%.50q is not an IPv6 address", text), "write one such as {ipv6}, without an interface and without /64"
+		return fmt.Sprintf("%.50q is not an IPv6 address", text), "use one such as {ipv6}, without an interface and without /64"
 	case !address.IsGlobalUnicast():
-		return "pods and other networks cannot reach " + text, "write an address of the machines' network, such as {ipv6}"
+		return "pods and other networks cannot reach " + text, "use an address in the machines' network, such as {ipv6}"
 	default:
 		return "", ""
 	}
@@ -54,7 +54,7 @@ func ipv6GatewayMistake(text string) (what, instead string) {
 // ipv6NetworkMistake is for an IPv6 network, which has no bits after its prefix.
 func ipv6NetworkMistake(text string) (what, instead string) {
 	if network, err := netip.ParsePrefix(text); err != nil || !decode.IsIPv6(network.Addr()) || !network.Addr().IsGlobalUnicast() {
-		return fmt.Sprintf("%.50q is not an IPv6 network for pods or services", text), "write one such as {ipv6}"
+		return fmt.Sprintf("%.50q is not an IPv6 network for pods or services", text), "use one such as {ipv6}"
 	}
 	return hostBitsMistake(text)
 }
@@ -63,7 +63,7 @@ func ipv6NetworkMistake(text string) (what, instead string) {
 func ipv6ServicesMistake(text string) (what, instead string) {
 	if network, _ := netip.ParsePrefix(text); network.IsValid() && (network.Bits() < 108 || network.Bits() > 124) {
 		return fmt.Sprintf("a service network of /%d does not work", network.Bits()),
-			"write a prefix length from 108 to 124, such as {ipv6}"
+			"use a prefix length from 108 to 124, such as {ipv6}"
 	}
 	return ipv6NetworkMistake(text)
 }
@@ -72,11 +72,11 @@ func ipv6ServicesMistake(text string) (what, instead string) {
 func anyAddressMistake(text string) (what, instead string) {
 	switch address, _ := netip.ParseAddr(text); {
 	case strings.Contains(text, ","):
-		return "one address is expected here", "write each address as an entry of the list"
+		return "one address is expected here", "put each address in its own list entry"
 	case strings.Count(text, ":") < 2:
 		return ipv4Mistake(text)
 	case !decode.IsIPv6(address):
-		return fmt.Sprintf("%.50q is not an IPv6 address", text), "write one such as fd00:31::53, without brackets, port or interface"
+		return fmt.Sprintf("%.50q is not an IPv6 address", text), "use one such as fd00:31::53, without brackets, port or interface"
 	default:
 		return "", ""
 	}
@@ -86,7 +86,7 @@ func anyAddressMistake(text string) (what, instead string) {
 func anyNetworkMistake(text string) (what, instead string) {
 	if network, err := netip.ParsePrefix(text); err != nil || network.Addr().Is4In6() {
 		return fmt.Sprintf("%.50q is not a network", text),
-			"write it like 192.168.31.0/24 or fd00:31::/64, and one address like 192.0.2.7/32"
+			"use a network such as 192.168.31.0/24 or fd00:31::/64, or 192.0.2.7/32 for a single address"
 	}
 	return hostBitsMistake(text)
 }
@@ -94,7 +94,7 @@ func anyNetworkMistake(text string) (what, instead string) {
 // hostBitsMistake is for a network that can be parsed. It has no bits after its prefix.
 func hostBitsMistake(text string) (what, instead string) {
 	if network, _ := netip.ParsePrefix(text); network != network.Masked() {
-		return text + " has bits set after its prefix", "write " + network.Masked().String()
+		return text + " has bits set after its prefix", "use " + network.Masked().String()
 	}
 	return "", ""
 }

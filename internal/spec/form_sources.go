@@ -22,13 +22,13 @@ func urlMistake(text string) (what, instead string) {
 	u, err := url.Parse(text)
 	switch {
 	case err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "":
-		return "this is not an http or https URL", "write it like https://mirror.example.com/path"
+		return "this is not an http or https URL", "use a URL such as https://mirror.example.com/path"
 	case !plainURL.MatchString(text):
 		return "the URL holds characters that a file or shell reads as something else", "percent-encode them"
 	case u.Fragment != "":
-		return "a fragment (#...) is never sent to a server", "write it without #..."
+		return "a fragment (#...) is never sent to a server", "remove the fragment"
 	case u.Port() != "" && !validPort(u.Port()):
-		return "the URL has no port from 1 to 65535", "write a port, or leave it out"
+		return "the URL has no port from 1 to 65535", "correct the port, or remove it"
 	}
 	return addressMistake(u.Hostname())
 }
@@ -64,7 +64,7 @@ func timeServerMistake(host string) (what, instead string) {
 // baseURLMistake is for a URL to which muster adds paths.
 func baseURLMistake(text string) (what, instead string) {
 	if what, instead = urlMistake(text); what == "" && (strings.Contains(text, "?") || strings.HasSuffix(text, "/")) {
-		return "muster adds paths that start with a slash", "write it without ?... and without a slash at its end"
+		return "Muster appends paths that start with a slash", "remove the query (?...) and the trailing slash"
 	}
 	return what, instead
 }
@@ -72,7 +72,7 @@ func baseURLMistake(text string) (what, instead string) {
 // mirrorMistake is for the URL of a registry's mirror.
 func mirrorMistake(text string) (what, instead string) {
 	if what, instead = urlMistake(text); what == "" && strings.Contains(text, "?") {
-		return "a mirror has no query", "write it without ?..."
+		return "a mirror has no query", "remove the query (?...)"
 	}
 	return what, instead
 }
@@ -84,14 +84,14 @@ var endedByPassword = regexp.MustCompile(`^https?://[^/?#]*[/?#][^/]*@`)
 func proxyMistake(text string) (what, instead string) {
 	web := socksScheme.ReplaceAllString(text, "http://")
 	if endedByPassword.MatchString(web) {
-		return "a #, / or ? in the user or password ends the name of the server", "write %23 for #, %2F for / and %3F for ?"
+		return "a #, / or ? in the user or password ends the host name", "use %23 for #, %2F for / and %3F for ?"
 	}
 	u, err := url.Parse(web)
 	if err != nil || (u.Scheme != "http" && u.Scheme != "https") || u.Hostname() == "" {
-		return "this is not an http, https or socks5 URL", "write it like http://proxy.example.com:3128"
+		return "this is not an http, https or socks5 URL", "use a URL such as http://proxy.example.com:3128"
 	}
 	if strings.Trim(u.Path, "/") != "" || u.RawQuery != "" {
-		return "a proxy has no path and no query", "write it without what follows the host and port"
+		return "a proxy has no path and no query", "remove everything after the host and port"
 	}
 	return urlMistake(web)
 }
@@ -106,21 +106,21 @@ func pastProxyMistake(text string) (what, instead string) {
 		return "", ""
 	}
 	return "this is not a name, address or network", // the text may have a password
-		"write one name, address or network per entry, such as .example.com"
+		"use one name, address or network per entry, such as .example.com"
 }
 
 // localFileMistake is for the path of a file next to the spec.
 func localFileMistake(text string) (what, instead string) {
 	switch {
 	case isURL(text):
-		return "gen reads this from a file", "put the file next to the spec and write ./" + path.Base(text)
+		return "gen reads this from a file", "put the file next to the spec and use ./" + path.Base(text)
 	case strings.HasPrefix(text, "/") || strings.HasPrefix(text, "~"):
 		return "a path that starts with / or ~ is different on every computer",
-			"put the file next to the spec and write ./" + path.Base(text)
+			"put the file next to the spec and use ./" + path.Base(text)
 	case strings.Contains(text, `\`):
-		return "a backslash is not a separator here", "write it with forward slashes"
+		return "a backslash is not a separator here", "use forward slashes"
 	case strings.HasSuffix(text, "/") || path.Clean(text) == ".":
-		return "this is a folder", "write the path of one file"
+		return "this is a directory", "use the path of a file"
 	default:
 		return "", ""
 	}
@@ -140,7 +140,7 @@ func fileOrURLMistake(text string) (what, instead string) {
 // manifestFileMistake is for a manifest next to the spec. That from a URL has other keys.
 func manifestFileMistake(text string) (what, instead string) {
 	if isURL(text) {
-		return "a manifest from a URL needs its digest", "write {url: " + text + ", sha256: DIGEST}, as gen pin prints it"
+		return "a manifest from a URL needs its digest", "use {url: " + text + ", sha256: DIGEST}, as gen pin prints it"
 	}
 	return localFileMistake(text)
 }
@@ -155,29 +155,29 @@ func chartMistake(text string) (what, instead string) {
 	case strings.Contains(host, "@"):
 		return loginOfChart, loginIntoRegistries
 	case strings.Contains(text, "@"):
-		return "Muster pins the chart's file, which has another digest", "write the version in place of @..., and run gen pin -write"
+		return "Muster pins the chart's file, which has another digest", "replace @... with the version, and run gen pin -write"
 	case !registryName.MatchString(host) || !registryPath.MatchString("host/"+repository):
-		return "this is not the name of a chart in a registry", "write it like oci://registry.example.com/charts/web"
+		return "this is not the name of a chart in a registry", "use a name such as oci://registry.example.com/charts/web"
 	case tag != "" && !chartVersion.MatchString(chart.Version):
-		return "the tag is not a chart's version", "write one such as 1.2.3"
+		return "the tag is not a chart's version", "use a version such as 1.2.3"
 	}
 	return "", ""
 }
 
 const (
 	loginOfChart        = "a login would be in files that everybody reads"
-	loginIntoRegistries = "write username and password under the host's name in registries"
+	loginIntoRegistries = "set username and password under the host's name in registries"
 )
 
 // chartRepoMistake is for the URL of a Helm repository.
 func chartRepoMistake(text string) (what, instead string) {
 	switch {
 	case strings.HasPrefix(text, ociScheme):
-		return "a registry is no Helm repository", "leave repo out, and write chart: oci://HOST/PATH/NAME"
+		return "an OCI registry is not a Helm repository", "remove repo, and set chart: oci://HOST/PATH/NAME"
 	case urltext.HasLogin(text):
 		return loginOfChart, loginIntoRegistries
 	case strings.HasSuffix(text, ".git"), strings.HasSuffix(text, "/index.yaml"), strings.Contains(text, "?"):
-		return "this is not the folder that has the repository's index.yaml", "write the URL of helm repo add, without ?..."
+		return "this is not the directory that contains the repository's index.yaml", "use the same URL as for helm repo add, without ?..."
 	}
 	return urlMistake(text)
 }
@@ -198,13 +198,13 @@ func repositoryMistake(text string) (what, instead string) {
 	if registryPath.MatchString(text) {
 		return "", ""
 	}
-	return "the name of images is in lower case, and has no scheme, login, tag, digest or slash at its end", "write it like {example}"
+	return "the name of images is in lower case, and has no scheme, login, tag, digest or slash at its end", "use a value such as {example}"
 }
 
 // imageNameMistake is for an image whose tag comes from elsewhere. Without a path, what looks like a port is a tag.
 func imageNameMistake(text string) (what, instead string) {
 	if strings.Contains(text, ":") && !strings.Contains(text, "/") {
-		return "a tag does not belong here", "write it like {example}"
+		return "a tag does not belong here", "use a value such as {example}"
 	}
 	return repositoryMistake(text)
 }
@@ -215,7 +215,7 @@ var taggedImage = regexp.MustCompile(`^(.+?)(:[A-Za-z0-9_][A-Za-z0-9._-]{0,127})
 // taggedImageMistake is for an image with a tag or digest. Without them it can change at any time.
 func taggedImageMistake(text string) (what, instead string) {
 	if m := taggedImage.FindStringSubmatch(text); m == nil || !registryPath.MatchString(m[1]) || m[2]+m[3] == "" {
-		return "an image has a name in lower case, a tag or digest, and no scheme or login", "write it like {example}"
+		return "an image has a name in lower case, a tag or digest, and no scheme or login", "use a value such as {example}"
 	}
 	return "", ""
 }

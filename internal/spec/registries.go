@@ -71,7 +71,7 @@ func (r Registry) Login(readFile func(string) ([]byte, error)) (user string, pas
 // If the file cannot be one with a password, passwordIn returns why, without any of its text.
 func passwordIn(data []byte) (password decode.Secret, what, instead string) {
 	text := strings.TrimRight(strings.TrimPrefix(string(decode.UTF8(data)), "\ufeff"), "\r\n")
-	const alone = "write the password alone into it"
+	const alone = "put only the password in it"
 	switch {
 	case text == "":
 		return password, "is empty", alone

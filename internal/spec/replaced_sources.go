@@ -58,7 +58,7 @@ func (r *replacement) checkNames() {
 	for _, own := range r.others {
 		for _, source := range r.left {
 			if r.stay && looksLikeMirror(own, source) {
-				r.warnf(own.Name.At, "write name: "+source.Name.V, "%s does not replace the package source %s of profile %s, so machines "+
+				r.warnf(own.Name.At, "set name: "+source.Name.V, "%s does not replace the package source %s of profile %s, so machines "+
 					"still use %s", own.Name.V, source.Name.V, r.profile.Name.V, HostOf(source.BaseURL.V))
 			}
 		}
@@ -82,7 +82,7 @@ func (r *replacement) checkDropped() {
 	if len(names) == 0 {
 		return
 	}
-	instead := "add a repository with the name " + strings.Join(names, ", and one with the name ") + ", or leave source out"
+	instead := "add a repository with the name " + strings.Join(names, ", and one with the name ") + ", or remove source"
 	const what = "no repository replaces %s of profile %s, so the first boot waits for packages for ever, unless %s has them"
 	if len(r.others) > 0 {
 		r.noticef(r.Packages.Source.At, instead, what, problem.Names(packages), r.profile.Name.V, "one of the others")
@@ -99,13 +99,13 @@ func (r *replacement) checkSystemMirror() {
 	}
 	const what = "machines still use the package sources of their image, because %s"
 	at := r.Packages.Repositories.At
-	lacking := "the mirror of the system lacks " + problem.Names(r.unmirrored)
+	lacking := "the mirror of the OS lacks " + problem.Names(r.unmirrored)
 	add := "add a repository with the name " + strings.Join(r.unmirrored, ", and one with the name ")
 	switch usesProfile := r.stay && len(r.left) > 0; {
 	case !usesProfile && len(r.unmirrored) > 0:
 		r.warnf(at, add, what, lacking)
 	case usesProfile && len(r.unmirrored) == 0:
-		r.noticef(at, "to switch them off, replace that source too", what, "the profile's source "+r.left[0].Name.V+" is in use")
+		r.noticef(at, "to disable them, replace that source too", what, "the profile's source "+r.left[0].Name.V+" is in use")
 	case usesProfile && len(r.mirrored) > 1:
 		r.noticef(at, add+", and replace the profile's sources too", what, lacking)
 	}

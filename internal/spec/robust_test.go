@@ -131,9 +131,9 @@ func TestAdviceAboutWholeFiles(t *testing.T) {
 	base := readBase(t)
 	for text, want := range map[string]string{
 		"":                    "run gen init for one to start from",
-		base + "---\n" + base: "write one cluster per file",
+		base + "---\n" + base: "use one file per cluster",
 		strings.Replace(base, "address: 192.168.31.130", "address: *a",
-			1): "write the value out; what holds for several machines belongs under spec, controlPlane or worker",
+			1): "repeat the value instead; put settings for several machines under spec, controlPlane or worker",
 		base + strings.Repeat("#", decode.MaxSize): "move long texts into files next to the spec",
 	} {
 		if text != "" {
@@ -222,8 +222,8 @@ func TestTokenIsRefusedByName(t *testing.T) {
 // place.
 func TestEtcdKeysAreRefusedByName(t *testing.T) {
 	base := readBase(t)
-	for key, want := range map[string]string{"external": "with no other",
-		"local": "spec.kubernetes.patches: {ClusterConfiguration: {etcd: {local: ...}}}", "dataDir": "a disk of its own"} {
+	for key, want := range map[string]string{"external": "only with the etcd that kubeadm runs",
+		"local": "spec.kubernetes.patches: {ClusterConfiguration: {etcd: {local: ...}}}", "dataDir": "a dedicated disk"} {
 		problems := check(strings.Replace(base, "version: v1.34.4", "version: v1.34.4, etcd: {"+key+": {}}", 1))
 		if len(problems) != 1 || !strings.Contains(problems[0].String(), want) {
 			t.Errorf("%s: got %v, want a hint to %q", key, problems, want)
@@ -235,7 +235,7 @@ func TestEtcdKeysAreRefusedByName(t *testing.T) {
 func TestKeysOfOtherNetworks(t *testing.T) {
 	base := readBase(t)
 	for key, want := range map[string]string{
-		"interfaces: []":                           "write interface: eth0 and its settings here",
+		"interfaces: []":                           "set interface: eth0 and its settings here",
 		"dns: [192.168.31.2]":                      "did you mean nameservers?",
 		"gateway4: 192.168.31.2":                   "did you mean gateway?",
 		"bridges: {br0: {interfaces: [ens34]}}":    "A bridge",

@@ -32,10 +32,10 @@ func (Cluster) Advice() decode.Advice {
 	return decode.Advice{
 		Empty:    "run gen init for one to start from",
 		TooLarge: "move long texts into files next to the spec",
-		Second:   "write one cluster per file",
+		Second:   "use one file per cluster",
 		Foreign:  "gen needs a cluster spec; run gen init for one to start from",
 		PipeFlag: "-spec",
-		Alias:    "write the value out; what holds for several machines belongs under spec, controlPlane or worker",
+		Alias:    "repeat the value instead; put settings for several machines under spec, controlPlane or worker",
 	}
 }
 
@@ -548,7 +548,7 @@ type Helm struct {
 	// URL is the URL of Helm's release archive for the architecture of the control planes.
 	URL Value[string] `yaml:"url" required:"true" pattern:"httpURL" example:"https://mirror.example.com/helm-v4.3.1-linux-amd64.tar.gz"`
 	// SHA256 is the archive's digest.
-	SHA256 Value[string] `yaml:"sha256" required:"true" missing:"write the digest that gen pin prints, or sha256sum of the archive" pattern:"sha256Hex" example:"0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b"`
+	SHA256 Value[string] `yaml:"sha256" required:"true" missing:"add the digest that gen pin prints, or sha256sum of the archive" pattern:"sha256Hex" example:"0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b"`
 }
 
 // Empty is a block without keys. Write {}.
@@ -1059,7 +1059,7 @@ type Archive struct {
 	// URL is the URL from which the machine fetches the archive.
 	URL Value[string] `yaml:"url" pattern:"httpURL" example:"https://files.example.com/flannel.tar"`
 	// SHA256 is the archive's digest.
-	SHA256 Value[string] `yaml:"sha256" required:"true" missing:"write the digest that gen pin prints, or sha256sum of the archive" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
+	SHA256 Value[string] `yaml:"sha256" required:"true" missing:"add the digest that gen pin prints, or sha256sum of the archive" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
 }
 
 // Taint is a taint of a Node object.

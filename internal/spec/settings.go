@@ -101,13 +101,13 @@ func (f *settingField) advice(spelling string) string {
 	kind, _, _ := strings.Cut(spelling, ".")
 	switch {
 	case program == "kubelet":
-		return "write " + strings.TrimPrefix(f.path, "kubernetes.")
+		return "use " + strings.TrimPrefix(f.path, "kubernetes.")
 	case flag:
-		return "write it as " + strings.TrimPrefix(f.path, "kubernetes.")
+		return "use " + strings.TrimPrefix(f.path, "kubernetes.")
 	case !f.narrow && slices.Contains(machinePatchKinds, kind): // the patch may be a node's, and the field is not
-		return "write spec." + f.path
+		return "use spec." + f.path
 	default:
-		return "write " + f.path
+		return "use " + f.path
 	}
 }
 
@@ -124,21 +124,20 @@ func reservedFlags(program string) map[string]string {
 
 // Advice for flags and keys without a field.
 const (
-	leaveOut     = "leave it out"
-	ofVersion    = "leave it out; it follows from the version"
-	ofRuntime    = "leave it out; it follows the runtime"
-	ofKubelet    = "leave it out; the cgroup driver follows the kubelet's"
-	ofKubeadm    = "leave it out; kubeadm sets it"
-	ofRendezvous = "leave it out; certificates come over the rendezvous's own connection"
+	leaveOut     = "remove it"
+	ofVersion    = "remove it; it is derived from the version"
+	ofRuntime    = "remove it; it is derived from the runtime"
+	ofKubelet    = "remove it; the cgroup driver always matches the kubelet's"
+	ofKubeadm    = "remove it; kubeadm sets it"
+	ofRendezvous = "remove it; the rendezvous distributes the certificates"
 	// ownMember is for flags whose value differs between the members of etcd. extraArgs holds for all members.
-	ownMember = "leave it out; kubeadm writes each control plane's own"
+	ownMember = "remove it; kubeadm sets it for each control plane"
 	// ownEtcdDisk says how to keep etcd's data on another disk. etcd's pod sees only this folder of the machine. What
 	// etcd writes elsewhere is lost with its container.
-	ownEtcdDisk = "leave it out, and mount a disk of its own at /var/lib/etcd with system.mounts"
+	ownEtcdDisk = "remove it, and mount a dedicated disk at /var/lib/etcd with system.mounts"
 	// noExternalEtcd says why only kubeadm's etcd works: the rendezvous gives etcd's CA to control planes that join,
 	// and removes the member of a control plane that leaves the cluster.
-	noExternalEtcd = "leave it out; the rendezvous adds and removes control planes together with the etcd that kubeadm runs on them, " +
-		"and with no other"
+	noExternalEtcd = "remove it; the rendezvous can add and remove control planes only with the etcd that kubeadm runs on them"
 )
 
 // withoutField has the flags and keys without a field that muster or kubeadm sets, with the advice for each.
@@ -153,8 +152,8 @@ var withoutField = map[string]string{
 	"etcd/initial-cluster-state":       ownMember,
 	"etcd/initial-advertise-peer-urls": ownMember,
 	"etcd/advertise-client-urls":       ownMember,
-	"etcd/force-new-cluster":           "leave it out; etcd would drop all other members at every start",
-	"etcd/config-file":                 "leave it out; etcd would ignore all other flags",
+	"etcd/force-new-cluster":           "remove it; etcd would drop all other members at every start",
+	"etcd/config-file":                 "remove it; etcd would ignore all other flags",
 
 	"ClusterConfiguration.apiVersion":         ofVersion,
 	"ClusterConfiguration.kind":               leaveOut,
@@ -163,14 +162,14 @@ var withoutField = map[string]string{
 
 	"InitConfiguration.apiVersion":      ofVersion,
 	"InitConfiguration.kind":            leaveOut,
-	"InitConfiguration.bootstrapTokens": "each machine gets a token of its own at first boot; its lifetime is bootstrapToken.ttl",
+	"InitConfiguration.bootstrapTokens": "each machine gets its own token at first boot; its lifetime is bootstrapToken.ttl",
 	"InitConfiguration.certificateKey":  ofRendezvous,
 
 	"JoinConfiguration.apiVersion":                  ofVersion,
 	"JoinConfiguration.kind":                        leaveOut,
-	"JoinConfiguration.discovery":                   "leave it out; it comes from the rendezvous at first boot",
+	"JoinConfiguration.discovery":                   "remove it; it comes from the rendezvous at first boot",
 	"JoinConfiguration.controlPlane.certificateKey": ofRendezvous,
-	"JoinConfiguration.caCertPath":                  "leave it out; it follows from kubernetes.certificatesDir",
+	"JoinConfiguration.caCertPath":                  "remove it; it is derived from kubernetes.certificatesDir",
 
 	"KubeletConfiguration.apiVersion":   leaveOut,
 	"KubeletConfiguration.kind":         leaveOut,
@@ -180,14 +179,14 @@ var withoutField = map[string]string{
 
 	"docker:exec-opts": ofKubelet,
 
-	"containerd:version": "leave it out; it follows from the profile",
+	"containerd:version": "remove it; it is derived from the profile",
 	"containerd:containerd.runtimes.runc.options.SystemdCgroup": ofKubelet,
 	// With runc's newer shim, containerd's CRI plugin does not start if this is set.
 	"containerd:systemd_cgroup": ofKubelet,
 	// containerd does not start with mirrors next to the config_path that muster writes.
-	"containerd:registry.config_path": "leave it out, and write mirrors and CAs under spec.registries",
-	"containerd:registry.mirrors":     "write spec.registries: {docker.io: {mirrors: [https://mirror.example.com]}}",
+	"containerd:registry.config_path": "remove it, and set mirrors and CAs under spec.registries",
+	"containerd:registry.mirrors":     "use spec.registries: {docker.io: {mirrors: [https://mirror.example.com]}}",
 
 	"crio:crio.runtime.cgroup_manager": ofKubelet,
-	"crio:crio.api.listen":             "leave it out; the socket is the profile's",
+	"crio:crio.api.listen":             "remove it; the profile sets the socket",
 }

@@ -60,13 +60,13 @@ func TestSettingsExist(t *testing.T) {
 // TestSettingFields: an advice names the field as seen from the place where the flag or patch is written.
 func TestSettingFields(t *testing.T) {
 	for spelling, want := range map[string]string{
-		"kubelet/node-labels":        "write labels",
-		"kubelet/fail-swap-on":       "write system.swap",
-		"kube-apiserver/secure-port": "write it as apiServer.bindPort",
-		"etcd/name":                  "write it as nodes[].name",
-		"InitConfiguration.dryRun":   "write spec.kubernetes.dryRun",
-		"JoinConfiguration.nodeRegistration.kubeletExtraArgs": "write kubernetes.kubelet.extraArgs, or labels",
-		"ClusterConfiguration.scheduler.extraArgs":            "write kubernetes.scheduler.extraArgs",
+		"kubelet/node-labels":        "use labels",
+		"kubelet/fail-swap-on":       "use system.swap",
+		"kube-apiserver/secure-port": "use apiServer.bindPort",
+		"etcd/name":                  "use nodes[].name",
+		"InitConfiguration.dryRun":   "use spec.kubernetes.dryRun",
+		"JoinConfiguration.nodeRegistration.kubeletExtraArgs": "use kubernetes.kubelet.extraArgs, or labels",
+		"ClusterConfiguration.scheduler.extraArgs":            "use kubernetes.scheduler.extraArgs",
 	} {
 		if got := reserved()[spelling]; got != want {
 			t.Errorf("%s: %q, want %q", spelling, got, want)

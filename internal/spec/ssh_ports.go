@@ -105,7 +105,7 @@ func (v *validator) checkSSHLabel(t Target) {
 		if port.Number == 22 || port.OfSocket || slices.ContainsFunc(t.Texts(v.contentsOf), labels) {
 			continue
 		}
-		instead := "write selinux: permissive, or load a policy that labels the port ssh_port_t"
+		instead := "set selinux: permissive, or load a policy that labels the port ssh_port_t"
 		if profile.Packages.Manager.Set {
 			instead = `add commands: {before: ["yum -y install /usr/sbin/semanage && semanage port -a -t ssh_port_t -p tcp ` +
 				strconv.Itoa(port.Number) + ` && systemctl restart sshd"]}`

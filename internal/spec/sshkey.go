@@ -24,9 +24,9 @@ func sshKeyMistake(line string) (what, instead string) {
 		!strings.ContainsAny(line, "\r\n")
 	switch {
 	case strings.Contains(line, "PRIVATE KEY-"), !whole && strings.Contains(line, "PRIVATE KEY"):
-		return "this is a private key", "paste the .pub file, and make a new key: this one is no longer private"
+		return "this is a private key", "paste the .pub file, and generate a new key: this one is no longer private"
 	case !whole && slices.Contains(words, "ssh-dss"):
-		return "OpenSSH no longer takes DSA keys", "make an ssh-ed25519 key"
+		return "OpenSSH no longer accepts DSA keys", "generate an ssh-ed25519 key"
 	case !whole:
 		return "this is not a whole SSH public key", "paste the whole line of the .pub file, which starts with ssh-ed25519 or another type"
 	case strings.ContainsFunc(strings.Join(options, ","), needsEscape):

@@ -22,10 +22,10 @@ func ruleChartName(v *validator) {
 		switch {
 		case !c.Name.Set:
 		case len(c.Name.V) > longestRelease:
-			v.errorf(c.Name.At, "write a shorter one", "Helm takes names of up to %d characters, and this one has %d", longestRelease,
+			v.errorf(c.Name.At, "shorten it", "Helm allows names of up to %d characters, and this one has %d", longestRelease,
 				len(c.Name.V))
 		case first[id]:
-			v.errorf(c.Name.At, "give each chart a name of its own", "another chart has this name already")
+			v.errorf(c.Name.At, "give each chart a unique name", "another chart has this name already")
 		}
 		first[id] = true
 	}
@@ -38,17 +38,17 @@ func ruleChartVersion(v *validator) {
 		switch {
 		case !c.Version.Set || c.Repo.Known() || !c.Chart.Set:
 		case !tagged.Known() && (isURL(c.Chart.V) || strings.HasSuffix(c.Chart.V, "gz")):
-			v.errorf(c.Version.At, "leave it out", "a packed chart has its version in it")
+			v.errorf(c.Version.At, "remove it", "a packaged chart contains its version")
 		case !tagged.Known():
-			v.errorf(c.Chart.At, "write the URL of helm repo add as repo, and the name alone as chart; or write oci://HOST/PATH",
-				"this does not say where the chart is")
+			v.errorf(c.Chart.At, "set repo to the URL for helm repo add, and chart to only the name; or use oci://HOST/PATH",
+				"the chart's location is missing")
 		case tagged.Version != "" && tagged.Version != c.Version.V:
-			v.errorf(c.Chart.At, "leave the tag out", "the tag and version differ")
+			v.errorf(c.Chart.At, "remove the tag", "the tag and version differ")
 		}
 	}
 	for _, r := range v.Spec.CNI.Releases() {
 		if r.Named.Known() && r.Named.Version == "" {
-			v.errorf(r.Chart.At, "write "+r.Named.Chart+":VERSION", "the chart needs its version")
+			v.errorf(r.Chart.At, "use "+r.Named.Chart+":VERSION", "the chart needs its version")
 		}
 	}
 }
@@ -62,7 +62,7 @@ func ruleNamedChart(v *validator) {
 		if what, instead := r.Named.mistake(); what != "" {
 			v.errorf(r.Chart.At, instead, "%s", what)
 		} else if sha256, written := v.places[below(r.At, "sha256").Path]; written {
-			v.errorf(sha256, "leave it out, and run gen pin -write", "the digest of a chart with a version belongs in kubernetes.digests")
+			v.errorf(sha256, "remove it, and run gen pin -write", "the digest of a chart with a version belongs in kubernetes.digests")
 		} else if r.SHA256 == "" && r.Named.IsWellFormed() {
 			v.errorf(r.VersionAt, "run gen pin -write", "the spec needs the digest of %s", r.Named.Key())
 		}
@@ -76,9 +76,9 @@ func ruleNetworkChart(v *validator) {
 		switch missing := v.Spec.unpinnedCharts(); {
 		case !version.Set:
 		case !plugin.takes(version.V):
-			v.errorf(version.At, "write "+known+", or chart and sha256", "muster does not know the chart of %.40q", version.V)
+			v.errorf(version.At, "use "+known+", or chart and sha256", "Muster does not know the chart of %.40q", version.V)
 		case len(missing) > 0:
-			v.errorf(version.At, "run gen pin -write, or write "+known,
+			v.errorf(version.At, "run gen pin -write, or set "+known,
 				"the spec needs the digest of %s", strings.Join(missing, " and of "))
 		}
 	}
@@ -95,8 +95,8 @@ func ruleCalicoCRDs(v *validator) {
 	calico := v.Spec.CNI.Calico
 	version := versionOfChart.FindStringSubmatch(calico.Chart.V)
 	if version != nil && version[1] >= "3" && !calico.Before(32) && !calico.CRDs.Known() {
-		v.warnf(calico.Chart.At, "also write crds, with the chart crd.projectcalico.org.v1 of the same release",
-			"this chart lacks Calico's resources: from 3.32 on they have a chart of their own")
+		v.warnf(calico.Chart.At, "add crds, with the chart crd.projectcalico.org.v1 of the same release",
+			"this chart does not include Calico's CRDs: since 3.32 they are in a separate chart")
 	}
 }
 
@@ -104,7 +104,7 @@ func ruleCalicoCRDs(v *validator) {
 func ruleProxyNone(v *validator) {
 	mode := v.Spec.Kubernetes.Proxy.Mode
 	if mode.V == "none" && v.Spec.CNI.UsesFlannel() {
-		v.warnf(mode.At, "choose cilium or calico under cni, or leave the mode out",
+		v.warnf(mode.At, "choose cilium or calico under cni, or remove the mode",
 			"flannel does not do the work of kube-proxy, so nothing could reach a service")
 	}
 }

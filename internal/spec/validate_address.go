@@ -22,7 +22,7 @@ func ruleNetworkWhole(v *validator, t Target) {
 	}
 	n := t.Network
 	address := below(t.Node.At, "address")
-	instead := "write interface: ens33 here, or the node's mac"
+	instead := "set interface: ens33 here, or set the node's mac"
 	if len(n.Ethernets.Entries) > 0 {
 		instead += "; ethernets is for further NICs, so the NIC with the node's address does not belong there"
 	}
@@ -32,11 +32,11 @@ func ruleNetworkWhole(v *validator, t Target) {
 		}
 	}
 	needs(!t.IsControlPlane() || t.Node.Address.Known(), address, "a control plane needs an address",
-		"write for example address: 192.168.31.130; with DHCP, the one that the server always gives it")
+		"use, for example, address: 192.168.31.130; with DHCP, use the node's reserved address")
 	needs(!n.Static() || t.Node.Address.Known(), address, "a static network needs an address",
-		"write the node's address, or move network to the nodes that it is for")
+		"set the node's address, or move network to the nodes that it is for")
 	needs(!n.Gateway.Known() || n.mask().Known(), below(n.At, "prefixLength"), "a static network needs a mask",
-		"write prefixLength: 24 for the mask 255.255.255.0")
+		"set prefixLength: 24 for the mask 255.255.255.0")
 	needs(!n.Known() || n.Interface.Known() || t.Node.MAC.Known(), below(n.At, "interface"),
 		"a network block needs an interface, and "+t.Name.V+" has no mac to find it by",
 		instead)
@@ -44,9 +44,9 @@ func ruleNetworkWhole(v *validator, t Target) {
 
 // Rule: A machine has only one default route: the gateway, or a route without a metric.
 func ruleDefaultRouteTwice(v *validator, t Target) {
-	found, instead := t.Network.Gateway.Set, "leave one out"
+	found, instead := t.Network.Gateway.Set, "remove one of them"
 	if p := v.profile(t); p.Format.V == "ignition" || p.NetworkRenderer.V == "netplan" { // others drop a metric
-		instead = "leave one out, or give this one a metric"
+		instead = "remove one of them, or give this one a metric"
 	}
 	for _, route := range routes(t.Network) {
 		if route.Metric.Set || !isDefaultRoute(route.To.V.String()) {
@@ -63,7 +63,7 @@ func ruleDefaultRouteTwice(v *validator, t Target) {
 func ruleAdvertiseOnControlPlane(v *validator, t Target) {
 	advertised := t.Kubernetes.APIServer.AdvertiseAddress
 	if advertised.Set && t.Node != nil && t.IsControlPlane() && scopeRank(advertised.Path) < 2 && len(v.ControlPlanes()) > 1 {
-		v.errorf(advertised.At, "write it at each node, or leave it out: the node's address is the default",
+		v.errorf(advertised.At, "set it for each node, or remove it: the node's address is the default",
 			"several control planes cannot advertise one address")
 	}
 }
@@ -86,15 +86,15 @@ func ruleAddressInNetwork(v *validator) {
 		if len(nodes) == 0 || nodes[0].Node != first.Node {
 			continue
 		}
-		at, instead := gateway.At, "write the gateway's address in "+own.String()+", or a wider mask"
+		at, instead := gateway.At, "use a gateway in "+own.String()+", or a wider mask"
 		switch {
 		case own.IsSingleIP():
-			instead = fmt.Sprintf("write routes: [{to: default, via: %s, on-link: true}] in place of gateway, if the profile keeps "+
-				"them, or else a prefix length of a network that the gateway is in as well", gateway.V)
+			instead = fmt.Sprintf("replace gateway with routes: [{to: default, via: %s, on-link: true}], if the profile supports routes, "+
+				"or use a prefix length whose network includes the gateway", gateway.V)
 		case fits[at] && len(nodes) > 1:
-			at, instead = first.Network.mask(), "write a wider mask, or give the nodes outside a network block of their own"
+			at, instead = first.Network.mask(), "use a wider mask, or give the nodes outside it their own network block"
 		case fits[at]:
-			at, instead = first.Node.Address.At, "write an address of the gateway's network, or give the node a network block of its own"
+			at, instead = first.Node.Address.At, "use an address in the gateway's network, or give the node its own network block"
 		}
 		v.errorf(at, instead, "the gateway %s is outside the node network %s of %s", gateway.V, own, first.Name.V)
 	}
@@ -113,11 +113,11 @@ func ruleAddressOfHost(v *validator) {
 			continue
 		}
 		if own.Addr() == t.Network.Gateway.V.Parsed {
-			v.errorf(t.Node.Address.At, "write the node's own address, or the gateway's right one", "%s is the gateway", own.Addr())
+			v.errorf(t.Node.Address.At, "correct the node's address or the gateway", "%s is the gateway", own.Addr())
 		}
 		for _, address := range []Value[Address]{t.Node.Address, t.Network.Gateway} {
 			if isEdge(own, address.V.Parsed) {
-				v.errorf(address.At, "write the address of a machine in the network",
+				v.errorf(address.At, "use a host address in the network",
 					"%s is the address of the network %s itself, or its broadcast address", address.V, own.Masked())
 			}
 		}
@@ -136,7 +136,7 @@ func ruleSameNetwork(v *validator) {
 		case first.Node == nil:
 			first = t
 		case prefix.Masked() != networkOf(first):
-			v.errorf(t.Node.Address.At, "write an address of that network, or give network.gateway or routes",
+			v.errorf(t.Node.Address.At, "use an address in that network, or set network.gateway or routes",
 				"%s is outside the network %s of %s, and there is no gateway", prefix.Addr(), networkOf(first), first.Name.V)
 		}
 	}
@@ -176,7 +176,8 @@ func ruleRouteReachable(v *validator) {
 				via := route.Via.V.Parsed
 				mayHave := func(network netip.Prefix) bool { return !network.IsValid() || network.Contains(via) }
 				if via.IsValid() && !route.OnLink.V && !slices.ContainsFunc(t.networksOn(link.name), mayHave) {
-					v.errorf(route.Via.At, "write a router in a network of this interface, or addresses with one in the router's network",
+					v.errorf(route.Via.At,
+						"use a router in a network of this interface, or add an address in the router's network to addresses",
 						"%s has no address in the network of %s on this interface", t.Name.V, via)
 				}
 			}

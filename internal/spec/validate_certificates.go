@@ -16,6 +16,6 @@ func ruleCertificatesExpire(v *validator) {
 		}
 	}
 	v.noticef(At{Path: "spec.kubernetes.renewCertificates"}.Or(k.RenewCertificates.At),
-		"write renewCertificates: true under spec.kubernetes; a running cluster gets it with gen apply",
+		"set renewCertificates: true under spec.kubernetes; for a running cluster, then run gen apply",
 		"the cluster stops when its certificates expire, %s after the first boot or the last upgrade", life)
 }

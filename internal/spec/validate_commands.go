@@ -18,8 +18,8 @@ func ruleCommandKubeadm(v *validator, s Scope) {
 				if words[0] == "reset" { // when a snippet runs, there is nothing to reset yet
 					report = v.lenient(v.warnf)
 				}
-				report(command.At, "leave it out; settings of kubeadm belong under spec.kubernetes",
-					"muster runs kubeadm itself, and kubeadm %s disturbs it", words[0])
+				report(command.At, "remove it; kubeadm's settings belong under spec.kubernetes",
+					"Muster runs kubeadm itself, and kubeadm %s interferes with that", words[0])
 			}
 		}
 	}

@@ -106,7 +106,7 @@ func (v *validator) checkPluginsConfigured(whole Free, file File) {
 	k := &v.Spec.Kubernetes
 	instead := "add it to plugins in that file"
 	if file.At == k.PodSecurity.At.Or(k.Hardening.At) {
-		instead = "configure it in a file of your own, and name that with admission-control-config-file"
+		instead = "configure it in your own file, and pass that with admission-control-config-file"
 	}
 	if k.PodSecurity.Known() {
 		instead += " in place of podSecurity"
@@ -163,10 +163,10 @@ func (v *validator) checkKind(program, reader string, kinds []string, part Free)
 		kinds[0] == "AdmissionConfiguration" && (keys["imagePolicy"] != nil ||
 			keys["podNodeSelectorPluginConfig"] != nil): // the old configuration of a plugin
 	case kind == "":
-		v.errorf(part.Place("kind"), "write apiVersion and kind: "+documentName(kinds[0]),
+		v.errorf(part.Place("kind"), "set apiVersion and kind: "+documentName(kinds[0]),
 			"is missing, and %s does not start without it", program)
 	default:
-		v.errorf(part.Place("kind"), "write a document of the kind "+documentName(kinds[0]), "%s does not start: %s reads no %.40s",
+		v.errorf(part.Place("kind"), "use the kind "+documentName(kinds[0]), "%s does not start: %s reads no %.40s",
 			program, reader, documentName(kind))
 	}
 }
@@ -278,20 +278,20 @@ func (v *validator) checkNeeded(program string, part Free, value map[string]any,
 		for _, example := range neededKeys[end] {
 			key, _, _ := strings.Cut(example, ":")
 			if (document == end || (end[0] == '.' && strings.HasSuffix(document, end))) && missing(key) {
-				v.errorf(part.Place(key), "write for example "+example, "is missing or empty, and %s does not start without it", program)
+				v.errorf(part.Place(key), "use, for example, "+example, "is missing or empty, and %s does not start without it", program)
 			}
 		}
 	}
 	named := strings.HasSuffix(document, ".claimMappings.username") || strings.HasSuffix(document, ".claimMappings.groups")
 	if named && !missing("claim") && value["prefix"] == nil {
-		v.errorf(part.Place("prefix"), `write prefix: "" to take the names as they are, or for example prefix: "oidc:"`,
+		v.errorf(part.Place("prefix"), `set prefix: "" to keep the names unchanged, or for example prefix: "oidc:"`,
 			"is missing, and %s does not start with a claim alone", program)
 	}
 	if document == "AdmissionConfiguration.plugins[]" && value["name"] == "ImagePolicyWebhook" {
 		file := decode.Inside(value["configuration"], "imagePolicy", "kubeConfigFile")
 		if value["configuration"] != nil && file == nil {
 			v.errorf(part.Place("configuration"),
-				"write imagePolicy: {kubeConfigFile: /etc/kubernetes/pki/policy.conf} and its other keys below it",
+				"add imagePolicy: {kubeConfigFile: /etc/kubernetes/pki/policy.conf}, with its other keys",
 				"%s does not start: ImagePolicyWebhook has no imagePolicy with a kubeConfigFile", program)
 		}
 	}
@@ -309,11 +309,11 @@ func (v *validator) checkNeeded(program string, part Free, value map[string]any,
 	}
 	if strings.HasSuffix(document, ".kms") && value["apiVersion"] != "v2" &&
 		v.gateOff(gatesOf(v.Spec.Kubernetes.APIServer.ExtraArgs), "KMSv1") {
-		v.errorf(part.Place("apiVersion"), "write apiVersion: v2, or the flag feature-gates: KMSv1=true",
+		v.errorf(part.Place("apiVersion"), "use apiVersion: v2, or the flag feature-gates: KMSv1=true",
 			"%s of %s does not start with the version v1 of KMS, which is the default", program, v.version)
 	}
 	if strings.HasSuffix(document, ".kms") && value["apiVersion"] == "v2" && value["cachesize"] != nil {
-		v.errorf(part.Place("cachesize"), "leave it out", "%s does not start with a cachesize for the version v2 of KMS", program)
+		v.errorf(part.Place("cachesize"), "remove it", "%s does not start with a cachesize for the version v2 of KMS", program)
 	}
 	if strings.HasSuffix(document, ".resources[].providers[]") {
 		named := slices.DeleteFunc(slices.Sorted(maps.Keys(value)), missing)
@@ -334,9 +334,9 @@ func (v *validator) checkAnonymous(part Free) {
 	whole := len(paths) == 0 || (slices.Contains(paths, "/livez") && slices.Contains(paths, "/readyz"))
 	switch {
 	case flag.Set:
-		v.errorf(part.At, "leave the flag anonymous-auth out", "kube-apiserver does not start with both this and the flag anonymous-auth")
+		v.errorf(part.At, "remove the flag anonymous-auth", "kube-apiserver does not start with both this and the flag anonymous-auth")
 	case part.Below("enabled").V != true || !whole:
-		v.errorf(part.At, "write anonymous: {enabled: true, conditions: [{path: /livez}, {path: /readyz}, {path: /healthz}]}",
+		v.errorf(part.At, "set anonymous: {enabled: true, conditions: [{path: /livez}, {path: /readyz}, {path: /healthz}]}",
 			"the kubelet asks for kube-apiserver's health without credentials, and would restart it again and again")
 	}
 }
@@ -349,7 +349,7 @@ func (v *validator) checkKubeconfig(program string, part Free) {
 				return entry
 			}
 		}
-		v.errorf(part.Place(key), "write names that are in the file",
+		v.errorf(part.Place(key), "use names that are in the file",
 			"%s does not start: %s names something that is not in this kubeconfig", program, key)
 		return Free{}
 	}
@@ -365,11 +365,11 @@ func (v *validator) checkAuthorizers(program string, part Free) {
 		kind, name := authorizer.Text("type"), authorizer.Text("name")
 		types = append(types, kind)
 		if own := strings.ToLower(kind); kind != "" && kind != "Webhook" && name != "" && name != own {
-			v.errorf(authorizer.Place("name"), "write "+own, "%s does not start: the name of %s is not %.40q", program, kind, name)
+			v.errorf(authorizer.Place("name"), "use "+own, "%s does not start: the name of %s is not %.40q", program, kind, name)
 		}
 	}
 	if len(types) > 0 && !letsNodesJoin(types) {
-		v.errorf(part.Place("authorizers"), "write also {type: Node, name: node} and {type: RBAC, name: rbac}",
+		v.errorf(part.Place("authorizers"), "add {type: Node, name: node} and {type: RBAC, name: rbac}",
 			"no node can join: %s needs both Node and RBAC for that", program)
 	}
 }

@@ -25,9 +25,8 @@ func (v *validator) namesEndpoint(h Host) bool {
 // withoutEndpoint returns the advice for control planes that cannot reach the balancer in front of them.
 func (v *validator) withoutEndpoint() string {
 	host, _, _ := splitEndpoint(v.Spec.Kubernetes.ControlPlaneEndpoint.V)
-	return "leave this entry and controlPlaneEndpoint out, and write apiServer: {certSANs: [" + host +
-		"]} under spec.kubernetes: machines " +
-		"then find all control planes by themselves, and you find them through the balancer"
+	return "remove this entry and controlPlaneEndpoint, and set apiServer: {certSANs: [" + host +
+		"]} under spec.kubernetes: machines then find all control planes automatically, and you connect through the load balancer"
 }
 
 // Rule: With several control planes, none takes itself for the endpoint. It would look for the cluster on itself, and
@@ -45,7 +44,7 @@ func ruleEndpointItself(v *validator, t Target) {
 	}
 	host, port, _ := splitEndpoint(endpoint.V)
 	if (decode.Parse[netip.Addr](host).Parsed.IsLoopback() || meansItself(host)) && port == t.Kubernetes.APIServer.BindPort.V {
-		v.errorf(endpoint.At, "leave it out: machines then find all control planes by themselves",
+		v.errorf(endpoint.At, "remove it: machines then find all control planes automatically",
 			"%s would look for the cluster on itself and never join", t.Name.V)
 	}
 }
@@ -68,8 +67,8 @@ func ruleEndpointFound(v *validator) {
 	unserved := !strings.Contains(host, ".") || inDomain(host, "muster") || inDomain(host, "invalid") ||
 		inDomain(host, v.Spec.Kubernetes.Networking.DNSDomain.V) || strings.HasPrefix("kubernetes.default.svc.", host+".")
 	if len(without) > 0 && (unserved || len(without) < len(v.targets)) {
-		v.warnf(endpoint.At, "leave it out, or write spec.system.hosts: [{address: ADDRESS, names: ["+host+"]}] with your balancer's "+
-			"address, unless a DNS server of yours knows the name", "%s may not find %s", problem.Names(without), host)
+		v.warnf(endpoint.At, "remove it, or set spec.system.hosts: [{address: ADDRESS, names: ["+host+"]}] with your load balancer's "+
+			"address, unless your DNS server resolves the name", "%s may not find %s", problem.Names(without), host)
 	}
 }
 
@@ -87,7 +86,7 @@ func ruleStaticPodAdmin(v *validator, t Target) {
 		if !v.Spec.Kubernetes.ControlPlaneEndpoint.Known() || t.mayWrite(file.Path.V) {
 			report = v.lenient(v.warnf)
 		}
-		report(file.Path.At, "write kubernetes: {virtualIP: ADDRESS} and leave this pod out",
+		report(file.Path.At, "set kubernetes: {virtualIP: ADDRESS} and remove this pod",
 			"kubeadm init waits forever if this pod provides the endpoint: from Kubernetes 1.29 on the pod's admin.conf has no "+
 				"rights until kubeadm init has finished")
 	}
@@ -116,7 +115,7 @@ func ruleSomePods(v *validator) {
 	if len(v.targets) == 0 || slices.ContainsFunc(v.targets, Target.takesPods) || len(v.ControlPlanes()) == 0 {
 		return
 	}
-	const instead = "write controlPlane: {taints: []} to let pods run on control planes, or add a worker"
+	const instead = "set controlPlane: {taints: []} to let pods run on control planes, or add a worker"
 	if nginx := v.Spec.Check.Nginx; nginx.Known() {
 		v.warnf(nginx.At, instead, "no machine runs ordinary pods, so the check never finishes")
 		return
@@ -136,7 +135,7 @@ func ruleWaitEnds(v *validator) {
 	}
 	waiting := v.Spec.Manifests.At.Or(v.Spec.Charts.At).Or(v.Spec.Check.Nginx.At)
 	if waiting.Known() && v.Spec.CNI.None.Known() && !slices.ContainsFunc(v.targets, mayInstall) {
-		v.warnf(waiting, "write the CNI plugin under cni, as its chart (cilium: {chart: ...}) or as manifests: [...]",
+		v.warnf(waiting, "add the CNI plugin under cni, as a chart (cilium: {chart: ...}) or as manifests: [...]",
 			"this waits for a ready node, and no node is ready before somebody installs a CNI plugin")
 	}
 }
@@ -161,7 +160,7 @@ func rulePodRoom(v *validator, t Target) {
 		for wider > 1 && int64(1)<<(32-wider)-3 < pods {
 			wider--
 		}
-		instead := fmt.Sprintf("write controllerManager: {extraArgs: {%s: \"%d\"}} under spec.kubernetes", v.version.NodeMaskFlag(), wider)
+		instead := fmt.Sprintf("set controllerManager: {extraArgs: {%s: \"%d\"}} under spec.kubernetes", v.version.NodeMaskFlag(), wider)
 		if subnet := v.Spec.Kubernetes.Networking.PodSubnet.V.Parsed; subnet.IsValid() &&
 			v.mostNodes() > 1<<max(wider-subnet.Bits(), 0) {
 			instead += ", and a larger podSubnet"

@@ -51,7 +51,7 @@ func ruleComponentFilePath(v *validator) {
 	for _, c := range v.components() {
 		for _, arg := range c.args.Entries {
 			if file := arg.Value; c.block != "" && readsFile(arg.Key) && !path.IsAbs(file.V) && path.Ext(file.V) != "" {
-				v.programErrorf(file.At, "write its path on the machine, such as /etc/kubernetes/"+path.Base(file.V)+
+				v.programErrorf(file.At, "use its path on the machine, such as /etc/kubernetes/"+path.Base(file.V)+
 					", and the file under controlPlane: {files: [...]}", "%s does not start: %s is not a whole path", c.name, file.V)
 			}
 		}
@@ -78,7 +78,7 @@ func ruleComponentFileThere(v *validator) {
 // checkFileThere warns if a control plane lacks a file that a flag or configuration names by its path in the program's container.
 func (v *validator) checkFileThere(c component, t Target, at At, namer, file string) {
 	if place := v.onMachine(c.block, file); t.IsControlPlane() && !v.hasFile(t, place) {
-		instead := fmt.Sprintf("write controlPlane: {files: [{path: %s, source: ./%s}]}", place, path.Base(place))
+		instead := fmt.Sprintf("add controlPlane: {files: [{path: %s, source: ./%s}]}", place, path.Base(place))
 		if !v.seesItself(c, file) {
 			instead += "; if their image has it, mount it with " + c.block + ".extraVolumes in the patch of ClusterConfiguration"
 		}
@@ -173,7 +173,7 @@ func ruleSchedulerConfig(v *validator) { // Source: ApplyTo in cmd/kube-schedule
 		text := v.contentsOf(file)
 		if c.block == "scheduler" && flag == "config" && strings.Contains(text, "KubeSchedulerConfiguration") &&
 			!strings.Contains(text, "kubeconfig") {
-			v.warnf(place.At, "write clientConnection: {kubeconfig: /etc/kubernetes/scheduler.conf} into the file",
+			v.warnf(place.At, "add clientConnection: {kubeconfig: /etc/kubernetes/scheduler.conf} to the file",
 				"kube-scheduler does not start: %s names no kubeconfig", place.V)
 		}
 	})

@@ -24,10 +24,10 @@ func (v *validator) checkSelector(s DiskSelector) {
 		return
 	}
 	if !s.MinSize.At.Or(s.MaxSize.At).Or(s.Model.At).Or(s.Transport.At).Or(s.Rotational.At).Known() {
-		v.errorf(s.At, `write minSize, maxSize, model, transport or rotational; model: "*" matches every disk`, "the selector is empty")
+		v.errorf(s.At, `set minSize, maxSize, model, transport or rotational; model: "*" matches every disk`, "the selector is empty")
 	}
 	if match := s.Match(); match.MinSize > match.MaxSize {
-		v.errorf(s.MaxSize.At, "write a maxSize above minSize", "no disk has at least %s and at most %s", s.MinSize.V, s.MaxSize.V)
+		v.errorf(s.MaxSize.At, "set maxSize above minSize", "no disk has at least %s and at most %s", s.MinSize.V, s.MaxSize.V)
 	}
 }
 
@@ -39,7 +39,7 @@ func ruleSelectedMount(v *validator, s Scope) {
 			continue
 		}
 		if f.Device.Known() && f.Label.Known() {
-			v.errorf(f.Label.At, "leave it out; to mount a file system by its label, write device: LABEL=NAME",
+			v.errorf(f.Label.At, "remove it; to mount a file system by its label, use device: LABEL=NAME",
 				"only a mount with a diskSelector has a label")
 		}
 		if f.Device.Known() && f.AcceptRandomData.V {
@@ -47,10 +47,10 @@ func ruleSelectedMount(v *validator, s Scope) {
 				"acceptRandomData applies only to a mount with a diskSelector")
 		}
 		if f.DiskSelector.Known() && !f.Label.Known() {
-			v.errorf(below(f.At, "label"), "write a name such as label: data", "label is missing, by which the chosen disk is found again")
+			v.errorf(below(f.At, "label"), "add a name such as label: data", "label is missing, which identifies the selected disk later")
 		}
 		if f.DiskSelector.Known() && !f.Format.V {
-			v.errorf(below(f.At, "format"), "write format: true; for a file system that exists already, write its device",
+			v.errorf(below(f.At, "format"), "set format: true; for an existing file system, set device instead",
 				"a selector chooses a blank disk, which has no file system")
 		}
 	}
@@ -64,11 +64,11 @@ func ruleVolumes(v *validator, t Target) {
 			continue
 		}
 		if other, taken := paths[f.Label.V]; taken {
-			v.errorf(f.Label.At, "give each mount a label of its own", "the mount at %s has this label too", other)
+			v.errorf(f.Label.At, "give each mount a unique label", "the mount at %s has this label too", other)
 		}
 		paths[f.Label.V] = f.Path.V
 		if v.profile(t).LacksGPT.V {
-			v.programErrorf(f.DiskSelector.At, "write the disk as device", "the sfdisk of %s cannot make a GPT", t.Profile.V)
+			v.programErrorf(f.DiskSelector.At, "specify the disk with device", "the sfdisk of %s cannot create a GPT", t.Profile.V)
 		}
 	}
 }
@@ -76,7 +76,7 @@ func ruleVolumes(v *validator, t Target) {
 // Rule: The diskSelector and rootSize of the system's disk are for nodes that gen serve installs. A node does not have
 // both disk and diskSelector. The installers of pxe use neither (a warning).
 func ruleSystemDisk(v *validator, t Target) {
-	const forData = "leave it out here; for a data disk, write diskSelector in an entry of system.mounts"
+	const forData = "remove it here; for a data disk, set diskSelector in an entry of system.mounts"
 	if t.Pool != nil {
 		if at := t.Pool.DiskSelector.At.Or(t.Pool.RootSize.At); at.Known() {
 			v.errorf(at, forData, "gen serve runs the machines of a pool from memory, so they have no system disk")
@@ -92,7 +92,7 @@ func ruleSystemDisk(v *validator, t Target) {
 		case Platforms[t.Platform.V].IsCloud():
 			v.errorf(at, forData, "only gen serve uses this, and %s is on %s", t.Name.V, t.Platform.V)
 		case v.Spec.PXE.BaseURL.Set:
-			v.warnf(at, "install with gen serve, or leave it out", "the installers of out/pxe do not use this")
+			v.warnf(at, "install with gen serve, or remove it", "the installers of out/pxe do not use this")
 		}
 	}
 }
@@ -101,12 +101,12 @@ func ruleSystemDisk(v *validator, t Target) {
 func ruleRootSize(v *validator, t Target) {
 	limited := t.Node != nil && t.RootSize.Known()
 	if limited && v.profile(t).Format.V == "ignition" {
-		v.errorf(t.RootSize.At, "write it only for nodes with cloud-init, and give this one a second disk",
-			"the installer of %s gives the whole disk to the system of %s", t.Profile.V, t.Name.V)
+		v.errorf(t.RootSize.At, "set it only for nodes with cloud-init, and give this one a second disk",
+			"the installer of %s gives the whole disk to the OS of %s", t.Profile.V, t.Name.V)
 	}
 	for _, f := range t.System.Mounts.Items {
 		if f.IsOnDataPartition() && !limited {
-			v.warnf(f.Device.At, "write the mount only for nodes that have a rootSize", "nothing makes this partition on %s", t.Name.V)
+			v.warnf(f.Device.At, "add the mount only to nodes that have a rootSize", "nothing creates this partition on %s", t.Name.V)
 		}
 	}
 }
@@ -126,7 +126,7 @@ func ruleXFSPrograms(v *validator, t Target) {
 	isListed := slices.ContainsFunc(t.Packages.Extra.Items, func(name Value[string]) bool { return strings.HasPrefix(name.V, "xfsprogs") })
 	for _, f := range t.System.Mounts.Items {
 		if f.Format.V && f.FSType.V == "xfs" && !isListed && v.profile(t).Packages.Manager.V == "apt" {
-			v.noticef(f.FSType.At, "add xfsprogs to packages.extra", "formatting needs mkfs.xfs, which some images lack")
+			v.noticef(f.FSType.At, "add xfsprogs to packages.extra", "formatting needs mkfs.xfs, which some images do not include")
 		}
 	}
 }

@@ -17,7 +17,7 @@ func ruleBothFamilies(v *validator) {
 	}
 	if v.DualStack() {
 		if !services.V.IPv6.IsValid() {
-			v.errorf(services.At, fmt.Sprintf(`write "%s,fd00:10:96::/112"`, services.V), "podSubnet has IPv6, and this has none")
+			v.errorf(services.At, fmt.Sprintf(`use "%s,fd00:10:96::/112"`, services.V), "podSubnet has IPv6, and this has none")
 		}
 		return
 	}
@@ -39,7 +39,7 @@ func ruleBothFamilies(v *validator) {
 		places = append(places, flag)
 	}
 	if len(places) > 0 { // it is one mistake
-		v.errorf(places[0], fmt.Sprintf(`write podSubnet: "%s,fd00:10:244::/56" and an IPv6 network in serviceSubnet, or leave IPv6 out`,
+		v.errorf(places[0], fmt.Sprintf(`set podSubnet: "%s,fd00:10:244::/56" and an IPv6 network in serviceSubnet, or remove IPv6`,
 			pods.V), "this is for IPv6, and kubernetes.networking.podSubnet has none")
 	}
 }
@@ -52,21 +52,21 @@ func ruleDualStackVersions(v *validator) {
 	}
 	pods, flannel := v.Spec.Kubernetes.Networking.PodSubnet, v.Spec.CNI.Flannel.Version
 	if v.versionKnown && v.version.Between(0, 22) {
-		v.programErrorf(pods.At, "write a newer version, or leave IPv6 out", "IPv4 and IPv6 together need Kubernetes 1.23, and this is %s",
+		v.programErrorf(pods.At, "use a newer version, or remove IPv6", "dual-stack needs Kubernetes 1.23, and this is %s",
 			v.version)
 	}
 	if v.flannelBefore(27, 4) { // given a node's IPv4 address, they look for no other: LookupExtIface in pkg/ipmatch
-		v.programErrorf(flannel.At, "write "+DefaultFlannelVersion, "podSubnet has IPv6, and flannel finds the IPv6 address of a node "+
+		v.programErrorf(flannel.At, "use "+DefaultFlannelVersion, "podSubnet has IPv6, and flannel finds the IPv6 address of a node "+
 			"only from v0.27.4 on")
 	}
 	for _, t := range v.targets {
 		if v.profile(t).OldKernel() {
-			v.programErrorf(pods.At, "take the profile of a current system, or leave IPv6 out", "muster sets up no IPv6 with profile %s",
+			v.programErrorf(pods.At, "use the profile of a current OS, or remove IPv6", "Muster does not support IPv6 with profile %s",
 				t.Profile.V)
 		}
 		if t.HasCloudProvider() && t.Node != nil && t.Node.Address.Set && v.versionKnown && v.version.Between(0, 28) {
-			v.programErrorf(pods.At, "write a newer version, or leave IPv6 out",
-				"with an external cloud provider the kubelet takes two addresses from Kubernetes 1.29 on, and this is %s", v.version)
+			v.programErrorf(pods.At, "use a newer version, or remove IPv6",
+				"with an external cloud provider the kubelet accepts two addresses only since Kubernetes 1.29, and this is %s", v.version)
 		}
 	}
 }
@@ -79,11 +79,11 @@ func ruleIPv6OnOtherNIC(v *validator, t Target) {
 		return
 	}
 	const says = "the NIC of the private network has no IPv6 on %s, and %s looks for the IPv6 address of %s there"
-	const instead = "write the public IPv4 address, or leave IPv6 out, or write both addresses at each node and cni: {cilium: {}}"
+	const instead = "use the public IPv4 address, remove IPv6, or set both addresses for each node and use cni: {cilium: {}}"
 	if v.Spec.CNI.Flannel.Version.Set {
 		v.warnf(t.Node.Address.At, instead, says, t.Platform.V, "flannel", t.Name.V)
 	} else if !t.IPv6Address().IsValid() {
-		v.warnf(t.Node.Address.At, "write its IPv6 address after a comma", says, t.Platform.V, "the first boot", t.Name.V)
+		v.warnf(t.Node.Address.At, "add its IPv6 address after a comma", says, t.Platform.V, "the first boot", t.Name.V)
 	}
 }
 
@@ -98,12 +98,12 @@ func ruleIPv6Gateway(v *validator, t Target) {
 	switch {
 	case !gateway.IsValid():
 	case !own.IsValid():
-		v.errorf(t.Network.Gateway.At, "write the nodes' IPv6 addresses after a comma, or leave this gateway out to follow what routers "+
-			"announce", "%s has the gateway %s and no IPv6 address", t.Name.V, gateway)
+		v.errorf(t.Network.Gateway.At, "add the nodes' IPv6 addresses after a comma, or remove this gateway to use router "+
+			"advertisements", "%s has the gateway %s and no IPv6 address", t.Name.V, gateway)
 	case own.Addr() == gateway:
-		v.errorf(at, "write the node's own address, or the gateway's right one", "%s is the gateway", gateway)
+		v.errorf(at, "correct the node's address or the gateway", "%s is the gateway", gateway)
 	case !gateway.IsLinkLocalUnicast() && !own.Contains(gateway):
-		v.errorf(t.Network.Gateway.At, "write the router's address in that network, or its link-local one, which begins with fe80",
+		v.errorf(t.Network.Gateway.At, "use the router's address in that network, or its link-local one, which begins with fe80",
 			"%s is outside the node network %s of %s", gateway, own.Masked(), t.Name.V)
 	}
 }

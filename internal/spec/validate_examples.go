@@ -21,7 +21,7 @@ func IsExampleAddress(address netip.Addr) bool {
 func ruleExampleAddress(v *validator) {
 	for _, n := range v.Spec.Nodes.Items {
 		if IsExampleAddress(n.Address.V.Parsed) {
-			v.noticef(n.Address.At, "write the addresses of your machines, and their network",
+			v.noticef(n.Address.At, "use your machines' IP addresses and network",
 				"%s is an address for examples, fit only for gen up", n.Address.V)
 			return
 		}
@@ -40,11 +40,11 @@ func ruleExampleValue(v *validator) {
 		return
 	}
 	if i := slices.IndexFunc(v.strings, func(s stringValue) bool { return strings.Contains(s.text, exampleKey) }); i >= 0 {
-		v.noticef(v.strings[i].At, "write your own public key, such as the line in ~/.ssh/id_ed25519.pub",
+		v.noticef(v.strings[i].At, "use your own public key, such as the line in ~/.ssh/id_ed25519.pub",
 			"this is the SSH key of the manual's examples, with which you cannot log in")
 	}
 	if i := slices.IndexFunc(v.strings, func(s stringValue) bool { return strings.HasPrefix(s.text+"/", exampleServer) }); i >= 0 {
-		v.noticef(v.strings[i].At, "write the URL at your own web server or bucket", "files.example.com is a name for examples")
+		v.noticef(v.strings[i].At, "use a URL on your own web server or bucket", "files.example.com is a name for examples")
 	}
 }
 
@@ -55,14 +55,14 @@ func IsTemplate(value string) bool { return strings.Contains(value, "{{") }
 func ruleKubeletTemplate(v *validator) {
 	const what = "Muster does not fill in cloud-init's templates"
 	for _, t := range v.targets {
-		instead := "write each node's own value at that node"
+		instead := "set a separate value for each node"
 		for _, flag := range t.Kubernetes.Kubelet.ExtraArgs.Entries {
 			if flag.Key != "provider-id" && IsTemplate(flag.Value.V) {
 				v.warnf(flag.Value.At, instead, what)
 			}
 		}
 		if Platforms[t.Platform.V].GivesProviderID {
-			instead = "leave it out: with extraArgs: {cloud-provider: external} each machine asks the cloud for its ID"
+			instead = "remove it: with extraArgs: {cloud-provider: external} each machine asks the cloud for its ID"
 		}
 		id := v.KubeletSetting(t, "providerID")
 		if text, _ := id.V.(string); IsTemplate(text) {

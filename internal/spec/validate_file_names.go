@@ -16,20 +16,20 @@ var startFiles = []struct {
 	path, instead string
 	programs      *regexp.Regexp
 }{
-	{"/etc/sysctl.d", "write the settings as system.sysctl", appliedBy("sysctl")},
-	{"/etc/sysctl.conf", "write the settings as system.sysctl", appliedBy("sysctl")},
-	{"/etc/modules-load.d", "write the modules as system.modules", appliedBy("modprobe|systemd-modules-load")},
-	{"/etc/modules", "write the modules as system.modules", appliedBy("modprobe|systemd-modules-load")},
+	{"/etc/sysctl.d", "move the settings to system.sysctl", appliedBy("sysctl")},
+	{"/etc/sysctl.conf", "move the settings to system.sysctl", appliedBy("sysctl")},
+	{"/etc/modules-load.d", "move the modules to system.modules", appliedBy("modprobe|systemd-modules-load")},
+	{"/etc/modules", "move the modules to system.modules", appliedBy("modprobe|systemd-modules-load")},
 	{"/etc/tmpfiles.d", "add commands: {before: [systemd-tmpfiles --create]}", appliedBy("systemd-tmpfiles")},
 	{"/etc/sysusers.d", "add commands: {before: [systemd-sysusers]}", appliedBy("systemd-sysusers")},
 	{"/etc/binfmt.d", "add commands: {before: [systemctl restart systemd-binfmt]}", appliedBy("systemd-binfmt|update-binfmts")},
 	{"/etc/udev/hwdb.d", "add commands: {before: [systemd-hwdb update && udevadm trigger]}", appliedBy("systemd-hwdb|udevadm")},
 	{"/etc/udev/rules.d", "add commands: {before: [udevadm control --reload && udevadm trigger]}", appliedBy("udevadm")},
-	{"/etc/default/grub.d", "write arguments of the kernel as system.kernelArguments, or add commands: {before: [update-grub, reboot]}",
+	{"/etc/default/grub.d", "move kernel arguments to system.kernelArguments, or add commands: {before: [update-grub, reboot]}",
 		appliedBy("update-grub|grub-mkconfig")},
-	{"/etc/default/grub", "write arguments of the kernel as system.kernelArguments, or add commands: {before: [update-grub, reboot]}",
+	{"/etc/default/grub", "move kernel arguments to system.kernelArguments, or add commands: {before: [update-grub, reboot]}",
 		appliedBy("update-grub|grub2?-mkconfig")},
-	{"/etc/resolv.conf", "write network.nameservers and network.search", appliedBy("resolv[.]conf")},
+	{"/etc/resolv.conf", "use network.nameservers and network.search", appliedBy("resolv[.]conf")},
 	{"/etc/netplan", ownNetworkFile + "netplan apply]}", appliedBy("netplan")},
 	{"/etc/network", ownNetworkFile + "ifup INTERFACE]}", appliedBy("ifup|networking")},
 	{"/etc/systemd/network", ownNetworkFile + "networkctl reload]}", appliedBy("networkctl|systemd-networkd|udevadm")},
@@ -68,7 +68,7 @@ func appliedBy(programs string) *regexp.Regexp {
 // sharedKey matches the keys of cloud-config that Muster's user-data has too.
 var sharedKey = regexp.MustCompile(`(?m)^(write_files|users|bootcmd|runcmd) *:`)
 
-const ownNetworkFile = "write the settings as network, or add commands: {before: ["
+const ownNetworkFile = "move the settings to network, or add commands: {before: ["
 
 // Rule: With cloud-init, no file has settings that the system reads only when it starts, unless a command applies
 // them. cloud-init writes files later, so nothing reads them at the first start (a warning). With SELinux enforcing,
@@ -124,7 +124,7 @@ func ruleFileGuarded(v *validator, t Target) {
 		mode, err := strconv.ParseInt(cmp.Or(file.Mode.V, "0644"), 8, 0)
 		for _, guarded := range guardedFiles {
 			if err == nil && guarded.paths.MatchString(file.Path.V) && mode&guarded.mask != 0 {
-				instead := `write mode: "` + guarded.mode + `"`
+				instead := `set mode: "` + guarded.mode + `"`
 				if InSnippet(file.At) {
 					instead = "set its permissions to " + guarded.mode
 				}

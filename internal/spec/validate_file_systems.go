@@ -19,9 +19,9 @@ func mountOptionMistake(text string) (what, instead string) {
 	switch {
 	case secretOption.MatchString(text):
 		return "everybody on the machine could read this password in /etc/fstab",
-			`write it into a file with mode: "0600" under files, and name that with credentials=PATH, or secretfile=PATH for Ceph`
+			`put it in a file with mode: "0600" under files, and pass that with credentials=PATH, or secretfile=PATH for Ceph`
 	case !fstabWord.MatchString(text) || strings.Contains(text, ","):
-		return fmt.Sprintf("%.70q is not an option of mount", text), "write one option per entry, such as noatime"
+		return fmt.Sprintf("%.70q is not a mount option", text), "use one option per entry, such as noatime"
 	}
 	return "", ""
 }
@@ -30,7 +30,7 @@ func mountOptionMistake(text string) (what, instead string) {
 func ruleDevicePattern(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
 		if strings.HasPrefix(f.Device.V, "/dev/") && strings.ContainsAny(f.Device.V, "*?") {
-			v.programErrorf(f.Device.At, `write its whole name, or a diskSelector such as {model: "Samsung*"} in its place`,
+			v.programErrorf(f.Device.At, `use its full name, or replace it with a diskSelector such as {model: "Samsung*"}`,
 				"a device cannot have a wildcard")
 		}
 	}
@@ -45,11 +45,11 @@ func ruleFormatsDevice(v *validator, s Scope) {
 	for _, f := range s.System.Mounts.Items {
 		if f.Format.V && f.Device.Set && !v.failed[f.Device.Path] && !strings.HasPrefix(f.Device.V, "/dev/") {
 			v.errorf(f.Device.At,
-				"write a device such as /dev/disk/by-id/virtio-data; if the file system exists already, leave format out",
+				"use a device such as /dev/disk/by-id/virtio-data; if the file system already exists, remove format",
 				"%s is not a device that can be formatted", f.Device.V)
 		}
 		if f.Format.V && countedDisk.MatchString(f.Device.V) {
-			v.warnf(f.Device.At, "write its name below /dev/disk/by-id or /dev/disk/by-path",
+			v.warnf(f.Device.At, "use its name in /dev/disk/by-id or /dev/disk/by-path",
 				"%s can be another disk at each boot, so the wrong one may be formatted or mounted", f.Device.V)
 		}
 	}

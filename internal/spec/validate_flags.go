@@ -70,7 +70,7 @@ func ruleFlagName(v *validator, t Target) {
 		if !flagName.MatchString(meant) {
 			meant = "the name alone"
 		}
-		v.errorf(arg.At, cmp.Or(reserved()[program+"/"+meant], "write "+meant),
+		v.errorf(arg.At, cmp.Or(reserved()[program+"/"+meant], "use "+meant),
 			"flags are named in lower case with single dashes, with none in front and without =")
 	}
 }
@@ -134,9 +134,9 @@ func ruleFlagKnown(v *validator, t Target) {
 		switch {
 		case ours:
 		case meant != "":
-			instead = "write " + meant
+			instead = "use " + meant
 		default:
-			instead = "leave it out"
+			instead = "remove it"
 		}
 		v.tableErrorf(arg.At, instead, "%s %s, and does not start with it", program, what)
 	}
@@ -149,13 +149,13 @@ func ruleFlagValue(v *validator, t Target) {
 		switch value := arg.Value; {
 		case program == "kubelet":
 			if strings.ContainsAny(value.V, " \t\"'\\`$#") {
-				v.programErrorf(value.At, "write it without spaces, quotes and backslashes, or use kubelet.config",
+				v.programErrorf(value.At, "remove the spaces, quotes and backslashes, or use kubelet.config",
 					"the kubelet's environment file cannot hold the value of %s", arg.Key)
 			}
 		case strings.HasPrefix(value.V, "--"):
-			v.programErrorf(value.At, "write the value alone", "the value of %s starts like a flag", arg.Key)
+			v.programErrorf(value.At, "use only the value", "the value of %s starts like a flag", arg.Key)
 		case strings.Contains(value.V, "$("), strings.Contains(value.V, "$$"):
-			v.programErrorf(value.At, "write it without $( and $$",
+			v.programErrorf(value.At, "remove $( and $$",
 				"the kubelet would expand the value of %s when it starts the pod", arg.Key)
 		}
 	}
@@ -166,7 +166,7 @@ var flagValues = map[string]struct {
 	instead string
 	read    func(text string) error
 }{
-	"map": {"write pairs with commas between them, such as cpu=500m,memory=1Gi", func(text string) error {
+	"map": {"use comma-separated pairs, such as cpu=500m,memory=1Gi", func(text string) error {
 		for pair := range strings.SplitSeq(text, ",") {
 			if text != "" && !strings.ContainsAny(pair, "=<") {
 				return strconv.ErrSyntax
@@ -174,13 +174,13 @@ var flagValues = map[string]struct {
 		}
 		return nil
 	}},
-	"boolean": {`write "true" or "false"`, func(text string) error { _, err := strconv.ParseBool(text); return err }},
-	"integer": {`write a whole number in quotes, such as "10"`, func(text string) error {
+	"boolean": {`use "true" or "false"`, func(text string) error { _, err := strconv.ParseBool(text); return err }},
+	"integer": {`use a whole number in quotes, such as "10"`, func(text string) error {
 		_, err := strconv.ParseInt(text, 0, 64)
 		return err
 	}},
-	"number": {`write a number in quotes, such as "0.5"`, func(text string) error { _, err := strconv.ParseFloat(text, 64); return err }},
-	"duration": {"write a duration in hours, minutes and seconds, such as 48h or 1m30s", func(text string) error {
+	"number": {`use a number in quotes, such as "0.5"`, func(text string) error { _, err := strconv.ParseFloat(text, 64); return err }},
+	"duration": {"use a duration in hours, minutes and seconds, such as 48h or 1m30s", func(text string) error {
 		_, err := time.ParseDuration(text)
 		return err
 	}},
@@ -212,7 +212,7 @@ func ruleServerAPIs(v *validator) {
 	config, _ := args.Get("runtime-config")
 	words := strings.Split(strings.ReplaceAll(config.V, " ", ""), ",")
 	if len(words) == 1 && words[0] == "api/all=false" {
-		v.programErrorf(config.At, "leave it out", "kube-apiserver does not start without any API")
+		v.programErrorf(config.At, "remove it", "kube-apiserver does not start without any API")
 	}
 	fairness, _ := args.Get("enable-priority-and-fairness")
 	if gates := gatesOf(args); !v.versionKnown || switchedOff(fairness) || gates["APIPriorityAndFairness"] == "false" {
@@ -224,8 +224,8 @@ func ruleServerAPIs(v *validator) {
 		}
 		if slices.Contains(words, api+"=false") {
 			v.programErrorf(config.At,
-				"write "+v.version.FairnessAPIs()[0]+`=true into it as well, or enable-priority-and-fairness: "false"`,
-				"kube-apiserver does not start: its priority and fairness needs an API that %s=false switches off", api)
+				"add "+v.version.FairnessAPIs()[0]+`=true to it, or set enable-priority-and-fairness: "false"`,
+				"kube-apiserver does not start: its priority and fairness needs an API that %s=false disables", api)
 			return
 		}
 	}
@@ -236,23 +236,23 @@ func ruleServerAPIs(v *validator) {
 func ruleComponentFlagNeeded(v *validator) {
 	k := v.Spec.Kubernetes
 	if tokens, _ := k.APIServer.ExtraArgs.Get("enable-bootstrap-token-auth"); switchedOff(tokens) {
-		v.programErrorf(tokens.At, "leave it out", "no machine can join without bootstrap tokens")
+		v.programErrorf(tokens.At, "remove it", "no machine can join without bootstrap tokens")
 	}
 	if modes, set := k.APIServer.ExtraArgs.Get("authorization-mode"); set && !letsNodesJoin(textsOf(modes.V)) {
-		v.programErrorf(modes.At, `write "Node,RBAC", or leave it out`,
+		v.programErrorf(modes.At, `use "Node,RBAC", or remove it`,
 			"no node can join: kube-apiserver needs both Node and RBAC for that")
 	}
 	if on, _ := k.APIServer.ExtraArgs.Get("enable-admission-plugins"); slices.Contains(textsOf(on.V), "AlwaysDeny") {
-		v.programErrorf(on.At, "leave AlwaysDeny out", "kube-apiserver would refuse every request to create something")
+		v.programErrorf(on.At, "remove AlwaysDeny", "kube-apiserver would refuse every request to create something")
 	}
 	if off, _ := k.APIServer.ExtraArgs.Get("disable-admission-plugins"); slices.Contains(textsOf(off.V), "ServiceAccount") {
-		v.programErrorf(off.At, "leave ServiceAccount out", "pods would get no token, so kube-proxy and the CNI plugin never start")
+		v.programErrorf(off.At, "remove ServiceAccount", "pods would get no token, so kube-proxy and the CNI plugin never start")
 	}
 	if privileged, _ := k.APIServer.ExtraArgs.Get("allow-privileged"); switchedOff(privileged) && k.Proxy.Mode.V != "none" {
-		v.programErrorf(privileged.At, "leave it out", "kube-apiserver would refuse the pods of kube-proxy")
+		v.programErrorf(privileged.At, "remove it", "kube-apiserver would refuse the pods of kube-proxy")
 	}
 	if networks, _ := k.ControllerManager.ExtraArgs.Get("allocate-node-cidrs"); switchedOff(networks) && v.Spec.CNI.UsesFlannel() {
-		v.programErrorf(networks.At, "leave it out, or choose another CNI plugin under cni",
+		v.programErrorf(networks.At, "remove it, or choose another CNI plugin under cni",
 			"flannel needs a network for each node, and kube-controller-manager would not give it one")
 	}
 }
@@ -285,9 +285,10 @@ func ruleFlagCertificate(v *validator) {
 			}
 			instead := leaveOut
 			if strings.HasPrefix(arg.Key, "tls-") {
-				instead += ", and write tls-sni-cert-key: CERTIFICATE,KEY for a certificate of your own"
+				instead += ", and set tls-sni-cert-key: CERTIFICATE,KEY for your own certificate"
 			}
-			v.warnf(arg.At, instead, "the cluster does not come up: kubeadm makes %s, and all that has to fit it, at the first boot", name)
+			v.warnf(arg.At, instead, "the cluster does not come up: kubeadm generates %s, and everything that depends on it, at the first "+
+				"boot", name)
 		}
 	}
 }
@@ -313,7 +314,7 @@ func ruleControllerNeeded(v *validator) { // Source: IsControllerEnabled in k8s.
 			return slices.Contains(list, sign+names[0]) || slices.Contains(list, sign+names[1])
 		}
 		if set && !has("") && (has("-") || !slices.Contains(list, "*")) {
-			v.programErrorf(flag.At, `write "*" for all controllers, and -NAME only for those that the cluster does not need`,
+			v.programErrorf(flag.At, `use "*" for all controllers, and -NAME only for those that the cluster does not need`,
 				"no machine joins, or no pod starts, without the controller %s", names[0])
 		}
 	}
@@ -332,10 +333,10 @@ func ruleAnonymousAuth(v *validator) {
 	if !switchedOff(anonymous) || v.patchesPods() {
 		return
 	}
-	instead := "leave it out"
+	instead := "remove it"
 	if v.versionKnown && v.version.AnonymousConditions() {
-		instead += ", and write anonymous: {enabled: true, conditions: [{path: /livez}, {path: /readyz}, {path: /healthz}]} " +
-			"into the file of the flag authentication-config"
+		instead += ", and add anonymous: {enabled: true, conditions: [{path: /livez}, {path: /readyz}, {path: /healthz}]} to the file of " +
+			"the flag authentication-config"
 	}
 	v.warnf(anonymous.At, instead, "the kubelet asks for kube-apiserver's health without credentials: it gets the answer 401 and "+
 		"restarts kube-apiserver again and again, so kubeadm init fails")

@@ -127,12 +127,12 @@ var kubeletAmounts = []struct {
 	what, instead       string
 }{
 	{[]string{"kubeReserved", "systemReserved"}, []string{"cpu", "memory", "ephemeral-storage", "pid"}, kube.IsQuantity,
-		"a quantity", "write it like 500m for CPU and 512Mi for memory"},
+		"a quantity", "use a value such as 500m for CPU and 512Mi for memory"},
 	{[]string{"evictionHard", "evictionSoft", "evictionMinimumReclaim"}, []string{"memory.available", "nodefs.available",
 		"nodefs.inodesFree", "imagefs.available", "imagefs.inodesFree", "containerfs.available", "containerfs.inodesFree",
 		"allocatableMemory.available", "pid.available"},
 		func(amount string) bool { return kube.IsQuantity(amount) || percentage.MatchString(amount) },
-		"a quantity or a percentage", "write it like 200Mi or 10%"},
+		"a quantity or a percentage", "use a value such as 200Mi or 10%"},
 }
 
 // Rule: The kubelet can reserve the resources in kubeReserved and systemReserved, and watches those with an eviction threshold. Each has a
@@ -160,7 +160,7 @@ func ruleEvictionGrace(v *validator, t Target) {
 	periods, _ := v.KubeletSetting(t, "evictionSoftGracePeriod").V.(map[string]any)
 	for signal, threshold := range InOrder(soft.V) {
 		if threshold != nil && periods[signal] == nil {
-			v.programErrorf(placeIn(soft, signal), fmt.Sprintf("write evictionSoftGracePeriod: {%s: 1m30s} as well", signal),
+			v.programErrorf(placeIn(soft, signal), fmt.Sprintf("set evictionSoftGracePeriod: {%s: 1m30s} as well", signal),
 				"the kubelet does not start: %s has no grace period", signal)
 		}
 	}
@@ -183,7 +183,7 @@ func ruleKubeletFile(v *validator, t Target) {
 
 func (v *validator) checkKubeletFile(t Target, at At, file string) {
 	if !v.hasFile(t, file) {
-		v.warnf(at, "leave it out, or write the file under files, unless the image has it", "the kubelet of %s starts no pods without %s",
+		v.warnf(at, "remove it, or add the file under files, unless the image has it", "the kubelet of %s starts no pods without %s",
 			t.Name.V, file)
 	}
 }
@@ -215,10 +215,10 @@ func ruleKubeletHealth(v *validator, t Target) {
 		return setting.V != nil && v.versionKnown && (setting.Keys == nil || !v.version.ReadsHealthzPort())
 	}
 	if number, whole := port.V.(int64); whole && number != 10248 && elsewhere(port) {
-		v.programErrorf(port.At, "leave it out", "kubeadm asks for the kubelet's health at port 10248, and fails on %s", t.Name.V)
+		v.programErrorf(port.At, "remove it", "kubeadm asks for the kubelet's health at port 10248, and fails on %s", t.Name.V)
 	}
 	if at, err := netip.ParseAddr(address.Text()); err == nil && !at.IsLoopback() && !at.IsUnspecified() && elsewhere(address) {
-		v.programErrorf(address.At, "leave it out", "kubeadm asks for the kubelet's health at localhost, and fails on %s", t.Name.V)
+		v.programErrorf(address.At, "remove it", "kubeadm asks for the kubelet's health at localhost, and fails on %s", t.Name.V)
 	}
 }
 
@@ -231,7 +231,7 @@ func ruleKubeletAddress(v *validator, t Target) {
 	}
 	for _, node := range v.Spec.Nodes.Items {
 		if node.Address.V.Parsed == listen {
-			v.programErrorf(setting.At, "leave it out", "the kubelet of %s does not start: %s is the address of %s",
+			v.programErrorf(setting.At, "remove it", "the kubelet of %s does not start: %s is the address of %s",
 				t.Name.V, setting.V, node.Name.V)
 			return
 		}
@@ -249,11 +249,12 @@ func ruleKubeletRunsControlPlane(v *validator, t Target) {
 	}
 	pods, register := v.KubeletSetting(t, "staticPodPath"), v.KubeletSetting(t, "registerNode")
 	if folder, _ := pods.V.(string); folder != "" && path.Clean(folder) != manifestsDir {
-		v.programErrorf(pods.At, "leave it out, and write your own pods as files below "+manifestsDir,
+		v.programErrorf(pods.At, "remove it, and add your own static pods as files in "+manifestsDir,
 			"the kubelet would not start the control plane, whose pods are in %s", manifestsDir)
 	}
 	if register.V == false {
-		v.programErrorf(register.At, "leave it out", "a control plane that is no node does not come up: kubeadm waits for its Node object")
+		v.programErrorf(register.At, "remove it", "a control plane does not come up unless it registers as a node: kubeadm waits for its "+
+			"Node object")
 	}
 }
 
@@ -271,7 +272,7 @@ func ruleClusterDNS(v *validator, t Target) {
 	for _, address := range textsOf(setting.V) {
 		named := func(f File) bool { return strings.Contains(v.contentsOf(f), address) }
 		if a, _ := netip.ParseAddr(address); a != own && !a.IsLinkLocalUnicast() && !slices.ContainsFunc(t.AllFiles(), named) {
-			v.warnf(setting.At, "leave it out, or name the manifest of what answers there",
+			v.warnf(setting.At, "remove it, or add the manifest of the DNS server at that address",
 				"pods on %s would ask %s for names, and the cluster's DNS is at %s", t.Name.V, address, own)
 		}
 	}

@@ -50,7 +50,7 @@ var kubeletFieldsElsewhere = sync.OnceValue(func() map[string]string {
 	for _, f := range settingFields() {
 		for _, spelling := range f.owns {
 			if key, inside := strings.CutPrefix(spelling, "KubeletConfiguration."); inside {
-				all[key] = "write " + f.path
+				all[key] = "use " + f.path
 			}
 		}
 	}
@@ -77,7 +77,7 @@ func ruleKubeletConfigOwned(v *validator, s Scope) {
 func ruleKubeletSocket(v *validator, t Target) {
 	setting := v.KubeletSetting(t, "containerRuntimeEndpoint")
 	if socket, _ := setting.V.(string); socket != "" && !v.isSocketOf(t, socket) {
-		v.programErrorf(setting.At, "leave it out, or write it as kubernetes.criSocket",
+		v.programErrorf(setting.At, "remove it, or move it to kubernetes.criSocket",
 			"the container runtime of %s is not at this socket", t.Name.V)
 	}
 }
@@ -97,7 +97,7 @@ func (v *validator) isSocketOf(t Target, socket string) bool {
 // Rule: A machine that keeps its swap has no failSwapOn: true, with which its kubelet does not start.
 func ruleKubeletSwap(v *validator, t Target) {
 	if setting := v.KubeletSetting(t, "failSwapOn"); setting.V == true && t.System.Swap.V == "keep" {
-		v.programErrorf(setting.At, "leave it out, or write system: {swap: disabled}", "%s keeps its swap, and its kubelet would not start",
+		v.programErrorf(setting.At, "remove it, or set system: {swap: disabled}", "%s keeps its swap, and its kubelet would not start",
 			t.Name.V)
 	}
 }
@@ -143,7 +143,7 @@ func ruleKubeletTwice(v *validator, t Target) {
 		}
 	}
 	if taints, _ := fields["registerWithTaints"].([]any); len(taints) > 0 && t.Taints.Set {
-		v.errorf(kubelet.Config.Place("registerWithTaints"), "write all of them under taints", "%s has taints as well, on line %d",
+		v.errorf(kubelet.Config.Place("registerWithTaints"), "list all of them under taints", "%s has taints as well, on line %d",
 			t.Name.V, t.Taints.Line)
 	}
 }

@@ -67,7 +67,7 @@ func ruleReservedMemory(v *validator, t Target) { // Source: validateReservedMem
 		}
 	}
 	if math.Abs(given-needed) >= 1 { // bytes
-		v.programErrorf(setting.At, fmt.Sprintf("write %vMi in all: kubeReserved, systemReserved and evictionHard (100Mi by default) "+
+		v.programErrorf(setting.At, fmt.Sprintf("reserve %vMi in total: kubeReserved, systemReserved and evictionHard (100Mi by default) "+
 			"together", needed/(1<<20)), "the kubelet of %s does not start: reservedMemory has %vMi of memory in all",
 			t.Name.V, given/(1<<20))
 	}
@@ -83,6 +83,6 @@ func rulePodsEnforced(v *validator, t Target) {
 		return v.KubeletSetting(t, name+"ReservedCgroup").Text() != "" // rulePair reports a reservation without its cgroup
 	})
 	if reserves && !slices.Contains(list, "pods") {
-		v.warnf(setting.At, "add pods to it", "this list replaces the default [pods], so pods can take the memory that is reserved")
+		v.warnf(setting.At, "add pods to it", "this list replaces the default [pods], so pods can use the reserved memory")
 	}
 }

@@ -21,7 +21,7 @@ func ruleIdle(v *validator) {
 		v.noticeLost(wide.System.FirewallPorts, narrow.System.FirewallPorts, strings.ToLower)
 		for _, at := range decode.Idle(wide, narrow) {
 			if !v.unreadBelow(at.Path) {
-				v.warnf(at, "leave it out, and write the others only at the roles and nodes that need them",
+				v.warnf(at, "remove it, and set the others only for the roles and nodes that need them",
 					"an empty value removes nothing: what is set for more machines still holds here")
 			}
 		}

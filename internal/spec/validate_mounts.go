@@ -67,13 +67,13 @@ func ruleVolume(v *validator) {
 			switch {
 			case v.someUnknownKey(volume): // rulePatchFields reports it
 			case name == "" || from == "" || to == "":
-				refuse("it needs name, hostPath and mountPath", "write all three")
+				refuse("it needs name, hostPath and mountPath", "set all three")
 			case what != "":
 				refuse(what, instead)
 			case slices.Contains(names, name):
-				refuse("another one is called "+name, "give each volume a name of its own")
+				refuse("another one is called "+name, "give each volume a unique name")
 			case slices.Contains(strings.Split(from, "/"), ".."):
-				refuse("its hostPath has ..", "write "+path.Clean(from))
+				refuse("its hostPath has ..", "use "+path.Clean(from))
 			case kind != "" && !slices.Contains(volumeTypes, kind):
 				refuse("there is no pathType "+kind, v.oneOf(kind, volumeTypes))
 			}

@@ -28,9 +28,9 @@ func ruleNetworkOfCloud(v *validator, t Target) {
 	switch {
 	case t.Node == nil || !t.Network.Known() || v.profile(t).Format.V != "cloud-init":
 	case Platforms[t.Platform.V].onlyUserData:
-		v.errorf(t.Network.At, "leave it out, or write it only for machines that are elsewhere", lost, t.Platform.V, t.Name.V)
+		v.errorf(t.Network.At, "remove it, or set it only for machines on other platforms", lost, t.Platform.V, t.Name.V)
 	case t.Platform.V == "openstack" && v.Spec.Rendezvous.Delivery.V != "media":
-		v.warnf(t.Network.At, "leave it out, unless machines boot from their seed.iso", lost, t.Platform.V, t.Name.V)
+		v.warnf(t.Network.At, "remove it, unless machines boot from their seed.iso", lost, t.Platform.V, t.Name.V)
 	}
 }
 
@@ -76,7 +76,7 @@ func ruleInterfaceInBond(v *validator, t Target) {
 	if scopeRank(block) > scopeRank(name.Path) {
 		name.At = At{Path: block + ".interface"}
 	}
-	v.errorf(name.At, "write interface: "+bond.Key, "%s belongs to the bond %s, which has the node's address", name.V, bond.Key)
+	v.errorf(name.At, "set interface: "+bond.Key, "%s belongs to the bond %s, which has the node's address", name.V, bond.Key)
 }
 
 // Rule: ethernets does not have the card of network.interface, whose settings are in network itself. A card that a bond joins has no
@@ -86,10 +86,10 @@ func ruleCardInBond(v *validator, t Target) {
 		switch card := entry.Value; {
 		case t.Node == nil:
 		case entry.Key == t.Network.Card():
-			v.errorf(entry.At, "write its settings in network itself, and its hardware address as the node's mac",
+			v.errorf(entry.At, "put its settings directly in network, and its MAC address in the node's mac",
 				"%s is the NIC of network.interface", entry.Key)
 		case t.bondOf(entry.Key).Known() && (card.DHCP4.V || len(card.Addresses.Items) > 0 || len(card.Routes.Items) > 0):
-			v.errorf(entry.At, "write addresses and routes at the bond, and no dhcp4", "the bond %s joins %s", t.bondOf(entry.Key).Key,
+			v.errorf(entry.At, "move addresses and routes to the bond, and remove dhcp4", "the bond %s joins %s", t.bondOf(entry.Key).Key,
 				entry.Key)
 		}
 	}
@@ -122,14 +122,14 @@ func ruleLinkDefined(v *validator, t Target) {
 	for _, vlan := range n.VLANs.Entries {
 		link := vlan.Value.Link
 		if _, isVLAN := n.VLANs.Get(link.V); isVLAN {
-			v.errorf(link.At, "write the name of a NIC or of a bond", "muster makes no VLAN on a VLAN, and %s is one", link.V)
+			v.errorf(link.At, "use the name of a NIC or a bond", "Muster does not support a VLAN on a VLAN, and %s is one", link.V)
 		}
 		v.checkDefined(t, link)
 	}
 	for _, bond := range n.Bonds.Entries {
 		for _, member := range bond.Value.Interfaces.Items {
 			if virtualName.MatchString(member.V) {
-				v.errorf(member.At, "write the names of NICs, such as ens33", "%s is not a NIC, and %s joins only NICs", member.V,
+				v.errorf(member.At, "use the names of NICs, such as ens33", "%s is not a NIC, and %s joins only NICs", member.V,
 					bond.Key)
 			} else if _, card := n.Ethernets.Get(member.V); !card && member.Set {
 				v.checkCard(t, member)
@@ -161,15 +161,15 @@ func (v *validator) checkDefined(t Target, name Value[string]) {
 	switch on := vlanName.FindStringSubmatch(name.V); {
 	case !name.Set || isBond || isVLAN:
 	case bondName.MatchString(name.V):
-		v.errorf(name.At, "write "+name.V+": {interfaces: [ens33, ens34], parameters: {mode: active-backup}} in network.bonds, with its "+
+		v.errorf(name.At, "add "+name.V+": {interfaces: [ens33, ens34], parameters: {mode: active-backup}} to network.bonds, with its "+
 			"own NICs", "%s has no bond %s", t.Name.V, name.V)
 	case on != nil:
-		v.errorf(name.At, fmt.Sprintf("write %s: {id: %s, link: %s} in network.vlans", name.V, on[2], on[1]), "%s has no VLAN %s",
+		v.errorf(name.At, fmt.Sprintf("add %s: {id: %s, link: %s} to network.vlans", name.V, on[2], on[1]), "%s has no VLAN %s",
 			t.Name.V, name.V)
 	case t.Node.MAC.Set && name.V == t.Network.Card(): // the card of this address gets the name
 	case virtualName.MatchString(name.V):
-		v.errorf(name.At, "write the name of a NIC, such as enp1s0, or of an entry of network.vlans or network.bonds; muster makes no "+
-			"bridges", "%s is not a NIC, and nothing makes it on %s", name.V, t.Name.V)
+		v.errorf(name.At, "use the name of a NIC, such as enp1s0, or of an entry of network.vlans or network.bonds; Muster does not "+
+			"create bridges", "%s is not a NIC, and nothing creates it on %s", name.V, t.Name.V)
 	default:
 		v.checkCard(t, name)
 	}
@@ -194,8 +194,8 @@ func (v *validator) checkCard(t Target, name Value[string]) {
 func ruleLACPRate(v *validator, t Target) {
 	for _, bond := range t.Network.Bonds.Entries {
 		if p := bond.Value.Parameters; p.LACPRate.V == "fast" && p.Mode.Set && p.Mode.V != "802.3ad" {
-			v.warnf(p.LACPRate.At, "leave it out, or write mode: 802.3ad if the switch has LACP", "the mode %s has no LACP, and "+
-				"NetworkManager makes no bond with this setting", p.Mode.V)
+			v.warnf(p.LACPRate.At, "remove it, or set mode: 802.3ad if the switch has LACP", "the mode %s has no LACP, and NetworkManager "+
+				"rejects a bond with this setting", p.Mode.V)
 		}
 	}
 }
@@ -205,7 +205,7 @@ func ruleLinkName(v *validator, s Scope) {
 	seen := map[string]string{}
 	for _, link := range allLinks(s.Network)[1:] {
 		if seen[link.name] != "" {
-			v.errorf(link.At, "write another name", "%s has the name %s already", seen[link.name], link.name)
+			v.errorf(link.At, "choose another name", "%s has the name %s already", seen[link.name], link.name)
 		}
 		seen[link.name] = link.kind
 	}
@@ -266,7 +266,7 @@ func ruleBondMembers(v *validator, s Scope) {
 // fetch their packages by name (a warning).
 func ruleNameserverAnswers(v *validator, s Scope) {
 	n := v.Spec.Kubernetes.Networking
-	const instead = "write the network's own server, as resolvectl or nmcli shows it on a machine there"
+	const instead = "use the network's own DNS server, as resolvectl or nmcli shows it on a machine there"
 	for _, server := range s.Network.Nameservers.Items {
 		switch address, _ := netip.ParseAddr(server.V); {
 		case !address.IsValid():
@@ -274,7 +274,7 @@ func ruleNameserverAnswers(v *validator, s Scope) {
 			v.warnf(server.At, instead, "with %s a machine asks itself, and no DNS server runs there", address)
 		case n.ServiceSubnet.V.Parsed.Contains(address), n.PodSubnet.V.Parsed.Contains(address),
 			n.ServiceSubnet.V.IPv6.Contains(address), n.PodSubnet.V.IPv6.Contains(address):
-			v.warnf(server.At, instead+", or write other networks under kubernetes.networking",
+			v.warnf(server.At, instead+", or set other networks under kubernetes.networking",
 				"%s is in the cluster's own networks, where only the cluster answers", address)
 		}
 	}
@@ -311,15 +311,15 @@ func ruleNodeMask(v *validator) {
 		v.errorf(flag.At, "keep "+right+" alone", "kube-controller-manager does not start with %s together",
 			strings.Join(nodeMaskFlags, " and "))
 	case whole && v.DualStack():
-		v.errorf(flag.At, "write "+nodeMaskFlags[1], "kube-controller-manager does not start with %s when podSubnet has IPv6", flag.Key)
+		v.errorf(flag.At, "use "+nodeMaskFlags[1], "kube-controller-manager does not start with %s when podSubnet has IPv6", flag.Key)
 	case length < 1 || length > 32:
-		v.errorf(flag.Value.At, `write a number such as "24"`, "%.40q is not a prefix length", flag.Value.V)
+		v.errorf(flag.Value.At, `use a number such as "24"`, "%.40q is not a prefix length", flag.Value.V)
 	case !v.versionKnown || flag.Key == right:
 	case flag.Key == nodeMaskFlags[1]:
-		v.errorf(flag.At, "write "+right, "kube-controller-manager of %s accepts %s only with dual-stack", v.version, flag.Key)
+		v.errorf(flag.At, "use "+right, "kube-controller-manager of %s accepts %s only with dual-stack", v.version, flag.Key)
 	case subnet.Bits() > defaultNodeMask:
-		v.errorf(flag.At, "write "+right, "kubeadm of %s ignores %s, and takes no podSubnet smaller than a /%d without "+
-			"the other flag", v.version, flag.Key, defaultNodeMask)
+		v.errorf(flag.At, "use "+right, "kubeadm of %s ignores %s, and accepts no podSubnet smaller than a /%d without the other "+
+			"flag", v.version, flag.Key, defaultNodeMask)
 	}
 }
 
@@ -375,11 +375,11 @@ func ruleNetworksApart(v *validator) {
 // reportOverlap reports two networks that overlap. If one of them is a default, it reports the other one.
 func (v *validator) reportOverlap(inner, other block) {
 	if !inner.Known() && other.Known() {
-		v.errorf(other.At, "write another network here, or set "+inner.Path, "%s %s overlaps with the default %s %s", other.name,
+		v.errorf(other.At, "use another network here, or set "+inner.Path, "%s %s overlaps with the default %s %s", other.name,
 			other.prefix, inner.name, inner.prefix)
 		return
 	}
-	v.errorf(inner.At, "write a private network that nothing else uses", "%s overlaps with %s %s", inner.prefix, other.name, other.prefix)
+	v.errorf(inner.At, "use a private network that is not in use", "%s overlaps with %s %s", inner.prefix, other.name, other.prefix)
 }
 
 // nodeNetworks returns the networks of the nodes' addresses. For a node with DHCP it returns the address alone.
@@ -425,14 +425,14 @@ func rulePodSubnetSize(v *validator) {
 		return
 	}
 	if subnet.V.Parsed.Bits() > defaultNodeMask && v.versionKnown && v.version.Between(21, 22) && (!set || gate.V) {
-		v.errorf(subnet.At, fmt.Sprintf("write a network of at least a /%d", defaultNodeMask),
-			"kubeadm of %s takes no podSubnet as small as %s", v.version, subnet.V.Parsed)
+		v.errorf(subnet.At, fmt.Sprintf("use a network of at least a /%d", defaultNodeMask),
+			"kubeadm of %s accepts no podSubnet as small as %s", v.version, subnet.V.Parsed)
 	}
 	v.checkParts(subnet.V.Parsed, length, v.version.NodeMaskFlag())
 	switch flag, _ := v.Spec.Kubernetes.ControllerManager.ExtraArgs.Get(nodeMaskFlag6); {
 	case !v.DualStack():
 	case v.IPv6NodeMask() < 1 || v.IPv6NodeMask() > 128:
-		v.errorf(flag.At, `write a number such as "64"`, "%.40q is not a prefix length", flag.V)
+		v.errorf(flag.At, `use a number such as "64"`, "%.40q is not a prefix length", flag.V)
 	default:
 		v.checkParts(subnet.V.IPv6, v.IPv6NodeMask(), nodeMaskFlag6)
 	}
@@ -443,10 +443,10 @@ func (v *validator) checkParts(network netip.Prefix, length int, flag string) {
 	at, nodes := v.Spec.Kubernetes.Networking.PodSubnet.At, v.mostNodes()
 	switch span, needed := length-network.Bits(), bits.Len(uint(max(nodes, 1)-1)); { // the bits that number the parts, and the nodes
 	case span > widestSpan:
-		v.errorf(at, fmt.Sprintf("write a network of at most a /%d", length-widestSpan),
+		v.errorf(at, fmt.Sprintf("use a network of at most a /%d", length-widestSpan),
 			"%s has more than 65536 parts of a /%d, one for each node", network, length)
 	case span < needed:
-		v.errorf(at, fmt.Sprintf("write a network of at least a /%d, or smaller parts with %s in controllerManager.extraArgs",
+		v.errorf(at, fmt.Sprintf("use a network of at least a /%d, or smaller node subnets with %s in controllerManager.extraArgs",
 			length-needed, flag), "each node needs a /%d: %s is too small, because the cluster may have %d nodes", length, network, nodes)
 	}
 }

@@ -62,9 +62,9 @@ func ruleObjectKind(v *validator) {
 		if !v.versionKnown || always || (known && config.V != "") || !kube.OwnGroup(o.api) {
 			continue
 		}
-		instead := "correct the kind, or take a release of the manifest that is for Kubernetes " + v.version.MinorNumber()
+		instead := "correct the kind, or use a release of the manifest for Kubernetes " + v.version.MinorNumber()
 		if other := v.version.APIsOf(o.kind); len(other) > 0 {
-			instead = "write the object as one of " + other[0] + ", or take a release of the manifest that does"
+			instead = "change the object to one of " + other[0] + ", or use a release of the manifest that does"
 		}
 		v.problems.Add(problem.Problem{File: Beside(v.problems.File, o.manifest.V), At: o.At, Instead: instead,
 			Severity: v.tableSeverity(), Accept: o.manifest.Path,

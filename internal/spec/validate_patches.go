@@ -39,15 +39,15 @@ func rulePatchKind(v *validator, s Scope) {
 	for _, patch := range s.Kubernetes.Patches.Entries {
 		switch {
 		case patch.Key == "InitConfiguration" && v.workersOnly(s):
-			v.errorf(patch.At, "write JoinConfiguration, or leave it out", "a worker never runs kubeadm init")
+			v.errorf(patch.At, "use JoinConfiguration, or remove it", "a worker never runs kubeadm init")
 		case slices.Contains(kinds, patch.Key):
 		case patch.Key == "KubeletConfiguration":
-			v.errorf(patch.At, "write kubelet: {config: ...} here, or the patch under spec.kubernetes.patches",
+			v.errorf(patch.At, "use kubelet: {config: ...} here, or move the patch to spec.kubernetes.patches",
 				"kubeadm gives all machines the same KubeletConfiguration")
 		case slices.Contains(patchKinds, patch.Key):
-			v.errorf(patch.At, "write it under spec.kubernetes.patches", "%s holds for the whole cluster", patch.Key)
+			v.errorf(patch.At, "move it to spec.kubernetes.patches", "%s applies to the whole cluster", patch.Key)
 		default:
-			v.errorf(patch.At, v.oneOf(patch.Key, kinds), "muster writes no document of kind %q", patch.Key)
+			v.errorf(patch.At, v.oneOf(patch.Key, kinds), "Muster generates no configuration of kind %q", patch.Key)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func rulePatchKind(v *validator, s Scope) {
 func ruleProxyConfigOnce(v *validator, s Scope) {
 	config := v.Spec.Kubernetes.Proxy.Config
 	if patch := s.Kubernetes.Patches.Place("KubeProxyConfiguration"); config.Set && patch.Known() && patch != config.At {
-		v.errorf(patch, "write all of it under kubernetes.proxy.config", "proxy.config on line %d is a patch of the same document",
+		v.errorf(patch, "move all of it to kubernetes.proxy.config", "proxy.config on line %d patches the same configuration",
 			config.Line)
 	}
 }
@@ -74,7 +74,7 @@ func rulePatchReserved(v *validator, s Scope) {
 			case len(reached) == len(path):
 				v.errorf(at, instead, "a patch may not set %s of %s", inside, kind)
 			default:
-				v.errorf(at, "write keys below it, or leave it out", "a patch may not remove %s of %s, which has %s",
+				v.errorf(at, "add keys under it, or remove it", "a patch may not remove %s of %s, which has %s",
 					strings.Join(reached, "."), kind, inside)
 			}
 		}
@@ -244,7 +244,7 @@ func (v *validator) checkFields(part Free, document string) {
 
 // movedFields are keys that a newer API has in another document, with the advice for each.
 var movedFields = map[string]string{
-	"v1beta4/ClusterConfiguration.apiServer.timeoutForControlPlane": "write InitConfiguration: {timeouts: " +
+	"v1beta4/ClusterConfiguration.apiServer.timeoutForControlPlane": "set InitConfiguration: {timeouts: " +
 		"{controlPlaneComponentHealthCheck: 4m}} under patches",
 }
 
@@ -259,7 +259,7 @@ func (v *validator) reportField(at At, key, document string) {
 	where := "in Kubernetes " + v.version.MinorNumber()
 	kind, _, _ := strings.Cut(inside, ".")
 	if !v.version.KnowsFields() {
-		where, instead = "in the versions that this muster knows", instead+" (unless "+v.version.MinorNumber()+" has it)"
+		where, instead = "in the versions that this gen supports", instead+" (unless "+v.version.MinorNumber()+" has it)"
 	} else if slices.Contains(patchKinds, kind) {
 		where += ", so it has no effect"
 	}
@@ -298,8 +298,8 @@ func ofKind(value any, kind string) bool {
 
 // fieldKinds has, for each type of field, what messages call it and the advice for a wrong value.
 var fieldKinds = map[string]struct{ noun, instead string }{
-	"text": {"a string", "write one value, in quotes"}, "boolean": {"true or false", "write one of the two, without quotes"},
-	"integer": {"a whole number", "write digits alone, without quotes"}, "number": {"a number", "write it without quotes and unit"},
-	"duration": {"a duration", "write it with its unit, such as 10s"}, "list": {"a list", "write [...] around what is here"},
-	"map": {"a mapping", "write keys with their values"}, "mapping": {"a mapping", "write the keys that differ"},
+	"text": {"a string", "use a single value, in quotes"}, "boolean": {"true or false", "use one of the two, without quotes"},
+	"integer": {"a whole number", "use only digits, without quotes"}, "number": {"a number", "remove the quotes and the unit"},
+	"duration": {"a duration", "add its unit, as in 10s"}, "list": {"a list", "put the value in [...]"},
+	"map": {"a mapping", "use keys with values"}, "mapping": {"a mapping", "set the keys that you want to change"},
 }

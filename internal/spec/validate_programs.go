@@ -138,7 +138,7 @@ func (v *validator) checkLimit(s settings, limit kube.Limit, setting Free) {
 			if setting.Keys == nil { // a flag sets it
 				write = "feature-gates: " + limit.Gate + "=true"
 			}
-			v.tableErrorf(setting.At, "leave it out, or write "+write+" as well",
+			v.tableErrorf(setting.At, "remove it, or set "+write+" as well",
 				"%s of %s does not start with %s: the feature gate %s is off", s.program, v.version, key, limit.Gate)
 		}
 	}
@@ -213,11 +213,11 @@ func (v *validator) checkGates(at At, program string, gates, others map[string]s
 		if near == "" || kube.HadGate(name) {
 			gone = append(gone, fmt.Sprintf("%.70s", name))
 		} else {
-			instead = append(instead, fmt.Sprintf("write %s in place of %.70s", near, name))
+			instead = append(instead, fmt.Sprintf("use %s instead of %.70s", near, name))
 		}
 	}
 	if len(gone) > 0 {
-		instead = append(instead, "leave out "+strings.Join(gone, ", "))
+		instead = append(instead, "remove "+strings.Join(gone, ", "))
 	}
 	if len(instead) > 0 {
 		v.programErrorf(at, strings.Join(instead, ", "),
@@ -229,10 +229,10 @@ func (v *validator) checkGates(at At, program string, gates, others map[string]s
 		gate, _ := v.version.Gate(name)
 		switch {
 		case err != nil:
-			v.programErrorf(at, "write "+name+"=true or "+name+"=false",
+			v.programErrorf(at, "use "+name+"=true or "+name+"=false",
 				"%s does not start: the feature gate %s is neither true nor false", program, name)
 		case gate.Locked && gate.On != on:
-			v.programErrorf(at, "leave out "+name,
+			v.programErrorf(at, "remove "+name,
 				"%s of %s does not start: the feature gate %s is always %t", program, v.version, name, gate.On)
 		}
 	}

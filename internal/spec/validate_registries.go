@@ -22,7 +22,7 @@ func ruleRegistryName(v *validator, s Scope) {
 		if r.Key == AllRegistries {
 			for _, at := range []At{r.Value.CA.At, r.Value.Insecure.At, r.Value.Username.At.Or(r.Value.Password.At)} {
 				if at.Known() {
-					v.errorf(at, "write it under the name of the mirror, or of the registry that it is for", `"*" has only mirrors`)
+					v.errorf(at, "move it under the name of the mirror, or of the registry that it is for", `"*" has only mirrors`)
 				}
 			}
 			continue
@@ -48,12 +48,12 @@ func registryMistake(text string) (what, instead string) {
 	_, port, _ := strings.Cut(text[strings.LastIndex(text, "]")+1:], ":")
 	switch {
 	case strings.Contains(text, "@"):
-		return "the name of a registry has no user or password", "write username and password below its name under registries"
+		return "the name of a registry has no user or password", "set username and password under its name in registries"
 	case slices.Contains([]string{"mirrors", "config", "configs"}, text): // as k3s and Talos have them
-		return "the names of registries belong here", "write for example registries: {docker.io: {mirrors: [https://mirror.example.com]}}"
+		return "the names of registries belong here", "use, for example, registries: {docker.io: {mirrors: [https://mirror.example.com]}}"
 	case !registryName.MatchString(text) || (port != "" && !validPort(port)) || len(text) > maxSubdomain:
 		return "this is not the name of a registry",
-			"write HOST or HOST:PORT, such as registry.example.com:5000: without a scheme or a path, and IPv6 in brackets"
+			"use HOST or HOST:PORT, such as registry.example.com:5000: without a scheme or a path, and IPv6 in brackets"
 	default:
 		return "", ""
 	}
@@ -66,7 +66,7 @@ func ruleMirrorTwice(v *validator, s Scope) {
 		for _, mirror := range r.Value.Mirrors.Items {
 			u := ParseMirror(mirror.V).URL
 			if u.User != nil {
-				v.errorf(mirror.At, "write username and password under registries: {"+RegistryName(u.Host)+": ...}",
+				v.errorf(mirror.At, "set username and password under registries: {"+RegistryName(u.Host)+": ...}",
 					"a mirror's login is at its own name")
 			} else if mirror.Set && seen[u.String()] {
 				v.errorf(mirror.At, "keep one of the two", "this mirror is listed already")
@@ -82,9 +82,9 @@ func rulePasswordText(v *validator, s Scope) {
 		switch password := r.Value.Password.Text; {
 		case !password.Set:
 		case strings.TrimSpace(password.V.Reveal()) == "":
-			v.errorf(password.At, "write a value, or leave the key out", "the password is empty")
+			v.errorf(password.At, "set a value, or remove the key", "the password is empty")
 		case strings.ContainsAny(password.V.Reveal(), "\r\n"):
-			v.errorf(password.At, "write it in quotes, in one line", "a password is one line")
+			v.errorf(password.At, "put it in quotes, on one line", "a password is one line")
 		}
 	}
 }
@@ -99,13 +99,13 @@ func ruleRegistryTwice(v *validator, t Target) {
 		}
 		for runtime, lists := range t.registryLists() {
 			if mirrors := lists.RegistryMirrors; RegistryName(r.Key) == DockerHub && len(mirrors.Items) > 0 && its.Mirrors.Known() {
-				v.errorf(mirrors.At, "write all mirrors under registries, and leave this out",
+				v.errorf(mirrors.At, "move all mirrors to registries, and remove this field",
 					"registries already has the mirrors of %s, and %s.registryMirrors are the same", DockerHub, runtime)
 			}
 			for _, insecure := range lists.InsecureRegistries.Items {
 				if insecure.Set && RegistryName(insecure.V) == RegistryName(r.Key) {
-					v.errorf(insecure.At, "write registries: {"+RegistryName(r.Key)+": {insecure: true}}, and leave this out",
-						"registries already says how to reach %s", insecure.V)
+					v.errorf(insecure.At, "set registries: {"+RegistryName(r.Key)+": {insecure: true}}, and remove this field",
+						"registries already configures %s", insecure.V)
 				}
 			}
 		}
@@ -155,11 +155,11 @@ func ruleRegistryLogin(v *validator, t Target) {
 		switch {
 		case r.Key == AllRegistries:
 		case user.Known() && !password.Known():
-			v.errorf(user.At, "write password: {source: ./FILE} as well", "a login needs a password")
+			v.errorf(user.At, "add password: {source: ./FILE}", "a login needs a password")
 		case password.Known() && !user.Known():
-			v.errorf(password.At, "write username as well; for a token many registries take any name", "a login needs a username")
+			v.errorf(password.At, "add username; with a token, many registries accept any name", "a login needs a username")
 		case strings.Contains(user.V, ":"):
-			v.errorf(user.At, "write the name alone", "a username has no colon, because the password comes after one")
+			v.errorf(user.At, "use only the name", "a username has no colon, because the password comes after one")
 		}
 	}
 }
@@ -173,13 +173,13 @@ func ruleLoginProtected(v *validator, t Target) {
 		listed := func(insecure Value[string]) bool { return RegistryName(insecure.V) == RegistryName(r.Key) }
 		unchecked := r.Value.Insecure.V || slices.ContainsFunc(lists.InsecureRegistries.Items, listed)
 		if r.Key != AllRegistries && r.Value.Username.Set && unchecked {
-			v.warnf(r.Value.Username.At, "write the registry's ca in place of insecure, or take a login that can only pull",
+			v.warnf(r.Value.Username.At, "set the registry's ca instead of insecure, or use a pull-only login",
 				"others in the network can get the password, because the certificate of %s is not checked", r.Key)
 		}
 	}
 	for _, mirror := range mirrors {
 		if name, r, _ := t.RegistryAt(mirror.V); strings.HasPrefix(mirror.V, "http://") && r.Username.Set && !r.Insecure.V {
-			v.warnf(mirror.At, "write https://, or take a login that can only pull", "the password for %s is sent unencrypted", name)
+			v.warnf(mirror.At, "use https://, or a pull-only login", "the password for %s is sent unencrypted", name)
 		}
 	}
 }
@@ -194,19 +194,18 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 		hub := RegistryName(r.Key) == DockerHub
 		for at, set := range map[At]bool{r.Value.CA.At: r.Value.CA.Set, r.Value.Insecure.At: r.Value.Insecure.V} {
 			if runtime == "docker" && hub && set {
-				v.programErrorf(at, "leave it out, and list the CA under trustedCAs",
-					"Docker of %s checks Docker Hub's certificate with the CAs of the system alone", t.Name.V)
+				v.programErrorf(at, "remove it, and list the CA under trustedCAs",
+					"Docker of %s verifies Docker Hub's certificate only with the OS's CAs", t.Name.V)
 			}
 		}
 		for _, mirror := range r.Value.Mirrors.Items {
 			switch {
 			case !mirror.Set:
 			case r.Key == AllRegistries && (runtime == "docker" || runtime == "crio"):
-				v.errorf(r.Value.Mirrors.At, `write the names of the registries in place of "*", or take a profile with containerd`,
+				v.errorf(r.Value.Mirrors.At, `list the registries instead of "*", or use a profile with containerd`,
 					"the runtime of %s has no mirror for all registries", t.Name.V)
 			case runtime == "docker" && !hub:
-				v.errorf(r.Value.Mirrors.At, "leave it out and name the images as the mirror does, or take a profile with "+
-					"containerd or CRI-O",
+				v.errorf(r.Value.Mirrors.At, "remove it and use the mirror's image names, or use a profile with containerd or CRI-O",
 					"Docker of %s has mirrors of docker.io only, and none of %s", t.Name.V, r.Key)
 			default:
 				v.checkMirrorPath(t, mirror)
@@ -219,9 +218,9 @@ func ruleMirrorOfRuntime(v *validator, t Target) {
 		case ParseMirror(mirror.V).Repository != "":
 			v.checkMirrorPath(t, mirror)
 		case runtime == "docker" && v.oldDocker(t):
-			v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host, "Docker before version 24 takes no path in a mirror")
+			v.programErrorf(mirror.At, "use "+u.Scheme+"://"+u.Host, "Docker before version 24 does not support a path in a mirror")
 		case runtime == "crio" && !strings.HasPrefix(u.Path, "/v2/"):
-			v.programErrorf(mirror.At, "write "+u.Scheme+"://"+u.Host+"/v2/..., or the host alone", "CRI-O asks a mirror only below /v2/")
+			v.programErrorf(mirror.At, "use "+u.Scheme+"://"+u.Host+"/v2/..., or the host alone", "CRI-O asks a mirror only below /v2/")
 		}
 	}
 }
@@ -234,20 +233,19 @@ func (v *validator) checkMirrorPath(t Target, text Value[string]) {
 	prefix, beforeV2 := strings.CutSuffix(mirror.URL.Path, "/v2")
 	switch {
 	case runtime == "docker" && prefix != "" && !beforeV2:
-		v.programErrorf(text.At, "write "+host+" if the mirror serves docker.io there, or take a profile with containerd or CRI-O",
+		v.programErrorf(text.At, "use "+host+" if the mirror serves docker.io there, or use a profile with containerd or CRI-O",
 			"Docker of %s asks no project of a mirror", t.Name.V)
 	case runtime == "docker" && prefix != "" && v.oldDocker(t):
-		v.programErrorf(text.At, "write the port or subdomain that the mirror has for this repository, or take a profile with "+
-			"containerd, CRI-O or Docker 24",
+		v.programErrorf(text.At, "use the mirror's port or subdomain for this repository, or a profile with containerd, CRI-O or Docker 24",
 			"Docker %s of %s does not start with a path in a mirror", v.profile(t).RuntimeVersion.V, t.Name.V)
 	case runtime == "crio" && !belowV2:
-		v.programErrorf(text.At, "write the path as in the names of the mirror's own images",
+		v.programErrorf(text.At, "use the path that appears in the mirror's image names",
 			"CRI-O of %s asks a mirror only below /v2/", t.Name.V)
 	case runtime == "crio" && nexusPath.MatchString(mirror.URL.Path):
-		v.warnf(text.At, "switch that on (Nexus 3.83) and write "+host+project+", or write the port of the repository's connector",
+		v.warnf(text.At, "enable that (Nexus 3.83) and use "+host+project+", or use the port of the repository's connector",
 			"CRI-O of %s asks at /v2%s, where Nexus answers only with path-based routing", t.Name.V, project)
 	case harborPage.MatchString(project):
-		v.warnf(text.At, "write "+host+"/PROJECT, with the name of the project", "this is a page of Harbor, which serves no images")
+		v.warnf(text.At, "use "+host+"/PROJECT, with the name of the project", "this is a page of Harbor, which serves no images")
 	}
 }
 

@@ -19,7 +19,7 @@ func ruleInsecureRegistry(v *validator, s Scope) {
 		for _, registry := range lists.InsecureRegistries.Items {
 			what, instead := registryMistake(registry.V)
 			if _, err := netip.ParsePrefix(registry.V); err == nil {
-				what, instead = "only Docker takes a network here", "write each registry as HOST or HOST:PORT"
+				what, instead = "only Docker accepts a network here", "list each registry as HOST or HOST:PORT"
 				if runtime == "docker" {
 					continue
 				}
@@ -43,7 +43,7 @@ func ruleInsecureDockerHub(v *validator, t Target) {
 	for _, r := range []RegistryLists{t.Containerd.RegistryLists, t.CRIO.RegistryLists} {
 		for _, registry := range r.InsecureRegistries.Items {
 			if registry.V == "docker.io" && len(r.RegistryMirrors.Items) > 0 {
-				v.errorf(registry.At, "leave it out; a mirror may have an http URL", "registryMirrors already say how to reach docker.io")
+				v.errorf(registry.At, "remove it; a mirror may have an http URL", "registryMirrors already configures docker.io")
 			}
 		}
 	}
@@ -52,8 +52,8 @@ func ruleInsecureDockerHub(v *validator, t Target) {
 // Rule: images.preload is only for containerd and Docker. CRI-O has no program that loads an archive.
 func rulePreloadOfRuntime(v *validator, t Target) {
 	if preload := t.Images.Preload; len(preload.Items) > 0 && v.profile(t).Runtime.Name.V == "crio" {
-		v.errorf(preload.At, "serve the images from a registry, which kubernetes.imageRepository or a mirror in registries names, "+
-			"or take a profile with containerd", "CRI-O of %s cannot load archives", t.Name.V)
+		v.errorf(preload.At, "serve the images from a registry that is set in kubernetes.imageRepository or as a mirror in registries, "+
+			"or use a profile with containerd", "CRI-O of %s cannot load archives", t.Name.V)
 	}
 }
 
@@ -73,7 +73,7 @@ func ruleRegistryFile(v *validator, t Target) {
 		mirrored := registry == DockerHub && len(t.Containerd.RegistryMirrors.Items) > 0
 		if below && (mirrored || slices.ContainsFunc(t.Containerd.InsecureRegistries.Items, same)) {
 			v.lenient(v.errorf)(file.Path.At, "keep one of the two; a hosts.toml of yours may name mirrors, a CA and skip_verify",
-				"containerd's registryMirrors or insecureRegistries of %s already say how to reach %s", t.Name.V, registry)
+				"containerd's registryMirrors or insecureRegistries of %s already configure %s", t.Name.V, registry)
 		}
 	}
 }
@@ -102,7 +102,7 @@ func ruleRuntimeOfProfile(v *validator, t Target) {
 		At
 	}{{"docker", t.Docker.At}, {"containerd", t.Containerd.At}, {"crio", t.CRIO.At}} {
 		if block.Known() && runtime.Set && runtime.V != block.runtime {
-			v.errorf(block.At, "write "+runtime.V+", or take another profile", "the profile %s of %s uses %s", t.Profile.V, t.Name.V,
+			v.errorf(block.At, "use "+runtime.V+", or use another profile", "the profile %s of %s uses %s", t.Profile.V, t.Name.V,
 				runtime.V)
 		}
 	}

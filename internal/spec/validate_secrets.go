@@ -39,10 +39,10 @@ func (v *validator) checkSecretText(at At, text, withSource string) {
 	text = strings.TrimSpace(text)
 	switch {
 	case variableOfSecret.MatchString(text):
-		v.warnf(at, "put the secret into a file that git ignores, and write "+withSource,
+		v.warnf(at, "put the secret into a file that git ignores, and use "+withSource,
 			"this looks like a variable, and gen replaces none: machines get these very characters")
 	case pathOfSecret.MatchString(text):
-		v.warnf(at, "to read the file, write "+withSource, "this looks like a path, and machines get the path itself as the secret")
+		v.warnf(at, "to read the file, use "+withSource, "this looks like a path, and machines get the path itself as the secret")
 	}
 }
 

@@ -24,7 +24,7 @@ func ruleServerListens(v *validator, t Target) {
 	if err != nil || at.IsUnspecified() || !t.IsControlPlane() || v.patchesPods() || (!at.IsLoopback() && (!static || own.Addr() == at)) {
 		return
 	}
-	v.warnf(bind.At, "leave it out", "kubeadm fails on %s: kube-apiserver does not listen at the machine's own address", t.Name.V)
+	v.warnf(bind.At, "remove it", "kubeadm fails on %s: kube-apiserver does not listen at the machine's own address", t.Name.V)
 }
 
 // Rule: The controller manager and the scheduler listen at the port at which the kubelet asks for their health. Otherwise it restarts them
@@ -37,7 +37,7 @@ func ruleProbePort(v *validator) {
 		flag, set := c.args.Get("secure-port")
 		for port, program := range ports {
 			if set && program == c.name && flag.V != strconv.Itoa(port) {
-				v.programErrorf(flag.At, "leave it out", "kubeadm lets the kubelet ask for %s's health at port %d, and %s would be "+
+				v.programErrorf(flag.At, "remove it", "kubeadm lets the kubelet ask for %s's health at port %d, and %s would be "+
 					"restarted again and again", c.name, port, c.name)
 			}
 		}
@@ -65,7 +65,7 @@ func ruleEtcdListens(v *validator, t Target) {
 			itself = itself || address.IsUnspecified() || address.IsLoopback() || read.Hostname() == "localhost"
 			others = others || address.IsUnspecified() || (address.IsValid() && address == own.Addr())
 		}
-		instead := "leave it out, or write https://0.0.0.0:" + port
+		instead := "remove it, or use https://0.0.0.0:" + port
 		switch {
 		case port == "2379" && !itself && !elsewhere:
 			v.programErrorf(listen.At, instead, "kube-apiserver does not reach etcd: it asks at https://127.0.0.1:2379")
@@ -79,7 +79,7 @@ func ruleEtcdListens(v *validator, t Target) {
 // Rule: The kubelet renews its certificate. It ends after a year, and the node then drops out of the cluster (a warning).
 func ruleRotation(v *validator, t Target) {
 	if renews := v.KubeletSetting(t, "rotateCertificates"); renews.V == false {
-		v.warnf(renews.At, "leave it out", "the kubelet's certificate expires after a year, and %s then drops out of the cluster", t.Name.V)
+		v.warnf(renews.At, "remove it", "the kubelet's certificate expires after a year, and %s then drops out of the cluster", t.Name.V)
 	}
 }
 
@@ -97,7 +97,7 @@ func ruleKubeletsSigned(v *validator) {
 		}
 	}
 	if len(unsigned) > 0 {
-		v.warnf(authority.At, "write kubelet: {config: {serverTLSBootstrap: true}} for all machines, or leave this flag out",
+		v.warnf(authority.At, "set kubelet: {config: {serverTLSBootstrap: true}} for all machines, or remove this flag",
 			"kubectl logs and exec fail on %s: a kubelet signs its own serving certificate by default", problem.Names(unsigned))
 	}
 }

@@ -47,9 +47,9 @@ func ruleSnippetFormat(v *validator) {
 		own, others := t.Snippets(v.profile(t).Format.V)
 		for _, s := range others {
 			if !used[s.Path] {
-				v.errorf(s.At, "write a snippet in that format under "+field, "no machine gets this: %s boots with %s", t.Name.V, format)
+				v.errorf(s.At, "add a snippet in that format under "+field, "no machine gets this: %s boots with %s", t.Name.V, format)
 			} else if len(own) == 0 {
-				v.warnf(s.At, "write one under "+field+" too, or move this to the machines that it is for",
+				v.warnf(s.At, "add one under "+field+" too, or move this to the machines that it is for",
 					"%s does not get this, because it boots with %s", t.Name.V, format)
 			}
 		}
@@ -59,7 +59,7 @@ func ruleSnippetFormat(v *validator) {
 // Rule: The text of a snippet is not written in place of its file's name.
 func ruleSnippetText(v *validator, s stringValue) {
 	if InSnippet(s.At) && s.form == "localFile" && strings.Contains(s.text, "\n") {
-		v.errorf(s.At, `write "- text: |", and indent the lines below the word text`, "the name of a file is expected here")
+		v.errorf(s.At, `use "- text: |", and indent the lines below the word text`, "the name of a file is expected here")
 	}
 }
 

@@ -83,9 +83,9 @@ func ruleSourceDigest(v *validator) {
 	for _, s := range v.sources() {
 		switch {
 		case isURL(s.name.V) && !s.sha256.Known():
-			v.errorf(s.name.At, "also write its sha256, which gen pin prints", "a %s from a URL needs its digest", s.what)
+			v.errorf(s.name.At, "add its sha256, which gen pin prints", "a %s from a URL needs its digest", s.what)
 		case s.what == "file" && s.sha256.Set && !s.name.Known():
-			v.errorf(s.sha256.At, "leave it out", "only a source has a digest")
+			v.errorf(s.sha256.At, "remove it", "only a source has a digest")
 		}
 	}
 }
@@ -102,7 +102,7 @@ func ruleSourceRead(v *validator) {
 			continue
 		}
 		if sum := sha256.Sum256(data); s.sha256.Set && hex.EncodeToString(sum[:]) != s.sha256.V {
-			v.errorf(s.sha256.At, "write "+hex.EncodeToString(sum[:])+", if the file is the one you mean", "%s has another digest",
+			v.errorf(s.sha256.At, "use "+hex.EncodeToString(sum[:])+", if the file is the one you mean", "%s has another digest",
 				s.name.V)
 		}
 		switch {
@@ -111,7 +111,7 @@ func ruleSourceRead(v *validator) {
 		case s.what == "chart":
 			v.checkChart(s.name, data)
 		case len(data) == 0:
-			v.warnf(s.name.At, `write contents: "" if you mean an empty file`, "%s is empty", s.name.V)
+			v.warnf(s.name.At, `set contents: "" for an empty file`, "%s is empty", s.name.V)
 		}
 	}
 }
@@ -126,10 +126,10 @@ func (v *validator) readBeside(name Value[string], what string) (data []byte, re
 	if err != nil && !errors.Is(err, ErrWithheld) {
 		instead := "name a file next to the spec"
 		if errors.As(err, new(decode.TooLargeError)) && what == "file" {
-			instead = "let machines fetch it: write its URL as source, and its sha256"
+			instead = "let machines fetch it: set source to its URL, and add its sha256"
 		}
 		if what == "chart" && !strings.Contains(name.V, ".") {
-			instead += ", or also write repo and version"
+			instead += ", or add repo and version"
 		}
 		v.errorf(name.At, instead, "the %s cannot be read: %v", what, err)
 	}
@@ -142,7 +142,7 @@ var ErrWithheld = errors.New("it is secret, and is not read")
 // checkManifest reports a file next to the spec that kubectl could not apply.
 func (v *validator) checkManifest(manifest Value[string], data []byte) {
 	if what := textMistake(data); strings.Contains(what, "UTF-16") || what == onlyReturns {
-		v.errorf(manifest.At, "save it as UTF-8 with Unix line ends", "Kubernetes cannot read the manifest: %s", what)
+		v.errorf(manifest.At, "save it as UTF-8 with Unix line endings", "Kubernetes cannot read the manifest: %s", what)
 		return
 	}
 	if at, what, instead := decode.ManifestMistake(data); what != "" {
@@ -169,13 +169,13 @@ func ChartVersion(data []byte) (string, error) {
 func (v *validator) checkChart(name Value[string], data []byte) {
 	header, err := readChart(data)
 	if err != nil {
-		v.errorf(name.At, "name a file that helm pull or helm package made", "this is not a packed chart: %v", err)
+		v.errorf(name.At, "use a file from helm pull or helm package", "this is not a packaged chart: %v", err)
 	}
 	if header.Type.V == "library" {
 		v.programErrorf(name.At, "name a chart that uses it", "Helm does not install a chart of the type library")
 	}
 	if header.KubeVersion.V != "" && v.versionKnown && !fitsKubernetes(header.KubeVersion.V, v.version) {
-		v.programErrorf(name.At, "take a release of the chart that is for Kubernetes "+v.version.MinorNumber(),
+		v.programErrorf(name.At, "use a release of the chart for Kubernetes "+v.version.MinorNumber(),
 			"Helm does not install it, because it is for Kubernetes %.40s, and the cluster has %s", header.KubeVersion.V, v.version)
 	}
 }

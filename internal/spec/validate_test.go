@@ -357,8 +357,8 @@ func TestEveryEntryHasACase(t *testing.T) {
 			}
 		}
 	}
-	tried(": files below %s are gone", volatileTrees...)
-	tried("the operating system writes %s;", slices.Collect(maps.Keys(ownedPaths))...)
+	tried(": files below %s are lost", volatileTrees...)
+	tried("the OS writes %s;", slices.Collect(maps.Keys(ownedPaths))...)
 	tried(": %s is an account of", systemUsers...)
 	tried("Kubernetes needs %s = 1", slices.Collect(maps.Keys(neededSysctl))...)
 	for spelling := range reserved() {

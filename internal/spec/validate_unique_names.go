@@ -14,9 +14,9 @@ func (o owners) claim(report func(at At, instead, format string, args ...any), a
 	case !taken:
 		o[value] = at.Path
 	case first == at.Path:
-		report(at, "write it at the one node that has it", "several nodes would have the %s %s", what, value)
+		report(at, "set it only for the node that has it", "several nodes would have the %s %s", what, value)
 	default:
-		report(at, "write another "+what, "%s has the %s %s already", first, what, value)
+		report(at, "choose another "+what, "%s has the %s %s already", first, what, value)
 	}
 }
 

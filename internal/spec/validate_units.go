@@ -54,16 +54,16 @@ func ruleUnitEntry(v *validator, s Scope) {
 		name, dropIns := unit.Name.V, len(unit.DropIns.Items)
 		switch {
 		case !unit.Contents.Known() && !unit.Enabled.Known() && !unit.Mask.Known() && !unit.DropIns.Known():
-			v.errorf(below(unit.At, "contents"), "write contents, enabled, mask or dropIns, or leave the unit out",
+			v.errorf(below(unit.At, "contents"), "set contents, enabled, mask or dropIns, or remove the unit",
 				"this entry changes nothing about %s", name)
 		case unit.Mask.V && (unit.Enabled.V || unit.Contents.Set || dropIns > 0):
-			v.errorf(unit.Mask.At, "write mask alone, or leave it out", "a masked unit cannot be started")
+			v.errorf(unit.Mask.At, "set only mask, or remove it", "a masked unit cannot be started")
 		case strings.HasPrefix(name, "muster-") || strings.HasPrefix(name, "muster."):
-			v.errorf(unit.Name.At, "write another name, or commands", "units that start with muster are muster's own")
+			v.errorf(unit.Name.At, "choose another name, or use commands", "units that start with muster are reserved")
 		}
 		for _, dropIn := range unit.DropIns.Items {
 			if strings.Contains(dropIn.Name.V, "muster") {
-				v.errorf(dropIn.Name.At, "write another name", "drop-ins with muster in their name are muster's own")
+				v.errorf(dropIn.Name.At, "choose another name", "drop-ins with muster in their name are reserved")
 			}
 		}
 	}
@@ -76,24 +76,24 @@ func ruleUnitAccepted(v *validator, s Scope) {
 	for _, unit := range s.Units.Items {
 		for _, text := range unit.texts() {
 			if firstSetting.MatchString(text.V) && !v.failed[text.Path] {
-				v.lenient(v.programErrorf)(text.At, "write for example [Service] before it",
+				v.lenient(v.programErrorf)(text.At, "add a section such as [Service] before it",
 					"systemd ignores settings before the first section")
 			}
 		}
 		suffix := path.Ext(unit.Name.V)
 		if own := unitPath[suffix]; own != nil {
 			if its := own.FindStringSubmatch(unit.Contents.V); its != nil && EscapePath(its[1])+suffix != unit.Name.V {
-				v.lenient(v.programErrorf)(unit.Name.At, "write '"+EscapePath(its[1])+suffix+"', in single quotes",
+				v.lenient(v.programErrorf)(unit.Name.At, "use '"+EscapePath(its[1])+suffix+"', in single quotes",
 					"systemd does not accept this name for the unit of %s", its[1])
 			}
 		}
 		if name, kind, template := strings.Cut(unit.Name.V, "@."); unit.Enabled.V && template && unit.DefaultInstance() == "" {
-			v.lenient(v.errorf)(unit.Enabled.At, "name an instance, such as "+name+"@1."+kind+", or write DefaultInstance= in [Install]",
+			v.lenient(v.errorf)(unit.Enabled.At, "name an instance, such as "+name+"@1."+kind+", or set DefaultInstance= in [Install]",
 				"%s is a template and cannot be enabled", unit.Name.V)
 		}
 		if unit.Enabled.V && unit.Contents.Set && !node.Installable(unit.Contents.V) {
 			v.lenient(v.errorf)(unit.Contents.At, "add [Install] with for example WantedBy=multi-user.target",
-				"%s is enabled, and has no [Install] section that says when it starts", unit.Name.V)
+				"%s is enabled, and has no [Install] section that defines when it starts", unit.Name.V)
 		}
 	}
 }

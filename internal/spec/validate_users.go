@@ -35,10 +35,10 @@ func ruleRootUser(v *validator, s Scope) {
 			continue
 		}
 		if user.Groups.Set {
-			v.errorf(user.Groups.At, "leave it out", "root needs no groups")
+			v.errorf(user.Groups.At, "remove it", "root needs no groups")
 		}
 		if user.Sudo.Set {
-			v.errorf(user.Sudo.At, "leave it out", "root needs no sudo rule")
+			v.errorf(user.Sudo.At, "remove it", "root needs no sudo rule")
 		}
 	}
 }
@@ -68,7 +68,7 @@ func rulePasswordHash(v *validator, s Scope) {
 	for _, user := range s.Users.Items {
 		hash := user.PasswordHash
 		if hash.Set && !cryptHash.MatchString(hash.V.Reveal()) {
-			v.errorf(hash.At, "write the output of mkpasswd -m sha-512, in quotes",
+			v.errorf(hash.At, "use the output of mkpasswd -m sha-512, in quotes",
 				"this is not a crypt(3) hash by SHA-256, SHA-512, yescrypt or bcrypt")
 		}
 	}
@@ -86,14 +86,14 @@ func ruleGroupMade(v *validator, t Target) {
 			case !group.Set || there[group.V] || slices.Contains(groups, group.V):
 			case group.V == user.Name.V && v.profile(t).MayHaveGroup(group.V): // the user has no group of their own
 			case group.V == user.Name.V:
-				v.errorf(group.At, "leave it out", "%s is in the group of the same name anyway", group.V)
+				v.errorf(group.At, "remove it", "%s is in the group of the same name anyway", group.V)
 			case later:
-				v.errorf(group.At, "write the user "+group.V+" before "+user.Name.V,
-					"the group %s comes with the user of that name, who is made later", group.V)
+				v.errorf(group.At, "list the user "+group.V+" before "+user.Name.V,
+					"the group %s is created with the user of that name, who comes later", group.V)
 			case v.profile(t).Format.V == "ignition" && !v.maySnippetHave(t, group.V):
-				v.programErrorf(group.At, fmt.Sprintf(`write one of %s, or commands: {before: ["groupadd --force %s; usermod --append `+
+				v.programErrorf(group.At, fmt.Sprintf(`use one of %s, or add commands: {before: ["groupadd --force %s; usermod --append `+
 					`--groups %s %s"]}`, strings.Join(groups, ", "), group.V, group.V, user.Name.V),
-					"%s has no group %s, and Ignition makes none", t.Profile.V, group.V)
+					"%s has no group %s, and Ignition does not create it", t.Profile.V, group.V)
 			}
 		}
 		there[user.Name.V] = true
@@ -133,13 +133,13 @@ func ruleSudo(v *validator, s Scope) {
 		switch sudo := user.Sudo; {
 		case !sudo.Set:
 		case sudoWhose.MatchString(sudo.V):
-			v.errorf(sudo.At, "leave out its first word", "muster puts %s in front of it", user.Name.V)
+			v.errorf(sudo.At, "remove its first word", "Muster puts %s in front of it", user.Name.V)
 		case !sudoRule.MatchString(plainSudo(sudo.V)):
-			v.programErrorf(sudo.At, "write it like ALL=(ALL) NOPASSWD:ALL", "%.70q is not a sudoers rule", sudo.V)
+			v.programErrorf(sudo.At, "use a rule such as ALL=(ALL) NOPASSWD:ALL", "%.70q is not a sudoers rule", sudo.V)
 		default:
 			for _, command := range unreadBySudo(sudo.V) {
-				v.programErrorf(sudo.At, "write it like ALL=(ALL) NOPASSWD:ALL, or with full paths in place of the last ALL, such "+
-					"as /usr/bin/systemctl", "sudo cannot read %.70q", command)
+				v.programErrorf(sudo.At, "use a rule such as ALL=(ALL) NOPASSWD:ALL, or replace the last ALL with full paths, such as "+
+					"/usr/bin/systemctl", "sudo cannot read %.70q", command)
 			}
 		}
 	}
@@ -176,7 +176,7 @@ func ruleSudoersFile(v *validator, s Scope) {
 			}
 			_, rule, _ := strings.Cut(strings.ReplaceAll(line, ", ", ","), " ")
 			if !sudoRule.MatchString(plainSudo(rule)) || len(unreadBySudo(rule)) > 0 {
-				v.warnLine(file, i, "write it like admin ALL=(ALL) NOPASSWD:ALL",
+				v.warnLine(file, i, "use a rule such as admin ALL=(ALL) NOPASSWD:ALL",
 					fmt.Sprintf("sudo skips the line %.70q of %s", line, file.Path.V))
 			}
 		}
@@ -187,7 +187,7 @@ func ruleSudoersFile(v *validator, s Scope) {
 // no regular expression, no digest, no address for a host, and only some options (a warning).
 func ruleSudoRS(v *validator, t Target) {
 	const original = "/usr/bin/sudo.ws"
-	const instead = `write the rule without it, or switch to the original sudo with commands: {before: ["update-alternatives --set sudo ` +
+	const instead = `remove it from the rule, or switch to the original sudo with commands: {before: ["update-alternatives --set sudo ` +
 		original + `"]}`
 	switched := slices.ContainsFunc(t.AllCommands(), func(c Value[string]) bool { return strings.Contains(c.V, original) })
 	if !v.profile(t).SudoRS.V || switched {
@@ -267,8 +267,8 @@ func ruleHashOfSystem(v *validator, t Target) {
 	for _, user := range t.Users.Items {
 		hash := user.Password()
 		if v.profile(t).OldKernel() && (strings.HasPrefix(hash, "$y$") || strings.HasPrefix(hash, "$2")) {
-			v.warnf(user.PasswordHash.At, "write the output of mkpasswd -m sha-512, in quotes",
-				"the system of %s cannot read this kind of hash", t.Name.V)
+			v.warnf(user.PasswordHash.At, "use the output of mkpasswd -m sha-512, in quotes",
+				"the OS of %s does not support this kind of hash", t.Name.V)
 		}
 	}
 }
@@ -279,7 +279,7 @@ func rulePasswordOnly(v *validator, t Target) {
 	for _, user := range t.Users.Items {
 		if user.Password() != "" && !v.failed[user.PasswordHash.Path] && !user.SSHAuthorizedKeys.Known() && user.Name.Set &&
 			user.Name.V != "root" {
-			v.warnf(user.Name.At, `write sshAuthorizedKeys: ["ssh-ed25519 ..."] as well`,
+			v.warnf(user.Name.At, `add sshAuthorizedKeys: ["ssh-ed25519 ..."]`,
 				"%s can log in at the console only: the SSH servers of cloud images accept no passwords", user.Name.V)
 		}
 	}
@@ -289,7 +289,7 @@ func rulePasswordOnly(v *validator, t Target) {
 func ruleKubeconfig(v *validator, s Scope) {
 	for _, user := range s.Users.Items {
 		if user.Kubeconfig.V && v.workersOnly(s) {
-			v.errorf(user.Kubeconfig.At, "write it at a control plane, or under spec.users", "a worker has no admin kubeconfig")
+			v.errorf(user.Kubeconfig.At, "move it to a control plane, or to spec.users", "a worker has no admin kubeconfig")
 		}
 	}
 }
@@ -309,7 +309,7 @@ func (v *validator) workersOnly(s Scope) bool {
 func ruleNobodyLogsIn(v *validator) {
 	unread := func(s Scope) bool { return s.Users.Known() && !s.Users.Set }
 	if len(v.targets) > 0 && !slices.ContainsFunc(v.targets, v.letsIn) && !slices.ContainsFunc(v.scopes, unread) {
-		v.warnf(below(v.Spec.At, "users"), `write users: [{name: admin, sshAuthorizedKeys: ["ssh-ed25519 ..."], sudo: "ALL=(ALL) `+
+		v.warnf(below(v.Spec.At, "users"), `add users: [{name: admin, sshAuthorizedKeys: ["ssh-ed25519 ..."], sudo: "ALL=(ALL) `+
 			`NOPASSWD:ALL", kubeconfig: true}]`, "nobody can log in to any of these machines")
 	}
 }
@@ -334,12 +334,12 @@ func ruleUserNew(v *validator, t Target) {
 	for _, user := range t.Users.Items {
 		name := user.Name
 		if slices.Contains(systemUsers, name.V) {
-			v.programErrorf(name.At, "write another name", "%s is an account of the operating system", name.V)
+			v.programErrorf(name.At, "choose another name", "%s is an account of the operating system", name.V)
 		} else if slices.Contains(groupAccounts, name.V) && slices.Contains(decode.Strings(v.profile(t).Groups), name.V) {
-			v.programErrorf(name.At, "write another name", "%s is a system group of %s, and usually a system account too", name.V,
+			v.programErrorf(name.At, "choose another name", "%s is a system group of %s, and usually a system account too", name.V,
 				t.Profile.V)
 		} else if slices.Contains(usualAccounts, name.V) && !v.profile(t).MayHaveGroup(name.V) && v.logsIn(user) {
-			v.warnf(name.At, "write another name", "many systems have an account %s, which has no shell", name.V)
+			v.warnf(name.At, "choose another name", "many systems have an account %s, which has no shell", name.V)
 		}
 	}
 }
@@ -354,13 +354,13 @@ func ruleSudoPassword(v *validator, t Target) {
 			continue
 		}
 		if user.Sudo.Set && !strings.Contains(user.Sudo.V, "NOPASSWD") {
-			v.warnf(user.Sudo.At, "write NOPASSWD: before the commands, as in ALL=(ALL) NOPASSWD:ALL, or give the user a "+
+			v.warnf(user.Sudo.At, "put NOPASSWD: before the commands, as in ALL=(ALL) NOPASSWD:ALL, or give the user a "+
 				"passwordHash", asks, user.Name.V)
 		}
 		for _, group := range user.Groups.Items {
 			if (group.V == "sudo" || group.V == "wheel") && !own && !user.Sudo.Known() &&
 				v.profile(t).Format.V == "cloud-init" {
-				v.warnf(group.At, "write sudo: ALL=(ALL) NOPASSWD:ALL at the user", asks, user.Name.V)
+				v.warnf(group.At, "set sudo: ALL=(ALL) NOPASSWD:ALL for the user", asks, user.Name.V)
 			}
 		}
 	}
@@ -377,7 +377,7 @@ func ruleUserLogsIn(v *validator) {
 			switch {
 			case v.logsIn(user) || Platforms[t.Platform.V].givesKey || t.ownsSomething(user.Name.V):
 			case user.Name.Set && !someBelow(v.failed, user.Path):
-				v.warnf(user.Name.At, `write sshAuthorizedKeys: ["ssh-ed25519 ..."] or a passwordHash, or leave the user out`,
+				v.warnf(user.Name.At, `add sshAuthorizedKeys: ["ssh-ed25519 ..."] or a passwordHash, or remove the user`,
 					"%s has neither a key nor a password, and cannot log in to %s", user.Name.V, t.Name.V)
 			}
 		}

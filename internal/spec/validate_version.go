@@ -31,9 +31,9 @@ func ruleVersion(v *validator) {
 		case read != kube.Version{}: // the text is a version, but an unknown one
 			instead = writeVersion(profile)
 		case unspelled == nil && profile.Fits(meant) && (len(pinned) == 0 || slices.Contains(pinned, spelled)):
-			instead = "write " + spelled
+			instead = "use " + spelled
 		default:
-			instead = "write it as vMAJOR.MINOR.PATCH, such as " + profile.Kubernetes.Default.V
+			instead = "use vMAJOR.MINOR.PATCH, such as " + profile.Kubernetes.Default.V
 		}
 	}
 	v.errorf(version.At, instead, "%s", what)
@@ -51,8 +51,8 @@ func ruleVersionOfProfile(v *validator, t Target) {
 	}
 	instead := writeVersion(profile)
 	if !v.version.Known() {
-		instead += fmt.Sprintf("; to try this one, write a profile {extends: %s, name: mine, description: my own, "+
-			"kubernetes: {max: %q}}", t.Profile.V, v.version.MinorNumber())
+		instead += fmt.Sprintf("; to try this one, create a profile {extends: %s, name: mine, description: my own, kubernetes: {max: "+
+			"%q}}", t.Profile.V, v.version.MinorNumber())
 	}
 	v.errorf(at, instead, "the profile %s does not fit %s", t.Profile.V, v.version)
 }
@@ -60,9 +60,9 @@ func ruleVersionOfProfile(v *validator, t Target) {
 // writeVersion returns the advice to write a version that fits a profile.
 func writeVersion(p *profiles.Profile) string {
 	if pinned := newestPinned(p); pinned != "" {
-		return "write " + pinned + ", or take another profile"
+		return "use " + pinned + ", or another profile"
 	}
-	return fmt.Sprintf("write a version from v%s to v%s, or take another profile", p.Kubernetes.Min.V, p.Kubernetes.Max.V)
+	return fmt.Sprintf("use a version from v%s to v%s, or another profile", p.Kubernetes.Min.V, p.Kubernetes.Max.V)
 }
 
 // newestPinned lists the newest patch of each minor version whose digests are known. It returns "" for a profile with packages.
@@ -105,7 +105,7 @@ func ruleProgramDigests(v *validator, t Target) {
 		return
 	}
 	if pinned := newestPinned(profile); pinned != "" {
-		ways = append(ways, "write "+pinned)
+		ways = append(ways, "use "+pinned)
 	}
 	if complete {
 		slices.Sort(missing)
@@ -128,7 +128,7 @@ func ruleDigests(v *validator) {
 		}
 		isChart := func(r Release) bool { return r.Chart.V == e.Key && !r.Chart.Known() }
 		if v.versionKnown && !slices.ContainsFunc(v.Spec.CNI.Releases(), isChart) && !slices.ContainsFunc(v.targets, fetches) {
-			v.errorf(e.At, "leave it out, or correct the address", "no machine fetches this binary for %s", v.version)
+			v.errorf(e.At, "remove it, or correct the URL", "no machine fetches this binary for %s", v.version)
 		}
 	}
 }
@@ -157,9 +157,9 @@ func ruleSupported(v *validator) {
 	var instead string
 	switch newest := slices.MinFunc(all, kube.Version.Compare); {
 	case newest.Supported(v.facts.Now):
-		instead = "write " + newest.String() + " for a new cluster; docs/upgrade.md says how to upgrade one that runs"
+		instead = "use " + newest.String() + " for a new cluster; to upgrade a running one, see docs/upgrade.md"
 	case newest.Minor > kube.NewestMinor-supportedMinors: // it had support when this gen was made
-		instead = "look for a newer gen: with this one, the spec's profiles take no version that still gets them"
+		instead = "update gen: with this one, the spec's profiles support no version that still gets them"
 	default:
 		return
 	}

@@ -32,8 +32,8 @@ func ruleVirtualIPMoves(v *validator) {
 	address := v.Spec.Kubernetes.VirtualIP
 	for _, t := range v.targets {
 		if address.Set && t.IsControlPlane() && Platforms[t.Platform.V].onlyUserData {
-			v.errorf(address.At, "put a load balancer of the cloud in front of the control planes, and write controlPlaneEndpoint: "+
-				"ADDRESS in place of virtualIP", "no address moves between machines on %s by itself", t.Platform.V)
+			v.errorf(address.At, "put a cloud load balancer in front of the control planes, and replace virtualIP with "+
+				"controlPlaneEndpoint: ADDRESS", "a virtual IP does not fail over between machines on %s", t.Platform.V)
 		}
 	}
 }
@@ -45,7 +45,7 @@ func ruleVirtualIPFree(v *validator) {
 	if !ip.IsValid() {
 		return
 	}
-	const instead = "write a free address of the control planes' network"
+	const instead = "use a free IP address in the control planes' network"
 	for _, t := range v.targets {
 		switch further := func(p Value[Prefix]) bool { return p.V.Parsed.IsValid() && p.V.Parsed.Addr() == ip }; {
 		case t.Node != nil && t.Node.Address.V.Parsed == ip, slices.ContainsFunc(furtherAddresses(t.Network), further),
@@ -75,10 +75,10 @@ func ruleVirtualIPNetwork(v *validator) {
 		inside := func(p netip.Prefix) bool { return p.Contains(ip) }
 		switch {
 		case !slices.ContainsFunc(t.networksOn(t.Network.Interface.V), inside):
-			v.errorf(address.At, "write a free address of "+own.Masked().String(), "%s is outside the network %s of %s",
+			v.errorf(address.At, "use a free IP address in "+own.Masked().String(), "%s is outside the network %s of %s",
 				ip, own.Masked(), t.Name.V)
 		case isEdge(own, ip):
-			v.errorf(address.At, "write an address inside the network", "%s is the network or broadcast address of %s", ip, own.Masked())
+			v.errorf(address.At, "use an IP address inside the network", "%s is the network or broadcast address of %s", ip, own.Masked())
 		}
 	}
 }
@@ -99,7 +99,7 @@ func ruleVirtualIPEndpoint(v *validator) {
 		}
 	}
 	if other.IsValid() && other != address.V.Parsed {
-		v.errorf(endpoint.At, "leave it out: virtualIP becomes the endpoint", "this leads to %s, and virtualIP is %s", other, address.V)
+		v.errorf(endpoint.At, "remove it: virtualIP becomes the endpoint", "this leads to %s, and virtualIP is %s", other, address.V)
 	}
 }
 
@@ -112,19 +112,19 @@ func ruleVirtualIPListens(v *validator) {
 		return
 	}
 	if port := first.Kubernetes.APIServer.BindPort; endpoint.Known() && port.V != common {
-		v.errorf(endpoint.At, fmt.Sprintf("write %s:%d, or leave it out", host, port.V),
+		v.errorf(endpoint.At, fmt.Sprintf("use %s:%d, or remove it", host, port.V),
 			"API servers listen on port %d, also at virtualIP", port.V)
 		common = port.V
 	}
 	for _, t := range v.targets {
 		if port := t.Kubernetes.APIServer.BindPort; t.IsControlPlane() && port.V != common {
-			v.errorf(port.At, fmt.Sprintf("write %d everywhere", common),
+			v.errorf(port.At, fmt.Sprintf("use %d everywhere", common),
 				"clients find all API servers at virtualIP on one port, %d", common)
 		}
 	}
 	bind, _ := v.Spec.Kubernetes.APIServer.ExtraArgs.Get("bind-address")
 	if bind.Set && bind.V != "0.0.0.0" && bind.V != "::" {
-		v.errorf(bind.At, "leave it out", "the API server would not listen at virtualIP, %s", address.V)
+		v.errorf(bind.At, "remove it", "the API server would not listen at virtualIP, %s", address.V)
 	}
 }
 
@@ -144,14 +144,14 @@ func ruleVirtualIPProgram(v *validator) {
 		}
 		extension := profile.Extension(t.Architecture.V)
 		if extension.URL == "" {
-			v.errorf(address.At, "take another profile for the control planes, or add keepalived in a profile of your own",
+			v.errorf(address.At, "use another profile for the control planes, or add keepalived in a custom profile",
 				"the profile %s has no keepalived for %s", t.Profile.V, t.Architecture.V)
 			return
 		}
 		if _, given := v.Spec.Kubernetes.Digests.Get(extension.URL); !given && extension.Digest == "" {
-			v.errorf(address.At, fmt.Sprintf("run gen pin, which fetches the file, and write what it prints under "+
-				"spec.kubernetes: digests: {%q: DIGEST}; SHA256SUMS in the same folder has it too", extension.URL),
-				"muster does not know the digest of keepalived's system extension for %s", t.Name.V)
+			v.errorf(address.At, fmt.Sprintf("run gen pin, which fetches the file, and add its output under spec.kubernetes: digests: "+
+				"{%q: DIGEST}; SHA256SUMS in the same directory has it too", extension.URL),
+				"Muster does not know the digest of keepalived's system extension for %s", t.Name.V)
 		}
 	}
 }

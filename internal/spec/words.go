@@ -114,23 +114,23 @@ func (t wordTable) add(name, word, answer string) {
 func (t wordTable) addSettings() {
 	elsewhere := kubeletFieldsElsewhere()
 	for _, key := range kube.FieldNames("KubeletConfiguration") {
-		t.add("Kubelet", key, cmp.Or(elsewhere[key], "write config: {"+key+": ...}"))
+		t.add("Kubelet", key, cmp.Or(elsewhere[key], "use config: {"+key+": ...}"))
 		if elsewhere[key] == "" && t.blocks["anywhere"].Meant[key] == "" {
-			t.add("Registration", key, "write kubelet: {config: {"+key+": ...}}")
+			t.add("Registration", key, "use kubelet: {config: {"+key+": ...}}")
 		}
 	}
 	for _, key := range kube.FieldNames("KubeProxyConfiguration") {
-		t.add("Proxy", key, "write proxy: {config: {"+key+": ...}} under spec.kubernetes")
+		t.add("Proxy", key, "use proxy: {config: {"+key+": ...}} under spec.kubernetes")
 	}
 	for _, keys := range DockerKeys {
 		for key := range strings.FieldsSeq(keys) {
-			t.add("Docker", key, "write daemon: {"+key+": ...}")
+			t.add("Docker", key, "use daemon: {"+key+": ...}")
 		}
 	}
 	own := decode.Keys[MachineKubernetes]()
 	for _, key := range decode.Keys[Kubernetes]() {
 		if !slices.Contains(own, key) {
-			t.add("MachineKubernetes!", key, "it holds for the whole cluster; write it under spec.kubernetes")
+			t.add("MachineKubernetes!", key, "it applies to the whole cluster; move it to spec.kubernetes")
 		}
 	}
 	t.addFlags()
@@ -157,18 +157,18 @@ func (t wordTable) addFlags() {
 			if keys[spelling] || t.answered["anywhere "+spelling] || (p.program == "kubelet" && owned[flag] != "") {
 				continue
 			}
-			t.add(p.block, flag, cmp.Or(owned[flag], "write extraArgs: {"+flag+": ...}"))
-			write := "write " + p.key + ": {extraArgs: {" + flag + ": ...}}"
+			t.add(p.block, flag, cmp.Or(owned[flag], "use extraArgs: {"+flag+": ...}"))
+			instead := "use " + p.key + ": {extraArgs: {" + flag + ": ...}}"
 			has := func(program string) bool { return newest.HasFlag(program, flag) }
 			switch {
 			case p.program == "kubelet":
-				t.add("Registration", flag, write)
+				t.add("Registration", flag, instead)
 			case !slices.Contains(controlPlane, p.program):
 			case owned[flag] == "" &&
 				slices.ContainsFunc(controlPlane, func(other string) bool { return other != p.program && has(other) }):
-				t.add("Kubernetes", flag, write+", and the same for the other programs")
+				t.add("Kubernetes", flag, instead+", and the same for the other programs")
 			default:
-				t.add("Kubernetes", flag, cmp.Or(owned[flag], write))
+				t.add("Kubernetes", flag, cmp.Or(owned[flag], instead))
 			}
 		}
 	}

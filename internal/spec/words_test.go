@@ -182,7 +182,8 @@ func writeInto(t *testing.T, base, block, keys string) string {
 var (
 	startsWithKey = regexp.MustCompile(`^[a-zA-Z]+: `)
 	otherBlock    = regexp.MustCompile(`^ under (spec[.a-zA-Z]*)`)
-	blockFirst    = regexp.MustCompile(`^under (spec[.a-zA-Z]*) write `)
+	blockFirst    = regexp.MustCompile(`^under (spec[.a-zA-Z]*) (set|use|add) `)
+	adviceVerb    = regexp.MustCompile(`^(set|use|add) `)
 	foreignBlock  = regexp.MustCompile(`\.(storage|machine|cluster|\w+ConfigSpec|resolv_conf|local|\w+(Registration|Configuration))\b`)
 	placeholder   = regexp.MustCompile(`\.\.\.|\b[A-Z]{4,}\b`)
 )
@@ -194,7 +195,7 @@ func advised(path, advice string) (block, keys string) {
 	if first != nil {
 		advice = strings.TrimPrefix(advice, first[0])
 	}
-	text, _ := strings.CutPrefix(advice, "write ")
+	text := adviceVerb.ReplaceAllString(advice, "")
 	depth := 0
 	end := 1 + strings.IndexFunc(text, func(r rune) bool {
 		depth += strings.Count("{[", string(r)) - strings.Count("}]", string(r))

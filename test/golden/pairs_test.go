@@ -116,7 +116,7 @@ func testPair(t *testing.T, dir string, was, is *generate.Result, random *rand.R
 		ReadFile: is.Input.ReadFile,
 	}
 	explanation, err := explain.Of(input, file.Path, line)
-	if err != nil && strings.HasSuffix(err.Error(), "served over the network are not traced: leave the line out") {
+	if err != nil && strings.HasSuffix(err.Error(), "network boot files are not traced: omit the line number") {
 		explanation, err = explain.Of(input, file.Path, 0)
 	}
 	if err != nil || explain.Print(&shown, explanation, dir) != nil {

@@ -59,7 +59,7 @@ func Print(w io.Writer, problems []Problem, style Style) error {
 // howToAccept returns one line with the entries of check.accept that silence the problems, or "" if none can be silenced.
 func howToAccept(problems []Problem) string {
 	var entries []string
-	format := "gen: to accept a message that does not apply, write its entry under spec: check: {accept: [%s]}"
+	format := "gen: to accept a message that does not apply, add its entry under spec: check: {accept: [%s]}"
 	for _, p := range problems {
 		entry := strconv.Quote(p.Accept)
 		if p.Accept == "" || slices.Contains(entries, entry) {

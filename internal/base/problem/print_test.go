@@ -132,7 +132,7 @@ func TestHowToAcceptIsSaidOnce(t *testing.T) {
 c.yaml: firm
 c.yaml: two
 c.yaml: three
-gen: to accept a message that does not apply, write its entry under spec: check: {accept: ["spec.users", "spec.files[\"/a b\"]"]}
+gen: to accept a message that does not apply, add its entry under spec: check: {accept: ["spec.users", "spec.files[\"/a b\"]"]}
 `
 	if diff := cmp.Diff(want, out.String()); diff != "" {
 		t.Errorf("(-want +got):\n%s", diff)

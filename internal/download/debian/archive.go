@@ -87,11 +87,11 @@ func (a *Archive) release(ctx context.Context, mirror string) ([]byte, error) {
 	address := below(mirror, inRelease)
 	data, err := a.Cache.Index(ctx, address)
 	if errors.Is(err, download.ErrGone) && a.now().After(SupportEnds) {
-		return nil, fmt.Errorf("%w; Debian's support of %s ended on %s, and mirrors drop such a release: "+
-			"look for a newer gen, or write -mirror %s", err, suite, SupportEnds.Format(time.DateOnly), oldReleases)
+		return nil, fmt.Errorf("%w; Debian's support of %s ended on %s, and mirrors drop such releases: update gen, or add -mirror "+
+			"%s", err, suite, SupportEnds.Format(time.DateOnly), oldReleases)
 	}
 	if errors.Is(err, download.ErrGone) {
-		return nil, fmt.Errorf("%w; write -mirror with the URL of a folder that has dists/%s", err, suite)
+		return nil, fmt.Errorf("%w; add -mirror with the URL of a directory that contains dists/%s", err, suite)
 	}
 	if err != nil {
 		return nil, err

@@ -28,9 +28,9 @@ func TestExpiredKey(t *testing.T) {
 
 func TestSuiteThatIsGone(t *testing.T) {
 	for days, want := range map[int]string{
-		-1: "404 Not Found; write -mirror with the URL of a folder that has dists/trixie",
-		1: "ended on 2030-06-30, and mirrors drop such a release: look for a newer gen, " +
-			"or write -mirror https://archive.debian.org/debian",
+		-1: "404 Not Found; add -mirror with the URL of a directory that contains dists/trixie",
+		1: "ended on 2030-06-30, and mirrors drop such releases: update gen, " +
+			"or add -mirror https://archive.debian.org/debian",
 	} {
 		m := mirror(t)
 		delete(m.Files, debiantest.InRelease)

@@ -16,8 +16,8 @@ func TestImagesOfQEMU(t *testing.T) {
 	for _, c := range []struct{ file, create, refusal string }{
 		{"new", "-f qcow2", ""},
 		{"old", "-f qcow2 -o compat=0.10", ""},
-		{"overlay", "-f qcow2 -b new -F qcow2", "rests on another file"},
-		{"external", "-f qcow2 -o data_file=data", "rests on another file"},
+		{"overlay", "-f qcow2 -b new -F qcow2", "has a backing file"},
+		{"external", "-f qcow2 -o data_file=data", "has a backing file"},
 		{"encrypted", "-f qcow2 --object secret,id=s,data=test-only -o encrypt.format=aes,encrypt.key-secret=s", "is encrypted"},
 		{"vmdk", "-f vmdk", "its format is VMDK"},
 		{"vhdx", "-f vhdx", "its format is VHDX"},

@@ -20,7 +20,7 @@ func TestFileThatHasMoved(t *testing.T) {
 	source.URL.V = server.URL + "/kernel"
 	source.Checksums.V = server.URL + "/SUMS"
 	_, _, err := osimage.Fetch(t.Context(), &download.Cache{Folder: t.TempDir()}, source)
-	for _, want := range []string{server.URL + "/SUMS", "404", "write the new URL at pxe.downloads.amd64.kernel"} {
+	for _, want := range []string{server.URL + "/SUMS", "404", "set the new URL at pxe.downloads.amd64.kernel"} {
 		if !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

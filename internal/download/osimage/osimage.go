@@ -62,11 +62,11 @@ func Get(ctx context.Context, cache *download.Cache, p *profiles.Profile, archit
 func official(ctx context.Context, cache *download.Cache, p *profiles.Profile, architecture string) (path, name string, err error) {
 	source, named := p.Image.Sources.Get(architecture)
 	if !named {
-		return "", "", fmt.Errorf("the profile names no image that can be fetched for %s: get the system's cloud image, "+
-			"and name it with -image FILE", architecture)
+		return "", "", fmt.Errorf("the profile has no downloadable image for %s: get the OS's cloud image, and pass it with -image "+
+			"FILE", architecture)
 	}
 	if path, name, err = fetch(ctx, cache.GetOrLast, source); err != nil && ctx.Err() == nil {
-		err = fmt.Errorf("%w; -image FILE takes an image that you have", err)
+		err = fmt.Errorf("%w; use -image FILE for a local image", err)
 	}
 	return path, name, err
 }
@@ -75,7 +75,7 @@ func official(ctx context.Context, cache *download.Cache, p *profiles.Profile, a
 func Fetch(ctx context.Context, cache *download.Cache, s profiles.ImageSource) (path, name string, err error) {
 	path, name, err = fetch(ctx, cache.Get, s)
 	if errors.Is(err, download.ErrGone) {
-		err = fmt.Errorf("%w; if its publisher has moved it, look for a newer gen, or write the new URL at %s in a profile of your own",
+		err = fmt.Errorf("%w; if the image has moved, update gen, or set the new URL at %s in a custom profile",
 			err, s.Path)
 	}
 	return path, name, err
@@ -85,7 +85,7 @@ type getter func(context.Context, download.Source) (path, name string, err error
 
 func fetch(ctx context.Context, get getter, s profiles.ImageSource) (path, name string, err error) {
 	if s.Checksums.V == "" && s.SHA256.V == "" {
-		return "", "", fmt.Errorf("nothing could check %s: write checksums or sha256 at %s of the profile", urltext.Hide(s.URL.V), s.Path)
+		return "", "", fmt.Errorf("cannot verify %s: set checksums or sha256 at %s in the profile", urltext.Hide(s.URL.V), s.Path)
 	}
 	return get(ctx, download.Source{URL: s.URL.V, Checksums: s.Checksums.V, SHA256: s.SHA256.V})
 }
@@ -131,7 +131,7 @@ func (i *Image) inspect(convert string) error {
 		switch {
 		case number.Uint64(head[atBackingFile:]) != 0,
 			number.Uint32(head[atVersion:]) > 2 && number.Uint64(head[atFeatures:])&externalData != 0:
-			return errors.New("it rests on another file; this makes one file of both: " + convert)
+			return errors.New("it has a backing file; to merge both into one file, run: " + convert)
 		case number.Uint32(head[atEncryption:]) != 0:
 			return errors.New("it is encrypted: name an image that is not")
 		case i.Size <= 0:
@@ -146,9 +146,9 @@ func (i *Image) inspect(convert string) error {
 	}
 	switch {
 	case string(head[isoMark:]) == "CD001":
-		return errors.New("this is an ISO: name the system's cloud image, which is a disk with the installed system")
+		return errors.New("this is an ISO: use the OS's cloud image, which is a disk with the OS already installed")
 	case string(head[510:512]) != "\x55\xaa":
-		return errors.New("this is neither qcow2 nor a raw disk with a partition table: name the system's cloud image")
+		return errors.New("this is neither qcow2 nor a raw disk with a partition table: use the OS's cloud image")
 	}
 	i.Format = Raw
 	i.Size, err = file.Seek(0, io.SeekEnd)

@@ -121,7 +121,7 @@ func TestTheImageOfAProfileThatExtendsAnAlias(t *testing.T) {
 		t.Errorf("amd64 has %s: %v", source.URL.V, problems.Sorted())
 	}
 	_, err := Get(t.Context(), &download.Cache{Folder: t.TempDir(), From: t.TempDir()}, p, "arm64", "")
-	if want := "nothing could check https://example.com/own.img: write checksums or sha256 at image.sources.arm64"; err == nil ||
+	if want := "cannot verify https://example.com/own.img: set checksums or sha256 at image.sources.arm64"; err == nil ||
 		!strings.Contains(err.Error(), want) {
 		t.Errorf("the error is %v, want %q", err, want)
 	}

@@ -177,13 +177,13 @@ func (p *Plan) way(m plan.Machine) (profiles.NetBoot, bool) {
 	profile := m.Target.Profile
 	switch {
 	case !boot.Known() && !install.Known():
-		p.errorf(m, profile.At.Or(m.Config.At), "name a profile that does, leave mac out there, or leave pxe out",
-			"profile %s does not say how to boot "+theirs+" over the network", profile.V)
+		p.errorf(m, profile.At.Or(m.Config.At), "use a profile that supports it, remove mac from that node, or remove pxe",
+			"profile %s does not support booting "+theirs+" over the network", profile.V)
 	case installs(m) && !install.Known():
-		p.errorf(m, m.Target.Node.Disk.At, "leave disk out to run the system from the network, or install it otherwise and leave mac out",
+		p.errorf(m, m.Target.Node.Disk.At, "remove disk to run the OS from the network, or install it another way and remove mac",
 			"profile %s installs nothing over the network, and "+theirs+" would need that", profile.V)
 	case !installs(m) && !boot.Known():
-		p.errorf(m, m.Config.At, "write disk: /dev/vda, or leave mac out there",
+		p.errorf(m, m.Config.At, "set disk: /dev/vda, or remove mac from that node",
 			"profile %s only installs over the network, and there is no disk for "+theirs, profile.V)
 	case installs(m) && p.guarded:
 		return install, true
@@ -199,10 +199,10 @@ func (p *Plan) way(m plan.Machine) (profiles.NetBoot, bool) {
 // cloud-init. The interface is in use since the root file system was fetched, so cloud-init (22.4) cannot rename it,
 // and stops if it has to. It also does not fetch network-config with the other documents.
 func (p *Plan) checkMemory(m plan.Machine, doc render.Document) {
-	disk, installable := "write disk: /dev/vda", m.Profile.PXE.Install.Known() && !m.Config.Pool
+	disk, installable := "set disk: /dev/vda", m.Profile.PXE.Install.Known() && !m.Config.Pool
 	if upgrade := m.Target.Packages.Upgrade; upgrade.V {
-		p.errorf(m, upgrade.At, "write upgrade: false there, and serve a current image",
-			"the system of "+theirs+" runs from memory, so each reboot for the updates would lose them")
+		p.errorf(m, upgrade.At, "set upgrade: false there, and serve a current image",
+			"the OS of "+theirs+" runs from memory, so each reboot for the updates would lose them")
 	}
 	if slices.ContainsFunc(doc.Files, func(f render.File) bool { return f.Name == render.NetworkConfig }) {
 		instead := "remove network and create a DHCP reservation"
@@ -218,8 +218,8 @@ func (p *Plan) checkMemory(m plan.Machine, doc render.Document) {
 		instead = disk + ", which the operating system is then installed to"
 	}
 	p.find(m, problem.Problem{Severity: problem.Warning, At: m.Config.At, Instead: instead,
-		Message: "a reboot makes " + theirs + " forget the cluster, since the system runs from memory, and the rendezvous " +
-			"refuses a machine that has joined already"})
+		Message: "a reboot makes " + theirs + " forget the cluster, because the OS runs from memory, and the rendezvous rejects a " +
+			"machine that has already joined"})
 }
 
 // addAssets notes the assets that people have to serve, each once.
@@ -328,7 +328,7 @@ func (w words) fill(field, text string, more ...string) string {
 func (w words) installer(way profiles.NetBoot, doc render.Document) (render.Document, error) {
 	m := w.machine
 	if len(way.Units.Items) == 0 {
-		w.problems.Errorf(m.Target.Profile.At.Or(m.Config.At), "add the unit that installs the system",
+		w.problems.Errorf(m.Target.Profile.At.Or(m.Config.At), "add the unit that installs the OS",
 			"profile %s: pxe.install.units is empty", m.Target.Profile.V)
 		return render.Document{}, nil
 	}
@@ -368,7 +368,7 @@ func (w words) mode(f profiles.File) fs.FileMode {
 	}
 	mode, err := strconv.ParseUint(f.Mode.V, 8, 9)
 	if err != nil {
-		w.problems.Errorf(w.machine.Target.Profile.At.Or(w.machine.Config.At), "write it like \"0755\"",
+		w.problems.Errorf(w.machine.Target.Profile.At.Or(w.machine.Config.At), "use a value such as \"0755\"",
 			"profile %s: pxe.install: %s: %q is not a mode", w.machine.Target.Profile.V, f.Path.V, f.Mode.V)
 	}
 	return fs.FileMode(mode)

@@ -36,7 +36,7 @@ func (s *snippet) readButane(text []byte) {
 		switch {
 		case isEmpty(value):
 		case key.Value == "trees":
-			s.errorf(key, "write each file under storage.files, with contents.local", "gen reads no folders")
+			s.errorf(key, "list each file under storage.files, with contents.local", "gen does not read directories")
 			value.Content = nil
 		case slices.Contains([]string{"disks", "raid", "luks", "filesystems"}, key.Value):
 			s.warnOfDisks(key)
@@ -68,15 +68,15 @@ func (s *snippet) readButane(text []byte) {
 func (s *snippet) checkVariant() bool {
 	variant, version := decode.Child(s.root, "variant"), decode.Child(s.root, "version")
 	own := ignition.Butane{Variant: s.profile.Butane.Variant.V, Version: s.profile.Butane.Version.V}
-	instead := fmt.Sprintf("write variant: %s and version: %s", own.Variant, own.Version)
+	instead := fmt.Sprintf("set variant: %s and version: %s", own.Variant, own.Version)
 	needed := ignition.Butane{Variant: variant.Value, Version: version.Value}.Specification()
 	switch {
 	case !decode.Child(s.root, "ignition", "version").IsZero() && variant.IsZero():
-		s.errorf(s.root, "name the Butane that it was made from", "this is an Ignition config")
+		s.errorf(s.root, "use the Butane config that it was generated from", "this is an Ignition config")
 	case variant.IsZero() || version.IsZero():
 		s.errorf(s.root, instead+"; cloud-config belongs under cloudConfig", "Butane needs a variant and a version")
 	case needed == "":
-		s.errorf(version, instead, "Butane makes no stable Ignition config of this variant and version")
+		s.errorf(version, instead, "Butane generates no stable Ignition config for this variant and version")
 	case variant.Value != own.Variant && needed <= own.Specification(): // fitVersion reports a newer one
 		s.warnf(variant, instead, "this is for another system than the profile %s", s.profile.Name.V)
 	}
@@ -98,7 +98,7 @@ func (s *snippet) fitVersion() {
 			return
 		}
 	}
-	s.warnf(version, fmt.Sprintf("write variant: %s and version: %s", own.Variant, own.Version),
+	s.warnf(version, fmt.Sprintf("set variant: %s and version: %s", own.Variant, own.Version),
 		"this needs Ignition's specification %s, and an image that knows only the profile's %s does not boot", needed, own.Specification())
 }
 
@@ -188,10 +188,10 @@ func (s *snippet) localText(name *yaml.Node) string {
 
 // local reads a file as Butane does if --files-dir is the snippet's folder.
 func (s *snippet) local(name *yaml.Node) []byte {
-	const instead = "name a file in the snippet's folder, or below it"
+	const instead = "use a file in the snippet's directory, or below it"
 	placeholder := []byte("# " + redact.Mark + " " + name.Value + "\n") // with the name, or Butane would see duplicates
 	if !filepath.IsLocal(name.Value) {
-		s.errorf(name, instead, "Butane reads no file outside of its folder")
+		s.errorf(name, instead, "Butane reads no files outside its directory")
 		return placeholder
 	}
 	data, err := s.set.readFile("./" + path.Join(path.Dir(s.Source.V), name.Value))

@@ -38,7 +38,7 @@ var neededModules = map[string][]string{
 	"cloud_final_modules":  {"scripts_user"},
 }
 
-const forReboot = "write packages: {upgrade: true} for updates, or commands: {before: [reboot]}"
+const forReboot = "use packages: {upgrade: true} for updates, or commands: {before: [reboot]}"
 
 func (s *snippet) readCloudConfig() {
 	for _, key := range []string{"variant", "ignition"} {
@@ -78,7 +78,7 @@ func (s *snippet) readCloudConfig() {
 
 func (s *snippet) checkKey(key, value *yaml.Node) {
 	if slices.Contains(cloudinit.SharedLists, key.Value) && value.Kind != yaml.SequenceNode {
-		s.errorf(key, "write each item behind a dash", "a list is expected here, because Muster adds its own items")
+		s.errorf(key, "start each item with a dash", "a list is expected here, because Muster adds its own items")
 		return
 	}
 	switch key.Value {
@@ -91,7 +91,7 @@ func (s *snippet) checkKey(key, value *yaml.Node) {
 		isListed := func(name string) bool { return strings.Contains(listed, name) }
 		lacking := slices.DeleteFunc(slices.Clone(neededModules[key.Value]), isListed)
 		if len(lacking) > 0 {
-			s.programErrorf(key, "leave it out; for work at every boot write units",
+			s.programErrorf(key, "remove it; use units to run something at every boot",
 				"this replaces the image's list, and Muster's first boot needs %s", problem.Names(lacking))
 		}
 	case "power_state":
@@ -103,14 +103,14 @@ func (s *snippet) checkKey(key, value *yaml.Node) {
 			s.programErrorf(key, forReboot, "cloud-init would shut the machine down in the middle of Muster's first boot")
 		}
 	case "autoinstall":
-		s.errorf(key, "take only what is below its user-data; gen serve installs to nodes[].disk", "this is for Ubuntu's installer")
+		s.errorf(key, "keep only the settings under its user-data; gen serve installs to nodes[].disk", "this is for Ubuntu's installer")
 	case "launch-index":
-		s.errorf(key, "write the snippet under one of nodes or pools", "other machines would ignore Muster's user-data too")
+		s.errorf(key, "move the snippet to a single node or pool", "other machines would ignore Muster's user-data too")
 	case "network":
-		s.programErrorf(key, "write the settings as network in the spec", "cloud-init reads no network settings from user-data")
+		s.programErrorf(key, "move the settings to network in the spec", "cloud-init reads no network settings from user-data")
 	case "bootcmd":
-		s.warnf(key, "write units for work at every boot",
-			"this runs only until the machine has joined: Muster then switches cloud-init off")
+		s.warnf(key, "use units to run something at every boot",
+			"this runs only until the machine has joined, because Muster then disables cloud-init")
 	case "disable_ec2_metadata":
 		if isTrue(value) {
 			s.warnf(key, "block the metadata service with a unit",
@@ -120,7 +120,7 @@ func (s *snippet) checkKey(key, value *yaml.Node) {
 		s.warnOfDisks(key)
 	}
 	if !slices.Contains(knownKeys, key.Value) && !slices.Contains(newerKeys, key.Value) {
-		instead := "leave it out, unless the image's cloud-init knows it"
+		instead := "remove it, unless the image's cloud-init supports it"
 		if near := problem.Nearest(key.Value, knownKeys); near != "" {
 			instead = "did you mean " + near + "?"
 		}
@@ -138,7 +138,7 @@ func isTrue(n *yaml.Node) bool {
 func (s *snippet) readFile(entry *yaml.Node) {
 	name := decode.Child(entry, "path")
 	if name.Tag != "!!str" {
-		s.errorf(entry, "write path and content", "this file has no path")
+		s.errorf(entry, "set path and content", "this file has no path")
 		return
 	}
 	s.makes(path.Join("/", name.Value), name)
@@ -188,11 +188,11 @@ func (s *snippet) checkCommand(command *yaml.Node) {
 	isSwitch := command.Style == 0 && (isTrue(command) || isFalse(command))
 	switch line := lineOf(command); {
 	case command.Kind != yaml.SequenceNode && (command.Tag != "!!str" || isSwitch):
-		s.errorf(command, "put the whole command in quotes", "YAML takes this for something else than a text, so no command would run")
+		s.errorf(command, "put the whole command in quotes", "YAML does not parse this as a string, so no command would run")
 	case shutsDown.MatchString(line):
 		s.programErrorf(command, forReboot, "this runs before Muster starts, and so again after each reboot")
 	case needsJoin.MatchString(line):
-		s.warnf(command, "write it under commands.after", "this runs before Muster installs Kubernetes and the container runtime")
+		s.warnf(command, "move it to commands.after", "this runs before Muster installs Kubernetes and the container runtime")
 	case changesDisks.MatchString(line):
 		s.warnOfDisks(command)
 	case seemsToReboot(shellLine(command)):
@@ -207,7 +207,7 @@ func (s *snippet) noteUsers() {
 			names = decode.Child(user, "name")
 		}
 		if !isEmpty(user) && !isEmpty(names) && names.Kind == yaml.ScalarNode && names.Tag != "!!str" {
-			s.errorf(names, "put it in quotes", "YAML takes this name for something else than a text")
+			s.errorf(names, "put it in quotes", "YAML does not parse this name as a string")
 		}
 		for name := range strings.FieldsSeq(strings.ReplaceAll(lineOf(names), ",", " ")) {
 			if name != "default" {

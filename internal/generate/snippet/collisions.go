@@ -91,17 +91,17 @@ func (s *snippet) collides(n *yaml.Node, other spec.At, instead, does string) {
 func fieldFor(m plan.Machine, file string, at spec.At) string {
 	switch {
 	case file == m.Runtime.Config:
-		return "write " + m.Runtime.Field
+		return "use " + m.Runtime.Field
 	case file == plan.SysctlFile:
-		return "write system.sysctl"
+		return "use system.sysctl"
 	case strings.HasPrefix(file, "/etc/modules-load.d/"):
-		return "write system.modules"
+		return "use system.modules"
 	case at.Known():
 		return cmp.Or(spec.OwnedPath(file), keepOne)
 	case strings.HasPrefix(file, node.UnitFolder):
-		return "write a drop-in with a name of its own"
+		return "use a drop-in with another name"
 	}
-	return cmp.Or(spec.OwnedPath(file), "leave it out, or choose another path")
+	return cmp.Or(spec.OwnedPath(file), "remove it, or choose another path")
 }
 
 func (s *snippet) checkPath(m plan.Machine, own map[string]spec.At, p part) {
@@ -112,7 +112,7 @@ func (s *snippet) checkPath(m plan.Machine, own map[string]spec.At, p part) {
 			s.collides(p.at, at, fieldFor(m, file, at), "writes "+file+" too")
 		case strings.HasPrefix(p.name, other+"/") && !slices.Contains(m.Variables()["BINARY_PATHS"], other), // or an archive's folder
 			strings.HasPrefix(other, p.name+"/"):
-			s.collides(p.at, at, "choose another path", "writes "+other+", and one of the two would have to be a folder")
+			s.collides(p.at, at, "choose another path", "writes "+other+", and one of the two would have to be a directory")
 		}
 	}
 	if s.isButane() && ignition.OwnsPath(file) {
@@ -120,9 +120,10 @@ func (s *snippet) checkPath(m plan.Machine, own map[string]spec.At, p part) {
 	}
 	switch {
 	case file == "/etc/cloud/cloud-init.disabled":
-		s.programErrorf(p.at, "leave it out: Muster writes it after the join", "cloud-init would stop before it starts Muster")
+		s.programErrorf(p.at, "remove it: Muster writes it after the join", "cloud-init would stop before it starts Muster")
 	case s.isButane() && m.Config.Network != nil && configuresNIC.MatchString(file):
-		s.warnf(p.at, "write this NIC there too", "%s configures NICs too, and a NIC takes only one file", s.nameOf(m.Target.Network.At))
+		s.warnf(p.at, "configure this NIC there "+
+			"too", "%s configures NICs too, and only one file applies to a NIC", s.nameOf(m.Target.Network.At))
 	}
 }
 
@@ -142,9 +143,9 @@ func (s *snippet) checkUnits(m plan.Machine) {
 			switch isOn := own.Enabled != nil && *own.Enabled; {
 			case own.Name != name.Value, own.Name == m.Runtime.Service, own.Name == "kubelet.service": // package advice checks these two
 			case isOn && isOff, own.Contents != "" && isTrue(mask):
-				s.collides(name, own.At, "write its state under units", "uses "+own.Name)
+				s.collides(name, own.At, "set its state under units", "uses "+own.Name)
 			case own.Mask && isFalse(mask), (own.Mask || own.Enabled != nil) && !isOn && isTrue(enabled):
-				s.collides(name, own.At, "write its state under units", "switches "+own.Name+" off")
+				s.collides(name, own.At, "set its state under units", "switches "+own.Name+" off")
 			}
 		}
 	}
@@ -159,7 +160,8 @@ func (s *snippet) checkArguments(c *spec.Cluster, m plan.Machine) {
 	}
 	n := m.Target.Node
 	if c.Spec.PXE.BaseURL.Set && (n == nil || (n.MAC.Set && !n.Disk.Set)) && !isEmpty(arguments) {
-		s.programErrorf(arguments, "write system.kernelArguments", "%s runs from memory, where Ignition fails for lack of a boot loader",
+		s.programErrorf(arguments, "use system.kernelArguments",
+			"%s runs from memory, where Ignition fails because there is no boot loader",
 			m.Config.Name)
 	}
 }
@@ -175,9 +177,9 @@ func (s *snippet) checkSettings(c *spec.Cluster, m plan.Machine) {
 		case name == "ntp" && t.System.NTP.Known() && !isFalse(decode.Child(value, "enabled")):
 			s.collides(key, t.System.NTP.At, keepOne, "configures the time service too")
 		case name == "swap" && t.System.Swap.V == "disabled" && createsSwap(value):
-			s.collides(key, t.System.Swap.At, "write system: {swap: keep}", "switches swap off")
+			s.collides(key, t.System.Swap.At, "set system: {swap: keep}", "disables swap")
 		case name == "packages" && (c.Spec.AirGapped.Known() || t.System.Proxy.Known() || m.DisablesOtherSources()):
-			s.warnf(key, "write them as packages.extra", "cloud-init installs these before Muster has set up the spec's proxy and mirrors")
+			s.warnf(key, "move them to packages.extra", "cloud-init installs these before Muster has set up the spec's proxy and mirrors")
 		}
 	}
 }

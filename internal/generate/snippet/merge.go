@@ -95,7 +95,7 @@ func (s *snippet) checkUsersOf(earlier []*snippet) {
 	for _, p := range s.parts {
 		for _, other := range earlier {
 			if strings.HasPrefix(p.name, "user:") && slices.ContainsFunc(other.parts, func(o part) bool { return o.name == p.name }) {
-				s.warnf(p.at, "write the user in one snippet", "an earlier snippet has this user too, and cloud-init prefers its settings")
+				s.warnf(p.at, "define the user in one snippet", "an earlier snippet has this user too, and cloud-init prefers its settings")
 			}
 		}
 	}

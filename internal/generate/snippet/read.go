@@ -21,15 +21,15 @@ var otherKinds = []struct {
 	start         *regexp.Regexp
 	what, instead string
 }{
-	{regexp.MustCompile(`^\s*(#!|#cloud-boothook)`), "a script", "write it under files, and run it with commands.before"},
+	{regexp.MustCompile(`^\s*(#!|#cloud-boothook)`), "a script", "add it under files, and run it with commands.before"},
 	{regexp.MustCompile(`(?is)^\s*## *template: *jinja.*\{[{%#]`), "a Jinja template, which cannot be merged",
-		"write the values out, or ask for them in a command: $(cloud-init query v1.region)"},
+		"use literal values, or query them in a command: $(cloud-init query v1.region)"},
 	{regexp.MustCompile(`(?i)^\s*(#include\b|#cloud-config-|Content-Type:|MIME-Version:)`), "user-data of several parts",
-		"list each cloud-config in it as a snippet of its own"},
+		"list each of its cloud-configs as a separate snippet"},
 }
 
-var advice = decode.Advice{Empty: "write keys and values, or leave the snippet out", TooLarge: "let machines fetch large files",
-	Second: "list each document as a snippet of its own", Foreign: "name a file of cloud-config or Butane"}
+var advice = decode.Advice{Empty: "add keys and values, or remove the snippet", TooLarge: "let machines fetch large files",
+	Second: "list each YAML document as a separate snippet", Foreign: "use a cloud-config or Butane file"}
 
 func (set *Set) read(item spec.Snippet, profile *profiles.Profile, hostNameKeys []string) *snippet {
 	s := &snippet{Snippet: item, set: set, profile: profile, paths: map[*yaml.Node]string{}, hostNameKeys: hostNameKeys}
@@ -85,7 +85,7 @@ func (s *snippet) parse(text []byte) *yaml.Node {
 func (s *snippet) notePaths(n *yaml.Node, path string) {
 	s.paths[n] = path
 	if n.Style&yaml.TaggedStyle != 0 && (!knownTag.MatchString(n.Tag) || n.Decode(new(any)) != nil) {
-		s.errorf(n, "write the value itself, in quotes if it begins with !", "machines cannot read this value with its tag")
+		s.errorf(n, "use the plain value, in quotes if it begins with !", "machines cannot read this value with its tag")
 	}
 	for key, value := range decode.Pairs(n) {
 		s.notePaths(key, decode.JoinPath(path, key.Value))
@@ -184,7 +184,7 @@ var changesDisks = regexp.MustCompile(`(?m)^[^#\n]*(\b(mkfs(\.\w+)?|mke2fs|mkswa
 	`luksFormat|zpool create|mdadm (--create|-C)) |\bof=/dev/(disk|[shv]d|xvd|nvme|mmc))`)
 
 func (s *snippet) warnOfDisks(n *yaml.Node) {
-	s.warnf(n, "write system.mounts, which formats only blank disks",
+	s.warnf(n, "use system.mounts, which formats only blank disks",
 		"Muster's guards do not cover what a snippet does to disks: it runs again on a reinstalled machine, and gen serve does not "+
 			"know which disks it uses")
 }

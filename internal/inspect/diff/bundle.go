@@ -30,9 +30,9 @@ func (c change) newScripts() []string {
 	if len(names) == 0 || slices.ContainsFunc(c.before.workers, known) {
 		return nil
 	}
-	return []string{fmt.Sprintf("new machines of %s fetch this gen's scripts from the rendezvous, and wait while all control "+
-		"planes run that of another version; update one first with gen apply, as docs/upgrade.md says under \"Update the "+
-		"rendezvous\", or write rendezvous.filesURL", problem.Names(names))}
+	return []string{fmt.Sprintf("new machines of %s fetch this gen's scripts from the rendezvous, and wait while all control planes run "+
+		"another version; update one first with gen apply (see \"Update the rendezvous\" in docs/upgrade.md), or set "+
+		"rendezvous.filesURL", problem.Names(names))}
 }
 
 // bundleOf returns the digest of the bundle that a machine fetches, or "".

@@ -56,10 +56,10 @@ func lostFile(before, now []plane, need plan.Need, applies bool) string {
 	if need.Flag != "" {
 		use = need.Flag
 	}
-	advice := "keep the file under controlPlane.files, or first take the setting out of the cluster (the ConfigMap kubeadm-config, " +
-		"and the static pods)"
+	advice := "keep the file under controlPlane.files, or first remove the setting from the cluster (the ConfigMap kubeadm-config, and " +
+		"the static pods)"
 	if applies {
-		advice = "run gen apply before one boots, which takes the setting out of the cluster"
+		advice = "run gen apply before one boots, which removes the setting from the cluster"
 	}
 	return fmt.Sprintf("%s is no longer in the boot config of %s, but a running cluster keeps it as %s of %s: the next control "+
 		"plane that joins does not come up; %s", need.Path, now[i].Name, use, need.Component, advice)
@@ -75,8 +75,8 @@ func changedKey(before, now []plane, need plan.Need) string {
 		was, _ := old.Read(need.Path) // what is not known is not compared
 		is, _ := m.Read(need.Path)
 		if len(was) > 0 && len(is) > 0 && !sayTheSame(was, is) {
-			return fmt.Sprintf("%s (%s) changes, but running control planes keep the old one: when another one joins, %s; write the "+
-				"keys as they were, or %s", need.Path, need.Flag, harm, plan.RotateKeys)
+			return fmt.Sprintf("%s (%s) changes, but running control planes keep the old one: when another one joins, %s; restore the "+
+				"previous keys, or %s", need.Path, need.Flag, harm, plan.RotateKeys)
 		}
 	}
 	return ""

@@ -291,7 +291,7 @@ func (c *comparison) onDisk(name string) ([]byte, error) {
 	full := filepath.Join(c.dir, filepath.FromSlash(name))
 	info, err := os.Lstat(full)
 	if err != nil {
-		return nil, fmt.Errorf("the output folder cannot be read: %w", err)
+		return nil, fmt.Errorf("the output directory cannot be read: %w", err)
 	}
 	if !info.Mode().IsRegular() {
 		return nil, errReplaced
@@ -301,7 +301,7 @@ func (c *comparison) onDisk(name string) ([]byte, error) {
 		return nil, errUnreadable
 	}
 	if err != nil {
-		return nil, fmt.Errorf("the output folder cannot be read: %w", err)
+		return nil, fmt.Errorf("the output directory cannot be read: %w", err)
 	}
 	return data, nil
 }
@@ -337,7 +337,7 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 	case layout.IsFetched(f.Path) && f.Change == Removed:
 		f.Note = "leave it on the server: earlier boot configs fetch it"
 	case layout.IsFetched(f.Path):
-		f.Note = "a file that machines fetch by its digest; it is compared in their folders"
+		f.Note = "a file that machines fetch by its digest; it is compared in their directories"
 	case embedded && f.Change == Removed && !c.policy.Reveal && c.planned[machine]:
 		f.withhold(removedNote)
 	case !isText(old) || !isText(wanted):
@@ -416,7 +416,7 @@ func (c *comparison) manifest() {
 		if version(f.Bytes()).SHA256 != c.written[name] {
 			c.report.Files = append(c.report.Files, File{
 				Path: outdir.ManifestName, Change: Changed, Note: "lists another digest than " + name +
-					" has, which was edited by hand to what gen would write",
+					" has, which was manually edited to what gen would write",
 			})
 			return
 		}

@@ -505,9 +505,9 @@ func TestAnotherCluster(t *testing.T) {
 	const three = "    - {name: cp3, role: control-plane, address: 192.168.31.133}\n"
 	dir := written(t)
 	for _, c := range []struct{ planes, founders, warning string }{
-		{two + three + old, "nodes/cp2 nodes/cp3", "if k8s-master cannot be reached at first boot.* write cp2 and cp3 behind " +
+		{two + three + old, "nodes/cp2 nodes/cp3", "if k8s-master cannot be reached at first boot.* list cp2 and cp3 after " +
 			"k8s-master in the spec"},
-		{two + old + three, "nodes/cp2 nodes/cp3", "write cp2 behind k8s-master in the spec"},
+		{two + old + three, "nodes/cp2 nodes/cp3", "list cp2 after k8s-master in the spec"},
 		{old + two + three, "", ""},
 		{two + old, "", ""},
 		{two, "nodes/cp2", "the spec keeps no control plane of the old one"},
@@ -544,12 +544,12 @@ func TestChangedEndpointIsWarnedOf(t *testing.T) {
 		warning string
 	}{
 		{[]string{kubernetes, "kubernetes: {clusterName: prod, "},
-			"^the endpoint was api.k8s.muster:6443 and is api.prod.muster:6443 now.*; write clusterName: k8s and apiServer: " +
+			"^the endpoint was api.k8s.muster:6443 and is api.prod.muster:6443 now.*; set clusterName: k8s and apiServer: " +
 				"{bindPort: 6443}, and neither controlPlaneEndpoint nor virtualIP, in spec.kubernetes"},
 		{[]string{kubernetes, "kubernetes: {controlPlaneEndpoint: k8s.example.com, "},
 			"^the endpoint was api.k8s.muster:6443 and is k8s.example.com:6443 now"},
 		{[]string{nodes, "  rendezvous: {port: 7555}\n  nodes:"},
-			"^the rendezvous' port was 7443 and is 7555 now.*; write rendezvous: {port: 7443}, or change the port in " +
+			"^the rendezvous' port was 7443 and is 7555 now.*; set rendezvous: {port: 7443}, or change the port in " +
 				"/etc/muster/rendezvous/config.json"},
 		{[]string{kubernetes, "kubernetes: {clusterName: prod, dryRun: true, "}, "^dryRun was false and is true now.*$"},
 		{[]string{nodes, "  rendezvous: {port: 7443, raftPort: 7555}\n  nodes:"}, "^the rendezvous' raftPort was 7444.*$"},
@@ -569,7 +569,7 @@ func TestChangedEndpointIsWarnedOf(t *testing.T) {
 		t.Errorf("another clusterName with the same endpoint: %s", got)
 	}
 	if got := strings.Join(compared(t, own, generated(t)).Warnings, "\n"); !strings.Contains(got,
-		"; write controlPlaneEndpoint: \"k8s.example.com:6443\" in spec.kubernetes") {
+		"; set controlPlaneEndpoint: \"k8s.example.com:6443\" in spec.kubernetes") {
 		t.Error(got)
 	}
 }
@@ -587,7 +587,7 @@ func TestUnknownToKeepalived(t *testing.T) {
 	}
 	more := append(moving, master, "    - {name: k8s-master2, role: control-plane, address: 192.168.31.131}\n"+master)
 	got := compared(t, dir, generated(t, more...)).Warnings
-	if len(got) != 1 || !strings.HasPrefix(got[0], "control planes that run do not know k8s-master2, ") {
+	if len(got) != 1 || !strings.HasPrefix(got[0], "the running control planes do not know k8s-master2, ") {
 		t.Errorf("a control plane is added: %q", got)
 	}
 }

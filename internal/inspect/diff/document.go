@@ -29,7 +29,8 @@ func (c *comparison) document(f *File) error {
 	machine, _ := layout.Split(name)
 	switch {
 	case served && (machine == "" || f.Change != Changed || c.isServedCopy(f.Path)):
-		f.Note = "a boot config, or a copy of one, that is served over the network; what it carries is compared in the machine's own folder"
+		f.Note = "a boot config, or a copy of one, that is served over the network; its contents are compared in the machine's own " +
+			"directory"
 		return nil
 	case f.Change != Changed:
 		f.Note = "its files are in " + path.Join(machine, layout.Files)
@@ -51,7 +52,7 @@ func (c *comparison) document(f *File) error {
 		f.onlyForm = reflect.DeepEqual(withoutInstalled(old), withoutInstalled(wanted))
 		v := c.versionsOf(folder, old, wanted)
 		f.Words = append(c.settingLines(v), c.embeddedLines(v)...)
-		f.Note = "the system that installs " + machine + ", whose own boot config is compared in that folder"
+		f.Note = "the live system that installs " + machine + ", whose own boot config is compared in that directory"
 		return nil
 	}
 	f.onlyForm = reflect.DeepEqual(old, wanted)

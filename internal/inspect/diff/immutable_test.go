@@ -69,7 +69,7 @@ func TestWhatARunningClusterCanTake(t *testing.T) {
 		{is: "cni: {flannel: {backend: host-gw}}", warning: "flannel's backend was vxlan and is host-gw now"},
 		{is: version("v1.33.4"), warning: "a downgrade from v1.34.4 to v1.33.4"},
 		{is: version("v1.34.2"), warning: "a downgrade"},
-		{is: version("v1.35.1"), warning: `proxy.mode was ipvs and is nftables now.*; write proxy: \{mode: ipvs\}`},
+		{is: version("v1.35.1"), warning: `proxy.mode was ipvs and is nftables now.*; set proxy: \{mode: ipvs\}`},
 		{is: version("v1.36.1, proxy: {mode: ipvs}"), warning: "was v1.34.4 and is v1.36.1 now, .* upgrade to 1.35 first"},
 		{was: fmt.Sprintf(pool, label+"a"), is: fmt.Sprintf(pool, ""), warning: "pool p still gets the label .*payments.*revoke pools/p"},
 		{was: fmt.Sprintf(pool, label+"a"), is: fmt.Sprintf(pool, label+"b"), warning: "pool p still gets the label"},

@@ -58,8 +58,8 @@ const (
 		"leave its machine alone"
 	gonePool       = "gone from the spec: its machines stay as they are, and its boot config still lets others join until gen revoke FOLDER"
 	goneServed     = "gone from the spec: it need not be served any more"
-	servedPrograms = "serve the binary in it at rendezvous.url before a control plane boots: each takes only the one that " +
-		"its boot config was made with"
+	servedPrograms = "serve the binary in it at rendezvous.url before a control plane boots: each accepts only the binary that its boot " +
+		"config was rendered with"
 	servedFiles = "copy its new files to the server before a machine boots, and delete none there: earlier boot configs fetch them"
 	goneFiles   = "nothing to upload; leave its old files on the server: earlier boot configs fetch them"
 )

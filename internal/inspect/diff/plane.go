@@ -61,7 +61,7 @@ func (c change) readable() (before, now []plane, ok bool) {
 
 // unreadable warns if the settings of the cluster cannot be compared.
 func (c change) unreadable() []string {
-	const unguarded = "%v, so nothing warns of changes that the cluster cannot take; %s"
+	const unguarded = "%v, so there are no warnings about changes that a running cluster does not support; %s"
 	if len(c.before.planes) == 0 {
 		return nil
 	}

@@ -37,16 +37,14 @@ func (c change) dangers() []string {
 		all = append(all, "the new control planes would start "+other)
 	} else if len(gone) > 1 && 2*len(gone) >= len(c.before.planes) {
 		all = append(all, fmt.Sprintf("the spec no longer has %s, which are at least half of the control planes: the cluster loses "+
-			"quorum if their machines go at once; take out one at a time, as docs/nodes.md says under "+
-			"\"Remove a control plane\"", problem.Names(gone)))
+			"quorum if they stop together; remove one at a time (see \"Remove a control plane\" in docs/nodes.md)", problem.Names(gone)))
 	} else if len(gone) == 1 && len(c.before.planes) == 2 {
-		all = append(all, fmt.Sprintf("the spec no longer has %s, which is one of two control planes: the other one loses quorum if "+
-			"that machine goes before it has left etcd; take it out first, as docs/nodes.md says under "+
-			"\"Remove a control plane\"", gone[0]))
+		all = append(all, fmt.Sprintf("the spec no longer has %s, which is one of two control planes: the other one loses quorum if that "+
+			"machine stops before it has left etcd; remove it first (see \"Remove a control plane\" in docs/nodes.md)", gone[0]))
 	}
 	if names := c.unknownToHolders(); len(names) > 0 {
-		all = append(all, fmt.Sprintf("control planes that run do not know %s, so two machines would have the virtual IP at once; "+
-			"gen apply gives them a new keepalived.conf: run it before %s boots, as docs/nodes.md says under \"Add a control plane\"",
+		all = append(all, fmt.Sprintf("the running control planes do not know %s, so two machines would have the virtual IP at once; run "+
+			"gen apply to update keepalived.conf before %s boots (see \"Add a control plane\" in docs/nodes.md)",
 			problem.Names(names), names[0]))
 	}
 	return all
@@ -91,8 +89,7 @@ func (c change) abandoned() bool {
 // knows of none. It waits for an old control plane, unless it is new itself and the new ones alone are a majority.
 func (c change) otherCluster() string {
 	if c.abandoned() {
-		return "a second cluster: the spec keeps no control plane of the old one; write one of them into it again, until a new " +
-			"one has joined"
+		return "a second cluster: the spec keeps no control plane of the old one; keep one of them in the spec until a new one has joined"
 	}
 	var old, added, ahead []string
 	for _, m := range c.now.planes {
@@ -108,7 +105,6 @@ func (c change) otherCluster() string {
 	if len(old) == 0 || len(ahead) == 0 || len(added) <= len(old) {
 		return ""
 	}
-	return fmt.Sprintf("a second cluster if %s cannot be reached at first boot: most control planes of the spec are new, and so "+
-		"is the first; write %s behind %s in the spec",
-		problem.Names(old), problem.Names(ahead), old[0])
+	return fmt.Sprintf("a second cluster if %s cannot be reached at first boot: most control planes of the spec are new, and so is the "+
+		"first; list %s after %s in the spec", problem.Names(old), problem.Names(ahead), old[0])
 }

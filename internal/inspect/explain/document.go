@@ -17,7 +17,7 @@ func (e *explainer) document(name string, data []byte) error {
 	line := e.out.Line
 	switch {
 	case name == layout.Seed && line > 0:
-		return fmt.Errorf("%s is an image and has no lines: explain the files in it, or leave the line out", e.out.File)
+		return fmt.Errorf("%s is an image and has no lines: explain the files in it, or omit the line number", e.out.File)
 	case name == render.MetaData || name == render.NetworkConfig:
 		e.text(data, line)
 	case e.snippetLine(data):

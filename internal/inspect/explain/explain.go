@@ -138,9 +138,9 @@ func (in Input) find(file string) ([]byte, error) {
 		names = append(names, f.Path)
 	}
 	if near := nearest(file, names); near != "" {
-		return nil, fmt.Errorf("the spec makes no file %s, did you mean %s?", file, near)
+		return nil, fmt.Errorf("the spec generates no file %s, did you mean %s?", file, near)
 	}
-	return nil, fmt.Errorf("the spec makes no file %s: name one of the output folder, such as %s", file, names[0])
+	return nil, fmt.Errorf("the spec generates no file %s: specify a file in the output directory, such as %s", file, names[0])
 }
 
 // nearest is the file that was meant: by a typing error, or by its last part alone.
@@ -306,7 +306,7 @@ func (e *explainer) bundled(f node.File, line int) {
 	if len(made) == 0 {
 		return
 	}
-	note := "made from the cluster's secrets"
+	note := "derived from the cluster's secrets"
 	if line == 0 {
 		note += lineText(made)
 	}
@@ -344,7 +344,7 @@ func fileOf(c node.Config, path string) (node.File, bool) {
 // served explains a file that is served to machines. It is no machine's own.
 func (e *explainer) served() error {
 	if e.out.Line > 0 {
-		return fmt.Errorf("%s: lines of what is served over the network are not traced: leave the line out", e.out.File)
+		return fmt.Errorf("%s: lines of network boot files are not traced: omit the line number", e.out.File)
 	}
 	cluster := &spec.Cluster{}
 	decode.Into(cluster, e.Sources[e.Spec], &problem.List{})
@@ -379,8 +379,8 @@ func (e *explainer) exists(v decode.Value[string]) {
 // networkBoot explains a file of the network boot, which is made of the documents and of a few values around them.
 func (e *explainer) networkBoot(cluster *spec.Cluster) {
 	e.out.Notes = append(e.out.Notes,
-		"made for a network boot of spec.pxe.baseURL, the mac and disk of the node, and the pxe block of its profile; the "+
-			"boot configs are those of the machine's own folder")
+		"generated for network boot from spec.pxe.baseURL, the node's mac and disk, and the pxe block of its profile; the boot configs "+
+			"are those in the machine's own directory")
 	base := cluster.Spec.PXE.BaseURL
 	e.out.Values = append(e.out.Values, Value{Kind: FromSpec, Where: e.place(base.At), Value: base.V})
 	for _, m := range e.Machines {

@@ -174,8 +174,8 @@ func (f Files) read(folder string) (map[string]string, error) {
 		}
 		text, writers := decoded(data)
 		if len(writers) > 0 && !slices.ContainsFunc(writers, f.mayBe) {
-			return nil, fmt.Errorf("%s has the golden files of the cluster %s, and this is %s: give each cluster its own -out; "+
-				"if that cluster is no more, remove the folder", folder, writers[0], f.Cluster)
+			return nil, fmt.Errorf("%s has the golden files of the cluster %s, and this is %s: give each cluster its own -out; if that "+
+				"cluster no longer exists, delete the directory", folder, writers[0], f.Cluster)
 		}
 		ours = ours || len(writers) > 0
 		if len(writers) > 0 || f.Texts[name] != "" {
@@ -183,7 +183,7 @@ func (f Files) read(folder string) (map[string]string, error) {
 		}
 	}
 	if !ours && stranger != "" {
-		return nil, fmt.Errorf("%s has other files, such as %s, and none that gen golden wrote: choose a new or empty folder with -out",
+		return nil, fmt.Errorf("%s has other files, such as %s, and none that gen golden wrote: choose a new or empty directory with -out",
 			folder, stranger)
 	}
 	return texts, nil

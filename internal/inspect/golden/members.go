@@ -43,14 +43,14 @@ func (f Files) members(changes []Change, withWorkers bool) (before, now []diff.M
 	for _, c := range changes {
 		old[c.Name] = firstSide(c.Old)
 	}
-	const unguarded = "%w, so nothing warns of changes that the cluster cannot take; %s"
+	const unguarded = "%w, so there are no warnings about changes that a running cluster does not support; %s"
 	now, err = members(f.Texts, withWorkers)
 	if err != nil {
 		return nil, nil, fmt.Errorf(unguarded, err, "this is a bug in gen: please report it")
 	}
 	before, err = members(old, withWorkers)
 	if err != nil {
-		return nil, nil, fmt.Errorf(unguarded, err, "bring the golden files back from git first")
+		return nil, nil, fmt.Errorf(unguarded, err, "restore the golden files from git first")
 	}
 	return before, now, nil
 }

@@ -101,7 +101,7 @@ func (c Checker) unplanned(read *generate.Result) (*machine, error) {
 	targets := read.Cluster.Targets()
 	first := slices.IndexFunc(targets, spec.Target.IsControlPlane)
 	if first < 0 {
-		return nil, errors.New("the spec has no control plane, whose registries say how to reach it")
+		return nil, errors.New("the spec has no control plane, whose registries settings are needed to reach it")
 	}
 	m := (&run{Checker: c, result: read, pins: true}).machine(Boot{Machine: plan.Machine{Target: targets[first]}})
 	m.route = route{hosts: m.route.hosts, ofGen: true}

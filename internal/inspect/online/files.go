@@ -82,7 +82,7 @@ func (m *machine) checkFiles(ctx context.Context) {
 		if err := m.exists(ctx, m.route, address); err != nil {
 			at := m.result.Cluster.Spec.Rendezvous.At.Or(m.profileAt())
 			m.failed(gap{at, likely, urltext.Hide(address),
-				"serve the folder rendezvous/ of gen's output there before the machines boot"}, err)
+				"serve rendezvous/ from the output directory there before the machines boot"}, err)
 			return
 		}
 		m.found(goodFile, address)
@@ -169,7 +169,7 @@ func (m *machine) checkCloudImage(ctx context.Context) {
 		return
 	}
 	if site := m.result.Cluster.Spec.AirGapped; site.Known() {
-		m.cannotCheck(site.At, "the cloud image, because its publisher is outside the air-gapped site")
+		m.cannotCheck(site.At, "the cloud image, because its server is outside the air-gapped site")
 		return
 	}
 	architecture := m.Target.Architecture.V

@@ -120,7 +120,7 @@ func (m *machine) copiesAt(ctx context.Context, address, fingerprint string) (co
 }
 
 // renewKey is the advice for a key that no longer fits.
-const renewKey = "under packages.repositories, write gpgKeys with the URL and fingerprint of the publisher's current key"
+const renewKey = "under packages.repositories, set gpgKeys to the URL and fingerprint of the current upstream key"
 
 func (m *machine) reportKey(f *keyFile) {
 	g := gap{m.placeOf(f.url), fatal, "the key " + urltext.Hide(f.url), renewKey}
@@ -147,7 +147,7 @@ func (m *machine) reportKey(f *keyFile) {
 		g.what = fmt.Sprintf("the key %s expired on %s", f.fingerprint, day(until))
 	}
 	g.what += ", and " + hostOf(f.url) + " has no extended copy"
-	g.instead = "machines fetch the key anew, so ask its publisher to extend it, or copy the extended key to your mirror"
+	g.instead = "each machine downloads the key, so ask upstream to extend it, or copy the extended key to your mirror"
 	m.lacks(g)
 }
 

@@ -296,7 +296,7 @@ func TestPasswordThatIsNotAtHand(t *testing.T) {
 	s := withHarbor(t, publishertest.Registry{})
 	result := s.render(ubuntu, "v1.37.3", harbor)
 	result.FilesWithheld = []string{"./puller.txt"}
-	s.ask(result).are(`warning: .*harbor.example.com \(it was not asked, because ./puller.txt is not at hand`)
+	s.ask(result).are(`warning: .*harbor.example.com \(it was not asked, because ./puller.txt is missing`)
 }
 
 func TestLoginStaysWithItsServer(t *testing.T) {
@@ -398,7 +398,7 @@ func TestFilesThatPeopleUpload(t *testing.T) {
 	s := newSite(t)
 	s.Put("files.example.com/other", nil)
 	result := s.render(ubuntu, "v1.37.3", `  rendezvous: {delivery: url, url: "https://files.example.com/muster/rendezvous-amd64"}`)
-	s.ask(result).are(`^7:\d+: warning: .*rendezvous-amd64: files.example.com does not have it .* serve the folder rendezvous/`)
+	s.ask(result).are(`^7:\d+: warning: .*rendezvous-amd64: files.example.com does not have it .* serve rendezvous/`)
 	s.Put("files.example.com/muster/rendezvous-amd64", publishertest.Large())
 	s.ask(result).are()
 }

@@ -161,7 +161,7 @@ func (c packageCheck) reportSource(s *source, wanted []string) {
 		}
 	}
 	c.lacks(gap{s.at, likely, s.name() + " has none of the machine's packages for " + c.Target.Architecture.V,
-		"its publisher may have moved them: write another source with its name under packages.repositories"})
+		"they may have moved: add a source with the same name under packages.repositories"})
 }
 
 // isVendors reports whether the profile has a source for the sake of its own packages, and not as a part of the system.
@@ -212,7 +212,7 @@ func (c packageCheck) isExpected(written string) bool {
 
 func (c packageCheck) checkPackage(ctx context.Context, written string) {
 	_, hasVersion := c.Profile.Packages.NameOf(written)
-	g := gap{c.placeOfPackage(written), likely, "the package " + written, "fill the mirror, or write a version that is there"}
+	g := gap{c.placeOfPackage(written), likely, "the package " + written, "fill the mirror, or use an available version"}
 	switch {
 	case slices.Contains(c.settings["PACKAGES_KUBERNETES"], written) && c.knowsSources():
 		g.weight = fatal
@@ -262,7 +262,7 @@ func (c packageCheck) reportMissing(written string, g gap) {
 	}
 	newest := slices.MaxFunc(others, func(a, b offer) int { return compareOffers(a.pkg, b.pkg) })
 	g.what += fmt.Sprintf("; the newest version in %s is %s", urltext.Hide(newest.from.url), newest.version)
-	g.instead = "write a version that is there"
+	g.instead = "use an available version"
 	c.lacks(g)
 }
 

@@ -39,7 +39,7 @@ func (e endpoint) unaskable() error {
 	if e.withheld == "" {
 		return nil
 	}
-	return &silence{host: e.host(), why: "it was not asked, because " + e.withheld + " is not at hand"}
+	return &silence{host: e.host(), why: "it was not asked, because " + e.withheld + " is missing"}
 }
 
 // firstDocument turns an insecure endpoint to plain HTTP if it does not answer with TLS.

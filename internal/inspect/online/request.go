@@ -348,7 +348,7 @@ func (r *run) silenceOf(host string, err error) *silence {
 		none.why = certificate.Err.Error()
 		none.instead = "if it has a private CA, list that under trustedCAs"
 	case strings.Contains(none.why, "Location header"):
-		none.why = "it redirects to something that is no URL"
+		none.why = "it redirects to an invalid URL"
 	case errors.As(err, &connection) && connection.Op == "proxyconnect":
 		none.why = "the proxy: " + connection.Err.Error()
 	case errors.As(err, &connection):

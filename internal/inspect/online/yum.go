@@ -101,7 +101,7 @@ func (m *machine) checkRepomd(ctx context.Context, s *source, text []byte, keys 
 		return
 	}
 	if err := m.verifyWith(keys, text, signature); err != nil && !errors.Is(err, errNoKeys) {
-		m.cannotCheck(s.at, "whether the repomd.xml of %s is its publisher's: %v; the machines check only the packages", s.name(), err)
+		m.cannotCheck(s.at, "whether the repomd.xml of %s is authentic: %v; the machines verify only the packages", s.name(), err)
 	}
 }
 

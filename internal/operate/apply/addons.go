@@ -141,7 +141,7 @@ func (p *clusterPlanner) checkCNI(founder *machine) {
 		return
 	}
 	for _, why := range plan.CNIRefusals(was, founder.Immutable) {
-		p.plan.Refusals.Add("", why+" (if you have changed it by hand, add -keep cni)")
+		p.plan.Refusals.Add("", why+" (if you have changed it manually, add -keep cni)")
 	}
 }
 
@@ -152,8 +152,8 @@ func (p *clusterPlanner) checkTunnels(cni []addon) {
 	}
 	for _, m := range p.machines {
 		if closed := m.ClosedTunnels(); len(closed) > 0 {
-			p.plan.Refusals.Addf(m.Name, "the firewall would close %s before the CNI plugin changes: keep that in firewallPorts for "+
-				"this run, or change the plugin by hand and name its add-on with -keep", strings.Join(closed, ", "))
+			p.plan.Refusals.Addf(m.Name, "the firewall would close %s before the CNI plugin changes: keep that in firewallPorts for this "+
+				"run, or change the plugin manually and pass its add-on to -keep", strings.Join(closed, ", "))
 		}
 	}
 }

@@ -224,7 +224,7 @@ func TestMachineWithoutRecord(t *testing.T) {
 	delete(w1.Files, change.RecordFile)
 	w1.Put("/usr/local/lib/muster/muster.sh", "of an earlier release")
 	says(t, c.to(Config{}, onlyAlice, newLogin), "refused: "+runtime, "!refused: .*muster.sh")
-	says(t, c.to(overwrite(runtime), onlyAlice, newLogin), "not applied: the spec lacks the SSH key .* bob", succeeds)
+	says(t, c.to(overwrite(runtime), onlyAlice, newLogin), "not applied: the spec does not have the SSH key .* bob", succeeds)
 	says(t, w1.Answers[fake.KeysOf("admin")]+w1.Look()["files"], "bob", "/etc/old", "!grant")
 	says(t, c.to(overwrite("/home/admin/.ssh/authorized_keys"), onlyAlice, newLogin), succeeds)
 	says(t, w1.Answers[fake.KeysOf("admin")], "alice", "!bob")
@@ -324,7 +324,7 @@ func TestEachMinorVersionOfAPlainSpec(t *testing.T) {
 		for i := first + 1; i < len(versions); i++ {
 			c := newFake(t, specWith(t, at(i-1)))
 			shown := c.compare(specWith(t, at(i))).String()
-			if advice := regexp.MustCompile(`write (proxy: \S+ \S+) under`).FindStringSubmatch(shown); advice != nil {
+			if advice := regexp.MustCompile(`set (proxy: \S+ \S+) under`).FindStringSubmatch(shown); advice != nil {
 				says(t, at(i), `v1\.35`)
 				shown = c.compare(specWith(t, at(i), "kubernetes: {"+advice[1]+"}")).String()
 			}

@@ -103,7 +103,7 @@ func (c *checker) checkKubelet(m *machine) {
 	}
 	if runtime := m.Object.Status.NodeInfo.ContainerRuntimeVersion; !c.version.SupportsContainerd1() &&
 		strings.HasPrefix(runtime, "containerd://1.") && m.newContainerd == nil {
-		c.plan.Warnings.Addf(m.Name, "Kubernetes %s no longer supports %s: docs/patching.md says how the machine gets containerd 2",
+		c.plan.Warnings.Addf(m.Name, "Kubernetes %s no longer supports %s: to move the machine to containerd 2, see docs/patching.md",
 			c.version.MinorNumber(), runtime)
 	}
 }
@@ -149,8 +149,8 @@ func (c *checker) checkEdits(m *machine) {
 			rewritten = m.kubeletConfig || m.wholeUpgrade
 		}
 		if rewritten {
-			c.plan.Refusals.Addf(m.Name, "%s was written by hand or by another program, as in an upgrade by hand, and kubeadm writes "+
-				"it anew: bring any edits into the spec, and add -overwrite %[1]s", file)
+			c.plan.Refusals.Addf(m.Name, "%s was written manually or by another program, as in a manual upgrade, and kubeadm regenerates "+
+				"it: copy any edits into the spec, and add -overwrite %[1]s", file)
 		}
 	}
 }

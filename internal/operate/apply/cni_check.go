@@ -47,17 +47,18 @@ func (c *addonChanger) installAndTest(ctx context.Context) error {
 		return fmt.Errorf("the CNI plugin is not changed, because the pod network cannot be tested: %w", err)
 	}
 	if err := c.rollOutCNI(ctx); err != nil {
-		return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change\n%s", err, cniRollback)
+		return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change\n  if that change is the cause and you want %s",
+			err, cniRollback)
 	}
 	if err := c.testNetworkAfter(ctx); err != nil {
-		return fmt.Errorf("%w\n%s\n  to accept the change as it is, run:\n    gen apply -keep %s", err, cniRollback,
+		return fmt.Errorf("%w\n  %s\n  to accept the change as it is, run:\n    gen apply -keep %s", err, cniRollback,
 			c.record.NetworkTest.Addon)
 	}
 	c.record.NetworkTest = nil
 	return c.record.Save(ctx, c.API)
 }
 
-const cniRollback = "  to roll back, restore the previous cni settings in the spec and its files, then run:\n    gen apply"
+const cniRollback = "to roll back, restore the previous cni settings in the spec and its files, then run:\n    gen apply"
 
 // testNetworkBefore keeps the result of an earlier run, whose change may have broken the network since.
 func (c *addonChanger) testNetworkBefore(ctx context.Context) error {

@@ -129,7 +129,7 @@ func (p *machinePlanner) decide(m *machine) {
 	note(m.reboots, "reboot, for "+rebootsFor)
 	note(!m.reboots && m.patches && p.Reboot, "reboot, if the updates need that")
 	note(rolling.IsUnfinished(m.Node), "check it first, because an earlier run has stopped here")
-	note(rolling.IsCordoned(m.Node), "uncordon, which an earlier run has left undone")
+	note(rolling.IsCordoned(m.Node), "uncordon, which an earlier run did not do")
 	p.decideProxy(m)
 	p.decideBootDigest(m)
 	p.checkRuntimeRestart(m)
@@ -176,8 +176,8 @@ func (p *machinePlanner) decideEtcd(m *machine) {
 	changesEtcd := slices.ContainsFunc(p.kubeadm.next.Changed, func(key string) bool { return strings.HasPrefix(key, "etcd.") })
 	switch {
 	case semver.Compare(has, wants) > 0 && changesEtcd:
-		p.plan.Refusals.Addf(m.Name, "etcd is %s, and kubeadm changes no etcd that is newer than its own %s: write the tag that runs "+
-			"as etcd.local.imageTag under patches.ClusterConfiguration", has, wants)
+		p.plan.Refusals.Addf(m.Name, "etcd is %s, and kubeadm does not change an etcd that is newer than its own %s: set "+
+			"etcd.local.imageTag under patches.ClusterConfiguration to the running tag", has, wants)
 	case semver.Compare(has, wants) >= 0 || semver.MajorMinor(has) == semver.MajorMinor(wants) || patch == "":
 	case semver.MajorMinor(has) != semver.MajorMinor(patch):
 		p.plan.Refusals.Addf(m.Name, "etcd skips no minor version, so it cannot go from %s to %s: go to %s first", has, wants, patch)

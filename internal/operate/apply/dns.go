@@ -76,7 +76,8 @@ func (c *addonChanger) spreadDNS(ctx context.Context) error {
 		case err != nil:
 			return err
 		case placement.Movable != nil:
-			return session.Final(fmt.Errorf("the new pod is on %s again: make room on another node; %s", pod.Spec.NodeName, keepDNS))
+			return session.Final(fmt.Errorf("the new pod is on %s again: free up resources on another node; %s", pod.Spec.NodeName,
+				keepDNS))
 		case !placement.Ready:
 			return errors.New("CoreDNS is not Ready on two nodes: see kubectl -n kube-system describe pods -l k8s-app=kube-dns")
 		}

@@ -112,7 +112,7 @@ func TestPodWithoutAControllerNeedsItsName(t *testing.T) {
 	c := start(t)
 	c.AddPod("debug", "w1", "")
 	says(t, c.to(Config{Evict: []string{"other/debug"}}, newer), "refused: .*-evict default/debug")
-	says(t, c.to(Config{Evict: []string{"default/debug"}}, newer), "ends the pod default/debug for good", succeeds)
+	says(t, c.to(Config{Evict: []string{"default/debug"}}, newer), "permanently deletes the pod default/debug", succeeds)
 	says(t, c.Events, "cp1 cordoned true", "evict debug")
 }
 
@@ -175,7 +175,7 @@ func TestNodeThatBecomesTooSmallIsDrained(t *testing.T) {
 				says(t, c.to(Config{Common: dryRun}, spec), "!drain", succeeds)
 				return
 			}
-			says(t, c.to(Config{Common: dryRun, NoDrain: true}, spec), "w1 +warning: .*ends some pods.*"+want)
+			says(t, c.to(Config{Common: dryRun, NoDrain: true}, spec), "w1 +warning: .*terminates some pods.*"+want)
 			if kubelet != "maxPods: 20" {
 				return
 			}

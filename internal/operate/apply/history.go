@@ -102,8 +102,8 @@ func (h *historian) warnOfReturns(edits []edit) {
 	}
 	for _, g := range order {
 		past := h.record.Runs[g.run]
-		h.plan.Warnings.Addf(g.machine, "this reverts what %s applied at %s, so the spec may be outdated: %s", past.By, past.At,
-			problem.Names(titles[g]))
+		h.plan.Warnings.Addf(g.machine, "this reverts what %s applied at %s: %s; unless you are rolling back, update your copy of the spec",
+			past.By, past.At, problem.Names(titles[g]))
 	}
 }
 

@@ -112,8 +112,8 @@ func TestAllControlPlanesWereReplacedBeforeTheFirstRun(t *testing.T) {
 	c := start(t, newFlag)
 	delete(c.Machines["cp1"].Files, "/var/lib/muster/init.done")
 	c.SetKubeadmConfig(newFake(t, specWith(t, ttl("2h"))).KubeadmConfig())
-	says(t, c.to(Config{}, newFlag), `kubeadm-config: scheduler.extraArgs.v \(not set -> 4\)\n`, "warning: the spec lacks .*event-ttl",
-		"install the add-on flannel", "!kubelet-config|kube-proxy", succeeds)
+	says(t, c.to(Config{}, newFlag), `kubeadm-config: scheduler.extraArgs.v \(not set -> 4\)\n`,
+		"warning: the spec does not have .*event-ttl", "install the add-on flannel", "!kubelet-config|kube-proxy", succeeds)
 	c.agrees(newFlag)
 }
 

@@ -84,11 +84,11 @@ func (p *clusterPlanner) enableAddons(next object, initFile []byte) object {
 		case !slices.Contains(wanted, a.key):
 		case restored && a.isKubeadms():
 			next = decode.Patch(next, object{a.key: object{"disabled": nil}}).(object)
-			p.plan.Warnings.Addf("", "no upgrade has touched %s since a restore set %s.disabled in kubeadm-config; to keep that, "+
-				"write it under patches.ClusterConfiguration", a.name, a.key)
+			p.plan.Warnings.Addf("", "upgrades have skipped %s since a restore set %s.disabled in kubeadm-config; to keep that, set it "+
+				"under patches.ClusterConfiguration", a.name, a.key)
 		default:
-			p.plan.Warnings.Addf("", "no upgrade touches %s, because kubeadm-config has %s.disabled: remove that key with kubectl edit, "+
-				"or write it under patches.ClusterConfiguration", a.name, a.key)
+			p.plan.Warnings.Addf("", "upgrades skip %s, because kubeadm-config has %s.disabled: remove that key with kubectl edit, or "+
+				"set it under patches.ClusterConfiguration", a.name, a.key)
 		}
 	}
 	return next
@@ -195,10 +195,10 @@ func (c *addonChanger) awaitKubeadmAddons(ctx context.Context) error {
 		}
 		err := c.AwaitProgress(ctx, func() time.Duration { return limit }, func() (int, error) { return c.staysUp(ctx, i) })
 		if lag := c.lag(c.kubeadmAddons[i]); err == nil && lag != "" && c.addonsLag {
-			err = fmt.Errorf("kubeadm has left out %s: see journalctl -u muster-apply on the last control plane", lag)
+			err = fmt.Errorf("kubeadm skipped %s: see journalctl -u muster-apply on the last control plane", lag)
 		}
 		if err != nil && c.upgrades() {
-			return fmt.Errorf("%w; to go on without that, add -keep %s", err, a.name)
+			return fmt.Errorf("%w; to continue without that, add -keep %s", err, a.name)
 		}
 		if err != nil {
 			c.Say("  warning: %v", err)

@@ -64,15 +64,15 @@ func TestAddonsThatAreMeantToBeOffStayOff(t *testing.T) {
 		want   string
 	}{
 		"by the spec": {ownDNS, func(c *fakeCluster) { c.disable("proxy") }, "!touche. coredns"},
-		"by hand":     {"{}", func(*fakeCluster) {}, "warning: no upgrade touches coredns"},
+		"by hand":     {"{}", func(*fakeCluster) {}, "warning: upgrades skip coredns"},
 		"deleted": {"{}", func(c *fakeCluster) {
 			c.disable("proxy")
 			delete(c.Objects, fake.AddonPlaces["coredns"])
-		}, "warning: no upgrade touches coredns"},
+		}, "warning: upgrades skip coredns"},
 		"from a chart": {"{}", func(c *fakeCluster) {
 			c.disable("proxy")
 			c.Objects[fake.AddonPlaces["coredns"]] = decode.Patch(c.Objects[fake.AddonPlaces["coredns"]], helm)
-		}, "warning: no upgrade touches coredns"},
+		}, "warning: upgrades skip coredns"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := start(t, test.spec)
@@ -104,7 +104,7 @@ func TestUpgradeFailsIfKubeadmLeavesOutAnAddon(t *testing.T) {
 	c := start(t)
 	c.InstallAddons("v1.33.4")
 	c.On("cp2 .*control-plane", func() { c.InstallAddons("v1.33.4") })
-	says(t, c.to(Config{}, newer), "error: kubeadm has left out kube-proxy")
+	says(t, c.to(Config{}, newer), "error: kubeadm skipped kube-proxy")
 }
 
 func TestNoDrainWithoutCoreDNS(t *testing.T) {

@@ -156,7 +156,7 @@ users: [{name: admin, groups: [adm], passwordHash: "$5$onlyfortests$HDwkfvP7F8x1
 		want, place string
 	}{
 		"text":        {file("y", "600:root:root"), "was edited", token},
-		"mode":        {file("x", "666:root:root"), "the mode 666 in place of 600", token},
+		"mode":        {file("x", "666:root:root"), "the mode 666 instead of 600", token},
 		"owner":       {file("x", "600:root:adm"), "the owner root:adm", token},
 		"deleted":     {func(m *fake.Machine) { delete(m.Files, token) }, "was deleted", token},
 		"removed key": {answer(fake.KeysOf("admin"), ""), "alice of admin was removed", keys},

@@ -80,7 +80,8 @@ func TestBudgetsHoldWhenVolumesAreGivenUp(t *testing.T) {
 	c := withDatabase(t, "hostPath")
 	c.Budget = true
 	says(t, c.removes(remove.Removal{Node: "w1"}), "refused: .*default/data.*-lose-volumes")
-	says(t, c.removes(remove.Removal{Node: "w1", LoseVolumes: true}), "loses .*default/data", "w1 stays, because its drain.*budget")
+	says(t, c.removes(remove.Removal{Node: "w1", LoseVolumes: true}), "loses .*default/data",
+		"w1 is not removed, because its drain.*budget")
 	says(t, c.removes(remove.Removal{Node: "cp2"}), "!default/data", succeeds)
 }
 

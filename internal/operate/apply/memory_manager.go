@@ -13,7 +13,7 @@ func (c *checker) checkReservedMemory(m *machine, has, next decode.Free) {
 	staysStatic := has.Text("memoryManagerPolicy") == "Static" && next.Text("memoryManagerPolicy") == "Static"
 	if staysStatic && !maps.Equal(reservedMemory(has), reservedMemory(next)) {
 		c.plan.Warnings.Addf(m.Name, "the kubelet does not start with another reservedMemory, unless you first drain the machine and "+
-			"delete memory_manager_state in the kubelet's folder, by default /var/lib/kubelet; then run gen apply %s", m.Name)
+			"delete memory_manager_state in the kubelet's directory, by default /var/lib/kubelet; then run gen apply %s", m.Name)
 	}
 }
 

@@ -93,7 +93,7 @@ func TestWhatPatchRefuses(t *testing.T) {
 		"release trixie\nlisted\n":                        "refused: its package sources have the release trixie",
 		strings.Replace(kernelUpdate, "900", "20", 1):     "refused: /boot has 20 MiB free",
 		"update kubelet 1.33.9-1.1\nlisted\n":             "refused: kubelet is not held",
-		"update containerd.io 2.3.2-1\nlisted\n":          "refused: the updates bring containerd.io 2.3.2-1, .*-reboot",
+		"update containerd.io 2.3.2-1\nlisted\n":          "refused: the updates include containerd.io 2.3.2-1, .*-reboot",
 		"failed no route to host\n":                       "not applied: its updates, because they cannot be listed\n.*no route",
 		"":                                                "not applied: its updates, because they cannot be listed",
 		"failed http://a/ x InRelease: 404\nlisted\n":     "not applied: the updates of a package source that fails: .*404",

@@ -40,8 +40,8 @@ func (p *machinePlanner) decideProxy(m *machine) {
 		p.plan.Changes.Add(m.Name, "kube-proxy restarts")
 	}
 	if m.LosesIPVS() && mode == "ipvs" {
-		p.plan.Refusals.Add(m.Name, "it would lose the modules and firewall rules of ipvs while kube-proxy keeps that mode: write "+
-			"proxy: {mode: ipvs} under kubernetes, or change the ConfigMap kube-proxy too, in a run with all control planes")
+		p.plan.Refusals.Add(m.Name, "it would lose the modules and firewall rules of ipvs while kube-proxy keeps that mode: set proxy: "+
+			"{mode: ipvs} under kubernetes, or change the ConfigMap kube-proxy too, in a run with all control planes")
 	}
 }
 
@@ -76,7 +76,7 @@ func (c *checker) refuseProxyMove(daemonSets []string) (refused bool) {
 
 // checkUnfinishedMove is about the nodes that an earlier run has left in another mode than the ConfigMap's.
 func (c *checker) checkUnfinishedMove() {
-	const finish = "first apply proxy: {mode: %s} to it with the cluster's version, or take it out with gen remove"
+	const finish = "first apply proxy: {mode: %s} to it with the cluster's version, or remove it with gen remove"
 	planes := c.comparedPlanes()
 	beginsUpgrade := len(pick.Where(planes, c.isBehind)) == len(planes)
 	for _, mode := range pick.Without(change.ProxyModes, []string{c.proxyMode(), c.provenProxyMode()}) {
@@ -100,8 +100,8 @@ func (c *checker) checkNewProxyMode() {
 		"open ones may break")
 	for _, n := range c.readings {
 		if kernel := n.Object.Status.NodeInfo.KernelVersion; mode == "nftables" && kube.TooOldForNFTables(kernel) {
-			c.plan.Refusals.Addf(n.Name, "kube-proxy's nftables mode needs Linux 5.13, and it runs %s: give it a newer kernel, or "+
-				"write proxy: {mode: %s} under kubernetes", kernel, c.provenProxyMode())
+			c.plan.Refusals.Addf(n.Name, "kube-proxy's nftables mode needs Linux 5.13, and it runs %s: update its kernel, or set proxy: "+
+				"{mode: %s} under kubernetes", kernel, c.provenProxyMode())
 		}
 		if !slices.Contains(c.machines, n.machine) {
 			c.plan.Warnings.Addf(n.Name, "it is not in this run, and changes to %s mode without any check when its kube-proxy "+
@@ -122,8 +122,8 @@ func (c *checker) warnOfFirewalls() {
 		case w.Conf.Text("FIREWALL_PORTS") != "":
 			c.plan.Warnings.Add("", "with ipvs, firewalld lets in only those LoadBalancer Services whose ports are in firewallPorts")
 		case w.Plan.Target.System.Firewall.V == "ports":
-			c.plan.Warnings.Add("", "with ipvs, the firewall blocks LoadBalancer addresses on a machine that is left out of this run, "+
-				"or that joins with an old boot config, until gen apply reaches it")
+			c.plan.Warnings.Add("", "with ipvs, the firewall blocks LoadBalancer addresses on a machine that is not part of this run, or "+
+				"that joins with an old boot config, until gen apply reaches it")
 		}
 	}
 }
@@ -144,8 +144,8 @@ func (c *checker) warnOfNodePorts() {
 	if c.Spec.Cluster.DualStack() {
 		everywhere += `, "::/0"`
 	}
-	c.plan.Warnings.Addf("", "NodePorts stop answering at %s; to keep them, write proxy: {mode: nftables, config: "+
-		"{nodePortAddresses: [%s]}} under kubernetes", where, everywhere)
+	c.plan.Warnings.Addf("", "NodePorts stop answering at %s; to keep them, set proxy: {mode: nftables, config: {nodePortAddresses: "+
+		"[%s]}} under kubernetes", where, everywhere)
 }
 
 // furtherAddresses names those that the spec gives machines besides their own.

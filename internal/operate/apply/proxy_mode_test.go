@@ -77,7 +77,7 @@ func TestProxyModeWarnsOfNodePorts(t *testing.T) {
 func TestProxyModeRefusals(t *testing.T) {
 	c := startInMode(t, "ipvs")
 	says(t, c.toMode("nftables", "w1"), "w1 +refused: it would lose the modules and firewall rules of ipvs")
-	says(t, c.to(Config{}, withFirewall, newer, inMode("nftables")), "refused: .*in a run of its own")
+	says(t, c.to(Config{}, withFirewall, newer, inMode("nftables")), "refused: .*in a separate run")
 	c.Machines["cp2"].Node.Status.NodeInfo.KernelVersion = "5.13.0"
 	c.Machines["w1"].Node.Status.NodeInfo.KernelVersion = "5.4.0-200-generic"
 	says(t, c.toMode("nftables", "cp1", "cp2"), "\n  w1 +refused: .*needs Linux 5.13", "!runs 5.13")

@@ -29,7 +29,7 @@ func TestKubeletsAreNoLongerCheckedBeforeTheySignThemselves(t *testing.T) {
 
 func TestNoKubeletIsLockedOut(t *testing.T) {
 	c := start(t)
-	says(t, c.to(Config{}, checkedKubelets, newer), "refused: .*in a run of its own")
+	says(t, c.to(Config{}, checkedKubelets, newer), "refused: .*in a separate run")
 	says(t, c.to(Config{Names: []string{"cp1", "cp2"}}, checkedKubelets), "w1 +refused: with "+authorityFlag)
 	c.Machines["w1"].Node.Status.Conditions = nil
 	says(t, c.to(Config{}, checkedKubelets), "w1 +refused: with "+authorityFlag)

@@ -32,7 +32,7 @@ func TestMachinesOfEarlierReleases(t *testing.T) {
 		shown := clusterOfRelease(t, spec, filepath.Dir(folder)).compare(spec)
 		says(t, file+"\n"+shown.Leftovers(), "^.*\n(.*add -reboot\n)*$")
 		for _, refusal := range shown.Refusals {
-			says(t, refusal.Text, "has no record that says whether it was edited", "!sysctl|default/kubelet")
+			says(t, refusal.Text, "has no record of whether it was edited", "!sysctl|default/kubelet")
 		}
 	}
 	if compared < 4 {

@@ -181,9 +181,9 @@ func TestBlockedDrainKeepsTheNodeUnlessItIsForced(t *testing.T) {
 	c := start(t)
 	c.AddPod("db", "w1", "StatefulSet")
 	c.Budget = true
-	says(t, c.removes(remove.Removal{Node: "w1"}), "w1 stays, because its drain has not ended.*budget")
+	says(t, c.removes(remove.Removal{Node: "w1"}), "w1 is not removed, because its drain has not finished.*budget")
 	says(t, c.Events, "^w1 cordoned true\nw1 cordoned false\n$")
-	says(t, c.removes(remove.Removal{Node: "w1", Force: true}), "-force ends it", succeeds)
+	says(t, c.removes(remove.Removal{Node: "w1", Force: true}), "-force deletes it", succeeds)
 	says(t, c.Events, "reopen w1")
 }
 

@@ -54,8 +54,8 @@ func (r *rotator) writePlan(ctx context.Context) error {
 	hasOldCA := func(m *machine) bool { return !m.Owns(m.Observed) }
 	r.revokes = r.stored.isRotating() || slices.ContainsFunc(machinesOf(readings), hasOldCA)
 	if !r.revokes && string(r.stored.RotatedTo) != r.fingerprint {
-		r.plan.Refusals.Add("", "the cluster already uses the secrets of -secrets. Pass the new file there, which this creates:\n"+
-			"  gen secrets -next new.secrets")
+		r.plan.Refusals.Add("", "the cluster already uses the secrets of -secrets. Pass the new file there, and the current one "+
+			"as -old-secrets. To create a new file, run:\n  gen secrets -next new.secrets")
 		return nil
 	}
 	reachable := r.rotation.Reachable(ctx)

@@ -95,7 +95,7 @@ func TestRotationKeepsTheRecords(t *testing.T) {
 	r.nextSecrets()
 	r.oldCA = nil
 	says(t, r.rotate(), "kubeconfigs of bob", "!older gen", succeeds)
-	says(t, r.apply(t.Context(), r.config(newSysctl)), "swappiness|sysctl", "outdated", "!add-on|backup.json|not applied", succeeds)
+	says(t, r.apply(t.Context(), r.config(newSysctl)), "swappiness|sysctl", "this reverts", "!add-on|backup.json|not applied", succeeds)
 }
 
 func TestRotationRefusals(t *testing.T) {

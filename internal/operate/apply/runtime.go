@@ -53,8 +53,8 @@ func (p *machinePlanner) checkRuntimeRestart(m *machine) {
 		return
 	}
 	if !m.drains && !m.reboots && !p.NoDrain {
-		p.plan.Refusals.Add(m.Name, "its containers end when its runtime restarts, and no other machine would take its pods: "+
-			"add -no-drain to accept that")
+		p.plan.Refusals.Add(m.Name, "its containers stop when its runtime restarts, and no other machine would take its pods: add "+
+			"-no-drain to accept that")
 	}
 	if m.IsPlane && len(p.all.Planes()) < 3 {
 		p.plan.Warnings.Add("", apiGoesAway)

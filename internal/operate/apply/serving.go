@@ -46,7 +46,7 @@ func (c *checker) checkServing() {
 				"remove it", authorityFlag)
 		case c.Spec.Cluster.AsksServingCertificate(m.machine.Plan.Target) && !c.kubeletsGoFirst():
 			c.plan.Refusals.Addf("", "the kubelets have to change before the API servers get %s, and in an upgrade they change last: "+
-				"apply the new version in a run of its own", authorityFlag)
+				"apply the new version in a separate run", authorityFlag)
 		}
 	}
 }

@@ -130,18 +130,18 @@ func (p *machinePlanner) decideUpdates(m *machine) {
 func (p *machinePlanner) checkUpdates(m *machine) {
 	u := m.updates
 	if u.bootFree+u.bootFreed < u.bootNeeded && slices.ContainsFunc(u.packages, kernelPackage.MatchString) {
-		p.plan.Refusals.Addf(m.Name, "/boot has %d MiB free, and a new kernel needs %d: remove kernels there that the system's own "+
-			"limit keeps", u.bootFree+u.bootFreed, u.bootNeeded)
+		p.plan.Refusals.Addf(m.Name, "/boot has %d MiB free, and a new kernel needs %d: remove some of the old kernels that the OS "+
+			"keeps", u.bootFree+u.bootFreed, u.bootNeeded)
 	}
 	for _, update := range u.packages {
 		name, version, _ := strings.Cut(update, " ")
 		switch {
 		case ofKubernetes.MatchString(update):
-			p.plan.Refusals.Addf(m.Name, "%s is not held, so the updates would bring %s: run apt-mark hold %[1]s there, or with dnf "+
+			p.plan.Refusals.Addf(m.Name, "%s is not held, so the updates would install %s: run apt-mark hold %[1]s there, or with dnf "+
 				"exclude it in its source", name, version)
 		case m.isOtherContainerd(name, version) && !p.Reboot:
-			p.plan.Refusals.Addf(m.Name, "the updates bring %s, for which all containers have to end: add -reboot, or hold it by a "+
-				"version in packages.extra", update)
+			p.plan.Refusals.Addf(m.Name, "the updates include %s, which stops all containers: add -reboot, or pin its version in "+
+				"packages.extra", update)
 		case m.isOtherContainerd(name, version):
 			m.newContainerd = []string{m.withVersion(name, version)}
 		}

@@ -82,11 +82,11 @@ func TestVerdictsOfFlagsAndDefaults(t *testing.T) {
 		{is: flag("apiServer", "api-audiences: 'vault,"+usual+"'")},
 		{is: flag("apiServer", ownKeys), refused: "key-file was /etc/kubernetes/pki/sa.pub"},
 
-		{was: newer, is: atVersion("v1.35.12"), refused: `write proxy: \{mode: ipvs\} under kubernetes, or apply mode: nftables`},
+		{was: newer, is: atVersion("v1.35.12"), refused: `set proxy: \{mode: ipvs\} under kubernetes, or apply mode: nftables`},
 		{is: inMode("nftables")},
 		{was: inMode("nftables"), is: inMode("ipvs")},
 		{is: inMode("iptables"), refused: "only moves kube-proxy from ipvs or iptables to nftables"},
-		{is: "kubernetes: {version: v1.34.3, proxy: {mode: nftables}}", refused: "in a run of its own"},
+		{is: "kubernetes: {version: v1.34.3, proxy: {mode: nftables}}", refused: "in a separate run"},
 		{was: "cni: {calico: {}}", is: "cni: {calico: {}}\n" + inMode("nftables"), refused: "Calico's dataplane"},
 		{was: newer, is: "kubernetes: {version: v1.35.12, proxy: {mode: ipvs}}"},
 		{was: atVersion("v1.35.12"), is: atVersion("v1.36.7")},

@@ -28,7 +28,7 @@ func TestEachMinorVersion(t *testing.T) {
 
 func TestNewDefaultOfTheProxyMode(t *testing.T) {
 	c := start(t, newer)
-	says(t, c.to(Config{}, atVersion("v1.35.12")), `refused: .*nftables .*1.35.*write proxy: \{mode: ipvs\} under kubernetes`)
+	says(t, c.to(Config{}, atVersion("v1.35.12")), `refused: .*nftables .*1.35.*set proxy: \{mode: ipvs\} under kubernetes`)
 	says(t, c.Events, "^$")
 	says(t, c.to(Config{}, atVersion("v1.35.12"), keepsIPVS), "!kube-proxy", succeeds)
 }

@@ -41,7 +41,7 @@ func TestANewProblemStopsAtItsMachine(t *testing.T) {
 	says(t, c.Events, "!w1")
 	var unknown Config
 	unknown.Common.Findings = func(context.Context) ([]health.Finding, error) { return nil, errors.New("too old") }
-	says(t, c.to(unknown, newSysctl), "warning: whether it works is not known: too old", succeeds)
+	says(t, c.to(unknown, newSysctl), "warning: cannot check the cluster's health: too old", succeeds)
 }
 
 func TestAChangeThatCutsDNSStopsAtItsMachine(t *testing.T) {

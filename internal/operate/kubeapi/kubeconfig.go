@@ -22,7 +22,7 @@ func FromKubeconfig(file string, servers []string) (Access, error) {
 	}
 	objects := decode.Objects(decode.UTF8(text))
 	if len(objects) == 0 {
-		return Access{}, fmt.Errorf("%s is no kubeconfig", file)
+		return Access{}, fmt.Errorf("%s is not a kubeconfig", file)
 	}
 	config := decode.Free{V: objects[0]}
 	current := entry(config, "context", config.Text("current-context"))
@@ -48,7 +48,8 @@ func FromKubeconfig(file string, servers []string) (Access, error) {
 	}
 	pair, err := tls.X509KeyPair(certificate, key)
 	if err != nil {
-		return Access{}, fmt.Errorf("the user in %s has no token, and no certificate with its key: take a control plane's admin.conf", file)
+		return Access{},
+			fmt.Errorf("the user in %s has neither a token nor a certificate with its key: use a control plane's admin.conf", file)
 	}
 	access.TLS.Certificates = []tls.Certificate{pair}
 	return access, nil

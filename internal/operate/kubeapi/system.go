@@ -32,5 +32,5 @@ func (c *Client) ReadConfiguration(ctx context.Context, name, key, kind string) 
 			return document, found.Metadata.ResourceVersion, nil
 		}
 	}
-	return nil, "", fmt.Errorf("the ConfigMap %s in kube-system has no %s that can be read: mend it with kubectl edit", name, kind)
+	return nil, "", fmt.Errorf("the ConfigMap %s in kube-system has no readable %s: fix it with kubectl edit", name, kind)
 }

@@ -25,7 +25,7 @@ func parse(text []byte) (document, error) {
 	}
 	var more any
 	if err := decoder.Decode(&more); more != nil || (err != nil && err != io.EOF) {
-		return document{}, errors.New("it has several documents, and kubectl reads only the first")
+		return document{}, errors.New("it has several YAML documents, and kubectl reads only the first")
 	}
 	if len(root.Content) == 0 || root.Content[0].Tag == "!!null" {
 		return parse(append(bytes.TrimSpace(commentsOf(text)), "\napiVersion: v1\nkind: Config\n"...))
@@ -34,7 +34,7 @@ func parse(text []byte) (document, error) {
 	kind := textAt(root.Content[0], "kind")
 	if root.Content[0].Kind != yaml.MappingNode || (kind != "Config" && (kind != "" || child(root.Content[0], "clusters") == nil)) ||
 		slices.ContainsFunc(kinds, func(kind string) bool { return d.list(kind).Kind != yaml.SequenceNode }) {
-		return d, errors.New("it is no kubeconfig")
+		return d, errors.New("it is not a kubeconfig")
 	}
 	return d, nil
 }

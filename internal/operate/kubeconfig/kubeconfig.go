@@ -115,7 +115,7 @@ func lock(path string) (unlock func(), err error) {
 		case !errors.Is(err, fs.ErrExist):
 			return nil, err
 		case time.Since(begin) > lockPatience:
-			return nil, fmt.Errorf("%s says that another program writes the file: if none does, remove it", path)
+			return nil, fmt.Errorf("%s shows that another program is writing the file: if none is, delete it", path)
 		}
 	}
 }
@@ -139,7 +139,7 @@ func load(path, name string, merge bool) (f file, err error) {
 		return f, err
 	}
 	if f.document, err = parse(f.was); err != nil {
-		return f, fmt.Errorf("%s: %w: mend it, or name another file", path, err)
+		return f, fmt.Errorf("%s: %w: fix it, or specify another file", path, err)
 	}
 	own := regexp.MustCompile(`^` + regexp.QuoteMeta(name) + `(-[0-9]+)?$`)
 	if names := f.names(); !merge && (len(names) > 1 || (len(names) == 1 && !own.MatchString(names[0]))) {

@@ -264,11 +264,11 @@ func TestNothingIsLost(t *testing.T) {
 		want  string
 	}{
 		{others, false, "would be lost"},
-		{"apiVersion: muster/v1\nkind: Cluster\n", true, "no kubeconfig"},
-		{"my notes\n", false, "no kubeconfig"},
-		{"kind: Config\nclusters: 7\n", true, "no kubeconfig"},
+		{"apiVersion: muster/v1\nkind: Cluster\n", true, "not a kubeconfig"},
+		{"my notes\n", false, "not a kubeconfig"},
+		{"kind: Config\nclusters: 7\n", true, "not a kubeconfig"},
 		{"users: [{token: hidden\n", true, "not YAML"},
-		{others + "---\n" + others, true, "several documents"},
+		{others + "---\n" + others, true, "several YAML documents"},
 	} {
 		path := fileWith(t, c.text)
 		_, err := Save(path, entry("alice@k8s", "ca", "key"), c.merge)

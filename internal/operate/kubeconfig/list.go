@@ -29,7 +29,7 @@ func listedWith(path string) (others []document, err error) {
 			err = fmt.Errorf("%s is not YAML", listed) // the parser's error may quote a key
 		}
 		if err != nil {
-			return nil, fmt.Errorf("the names in a file of KUBECONFIG are not known: %w: mend it, or take it out of the list", err)
+			return nil, fmt.Errorf("cannot read the names in a file of KUBECONFIG: %w: fix it, or remove it from the list", err)
 		}
 		if len(root.Content) > 0 && root.Content[0].Kind == yaml.MappingNode {
 			others = append(others, document{&root})

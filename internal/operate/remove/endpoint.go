@@ -32,7 +32,7 @@ func (p *planner) checkEndpoint(ctx context.Context) []string {
 	addresses := []string{host}
 	if _, err := netip.ParseAddr(host); err != nil {
 		if addresses, err = p.resolve(ctx, p.staying[0], host); err != nil {
-			return []string{fmt.Sprintf("%s cannot say where the endpoint %s is: %v", p.staying[0].Name, host, err)}
+			return []string{fmt.Sprintf("%s cannot resolve the endpoint %s: %v", p.staying[0].Name, host, err)}
 		}
 	}
 	if len(addresses) == 0 || len(pick.Without(addresses, p.leaving.Addresses())) > 0 {

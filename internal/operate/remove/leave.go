@@ -29,7 +29,7 @@ func (r *removal) drainLeaving(ctx context.Context) error {
 		r.Say("  warning: going on, because of -force: %v", err)
 		return nil
 	}
-	return errors.Join(fmt.Errorf("%s stays, because its drain has not ended: %w\n-force ends such pods", n.Name, err),
+	return errors.Join(fmt.Errorf("%s is not removed, because its drain has not finished: %w\n-force deletes such pods", n.Name, err),
 		r.drainer.Uncordon(ctx, n), r.drainer.ForgetIfReplaced(ctx, n))
 }
 
@@ -158,7 +158,7 @@ func (r *removal) checkSameNode(ctx context.Context) error {
 	case now.Object.Metadata.UID != r.leaving.Object.Metadata.UID:
 		return fmt.Errorf("another machine has joined as %s since the plan, so nothing is removed", r.Node)
 	case r.Off && !now.KubeletIsSilent():
-		return fmt.Errorf("the kubelet of %s reports again, so the machine is on, and stays: leave out -off", r.Node)
+		return fmt.Errorf("the kubelet of %s reports again, so the machine is running, and is not removed: run this without -off", r.Node)
 	}
 	return nil
 }

@@ -72,7 +72,7 @@ func findLeaving(all session.Nodes, config Config, asked Removal) (*session.Node
 	case asked.Known:
 		return &session.Node{Name: asked.Node, IsPlane: asked.IsControlPlane}, nil
 	case config.isInSpec(asked.Node, false):
-		return nil, fmt.Errorf("%s has never joined, so there is nothing to remove; gen revoke %[1]s makes its boot config invalid",
+		return nil, fmt.Errorf("%s has never joined, so there is nothing to remove; gen revoke %[1]s revokes its boot config",
 			asked.Node)
 	case config.isInSpec(asked.Node, true):
 		return nil, fmt.Errorf("%s is a pool: name one of its machines, as gen status does", asked.Node)
@@ -82,7 +82,7 @@ func findLeaving(all session.Nodes, config Config, asked Removal) (*session.Node
 	return nil, fmt.Errorf("the cluster has no node %s: gen status lists them", asked.Node)
 }
 
-const switchItOff = "switch it off for good, and add -off"
+const switchItOff = "power it off permanently, and add -off"
 
 // readLeaving makes sure that the machine is either off or in reach. If one that is only cut off lost its Node, a
 // StatefulSet's pod could run twice.
@@ -90,7 +90,7 @@ func (p *planner) readLeaving(ctx context.Context) error {
 	n := p.leaving
 	switch {
 	case !p.hasNode() && !p.Off:
-		p.plan.Warnings.Add(n.Name, "it has no Node, so gen cannot reach it: unless gen remove has stopped it, switch it off and wipe it")
+		p.plan.Warnings.Add(n.Name, "it has no Node, so gen cannot reach it: unless gen remove has stopped it, power it off and wipe it")
 	case p.Off, len(p.plan.Refusals) > 0:
 	case n.KubeletIsSilent():
 		p.refuse("its kubelet is silent, and the machine may only be cut off: " + switchItOff)
@@ -117,7 +117,7 @@ func (p *planner) awaitSilence(ctx context.Context) error {
 	if !errors.Is(err, reports) {
 		return err
 	}
-	p.refuse("its kubelet still reports, so the machine is on: check the name, or leave out -off")
+	p.refuse("its kubelet still reports, so the machine is running: check the name, or run this without -off")
 	return nil
 }
 

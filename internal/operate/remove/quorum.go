@@ -58,8 +58,8 @@ func (r *removal) checkQuorums(ctx context.Context) []string {
 		return !slices.ContainsFunc(r.staying, func(n *session.Node) bool { return n.Name == name })
 	})
 	if len(dead) > 0 && 2*len(dead) >= len(voters) {
-		return []string{fmt.Sprintf("without it etcd would lose its quorum, because %s is not healthy: mend that, or first run "+
-			"gen remove -off %s", problem.Names(dead), dead[0])}
+		return []string{fmt.Sprintf("without it etcd would lose its quorum, because %s is not healthy: fix that, or first run gen remove "+
+			"-off %s", problem.Names(dead), dead[0])}
 	}
 	if err := r.CheckStore(ctx); err != nil {
 		return []string{err.Error()}

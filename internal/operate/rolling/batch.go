@@ -23,7 +23,7 @@ func ParseLimit(text string) (Limit, error) {
 	digits, isPercent := strings.CutSuffix(text, "%")
 	number, err := strconv.Atoi(digits)
 	if err != nil || number < 1 || (isPercent && number > 100) {
-		return Limit{}, errors.New("write a number of workers such as 3, or a percentage from 1% to 100%")
+		return Limit{}, errors.New("use a number of workers such as 3, or a percentage from 1% to 100%")
 	}
 	return Limit{number, isPercent}, nil
 }

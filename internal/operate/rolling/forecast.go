@@ -86,14 +86,14 @@ func (f *Forecast) tryEvictions(ctx context.Context, n *session.Node, pods []kub
 			continue
 		}
 		if pod.Controller().Kind == "" {
-			f.plan.Changes.Addf(n.Name, "the drain ends the pod %s for good", pod)
+			f.plan.Changes.Addf(n.Name, "the drain permanently deletes the pod %s", pod)
 		}
 		err := f.drainer.evict(ctx, pod, true)
 		var refusal *kubeapi.Status
 		if errors.As(err, &refusal) {
 			outcome := "the run stops at this drain"
 			if f.drainer.consent.Force {
-				outcome = "-force ends it"
+				outcome = "-force deletes it"
 			}
 			f.plan.Warnings.Addf(n.Name, "the pod %s cannot be evicted now: %v\nunless that changes after the cordon, %s after %s", pod,
 				refusal, outcome, f.Timeout)

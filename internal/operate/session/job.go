@@ -106,12 +106,12 @@ func (j *Job) Pack(on Setup) ([]byte, error) {
 	}
 	for _, s := range j.Steps {
 		if !slices.Contains(templates.ApplySteps, s) {
-			return nil, fmt.Errorf("a fault of gen: no job has the step %s", s.ID())
+			return nil, fmt.Errorf("a bug in gen: no job has the step %s", s.ID())
 		}
 	}
 	for name := range j.Variables {
 		if !templates.IsJobVariable(name) {
-			return nil, fmt.Errorf("a fault of gen: no script of a job reads the variable %s", name)
+			return nil, fmt.Errorf("a bug in gen: no script of a job reads the variable %s", name)
 		}
 	}
 	files := map[string][]byte{"node.conf": on.Conf, "muster-apply.service": fmt.Appendf(nil, jobUnit, on.Runtime)}
@@ -124,7 +124,7 @@ func (j *Job) Pack(on Setup) ([]byte, error) {
 // Send starts a job, and follows it.
 func (s *Session) Send(ctx context.Context, j *Job, on Setup) error {
 	if j.Check == nil && slices.Contains(j.Steps, templates.StepConfirm) {
-		return errors.New("a fault of gen: the job waits for a confirmation, and has no check")
+		return errors.New("a bug in gen: the job waits for a confirmation, and has no check")
 	}
 	archive, err := j.Pack(on)
 	if err != nil {

@@ -39,7 +39,7 @@ func isBroken(f health.Finding) bool {
 
 func (s *Session) warnOfProblems(ctx context.Context, plan *Plan) {
 	if err := s.works.begin(ctx); err != nil {
-		plan.Warnings.Addf("", "whether it works is not known: %v", err)
+		plan.Warnings.Addf("", "cannot check the cluster's health: %v", err)
 	}
 	for _, f := range pick.Where(s.works.before, isBroken) {
 		plan.Warnings.Add(f.Machine, f.Text)

@@ -331,7 +331,7 @@ func (j *verdict) judgePools() {
 		if slices.ContainsFunc(j.Pools, func(r rendezvous.PoolRecord) bool { return r.Name == p.Name && r.Revoked }) {
 			continue
 		}
-		onPurpose := "`gen revoke " + p.Name + "` if the pool is to take no more machines"
+		onPurpose := "`gen revoke " + p.Name + "` if no more machines should join the pool"
 		later := "set a later date and renew its boot config, or run " + onPurpose
 		until := p.JoinUntil.UTC().Format(time.DateOnly)
 		switch left := p.JoinUntil.Sub(j.Expected.Now); {

@@ -92,13 +92,13 @@ func (s *site) field(at problem.At, path string) problem.At {
 
 // download returns the use of a URL. If the spec does not write it, Muster or the profile has chosen it.
 func (s *site) download(m plan.Machine, url, what string) use {
-	u := use{at: s.places[url], address: url, what: what, instead: "write the URL of a copy inside the site"}
+	u := use{at: s.places[url], address: url, what: what, instead: "use the URL of a copy inside the site"}
 	switch {
 	case !u.at.Known():
 		u.at = s.field(s.Mirror.At, "spec.airGapped.mirror")
-		u.instead = "write mirror: URL under airGapped, and fill that as docs/air-gapped.md shows"
+		u.instead = "set mirror: URL under airGapped, and fill that mirror as docs/air-gapped.md shows"
 	case s.Mirror.Set && !strings.ContainsAny(url, "?@"): // these may have a secret
-		u.instead = "write " + s.OnMirror(url, m.Target.System.Hosts.Items)
+		u.instead = "use " + s.OnMirror(url, m.Target.System.Hosts.Items)
 	}
 	return u
 }
@@ -109,7 +109,7 @@ func (s *site) checkSources(m plan.Machine) {
 		u := s.download(m, source.URL, "the package source "+source.Name)
 		if i := slices.IndexFunc(m.Target.AllFiles(), func(f spec.File) bool { return f.Path.V == source.File }); i >= 0 {
 			u.at = m.Target.AllFiles()[i].Path.At
-			u.instead = "write the URL of a copy inside the site into this file"
+			u.instead = "in this file, use the URL of a copy inside the site"
 			hasOwnFile = true
 		}
 		s.check(m, u)
@@ -123,7 +123,7 @@ func (s *site) checkSources(m plan.Machine) {
 	})
 	instead := "add " + problem.Names(lacking) + " to packages.repositories: see docs/air-gapped.md"
 	if len(lacking) == 0 {
-		instead = "write their names as packages.imageSources in the profile, and add those to packages.repositories"
+		instead = "list their names under packages.imageSources in the profile, and add those to packages.repositories"
 	}
 	// The path is not that of the repositories, where check.accept would also silence their URLs.
 	at := s.field(m.Target.Packages.Source.At, "spec.packages.source")
@@ -151,9 +151,9 @@ func (s *site) checkCharts(m plan.Machine) {
 			switch host, _, _ := source.Image(); {
 			case source.Mirror != "":
 				u.at = s.places[source.Mirror]
-				u.instead = "write a mirror inside the site"
+				u.instead = "use a mirror inside the site"
 			case source.Repo != "":
-				u.instead = "write mirror: URL under airGapped, or a repo inside the site"
+				u.instead = "set mirror: URL under airGapped, or use a repo inside the site"
 			case m.Runtime.Name == "docker":
 				u.instead = "name a copy inside the site"
 			default:
@@ -171,7 +171,7 @@ func (s *site) checkImages(m plan.Machine) {
 		registry := mirror.RegistryOf(image.Name)
 		mirrors := mirror.OfRegistry(m, registry)
 		for _, url := range mirrors {
-			s.check(m, use{s.places[url], url, "container images", "write a mirror inside the site", unless})
+			s.check(m, use{s.places[url], url, "container images", "use a mirror inside the site", unless})
 		}
 		if len(mirrors) == 0 {
 			at := s.field(s.places.OfImage(image.Name), "spec.registries")
@@ -192,7 +192,7 @@ func mirrorAdvice(m plan.Machine, registry string) string {
 	if m.Runtime.Name == "containerd" && !slices.ContainsFunc(m.Target.Registries.Entries, isForAll) {
 		registry = spec.AllRegistries
 	}
-	return `write registries: {"` + registry + `": {mirrors: [URL]}}`
+	return `set registries: {"` + registry + `": {mirrors: [URL]}}`
 }
 
 func isForAll(e decode.Entry[spec.Registry]) bool { return e.Key == spec.AllRegistries }
@@ -211,11 +211,11 @@ func (s *site) checkHiddenImages(m plan.Machine) {
 	forAll := mirror.OfRegistry(m, spec.AllRegistries)
 	instead := "see them with gen list images, and accept this warning if each is on a mirror"
 	if m.Runtime.Name == "containerd" {
-		instead = `write registries: {"*": {mirrors: [URL]}}; or ` + instead
+		instead = `set registries: {"*": {mirrors: [URL]}}; or ` + instead
 	}
 	for at, what := range hidden {
 		for _, url := range forAll {
-			s.check(m, use{at: s.places[url], address: url, what: "container images", instead: "write a mirror inside the site"})
+			s.check(m, use{at: s.places[url], address: url, what: "container images", instead: "use a mirror inside the site"})
 		}
 		if len(forAll) == 0 {
 			s.problems.Warnf(at, instead, "gen cannot see the container images of %s, which may be outside the air-gapped site", what)
@@ -229,7 +229,7 @@ func (s *site) checkServers(m plan.Machine) {
 	check := func(what string, values ...spec.Value[string]) {
 		for _, v := range values {
 			if v.Known() {
-				s.check(m, use{at: v.At, address: v.V, what: what, instead: "write a server inside the site"})
+				s.check(m, use{at: v.At, address: v.V, what: what, instead: "use a server inside the site"})
 			}
 		}
 	}
@@ -254,7 +254,7 @@ func (s *site) checkClock(m plan.Machine) {
 	hasFile := slices.ContainsFunc(t.AllFiles(), func(f spec.File) bool { return timeSettings.MatchString(f.Path.V) })
 	hasMask := slices.ContainsFunc(t.AllUnits(), func(u spec.Unit) bool { return u.Mask.V && timeSettings.MatchString(u.Name.V) })
 	if servers := t.System.NTP.Servers; len(servers.Items) == 0 && !hasFile && !hasMask {
-		s.problems.Warnf(s.field(servers.At, "spec.system.ntp.servers"), "write system: {ntp: {servers: [HOST]}}",
+		s.problems.Warnf(s.field(servers.At, "spec.system.ntp.servers"), "set system: {ntp: {servers: [HOST]}}",
 			"machines ask the time servers of their image, which are outside the air-gapped site, unless DHCP or the platform has others")
 	}
 }
@@ -265,7 +265,7 @@ var urlInCommand = regexp.MustCompile(`https?://([^\s/'"]*@)?[A-Za-z0-9.-]+([\s/
 func (s *site) checkCommands(m plan.Machine) {
 	check := func(at problem.At, command string) {
 		for _, url := range urlInCommand.FindAllString(command, -1) {
-			s.check(m, use{at, strings.TrimRight(url, " \t\r\n'\";)|"), "this command", "write a URL inside the site",
+			s.check(m, use{at, strings.TrimRight(url, " \t\r\n'\";)|"), "this command", "use a URL inside the site",
 				"it only mentions the URL"})
 		}
 	}

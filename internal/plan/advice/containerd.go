@@ -60,7 +60,7 @@ func ruleContainerdKey(c *checker, m plan.Machine) {
 			right, known := containerdKeys()[parent+" "+key]
 			switch {
 			case known && typeName(inner) != right:
-				c.refuse(config.Where(below...), "write "+right, "%s is %s, and containerd does not start with it", key, typeName(inner))
+				c.refuse(config.Where(below...), "use "+right, "%s is %s, and containerd does not start with it", key, typeName(inner))
 			case !known && (len(path) == 0 || !slices.Contains(namedByUser, path[len(path)-1])):
 				if near := meantKey(parent, key); near != "" {
 					c.warn(config.Where(below...), "did you mean "+near+"?", "containerd ignores the key %s", key)
@@ -115,7 +115,7 @@ func ruleContainerdSocket(c *checker, m plan.Machine) {
 		mentions(m, address) { // as a command that makes a link does
 		return
 	}
-	c.refuse(config.Where("grpc", "address"), "leave it out, or write kubernetes: {criSocket: unix://"+address+"} as well",
+	c.refuse(config.Where("grpc", "address"), "remove it, or set kubernetes: {criSocket: unix://"+address+"} as well",
 		"the kubelet of %s does not find containerd at this socket", m.Config.Name)
 }
 
@@ -127,9 +127,9 @@ var longPluginName = regexp.MustCompile(`^[^.]+(\.[^.]+){3,}$`)
 func rulePluginName(c *checker, m plan.Machine) {
 	config := changed(m, "containerd")
 	check := func(name string, at problem.At) {
-		instead := "write the full name, such as io.containerd.snapshotter.v1.btrfs"
+		instead := "use the full name, such as io.containerd.snapshotter.v1.btrfs"
 		if name == "cri" {
-			instead = "write " + criPlugin(config)
+			instead = "use " + criPlugin(config)
 		}
 		if !longPluginName.MatchString(name) {
 			c.refuse(at, instead, "containerd has no plugin %q", name)
@@ -142,7 +142,7 @@ func rulePluginName(c *checker, m plan.Machine) {
 	for _, entry := range disabled {
 		name, at := fmt.Sprint(entry), config.Where("disabled_plugins")
 		if slices.Contains([]string{"cri", plan.CRIWhole, plan.CRIRuntime, plan.CRIImages}, name) {
-			c.refuse(at, "leave it out", "without the plugin %s the kubelet starts no pods", name)
+			c.refuse(at, "remove it", "without the plugin %s the kubelet starts no pods", name)
 		}
 		check(name, at)
 	}
@@ -162,7 +162,7 @@ func rulePluginOfVersion(c *checker, m plan.Machine) {
 			// 2.x reads them in version 2 of the file too.
 			old := strings.HasPrefix(m.Profile.RuntimeVersionWith(m.Target.Packages.Extra), "1.")
 			if old && decode.Inside(config.Value, "plugins", name) != nil {
-				c.refuse(config.Where("plugins", name), "write "+plan.CRIWhole,
+				c.refuse(config.Where("plugins", name), "use "+plan.CRIWhole,
 					"version 2 of containerd's file, which the profile writes, does not have the plugin %s", name)
 			}
 		}
@@ -171,7 +171,7 @@ func rulePluginOfVersion(c *checker, m plan.Machine) {
 	for key := range spec.InOrder(config.Value, "plugins", plan.CRIWhole) {
 		if !slices.Contains(streamingKeys, key) {
 			c.refuse(config.Where("plugins", plan.CRIWhole, key),
-				"write it below "+plan.CRIRuntime+", or below "+plan.CRIImages+" if it is about images",
+				"move it under "+plan.CRIRuntime+", or under "+plan.CRIImages+" if it is about images",
 				"version 3 of containerd's file, which the profile writes, ignores %s here", key)
 		}
 	}
@@ -185,7 +185,7 @@ func ruleRegistryTLS(c *checker, m plan.Machine) {
 		path := []string{"plugins", plugin, "registry", "configs"}
 		for registry, settings := range spec.InOrder(config.Value, path...) {
 			if decode.Inside(settings, "tls") != nil {
-				c.refuse(config.Where(append(path, registry, "tls")...), "leave it out, and write ca or insecure under registries",
+				c.refuse(config.Where(append(path, registry, "tls")...), "remove it, and set ca or insecure under registries",
 					"containerd does not accept tls here")
 			}
 		}
@@ -205,16 +205,16 @@ func ruleRuntimes(c *checker, m plan.Machine) {
 		switch {
 		case name == "runc": // muster's own, which the rules of runtime.go check
 		case !typed:
-			c.refuse(at, "write runtime_type: io.containerd.runc.v2 and options: {SystemdCgroup: true} in it",
+			c.refuse(at, "add runtime_type: io.containerd.runc.v2 and options: {SystemdCgroup: true} to it",
 				"containerd cannot start the runtime %s without its type", name)
 		case strings.HasPrefix(kind, "io.containerd.runc.") && decode.Inside(runtimes[name], "options", "SystemdCgroup") != true:
-			c.refuse(at, "write options: {SystemdCgroup: true} in it", "the runtime %s has another cgroup driver than the kubelet", name)
+			c.refuse(at, "add options: {SystemdCgroup: true} to it", "the runtime %s has another cgroup driver than the kubelet", name)
 		}
 	}
 	usual, _ := decode.Inside(config.Value, append(path, "default_runtime_name")...).(string)
 	if usual != "" && usual != "runc" && runtimes[usual] == nil && decode.Inside(config.Value, "imports") == nil {
 		c.refuse(config.Where(append(path, "default_runtime_name")...),
-			"write next to it runtimes: {"+usual+": {runtime_type: io.containerd.runc.v2, options: {SystemdCgroup: true}}}, with "+
+			"next to it, add runtimes: {"+usual+": {runtime_type: io.containerd.runc.v2, options: {SystemdCgroup: true}}}, with "+
 				"the options that it needs", "containerd has no runtime %q", usual)
 	}
 }

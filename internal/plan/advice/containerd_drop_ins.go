@@ -16,7 +16,7 @@ import (
 
 var containerdDropInRules = []func(*checker, plan.Machine){ruleDropInImported, ruleDropInKeepsSettings}
 
-const withoutDropIn = "write its settings as containerd.config, and leave the file out"
+const withoutDropIn = "move its settings to containerd.config, and remove the file"
 
 // dropIn is a file of the spec with settings for containerd.
 type dropIn struct {
@@ -106,7 +106,7 @@ func ruleDropInKeepsSettings(c *checker, m plan.Machine) {
 		for plugin, settings := range spec.InOrder(d.settings, "plugins") {
 			registry := mappingIn(settings, "registry")
 			if len(mappingIn(registry, "mirrors")) > 0 && !replaces && registry["config_path"] != "" {
-				c.warn(d.path.At, "write them under spec.registries", "containerd does not accept mirrors next to muster's config_path")
+				c.warn(d.path.At, "move them to spec.registries", "containerd does not accept mirrors together with Muster's config_path")
 			}
 			if lost := lostKeys(mappingIn(config, "plugins", plugin), settings); replaces && len(lost) > 0 {
 				c.warn(d.path.At, withoutDropIn, "containerd 1.x replaces all settings of %s with those in this file, so %s loses %s",

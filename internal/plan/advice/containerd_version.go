@@ -24,7 +24,7 @@ func ruleContainerd1(c *checker, m plan.Machine) {
 	extra := m.Target.Packages.Extra
 	isOld := func(name spec.Value[string]) bool { return packageOfContainerd1.MatchString(name.V) }
 	if i := slices.IndexFunc(extra.Items, isOld); i >= 0 {
-		c.warn(extra.Items[i].At, "write a version 2.x of containerd.io", what, m.Version.MinorNumber(), "this package")
+		c.warn(extra.Items[i].At, "use a version 2.x of containerd.io", what, m.Version.MinorNumber(), "this package")
 		return
 	}
 	if !m.Profile.HasContainerd1() || m.Profile.RuntimeVersionWith(extra) == "" {
@@ -36,7 +36,7 @@ func ruleContainerd1(c *checker, m plan.Machine) {
 	case !newer.Set:
 		instead = "install containerd 2 with the profile's packages.runtime, and set its runtimeVersion"
 	case profiles.IsPath(profile.V):
-		instead = "write extends: " + newer.V + " in the profile"
+		instead = "set extends: " + newer.V + " in the profile"
 	}
 	c.warn(profile.At, instead, what, m.Version.MinorNumber(), "the profile "+profile.V)
 }

@@ -26,9 +26,9 @@ func ruleMountOfSystemDisk(c *checker, m plan.Machine) {
 			c.warn(f.At, instead, "%s is also the disk of %s, and no installer writes to a disk that the spec mounts", n.Disk.V, n.Name.V)
 		case !plan.IsOnDisk(f.Device.V, n.Disk.V) || mayPartition(m):
 		case f.Format.V:
-			c.refuse(f.At, instead, "nothing makes the partition %s: the system of %s takes that whole disk", f.Device.V, n.Name.V)
+			c.refuse(f.At, instead, "nothing creates the partition %s: the OS of %s uses that whole disk", f.Device.V, n.Name.V)
 		default:
-			c.warn(f.At, instead, "the partition %s exists only if the image has it: the system of %s takes that whole disk",
+			c.warn(f.At, instead, "the partition %s exists only if the image has it: the OS of %s uses that whole disk",
 				f.Device.V, n.Name.V)
 		}
 	}

@@ -56,23 +56,23 @@ func ruleDockerKey(c *checker, m plan.Machine) {
 		right, known := dockerTypes()[key]
 		switch at := daemon.Where(key); {
 		case !known || (first && slices.Contains(notInFirstDocker, key)):
-			instead := "leave it out, unless your Docker is newer and has it"
+			instead := "remove it, unless your Docker is newer and supports it"
 			if near := problem.Nearest(key, slices.Sorted(maps.Keys(dockerTypes()))); near != "" && !known {
 				instead = "did you mean " + near + "?"
 			}
 			c.warn(at, instead, "Docker does not start with a key that it does not know, such as %s", key)
 		case key == "graph":
-			c.warn(at, "write data-root", "newer versions of Docker do not start with this old name of data-root")
+			c.warn(at, "use data-root", "newer versions of Docker do not start with this old name of data-root")
 		case right == "":
 		case typeName(value) != right:
-			c.refuse(at, "write "+right, "%s is %s, and Docker does not start with it", key, typeName(value))
+			c.refuse(at, "use "+right, "%s is %s, and Docker does not start with it", key, typeName(value))
 		case key == "default-ulimits":
-			c.checkDockerItems(daemon, key, "a mapping", "write {Name: %[1]s, Soft: %[2]v, Hard: %[2]v}")
+			c.checkDockerItems(daemon, key, "a mapping", "use {Name: %[1]s, Soft: %[2]v, Hard: %[2]v}")
 		case key == "log-opts":
-			c.checkDockerItems(daemon, key, "a string", `write "%[2]v", in quotes`)
+			c.checkDockerItems(daemon, key, "a string", `use "%[2]v", in quotes`)
 		default:
 			if text, found := dockerForms[key].misfit(value); found {
-				c.refuse(at, "write "+dockerForms[key].instead, "Docker does not start with %s %.40q", key, text)
+				c.refuse(at, "use "+dockerForms[key].instead, "Docker does not start with %s %.40q", key, text)
 			}
 		}
 	}
@@ -121,7 +121,7 @@ func ruleDockerHosts(c *checker, m plan.Machine) {
 		return strings.Contains(f.Path, "/docker.service") && start != nil && !ownHosts.Match(start[1])
 	}
 	if !slices.ContainsFunc(m.AllFiles(), frees) {
-		c.refuse(daemon.Where("hosts"), "leave it out; the socket is the service's", "hosts is set by muster")
+		c.refuse(daemon.Where("hosts"), "remove it; the systemd service sets the socket", "hosts is set by Muster")
 	}
 }
 
@@ -130,13 +130,13 @@ func ruleDockerSetting(c *checker, m plan.Machine) {
 	daemon := changed(m, "docker")
 	const empty = "images that containerd stores for Docker may stay empty after a power cut"
 	if daemon.Value != nil && decode.Inside(daemon.Value, "storage-driver") == nil { // from Docker 29 on
-		c.warn(daemon.Where("storage-driver"), "leave it out", empty)
+		c.warn(daemon.Where("storage-driver"), "remove it", empty)
 	}
 	if decode.Inside(daemon.Value, "features", "containerd-snapshotter") == true {
-		c.warn(daemon.Where("features", "containerd-snapshotter"), "leave it out", empty)
+		c.warn(daemon.Where("features", "containerd-snapshotter"), "remove it", empty)
 	}
 	if user, _ := decode.Inside(daemon.Value, "userns-remap").(string); user != "" {
-		c.warn(daemon.Where("userns-remap"), "leave it out",
+		c.warn(daemon.Where("userns-remap"), "remove it",
 			"Docker starts no pods in the machine's network with it, and so no control plane and no kube-proxy")
 	}
 }

@@ -29,12 +29,12 @@ func ruleOpenToAll(c *checker, m plan.Machine) {
 	if public < 0 {
 		return
 	}
-	instead := "write system: {firewall: keep}, and let only the ports through that docs/networking.md lists"
+	instead := "set system: {firewall: keep}, and open only the ports that docs/networking.md lists"
 	if firewall.Manager.Set {
-		instead = "write system: {firewall: ports, firewallTrusted: [NETWORK OF THE MACHINES]}"
+		instead = "set system: {firewall: ports, firewallTrusted: [NETWORK OF THE MACHINES]}"
 	}
 	at := n.Address.At
 	at.Path = "spec.system.firewall" // so that all machines give one warning
-	c.warn(at, instead+"; or write {firewall: disabled}, if a firewall in front of the machines protects them",
-		"%s has the public address %s, and switches its firewall off", m.Config.Name, addresses[public])
+	c.warn(at, instead+"; or set {firewall: disabled}, if a firewall in front of the machines protects them",
+		"%s has the public IP address %s, and disables its firewall", m.Config.Name, addresses[public])
 }

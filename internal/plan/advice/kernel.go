@@ -78,7 +78,7 @@ func ruleForwardingStays(c *checker, m plan.Machine) {
 			if s.isScript && !strings.Contains(s.text, ">") { // the setting does not reach a file
 				report = c.advise
 			}
-			report(s.at, "leave it out", "pods reach nothing while the machine forwards no packets, as %q wants", found)
+			report(s.at, "remove it", "pods reach nothing while the machine forwards no packets, as %q wants", found)
 		}
 	}
 }
@@ -100,7 +100,7 @@ func ruleRulesetStays(c *checker, m plan.Machine) {
 	})
 	for _, s := range all {
 		if found := flushed.FindString(s.text); found != "" && !s.early && (loaded || s.file != "/etc/nftables.conf") {
-			c.advise(s.at, "delete only tables or chains of your own",
+			c.advise(s.at, "delete only your own tables or chains",
 				"%q also deletes the rules of kube-proxy and of the CNI plugin, and services stop", strings.TrimRight(found, " ;&|\n"))
 		}
 	}
@@ -116,8 +116,8 @@ func ruleCgroupVersion(c *checker, m plan.Machine) {
 	}
 	for _, s := range sayings(m) {
 		if found := oldCgroups.FindString(s.text); found != "" {
-			c.warn(s.at, "leave it out, or write kubernetes: {kubelet: {config: {failCgroupV1: false}}}",
-				"the kubelet does not start with cgroup v1, which %s switches on", found)
+			c.warn(s.at, "remove it, or set kubernetes: {kubelet: {config: {failCgroupV1: false}}}",
+				"the kubelet does not start with cgroup v1, which %s enables", found)
 		}
 	}
 }
@@ -135,8 +135,8 @@ func ruleNamingScheme(c *checker, m plan.Machine) {
 	if !argument.Set || m.Config.Network == nil {
 		return
 	}
-	const instead = "give the node its mac and leave network.interface out (match.macaddress for further NICs), " +
-		"or put the argument into the image"
+	const instead = "set the node's mac and remove network.interface (match.macaddress for further NICs), or put the argument into the " +
+		"image"
 	off := slices.Contains([]string{"0", "no", "false", "off", "n", "f"}, argument.V)
 	offInImage := kernelName.MatchString(m.Profile.NetworkCard.V)
 	for _, nic := range m.Config.Network.Ethernets {
@@ -170,7 +170,7 @@ func ruleAnnouncedAddress(c *checker, m plan.Machine) {
 	}
 	for _, s := range sayings(m) {
 		if announces.MatchString(s.text) && !asksCloud.MatchString(s.text) {
-			c.warn(s.at, "take a load balancer of the cloud, or a script (notify_master) that moves the address with the cloud's API",
+			c.warn(s.at, "use a cloud load balancer, or a script (notify_master) that moves the IP address with the cloud's API",
 				"the address does not move: %s does not pass on what keepalived and kube-vip announce", platform)
 		}
 	}

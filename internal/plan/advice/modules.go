@@ -24,7 +24,7 @@ func ruleModulesLoad(c *checker, m plan.Machine) {
 		}
 		for _, found := range blocksModule.FindAllStringSubmatch(s.text, -1) {
 			if module := found[2] + found[3]; needsModule(m, module) {
-				c.warn(s.at, "leave that line out", "%s needs the module %s, which %q blocks", m.Config.Name, module, found[1])
+				c.warn(s.at, "remove that line", "%s needs the module %s, which %q blocks", m.Config.Name, module, found[1])
 			}
 		}
 	}
@@ -32,7 +32,7 @@ func ruleModulesLoad(c *checker, m plan.Machine) {
 		list, blocks := strings.CutPrefix(argument.V, "module_blacklist=")
 		for module := range strings.SplitSeq(list, ",") {
 			if blocks && needsModule(m, module) {
-				c.warn(argument.At, "leave that name out", "%s needs the module %s, which this argument blocks", m.Config.Name, module)
+				c.warn(argument.At, "remove that name", "%s needs the module %s, which this argument blocks", m.Config.Name, module)
 			}
 		}
 	}

@@ -23,7 +23,7 @@ func ruleMountAwaitsCommand(c *checker, m plan.Machine) {
 		all := m.Target.AllCommands()
 		if i := slices.IndexFunc(all, makes); i >= 0 {
 			c.warn(f.At, "move that command to commands.beforeMounts",
-				"the first boot waits for %s, and %s, which seems to make it, runs only after the mounts", f.Device.V, all[i].Path)
+				"the first boot waits for %s, and %s, which seems to create it, runs only after the mounts", f.Device.V, all[i].Path)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func ruleHostKeyStays(c *checker, m plan.Machine) {
 			continue
 		}
 		other := "/etc/ssh/keys/" + path.Base(f.Path.V)
-		instead := "write it to " + other
+		instead := "move it to " + other
 		const where = " to the SSH server's configuration, for example in /etc/ssh/sshd_config.d/10-host-keys.conf"
 		switch {
 		case strings.HasSuffix(other, "-cert.pub"):
@@ -56,6 +56,6 @@ func ruleHostKeyStays(c *checker, m plan.Machine) {
 		case !strings.HasSuffix(other, ".pub"):
 			instead += `, and add "HostKey ` + other + `"` + where
 		}
-		c.warn(f.Path.At, instead, "cloud-init deletes this file at the first boot of %s, and makes new host keys", m.Config.Name)
+		c.warn(f.Path.At, instead, "cloud-init deletes this file at the first boot of %s, and generates new host keys", m.Config.Name)
 	}
 }

@@ -86,7 +86,7 @@ func TestEveryReservedKeyHasACase(t *testing.T) {
 			t.Errorf("%s has no reserved keys", runtime)
 		}
 		for key := range keys {
-			line := "." + key + ": " + key[strings.LastIndex(key, ".")+1:] + " is set by muster;"
+			line := "." + key + ": " + key[strings.LastIndex(key, ".")+1:] + " is set by Muster;"
 			if !strings.Contains(string(text), line) {
 				t.Errorf("no case wants %q", line)
 			}

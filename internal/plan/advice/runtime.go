@@ -48,7 +48,7 @@ func ruleRuntimeOwned(c *checker, m plan.Machine) {
 			path := slices.Concat(block, keys)
 			value := decode.Inside(config.Value, path...)
 			if value != nil && fmt.Sprint(value) != fmt.Sprint(own) && (own != nil || !isEmpty(value)) {
-				c.refuse(config.Where(path...), instead, "%s is set by muster", keys[len(keys)-1])
+				c.refuse(config.Where(path...), instead, "%s is set by Muster", keys[len(keys)-1])
 			}
 		}
 	}
@@ -72,9 +72,9 @@ func ruleRuntimeKept(c *checker, m plan.Machine) {
 			switch {
 			case slices.Contains(dockerDefaults, key):
 			case mappingIn(config.Own, below...) != nil && mappingIn(config.Value, below...) == nil:
-				c.refuse(config.Where(below...), "write keys below it, or leave it out", "this removes what muster writes below %s", key)
+				c.refuse(config.Where(below...), "add keys under it, or remove it", "this removes Muster's settings under %s", key)
 			case decode.Inside(config.Value, below...) == nil:
-				c.refuse(config.Where(below...), "write a value, or leave it out", "this removes muster's value of %s", key)
+				c.refuse(config.Where(below...), "set a value, or remove it", "this removes Muster's value of %s", key)
 			default:
 				check(below)
 			}

@@ -33,10 +33,10 @@ func ruleUnitNeeded(c *checker, m plan.Machine) {
 		switch {
 		case !unit.Mask.V && (unit.Enabled.V || !unit.Enabled.Set):
 		case slices.Contains(nodeUnits(m), name):
-			c.refuse(off, "leave it out, and the unit too if it has nothing else",
+			c.refuse(off, "remove it, and the unit too if it has no other settings",
 				"a node of the cluster does not come up without %s", name)
 		case slices.Contains(networkUnits(m), name):
-			c.warn(unit.Name.At, "leave it out", "%s has no network, or finds no names, without %s after the next start", m.Config.Name,
+			c.warn(unit.Name.At, "remove it", "%s has no network or no DNS without %s after the next boot", m.Config.Name,
 				name)
 		}
 	}
@@ -75,7 +75,7 @@ func ruleMountOverSystem(c *checker, m plan.Machine) {
 			continue
 		}
 		if hidden := firstInside(folder[1], needed); hidden != "" {
-			c.warn(unit.Contents.At, "mount a folder below it, such as /var/lib/containerd, or put the disk into the image",
+			c.warn(unit.Contents.At, "mount a directory below it, such as /var/lib/containerd, or put the disk into the image",
 				"this hides %s, without which %s does not come up", hidden, m.Config.Name)
 		}
 	}
@@ -105,7 +105,7 @@ func ruleFileSystemHides(c *checker, m plan.Machine) {
 		}
 		if hidden := firstInside(f.Path.V, needed); hidden != "" && !c.reported[f.Path.Path] {
 			c.reported[f.Path.Path] = true
-			c.problems.Errorf(f.Path.At, "mount it at a folder that has nothing yet, such as /var/lib/containerd",
+			c.problems.Errorf(f.Path.At, "mount it at an empty directory, such as /var/lib/containerd",
 				"this hides %s, which is there before the file system is mounted", hidden)
 		}
 	}
@@ -140,7 +140,7 @@ func ruleCommandStops(c *checker, m plan.Machine) {
 			}
 			for _, unit := range slices.Concat(nodeUnits(m), networkUnits(m)) {
 				if slices.Contains(words, unit) || slices.Contains(words, strings.TrimSuffix(unit, ".service")) {
-					c.warn(command.At, "leave it out", "a node of the cluster does not come up without %s", unit)
+					c.warn(command.At, "remove it", "a node of the cluster does not come up without %s", unit)
 				}
 			}
 		}
@@ -161,8 +161,8 @@ var (
 // snippet changes another file of Muster or the spec (warnings).
 func ruleCommandOverwrites(c *checker, m plan.Machine) {
 	config := m.Runtime.Config
-	fix := "leave it out, and write settings as " + m.Runtime.Field
-	const replaces = "muster has written %s on %s, and this replaces the file"
+	fix := "remove it, and move the settings to " + m.Runtime.Field
+	const replaces = "Muster has written %s on %s, and this replaces the file"
 	for _, s := range snippetTexts(m) {
 		switch {
 		case !changesConfig(s, config):

@@ -40,7 +40,7 @@ func TestSameCommandAfterAStop(t *testing.T) {
 	must(t, first.install())
 	has(t, s.Pending(), "[w1]")
 	must(t, s.start())
-	has(t, s.status(true).Notices, "`gen serve -reinstall w1` goes on")
+	has(t, s.status(true).Notices, "`gen serve -reinstall w1` resumes")
 	if !s.bootsDisk(w1) {
 		t.Error("the request holds in a run that does not name the node")
 	}

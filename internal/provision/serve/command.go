@@ -40,7 +40,7 @@ var (
 	// ErrNotRoot is a part of the error if the ports may not be opened.
 	ErrNotRoot = errors.New("only root may open the ports of DHCP and TFTP")
 	// ErrInterrupted says that the context has ended before any machine was answered.
-	ErrInterrupted = errors.New("interrupted; the next gen serve goes on with the downloads")
+	ErrInterrupted = errors.New("interrupted; the next gen serve resumes the downloads")
 )
 
 // Stopped says that the context has ended while machines were answered.

@@ -205,9 +205,9 @@ func TestState(t *testing.T) {
 	if code, _ := s.machine(cp).report(); code != 503 {
 		t.Errorf("a plan is given without its record: %d", code)
 	}
-	has(t, s.rowOf("cp"), "gen cannot note how far it is")
+	has(t, s.rowOf("cp"), "gen cannot save its progress")
 	must(t, errors.Join(os.RemoveAll(s.stateFile), os.WriteFile(s.stateFile, []byte("{"), 0o600)))
-	has(t, s.start(), s.stateFile+" cannot be read", "If you remove it")
+	has(t, s.start(), s.stateFile+" cannot be read", "If you delete it")
 }
 
 func TestAddressByDHCP(t *testing.T) {
@@ -330,8 +330,8 @@ func TestRefusedAtTheStart(t *testing.T) {
 	}{
 		{head, reinstall("w9"), `-reinstall: the spec has no node "w9" with a mac`},
 		{flatcar, pools("other=52"), `-pool: the spec has no pool "other"`},
-		{flatcar, pools("burst"), "-pool: write burst=PREFIX"},
-		{flatcar, pools("burst=5"), "-pool: write burst=PREFIX"},
+		{flatcar, pools("burst"), "-pool: use burst=PREFIX"},
+		{flatcar, pools("burst=5"), "-pool: use burst=PREFIX"},
 		{flatcar, func(o *Options) { o.Image = "os.raw" }, "-image is for nodes"},
 		{ofProfile("debian13-containerd"), withPool, "profile debian13-containerd has no pxe.boot, which gen serve needs for burst"},
 		{ofProfile("debian12-containerd"), withPool, "/pxe/assets/debian12/vmlinuz: A live system"},

@@ -88,8 +88,8 @@ func readRecords(file string) (map[string]record, error) {
 	var stored map[string]record
 	err := durable.ReadJSON(file, &stored)
 	if err != nil {
-		return nil, fmt.Errorf("%w; it says which machines are installed. If you remove it, they boot the installer once more, "+
-			"which leaves their disks as they are without -reinstall", err)
+		return nil, fmt.Errorf("%w; it records which machines are installed. If you delete it, they boot the installer once more, which "+
+			"does not change their disks without -reinstall", err)
 	}
 	return stored, nil
 }
@@ -109,7 +109,7 @@ func (s *Server) store(m *machine, r record) bool {
 	err := s.save()
 	if err != nil {
 		*m.record = before
-		m.stop("gen cannot note how far it is: "+err.Error(), "mend that, and it goes on")
+		m.stop("gen cannot save its progress: "+err.Error(), "fix that, and gen continues")
 		return false
 	}
 	return true
@@ -124,8 +124,8 @@ func (s *Server) takeRequests() error {
 		case slices.Contains(s.Reinstall, m.name):
 			s.request(m, named)
 		case m.interrupted:
-			s.notice("%s was not reinstalled before the last run stopped, and this run erases nothing on it; "+
-				"`gen serve -reinstall %[1]s` goes on with it", m.name)
+			s.notice("%s was not reinstalled before the last run stopped, and this run erases nothing on it; `gen serve -reinstall "+
+				"%[1]s` resumes the reinstall", m.name)
 			m.Named = cmp.Or(m.Named, m.name)
 		case m.Postponed != "":
 		case named == "" && !s.anyPending(m.Named):

@@ -23,9 +23,8 @@ const nameTheSecrets = "name the cluster's own secrets with -secrets, or keep " 
 func demandSecrets(p *project.Project) error {
 	_, err := p.Bundle(&spec.Cluster{})
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("-reinstall makes no new secrets, and %s is not there: %s. Only for a new cluster make them first, "+
-			"with gen secrets",
-			p.SecretsName(), nameTheSecrets)
+		return fmt.Errorf("-reinstall creates no new secrets, and %s is missing: %s. Only for a new cluster, create them first with gen "+
+			"secrets", p.SecretsName(), nameTheSecrets)
 	}
 	return err
 }
@@ -56,7 +55,8 @@ func (s *Server) checkSecrets(view status.View) error {
 		}
 		for _, m := range s.machines {
 			if slices.Contains(s.Reinstall, m.name) && hasInstalled(records, m.mac) && !m.Joined {
-				return fmt.Errorf("-reinstall: %s was installed with other secrets than this run has, as %s says: %s", m.name, file, wayOut)
+				return fmt.Errorf("-reinstall: %s was installed with other secrets than this run has, according to %s: %s", m.name, file,
+					wayOut)
 			}
 		}
 	}

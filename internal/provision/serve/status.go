@@ -53,14 +53,14 @@ var phases = map[phase]struct {
 		"see that the router gives it an IP address and names no boot file, that DHCP snooping trusts this computer, and that " +
 			"this computer's firewall lets UDP ports 69 and 4011 and TCP port {port} through"},
 	loaded: {1, "starts its boot loader", 90 * time.Second, "its boot loader has not asked for its config",
-		"{loader}; take the boot file (next-server, filename) out of the router's DHCP settings"},
+		"{loader}; remove the boot file (next-server, filename) from the router's DHCP settings"},
 	configured: {2, "loads the installer", 45 * time.Second, "its boot loader has not asked for the kernel",
 		"let TCP port {port} through this computer's firewall"},
 	starting: {2, "loads the installer", 10 * time.Minute, "its system has not called",
 		"see its console: it may lack memory, or a driver or firmware for its NIC; let TCP port {port} through this computer's firewall"},
 	checking: {3, "checks its disks", 5 * time.Minute, "it has fallen silent", "see its console, or restart it"},
 	writing: {3, "writes its disk", 3 * time.Minute, "it has fallen silent",
-		"see that it has power and network; it goes on when it boots from the network again"},
+		"check its power and network; the install continues when it boots from the network again"},
 	running: {stage: 4, step: "starts its system"},
 }
 

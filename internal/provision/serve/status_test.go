@@ -23,10 +23,10 @@ func TestWhereItStopped(t *testing.T) {
 	}{
 		{func() {}, "no DHCP request has come from 52:54:00:00:00:02"},
 		{asks, "UDP ports 69 and 4011"},
-		{func() { s.ask(cp, "//shim.efi") }, "take the boot file"},
+		{func() { s.ask(cp, "//shim.efi") }, "remove the boot file"},
 		{func() { s.bootsDisk(cp) }, "has not asked for the kernel Advice:let TCP port 7480"},
 		{func() { s.ask(cp, "/linux") }, "driver or firmware for its NIC"},
-		{func() { s.machine(cp).report() }, "it goes on when it boots from the network again"},
+		{func() { s.machine(cp).report() }, "the install continues when it boots from the network again"},
 		{asks, "UDP ports 69 and 4011"},
 		{func() { must(t, s.machine(cp).install()) }, "it has not called the rendezvous"},
 	} {

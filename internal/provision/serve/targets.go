@@ -111,7 +111,7 @@ func New(options Options, problems *problem.List) (*Server, error) {
 			return nil, wrongUsage("-pool: the spec has no pool %q", name)
 		}
 		if !macPrefix.MatchString(prefix) {
-			return nil, wrongUsage("-pool: write %s=PREFIX with the first bytes of the MAC addresses, such as %[1]s=52:54:01", name)
+			return nil, wrongUsage("-pool: use %s=PREFIX with the first bytes of the MAC addresses, such as %[1]s=52:54:01", name)
 		}
 		prefixes[name] = append(prefixes[name], prefix)
 		s.Keep = true // its machines need the server at every start
@@ -185,7 +185,7 @@ func (s *Server) Fetch(ctx context.Context, archive *debian.Archive) error {
 	}
 	if s.Image != "" && len(kinds) != 1 {
 		return wrongUsage("-image is for nodes with a mac that all have one architecture and one profile with cloud-init; " +
-			`else name the files in their profiles (docs/profile.md, "image"), and their folder with -from`)
+			`otherwise set the files in their profiles (docs/profile.md, "image"), and pass their directory with -from`)
 	}
 	for _, t := range s.targets {
 		var err error

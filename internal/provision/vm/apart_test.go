@@ -22,7 +22,7 @@ func TestFitNamesWhatRealMachinesShare(t *testing.T) {
 		`backup: {command: "rclone copy {} s3:backups"}`:                                 "run backup.command",
 		`system: {mounts: [{device: "192.0.2.50:/data", path: /srv/data, fsType: nfs}]}`: "mount 192.0.2.50:/data",
 		"commands: {after: [uptime]}\nworker: {units: [{name: a.timer, mask: true}]}": "^notice: " +
-			"commands, units run under gen up[^\n]*\n$",
+			"commands, units run unchanged under gen up[^\n]*\n$",
 	} {
 		_, said := fit(t, static+"\n"+lines, cp, w1)
 		says(t, said, want)
@@ -144,7 +144,7 @@ func TestAddressStaysInsideThatEarlierReleaseHasNotNoted(t *testing.T) {
 func TestBootConfigsOfOtherSecretsAreRefused(t *testing.T) {
 	guests.Install(t)
 	d := newDesk(t)
-	says(t, d.up(wish(t, static, cp), func(s *Start) { s.SharedSecrets = true }), "made or deleted the machines meanwhile")
+	says(t, d.up(wish(t, static, cp), func(s *Start) { s.SharedSecrets = true }), "just created or deleted the machines")
 	d.leavesNothing()
 }
 
@@ -161,7 +161,7 @@ func TestFilesOfUserStay(t *testing.T) {
 			const text = `{"contexts": [{"name": "prod"}]}`
 			d.write("state/k8s/"+name, text)
 			d.down(Stop{Delete: true})
-			if said := d.up(w); strings.Contains(said, "does not know what has it") != refused {
+			if said := d.up(w); strings.Contains(said, "which has unknown contents") != refused {
 				t.Error(said)
 			}
 			d.down(Stop{Delete: true})

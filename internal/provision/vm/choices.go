@@ -32,7 +32,7 @@ func parse(words []string, form *regexp.Regexp, example string) (Sizes, error) {
 	for _, word := range words {
 		found := form.FindStringSubmatch(word)
 		if found == nil {
-			return nil, fmt.Errorf("write %s, worker=%[1]s or NODE=%[1]s, not %q", example, word)
+			return nil, fmt.Errorf("use %s, worker=%[1]s or NODE=%[1]s, not %q", example, word)
 		}
 		sizes[found[1]], _ = strconv.Atoi(found[2]) // it has only digits
 		if strings.EqualFold(found[3], "G") {
@@ -83,7 +83,7 @@ func ParseForwards(words []string) (all []Forward, err error) {
 		port, errPort := strconv.ParseUint(found[1], 10, 16)
 		to, errTo := strconv.ParseUint(found[3], 10, 16)
 		if errPort != nil || errTo != nil {
-			return nil, fmt.Errorf("write 8080:30080 for a NodePort, 8080:NODE:80, 8080:ADDRESS:80 or none, not %q", word)
+			return nil, fmt.Errorf("use 8080:30080 for a NodePort, 8080:NODE:80, 8080:ADDRESS:80 or none, not %q", word)
 		}
 		all = append(all, Forward{uint16(port), uint16(to), found[2]})
 	}

@@ -21,7 +21,8 @@ var (
 func FitSelectors(cluster *spec.Cluster, problems *problem.List) {
 	for _, scope := range scopesOf(cluster) {
 		if scope.RootSize.Set {
-			problems.Noticef(scope.RootSize.At, "gen up makes no partition %s: a mount of it gets a disk of its own", spec.DataPartition)
+			problems.Noticef(scope.RootSize.At, "gen up does not create the partition %s: its mount gets a dedicated disk",
+				spec.DataPartition)
 		}
 		for i := range scope.System.Mounts.Items {
 			f := &scope.System.Mounts.Items[i]
@@ -47,8 +48,8 @@ func (n *wished) fitDisks(problems *problem.List) {
 		if found := virtioDisk.FindStringSubmatch(disk); found != nil {
 			n.addDisk(found[1])
 		} else {
-			problems.Warnf(commands.At, "write /dev/disk/by-id/virtio-NAME, for which it makes a blank disk",
-				"a machine of gen up may lack %s", disk)
+			problems.Warnf(commands.At, "use /dev/disk/by-id/virtio-NAME, for which it creates a blank disk",
+				"a machine of gen up may not have %s", disk)
 		}
 	}
 	n.sizes = map[string]int64{}
@@ -64,7 +65,7 @@ func (n *wished) fitDisks(problems *problem.List) {
 		case found != nil && slices.Contains(n.Serials, found[1]):
 		case len(commands.Items) > 0 && len(plan.DisksInCommands([]spec.Value[string]{mount.Device})) == 0: // they may make it
 		case localDisk.MatchString(mount.Device.V):
-			problems.Errorf(mount.Device.At, "write /dev/disk/by-id/virtio-NAME and format: true, for which it makes a blank disk",
+			problems.Errorf(mount.Device.At, "use /dev/disk/by-id/virtio-NAME and format: true, for which it creates a blank disk",
 				"a machine of gen up has no file system on %s", mount.Device.V)
 		}
 	}

@@ -18,7 +18,7 @@ system:
     - {path: /srv/b, label: b, diskSelector: {maxSize: 1G, transport: nvme}, fsType: ext4, format: true}
     - {path: /srv/c, device: /dev/disk/by-partlabel/muster-data, fsType: ext4, format: true}
     - {path: /srv/d, device: /dev/data/d, fsType: ext4, format: true}`, cp)
-	says(t, said, "^notice: commands run under gen up[^\n]*\n$")
+	says(t, said, "^notice: commands run unchanged under gen up[^\n]*\n$")
 	d := newDesk(t)
 	d.mustUp(w)
 	for serial, size := range map[string]int64{"muster-selected-0": 953675 << 20, "muster-selected-1": 953 << 20,

@@ -88,7 +88,7 @@ func (s *starting) warnOfSmallHost(memory int) {
 			needed, s.Host.CPUs))
 	}
 	if free := s.Host.freeMemory(); free > 0 && memory > free {
-		s.Say(fmt.Sprintf("warning: with QEMU's own memory the emulated machines can take %s, and this computer has %s for them: "+
-			"end other programs, or take nodes out of the spec", mebibytes(memory), mebibytes(free)))
+		s.Say(fmt.Sprintf("warning: with QEMU's own memory the emulated machines can use %s, and this computer has %s for them: close "+
+			"other programs, or remove nodes from the spec", mebibytes(memory), mebibytes(free)))
 	}
 }

@@ -58,7 +58,7 @@ func digestOfConfig(bootConfig []byte) string {
 func Fit(r *generate.Result, problems *problem.List) *Wish {
 	w := &Wish{cluster: r.Cluster}
 	if dry := r.Cluster.Spec.Kubernetes.DryRun; dry.V {
-		problems.Errorf(dry.At, "leave it out", "with dryRun the machines of gen up would never be Ready")
+		problems.Errorf(dry.At, "remove it", "with dryRun the machines of gen up would never be Ready")
 	}
 	NoticeOwnCode(r.Cluster, problems)
 	for _, m := range r.Machines {
@@ -91,7 +91,7 @@ func Fit(r *generate.Result, problems *problem.List) *Wish {
 			}
 		}
 		if r.Cluster.DualStack() && !(t.Network.Static() && t.IPv6Address().IsValid()) {
-			problems.Errorf(t.Name.At, "write a static network, and each node's IPv6 address after its address",
+			problems.Errorf(t.Name.At, "use a static network, and add each node's IPv6 address after its IPv4 address",
 				"under gen up no router gives %s an IPv6 address", t.Name.V)
 		}
 		n.fitNIC(problems)
@@ -105,7 +105,7 @@ func Fit(r *generate.Result, problems *problem.List) *Wish {
 	for _, n := range w.nodes {
 		if n.Address.IsValid() && w.subnet.IsValid() && !w.subnet.Contains(n.Address) {
 			problems.Errorf(n.plan.Target.Node.Address.At, "put all nodes into one subnet",
-				"gen up makes one subnet, %s, and %s is not in it", w.subnet, n.Address)
+				"gen up creates one subnet, %s, and %s is not in it", w.subnet, n.Address)
 		}
 	}
 	return w
@@ -114,8 +114,8 @@ func Fit(r *generate.Result, problems *problem.List) *Wish {
 func (n *wished) fitNIC(problems *problem.List) {
 	t := n.plan.Target
 	if network := t.Network; len(network.Ethernets.Entries)+len(network.VLANs.Entries)+len(network.Bonds.Entries) > 0 {
-		problems.Errorf(network.Ethernets.At.Or(network.VLANs.At).Or(network.Bonds.At), "leave ethernets, vlans and bonds out in a copy "+
-			"of the spec", "gen up gives each machine one plain NIC")
+		problems.Errorf(network.Ethernets.At.Or(network.VLANs.At).Or(network.Bonds.At), "use a copy of the spec without ethernets, vlans "+
+			"and bonds", "gen up gives each machine one plain NIC")
 		return
 	}
 	name := t.Network.Interface
@@ -127,7 +127,7 @@ func (n *wished) fitNIC(problems *problem.List) {
 		problems.Noticef(name.At, "under gen up the NIC is eth0 only if the image names it so; with a mac at each node it always is")
 	default:
 		problems.Errorf(name.At, "give each node a mac, by which its NIC gets any name",
-			"gen up cannot make a NIC that is called %s", name.V)
+			"gen up cannot create a NIC named %s", name.V)
 	}
 }
 
@@ -139,7 +139,8 @@ func (w *Wish) fitSubnet(t spec.Target, problems *problem.List) {
 	}
 	w.subnet, w.gateway = cmp.Or(w.subnet, own.Masked()), cmp.Or(w.gateway, t.Network.Gateway.V.Parsed)
 	if own.Masked() != w.subnet && w.subnet.Contains(own.Addr()) {
-		problems.Errorf(t.Node.Address.At, "give all nodes the same prefixLength", "gen up makes one subnet, %s, and not also %s", w.subnet,
+		problems.Errorf(t.Node.Address.At, "give all nodes the same prefixLength", "gen up creates one subnet, %s, and not also %s",
+			w.subnet,
 			own.Masked())
 	}
 }

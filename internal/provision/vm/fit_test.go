@@ -19,8 +19,8 @@ func TestFit(t *testing.T) {
 	mount := func(more string) string { return "system: {mounts: [{path: /data, " + more + "}]}" }
 	for _, c := range []struct{ lines, node, want string }{
 		{nic("ens192"), w1, "^$"},
-		{nic("enp3s0f1"), w1, "error: gen up cannot make a NIC that is called enp3s0f1; give each node a mac"},
-		{nic("eno1") + "\nworker: {architecture: arm64}", w1, "error: gen up cannot make a NIC that is called eno1"},
+		{nic("enp3s0f1"), w1, "error: gen up cannot create a NIC named enp3s0f1; give each node a mac"},
+		{nic("eno1") + "\nworker: {architecture: arm64}", w1, "error: gen up cannot create a NIC named eno1"},
 		{"worker: {" + nic("enp3s0f1") + "}", `{name: w1, role: worker, address: 192.0.2.12, mac: "52:54:00:00:00:01"}`, "^$"},
 		{nic("eth0"), w1, "notice: .*eth0 only if the image names it so"},
 		{nic("eth0") + "\nprofile: el9-containerd", w1, "^$"},
@@ -131,13 +131,13 @@ func TestWhyKVMDoesNotWork(t *testing.T) {
 	d.write("proc/cpuinfo", "flags\t\t: fpu vmx sse\n")
 	says(t, why("amd64"), "^tcg: KVM is not there")
 	d.write("dev/kvm", "")
-	says(t, why("amd64"), "^tcg: /dev/kvm exists, but makes no machine")
+	says(t, why("amd64"), "^tcg: /dev/kvm exists, but cannot create a machine")
 	d.write("proc/cpuinfo", "flags\t\t: fpu hypervisor sse\nvmx flags\t: none\n")
 	says(t, why("amd64"), "^tcg: the processor offers no virtualisation")
 	homebrew := filepath.Join(os.Getenv("PATH"), "../share/qemu")
 	must(t, os.MkdirAll(homebrew, 0o700))
 	must(t, os.WriteFile(filepath.Join(homebrew, "edk2-aarch64-code.fd"), nil, 0o600))
-	says(t, why("arm64"), "^tcg: this computer is amd64; write architecture: amd64.*edk2-aarch64-code.fd$")
+	says(t, why("arm64"), "^tcg: this computer is amd64; set architecture: amd64.*edk2-aarch64-code.fd$")
 	t.Setenv("PATH", "")
 	_, err := Host{"darwin", "arm64", d.start.Host.Root, 8}.emulator(t.Context(), "arm64")
 	says(t, err, "qemu-system-aarch64 is not in PATH: run brew install qemu")
@@ -148,10 +148,10 @@ func TestFlags(t *testing.T) {
 	says(t, fmt.Sprint(ParseCounts([]string{"4", "cp=2"})), `^map\[:4 cp:2\] <nil>$`)
 	says(t, fmt.Sprint(ParseForwards([]string{"8080:30080", "8443:w1:443"})), `8080 leads to port 30080 of any node.*443 of w1\] <nil>$`)
 	for _, word := range []string{"4096", "0G", "1.5G", "=4G", ""} {
-		says(t, fmt.Sprint(ParseSizes([]string{word})), "write 4G")
+		says(t, fmt.Sprint(ParseSizes([]string{word})), "use 4G")
 	}
 	for _, word := range []string{"8080", "0:80", "65536:80", "0.0.0.0:8080:80", "80:"} {
-		says(t, fmt.Sprint(ParseForwards([]string{word})), "write 8080:30080")
+		says(t, fmt.Sprint(ParseForwards([]string{word})), "use 8080:30080")
 	}
 	if none, _ := ParseForwards([]string{"none"}); none == nil {
 		t.Error("none keeps the forwards")

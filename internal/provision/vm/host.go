@@ -55,8 +55,8 @@ func (h Host) emulator(ctx context.Context, architecture string) (e emulator, er
 		e.binary, err = exec.LookPath(filepath.Join(h.Root, "usr/libexec/qemu-kvm")) // Enterprise Linux has no other
 	}
 	if err != nil && architecture != h.Architecture {
-		return e, fmt.Errorf("the spec is for %s, and this computer is %s: write architecture: %[2]s into the spec. To emulate %[1]s, "+
-			"which is many times slower, run %[3]s", architecture, h.Architecture, install)
+		return e, fmt.Errorf("the spec is for %s, and this computer is %s: set architecture: %[2]s in the spec. To emulate %[1]s, which "+
+			"is many times slower, run %[3]s", architecture, h.Architecture, install)
 	}
 	if err != nil {
 		return e, fmt.Errorf("%s is not in PATH: run %s", architectures[architecture].binary, install)
@@ -65,7 +65,7 @@ func (h Host) emulator(ctx context.Context, architecture string) (e emulator, er
 		return e, fmt.Errorf("qemu-img is not in PATH: run %s", install)
 	}
 	if architecture != h.Architecture {
-		e.accelerator, e.whySlow = "tcg", fmt.Sprintf("this computer is %s; write architecture: %[1]s into the spec", h.Architecture)
+		e.accelerator, e.whySlow = "tcg", fmt.Sprintf("this computer is %s; set architecture: %[1]s in the spec", h.Architecture)
 	} else if e.accelerator, err = h.accelerator(); err != nil {
 		e.accelerator, e.whySlow = "tcg", err.Error()
 	}

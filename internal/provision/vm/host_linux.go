@@ -30,7 +30,7 @@ func (h Host) proc(name string) []byte {
 // accelerator returns kvm if it works. That the device exists says nothing: containers have one without a driver.
 func (h Host) accelerator() (string, error) {
 	if cpu := h.proc("cpuinfo"); h.Architecture == "amd64" && len(cpu) > 0 && !virtualisation.Match(cpu) {
-		return "", errors.New("the processor offers no virtualisation for KVM; switch VT-x or AMD-V on in the firmware, or nested " +
+		return "", errors.New("the processor offers no virtualisation for KVM; enable VT-x or AMD-V in the firmware, or nested " +
 			"virtualisation in the hypervisor")
 	}
 	device, err := os.OpenFile(filepath.Join(h.Root, "dev/kvm"), os.O_RDWR, 0)
@@ -43,7 +43,8 @@ func (h Host) accelerator() (string, error) {
 	defer device.Close()
 	machine, err := unix.IoctlRetInt(int(device.Fd()), kvmCreateVM)
 	if err != nil {
-		return "", fmt.Errorf("/dev/kvm exists, but makes no machine (%w); another hypervisor, such as VirtualBox, may run", err)
+		return "",
+			fmt.Errorf("/dev/kvm exists, but cannot create a machine (%w); another hypervisor, such as VirtualBox, may be running", err)
 	}
 	return "kvm", unix.Close(machine)
 }

@@ -37,12 +37,12 @@ func TestPausedMachine(t *testing.T) {
 	staysOn := func(patience time.Duration) {
 		_, _, err := d.Down(t.Context(), Stop{Patience: patience})
 		says(t, err, "cp is paused.*gen down -timeout 0 cp cuts the power")
-		says(t, d.Paused("cp"), "ran full")
+		says(t, d.Paused("cp"), "is full")
 	}
 	d.mustUp(w)
 	pause()
 	setFreeSpace(t, 0)
-	says(t, d.up(w), "error: cp is paused.*make room")
+	says(t, d.up(w), "error: cp is paused.*free up space")
 	says(t, fmt.Sprint(d.sshArguments("root@cp", nil)), "cp is paused")
 	staysOn(time.Hour)
 
@@ -79,8 +79,8 @@ func TestProxyOfHost(t *testing.T) {
 		{"https_proxy=p.test:3128 no_proxy=.test,,<local>", static, w1, `^\|http://p.test:3128\|\[.test\].*"<local>" of NO_PROXY`},
 		{"HTTP_PROXY=http://p.test HTTPS_PROXY=http://p.test", "", leased, `\[192.0.2.0/24\]\|the proxy p.test:80\|map\[\]`},
 		{"HTTPS_PROXY=socks5://u:test-password@[::1]", static, w1, `password@192.0.0.254:1080\|\[\]\|the proxy \[::1\]:1080\|map\[192`},
-		{"HTTPS_PROXY=http://u:test#password@p.test", static, w1, `^\|\|[^#]*HTTPS_PROXY: write it like[^#]*$`},
-		{"HTTPS_PROXY=https://localhost:3128", static, w1, `^\|\|.*write a proxy on this computer`},
+		{"HTTPS_PROXY=http://u:test#password@p.test", static, w1, `^\|\|[^#]*HTTPS_PROXY: use a URL such as[^#]*$`},
+		{"HTTPS_PROXY=https://localhost:3128", static, w1, `^\|\|.*for a proxy on this computer`},
 		{"HTTPS_PROXY=[2001:db8::1]:3128", static, w1, `^\|http://192.0.0.254:3128`},
 		{"HTTPS_PROXY=p.test NO_PROXY=*", static, w1, `^\|\|\[\]\|no proxy`},
 		{"HTTPS_PROXY=p.test", `worker: {system: {proxy: {https: "http://own.test"}}}`, w1, `^\|\|\[\]\|no proxy`},
@@ -139,5 +139,5 @@ func TestKubectlBySSH(t *testing.T) {
 func TestSpecOfOtherArchitecture(t *testing.T) {
 	must(t, os.Remove(guests.Install(t)+"/qemu-system-x86_64"))
 	said := newDesk(t).up(wish(t, static, cp), func(s *Start) { s.Host.Architecture = "arm64" })
-	says(t, said, "error: the spec is for amd64, and this computer is arm64: write architecture: arm64")
+	says(t, said, "error: the spec is for amd64, and this computer is arm64: set architecture: arm64")
 }

@@ -39,12 +39,12 @@ func (c *Cluster) chooseNetwork(w *Wish, machines []*Machine) error {
 		s.Gateway = cmp.Or(w.gateway, freeAddress(s.Subnet, used))
 	}
 	if cmp.Or(w.subnet, s.Subnet) != s.Subnet || cmp.Or(w.gateway, s.Gateway) != s.Gateway {
-		return fmt.Errorf("the spec has another network than its machines, which were made for %s with the gateway %s: undo that, or "+
-			"delete them with %s", s.Subnet, s.Gateway, c.Command("down", "-delete"))
+		return fmt.Errorf("the spec has another network than its machines, which were created for %s with the gateway %s: revert that "+
+			"change, or delete them with %s", s.Subnet, s.Gateway, c.Command("down", "-delete"))
 	}
 	if k := w.cluster.Spec.Kubernetes.Networking; !w.subnet.IsValid() &&
 		(s.Subnet.Overlaps(k.PodSubnet.V.Parsed) || s.Subnet.Overlaps(k.ServiceSubnet.V.Parsed)) {
-		return fmt.Errorf("gen up makes one subnet for all nodes, and %s has addresses of pods or services: give the nodes addresses "+
+		return fmt.Errorf("gen up creates one subnet for all nodes, and %s overlaps with pods or services: give the nodes IP addresses "+
 			"that are closer together", s.Subnet)
 	}
 	owners := map[netip.Addr]string{s.Gateway: "the gateway"}
@@ -52,11 +52,11 @@ func (c *Cluster) chooseNetwork(w *Wish, machines []*Machine) error {
 		m.Address = cmp.Or(m.Address, freeAddress(s.Subnet, append(used, s.Gateway)))
 		switch other := owners[m.Address]; {
 		case !m.Address.IsValid() || !s.Gateway.IsValid():
-			return fmt.Errorf("%s has no free address for %s and a gateway: write a shorter prefixLength", s.Subnet, m.Name)
+			return fmt.Errorf("%s has no free IP address for %s and a gateway: use a shorter prefixLength", s.Subnet, m.Name)
 		case !s.Subnet.Contains(m.Address):
 			return fmt.Errorf("%s is not in %s, the subnet of the machines: give %s an address in it", m.Address, s.Subnet, m.Name)
 		case other != "":
-			return fmt.Errorf("%s and %s would both have %s: write another address, or delete the machine that you no longer need with %s",
+			return fmt.Errorf("%s and %s would both have %s: use another IP address, or delete the machine that you no longer need with %s",
 				other, m.Name, m.Address, c.Command("down", "-delete", "NODE"))
 		}
 		owners[m.Address] = m.Name
@@ -115,9 +115,10 @@ func (c *Cluster) choosePorts(w *Wish, open []uint16) error {
 	var wanted []uint16
 	for _, f := range s.Forwards {
 		if purpose := keyOf(s.Ports, f.Port); purpose != "" || slices.Contains(wanted, f.Port) {
-			return fmt.Errorf("port %d is that of %s already: write another one in -forward", f.Port, cmp.Or(purpose, "a forward"))
+			return fmt.Errorf("port %d is already used by %s: choose another one in -forward", f.Port, cmp.Or(purpose, "a forward"))
 		} else if err := usable(f.Port); err != nil {
-			return fmt.Errorf("port %d cannot be forwarded (%w): write a free one from 1024 on in -forward, or -forward none", f.Port, err)
+			return fmt.Errorf("port %d cannot be forwarded (%w): choose a free port from 1024 in -forward, or use -forward none",
+				f.Port, err)
 		}
 		wanted = append(wanted, f.Port)
 	}
@@ -257,7 +258,7 @@ func (c *Cluster) config(w *Wish, machines []*Machine) (vmnet.Config, error) {
 			config.Forwards[at] = []netip.AddrPort{netip.AddrPortFrom(address, f.ToPort)}
 		}
 		if config.Forwards[at] == nil {
-			return config, fmt.Errorf("port %d cannot be forwarded to %s: name a node of the spec or an address in %s, or write "+
+			return config, fmt.Errorf("port %d cannot be forwarded to %s: specify a node of the spec or an IP address in %s, or use "+
 				"-forward none", f.Port, f.To, c.state.Subnet)
 		}
 	}

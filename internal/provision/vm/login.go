@@ -45,8 +45,8 @@ func (c *Cluster) sshArguments(login string, more []string) ([]string, error) {
 	case c.isPaused(m.Name):
 		return nil, c.whyPaused(m.Name)
 	case user == "":
-		return nil, fmt.Errorf("%s was made without a user who has an SSH key: add one under users in the spec and make the "+
-			"machine anew, or write USER@%[1]s", m.Name)
+		return nil, fmt.Errorf("%s was created without a user who has an SSH key: add one under users in the spec and recreate the "+
+			"machine, or use USER@%[1]s", m.Name)
 	}
 	// The machine has a known_hosts of its own, because the next one at this port has another key.
 	known := strconv.Quote(strings.ReplaceAll(c.file(m.Name, "known_hosts"), "%", "%%"))

@@ -102,7 +102,7 @@ func (p *Proxy) take(variable string, to *string) {
 	}
 	u, err := url.Parse(text)
 	if err != nil || spec.Forms["proxyURL"].Mistake(text) != "" {
-		p.warnings = append(p.warnings, variable+": write it like http://proxy.example.com:3128, or with https or socks5")
+		p.warnings = append(p.warnings, variable+": use a URL such as http://proxy.example.com:3128, or https or socks5")
 		return
 	}
 	usualPorts := map[string]string{"http": "80", "https": "443", "socks5": "1080", "socks5h": "1080"}
@@ -111,7 +111,8 @@ func (p *Proxy) take(variable string, to *string) {
 	if needsRelay(u.Hostname()) {
 		relay, err := netip.ParseAddrPort(relayAddress.String() + ":" + port)
 		if err != nil || u.Scheme == "https" {
-			p.warnings = append(p.warnings, variable+": write a proxy on this computer or IPv6 like http://127.0.0.1:3128, or with socks5")
+			p.warnings = append(p.warnings,
+				variable+": for a proxy on this computer or IPv6, use a URL such as http://127.0.0.1:3128, or socks5")
 			return
 		}
 		p.Relays[relay] = server
@@ -159,7 +160,7 @@ func (p Proxy) String() string {
 func (s *starting) tellProxy() {
 	for _, m := range s.machines {
 		if !slices.Equal(m.Proxy.Servers, s.Proxy.Servers) {
-			s.Say(fmt.Sprintf("warning: %s got %s from this computer, and would now get %s; if its downloads fail, make it anew after %s",
+			s.Say(fmt.Sprintf("warning: %s got %s from this computer, and would now get %s; if its downloads fail, recreate it after %s",
 				m.Name, m.Proxy, s.Proxy, s.Command("down", "-delete", m.Name)))
 		}
 	}

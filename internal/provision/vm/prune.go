@@ -126,7 +126,7 @@ func judge(e *download.Entry, files []fs.FileInfo, disks []backing) (state, reas
 	}
 	switch _, err := os.Stat(e.Origin); {
 	case slices.ContainsFunc(files, hasHardLinks):
-		return Used, "by a hard link in another folder"
+		return Used, "by a hard link in another directory"
 	case len(e.Links) > 0:
 		return Unsure, filepath.Dir(e.Links[0]) + " used it, and may be moved or unplugged"
 	case e.Origin == "":

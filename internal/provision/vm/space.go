@@ -15,7 +15,7 @@ const (
 // freeSpace is replaced by tests.
 var freeSpace = availableBytes
 
-const makeRoom = "make room there (gen clusters shows what the clusters take, and gen prune clears images)"
+const makeRoom = "free up space there (gen clusters shows the size of each cluster, and gen prune deletes images)"
 
 // Bytes returns a size as people read it.
 func Bytes(n int64) string {
@@ -31,7 +31,7 @@ func (s *starting) checkSpace() error {
 	if !known || free >= leastSpace*int64(len(s.fresh)) {
 		return nil
 	}
-	return fmt.Errorf("the disk with %s has %s free, and each new machine takes about %s: %s, or set %s to a folder on another disk",
+	return fmt.Errorf("the disk with %s has %s free, and each new machine needs about %s: %s, or set %s to a directory on another disk",
 		s.Folder, Bytes(free), Bytes(usualSpace), makeRoom, StateVariable)
 }
 
@@ -55,7 +55,7 @@ func (c *Cluster) Paused(node string) error {
 }
 
 func (c *Cluster) whyPaused(node string) error {
-	return fmt.Errorf("%s is paused, because the disk with %s ran full; what to do: %s, and then %s lets it go on", node, c.Folder,
+	return fmt.Errorf("%s is paused, because the disk with %s is full; what to do: %s, and then %s resumes it", node, c.Folder,
 		makeRoom, c.Command("up"))
 }
 
@@ -70,7 +70,7 @@ func (c *Cluster) resume(nodes []string) error {
 			return paused
 		}
 		if err := order(c.file(name, qmpSocket), "cont"); err != nil {
-			return fmt.Errorf("%s was paused by a full disk, and QEMU does not let it go on: %w", name, err)
+			return fmt.Errorf("%s was paused by a full disk, and QEMU cannot resume it: %w", name, err)
 		}
 		c.Say(name + " was paused by a full disk, and goes on now")
 	}

@@ -137,7 +137,7 @@ func StateFolder() (string, error) {
 	}
 	home, err := os.UserHomeDir()
 	if err != nil && os.Getenv("XDG_STATE_HOME") == "" {
-		return "", fmt.Errorf("you have no home folder: set %s to a folder for virtual machines", StateVariable)
+		return "", fmt.Errorf("you have no home directory: set %s to a directory for virtual machines", StateVariable)
 	}
 	return filepath.Abs(filepath.Join(cmp.Or(os.Getenv("XDG_STATE_HOME"), filepath.Join(home, ".local", "state")), "muster"))
 }
@@ -149,7 +149,7 @@ func Find(name string) (*Cluster, error) {
 		return nil, err
 	}
 	if !filepath.IsLocal(name) || strings.ContainsAny(name, `/\.`) {
-		return nil, fmt.Errorf("%q is no name of a cluster: write the metadata.name of its spec", name)
+		return nil, fmt.Errorf("%q is not a cluster name: use the metadata.name of its spec", name)
 	}
 	return &Cluster{Name: name, Folder: filepath.Join(root, name)}, nil
 }
@@ -232,12 +232,12 @@ func (c *Cluster) Load(fingerprint string) error {
 	way := fmt.Sprintf("gen down -cluster %s -delete deletes them with their disks", c.Name)
 	var s state
 	if err := durable.ReadJSON(c.path(clusterFile), &s); err != nil || s.Secrets == "" {
-		return fmt.Errorf("nothing says whose the virtual machines in %s are (%w): %s", c.Folder,
+		return fmt.Errorf("cannot tell which cluster the virtual machines in %s belong to (%w): %s", c.Folder,
 			cmp.Or(err, errors.New(clusterFile+" is missing")), way)
 	}
 	if s.Secrets != fingerprint {
-		return fmt.Errorf("this computer has virtual machines of a cluster %s with %w, made from %s. To keep both, give this one another "+
-			"metadata.name, or set %s to another folder. Otherwise %s", c.Name, ErrOtherSecrets, s.Spec, StateVariable, way)
+		return fmt.Errorf("this computer has virtual machines of a cluster %s with %w, created from %s. To keep both, give this one "+
+			"another metadata.name, or set %s to another directory. Otherwise %s", c.Name, ErrOtherSecrets, s.Spec, StateVariable, way)
 	}
 	c.state = s
 	return nil
@@ -261,7 +261,7 @@ func (c *Cluster) exists(name string) error {
 	case err != nil || slices.Contains(nodes, name):
 		return err
 	case len(nodes) == 0:
-		return fmt.Errorf("%s has no virtual machines on this computer: %s makes them", c.Name, c.Command("up"))
+		return fmt.Errorf("%s has no virtual machines on this computer: %s creates them", c.Name, c.Command("up"))
 	}
 	return fmt.Errorf("there is no virtual machine %q: name one of %s", name, strings.Join(nodes, ", "))
 }
@@ -307,7 +307,7 @@ func (c *Cluster) local(purpose string) netip.AddrPort {
 func (c *Cluster) lock(ctx context.Context) (unlock func() error, err error) {
 	for said := false; ctx.Err() == nil; time.Sleep(poll) {
 		if err := os.MkdirAll(c.Folder, 0o700); err != nil {
-			return nil, fmt.Errorf("%w: set %s to a folder that you may write, on a disk with room", err, StateVariable)
+			return nil, fmt.Errorf("%w: set %s to a writable directory on a disk with free space", err, StateVariable)
 		}
 		folder, err := durable.Lock(c.Folder)
 		switch {

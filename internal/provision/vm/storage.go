@@ -175,7 +175,7 @@ func NoticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
 			}
 		}
 		for _, s := range slices.Concat(scope.CloudConfig.Items, scope.Butane.Items) {
-			problems.Warnf(s.At, "leave it out in a copy of the spec if it does",
+			problems.Warnf(s.At, "if it does, use a copy of the spec without it",
 				"this snippet runs under gen up as it is written, and may mount real storage or register with real servers")
 		}
 		if profiles.IsPath(scope.Profile.V) {
@@ -186,13 +186,13 @@ func NoticeOwnCode(cluster *spec.Cluster, problems *problem.List) {
 	note("manifests", len(cluster.Spec.Manifests.Items), cluster.Spec.Manifests.At)
 	note("charts", len(cluster.Spec.Charts.Items), cluster.Spec.Charts.At)
 	if len(keys) > 0 {
-		problems.Noticef(first, "%s run under gen up as they are written: with the passwords and tokens in them they can change real "+
-			"servers, such as DNS, storage or backups. Leave such ones out in a copy of the spec", strings.Join(keys, ", "))
+		problems.Noticef(first, "%s run unchanged under gen up: with their passwords and tokens they can change real servers, such as "+
+			"DNS, storage or backups. Use a copy of the spec without the ones that do", strings.Join(keys, ", "))
 	}
 }
 
 // warnOfStorage names what a machine shares with the real ones since an earlier run.
 func (s *starting) warnOfStorage(m *Machine) {
-	s.Say(fmt.Sprintf("warning: %s was made with -real-storage, and goes on using %s; after %s it is made without", m.Name,
+	s.Say(fmt.Sprintf("warning: %s was created with -real-storage, and keeps using %s; after %s it is created without", m.Name,
 		strings.Join(m.RealStorage, ", "), s.Command("down", "-delete", m.Name)))
 }

@@ -169,7 +169,7 @@ func (s *starting) check(ctx context.Context) (config vmnet.Config, err error) {
 		return config, err
 	}
 	if s.SharesSecrets() != s.SharedSecrets {
-		return config, fmt.Errorf("another gen has made or deleted the machines meanwhile: run %s again", s.Command("up"))
+		return config, fmt.Errorf("another gen has just created or deleted the machines: run %s again", s.Command("up"))
 	}
 	var open []uint16
 	if s.Reachable() {
@@ -216,7 +216,7 @@ func (s *starting) checkFolder() error {
 	}
 	for _, path := range needed {
 		if _, err := os.Lstat(path); !errors.Is(err, fs.ErrNotExist) {
-			return fmt.Errorf("gen up needs the name %s, and does not know what has it: move that elsewhere, or set %s to another folder",
+			return fmt.Errorf("gen up needs the path %s, which has unknown contents: move that elsewhere, or set %s to another directory",
 				path, StateVariable)
 		}
 	}
@@ -244,8 +244,8 @@ func (s *starting) compare() error {
 		case n == nil:
 			s.Say(fmt.Sprintf("%s is not in the spec, so it is not started; %s deletes it", name, s.Command("down", "-delete", name)))
 		case n.Role != m.Role || n.Architecture != m.Architecture || cmp.Or(n.Address, m.Address) != m.Address:
-			return fmt.Errorf("%s was made as a %s for %s at %s, and the spec now says otherwise: undo that, or delete the "+
-				"machine with %s", name, m.Role, m.Architecture, m.Address, s.Command("down", "-delete", name))
+			return fmt.Errorf("%s was created as a %s for %s at %s, and the spec has changed: revert that change, or delete the machine "+
+				"with %s", name, m.Role, m.Architecture, m.Address, s.Command("down", "-delete", name))
 		case len(m.RealStorage) > 0 && len(n.RealStorage) == 0:
 			s.warnOfStorage(&m)
 		case n.Restored == m.Restored && !n.hasConfig(cmp.Or(m.Applied, m.Digest)):
@@ -254,7 +254,7 @@ func (s *starting) compare() error {
 	}
 	if len(changed) > 0 {
 		s.Say(fmt.Sprintf("the boot config of %s has changed, but a machine reads it only at its first boot; %s updates it, and after %s "+
-			"it is made anew", problem.Names(changed), s.Command("apply"), s.Command("down", "-delete", "NODE")))
+			"it is recreated", problem.Names(changed), s.Command("apply"), s.Command("down", "-delete", "NODE")))
 	}
 	for _, n := range s.wish.nodes {
 		i := slices.IndexFunc(s.machines, func(m *Machine) bool { return m.Name == n.Name })
@@ -287,7 +287,7 @@ func (s *starting) checkHost(ctx context.Context) (err error) {
 	needed := 0
 	for _, n := range s.wish.nodes {
 		if socket := s.file(n.Name, consoleSocket); len(socket) > longestSocket {
-			return fmt.Errorf("%s is longer than the %d bytes that a socket's path may have: set %s to a shorter folder", socket,
+			return fmt.Errorf("%s is longer than the %d bytes that a socket's path may have: set %s to a shorter directory", socket,
 				longestSocket, StateVariable)
 		}
 		if _, known := s.emulators[n.Architecture]; known {
@@ -311,8 +311,8 @@ func (s *starting) checkHost(ctx context.Context) (err error) {
 		}
 	}
 	if free := s.Host.freeMemory(); free > 0 && needed > free {
-		return fmt.Errorf("the machines need %s of memory, and this computer has %s for them: end other programs, take nodes out of the "+
-			"spec, or write -memory control-plane=2G,worker=1G", mebibytes(needed), mebibytes(free))
+		return fmt.Errorf("the machines need %s of memory, and this computer has %s for them: close other programs, remove nodes from the "+
+			"spec, or add -memory control-plane=2G,worker=1G", mebibytes(needed), mebibytes(free))
 	}
 	s.warnOfSmallHost(needed)
 	return s.checkSpace()
@@ -348,7 +348,7 @@ func (s *starting) fetchImages(ctx context.Context) (err error) {
 			}
 		}
 		if size := s.Disk.of(m); size > 0 && int64(size)<<20 < m.Image.Size {
-			return fmt.Errorf("%s has a disk of %s: write at least that in -disk", m.Image.Name, mebibytes(int(m.Image.Size>>20)+103))
+			return fmt.Errorf("%s has a disk of %s: set -disk to at least that size", m.Image.Name, mebibytes(int(m.Image.Size>>20)+103))
 		}
 	}
 	return nil
@@ -396,7 +396,7 @@ func (s *starting) create(ctx context.Context, m *Machine) error {
 		}
 		args = append(args, in(name), strconv.FormatInt(size, 10))
 		if said, failure := exec.CommandContext(ctx, "qemu-img", args...).CombinedOutput(); failure != nil {
-			return fmt.Errorf("qemu-img makes no disk for %s (%w): %s", m.Name, cmp.Or(ctx.Err(), failure), said)
+			return fmt.Errorf("qemu-img cannot create a disk for %s (%w): %s", m.Name, cmp.Or(ctx.Err(), failure), said)
 		}
 		err = errors.Join(err, os.Chmod(in(name), 0o600))
 	}

@@ -126,15 +126,15 @@ func TestRefusesBeforeAnythingStarts(t *testing.T) {
 		{"need 5 GiB of memory, and this computer has 3.8 GiB", plain,
 			func(d *desk) { d.write("proc/meminfo", "MemAvailable:  4000000 kB") }},
 		{"cannot be forwarded .*address already in use", plain, func(d *desk) { d.start.Forwards = []Forward{{taken, 80, ""}} }},
-		{"that of a forward already", plain, func(d *desk) { d.start.Forwards = []Forward{{19080, 80, ""}, {19080, 81, ""}} }},
-		{"cannot be forwarded to 10.0.0.1: name a node", plain, func(d *desk) { d.start.Forwards = []Forward{{19080, 80, "10.0.0.1"}} }},
+		{"already used by a forward", plain, func(d *desk) { d.start.Forwards = []Forward{{19080, 80, ""}, {19080, 81, ""}} }},
+		{"cannot be forwarded to 10.0.0.1: specify a node", plain, func(d *desk) { d.start.Forwards = []Forward{{19080, 80, "10.0.0.1"}} }},
 		{`"w2" in -memory, -cpus or -disk is neither`, plain, func(d *desk) { d.start.CPUs = Sizes{"w2": 1} }},
-		{"set MUSTER_STATE to a shorter folder", plain, func(d *desk) { d.Cluster = d.find(strings.Repeat("k", 70)) }},
+		{"set MUSTER_STATE to a shorter directory", plain, func(d *desk) { d.Cluster = d.find(strings.Repeat("k", 70)) }},
 		{"cp and w1 differ in profile or architecture", wish(t, static+"\nworker: {profile: ubuntu2404-containerd}\n"+
 			"profile: debian13-containerd", cp, w1), func(d *desk) { d.start.OwnImage = "own.qcow2" }},
 		{"add 192.0.2.1/32 to system.firewallFrom", wish(t, static+"\nsystem: {firewall: ports, firewallFrom: [203.0.113.0/24], "+
 			"firewallTrusted: [192.0.2.8/29]}", cp), nil},
-		{"10.0.0.0/8 has addresses of pods or services", wish(t, "", "{name: cp, role: control-plane, address: 10.1.0.1}",
+		{"10.0.0.0/8 overlaps with pods or services", wish(t, "", "{name: cp, role: control-plane, address: 10.1.0.1}",
 			"{name: w1, role: worker, address: 10.200.0.1}"), nil},
 	} {
 		t.Run(c.want, func(t *testing.T) {
@@ -155,7 +155,7 @@ func TestRefusesBeforeAnythingStarts(t *testing.T) {
 func TestFailures(t *testing.T) {
 	qemutest.QEMU{Failure: "qemu: cannot set up guest memory"}.Install(t)
 	d, w := newDesk(t), wish(t, static, cp)
-	says(t, d.up(w, func(s *Start) { s.Disk = Sizes{"": 1024} }), "debian.qcow2 has a disk of 3.1 GiB: write at least that")
+	says(t, d.up(w, func(s *Start) { s.Disk = Sizes{"": 1024} }), "debian.qcow2 has a disk of 3.1 GiB: set -disk to at least that")
 	d.leavesNothing()
 	says(t, d.up(w), "QEMU does not start cp: exit status 1: qemu: cannot set up guest memory")
 	if d.Reachable() {
@@ -178,11 +178,11 @@ func TestNeverReplacesOrDeletesWhatIsNotNamed(t *testing.T) {
 		_, _, err := d.Down(t.Context(), s)
 		return err
 	}
-	others := "other secrets, made from /k8s/cluster.yaml.*gen down -cluster k8s -delete"
+	others := "other secrets, created from /k8s/cluster.yaml.*gen down -cluster k8s -delete"
 	says(t, d.up(w, func(s *Start) { s.Secrets = "theirs" }), others)
 	says(t, down(Stop{Secrets: "theirs"}), others)
 	says(t, down(Stop{Nodes: []string{"w1", ".."}}), `there is no virtual machine "\.\.": name one of cp, w1`)
-	says(t, d.up(wish(t, static, cp, strings.Replace(w1, ".12", ".13", 1))), "w1 was made as a worker for amd64 at 192.0.2.12")
+	says(t, d.up(wish(t, static, cp, strings.Replace(w1, ".12", ".13", 1))), "w1 was created as a worker for amd64 at 192.0.2.12")
 	says(t, d.up(wish(t, static, cp, strings.Replace(w1, "w1", "w2", 1))), "w1 and w2 would both have 192.0.2.12")
 	says(t, d.up(wish(t, strings.Replace(static, "24", "23", 1), cp, w1)), "another network than its machines")
 	for _, file := range []string{d.file("w1", machineFile), d.path(clusterFile)} {
@@ -191,7 +191,7 @@ func TestNeverReplacesOrDeletesWhatIsNotNamed(t *testing.T) {
 		must(t, os.Remove(file))
 		says(t, d.up(w), "is missing.*-delete")
 	}
-	says(t, down(Stop{Secrets: "ours"}), "nothing says whose")
+	says(t, down(Stop{Secrets: "ours"}), "cannot tell which cluster")
 	if d.read("w1", diskFile) != "work" || len(d.running([]string{"cp", "w1"})) != 2 {
 		t.Error("a machine was touched")
 	}
@@ -200,7 +200,7 @@ func TestNeverReplacesOrDeletesWhatIsNotNamed(t *testing.T) {
 	must(t, os.Remove(d.path("cluster.secrets")))
 	for _, name := range []string{"", ".", "..", "a/b", "/"} {
 		_, err := Find(name)
-		says(t, err, "no name of a cluster")
+		says(t, err, "not a cluster")
 	}
 }
 
@@ -324,7 +324,7 @@ func TestSSHArguments(t *testing.T) {
 	ssh := func(login string) string { return fmt.Sprint(d.sshArguments(login, []string{"uptime"})) }
 	says(t, ssh("cp"), fmt.Sprintf(`-p %d -l ops .*cp/known_hosts.* 127.0.0.1 uptime\]`, d.state.Ports[sshPort+"cp"]))
 	says(t, ssh("debian@w1"), "-l debian ")
-	says(t, ssh("w1"), "w1 was made without a user who has an SSH key")
+	says(t, ssh("w1"), "w1 was created without a user who has an SSH key")
 	d.down(Stop{Nodes: []string{"cp"}})
 	says(t, ssh("cp"), "cp is off")
 }

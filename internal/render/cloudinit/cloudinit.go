@@ -112,8 +112,8 @@ func shortest(cfg node.Config, readable payload.Pieces, compressed []byte) []byt
 func refuse(cfg node.Config, refused *problem.List) {
 	home := func(path string, at problem.At) {
 		if strings.HasPrefix(path, "/home/") {
-			refused.Errorf(at, "write it elsewhere and copy it with a command",
-				"cloud-init cannot write %s: it writes files before it makes users, so the home folder would belong to root", path)
+			refused.Errorf(at, "use another path, and copy the file with a command",
+				"cloud-init cannot write %s: it writes files before it creates users, so root would own the home directory", path)
 		}
 	}
 	for _, f := range cfg.Files {
@@ -136,9 +136,9 @@ func refuseLink(l node.Link, refused *problem.List) {
 	for _, r := range l.Routes {
 		switch {
 		case r.Metric != 0:
-			instead := "leave the metric out"
+			instead := "remove the metric"
 			if r.To.Bits() == 0 { // next to a gateway a second default route needs a metric
-				instead = "leave the route out, or have no other default route and leave the metric out"
+				instead = "remove the route, or remove its metric and all other default routes"
 			}
 			refused.Errorf(r.At.Or(l.At), instead, "interface %s: the metric of route %s is lost by this profile's cloud-init",
 				l.Name, r.To)
@@ -148,12 +148,12 @@ func refuseLink(l node.Link, refused *problem.List) {
 		}
 	}
 	if l.DHCPWithoutDNS {
-		refused.Errorf(l.At, "write addresses in place of dhcp4",
+		refused.Errorf(l.At, "set addresses instead of dhcp4",
 			"interface %s: this profile's cloud-init cannot keep the nameservers that DHCP gives it from taking the place of "+
 				"those that the network has", l.Name)
 	}
 	if l.Optional {
-		refused.Errorf(l.At, "leave optional out", "interface %s: this profile's cloud-init loses that it is optional", l.Name)
+		refused.Errorf(l.At, "remove optional", "interface %s: this profile's cloud-init loses that it is optional", l.Name)
 	}
 }
 

@@ -91,5 +91,5 @@ func (b Butane) Refusal() (message, instead string) {
 		all = append(all, kind.Variant+" "+kind.Version)
 	}
 	slices.Sort(all)
-	return fmt.Sprintf("Butane's variant %q has no version %q here", b.Variant, b.Version), "write one of " + strings.Join(all, ", ")
+	return fmt.Sprintf("Butane's variant %q has no version %q here", b.Variant, b.Version), "use one of " + strings.Join(all, ", ")
 }

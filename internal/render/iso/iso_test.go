@@ -212,17 +212,17 @@ func TestISOProblems(t *testing.T) {
 		want  string
 	}{
 		"empty name": {[]File{{Name: "a"}, {}}, `files[1] has no name: give it a path such as "user-data"`},
-		"absolute": {[]File{{Name: "/etc/x"}}, `file "/etc/x": the path is absolute: write it relative to the root folder ` +
+		"absolute": {[]File{{Name: "/etc/x"}}, `file "/etc/x": the path is absolute: make it relative to the root ` +
 			`of the image`},
-		"parent":         {[]File{{Name: "a/../b"}}, `file "a/../b": the path has the part "..": write it without`},
-		"self":           {[]File{{Name: "./b"}}, `file "./b": the path has the part ".": write it without`},
+		"parent":         {[]File{{Name: "a/../b"}}, `file "a/../b": the path contains "..": remove that part`},
+		"self":           {[]File{{Name: "./b"}}, `file "./b": the path contains ".": remove that part`},
 		"empty part":     {[]File{{Name: "a//b"}}, `file "a//b": the path has an empty part: remove the extra "/"`},
 		"trailing slash": {[]File{{Name: "a/"}}, `file "a/": the path has an empty part: remove the extra "/"`},
 		"twice": {[]File{{Name: "a/b"}, {Name: "a/b"}},
 			`file "a/b": the name is given twice: every file of an image needs its own`},
 		"file as folder": {[]File{{Name: "a"}, {Name: "a/b"}}, `file "a/b": "a" is a file as well: rename one of the two`},
 		"folder as file": {[]File{{Name: "a/b/c"}, {Name: "a/b"}},
-			`file "a/b": other files use this name as their folder: rename one of the two`},
+			`file "a/b": other files use this name as their directory: rename one of the two`},
 		"backslash": {[]File{{Name: `a\b`}}, `file "a\\b": "a\\b" has a control character or one of *:;?\, which Joliet ` +
 			`forbids: rename it`},
 		"newline": {[]File{{Name: "d/a\nb"}}, `file "d/a\nb": "a\nb" has a control character or one of *:;?\, which ` +
@@ -241,7 +241,7 @@ func TestISOProblems(t *testing.T) {
 			`file "a": mode urwxr-xr-x: give permission bits only, such as 0o600`},
 		"4 GiB": {[]File{{Name: "big", Data: big}}, `file "big": 4294967296 bytes: ISO 9660 holds less than 4 GiB in a file`},
 		"all at once": {[]File{{Name: "/x"}, {Name: "ok"}, {Name: "ok"}},
-			"file \"/x\": the path is absolute: write it relative to the root folder of the image\nfile \"ok\": the name is " +
+			"file \"/x\": the path is absolute: make it relative to the root of the image\nfile \"ok\": the name is " +
 				"given twice: every file of an image needs its own"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -259,7 +259,7 @@ func TestISOTooManyFolders(t *testing.T) {
 		files[i].Name = fmt.Sprintf("%d/f", i)
 	}
 	_, err := Image("cidata", files)
-	if want := "the files lie in 65536 folders: an image holds at most 65535"; err == nil || err.Error() != want {
+	if want := "the files are in 65536 directories: an image holds at most 65535"; err == nil || err.Error() != want {
 		t.Errorf("error is %v, want %s", err, want)
 	}
 }

@@ -96,7 +96,7 @@ func buildTree(files []File) (*node, error) {
 		}
 	}
 	if folders > maxFolders {
-		problems = append(problems, fmt.Errorf("the files lie in %d folders: an image holds at most %d", folders, maxFolders))
+		problems = append(problems, fmt.Errorf("the files are in %d directories: an image holds at most %d", folders, maxFolders))
 	}
 	if err := errors.Join(problems...); err != nil {
 		return nil, err
@@ -131,7 +131,7 @@ func (n *node) add(f File) (made int, err error) {
 		n.children[parts[last]] = &node{name: parts[last], mode: f.Mode, data: f.Data}
 		return made, nil
 	case twin.mode.IsDir():
-		return made, errors.New("other files use this name as their folder: rename one of the two")
+		return made, errors.New("other files use this name as their directory: rename one of the two")
 	default:
 		return made, errors.New("the name is given twice: every file of an image needs its own")
 	}
@@ -152,7 +152,7 @@ func checkVolumeID(id string) error {
 // checkFile returns why a file cannot be recorded exactly.
 func checkFile(f File) error {
 	if strings.HasPrefix(f.Name, "/") {
-		return errors.New("the path is absolute: write it relative to the root folder of the image")
+		return errors.New("the path is absolute: make it relative to the root of the image")
 	}
 	parts := strings.Split(f.Name, "/")
 	if len(parts) > maxLevels {
@@ -178,7 +178,7 @@ func checkName(name string) error {
 	case name == "":
 		return errors.New("the path has an empty part: remove the extra \"/\"")
 	case name == "." || name == "..":
-		return fmt.Errorf("the path has the part %q: write it without", name)
+		return fmt.Errorf("the path contains %q: remove that part", name)
 	case !utf8.ValidString(name):
 		return errors.New("the name is not valid UTF-8: rename the file")
 	case strings.ContainsFunc(name, func(r rune) bool { return r > maxRune }):

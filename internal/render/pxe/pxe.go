@@ -153,8 +153,8 @@ const OwnMAC = "${net0/mac:hexhyp}"
 // CheckBaseURL returns why a base URL cannot be in scripts and command lines.
 func CheckBaseURL(base string) error {
 	if !plainBase.MatchString(base) {
-		return errors.New("the base URL is used in iPXE scripts, kernel command lines and shell scripts; write it with letters, " +
-			"digits and . : / - _ ~ only")
+		return errors.New("the base URL is used in iPXE scripts, kernel command lines and shell scripts; use only letters, digits and . " +
+			": / - _ ~")
 	}
 	return nil
 }
@@ -167,12 +167,12 @@ func (m Machine) Problems() []error {
 		refuse("%q is not a DNS name", m.Name)
 	}
 	if !m.Pool && !plainMAC.MatchString(m.MAC) {
-		refuse("%q is not a MAC address; write it like 52:54:00:12:34:56", m.MAC)
+		refuse("%q is not a MAC address; use a value such as 52:54:00:12:34:56", m.MAC)
 	}
 	names := map[string]bool{}
 	for i, asset := range append([]string{m.Kernel}, m.Initrds...) {
 		if !plainPath.MatchString(asset) {
-			refuse("%q cannot be the path of a kernel or initrd; write it relative, with letters, digits and . _ + ~ - only", asset)
+			refuse("%q cannot be the path of a kernel or initrd; use a relative path with only letters, digits and . _ + ~ -", asset)
 		}
 		// iPXE and the command line know an initrd by its file name.
 		if base := path.Base(asset); i > 0 && names[base] {
@@ -186,12 +186,12 @@ func (m Machine) Problems() []error {
 			arg = strings.ReplaceAll(arg, OwnMAC, "")
 		}
 		if !plainArg.MatchString(arg) || arg == "||" || arg == "&&" || arg == ";" {
-			refuse("the kernel argument %q has blanks, quotes or characters that iPXE reads as something else; write one "+
-				"parameter an item, without them", arg)
+			refuse("the kernel argument %q has spaces, quotes or characters that are special to iPXE; use one parameter per item, without "+
+				"them", arg)
 		}
 	}
 	if n := max(m.commandLineSize(withBootNIC(m.Args)), m.commandLineSize(m.MatchboxArgs)); n > commandLineLimit {
-		refuse("the kernel's command line has %d bytes, and a kernel takes %d; shorten the profile's arguments", n, commandLineLimit)
+		refuse("the kernel's command line has %d bytes, and the limit is %d; shorten the profile's arguments", n, commandLineLimit)
 	}
 	return out
 }

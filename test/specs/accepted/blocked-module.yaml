@@ -1,5 +1,5 @@
 # A hardening file blocks a module that containerd needs.
-# gen: warning: spec.files[0].contents: cp1 needs the module overlay, which "install overlay /bin/false" blocks; leave that line out
+# gen: warning: spec.files[0].contents: cp1 needs the module overlay, which "install overlay /bin/false" blocks; remove that line
 apiVersion: muster/v1
 kind: Cluster
 metadata: {name: shop}

@@ -1,5 +1,5 @@
 # kind's patches have this key. kubeadm warns about it, and goes on.
-# gen: warning: spec.kubernetes.patches.ClusterConfiguration.metadata: ClusterConfiguration has no key "metadata" in Kubernetes 1.35, so it has no effect; leave it out
+# gen: warning: spec.kubernetes.patches.ClusterConfiguration.metadata: ClusterConfiguration has no key "metadata" in Kubernetes 1.35, so it has no effect; remove it
 apiVersion: muster/v1
 kind: Cluster
 metadata: {name: k8s}

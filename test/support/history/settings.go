@@ -15,7 +15,7 @@ const CA = "ca1.crt"
 // questions are the refusals that a history can raise, each with its answer. Nobody edits anything in a history.
 var questions = []struct{ refusal, place string }{
 	{systemFile + " exists, and Muster has not written it", systemFile},
-	{"the restored ConfigMap kube-proxy has .*, and no record says whether that is an edit", "kube-proxy"},
+	{"the restored ConfigMap kube-proxy has .*, and there is no record of whether that is an edit", "kube-proxy"},
 }
 
 // Answers returns what people have to let gen apply overwrite.

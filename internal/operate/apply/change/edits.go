@@ -140,9 +140,9 @@ func (m *Machine) editOfFile(file string) string {
 	case has.Digest != planned.Digest:
 		return file + " was edited on the machine"
 	case has.Mode != planned.Mode && !isHardened:
-		return fmt.Sprintf("%s was given the mode %s in place of %s on the machine", file, has.Mode, planned.Mode)
+		return fmt.Sprintf("%s was given the mode %s instead of %s on the machine", file, has.Mode, planned.Mode)
 	case has.Owner != planned.Owner:
-		return fmt.Sprintf("%s was given the owner %s in place of %s on the machine", file, has.Owner, planned.Owner)
+		return fmt.Sprintf("%s was given the owner %s instead of %s on the machine", file, has.Owner, planned.Owner)
 	}
 	return ""
 }

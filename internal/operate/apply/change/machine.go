@@ -148,12 +148,12 @@ func (m *Machine) obstacle(d Difference) string {
 		d.Effect == firewalld && (m.LastApplied["var:FIREWALL_PORTS"] == "" || m.Desired["var:FIREWALL_PORTS"] == ""):
 		return "only a first boot can enable or disable it: " + replaceIt
 	case m.mayCloseSSHPortOfSnippet(d):
-		return "it closes a TCP port, on which the previous snippet may have made sshd listen: check that, and then add -keep snippets"
+		return "it closes a TCP port on which sshd may listen because of the previous snippet: check that, and then add -keep snippets"
 	case restartsRuntime(d) && m.movesStorage(d.Key):
-		return "it has another root, state or storage driver than the machine: write the machine's into " + m.Plan.Runtime.Field +
+		return "it has another root, state or storage driver than the machine: copy the machine's values into " + m.Plan.Runtime.Field +
 			", or " + replaceIt
 	case d.Effect == crio && fits("/etc/crio/*", d.Key) && m.OnDisk[d.Key] != "" && m.Observed[d.Key] == "":
-		return "the machine's file may say where CRI-O stores containers: " + otherRuntime.Does
+		return "the machine's file may set where CRI-O stores containers: " + otherRuntime.Does
 	case m.OnDisk[d.Key] == onDiskFolder:
 		return "a directory is in the place of the link: move it manually, or " + replaceIt
 	case d.Is != "" && m.formerLinkAbove(d.Key) != "":
@@ -210,8 +210,8 @@ func (m *Machine) settleUnknownKey(d Difference) {
 	case m.choices.overwrites(found[0].File):
 		m.Differences = append(m.Differences, d)
 	default:
-		m.NotApplied = append(m.NotApplied, fmt.Sprintf("the spec lacks the %s, and no record says who added it: -overwrite %s removes "+
-			"such keys, and -keep %[2]s keeps them", found[0], shell.Word(found[0].File)))
+		m.NotApplied = append(m.NotApplied, fmt.Sprintf("the spec does not have the %s, and there is no record of who added it: "+
+			"-overwrite %s removes such keys, and -keep %[2]s keeps them", found[0], shell.Word(found[0].File)))
 	}
 }
 
@@ -242,7 +242,7 @@ func (m *Machine) conflict(d Difference) (place, why string) {
 	case has != "" && (m.Adopted || d.Was == "") && m.isFromSnippet(d.Key):
 		why = "has come from a snippet, and the spec now has other contents for it"
 	case m.Adopted && has != "":
-		why = "differs from the spec, and the machine has no record that says whether it was edited"
+		why = "differs from the spec, and the machine has no record of whether it was edited"
 	case d.Was == "" && has != "":
 		why = "exists, and Muster has not written it"
 	case has != Describe(d.Was).Digest:

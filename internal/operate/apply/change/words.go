@@ -126,7 +126,7 @@ func (m *Machine) Lines() (lines []string) {
 		lines = append(lines, "keep as it is: "+strings.Join(m.Kept, ", "))
 	}
 	if m.Adopted && !m.Unfit {
-		lines = append(lines, "write its first record; its network, swap and profile are taken to be the spec's")
+		lines = append(lines, "write its first record; its network, swap and profile are assumed to match the spec")
 	}
 	return lines
 }

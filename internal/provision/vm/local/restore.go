@@ -22,8 +22,8 @@ func (r *run) restoreIfAsked(ctx context.Context) error {
 	if r.Backup == "" && !unfinished {
 		mark, err := r.Project.Mark() // one that cannot be read is of a restore too
 		if !r.machines.Exists() && (err != nil || mark != (backup.Mark{})) {
-			r.machines.Say(fmt.Sprintf("%s has a restore of the real cluster, and these machines make an empty one; %s rehearses a restore",
-				r.Project.Out, r.machines.Command("up", "-restore", "FILE")))
+			r.machines.Say(fmt.Sprintf("%s has a restore of the real cluster, and these machines create an empty one; %s rehearses a "+
+				"restore", r.Project.Out, r.machines.Command("up", "-restore", "FILE")))
 		}
 		return nil
 	}
@@ -151,7 +151,7 @@ func (r *run) restore(ctx context.Context, restore vm.Restore) error {
 		// For a minute the backup's Nodes are still Ready, although no machine of theirs is here.
 		_, err := cluster.Reopen(ctx, layout.Machine(false, n.Name.V), true)
 		if err != nil && rendezvous.CodeOf(err) != rendezvous.CodeNotFound { // the backup need not have every worker
-			return fmt.Errorf("%w\nThe restore is not finished: %s goes on with it", err, r.machines.Command("up"))
+			return fmt.Errorf("%w\nThe restore is not finished: %s resumes it", err, r.machines.Command("up"))
 		}
 	}
 	return nil

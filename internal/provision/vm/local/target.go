@@ -72,10 +72,10 @@ func Secrets(machines *vm.Cluster, bundle *secrets.Bundle) *secrets.Bundle {
 // Connect returns the cluster of machines that were loaded. It refuses while they are off.
 func Connect(cluster *spec.Cluster, bundle *secrets.Bundle, machines *vm.Cluster, options operate.Options) (*operate.Cluster, error) {
 	if !machines.Exists() {
-		return nil, fmt.Errorf("%s has no virtual machines on this computer: %s makes them", machines.Name, machines.Command("up"))
+		return nil, fmt.Errorf("%s has no virtual machines on this computer: %s creates them", machines.Name, machines.Command("up"))
 	}
 	if !machines.Reachable() {
-		return nil, fmt.Errorf("the virtual machines of %s are off: %s starts them. For the real cluster write -real", machines.Name,
+		return nil, fmt.Errorf("the virtual machines of %s are off: %s starts them. For the real cluster add -real", machines.Name,
 			machines.Command("up"))
 	}
 	options.Local = machines
@@ -87,9 +87,9 @@ func WarnIfShared(machines *vm.Cluster) {
 	if !machines.SharesSecrets() {
 		return
 	}
-	machines.Say(fmt.Sprintf("warning: an older gen made these virtual machines with the real cluster's credentials. Their boot configs "+
-		"and backups are valid there, and they use its backup.command and network mounts. For a cluster of its own, delete them with "+
-		"their disks and start again: %s && %s", machines.Command("down", "-delete"), machines.Command("up")))
+	machines.Say(fmt.Sprintf("warning: an older gen created these virtual machines with the real cluster's credentials. Their boot "+
+		"configs and backups are valid there, and they use its backup.command and network mounts. For a separate cluster, delete them "+
+		"with their disks and start again: %s && %s", machines.Command("down", "-delete"), machines.Command("up")))
 }
 
 // OwnerOf returns the cluster whose key opens a backup, or Unnamed if it is neither's.

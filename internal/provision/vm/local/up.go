@@ -108,8 +108,8 @@ func Up(ctx context.Context, config Config) (Ready, error) {
 	defer cluster.Close()
 	entry, err := cluster.WaitUsable(ctx, waiting, vm.KubeconfigUser)
 	if err != nil {
-		return Ready{}, fmt.Errorf("%w\nThe machines go on: %s shows one, and %s stops them", err, r.machines.Command("console", "NODE"),
-			r.machines.Command("down"))
+		return Ready{}, fmt.Errorf("%w\nThe machines keep running: %s shows one, and %s stops them", err,
+			r.machines.Command("console", "NODE"), r.machines.Command("down"))
 	}
 	ready := Ready{Name: r.machines.Name, Nodes: len(r.cluster.Spec.Nodes.Items), Kubeconfig: r.machines.Kubeconfig()}
 	ready.Version = r.cluster.Spec.Kubernetes.Version.V
