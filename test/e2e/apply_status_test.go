@@ -150,7 +150,7 @@ func (a *managed) noticesMachines() {
 
 	a.query("delete", "node", "w1")
 	a.hasProblems("w1: it is in the spec and not in the cluster; its Node was deleted")
-	a.root("w1", "systemctl start kubelet")
+	a.restart((*machine).stop, "w1") // its new Node has another pod subnet, which running pods would not get
 
 	a.machine("p1").cut(a.t)
 	a.fromPool("burst", "p2")
