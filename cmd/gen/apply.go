@@ -289,7 +289,7 @@ func (o *options) login(ctx context.Context, r *operate.Cluster, a applying) (ac
 
 // askToGoOn does not wait for ever, because the plan gets old, and the run holds up renewals of certificates.
 func (o *options) askToGoOn(ctx context.Context) error {
-	fmt.Fprint(o.stderr, "Go on? [y/N] ")
+	fmt.Fprint(o.stderr, "Continue? [y/N] ")
 	answers := make(chan string, 1)
 	go func() {
 		defer fault.Catch()

@@ -33,7 +33,7 @@ func TestApplyGoesOnOnlyAfterYes(t *testing.T) {
 		setStdin(t, answer)
 		var shown strings.Builder
 		err := newOptions(io.Discard, &shown).askToGoOn(t.Context())
-		if (err == nil) != goesOn || shown.String() != "Go on? [y/N] " {
+		if (err == nil) != goesOn || shown.String() != "Continue? [y/N] " {
 			t.Errorf("%q to %q: %v", answer, shown.String(), err)
 		}
 	}

@@ -18,7 +18,7 @@ func (o *options) restore() *cobra.Command {
 		Use:   "restore -spec cluster.yaml -out out/ FILE",
 		Short: "Bring a cluster back from a backup, when all its control planes are lost",
 		Long: `restore verifies the backup in FILE, and writes boot configs with which blank control planes wait for it. It says which
-machines to boot, sends them the backup, and follows them until they are Ready. Then it writes the ordinary boot configs
+machines to boot, sends them the backup, and follows them until they are Ready. Then it writes the normal boot configs
 again. Workers that survived come back automatically. Everything that changed after the backup is lost.
 
 What was revoked stays revoked. The restored cluster takes only the control planes that are in the spec now, and later ones
@@ -86,10 +86,10 @@ func (o *options) restoreFrom(ctx context.Context, r *operate.Cluster, b, named 
 	}
 	if !b.ReplacesCAs() { // with new CAs every worker is cut off, and left already covers that
 		for _, line := range r.NotWorking(ctx) {
-			left = append(left, "look after "+o.fitting(line))
+			left = append(left, "check "+o.fitting(line))
 		}
 	}
-	fmt.Fprintf(o.stderr, "gen: %s is back, and %s has the ordinary boot configs again. What is left to do:\n", r.Metadata.Name.V, o.out)
+	fmt.Fprintf(o.stderr, "gen: %s is restored, and %s has the normal boot configs again. Remaining steps:\n", r.Metadata.Name.V, o.out)
 	for _, line := range left {
 		fmt.Fprintf(o.stderr, "  - %s\n", line)
 	}
@@ -97,8 +97,8 @@ func (o *options) restoreFrom(ctx context.Context, r *operate.Cluster, b, named 
 }
 
 func (o *options) askForBoot(result *generate.Result) {
-	fmt.Fprintf(o.stderr, "gen: wrote %s. Keep the old control planes off for good, and their disks until the restore has ended. "+
-		"Boot these with blank disks, in any order:\n", o.out)
+	fmt.Fprintf(o.stderr, "gen: wrote %s. Do not start the old control planes again, but keep their disks until the restore is complete. "+
+		"Boot these machines with blank disks, in any order:\n", o.out)
 	for _, m := range result.Machines {
 		if m.Target.IsControlPlane() {
 			fmt.Fprintf(o.stderr, "  %s (%s) gets %s\n", m.Config.Name, m.Target.Node.Address.V, o.documentOf(result, m))

@@ -139,7 +139,7 @@ func TestRestoreWithNewCAs(t *testing.T) {
 	d.join()
 	d.plane.SetReady("w9", false)
 	said := d.gen(0, "no old worker can reconnect", "restore", "file", "-new-cas", "-old-secrets", "old")
-	if strings.Contains(said, "look after w9") {
+	if strings.Contains(said, "check w9") {
 		t.Errorf("gen advises repairing a worker that has to be reinstalled:\n%s", said)
 	}
 }

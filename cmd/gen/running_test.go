@@ -272,9 +272,9 @@ func TestRestore(t *testing.T) {
 	}
 	d.join()
 	d.plane.SetReady("w9", false)
-	d.gen(0, `k8s is back, and out has the ordinary boot configs again.*`+
+	d.gen(0, `k8s is restored, and out has the normal boot configs again.*`+
 		`blank: \S+ reopen NAME.*w9 is in the backup.*kubectl delete node w9.*`+
-		`revoke again the rights and tokens.*look after w9: NotReady.*"todo": \[`,
+		`revoke again the rights and tokens.*check w9: NotReady.*"todo": \[`,
 		"restore", "file", "-json")
 	if d.mark() != (backup.Mark{}) {
 		t.Error("the documents still wait for a backup")

@@ -23,8 +23,12 @@ func (c *Cluster) withCredentialAdvice(who string, err error) error {
 		return rendezvous.Errorf(refusal.Code, "the rendezvous on %s is too old for a read-only credential: update it by running "+
 			"gen apply with the cluster's secrets file", who)
 	case errors.As(err, new(x509.UnknownAuthorityError)):
+		rotation := ". To start a rotation, gen apply needs -old-secrets FILE"
+		if c.IsReadOnly() {
+			rotation = ""
+		}
 		return rendezvous.Caused(refusal.Code, err, "%s uses other secrets than %s: it belongs to another cluster, or the "+
-			"secrets were rotated", who, c.options.Secrets)
+			"secrets were rotated%s", who, c.options.Secrets, rotation)
 	}
 	return err
 }

@@ -24,11 +24,11 @@ func TestApply_Files(t *testing.T) {
 	a.gen()
 	a.up("cp1")
 	a.part("Edits", func() {
-		a.lacks(a.apply(0, "-dry-run"), "stays so")
+		a.lacks(a.apply(0, "-dry-run"), "drift is kept")
 		a.root("cp1", "chmod 777 "+provider)
 		a.query("label", "node", "cp1", "zone-")
 		a.says(a.apply(0, "-dry-run"), "(?s)the mode 777.*the label zone")
-		a.lacks(a.apply(0, "-yes", "-overwrite", provider, "-overwrite", "Node"), "stays so")
+		a.lacks(a.apply(0, "-yes", "-overwrite", provider, "-overwrite", "Node"), "drift is kept")
 		a.everywhere("stat -c %a "+provider, "^755$")
 		a.says(a.query("get", "node", "cp1", "-o", "jsonpath={.metadata.labels.zone}"), "^a$")
 	})
@@ -41,7 +41,7 @@ func TestApply_Files(t *testing.T) {
 	})
 	a.part("Originals", func() {
 		a.change("{}", "files", "kubernetes.kubelet")
-		a.says(a.apply(0, "-yes"), "bring back the system's "+pam)
+		a.says(a.apply(0, "-yes"), "restore the original "+pam)
 		a.everywhere("cat "+pam, "pam-auth-update")
 		a.everywhere("find /etc /opt -name providers.yaml -o -path "+provider, "^$")
 		a.agrees()

@@ -112,7 +112,7 @@ func (a *managed) interruptsJob() {
 	gen.reach("==> machines.*step kubelet\n")
 	must(a.t, gen.gen.Process.Signal(os.Interrupt))
 	a.says(a.root("cp1", "! systemctl stop muster-apply"), "refused")
-	a.says(gen.end(3), "the same command goes on")
+	a.says(gen.end(3), "To resume, run the same command again")
 	a.says(a.query("-n", "kube-system", "get", "lease", applyLease, "--ignore-not-found"), "gen-apply")
 	a.expireLease()
 }

@@ -56,7 +56,7 @@ write_files:
 		if n := strings.Count(read(t, a.machine("cp1").kept+"/console"), "updates: restarting for"); n != 1 {
 			a.t.Errorf("%d reboots", n)
 		}
-		a.lacks(a.apply(0, "-dry-run"), "stays so|reboot")
+		a.lacks(a.apply(0, "-dry-run"), "drift is kept|reboot")
 	})
 	a.part("Changed", func() {
 		save(snippet + "  - {path: /etc/moved, content: a}\n")
@@ -65,7 +65,7 @@ write_files:
 		a.apply(0, "-yes", "-keep", "snippets")
 		a.everywhere("cat /etc/moved", "^a$")
 		a.acceptsSSHOn2222()
-		a.lacks(a.apply(0, "-dry-run"), "stays so|snippets")
+		a.lacks(a.apply(0, "-dry-run"), "drift is kept|snippets")
 	})
 }
 

@@ -253,7 +253,7 @@ func TestRemovalBringsBackWhatTheSystemHad(t *testing.T) {
 	c := start(t, "files: [{path: "+pam+", contents: x}, {path: /etc/new, contents: x}]")
 	w1 := c.Machines["w1"]
 	w1.Put(motd, "the system's")
-	says(t, c.to(overwrite(motd), "files: [{path: "+motd+", contents: x}]"), "bring back the system's "+pam, "remove /etc/new", succeeds)
+	says(t, c.to(overwrite(motd), "files: [{path: "+motd+", contents: x}]"), "restore the original "+pam, "remove /etc/new", succeeds)
 	says(t, c.to(Config{}), succeeds)
 	says(t, w1.Files[pam].Text+", "+w1.Files[motd].Text+", "+w1.Files["/etc/new"].Access, "^the image's, the system's, $")
 	c.agrees()

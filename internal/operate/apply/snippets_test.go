@@ -17,7 +17,7 @@ func TestSnippetsAreNoEditsByHand(t *testing.T) {
 	w1 := c.Machines["w1"]
 	w1.Put("/etc/site", "b")
 	w1.Answers[fake.KeysOf("admin")] += carol + "\n"
-	says(t, c.to(Config{}, fileInSnippet), "!stays so|not applied", succeeds)
+	says(t, c.to(Config{}, fileInSnippet), "!drift is kept|not applied", succeeds)
 	says(t, c.to(Config{}, fileInSpec), "/etc/site has come from a snippet", "not applied: snippets;")
 	delete(w1.Files, change.RecordFile)
 	says(t, c.to(Config{}), "w1.* not applied: snippets;")
@@ -28,7 +28,7 @@ func TestAFileThatMovesIntoASnippetStays(t *testing.T) {
 	says(t, c.to(Config{}, fileInSnippet), "not applied: snippets: /etc/site has moved into one")
 	says(t, c.to(Config{Choices: change.Choices{Keep: []string{"snippets"}}}, fileInSnippet), succeeds)
 	says(t, c.Machines["w1"].Files["/etc/site"].Text, "^a$")
-	says(t, c.to(Config{}, fileInSnippet), "!snippets|stays so", succeeds)
+	says(t, c.to(Config{}, fileInSnippet), "!snippets|drift is kept", succeeds)
 }
 
 func TestFirewallKeepsTheSSHPortOfThePreviousSnippet(t *testing.T) {

@@ -45,7 +45,7 @@ func TestVolumeKeyIsAddedAndRotated(t *testing.T) {
 
 	w1.Put(key, "second")
 	w1.Answers["readers"] = "boot systemd-cryptsetup@vault.service " + key + "\n"
-	says(t, c.to(overwrite(key), with("first")), "was edited on the machine, and stays so\n")
+	says(t, c.to(overwrite(key), with("first")), "was edited on the machine, and this drift is kept\n")
 	says(t, c.to(Config{}, with("second")), "!not applied", succeeds)
 	c.agrees(with("second"))
 

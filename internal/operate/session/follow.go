@@ -31,7 +31,7 @@ func (s *Session) follow(ctx context.Context, n *Node, own *Job) error {
 	for {
 		seen, err := s.Call(ctx, n, s.Patience(), "job_state "+shell.Quote(state)+" "+whose, nil)
 		if err != nil {
-			return fmt.Errorf("the machine finishes or undoes its job alone, and the same command goes on from there: %w", err)
+			return fmt.Errorf("%w\n%s", err, howToResume)
 		}
 		state = seen.Word("state")
 		outcome, step, _ := strings.Cut(state, " ")

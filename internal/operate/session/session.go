@@ -160,6 +160,8 @@ func (s *Session) CheckLease(ctx context.Context) error {
 	return err
 }
 
+const howToResume = "A job that has started finishes or rolls back automatically. To resume, run the same command again"
+
 func (s *Session) through(ctx context.Context, phases []Phase) error {
 	for _, p := range phases {
 		if !p.needed {
@@ -168,7 +170,7 @@ func (s *Session) through(ctx context.Context, phases []Phase) error {
 		s.Say("==> %s", p.title)
 		err := p.do(ctx)
 		if ctx.Err() != nil {
-			return fmt.Errorf("%w; a machine finishes or undoes its job alone, and the same command goes on", context.Cause(ctx))
+			return fmt.Errorf("%w\n%s", context.Cause(ctx), howToResume)
 		}
 		if err != nil {
 			return err

@@ -171,8 +171,8 @@ func (s *Server) warnOfShim(m *machine) {
 	}
 	revoked := s.loaders[m.architecture()].Revokes(m.image)
 	if revoked != "" {
-		s.notice("before a machine with Secure Boot starts from the network, take a newer image or switch Secure Boot off: the "+
-			"installer's shim revokes %s. A system of that age on the machine's disk would no longer start either", revoked)
+		s.notice("the installer's shim revokes %s. With Secure Boot, neither this image nor an equally old OS on the machine's disk "+
+			"boots afterwards. Use a newer image, or disable Secure Boot, before such a machine boots from the network", revoked)
 	}
 }
 

@@ -135,15 +135,15 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 	case m.mac == "":
 		row.Detail = "it has no mac in the spec, so it is not installed from here"
 	case row.Trouble != "":
-		row.Step = "cannot go on"
+		row.Step = "blocked"
 	case m.phase == running:
 		if s.Now().Sub(m.moved) > 15*time.Minute && (m.Target.IsControlPlane() || s.view.Failure == nil) {
 			row.Trouble, row.Advice = "it has not called the rendezvous", "see its console; "+m.reinstallAdvice()
 		}
 	case s.Now().Sub(m.moved) > p.patience:
-		loader := "with Secure Boot, let the firmware trust Microsoft's third-party UEFI CA"
+		loader := "with Secure Boot, configure the firmware to trust Microsoft's third-party UEFI CA"
 		if m.usesIPXE() {
-			loader = "switch Secure Boot off, which refuses iPXE"
+			loader = "disable Secure Boot, which rejects iPXE"
 		}
 		words := strings.NewReplacer("{mac}", m.mac, "{link}", s.Link.Name, "{port}", fmt.Sprint(s.Link.Port), "{loader}", loader)
 		row.Trouble, row.Advice = words.Replace(p.trouble), words.Replace(p.advice)

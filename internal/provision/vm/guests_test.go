@@ -164,7 +164,7 @@ func TestGuestOnALaptop(t *testing.T) {
 	says(t, fmt.Sprint(List()), "cp paused")
 	time.Sleep(15 * time.Second) // its clock stands still, as while the host sleeps
 	must(t, os.Remove("small/filler"))
-	says(t, d.mustUp(w), "goes on now")
+	says(t, d.mustUp(w), "has resumed")
 	d.in("cp", "until [ -e /run/copied ]; do sleep 1; done; echo 3 >/proc/sys/vm/drop_caches; cmp /bin/dropbear /disk/copy", "^$")
 	d.in("cp", "sleep 4; cat /run/set", "^[^\n]*UTC[^\n]*\n$")
 	d.in("cp", fmt.Sprintf("[ $(date +%%s) -gt %d ] && echo in time", time.Now().Unix()-5), "in time")

@@ -50,7 +50,7 @@ func TestPausedMachine(t *testing.T) {
 	says(t, d.mustUp(w), "cp was paused by a full disk, and goes on")
 	must(t, d.Paused("cp"))
 	pause()
-	says(t, d.down(Stop{Patience: time.Minute}), "goes on now\n$")
+	says(t, d.down(Stop{Patience: time.Minute}), "has resumed\n$")
 	says(t, d.read("cp", consoleLog), "Power down")
 
 	qemutest.QEMU{Deaf: true}.Install(t) // as if the disk ran full again

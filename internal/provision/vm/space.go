@@ -72,7 +72,7 @@ func (c *Cluster) resume(nodes []string) error {
 		if err := order(c.file(name, qmpSocket), "cont"); err != nil {
 			return fmt.Errorf("%s was paused by a full disk, and QEMU cannot resume it: %w", name, err)
 		}
-		c.Say(name + " was paused by a full disk, and goes on now")
+		c.Say(name + " was paused by a full disk, and has resumed")
 	}
 	return nil
 }

@@ -19,6 +19,8 @@ type edit struct {
 	place, what string
 }
 
+const driftIsKept = ", and this drift is kept"
+
 // settleEdits names each edit by hand, or takes it back if -overwrite names its place.
 func (m *Machine) settleEdits() {
 	var variables []string
@@ -28,14 +30,13 @@ func (m *Machine) settleEdits() {
 		}
 	}
 	if len(variables) > 0 {
-		m.Warnings = append(m.Warnings, fmt.Sprintf("%s in %s was edited on the machine, and stays so", strings.Join(variables, ", "),
-			plan.ConfFile))
+		m.Warnings = append(m.Warnings, strings.Join(variables, ", ")+" in "+plan.ConfFile+" was edited on the machine"+driftIsKept)
 	}
 	for _, e := range m.edits() {
 		if m.choices.overwrites(e.place) {
 			m.Differences = append(m.Differences, e.Difference)
 		} else {
-			m.Warnings = append(m.Warnings, fmt.Sprintf("%s, and stays so; to revert it, add -overwrite %s", e.what, shell.Word(e.place)))
+			m.Warnings = append(m.Warnings, e.what+driftIsKept+"; to revert it, add -overwrite "+shell.Word(e.place))
 		}
 	}
 }
@@ -58,7 +59,7 @@ func (m *Machine) edits() (all []edit) {
 		case e.Class == Applied && m.obstacle(e.Difference) == "":
 			all = append(all, e)
 		case e.Class == Applied, e.Class == NotApplied && m.isUsers(key):
-			m.Warnings = append(m.Warnings, e.what+", and stays so")
+			m.Warnings = append(m.Warnings, e.what+driftIsKept)
 		}
 	}
 	return append(all, m.addedKeys()...)

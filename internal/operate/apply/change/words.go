@@ -82,7 +82,7 @@ func (m *Machine) summary(group []Difference) string {
 			d.Key == "var:KERNEL_ARGUMENTS", d.Key == "var:OFFLOAD", d.Key == "var:PACKAGES_PINNED":
 			titles = append(titles, itemTitles(d)...)
 		case d.Is == "" && m.ComesBack(d.Key):
-			titles = append(titles, "bring back the system's "+title)
+			titles = append(titles, "restore the original "+title)
 		case d.Is == "":
 			titles = append(titles, "remove "+title)
 		case d.Was == "":
