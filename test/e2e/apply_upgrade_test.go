@@ -61,7 +61,7 @@ func (a *managed) refusesTogether() {
 
 	a.setVersion("v1.35.12")
 	a.change("kubernetes: {networking: {podSubnet: 10.200.0.0/16}}")
-	reasons := []string{`1\.34`, "podSubnet", "etcd"}
+	reasons := []string{`1\.34`, "podSubnet"}
 	if !cgroupV2 {
 		a.change("", "kubernetes.patches.KubeletConfiguration.failCgroupV1")
 		reasons = append(reasons, "cgroup")
@@ -78,6 +78,8 @@ func (a *managed) refusesTogether() {
 	for _, reason := range reasons {
 		a.says(gen.end(3), "refused: .*"+reason)
 	}
+	// A kubelet uses its machine's own API server, so the node becomes NotReady without its etcd member.
+	a.says(gen.end(3), down+" +refused: all control planes have to take part .* not Ready")
 	a.runs(olderVersion)
 	a.lacks(a.kubeadmConfig(), `10\.200\.|v1\.35`)
 	a.nothingLeft()
