@@ -43,7 +43,7 @@ func TestWhereItStopped(t *testing.T) {
 	s = newSite(t, flatcar)
 	s.ask(cp, "/"+ipxeUEFI["amd64"])
 	s.now = s.now.Add(time.Hour)
-	has(t, s.rowOf("cp"), "switch Secure Boot off")
+	has(t, s.rowOf("cp"), "disable Secure Boot")
 }
 
 func TestMachineThatWritesZerosHasNotFallenSilent(t *testing.T) {

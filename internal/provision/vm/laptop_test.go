@@ -47,7 +47,7 @@ func TestPausedMachine(t *testing.T) {
 	staysOn(time.Hour)
 
 	setFreeSpace(t, 1<<30)
-	says(t, d.mustUp(w), "cp was paused by a full disk, and goes on")
+	says(t, d.mustUp(w), "cp was paused by a full disk, and has resumed")
 	must(t, d.Paused("cp"))
 	pause()
 	says(t, d.down(Stop{Patience: time.Minute}), "has resumed\n$")
