@@ -96,9 +96,9 @@ func (o *options) listRevoked(r *operate.Cluster, add, remove []string) {
 	}
 	file, err := o.project().ListRevoked(r.Cluster, add, remove)
 	if err != nil {
-		fmt.Fprintf(o.stderr, "gen: warning: %v, because a restore goes by that list\n", err)
+		fmt.Fprintf(o.stderr, "gen: warning: %v, because a restore uses that list\n", err)
 	} else if file != "" {
-		fmt.Fprintf(o.stderr, "gen: %s has a new list under revoked: commit it, because a restore goes by that list\n", file)
+		fmt.Fprintf(o.stderr, "gen: %s has a new list under revoked: commit it, because a restore uses that list\n", file)
 	}
 }
 

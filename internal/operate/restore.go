@@ -348,7 +348,7 @@ func (r *restoration) leftToDo(view status.View) []string {
 		if version.Applies() {
 			removal = r.options.Command("remove", "-off", name)
 		}
-		lines = append(lines, name+" is in the backup, and no longer in the spec; if it is gone for good: "+removal)
+		lines = append(lines, name+" is in the backup, but no longer in the spec; if it will not return, run: "+removal)
 	}
 	lines = append(lines,
 		"when the workers are back, apply the spec to them and the add-ons: "+r.options.Command("apply"),

@@ -153,7 +153,7 @@ func (p *planner) describe() {
 		p.plan.Changes.Add("", "backup")
 	}
 	note(p.conf != "", "drain")
-	note(p.conf != "", "Kubernetes stops on it for good; its disk is not erased")
+	note(p.conf != "", "Kubernetes stops on it permanently; its disk is not erased")
 	note(n.IsPlane, "it leaves etcd and the rendezvous' store")
 	note(p.hasNode(), "its Node is deleted")
 	p.fate = Revoked

@@ -45,7 +45,7 @@ func (d *Drainer) isBare(pod kubeapi.Pod) bool {
 }
 
 func errBare(pod kubeapi.Pod) error {
-	return fmt.Errorf("the pod %s has no controller, so a drain would end it for good: delete it, or add -evict %[1]s", pod)
+	return fmt.Errorf("the pod %s has no controller, so nothing would recreate it after a drain: delete it, or add -evict %[1]s", pod)
 }
 
 // evict leaves the decision to the API server, which knows the disruption budgets and the webhooks.
