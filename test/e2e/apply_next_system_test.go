@@ -58,7 +58,7 @@ func (p nodesPage) movesToNextSystem(name, staying, setting string) {
 	p.step(nextSystemTitle, 4, name)
 	p.ready(p.on()...)
 	p.healthy()
-	p.says(p.verdict(p.commands(nextSystemTitle, 5, name)[0][2:]...), "^$")
+	p.says(p.verdict(p.commands(nextSystemTitle, 5, name)[0][2:]...), "^note: cluster: not tested: IPv6.*\n$")
 	p.judge()
 }
 
