@@ -181,7 +181,8 @@ func dottedName(encoded []byte) string {
 
 var anyMinor = regexp.MustCompile(`v1\.[0-9]+`)
 
-var anyVersion = regexp.MustCompile(`version: v\S+`)
+// anyVersion matches the version of Kubernetes, and not that of flannel.
+var anyVersion = regexp.MustCompile(`version: v1\.\S+`)
 
 // readmeCommand returns the words of the README's first command that begins like this.
 func readmeCommand(t testing.TB, begins string) []string {
