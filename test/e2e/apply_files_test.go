@@ -35,7 +35,7 @@ func TestApply_Files(t *testing.T) {
 	a.part("NeededByKubelet", func() {
 		defer a.saveSpec()()
 		a.change(files, "files")
-		a.says(a.apply(3, "-yes", "-timeout", "45s"), "kubelet failed.*has undone the change")
+		a.says(a.apply(3, "-yes", "-timeout", "45s"), "kubelet failed.*has rolled back the change")
 		a.everywhere("ls "+provider, provider)
 		a.healthy()
 	})

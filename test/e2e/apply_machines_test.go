@@ -163,7 +163,7 @@ func (a *managed) undoesLockOut() {
 	defer a.saveSpec()()
 	rules := a.root("cp1", "nft --stateless list table inet muster")
 	a.change("controlPlane: {system: {firewallFrom: [10.9.0.0/24], firewallTrusted: [10.77.0.8/29, 10.77.0.16/28, 10.77.0.192/26]}}")
-	a.says(a.apply(3, "-yes", "-timeout", "30s"), "confirm failed.*has undone the change")
+	a.says(a.apply(3, "-yes", "-timeout", "30s"), "confirm failed.*has rolled back the change")
 	a.says(a.root("cp1", "nft --stateless list table inet muster"), "^"+regexp.QuoteMeta(rules)+"$")
 	a.mustSSH("alice", "cp1", "true")
 }
@@ -172,7 +172,7 @@ func (a *managed) undoesLockOut() {
 func (a *managed) undoesLostTraffic() {
 	defer a.saveSpec()()
 	a.change(`worker: {system: {sysctl: {net.ipv4.conf.flannel/1.forwarding: "0"}}}`)
-	a.says(a.apply(3, "-yes", "-timeout", "40s"), "(?s)no longer reaches a pod on cp1.*confirm failed.*has undone the change")
+	a.says(a.apply(3, "-yes", "-timeout", "40s"), "(?s)no longer reaches a pod on cp1.*confirm failed.*has rolled back the change")
 	a.says(a.root("w1", "sysctl -n net.ipv4.conf.flannel/1.forwarding"), "^1$")
 	a.nothingLeft()
 }

@@ -109,7 +109,8 @@ func (p *patched) getsContainerd2() {
 	p.publishContainerd("2.0.0-1", "#!/bin/sh\nexit 1\n")
 	p.change("packages: {extra: [containerd.io]}")
 	p.says(p.apply(1, "-yes"), "not applied: the change of containerd's packages, .*-reboot")
-	p.says(p.apply(3, "-yes", "-reboot", "-timeout", "60s", "w1"), "w1: the step containerd failed, and the machine has undone the change")
+	p.says(p.apply(3, "-yes", "-reboot", "-timeout", "60s", "w1"),
+		"w1: the step containerd failed, and the machine has rolled back the change")
 	p.says(p.versionOf("w1", "containerd"), `ok installed 1\.6`)
 	p.runs(olderVersion)
 	p.await(soon, `^(containerd://1\.6\S* ?){2}$`, runtimes...)

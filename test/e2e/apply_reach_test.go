@@ -47,7 +47,7 @@ func (a *managed) waitsForOperator() {
 
 func (a *managed) checksKubeletsLast() {
 	a.change("kubernetes: {apiServer: {extraArgs: {kubelet-certificate-authority: /etc/kubernetes/pki/ca.crt}}}")
-	a.says(a.apply(3, "-yes", "-timeout", "90s"), "(?s)has undone the change.*the API server does not serve kubectl exec")
+	a.says(a.apply(3, "-yes", "-timeout", "90s"), "(?s)has rolled back the change.*the API server does not serve kubectl exec")
 	a.lacks(a.kubeadmConfig(), "kubelet-certificate-authority")
 
 	a.change("kubernetes: {kubelet: {config: {serverTLSBootstrap: true}}}")

@@ -112,7 +112,7 @@ func (a *managed) undoesBadSysctl() {
 	defer a.saveSpec()()
 	same := a.unchanged("cat /etc/sysctl.d/kubernetes.conf; sysctl net.ipv4.ip_local_reserved_ports; ethtool -k host0; pgrep -lx web")
 	a.change(`system: {sysctl: {net.ipv4.ip_local_reserved_ports: 1024-65535}, offload: [{interfaces: [host0], features: {sg: false}}]}`)
-	a.says(a.apply(3, "-yes", "-timeout", "30s"), "health failed.*has undone the change")
+	a.says(a.apply(3, "-yes", "-timeout", "30s"), "health failed.*has rolled back the change")
 	same()
 	a.healthy()
 }
@@ -123,7 +123,7 @@ func (a *managed) undoesBadRuntime() {
 	same := a.unchanged(listContainers + "sha256sum " + runtimeConfig)
 	a.change("containerd: {config: {plugins: {io.containerd.grpc.v1.cri: {containerd: {runtimes: {runc: " +
 		"{options: {BinaryName: /usr/bin/missing}}}}}}}}")
-	a.says(a.apply(3, "-yes", "-timeout", "60s"), "confirm failed.*has undone the change")
+	a.says(a.apply(3, "-yes", "-timeout", "60s"), "confirm failed.*has rolled back the change")
 	same()
 	a.healthy()
 }

@@ -158,7 +158,7 @@ func TestFailureStopsAtOneMachine(t *testing.T) {
 	says(t, c.Events, `^(.* download .*\n)+$`)
 
 	c.Machines["cp1"].FailsAt = "control-plane"
-	says(t, c.to(Config{}, newFlag), "has undone the change")
+	says(t, c.to(Config{}, newFlag), "has rolled back the change")
 	says(t, c.Events+c.KubeadmConfig(), "!cp2", "!scheduler")
 	c.agrees()
 

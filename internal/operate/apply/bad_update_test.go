@@ -35,12 +35,12 @@ func TestUpdateThatCutsPodsOffStaysOnOneMachine(t *testing.T) {
 		w1.State = fake.Unconfirmed
 		w1.Answers["peer"] = "lost"
 	})
-	says(t, c.to(Config{Patch: true}), "w1: the step confirm failed", "no longer reaches a pod", "!has undone the change")
+	says(t, c.to(Config{Patch: true}), "w1: the step confirm failed", "no longer reaches a pod", "!has rolled back the change")
 	says(t, c.Events, "!w1 cordoned false")
 	says(t, c.to(Config{Patch: true}), "w1: .*no longer reaches a pod")
 	says(t, c.Events, "!cp1 .*updates", "!w1 cordoned false")
 	w1.FailsAt = "sysctl"
-	says(t, c.to(Config{}, newSysctl), "has undone the change", "it is not uncordoned")
+	says(t, c.to(Config{}, newSysctl), "has rolled back the change", "it is not uncordoned")
 	says(t, c.Events, "!w1 cordoned false")
 }
 

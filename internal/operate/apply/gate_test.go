@@ -256,7 +256,7 @@ func TestUndoneJobKeepsTheBaselineOfAnEarlierRun(t *testing.T) {
 	c := start(t)
 	c.stopAt("w1 .*logins", onlyAlice)
 	c.Machines["w1"].FailsAt = "sysctl"
-	says(t, c.to(Config{}, onlyAlice, newSysctl), "has undone the change")
+	says(t, c.to(Config{}, onlyAlice, newSysctl), "has rolled back the change")
 	says(t, fmt.Sprint(c.Machines["w1"].Node.Metadata.Annotations), "muster-apply-baseline")
 }
 

@@ -167,7 +167,7 @@ func TestProxyGetsOnlyWhatItsVersionTakes(t *testing.T) {
 func TestOldSpecBringsBackTheGateOfAFailedUpgrade(t *testing.T) {
 	c := start(t, oldGate)
 	c.Machines["cp1"].FailsAt = "control-plane"
-	says(t, c.to(Config{}, atVersion("v1.36.7")), "has undone the change")
+	says(t, c.to(Config{}, atVersion("v1.36.7")), "has rolled back the change")
 	says(t, c.to(Config{}, oldGate), succeeds)
 	says(t, c.mapText("kube-proxy", "config.conf"), "TopologyAwareHints")
 }

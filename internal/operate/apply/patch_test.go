@@ -123,7 +123,7 @@ func TestContainerd2InPlace(t *testing.T) {
 	says(t, c.Events, "!containerd|cordoned")
 
 	c.Machines["cp1"].FailsAt = "containerd"
-	says(t, c.to(Config{Reboot: true}, containerd2), "cp1: the step containerd failed, and the machine has undone", "up to 2.0")
+	says(t, c.to(Config{Reboot: true}, containerd2), "cp1: the step containerd failed, and the machine has rolled back", "up to 2.0")
 	says(t, c.Events, "cp1 cordoned false\n$", "!reboot")
 
 	c.Machines["cp1"].FailsAt = ""

@@ -234,7 +234,7 @@ func TestApplyEndsTheNoticeOfAnOutdatedBootConfig(t *testing.T) {
 	note()
 	c.agrees()
 	c.Machines["w1"].FailsAt = "logins"
-	says(t, c.to(Config{}, onlyAlice)+noted(), "!has caught up", "undone the change[0-9a-f]{8}$")
+	says(t, c.to(Config{}, onlyAlice)+noted(), "!has caught up", "rolled back the change[0-9a-f]{8}$")
 	c.Machines["w1"].FailsAt = ""
 	says(t, c.to(Config{}, onlyAlice)+noted(), succeeds+"applied$")
 	note()

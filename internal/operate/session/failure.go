@@ -29,7 +29,7 @@ func (f *JobFailure) Verdict() string {
 	case f.Step == "download":
 		return text + ", so no machine was changed"
 	case f.Outcome == "undone" && !f.Lasts:
-		return text + ", and the machine has undone the change"
+		return text + ", and the machine has rolled back the change"
 	}
 	return text
 }
