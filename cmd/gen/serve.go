@@ -117,7 +117,7 @@ func (o *options) tellEndOfServe(err error) error {
 		o.say("done in the real cluster " + o.target.cluster)
 		return o.printResult(object{"cluster": o.target.cluster, "stopped": false, "pending": []string{}})
 	case errors.Is(err, serve.ErrNotRoot):
-		return fmt.Errorf("%w: write sudo %s", err, again())
+		return fmt.Errorf("%w; run the command as root:\n  sudo %s", err, again())
 	case !errors.As(err, &stopped):
 		return err
 	}

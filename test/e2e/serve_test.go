@@ -40,7 +40,7 @@ func TestCloud_Serve(t *testing.T) {
 		t.Cleanup(u.keepResult)
 	}
 	out, err := u.try("gen serve -mirror " + debianMirror)
-	if err == nil || !strings.Contains(out, "write sudo "+u.file("bin/gen")+" serve") {
+	if err == nil || !strings.Contains(out, "\n  sudo "+u.file("bin/gen")+" serve") {
 		t.Errorf("without root it has to name the command that works: %v", err)
 	}
 	u.run("rm -r out cluster.secrets")

@@ -31,7 +31,7 @@ func ruleContainerd1(c *checker, m plan.Machine) {
 		return
 	}
 	profile, newer := m.Target.Profile, m.Profile.Containerd.NewerProfile
-	instead := "write profile: " + newer.V
+	instead := "set profile: " + newer.V
 	switch {
 	case !newer.Set:
 		instead = "install containerd 2 with the profile's packages.runtime, and set its runtimeVersion"
