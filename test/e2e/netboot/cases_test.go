@@ -123,7 +123,7 @@ func TestSecureBoot(t *testing.T) {
 		s.gen.says("n1: .*" + pattern)
 		unchanged()
 	}
-	refused(`grubx64.efi .* is revoked: it has SBAT generation grub,4, and this machine requires \d.*disable Secure Boot`)
+	refused(`grubx64.efi .* is revoked: it has SBAT generation grub,4, and this machine demands \d.*Secure Boot off`)
 	s.serve(lacking.Write(t), usedName)
 	refused("lacks the driver virtio_net, which the NIC " + mac + " needs")
 	s.serve(image, "")

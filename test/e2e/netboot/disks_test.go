@@ -58,7 +58,7 @@ func TestSelectorAndRootSize(t *testing.T) {
 	s.serve(image, "") // ends the first request, so that the next -reinstall is a new one
 	serve(selector, "90Mi")
 	console = s.boot(machine)
-	console.says("which this spec would move or erase; set rootSize: 80Mi")
+	console.says("which this spec would move or erase; write rootSize: 80Mi")
 	serve(selector, "80Mi")
 	console.says(`muster: [34]\d% written`)
 	console.kill()

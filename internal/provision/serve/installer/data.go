@@ -97,7 +97,7 @@ func (j Job) checkData(d Disk) *Refusal {
 	case found && (data.first > data.last || data.last >= uint64(d.Size/sector-backupSectors)):
 		return refuse(repair, "%s does not fit on %s", spec.DataPartition, d)
 	case found && data.start() != j.systemSize():
-		wayOut := fmt.Sprintf("set rootSize: %s to keep it; or, only if its data may be lost, run %s on the machine or in a live system",
+		wayOut := fmt.Sprintf("write rootSize: %s to keep it; or, only if its data may be lost, run %s on the machine or in a live system",
 			quantity(data.start()), d.deletion(data))
 		return refuse(wayOut, "%s has the partition %s, which this spec would move or erase", d, spec.DataPartition)
 	}
@@ -132,13 +132,13 @@ func (j Job) checkRootSize(d Disk) *Refusal {
 	case j.RootSize == 0:
 		return nil
 	case !i.hasRoomForData():
-		return refuse("use another image, or remove rootSize", "rootSize needs a standard GPT with two free entries, which %s lacks",
+		return refuse("take another image, or leave rootSize out", "rootSize needs a usual GPT with two free entries, which %s lacks",
 			i.name)
 	case j.systemSize() < j.room():
-		return refuse("increase it, and leave room for packages and container images", "rootSize is too small: %s needs %d MiB",
+		return refuse("write a larger one, with room for packages and container images", "rootSize is too small: %s needs %d MiB",
 			i.name, j.room()/mib)
 	case d.Size < j.systemSize()+blankStart+oldSignatures:
-		return refuse("reduce it, or "+anotherDisk, "rootSize leaves no room for data on %s", d)
+		return refuse("write a smaller one, or "+anotherDisk, "rootSize leaves no room for data on %s", d)
 	}
 	return nil
 }

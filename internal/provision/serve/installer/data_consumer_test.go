@@ -80,7 +80,7 @@ func TestReinstallKeepsData(t *testing.T) {
 
 // A disk with data in its partition meets other specs, nodes and clusters. Whatever gen decides is written to it.
 func TestDataOutlastsOtherJobs(t *testing.T) {
-	const rootSize, moves = 16 * mib, "*would move or erase => set rootSize: 16Mi*"
+	const rootSize, moves = 16 * mib, "*would move or erase => write rootSize: 16Mi*"
 	first := jobOf(must(open(t, tinyimage.Image{BIOS: true}.Write(t))))
 	first.RootSize = rootSize
 	first.Selector = &spec.DiskMatch{MaxSize: 1 << 30}

@@ -61,7 +61,7 @@ func TestWhichDataPartitionIsZeroed(t *testing.T) {
 func TestGuardsOfTheDataPartition(t *testing.T) {
 	limited, whole := installed("sda", withRootSize), installed("sda", nil)
 	const holdsData = "holds FS_LABEL_ENC a\nholds PART_ENTRY_NAME muster-data\n"
-	const noRoom, mounted = "rootSize needs a standard GPT", "*is never written"
+	const noRoom, mounted = "rootSize needs a usual GPT", "*is never written"
 	eraseHeader := func(_ *Job, d *Disk) { clear(d.head[:2*sector]) }
 	mountsA := func(j *Job, _ *Disk) { j.Mounts = []string{"LABEL=a"} }
 	entries := func(count uint32) func(*Job, *Disk) {
@@ -165,8 +165,8 @@ func TestGuardsOfAReinstall(t *testing.T) {
 		{"selected and mounted", remains, all(selected, func(j *Job, _ *Disk) { j.Mounts = []string{sdaByID} }), "*the spec names it"},
 		{"its system is on a stick", installed("sda", nil) + "removable yes\n", nil, "no fixed disk"},
 		{"begun, without a request", remains, all(begun, func(j *Job, _ *Disk) { j.Reinstall = "" }), "*=> gen serve -reinstall n1 erases"},
-		{"a rival in a SAN", disk("sdb") + remains + "shared yes\n", nil, "*disconnect that disk, or use a live system"},
-		{"two systems", remains + data("sdb", "gpt", "holds FS_LABEL_ENC cidata"), nil, "*disconnect that disk, or use a live system"},
+		{"a rival in a SAN", disk("sdb") + remains + "shared yes\n", nil, "*take it out, or remove"},
+		{"two systems", remains + data("sdb", "gpt", "holds FS_LABEL_ENC cidata"), nil, "*take it out, or remove"},
 		{"a rival with only the node's GUID", installed("sda", nil) + disk("sdb"), func(j *Job, d *Disk) {
 			clear(d.head[2*sector:])
 			j.Disk = "/dev/sdb"

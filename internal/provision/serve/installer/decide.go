@@ -166,7 +166,7 @@ func finished(j Job, r *Report, disk Disk) Decision {
 func (j Job) checkFit(r *Report, d Disk) *Refusal {
 	i := j.Image
 	if i == nil && d.Size < 2*noteFromEnd {
-		return refuse(anotherDisk, "%s is too small for an OS", d)
+		return refuse(anotherDisk, "%s is too small for a system", d)
 	}
 	if i == nil {
 		return nil
@@ -191,17 +191,17 @@ func (j Job) checkMachine(r *Report) *Refusal {
 	i := j.Image
 	switch {
 	case r.Architecture != i.architecture:
-		return refuse("set architecture: "+r.Architecture+" for this node", "the machine is %s, and %s is for %s",
+		return refuse("write architecture: "+r.Architecture+" for this node", "the machine is %s, and %s is for %s",
 			r.Architecture, i.name, i.architecture)
 	case !i.bios && len(i.loaders) == 0:
-		return refuse("use the distribution's cloud image for "+i.architecture, "%s has no boot loader for %s", i.name, i.architecture)
+		return refuse("take the system's cloud image for "+i.architecture, "%s has no boot loader for %s", i.name, i.architecture)
 	case r.UEFI && len(i.loaders) == 0:
-		return refuse("switch the firmware to BIOS (legacy) boot, or use another image", "%s has no boot loader for UEFI", i.name)
+		return refuse("switch the firmware to BIOS (legacy) boot, or take another image", "%s has no boot loader for UEFI", i.name)
 	case !r.UEFI && !i.bios:
-		return refuse("switch the firmware to UEFI, or use another image", "%s has no boot loader for BIOS", i.name)
+		return refuse("switch the firmware to UEFI, or take another image", "%s has no boot loader for BIOS", i.name)
 	}
 	if r.SecureBoot {
-		const wayOut = "use a newer image or another profile, or disable Secure Boot"
+		const wayOut = "take a newer image or another profile, or switch Secure Boot off"
 		level := generations(r.variables["SbatLevelRT"])
 		for _, l := range i.loaders {
 			if !l.signed {
@@ -210,19 +210,19 @@ func (j Job) checkMachine(r *Report) *Refusal {
 			component := l.revokedBy(level)
 			if component != "" {
 				return refuse(wayOut, "Secure Boot would refuse %s of %s, which is revoked: it has SBAT generation %s,%d, "+
-					"and this machine requires %d", l.path, i.name, component, l.generations[component], level[component])
+					"and this machine demands %d", l.path, i.name, component, l.generations[component], level[component])
 			}
 		}
 	}
 	for _, nic := range r.NICs {
 		if strings.EqualFold(nic.MAC, j.MAC) && i.drivers.lack(nic.Driver) {
-			return refuse(fullKernel+", or use another NIC", "%s lacks the driver %s, which the NIC %s needs", i.name, nic.Driver, nic.MAC)
+			return refuse(fullKernel+", or another NIC", "%s lacks the driver %s, which the NIC %s needs", i.name, nic.Driver, nic.MAC)
 		}
 	}
 	return r.CheckProcessor(j.CPULevel)
 }
 
 const (
-	fullKernel  = "use an image that has all drivers, such as Debian's generic image"
-	anotherDisk = "choose another disk in the spec"
+	fullKernel  = "take a system whose image has all drivers, such as Debian's generic one"
+	anotherDisk = "name another disk in the spec"
 )

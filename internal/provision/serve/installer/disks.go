@@ -79,9 +79,9 @@ func list(disks []Disk) string {
 
 // choose finds the disk that the spec means, or the only one that is left. That alone allows no erasing: see isMeant.
 func (j Job) choose(disks []Disk) (Disk, *Refusal) {
-	nameOne := "set the disk field of " + j.Node + " to one of them in the spec"
+	nameOne := "write one of them as disk of " + j.Node + " in the spec"
 	if len(disks) == 0 {
-		return Disk{}, refuse("connect a disk, set the controller to AHCI mode, or create a RAID volume", "the installer finds no disk")
+		return Disk{}, refuse("connect one; set a controller to AHCI, or make a volume on it", "the installer finds no disk")
 	}
 	if j.Disk != "" {
 		named := filter(disks, func(d Disk) bool { return d.is(j.Disk) })
@@ -89,7 +89,7 @@ func (j Job) choose(disks []Disk) (Disk, *Refusal) {
 		case len(named) == 0:
 			return Disk{}, refuse(nameOne, "there is no disk %s: %s", j.Disk, list(disks))
 		case len(named) > 1:
-			return Disk{}, refuse("set the disk field to a path in /dev/disk/by-path", "several disks match %s: %s", j.Disk, list(named))
+			return Disk{}, refuse("write its name below /dev/disk/by-path as disk", "several disks are %s: %s", j.Disk, list(named))
 		}
 		return named[0], nil
 	}
@@ -109,14 +109,14 @@ func (j Job) choose(disks []Disk) (Disk, *Refusal) {
 			return candidates[0], nil
 		}
 		if len(candidates) > 1 {
-			return Disk{}, refuse(nameOne, "the OS could be installed on several disks: %s", list(candidates))
+			return Disk{}, refuse(nameOne, "several disks could take the system: %s", list(candidates))
 		}
 	}
 	switch {
 	case len(fixed) == 1:
 		return fixed[0], nil
 	case len(unmounted) == 0:
-		return Disk{}, refuse("connect a disk for the OS, or correct system.mounts, the mount units, fstab or crypttab",
+		return Disk{}, refuse("connect a disk for the system, or correct system.mounts, the mount units, fstab or crypttab",
 			"the spec mounts every disk: %s", list(disks))
 	case !slices.ContainsFunc(unmounted, Disk.free):
 		nameOne += ", and erase it with " + j.reinstall()
@@ -183,5 +183,5 @@ func (j Job) nameAndErase(d Disk) string {
 	if !lastingName.MatchString(d.Name()) {
 		return "fill it with zeros from a live system, because it has no name below /dev/disk"
 	}
-	return "set disk: " + d.Name() + " and erase it with " + j.reinstall()
+	return "write disk: " + d.Name() + " and erase it with " + j.reinstall()
 }

@@ -36,7 +36,7 @@ func decideForAll(t *testing.T, job Job, report, want string) {
 }
 
 func TestReinstallNeedsProof(t *testing.T) {
-	const unproven = "*nothing shows that it is the system disk of n1 => connect a blank disk; or, only if *, set disk: " +
+	const unproven = "*nothing shows that it is the system disk of n1 => connect a blank disk; or, only if *, write disk: " +
 		sdaByID + " and *"
 	ceph, dead := data("sda", "ceph_bluestore"), Identity{"dead", 20 << 30}
 	remains, again := data("sda", "gpt", "holds FS_LABEL_ENC root"), Job{Installed: true, Known: sdaIdentity, Reinstall: "r"}
@@ -87,7 +87,7 @@ func TestReinstallNeedsProof(t *testing.T) {
 		{"advice for a new disk", disk("sda"), Job{Installed: true}, "* => gen serve -reinstall n1 installs it again on " + sdaText + "*"},
 		{"advice for the known disk", remains, Job{Installed: true, Known: sdaIdentity}, "* => gen serve -reinstall n1 erases " + sdaText},
 		{"advice for a disk that has data now", ceph, Job{Installed: true, Known: sdaIdentity}, unproven},
-		{"advice without a disk", "", Job{Installed: true}, "n1 was installed*finds no disk => connect a disk*"},
+		{"advice without a disk", "", Job{Installed: true}, "n1 was installed*finds no disk => connect one*"},
 	} {
 		t.Run(c.name, func(t *testing.T) { decideForAll(t, c.job, c.report, c.want) })
 	}
@@ -150,8 +150,7 @@ func TestMountThatTheInstallerCannotSee(t *testing.T) {
 }
 
 func TestNoSecondSystemInAMachine(t *testing.T) {
-	const erase = " => disconnect that disk, or set disk: /dev/disk/by-id/ata-M_sdb1 and erase *"
-	const takeOut = " => disconnect that disk, or use a live system *"
+	const erase, takeOut = " => take it out, or write disk: /dev/disk/by-id/ata-M_sdb1 and erase *", " => take it out, or remove *"
 	// Each build of an image has other partition GUIDs.
 	strangers := func(name string) string {
 		return installed(name, func(j *Job) { j.Cluster = "last year's"; j.Image.head[2*sector+16]++ })

@@ -91,7 +91,7 @@ func (i *Image) readTable(size int64) (err error) {
 		return err
 	}
 	if len(partitionsOf(i.head)) == 0 {
-		return errors.New("it has no partitions: use the distribution's cloud image")
+		return errors.New("it has no partitions: take the system's cloud image")
 	}
 	t, gpt := readTable(i.head)
 	damaged := errors.New("its partition table is damaged or full: get the image again, or take another")

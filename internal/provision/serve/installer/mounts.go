@@ -107,7 +107,7 @@ func (d Disk) mayHide() bool {
 // hide it as well, only the owner can tell, by naming the system's disk.
 func (j Job) checkMounts(d Disk, all []Disk) *Refusal {
 	if mount := j.mountOf(d, all); mount != "" {
-		return refuse("use separate disks for the OS and the mount, and specify both by their paths in /dev/disk/by-id",
+		return refuse("give the system and the mount a disk each, both by their names below /dev/disk/by-id",
 			"%s is never written, because the spec mounts it as %s", d, printable(mount, 200))
 	}
 	if !d.mayHide() || (lastingName.MatchString(j.Disk) && len(filter(all, Disk.mayHide)) > 1) {
@@ -120,7 +120,7 @@ func (j Job) checkMounts(d Disk, all []Disk) *Refusal {
 			continue
 		}
 		if (tagged.MatchString(device) || stacked.MatchString(device)) && !isFound(device, all) {
-			return refuse("specify the OS disk by its ID, and either connect the disk of that mount or remove the mount from the spec",
+			return refuse("name the system's disk by its ID, and connect the disk of that mount or take the mount out of the spec",
 				"%s is not written, because the spec mounts %s, which may be on it: it %s", d, printable(mount, 200), d.state())
 		}
 	}

@@ -59,12 +59,12 @@ func (j Job) checkRivals(d Disk, all []Disk) *Refusal {
 		return nil
 	}
 	rival := rivals[0]
-	wayOut := "disconnect that disk, or use a live system to remove or relabel the conflicting partition"
+	wayOut := "take it out, or remove or relabel that from a live system"
 	// Installing on the rival helps only if it is the last, and must not cost a mount its disk.
 	if len(rivals) == 1 && j.rivalry(d) == "" && !rival.removable && !rival.shared && j.mountOf(rival, all) == "" {
-		wayOut = "disconnect that disk, or " + j.nameAndErase(rival)
+		wayOut = "take it out, or " + j.nameAndErase(rival)
 	}
-	return refuse(wayOut, "%s has %s, which the machine could boot instead of the one on %s", rival, j.rivalry(rival), d.Device)
+	return refuse(wayOut, "%s has %s, which the machine could start in place of the one on %s", rival, j.rivalry(rival), d.Device)
 }
 
 // superblocks say where file systems have their label and UUID, as in libblkid's superblocks of util-linux 2.38.

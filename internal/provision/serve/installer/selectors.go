@@ -32,7 +32,7 @@ func (j Job) chooseBySelectors(fixed, all []Disk) (Disk, *Refusal) {
 	spare := func(d Disk) bool { return d.free() && len(j.volumesFor(d, all)) == 0 }
 	former := func(d Disk) bool { return (j.Installed || j.Begun) && j.isKnown(d, all) && j.hasRemains(d) }
 	surplus := func(d Disk) bool { return j.isFirstOfEquals(d, filter(matching, Disk.free), all) }
-	refusal := refuse("connect a blank disk, correct the selectors, or set the disk field of "+j.Node,
+	refusal := refuse("connect a blank disk, correct the selectors, or write a disk's name as disk of "+j.Node,
 		"the selectors leave no blank, fixed disk for the system")
 	for _, keep := range []func(Disk) bool{j.hasNode, Disk.marked, spare, former, surplus} {
 		candidates := filter(matching, keep)
@@ -40,7 +40,7 @@ func (j Job) chooseBySelectors(fixed, all []Disk) (Disk, *Refusal) {
 			return candidates[0], nil
 		}
 		if len(candidates) > 1 {
-			refusal = refuse("use a narrower diskSelector, or set the disk field of "+j.Node,
+			refusal = refuse("write a narrower diskSelector, or a disk's name as disk of "+j.Node,
 				"the selectors leave %d disks for the system", len(candidates))
 			break
 		}

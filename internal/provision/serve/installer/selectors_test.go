@@ -61,7 +61,7 @@ func TestRootSize(t *testing.T) {
 	const (
 		size  = 10 << 30
 		inLVM = "holds FS_TYPE LVM2_member\nholds PART_ENTRY_NAME muster-data\nholds PART_ENTRY_UUID 2\n"
-		moves = "*would move or erase => set rootSize: 10Gi to keep it*sfdisk --delete " + sdaByID + " 3 *"
+		moves = "*would move or erase => write rootSize: 10Gi to keep it*sfdisk --delete " + sdaByID + " 3 *"
 	)
 	limited := installed("sda", func(j *Job) { j.RootSize = size })
 	for _, c := range []struct {
