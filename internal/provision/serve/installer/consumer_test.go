@@ -85,9 +85,15 @@ func inScript(t *testing.T, commands string) string {
 	if !found {
 		t.Fatal("the script does not end with main")
 	}
-	// The shell may run BusyBox's own wget whatever PATH says.
-	text := fmt.Sprintf("%s\nWORK=%s\nsay() { echo \"$*\"; }\nwget() { %s --no-proxy \"$@\"; }\n%s\n",
-		functions, work, must(exec.LookPath("wget")), commands)
+	// The shell may run BusyBox's own wget and reboot whatever PATH says, but a function comes first. The script runs
+	// outside any namespace, so the real reboot would restart the host.
+	text := fmt.Sprintf(`%s
+WORK=%s
+say() { echo "$*"; }
+wget() { %s --no-proxy "$@"; }
+reboot() { echo "reboot $*"; }
+%s
+`, functions, work, must(exec.LookPath("wget")), commands)
 	tinyimage.Run(t, "sh", "-c", `for name in base64 dd head md5sum seq tr wc; do ln -s "$(command -v busybox)" "$0/$name"; done`,
 		work)
 	return strings.TrimSpace(tinyimage.Run(t, "env", "PATH="+work+":"+os.Getenv("PATH"), "busybox", "sh", "-c", text))
@@ -238,6 +244,12 @@ func TestWhatIsBlank(t *testing.T) {
 // If the script ends, the kernel panics.
 func TestMachineWithoutDisks(t *testing.T) {
 	if got := inScript(t, "report_disk $WORK/block/*; echo still running"); got != "still running" {
+		t.Error(got)
+	}
+}
+
+func TestScriptCannotRebootTheHost(t *testing.T) {
+	if got := inScript(t, "type reboot"); !strings.Contains(got, "function") {
 		t.Error(got)
 	}
 }
