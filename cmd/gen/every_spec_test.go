@@ -23,7 +23,7 @@ var everySpec = flag.Bool("every-spec", false, "run all rows of the tests EveryS
 
 // usualRows have each delivery, format and form of boot configs. Each row takes about a second.
 var usualRows = regexp.MustCompile(`/examples/|Spec/test/golden/(rendezvous-.*|fetched-scripts|pxe|dry-run|snippets|addons)$|` +
-	`/init/(ec2|proxmox)/flatcar|/commands/(aws-signed|proxmox-iso|flatcar-gce|snippets)$|/specs/test/golden/rendezvous-`)
+	`/init/(ec2|proxmox)/flatcar|/commands/(aws-signed|proxmox-iso|flatcar-gce|snippets|production)$|/specs/test/golden/rendezvous-`)
 
 func row(t *testing.T, name string, test func(t *testing.T)) {
 	if !*everySpec && !usualRows.MatchString(t.Name()+"/"+name) {

@@ -3,10 +3,12 @@
 //
 //	specs/          the examples and golden specs of the release, with the files that they name; from 87d275a7 on with golden/
 //	*.yaml          further specs that the release accepted
-//	CASE/           cluster.yaml, cluster.secrets, and what the release wrote for them: out/, golden/ or a backup
+//	CASE/           cluster.yaml, cluster.secrets, and what the release wrote for them: out/, golden/, a backup, or
+//	                monitor.secrets, a read-only credential
 //	commands/NAME/  like CASE/, with exit-codes.txt: what the release then answered to each command, as "CODE ARGUMENTS"
 //	up/ serve/      the state of gen up and of gen serve
 //	apply/          the records that gen apply and the first boot left in a cluster
+//	records/        the records of add-ons and of rotations, with the secrets before and after
 //	control-plane/  files that the rendezvous keeps on a machine
 //	terraform/      the main.tf of each example, as EXAMPLE.tf
 //	disk/           disk images with a data partition: as gen serve installed it, and after an interrupted reinstall
