@@ -47,6 +47,9 @@ func TestGoldenFilesHaveEveryByte(t *testing.T) {
 				// The digest of a password's hash is that of its placeholder.
 				want := regexp.MustCompile(`(?m)^(NOT_BEFORE|RENDEZVOUS_SHA256)=.*|[0-9a-f]{8} password:|\?expires=\w+`)
 				contents := string(templates.Indented(f.Contents))
+				if f.Path == plan.ConfFile {
+					text[0] = recordFiles.ReplaceAllStringFunc(text[0], strings.NewReplacer("(\n  ", "(", "\n  ", " ", "\n)", ")").Replace)
+				}
 				if diff := cmp.Diff(want.ReplaceAllString(contents, ""), want.ReplaceAllString(text[0], "")); diff != "" {
 					t.Errorf("%s: %s of %s (-real +golden):\n%s", name, f.Path, m.Folder(), diff)
 				}
@@ -59,9 +62,10 @@ func TestGoldenFilesHaveEveryByte(t *testing.T) {
 }
 
 var (
-	standsIn   = regexp.MustCompile(`(?m)^REDACTED|["':]REDACTED|^DIGEST |<<binary|<<scripts/|^[0-9a-f]{64} <<where the fetched files`)
-	placeLine  = regexp.MustCompile(`^@ line (".*")(?:, number (\d+) of these)?\n`)
-	codePoints = regexp.MustCompile(`<<U\+([0-9A-F]{4})>>`)
+	standsIn    = regexp.MustCompile(`(?m)^REDACTED|["':]REDACTED|^DIGEST |<<binary|<<scripts/|^[0-9a-f]{64} <<where the fetched files`)
+	placeLine   = regexp.MustCompile(`^@ line (".*")(?:, number (\d+) of these)?\n`)
+	recordFiles = regexp.MustCompile(`(?s)RECORD_FILES=\(\n.*?\n\)`)
+	codePoints  = regexp.MustCompile(`<<U\+([0-9A-F]{4})>>`)
 )
 
 // sectionsOf returns the texts of a machine by their titles.
@@ -82,9 +86,7 @@ func sectionsOf(t *testing.T, folder string, m plan.Machine) map[string]string {
 	}
 	all, own := readSections(t, filepath.Join(folder, line[1])), map[string]string{}
 	for title, text := range all {
-		if title, file, elsewhere := strings.Cut(title, ": as in "); elsewhere {
-			own[title] = readSections(t, filepath.Join(folder, file))[title]
-		} else if !strings.HasPrefix(title, "on ") {
+		if !strings.HasPrefix(title, "on ") {
 			own[title] = text
 		}
 	}

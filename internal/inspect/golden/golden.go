@@ -68,9 +68,8 @@ func Of(r *generate.Result) (Files, error) {
 	if len(served) > 0 {
 		texts[Served] = header + served.String()
 	}
-	first := map[section]string{}
 	for _, k := range kindsOf(machines) {
-		texts[k.file] = header + k.text(first)
+		texts[k.file] = header + k.text()
 	}
 	return Files{cluster, texts}, nil
 }

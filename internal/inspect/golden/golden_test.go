@@ -70,11 +70,11 @@ func TestAddingAWorkerChangesFewLines(t *testing.T) {
 		worker func(i int) string
 		most   int
 	}{
-		{"the second", static, 1, 1, nil, 4},
-		{"to fifty", static, 3, 50, nil, 4},
+		{"the second", static, 1, 1, nil, 5},
+		{"to fifty", static, 3, 50, nil, 5},
 		{"beyond what /etc/hosts lists", static, 1, 101, nil, 3},
-		{"behind a proxy", static + "  system: {proxy: {http: 'http://proxy.example.com:3128'}}\n", 3, 6, nil, 8},
-		{"with a network boot", "  pxe: {baseURL: 'http://10.0.0.2'}\n", 1, 3, func(int) string { return ", disk: /dev/sda" }, 6},
+		{"behind a proxy", static + "  system: {proxy: {http: 'http://proxy.example.com:3128'}}\n", 3, 6, nil, 9},
+		{"with a network boot", "  pxe: {baseURL: 'http://10.0.0.2'}\n", 1, 3, func(int) string { return ", disk: /dev/sda" }, 7},
 		{"with Ignition", static + "  pxe: {baseURL: 'http://10.0.0.2'}\n", 1, 3,
 			func(int) string { return ", disk: /dev/sda, profile: flatcar-containerd" }, 6},
 		{"to two zones of one size", static, 1, 20, func(i int) string { return fmt.Sprintf(", labels: {zone: z%d}", i%2) }, 16},
@@ -109,6 +109,55 @@ func TestAddingAWorkerChangesFewLines(t *testing.T) {
 				t.Errorf("%d lines, want at most %d, and the new worker:\n%s", len(lines), c.most, strings.Join(lines, ""))
 			}
 		})
+	}
+}
+
+// A reviewer sees from the names of the changed files which machines get a change.
+func TestOnlyFilesOfAffectedMachinesChange(t *testing.T) {
+	const machines = `  kubernetes: {version: v1.35.11}
+  nodes:
+    - {name: cp1, role: control-plane, address: 10.0.0.1}
+    - {name: w1, role: worker, address: 10.0.0.2}
+    - {name: w2, role: worker, address: 10.0.0.3}
+    - {name: w3, role: worker, address: 10.0.0.4, profile: flatcar-containerd}
+`
+	const planes, workers, flatcar = "control-plane.debian12-containerd.txt", "worker.debian12-containerd.txt",
+		"worker.flatcar-containerd.txt"
+	before := of(t, machines, nil, usual())
+	for setting, line := range map[string]string{
+		`system: {sysctl: {vm.swappiness: "7"}}`:         "vm.swappiness",
+		`files: [{path: /etc/site, contents: "site\n"}]`: "+    /etc/site\n",
+		`system: {modules: [nvme_tcp]}`:                  "nvme_tcp",
+	} {
+		for scope, want := range map[string][]string{
+			"  %s\n":                 {planes, workers, flatcar},
+			"  controlPlane: {%s}\n": {planes},
+			"  worker: {%s}\n":       {workers, flatcar},
+		} {
+			spec := fmt.Sprintf(scope, setting)
+			var changed []string
+			for _, c := range of(t, machines+spec, nil, usual()).changesFrom(before.Texts) {
+				if c.Name == Scripts {
+					continue
+				}
+				changed = append(changed, c.Name)
+				if !strings.Contains(c.Diff("golden"), line) {
+					t.Errorf("%sis not shown in %s:\n%s", spec, c.Name, c.Diff("golden"))
+				}
+			}
+			if !slices.Equal(changed, want) {
+				t.Errorf("%schanges %v, want %v", spec, changed, want)
+			}
+		}
+	}
+}
+
+func TestRecordFilesComeBack(t *testing.T) {
+	for _, list := range []string{"", "/etc/a", "/etc/a '/etc/b /c' '/etc/(d)  e' /etc/f"} {
+		conf := "A=(b c)\nRECORD_FILES=(" + list + ")\nRECORD_FACTS=(x)\n"
+		if got := joinRecordFiles(splitRecordFiles(conf)); got != conf {
+			t.Errorf("%q became %q", conf, got)
+		}
 	}
 }
 

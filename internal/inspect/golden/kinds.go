@@ -109,9 +109,9 @@ func kindsOf(machines []machine) (kinds []kind) {
 
 const absent = "<<absent>>\n"
 
-// text has each section as most machines have it, and after it how the others differ. first has the file that shows a
-// section; a later kind only names that file.
-func (k kind) text(first map[section]string) string {
+// text has each section as most machines have it, and after it how the others differ. It repeats the sections that
+// other kinds have too, so that a file changes if and only if its own machines do.
+func (k kind) text() string {
 	versions := map[string][]string{}
 	having := map[string][]*machine{}
 	for _, m := range k.machines {
@@ -127,12 +127,7 @@ func (k kind) text(first map[section]string) string {
 		if isUsual {
 			mayDiffer = k.machines
 			usual.text = mostHave(versions[title])
-			if file, shown := first[usual]; shown {
-				fmt.Fprintf(&out, "%s: as in %s\n", title, file)
-			} else {
-				first[usual] = k.file
-				out.WriteString(usual.String())
-			}
+			out.WriteString(usual.String())
 		}
 		var changes []string
 		names := map[string][]string{}

@@ -144,7 +144,8 @@ func parse(text string) sections {
 }
 
 // fileTitle matches the title of a machine's file in a kind's text. Its groups are the machines that differ, the title
-// itself, the path, and the file that shows the section. It also matches the snippets, which have no path.
+// itself, the path, and the file that shows the section, which only earlier releases wrote. It also matches the
+// snippets, which have no path.
 var fileTitle = regexp.MustCompile(`^(?:on ([^:]+): )?(file (/.*) \([0-7]{4}[^()]*\)|snippets)(?:: as in (\S+))?$`)
 
 // filesOf is the reverse of kind.text for one machine. It returns the contents of its files by their paths. Those of a
@@ -182,6 +183,9 @@ func filesOf(values map[string]string, kind string, kinds map[string]sections) m
 		}
 		if text == redact.Mark+"\n" {
 			text = ""
+		}
+		if path == plan.ConfFile {
+			text = joinRecordFiles(text)
 		}
 		files[unescape(path, nil)] = text
 	}

@@ -175,7 +175,11 @@ func (o *opener) show(f node.File) string {
 			return outline
 		}
 	}
-	return o.text(redact.Credentials(f.Path, templates.Indented(f.Contents)))
+	text := o.text(redact.Credentials(f.Path, templates.Indented(f.Contents)))
+	if f.Path == plan.ConfFile {
+		return splitRecordFiles(text)
+	}
+	return text
 }
 
 // script returns muster.sh with the name of each template in the place of its lines, and notes the templates. It returns ""
