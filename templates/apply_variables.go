@@ -11,7 +11,7 @@ var JobVariables = []string{
 	"id", "node", "version", "manager", "rendezvous_port", "restore_files", "steps[]",
 	"file_paths[]", "file_sources[]", "file_modes[]", "file_owners[]", "file_seen[]", "new_files[]", "also_kept[]", "stale_keys[]",
 	"new_users[]", "key_users[]", "groups_joined[]", "groups_left[]", "kubeconfig_users[]",
-	"mount_plan[]", "replaced_mounts[]", "attached_volumes[]",
+	"mount_plan[]", "replaced_mounts[]", "replaced_sources[]", "attached_volumes[]",
 	"units_on[]", "units_off[]", "units_masked[]", "units_unmasked[]",
 	"packages[]", "urls[]", "url_digests[]", "images[]", "key_ends[]", "disk_floor",
 	"arguments_added[]", "arguments_dropped[]", "rules_opened[]", "rules_closed[]", "rules_overlapped[]",

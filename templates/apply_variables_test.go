@@ -64,7 +64,8 @@ func variablesIn(t *testing.T, files ...string) (read, assigned map[string]bool)
 // its code.
 func TestApplyVariables(t *testing.T) {
 	t.Parallel()
-	jobs := []string{"scripts/apply.sh", "scripts/job.sh", "scripts/removal.sh", "scripts/add-mounts.sh", "scripts/crd-upgrades.sh"}
+	jobs := []string{"scripts/apply.sh", "scripts/job.sh", "scripts/removal.sh", "scripts/add-mounts.sh", "scripts/crd-upgrades.sh",
+		"scripts/disk-users.sh"}
 	for _, s := range ApplySteps {
 		if s.Phase == "apply" {
 			jobs = append(jobs, "scripts/"+s.ID()+".sh")

@@ -8,5 +8,5 @@ func DiskFacts() string { return string(textOf(sourceOf("scripts/disks.sh"))) }
 // MountCalls returns the call plan_mounts, which needs ApplyCalls. Few runs make it, so other calls do not carry it.
 func MountCalls() []byte {
 	return textOf(slices.Concat([]Line{{Text: "step() { :; }"}}, codeOf("scripts/disks.sh"), codeOf("scripts/prepare/volumes.sh"),
-		codeOf("scripts/prepare/mounts.sh"), codeOf("scripts/add-mounts.sh")))
+		codeOf("scripts/prepare/mounts.sh"), codeOf("scripts/disk-users.sh"), codeOf("scripts/add-mounts.sh")))
 }

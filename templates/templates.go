@@ -222,6 +222,7 @@ var libraries = []struct {
 	{"scripts/crd-upgrades.sh", []string{"apply/addons"}},
 	{"scripts/record.sh", []string{"prepare/record", "apply/files"}},
 	{"scripts/disks.sh", []string{"prepare/volumes"}},
+	{"scripts/disk-users.sh", []string{"apply/mounts"}},
 	{"scripts/add-mounts.sh", []string{"apply/mounts"}},
 	{"scripts/layers.sh", []string{"prepare/docker-layers"}},
 	{"scripts/runtime.sh", []string{"prepare/runtime-containerd", "prepare/runtime-docker", "prepare/runtime-crio"}},

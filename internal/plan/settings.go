@@ -115,6 +115,15 @@ func (s Settings) add(key string, value any) {
 	}
 }
 
+// EtcdDirectories returns where etcd has its data on a control plane, or nil if the cluster has an external etcd.
+func (s Settings) EtcdDirectories() []string {
+	if s[etcdEndpoints] != "" {
+		return nil
+	}
+	data := s.value(ofEtcd + "data-dir")
+	return []string{data, cmp.Or(s[ofEtcd+"wal-dir"], data)}
+}
+
 // value returns a setting, or the default of kubeadm or of the component.
 func (s Settings) value(key string) string {
 	if s[key] != "" {

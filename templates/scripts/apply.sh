@@ -102,6 +102,7 @@ complete_job() (
   elif [[ -e $JOB/record ]]; then
     back_up "$STATE/record"
     install_file "$JOB/record" "$STATE/record"
+    rm -f "$APPLY/formatting" # see with_own_note
   fi
   sync_system
 )

@@ -35,6 +35,7 @@ read_machine() {
   answer packaged packaged "${paths[@]}"
   answer originals originals "${paths[@]}"
   answer volume-keys volume_keys "${paths[@]}"
+  answer cryptsetup-users cryptsetup_users "${paths[@]}"
   read_mounts
   for file in "${recorded[@]}"; do # their texts say whether Muster has made them
     if [[ $file == /etc/apt/sources.list.d/* || $file == /etc/yum.repos.d/* ]]; then texts+=("$file"); fi
@@ -283,6 +284,7 @@ confirm_job() { if [[ -d $JOB ]]; then : >"$JOB/confirmed"; fi; }
 save_record() {
   local text
   IFS= read -r -N "$1" text
+  rm -f "$APPLY/formatting" # see with_own_note
   printf %s "$text" | atomic_write "$STATE/record" 600
 }
 

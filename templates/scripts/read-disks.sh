@@ -12,6 +12,16 @@ volume_keys() {
   done
 }
 
+# cryptsetup_users FILE...: prints the units, and those of the files, that may open an encrypted volume. A zero
+# byte ends each.
+cryptsetup_users() {
+  local file
+  while IFS= read -r file; do
+    cat "$file"
+    printf '\0'
+  done < <(maybe find /etc/systemd/system "$@" -maxdepth 2 -type f -size -64k -exec grep -lI cryptsetup {} +)
+}
+
 # applied_mounts: prints the lines of system.mounts that the machine was given last. After -keep disks only the record
 # has them.
 applied_mounts() {

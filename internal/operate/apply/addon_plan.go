@@ -82,6 +82,9 @@ func (p *clusterPlanner) decideAddon(a addon, isHeld bool) bool {
 	case !p.hasAllPlanes():
 		p.plan.NotApplied.Addf("", "the add-on %s; %s", a.name, needsAllPlanes)
 		return false
+	case p.awaitedMount(a) != "":
+		p.plan.NotApplied.Addf("", "the new add-on %s waits for the mount %s", a.name, p.awaitedMount(a))
+		return false
 	case isHeld:
 		p.plan.NotApplied.Addf("", "the add-on %s, because another part of the CNI plugin has drifted", a.name)
 		return false

@@ -18,6 +18,15 @@ printf 'b /dev/b /etc/k/b luks\n #c /dev/c /opt/k/c\n' >/etc/crypttab`, nil)
 	says(t, m.run("ls /opt/k", nil), "^a\nb\n$")
 }
 
+func TestRealScriptsFindVolumeKeysInUnits(t *testing.T) {
+	t.Parallel()
+	m := newRealMachine(t)
+	m.boot("files: [{path: /opt/k/a, contents: x}, {path: /opt/k/b, contents: x}]")
+	m.run(`echo 'ExecStart=/sbin/cryptsetup open --key-file /opt/k/a /dev/a a' >/etc/systemd/system/vault.service`, nil)
+	says(t, m.apply(change.Choices{}), "disk-keys: remove /opt/k/a;", done)
+	says(t, m.run("ls /opt/k", nil), "^a\n$")
+}
+
 func TestRealScriptsFindMissingMounts(t *testing.T) {
 	t.Parallel()
 	const kept = "{path: /srv/b, device: tmpfs, fsType: tmpfs}"

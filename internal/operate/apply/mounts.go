@@ -59,18 +59,21 @@ func (r *reader) examineDisks(ctx context.Context, m *machine) error {
 }
 
 func (m *machine) mountsCall() string {
-	return string(templates.MountCalls()) + session.Assignments(m.mountVariables(m.MountsToSetUp())) + "plan_mounts"
+	variables := m.mountVariables(m.MountsToSetUp())
+	variables["packages"] = m.addedPackages()
+	return string(templates.MountCalls()) + session.Assignments(variables) + "plan_mounts"
 }
 
 // mountVariables limits the first boot's variables to some mounts.
 func (m *machine) mountVariables(mounts []change.Mount) map[string][]string {
-	var lines, selected, replaced, attached []string
+	var lines, selected, replaced, oldSources, attached []string
 	for _, mount := range mounts {
 		lines = append(lines, mount.Line)
 		isItsSelector := func(line string) bool { return strings.HasPrefix("PARTLABEL="+line, mount.Source+" ") }
 		selected = append(selected, pick.Where(m.Conf.List("MOUNTS_SELECTED"), isItsSelector)...)
 		if m.Replaces(mount.Path) {
 			replaced = append(replaced, mount.Path)
+			oldSources = append(oldSources, m.OldSource(mount.Path))
 		}
 	}
 	for _, volume := range m.Object.Status.VolumesAttached {
@@ -78,7 +81,8 @@ func (m *machine) mountVariables(mounts []change.Mount) map[string][]string {
 		attached = append(attached, id)
 	}
 	needs := map[string][]string{
-		"MOUNTS": lines, "MOUNTS_SELECTED": selected, "replaced_mounts": replaced, "attached_volumes": attached,
+		"MOUNTS": lines, "MOUNTS_SELECTED": selected, "attached_volumes": attached,
+		"replaced_mounts": replaced, "replaced_sources": oldSources,
 		"MOUNTS_FORMAT": m.Conf.List("MOUNTS_FORMAT"), "MOUNTS_NAMED": m.Conf.List("MOUNTS_NAMED"),
 		"MOUNTS_RANDOM": m.Conf.List("MOUNTS_RANDOM"), "MOUNTS_IN_CLOUD": m.Conf.List("MOUNTS_IN_CLOUD"),
 	}
@@ -89,6 +93,9 @@ func (m *machine) mountVariables(mounts []change.Mount) map[string][]string {
 var decisionLine = regexp.MustCompile(`(?m)^(\S+) (format|mount|switch|refuse) \S+ \S+ (.*(?:\n .*)*)`)
 
 func (m *machine) decisionFor(mount change.Mount) mountDecision {
+	if owner := m.DataOwner(mount.Path); owner != "" {
+		return mountDecision{Mount: mount, problem: dataProblem(owner, mount.Path, m.Replaces(mount.Path))}
+	}
 	if file := m.FileBelow(mount); file != "" {
 		return mountDecision{Mount: mount, problem: "the mount would hide " + file + ": add the mount first, and the file in a later run"}
 	}
@@ -107,8 +114,61 @@ func (m *machine) decisionFor(mount change.Mount) mountDecision {
 	return mountDecision{Mount: mount, problem: "the machine did not report its disks: run gen apply again"}
 }
 
+// dataProblem says why the data of a running node's own services cannot get another disk.
+func dataProblem(owner, path string, isUnmounted bool) string {
+	text := change.DataCannotMove(owner) + ": "
+	if isUnmounted {
+		text += "mount the old disk again with mount " + shell.Word(path) + ", and to change the disk "
+	}
+	return text + change.ReplaceNode
+}
+
+// isReady reports whether the run can set the mount up.
+func (r *request) isReady(d mountDecision) bool {
+	return d.problem == "" && (!d.formats || slices.Contains(r.Format, d.Path))
+}
+
+// postponedMount returns the first new mount that a machine does not get in this run, or "". Software that is installed
+// before its mount writes to the OS disk, and its files then block the mount. The node's own data is no reason to wait.
+func (r *request) postponedMount(m *machine) string {
+	for _, mount := range m.MountsToSetUp() {
+		if !r.isReady(m.decisionFor(mount)) && m.DataOwner(mount.Path) == "" {
+			return mount.Path
+		}
+	}
+	return ""
+}
+
+// awaitedMount describes a postponed mount for which a new add-on has to wait, or returns "".
+func (d *draft) awaitedMount(a addon) string {
+	if a.isCNI || d.installed(a) != "" || d.record.Addons[a.digest] != "" || len(d.inspections[a.digest].revisions) > 0 {
+		return ""
+	}
+	for _, m := range d.machines {
+		if path := d.postponedMount(m); path != "" {
+			return path + " on " + m.Name
+		}
+	}
+	return ""
+}
+
+// postponeUsers keeps new units from starting without a mount. Installed add-ons are not held back.
+func (p *machinePlanner) postponeUsers(m *machine) {
+	path := p.postponedMount(m)
+	if path == "" {
+		return
+	}
+	for _, unit := range m.PostponeNewUnits() {
+		p.plan.NotApplied.Addf(m.Name, "units: the new unit %s waits for the mount %s", unit, path)
+	}
+	if slices.ContainsFunc(p.addons, func(a addon) bool { return !a.isCNI }) {
+		p.plan.Warnings.Addf(m.Name, "add-ons are changed although %s is not mounted: what they write there goes to the OS disk", path)
+	}
+}
+
 // decideMounts sets up all new mounts of a machine or none, because one may depend on another.
 func (p *machinePlanner) decideMounts(m *machine) {
+	p.postponeUsers(m)
 	var ready []mountDecision
 	for _, mount := range m.MountsToSetUp() {
 		if d := m.decisionFor(mount); p.acceptMount(m, d) {
@@ -141,28 +201,27 @@ func (p *machinePlanner) decideMounts(m *machine) {
 
 // acceptMount writes into the plan why a mount is not set up. A problem stops the whole run only if -format-disk names the mount.
 func (p *machinePlanner) acceptMount(m *machine, d mountDecision) bool {
-	isNamed := slices.Contains(p.Format, d.Path)
 	switch {
-	case d.problem != "" && isNamed:
+	case p.isReady(d):
+		return true
+	case d.problem != "" && slices.Contains(p.Format, d.Path):
 		p.plan.Refusals.Addf(m.Name, "cannot mount %s: %s", d.Path, d.problem)
-		return false
 	case d.problem != "":
 		p.plan.NotApplied.Addf(m.Name, "disks: cannot mount %s: %s", d.Path, d.problem)
-	case d.formats && !isNamed:
+	default:
 		p.plan.NotApplied.Addf(m.Name, "disks: %s needs a file system on %s; to format that disk, add:\n  -format-disk %s",
 			d.Path, d.disk, shell.Word(d.Path))
-	default:
-		return true
-	}
-	if len(p.addons) > 0 {
-		p.plan.Warnings.Addf(m.Name, "add-ons are installed although %s is not mounted: what they write there goes to the OS disk", d.Path)
 	}
 	return false
 }
 
 func (p *machinePlanner) warnOfMounts(m *machine) {
 	for _, path := range m.MissingMounts() {
-		if m.HasMount(path) && !m.Replaces(path) {
+		switch owner := m.DataOwner(path); {
+		case !m.HasMount(path), m.Replaces(path):
+		case owner != "":
+			p.plan.Warnings.Addf(m.Name, "%s is not mounted, and %s", path, dataProblem(owner, path, true))
+		default:
 			p.plan.Warnings.Addf(m.Name, "%s is not mounted; reconnect or replace its disk (docs/disk-replace.md), then run:\n"+
 				"  gen apply %s -format-disk %s", path, m.Name, shell.Word(path))
 		}

@@ -34,7 +34,6 @@ func TestMountIsFormattedOnlyOnRequest(t *testing.T) {
 	w1.Node.Status.VolumesAttached = []struct{ Name string }{{"kubernetes.io/csi/ebs.csi.aws.com^vol-0123"}}
 	says(t, c.to(Config{}, both)+c.Events, `not applied: disks: /srv/a .*serial: A1.*\n +-format-disk /srv/a\n`, "!files mounts|add-ons")
 	says(t, c.to(formatting("/srv/a"), both)+c.Events, "/srv/a waits for", "-format-disk /srv/b", "!files mounts")
-	says(t, c.to(Config{Common: dryRun}, both, "manifests: [./addon.yaml]"), "add-ons are installed although /srv/a")
 	_, err := newRequest(Config{Format: []string{"/dev/sdb"}, Spec: specWith(t, both)})
 	says(t, fmt.Sprint(err), "-format-disk /dev/sdb: system.mounts has no such path")
 
@@ -93,6 +92,70 @@ func TestMountIsReplacedOnlyOnANamedNode(t *testing.T) {
 	says(t, c.to(replacing("/srv/b"), mounts(selectedA), onlyPlanes), "not applied: .*/srv/b is removed", "!/srv/b is not mounted")
 }
 
+func TestUsersOfAMountWaitForIt(t *testing.T) {
+	const unit = `worker: {units: [{name: new.service, enabled: true,
+  contents: "[Service]\nExecStart=/bin/true\n[Install]\nWantedBy=multi-user.target\n"}]}`
+	c := start(t)
+	w1 := c.Machines["w1"]
+	w1.Answers["plan_mounts"] = blankA
+	spec := []string{mounts(selectedA), "manifests: [./addon.yaml]", unit, newSysctl}
+	for range 2 {
+		says(t, c.to(Config{}, spec...), "not applied: the new add-on addon.yaml waits for the mount /srv/a on w1",
+			"not applied: units: the new unit new.service waits for the mount /srv/a", "!install the add-on|error: [^<]")
+		if _, has := w1.Files["/etc/systemd/system/new.service"]; has {
+			t.Fatal("the unit was written before its mount")
+		}
+	}
+	says(t, c.to(formatting("/srv/a"), spec...), "install the add-on addon.yaml", "!not applied|warning", succeeds)
+	says(t, w1.Job.Text("units_on"), "^new.service$")
+	c.agrees(spec...)
+}
+
+func TestDataOfTheNodeGetsNoOtherDisk(t *testing.T) {
+	t.Parallel()
+	const bind = "system: {mounts: [{path: /var/lib/kubelet, device: /srv/a/k, fsType: none, options: [bind]}]}"
+	for name, test := range map[string]struct{ node, path, more, owner string }{
+		"etcd":             {node: "cp1", path: "/var/lib/etcd", owner: "etcd"},
+		"etcd's log":       {node: "cp1", path: "/var/lib/etcd/member/wal", owner: "etcd"},
+		"a relative link":  {"w1", "/srv", "files: [{path: /var/lib/containerd, link: ../../srv/c}]", "the container runtime"},
+		"kubelet":          {node: "w1", path: "/var/lib/kubelet", owner: "the kubelet"},
+		"runtime":          {node: "w1", path: "/var/lib/containerd", owner: "the container runtime"},
+		"another root":     {"w1", "/srv/a", "containerd: {config: {root: /srv/a/images}}", "the container runtime"},
+		"behind a link":    {"w1", "/srv/a", "files: [{path: /var/lib/containerd, link: /srv/a/images}]", "the container runtime"},
+		"behind a bind":    {"w1", "/srv/a", bind, "the kubelet"},
+		"etcd on a worker": {node: "w1", path: "/var/lib/etcd"},
+		"another runtime":  {node: "w1", path: "/var/lib/docker"},
+		"a local volume":   {node: "w1", path: "/var/lib/kubelet/local"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			on := func(disk string) string {
+				role := "worker"
+				if test.node == "cp1" {
+					role = "controlPlane"
+				}
+				return fmt.Sprintf("%s: {system: {mounts: [{path: %s, device: /dev/disk/by-id/%s, fsType: ext4, format: true}]}}",
+					role, test.path, disk)
+			}
+			c := start(t, on("old"), test.more)
+			m := c.Machines[test.node]
+			m.Answers["plan_mounts"] = test.path + " format /dev/vdb boot:2 /dev/vdb\n"
+			replace := Config{Format: []string{test.path}, Names: []string{test.node}}
+			if test.owner == "" {
+				m.Answers["missing-mounts"] = test.path + "\n"
+				c.On("w1 files mounts", func() { delete(m.Answers, "missing-mounts") })
+				says(t, c.to(replace, on("new"), test.more), "FORMAT", succeeds)
+				says(t, m.Job.Text("replaced_sources"), "^/dev/disk/by-id/old$")
+				return
+			}
+			holds := "it holds the data of " + test.owner + ".*replace the node"
+			says(t, c.to(Config{}, on("new"), test.more), "not applied: .*do not unmount it, because "+holds)
+			m.Answers["missing-mounts"] = test.path + "\n"
+			says(t, c.to(Config{}, on("old"), test.more), "is not mounted, and "+holds, "!-format-disk")
+			says(t, c.to(replace, on("new"), test.more)+c.Events, "refused: cannot mount "+test.path+": "+holds, "!FORMAT|files mounts")
+		})
+	}
+}
+
 func TestMountAfterOneThatWasKept(t *testing.T) {
 	c := start(t)
 	c.Machines["w1"].Answers["plan_mounts"] = blankA + blankB
@@ -116,6 +179,7 @@ func TestMountChangesInReviews(t *testing.T) {
 		{selectedA, selectedA + ", " + deviceB, "^[^\n]* needs -format-disk /srv/b$"},
 		{selectedA, selectedA + ", " + strings.NewReplacer("/a", "/c", ": a", ": c").Replace(selectedA), "needs -format-disk /srv/c$"},
 		{selectedA, selectedA + ", {path: /srv/t, device: tmpfs, fsType: tmpfs}", "^$"},
+		{selectedA, selectedA + ", " + strings.Replace(deviceB, "/srv/b", "/var/lib/kubelet", 1), "^.*the kubelet.*replace the node.*$"},
 		{"100Gi", "200Gi", "rootSize: was 102400Mi; the next reinstall would be refused"},
 		{"100Gi", "102400Mi", "^$"},
 	} {

@@ -20,14 +20,14 @@ add_mount() {
   read -r source _ type options _ <<<"$1"
   read -r directory action _ <<<"$2"
   make_folders "$source" "$directory" "$options"
-  if has_files "$directory"; then fail "$directory has files, which the mount would hide"; fi
+  if ! is_empty "$directory"; then fail "$directory has files, which the mount would hide"; fi
   if is_selected "$source"; then
     back_up "$STATE/${source#*=}"
     make_volume "${source#*=}" "$type"
     line="UUID=$(<"$STATE/${source#*=}") ${line#* }"
   elif [[ $action == format ]]; then
-    [[ "$directory $(decide_device "$source" "$type")" == "$2" ]] || fail "$source has changed since the plan was made"
-    format "$source" "$type"
+    [[ "$directory $(decide_device "$source" "$type" "$options")" == "$2" ]] || fail "$source has changed since the plan was made"
+    with_own_note format "$source" "$type"
   fi
   if is_replaced "$directory"; then drop_fstab_line "$directory"; fi
   add_line "$line"
@@ -54,6 +54,7 @@ run_step() {
 undo_step() {
   local i directory
   if ! recorded apply/job/mounting; then return; fi
+  if ! recorded apply/job/interrupted; then rm -f "$APPLY/formatting"; fi # only an interrupted mkfs is resumed
   for ((i = ${#mount_plan[@]} - 1; i >= 0; i--)); do
     directory=${mount_plan[i]%% *}
     maybe systemctl stop "$(readlink -m "$directory")"

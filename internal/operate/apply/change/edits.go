@@ -58,6 +58,8 @@ func (m *Machine) edits() (all []edit) {
 		switch {
 		case e.Class == Applied && m.obstacle(e.Difference) == "":
 			all = append(all, e)
+		case e.Effect == volumeKeys:
+			m.Warnings = append(m.Warnings, key+" "+otherVolumeKey)
 		case e.Class == Applied, e.Class == NotApplied && m.isUsers(key):
 			m.Warnings = append(m.Warnings, e.what+driftIsKept)
 		}

@@ -61,6 +61,26 @@ func tunnelsIn(table string) (open []string) {
 	return open
 }
 
+// PostponeNewUnits leaves the units that this run would enable and start to a later run, and returns their names.
+func (m *Machine) PostponeNewUnits() (names []string) {
+	for _, d := range m.Differences {
+		if name := unitOf(d.Key); d.Effect == Units && d.Key == "unit:"+name && d.Is == "enabled" {
+			names = append(names, name)
+		}
+	}
+	m.Differences = slices.DeleteFunc(m.Differences, func(d Difference) bool {
+		return d.Effect == Units && slices.Contains(names, unitOf(d.Key))
+	})
+	return names
+}
+
+// unitOf returns the name of the unit to which a state, a unit file or a drop-in belongs.
+func unitOf(key string) string {
+	name := strings.TrimPrefix(strings.TrimPrefix(key, "unit:"), units)
+	name, _, _ = strings.Cut(name, ".d/")
+	return name
+}
+
 // Postpone leaves the differences of an effect to a later run.
 func (m *Machine) Postpone(e *Effect) {
 	m.Differences = slices.DeleteFunc(m.Differences, func(d Difference) bool { return d.Effect == e })

@@ -311,7 +311,10 @@ func (m *Machine) report(left []Difference) {
 	}
 	for _, group := range grouped(left) {
 		e := group[0].Effect
-		text := fmt.Sprintf("%s; %s (if you have changed it manually, add -keep %s)", m.summary(group), e.Does, shell.Word(e.Name))
+		text := m.summary(group) + "; " + e.Does
+		if e != volumeKeys { // a key that was rotated on the machine is no difference
+			text += fmt.Sprintf(" (if you have changed it manually, add -keep %s)", shell.Word(e.Name))
+		}
 		switch {
 		case e.Class == Refused:
 			m.Refusals = append(m.Refusals, m.refusals(e.Name)...)

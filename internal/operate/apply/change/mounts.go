@@ -69,6 +69,12 @@ func (m *Machine) Replaces(path string) bool {
 	return slices.Contains(m.choices.Replace, path) && slices.Contains(m.MissingMounts(), path) && m.HasMount(path)
 }
 
+// OldSource returns the source with which the machine was given a mount point.
+func (m *Machine) OldSource(path string) string {
+	old, _ := mountAt(mountsIn(m.LastApplied), path)
+	return old.Source
+}
+
 // isNewMount reports whether the machine was not given a mount in this form.
 func (m *Machine) isNewMount(mount Mount) bool {
 	return !slices.Contains(mountsIn(m.LastApplied), mount)
@@ -92,9 +98,14 @@ func (m *Machine) effectOnMounts(key string) *Effect {
 	}
 	var reasons []string
 	for _, old := range mountsIn(m.LastApplied) {
-		if why := m.whyMountStays(old); why != "" {
-			reasons = append(reasons, why)
+		why := m.whyMountStays(old)
+		if why == "" {
+			continue
 		}
+		if owner := m.DataOwner(old.Path); owner != "" {
+			why += " (do not unmount it, because it holds the data of " + owner + ": " + ReplaceNode + ")"
+		}
+		reasons = append(reasons, why)
 	}
 	if len(reasons) == 0 {
 		return Mounts
@@ -125,11 +136,16 @@ func (m *Machine) whyMountStays(old Mount) string {
 	return old.Path + " gets other options, and keeps its data"
 }
 
-// foreseeFormats lists the new mounts that a run without -format-disk may leave out.
+// foreseeFormats lists the new mounts that a run cannot set up, or may leave out without -format-disk.
 func (m *Machine) foreseeFormats() (texts []string) {
 	for _, mount := range mountsIn(m.Desired) {
 		formats := strings.HasPrefix(mount.Source, selectedSource) || slices.Contains(m.Conf.List("MOUNTS_FORMAT"), mount.Source)
-		if formats && m.isNewMount(mount) && m.effectOnMounts(mountsKey) == Mounts {
+		if !m.isNewMount(mount) || m.effectOnMounts(mountsKey) != Mounts {
+			continue
+		}
+		if owner := m.DataOwner(mount.Path); owner != "" {
+			texts = append(texts, "disks: cannot mount "+mount.Path+": "+DataCannotMove(owner)+": "+ReplaceNode)
+		} else if formats {
 			texts = append(texts, "disks: formatting a blank disk for the new mount needs -format-disk "+shell.Word(mount.Path))
 		}
 	}

@@ -1,7 +1,9 @@
 package change
 
 import (
+	"cmp"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -15,6 +17,9 @@ const (
 var volumeKeys = &Effect{Name: "disk-keys", Class: NotApplied, Fields: "`files` with the key of an encrypted disk",
 	Does: `the disk would stay locked at the next boot: restore the old key, or see docs/disk-recipes.md, "Rotate the key"`}
 
+const otherVolumeKey = "differs from the spec's disk key, so a reinstall would erase the only copy that may unlock the disk: " +
+	`copy the machine's key into the spec, or finish docs/disk-recipes.md, "Rotate the key"`
+
 // destroysVolumeKey reports whether the plan would replace or remove a key that the machine has. A new key, another
 // mode, and a key that was already rotated on the machine are ordinary changes.
 func (m *Machine) destroysVolumeKey(file string) bool {
@@ -26,6 +31,9 @@ func (m *Machine) destroysVolumeKey(file string) bool {
 		return true
 	}
 	named := append(keysInCrypttab(m.Observed[crypttab]), volumeKeysDir)
+	for text := range strings.SplitSeq(m.Observed["cryptsetup-users"], "\x00") {
+		named = append(named, keysInCommands(text)...)
+	}
 	return slices.ContainsFunc(named, func(key string) bool { return isWithin(key, file) }) // file may be a link to its directory
 }
 
@@ -44,6 +52,41 @@ func keysInCrypttab(text string) (paths []string) {
 			if path.IsAbs(file) {
 				withoutDevice, _, _ := strings.Cut(file, ":")
 				paths = append(paths, path.Clean(file), path.Clean(withoutDevice))
+			}
+		}
+	}
+	return paths
+}
+
+var (
+	// keyArguments find the key or the detached header in a line with cryptsetup or systemd-cryptsetup.
+	keyArguments = []*regexp.Regexp{
+		regexp.MustCompile(`(?:--(?:(?:master-|volume-)?key-file|header)[=\s]|\s-d|header=|<)\s*(/[^\s,;|&)]+)`),
+		regexp.MustCompile(`\battach\s+\S+\s+\S+\s+(/[^\s:;|&)]+)`),
+		regexp.MustCompile(`\bcat\s+(/[^\s;|&)]+)\s*\|`),
+	}
+	pathAssignment = regexp.MustCompile(`(\w+)=(/[^\s;]+)`)
+	variableUse    = regexp.MustCompile(`\$+\{?(\w+)\}?`)
+	joinAndUnquote = strings.NewReplacer("\\\n", " ", `"`, "", "'", "")
+)
+
+// keysInCommands returns the keys and headers that a unit or a script passes to cryptsetup, also through a variable.
+func keysInCommands(text string) (paths []string) {
+	text = joinAndUnquote.Replace(text)
+	values := map[string]string{}
+	for _, found := range pathAssignment.FindAllStringSubmatch(text, -1) {
+		values[found[1]] = found[2]
+	}
+	for line := range strings.Lines(text) {
+		line = variableUse.ReplaceAllStringFunc(line, func(use string) string {
+			return cmp.Or(values[strings.Trim(use, "${}")], use)
+		})
+		if !strings.Contains(line, "cryptsetup") || strings.HasPrefix(strings.TrimSpace(line), "#") {
+			continue
+		}
+		for _, pattern := range keyArguments {
+			for _, found := range pattern.FindAllStringSubmatch(line, -1) {
+				paths = append(paths, path.Clean(found[1]))
 			}
 		}
 	}
