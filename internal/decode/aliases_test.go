@@ -1,20 +1,52 @@
 package decode
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
 	"muster/internal/base/problem"
 )
 
-func TestAliasesAreLimitedByBytes(t *testing.T) {
-	for aliases, isTooLarge := range map[int]bool{10: false, 3000: true} {
-		text := []byte("a: &a " + strings.Repeat("x", 100_000) + "\nb: [" + strings.Repeat("*a, ", aliases) + "]\n")
-		if root := Foreign(text, Advice{}, &problem.List{}); (root == nil) != isTooLarge {
-			t.Errorf("a snippet with %d aliases: rejected is %t", aliases, root == nil)
+func TestAliasesAreBoundedInEveryInput(t *testing.T) {
+	const object = "apiVersion: v1\nkind: ConfigMap\n"
+	wide := func(aliases int) string {
+		return "a: &a " + strings.Repeat("x", 100_000) + "\nb: [" + strings.Repeat("*a, ", aliases) + "]\n"
+	}
+	chain := func(links int, value string) string {
+		text := "a0: &a0 {k: v}\n"
+		for i := range links {
+			text += fmt.Sprintf("a%d: &a%[1]d %s\n", i+1, strings.ReplaceAll(value, "PREVIOUS", fmt.Sprint("*a", i)))
 		}
-		if _, mistake := HelmValues(text); (mistake != nil) != isTooLarge {
-			t.Errorf("values with %d aliases: %v", aliases, mistake)
+		return text
+	}
+	for name, c := range map[string]struct {
+		text      string
+		isRefused bool
+	}{
+		"a few copies":       {wide(10), false},
+		"too much text":      {wide(3000), true},
+		"100 levels":         {chain(98, "{k: PREVIOUS}"), false},
+		"101 levels":         {chain(99, "{k: PREVIOUS}"), true},
+		"too many values":    {chain(40, "[PREVIOUS, PREVIOUS]"), true},
+		"a recursive alias":  {"a: &a [*a]\n", true},
+		"a recursive merge":  {"a: &a {<<: *a}\n", true},
+		"an ordinary merge":  {"a: &a {b: 1}\nc: {<<: *a}\n", false},
+		"too many documents": {strings.Repeat(wide(100)+"---\n"+object, 2), true},
+	} {
+		text := []byte(object + c.text)
+		_, valuesMistake := HelmValues(text)
+		_, manifestMistake, _ := ManifestMistake(text)
+		_, whole := WholeObjects(text)
+		for input, isRefused := range map[string]bool{
+			"snippet":  Foreign(text, Advice{}, &problem.List{}) == nil,
+			"values":   valuesMistake != nil,
+			"manifest": manifestMistake != "",
+			"objects":  !whole,
+		} {
+			if isRefused != c.isRefused {
+				t.Errorf("%s in %s: refused is %t", name, input, isRefused)
+			}
 		}
 	}
 }

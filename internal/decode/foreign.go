@@ -9,19 +9,6 @@ import (
 	"muster/internal/base/problem"
 )
 
-// mostForeignNodes ends aliases that multiply each other, and deepestForeign those that contain themselves.
-const (
-	mostForeignNodes = 200_000
-	deepestForeign   = 100
-)
-
-// mostAliasBytes is how much text aliases may add to a file.
-const (
-	mostAliasBytes  = 16 << 20
-	aliasesTooLarge = "aliases add more than 16 MiB to this file"
-	fewerAliases    = "use fewer aliases of large values"
-)
-
 // Foreign reads a document in another program's format. The tree has no comments, aliases or merge keys, and each key
 // once. Scalars keep their style, because that program decides what yes and 0644 mean. The result is nil after an error.
 func Foreign(data []byte, advice Advice, problems *problem.List) *yaml.Node {
@@ -30,42 +17,26 @@ func Foreign(data []byte, advice Advice, problems *problem.List) *yaml.Node {
 	if root == nil {
 		return nil
 	}
-	e := expansion{problems: problems}
-	expanded := e.copy(root, 0)
-	if e.nodes > mostForeignNodes {
-		problems.Errorf(place(root, ""), "replace the aliases with their "+
-			"values", "the aliases are recursive, or expand to more than %d values", mostForeignNodes)
+	if p := newAliasBudget(data, mostSnippetValues).spend(root); p != nil {
+		problems.Add(*p)
+		return nil
 	}
-	if e.bytes > len(data)+mostAliasBytes {
-		problems.Errorf(place(root, ""), fewerAliases, aliasesTooLarge)
-	}
+	expanded := expansion{problems}.copy(root)
 	if problems.Failed() {
 		return nil
 	}
 	return expanded
 }
 
-type expansion struct {
-	problems *problem.List
-	nodes    int
-	bytes    int
-}
+type expansion struct{ problems *problem.List }
 
-func (e *expansion) copy(n *yaml.Node, depth int) *yaml.Node {
+func (e expansion) copy(n *yaml.Node) *yaml.Node {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
 	out := &yaml.Node{Kind: n.Kind, Style: n.Style, Tag: n.Tag, Value: n.Value, Line: n.Line, Column: n.Column}
-	e.nodes++
-	e.bytes += len(n.Value)
-	if depth > deepestForeign {
-		e.nodes += mostForeignNodes
-	}
-	if e.nodes > mostForeignNodes {
-		return out
-	}
 	for _, inner := range n.Content {
-		out.Content = append(out.Content, e.copy(inner, depth+1))
+		out.Content = append(out.Content, e.copy(inner))
 	}
 	if n.Kind == yaml.MappingNode {
 		out.Content = e.pairs(out)
@@ -74,7 +45,7 @@ func (e *expansion) copy(n *yaml.Node, depth int) *yaml.Node {
 }
 
 // pairs returns the keys and values of a mapping, and then those that it inherits.
-func (e *expansion) pairs(mapping *yaml.Node) (all []*yaml.Node) {
+func (e expansion) pairs(mapping *yaml.Node) (all []*yaml.Node) {
 	index := map[string]int{}
 	var parents []*yaml.Node
 	for key, value := range Pairs(mapping) {

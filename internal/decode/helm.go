@@ -23,7 +23,7 @@ func HelmValues(data []byte) (map[string]any, *problem.Problem) {
 		return nil, new(encryptedFile(format, ""))
 	}
 	values := map[string]any{}
-	r := valuesReader{left: mostValues, bytesLeft: len(data) + mostAliasBytes}
+	r := valuesReader{aliases: newAliasBudget(data, mostValues)}
 	line := 0 // lines before the document
 	for _, document := range documents(data) {
 		read := r.document(document)
@@ -51,14 +51,9 @@ func MergeValues(earlier, later map[string]any) map[string]any {
 	return merged
 }
 
-// mostValues ends aliases that multiply each other.
-const mostValues = 1_000_000
-
 // valuesReader keeps the first mistake.
 type valuesReader struct {
-	left, bytesLeft int
-	// open are the anchors whose aliases are being read.
-	open    []*yaml.Node
+	aliases *aliasBudget
 	mistake *problem.Problem
 }
 
@@ -70,7 +65,7 @@ func (r *valuesReader) fail(n *yaml.Node, what, instead string) {
 
 func (r *valuesReader) document(text []byte) map[string]any {
 	const foreign = "use a file that helm install --values accepts"
-	root, p := parseDocument(text, foreign)
+	root, p := parseDocument(text, foreign, r.aliases)
 	switch {
 	case root == nil:
 		if at, what, instead := badCharacter(text); what != "" {
@@ -87,22 +82,9 @@ func (r *valuesReader) document(text []byte) map[string]any {
 }
 
 func (r *valuesReader) value(n *yaml.Node) any {
-	r.left--
-	if r.left < 0 || slices.Contains(r.open, n.Alias) {
-		r.fail(n, "with its aliases written out, the file has more than a million values", "use fewer aliases inside anchors")
-		return nil
-	}
-	r.bytesLeft -= len(n.Value)
-	if r.bytesLeft < 0 {
-		r.fail(n, aliasesTooLarge, fewerAliases)
-		return nil
-	}
 	switch n.Kind {
 	case yaml.AliasNode:
-		r.open = append(r.open, n.Alias)
-		value := r.value(n.Alias)
-		r.open = r.open[:len(r.open)-1]
-		return value
+		return r.value(n.Alias)
 	case yaml.MappingNode:
 		return r.mapping(n)
 	case yaml.SequenceNode:

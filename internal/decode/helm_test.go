@@ -27,8 +27,8 @@ func TestHelmValues(t *testing.T) {
 		"a: caf\xe9":                                "1:7 the byte 0xe9 is not UTF-8",
 		"a: .inf":                                   "1:4 Helm cannot read this number",
 		"a: ENC[AES256_GCM,x]\nsops: {mac: x}":      "1:1 the file is encrypted with SOPS",
-		"a: &a [*a]":                                "more than a million values",
-		bomb:                                        "more than a million values",
+		"a: &a [*a]":                                "1:8 this alias is recursive, or nests lists and mappings more than 100 levels deep",
+		bomb:                                        "more than 1000000 values",
 	} {
 		values, mistake := HelmValues([]byte(text))
 		got, _ := json.Marshal(values)

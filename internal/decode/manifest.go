@@ -25,9 +25,10 @@ func ManifestMistake(data []byte) (at At, what, instead string) {
 		return At{}, "", ""
 	}
 	some := false
+	aliases := manifestBudget(data)
 	line := 0 // lines before the document
 	for _, document := range documents(data) {
-		root, p := parseDocument(document, objects)
+		root, p := parseDocument(document, objects, aliases)
 		if root == nil {
 			return At{Line: p.Line + line, Column: p.Column}, p.Message, p.Instead
 		}
@@ -53,7 +54,7 @@ func ManifestMistake(data []byte) (at At, what, instead string) {
 }
 
 // parseDocument returns the tree of one document of a manifest, or nil and the reason.
-func parseDocument(document []byte, foreign string) (*yaml.Node, problem.Problem) {
+func parseDocument(document []byte, foreign string, aliases *aliasBudget) (*yaml.Node, problem.Problem) {
 	if at, found := deepAhead(document); found {
 		return nil, tooDeep(at)
 	}
@@ -63,6 +64,9 @@ func parseDocument(document []byte, foreign string) (*yaml.Node, problem.Problem
 	}
 	if at, found := deepNode(&root, 0); found {
 		return nil, tooDeep(at)
+	}
+	if p := aliases.spend(&root); p != nil {
+		return nil, *p
 	}
 	return &root, problem.Problem{}
 }
@@ -77,15 +81,24 @@ func Objects(data []byte) []map[string]any {
 // WholeObjects is Objects for a stored file, which may be damaged. whole is false if it has passed over a document.
 func WholeObjects(data []byte) (all []map[string]any, whole bool) {
 	whole = true
+	aliases := manifestBudget(data)
 	for _, document := range documents(data) {
-		var object map[string]any
-		if yaml.Unmarshal(document, &object) != nil { // the error quotes values
-			whole = false
-		} else if object != nil {
+		object, ok := objectIn(document, aliases)
+		whole = whole && ok
+		if object != nil {
 			all = append(all, object)
 		}
 	}
 	return all, whole
+}
+
+// objectIn returns nil for an empty document. It drops the parser's errors, because they quote values.
+func objectIn(document []byte, aliases *aliasBudget) (object map[string]any, ok bool) {
+	var root yaml.Node
+	if yaml.Unmarshal(document, &root) != nil || aliases.spend(&root) != nil || root.Decode(&object) != nil {
+		return nil, false
+	}
+	return object, true
 }
 
 // documents splits a file where kubectl does, at lines of three dashes, so that a mistake is looked for in one
