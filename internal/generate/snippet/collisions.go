@@ -55,9 +55,8 @@ func partsOf(m plan.Machine) map[string]spec.At {
 	return parts
 }
 
-// checkAgainst reports where the snippet and the rest of a machine's plan say different things.
-func (s *snippet) checkAgainst(c *spec.Cluster, m plan.Machine) {
-	own := partsOf(m)
+// checkAgainst reports where the snippet and the rest of a machine's plan say different things. own is partsOf(m).
+func (s *snippet) checkAgainst(c *spec.Cluster, m plan.Machine, own map[string]spec.At) {
 	for _, p := range s.parts {
 		if strings.HasPrefix(p.name, "/") {
 			s.checkPath(m, own, p)

@@ -131,9 +131,14 @@ func merge(all []*snippet) (out plan.Snippets) {
 // Report adds the snippets' problems, and their collisions with the machines that could be planned.
 func (set *Set) Report(c *spec.Cluster, machines []plan.Machine, problems *problem.List) {
 	for _, m := range machines {
-		for _, s := range set.ofTarget[m.Target.At.Path] {
+		snippets := set.ofTarget[m.Target.At.Path]
+		if len(snippets) == 0 {
+			continue
+		}
+		own := partsOf(m)
+		for _, s := range snippets {
 			if s.root != nil {
-				s.checkAgainst(c, m)
+				s.checkAgainst(c, m, own)
 			}
 		}
 	}

@@ -213,7 +213,9 @@ type comparison struct {
 	policy      redact.Policy
 	// masked caches maskedDiff, because many machines have the same change.
 	masked *sync.Map
-	report Report
+	// snippets caches describeSnippet by the contents, because many machines have the same snippets.
+	snippets *sync.Map
+	report   Report
 }
 
 func newComparison(dir string, tree []outdir.File, machines []plan.Machine, written outdir.Manifest) *comparison {
@@ -221,6 +223,7 @@ func newComparison(dir string, tree []outdir.File, machines []plan.Machine, writ
 		dir: dir, machines: machines, wanted: map[string]outdir.File{}, written: map[string]string{}, known: map[string]bool{},
 		secret: map[string]bool{}, planned: map[string]bool{}, masked: &sync.Map{},
 		clusterWide: map[string]clusterWide{}, report: Report{Files: []File{}, Machines: []Machine{}},
+		snippets: &sync.Map{},
 	}
 	for _, f := range tree {
 		c.wanted[f.Path] = f

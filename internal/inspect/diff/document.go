@@ -11,6 +11,7 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+	"sync"
 
 	"muster/internal/generate/netboot"
 	"muster/internal/generate/redact"
@@ -263,11 +264,17 @@ func describe(cfg node.Config) []byte {
 	return b.Bytes()
 }
 
-func describeSnippets(cfg node.Config) (text []byte) {
+func (c *comparison) describeSnippets(cfg node.Config) (text []byte) {
 	for _, s := range cfg.Snippets {
-		for line := range bytes.Lines(cloudinit.ReadableSnippet(redact.Snippet(s.Contents))) {
-			text = fmt.Appendf(text, "%s %s", node.SnippetPart, line)
-		}
+		described, _ := c.snippets.LoadOrStore(string(s.Contents), sync.OnceValue(func() []byte { return describeSnippet(s) }))
+		text = append(text, described.(func() []byte)()...)
+	}
+	return text
+}
+
+func describeSnippet(s node.Snippet) (text []byte) {
+	for line := range bytes.Lines(cloudinit.ReadableSnippet(redact.Snippet(s.Contents))) {
+		text = fmt.Appendf(text, "%s %s", node.SnippetPart, line)
 	}
 	return text
 }

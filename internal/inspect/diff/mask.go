@@ -102,7 +102,7 @@ func (c *comparison) settingLines(v versions) []string {
 		return settings
 	}
 	// Nothing tells whether the snippet that an old line comes from was private.
-	return append(settings, c.describedLines(v, describeSnippets, func(redact.Mask) bool { return true })...)
+	return append(settings, c.describedLines(v, c.describeSnippets, func(redact.Mask) bool { return true })...)
 }
 
 func (c *comparison) describedLines(v versions, describe func(node.Config) []byte, hidesOld func(redact.Mask) bool) []string {

@@ -26,7 +26,7 @@ func main() {
 	gen := flag.String("gen", "bin/gen", "the gen to measure")
 	released := flag.String("released", "", "gen of the last release, which make bench builds")
 	only := flag.String("only", "", "measure one part: growth, diff for the growth of gen diff, private for gen diff next to "+
-		"the release, or copy for 1,000 nodes next to cp -r")
+		"the release, snippets for gen diff next to gen render, or copy for 1,000 nodes next to cp -r")
 	flag.Parse()
 	if err := run(*gen, *released, *only); err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -51,16 +51,21 @@ func run(gen, released, only string) error {
 		return growth(gen, folder, mostNodes, []command{render, diff})
 	case "private":
 		return compareDiff(gen, released, folder)
+	case "snippets":
+		return compareSnippets(gen, folder, 600, 50)
 	case "copy":
 		return compare(gen, released, folder, []cluster{{1000, 1000, 0}})
 	case "":
 	default:
-		return fmt.Errorf("there is no part %q: use growth, diff, private or copy", only)
+		return fmt.Errorf("there is no part %q: use growth, diff, private, snippets or copy", only)
 	}
 	if err := compare(gen, released, folder, []cluster{{1, 1, 0}, {100, 100, 0}, {1000, 1000, 0}, {10000, 3, 10}}); err != nil {
 		return err
 	}
 	if err := sizes(gen, filepath.Join(folder, "sizes")); err != nil {
+		return err
+	}
+	if err := compareSnippets(gen, folder, 600, 50); err != nil {
 		return err
 	}
 	return growth(gen, folder, mostNodes, allCommands)
