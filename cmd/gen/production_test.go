@@ -23,3 +23,13 @@ func TestProductionExample(t *testing.T) {
 	r.must(os.Rename(filepath.Join(r.folder, "private.example"), filepath.Join(r.folder, "private")))
 	r.take(trialStep{command: strictGolden + " -check"}, trialStep{command: strictRender})
 }
+
+// A colleague's clone must not create secrets for a second cluster.
+func TestProductionExampleGetsItsFingerprint(t *testing.T) {
+	t.Parallel()
+	r := newTrial(t, "../../examples/production", "out", "golden", "private", "cluster.secrets")
+	r.edit("charts: []") // the chart has no digest yet
+	r.take(trialStep{command: "secrets"})
+	r.must(os.Remove(filepath.Join(r.folder, "cluster.secrets")))
+	r.take(trialStep{command: "secrets", code: exitOther, says: "shows that this cluster has secrets"})
+}

@@ -24,7 +24,6 @@ func TestFillIn(t *testing.T) {
 		"saved on Windows":   {"\ufeff" + strings.ReplaceAll(text, "\n", "\r\n"), true},
 		"a part of a spec":   {"spec:\n    " + blank + "\n    platform: metal\n", true},
 		"no blank":           {without, false},
-		"an older comment":   {strings.Replace(text, blank, "# secretsFingerprint: # gen prints it with new secrets", 1), false},
 		"moved to the top":   {blank + "\n" + without, false},
 		"commented out":      {strings.Replace(text, blank, "# "+blank, 1), false},
 		"indented otherwise": {"spec:\n    platform: metal\n  " + blank + "\n", false},
@@ -43,6 +42,31 @@ func TestFillIn(t *testing.T) {
 		for _, from := range [][]byte{[]byte(c.text), noted} {
 			if got := starter.FillIn(from, fingerprint); string(got) != want {
 				t.Errorf("%s: filled in it is\n%s", name, got)
+			}
+		}
+	}
+}
+
+func TestAnyCommentedEmptyKeyIsFilledIn(t *testing.T) {
+	const fingerprint = "3f9a:12bc:77d0:e1f4:08c5"
+	for line, fills := range map[string]bool{
+		"  # secretsFingerprint: # gen prints it with new secrets": true,
+		"  # secretsFingerprint:":                                  true,
+		"  #secretsFingerprint:  ":                                 true,
+		`  # secretsFingerprint: ""`:                               true,
+		"#   secretsFingerprint:":                                  true,
+		"#  secretsFingerprint:":                                   true,
+		"  # secretsFingerprint: 0000:12bc:77d0:e1f4:08c5":         false,
+		"  # secretsFingerprint: " + fingerprint:                   false,
+		"  # secretsFingerprint: ask Alice":                        false,
+		"  # we use no secretsFingerprint:":                        false,
+	} {
+		text := "# secretsFingerprint:\nspec:\n" + line + "\n  platform: metal\n"
+		noted := starter.Note([]byte(text), fingerprint)
+		for _, from := range [][]byte{[]byte(text), noted} {
+			got := string(starter.FillIn(from, fingerprint))
+			if strings.Contains(got, "spec:\n  secretsFingerprint: "+fingerprint) != fills || (got != text) != fills {
+				t.Errorf("%q becomes\n%s", line, got)
 			}
 		}
 	}
