@@ -159,7 +159,9 @@ var valueNames = map[string]string{
 	"spec": "FILE", "secrets": "FILE", "image": "FILE", "keyring": "FILE", "restore": "FILE", "out": "FOLDER", "from": "FOLDER",
 	"mirror": "URL", "server": "HOST:PORT", "via": "HOSTS", "reinstall": "NODES", "pool": "NAME=PREFIX",
 	"memory": "SIZE", "disk": "SIZE", "cpus": "NUMBER", "forward": "PORTS",
-	"backup": "FOLDER", "kubeconfig": "FILE", "overwrite": "PATH", "keep": "PATH", "between": "COMMAND", "max-unavailable": "NUMBER",
+	"backup": "FOLDER", "kubeconfig": "FILE", "overwrite": "ITEM", "keep": "ITEM", "between": "COMMAND", "max-unavailable": "NUMBER",
+	"format-disk": "PATH", "old-secrets": "FILE", "next": "FILE", "reader": "FILE", "against": "REF",
+	"evict": "NAMESPACE/NAME", "accept-unknown": "CHECK",
 	"string": "NAME", "stringSlice": "NAMES", "duration": "TIME", "int": "NUMBER", "uint16": "NUMBER",
 }
 

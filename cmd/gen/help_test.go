@@ -99,3 +99,15 @@ func TestCommandsPage(t *testing.T) {
 		t.Errorf("docs/commands.md is not current: run make docs (%v)", err)
 	}
 }
+
+func TestHelpNamesTheValueOfEachFlag(t *testing.T) {
+	for _, c := range allCommands().Commands() {
+		for _, f := range shownFlags(c) {
+			syntax := flagSyntax(f)
+			takesFile := regexp.MustCompile(`\b(this|the)( new| secrets)? file\b`).MatchString(f.Usage)
+			if strings.HasSuffix(syntax, " VALUE") || (takesFile && strings.HasSuffix(syntax, " NAME")) {
+				t.Errorf("gen %s %s: add the flag to valueNames", c.Name(), syntax)
+			}
+		}
+	}
+}

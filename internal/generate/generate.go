@@ -251,7 +251,7 @@ func (g *generator) profile(name spec.Value[string]) *profiles.Profile {
 		return nil
 	}
 	if err != nil {
-		g.problems.Errorf(name.At, "name a profile's file next to the spec", "the profile cannot be read: %v", err)
+		g.problems.Errorf(name.At, spec.UnreadableAdvice("profile", err), "the profile cannot be read: %v", err)
 		return nil
 	}
 	data = decode.UTF8(data)

@@ -24,7 +24,7 @@ func (c *Cluster) MergeValuesFiles(readFile func(string) ([]byte, error), proble
 			return map[string]any{Withheld: Withheld}
 		}
 		if err != nil {
-			problems.Errorf(name.At, "name a file next to the spec", "the values cannot be read: %v", err)
+			problems.Errorf(name.At, UnreadableAdvice("values", err), "the values cannot be read: %v", err)
 			return nil
 		}
 		if len(data) == 0 { // as a failed decryption leaves it

@@ -124,16 +124,36 @@ func (v *validator) readBeside(name Value[string], what string) (data []byte, re
 	}
 	data, err := v.facts.ReadFile(name.V)
 	if err != nil && !errors.Is(err, ErrWithheld) {
-		instead := "name a file next to the spec"
-		if errors.As(err, new(decode.TooLargeError)) && what == "file" {
-			instead = "let machines fetch it: set source to its URL, and add its sha256"
-		}
+		instead := UnreadableAdvice(what, err)
 		if what == "chart" && !strings.Contains(name.V, ".") {
 			instead += ", or add repo and version"
 		}
 		v.errorf(name.At, instead, "the %s cannot be read: %v", what, err)
 	}
 	return data, err == nil
+}
+
+// UnreadableAdvice returns the fix for a local file that cannot be read. what is its kind, such as "manifest".
+func UnreadableAdvice(what string, err error) string {
+	if !errors.As(err, new(decode.TooLargeError)) {
+		if what == "profile" {
+			return "name a profile's file next to the spec"
+		}
+		return "name a file next to the spec"
+	}
+	switch what {
+	case "file":
+		return "let machines fetch it: set source to its URL, and add its sha256"
+	case "manifest":
+		return "split it into several files, or let machines fetch it: list it in spec.manifests with its url and sha256"
+	case "chart":
+		return "let machines fetch it: set chart to its URL, and add its sha256"
+	case "values":
+		return "keep only the values that differ from the chart's defaults"
+	case "snippet", "profile":
+		return "move large contents to files, and let machines fetch them: set source to the URL, and add its sha256"
+	}
+	return "check that this is the right file"
 }
 
 // ErrWithheld is the answer of Facts.ReadFile for a file that the rules are not to look at.

@@ -36,7 +36,8 @@ func SignLabels(ca *ecdsa.PrivateKey, id Identity, labels map[string]string) (st
 	}
 	text, err := sign(ca, labelsContext, payload)
 	if len(text) > maxLabelsLength {
-		err = fmt.Errorf("it has %d labels that a control plane has to set, and they are too long together", len(labels))
+		err = fmt.Errorf("its %d labels that a kubelet may not set take %d bytes when signed, and the limit is %d: remove or shorten "+
+			"some, and set them with kubectl label instead", len(labels), len(text), maxLabelsLength)
 	}
 	return text, err
 }
