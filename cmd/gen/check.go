@@ -51,6 +51,7 @@ To fail on warnings too:
 			if err != nil {
 				return err
 			}
+			o.tellExposure(o.project().Exposure(c.Context(), result))
 			if unchecked && result.Cluster.Spec.SecretsFingerprint.Set && o.format == "text" {
 				fmt.Fprintf(o.stderr, "gen: %s is not available, so secretsFingerprint was not verified\n", o.secretsFile())
 			}

@@ -82,7 +82,7 @@ func (o *options) writeGolden(ctx context.Context, flags goldenFlags) error {
 	if err != nil {
 		return err
 	}
-	o.tellUnignored(g.Unignored)
+	o.tellExposure(g.Exposure)
 	switch {
 	case len(g.Changes) == 0:
 		fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", folder, count(result))

@@ -14,7 +14,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/problem"
 	"muster/internal/base/terminal"
+	"muster/internal/project"
 	"muster/internal/spec"
 	"muster/internal/spec/starter"
 	"muster/profiles"
@@ -35,7 +37,7 @@ The user admin gets your public SSH keys (~/.ssh/*.pub). Comments show how to ad
 On a terminal, init prompts for the profile, and for an SSH key if you have none.
 
 init does not create the secrets file. The first gen render, gen up or gen secrets creates it next to the spec, and
-fills in secretsFingerprint.`,
+fills in secretsFingerprint. init adds the secrets file and out/ to the .gitignore next to FILE.`,
 		Args: arguments(0, 1, "one file"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := o.complete(&choices); err != nil {
@@ -52,6 +54,7 @@ fills in secretsFingerprint.`,
 			if err := writeNew(args[0], []byte(text)); err != nil {
 				return err
 			}
+			o.ignoreCredentials(args[0])
 			o.spec, o.specNamed = args[0], args[0] != unnamedSpec()
 			if choices.Single && choices.Platform == "" {
 				fmt.Fprintf(o.stderr, "gen: wrote %s. To generate the boot config, run:\n  %s\n"+
@@ -72,6 +75,18 @@ fills in secretsFingerprint.`,
 		_ = c.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
 	}
 	return c
+}
+
+// ignoreCredentials does not fail the command, because the spec is written and works.
+func (o *options) ignoreCredentials(specFile string) {
+	file, lines, err := project.IgnoreCredentials(specFile)
+	switch {
+	case err != nil:
+		fmt.Fprintf(o.stderr, "gen: %v. To keep the cluster's credentials out of git, add these lines to %s:\n  %s\n", err, file,
+			strings.Join(lines, "\n  "))
+	case len(lines) > 0:
+		fmt.Fprintf(o.stderr, "gen: added %s to %s, to keep the cluster's credentials out of git\n", problem.Names(lines), file)
+	}
 }
 
 var platforms = slices.Sorted(maps.Keys(spec.Platforms))

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/base/problem"
+	"muster/internal/base/shell"
 	"muster/internal/base/terminal"
 	"muster/internal/project"
 )
@@ -150,6 +151,18 @@ func (o *options) tellNewSecrets(k project.Kept) {
 		meant += " (did you mean " + terminal.Escaped(strings.Join(k.Similar, " or ")) + "?)"
 	}
 	fmt.Fprintf(o.stderr, "gen: these secrets are of a NEW cluster. An existing cluster needs %s\n", meant)
+}
+
+func (o *options) tellExposure(e project.Exposure) {
+	o.tellUnignored(e.Unignored)
+	var words []string
+	for _, path := range e.Staged {
+		words = append(words, shell.Word(path))
+	}
+	if len(words) > 0 {
+		fmt.Fprintf(o.stderr, "gen: the cluster's credentials are staged for the next commit. If anyone else can read the repository, "+
+			"unstage them, and list them in .gitignore:\n  git rm -r -q -f --cached %s\n", strings.Join(words, " "))
+	}
 }
 
 func (o *options) tellUnignored(lines map[string][]string) {

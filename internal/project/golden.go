@@ -19,8 +19,7 @@ type Golden struct {
 	Changes []golden.Change
 	// Dangerous is true if a cluster that runs cannot take one of the changes. The problems say which.
 	Dangerous bool
-	// Unignored are the lines that keep the spec's secret files out of git, by the .gitignore that lacks them.
-	Unignored map[string][]string
+	Exposure  Exposure
 }
 
 // Golden compares the golden files of the spec with a folder, and warns of changes that a running cluster cannot take. It
@@ -84,7 +83,7 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 	for _, message := range diff.LikelyMistakes(was, is) {
 		problems.Noticef(problem.At{}, "%s", message)
 	}
-	g.Unignored = unignored(ctx, false, p.secretFiles(ctx, g.Result)...)
+	g.Exposure = p.Exposure(ctx, g.Result)
 	return g, p.verdict(problems, nil)
 }
 

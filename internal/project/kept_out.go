@@ -105,6 +105,9 @@ func (k *keeper) askWithoutRepository(file, way string) (string, error) {
 	if top == "" {
 		return "", nil
 	}
+	if _, err := exec.LookPath("git"); err != nil && ignoresOnlyCredentials(top, way) {
+		return "", nil
+	}
 	empty, err := os.MkdirTemp("", "muster-git-")
 	if err != nil {
 		return "", err

@@ -1,0 +1,68 @@
+package project
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// IgnoreCredentials adds the secrets file and the output directory of a new spec to the .gitignore next to it. It returns
+// that file and the new lines, also after an error. A name that the file already mentions stays as it is.
+func IgnoreCredentials(specFile string) (file string, added []string, err error) {
+	file = filepath.Join(filepath.Dir(specFile), ".gitignore")
+	name := filepath.Base(secretsNextTo(specFile))
+	added = []string{"/" + gitSpecial.Replace(name), "/" + UsualOut + "/"}
+	if own := (&Project{Spec: filepath.Base(specFile)}).ownOut(); own != UsualOut { // it is used if another cluster has UsualOut
+		added = append(added, "/"+gitSpecial.Replace(own)+"/")
+	}
+	old, err := os.ReadFile(file)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return file, added, err
+	}
+	for line := range strings.Lines(string(old)) {
+		mentioned := strings.Trim(line, "!/ \r\n")
+		added = slices.DeleteFunc(added, func(entry string) bool { return strings.Trim(entry, "/") == mentioned })
+	}
+	if len(added) == 0 {
+		return file, nil, nil
+	}
+	text := strings.Join(added, "\n") + "\n"
+	if len(old) > 0 && old[len(old)-1] != '\n' {
+		text = "\n" + text
+	}
+	f, err := os.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	if err != nil {
+		return file, added, err
+	}
+	_, err = f.WriteString(text)
+	return file, added, errors.Join(err, f.Close())
+}
+
+// credentialLine matches the lines of IgnoreCredentials that have no special characters.
+var credentialLine = regexp.MustCompile(`^/([\w.-]+\.secrets|out(-[\w.-]+)?/)$`)
+
+// ignoresOnlyCredentials reports whether a file is in a directory whose .gitignore is from gen init, and is not listed in
+// it. Such a project does not need git. top is the outermost directory with a .gitignore.
+func ignoresOnlyCredentials(top, file string) bool {
+	for folder := filepath.Dir(file); isBelow(folder, filepath.Dir(top)); folder = filepath.Dir(folder) {
+		if _, err := os.Lstat(filepath.Join(folder, ".gitattributes")); err == nil {
+			return false
+		}
+		text, err := os.ReadFile(filepath.Join(folder, ".gitignore"))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return false
+		}
+		for line := range strings.Lines(string(text)) {
+			line = strings.TrimSpace(line)
+			listed := filepath.Join(folder, line)
+			if !credentialLine.MatchString(line) || file == listed || isBelow(file, listed) {
+				return false
+			}
+		}
+	}
+	return true
+}
