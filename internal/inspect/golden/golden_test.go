@@ -152,6 +152,20 @@ func TestOnlyFilesOfAffectedMachinesChange(t *testing.T) {
 	}
 }
 
+// NO_PROXY lists all nodes. It does not become the only worker's own line when that of the control plane differs.
+func TestOnlyWorkerKeepsItsListOfNodes(t *testing.T) {
+	const spec = twoPlanes + "    - {name: w1, role: worker, address: 10.0.0.3}\n" +
+		"  system: {proxy: {http: 'http://proxy.example.com:3128'}}\n"
+	before := of(t, spec, nil, usual())
+	changes := of(t, spec+"  controlPlane: {system: {proxy: {no: [a.example.com]}}}\n", nil, usual()).changesFrom(before.Texts)
+	if len(changes) != 1 || changes[0].Name != "control-plane.debian12-containerd.txt" {
+		t.Errorf("want a change of the control planes only, got %d", len(changes))
+		for _, c := range changes {
+			t.Log(c.Diff("golden"))
+		}
+	}
+}
+
 func TestRecordFilesComeBack(t *testing.T) {
 	for _, list := range []string{"", "/etc/a", "/etc/a '/etc/b /c' '/etc/(d)  e' /etc/f"} {
 		conf := "A=(b c)\nRECORD_FILES=(" + list + ")\nRECORD_FACTS=(x)\n"

@@ -14,10 +14,11 @@ import (
 // because its name is often that of the cluster.
 func generalize(machines []machine) {
 	copies := map[section]int{}
-	users, planes := map[section]int{}, 0
+	users := map[section]int{}
+	var planes []variable // their IP addresses
 	for _, m := range machines {
 		if m.Target.IsControlPlane() {
-			planes++
+			planes = append(planes, variable{"address", m.Target.Node.Address.V.String()})
 		}
 		for title, text := range m.sections {
 			copies[section{title, text}]++
@@ -29,7 +30,7 @@ func generalize(machines []machine) {
 		}
 	}
 	for i, m := range machines {
-		if planes == 1 && m.Target.IsControlPlane() {
+		if len(planes) == 1 && m.Target.IsControlPlane() {
 			continue
 		}
 		variables := m.variables()
@@ -38,8 +39,11 @@ func generalize(machines []machine) {
 		}
 		general := sections{}
 		for title, text := range m.sections {
-			if s := (section{title, text}); copies[s] == 1 {
-				text = ownLinesWithVariables(s, users, variables)
+			if copies[section{title, text}] == 1 {
+				text = ownLinesWithVariables(text, variables, func(line string) bool {
+					// A worker's line with a control plane's IP address lists all nodes, as NO_PROXY does.
+					return users[section{title, line}] == 1 && (m.Target.IsControlPlane() || withVariables(line, planes) == line)
+				})
 			}
 			if !strings.HasPrefix(title, "file ") && strings.Contains(title, "/") {
 				title = withVariables(title, variables)
@@ -50,11 +54,10 @@ func generalize(machines []machine) {
 	}
 }
 
-// ownLinesWithVariables returns the text of a section, with variables in the lines that have only one user.
-func ownLinesWithVariables(s section, users map[section]int, variables []variable) string {
+func ownLinesWithVariables(text string, variables []variable, isOwn func(line string) bool) string {
 	var out strings.Builder
-	for line := range strings.Lines(s.text) {
-		if users[section{s.title, line}] == 1 {
+	for line := range strings.Lines(text) {
+		if isOwn(line) {
 			line = withVariables(line, variables)
 		}
 		out.WriteString(line)
