@@ -2,6 +2,7 @@ package profiles
 
 import (
 	"bytes"
+	"errors"
 	"regexp"
 	"slices"
 
@@ -127,6 +128,8 @@ func base(read decode.ReadFunc, extends text, file string, above []decode.File, 
 		return decode.File{Name: "built-in " + next, Text: data}, true
 	case err == nil:
 		return refuse("extend another profile, or repeat the keys instead", "%s extends this file in turn", name)
+	case errors.As(err, new(decode.TooLargeError)):
+		return refuse("check that this is the right file", "the profile cannot be read: %v", err)
 	case IsPath(name):
 		return refuse("name a built-in profile, or a file by its path from this one", "the profile cannot be read: %v", err)
 	case path:

@@ -123,6 +123,10 @@ func (v *validator) readBeside(name Value[string], what string) (data []byte, re
 		return nil, false
 	}
 	data, err := v.facts.ReadFile(name.V)
+	if large, isLarge := errors.AsType[decode.TooLargeError](err); isLarge && what == "snippet" {
+		large.Limit = decode.MaxSize // the parser's limit is lower than the reader's
+		err = large
+	}
 	if err != nil && !errors.Is(err, ErrWithheld) {
 		instead := UnreadableAdvice(what, err)
 		if what == "chart" && !strings.Contains(name.V, ".") {
@@ -150,7 +154,7 @@ func UnreadableAdvice(what string, err error) string {
 		return "let machines fetch it: set chart to its URL, and add its sha256"
 	case "values":
 		return "keep only the values that differ from the chart's defaults"
-	case "snippet", "profile":
+	case "snippet":
 		return "move large contents to files, and let machines fetch them: set source to the URL, and add its sha256"
 	}
 	return "check that this is the right file"
