@@ -2,9 +2,9 @@ package generate
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 
-	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/generate/redact"
 )
@@ -57,29 +57,30 @@ func addTexts(texts map[string]bool, file []byte) {
 	})
 }
 
-// fieldWithText returns "" for a part that is neither a text nor a key.
+// fieldWithText returns "" for a part that is neither a text nor a key. It also does for an SSH key: golden files would
+// otherwise show the key as removed when only the public file drops it.
 func fieldWithText(p decode.Part) string {
+	field := withoutScope(p.Keys)
 	if key, isKey := p.Value.(*string); isKey {
-		return fmt.Sprintf("%q key %q", p.Keys, *key)
+		return fmt.Sprintf("%q key %q", field, *key)
 	}
 	value, _ := p.Scalar()
-	if text, isText := value.(string); isText {
-		return fmt.Sprintf("%q %q", p.Keys, text)
+	if text, isText := value.(string); isText && p.Tag.Get("pattern") != "sshKey" {
+		return fmt.Sprintf("%q %q", field, text)
 	}
 	return ""
 }
 
-// reportOverrides reports committed values that a private file cancels, because reviewers cannot see that file.
-func (l *Layers) reportOverrides(problems *problem.List) {
-	if l.merged == nil || l.IsPrivate == nil {
-		return
-	}
-	for _, o := range l.merged.Overrides {
-		if !l.IsPrivate(o.By.File) || l.IsPrivate(o.Lost.File) {
-			continue
+// scopes lead to the settings of machines, the narrowest first.
+var scopes = [][]string{{"spec", "nodes", "[]"}, {"spec", "pools", "[]"}, {"spec", "controlPlane"}, {"spec", "worker"}, {"spec"}}
+
+// withoutScope returns the same keys for a setting of all machines, a role, a node and a pool. An item must have one name in all
+// these scopes, or the redacted render would add an item where the real one replaces it.
+func withoutScope(keys []string) []string {
+	for _, scope := range scopes {
+		if len(keys) > len(scope) && slices.Equal(keys[:len(scope)], scope) {
+			return keys[len(scope):]
 		}
-		problems.Add(problem.Problem{Severity: problem.Notice, Important: true, File: o.Lost.File, At: o.Lost.At, Accept: o.Lost.At.Path,
-			Message: fmt.Sprintf("this has no effect, because the private file %s overrides it on line %d", o.By.File, o.By.At.Line),
-			Instead: "remove the setting from one of the files, or make the same change in both"})
 	}
+	return keys
 }

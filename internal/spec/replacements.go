@@ -1,0 +1,40 @@
+package spec
+
+import "muster/internal/decode"
+
+// Replacements returns the settings that some machine does not get, because its role, node or pool has another value.
+func (c *Cluster) Replacements() (all []decode.Replacement) {
+	byRole := c.roles()
+	seen := map[string]bool{}
+	add := func(role string, own Scope) {
+		if !seen[role] {
+			seen[role] = true
+			ofRole := c.Spec.Worker
+			if role == ControlPlane {
+				ofRole = c.Spec.ControlPlane
+			}
+			all = append(all, scopeReplacements(c.allMachines(), ofRole)...)
+		}
+		all = append(all, scopeReplacements(byRole.of(role), own)...)
+	}
+	for _, n := range c.Spec.Nodes.Items {
+		add(n.Role.V, n.Scope)
+	}
+	for _, p := range c.Spec.Pools.Items {
+		add(p.Role.V, p.Scope)
+	}
+	return all
+}
+
+// scopeReplacements returns what mergeScopes drops.
+func scopeReplacements(wide, narrow Scope) []decode.Replacement {
+	all := decode.Replacements(wide, narrow)
+	w, n := wide.Network, narrow.Network
+	if w.Netmask.Known() && n.PrefixLength.Known() {
+		all = append(all, decode.Replacement{Lost: w.Netmask.At, By: n.PrefixLength.At})
+	}
+	if w.PrefixLength.Known() && n.Netmask.Known() {
+		all = append(all, decode.Replacement{Lost: w.PrefixLength.At, By: n.Netmask.At})
+	}
+	return all
+}
