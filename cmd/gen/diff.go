@@ -27,7 +27,7 @@ nothing, and does not contact the cluster. To compare the spec with a running cl
   gen diff -full        every changed file, with its changed lines
   gen diff k8s-node1    the same for one node or pool
 
-Text from files that are kept out of git, and values that look like secrets, are REDACTED unless you add -reveal.
+Text from private files, and values that look like secrets, are REDACTED unless you add -reveal.
 Password hashes and files that are not world-readable are never printed. See docs/redaction.md.
 
 Exit codes: 0 no changes, 1 changes or an invalid spec, 2 wrong usage, 3 any other error.`,
@@ -73,7 +73,12 @@ func (o *options) showDiff(ctx context.Context, full bool, machine []string) err
 		return err
 	}
 	if (full || len(machine) > 0) && !o.reveal && report.Masked() {
+		o.tellWhyPrivate(result)
 		fmt.Fprintln(o.stderr, "gen: text that may be private is hidden. Add -reveal to print it")
+		if report.OldUnknown {
+			fmt.Fprintf(o.stderr, "gen: %s does not record which of its lines were private, so all removed lines are hidden until the "+
+				"next gen render\n", o.out)
+		}
 	}
 	for _, w := range report.Warnings {
 		fmt.Fprintf(o.stderr, "gen: warning: %s\n", terminal.Escaped(o.fittingAdvice(w)))

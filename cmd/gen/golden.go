@@ -40,7 +40,7 @@ effect of a change to the spec or to gen. The command needs no secrets, and repl
 A breaking change is one that would harm a running cluster. golden finds it by comparing with the previous golden files.
 -against reads those from a git commit, or from the last later commit with the line "Cluster-change: meant" in its message.
 
-Credentials, passwords, files that are not world-readable, and inputs that are piped or kept out of git are REDACTED.
+Credentials, passwords, files that are not world-readable, and private inputs (docs/redaction.md) are REDACTED.
 Other secrets are recognised only by their name or format, so read the files before you first commit them. See docs/review.md.
 
 Exit codes: 0 success, 1 an invalid spec, 2 wrong usage, 3 any other error, 4 -check found differences.`,
@@ -57,7 +57,7 @@ Exit codes: 0 success, 1 an invalid spec, 2 wrong usage, 3 any other error, 4 -c
 	c.Flags().StringVar(&flags.folder, "out", project.UsualGolden, "directory of the golden files")
 	c.Flags().BoolVar(&flags.check, "check", false, "compare, and write nothing")
 	c.Flags().StringVar(&flags.against, "against", "", "git commit whose golden files describe the running cluster")
-	c.Flags().BoolVar(&o.publicSpec, "public-spec", false, "show the texts of a -spec that is piped or kept out of git")
+	c.Flags().BoolVar(&o.publicSpec, "public-spec", false, "show the texts of every -spec, also of a private one")
 	c.Flags().BoolVar(&o.strict, "strict", false, "treat warnings as errors")
 	return c
 }
@@ -83,6 +83,11 @@ func (o *options) writeGolden(ctx context.Context, flags goldenFlags) error {
 		return err
 	}
 	o.tellExposure(g.Exposure)
+	if len(g.Changes) == 0 && !flags.check {
+		if err := g.WriteRecord(folder); err != nil {
+			return err
+		}
+	}
 	switch {
 	case len(g.Changes) == 0:
 		fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", folder, count(result))
@@ -94,6 +99,9 @@ func (o *options) writeGolden(ctx context.Context, flags goldenFlags) error {
 	}
 	changes, err := g.Files.Write(folder)
 	if err != nil {
+		return err
+	}
+	if err := g.WriteRecord(folder); err != nil {
 		return err
 	}
 	if len(result.FilesRead) > 0 {

@@ -72,12 +72,19 @@ func (o *options) print(problems *problem.List, result *generate.Result) error {
 		return err
 	}
 	if hidden {
+		o.tellWhyPrivate(result)
 		fmt.Fprintf(o.stderr, "gen: these messages hide text from private files. To see it, run:\n  %s\n", o.command("check", "-reveal"))
 	}
 	if errs, warnings := problems.Count(problem.Error), problems.Count(problem.Warning); errs+warnings > 0 {
 		fmt.Fprintf(o.stderr, "gen: %s, %s\n", number(errs, "error"), number(warnings, "warning"))
 	}
 	return nil
+}
+
+func (o *options) tellWhyPrivate(result *generate.Result) {
+	for _, reason := range o.project().WhyPrivate(result) {
+		fmt.Fprintln(o.stderr, "gen:", terminal.Escaped(reason))
+	}
 }
 
 // style makes problems quote the lines of the sources, without secrets.

@@ -30,9 +30,9 @@ user-data or an Ignition config, plain, packed or in base64, a seed ISO, a machi
   gen show out/nodes/k8s-master/user-data
   gen show -reveal seed.iso
 
-Without -reveal it hides what gen golden hides: credentials, files that only some users may read on the machine or that git
-ignores, the texts of a -spec that is piped or kept out of git, and values that look like a password or token.
-Only the spec tells what is kept out of git, so that stays visible in a FILE that differs from what the spec renders now.
+Without -reveal it hides what gen golden hides: credentials, files that are not world-readable, the texts of private inputs,
+and values that look like a password or token. See docs/redaction.md.
+Private texts stay visible in a FILE that the spec no longer renders, if that file was copied out of its output directory.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the file is no boot config, or anything else.`,
 		Args: arguments(1, 1, "one node, pool or file"),
@@ -45,7 +45,7 @@ Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the file is no boo
 	}
 	o.specFlags(c)
 	c.Flags().BoolVar(&o.reveal, "reveal", false, "print the secrets too")
-	c.Flags().BoolVar(&o.publicSpec, "public-spec", false, "show the texts of a -spec that is piped or kept out of git")
+	c.Flags().BoolVar(&o.publicSpec, "public-spec", false, "show the texts of every -spec, also of a private one")
 	return c
 }
 
@@ -61,6 +61,10 @@ func (o *options) showBootConfig(c *cobra.Command, argument string) error {
 		if choice, found := show.Find(result, files); found {
 			return o.showRendered(c, result, choice)
 		}
+	}
+	if public, hadPrivate := project.PublicFilesOf(files[0].Name); hadPrivate {
+		return o.printBootConfig(show.Stored(files).Only(public), "no spec at hand renders this boot config, and it was rendered with "+
+			"private files, so only its public files are shown: gen show NAME prints that of the spec, and -reveal prints all")
 	}
 	return o.printBootConfig(show.Stored(files), "no spec at hand renders this boot config, so only what looks like a secret is "+
 		"hidden, and texts of private files may be shown: gen show NAME hides those too, and -reveal prints all")

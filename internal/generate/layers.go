@@ -22,11 +22,11 @@ import (
 // last file, and Origin leads back from it.
 type Layers struct {
 	Paths []string
-	// IsPrivate reports whether one of Paths is kept out of git. It may be nil.
+	// IsPrivate reports whether one of Paths is private. It may be nil.
 	IsPrivate func(file string) bool
 
 	// piped is what has come out of pipes.
-	piped map[string][]byte
+	piped map[string]pipedText
 	// files are those that were read, as they were saved.
 	files []decode.File
 	// listed describes these files.
@@ -37,6 +37,11 @@ type Layers struct {
 	names map[string]string
 	// placed are the problems that have their own file and line already.
 	placed []problem.Problem
+}
+
+type pipedText struct {
+	text []byte
+	err  error
 }
 
 // Render is FromFile for the merged spec.
@@ -82,8 +87,8 @@ func (l *Layers) with(problems *problem.List, run func(Source) (*Result, error))
 
 // input reads a file anew each time, and a pipe only once.
 func (l *Layers) input(path string) ([]byte, error) {
-	if text, known := l.piped[path]; known {
-		return text, nil
+	if read, known := l.piped[path]; known {
+		return read.text, read.err
 	}
 	if path == "" {
 		return nil, errors.New("the name of one of its files is empty, as from a variable that is not set")
@@ -95,14 +100,14 @@ func (l *Layers) input(path string) ([]byte, error) {
 	if target, noLink := os.Readlink(path); noLink == nil && errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: it is a symlink to %s", err, target)
 	}
-	if err != nil {
+	if err != nil && !errors.As(err, new(decode.TooLargeError)) { // a second read would get the rest of a large text
 		return nil, err
 	}
 	if l.piped == nil {
-		l.piped = map[string][]byte{}
+		l.piped = map[string]pipedText{}
 	}
-	l.piped[path] = text
-	return text, nil
+	l.piped[path] = pipedText{text, err}
+	return text, err
 }
 
 // readSettled reads a file until it has the same text twice, because another run may be editing it in place.

@@ -16,7 +16,8 @@ func (l *Layers) reportOverrides(problems *problem.List) {
 	}
 	for _, o := range l.merged.Overrides {
 		if l.IsPrivate(o.Lost.File) != l.IsPrivate(o.By.File) {
-			problems.Add(l.overrideNotice(o.Lost, o.By, "this has no effect"))
+			problems.Add(overrideNotice(o.Lost, fmt.Sprintf("this has no effect, because the %s file %s overrides it on line %d",
+				l.kindOf(o.By.File), o.By.File, o.By.At.Line)))
 		}
 	}
 	reported := map[decode.At]bool{} // many nodes may override one value
@@ -26,17 +27,20 @@ func (l *Layers) reportOverrides(problems *problem.List) {
 			continue
 		}
 		reported[r.Lost] = true
-		inMergedText := decode.Origin{File: l.last(), At: r.Lost} // Placed finds the file
-		problems.Add(l.overrideNotice(inMergedText, by, "some machines do not get this"))
+		// Placed finds the files and lines of both values, which are in the merged text.
+		problems.Add(overrideNotice(decode.Origin{File: l.last(), At: r.Lost}, fmt.Sprintf(
+			"some machines do not get this, because the %s value on line %d overrides it", l.kindOf(by.File), r.By.Line)))
 	}
 }
 
-func (l *Layers) overrideNotice(lost, by decode.Origin, effect string) problem.Problem {
-	kind := "public"
-	if l.IsPrivate(by.File) {
-		kind = "private"
+func (l *Layers) kindOf(file string) string {
+	if l.IsPrivate(file) {
+		return "private"
 	}
+	return "public"
+}
+
+func overrideNotice(lost decode.Origin, message string) problem.Problem {
 	return problem.Problem{Severity: problem.Notice, Important: true, File: lost.File, At: lost.At, Accept: lost.At.Path,
-		Message: fmt.Sprintf("%s, because the %s file %s overrides it on line %d", effect, kind, by.File, by.At.Line),
-		Instead: "remove the setting from one of the files, or make the same change in both"}
+		Message: message, Instead: "remove the setting from one of the files, or make the same change in both"}
 }

@@ -84,3 +84,14 @@ func withoutScope(keys []string) []string {
 	}
 	return keys
 }
+
+// FilesWithNodes returns the files that set spec.nodes, without merging or checking them.
+func (l *Layers) FilesWithNodes() (files []string) {
+	for _, path := range l.Paths {
+		text, _ := l.input(path) // Render reports a file that cannot be read
+		if partOf(text).Spec.Nodes.Set {
+			files = append(files, path)
+		}
+	}
+	return files
+}

@@ -35,7 +35,7 @@ type Options struct {
 	// SecretFilesOptional lets the run go on without the secret files that are not at hand, as in a fresh clone. Its boot
 	// configs then have placeholders, and must not be written.
 	SecretFilesOptional bool
-	// KeptOut may be nil. It says why people keep a file out of git, or returns "". Such a file is secret as a whole. It
+	// KeptOut may be nil. It says why a file is private, or returns "". Such a file is secret as a whole. It
 	// gets the path that Source.ReadFile gets.
 	KeptOut func(file string) (why string)
 	// Private may be nil. With Redacted it reports whether a part of the spec comes from a file whose texts are all secret.

@@ -47,6 +47,7 @@ func (l *Layers) HidePrivate(found []problem.Problem, r *Result, keptOut func(fi
 	for i, p := range found {
 		found[i].Message = values.Hide(p.Message)
 		found[i].Instead = values.Hide(p.Instead)
+		found[i].Accept = values.Hide(p.Accept)
 		if words := wordsOf[p.File]; words != nil && p.Known() {
 			hideWords(&found[i], words)
 		}

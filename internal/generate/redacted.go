@@ -64,6 +64,7 @@ func (g *generator) hidePrivate() (placeholders []string) {
 	if g.options.Private == nil {
 		return nil
 	}
+	namedBefore := slices.DeleteFunc(slices.Clone(g.FilesRead), func(name string) bool { return len(g.placesOf(name)) == 0 })
 	*g.Cluster = spec.Cluster{}
 	decode.Into(g.Cluster, g.Sources[g.path], &problem.List{})
 	hidden := redact.Private(g.Cluster, g.options.Private)
@@ -75,6 +76,8 @@ func (g *generator) hidePrivate() (placeholders []string) {
 	}, g.problems)
 	g.Cluster.Default(factsOf(g.Input.Profiles))
 	g.Unredacted = hidden.Left
-	g.FilesRead = slices.DeleteFunc(g.FilesRead, func(name string) bool { return len(g.placesOf(name)) == 0 })
+	g.FilesRead = slices.DeleteFunc(g.FilesRead, func(name string) bool { // a Butane snippet also names files
+		return slices.Contains(namedBefore, name) && len(g.placesOf(name)) == 0
+	})
 	return hidden.Placeholders
 }

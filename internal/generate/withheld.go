@@ -161,9 +161,11 @@ func (g *generator) isAboutWithheld(place string) bool {
 	})
 }
 
-// InSubmodule is an answer of Options.KeptOut: fewer people may read a submodule than the repository around it. It does
-// not refuse a profile, because teams share their profiles that way.
-const InSubmodule = "it is in a submodule"
+// These answers of Options.KeptOut do not refuse a profile, because teams share their profiles in such places.
+const (
+	InSubmodule    = "it is in a submodule"
+	OutsideProject = "it is outside of the cluster's directory, and no git repository tracks it"
+)
 
 // refuseKeptOutProfiles is for golden files. They show what a profile says, and no placeholder can stand for one.
 func (g *generator) refuseKeptOutProfiles() {
@@ -179,12 +181,24 @@ func (g *generator) refuseKeptOutProfiles() {
 			if isBuiltin(strings.TrimPrefix(file, "built-in "), data) {
 				continue
 			}
-			if why := g.keptOut(file); why != "" && why != InSubmodule {
+			if why := g.keptOut(file); why != "" && why != InSubmodule && why != OutsideProject {
 				g.problems.ProgramErrorf(name.At, "commit the profile, and move its secrets to files of the spec",
 					"golden files would show the contents of %s, although %s", file, why)
 			}
 		}
 	}
+}
+
+// ProfileFiles returns the paths of the user's profiles, and of the files that they extend.
+func (r *Result) ProfileFiles() (files []string) {
+	for name, text := range r.Profiles {
+		for file, data := range text.Files {
+			if profiles.IsPath(name) && !isBuiltin(strings.TrimPrefix(file, "built-in "), data) {
+				files = append(files, file)
+			}
+		}
+	}
+	return files
 }
 
 // SecretFiles returns the paths of the files that the spec names as secret: passwords, and sources of private files.

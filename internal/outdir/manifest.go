@@ -44,6 +44,8 @@ type Origin struct {
 	SpecFileSHA256 string `json:"specFileSHA256,omitempty"`
 	// SpecFiles are the files of a spec that is merged from several, in their order.
 	SpecFiles []SpecFile `json:"specFiles,omitempty"`
+	// Privacy is nil in the manifests of earlier releases, and if gen could not tell what was private.
+	Privacy *Privacy `json:"privacy,omitempty"`
 }
 
 // SpecFile lets other tools see whether a file of the spec has changed. Both fields are nil for a file that they cannot find.

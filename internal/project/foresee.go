@@ -29,7 +29,7 @@ func (p *Project) compare(ctx context.Context, result *generate.Result) (*diff.R
 	if err != nil {
 		return nil, err
 	}
-	p.hideValues(result)
+	p.hideOldValues(result, manifest)
 	report.SetNotApplied(change.Foresee(diff.Written(p.Out, manifest), diff.Planned(result.Machines), result.Machines, result.Input))
 	return report, nil
 }

@@ -47,7 +47,7 @@ func (p *Project) secretFiles(ctx context.Context, r *generate.Result) (all []ex
 	files := r.SecretFiles(p.Spec)
 	if len(p.Bases) > 0 {
 		for _, f := range p.Layers().Each(r) {
-			if f.Secret.Known() && !f.HasNodes && newKeeper(ctx, f.Name).why(f.Name) == "" {
+			if f.Secret.Known() && !f.HasNodes && !isPiped(f.Name) && wouldCommit(ctx, f.Name) {
 				files = append(files, f.Name)
 			}
 		}

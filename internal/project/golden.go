@@ -1,7 +1,6 @@
 package project
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -20,32 +19,34 @@ type Golden struct {
 	// Dangerous is true if a cluster that runs cannot take one of the changes. The problems say which.
 	Dangerous bool
 	Exposure  Exposure
+
+	record *record
 }
 
 // Golden compares the golden files of the spec with a folder, and warns of changes that a running cluster cannot take. It
-// writes nothing, and looks at neither the secrets, the output folder, nor a file that the spec names and git does not get.
+// writes nothing, and reads neither the secrets, the boot configs, nor a private file that the spec names.
 func (p *Project) Golden(ctx context.Context, folder string, problems *problem.List) (g Golden, err error) {
-	keeper := p.keeper(ctx)
+	privacy := p.newPrivacy(ctx, folder)
+	p.knownPrivacy = privacy
 	program := sync.OnceValues(standIn)
 	options := golden.Options(func(string) ([]byte, error) { return program() })
 	options.Context = ctx
 	options.Now = p.Now()
 	options.Progress = p.stage("boot configs")
-	options.KeptOut = keeper.why
-	privacy := p.privacy(ctx, folder)
-	if privacy.hidden {
-		options.Private = p.Layers().PrivateIn(privacy.isPrivate)
+	options.KeptOut = privacy.knownPrivate
+	private := p.privateSpec(ctx, folder)
+	if len(private.why) > 0 {
+		options.Private = p.Layers().PrivateIn(private.has)
 	}
 	g.Result, err = p.Layers().Render(options, problems)
 	if err != nil {
-		return g, privacy.explainLack(err)
+		return g, private.explainLack(err)
 	}
-	keeper.unanswered = cmp.Or(keeper.unanswered, privacy.unanswered)
 	if !problems.Failed() {
-		privacy.report(p.Layers(), g.Result, problems)
-		p.noteUndecided(ctx, privacy, g.Result, problems)
+		private.report(p.Layers(), g.Result, problems)
+		p.noteUndecided(ctx, g.Result, problems)
 	}
-	keeper.explain(problems)
+	privacy.explain(problems)
 	if problems.Failed() {
 		return g, ErrProblems
 	}
@@ -56,13 +57,13 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 	if err != nil {
 		return g, err
 	}
-	if keeper.unanswered != nil && len(changes) > 0 { // golden files that stay as they are give nothing away
-		return g, fmt.Errorf("%s differs, and is neither written nor shown, because %w", folder, keeper.unanswered)
+	privacy.acceptWithoutRecord(g.Files, changes)
+	g.record = p.goldenRecord(g.Result, folder)     // it asks about every input again
+	if privacy.unknown != nil && len(changes) > 0 { // golden files that stay as they are give nothing away
+		return g, fmt.Errorf("%s differs, and is neither written nor shown, because %w", folder, privacy.unknown)
 	}
 	g.Changes = changes
-	for _, file := range append(keeper.unshared, privacy.unshared...) {
-		problems.Noticef(problem.At{}, "git ignores %s on this computer only: list it in .gitignore too, or other clones miss it", file)
-	}
+	privacy.noteUnshared(problems)
 	before := baseline{folder, changes}
 	if p.Against != "" {
 		before, err = committedBaseline(ctx, g.Files, folder, p.Against, problems)

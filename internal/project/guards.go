@@ -39,6 +39,7 @@ func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, pr
 	for _, warning := range diff.Warnings(folder, manifest, result.Machines) {
 		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", folder, warning)
 	}
+	p.hideOldValues(result, manifest)
 	noteFollowUps(diff.Written(folder, manifest), diff.Planned(result.Machines), result, problems)
 }
 

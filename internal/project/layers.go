@@ -1,7 +1,6 @@
 package project
 
 import (
-	"context"
 	"slices"
 
 	"muster/internal/generate"
@@ -25,15 +24,4 @@ func (p *Project) specInOut() bool {
 		_, inside := generate.InFolder(file, p.Out)
 		return inside
 	})
-}
-
-// keeper is for the repository of the last file that is in one. A temporary last file must not end the rule that files
-// outside of the repository are secret.
-func (p *Project) keeper(ctx context.Context) *keeper {
-	for _, file := range slices.Backward(p.SpecFiles()) {
-		if k := newKeeper(ctx, file); k.top != "" {
-			return k
-		}
-	}
-	return newKeeper(ctx, p.Spec)
 }

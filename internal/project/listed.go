@@ -45,27 +45,31 @@ func (p *Project) portablePath(f generate.MergedFile) string {
 // ListedSpec returns the files of the merged spec from which an output folder above a path was rendered, if they are
 // next to that folder. Otherwise it returns nothing.
 func ListedSpec(path string) (files []string) {
+	folder, manifest, found := outputAbove(path)
+	if !found || manifest.Origin == nil {
+		return nil
+	}
+	for _, f := range manifest.Origin.SpecFiles {
+		if f.Path == nil {
+			return nil
+		}
+		file := filepath.Join(folder, "..", filepath.FromSlash(*f.Path))
+		if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
+			return nil
+		}
+		files = append(files, file)
+	}
+	return files
+}
+
+// outputAbove returns the output folder that has a boot config or a machine's directory.
+func outputAbove(path string) (folder string, manifest outdir.Manifest, found bool) {
 	const deepest = 4 // pxe/nodes/NAME/FILE
 	for range deepest {
 		path = filepath.Join(path, "..")
-		manifest, err := outdir.Read(path)
-		if err != nil { // this is no output folder
-			continue
+		if manifest, err := outdir.Read(path); err == nil {
+			return path, manifest, true
 		}
-		if manifest.Origin == nil {
-			return nil
-		}
-		for _, f := range manifest.Origin.SpecFiles {
-			if f.Path == nil {
-				return nil
-			}
-			file := filepath.Join(path, "..", filepath.FromSlash(*f.Path))
-			if info, err := os.Stat(file); err != nil || !info.Mode().IsRegular() {
-				return nil
-			}
-			files = append(files, file)
-		}
-		break
 	}
-	return files
+	return "", outdir.Manifest{}, false
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -15,74 +14,51 @@ import (
 	"muster/internal/inspect/golden"
 )
 
-// privacy says which files of a spec must stay out of the golden files in a folder.
-type privacy struct {
-	// why has the reason for each file that is piped or kept out of git.
+// privateSpec has the files of a spec that golden files redact.
+type privateSpec struct {
+	// why has the reason for each of these files.
 	why map[string]string
-	// hidden is true if golden files have placeholders for the texts of these files.
-	hidden bool
-	// refused is true if a text without a placeholder is an error: git would commit the folder, and the spec has a public file for
+	// refused is true if a text without a placeholder is an error: git would commit the golden files, and a public file could take
 	// that text. A spec that is private as a whole can have no golden files without its names.
 	refused bool
-	// unanswered and unshared are as in keeper.
-	unanswered error
-	unshared   []string
 }
 
-// privacy asks git about the files of the spec, and about the folder of their golden files.
-func (p *Project) privacy(ctx context.Context, folder string) privacy {
-	pr := privacy{why: map[string]string{}}
+func (p *Project) privateSpec(ctx context.Context, folder string) privateSpec {
+	s := privateSpec{why: map[string]string{}}
 	if p.PublicSpec {
-		return pr
+		return s
 	}
-	list := filepath.Join(folder, golden.Machines)
-	ofFolder := newKeeper(ctx, list)
-	inItsRepository := func(file string) bool { return ofFolder.top != "" && newKeeper(ctx, file).top == ofFolder.top }
-	judge := p.keeper(ctx)
-	if slices.ContainsFunc(p.SpecFiles(), inItsRepository) { // a later file may be in a repository of secrets
-		judge = newKeeper(ctx, list)
-	}
-	judge.expect(p.SpecFiles()...)
+	pr := p.privacy()
+	mayHavePublicFile := pr.project == nil
 	for _, file := range p.SpecFiles() {
-		if why := judge.why(file); why != "" {
-			pr.why[file] = why
+		if why := pr.knownPrivate(file); why != "" {
+			s.why[file] = why
+		} else {
+			mayHavePublicFile = true
 		}
 	}
-	if len(pr.why) > 0 {
-		ignored := ofFolder.why(list) != ""
-		// A spec that is private as a whole can be reviewed in a folder that stays out of git too.
-		staysOut := ignored || (ofFolder.top == "" && newKeeper(ctx, UsualSpec).top != "")
-		hasPublicFile := slices.ContainsFunc(p.SpecFiles(), func(file string) bool { return !pr.isPrivate(file) })
-		pr.hidden = hasPublicFile || !staysOut
-		pr.refused = hasPublicFile && ofFolder.top != "" && !ignored
+	s.refused = len(s.why) > 0 && mayHavePublicFile && wouldCommit(ctx, filepath.Join(folder, golden.Machines))
+	return s
+}
+
+// wouldCommit reports whether a file is in a git repository that does not ignore it.
+func wouldCommit(ctx context.Context, file string) bool {
+	file = realPath(file)
+	top := repositoryAround(file)
+	if top == "" {
+		return false
 	}
-	pr.unanswered = judge.unanswered
-	pr.unshared = judge.unshared
-	return pr
+	answers, err := repository{ctx: ctx, top: top}.ask([]string{file})
+	return err != nil || answers[file].why == ""
 }
 
-// specPrivacy is privacy for commands that write no golden files. It asks git only once.
-func (p *Project) specPrivacy() privacy {
-	if p.knownPrivacy == nil {
-		p.knownPrivacy = new(p.privacy(context.Background(), UsualGolden))
-	}
-	return *p.knownPrivacy
-}
+func (s privateSpec) has(file string) bool { return s.why[file] != "" }
 
-// isPrivate is false for a submodule, in which teams share a base as they share profiles.
-func (pr privacy) isPrivate(file string) bool {
-	return pr.why[file] != "" && pr.why[file] != generate.InSubmodule
-}
-
-// report says what the golden files have of each such file.
-func (pr privacy) report(l *generate.Layers, r *generate.Result, problems *problem.List) {
+// report says what the golden files have of each private file.
+func (s privateSpec) report(l *generate.Layers, r *generate.Result, problems *problem.List) {
 	for _, file := range l.Paths {
-		why := pr.why[file]
+		why := s.why[file]
 		if why == "" {
-			continue
-		}
-		if !pr.hidden || !pr.isPrivate(file) {
-			problems.Noticef(problem.At{}, "golden files show the contents of %s, although %s: read them before you commit them", file, why)
 			continue
 		}
 		problems.Noticef(problem.At{}, "golden files have %s in place of the texts of %s, because %s", redact.Mark, file, why)
@@ -98,7 +74,7 @@ func (pr privacy) report(l *generate.Layers, r *generate.Result, problems *probl
 		}
 		switch {
 		case fields == nil:
-		case pr.refused:
+		case s.refused:
 			problems.Errorf(first, "move these to a file of the spec that you commit, or add -public-spec if the spec has no secret",
 				"%s cannot be redacted, so golden files would show a part of this file, although %s", problem.Names(fields), why)
 		default:
@@ -109,26 +85,25 @@ func (pr privacy) report(l *generate.Layers, r *generate.Result, problems *probl
 }
 
 // explainLack tells a reviewer how to do without a private file.
-func (pr privacy) explainLack(err error) error {
+func (s privateSpec) explainLack(err error) error {
 	lacking, is := errors.AsType[*fs.PathError](err)
-	if !is || !pr.refused || !pr.isPrivate(lacking.Path) || isPiped(lacking.Path) {
+	if !is || !s.refused || !s.has(lacking.Path) || isPiped(lacking.Path) || s.why[lacking.Path] == unclearProject {
 		return err
 	}
 	return fmt.Errorf("%w; a clone does not have this file, because %s. A copy with dummy secrets gives the same golden files: use -spec "+
-		"- <COPY instead", err, pr.why[lacking.Path])
+		"- <COPY instead", err, s.why[lacking.Path])
 }
 
 // noteUndecided names the files of the spec that may be meant as private, and that git neither tracks nor ignores yet.
-func (p *Project) noteUndecided(ctx context.Context, pr privacy, r *generate.Result, problems *problem.List) {
-	if p.PublicSpec || pr.unanswered != nil {
+func (p *Project) noteUndecided(ctx context.Context, r *generate.Result, problems *problem.List) {
+	if p.PublicSpec {
 		return
 	}
 	for _, f := range p.Layers().Each(r) {
-		if pr.why[f.Name] != "" || (f.HasNodes && !f.Secret.Known()) {
+		if p.isPrivateSpec(f.Name) || (f.HasNodes && !f.Secret.Known()) {
 			continue
 		}
-		ways := waysTo(f.Name)
-		file := ways[len(ways)-1]
+		file := realPath(f.Name)
 		if !isExposed(ctx, filepath.Dir(file), filepath.Base(file), "", !f.HasNodes) { // before git init, a further file counts
 			continue
 		}
@@ -142,11 +117,12 @@ func (p *Project) noteUndecided(ctx context.Context, pr privacy, r *generate.Res
 	}
 }
 
-// isPiped reports whether a name stands for what another program or the shell hands over.
-func isPiped(name string) bool {
-	if name == StandardInput || IsOpenFile(name) {
-		return true
+// noteUnshared names the files that are private in this clone only.
+func (pr *privacy) noteUnshared(problems *problem.List) {
+	if pr.project == nil {
+		return
 	}
-	info, err := os.Stat(name)
-	return err == nil && info.Mode()&fs.ModeNamedPipe != 0
+	for _, file := range slices.Sorted(slices.Values(pr.git.unshared)) {
+		problems.Noticef(problem.At{}, "git ignores %s on this computer only: list it in .gitignore too, or other clones miss it", file)
+	}
 }

@@ -46,7 +46,7 @@ type Project struct {
 	Twin string
 	// Strict makes warnings count as errors.
 	Strict bool
-	// PublicSpec lets golden files show the files of the spec that are piped or kept out of git.
+	// PublicSpec lets golden files show the files of the spec that are private.
 	PublicSpec bool
 	// Reveal lets messages, gen diff and gen explain print private inputs.
 	Reveal bool
@@ -62,9 +62,8 @@ type Project struct {
 
 	loaded *loaded
 	layers *generate.Layers
-	// knownPrivacy and knownKeeper cache git's answers.
+	// knownPrivacy caches git's answers.
 	knownPrivacy *privacy
-	knownKeeper  *keeper
 }
 
 // Rendered is a spec with its boot configs, which are only in memory.
@@ -89,10 +88,13 @@ func (p *Project) Read(problems *problem.List) (*generate.Result, error) {
 // clone, so its boot configs must not be written. If the spec has a fingerprint, secrets that are there must have
 // it, and those that are named must be there.
 func (p *Project) Check(ctx context.Context, problems *problem.List) (r Rendered, err error) {
-	keeper := p.keeper(ctx)
-	options := generate.Options{Program: p.programToLookAt, SecretFilesOptional: true, KeptOut: keeper.why}
+	if err := p.checkNames(); err != nil {
+		return r, err
+	}
+	privacy := p.privacy()
+	options := generate.Options{Program: p.programToLookAt, SecretFilesOptional: true, KeptOut: privacy.knownPrivate}
 	r.Result, err = p.render(ctx, p.secretsToCheck, options, problems)
-	keeper.explain(problems)
+	privacy.explain(problems)
 	return p.looked(r, problems, err)
 }
 

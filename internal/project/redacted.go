@@ -25,14 +25,14 @@ func (p *Project) Redacted(ctx context.Context, preview *generate.Result, machin
 		if !profiles.IsPath(file) {
 			continue
 		}
-		if why := p.keptOut(spec.Beside(p.Spec, file)); why != "" {
+		if why := p.privacy().maybePrivate(spec.Beside(p.Spec, file)); why != "" {
 			notes = append(notes, fmt.Sprintf("the profile %s cannot be redacted, so it is shown, although %s", file, why))
 		}
 	}
 	keptOut := map[string]string{} // without the profiles, which would be refused
 	for _, name := range preview.FilesRead {
 		file := spec.Beside(p.Spec, name)
-		keptOut[file] = p.keptOut(file)
+		keptOut[file] = p.privacy().maybePrivate(file)
 	}
 	options := generate.Options{Program: p.programToLookAt, Redacted: true, Only: machines}
 	options.KeptOut = func(file string) string { return keptOut[file] }
@@ -40,6 +40,7 @@ func (p *Project) Redacted(ctx context.Context, preview *generate.Result, machin
 		options.Private = p.Layers().PrivateIn(p.isPrivateSpec)
 		notes = append(notes, p.privateSpecNotes()...)
 	}
+	notes = append(notes, p.whyNamedFilesArePrivate(preview)...)
 	var problems problem.List // the preview has reported those of the spec
 	result, err := p.render(ctx, p.secretsOfFolder, options, &problems)
 	if err != nil {
@@ -61,14 +62,9 @@ func (p *Project) Redacted(ctx context.Context, preview *generate.Result, machin
 }
 
 func (p *Project) privateSpecNotes() (notes []string) {
-	const hidden = "%s are " + redact.Mark + " unless you add -public-spec, because %v"
-	privacy := p.specPrivacy()
-	if privacy.unanswered != nil {
-		return []string{fmt.Sprintf(hidden, "all texts of the spec", privacy.unanswered)}
-	}
 	for _, file := range p.SpecFiles() {
-		if p.isPrivateSpec(file) {
-			notes = append(notes, fmt.Sprintf(hidden, "the texts of "+file, privacy.why[file]))
+		if why := p.whyPrivateSpec(file); why != "" {
+			notes = append(notes, fmt.Sprintf("the texts of %s are %s unless you add -public-spec, because %s", file, redact.Mark, why))
 		}
 	}
 	return notes

@@ -23,12 +23,12 @@ type repository struct {
 type answer struct {
 	why      string
 	unshared bool
+	tracked  bool
 }
 
 // query is about one file, by its path in the repository.
 type query struct {
-	name    string
-	tracked bool
+	name string
 	answer
 }
 
@@ -95,7 +95,7 @@ func (r repository) askIndex(queries []*query) error {
 				q.why = generate.InSubmodule
 			case name != q.name:
 			case strings.ContainsAny(tag, "Ssh"): // skip-worktree or assume-unchanged: people fill a secret into a template
-				q.answer = answer{"git ignores its changes", true}
+				q.answer = answer{why: "git ignores its changes", unshared: true}
 			default:
 				q.tracked = true
 			}
@@ -116,7 +116,7 @@ func (r repository) askIgnored(queries []*query) error {
 	for i := range len(fields) / 4 { // the rule's file, line and pattern, and the path
 		source, pattern := fields[4*i], fields[4*i+2]
 		if pattern != "" && !strings.HasPrefix(pattern, "!") {
-			queries[i].answer = answer{"git ignores it", filepath.IsAbs(source) || filepath.Base(source) != ".gitignore"}
+			queries[i].answer = answer{why: "git ignores it", unshared: filepath.IsAbs(source) || filepath.Base(source) != ".gitignore"}
 		}
 	}
 	return nil
@@ -137,12 +137,12 @@ func (r repository) askFilters(queries []*query) error {
 }
 
 // askEncrypted finds files that were decrypted in place, as by sops -d -i. It reads the last commit too, because the plain
-// text may already be staged.
+// text may already be staged, or the file removed from the index.
 func (r repository) askEncrypted(queries []*query) error {
 	var objects string
 	var owners []*query
 	for _, q := range queries {
-		if q.tracked && !strings.Contains(q.name, "\n") { // git reads one name per line
+		if !strings.Contains(q.name, "\n") { // git reads one name per line
 			objects += ":0:" + q.name + "\nHEAD:" + q.name + "\n"
 			owners = append(owners, q, q)
 		}

@@ -128,6 +128,7 @@ func (p *Project) prepare(ctx context.Context, bundle func(context.Context) (*se
 // store writes what prepare has accepted.
 func (p *Project) store(ctx context.Context, w *Written) (err error) {
 	options := outdir.Options{Context: ctx, Origin: p.origin(w.Result), Listing: w.Listing(), Progress: p.stage("files")}
+	options.Origin.Privacy = p.privacyOfOutput(ctx, w.Result)
 	w.Files, err = outdir.Write(p.Out, w.Tree, options)
 	if err != nil {
 		return err

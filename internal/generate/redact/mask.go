@@ -1,6 +1,9 @@
 package redact
 
-import "strings"
+import (
+	"slices"
+	"strings"
+)
 
 // Mask decides what may be printed of a real text: only the lines that its public version has too.
 type Mask struct {
@@ -31,6 +34,28 @@ func lineSet(text string) map[string]bool {
 		set[strings.TrimRight(line, "\r\n")] = true
 	}
 	return set
+}
+
+// PrivateLines returns the numbers of the lines of a text that its public version lacks, counted from 1.
+func PrivateLines(text, public string) (numbers []int) {
+	known := lineSet(public)
+	for i, line := range slices.Collect(strings.Lines(text)) {
+		if !known[strings.TrimRight(line, "\r\n")] {
+			numbers = append(numbers, i+1)
+		}
+	}
+	return numbers
+}
+
+// WithoutLines removes the result of PrivateLines from a text.
+func WithoutLines(text string, numbers []int) string {
+	lines := slices.Collect(strings.Lines(text))
+	for _, n := range numbers {
+		if 1 <= n && n <= len(lines) {
+			lines[n-1] = ""
+		}
+	}
+	return strings.Join(lines, "")
 }
 
 // Hides reports whether the text has a line that is not public.

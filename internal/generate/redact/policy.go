@@ -1,5 +1,7 @@
 package redact
 
+import "muster/internal/outdir"
+
 // Policy tells gen diff and gen explain what is private in the output of one spec. The zero value is for a spec without
 // private inputs.
 type Policy struct {
@@ -9,7 +11,9 @@ type Policy struct {
 	Redacted func(path string) ([]byte, error)
 	// Values are those of the private spec files.
 	Values PrivateValues
-	// OldValuesUnknown is true if the output folder was rendered with a private spec file that may have changed since.
+	// Old is what the output folder records of its private text. It is nil for a folder without such a record.
+	Old *outdir.Privacy
+	// OldValuesUnknown is true if Old is nil, and the folder may have text of a private spec file that has changed or is gone.
 	OldValuesUnknown bool
 }
 
@@ -34,8 +38,11 @@ func (p Policy) HidesPath(path string) bool {
 	return err != nil
 }
 
-// HidesOld reports whether the previous version of a text may contain private lines, given the mask of the new version.
-// No spec exists for that version, so its origin can only be inferred.
+// HidesOld reports whether the previous version of a text may contain private lines, given the mask of the new version. It is for
+// texts about which Old says nothing.
 func (p Policy) HidesOld(now Mask) bool {
+	if p.Old != nil {
+		return p.Old.PrivateSpec || p.Old.PrivateFiles
+	}
 	return p.OldValuesUnknown || (p.Redacted != nil && now.Hides())
 }

@@ -54,6 +54,8 @@ type Report struct {
 	NotApplied []string `json:"notApplied,omitempty"`
 	// Open is true if other users can read the documents in the folder.
 	Open bool `json:"open,omitempty"`
+	// OldUnknown is true if all removed lines are masked, because the folder does not record which were private.
+	OldUnknown bool `json:"-"`
 
 	private redact.PrivateValues
 }
@@ -137,6 +139,7 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 	}
 	c.report.Warnings = append(c.change.warnings(), LikelyMistakes(c.change.before.all, c.change.now.all)...)
 	c.hideNames()
+	c.report.OldUnknown = c.policy.OldValuesUnknown
 	return &c.report, nil
 }
 
@@ -201,6 +204,8 @@ type comparison struct {
 	planned map[string]bool
 	// secret are the paths on machines of files that are secret by the new spec.
 	secret map[string]bool
+	// manifests are the paths on machines of the manifests that the spec names.
+	manifests map[string]bool
 	// last is what the documents of the last machine say. Files are compared machine by machine, so one is enough.
 	last struct {
 		machine string
@@ -221,7 +226,7 @@ type comparison struct {
 func newComparison(dir string, tree []outdir.File, machines []plan.Machine, written outdir.Manifest) *comparison {
 	c := &comparison{
 		dir: dir, machines: machines, wanted: map[string]outdir.File{}, written: map[string]string{}, known: map[string]bool{},
-		secret: map[string]bool{}, planned: map[string]bool{}, masked: &sync.Map{},
+		secret: map[string]bool{}, planned: map[string]bool{}, manifests: map[string]bool{}, masked: &sync.Map{},
 		clusterWide: map[string]clusterWide{}, report: Report{Files: []File{}, Machines: []Machine{}},
 		snippets: &sync.Map{},
 	}
@@ -238,6 +243,11 @@ func newComparison(dir string, tree []outdir.File, machines []plan.Machine, writ
 		for _, f := range m.Config.Files {
 			if f.Secret {
 				c.secret[f.Path] = true
+			}
+		}
+		for _, a := range m.Addons {
+			if a.Namespace == "" { // a chart has one
+				c.manifests[a.File] = true
 			}
 		}
 	}
@@ -327,7 +337,8 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 	onMachine, embedded := layout.OnMachine(f.Path)
 	_, isProgram := layout.Architecture(f.Path)
 	switch {
-	case embedded && (c.secret[onMachine] || (f.Change != Added && c.wasSecret(f.Change, machine, onMachine))):
+	case embedded && !c.showsManifest(*f, onMachine) &&
+		(c.secret[onMachine] || (f.Change != Added && c.wasSecret(f.Change, machine, onMachine))):
 		f.withhold("secret content differs")
 	case embedded && f.Change != Removed && c.isPrivateFile(f.Path, wanted):
 		f.withhold(privateNote)
@@ -352,7 +363,7 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 		}
 	case f.Change == Removed && !c.planned[machine] && machine != "":
 		f.Note = "of a machine that is gone from the spec"
-		if c.policy.Redacted != nil || c.policy.OldValuesUnknown {
+		if c.policy.Redacted != nil || c.policy.OldValuesUnknown || c.wasPrivate(f.Path) {
 			f.Old = nil
 		}
 	case f.Change == Changed && bytes.Equal(templates.FormsOf(old).Compact, templates.FormsOf(wanted).Compact):

@@ -147,7 +147,9 @@ func (c *comparison) embeddedLines(v versions) []string {
 		}
 		_, hunks := splitHeader(unified("old", "new", []byte(was), []byte(after[name])))
 		if !c.policy.Reveal {
-			hunks = c.maskHunks(hunks, was, after[name], redact.Guess(contents(v.public())[name]))
+			public := redact.Guess(contents(v.public())[name])
+			now := redact.NewMask(after[name], public)
+			hunks = maskHunks(hunks, now, func() redact.Mask { return c.inferredMask(was, public, c.policy.HidesOld(now)) })
 		}
 		for _, line := range changedLines(hunks) {
 			lines = append(lines, line[:2]+c.policy.Values.Hide(name)+": "+line[2:])

@@ -27,6 +27,12 @@ func (f *File) withhold(note string) {
 	f.New = nil
 }
 
+// showsManifest reports whether a file is one of the spec's manifests, whose lines are masked like those of other files. Its mode is
+// Muster's choice, and does not mean that it is secret.
+func (c *comparison) showsManifest(f File, onMachine string) bool {
+	return c.manifests[onMachine] && (f.Change == Added || c.policy.Reveal || c.policy.Old != nil)
+}
+
 // isPrivateFile reports whether no line of a new file is public.
 func (c *comparison) isPrivateFile(name string, data []byte) bool {
 	if c.policy.Redacted == nil {
@@ -45,27 +51,53 @@ func (c *comparison) maskedDiff(f *File, old, wanted []byte) {
 	}
 	header, hunks := splitHeader(f.Text)
 	mask := sync.OnceValue(func() string {
-		return c.maskHunks(hunks, string(old), string(wanted), c.policy.Public(f.Path, string(wanted)))
+		public := c.policy.Public(f.Path, string(wanted))
+		now := redact.NewMask(string(wanted), public)
+		return maskHunks(hunks, now, func() redact.Mask { return c.oldMask(*f, string(old), public, now) })
 	})
-	if c.policy.Redacted == nil { // otherwise each machine may have other private lines
+	if c.policy.Redacted == nil && !c.wasPrivate(f.Path) { // otherwise each machine may have other private lines
 		_, name := layout.Split(f.Path)
 		first, _ := c.masked.LoadOrStore(name+"\n"+hunks, mask)
 		mask = first.(func() string)
 	}
 	f.Text = header + mask()
-	if mask() != hunks || (c.policy.Redacted != nil && c.policy.Public(f.Path, string(wanted)) != string(wanted)) {
+	isPrivate := c.policy.Redacted != nil && c.policy.Public(f.Path, string(wanted)) != string(wanted)
+	if mask() != hunks || isPrivate || c.wasPrivate(f.Path) {
 		f.withhold("")
 	}
 }
 
-func (c *comparison) maskHunks(hunks, old, wanted, public string) string {
-	now := redact.NewMask(wanted, public)
-	before := sync.OnceValue(func() redact.Mask {
-		if c.policy.HidesOld(now) {
-			return redact.NewMask(old, public)
-		}
-		return redact.NewMask(old, c.policy.Values.Hide(redact.Guess(old)))
-	})
+// wasPrivate reports whether the folder records private text in a file.
+func (c *comparison) wasPrivate(name string) bool {
+	if c.policy.Old == nil {
+		return false
+	}
+	_, recorded := c.policy.Old.Files[name]
+	return recorded
+}
+
+// oldMask returns the mask for the version of a file that is in the folder. public is the public text of the new version.
+func (c *comparison) oldMask(f File, old, public string, now redact.Mask) redact.Mask {
+	if !c.wasPrivate(f.Path) {
+		return c.inferredMask(old, public, c.policy.Old == nil && c.policy.HidesOld(now))
+	}
+	lines := c.policy.Old.Files[f.Path].Lines
+	if len(lines) == 0 || f.ByHand != "" { // an edit moves the lines
+		return redact.NewMask(old, public)
+	}
+	return redact.NewMask(old, public+"\n"+redact.WithoutLines(old, lines))
+}
+
+// inferredMask is for an old text whose private lines are not recorded.
+func (c *comparison) inferredMask(old, public string, mayBePrivate bool) redact.Mask {
+	if mayBePrivate {
+		return redact.NewMask(old, public)
+	}
+	return redact.NewMask(old, c.policy.Values.Hide(redact.Guess(old)))
+}
+
+func maskHunks(hunks string, now redact.Mask, old func() redact.Mask) string {
+	before := sync.OnceValue(old)
 	var out strings.Builder
 	for line := range strings.Lines(hunks) {
 		switch line[0] {
@@ -83,6 +115,7 @@ func (c *comparison) maskHunks(hunks, old, wanted, public string) string {
 type versions struct {
 	old, wanted node.Config
 	public      func() node.Config
+	folder      string
 }
 
 func (c *comparison) versionsOf(folder string, old, wanted node.Config) versions {
@@ -92,12 +125,17 @@ func (c *comparison) versionsOf(folder string, old, wanted node.Config) versions
 		}
 		public, _ := c.config(folder, c.policy.Redacted) // nothing is public if this fails
 		return inOneForm(public)
-	})}
+	}), folder}
 }
 
 // settingLines returns the settings and the lines of snippets that differ.
 func (c *comparison) settingLines(v versions) []string {
-	settings := c.describedLines(v, describe, c.policy.HidesOld)
+	settings := c.describedLines(v, describe, func(now redact.Mask) bool {
+		if c.policy.Old != nil {
+			return slices.Contains(c.policy.Old.Settings, strings.TrimPrefix(v.folder, layout.PXE+"/"))
+		}
+		return c.policy.HidesOld(now)
+	})
 	if reflect.DeepEqual(v.old.Snippets, v.wanted.Snippets) {
 		return settings
 	}
@@ -146,6 +184,9 @@ func (c *comparison) hideNames() {
 }
 
 func (c *comparison) hasPrivatePath(f File) bool {
+	if f.Change == Removed && c.policy.Old != nil {
+		return c.policy.Old.Files[f.Path].Name
+	}
 	if f.Change == Removed {
 		return c.policy.OldValuesUnknown || c.policy.Values.Hide(f.Path) != f.Path
 	}

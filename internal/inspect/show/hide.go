@@ -2,6 +2,7 @@ package show
 
 import (
 	"path"
+	"slices"
 
 	"muster/internal/generate/redact"
 	"muster/internal/node"
@@ -43,4 +44,10 @@ func masked(parts, redacted []Part) []Part {
 		parts[i] = p
 	}
 	return parts
+}
+
+// Only returns the boot config with everything masked, except for the files at some paths on the machine.
+func (b BootConfig) Only(public []string) BootConfig {
+	b.onlyFiles = func(onMachine string) bool { return slices.Contains(public, onMachine) }
+	return b
 }

@@ -59,7 +59,9 @@ type BootConfig struct {
 	Reveal bool
 	// Public is the redacted render of the same files, or nil if no spec renders them.
 	Public *BootConfig
-	files  []render.File
+	// onlyFiles may be nil. Otherwise all parts are masked, except for the files that it returns true for.
+	onlyFiles func(onMachine string) bool
+	files     []render.File
 	// fetched reads the copy of a file that the machine fetches.
 	fetched func(onMachine string) ([]byte, error)
 }
@@ -72,6 +74,10 @@ func (b BootConfig) Parts() (all []Part, err error) {
 			return nil, fmt.Errorf("%s cannot be shown: %w", f.Name, err)
 		}
 		all = append(all, found...)
+	}
+	if b.onlyFiles != nil && !b.Reveal {
+		public := slices.DeleteFunc(slices.Clone(all), func(p Part) bool { return !b.onlyFiles(p.Name) })
+		return masked(all, public), nil
 	}
 	if b.Public == nil {
 		return all, nil

@@ -1,0 +1,52 @@
+package golden
+
+import (
+	"path/filepath"
+	"strings"
+
+	"muster/internal/decode"
+	"muster/internal/generate/redact"
+)
+
+// ClusterIn returns the cluster whose golden files a folder has.
+func ClusterIn(folder string) (Cluster, bool) {
+	data, err := decode.ReadFile(filepath.Join(folder, Machines), maxSize)
+	if err != nil {
+		return Cluster{}, false
+	}
+	_, writers := decoded(data)
+	if len(writers) == 0 {
+		return Cluster{}, false
+	}
+	return writers[0], true
+}
+
+// KeepsPlaceholders reports whether each redacted line that changes replace is still in a section of the same title.
+func (f Files) KeepsPlaceholders(changes []Change) bool {
+	kept := map[section]bool{}
+	for _, text := range f.Texts {
+		for _, line := range redactedLines(text) {
+			kept[line] = true
+		}
+	}
+	for _, c := range changes {
+		for _, line := range redactedLines(c.Old) {
+			if !kept[line] {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// redactedLines returns each line that has a placeholder, or whose title has one.
+func redactedLines(text string) (all []section) {
+	for title, body := range parse(text) {
+		for line := range strings.Lines(body) {
+			if strings.Contains(title+line, redact.Mark) {
+				all = append(all, section{title, line})
+			}
+		}
+	}
+	return all
+}

@@ -1,0 +1,104 @@
+package project
+
+import (
+	"context"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"muster/internal/generate"
+	"muster/internal/generate/redact"
+	"muster/internal/inspect/diff"
+	"muster/internal/outdir"
+	"muster/internal/outdir/layout"
+)
+
+// privacyOfOutput returns what the manifest records of the private inputs of a result, or nil if gen cannot tell.
+func (p *Project) privacyOfOutput(ctx context.Context, r *generate.Result) *outdir.Privacy {
+	inputs := p.inputsOf(r)
+	if p.privacy().unknown != nil {
+		return nil
+	}
+	if !inputs.PrivateSpec && !inputs.PrivateFiles {
+		return &outdir.Privacy{}
+	}
+	redacted, _, err := p.Redacted(ctx, r, r.Machines...)
+	if err != nil { // nothing is public
+		redacted = &generate.Result{}
+	}
+	return &outdir.Privacy{Inputs: inputs, Files: diff.PrivateFiles(r.Tree, redacted.Tree),
+		Settings: diff.PrivateSettings(r.Machines, redacted.Machines)}
+}
+
+// diffPolicy is Policy for a comparison with the output folder. It saves the second render if no input is private.
+func (p *Project) diffPolicy(ctx context.Context, preview *generate.Result, old *outdir.Origin) redact.Policy {
+	policy := p.Policy(ctx, preview)
+	if policy.Reveal {
+		return policy
+	}
+	if inputs := p.inputsOf(preview); !inputs.PrivateSpec && !inputs.PrivateFiles {
+		policy.Redacted = nil
+	}
+	if old != nil {
+		policy.Old = old.Privacy
+	}
+	policy.OldValuesUnknown = p.isOldSpecUnknown(preview, old)
+	return policy
+}
+
+// isOldSpecUnknown is for an output folder that does not record what was private, such as one of an earlier release. It reports
+// whether that folder may have text of a private spec file that the spec no longer has.
+func (p *Project) isOldSpecUnknown(now *generate.Result, old *outdir.Origin) bool {
+	switch {
+	case old == nil: // of the first release, or with a merge conflict
+		project := p.privacy().project
+		return p.hasPrivateSpec() || project == nil || project.hasGit
+	case old.Privacy != nil || old.SpecFileSHA256 == now.SpecFileSHA256:
+		return false
+	case len(old.SpecFiles) == 0:
+		return p.hasPrivateSpec()
+	}
+	return slices.ContainsFunc(old.SpecFiles, func(was outdir.SpecFile) bool {
+		isAccountedFor := func(is generate.MergedFile) bool {
+			return is.SHA256 == *was.SHA256 || (filepath.ToSlash(is.Relative) == *was.Path && !p.isPrivateSpec(is.Name))
+		}
+		return was.Path == nil || was.SHA256 == nil || !slices.ContainsFunc(p.Layers().MergedFiles(), isAccountedFor)
+	})
+}
+
+// hideValues keeps the values of a private spec file out of the plan of gen apply. Machines may still have those of a file that
+// the spec has dropped. The result may be nil.
+func (p *Project) hideValues(r *generate.Result) {
+	if r == nil || p.Reveal {
+		return
+	}
+	r.Input.HideValues = p.hasPrivateSpec() || slices.ContainsFunc(p.privacy().records(), func(r record) bool { return r.PrivateSpec })
+}
+
+// hideOldValues is hideValues for a comparison with an output folder.
+func (p *Project) hideOldValues(r *generate.Result, old outdir.Manifest) {
+	if len(old.Files) == 0 || p.Reveal {
+		return
+	}
+	hadPrivateSpec := old.Origin != nil && old.Origin.Privacy != nil && old.Origin.Privacy.PrivateSpec
+	r.Input.HideValues = hadPrivateSpec || p.hasPrivateSpec() || p.isOldSpecUnknown(r, old.Origin)
+}
+
+// PublicFilesOf is for a boot config in an output folder. It reports whether that folder was rendered with private inputs, and
+// returns the paths on the machine of the files that have no private text.
+func PublicFilesOf(bootConfig string) (public []string, hadPrivate bool) {
+	folder, manifest, found := outputAbove(bootConfig)
+	if !found || manifest.Origin == nil || manifest.Origin.Privacy == nil {
+		return nil, false
+	}
+	privacy := manifest.Origin.Privacy
+	below, _ := generate.InFolder(bootConfig, folder)
+	machine, _ := layout.Split(filepath.ToSlash(below)) // "" for a served file
+	for _, f := range manifest.Files {
+		onMachine, embedded := layout.OnMachine(f.Path)
+		if _, isPrivate := privacy.Files[f.Path]; embedded && !isPrivate && strings.HasPrefix(f.Path, machine+"/") {
+			public = append(public, onMachine)
+		}
+	}
+	return public, privacy.PrivateSpec || privacy.PrivateFiles
+}

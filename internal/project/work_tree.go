@@ -1,0 +1,131 @@
+package project
+
+import (
+	"cmp"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// workTree is a git repository, or the directory that takes its place before git init and in an archive.
+type workTree struct {
+	// root has no symlinks.
+	root   string
+	hasGit bool
+}
+
+// treeAround takes an absolute path without symlinks.
+func treeAround(file string) workTree {
+	if top := repositoryAround(file); top != "" {
+		return workTree{root: top, hasGit: true}
+	}
+	return workTree{root: cmp.Or(outermostGitignore(file), filepath.Dir(file))}
+}
+
+// has reports whether a file is in the tree, and not in another repository inside it.
+func (t workTree) has(file string) bool {
+	top := repositoryAround(file)
+	return isBelow(file, t.root) && (top == "" || top == t.root)
+}
+
+// isExport reports whether the tree may be a copy of a repository without .git.
+func (t workTree) isExport() bool { return !t.hasGit && hasGitignore(t.root) }
+
+// projectTree returns the tree of the spec file with the nodes, which golden files cannot redact. If one of the other files is in
+// a different repository, either one may be the repository of secrets, so the tree must also have the golden files. The result
+// is nil unless exactly one tree qualifies.
+func projectTree(withNodes, others []string, hasGolden func(workTree) bool) *workTree {
+	var trees []workTree
+	for _, file := range withNodes {
+		if tree := treeAround(file); !slices.Contains(trees, tree) {
+			trees = append(trees, tree)
+		}
+	}
+	inOtherRepository := func(file string) bool {
+		return repositoryAround(file) != "" && (!trees[0].hasGit || !isBelow(file, trees[0].root))
+	}
+	if len(trees) > 1 || slices.ContainsFunc(others, inOtherRepository) {
+		trees = slices.DeleteFunc(trees, func(tree workTree) bool { return !hasGolden(tree) })
+	}
+	if len(trees) != 1 {
+		return nil
+	}
+	return &trees[0]
+}
+
+// locations returns sorted absolute paths of spec files, without symlinks in their directories. A pipe is in the current directory.
+func locations(specFiles []string) (all []string) {
+	for _, file := range specFiles {
+		if IsOpenFile(file) {
+			file = StandardInput
+		}
+		all = append(all, filepath.Join(realPath(filepath.Dir(file)), filepath.Base(file)))
+	}
+	slices.Sort(all)
+	return all
+}
+
+// outermostGitignore returns the highest directory above a file that has a .gitignore, or "".
+func outermostGitignore(file string) (top string) {
+	home, _ := os.UserHomeDir() // its .gitignore is no project's
+	for folder := filepath.Dir(file); folder != filepath.Dir(folder) && folder != home; folder = filepath.Dir(folder) {
+		if hasGitignore(folder) {
+			top = folder
+		}
+	}
+	return top
+}
+
+func hasGitignore(folder string) bool {
+	_, err := os.Stat(filepath.Join(folder, ".gitignore"))
+	return err == nil
+}
+
+// realPath returns an absolute path without symlinks. The file need not exist.
+func realPath(file string) string {
+	ways := waysTo(file)
+	return ways[len(ways)-1]
+}
+
+// maxLinks is the most symlinks that Linux follows in one path.
+const maxLinks = 40
+
+// waysTo returns each symlink on the way to a file, and last the file itself, as absolute paths without other symlinks.
+// The file need not be there.
+func waysTo(file string) (ways []string) {
+	if !filepath.IsAbs(file) {
+		here, _ := os.Getwd() // without it the file cannot be read either
+		if physical, err := filepath.EvalSymlinks(here); err == nil {
+			here = physical
+		}
+		file = here + string(filepath.Separator) + file
+	}
+	at, rest := fromRoot(file)
+	for len(rest) > 0 {
+		next := filepath.Join(at, rest[0])
+		rest = rest[1:]
+		target, err := os.Readlink(next)
+		if err != nil || len(ways) == maxLinks {
+			at = next
+			continue
+		}
+		ways = append(ways, next)
+		steps := strings.Split(filepath.ToSlash(target), "/")
+		if filepath.IsAbs(target) {
+			at, steps = fromRoot(target)
+		}
+		rest = append(steps, rest...)
+	}
+	return append(ways, at)
+}
+
+func fromRoot(absolute string) (root string, steps []string) {
+	volume := filepath.VolumeName(absolute)
+	return volume + string(filepath.Separator), strings.Split(filepath.ToSlash(absolute[len(volume):]), "/")
+}
+
+func isBelow(file, folder string) bool {
+	below, err := filepath.Rel(folder, file)
+	return err == nil && below != "." && filepath.IsLocal(below)
+}
