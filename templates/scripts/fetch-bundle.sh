@@ -26,7 +26,7 @@ from_rendezvous() {
         --connect-timeout 3 -m 60 -o "$bundle" "https://$server/v1/scripts/$wanted" 2>&1)
       case $? in 7 | 28) continue ;; esac
       has_bundle && return
-      answers+="$server: ${why:-it sends a file with another digest}. "
+      answers+="$server: ${why:-the file has another digest}. "
     done
     [[ $answers ]] && echo "$answers" && return 1
     ((waits++ % 30)) || say "waiting for the rendezvous at ${RENDEZVOUS[*]}, which has this machine's scripts: $why" >&3
@@ -37,12 +37,12 @@ from_rendezvous() {
 if [[ $RENDEZVOUS_URL ]]; then
   get_bundle() { from_binary; }
   origin=$(printf %s "${RENDEZVOUS_URL%%\?*}" | sed 's|//[^/]*@|//|')
-  advice="serve the binary from out/rendezvous/ at that URL, whose signature must not have expired"
+  advice="serve the binary from out/rendezvous/ at that URL, and renew an expired signature"
 else
   get_bundle() { from_rendezvous; }
   origin="the rendezvous"
   advice="after a 404, update the rendezvous on a control plane with the gen that made this boot config (gen rendezvous)"
-  advice+=", or render it again with rendezvous.filesURL; otherwise check this machine's clock, and that the secrets are the cluster's"
+  advice+=", or set rendezvous.filesURL; otherwise check the clock, or use a new boot config after a rotation"
 fi
 
 get() {

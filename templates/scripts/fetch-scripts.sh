@@ -30,7 +30,7 @@ advice="serve out/rendezvous/ at that URL"
 # download: a file gets its name when it is whole and on the disk.
 download() {
   mkdir -p "${file%/*}/" && get || return
-  whole "$new" || { echo "the server sends a file with another digest" && return 1; }
+  whole "$new" || { echo "the file has another digest" && return 1; }
   chmod "$mode" "$new" && sync && mv -fT "$new" "$file"
 }
 
@@ -47,10 +47,10 @@ while :; do
     failed=yes
   done <<<"$list"
   [[ $failed ]] || break
-  command -v curl >/dev/null || advice="boot an image that has curl"
+  command -v curl >/dev/null || advice="use an image with curl"
   say "  what to do: $advice; tried again in $delay s"
   sleep "$delay"
-  delay=$((delay * 2 > 60 ? 60 : delay * 2))
+  delay=$((delay < 30 ? delay * 2 : 60))
 done
 noted && exit
 sync && mkdir -p "${note%/*}" && echo "$list" >"$note" && sync && say "done"

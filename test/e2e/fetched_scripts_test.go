@@ -46,7 +46,7 @@ func TestFlatcar_FetchedScripts(t *testing.T) {
 	c.boot(names...)
 	says("curl: (22)")
 	c.web.lose("/uploaded/", func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "<html>Please log in</html>") })
-	says("the server sends a file with another digest")
+	says("the file has another digest")
 	for _, name := range names {
 		c.machine(name).cut(t)
 	}
