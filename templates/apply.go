@@ -28,3 +28,9 @@ func ApplyCalls() []byte {
 		codeOf("scripts/room.sh"), codeOf("scripts/old-kernels.sh"), codeOf("scripts/readers.sh"), codeOf("scripts/shorthands.sh"),
 		codeOf("scripts/minor-lists.sh"), codeOf("scripts/read-disks.sh"), codeOf("scripts/calls.sh")))
 }
+
+// RenderChart returns the call render_chart, which needs ApplyCalls. It is sent only when a plan needs it.
+func RenderChart() []byte {
+	return textOf(slices.Concat(codeOf("scripts/fetch.sh"), codeOf("scripts/addons.sh"), codeOf("scripts/crds.sh"),
+		codeOf("scripts/render-chart.sh")))
+}

@@ -220,6 +220,7 @@ var libraries = []struct {
 	{"scripts/addons.sh", []string{"bootstrap/network-charts", "bootstrap/addons"}},
 	{"scripts/crds.sh", []string{"bootstrap/network-charts", "bootstrap/addons"}},
 	{"scripts/crd-upgrades.sh", []string{"apply/addons"}},
+	{"scripts/render-chart.sh", []string{"apply/addons"}},
 	{"scripts/record.sh", []string{"prepare/record", "apply/files"}},
 	{"scripts/disks.sh", []string{"prepare/volumes"}},
 	{"scripts/disk-users.sh", []string{"apply/mounts"}},

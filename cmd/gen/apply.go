@@ -90,8 +90,8 @@ applied; 2 wrong usage; 3 a change is refused, a machine failed, or any other er
 	flags.StringVar(&a.maxUnavailable, "max-unavailable", "1", "how many workers are drained or restart at a time, such as 3 or 10%")
 	flags.StringVar(&a.Between, "between", "", "before each drain or restart, repeat this shell command until it succeeds")
 	flags.BoolVar(&a.NoDrain, "no-drain", false, "leave pods on a machine that gets a new minor version or updates, or reboots")
-	flags.StringArrayVar(&a.Overwrite, "overwrite", nil, "overwrite drift in this file, ConfigMap, add-on or CRD, which can delete "+
-		"an add-on's data; can be repeated")
+	flags.StringArrayVar(&a.Overwrite, "overwrite", nil, "overwrite drift in this file, ConfigMap, add-on or CRD, or delete this "+
+		"claim or Namespace that leaves a chart; can be repeated")
 	flags.StringArrayVar(&a.Format, "format-disk", nil, "allow formatting a blank disk for the mount at this path; can be repeated")
 	flags.StringArrayVar(&a.Keep, "keep", nil, "leave this file, or another item of the plan, unchanged; can be repeated")
 	flags.StringVar(&a.kubeconfig, "kubeconfig", "", "use this kubeconfig, for a cluster with an old or no rendezvous")

@@ -27,6 +27,17 @@ apiVersion: v1
 kind: Service
 metadata: {name: shop}
 spec: {ports: [{port: {{ .Values.port }} }]}
+{{- if .Values.extra }}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: extra}
+spec:
+  selector: {matchLabels: {app: extra}}
+  template:
+    metadata: {labels: {app: extra}}
+    spec: {containers: [{name: extra, image: "{{ .Values.extra }}"}]}
+{{- end }}
 {{- if .Values.claim }}
 ---
 apiVersion: v1
@@ -58,7 +69,8 @@ spec:
 `
 
 // gen apply fixes a wrong chart value that blocks the first boot of an earlier release. It keeps what others have done to a
-// release, a CRD and a Deployment, also without a record. It fails for a wrong image, and repairs the CNI plugin of a NotReady node.
+// release, a CRD and a Deployment, also without a record. An older spec deletes no claim. It fails for a wrong image, and
+// repairs the CNI plugin of a NotReady node.
 func TestApply_Addons(t *testing.T) {
 	a := newManaged(t, takesPods+"charts: []")
 	a.writeFile("shop/templates/all.yaml", shopTemplates)
@@ -78,9 +90,11 @@ helm: {url: "https://` + mirror + `/helm.tar.gz", sha256: "` + digest(t, applyBu
 	a.part("FirstBoot", a.fixesFirstBoot)
 	a.part("Writers", a.keepsObjectsOfOthers)
 	a.part("Release", a.keepsUpgradedRelease)
+	a.part("OlderSpec", a.keepsClaimWithOlderSpec)
 	a.part("Fields", a.keepsFieldsInUse)
 	a.part("CNI", a.repairsCNI)
 	a.part("WrongValue", a.reportsWrongValue)
+	a.part("Leftover", a.skipsLeftover)
 	a.part("WrongImage", a.failsForWrongImage)
 }
 
@@ -142,8 +156,36 @@ func (a *managed) keepsUpgradedRelease() {
 	a.query("get", "pvc", "shop")
 	a.create("{apiVersion: example.com/v1, kind: Cart, metadata: {name: mine}, owner: alice}")
 	a.says(a.apply(0, "-yes", "-no-backup", "-overwrite", "default/shop", "-keep", "routes.yaml"), "the CRD carts.example.com .* was kept")
-	a.await(soon, "^$", "get", "pvc", "-o", "name")
+	a.claimUID()
 	a.says(a.query("get", "cart", "mine", "-o", "jsonpath={.owner}"), "^alice$")
+}
+
+// claimUID fails if the claim is gone, or is being deleted.
+func (a *managed) claimUID() string {
+	a.t.Helper()
+	uid := a.query("get", "pvc", "shop", "-o", "jsonpath={.metadata.uid}{.metadata.deletionTimestamp}")
+	a.says(uid, "^[0-9a-f-]{36}$")
+	return uid
+}
+
+// keepsClaimWithOlderSpec adopts a manual upgrade that has a claim, and then applies a checkout that lacks this commit.
+func (a *managed) keepsClaimWithOlderSpec() {
+	const claim = "PersistentVolumeClaim/default/shop"
+	a.says(a.apply(0, "-yes", "-no-backup", "-overwrite", claim), "delete "+claim)
+	a.await(soon, "^$", "get", "pvc", "-o", "name")
+	a.root("cp1", "helm upgrade shop /root/shop-2.0.0.tgz --reuse-values --set claim=true")
+	uid := a.claimUID()
+	a.writeFile("adopted.yaml", a.root("cp1", "helm get values shop -o yaml"))
+	a.change("charts: [{name: shop, chart: ./shop-2.0.0.tgz, valuesFiles: [./adopted.yaml]}]", "charts")
+	a.lacks(a.apply(0, "-yes", "-no-backup"), "drifted|cannot predict|"+claim)
+	a.setShop(a.system.nginx, 81)
+	a.says(a.apply(0, "-yes", "-no-backup"), "(?s)version 2.0.0 -> 1.0.0.*"+claim+" leaves the add-on default/shop, and is kept")
+	a.says(a.claimUID(), uid)
+	a.lacks(a.query("get", "pvc", "shop", "-o", "jsonpath={.metadata.annotations}"), "resource-policy")
+	a.says(a.apply(0, "-dry-run"), claim+" has left")
+	a.lacks(a.root("cp1", "ls /run"), "muster-chart")
+	a.apply(0, "-yes", "-no-backup", "-overwrite", claim)
+	a.await(soon, "^$", "get", "pvc", "-o", "name")
 }
 
 func (a *managed) create(object string) {
@@ -177,6 +219,16 @@ func (a *managed) reportsWrongValue() {
 	a.hasProblems(": the last gen apply did not finish: " + failure)
 	a.apply(0, "-yes", "-no-backup", "-keep", "default/shop")
 	a.hasProblems()
+}
+
+// skipsLeftover fails an upgrade that has created a Deployment with a wrong image, and then restores the previous spec.
+func (a *managed) skipsLeftover() {
+	a.change(fmt.Sprintf("charts: [{name: shop, chart: ./shop-1.0.0.tgz, values: {image: %q, port: 77777, extra: %q}}]",
+		a.system.nginx, mirror+"/missing:1"), "charts")
+	a.apply(3, "-yes", "-no-backup")
+	a.setShop(a.system.nginx, 82)
+	a.says(a.apply(0, "-yes", "-no-backup", "-timeout", "45s"), "kubectl delete deployment extra -n default")
+	a.query("delete", "deployment", "extra")
 }
 
 func (a *managed) failsForWrongImage() {

@@ -8,7 +8,6 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
@@ -30,7 +29,19 @@ type inspection struct {
 	// revisions are those of a chart's release, and wanted is what the spec gives Helm. Its version may be unknown.
 	revisions []drift.Revision
 	wanted    drift.Inputs
+	drift.Release
+	// forecast is made only for a release that has holders, and that the run would upgrade.
+	forecast chartForecast
 }
+
+// sharedObjects are lists of the whole cluster.
+type sharedObjects struct {
+	workloads []workload
+	holders   []drift.Holder
+}
+
+// declared returns the objects of a manifest, or of a chart's deployed revision.
+func (i inspection) declared() []drift.Object { return slices.Concat(i.objects, i.Deployed) }
 
 // isAsWanted reports whether the release is deployed with the spec's version and values.
 func (i inspection) isAsWanted() bool {
@@ -51,7 +62,11 @@ type addonInspector struct {
 // inspectAll looks at each release, and at the objects of the add-ons that the run would install.
 func (in *addonInspector) inspectAll(ctx context.Context) error {
 	for _, a := range in.listAddons() {
-		in.inspections[a.digest] = in.inspect(ctx, a)
+		found := in.inspect(ctx, a)
+		if len(found.Holders) > 0 && in.isDue(a) && (found.drift == "" || in.overwrites(a)) {
+			found.forecast = in.forecastChart(ctx, a)
+		}
+		in.inspections[a.digest] = found
 	}
 	return context.Cause(ctx)
 }
@@ -89,7 +104,13 @@ func (in *addonInspector) inspectChart(ctx context.Context, a addon) (found insp
 	if len(found.revisions) == 0 && slices.Contains(slices.Collect(maps.Values(in.record.Addons)), a.name) {
 		found.drift = "no longer has a Helm release"
 	}
+	shared, err := in.readShared(ctx)
+	if err != nil {
+		return found, err
+	}
+	found.Release = drift.NewRelease(a.name, found.revisions, shared.holders)
 	if !in.isDue(a) {
+		found.drift = cmp.Or(found.drift, describeGitOps(a, shared.workloads))
 		return found, nil
 	}
 	if len(found.revisions) > 0 {
@@ -102,30 +123,40 @@ func (in *addonInspector) inspectChart(ctx context.Context, a addon) (found insp
 	if a.isCNI { // Calico's operator fills in defaults, and maintains the CRDs of its own version
 		found.Edits = pick.Where(found.Edits, func(e drift.Edit) bool { return e.Manager != "operator" })
 	}
-	blocking := pick.Where(found.Edits, func(e drift.Edit) bool { return isGitOps(e.Manager) || e.IsOfSchema() || e.IsOfImage() })
+	blocking := pick.Where(found.Edits, func(e drift.Edit) bool { return drift.IsGitOps(e.Manager) || e.IsOfSchema() || e.IsOfImage() })
 	if found.drift == "" && len(blocking) > 0 {
 		found.drift = "has drifted: " + describeEdits(blocking)
 	}
-	if found.drift == "" {
-		found.drift, err = in.findGitOps(ctx, a)
+	found.drift = cmp.Or(found.drift, describeGitOps(a, shared.workloads))
+	return found, nil
+}
+
+// readShared lists the objects that the inspections of all charts need, once.
+func (in *addonInspector) readShared(ctx context.Context) (*sharedObjects, error) {
+	if in.shared != nil {
+		return in.shared, nil
 	}
-	return found, err
+	workloads, err := listWorkloads(ctx, in.API, "Deployment", "StatefulSet", "DaemonSet")
+	if err != nil {
+		return nil, err
+	}
+	holders, err := drift.FindHolders(ctx, in.API)
+	if err != nil {
+		return nil, err
+	}
+	in.shared = &sharedObjects{workloads, holders}
+	return in.shared, nil
 }
 
-func isGitOps(manager string) bool {
-	return manager == "helm-controller" || manager == "kustomize-controller" || strings.HasPrefix(manager, "argocd")
-}
-
-// findGitOps finds a controller that manages a chart's workloads. Argo CD writes no Helm revision, and Flux may store its
-// revisions in another namespace.
-func (in *addonInspector) findGitOps(ctx context.Context, a addon) (string, error) {
-	all, err := listWorkloads(ctx, in.API, "Deployment", "StatefulSet", "DaemonSet")
+// describeGitOps finds a controller that manages a chart's workloads. Argo CD writes no Helm revision, and Flux may store
+// its revisions in another namespace.
+func describeGitOps(a addon, all []workload) string {
 	for _, w := range all {
-		if managers := pick.Where(w.Metadata.Writers("f:spec"), isGitOps); w.release() == a.name && len(managers) > 0 {
-			return fmt.Sprintf("has drifted: %s manages the %s", managers[0], w), nil
+		if managers := pick.Where(w.Metadata.Writers("f:spec"), drift.IsGitOps); w.Release() == a.name && len(managers) > 0 {
+			return fmt.Sprintf("has drifted: %s manages the %s", managers[0], w)
 		}
 	}
-	return "", err
+	return ""
 }
 
 func describeRevision(r drift.Revision, wanted drift.Inputs) string {

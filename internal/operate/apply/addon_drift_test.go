@@ -199,3 +199,21 @@ func TestSummaryOfAFailureHasHelmsError(t *testing.T) {
 	log := "the add-on a.yaml failed: no matches for kind\nthe add-on a/b failed: bad port\nwhat to do: correct the spec\n"
 	says(t, summarizeFailure(fmt.Errorf("cp1: %w", &session.JobFailure{Log: log})), "^the add-on a/b failed: bad port$")
 }
+
+func TestSchemaOfAnotherWriterBlocksAChart(t *testing.T) {
+	c := start(t, shopWith("crd: "+routes))
+	c.ApplyCRD(routes, "kubectl", []any{"newer"})
+	next := shopWith("edition: 2, crd: " + routes)
+	says(t, c.to(Config{}, next), "not applied: .*shop has drifted: kubectl has changed the CustomResourceDefinition")
+	says(t, c.Events, "!addons")
+}
+
+func TestReleaseIsTakenBackFromGitOps(t *testing.T) {
+	c := start(t, addonsOf(1))
+	controller := func() { c.Scale(shop, "argocd-controller", 1) }
+	controller()
+	says(t, c.to(Config{}, addonsOf(1)), "warning: .*argocd-controller manages the Deployment")
+	c.On("addons", controller) // a forced apply leaves the other managers of equal values
+	says(t, c.to(overwrite(shop), addonsOf(1)), succeeds)
+	says(t, c.to(Config{}, addonsOf(3)), "!drifted", succeeds)
+}

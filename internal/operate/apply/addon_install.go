@@ -36,6 +36,9 @@ func (c *addonChanger) installAddons(ctx context.Context) error {
 	if err := c.inspectAgain(ctx); err != nil {
 		return err
 	}
+	if err := c.protectData(ctx); err != nil {
+		return err
+	}
 	if err := c.noteWorkloads(ctx); err != nil {
 		return err
 	}
@@ -44,7 +47,10 @@ func (c *addonChanger) installAddons(ctx context.Context) error {
 	}
 	failure := c.runJob(ctx, c.addonJob())
 	if err := errors.Join(failure, c.noteOutcome(ctx)); err != nil {
-		return fmt.Errorf("%s: %w", c.founder().Name, err)
+		return blame(fmt.Errorf("%s: %w", c.founder().Name, err), c.failedIn(failure)...)
+	}
+	if err := c.finishUpgrades(ctx); err != nil {
+		return err
 	}
 	if err := c.awaitRollouts(ctx); err != nil {
 		return err
@@ -60,16 +66,51 @@ func (c *addonChanger) installAddons(ctx context.Context) error {
 	return c.record.Save(ctx, c.API)
 }
 
+// finishUpgrades reads what the job has deployed, and cleans up after it.
+func (c *addonChanger) finishUpgrades(ctx context.Context) error {
+	releases, err := c.readReleases(ctx, c.addons)
+	if err != nil {
+		return err
+	}
+	c.unprotectData(ctx, releases)
+	workloads, err := listWorkloads(ctx, c.API, "Deployment", "StatefulSet", "DaemonSet")
+	if err != nil {
+		return err
+	}
+	for _, a := range c.addons {
+		found := c.inspections[a.digest]
+		found.Release = releases[a.name]
+		c.inspections[a.digest] = found
+		c.skipLeftovers(a, workloads)
+		if !c.overwrites(a) {
+			continue
+		}
+		objects := found.declared()
+		for _, w := range workloads {
+			if w.Release() == a.name && !w.IsIn(objects) {
+				objects = append(objects, w.AsObject())
+			}
+		}
+		if err := drift.RemoveGitOps(ctx, c.API, objects); err != nil {
+			return fmt.Errorf("the add-on %s: %w", a.name, err)
+		}
+	}
+	return nil
+}
+
 // inspectAgain is needed because the machines may have taken hours since the plan.
 func (c *addonChanger) inspectAgain(ctx context.Context) error {
 	inspector := &addonInspector{c.Session, c.survey}
+	c.shared = nil
 	for _, a := range c.addons {
 		if !a.isChart {
 			if _, err := inspector.readFile(ctx, a.fileDigest, a.url); err != nil && !c.overwrites(a) {
 				return fmt.Errorf("the add-on %s: %w; to check its URL and sha256, run:\n  gen check -online", a.name, err)
 			}
 		}
-		c.inspections[a.digest] = inspector.inspect(ctx, a)
+		found := inspector.inspect(ctx, a)
+		found.forecast = c.inspections[a.digest].forecast
+		c.inspections[a.digest] = found
 		if c.awaitsConsent(a) {
 			return fmt.Errorf("no add-on was installed, because since the plan %s", driftAdvice(a, c.inspections[a.digest]))
 		}

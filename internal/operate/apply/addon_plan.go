@@ -74,11 +74,13 @@ func (p *clusterPlanner) decideAddon(a addon, isHeld bool) bool {
 		if hasNewDrift {
 			p.plan.Warnings.Add("", driftAdvice(a, found))
 		}
+		p.planLeftovers(a, found)
 	case p.awaitsConsent(a):
 		p.plan.NotApplied.Add("", driftAdvice(a, found))
 		return false
 	case isUnknown && found.isAsWanted() && !p.overwrites(a):
 		p.record.Addons[a.digest] = a.name
+		p.planLeftovers(a, found)
 	case !p.hasAllPlanes():
 		p.plan.NotApplied.Addf("", "the add-on %s; %s", a.name, needsAllPlanes)
 		return false
@@ -96,7 +98,7 @@ func (p *clusterPlanner) decideAddon(a addon, isHeld bool) bool {
 
 func driftAdvice(a addon, found inspection) string {
 	return fmt.Sprintf("the add-on %s %s\nto leave it as it is, add: -keep %s\n"+
-		"to install the spec's, which can downgrade it and delete data, add: -overwrite %[3]s", a.name, found.drift, shell.Word(a.name))
+		"to install the spec's, which can downgrade it and delete objects, add: -overwrite %[3]s", a.name, found.drift, shell.Word(a.name))
 }
 
 // trustRevisions lets later runs replace these revisions, when the files that prove them to be Muster's are gone.
@@ -128,6 +130,7 @@ func (p *clusterPlanner) planInstallation(a addon, found inspection) {
 	case len(found.Edits) > 0:
 		p.plan.Warnings.Addf("", "%s may reset these fields, unless you add -keep %s: %s", title, a.name, describeEdits(found.Edits))
 	}
+	p.planDepartures(a, found)
 	for _, scaled := range found.Scaled {
 		if p.overwrites(a) {
 			p.plan.Warnings.Addf("", "the %s was scaled to %d, and gets the replica count of %s", scaled.ID, scaled.Replicas, title)

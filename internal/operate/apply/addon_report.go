@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/generate/redact"
 	"muster/internal/operate/session"
 )
@@ -60,6 +61,15 @@ func summarizeFailure(err error) string {
 		}
 	}
 	return summary
+}
+
+// failedIn returns the add-ons that a job's log reports as failed.
+func (s *survey) failedIn(err error) []addon {
+	job, is := errors.AsType[*session.JobFailure](err)
+	if !is {
+		return nil
+	}
+	return pick.Where(s.addons, func(a addon) bool { return strings.Contains(job.Log, "the add-on "+a.name+" failed: ") })
 }
 
 func (c *addonChanger) clearReport(ctx context.Context, m *machine) error {

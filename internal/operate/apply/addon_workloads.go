@@ -15,9 +15,8 @@ import (
 
 // workload is a Deployment or a StatefulSet. Of a DaemonSet it has only the metadata.
 type workload struct {
-	Kind     string
-	Metadata kubeapi.Metadata
-	Spec     struct {
+	drift.Member
+	Spec struct {
 		Replicas       int
 		Paused         bool
 		UpdateStrategy struct {
@@ -29,11 +28,6 @@ type workload struct {
 }
 
 func (w workload) String() string { return w.Kind + " " + w.Metadata.Namespace + "/" + w.Metadata.Name }
-
-// release returns NAMESPACE/NAME of the Helm release that has created it.
-func (w workload) release() string {
-	return w.Metadata.Annotations["meta.helm.sh/release-namespace"] + "/" + w.Metadata.Annotations["meta.helm.sh/release-name"]
-}
 
 // isRolledOut follows kubectl rollout status. A workload whose pods are replaced manually has no rollout.
 func (w workload) isRolledOut() bool {
@@ -58,6 +52,7 @@ func listWorkloads(ctx context.Context, api *kubeapi.Client, kinds ...string) (a
 			return nil, err
 		}
 		for _, w := range items {
+			w.APIVersion = "apps/v1"
 			w.Kind = kind
 			all = append(all, w)
 		}
@@ -65,12 +60,25 @@ func listWorkloads(ctx context.Context, api *kubeapi.Client, kinds ...string) (a
 	return all, nil
 }
 
+// workloadsOf returns the workloads that an add-on declares, and those that operators have created for its objects.
 func (s *survey) workloadsOf(a addon, all []workload) []workload {
-	declared := s.inspections[a.digest].objects
-	return pick.Where(all, func(w workload) bool {
-		id := drift.ID{Group: "apps", Kind: w.Kind, Namespace: w.Metadata.Namespace, Name: w.Metadata.Name}
-		return w.release() == a.name || slices.ContainsFunc(declared, func(o drift.Object) bool { return o.ID == id })
-	})
+	declared := s.inspections[a.digest].declared()
+	return pick.Where(all, func(w workload) bool { return w.IsIn(declared) || (w.Release() == a.name && !w.WasCreatedBy(a.name)) })
+}
+
+// skipLeftovers reports the workloads that Helm no longer tracks, such as those of a failed upgrade. No run waits for them.
+func (c *addonChanger) skipLeftovers(a addon, all []workload) {
+	found := c.inspections[a.digest]
+	for _, w := range all {
+		if !w.WasCreatedBy(a.name) || w.IsIn(found.Deployed) || w.Metadata.DeletionTimestamp != "" {
+			continue
+		}
+		delete(c.record.Rollouts, w.Metadata.UID)
+		if !slices.ContainsFunc(found.Holders, func(h drift.Holder) bool { return h.Ref() == w.Ref() }) {
+			c.Say("  warning: the %s is no longer part of the add-on %s; to delete it, run:\n    kubectl delete %s %s -n %s", w, a.name,
+				strings.ToLower(w.Kind), w.Metadata.Name, w.Metadata.Namespace)
+		}
+	}
 }
 
 // noteWorkloads keeps the notes of an unfinished run, so that a second run does not accept what the first one has broken.
@@ -119,8 +127,8 @@ func (c *addonChanger) awaitWorkloads(ctx context.Context) error {
 			return progress, nil
 		})
 		if err != nil {
-			return fmt.Errorf("the add-on %s: %w\n  correct the spec, or restore the previous one, and run gen apply again\n"+
-				"  to accept the add-on as it is, add: -keep %s", a.name, err, shell.Word(a.name))
+			return blame(fmt.Errorf("the add-on %s: %w\n  correct the spec, or restore the previous one, and run gen apply again\n"+
+				"  to accept the add-on as it is, add: -keep %s", a.name, err, shell.Word(a.name)), a)
 		}
 		for _, w := range open {
 			c.Say("  warning: the %s still has only %d of %d pods Ready", w, w.Status.AvailableReplicas, w.Spec.Replicas)

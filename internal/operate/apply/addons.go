@@ -25,6 +25,8 @@ type addon struct {
 	isChart, isCNI bool
 	// namespace is a chart's, or the default of a manifest.
 	namespace string
+	// file is the path of the chart or manifest on a control plane.
+	file string
 	// fileDigest is the SHA-256 of the chart or manifest. The other fields may be empty.
 	fileDigest, valuesDigest, url, version string
 }
@@ -37,6 +39,10 @@ type addonSurvey struct {
 	addonFiles map[string][]byte
 	// inspections are by the add-ons' digests.
 	inspections map[string]inspection
+	// shared is nil until an inspection needs it.
+	shared *sharedObjects
+	// deletions are the objects that leave a chart, and that -overwrite names.
+	deletions []deletion
 	// lacksAddonRecord is true if neither the cluster nor a machine knows what was installed.
 	lacksAddonRecord bool
 	// onlyCNI is true if the run only repairs the CNI plugin.
@@ -47,7 +53,7 @@ func (r *request) addonsIn(conf change.Conf, files change.Record) (all []addon) 
 	of := func(file string) string { return change.Describe(files[file]).Digest }
 	for _, file := range conf.List("MANIFESTS") {
 		all = append(all, addon{name: path.Base(file), digest: r.digest("add-on", of(file)), variable: "cni_files", item: file,
-			isCNI: true, fileDigest: of(file)})
+			isCNI: true, file: file, fileDigest: of(file)})
 	}
 	ofCNI, _ := strconv.Atoi(conf.Text("ADDONS_OF_NETWORK")) // it is empty for none
 	for i, row := range conf.Rows("ADDON_NAMES", "ADDON_NAMESPACES", "ADDON_FILES", "ADDON_SHA256", "ADDON_VALUES",
@@ -55,7 +61,7 @@ func (r *request) addonsIn(conf change.Conf, files change.Record) (all []addon) 
 		source, _, _ := strings.Cut(row[0], "?") // a URL may have a login or a signature
 		fileDigest := cmp.Or(row[3], of(row[2]))
 		a := addon{variable: "addons", item: strconv.Itoa(i), isChart: row[1] != "", isCNI: i < ofCNI, namespace: cmp.Or(row[1], row[5]),
-			fileDigest: strings.ToLower(fileDigest), valuesDigest: of(row[4]), url: row[6]}
+			file: row[2], fileDigest: strings.ToLower(fileDigest), valuesDigest: of(row[4]), url: row[6]}
 		a.version = row[7][strings.LastIndex(row[7], ":")+1:]
 		a.name = path.Join(a.namespace, path.Base(source))
 		a.digest = r.digest("add-on", a.name, fileDigest, a.valuesDigest)

@@ -47,8 +47,10 @@ func (c *addonChanger) installAndTest(ctx context.Context) error {
 		return fmt.Errorf("the CNI plugin is not changed, because the pod network cannot be tested: %w", err)
 	}
 	if err := c.rollOutCNI(ctx); err != nil {
-		return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change\n  if that change is the cause and you want %s",
-			err, cniRollback)
+		if errors.As(err, new(cniFailure)) {
+			return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change\n  %s", err, cniRollback)
+		}
+		return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change; the next run tests it", err)
 	}
 	if err := c.testNetworkAfter(ctx); err != nil {
 		return fmt.Errorf("%w\n  %s\n  to accept the change as it is, run:\n    gen apply -keep %s", err, cniRollback,
@@ -59,6 +61,19 @@ func (c *addonChanger) installAndTest(ctx context.Context) error {
 }
 
 const cniRollback = "to roll back, restore the previous cni settings in the spec and its files, then run:\n    gen apply"
+
+// cniFailure is a failure of the CNI plugin's own add-on or pods.
+type cniFailure struct{ error }
+
+func (f cniFailure) Unwrap() error { return f.error }
+
+// blame marks the error if the CNI plugin is among the add-ons that have failed.
+func blame(err error, failed ...addon) error {
+	if err != nil && slices.ContainsFunc(failed, isOfCNI) {
+		return cniFailure{err}
+	}
+	return err
+}
 
 // testNetworkBefore keeps the result of an earlier run, whose change may have broken the network since.
 func (c *addonChanger) testNetworkBefore(ctx context.Context) error {
@@ -103,7 +118,7 @@ func (c *addonChanger) rollOutCNI(ctx context.Context) error {
 		}
 	}
 	if c.Spec.Cluster.Spec.CNI.Calico.Known() {
-		return c.awaitCalico(ctx)
+		return blame(c.awaitCalico(ctx), c.wantedAddons...)
 	}
 	after, err := kubeapi.List[kubeapi.DaemonSet](ctx, c.API, kubeapi.DaemonSets)
 	if err != nil {

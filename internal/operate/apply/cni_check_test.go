@@ -1,11 +1,13 @@
 package apply
 
 import (
+	"errors"
 	"maps"
 	"strings"
 	"testing"
 
 	"muster/internal/operate/session"
+	"muster/test/support/fake"
 )
 
 const oldFlannel, nextFlannel = "cni: {flannel: {version: v0.28.3}}", "cni: {flannel: {version: v0.28.4}}"
@@ -64,5 +66,20 @@ func TestCalicoIsTestedAfterItsOperator(t *testing.T) {
 				"cni: {calico: {version: v3.32.1, values: {installation: {calicoNetwork: {mtu: 1400}}}}}")
 			says(t, said+progress.String(), want)
 		})
+	}
+}
+
+func TestOnlyAFailureOfTheCNIPluginAdvisesItsRollback(t *testing.T) {
+	c := start(t, oldFlannel, withoutClaim)
+	c.On("addons", func() { c.Objects[fake.DeploymentPath(shop)].(object)["status"] = object{} })
+	says(t, c.to(Config{}, nextFlannel, withClaim), "Deployment default/shop are not Ready", "the next run tests it", "!previous cni")
+
+	s := &survey{cluster: &cluster{}}
+	s.addons = []addon{{name: "flannel.yaml", isCNI: true}, {name: shop}}
+	for name, isCNI := range map[string]bool{"flannel.yaml": true, shop: false} {
+		failure := &session.JobFailure{Log: "the add-on " + name + " failed: bad port\n"}
+		if errors.As(blame(failure, s.failedIn(failure)...), new(cniFailure)) != isCNI {
+			t.Errorf("a failure of %s is one of the CNI plugin: want %t", name, isCNI)
+		}
 	}
 }

@@ -100,6 +100,7 @@ func (c *addonChanger) cniRepairPhases() []session.Phase {
 			return session.InTurn(c.pauseFirstBoot)(ctx, unfinished)
 		}),
 		session.NewPhase("add-ons", len(c.addons) > 0, c.withReport(c.installAddons)),
+		session.NewPhase("objects that have left a chart", len(c.deletions) > 0, c.deleteLeftovers),
 		session.NewPhase("control planes", len(c.addons) > 0, func(ctx context.Context) error {
 			return session.InTurn(c.awaitReady)(ctx, c.machines)
 		}),

@@ -69,6 +69,7 @@ func (s *schedule) phases() []session.Phase {
 		batched("the API's addresses", func(m *machine) bool { return s.awaits(change.NewEndpoint, m) }, always,
 			ofAddons.restartCallers),
 		session.NewPhase("add-ons", len(s.addons) > 0 || s.testsNetwork(), ofAddons.withReport(ofAddons.installAndTest)),
+		session.NewPhase("objects that have left a chart", len(s.deletions) > 0, ofAddons.deleteLeftovers),
 		of("add-on status", reportsAddonFailure, session.InTurn(ofAddons.clearReport)),
 		of("finish the first boot", s.resumesFirstBoot, session.InTurn(ofAddons.resumeFirstBoot)),
 		session.NewPhase("DNS on two nodes", s.spreadsDNS(), ofAddons.spreadDNS),

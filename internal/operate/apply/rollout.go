@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"muster/internal/base/pick"
+	"muster/internal/operate/apply/drift"
 	"muster/internal/operate/kubeapi"
 )
 
@@ -47,13 +48,30 @@ func (c *addonChanger) awaitRollouts(ctx context.Context) error {
 			return nil
 		})
 		if err != nil {
-			return fmt.Errorf("%w: see kubectl get pods -A\n  correct the spec, or restore the previous one, and run gen apply again\n"+
+			err = fmt.Errorf("%w: see kubectl get pods -A\n  correct the spec, or restore the previous one, and run gen apply again\n"+
 				"  to accept the add-on as it is, add -keep with its name", err)
+			return blame(err, c.addonsOfDaemonSets(open)...)
 		}
 		if len(open) == 0 {
 			return nil
 		}
 	}
+}
+
+// addonsOfDaemonSets returns the add-ons that declare the DaemonSets. If one is in none, such as that of an operator, it
+// may belong to any add-on of the run.
+func (c *addonChanger) addonsOfDaemonSets(sets []kubeapi.DaemonSet) (owners []addon) {
+	for _, d := range sets {
+		set := drift.Member{APIVersion: "apps/v1", Kind: "DaemonSet"}
+		set.Metadata.Namespace = d.Metadata.Namespace
+		set.Metadata.Name = d.Metadata.Name
+		i := slices.IndexFunc(c.addons, func(a addon) bool { return set.IsIn(c.inspections[a.digest].declared()) })
+		if i < 0 {
+			return c.addons
+		}
+		owners = append(owners, c.addons[i])
+	}
+	return owners
 }
 
 func (c *addonChanger) changedDaemonSets(ctx context.Context) ([]kubeapi.DaemonSet, error) {

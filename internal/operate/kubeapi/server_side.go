@@ -29,6 +29,11 @@ func (c *Client) TryApply(ctx context.Context, path, manager string, force bool,
 	return c.send(ctx, http.MethodPatch, path, applied(o), into, (*Status).isOfBusyServer)
 }
 
+// ForceApply is a server-side apply that takes its fields over from other managers.
+func (c *Client) ForceApply(ctx context.Context, path, manager string, o Object) error {
+	return c.Do(ctx, http.MethodPatch, path+"?force=true&fieldManager="+manager, applied(o), nil)
+}
+
 // GetOnce is Get, but does not wait for these either.
 func (c *Client) GetOnce(ctx context.Context, path string, into any) error {
 	return c.send(ctx, http.MethodGet, path, nil, into, (*Status).isOfBusyServer)

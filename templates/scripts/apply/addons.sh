@@ -109,6 +109,42 @@ upgrade_manifest() {
   apply_in "$3" "$file" --field-manager=kubectl-muster
 }
 
+# refuse_data_hooks INDEX: Helm deletes an existing object when it runs it as a hook, even with the keep policy.
+refuse_data_hooks() {
+  local kind name namespace events ref states file=$SCRATCH/all.yaml
+  local line='{.kind}|{.metadata.name}|{.metadata.namespace}|{.metadata.annotations.helm\.sh/hook}'
+  states=$(revision_states "$1")
+  if [[ ! $states =~ deployed|superseded ]]; then return; fi
+  render_upgrade "$1" "$file"
+  if ! grep -qE '(pre|post)-upgrade' "$file"; then return; fi
+  objects_in "$file" "jsonpath=$line{'\n'}" >"$SCRATCH/all"
+  while IFS='|' read -r kind name namespace events; do
+    namespace=${namespace:-${ADDON_NAMESPACES[$1]}}
+    case $kind:$events in
+    Namespace:*-upgrade*) ref=$kind/$name ;;
+    PersistentVolumeClaim:*-upgrade*) ref=$kind/$namespace/$name ;;
+    *) continue ;;
+    esac
+    kubectl_admin get "$kind" "$name" -n "$namespace" --ignore-not-found -o name >"$SCRATCH/exists"
+    if [[ -s $SCRATCH/exists && " ${overwritten[*]} " != *" $ref "* ]]; then
+      fail "$ref is an upgrade hook, so Helm would delete it with its data: disable the hook, or add -overwrite $ref"
+    fi
+  done <"$SCRATCH/all"
+}
+
+# force_chart INDEX [FLAG...]: upgrades with a server-side apply, which also resets custom resources. That refuses some
+# objects that a client-side upgrade accepts, such as a container with a duplicate environment variable.
+force_chart() {
+  if is_scaled "$1"; then mark_zero_counts; fi
+  (install_chart "$@" --server-side=true --force-conflicts) 2>"$SCRATCH/error" & # bash would ignore set -e in a condition
+  if wait $!; then return; fi
+  if ! grep -q 'failed to create typed' "$SCRATCH/error"; then
+    cat "$SCRATCH/error" >&2
+    return 1
+  fi
+  install_chart "$@"
+}
+
 # upgrade_chart INDEX: Helm would delete a CRD that has left a chart's templates, and with it all objects of that kind.
 upgrade_chart() {
   local flags=()
@@ -122,15 +158,16 @@ upgrade_chart() {
   adopt_crds "$1"
   if [[ -s $SCRATCH/kept || -s $SCRATCH/moved ]]; then list_crds >"$SCRATCH/live"; fi # their managers have changed
   apply_crds "$1" may_replace
+  refuse_data_hooks "$1"
   if is_scaled "$1" || [[ -s $SCRATCH/spared ]]; then
     write_renderer "$1"
     flags+=(--post-renderer bash --post-renderer-args "$SCRATCH/renderer")
   fi
   if [[ " ${forced_addons[*]} " == *" $1 "* ]] && ! is_helm3; then
-    if is_scaled "$1"; then mark_zero_counts; fi
-    flags+=(--server-side=true --force-conflicts)
+    force_chart "$1" "${flags[@]}"
+  else
+    install_chart "$1" "${flags[@]}"
   fi
-  install_chart "$1" "${flags[@]}"
   annotate_kept ''
 }
 

@@ -16,11 +16,14 @@ var tools = flag.String("tools", "", "the folder that test/tools/charts.sh has f
 func withEachHelm(t *testing.T, command ...string) {
 	root, err := filepath.Abs("../../..")
 	must(t, err)
+	self, err := os.Executable()
+	must(t, err)
 	for _, helm := range []string{"helm3", "helm4"} {
 		t.Run(helm, func(t *testing.T) {
 			folder := t.TempDir()
 			script := exec.Command(command[0], command[1:]...)
-			script.Env = []string{"ROOT=" + root, "HOME=" + folder, "TOOLS=" + *tools, "HELM=" + helm, "PATH=" + os.Getenv("PATH")}
+			script.Env = []string{"ROOT=" + root, "HOME=" + folder, "TOOLS=" + *tools, "HELM=" + helm, "PATH=" + os.Getenv("PATH"),
+				"TEST_BINARY=" + self}
 			if out, err := script.CombinedOutput(); err != nil || len(out) > 0 {
 				log, _ := os.ReadFile(folder + "/log") // the script may not have got so far
 				t.Errorf("%v\n%s\nThe log:\n%s", err, out, log)
@@ -45,4 +48,14 @@ func TestUpgrades(t *testing.T) {
 // Charts upgrade after other writers have changed their objects, and keep newer CRDs and replica counts.
 func TestOtherWriters(t *testing.T) {
 	withEachHelm(t, "../../../templates/testdata/kubectl/server.sh", *programs, "writers.sh")
+}
+
+// No upgrade deletes a claim or a Namespace, also of a release that an earlier version of Muster has installed.
+func TestData(t *testing.T) {
+	withEachHelm(t, "../../../templates/testdata/kubectl/server.sh", *programs, "data.sh")
+}
+
+// gen finds drift in objects that a server-side apply refuses, overwrites them, and takes a release back from GitOps.
+func TestDrift(t *testing.T) {
+	withEachHelm(t, "../../../templates/testdata/kubectl/server.sh", *programs, "drift.sh")
 }

@@ -34,12 +34,20 @@ render() {
 on_machine() {
   mkdir -p state run
   bash -ec 'step() { :; }
-    for file in lib shorthands fetch control-plane addons crds crd-upgrades apply/addons; do . "$ROOT/templates/scripts/$file.sh"; done
+    for file in lib shorthands fetch control-plane addons crds crd-upgrades render-chart apply/addons; do
+      . "$ROOT/templates/scripts/$file.sh"
+    done
     . ./node.conf
     STATE=$HOME/state APPLY=$HOME/state SCRATCH=$HOME/run/addon
     eval "$JOB"
     set -o pipefail
     "$@"' bash "$@" 3>&1
 }
+
+# as_gen ACTION NAMESPACE/RELEASE: does gen's part of an upgrade, as driver_test.go describes.
+as_gen() { DRIVER_ACTION=$1 DRIVER_RELEASE=$2 "$TEST_BINARY"; }
+
+# upgrade [VARIABLES]: runs the step of gen apply.
+upgrade() { JOB="addons=(0) POLL=0.1 ${1:-}" on_machine run_step; }
 
 k() { kubectl --kubeconfig "$ADMIN" "$@"; }

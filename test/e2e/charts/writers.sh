@@ -6,9 +6,6 @@
 # use CHART VERSION WORD
 use() { spec "charts: [{name: $1, chart: ./$1-$2.0.0.tgz, values: {word: $3}}]" && render; }
 
-# upgrade [VARIABLES]: runs the step of gen apply.
-upgrade() { JOB="addons=(0) POLL=0.1 ${1:-}" on_machine run_step; }
-
 # crd NAME FIELD...
 crd() {
   cat <<END

@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -20,7 +21,8 @@ import (
 	"muster/templates"
 )
 
-// Each fake chart has one Deployment with the name of its release. Of a manifest, only the CRDs reach the cluster.
+// Each fake chart has one Deployment with the name of its release. The value claim adds a PersistentVolumeClaim, and
+// the value crd adds a CRD. Of a manifest, only the CRDs reach the cluster.
 
 // CRDs is the path of all CustomResourceDefinitions.
 const CRDs = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions/"
@@ -38,24 +40,72 @@ func DeploymentPath(release string) string {
 	return "/apis/apps/v1/namespaces/" + path.Dir(release) + "/deployments/" + path.Base(release)
 }
 
+// ClaimPath returns the path of a release's PersistentVolumeClaim.
+func ClaimPath(release string) string {
+	return "/api/v1/namespaces/" + path.Dir(release) + "/persistentvolumeclaims/" + path.Base(release)
+}
+
+func renderChart(name string, values object) string {
+	manifest := "---\n{apiVersion: apps/v1, kind: Deployment, metadata: {name: " + name + "}, spec: {replicas: 1}}\n"
+	if values["claim"] == true {
+		manifest += "---\n{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: " + name + "}}\n"
+	}
+	if crd, has := values["crd"].(string); has {
+		manifest += "---\n{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: " + crd + "}}\n"
+	}
+	return manifest
+}
+
+func metadataOf(release string) object {
+	namespace, name := path.Dir(release), path.Base(release)
+	return object{"name": name, "namespace": namespace, "uid": release,
+		"annotations": object{"meta.helm.sh/release-namespace": namespace, "meta.helm.sh/release-name": name}}
+}
+
+// upgradeClaim creates or deletes a release's claim as Helm does.
+func (c *Cluster) upgradeClaim(release string, values object) {
+	place := ClaimPath(release)
+	isKept := decode.Inside(c.Objects[place], "metadata", "annotations", "helm.sh/resource-policy") == "keep"
+	switch {
+	case values["claim"] == true && c.Objects[place] == nil:
+		c.Objects[place] = object{"metadata": metadataOf(release)}
+	case values["claim"] != true && decode.Inside(c.Objects[ReleasePath(release)], "hasClaim") == true && !isKept:
+		delete(c.Objects, place)
+	}
+}
+
+// applyAnnotations is a server-side apply of the only manager of the keep policy.
+func (c *Cluster) applyAnnotations(place, manager string, body object) (int, any) {
+	if refusal := c.Machines["cp1"].Answers["refuses_annotations"]; refusal != "" {
+		return 403, object{"message": refusal}
+	}
+	const key = "helm.sh/resource-policy"
+	policy := decode.Inside(body, "metadata", "annotations", key)
+	var entries any
+	if policy != nil {
+		entries = []any{object{"manager": manager, "fieldsV1": object{"f:metadata": object{"f:annotations": object{"f:" + key: object{}}}}}}
+	}
+	metadata := object{"annotations": object{key: policy}, "managedFields": entries}
+	c.Objects[place] = decode.Patch(c.Objects[place], object{"metadata": metadata})
+	return 200, c.Objects[place]
+}
+
 // HelmUpgrade writes a revision of a release.
 func (c *Cluster) HelmUpgrade(release, version string, values object) {
+	c.upgradeClaim(release, values)
 	var packed bytes.Buffer
 	zipped := gzip.NewWriter(&packed)
-	manifest := "{apiVersion: apps/v1, kind: Deployment, metadata: {name: " + path.Base(release) + "}, spec: {replicas: 1}}"
+	manifest := renderChart(path.Base(release), values)
 	Must(c.T, json.NewEncoder(zipped).Encode(object{"version": 1, "info": object{"status": "deployed"}, "config": values,
 		"chart": object{"metadata": object{"version": version}}, "manifest": manifest}))
 	Must(c.T, zipped.Close())
 	twice := base64.StdEncoding.EncodeToString(base64.StdEncoding.AppendEncode(nil, packed.Bytes()))
-	c.Objects[ReleasePath(release)] = object{"data": object{"release": twice}}
+	c.Objects[ReleasePath(release)] = object{"data": object{"release": twice}, "hasClaim": values["claim"] == true}
 }
 
 // Scale sets the replicas of a release's Deployment, whose pods are Ready at once.
 func (c *Cluster) Scale(release, manager string, count int) {
-	namespace, name := path.Dir(release), path.Base(release)
-	c.Objects[DeploymentPath(release)] = decode.Patch(ownedBy(manager, "replicas", count), object{
-		"metadata": object{"name": name, "namespace": namespace, "uid": release,
-			"annotations": object{"meta.helm.sh/release-namespace": namespace, "meta.helm.sh/release-name": name}},
+	c.Objects[DeploymentPath(release)] = decode.Patch(ownedBy(manager, "replicas", count), object{"metadata": metadataOf(release),
 		"status": object{"replicas": count, "updatedReplicas": count, "availableReplicas": count}})
 }
 
@@ -87,15 +137,36 @@ func (c *Cluster) installAddons(m *Machine, job *change.Conf) {
 			continue
 		}
 		release := row[1] + "/" + row[0]
-		values := object{}
-		for _, document := range decode.Objects([]byte(m.Files[row[3]].Text)) {
-			maps.Copy(values, document)
-		}
+		values := parseValues(m.Files[row[3]].Text)
 		c.HelmUpgrade(release, row[4][strings.LastIndex(row[4], ":")+1:], values) // a chart from a URL has no version here
 		if !strings.Contains(kept, "Deployment/"+release+"=") {
 			c.Scale(release, "helm", 1)
 		}
 	}
+}
+
+func parseValues(text string) object {
+	values := object{}
+	for _, document := range decode.Objects([]byte(text)) {
+		maps.Copy(values, document)
+	}
+	return values
+}
+
+// renderCharts answers render_chart with the objects of all charts in its archive.
+func (c *Cluster) renderCharts(archive []byte) change.Observed {
+	var zipped bytes.Buffer
+	writer := gzip.NewWriter(&zipped)
+	_, err := writer.Write(archive)
+	Must(c.T, errors.Join(err, writer.Close()))
+	files := unpack(c.T, zipped.Bytes())
+	conf, err := change.ParseConf(files[plan.ConfFile[1:]])
+	Must(c.T, err)
+	var manifest string
+	for _, row := range conf.Rows("ADDON_NAMES", "ADDON_VALUES") {
+		manifest += renderChart(row[0], parseValues(files[strings.TrimPrefix(row[1], "/")]))
+	}
+	return change.Observed{"manifest": manifest}
 }
 
 func (c *Cluster) applyManifest(text, manager string) {
@@ -111,11 +182,14 @@ func (c *Cluster) answerForAddons(request *http.Request, body object) (int, any)
 	place, query := request.URL.Path, request.URL.Query()
 	release, _, isOfHelm := strings.Cut(strings.TrimPrefix(query.Get("labelSelector"), "name="), ",owner=helm")
 	switch {
+	case place == "/api/v1":
+		return 200, object{"resources": []object{{"name": "persistentvolumeclaims", "kind": "PersistentVolumeClaim", "namespaced": true}}}
 	case place == "/apis/apps/v1":
 		return 200, object{"resources": []object{{"name": "deployments", "kind": "Deployment", "namespaced": true}}}
 	case place == "/apis/apiextensions.k8s.io/v1":
 		return 200, object{"resources": []object{{"name": "customresourcedefinitions", "kind": "CustomResourceDefinition"}}}
-	case place == "/apis/apps/v1/deployments", place == "/apis/apps/v1/statefulsets":
+	case place == "/apis/apps/v1/deployments", place == "/apis/apps/v1/statefulsets", place == "/api/v1/namespaces",
+		place == "/api/v1/persistentvolumeclaims":
 		return 200, object{"items": c.collection(request)}
 	case isOfHelm && c.Objects[place+"/sh.helm.release.v1."+release] == nil:
 		return 200, object{}
@@ -123,6 +197,11 @@ func (c *Cluster) answerForAddons(request *http.Request, body object) (int, any)
 		return 200, object{"items": []any{c.Objects[place+"/sh.helm.release.v1."+release]}}
 	case query.Has("dryRun") && query.Has("fieldManager"):
 		return c.tryApply(decode.Free{V: c.Objects[place]}, query.Get("fieldManager"), body)
+	case request.Method == http.MethodDelete && path.Base(path.Dir(place)) == "persistentvolumeclaims":
+		delete(c.Objects, place)
+		return 200, object{}
+	case query.Get("fieldManager") == "muster-keep":
+		return c.applyAnnotations(place, "muster-keep", body)
 	}
 	return 0, nil
 }
@@ -139,7 +218,8 @@ func (c *Cluster) tryApply(live decode.Free, manager string, body object) (int, 
 		}
 	}
 	for _, entry := range live.Below("metadata", "managedFields").Items() {
-		for field, value := range decode.Inside(live.V, "spec").(object) {
+		spec, _ := decode.Inside(live.V, "spec").(object)
+		for field, value := range spec {
 			if owner := entry.Text("manager"); owner != manager && fmt.Sprint(value) != fmt.Sprint(decode.Inside(body, "spec", field)) {
 				return conflict(owner, ".spec."+field)
 			}
@@ -157,6 +237,11 @@ func (c *Cluster) callForAddons(m *Machine, function string, data []byte) change
 				return change.Observed{"file": f.Text}
 			}
 		}
+	case "render_chart":
+		if failure := m.Answers["render_failure"]; failure != "" {
+			return change.Observed{"failure": failure}
+		}
+		return c.renderCharts(data)
 	case "resume_first_boot":
 		m.Put(templates.SetUp, "done")
 		c.Note(m.name(), function)

@@ -117,7 +117,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 	case "look", "after_change", "read_mounts":
 		return m.Look()
 	case "addon_file", "kept_crds", "first_boot", "pause_first_boot", "resume_first_boot", "report_addon_failure",
-		"clear_addon_failure":
+		"clear_addon_failure", "render_chart":
 		return c.callForAddons(m, function, data)
 	case "leaving":
 		pool := regexp.MustCompile(`(?m)^.* pool$`).FindString(m.Files[change.RecordFile].Text)

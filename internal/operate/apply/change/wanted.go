@@ -76,6 +76,9 @@ func Want(p plan.Machine, in plan.Input) (_ *Wanted, err error) {
 	return w, nil
 }
 
+// ConfText returns the planned node.conf.
+func (w *Wanted) ConfText() []byte { return w.confText }
+
 // addProgram makes the rendezvous a file, however the first boot gets it.
 func (w *Wanted) addProgram(in plan.Input) error {
 	w.program = w.Conf.Text("RENDEZVOUS_PROGRAM")

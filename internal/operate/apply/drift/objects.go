@@ -90,7 +90,6 @@ func (o liveObject) appliedBy(manager string) kubeapi.Object {
 
 // Compare skips the objects that the cluster lacks.
 func (c *Comparer) Compare(ctx context.Context, objects []Object) (found Comparison, err error) {
-	c.resources = map[string][]resource{}
 	for _, o := range objects {
 		if err := c.compare(ctx, o, &found); err != nil && !kubeapi.Is(err, http.StatusNotFound) {
 			return found, err
@@ -108,7 +107,7 @@ func (c *Comparer) compare(ctx context.Context, o Object, found *Comparison) err
 	if err := c.API.GetOnce(ctx, path, &live); err != nil {
 		return ignoreUnavailable(err)
 	}
-	own := []string{c.Manager, "kubeadm", "muster-first-boot", "muster-keep", kubeapi.Manager}
+	own := []string{c.Manager, "kubeadm", "muster-first-boot", keepManager, kubeapi.Manager}
 	isUntouched, err := c.isAsFirstApplied(ctx, o.ID, live)
 	if err != nil {
 		return err
@@ -157,8 +156,7 @@ func (o liveObject) isScaled(own []string) bool {
 		if decode.Inside(entry, "fieldsV1", "f:spec", "f:replicas") == nil {
 			continue
 		}
-		manager, _ := entry["manager"].(string)
-		if entry["subresource"] == "scale" || !slices.Contains(own, manager) {
+		if entry["subresource"] == "scale" || !slices.Contains(own, managerOf(entry)) {
 			return true
 		}
 		hasOwner = true
@@ -190,6 +188,9 @@ func (c *Comparer) pathOf(ctx context.Context, o Object) (string, error) {
 	if o.apiVersion == "v1" {
 		base = "/api/v1"
 	}
+	if c.resources == nil {
+		c.resources = map[string][]resource{}
+	}
 	if c.resources[base] == nil {
 		var list struct{ Resources []resource }
 		if err := c.API.GetOnce(ctx, base, &list); err != nil {
@@ -209,27 +210,45 @@ func (c *Comparer) pathOf(ctx context.Context, o Object) (string, error) {
 	return "", nil
 }
 
-// tryApply returns the conflicts of a dry run, or else its result. The API server looks for conflicts before it validates
-// the object or calls a webhook, so the installation is left to report those errors.
+// tryApply returns the conflicts of a dry run, or else its result.
 func (c *Comparer) tryApply(ctx context.Context, path string, o Object) (edits []Edit, result liveObject, err error) {
 	err = c.API.TryApply(ctx, path, c.Manager, false, o.withSecretData(), &result)
 	var status *kubeapi.Status
 	if !errors.As(err, &status) || status.Code > http.StatusInternalServerError {
 		return nil, result, err
 	}
-	for _, cause := range status.Details.Causes {
-		_, rest, _ := strings.Cut(cause.Message, `conflict with "`)
-		manager, _, _ := strings.Cut(rest, `"`)
-		isFilledIn := strings.HasSuffix(cause.Field, ".caBundle") || manager == "clusterrole-aggregation-controller"
-		isCount := o.hasReplicas() && cause.Field == ".spec.replicas"
-		if cause.Reason == "FieldManagerConflict" && !isFilledIn && !isCount {
-			edits = append(edits, Edit{o.ID, manager, cause.Field})
+	edits = conflictsIn(status, o)
+	if len(edits) == 0 && !followsConflictCheck(status) {
+		if edits, err = c.findConflicts(ctx, path, o); err != nil {
+			return nil, result, err
 		}
 	}
+	edits = slices.DeleteFunc(edits, func(e Edit) bool {
+		isFilledIn := strings.HasSuffix(e.Field, ".caBundle") || e.Manager == "clusterrole-aggregation-controller"
+		return isFilledIn || (o.hasReplicas() && e.Field == ".spec.replicas")
+	})
 	if len(edits) == 0 {
 		return nil, result, nil
 	}
 	return c.withoutDefaults(ctx, path, o, edits)
+}
+
+func conflictsIn(status *kubeapi.Status, o Object) (edits []Edit) {
+	for _, cause := range status.Details.Causes {
+		_, rest, _ := strings.Cut(cause.Message, `conflict with "`)
+		manager, _, _ := strings.Cut(rest, `"`)
+		if cause.Reason == "FieldManagerConflict" {
+			edits = append(edits, Edit{o.ID, manager, cause.Field})
+		}
+	}
+	return edits
+}
+
+// followsConflictCheck reports whether a refusal proves that there are no conflicts. The API server looks for them before
+// it validates the object or calls a webhook. The installation is left to report those errors.
+func followsConflictCheck(status *kubeapi.Status) bool {
+	return status.Code == http.StatusUnprocessableEntity || strings.HasPrefix(status.Message, `admission webhook "`) ||
+		strings.HasPrefix(status.Message, "Internal error occurred: failed calling webhook")
 }
 
 // withoutDefaults drops the conflicts that a forced apply would not change. The API server reports one if it has only added

@@ -9,9 +9,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
+	"path"
 	"slices"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/operate/kubeapi"
 )
 
@@ -62,6 +64,31 @@ func ReadRelease(ctx context.Context, api *kubeapi.Client, namespace, name strin
 	}
 	return all[:1], nil
 }
+
+// Release has the objects of a Helm release.
+type Release struct {
+	// Deployed has the objects of the deployed revision, and attempted those of a later one that has failed.
+	Deployed, attempted []Object
+	// Holders are the release's objects that hold data, including those that have left the chart.
+	Holders []Holder
+}
+
+// NewRelease takes NAMESPACE/NAME, and the results of ReadRelease and FindHolders.
+func NewRelease(name string, revisions []Revision, allHolders []Holder) (r Release) {
+	for _, revision := range revisions {
+		objects := Parse([]byte(revision.Manifest), path.Dir(name))
+		if revision.IsDeployed() {
+			r.Deployed = objects
+		} else {
+			r.attempted = objects
+		}
+	}
+	r.Holders = pick.Where(allHolders, func(h Holder) bool { return h.WasCreatedBy(name) || r.Declares(h) })
+	return r
+}
+
+// Declares reports whether the deployed revision, or a failed one after it, has the object.
+func (r Release) Declares(h Holder) bool { return h.IsIn(r.Deployed) || h.IsIn(r.attempted) }
 
 func decodeRevision(data []byte) (r Revision, err error) {
 	unpacked, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(data)))

@@ -1,0 +1,140 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"path"
+	"slices"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/apply/drift"
+)
+
+// Helm deletes the objects that have left a chart. gen protects those that hold data during each upgrade, whatever the
+// plan has predicted, and afterwards deletes only the ones that -overwrite names.
+
+// deletion is an object that gen deletes once it is no longer in its chart.
+type deletion struct {
+	from addon
+	drift.Holder
+}
+
+func (r *request) mayDelete(h drift.Holder) bool { return slices.Contains(r.Overwrite, h.Ref()) }
+
+// planLeftovers lists the holders that have left a chart in an earlier run.
+func (p *clusterPlanner) planLeftovers(a addon, found inspection) {
+	if found.drift != "" || len(found.Deployed) == 0 {
+		return
+	}
+	for _, h := range found.Holders {
+		if !found.Declares(h) {
+			p.planLeftover(a, h)
+		}
+	}
+}
+
+func (p *clusterPlanner) planLeftover(a addon, h drift.Holder) {
+	if p.mayDelete(h) || !h.IsKeptOnPurpose() {
+		p.planDeparture(a, h, "has left the add-on "+a.name)
+	}
+}
+
+// planDepartures lists the holders that the spec's chart lacks.
+func (p *clusterPlanner) planDepartures(a addon, found inspection) {
+	for _, h := range found.Holders {
+		switch {
+		case found.forecast.keeps(h):
+			if p.mayDelete(h) {
+				p.plan.Warnings.Addf("", "-overwrite does not delete %s, because the add-on %s still has it", h.Ref(), a.name)
+			}
+		case found.forecast.failure != nil:
+			p.plan.Warnings.Addf("", "gen cannot predict which objects leave the add-on %s: %v", a.name, found.forecast.failure)
+			p.planDeparture(a, h, "may leave the add-on "+a.name)
+		case found.Declares(h):
+			p.planDeparture(a, h, "leaves the add-on "+a.name)
+		default:
+			p.planLeftover(a, h)
+		}
+	}
+}
+
+func (p *clusterPlanner) planDeparture(a addon, h drift.Holder, event string) {
+	if !p.mayDelete(h) {
+		p.plan.Warnings.Addf("", "%s %s, and is kept\nto delete it with its data, add: -overwrite %[1]s", h.Ref(), event)
+		return
+	}
+	p.deletions = append(p.deletions, deletion{a, h})
+	p.plan.Changes.Addf("", "delete %s with its data: it %s", h.Ref(), event)
+}
+
+// protectData does not fail for an object that stays in its chart, so that a broken webhook cannot block its own fix.
+func (c *addonChanger) protectData(ctx context.Context) error {
+	releases, err := c.readReleases(ctx, c.addons)
+	if err != nil {
+		return fmt.Errorf("no add-on was installed, because gen cannot find the objects that hold data: %w", err)
+	}
+	for _, a := range c.addons {
+		for _, h := range releases[a.name].Holders {
+			if err := h.Protect(ctx, c.API); err != nil && !c.mayDelete(h) && !c.inspections[a.digest].forecast.keeps(h) {
+				return fmt.Errorf("no add-on was installed, because %s cannot be protected from deletion: %w\n"+
+					"  to continue although Helm may delete it with its data, add: -overwrite %[1]s", h.Ref(), err)
+			}
+		}
+	}
+	return nil
+}
+
+// unprotectData makes an upgraded release equal to a new one. Helm no longer knows the objects that have left the chart.
+func (c *addonChanger) unprotectData(ctx context.Context, releases map[string]drift.Release) {
+	for _, a := range c.addons {
+		r := releases[a.name]
+		for _, h := range r.Holders {
+			if !h.IsIn(r.Deployed) && !c.mayDelete(h) && !h.IsKeptOnPurpose() {
+				c.Say("  warning: %s has left the add-on %s, and was kept", h.Ref(), a.name)
+			}
+			if err := h.Unprotect(ctx, c.API, r.Deployed); err != nil {
+				c.Say("  warning: %s still has the annotation helm.sh/resource-policy: %v", h.Ref(), err)
+			}
+		}
+	}
+}
+
+// deleteLeftovers reads each release again, because only the deployed revision proves that an object has left the chart.
+func (c *addonChanger) deleteLeftovers(ctx context.Context) error {
+	for _, d := range c.deletions {
+		revisions, err := drift.ReadRelease(ctx, c.API, d.from.namespace, path.Base(d.from.name))
+		if err != nil {
+			return err
+		}
+		if r := drift.NewRelease(d.from.name, revisions, nil); len(revisions) == 0 || r.Declares(d.Holder) {
+			c.Say("  warning: %s was not deleted, because it has not left the add-on %s", d.Ref(), d.from.name)
+			continue
+		}
+		if err := d.Delete(ctx, c.API); err != nil {
+			return fmt.Errorf("cannot delete %s: %w", d.Ref(), err)
+		}
+		c.Say("  deleted %s", d.Ref())
+	}
+	return nil
+}
+
+// readReleases returns the releases of the charts among the add-ons, by name.
+func (c *addonChanger) readReleases(ctx context.Context, addons []addon) (map[string]drift.Release, error) {
+	charts := pick.Where(addons, func(a addon) bool { return a.isChart })
+	if len(charts) == 0 {
+		return nil, nil
+	}
+	holders, err := drift.FindHolders(ctx, c.API)
+	if err != nil {
+		return nil, err
+	}
+	releases := map[string]drift.Release{}
+	for _, a := range charts {
+		revisions, err := drift.ReadRelease(ctx, c.API, a.namespace, path.Base(a.name))
+		if err != nil {
+			return nil, err
+		}
+		releases[a.name] = drift.NewRelease(a.name, revisions, holders)
+	}
+	return releases, nil
+}

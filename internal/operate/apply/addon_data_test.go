@@ -1,0 +1,94 @@
+package apply
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"muster/internal/decode"
+	"muster/internal/operate/session"
+	"muster/test/support/fake"
+)
+
+const shopClaim = "PersistentVolumeClaim/default/shop"
+
+func shopWith(values string) string {
+	return fmt.Sprintf(`{charts: [{name: shop, chart: "oci://example.com/shop", version: 1.0.0, values: {%s}}],
+		kubernetes: {digests: {"oci://example.com/shop:1.0.0": %s}}}`, values, strings.Repeat("a", 64))
+}
+
+var withClaim, withoutClaim = shopWith("claim: true"), shopWith("claim: false")
+
+func (c *fakeCluster) wantsClaim(exists bool) {
+	c.T.Helper()
+	if claim := c.Objects[fake.ClaimPath(shop)]; (claim != nil) != exists {
+		c.T.Fatalf("the claim is %v", claim)
+	}
+}
+
+func TestClaimThatLeavesItsChartIsKept(t *testing.T) {
+	for name, config := range map[string]Config{"upgrade": {}, "overwrite": overwrite(shop)} {
+		t.Run(name, func(t *testing.T) {
+			c := start(t, withClaim)
+			says(t, c.to(config, shopWith("claim: true, edition: 2")), "!"+shopClaim, succeeds)
+			says(t, c.to(config, withoutClaim), "warning: "+shopClaim+" leaves the add-on default/shop, and is kept", succeeds)
+			c.wantsClaim(true)
+			says(t, fmt.Sprint(c.Objects[fake.ClaimPath(shop)]), "!resource-policy")
+			says(t, c.to(Config{}, withoutClaim), shopClaim+" has left", "nothing to change\n")
+			says(t, c.to(Config{}, withClaim), "!"+shopClaim, succeeds)
+			c.wantsClaim(true)
+		})
+	}
+}
+
+func TestClaimIsDeletedOnlyByName(t *testing.T) {
+	c := start(t, withClaim)
+	says(t, c.to(overwrite(shopClaim), shopWith("claim: true, edition: 2")), "does not delete "+shopClaim, succeeds)
+	c.wantsClaim(true)
+	c.Machines["cp1"].FailsAt = "addons"
+	says(t, c.to(overwrite(shopClaim), withoutClaim), "delete "+shopClaim+" with its data", "!"+succeeds)
+	c.wantsClaim(true)
+	c.Machines["cp1"].FailsAt = ""
+	says(t, c.to(overwrite(shopClaim), withoutClaim), succeeds)
+	c.wantsClaim(false)
+
+	says(t, c.to(Config{}, withClaim), succeeds)
+	says(t, c.to(Config{}, withoutClaim), succeeds)
+	says(t, c.to(overwrite(shopClaim), withoutClaim), "delete "+shopClaim, "!install", succeeds)
+	c.wantsClaim(false)
+}
+
+func TestClaimIsKeptWithoutAForecast(t *testing.T) {
+	c := start(t, withClaim)
+	c.Machines["cp1"].Answers["render_failure"] = "no source has given the chart"
+	says(t, c.to(overwrite(shopClaim), shopWith("claim: true, edition: 2")), succeeds)
+	c.wantsClaim(true)
+	says(t, c.to(Config{}, withoutClaim), "cannot predict .*no source", shopClaim+" may leave", succeeds)
+	c.wantsClaim(true)
+
+	keeps := object{"metadata": object{"annotations": object{"helm.sh/resource-policy": "keep"}}}
+	c.Objects[fake.ClaimPath(shop)] = decode.Patch(c.Objects[fake.ClaimPath(shop)], keeps)
+	says(t, c.to(Config{}, withoutClaim), "!"+shopClaim)
+}
+
+func TestClaimThatCannotBeProtectedStopsItsRemoval(t *testing.T) {
+	c := start(t, withClaim)
+	c.Machines["cp1"].Answers["refuses_annotations"] = "a webhook denies it"
+	says(t, c.to(Config{}, shopWith("claim: true, edition: 2")), succeeds)
+	says(t, c.to(Config{}, withoutClaim), "cannot be protected", "!"+succeeds)
+	says(t, c.Events, "!addons")
+	c.wantsClaim(true)
+}
+
+func TestLeftoverOfAFailedUpgradeIsNotAwaited(t *testing.T) {
+	c := start(t, withoutClaim)
+	c.Objects[fake.DeploymentPath("default/extra")] = decode.Patch(c.Objects[fake.DeploymentPath(shop)],
+		object{"metadata": object{"name": "extra", "uid": "extra"}, "status": object{"availableReplicas": 0}})
+	var progress strings.Builder
+	says(t, c.to(Config{Common: session.Config{Progress: &progress}}, withClaim), succeeds)
+	says(t, progress.String(), "kubectl delete deployment extra -n default")
+
+	ofOperator := object{"metadata": object{"ownerReferences": []any{object{"kind": "Prometheus"}}}}
+	c.Objects[fake.DeploymentPath("default/extra")] = decode.Patch(c.Objects[fake.DeploymentPath("default/extra")], ofOperator)
+	says(t, c.to(Config{}, withoutClaim), "Deployment default/extra are not Ready")
+}

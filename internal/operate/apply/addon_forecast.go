@@ -1,0 +1,74 @@
+package apply
+
+import (
+	"archive/tar"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"muster/internal/base/terminal"
+	"muster/internal/generate/redact"
+	"muster/internal/operate/apply/drift"
+	"muster/internal/plan"
+	"muster/templates"
+)
+
+// chartForecast has the objects that the spec's chart will have, or the reason why they are unknown.
+type chartForecast struct {
+	objects []drift.Object
+	failure error
+}
+
+func (f chartForecast) keeps(h drift.Holder) bool { return h.IsIn(f.objects) }
+
+// forecastChart lets the founder's Helm render the spec's chart in a temporary directory.
+func (in *addonInspector) forecastChart(ctx context.Context, a addon) chartForecast {
+	files, err := in.packChart(a)
+	if err != nil {
+		return chartForecast{failure: err}
+	}
+	limit := in.Stretched(2 * time.Minute)
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	call := fmt.Sprintf("%s\nrender_chart %s %d", templates.RenderChart(), a.item, len(files))
+	seen, err := in.Call(ctx, in.founder().Node, limit, call, files)
+	if err != nil {
+		return chartForecast{failure: err}
+	}
+	manifest, isRendered := seen["manifest"]
+	if !isRendered {
+		return chartForecast{failure: errors.New(terminal.Masked(redact.Text(seen.Word("failure"))))}
+	}
+	return chartForecast{objects: drift.Parse([]byte(manifest), a.namespace)}
+}
+
+// packChart returns a tar archive with the spec's node.conf, values and registry settings, and the chart if gen has it.
+func (s *survey) packChart(a addon) ([]byte, error) {
+	founder := s.founder()
+	files := map[string][]byte{plan.ConfFile: founder.ConfText()}
+	addonFiles := slices.Concat(founder.Conf.List("ADDON_FILES"), founder.Conf.List("MANIFESTS"))
+	for file, f := range founder.Files {
+		if strings.HasPrefix(file, addonFolder) && !slices.Contains(addonFiles, file) {
+			files[file] = f.Contents
+		}
+	}
+	if chart, known := s.addonFiles[a.fileDigest]; known {
+		files[a.file] = chart
+	}
+	var packed bytes.Buffer
+	writer := tar.NewWriter(&packed)
+	for file, contents := range files {
+		if err := writer.WriteHeader(&tar.Header{Name: file[1:], Mode: 0o600, Size: int64(len(contents))}); err != nil {
+			return nil, err
+		}
+		if _, err := writer.Write(contents); err != nil {
+			return nil, err
+		}
+	}
+	err := writer.Close()
+	return packed.Bytes(), err
+}
