@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -27,8 +28,8 @@ after gen apply.
 It refuses to run while the old cluster answers. It refuses a backup that is damaged, of another cluster or minor version,
 or signed by a control plane that is neither in the spec nor named by -signer. If it is interrupted, run it again.
 
-A backup from before a rotation needs -old-secrets. After a theft, add -new-cas: all existing Kubernetes certificates and
-service account tokens stop working, and you have to reinstall every worker.
+A backup from before a rotation needs -old-secrets, and its kubeconfigs are revoked. After a theft, add -new-cas: all
+existing Kubernetes certificates and service account tokens stop working, and you have to reinstall every worker.
 
 It restores the real cluster. gen up -restore FILE rehearses it with virtual machines.
 
@@ -57,10 +58,14 @@ anything else.`,
 				return err
 			}
 			defer b.Close()
+			if owner.Bundle().Created().After(r.Bundle().Created()) {
+				return wrongUsage("%s is older than -old-secrets, so the restore would return to a retired file: restore with the "+
+					"current file, or create new secrets:\n  %s", o.secretsFile(), o.command("secrets", "-next", "new.secrets"))
+			}
 			if owner != r || newCAs {
 				return o.restoreCopy(c.Context(), r, owner, b, newCAs)
 			}
-			return o.restoreFrom(c.Context(), r, b, b)
+			return o.restoreFrom(c.Context(), r, r, b, b)
 		},
 	}
 	o.clusterFlags(c)
@@ -72,17 +77,21 @@ anything else.`,
 	return c
 }
 
-// restoreFrom sends b, and reports the backup that the user has named.
-func (o *options) restoreFrom(ctx context.Context, r *operate.Cluster, b, named operate.Backup) error {
+// restoreFrom sends b, and reports the backup that the user has named. owner has the secrets of that backup.
+func (o *options) restoreFrom(ctx context.Context, r, owner *operate.Cluster, b, named operate.Backup) error {
 	begun, err := o.project().Mark()
 	if err != nil {
 		return err
 	}
 	waiting := o.waiting()
-	left, err := r.Restore(ctx, operate.Restoring{Waiting: waiting, Backup: b, Begun: begun, Write: o.writeRestore,
-		Boot: o.askForBoot, Say: func(line string) { waiting.Watch.Say(o.stderr, "gen: "+line) }})
-	if err != nil {
-		return err
+	with := operate.Restoring{Waiting: waiting, Backup: b, Begun: begun, Write: o.writeRestore,
+		Boot: o.askForBoot, Say: func(line string) { waiting.Watch.Say(o.stderr, "gen: "+line) }}
+	if owner != r {
+		with.RevokeOld = func(ctx context.Context) error { return o.revokeRestored(ctx, r, owner) }
+	}
+	left, failure := r.Restore(ctx, with)
+	if left == nil {
+		return failure
 	}
 	if !b.ReplacesCAs() { // with new CAs every worker is cut off, and left already covers that
 		for _, line := range r.NotWorking(ctx) {
@@ -93,7 +102,8 @@ func (o *options) restoreFrom(ctx context.Context, r *operate.Cluster, b, named 
 	for _, line := range left {
 		fmt.Fprintf(o.stderr, "  - %s\n", line)
 	}
-	return o.printResult(object{"cluster": r.Metadata.Name.V, "out": o.out, "backup": backupResult(named), "todo": orEmpty(left)})
+	result := object{"cluster": r.Metadata.Name.V, "out": o.out, "backup": backupResult(named), "todo": orEmpty(left)}
+	return errors.Join(failure, o.printResult(result))
 }
 
 func (o *options) askForBoot(result *generate.Result) {

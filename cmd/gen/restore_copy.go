@@ -3,12 +3,17 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/operate"
+	"muster/internal/operate/apply"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
 )
 
 func oldSecretsFlag(c *cobra.Command, file *string) {
@@ -27,10 +32,28 @@ func (o *options) restoreCopy(ctx context.Context, r, owner *operate.Cluster, b 
 	if err != nil {
 		return err
 	}
-	failure := errors.Join(o.restoreFrom(ctx, r, copied, b), copied.Close())
+	failure := errors.Join(o.restoreFrom(ctx, r, owner, copied, b), copied.Close())
 	if mark, err := o.project().Mark(); err != nil || mark.SHA256 == copied.Digest() {
 		o.say("keep " + copied.Path + " until the restore has finished")
 		return failure
 	}
 	return errors.Join(failure, os.Remove(copied.Path))
+}
+
+// revokeRestored repeats the revocation of a rotation in a cluster that was restored from a backup of old.
+func (o *options) revokeRestored(ctx context.Context, r, old *operate.Cluster) error {
+	const patience = 15 * time.Second // the control planes are Ready
+	user := session.NewUser()
+	login := func(ctx context.Context) (kubeapi.Access, error) { return r.Login(ctx, user, time.Minute, func(error) {}) }
+	api, err := kubeapi.New(ctx, login, patience, time.Second)
+	if err != nil {
+		return err
+	}
+	restored := apply.Restored{API: api, User: user, Fingerprint: r.Bundle().Fingerprint(), CA: r.CA(), OldCA: old.CA(),
+		OldSalt: old.Salt(), Say: func(format string, args ...any) { o.say(fmt.Sprintf(format, args...)) }}
+	failure := restored.FinishRotation(ctx)
+	if err := r.RevokeAccess(context.WithoutCancel(ctx), user); err != nil {
+		o.say(fmt.Sprintf("warning: the next gen apply deletes this run's ClusterRoleBinding: %v", err))
+	}
+	return failure
 }

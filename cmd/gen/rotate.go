@@ -117,7 +117,8 @@ func (o *options) rotate(ctx context.Context, both operate.Rotation, a applying)
 	config.Common.Login = func(ctx context.Context) (kubeapi.Access, error) { return o.loginToRotate(ctx, both, a) }
 	rotation := apply.Rotation{Verifier: both}
 	if both.Old != nil {
-		config.Salt = both.Old.Salt()
+		rotation.OldSalt = both.Old.Salt()
+		rotation.OldIsEarlier = both.Old.Bundle().Created().Before(both.New.Bundle().Created())
 		rotation.OldCA = both.Old.CA()
 	}
 	plan, err := apply.Rotate(ctx, config, rotation)

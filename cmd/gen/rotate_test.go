@@ -4,6 +4,7 @@ package main
 
 import (
 	"crypto/hmac"
+	"crypto/rand"
 	"crypto/sha256"
 	"io"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"muster/internal/operate"
 	"muster/internal/provision/vm/local"
@@ -79,7 +81,9 @@ func TestRotationIsVerified(t *testing.T) {
 	if (operate.Rotation{New: next, Old: next}).CheckRotated(t.Context(), "cp1") == nil {
 		t.Error("a credential that is accepted counts as rejected")
 	}
-	d.gen(3, "other secrets than old.*rotated", "kubeconfig", "-secrets", "old")
+	for _, command := range []string{"kubeconfig", "status", "backup file", "revoke cp1", "reopen cp1"} {
+		d.gen(3, "other secrets than old.*retired, so get the current", append(strings.Fields(command), "-secrets", "old")...)
+	}
 	if !hmac.Equal(hmac.New(sha256.New, old.Salt()).Sum(nil), hmac.New(sha256.New, old.BackupKey().Reveal()).Sum(nil)) {
 		t.Error("the salt does not give the digests of earlier releases")
 	}
@@ -108,6 +112,20 @@ func TestRestoreWithOldSecrets(t *testing.T) {
 	if d.read(blank.Path("pki/ca.key")) != oldKey {
 		t.Error("the restore has replaced the CA")
 	}
+	if testing.Short() {
+		return
+	}
+	d.join() // its API server is not at the spec's port
+	d.gen(3, "(?s)is restored.*kubeconfigs and join tokens may still work", "restore", "file", "-old-secrets", "old")
+}
+
+func TestRestoreDoesNotReturnToRetiredSecrets(t *testing.T) {
+	d := newDesk(t)
+	d.gen(0, "", "backup", "file")
+	earlier, err := secrets.New(rand.Reader, d.load("cluster.secrets").Created().Add(-time.Hour))
+	d.must(err)
+	d.must(earlier.Create("retired"))
+	d.gen(2, "return to a retired file", "restore", "file", "-secrets", "retired", "-old-secrets", "cluster.secrets")
 }
 
 func TestRestoreWithNewCAs(t *testing.T) {

@@ -199,7 +199,8 @@ func (c *Cluster) OpenBackup(path, signer string) (Backup, error) {
 			"with any time. If that never leaked, add -signer %[1]s. The file claims to be %s", b.Node, b)
 	case errors.Is(err, backup.ErrOtherKey):
 		err = fmt.Errorf("%w; the key comes from %s and metadata.name, so both have to be those of the backup's cluster. "+
-			"For a backup from before a rotation, add -old-secrets FILE", err, c.options.Secrets)
+			"For a backup from before a rotation, add -old-secrets FILE. For one from after a rotation, that file is "+
+			"retired: get the current one", err, c.options.Secrets)
 	case errors.Is(err, backup.ErrDamaged):
 		err = fmt.Errorf("%w: copy it again in binary mode, or use another backup", err)
 	case errors.Is(err, backup.ErrDatabase):

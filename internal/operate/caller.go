@@ -1,12 +1,14 @@
 package operate
 
 import (
+	"context"
 	"crypto/x509"
 	"errors"
 	"net/url"
 
 	"muster/internal/operate/kubeapi"
 	"muster/internal/rendezvous"
+	"muster/internal/secrets/credential"
 )
 
 // UserAgent identifies the person in the logs of the rendezvous and the API server. The API server takes the part
@@ -23,12 +25,30 @@ func (c *Cluster) withCredentialAdvice(who string, err error) error {
 		return rendezvous.Errorf(refusal.Code, "the rendezvous on %s is too old for a read-only credential: update it by running "+
 			"gen apply with the cluster's secrets file", who)
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		rotation := ". To start a rotation, gen apply needs -old-secrets FILE"
-		if c.IsReadOnly() {
-			rotation = ""
-		}
-		return rendezvous.Caused(refusal.Code, err, "%s uses other secrets than %s: it belongs to another cluster, or the "+
-			"secrets were rotated%s", who, c.options.Secrets, rotation)
+		advice := c.adviceForOtherSecrets(err)
+		return rendezvous.Caused(refusal.Code, err, "%s uses other secrets than %s: %s", who, c.options.Secrets, advice)
 	}
 	return err
+}
+
+// adviceForOtherSecrets explains a certificate of an unknown CA. It cannot be verified, so it only selects the advice.
+func (c *Cluster) adviceForOtherSecrets(err error) string {
+	unknown, _ := errors.AsType[x509.UnknownAuthorityError](err)
+	if _, err := credential.FromCertificate(unknown.Cert, c.Metadata.Name.V); err != nil {
+		return "it belongs to another cluster"
+	}
+	const retired = "if the secrets were rotated, that file is retired, so "
+	switch {
+	case c.IsReadOnly():
+		return retired + "create a new one with gen secrets -reader FILE"
+	case c.bundle.Origin() != c.bundle.Fingerprint():
+		return retired + "get the current secrets file and spec. If you have just created it, rotate with gen apply -old-secrets FILE"
+	}
+	return retired + "get the current secrets file and spec. Otherwise it belongs to another cluster of the same name"
+}
+
+// readStore reads the store through any control plane.
+func (c *Cluster) readStore(ctx context.Context) (rendezvous.StatusReport, error) {
+	report, err := c.any.Status(ctx)
+	return report, c.withCredentialAdvice("a control plane", err)
 }

@@ -2,6 +2,7 @@ package operate
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
@@ -13,7 +14,10 @@ import (
 
 // Removal returns the rendezvous' part in the removal of a node. revoked has the folders of all that are revoked so far.
 func (c *Cluster) Removal(ctx context.Context, name string) (removal remove.Removal, revoked []string, err error) {
-	report, err := c.any.Status(ctx)
+	report, err := c.readStore(ctx)
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		return removal, nil, err
+	}
 	if err != nil {
 		return removal, nil, fmt.Errorf("%w; a node can be removed only while the rendezvous' store has its quorum", err)
 	}

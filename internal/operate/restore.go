@@ -35,6 +35,8 @@ type Restoring struct {
 	Write func(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error) (*generate.Result, error)
 	// Boot is called when the control planes can be booted with what was written.
 	Boot func(*generate.Result)
+	// RevokeOld revokes the credentials of a backup that has earlier secrets. It is nil for any other backup.
+	RevokeOld func(context.Context) error
 	// Say shows a line to people.
 	Say func(line string)
 }
@@ -50,7 +52,8 @@ type restoration struct {
 }
 
 // Restore brings the cluster back on blank control planes, and returns what people have still to do. It refuses while the
-// old cluster answers. If it is interrupted, it can be called again.
+// old cluster answers. If it is interrupted, it can be called again. If only the revocation fails, it returns both
+// the list and the error.
 func (c *Cluster) Restore(ctx context.Context, with Restoring) (leftToDo []string, err error) {
 	r, err := c.newRestoration(with)
 	if err != nil {
@@ -69,10 +72,35 @@ func (c *Cluster) Restore(ctx context.Context, with Restoring) (leftToDo []strin
 	if err != nil {
 		return nil, fmt.Errorf("%w\nThe restore is not finished. Run the same command to resume it", err)
 	}
-	if _, err := r.Write(ctx, nil, nil); err != nil {
-		return nil, err
+	failure := r.revokeOldAccess(ctx)
+	if failure != nil && ctx.Err() != nil {
+		return nil, fmt.Errorf("%w\nThe restore is not finished. Run the same command to resume it", context.Cause(ctx))
 	}
-	return r.leftToDo(view), nil
+	if _, err := r.Write(ctx, nil, nil); err != nil {
+		return nil, errors.Join(err, failure)
+	}
+	return r.leftToDo(view), failure
+}
+
+func (r *restoration) revokeOldAccess(ctx context.Context) error {
+	if r.RevokeOld == nil {
+		return nil
+	}
+	err := r.RevokeOld(ctx)
+	if err == nil {
+		return nil
+	}
+	if r.Backup.ReplacesCAs() && ctx.Err() == nil { // the new CAs have invalidated the kubeconfigs
+		r.Say(fmt.Sprintf("warning: the backup's join tokens may still work, and its secrets are not recorded as retired: %v", err))
+		return nil
+	}
+	fix := "run this, with -server HOST:PORT if the API has another address:\n  " +
+		r.options.Command("apply", "-old-secrets", r.original().owner.options.Secrets)
+	if version, _ := kube.Parse(r.Spec.Kubernetes.Version.V); !version.Applies() { // the rules refuse other texts
+		fix = "run this on a control plane, and see kubeadm token list:\n  kubectl --kubeconfig /etc/kubernetes/admin.conf " +
+			"delete clusterrolebindings -l app.kubernetes.io/managed-by=muster"
+	}
+	return fmt.Errorf("the backup's kubeconfigs and join tokens may still work: %w\nTo revoke them, %s", err, fix)
 }
 
 // newRestoration checks the spec against the backup, and chooses the mark.
@@ -319,8 +347,7 @@ func (r *restoration) addedSince(view status.View) (names []string) {
 // afterSameCAs lists what the user has to do about the workers and kubeconfigs that a restored cluster still accepts.
 func (r *restoration) afterSameCAs(view status.View, replaceCommand string) (lines []string) {
 	if r.original().owner != r.Cluster {
-		lines = append(lines, "the backup's kubeconfigs work again; to revoke them: "+
-			"kubectl delete clusterrolebindings -l app.kubernetes.io/managed-by=muster")
+		lines = append(lines, "issue new kubeconfigs for everybody who stays: "+r.options.Command("kubeconfig"))
 	}
 	for _, name := range r.addedSince(view) {
 		lines = append(lines, name+" is not in the backup; if it has joined since, reboot it")

@@ -57,7 +57,7 @@ func revokedIn(report rendezvous.StatusReport) (folders []string) {
 }
 
 func (c *Cluster) find(ctx context.Context, name string) (Subject, rendezvous.StatusReport, error) {
-	report, err := c.any.Status(ctx)
+	report, err := c.readStore(ctx)
 	if err != nil {
 		return Subject{}, report, err
 	}

@@ -66,7 +66,8 @@ func (p *Project) sameCluster(result *generate.Result) (outdir.Manifest, error) 
 	}
 	if ca := authorityIn(manifest); ca != "" && ca != fmt.Sprintf("%x", sha256.Sum256(authority.Certificate())) {
 		return manifest, fmt.Errorf("%s holds the boot configs of another cluster, rendered with other secrets than %s: choose this "+
-			"cluster's own -out; if it is this one, pass its secrets file with -secrets. After a rotation, delete %[1]s",
+			"cluster's own -out; if it is this one, pass its secrets file with -secrets. After a rotation, check that your secrets "+
+			"file is not the retired one, and delete %[1]s",
 			p.Out, p.SecretsFile())
 	}
 	return manifest, nil

@@ -172,7 +172,8 @@ func (p *Project) match(cluster *spec.Cluster) error {
 		return nil
 	}
 	have := p.loaded.bundle.Fingerprint()
-	advice := fmt.Sprintf("Name this cluster's own with -secrets or %s; only for a new cluster remove that line", SecretsVariable)
+	advice := fmt.Sprintf("Name this cluster's own with -secrets or %s; only for a new cluster remove that line.\n"+
+		"If the secrets were rotated, this file is retired or the spec is outdated: get the current secrets file and spec", SecretsVariable)
 	if usual := p.usualSecrets(); fingerprintOf(usual) == want.V { // a run without -secrets may have made them, and filled the line in
 		advice = fmt.Sprintf("That is the fingerprint of %s: use that file. Only if it was created by mistake, and the machines booted "+
 			"with %s, put %s in that line, and move %[1]s and its boot configs away", usual, p.SecretsName(), have)

@@ -337,6 +337,9 @@ ask() {
     000) text="$server does not answer ($(sed 's/^curl: //; s/ after .* ms//' "$new.err"))" knows=1 ;;
     503) if grep -q '"code":"waiting"' "$new"; then knows=3; fi ;;
     esac
+    if grep -qsiE '\(60\).*(issuer|signature)' "$new.err"; then
+      text="$server has other secrets: after a rotation, use a new boot config and a blank disk" knows=2
+    fi
     # shellcheck disable=SC2034 # the caller shows it
     if ((knows >= known)); then message=$text known=$knows; fi
     rm -f "$new" "$new.err"

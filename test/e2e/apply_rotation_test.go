@@ -27,7 +27,9 @@ helm: {url: "https://`+mirror+`/helm.tar.gz", sha256: "`+digest(t, applyBuild+"/
 	a.up("cp1")
 	a.part("Released", a.rotatesReleased)
 	a.part("Lost", a.rotatesLostSecrets)
-	a.part("OldBackup", func() { a.says(a.restoresOldBackup(), "cp1") })
+	a.part("Retired", a.refusesRetiredSecrets)
+	a.part("OpenWatch", a.endsOpenWatch)
+	a.part("OldBackup", a.revokesAfterRestore)
 	a.part("NewCAs", a.restoresWithNewCAs)
 	a.part("EncryptionKey", a.rotatesEncryptionKey)
 	a.part("DNS", a.changesDNSAndGateway)
@@ -95,6 +97,7 @@ func (a *managed) endRotation() {
 	a.command(0, "render")
 	a.says(a.kubectlWith(a.onComputer("bob.kubeconfig"), "get", "nodes"), "Forbidden")
 	a.says(a.command(3, a.withSpec("old.yaml", "kubeconfig", "denied.kubeconfig")...), "secrets were rotated")
+	a.says(a.command(3, a.withSpec("old.yaml", "remove", "-dry-run", "cp1")...), "that file is retired")
 	a.says(a.command(3, a.withSpec("old.yaml", "status", "-check", "-secrets", "monitor.secrets")...), "secrets were rotated")
 	for _, plane := range a.planes() {
 		a.says(a.callWithBootConfigs("out", plane), "^(200 )+$")
@@ -154,6 +157,47 @@ func (a *managed) rotatesLostSecrets() {
 	a.endRotation()
 	a.lacks(a.root("cp1", "systemctl is-active muster-backup.timer; kubeadm token list"), token)
 	a.installsNoAddon()
+}
+
+// refusesRetiredSecrets uses a checkout from before the last rotation with a valid kubeconfig, and a boot config from then.
+func (a *managed) refusesRetiredSecrets() {
+	a.command(0, "kubeconfig", "-user", "carol", "carol.kubeconfig")
+	for _, flags := range [][]string{{"-dry-run"}, {"-yes", "-old-secrets", "lost"}, {"-yes", "-old-secrets", "cluster.secrets"}} {
+		args := append([]string{"apply", "-kubeconfig", "carol.kubeconfig"}, flags...)
+		a.says(a.command(3, a.withSpec("old.yaml", args...)...), "this secrets file is retired")
+	}
+	run(a.t, "cp", a.onComputer("old-out/pools/burst/files/etc/muster/rendezvous/ca.crt"), a.machine("cp1").path("root/old-ca.crt"))
+	lib, err := os.ReadFile("../../templates/scripts/lib.sh")
+	must(a.t, err)
+	oldSeed := strings.ReplaceAll(string(lib), "/etc/muster/rendezvous/ca.crt", "/root/old-ca.crt") +
+		"GRANT=/dev/null RENDEZVOUS=(" + nodeAddress("cp1") + `:7443); ask progress {} /root/answer || echo "$message"`
+	must(a.t, os.WriteFile(a.machine("cp1").path("root/old-seed.sh"), []byte(oldSeed), 0o600))
+	a.says(a.root("cp1", "bash /root/old-seed.sh"), "has other secrets: after a rotation")
+}
+
+// endsOpenWatch runs the command that the plan of a rotation prints.
+func (a *managed) endsOpenWatch() {
+	a.root("cp1", "systemd-run --unit watch kubectl --kubeconfig /etc/kubernetes/admin.conf get --raw '/api/v1/nodes?watch=true'")
+	a.wait(soon, "the watch is open", func() string {
+		return unless(strings.Contains(a.root("cp1", "journalctl -u watch"), "ADDED"), "it has no event")
+	})
+	a.root("cp1", "crictl stop $(crictl ps -q --name kube-apiserver)")
+	a.wait(soon, "the watch has ended", func() string {
+		state := a.root("cp1", "systemctl show -p SubState watch")
+		return unless(!strings.Contains(state, "running"), state)
+	})
+	a.healthy()
+}
+
+// revokesAfterRestore restores a backup in which carol has a kubeconfig.
+func (a *managed) revokesAfterRestore() {
+	a.says(a.kubectlWith(a.onComputer("carol.kubeconfig"), "get", "nodes"), "Ready")
+	run(a.t, "cp", a.onComputer("cluster.secrets"), a.onComputer("restored.secrets"))
+	a.says(a.restoresOldBackup(), "cp1")
+	a.says(a.kubectlWith(a.onComputer("carol.kubeconfig"), "get", "nodes"), "Forbidden")
+	a.says(a.query("get", "clusterrolebindings", "-l", "app.kubernetes.io/managed-by=muster", "-o", "name"), "^$")
+	must(a.t, os.Rename(a.onComputer("restored.secrets"), a.onComputer("old.secrets")))
+	a.says(a.command(3, a.withSpec("old.yaml", "apply", "-yes", "-old-secrets", "cluster.secrets")...), "this secrets file is retired")
 }
 
 // restoresOldBackup loses all machines, and restores cp1 with new secrets. It returns what the old admin.conf gets.

@@ -77,7 +77,7 @@ func (r *reader) readPlanes(ctx context.Context, planes []*reading) error {
 }
 
 var (
-	errForeign   = errors.New("it was not created with these secrets, so it belongs to another cluster")
+	errForeign   = errors.New("it was not created with these secrets, so they were rotated, or it belongs to another cluster")
 	errNotInSpec = errors.New("it is not in the spec: add it, or remove it from the cluster with gen remove")
 )
 

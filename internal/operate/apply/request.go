@@ -19,10 +19,12 @@ type request struct {
 	// stored is read before anything else. rotation is nil in an ordinary run.
 	stored   secretsRecord
 	rotation *Rotation
+	// ownSalt is derived from the spec's secrets, whereas Salt becomes the cluster's.
+	ownSalt []byte
 }
 
 func newRequest(config Config) (*request, error) {
-	r := &request{Config: config}
+	r := &request{Config: config, ownSalt: config.Salt}
 	for _, planned := range r.Spec.Machines {
 		w, err := change.Want(planned, r.Spec.Input)
 		if err != nil {

@@ -15,6 +15,10 @@ import (
 type Rotation struct {
 	// OldCA is the certificate of the old rendezvous CA. It is nil if the old secrets are lost.
 	OldCA []byte
+	// OldSalt is the Config.Salt of the old secrets, or nil.
+	OldSalt []byte
+	// OldIsEarlier is true if the old secrets were created before the new ones, so the flags are not swapped.
+	OldIsEarlier bool
 	Verifier
 }
 
@@ -52,6 +56,9 @@ func Rotate(ctx context.Context, config Config, rotation Rotation) (*session.Pla
 		return nil, err
 	}
 	asked.rotation = &rotation
+	if rotation.OldSalt != nil {
+		asked.Salt = rotation.OldSalt
+	}
 	r := &rotator{request: asked, fingerprint: config.Spec.Input.Rendezvous.Secrets.Fingerprint()}
 	shown, err := session.Run(ctx, config.Common, config.Spec.Cluster, func(ctx context.Context, s *session.Session) (session.Work, error) {
 		r.Session = s
@@ -98,7 +105,11 @@ func (r *rotator) phases() []session.Phase {
 }
 
 func (r *rotator) recordStart(ctx context.Context) error {
-	r.stored = secretsRecord{Salt: r.Salt, RotatingTo: []byte(r.fingerprint)}
+	oldCAs := [][]byte{r.rotation.OldCA}
+	for _, m := range r.planes {
+		oldCAs = append(oldCAs, []byte(m.Observed[plan.CAFile]))
+	}
+	r.stored = r.stored.started(r.Salt, r.fingerprint, r.ca(), oldCAs...)
 	return r.stored.save(ctx, r.API)
 }
 
@@ -139,17 +150,16 @@ func (r *rotator) verify(ctx context.Context) error {
 	return errors.Join(append(failures, r.joiningPlanes(ctx, r.rotation.Reachable(ctx)).AsError())...)
 }
 
+func (r *rotator) revoker() revoker { return revoker{r.API, r.Common.User, r.Say} }
+
 func (r *rotator) revoke(ctx context.Context) error {
 	if err := r.CheckLease(ctx); err != nil {
 		return err
 	}
-	if err := r.deleteJoinTokens(ctx); err != nil {
+	if err := r.revoker().revokeAll(ctx); err != nil {
 		return err
 	}
-	if err := r.revokeKubeconfigs(ctx); err != nil {
-		return err
-	}
-	finished := secretsRecord{Salt: r.Salt, RotatedTo: []byte(r.fingerprint)}
+	finished := r.stored.finished()
 	if err := finished.save(ctx, r.API); err != nil {
 		return err
 	}

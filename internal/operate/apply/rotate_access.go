@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/url"
 	"path"
@@ -36,10 +37,21 @@ func (b roleBinding) isOfKubeconfig() bool {
 	return b.Metadata.Namespace == "" && strings.HasPrefix(b.Metadata.Name, rendezvous.AccessPrefix) && b.hasSubject(b.Metadata.Name+":")
 }
 
-// isRevoked spares the run's own binding, which the session deletes at its end.
-func (r *rotator) isRevoked(b roleBinding) bool {
-	return b.isOfKubeconfig() && b.Metadata.Name != rendezvous.AccessPrefix+r.Common.User
+// revoker deletes the credentials that Muster has issued.
+type revoker struct {
+	api *kubeapi.Client
+	// user is the caller, whose binding is deleted at the end of the run.
+	user string
+	say  func(format string, args ...any)
 }
+
+func (r revoker) isRevoked(b roleBinding) bool {
+	return b.isOfKubeconfig() && b.Metadata.Name != rendezvous.AccessPrefix+r.user
+}
+
+// Kubernetes authorizes a request only when it begins.
+const openConnections = "not ended: open watches, and exec and port-forward sessions\n" +
+	"to end them, run this afterwards on one control plane at a time:\n  crictl stop $(crictl ps -q --name kube-apiserver)"
 
 func (r *rotator) planRevocation(ctx context.Context) error {
 	global, err := kubeapi.List[roleBinding](ctx, r.API, clusterRoleBindings)
@@ -53,7 +65,7 @@ func (r *rotator) planRevocation(ctx context.Context) error {
 	var users, admins []string
 	for _, b := range append(global, namespaced...) {
 		switch {
-		case r.isRevoked(b):
+		case r.revoker().isRevoked(b):
 			users = append(users, strings.TrimPrefix(b.Metadata.Name, rendezvous.AccessPrefix))
 		case b.isOfKubeconfig():
 		case b.hasSubject(rendezvous.AccessPrefix):
@@ -68,25 +80,29 @@ func (r *rotator) planRevocation(ctx context.Context) error {
 		r.plan.Changes.Add("", "revoke the kubeconfigs of "+strings.Join(users, ", "))
 	}
 	r.plan.Warnings.Add("", "not revoked: copies of admin.conf, service account tokens, SSH keys, and your own secrets in old boot configs",
-		"not revoked: the Kubernetes CAs, whose keys are in every backup that the old file decrypts")
+		"not revoked: the Kubernetes CAs, whose keys are in every backup that the old file decrypts", openConnections)
 	if len(admins) > 0 {
 		r.plan.Warnings.Add("", "not revoked: these bindings to cluster-admin: "+strings.Join(admins, ", "))
 	}
 	return nil
 }
 
+func (r revoker) revokeAll(ctx context.Context) error {
+	return errors.Join(r.revokeKubeconfigs(ctx), r.deleteJoinTokens(ctx))
+}
+
 // revokeKubeconfigs checks the result, because a binding with a finalizer still grants access.
-func (r *rotator) revokeKubeconfigs(ctx context.Context) error {
-	before, err := kubeapi.List[roleBinding](ctx, r.API, clusterRoleBindings)
+func (r revoker) revokeKubeconfigs(ctx context.Context) error {
+	before, err := kubeapi.List[roleBinding](ctx, r.api, clusterRoleBindings)
 	if err != nil {
 		return err
 	}
 	for _, b := range pick.Where(before, r.isRevoked) {
-		if err := r.API.Delete(ctx, clusterRoleBindings+"/"+url.PathEscape(b.Metadata.Name)); err != nil {
+		if err := r.api.Delete(ctx, clusterRoleBindings+"/"+url.PathEscape(b.Metadata.Name)); err != nil {
 			return err
 		}
 	}
-	after, err := kubeapi.List[roleBinding](ctx, r.API, clusterRoleBindings)
+	after, err := kubeapi.List[roleBinding](ctx, r.api, clusterRoleBindings)
 	if i := slices.IndexFunc(after, r.isRevoked); i >= 0 {
 		return fmt.Errorf("the ClusterRoleBinding %q still exists: somebody has recreated it, or it has a finalizer, which this removes:\n"+
 			`  kubectl patch clusterrolebinding %s -p '{"metadata":{"finalizers":null}}'`, after[i].Metadata.Name,
@@ -96,21 +112,21 @@ func (r *rotator) revokeKubeconfigs(ctx context.Context) error {
 }
 
 // deleteJoinTokens keeps the bootstrap tokens that people or other controllers have created.
-func (r *rotator) deleteJoinTokens(ctx context.Context) error {
+func (r revoker) deleteJoinTokens(ctx context.Context) error {
 	type token struct {
 		Metadata kubeapi.Metadata
 		Data     struct{ Description []byte }
 	}
-	tokens, err := kubeapi.List[token](ctx, r.API, systemSecrets+"?fieldSelector=type%3Dbootstrap.kubernetes.io/token")
+	tokens, err := kubeapi.List[token](ctx, r.api, systemSecrets+"?fieldSelector=type%3Dbootstrap.kubernetes.io/token")
 	if err != nil {
 		return err
 	}
 	for _, t := range tokens {
 		if !strings.HasPrefix(string(t.Data.Description), "muster, for ") {
-			r.Say("  warning: not revoked: %s, which Muster did not create; see kubeadm token list", t.Metadata.Name)
+			r.say("  warning: not revoked: %s, which Muster did not create; see kubeadm token list", t.Metadata.Name)
 			continue
 		}
-		if err := r.API.Delete(ctx, systemSecrets+"/"+t.Metadata.Name); err != nil {
+		if err := r.api.Delete(ctx, systemSecrets+"/"+t.Metadata.Name); err != nil {
 			return err
 		}
 	}

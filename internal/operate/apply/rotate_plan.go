@@ -40,6 +40,11 @@ func (r *rotator) writePlan(ctx context.Context) error {
 		readings = append(readings, &reading{Node: n})
 	}
 	err := r.Verify(func() error { return (&reader{r.Session, r.request}).readPlanes(ctx, readings) })
+	isCurrent := func(m *machine) bool { return m.Owns(m.Observed) }
+	if r.isRetired() && !slices.ContainsFunc(machinesOf(readings), isCurrent) {
+		return fmt.Errorf("%w\nA cluster cannot rotate back to it. If the current file is lost, create new secrets:\n"+
+			"  gen secrets -next new.secrets", errRetired)
+	}
 	if errors.Is(err, errForeign) {
 		return fmt.Errorf("%w\nCheck that -old-secrets is the file that the cluster uses now", err)
 	}
@@ -53,7 +58,11 @@ func (r *rotator) writePlan(ctx context.Context) error {
 	}
 	hasOldCA := func(m *machine) bool { return !m.Owns(m.Observed) }
 	r.revokes = r.stored.isRotating() || slices.ContainsFunc(machinesOf(readings), hasOldCA)
-	if !r.revokes && string(r.stored.RotatedTo) != r.fingerprint {
+	isRecorded := string(r.stored.RotatedTo) == r.fingerprint
+	if !isRecorded && r.rotation.OldIsEarlier { // a restore has brought back the kubeconfigs of the old secrets
+		r.revokes = true
+	}
+	if !r.revokes && !isRecorded {
 		r.plan.Refusals.Add("", "the cluster already uses the secrets of -secrets. Pass the new file there, and the current one "+
 			"as -old-secrets. To create a new file, run:\n  gen secrets -next new.secrets")
 		return nil

@@ -11,7 +11,9 @@ import (
 	"time"
 
 	"muster/internal/base/pick"
+	"muster/internal/decode"
 	"muster/internal/generate"
+	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
 	"muster/internal/plan"
 	"muster/internal/secrets"
@@ -132,4 +134,78 @@ func TestRotationResumesWithoutALostControlPlane(t *testing.T) {
 	delete(r.Machines, "cp2")
 	says(t, r.rotate(), succeeds)
 	says(t, r.objects(), "!muster:alice")
+}
+
+func TestRotationReplacesAnOutdatedFileOfARotatedControlPlane(t *testing.T) {
+	r := startRotation(t)
+	const key = "/etc/muster/rendezvous/node.key"
+	old := r.Machines["cp2"].Files[key]
+	says(t, r.rotate(), succeeds)
+	r.Machines["cp2"].Files[key] = old
+	says(t, r.rotate(), succeeds)
+	if r.Machines["cp2"].Files[key].Text == old.Text {
+		t.Error("cp2 still has its old key")
+	}
+}
+
+func TestRetiredSecretsAreRefused(t *testing.T) {
+	r := startRotation(t)
+	retired := []*secrets.Bundle{secrets.Test(), r.next}
+	says(t, r.rotate(), "not ended: open watches", succeeds)
+	r.nextSecrets()
+	r.oldCA = nil
+	says(t, r.rotate(), succeeds)
+	for _, r.next = range retired {
+		for _, r.oldCA = range [][]byte{nil, []byte(r.Machines["cp1"].Files[plan.CAFile].Text)} {
+			says(t, r.rotate(), errRetired.Error())
+			says(t, r.Events, "^$")
+		}
+		says(t, r.apply(t.Context(), r.config()), errRetired.Error())
+	}
+
+	// An earlier release recorded only the salt, which here is that of the second secrets.
+	delete(decode.Inside(r.Objects[systemSecrets+"/"+secretsRecordName], "data").(object), "retired")
+	says(t, r.rotate(), errRetired.Error())
+}
+
+func TestUnfinishedRotationCanBeReversed(t *testing.T) {
+	r := startRotation(t)
+	abandoned := r.next
+	r.Machines["cp2"].FailsAt = "credentials"
+	says(t, r.rotate(), "!"+succeeds)
+	r.Machines["cp2"].FailsAt = ""
+	r.next = secrets.Test()
+	r.oldCA = []byte(r.Machines["cp1"].Files[plan.CAFile].Text)
+	says(t, r.rotate(), succeeds)
+	r.next = abandoned
+	r.oldCA = nil
+	says(t, r.rotate(), errRetired.Error())
+}
+
+func TestRestoredCredentialsAreRevoked(t *testing.T) {
+	for name, revoke := range map[string]func(context.Context, *rotationTest, Config) (*session.Plan, error){
+		"by the restore": func(ctx context.Context, r *rotationTest, config Config) (*session.Plan, error) {
+			api, err := kubeapi.New(ctx, config.Common.Login, time.Second, time.Millisecond)
+			must(r.T, err)
+			restored := Restored{API: api, User: config.Common.User, Fingerprint: r.next.Fingerprint(), OldCA: r.oldCA, Say: r.T.Logf}
+			failure := restored.FinishRotation(ctx)
+			return nil, errors.Join(failure, api.Delete(ctx, clusterRoleBindings+"/muster:"+restored.User))
+		},
+		"by the rotation command": func(ctx context.Context, r *rotationTest, config Config) (*session.Plan, error) {
+			return Rotate(ctx, config, Rotation{OldCA: r.oldCA, OldIsEarlier: true, Verifier: r})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := startRotation(t)
+			says(t, r.rotate(), succeeds)
+			delete(r.Objects, systemSecrets+"/"+secretsRecordName) // as in a backup from before the rotation
+			r.bind("muster:alice", "muster:alice:group")
+			run := func(ctx context.Context, config Config) (*session.Plan, error) { return revoke(ctx, r, config) }
+			says(t, r.serve(t.Context(), r.config(), run), succeeds)
+			says(t, r.objects(), "!muster:alice")
+			r.next = secrets.Test()
+			r.oldCA = nil
+			says(t, r.rotate(), errRetired.Error())
+		})
+	}
 }

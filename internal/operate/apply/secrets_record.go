@@ -3,12 +3,19 @@ package apply
 import (
 	"bytes"
 	"context"
+	"crypto/sha256"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
+	"strings"
 
+	"muster/internal/base/pick"
+	"muster/internal/operate/apply/change"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
+	"muster/internal/plan"
 )
 
 const (
@@ -23,6 +30,61 @@ type secretsRecord struct {
 	// RotatingTo is the fingerprint of an unfinished rotation's new secrets, and RotatedTo that of the last finished one.
 	RotatingTo []byte `json:"rotatingTo"`
 	RotatedTo  []byte `json:"rotatedTo"`
+	// RotatingFrom has the secrets that an unfinished rotation replaces, and Retired those that finished ones have replaced.
+	RotatingFrom caDigests `json:"rotatingFrom"`
+	Retired      caDigests `json:"retired"`
+}
+
+// caDigests identifies secrets by their rendezvous CA, because the fingerprint of a lost file is unknown.
+type caDigests []string
+
+func digestOfCA(certificate []byte) string { return fmt.Sprintf("%x", sha256.Sum256(certificate)) }
+
+// MarshalJSON returns a value of a Secret, with one digest on each line.
+func (d caDigests) MarshalJSON() ([]byte, error) { return json.Marshal([]byte(strings.Join(d, "\n"))) }
+
+// UnmarshalJSON reads what MarshalJSON returns.
+func (d *caDigests) UnmarshalJSON(text []byte) error {
+	var lines []byte
+	err := json.Unmarshal(text, &lines)
+	*d = strings.Fields(string(lines))
+	return err
+}
+
+// started returns the record of a rotation from oldCAs to newCA, which may reverse an unfinished one.
+func (s secretsRecord) started(salt []byte, fingerprint string, newCA []byte, oldCAs ...[]byte) secretsRecord {
+	from := slices.Clone(s.RotatingFrom)
+	for _, ca := range oldCAs {
+		if len(ca) > 0 {
+			from = append(from, digestOfCA(ca))
+		}
+	}
+	slices.Sort(from)
+	from = pick.Without(slices.Compact(from), []string{digestOfCA(newCA)})
+	return secretsRecord{Salt: salt, RotatingTo: []byte(fingerprint), RotatingFrom: from, Retired: s.Retired}
+}
+
+func (s secretsRecord) finished() secretsRecord {
+	return secretsRecord{Salt: s.Salt, RotatedTo: s.RotatingTo, Retired: slices.Concat(s.Retired, pick.Without(s.RotatingFrom, s.Retired))}
+}
+
+// errRetired is for the secrets file of the spec.
+var errRetired = errors.New("this secrets file is retired, because a rotation has replaced it: get the current secrets file and spec")
+
+// ca returns the rendezvous CA of the spec's secrets.
+func (r *request) ca() []byte {
+	i := slices.IndexFunc(r.wanted, func(w *change.Wanted) bool { return w.Plan.Target.IsControlPlane() })
+	return r.wanted[i].Files[plan.CAFile].Contents
+}
+
+// isRetired reports whether a finished rotation has replaced the spec's secrets. Earlier releases recorded no retired
+// secrets, but the salt shows which ones the cluster once had.
+func (r *request) isRetired() bool {
+	if slices.Contains(r.stored.Retired, digestOfCA(r.ca())) {
+		return true
+	}
+	rotatedTo := string(r.stored.RotatedTo)
+	return rotatedTo != "" && rotatedTo != r.Spec.Input.Rendezvous.Secrets.Fingerprint() && bytes.Equal(r.stored.Salt, r.ownSalt)
 }
 
 // readSecretsRecord replaces the request's salt with the cluster's, if it has one.
@@ -67,6 +129,9 @@ func (r *request) withSecretsRecord(operation session.Operation) session.Operati
 			return session.Work{}, err
 		}
 		work, err := operation(ctx, s)
+		if errors.Is(err, errForeign) && r.isRetired() {
+			return work, errRetired
+		}
 		if !r.stored.isRotating() {
 			return work, err
 		}

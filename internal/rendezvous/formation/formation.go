@@ -10,6 +10,7 @@ package formation
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -315,7 +316,8 @@ func (f *Formation) choose(ctx context.Context) error {
 	if err := durable.ReadJSON(f.Founded, &before); err != nil {
 		return err
 	}
-	self, answers := f.self(), f.ask(ctx)
+	self := f.self()
+	answers, foreign := f.probe(ctx)
 	verdict := f.known().order.Decide(self, before, slices.Collect(maps.Values(answers)), f.revoked)
 	switch verdict.Decision {
 	case rendezvous.Found:
@@ -339,33 +341,47 @@ func (f *Formation) choose(ctx context.Context) error {
 			return nil
 		})
 	}
+	if len(foreign) > 0 {
+		f.say("the store of the control planes waits, because %s has other secrets: after a rotation, use a new boot config and a "+
+			"blank disk", slices.Min(foreign))
+		return nil
+	}
 	f.say("the store of the control planes waits for %s", strings.Join(verdict.Missing, ", "))
 	return nil
 }
 
 // ask asks all other control planes at the same time which store they hold. It returns the answers by name.
 func (f *Formation) ask(ctx context.Context) map[string]rendezvous.Membership {
+	answers, _ := f.probe(ctx)
+	return answers
+}
+
+// probe is ask, and also returns the control planes whose certificate is from another rendezvous CA.
+func (f *Formation) probe(ctx context.Context) (answers map[string]rendezvous.Membership, foreign []string) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var group sync.WaitGroup
 	var mu sync.Mutex
-	answers := map[string]rendezvous.Membership{}
+	answers = map[string]rendezvous.Membership{}
 	for name, peer := range f.known().peers {
 		group.Go(func() {
 			m, err := peer.Membership(ctx)
+			mu.Lock()
+			defer mu.Unlock()
+			if errors.As(err, new(x509.UnknownAuthorityError)) {
+				foreign = append(foreign, name)
+			}
 			if err != nil {
 				f.Log.Debug("a control plane does not answer", "peer", name, "why", err)
 				return
 			}
 			m.Node = name // the name that the connection proved, not the one in the answer
-			mu.Lock()
-			defer mu.Unlock()
 			answers[name] = m
 		})
 	}
 	group.Wait()
 	rendezvous.WithoutLost(f.self(), answers)
-	return answers
+	return answers, foreign
 }
 
 // tend does the next step. Run calls it every second.

@@ -2,6 +2,7 @@ package formation_test
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -48,6 +49,7 @@ type host struct {
 	id      uint64
 	running uint64 // the id of the running member, 0 if none runs
 	cut     bool   // it has no network
+	retired bool   // its boot config is from before a rotation
 	in      bool   // it is a control plane of the running cluster
 	live    *formation.Formation
 	service *rendezvous.Service
@@ -259,6 +261,9 @@ func (p peer) get() (*formation.Formation, error) {
 }
 
 func (p peer) Membership(ctx context.Context) (rendezvous.Membership, error) {
+	if p.from.retired != p.to.retired {
+		return rendezvous.Membership{}, x509.UnknownAuthorityError{}
+	}
 	f, err := p.get()
 	if err != nil {
 		return rendezvous.Membership{}, err
@@ -1563,6 +1568,19 @@ func TestAdmittedIsWrittenDown(t *testing.T) {
 		}
 		for _, h := range w.hosts {
 			h.stop()
+		}
+	})
+}
+
+func TestOldBootConfigIsReported(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := newWorld(t, 3, 2)
+		w.hosts[2].retired = true
+		w.hosts[2].boot()
+		defer w.hosts[2].stop()
+		time.Sleep(time.Minute)
+		if said := w.allSaid(); !strings.Contains(said, "has other secrets: after a rotation") {
+			t.Errorf("cp3 does not say so:\n%s", said)
 		}
 	})
 }
