@@ -173,7 +173,7 @@ func (a *managed) keepsClaimWithOlderSpec() {
 	const claim = "PersistentVolumeClaim/default/shop"
 	a.says(a.apply(0, "-yes", "-no-backup", "-overwrite", claim), "delete "+claim)
 	a.await(soon, "^$", "get", "pvc", "-o", "name")
-	a.root("cp1", "helm upgrade shop /root/shop-2.0.0.tgz --reuse-values --set claim=true")
+	a.root("cp1", "helm upgrade shop /root/shop-2.0.0.tgz --reuse-values --set claim=true --server-side=false")
 	uid := a.claimUID()
 	a.writeFile("adopted.yaml", a.root("cp1", "helm get values shop -o yaml"))
 	a.change("charts: [{name: shop, chart: ./shop-2.0.0.tgz, valuesFiles: [./adopted.yaml]}]", "charts")

@@ -175,13 +175,13 @@ func (a *managed) refusesRetiredSecrets() {
 	a.says(a.root("cp1", "bash /root/old-seed.sh"), "has other secrets: after a rotation")
 }
 
-// endsOpenWatch runs the command that the plan of a rotation prints.
+// endsOpenWatch runs the command of docs/rotate-secrets.md.
 func (a *managed) endsOpenWatch() {
 	a.root("cp1", "systemd-run --unit watch kubectl --kubeconfig /etc/kubernetes/admin.conf get --raw '/api/v1/nodes?watch=true'")
 	a.wait(soon, "the watch is open", func() string {
 		return unless(strings.Contains(a.root("cp1", "journalctl -u watch"), "ADDED"), "it has no event")
 	})
-	a.root("cp1", "crictl stop $(crictl ps -q --name kube-apiserver)")
+	a.root("cp1", "cd /etc/kubernetes && mv manifests/kube-apiserver.yaml . && sleep 30 && mv kube-apiserver.yaml manifests/")
 	a.wait(soon, "the watch has ended", func() string {
 		state := a.root("cp1", "systemctl show -p SubState watch")
 		return unless(!strings.Contains(state, "running"), state)

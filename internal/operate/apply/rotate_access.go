@@ -51,7 +51,7 @@ func (r revoker) isRevoked(b roleBinding) bool {
 
 // Kubernetes authorizes a request only when it begins.
 const openConnections = "not ended: open watches, and exec and port-forward sessions\n" +
-	"to end them, run this afterwards on one control plane at a time:\n  crictl stop $(crictl ps -q --name kube-apiserver)"
+	`to end them, restart the API servers afterwards: see docs/rotate-secrets.md, "End open connections"`
 
 func (r *rotator) planRevocation(ctx context.Context) error {
 	global, err := kubeapi.List[roleBinding](ctx, r.API, clusterRoleBindings)
