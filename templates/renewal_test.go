@@ -257,6 +257,7 @@ func TestRenewalWaits(t *testing.T) {
 		"a short life":            {9 * day, 4 * day, "", "", "are good until", true},
 		"late in a short life":    {9 * day, 2 * day, "cluster/down", "", "API server does not answer", false},
 		"a pod is not ready":      {year, 29 * day, "cluster/unready", "etcd-node2", "not ready: etcd-node2", false},
+		"a pod is missing":        {year, 29 * day, "cluster/unlisted", "etcd-node2", "not ready: etcd-node2", false},
 		"another has the turn":    {year, day, "cluster/lease", "node2 " + time.Now().UTC().Format(time.RFC3339), "turn of node2", false},
 		"no settings":             {year, 29 * day, "", "", "could not read the cluster's settings", false},
 		"the clock may be wrong":  {year, -day, "cluster/down", "", "the clock is not synchronised", false},

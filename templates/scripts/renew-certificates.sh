@@ -77,6 +77,15 @@ day() { date -u -d "@$1" '+%F %R UTC'; }
 
 answers() { own_api get --raw /healthz &>/dev/null; }
 
+# needed_pods: prints the API server's and etcd's pod of each control plane. A pod whose manifest is missing is in no list of pods.
+needed_pods() {
+  local role pods="kube-apiserver-{.metadata.name}{'\n'}"
+  if [[ -e $PODS/etcd.yaml ]]; then pods+="etcd-{.metadata.name}{'\n'}"; fi
+  for role in control-plane master; do
+    own_api get nodes -l "node-role.kubernetes.io/$role" -o "jsonpath={range .items[*]}$pods{end}" || return
+  done
+}
+
 # take_turn: takes the Lease that only one control plane has at a time, or says in $obstacle why not. If two ask at once, the API server
 # refuses one: create because the Lease exists, and replace because its resourceVersion has changed.
 take_turn() {
@@ -93,7 +102,8 @@ take_turn() {
   fi
   if [[ ! $urgent ]]; then
     found=$(own_api get pods -l tier=control-plane -o "jsonpath={range .items[*]}{.metadata.name} $READY{'\n'}{end}") || return
-    found=$(awk '$2 != "True" {printf " %s", $1}' <<<"$found")
+    found+=$'\n'$(needed_pods) || return
+    found=$(awk '$2 == "True" {ready[$1]} NF && !($1 in ready) && !said[$1]++ {printf " %s", $1}' <<<"$found")
     if [[ $found ]]; then obstacle="these pods are not ready:$found" && return 1; fi
   fi
   printf '{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"name":"%s","resourceVersion":"%s"},"spec":%s}' "$lease" \
