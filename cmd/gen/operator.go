@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"fmt"
 	"time"
 
@@ -17,7 +18,8 @@ func (o *options) reopen() *cobra.Command {
 		Short: "Allow a reinstalled machine to join again",
 		Long: `reopen allows a reinstalled machine to join again with its boot config. It first deletes the node's tokens and Node
 object, and removes a control plane from etcd and the rendezvous store. Other nodes are not affected.
-Power the old machine off first: reopen fails if the node is still Ready after 70 seconds.
+Power the old machine off first: reopen fails if its kubelet still reports after 70 seconds. It assumes that the
+machine's local data is already lost or moved. To see what a node holds, run gen remove -off -dry-run NODE.
 
 NODE is a node in the spec, or the Node name of a pool machine. POOL is a revoked pool, whose boot config becomes valid
 again. In a restored cluster, reopen also admits a control plane that you add later.
@@ -26,15 +28,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the rendezvous refused
 		ValidArgsFunction: o.completeMachines,
 		RunE: func(c *cobra.Command, args []string) error {
 			return o.about(args, local.Virtual, func(r *operate.Cluster) error {
-				if !force {
-					err := r.AwaitNotReady(c.Context(), args[0], func(limit time.Duration) {
-						o.say(fmt.Sprintf("waiting up to %s for %s to be NotReady; its machine has to be off", limit, args[0]))
-					})
-					if err != nil {
-						return err
-					}
-				}
-				meant, err := r.Reopen(c.Context(), args[0], force)
+				meant, err := o.reopenNode(c.Context(), r, args[0], force)
 				if err != nil {
 					return err
 				}
@@ -49,8 +43,17 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the rendezvous refused
 		},
 	}
 	o.clusterFlags(c)
-	c.Flags().BoolVar(&force, "force", false, "remove a node from the cluster even if it is Ready")
+	c.Flags().BoolVar(&force, "force", false, "remove a node from the cluster even if its kubelet reports")
 	return c
+}
+
+func (o *options) reopenNode(ctx context.Context, r *operate.Cluster, name string, force bool) (operate.Subject, error) {
+	if force {
+		return r.Reopen(ctx, name, true)
+	}
+	return r.ReopenWhenSilent(ctx, name, func(limit time.Duration) {
+		o.say(fmt.Sprintf("waiting up to %s for the kubelet of %s to stop reporting; its machine has to be off", limit, name))
+	})
 }
 
 func (o *options) revoke() *cobra.Command {

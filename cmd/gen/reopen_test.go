@@ -44,3 +44,21 @@ func TestReopenWaitsUntilTheNodeIsNotReady(t *testing.T) {
 		t.Errorf("gen ends with %d, and the Nodes are %v:\n%s", code, k.NodeNames(), out)
 	}
 }
+
+// A node is NotReady as well if only its container runtime or CNI plugin fails.
+func TestReopenWaitsUntilTheKubeletIsSilent(t *testing.T) {
+	d := newDesk(t)
+	k := d.runKubernetes()
+	d.must(d.service.Progress(t.Context(), rendezvous.Identity{Role: credential.Worker, Name: "w1"}, rendezvous.Report{Step: "joining"}))
+	k.SetNode("w1", rendezvous.NodeObject{UID: "w1", IsFailing: true})
+	d.gen(3, "the kubelet of w1 still reports", "reopen", "w1")
+	if !slices.Contains(k.NodeNames(), "w1") {
+		t.Fatal("the Node of a running machine is deleted")
+	}
+
+	out := &watchedOutput{words: "waiting", heard: func() { k.SetNode("w1", rendezvous.NodeObject{UID: "w1"}) }}
+	code := d.options(out).run(t.Context(), []string{"reopen", "w1", "-via", d.address})
+	if code != exitGood || slices.Contains(k.NodeNames(), "w1") {
+		t.Errorf("gen ends with %d, and the Nodes are %v:\n%s", code, k.NodeNames(), out)
+	}
+}

@@ -8,27 +8,31 @@ import (
 	"muster/internal/rendezvous"
 )
 
-// AwaitNotReady gives Kubernetes the time that it needs to notice that a machine is off, which is 50 seconds at most by
-// default. It calls waits before it waits. A node that stays Ready is no error, because Reopen refuses it.
-func (c *Cluster) AwaitNotReady(ctx context.Context, argument string, waits func(limit time.Duration)) error {
+// ReopenWhenSilent is Reopen without force. It gives Kubernetes the time that it needs to notice that a machine is off,
+// which is 50 seconds at most by default. It calls waits before it waits.
+func (c *Cluster) ReopenWhenSilent(ctx context.Context, argument string, waits func(limit time.Duration)) (Subject, error) {
 	meant, _, err := c.find(ctx, argument)
-	if err != nil || meant.Pool {
-		return err
+	if err != nil {
+		return meant, err
 	}
-	isReady := func() bool {
-		return slices.ContainsFunc(c.Look(ctx).ControlPlanes, func(h rendezvous.Health) bool { return h.Ready[meant.Name] })
-	}
-	if !isReady() {
-		return nil
-	}
+	isReady := func(h rendezvous.Health) bool { return !meant.Pool && h.Ready[meant.Name] }
 	limit := 35 * AskEvery
-	waits(limit)
-	for end := time.Now().Add(limit); time.Now().Before(end) && isReady(); {
+	end := time.Now().Add(limit)
+	for tries := 0; ; tries++ {
+		isLate := time.Now().After(end)
+		if isLate || !slices.ContainsFunc(c.Look(ctx).ControlPlanes, isReady) {
+			_, err := c.Reopen(ctx, argument, false)
+			if isLate || err == nil || rendezvous.CodeOf(err) != rendezvous.CodeWaiting {
+				return meant, err
+			}
+		}
+		if tries == 0 {
+			waits(limit)
+		}
 		select {
 		case <-ctx.Done():
-			return ctx.Err()
+			return meant, ctx.Err()
 		case <-time.After(AskEvery):
 		}
 	}
-	return nil
 }

@@ -49,6 +49,8 @@ type NodeObject struct {
 	UID    string `json:"uid,omitempty"`
 	BootID string `json:"bootID,omitempty"`
 	Ready  bool   `json:"ready,omitempty"`
+	// IsFailing is true if the kubelet itself reports that the node is not Ready, so the machine is running.
+	IsFailing bool `json:"-"`
 }
 
 // Origin is a machine and the address from which it enrolled. For a control plane, that is the one in its certificate.

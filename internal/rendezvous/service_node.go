@@ -423,8 +423,8 @@ func (s *Service) Progress(ctx context.Context, id Identity, report Report) erro
 
 // Reopen lets a machine enrol once more with the credential of a node. It first removes what the node has in the
 // cluster: its tokens, its Node object and, for a control plane, its members of etcd and of the store. So it works
-// only on a control plane that is in the cluster. It refuses a node that is Ready, because the operator has probably
-// typed a wrong name. force removes such a node too. In a restored cluster it also admits the name as a control plane's.
+// only on a control plane that is in the cluster. It refuses a node whose kubelet still reports, because its pods and
+// data are in use. force removes such a node too. In a restored cluster it also admits the name as a control plane's.
 func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bool) error {
 	node, err := s.nodeToReopen(ctx, id, name)
 	if CodeOf(err) == CodeNotFound {
@@ -445,6 +445,10 @@ func (s *Service) Reopen(ctx context.Context, id Identity, name string, force bo
 	if object.Ready && !force {
 		return Errorf(CodeConflict, "%s is Ready in the cluster, and would be taken out of it: switch the machine off and wait until its "+
 			"Node is NotReady, or use -force", name)
+	}
+	if object.IsFailing && !force {
+		return Errorf(CodeWaiting, "the kubelet of %s still reports, so its machine is running: power it off, or run gen remove %[1]s",
+			name)
 	}
 	if node.Role == credential.ControlPlane {
 		if err := s.checkRemoval(ctx, name); err != nil {

@@ -81,7 +81,7 @@ func (c *Client) Status(ctx context.Context) (rendezvous.StatusReport, error) {
 }
 
 // Reopen removes a node from the cluster, and lets a machine enrol once more with its credential. Without force, the
-// rendezvous refuses a node that is Ready.
+// rendezvous refuses a node whose kubelet reports.
 func (c *Client) Reopen(ctx context.Context, node string, force bool) error {
 	_, err := c.call(ctx, http.MethodPost, "/v1/operator/reopen", rendezvous.OperatorRequest{Node: node, Force: force})
 	if force && rendezvous.CodeOf(err) == rendezvous.CodeInvalid { // the first release does not know force, and needs none

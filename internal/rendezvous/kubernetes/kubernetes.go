@@ -363,6 +363,7 @@ func (c *Cluster) Node(ctx context.Context, name string) (rendezvous.NodeObject,
 	object := rendezvous.NodeObject{UID: n.Metadata.UID, BootID: n.Status.NodeInfo.BootID}
 	for _, condition := range n.Status.Conditions {
 		object.Ready = object.Ready || (condition.Type == "Ready" && condition.Status == "True")
+		object.IsFailing = object.IsFailing || (condition.Type == "Ready" && condition.Status == "False")
 	}
 	return object, err
 }
