@@ -34,6 +34,7 @@ type applying struct {
 	folder, kubeconfig, server string
 	oldSecrets                 string
 	maxUnavailable             string
+	acceptUnknown              []string
 	folderNamed                bool
 	running                    local.Running
 }
@@ -104,10 +105,19 @@ func (a *applying) sharedFlags(flags *pflag.FlagSet, timeout string) {
 	flags.BoolVar(&a.Common.DryRun, "dry-run", false, "only show the plan")
 	flags.BoolVar(&a.yes, "yes", false, "do not ask")
 	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain evict this pod without a controller, as NAMESPACE/NAME; can be repeated")
+	flags.StringArrayVar(&a.acceptUnknown, "accept-unknown", nil, "continue if this check has no result: "+checkNames()+"; can be repeated")
 	flags.StringVar(&a.folder, "backup", ".", "the directory for the backup; gen up's clusters use a separate one")
 	flags.BoolVar(&a.noBackup, "no-backup", false, "skip the backup, because you already have one")
 	flags.DurationVar(&a.Common.Timeout, "timeout", session.UsualTimeout, timeout)
 	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
+}
+
+func checkNames() string {
+	var names []string
+	for _, check := range session.Checks {
+		names = append(names, string(check))
+	}
+	return strings.Join(names, ", ")
 }
 
 func (a *applying) check(args []string) (err error) {
@@ -123,6 +133,15 @@ func (a *applying) check(args []string) (err error) {
 		if slices.Contains(a.Overwrite, name) {
 			return wrongUsage("%s is passed to both -keep and -overwrite: remove one of the flags", name)
 		}
+	}
+	for _, name := range a.acceptUnknown {
+		if !slices.Contains(session.Checks, session.Check(name)) {
+			return wrongUsage("-accept-unknown: there is no check %q; use one of %s", name, checkNames())
+		}
+		a.Common.AcceptUnknown = append(a.Common.AcceptUnknown, session.Check(name))
+	}
+	if a.kubeconfig != "" { // it is for a cluster that may have no rendezvous, which makes the health report
+		a.Common.AcceptUnknown = append(a.Common.AcceptUnknown, session.CheckHealth)
 	}
 	if a.server != "" {
 		if _, a.server, err = operate.WithPort(a.server, spec.DefaultBindPort); err != nil {
@@ -248,6 +267,7 @@ func (o *options) applyConfig(r *operate.Cluster, a applying) (apply.Config, err
 	a.Salt = r.Salt()
 	a.Common.Progress = o.stderr
 	a.Common.Findings = r.Findings
+	a.Common.Overview = r.Overview
 	a.Common.Login = func(ctx context.Context) (kubeapi.Access, error) { return o.login(ctx, r, a) }
 	a.Common.Show = func(plan *session.Plan) {
 		if o.resultAsJSON {

@@ -88,7 +88,7 @@ func (o *options) removeNode(ctx context.Context, a applying, asked remove.Remov
 		return a.withoutPlan(ctx, r, config, err)
 	}
 	err = errors.Join(err, o.printResult(plan))
-	if err != nil && !errors.Is(err, session.ErrWorse) { // with that, the node is out
+	if err != nil && !errors.Is(err, session.ErrAfterAllSteps) { // with that, the node is out
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
 	if a.Common.DryRun {

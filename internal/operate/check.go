@@ -44,10 +44,9 @@ func (c *Cluster) wanted() health.Wanted {
 }
 
 // checkAll lets all control planes check the cluster at the same time.
-func (c *Cluster) checkAll(ctx context.Context) status.Checks {
+func (c *Cluster) checkAll(ctx context.Context, wanted health.Wanted) status.Checks {
 	ctx, cancel := context.WithTimeout(ctx, health.Patience+3*time.Second)
 	defer cancel()
-	wanted := c.wanted()
 	reports := make([]health.Report, len(c.planes))
 	failures := make([]error, len(c.planes))
 	var asking sync.WaitGroup
@@ -74,7 +73,7 @@ func (c *Cluster) checkAll(ctx context.Context) status.Checks {
 
 // Findings returns what package health finds now. It fails unless a control plane has read everything.
 func (c *Cluster) Findings(ctx context.Context) ([]health.Finding, error) {
-	checks := c.checkAll(ctx)
+	checks := c.checkAll(ctx, c.wanted())
 	findings := health.Merge(checks.Reports)
 	for _, f := range findings {
 		if f.About == health.AboutReading {
@@ -82,6 +81,16 @@ func (c *Cluster) Findings(ctx context.Context) ([]health.Finding, error) {
 		}
 	}
 	return findings, checks.Unread()
+}
+
+// Overview returns the first one that a control plane gives, or nil.
+func (c *Cluster) Overview(ctx context.Context) *health.Overview {
+	for _, r := range c.checkAll(ctx, health.Wanted{OnlyOverview: true}).Reports {
+		if r.Overview != nil {
+			return r.Overview
+		}
+	}
+	return nil
 }
 
 // NotWorking gives a restored cluster a minute to settle, and returns a line for each problem that is left. It does not

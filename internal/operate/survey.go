@@ -42,7 +42,9 @@ func (c *Cluster) Checked(ctx context.Context, look func(context.Context) status
 	checks := make(chan status.Checks)
 	go func() {
 		defer fault.Catch()
-		checks <- c.checkAll(ctx)
+		wanted := c.wanted()
+		wanted.Workloads = true
+		checks <- c.checkAll(ctx, wanted)
 	}()
 	view := look(ctx)
 	view.Checks = <-checks

@@ -96,6 +96,22 @@ start_backup() {
 # resolve NAME
 resolve() { answer addresses maybe getent ahosts "$1"; }
 
+# as_endpoint: says what this control plane can contribute to the API's endpoint.
+as_endpoint() {
+  answer certificate cat "$CERTIFICATES_DIR/apiserver.crt"
+  answer keepalived maybe systemctl is-active keepalived.service
+}
+
+# reach_api URL CERTIFICATES: answers "ok" if an API server with one of these certificates responds at the URL.
+reach_api() {
+  local trusted
+  trusted=$(mktemp)
+  printf '%s' "$2" | base64 -d >"$trusted"
+  answer api maybe kubectl --kubeconfig "$ADMIN" --server "$1" --certificate-authority "$trusted" --tls-server-name kubernetes \
+    --cache-dir "$RUN/kubectl" --request-timeout 5s get --raw /readyz
+  rm "$trusted"
+}
+
 # packaged FILE...: prints the files that also belong to a package of the system.
 packaged() {
   { maybe cat /var/lib/dpkg/info/*.list && maybe grep -o '/.*' /var/lib/ucf/hashfile && maybe rpm -qlf "$@"; } |

@@ -256,6 +256,7 @@ func (a *managed) followsPool() {
 	gen := a.startApply("-yes")
 	gen.reach("==> machines")
 	gen.meanwhile(func() {
+		a.reportScaleDown("p2")
 		a.machine("p2").cut(a.t)
 		a.query("delete", "node", "p2")
 		a.boot("p3")
@@ -279,4 +280,13 @@ func (a *managed) followsPool() {
 	has("p1", "32")
 	has("w1", "75")
 	a.nightly(true)
+}
+
+// reportScaleDown writes the event of the Cluster Autoscaler.
+func (a *managed) reportScaleDown(name string) {
+	uid := a.query("get", "node", name, "-o", "jsonpath={.metadata.uid}")
+	file := filepath.Join(a.t.TempDir(), "event.yaml")
+	must(a.t, os.WriteFile(file, []byte("{apiVersion: v1, kind: Event, metadata: {name: scale-down, namespace: default}, "+
+		"reason: ScaleDown, involvedObject: {kind: Node, name: "+name+", uid: "+uid+"}}"), 0o644))
+	a.query("create", "-f", file)
 }

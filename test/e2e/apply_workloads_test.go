@@ -12,8 +12,8 @@ import (
 )
 
 // In an untidy cluster, a CNI change that cuts pods off fails and is rolled back, and a replacement that cannot pull its image
-// stops two runs. A DaemonSet that waits for a stateful pod stops none. gen status finds dropped large packets, a lost firewall
-// and a dead APIService.
+// stops two runs. So does one that is never created, and a worker that dies after its update. A DaemonSet that waits for a
+// stateful pod stops none. gen status finds dropped large packets, a lost firewall and a dead APIService.
 func TestApply_Workloads(t *testing.T) {
 	a := newManaged(t, takesPods+"\npackages: {extra: [site-base]}\nsystem: {firewall: ports, firewallPorts: [8472/udp]}", "w1")
 	w := &withWorkloads{managed: a, source: a.newUpdateSource()}
@@ -29,6 +29,8 @@ func TestApply_Workloads(t *testing.T) {
 	a.query("apply", "-f", "machines/apply/untidy.yaml")
 	a.part("CNI", w.rollsBackCNI)
 	a.part("NoPull", w.stopsAtUnreadyReplacement)
+	a.part("NoReplacement", w.stopsWithoutReplacement)
+	a.part("WorkerDies", w.stopsWhenFinishedWorkerDies)
 	a.part("Agent", w.rebootsNodeOfServer)
 	a.part("LargePackets", w.findsDroppedPackets)
 	a.part("APIService", w.findsDeadAPIService)
@@ -80,18 +82,56 @@ func (w *withWorkloads) stopsAtUnreadyReplacement() {
 	w.publish("2", "echo 127.0.0.1 registry-1.docker.io >>/etc/hosts")
 	for _, timeout := range []string{"90s", "45s"} {
 		said := w.apply(3, "-yes", "-patch", "-timeout", timeout)
-		w.says(said, "ReplicaSet default/shop-.* has 1 of 2 pods Ready\n.*is on w1 .*ImagePull")
+		w.says(said, "ReplicaSet default/shop-.* has 1 of 2 pods Ready.* is on w1 .*ImagePull")
 		w.says(w.query(w.commandAfter(said, "To see the cause")...), "Failed to pull image")
 		w.says(w.query(shop...), "^1$")
 		w.says(w.root("cp1", "dpkg-query -W site-base"), "1$")
 	}
 	w.lacks(w.query("get", "nodes"), "SchedulingDisabled")
-	w.says(w.verdict(), "cp1: its last drain stopped")
+	w.says(w.verdict(), "cp1: a run has stopped")
 	w.publish("3", "sed -i /registry-1/d /etc/hosts")
 	w.apply(0, "-yes", "-patch", "w1")
 	w.await(soon, "^2$", shop...)
 	w.hasProblems()
 	w.query("delete", "-f", "machines/apply/shop.yaml")
+}
+
+func (w *withWorkloads) stopsWithoutReplacement() {
+	w.query("apply", "-f", "machines/apply/invoices.yaml")
+	invoices := []string{"-n", "billing", "get", "deployment", "invoices", "-o", "jsonpath={.status.readyReplicas}"}
+	w.await(soon, "^2$", invoices...)
+	w.query("label", "namespace", "billing", "pod-security.kubernetes.io/enforce=restricted")
+	w.publish("4", "")
+	for range 2 {
+		w.says(w.apply(3, "-yes", "-patch", "-timeout", "45s"), "ReplicaSet billing/invoices-.* has 1 of 2 pods Ready.*PodSecurity")
+		w.says(w.query(invoices...), "^1$")
+		w.everywhere("dpkg-query -W site-base", "[^4]$")
+	}
+	w.query("-n", "billing", "delete", "pods", "--all")
+	w.await(soon, "^$", invoices...)
+	w.says(w.verdict(), "note: cluster: the Deployment billing/invoices has 0 of 2 pods Ready")
+	w.query("-n", "billing", "scale", "deployment", "invoices", "--replicas=0")
+	w.apply(0, "-yes")
+	w.hasProblems()
+	w.query("delete", "-f", "machines/apply/invoices.yaml")
+}
+
+// stopsWhenFinishedWorkerDies cuts the power while -between holds the run, so the Node is still Ready at the next check.
+func (w *withWorkloads) stopsWhenFinishedWorkerDies() {
+	w.publish("5", "")
+	isCut := filepath.Join(w.computer, "is-cut")
+	between := `[ "$MUSTER_NEXT_NODES" = w1 ] || [ -e ` + isCut + " ]"
+	gen := w.startCommand(w.genCommand("apply", "-yes", "-patch", "-timeout", "90s", "-between", between), w.t.Output())
+	gen.reach("w1: uncordon.*-between, before cp1")
+	w.machine("w1").cut(w.t)
+	must(w.t, os.WriteFile(isCut, nil, 0o600))
+	w.says(gen.end(3), "later runs stop at w1")
+	w.says(w.apply(3, "-yes", "-patch"), "w1 +refused: an earlier run has stopped")
+	w.says(w.root("cp1", "dpkg-query -W site-base"), "[^5]$")
+	w.boot("w1")
+	w.ready(w.on()...)
+	w.apply(0, "-yes", "-patch")
+	w.hasProblems()
 }
 
 func (w *withWorkloads) rebootsNodeOfServer() {

@@ -70,7 +70,7 @@ func Run(ctx context.Context, config Config) (*session.Plan, error) {
 		if err != nil {
 			return session.Work{}, err
 		}
-		return session.Work{Plan: found.plan, Phases: found.phases}, nil
+		return session.Work{Plan: found.plan, Phases: found.phases, Check: found.checkAtEnd}, nil
 	}
 	return session.Run(ctx, config.Common, config.Spec.Cluster, asked.withSecretsRecord(operation))
 }
@@ -90,15 +90,16 @@ func look(ctx context.Context, s *session.Session, asked *request) (*schedule, e
 	for _, m := range machinesOf(found.readings) {
 		gate.At(m).ExpectMounts(m.Mounted()...)
 	}
+	guard := rolling.NewGuard(drainer, gate)
 	d := newDraft(found)
-	if err := (&inquirer{s, d, plane, drainer}).check(ctx); err != nil {
+	if err := (&inquirer{s, d, plane, drainer, guard}).check(ctx); err != nil {
 		return nil, err
 	}
 	d.plan.Agrees = len(d.plan.Changes)+len(d.plan.NotApplied)+len(d.plan.Refusals) == 0
-	batcher := rolling.NewBatcher(s, asked.MaxUnavailable, asked.Between, isDrained)
+	batcher := rolling.NewBatcher(guard, asked.MaxUnavailable, asked.Between, isDrained)
 	batcher.Lasting = (*machine).lastingChanges
 	shared := &changer{Session: s, survey: d.survey, store: &store{Session: s, survey: d.survey}, plane: plane, gate: gate}
-	return &schedule{shared, d.plan, drainer, batcher}, nil
+	return &schedule{shared, d.plan, drainer, guard, batcher}, nil
 }
 
 type object = kubeapi.Object

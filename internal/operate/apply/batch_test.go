@@ -100,6 +100,7 @@ func TestBatchKeepsAReplica(t *testing.T) {
 	for _, name := range []string{"w001", "w002", "w003"} {
 		c.Machines[name].Answers["reboot"] = "the kernel\n"
 	}
+	c.AddController("ReplicaSet", 2)
 	c.AddPod("first", "w002", "ReplicaSet")
 	c.AddPod("second", "w003", "ReplicaSet")
 	looks := 0

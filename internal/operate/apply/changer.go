@@ -20,7 +20,7 @@ type changer struct {
 
 func (c *changer) runJob(ctx context.Context, j *job) error {
 	j.Check = c.gate.At(j).Check
-	if j.mayBeMended() {
+	if j.skipsHealth() {
 		j.Check = c.gate.At(j).CheckReach
 	}
 	if err := c.Send(ctx, j.Job, j.complete()); err != nil {

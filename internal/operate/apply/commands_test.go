@@ -88,6 +88,10 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 		config.Common.Progress = io.MultiWriter(config.Common.Progress, c.Transcript)
 	}
 	config.Common.Show = func(plan *session.Plan) { c.Show(plan.String()) }
+	config.Common.Overview = c.Overview
+	if config.Common.Findings == nil {
+		config.Common.Findings = c.Findings
+	}
 	if config.Common.Confirm == nil {
 		config.Common.Confirm = context.Cause
 	}
@@ -95,6 +99,9 @@ func (c *fakeCluster) serve(ctx context.Context, config Config, command func(con
 		EndsPods: config.NoDrain, NamesMachines: config.Names != nil})
 	defer c.End()
 	shown, err := command(ctx, config)
+	if err == nil {
+		c.Succeeded()
+	}
 	said := fmt.Sprintf("%verror: %v", shown, err)
 	if c.Transcript != nil {
 		c.Transcript.Section("==> result\n" + said)

@@ -40,6 +40,8 @@ type work struct {
 	movesProxy bool
 	// keyEnds is set if the machine gets extended copies of package keys. It has the new end of each key, or 0.
 	keyEnds []string
+	// staysUnfinished is true if an earlier run has stopped at it, and this run only changes its users.
+	staysUnfinished bool
 	// mounts are those that its job sets up.
 	mounts []mountDecision
 }

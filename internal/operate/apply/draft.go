@@ -45,7 +45,7 @@ func (d *draft) choose() {
 		case n.trouble != nil && n.IsPlane && !n.isDeadPlane():
 			d.plan.Refusals.Addf(n.Name, "all control planes have to take part: %v", n.trouble)
 		case !d.names(n):
-		case n.trouble != nil && rolling.IsUnfinished(n.Node):
+		case n.trouble != nil && rolling.IsUnfinished(n.Node) && !d.onlyUsers:
 			d.plan.Refusals.Addf(n.Name, "an earlier run has stopped at this machine: %v; to continue without it, "+
 				"pass the names of the other machines", n.trouble)
 		case errors.Is(n.trouble, errNotInSpec):
@@ -69,7 +69,8 @@ func (d *draft) choose() {
 		}
 	}
 	for _, n := range d.readings {
-		if n.trouble == nil && d.names(n) && rolling.WhyBroken(n.Node) != "" && !slices.Contains(d.machines, n.machine) {
+		isBroken := n.trouble == nil && d.names(n) && rolling.WhyBroken(n.Node) != ""
+		if isBroken && !d.onlyUsers && !slices.Contains(d.machines, n.machine) {
 			d.plan.Refusals.Add(n.Name, "it is broken, and this spec cannot be applied to it: replace it, or name the others")
 		}
 	}

@@ -46,6 +46,35 @@ func TestDrainsReadNoPodsOfOtherNodes(t *testing.T) {
 	}
 }
 
+// visitBytes reboots all workers, and returns the objects that the third visit and the last but one read.
+func (c *fakeCluster) visitBytes(spec *generate.Result) (early, late float64) {
+	var visits []int
+	c.OnEvent = func(line string) {
+		if strings.HasPrefix(line, "w") && strings.HasSuffix(line, "cordoned true\n") {
+			visits = append(visits, c.ObjectBytes)
+			c.ObjectBytes = 0
+		}
+	}
+	says(c.T, c.apply(c.T.Context(), Config{Common: patient, Spec: spec, Reboot: true}), succeeds)
+	return float64(visits[3]), float64(visits[len(visits)-1])
+}
+
+func TestChecksDoNotGrowWithTheFinishedWork(t *testing.T) {
+	t.Parallel()
+	const workers = 10
+	if early, late := crowded(t, workers).visitBytes(specWith(t, fake.WithWorkers(workers))); late > 1.05*early {
+		t.Errorf("an early visit reads %v bytes, and a late one %v", early, late)
+	}
+}
+
+func TestLongRunStopsForAWorkloadThatItHasMovedEarlier(t *testing.T) {
+	t.Parallel()
+	c := crowded(t, 6)
+	c.On("w004 cordoned false", func() { c.FailInCrowd("w001-29") })
+	says(t, c.to(Config{Reboot: true}, fake.WithWorkers(6)), isWorse, "crowd/w001-pair-14 has 1 of 2")
+	says(t, c.Events, "!w005")
+}
+
 // drainCosts reads the heap at the plan's last eviction. It has the planned spec, and all that gen knows of the cluster.
 func drainCosts(b *testing.B, workers int) map[string]float64 {
 	c, costs := crowded(b, workers), map[string]float64{}
@@ -60,6 +89,7 @@ func drainCosts(b *testing.B, workers int) map[string]float64 {
 	costs["plan-objects"] = c.planBytes(spec)
 	costs["plan-with-calls"] = costs["plan-objects"] + float64(c.CallBytes)
 	costs["drain"] = c.drainBytes(spec)
+	_, costs["last-drain"] = c.visitBytes(spec)
 	b.ReportMetric(0, "ns/op")
 	for name, size := range costs {
 		b.ReportMetric(size/1024, "KiB-"+name)
@@ -67,7 +97,7 @@ func drainCosts(b *testing.B, workers int) map[string]float64 {
 	return costs
 }
 
-// BenchmarkDrains plans a reboot of all machines, and then drains one.
+// BenchmarkDrains plans a reboot of all machines, drains one, and then all others.
 func BenchmarkDrains(b *testing.B) {
 	var small map[string]float64
 	b.Run("50", func(b *testing.B) { small = drainCosts(b, 50) })

@@ -146,7 +146,7 @@ func TestPlanNamesOutages(t *testing.T) {
 	c.PatchPod("pinned", object{"spec": object{"nodeSelector": object{"host": "w1"}}})
 	c.AddPod("web1", "w1", "ReplicaSet")
 	c.AddPod("web2", "cp1", "ReplicaSet")
-	says(t, c.to(Config{Common: dryRun}, newer), "down until the machine is uncordoned.*: default/local and default/pinned\n",
+	says(t, c.to(Config{Common: dryRun}, newer), "down until the machine is uncordoned.*: default/local, default/pinned\n",
 		"down until a new pod is Ready.*: default/zonal\n", "!web", succeeds)
 }
 

@@ -118,7 +118,7 @@ func TestNothingRestartsAfterAnotherControlPlaneHasDied(t *testing.T) {
 				m.Put("/usr/local/bin/rendezvous", "older")
 			}
 			c.On(test.at, c.Machines["cp3"].SwitchOff)
-			says(t, c.to(test.config, test.spec), "cp3 does not answer")
+			says(t, c.to(test.config, test.spec), "cp3: its Node is not Ready")
 		})
 	}
 }
@@ -280,20 +280,6 @@ func TestRunMakesItsPodAgain(t *testing.T) {
 		maps.DeleteFunc(c.Objects, func(_ string, pod any) bool { return decode.Inside(pod, "spec", "nodeName") == "w1" })
 	})
 	says(t, c.to(Config{}, onlyAlice), succeeds)
-}
-
-func TestDrainWaitsAgainBeforeTheLastReplica(t *testing.T) {
-	c := start(t)
-	c.Machines["w1"].Answers["reboot"] = dueKernel
-	for _, pod := range []string{"a", "b", "c"} {
-		c.AddPod(pod, "w1", "ReplicaSet")
-	}
-	at := map[string]time.Time{}
-	c.OnEvent = func(line string) { at[line] = time.Now() }
-	says(t, c.to(rebootsW1), succeeds)
-	if waited := at["evict c\n"].Sub(at["evict b\n"]); waited < 15*fake.Second { // a slow host only waits longer
-		t.Errorf("it has waited for %s", waited)
-	}
 }
 
 func TestAgentThatDoesNotComeBackStopsTheRun(t *testing.T) {

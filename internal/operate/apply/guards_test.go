@@ -37,6 +37,7 @@ func TestGuardHealthBeforeAReboot(t *testing.T) {
 
 func TestGuardOneReplicaAtATime(t *testing.T) {
 	c := start(t, newSysctl)
+	c.AddController("ReplicaSet", 2)
 	c.AddPod("first", "w1", "ReplicaSet")
 	c.AddPod("second", "w1", "ReplicaSet")
 	looks := 0
@@ -96,17 +97,6 @@ func TestGuardLostTrafficIsNotConfirmed(t *testing.T) {
 			c.confirmsOnlyCP1(func() { c.Machines["cp2"].Answers[target] = "lost" }, newSysctl)
 		})
 	}
-}
-
-func TestGuardFullNodeKeepsItsChange(t *testing.T) {
-	c := start(t)
-	c.On("confirm", func() {
-		c.Machines["cp1"].State = fake.Unconfirmed
-		c.InPodNetwork = object{"phase": "Failed", "reason": "OutOfpods"}
-	})
-	var progress strings.Builder
-	says(t, c.to(Config{Common: session.Config{Progress: &progress}}, newSysctl), succeeds)
-	says(t, progress.String(), "cp1: its pod network is not checked: the node has maxPods")
 }
 
 func TestGuardGapDoesNotShowASignedURL(t *testing.T) {

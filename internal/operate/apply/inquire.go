@@ -18,6 +18,7 @@ type inquirer struct {
 	*draft
 	plane   *rolling.ControlPlane
 	drainer *rolling.Drainer
+	guard   *rolling.Guard
 }
 
 // check adds to the plan all that speaks against it.
@@ -62,8 +63,8 @@ func (in *inquirer) check(ctx context.Context) error {
 
 // checkDrains says what the drains will cost, and what may hold them up.
 func (in *inquirer) checkDrains(ctx context.Context) error {
-	if in.hasEarlierEvictions() {
-		in.plan.Changes.Add("", "check that the pods which an earlier run evicted have Ready replacements")
+	if in.hasEarlierRecords() {
+		in.plan.Changes.Add("", "check that the pods which an earlier run stopped have Ready replacements")
 	}
 	forecast := in.drainer.Forecast(in.plan, session.NodesOf(in.machines))
 	for _, m := range pick.Where(in.machines, isDrained) {

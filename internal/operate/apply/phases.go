@@ -15,6 +15,7 @@ type schedule struct {
 	*changer
 	plan    *session.Plan
 	drainer *rolling.Drainer
+	guard   *rolling.Guard
 	batcher rolling.Batcher[*machine]
 }
 
@@ -28,7 +29,7 @@ func (s *schedule) phases() []session.Phase {
 		return session.NewPhase(title, len(all) > 0, s.batcher.InBatches(all, session.Together(do)))
 	}
 	ofAddons, ofPlanes := &addonChanger{s.changer}, &planeChanger{s.changer}
-	ofMachines := &machineChanger{changer: s.changer, drainer: s.drainer, rebootsDue: &s.plan.RebootsDue}
+	ofMachines := &machineChanger{changer: s.changer, drainer: s.drainer, guard: s.guard, rebootsDue: &s.plan.RebootsDue}
 	// In an upgrade, kube-proxy and CoreDNS are done before the first drain. Otherwise they may need what machines get.
 	upgrades := s.upgrades()
 	onlyRestarts := func(m *machine) bool { return s.awaits(s.proxy.kind, m) && !m.movesProxy }
@@ -42,13 +43,15 @@ func (s *schedule) phases() []session.Phase {
 	}
 	// A worker tries the updates first, because the cluster can spare it more easily.
 	visits := s.batcher.Divide(pick.Where(s.machines, (*machine).isVisited), s.jobs.isDisturbed, s.Patch && !upgrades)
+	visitor := s.batcher
+	visitor.IsUrgent = s.jobs.onlyChangesUsers
 	machines := []session.Phase{
-		session.NewPhase("machines", len(visits) > 0, s.batcher.InBatches(visits, ofMachines.changeMachines)),
+		session.NewPhase("machines", len(visits) > 0, visitor.InBatches(visits, ofMachines.changeMachines)),
 		batched("labels and taints", hasStage(change.OnNode), (*machine).getsEvictingTaint, ofMachines.changeNode),
 	}
 	records := session.NewPhase("records", true, s.saveRecords)
 	if s.onlyUsers {
-		return append([]session.Phase{records}, machines...)
+		return []session.Phase{records, s.usersPhase(ofMachines)}
 	}
 	recheck := func(ctx context.Context, m *machine) error { return s.gate.At(m).Recheck(ctx) }
 	earlyMoves, lateMoves := s.proxyMoves()
@@ -61,7 +64,7 @@ func (s *schedule) phases() []session.Phase {
 	return slices.Concat([]session.Phase{
 		of("broken machines", s.holdsUpPlanes, session.InTurn(recheck)),
 		of("download", s.jobs.downloads, session.Counted(s.Pacer, ofMachines.download)),
-		of("rendezvous", hasStage(change.OnRendezvous), session.InTurn(ofPlanes.updateRendezvous)),
+		batched("rendezvous", hasStage(change.OnRendezvous), never, ofPlanes.updateRendezvous),
 		session.NewPhase("backup", s.takesBackup(), s.Backup),
 		records,
 		of("pause the first boot", isInFirstBoot, session.InTurn(ofAddons.pauseFirstBoot)),
@@ -77,8 +80,24 @@ func (s *schedule) phases() []session.Phase {
 		session.NewPhase("admission", len(s.toAdmit()) > 0, ofPlanes.admit),
 		// Jobs that install packages fetch the keys themselves. So this is the last change, and its failure holds up none.
 		of("package keys", func(m *machine) bool { return m.keyEnds != nil }, session.Counted(s.Pacer, ofMachines.renewKeys)),
-		session.NewPhase("evicted pods", s.hasEarlierEvictions(), s.checkEarlierEvictions),
 	})
 }
 
+// checkAtEnd also covers the records of earlier runs, which hold up only the batches that stop pods.
+func (s *schedule) checkAtEnd(ctx context.Context) error {
+	if s.onlyUsers {
+		return nil
+	}
+	if s.guard.HasChanges() {
+		if err := s.guard.Check(ctx); err != nil {
+			return err
+		}
+	}
+	if !s.hasEarlierRecords() {
+		return nil
+	}
+	return s.guard.CheckEarlierRuns(ctx)
+}
+
 func always(*machine) bool { return true }
+func never(*machine) bool  { return false }

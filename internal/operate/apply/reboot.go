@@ -2,6 +2,8 @@ package apply
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -64,6 +66,11 @@ func (c *machineChanger) rebootIfDue(ctx context.Context, m *machine) error {
 }
 
 func (c *machineChanger) reboot(ctx context.Context, m *machine) error {
+	if m.hasJob() { // the job may have taken minutes
+		if err := c.guard.Check(ctx); err != nil {
+			return errors.Join(fmt.Errorf("it is not rebooted: %w", err), c.gate.At(m).ReleaseIfSound(ctx, true))
+		}
+	}
 	seen, err := c.gate.At(m).Reboot(ctx, m.Observed.Word("boot"))
 	if err != nil {
 		return err

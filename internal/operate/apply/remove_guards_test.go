@@ -112,8 +112,12 @@ func TestOnlyDataThatNoOtherMachineHasStopsARemoval(t *testing.T) {
 		return c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t)}, remove.Removal{Node: "w1"})
 	}
 	says(t, with(object{"spec": object{"local": nil, "hostPath": object{}}}), "refused: .*db/data")
-	says(t, with(object{"status": object{"phase": "Released"}}), succeeds)
+	says(t, with(object{"metadata": object{"name": "a"}, "status": object{"phase": "Released"}}), "refused: .*the Released volume a")
+	says(t, with(object{"status": object{"phase": "Available"}}), succeeds)
 	c.AddLocalVolume("cp1")
+	says(t, with(object{}), "refused: .*db/data")
+	c.Objects["/api/v1/namespaces/db/pods/db"] = object{"metadata": object{"namespace": "db"},
+		"spec": object{"nodeName": "cp1", "volumes": []object{{"persistentVolumeClaim": object{"claimName": "data"}}}}}
 	says(t, with(object{}), succeeds)
 }
 

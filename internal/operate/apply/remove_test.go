@@ -160,7 +160,10 @@ func TestWhatRemoveRefuses(t *testing.T) {
 		"name": {asked: remove.Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`,
 			before: func(c *fakeCluster) { c.AnswerAll("addresses", "10.0.0.1 STREAM\n") }, want: "refused: .*at api.example.com"},
 		"load balancer": {asked: remove.Removal{Node: "cp1"}, spec: `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`,
-			before: func(c *fakeCluster) { c.AnswerAll("addresses", "10.0.0.9 STREAM\n") }, want: "!refused"},
+			before: func(c *fakeCluster) {
+				c.AnswerAll("addresses", "10.0.0.9 STREAM\n")
+				c.AnswerAll("endpoint", "ok")
+			}, want: "!refused"},
 		"hosts": {asked: remove.Removal{Node: "cp1"},
 			before: func(c *fakeCluster) { c.Machines["w1"].Answers["addresses"] = "10.0.0.1 STREAM\n" },
 			want:   "refused: machines could lose the API .w1: .*gen apply first"},

@@ -152,7 +152,7 @@ func (m *machine) lackFor(pods []kubeapi.Pod, next decode.Free) string {
 	for _, resource := range []string{"cpu", "memory", "ephemeral-storage"} {
 		requested := 0.0
 		for _, pod := range pods {
-			requested += requestOf(pod, resource)
+			requested += pod.Request(resource)
 		}
 		if reserved := m.reserved(next, resource); reserved > 0 && requested > m.Capacity(resource)-reserved {
 			return "its pods request more " + resource + " than the kubelet will leave them"
@@ -188,25 +188,4 @@ func (m *machine) reserved(config decode.Free, resource string) (sum float64) {
 		sum += float64(numberIn(m.NewHugePages()))*2*mebibyte - m.Capacity("hugepages-2Mi")
 	}
 	return sum
-}
-
-// requestOf returns what the kubelet counts for a pod: its own request, or else all that runs together, or its largest
-// init container.
-func requestOf(pod kubeapi.Pod, resource string) float64 {
-	overhead := kubeapi.Amount(pod.Spec.Overhead[resource], 0)
-	if own, has := pod.Spec.Resources.Requests[resource]; has {
-		return kubeapi.Amount(own, 0) + overhead
-	}
-	var together, peak float64
-	for _, c := range pod.Spec.InitContainers {
-		request := kubeapi.Amount(c.Resources.Requests[resource], 0)
-		peak = max(peak, together+request)
-		if c.RestartPolicy == "Always" {
-			together += request
-		}
-	}
-	for _, c := range pod.Spec.Containers {
-		together += kubeapi.Amount(c.Resources.Requests[resource], 0)
-	}
-	return max(together, peak) + overhead
 }

@@ -19,6 +19,9 @@ func (m *machine) mayBeMended() bool {
 	return (m.patches || m.reboots) && rolling.WhyBroken(m.Node) != ""
 }
 
+// skipsHealth reports whether a machine keeps its job's changes even if it is unhealthy afterwards.
+func (m *machine) skipsHealth() bool { return m.mayBeMended() || m.staysUnfinished }
+
 // checkPlanes refuses the run for control planes that are dead or unhealthy, and returns these. A dead one does not
 // stop harmless changes, and a broken one not its own mending.
 func (in *inquirer) checkPlanes(ctx context.Context) (unwell session.Nodes, err error) {
@@ -59,37 +62,6 @@ func (s *survey) isHarmless() bool {
 			m.movesProxy || s.awaits(s.proxy.kind, m) || s.awaits(change.NewEndpoint, m) ||
 			(m.IsPlane && slices.Contains(s.jobs.machineJob(m).Steps, templates.StepConfirm))
 	})
-}
-
-// keepToUsers replaces a plan that unwell control planes stop by one that only changes users, so that no leaked key has
-// to wait. A control plane is healthy only while etcd has its quorum, so one is enough.
-func (in *inquirer) keepToUsers(ctx context.Context, unwell session.Nodes) error {
-	isWell := func(m *machine) bool { return !slices.Contains(unwell, m.Node) }
-	getsUsers := func(m *machine) bool { return isWell(m) && m.Needs(change.Users) }
-	if len(unwell) == 0 || !slices.ContainsFunc(in.comparedPlanes(), isWell) || !slices.ContainsFunc(in.machines, getsUsers) {
-		return nil
-	}
-	untouched, err := readCluster(ctx, in.API) // the first plan has written into the record
-	if err != nil {
-		return err
-	}
-	whole := in.plan
-	*in.draft = draft{newSurvey(in.request, untouched, in.readings), session.NewPlan(whole.Cluster, in.version)}
-	in.onlyUsers = true
-	in.plane.Excuse(unwell)
-	in.choose()
-	in.machines = pick.Where(in.machines, func(m *machine) bool { return getsUsers(m) || (isWell(m) && rolling.IsUnfinished(m.Node)) })
-	for _, m := range in.machines {
-		m.work = work{}
-		m.Differences = pick.Where(m.Differences, func(d change.Difference) bool { return d.Effect == change.Users })
-		in.plan.Changes.Add(m.Name, m.Lines()...)
-	}
-	in.plan.Runs = whole.Runs
-	in.plan.NotApplied.Addf("", "all but these changes of users, while the control plane is not healthy on %s: see gen status -check",
-		session.NamesOf(unwell))
-	(&checker{in.draft}).checkGen()
-	(&historian{in.draft}).checkHistory()
-	return nil
 }
 
 // holdsUpPlanes reports whether a machine that an earlier run has broken has to be judged before its own turn,

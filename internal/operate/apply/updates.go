@@ -25,7 +25,7 @@ type updates struct {
 	oldKernels []string
 	// These are MiB.
 	bootFree, bootNeeded, bootFreed, size int
-	hasReleasever                         bool
+	knowsBootSpace, hasReleasever         bool
 }
 
 func parseUpdates(answer string) (u updates) {
@@ -42,7 +42,8 @@ func parseUpdates(answer string) (u updates) {
 		case "interrupted":
 			u.interrupted = true
 		case "boot":
-			_, _ = fmt.Sscan(rest, &u.bootFree, &u.bootNeeded) // without numbers nothing is refused
+			_, err := fmt.Sscan(rest, &u.bootFree, &u.bootNeeded)
+			u.knowsBootSpace = err == nil
 		case "old":
 			u.oldKernels = append(u.oldKernels, rest)
 		case "freed":
@@ -129,7 +130,14 @@ func (p *machinePlanner) decideUpdates(m *machine) {
 
 func (p *machinePlanner) checkUpdates(m *machine) {
 	u := m.updates
-	if u.bootFree+u.bootFreed < u.bootNeeded && slices.ContainsFunc(u.packages, kernelPackage.MatchString) {
+	switch {
+	case !slices.ContainsFunc(u.packages, kernelPackage.MatchString):
+	case !u.knowsBootSpace && p.Common.Accepts(session.CheckBootSpace):
+		p.plan.Assumptions.Add(m.Name, "/boot has room for a new kernel")
+	case !u.knowsBootSpace:
+		unknown := &session.UnknownError{Check: session.CheckBootSpace, Cause: errors.New("df does not report the free space of /boot")}
+		p.plan.Refusals.Add(m.Name, unknown.Error())
+	case u.bootFree+u.bootFreed < u.bootNeeded:
 		p.plan.Refusals.Addf(m.Name, "/boot has %d MiB free, and a new kernel needs %d: remove some of the old kernels that the OS "+
 			"keeps", u.bootFree+u.bootFreed, u.bootNeeded)
 	}

@@ -20,3 +20,24 @@ func Amount(text string, whole float64) float64 {
 	}
 	return amount * math.Pow(1000, float64(strings.Index("num kMGTPE", cmp.Or(unit, " "))-3))
 }
+
+// Request returns what the kubelet counts for a pod: its own request, or else all that runs together, or its largest
+// init container.
+func (p Pod) Request(resource string) float64 {
+	overhead := Amount(p.Spec.Overhead[resource], 0)
+	if own, has := p.Spec.Resources.Requests[resource]; has {
+		return Amount(own, 0) + overhead
+	}
+	var together, peak float64
+	for _, c := range p.Spec.InitContainers {
+		request := Amount(c.Resources.Requests[resource], 0)
+		peak = max(peak, together+request)
+		if c.RestartPolicy == "Always" {
+			together += request
+		}
+	}
+	for _, c := range p.Spec.Containers {
+		together += Amount(c.Resources.Requests[resource], 0)
+	}
+	return max(together, peak) + overhead
+}

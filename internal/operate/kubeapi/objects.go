@@ -67,9 +67,9 @@ type Node struct {
 		NodeInfo   struct{ KubeletVersion, ContainerRuntimeVersion, KernelVersion, Architecture, BootID, MachineID string }
 		Images     []struct{ Names []string }
 		Addresses  []struct{ Type, Address string }
-		// Capacity has quantities, such as 8Gi.
-		Capacity        map[string]string
-		VolumesAttached []struct{ Name string }
+		// Capacity and Allocatable have quantities, such as 8Gi.
+		Capacity, Allocatable map[string]string
+		VolumesAttached       []struct{ Name string }
 	}
 }
 
@@ -80,16 +80,19 @@ func (n Node) Ready() bool { return n.Status.Conditions.Has("Ready") }
 type Pod struct {
 	Metadata Metadata
 	Spec     struct {
-		NodeName                   string
+		NodeName, RestartPolicy    string
 		HostNetwork                bool
 		Containers, InitContainers []Container
 		Overhead, NodeSelector     map[string]string
 		Tolerations                []toleration
 		Resources                  struct{ Requests map[string]string }
 		Affinity                   struct {
-			NodeAffinity struct{ RequiredDuringSchedulingIgnoredDuringExecution NodeSelector }
+			NodeAffinity    struct{ RequiredDuringSchedulingIgnoredDuringExecution NodeSelector }
+			PodAntiAffinity struct{ RequiredDuringSchedulingIgnoredDuringExecution []AffinityTerm }
 		}
 		Volumes []struct {
+			Name                  string
+			HostPath              struct{ Path, Type string }
 			EmptyDir              *struct{}
 			PersistentVolumeClaim struct{ ClaimName string }
 		}
@@ -99,6 +102,13 @@ type Pod struct {
 		Conditions                               Conditions
 		InitContainerStatuses, ContainerStatuses []ContainerStatus
 	}
+}
+
+// AffinityTerm selects the pods that another pod has to run next to, or away from.
+type AffinityTerm struct {
+	LabelSelector *LabelSelector
+	Namespaces    []string
+	TopologyKey   string
 }
 
 // ContainerStatus is the state of a container, and of its previous run.
@@ -119,6 +129,11 @@ type Container struct {
 	Name, Image, RestartPolicy string
 	Env                        []struct{ Value string }
 	Resources                  struct{ Requests map[string]string }
+	Ports                      []struct{ HostPort int }
+	VolumeMounts               []struct {
+		Name     string
+		ReadOnly bool
+	}
 }
 
 // Ready reports whether the pod serves, and is not being deleted.
@@ -128,6 +143,11 @@ func (p Pod) Ready() bool {
 
 // Ending reports whether the pod is being deleted.
 func (p Pod) Ending() bool { return p.Metadata.DeletionTimestamp != "" }
+
+// Unschedulable reports whether the scheduler has tried to place the pod, and has found no node.
+func (p Pod) Unschedulable() bool {
+	return p.Spec.NodeName == "" && slices.Contains(p.Status.Conditions, struct{ Type, Status string }{"PodScheduled", "False"})
+}
 
 // Ended reports whether all containers have ended for good.
 func (p Pod) Ended() bool { return p.Status.Phase == "Succeeded" || p.Status.Phase == "Failed" }
@@ -164,7 +184,10 @@ type DaemonSet struct {
 		Name, Namespace, UID string
 		Generation           int
 	}
-	Spec   struct{ UpdateStrategy struct{ Type string } }
+	Spec struct {
+		UpdateStrategy struct{ Type string }
+		Selector       LabelSelector
+	}
 	Status struct{ ObservedGeneration, DesiredNumberScheduled, UpdatedNumberScheduled, NumberAvailable int }
 }
 

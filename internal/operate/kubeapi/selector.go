@@ -1,6 +1,7 @@
 package kubeapi
 
 import (
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -71,8 +72,17 @@ func (t Taint) isToleratedBy(o toleration) bool {
 // IsOfCondition reports whether a Node has the taint only while it is cordoned or unwell.
 func (t Taint) IsOfCondition() bool {
 	return strings.HasPrefix(t.Key, "node.kubernetes.io/") || strings.HasPrefix(t.Key, "node.cloudprovider.kubernetes.io/") ||
-		strings.HasSuffix(t.Key, "/agent-not-ready") || t.Key == "ToBeDeletedByClusterAutoscaler" || t.Key == "karpenter.sh/disrupted"
+		strings.HasSuffix(t.Key, "/agent-not-ready") || t.isOfScaleIn()
 }
+
+// isOfScaleIn knows the taints of the Cluster Autoscaler, Karpenter and the AWS Node Termination Handler.
+func (t Taint) isOfScaleIn() bool {
+	return t.Key == "ToBeDeletedByClusterAutoscaler" || t.Key == "karpenter.sh/disrupted" ||
+		strings.HasPrefix(t.Key, "aws-node-termination-handler/")
+}
+
+// IsScaledIn reports whether an autoscaler has marked the Node for deletion.
+func (n Node) IsScaledIn() bool { return slices.ContainsFunc(n.Spec.Taints, Taint.isOfScaleIn) }
 
 // Repels reports whether the taint keeps pods off a Node that is healthy and uncordoned.
 func (t Taint) Repels() bool { return t.Effect != "PreferNoSchedule" && !t.IsOfCondition() }
@@ -91,4 +101,31 @@ func (p Pod) Fits(n Node) bool {
 		}
 	}
 	return p.Spec.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution.Allows(n)
+}
+
+// LabelSelector selects objects by their labels.
+type LabelSelector struct {
+	MatchLabels      map[string]string
+	MatchExpressions []requirement
+}
+
+// Matches reports whether the selector selects an object with these labels.
+func (s LabelSelector) Matches(labels map[string]string) bool {
+	for key, value := range s.MatchLabels {
+		if has, exists := labels[key]; !exists || has != value {
+			return false
+		}
+	}
+	return meets(labels, s.MatchExpressions)
+}
+
+// Query returns the value of a list's parameter labelSelector. It leaves out the expressions, so the list may have
+// more objects.
+func (s LabelSelector) Query() string {
+	var terms []string
+	for key, value := range s.MatchLabels {
+		terms = append(terms, key+"="+value)
+	}
+	slices.Sort(terms)
+	return url.QueryEscape(strings.Join(terms, ","))
 }

@@ -117,6 +117,7 @@ func (c *testCluster) remove(asked Removal) string {
 		access.InProcess = c
 		return access, err
 	}
+	common.Findings = c.Findings
 	common.Show = func(plan *session.Plan) { c.Show(plan.String()) }
 	common.Confirm = func(context.Context) error {
 		c.Lock()
@@ -133,5 +134,8 @@ func (c *testCluster) remove(asked Removal) string {
 	c.Begin(fake.Run{User: common.User, DryRun: c.dryRun, EndsPods: asked.Force, NamesMachines: true})
 	defer c.End()
 	plan, _, err := Run(c.T.Context(), config, asked)
+	if err == nil {
+		c.Succeeded()
+	}
 	return fmt.Sprintf("%s%verror: %v", progress.String(), plan, err)
 }

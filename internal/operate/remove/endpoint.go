@@ -2,11 +2,14 @@ package remove
 
 import (
 	"context"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"net"
 	"net/netip"
+	"slices"
 	"strings"
+	"time"
 
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
@@ -16,12 +19,13 @@ import (
 	"muster/internal/spec"
 )
 
-// checkEndpoint returns why machines would not find the API without a control plane.
+// checkEndpoint returns why machines may not find the API without a control plane.
 func (p *planner) checkEndpoint(ctx context.Context) []string {
 	endpoint := p.Kubeadm.Text("controlPlaneEndpoint")
-	host, _, err := net.SplitHostPort(endpoint)
+	host, port, err := net.SplitHostPort(endpoint)
 	if err != nil {
 		host = endpoint
+		port = fmt.Sprint(spec.DefaultBindPort)
 	}
 	if len(p.staying) == 0 || host == "" {
 		return nil
@@ -29,18 +33,66 @@ func (p *planner) checkEndpoint(ctx context.Context) []string {
 	if host == spec.OwnEndpointHost(p.Spec.Cluster.Spec.Kubernetes.ClusterName.V) {
 		return p.checkHostsFiles(ctx, host)
 	}
-	addresses := []string{host}
-	if _, err := netip.ParseAddr(host); err != nil {
-		if addresses, err = p.resolve(ctx, p.staying[0], host); err != nil {
-			return []string{fmt.Sprintf("%s cannot resolve the endpoint %s: %v", p.staying[0].Name, host, err)}
-		}
-	}
-	if len(addresses) == 0 || len(pick.Without(addresses, p.leaving.Addresses())) > 0 {
+	err = p.Await(ctx, min(20*p.Pause, p.Timeout), func() error { return p.proveEndpoint(ctx, host, port) })
+	switch {
+	case err == nil:
+		return nil
+	case errors.Is(err, errIsEndpoint):
+		return []string{fmt.Sprintf("all machines reach the API at %s, which is this machine: first move that name or address to a load "+
+			"balancer, or to replace the machine, run gen backup and gen restore", endpoint)}
+	case p.Common.Accepts(session.CheckEndpoint):
+		p.plan.Assumptions.Addf(p.Node, "the API endpoint %s works without it", endpoint)
 		return nil
 	}
-	return []string{fmt.Sprintf("all machines reach the API at %s, which is this machine: first move that name or address to a load "+
-		"balancer, or to replace the machine, run gen backup and gen restore", endpoint)}
+	cause := fmt.Errorf("the API endpoint %s may work only with this machine, because %w: point it at the other control planes",
+		endpoint, err)
+	return []string{(&session.UnknownError{Check: session.CheckEndpoint, Cause: cause}).Error()}
 }
+
+var errIsEndpoint = session.Final(errors.New("the endpoint has only this machine's addresses"))
+
+// proveEndpoint returns nil if the endpoint leads to a control plane that stays, or is a VIP that one of them takes over.
+// The certificate identifies the API server that answers. Each staying control plane tries, because some load balancers
+// do not connect a machine to itself.
+func (p *planner) proveEndpoint(ctx context.Context, host, port string) (err error) {
+	addresses := []string{host}
+	if _, notAnAddress := netip.ParseAddr(host); notAnAddress != nil {
+		if addresses, err = p.resolve(ctx, p.staying[0], host); err != nil {
+			return err
+		}
+		if len(addresses) == 0 {
+			return fmt.Errorf("%s cannot resolve the name", p.staying[0].Name)
+		}
+	}
+	addresses = slices.Compact(pick.Without(addresses, p.leaving.Addresses()))
+	if len(addresses) == 0 {
+		return errIsEndpoint
+	}
+	vip := p.Spec.Cluster.Spec.Kubernetes.VirtualIP
+	var certificates []byte
+	for _, n := range p.staying {
+		seen, err := p.Call(ctx, n, p.callLimit(), "as_endpoint", nil)
+		if err != nil {
+			return err
+		}
+		if vip.Set && slices.Contains(addresses, vip.V.String()) && seen.Word("keepalived") == "active" {
+			return nil
+		}
+		certificates = append(certificates, seen["certificate"]...)
+	}
+	for _, n := range p.staying {
+		for _, address := range addresses {
+			url := shell.Quote("https://" + net.JoinHostPort(address, port))
+			seen, err := p.Call(ctx, n, p.callLimit(), "reach_api "+url+" "+base64.StdEncoding.EncodeToString(certificates), nil)
+			if err != nil || seen.Word("api") == "ok" {
+				return err
+			}
+		}
+	}
+	return fmt.Errorf("no other API server answers at %s", strings.Join(addresses, " or "))
+}
+
+func (p *planner) callLimit() time.Duration { return min(p.Stretched(60*p.Pause), p.Timeout) }
 
 // checkHostsFiles is for a cluster without an endpoint, whose machines know only the control planes of their /etc/hosts.
 func (p *planner) checkHostsFiles(ctx context.Context, host string) []string {
@@ -56,6 +108,11 @@ func (p *planner) checkHostsFiles(ctx context.Context, host string) []string {
 	var others []string
 	for _, n := range p.staying {
 		others = append(others, n.Addresses()...)
+	}
+	for _, n := range p.Nodes() {
+		if n != p.leaving && !n.Object.Ready() {
+			p.plan.Assumptions.Add(n.Name, "its /etc/hosts has another control plane; gen cannot read it, because the node is not Ready")
+		}
 	}
 	err = session.Counted(p.Pacer, func(ctx context.Context, n *session.Node) error {
 		known, err := p.resolve(ctx, n, host)
@@ -73,7 +130,7 @@ func (p *planner) checkHostsFiles(ctx context.Context, host string) []string {
 
 // resolve asks a machine for the IP addresses of a name.
 func (p *planner) resolve(ctx context.Context, n *session.Node, host string) (addresses []string, err error) {
-	seen, err := p.Call(ctx, n, min(p.Stretched(60*p.Pause), p.Timeout), "resolve "+shell.Quote(host), nil)
+	seen, err := p.Call(ctx, n, p.callLimit(), "resolve "+shell.Quote(host), nil)
 	for line := range strings.Lines(seen["addresses"]) {
 		address, _, _ := strings.Cut(line, " ")
 		addresses = append(addresses, address)

@@ -62,7 +62,7 @@ func TestUnknownEndpointKeepsTheControlPlane(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, `kubernetes: {controlPlaneEndpoint: "api.example.com:6443"}`)
 	c.failure = failure{request: "EXEC resolve", lasts: true}
-	says(t, c.remove(Removal{Node: "cp1"}), "refused: cp2 cannot resolve the endpoint")
+	says(t, c.remove(Removal{Node: "cp1"}), "refused: the endpoint check has no result: .*injected")
 	c.Machines["cp2"].SwitchOff()
 	says(t, c.remove(Removal{Node: "cp1"}), "refused: no other control plane is healthy")
 

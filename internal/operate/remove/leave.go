@@ -21,51 +21,82 @@ func (r *removal) drainLeaving(ctx context.Context) error {
 	if err := r.Refresh(ctx, n); err != nil {
 		return fmt.Errorf("%s: %w", n.Name, err)
 	}
-	err := r.movePods(ctx)
-	switch {
-	case err == nil:
+	if err := r.checkBeforeDrain(ctx); err != nil {
+		return fmt.Errorf("%s is not removed: %w", n.Name, err)
+	}
+	err := r.drainer.LastDrain(ctx, n)
+	if r.Force && ctx.Err() == nil {
+		if err != nil {
+			r.Say("  warning: continuing because of -force: %s", session.WithoutAdvice(err))
+		}
+		r.guard.AcceptAllLosses()
 		return nil
-	case r.Force && ctx.Err() == nil:
-		r.Say("  warning: going on, because of -force: %v", err)
+	}
+	if err == nil {
 		return nil
 	}
 	return errors.Join(fmt.Errorf("%s is not removed, because its drain has not finished: %w\n-force deletes such pods", n.Name, err),
-		r.drainer.Uncordon(ctx, n), r.drainer.ForgetIfReplaced(ctx, n))
+		r.drainer.Uncordon(ctx, n), r.drainer.AfterFailure(ctx, err))
 }
 
-func (r *removal) movePods(ctx context.Context) error {
-	n := r.leaving
-	if !r.Force && !rolling.IsCordoned(n) {
-		if err := r.drainer.AwaitEarlierReplacements(ctx, n); err != nil {
-			return err
-		}
-	}
-	if err := r.drainer.Drain(ctx, n); err != nil {
+func (r *removal) checkBeforeDrain(ctx context.Context) error {
+	if err := r.guard.Check(ctx); err != nil {
 		return err
 	}
-	// The drain has seen the scheduled replacements Ready. They may depend on a stranded pod, whose loss the user has accepted.
-	if r.drainer.Strands() || !rolling.HasOtherSchedulableNode(r.Nodes(), n) {
+	if r.Force || rolling.IsCordoned(r.leaving) { // the drain continues that of an interrupted run
 		return nil
 	}
-	return r.drainer.AwaitReplicas(ctx, n)
+	return r.guard.CheckEarlierRuns(ctx, r.leaving)
+}
+
+// checkAtEnd has nothing to check for a machine that was off, because its removal stops no pod.
+func (r *removal) checkAtEnd(ctx context.Context) error {
+	if r.conf == "" {
+		return nil
+	}
+	return r.guard.Check(ctx)
 }
 
 // leave starts the machine's job first, because nothing reaches a machine that has no Node.
 func (r *removal) leave(ctx context.Context) error {
 	n := r.leaving
-	if n.IsPlane { // the drain may have taken minutes
-		if refusals := r.checkQuorums(ctx); len(refusals) > 0 {
-			return errors.Join(fmt.Errorf("%s stays: %s", n.Name, refusals[0]), r.drainer.Uncordon(ctx, n))
-		}
+	if err := r.checkBeforeLeaving(ctx); err != nil { // the drain may have taken minutes
+		return errors.Join(err, r.drainer.Uncordon(ctx, n))
 	}
 	if err := r.sendLeaveJob(ctx); err != nil {
 		return fmt.Errorf("%s: %w", n.Name, err)
 	}
-	err := r.drop(ctx)
+	err := r.checkAndDrop(ctx)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}
 	return errors.Join(err, r.callBack(ctx))
+}
+
+// checkAndDrop checks once more, because the machine's job can be called back until the drop.
+func (r *removal) checkAndDrop(ctx context.Context) error {
+	if err := r.checkBeforeLeaving(ctx); err != nil {
+		return err
+	}
+	return r.drop(ctx)
+}
+
+func (r *removal) checkBeforeLeaving(ctx context.Context) error {
+	if r.leaving.IsPlane {
+		err := r.Await(ctx, min(60*r.Pause, r.Timeout), func() error { // the VIP may be moving
+			if refusals := r.checkQuorums(ctx); len(refusals) > 0 {
+				return fmt.Errorf("%s stays: %s", r.Node, refusals[0])
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+	}
+	if err := r.guard.Check(ctx); err != nil {
+		return fmt.Errorf("%s stays: %w", r.Node, err)
+	}
+	return nil
 }
 
 func (r *removal) sendLeaveJob(ctx context.Context) error {

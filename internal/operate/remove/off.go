@@ -16,6 +16,7 @@ import (
 func (r *removal) keepsOut() bool { return r.Off && r.Readmits }
 
 func (p *planner) describeOff() {
+	p.plan.Assumptions.Add(p.Node, "the machine is powered off; if it is only cut off, its pods may run twice and corrupt their volumes")
 	if p.keepsOut() {
 		p.plan.Changes.Add(p.Node, "the API refuses its Node if it starts again, until a blank machine joins with its name")
 		return
@@ -27,6 +28,9 @@ func (p *planner) describeOff() {
 // warnOfLostPods only warns, because no drain could save the pods of a machine that is off.
 func (p *planner) warnOfLostPods(ctx context.Context) error {
 	pods, err := rolling.Evictable(ctx, p.Session, p.leaving)
+	if err != nil {
+		return err
+	}
 	var names []string
 	for _, pod := range pods {
 		if pod.Controller().Kind == "" {
@@ -36,6 +40,7 @@ func (p *planner) warnOfLostPods(ctx context.Context) error {
 	if len(names) > 0 {
 		p.plan.Warnings.Addf(p.Node, "these pods are deleted, and have no controller that starts them again: %s", problem.Names(names))
 	}
+	_, err = p.drainer.Forecast(p.plan, nil).Stranded(ctx, p.leaving, pods)
 	return err
 }
 

@@ -124,7 +124,7 @@ func (p *planner) awaitSilence(ctx context.Context) error {
 // readRunning waits for the job of an earlier run.
 func (p *planner) readRunning(ctx context.Context) error {
 	n := p.leaving
-	seen, err := p.Call(ctx, n, min(p.Stretched(60*p.Pause), p.Timeout), "leaving", nil)
+	seen, err := p.Call(ctx, n, p.callLimit(), "leaving", nil)
 	switch {
 	case err != nil:
 		return err

@@ -87,6 +87,7 @@ type removal struct {
 	Removal
 	plane   *rolling.ControlPlane
 	drainer *rolling.Drainer
+	guard   *rolling.Guard
 	// leaving has an empty Node if the cluster has none.
 	leaving *session.Node
 	fate    Fate
@@ -112,10 +113,12 @@ func Run(ctx context.Context, config Config, asked Removal) (shown *session.Plan
 		plane := rolling.NewControlPlane(s)
 		drainer := rolling.NewDrainer(plane, rolling.Consent{Evict: config.Evict, Force: asked.Force})
 		r := &removal{Session: s, Config: config, Removal: asked, plane: plane, drainer: drainer, leaving: leaving}
+		r.guard = rolling.NewGuard(drainer, nil)
+		r.guard.Begin(leaving)
 		p := &planner{r, session.NewPlan(config.Spec.Cluster.Metadata.Name.V, config.version())}
 		err = p.look(ctx)
 		outcome = Outcome{r.fate, r.lostClaims}
-		return session.Work{Plan: p.plan, Phases: r.phases}, err
+		return session.Work{Plan: p.plan, Phases: r.phases, Check: r.checkAtEnd}, err
 	}
 	shown, err = session.Run(ctx, config.Common, config.Spec.Cluster, look)
 	return shown, outcome, err

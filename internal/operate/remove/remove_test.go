@@ -119,6 +119,8 @@ func TestEndpointsThatDoNotDependOnTheControlPlane(t *testing.T) {
 		c := newCluster(t, `kubernetes: {controlPlaneEndpoint: "`+endpoint+`"}`)
 		c.SetKubeadmConfig(strings.Replace(c.KubeadmConfig(), endpoint, other, 1))
 		c.dryRun = true
+		c.AnswerAll("addresses", "10.0.0.9 STREAM\n")
+		c.AnswerAll("endpoint", "ok")
 		if other == `""` {
 			c.AnswerAll("addresses", "10.0.0.1 STREAM\n")
 		}

@@ -8,6 +8,7 @@ import (
 
 	"muster/internal/base/pick"
 	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/rolling"
 	"muster/internal/operate/session"
 )
 
@@ -34,40 +35,106 @@ func (v persistentVolume) isUsedBy(pod kubeapi.Pod) bool {
 	return false
 }
 
-// localClaims finds data that only this machine has. A volume that is bound to its zone is no such data. A folder that
-// any node may mount has its data where its pod is, unless each node has such a pod.
-func (p *planner) localClaims(ctx context.Context) (claims []string, err error) {
-	volumes, err := p.persistentVolumes(ctx)
-	if err != nil || len(volumes) == 0 {
-		return nil, err
-	}
-	pods, err := p.PodsOn(ctx, p.leaving)
-	if err != nil {
-		return nil, err
-	}
-	pods = slices.DeleteFunc(pods, func(pod kubeapi.Pod) bool { return pod.Controller().Kind == "DaemonSet" })
-	for _, v := range volumes {
-		place := v.Spec.NodeAffinity.Required
-		allowed := pick.Where(p.Nodes(), func(n *session.Node) bool { return place.Allows(n.Object) })
-		isFolder := v.Spec.Local != nil || v.Spec.HostPath != nil
-		isPinned := (isFolder || place.Names(p.Node)) && slices.Equal(allowed, []*session.Node{p.leaving})
-		if v.Status.Phase == "Bound" && (isPinned || (isFolder && slices.ContainsFunc(pods, v.isUsedBy))) {
-			claims = append(claims, v.Spec.ClaimRef.Namespace+"/"+v.Spec.ClaimRef.Name)
-		}
-	}
-	return claims, nil
+// localData is what only the leaving machine may have.
+type localData struct {
+	// claims are Bound, as NAMESPACE/NAME. others describes the rest.
+	claims, others []string
 }
 
-// checkVolumes names all claims, because people consent to the loss of each.
-func (p *planner) checkVolumes(ctx context.Context) (err error) {
-	if p.lostClaims, err = p.localClaims(ctx); err != nil || len(p.lostClaims) == 0 {
+// findLocalData counts a volume as local unless gen can see that its data is elsewhere.
+func (p *planner) findLocalData(ctx context.Context) (found localData, err error) {
+	volumes, err := p.persistentVolumes(ctx)
+	if err != nil {
+		return found, err
+	}
+	for _, v := range volumes {
+		isLocal, err := p.isLocal(ctx, v)
+		switch {
+		case err != nil:
+			return found, err
+		case isLocal && v.Status.Phase == "Bound":
+			found.claims = append(found.claims, v.Spec.ClaimRef.Namespace+"/"+v.Spec.ClaimRef.Name)
+		case isLocal:
+			found.others = append(found.others, "the "+v.Status.Phase+" volume "+v.Metadata.Name)
+		}
+	}
+	daemons, pods, err := rolling.SortPods(ctx, p.Session, p.leaving)
+	for _, pod := range pods {
+		if paths := writablePaths(pod); len(paths) > 0 && pod.Controller().Kind != "Node" && !session.IsOfARun(pod) {
+			found.others = append(found.others, fmt.Sprintf("the hostPath %s of the pod %s", strings.Join(paths, " and "), pod))
+		}
+	}
+	isOfUsers := func(pod kubeapi.Pod) bool {
+		return !strings.HasPrefix(pod.Metadata.Namespace, "kube-") && len(writablePaths(pod)) > 0
+	}
+	if slices.ContainsFunc(daemons, isOfUsers) {
+		p.plan.Assumptions.Add(p.Node, "its DaemonSet pods keep nothing in hostPath volumes that other nodes lack")
+	}
+	return found, err
+}
+
+// isLocal is false for a volume that is bound to its zone. A directory that any node may mount has its data where its pod
+// is, so it is not local if only pods on other nodes use it, or if each node has such a pod.
+func (p *planner) isLocal(ctx context.Context, v persistentVolume) (bool, error) {
+	place := v.Spec.NodeAffinity.Required
+	isDirectory := v.Spec.Local != nil || v.Spec.HostPath != nil
+	wasClaimed := v.Status.Phase != "Available" && v.Spec.ClaimRef.Name != ""
+	if !wasClaimed || !place.Allows(p.leaving.Object) || !(isDirectory || place.Names(p.Node)) {
+		return false, nil
+	}
+	if !slices.ContainsFunc(p.Nodes(), func(n *session.Node) bool { return n != p.leaving && place.Allows(n.Object) }) {
+		return true, nil
+	}
+	if !isDirectory {
+		return false, nil
+	}
+	pods, err := kubeapi.List[kubeapi.Pod](ctx, p.API, "/api/v1/namespaces/"+v.Spec.ClaimRef.Namespace+"/pods")
+	users := pick.Where(pods, func(pod kubeapi.Pod) bool { return v.isUsedBy(pod) && pod.Spec.NodeName != "" })
+	isHere := func(pod kubeapi.Pod) bool { return pod.Spec.NodeName == p.Node && pod.Controller().Kind != "DaemonSet" }
+	return len(users) == 0 || slices.ContainsFunc(users, isHere), err
+}
+
+// volatileDirectories are empty after each boot.
+var volatileDirectories = []string{"/dev", "/proc", "/sys", "/run", "/var/run"}
+
+// writablePaths returns the hostPath volumes in which a pod can keep data.
+func writablePaths(pod kubeapi.Pod) (paths []string) {
+	writes := map[string]bool{}
+	for _, c := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+		for _, mount := range c.VolumeMounts {
+			writes[mount.Name] = writes[mount.Name] || !mount.ReadOnly
+		}
+	}
+	for _, volume := range pod.Spec.Volumes {
+		host := volume.HostPath
+		isVolatile := slices.ContainsFunc(volatileDirectories, func(top string) bool { return strings.HasPrefix(host.Path+"/", top+"/") })
+		holdsData := host.Type == "BlockDevice" || (!isVolatile && host.Type != "Socket" && host.Type != "CharDevice")
+		if host.Path != "" && writes[volume.Name] && holdsData {
+			paths = append(paths, host.Path)
+		}
+	}
+	return paths
+}
+
+// checkVolumes names all local data, because people consent to the loss of each part.
+func (p *planner) checkVolumes(ctx context.Context) error {
+	found, err := p.findLocalData(ctx)
+	if err != nil {
 		return err
 	}
-	names := strings.Join(p.lostClaims, ", ")
-	if p.LoseVolumes || p.Force {
-		p.plan.Warnings.Addf(p.Node, "the cluster loses the local volumes of the claims %s; the claims stay until you delete them", names)
-		return nil
+	p.lostClaims = found.claims
+	accepted := p.LoseVolumes || p.Force
+	claims, others := strings.Join(found.claims, ", "), strings.Join(found.others, ", ")
+	if claims != "" && accepted {
+		p.plan.Warnings.Addf(p.Node, "the cluster loses the local volumes of the claims %s; the claims stay until you delete them", claims)
+	} else if claims != "" {
+		p.refuse(fmt.Sprintf("it may be the only node with the volumes of the claims %s: move their data and delete them, or add "+
+			"-lose-volumes", claims))
 	}
-	p.refuse(fmt.Sprintf("only it has the volumes of the claims %s: move their data and delete them, or add -lose-volumes", names))
+	if others != "" && accepted {
+		p.plan.Warnings.Add(p.Node, "the cluster loses the data in "+others)
+	} else if others != "" {
+		p.refuse("it may be the only node with the data in " + others + ": copy what you need, and add -lose-volumes")
+	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package rolling
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -8,8 +9,10 @@ import (
 	"strings"
 
 	"muster/internal/base/pick"
+	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
 	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/health"
 )
 
 // BaselineMark is on a Node from before its change until it has passed the gate. The next run begins with that
@@ -19,6 +22,8 @@ const BaselineMark = rendezvous.BaselineAnnotation
 // baseline is what worked on a machine before its change.
 type baseline struct {
 	Daemons []string `json:"daemonSets"`
+	// Generations has those of the DaemonSets, by their names.
+	Generations map[string]int `json:"generations,omitempty"`
 	// PodNetwork is true if a pod with an IP address of its own has started. That is tried only if the job may cut pods off.
 	PodNetwork bool `json:"podNetwork"`
 	// Service is true if that pod has reached the Service kubernetes, and Peer is the node on which it has reached a pod.
@@ -26,8 +31,9 @@ type baseline struct {
 	Peer    string `json:"peer"`
 	// NoDNS is true if that pod has resolved no name, although the pod on the peer has.
 	NoDNS bool `json:"noDNS,omitempty"`
-	// Problems are the subjects of those that package health has found on it. They are looked for with the pod network.
-	Problems []string `json:"problems,omitempty"`
+	// Problems are the subjects of those that package health has found on it, if HasProblemList or PodNetwork is true.
+	Problems       []string `json:"problems,omitempty"`
+	HasProblemList bool     `json:"hasProblemList,omitempty"`
 	// Mounts are the mount points of system.mounts that were mounted.
 	Mounts []string `json:"mounts,omitempty"`
 	// Servers are the API's addresses that gen has reached.
@@ -54,14 +60,12 @@ func baselineOf(n *session.Node) (before baseline, err error) {
 }
 
 func (v *Visit) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPods bool) error {
-	daemons, err := daemonsOn(ctx, v.Session, v.node)
-	if err != nil {
+	if err := v.Await(ctx, v.Timeout, func() error { return v.noteDaemons(ctx) }); err != nil {
 		return err
 	}
-	v.before.Daemons = append(pick.Without(v.before.Daemons, daemons), daemons...)
-	if mayCutPods && !v.before.PodNetwork {
-		for _, f := range v.ProblemsOf(ctx, v.node) {
-			v.before.Problems = append(v.before.Problems, f.About)
+	if mayCutPods && !v.knowsProblems() {
+		if err := v.Await(ctx, v.Timeout, func() error { return v.noteProblems(ctx) }); err != nil {
+			return err
 		}
 	}
 	if v.node.IsPlane {
@@ -69,9 +73,43 @@ func (v *Visit) takeBaseline(ctx context.Context, batch session.Nodes, mayCutPod
 	}
 	if mayCutPods || v.before.PodNetwork {
 		v.peers = v.peersOutside(batch)
-		v.notePodNetwork(ctx)
+		if err := v.notePodNetwork(ctx); err != nil {
+			return err
+		}
 	}
 	return v.saveBaseline(ctx)
+}
+
+func (v *Visit) noteDaemons(ctx context.Context) error {
+	ready, sets, err := daemonsOn(ctx, v.Session, v.node)
+	if err != nil {
+		return err
+	}
+	v.before.Daemons = append(pick.Without(v.before.Daemons, ready), ready...)
+	for _, set := range sets {
+		if !slices.Contains(ready, daemonName(set)) {
+			continue
+		}
+		if v.before.Generations == nil {
+			v.before.Generations = map[string]int{}
+		}
+		v.before.Generations[daemonName(set)] = set.Metadata.Generation
+	}
+	return nil
+}
+
+func (v *Visit) knowsProblems() bool { return v.before.HasProblemList || v.before.PodNetwork }
+
+func (v *Visit) noteProblems(ctx context.Context) error {
+	problems, err := v.Problems(ctx)
+	if err != nil {
+		return err
+	}
+	for _, f := range problems[v.node.Name] {
+		v.before.Problems = append(v.before.Problems, f.About)
+	}
+	v.before.HasProblemList = true
+	return nil
 }
 
 func (v *Visit) saveBaseline(ctx context.Context) error {
@@ -87,20 +125,43 @@ func (v *Visit) markNode(ctx context.Context, value any) error {
 	return v.API.Patch(ctx, v.node.Path(), object{"metadata": object{"annotations": object{BaselineMark: value}}})
 }
 
+// needsDaemon reports whether a DaemonSet had a Ready pod on the machine. A rollout that somebody has started since
+// explains the loss of that pod, unless the machine had lost it before.
+func (v *Visit) needsDaemon(set kubeapi.DaemonSet) bool {
+	generation, isKnown := v.before.Generations[daemonName(set)]
+	isEdited := isKnown && generation != set.Metadata.Generation && v.before.Broken == ""
+	return slices.Contains(v.before.Daemons, daemonName(set)) && !isEdited
+}
+
 func (v *Visit) hasItsDaemons(ctx context.Context) error {
-	now, err := daemonsOn(ctx, v.Session, v.node)
-	if missing := pick.Without(v.before.Daemons, now); err == nil && len(missing) > 0 {
+	ready, sets, err := daemonsOn(ctx, v.Session, v.node)
+	if err != nil {
+		return err
+	}
+	missing := pick.Where(pick.Without(v.before.Daemons, ready), func(name string) bool {
+		if i := slices.IndexFunc(sets, func(set kubeapi.DaemonSet) bool { return daemonName(set) == name }); i >= 0 {
+			return v.needsDaemon(sets[i])
+		}
+		_, wasListed := v.before.Generations[name]
+		return !wasListed // otherwise somebody has deleted it
+	})
+	if len(missing) > 0 {
 		return v.lost("the pod of " + strings.Join(missing, ", ") + " is not Ready again")
 	}
-	return err
+	return nil
 }
 
 func (v *Visit) hasNoNewProblem(ctx context.Context) error {
-	if !v.before.PodNetwork {
+	if !v.knowsProblems() {
 		return nil
 	}
-	for _, f := range v.ProblemsOf(ctx, v.node) {
-		if !slices.Contains(v.before.Problems, f.About) {
+	problems, unknown := v.Problems(ctx)
+	return cmp.Or(v.newProblemIn(problems[v.node.Name]), unknown)
+}
+
+func (v *Visit) newProblemIn(problems []health.Finding) error {
+	for _, f := range problems {
+		if v.knowsProblems() && !slices.Contains(v.before.Problems, f.About) {
 			return v.lost(f.Text)
 		}
 	}

@@ -64,14 +64,18 @@ type Batcher[M session.Machine] struct {
 	nodes   session.Nodes
 	limit   Limit
 	between between
+	guard   *Guard
 	drains  func(M) bool
 	// Lasting may name what a machine gets for good, such as its updates. The first one to get an item goes alone.
 	Lasting func(M) []string
+	// IsUrgent may report that a machine's change must not wait for the Guard, and cannot make anything worse.
+	IsUrgent func(M) bool
 }
 
 // NewBatcher gets the command of -between or "", and a function that says which machines are drained.
-func NewBatcher[M session.Machine](s *session.Session, limit Limit, command string, drains func(M) bool) Batcher[M] {
-	return Batcher[M]{s.Pacer, s.Nodes(), limit, between{s.Pacer, command}, drains, func(M) []string { return nil }}
+func NewBatcher[M session.Machine](guard *Guard, limit Limit, command string, drains func(M) bool) Batcher[M] {
+	return Batcher[M]{Pacer: guard.Pacer, nodes: guard.Nodes(), limit: limit, between: between{guard.Pacer, command}, guard: guard,
+		drains: drains, Lasting: func(M) []string { return nil }, IsUrgent: func(M) bool { return false }}
 }
 
 // Divide makes the batches of a phase. The first one goes alone, and so does each control plane. Those at which an
@@ -145,7 +149,8 @@ func (r Batcher[M]) mayJoin(b, single Batch[M]) bool {
 	return !slices.ContainsFunc(joined, func(n M) bool { return r.drains(n) && !HasOtherSchedulableNode(r.nodes, n.AsNode(), nodes...) })
 }
 
-// InBatches goes from one batch to the next, and starts none after a failure.
+// InBatches goes from one batch to the next, and starts none after a failure. The Guard checks the cluster before each
+// batch, and after the last one.
 func (r Batcher[M]) InBatches(all []Batch[M], do func(context.Context, []M) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		total, done := 0, 0
@@ -162,8 +167,15 @@ func (r Batcher[M]) InBatches(all []Batch[M], do func(context.Context, []M) erro
 				r.Say("  %d of %d machines%s", done, total, session.TimeLeft(begin, i+1, len(all)))
 			}
 		}
-		return nil
+		if !slices.ContainsFunc(all, r.isGuarded) {
+			return nil
+		}
+		return r.guard.Check(ctx)
 	}
+}
+
+func (r Batcher[M]) isGuarded(b Batch[M]) bool {
+	return slices.ContainsFunc(b.Machines, func(n M) bool { return !r.IsUrgent(n) })
 }
 
 func (r Batcher[M]) changeBatch(ctx context.Context, b Batch[M], do func(context.Context, []M) error) error {
@@ -177,6 +189,14 @@ func (r Batcher[M]) changeBatch(ctx context.Context, b Batch[M], do func(context
 		if err := r.between.await(ctx, session.NodesOf(machines)); err != nil {
 			return err
 		}
+	}
+	if r.isGuarded(b) {
+		if err := r.guard.Check(ctx); err != nil {
+			return err
+		}
+		machines = session.Present(machines)
+		r.guard.Begin(session.NodesOf(machines)...)
+		defer r.guard.End()
 	}
 	defer r.Summarize(ctx, session.NodesOf(machines))()
 	return do(ctx, machines)

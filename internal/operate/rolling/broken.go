@@ -22,9 +22,10 @@ func WarnIfBroken(plan *session.Plan, n *session.Node) {
 }
 
 // Hold is for a machine that its change has broken. It notes the cause for later runs and for gen status. A machine
-// that was not drained is cordoned too, unless no other one could take its pods.
+// that was not drained is cordoned too, unless no other one could take its pods. A check without a result
+// marks nothing as broken: the baseline stays, so the next run checks the machine again.
 func (v *Visit) Hold(ctx context.Context, cause error) error {
-	if ctx.Err() != nil || errors.Is(cause, session.ErrGone) {
+	if ctx.Err() != nil || errors.Is(cause, session.ErrGone) || session.IsUnknown(cause) {
 		return cause
 	}
 	v.before.Broken = session.WithoutAdvice(cause)

@@ -1,7 +1,7 @@
 package rolling
 
 import (
-	"strings"
+	"net/url"
 	"testing"
 
 	"muster/internal/operate/kubeapi"
@@ -13,11 +13,11 @@ func TestSelectorOfAnOperatorAlsoFindsItsOtherPods(t *testing.T) {
 		return kubeapi.Pod{Metadata: kubeapi.Metadata{Name: name, Labels: labels}}
 	}
 	for want, pods := range map[string][]kubeapi.Pod{
-		"k8s-app=server,app.kubernetes.io/name=db": {pod("db-1", "server")},
+		"app.kubernetes.io/name=db,k8s-app=server": {pod("db-1", "server")},
 		"app.kubernetes.io/name=db":                {pod("db-1", "server"), pod("db-2", "proxy")},
 		"":                                         {{}},
 	} {
-		if got := strings.Join(guessSelector(pods), ","); got != want {
+		if got := guessSelector(pods).Query(); got != url.QueryEscape(want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -3,8 +3,10 @@ package rolling
 import (
 	"context"
 	"errors"
-	"net/http"
+	"maps"
 	"slices"
+	"strconv"
+	"strings"
 
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
@@ -18,50 +20,157 @@ type Forecast struct {
 	drainer *Drainer
 	plan    *session.Plan
 	visited session.Nodes
-	// counted lets the plan read each list once.
-	counted map[source]replicas
+	// lists and counted let the plan read each list of pods, and each workload, once.
+	lists   podLists
+	counted replicas
 }
 
 // Forecast returns the one for all drains of a plan. visited is as for TakesPods.
 func (d *Drainer) Forecast(plan *session.Plan, visited session.Nodes) *Forecast {
-	return &Forecast{Session: d.Session, drainer: d, plan: plan, visited: visited, counted: map[source]replicas{}}
+	return &Forecast{Session: d.Session, drainer: d, plan: plan, visited: visited, lists: podLists{}, counted: replicas{}}
 }
 
 func (f *Forecast) takesPods(n *session.Node) bool { return TakesPods(n, f.visited) }
 
 // Drain is for a machine that takes pods again afterwards.
 func (f *Forecast) Drain(ctx context.Context, n *session.Node) error {
-	pods, err := Evictable(ctx, f.Session, n)
+	pods, err := f.evictions(ctx, n)
 	if err != nil {
 		return err
 	}
-	pods = slices.DeleteFunc(pods, kubeapi.Pod.Ending)
-	if err := f.tryEvictions(ctx, n, pods); err != nil {
-		return err
+	var pinned, movable []kubeapi.Pod
+	others := f.othersThan(n)
+	for _, pod := range pick.Where(pods, isLongRunning) {
+		allowed, err := f.drainer.nodesFor(ctx, pod, others)
+		if err != nil {
+			return err
+		}
+		if len(allowed) == 0 {
+			pinned = append(pinned, pod)
+		} else {
+			movable = append(movable, pod)
+		}
 	}
-	if _, err := f.checkOutages(ctx, n, pods, "the machine is uncordoned"); err != nil {
-		return err
+	f.announce(n, pinned, "down until the machine is uncordoned, because a volume, a selector or a taint allows no other node")
+	if len(movable) > 0 {
+		f.plan.Assumptions.Add("", "other nodes have room for the drained pods; a pod that does not fit waits for the uncordon")
 	}
-	f.warnOfEmptyDirs(n, pods)
-	return nil
+	return f.checkReplicas(ctx, n, movable)
 }
 
 // LastDrain is for a machine that leaves the cluster.
 func (f *Forecast) LastDrain(ctx context.Context, n *session.Node) error {
-	pods, err := Evictable(ctx, f.Session, n)
+	pods, err := f.evictions(ctx, n)
 	if err != nil {
 		return err
 	}
-	pods = slices.DeleteFunc(pods, kubeapi.Pod.Ending)
 	if len(pods) > 0 && !slices.ContainsFunc(Alternatives(f.Nodes(), n, pods), f.takesPods) {
 		f.plan.Warnings.Add(n.Name, "no other machine takes its pods, so they stay Pending")
 	}
-	f.warnOfEmptyDirs(n, pods)
-	if err := f.tryEvictions(ctx, n, pods); err != nil {
+	movable, err := f.Stranded(ctx, n, pods)
+	if err != nil {
 		return err
 	}
-	f.drainer.stranded, err = f.checkOutages(ctx, n, pods, "a node suits them, or you delete the claims of their local volumes")
-	return err
+	if f.drainer.consent.Force && len(movable) > 0 {
+		f.plan.Warnings.Addf(n.Name, "-force ends these pods even if they are not replaced: %s", namesOf(movable))
+	}
+	return f.checkReplicas(ctx, n, movable)
+}
+
+// Stranded names the pods of a leaving machine that cannot run anywhere else. It returns the other long-running pods.
+func (f *Forecast) Stranded(ctx context.Context, n *session.Node, pods []kubeapi.Pod) (movable []kubeapi.Pod, err error) {
+	pods = pick.Where(pods, isLongRunning)
+	if len(pods) == 0 {
+		return nil, nil
+	}
+	others := f.othersThan(n)
+	room, err := readRoom(ctx, f.API, others)
+	if err != nil {
+		return nil, err
+	}
+	byCause := map[string][]kubeapi.Pod{}
+	for _, pod := range pods {
+		allowed, err := f.drainer.nodesFor(ctx, pod, others)
+		if err != nil {
+			return nil, err
+		}
+		cause := room.place(pod, allowed)
+		if cause == "" {
+			movable = append(movable, pod)
+			continue
+		}
+		byCause[cause] = append(byCause[cause], pod)
+		f.drainer.workloads.stranded[pod.Metadata.UID] = true
+	}
+	for _, cause := range slices.Sorted(maps.Keys(byCause)) {
+		f.announce(n, byCause[cause], "these pods cannot run anywhere afterwards, because "+cause)
+	}
+	return movable, nil
+}
+
+func (f *Forecast) othersThan(n *session.Node) session.Nodes {
+	return pick.Where(f.Nodes(), func(other *session.Node) bool { return other != n && f.takesPods(other) })
+}
+
+// evictions returns the pods that a drain ends, and names what is lost with them.
+func (f *Forecast) evictions(ctx context.Context, n *session.Node) ([]kubeapi.Pod, error) {
+	pods, err := Evictable(ctx, f.Session, n)
+	if err != nil {
+		return nil, err
+	}
+	pods = slices.DeleteFunc(pods, kubeapi.Pod.Ending)
+	if err := f.tryEvictions(ctx, n, pods); err != nil {
+		return nil, err
+	}
+	f.warnOfEmptyDirs(n, pods)
+	return pods, f.warnOfUnfinished(ctx, n, pods)
+}
+
+// announce names pods in a warning, which makes the confirmation of the plan the consent to their loss.
+func (f *Forecast) announce(n *session.Node, pods []kubeapi.Pod, text string) {
+	for _, pod := range pods {
+		f.drainer.announced[workloadOf(pod)] = true
+	}
+	if len(pods) > 0 {
+		f.plan.Warnings.Addf(n.Name, "%s: %s", text, namesOf(pods))
+	}
+}
+
+// namesOf lists all pods, because the user consents to the loss of each.
+func namesOf(pods []kubeapi.Pod) string {
+	var names []string
+	for _, pod := range pods {
+		names = append(names, pod.String())
+	}
+	return strings.Join(names, ", ")
+}
+
+// warnOfUnfinished names the pods that run to completion.
+func (f *Forecast) warnOfUnfinished(ctx context.Context, n *session.Node, pods []kubeapi.Pod) error {
+	failingJobs, err := f.drainer.failingJobs(ctx, pods)
+	if err != nil {
+		return err
+	}
+	var failing, retried, others []kubeapi.Pod
+	for _, pod := range pods {
+		switch {
+		case isLongRunning(pod), pod.Controller().Kind == "":
+		case failingJobs[workloadOf(pod)]:
+			failing = append(failing, pod)
+		case isOfJob(pod):
+			retried = append(retried, pod)
+		default:
+			others = append(others, pod)
+		}
+	}
+	f.announce(n, failing, "the drain fails the Jobs of these pods, which will not be retried")
+	if len(retried) > 0 {
+		f.plan.Warnings.Addf(n.Name, "the drain interrupts the Jobs of these pods, which start again: %s", namesOf(retried))
+	}
+	if len(others) > 0 {
+		f.plan.Assumptions.Addf(n.Name, "their operators move or repeat these pods, which never restart: %s", namesOf(others))
+	}
+	return nil
 }
 
 func (f *Forecast) warnOfEmptyDirs(n *session.Node, pods []kubeapi.Pod) {
@@ -104,71 +213,55 @@ func (f *Forecast) tryEvictions(ctx context.Context, n *session.Node, pods []kub
 	return nil
 }
 
-// checkOutages names the pods that no other machine can take, and the controllers that have no other Ready pod. It
-// returns the former.
-func (f *Forecast) checkOutages(ctx context.Context, n *session.Node, pods []kubeapi.Pod, until string) ([]string, error) {
-	if err := f.drainer.census.learn(ctx, pods); err != nil {
-		return nil, err
+// checkReplicas names the Ready pods that have no other replica, and those that a StatefulSet will not recreate.
+func (f *Forecast) checkReplicas(ctx context.Context, n *session.Node, pods []kubeapi.Pod) error {
+	census := f.drainer.workloads.census
+	pods = pick.Where(pods, kubeapi.Pod.Ready)
+	unread := pick.Where(pods, func(p kubeapi.Pod) bool { return f.counted[workloadOf(p)] == tally{} })
+	if err := census.learn(ctx, unread); err != nil {
+		return err
 	}
-	everywhere, err := f.drainer.census.countCached(ctx, workloadsOf(pods), f.counted)
-	if err != nil {
-		return nil, err
-	}
-	others := pick.Where(f.Nodes(), func(other *session.Node) bool { return other != n && f.takesPods(other) })
-	var bound, alone []string
-	for _, pod := range pick.Where(pods, kubeapi.Pod.Ready) {
-		w := workloadOf(pod)
-		if !w.isLongRunning() {
-			continue
+	for w := range workloadsOf(unread) {
+		now, err := census.count(ctx, w, f.lists)
+		if err != nil {
+			return err
 		}
-		moves, err := f.drainer.canMove(ctx, pod, others)
-		switch {
-		case err != nil:
-			return nil, err
-		case !moves:
-			bound = append(bound, pod.String())
-		case everywhere[w].Ready == 1:
-			alone = append(alone, pod.String())
-		}
+		f.counted[w] = now
 	}
-	if len(bound) > 0 {
-		f.plan.Warnings.Addf(n.Name, "down until %s, because a volume, a selector or a taint allows no other node: %s", until,
-			problem.Names(bound))
-	}
+	alone := pick.Where(pods, func(p kubeapi.Pod) bool { return f.counted[workloadOf(p)].Ready == 1 })
 	if len(alone) > 0 {
-		f.plan.Warnings.Addf(n.Name, "down until a new pod is Ready, because there is no other replica: %s", problem.Names(alone))
+		f.plan.Warnings.Addf(n.Name, "down until a new pod is Ready, because there is no other replica: %s", namesOf(alone))
 	}
-	return bound, nil
+	for _, pod := range pods {
+		if now := f.counted[workloadOf(pod)]; pod.Controller().Kind == "StatefulSet" && now.Ready < now.Wanted {
+			if err := f.checkOrder(ctx, n, pod); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
 }
 
-// canMove reports whether a pod's selectors, tolerations and volumes allow one of the other Nodes.
-func (d *Drainer) canMove(ctx context.Context, pod kubeapi.Pod, others session.Nodes) (bool, error) {
-	others = pick.Where(others, func(other *session.Node) bool { return pod.Fits(other.Object) })
-	for _, volume := range pod.Spec.Volumes {
-		if volume.PersistentVolumeClaim.ClaimName == "" {
-			continue
-		}
-		place, err := d.placeOf(ctx, pod.Metadata.Namespace, volume.PersistentVolumeClaim.ClaimName)
-		if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
-			return false, err
-		}
-		others = pick.Where(others, func(other *session.Node) bool { return place.Allows(other.Object) })
+// checkOrder warns if a StatefulSet creates its pods in order, and a pod before this one is not Ready.
+func (f *Forecast) checkOrder(ctx context.Context, n *session.Node, pod kubeapi.Pod) error {
+	census, w := f.drainer.workloads.census, workloadOf(pod)
+	owner, err := census.builtin(ctx, w)
+	if owner == nil || owner.Spec.PodManagementPolicy == "Parallel" {
+		return err
 	}
-	return len(others) > 0, nil
+	siblings, err := census.podsOf(ctx, w)
+	for _, other := range siblings {
+		if isUnready(other) && ordinalOf(other) < ordinalOf(pod) {
+			f.plan.Warnings.Addf(n.Name, "%s will not recreate the pod %s while %s is not Ready, so the run will stop at this drain",
+				w, pod.Metadata.Name, other.Metadata.Name)
+			break
+		}
+	}
+	return err
 }
 
-// placeOf returns the Nodes that can mount the volume of a claim.
-func (d *Drainer) placeOf(ctx context.Context, namespace, name string) (kubeapi.NodeSelector, error) {
-	var claim struct{ Spec struct{ VolumeName string } }
-	err := d.API.Get(ctx, "/api/v1/namespaces/"+namespace+"/persistentvolumeclaims/"+name, &claim)
-	if err != nil || claim.Spec.VolumeName == "" {
-		return kubeapi.NodeSelector{}, err
-	}
-	var volume struct {
-		Spec struct {
-			NodeAffinity struct{ Required kubeapi.NodeSelector }
-		}
-	}
-	err = d.API.Get(ctx, "/api/v1/persistentvolumes/"+claim.Spec.VolumeName, &volume)
-	return volume.Spec.NodeAffinity.Required, err
+func ordinalOf(pod kubeapi.Pod) int {
+	name := pod.Metadata.Name
+	ordinal, _ := strconv.Atoi(name[strings.LastIndex(name, "-")+1:]) // a StatefulSet ends each name with a number
+	return ordinal
 }

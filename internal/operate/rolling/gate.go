@@ -43,6 +43,8 @@ type Visit struct {
 	rebooted, cordonsIfBroken bool
 	// needsUncordon is true if a DaemonSet's pod can only be judged after the uncordon.
 	needsUncordon bool
+	// wasFull is true if the node had no room for a test pod when the visit began.
+	wasFull bool
 	// peers are the other nodes with which the pod network can be tested.
 	peers []string
 }
@@ -51,6 +53,9 @@ type Visit struct {
 func (v *Visit) Around(ctx context.Context, mayCutPods bool, do func() error) error {
 	if err := v.Begin(ctx, session.Nodes{v.node}, mayCutPods); err != nil {
 		return err
+	}
+	if err := v.CompleteBaseline(ctx); err != nil {
+		return errors.Join(err, v.dropBaseline(ctx))
 	}
 	err := do()
 	if session.IsUndone(err) {
@@ -124,7 +129,7 @@ func (v *Visit) isBack(ctx context.Context) error {
 // unlessPodsWait postpones the failure of a DaemonSet while gen's cordon keeps pods off the node. The DaemonSet may be
 // waiting for one of them, as an agent waits for its server with a local volume.
 func (v *Visit) unlessPodsWait(ctx context.Context, failure error) error {
-	if failure == nil || v.Refresh(ctx, v.node) != nil || !IsCordoned(v.node) {
+	if failure == nil || session.IsUnknown(failure) || v.Refresh(ctx, v.node) != nil || !IsCordoned(v.node) {
 		return failure
 	}
 	pending, err := kubeapi.List[kubeapi.Pod](ctx, v.API, "/api/v1/pods?"+withoutNode)
@@ -164,7 +169,7 @@ func (v *Visit) GiveUp(ctx context.Context) error {
 // the next run begins with it in any case.
 func (v *Visit) ReleaseIfSound(ctx context.Context, hasPart bool) error {
 	if err := v.Await(ctx, v.Timeout, func() error { return v.hasItsBaseline(ctx) }); err != nil {
-		return fmt.Errorf("it is not uncordoned, because it does not work as before: %w", v.Hold(ctx, err))
+		return fmt.Errorf("it is not uncordoned, because gen has not seen it work as before: %w", v.Hold(ctx, err))
 	}
 	if err := v.awaitDaemonsUncordoned(ctx); err != nil {
 		return err

@@ -1,6 +1,8 @@
 package rolling
 
 import (
+	"context"
+	"net/http"
 	"slices"
 
 	"muster/internal/base/pick"
@@ -57,4 +59,36 @@ func Alternatives(all session.Nodes, n *session.Node, pods []kubeapi.Pod) sessio
 		suits := fitting > 0 && (!other.IsPlane || fitting == len(pods))
 		return other != n && (suits || hasOnlyTaintsOf(other, n))
 	})
+}
+
+// nodesFor returns those of some Nodes that a pod's selectors, tolerations and volumes allow.
+func (d *Drainer) nodesFor(ctx context.Context, pod kubeapi.Pod, nodes session.Nodes) (session.Nodes, error) {
+	nodes = pick.Where(nodes, func(n *session.Node) bool { return pod.Fits(n.Object) })
+	for _, volume := range pod.Spec.Volumes {
+		if volume.PersistentVolumeClaim.ClaimName == "" {
+			continue
+		}
+		place, err := d.placeOf(ctx, pod.Metadata.Namespace, volume.PersistentVolumeClaim.ClaimName)
+		if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
+			return nil, err
+		}
+		nodes = pick.Where(nodes, func(n *session.Node) bool { return place.Allows(n.Object) })
+	}
+	return nodes, nil
+}
+
+// placeOf returns the Nodes that can mount the volume of a claim.
+func (d *Drainer) placeOf(ctx context.Context, namespace, name string) (kubeapi.NodeSelector, error) {
+	var claim struct{ Spec struct{ VolumeName string } }
+	err := d.API.Get(ctx, "/api/v1/namespaces/"+namespace+"/persistentvolumeclaims/"+name, &claim)
+	if err != nil || claim.Spec.VolumeName == "" {
+		return kubeapi.NodeSelector{}, err
+	}
+	var volume struct {
+		Spec struct {
+			NodeAffinity struct{ Required kubeapi.NodeSelector }
+		}
+	}
+	err = d.API.Get(ctx, "/api/v1/persistentvolumes/"+claim.Spec.VolumeName, &volume)
+	return volume.Spec.NodeAffinity.Required, err
 }

@@ -1,8 +1,10 @@
 package rolling
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"muster/internal/base/pick"
@@ -23,15 +25,35 @@ func (v *Visit) peersOutside(batch session.Nodes) (peers []string) {
 	return slices.Concat(peers[first:], peers[:first])
 }
 
-// notePodNetwork adds to the baseline what a new pod on the machine can do now, unless it has that already.
-func (v *Visit) notePodNetwork(ctx context.Context) {
+// notePodNetwork adds to the baseline what a new pod on the machine can do now, unless it has that already. A node
+// without room for the pod is tested in CompleteBaseline, because a drain makes room.
+func (v *Visit) notePodNetwork(ctx context.Context) error {
 	if v.before.PodNetwork {
-		return
+		return nil
 	}
-	seen, err := v.testPodNetwork(ctx)
-	if err != nil {
-		v.Say("  %s: its pod network is not checked: %v", v.node.Name, err)
-		return
+	return v.Await(ctx, v.Timeout, func() error {
+		seen, err := v.testPodNetwork(ctx)
+		switch {
+		case errors.Is(err, session.ErrGone):
+			return err
+		case errors.Is(err, session.ErrFull) && !v.wasFull:
+			v.wasFull = true
+		case errors.Is(err, session.ErrPodDoesNotStart): // the change may be the fix
+			v.Say("  %s: its pod network does not work before the change: %v", v.node.Name, err)
+		case err != nil:
+			return v.Unknown(session.CheckPodNetwork, err)
+		default:
+			return v.noteTraffic(seen)
+		}
+		return nil
+	})
+}
+
+func (v *Visit) noteTraffic(seen traffic) error {
+	if seen.untested != nil {
+		if err := v.Unknown(session.CheckPodNetwork, seen.untested); err != nil {
+			return err
+		}
 	}
 	v.before.PodNetwork = true
 	v.before.Service = seen.service
@@ -43,6 +65,18 @@ func (v *Visit) notePodNetwork(ctx context.Context) {
 	if v.before.Peer == "" && len(v.peers) > 0 {
 		v.Say("  %s: traffic to other nodes is not checked, because a new pod reaches no pod there now", v.node.Name)
 	}
+	return nil
+}
+
+// CompleteBaseline comes after the drain, if there is one, and before the change.
+func (v *Visit) CompleteBaseline(ctx context.Context) error {
+	if !v.wasFull {
+		return nil
+	}
+	if err := v.notePodNetwork(ctx); err != nil {
+		return err
+	}
+	return v.saveBaseline(ctx)
 }
 
 // hasItsPodNetwork demands that a new pod can do what it could before the change.
@@ -54,15 +88,15 @@ func (v *Visit) hasItsPodNetwork(ctx context.Context) error {
 	lacksPeer := v.before.Peer != "" && seen.reached == ""
 	switch {
 	case errors.Is(err, session.ErrFull):
-		v.Say("  %s: its pod network is not checked: %v", v.node.Name, err)
+		return v.Unknown(session.CheckPodNetwork, err)
 	case err != nil:
 		return err
 	case v.before.Service && !seen.service:
 		return v.lost("a new pod no longer reaches the Service kubernetes")
 	case lacksPeer && len(seen.missed) > 0:
 		return v.lost("a new pod no longer reaches a pod on " + seen.missed[0])
-	case lacksPeer:
-		v.Say("  %s: traffic to other nodes is not checked, because no test pod started on another node", v.node.Name)
+	case lacksPeer && len(v.peers) > 0:
+		return v.Unknown(session.CheckPodNetwork, cmp.Or(seen.untested, errors.New("no test pod starts on another node")))
 	case !v.before.NoDNS && seen.noDNS:
 		return v.lost("a new pod no longer resolves names")
 	}
@@ -75,6 +109,8 @@ type traffic struct {
 	// reached is the peer whose pod has answered, and missed are those whose pods have not.
 	reached string
 	missed  []string
+	// untested says why no peer has a test pod, unless the peers' own pod networks are the cause.
+	untested error
 }
 
 // peersToTry begins with the baseline's peer. The others stand in if that one is full, unhealthy or gone.
@@ -94,10 +130,15 @@ func (v *Visit) testPodNetwork(ctx context.Context) (seen traffic, err error) {
 		return seen, err
 	}
 	defer func() { err = errors.Join(err, v.DropPod(ctx, pod)) }()
+	var untested error
 	for _, peer := range v.peersToTry() {
 		other, err := startPeer(ctx, v.Session, peer)
-		if err != nil {
+		if errors.Is(err, session.ErrPodDoesNotStart) {
 			v.Say("  %s: %v", peer, err)
+			continue
+		}
+		if err != nil {
+			untested = fmt.Errorf("no test pod can start on %s: %s", peer, session.WithoutAdvice(err))
 			continue
 		}
 		err = errors.Join(v.callPeer(ctx, pod, other, &seen), v.DropPod(ctx, other))
@@ -109,7 +150,7 @@ func (v *Visit) testPodNetwork(ctx context.Context) (seen traffic, err error) {
 		return seen, nil
 	}
 	answers, err := v.Exec(ctx, pod, "pod_network", nil)
-	return traffic{service: answers.Word("service") == "reached"}, err
+	return traffic{service: answers.Word("service") == "reached", untested: untested}, err
 }
 
 func (v *Visit) callPeer(ctx context.Context, pod, other string, seen *traffic) error {

@@ -12,17 +12,9 @@ import (
 // SortPods returns the pods of DaemonSets on a machine, and all others. A pod whose DaemonSet was deleted is of the
 // others.
 func SortPods(ctx context.Context, s *session.Session, n *session.Node) (daemons, others []kubeapi.Pod, err error) {
-	pods, err := s.PodsOn(ctx, n)
-	if err != nil {
-		return nil, nil, err
-	}
-	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, s.API, kubeapi.DaemonSets)
+	pods, sets, err := podsAndDaemonSets(ctx, s, n)
 	for _, pod := range pods {
-		owner := pod.Controller()
-		exists := slices.ContainsFunc(sets, func(d kubeapi.DaemonSet) bool {
-			return d.Metadata.Namespace == pod.Metadata.Namespace && d.Metadata.Name == owner.Name
-		})
-		if owner.Kind == "DaemonSet" && (exists || owner.APIVersion != "apps/v1") {
+		if isOfDaemonSet(pod, sets) {
 			daemons = append(daemons, pod)
 		} else {
 			others = append(others, pod)
@@ -31,13 +23,36 @@ func SortPods(ctx context.Context, s *session.Session, n *session.Node) (daemons
 	return daemons, others, err
 }
 
-// daemonsOn returns the DaemonSets that have a Ready pod on a machine.
-func daemonsOn(ctx context.Context, s *session.Session, n *session.Node) (names []string, err error) {
-	pods, _, err := SortPods(ctx, s, n)
-	for _, pod := range pick.Where(pods, kubeapi.Pod.Ready) {
-		names = append(names, pod.Metadata.Namespace+"/"+pod.Controller().Name)
+func podsAndDaemonSets(ctx context.Context, s *session.Session, n *session.Node) ([]kubeapi.Pod, []kubeapi.DaemonSet, error) {
+	pods, err := s.PodsOn(ctx, n)
+	if err != nil {
+		return nil, nil, err
 	}
-	return names, err
+	sets, err := kubeapi.List[kubeapi.DaemonSet](ctx, s.API, kubeapi.DaemonSets)
+	return pods, sets, err
+}
+
+func isOfDaemonSet(pod kubeapi.Pod, sets []kubeapi.DaemonSet) bool {
+	owner := pod.Controller()
+	exists := slices.ContainsFunc(sets, func(d kubeapi.DaemonSet) bool {
+		return d.Metadata.Namespace == pod.Metadata.Namespace && d.Metadata.Name == owner.Name
+	})
+	return owner.Kind == "DaemonSet" && (exists || owner.APIVersion != "apps/v1")
+}
+
+func daemonName(set kubeapi.DaemonSet) string {
+	return set.Metadata.Namespace + "/" + set.Metadata.Name
+}
+
+// daemonsOn returns the names of the DaemonSets that have a Ready pod on a machine, and all DaemonSets of the cluster.
+func daemonsOn(ctx context.Context, s *session.Session, n *session.Node) (ready []string, sets []kubeapi.DaemonSet, err error) {
+	pods, sets, err := podsAndDaemonSets(ctx, s, n)
+	for _, pod := range pods {
+		if isOfDaemonSet(pod, sets) && pod.Ready() {
+			ready = append(ready, pod.Metadata.Namespace+"/"+pod.Controller().Name)
+		}
+	}
+	return ready, sets, err
 }
 
 // Evictable returns the pods that a drain has to move.

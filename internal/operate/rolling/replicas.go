@@ -1,6 +1,9 @@
 package rolling
 
 import (
+	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -20,30 +23,85 @@ func workloadOf(p kubeapi.Pod) workload {
 
 func (w workload) String() string { return "the " + w.Kind + " " + w.Namespace + "/" + w.Name }
 
-// isLongRunning is false if an evicted pod need not have a Ready replacement.
-func (w workload) isLongRunning() bool { return w.Kind != "" && w.Kind != "Job" }
-
-// tally counts the pods of a workload that have a node.
-type tally struct {
-	Ready   int `json:"ready"`
-	Unready int `json:"unready,omitempty"`
+// isLongRunning is false for a pod that need not have a Ready replacement, because it runs to completion or has no
+// controller.
+func isLongRunning(p kubeapi.Pod) bool {
+	kind := p.Controller().Kind
+	return kind != "" && kind != "Job" && cmp.Or(p.Spec.RestartPolicy, "Always") == "Always"
 }
 
-// hasUnreadyReplacement compares with the tally before a drain. It is false if the workload was scaled down, if its new
-// pods have no node, or if no more of its pods fail than before.
-func (t tally) hasUnreadyReplacement(before tally) bool {
-	return t.Ready < before.Ready && t.Unready > before.Unready
+// tally is the state of a workload at one time.
+type tally struct {
+	Ready int `json:"ready"`
+	// Unready counts the other pods that have a node, and Unplaced those for which the scheduler has found none.
+	Unready  int `json:"unready,omitempty"`
+	Unplaced int `json:"unplaced,omitempty"`
+	// Wanted is spec.replicas. For an operator's resource, and for a controller that is gone, it counts the existing pods.
+	Wanted int `json:"wanted,omitempty"`
+	// Revision identifies the pod template of a StatefulSet, or the spec of an operator's resource.
+	Revision string `json:"revision,omitempty"`
+}
+
+// shortfall compares a workload with its state before the run stopped its pods.
+type shortfall struct {
+	workload    workload
+	before, now tally
+}
+
+// expected returns how many pods have to be Ready. These are all explanations for a lower number than before.
+func (s shortfall) expected() int {
+	isEdited := s.before.Revision != s.now.Revision
+	switch s.workload.Kind {
+	case "ReplicaSet": // it deletes its unready pods first. A rollout lowers spec.replicas too
+		return min(s.before.Ready, s.now.Wanted)
+	case "StatefulSet": // it deletes its last pods, whether they are Ready or not. A rollout replaces one pod at a time
+		deleted := max(0, s.before.Wanted-s.now.Wanted)
+		if isEdited && s.before.Revision != "" {
+			deleted++
+		}
+		return min(s.before.Ready-deleted, s.now.Wanted)
+	}
+	if isEdited || s.now.Revision == "" { // the operator's resource was edited or deleted
+		return min(s.before.Ready, s.now.Wanted)
+	}
+	return s.before.Ready
+}
+
+func (s shortfall) missing() int { return max(0, s.expected()-s.now.Ready) }
+
+// waitsForNode reports whether the missing pods exist, and only lack a node. Other controllers than ReplicaSets may
+// create their next pod only after the previous one is Ready.
+func (s shortfall) waitsForNode() bool {
+	waiting := s.now.Unplaced - s.before.Unplaced
+	if s.workload.Kind == "ReplicaSet" {
+		return waiting >= s.missing()
+	}
+	return waiting > 0 && s.now.Unready <= s.before.Unready
+}
+
+func (s shortfall) Error() string {
+	return fmt.Sprintf("%s has %d of %d pods Ready", s.workload, s.now.Ready, s.expected())
 }
 
 type replicas map[workload]tally
 
+// workloadsOf counts the long-running pods of each controller.
 func workloadsOf(pods []kubeapi.Pod) replicas {
 	all := replicas{}
 	for _, pod := range pods {
+		if !isLongRunning(pod) {
+			continue
+		}
 		count := all[workloadOf(pod)]
-		if isServing(pod) {
+		if !pod.Ending() && !pod.Ended() {
+			count.Wanted++
+		}
+		switch {
+		case isServing(pod):
 			count.Ready++
-		} else if isUnready(pod) {
+		case isUnready(pod) && pod.Unschedulable():
+			count.Unplaced++
+		case isUnready(pod) && pod.Spec.NodeName != "":
 			count.Unready++
 		}
 		all[workloadOf(pod)] = count
@@ -51,15 +109,22 @@ func workloadsOf(pods []kubeapi.Pod) replicas {
 	return all
 }
 
-func (r replicas) subtractReady(w workload) { r[w] = tally{r[w].Ready - 1, r[w].Unready} }
+func (r replicas) sorted() []workload {
+	return slices.SortedFunc(maps.Keys(r), func(a, b workload) int { return cmp.Compare(a.String(), b.String()) })
+}
+
+func (r replicas) subtractReady(w workload) {
+	count := r[w]
+	count.Ready--
+	r[w] = count
+}
 
 func isServing(p kubeapi.Pod) bool {
 	return p.Ready() && !slices.ContainsFunc(p.Status.ContainerStatuses, isBetweenCrashes)
 }
 
-func isUnready(p kubeapi.Pod) bool {
-	return p.Spec.NodeName != "" && !isServing(p) && !p.Ending() && !p.Ended()
-}
+// isUnready reports whether a pod should serve, and does not.
+func isUnready(p kubeapi.Pod) bool { return !isServing(p) && !p.Ending() && !p.Ended() }
 
 // isBetweenCrashes reports whether a container has not yet outlived its last short run. Without a readiness probe, a
 // container in a crash loop is Ready whenever it runs.

@@ -69,7 +69,10 @@ func (n *Node) Addresses() (all []string) {
 	return all
 }
 
-// Forget is for a machine that the run has taken out of the cluster, and can no longer reach.
+// InSpec is false for a machine that may leave during the run, such as that of a pool.
+func (n *Node) InSpec() bool { return n.inSpec }
+
+// Forget is for a machine that has left the cluster.
 func (n *Node) Forget() { n.gone.Store(true) }
 
 // Nodes have the control planes first.
@@ -125,9 +128,16 @@ func (s *Session) Refresh(ctx context.Context, n *Node) error {
 	if err != nil && !kubeapi.Is(err, http.StatusNotFound) {
 		return err
 	}
+	return s.Update(n, node)
+}
+
+// Update is Refresh with a Node that the caller has read. The Node is empty if the cluster has none with that name.
+func (s *Session) Update(n *Node, node kubeapi.Node) error {
 	if node.Metadata.UID == n.Object.Metadata.UID {
 		n.Object = node
-		return nil
+		if n.inSpec || node.Ready() || !node.IsScaledIn() {
+			return nil
+		}
 	}
 	if n.inSpec {
 		return Final(errors.New("its Node was deleted during the run"))

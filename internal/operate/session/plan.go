@@ -24,6 +24,8 @@ type Plan struct {
 	NotApplied Lines `json:"notApplied"`
 	Refusals   Lines `json:"refusals"`
 	Warnings   Lines `json:"warnings"`
+	// Assumptions are what the run relies on, and cannot prove.
+	Assumptions Lines `json:"assumptions,omitempty"`
 	// RebootsDue are the machines that the run has given updates which wait for a reboot.
 	RebootsDue []string `json:"rebootsDue,omitempty"`
 }
@@ -105,8 +107,8 @@ func placeIn(order []string, machine string, later Lines) int {
 }
 
 func (p *Plan) String() string {
-	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.Runs, p.Wants) + p.Changes.text("") + p.Warnings.text("warning: ") +
-		p.Leftovers() + p.Refusals.text("refused: ")
+	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.Runs, p.Wants) + p.Changes.text("") +
+		p.Assumptions.text("assumes: ") + p.Warnings.text("warning: ") + p.Leftovers() + p.Refusals.text("refused: ")
 	switch {
 	case len(p.Changes)+len(p.Refusals) > 0:
 	case len(p.NotApplied) > 0:

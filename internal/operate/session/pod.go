@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"strings"
+	"time"
 
 	"muster/internal/base/pick"
 	"muster/internal/operate/kubeapi"
@@ -24,6 +25,9 @@ func IsOfARun(pod kubeapi.Pod) bool { return pod.Metadata.Labels[nameLabel] == P
 
 // ErrFull says that there is no room for a pod that tries the pod network. No other pod is evicted for it.
 var ErrFull = Final(errors.New("the node has maxPods pods"))
+
+// ErrPodDoesNotStart says that a node has accepted a pod, and does not run it.
+var ErrPodDoesNotStart = errors.New("the pod " + PodName + " does not start")
 
 // ErrPodRefused says that the API has not created a pod, which is not its node's fault.
 var ErrPodRefused = errors.New("the cluster refuses the privileged pod " + PodName + " in kube-system")
@@ -94,16 +98,6 @@ func (n *Node) pressures() []string {
 	return pick.Where([]string{"DiskPressure", "MemoryPressure", "PIDPressure"}, n.Object.Status.Conditions.Has)
 }
 
-// whyPending returns the kubelet's last complaint about a pod, whose status may only say ContainerCreating.
-func (s *Session) whyPending(ctx context.Context, name string) string {
-	events, err := kubeapi.List[struct{ Message string }](ctx, s.API,
-		kubeapi.System+"/events?fieldSelector=type%3DWarning,involvedObject.name%3D"+name)
-	if err != nil || len(events) == 0 {
-		return ""
-	}
-	return events[len(events)-1].Message
-}
-
 // StartPod returns the path of a new pod on the machine when it runs.
 func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (string, error) {
 	name := PodName + "-" + randomName()
@@ -129,7 +123,8 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 		for _, c := range pod.Status.ContainerStatuses {
 			why = cmp.Or(c.State.Waiting.Message, c.State.Waiting.Reason, why)
 		}
-		err := fmt.Errorf("the pod %s does not start on %s: %s", PodName, n.Name, cmp.Or(s.whyPending(ctx, name), why))
+		why = cmp.Or(s.API.LastWarning(ctx, "kube-system", name), why) // the status may only say ContainerCreating
+		err := fmt.Errorf("%w on %s: %s", ErrPodDoesNotStart, n.Name, why)
 		if podNetwork && pod.Ended() { // the kubelet has turned it away
 			return Final(err)
 		}
@@ -144,4 +139,16 @@ func (s *Session) StartPod(ctx context.Context, n *Node, podNetwork bool) (strin
 // DropPod deletes a pod of StartPod at once.
 func (s *Session) DropPod(ctx context.Context, path string) error {
 	return s.API.Delete(ctx, path+"?gracePeriodSeconds=0")
+}
+
+// Resolves reports whether a pod of StartPod finds a name in the cluster's DNS. The machine's resolver runs inside the
+// pod, so that it has the pod's resolv.conf.
+func (s *Session) Resolves(ctx context.Context, pod, name string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, s.Stretched(90*time.Second))
+	defer cancel()
+	_, err := s.API.Exec(ctx, pod, []string{"/usr/bin/timeout", "15", "/usr/bin/getent", "ahostsv4", name}, nil)
+	if errors.Is(err, kubeapi.ErrExit) {
+		return false, nil
+	}
+	return err == nil, err
 }

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"muster/internal/decode"
@@ -21,8 +22,13 @@ type Config struct {
 	// User is the run's name in the cluster, from NewUser. Login gives it its rights.
 	User  string
 	Login func(context.Context) (kubeapi.Access, error)
-	// Findings says what does not work in the cluster. It is nil for a run that changes nothing.
+	// Findings says what does not work in the cluster. With an error, it returns the findings that it could read. It is
+	// nil for a run that changes nothing.
 	Findings func(context.Context) ([]health.Finding, error)
+	// Overview makes the checks of a large cluster cheaper. It may be nil, or return nil.
+	Overview func(context.Context) *health.Overview
+	// AcceptUnknown lists the checks without whose result the run may continue.
+	AcceptUnknown []Check
 	// DryRun takes no Lease, and ends with the plan.
 	DryRun bool
 	// Timeout is how long a machine may be unhealthy, and how long a drain may be blocked.
@@ -55,6 +61,8 @@ type Work struct {
 	Plan *Plan
 	// Phases is called only if the plan has changes and no refusals, and people have said yes.
 	Phases func() []Phase
+	// Check is the operation's own part of the final check. It may be nil.
+	Check func(context.Context) error
 }
 
 // Phase is a part of a run. Only phases with work are shown.
@@ -75,11 +83,15 @@ type Session struct {
 	API    *kubeapi.Client
 	DryRun bool
 	// Kubeadm is the ClusterConfiguration as the run has found it.
-	Kubeadm decode.Free
-	user    string
-	lock    *lock
-	nodes   Nodes
-	works   works
+	Kubeadm  decode.Free
+	user     string
+	lock     *lock
+	nodes    Nodes
+	health   healthReports
+	overview func(context.Context) *health.Overview
+	// acceptUnknown is that of Config, and warnedUnknown has the checks about which Unknown has warned.
+	acceptUnknown []Check
+	warnedUnknown sync.Map
 	// verified is false while this may be another cluster, in which the run cleans up only what it has made itself.
 	verified bool
 }
@@ -117,7 +129,7 @@ func Run(ctx context.Context, config Config, cluster *spec.Cluster, operation Op
 	if err := config.Confirm(ctx); err != nil {
 		return work.Plan, err
 	}
-	return work.Plan, s.carryOut(ctx, work.Phases())
+	return work.Plan, s.carryOut(ctx, work)
 }
 
 func connect(ctx context.Context, config Config) (*Session, error) {
@@ -133,8 +145,8 @@ func connect(ctx context.Context, config Config) (*Session, error) {
 	}
 	pacer := &Pacer{Timeout: config.Timeout, Pause: config.Pause, progress: config.Progress}
 	api.Patience = pacer.Patience()
-	return &Session{Pacer: pacer, API: api, DryRun: config.DryRun, user: config.User, works: works{find: config.Findings},
-		lock: &lock{Pacer: pacer, api: api, user: config.User}}, nil
+	return &Session{Pacer: pacer, API: api, DryRun: config.DryRun, user: config.User, health: healthReports{find: config.Findings},
+		overview: config.Overview, acceptUnknown: config.AcceptUnknown, lock: &lock{Pacer: pacer, api: api, user: config.User}}, nil
 }
 
 func (s *Session) readCluster(ctx context.Context, cluster *spec.Cluster) (err error) {

@@ -22,15 +22,13 @@ type Checks struct {
 	Trial []health.Finding
 }
 
-const olderRendezvous = `the rendezvous is of an earlier release; see docs/upgrade.md, "Update the rendezvous"`
-
 // Unread says why no control plane has read the cluster's objects, or is nil.
 func (c Checks) Unread() error {
 	switch {
 	case slices.ContainsFunc(c.Reports, func(r health.Report) bool { return r.Read }):
 		return nil
 	case len(c.Older) > 0:
-		return errors.New(olderRendezvous)
+		return health.ErrOlderRendezvous
 	case len(c.Reports) > 0:
 		return errors.New("no API server is ready")
 	}
@@ -106,10 +104,15 @@ func (v View) Notes(e Expected) []Problem {
 		}
 	}
 	if err := v.Checks.Unread(); err != nil {
-		notes = append(notes, Problem{"", "the Leases, pressure conditions, pods and webhooks were not read, because " + err.Error()})
+		const unread = "the Leases, pressure conditions, pods, workloads and webhooks were not read, because "
+		notes = append(notes, Problem{"", unread + err.Error()})
 	}
 	for _, name := range v.Checks.Older {
 		notes = append(notes, Problem{name, "its own API server was not asked, because its rendezvous is of an earlier release"})
+	}
+	if lacking := v.Checks.lacking(); len(lacking) > 0 {
+		notes = append(notes, Problem{"", "no rendezvous reports a check of " + strings.Join(lacking, ", ") + ", because " +
+			health.ErrOlderRendezvous.Error()})
 	}
 	if len(v.Checks.Older) > 0 {
 		notes = append(notes, v.undigested(e)...)
@@ -117,8 +120,20 @@ func (v View) Notes(e Expected) []Problem {
 	return append(notes, Problem{"", "not tested: " + v.Checks.untested()})
 }
 
+// lacking returns the checks that none of the reports lists. It is empty if there is no report, which has its own note.
+func (c Checks) lacking() []string {
+	if c.Unread() != nil {
+		return nil
+	}
+	lacking := health.LaterChecks
+	for _, r := range pick.Where(c.Reports, func(r health.Report) bool { return r.Read }) {
+		lacking = pick.Without(lacking, r.Checks)
+	}
+	return lacking
+}
+
 func (c Checks) untested() string {
-	const never = "image pulls, volumes, external traffic and DNS names, and your own workloads"
+	const never = "image pulls, volumes, external traffic and DNS names, and whether your workloads answer"
 	switch {
 	case c.Tried:
 		return "IPv6, " + never

@@ -46,6 +46,8 @@ func TestVerdictWithChecks(t *testing.T) {
 	}{
 		{func(s *site) { s.Checks.Tried = false }, "note: cluster: not tested: the pod network"},
 		{func(s *site) { s.Checks = older }, unread},
+		{func(s *site) { s.Checks.Reports[0].Checks = nil }, "note: cluster: no rendezvous reports a check of .*workloads, because"},
+		{func(s *site) { s.Checks.Reports = append(s.Checks.Reports, health.Report{Node: "cp2", Read: true}) }, ""},
 		{func(s *site) { s.Checks.Failures = map[string]error{"cp2": errors.New("late")} }, "cp2: it has not checked the cluster: late"},
 		{func(s *site) { s.finds(health.Broken, "", "DNS") }, "cluster: found DNS"},
 		{func(s *site) { s.finds(health.Risk, "w1", "DNS") }, "w1: found DNS"},
@@ -98,7 +100,7 @@ func TestVerdictWithChecks(t *testing.T) {
 		s := soundSite()
 		s.Now = now
 		s.expected.Digested = []string{"w1"}
-		s.Checks = Checks{Reports: []health.Report{{Node: "cp1", Read: true}}, Tried: true}
+		s.Checks = Checks{Reports: []health.Report{{Node: "cp1", Read: true, Checks: health.LaterChecks}}, Tried: true}
 		c.cause(s)
 		lines := Lines(s.Problems(s.expected))
 		for _, note := range Lines(s.Notes(s.expected)) {

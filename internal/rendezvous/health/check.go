@@ -27,12 +27,15 @@ func Check(ctx context.Context, p Plane, wanted Wanted) Report {
 	ctx, cancel := context.WithTimeout(ctx, Patience)
 	defer cancel()
 	own, endpoint := api{p.Client, p.Own}, api{p.Client, p.Endpoint}
+	if wanted.OnlyOverview {
+		return Report{Node: p.Name, Overview: readOverview(ctx, own)}
+	}
 	ofEndpoint := make(chan error, 1)
 	go func() {
 		defer fault.Catch()
 		ofEndpoint <- endpoint.ready(ctx)
 	}()
-	report := Report{Node: p.Name}
+	report := Report{Node: p.Name, Checks: LaterChecks}
 	if err := own.ready(ctx); err != nil {
 		report.Own = []Finding{{Level: Broken, Machine: p.Name, About: AboutOwnAPI,
 			Text: fmt.Sprintf("its API server is not ready: %v; see journalctl -u kubelet and /var/log/pods there", err)}}
@@ -87,7 +90,7 @@ func checkCluster(ctx context.Context, a api, wanted Wanted, now time.Time) []Fi
 	c.checkImages()
 	c.checkDNS()
 	c.checkAPIServices()
-	for _, further := range []func(context.Context) error{c.checkSpread, c.checkSandboxes, c.checkWebhooks} {
+	for _, further := range []func(context.Context) error{c.checkSpread, c.checkSandboxes, c.checkWebhooks, c.checkWorkloads} {
 		if err := further(ctx); err != nil {
 			c.unread(err)
 		}

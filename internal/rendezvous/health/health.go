@@ -4,6 +4,7 @@ package health
 
 import (
 	"cmp"
+	"errors"
 	"net/netip"
 	"slices"
 )
@@ -17,6 +18,10 @@ type Wanted struct {
 	// PodSubnet is set if pods get their IP addresses from their Node's part of it.
 	PodSubnet netip.Prefix `json:"podSubnet,omitzero"`
 	VirtualIP string       `json:"virtualIP,omitempty"`
+	// Workloads asks for the users' workloads too, which gen apply counts itself.
+	Workloads bool `json:"workloads,omitempty"`
+	// OnlyOverview asks for an Overview in place of all checks.
+	OnlyOverview bool `json:"onlyOverview,omitempty"`
 }
 
 // Level says what a finding means for people.
@@ -73,9 +78,18 @@ type Report struct {
 	// Read is true if an API server has answered. Cluster is what its objects show.
 	Read    bool      `json:"read"`
 	Cluster []Finding `json:"cluster,omitempty"`
+	// Checks lists those of LaterChecks that this rendezvous has. It is empty for the releases up to c24c573b.
+	Checks   []string  `json:"checks,omitempty"`
+	Overview *Overview `json:"overview,omitempty"`
 	// Refused says why its rendezvous refuses machines of pools, by their names.
 	Refused map[string]string `json:"refused,omitempty"`
 }
+
+// LaterChecks names the checks that an earlier rendezvous with a Report may lack. Add each new check.
+var LaterChecks = []string{"APIServices", "taints", "workloads"}
+
+// ErrOlderRendezvous says that a rendezvous cannot make a Report.
+var ErrOlderRendezvous = errors.New(`the rendezvous is of an earlier release; see docs/upgrade.md, "Update the rendezvous"`)
 
 // Answer is the answer to a request for a Report. Earlier releases answer with a StatusReport, which has no such key.
 type Answer struct {
@@ -97,7 +111,8 @@ func Merge(reports []Report) []Finding {
 			continue
 		}
 		endpointWorks = endpointWorks || !has(r.Own, AboutEndpoint)
-		if !best.Read || has(best.Cluster, AboutReading) {
+		hasMoreChecks := len(r.Checks) > len(best.Checks) && !has(r.Cluster, AboutReading)
+		if !best.Read || has(best.Cluster, AboutReading) || hasMoreChecks {
 			best = r
 		}
 	}

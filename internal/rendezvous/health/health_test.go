@@ -52,6 +52,11 @@ validatingwebhook: {items: [{metadata: {name: policy},
   webhooks: [{name: a.example, failurePolicy: Fail, rules: [{}], clientConfig: {service: {namespace: x, name: hook}}}]}]}
 endpoints/hook: {metadata: {name: hook}, subsets: [{addresses: [{}]}]}
 apiservices: {items: [{metadata: {name: metrics}, status: {conditions: [{type: Available, status: "True", lastTransitionTime: 905s}]}}]}
+v1/deployments?: {items: [{metadata: {name: front, namespace: web}, spec: {replicas: 2}, status: {readyReplicas: 1}},
+  {metadata: {name: idle, namespace: web}, spec: {replicas: 0}},
+  {metadata: {name: dns, namespace: kube-system}, spec: {replicas: 1, template: {spec: {priorityClassName: system-cluster-critical}}}}]}
+v1/statefulsets: {items: [{metadata: {name: db, namespace: web}, spec: {replicas: 3}, status: {readyReplicas: 3}}]}
+v1/daemonsets: {items: [{metadata: {name: agent, namespace: web}, status: {desiredNumberScheduled: 2, numberReady: 2}}]}
 default/pods?dryRun=All: {code: 400, message: denied}
 `
 
@@ -83,6 +88,31 @@ func (a answers) RoundTrip(r *http.Request) (*http.Response, error) {
 // checkWith replaces texts of the sound cluster, given as OLD => NEW with a | between several.
 func checkWith(t *testing.T, node, edits string) Report {
 	t.Helper()
+	return Check(t.Context(), planeWith(t, node, edits), Wanted{DNS: true, Daemons: []string{"kube-proxy"}, VirtualIP: "192.0.2.9",
+		Workloads: true, PodSubnet: netip.MustParsePrefix("10.244.0.0/16")})
+}
+
+func TestOverview(t *testing.T) {
+	overview := func(edits string) *Overview {
+		return Check(t.Context(), planeWith(t, "cp1", "name: w1, annotations => name: w1, uid: w1, annotations | "+edits),
+			Wanted{OnlyOverview: true}).Overview
+	}
+	if got := overview(""); got.Nodes != NodeDigest(map[string]bool{"": true, "w1": true}) || got.Incomplete != nil {
+		t.Errorf("a healthy cluster has %v", got)
+	}
+	got := overview(`"True", lastTransitionTime: 902s => "Unknown" | readyReplicas: 3 => readyReplicas: 2`)
+	if got.Nodes != NodeDigest(map[string]bool{"": true, "w1": false}) || fmt.Sprint(got.Incomplete) != "[{web StatefulSet db}]" {
+		t.Errorf("a cluster with a dead node has %v", got)
+	}
+	for _, edits := range []string{ownDown, "v1/statefulsets: { => v1/statefulsets: {code: 500, "} {
+		if got := overview(edits); got != nil {
+			t.Errorf("%s: %v", edits, got)
+		}
+	}
+}
+
+func planeWith(t *testing.T, node, edits string) Plane {
+	t.Helper()
 	text := sound
 	for edit := range strings.SplitSeq(edits, " | ") {
 		old, replacement, _ := strings.Cut(edit, " => ")
@@ -99,9 +129,7 @@ func checkWith(t *testing.T, node, edits string) Report {
 	if err := yaml.Unmarshal([]byte(text), &a); err != nil {
 		t.Fatal(err)
 	}
-	plane := Plane{Name: node, Client: &http.Client{Transport: a}, Own: "https://own", Endpoint: "https://endpoint", Now: now}
-	return Check(t.Context(), plane, Wanted{DNS: true, Daemons: []string{"kube-proxy"}, VirtualIP: "192.0.2.9",
-		PodSubnet: netip.MustParsePrefix("10.244.0.0/16")})
+	return Plane{Name: node, Client: &http.Client{Transport: a}, Own: "https://own", Endpoint: "https://endpoint", Now: now}
 }
 
 func wantFindings(t *testing.T, what, want string, reports ...Report) {
@@ -180,7 +208,7 @@ func TestEachFaultAndItsSoundNeighbour(t *testing.T) {
 		{joined + "5s", "broken w1: NotReady"},
 		{deadAPI, "risk cluster: the APIService metrics is unavailable .*delete apiservice metrics"},
 		{deadAPI + " | 905s => 9s", "note cluster: the APIService"},
-		{"annotations: {} => annotations: {muster-apply-evicted: '[]'}", "risk w1: its last drain"},
+		{"annotations: {} => annotations: {muster-apply-evicted: '[]'}", "risk w1: a run has stopped"},
 		{mark + `'{"broken": "why"}'} | 49s => 51s`, "broken w1: its kubelet\nbroken w1: .*why; fix it through SSH"},
 		{noHook + ` | denied => 'failed calling webhook "a.example": no endpoints'`, "broken cluster: .*delete validatingwebhook"},
 		{sandbox + " | 31s => 29s", ""},
@@ -197,6 +225,9 @@ func TestEachFaultAndItsSoundNeighbour(t *testing.T) {
 		{noHook + " | Fail, => Ignore,", ""},
 		{"endpoints/hook => deleted", "note cluster: the webhook"},
 		{"endpoints/hook => services/hook", ""},
+		{"readyReplicas: 1 => replicas: 2", "note cluster: the Deployment web/front has 0 of 2 pods Ready"},
+		{"readyReplicas: 3 => replicas: 3", "note cluster: the StatefulSet web/db has 0 of 3 .* -n web describe statefulset db"},
+		{"numberReady: 2 => numberReady: 0", "note cluster: the DaemonSet web/agent has 0 of 2"},
 		{`denied => 'failed calling webhook "a.example": x509'`, "broken cluster: the webhook a.example .*: x509"},
 	} {
 		wantFindings(t, c.edits, c.want, checkWith(t, "cp1", c.edits))

@@ -121,7 +121,7 @@ func (c *check) checkChange(n node) {
 	case mark != "":
 		c.add(Risk, name, AboutChange, "gen apply did not finish changing it; run the same command again")
 	case n.Metadata.Annotations[rendezvous.EvictedAnnotation] != "":
-		c.add(Risk, name, AboutChange, "its last drain stopped before the evicted pods had Ready replacements; to check them again, "+
+		c.add(Risk, name, AboutChange, "a run has stopped before its workloads and machines had recovered; to check them again, "+
 			"run `gen apply`")
 	}
 }

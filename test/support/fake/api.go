@@ -37,7 +37,7 @@ func (c *Cluster) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 	c.noteRequest(request, body)
 	c.beforeRequest(request)
-	if request.Method == http.MethodGet && request.URL.Path+"/" == DefaultPods {
+	if place := request.URL.Path; request.Method == http.MethodGet && (place+"/" == DefaultPods || place == replicaSet) {
 		c.reconcile()
 	}
 	code, answer := c.answer(request, body)
@@ -68,6 +68,9 @@ func (c *Cluster) publish(text string) {
 		c.Public.WriteString(text)
 	}
 }
+
+// collections are the resources that can be listed.
+var collections = []string{"pods", "daemonsets", "persistentvolumes", "volumeattachments"}
 
 func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 	place, name := request.URL.Path, path.Base(request.URL.Path)
@@ -108,7 +111,9 @@ func (c *Cluster) answer(request *http.Request, body object) (int, any) {
 		if c.InPodNetwork != nil && decode.Inside(body, "spec", "hostNetwork") == false {
 			c.Objects[place] = object{"status": c.InPodNetwork}
 		}
-	case name == "pods" || name == "daemonsets" || name == "persistentvolumes" || name == "volumeattachments" || place == bindings:
+	case place == "/api/v1/events":
+		return 200, object{"items": c.eventsOf(strings.TrimPrefix(request.URL.Query().Get("fieldSelector"), "involvedObject.uid="))}
+	case slices.Contains(collections, name) || place == bindings:
 		return 200, object{"items": c.collection(request)}
 	case c.Objects[place] == nil:
 		return 404, nil
@@ -204,12 +209,15 @@ func (c *Cluster) nodes(name string, patch object) (int, any) {
 		return isPatched && value == nil
 	})
 	if value, isPatched := annotations[baseline]; isPatched {
+		if !m.atGate {
+			m.beganWorse = c.loss(m)
+		}
 		m.atGate = value != nil
 	}
 	if strings.Contains(string(text), "unschedulable") {
 		m.Node.Spec.Unschedulable = decode.Inside(patch, "spec", "unschedulable") == true
-		m.cordonedNow = m.Node.Spec.Unschedulable
-		if m.cordonedNow {
+		m.cordonedNow = false
+		if m.Node.Spec.Unschedulable {
 			c.beforeCordon(m)
 		}
 		c.Note(name, "cordoned", m.Node.Spec.Unschedulable)

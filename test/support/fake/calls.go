@@ -72,7 +72,7 @@ func (c *Cluster) Exec(ctx context.Context, pod string, command []string, input 
 	defer c.Unlock()
 	c.publish(fmt.Sprintln(pod, command))
 	m := c.Machines[decode.Free{V: c.Objects[pod]}.Text("spec", "nodeName")]
-	if m == nil || m.isOff() || c.killed {
+	if m == nil || m.isOff() || m.Hangs || c.killed {
 		return nil, errors.New("the connection to the pod has ended")
 	}
 	if isLookup(command) && m.Answers["dns"] == "lost" {
@@ -131,6 +131,10 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 			}
 		}
 		return change.Observed{"addresses": cmp.Or(m.Answers["addresses"], lines)}
+	case "as_endpoint":
+		return change.Observed{"certificate": m.Answers["certificate"], "keepalived": cmp.Or(m.Answers["keepalived"], "active")}
+	case "reach_api":
+		return change.Observed{"api": m.Answers["endpoint"]}
 	case "plane_health":
 		members, _ := json.Marshal(object{"members": c.Members})
 		return change.Observed{"api": m.Answers["api"], "etcd": m.Answers["etcd"], "members": string(members)}
@@ -162,6 +166,7 @@ func (c *Cluster) call(m *Machine, function string, data []byte) change.Observed
 		m.Answers["boot"] += "+"
 		delete(m.Answers, "reboot")
 		c.Note(m.Node.Metadata.Name, "reboot")
+		c.restartPods(m)
 		c.restartProxy(m)
 	case "start_job":
 		files := unpack(c.T, withoutScript(c.T, data))

@@ -3,6 +3,7 @@ package fake
 import (
 	"fmt"
 	"maps"
+	"math"
 	"net/http"
 	"path"
 	"slices"
@@ -17,6 +18,7 @@ const crowdPods = "/api/v1/namespaces/crowd/pods"
 type crowd struct {
 	byName        map[string]*crowdPod
 	byNode, byApp map[string][]*crowdPod
+	evictions     map[string]int
 }
 
 type crowdPod struct {
@@ -26,9 +28,9 @@ type crowdPod struct {
 }
 
 // Crowd gives each worker 30 pods: ten of ReplicaSets with a pod on every worker, and both pods of ten others. The
-// status of a ReplicaSet never shows an eviction, as if its controller were slow.
+// status of a ReplicaSet shows each replacement as Ready at once.
 func (c *Cluster) Crowd() {
-	c.crowd = crowd{map[string]*crowdPod{}, map[string][]*crowdPod{}, map[string][]*crowdPod{}}
+	c.crowd = crowd{map[string]*crowdPod{}, map[string][]*crowdPod{}, map[string][]*crowdPod{}, map[string]int{}}
 	for _, node := range c.namesWhere(func(m *Machine) bool { return !m.isPlane() }) {
 		for i := range 30 {
 			p := &crowdPod{name: fmt.Sprint(node, "-", i), app: fmt.Sprint(node, "-pair-", i/2), node: node}
@@ -55,8 +57,7 @@ func (c *Cluster) answerForCrowd(request *http.Request) object {
 	case place == crowdPods:
 		return object{"items": listed(slices.Collect(maps.Values(c.crowd.byName)))}
 	case path.Dir(place) == "/apis/apps/v1/namespaces/crowd/replicasets":
-		return object{"spec": object{"selector": object{"matchLabels": object{"app": path.Base(place)}}},
-			"status": object{"readyReplicas": len(c.crowd.byApp[path.Base(place)])}}
+		return c.crowd.replicaSet(path.Base(place))
 	case strings.HasPrefix(place, crowdPods) && path.Base(place) == "eviction":
 		if !query.Has("dryRun") {
 			c.moveAway(c.crowd.byName[path.Base(path.Dir(place))])
@@ -66,10 +67,22 @@ func (c *Cluster) answerForCrowd(request *http.Request) object {
 	return nil
 }
 
+func (c crowd) replicaSet(app string) object {
+	return object{"metadata": object{"namespace": "crowd", "name": app, "resourceVersion": fmt.Sprint(c.evictions[app])},
+		"status": object{"readyReplicas": len(c.byApp[app])},
+		"spec":   object{"replicas": len(c.byApp[app]), "selector": object{"matchLabels": object{"app": app}}}}
+}
+
+// FailInCrowd keeps a pod from being Ready.
+func (c *Cluster) FailInCrowd(pod string) { c.crowd.byName[pod].unready = math.MaxInt }
+
 func (c *Cluster) moveAway(p *crowdPod) {
 	c.crowd.byNode[p.node] = pick.Without(c.crowd.byNode[p.node], []*crowdPod{p})
 	p.node = "elsewhere"
-	p.unready = 2
+	if !strings.HasPrefix(p.app, "wide-") {
+		p.unready = 2
+	}
+	c.crowd.evictions[p.app]++
 	if !slices.ContainsFunc(c.crowd.byApp[p.app], func(other *crowdPod) bool { return other.unready == 0 }) {
 		c.T.Errorf("%s has lost its last Ready pod", p.app)
 	}

@@ -41,6 +41,8 @@ type Machine struct {
 	busyUntil      time.Time
 	// Job has the variables of the last job.
 	Job change.Conf
+	// Hangs is true if it answers no call, and Kubernetes has not noticed that yet.
+	Hangs bool
 	// StoreIsDown is true if its rendezvous does not answer.
 	StoreIsDown bool
 	// unasked is true from the start of a job until gen asks for its state. For so long the job runs.
@@ -49,6 +51,11 @@ type Machine struct {
 	harmed bool
 	// atGate and cordonedNow are true while the Node has the baseline and the cordon of the present run.
 	atGate, cordonedNow bool
+	// isChanged and isRemoved say what the present run has done to it.
+	isChanged, isRemoved bool
+	isOfPool             bool
+	// beganWorse is the cluster's loss at the time when the run wrote this machine's baseline.
+	beganWorse string
 }
 
 func (m *Machine) name() string { return m.Node.Metadata.Name }
@@ -132,6 +139,7 @@ func boot(t testing.TB, spec *generate.Result, p plan.Machine) *Machine {
 	m := &Machine{Files: map[string]File{}, Answers: change.Observed{"cgroups": "cgroup2fs", "free": "9000", "boot": "first",
 		"kubeadm": p.Version.String(), "kubelet": p.Version.String(), "api": "ok", "updates": "listed\n",
 		"etcd": `{"health":"true"}`}}
+	m.isOfPool = p.Config.Pool
 	m.Originals = map[string]File{}
 	for _, path := range p.Config.Originals {
 		m.Originals[path] = image[path]

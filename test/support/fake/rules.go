@@ -62,6 +62,12 @@ func (c *Cluster) beforeJob(m *Machine, steps []string) {
 		_, name, _ := strings.Cut(step, "_")
 		worst = max(worst, harms[name])
 	}
+	if m.atGate && !slices.Contains(steps, "apply_logins") { // nothing may hold up the removal of a key
+		m.isChanged = true
+		if m.beganWorse != "" {
+			c.breaks("%s gets a job, although %s", m.name(), m.beganWorse)
+		}
+	}
 	c.beforeHarm(m, worst)
 	if slices.Contains(steps, "apply_retire") {
 		c.beforeHarm(m, restartsService)
@@ -74,6 +80,8 @@ func (c *Cluster) beforeHarm(m *Machine, does harm) {
 	if !m.harmed {
 		return
 	}
+	m.isChanged = true
+	c.beforeStart(m)
 	c.checkLimit(m, "disturbed", func(other *Machine) bool {
 		// A batch begins as a whole, so the result does not depend on which of its goroutines is quicker.
 		return other.atGate || other.cordonedNow || (other.harmed && other.works())
@@ -85,12 +93,19 @@ func (c *Cluster) beforeHarm(m *Machine, does harm) {
 		c.checkRestart(m.name(), c.store())
 	}
 	if does == endsPods {
+		c.noteDisturbance(m)
 		c.checkBudgets(c.podsOn(m.name()))
 	}
 }
 
 // beforeCordon also counts the cordons that earlier runs have left, unless the user has chosen the machines.
 func (c *Cluster) beforeCordon(m *Machine) {
+	c.beforeStart(m)
+	c.noteDisturbance(m)
+	m.cordonedNow = true
+	if strings.Contains(m.Node.Metadata.Annotations[baseline], `"broken"`) {
+		return
+	}
 	c.checkLimit(m, "cordoned", func(other *Machine) bool {
 		isLeft := other.Node.Spec.Unschedulable && other.Node.Metadata.Annotations[rendezvous.CordonAnnotation] != ""
 		return other.cordonedNow || (isLeft && !c.run.NamesMachines && !other.isOff())
@@ -103,7 +118,9 @@ func (c *Cluster) checkLimit(m *Machine, state string, is func(*Machine) bool) {
 	if m.isPlane() {
 		limit = 1
 	}
-	down := c.namesWhere(func(other *Machine) bool { return other == m || (other.isPlane() == m.isPlane() && is(other)) })
+	down := c.namesWhere(func(other *Machine) bool {
+		return other == m || (other.isPlane() == m.isPlane() && !other.isScaledIn() && is(other))
+	})
 	if len(down) > limit {
 		c.breaks("%v are %s together, and the limit is %d", down, state, limit)
 	}
@@ -111,6 +128,9 @@ func (c *Cluster) checkLimit(m *Machine, state string, is func(*Machine) bool) {
 
 // beforeLoss is for a machine that leaves for good.
 func (c *Cluster) beforeLoss(name string) {
+	if m := c.Machines[name]; m != nil {
+		m.isRemoved = true
+	}
 	for _, group := range []voters{c.etcd(), c.store()} {
 		if !group.survivesLoss(name) {
 			c.breaks("%s loses its quorum when %s leaves", group.of, name)

@@ -39,6 +39,7 @@ func (c *Cluster) Begin(run Run) {
 	c.killed = false
 	c.planes = pick.Where(slices.Collect(maps.Values(c.Machines)), (*Machine).isPlane)
 	c.Events = ""
+	c.noteOutset()
 	c.Objects[bindings+"/muster:"+run.User] = object{"metadata": object{"name": "muster:" + run.User}}
 	c.server = httptest.NewUnstartedServer(c)
 	c.server.Config.ErrorLog = log.New(io.Discard, "", 0)
@@ -49,10 +50,13 @@ func (c *Cluster) Begin(run Run) {
 	}
 }
 
-// Show gets the plan. Whoever accepts its warning that a machine is not drained has given their consent.
+// Show gets the plan. Whoever accepts its warning that a machine is not drained has given their consent, and
+// so has whoever accepts that pods cannot run anywhere.
 func (c *Cluster) Show(plan string) {
 	c.Lock()
 	defer c.Unlock()
+	c.noteOutset()
+	c.outset.losesPods = strings.Contains(plan, "cannot run anywhere") || strings.Contains(plan, "-force ends")
 	c.run.EndsPods = c.run.EndsPods || strings.Contains(plan, "warning: it is not drained")
 }
 

@@ -10,16 +10,18 @@ import (
 	"muster/internal/operate/kubeapi"
 )
 
-// startsAfter is how often the namespace is listed until a new one is Ready.
-const startsAfter = 3
+// startsAfter is how often gen reads the workload until a new pod is Ready.
+const startsAfter = 5
+
+const replicaSet = "/apis/apps/v1/namespaces/default/replicasets/web"
 
 // workload is the ReplicaSet web, with a disruption budget.
 type workload struct {
 	replicas, minAvailable int
-	// made counts its pods. ages has how often the namespace was listed since each one was made.
+	// made counts its pods. ages has how often gen has read the workload since each one got its node.
 	made int
 	ages map[string]int
-	// failing are the pods that were created on a machine while its answer "pull" was "fails", until that changes.
+	// failing are the pods that were started on a machine while its answer "pull" was "fails", until that changes.
 	failing map[string]bool
 }
 
@@ -31,28 +33,91 @@ func (c *Cluster) Deploy(replicas, minAvailable int) {
 	}
 }
 
-// reconcile plays the controllers, the scheduler and the kubelets.
+// SetReplicas sets spec.replicas.
+func (c *Cluster) SetReplicas(replicas int) {
+	c.workload.replicas = replicas
+	c.reconcile()
+}
+
+// RollOutBroken plays a Deployment with a new template that never becomes Ready. It has taken one pod from the old ReplicaSet.
+func (c *Cluster) RollOutBroken(node string) {
+	c.Objects["/api/v1/namespaces/rollout/pods/next"] = object{"spec": object{"nodeName": node}, "metadata": object{"name": "next",
+		"uid": "next", "namespace": "rollout", "ownerReferences": []object{{"kind": "ReplicaSet", "name": "next", "controller": true}}}}
+	c.SetReplicas(c.workload.replicas - 1)
+}
+
+// reconcile plays the kubelets, the ReplicaSet controller and the scheduler.
 func (c *Cluster) reconcile() {
 	w := c.workload
 	if w == nil {
 		return
 	}
 	for _, pod := range c.pods() {
-		w.ages[pod]++
-		if m := c.machineOf(pod); m == nil {
+		switch m := c.machineOf(pod); {
+		case c.nodeOf(pod) == "":
+		case m == nil:
 			delete(c.Objects, DefaultPods+pod)
-		} else {
+		default:
+			w.ages[pod]++
 			w.failing[pod] = w.failing[pod] && m.Answers["pull"] == "fails"
 			c.setReady(pod, w.ages[pod] >= startsAfter && !m.isOff() && !w.failing[pod])
 		}
 	}
-	free := c.namesWhere((*Machine).takesPods)
-	for len(c.pods()) < w.replicas && len(free) > 0 {
+	if !c.ControllerHangs {
+		c.control()
+	}
+}
+
+func (c *Cluster) control() {
+	w := c.workload
+	serving := c.Serving()
+	unreadyLast := slices.Concat(serving, pick.Without(c.pods(), serving))
+	for _, pod := range unreadyLast[min(len(unreadyLast), w.replicas):] {
+		delete(c.Objects, DefaultPods+pod)
+	}
+	for len(c.pods()) < w.replicas && !c.CreatesNoPods {
 		w.made++
 		pod := fmt.Sprint("web-", w.made)
-		c.AddPod(pod, slices.MinFunc(free, func(a, b string) int { return len(c.podsOn(a)) - len(c.podsOn(b)) }), "ReplicaSet")
+		c.AddPod(pod, "", "ReplicaSet")
+		owner := object{"apiVersion": "apps/v1", "kind": "ReplicaSet", "name": "web", "controller": true}
+		c.PatchPod(pod, object{"status": object{"conditions": []object{{"type": "PodScheduled", "status": "False"}}},
+			"metadata": object{"ownerReferences": []object{owner}}})
+	}
+	c.schedule()
+	version := fmt.Sprint(w.made, w.replicas, c.Serving())
+	c.Objects[replicaSet] = object{"metadata": object{"namespace": "default", "name": "web", "resourceVersion": version},
+		"spec": object{"replicas": w.replicas}, "status": object{"replicas": len(c.pods()), "readyReplicas": len(c.Serving())}}
+}
+
+// AddController gives the pods of AddPod a controller that wants some replicas. It creates no pods.
+func (c *Cluster) AddController(kind string, replicas int) (place string) {
+	place = "/apis/apps/v1/namespaces/default/" + strings.ToLower(kind) + "s/web"
+	c.Objects[place] = object{"spec": object{"replicas": replicas}}
+	return place
+}
+
+func (c *Cluster) schedule() {
+	for _, pod := range c.podsOn("") {
+		free := c.namesWhere(func(m *Machine) bool { return m.takesPods() && (!c.OnePodPerNode || len(c.podsOn(m.name())) == 0) })
+		if len(free) == 0 || c.PlacesNoPods {
+			return
+		}
+		node := slices.MinFunc(free, func(a, b string) int { return len(c.podsOn(a)) - len(c.podsOn(b)) })
+		c.PatchPod(pod, object{"spec": object{"nodeName": node}})
 		c.setReady(pod, false)
-		w.failing[pod] = c.machineOf(pod).Answers["pull"] == "fails"
+		c.workload.failing[pod] = c.Machines[node].Answers["pull"] == "fails"
+	}
+}
+
+// restartPods follows a reboot.
+func (c *Cluster) restartPods(m *Machine) {
+	if c.workload == nil {
+		return
+	}
+	for _, pod := range c.podsOn(m.name()) {
+		c.workload.ages[pod] = 0
+		c.workload.failing[pod] = m.Answers["pull"] == "fails"
+		c.setReady(pod, false)
 	}
 }
 
@@ -76,15 +141,18 @@ func (c *Cluster) pods() (names []string) {
 			names = append(names, name)
 		}
 	}
+	slices.Sort(names)
 	return names
 }
 
-func (c *Cluster) machineOf(pod string) *Machine {
-	return c.Machines[decode.Free{V: c.Objects[DefaultPods+pod]}.Text("spec", "nodeName")]
+func (c *Cluster) nodeOf(pod string) string {
+	return decode.Free{V: c.Objects[DefaultPods+pod]}.Text("spec", "nodeName")
 }
 
+func (c *Cluster) machineOf(pod string) *Machine { return c.Machines[c.nodeOf(pod)] }
+
 func (c *Cluster) podsOn(node string) []string {
-	return pick.Where(c.pods(), func(pod string) bool { return c.machineOf(pod) == c.Machines[node] })
+	return pick.Where(c.pods(), func(pod string) bool { return c.nodeOf(pod) == node })
 }
 
 // Serving returns the pods that are Ready.

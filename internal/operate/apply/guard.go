@@ -1,0 +1,67 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"muster/internal/base/pick"
+	"muster/internal/operate/apply/change"
+	"muster/internal/operate/rolling"
+	"muster/internal/operate/session"
+)
+
+// This file tells the rolling.Guard what each batch of gen apply does.
+
+func (m *machine) stopsPods() bool { return m.drains || m.patches || m.reboots || m.endsContainers() }
+
+// onlyChangesUsers reports whether a machine's visit does nothing but change accounts and SSH keys.
+func (b *jobBuilder) onlyChangesUsers(m *machine) bool {
+	isOther := func(d change.Difference) bool { return d.Effect != change.Users }
+	return m.Needs(change.Users) && !b.isDisturbed(m) && !m.stopsPods() && len(m.mounts) == 0 &&
+		!slices.ContainsFunc(m.At(change.OnMachine), isOther)
+}
+
+// hasEarlierRecords reports whether an earlier run has stopped before the pods that it ended were replaced. A node that
+// is still cordoned gets that check in its own turn.
+func (s *survey) hasEarlierRecords() bool {
+	return slices.ContainsFunc(s.all, func(n *session.Node) bool { return rolling.HasRecord(n) && !rolling.IsCordoned(n) })
+}
+
+// hasCordonedMachine reports whether this run still has to uncordon a machine. Until then workloads cannot be judged,
+// because they may depend on a pod that only that machine can run.
+func (c *machineChanger) hasCordonedMachine() bool {
+	return slices.ContainsFunc(session.NodesOf(session.Present(c.machines)), rolling.IsCordoned)
+}
+
+// checkEarlierRuns holds up only batches that stop pods. Any other change may be urgent, or be the fix, such as a new
+// registry password.
+func (c *machineChanger) checkEarlierRuns(ctx context.Context, batch []*machine) error {
+	if slices.ContainsFunc(batch, (*machine).stopsPods) && !c.hasCordonedMachine() {
+		named := pick.Where(batch, func(m *machine) bool { return slices.Contains(c.Names, m.Name) })
+		if err := c.guard.CheckEarlierRuns(ctx, session.NodesOf(named)...); err != nil {
+			return err
+		}
+	}
+	resumed := pick.Where(batch, func(m *machine) bool { return m.stopsPods() || rolling.IsCordoned(m.Node) })
+	return c.guard.Resume(session.NodesOf(resumed)...)
+}
+
+// emptyMachines drains the machines of a batch that get a drain, and returns nil if the batch's changes may begin.
+func (c *machineChanger) emptyMachines(ctx context.Context, batch []*machine) error {
+	drained := session.NodesOf(pick.Where(batch, isDrained))
+	if err := c.drainer.Drain(ctx, drained...); err != nil {
+		return fmt.Errorf("%s: the drain did not finish: %w", session.NamesOf(drained), err)
+	}
+	complete := func(ctx context.Context, m *machine) error { return c.gate.At(m).CompleteBaseline(ctx) }
+	if err := session.Together(complete)(ctx, batch); err != nil {
+		return err
+	}
+	if len(drained) > 0 { // the drain may have taken minutes
+		if err := c.guard.Check(ctx); err != nil {
+			return err
+		}
+	}
+	undrained := pick.Where(session.Present(batch), func(m *machine) bool { return m.stopsPods() && !m.drains })
+	return c.guard.WatchPods(ctx, session.NodesOf(undrained)...)
+}

@@ -1,0 +1,64 @@
+package rolling
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"muster/internal/base/pick"
+	"muster/internal/base/terminal"
+	"muster/internal/operate/kubeapi"
+)
+
+// explain names each workload that has lost pods, with its cause and the next step.
+func (l *ledger) explain(ctx context.Context, short []shortfall) error {
+	var failures []error
+	for _, s := range short {
+		failures = append(failures, fmt.Errorf("%w: %s", s, l.census.cause(ctx, s.workload)))
+	}
+	return fmt.Errorf(`%w
+  later runs stop until these pods are Ready. If they only start slowly, raise -timeout
+  for other fixes, see docs/patching.md, "A workload has lost pods"`, errors.Join(failures...))
+}
+
+// cause says why a workload has too few Ready pods, and how to see more.
+func (c *census) cause(ctx context.Context, w workload) string {
+	pods, err := c.podsOf(ctx, w)
+	if err != nil {
+		return "its pods cannot be read: " + err.Error()
+	}
+	describe := func(kind, name string) string {
+		return fmt.Sprintf("\n    kubectl -n %s describe %s %s", w.Namespace, strings.ToLower(kind), name)
+	}
+	pods = pick.Where(pods, isUnready)
+	if len(pods) == 0 {
+		return "it has created no new pod" + inParentheses(c.api.LastWarning(ctx, w.Namespace, w.Name)) + describe(w.Kind, w.Name)
+	}
+	pod := slices.MaxFunc(pods, func(a, b kubeapi.Pod) int {
+		return cmp.Compare(a.Metadata.CreationTimestamp, b.Metadata.CreationTimestamp)
+	})
+	name := pod.Metadata.Name
+	if pod.Spec.NodeName == "" {
+		return "the pod " + name + " has no node" + inParentheses(c.api.LastWarning(ctx, w.Namespace, name)) + describe("pod", name)
+	}
+	return "the pod " + name + " is on " + pod.Spec.NodeName + ", and is not Ready" + inParentheses(stateOf(pod)) + describe("pod", name)
+}
+
+func inParentheses(text string) string {
+	if text == "" {
+		return ""
+	}
+	return fmt.Sprintf(" (%.300s)", terminal.Masked(strings.Join(strings.Fields(text), " ")))
+}
+
+func stateOf(pod kubeapi.Pod) string {
+	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		if reason := c.State.Waiting.Reason; reason != "" {
+			return reason
+		}
+	}
+	return pod.Status.Phase
+}

@@ -1,0 +1,188 @@
+package session
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+
+	"muster/internal/base/pick"
+	"muster/internal/rendezvous/health"
+)
+
+// ErrAfterAllSteps says that a run has done all its work, and that its final check has not passed.
+var ErrAfterAllSteps = errors.New("all steps are done")
+
+// healthReports compares the cluster's health report with the one from before the run. Existing problems do not block
+// the run, because it may fix them.
+type healthReports struct {
+	find func(context.Context) ([]health.Finding, error)
+
+	mutex sync.Mutex
+	// before has the findings of the first complete report. Until then, it has those of the first partial one.
+	before            []health.Finding
+	asked, isComplete bool
+}
+
+// read returns the findings, and an error if some may be missing. A rendezvous that is too old for a report is no
+// error, because the run may be its update.
+func (r *healthReports) read(ctx context.Context) ([]health.Finding, error) {
+	if r.find == nil {
+		return nil, nil
+	}
+	found, err := r.find(ctx)
+	found = pick.Where(found, func(f health.Finding) bool { return f.About != health.AboutReading })
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	if !r.asked || (!r.isComplete && err == nil) {
+		r.before = found
+		r.isComplete = err == nil
+	}
+	r.asked = true
+	if errors.Is(err, health.ErrOlderRendezvous) && !r.isComplete {
+		return found, nil
+	}
+	return found, err
+}
+
+func (r *healthReports) hadBefore(matches func(health.Finding) bool) bool {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	return slices.ContainsFunc(r.before, matches)
+}
+
+// hasMoved reports whether a pod had its problem on another node before the run.
+func (r *healthReports) hasMoved(f health.Finding) bool {
+	return f.Movable && r.hadBefore(func(old health.Finding) bool { return old.About == f.About && old.Machine != f.Machine })
+}
+
+// isBroken leaves out the mark of a broken machine, which the run reads itself.
+func isBroken(f health.Finding) bool {
+	return f.Level == health.Broken && f.About != health.AboutChange
+}
+
+// warnOfProblems reads the first report, and writes its findings into the plan.
+func (s *Session) warnOfProblems(ctx context.Context, plan *Plan) {
+	var found []health.Finding
+	err := s.Await(ctx, 3*s.Pause, func() (err error) {
+		found, err = s.health.read(ctx)
+		return err
+	})
+	switch {
+	case err != nil:
+		plan.Warnings.Addf("", "cannot check the cluster's health: %v", err)
+	case s.health.find != nil && !s.health.isComplete:
+		plan.Warnings.Addf("", "cannot check the cluster's health: %v", health.ErrOlderRendezvous)
+	}
+	for _, f := range pick.Where(found, isBroken) {
+		plan.Warnings.Add(f.Machine, f.Text)
+	}
+}
+
+// readHealth returns the findings that it could read, also with an UnknownError.
+func (s *Session) readHealth(ctx context.Context) ([]health.Finding, error) {
+	found, err := s.health.read(ctx)
+	if err != nil {
+		return found, s.Unknown(CheckHealth, err)
+	}
+	return found, nil
+}
+
+// Problems returns what is broken on the machines, by their names. It returns the problems that it could read, also
+// with an UnknownError.
+func (s *Session) Problems(ctx context.Context) (map[string][]health.Finding, error) {
+	found, err := s.readHealth(ctx)
+	problems := map[string][]health.Finding{}
+	for _, f := range found {
+		if isBroken(f) && !s.health.hasMoved(f) {
+			problems[f.Machine] = append(problems[f.Machine], f)
+		}
+	}
+	return problems, err
+}
+
+// Overview returns nil if no rendezvous gives one.
+func (s *Session) Overview(ctx context.Context) *health.Overview {
+	if s.overview == nil {
+		return nil
+	}
+	return s.overview(ctx)
+}
+
+// isNew takes nothing for new on a machine that was dead, or that a pool has started or stopped meanwhile.
+func (s *Session) isNew(f health.Finding) bool {
+	explains := func(old health.Finding) bool {
+		return old.Same(f) || (old.Machine == f.Machine && old.About == health.AboutNode)
+	}
+	counts := func(n *Node) bool { return n.Name == f.Machine && (n.inSpec || f.About != health.AboutNode) }
+	isOld := s.health.hasMoved(f) || s.health.hadBefore(explains)
+	return !isOld && (f.Machine == "" || slices.ContainsFunc(s.Nodes(), counts))
+}
+
+// carryOut goes through the phases that change something, and checks the cluster afterwards.
+func (s *Session) carryOut(ctx context.Context, work Work) error {
+	for _, p := range pick.Where(work.Phases(), func(p Phase) bool { return p.needed }) {
+		if err := s.through(ctx, []Phase{p}); err != nil {
+			return err
+		}
+		s.warnAfterUpdate(ctx)
+	}
+	check := func(ctx context.Context) error {
+		if err := s.checkAtEnd(ctx, work); err != nil {
+			return fmt.Errorf("%w, but %w", ErrAfterAllSteps, err)
+		}
+		return nil
+	}
+	return s.through(ctx, []Phase{{"check", s.health.find != nil || work.Check != nil, check}})
+}
+
+// warnAfterUpdate prints the existing problems that the plan could not list, as before an update of the rendezvous.
+func (s *Session) warnAfterUpdate(ctx context.Context) {
+	if s.health.isComplete {
+		return
+	}
+	if found, err := s.health.read(ctx); err == nil {
+		for _, f := range pick.Where(found, isBroken) {
+			s.Say("  warning: %s", f)
+		}
+	}
+}
+
+// startupPauses is how long package health calls a pod starting, and a little more. Then the pod is Ready or broken.
+const startupPauses = 7 * 60
+
+func (s *Session) checkAtEnd(ctx context.Context, work Work) error {
+	if work.Check != nil {
+		if err := work.Check(ctx); err != nil {
+			return err
+		}
+	}
+	var starting Lines
+	return s.Await(ctx, max(s.Timeout, startupPauses*s.Pause), func() error {
+		err := s.Await(ctx, s.Timeout, func() error {
+			found, unknown := s.readHealth(ctx)
+			starting = s.newLines(found, func(f health.Finding) bool { return f.Level == health.Starting })
+			if broken := s.newLines(found, isBroken); len(broken) > 0 {
+				return fmt.Errorf("the cluster has a new problem: %w", broken.AsError())
+			}
+			return unknown
+		})
+		if err != nil {
+			return Final(err)
+		}
+		if len(starting) > 0 {
+			return s.Unknown(CheckHealth, starting.AsError())
+		}
+		return nil
+	})
+}
+
+func (s *Session) newLines(found []health.Finding, counts func(health.Finding) bool) (lines Lines) {
+	for _, f := range found {
+		if counts(f) && s.isNew(f) {
+			lines.Add(f.Machine, f.Text)
+		}
+	}
+	return lines
+}

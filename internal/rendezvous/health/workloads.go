@@ -1,0 +1,53 @@
+package health
+
+import (
+	"context"
+	"slices"
+	"strings"
+)
+
+// workload is a Deployment, a ReplicaSet, a StatefulSet or a DaemonSet.
+type workload struct {
+	Metadata metadata
+	Spec     struct {
+		Replicas int
+		Template struct {
+			Spec struct{ PriorityClassName string }
+		}
+	}
+	// A DaemonSet has DesiredNumberScheduled and NumberReady.
+	Status struct{ ReadyReplicas, DesiredNumberScheduled, NumberReady int }
+}
+
+func listWorkloads(ctx context.Context, a api, kind string) ([]workload, error) {
+	var all list[workload]
+	err := a.get(ctx, "/apis/apps/v1/"+strings.ToLower(kind)+"s?resourceVersion=0", plainJSON, &all)
+	return all.Items, err
+}
+
+// checkWorkloads lists the workloads that want pods, and have no Ready one. These are notes, because a user's broken
+// workload is no problem of the cluster. checkSystemPods reports the system's own workloads.
+func (c *check) checkWorkloads(ctx context.Context) error {
+	if !c.wanted.Workloads {
+		return nil
+	}
+	for _, kind := range []string{"Deployment", "StatefulSet", "DaemonSet"} {
+		resource := strings.ToLower(kind)
+		all, err := listWorkloads(ctx, c.api, kind)
+		if err != nil {
+			return err
+		}
+		for _, w := range all {
+			namespace, name := w.Metadata.Namespace, w.Metadata.Name
+			isCritical := kind == "DaemonSet" || strings.HasPrefix(w.Spec.Template.Spec.PriorityClassName, "system-")
+			isOfSystem := isCritical && slices.Contains(systemNamespaces[:], namespace)
+			wanted := w.Spec.Replicas + w.Status.DesiredNumberScheduled
+			if isOfSystem || wanted == 0 || w.Status.ReadyReplicas+w.Status.NumberReady > 0 || !w.Metadata.DeletionTimestamp.IsZero() {
+				continue
+			}
+			c.add(Note, "", resource+"/"+namespace+"/"+name,
+				"the %s %s/%s has 0 of %d pods Ready; see kubectl -n %[2]s describe %[5]s %[3]s", kind, namespace, name, wanted, resource)
+		}
+	}
+	return nil
+}
