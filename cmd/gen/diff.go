@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/base/shell"
 	"muster/internal/base/terminal"
@@ -83,7 +84,7 @@ func (o *options) showDiff(ctx context.Context, full bool, machine []string) err
 	for _, w := range report.Warnings {
 		fmt.Fprintf(o.stderr, "gen: warning: %s\n", terminal.Escaped(o.fittingAdvice(w)))
 	}
-	for _, line := range report.NotApplied {
+	for _, line := range pick.Without(report.NotApplied, report.Warnings) {
 		fmt.Fprintf(o.stderr, "gen: %s\n", terminal.Escaped(line))
 	}
 	if names := report.Rerendered(); len(names) > 0 {

@@ -6,7 +6,11 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"muster/internal/base/problem"
 )
+
+const useIPTables = "set kubernetes: {proxy: {mode: iptables}}"
 
 // calicoNetwork returns the keys of a value below calicoNetwork of Calico's Installation.
 func calicoNetwork(keys ...string) []string {
@@ -65,11 +69,12 @@ func (s *shared) deriveCalicoDataplane() {
 		s.checkCalicoEndpoint()
 	case proxy.V != "nftables":
 	case calico.Before(29):
-		s.problems.Warnf(or(calico.Chart, calico.Version).At, "set kubernetes: {proxy: {mode: iptables}}, or use Calico 3.29 or later",
+		s.problems.Warnf(or(calico.Chart, calico.Version).At,
+			problem.OrForNewCluster("use Calico 3.29 or later", useIPTables),
 			"this release of Calico does not work with kube-proxy's mode nftables")
 	default:
 		if v.has(dataplane...) && v.get(dataplane...) == "Iptables" {
-			s.problems.Warnf(v.own.Place(dataplane...), "remove it, or set kubernetes: {proxy: {mode: iptables}}",
+			s.problems.Warnf(v.own.Place(dataplane...), problem.OrForNewCluster("remove it", useIPTables),
 				"Calico's rules and those of kube-proxy have to be of one kind, and kube-proxy uses nftables")
 		}
 		v.set("Nftables", dataplane...)

@@ -10,7 +10,7 @@ import (
 func TestBackendWithoutModule(t *testing.T) {
 	for _, c := range []struct{ profile, backend, want string }{
 		{"centos7-docker", "wireguard", "cluster.yaml:11:28: warning: spec.cni.flannel.backend: the kernel of profile " +
-			"centos7-docker has no wireguard; use vxlan, unless your image has another kernel"},
+			"centos7-docker has no wireguard; use an image with another kernel; or, only for a new cluster, use vxlan"},
 		{"centos7-docker", "vxlan", ""}, {"debian12-containerd", "wireguard", ""},
 	} {
 		_, problems := planned(t, strings.Replace(small, "debian12-containerd", c.profile, 1)+

@@ -238,7 +238,7 @@ func refusal(what, was, is, why, advice string) string {
 	return urltext.HideLogins(text)
 }
 
-// CNIRefusals returns a message if the CNI plugin or its backend is another one.
+// CNIRefusals returns a message if the CNI plugin or its backend is another one, or if pods would get other IP addresses.
 func CNIRefusals(was, is Immutable) []string {
 	inBoth := func(name string) bool { return slices.Contains(is.CNI, name) }
 	name := func(workloads []string) string {
@@ -253,7 +253,7 @@ func CNIRefusals(was, is Immutable) []string {
 		return []string{refusal("flannel's backend", was.Backend, is.Backend, "nodes with different backends do not reach each "+
 			"other's pods", asItWas)}
 	}
-	return nil
+	return ipamRefusals(was, is)
 }
 
 // VersionRefusals returns a message if control planes with versions from oldest to newest cannot get the next one.
@@ -301,6 +301,7 @@ func FixedInManual() string {
 			entries = append(entries, row.manual)
 		}
 	}
-	entries = append(entries, "another CNI plugin or backend", "an older or skipped version")
+	entries = append(entries, "another CNI plugin or backend",
+		"the [IPAM mode and existing pools](cni-changes.md#ipam-mode-and-pools) of Cilium and Calico", "an older or skipped version")
 	return "- " + strings.Join(entries, "\n- ") + "\n"
 }

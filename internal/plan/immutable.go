@@ -29,6 +29,11 @@ type Immutable struct {
 	CNIUnknown bool
 	// Backend is flannel's.
 	Backend string
+	// PodSubnet has a comma between its IP families.
+	PodSubnet string
+	IPAM      IPAM
+	// ValuesFile has the Helm values of the CNI plugin on a control plane, if it is a chart.
+	ValuesFile string
 }
 
 // Need is a path on control planes that ClusterConfiguration names.
@@ -93,6 +98,13 @@ func ImmutableOf(read func(onMachine string) ([]byte, error)) (l Immutable, err 
 	if charts > 0 && charts <= len(names) {
 		l.CNI = append(l.CNI, names[charts-1]) // those before it bring namespaces and CRDs
 	}
+	if values := conf["ADDON_VALUES"]; charts > 0 && charts <= len(values) {
+		l.ValuesFile = values[charts-1]
+		text, _ := read(l.ValuesFile) // gen apply asks a machine only for the file of the spec's plugin
+		for _, document := range decode.Objects(text) {
+			l.UseValues(document)
+		}
+	}
 	for _, file := range conf["MANIFESTS"] {
 		text, err := readNeeded(read, path.Clean(file))
 		if err != nil {
@@ -110,6 +122,7 @@ func ImmutableOf(read func(onMachine string) ([]byte, error)) (l Immutable, err 
 
 // addConfiguration takes what a ClusterConfiguration says.
 func (l *Immutable) addConfiguration(c decode.Free) {
+	l.PodSubnet = c.Text("networking", "podSubnet")
 	for _, key := range []string{"caFile", "certFile", "keyFile"} {
 		if file := c.Text("etcd", "external", key); file != "" {
 			l.Needs = append(l.Needs, Need{"etcd.external", key, file})
@@ -171,7 +184,17 @@ func (l *Immutable) addObject(o decode.Free) {
 		}
 	case "DaemonSet", "Deployment":
 		l.CNI = append(l.CNI, o.Text("metadata", "name"))
+		if o.Text("metadata", "name") == "calico-node" {
+			l.IPAM = calicoNodeIPAM(o, l.PodSubnet)
+		}
+	case "Installation":
+		if strings.HasPrefix(o.Text("apiVersion"), "operator.tigera.io/") {
+			l.IPAM = calicoIPAM(o.Below("spec"), l.PodSubnet)
+		}
 	case "ConfigMap":
+		if o.Text("metadata", "name") == "cilium-config" {
+			l.IPAM = ciliumIPAM(o.Below("data"))
+		}
 		var flannel struct{ Backend struct{ Type string } }
 		if json.Unmarshal([]byte(o.Text("data", "net-conf.json")), &flannel) == nil { // other ConfigMaps lack that key
 			l.Backend = flannel.Backend.Type

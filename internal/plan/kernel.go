@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/node"
 	"muster/internal/spec"
@@ -135,7 +136,8 @@ func (m *machine) sysctl() map[string]string {
 	}
 	if off := m.System.KernelArgument("ipv6.disable"); off.Set && off.V != "0" {
 		if m.Cluster.DualStack() {
-			m.problems.Errorf(off.At, "remove it, or remove IPv6 from podSubnet", "podSubnet has IPv6, and this kernel has none")
+			m.problems.Errorf(off.At, problem.OrForNewCluster("remove it", "remove IPv6 from podSubnet"),
+				"podSubnet has IPv6, and this kernel has none")
 		}
 		// Such a kernel does not have these settings.
 		maps.DeleteFunc(settings, func(key, _ string) bool { return strings.HasPrefix(strings.ReplaceAll(key, "/", "."), "net.ipv6.") })

@@ -140,15 +140,16 @@ func TestRefusedNetworkValues(t *testing.T) {
 	const noProxy = "there is no kube-proxy, so that nothing could reach a service: this has to be "
 	for more, want := range map[string]string{
 		"kubernetes: {proxy: {mode: none}}\n  cni: {cilium: {values: {kubeProxyReplacement: false}}}": "cluster.yaml:12:27: " +
-			"spec.cni.cilium.values.kubeProxyReplacement: " + noProxy + "true; remove it, or change kubernetes.proxy.mode",
+			"spec.cni.cilium.values.kubeProxyReplacement: " + noProxy +
+				"true; remove it; or, only for a new cluster, change kubernetes.proxy.mode",
 		"kubernetes: {proxy: {mode: none}}\n  cni: {" + calico + "}": "cluster.yaml:12:58: " + place + noProxy +
-			"BPF; remove it, or change kubernetes.proxy.mode",
+			"BPF; remove it; or, only for a new cluster, change kubernetes.proxy.mode",
 		"kubernetes: {proxy: {mode: nftables}}\n  cni: {" + calico + "}": "cluster.yaml:12:58: warning: " + place +
-			"Calico's rules and those of kube-proxy have to be of one kind, and kube-proxy uses nftables; remove it, or set " +
-			"kubernetes: {proxy: {mode: iptables}}",
+			"Calico's rules and those of kube-proxy have to be of one kind, and kube-proxy uses nftables; remove it; " +
+			"or, only for a new cluster, set kubernetes: {proxy: {mode: iptables}}",
 		"kubernetes: {proxy: {mode: nftables}}\n  cni: {calico: {chart: ./tigera-operator-v3.28.2.tgz}}": "cluster.yaml:12:25: warning: " +
 			"spec.cni.calico.chart: this release of Calico does not work with kube-proxy's mode nftables; " +
-			"set kubernetes: {proxy: {mode: iptables}}, or use Calico 3.29 or later",
+			"use Calico 3.29 or later; or, only for a new cluster, set kubernetes: {proxy: {mode: iptables}}",
 		"cni: {cilium: {values: {k8sServiceHost: 10.0.0.1, kubeProxyReplacement: true}}}": "",
 		extra: "cluster.yaml:11:52: warning: " +
 			"spec.worker.system.firewallPorts: Muster opens no ports with firewall: keep; set firewall: ports as well, " +

@@ -11,9 +11,13 @@ import (
 	"muster/internal/outdir"
 )
 
+func foresee(before, now []diff.Member, result *generate.Result) change.Forecast {
+	return change.Foresee(before, now, result.Machines, result.Input)
+}
+
 // noteFollowUps names the changes that harm no running cluster, but need a step of the user's.
-func noteFollowUps(before, now []diff.Member, result *generate.Result, problems *problem.List) {
-	for _, line := range append(diff.NewScripts(before, now), change.Foresee(before, now, result.Machines, result.Input)...) {
+func noteFollowUps(before, now []diff.Member, forecast change.Forecast, problems *problem.List) {
+	for _, line := range append(diff.NewScripts(before, now), forecast.Others...) {
 		problems.Noticef(problem.At{}, "%s", line)
 	}
 }
@@ -30,6 +34,7 @@ func (p *Project) compare(ctx context.Context, result *generate.Result) (*diff.R
 		return nil, err
 	}
 	p.hideOldValues(result, manifest)
-	report.SetNotApplied(change.Foresee(diff.Written(p.Out, manifest), diff.Planned(result.Machines), result.Machines, result.Input))
+	forecast := foresee(diff.Written(p.Out, manifest), diff.Planned(result.Machines), result)
+	report.SetNotApplied(forecast.Breaking, forecast.Others)
 	return report, nil
 }

@@ -71,7 +71,9 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 			return g, err
 		}
 	}
-	dangers := g.Files.Dangers(before.changes)
+	was, is := g.Files.Members(before.changes)
+	forecast := foresee(was, is, g.Result)
+	dangers := append(g.Files.Dangers(before.changes), forecast.Breaking...)
 	if len(dangers) > 0 && options.Private != nil && p.isHarmlessUnredacted(options, g.Files, before.changes) {
 		dangers = nil
 	}
@@ -79,8 +81,7 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 		g.Dangerous = true
 		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", before.name, danger)
 	}
-	was, is := g.Files.Members(before.changes)
-	noteFollowUps(was, is, g.Result, problems)
+	noteFollowUps(was, is, forecast, problems)
 	for _, message := range diff.LikelyMistakes(was, is) {
 		problems.Noticef(problem.At{}, "%s", message)
 	}
@@ -98,5 +99,10 @@ func (p *Project) isHarmlessUnredacted(options generate.Options, redacted golden
 		return false
 	}
 	shown, err := golden.Of(result)
-	return err == nil && len(shown.Dangers(shown.InPlaceOf(redacted, changes))) == 0
+	if err != nil {
+		return false
+	}
+	changes = shown.InPlaceOf(redacted, changes)
+	was, is := shown.Members(changes)
+	return len(shown.Dangers(changes)) == 0 && len(foresee(was, is, result).Breaking) == 0
 }

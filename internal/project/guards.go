@@ -36,11 +36,13 @@ func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, pr
 		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: it reverts what later "+
 			"releases changed in boot configs", folder, made.Gen.Version, p.Release.Version)
 	}
-	for _, warning := range diff.Warnings(folder, manifest, result.Machines) {
+	p.hideOldValues(result, manifest)
+	was, is := diff.Written(folder, manifest), diff.Planned(result.Machines)
+	forecast := foresee(was, is, result)
+	for _, warning := range append(diff.Warnings(folder, manifest, result.Machines), forecast.Breaking...) {
 		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", folder, warning)
 	}
-	p.hideOldValues(result, manifest)
-	noteFollowUps(diff.Written(folder, manifest), diff.Planned(result.Machines), result, problems)
+	noteFollowUps(was, is, forecast, problems)
 }
 
 // sameCluster refuses to replace the documents of another cluster. Credentials and instance-ids hold the cluster's

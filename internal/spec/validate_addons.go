@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"regexp"
 	"strings"
+
+	"muster/internal/base/problem"
 )
 
 var addonClusterRules = []func(*validator){ruleChartName, ruleChartVersion, ruleNamedChart, ruleNetworkChart, ruleCalicoCRDs, ruleProxyNone}
@@ -104,7 +106,7 @@ func ruleCalicoCRDs(v *validator) {
 func ruleProxyNone(v *validator) {
 	mode := v.Spec.Kubernetes.Proxy.Mode
 	if mode.V == "none" && v.Spec.CNI.UsesFlannel() {
-		v.warnf(mode.At, "choose cilium or calico under cni, or remove the mode",
+		v.warnf(mode.At, problem.ForNewCluster("choose cilium or calico under cni, or remove the mode"),
 			"flannel does not do the work of kube-proxy, so nothing could reach a service")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 )
 
@@ -48,7 +49,11 @@ func (v *validator) checkCiliumPools(family string, subnet netip.Prefix, nodeBit
 		nodeBits = own
 	}
 	services := v.Spec.Kubernetes.Networking.ServiceSubnet.V
-	const fix = "remove it, because Muster sets it to podSubnet; or change kubernetes.networking.podSubnet"
+	const forNewCluster = "remove it, because Muster sets it to podSubnet, or change kubernetes.networking.podSubnet"
+	fix := func(forRunning string) string {
+		return problem.OrForNewCluster("keep existing pools, and "+forRunning, forNewCluster)
+	}
+	const accept = "accept this message with check.accept"
 	const outside = "Cilium's pool %s is not inside podSubnet, which is %s"
 	for text := range strings.FieldsSeq(strings.Join(textsOf(list.V), " ")) {
 		pool, err := netip.ParsePrefix(text)
@@ -59,17 +64,19 @@ func (v *validator) checkCiliumPools(family string, subnet netip.Prefix, nodeBit
 		allocated := netip.PrefixFrom(pool.Masked().Addr(), max(pool.Bits(), nodeBits-bits.Len(uint(len(v.targets)))+1))
 		switch {
 		case v.nodeIn(allocated) != "":
-			v.programErrorf(list.At, fix, outside+", and pods would get addresses in the network of %s", pool, subnet, v.nodeIn(allocated))
+			v.programErrorf(list.At, fix("give the node an address outside them"),
+				outside+", and pods would get addresses in the network of %s", pool, subnet, v.nodeIn(allocated))
 		case allocated.Overlaps(services.Parsed), allocated.Overlaps(services.IPv6):
-			v.warnf(list.At, fix, outside+", and pods would get addresses in serviceSubnet", pool, subnet)
+			v.warnf(list.At, fix(accept), outside+", and pods would get addresses in serviceSubnet", pool, subnet)
 		case slices.ContainsFunc(v.targets, func(t Target) bool { return v.firewallBlocks(t, pool) }):
-			v.warnf(list.At, fix, outside+", so the firewall does not trust the pods", pool, subnet)
+			v.warnf(list.At, fix("add them to firewallTrusted"), outside+", so the firewall does not trust the pods", pool, subnet)
 		case isNative && !isInside(pool, routedNetwork):
-			v.warnf(list.At, fix, outside+", so native routing does not cover the pods", pool, subnet)
+			v.warnf(list.At, fix("set a native routing CIDR that contains them"),
+				outside+", so native routing does not cover the pods", pool, subnet)
 		case v.nodeIn(pool) != "":
-			v.noticef(list.At, fix, outside+", and contains the address of %s", pool, subnet, v.nodeIn(pool))
+			v.noticef(list.At, fix(accept), outside+", and contains the address of %s", pool, subnet, v.nodeIn(pool))
 		default:
-			v.noticef(list.At, fix, outside, pool, subnet)
+			v.noticef(list.At, fix(accept), outside, pool, subnet)
 		}
 	}
 }

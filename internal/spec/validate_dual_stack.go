@@ -3,6 +3,8 @@ package spec
 import (
 	"fmt"
 	"strings"
+
+	"muster/internal/base/problem"
 )
 
 // The rules of this file are about clusters with IPv4 and IPv6. Their tables are in validate_network.go and validate_address.go.
@@ -39,8 +41,9 @@ func ruleBothFamilies(v *validator) {
 		places = append(places, flag)
 	}
 	if len(places) > 0 { // it is one mistake
-		v.errorf(places[0], fmt.Sprintf(`set podSubnet: "%s,fd00:10:244::/56" and an IPv6 network in serviceSubnet, or remove IPv6`,
-			pods.V), "this is for IPv6, and kubernetes.networking.podSubnet has none")
+		dualStack := fmt.Sprintf(`set podSubnet: "%s,fd00:10:244::/56" and an IPv6 network in serviceSubnet`, pods.V)
+		v.errorf(places[0], problem.OrForNewCluster("remove IPv6", dualStack),
+			"this is for IPv6, and kubernetes.networking.podSubnet has none")
 	}
 }
 
@@ -52,7 +55,8 @@ func ruleDualStackVersions(v *validator) {
 	}
 	pods, flannel := v.Spec.Kubernetes.Networking.PodSubnet, v.Spec.CNI.Flannel.Version
 	if v.versionKnown && v.version.Between(0, 22) {
-		v.programErrorf(pods.At, "use a newer version, or remove IPv6", "dual-stack needs Kubernetes 1.23, and this is %s",
+		v.programErrorf(pods.At, problem.OrForNewCluster("use a newer version", "remove IPv6"),
+			"dual-stack needs Kubernetes 1.23, and this is %s",
 			v.version)
 	}
 	if v.flannelBefore(27, 4) { // given a node's IPv4 address, they look for no other: LookupExtIface in pkg/ipmatch
@@ -61,11 +65,11 @@ func ruleDualStackVersions(v *validator) {
 	}
 	for _, t := range v.targets {
 		if v.profile(t).OldKernel() {
-			v.programErrorf(pods.At, "use the profile of a current OS, or remove IPv6", "Muster does not support IPv6 with profile %s",
-				t.Profile.V)
+			v.programErrorf(pods.At, problem.OrForNewCluster("use the profile of a current OS", "remove IPv6"),
+				"Muster does not support IPv6 with profile %s", t.Profile.V)
 		}
 		if t.HasCloudProvider() && t.Node != nil && t.Node.Address.Set && v.versionKnown && v.version.Between(0, 28) {
-			v.programErrorf(pods.At, "use a newer version, or remove IPv6",
+			v.programErrorf(pods.At, problem.OrForNewCluster("use a newer version", "remove IPv6"),
 				"with an external cloud provider the kubelet accepts two addresses only since Kubernetes 1.29, and this is %s", v.version)
 		}
 	}
@@ -79,7 +83,8 @@ func ruleIPv6OnOtherNIC(v *validator, t Target) {
 		return
 	}
 	const says = "the NIC of the private network has no IPv6 on %s, and %s looks for the IPv6 address of %s there"
-	const instead = "use the public IPv4 address, remove IPv6, or set both addresses for each node and use cni: {cilium: {}}"
+	instead := problem.OrForNewCluster("use the public IPv4 address",
+		"remove IPv6, or set both addresses for each node and use cni: {cilium: {}}")
 	if v.Spec.CNI.Flannel.Version.Set {
 		v.warnf(t.Node.Address.At, instead, says, t.Platform.V, "flannel", t.Name.V)
 	} else if !t.IPv6Address().IsValid() {

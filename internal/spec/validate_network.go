@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 )
 
@@ -274,7 +275,7 @@ func ruleNameserverAnswers(v *validator, s Scope) {
 			v.warnf(server.At, instead, "with %s a machine asks itself, and no DNS server runs there", address)
 		case n.ServiceSubnet.V.Parsed.Contains(address), n.PodSubnet.V.Parsed.Contains(address),
 			n.ServiceSubnet.V.IPv6.Contains(address), n.PodSubnet.V.IPv6.Contains(address):
-			v.warnf(server.At, instead+", or set other networks under kubernetes.networking",
+			v.warnf(server.At, problem.OrForNewCluster(instead, "set other networks under kubernetes.networking"),
 				"%s is in the cluster's own networks, where only the cluster answers", address)
 		}
 	}
@@ -375,11 +376,15 @@ func ruleNetworksApart(v *validator) {
 // reportOverlap reports two networks that overlap. If one of them is a default, it reports the other one.
 func (v *validator) reportOverlap(inner, other block) {
 	if !inner.Known() && other.Known() {
-		v.errorf(other.At, "use another network here, or set "+inner.Path, "%s %s overlaps with the default %s %s", other.name,
-			other.prefix, inner.name, inner.prefix)
+		v.errorf(other.At, problem.OrForNewCluster("use another network here", "set "+inner.Path),
+			"%s %s overlaps with the default %s %s", other.name, other.prefix, inner.name, inner.prefix)
 		return
 	}
-	v.errorf(inner.At, "use a private network that is not in use", "%s overlaps with %s %s", inner.prefix, other.name, other.prefix)
+	fix := problem.ForNewCluster("use a private network that is not in use")
+	if other.name != "podSubnet" {
+		fix = problem.OrForNewCluster("give the machines other IP addresses", "use a private network that is not in use")
+	}
+	v.errorf(inner.At, fix, "%s overlaps with %s %s", inner.prefix, other.name, other.prefix)
 }
 
 // nodeNetworks returns the networks of the nodes' addresses. For a node with DHCP it returns the address alone.
@@ -446,7 +451,9 @@ func (v *validator) checkParts(network netip.Prefix, length int, flag string) {
 		v.errorf(at, fmt.Sprintf("use a network of at most a /%d", length-widestSpan),
 			"%s has more than 65536 parts of a /%d, one for each node", network, length)
 	case span < needed:
-		v.errorf(at, fmt.Sprintf("use a network of at least a /%d, or smaller node subnets with %s in controllerManager.extraArgs",
-			length-needed, flag), "each node needs a /%d: %s is too small, because the cluster may have %d nodes", length, network, nodes)
+		larger := fmt.Sprintf("use a network of at least a /%d, or smaller node subnets with %s in controllerManager.extraArgs",
+			length-needed, flag)
+		v.errorf(at, problem.OrForNewCluster("use fewer nodes or a lower maxNodes", larger),
+			"each node needs a /%d: %s is too small, because the cluster may have %d nodes", length, network, nodes)
 	}
 }

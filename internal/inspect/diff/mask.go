@@ -199,10 +199,11 @@ func (r *Report) hide(messages []string) {
 	}
 }
 
-// SetNotApplied sets NotApplied, without private values.
-func (r *Report) SetNotApplied(messages []string) {
-	r.NotApplied = messages
+// SetNotApplied sets NotApplied, without private values. The breaking changes are added to Warnings too.
+func (r *Report) SetNotApplied(breaking, others []string) {
+	r.NotApplied = slices.Concat(breaking, others)
 	r.hide(r.NotApplied)
+	r.Warnings = append(r.Warnings, r.NotApplied[:len(breaking)]...)
 }
 
 // Masked reports whether a line or a file is hidden because it may be private.

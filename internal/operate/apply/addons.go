@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"muster/internal/base/pick"
 	"muster/internal/base/yamltext"
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
@@ -135,7 +136,7 @@ func (c *cluster) installed(next addon) string {
 	return ""
 }
 
-// checkCNI refuses another CNI plugin than the one in the founder's files.
+// checkCNI refuses another CNI plugin than the one in the founder's files, and other pools than the plugin has.
 func (p *clusterPlanner) checkCNI(founder *machine) {
 	if slices.Contains(p.Keep, "cni") {
 		return
@@ -146,9 +147,27 @@ func (p *clusterPlanner) checkCNI(founder *machine) {
 			"cluster, which would cut its pods off: check that yourself", err)
 		return
 	}
+	if values := p.deployedCNIValues(); values != nil {
+		was.UseValues(values)
+	}
 	for _, why := range plan.CNIRefusals(was, founder.Immutable) {
 		p.plan.Refusals.Add("", why+" (if you have changed it manually, add -keep cni)")
 	}
+}
+
+// deployedCNIValues returns the values of the CNI plugin's release, which may be older or newer than a machine's files. It
+// returns nil if there is no release, or if it has drifted and the run leaves it alone.
+func (p *clusterPlanner) deployedCNIValues() object {
+	charts := pick.Where(p.wantedAddons, func(a addon) bool { return a.isCNI && a.isChart })
+	if len(charts) == 0 {
+		return nil
+	}
+	plugin := charts[len(charts)-1] // those before it bring CRDs
+	revisions := p.inspections[plugin.digest].revisions
+	if len(revisions) == 0 || !revisions[0].IsDeployed() || p.awaitsConsent(plugin) {
+		return nil
+	}
+	return revisions[0].Values
 }
 
 // checkTunnels keeps a firewall from cutting the pod network, because machines change before add-ons do.

@@ -170,22 +170,32 @@ func TestMountChangesInReviews(t *testing.T) {
 	before := specWith(t, base)
 	for _, test := range []struct{ old, with, want string }{
 		{"minSize: 1G", "model: M", "^$"},
-		{"label: a", "label: b", "^[^\n]*its data stays behind on PARTLABEL=muster-disk-a, even after a reinstall[^\n]*$"},
-		{"label: a, diskSelector: {minSize: 1G}", "device: /dev/disk/by-id/virtio-a", "its data stays behind"},
+		{"label: a", "label: b", "^BREAKING .*its data stays behind on PARTLABEL=muster-disk-a, even after a reinstall[^\n]*$"},
+		{"label: a, diskSelector: {minSize: 1G}", "device: /dev/disk/by-id/virtio-a", "BREAKING .*its data stays behind"},
 		{"/srv/a", "/srv/c", "/srv/a moves to /srv/c, and keeps its data"},
 		{"ext4", "ext4, options: [noatime]", "other options, and keeps its data"},
-		{"ext4", "ext3", "is not converted"},
-		{selectedA, deviceB, "/srv/a is removed, and its data stays behind"},
+		{"ext4", "ext3", "BREAKING .*is not converted"},
+		{selectedA, deviceB, "BREAKING .*/srv/a is removed, and its data stays behind"},
 		{selectedA, selectedA + ", " + deviceB, "^[^\n]* needs -format-disk /srv/b$"},
 		{selectedA, selectedA + ", " + strings.NewReplacer("/a", "/c", ": a", ": c").Replace(selectedA), "needs -format-disk /srv/c$"},
 		{selectedA, selectedA + ", {path: /srv/t, device: tmpfs, fsType: tmpfs}", "^$"},
 		{selectedA, selectedA + ", " + strings.Replace(deviceB, "/srv/b", "/var/lib/kubelet", 1), "^.*the kubelet.*replace the node.*$"},
-		{"100Gi", "200Gi", "rootSize: was 102400Mi; the next reinstall would be refused"},
+		{"100Gi", "200Gi", "BREAKING .*rootSize: was 102400Mi; the next reinstall would be refused"},
+		{mounts(selectedA), mounts() + "\nprofile: ubuntu2404-containerd", "BREAKING .*/srv/a is removed"},
+		{mounts(selectedA), mounts() + "\nsystem: {swap: keep}", "BREAKING .*/srv/a is removed"},
 		{"100Gi", "102400Mi", "^$"},
 	} {
 		after := specWith(t, strings.Replace(base, test.old, test.with, 1))
-		lines := change.Foresee(diff.Planned(before.Machines), diff.Planned(after.Machines), after.Machines, after.Input)
-		says(t, strings.Join(lines, "\n"), test.want)
+		forecast := change.Foresee(diff.Planned(before.Machines), diff.Planned(after.Machines), after.Machines, after.Input)
+		lines := forecast.Others
+		for _, line := range forecast.Breaking {
+			lines = append(lines, "BREAKING "+line)
+		}
+		text := strings.Join(lines, "\n")
+		says(t, text, test.want)
+		if !strings.Contains(test.want, "BREAKING") {
+			says(t, text, "!BREAKING")
+		}
 	}
 	says(t, newFake(t, specWith(t, mounts(selectedA))).compare(before).String(), "!not applied")
 }

@@ -44,7 +44,8 @@ func sameLeftovers(t *testing.T, what string, before, after *generate.Result, p 
 			want = append(want, l.Text)
 		}
 	}
-	for _, line := range change.Foresee(diff.Planned(before.Machines), diff.Planned(after.Machines), after.Machines, after.Input) {
+	forecast := change.Foresee(diff.Planned(before.Machines), diff.Planned(after.Machines), after.Machines, after.Input)
+	for _, line := range slices.Concat(forecast.Breaking, forecast.Others) {
 		_, text, _ := strings.Cut(line, ": ")
 		got = append(got, text)
 	}

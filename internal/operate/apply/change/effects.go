@@ -48,6 +48,8 @@ type Effect struct {
 	Ours bool
 	// NeededForDownload is true for files that the downloads need.
 	NeededForDownload bool
+	// breaking is true if data stays behind, or if the next reinstall cannot succeed.
+	breaking bool
 	// optional is true if -keep takes its name although it can be applied.
 	optional bool
 	// parts are patterns of the keys in a record. A * matches any text.

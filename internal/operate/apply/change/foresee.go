@@ -17,12 +17,18 @@ import (
 	"muster/internal/plan"
 )
 
+// Forecast has one line for each change that gen apply would report as not applied.
+type Forecast struct {
+	// Breaking are the changes that leave data behind, or block a reinstall.
+	Breaking, Others []string
+}
+
 // Foresee returns what gen apply would report as not applied, if the machines were made with the boot configs of before.
 // It is for the commands that reach no cluster. now describes the planned machines in the same way as before, so that
 // what golden files redact is no difference.
-func Foresee(before, now []diff.Member, machines []plan.Machine, in plan.Input) (lines []string) {
+func Foresee(before, now []diff.Member, machines []plan.Machine, in plan.Input) (forecast Forecast) {
 	was, is := membersByName(before), membersByName(now)
-	var texts, unread []string
+	var texts, breaking, unread []string
 	var firstErr error
 	names := map[string][]string{}
 	for _, p := range machines {
@@ -35,7 +41,8 @@ func Foresee(before, now []diff.Member, machines []plan.Machine, in plan.Input) 
 			unread = append(unread, p.Config.Name)
 			firstErr = cmp.Or(firstErr, err)
 		}
-		for _, text := range found {
+		breaking = append(breaking, found.Breaking...)
+		for _, text := range slices.Concat(found.Breaking, found.Others) {
 			if names[text] == nil {
 				texts = append(texts, text)
 			}
@@ -43,13 +50,18 @@ func Foresee(before, now []diff.Member, machines []plan.Machine, in plan.Input) 
 		}
 	}
 	for _, text := range texts {
-		lines = append(lines, fmt.Sprintf("gen apply would not apply this to %s: %s", problem.Names(names[text]), text))
+		line := fmt.Sprintf("gen apply would not apply this to %s: %s", problem.Names(names[text]), text)
+		if slices.Contains(breaking, text) {
+			forecast.Breaking = append(forecast.Breaking, line)
+		} else {
+			forecast.Others = append(forecast.Others, line)
+		}
 	}
 	if firstErr != nil {
-		lines = append(lines, fmt.Sprintf("only gen apply -dry-run can tell what is not applied to %s, whose files cannot be compared: %v",
-			problem.Names(unread), firstErr))
+		const format = "only gen apply -dry-run can tell what is not applied to %s, whose files cannot be compared: %v"
+		forecast.Others = append(forecast.Others, fmt.Sprintf(format, problem.Names(unread), firstErr))
 	}
-	return lines
+	return forecast
 }
 
 type memberKey struct {
@@ -67,14 +79,14 @@ func membersByName(members []diff.Member) map[memberKey]diff.Member {
 
 // foresee compares one machine. Its base is the plan, with the old values of the parts that differ between its two
 // boot configs.
-func foresee(before, now diff.Member, p plan.Machine, in plan.Input) ([]string, error) {
+func foresee(before, now diff.Member, p plan.Machine, in plan.Input) (Forecast, error) {
 	old, err := bootedWith(before)
 	if err != nil {
-		return nil, err
+		return Forecast{}, err
 	}
 	planned, err := bootedWith(now)
 	if err != nil {
-		return nil, err
+		return Forecast{}, err
 	}
 	if len(old.LiveConf.List("RECORD_FACTS")) > 0 && len(planned.LiveConf.List("RECORD_FACTS")) > 0 {
 		old.addFacts()
@@ -87,12 +99,12 @@ func foresee(before, now diff.Member, p plan.Machine, in plan.Input) ([]string, 
 		return old.LastApplied[key] == planned.LastApplied[key]
 	})
 	if len(pick.Without(changed, []string{"/etc/hosts", "var:NODES"})) == 0 { // each new node changes these on all machines
-		return nil, nil
+		return Forecast{}, nil
 	}
 
 	m := old
 	if m.Wanted, err = Want(p, withoutProgram(in)); err != nil {
-		return nil, err
+		return Forecast{}, err
 	}
 	m.Desired = maps.Clone(m.parts)
 	m.Desired.addRegistration(m.Registration())
@@ -109,7 +121,7 @@ func foresee(before, now diff.Member, p plan.Machine, in plan.Input) ([]string, 
 	m.OnDisk = base
 	m.acceptExtendedProfile()
 	m.report(slices.DeleteFunc(m.differences(), func(d Difference) bool { return d.Class != NotApplied && d.Class != NeedsNewMachine }))
-	return append(m.NotApplied, m.foreseeFormats()...), nil
+	return Forecast{Breaking: m.breaking, Others: append(pick.Without(m.NotApplied, m.breaking), m.foreseeFormats()...)}, nil
 }
 
 // withoutProgram has an empty rendezvous binary. Unpacking the real one takes long, and gen apply can always bring it.

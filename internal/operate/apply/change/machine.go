@@ -52,6 +52,8 @@ type Machine struct {
 	// KeepsMarks is true if some of them are labels or taints.
 	KeepsMarks bool
 	choices    Choices
+	// breaking has the texts of the differences that are breaking changes. NotApplied has them too, unless the machine is unfit.
+	breaking []string
 	// marks are the labels and taints that the Node has, or nil if it was not read.
 	marks Record
 	// readAtStart has the results of startFiles.
@@ -311,9 +313,15 @@ func (m *Machine) report(left []Difference) {
 	}
 	for _, group := range grouped(left) {
 		e := group[0].Effect
+		if i := slices.IndexFunc(group, func(d Difference) bool { return d.Key == mountsKey }); i >= 0 {
+			e = group[i].Effect // it says what happens to the data
+		}
 		text := m.summary(group) + "; " + e.Does
 		if e != volumeKeys { // a key that was rotated on the machine is no difference
 			text += fmt.Sprintf(" (if you have changed it manually, add -keep %s)", shell.Word(e.Name))
+		}
+		if e.breaking {
+			m.breaking = append(m.breaking, text)
 		}
 		switch {
 		case e.Class == Refused:

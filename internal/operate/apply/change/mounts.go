@@ -20,7 +20,7 @@ const (
 var Mounts = &Effect{Name: "disks", Fields: "new entries of `system.mounts`", optional: true,
 	Does: "mounted without a drain; a blank disk is formatted [only with `-format-disk`](disks.md)"}
 
-var rootSize = &Effect{Name: "rootSize", Class: NotApplied, Fields: "`rootSize`", parts: "rootSize",
+var rootSize = &Effect{Name: "rootSize", Class: NotApplied, Fields: "`rootSize`", parts: "rootSize", breaking: true,
 	Does: "the next reinstall would be refused, because it would move the partition muster-data: set the old size for installed nodes"}
 
 // Mount is an entry of system.mounts.
@@ -97,11 +97,13 @@ func (m *Machine) effectOnMounts(key string) *Effect {
 		return nil
 	}
 	var reasons []string
+	breaking := false
 	for _, old := range mountsIn(m.LastApplied) {
-		why := m.whyMountStays(old)
+		why, breaks := m.whyMountStays(old)
 		if why == "" {
 			continue
 		}
+		breaking = breaking || breaks
 		if owner := m.DataOwner(old.Path); owner != "" {
 			why += " (do not unmount it, because it holds the data of " + owner + ": " + ReplaceNode + ")"
 		}
@@ -110,30 +112,38 @@ func (m *Machine) effectOnMounts(key string) *Effect {
 	if len(reasons) == 0 {
 		return Mounts
 	}
-	return &Effect{Name: Mounts.Name, Class: NotApplied,
+	return &Effect{Name: Mounts.Name, Class: NotApplied, breaking: breaking,
 		Does: strings.Join(reasons, "; ") + `: see docs/disk-replace.md, "Change or remove a mount"`}
 }
 
 // whyMountStays says what the spec's change of an existing mount means for its data. It is empty if the mount is
-// unchanged, or is replaced on request.
-func (m *Machine) whyMountStays(old Mount) string {
+// unchanged, or is replaced on request. breaking is true if a reinstall would not mount the old data.
+func (m *Machine) whyMountStays(old Mount) (why string, breaking bool) {
 	planned := mountsIn(m.Desired)
 	now, stays := mountAt(planned, old.Path)
-	moved := slices.IndexFunc(planned, func(other Mount) bool { return other.Source == old.Source && m.isNewMount(other) })
+	moved := slices.IndexFunc(planned, func(other Mount) bool {
+		return other.Source == old.Source && other.Type == old.Type && m.isNewMount(other)
+	})
+	isInMemory := old.Type == "tmpfs" || old.Type == "ramfs"
 	switch {
 	case now == old, m.Replaces(old.Path):
-		return ""
+		return "", false
 	case !stays && moved >= 0:
-		return fmt.Sprintf("%s moves to %s, and keeps its data", old.Path, planned[moved].Path)
+		return fmt.Sprintf("%s moves to %s, and keeps its data", old.Path, planned[moved].Path), false
+	case isInMemory && !stays:
+		return old.Path + " is removed, and has no lasting data", false
+	case isInMemory:
+		return old.Path + " changes, and has no lasting data", false
 	case !stays:
-		return fmt.Sprintf("%s is removed, and its data stays behind on %s", old.Path, old.Source)
+		return fmt.Sprintf("%s is removed, and its data stays behind on %s", old.Path, old.Source), true
 	case now.Source != old.Source:
-		return fmt.Sprintf("%s changes to %s, and its data stays behind on %s, even after a reinstall", old.Path, now.Source, old.Source)
+		return fmt.Sprintf("%s changes to %s, and its data stays behind on %s, even after a reinstall",
+			old.Path, now.Source, old.Source), true
 	case now.Type != old.Type:
 		return fmt.Sprintf("%s changes from %s to %s, and its file system is not converted, even by a reinstall",
-			old.Path, old.Type, now.Type)
+			old.Path, old.Type, now.Type), true
 	}
-	return old.Path + " gets other options, and keeps its data"
+	return old.Path + " gets other options, and keeps its data", false
 }
 
 // foreseeFormats lists the new mounts that a run cannot set up, or may leave out without -format-disk.

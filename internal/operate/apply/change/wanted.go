@@ -108,6 +108,9 @@ func (w *Wanted) Questions() map[string][]string {
 	texts := []string{RecordFile, founderFile, doneFile, templates.SetUp, flagsFile, KubeletFile, plan.ConfFile, plan.InitFile, joinFile,
 		w.Plan.Runtime.Config, APIServerFile, TimeServersFile, revokedFile, plan.SnippetsFile, crypttab, addonsFailed}
 	paths := append(slices.Sorted(maps.Values(w.TimeConfigs())), plan.ConfFile, templates.NameDropIn, plan.SnippetsFile)
+	if w.Immutable.ValuesFile != "" {
+		texts = append(texts, w.Immutable.ValuesFile)
+	}
 	for _, e := range Effects {
 		if e.anchor != "" {
 			paths = append(paths, e.anchor)

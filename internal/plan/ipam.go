@@ -1,0 +1,189 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"muster/internal/decode"
+)
+
+// IPAM is how Cilium or Calico assigns IP addresses to pods. Nodes keep the ranges that they were given, so a running
+// cluster can only get more pools.
+type IPAM struct {
+	// Plugin is empty for other CNI plugins, and if the settings are not known.
+	Plugin, Mode string
+	Pools        []AddressPool
+}
+
+// AddressPool is a network from which nodes get their ranges.
+type AddressPool struct {
+	// CIDR is not valid if golden files redact it.
+	CIDR netip.Prefix
+	// NodeBits is the prefix length of a node's range: Cilium's mask size, or Calico's block size.
+	NodeBits string
+}
+
+// UseValues sets IPAM from the Helm values of the CNI plugin's chart.
+func (l *Immutable) UseValues(values map[string]any) {
+	switch {
+	case slices.Contains(l.CNI, "cilium"):
+		l.IPAM = ciliumChartIPAM(decode.Free{V: values})
+	case slices.Contains(l.CNI, "calico"):
+		l.IPAM = calicoIPAM(decode.Free{V: values["installation"]}, l.PodSubnet)
+	}
+}
+
+// scalar returns a string, number or boolean as text. It is empty if the value is not set.
+func scalar(f decode.Free, keys ...string) string {
+	if value := decode.Inside(f.V, keys...); value != nil {
+		return fmt.Sprint(value)
+	}
+	return ""
+}
+
+// listText returns a list of strings with spaces between them. Cilium's chart also takes such a text.
+func listText(f decode.Free) string {
+	texts := []string{f.Text()}
+	for _, item := range f.Items() {
+		texts = append(texts, item.Text())
+	}
+	return strings.TrimSpace(strings.Join(texts, " "))
+}
+
+func poolsIn(cidrs, nodeBits string) (pools []AddressPool) {
+	for text := range strings.FieldsSeq(strings.ReplaceAll(cidrs, ",", " ")) {
+		cidr, _ := netip.ParsePrefix(text) // see AddressPool.CIDR
+		pools = append(pools, AddressPool{cidr.Masked(), nodeBits})
+	}
+	return pools
+}
+
+// ciliumChartIPAM reads the values as the chart turns them into the ConfigMap cilium-config. Source: values.yaml and
+// templates/cilium-configmap.yaml of the chart of 1.20.
+func ciliumChartIPAM(values decode.Free) IPAM {
+	operator := values.Below("ipam", "operator")
+	config := map[string]any{
+		"ipam":                        scalar(values, "ipam", "mode"),
+		"enable-ipv4":                 scalar(values, "ipv4", "enabled"),
+		"enable-ipv6":                 cmp.Or(scalar(values, "ipv6", "enabled"), "false"),
+		"cluster-pool-ipv4-cidr":      cmp.Or(listText(operator.Below("clusterPoolIPv4PodCIDRList")), "10.0.0.0/8"),
+		"cluster-pool-ipv6-cidr":      cmp.Or(listText(operator.Below("clusterPoolIPv6PodCIDRList")), "fd00::/104"),
+		"cluster-pool-ipv4-mask-size": scalar(operator, "clusterPoolIPv4MaskSize"),
+		"cluster-pool-ipv6-mask-size": cmp.Or(scalar(operator, "clusterPoolIPv6MaskSize"), "120"),
+	}
+	extra, _ := values.Below("extraConfig").V.(map[string]any)
+	maps.Copy(config, extra)
+	ipam := ciliumIPAM(decode.Free{V: config})
+	if ipam.Mode != "multi-pool" {
+		return ipam
+	}
+	created := operator.Below("autoCreateCiliumPodIPPools")
+	byName, _ := created.V.(map[string]any)
+	for _, name := range slices.Sorted(maps.Keys(byName)) {
+		for _, family := range []string{"ipv4", "ipv6"} {
+			pool := created.Below(name, family)
+			ipam.Pools = append(ipam.Pools, poolsIn(listText(pool.Below("cidrs")), scalar(pool, "maskSize"))...)
+		}
+	}
+	return ipam
+}
+
+// ciliumIPAM reads the data of the ConfigMap cilium-config.
+func ciliumIPAM(config decode.Free) IPAM {
+	ipam := IPAM{Plugin: "Cilium", Mode: cmp.Or(scalar(config, "ipam"), "cluster-pool")}
+	if ipam.Mode != "cluster-pool" {
+		return ipam
+	}
+	if scalar(config, "enable-ipv4") != "false" {
+		ipam.Pools = poolsIn(scalar(config, "cluster-pool-ipv4-cidr"), cmp.Or(scalar(config, "cluster-pool-ipv4-mask-size"), "24"))
+	}
+	if scalar(config, "enable-ipv6") != "false" {
+		nodeBits := cmp.Or(scalar(config, "cluster-pool-ipv6-mask-size"), "112")
+		ipam.Pools = append(ipam.Pools, poolsIn(scalar(config, "cluster-pool-ipv6-cidr"), nodeBits)...)
+	}
+	return ipam
+}
+
+// calicoIPAM reads the spec of an Installation. Without ipPools the operator makes a pool of each part of podSubnet.
+func calicoIPAM(installation decode.Free, podSubnet string) IPAM {
+	mode := cmp.Or(installation.Text("cni", "ipam", "type"), installation.Text("cni", "type"), "Calico")
+	ipam := IPAM{Plugin: "Calico", Mode: mode}
+	listed := installation.Below("calicoNetwork", "ipPools")
+	if listed.V == nil {
+		ipam.Pools = poolsIn(podSubnet, "")
+	}
+	for _, pool := range listed.Items() {
+		ipam.Pools = append(ipam.Pools, poolsIn(pool.Text("cidr"), scalar(pool, "blockSize"))...)
+	}
+	return ipam.withCalicoBlocks()
+}
+
+// calicoNodeIPAM reads the variables of the DaemonSet calico-node in Calico's own manifest. It creates its pools only once.
+func calicoNodeIPAM(daemonSet decode.Free, podSubnet string) IPAM {
+	variables := map[string]string{}
+	for _, container := range daemonSet.Below("spec", "template", "spec", "containers").Items() {
+		for _, variable := range container.Below("env").Items() {
+			variables[variable.Text("name")] = variable.Text("value")
+		}
+	}
+	ipam := IPAM{Plugin: "Calico", Mode: "Calico"}
+	if variables["USE_POD_CIDR"] == "true" {
+		ipam.Mode = "HostLocal"
+	}
+	ipam.Pools = slices.Concat(
+		poolsIn(cmp.Or(variables["CALICO_IPV4POOL_CIDR"], firstOf(podSubnet)), variables["CALICO_IPV4POOL_BLOCK_SIZE"]),
+		poolsIn(variables["CALICO_IPV6POOL_CIDR"], variables["CALICO_IPV6POOL_BLOCK_SIZE"]))
+	return ipam.withCalicoBlocks()
+}
+
+func (ipam IPAM) withCalicoBlocks() IPAM {
+	for i, pool := range ipam.Pools {
+		usual := "26"
+		if pool.CIDR.Addr().Is6() {
+			usual = "122"
+		}
+		ipam.Pools[i].NodeBits = cmp.Or(pool.NodeBits, usual)
+	}
+	return ipam
+}
+
+// isRedacted reports whether a text is a placeholder of golden files, such as REDACTED. No real value is in capitals.
+func isRedacted(text string) bool {
+	return strings.ToLower(text) != text && strings.ToUpper(text) == text
+}
+
+// ipamRefusals returns a message if the IPAM mode changes, and one for each pool that is removed or resized.
+func ipamRefusals(before, now Immutable) (all []string) {
+	const keepPools = "restore the previous value: a running cluster can only get additional pools"
+	was, is := before.IPAM, now.IPAM
+	switch {
+	case was.Plugin == "" || was.Plugin != is.Plugin || isRedacted(was.Mode) || isRedacted(is.Mode):
+		return nil
+	case was.Mode != is.Mode:
+		return []string{refusal(was.Plugin+"'s IPAM mode", was.Mode, is.Mode, "its pods keep the IP addresses of the old mode", asItWas)}
+	case slices.ContainsFunc(is.Pools, func(p AddressPool) bool { return !p.CIDR.IsValid() }):
+		return nil
+	}
+	var cidrs []string
+	for _, pool := range is.Pools {
+		cidrs = append(cidrs, pool.CIDR.String())
+	}
+	for _, old := range was.Pools {
+		i := slices.Index(cidrs, old.CIDR.String())
+		followsSubnet := before.PodSubnet != now.PodSubnet && slices.Contains(strings.Split(before.PodSubnet, ","), old.CIDR.String())
+		switch {
+		case !old.CIDR.IsValid(), followsSubnet: // podSubnet has its own refusal
+		case i < 0:
+			all = append(all, refusal(was.Plugin+"'s pool", old.CIDR.String(), strings.Join(cidrs, ", "),
+				"its nodes keep their ranges of the old pool", keepPools))
+		case old.NodeBits != is.Pools[i].NodeBits && !isRedacted(old.NodeBits) && !isRedacted(is.Pools[i].NodeBits):
+			all = append(all, refusal("the size of a node's range in "+was.Plugin+"'s pool "+cidrs[i], "/"+old.NodeBits,
+				"/"+is.Pools[i].NodeBits, "its nodes keep their ranges", keepPools))
+		}
+	}
+	return all
+}
