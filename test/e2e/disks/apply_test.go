@@ -64,6 +64,8 @@ func TestApplyAddsDisks(t *testing.T) {
 	w.attach(virtio, "named")
 	before := w.shell(others)
 
+	w.apply(both, apply.Config{}, "", "cannot mount /srv/a: 2 blank disks match",
+		`serial: late\), device: /dev/disk/by-id/scsi-\S+_late`, `serial: new\), device: /dev/disk/by-id/scsi-\S+_new`)
 	w.run("unplug late; mkdir /srv/b; touch /srv/b/.file")
 	w.apply(both, apply.Config{}, "", `not applied: .*model: "DATA-SSD", serial: new\).*\n +-format-disk /srv/a`,
 		"cannot mount /srv/b: the directory has files")
@@ -95,9 +97,13 @@ func TestApplyReplacesDisks(t *testing.T) {
 	oldDisks := strings.TrimPrefix(w.devices, decoys)
 	replace := apply.Config{Names: []string{"w1"}, Format: []string{"/srv/a", "/srv/b"}}
 
-	w.run("echo old | tee /srv/a/file >/srv/b/file; umount /srv/a")
+	w.run(`echo old | tee /srv/a/file >/srv/b/file
+systemd-run --unit container unshare --mount --propagation private sh -c 'touch /run/started; exec sleep infinity'
+until [[ -e /run/started ]]; do sleep 1; done; umount /srv/a`)
 	preview := replace
 	preview.Common.DryRun = true
+	w.apply(both, preview, "", `refused: cannot mount /srv/a: its old file system is still in use \(sleep \(PID`)
+	w.run("systemctl stop container")
 	w.apply(both, preview, "", `mount .*serial: old\) at /srv/a, without formatting`, "/srv/b is still mounted", "!FORMAT")
 	w.powerOff()
 
