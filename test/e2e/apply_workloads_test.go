@@ -83,7 +83,7 @@ func (w *withWorkloads) stopsAtUnreadyReplacement() {
 	for _, timeout := range []string{"90s", "45s"} {
 		said := w.apply(3, "-yes", "-patch", "-timeout", timeout)
 		w.says(said, "ReplicaSet default/shop-.* has 1 of 2 pods Ready.* is on w1, .*ImagePull")
-		w.says(w.query(w.commandAfter(said, "To see the cause")...), "Failed to pull image")
+		w.says(w.query(w.commandAfter(said, "and is not Ready")...), "Failed to pull image")
 		w.says(w.query(shop...), "^1$")
 		w.says(w.root("cp1", "dpkg-query -W site-base"), "1$")
 	}
