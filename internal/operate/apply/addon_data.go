@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/drift"
@@ -59,12 +60,53 @@ func (p *clusterPlanner) planDepartures(a addon, found inspection) {
 }
 
 func (p *clusterPlanner) planDeparture(a addon, h drift.Holder, event string) {
-	if !p.mayDelete(h) {
-		p.plan.Warnings.Addf("", "%s %s, and is kept\nto delete it with its data, add: -overwrite %[1]s", h.Ref(), event)
-		return
+	user := p.namespaceUser(h, p.plannedObjects)
+	unnamed := p.unnamedClaims(h, p.shared.holders)
+	flags := "-overwrite " + strings.Join(append([]string{h.Ref()}, unnamed...), " -overwrite ")
+	switch {
+	case user != "":
+		p.plan.Warnings.Addf("", "%s %s, and is kept, because the add-on %s uses it\n"+
+			"to end this warning, run: kubectl annotate namespace %s helm.sh/resource-policy=keep", h.Ref(), event, user, h.Metadata.Name)
+	case !p.mayDelete(h) || len(unnamed) > 0:
+		p.plan.Warnings.Addf("", "%s %s, and is kept\nto delete it with its data, add: %s", h.Ref(), event, flags)
+	default:
+		p.deletions = append(p.deletions, deletion{a, h})
+		p.plan.Changes.Addf("", "delete %s with its data: it %s", h.Ref(), event)
 	}
-	p.deletions = append(p.deletions, deletion{a, h})
-	p.plan.Changes.Addf("", "delete %s with its data: it %s", h.Ref(), event)
+}
+
+// plannedObjects returns what an add-on has after this run, as far as the plan knows.
+func (p *clusterPlanner) plannedObjects(a addon) []drift.Object {
+	found := p.inspections[a.digest]
+	if found.forecast.objects != nil {
+		return found.forecast.objects
+	}
+	return found.declared()
+}
+
+// namespaceUser returns an add-on that the deletion of a Namespace would damage, or "".
+func (s *survey) namespaceUser(h drift.Holder, objectsOf func(addon) []drift.Object) string {
+	if h.Kind != "Namespace" {
+		return ""
+	}
+	isInside := func(o drift.Object) bool { return o.Namespace == h.Metadata.Name }
+	for _, a := range s.listAddons() {
+		if (a.isChart && a.namespace == h.Metadata.Name) || slices.ContainsFunc(objectsOf(a), isInside) {
+			return a.name
+		}
+	}
+	return ""
+}
+
+// unnamedClaims returns the claims that would be deleted with a Namespace, and that -overwrite does not name.
+func (r *request) unnamedClaims(h drift.Holder, all []drift.Holder) (refs []string) {
+	for _, other := range all {
+		isInside := h.Kind == "Namespace" && other.Metadata.Namespace == h.Metadata.Name
+		if isInside && other.Kind == "PersistentVolumeClaim" && !r.mayDelete(other) {
+			refs = append(refs, other.Ref())
+		}
+	}
+	return refs
 }
 
 // protectData does not fail for an object that stays in its chart, so that a broken webhook cannot block its own fix.
@@ -99,15 +141,29 @@ func (c *addonChanger) unprotectData(ctx context.Context, releases map[string]dr
 	}
 }
 
-// deleteLeftovers reads each release again, because only the deployed revision proves that an object has left the chart.
+// deleteLeftovers reads the releases and claims again, because only the deployed revisions prove that an object has left its
+// chart, and that no chart uses a Namespace.
 func (c *addonChanger) deleteLeftovers(ctx context.Context) error {
+	releases, err := c.readReleases(ctx, c.listAddons())
+	if err != nil {
+		return err
+	}
+	holders, err := drift.FindHolders(ctx, c.API)
+	if err != nil {
+		return err
+	}
+	deployed := func(a addon) []drift.Object { return releases[a.name].Deployed }
 	for _, d := range c.deletions {
-		revisions, err := drift.ReadRelease(ctx, c.API, d.from.namespace, path.Base(d.from.name))
-		if err != nil {
-			return err
-		}
-		if r := drift.NewRelease(d.from.name, revisions, nil); len(revisions) == 0 || r.Declares(d.Holder) {
+		if r := releases[d.from.name]; !r.Exists || r.Declares(d.Holder) {
 			c.Say("  warning: %s was not deleted, because it has not left the add-on %s", d.Ref(), d.from.name)
+			continue
+		}
+		if user := c.namespaceUser(d.Holder, deployed); user != "" {
+			c.Say("  warning: %s was not deleted, because the add-on %s uses it", d.Ref(), user)
+			continue
+		}
+		if unnamed := c.unnamedClaims(d.Holder, holders); len(unnamed) > 0 {
+			c.Say("  warning: %s was not deleted, because it now contains %s", d.Ref(), strings.Join(unnamed, ", "))
 			continue
 		}
 		if err := d.Delete(ctx, c.API); err != nil {

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -91,4 +92,51 @@ func TestLeftoverOfAFailedUpgradeIsNotAwaited(t *testing.T) {
 	ofOperator := object{"metadata": object{"ownerReferences": []any{object{"kind": "Prometheus"}}}}
 	c.Objects[fake.DeploymentPath("default/extra")] = decode.Patch(c.Objects[fake.DeploymentPath("default/extra")], ofOperator)
 	says(t, c.to(Config{}, withoutClaim), "Deployment default/extra are not Ready")
+}
+
+// addLeftover adds a cluster-scoped object that an earlier revision of the release has created.
+func (c *fakeCluster) addLeftover(resource, name string) (place string) {
+	place = "/api/v1/" + resource + "/" + name
+	c.Objects[place] = object{"metadata": object{"name": name, "uid": name,
+		"annotations": object{"meta.helm.sh/release-namespace": "default", "meta.helm.sh/release-name": "shop"}}}
+	return place
+}
+
+func TestNamespaceIsDeletedOnlyWithTheNamesOfItsClaims(t *testing.T) {
+	const namespace, inner = "Namespace/data", "PersistentVolumeClaim/data/inner"
+	c := start(t, withoutClaim)
+	place := c.addLeftover("namespaces", "data")
+	addClaim := func(name string) {
+		c.Objects[fake.ClaimPath("data/"+name)] = object{"metadata": object{"namespace": "data", "name": name}}
+	}
+	addClaim("inner")
+	says(t, c.to(overwrite(namespace), withoutClaim), "is kept\n.*-overwrite "+namespace+" -overwrite "+inner, "nothing to change\n")
+
+	config := overwrite(namespace, inner)
+	config.Common.Confirm = func(context.Context) error {
+		c.Lock()
+		defer c.Unlock()
+		addClaim("late")
+		return nil
+	}
+	says(t, c.to(config, withoutClaim), "delete "+namespace, succeeds)
+	if c.Objects[place] == nil {
+		t.Fatal("the Namespace is deleted with a claim that nobody has named")
+	}
+	says(t, c.to(overwrite(namespace, inner, "PersistentVolumeClaim/data/late"), withoutClaim), succeeds)
+	if c.Objects[place] != nil {
+		t.Error("the Namespace is not deleted")
+	}
+}
+
+func TestNamespaceThatAnAddonUsesIsNotDeleted(t *testing.T) {
+	c := start(t, withClaim)
+	c.addLeftover("namespaces", "default")
+	says(t, c.to(overwrite("Namespace/default", shopClaim), withClaim), "the add-on default/shop uses it", "nothing to change\n")
+}
+
+func TestVolumeThatLeavesItsChartIsAHolder(t *testing.T) {
+	c := start(t, withoutClaim)
+	c.addLeftover("persistentvolumes", "nfs")
+	says(t, c.to(Config{}, withoutClaim), "PersistentVolume/nfs has left the add-on default/shop, and is kept")
 }

@@ -180,6 +180,7 @@ func (c *Cluster) applyManifest(text, manager string) {
 // answerForAddons returns the code 0 for any other request.
 func (c *Cluster) answerForAddons(request *http.Request, body object) (int, any) {
 	place, query := request.URL.Path, request.URL.Query()
+	resource := path.Base(path.Dir(place))
 	release, _, isOfHelm := strings.Cut(strings.TrimPrefix(query.Get("labelSelector"), "name="), ",owner=helm")
 	switch {
 	case place == "/api/v1":
@@ -197,7 +198,7 @@ func (c *Cluster) answerForAddons(request *http.Request, body object) (int, any)
 		return 200, object{"items": []any{c.Objects[place+"/sh.helm.release.v1."+release]}}
 	case query.Has("dryRun") && query.Has("fieldManager"):
 		return c.tryApply(decode.Free{V: c.Objects[place]}, query.Get("fieldManager"), body)
-	case request.Method == http.MethodDelete && path.Base(path.Dir(place)) == "persistentvolumeclaims":
+	case request.Method == http.MethodDelete && (resource == "persistentvolumeclaims" || resource == "namespaces"):
 		delete(c.Objects, place)
 		return 200, object{}
 	case query.Get("fieldManager") == "muster-keep":

@@ -50,7 +50,8 @@ func (m Member) AsObject() Object {
 	return Object{ID: ID{path.Dir(m.APIVersion), m.Kind, m.Metadata.Namespace, m.Metadata.Name}, apiVersion: m.APIVersion}
 }
 
-// Holder is an object whose deletion deletes data: a PersistentVolumeClaim, a Namespace, or an owner of one.
+// Holder is an object whose deletion deletes data: a PersistentVolumeClaim, a PersistentVolume, a Namespace, or an
+// owner of one.
 type Holder struct {
 	Member
 	path string
@@ -59,7 +60,11 @@ type Holder struct {
 // FindHolders returns all holders of the cluster that are not being deleted.
 func FindHolders(ctx context.Context, api *kubeapi.Client) ([]Holder, error) {
 	var all []Holder
-	for _, r := range []resource{{Name: "namespaces", Kind: "Namespace"}, {Name: "persistentvolumeclaims", Kind: "PersistentVolumeClaim"}} {
+	for _, r := range []resource{
+		{Name: "namespaces", Kind: "Namespace"},
+		{Name: "persistentvolumeclaims", Kind: "PersistentVolumeClaim"},
+		{Name: "persistentvolumes", Kind: "PersistentVolume"},
+	} {
 		members, err := kubeapi.List[Member](ctx, api, "/api/v1/"+r.Name)
 		if err != nil {
 			return nil, err

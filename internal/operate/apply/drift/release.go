@@ -67,6 +67,8 @@ func ReadRelease(ctx context.Context, api *kubeapi.Client, namespace, name strin
 
 // Release has the objects of a Helm release.
 type Release struct {
+	// Exists is false if Helm has no revision of it.
+	Exists bool
 	// Deployed has the objects of the deployed revision, and attempted those of a later one that has failed.
 	Deployed, attempted []Object
 	// Holders are the release's objects that hold data, including those that have left the chart.
@@ -75,6 +77,7 @@ type Release struct {
 
 // NewRelease takes NAMESPACE/NAME, and the results of ReadRelease and FindHolders.
 func NewRelease(name string, revisions []Revision, allHolders []Holder) (r Release) {
+	r.Exists = len(revisions) > 0
 	for _, revision := range revisions {
 		objects := Parse([]byte(revision.Manifest), path.Dir(name))
 		if revision.IsDeployed() {
