@@ -95,3 +95,11 @@ func TestRemovalOfADeadMachineNamesThePodsThatCannotRunAnywhere(t *testing.T) {
 	c.addUnreadyPod("app", "w001", "ReplicaSet")
 	says(t, c.removes(remove.Removal{Node: "w001", Off: true}, alone), "cannot run anywhere .*: default/app", succeeds)
 }
+
+func TestPlanDoesNotBlameAPodForACordonedNode(t *testing.T) {
+	c := start(t, planeAndTwoWorkers)
+	c.AddPod("app", "w002", "ReplicaSet")
+	c.Machines["w001"].Node.Spec.Unschedulable = true
+	said := c.remove(t.Context(), Config{Common: dryRun, Spec: specWith(t, planeAndTwoWorkers)}, remove.Removal{Node: "w002"})
+	says(t, said, `cordoned or unhealthy \(w001\): default/app`, "!selector")
+}

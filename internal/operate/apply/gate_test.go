@@ -118,7 +118,7 @@ func TestNothingRestartsAfterAnotherControlPlaneHasDied(t *testing.T) {
 				m.Put("/usr/local/bin/rendezvous", "older")
 			}
 			c.On(test.at, c.Machines["cp3"].SwitchOff)
-			says(t, c.to(test.config, test.spec), "cp3: its Node is not Ready")
+			says(t, c.to(test.config, test.spec), "cp3: its Node became NotReady")
 		})
 	}
 }

@@ -15,7 +15,7 @@ func TestWorkerThatDiesAfterItsVisitStopsThisRunAndTheNext(t *testing.T) {
 	c.AnswerAll("updates", kernelUpdate)
 	c.On("w001 cordoned false", c.Machines["w001"].SwitchOff)
 	config := Config{Patch: true, Reboot: true}
-	says(t, c.to(config, all), isWorse, "w001: its Node is not Ready")
+	says(t, c.to(config, all), isWorse, "w001: its Node became NotReady")
 	says(t, c.Events, "!w002 (cordoned|.*updates)")
 	says(t, c.to(config, all), "w001 +refused: an earlier run has stopped at this machine")
 	says(t, c.Events, "^$")
@@ -33,7 +33,7 @@ func TestFinishedMachineIsCheckedInEachWay(t *testing.T) {
 	t.Parallel()
 	all := fake.WithWorkers(3)
 	for want, fail := range map[string]func(*fakeCluster, *fake.Machine){
-		"it does not answer":                       func(_ *fakeCluster, m *fake.Machine) { m.Hangs = true }, // its Node is still Ready
+		"it stopped answering":                     func(_ *fakeCluster, m *fake.Machine) { m.Hangs = true }, // its Node is still Ready
 		"it starts no pods":                        func(_ *fakeCluster, m *fake.Machine) { m.Answers["problem"] = "it starts no pods" },
 		"DaemonSet default/web is no longer Ready": func(c *fakeCluster, _ *fake.Machine) { c.failAgent(1) },
 	} {

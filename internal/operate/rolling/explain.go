@@ -47,11 +47,18 @@ func (c *census) cause(ctx context.Context, w workload) string {
 	return "the pod " + name + " is on " + pod.Spec.NodeName + ", and is not Ready" + inParentheses(stateOf(pod)) + describe("pod", name)
 }
 
-func inParentheses(text string) string {
-	if text == "" {
+// inParentheses shortens another program's message, and puts it on one line.
+func inParentheses(message string) string {
+	const most = 300
+	message = strings.TrimPrefix(message, "(combined from similar events): ")
+	text := []rune(terminal.Masked(strings.Join(strings.Fields(message), " ")))
+	switch {
+	case len(text) == 0:
 		return ""
+	case len(text) > most:
+		return " (" + string(text[:most]) + "...)"
 	}
-	return fmt.Sprintf(" (%.300s)", terminal.Masked(strings.Join(strings.Fields(text), " ")))
+	return " (" + string(text) + ")"
 }
 
 func stateOf(pod kubeapi.Pod) string {

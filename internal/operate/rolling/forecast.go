@@ -38,20 +38,22 @@ func (f *Forecast) Drain(ctx context.Context, n *session.Node) error {
 	if err != nil {
 		return err
 	}
-	var pinned, movable []kubeapi.Pod
-	others := f.othersThan(n)
+	var movable []kubeapi.Pod
+	pinned := map[string][]kubeapi.Pod{}
 	for _, pod := range pick.Where(pods, isLongRunning) {
-		allowed, err := f.drainer.nodesFor(ctx, pod, others)
+		_, cause, err := f.otherNodesFor(ctx, pod, n)
 		if err != nil {
 			return err
 		}
-		if len(allowed) == 0 {
-			pinned = append(pinned, pod)
+		if cause != "" {
+			pinned[cause] = append(pinned[cause], pod)
 		} else {
 			movable = append(movable, pod)
 		}
 	}
-	f.announce(n, pinned, "down until the machine is uncordoned, because a volume, a selector or a taint allows no other node")
+	for _, cause := range slices.Sorted(maps.Keys(pinned)) {
+		f.announce(n, pinned[cause], "down until the machine is uncordoned, because "+cause)
+	}
 	if len(movable) > 0 {
 		f.plan.Assumptions.Add("", "other nodes have room for the drained pods; a pod that does not fit waits for the uncordon")
 	}
@@ -83,18 +85,19 @@ func (f *Forecast) Stranded(ctx context.Context, n *session.Node, pods []kubeapi
 	if len(pods) == 0 {
 		return nil, nil
 	}
-	others := f.othersThan(n)
-	room, err := readRoom(ctx, f.API, others)
+	room, err := readRoom(ctx, f.API, pick.Without(f.Nodes(), session.Nodes{n}))
 	if err != nil {
 		return nil, err
 	}
 	byCause := map[string][]kubeapi.Pod{}
 	for _, pod := range pods {
-		allowed, err := f.drainer.nodesFor(ctx, pod, others)
+		allowed, cause, err := f.otherNodesFor(ctx, pod, n)
 		if err != nil {
 			return nil, err
 		}
-		cause := room.place(pod, allowed)
+		if cause == "" {
+			cause = room.place(pod, allowed)
+		}
 		if cause == "" {
 			movable = append(movable, pod)
 			continue
@@ -108,8 +111,17 @@ func (f *Forecast) Stranded(ctx context.Context, n *session.Node, pods []kubeapi
 	return movable, nil
 }
 
-func (f *Forecast) othersThan(n *session.Node) session.Nodes {
-	return pick.Where(f.Nodes(), func(other *session.Node) bool { return other != n && f.takesPods(other) })
+// otherNodesFor returns the nodes that can take a pod from its own, or else the reason why none can.
+func (f *Forecast) otherNodesFor(ctx context.Context, pod kubeapi.Pod, own *session.Node) (session.Nodes, string, error) {
+	suitable, err := f.drainer.nodesFor(ctx, pod, pick.Without(f.Nodes(), session.Nodes{own}))
+	if err != nil || len(suitable) == 0 {
+		return nil, "a volume, a selector or a taint allows no other node", err
+	}
+	available := pick.Where(suitable, f.takesPods)
+	if len(available) == 0 {
+		return nil, "the other nodes that suit them are cordoned or unhealthy (" + session.NamesOf(suitable) + ")", nil
+	}
+	return available, "", nil
 }
 
 // evictions returns the pods that a drain ends, and names what is lost with them.

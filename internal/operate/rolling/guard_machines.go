@@ -72,7 +72,7 @@ func (g *Guard) checkNodes(ctx context.Context, overview *health.Overview, cause
 	for _, n := range outside {
 		failure := g.Update(n, now[n.Name])
 		if failure == nil && !n.Object.Ready() {
-			failure = errors.New("its Node is not Ready")
+			failure = errors.New("its Node became NotReady")
 		}
 		if failure == nil || !mustBeReady(n) {
 			continue
@@ -125,7 +125,7 @@ func (g *Guard) callLatest(ctx context.Context, finished session.Nodes, causes m
 	})(ctx, latest)
 	for i, n := range latest {
 		if failures[i] != nil {
-			causes[n] = fmt.Errorf("it does not answer since its change: %s", session.WithoutAdvice(failures[i]))
+			causes[n] = fmt.Errorf("it stopped answering after its change: %s", session.WithoutAdvice(failures[i]))
 		}
 	}
 }

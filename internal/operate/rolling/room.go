@@ -30,9 +30,6 @@ func readRoom(ctx context.Context, api *kubeapi.Client, nodes session.Nodes) (*r
 
 // place puts a pod on the emptiest of the allowed nodes. It returns why none suits the pod, or "".
 func (r *room) place(pod kubeapi.Pod, allowed session.Nodes) string {
-	if len(allowed) == 0 {
-		return "a volume, a selector or a taint allows no other node"
-	}
 	allowed = r.withoutRivals(pod, allowed)
 	if len(allowed) == 0 {
 		return "their anti-affinity or host ports allow no other node"
