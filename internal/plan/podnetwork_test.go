@@ -141,7 +141,7 @@ func TestRefusedNetworkValues(t *testing.T) {
 	for more, want := range map[string]string{
 		"kubernetes: {proxy: {mode: none}}\n  cni: {cilium: {values: {kubeProxyReplacement: false}}}": "cluster.yaml:12:27: " +
 			"spec.cni.cilium.values.kubeProxyReplacement: " + noProxy +
-				"true; remove it; or, only for a new cluster, change kubernetes.proxy.mode",
+			"true; remove it; or, only for a new cluster, change kubernetes.proxy.mode",
 		"kubernetes: {proxy: {mode: none}}\n  cni: {" + calico + "}": "cluster.yaml:12:58: " + place + noProxy +
 			"BPF; remove it; or, only for a new cluster, change kubernetes.proxy.mode",
 		"kubernetes: {proxy: {mode: nftables}}\n  cni: {" + calico + "}": "cluster.yaml:12:58: warning: " + place +
