@@ -15,15 +15,6 @@ objects() {
     -o 'jsonpath={range .items[*]}{.kind}{.metadata.deletionTimestamp}{.metadata.annotations.helm\.sh/resource-policy} {end}'
 }
 
-# forecast: runs the call of the plan, and prints the kinds in the manifest, or the failure.
-forecast() {
-  local size
-  tar -cf files.tar -C out/nodes/cp1/files etc/muster/node.conf etc/muster/manifests
-  size=$(stat -c %s files.tar)
-  # shellcheck disable=SC2016 # the machine expands them
-  JOB='RUN=$HOME/run/call; answer() { "${@:2}"; }' on_machine render_chart 0 "$size" <files.tar | sed -n 's/^kind: //p; /fail/p' | xargs
-}
-
 claim='spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Mi}}}'
 metadata='metadata: {name: "{{ .Release.Name }}", labels: {of: "{{ .Release.Name }}"}, annotations: {{ .Values.annotations | toJson }} }'
 for v in 1 2; do

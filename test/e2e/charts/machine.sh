@@ -47,6 +47,17 @@ on_machine() {
 # as_gen ACTION NAMESPACE/RELEASE: does gen's part of an upgrade, as driver_test.go describes.
 as_gen() { DRIVER_ACTION=$1 DRIVER_RELEASE=$2 "$TEST_BINARY"; }
 
+# forecast: runs the call of the plan, and prints the kinds in the manifest, or the failure.
+forecast() {
+  # shellcheck disable=SC2016 # the machine expands them
+  local size job='RUN=$HOME/run/call; answer() { "${@:2}" >"$1"; }'
+  tar -cf files.tar -C out/nodes/cp1/files etc/muster/node.conf etc/muster/manifests
+  rm -f manifest failure
+  size=$(stat -c %s files.tar)
+  JOB=$job on_machine render_chart 0 "$size" <files.tar
+  if [[ -e manifest ]]; then sed -n 's/^kind: //p' manifest | xargs; else echo "failure: $(<failure)"; fi
+}
+
 # upgrade [VARIABLES]: runs the step of gen apply.
 upgrade() { JOB="addons=(0) POLL=0.1 ${1:-}" on_machine run_step; }
 

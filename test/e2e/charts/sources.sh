@@ -40,6 +40,7 @@ pulls() {
   must gen pin -write
   must grep -q "$sum" cluster.yaml
   render
+  same 'the forecast of a chart without templates' "$(ADMIN=$HOME/no-cluster forecast)" ''
   must on_machine get_addon 0
   must cmp www/*.tgz out/nodes/cp1/files/etc/muster/manifests/addons/00.tgz
 }
