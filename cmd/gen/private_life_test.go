@@ -98,6 +98,18 @@ var lifeEvents = []lifeEvent{
 			l.export()
 		}
 	}},
+	{"exported while the golden files know no private file", func(l *life, in *privateInput) {
+		if !l.hasGolden {
+			return
+		}
+		for _, other := range l.inputs {
+			l.remove(other)
+		}
+		l.commitChange()
+		l.store()
+		l.encrypt(in)
+		l.export()
+	}},
 }
 
 func newLife(t *testing.T, seed int) *life {
@@ -105,7 +117,8 @@ func newLife(t *testing.T, seed int) *life {
 		checkout: "infra", hasGolden: seed%3 != 2, hasOut: seed%3 != 1}
 	l.inputs = [2]*privateInput{
 		{text: "spec:\n  commands: {after: [enrol @command]}\n  files: [{path: /etc/@path, contents: a}, {path: /etc/b, contents: @b}]\n" +
-			"  users: [{name: @user, groups: [@group]}]\n  system: {kernelArguments: [key=@argument]}\n"},
+			"  users: [{name: @user, groups: [@group]}]\n" +
+			"  system: {kernelArguments: [key=@argument], mounts: [{path: /srv/@mount, device: 'nfs:/@export', fsType: nfs}]}\n"},
 		{text: "licence @source\n"},
 	}
 	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
@@ -228,11 +241,14 @@ spec:
 // export looks at an archive of a commit whose golden files are out of date, with the private files decrypted in place.
 func (l *life) export() {
 	l.commitChange()
+	l.must(os.RemoveAll("../archive"))
 	l.git(".", "checkout-index", "--all", "--prefix=../archive/")
 	l.checkout = "archive"
 	l.enter()
 	for _, in := range l.inputs {
-		l.decrypt(in)
+		if in.path != "" {
+			l.decrypt(in)
+		}
 	}
 	l.look()
 	l.checkout = "infra"

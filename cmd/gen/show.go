@@ -63,8 +63,8 @@ func (o *options) showBootConfig(c *cobra.Command, argument string) error {
 		}
 	}
 	if public, hadPrivate := project.PublicFilesOf(files[0].Name); hadPrivate {
-		return o.printBootConfig(show.Stored(files).Only(public), "no spec at hand renders this boot config, and it was rendered with "+
-			"private files, so only its public files are shown: gen show NAME prints that of the spec, and -reveal prints all")
+		return o.printBootConfig(show.Stored(files).Only(public), "no spec at hand renders this boot config, and it may have "+
+			"private text, so only its public files are shown: gen show NAME prints that of the spec, and -reveal prints all")
 	}
 	return o.printBootConfig(show.Stored(files), "no spec at hand renders this boot config, so only what looks like a secret is "+
 		"hidden, and texts of private files may be shown: gen show NAME hides those too, and -reveal prints all")

@@ -33,8 +33,9 @@ func (p *Project) compare(ctx context.Context, result *generate.Result) (*diff.R
 	if err != nil {
 		return nil, err
 	}
-	p.hideOldValues(result, manifest)
+	oldWords := p.hideOldValues(result, p.Out, manifest)
 	forecast := foresee(diff.Written(p.Out, manifest), diff.Planned(result.Machines), result)
 	report.SetNotApplied(forecast.Breaking, forecast.Others)
+	report.HideWords(oldWords)
 	return report, nil
 }

@@ -36,7 +36,7 @@ func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, pr
 		problems.Warnf(problem.At{}, "use the newer one", "%s was written by gen %s, and this is the older gen %s: it reverts what later "+
 			"releases changed in boot configs", folder, made.Gen.Version, p.Release.Version)
 	}
-	p.hideOldValues(result, manifest)
+	p.oldWords = p.hideOldValues(result, folder, manifest)
 	was, is := diff.Written(folder, manifest), diff.Planned(result.Machines)
 	forecast := foresee(was, is, result)
 	for _, warning := range append(diff.Warnings(folder, manifest, result.Machines), forecast.Breaking...) {

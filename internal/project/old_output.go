@@ -75,23 +75,35 @@ func (p *Project) hideValues(r *generate.Result) {
 	r.Input.HideValues = p.hasPrivateSpec() || slices.ContainsFunc(p.privacy().records(), func(r record) bool { return r.PrivateSpec })
 }
 
-// hideOldValues is hideValues for a comparison with an output folder.
-func (p *Project) hideOldValues(r *generate.Result, old outdir.Manifest) {
+// hideOldValues is hideValues for a comparison with an output folder. It returns the words that messages about that comparison
+// must not have.
+func (p *Project) hideOldValues(r *generate.Result, folder string, old outdir.Manifest) redact.Words {
 	if len(old.Files) == 0 || p.Reveal {
-		return
+		return nil
 	}
-	hadPrivateSpec := old.Origin != nil && old.Origin.Privacy != nil && old.Origin.Privacy.PrivateSpec
-	r.Input.HideValues = hadPrivateSpec || p.hasPrivateSpec() || p.isOldSpecUnknown(r, old.Origin)
+	var recorded *outdir.Privacy
+	if old.Origin != nil {
+		recorded = old.Origin.Privacy
+	}
+	unknown := p.isOldSpecUnknown(r, old.Origin)
+	r.Input.HideValues = unknown || p.hasPrivateSpec() || (recorded != nil && recorded.PrivateSpec)
+	if !unknown && (recorded == nil || len(recorded.Files) == 0) {
+		return nil
+	}
+	return diff.OldPrivateWords(folder, old.Files, recorded, r.Tree)
 }
 
-// PublicFilesOf is for a boot config in an output folder. It reports whether that folder was rendered with private inputs, and
+// PublicFilesOf is for a boot config in an output folder. It reports whether that folder may have private text, and
 // returns the paths on the machine of the files that have no private text.
 func PublicFilesOf(bootConfig string) (public []string, hadPrivate bool) {
 	folder, manifest, found := outputAbove(bootConfig)
-	if !found || manifest.Origin == nil || manifest.Origin.Privacy == nil {
+	if !found || manifest.Origin == nil {
 		return nil, false
 	}
 	privacy := manifest.Origin.Privacy
+	if privacy == nil { // any of several spec files may have been private
+		return nil, len(manifest.Origin.SpecFiles) > 0
+	}
 	below, _ := generate.InFolder(bootConfig, folder)
 	machine, _ := layout.Split(filepath.ToSlash(below)) // "" for a served file
 	for _, f := range manifest.Files {

@@ -21,6 +21,11 @@ func (p *Project) Printable(problems *problem.List, r *generate.Result) (found [
 	if r == nil || p.Reveal || p.Spec == "" || len(found) == 0 {
 		return found, false
 	}
+	for i, message := range found {
+		if !message.Known() { // others are about the present spec
+			found[i].Message = p.oldWords.Hide(message.Message)
+		}
+	}
 	complete := slices.Clone(found)
 	p.Layers().HidePrivate(found, r, p.privacy().maybePrivate)
 	return found, !slices.Equal(found, complete)

@@ -10,6 +10,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/base/version"
 	"muster/internal/generate"
+	"muster/internal/generate/redact"
 	"muster/internal/inspect/diff"
 	"muster/internal/outdir"
 	"muster/internal/secrets"
@@ -64,6 +65,8 @@ type Project struct {
 	layers *generate.Layers
 	// knownPrivacy caches git's answers.
 	knownPrivacy *privacy
+	// oldWords were private in the output folder that Write has compared with.
+	oldWords redact.Words
 }
 
 // Rendered is a spec with its boot configs, which are only in memory.

@@ -71,7 +71,7 @@ func (pr *privacy) whyUntrackedIsPrivate(file string, inside bool) (string, erro
 		if slices.Contains(r.PublicInputs, name) {
 			listed = true
 		} else if r.hadPrivate() || (r.Git && !pr.project.hasGit) {
-			return fmt.Sprintf("git does not track it, and %s does not list it as public (if it is, git add it)", r.file), nil
+			return fmt.Sprintf("git does not track it, and %s does not list it as public (git add it if it has no secret)", r.file), nil
 		}
 	}
 	if !inside && !listed {

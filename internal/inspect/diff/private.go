@@ -2,8 +2,10 @@ package diff
 
 import (
 	"bytes"
+	"maps"
 	"path"
 	"slices"
+	"strings"
 
 	"muster/internal/generate/redact"
 	"muster/internal/outdir"
@@ -60,4 +62,47 @@ func PrivateSettings(machines, redacted []plan.Machine) (folders []string) {
 	}
 	slices.Sort(folders)
 	return folders
+}
+
+// OldPrivateWords returns the words that only the private text of the folder dir has. Messages about a change quote old values,
+// whose source may be gone. recorded is nil if any old text may have been private.
+func OldPrivateWords(dir string, written []outdir.Entry, recorded *outdir.Privacy, tree []outdir.File) redact.Words {
+	private, public := map[string]bool{}, map[string]bool{} // many machines have the same texts
+	for _, f := range tree {
+		if hasPrintableLines(f.Path) {
+			public[f.Path] = true
+			public[string(f.Bytes())] = true
+		}
+	}
+	folder := &comparison{dir: dir}
+	for _, e := range written {
+		var part outdir.PrivateFile
+		isPrivate := true
+		if recorded != nil {
+			part, isPrivate = recorded.Files[e.Path]
+		}
+		if !isPrivate || !hasPrintableLines(e.Path) {
+			continue
+		}
+		text, err := folder.onDisk(e.Path)
+		if err != nil || !isText(text) { // no message can quote it
+			continue
+		}
+		private[e.Path] = true
+		private[string(text)] = true
+		if len(part.Lines) > 0 && version(text).SHA256 == e.SHA256 {
+			public[redact.WithoutLines(string(text), part.Lines)] = true
+		}
+	}
+	join := func(texts map[string]bool) string { return strings.Join(slices.Collect(maps.Keys(texts)), "\n") }
+	return redact.NewWords(join(private), join(public))
+}
+
+// HideWords masks words in the messages of the report.
+func (r *Report) HideWords(words redact.Words) {
+	for _, messages := range [][]string{r.Warnings, r.NotApplied} {
+		for i, message := range messages {
+			messages[i] = words.Hide(message)
+		}
+	}
 }
