@@ -119,12 +119,11 @@ func (w *withWorkloads) stopsWithoutReplacement() {
 // stopsWhenFinishedWorkerDies cuts the power while -between holds the run, so the Node is still Ready at the next check.
 func (w *withWorkloads) stopsWhenFinishedWorkerDies() {
 	w.publish("5", "")
-	isCut := filepath.Join(w.computer, "is-cut")
-	between := `[ "$MUSTER_NEXT_NODES" = w1 ] || [ -e ` + isCut + " ]"
+	const between = `[ "$MUSTER_NEXT_NODES" = w1 ] || [ -e is-cut ]`
 	gen := w.startCommand(w.genCommand("apply", "-yes", "-patch", "-timeout", "90s", "-between", between), w.t.Output())
 	gen.reach("w1: uncordon.*-between, before cp1")
 	w.machine("w1").cut(w.t)
-	must(w.t, os.WriteFile(isCut, nil, 0o600))
+	must(w.t, os.WriteFile(filepath.Join(w.computer, "is-cut"), nil, 0o600))
 	w.says(gen.end(3), "later runs stop at w1")
 	w.says(w.apply(3, "-yes", "-patch"), "w1 +refused: an earlier run has stopped")
 	w.says(w.root("cp1", "dpkg-query -W site-base"), "[^5]$")
