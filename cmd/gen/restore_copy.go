@@ -44,7 +44,9 @@ func (o *options) restoreCopy(ctx context.Context, r, owner *operate.Cluster, b 
 func (o *options) revokeRestored(ctx context.Context, r, old *operate.Cluster) error {
 	const patience = 15 * time.Second // the control planes are Ready
 	user := session.NewUser()
-	login := func(ctx context.Context) (kubeapi.Access, error) { return r.Login(ctx, user, time.Minute, func(error) {}) }
+	login := func(ctx context.Context) (kubeapi.Access, error) {
+		return r.Login(ctx, user, time.Minute, func(error) {})
+	}
 	api, err := kubeapi.New(ctx, login, patience, time.Second)
 	if err != nil {
 		return err
