@@ -125,7 +125,7 @@ func (w *withWorkloads) stopsWhenFinishedWorkerDies() {
 	w.machine("w1").cut(w.t)
 	must(w.t, os.WriteFile(filepath.Join(w.computer, "is-cut"), nil, 0o600))
 	w.says(gen.end(3), "later runs stop at w1")
-	w.says(w.apply(3, "-yes", "-patch"), "w1 +refused: an earlier run has stopped")
+	w.says(w.command(3, "apply", "-yes", "-patch"), "w1 +refused: an earlier run has stopped")
 	w.says(w.root("cp1", "dpkg-query -W site-base"), "[^5]$")
 	w.boot("w1")
 	w.ready(w.on()...)

@@ -48,13 +48,16 @@ func TestJobThatStartsAfterThePlanIsNotFailed(t *testing.T) {
 	says(t, c.to(rebootsW1), "will not be retried", succeeds)
 }
 
-func TestPlanWarnsOfAStatefulSetThatRecreatesNoPod(t *testing.T) {
+func TestDrainKeepsAPodThatItsStatefulSetWouldNotRecreate(t *testing.T) {
 	c := start(t)
 	c.Machines["w1"].Answers["reboot"] = dueKernel
 	place := c.AddController("StatefulSet", 2)
 	c.addUnreadyPod("web-0", "cp1", "StatefulSet")
 	c.AddPod("web-1", "w1", "StatefulSet")
-	says(t, c.to(Config{Common: dryRun, Reboot: true}), "will not recreate the pod web-1 while web-0 is not Ready")
+	says(t, c.to(Config{Reboot: true}), "warning: .*will not recreate the pod web-1 while web-0 is not Ready", "!"+succeeds)
+	says(t, c.Events, "^w1 cordoned true\nw1 cordoned false\n$")
+	c.PatchPod("web-1", object{"spec": object{"nodeSelector": object{"disk": "of w1"}}})
+	says(t, c.to(Config{Reboot: true})+c.Events, "!"+succeeds, "!evict web-1")
 	c.Objects[place] = object{"spec": object{"replicas": 2, "podManagementPolicy": "Parallel"}}
 	says(t, c.to(Config{Common: dryRun, Reboot: true}), "!will not recreate")
 }

@@ -35,7 +35,8 @@ func (r *removal) drainLeaving(ctx context.Context) error {
 	if err == nil {
 		return nil
 	}
-	return errors.Join(fmt.Errorf("%s is not removed, because its drain has not finished: %w\n-force deletes such pods", n.Name, err),
+	const advice = "to remove it although pods are lost, add -force"
+	return errors.Join(fmt.Errorf("%s is not removed, because its drain has not finished: %w\n%s", n.Name, err, advice),
 		r.drainer.Uncordon(ctx, n), r.drainer.AfterFailure(ctx, err))
 }
 

@@ -58,17 +58,11 @@ func (p *planner) findLocalData(ctx context.Context) (found localData, err error
 			found.others = append(found.others, "the "+v.Status.Phase+" volume "+v.Metadata.Name)
 		}
 	}
-	daemons, pods, err := rolling.SortPods(ctx, p.Session, p.leaving)
+	_, pods, err := rolling.SortPods(ctx, p.Session, p.leaving)
 	for _, pod := range pods {
 		if paths := writablePaths(pod); len(paths) > 0 && pod.Controller().Kind != "Node" && !session.IsOfARun(pod) {
 			found.others = append(found.others, fmt.Sprintf("the hostPath %s of the pod %s", strings.Join(paths, " and "), pod))
 		}
-	}
-	isOfUsers := func(pod kubeapi.Pod) bool {
-		return !strings.HasPrefix(pod.Metadata.Namespace, "kube-") && len(writablePaths(pod)) > 0
-	}
-	if slices.ContainsFunc(daemons, isOfUsers) {
-		p.plan.Assumptions.Add(p.Node, "its DaemonSet pods keep nothing in hostPath volumes that other nodes lack")
 	}
 	return found, err
 }
@@ -123,6 +117,7 @@ func (p *planner) checkVolumes(ctx context.Context) error {
 		return err
 	}
 	p.lostClaims = found.claims
+	p.plan.Assumptions.Add(p.Node, "you need no data that DaemonSets, or pods that have moved, left on its disk")
 	accepted := p.LoseVolumes || p.Force
 	claims, others := strings.Join(found.claims, ", "), strings.Join(found.others, ", ")
 	if claims != "" && accepted {

@@ -139,7 +139,7 @@ func (d *drainage) evictSome(ctx context.Context, pods []kubeapi.Pod, states map
 		}
 		if !pod.Ending() {
 			state := states[workloadOf(pod)]
-			if err := d.whyKept(pod, state, ending); err != nil {
+			if err := cmp.Or(d.whyKept(pod, state, ending), d.checkOrder(ctx, pod, state)); err != nil {
 				obstacle = err
 			} else if err := d.evict(ctx, pod, false); err != nil {
 				obstacle = err
@@ -174,6 +174,18 @@ func (d *drainage) noteEviction(pod kubeapi.Pod, state *shortfall) {
 		d.open.subtractReady(state.workload)
 		d.workloads.inOutage = true
 	}
+}
+
+// checkOrder returns an error for a pod that its StatefulSet would not recreate.
+func (d *drainage) checkOrder(ctx context.Context, pod kubeapi.Pod, state *shortfall) error {
+	if state == nil {
+		return nil
+	}
+	why, err := d.workloads.census.whyNotRecreated(ctx, pod, state.now, d.first)
+	if why != "" {
+		return fmt.Errorf("%s\n  fix that pod, or scale the StatefulSet down", why)
+	}
+	return err
 }
 
 // whyKept returns nil if there is proof or consent that a pod may go now. state is nil for a pod that runs to completion,

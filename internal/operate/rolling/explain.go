@@ -44,7 +44,8 @@ func (c *census) cause(ctx context.Context, w workload) string {
 	if pod.Spec.NodeName == "" {
 		return "the pod " + name + " has no node" + inParentheses(c.api.LastWarning(ctx, w.Namespace, name)) + describe("pod", name)
 	}
-	return "the pod " + name + " is on " + pod.Spec.NodeName + ", and is not Ready" + inParentheses(stateOf(pod)) + describe("pod", name)
+	why := cmp.Or(waitingReason(pod), c.api.LastWarning(ctx, w.Namespace, name))
+	return "the pod " + name + " is on " + pod.Spec.NodeName + ", and is not Ready" + inParentheses(why) + describe("pod", name)
 }
 
 // inParentheses shortens another program's message, and puts it on one line.
@@ -61,11 +62,11 @@ func inParentheses(message string) string {
 	return " (" + string(text) + ")"
 }
 
-func stateOf(pod kubeapi.Pod) string {
+func waitingReason(pod kubeapi.Pod) string {
 	for _, c := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
 		if reason := c.State.Waiting.Reason; reason != "" {
 			return reason
 		}
 	}
-	return pod.Status.Phase
+	return ""
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"muster/internal/base/pick"
@@ -245,35 +244,13 @@ func (f *Forecast) checkReplicas(ctx context.Context, n *session.Node, pods []ku
 		f.plan.Warnings.Addf(n.Name, "down until a new pod is Ready, because there is no other replica: %s", namesOf(alone))
 	}
 	for _, pod := range pods {
-		if now := f.counted[workloadOf(pod)]; pod.Controller().Kind == "StatefulSet" && now.Ready < now.Wanted {
-			if err := f.checkOrder(ctx, n, pod); err != nil {
-				return err
-			}
+		why, err := census.whyNotRecreated(ctx, pod, f.counted[workloadOf(pod)], nil)
+		if err != nil {
+			return err
+		}
+		if why != "" {
+			f.plan.Warnings.Addf(n.Name, "%s\nunless that changes, the drain keeps the pod, and stops after %s", why, f.Timeout)
 		}
 	}
 	return nil
-}
-
-// checkOrder warns if a StatefulSet creates its pods in order, and a pod before this one is not Ready.
-func (f *Forecast) checkOrder(ctx context.Context, n *session.Node, pod kubeapi.Pod) error {
-	census, w := f.drainer.workloads.census, workloadOf(pod)
-	owner, err := census.builtin(ctx, w)
-	if owner == nil || owner.Spec.PodManagementPolicy == "Parallel" {
-		return err
-	}
-	siblings, err := census.podsOf(ctx, w)
-	for _, other := range siblings {
-		if isUnready(other) && ordinalOf(other) < ordinalOf(pod) {
-			f.plan.Warnings.Addf(n.Name, "%s will not recreate the pod %s while %s is not Ready, so the run will stop at this drain",
-				w, pod.Metadata.Name, other.Metadata.Name)
-			break
-		}
-	}
-	return err
-}
-
-func ordinalOf(pod kubeapi.Pod) int {
-	name := pod.Metadata.Name
-	ordinal, _ := strconv.Atoi(name[strings.LastIndex(name, "-")+1:]) // a StatefulSet ends each name with a number
-	return ordinal
 }
