@@ -42,6 +42,9 @@ func (p *clusterPlanner) planLeftover(a addon, h drift.Holder) {
 
 // planDepartures lists the holders that the spec's chart lacks.
 func (p *clusterPlanner) planDepartures(a addon, found inspection) {
+	if len(found.Deployed) > 0 {
+		p.planHooks()
+	}
 	for _, h := range found.Holders {
 		switch {
 		case found.forecast.keeps(h):
@@ -55,6 +58,15 @@ func (p *clusterPlanner) planDepartures(a addon, found inspection) {
 			p.planDeparture(a, h, "leaves the add-on "+a.name)
 		default:
 			p.planLeftover(a, h)
+		}
+	}
+}
+
+// planHooks lists the holders that Helm may recreate in an upgrade. Helm does not note the release on a hook.
+func (p *clusterPlanner) planHooks() {
+	for _, h := range pick.Where(p.shared.holders, drift.Holder.IsUpgradeHook) {
+		if p.mayDelete(h) {
+			p.plan.Changes.Addf("", "delete %s with its data, and create it again: it is a chart's upgrade hook", h.Ref())
 		}
 	}
 }
@@ -98,11 +110,10 @@ func (s *survey) namespaceUser(h drift.Holder, objectsOf func(addon) []drift.Obj
 	return ""
 }
 
-// unnamedClaims returns the claims that would be deleted with a Namespace, and that -overwrite does not name.
+// unnamedClaims returns the claims that would be lost with a Namespace or a volume, and that -overwrite does not name.
 func (r *request) unnamedClaims(h drift.Holder, all []drift.Holder) (refs []string) {
 	for _, other := range all {
-		isInside := h.Kind == "Namespace" && other.Metadata.Namespace == h.Metadata.Name
-		if isInside && other.Kind == "PersistentVolumeClaim" && !r.mayDelete(other) {
+		if h.Contains(other) && !r.mayDelete(other) {
 			refs = append(refs, other.Ref())
 		}
 	}
@@ -163,7 +174,7 @@ func (c *addonChanger) deleteLeftovers(ctx context.Context) error {
 			continue
 		}
 		if unnamed := c.unnamedClaims(d.Holder, holders); len(unnamed) > 0 {
-			c.Say("  warning: %s was not deleted, because it now contains %s", d.Ref(), strings.Join(unnamed, ", "))
+			c.Say("  warning: %s was not deleted, because it now holds %s", d.Ref(), strings.Join(unnamed, ", "))
 			continue
 		}
 		if err := d.Delete(ctx, c.API); err != nil {

@@ -135,8 +135,21 @@ func TestNamespaceThatAnAddonUsesIsNotDeleted(t *testing.T) {
 	says(t, c.to(overwrite("Namespace/default", shopClaim), withClaim), "the add-on default/shop uses it", "nothing to change\n")
 }
 
-func TestVolumeThatLeavesItsChartIsAHolder(t *testing.T) {
+func TestVolumeThatLeavesItsChartIsKeptWithItsClaim(t *testing.T) {
+	c := start(t, withClaim)
+	place := c.addLeftover("persistentvolumes", "nfs")
+	c.Objects[place] = decode.Patch(c.Objects[place], object{"spec": object{"claimRef": object{"namespace": "default", "name": "shop"}}})
+	says(t, c.to(overwrite("PersistentVolume/nfs"), withClaim), "PersistentVolume/nfs has left the add-on default/shop, and is kept",
+		"-overwrite "+shopClaim, "nothing to change\n")
+}
+
+func TestPlanNamesAHookThatHelmMayRecreate(t *testing.T) {
+	const hooked = "PersistentVolumeClaim/default/hooked"
 	c := start(t, withoutClaim)
-	c.addLeftover("persistentvolumes", "nfs")
-	says(t, c.to(Config{}, withoutClaim), "PersistentVolume/nfs has left the add-on default/shop, and is kept")
+	c.Objects[fake.ClaimPath("default/hooked")] = object{"metadata": object{"namespace": "default", "name": "hooked",
+		"annotations": object{"helm.sh/hook": "pre-install,pre-upgrade"}}}
+	config := overwrite(hooked)
+	config.Common = dryRun
+	says(t, c.to(config, withoutClaim), "nothing to change\n")
+	says(t, c.to(config, withClaim), "delete "+hooked+" with its data")
 }

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"path"
 	"slices"
+	"strings"
 
 	"muster/internal/decode"
 	"muster/internal/operate/kubeapi"
@@ -55,6 +56,27 @@ func (m Member) AsObject() Object {
 type Holder struct {
 	Member
 	path string
+	// boundClaim is the Ref of a PersistentVolume's claim.
+	boundClaim string
+}
+
+// Contains reports whether a claim is in this Namespace, or is bound to this PersistentVolume.
+func (h Holder) Contains(claim Holder) bool {
+	isInside := h.Kind == "Namespace" && claim.Metadata.Namespace == h.Metadata.Name
+	return claim.Kind == "PersistentVolumeClaim" && (isInside || claim.Ref() == h.boundClaim)
+}
+
+// IsUpgradeHook reports whether Helm has created the object as a hook that each upgrade deletes and creates again.
+func (h Holder) IsUpgradeHook() bool {
+	return strings.Contains(h.Metadata.Annotations["helm.sh/hook"], "-upgrade")
+}
+
+// listedHolder has the part of a spec that only a PersistentVolume has.
+type listedHolder struct {
+	Member
+	Spec struct {
+		ClaimRef struct{ Namespace, Name string }
+	}
 }
 
 // FindHolders returns all holders of the cluster that are not being deleted.
@@ -65,7 +87,7 @@ func FindHolders(ctx context.Context, api *kubeapi.Client) ([]Holder, error) {
 		{Name: "persistentvolumeclaims", Kind: "PersistentVolumeClaim"},
 		{Name: "persistentvolumes", Kind: "PersistentVolume"},
 	} {
-		members, err := kubeapi.List[Member](ctx, api, "/api/v1/"+r.Name)
+		members, err := kubeapi.List[listedHolder](ctx, api, "/api/v1/"+r.Name)
 		if err != nil {
 			return nil, err
 		}
@@ -76,7 +98,8 @@ func FindHolders(ctx context.Context, api *kubeapi.Client) ([]Holder, error) {
 			if m.Metadata.Namespace != "" {
 				base += "/namespaces/" + m.Metadata.Namespace
 			}
-			all = append(all, Holder{m, path.Join(base, r.Name, m.Metadata.Name)})
+			claim := path.Join("PersistentVolumeClaim", m.Spec.ClaimRef.Namespace, m.Spec.ClaimRef.Name)
+			all = append(all, Holder{m.Member, path.Join(base, r.Name, m.Metadata.Name), claim})
 		}
 	}
 	all, err := withOwners(ctx, api, all)
@@ -116,7 +139,7 @@ func (c *Comparer) readHolder(ctx context.Context, m Member) (*Holder, error) {
 	if err := c.API.GetOnce(ctx, place, &live); err != nil {
 		return nil, ignoreUnavailable(err)
 	}
-	return &Holder{Member{m.APIVersion, m.Kind, live.Metadata}, place}, nil
+	return &Holder{Member: Member{m.APIVersion, m.Kind, live.Metadata}, path: place}, nil
 }
 
 func (h Holder) hasKeepPolicy() bool { return h.Metadata.Annotations[resourcePolicy] == "keep" }
