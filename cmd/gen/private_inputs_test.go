@@ -207,6 +207,9 @@ func TestPrivateInputsAreNotInErrors(t *testing.T) {
 		r.hides(1, "check -strict -json")
 	}
 	r.writeSecrets("1")
+	r.write("private.yaml", "spec: {users: [{name: madeup-1}, "+
+		"{name: ops, sshAuthorizedKeys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJAJC6axw6Inw5ATjf7512pnWYu0WwQwZAnUU5m9cZw+]}]}")
+	r.hides(0, "check", `"spec.users[].name"`)
 	r.write("private.yaml", "spec: {files: [{path: madeup-1, contents: a}]}")
 	r.hides(1, "render", "check -reveal")
 	if out := r.gen(1, "check -reveal"); !strings.Contains(out, "madeup-1") {

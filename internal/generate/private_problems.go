@@ -47,7 +47,7 @@ func (l *Layers) HidePrivate(found []problem.Problem, r *Result, keptOut func(fi
 	for i, p := range found {
 		found[i].Message = values.Hide(p.Message)
 		found[i].Instead = values.Hide(p.Instead)
-		found[i].Accept = values.Hide(p.Accept)
+		found[i].Accept = withoutLabels(p, values.Hide)
 		if words := wordsOf[p.File]; words != nil && p.Known() {
 			hideWords(&found[i], words)
 		}
@@ -83,15 +83,20 @@ func (l *Layers) problemsAbout(name string, found []problem.Problem, r *Result) 
 // itemLabel matches the name of a list's item in an entry of check.accept.
 var itemLabel = regexp.MustCompile(`\[("(\\.|[^"\\])*"|[^\]]*)\]`)
 
-func hideWords(p *problem.Problem, words redact.Words) {
-	p.Message = words.Hide(p.Message)
-	p.Instead = words.Hide(p.Instead)
-	p.Accept = itemLabel.ReplaceAllStringFunc(p.Accept, func(label string) string {
-		if strings.Contains(p.Path, label) || words.Hide(label) == label {
+// withoutLabels returns the entry of check.accept for a problem, without the names of items that hide would change.
+func withoutLabels(p problem.Problem, hide func(string) string) string {
+	return itemLabel.ReplaceAllStringFunc(p.Accept, func(label string) string {
+		if strings.Contains(p.Path, label) || hide(label) == label {
 			return label
 		}
 		return "[]" // any item
 	})
+}
+
+func hideWords(p *problem.Problem, words redact.Words) {
+	p.Message = words.Hide(p.Message)
+	p.Instead = words.Hide(p.Instead)
+	p.Accept = withoutLabels(*p, words.Hide)
 	parent := decode.ParentPath(p.Path)
 	key := strings.Trim(strings.TrimPrefix(p.Path, parent), `.[]"`)
 	if strings.HasPrefix(p.Message, "unknown key") && (words[key] || words.Hide(key) != key) { // a value with an unquoted comma
