@@ -71,8 +71,6 @@ nav:
   - Disks:
       - Add a data disk: disks.md
       - Replace a data disk: disk-replace.md
-      - Cloud disks: disk-cloud.md
-      - The OS disk: disk-os.md
       - RAID, LVM and encryption: disk-recipes.md
       - When a disk is erased: disk-safety.md
   - Add-ons:
@@ -86,7 +84,7 @@ nav:
       - GPU nodes: gpu.md
   - Secure:
       - Security: security.md
-      - Rotate the secrets: rotate-secrets.md
+      - Replace the secrets: rotate-secrets.md
       - Rotate the encryption key: rotate-encryption-key.md
       - CIS hardening: cis.md
       - Kubelet certificates: kubelet-certificates.md
@@ -108,7 +106,6 @@ nav:
       - Update gen: update-gen.md
       - Manual operations: by-hand.md
   - Git and CI:
-      - Git and CI: git-and-ci.md
       - Keep secrets out of git: secrets-in-git.md
       - Review a change: review.md
       - Render in CI: ci.md
@@ -118,7 +115,6 @@ nav:
       - Troubleshooting: troubleshooting.md
       - Backup and restore: backup.md
       - Lost quorum: lost-quorum.md
-      - Lost secrets: lost-secrets.md
   - Reference:
       - Commands: commands.md
       - Spec: spec.md
@@ -126,7 +122,6 @@ nav:
       - Supported changes: changes.md
       - Output and exit codes: output.md
       - User-data: user-data.md
-      - kubeadm flags: kubeadm.md
       - Limits: limits.md
       - Release notes: release-notes.md
       - Threat model: threat-model.md

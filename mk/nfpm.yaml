@@ -6,8 +6,8 @@ version: ${VERSION}
 section: admin
 maintainer: Muster maintainers <root@localhost>
 description: |
-  Render the documents that blank machines boot with to become a Kubernetes cluster
-  gen reads one cluster spec and renders, for each machine, the cloud-init or Ignition document that it boots with.
+  Render the boot configs that blank machines boot with to become a Kubernetes cluster
+  gen reads one cluster spec and renders, for each machine, the cloud-init user-data or Ignition config that it boots with.
 rpm: {buildhost: localhost} # or the name of the machine would be in it
 contents:
   - {src: "${FOLDER}/bin/gen", dst: /usr/bin/gen, expand: true}

@@ -98,7 +98,7 @@ pxe:
     kernel: debian12/vmlinuz
     initrds: [debian12/initrd.img]
     assets: [debian12/filesystem.squashfs]
-    source: A live system with cloud-init that you build; docs/bare-metal.md has the command.
+    source: A live system with cloud-init that you build; docs/pxe.md has the command.
     args: [boot=live, "fetch={assets}/debian12/filesystem.squashfs", ip=dhcp, "ds=nocloud-net;i={instance};h={hostname};s={documents}/"]
   # The same system writes Debian's cloud image to the disk, and the documents into it.
   install:
@@ -106,7 +106,7 @@ pxe:
     initrds: [debian12/initrd.img]
     assets: [debian12/filesystem.squashfs, debian12/disk.raw.gz]
     source: |
-      A live system with cloud-init that you build; docs/bare-metal.md has the command.
+      A live system with cloud-init that you build; docs/pxe.md has the command.
       For disk.raw.gz: gzip <debian-12-generic-amd64.raw, from https://cloud.debian.org/images/cloud/bookworm/
     args: [boot=live, "fetch={assets}/debian12/filesystem.squashfs", ip=dhcp, "ds=nocloud-net;i={instance};s={documents}/"]
     files:

@@ -57,7 +57,7 @@ const (
 	bySpec       = "add the machine to the spec, run gen render, and boot it with its user-data: it joins automatically"
 	byRemove     = "gen remove removes a machine from the cluster. gen down -delete deletes the virtual machines of gen up"
 	byPatch      = "gen apply -patch -reboot installs OS updates, and reboots the machines that need it"
-	byHand       = "gen status shows when the certificates expire; to renew them, see docs/upgrade.md"
+	byHand       = "gen status shows when the certificates expire; to renew them, see docs/certificates.md"
 	byPage       = "gen status shows what a machine is waiting for; for fixes, see docs/troubleshooting.md"
 )
 

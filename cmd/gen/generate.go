@@ -28,7 +28,7 @@ func (o *options) render() *cobra.Command {
 If it fails, the existing files stay unchanged. gen -spec cluster.yaml -out out/ is the same command.
 
 Repeat -spec to merge files in order. The last file sets the cluster name, and the secrets file is next to it. If out/
-belongs to another cluster, this example writes to out-staging/. See docs/git-and-ci.md, "Staging and production":
+belongs to another cluster, this example writes to out-staging/. See docs/environments.md, "Staging and production":
 
   gen render -spec base.yaml -spec staging.yaml
 

@@ -13,8 +13,15 @@ import (
 //go:embed intro.md
 var intro string
 
+// kubeadmFlags is the last section of the spec's page.
+//
+//go:embed kubeadm.md
+var kubeadmFlags string
+
 // specPage is the page about the spec, for people.
-func (m *model) specPage() []byte { return []byte(intro + m.reference(map[meaning]string{})) }
+func (m *model) specPage() []byte {
+	return []byte(intro + m.reference(map[meaning]string{}) + kubeadmFlags)
+}
 
 // meaning is what makes a key of one block the same as a key of another.
 type meaning struct {

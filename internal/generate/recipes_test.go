@@ -31,7 +31,7 @@ func TestRecipes(t *testing.T) {
 	var sections []string
 	for _, name := range []string{"recipes.md", "networking.md", "air-gapped.md", "clouds.md", "disks.md", "charts.md", "add-ons.md",
 		"cloud-controller.md", "dual-stack.md", "firewall.md", "flux.md", "gpu.md", "high-availability.md", "host-network.md",
-		"packages.md", "registries.md", "system.md", "disk-cloud.md", "disk-os.md", "disk-recipes.md"} {
+		"packages.md", "registries.md", "system.md", "bare-metal.md", "disk-recipes.md"} {
 		page, err := os.ReadFile("../../docs/" + name)
 		if err != nil {
 			t.Fatal(err)

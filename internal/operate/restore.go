@@ -220,7 +220,7 @@ func (r *restoration) foreign(a answer) bool {
 
 const secondCluster = "A restore is for a cluster whose control planes are all lost, and a second cluster would conflict with the first. " +
 	"To roll back to the backup, power off all control planes first. If only some are lost, see " +
-	`docs/troubleshooting.md, "Quorum is lost"`
+	`docs/lost-quorum.md`
 
 // refuseRunning returns an error if a cluster answers this computer before any machine has the backup.
 func (r *restoration) refuseRunning(ctx context.Context, answers []answer) error {

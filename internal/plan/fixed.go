@@ -134,8 +134,8 @@ var fixedSettings = []fixedSetting{
 		why:    "its Secrets stay as they are stored, and its API servers have to agree on the keys",
 		advice: always("restore encryptSecrets and that flag, or first change the cluster manually, as the Kubernetes docs describe")},
 
-	{keys: words(etcdEndpoints), name: "etcd.external.endpoints", manual: "where etcd has the data", why: "its data stay where they are",
-		harmless: overlap},
+	{keys: words(etcdEndpoints), name: "etcd.external.endpoints", manual: "etcd's data directory, external endpoints or key prefix",
+		why: "its data stay where they are", harmless: overlap},
 	{keys: words(etcdFolder, ofEtcd+"data-dir", ofEtcd+"wal-dir"), follows: words(etcdEndpoints), why: "its data stay where they are"},
 	{keys: words(ofAPIServer+"etcd-prefix", ofAPIServer+"etcd-servers*"), why: "its API servers would not find its data"},
 	{keys: words(ofEtcd+"name", ofEtcd+"force-new-cluster"), why: "etcd would lose its members"},
@@ -143,7 +143,7 @@ var fixedSettings = []fixedSetting{
 	{keys: words("KubeletConfiguration.staticPodPath"), manual: "`staticPodPath`", why: "its kubelets would stop the control plane"},
 
 	// kube-apiserver signs with its first issuer, and accepts all of them. It accepts a token that has one of its audiences.
-	{keys: words(issuers), manual: "an issuer, audience or key of service accounts that no longer accepts the pods' tokens",
+	{keys: words(issuers), manual: "service account keys; removing their issuer or audience",
 		why:    lostTokens,
 		advice: always("restore the previous value, and put the new issuer before it with a kubeadm patch for kube-apiserver"),
 		harmless: func(was, is Settings, key string) bool {
@@ -293,15 +293,14 @@ func FixedParts() (parts []string) {
 	return parts
 }
 
-// FixedInManual returns the manual's list of what a running cluster cannot take.
-func FixedInManual() string {
+// FixedInManual returns the first column of the manual's table of immutable settings.
+func FixedInManual() []string {
 	var entries []string
 	for _, row := range fixedSettings {
 		if row.manual != "" {
 			entries = append(entries, row.manual)
 		}
 	}
-	entries = append(entries, "another CNI plugin or backend",
+	return append(entries, "another CNI plugin or backend",
 		"the [IPAM mode and existing pools](cni-changes.md#ipam-mode-and-pools) of Cilium and Calico", "an older or skipped version")
-	return "- " + strings.Join(entries, "\n- ") + "\n"
 }

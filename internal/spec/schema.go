@@ -231,7 +231,7 @@ type Kubernetes struct {
 	RenewCertificates Value[bool] `yaml:"renewCertificates" example:"true"`
 	// Hardening applies the settings of the CIS Kubernetes Benchmark to all machines if it is cis. These include audit
 	// and encryptSecrets, and your own settings override them. Set it before you create the cluster. See
-	// docs/security.md, "The CIS benchmark", for what each setting can break.
+	// docs/cis.md for what each setting can break.
 	Hardening Value[string] `yaml:"hardening" enum:"none,cis" example:"cis"`
 	// EncryptSecrets encrypts Secrets at rest. The cluster generates the key. Backups contain the key, but boot
 	// configs do not.
@@ -847,7 +847,7 @@ type FileSystem struct {
 	Format Value[bool] `yaml:"format" example:"true"`
 	// AcceptRandomData lets diskSelector also choose and format a disk that reads as random bytes, as a new encrypted
 	// cloud volume does. A disk that is encrypted without a header looks the same, and would lose its data.
-	// See docs/disk-cloud.md.
+	// See docs/clouds.md, "Data disks".
 	AcceptRandomData Value[bool] `yaml:"acceptRandomData" example:"true"`
 }
 

@@ -115,7 +115,7 @@ func ruleRootSize(v *validator, t Target) {
 func ruleSelectorOnEC2(v *validator, t Target) {
 	for _, f := range t.System.Mounts.Items {
 		if t.Platform.V == "ec2" && f.DiskSelector.Known() && !f.DiskSelector.Model.Set {
-			v.noticef(f.DiskSelector.At, `add model: "Amazon Elastic Block Store", and see docs/disk-cloud.md`,
+			v.noticef(f.DiskSelector.At, `add model: "Amazon Elastic Block Store", and see docs/clouds.md, "Data disks"`,
 				"this selector may match an instance store, which loses its data when the instance stops")
 		}
 	}

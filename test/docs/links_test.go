@@ -9,33 +9,108 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // root is the repository.
 const root = "../.."
 
-// named matches a page that the program, a comment or a template names, and the heading behind it, if there is one.
-var named = regexp.MustCompile(`\b((?:docs|contributing)/[a-z-]+\.md)(?:, \\?"([^"\\]+)\\?")?`)
+// citation is a reference to a page. The heading is optional.
+type citation struct{ Page, Heading string }
 
-// TestNamedPages: messages and comments name pages that exist, and headings that are in them.
-func TestNamedPages(t *testing.T) {
+// releasedCitations are printed by scripts and rendezvous binaries on running machines, even if the source no longer
+// has them.
+var releasedCitations = []citation{
+	{"docs/air-gapped.md", "Package keys"},
+	{"docs/backup.md", ""},
+	{"docs/disks.md", "Choose a disk by what it is"},
+	{"docs/images.md", ""},
+	{"docs/rendezvous-api.md", ""},
+	{"docs/upgrade.md", "Update the rendezvous"},
+}
+
+var (
+	// cited matches a page, with a quoted heading before or after it.
+	cited = regexp.MustCompile(`(?:"([A-Z][^"\n]+)" in )?\b((?:docs|contributing)/[a-z0-9/-]+\.md)` +
+		`(?:(?:,| says under) "([^"\n]+)")?`)
+	// lineBreak matches the gap in a Go string or a comment that continues on the next line.
+	lineBreak = regexp.MustCompile("[\"`] ?\\+\\s*[\"`]|\n\\s*(?://|#)")
+	// signpost matches a section of one sentence with a link.
+	signpost = regexp.MustCompile(`^[^\n]*\]\([^\n]*$`)
+)
+
+// citations returns the references to pages in a source file.
+func citations(source string) (all []citation) {
+	text := strings.ReplaceAll(lineBreak.ReplaceAllString(source, ""), `\"`, `"`)
+	for _, match := range cited.FindAllStringSubmatch(text, -1) {
+		all = append(all, citation{Page: match[2], Heading: match[1] + match[3]})
+	}
+	return all
+}
+
+// problem returns why a reader would not find the cited text, or "".
+func (c citation) problem() string {
+	page, err := os.ReadFile(filepath.Join(root, c.Page))
+	if err != nil {
+		return "the page does not exist"
+	}
+	if c.Heading == "" {
+		return ""
+	}
+	_, section, found := strings.Cut(string(page), "## "+c.Heading+"\n")
+	if !found {
+		return "the page has no such heading"
+	}
+	section, _, _ = strings.Cut(section, "\n#")
+	if signpost.MatchString(strings.TrimSpace(section)) {
+		return "the section only links to another page; cite that page"
+	}
+	return ""
+}
+
+func TestCitationsAreRecognized(t *testing.T) {
+	for source, want := range map[string]citation{
+		`"see docs/containerd-2.md"`:                        {"docs/containerd-2.md", ""},
+		`"see docs/a.md, \"One two\""`:                      {"docs/a.md", "One two"},
+		`(see "One two" in docs/a.md)`:                      {"docs/a.md", "One two"},
+		`as docs/a.md says under "One two"`:                 {"docs/a.md", "One two"},
+		"`see docs/a.md, `+\n\t`\"One two\"`":               {"docs/a.md", "One two"},
+		"// See docs/a.md,\n\t// \"One two\", for details.": {"docs/a.md", "One two"},
+	} {
+		if diff := cmp.Diff([]citation{want}, citations(source)); diff != "" {
+			t.Errorf("%s:\n%s", source, diff)
+		}
+	}
+	for _, broken := range []citation{{"docs/missing.md", ""}, {"docs/nodes.md", "Missing"}} {
+		if broken.problem() == "" {
+			t.Errorf("%v is accepted", broken)
+		}
+	}
+}
+
+// TestCitations: messages, comments and the manual's sample output cite pages and headings that exist.
+func TestCitations(t *testing.T) {
+	for _, c := range releasedCitations {
+		if problem := c.problem(); problem != "" {
+			t.Errorf("a release cites %v: %s", c, problem)
+		}
+	}
 	found := 0
-	for _, folder := range []string{"cmd", "internal", "mk", "profiles", "templates", "examples", "test/e2e"} {
-		err := filepath.WalkDir(filepath.Join(root, folder), func(path string, entry fs.DirEntry, err error) error {
-			if err != nil || entry.IsDir() || !slices.Contains([]string{".go", ".mk", ".sh", ".yaml", ".txt"}, filepath.Ext(path)) {
+	extensions := []string{".go", ".mk", ".sh", ".yaml", ".txt", ".tf", ".hcl", ".md", ".json"}
+	for _, directory := range []string{"cmd", "docs", "internal", "mk", "profiles", "templates", "examples", "test/e2e"} {
+		err := filepath.WalkDir(filepath.Join(root, directory), func(path string, entry fs.DirEntry, err error) error {
+			if err != nil || entry.IsDir() || !slices.Contains(extensions, filepath.Ext(path)) {
 				return err
 			}
 			text, err := os.ReadFile(path)
 			if err != nil {
 				return err
 			}
-			for _, page := range named.FindAllStringSubmatch(joined(string(text)), -1) {
+			for _, c := range citations(string(text)) {
 				found++
-				content, err := os.ReadFile(filepath.Join(root, page[1]))
-				if err != nil {
-					t.Errorf("%s names %s, which does not exist", path, page[1])
-				} else if page[2] != "" && !strings.Contains(string(content), "## "+page[2]+"\n") {
-					t.Errorf("%s: %s has no heading %q", path, page[1], page[2])
+				if problem := c.problem(); problem != "" {
+					t.Errorf("%s cites %v: %s", path, c, problem)
 				}
 			}
 			return nil
@@ -45,11 +120,6 @@ func TestNamedPages(t *testing.T) {
 		}
 	}
 	if found < 50 {
-		t.Errorf("only %d places name a page", found)
+		t.Errorf("only %d places cite a page", found)
 	}
 }
-
-// joined returns Go's text with the strings in one piece that are written over several lines.
-func joined(text string) string { return split.ReplaceAllString(text, "") }
-
-var split = regexp.MustCompile("[\"`] \\+\\s*[\"`]")

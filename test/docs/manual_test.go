@@ -1,8 +1,12 @@
 package docs
 
 import (
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+
+	"gopkg.in/yaml.v3"
 )
 
 func TestNavigationListsEveryPage(t *testing.T) {
@@ -13,4 +17,28 @@ func TestNavigationListsEveryPage(t *testing.T) {
 			t.Errorf("add %s to nav in mkdocs.yml", name)
 		}
 	}
+}
+
+var yamlBlock = regexp.MustCompile("(?ms)^ *```yaml\n(.*?)^ *```$")
+
+func TestYAMLExamplesUseBlockStyle(t *testing.T) {
+	for _, page := range manual(t) {
+		for _, block := range yamlBlock.FindAllStringSubmatch(read(t, page), -1) {
+			for _, document := range strings.Split(block[1], "\n---\n") {
+				var node yaml.Node
+				if err := yaml.Unmarshal([]byte(document), &node); err != nil {
+					t.Errorf("%s: %v in:\n%s", page, err, document)
+				} else if hasFlowMapping(&node) {
+					t.Errorf("%s: write this example without braces:\n%s", page, document)
+				}
+			}
+		}
+	}
+}
+
+func hasFlowMapping(node *yaml.Node) bool {
+	if node.Kind == yaml.MappingNode && node.Style == yaml.FlowStyle && len(node.Content) > 0 {
+		return true
+	}
+	return slices.ContainsFunc(node.Content, hasFlowMapping)
 }

@@ -79,7 +79,7 @@ func TestCloud_Libvirt(t *testing.T) {
 }
 
 var (
-	anyKey     = regexp.MustCompile(`ssh-ed25519 [^\]]+`)
+	anyKey     = regexp.MustCompile(`ssh-ed25519 .+`)
 	anyFailure = regexp.MustCompile(`(?m)^error: .*|muster: .*: FAILED at try.*`)
 )
 

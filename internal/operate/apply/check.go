@@ -37,7 +37,7 @@ func (c *checker) checkVersions() {
 	c.plan.Runs = oldest.String()
 	switch refusals := plan.VersionRefusals(oldest, newest, c.version); {
 	case !oldest.Applies():
-		c.plan.Refusals.Add("", `gen apply needs API servers of 1.31 or later: see docs/upgrade.md, "By hand"`)
+		c.plan.Refusals.Add("", `gen apply needs API servers of 1.31 or later: see docs/by-hand.md`)
 	case len(refusals) > 0:
 		c.plan.Refusals.Add("", refusals...)
 	case slices.ContainsFunc(c.comparedPlanes(), c.isBehind) && !c.hasAllPlanes():
@@ -103,7 +103,7 @@ func (c *checker) checkKubelet(m *machine) {
 	}
 	if runtime := m.Object.Status.NodeInfo.ContainerRuntimeVersion; !c.version.SupportsContainerd1() &&
 		strings.HasPrefix(runtime, "containerd://1.") && m.newContainerd == nil {
-		c.plan.Warnings.Addf(m.Name, "Kubernetes %s no longer supports %s: to move the machine to containerd 2, see docs/patching.md",
+		c.plan.Warnings.Addf(m.Name, "Kubernetes %s no longer supports %s: to move the machine to containerd 2, see docs/containerd-2.md",
 			c.version.MinorNumber(), runtime)
 	}
 }

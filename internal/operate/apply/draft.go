@@ -55,7 +55,7 @@ func (d *draft) choose() {
 		case m.Plan.Target.Packages.Preinstalled.V && (m.lacks("kubelet", d.version) || m.lacks("kubeadm", d.version)):
 			advice := "replace the machine, or install kubeadm and the kubelet manually"
 			if m.IsPlane { // kubeadm join would start a kubelet that is newer than its API server
-				advice = `upgrade it as docs/upgrade.md says under "By hand", because a new control plane keeps the cluster's version`
+				advice = `upgrade it manually (docs/by-hand.md), because a new control plane keeps the cluster's version`
 			}
 			d.plan.NotApplied.Addf(m.Name, "the whole spec, because with packages.preinstalled %s comes with an image: %s", d.version,
 				advice)

@@ -215,5 +215,17 @@ func isUpToDate(t *testing.T, file, part, want string) {
 
 func TestTableInManual(t *testing.T) {
 	isUpToDate(t, "../../../docs/changes.md", `\| A change of .*\n(\|.*\n)*`, change.Table())
-	isUpToDate(t, "../../../docs/changes.md", `- .metadata\.name.\n(- .*\n)*`, plan.FixedInManual())
+}
+
+func TestImmutableSettingsInManual(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/changes.md")
+	must(t, err)
+	_, table, _ := strings.Cut(string(page), "| Setting | Why it cannot change |\n")
+	var listed []string
+	for _, row := range regexp.MustCompile(`(?m)^\| (.+) \| .+ \|$`).FindAllStringSubmatch(table, -1) {
+		listed = append(listed, row[1])
+	}
+	if diff := cmp.Diff(listed, plan.FixedInManual()); diff != "" {
+		t.Errorf("docs/changes.md needs a row with a reason for each immutable setting:\n%s", diff)
+	}
 }

@@ -34,7 +34,7 @@ func newRequest(config Config) (*request, error) {
 		r.version = planned.Version
 	}
 	if !r.version.Applies() {
-		return nil, fmt.Errorf("gen apply needs Kubernetes 1.31 or later, and the spec has %s: see docs/upgrade.md, \"By hand\"",
+		return nil, fmt.Errorf("gen apply needs Kubernetes 1.31 or later, and the spec has %s: see docs/by-hand.md",
 			r.version)
 	}
 	r.jobMaker = session.NewJobMaker(r.Common, r.Spec.Cluster, r.version)

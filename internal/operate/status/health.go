@@ -129,7 +129,7 @@ const noteRemoved = "it was removed from the cluster, and has started with its o
 // noteOnCertificate leaves the timer half of its time: renew-certificates.sh begins in the last 30 days, or in the
 // last third of a shorter life.
 func (v View) noteOnCertificate(c rendezvous.CertificateHealth, now time.Time) []string {
-	limit, advice := soon, `see docs/upgrade.md, "Certificates"`
+	limit, advice := soon, `see docs/certificates.md`
 	if v.Renews {
 		limit = min(soon, c.Ends.Sub(c.Begins)/3) / 2
 		advice = "its renewal is overdue, see journalctl -u muster-renew-certificates there"

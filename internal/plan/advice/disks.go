@@ -19,7 +19,7 @@ func ruleMountOfSystemDisk(c *checker, m plan.Machine) {
 	if n == nil || !n.Disk.Set {
 		return
 	}
-	const instead = `mount another disk, or see docs/disk-os.md, "Keep a data partition on the OS disk"`
+	const instead = `mount another disk, or see docs/bare-metal.md, "Keep a data partition on the OS disk"`
 	for _, f := range m.Target.System.Mounts.Items {
 		switch {
 		case f.Device.V == n.Disk.V:

@@ -173,7 +173,7 @@ func (s *Server) warnOfControlPlanes() {
 	for _, m := range requested {
 		if mount := m.etcdMount(); mount != "" {
 			s.notice("-reinstall does not erase the mount %s of %s, and kubeadm refuses the old etcd data on it: "+
-				`see docs/disk-os.md, "Reinstall a node that has data disks"`, mount, m.name)
+				`see docs/bare-metal.md, "Reinstall a node that has data disks"`, mount, m.name)
 		}
 	}
 	switch {

@@ -13,7 +13,7 @@ spec:
     version: v1.37.3
     renewCertificates: true         # without it the cluster stops after a year
     encryptSecrets: true            # encrypts Secrets at rest; gen apply cannot enable this later
-    # hardening: cis                # the CIS benchmark; choose it before the first boot, and read docs/security.md
+    # hardening: cis                # the CIS benchmark; choose it before the first boot, and read docs/cis.md
     # virtualIP: 10.0.2.100         # a VIP for the API, if further control planes will follow: a free address of their network
     networking:
       podSubnet: 10.244.0.0/16

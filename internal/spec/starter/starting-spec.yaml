@@ -13,7 +13,7 @@ spec:
     version: v1.37.3
     renewCertificates: true         # without it the cluster stops after a year
     encryptSecrets: true            # encrypts Secrets at rest; gen apply cannot enable this later
-    # hardening: cis                # the CIS benchmark; choose it before the first boot, and read docs/security.md
+    # hardening: cis                # the CIS benchmark; choose it before the first boot, and read docs/cis.md
     # virtualIP: 192.0.2.100        # a VIP for the API, which moves between the control planes: a free address of their network
     # controlPlaneEndpoint: k8s.example.com:6443   # your own balancer; without one, /etc/hosts does it
     networking:

@@ -95,7 +95,7 @@ var (
 	CRIOPackage = &Effect{Name: "cri-o", Fields: "CRI-O's package, which follows the minor version of Kubernetes",
 		Does: "installed after a drain, and all containers may restart", optional: true}
 	ContainerdPackage = &Effect{Name: "runtime", Fields: "the packages of containerd", optional: true, Steps: steps{templates.StepHolds},
-		Does: "only with `-reboot`: [installed after a drain](patching.md#containerd-2), and all containers restart"}
+		Does: "only with `-reboot`: [installed after a drain](containerd-2.md), and all containers restart"}
 	Docker = &Effect{Name: "docker", Fields: "`docker`; mirrors of `registries` and `system.proxy` with Docker",
 		Does: "after a drain, Docker restarts with all containers", Steps: Runtime.Steps}
 	dockerLogins = &Effect{Name: "logins", Fields: "logins of `registries` with Docker", Does: "the kubelet restarts",
