@@ -46,6 +46,7 @@ var ownValues = strings.NewReplacer("example.com", "rack.test", "IJAJC6axw6Inw5A
 // TestAirGappedPage follows docs/air-gapped.md: its commands fill a mirror from the publishers. The check of the
 // servers then finds everything there, and asks nobody else.
 func TestAirGappedPage(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../../docs/air-gapped.md")
 	if err != nil {
 		t.Fatal(err)

@@ -8,8 +8,9 @@ import (
 
 // TestNotOfGen: the answers to commands of other tools name pages that exist, and no word of theirs is a command.
 func TestNotOfGen(t *testing.T) {
+	t.Parallel()
 	commands := map[string]bool{}
-	for _, c := range (&options{}).root().Commands() {
+	for _, c := range newRoot(newServices(released(""))).Commands() {
 		commands[c.Name()] = true
 	}
 	page, named := regexp.MustCompile(`docs/([a-z-]+\.md)`), 0

@@ -12,9 +12,14 @@ import (
 	"muster/internal/provision/vm/local"
 )
 
-func (o *options) backup() *cobra.Command {
-	var key, check, replace bool
-	var signer, oldSecrets string
+type backupCommand struct {
+	*services
+	key, check, replace bool
+	signer, oldSecrets  string
+}
+
+func newBackupCommand(s *services) *cobra.Command {
+	cmd := &backupCommand{services: s}
 	c := &cobra.Command{
 		Use:   "backup -spec cluster.yaml FILE",
 		Short: "Fetch a new, encrypted backup of the cluster",
@@ -37,74 +42,78 @@ The backups of the virtual machines of gen up have another key.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane made one, the file is refused, -check finds
 etcd's alarm CORRUPT, or anything else.`,
-		Args: func(c *cobra.Command, args []string) error {
-			switch {
-			case key && (check || len(args) > 0):
-				return wrongUsage("-key takes no file")
-			case replace && (key || check):
-				return wrongUsage("-replace is for fetching a backup")
-			case signer != "" && !check:
-				return wrongUsage("-signer is for -check")
-			case oldSecrets != "" && !check && !key:
-				return wrongUsage("-old-secrets is for -check and -key")
-			case key:
-				return nil
-			}
-			return arguments(1, 1, "one file")(c, args)
-		},
-		RunE: func(c *cobra.Command, args []string) error {
-			if key && terminal.Shows(o.stdout) {
-				return wrongUsage("the key opens every backup, so it is not shown on a terminal: hand it to age with | age -d -i - FILE")
-			}
-			r, err := o.aside().connectForBackup(!key && !check)
-			if err != nil {
-				return err
-			}
-			defer r.Close()
-			if oldSecrets != "" {
-				if r, err = o.connectOld(r, oldSecrets); err != nil {
-					return err
-				}
-				defer r.Close()
-			}
-			switch {
-			case key && o.resultAsJSON && c.Flags().Changed("json"): // scripts with -format json hand the text to age
-				return o.encode(object{"key": string(r.BackupKey().Reveal())})
-			case key:
-				_, err = fmt.Fprintf(o.stdout, "%s\n", r.BackupKey().Reveal())
-				return err
-			case check:
-				b, err := o.openBackup(r, args[0], signer)
-				if err != nil {
-					return err
-				}
-				return errors.Join(o.printResult(backupResult(b)), b.CheckAlarms(), b.Close())
-			}
-			return o.fetchBackup(c.Context(), r, args[0], replace)
-		},
+		Args: cmd.checkArguments,
+		RunE: cmd.run,
 	}
-	o.clusterFlags(c)
-	c.Flags().BoolVar(&check, "check", false, "check FILE, and fetch nothing")
-	c.Flags().BoolVar(&key, "key", false, "print the key that opens the cluster's backups")
-	c.Flags().BoolVar(&replace, "replace", false, "replace FILE although it may still be needed")
-	signerFlag(c, &signer)
-	oldSecretsFlag(c, &oldSecrets)
+	cmd.cluster.clusterFlags(c)
+	c.Flags().BoolVar(&cmd.check, "check", false, "check FILE, and fetch nothing")
+	c.Flags().BoolVar(&cmd.key, "key", false, "print the key that opens the cluster's backups")
+	c.Flags().BoolVar(&cmd.replace, "replace", false, "replace FILE although it may still be needed")
+	signerFlag(c, &cmd.signer)
+	oldSecretsFlag(c, &cmd.oldSecrets)
 	return c
 }
 
-// connectForBackup means the real cluster unless -local is given, so that a nightly job outlasts somebody's gen up.
-func (o *options) connectForBackup(fetches bool) (*operate.Cluster, error) {
-	if fetches {
-		return o.connectToChange(local.Real)
+func (cmd *backupCommand) checkArguments(c *cobra.Command, args []string) error {
+	switch {
+	case cmd.key && (cmd.check || len(args) > 0):
+		return wrongUsage("-key takes no file")
+	case cmd.replace && (cmd.key || cmd.check):
+		return wrongUsage("-replace is for fetching a backup")
+	case cmd.signer != "" && !cmd.check:
+		return wrongUsage("-signer is for -check")
+	case cmd.oldSecrets != "" && !cmd.check && !cmd.key:
+		return wrongUsage("-old-secrets is for -check and -key")
+	case cmd.key:
+		return nil
 	}
-	return o.openKeys()
+	return arguments(1, 1, "one file")(c, args)
+}
+
+func (cmd *backupCommand) run(c *cobra.Command, args []string) error {
+	if cmd.key && terminal.Shows(cmd.ui.stdout) {
+		return wrongUsage("the key opens every backup, so it is not shown on a terminal: hand it to age with | age -d -i - FILE")
+	}
+	r, err := cmd.connectForBackup(!cmd.key && !cmd.check)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if cmd.oldSecrets != "" {
+		if r, err = cmd.cluster.connectOld(r, cmd.oldSecrets); err != nil {
+			return err
+		}
+		defer r.Close()
+	}
+	switch {
+	case cmd.key && cmd.ui.resultAsJSON && c.Flags().Changed("json"): // scripts with -format json hand the text to age
+		return cmd.ui.encode(object{"key": string(r.BackupKey().Reveal())})
+	case cmd.key:
+		_, err = fmt.Fprintf(cmd.ui.stdout, "%s\n", r.BackupKey().Reveal())
+		return err
+	case cmd.check:
+		b, err := cmd.cluster.openBackup(r, cmd.proc.path(args[0]), cmd.signer)
+		if err != nil {
+			return err
+		}
+		return errors.Join(cmd.ui.printResult(backupResult(b)), b.CheckAlarms(), b.Close())
+	}
+	return cmd.fetchBackup(c.Context(), r, cmd.proc.path(args[0]), cmd.replace)
+}
+
+// connectForBackup means the real cluster unless -local is given, so that a nightly job outlasts somebody's gen up.
+func (cmd *backupCommand) connectForBackup(fetches bool) (*operate.Cluster, error) {
+	if fetches {
+		return cmd.cluster.connectToChange(local.Real)
+	}
+	return cmd.openKeys()
 }
 
 func signerFlag(c *cobra.Command, name *string) {
 	c.Flags().StringVar(name, "signer", "", "trust a backup that this control plane has signed, although it is not in the spec")
 }
 
-func (o *options) fetchBackup(ctx context.Context, r *operate.Cluster, path string, replace bool) error {
+func (cmd *backupCommand) fetchBackup(ctx context.Context, r *operate.Cluster, path string, replace bool) error {
 	b, err := r.FetchBackup(ctx, path, replace)
 	if errors.Is(err, operate.ErrNoFile) {
 		return usageError{err}
@@ -112,16 +121,16 @@ func (o *options) fetchBackup(ctx context.Context, r *operate.Cluster, path stri
 	if err != nil {
 		return err
 	}
-	o.describeFetched(ctx, r, &b)
-	return o.printResult(backupResult(b))
+	cmd.cluster.describeFetched(ctx, r, &b)
+	return cmd.ui.printResult(backupResult(b))
 }
 
 // describeFetched adds warnings about where a backup of the real cluster is stored.
-func (o *options) describeFetched(ctx context.Context, r *operate.Cluster, b *operate.Backup) {
+func (cn *connector) describeFetched(ctx context.Context, r *operate.Cluster, b *operate.Backup) {
 	if !r.IsLocal() {
-		b.Warnings = append(b.Warnings, o.project().BackupWarnings(ctx, b.Path)...)
+		b.Warnings = append(b.Warnings, cn.files.project().BackupWarnings(ctx, b.Path)...)
 	}
-	o.describe("wrote "+b.Path, *b)
+	cn.ui.describe("wrote "+b.Path, *b)
 }
 
 func backupResult(b operate.Backup) object {
@@ -130,22 +139,38 @@ func backupResult(b operate.Backup) object {
 }
 
 // openBackup checks a backup, and says what it is. The caller has to close it.
-func (o *options) openBackup(r *operate.Cluster, path, signer string) (operate.Backup, error) {
+func (cn *connector) openBackup(r *operate.Cluster, path, signer string) (operate.Backup, error) {
 	b, err := r.OpenBackup(path, signer)
 	switch {
 	case err != nil:
-		return b, o.withOwner(r, path, err)
+		return b, cn.withOwner(r, path, err)
 	case b.Suspect():
-		o.describe(path+" is whole, but its data may be damaged", b)
+		cn.ui.describe(path+" is whole, but its data may be damaged", b)
 	default:
-		o.describe(path+" is good", b)
+		cn.ui.describe(path+" is good", b)
 	}
 	return b, nil
 }
 
-func (o *options) describe(verdict string, b operate.Backup) {
-	fmt.Fprintf(o.stderr, "gen: %s: %s\n", verdict, b)
+func (ui *printer) describe(verdict string, b operate.Backup) {
+	fmt.Fprintf(ui.stderr, "gen: %s: %s\n", verdict, b)
 	for _, warning := range b.Warnings {
-		fmt.Fprintf(o.stderr, "gen: warning: %s\n", warning)
+		fmt.Fprintf(ui.stderr, "gen: warning: %s\n", warning)
 	}
+}
+
+// openKeys returns a cluster that is only good for opening its backups, so its machines need not exist.
+func (cmd *backupCommand) openKeys() (*operate.Cluster, error) {
+	result, machines, err := cmd.cluster.choose(local.Real)
+	if err != nil {
+		return nil, err
+	}
+	if machines == nil {
+		return cmd.cluster.connectTo(result, nil)
+	}
+	bundle, err := cmd.files.project().Bundle(result.Cluster)
+	if err != nil {
+		return nil, err
+	}
+	return operate.Connect(result.Cluster, local.Secrets(machines, bundle), cmd.cluster.operating())
 }

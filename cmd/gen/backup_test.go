@@ -30,7 +30,7 @@ func (d *desk) makes(p *planetest.Plane, file string) {
 	d.must(err)
 	var made bytes.Buffer
 	d.must(p.Backup(d.t.Context(), rendezvous.BackupRequest{Recipient: identity.Recipient().String()}, &made))
-	d.must(os.WriteFile(file, made.Bytes(), 0o600))
+	d.must(os.WriteFile(d.path(file), made.Bytes(), 0o600))
 }
 
 func (d *desk) setRevision(revision int) {
@@ -42,9 +42,10 @@ func (d *desk) damage() {
 }
 
 func TestNightlyBackupReplacesItsFile(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
-	d.must(os.WriteFile("file", nil, 0o600))
-	d.must(os.Symlink("file", "link"))
+	d.must(os.WriteFile(d.path("file"), nil, 0o600))
+	d.must(os.Symlink("file", d.path("link")))
 	for _, revision := range []int{100, 100, 101, 5000} {
 		d.setRevision(revision)
 		d.gen(0, `wrote file`, "backup", "link")
@@ -54,13 +55,14 @@ func TestNightlyBackupReplacesItsFile(t *testing.T) {
 	d.makes(d.plane, "file")
 	d.setRevision(5001)
 	d.gen(0, `wrote file`, "backup", "file")
-	if left, _ := filepath.Glob("*.age"); len(left) > 0 {
+	if left, _ := filepath.Glob(d.path("*.age")); len(left) > 0 {
 		t.Errorf("%v is left", left)
 	}
 }
 
 // A release wrote this backup, without the fields that came later.
 func TestReleasedBackupIsGoodRestoredAndReplaced(t *testing.T) {
+	t.Parallel()
 	stored := archives.Unpack(t) + "/a96065f8/operated/"
 	dir := t.TempDir()
 	files, _ := filepath.Glob(stored + "*.age")
@@ -89,6 +91,7 @@ func TestReleasedBackupIsGoodRestoredAndReplaced(t *testing.T) {
 }
 
 func TestBackupThatIsNeededIsNotReplaced(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	for _, c := range []struct {
 		why    string
@@ -98,7 +101,7 @@ func TestBackupThatIsNeededIsNotReplaced(t *testing.T) {
 		{"etcd had no leader", func() { d.plane.Leaderless.Store(true) }},
 		{"etcd had the alarm CORRUPT", func() { d.plane.Corrupt.Store(true) }},
 		{"newer data, up to etcd's revision 100", func() { d.setRevision(99) }},
-		{"cannot be read.*cut short", func() { d.must(os.Truncate("file", 1000)) }},
+		{"cannot be read.*cut short", func() { d.must(os.Truncate(d.path("file"), 1000)) }},
 		{"key of this cluster does not open it", func() {
 			other, err := age.GenerateX25519Identity()
 			d.must(err)
@@ -106,7 +109,7 @@ func TestBackupThatIsNeededIsNotReplaced(t *testing.T) {
 			w, err := age.Encrypt(&file, other.Recipient())
 			d.must(err)
 			d.must(w.Close())
-			d.must(os.WriteFile("file", file.Bytes(), 0o600))
+			d.must(os.WriteFile(d.path("file"), file.Bytes(), 0o600))
 		}},
 	} {
 		d.plane.Leaderless.Store(false)
@@ -152,6 +155,7 @@ func (d *desk) restoreFrom(name string) {
 
 // The nightly file is of Friday, and may be the only copy of what the cluster has lost since.
 func TestNightlyBackupKeepsWhatTheNewOneLacks(t *testing.T) {
+	t.Parallel()
 	large := bytes.Repeat([]byte("object"), 2000)
 	for _, c := range []struct {
 		name, why string
@@ -177,7 +181,7 @@ func TestNightlyBackupKeepsWhatTheNewOneLacks(t *testing.T) {
 			d.gen(0, `warning: keep far/k8s_\S+: `+c.why, "backup", "far/")
 			d.gen(0, `wrote nightly.*warning: the former nightly is kept as k8s_\S+: `+c.why, "backup", "nightly")
 			d.gen(0, `wrote nightly`, "backup", "nightly")
-			kept, _ := filepath.Glob("*.age")
+			kept, _ := filepath.Glob(d.path("*.age"))
 			if len(kept) != 1 || d.read(kept[0]) != friday || d.read("nightly") == friday {
 				t.Errorf("after two nights %v are kept", kept)
 			}
@@ -186,6 +190,7 @@ func TestNightlyBackupKeepsWhatTheNewOneLacks(t *testing.T) {
 }
 
 func TestPagesOfZerosAreNotCalledGood(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.plane.SetDatabase(etcdtest.Database(t, 5, make([]byte, 3*etcdtest.PageSize)))
 	d.gen(0, `wrote file.*warning: .*pages of zeros`, "backup", "file")
@@ -194,16 +199,18 @@ func TestPagesOfZerosAreNotCalledGood(t *testing.T) {
 
 // The link leads to a disk that is not mounted at the moment.
 func TestFileThatCannotBeReadIsNotReplaced(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
-	d.must(os.Symlink("nas/file", "link"))
+	d.must(os.Symlink("nas/file", d.path("link")))
 	d.gen(3, `link is not replaced: it cannot be read.*The new backup is in k8s_`, "backup", "link")
-	if _, err := os.Readlink("link"); err != nil {
+	if _, err := os.Readlink(d.path("link")); err != nil {
 		t.Error(err)
 	}
 }
 
 // Somebody means gen backup -check FILE, and forgets -check.
 func TestBackupWithATimeInItsNameIsNotReplaced(t *testing.T) {
+	t.Parallel()
 	const file = "k8s_20261201T030405Z_cp1.tar.gz.age"
 	d := newDesk(t)
 	d.gen(0, `wrote `+file, "backup", file)
@@ -217,6 +224,7 @@ func TestBackupWithATimeInItsNameIsNotReplaced(t *testing.T) {
 }
 
 func TestBackupsInAFolderAllStay(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	for range 2 {
 		d.runs = 0 // within one second
@@ -226,18 +234,19 @@ func TestBackupsInAFolderAllStay(t *testing.T) {
 	}
 	d.replace(planetest.New(t, d.authority, "cp1"))
 	d.gen(0, `warning: keep far/k8s_\S+: it belongs to another cluster`, "backup", "far")
-	if all, _ := filepath.Glob("far/*"); len(all) != 3 {
+	if all, _ := filepath.Glob(d.path("far/*")); len(all) != 3 {
 		t.Errorf("the folder has %v", all)
 	}
 }
 
 func TestDamagedDatabaseIsNotCalledGood(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.gen(0, ``, "backup", "file")
 	before := d.read("file")
 	d.damage()
 	d.gen(3, `file is not written.*the backup of cp1 is not kept: etcd's database in this backup is damaged`, "backup", "-replace", "file")
-	if left, _ := filepath.Glob("*.age"); d.read("file") != before || len(left) > 0 {
+	if left, _ := filepath.Glob(d.path("*.age")); d.read("file") != before || len(left) > 0 {
 		t.Errorf("the good backup is lost, or %v is left", left)
 	}
 	d.makes(d.plane, "damaged")
@@ -246,6 +255,7 @@ func TestDamagedDatabaseIsNotCalledGood(t *testing.T) {
 }
 
 func TestSoundMemberMakesTheBackup(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	first, firstAddress := d.plane, d.address
 	d.address = "127.0.0.1:0"
@@ -261,6 +271,7 @@ func TestSoundMemberMakesTheBackup(t *testing.T) {
 }
 
 func TestCheckTellsBackupsApart(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.plane.Revoked.Store(&rendezvous.Revocations{Nodes: []string{"cp7"}, Pools: []string{"spot"}})
 	d.makes(d.plane, "one")
@@ -276,6 +287,7 @@ func TestCheckTellsBackupsApart(t *testing.T) {
 
 // The signer is in no spec any more. It chooses the time, the keys and the data.
 func TestSignerOutsideTheSpecIsNotCalledGood(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	removed := planetest.New(t, d.authority, "removed")
 	removed.Now = func() time.Time { return d.options(io.Discard).now().AddDate(1, 0, 0) }

@@ -11,10 +11,17 @@ import (
 
 	"muster/internal/base/problem"
 	"muster/internal/generate"
+	"muster/profiles"
 )
 
-func (o *options) check() *cobra.Command {
-	var asks bool
+type checkCommand struct {
+	*services
+	profile string
+	online  bool
+}
+
+func newCheckCommand(s *services) *cobra.Command {
+	cmd := &checkCommand{services: s}
 	c := &cobra.Command{
 		Use:   "check -spec cluster.yaml | -profile mine.yaml",
 		Short: "Validate a spec or a profile",
@@ -30,72 +37,70 @@ To fail on warnings too:
 
   gen check -online -strict`,
 		Args: noArguments,
-		RunE: func(c *cobra.Command, _ []string) error {
-			o.resultAsJSON = false // the problems are the result
-			if c.Flags().Changed("profile") && asks {
-				return wrongUsage("-online needs a spec, which %s init -profile NAME writes", self())
-			}
-			if c.Flags().Changed("profile") {
-				return o.checkProfile(true)
-			}
-			warned, unchecked := false, false
-			found := ""
-			result, err := o.reported(func(problems *problem.List) (*generate.Result, error) {
-				r, err := o.project().Check(c.Context(), problems)
-				if asks && (err == nil || errors.Is(err, errProblems)) && !problems.Failed() {
-					found = foundOnline(o.checkOnline(c.Context(), r.Result, problems))
-				}
-				warned, unchecked = problems.Count(problem.Warning) > 0, r.WithoutSecrets
-				return r.Result, err
-			})
-			if err != nil {
-				return err
-			}
-			o.tellExposure(o.project().Exposure(c.Context(), result))
-			if unchecked && result.Cluster.Spec.SecretsFingerprint.Set && o.format == "text" {
-				fmt.Fprintf(o.stderr, "gen: %s is not available, so secretsFingerprint was not verified\n", o.secretsFile())
-			}
-			if !warned {
-				o.good(o.spec, ": "+count(result)+found)
-			}
-			return nil
-		},
+		RunE: cmd.run,
 	}
-	o.specFlags(c)
-	c.Flags().StringVar(&o.profile, "profile", "", "check this profile instead: a file, a built-in one's name, or - for standard input")
-	c.Flags().BoolVar(&asks, "online", false, "also verify that the machines' downloads are available")
-	c.Flags().BoolVar(&o.reveal, "reveal", false, "let messages quote private files")
+	cmd.files.specFlags(c)
+	c.Flags().StringVar(&cmd.profile, "profile", "", "check this profile instead: a file, a built-in one's name, or - for standard input")
+	c.Flags().BoolVar(&cmd.online, "online", false, "also verify that the machines' downloads are available")
+	c.Flags().BoolVar(&cmd.files.reveal, "reveal", false, "let messages quote private files")
 	return c
 }
 
-// checkProfile checks a profile without a spec, and says so if it is good and aloud is true.
-func (o *options) checkProfile(aloud bool) error {
-	if o.profile == "" {
-		return wrongUsage("no profile is named")
+func (cmd *checkCommand) run(c *cobra.Command, _ []string) error {
+	cmd.ui.resultAsJSON = false // the problems are the result
+	if c.Flags().Changed("profile") && cmd.online {
+		return wrongUsage("-online needs a spec, which %s init -profile NAME writes", self())
 	}
-	if _, err := os.Stat(o.profile); errors.Is(err, fs.ErrNotExist) && o.profile != standardInput &&
-		!strings.ContainsAny(o.profile, "./") {
-		if _, _, err := builtinProfile(o.profile); err != nil {
-			return err
+	if c.Flags().Changed("profile") {
+		return cmd.checkOneProfile()
+	}
+	warned, unchecked := false, false
+	found := ""
+	result, err := cmd.files.reported(func(problems *problem.List) (*generate.Result, error) {
+		r, err := cmd.files.project().Check(c.Context(), problems)
+		if cmd.online && (err == nil || errors.Is(err, errProblems)) && !problems.Failed() {
+			found = foundOnline(cmd.checkOnline(c.Context(), r.Result, problems))
 		}
-	}
-	_, err := o.reported(func(problems *problem.List) (*generate.Result, error) {
-		result, err := generate.CheckProfile(o.profile, problems)
-		aloud = aloud && problems.Count(problem.Warning) == 0
-		return result, err
+		warned, unchecked = problems.Count(problem.Warning) > 0, r.WithoutSecrets
+		return r.Result, err
 	})
-	if err == nil && aloud {
-		o.good(o.profile, "")
+	if err != nil {
+		return err
 	}
-	return err
+	cmd.ui.tellExposure(cmd.files.project().Exposure(c.Context(), result))
+	if unchecked && result.Cluster.Spec.SecretsFingerprint.Set && cmd.ui.format == "text" {
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s is not available, so secretsFingerprint was not verified\n", cmd.files.secretsFile())
+	}
+	if !warned {
+		cmd.good(cmd.files.spec, ": "+count(result)+found)
+	}
+	return nil
 }
 
 // good says that a check found nothing. Whoever reads JSON sees an empty list.
-func (o *options) good(file, contents string) {
+func (cmd *checkCommand) good(file, contents string) {
 	if file == standardInput {
 		file = "standard input"
 	}
-	if o.format == "text" {
-		fmt.Fprintf(o.stderr, "gen: %s is good%s\n", file, contents)
+	if cmd.ui.format == "text" {
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s is good%s\n", file, contents)
 	}
+}
+func (cmd *checkCommand) checkOneProfile() error {
+	if cmd.profile == "" {
+		return wrongUsage("no profile is named")
+	}
+	name := cmd.proc.path(cmd.profile)
+	if _, _, err := profiles.Find(cmd.profile); err == nil {
+		name = cmd.profile
+	} else if _, err := os.Stat(name); errors.Is(err, fs.ErrNotExist) && name != standardInput && !strings.ContainsAny(cmd.profile, "./") {
+		if _, _, err := builtinProfile(cmd.profile); err != nil {
+			return err
+		}
+	}
+	warned, err := cmd.files.checkProfile(name)
+	if err == nil && !warned {
+		cmd.good(name, "")
+	}
+	return err
 }

@@ -4,14 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/base/version"
 	"muster/internal/project"
 )
 
@@ -36,51 +33,28 @@ type usageError struct{ error }
 
 func wrongUsage(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
 
-// options are the flags of all commands.
-type options struct {
-	spec, out, format, secrets string
-	bases                      []string // the files that spec is merged into
-	specFlagValues             []string
-	profile                    string // to check instead of a spec
-	strict                     bool
-	reveal, publicSpec         bool
-	specNamed                  bool // by the flag
-	outUnnamed                 bool // the command has an output folder, and no flag names it
-	outOnlyRead                bool // the command does not write that folder
-	resultAsJSON               bool // standard output is for the result alone
-	via                        []string
-	target                     *target
-	timeout                    time.Duration
-	reportedOnce               bool // warnings about the spec are not printed again
-	stdout, stderr             io.Writer
-	release                    version.Release
-	now                        func() time.Time
-	// program returns the control planes' program for an architecture, which gen carries.
-	program func(architecture string) ([]byte, error)
-	opened  *project.Project
-	bar     *progress
+// services are the parts that all commands are built from. Each run has its own, and each command's type embeds them.
+type services struct {
+	proc    *process
+	ui      *printer
+	hints   *hinter
+	files   *workspace
+	writer  *writer
+	cluster *connector
 }
 
-// project is the cluster that the flags name.
-func (o *options) project() *project.Project {
-	if o.opened == nil {
-		o.opened = &project.Project{Spec: o.spec, Bases: o.bases, Secrets: o.secrets, Out: o.out, Strict: o.strict, Release: o.release,
-			Now: o.now, Program: o.program, Progress: func(stage string, done, all int) { o.bar.of(stage)(done, all) },
-			SecretsOfVariable: os.Getenv(project.SecretsVariable), Reveal: o.reveal, PublicSpec: o.publicSpec}
-		if o.outUnnamed {
-			o.findOut(o.opened)
-		}
-	}
-	return o.opened
+func newServices(proc *process) *services {
+	selected := &selection{out: usualOut}
+	ui := newPrinter(proc.stdout, proc.stderr)
+	hints := &hinter{selection: selected, proc: proc}
+	files := &workspace{selection: selected, proc: proc, ui: ui, hints: hints}
+	return &services{proc: proc, ui: ui, hints: hints, files: files, writer: &writer{ui: ui, hints: hints, files: files},
+		cluster: &connector{proc: proc, ui: ui, hints: hints, files: files}}
 }
-
-// secretsFile is what messages call the secrets.
-func (o *options) secretsFile() string { return o.project().SecretsName() }
 
 // run returns the exit code.
-func (o *options) run(ctx context.Context, args []string) int {
-	o.bar = newProgress(o.stderr)
-	err := o.execute(ctx, args)
+func run(ctx context.Context, s *services, args []string) int {
+	err := execute(ctx, s, args)
 	switch {
 	case err == nil:
 		return exitGood
@@ -91,27 +65,27 @@ func (o *options) run(ctx context.Context, args []string) int {
 	case errors.Is(err, errHelp):
 		return exitUsage
 	case errors.As(err, new(usageError)):
-		fmt.Fprintf(o.stderr, "gen: %s\n", o.fitting(err.Error()))
+		fmt.Fprintf(s.ui.stderr, "gen: %s\n", s.hints.fitting(err.Error()))
 		return exitUsage
 	default:
-		fmt.Fprintf(o.stderr, "gen: %s\n", o.fitting(err.Error()))
+		fmt.Fprintf(s.ui.stderr, "gen: %s\n", s.hints.fitting(err.Error()))
 		return exitOther
 	}
 }
 
 // execute runs the command that the arguments name.
-func (o *options) execute(ctx context.Context, args []string) error {
-	root := o.root()
-	o.addCobrasCommands(root)
+func execute(ctx context.Context, s *services, args []string) error {
+	root := newRoot(s)
+	addCobrasCommands(s, root)
 	root.InitDefaultVersionFlag()
 	if isCompletion(args) {
-		return o.answerCompletion(ctx, root, args)
+		return answerCompletion(ctx, root, args, s.ui.stdout)
 	}
 	if len(args) == 0 {
-		if _, err := os.Stat(unnamedSpec()); err == nil {
-			return wrongUsage("run %s render to render %s; %[1]s -help lists all commands", self(), unnamedSpec())
+		if _, err := os.Stat(s.proc.path(s.proc.unnamedSpec())); err == nil {
+			return wrongUsage("run %s render to render %s; %[1]s -help lists all commands", self(), s.proc.unnamedSpec())
 		}
-		root.SetOut(o.stderr)
+		root.SetOut(s.ui.stderr)
 		return errors.Join(root.Help(), errHelp)
 	}
 	args, command, err := normalise(root, args)
@@ -126,8 +100,8 @@ func (o *options) execute(ctx context.Context, args []string) error {
 	return err
 }
 
-func (o *options) root() *cobra.Command {
-	o.target = &target{}
+func newRoot(s *services) *cobra.Command {
+	render := &renderCommand{services: s}
 	root := &cobra.Command{
 		Use:   "gen -spec cluster.yaml -out out/",
 		Short: "Render the cloud-init user-data and Ignition configs of a kubeadm cluster",
@@ -142,28 +116,28 @@ The manual is in docs/ in the source tree, and in /usr/share/doc/muster or PREFI
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
 		Args:          noArguments,
-		Version:       o.release.String(),
+		Version:       s.proc.release.String(),
 		SilenceErrors: true, SilenceUsage: true, DisableFlagsInUseLine: true,
-		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return o.findSpec(c) },
-		RunE:              func(c *cobra.Command, _ []string) error { return o.generate(c.Context()) },
+		PersistentPreRunE: func(c *cobra.Command, _ []string) error { return s.files.findSpec(c) },
+		RunE:              render.run,
 	}
-	root.SetOut(o.stdout)
-	root.SetErr(o.stderr)
+	root.SetOut(s.ui.stdout)
+	root.SetErr(s.ui.stderr)
 	root.Flags().Bool("version", false, "print the version of gen") // cobra's own has a shorthand, and flags have one dash here
 	root.SetVersionTemplate("gen {{.Version}}\n")
 	root.SetFlagErrorFunc(wrongFlag)
 	root.PersistentFlags().BoolP("help", "h", false, "show help")
 	root.SetUsageFunc(printUsage)
-	o.renderFlags(root)
-	o.offerJSON(root)
-	o.addCommands(root)
-	o.offerCompletions(root)
+	render.addFlags(root)
+	s.ui.offerJSON(root)
+	addCommands(s, root)
+	s.files.offerCompletions(root)
 	return root
 }
 
 // addCobrasCommands adds cobra's own commands, and makes them refuse unknown arguments. By default they show help and
 // succeed, and a shell that reads its completion from gen would run that help.
-func (o *options) addCobrasCommands(root *cobra.Command) {
+func addCobrasCommands(s *services, root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd() // normalise has to know its flags
 	for _, c := range root.Commands() {
@@ -175,26 +149,7 @@ func (o *options) addCobrasCommands(root *cobra.Command) {
 				shell.Args = noArguments
 			}
 		case "help":
-			o.offerHelp(root, c)
+			offerHelp(s, c)
 		}
 	}
-}
-
-// specFlags are the flags of every command that reports on a spec.
-func (o *options) specFlags(c *cobra.Command) {
-	o.fileFlags(c)
-	c.Flags().BoolVar(&o.strict, "strict", false, "treat warnings as errors")
-	o.formatFlag(c)
-}
-
-// fileFlags name the spec and its secrets.
-func (o *options) fileFlags(c *cobra.Command) {
-	o.specFlag(c)
-	c.Flags().StringVar(&o.secrets, "secrets", "", secretsUsage)
-}
-
-func (o *options) specFlag(c *cobra.Command) {
-	c.Flags().StringArrayVar(&o.specFlagValues, "spec", nil, "the cluster spec, - for standard input; repeat it to merge files "+
-		"(default: $"+specVariable+", else "+usualSpec+")")
-	_ = c.MarkFlagFilename("spec", "yaml", "yml") // the flag is defined above
 }

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"io"
 	"os"
 	"strings"
 	"testing"
@@ -11,13 +12,14 @@ import (
 // TestSourceLinesHideSecrets: lines of a spec are shown without their secrets. The test uses /dev/null, because every character device
 // counts as a terminal here.
 func TestSourceLinesHideSecrets(t *testing.T) {
+	t.Parallel()
 	terminal, err := os.OpenFile(os.DevNull, os.O_WRONLY, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer terminal.Close()
-	o := options{stderr: terminal}
-	shown := o.style(map[string][]byte{"c.yaml": []byte("users: [{name: a, passwordHash: hunter2}]\n")}).Source["c.yaml"]
+	shown := newPrinter(terminal, terminal).style(map[string][]byte{"c.yaml": []byte("users: [{name: a, passwordHash: " +
+		"hunter2}]\n")}).Source["c.yaml"]
 	if bytes.Contains(shown, []byte("hunter2")) || !bytes.Contains(shown, []byte("name: a, passwordHash: *******}]")) {
 		t.Errorf("shows %s", shown)
 	}
@@ -25,7 +27,8 @@ func TestSourceLinesHideSecrets(t *testing.T) {
 
 // TestAdviceNamesTheSpec: commands that the rendezvous advises name the user's spec.
 func TestAdviceNamesTheSpec(t *testing.T) {
-	o := options{spec: "prod (new).yaml", specNamed: true, secrets: "prod.secrets"}
+	t.Parallel()
+	o := servicesFor(selection{spec: "prod (new).yaml", specNamed: true, secrets: "prod.secrets"}, io.Discard).hints
 	const advice = "w1 has joined; `gen reopen w1` opens it again"
 	want := "w1 has joined; `" + self() + " reopen w1 -spec 'prod (new).yaml' -secrets prod.secrets` opens it again"
 	if got := o.fitting(advice); got != want {
@@ -35,11 +38,12 @@ func TestAdviceNamesTheSpec(t *testing.T) {
 
 // TestAskForProfile: gen asks again until it gets an existing name, or none.
 func TestAskForProfile(t *testing.T) {
+	t.Parallel()
 	for typed, want := range map[string]string{"": "", "\n": "", "suse\n rocky9-containerd \n": "rocky9-containerd", "suse\n": "",
 		"rokcy9-containerd\n": "", "2\n": "centos7-docker", "0\n99\n": "", "Ubuntu2404\n": "ubuntu2404-containerd",
 		"rocky9\n": "rocky9-containerd", "debian12\n": "", "debian12\ndebian12-d\n": "debian12-docker"} {
 		var said strings.Builder
-		o := options{stderr: &said}
+		o := initCommand{services: newServices(printingTo(&said, &said))}
 		if got := o.askForProfile(bufio.NewScanner(strings.NewReader(typed))); got != want {
 			t.Errorf("%q gives %q, want %q", typed, got, want)
 		}
@@ -54,7 +58,8 @@ func TestAskForProfile(t *testing.T) {
 }
 
 func TestRollbackCommandNamesTheSameCluster(t *testing.T) {
-	o := &options{via: []string{"192.0.2.1"}}
+	t.Parallel()
+	o := servicesFor(selection{via: []string{"192.0.2.1"}}, io.Discard).hints
 	if got, want := o.fitting("run:\n    gen apply\nor"), "run:\n    "+self()+" apply -via 192.0.2.1\nor"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -22,7 +23,7 @@ func isCompletion(args []string) bool {
 
 // answerCompletion lets cobra answer a shell. cobra knows flags with two dashes only, and shells drop answers that do
 // not start like the typed word. So a word with one dash gets answers with one dash.
-func (o *options) answerCompletion(ctx context.Context, root *cobra.Command, args []string) error {
+func answerCompletion(ctx context.Context, root *cobra.Command, args []string, stdout io.Writer) error {
 	words, last := args[1:len(args)-1], args[len(args)-1]
 	if normal, _, err := normalise(root, words); err == nil {
 		words = normal // else cobra itself finds the mistake, and offers nothing
@@ -41,7 +42,7 @@ func (o *options) answerCompletion(ctx context.Context, root *cobra.Command, arg
 		if oneDash && strings.HasPrefix(line, "--") {
 			line = line[1:]
 		}
-		if _, err := fmt.Fprint(o.stdout, line); err != nil {
+		if _, err := fmt.Fprint(stdout, line); err != nil {
 			return err
 		}
 	}
@@ -50,7 +51,7 @@ func (o *options) answerCompletion(ctx context.Context, root *cobra.Command, arg
 
 // offerCompletions tells shells what may follow each flag, for a command and all below it. Where a command has not
 // said what else follows, nothing does.
-func (o *options) offerCompletions(c *cobra.Command) {
+func (ws *workspace) offerCompletions(c *cobra.Command) {
 	if c.Flags().Lookup("out") != nil {
 		_ = c.MarkFlagDirname("out") // the flag exists
 	}
@@ -63,22 +64,22 @@ func (o *options) offerCompletions(c *cobra.Command) {
 		_ = c.RegisterFlagCompletionFunc("profile", completeProfile) // the flag exists
 	}
 	if c.Flags().Lookup("reinstall") != nil {
-		_ = c.RegisterFlagCompletionFunc("reinstall", o.completeMachines) // the flag exists
+		_ = c.RegisterFlagCompletionFunc("reinstall", ws.completeMachines) // the flag exists
 	}
 	if c.ValidArgsFunction == nil && !strings.Contains(c.Use, "FILE") {
 		c.ValidArgsFunction = cobra.NoFileCompletions
 	}
 	for _, sub := range c.Commands() {
-		o.offerCompletions(sub)
+		ws.offerCompletions(sub)
 	}
 }
 
 // completeMachines offers the nodes and pools of the spec. A spec with mistakes offers those that can be read.
-func (o *options) completeMachines(c *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
-	if len(args) > 0 || o.findSpec(c) != nil || slices.ContainsFunc(o.specFiles(), isPipe) {
+func (ws *workspace) completeMachines(c *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	if len(args) > 0 || ws.findSpec(c) != nil || slices.ContainsFunc(ws.specFiles(), isPipe) {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
-	result, err := o.project().Layers().Read(&problem.List{})
+	result, err := ws.project().Layers().Read(&problem.List{})
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

@@ -16,8 +16,13 @@ import (
 // errDiffers ends a run of gen diff that has shown differences.
 var errDiffers = fmt.Errorf("the output directory would change (%w)", errProblems)
 
-func (o *options) diff() *cobra.Command {
-	full := false
+type diffCommand struct {
+	*services
+	full bool
+}
+
+func newDiffCommand(s *services) *cobra.Command {
+	cmd := &diffCommand{services: s}
 	c := &cobra.Command{
 		Use:   "diff -spec cluster.yaml -out out/ [NODE|POOL]",
 		Short: "Show what gen render would change, and what that means for each machine",
@@ -33,24 +38,24 @@ Password hashes and files that are not world-readable are never printed. See doc
 
 Exit codes: 0 no changes, 1 changes or an invalid spec, 2 wrong usage, 3 any other error.`,
 		Args:              arguments(0, 1, "one node or pool"),
-		ValidArgsFunction: o.completeMachines,
-		RunE:              func(c *cobra.Command, args []string) error { return o.showDiff(c.Context(), full, args) },
+		ValidArgsFunction: cmd.files.completeMachines,
+		RunE:              func(c *cobra.Command, args []string) error { return cmd.showDiff(c.Context(), cmd.full, args) },
 	}
-	o.specFlags(c)
-	c.Flags().StringVar(&o.out, "out", "out", "directory to compare with")
-	c.Flags().BoolVar(&full, "full", false, "print every changed file, with its changed lines")
-	c.Flags().BoolVar(&o.reveal, "reveal", false, "print lines from private files")
+	cmd.files.specFlags(c)
+	c.Flags().StringVar(&cmd.files.out, "out", "out", "directory to compare with")
+	c.Flags().BoolVar(&cmd.full, "full", false, "print every changed file, with its changed lines")
+	c.Flags().BoolVar(&cmd.files.reveal, "reveal", false, "print lines from private files")
 	return c
 }
 
 // showDiff shows the differences of all machines, or of the one that is named.
-func (o *options) showDiff(ctx context.Context, full bool, machine []string) error {
-	result, err := o.readAside()
+func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []string) error {
+	result, err := cmd.files.preview()
 	if err != nil {
 		return err
 	}
-	report, err := o.project().Compare(ctx, result)
-	o.bar.clear()
+	report, err := cmd.files.project().Compare(ctx, result)
+	cmd.ui.bar.clear()
 	if err != nil {
 		return err
 	}
@@ -58,58 +63,57 @@ func (o *options) showDiff(ctx context.Context, full bool, machine []string) err
 		if isSpec(machine[0]) {
 			return wrongUsage("put -spec before %s", machine[0])
 		}
-		return wrongUsage("neither the spec nor %s has a node or pool %q", o.out, machine[0])
+		return wrongUsage("neither the spec nor %s has a node or pool %q", cmd.files.out, machine[0])
 	}
 	for i, m := range report.Machines {
-		report.Machines[i].Meaning = o.meaning(m)
+		report.Machines[i].Meaning = cmd.hints.fittingAdvice(m.Meaning)
 	}
-	if o.format == "json" {
-		err = o.encode(report)
+	if cmd.ui.format == "json" {
+		err = cmd.ui.encode(report)
 	} else if full || len(machine) > 0 {
-		err = diff.Print(o.stdout, report, terminal.Colors(o.stdout))
+		err = diff.Print(cmd.ui.stdout, report, terminal.Colors(cmd.ui.stdout))
 	} else {
-		err = diff.Summary(o.stdout, report, terminal.Colors(o.stdout))
+		err = diff.Summary(cmd.ui.stdout, report, terminal.Colors(cmd.ui.stdout))
 	}
 	if err != nil {
 		return err
 	}
-	if (full || len(machine) > 0) && !o.reveal && report.Masked() {
-		o.tellWhyPrivate(result)
-		fmt.Fprintln(o.stderr, "gen: text that may be private is hidden. Add -reveal to print it")
+	if (full || len(machine) > 0) && !cmd.files.reveal && report.Masked() {
+		cmd.files.tellWhyPrivate(result)
+		fmt.Fprintln(cmd.ui.stderr, "gen: text that may be private is hidden. Add -reveal to print it")
 		if report.OldUnknown {
-			fmt.Fprintf(o.stderr, "gen: %s does not record which of its lines were private, so all removed lines are hidden until the "+
-				"next gen render\n", o.out)
+			fmt.Fprintf(cmd.ui.stderr, "gen: %s does not record which of its lines were private, so all removed lines are hidden until "+
+				"the "+
+				"next gen render\n", cmd.files.out)
 		}
 	}
 	for _, w := range report.Warnings {
-		fmt.Fprintf(o.stderr, "gen: warning: %s\n", terminal.Escaped(o.fittingAdvice(w)))
+		fmt.Fprintf(cmd.ui.stderr, "gen: warning: %s\n", terminal.Escaped(cmd.hints.fittingAdvice(w)))
 	}
 	for _, line := range pick.Without(report.NotApplied, report.Warnings) {
-		fmt.Fprintf(o.stderr, "gen: %s\n", terminal.Escaped(line))
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s\n", terminal.Escaped(line))
 	}
 	if names := report.Rerendered(); len(names) > 0 {
-		fmt.Fprintf(o.stderr, "gen: the boot config of %s changes: do not let Terraform or another tool replace running machines "+
+		fmt.Fprintf(cmd.ui.stderr, "gen: the boot config of %s changes: do not let Terraform or another tool replace running machines "+
 			"for that; see docs/terraform.md, \"Keep running machines\"\n", problem.Names(names))
 	}
 	if report.Cause == nil && report.Differs() {
-		fmt.Fprintf(o.stderr, "gen: %s has no boot configs, so every machine is listed as new, and breaking changes are not "+
-			"detected. Render the previous version of the spec into that directory first\n", o.out)
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s has no boot configs, so every machine is listed as new, and breaking changes are not "+
+			"detected. Render the previous version of the spec into that directory first\n", cmd.files.out)
 	}
 	if report.Open {
-		fmt.Fprintf(o.stderr, "gen: other users can read the boot configs in %s, which contain secrets. To fix the permissions, run:\n"+
-			"  chmod -R u=rwX,go= %s\n", o.out, shell.Word(o.out))
+		fmt.Fprintf(cmd.ui.stderr, "gen: other users can read the boot configs in %s, which contain secrets. To fix the permissions, "+
+			"run:\n"+
+			"  chmod -R u=rwX,go= %s\n", cmd.files.out, shell.Word(cmd.files.out))
 	}
 	if report.Differs() {
-		if !full && len(machine) == 0 && o.format == "text" {
-			fmt.Fprintln(o.stderr, "gen: to see the changed lines, add -full or the name of a machine")
-			fmt.Fprintf(o.stderr, "gen: gen render does not change running machines. To preview their update, run:\n  %s\n",
-				o.command("apply", "-dry-run"))
+		if !full && len(machine) == 0 && cmd.ui.format == "text" {
+			fmt.Fprintln(cmd.ui.stderr, "gen: to see the changed lines, add -full or the name of a machine")
+			fmt.Fprintf(cmd.ui.stderr, "gen: gen render does not change running machines. To preview their update, run:\n  %s\n",
+				cmd.hints.command("apply", "-dry-run"))
 		}
 		return errDiffers
 	}
-	fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", o.out, count(result))
+	fmt.Fprintf(cmd.ui.stderr, "gen: %s is up to date: %s\n", cmd.files.out, count(result))
 	return nil
 }
-
-// meaning is what a change means for a machine, with commands that name this spec.
-func (o *options) meaning(m diff.Machine) string { return o.fittingAdvice(m.Meaning) }

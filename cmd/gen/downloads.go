@@ -8,10 +8,10 @@ import (
 )
 
 // downloads is the user's cache, with a progress bar.
-func (o *options) downloads() (*download.Cache, error) {
+func downloads(s *services) (*download.Cache, error) {
 	folder, err := download.UsualFolder()
-	return &download.Cache{Folder: folder, Progress: o.bar.bytes, Notice: func(text string) {
-		o.bar.clear()
-		fmt.Fprintf(o.stderr, "gen: %s\n", terminal.Masked(text))
+	return &download.Cache{Folder: folder, Progress: s.ui.bar.bytes, Notice: func(text string) {
+		s.ui.bar.clear()
+		fmt.Fprintf(s.ui.stderr, "gen: %s\n", terminal.Masked(text))
 	}}, err
 }

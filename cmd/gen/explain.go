@@ -20,7 +20,10 @@ import (
 	"muster/internal/outdir"
 )
 
-func (o *options) explain() *cobra.Command {
+type explainCommand struct{ *services }
+
+func newExplainCommand(s *services) *cobra.Command {
+	cmd := &explainCommand{services: s}
 	c := &cobra.Command{
 		Use:   "explain -spec cluster.yaml FILE[:LINE] | FIELD",
 		Short: "Show where a generated file or line comes from, or describe a field",
@@ -40,37 +43,37 @@ With a FIELD of the spec it describes that, as gen help does, and needs no spec:
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
 		Args:              arguments(1, 1, "one FILE or FILE:LINE, or a FIELD"),
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil }, // only a file needs a spec
-		RunE:              func(c *cobra.Command, args []string) error { return o.explainFieldOrFile(c, args[0]) },
+		RunE:              func(c *cobra.Command, args []string) error { return cmd.explainFieldOrFile(c, args[0]) },
 	}
-	o.specFlags(c)
-	c.Flags().StringVar(&o.out, "out", "out", "directory that contains FILE")
-	c.Flags().BoolVar(&o.reveal, "reveal", false, "print lines and values from private files")
+	cmd.files.specFlags(c)
+	c.Flags().StringVar(&cmd.files.out, "out", "out", "directory that contains FILE")
+	c.Flags().BoolVar(&cmd.files.reveal, "reveal", false, "print lines and values from private files")
 	return c
 }
 
-func (o *options) explainFieldOrFile(c *cobra.Command, argument string) error {
+func (cmd *explainCommand) explainFieldOrFile(c *cobra.Command, argument string) error {
 	found, err := field.Find(argument)
 	if err == nil {
-		return o.printFields(found)
+		return cmd.ui.printFields(found)
 	}
 	var unknown *field.Unknown
 	if !errors.As(err, &unknown) {
 		return err
 	}
-	noSpec := o.findSpec(c)
+	noSpec := cmd.files.findSpec(c)
 	if isPath := strings.ContainsAny(argument, `/\:`); !isPath && (noSpec != nil || len(unknown.Near) > 0) {
 		return wrongUsage("%v", unknown)
 	}
 	if noSpec != nil {
 		return noSpec
 	}
-	return o.showExplanation(c.Context(), argument)
+	return cmd.showExplanation(c.Context(), argument)
 }
 
 // lineSuffix matches FILE:LINE.
 var lineSuffix = regexp.MustCompile(`^(.+):(\d{1,9})$`)
 
-func (o *options) showExplanation(ctx context.Context, argument string) error {
+func (cmd *explainCommand) showExplanation(ctx context.Context, argument string) error {
 	file, line := argument, 0
 	if m := lineSuffix.FindStringSubmatch(argument); m != nil {
 		file = m[1]
@@ -79,44 +82,45 @@ func (o *options) showExplanation(ctx context.Context, argument string) error {
 			return wrongUsage("lines count from 1: %s", argument)
 		}
 	}
-	result, err := o.readAside()
+	result, err := cmd.files.preview()
 	if err != nil {
 		return err
 	}
-	name := o.inTree(file)
-	e, err := explain.Of(explain.Input{Spec: o.spec, Sources: result.Sources, Profiles: result.Profiles, Machines: result.Machines,
-		Tree: result.Tree, Replan: result.Replan, ReadFile: result.Input.ReadFile, Policy: o.project().Policy(ctx, result)}, name, line)
-	o.bar.clear()
+	name := cmd.inTree(file)
+	e, err := explain.Of(explain.Input{Spec: cmd.files.spec, Sources: result.Sources, Profiles: result.Profiles, Machines: result.Machines,
+		Tree: result.Tree, Replan: result.Replan, ReadFile: result.Input.ReadFile, Policy: cmd.files.project().Policy(ctx, result)},
+		name, line)
+	cmd.ui.bar.clear()
 	if err != nil {
 		return err
 	}
-	e.PlaceInFiles(o.spec, o.project().Layers().Origin)
-	o.warnIfStale(result.Tree, name)
-	if o.format == "json" {
-		return o.encode(e)
+	e.PlaceInFiles(cmd.files.spec, cmd.files.project().Layers().Origin)
+	cmd.warnIfStale(result.Tree, name)
+	if cmd.ui.format == "json" {
+		return cmd.ui.encode(e)
 	}
-	return explain.Print(o.stdout, e, o.out)
+	return explain.Print(cmd.ui.stdout, e, cmd.files.out)
 }
 
 // inTree returns a file's path below the output folder. The user may have typed that path or the path of the file
 // itself.
-func (o *options) inTree(file string) string {
-	if below, inside := generate.InFolder(file, o.out); inside {
+func (cmd *explainCommand) inTree(file string) string {
+	if below, inside := generate.InFolder(cmd.proc.path(file), cmd.files.out); inside {
 		return filepath.ToSlash(below)
 	}
 	return filepath.ToSlash(filepath.Clean(file))
 }
 
 // warnIfStale warns if a file is not what the spec gives now, because its lines may have moved.
-func (o *options) warnIfStale(tree []outdir.File, name string) {
-	onDisk, err := os.ReadFile(filepath.Join(o.out, filepath.FromSlash(name)))
+func (cmd *explainCommand) warnIfStale(tree []outdir.File, name string) {
+	onDisk, err := os.ReadFile(filepath.Join(cmd.files.out, filepath.FromSlash(name)))
 	if err != nil {
 		return // gen has not written it yet
 	}
 	i := slices.IndexFunc(tree, func(f outdir.File) bool { return f.Path == name })
 	if i >= 0 && !bytes.Equal(tree[i].Bytes(), onDisk) {
-		fmt.Fprintf(o.stderr, "gen: %s is older than %s or was edited: this explains what gen would write now. "+
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s is older than %s or was edited: this explains what gen would write now. "+
 			"See the difference with\n  %s\n",
-			filepath.Join(o.out, name), o.spec, o.command("diff", "-out", o.out))
+			filepath.Join(cmd.files.out, name), cmd.files.spec, cmd.hints.command("diff", "-out", cmd.files.out))
 	}
 }

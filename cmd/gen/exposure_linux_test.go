@@ -11,6 +11,9 @@ import (
 
 // TestKeyIsNotShownOnATerminal: also not on one that cannot draw, such as an editor's.
 func TestKeyIsNotShownOnATerminal(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d := newDesk(t)
 	terminal, err := os.OpenFile("/dev/ptmx", os.O_RDWR, 0)
 	d.must(err)
@@ -28,21 +31,23 @@ func TestKeyIsNotShownOnATerminal(t *testing.T) {
 
 // TestRemovedControlPlaneIsNotTrusted: its certificate never expires, so whoever has its user-data can answer at its address.
 func TestRemovedControlPlaneIsNotTrusted(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.replace(planetest.New(t, d.authority, "cp7"))
 	d.gen(3, `the control plane cp7, which answers, is not in the spec`, "backup", "file")
-	if _, err := os.Stat("file"); err == nil {
+	if _, err := os.Stat(d.path("file")); err == nil {
 		t.Error("its backup is written")
 	}
 }
 
 // TestLoginOfTheProxyIsNotShown: it is in files that are not secret as a whole.
 func TestLoginOfTheProxyIsNotShown(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	spec := d.read("cluster.yaml")
 	run := func(password string, args ...string) string {
 		proxy := `  system: {proxy: {http: "http://me:` + password + `@proxy.example.com:3128"}}`
-		d.must(os.WriteFile("cluster.yaml", []byte(spec+proxy), 0o644))
+		d.must(os.WriteFile(d.path("cluster.yaml"), []byte(spec+proxy), 0o644))
 		var said strings.Builder
 		d.options(&said).run(t.Context(), args)
 		if strings.Contains(said.String(), "only-for-tests") {

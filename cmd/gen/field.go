@@ -12,9 +12,9 @@ import (
 )
 
 // printFields describes one field of the spec, or lists those that a name can mean.
-func (o *options) printFields(found []field.Field) error {
-	if o.resultAsJSON {
-		return o.encode(object{"fields": found})
+func (ui *printer) printFields(found []field.Field) error {
+	if ui.resultAsJSON {
+		return ui.encode(object{"fields": found})
 	}
 	var text strings.Builder
 	if len(found) == 1 {
@@ -27,7 +27,7 @@ func (o *options) printFields(found []field.Field) error {
 		}
 		writeKeys(&text, rows)
 	}
-	_, err := io.WriteString(o.stdout, text.String())
+	_, err := io.WriteString(ui.stdout, text.String())
 	return err
 }
 

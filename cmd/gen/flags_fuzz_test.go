@@ -21,7 +21,7 @@ func FuzzNormalise(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, line string) {
 		args := strings.Split(line, "\x00")
-		root := (&options{stdout: io.Discard, stderr: io.Discard}).root()
+		root := newRoot(newServices(printingTo(io.Discard, io.Discard)))
 		root.InitDefaultCompletionCmd()
 		got, _, err := normalise(root, args)
 		if err != nil {

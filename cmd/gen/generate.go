@@ -1,26 +1,23 @@
 package main
 
 import (
-	"context"
-	"errors"
 	"fmt"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
-	"muster/internal/base/problem"
-	"muster/internal/base/terminal"
 	"muster/internal/generate"
+	"muster/internal/outdir"
 	"muster/internal/outdir/layout"
-	"muster/internal/project"
-	"muster/internal/provision/vm/local"
-	"muster/internal/rendezvous/backup"
+	"muster/internal/plan"
 )
 
-func (o *options) render() *cobra.Command {
+type renderCommand struct{ *services }
+
+func newRenderCommand(s *services) *cobra.Command {
+	cmd := &renderCommand{services: s}
 	c := &cobra.Command{
 		Use:   "render -spec cluster.yaml -out out/",
 		Short: "Generate each machine's cloud-init user-data or Ignition config",
@@ -37,143 +34,36 @@ the spec. If the secrets file is missing, render creates one for a new cluster. 
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
 		Args: noArguments,
-		RunE: func(c *cobra.Command, _ []string) error { return o.generate(c.Context()) },
+		RunE: cmd.run,
 	}
-	o.renderFlags(c)
+	cmd.addFlags(c)
 	return c
 }
 
-func (o *options) renderFlags(c *cobra.Command) {
-	o.specFlags(c)
-	c.Flags().StringVar(&o.out, "out", usualOut, "output directory")
+func (cmd *renderCommand) addFlags(c *cobra.Command) {
+	cmd.files.specFlags(c)
+	c.Flags().StringVar(&cmd.files.out, "out", usualOut, "output directory")
 }
 
-// generate is the main job. An interrupt leaves the output folder as it was and no other files. A second interrupt
+// run is the main job. An interrupt leaves the output folder as it was and no other files. A second interrupt
 // ends gen at once.
-func (o *options) generate(ctx context.Context) error {
-	ctx, stop := untilSignal(ctx)
+func (cmd *renderCommand) run(c *cobra.Command, _ []string) error {
+	ctx, stop := untilSignal(c.Context())
 	defer stop()
-	result, w, err := o.write(ctx)
+	result, w, err := cmd.writer.write(ctx)
 	if err != nil {
 		return err
 	}
 	if w.First {
-		o.whatNext(result)
+		cmd.whatNext(result)
 	}
 	uploads := []object{}
 	for _, u := range result.Uploads() {
 		uploads = append(uploads, object{"file": u.Path, "url": u.URL})
 	}
-	return o.printResult(object{"cluster": result.Cluster.Metadata.Name.V, "out": o.out, "uploads": uploads,
+	return cmd.ui.printResult(object{"cluster": result.Cluster.Metadata.Name.V, "out": cmd.files.out, "uploads": uploads,
 		"added": orEmpty(w.Files.Added), "changed": orEmpty(slices.Concat(w.Files.Changed, w.Files.Modes)),
 		"removed": orEmpty(w.Files.Removed)})
-}
-
-// write renders into the output folder, and says what it did.
-func (o *options) write(ctx context.Context) (result *generate.Result, w project.Written, err error) {
-	result, err = o.reported(func(problems *problem.List) (_ *generate.Result, err error) {
-		w, err = o.project().Write(ctx, problems)
-		return o.finished(w.Rendered), err
-	})
-	o.tellSecrets(w.Secrets)
-	if errors.Is(err, context.Canceled) {
-		err = fmt.Errorf("interrupted, %s is as it was: %w", o.out, err)
-	}
-	if err != nil {
-		return nil, w, err
-	}
-	if w.First && o.project().FromVariable() {
-		fmt.Fprintf(o.stderr, "gen: the credentials in %s come from %s, which %s names\n", o.out, o.secretsFile(), project.SecretsVariable)
-	}
-	o.tellOfFolder(w)
-	written := w.Files
-	if len(written.Added)+len(written.Changed)+len(written.Removed)+len(written.Modes) == 0 {
-		fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", o.out, count(result))
-		o.tellUploads(result)
-		return result, w, nil
-	}
-	modes := ""
-	if n := len(written.Modes); n > 0 {
-		modes = fmt.Sprintf(", %d with other permissions", n)
-	}
-	fmt.Fprintf(o.stderr, "gen: wrote %s: %s; %s added, %d changed, %d removed%s\n", o.out, count(result),
-		number(len(written.Added), "file"), len(written.Changed), len(written.Removed), modes)
-	for _, m := range w.Left {
-		fmt.Fprintf(o.stderr, "gen: %s is %s\n", terminal.Escaped(m.Folder), terminal.Escaped(o.meaning(m)))
-	}
-	o.tellUploads(result)
-	return result, w, nil
-}
-
-// tellUploads names the files that machines fetch from the user's server. gen cannot know what is there, so each run does.
-func (o *options) tellUploads(r *generate.Result) {
-	var files []string
-	for _, u := range r.Uploads() {
-		if layout.IsFetched(u.Path) {
-			files = append(files, filepath.Join(o.out, u.Path)+" to "+u.URL)
-			continue
-		}
-		if o.target.chosen == local.Virtual && !layout.HasDigest(u.Path) { // the binary of another release would block real control planes
-			fmt.Fprintf(o.stderr, "gen: the virtual control planes download the rendezvous binary from %s, like the real ones. If that "+
-				"binary is from another release of gen, do not replace it: use a copy of the spec without delivery: url and platform\n",
-				u.URL)
-			continue
-		}
-		fmt.Fprintf(o.stderr, "gen: control planes fetch the rendezvous binary from %s: upload it from %s\n", u.URL,
-			filepath.Join(o.out, layout.Served))
-	}
-	if len(files) > 0 {
-		fmt.Fprintf(o.stderr, "gen: %s. Before machines boot, copy these files to your server. Keep the old files there, because "+
-			"older boot configs need them:\n  %s\n", r.Fetching(), strings.Join(files, "\n  "))
-	}
-}
-
-// tellOfFolder says what a write has met in the output folder and around it.
-func (o *options) tellOfFolder(w project.Written) {
-	for _, name := range w.Files.EditedByHand {
-		if path.Base(name) == layout.Seed { // a git repository may leave it out, and the folder then has that of another branch
-			continue
-		}
-		became := "replaced; make the change in the spec instead (files, units, patches)"
-		if slices.Contains(w.Files.Removed, name) {
-			became = "removed, because the spec no longer generates it"
-		}
-		fmt.Fprintf(o.stderr, "gen: %s had been edited manually and was %s\n", filepath.Join(o.out, name), became)
-	}
-	for _, name := range w.Strangers {
-		fmt.Fprintf(o.stderr, "gen: the spec has no machine for %s, which may contain credentials: delete it, unless you keep your own "+
-			"files there\n", name)
-	}
-	if left := w.Leftovers; len(left) > 0 {
-		fmt.Fprintf(o.stderr, "gen: an earlier version of gen was killed while it wrote %s, and left %s, where credentials can be: "+
-			"remove that, after a look for files that you saved in %s at the time\n", o.out, strings.Join(left, ", "), o.out)
-	}
-	if w.Files.Open {
-		fmt.Fprintf(o.stderr, "gen: other users could read the boot configs in %s, which hold secrets: now only you can\n", o.out)
-	}
-	o.tellUnignored(w.Secrets.Unignored)
-}
-
-// writeRestore writes the boot configs that begin a restore, or without a mark those that end it.
-func (o *options) writeRestore(ctx context.Context, mark *backup.Mark, check func(*generate.Result) error) (*generate.Result, error) {
-	result, err := o.reported(func(problems *problem.List) (*generate.Result, error) {
-		w, err := o.project().WriteRestore(ctx, mark, check, problems)
-		return o.finished(w.Rendered), err
-	})
-	if err == nil { // control planes that restore have another script
-		o.tellUploads(result)
-	}
-	return result, err
-}
-
-// finished says if the work of a killed run was completed, and returns the result.
-func (o *options) finished(r project.Rendered) *generate.Result {
-	if r.Finished {
-		o.bar.clear()
-		fmt.Fprintf(o.stderr, "gen: an earlier run was killed while it wrote %s: the files that it had not put in place "+
-			"yet now are\n", o.out)
-	}
-	return r.Result
 }
 
 func count(r *generate.Result) string {
@@ -186,4 +76,58 @@ func number(n int, what string) string {
 		what += "s"
 	}
 	return fmt.Sprintf("%d %s", n, what)
+}
+
+// whatNext tells users what to do with their first documents.
+func (cmd *renderCommand) whatNext(r *generate.Result) {
+	if len(r.Machines) == 0 || r.Cluster.Spec.Kubernetes.DryRun.V {
+		return
+	}
+	if slices.ContainsFunc(r.Machines, losesFirewall) {
+		fmt.Fprintln(cmd.ui.stderr, "gen: the first boot disables the host firewall; to change that, set system.firewall")
+	}
+	if cmd.files.readsPipe() {
+		fmt.Fprintf(cmd.ui.stderr, "gen: next, %s\n", cmd.howToBoot(r))
+		return
+	}
+	packed := ""
+	if !r.Machines[0].Config.Readable {
+		packed = "boot configs are packed (platforms such as libvirt and metal get plain text); "
+	}
+	fmt.Fprintf(cmd.ui.stderr, "gen: %sto review a boot config, run:\n  %s\n", packed, cmd.hints.command("show", r.Machines[0].Config.Name))
+	fmt.Fprintf(cmd.ui.stderr, "gen: next, %s\n", cmd.howToBoot(r))
+	if behindQEMU(r) {
+		fmt.Fprintf(cmd.ui.stderr, "gen: to boot it on this computer, run:\n  %s\n", cmd.hints.command("up"))
+		return
+	}
+	fmt.Fprintf(cmd.ui.stderr, "gen: to watch progress from a computer that can reach the control planes, run:\n  %s\n",
+		cmd.hints.command("status", "-wait"))
+	if node := r.Machines[0].Target.Node; node != nil && node.MAC.Set {
+		fmt.Fprintf(cmd.ui.stderr, "gen: or, to install blank machines over PXE, run:\n  %s\n", cmd.hints.commandAsRoot("serve"))
+	}
+}
+
+// howToBoot says how the machines get their documents.
+func (cmd *renderCommand) howToBoot(r *generate.Result) string {
+	if slices.ContainsFunc(r.Tree, func(f outdir.File) bool { return strings.HasPrefix(f.Path, layout.PXE+"/") }) {
+		return fmt.Sprintf("serve %s and boot the machines over the network, in any order: see README.txt in that directory",
+			filepath.Join(cmd.files.out, layout.PXE))
+	}
+	first := r.Machines[0]
+	document := cmd.writer.documentOf(r, first)
+	if len(r.Machines) == 1 {
+		return fmt.Sprintf("boot the machine with its boot config: %s gets %s", first.Config.Name, document)
+	}
+	return fmt.Sprintf("boot each machine with its own boot config, in any order: %s gets %s", first.Config.Name, document)
+}
+
+// losesFirewall reports whether a machine switches its firewall off although the spec does not say so.
+func losesFirewall(m plan.Machine) bool {
+	return !m.Target.System.Firewall.Set && m.Profile.Defaults.Firewall.V == "disabled" && len(m.Profile.Firewall.Services.Items) > 0
+}
+
+// behindQEMU reports whether the only machine has the address that QEMU's user network gives. Nothing reaches that from outside.
+func behindQEMU(r *generate.Result) bool {
+	node := r.Machines[0].Target.Node
+	return len(r.Machines) == 1 && node != nil && node.Address.V.String() == "10.0.2.15"
 }

@@ -25,8 +25,13 @@ type goldenFlags struct {
 	check           bool
 }
 
-func (o *options) golden() *cobra.Command {
-	var flags goldenFlags
+type goldenCommand struct {
+	*services
+	flags goldenFlags
+}
+
+func newGoldenCommand(s *services) *cobra.Command {
+	cmd := &goldenCommand{services: s}
 	c := &cobra.Command{
 		Use:   "golden -spec cluster.yaml -out golden/ [-check] [-against REF]",
 		Short: "Write or check golden files: readable output without secrets, for pull requests",
@@ -45,44 +50,46 @@ Other secrets are recognised only by their name or format, so read the files bef
 
 Exit codes: 0 success, 1 an invalid spec, 2 wrong usage, 3 any other error, 4 -check found differences.`,
 		Args: noArguments,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if c.Flags().Changed("against") && (flags.against == "" || strings.HasPrefix(flags.against, "-")) {
-				return wrongUsage("-against is empty: specify a branch or a tag, such as origin/main")
-			}
-			return o.writeGolden(c.Context(), flags)
-		},
+		RunE: cmd.run,
 	}
-	o.specFlag(c)
-	o.formatFlag(c)
-	c.Flags().StringVar(&flags.folder, "out", project.UsualGolden, "directory of the golden files")
-	c.Flags().BoolVar(&flags.check, "check", false, "compare, and write nothing")
-	c.Flags().StringVar(&flags.against, "against", "", "git commit whose golden files describe the running cluster")
-	c.Flags().BoolVar(&o.publicSpec, "public-spec", false, "show the texts of every -spec, also of a private one")
-	c.Flags().BoolVar(&o.strict, "strict", false, "treat warnings as errors")
+	cmd.files.specFlag(c)
+	cmd.ui.formatFlag(c)
+	c.Flags().StringVar(&cmd.flags.folder, "out", project.UsualGolden, "directory of the golden files")
+	c.Flags().BoolVar(&cmd.flags.check, "check", false, "compare, and write nothing")
+	c.Flags().StringVar(&cmd.flags.against, "against", "", "git commit whose golden files describe the running cluster")
+	c.Flags().BoolVar(&cmd.files.publicSpec, "public-spec", false, "show the texts of every -spec, also of a private one")
+	c.Flags().BoolVar(&cmd.files.strict, "strict", false, "treat warnings as errors")
 	return c
 }
 
-func (o *options) writeGolden(ctx context.Context, flags goldenFlags) error {
-	folder := flags.folder
+func (cmd *goldenCommand) run(c *cobra.Command, _ []string) error {
+	if c.Flags().Changed("against") && (cmd.flags.against == "" || strings.HasPrefix(cmd.flags.against, "-")) {
+		return wrongUsage("-against is empty: specify a branch or a tag, such as origin/main")
+	}
+	return cmd.writeGolden(c.Context(), cmd.flags)
+}
+
+func (cmd *goldenCommand) writeGolden(ctx context.Context, flags goldenFlags) error {
+	folder := cmd.proc.path(flags.folder)
 	if folder == "" {
 		return wrongUsage("-out is empty: specify a directory")
 	}
 	var g project.Golden
-	result, err := o.reported(func(problems *problem.List) (_ *generate.Result, err error) {
-		p := o.project()
+	result, err := cmd.files.reported(func(problems *problem.List) (_ *generate.Result, err error) {
+		p := cmd.files.project()
 		p.Against = flags.against
 		g, err = p.Golden(ctx, folder, problems)
 		return g.Result, err
 	})
-	again := o.goldenCommand(folder)
+	again := cmd.goldenCommand(folder)
 	if errors.Is(err, errProblems) && g.Dangerous {
-		fmt.Fprintf(o.stderr, "gen: -strict fails on a breaking change. If it is intended, update the golden files, and commit them "+
+		fmt.Fprintf(cmd.ui.stderr, "gen: -strict fails on a breaking change. If it is intended, update the golden files, and commit them "+
 			"with the line %q in the message:\n  %s\n", project.MeantLine, again)
 	}
 	if err != nil {
 		return err
 	}
-	o.tellExposure(g.Exposure)
+	cmd.ui.tellExposure(g.Exposure)
 	if len(g.Changes) == 0 && !flags.check {
 		if err := g.WriteRecord(folder); err != nil {
 			return err
@@ -90,12 +97,12 @@ func (o *options) writeGolden(ctx context.Context, flags goldenFlags) error {
 	}
 	switch {
 	case len(g.Changes) == 0:
-		fmt.Fprintf(o.stderr, "gen: %s is up to date: %s\n", folder, count(result))
-		return o.printGoldenResult(folder, nil, false)
-	case flags.check && o.resultAsJSON:
-		return cmp.Or(o.printGoldenResult(folder, g.Changes, false), errOutdated)
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s is up to date: %s\n", folder, count(result))
+		return cmd.printGoldenResult(folder, nil, false)
+	case flags.check && cmd.ui.resultAsJSON:
+		return cmp.Or(cmd.printGoldenResult(folder, g.Changes, false), errOutdated)
 	case flags.check:
-		return o.showGolden(g, folder, again)
+		return cmd.showGolden(g, folder, again)
 	}
 	changes, err := g.Files.Write(folder)
 	if err != nil {
@@ -105,50 +112,51 @@ func (o *options) writeGolden(ctx context.Context, flags goldenFlags) error {
 		return err
 	}
 	if len(result.FilesRead) > 0 {
-		fmt.Fprintf(o.stderr, "gen: the golden files include the contents of %s\n", terminal.Escaped(strings.Join(result.FilesRead, ", ")))
+		fmt.Fprintf(cmd.ui.stderr, "gen: the golden files include the contents of %s\n",
+			terminal.Escaped(strings.Join(result.FilesRead, ", ")))
 	}
-	fmt.Fprintf(o.stderr, "gen: wrote %s: %s; %s changed\n", folder, count(result), number(len(changes), "file"))
-	return o.printGoldenResult(folder, changes, true)
+	fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s: %s; %s changed\n", folder, count(result), number(len(changes), "file"))
+	return cmd.printGoldenResult(folder, changes, true)
 }
 
 // goldenCommand is what to type to write the golden files.
-func (o *options) goldenCommand(folder string) string {
+func (cmd *goldenCommand) goldenCommand(folder string) string {
 	words := []string{"golden"}
-	if folder != project.UsualGolden {
+	if folder != cmd.proc.path(project.UsualGolden) {
 		words = append(words, "-out", folder)
 	}
-	if o.publicSpec {
+	if cmd.files.publicSpec {
 		words = append(words, "-public-spec")
 	}
-	return o.command(words...)
+	return cmd.hints.command(words...)
 }
 
-func (o *options) printGoldenResult(folder string, changes []golden.Change, written bool) error {
-	if !o.resultAsJSON {
+func (cmd *goldenCommand) printGoldenResult(folder string, changes []golden.Change, written bool) error {
+	if !cmd.ui.resultAsJSON {
 		return nil
 	}
 	files := []object{}
 	for _, c := range changes {
 		files = append(files, object{"file": c.Name, "diff": c.Diff(folder)})
 	}
-	return o.encode(object{"out": folder, "written": written, "changes": files})
+	return cmd.ui.encode(object{"out": folder, "written": written, "changes": files})
 }
 
 // showGolden prints how the golden files differ.
-func (o *options) showGolden(g project.Golden, folder, again string) error {
+func (cmd *goldenCommand) showGolden(g project.Golden, folder, again string) error {
 	changes := g.Changes
 	if g.Files.IsFirst(changes) {
-		fmt.Fprintf(o.stderr, "gen: %s has no golden files. Create them, and then commit them:\n  %s\n", folder, again)
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s has no golden files. Create them, and then commit them:\n  %s\n", folder, again)
 		return errOutdated
 	}
 	var text strings.Builder
 	for _, c := range changes {
 		text.WriteString(c.Diff(folder))
 	}
-	if err := diff.PrintUnified(o.stdout, text.String(), terminal.Colors(o.stdout)); err != nil {
+	if err := diff.PrintUnified(cmd.ui.stdout, text.String(), terminal.Colors(cmd.ui.stdout)); err != nil {
 		return err
 	}
-	fmt.Fprintf(o.stderr, "gen: %s differs in %s. If the change is intended, update and commit the golden files:\n  %s\n",
+	fmt.Fprintf(cmd.ui.stderr, "gen: %s differs in %s. If the change is intended, update and commit the golden files:\n  %s\n",
 		folder, number(len(changes), "file"), again)
 	return errOutdated
 }

@@ -17,34 +17,35 @@ import (
 func init() { cobra.EnableCommandSorting = false } // the help lists them in the order of addCommands
 
 // addCommands adds all commands, in the order of a cluster's life.
-func (o *options) addCommands(root *cobra.Command) {
+func addCommands(s *services, root *cobra.Command) {
 	group := func(title string, commands ...*cobra.Command) {
 		root.AddGroup(&cobra.Group{ID: title, Title: title})
 		for _, c := range commands {
 			c.GroupID = title
 			c.DisableFlagsInUseLine = true
-			o.offerJSON(c)
+			s.ui.offerJSON(c)
 			root.AddCommand(c)
 		}
 	}
-	group("Write a spec", o.init(), o.profiles(), o.check(), o.pin(), o.ensureSecrets())
+	group("Write a spec", newInitCommand(s), newProfilesCommand(s), newCheckCommand(s), newPinCommand(s), newSecretsCommand(s))
 
-	group("Try it on this computer", o.up(), o.ssh(), o.console(), o.down(), o.clusters())
+	group("Try it on this computer", newUpCommand(s), newSSHCommand(s), newConsoleCommand(s), newDownCommand(s), newClustersCommand(s))
 
-	group("Provision machines", o.render(), o.show(), o.serve(), o.image(), o.list())
+	group("Provision machines", newRenderCommand(s), newShowCommand(s), newServeCommand(s), newImageCommand(s), newListCommand(s))
 
-	group("Use the cluster", o.status(), o.kubeconfig())
+	group("Use the cluster", newStatusCommand(s), newKubeconfigCommand(s))
 
-	group("Review and make changes", o.diff(), o.apply(), o.remove(), o.golden(), o.explain(), o.reopen(), o.revoke())
+	group("Review and make changes", newDiffCommand(s), newApplyCommand(s), newRemoveCommand(s), newGoldenCommand(s),
+		newExplainCommand(s), newReopenCommand(s), newRevokeCommand(s))
 
-	group("Back up and restore", o.backup(), o.restore())
+	group("Back up and restore", newBackupCommand(s), newRestoreCommand(s))
 
 	const about = "About gen"
-	group(about, o.version())
+	group(about, newVersionCommand(s))
 	root.SetHelpCommandGroupID(about)
 	root.SetCompletionCommandGroupID(about)
 
-	group(rarelyNeeded, o.schema(), o.prune(), o.rendezvous(), o.licenses())
+	group(rarelyNeeded, newSchemaCommand(s), newPruneCommand(s), newRendezvousCommand(s), newLicensesCommand(s))
 }
 
 // rarelyNeeded is the group that only gen help all lists. Its commands are not hidden, so they keep their man pages and
@@ -52,7 +53,7 @@ func (o *options) addCommands(root *cobra.Command) {
 const rarelyNeeded = "Rarely needed"
 
 // offerHelp makes cobra's command help know the fields of the spec, and refuse what it does not know.
-func (o *options) offerHelp(root, help *cobra.Command) {
+func offerHelp(s *services, help *cobra.Command) {
 	help.Use = "help [COMMAND | FIELD | all]"
 	help.Short = "Describe a command, or a field of the spec"
 	help.Long = `help describes a command, or a field of the spec with its type, default, example and keys. Name a field by its path, or by
@@ -64,23 +65,28 @@ the end of that. If a command has the same name, begin the path with spec:
 
 gen help all also lists the commands that are rarely needed.`
 	help.Run = nil
-	help.RunE = func(_ *cobra.Command, args []string) error {
-		if slices.Equal(args, []string{"all"}) {
-			return writeUsage(o.stdout, root, true)
-		}
-		if about, rest, err := root.Find(args); err == nil && len(rest) == 0 {
-			return about.Help()
-		}
-		topic := strings.Join(args, " ")
-		found, err := field.Find(topic)
-		if errors.As(err, new(*field.Unknown)) {
-			return wrongUsage("there is no help for %q: it is no command, and %v", topic, err)
-		}
-		if err != nil {
-			return err
-		}
-		return o.printFields(found)
+	help.RunE = (&helpCommand{s}).run
+}
+
+type helpCommand struct{ *services }
+
+func (cmd *helpCommand) run(c *cobra.Command, args []string) error {
+	root := c.Root()
+	if slices.Equal(args, []string{"all"}) {
+		return writeUsage(cmd.ui.stdout, root, true)
 	}
+	if about, rest, err := root.Find(args); err == nil && len(rest) == 0 {
+		return about.Help()
+	}
+	topic := strings.Join(args, " ")
+	found, err := field.Find(topic)
+	if errors.As(err, new(*field.Unknown)) {
+		return wrongUsage("there is no help for %q: it is no command, and %v", topic, err)
+	}
+	if err != nil {
+		return err
+	}
+	return cmd.ui.printFields(found)
 }
 
 // printUsage prints what follows the description in a command's help. cobra would write flags with two dashes.

@@ -12,16 +12,16 @@ import (
 )
 
 func allCommands() *cobra.Command {
-	o := &options{}
-	root := o.root()
-	o.addCobrasCommands(root)
+	s := newServices(released(""))
+	root := newRoot(s)
+	addCobrasCommands(s, root)
 	return root
 }
 
 func helpOf(t *testing.T, words ...string) string {
 	t.Helper()
 	var text strings.Builder
-	if code := run(t.Context(), append(words, "-help"), &text, &text); code != exitGood {
+	if code := printingTo(&text, &text).run(t.Context(), append(words, "-help")); code != exitGood {
 		t.Fatalf("%s: exit code %d\n%s", words, code, &text)
 	}
 	return text.String()
@@ -29,8 +29,9 @@ func helpOf(t *testing.T, words ...string) string {
 
 // TestHelp: the help lists each command, and each of its flags with one dash.
 func TestHelp(t *testing.T) {
+	t.Parallel()
 	var all strings.Builder
-	run(t.Context(), []string{"help", "all"}, &all, &all)
+	printingTo(&all, &all).run(t.Context(), []string{"help", "all"})
 	overview := all.String()
 	for _, c := range allCommands().Commands() {
 		if !c.Hidden && !strings.Contains(overview, "\n  "+c.Name()+" ") {
@@ -54,6 +55,7 @@ func TestHelp(t *testing.T) {
 
 // TestEveryResultAsJSON: only commands that print a file or open a session lack -json.
 func TestEveryResultAsJSON(t *testing.T) {
+	t.Parallel()
 	without := []string{"schema", "rendezvous", "licenses", "completion", "help", "ssh", "console"}
 	for _, c := range allCommands().Commands() {
 		if !c.Hidden && c.Flags().Lookup("json") == nil && !slices.Contains(without, c.Name()) {
@@ -75,6 +77,7 @@ func sharedRows(t *testing.T) []string {
 
 // TestCommandsPage: the page lists today's commands and shared flags. make docs rewrites it with -update.
 func TestCommandsPage(t *testing.T) {
+	t.Parallel()
 	const file = "../../docs/commands.md"
 	intro, err := os.ReadFile("commands.md")
 	if err != nil {
@@ -101,6 +104,7 @@ func TestCommandsPage(t *testing.T) {
 }
 
 func TestHelpNamesTheValueOfEachFlag(t *testing.T) {
+	t.Parallel()
 	for _, c := range allCommands().Commands() {
 		for _, f := range shownFlags(c) {
 			syntax := flagSyntax(f)

@@ -9,7 +9,14 @@ import (
 
 	"muster/internal/base/shell"
 	"muster/internal/project"
+	"muster/internal/provision/vm/local"
 )
+
+// hinter formats the commands that messages suggest.
+type hinter struct {
+	*selection
+	proc *process
+}
 
 // self is what to type to run this program again.
 func self() string {
@@ -20,51 +27,51 @@ func self() string {
 }
 
 // command is what to type for another command about the same cluster. The first word is the command's name.
-func (o *options) command(words ...string) string { return self() + o.argumentsOf(words) }
+func (h *hinter) command(words ...string) string { return self() + h.argumentsOf(words) }
 
 // commandAsRoot is command behind sudo, which knows neither the user's PATH nor their variables.
-func (o *options) commandAsRoot(words ...string) string {
-	named := *o
-	named.specNamed = o.specNamed || os.Getenv(specVariable) != ""
-	if o.secrets == "" {
-		named.secrets = os.Getenv(project.SecretsVariable)
+func (h *hinter) commandAsRoot(words ...string) string {
+	named := *h.selection
+	named.specNamed = h.specNamed || h.proc.getenv(specVariable) != ""
+	if h.secrets == "" {
+		named.secrets = h.proc.getenv(project.SecretsVariable)
 	}
 	program := self()
 	if path, err := os.Executable(); err == nil && program == "gen" && filepath.Dir(path) != "/usr/bin" {
 		program = shell.Word(path)
 	}
-	return "sudo " + program + named.argumentsOf(words)
+	return "sudo " + program + (&hinter{&named, h.proc}).argumentsOf(words)
 }
 
 // argumentsOf quotes the words of a command, and adds those flags of this run that name the cluster and that it has too.
-func (o *options) argumentsOf(words []string) string {
+func (h *hinter) argumentsOf(words []string) string {
 	var line strings.Builder
 	for _, word := range words {
 		line.WriteString(" " + shell.Word(word))
 	}
-	if flag := o.targetFlag(words); flag != "" {
+	if flag := h.targetFlag(words); flag != "" {
 		line.WriteString(" " + flag)
 	}
-	other, _, _ := (&options{}).root().Find(words[:1]) // a word that is no command gives the root
+	other, _, _ := newRoot(newServices(h.proc)).Find(words[:1]) // a word that is no command gives the root
 	add := func(flag, value string) {
 		if other.Flags().Lookup(flag) != nil && !slices.Contains(words, "-"+flag) {
 			line.WriteString(" -" + flag + " " + value)
 		}
 	}
-	if o.specNamed {
-		for _, file := range o.specFiles() {
+	if h.specNamed {
+		for _, file := range h.specFiles() {
 			add("spec", inputWord(file))
 		}
 	}
-	if o.secrets != "" && (o.target == nil || !o.target.readOnly) {
-		add("secrets", inputWord(o.secrets))
+	if h.secrets != "" && !h.target.readOnly {
+		add("secrets", inputWord(h.secrets))
 	}
-	out := other.Flags().Lookup("out")
-	if out != nil && out.DefValue == usualOut && o.out != "" && filepath.Clean(o.out) != usualOut { // golden and image have other folders
-		add("out", shell.Word(o.out))
+	out := other.Flags().Lookup("out") // golden and image have other directories
+	if out != nil && out.DefValue == usualOut && h.out != "" && filepath.Clean(h.out) != h.proc.path(usualOut) {
+		add("out", shell.Word(h.out))
 	}
-	if len(o.via) > 0 {
-		add("via", shell.Word(strings.Join(o.via, ",")))
+	if len(h.via) > 0 {
+		add("via", shell.Word(strings.Join(h.via, ",")))
 	}
 	return line.String()
 }
@@ -79,11 +86,6 @@ func inputWord(file string) string {
 
 func isPipe(file string) bool { return file == standardInput || project.IsOpenFile(file) }
 
-// readsPipe reports whether a hint would need the user's own command. Hints that nobody needs are then left out.
-func (o *options) readsPipe() bool {
-	return slices.ContainsFunc(o.specFiles(), isPipe) || isPipe(o.project().SecretsFile())
-}
-
 // advised matches a command that the rendezvous tells operators to type. The rendezvous does not know the name of
 // their spec.
 var advised = regexp.MustCompile("`gen ((?:reopen|revoke|remove|remove -off|apply -patch -reboot) [^ `]+|apply|status -check -pods)`")
@@ -93,14 +95,14 @@ var advisedLine = regexp.MustCompile(`(?m)^( +)gen (apply|apply -keep \S+|status
 
 // fitting adds this spec's file to the commands in a text of the rendezvous, because cluster.yaml may be another
 // cluster.
-func (o *options) fitting(text string) string {
+func (h *hinter) fitting(text string) string {
 	text = advisedLine.ReplaceAllStringFunc(text, func(found string) string {
 		parts := advisedLine.FindStringSubmatch(found)
-		return parts[1] + o.command(strings.Fields(parts[2])...)
+		return parts[1] + h.command(strings.Fields(parts[2])...)
 	})
 	return advised.ReplaceAllStringFunc(text, func(found string) string {
 		words := advised.FindStringSubmatch(found)
-		return "`" + o.command(strings.Fields(words[1])...) + "`"
+		return "`" + h.command(strings.Fields(words[1])...) + "`"
 	})
 }
 
@@ -108,9 +110,23 @@ func (o *options) fitting(text string) string {
 var unquoted = regexp.MustCompile(`\bgen (?:remove|revoke) (?:nodes|pools)/[\w.-]*\w|\brun gen pin\b`)
 
 // fittingAdvice is fitting for advice about a spec or a change.
-func (o *options) fittingAdvice(text string) string {
+func (h *hinter) fittingAdvice(text string) string {
 	return unquoted.ReplaceAllStringFunc(text, func(found string) string {
 		before, words, _ := strings.Cut(found, "gen ")
-		return before + o.command(strings.Fields(words)...)
+		return before + h.command(strings.Fields(words)...)
 	})
+}
+
+// targetFlag returns the flag with which another command means the same cluster as this run, or "" if it needs none.
+func (h *hinter) targetFlag(words []string) string {
+	t := h.target
+	switch {
+	case len(words) == 0 || !slices.Contains(connecting, words[0]) || slices.Contains(words, "-real") || len(h.via) > 0:
+		return ""
+	case t.chosen == local.Virtual:
+		return "-local"
+	case t.real || local.HasMachines(t.cluster):
+		return "-real"
+	}
+	return ""
 }

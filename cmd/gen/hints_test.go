@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"io"
 	"io/fs"
 	"path/filepath"
 	"regexp"
@@ -21,14 +22,14 @@ import (
 )
 
 // paste reads a line as a shell and gen do, and runs nothing.
-func paste(line string) (*options, *cobra.Command, error) {
+func paste(line string) (*workspace, *cobra.Command, error) {
 	words, err := shell.Fields(line, func(string) string { return "" })
 	if err != nil {
 		return nil, nil, err
 	}
-	o := &options{}
-	root := o.root()
-	o.addCobrasCommands(root)
+	s := newServices(released(""))
+	root := newRoot(s)
+	addCobrasCommands(s, root)
 	args, _, err := normalise(root, words[1:])
 	if err != nil {
 		return nil, nil, err
@@ -40,7 +41,7 @@ func paste(line string) (*options, *cobra.Command, error) {
 	if err := c.ParseFlags(args); err != nil {
 		return nil, nil, err
 	}
-	return o, c, c.ValidateArgs(c.Flags().Args())
+	return s.files, c, c.ValidateArgs(c.Flags().Args())
 }
 
 // inspectSources visits the syntax of all code that can print a hint.
@@ -101,8 +102,9 @@ func hintIn(n ast.Node) (words []string) {
 
 // TestHintsCanBePasted: gen accepts each hint that the code makes, and it means the cluster of the run that has printed it.
 func TestHintsCanBePasted(t *testing.T) {
-	from := &options{bases: []string{"my base.yaml"}, spec: "prod (new).yaml", specNamed: true, secrets: "$a,b", out: "out;2",
-		via: []string{"[::1]:7443", "127.0.0.1"}}
+	t.Parallel()
+	from := servicesFor(selection{bases: []string{"my base.yaml"}, spec: "prod (new).yaml", specNamed: true, secrets: "$a,b", out: "out;2",
+		via: []string{"[::1]:7443", "127.0.0.1"}}, io.Discard).hints
 	found := 0
 	inspectSources(t, func(place token.Position, n ast.Node) {
 		words := hintIn(n)
@@ -131,6 +133,7 @@ func TestHintsCanBePasted(t *testing.T) {
 
 // TestCommandsInTexts: gen accepts the examples in its help, and knows each flag that a message writes behind a command.
 func TestCommandsInTexts(t *testing.T) {
+	t.Parallel()
 	example := regexp.MustCompile(`(?m)^  (gen( [^\s|>#]+)+)`)
 	withFlag := regexp.MustCompile(`\bgen ([a-z]+) -([a-z][a-z-]+)`)
 	root := allCommands()
@@ -150,41 +153,47 @@ func TestCommandsInTexts(t *testing.T) {
 }
 
 func TestHintsForPipesAndSudo(t *testing.T) {
-	piped := &options{spec: standardInput, specNamed: true, secrets: "/dev/fd/63"}
+	t.Parallel()
+	piped := servicesFor(selection{spec: standardInput, specNamed: true, secrets: "/dev/fd/63"}, io.Discard).hints
 	if got := piped.command("status"); !strings.HasSuffix(got, " status -spec <(COMMAND) -secrets <(COMMAND)") {
 		t.Error(got)
 	}
-	t.Setenv(specVariable, "prod.yaml")
-	t.Setenv(project.SecretsVariable, "vault/prod")
-	if got := (&options{spec: "prod.yaml"}).commandAsRoot("serve"); !strings.HasSuffix(got, " serve -spec prod.yaml -secrets vault/prod") {
+	s := servicesFor(selection{spec: "prod.yaml"}, io.Discard)
+	s.proc.getenv = environment{specVariable: "prod.yaml", project.SecretsVariable: "vault/prod"}.get
+	if got := s.hints.commandAsRoot("serve"); !strings.HasSuffix(got, " serve -spec prod.yaml -secrets vault/prod") {
 		t.Error(got)
 	}
 }
 
 // TestWarningNamesTheSpec: without -spec, the pasted command would revoke a pool of the cluster in cluster.yaml.
 func TestWarningNamesTheSpec(t *testing.T) {
+	t.Parallel()
 	var said strings.Builder
 	var problems problem.List
 	problems.Warnf(problem.At{}, "", "run gen revoke pools/gpu")
-	o := &options{spec: "staging.yaml", specNamed: true, stderr: &said}
-	if err := o.print(&problems, nil); err != nil || !strings.Contains(said.String(), " revoke pools/gpu -spec staging.yaml\n") {
+	s := servicesFor(selection{spec: "staging.yaml", specNamed: true}, &said)
+	err := s.files.print(&problems, nil, false)
+	if err != nil || !strings.Contains(said.String(), " revoke pools/gpu -spec staging.yaml\n") {
 		t.Error(said.String(), err)
 	}
 }
 
 func TestRemedyNamesTheSpec(t *testing.T) {
+	t.Parallel()
 	var said strings.Builder
 	var problems problem.List
 	problems.Errorf(problem.At{}, "run gen pin, and add its line", "the digest is unknown")
-	o := &options{spec: "staging.yaml", specNamed: true, stderr: &said}
-	if err := o.print(&problems, nil); err != nil || !strings.Contains(said.String(), "run "+self()+" pin -spec staging.yaml, and") {
+	s := servicesFor(selection{spec: "staging.yaml", specNamed: true}, &said)
+	err := s.files.print(&problems, nil, false)
+	if err != nil || !strings.Contains(said.String(), "run "+self()+" pin -spec staging.yaml, and") {
 		t.Error(said.String(), err)
 	}
 }
 
 // Without -spec, a pasted hint would erase the node of that name in cluster.yaml.
 func TestReinstallHintsNameTheSpec(t *testing.T) {
-	o := &options{spec: "staging.yaml", specNamed: true}
+	t.Parallel()
+	o := servicesFor(selection{spec: "staging.yaml", specNamed: true}, io.Discard).hints
 	want := regexp.MustCompile("^erase it with `sudo \\S+ serve -reinstall n1.lan -spec staging.yaml`\\.$")
 	for _, text := range []string{"erase it with `gen serve -reinstall n1.lan`.", "erase it with gen serve -reinstall n1.lan."} {
 		if got := o.withThisSpec(text); !want.MatchString(got) {

@@ -14,8 +14,13 @@ import (
 	"muster/internal/provision/bake"
 )
 
-func (o *options) image() *cobra.Command {
-	var folder string
+type imageCommand struct {
+	*services
+	folder string
+}
+
+func newImageCommand(s *services) *cobra.Command {
+	cmd := &imageCommand{services: s}
 	c := &cobra.Command{
 		Use:   "image -spec cluster.yaml [-out image/] [NODE|POOL...]",
 		Short: "Generate scripts that bake machine images with Packer, virt-customize or a chroot",
@@ -25,28 +30,30 @@ images, and prepares the OS for cloning. Machines boot the image with their usua
 
 The scripts contain no secrets, and this command does not need the secrets file. See docs/images.md.`,
 		Args:              cobra.ArbitraryArgs,
-		ValidArgsFunction: o.completeMachines,
-		RunE: func(c *cobra.Command, args []string) error {
-			if folder == "" {
-				return wrongUsage("-out is empty: specify a directory")
-			}
-			result, err := o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
-				r, err := o.project().Check(c.Context(), problems)
-				return r.Result, err
-			})
-			if err != nil {
-				return err
-			}
-			return o.writeImageScripts(folder, result, args)
-		},
+		ValidArgsFunction: cmd.files.completeMachines,
+		RunE:              cmd.run,
 	}
-	o.specFlags(c)
-	c.Flags().StringVar(&folder, "out", "image", "output directory")
+	cmd.files.specFlags(c)
+	c.Flags().StringVar(&cmd.folder, "out", "image", "output directory")
 	return c
 }
 
-func (o *options) writeImageScripts(folder string, result *generate.Result, names []string) error {
-	say := o.hinter(result)
+func (cmd *imageCommand) run(c *cobra.Command, args []string) error {
+	if cmd.folder == "" {
+		return wrongUsage("-out is empty: specify a directory")
+	}
+	result, err := cmd.files.reported(func(problems *problem.List) (*generate.Result, error) {
+		r, err := cmd.files.project().Check(c.Context(), problems)
+		return r.Result, err
+	})
+	if err != nil {
+		return err
+	}
+	return cmd.writeImageScripts(cmd.proc.path(cmd.folder), result, args)
+}
+
+func (cmd *imageCommand) writeImageScripts(folder string, result *generate.Result, names []string) error {
+	say := cmd.files.hinter(result)
 	if ca := result.MissingCA(); ca != "" {
 		return fmt.Errorf("the scripts need the registry's CA %s, which is missing: copy it here, or commit it, because it is public", ca)
 	}
@@ -85,10 +92,10 @@ func (o *options) writeImageScripts(folder string, result *generate.Result, name
 	found := mirror.Of(machines[0].Version, machines, result.Machines)
 	for _, chart := range found.Charts {
 		say("to bake the images of the chart %s too, run the script with their names in MUSTER_PULL. When gen has written %s, this "+
-			"shows them:\n  %s", chart.Name, o.renderedOut(), o.template(chart, result.Machines))
+			"shows them:\n  %s", chart.Name, cmd.files.renderedOut(), cmd.files.template(chart, result.Machines))
 	}
 	if len(found.Manifests) > 0 {
 		say("to bake the images of manifests with a URL too, run the script with their names in MUSTER_PULL")
 	}
-	return o.printResult(written)
+	return cmd.ui.printResult(written)
 }

@@ -22,8 +22,13 @@ import (
 	"muster/profiles"
 )
 
-func (o *options) init() *cobra.Command {
-	var choices starter.Choices
+type initCommand struct {
+	*services
+	choices starter.Choices
+}
+
+func newInitCommand(s *services) *cobra.Command {
+	cmd := &initCommand{services: s}
 	c := &cobra.Command{
 		Use:   "init [-profile NAME] [-platform NAME] [-arch arm64] [-single] [FILE]",
 		Short: "Create a commented starter spec",
@@ -39,37 +44,13 @@ On a terminal, init prompts for the profile, and for an SSH key if you have none
 init does not create the secrets file. The first gen render, gen up or gen secrets creates it next to the spec, and
 fills in secretsFingerprint. init adds the secrets file and out/ to the .gitignore next to FILE.`,
 		Args: arguments(0, 1, "one file"),
-		RunE: func(_ *cobra.Command, args []string) error {
-			if err := o.complete(&choices); err != nil {
-				return err
-			}
-			text := starter.Spec(choices)
-			if len(args) == 0 || args[0] == standardInput {
-				if o.resultAsJSON {
-					return o.encode(object{"spec": text})
-				}
-				_, err := fmt.Fprint(o.stdout, text)
-				return err
-			}
-			if err := writeNew(args[0], []byte(text)); err != nil {
-				return err
-			}
-			o.ignoreCredentials(args[0])
-			o.spec, o.specNamed = args[0], args[0] != unnamedSpec()
-			if choices.Single && choices.Platform == "" {
-				fmt.Fprintf(o.stderr, "gen: wrote %s. To generate the boot config, run:\n  %s\n"+
-					"To start the cluster on this computer, run:\n  %s\n", args[0], o.command("render"), o.command("up"))
-			} else {
-				fmt.Fprintf(o.stderr, "gen: wrote %s: fill in your machines, and then run\n  %s\n", args[0], o.command("check"))
-			}
-			return o.printResult(object{"file": args[0], "spec": text})
-		},
+		RunE: cmd.run,
 	}
-	o.formatFlag(c)
-	c.Flags().BoolVar(&choices.Single, "single", false, "create a single-node cluster, for example for gen up")
-	c.Flags().StringVar(&choices.Name, "profile", "", "the built-in profile for the machines' OS (default: "+starter.Suggested()+")")
-	c.Flags().StringVar(&choices.Platform, "platform", "", "where the machines run: "+strings.Join(platforms, ", "))
-	c.Flags().StringVar(&choices.Architecture, "arch", "",
+	cmd.ui.formatFlag(c)
+	c.Flags().BoolVar(&cmd.choices.Single, "single", false, "create a single-node cluster, for example for gen up")
+	c.Flags().StringVar(&cmd.choices.Name, "profile", "", "the built-in profile for the machines' OS (default: "+starter.Suggested()+")")
+	c.Flags().StringVar(&cmd.choices.Platform, "platform", "", "where the machines run: "+strings.Join(platforms, ", "))
+	c.Flags().StringVar(&cmd.choices.Architecture, "arch", "",
 		"the CPU architecture: amd64 or arm64 (default: amd64; with -single, this computer's)")
 	for flag, words := range map[string][]string{"platform": platforms, "arch": {"amd64", "arm64"}} {
 		_ = c.RegisterFlagCompletionFunc(flag, cobra.FixedCompletions(words, cobra.ShellCompDirectiveNoFileComp)) // the flag exists
@@ -77,15 +58,43 @@ fills in secretsFingerprint. init adds the secrets file and out/ to the .gitigno
 	return c
 }
 
+func (cmd *initCommand) run(_ *cobra.Command, args []string) error {
+	if err := cmd.complete(&cmd.choices); err != nil {
+		return err
+	}
+	text := starter.Spec(cmd.choices)
+	if len(args) == 0 || args[0] == standardInput {
+		if cmd.ui.resultAsJSON {
+			return cmd.ui.encode(object{"spec": text})
+		}
+		_, err := fmt.Fprint(cmd.ui.stdout, text)
+		return err
+	}
+	file := cmd.proc.path(args[0])
+	if err := writeNew(file, []byte(text)); err != nil {
+		return err
+	}
+	cmd.ignoreCredentials(file)
+	cmd.files.spec = file
+	cmd.files.specNamed = args[0] != cmd.proc.unnamedSpec()
+	if cmd.choices.Single && cmd.choices.Platform == "" {
+		fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s. To generate the boot config, run:\n  %s\n"+
+			"To start the cluster on this computer, run:\n  %s\n", args[0], cmd.hints.command("render"), cmd.hints.command("up"))
+	} else {
+		fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s: fill in your machines, and then run\n  %s\n", args[0], cmd.hints.command("check"))
+	}
+	return cmd.ui.printResult(object{"file": args[0], "spec": text})
+}
+
 // ignoreCredentials does not fail the command, because the spec is written and works.
-func (o *options) ignoreCredentials(specFile string) {
+func (cmd *initCommand) ignoreCredentials(specFile string) {
 	file, lines, err := project.IgnoreCredentials(specFile)
 	switch {
 	case err != nil:
-		fmt.Fprintf(o.stderr, "gen: %v. To keep the cluster's credentials out of git, add these lines to %s:\n  %s\n", err, file,
+		fmt.Fprintf(cmd.ui.stderr, "gen: %v. To keep the cluster's credentials out of git, add these lines to %s:\n  %s\n", err, file,
 			strings.Join(lines, "\n  "))
 	case len(lines) > 0:
-		fmt.Fprintf(o.stderr, "gen: added %s to %s, to keep the cluster's credentials out of git\n", problem.Names(lines), file)
+		fmt.Fprintf(cmd.ui.stderr, "gen: added %s to %s, to keep the cluster's credentials out of git\n", problem.Names(lines), file)
 	}
 }
 
@@ -95,7 +104,7 @@ var platforms = slices.Sorted(maps.Keys(spec.Platforms))
 var architectures = map[string]string{"": "", "amd64": "amd64", "x86_64": "amd64", "arm64": "arm64", "aarch64": "arm64"}
 
 // complete checks the flags of gen init, and on a terminal asks for what they leave open.
-func (o *options) complete(c *starter.Choices) (err error) {
+func (cmd *initCommand) complete(c *starter.Choices) (err error) {
 	architecture, known := architectures[strings.ToLower(c.Architecture)]
 	switch platform := strings.ToLower(c.Platform); {
 	case !known:
@@ -107,57 +116,57 @@ func (o *options) complete(c *starter.Choices) (err error) {
 	default:
 		c.Platform, c.Architecture = platform, architecture
 	}
-	in, asks := bufio.NewScanner(os.Stdin), terminal.Is(os.Stdin) && terminal.Is(o.stderr)
+	in, asks := bufio.NewScanner(cmd.proc.stdin), terminal.Is(cmd.proc.stdin) && terminal.Is(cmd.ui.stderr)
 	if asks && c.Name == "" {
-		c.Name = o.askForProfile(in)
+		c.Name = cmd.askForProfile(in)
 	}
 	c.Name = cmp.Or(c.Name, starter.Suggested())
 	if c.Profile, _, err = builtinProfile(c.Name); err != nil {
 		return err
 	}
-	o.fitToHost(c)
+	cmd.fitToHost(c)
 	if !c.HasPackages() {
 		return wrongUsage("%s has no packages for %s: choose another profile", c.Name, c.Architecture)
 	}
-	o.sayHowToUpgrade(*c)
+	cmd.sayHowToUpgrade(*c)
 	var unread []error
-	c.Keys, unread = starter.OwnKeys()
+	c.Keys, unread = starter.OwnKeys(cmd.proc.home())
 	for _, err := range unread {
-		fmt.Fprintf(o.stderr, "gen: one of your SSH keys may be missing from the spec: %v\n", err)
+		fmt.Fprintf(cmd.ui.stderr, "gen: one of your SSH keys may be missing from the spec: %v\n", err)
 	}
 	if asks && len(c.Keys) == 0 {
-		c.Keys = o.askForKey(in)
+		c.Keys = cmd.askForKey(in)
 	}
 	return nil
 }
 
 // sayHowToUpgrade speaks up if the profile cannot take the next upgrade of Kubernetes.
-func (o *options) sayHowToUpgrade(c starter.Choices) {
+func (cmd *initCommand) sayHowToUpgrade(c starter.Choices) {
 	why := starter.NoUpgrade(c.Profile)
 	if why == "" {
 		return
 	}
 	if newer := c.Profile.Containerd.NewerProfile.V; newer != "" {
-		fmt.Fprintf(o.stderr, "gen: %s. Before that upgrade, gen apply -reboot can move the cluster to the profile %s\n", why, newer)
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s. Before that upgrade, gen apply -reboot can move the cluster to the profile %s\n", why, newer)
 		return
 	}
-	fmt.Fprintf(o.stderr, "gen: %s does not support the next upgrade: %s. Choose %s for a long-lived cluster\n", c.Name, why,
+	fmt.Fprintf(cmd.ui.stderr, "gen: %s does not support the next upgrade: %s. Choose %s for a long-lived cluster\n", c.Name, why,
 		starter.Suggested())
 }
 
 // askForProfile asks until it gets one built-in profile, or nothing.
-func (o *options) askForProfile(in *bufio.Scanner) string {
+func (cmd *initCommand) askForProfile(in *bufio.Scanner) string {
 	for i, name := range profiles.Names(profiles.Builtin) {
 		if p, _, err := builtinProfile(name); err == nil {
 			if starter.NoUpgrade(p) != "" {
 				name += " *"
 			}
-			fmt.Fprintf(o.stderr, "  %2d  %-24s %s\n", i+1, name, p.Description.V)
+			fmt.Fprintf(cmd.ui.stderr, "  %2d  %-24s %s\n", i+1, name, p.Description.V)
 		}
 	}
-	fmt.Fprintln(o.stderr, "   *  does not support the next Kubernetes upgrade")
+	fmt.Fprintln(cmd.ui.stderr, "   *  does not support the next Kubernetes upgrade")
 	for {
-		fmt.Fprintf(o.stderr, "Which OS do the machines run? Type its number or the start of its name, or press Enter for %s: ",
+		fmt.Fprintf(cmd.ui.stderr, "Which OS do the machines run? Type its number or the start of its name, or press Enter for %s: ",
 			starter.Suggested())
 		if !in.Scan() || strings.TrimSpace(in.Text()) == "" {
 			return ""
@@ -167,17 +176,17 @@ func (o *options) askForProfile(in *bufio.Scanner) string {
 		case 1:
 			return meant[0]
 		case 0:
-			fmt.Fprintf(o.stderr, "There is no profile %q; %s\n", answer, profiles.Instead(answer, profiles.AllNames()))
+			fmt.Fprintf(cmd.ui.stderr, "There is no profile %q; %s\n", answer, profiles.Instead(answer, profiles.AllNames()))
 		default:
-			fmt.Fprintf(o.stderr, "That can be %s\n", strings.Join(meant, " or "))
+			fmt.Fprintf(cmd.ui.stderr, "That can be %s\n", strings.Join(meant, " or "))
 		}
 	}
 }
 
 // askForKey asks until it gets a public key, or nothing.
-func (o *options) askForKey(in *bufio.Scanner) []string {
+func (cmd *initCommand) askForKey(in *bufio.Scanner) []string {
 	for {
-		fmt.Fprint(o.stderr, "There is no public SSH key in ~/.ssh. Paste one, or press Enter to add a user later: ")
+		fmt.Fprint(cmd.ui.stderr, "There is no public SSH key in ~/.ssh. Paste one, or press Enter to add a user later: ")
 		if !in.Scan() {
 			return nil
 		}
@@ -188,7 +197,7 @@ func (o *options) askForKey(in *bufio.Scanner) []string {
 		if spec.IsSSHKey(key) {
 			return []string{key}
 		}
-		fmt.Fprintln(o.stderr, "That is not a public key. To create one in ~/.ssh/id_ed25519.pub, run:\n  ssh-keygen -t ed25519")
+		fmt.Fprintln(cmd.ui.stderr, "That is not a public key. To create one in ~/.ssh/id_ed25519.pub, run:\n  ssh-keygen -t ed25519")
 	}
 }
 
@@ -209,4 +218,19 @@ func writeNew(name string, data []byte) error {
 		return errors.Join(err, os.Remove(name)) // or the next try would find it
 	}
 	return nil
+}
+
+// fitToHost gives the spec of a single machine this computer's architecture, because that spec is made for gen up.
+func (cmd *initCommand) fitToHost(c *starter.Choices) {
+	native := *c
+	native.Architecture = "arm64"
+	if cmd.proc.host.Architecture != native.Architecture || c.Architecture != "" || c.Platform != "" || !native.HasPackages() {
+		return
+	}
+	if !c.Single {
+		cmd.ui.say("the spec is for amd64; to run gen up on this computer, set architecture: arm64")
+		return
+	}
+	*c = native
+	cmd.ui.say("the spec is for arm64, as this computer is; gen init -arch amd64 writes one for other machines")
 }

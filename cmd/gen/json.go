@@ -12,46 +12,46 @@ import (
 var formatIsForProblems = []string{"gen", "render", "kubeconfig", "reopen", "revoke", "restore", "serve"}
 
 // formatFlag is for a command with a result, which it hands to printResult. The help shows only -json.
-func (o *options) formatFlag(c *cobra.Command) {
-	c.Flags().StringVar(&o.format, "format", "text", "text or json")
+func (ui *printer) formatFlag(c *cobra.Command) {
+	c.Flags().StringVar(&ui.format, "format", "text", "text or json")
 	c.Flags().Lookup("format").Hidden = true
 }
 
 // offerJSON gives -json to a command that has -format.
-func (o *options) offerJSON(c *cobra.Command) {
+func (ui *printer) offerJSON(c *cobra.Command) {
 	if c.Flags().Lookup("format") == nil {
 		return
 	}
 	asked := c.Flags().Bool("json", false, "print the result as JSON on standard output")
 	run := c.RunE
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if o.format != "text" && o.format != "json" {
-			return wrongUsage("-format is text or json, not %q", o.format)
+		if ui.format != "text" && ui.format != "json" {
+			return wrongUsage("-format is text or json, not %q", ui.format)
 		}
 		if *asked {
-			o.format = "json"
+			ui.format = "json"
 		}
-		o.resultAsJSON = *asked || (o.format == "json" && !slices.Contains(formatIsForProblems, c.Name()))
+		ui.resultAsJSON = *asked || (ui.format == "json" && !slices.Contains(formatIsForProblems, c.Name()))
 		return run(c, args)
 	}
 }
 
-func (o *options) problemsAsJSON() bool { return o.format == "json" && !o.resultAsJSON }
+func (ui *printer) problemsAsJSON() bool { return ui.format == "json" && !ui.resultAsJSON }
 
 // object is a result that needs no type of its own.
 type object map[string]any
 
 // printResult prints the result of a command if JSON is asked for. People get it from the messages.
-func (o *options) printResult(value any) error {
-	if !o.resultAsJSON {
+func (ui *printer) printResult(value any) error {
+	if !ui.resultAsJSON {
 		return nil
 	}
-	return o.encode(value)
+	return ui.encode(value)
 }
 
 // encode writes the result in a format for programs.
-func (o *options) encode(value any) error {
-	enc := json.NewEncoder(o.stdout)
+func (ui *printer) encode(value any) error {
+	enc := json.NewEncoder(ui.stdout)
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
 	return enc.Encode(value)

@@ -27,6 +27,7 @@ func (d *desk) result(args ...string) (result object) {
 }
 
 func TestJSONOfRunningCluster(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.runKubernetes()
 	for _, c := range []struct{ command, key, want string }{
@@ -41,9 +42,11 @@ func TestJSONOfRunningCluster(t *testing.T) {
 }
 
 func TestJSONOfStoppedServe(t *testing.T) {
+	t.Parallel()
 	var stdout strings.Builder
-	o := &options{stdout: &stdout, stderr: io.Discard, target: &target{}, bar: newProgress(io.Discard), resultAsJSON: true}
-	err := o.tellEndOfServe(serve.Stopped{Pending: []string{"w1"}})
+	cmd := serveCommand{services: newServices(printingTo(&stdout, io.Discard))}
+	cmd.ui.resultAsJSON = true
+	err := cmd.tellEndOfServe(serve.Stopped{Pending: []string{"w1"}})
 	if err == nil || !strings.Contains(stdout.String(), `"w1"`) || !strings.Contains(stdout.String(), `"stopped": true`) {
 		t.Error(stdout.String(), err)
 	}
@@ -51,11 +54,14 @@ func TestJSONOfStoppedServe(t *testing.T) {
 
 // TestMachinesOfMergedSpec: the machines of gen up remember all files of their spec, and belong to the last one.
 func TestMachinesOfMergedSpec(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	d.must(os.Rename("cluster.yaml", "base.yaml"))
 	d.must(os.WriteFile("cluster.yaml", []byte("metadata: {name: k8s}"), 0o600))
 	d.must(os.WriteFile("other.yaml", []byte("metadata: {name: k8s}"), 0o600))
-	t.Setenv(specVariable, "base.yaml:cluster.yaml")
+	d.env[specVariable] = "base.yaml:cluster.yaml"
 	gen(3, `started w1`, startOnly...)
 	gen(0, `created other.secrets`, "secrets", "-spec", "base.yaml", "-spec", "other.yaml")
 	gen(3, `with other secrets`, "down", "-delete", "-spec", "base.yaml", "-spec", "other.yaml")

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"os/user"
 	"path/filepath"
 	"strings"
@@ -26,8 +25,13 @@ type access struct {
 	merge                      bool
 }
 
-func (o *options) kubeconfig() *cobra.Command {
-	var a access
+type kubeconfigCommand struct {
+	*services
+	access access
+}
+
+func newKubeconfigCommand(s *services) *cobra.Command {
+	cmd := &kubeconfigCommand{services: s}
 	c := &cobra.Command{
 		Use:   "kubeconfig -spec cluster.yaml [-merge] [FILE]",
 		Short: "Write a kubeconfig with cluster-admin rights, valid for 30 days",
@@ -46,26 +50,31 @@ which takes these rights from all kubeconfigs that they have:
 For the virtual machines of gen up, the file and the context have CLUSTER.local in their names.
 
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the cluster refused or did not answer, or anything else.`,
-		Args: func(c *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return wrongUsage("kubeconfig takes one file, not %d", len(args))
-			}
-			return nil
-		},
-		RunE: func(c *cobra.Command, args []string) error {
-			a.file = strings.Join(args, "")
-			if c.Flags().Changed("revoke") {
-				return o.revokeAccess(c.Context(), a)
-			}
-			return o.giveAccess(c.Context(), a)
-		},
+		Args: cmd.checkArguments,
+		RunE: cmd.run,
 	}
-	o.clusterFlags(c)
-	c.Flags().StringVar(&a.user, "user", "", "the user name (default: your login name)")
-	c.Flags().BoolVar(&a.merge, "merge", false, "add a context to a kubeconfig with other clusters")
-	c.Flags().StringVar(&a.server, "server", "", "the address at which kubectl reaches the API (default: the endpoint, or a control plane)")
-	c.Flags().StringVar(&a.revoke, "revoke", "", "delete the ClusterRoleBinding of the user with this name")
+	cmd.cluster.clusterFlags(c)
+	c.Flags().StringVar(&cmd.access.user, "user", "", "the user name (default: your login name)")
+	c.Flags().BoolVar(&cmd.access.merge, "merge", false, "add a context to a kubeconfig with other clusters")
+	c.Flags().StringVar(&cmd.access.server, "server", "",
+		"the address at which kubectl reaches the API (default: the endpoint, or a control plane)")
+	c.Flags().StringVar(&cmd.access.revoke, "revoke", "", "delete the ClusterRoleBinding of the user with this name")
 	return c
+}
+
+func (cmd *kubeconfigCommand) checkArguments(c *cobra.Command, args []string) error {
+	if len(args) > 1 {
+		return wrongUsage("kubeconfig takes one file, not %d", len(args))
+	}
+	return nil
+}
+
+func (cmd *kubeconfigCommand) run(c *cobra.Command, args []string) error {
+	cmd.access.file = cmd.proc.path(strings.Join(args, ""))
+	if c.Flags().Changed("revoke") {
+		return cmd.revokeAccess(c.Context(), cmd.access)
+	}
+	return cmd.giveAccess(c.Context(), cmd.access)
 }
 
 func checkUser(name string) (string, error) {
@@ -77,7 +86,7 @@ func checkUser(name string) (string, error) {
 	return name, nil
 }
 
-func (o *options) revokeAccess(ctx context.Context, a access) error {
+func (cmd *kubeconfigCommand) revokeAccess(ctx context.Context, a access) error {
 	if a != (access{revoke: a.revoke}) {
 		return wrongUsage("-revoke takes only a name: remove the other arguments")
 	}
@@ -85,7 +94,7 @@ func (o *options) revokeAccess(ctx context.Context, a access) error {
 	if err != nil {
 		return err
 	}
-	r, err := o.connectToChange(local.Unnamed)
+	r, err := cmd.cluster.connectToChange(local.Unnamed)
 	if err != nil {
 		return err
 	}
@@ -93,14 +102,14 @@ func (o *options) revokeAccess(ctx context.Context, a access) error {
 	if err := r.RevokeAccess(ctx, name); err != nil {
 		return err
 	}
-	fmt.Fprintf(o.stderr, "gen: %[1]s has no rights any more through the ClusterRoleBinding muster:%[1]s.\n"+
+	fmt.Fprintf(cmd.ui.stderr, "gen: %[1]s has no rights any more through the ClusterRoleBinding muster:%[1]s.\n"+
 		"For 30 days at most their certificates still log in as the user muster:%[1]s, so bind nothing to it.\n"+
 		"This does not revoke accounts and bindings that they created, or a copy of admin.conf.\n"+
 		"If they have the secrets file, they can restore their access: see docs/security.md, \"When a colleague leaves\"\n", name)
-	return o.printChange(r, object{"revoked": name})
+	return cmd.cluster.printChange(r, object{"revoked": name})
 }
 
-func (o *options) giveAccess(ctx context.Context, a access) (err error) {
+func (cmd *kubeconfigCommand) giveAccess(ctx context.Context, a access) (err error) {
 	if a.user == "" {
 		login, err := user.Current()
 		if err != nil {
@@ -116,7 +125,7 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 			return wrongUsage("-server: %v", err)
 		}
 	}
-	r, err := o.connectToChange(local.Virtual)
+	r, err := cmd.cluster.connectToChange(local.Virtual)
 	if err != nil {
 		return err
 	}
@@ -126,7 +135,7 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 		suffix = ".local"
 	}
 	if a.file == "" {
-		a.file, err = usualKubeconfig(r.Metadata.Name.V+suffix, a.merge)
+		a.file, err = cmd.proc.usualKubeconfig(r.Metadata.Name.V+suffix, a.merge)
 		if err != nil {
 			return err
 		}
@@ -141,7 +150,7 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 		return err
 	}
 	for _, failure := range passedOver {
-		fmt.Fprintf(o.stderr, "gen: passed over %s\n", failure)
+		fmt.Fprintf(cmd.ui.stderr, "gen: passed over %s\n", failure)
 	}
 	entry.Name += suffix
 	saved, err := kubeconfig.Save(a.file, entry, a.merge)
@@ -149,21 +158,22 @@ func (o *options) giveAccess(ctx context.Context, a access) (err error) {
 		return err
 	}
 	if saved.Former != "" {
-		fmt.Fprintf(o.stderr, "gen: %s was for a cluster with another CA. The old file is now %s\n", a.file, saved.Former)
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s was for a cluster with another CA. The old file is now %s\n", a.file, saved.Former)
 	}
 	pair, err := entry.Credential.TLS()
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(o.stderr, "gen: wrote %s: %s administers %s at %s until %s. Try it:\n  %s get nodes\n", a.file, a.user, r.Metadata.Name.V,
-		entry.Server.Address, pair.Leaf.NotAfter.Local().Format(time.DateOnly), kubectlFor(a.file, saved))
-	return o.printChange(r, object{"user": a.user, "file": a.file, "context": saved.Context, "server": entry.Server.Address,
+	fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s: %s administers %s at %s until %s. Try it:\n  %s get nodes\n", a.file, a.user,
+		r.Metadata.Name.V,
+		entry.Server.Address, pair.Leaf.NotAfter.Local().Format(time.DateOnly), cmd.proc.kubectlFor(a.file, saved))
+	return cmd.cluster.printChange(r, object{"user": a.user, "file": a.file, "context": saved.Context, "server": entry.Server.Address,
 		"expires": pair.Leaf.NotAfter.UTC()})
 }
 
-func usualKubeconfig(cluster string, merge bool) (string, error) {
-	home, err := os.UserHomeDir()
-	if err != nil {
+func (p *process) usualKubeconfig(cluster string, merge bool) (string, error) {
+	home := p.home()
+	if home == "" {
 		return "", wrongUsage("you have no home directory: specify a file")
 	}
 	if merge {
@@ -173,9 +183,9 @@ func usualKubeconfig(cluster string, merge bool) (string, error) {
 }
 
 // kubectlFor returns kubectl with the flags that it needs to use the new context.
-func kubectlFor(file string, saved kubeconfig.Saved) string {
+func (p *process) kubectlFor(file string, saved kubeconfig.Saved) string {
 	command := "kubectl"
-	if usual, _ := usualKubeconfig("", true); file != usual || os.Getenv("KUBECONFIG") != "" {
+	if usual, _ := p.usualKubeconfig("", true); file != usual || p.getenv("KUBECONFIG") != "" {
 		command += " --kubeconfig " + shell.Word(file)
 	}
 	if !saved.Current {

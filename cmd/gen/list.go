@@ -2,17 +2,14 @@ package main
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/base/problem"
 	"muster/internal/base/shell"
-	"muster/internal/base/urltext"
 	"muster/internal/generate"
 	"muster/internal/kube"
-	"muster/internal/outdir/layout"
 	"muster/internal/plan"
 	"muster/internal/plan/mirror"
 )
@@ -25,8 +22,13 @@ var lists = []cobra.Completion{
 	cobra.CompletionWithDesc("charts", "charts from registries and Helm repositories"),
 }
 
-func (o *options) list() *cobra.Command {
-	var withMirror bool
+type listCommand struct {
+	*services
+	withMirror bool
+}
+
+func newListCommand(s *services) *cobra.Command {
+	cmd := &listCommand{services: s}
 	c := &cobra.Command{
 		Use:   "list images|packages|urls|charts -spec cluster.yaml [NODE|POOL...]",
 		Short: "List the images, packages, files and charts that a mirror needs",
@@ -44,68 +46,72 @@ URLs, followed by the suite and components for apt. For charts, Helm's flags fol
   gen list images -mirror | while read -r from to; do skopeo copy --all "docker://$from" "docker://$to"; done
 
 For items that gen cannot determine, such as the images in a chart, it prints a command on stderr that lists them.`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) == 0 {
-				return wrongUsage("specify what to list: images, packages, urls or charts")
-			}
-			if !slices.Contains([]string{"images", "packages", "urls", "charts"}, args[0]) {
-				return wrongUsage("%q cannot be listed: use images, packages, urls or charts", args[0])
-			}
-			return nil
-		},
+		Args: cmd.checkArguments,
 		ValidArgsFunction: func(c *cobra.Command, args []string, word string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			if len(args) == 0 {
 				return lists, cobra.ShellCompDirectiveNoFileComp
 			}
-			return o.completeMachines(c, nil, word)
+			return cmd.files.completeMachines(c, nil, word)
 		},
-		RunE: func(c *cobra.Command, args []string) error {
-			result, err := o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
-				r, err := o.project().Check(c.Context(), problems)
-				return r.Result, err
-			})
-			if err != nil {
-				return err
-			}
-			machines, err := named(result.Machines, args[1:])
-			if err != nil {
-				return err
-			}
-			version, err := kube.Parse(result.Cluster.Spec.Kubernetes.Version.V)
-			if err != nil {
-				return err
-			}
-			found := mirror.Of(version, machines, result.Machines)
-			if withMirror {
-				o.tellUnknown(args[0], found, result, version)
-				return o.printCopies(args[0], result, machines)
-			}
-			var lines []string
-			switch args[0] {
-			case "images":
-				lines = found.Images
-			case "packages":
-				lines = found.Packages
-			case "charts":
-				lines = found.NamedCharts
-			case "urls":
-				lines = slices.Sorted(slices.Values(slices.Concat(found.URLs, found.KeyCopies)))
-			}
-			o.tellUnknown(args[0], found, result, version)
-			if o.format == "json" {
-				return o.encode(append([]string{}, lines...))
-			}
-			for _, line := range lines {
-				if _, err := fmt.Fprintln(o.stdout, line); err != nil {
-					return err
-				}
-			}
-			return nil
-		},
+		RunE: cmd.run,
 	}
-	o.specFlags(c)
-	c.Flags().BoolVar(&withMirror, "mirror", false, "print where each thing comes from, and its place on the spec's mirror")
+	cmd.files.specFlags(c)
+	c.Flags().BoolVar(&cmd.withMirror, "mirror", false, "print where each thing comes from, and its place on the spec's mirror")
 	return c
+}
+
+func (cmd *listCommand) checkArguments(_ *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return wrongUsage("specify what to list: images, packages, urls or charts")
+	}
+	if !slices.Contains([]string{"images", "packages", "urls", "charts"}, args[0]) {
+		return wrongUsage("%q cannot be listed: use images, packages, urls or charts", args[0])
+	}
+	return nil
+}
+
+func (cmd *listCommand) run(c *cobra.Command, args []string) error {
+	result, err := cmd.files.reported(func(problems *problem.List) (*generate.Result, error) {
+		r, err := cmd.files.project().Check(c.Context(), problems)
+		return r.Result, err
+	})
+	if err != nil {
+		return err
+	}
+	machines, err := named(result.Machines, args[1:])
+	if err != nil {
+		return err
+	}
+	version, err := kube.Parse(result.Cluster.Spec.Kubernetes.Version.V)
+	if err != nil {
+		return err
+	}
+	found := mirror.Of(version, machines, result.Machines)
+	if cmd.withMirror {
+		cmd.tellUnknown(args[0], found, result, version)
+		return cmd.printCopies(args[0], result, machines)
+	}
+	var lines []string
+	switch args[0] {
+	case "images":
+		lines = found.Images
+	case "packages":
+		lines = found.Packages
+	case "charts":
+		lines = found.NamedCharts
+	case "urls":
+		lines = slices.Sorted(slices.Values(slices.Concat(found.URLs, found.KeyCopies)))
+	}
+	cmd.tellUnknown(args[0], found, result, version)
+	if cmd.ui.format == "json" {
+		return cmd.ui.encode(append([]string{}, lines...))
+	}
+	for _, line := range lines {
+		if _, err := fmt.Fprintln(cmd.ui.stdout, line); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // named returns the machines with some names, or all if there is no name.
@@ -133,8 +139,8 @@ func named(all []plan.Machine, names []string) ([]plan.Machine, error) {
 }
 
 // tellUnknown says what a mirror needs in addition to a list.
-func (o *options) tellUnknown(what string, found mirror.List, r *generate.Result, version kube.Version) {
-	say := o.hinter(r)
+func (cmd *listCommand) tellUnknown(what string, found mirror.List, r *generate.Result, version kube.Version) {
+	say := cmd.files.hinter(r)
 	switch what {
 	case "packages":
 		if len(found.Packages) == 0 {
@@ -160,7 +166,7 @@ func (o *options) tellUnknown(what string, found mirror.List, r *generate.Result
 		}
 		for _, chart := range found.Charts {
 			say("the images of the chart %s are not in this list. When gen has written %s, this shows them:\n  %s", chart.Name,
-				o.renderedOut(), o.template(chart, r.Machines))
+				cmd.files.renderedOut(), cmd.files.template(chart, r.Machines))
 			if chart.Name == "calico" {
 				say("Calico's operator pulls further images. Its own image, started with --print-images=list, shows them")
 			}
@@ -171,32 +177,5 @@ func (o *options) tellUnknown(what string, found mirror.List, r *generate.Result
 	}
 }
 
-// hinter returns a function that prints a hint about a spec, without private values and credentials in URLs.
-func (o *options) hinter(r *generate.Result) func(format string, args ...any) {
-	private := o.project().Layers().PrivateValues(r)
-	return func(format string, args ...any) {
-		fmt.Fprintln(o.stderr, "gen:", urltext.Hide(private.Hide(fmt.Sprintf(format, args...))))
-	}
-}
-
 // usualOut is the output folder if no flag names one.
 const usualOut = "out"
-
-// template is the command with which Helm shows the images of a chart.
-func (o *options) template(chart plan.Addon, machines []plan.Machine) string {
-	i := slices.IndexFunc(machines, func(m plan.Machine) bool { return m.Target.IsControlPlane() })
-	local := func(file string) string {
-		return shell.Word(filepath.Join(o.renderedOut(), machines[i].Folder(), layout.Embedded(file)))
-	}
-	source := shell.Word(chart.URL)
-	if chart.Chart.Known() {
-		source = chart.ForHelm()
-	} else if chart.URL == "" {
-		source = local(chart.File)
-	}
-	values := ""
-	if chart.Values != "" {
-		values = " --values " + local(chart.Values)
-	}
-	return "helm template " + chart.Name + " " + source + values + " | grep image:"
-}

@@ -12,7 +12,7 @@ import (
 )
 
 // printCopies prints a list with -mirror. Standard output has only what can be copied as it is printed.
-func (o *options) printCopies(what string, r *generate.Result, machines []plan.Machine) error {
+func (cmd *listCommand) printCopies(what string, r *generate.Result, machines []plan.Machine) error {
 	var copies []mirror.Copy
 	switch what {
 	case "images":
@@ -50,14 +50,15 @@ func (o *options) printCopies(what string, r *generate.Result, machines []plan.M
 		lines = append(lines, strings.TrimSpace(c.From+" "+to+" "+further))
 	}
 	if len(others) > 0 {
-		fmt.Fprintf(o.stderr, "gen: these are not listed, because the spec has no mirror for them, or gen does not know their upstream. "+
+		fmt.Fprintf(cmd.ui.stderr, "gen: these are not listed, because the spec has no mirror for them, or gen does not know their "+
+			"upstream. "+
 			"Machines download them from:\n  %s\n", strings.Join(others, "\n  "))
 	}
-	if o.format == "json" {
-		return o.encode(objects)
+	if cmd.ui.format == "json" {
+		return cmd.ui.encode(objects)
 	}
 	for _, line := range lines {
-		if _, err := fmt.Fprintln(o.stdout, line); err != nil {
+		if _, err := fmt.Fprintln(cmd.ui.stdout, line); err != nil {
 			return err
 		}
 	}

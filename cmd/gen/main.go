@@ -5,13 +5,9 @@ package main
 import (
 	"context"
 	"fmt"
-	"io"
 	"os"
-	"time"
 
 	"muster/internal/base/fault"
-	"muster/internal/base/version"
-	"muster/internal/project"
 	"muster/internal/provision/vm"
 )
 
@@ -19,21 +15,17 @@ func main() {
 	vm.ServeIfAsked()
 	askForLargePages()
 	collectEarly()
-	newOptions(os.Stdout, os.Stderr).main()
+	runAndExit(newServices(thisProcess()))
 }
 
-func newOptions(stdout, stderr io.Writer) *options {
-	return &options{stdout: stdout, stderr: stderr, program: project.BuiltinProgram, release: version.Current(), now: time.Now}
-}
-
-// main runs gen as the process, and ends it.
-func (o *options) main() {
+// runAndExit runs the command of this process, and exits with its code.
+func runAndExit(s *services) {
 	fault.Handle(func(what string) {
-		o.bar.clear()
-		fmt.Fprintf(o.stderr, "gen: internal error: this is a bug in gen. Please report it with your command and the next line:\ngen: "+
-			"%s, in gen %s\n", what, o.release)
+		s.ui.bar.clear()
+		fmt.Fprintf(s.ui.stderr, "gen: internal error: this is a bug in gen. Please report it with your command and the next line:\ngen: "+
+			"%s, in gen %s\n", what, s.proc.release)
 		os.Exit(exitOther)
 	})
 	defer fault.Catch()
-	os.Exit(o.run(context.Background(), os.Args[1:]))
+	os.Exit(run(context.Background(), s, os.Args[1:]))
 }

@@ -3,20 +3,17 @@ package main
 import (
 	"bytes"
 	"compress/gzip"
-	"context"
 	"debug/elf"
 	"encoding/binary"
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"testing"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"muster/internal/base/version"
 	"muster/internal/project"
 	"muster/internal/provision/vm"
 	"muster/internal/rendezvous/binaries"
@@ -28,36 +25,31 @@ var update = flag.Bool("update", false, "rewrite what the scripts expect")
 func TestMain(m *testing.M) {
 	qemutest.RunIfAsked()
 	vm.ServeIfAsked()
-	testscript.Main(m, map[string]func(){
-		"gen":        func() { released("").main() },
-		"gen-v1.2.0": func() { released("v1.2.0").main() },
-		"gen-v1.3.0": func() { released("v1.3.0").main() },
+	testscript.Main(isolatedTests{m}, map[string]func(){
+		"gen":        func() { runAndExit(newServices(released(""))) },
+		"gen-v1.2.0": func() { runAndExit(newServices(released("v1.2.0"))) },
+		"gen-v1.3.0": func() { runAndExit(newServices(released("v1.3.0"))) },
 		"gen-with-panic": func() {
-			o := released("")
-			o.now = func() time.Time { panic("hunter2") }
-			o.main()
+			p := released("")
+			p.now = func() time.Time { panic("hunter2") }
+			runAndExit(newServices(p))
 		},
 		// Only goroutines that make boot configs report to the progress bar.
 		"gen-with-panic-in-goroutine": func() {
-			o := released("")
-			o.opened = &project.Project{Spec: "cluster.yaml", Out: "out", Now: o.now, Program: o.program,
+			s := newServices(released(""))
+			s.files.opened = &project.Project{Spec: "cluster.yaml", Out: "out", Now: s.proc.now, Program: s.proc.program,
 				Progress: func(_ string, done, _ int) { _ = []int{}[done] }}
-			o.main()
+			runAndExit(s)
 		},
 		// gen as go build makes it in a clone in which make has not run.
 		"incomplete-gen": func() {
-			o := released("")
-			o.program = func(architecture string) ([]byte, error) {
+			p := released("")
+			p.program = func(architecture string) ([]byte, error) {
 				return nil, fmt.Errorf("%w (%s)", binaries.ErrNotBuilt, architecture)
 			}
-			o.main()
+			runAndExit(newServices(p))
 		},
 	})
-}
-
-// run is gen without the process around it.
-func run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
-	return newOptions(stdout, stderr).run(ctx, args)
 }
 
 // program returns the header of an ELF file in place of the control planes' program. The real one has megabytes, and
@@ -77,19 +69,9 @@ func program(architecture string) ([]byte, error) {
 	return packed.Bytes(), err
 }
 
-// released returns gen as a release, or as it was built for the tests. Its clock does not move, because versions of
-// Kubernetes get old.
-func released(name string) *options {
-	o := &options{stdout: os.Stdout, stderr: os.Stderr, program: program, release: version.Current(),
-		now: func() time.Time { return time.Date(2026, 12, 1, 0, 0, 0, 0, time.UTC) }}
-	if name != "" {
-		o.release = version.Release{Version: name}
-	}
-	return o
-}
-
 // TestScripts runs the command line as a user does. Each file is one behaviour.
 func TestScripts(t *testing.T) {
+	t.Parallel()
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata", RequireExplicitExec: true, RequireUniqueNames: true, UpdateScripts: *update,
 		Setup: func(env *testscript.Env) error {

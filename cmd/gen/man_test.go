@@ -16,6 +16,7 @@ var manFolder = flag.String("man", "", "write the man pages to this folder")
 // TestManPages: every command has a man page. make package writes them with -man, and SOURCE_DATE_EPOCH for their
 // date.
 func TestManPages(t *testing.T) {
+	t.Parallel()
 	folder := *manFolder
 	if folder == "" {
 		folder = t.TempDir()

@@ -4,7 +4,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"net"
 	"os"
 	"strings"
@@ -14,29 +13,20 @@ import (
 	"muster/test/support/publishertest"
 )
 
-// No test of this package reaches a publisher, also not through a proxy of the environment.
-func init() {
-	dialPublisher = func(context.Context, string, string) (net.Conn, error) {
-		return nil, errors.New("tests have no network")
-	}
-}
-
 // withMirror gives the spec a registry without TLS that lacks flannel, and returns the number of connections
 // so far. No other server answers.
 func withMirror(t *testing.T, d *desk) *atomic.Int32 {
 	internet := publishertest.New(t)
 	internet.Registry("mirror.example.com", publishertest.Registry{Architectures: func(string) []string { return nil }})
 	var dials atomic.Int32
-	without := dialPublisher
-	t.Cleanup(func() { dialPublisher = without })
-	dialPublisher = func(ctx context.Context, network, address string) (net.Conn, error) {
+	d.process.dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		dials.Add(1)
 		return internet.Dial(ctx, network, address)
 	}
 	for _, name := range []string{"HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"} {
 		t.Setenv(name, "")
 	}
-	d.must(os.WriteFile("cluster.yaml", []byte(strings.Replace(d.read("cluster.yaml"), "\nspec:\n", `
+	d.must(os.WriteFile(d.path("cluster.yaml"), []byte(strings.Replace(d.read("cluster.yaml"), "\nspec:\n", `
 spec:
   cni: {flannel: {image: "mirror.example.com:8080/flannel"}}
   registries: {"mirror.example.com:8080": {insecure: true}}
@@ -45,6 +35,9 @@ spec:
 }
 
 func TestCheckOnline(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	if said := gen(0, `warning: .*no answer from \S+ \(tests have no network\)`, "check", "-online"); strings.Contains(said, "is good") {
 		t.Errorf("no answer is a pass:\n%s", said)
@@ -63,6 +56,9 @@ func TestCheckOnline(t *testing.T) {
 }
 
 func TestUpAsksFirst(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	dials := withMirror(t, d)
 	// Should the check let it pass, the wrong name stops gen up before it fetches the cloud image.

@@ -11,8 +11,13 @@ import (
 	"muster/internal/provision/vm/local"
 )
 
-func (o *options) reopen() *cobra.Command {
-	force := false
+type reopenCommand struct {
+	*services
+	force bool
+}
+
+func newReopenCommand(s *services) *cobra.Command {
+	cmd := &reopenCommand{services: s}
 	c := &cobra.Command{
 		Use:   "reopen -spec cluster.yaml NODE|POOL",
 		Short: "Allow a reinstalled machine to join again",
@@ -25,38 +30,43 @@ NODE is a node in the spec, or the Node name of a pool machine. POOL is a revoke
 again. In a restored cluster, reopen also admits a control plane that you add later.
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the rendezvous refused or was unreachable, or the name is unknown.`,
-		ValidArgsFunction: o.completeMachines,
-		RunE: func(c *cobra.Command, args []string) error {
-			return o.about(args, local.Virtual, func(r *operate.Cluster) error {
-				meant, err := o.reopenNode(c.Context(), r, args[0], force)
-				if err != nil {
-					return err
-				}
-				fmt.Fprintf(o.stderr, "gen: %s is reopened\n", meant)
-				if !r.IsLocal() {
-					o.say("boot it with a new boot config from " + o.command("render") +
-						": an old one restores settings that the spec no longer has")
-				}
-				o.listRevoked(r, nil, []string{meant.Folder()})
-				return o.printChange(r, object{"reopened": meant.Name})
-			})
-		},
+		ValidArgsFunction: cmd.files.completeMachines,
+		RunE:              cmd.run,
 	}
-	o.clusterFlags(c)
-	c.Flags().BoolVar(&force, "force", false, "remove a node from the cluster even if its kubelet reports")
+	cmd.cluster.clusterFlags(c)
+	c.Flags().BoolVar(&cmd.force, "force", false, "remove a node from the cluster even if its kubelet reports")
 	return c
 }
 
-func (o *options) reopenNode(ctx context.Context, r *operate.Cluster, name string, force bool) (operate.Subject, error) {
+func (cmd *reopenCommand) run(c *cobra.Command, args []string) error {
+	return cmd.cluster.about(args, local.Virtual, func(r *operate.Cluster) error {
+		meant, err := cmd.reopenNode(c.Context(), r, args[0], cmd.force)
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s is reopened\n", meant)
+		if !r.IsLocal() {
+			cmd.ui.say("boot it with a new boot config from " + cmd.hints.command("render") +
+				": an old one restores settings that the spec no longer has")
+		}
+		cmd.cluster.listRevoked(r, nil, []string{meant.Folder()})
+		return cmd.cluster.printChange(r, object{"reopened": meant.Name})
+	})
+}
+
+func (cmd *reopenCommand) reopenNode(ctx context.Context, r *operate.Cluster, name string, force bool) (operate.Subject, error) {
 	if force {
 		return r.Reopen(ctx, name, true)
 	}
 	return r.ReopenWhenSilent(ctx, name, func(limit time.Duration) {
-		o.say(fmt.Sprintf("waiting up to %s for the kubelet of %s to stop reporting; its machine has to be off", limit, name))
+		cmd.ui.say(fmt.Sprintf("waiting up to %s for the kubelet of %s to stop reporting; its machine has to be off", limit, name))
 	})
 }
 
-func (o *options) revoke() *cobra.Command {
+type revokeCommand struct{ *services }
+
+func newRevokeCommand(s *services) *cobra.Command {
+	cmd := &revokeCommand{services: s}
 	c := &cobra.Command{
 		Use:   "revoke -spec cluster.yaml NODE|POOL",
 		Short: "Revoke the credential of a node or pool whose boot config has leaked",
@@ -71,49 +81,51 @@ You can revoke a node or pool that is no longer in the spec. If no machine has u
 output directory: nodes/NODE or pools/POOL.
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the rendezvous refused or was unreachable, or the name is unknown.`,
-		ValidArgsFunction: o.completeMachines,
-		RunE: func(c *cobra.Command, args []string) error {
-			return o.about(args, local.Unnamed, func(r *operate.Cluster) error {
-				meant, all, err := r.Revoke(c.Context(), args[0])
-				if err != nil {
-					return err
-				}
-				fmt.Fprintf(o.stderr, "gen: %s is revoked\n", meant)
-				o.listRevoked(r, all, nil)
-				if meant.IsControlPlane(r.Cluster) {
-					fmt.Fprintf(o.stderr, "gen: remove %s from the spec and run %s before more machines boot: anyone with its key can "+
-						"still impersonate it at its IP address\n", meant.Name, o.command("render"))
-				}
-				return o.printChange(r, object{"revoked": meant.Name})
-			})
-		},
+		ValidArgsFunction: cmd.files.completeMachines,
+		RunE:              cmd.run,
 	}
-	o.clusterFlags(c)
+	cmd.cluster.clusterFlags(c)
 	return c
 }
 
+func (cmd *revokeCommand) run(c *cobra.Command, args []string) error {
+	return cmd.cluster.about(args, local.Unnamed, func(r *operate.Cluster) error {
+		meant, all, err := r.Revoke(c.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s is revoked\n", meant)
+		cmd.cluster.listRevoked(r, all, nil)
+		if meant.IsControlPlane(r.Cluster) {
+			fmt.Fprintf(cmd.ui.stderr, "gen: remove %s from the spec and run %s before more machines boot: anyone with its key can "+
+				"still impersonate it at its IP address\n", meant.Name, cmd.hints.command("render"))
+		}
+		return cmd.cluster.printChange(r, object{"revoked": meant.Name})
+	})
+}
+
 // listRevoked keeps the spec's list in step with the real cluster. The cluster is changed already, so a failure is a warning.
-func (o *options) listRevoked(r *operate.Cluster, add, remove []string) {
+func (cn *connector) listRevoked(r *operate.Cluster, add, remove []string) {
 	if r.IsLocal() {
 		return
 	}
-	file, err := o.project().ListRevoked(r.Cluster, add, remove)
+	file, err := cn.files.project().ListRevoked(r.Cluster, add, remove)
 	if err != nil {
-		fmt.Fprintf(o.stderr, "gen: warning: %v, because a restore uses that list\n", err)
+		fmt.Fprintf(cn.ui.stderr, "gen: warning: %v, because a restore uses that list\n", err)
 	} else if file != "" {
-		fmt.Fprintf(o.stderr, "gen: %s has a new list under revoked: commit it, because a restore uses that list\n", file)
+		fmt.Fprintf(cn.ui.stderr, "gen: %s has a new list under revoked: commit it, because a restore uses that list\n", file)
 	}
 }
 
 // about connects for a command about one node or one pool.
-func (o *options) about(args []string, usual local.Target, do func(*operate.Cluster) error) error {
+func (cn *connector) about(args []string, usual local.Target, do func(*operate.Cluster) error) error {
 	if len(args) == 0 {
 		return wrongUsage("name a node or pool")
 	}
 	if len(args) > 1 {
 		return wrongUsage("name one node or pool, not %d", len(args))
 	}
-	r, err := o.connectToChange(usual)
+	r, err := cn.connectToChange(usual)
 	if err != nil {
 		return err
 	}
@@ -122,8 +134,8 @@ func (o *options) about(args []string, usual local.Target, do func(*operate.Clus
 }
 
 // printChange prints the result of a command that has changed a cluster, and says in it which cluster that is.
-func (o *options) printChange(r *operate.Cluster, result object) error {
+func (cn *connector) printChange(r *operate.Cluster, result object) error {
 	result["cluster"] = r.Metadata.Name.V
 	result["local"] = r.IsLocal()
-	return o.printResult(result)
+	return cn.ui.printResult(result)
 }

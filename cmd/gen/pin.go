@@ -30,8 +30,13 @@ type pinned struct {
 	Written bool `json:"written,omitempty"`
 }
 
-func (o *options) pin() *cobra.Command {
-	var write bool
+type pinCommand struct {
+	*services
+	write bool
+}
+
+func newPinCommand(s *services) *cobra.Command {
+	cmd := &pinCommand{services: s}
 	c := &cobra.Command{
 		Use:   "pin -spec cluster.yaml",
 		Short: "Look up the missing SHA-256 digests of the spec's URLs and charts",
@@ -47,19 +52,21 @@ pin follows no redirect from https to http.
 With -write it adds each checksum to the file that has the URL or version, and keeps your comments and layout.
 In the last file of the spec, a new version's entry in kubernetes.digests replaces that of the old version.`,
 		Args: noArguments,
-		RunE: func(c *cobra.Command, _ []string) error {
-			ctx, stop := untilSignal(c.Context())
-			defer stop()
-			return o.printPins(ctx, write)
-		},
+		RunE: cmd.run,
 	}
-	o.specFlags(c)
-	c.Flags().BoolVar(&write, "write", false, "write the checksums into the spec")
+	cmd.files.specFlags(c)
+	c.Flags().BoolVar(&cmd.write, "write", false, "write the checksums into the spec")
 	return c
 }
 
+func (cmd *pinCommand) run(c *cobra.Command, _ []string) error {
+	ctx, stop := untilSignal(c.Context())
+	defer stop()
+	return cmd.printPins(ctx, cmd.write)
+}
+
 // findDigests returns the answers by the URLs of missing.
-func (o *options) findDigests(ctx context.Context, read *generate.Result, missing []pin.Missing) map[string]pin.Found {
+func (cmd *pinCommand) findDigests(ctx context.Context, read *generate.Result, missing []pin.Missing) map[string]pin.Found {
 	var urls []string
 	var charts []pin.Missing
 	for _, m := range missing {
@@ -69,38 +76,38 @@ func (o *options) findDigests(ctx context.Context, read *generate.Result, missin
 			urls = append(urls, m.URL)
 		}
 	}
-	bar := newProgress(o.stderr)
+	bar := newProgress(cmd.ui.stderr)
 	fetcher := pin.Usual
 	fetcher.Progress = bar.of("files")
 	found := fetcher.Digests(ctx, urls)
 	bar.clear()
-	checker := online.Checker{Limits: online.Thorough, Network: online.Network{Dial: dialPublisher, Proxy: http.ProxyFromEnvironment}}
+	checker := online.Checker{Limits: online.Thorough, Network: online.Network{Dial: cmd.proc.dial, Proxy: http.ProxyFromEnvironment}}
 	for i, m := range charts {
 		bar.of("charts")(i, len(charts))
 		digest, mirror, err := checker.ChartDigest(ctx, read, m.Chart)
 		bar.clear()
 		found[m.URL] = pin.Found{Digest: digest, Err: err}
 		if mirror != "" {
-			fmt.Fprintf(o.stderr, "gen: the digest of %s is from %s, because upstream publishes none\n",
+			fmt.Fprintf(cmd.ui.stderr, "gen: the digest of %s is from %s, because upstream publishes none\n",
 				urltext.Hide(m.URL), urltext.Hide(mirror))
 		}
 	}
 	return found
 }
 
-func (o *options) printPins(ctx context.Context, write bool) error {
-	read, missing, err := o.missingDigests()
+func (cmd *pinCommand) printPins(ctx context.Context, write bool) error {
+	read, missing, err := cmd.missingDigests()
 	if err != nil {
 		return err
 	}
-	found := o.findDigests(ctx, read, missing)
+	found := cmd.findDigests(ctx, read, missing)
 	if ctx.Err() != nil {
 		return fmt.Errorf("interrupted: %w", ctx.Err())
 	}
 	all, failed := []pinned{}, 0
 	var unwritten error
 	for _, m := range missing {
-		in := o.project().Layers().OriginNextTo(m.At)
+		in := cmd.files.project().Layers().OriginNextTo(m.At)
 		p := pinned{File: in.File, Line: in.At.Line, Column: in.At.Column, Path: in.At.Path, URL: urltext.HideLogins(m.URL)}
 		if answer := found[m.URL]; answer.Err != nil {
 			p.Error = answer.Err.Error()
@@ -109,13 +116,13 @@ func (o *options) printPins(ctx context.Context, write bool) error {
 			p.SHA256, p.Write = answer.Digest, m.Line(answer.Digest)
 		}
 		if write && p.Error == "" {
-			err := o.project().Pin(m, p.SHA256)
+			err := cmd.files.project().Pin(m, p.SHA256)
 			p.Written = err == nil
 			unwritten = cmp.Or(unwritten, err)
 		}
 		all = append(all, p)
 	}
-	if err := o.printDigests(all); err != nil {
+	if err := cmd.printDigests(all); err != nil {
 		return err
 	}
 	switch {
@@ -123,27 +130,27 @@ func (o *options) printPins(ctx context.Context, write bool) error {
 		return fmt.Errorf("a digest is not written (%w): add the lines that say \"write\" yourself", unwritten)
 	case failed > 0:
 		return fmt.Errorf("%d of %s could not be fetched", failed, number(len(all), "digest"))
-	case len(all) == 0 && o.format == "text":
-		fmt.Fprintf(o.stderr, "gen: everything that %s names by URL has its digest\n", o.spec)
+	case len(all) == 0 && cmd.ui.format == "text":
+		fmt.Fprintf(cmd.ui.stderr, "gen: everything that %s names by URL has its digest\n", cmd.files.spec)
 	}
 	return nil
 }
 
-func (o *options) printDigests(all []pinned) error {
-	if o.format == "json" {
-		return o.encode(all)
+func (cmd *pinCommand) printDigests(all []pinned) error {
+	if cmd.ui.format == "json" {
+		return cmd.ui.encode(all)
 	}
 	for _, p := range all {
 		place := fmt.Sprintf("%s:%d:%d: %s", p.File, p.Line, p.Column, p.Path)
 		if p.Error != "" {
-			fmt.Fprintf(o.stderr, "gen: %s: %s: %s\n", place, p.URL, p.Error)
+			fmt.Fprintf(cmd.ui.stderr, "gen: %s: %s: %s\n", place, p.URL, p.Error)
 			continue
 		}
 		verb := "write"
 		if p.Written {
 			verb = "wrote"
 		}
-		if _, err := fmt.Fprintf(o.stdout, "%s: %s %s\n", place, verb, p.Write); err != nil {
+		if _, err := fmt.Fprintf(cmd.ui.stdout, "%s: %s %s\n", place, verb, p.Write); err != nil {
 			return err
 		}
 	}
@@ -152,10 +159,10 @@ func (o *options) printDigests(all []pinned) error {
 
 // missingDigests reads the spec, and passes over its errors, because a missing digest is one. If none is missing, the errors may be the
 // reason, and are printed.
-func (o *options) missingDigests() (read *generate.Result, missing []pin.Missing, err error) {
+func (cmd *pinCommand) missingDigests() (read *generate.Result, missing []pin.Missing, err error) {
 	var passed problem.List
-	read, err = o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
-		read, err := o.project().Layers().Read(&passed)
+	read, err = cmd.files.reported(func(problems *problem.List) (*generate.Result, error) {
+		read, err := cmd.files.project().Layers().Read(&passed)
 		if err != nil {
 			return nil, err
 		}

@@ -14,6 +14,7 @@ import (
 
 // TestPin: what gen pin prints makes a spec complete, and the exit code says whether it found everything.
 func TestPin(t *testing.T) {
+	t.Parallel()
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/tool" {
 			http.NotFound(w, r)
@@ -32,9 +33,7 @@ func TestPin(t *testing.T) {
 	}
 	call := func(args ...string) (int, string, string) {
 		var out, errs bytes.Buffer
-		o := newOptions(&out, &errs)
-		o.now = released("").now // notices about old versions depend on the date
-		code := o.run(context.Background(), append(args, "-spec", file))
+		code := printingTo(&out, &errs).run(context.Background(), append(args, "-spec", file))
 		return code, out.String(), errs.String()
 	}
 	tool := "    - path: /opt/tool\n      source: " + server.URL + "/tool\n"

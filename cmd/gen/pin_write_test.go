@@ -15,6 +15,7 @@ import (
 
 // Each digest goes into the file that has its URL or version, and replaces only that of a version that is out of use.
 func TestPinWrite(t *testing.T) {
+	t.Parallel()
 	const packed = "\x1f\x8b and so on"
 	digest := fmt.Sprintf("%x", sha256.Sum256([]byte(packed)))
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -28,9 +29,6 @@ func TestPinWrite(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	dial := dialPublisher
-	defer func() { dialPublisher = dial }()
-	dialPublisher = new(net.Dialer).DialContext
 
 	// Lines with - are there before, and those with + afterwards.
 	files := []string{`
@@ -81,7 +79,9 @@ func TestPinWrite(t *testing.T) {
 	}
 	for _, command := range []string{"pin -write", "pin -write", "check"} {
 		var out bytes.Buffer
-		if newOptions(&out, &out).run(t.Context(), append(strings.Fields(command), "-spec", paths[0], "-spec", paths[1])) != exitGood {
+		p := printingTo(&out, &out)
+		p.dial = new(net.Dialer).DialContext
+		if p.run(t.Context(), append(strings.Fields(command), "-spec", paths[0], "-spec", paths[1])) != exitGood {
 			t.Errorf("gen %s fails: %s", command, &out)
 		}
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"io"
 	"maps"
 	"os"
 	"os/exec"
@@ -134,6 +135,9 @@ func (r privateRepository) diffHides(wanted ...string) {
 }
 
 func TestPrivateInputsAreNotPrinted(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	r := newPrivateRepository(t)
 	r.hides(4, "golden -check -json", "welcome 5", "defaults for firewall ports")
 	for _, command := range []string{
@@ -164,6 +168,9 @@ func TestPrivateInputsAreNotPrinted(t *testing.T) {
 }
 
 func TestPrivateInputsAreNotInDiffs(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	r := newPrivateRepository(t)
 	r.diffHides()
 	r.gen(0, "render")
@@ -189,6 +196,9 @@ func TestPrivateInputsAreNotInDiffs(t *testing.T) {
 }
 
 func TestPrivateInputsAreNotInErrors(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	r := newPrivateRepository(t)
 	for _, c := range []struct{ file, text string }{
 		{"private.yaml", "spec: {registries: {a.example.com: {username: a, password: first,madeup}}}"},
@@ -218,10 +228,11 @@ func TestPrivateInputsAreNotInErrors(t *testing.T) {
 }
 
 func TestPrivateInputsAreNotQuotedOrPlanned(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	newPrivateRepository(t).gen(0, "secrets")
-	o := released("")
-	o.setSpec([]string{"private.yaml", "cluster.yaml"})
-	p := o.project()
+	p := servicesFor(selection{bases: []string{"private.yaml"}, spec: "cluster.yaml"}, io.Discard).files.project()
 	p.Progress = nil
 	result, err := p.RenderRunning(t.Context(), &problem.List{})
 	if err != nil {

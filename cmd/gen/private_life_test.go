@@ -17,6 +17,9 @@ var lives = flag.Int("lives", 3, "number of seeds for TestRepositoryLife")
 // TestRepositoryLife moves a private spec file and a private source through random events, in real git repositories. After each
 // event, no command may print or commit a secret, and a committed change must be visible.
 func TestRepositoryLife(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	seeds := *lives
 	if testing.Short() {
 		seeds = 1
@@ -121,7 +124,6 @@ func newLife(t *testing.T, seed int) *life {
 			"  system: {kernelArguments: [key=@argument], mounts: [{path: /srv/@mount, device: 'nfs:/@export', fsType: nfs}]}\n"},
 		{text: "licence @source\n"},
 	}
-	t.Setenv("GIT_CONFIG_GLOBAL", os.DevNull)
 	l.must(os.Mkdir(filepath.Join(l.top, l.checkout), 0o700))
 	l.enter()
 	l.git(".", "init", "-q")

@@ -15,104 +15,110 @@ import (
 )
 
 // reported calls read, which reads the spec, and prints its problems.
-func (o *options) reported(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
-	if o.spec == "" && o.profile == "" {
+func (ws *workspace) reported(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
+	if ws.spec == "" {
 		return nil, wrongUsage("no spec is named")
 	}
+	return ws.report(read, ws.ui.problemsAsJSON())
+}
+
+// report calls read, which reads a spec or a profile, and prints its problems.
+func (ws *workspace) report(read func(*problem.List) (*generate.Result, error), asJSON bool) (*generate.Result, error) {
 	var problems problem.List
 	result, err := read(&problems)
-	o.bar.clear()
+	ws.ui.bar.clear()
 	if errors.As(err, new(project.UsageError)) {
 		return nil, err
 	}
 	if errors.Is(err, errProblems) {
 		err = nil // they are printed below
 	}
-	if other := otherEnding(o.spec); other != "" && errors.Is(err, fs.ErrNotExist) && result == nil {
+	if other := otherEnding(ws.spec); other != "" && errors.Is(err, fs.ErrNotExist) && result == nil {
 		err = fmt.Errorf("%w; there is %s", err, other)
 	}
-	if err != nil && o.problemsAsJSON() { // a program that reads JSON does not look at stderr
+	if err != nil && asJSON { // a program that reads JSON does not look at stderr
 		problems.Errorf(problem.At{}, "", "%v", err)
 	}
 	if result != nil { // the spec was read
-		o.noteCluster(result)
+		ws.noteCluster(result)
 	}
-	if err := errors.Join(err, o.print(&problems, result)); err != nil {
+	if err := errors.Join(err, ws.print(&problems, result, asJSON)); err != nil {
 		return nil, err
 	}
-	if o.stopsAt(&problems) {
+	if ws.stopsAt(&problems) {
 		return nil, errProblems
 	}
 	return result, nil
 }
 
 // stopsAt reports whether the problems end the command.
-func (o *options) stopsAt(problems *problem.List) bool {
-	return problems.Failed() || (o.strict && problems.Count(problem.Warning) > 0)
+func (ws *workspace) stopsAt(problems *problem.List) bool {
+	return problems.Failed() || (ws.strict && problems.Count(problem.Warning) > 0)
 }
 
 // print writes the problems: as text for people on stderr, as JSON for editors on stdout.
-func (o *options) print(problems *problem.List, result *generate.Result) error {
-	found, hidden := o.project().Printable(problems, result)
-	if o.reportedOnce && !o.stopsAt(problems) {
+func (ws *workspace) print(problems *problem.List, result *generate.Result, asJSON bool) error {
+	found, hidden := ws.project().Printable(problems, result)
+	if ws.reportedOnce && !ws.stopsAt(problems) {
 		important := slices.DeleteFunc(found, func(p problem.Problem) bool { return !p.Important })
-		return problem.Print(o.stderr, important, o.style(nil))
+		return problem.Print(ws.ui.stderr, important, ws.ui.style(nil))
 	}
-	if o.problemsAsJSON() {
-		return problem.JSON(o.stdout, found)
+	if asJSON {
+		return problem.JSON(ws.ui.stdout, found)
 	}
 	if len(found) == 0 {
 		return nil
 	}
 	for i, p := range found {
-		found[i].Message = o.fittingAdvice(p.Message)
-		found[i].Instead = o.fittingAdvice(p.Instead)
+		found[i].Message = ws.hints.fittingAdvice(p.Message)
+		found[i].Instead = ws.hints.fittingAdvice(p.Instead)
 	}
-	if err := problem.Print(o.stderr, found, o.style(o.project().Quotable(result))); err != nil {
+	if err := problem.Print(ws.ui.stderr, found, ws.ui.style(ws.project().Quotable(result))); err != nil {
 		return err
 	}
 	if hidden {
-		o.tellWhyPrivate(result)
-		fmt.Fprintf(o.stderr, "gen: these messages hide text from private files. To see it, run:\n  %s\n", o.command("check", "-reveal"))
+		ws.tellWhyPrivate(result)
+		fmt.Fprintf(ws.ui.stderr, "gen: these messages hide text from private files. To see it, run:\n  %s\n",
+			ws.hints.command("check", "-reveal"))
 	}
 	if errs, warnings := problems.Count(problem.Error), problems.Count(problem.Warning); errs+warnings > 0 {
-		fmt.Fprintf(o.stderr, "gen: %s, %s\n", number(errs, "error"), number(warnings, "warning"))
+		fmt.Fprintf(ws.ui.stderr, "gen: %s, %s\n", number(errs, "error"), number(warnings, "warning"))
 	}
 	return nil
 }
 
-func (o *options) tellWhyPrivate(result *generate.Result) {
-	for _, reason := range o.project().WhyPrivate(result) {
-		fmt.Fprintln(o.stderr, "gen:", terminal.Escaped(reason))
+func (ws *workspace) tellWhyPrivate(result *generate.Result) {
+	for _, reason := range ws.project().WhyPrivate(result) {
+		fmt.Fprintln(ws.ui.stderr, "gen:", terminal.Escaped(reason))
 	}
 }
 
 // style makes problems quote the lines of the sources, without secrets.
-func (o *options) style(sources map[string][]byte) problem.Style {
-	if !terminal.Is(o.stderr) {
+func (ui *printer) style(sources map[string][]byte) problem.Style {
+	if !terminal.Is(ui.stderr) {
 		return problem.Style{}
 	}
-	style := problem.Style{Source: map[string][]byte{}, Color: terminal.Colors(o.stderr)}
+	style := problem.Style{Source: map[string][]byte{}, Color: terminal.Colors(ui.stderr)}
 	for name, text := range sources {
 		style.Source[name] = spec.Hide(text)
 	}
 	return style
 }
 
-// readAside renders for a look at the output folder, for commands whose stdout carries their result.
-func (o *options) readAside() (*generate.Result, error) {
-	return o.aside().reported(func(problems *problem.List) (*generate.Result, error) {
-		r, err := o.project().Preview(context.Background(), problems)
-		return o.finished(r), err
+// preview renders the spec in memory, to compare it with the output directory.
+func (ws *workspace) preview() (*generate.Result, error) {
+	return ws.reported(func(problems *problem.List) (*generate.Result, error) {
+		r, err := ws.project().Preview(context.Background(), problems)
+		return ws.finished(r), err
 	})
 }
 
-// aside returns options that print problems as text on stderr, whatever the format.
-func (o *options) aside() *options {
-	o.project() // the copy shares it, and so what was read from pipes
-	aside := *o
-	if o.format == "json" {
-		aside.format = "text"
-	}
-	return &aside
+// checkProfile prints the problems of a profile, without a spec.
+func (ws *workspace) checkProfile(name string) (warned bool, err error) {
+	_, err = ws.report(func(problems *problem.List) (*generate.Result, error) {
+		result, err := generate.CheckProfile(name, ws.proc.stdin, problems)
+		warned = problems.Count(problem.Warning) > 0
+		return result, err
+	}, ws.ui.problemsAsJSON())
+	return warned, err
 }

@@ -16,7 +16,10 @@ import (
 	"muster/profiles"
 )
 
-func (o *options) profiles() *cobra.Command {
+type profilesCommand struct{ *services }
+
+func newProfilesCommand(s *services) *cobra.Command {
+	cmd := &profilesCommand{services: s}
 	c := &cobra.Command{
 		Use:   "profiles [NAME [VERSION]]",
 		Short: "List the built-in profiles and their Kubernetes versions, or print one",
@@ -30,29 +33,33 @@ GEN INIT is the newest tested version, which gen init uses. SUPPORTED UNTIL is t
   gen profiles
   gen profiles debian13-containerd >mine.yaml
   gen profiles debian13-containerd v1.37.3`,
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 2 {
-				return wrongUsage("profiles takes a name and a version, not %d words", len(args))
-			}
-			return nil
-		},
+		Args:              cmd.checkArguments,
 		ValidArgsFunction: completeProfiles,
-		RunE: func(_ *cobra.Command, args []string) error {
-			switch len(args) {
-			case 0:
-				return o.listProfiles()
-			case 1:
-				return o.showProfile(args[0], "")
-			default:
-				return o.showProfile(args[0], args[1])
-			}
-		},
+		RunE:              cmd.run,
 	}
-	o.formatFlag(c)
+	cmd.ui.formatFlag(c)
 	return c
 }
 
-func (o *options) encodeProfiles() error {
+func (cmd *profilesCommand) checkArguments(_ *cobra.Command, args []string) error {
+	if len(args) > 2 {
+		return wrongUsage("profiles takes a name and a version, not %d words", len(args))
+	}
+	return nil
+}
+
+func (cmd *profilesCommand) run(_ *cobra.Command, args []string) error {
+	switch len(args) {
+	case 0:
+		return cmd.listProfiles()
+	case 1:
+		return cmd.showProfile(args[0], "")
+	default:
+		return cmd.showProfile(args[0], args[1])
+	}
+}
+
+func (cmd *profilesCommand) encodeProfiles() error {
 	var all []object
 	for _, name := range profiles.AllNames() {
 		p, _, err := builtinProfile(name)
@@ -68,14 +75,14 @@ func (o *options) encodeProfiles() error {
 		}
 		all = append(all, one)
 	}
-	return o.encode(all)
+	return cmd.ui.encode(all)
 }
 
-func (o *options) listProfiles() error {
-	if o.resultAsJSON {
-		return o.encodeProfiles()
+func (cmd *profilesCommand) listProfiles() error {
+	if cmd.ui.resultAsJSON {
+		return cmd.encodeProfiles()
 	}
-	w := tabwriter.NewWriter(o.stdout, 0, 4, 2, ' ', 0)
+	w := tabwriter.NewWriter(cmd.ui.stdout, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(w, "NAME\tFORMAT\tRUNTIME\tKUBERNETES\tIF UNSET\tGEN INIT\tSUPPORTED UNTIL\tDESCRIPTION")
 	for _, name := range profiles.AllNames() {
 		p, _, err := builtinProfile(name)
@@ -90,8 +97,8 @@ func (o *options) listProfiles() error {
 			p.Kubernetes.Default.V, p.Suggested(), p.Suggested().SupportEnds(), description)
 	}
 	err := w.Flush()
-	if terminal.Is(o.stdout) {
-		fmt.Fprintln(o.stdout, "\nIF UNSET is for specs without kubernetes.version. A new spec gets the version below GEN INIT.")
+	if terminal.Is(cmd.ui.stdout) {
+		fmt.Fprintln(cmd.ui.stdout, "\nIF UNSET is for specs without kubernetes.version. A new spec gets the version below GEN INIT.")
 	}
 	return err
 }
@@ -122,13 +129,13 @@ func builtinProfile(name string) (*profiles.Profile, []byte, error) {
 }
 
 // ownProfile returns the profile in a file, and its text with all that it extends. It prints the profile's problems.
-func (o *options) ownProfile(file string) (*profiles.Profile, []byte, error) {
+func (cmd *profilesCommand) ownProfile(file string) (*profiles.Profile, []byte, error) {
+	file = cmd.proc.path(file)
 	data, err := decode.ReadFile(file, decode.MaxSize)
 	if err != nil {
 		return nil, nil, wrongUsage("the profile cannot be read: %v", err)
 	}
-	o.profile, o.format = file, "text"
-	if err := o.checkProfile(false); err != nil {
+	if _, err := cmd.files.checkProfile(file); err != nil {
 		return nil, nil, err
 	}
 	var reported problem.List
@@ -137,10 +144,10 @@ func (o *options) ownProfile(file string) (*profiles.Profile, []byte, error) {
 }
 
 // showProfile prints a profile's file as it is, or with a version in place of its placeholders.
-func (o *options) showProfile(name, text string) error {
+func (cmd *profilesCommand) showProfile(name, text string) error {
 	read := builtinProfile
 	if profiles.IsPath(name) {
-		read = o.ownProfile
+		read = cmd.ownProfile
 	}
 	p, data, err := read(name)
 	if err != nil {
@@ -164,11 +171,11 @@ func (o *options) showProfile(name, text string) error {
 		}
 		data = []byte(version.Fill(string(data)))
 	}
-	if o.resultAsJSON {
+	if cmd.ui.resultAsJSON {
 		var profile decode.Free
 		decode.Some(&profile, data)
-		return o.encode(profile.V)
+		return cmd.ui.encode(profile.V)
 	}
-	_, err = o.stdout.Write(data)
+	_, err = cmd.ui.stdout.Write(data)
 	return err
 }

@@ -8,7 +8,10 @@ import (
 	"github.com/spf13/cobra"
 )
 
-func (o *options) rendezvous() *cobra.Command {
+type rendezvousCommand struct{ *services }
+
+func newRendezvousCommand(s *services) *cobra.Command {
+	cmd := &rendezvousCommand{services: s}
 	return &cobra.Command{
 		Use:   "rendezvous amd64|arm64 >FILE",
 		Short: "Write the rendezvous binary, which control planes run for machines that join",
@@ -23,20 +26,22 @@ boot config, and running ones from gen apply. Use this command to copy it to a c
 			}
 			return []cobra.Completion{"amd64", "arm64"}, cobra.ShellCompDirectiveNoFileComp
 		},
-		RunE: func(_ *cobra.Command, args []string) error {
-			if args[0] != "amd64" && args[0] != "arm64" {
-				return wrongUsage("there is no rendezvous binary for %q: use amd64 or arm64", args[0])
-			}
-			packed, err := o.program(args[0])
-			if err != nil {
-				return err
-			}
-			plain, err := gzip.NewReader(bytes.NewReader(packed))
-			if err != nil {
-				return err
-			}
-			_, err = io.Copy(o.stdout, plain)
-			return err
-		},
+		RunE: cmd.run,
 	}
+}
+
+func (cmd *rendezvousCommand) run(_ *cobra.Command, args []string) error {
+	if args[0] != "amd64" && args[0] != "arm64" {
+		return wrongUsage("there is no rendezvous binary for %q: use amd64 or arm64", args[0])
+	}
+	packed, err := cmd.proc.program(args[0])
+	if err != nil {
+		return err
+	}
+	plain, err := gzip.NewReader(bytes.NewReader(packed))
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(cmd.ui.stdout, plain)
+	return err
 }

@@ -9,6 +9,7 @@ import (
 
 // TestProgress: nothing is drawn in the first second, or if there is no terminal. In the end the line is removed.
 func TestProgress(t *testing.T) {
+	t.Parallel()
 	var out bytes.Buffer
 	early := &progress{w: &out, begin: time.Now()}
 	early.of("documents")(1, 2)
@@ -29,6 +30,7 @@ func TestProgress(t *testing.T) {
 
 // A download has a bar on a terminal, and a line now and then elsewhere.
 func TestProgressOfADownload(t *testing.T) {
+	t.Parallel()
 	var out bytes.Buffer
 	long := time.Now().Add(-time.Minute)
 	for _, p := range []*progress{{w: &out, begin: long}, {log: &out, logged: long}} {

@@ -10,6 +10,7 @@ import (
 )
 
 func TestReadersOfReleasesReadTheStatus(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob(archives.Unpack(t) + "/*/*/monitor.secrets")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no released read-only credentials: %v", err)

@@ -23,6 +23,7 @@ func (d *desk) offline(code int, pattern string, args ...string) {
 }
 
 func TestReaderOnlyReadsTheStatus(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.offline(0, "status -check -secrets monitor", "secrets", "-reader", "monitor")
 	d.offline(3, "never replaces a file", "secrets", "-reader", "cluster.secrets")
@@ -30,7 +31,7 @@ func TestReaderOnlyReadsTheStatus(t *testing.T) {
 	fake.Says(t, d.read("monitor"), "!seed")
 
 	// The monitor has a fresh clone, without the secrets and the private files.
-	d.must(os.Remove("cluster.secrets"))
+	d.must(os.Remove(d.path("cluster.secrets")))
 	d.addToSpec("  registries: {registry.example.com: {username: u, password: {source: ./missing}}}\n")
 	d.addToSpec("  files: [{path: /etc/private, source: ./missing, mode: \"0600\"}]\n")
 	d.plane.Corrupt.Store(true)
@@ -43,20 +44,21 @@ func TestReaderOnlyReadsTheStatus(t *testing.T) {
 	}
 	fake.Says(t, d.gen(2, "takes the name of a file", "status", "-secrets", d.read("monitor")), "!CERTIFICATE")
 
-	d.must(os.WriteFile("windows", []byte("\ufeff"+strings.ReplaceAll(d.read("monitor"), "\n", "\r\n")), 0o600))
+	d.must(os.WriteFile(d.path("windows"), []byte("\ufeff"+strings.ReplaceAll(d.read("monitor"), "\n", "\r\n")), 0o600))
 	d.gen(0, "cp1", "status", "-secrets", "windows")
-	d.must(os.WriteFile("damaged", []byte(strings.Replace(d.read("monitor"), `"key": "`, `"key": "x`, 1)), 0o600))
+	d.must(os.WriteFile(d.path("damaged"), []byte(strings.Replace(d.read("monitor"), `"key": "`, `"key": "x`, 1)), 0o600))
 	d.gen(3, "credential is damaged", "status", "-secrets", "damaged")
 	d.addToSpec("  secretsFingerprint: 3f9a:12bc:77d0:e1f4:08c5\n")
 	d.gen(3, "as after a rotation", "status", "-secrets", "monitor")
 }
 
 func TestBackupWarnsAboutItsLocation(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
-	d.must(exec.Command("git", "init", "-q").Run())
+	d.must(exec.Command("git", "init", "-q", d.dir).Run())
 	d.gen(0, `is stored with cluster.secrets.*\.gitignore:\n  \*\.tar\.gz\.age\n`, "backup", ".")
 	d.gen(0, `\.gitignore:\n  /nightly\n`, "backup", "nightly")
-	d.must(os.WriteFile(".gitignore", []byte("*.tar.gz.age\n"), 0o644))
+	d.must(os.WriteFile(d.path(".gitignore"), []byte("*.tar.gz.age\n"), 0o644))
 	fake.Says(t, d.gen(0, "is stored with", "backup", "backups/"), "!gitignore")
 	fake.Says(t, d.gen(0, "wrote", "backup", filepath.Join(t.TempDir(), "far")), "!stored with|gitignore")
 }

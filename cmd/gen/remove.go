@@ -15,9 +15,13 @@ import (
 	"muster/internal/provision/vm/local"
 )
 
-func (o *options) remove() *cobra.Command {
-	var a applying
-	var asked remove.Removal
+type removeCommand struct {
+	applying
+	asked remove.Removal
+}
+
+func newRemoveCommand(s *services) *cobra.Command {
+	cmd := &removeCommand{applying: applying{services: s}}
 	c := &cobra.Command{
 		Use:   "remove -spec cluster.yaml [-off] NODE",
 		Short: "Remove a running or dead node from the cluster",
@@ -34,27 +38,29 @@ revoked; run gen apply afterwards to update the other machines.
 You cannot remove the last control plane, or one that is needed for quorum or as the API endpoint.
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the plan was refused, the drain is blocked, or any other failure.`,
-		ValidArgsFunction: o.completeMachines,
-		RunE: func(c *cobra.Command, args []string) error {
-			if len(args) != 1 {
-				return wrongUsage("name one node")
-			}
-			if err := a.check(nil); err != nil {
-				return err
-			}
-			a.folderNamed = c.Flags().Changed("backup")
-			ctx, stop := untilSignal(c.Context())
-			defer stop()
-			asked.Node = withoutKind(args[0])
-			return o.removeNode(ctx, a, asked)
-		},
+		ValidArgsFunction: cmd.files.completeMachines,
+		RunE:              cmd.run,
 	}
-	o.clusterFlags(c)
-	a.sharedFlags(c.Flags(), "how long the drain may be blocked, and volumes may take to detach")
-	c.Flags().BoolVar(&asked.Off, "off", false, "the machine is dead or powered off")
-	c.Flags().BoolVar(&asked.LoseVolumes, "lose-volumes", false, "give up the machine's local volumes; disruption budgets still hold")
-	c.Flags().BoolVar(&asked.Force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
+	cmd.cluster.clusterFlags(c)
+	cmd.sharedFlags(c.Flags(), "how long the drain may be blocked, and volumes may take to detach")
+	c.Flags().BoolVar(&cmd.asked.Off, "off", false, "the machine is dead or powered off")
+	c.Flags().BoolVar(&cmd.asked.LoseVolumes, "lose-volumes", false, "give up the machine's local volumes; disruption budgets still hold")
+	c.Flags().BoolVar(&cmd.asked.Force, "force", false, "end the pods that cannot be evicted, and give up the machine's local volumes")
 	return c
+}
+
+func (cmd *removeCommand) run(c *cobra.Command, args []string) error {
+	if len(args) != 1 {
+		return wrongUsage("name one node")
+	}
+	if err := cmd.check(nil); err != nil {
+		return err
+	}
+	cmd.folderNamed = c.Flags().Changed("backup")
+	ctx, stop := untilSignal(c.Context())
+	defer stop()
+	cmd.asked.Node = withoutKind(args[0])
+	return cmd.removeNode(ctx, cmd.asked)
 }
 
 // withoutKind takes nodes/ or node/ off a name. pools/ stays, or a pool would stand for a node with the same name.
@@ -65,13 +71,13 @@ func withoutKind(name string) string {
 	return name
 }
 
-func (o *options) removeNode(ctx context.Context, a applying, asked remove.Removal) error {
-	r, err := o.connect(local.Unnamed)
+func (cmd *removeCommand) removeNode(ctx context.Context, asked remove.Removal) error {
+	r, err := cmd.cluster.connect(local.Unnamed)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
-	config, place, err := o.prepareRun(ctx, r, &a)
+	config, place, err := cmd.prepareRun(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -85,37 +91,37 @@ func (o *options) removeNode(ctx context.Context, a applying, asked remove.Remov
 	run := remove.Config{Common: config.Common, Spec: config.Spec, Evict: config.Evict, Backup: config.Backup}
 	plan, outcome, err := remove.Run(ctx, run, removal)
 	if plan == nil {
-		return a.withoutPlan(ctx, r, config, err)
+		return cmd.withoutPlan(ctx, r, config, err)
 	}
-	err = errors.Join(err, o.printResult(plan))
+	err = errors.Join(err, cmd.ui.printResult(plan))
 	if err != nil && !errors.Is(err, session.ErrAfterAllSteps) { // with that, the node is out
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
-	if a.Common.DryRun {
+	if cmd.Common.DryRun {
 		return nil
 	}
 	if outcome.Fate == remove.Revoked {
-		o.listRevoked(r, append(revoked, layout.Machine(false, asked.Node)), nil)
+		cmd.cluster.listRevoked(r, append(revoked, layout.Machine(false, asked.Node)), nil)
 	}
-	o.say(asked.Node + " is removed from " + place + o.afterRemoval(r, outcome.Fate, asked.Off))
+	cmd.ui.say(asked.Node + " is removed from " + place + cmd.afterRemoval(r, outcome.Fate, asked.Off))
 	for _, claim := range outcome.LostClaims {
 		namespace, name, _ := strings.Cut(claim, "/")
-		o.say(fmt.Sprintf("the claim %s is still Bound, so its pod stays Pending or starts without its data. For a new volume, run "+
+		cmd.ui.say(fmt.Sprintf("the claim %s is still Bound, so its pod stays Pending or starts without its data. For a new volume, run "+
 			"kubectl -n %s delete pvc %s --wait=false, and delete the pod", claim, namespace, name))
 	}
 	return err
 }
 
 // afterRemoval says what is left to do.
-func (o *options) afterRemoval(r *operate.Cluster, fate remove.Fate, isOff bool) string {
-	blank := "boot a blank machine with a new boot config from " + o.command("render")
+func (cmd *removeCommand) afterRemoval(r *operate.Cluster, fate remove.Fate, isOff bool) string {
+	blank := "boot a blank machine with a new boot config from " + cmd.hints.command("render")
 	switch {
 	case fate == remove.Freed && r.IsLocal():
 		return ""
 	case fate == remove.Freed:
 		return ". Wipe it, or in a cloud terminate its instance: until then that costs money, and its scaling group may not replace it"
 	case fate == remove.Revoked:
-		return ". Wipe it. " + o.command("apply") + " tells the other machines"
+		return ". Wipe it. " + cmd.hints.command("apply") + " tells the other machines"
 	case r.IsLocal():
 		return ". You can replace it with a virtual machine that has a new disk"
 	case isOff:

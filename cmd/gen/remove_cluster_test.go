@@ -29,7 +29,7 @@ type removalDesk struct {
 func newRemovalDesk(t *testing.T) removalDesk {
 	const pool = "pools: [{name: p1, role: worker, maxNodes: 2}]"
 	d := removalDesk{newDesk(t), fake.New(t, fake.SpecWith(t, pool, fake.NodesNamed("cp1 cp2 cp3 w1 w2")))}
-	d.must(os.WriteFile("cluster.yaml", fake.SpecText(t, pool, fake.NodesNamed("cp1 cp2 cp3 w1")), 0o644))
+	d.must(os.WriteFile(d.path("cluster.yaml"), fake.SpecText(t, pool, fake.NodesNamed("cp1 cp2 cp3 w1")), 0o644))
 	kubernetes := clustertest.New("k8s")
 	kubernetes.Init("cp1")
 	d.service.Cluster = clustertest.Certain(kubernetes)
@@ -78,6 +78,7 @@ func (d removalDesk) remove(code int, pattern string, args ...string) string {
 }
 
 func TestRemoveWorkers(t *testing.T) {
+	t.Parallel()
 	d := newRemovalDesk(t)
 	d.cluster.AddPod("bare", "w2", "")
 	d.remove(3, "refused: .*-evict default/bare", "w2")
@@ -103,6 +104,7 @@ func TestRemoveWorkers(t *testing.T) {
 }
 
 func TestRemoveControlPlanes(t *testing.T) {
+	t.Parallel()
 	d := newRemovalDesk(t)
 	d.plane.SetReady("cp3", false)
 	d.remove(3, "refused: .*without cp2 the store would lose its quorum", "-dry-run", "cp2")

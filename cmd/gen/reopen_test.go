@@ -28,6 +28,7 @@ func (l *watchedOutput) Write(p []byte) (int, error) {
 
 // A Node stays Ready for most of a minute after its machine was switched off.
 func TestReopenWaitsUntilTheNodeIsNotReady(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	k := d.runKubernetes()
 	d.must(d.service.Progress(t.Context(), rendezvous.Identity{Role: credential.Worker, Name: "w1"}, rendezvous.Report{Step: "joining"}))
@@ -47,6 +48,7 @@ func TestReopenWaitsUntilTheNodeIsNotReady(t *testing.T) {
 
 // A node is NotReady as well if only its container runtime or CNI plugin fails.
 func TestReopenWaitsUntilTheKubeletIsSilent(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	k := d.runKubernetes()
 	d.must(d.service.Progress(t.Context(), rendezvous.Identity{Role: credential.Worker, Name: "w1"}, rendezvous.Report{Step: "joining"}))

@@ -10,11 +10,17 @@ import (
 
 	"muster/internal/generate"
 	"muster/internal/operate"
+	"muster/internal/provision/vm/local"
 )
 
-func (o *options) restore() *cobra.Command {
-	var signer, oldSecrets string
-	var newCAs bool
+type restoreCommand struct {
+	*services
+	signer, oldSecrets string
+	newCAs             bool
+}
+
+func newRestoreCommand(s *services) *cobra.Command {
+	cmd := &restoreCommand{services: s}
 	c := &cobra.Command{
 		Use:   "restore -spec cluster.yaml -out out/ FILE",
 		Short: "Bring a cluster back from a backup, when all its control planes are lost",
@@ -36,58 +42,60 @@ It restores the real cluster. gen up -restore FILE rehearses it with virtual mac
 Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 it refused, nothing changed for the time of -timeout, or
 anything else.`,
 		Args: arguments(1, 1, "one backup"),
-		RunE: func(c *cobra.Command, args []string) error {
-			if slices.Contains(o.specFiles(), standardInput) {
-				return wrongUsage("restore reads the spec several times: name its file")
-			}
-			r, err := o.connectToRestore(args[0], signer)
-			if err != nil {
-				return err
-			}
-			defer r.Close()
-			o.reportedOnce = true
-			owner := r
-			if oldSecrets != "" {
-				if owner, err = o.connectOld(r, oldSecrets); err != nil {
-					return err
-				}
-				defer owner.Close()
-			}
-			b, err := o.openBackup(owner, args[0], signer)
-			if err != nil {
-				return err
-			}
-			defer b.Close()
-			if owner.Bundle().Created().After(r.Bundle().Created()) {
-				return wrongUsage("%s is older than -old-secrets, so the restore would return to a retired file: restore with the "+
-					"current file, or create new secrets:\n  %s", o.secretsFile(), o.command("secrets", "-next", "new.secrets"))
-			}
-			if owner != r || newCAs {
-				return o.restoreCopy(c.Context(), r, owner, b, newCAs)
-			}
-			return o.restoreFrom(c.Context(), r, r, b, b)
-		},
+		RunE: cmd.run,
 	}
-	o.clusterFlags(c)
-	o.timeoutFlag(c)
-	signerFlag(c, &signer)
-	oldSecretsFlag(c, &oldSecrets)
-	c.Flags().BoolVar(&newCAs, "new-cas", false, "issue new Kubernetes CAs and a new key for service accounts")
-	c.Flags().StringVar(&o.out, "out", usualOut, "output directory")
+	cmd.cluster.clusterFlags(c)
+	cmd.cluster.timeoutFlag(c)
+	signerFlag(c, &cmd.signer)
+	oldSecretsFlag(c, &cmd.oldSecrets)
+	c.Flags().BoolVar(&cmd.newCAs, "new-cas", false, "issue new Kubernetes CAs and a new key for service accounts")
+	c.Flags().StringVar(&cmd.files.out, "out", usualOut, "output directory")
 	return c
 }
 
-// restoreFrom sends b, and reports the backup that the user has named. owner has the secrets of that backup.
-func (o *options) restoreFrom(ctx context.Context, r, owner *operate.Cluster, b, named operate.Backup) error {
-	begun, err := o.project().Mark()
+func (cmd *restoreCommand) run(c *cobra.Command, args []string) error {
+	if slices.Contains(cmd.files.specFiles(), standardInput) {
+		return wrongUsage("restore reads the spec several times: name its file")
+	}
+	r, err := cmd.connectToRestore(args[0], cmd.signer)
 	if err != nil {
 		return err
 	}
-	waiting := o.waiting()
-	with := operate.Restoring{Waiting: waiting, Backup: b, Begun: begun, Write: o.writeRestore,
-		Boot: o.askForBoot, Say: func(line string) { waiting.Watch.Say(o.stderr, "gen: "+line) }}
+	defer r.Close()
+	cmd.files.reportedOnce = true
+	owner := r
+	if cmd.oldSecrets != "" {
+		if owner, err = cmd.cluster.connectOld(r, cmd.oldSecrets); err != nil {
+			return err
+		}
+		defer owner.Close()
+	}
+	b, err := cmd.cluster.openBackup(owner, cmd.proc.path(args[0]), cmd.signer)
+	if err != nil {
+		return err
+	}
+	defer b.Close()
+	if owner.Bundle().Created().After(r.Bundle().Created()) {
+		return wrongUsage("%s is older than -old-secrets, so the restore would return to a retired file: restore with the "+
+			"current file, or create new secrets:\n  %s", cmd.files.secretsFile(), cmd.hints.command("secrets", "-next", "new.secrets"))
+	}
+	if owner != r || cmd.newCAs {
+		return cmd.restoreCopy(c.Context(), r, owner, b, cmd.newCAs)
+	}
+	return cmd.restoreFrom(c.Context(), r, r, b, b)
+}
+
+// restoreFrom sends b, and reports the backup that the user has named. owner has the secrets of that backup.
+func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cluster, b, named operate.Backup) error {
+	begun, err := cmd.files.project().Mark()
+	if err != nil {
+		return err
+	}
+	waiting := cmd.cluster.waiting()
+	with := operate.Restoring{Waiting: waiting, Backup: b, Begun: begun, Write: cmd.writer.writeRestore,
+		Boot: cmd.askForBoot, Say: func(line string) { waiting.Watch.Say(cmd.ui.stderr, "gen: "+line) }}
 	if owner != r {
-		with.RevokeOld = func(ctx context.Context) error { return o.revokeRestored(ctx, r, owner) }
+		with.RevokeOld = func(ctx context.Context) error { return cmd.revokeRestored(ctx, r, owner) }
 	}
 	left, failure := r.Restore(ctx, with)
 	if left == nil {
@@ -95,23 +103,50 @@ func (o *options) restoreFrom(ctx context.Context, r, owner *operate.Cluster, b,
 	}
 	if !b.ReplacesCAs() { // with new CAs every worker is cut off, and left already covers that
 		for _, line := range r.NotWorking(ctx) {
-			left = append(left, "check "+o.fitting(line))
+			left = append(left, "check "+cmd.hints.fitting(line))
 		}
 	}
-	fmt.Fprintf(o.stderr, "gen: %s is restored, and %s has the normal boot configs again. Remaining steps:\n", r.Metadata.Name.V, o.out)
+	fmt.Fprintf(cmd.ui.stderr, "gen: %s is restored, and %s has the normal boot configs again. Remaining steps:\n", r.Metadata.Name.V,
+		cmd.files.out)
 	for _, line := range left {
-		fmt.Fprintf(o.stderr, "  - %s\n", line)
+		fmt.Fprintf(cmd.ui.stderr, "  - %s\n", line)
 	}
-	result := object{"cluster": r.Metadata.Name.V, "out": o.out, "backup": backupResult(named), "todo": orEmpty(left)}
-	return errors.Join(failure, o.printResult(result))
+	result := object{"cluster": r.Metadata.Name.V, "out": cmd.files.out, "backup": backupResult(named), "todo": orEmpty(left)}
+	return errors.Join(failure, cmd.ui.printResult(result))
 }
 
-func (o *options) askForBoot(result *generate.Result) {
-	fmt.Fprintf(o.stderr, "gen: wrote %s. Do not start the old control planes again, but keep their disks until the restore is complete. "+
-		"Boot these machines with blank disks, in any order:\n", o.out)
+func (cmd *restoreCommand) askForBoot(result *generate.Result) {
+	fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s. Do not start the old control planes again, but keep their disks until the restore is "+
+		"complete. "+
+		"Boot these machines with blank disks, in any order:\n", cmd.files.out)
 	for _, m := range result.Machines {
 		if m.Target.IsControlPlane() {
-			fmt.Fprintf(o.stderr, "  %s (%s) gets %s\n", m.Config.Name, m.Target.Node.Address.V, o.documentOf(result, m))
+			fmt.Fprintf(cmd.ui.stderr, "  %s (%s) gets %s\n", m.Config.Name, m.Target.Node.Address.V, cmd.writer.documentOf(result, m))
 		}
 	}
+}
+
+// connectToRestore returns the real cluster. The virtual machines are restored by gen up, which makes them.
+func (cmd *restoreCommand) connectToRestore(file, signer string) (*operate.Cluster, error) {
+	result, machines, err := cmd.cluster.choose(local.Unnamed)
+	if errors.Is(err, local.ErrUnnamed) || machines != nil {
+		words := []string{file}
+		if cmd.files.out != cmd.proc.path(usualOut) {
+			words = append(words, "-out", cmd.files.out)
+		}
+		if signer != "" {
+			words = append(words, "-signer", signer)
+		}
+		return nil, wrongUsage("%s restores new virtual machines, and %s the real cluster",
+			cmd.hints.command(slices.Concat([]string{"up", "-restore"}, words)...),
+			cmd.hints.command(slices.Concat([]string{"restore"}, words, []string{"-real"})...))
+	}
+	if err != nil {
+		return nil, err
+	}
+	r, err := cmd.cluster.connectTo(result, nil)
+	if err == nil {
+		cmd.files.target.changed = "done in " + r.Place()
+	}
+	return r, err
 }

@@ -22,26 +22,26 @@ func oldSecretsFlag(c *cobra.Command, file *string) {
 
 // restoreCopy restores a copy of a backup that is encrypted for r's secrets. The copy stays next to the output directory
 // for as long as the boot configs there wait for it.
-func (o *options) restoreCopy(ctx context.Context, r, owner *operate.Cluster, b operate.Backup, newCAs bool) error {
-	out, err := filepath.Abs(o.out)
+func (cmd *restoreCommand) restoreCopy(ctx context.Context, r, owner *operate.Cluster, b operate.Backup, newCAs bool) error {
+	out, err := filepath.Abs(cmd.files.out)
 	if err != nil {
 		return err
 	}
-	o.say("preparing a copy of the backup for the new control planes")
+	cmd.ui.say("preparing a copy of the backup for the new control planes")
 	copied, err := r.Reissue(owner, b, out+"-restore", newCAs)
 	if err != nil {
 		return err
 	}
-	failure := errors.Join(o.restoreFrom(ctx, r, owner, copied, b), copied.Close())
-	if mark, err := o.project().Mark(); err != nil || mark.SHA256 == copied.Digest() {
-		o.say("keep " + copied.Path + " until the restore has finished")
+	failure := errors.Join(cmd.restoreFrom(ctx, r, owner, copied, b), copied.Close())
+	if mark, err := cmd.files.project().Mark(); err != nil || mark.SHA256 == copied.Digest() {
+		cmd.ui.say("keep " + copied.Path + " until the restore has finished")
 		return failure
 	}
 	return errors.Join(failure, os.Remove(copied.Path))
 }
 
 // revokeRestored repeats the revocation of a rotation in a cluster that was restored from a backup of old.
-func (o *options) revokeRestored(ctx context.Context, r, old *operate.Cluster) error {
+func (cmd *restoreCommand) revokeRestored(ctx context.Context, r, old *operate.Cluster) error {
 	const patience = 15 * time.Second // the control planes are Ready
 	user := session.NewUser()
 	login := func(ctx context.Context) (kubeapi.Access, error) {
@@ -52,10 +52,10 @@ func (o *options) revokeRestored(ctx context.Context, r, old *operate.Cluster) e
 		return err
 	}
 	restored := apply.Restored{API: api, User: user, Fingerprint: r.Bundle().Fingerprint(), CA: r.CA(), OldCA: old.CA(),
-		OldSalt: old.Salt(), Say: func(format string, args ...any) { o.say(fmt.Sprintf(format, args...)) }}
+		OldSalt: old.Salt(), Say: func(format string, args ...any) { cmd.ui.say(fmt.Sprintf(format, args...)) }}
 	failure := restored.FinishRotation(ctx)
 	if err := r.RevokeAccess(context.WithoutCancel(ctx), user); err != nil {
-		o.say(fmt.Sprintf("warning: the next gen apply deletes this run's ClusterRoleBinding: %v", err))
+		cmd.ui.say(fmt.Sprintf("warning: the next gen apply deletes this run's ClusterRoleBinding: %v", err))
 	}
 	return failure
 }

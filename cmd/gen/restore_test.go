@@ -24,11 +24,11 @@ func (d *desk) lose() {
 }
 
 func (d *desk) addToSpec(text string) {
-	d.must(os.WriteFile("cluster.yaml", []byte(d.read("cluster.yaml")+text), 0o644))
+	d.must(os.WriteFile(d.path("cluster.yaml"), []byte(d.read("cluster.yaml")+text), 0o644))
 }
 
 func (d *desk) mark() backup.Mark {
-	mark, err := (&project.Project{Out: "out"}).Mark()
+	mark, err := (&project.Project{Out: d.path("out")}).Mark()
 	if err != nil {
 		d.t.Fatal(err)
 	}
@@ -37,6 +37,7 @@ func (d *desk) mark() backup.Mark {
 
 // The old cluster answers at the address that the backup names, and -via leads elsewhere.
 func TestViaDoesNotHideTheOldCluster(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.gen(0, ``, "backup", "file")
 	listener, err := net.Listen("tcp", "127.0.0.2:0")
@@ -48,6 +49,7 @@ func TestViaDoesNotHideTheOldCluster(t *testing.T) {
 
 // The old cluster is at an address that only the new machine tries.
 func TestWaitingMachineLooksForTheOldCluster(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.gen(0, ``, "backup", "file")
 	d.lose()
@@ -76,6 +78,7 @@ func TestWaitingMachineLooksForTheOldCluster(t *testing.T) {
 }
 
 func TestRevokedControlPlaneIsNotRestored(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.plane.Revoked.Store(&rendezvous.Revocations{Nodes: []string{"cp1"}})
 	d.gen(0, ``, "backup", "file")
@@ -84,6 +87,7 @@ func TestRevokedControlPlaneIsNotRestored(t *testing.T) {
 }
 
 func TestRestoreWarnsBeforeMachinesBoot(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.plane.Write("manifests/kube-controller-manager.yaml", []byte("    - --cluster-cidr=10.244.0.0/16\n"))
 	d.plane.Write("manifests/kube-apiserver.yaml", []byte("    - --service-cluster-ip-range=10.100.0.0/16\n"+
@@ -99,6 +103,7 @@ func TestRestoreWarnsBeforeMachinesBoot(t *testing.T) {
 }
 
 func TestRestoreNamesALaterBackup(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	for day, file := range []string{"monday", "tuesday", "nightly"} {
 		d.plane.Now = func() time.Time { return time.Date(2026, 6, 1+day, 12, 0, 0, 0, time.UTC) }
@@ -114,6 +119,7 @@ func TestRestoreNamesALaterBackup(t *testing.T) {
 
 // It may be the only backup that is left.
 func TestBackupWithTheAlarmCorruptIsRestored(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.plane.Corrupt.Store(true)
 	d.makes(d.plane, "file")
@@ -123,6 +129,7 @@ func TestBackupWithTheAlarmCorruptIsRestored(t *testing.T) {
 
 // The backup's signer chooses the flag and the path of the file of encryption at rest.
 func TestSpecChoosesThePlaceOfTheEncryptionFile(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	says := func(flag, file string) {
 		d.plane.Write("forged", []byte("made only for tests"))
@@ -139,7 +146,7 @@ func TestSpecChoosesThePlaceOfTheEncryptionFile(t *testing.T) {
 		"/etc/keys/config.yaml": "{name: keys, hostPath: /etc/keys, mountPath: /keys}",
 	} {
 		d.setSpec("v1.21.14", "encryption-provider-config: /keys/config.yaml")
-		d.must(os.WriteFile("cluster.yaml", []byte(strings.Replace(d.read("cluster.yaml"), "kubernetes: {",
+		d.must(os.WriteFile(d.path("cluster.yaml"), []byte(strings.Replace(d.read("cluster.yaml"), "kubernetes: {",
 			"kubernetes: {patches: {ClusterConfiguration: {apiServer: {extraVolumes: ["+volumes+"]}}}, ", 1)), 0o644))
 		d.addToSpec("  check: {accept: [spec]}\n")
 		d.gen(3, `Boot these`, "restore", "file", "-timeout", "20ms")
@@ -152,12 +159,12 @@ func TestSpecChoosesThePlaceOfTheEncryptionFile(t *testing.T) {
 
 // gen serve renders before it looks for its interface, so it opens no port here.
 func TestServeKeepsARestore(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.gen(0, ``, "backup", "file")
 	d.lose()
 	d.gen(3, `Boot these`, "restore", "file", "-timeout", "20ms")
 	seed := d.read("out/nodes/cp1/seed.iso")
-	t.Setenv("SUDO_UID", "")
 	code := 2
 	if _, err := serve.FindLink("there-is-none", 0, nil); strings.HasPrefix(err.Error(), "no interface is up") {
 		code = 3 // the host has only loopback

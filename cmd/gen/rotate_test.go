@@ -22,7 +22,7 @@ import (
 )
 
 func (d *desk) load(file string) *secrets.Bundle {
-	bundle, err := secrets.Load(file)
+	bundle, err := secrets.Load(d.path(file))
 	d.must(err)
 	return bundle
 }
@@ -30,15 +30,16 @@ func (d *desk) load(file string) *secrets.Bundle {
 // switchSecrets gives the operator's computer new secrets, and keeps the others as the file old.
 func (d *desk) switchSecrets() {
 	d.offline(0, "apply -secrets new -old-secrets cluster.secrets", "secrets", "-next", "new")
-	d.must(os.Rename("cluster.secrets", "old"))
-	d.must(os.Rename("new", "cluster.secrets"))
-	d.must(os.RemoveAll("out"))
+	d.must(os.Rename(d.path("cluster.secrets"), d.path("old")))
+	d.must(os.Rename(d.path("new"), d.path("cluster.secrets")))
+	d.must(os.RemoveAll(d.path("out")))
 	var err error
 	d.authority, err = d.load("cluster.secrets").Authority("k8s")
 	d.must(err)
 }
 
 func TestRotationArguments(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	first := d.load("cluster.secrets").Fingerprint()
 	d.addToSpec("  secretsFingerprint: \"" + first + "\"\n")
@@ -59,17 +60,16 @@ func TestRotationArguments(t *testing.T) {
 }
 
 func TestRotationIsVerified(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.switchSecrets()
-	o := d.options(io.Discard)
-	o.bar = newProgress(io.Discard)
-	o.spec = "cluster.yaml"
-	o.via = []string{d.address}
-	o.target = &target{}
-	next, err := o.connect(local.Real)
+	s := newServices(d.options(io.Discard))
+	s.files.setSpec([]string{"cluster.yaml"})
+	s.files.via = []string{d.address}
+	next, err := s.cluster.connect(local.Real)
 	d.must(err)
 	defer next.Close()
-	old, err := o.connectOld(next, "old")
+	old, err := s.cluster.connectOld(next, "old")
 	d.must(err)
 	r := operate.Rotation{New: next, Old: old}
 	if !slices.Equal(r.Reachable(t.Context()), []string{"cp1"}) || r.CheckRotated(t.Context(), "cp1") == nil {
@@ -90,6 +90,7 @@ func TestRotationIsVerified(t *testing.T) {
 }
 
 func TestRestoreWithOldSecrets(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.gen(0, "", "backup", "file")
 	d.switchSecrets()
@@ -97,7 +98,7 @@ func TestRestoreWithOldSecrets(t *testing.T) {
 	d.gen(0, "file is good", "backup", "-check", "file", "-old-secrets", "old")
 	restore := []string{"restore", "file", "-old-secrets", "old", "-timeout", "20ms"}
 	d.gen(3, "the API of the cluster answers", restore...)
-	if left, _ := filepath.Glob("out*"); left != nil {
+	if left, _ := filepath.Glob(d.path("out*")); left != nil {
 		t.Errorf("a refused restore has left %v", left)
 	}
 	oldKey := d.read(d.plane.Path("pki/ca.key"))
@@ -120,15 +121,17 @@ func TestRestoreWithOldSecrets(t *testing.T) {
 }
 
 func TestRestoreDoesNotReturnToRetiredSecrets(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.gen(0, "", "backup", "file")
 	earlier, err := secrets.New(rand.Reader, d.load("cluster.secrets").Created().Add(-time.Hour))
 	d.must(err)
-	d.must(earlier.Create("retired"))
+	d.must(earlier.Create(d.path("retired")))
 	d.gen(2, "return to a retired file", "restore", "file", "-secrets", "retired", "-old-secrets", "cluster.secrets")
 }
 
 func TestRestoreWithNewCAs(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.gen(0, "", "backup", "file")
 	restore := []string{"restore", "file", "-new-cas", "-timeout", "20ms"}

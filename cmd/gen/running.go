@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,8 +18,7 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-// target says which cluster of the spec a run is about: the virtual machines of gen up, or the real ones. Copies of the
-// options share it.
+// target says which cluster of the spec a run is about: the virtual machines of gen up, or the real ones.
 type target struct {
 	// local and real are the flags.
 	local, real bool
@@ -31,55 +31,45 @@ type target struct {
 	readOnly bool
 }
 
+// connector chooses between the real cluster and the virtual machines of gen up, and connects to one of them.
+type connector struct {
+	proc    *process
+	ui      *printer
+	hints   *hinter
+	files   *workspace
+	timeout time.Duration
+}
+
 // connecting are the commands that have -local and -real.
 var connecting = []string{"status", "kubeconfig", "backup", "restore", "reopen", "revoke", "apply", "remove"}
 
 // clusterFlags are the flags of every command that talks to a running cluster.
-func (o *options) clusterFlags(c *cobra.Command) {
-	o.specFlags(c)
-	c.Flags().StringSliceVar(&o.via, "via", nil, "reach the real control planes at this comma-separated list of HOST or HOST:PORT, "+
+func (cn *connector) clusterFlags(c *cobra.Command) {
+	cn.files.specFlags(c)
+	c.Flags().StringSliceVar(&cn.files.via, "via", nil, "reach the real control planes at this comma-separated list of HOST or HOST:PORT, "+
 		"such as 127.0.0.1 for a forwarded port (default: the addresses of the spec)")
 	if !slices.Contains(connecting, c.Name()) {
 		return
 	}
-	c.Flags().BoolVar(&o.target.local, "local", false, "act on the virtual machines of gen up; if the spec has any, this flag or -real is "+
-		"required")
-	c.Flags().BoolVar(&o.target.real, "real", false, "act on the real cluster")
+	c.Flags().BoolVar(&cn.files.target.local, "local", false,
+		"act on the virtual machines of gen up; if the spec has any, this flag or -real is "+
+			"required")
+	c.Flags().BoolVar(&cn.files.target.real, "real", false, "act on the real cluster")
 	c.PostRun = func(*cobra.Command, []string) {
-		if o.target.changed != "" {
-			o.say(o.target.changed)
+		if cn.files.target.changed != "" {
+			cn.ui.say(cn.files.target.changed)
 		}
 	}
 }
 
-func (o *options) noteCluster(result *generate.Result) {
-	if o.target != nil && result.Cluster != nil {
-		o.target.cluster = result.Cluster.Metadata.Name.V
-	}
-}
-
-// targetFlag returns the flag with which another command means the same cluster as this run, or "" if it needs none.
-func (o *options) targetFlag(words []string) string {
-	t := o.target
-	switch {
-	case t == nil || len(words) == 0 || !slices.Contains(connecting, words[0]) || slices.Contains(words, "-real") || len(o.via) > 0:
-		return ""
-	case t.chosen == local.Virtual:
-		return "-local"
-	case t.real || local.HasMachines(t.cluster):
-		return "-real"
-	}
-	return ""
-}
-
 // namedTarget returns the cluster that the flags name.
-func (o *options) namedTarget() (local.Target, error) {
-	named := o.target.real || len(o.via) > 0
+func (cn *connector) namedTarget() (local.Target, error) {
+	named := cn.files.target.real || len(cn.files.via) > 0
 	switch {
-	case o.target.local && named:
+	case cn.files.target.local && named:
 		return local.Unnamed, wrongUsage(
 			"-local is for the virtual machines, and -real and -via are for the real cluster: use only one of them")
-	case o.target.local:
+	case cn.files.target.local:
 		return local.Virtual, nil
 	case named:
 		return local.Real, nil
@@ -90,46 +80,46 @@ func (o *options) namedTarget() (local.Target, error) {
 // choose reads the spec and its secrets, and decides which cluster the command is about. If that can be either, a flag
 // has to name it. A command that was released without this rule passes the cluster that it took then as released, so
 // scripts go on with a warning. Every other one passes local.Unnamed. The machines are nil for the real cluster.
-func (o *options) choose(released local.Target) (*generate.Result, *vm.Cluster, error) {
-	named, err := o.namedTarget()
+func (cn *connector) choose(released local.Target) (*generate.Result, *vm.Cluster, error) {
+	named, err := cn.namedTarget()
 	if err != nil {
 		return nil, nil, err
 	}
-	result, err := o.reported(o.project().Read)
+	result, err := cn.files.reported(cn.files.project().Read)
 	if err != nil {
 		return nil, nil, err
 	}
-	bundle, err := o.project().Bundle(result.Cluster)
+	bundle, err := cn.files.project().Bundle(result.Cluster)
 	if err != nil {
 		return nil, nil, err
 	}
-	machines, err := o.machinesNamed(result.Cluster.Metadata.Name.V)
+	machines, err := cn.machinesNamed(result.Cluster.Metadata.Name.V)
 	if err != nil && named == local.Virtual {
 		return nil, nil, err
 	}
 	if err != nil { // without a home folder there are none
 		return result, nil, nil
 	}
-	o.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named)
+	cn.files.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named)
 	if errors.Is(err, local.ErrUnnamed) && released != local.Unnamed {
-		o.warnOfUnnamed(released)
+		cn.warnOfUnnamed(released)
 		named = released
-		o.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named)
+		cn.files.target.chosen, err = local.Choose(result.Cluster, bundle, machines, named)
 	}
 	if err != nil {
 		return nil, nil, err
 	}
-	if o.target.chosen == local.Virtual {
+	if cn.files.target.chosen == local.Virtual {
 		if named == local.Unnamed {
-			o.say("asking the virtual machines of gen up; -real means the real cluster")
+			cn.ui.say("asking the virtual machines of gen up; -real means the real cluster")
 		}
 		return result, machines, nil
 	}
-	if named == local.Unnamed && released == local.Unnamed && o.isSpecOf(machines) {
+	if named == local.Unnamed && released == local.Unnamed && cn.isSpecOf(machines) {
 		return nil, nil, local.ErrUnnamed
 	}
 	if named == local.Unnamed && machines.Exists() {
-		o.say("this is about the real cluster; -local means the virtual machines of gen up")
+		cn.ui.say("this is about the real cluster; -local means the virtual machines of gen up")
 	}
 	return result, nil, nil
 }
@@ -137,31 +127,31 @@ func (o *options) choose(released local.Target) (*generate.Result, *vm.Cluster, 
 // nameACluster follows local.ErrUnnamed.
 const nameACluster = "add -real for the real cluster, or -local for the virtual machines"
 
-func (o *options) warnOfUnnamed(taken local.Target) {
+func (cn *connector) warnOfUnnamed(taken local.Target) {
 	goesOn := "this is about the virtual machines"
 	if taken == local.Real {
 		goesOn = "this is about the real cluster"
 	}
-	o.say(fmt.Sprintf("warning: %v: %s. Without either, %s", local.ErrUnnamed, nameACluster, goesOn))
+	cn.ui.say(fmt.Sprintf("warning: %v: %s. Without either, %s", local.ErrUnnamed, nameACluster, goesOn))
 }
 
 // isSpecOf reports whether virtual machines of this name were made from this spec, whatever their secrets are. A further -spec
 // may have given them secrets of their own.
-func (o *options) isSpecOf(machines *vm.Cluster) bool {
-	own := splitSpecs(o.specList())
-	return machines.Spec() != "" && slices.Contains(splitSpecs(machines.Spec()), own[len(own)-1])
+func (cn *connector) isSpecOf(machines *vm.Cluster) bool {
+	own := cn.proc.splitSpecs(cn.files.specList())
+	return machines.Spec() != "" && slices.Contains(cn.proc.splitSpecs(machines.Spec()), own[len(own)-1])
 }
 
 // connect returns the cluster that a command is about. It opens no connection yet.
-func (o *options) connect(released local.Target) (*operate.Cluster, error) {
-	result, machines, err := o.choose(released)
+func (cn *connector) connect(released local.Target) (*operate.Cluster, error) {
+	result, machines, err := cn.choose(released)
 	if errors.Is(err, local.ErrUnnamed) {
 		return nil, wrongUsage("%v: %s", err, nameACluster)
 	}
 	if err != nil {
 		return nil, err
 	}
-	r, err := o.connectTo(result, machines)
+	r, err := cn.connectTo(result, machines)
 	if err != nil || machines == nil {
 		return r, err
 	}
@@ -170,85 +160,44 @@ func (o *options) connect(released local.Target) (*operate.Cluster, error) {
 }
 
 // connectToChange is connect for a command whose last line names the cluster.
-func (o *options) connectToChange(released local.Target) (*operate.Cluster, error) {
-	r, err := o.connect(released)
+func (cn *connector) connectToChange(released local.Target) (*operate.Cluster, error) {
+	r, err := cn.connect(released)
 	if err == nil {
-		o.target.changed = "done in " + r.Place()
+		cn.files.target.changed = "done in " + r.Place()
 	}
 	return r, err
-}
-
-// connectToRestore returns the real cluster. The virtual machines are restored by gen up, which makes them.
-func (o *options) connectToRestore(file, signer string) (*operate.Cluster, error) {
-	result, machines, err := o.choose(local.Unnamed)
-	if errors.Is(err, local.ErrUnnamed) || machines != nil {
-		words := []string{file}
-		if o.out != usualOut {
-			words = append(words, "-out", o.out)
-		}
-		if signer != "" {
-			words = append(words, "-signer", signer)
-		}
-		return nil, wrongUsage("%s restores new virtual machines, and %s the real cluster",
-			o.command(slices.Concat([]string{"up", "-restore"}, words)...),
-			o.command(slices.Concat([]string{"restore"}, words, []string{"-real"})...))
-	}
-	if err != nil {
-		return nil, err
-	}
-	r, err := o.connectTo(result, nil)
-	if err == nil {
-		o.target.changed = "done in " + r.Place()
-	}
-	return r, err
-}
-
-// openKeys returns a cluster that is only good for opening its backups, so its machines need not exist.
-func (o *options) openKeys() (*operate.Cluster, error) {
-	result, machines, err := o.choose(local.Real)
-	if err != nil {
-		return nil, err
-	}
-	if machines == nil {
-		return o.connectTo(result, nil)
-	}
-	bundle, err := o.project().Bundle(result.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	return operate.Connect(result.Cluster, local.Secrets(machines, bundle), o.operating())
 }
 
 // withOwner adds to the error of a backup that does not open that it belongs to the spec's other cluster, if it does.
-func (o *options) withOwner(r *operate.Cluster, path string, failure error) error {
-	bundle, err := o.project().Bundle(r.Cluster)
+func (cn *connector) withOwner(r *operate.Cluster, path string, failure error) error {
+	bundle, err := cn.files.project().Bundle(r.Cluster)
 	if err != nil || !errors.Is(failure, backup.ErrOtherKey) {
 		return failure
 	}
 	switch local.OwnerOf(path, r.Cluster, bundle) {
 	case local.Virtual:
 		return fmt.Errorf("%s is a backup of the virtual machines of gen up, not of the real cluster: %s recreates them from it", path,
-			o.command("up", "-restore", path))
+			cn.hints.command("up", "-restore", path))
 	case local.Real:
-		if o.target.chosen != local.Virtual {
-			return fmt.Errorf("%s is encrypted for %s: remove -old-secrets", path, o.secretsFile())
+		if cn.files.target.chosen != local.Virtual {
+			return fmt.Errorf("%s is encrypted for %s: remove -old-secrets", path, cn.files.secretsFile())
 		}
 		return fmt.Errorf("%s is a backup of the real cluster, and not of the virtual machines of gen up: %s checks it", path,
-			o.command("backup", "-check", path, "-real"))
+			cn.hints.command("backup", "-check", path, "-real"))
 	}
 	return failure
 }
 
 // connectTo returns the cluster of the virtual machines, or the real one if they are nil.
-func (o *options) connectTo(result *generate.Result, machines *vm.Cluster) (*operate.Cluster, error) {
-	bundle, err := o.project().Bundle(result.Cluster)
+func (cn *connector) connectTo(result *generate.Result, machines *vm.Cluster) (*operate.Cluster, error) {
+	bundle, err := cn.files.project().Bundle(result.Cluster)
 	if err != nil {
 		return nil, err
 	}
 	if machines != nil {
-		return local.Connect(result.Cluster, bundle, machines, o.operating())
+		return local.Connect(result.Cluster, bundle, machines, cn.operating())
 	}
-	r, err := operate.Connect(result.Cluster, bundle, o.operating())
+	r, err := operate.Connect(result.Cluster, bundle, cn.operating())
 	if errors.Is(err, operate.ErrAddress) {
 		return nil, wrongUsage("-via: %v", err)
 	}
@@ -256,24 +205,73 @@ func (o *options) connectTo(result *generate.Result, machines *vm.Cluster) (*ope
 }
 
 // running returns what a connected cluster is rendered from.
-func (o *options) running(r *operate.Cluster) (running local.Running, err error) {
-	running = local.Running{Project: o.project(), Secrets: r.Bundle()}
+func (cn *connector) running(r *operate.Cluster) (running local.Running, err error) {
+	running = local.Running{Project: cn.files.project(), Secrets: r.Bundle()}
 	if r.IsLocal() {
-		running.Machines, err = o.machinesNamed(r.Metadata.Name.V)
+		running.Machines, err = cn.machinesNamed(r.Metadata.Name.V)
 	}
 	return running, err
 }
 
-func (o *options) operating() operate.Options {
-	return operate.Options{Via: o.via, Self: self(), Command: o.command, Secrets: o.secretsFile(), By: apply.WhoApplies(), Now: o.now}
+func (cn *connector) operating() operate.Options {
+	return operate.Options{Via: cn.files.via, Self: self(), Command: cn.hints.command, Secrets: cn.files.secretsFile(),
+		By: apply.WhoApplies(), Now: cn.proc.now}
 }
 
 // waiting shows machines on standard output, unless that is for JSON.
-func (o *options) waiting() operate.Waiting {
-	watch := &status.Watch{Out: o.stdout, Fit: o.fitting}
-	if o.format == "json" {
-		watch.Out = o.stderr
+func (cn *connector) waiting() operate.Waiting {
+	watch := &status.Watch{Out: cn.ui.stdout, Fit: cn.hints.fitting}
+	if cn.ui.format == "json" {
+		watch.Out = cn.ui.stderr
 	}
 	watch.Size = terminal.Size(watch.Out)
-	return operate.Waiting{Watch: watch, Timeout: o.timeout}
+	return operate.Waiting{Watch: watch, Timeout: cn.timeout}
+}
+
+// connectOld returns the same cluster with the secrets that it had before a rotation.
+func (cn *connector) connectOld(r *operate.Cluster, file string) (*operate.Cluster, error) {
+	file = cn.proc.path(file)
+	bundle, err := cn.files.project().OldSecrets(file)
+	if err != nil {
+		return nil, err
+	}
+	if bundle.Fingerprint() == r.Bundle().Fingerprint() {
+		return nil, wrongUsage("-old-secrets and %s have the same secrets: pass the new file as -secrets. To create one:\n  %s",
+			cn.files.secretsFile(), cn.hints.command("secrets", "-next", "new.secrets"))
+	}
+	options := cn.operating()
+	options.Secrets = file
+	return operate.Connect(r.Cluster, bundle, options)
+}
+
+func (cn *connector) timeoutFlag(c *cobra.Command) {
+	c.Flags().DurationVar(&cn.timeout, "timeout", usualTimeout, "give up after this time without any change, such as 90s or 1h; 0 is never")
+}
+
+func (cn *connector) machinesNamed(name string) (*vm.Cluster, error) {
+	machines, err := vm.Find(name)
+	if err != nil {
+		return nil, err
+	}
+	machines.Say = cn.ui.say
+	machines.Command = cn.hints.command
+	return machines, nil
+}
+
+// ownMachines reads the spec without its warnings, and returns its virtual machines and the fingerprint of its secrets.
+func (cn *connector) ownMachines() (machines *vm.Cluster, secrets string, err error) {
+	cn.files.reportedOnce = true
+	result, err := cn.files.reported(cn.files.project().Read)
+	if err != nil {
+		return nil, "", err
+	}
+	bundle, err := cn.files.project().Bundle(result.Cluster)
+	if err != nil {
+		return nil, "", err
+	}
+	machines, err = cn.machinesNamed(result.Cluster.Metadata.Name.V)
+	if err != nil {
+		return nil, "", err
+	}
+	return machines, bundle.Fingerprint(), machines.Load(bundle.Fingerprint())
 }

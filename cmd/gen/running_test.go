@@ -39,6 +39,8 @@ func init() { operate.AskEvery = 10 * time.Millisecond }
 type desk struct {
 	t         *testing.T
 	dir       string
+	env       environment
+	process   *process // each run gets a copy
 	authority *secrets.Authority
 	plane     *planetest.Plane
 	service   *rendezvous.Service
@@ -51,15 +53,14 @@ func newDesk(t *testing.T) *desk { return deskIn(t, t.TempDir()) }
 
 // deskIn takes the secrets in a folder, if it has some.
 func deskIn(t *testing.T, dir string) *desk {
-	d := &desk{t: t, dir: dir}
-	t.Setenv("HOME", d.dir)
-	t.Setenv("KUBECONFIG", "")
-	t.Chdir(d.dir)
+	d := &desk{t: t, dir: dir, env: environment{"HOME": dir}, process: released("")}
+	d.process.dir = dir
+	d.process.getenv = d.env.get
 	d.writeSpec("v1.21.14", "6443", "")
 	if code := d.options(io.Discard).run(t.Context(), []string{"-out", "out"}); code != exitGood {
 		t.Fatalf("gen ends with %d", code)
 	}
-	bundle, err := secrets.Load("cluster.secrets")
+	bundle, err := secrets.Load(d.path("cluster.secrets"))
 	d.must(err)
 	d.authority, err = bundle.Authority("k8s")
 	d.must(err)
@@ -69,6 +70,8 @@ func deskIn(t *testing.T, dir string) *desk {
 	d.setSpec("v1.21.14", "")
 	return d
 }
+
+func (d *desk) path(name string) string { return d.process.path(name) }
 
 func (d *desk) must(err error) {
 	d.t.Helper()
@@ -83,7 +86,7 @@ func (d *desk) setSpec(version, flags string) {
 }
 
 func (d *desk) writeSpec(version, port, flags string) {
-	d.must(os.WriteFile("cluster.yaml", fmt.Appendf(nil, `apiVersion: muster/v1
+	d.must(os.WriteFile(d.path("cluster.yaml"), fmt.Appendf(nil, `apiVersion: muster/v1
 kind: Cluster
 metadata: {name: k8s}
 spec:
@@ -131,13 +134,14 @@ func (d *desk) join() {
 	d.must(err)
 }
 
-func (d *desk) options(out io.Writer) *options {
-	o := released("")
-	o.stdout, o.stderr = out, out
+func (d *desk) options(out io.Writer) *process {
+	o := *d.process
+	o.stdout = out
+	o.stderr = out
 	d.runs++
 	now := o.now().Add(d.runs * time.Second)
 	o.now = func() time.Time { return now }
-	return o
+	return &o
 }
 
 // gen runs a command, and demands its exit code and that it says something that fits a pattern.
@@ -153,15 +157,16 @@ func (d *desk) gen(code int, pattern string, args ...string) string {
 
 func (d *desk) read(name string) string {
 	d.t.Helper()
-	text, err := os.ReadFile(name)
+	text, err := os.ReadFile(d.path(name))
 	d.must(err)
 	return string(text)
 }
 
 func TestKubeconfig(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.gen(0, `alice administers k8s at `+d.plane.API+` until `+time.Now().Add(30*24*time.Hour).Format(time.DateOnly)+
-		`.*kubectl --kubeconfig \S+/.kube/k8s.kubeconfig get nodes`, "kubeconfig", "-user", "Alice")
+		`.*kubectl --kubeconfig .kube/k8s.kubeconfig get nodes`, "kubeconfig", "-user", "Alice")
 	if text := d.read(".kube/k8s.kubeconfig"); !strings.Contains(text, "server: https://"+d.plane.API) || strings.Contains(text,
 		"tls-server") {
 		t.Errorf("the file is\n%s", text)
@@ -180,12 +185,13 @@ func TestKubeconfig(t *testing.T) {
 	d.gen(3, `no file is written.*-server HOST:PORT`, "kubeconfig", "-server", d.address, "other") // that is not the API
 	d.plane.Joined.Store(false)
 	d.gen(3, `no control plane can sign your key:\n  cp1 has not joined the cluster yet`, "kubeconfig", "other")
-	if _, err := os.Stat("other"); err == nil {
+	if _, err := os.Stat(d.path("other")); err == nil {
 		t.Error("a file was written")
 	}
 }
 
 func TestStatusWaits(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.gen(0, `w1 +worker +open +no +not heard of yet.*cp1 +off +\S+, in \dd +\d+ KiB of 2.0 GiB, no alarm`, "status")
 	d.gen(0, `"nodes": \[.*"controlPlanes": \[.*"hasLeader": true`, "status", "-format", "json")
@@ -201,10 +207,11 @@ func TestStatusWaits(t *testing.T) {
 }
 
 func TestBackup(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.gen(0, `wrote file: a backup of k8s with Kubernetes v1.21.14, made by cp1`, "backup", "file")
 	first := d.read("file")
-	if info, _ := os.Stat("file"); info.Mode().Perm() != 0o600 || strings.Contains(first, planetest.Secret) {
+	if info, _ := os.Stat(d.path("file")); info.Mode().Perm() != 0o600 || strings.Contains(first, planetest.Secret) {
 		t.Errorf("the file has mode %v, or can be read", info.Mode())
 	}
 	d.gen(0, `file is good`, "backup", "-check", "file")
@@ -216,7 +223,7 @@ func TestBackup(t *testing.T) {
 	}
 	d.plane.Breaks.Store(true)
 	d.gen(3, `file is not written.*broke off`, "backup", "file")
-	if left, _ := filepath.Glob(".file*"); d.read("file") != first || len(left) > 0 {
+	if left, _ := filepath.Glob(d.path(".file*")); d.read("file") != first || len(left) > 0 {
 		t.Errorf("the old backup is lost, or %v is left", left)
 	}
 	d.plane.Breaks.Store(false)
@@ -225,18 +232,19 @@ func TestBackup(t *testing.T) {
 }
 
 func TestRestore(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.plane.Encrypts("made only for tests")
 	flags := "encryption-provider-config: " + d.plane.Path("encryption.yaml")
 	d.gen(0, ``, "backup", "file")
 	before := d.read("out/manifest.json")
-	d.must(os.WriteFile("cut", []byte(d.read("file")[:1000]), 0o600))
+	d.must(os.WriteFile(d.path("cut"), []byte(d.read("file")[:1000]), 0o600))
 	d.gen(3, `cut: this backup is cut short or damaged`, "restore", "cut")
 	d.gen(3, `this is not a backup`, "restore", "cluster.yaml")
-	d.must(errors.Join(os.Rename("cluster.secrets", "kept"), os.Rename("out", "kept-out")))
+	d.must(errors.Join(os.Rename(d.path("cluster.secrets"), d.path("kept")), os.Rename(d.path("out"), d.path("kept-out"))))
 	d.options(io.Discard).run(t.Context(), []string{"-out", "other"})
 	d.gen(3, `of another cluster`, "restore", "file")
-	d.must(errors.Join(os.Rename("kept", "cluster.secrets"), os.Rename("kept-out", "out")))
+	d.must(errors.Join(os.Rename(d.path("kept"), d.path("cluster.secrets")), os.Rename(d.path("kept-out"), d.path("out"))))
 	d.setSpec("v1.22.17", "")
 	d.gen(3, `set kubernetes: \{version: v1.21.14\}`, "restore", "file")
 	d.setSpec("v1.21.2", "")
@@ -250,7 +258,7 @@ func TestRestore(t *testing.T) {
 	}
 
 	d.setSpec("v1.21.14", flags)
-	d.must(os.WriteFile("cluster.yaml", []byte(d.read("cluster.yaml")+
+	d.must(os.WriteFile(d.path("cluster.yaml"), []byte(d.read("cluster.yaml")+
 		"  check: {accept: [spec]}\n"), 0o644))
 	d.gen(3, `cp1 \(10.0.0.1\) gets out/nodes/cp1/seed.iso.*Run the same command to resume`, "restore",
 		"file", "-timeout", "20ms")
@@ -284,6 +292,7 @@ func TestRestore(t *testing.T) {
 
 // Earlier releases ignore a query, and lack the calls. TestNewMachinesAtOldCluster of cmd/rendezvous shows that with their programs.
 func TestEarlierRelease(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	old := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/v1/status" {

@@ -7,8 +7,13 @@ import (
 	"muster/profiles"
 )
 
-func (o *options) schema() *cobra.Command {
-	ofProfile := false
+type schemaCommand struct {
+	*services
+	ofProfile bool
+}
+
+func newSchemaCommand(s *services) *cobra.Command {
+	cmd := &schemaCommand{services: s}
 	c := &cobra.Command{
 		Use:   "schema [-profile]",
 		Short: "Print the JSON Schema of a spec, or of a profile, for editors",
@@ -20,15 +25,17 @@ it is written; with -profile that of a profile. Editors that use yaml-language-s
 
 The schema knows the shape of a file; gen check also knows what it means.`,
 		Args: noArguments,
-		RunE: func(*cobra.Command, []string) error {
-			text := spec.JSONSchema
-			if ofProfile {
-				text = profiles.JSONSchema
-			}
-			_, err := o.stdout.Write(text)
-			return err
-		},
+		RunE: cmd.run,
 	}
-	c.Flags().BoolVar(&ofProfile, "profile", false, "print the schema of a profile")
+	c.Flags().BoolVar(&cmd.ofProfile, "profile", false, "print the schema of a profile")
 	return c
+}
+
+func (cmd *schemaCommand) run(*cobra.Command, []string) error {
+	text := spec.JSONSchema
+	if cmd.ofProfile {
+		text = profiles.JSONSchema
+	}
+	_, err := cmd.ui.stdout.Write(text)
+	return err
 }

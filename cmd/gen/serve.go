@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/problem"
 	"muster/internal/base/shell"
 	"muster/internal/base/terminal"
 	"muster/internal/download/debian"
@@ -21,9 +22,15 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
-func (o *options) serve() *cobra.Command {
-	run := &serve.Command{Archive: debian.Archive{Apt: debian.AptFolder, Template: debian.AptTemplate}}
-	var from string
+type serveCommand struct {
+	*services
+	server serve.Command
+	from   string
+}
+
+func newServeCommand(s *services) *cobra.Command {
+	cmd := &serveCommand{services: s}
+	cmd.server.Archive = debian.Archive{Apt: debian.AptFolder, Template: debian.AptTemplate}
 	c := &cobra.Command{
 		Use:   "serve -spec cluster.yaml [-reinstall NODE] [-keep]",
 		Short: "Install blank machines by PXE network boot, and wait until the cluster is Ready",
@@ -36,95 +43,103 @@ Use sudo -E to preserve variables such as MUSTER_SECRETS and HTTPS_PROXY.
 
 Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 stopped before the cluster was Ready, or any other failure.`,
 		Args: noArguments,
-		RunE: func(c *cobra.Command, _ []string) error {
-			user, err := serve.ActAsUser()
-			if err != nil {
-				return err
-			}
-			err = o.install(c.Context(), run, from)
-			if user != "" && errors.Is(err, fs.ErrPermission) {
-				err = fmt.Errorf("%w; gen serve works as %s, who ran sudo (without SUDO_UID it stays root)", err, user)
-			}
-			return err
-		},
+		RunE: cmd.run,
 	}
-	o.clusterFlags(c)
+	cmd.cluster.clusterFlags(c)
 	f := c.Flags()
-	f.StringVar(&o.out, "out", usualOut, "output directory")
-	f.StringVar(&run.Interface, "interface", "", "answer on this interface (default: the one in the network of the nodes)")
-	f.Uint16Var(&run.Port, "port", 7480, "TCP port for the machines, and of the page on 127.0.0.1")
-	f.StringSliceVar(&run.Reinstall, "reinstall", nil, "erase and install these comma-separated nodes when they boot from the network")
-	f.StringSliceVar(&run.Pools, "pool", nil, "boot machines with this MAC prefix as members of the pool NAME; implies -keep")
-	f.BoolVar(&run.Keep, "keep", false, "keep serving after the cluster is Ready")
-	f.StringVar(&run.Image, "image", "", "install this qcow2 or raw image instead of the profile's official one")
-	f.StringVar(&from, "from", "", "read all downloads from this directory instead of the network")
-	f.StringVar(&run.Archive.Mirror, "mirror", "", "URL of the Debian mirror with the installer (default: that of apt)")
-	f.StringVar(&run.Archive.Keyring, "keyring", "", "file with the keys of a mirror that signs its own index")
+	f.StringVar(&cmd.files.out, "out", usualOut, "output directory")
+	f.StringVar(&cmd.server.Interface, "interface", "", "answer on this interface (default: the one in the network of the nodes)")
+	f.Uint16Var(&cmd.server.Port, "port", 7480, "TCP port for the machines, and of the page on 127.0.0.1")
+	f.StringSliceVar(&cmd.server.Reinstall, "reinstall", nil,
+		"erase and install these comma-separated nodes when they boot from the network")
+	f.StringSliceVar(&cmd.server.Pools, "pool", nil, "boot machines with this MAC prefix as members of the pool NAME; implies -keep")
+	f.BoolVar(&cmd.server.Keep, "keep", false, "keep serving after the cluster is Ready")
+	f.StringVar(&cmd.server.Image, "image", "", "install this qcow2 or raw image instead of the profile's official one")
+	f.StringVar(&cmd.from, "from", "", "read all downloads from this directory instead of the network")
+	f.StringVar(&cmd.server.Archive.Mirror, "mirror", "", "URL of the Debian mirror with the installer (default: that of apt)")
+	f.StringVar(&cmd.server.Archive.Keyring, "keyring", "", "file with the keys of a mirror that signs its own index")
 	return c
 }
 
-func (o *options) install(ctx context.Context, run *serve.Command, from string) (err error) {
+func (cmd *serveCommand) run(c *cobra.Command, _ []string) error {
+	user, err := serve.ActAsUser()
+	if err != nil {
+		return err
+	}
+	err = cmd.install(c.Context(), &cmd.server, cmd.from)
+	if user != "" && errors.Is(err, fs.ErrPermission) {
+		err = fmt.Errorf("%w; gen serve works as %s, who ran sudo (without SUDO_UID it stays root)", err, user)
+	}
+	return err
+}
+
+func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from string) (err error) {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
-	run.Archive.Cache, err = o.downloads()
+	run.Archive.Cache, err = downloads(cmd.services)
 	if err != nil {
 		return err
 	}
 	defer run.Archive.Cache.Close()
-	run.Archive.Cache.From = from
-	run.Project = o.project()
-	run.Out = o.out
-	run.Now = o.now
-	run.Render = o.writeToServe
-	run.Connect = func(result *generate.Result) (*operate.Cluster, error) { return o.connectTo(result, nil) }
-	run.Report = o.aside().reported
+	run.Archive.Cache.From = cmd.proc.path(from)
+	run.Archive.Keyring = cmd.proc.path(run.Archive.Keyring)
+	run.Image = cmd.proc.path(run.Image)
+	run.Project = cmd.files.project()
+	run.Out = cmd.files.out
+	run.Now = cmd.proc.now
+	run.Render = cmd.writeToServe
+	run.Connect = func(result *generate.Result) (*operate.Cluster, error) { return cmd.cluster.connectTo(result, nil) }
+	run.Report = func(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
+		return cmd.files.report(read, false) // the render has already printed the problems as JSON
+	}
 	run.Answering = func(link serve.Link, page string) {
-		o.bar.clear()
-		fmt.Fprintf(o.stderr, "gen: answering on %s. Let the machines boot from the network, and watch them at %s\n", link, page)
+		cmd.ui.bar.clear()
+		fmt.Fprintf(cmd.ui.stderr, "gen: answering on %s. Let the machines boot from the network, and watch them at %s\n", link, page)
 	}
-	table := o.stdout
-	if o.resultAsJSON {
-		table = o.stderr
+	table := cmd.ui.stdout
+	if cmd.ui.resultAsJSON {
+		table = cmd.ui.stderr
 	}
-	screen := &serve.Screen{Live: terminal.Live{Out: table, Size: terminal.Size(table)}, Fit: o.withThisSpec, Now: o.now}
+	screen := &serve.Screen{Live: terminal.Live{Out: table, Size: terminal.Size(table)}, Fit: cmd.hints.withThisSpec, Now: cmd.proc.now}
 	run.Show = screen.Show
 	err = run.Run(ctx)
-	o.bar.clear()
-	return o.tellEndOfServe(err)
+	cmd.ui.bar.clear()
+	return cmd.tellEndOfServe(err)
 }
 
-func (o *options) writeToServe(ctx context.Context, restore backup.Mark) (*generate.Result, error) {
+func (cmd *serveCommand) writeToServe(ctx context.Context, restore backup.Mark) (*generate.Result, error) {
 	if restore.SHA256 != "" {
-		o.say(fmt.Sprintf("%s has the boot configs of a restore that is not finished, so control planes wait for its backup: "+
-			"keep gen restore running. To give the restore up, stop gen serve and run %s", o.out, o.command("render")))
-		return o.writeRestore(ctx, &restore, nil)
+		cmd.ui.say(fmt.Sprintf("%s has the boot configs of a restore that is not finished, so control planes wait for its backup: "+
+			"keep gen restore running. To give the restore up, stop gen serve and run %s", cmd.files.out, cmd.hints.command("render")))
+		return cmd.writer.writeRestore(ctx, &restore, nil)
 	}
-	result, _, err := o.write(ctx)
+	result, _, err := cmd.writer.write(ctx)
 	if err != nil {
 		return nil, err
 	}
 	if len(result.Uploads()) > 0 {
-		o.say("gen serve does not serve these URLs; machines do not need them if you remove delivery: url and platform from the spec")
+		cmd.ui.say("gen serve does not serve these URLs; machines do not need them if you remove delivery: url and platform from the spec")
 	}
 	return result, nil
 }
 
-func (o *options) tellEndOfServe(err error) error {
+func (cmd *serveCommand) tellEndOfServe(err error) error {
 	var stopped serve.Stopped
 	switch {
 	case err == nil:
-		fmt.Fprintf(o.stderr, "gen: every node is Ready. This gives you kubectl:\n  %s\n", o.command("kubeconfig"))
-		o.say("done in the real cluster " + o.target.cluster)
-		return o.printResult(object{"cluster": o.target.cluster, "stopped": false, "pending": []string{}})
+		fmt.Fprintf(cmd.ui.stderr, "gen: every node is Ready. This gives you kubectl:\n  %s\n", cmd.hints.command("kubeconfig"))
+		cmd.ui.say("done in the real cluster " + cmd.files.target.cluster)
+		return cmd.ui.printResult(object{"cluster": cmd.files.target.cluster, "stopped": false, "pending": []string{}})
 	case errors.Is(err, serve.ErrNotRoot):
 		return fmt.Errorf("%w; run the command as root:\n  sudo %s", err, again())
 	case !errors.As(err, &stopped):
 		return err
 	}
 	if stopped.Pending != nil {
-		o.say("not reinstalled yet: " + strings.Join(stopped.Pending, ", ") + ". The same command erases no finished node again")
+		cmd.ui.say("not reinstalled yet: " + strings.Join(stopped.Pending, ", ") + ". The same command erases no finished node again")
 	}
-	if err := o.printResult(object{"cluster": o.target.cluster, "stopped": true, "pending": orEmpty(stopped.Pending)}); err != nil {
+	if err := cmd.ui.printResult(object{"cluster": cmd.files.target.cluster, "stopped": true,
+		"pending": orEmpty(stopped.Pending)}); err != nil {
 		return err
 	}
 	if stopped.Keep {
@@ -138,13 +153,13 @@ func (o *options) tellEndOfServe(err error) error {
 var quotedCommand = regexp.MustCompile("`gen [^`]+`|gen serve -reinstall [a-z0-9.-]*[a-z0-9]")
 
 // withThisSpec adds this spec's file to the commands in a text, because cluster.yaml may be another cluster.
-func (o *options) withThisSpec(text string) string {
+func (h *hinter) withThisSpec(text string) string {
 	return quotedCommand.ReplaceAllStringFunc(text, func(found string) string {
 		words := strings.Fields(strings.Trim(found, "`"))[1:]
 		if slices.Index(words, "serve") == 0 {
-			return "`" + o.commandAsRoot(words...) + "`"
+			return "`" + h.commandAsRoot(words...) + "`"
 		}
-		return "`" + o.command(words...) + "`"
+		return "`" + h.command(words...) + "`"
 	})
 }
 

@@ -16,14 +16,20 @@ import (
 
 	"muster/internal/operate"
 	"muster/internal/operate/status"
+	"muster/internal/provision/vm/local"
 	"muster/internal/rendezvous"
 )
 
 // usualTimeout is longer than the ten minutes after which a lease passes on.
 const usualTimeout = 15 * time.Minute
 
-func (o *options) status() *cobra.Command {
-	var wait, check, pods bool
+type statusCommand struct {
+	*services
+	wait, check, pods bool
+}
+
+func newStatusCommand(s *services) *cobra.Command {
+	cmd := &statusCommand{services: s}
 	c := &cobra.Command{
 		Use:   "status -spec cluster.yaml [-wait|-check [-pods]]",
 		Short: "Show each machine's progress and the cluster's health",
@@ -41,50 +47,48 @@ and elsewhere it prints a line for each change.
 Exit codes: 0 success; 1 the spec has problems, or -check found one in the cluster; 2 wrong usage; 3 no control plane
 answered, there was no progress for -timeout, or any other error.`,
 		Args: noArguments,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if c.Flags().Changed("timeout") && !wait {
-				return wrongUsage("-timeout is for -wait")
-			}
-			if pods && !check {
-				return wrongUsage("-pods is for -check")
-			}
-			if wait && check {
-				return wrongUsage("-wait and -check cannot be combined: remove one of them")
-			}
-			r, err := o.aside().connectToRead(pods)
-			if err != nil {
-				return err
-			}
-			defer r.Close()
-			if wait {
-				return o.waitForAll(c.Context(), r)
-			}
-			if check {
-				return o.checkStatus(c.Context(), r, pods)
-			}
-			return o.showStatus(c.Context(), r)
-		},
+		RunE: cmd.run,
 	}
-	o.clusterFlags(c)
-	o.timeoutFlag(c)
-	c.Flags().BoolVar(&wait, "wait", false, "follow the machines until all are Ready")
-	c.Flags().BoolVar(&check, "check", false, "print only the cluster's problems, and exit with 1 if it has any")
-	c.Flags().BoolVar(&pods, "pods", false, "with -check, also test the pod network and DNS with short-lived pods")
+	cmd.cluster.clusterFlags(c)
+	cmd.cluster.timeoutFlag(c)
+	c.Flags().BoolVar(&cmd.wait, "wait", false, "follow the machines until all are Ready")
+	c.Flags().BoolVar(&cmd.check, "check", false, "print only the cluster's problems, and exit with 1 if it has any")
+	c.Flags().BoolVar(&cmd.pods, "pods", false, "with -check, also test the pod network and DNS with short-lived pods")
 	return c
 }
 
-func (o *options) timeoutFlag(c *cobra.Command) {
-	c.Flags().DurationVar(&o.timeout, "timeout", usualTimeout, "give up after this time without any change, such as 90s or 1h; 0 is never")
+func (cmd *statusCommand) run(c *cobra.Command, _ []string) error {
+	if c.Flags().Changed("timeout") && !cmd.wait {
+		return wrongUsage("-timeout is for -wait")
+	}
+	if cmd.pods && !cmd.check {
+		return wrongUsage("-pods is for -check")
+	}
+	if cmd.wait && cmd.check {
+		return wrongUsage("-wait and -check cannot be combined: remove one of them")
+	}
+	r, err := cmd.connectToRead(cmd.pods)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	if cmd.wait {
+		return cmd.waitForAll(c.Context(), r)
+	}
+	if cmd.check {
+		return cmd.checkStatus(c.Context(), r, cmd.pods)
+	}
+	return cmd.showStatus(c.Context(), r)
 }
 
-func (o *options) showStatus(ctx context.Context, r *operate.Cluster) error {
+func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) error {
 	view := r.Checked(ctx, r.Look)
-	if view.Failure != nil && o.format == "json" {
+	if view.Failure != nil && cmd.ui.format == "json" {
 		return view.Failure
 	}
-	expected := o.expected(ctx, r, &view)
-	if o.format == "json" {
-		return o.encodeStatus(r, view, expected)
+	expected := cmd.expected(ctx, r, &view)
+	if cmd.ui.format == "json" {
+		return cmd.encodeStatus(r, view, expected)
 	}
 	var table bytes.Buffer
 	if view.Failure == nil {
@@ -96,18 +100,18 @@ func (o *options) showStatus(ctx context.Context, r *operate.Cluster) error {
 	for _, line := range status.Lines(view.BelowTables(expected)) {
 		table.WriteString(line + "\n")
 	}
-	_, err := io.WriteString(o.stdout, o.fitting(table.String()))
+	_, err := io.WriteString(cmd.ui.stdout, cmd.hints.fitting(table.String()))
 	return errors.Join(view.Failure, err)
 }
 
-func (o *options) checkStatus(ctx context.Context, r *operate.Cluster, withPods bool) error {
+func (cmd *statusCommand) checkStatus(ctx context.Context, r *operate.Cluster, withPods bool) error {
 	view := r.Checked(ctx, r.Survey)
 	if view.Failure != nil && len(view.ControlPlanes)+len(view.Earlier) == 0 {
 		return fmt.Errorf("no control plane answers:\n%s", strings.TrimSpace(cmp.Or(view.Health(), view.Summary())))
 	}
-	expected := o.expected(ctx, r, &view)
+	expected := cmd.expected(ctx, r, &view)
 	if withPods && view.Checks.AllowTrial() {
-		found, err := o.tryPods(ctx, r)
+		found, err := cmd.tryPods(ctx, r)
 		if err != nil {
 			return err
 		}
@@ -115,7 +119,7 @@ func (o *options) checkStatus(ctx context.Context, r *operate.Cluster, withPods 
 		view.Checks.Tried = true
 	}
 	lines := status.Lines(view.Problems(expected))
-	if err := o.printVerdict(r, view, expected, lines); err != nil {
+	if err := cmd.printVerdict(r, view, expected, lines); err != nil {
 		return err
 	}
 	if len(lines) > 0 {
@@ -124,9 +128,9 @@ func (o *options) checkStatus(ctx context.Context, r *operate.Cluster, withPods 
 	return nil
 }
 
-func (o *options) printVerdict(r *operate.Cluster, view status.View, expected status.Expected, lines []string) error {
-	if o.format == "json" {
-		return o.encodeStatus(r, view, expected)
+func (cmd *statusCommand) printVerdict(r *operate.Cluster, view status.View, expected status.Expected, lines []string) error {
+	if cmd.ui.format == "json" {
+		return cmd.encodeStatus(r, view, expected)
 	}
 	count := fmt.Sprint(len(lines), " problems")
 	if len(lines) == 1 {
@@ -136,32 +140,32 @@ func (o *options) printVerdict(r *operate.Cluster, view status.View, expected st
 		lines = append(lines, "note: "+note)
 	}
 	text := strings.Join(append([]string{"cluster " + view.Cluster + ": " + count}, lines...), "\n")
-	_, err := fmt.Fprintln(o.stdout, o.fitting(text))
+	_, err := fmt.Fprintln(cmd.ui.stdout, cmd.hints.fitting(text))
 	return err
 }
 
 // expected adds the marks of the Nodes to the view, and returns what the spec expects. It plans the spec only if a Node
 // names its boot config. The rest of the status is worth showing without either.
-func (o *options) expected(ctx context.Context, r *operate.Cluster, view *status.View) status.Expected {
+func (cmd *statusCommand) expected(ctx context.Context, r *operate.Cluster, view *status.View) status.Expected {
 	expected := r.Expected()
 	err := r.AddMarks(ctx, view)
 	hasDigest := func(m rendezvous.Marks) bool { return m.BootConfig != "" && m.BootConfig != rendezvous.BootApplied }
 	if r.IsReadOnly() {
-		o.say("note: a read-only credential cannot check for outdated boot configs")
+		cmd.ui.say("note: a read-only credential cannot check for outdated boot configs")
 	} else if slices.ContainsFunc(slices.Collect(maps.Values(view.Marks)), hasDigest) {
-		expected.BootDigests, err = o.bootDigests(ctx, r)
+		expected.BootDigests, err = cmd.bootDigests(ctx, r)
 	}
 	if errors.Is(err, errProblems) {
-		err = fmt.Errorf("the spec has problems, which %s shows", o.command("check"))
+		err = fmt.Errorf("the spec has problems, which %s shows", cmd.hints.command("check"))
 	}
 	if err != nil {
-		o.say(fmt.Sprintf("warning: outdated boot configs are not looked for: %v", err))
+		cmd.ui.say(fmt.Sprintf("warning: outdated boot configs are not looked for: %v", err))
 	}
 	return expected
 }
 
-func (o *options) bootDigests(ctx context.Context, r *operate.Cluster) (map[string]string, error) {
-	running, err := o.running(r)
+func (cmd *statusCommand) bootDigests(ctx context.Context, r *operate.Cluster) (map[string]string, error) {
+	running, err := cmd.cluster.running(r)
 	if err != nil {
 		return nil, err
 	}
@@ -169,14 +173,14 @@ func (o *options) bootDigests(ctx context.Context, r *operate.Cluster) (map[stri
 }
 
 // encodeStatus marks the cluster of gen up, because a program does not read the line on standard error.
-func (o *options) encodeStatus(r *operate.Cluster, view status.View, expected status.Expected) error {
+func (cmd *statusCommand) encodeStatus(r *operate.Cluster, view status.View, expected status.Expected) error {
 	fitting := func(problems []status.Problem) []status.Problem {
 		for i := range problems {
-			problems[i].Text = o.fitting(problems[i].Text)
+			problems[i].Text = cmd.hints.fitting(problems[i].Text)
 		}
 		return problems
 	}
-	return o.encode(struct {
+	return cmd.ui.encode(struct {
 		status.View
 		Problems []status.Problem `json:"problems"`
 		Notes    []status.Problem `json:"notes"`
@@ -184,20 +188,46 @@ func (o *options) encodeStatus(r *operate.Cluster, view status.View, expected st
 	}{view.Present(expected), fitting(view.Problems(expected)), fitting(view.Notes(expected)), r.IsLocal()})
 }
 
-func (o *options) waitForAll(ctx context.Context, r *operate.Cluster) error {
-	view, err := r.WaitReady(ctx, o.waiting())
+func (cmd *statusCommand) waitForAll(ctx context.Context, r *operate.Cluster) error {
+	view, err := r.WaitReady(ctx, cmd.cluster.waiting())
 	if err != nil {
 		return err
 	}
-	if o.format == "json" {
+	if cmd.ui.format == "json" {
 		view = r.Checked(ctx, func(context.Context) status.View { return view })
-		expected := o.expected(ctx, r, &view)
-		return o.encodeStatus(r, view, expected)
+		expected := cmd.expected(ctx, r, &view)
+		return cmd.encodeStatus(r, view, expected)
 	}
-	if o.readsPipe() || r.IsReadOnly() {
-		o.say("every machine is Ready")
+	if cmd.files.readsPipe() || r.IsReadOnly() {
+		cmd.ui.say("every machine is Ready")
 		return nil
 	}
-	fmt.Fprintf(o.stderr, "gen: every machine is Ready. This gives you kubectl:\n  %s\n", o.command("kubeconfig"))
+	fmt.Fprintf(cmd.ui.stderr, "gen: every machine is Ready. This gives you kubectl:\n  %s\n", cmd.hints.command("kubeconfig"))
 	return nil
+}
+
+// connectToRead is connect for gen status, which also accepts a read-only credential.
+func (cmd *statusCommand) connectToRead(startsPods bool) (*operate.Cluster, error) {
+	reader := cmd.files.project().Reader()
+	switch {
+	case reader == nil:
+		return cmd.cluster.connect(local.Virtual)
+	case startsPods:
+		return nil, wrongUsage("a read-only credential cannot start pods: remove -pods, or pass the cluster's secrets file with -secrets")
+	case cmd.files.target.local:
+		return nil, wrongUsage("a read-only credential is for the real cluster: remove -local, or pass the secrets file with -secrets")
+	}
+	cmd.files.target.readOnly = true
+	result, err := cmd.files.reported(cmd.files.project().Read)
+	if err != nil {
+		return nil, err
+	}
+	if err := cmd.files.project().CheckReader(reader, result.Cluster); err != nil {
+		return nil, err
+	}
+	r, err := operate.ConnectReader(result.Cluster, reader, cmd.cluster.operating())
+	if errors.Is(err, operate.ErrAddress) {
+		return nil, wrongUsage("-via: %v", err)
+	}
+	return r, err
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // tryPods is the part of gen status -check -pods that logs in.
-func (o *options) tryPods(ctx context.Context, r *operate.Cluster) ([]health.Finding, error) {
+func (cmd *statusCommand) tryPods(ctx context.Context, r *operate.Cluster) ([]health.Finding, error) {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
 	config := session.Config{User: session.NewUser(), Timeout: 2 * session.UsualTimeout, Pause: time.Second, Progress: io.Discard}
@@ -25,7 +25,7 @@ func (o *options) tryPods(ctx context.Context, r *operate.Cluster) ([]health.Fin
 		hasLoggedIn = hasLoggedIn || err == nil
 		return access, err
 	}
-	o.say("starting test pods in " + r.Place())
+	cmd.ui.say("starting test pods in " + r.Place())
 	findings, err := probe.Run(ctx, config, r.Cluster)
 	if !hasLoggedIn || errors.Is(err, session.ErrNoAPI) {
 		_ = r.RevokeAccess(context.WithoutCancel(ctx), config.User) // there may be no rights, and the next gen apply removes any

@@ -31,6 +31,7 @@ func (stalled) Get(ctx context.Context, _ string) (rendezvous.Record, error) {
 }
 
 func TestStatusCheck(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	// The certificates of this control plane last for a day, so it always has a problem.
 	problems := func(want ...string) {
@@ -72,7 +73,7 @@ func TestStatusCheck(t *testing.T) {
 	d.gen(0, `"quota": 1000,.*"diskSize": \d+,.*"members": \[`, "status", "-json")
 	d.plane.Write("manifests/etcd.yaml", nil)
 
-	result, err := generate.FromFile("cluster.yaml", generate.ForTests(), new(problem.List))
+	result, err := generate.FromFile(d.path("cluster.yaml"), generate.ForTests(), new(problem.List))
 	d.must(err)
 	digest := result.Machines[1].BootDigest(result.Cluster)
 	d.service.Cluster = marked{d.service.Cluster, map[string]rendezvous.Marks{"cp1": {}, "w1": {BootConfig: digest}}}
@@ -86,6 +87,7 @@ func TestStatusCheck(t *testing.T) {
 }
 
 func TestStatusCheckDoesNotWaitForTheStore(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.service.Store = stalled{d.service.Store}
 	begin := time.Now()

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -11,30 +12,31 @@ import (
 
 // The first failure ends the test, before a command that connects or serves gets that spec.
 func TestUnreadableFileOfTheSpecStopsEveryCommand(t *testing.T) {
+	t.Parallel()
 	const whole = "apiVersion: muster/v1\nkind: Cluster\nmetadata: {name: k8s}\nspec:\n  profile: debian12-containerd\n" +
 		"  nodes: [{name: cp, role: control-plane, address: 127.0.0.1}]\n"
-	t.Chdir(t.TempDir())
-	t.Setenv("MUSTER_STATE", t.TempDir())
-	t.Setenv("MUSTER_CACHE", t.TempDir())
-	t.Setenv("MUSTER_SECRETS", "test.secrets")
+	dir := t.TempDir()
+	path := func(name string) string { return filepath.Join(dir, name) }
+	env := environment{"MUSTER_SECRETS": "test.secrets"}
 	gen := func(args ...string) (int, string) {
 		var said strings.Builder
-		o := released("")
-		o.stdout, o.stderr = &said, &said
+		o := printingTo(&said, &said)
+		o.dir = dir
+		o.getenv = env.get
 		code := o.run(t.Context(), args)
 		return code, said.String()
 	}
 	if code, said := gen("secrets"); code != exitGood {
 		t.Fatal(said)
 	}
-	err := errors.Join(os.Mkdir("folder", 0o700), os.Symlink("gone", "link"), os.WriteFile("closed", []byte("{}"), 0))
+	err := errors.Join(os.Mkdir(path("folder"), 0o700), os.Symlink("gone", path("link")), os.WriteFile(path("closed"), []byte("{}"), 0))
 	for name, text := range map[string]string{
 		"whole": whole, "base": "spec: {kubernetes: {hardening: cis}}\n", "empty": "", "comment": "# to do\n", "broken": "spec: {a: [\n",
 		"latin1": "# B\xfcro\n{}\n", "utf16": "{\x00}\x00", "words": "access denied\n", "second": "{}\n---\nspec: {}\n",
 		"sops": whole + "sops: {mac: 'ENC[AES256_GCM,data:only-for-tests]'}\n",
 		"age":  "age-encryption.org/v1\n\xff", "crypt": "\x00GITCRYPT\x00\xff",
 	} {
-		err = errors.Join(err, os.WriteFile(name, []byte(text), 0o600))
+		err = errors.Join(err, os.WriteFile(path(name), []byte(text), 0o600))
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -59,9 +61,9 @@ func TestUnreadableFileOfTheSpecStopsEveryCommand(t *testing.T) {
 					continue
 				}
 				args := strings.Fields(command)
-				t.Setenv(specVariable, strings.Join(files, string(os.PathListSeparator)))
+				env[specVariable] = strings.Join(files, string(os.PathListSeparator))
 				if (n/4+at)%2 == 0 {
-					t.Setenv(specVariable, "")
+					env[specVariable] = ""
 					args = slices.Concat(args, []string{"-spec", files[0], "-spec", files[1], "-spec", files[2]})
 				}
 				if code, said := gen(args...); code == exitGood || !strings.Contains(said, cause) || strings.Contains(said, "127.0.0.1") {

@@ -29,22 +29,13 @@ const caOfW1 = "nodes/w1/files/etc/muster/rendezvous/ca.crt"
 
 var startOnly = []string{"up", "-image", "image.raw", "-timeout", "1ms"}
 
-// inOwnNetwork runs the test again in a network namespace without a way out, which has the address. It reports whether
-// this is that run.
+// inOwnNetwork is inOwnProcess in a network namespace without a way out, which has the address.
 func inOwnNetwork(t *testing.T, address string) bool {
-	if os.Getenv("IN_OWN_NETWORK") != "" {
-		return true
-	}
 	if exec.Command("unshare", "--map-root-user", "--net", "ip", "link").Run() != nil {
 		t.Skip("no network namespace can be made")
 	}
 	const script = `ip link set lo up && ip address add "$0/32" dev lo && exec "$@"`
-	again := exec.Command("unshare", "--map-root-user", "--net", "sh", "-c", script, address, os.Args[0], "-test.run", "^"+t.Name()+"$")
-	again.Env = append(os.Environ(), "IN_OWN_NETWORK=yes")
-	if said, err := again.CombinedOutput(); err != nil {
-		t.Errorf("%s", said)
-	}
-	return false
+	return inOwnProcess(t, "unshare", "--map-root-user", "--net", "sh", "-c", script, address)
 }
 
 func stateFile(name string) string { return filepath.Join(os.Getenv(vm.StateVariable), "k8s", name) }
@@ -52,9 +43,9 @@ func stateFile(name string) string { return filepath.Join(os.Getenv(vm.StateVari
 // filesIn returns the names and contents of all files below a folder.
 func (d *desk) filesIn(folder string) string {
 	var all strings.Builder
-	d.must(filepath.WalkDir(folder, func(path string, e fs.DirEntry, err error) error {
+	d.must(fs.WalkDir(os.DirFS(d.path(folder)), ".", func(path string, e fs.DirEntry, err error) error {
 		if err == nil && !e.IsDir() {
-			all.WriteString(path + "\n" + d.read(path))
+			all.WriteString(path + "\n" + d.read(filepath.Join(folder, path)))
 		}
 		return err
 	}))
@@ -122,6 +113,9 @@ func TestTargetDoesNotDependOnWhatRuns(t *testing.T) {
 }
 
 func TestChangesNameTheirCluster(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	d.runKubernetes()
 	gen(3, `started w1`, startOnly...)
@@ -177,6 +171,7 @@ func TestEveryCommandAsksForTheCluster(t *testing.T) {
 }
 
 func TestRealClusterIsNamedToo(t *testing.T) {
+	t.Parallel()
 	d := newDesk(t)
 	d.runKubernetes()
 	d.gen(0, `node w1 is revoked\ngen: .* new list under revoked.*\ngen: done in the real cluster k8s at 127.0.0.1\n$`, "revoke", "w1")
@@ -196,8 +191,11 @@ func TestExampleSpecNeedsNoFlag(t *testing.T) {
 }
 
 func TestClustersRefuseEachOther(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d := newDesk(t)
-	bundle, err := secrets.Load("cluster.secrets")
+	bundle, err := secrets.Load(d.path("cluster.secrets"))
 	d.must(err)
 	d.gen(0, ``, "backup", "real.age")
 	_, gen := withMachinesAt(t, d)
@@ -220,6 +218,9 @@ func TestClustersRefuseEachOther(t *testing.T) {
 
 // Terraform makes and destroys real machines by out/manifest.json.
 func TestUpLeavesOutAlone(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	before := d.filesIn("out")
 	small := strings.Replace(d.read("cluster.yaml"), ", {name: w1, role: worker, address: 10.0.0.2}", "", 1)
@@ -234,6 +235,9 @@ func TestUpLeavesOutAlone(t *testing.T) {
 }
 
 func TestUpReachesRealStorageOnlyOnRequest(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	d.addToSpec(`  backup: {command: "rclone copy {} s3:backups"}
   worker: {system: {mounts: [{device: "192.0.2.50:/export", path: /srv/data, fsType: nfs}]}}
@@ -265,6 +269,9 @@ func TestUpReachesRealStorageOnlyOnRequest(t *testing.T) {
 }
 
 func TestUpRestoresRealBackupWithNewKeys(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d := newDesk(t)
 	d.gen(0, ``, "backup", "real.age")
 	realPlane := d.plane
@@ -322,6 +329,9 @@ func TestUpRestoresRealBackupWithNewKeys(t *testing.T) {
 }
 
 func TestUpKeepsOtherContextsOfItsKubeconfig(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	gen(3, `started w1`, startOnly...)
 	gen(0, ``, "kubeconfig", "-user", "bob", "-merge", stateFile("kubeconfig"))
@@ -336,12 +346,14 @@ func TestUpKeepsOtherContextsOfItsKubeconfig(t *testing.T) {
 }
 
 func TestRehearsalKeepsItsBackupsApart(t *testing.T) {
+	t.Parallel()
 	machines := &vm.Cluster{Folder: "/state/k8s"}
 	for want, a := range map[string]applying{
 		".":                  {folder: "."},
 		"/state/k8s/backups": {folder: ".", running: local.Running{Machines: machines}},
 		"mine":               {folder: "mine", folderNamed: true, running: local.Running{Machines: machines}},
 	} {
+		a.services = newServices(released(""))
 		if got := a.backupFolder(); got != want {
 			t.Errorf("the backup goes to %s, want %s", got, want)
 		}

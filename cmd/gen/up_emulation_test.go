@@ -17,8 +17,11 @@ func hasEmulationSettings(d *desk, node string) bool {
 }
 
 func TestUpFitsMachinesToEmulation(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
-	thisHost.CPUs = 2
+	d.process.host.CPUs = 2
 	said := gen(3, `too small: the emulated machines need 3 idle CPUs, and it has 2.*started cp1 at \S+ 1 CPU,.*started w1 at \S+ 1 CPU,`,
 		"up", "-image", "image.raw", "-timeout", "1ms")
 	if strings.Contains(said, "kubeadm refuses") || !hasEmulationSettings(d, "cp1") {
@@ -34,6 +37,9 @@ func TestUpFitsMachinesToEmulation(t *testing.T) {
 
 // Most of the settings are the whole cluster's, so a cluster that was made without them stays without them.
 func TestUpLeavesEarlierClustersUnfitted(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withReleasedMachines(t)
 	gen(3, `started cp1`, "up", "-timeout", "1ms")
 	if hasEmulationSettings(d, "cp1") {

@@ -5,13 +5,15 @@ package main
 import (
 	"bytes"
 	"os"
-	"os/exec"
 	"regexp"
 	"strings"
 	"testing"
 )
 
 func TestUpFillsInTheFingerprint(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	blank := regexp.MustCompile(`  # secretsFingerprint:.*\n`).FindString(gen(0, ``, "init"))
 	d.addToSpec(blank)
@@ -25,6 +27,13 @@ func TestUpFillsInTheFingerprint(t *testing.T) {
 }
 
 func TestReadOnlySpecGetsItsLinePrinted(t *testing.T) {
+	var withoutRights []string
+	if os.Geteuid() == 0 { // the modes of files apply to root only in a user namespace
+		withoutRights = []string{"unshare", "--map-user=1000"}
+	}
+	if !inOwnProcess(t, withoutRights...) {
+		return
+	}
 	gen := func(args ...string) string {
 		var said bytes.Buffer
 		o := released("")
@@ -35,9 +44,6 @@ func TestReadOnlySpecGetsItsLinePrinted(t *testing.T) {
 		}
 		return said.String()
 	}
-	if !withoutRights(t) {
-		return
-	}
 	t.Chdir(t.TempDir())
 	gen("init", "cluster.yaml")
 	if err := os.Chmod("cluster.yaml", 0o444); err != nil {
@@ -47,15 +53,4 @@ func TestReadOnlySpecGetsItsLinePrinted(t *testing.T) {
 	if said := gen("render"); !want.MatchString(said) {
 		t.Errorf("gen render says\n%s", said)
 	}
-}
-
-// withoutRights runs the test of root again in a user namespace, where the modes of files apply. It reports whether they do.
-func withoutRights(t *testing.T) bool {
-	if os.Geteuid() != 0 {
-		return true
-	}
-	if said, err := exec.Command("unshare", "--map-user=1000", os.Args[0], "-test.run", "^"+t.Name()+"$").CombinedOutput(); err != nil {
-		t.Errorf("%s", said)
-	}
-	return false
 }

@@ -11,6 +11,9 @@ import (
 )
 
 func TestUpPassesProxyAndClockOn(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	t.Setenv("HTTPS_PROXY", "http://me:test-password@127.0.0.1:3128")
 	t.Setenv("NO_PROXY", ".example.com")
@@ -33,6 +36,9 @@ func TestUpPassesProxyAndClockOn(t *testing.T) {
 }
 
 func TestStatusOfPausedMachines(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	gen(3, `started w1`, startOnly...)
 	d.must(os.WriteFile(stateFile("machines/w1/"+qemutest.Paused), nil, 0o600))
@@ -52,6 +58,9 @@ func TestStatusOfPausedMachines(t *testing.T) {
 }
 
 func TestClustersAndPrune(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	_, gen := withMachines(t)
 	gen(0, `has no clusters`, "clusters")
 	gen(0, `"clusters": \[\]`, "clusters", "-json")
@@ -70,8 +79,11 @@ func TestClustersAndPrune(t *testing.T) {
 }
 
 func TestInitOnArm64(t *testing.T) {
-	_, gen := withMachines(t)
-	thisHost.Architecture = "arm64"
+	if !inOwnProcess(t) {
+		return
+	}
+	d, gen := withMachines(t)
+	d.process.host.Architecture = "arm64"
 	gen(0, `as this computer is.*\n  architecture: arm64\n`, "init", "-single")
 	gen(0, `\n  architecture: amd64\n`, "init", "-single", "-arch", "amd64")
 	gen(0, `the spec is for amd64`, "init")

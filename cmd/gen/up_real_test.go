@@ -9,6 +9,9 @@ import (
 )
 
 func TestUpWithAFurtherSpec(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	d.must(os.WriteFile("laptop.yaml", []byte(`metadata: {name: k8s}
 spec: {rendezvous: {delivery: url, url: "https://files.example.com/rendezvous?signature=only-for-tests"}}

@@ -41,6 +41,9 @@ func withReleasedMachines(t *testing.T) (*desk, func(code int, pattern string, a
 }
 
 func TestUpKeepsMachinesOfRelease(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withReleasedMachines(t)
 	folder := filepath.Join(os.Getenv(vm.StateVariable), "k8s")
 	seed := d.read(folder + "/machines/cp1/seed.iso")

@@ -22,6 +22,7 @@ import (
 )
 
 // withMachines returns a desk whose control plane is that of gen up, behind a stand-in for QEMU, and a gen without -via.
+// It changes the directory and the environment, so the test needs inOwnProcess.
 func withMachines(t *testing.T) (*desk, func(code int, pattern string, args ...string) string) {
 	d := newDesk(t)
 	d.becomeLocal()
@@ -31,7 +32,7 @@ func withMachines(t *testing.T) (*desk, func(code int, pattern string, args ...s
 
 // becomeLocal replaces the control plane by a new one that has the secrets of gen up.
 func (d *desk) becomeLocal() {
-	bundle, err := secrets.Load("cluster.secrets")
+	bundle, err := secrets.Load(d.path("cluster.secrets"))
 	d.must(err)
 	d.authority, err = bundle.Local().Authority("k8s")
 	d.must(err)
@@ -44,11 +45,11 @@ func withMachinesAt(t *testing.T, d *desk) (*desk, func(code int, pattern string
 	d.must(err)
 	t.Setenv(vm.StateVariable, state)
 	t.Setenv("MUSTER_CACHE", d.dir+"/cache")
-	host := thisHost
-	thisHost = vm.Host{OS: "linux", Architecture: "amd64", Root: state, CPUs: 8} // which has no KVM
+	t.Chdir(d.dir)
+	d.process.dir = ""
+	d.process.host = vm.Host{OS: "linux", Architecture: "amd64", Root: state, CPUs: 8} // which has no KVM
 	t.Cleanup(func() {
 		d.options(io.Discard).run(context.Background(), []string{"down", "-cluster", "k8s", "-delete"})
-		thisHost = host
 		d.must(os.Remove(state))
 	})
 	_, text, _ := net.SplitHostPort(d.plane.API)
@@ -68,6 +69,9 @@ func withMachinesAt(t *testing.T, d *desk) (*desk, func(code int, pattern string
 }
 
 func TestUp(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	secrets := d.read("cluster.secrets")
 	gen(0, `k8s has no virtual machines`, "down")
@@ -118,26 +122,31 @@ func TestUp(t *testing.T) {
 }
 
 func TestUpEndsWhenMachineGoesOff(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	gen(3, `nothing has changed`, "up", "-image", "image.raw", "-timeout", "1ms")
-	o := d.options(io.Discard)
-	o.spec = "cluster.yaml"
-	o.bar = newProgress(io.Discard)
-	machines, _, err := o.ownMachines()
+	s := newServices(d.options(io.Discard))
+	s.files.spec = "cluster.yaml"
+	machines, _, err := s.cluster.ownMachines()
 	d.must(err)
-	result, err := o.reported(o.project().Read)
+	result, err := s.files.reported(s.files.project().Read)
 	d.must(err)
-	r, err := o.connectTo(result, machines)
+	r, err := s.cluster.connectTo(result, machines)
 	d.must(err)
 	defer r.Close()
 	gen(0, `powered off w1`, "down", "w1")
-	o.timeout = time.Second
-	if _, err := r.WaitUsable(t.Context(), o.waiting(), "alice"); err == nil || !strings.Contains(err.Error(), "w1 has gone off") {
+	s.cluster.timeout = time.Second
+	if _, err := r.WaitUsable(t.Context(), s.cluster.waiting(), "alice"); err == nil || !strings.Contains(err.Error(), "w1 has gone off") {
 		t.Error(err)
 	}
 }
 
 func TestUpWithOtherSecrets(t *testing.T) {
+	if !inOwnProcess(t) {
+		return
+	}
 	d, gen := withMachines(t)
 	gen(3, `nothing has changed`, "up", "-image", "image.raw", "-timeout", "1ms")
 	spec := d.read("cluster.yaml")

@@ -8,35 +8,45 @@ import (
 	"muster/internal/rendezvous/binaries"
 )
 
-func (o *options) version() *cobra.Command {
+type versionCommand struct{ *services }
+
+func newVersionCommand(s *services) *cobra.Command {
+	cmd := &versionCommand{services: s}
 	c := &cobra.Command{
 		Use:   "version",
 		Short: "Print the version of gen, its commit and the commit's date",
 		Args:  noArguments,
-		RunE: func(c *cobra.Command, _ []string) error {
-			if o.resultAsJSON {
-				return o.encode(o.release)
-			}
-			_, err := fmt.Fprintf(o.stdout, "gen %s\n", c.Root().Version)
-			return err
-		},
+		RunE:  cmd.run,
 	}
-	o.formatFlag(c)
+	cmd.ui.formatFlag(c)
 	return c
 }
 
-func (o *options) licenses() *cobra.Command {
+func (cmd *versionCommand) run(c *cobra.Command, _ []string) error {
+	if cmd.ui.resultAsJSON {
+		return cmd.ui.encode(cmd.proc.release)
+	}
+	_, err := fmt.Fprintf(cmd.ui.stdout, "gen %s\n", c.Root().Version)
+	return err
+}
+
+type licensesCommand struct{ *services }
+
+func newLicensesCommand(s *services) *cobra.Command {
+	cmd := &licensesCommand{services: s}
 	return &cobra.Command{
 		Use:   "licenses",
 		Short: "Print the licences of everything that gen contains",
 		Args:  noArguments,
-		RunE: func(*cobra.Command, []string) error {
-			text, err := binaries.Notices()
-			if err != nil {
-				return err
-			}
-			_, err = o.stdout.Write(text)
-			return err
-		},
+		RunE:  cmd.run,
 	}
+}
+
+func (cmd *licensesCommand) run(*cobra.Command, []string) error {
+	text, err := binaries.Notices()
+	if err != nil {
+		return err
+	}
+	_, err = cmd.ui.stdout.Write(text)
+	return err
 }

@@ -29,7 +29,7 @@ func checked(t *testing.T, text string) []string {
 		t.Fatal(err)
 	}
 	var problems problem.List
-	if _, err := CheckProfile(file, &problems); err != nil {
+	if _, err := CheckProfile(file, nil, &problems); err != nil {
 		t.Fatal(err)
 	}
 	var lines []string
@@ -71,7 +71,7 @@ func examples(t *testing.T) []string {
 func TestExampleProfiles(t *testing.T) {
 	for _, file := range examples(t) {
 		var problems problem.List
-		if _, err := CheckProfile(file, &problems); err != nil || len(problems.Sorted()) > 0 {
+		if _, err := CheckProfile(file, nil, &problems); err != nil || len(problems.Sorted()) > 0 {
 			t.Errorf("%s: %v %v", file, err, problems.Sorted())
 		}
 		path, err := filepath.Abs(file)

@@ -24,7 +24,7 @@ func Read(path string, problems *problem.List) (*Result, error) {
 
 // withFile calls run with the spec at path, unless that cannot be read.
 func withFile(path string, problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
-	return withInput(path, readInput, problems, run)
+	return withInput(path, func(path string) ([]byte, error) { return readInput(path, os.Stdin) }, problems, run)
 }
 
 func withInput(path string, input func(string) ([]byte, error), problems *problem.List,
@@ -41,9 +41,9 @@ func withInput(path string, input func(string) ([]byte, error), problems *proble
 }
 
 // readInput reads a spec or a profile from a file, or from standard input for "-".
-func readInput(path string) ([]byte, error) {
+func readInput(path string, stdin *os.File) ([]byte, error) {
 	if path == "-" {
-		return decode.ReadOpen(os.Stdin, decode.MaxSize)
+		return decode.ReadOpen(stdin, decode.MaxSize)
 	}
 	return decode.ReadFile(path, decode.MaxSize)
 }

@@ -22,6 +22,8 @@ import (
 // last file, and Origin leads back from it.
 type Layers struct {
 	Paths []string
+	// Stdin is read for the path "-".
+	Stdin *os.File
 	// IsPrivate reports whether one of Paths is private. It may be nil.
 	IsPrivate func(file string) bool
 
@@ -67,7 +69,7 @@ func (l *Layers) last() string { return l.Paths[len(l.Paths)-1] }
 
 // with calls run with the merged spec, unless one of its files cannot be read.
 func (l *Layers) with(problems *problem.List, run func(Source) (*Result, error)) (*Result, error) {
-	*l = Layers{Paths: l.Paths, IsPrivate: l.IsPrivate, piped: l.piped}
+	*l = Layers{Paths: l.Paths, Stdin: l.Stdin, IsPrivate: l.IsPrivate, piped: l.piped}
 	return withInput(l.last(), l.input, problems, func(source Source) (*Result, error) {
 		if len(l.Paths) == 1 || l.standsAlone(source.Text, problems) {
 			return run(source)
@@ -96,7 +98,7 @@ func (l *Layers) input(path string) ([]byte, error) {
 	if info, err := os.Stat(path); path != "-" && err == nil && info.Mode().IsRegular() {
 		return readSettled(path)
 	}
-	text, err := readInput(path)
+	text, err := readInput(path, l.Stdin)
 	if target, noLink := os.Readlink(path); noLink == nil && errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%w: it is a symlink to %s", err, target)
 	}
@@ -113,11 +115,11 @@ func (l *Layers) input(path string) ([]byte, error) {
 // readSettled reads a file until it has the same text twice, because another run may be editing it in place.
 func readSettled(path string) ([]byte, error) {
 	if strings.HasPrefix(path, "/dev/") { // on macOS, an open file goes on where the last read has ended
-		return readInput(path)
+		return decode.ReadFile(path, decode.MaxSize)
 	}
 	var last []byte
 	for range 100 {
-		text, err := readInput(path)
+		text, err := decode.ReadFile(path, decode.MaxSize)
 		if err != nil || bytes.Equal(text, last) {
 			return text, err
 		}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"os"
 	"strings"
 
 	"muster/internal/base/problem"
@@ -17,11 +18,11 @@ import (
 
 // CheckProfile reports all problems of a profile: a file, the name of a built-in one, or "-" for standard input. The
 // result has its sources. The error is for a profile that cannot be read.
-func CheckProfile(name string, problems *problem.List) (*Result, error) {
+func CheckProfile(name string, stdin *os.File, problems *problem.List) (*Result, error) {
 	file, data, err := profiles.Find(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		file = name
-		data, err = readInput(name)
+		data, err = readInput(name, stdin)
 	}
 	if refusedAsLarge(name, err, "name the file of a profile", problems) {
 		return &Result{}, nil

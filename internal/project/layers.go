@@ -12,7 +12,7 @@ func (p *Project) SpecFiles() []string { return append(slices.Clone(p.Bases), p.
 // Layers returns the reader of the spec, which knows the file and line of each value that it has read last.
 func (p *Project) Layers() *generate.Layers {
 	if p.layers == nil {
-		p.layers = &generate.Layers{IsPrivate: p.isPrivateSpec}
+		p.layers = &generate.Layers{Stdin: p.Stdin, IsPrivate: p.isPrivateSpec}
 	}
 	p.layers.Paths = p.SpecFiles()
 	return p.layers

@@ -18,11 +18,12 @@ const UsualOut = "out"
 // ChooseOut returns the output folder if people name none. That is UsualOut unless another cluster has it, because scripts
 // deliver UsualOut. twin is a second folder with boot configs of this cluster.
 func (p *Project) ChooseOut() (folder, twin string) {
-	own := p.ownOut()
-	if own == UsualOut || p.checkNames() != nil {
-		return UsualOut, ""
+	out := filepath.Join(p.Dir, UsualOut)
+	own := filepath.Join(p.Dir, p.ownOut())
+	if own == out || p.checkNames() != nil {
+		return out, ""
 	}
-	usual := p.holderOf(UsualOut)
+	usual := p.holderOf(out)
 	inOwn := p.holderOf(own)
 	switch {
 	case usual == anotherCluster:
@@ -30,13 +31,13 @@ func (p *Project) ChooseOut() (folder, twin string) {
 	case usual == nobody && inOwn == sameName && p.lacksSecrets(): // whose guards refuse new secrets
 		return own, ""
 	case inOwn != thisCluster:
-		return UsualOut, ""
+		return out, ""
 	case usual != nobody && usual != thisCluster:
 		return own, ""
-	case hasMark(own) && !hasMark(UsualOut): // other boot configs would make an empty cluster
+	case hasMark(own) && !hasMark(out): // other boot configs would make an empty cluster
 		return own, ""
 	}
-	return UsualOut, own
+	return out, own
 }
 
 // LastOut returns the folder that has the cluster's last boot configs: Out, or Twin while Out has none.
@@ -60,7 +61,7 @@ func (p *Project) ownOut() string {
 		return UsualOut + "-" + name
 	}
 	folder, err := filepath.Abs(filepath.Dir(p.Spec))
-	here, errHere := filepath.Abs(".")
+	here, errHere := filepath.Abs(p.Dir)
 	if err != nil || errHere != nil || folder == here {
 		return UsualOut
 	}

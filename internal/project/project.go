@@ -5,6 +5,7 @@ package project
 import (
 	"context"
 	"errors"
+	"os"
 	"time"
 
 	"muster/internal/base/problem"
@@ -34,6 +35,11 @@ func (e UsageError) Error() string { return string(e) }
 // error for everything else. Together with an error they return the spec as far as it was read, so that the caller
 // can quote its lines. They must not be called from several goroutines at once.
 type Project struct {
+	// Dir is the directory in which gen runs, where the default output directory is. If it is empty, that is the working
+	// directory. The caller resolves the other paths.
+	Dir string
+	// Stdin is read for the name StandardInput.
+	Stdin *os.File
 	// Spec is the spec's file, or StandardInput.
 	Spec string
 	// Bases are the files that Spec is merged into, the widest first. The usual secrets are those of Spec alone.

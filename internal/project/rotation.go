@@ -51,7 +51,7 @@ func (p *Project) OldSecrets(file string) (*secrets.Bundle, error) {
 	case isStandardInput(file) && isStandardInput(p.SecretsFile()):
 		return nil, UsageError("standard input cannot provide both secrets: use -old-secrets <(COMMAND)")
 	}
-	bundle, err := readSecrets(file)
+	bundle, err := readSecrets(file, p.Stdin)
 	if err != nil {
 		return nil, fmt.Errorf("-old-secrets: %w", err)
 	}

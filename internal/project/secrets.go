@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -25,7 +26,12 @@ func (p *Project) SecretsFile() string {
 	return cmp.Or(p.Secrets, p.SecretsOfVariable, p.usualSecrets())
 }
 
-func (p *Project) usualSecrets() string { return secretsNextTo(p.Spec) }
+func (p *Project) usualSecrets() string {
+	if p.Spec == StandardInput {
+		return filepath.Join(p.Dir, secretsNextTo(p.Spec))
+	}
+	return secretsNextTo(p.Spec)
+}
 
 // secretsNextTo names the usual secrets of a spec's file. For standard input they are next to where cluster.yaml would be.
 func secretsNextTo(file string) string {
@@ -94,7 +100,7 @@ func (p *Project) load(ctx context.Context) (*secrets.Bundle, error) {
 		file, done := p.SecretsFile(), make(chan loaded, 1)
 		go func() {
 			defer fault.Catch()
-			bundle, err := readSecrets(file)
+			bundle, err := readSecrets(file, p.Stdin)
 			done <- loaded{bundle, err}
 		}()
 		select {
@@ -109,9 +115,9 @@ func (p *Project) load(ctx context.Context) (*secrets.Bundle, error) {
 
 var errDangling = errors.New("is a broken symlink: restore its target; for a new cluster, pass the file itself with -secrets")
 
-func readSecrets(file string) (*secrets.Bundle, error) {
+func readSecrets(file string, stdin *os.File) (*secrets.Bundle, error) {
 	if isStandardInput(file) {
-		return readStandardInput()
+		return readStandardInput(stdin)
 	}
 	bundle, err := secrets.Load(file)
 	if !errors.Is(err, fs.ErrNotExist) {
@@ -127,10 +133,10 @@ func readSecrets(file string) (*secrets.Bundle, error) {
 }
 
 // readStandardInput asks for no owner and mode: whoever redirects a file has chosen to trust it.
-func readStandardInput() (bundle *secrets.Bundle, err error) {
-	if terminal.Is(os.Stdin) {
+func readStandardInput(stdin *os.File) (bundle *secrets.Bundle, err error) {
+	if terminal.Is(stdin) {
 		err = errors.New("it is neither a pipe nor a file: use COMMAND | gen -secrets -, or gen -secrets - <FILE")
-	} else if bundle, err = secrets.Read(os.Stdin); err == nil {
+	} else if bundle, err = secrets.Read(stdin); err == nil {
 		return bundle, nil
 	}
 	if _, statErr := os.Stat(StandardInput); statErr == nil { // earlier releases took the dash for the name of a file

@@ -51,7 +51,7 @@ func refusalsOf(t *testing.T, file string) (refusals []string) {
 	var problems problem.List
 	var err error
 	if filepath.Base(filepath.Dir(file)) == "profiles" {
-		_, err = generate.CheckProfile(file, &problems)
+		_, err = generate.CheckProfile(file, nil, &problems)
 	} else {
 		_, err = generate.FromFile(file, generate.ForTests(), &problems)
 	}

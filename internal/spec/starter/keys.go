@@ -12,10 +12,9 @@ import (
 	"muster/internal/spec"
 )
 
-// OwnKeys returns the public SSH keys of whoever runs gen, and an error for each file that it cannot read.
-func OwnKeys() (keys []string, unread []error) {
-	home, err := os.UserHomeDir()
-	if err != nil {
+// OwnKeys returns the public SSH keys in a home directory, and an error for each file that it cannot read.
+func OwnKeys(home string) (keys []string, unread []error) {
+	if home == "" {
 		return nil, nil
 	}
 	folder := filepath.Join(home, ".ssh")

@@ -17,7 +17,6 @@ import (
 func TestKeysWithAnyCommentReachTheMachine(t *testing.T) {
 	key := choose(t, starter.Suggested()).Keys[0]
 	home := filepath.Join(t.TempDir(), "J [work]")
-	t.Setenv("HOME", home)
 	if err := os.MkdirAll(filepath.Join(home, ".ssh", "folder.pub"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -48,7 +47,7 @@ func TestKeysWithAnyCommentReachTheMachine(t *testing.T) {
 	if err := os.Symlink("nowhere", filepath.Join(home, ".ssh", "lost.pub")); err != nil {
 		t.Fatal(err)
 	}
-	own, unread := starter.OwnKeys()
+	own, unread := starter.OwnKeys(home)
 	if len(unread) != 1 || !strings.Contains(unread[0].Error(), "lost.pub") {
 		t.Errorf("the unread files are %v", unread)
 	}

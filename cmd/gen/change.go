@@ -1,0 +1,215 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/pflag"
+	"golang.org/x/term"
+
+	"muster/internal/base/fault"
+	"muster/internal/base/problem"
+	"muster/internal/generate"
+	"muster/internal/operate"
+	"muster/internal/operate/apply"
+	"muster/internal/operate/kubeapi"
+	"muster/internal/operate/session"
+	"muster/internal/provision/vm/local"
+	"muster/internal/spec"
+)
+
+// applying is what gen apply and gen remove share: their common flags, and the setup of a run.
+type applying struct {
+	*services
+	apply.Config
+	yes, noBackup              bool
+	folder, kubeconfig, server string
+	acceptUnknown              []string
+	folderNamed                bool
+	running                    local.Running
+}
+
+// sharedFlags gets the help of -timeout.
+func (a *applying) sharedFlags(flags *pflag.FlagSet, timeout string) {
+	flags.BoolVar(&a.Common.DryRun, "dry-run", false, "only show the plan")
+	flags.BoolVar(&a.yes, "yes", false, "do not ask")
+	flags.StringArrayVar(&a.Evict, "evict", nil, "let a drain evict this pod without a controller, as NAMESPACE/NAME; can be repeated")
+	flags.StringArrayVar(&a.acceptUnknown, "accept-unknown", nil, "continue if this check has no result: "+checkNames()+"; can be repeated")
+	flags.StringVar(&a.folder, "backup", ".", "the directory for the backup; gen up's clusters use a separate one")
+	flags.BoolVar(&a.noBackup, "no-backup", false, "skip the backup, because you already have one")
+	flags.DurationVar(&a.Common.Timeout, "timeout", session.UsualTimeout, timeout)
+	flags.StringVar(&a.server, "server", "", "reach the API here (default: the endpoint and the control planes)")
+}
+
+func checkNames() string {
+	var names []string
+	for _, check := range session.Checks {
+		names = append(names, string(check))
+	}
+	return strings.Join(names, ", ")
+}
+
+func (a *applying) check(args []string) (err error) {
+	a.Assigned = map[string]string{}
+	for _, arg := range args {
+		if node, pool, assigns := strings.Cut(arg, "="); assigns {
+			a.Assigned[node] = pool
+		} else {
+			a.Names = append(a.Names, arg)
+		}
+	}
+	for _, name := range a.Keep {
+		if slices.Contains(a.Overwrite, name) {
+			return wrongUsage("%s is passed to both -keep and -overwrite: remove one of the flags", name)
+		}
+	}
+	for _, name := range a.acceptUnknown {
+		if !slices.Contains(session.Checks, session.Check(name)) {
+			return wrongUsage("-accept-unknown: there is no check %q; use one of %s", name, checkNames())
+		}
+		a.Common.AcceptUnknown = append(a.Common.AcceptUnknown, session.Check(name))
+	}
+	if a.kubeconfig != "" { // it is for a cluster that may have no rendezvous, which makes the health report
+		a.Common.AcceptUnknown = append(a.Common.AcceptUnknown, session.CheckHealth)
+	}
+	if a.server != "" {
+		if _, a.server, err = operate.WithPort(a.server, spec.DefaultBindPort); err != nil {
+			return wrongUsage("-server: %v", err)
+		}
+	}
+	switch {
+	case a.folder == "":
+		return wrongUsage("-backup needs a directory")
+	case a.Common.Timeout < 30*time.Second:
+		return wrongUsage("-timeout must be at least 30s, or machines would roll back working changes")
+	case !a.yes && !a.Common.DryRun && !term.IsTerminal(int(a.proc.stdin.Fd())):
+		return wrongUsage("cannot ask for confirmation without a terminal: add -yes or -dry-run")
+	}
+	return nil
+}
+
+// prepareRun also says which cluster the run is about, and returns these words.
+func (a *applying) prepareRun(ctx context.Context, r *operate.Cluster) (config apply.Config, place string, err error) {
+	if err := a.renderForApply(ctx, r); err != nil {
+		return config, "", err
+	}
+	if config, err = a.applyConfig(r); err != nil {
+		return config, "", err
+	}
+	place = r.Place()
+	if a.server != "" {
+		place += ", through the API at " + a.server
+	}
+	a.ui.say("looking in " + place)
+	return config, place, nil
+}
+
+// withoutPlan ends the rights of a run that could not reach the API to end them itself.
+func (a *applying) withoutPlan(ctx context.Context, r *operate.Cluster, config apply.Config, err error) error {
+	if errors.Is(err, session.ErrNoAPI) && a.kubeconfig == "" {
+		return errors.Join(err, r.RevokeAccess(context.WithoutCancel(ctx), config.Common.User))
+	}
+	return err
+}
+
+func (a *applying) renderForApply(ctx context.Context, r *operate.Cluster) (err error) {
+	a.files.reportedOnce = true
+	if a.running, err = a.cluster.running(r); err != nil {
+		return err
+	}
+	a.Spec, err = a.files.reported(func(problems *problem.List) (*generate.Result, error) { return a.running.Render(ctx, problems) })
+	return err
+}
+
+// backupFolder keeps a rehearsal's backup from becoming the newest one among those of the real cluster.
+func (a *applying) backupFolder() string {
+	if a.running.Machines != nil && !a.folderNamed {
+		return a.running.Machines.Backups()
+	}
+	return a.proc.path(a.folder)
+}
+
+func (a *applying) applyConfig(r *operate.Cluster) (apply.Config, error) {
+	for node, pool := range a.Assigned {
+		if !slices.ContainsFunc(r.Spec.Pools.Items, func(p spec.Pool) bool { return p.Name.V == pool }) {
+			return a.Config, wrongUsage("%s=%s: the spec has no such pool", node, pool)
+		}
+	}
+	if r.IsLocal() && a.kubeconfig+a.server != "" {
+		return a.Config, wrongUsage("-kubeconfig and -server are for the real cluster")
+	}
+	a.Common.User = session.NewUser()
+	a.By = apply.WhoApplies()
+	a.Release = a.proc.release
+	a.Common.Pause = time.Second
+	a.Salt = r.Salt()
+	a.Common.Progress = a.ui.stderr
+	a.Common.Findings = r.Findings
+	a.Common.Overview = r.Overview
+	a.Common.Login = func(ctx context.Context) (kubeapi.Access, error) { return a.login(ctx, r, a.kubeconfig) }
+	a.Common.Show = func(plan *session.Plan) {
+		if a.ui.resultAsJSON {
+			fmt.Fprint(a.ui.stderr, plan)
+		} else {
+			fmt.Fprint(a.ui.stdout, plan)
+		}
+	}
+	a.Common.Confirm = a.askToGoOn
+	if a.yes {
+		a.Common.Confirm = context.Cause
+	}
+	if !a.noBackup {
+		a.Backup = func(ctx context.Context) error {
+			b, err := r.FetchBackup(ctx, a.backupFolder()+string(os.PathSeparator), false)
+			if err != nil {
+				return fmt.Errorf("%w\nIf you already have a backup, add -no-backup", err)
+			}
+			a.cluster.describeFetched(ctx, r, &b)
+			return nil
+		}
+	}
+	return a.Config, nil
+}
+
+// login uses the secrets if kubeconfig is empty.
+func (a *applying) login(ctx context.Context, r *operate.Cluster, kubeconfig string) (access kubeapi.Access, err error) {
+	if kubeconfig != "" {
+		access, err = kubeapi.FromKubeconfig(a.proc.path(kubeconfig), r.APIAddresses())
+		access.UserAgent = r.UserAgent()
+	} else {
+		var once sync.Once
+		waiting := func(cause error) { once.Do(func() { a.ui.say("waiting for the API: " + cause.Error()) }) }
+		access, err = r.Login(ctx, a.Common.User, 2*a.Common.Timeout, waiting)
+	}
+	if a.server != "" {
+		access.Servers = []string{a.server}
+	}
+	return access, err
+}
+
+// askToGoOn does not wait for ever, because the plan gets old, and the run holds up renewals of certificates.
+func (a *applying) askToGoOn(ctx context.Context) error {
+	fmt.Fprint(a.ui.stderr, "Continue? [y/N] ")
+	answers := make(chan string, 1)
+	go func() {
+		defer fault.Catch()
+		line, _ := bufio.NewReader(a.proc.stdin).ReadString('\n') // the end of the input is no yes
+		answers <- strings.ToLower(strings.TrimSpace(line))
+	}()
+	select {
+	case answer := <-answers:
+		if answer == "y" || answer == "yes" {
+			return nil
+		}
+	case <-ctx.Done():
+	case <-time.After(15 * time.Minute):
+	}
+	return errors.New("nothing was changed, because the plan was not confirmed")
+}

@@ -1,0 +1,84 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"text/tabwriter"
+
+	"github.com/spf13/cobra"
+
+	"muster/internal/base/terminal"
+	"muster/internal/provision/vm"
+)
+
+type pruneCommand struct {
+	*services
+	delete bool
+}
+
+func newPruneCommand(s *services) *cobra.Command {
+	cmd := &pruneCommand{services: s}
+	c := &cobra.Command{
+		Use:   "prune [-delete] [ID...]",
+		Short: "List the downloaded disk images, and delete those that no disk needs",
+		Long: `prune lists the disk images that gen up and gen serve keep in $MUSTER_CACHE, else in ~/.cache/muster.
+
+With -delete it deletes those that are unused. gen fetches an image again when it needs one, which takes a network.
+An image that is marked unsure is deleted only if you name its ID, and one that a disk uses never is.`,
+		ValidArgsFunction: cobra.NoFileCompletions,
+		RunE:              cmd.run,
+	}
+	c.Flags().BoolVar(&cmd.delete, "delete", false, "delete the unused images, or those that you name")
+	cmd.ui.formatFlag(c)
+	return c
+}
+
+func (cmd *pruneCommand) run(_ *cobra.Command, ids []string) error {
+	cache, err := downloads(cmd.services)
+	if err != nil {
+		return err
+	}
+	do := vm.Images
+	if cmd.delete {
+		do = vm.Prune
+	}
+	images, err := do(cache, ids)
+	if err != nil {
+		return err
+	}
+	if cmd.ui.resultAsJSON {
+		return cmd.ui.encode(object{"folder": cache.Folder, "images": images})
+	}
+	return cmd.showImages(cache.Folder, images, ids)
+}
+
+func (cmd *pruneCommand) showImages(folder string, images []vm.CachedImage, ids []string) error {
+	if len(images) == 0 {
+		cmd.ui.say(folder + " has no images")
+		return nil
+	}
+	sizes := map[string]int64{}
+	table := tabwriter.NewWriter(cmd.ui.stdout, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "ID\tIMAGE\tSIZE\tSTATE")
+	for _, i := range images {
+		sizes[i.State] += i.Bytes
+		state := strings.TrimSuffix(i.State+": "+i.Reason, ": ")
+		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", i.ID, terminal.Masked(cmp.Or(i.Name, "-")), vm.Bytes(i.Bytes), terminal.Masked(state))
+	}
+	if err := table.Flush(); err != nil {
+		return err
+	}
+	if _, some := sizes[vm.Unsure]; some {
+		cmd.ui.say(self() + " prune -delete ID deletes an image that is marked unsure")
+	}
+	if size, some := sizes[vm.Unused]; some {
+		cmd.ui.say(fmt.Sprintf("%s frees %s", cmd.hints.command(append([]string{"prune", "-delete"}, ids...)...), vm.Bytes(size)))
+	}
+	if size, some := sizes[vm.Deleted]; some {
+		cmd.ui.say(fmt.Sprintf("freed %s in %s", vm.Bytes(size), folder))
+		return nil
+	}
+	cmd.ui.say("nothing was deleted in " + folder)
+	return nil
+}
