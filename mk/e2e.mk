@@ -106,16 +106,14 @@ BENCH_RELEASED := build/bench/$(last_release)/gen
 $(BENCH_RELEASED): $(lastword $(RENDEZVOUS_RELEASED)) test/e2e/machines/apply/released.sh | go
 	OPTIMIZE=yes test/e2e/machines/apply/released.sh $(last_release) $< $@
 
-# ROUNDS=1 boots once in each way. BOOT=WithoutRouter times the wait for an IPv6 router instead.
+# ROUNDS=1 boots once in each way. SCENARIO is 100Mbit, Unlimited, Cilium or ThreeControlPlanes; by default all of them run.
+# BOOT=WithoutRouter times the wait for an IPv6 router instead.
 ROUNDS ?= 3
+bench_boot_machines := machine-Prebuilt $(if $(filter Cilium,$(or $(SCENARIO),Cilium)),machine-Production) $(BENCH_RELEASED)
 .PHONY: bench-boot
-bench-boot: e2e-harness $(if $(BOOT),machine-Debian12,machine-Plain $(E2E)/kube-flannel.yml $(BENCH_RELEASED)) ## time a cluster from power-on until a pod resolves a name, next to a plain script, a baked image and the last release
-	$(e2e_run) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)$$' -test.benchtime 1x $(if $(BOOT),-test.count,-rounds) $(ROUNDS) \
-		-released $(abspath $(BENCH_RELEASED))
-
-$(E2E)/kube-flannel.yml: test/e2e/programs/flannel/go.mod | go
-	GOWORK=off GOFLAGS= go -C $(<D) mod download github.com/flannel-io/flannel
-	install -D -m 644 "$$(GOWORK=off GOFLAGS= go -C $(<D) list -m -f '{{.Dir}}' github.com/flannel-io/flannel)/Documentation/kube-flannel.yml" $@
+bench-boot: e2e-harness $(if $(BOOT),machine-Debian12,$(bench_boot_machines)) ## time a first boot at 100 Mbit/s, next to a good script, the last release and a baked image
+	$(e2e_run) -test.v=false -test.run '^$$' -test.bench '^BenchmarkBoot$(BOOT)$$/$(SCENARIO)' -test.benchtime 1x \
+		$(if $(BOOT),-test.count,-rounds) $(ROUNDS) -released $(abspath $(BENCH_RELEASED))
 
 .PHONY: test-page
 # Open the page of gen serve in Chromium (PICTURE=FILE: also write its picture).

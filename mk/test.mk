@@ -215,7 +215,7 @@ charts_stamp := build/charts/.stamp@$(call digest,test/tools/charts.sh)
 .PHONY: test-charts
 # Pin, pull and upgrade charts without a cluster (needs root and micromamba).
 test-charts: build $(charts_stamp) $(call e2e_stamps,prebuilt)
-	go test -tags e2e -count 1 -timeout 30m ./test/e2e/charts -run '^Test(Sources|ValuesAsHelm|Upgrades|OtherWriters|Data|Drift)$$' \
+	go test -tags e2e -count 1 -timeout 30m ./test/e2e/charts -run '^Test(Sources|ValuesAsHelm|Images|Upgrades|OtherWriters|Data|Drift)$$' \
 		-args -tools $(CURDIR)/build/charts -kubernetes $(CURDIR)/build/e2e/prebuilt/bin
 
 test-api-server: $(charts_stamp)

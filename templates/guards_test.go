@@ -109,7 +109,7 @@ func TestJoiningControlPlaneLeavesAWorkingNetwork(t *testing.T) {
 			{"init.done", "echo True", true},
 		} {
 			commands := fmt.Sprintf(`commit %s
-MANIFESTS=(flannel.yaml) ADDONS_OF_NETWORK=1
+MANIFESTS=(flannel.yaml) ADDONS_OF_NETWORK=1 RUN=.
 kubectl_admin() { if [[ $1 == get ]]; then %s; else echo installed; fi; }
 install_addons() { echo installed; }
 run_step`, c.stamp, c.nodes)

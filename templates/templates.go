@@ -92,7 +92,10 @@ var Steps = []Step{
 	{"prepare", "provider-id", "clouds, with the kubelet's cloud-provider: external"},
 	{"prepare", "kubelet", "every machine"},
 	{"prepare", "commands-before", "commands.before"},
-	{"prepare", "pull-ahead", "machines without images.preload, unless their platform has no room for it"},
+	{"prepare", "pull-ahead", "workers without images.preload, unless their platform has no room for it"},
+	{"prepare", "kubeadm-images", "control planes without images.preload"},
+	{"prepare", "manifest-images", "control planes without images.preload, with flannel or cni.manifests"},
+	{"prepare", "chart-images", "control planes without images.preload, with cilium or calico"},
 	{"bootstrap", "control-plane", "control planes"},
 	{"bootstrap", "worker", "workers"},
 	{"bootstrap", "dry-run", "the first control plane, with kubernetes.dryRun"},
@@ -195,6 +198,9 @@ func definitions(steps []Step) (lines []Line, err error) {
 	return append(lines, sectionOf("scripts/runner.sh")...), nil
 }
 
+// pullingSteps pull container images in the background.
+var pullingSteps = []string{"prepare/pull-ahead", "prepare/kubeadm-images", "prepare/manifest-images", "prepare/chart-images"}
+
 // libraries are files with functions that only some steps use. A machine without these steps does not get them,
 // so that its boot config can stay complete. Split no further: one that grows too large fetches its scripts.
 var libraries = []struct {
@@ -216,9 +222,9 @@ var libraries = []struct {
 	{"scripts/trust.sh", []string{"prepare/trust", "prepare/downloads-read", "apply/trust"}},
 	{"scripts/arguments.sh", []string{"prepare/kernel-arguments"}},
 	{"scripts/fetch.sh", []string{"prepare/binaries", "prepare/downloads", "prepare/rendezvous", "prepare/images", "prepare/trust",
-		"bootstrap/network-charts", "bootstrap/addons"}},
-	{"scripts/addons.sh", []string{"bootstrap/network-charts", "bootstrap/addons"}},
-	{"scripts/crds.sh", []string{"bootstrap/network-charts", "bootstrap/addons"}},
+		"prepare/chart-images", "bootstrap/network-charts", "bootstrap/addons"}},
+	{"scripts/addons.sh", []string{"prepare/chart-images", "bootstrap/network-charts", "bootstrap/addons"}},
+	{"scripts/crds.sh", []string{"prepare/chart-images", "bootstrap/network-charts", "bootstrap/addons"}},
 	{"scripts/crd-upgrades.sh", []string{"apply/addons"}},
 	{"scripts/render-chart.sh", []string{"apply/addons"}},
 	{"scripts/record.sh", []string{"prepare/record", "apply/files"}},
@@ -230,7 +236,9 @@ var libraries = []struct {
 	{"scripts/control-plane.sh", []string{"bootstrap/control-plane", "bootstrap/dry-run", "bootstrap/token-cleanup",
 		"bootstrap/load-balancers", "bootstrap/cni", "bootstrap/network-charts", "bootstrap/addons", "verify/nodes", "verify/dns",
 		"verify/nginx", "bootstrap/dns-probe", "bootstrap/restored"}},
-	{"scripts/cri.sh", []string{"prepare/pull-ahead", "image/runtime", "image/pull", "apply/download"}},
+	{"scripts/cri.sh", slices.Concat(pullingSteps, []string{"image/runtime", "image/pull", "apply/download"})},
+	{"scripts/pulls.sh", pullingSteps},
+	{"scripts/cni-images.sh", []string{"prepare/manifest-images", "prepare/chart-images"}},
 	{"scripts/subnets.sh", []string{"bootstrap/restored"}},
 	{"scripts/bake.sh", []string{"image/clean"}},
 	{"scripts/commands.sh", []string{"prepare/commands-before-mounts", "prepare/commands-before", "bootstrap/commands-after"}},
@@ -287,7 +295,7 @@ var Variables = []string{
 	"MOUNTS_RANDOM[]", "MOUNTS_IN_CLOUD", "NETWORK_SETTINGS[]", "NIC_NAMES[]",
 	"NGINX_IMAGE", "NGINX_NAMESPACE", "NODES[]", "NODE_NAME", "NOT_BEFORE", "NO_PROXY", "OFFLOAD[]",
 	"PACKAGES_BASE[]", "PACKAGES_EXTRA[]", "PACKAGES_HOLD[]", "PACKAGES_KUBERNETES[]", "PACKAGES_RUNTIME[]", "PASSWORD_USERS[]",
-	"PROGRAMS[]", "NEEDED_IMAGES[]",
+	"PROGRAMS[]", "NEEDED_IMAGES[]", "OPERATOR_IMAGES[]",
 	"RENDEZVOUS[]", "RENDEZVOUS_MEDIUM", "RENDEZVOUS_PROGRAM", "RENDEZVOUS_SHA256", "RENDEZVOUS_URL", "ROLE",
 	"RUNTIME", "RUNTIME_CONFIG", "RUNTIME_PROGRAM", "RUNTIME_SERVICE", "SOURCES_KEPT[]", "SOURCES_OFF[]",
 	"SELINUX", "SYSCTL_FILE", "TIMEZONE", "TIME_CONFIG", "TIME_SERVICE", "UNITS_DISABLED[]", "UNITS_ENABLED[]",

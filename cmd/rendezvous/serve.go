@@ -125,6 +125,7 @@ func assemble(cfg config.Config, clock clock, stderr io.Writer) (*node, error) {
 	n.server = server.New(server.Config{
 		Cluster: cfg.Cluster, Service: n.service, Formation: n.formation, Revoked: n.revoked.Has, Unadmitted: n.revoked.Unadmitted,
 		Certificate: creds.pair, CA: creds.ca, Plane: plane, Log: n.log, Scripts: keepScripts(cfg, n.log), Flannel: config.FlannelPath,
+		CNIImages: config.CNIImagesPath,
 	})
 	return n, nil
 }

@@ -1,39 +1,76 @@
 package plan
 
 import (
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"muster/internal/decode"
 	"muster/internal/spec"
 )
 
-// pullsAhead reports whether the machine pulls container images while it waits for kubeadm init. With images.preload it
-// probably has them. On EC2 a worker's boot config has no room for their names.
+// pullsAhead reports whether the machine pulls container images before kubeadm or the kubelet needs them. With
+// images.preload it probably has them. On EC2 a worker's boot config has no room for their names.
 func (m *machine) pullsAhead() bool {
 	limit := spec.Platforms[m.Platform.V].UserDataLimit
 	tight := limit > 0 && limit <= 16<<10 && !m.IsControlPlane()
 	return !tight && len(m.Images.Preload.Items) == 0 && !m.Cluster.Spec.Kubernetes.DryRun.V
 }
 
-// planPulls notes the images of Kubernetes that the node runs. kubeadm pulls etcd's last, so here it comes first. The CNI
-// plugin's are left out, because a new version of it must not change the boot configs of workers. They ask the rendezvous.
+// planPulls lists the images that the machine cannot find out itself. A control plane asks kubeadm, and reads the CNI
+// plugin's objects. A worker asks the rendezvous for the CNI plugin's images, because a new version of the plugin must not
+// change the boot configs of workers.
 func (m *machine) planPulls() {
 	if !m.pullsAhead() {
 		return
 	}
+	if m.IsControlPlane() {
+		m.conf.setList("OPERATOR_IMAGES", m.calicoImages())
+		return
+	}
 	patched, _ := m.patched(m.clusterConfiguration())
 	cluster, _ := patched.(object)
-	of := m.version.ImagesFor(cluster)
-	var images []string
-	if m.IsControlPlane() {
-		images = of.ControlPlane
-		slices.Reverse(images)
-	}
-	images = append(images, of.Everywhere...)
-	// kubeadm pulls CoreDNS on a control plane. A tag that the spec names must not change the boot configs of workers either.
-	if m.IsControlPlane() || decode.Inside(cluster, "dns", "imageTag") != nil {
+	images := m.version.ImagesFor(cluster).Everywhere
+	// A tag of CoreDNS that the spec names must not change the boot configs of workers either.
+	if decode.Inside(cluster, "dns", "imageTag") != nil {
 		images = slices.DeleteFunc(images, func(image string) bool { return strings.Contains(image, "/coredns:") })
 	}
 	m.conf.setList("NEEDED_IMAGES", images)
+}
+
+// calicoChartVersion matches the version at the end of the name of Calico's chart, with its minor and patch numbers.
+var calicoChartVersion = regexp.MustCompile(`[-:]v?(3\.(\d{1,3})\.(\d{1,3}))(\.tgz)?$`)
+
+// calicoImages returns the images that Calico's operator starts before the pod network works. It returns nil for another
+// plugin, for a release whose images are unknown, and for values that choose other images. Source: pkg/components of
+// tigera/operator 1.30 to 1.42.
+func (m *machine) calicoImages() []string {
+	releases := m.Cluster.Spec.CNI.Releases()
+	if !m.Cluster.Spec.CNI.Calico.Known() || len(releases) == 0 {
+		return nil
+	}
+	version := calicoChartVersion.FindStringSubmatch(releases[len(releases)-1].Chart.V)
+	if version == nil || m.chart.text("tigeraOperator", "version") != "" {
+		return nil
+	}
+	for _, key := range []string{"registry", "imagePath", "imagePrefix", "variant"} {
+		if m.chart.text("installation", key) != "" {
+			return nil
+		}
+	}
+	minor, _ := strconv.Atoi(version[2]) // the pattern matches only digits
+	patch, _ := strconv.Atoi(version[3])
+	if minor < 26 || minor > 32 {
+		return nil
+	}
+	registry := "quay.io"
+	if minor < 30 || (minor == 30 && patch < 4) {
+		registry = "docker.io"
+	}
+	var images []string
+	for _, name := range []string{"cni", "node", "typha"} {
+		images = append(images, registry+"/calico/"+name+":v"+version[1])
+	}
+	return images
 }

@@ -92,7 +92,7 @@ func (m *machine) conditions() map[string]bool {
 		"prepare/units-off":        len(m.disabledLater) > 0,
 		"prepare/units":            len(m.enabledLater) > 0,
 		"prepare/commands-before":  len(m.commandsBefore) > 0,
-		"prepare/pull-ahead":       m.pullsAhead(),
+		"prepare/pull-ahead":       m.pullsAhead() && !plane,
 		"bootstrap/commands-after": len(m.commandsAfter) > 0,
 		"prepare/rendezvous":       acts && plane && m.Cluster.Spec.Rendezvous.Delivery.V != "embed",
 		"bootstrap/control-plane":  acts && plane,
@@ -114,6 +114,9 @@ func (m *machine) conditions() map[string]bool {
 		"verify/kubelet":           acts && !plane,
 		"verify/nginx":             acts && plane && m.Cluster.Spec.Check.Nginx.Image.Set,
 	}
+	conditions["prepare/kubeadm-images"] = m.pullsAhead() && plane
+	conditions["prepare/manifest-images"] = m.pullsAhead() && conditions["bootstrap/cni"]
+	conditions["prepare/chart-images"] = m.pullsAhead() && conditions["bootstrap/network-charts"]
 	conditions["prepare/commands-before-mounts"] = len(m.Commands.BeforeMounts.Items) > 0
 	for name := range packageManagers {
 		conditions["prepare/holds-"+name] = manager == name && len(m.pinnedPackages()) > 0

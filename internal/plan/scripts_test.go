@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -24,11 +25,11 @@ func TestConditionsOfSteps(t *testing.T) {
 	const (
 		always = "prepare_modules prepare_sysctl prepare_time prepare_clock prepare_runtime-containerd " +
 			"prepare_kubelet bootstrap_finish verify_done"
-		both = "prepare_record prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_pull-ahead prepare_root-disk " +
+		both = "prepare_record prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_root-disk " +
 			"prepare_firewall-rules bootstrap_boot-digest"
 		plane = "bootstrap_control-plane bootstrap_dns-probe bootstrap_token-cleanup bootstrap_cni bootstrap_kubeconfig " +
-			"verify_dns verify_nodes"
-		worker = "bootstrap_worker verify_kubelet"
+			"verify_dns verify_nodes prepare_kubeadm-images prepare_manifest-images"
+		worker = "prepare_pull-ahead bootstrap_worker verify_kubelet"
 	)
 	plain := func(*profiles.Profile) {}
 	for _, row := range []struct {
@@ -58,7 +59,8 @@ func TestConditionsOfSteps(t *testing.T) {
 			"-prepare_packages-apt -prepare_root-disk -prepare_firewall -prepare_firewall-rules +prepare_binaries", "", "", plain},
 		{"profile: flatcar-containerd\n  packages: {preinstalled: true}",
 			"-prepare_packages-apt -prepare_root-disk -prepare_firewall -prepare_firewall-rules +prepare_preinstalled", "", "", plain},
-		{"images: {preload: [{path: /opt/a.tar, sha256: \"0\"}]}", "+prepare_images -prepare_pull-ahead", "", "", plain},
+		{"images: {preload: [{path: /opt/a.tar, sha256: \"0\"}]}", "+prepare_images",
+			"-prepare_kubeadm-images -prepare_manifest-images", "-prepare_pull-ahead", plain},
 		{"platform: ec2\n  rendezvous: {delivery: media}", "-prepare_record -prepare_firewall-rules -bootstrap_boot-digest",
 			"+prepare_rendezvous", "-prepare_pull-ahead", plain},
 		{"platform: vsphere", "+bootstrap_guestinfo", "", "", plain},
@@ -86,12 +88,14 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"controlPlane: {labels: {node-role.kubernetes.io/edge: \"\"}}", "", "+bootstrap_commands-after", "", plain},
 		{"rendezvous: {delivery: media}", "", "+prepare_rendezvous", "", plain},
 		{"rendezvous: {delivery: url, url: \"https://files.example.com/r\", sha256: \"0\"}", "", "+prepare_rendezvous", "", plain},
-		{"cni: {none: {}}", "", "-bootstrap_cni", "", plain},
+		{"cni: {none: {}}", "", "-bootstrap_cni -prepare_manifest-images", "", plain},
+		{"cni: {cilium: {}}", "", "-bootstrap_cni -prepare_manifest-images +bootstrap_network-charts +prepare_chart-images", "", plain},
 		{"check: {nginx: {image: \"nginx:1.28\"}}", "", "+verify_nginx", "", plain},
 		{"kubernetes: {dryRun: true}\n  check: {nginx: {image: \"nginx:1.28\"}}\n  rendezvous: {delivery: media}",
-			"-prepare_pull-ahead -prepare_record -bootstrap_boot-digest",
+			"-prepare_record -bootstrap_boot-digest",
 			"+bootstrap_dry-run -bootstrap_control-plane -bootstrap_token-cleanup -bootstrap_cni -bootstrap_kubeconfig " +
-				"-bootstrap_dns-probe -verify_dns -verify_nodes", "-bootstrap_worker -verify_kubelet", plain},
+				"-bootstrap_dns-probe -verify_dns -verify_nodes -prepare_kubeadm-images -prepare_manifest-images",
+			"-prepare_pull-ahead -bootstrap_worker -verify_kubelet", plain},
 	} {
 		text := strings.Replace(small, "  profile: debian12-containerd\n", "", 1) +
 			"    - {name: w1, role: worker, address: 10.0.0.2}\n  " + row.more + "\n"
@@ -150,7 +154,7 @@ func TestDryRunOnOneMachine(t *testing.T) {
 	}
 }
 
-// A preinstalled image is asked for what the spec needs, and only control planes pull their own images.
+// A preinstalled image is asked for what the spec needs, and workers pull the images that they run.
 func TestProgramsAndPulls(t *testing.T) {
 	machines, problems := planned(t, small+`    - {name: w1, role: worker, address: 10.0.0.2}
   kubernetes: {version: v1.35.12, virtualIP: 10.0.0.9, imageRepository: mirror.example.com}
@@ -161,7 +165,7 @@ func TestProgramsAndPulls(t *testing.T) {
 		t.Fatal(problems)
 	}
 	for i, wants := range [][]string{
-		{"\nPROGRAMS=(keepalived nft)\n", "\nNEEDED_IMAGES=(mirror.example.com/etcd:"},
+		{"\nPROGRAMS=(keepalived nft)\n"},
 		{"\nPROGRAMS=(nft)\n",
 			"\nNEEDED_IMAGES=(mirror.example.com/pause:3.10.1 mirror.example.com/kube-proxy:v1.35.12 " +
 				"mirror.example.com/coredns:v1.13.1)\n"},
@@ -170,6 +174,24 @@ func TestProgramsAndPulls(t *testing.T) {
 			if got := contentsOf(t, machines[i], ConfFile); !strings.Contains(got, want) {
 				t.Errorf("%s has no %q:\n%s", machines[i].Config.Name, want, got)
 			}
+		}
+	}
+}
+
+func TestImagesOfCalicosOperator(t *testing.T) {
+	const chart = `chart: "oci://registry.example.com/tigera-operator:%s"`
+	for settings, want := range map[string]string{
+		"":                            "quay.io/calico/cni:v3.32.1 quay.io/calico/node:v3.32.1 quay.io/calico/typha:v3.32.1",
+		fmt.Sprintf(chart, "v3.30.4"): "quay.io/calico/cni:v3.30.4 quay.io/calico/node:v3.30.4 quay.io/calico/typha:v3.30.4",
+		fmt.Sprintf(chart, "v3.30.3"): "docker.io/calico/cni:v3.30.3 docker.io/calico/node:v3.30.3 docker.io/calico/typha:v3.30.3",
+		fmt.Sprintf(chart, "v3.99.0"): "",
+		"values: {installation: {registry: registry.example.com/}}": "",
+		"values: {tigeraOperator: {version: v1.42.4}}":              "",
+	} {
+		machines, _ := planned(t, small+"  cni: {calico: {"+settings+"}}\n", func(*profiles.Profile) {})
+		_, line, _ := strings.Cut(contentsOf(t, machines[0], ConfFile), "\nOPERATOR_IMAGES=(")
+		if got, _, _ := strings.Cut(line, ")"); got != want {
+			t.Errorf("{%s} gives the images %q, want %q", settings, got, want)
 		}
 	}
 }

@@ -77,7 +77,7 @@ const (
 	retryStore   = 2 * time.Second // the store elects a leader within a second
 	retryJoined  = 3 * time.Second // a kubelet shows its Node some seconds after kubeadm join
 	retryCluster = 5 * time.Second // an API server that restarts takes longer
-	retryKubeadm = 5 * time.Second // kubeadm takes minutes, on one machine after another
+	retryKubeadm = time.Second     // control planes run kubeadm one after another, so each pause delays the cluster
 )
 
 func waiting(after time.Duration, format string, args ...any) *Error {

@@ -23,6 +23,7 @@ modules)
   exit $rc
   ;;
 reset)
+  if [[ -L $RUN/kubeadm.link ]]; then mv "$RUN"/kubeadm.{link,yaml}; fi # see use_config
   undo_kubeadm
   exit
   ;;

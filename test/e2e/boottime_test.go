@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -16,63 +17,77 @@ import (
 )
 
 var (
-	bootRounds = flag.Int("rounds", 3, "how often BenchmarkBoot boots in each way")
-	bootWays   = flag.String("ways", "script tuned release muster release-baked baked", "the ways in which BenchmarkBoot boots")
+	bootRounds = flag.Int("rounds", 3, "how often BenchmarkBoot boots in each way that it compares with the script")
+	bootWays   = flag.String("ways", "", "the ways in which BenchmarkBoot boots, in place of those of each scenario")
 	lastGen    = flag.String("released", "", "gen of the last release, which make bench-boot builds")
 )
 
-// BenchmarkBoot times a control plane and a worker from power-on until a pod on the worker resolves a name. They boot from a
-// script with kubeadm's commands, from that script tuned with Muster's flannel and burst, from Muster's user-data, and from
-// that with an image of gen image. The last two ways also run with gen of the last release. The ways take turns, so that a slow
-// minute of the host does not hit only one of them. The baking is not counted.
+// bootScenario is a cluster and a link, and the ways to boot it that BenchmarkBoot compares.
+type bootScenario struct {
+	name   string
+	mbit   float64 // 0 is unlimited, and without a delay
+	ways   string
+	rounds int
+	nodes  []string
+	cilium bool
+}
+
+// BenchmarkBoot times a cluster from power-on until a pod on the worker resolves a name. The machines boot from a script with
+// kubeadm's commands, from Muster's user-data, from that of the last release, or from an image of gen image. The ways take
+// turns, so that a slow minute of the host does not hit only one of them. The baking is not counted.
 func BenchmarkBoot(b *testing.B) {
-	const mirrored = build + "/plain/mirror"
 	must(b, preferThisRun())
-	image := serveSites(b, mirrored, build+"/debian13/layer", plainRoot)
-	spec := strings.Replace(readSpec(b, "boot-time.yaml"), strings.Repeat("0", 40), trimmed(b, mirrored+"/kubernetes/FINGERPRINT"), 1)
+	serveNames(b, gateway)
+	threePlanes := []string{"k8s-master", "k8s-master2", "k8s-master3"}
+	for _, scenario := range []bootScenario{
+		{name: "100Mbit", mbit: 100, ways: "script muster release baked", rounds: *bootRounds, nodes: two},
+		{name: "Unlimited", ways: "script muster", rounds: *bootRounds, nodes: two},
+		{name: "Cilium", mbit: 100, ways: "release muster", rounds: 1, nodes: two, cilium: true},
+		{name: "ThreeControlPlanes", mbit: 100, ways: "release muster", rounds: 1, nodes: threePlanes},
+	} {
+		b.Run(scenario.name, scenario.compare)
+	}
+}
+
+func (s bootScenario) compare(b *testing.B) {
+	var delay time.Duration
+	if s.mbit > 0 {
+		delay = 50 * time.Millisecond
+	}
+	downloads := useLink(b, s.mbit, delay)
+	image := s.serve(b)
 	blank := func(b *testing.B) *cluster {
-		c := clusterOf(b, spec)
-		c.system.layers = []string{image, mirrored + "/image", plainRoot}
-		c.system.kubectl = withContainerd1.kubectl
+		c := clusterOf(b, s.spec(b))
+		c.system.layers = []string{image, prebuilt + "/mirror/image", plainRoot}
+		c.system.kubectl = prebuilt + "/bin/kubectl"
 		return c
 	}
-	ways := strings.Fields(*bootWays)
-	var builder, oldBuilder *machine
-	baker := blank(b)
+	ways := strings.Fields(cmp.Or(*bootWays, s.ways))
+	var builder *machine
 	if slices.Contains(ways, "baked") {
-		builder, _ = baker.bake("builder", "k8s-master")
-	}
-	if slices.Contains(ways, "release-baked") {
-		baker.useLastRelease()
-		oldBuilder, _ = baker.bake("old-builder", "k8s-master")
+		builder, _ = blank(b).bake("builder", "k8s-master")
 	}
 	timelines := map[string][]timeline{}
 	order := slices.Clone(ways)
-	for round := range *bootRounds {
+	for round := range s.rounds {
 		for _, way := range order {
 			passed := b.Run(fmt.Sprint(way, round+1), func(b *testing.B) {
 				c := blank(b)
 				switch way {
 				case "script":
-					c.usePublishedFlannel()
-					c.useDefaultBurst()
-					c.writeScripts()
-				case "tuned":
 					c.writeScripts()
 				case "baked":
-					c.useImage(builder, two...)
+					c.useImage(builder, s.nodes...)
 				case "release":
 					c.useLastRelease()
-				case "release-baked":
-					c.useLastRelease()
-					c.useImage(oldBuilder, two...)
 				case "muster":
 				default:
-					b.Fatalf("there is no way %s: write script, tuned, muster, baked, release or release-baked", way)
+					b.Fatalf("there is no way %s: write script, muster, release or baked", way)
 				}
-				times := c.timeBoot()
+				times := c.timeBoot(s.nodes, s.milestones())
+				c.countDownloads(downloads, times)
 				timelines[way] = append(timelines[way], times)
-				b.ReportMetric(times[nameResolved], "s")
+				b.ReportMetric(times[s.goal()], "s")
 				b.ReportMetric(0, "ns/op")
 			})
 			if !passed {
@@ -81,30 +96,129 @@ func BenchmarkBoot(b *testing.B) {
 		}
 		slices.Reverse(order) // a boot may suffer from the one before it
 	}
-	printTimelines(ways, timelines)
+	s.print(ways, timelines)
 }
 
-// timeline has the seconds from power-on to each milestone.
+// serve serves the packages and images of Prebuilt, and those of Cilium. It returns a layer that trusts the server.
+func (s bootScenario) serve(b *testing.B) string {
+	files := map[string]string{"debian": prebuilt + "/mirror/debian", "kubernetes": prebuilt + "/mirror/kubernetes"}
+	archives := []string{prebuilt + "/layer/opt/images/node.tar", prebuilt + "/layer/opt/images/control-plane.tar"}
+	if s.cilium {
+		files["helm.tar.gz"] = applyBuild + "/mirror/helm.tar.gz"
+		files["cilium.tgz"] = ciliumChart(b)
+		archives = append(archives, productionBuild+"/served/cilium.tar")
+	}
+	site := b.TempDir()
+	for name, target := range files {
+		must(b, os.Symlink(absolute(target), filepath.Join(site, name)))
+	}
+	return serveDownloads(b, site, plainRoot, archives...)
+}
+
+// bootTimeSettings give CoreDNS the Corefile that timeBoot creates. Muster does not shorten the readiness probe of a CoreDNS
+// that the spec patches, so the patch does that, for the script too.
+const bootTimeSettings = `
+platform: libvirt
+controlPlane:
+  kubernetes: {patches: {InitConfiguration: {patches: {directory: /etc/kubeadm-patches}}}}
+  files:
+    - path: /etc/kubeadm-patches/corednsdeployment.yaml
+      contents: "spec: {template: {spec: {volumes: [{name: config-volume, configMap: {name: corefile}}],
+        containers: [{name: coredns, readinessProbe: {periodSeconds: 1}}]}}}"
+`
+
+const threePlanesSettings = `
+nodes:
+  - {name: k8s-master, role: control-plane, address: 10.77.0.130}
+  - {name: k8s-master2, role: control-plane, address: 10.77.0.131}
+  - {name: k8s-master3, role: control-plane, address: 10.77.0.132}
+`
+
+// spec returns prebuilt.yaml, adapted to the scenario.
+func (s bootScenario) spec(b *testing.B) string {
+	fingerprint := trimmed(b, prebuilt+"/mirror/kubernetes/FINGERPRINT")
+	whole := parse(b, strings.Replace(readSpec(b, "prebuilt.yaml"), strings.Repeat("0", 40), fingerprint, 1))
+	spec := whole["spec"]
+	remove(b, spec, "manifests")
+	remove(b, spec, "check")
+	spec = merge(spec, parse(b, bootTimeSettings))
+	if s.onlyControlPlanes() {
+		remove(b, spec, "nodes")
+		spec = merge(spec, parse(b, threePlanesSettings))
+	}
+	if s.cilium {
+		digests := strings.NewReplacer("HELM", digest(b, applyBuild+"/mirror/helm.tar.gz"), "CILIUM", digest(b, ciliumChart(b)))
+		production := parse(b, digests.Replace(readSpec(b, "production.yaml")))["spec"].(map[string]any)
+		remove(b, production, "cni.cilium.version")
+		for _, key := range []string{"cni", "kubernetes.proxy", "kubernetes.patches.KubeProxyConfiguration"} {
+			remove(b, spec, key)
+		}
+		spec = merge(spec, map[string]any{"helm": production["helm"], "cni": production["cni"]})
+		spec = merge(spec, parse(b, "kubernetes: {proxy: {mode: none}}"))
+	}
+	whole["spec"] = spec
+	return encode(b, whole)
+}
+
+func (s bootScenario) onlyControlPlanes() bool { return !slices.Contains(s.nodes, "k8s-node1") }
+
+// timeline has the seconds from power-on to each milestone, and the megabytes that countDownloads adds.
 type timeline map[string]float64
 
 const (
+	initEnded    = "kubeadm init has ended"
 	workerJoined = "kubeadm join has a certificate"
 	nameResolved = "a pod resolves a name"
+	mbBefore     = "MB of the founder before kubeadm"
+	mbAfter      = "MB of all machines after kubeadm"
 )
 
-// milestones are seen from outside, so looking for them takes none of the machines' processor time.
-var milestones = []struct {
-	name, machine string
-	reached       func(*machine) bool
-}{
-	{"cloud-init runs the commands", "k8s-master", wrote("var/lib/cloud/instances/*/sem/config_scripts_user")},
-	{"the packages are installed", "k8s-master", finishedStep("prepare packages-apt")},
-	{"kubeadm init has its images", "k8s-master", wrote("etc/kubernetes/pki/ca.crt")},
-	{"kubeadm init has ended", "k8s-master", finishedStep("bootstrap control-plane")},
-	{workerJoined, "k8s-node1", wrote("etc/kubernetes/kubelet.conf")},
-	{"flannel starts on the worker", "k8s-node1", wrote("var/log/pods/kube-flannel_*/kube-flannel/0.log")},
-	{"the pod starts", "k8s-node1", wrote("var/log/pods/default_lookup_*/lookup/0.log")},
-	{nameResolved, "k8s-node1", func(m *machine) bool { return strings.Contains(m.podLog("default", "lookup"), "Address: 10.96.0.1\n") }},
+// milestone is observed from outside, which takes none of the machines' CPU time.
+type milestone struct {
+	name    string
+	reached func(*cluster) bool
+}
+
+func on(name string, reached func(*machine) bool) func(*cluster) bool {
+	return func(c *cluster) bool { return reached(c.machine(name)) }
+}
+
+func onAtLeast(count int, reached func(*machine) bool) func(*cluster) bool {
+	return func(c *cluster) bool {
+		return len(slices.DeleteFunc(slices.Clone(c.machines), func(m *machine) bool { return !reached(m) })) >= count
+	}
+}
+
+// milestones returns the milestones in their usual order. The last one is the goal.
+func (s bootScenario) milestones() []milestone {
+	ranKubeadm := finishedStep("bootstrap control-plane")
+	list := []milestone{
+		{"cloud-init runs the commands", on("k8s-master", wrote("var/lib/cloud/instances/*/sem/config_scripts_user"))},
+		{"the packages are installed", on("k8s-master", finishedStep("prepare packages-apt"))},
+		{"kubeadm init has its images", onAtLeast(1, wrote(kubeadmCA))},
+		{initEnded, onAtLeast(1, ranKubeadm)},
+	}
+	agentStarts := wrote("var/log/pods/kube-flannel_*/kube-flannel/0.log")
+	if s.cilium {
+		agentStarts = wrote("var/log/pods/kube-system_cilium-*/cilium-agent/0.log")
+	}
+	if s.onlyControlPlanes() {
+		return append(list,
+			milestone{"the second one has joined", onAtLeast(2, ranKubeadm)},
+			milestone{"the third one has joined", onAtLeast(3, ranKubeadm)},
+			milestone{"the CNI plugin runs on all three", onAtLeast(3, agentStarts)})
+	}
+	resolved := func(m *machine) bool { return strings.Contains(m.podLog("default", "lookup"), "Address: 10.96.0.1\n") }
+	return append(list,
+		milestone{workerJoined, on("k8s-node1", wrote("etc/kubernetes/kubelet.conf"))},
+		milestone{"the CNI plugin runs on the worker", on("k8s-node1", agentStarts)},
+		milestone{"the pod starts", on("k8s-node1", wrote("var/log/pods/default_lookup_*/lookup/0.log"))},
+		milestone{nameResolved, on("k8s-node1", resolved)})
+}
+
+func (s bootScenario) goal() string {
+	all := s.milestones()
+	return all[len(all)-1].name
 }
 
 func wrote(pattern string) func(*machine) bool {
@@ -123,35 +237,63 @@ func finishedStep(name string) func(*machine) bool {
 // lookups does not wait for an answer before it asks again, because a lost packet would cost five seconds.
 const lookups = "while :; do busybox nslookup -type=a kubernetes.default.svc.cluster.local & busybox usleep 250000; done"
 
-// timeBoot boots the machines with one core's time each, and creates the pod while the worker joins.
-func (c *cluster) timeBoot() timeline {
+// timeBoot boots the machines with one core's time each. It creates CoreDNS's ConfigMap after the init, and the pod while the
+// worker joins.
+func (c *cluster) timeBoot(nodes []string, milestones []milestone) timeline {
 	c.t.Helper()
-	for _, name := range two {
+	writeCorefile(c.t)
+	for _, name := range nodes {
 		must(c.t, limitToOneCore(groupOfAll+"/"+name))
 	}
 	syscall.Sync() // or else the machines would wait for what was written before they started
 	begin := time.Now()
-	c.boot(two...)
+	c.boot(nodes...)
 	times := timeline{}
+	pending := map[string][]string{ // kubectl's arguments, by the milestone after which it runs
+		initEnded:    {"create", "--filename=" + filepath.Join(c.dir, "corefile.yaml")},
+		workerJoined: {"run", "lookup", "--image=" + c.system.nginx, "--command", "--", "sh", "-c", lookups},
+	}
 	var refusal error
-	for created := false; len(times) < len(milestones); time.Sleep(100 * time.Millisecond) {
+	for ; len(times) < len(milestones); time.Sleep(100 * time.Millisecond) {
 		if time.Since(begin) > patience {
-			c.t.Fatalf("after %v the machines have only come to %v; the error of creating the pod: %v", patience, times, refusal)
+			c.t.Fatalf("after %v the machines have only come to %v; the last error of kubectl: %v", patience, times, refusal)
 		}
 		for _, m := range milestones {
-			if times[m.name] == 0 && m.reached(c.machine(m.machine)) {
+			if times[m.name] == 0 && m.reached(c) {
 				times[m.name] = time.Since(begin).Seconds()
 			}
 		}
-		if times[workerJoined] > 0 && !created { // a new cluster refuses pods until it has made their service account
-			_, refusal = c.kubectl("run", "lookup", "--image="+c.system.nginx, "--command", "--", "sh", "-c", lookups)
-			created = refusal == nil
+		for after, args := range pending {
+			if times[after] == 0 {
+				continue
+			}
+			if _, refusal = c.kubectl(args...); refusal == nil { // a new cluster refuses pods until they have a service account
+				delete(pending, after)
+			}
 		}
 	}
 	for _, m := range c.machines {
 		run(c.t, "cp", "-r", m.path("var/log/pods"), m.path("var/log/cloud-init.log"), m.kept)
 	}
 	return times
+}
+
+// countDownloads adds the megabytes that the machine with the first CA had downloaded by then, and those that the machines
+// requested after their kubeadm had ended.
+func (c *cluster) countDownloads(l *link, times timeline) {
+	c.t.Helper()
+	var first time.Time
+	for _, m := range c.machines {
+		address := regexp.MustCompile(`10\.77\.0\.1\d\d`).FindString(read(c.t, filepath.Join(m.seed, "network-config")))
+		begin, end, err := m.kubeadmPeriod()
+		must(c.t, err)
+		if first.IsZero() || begin.Before(first) {
+			first = begin
+			finished := slices.DeleteFunc(l.downloadsOf(address, m.booted, begin), func(d download) bool { return d.end.After(begin) })
+			times[mbBefore] = float64(totalBytes(finished)) / 1e6
+		}
+		times[mbAfter] += float64(totalBytes(l.downloadsOf(address, end, time.Now()))) / 1e6
+	}
 }
 
 func medianOf(timelines []timeline, milestone string) float64 {
@@ -163,7 +305,7 @@ func medianOf(timelines []timeline, milestone string) float64 {
 	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
 }
 
-func printTimelines(ways []string, timelines map[string][]timeline) {
+func (s bootScenario) print(ways []string, timelines map[string][]timeline) {
 	row := func(title, format string, cell func(way string) any) {
 		fmt.Printf("%-34s", title)
 		for _, way := range ways {
@@ -171,12 +313,20 @@ func printTimelines(ways []string, timelines map[string][]timeline) {
 		}
 		fmt.Println()
 	}
+	medians := func(name string) { row(name, "%14.1f", func(way string) any { return medianOf(timelines[way], name) }) }
 	row("median seconds after power-on", "%14s", func(way string) any { return way })
-	for _, m := range milestones {
-		row(m.name, "%14.1f", func(way string) any { return medianOf(timelines[way], m.name) })
+	for _, m := range s.milestones() {
+		medians(m.name)
 	}
-	first := medianOf(timelines[ways[0]], nameResolved)
-	row("times as long as "+ways[0], "%14.2f", func(way string) any { return medianOf(timelines[way], nameResolved) / first })
+	row("the fastest and the slowest round", "%14s", func(way string) any {
+		byGoal := func(a, b timeline) int { return cmp.Compare(a[s.goal()], b[s.goal()]) }
+		sorted := slices.SortedFunc(slices.Values(timelines[way]), byGoal)
+		return fmt.Sprintf("%.0f to %.0f", sorted[0][s.goal()], sorted[len(sorted)-1][s.goal()])
+	})
+	first := medianOf(timelines[ways[0]], s.goal())
+	row("times as long as "+ways[0], "%14.2f", func(way string) any { return medianOf(timelines[way], s.goal()) / first })
+	medians(mbBefore)
+	medians(mbAfter)
 }
 
 // useLastRelease renders again with gen of the last release, which may not read what a later gen has written.
@@ -191,23 +341,6 @@ func (c *cluster) useLastRelease() {
 	c.gen()
 }
 
-// usePublishedFlannel replaces gen's manifest by that of flannel's release, with the tag that the registry has of its plugin.
-func (c *cluster) usePublishedFlannel() {
-	c.t.Helper()
-	file := filepath.Join(c.dir, "out/nodes/k8s-master/files/etc/muster/manifests/flannel.yaml")
-	plugin := regexp.MustCompile(`flannel-cni-plugin:[\w.-]+`)
-	published := plugin.ReplaceAllString(read(c.t, build+"/kube-flannel.yml"), plugin.FindString(read(c.t, file)))
-	must(c.t, os.WriteFile(file, []byte(published), 0o600))
-}
-
-// useDefaultBurst gives the controller manager the rate limit that it has with kubeadm alone.
-func (c *cluster) useDefaultBurst() {
-	c.t.Helper()
-	file := filepath.Join(c.dir, "out/nodes/k8s-master/files/etc/muster/kubeadm-init.yaml")
-	burst := regexp.MustCompile(`(name: kube-api-burst\s+value: )"\d+"`)
-	must(c.t, os.WriteFile(file, []byte(burst.ReplaceAllString(read(c.t, file), `$1"30"`)), 0o600))
-}
-
 // writeScripts replaces the machines' user-data by the script. It gets gen's configuration files, so that it makes the same
 // cluster. The seed still sets each machine's name and network.
 func (c *cluster) writeScripts() {
@@ -217,17 +350,30 @@ func (c *cluster) writeScripts() {
 		files := []string{"etc/hosts", "etc/containerd/config.toml", "etc/apt/sources.list.d/kubernetes.list",
 			"etc/systemd/network/05-muster-pods.network", "etc/systemd/network/50-muster-flannel.link"}
 		if name == "k8s-master" {
-			files = append(files, "etc/muster/kubeadm-init.yaml", "etc/muster/manifests/flannel.yaml")
+			files = append(files, "etc/muster/kubeadm-init.yaml", "etc/muster/manifests/flannel.yaml",
+				"etc/kubeadm-patches/corednsdeployment.yaml")
 		}
 		seed := filepath.Join(c.dir, "out/nodes", name)
 		text := fmt.Appendf(nil, "#!/bin/bash\nVERSION=%s KEY_URL=https://%s/kubernetes/Release.key\n", version, mirror)
+		text = fmt.Appendf(text, "WORKER_IMAGES='%s'\n", strings.Join(c.workerImages(), " "))
 		for _, file := range files {
-			contents := read(c.t, filepath.Join(seed, "files", file))
-			text = fmt.Appendf(text, "mkdir -p /%s\ncat >/%s <<'END-OF-FILE'\n%sEND-OF-FILE\n", filepath.Dir(file), file, contents)
+			contents := strings.TrimSuffix(read(c.t, filepath.Join(seed, "files", file)), "\n")
+			text = fmt.Appendf(text, "mkdir -p /%s\ncat >/%s <<'END-OF-FILE'\n%s\nEND-OF-FILE\n", filepath.Dir(file), file, contents)
 		}
-		text = append(text, read(c.t, "machines/plain/script.sh")...)
+		text = append(text, read(c.t, "machines/prebuilt/script.sh")...)
 		must(c.t, os.WriteFile(filepath.Join(seed, "user-data"), text, 0o600))
 	}
+}
+
+// workerImages returns the images of Kubernetes and flannel that the worker runs.
+func (c *cluster) workerImages() []string {
+	c.t.Helper()
+	conf := read(c.t, filepath.Join(c.dir, "out/nodes/k8s-node1/files/etc/muster/node.conf"))
+	images := strings.Fields(regexp.MustCompile(`NEEDED_IMAGES=\((.*)\)`).FindStringSubmatch(conf)[1])
+	flannel := read(c.t, filepath.Join(c.dir, "out/nodes/k8s-master/files/etc/muster/manifests/flannel.yaml"))
+	images = append(images, regexp.MustCompile(`ghcr\.io/flannel-io/[\w:.-]+`).FindAllString(flannel, -1)...)
+	slices.Sort(images)
+	return slices.Compact(images)
 }
 
 // BenchmarkBootWithoutRouter boots Debian 12 with a static network and no router of IPv6: as gen writes it, and then without the setting

@@ -12,17 +12,21 @@ const prebuilt = build + "/prebuilt" // what machines/prebuilt/machine.mk made
 
 // The case that CI runs. A control plane and a worker with plain Debian 12 install containerd and Kubernetes with apt, pull
 // their images, and become a cluster. Debian's nginx answers on both addresses, and its pod reaches it by the name of its service.
-// Then gen apply brings both machines a change.
+// kubeadm waits only for the static pods' images, and no other system image is pulled after it. Then gen apply brings both
+// machines a change.
 func TestPrebuilt_Cluster(t *testing.T) {
+	downloads := useLink(t, 0, 0)
 	c := newPrebuilt(t)
 	c.addSystemSettings()
+	c.holdOtherImages(downloads)
 	c.boot(two...)
 	c.ready(two...)
 	c.works()
 	c.hasSystemSettings()
 	c.cleanJournals()
 	c.hasSoundStatus()
-	c.says(c.machine("k8s-node1").inside(t, "journalctl", "--identifier=muster"), "the machine has ghcr.io/flannel-io/flannel:")
+	c.pulledAhead(downloads)
+	c.says(c.machine("k8s-master").inside(t, "curl", "-ksS", "https://127.0.0.1:7443/metrics"), `role="worker",state="joined"} 1\n`)
 	c.wait(soon, "a pod reaches nginx by the name of its service", func() string {
 		_, err := c.kubectl("exec", "deployment/nginx", "--", "busybox", "wget", "-q", "-O-", "http://nginx.default.svc.cluster.local/")
 		if err != nil {
@@ -79,7 +83,7 @@ func newPrebuilt(t *testing.T) *cluster {
 }
 
 // writeCorefile writes the ConfigMap that otherCorefile gives to CoreDNS.
-func writeCorefile(t *testing.T) {
+func writeCorefile(t testing.TB) {
 	t.Helper()
 	besideSpec(t, "corefile.yaml", strings.Replace(read(t, "machines/prebuilt/corefile.yaml"), "name: coredns", "name: corefile", 1))
 }

@@ -46,7 +46,7 @@ func serveTLS(t testing.TB, address, authority string, handler http.Handler) (st
 	must(t, os.WriteFile(authority, text, 0o644))
 	listener, err := tls.Listen("tcp", address, &tls.Config{Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS12})
 	must(t, err)
-	server := &http.Server{Handler: handler}
+	server := &http.Server{Handler: siteLink.wrap(handler)}
 	go func() { _ = server.Serve(listener) }() // it ends with the case
 	stop = func() { server.Close() }
 	t.Cleanup(stop)
@@ -141,7 +141,11 @@ func (i archivedImage) addTo(t testing.TB, blobs, files map[string]*io.SectionRe
 	}
 	var layers []descriptor
 	for _, layer := range i.Layers {
-		layers = append(layers, add("application/vnd.oci.image.layer.v1.tar", files[layer]))
+		if siteLink != nil {
+			layers = append(layers, add("application/vnd.oci.image.layer.v1.tar+gzip", compressedLayer(t, files[layer])))
+		} else {
+			layers = append(layers, add("application/vnd.oci.image.layer.v1.tar", files[layer]))
+		}
 	}
 	manifest, err := json.Marshal(map[string]any{"schemaVersion": 2, "mediaType": manifestType,
 		"config": add("application/vnd.oci.image.config.v1+json", files[i.Config]), "layers": layers})

@@ -81,6 +81,9 @@ const Path = "/etc/muster/rendezvous/config.json"
 // FlannelPath is where gen writes flannel's manifest.
 const FlannelPath = "/etc/muster/manifests/flannel.yaml"
 
+// CNIImagesPath is where the first boot lists the images of the CNI plugin.
+const CNIImagesPath = "/run/muster/cni-images"
+
 // AddressesPath is a file with the spec's workers and the addresses that it gives to them, if any. gen writes it if any kubelet asks
 // for a serving certificate, see ApprovesServing. The addresses are not in the configuration file, because the first
 // release refuses unknown keys. The file also has the IPv6 addresses of all nodes, see rendezvous.IPv6Suffix.

@@ -57,6 +57,8 @@ type Config struct {
 	Scripts bundle.Folder
 	// Flannel is the path of flannel's manifest. A cluster with another CNI plugin has no such file.
 	Flannel string
+	// CNIImages is the path of the list of the CNI plugin's images, which exists only during the cluster's first boot.
+	CNIImages string
 	// Revoked reports whether a control plane is revoked. It may learn that a moment late. If it is nil, none is
 	// revoked.
 	Revoked func(name string) bool

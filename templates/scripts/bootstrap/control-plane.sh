@@ -71,6 +71,25 @@ relay_rendezvous() {
   done
 }
 
+# await_images: waits until the step kubeadm-images has pulled the images of the static pods, or has failed to.
+await_images() {
+  flock -n "$RUN/images.lock" true || waiting "the images of the control plane"
+  flock -w "$WAIT" "$RUN/images.lock" true || echo "the images are not there yet: kubeadm pulls them"
+}
+
+# use_config FILE: makes $RUN/kubeadm.yaml a link to the file. If the machine has the images of the static pods, the first
+# try gets a copy that tells kubeadm to pull nothing, so that it does not wait for kube-proxy and CoreDNS. Before another
+# try, the phase reset puts the link in place of the copy.
+use_config() {
+  rm -f "$RUN"/kubeadm.{yaml,link}
+  if [[ -e $RUN/images.pulled ]]; then
+    (umask 077 && sed 's/^\(  imagePullPolicy:\) IfNotPresent$/\1 Never/' "$1" >"$RUN/kubeadm.yaml")
+    ln -s "$1" "$RUN/kubeadm.link"
+  else
+    ln -s "$1" "$RUN/kubeadm.yaml"
+  fi
+}
+
 run_step() {
   local rc=0 shell=$BASHPID
   restart_soon
@@ -81,14 +100,17 @@ run_step() {
   fi
   if ! recorded init.done && ! recorded join.done; then
     relay_rendezvous "$shell" &>/dev/null 3>&- &
+    await_images
     await_store
-    rendezvous init -- kubeadm init --config "$KUBEADM_INIT" --skip-token-print "${KUBEADM_FLAGS[@]}" "${INIT_FLAGS[@]}" || rc=$?
+    use_config "$KUBEADM_INIT"
+    rendezvous init -- kubeadm init --config "$RUN/kubeadm.yaml" --skip-token-print "${KUBEADM_FLAGS[@]}" "${INIT_FLAGS[@]}" || rc=$?
     case $rc in
     0) commit init.done ;;
     10)
       hold_api_server
       follow_etcd "$shell" &
-      rendezvous join -- kubeadm join --config "$KUBEADM_JOIN" "${KUBEADM_FLAGS[@]}"
+      use_config "$KUBEADM_JOIN"
+      rendezvous join -- kubeadm join --config "$RUN/kubeadm.yaml" "${KUBEADM_FLAGS[@]}"
       release_api_server
       sync
       commit join.done

@@ -19,6 +19,8 @@ define_kinds() {
 
 run_step() {
   if has_network; then return; fi
+  exec 7>"$RUN/charts.lock" # the step chart-images may still be downloading the same files
+  flock 7
   define_kinds &
   wait $! || echo "some manifests of add-ons cannot be read yet: the pod network does not wait for them"
   install_addons 0 "$ADDONS_OF_NETWORK"

@@ -38,5 +38,6 @@ run_step() {
     sleep "$POLL"
     names=$(missing)
   done
+  rm -f "$RUN/cni-images" # the list would be outdated after an upgrade of the CNI plugin
   : >"$RUN/ready"
 }

@@ -40,6 +40,11 @@ func TestSources(t *testing.T) {
 // Helm sees the same values in a file as in what gen makes of it.
 func TestValuesAsHelm(t *testing.T) { withEachHelm(t, "bash", "values.sh") }
 
+// A control plane lists the images of the CNI plugin's pods on the host network, and no other text of the chart or its values.
+func TestImages(t *testing.T) {
+	withEachHelm(t, "env", "PATH="+*programs+":"+os.Getenv("PATH"), "bash", "images.sh")
+}
+
 // The step of gen apply leaves the CRDs that a new cluster gets, and deletes none.
 func TestUpgrades(t *testing.T) {
 	withEachHelm(t, "../../../templates/testdata/kubectl/server.sh", *programs, "upgrades.sh")

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
-# The commands of kubeadm's manual as one script for all machines, with a fixed token. make bench-boot compares Muster
-# with it. The harness puts the configuration files in front, and the variables VERSION and KEY_URL.
+# The commands of kubeadm's manual as one script for all machines, with a fixed token. kubeadm pulls in parallel, and a
+# worker pulls its images while it waits. make bench-boot compares Muster with this script. The harness prepends the
+# configuration files, and the variables VERSION, KEY_URL and WORKER_IMAGES.
 set -eu
 token=abcdef.0123456789abcdef # made for this test
 endpoint=10.77.0.130:6443
@@ -21,10 +22,12 @@ ended "prepare packages-apt"
 systemctl enable kubelet
 if [ -e /etc/muster/kubeadm-init.yaml ]; then
   sed -i "s/- description: .*/- token: $token/" /etc/muster/kubeadm-init.yaml
+  sed -i 's/^  imagePullPolicy: .*/&\n  imagePullSerial: false/' /etc/muster/kubeadm-init.yaml
   kubeadm init --config /etc/muster/kubeadm-init.yaml
   ended "bootstrap control-plane"
   kubectl --kubeconfig /etc/kubernetes/admin.conf apply -f /etc/muster/manifests/flannel.yaml
 else
+  for image in $WORKER_IMAGES; do ctr --namespace k8s.io images pull "$image" >/dev/null & done
   # kubeadm join would wait for this signature too, but it asks only every five seconds.
   until curl -ksf "https://$endpoint/api/v1/namespaces/kube-public/configmaps/cluster-info" | grep -q jws-kubeconfig; do sleep 0.5; done
   kubeadm join "$endpoint" --token "$token" --discovery-token-unsafe-skip-ca-verification --ignore-preflight-errors SystemVerification
