@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"muster/internal/base/problem"
 	"muster/internal/decode"
 	"muster/internal/spec"
 )
@@ -106,8 +107,24 @@ func (m *machine) planFirewalld(o openings) {
 	if m.Cluster.DualStack() {
 		m.commandsBefore = append(m.commandsBefore, letIPv6BetweenPods)
 	}
-	if m.Cluster.Spec.Kubernetes.Proxy.Mode.V == "none" {
+	if m.cniServesServices() {
 		m.commandsBefore = append(m.commandsBefore, letIntoPods)
+	}
+	m.checkFirewalldWithEnvoy()
+}
+
+// checkFirewalldWithEnvoy reports Cilium's Ingress and Gateway API behind closed ports. firewalld has no rule that
+// matches the mark of Envoy's packets.
+func (m *machine) checkFirewalldWithEnvoy() {
+	if !m.Cluster.Spec.CNI.Cilium.Known() || len(m.System.FirewallPorts.Items) > 0 {
+		return
+	}
+	for _, feature := range []string{"ingressController", "gatewayAPI"} {
+		if m.chart.on(feature, "enabled") {
+			m.problems.Add(problem.Problem{Severity: problem.Notice, At: m.chart.own.Place(feature, "enabled"),
+				Message: "firewalld blocks traffic from untrusted networks to Cilium's Envoy",
+				Instead: "add the listeners' ports to system.firewallPorts, such as [80/tcp, 443/tcp]"})
+		}
 	}
 }
 

@@ -12,6 +12,10 @@ import (
 // firewallFile has muster's table for nftables. The step prepare/firewall-table names it too.
 const firewallFile = etcFolder + "/firewall.nft"
 
+// forEnvoy matches the packets that Cilium redirects to its proxy, for Ingress, the Gateway API and layer 7 policies.
+// They keep their destination, and are not tracked. Source: MARK_MAGIC_TO_PROXY in bpf/lib/common.h of Cilium 1.20.
+const forEnvoy = "meta mark & 0xf00 == 0x200"
+
 // planNftables writes muster's table and the unit that loads it. It leaves all other tables alone, and does not filter
 // what the machine forwards: that is for kube-proxy and the pod network. The file's first two lines remove an earlier
 // table, also if there is none.
@@ -74,6 +78,9 @@ func (m *machine) inputRules() []string {
 	}
 	rules = append(rules, "ct state established,related accept", "ct status dnat accept", "iif lo accept",
 		"meta l4proto { icmp, ipv6-icmp } accept", "ip6 daddr fe80::/64 udp dport 546 accept", "tcp dport 22 accept")
+	if m.Cluster.Spec.CNI.Cilium.Known() {
+		rules = append(rules, forEnvoy+" accept")
+	}
 	rules = slices.Concat(rules, byNetwork("saddr", o.sources, "accept"), byPort("", o.ports, "accept"))
 	for _, protocol := range o.protocols {
 		rules = append(rules, "meta l4proto "+protocol+" accept")
@@ -99,20 +106,51 @@ func (m *machine) changedByIPVS() []string {
 
 // preroutingRules keep SSH, the API, the rendezvous and NodePorts from all but firewallFrom and the trusted networks.
 // They run after connection tracking (-200), and before kube-proxy changes the destination (-100): packets for
-// NodePorts never come to the chain input. A neighbour could also reach the API by a route to its service.
+// NodePorts never come to the chain input.
 func (m *machine) preroutingRules() []string {
 	return slices.Concat(
 		[]string{"type filter hook prerouting priority -150; policy accept;", "ct state established,related accept", "iif lo accept"},
 		byNetwork("saddr", append(m.openings().sources, decode.Strings(m.System.FirewallFrom)...), "accept"),
-		byNetwork("daddr", m.ownNetworks(), "drop"),
+		m.routedTrafficRules(),
 		byPort("", decode.Strings(m.System.FirewallPorts), "accept"),
 		byPort("fib daddr type local ", slices.Concat([]string{"22/tcp"}, m.sshOpenings(), m.portsForPeople()), "drop"))
 }
 
-// byNetwork returns a rule for each network. side is saddr or daddr.
-func byNetwork(side string, networks []string, verdict string) (rules []string) {
+// routedTrafficRules stop a neighbour that has added a route to the pod or Service subnet, for example to reach the API
+// through its Service.
+func (m *machine) routedTrafficRules() []string {
+	networking := m.Cluster.Spec.Kubernetes.Networking
+	if m.cniServesServices() {
+		// A packet for a LoadBalancer Service or a hostPort already has its pod's address, just like a routed packet.
+		return byNetwork("daddr", networking.ServiceSubnet.V.Parts(), "drop")
+	}
+	rules := byNetwork("daddr", m.ownNetworks(), "drop")
+	if m.Cluster.Spec.CNI.Cilium.Known() {
+		// With a layer 7 policy, a packet that kube-proxy has sent to a pod passes this chain again on its way to Envoy.
+		return append(byNetwork("daddr", networking.PodSubnet.V.Parts(), forEnvoy+" accept"), rules...)
+	}
+	return rules
+}
+
+// cniServesServices reports whether the CNI plugin can translate the addresses of Services, which eBPF programs do
+// before netfilter sees a packet. Cilium and Calico can also do so next to kube-proxy.
+func (m *machine) cniServesServices() bool {
+	cni := m.Cluster.Spec.CNI
+	switch {
+	case m.withoutProxyProgram():
+		return true
+	case cni.Cilium.Known():
+		return m.chart.on("kubeProxyReplacement")
+	case cni.Calico.Known():
+		return m.chart.get(calicoNetwork("linuxDataplane")...) == "BPF"
+	}
+	return false
+}
+
+// byNetwork returns a rule for each network. side is saddr or daddr, and action is the rest of the rule.
+func byNetwork(side string, networks []string, action string) (rules []string) {
 	for _, network := range networks {
-		rules = append(rules, fmt.Sprintf("%s %s %s %s", familyOf(network), side, network, verdict))
+		rules = append(rules, fmt.Sprintf("%s %s %s %s", familyOf(network), side, network, action))
 	}
 	return rules
 }

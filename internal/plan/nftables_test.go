@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -41,6 +42,50 @@ func TestKubeletNeedsTheTable(t *testing.T) {
 		shell.Env = []string{"PATH=" + folder}
 		if out, err := shell.Output(); string(out) != want || (err == nil) != (want == "") {
 			t.Errorf("%s: %q (%v)", command, out, err)
+		}
+	}
+}
+
+// The table opens the pod subnet and Envoy's mark only where the CNI plugin needs them.
+func TestTableFollowsTheCNIPlugin(t *testing.T) {
+	const firewall = "  system: {firewall: ports, firewallTrusted: [10.0.0.0/24], firewallFrom: [203.0.113.0/24]}\n"
+	const subnets = "networking: {podSubnet: 10.244.0.0/16, serviceSubnet: 10.96.0.0/12}"
+	for _, c := range []struct {
+		cni, mode            string
+		dropsPods, hasMarked bool
+	}{
+		{"flannel: {}", "iptables", true, false},
+		{"calico: {}", "iptables", true, false},
+		{"calico: {}", "none", false, false},
+		{"calico: {values: {installation: {calicoNetwork: {linuxDataplane: BPF}}}}", "iptables", false, false},
+		{"cilium: {}", "iptables", true, true},
+		{"cilium: {}", "none", false, true},
+		{"cilium: {values: {kubeProxyReplacement: true}}", "iptables", false, true},
+	} {
+		machines, _ := planned(t, small+firewall+"  cni: {"+c.cni+"}\n  kubernetes: {proxy: {mode: "+c.mode+"}, "+subnets+"}\n")
+		table := fileOf(machines[0], firewallFile)
+		for rule, want := range map[string]bool{
+			"ip daddr 10.244.0.0/16 drop": c.dropsPods, "ip daddr 10.96.0.0/12 drop": true, "meta mark": c.hasMarked,
+		} {
+			if strings.Contains(table, rule) != want {
+				t.Errorf("%s with proxy mode %s: the table has %q: %t", c.cni, c.mode, rule, !want)
+			}
+		}
+	}
+}
+
+func TestFirewalldWithEnvoy(t *testing.T) {
+	const ingress = "  cni: {cilium: {values: {ingressController: {enabled: true}}}}\n  kubernetes: {proxy: {mode: none}}\n"
+	for _, c := range []struct {
+		profile, ports string
+		wantNotice     bool
+	}{
+		{"el9-containerd", "[]", true}, {"el9-containerd", "[443/tcp]", false}, {"debian12-containerd", "[]", false},
+	} {
+		text := strings.Replace(small, "debian12-containerd", c.profile, 1)
+		_, problems := planned(t, text+ingress+"  system: {firewall: ports, firewallPorts: "+c.ports+"}\n")
+		if strings.Contains(fmt.Sprint(problems), "notice: spec.cni.cilium.values.ingressController.enabled") != c.wantNotice {
+			t.Errorf("%s with the ports %s: %v", c.profile, c.ports, problems)
 		}
 	}
 }

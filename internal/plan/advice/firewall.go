@@ -7,7 +7,7 @@ import (
 	"muster/internal/plan"
 )
 
-var firewallRules = []func(*checker, plan.Machine){ruleOpenToAll}
+var firewallRules = []func(*checker, plan.Machine){ruleOpenToAll, ruleNoTrustedNetworks}
 
 var (
 	// shared are the addresses behind a provider's own translation (RFC 6598). Nobody reaches them from outside.
@@ -37,4 +37,14 @@ func ruleOpenToAll(c *checker, m plan.Machine) {
 	at.Path = "spec.system.firewall" // so that all machines give one warning
 	c.warn(at, instead+"; or set {firewall: disabled}, if a firewall in front of the machines protects them",
 		"%s has the public IP address %s, and disables its firewall", m.Config.Name, addresses[public])
+}
+
+// Rule: firewall: ports comes with firewallTrusted. Without it the ports between the machines are open to every address (a notice).
+func ruleNoTrustedNetworks(c *checker, m plan.Machine) {
+	system := m.Target.System
+	if system.Firewall.V != "ports" || len(system.FirewallTrusted.Items) > 0 {
+		return
+	}
+	c.notice(system.Firewall.At, "list the networks of the cluster's machines in system.firewallTrusted",
+		"the ports of etcd, the kubelet and the CNI plugin are open to every IP address")
 }
