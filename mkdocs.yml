@@ -77,7 +77,6 @@ nav:
       - Charts and manifests: charts.md
       - Upgrade an add-on: addon-upgrades.md
       - Fix a failed add-on: addon-failures.md
-      - Hand over to Flux or Argo CD: gitops.md
       - Common add-ons: add-ons.md
       - Flux and Argo CD: flux.md
       - Cloud controller: cloud-controller.md

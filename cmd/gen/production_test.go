@@ -16,7 +16,7 @@ func TestProductionExample(t *testing.T) {
 	r.must(exec.Command("git", "init", "--quiet", r.folder).Run())
 	r.take(
 		trialStep{command: "check", code: exitProblems, says: `(?s)pin .*-write.*1 error, 0 warnings`},
-		trialStep{edit: fmt.Sprintf(`kubernetes: {digests: {"oci://ghcr.io/fluxcd-community/charts/flux2:2.17.1": %s}}`,
+		trialStep{edit: fmt.Sprintf(`kubernetes: {digests: {"oci://ghcr.io/fluxcd-community/charts/flux2:2.18.3": %s}}`,
 			strings.Repeat("a", 64))},
 		trialStep{command: strictGolden}, // as in CI, without the private files
 	)

@@ -6,3 +6,7 @@ updateStrategy:
   rollingUpdate: {maxUnavailable: 1}
 operator:
   rollOutPods: true
+envoy:
+  rollOutPods: true
+  updateStrategy:
+    rollingUpdate: {maxUnavailable: 1}

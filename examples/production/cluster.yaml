@@ -3,7 +3,7 @@ apiVersion: muster/v1
 kind: Cluster
 metadata: {name: production}
 spec:
-  profile: debian13-containerd
+  profile: debian13-containerd2
   platform: libvirt
   # secretsFingerprint:               # gen fills this in when it creates cluster.secrets
   kubernetes:
@@ -24,12 +24,14 @@ spec:
     - name: flux
       namespace: flux-system
       chart: oci://ghcr.io/fluxcd-community/charts/flux2
-      version: 2.17.1
+      version: 2.18.3
       valuesFiles: [./flux.yaml, ./private/flux.yaml]
+  manifests: [./flux-sync.yaml]
   backup:
     command: "rclone copy {} backups:production-backups"
   system:
     firewall: ports
+    firewallTrusted: [192.0.2.0/24]   # the nodes' network; other addresses cannot reach etcd, the kubelet or VXLAN
   network:
     interface: enp1s0
     prefixLength: 24

@@ -89,19 +89,10 @@ func (p *patched) losesPowerInDpkg() {
 	p.runs(olderVersion)
 }
 
-// publishContainerd publishes a package as Docker's source has it: with runc, and with scripts that restart the service.
 func (p *patched) publishContainerd(version, containerd string) {
-	const binaries = "@" + build + "/debian13/containerd2/usr/bin/"
 	cp1 := p.machine("cp1")
-	p.source.publish("containerd.io", version, "Conflicts: containerd, runc\nReplaces: containerd, runc\nProvides: containerd, runc\n",
-		map[string]string{
-			"usr/bin/containerd": containerd, "usr/bin/ctr": binaries + "ctr",
-			"usr/bin/containerd-shim-runc-v2": binaries + "containerd-shim-runc-v2", "usr/bin/runc": "@" + cp1.path("usr/sbin/runc"),
-			"usr/lib/systemd/system/containerd.service": read(p.t, cp1.path("usr/lib/systemd/system/containerd.service")),
-			"etc/containerd/config.toml":                "disabled_plugins = [\"cri\"]\n",
-			"DEBIAN/conffiles":                          "/etc/containerd/config.toml\n",
-			"DEBIAN/postinst":                           "#!/bin/sh\nsystemctl daemon-reload\nsystemctl restart containerd || :\n",
-		})
+	unit := read(p.t, cp1.path("usr/lib/systemd/system/containerd.service"))
+	p.source.publishContainerd(version, containerd, "@"+cp1.path("usr/sbin/runc"), unit)
 }
 
 func (p *patched) getsContainerd2() {

@@ -21,6 +21,9 @@ type updateSource struct {
 	folder string
 	index  string
 	sign   func()
+	// header is the start of the Release file, and indexPath is the path of the index in that file.
+	header, indexPath string
+	fingerprint       string
 }
 
 // microcode is a package whose update needs a reboot.
@@ -28,8 +31,20 @@ const microcode = "amd64-microcode"
 
 // newUpdateSource puts the source into the spec, and lets the machines install the first version of microcode.
 func (a *managed) newUpdateSource() *updateSource {
-	s := &updateSource{a: a, folder: a.t.TempDir()}
-	a.site.lose("/updates/", func(w http.ResponseWriter, r *http.Request) {
+	s := a.servePackages("/updates/", "Suite: updates\n", "Packages")
+	s.publish(microcode, "1", "", nil)
+	a.change(fmt.Sprintf(`packages:
+  extra: [%s]
+  repositories:
+    - {name: updates, suite: /, baseURL: "https://mirror.example.com/updates/",
+       gpgKeys: [{url: "https://mirror.example.com/updates/Release.key", fingerprint: %q}]}`, microcode, s.fingerprint))
+	return s
+}
+
+// servePackages serves an empty apt repository with a new key, below a path of the site.
+func (a *managed) servePackages(path, header, indexPath string) *updateSource {
+	s := &updateSource{a: a, folder: a.t.TempDir(), header: header, indexPath: indexPath}
+	a.site.lose(path, func(w http.ResponseWriter, r *http.Request) {
 		http.ServeFile(w, r, filepath.Join(s.folder, filepath.Base(r.URL.Path)))
 	})
 	home := a.t.TempDir()
@@ -40,12 +55,7 @@ func (a *managed) newUpdateSource() *updateSource {
 	gpg("--passphrase", "", "--quick-generate-key", "Muster's tests: updates", "ed25519", "sign", "never")
 	gpg("--armor", "--output", s.folder+"/Release.key", "--export")
 	s.sign = func() { gpg("--clearsign", "--output", s.folder+"/InRelease", s.folder+"/Release") }
-	s.publish(microcode, "1", "", nil)
-	a.change(fmt.Sprintf(`packages:
-  extra: [%s]
-  repositories:
-    - {name: updates, suite: /, baseURL: "https://mirror.example.com/updates/",
-       gpgKeys: [{url: "https://mirror.example.com/updates/Release.key", fingerprint: %q}]}`, microcode, fingerprintIn(a.t, home)))
+	s.fingerprint = fingerprintIn(a.t, home)
 	return s
 }
 
@@ -76,12 +86,30 @@ func (s *updateSource) publish(name, version, fields string, files map[string]st
 	run(t, "dpkg-deb", "--root-owner-group", "-Znone", "--build", tree, filepath.Join(s.folder, file))
 	built := read(t, filepath.Join(s.folder, file))
 	s.index += fmt.Sprintf("%sFilename: ./%s\nSize: %d\nSHA256: %x\n\n", control, file, len(built), sha256.Sum256([]byte(built)))
-	release := fmt.Sprintf("Suite: updates\nDate: %s\nSHA256:\n %x %d Packages\n", time.Now().UTC().Format(time.RFC1123),
-		sha256.Sum256([]byte(s.index)), len(s.index))
+	release := fmt.Sprintf("%sDate: %s\nSHA256:\n %x %d %s\n", s.header, time.Now().UTC().Format(time.RFC1123),
+		sha256.Sum256([]byte(s.index)), len(s.index), s.indexPath)
 	must(t, os.WriteFile(s.folder+"/Packages", []byte(s.index), 0o644))
 	must(t, os.WriteFile(s.folder+"/Release", []byte(release), 0o644))
 	s.sign()
 }
+
+// publishContainerd publishes a package as Docker's repository has it: with runc, and with a script that restarts the service.
+// containerd and runc are files as for publish.
+func (s *updateSource) publishContainerd(version, containerd, runc, unit string) {
+	s.publish("containerd.io", version, "Conflicts: containerd, runc\nReplaces: containerd, runc\nProvides: containerd, runc\n",
+		map[string]string{
+			"usr/bin/containerd":                        containerd,
+			"usr/bin/ctr":                               "@" + containerd2Binaries + "/ctr",
+			"usr/bin/containerd-shim-runc-v2":           "@" + containerd2Binaries + "/containerd-shim-runc-v2",
+			"usr/bin/runc":                              runc,
+			"usr/lib/systemd/system/containerd.service": unit,
+			"etc/containerd/config.toml":                "disabled_plugins = [\"cri\"]\n",
+			"DEBIAN/conffiles":                          "/etc/containerd/config.toml\n",
+			"DEBIAN/postinst":                           "#!/bin/sh\nsystemctl daemon-reload\nsystemctl restart containerd || :\n",
+		})
+}
+
+const containerd2Binaries = build + "/debian13/containerd2/usr/bin"
 
 func fingerprintIn(t testing.TB, home string) string {
 	t.Helper()

@@ -16,14 +16,15 @@ import (
 
 // One control plane and two workers have Cilium, no kube-proxy, and firewalld with only the cluster's ports open. Pods reach
 // each other on all machines, also by the address and the name of a service, before and after all machines were switched
-// off and on.
+// off and on. Clients with a trusted, an administrator's and an unlisted address reach only what docs/firewall.md promises.
 func TestCilium_Firewall(t *testing.T) {
 	besideSpec(t, firewalldProfile, `extends: debian12-containerd
 name: debian12-firewalld
 description: Debian 12 with firewalld
 firewall: {manager: firewalld}
 `)
-	withCilium(t, "{profile: "+firewalldProfile+", system: {firewall: ports}}")
+	c := withCilium(t, "profile: "+firewalldProfile+"\n"+restrictedFirewall+"\n  firewall: ports")
+	c.newFirewallProbe("k8s-master", "k8s-node1").check(firewallSetup{withoutKubeProxy: true})
 }
 
 // The same without a firewall, and with Cilium's native routing in place of its tunnel.
@@ -36,7 +37,7 @@ const firewalldProfile = "./debian12-firewalld.yaml"
 var withFirewalld = debianWith(build + "/firewalld/root")
 
 // withCilium boots the tutorial's shape with Cilium and more settings.
-func withCilium(t *testing.T, settings string) {
+func withCilium(t *testing.T, settings string) *cluster {
 	t.Helper()
 	spec := ciliumSpec(t)
 	spec["spec"] = merge(spec["spec"], parse(t, settings))
@@ -56,6 +57,7 @@ func withCilium(t *testing.T, settings string) {
 	c.table()
 	c.oneInit()
 	c.noWarnings()
+	return c
 }
 
 // ciliumSpec returns the tutorial's shape with Cilium, and serves what its machines fetch.

@@ -26,6 +26,7 @@ func TestCloud_Libvirt(t *testing.T) {
 	h.run("ssh-keygen -q -t ed25519 -N '' -f ~/.ssh/id_ed25519")
 	key := strings.TrimSpace(h.run("cat ~/.ssh/id_ed25519.pub"))
 	spec := anyKey.ReplaceAllString(pageBlock(t, page, "1. Write the spec", "yaml"), key)
+	spec = anyProfile.ReplaceAllString(spec, "profile: "+cloudProfile) // the test's mirror has Debian's containerd
 	must(t, os.WriteFile(h.path("home/reader/cluster.yaml"), []byte(site.complete(spec)), 0o644))
 	render, _, _ := strings.Cut(strings.TrimPrefix(pageBlock(t, page, "2. Render", ""), "$ "), "\n")
 	h.run(render)

@@ -75,12 +75,16 @@ func (p *production) create() {
 	p.judge() // Cilium compiles a program for a node's first pod, which can take longer here than gen status waits
 	p.part("Guide", func() {
 		p.follow("Boot the machines")
+		p.validateFluxObjects()
+		p.simulateFluxSync()
+		p.follow("Check that Flux syncs")
 		p.awaitCopies(time.Time{})
 		p.follow("Verify the backups")
+		const withBucketCheck = "backups,no_check_bucket=false:production-backups"
+		p.says(p.shell("! rclone --config private/rclone.conf --retries 1 copy site.cfg "+withBucketCheck), "CreateBucket.*AccessDenied")
 		p.follow("Monitor the cluster")
 		p.everywhere("cat /etc/motd; tree --version", "^This is a production machine.\ntree")
-		p.says(p.query("-n", "flux-system", "get", "secret", "git-login", "-o", "go-template={{.data.password | base64decode}}"),
-			"^replace-this-example-token$")
+		p.says(p.ofAllNodes("{.status.nodeInfo.containerRuntimeVersion}"), `^containerd://2\.\S+$`)
 	})
 }
 
@@ -105,6 +109,7 @@ func (p *production) editFiles() {
 		p.change(fmt.Sprintf(`nodes: [{name: %s, role: worker, address: %s,
   system: {mounts: [{path: /var/lib/data, device: %s, fsType: ext4, format: true}]}}]`, name, nodeAddress(name), m.device))
 	}
+	p.serveDockerRepository()
 	p.updates = p.newUpdateSource()
 }
 
@@ -137,8 +142,20 @@ func (p *production) follow(title string) {
 		if strings.Contains(command, "FILE") {
 			command = strings.ReplaceAll(command, "FILE", p.awaitCopies(time.Time{}))
 		}
+		if strings.HasPrefix(command, "gen status -check") {
+			p.checkStatus(command)
+			continue
+		}
 		p.shell(command)
 	}
+}
+
+// checkStatus runs a gen status -check of the guide. It may report only problems of the test host, such as a nearly full disk.
+func (p *production) checkStatus(command string) {
+	p.t.Helper()
+	out := p.shell(command + " || [ $? = 1 ]")
+	unavoidable := ofHarness.FindAllString(out, -1)
+	p.says(out, fmt.Sprintf(`cluster production: %d problems?\n`, len(unavoidable)))
 }
 
 // shell runs commands on the administrator's computer, and demands that they succeed.

@@ -6,7 +6,10 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"net"
 	"net/http"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"os/exec"
 	"path"
@@ -18,8 +21,8 @@ import (
 const (
 	productionBuild = build + "/production" // what machines/production/machine.mk made
 	fluxChart       = "oci://ghcr.io/fluxcd-community/charts/flux2"
-	fluxVersion     = "2.17.1" // of the example
-	newerFlux       = "2.18.0"
+	fluxVersion     = "2.18.3" // of the example
+	newerFlux       = "2.19.0"
 	bucketAddress   = gateway + ":9000"
 )
 
@@ -62,6 +65,7 @@ func chartRegistry(t testing.TB, versions ...string) http.HandlerFunc {
 		must(t, os.MkdirAll(folder+"/flux2/templates", 0o755))
 		must(t, os.WriteFile(folder+"/flux2/Chart.yaml", []byte(metadata), 0o644))
 		run(t, "cp", "machines/production/chart.yaml", folder+"/flux2/templates/")
+		run(t, "cp", "-r", productionBuild+"/flux-crds", folder+"/flux2/templates/") // Flux's chart has them there too
 		run(t, "tar", "-czf", folder+"/chart.tgz", "-C", folder, "flux2")
 		manifest, err := json.Marshal(map[string]any{
 			"schemaVersion": 2, "mediaType": manifestType,
@@ -87,11 +91,30 @@ func chartRegistry(t testing.TB, versions ...string) http.HandlerFunc {
 	}
 }
 
-// serveBucket starts an S3 server, and returns rclone's configuration for it.
+// serveDockerRepository stands in for the repository of the example's profile. Only the key differs from the profile.
+func (p *production) serveDockerRepository() {
+	p.t.Helper()
+	extracted := p.t.TempDir()
+	run(p.t, "dpkg-deb", "--extract", applyBuild+"/debian13/mirror/debian/containerd.deb", extracted)
+	unit := read(p.t, extracted+"/usr/lib/systemd/system/containerd.service")
+	docker := p.servePackages("/linux/debian/", "Suite: trixie\nComponents: stable\nArchitectures: amd64\n",
+		"stable/binary-amd64/Packages")
+	docker.publishContainerd("2.1.5-1", "@"+containerd2Binaries+"/containerd", "@"+productionBuild+"/runc/bin/runc", unit)
+	p.change(fmt.Sprintf(`packages:
+  repositories:
+    - {name: docker, baseURL: "https://download.docker.com/linux/debian", suite: trixie, components: [stable],
+       gpgKeys: [{url: "https://download.docker.com/linux/debian/Release.key", fingerprint: %q}]}`, docker.fingerprint))
+}
+
+// serveBucket starts an S3 server with one bucket, and returns the example's rclone configuration for it.
 func serveBucket(t testing.TB) string {
 	t.Helper()
 	const id, key = "tester", "only-for-tests"
-	server := exec.Command(productionBuild+"/rclone/bin/rclone", "serve", "s3", "--addr", bucketAddress, t.TempDir())
+	const backend = "127.0.0.1:9001"
+	buckets := t.TempDir()
+	must(t, os.Mkdir(buckets+"/production-backups", 0o755))
+	serveBucketPolicy(t, backend)
+	server := exec.Command(productionBuild+"/rclone/bin/rclone", "serve", "s3", "--addr", backend, buckets)
 	server.Env = []string{"HOME=" + t.TempDir(), fmt.Sprintf(`RCLONE_AUTH_KEY="%s,%s"`, id, key)}
 	must(t, server.Start())
 	t.Cleanup(func() {
@@ -100,6 +123,24 @@ func serveBucket(t testing.TB) string {
 	})
 	return strings.NewReplacer("https://s3.example.com", "http://"+bucketAddress, "replace-this-example-id", id,
 		"replace-this-example-key", key).Replace(read(t, "../../examples/production/private.example/rclone.conf"))
+}
+
+// serveBucketPolicy limits the key to the objects of existing buckets: it denies CreateBucket, and forwards other requests.
+func serveBucketPolicy(t testing.TB, backend string) {
+	t.Helper()
+	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: backend})
+	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		namesObject := strings.Contains(strings.Trim(r.URL.Path, "/"), "/")
+		if r.Method == http.MethodPut && !namesObject {
+			http.Error(w, "<Error><Code>AccessDenied</Code><Message>Access Denied</Message></Error>", http.StatusForbidden)
+			return
+		}
+		proxy.ServeHTTP(w, r)
+	})}
+	listener, err := net.Listen("tcp", bucketAddress)
+	must(t, err)
+	go func() { _ = server.Serve(listener) }() // it ends with the case
+	t.Cleanup(func() { server.Close() })
 }
 
 // blankDisk returns a loop device. The kernel frees it when the test and its machines have ended, in whichever way.

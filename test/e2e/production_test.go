@@ -10,11 +10,12 @@ import (
 )
 
 // The commands of docs/production.md create examples/production, with one control plane, two workers and Cilium. A client writes
-// to PostgreSQL while a Cilium value changes, someone upgrades a chart, the machines are patched and rebooted, and Kubernetes is
-// upgraded.
+// to PostgreSQL while the firewall is probed from outside, a Cilium value changes, someone upgrades a chart, the machines are
+// patched and rebooted, and Kubernetes is upgraded.
 func TestProduction_Updates(t *testing.T) {
 	p := newProduction(t, []string{"cp1"}, []string{"w1", "w2"})
 	p.start()
+	p.step("Firewall", p.restrictsFirewall)
 	p.step("CiliumValue", p.changesCiliumValue)
 	p.step("OutsideUpgrade", p.upgradesChartFromOutside)
 	p.step("PatchAndReboot", p.patchesAndReboots)
@@ -80,6 +81,12 @@ func (p *production) keepsOutsideChanges() {
 	if p.fluxVersion == newerFlux {
 		p.says(p.query("-n", "flux-system", "get", "pvc", "-o", "name"), "/cache\n$")
 	}
+}
+
+func (p *production) restrictsFirewall() {
+	p.change(restrictedFirewall, "system.firewallTrusted")
+	p.apply(0, "-yes")
+	p.probeFirewallInBothModes(firewallSetup{withoutKubeProxy: true})
 }
 
 func (p *production) changesCiliumValue() {

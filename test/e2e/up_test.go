@@ -35,21 +35,21 @@ func TestCloud_Up(t *testing.T) {
 		return
 	}
 	command := readmeCommand(t, "gen init")
-	profile := command[slices.Index(command, "-profile")+1]
+	command[slices.Index(command, "-profile")+1] = cloudProfile // the test's image has Debian's containerd
 	site := quickStartOffer.serve(t, cmp.Or(*otherCloudImage, quickStartImage))
 	const nobody = 65534
 	u := newUser(t, &syscall.Credential{Uid: nobody, Gid: nobody}, site.built+"/bin/kubectl")
 	run(t, "install", "-m", "644", site.authority, u.file("ca.crt"))
 	u.env = append(u.env, "SSL_CERT_FILE="+u.file("ca.crt"))
 	text := u.initWith(strings.Join(command, " "))
-	if profile != cloudProfile || !strings.Contains(text, "version: "+site.version(t)+"\n") {
+	if !strings.Contains(text, "version: "+site.version(t)+"\n") {
 		t.Fatalf("the image is for %s with Kubernetes %s, and the quick start writes:\n%s", cloudProfile, site.version(t), text)
 	}
 	if *otherCloudImage == "" { // the committed result is that of the tests' own image
 		t.Cleanup(u.keepResult)
 	}
 	u.writeSpec(site.withSources(text))
-	u.upAndDown(profile, "k8s")
+	u.upAndDown(cloudProfile, "k8s")
 }
 
 // upWithOfficialImages runs the case as the caller, with the caller's network and cache of downloads.

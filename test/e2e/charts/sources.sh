@@ -127,7 +127,7 @@ done
 if grep -q only-for-tests log; then wrong "the password is in the log"; fi
 
 echo "== The production example passes gen golden -strict once it is pinned. A small chart on a mirror plays Flux."
-chart flux2 2.17.1
+chart flux2 2.18.3
 must helm package flux2
 must helm push flux2-*.tgz oci://10.0.0.1:5000/fluxcd-community/charts --plain-http
 cp -r "$ROOT/examples/production" .

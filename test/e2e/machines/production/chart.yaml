@@ -1,4 +1,4 @@
-# The templates of the chart that stands in for Flux. Its second version adds a claim.
+# The templates of the chart that stands in for Flux, next to Flux's real CRDs. Its second version adds a claim.
 apiVersion: apps/v1
 kind: Deployment
 metadata: {name: controller}
@@ -12,7 +12,7 @@ spec:
 ---
 {{ toYaml . }}
 {{- end }}
-{{- if semverCompare ">=2.18" .Chart.Version }}
+{{- if semverCompare ">=2.19" .Chart.Version }}
 ---
 apiVersion: v1
 kind: PersistentVolumeClaim

@@ -2,18 +2,24 @@
 #
 # Below build/e2e/production are
 #
-#   postgres  Debian's PostgreSQL, for the image and for the client on the host
-#   rclone    the S3 server for backups, and the operator's client
-#   served    the archives of the images, and Cilium's chart
+#   postgres   Debian's PostgreSQL, for the image and for the client on the host
+#   rclone     the S3 server for backups, and the operator's client
+#   runc       a current runc, for the package that stands in for Docker's containerd.io
+#   flux-crds  the CRDs for the chart that stands in for Flux
+#   served     the archives of the images, and Cilium's chart
 
 PRODUCTION := $(E2E)/production
-
-machine-Production: machine-Apply $(APPLY)/.debian13 $(PRODUCTION)/.served
 
 $(eval $(call e2e_result,postgres,$(PRODUCTION)/postgres,test/e2e/machines/production/postgres.sh,,\
 	$(E2E_ROOT) test/e2e/machines/production/postgres.sh $(PRODUCTION)/postgres))
 $(eval $(call e2e_result,rclone,$(PRODUCTION)/rclone,/dev/null,,\
 	micromamba create --quiet --yes --prefix $(abspath $(PRODUCTION))/rclone --override-channels --channel conda-forge rclone))
+$(eval $(call e2e_result,runc,$(PRODUCTION)/runc,/dev/null,,\
+	micromamba create --quiet --yes --prefix $(abspath $(PRODUCTION))/runc --override-channels --channel conda-forge runc))
+$(eval $(call e2e_result,flux-crds,$(PRODUCTION)/flux-crds,test/e2e/machines/production/flux-crds.sh,,\
+	test/e2e/machines/production/flux-crds.sh $(PRODUCTION)/flux-crds))
+
+machine-Production: machine-Apply $(APPLY)/.debian13 $(PRODUCTION)/.served $(call e2e_stamps,containerd2 runc flux-crds)
 
 $(PRODUCTION)/.served: $(call e2e_stamps,cilium cilium-base postgres rclone) $(APPLY)/.mirror $(call rebuild_if_gone,$(PRODUCTION)/served)
 	@mkdir -p $(PRODUCTION)/served

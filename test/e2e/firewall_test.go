@@ -1,0 +1,235 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"fmt"
+	"net"
+	"os"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// A control plane and a worker have kube-proxy and Muster's nftables table. Clients with a trusted, an administrator's and an
+// unlisted address reach what the table in docs/firewall.md promises, and nothing else, with and without firewallFrom.
+func TestApply_Firewall(t *testing.T) {
+	a := newManaged(t, "system: {firewall: ports}", "w1")
+	a.change(restrictedFirewall)
+	a.gen()
+	a.bootWithService("cp1", "w1")
+	a.probeFirewallInBothModes(firewallSetup{})
+}
+
+// restrictedFirewall has the trusted networks of all test clusters, and one administrator.
+const restrictedFirewall = `system:
+  firewallTrusted: [10.77.0.0/25, 10.77.0.128/26]
+  firewallFrom: [10.77.0.200/32]
+  firewallPorts: [9100/tcp]`
+
+// The clients are addresses of the test's bridge, so they are outside the machines, and can route packets through them.
+const (
+	trustedClient       = "10.77.0.50"
+	podSubnetClient     = "10.244.200.1"
+	serviceSubnetClient = "10.111.200.1"
+	administratorClient = "10.77.0.200"
+	unlistedClient      = "10.77.0.210"
+)
+
+// These groups of clients are the rows of the table in docs/firewall.md.
+var (
+	trustedClients = []string{trustedClient, podSubnetClient, serviceSubnetClient}
+	listedClients  = slices.Concat(trustedClients, []string{administratorClient})
+	allClients     = slices.Concat(listedClients, []string{unlistedClient})
+)
+
+// The clients route one LoadBalancer address through the control plane, and the others through the worker with the pods.
+const (
+	balancerOfRemotePod = "198.51.100.1"
+	balancerOfLocalPod  = "198.51.100.2"
+	balancerLocalPolicy = "198.51.100.3"
+	balancerHostNetwork = "198.51.100.4"
+)
+
+// firewallSetup has the properties of a cluster on which the table in docs/firewall.md depends.
+type firewallSetup struct {
+	withoutKubeProxy    bool
+	withoutFirewallFrom bool
+}
+
+// firewallTarget is a TCP port that listens, and the only clients that may reach it.
+type firewallTarget struct {
+	name, address string
+	clients       []string
+}
+
+// firewallProbe connects from outside to a control plane, and to a worker with the pods of machines/common/firewall.yaml.
+type firewallProbe struct {
+	*cluster
+	controlPlane, worker string // their IP addresses
+	pod, clusterIP       string
+}
+
+// probeFirewallInBothModes expects restrictedFirewall on cp1 and w1, and then removes firewallFrom with gen apply.
+func (a *managed) probeFirewallInBothModes(setup firewallSetup) {
+	a.t.Helper()
+	probe := a.newFirewallProbe("cp1", "w1")
+	probe.check(setup)
+	a.change("{}", "system.firewallFrom")
+	a.apply(0, "-yes")
+	setup.withoutFirewallFrom = true
+	probe.check(setup)
+	probe.deletePods()
+}
+
+func (c *cluster) newFirewallProbe(controlPlane, worker string) *firewallProbe {
+	c.t.Helper()
+	c.mustKubectl("label", "--overwrite", "node", worker, "firewall=pods")
+	c.wait(soon, "the pods are created", func() string { // the namespace's service account can be late
+		_, err := c.kubectl("apply", "-f", "machines/common/firewall.yaml")
+		return unless(err == nil, fmt.Sprint(err))
+	})
+	c.assignBalancer("web", balancerOfRemotePod, balancerOfLocalPod)
+	c.assignBalancer("local", balancerLocalPolicy)
+	c.assignBalancer("host", balancerHostNetwork)
+	c.mustKubectl("-n", "firewall", "wait", "pods", "--all", "--for=condition=Ready", "--timeout=10m")
+
+	addresses, err := c.nodes(`{.status.addresses[?(@.type=="InternalIP")].address}`)
+	must(c.t, err)
+	p := &firewallProbe{cluster: c, controlPlane: addresses[controlPlane], worker: addresses[worker]}
+	p.pod = c.mustKubectl("-n", "firewall", "get", "pod", "web", "-o", "jsonpath={.status.podIP}")
+	p.clusterIP = c.mustKubectl("-n", "firewall", "get", "service", "web", "-o", "jsonpath={.spec.clusterIP}")
+	for _, client := range allClients {
+		addToHost(c.t, "address", client+"/32", "dev", bridge)
+	}
+	addToHost(c.t, "route", balancerOfRemotePod, "via", p.controlPlane)
+	for _, address := range []string{balancerOfLocalPod, balancerLocalPolicy, balancerHostNetwork, p.pod, p.clusterIP} {
+		addToHost(c.t, "route", address, "via", p.worker)
+	}
+	c.machine(worker).listen(c.t, ":9100")
+	c.machine(worker).listen(c.t, ":9200")
+	return p
+}
+
+// assignBalancer does the work of a load balancer's controller.
+func (c *cluster) assignBalancer(service string, addresses ...string) {
+	c.t.Helper()
+	status := `{"status": {"loadBalancer": {"ingress": [{"ip": "` + strings.Join(addresses, `"}, {"ip": "`) + `"}]}}}`
+	c.mustKubectl("-n", "firewall", "patch", "service", service, "--subresource=status", "--type=merge", "--patch="+status)
+}
+
+// addToHost adds an address or a route to the test's network namespace, until the test ends.
+func addToHost(t testing.TB, object string, args ...string) {
+	t.Helper()
+	run(t, "ip", append([]string{object, "add"}, args...)...)
+	t.Cleanup(func() { run(t, "ip", append([]string{object, "delete"}, args...)...) })
+}
+
+// listen opens a port in the machine's network namespace, until the test ends. The kernel completes the handshakes.
+func (m *machine) listen(t testing.TB, address string) {
+	t.Helper()
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	own, err := os.Open("/proc/thread-self/ns/net")
+	must(t, err)
+	defer own.Close()
+	other, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", m.journald(t)))
+	must(t, err)
+	defer other.Close()
+	must(t, unix.Setns(int(other.Fd()), unix.CLONE_NEWNET))
+	defer func() { must(t, unix.Setns(int(own.Fd()), unix.CLONE_NEWNET)) }()
+	listener, err := net.Listen("tcp4", address)
+	must(t, err)
+	t.Cleanup(func() { listener.Close() })
+}
+
+func (p *firewallProbe) deletePods() {
+	p.t.Helper()
+	p.mustKubectl("delete", "namespace", "firewall", "--timeout=5m")
+}
+
+// targets returns the table in docs/firewall.md, with the exceptions below it.
+func (p *firewallProbe) targets(setup firewallSetup) []firewallTarget {
+	people := listedClients
+	if setup.withoutFirewallFrom {
+		people = allClients
+	}
+	nodePorts := people
+	pods := people
+	clusterIPs := people
+	hostNetworkBalancers := allClients
+	if setup.withoutKubeProxy {
+		nodePorts = allClients
+		pods = allClients
+		clusterIPs = nil // Cilium serves them only inside the cluster
+		hostNetworkBalancers = trustedClients
+	}
+	return []firewallTarget{
+		{"etcd", p.controlPlane + ":2379", trustedClients},
+		{"etcd's peer port", p.controlPlane + ":2380", trustedClients},
+		{"the rendezvous' Raft port", p.controlPlane + ":7444", trustedClients},
+		{"the control plane's kubelet", p.controlPlane + ":10250", trustedClients},
+		{"the worker's kubelet", p.worker + ":10250", trustedClients},
+		{"an unlisted port", p.worker + ":9200", trustedClients},
+		{"a hostNetwork pod's own port", p.worker + ":80", trustedClients},
+
+		{"the control plane's SSH", p.controlPlane + ":22", people},
+		{"the worker's SSH", p.worker + ":22", people},
+		{"the API server", p.controlPlane + ":6443", people},
+		{"the rendezvous", p.controlPlane + ":7443", people},
+		{"a NodePort with a local pod", p.worker + ":30090", nodePorts},
+		{"a NodePort with a remote pod", p.controlPlane + ":30090", nodePorts},
+		{"a pod's address", p.pod + ":80", pods},
+		{"a ClusterIP", p.clusterIP + ":80", clusterIPs},
+
+		{"a port in firewallPorts", p.worker + ":9100", allClients},
+		{"a hostPort", p.worker + ":8080", allClients},
+		{"a LoadBalancer with a local pod", balancerOfLocalPod + ":80", allClients},
+		{"a LoadBalancer with a remote pod", balancerOfRemotePod + ":80", allClients},
+		{"a LoadBalancer with externalTrafficPolicy: Local", balancerLocalPolicy + ":80", allClients},
+		{"a LoadBalancer with a hostNetwork pod", balancerHostNetwork + ":80", hostNetworkBalancers},
+	}
+}
+
+// check waits until all allowed connections succeed at the same time, which shows that the targets listen. A forbidden
+// connection fails the test at any time.
+func (p *firewallProbe) check(setup firewallSetup) {
+	p.t.Helper()
+	p.wait(soon, "the clients reach what docs/firewall.md promises", func() string {
+		var mu sync.Mutex
+		var missing []string
+		var probes sync.WaitGroup
+		for _, target := range p.targets(setup) {
+			for _, client := range allClients {
+				probes.Go(func() {
+					allowed := slices.Contains(target.clients, client)
+					err := connectFrom(client, target.address)
+					if err == nil && !allowed {
+						p.t.Errorf("%+v: %s reaches %s at %s", setup, client, target.name, target.address)
+					}
+					if err != nil && allowed {
+						mu.Lock()
+						defer mu.Unlock()
+						missing = append(missing, fmt.Sprintf("\n%s: %v", target.name, err))
+					}
+				})
+			}
+		}
+		probes.Wait()
+		return strings.Join(missing, "")
+	})
+}
+
+func connectFrom(client, address string) error {
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(client)}, Timeout: 4 * time.Second}
+	connection, err := dialer.Dial("tcp4", address)
+	if err != nil {
+		return err
+	}
+	return connection.Close()
+}
