@@ -108,6 +108,7 @@ nav:
       - Keep secrets out of git: secrets-in-git.md
       - Review a change: review.md
       - Render in CI: ci.md
+      - Renovate: renovate.md
       - Multiple environments: environments.md
       - Redaction: redaction.md
   - Recover:

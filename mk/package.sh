@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Makes the archives and packages of a release from what make build has made. The same commit gives the same bytes.
+# Makes the archives, packages and container image of a release from what make build has made. The same commit and the
+# same Debian packages give the same bytes.
 #
 #   VERSION_LDFLAGS=... [SYSTEMS='linux darwin'] [ARCHITECTURES='amd64 arm64'] mk/package.sh build/package
 set -euo pipefail
@@ -12,6 +13,7 @@ SOURCE_DATE_EPOCH=$(date --date "$date" +%s)
 rm -rf "$out"
 mkdir -p "$out"
 mk/share.sh "$out"
+linux_binaries=()
 for system in ${SYSTEMS:-linux darwin}; do
   for architecture in ${ARCHITECTURES:-amd64 arm64}; do
     name=muster-$VERSION-$system-$architecture
@@ -26,8 +28,13 @@ for system in ${SYSTEMS:-linux darwin}; do
         FOLDER=$out/$name ARCHITECTURE=$architecture GOFLAGS=-buildvcs=false \
           go tool -modfile=test/tools/nfpm/go.mod nfpm package --config mk/nfpm.yaml --packager "$packager" --target "$out/"
       done
+      mv "$out/$name/bin/gen" "$out/gen-$architecture"
+      linux_binaries+=("$architecture=$out/gen-$architecture")
     fi
     rm -r "${out:?}/$name"
   done
 done
-rm -r "$out/share"
+if [ ${#linux_binaries[@]} -gt 0 ]; then
+  mk/image.sh "$out/muster-$VERSION-image.tar" "${linux_binaries[@]}"
+fi
+rm -rf "$out/share" "$out"/gen-*

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Makes the source archive of a release: Muster's own files, the Go modules, and Debian's sources of the C libraries in the rendezvous, in
-# exactly the versions that it was linked with. contributing/development.md says how to link it again.
+# Makes the source archive of a release: Muster's own files, the Go modules, and Debian's sources of the C libraries in the rendezvous and
+# of the container image, in exactly the versions that were used. contributing/development.md says how to link the rendezvous again.
 #
 #   mk/source.sh build/package
 set -euo pipefail
@@ -36,5 +36,13 @@ grep -v '^linux-libc-dev ' "$out/$name/debian-sources/packages" | while read -r 
     exit 1
   }
 done
+
+# The container image has binaries under the GPL.
+mkdir "$out/$name/image-sources"
+LC_ALL=C sort -u build/image/*/sources >"$out/$name/image-sources/packages"
+(cd "$out/$name/image-sources" && APT_CONFIG=$config xargs apt-get -qq source --download-only --only-source <packages) || {
+  echo "source: Debian's mirror lacks sources of the container image: use another mirror, or run make package package-sources again" >&2
+  exit 1
+}
 mk/archive.sh "$out" "$name"
 rm -r "${out:?}/$name"

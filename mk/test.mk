@@ -109,7 +109,7 @@ test-deps: ## install the Debian packages that the tests need, when missing
 
 LONG_TESTS := check vet-e2e test-rendezvous test-race test-race-clusters test-schedules test-package test-unstable test-guests test-terraform \
 	test-disks test-netboot test-page test-ci-job test-pairs test-every-spec test-histories test-every-cut test-api-server test-charts \
-	test-proxy $(E2E_CASE_TARGETS)
+	test-proxy test-image test-renovate $(E2E_CASE_TARGETS)
 
 .PHONY: test-long test-pairs test-every-spec test-histories test-every-cut test-api-server
 test-long: test-deps build tools ## all long tests and end-to-end cases (hours), which test/README.md lists; a second run resumes the first

@@ -1,4 +1,4 @@
-# Publishes the archives with the binaries, the packages, the sources and the checksums of a tag.
+# Publishes the archives with the binaries, the packages, the container image, the sources and the checksums of a tag.
 name: release
 on:
   push:
@@ -18,6 +18,9 @@ jobs:
       - run: make package
       - run: make package-sources
       - run: make test-package
+      - uses: mamba-org/setup-micromamba@v2
+        with: {micromamba-binary-path: /usr/local/bin/micromamba, init-shell: none, post-cleanup: none}
+      - run: make test-image IMAGE="$(echo build/package/muster-*-image.tar)"
       - uses: actions/upload-artifact@v4
         with:
           name: release
@@ -33,6 +36,7 @@ jobs:
     timeout-minutes: 20
     permissions:
       contents: write
+      packages: write
     steps:
       - uses: actions/download-artifact@v4
         with: {name: release}
@@ -44,3 +48,10 @@ jobs:
           GH_REPO: ${{ github.repository }}
           PRERELEASE: ${{ contains(github.ref_name, '-') }}
         run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes --prerelease="$PRERELEASE" muster* SHA256SUMS
+      # The release comes first, because it has the sources of the image.
+      - name: Push the image
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          skopeo login --username "$GITHUB_ACTOR" --password-stdin ghcr.io <<<"$TOKEN"
+          skopeo copy --all "oci-archive:muster-$GITHUB_REF_NAME-image.tar" "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$GITHUB_REF_NAME"

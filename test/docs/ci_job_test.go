@@ -54,72 +54,106 @@ const releasedSteps = `      - run: gen golden -strict -check
 // gets a fresh clone, and only the system's PATH. The user's server is a folder.
 func TestCIJob(t *testing.T) {
 	const step = "      - run: gen golden -strict -check -against origin/delivered\n"
-	t.Run("manual", func(t *testing.T) { runCIJob(t, step, step) })
-	t.Run("released", func(t *testing.T) { runCIJob(t, step, releasedSteps) })
+	workflow := blockOf(t, "ci.md", "A CI job with SOPS", "yaml")
+	if !strings.Contains(workflow, step) {
+		t.Fatalf("the workflow lacks\n%s", step)
+	}
+	host := runner{path: "/usr/bin:/bin", run: runOnHost}
+	t.Run("manual", func(t *testing.T) { runCIJob(t, workflow, host) })
+	t.Run("released", func(t *testing.T) { runCIJob(t, strings.Replace(workflow, step, releasedSteps, 1), host) })
 }
 
-// runCIJob runs the workflow with other steps in the place of one.
-func runCIJob(t *testing.T, step, inItsPlace string) {
-	const page, title = "ci.md", "A CI job with SOPS"
-	home := t.TempDir()
-	bash := func(folder, script string, env ...string) (string, int) {
-		t.Helper()
-		command := exec.Command("bash", "--noprofile", "--norc", "-eo", "pipefail", "-c", script)
-		command.Dir, command.Env = folder, append([]string{"HOME=" + home}, env...)
-		out, err := command.CombinedOutput()
-		if command.ProcessState == nil {
-			t.Fatal(err)
-		}
-		return string(out), command.ProcessState.ExitCode()
+// runner runs the steps of a job.
+type runner struct {
+	path string
+	// run returns the output and the exit code of a script.
+	run func(t *testing.T, directory, script string, env ...string) (string, int)
+}
+
+// stepShell is how GitHub runs a step with "shell: bash".
+var stepShell = []string{"bash", "--noprofile", "--norc", "-eo", "pipefail", "-c"}
+
+func runOnHost(t *testing.T, directory, script string, env ...string) (string, int) {
+	t.Helper()
+	command := exec.Command(stepShell[0], append(stepShell[1:], script)...)
+	command.Dir = directory
+	command.Env = env
+	out, err := command.CombinedOutput()
+	if command.ProcessState == nil {
+		t.Fatal(err)
 	}
-	user := func(script string) string {
+	return string(out), command.ProcessState.ExitCode()
+}
+
+// userShell returns a function that runs a script in ~/k8s, or in the home directory until that exists, and returns
+// its output. The script has to succeed.
+func userShell(t *testing.T, home string, env ...string) func(script string) string {
+	env = append([]string{"HOME=" + home, "PATH=" + filepath.Dir(*ciGen) + ":" + *ciTools + ":" + os.Getenv("PATH")}, env...)
+	return func(script string) string {
 		t.Helper()
-		out, code := bash(home, "[ ! -d k8s ] || cd k8s\n"+script, "PATH="+filepath.Dir(*ciGen)+":"+*ciTools+":"+os.Getenv("PATH"))
+		out, code := runOnHost(t, home, "[ ! -d k8s ] || cd k8s\n"+script, env...)
 		if code != 0 {
 			t.Fatalf("exit code %d:\n%s\n%s", code, script, out)
 		}
 		return out
 	}
-	user(ciRepository)
-	user(commandsOf(t, page, title)[0])
-	user(`if git grep -e only-for-this-test -e "$(jq -r .seed cluster.secrets)" -e 'PRIVATE KEY'; then exit 1; fi`)
+}
 
-	_, workflow, _ := strings.Cut(read(t, "docs/"+page), "## "+title+"\n")
-	_, workflow, _ = strings.Cut(workflow, "```yaml\n")
-	workflow, _, _ = strings.Cut(workflow, "```")
-	if !strings.Contains(workflow, step) {
-		t.Fatalf("the workflow lacks\n%s", step)
+// blockOf returns the first block in a language after a heading of a page in docs.
+func blockOf(t *testing.T, page, title, language string) string {
+	t.Helper()
+	_, section, _ := strings.Cut(read(t, "docs/"+page), "## "+title+"\n")
+	_, block, found := strings.Cut(section, "```"+language+"\n")
+	if !found {
+		t.Fatalf("docs/%s has no %s under %q", page, language, title)
 	}
-	workflow = strings.Replace(workflow, step, inItsPlace, 1)
-	user("actionlint - <<'END'\n" + workflow + "END")
+	block, _, _ = strings.Cut(block, "```")
+	return block
+}
+
+// workflowStep is a step of a GitHub Actions job.
+type workflowStep struct {
+	If, Run string
+	Env     map[string]string
+}
+
+func stepsOf(t *testing.T, workflow, job string) []workflowStep {
+	t.Helper()
 	var parsed struct {
-		Jobs map[string]struct {
-			Steps []struct {
-				If, Run string
-				Env     map[string]string
-			}
-		}
+		Jobs map[string]struct{ Steps []workflowStep }
 	}
 	if err := yaml.Unmarshal([]byte(workflow), &parsed); err != nil {
 		t.Fatal(err)
 	}
+	return parsed.Jobs[job].Steps
+}
+
+func runCIJob(t *testing.T, workflow string, r runner) {
+	const page, title = "ci.md", "A CI job with SOPS"
+	home := t.TempDir()
+	user := userShell(t, home)
+	user(ciRepository)
+	user(commandsOf(t, page, title)[0])
+	user(`if git grep -e only-for-this-test -e "$(jq -r .seed cluster.secrets)" -e 'PRIVATE KEY'; then exit 1; fi`)
+
+	user("actionlint - <<'END'\n" + workflow + "END")
 	job := func(event, key string, wantCode int, wantText string) {
 		t.Helper()
 		clone, temporary := t.TempDir(), t.TempDir()
 		said, code := "", 0
 		user("git clone -q . " + clone)
-		for _, step := range parsed.Jobs["cluster"].Steps {
-			if code != 0 || (step.If != "" && step.If != "github.event_name == '"+event+"'") {
+		for _, step := range stepsOf(t, workflow, "cluster") {
+			if code != 0 || step.Run == "" || (step.If != "" && step.If != "github.event_name == '"+event+"'") {
 				continue
 			}
 			added, _ := os.ReadFile(temporary + "/path") // no step has written it at first
-			env := []string{"PATH=" + strings.ReplaceAll(string(added), "\n", ":") + "/usr/bin:/bin", "RUNNER_TEMP=" + temporary,
-				"GITHUB_WORKSPACE=" + clone, "GITHUB_PATH=" + temporary + "/path"}
+			env := []string{"PATH=" + strings.ReplaceAll(string(added), "\n", ":") + r.path, "RUNNER_TEMP=" + temporary,
+				"HOME=" + home, "GITHUB_WORKSPACE=" + clone, "GITHUB_PATH=" + temporary + "/path"}
 			for name, value := range step.Env {
 				env = append(env, name+"="+strings.ReplaceAll(value, "${{ secrets.SOPS_AGE_KEY }}", key))
 			}
 			var out string
-			out, code = bash(clone, strings.ReplaceAll(step.Run, "https://files.example.com", "file://"+home), env...)
+			out, code = r.run(t, clone, strings.ReplaceAll(step.Run, "https://files.example.com", "file://"+home), env...)
 			said += out
 		}
 		if code != wantCode || !strings.Contains(said, wantText) || strings.Contains(said, "only-for-this-test") {
