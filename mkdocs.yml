@@ -4,18 +4,22 @@ site_dir: build/site
 use_directory_urls: false
 hooks: [mk/site/hooks.py]
 extra_css: [assets/site.css]
+extra_javascript: [assets/search.js]
 
 theme:
   name: material
+  logo: assets/logo.svg
+  favicon: assets/logo.svg
   font: false  # the default fonts load from Google
   features: [content.code.copy, navigation.footer, navigation.tabs, search.highlight, toc.integrate]
   palette:
-    - {media: "(prefers-color-scheme: light)", scheme: default}
-    - {media: "(prefers-color-scheme: dark)", scheme: slate}
+    - {media: "(prefers-color-scheme: light)", scheme: default, primary: teal, accent: teal}
+    - {media: "(prefers-color-scheme: dark)", scheme: slate, primary: teal, accent: teal}
 
 plugins:
   - search:
       separator: '[\s\-,:;!=\[\]()"`/]+|\.(?!\d)'  # also finds one part of a field path or file name
+      pipeline: []  # the default drops stop words, and so the flags -from and -off
 
 # make site treats warnings as errors.
 validation:
@@ -25,6 +29,7 @@ validation:
   anchors: warn
 
 markdown_extensions:
+  - attr_list
   - sane_lists
   - toc:
       permalink: true
@@ -66,7 +71,7 @@ nav:
       - OS settings: system.md
       - Packages: packages.md
       - Registries and proxies: registries.md
-      - API server and kubelet: recipes.md
+      - API server, kubelet, CoreDNS: recipes.md
       - cloud-config and Butane: snippets.md
   - Disks:
       - Add a data disk: disks.md
@@ -115,8 +120,9 @@ nav:
       - Troubleshooting: troubleshooting.md
       - Backup and restore: backup.md
       - Lost quorum: lost-quorum.md
+  - Commands:  # mk/site/hooks.py adds a page for each command
+      - Overview: commands.md
   - Reference:
-      - Commands: commands.md
       - Spec: spec.md
       - Profiles: profile.md
       - Supported changes: changes.md

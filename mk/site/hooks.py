@@ -1,9 +1,12 @@
 """MkDocs hooks that build the site from Markdown that is written for GitHub."""
 
+import os
 import re
 from pathlib import Path
 
 from mkdocs.structure.files import File
+
+import commands
 
 ROOT = Path(__file__).resolve().parents[2]
 MERMAID = "build/site-tools/node_modules/@mermaid-js/tiny"
@@ -11,16 +14,31 @@ MERMAID = "build/site-tools/node_modules/@mermaid-js/tiny"
 # Files outside docs/, by their paths in the site.
 EXTRA_FILES = {
     "index.md": "README.md",
+    "assets/logo.svg": "mk/site/logo.svg",
+    "assets/search.js": "mk/site/search.js",
     "assets/site.css": "mk/site/site.css",
     "assets/mermaid.js": f"{MERMAID}/dist/mermaid.tiny.js",
     "assets/mermaid-license.txt": f"{MERMAID}/LICENSE",
 }
 
 EXAMPLE_LINK = re.compile(r"\]\((?:\.\./)?(examples/[^)]+)\)")
+FENCE = re.compile(r"^( *)```(\w*)\n(.*?^\1```)$", re.M | re.S)
 LIST_ITEM = re.compile(r" *(?:-|\d+\.) ")
+# A line of output starts with a space or a label such as "gen:", which no command does.
+OUTPUT = re.compile(r" |\S*:\s")
+COMMANDS = commands.names((ROOT / "docs/commands.md").read_text(encoding="utf-8"))
+
+
+def on_config(config):
+    """Adds the page of each command to the navigation."""
+    section = next(tab["Commands"] for tab in config.nav if "Commands" in tab)
+    section += [{f"gen {name}": commands.file_of(name)} for name in COMMANDS]
+    return config
 
 
 def on_files(files, config):
+    for name in COMMANDS:
+        files.append(File.generated(config, commands.file_of(name), content=commands.page(os.environ["GEN"], name)))
     for path, source in EXTRA_FILES.items():
         files.append(File.generated(config, path, abs_src_path=str(ROOT / source)))
     # Publish only linked files: the directory of an example that someone has used contains secrets.
@@ -36,9 +54,23 @@ def on_files(files, config):
 def on_page_markdown(markdown, page, config, files):
     if page.file.src_uri == "index.md":
         markdown = markdown.replace("](docs/", "](")
+    if page.file.src_uri == "commands.md":
+        markdown = commands.with_links(markdown)
+    markdown = FENCE.sub(with_language, markdown)
     markdown = markdown.replace("](../README.md", "](index.md")
     markdown = EXAMPLE_LINK.sub(r"](\1.txt)", markdown)
     return "\n".join(indent_lists(markdown.split("\n")))
+
+
+def with_language(fence):
+    """Names the language of a code block that has none, so that commands are highlighted."""
+    indent, language, rest = fence.groups()
+    first_line = rest[len(indent):]
+    if first_line.startswith("$ ") and language in ("", "text"):
+        language = "console"
+    elif not language and not OUTPUT.match(first_line):
+        language = "bash"
+    return f"{indent}```{language}\n{rest}"
 
 
 def indent_lists(lines):

@@ -8,7 +8,8 @@ const { after, afterEach, before, test } = require("node:test");
 const { chromium } = require("playwright-core");
 
 const site = path.join(__dirname, "../../build/site");
-const contentTypes = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".json": "application/json" };
+const contentTypes = { ".html": "text/html", ".js": "text/javascript", ".css": "text/css", ".json": "application/json",
+  ".svg": "image/svg+xml" };
 
 // Each query must list a matching page among the first three results.
 const searches = {
@@ -23,6 +24,11 @@ const searches = {
   "upgrade kubernetes": /^upgrade\.html/,
   "flux": /^flux\.html/,
   "ImagePullBackOff": /^troubleshooting\.html/,
+  "-reinstall": /^gen-serve\.html/,
+  "--dry-run": /^gen-apply\.html/,
+  "-max-unavailable": /^gen-apply\.html/,
+  "-off": /^gen-remove\.html/,
+  "gen kubeconfig -merge": /^gen-kubeconfig\.html/,
 };
 
 const problems = [];
@@ -85,12 +91,35 @@ for (const [query, expected] of Object.entries(searches)) {
     assert.ok(file, `the first results are ${found}`);
     await results.nth(found.indexOf(file)).click();
     await page.waitForURL(`**/${file}*`);
-    assert.match(await page.locator("article.md-content__inner").innerText(), new RegExp(query.split(" ")[0], "i"));
+    assert.match(await page.locator("article.md-content__inner").innerText(), new RegExp(query.split(" ")[0].replace("--", "-"), "i"));
   });
 }
 
 const pages = fs.readdirSync(site).filter((file) => file.endsWith(".html"));
 const read = (file) => fs.readFileSync(path.join(site, file), "utf8");
+
+test("each command in the overview links to its page", () => {
+  const [table] = read("commands.html").match(/<table>.*?<\/table>/s);
+  const names = [...table.matchAll(/<code>([a-z]+)<\/code>/g)].map((match) => match[1]);
+  assert.ok(names.length > 30, `the overview lists only ${names}`);
+  for (const name of names) {
+    assert.match(table, new RegExp(`href="gen-${name}.html"`));
+    assert.match(read(`gen-${name}.html`), new RegExp(`<h1[^>]*>gen ${name}<`));
+  }
+});
+
+test("shell commands are highlighted", () => {
+  assert.match(read("index.html"), /<span class="c1"># runs the tests/);
+});
+
+test("the front page's diagram is not scaled down on a phone", async () => {
+  const desktop = page.viewportSize();
+  await page.setViewportSize({ width: 375, height: 667 });
+  await page.goto("/index.html");
+  const scale = await page.locator("div.mermaid svg").evaluate((svg) => svg.getBoundingClientRect().width / svg.viewBox.baseVal.width);
+  await page.setViewportSize(desktop);
+  assert.ok(scale > 0.8, `its scale is ${scale}`);
+});
 
 test("no page embeds anything from another host", () => {
   for (const file of pages) {
