@@ -70,6 +70,9 @@ type Config struct {
 // OriginalsFolder has what the system had at the paths of the spec's files.
 const OriginalsFolder = "/var/lib/muster/originals"
 
+// ResolvedFile has the nameservers that belong to no link. With cloud-init it takes effect before a snippet's commands run.
+const ResolvedFile = "/etc/systemd/resolved.conf.d/50-muster-nameservers.conf"
+
 // Carried returns the part of the configuration that is in the boot config: all but the fetched files.
 func (c Config) Carried() Config {
 	c.Files = slices.DeleteFunc(slices.Clone(c.Files), func(f File) bool { return f.Fetched })

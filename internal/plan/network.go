@@ -26,7 +26,7 @@ func (m *machine) planNetwork() {
 		link.DHCP4 = true
 	}
 	link.Addresses = append(link.Addresses, decode.Parsed(n.Addresses)...)
-	link.Nameservers = nameservers(n)
+	link.Nameservers = Nameservers(n)
 	link.Search = decode.Strings(n.Search)
 	link.Routes = m.routes(n.Routes)
 	network := &node.Network{Ethernets: m.ethernets(n), Bonds: m.bonds(n), VLANs: m.vlans(n)}
@@ -35,6 +35,7 @@ func (m *machine) planNetwork() {
 		placed := ownLink(network, link.Name)
 		placed.Addresses = append(placed.Addresses, own)
 	}
+	m.placeNameservers(network, ownLink(network, link.Name))
 	waitForNoRouter(network)
 	m.planNetworkd(network)
 	m.planNetworkManager(network)
@@ -45,8 +46,8 @@ func (m *machine) planNetwork() {
 	m.config.NetworkInMetaData = m.profile.Format.V == "cloud-init" && spec.Platforms[m.Platform.V].NetworkInMetaData
 }
 
-// nameservers returns those of IPv4 first. NetworkManager has a list for each family, and so all systems get the same order.
-func nameservers(n spec.Network) []netip.Addr {
+// Nameservers returns those of IPv4 first. NetworkManager has a list for each family, and so all systems get the same order.
+func Nameservers(n spec.Network) []netip.Addr {
 	var all []netip.Addr
 	for _, server := range n.Nameservers.Items {
 		address, _ := netip.ParseAddr(server.V) // the rules refuse other texts

@@ -20,12 +20,10 @@ func ruleThreeNameservers(c *checker, m plan.Machine) {
 	if len(written.Items) <= most || m.Config.Network == nil || c.reported[written.Path] {
 		return
 	}
-	var servers []string // the plan has those of IPv4 first
-	for _, link := range m.Config.Network.Links() {
-		for _, server := range link.Nameservers {
-			if !slices.Contains(servers, server.String()) {
-				servers = append(servers, server.String())
-			}
+	var servers []string
+	for _, server := range plan.Nameservers(m.Target.Network) {
+		if !slices.Contains(servers, server.String()) {
+			servers = append(servers, server.String())
 		}
 	}
 	if len(servers) > most {

@@ -236,6 +236,7 @@ func readBoot(doc userData) (boot, error) {
 	if err != nil {
 		return boot{}, err
 	}
+	bootCmd = withoutResolver(bootCmd)
 	b := boot{owners: map[string]string{}}
 	repair := shellCommand(repairScript, "repair")
 	if len(bootCmd) != 1 || !hasPrefix(bootCmd[0], repair) || len(bootCmd[0]) != len(repair)+5 {

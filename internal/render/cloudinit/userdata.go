@@ -142,6 +142,7 @@ func userDataOf(cfg node.Config, in *form) userData {
 		BootCmd:        withOriginals([]command{repairCommand(cfg, written)}, cfg.Originals),
 		RunCmd:         startCommands(cfg, files, written),
 	}
+	doc.BootCmd = append(doc.BootCmd, resolverCommands(cfg.Files)...)
 	if cfg.PreferFQDN != nil {
 		doc.BootCmd = append(doc.BootCmd, renameCommand)
 	}

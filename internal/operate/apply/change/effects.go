@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"muster/internal/node"
 	"muster/internal/plan"
 	"muster/templates"
 )
@@ -161,7 +162,7 @@ var Effects = []*Effect{
 			"*-muster-selinux+merge.yaml"},
 	{Name: "network", Class: NotApplied, Fields: "`network`, `files` that configure NICs", Does: replaceIt,
 		parts: "network var:NIC_NAMES var:NETWORK_SETTINGS /etc/systemd/network* /etc/NetworkManager/* /etc/netplan/* " +
-			"/etc/network/* /etc/sysconfig/network-scripts/* */10-muster-network.conf"},
+			"/etc/network/* /etc/sysconfig/network-scripts/* */10-muster-network.conf " + node.ResolvedFile},
 	{Name: "disks", Class: NotApplied, Fields: "existing entries of `system.mounts`; `system.swap`, mount units",
 		Does:  "change it manually, or " + replaceIt,
 		parts: "swap var:MOUNTS */20-muster-mounts.conf /etc/fstab /etc/crypttab *.mount *.automount *.swap *.mount.d/*"},

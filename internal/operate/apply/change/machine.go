@@ -10,6 +10,7 @@ import (
 	"muster/internal/base/pick"
 	"muster/internal/base/shell"
 	"muster/internal/generate/redact"
+	"muster/internal/node"
 	"muster/internal/plan"
 )
 
@@ -134,12 +135,22 @@ func (m *Machine) differences() (all []Difference) {
 		if f, planned := m.Files[key]; planned && d.Effect != Mounts && !f.At.Known() && (d.Name == "disks" || d.Name == "network") {
 			continue // a newer profile has it, and no change of the spec is lost
 		}
+		if m.rendersNetworkAnew(key) {
+			continue
+		}
 		if why := m.obstacle(d); why != "" {
 			d.Effect = &Effect{Name: d.Name, Class: NotApplied, Does: why}
 		}
 		all = append(all, d)
 	}
 	return all
+}
+
+// rendersNetworkAnew reports whether a file differs only because a newer gen renders the same network settings differently.
+// The machine has joined with its present files, and keeps them.
+func (m *Machine) rendersNetworkAnew(file string) bool {
+	isRendered := file == node.ResolvedFile || fits("/etc/systemd/network/05-muster-*.network", file)
+	return isRendered && !m.isUsers(file) && m.LastApplied["network"] == m.Desired["network"]
 }
 
 // obstacle says why this machine cannot get a difference of a kind that others can get.

@@ -1,0 +1,52 @@
+package apply
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+
+	"muster/internal/node"
+	"muster/internal/plan"
+	"muster/test/support/fake"
+)
+
+// c24c573b has put all nameservers on the node's NIC. Its machines keep those files, and a change of the spec is still reported.
+func TestNameserversOfEarlierReleases(t *testing.T) {
+	t.Parallel()
+	const network = "network: {interface: eth1, prefixLength: 24, gateway: 10.0.0.254, nameservers: [10.9.0.53], " +
+		"routes: [{to: 10.2.0.0/16, via: 10.0.0.253}], ethernets: {eth0: {dhcp4: true}}}"
+	for _, profile := range []string{"debian12-containerd", "al2023-containerd", "flatcar-containerd"} {
+		t.Run(profile, func(t *testing.T) {
+			patches := []string{network, "{profile: " + profile + ", kubernetes: {version: v1.35.8}}"}
+			earlier, err := fake.Planned("testdata/cluster.yaml", fake.SpecText(t, patches...))
+			must(t, err)
+			for i, m := range earlier.Machines {
+				files := slices.DeleteFunc(slices.Clone(m.Config.Files), func(f node.File) bool { return f.Path == node.ResolvedFile })
+				if len(files) == len(m.Config.Files) {
+					t.Fatalf("%s has no global nameservers", m.Config.Name)
+				}
+				for j, f := range files {
+					switch f.Path {
+					case plan.ConfFile:
+						files[j].Contents = bytes.Replace(f.Contents, []byte(" "+node.ResolvedFile), nil, 1)
+					case "/etc/systemd/network/05-muster-eth1.network":
+						files[j].Contents = bytes.Replace(f.Contents, []byte("\n[Route]"), []byte("DNS=10.9.0.53\n\n[Route]"), 1)
+					}
+				}
+				earlier.Machines[i].Config.Files = files
+			}
+			c := newFake(t, earlier)
+			c.agrees(patches...)
+			says(t, c.to(Config{}, append(patches, newSysctl)...), succeeds, "!not applied", "!refused")
+			c.agrees(append(patches, newSysctl)...)
+			patches[0] = strings.Replace(network, "10.9.0.53", "10.9.0.54", 1)
+			says(t, c.to(Config{}, append(patches, newSysctl)...), "not applied: network")
+			for name, m := range c.Machines {
+				if _, has := m.Files[node.ResolvedFile]; has {
+					t.Errorf("%s has got other nameservers", name)
+				}
+			}
+		})
+	}
+}

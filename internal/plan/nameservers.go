@@ -1,0 +1,99 @@
+package plan
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	"muster/internal/node"
+)
+
+// placeNameservers moves the nameservers away from the node's own link if that link may have no route to them.
+// systemd-resolved sends a link's queries only through that link. If the spec does not determine one link for all
+// nameservers, they become global ones, for which the routing table decides. Listing them on several links would give
+// pods each nameserver several times.
+func (m *machine) placeNameservers(network *node.Network, own *node.Link) {
+	if m.profile.NetworkManager() { // these systems have a plain resolv.conf, which has no links
+		return
+	}
+	links := slices.DeleteFunc(network.Links(), func(l *node.Link) bool { return !l.DHCP4 && len(l.Addresses) == 0 })
+	var through []*node.Link
+	for _, server := range own.Nameservers {
+		candidates := linksToward(server, links)
+		if server.Is6() && server.IsLinkLocalUnicast() {
+			candidates = []*node.Link{own}
+		}
+		if len(candidates) != 1 || (through != nil && through[0] != candidates[0]) {
+			m.planGlobalNameservers(own)
+			return
+		}
+		through = candidates
+	}
+	if through == nil || through[0] == own {
+		return
+	}
+	if own.DHCP4 { // only global nameservers take precedence over those that this link gets
+		m.planGlobalNameservers(own)
+		return
+	}
+	through[0].Nameservers = own.Nameservers
+	through[0].Search = own.Search
+	own.Nameservers = nil
+	own.Search = nil
+}
+
+// linksToward returns the links through which the machine may route packets to an address. Subnets and routes from
+// DHCP and from IPv6 routers are unknown here, so only a static subnet rules them out.
+func linksToward(address netip.Addr, links []*node.Link) []*node.Link {
+	longest := -1
+	for _, l := range links {
+		longest = max(longest, longestRoute(l, address))
+	}
+	inSubnet := func(l *node.Link) bool { return longest >= 0 && longestPrefix(l.Addresses, address) == longest }
+	isLocal := slices.ContainsFunc(links, inSubnet)
+	return slices.DeleteFunc(slices.Clone(links), func(l *node.Link) bool {
+		learnsRoutes := (address.Is4() && l.DHCP4) || (address.Is6() && !l.Gateway6.IsValid())
+		hasBestRoute := longest >= 0 && longestRoute(l, address) == longest
+		return !hasBestRoute && (isLocal || !learnsRoutes)
+	})
+}
+
+// longestRoute returns the prefix length of a link's most specific static route to an address, or -1.
+func longestRoute(l *node.Link, address netip.Addr) int {
+	prefixes := slices.Clone(l.Addresses)
+	for _, r := range l.Routes {
+		prefixes = append(prefixes, r.To)
+	}
+	for _, gateway := range []netip.Addr{l.Gateway, l.Gateway6} {
+		prefixes = append(prefixes, netip.PrefixFrom(gateway, 0)) // without a gateway this prefix contains nothing
+	}
+	return longestPrefix(prefixes, address)
+}
+
+// longestPrefix returns the length of the longest prefix that contains an address, or -1.
+func longestPrefix(prefixes []netip.Prefix, address netip.Addr) int {
+	longest := -1
+	for _, p := range prefixes {
+		if p.Contains(address) {
+			longest = max(longest, p.Bits())
+		}
+	}
+	return longest
+}
+
+// planGlobalNameservers moves a link's nameservers into the configuration of systemd-resolved. The domain "~." gives
+// them precedence over nameservers from DHCP and from IPv6 routers (resolved.conf(5)).
+func (m *machine) planGlobalNameservers(own *node.Link) {
+	var servers []string
+	for _, server := range own.Nameservers {
+		if server.IsLinkLocalUnicast() {
+			server = server.WithZone(own.Name) // IPv4 addresses get no zone
+		}
+		servers = append(servers, server.String())
+	}
+	domains := append(slices.Clone(own.Search), "~.")
+	text := "[Resolve]\nDNS=" + strings.Join(servers, " ") + "\nDomains=" + strings.Join(domains, " ") + "\n"
+	m.addText(node.ResolvedFile, text, m.Network.Nameservers.At)
+	own.Nameservers = nil
+	own.Search = nil
+}

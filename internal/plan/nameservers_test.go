@@ -1,0 +1,63 @@
+package plan
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"muster/internal/node"
+)
+
+// nameserverPlaces returns the links that have nameservers or search domains, and the global settings.
+func nameserverPlaces(m Machine) (places string) {
+	for _, l := range m.Config.Network.Links() {
+		if len(l.Nameservers)+len(l.Search) > 0 {
+			places += fmt.Sprint(l.Name, " ", l.Nameservers, l.Search)
+		}
+	}
+	for _, f := range m.Config.Files {
+		if f.Path == node.ResolvedFile {
+			places += strings.Join(strings.Fields(string(f.Contents)), " ")
+		}
+	}
+	return places
+}
+
+func TestNameserversFollowTheirRoutes(t *testing.T) {
+	const (
+		own     = "interface: eth1, prefixLength: 24, nameservers: [10.9.0.53], "
+		gateway = "gateway: 10.0.0.254, "
+		dhcp    = "ethernets: {eth0: {dhcp4: true}}"
+		global  = "[Resolve] DNS=10.9.0.53 Domains=~."
+	)
+	static := func(more string) string { return "ethernets: {eth0: {addresses: [10.8.0.1/24]" + more + "}}" }
+	for _, c := range []struct{ name, network, want string }{
+		{"one NIC", own + gateway, "eth1 [10.9.0.53] []"},
+		{"one NIC with DHCP", "interface: eth1, nameservers: [10.9.0.53]", "eth1 [10.9.0.53] []"},
+		{"a storage NIC", own + gateway + static(""), "eth1 [10.9.0.53] []"},
+		{"only DHCP gives a route", own + "search: [lan], " + dhcp, "eth0 [10.9.0.53] [lan]"},
+		{"another NIC's route", own + gateway + static(", routes: [{to: 10.9.0.0/16, via: 10.8.0.2}]"), "eth0 [10.9.0.53] []"},
+		{"another NIC's default route", own + static(", routes: [{to: default, via: 10.8.0.2}]"), "eth0 [10.9.0.53] []"},
+		{"a VLAN's subnet", own + gateway + "vlans: {vlan9: {id: 9, link: eth1, addresses: [10.9.0.1/24]}}", "vlan9 [10.9.0.53] []"},
+		{"DHCP may give the nameserver's subnet", own + gateway + "search: [lan], " + dhcp, "[Resolve] DNS=10.9.0.53 Domains=lan ~."},
+		{"two NICs with DHCP", own + "ethernets: {eth0: {dhcp4: true}, eth2: {dhcp4: true}}", global},
+		{"two default routes", own + gateway + static(", routes: [{to: default, via: 10.8.0.2, metric: 9}]"), global},
+		{"no route in the spec", own, global},
+		{"the node's NIC gets nameservers from DHCP",
+			"interface: eth1, nameservers: [10.9.0.53], ethernets: {eth0: {addresses: [10.9.0.1/24]}}", global},
+		{"one behind each NIC", "interface: eth1, prefixLength: 24, nameservers: [10.0.0.53, 10.9.0.53], " + dhcp,
+			"[Resolve] DNS=10.0.0.53 10.9.0.53 Domains=~."},
+	} {
+		for _, profile := range []string{"debian12-containerd", "flatcar-containerd", "fcos-containerd", "el9-containerd"} {
+			machines, _ := planned(t, strings.Replace(small, "debian12-containerd", profile, 1)+"      network: {"+c.network+"}\n")
+			got := nameserverPlaces(machines[0])
+			if profile == "el9-containerd" { // which has no systemd-resolved
+				if !strings.HasPrefix(got, "eth1 [") {
+					t.Errorf("%s, %s: %s", c.name, profile, got)
+				}
+			} else if got != c.want {
+				t.Errorf("%s, %s: got %s, want %s", c.name, profile, got, c.want)
+			}
+		}
+	}
+}

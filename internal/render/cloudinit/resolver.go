@@ -1,0 +1,34 @@
+package cloudinit
+
+import (
+	"slices"
+
+	"muster/internal/node"
+)
+
+// resolverCommand writes node.ResolvedFile in bootcmd, and restarts systemd-resolved, which has started before
+// cloud-init. runcmd would be too late for a snippet's packages. Some images with netplan, such as Raspberry Pi OS, have
+// NetworkManager and no systemd-resolved, so they get the same settings in NetworkManager's syntax.
+var resolverCommand = shellCommand(`[ ! -s "$1" ] || exit 0
+mkdir -p "${1%/*}" && printf %s "$2" >"$1"
+if systemctl -q is-enabled systemd-resolved.service 2>/dev/null; then
+  systemctl try-restart systemd-resolved.service
+elif [ -d /etc/NetworkManager/conf.d ]; then
+  sed '1d; s/ *~[.]$//; s/^DNS=/[global-dns-domain-*]\nservers=/; s/^Domains=/[global-dns]\nsearches=/; y/ /,/' "$1" \
+    >/etc/NetworkManager/conf.d/muster-dns.conf && sync
+  systemctl --no-block try-reload-or-restart NetworkManager.service
+fi`, "resolver", node.ResolvedFile)
+
+// resolverCommands returns resolverCommand with the file's contents, or nothing if the machine has no such file.
+func resolverCommands(files []node.File) []command {
+	i := slices.IndexFunc(files, func(f node.File) bool { return f.Path == node.ResolvedFile })
+	if i < 0 {
+		return nil
+	}
+	return []command{slices.Concat(resolverCommand, command{text(files[i].Contents)})}
+}
+
+// withoutResolver returns bootcmd without resolverCommand.
+func withoutResolver(bootCmd []command) []command {
+	return slices.DeleteFunc(slices.Clone(bootCmd), func(c command) bool { return hasPrefix(c, resolverCommand) })
+}

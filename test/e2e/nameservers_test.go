@@ -1,0 +1,118 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"bufio"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+)
+
+const (
+	// The nameserver is also the DHCP server of the NIC uplink, which is the only way to it.
+	farNameserver = "10.78.0.1"
+	withUplink    = "nameservers: [" + farNameserver + "], search: [example.com], ethernets: {uplink: {dhcp4: true}}"
+	lookUp        = "getent -s dns ahostsv4 mirror"
+)
+
+// routerScript runs in a network namespace of its own, and moves the other end of its cable to the process $0.
+const routerScript = `ip link add router up type veth peer name uplink netns "$0"
+ip address add ` + farNameserver + `/24 dev router
+echo ready
+exec dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --no-ping --leasefile-ro --dhcp-range=10.78.0.50,10.78.0.60 \
+  --dhcp-option=option:dns-server,10.78.0.99 --address=/#/` + gateway + ` --local=/#/`
+
+// addUplink gives a machine a second NIC, which leads to the nameserver. DHCP offers another nameserver, which does not exist.
+func (m *machine) addUplink(t *testing.T) {
+	t.Helper()
+	_ = exec.Command("ip", "link", "delete", "uplink").Run() // the kernel may not yet have removed that of an earlier machine
+	router := exec.Command("unshare", "--net", "sh", "-ec", routerScript, strconv.Itoa(os.Getpid()))
+	output, err := router.StdoutPipe()
+	must(t, err)
+	must(t, router.Start())
+	t.Cleanup(func() {
+		must(t, router.Process.Kill())
+		_ = router.Wait() // it says that it was killed
+	})
+	_, err = bufio.NewReader(output).ReadString('\n')
+	must(t, err)
+	m.otherNIC = "uplink"
+}
+
+// The nameserver is behind another NIC than the node's address and its gateway. A snippet, the first boot and pods resolve names,
+// and pods get the nameserver once.
+func TestPrebuilt_Nameservers(t *testing.T) {
+	c := newPrebuilt(t)
+	c.edit("nameservers: [10.77.0.1]", withUplink)
+	c.edit("    - {name: k8s-node1, role: worker, address: 10.77.0.128}\n", "")
+	c.edit("  nodes:\n", "  cloudConfig: [{text: 'runcmd: [\""+lookUp+" >/opt/resolved\"]'}]\n  nodes:\n")
+	m := c.machine("k8s-master")
+	m.addUplink(t)
+	c.boot(m.name)
+	c.ready(m.name)
+	c.says(read(t, m.path("opt/resolved")), gateway)
+	c.says(m.inside(t, "sh", "-c", lookUp), gateway)
+
+	for _, policy := range []string{"Default", "ClusterFirst"} {
+		pod := strings.ToLower(policy)
+		c.mustKubectl("run", pod, "--image=nginx:1.28-alpine",
+			`--overrides={"spec": {"dnsPolicy": "`+policy+`", "tolerations": [{"operator": "Exists"}]}}`)
+		c.wait(soon, "a pod resolves a name with dnsPolicy "+policy, func() string {
+			out, err := c.kubectl("exec", pod, "--", "busybox", "nslookup", "-type=a", "mirror.example.com.")
+			if err != nil {
+				return err.Error()
+			}
+			if !strings.Contains(out, "Address: "+gateway+"\n") {
+				return out
+			}
+			return ""
+		})
+	}
+	if file := c.mustKubectl("exec", "default", "--", "busybox", "cat", "/etc/resolv.conf"); strings.Count(file, "nameserver ") != 1 ||
+		!strings.Contains(file, "nameserver "+farNameserver) || !strings.Contains(file, "search example.com") {
+		t.Errorf("the pod has this resolv.conf:\n%s", file)
+	}
+}
+
+// Each format gives the nameserver to systemd-resolved, for the other NIC and globally. Ignition's engine writes to a Debian root.
+// The machines join no cluster.
+func TestPrebuilt_NameserversInBothFormats(t *testing.T) {
+	for _, one := range []struct{ name, profile, gateway string }{
+		{"cloud-link", "debian12-containerd", ""},
+		{"ign-link", "flatcar-containerd", ""},
+		{"ign-global", "flatcar-containerd", "gateway: " + gateway + ", "},
+	} {
+		t.Run(one.name, func(t *testing.T) {
+			c := &cluster{t: t, dir: filepath.Join(runs, t.Name()), kept: filepath.Join(last, t.Name())}
+			must(t, os.RemoveAll(c.kept))
+			besideSpec(t, "cluster.yaml", `apiVersion: muster/v1
+kind: Cluster
+metadata: {name: names}
+spec:
+  profile: `+one.profile+`
+  network: {interface: host0, prefixLength: 24, `+one.gateway+withUplink+`}
+  nodes:
+    - {name: cp, role: control-plane, address: 10.77.0.130}
+    - {name: `+one.name+`, role: worker, address: 10.77.0.128}
+`)
+			c.gen()
+			c.system = system{layers: []string{plainRoot}, ignition: one.profile == "flatcar-containerd"}
+			m := c.machine(one.name)
+			m.addUplink(t)
+			m.boot(t)
+			c.wait(soon, "the first boot begins", func() string { return m.hasSaid("muster: prepare") })
+			c.wait(soon, "the machine resolves a name", func() string {
+				if out := m.inside(t, "sh", "-c", lookUp+" || :"); !strings.Contains(out, gateway) {
+					return m.inside(t, "resolvectl", "status")
+				}
+				return ""
+			})
+			c.says(m.inside(t, "grep", "^nameserver", "/run/systemd/resolve/resolv.conf"), "^nameserver "+farNameserver+"\n$")
+			m.cut(t)
+		})
+	}
+}
