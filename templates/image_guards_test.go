@@ -286,6 +286,32 @@ func TestImageSparesTheHost(t *testing.T) {
 	}
 }
 
+// Clones must not ask the builder's nameserver, and the script must not change that of a chroot's host.
+func TestImageForgetsTheBuildersNameserver(t *testing.T) {
+	t.Parallel()
+	const builders, settings = "nameserver 10.0.2.3\n", "etc/NetworkManager/conf.d/"
+	for name, c := range map[string]struct {
+		setup string
+		kept  bool
+	}{
+		"booted": {hasBooted, false},
+		"chroot": {"", false},
+		"mount":  {"mount --bind /etc/resolv.conf /etc/resolv.conf; ", true},
+		"link":   {"mv /etc/resolv.conf /run; ln -s /run/resolv.conf /etc; ", true},
+		"static": {"put /" + settings + "site.conf dns=none; ", true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			m := newBuilder(t, "")
+			m.write("etc/resolv.conf", builders, 0o644)
+			m.write(settings+"99-cloud-init.conf", "[main]\ndns = none\n", 0o644)
+			out, err := m.shell(c.setup + runBake + " && cat /etc/resolv.conf")
+			if err != nil || strings.Contains(out, builders) != c.kept || m.exists(settings+"99-cloud-init.conf") {
+				t.Errorf("%v\n%s", err, out)
+			}
+		})
+	}
+}
+
 // The script erases the network's files, so cloud-init has to write new ones on each clone.
 func TestImageSwitchesTheNetworkOfCloudInitOn(t *testing.T) {
 	t.Parallel()

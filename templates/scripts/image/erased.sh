@@ -11,6 +11,7 @@ find_erased() {
   if booted; then find_builder; fi
   find_identity
   find_cloud_init
+  find_nameservers
   removes /var/log/journal/* /var/cache/{yum,dnf,libdnf5}/*
   while IFS= read -rd '' file; do EMPTIED+=("$file"); done < <(find /var/log -xdev -type f -size +0 ! -path '/var/log/journal/*' -print0)
 }
@@ -64,6 +65,17 @@ find_cloud_init() {
   for path in /etc/sysconfig/network-scripts/*; do
     if grep -qs 'Created by cloud-init' "$path"; then removes "$path"; fi
   done
+}
+
+# find_nameservers: cloud-init would put a clone's nameservers after the builder's. With cloud-init's setting dns = none,
+# NetworkManager would not fill the file for a clone that uses DHCP. A link is written anew at each boot, and a mount is the
+# host's. A file that is immutable, or that NetworkManager's other settings protect, is meant for the clones.
+find_nameservers() {
+  local file=/etc/resolv.conf own=/etc/NetworkManager/conf.d/99-cloud-init.conf
+  removes "$own"
+  if [[ -L $file || ! -s $file || ! -w $file ]] || mountpoint -q "$file"; then return; fi
+  if grep -Eqs --exclude="${own##*/}" '^ *(dns *= *none|rc-manager *= *unmanaged)' /etc/NetworkManager/{,conf.d/}*.conf; then return; fi
+  EMPTIED+=("$file")
 }
 
 # list_erased: prints what the script would erase, and what else it would do to a server.
