@@ -9,6 +9,10 @@ paths:
   trustedCAs: /etc/pki/ca-trust/source/anchors/*
   # /usr/local is a link to /var/usrlocal, which can be written.
   readOnly: [/usr/bin, /usr/etc, /usr/include, /usr/lib, /usr/lib64, /usr/libexec, /usr/sbin, /usr/share, /bin, /sbin, /lib, /lib64]
+  readOnlyLinks: null
+  noExec: null
+  extended: null
+  downloadLists: null
   # All but /boot, /etc, /run, /tmp, /usr and /var are links into /var or /run.
   topFolders: [/boot, /etc, /home, /media, /mnt, /opt, /root, /run, /srv, /tmp, /usr, /var]
 groups: [adm, audio, cdrom, dialout, disk, docker, kmem, sudo, systemd-journal, tape, tty, users, utmp, video, wheel]

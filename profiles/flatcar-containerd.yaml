@@ -15,6 +15,13 @@ paths:
   cniBin: /opt/cni/bin
   trustedCAs: /etc/ssl/certs/*.pem
   readOnly: [/usr, /bin, /sbin, /lib, /lib64]
+  # From release 4593 on.
+  readOnlyLinks: [/etc/environment]
+  # From release 4628 on (Flatcar issue 2166).
+  noExec: [/etc]
+  # Release 4593 merges no extensions if mounts below /opt are nested (Flatcar issue 2111).
+  extended: [/opt]
+  downloadLists: [/etc/flatcar/enabled-sysext.conf]
 # From /usr/share/baselayout/group. Ignition makes no groups, so users can be in no others.
 groups: [adm, audio, dialout, disk, docker, kvm, portage, sudo, systemd-journal, systemd-network, systemd-resolve, tty, users, utmp, video, wheel]
 # scripts/flatcar-tmpfiles of baselayout copies these.

@@ -198,6 +198,16 @@ type Paths struct {
 	TrustedCAs text `yaml:"trustedCAs" example:"/etc/ssl/certs/*.pem"`
 	// ReadOnly are the read-only directories, and the symbolic links that point into them.
 	ReadOnly list[text] `yaml:"readOnly" example:"[/usr]"`
+	// ReadOnlyLinks are files that are links into a read-only directory in some releases of the OS. A boot config can
+	// replace them, but cannot append to them.
+	ReadOnlyLinks list[text] `yaml:"readOnlyLinks" example:"[/etc/environment]"`
+	// NoExec are the directories that some releases of the OS mount with noexec.
+	NoExec list[text] `yaml:"noExec" example:"[/etc]"`
+	// Extended are the writable directories over which the OS mounts system extensions. Some releases of the OS fail to do
+	// so if two mounts below such a directory are nested.
+	Extended list[text] `yaml:"extended" example:"[/opt]"`
+	// DownloadLists are the files that list what the OS downloads in its initramfs, before a static network is set up.
+	DownloadLists list[text] `yaml:"downloadLists" example:"[/etc/flatcar/enabled-sysext.conf]"`
 	// TopFolders are the top-level directories that may hold files and mounts, on a system where nothing can be
 	// created in / itself.
 	TopFolders list[text] `yaml:"topFolders" example:"[/etc, /var]"`

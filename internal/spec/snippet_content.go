@@ -25,6 +25,11 @@ type SnippetContent struct {
 	// Appended has the files that add to an existing file. Deferred has those that cloud-init writes after it has created
 	// users and installed packages.
 	Appended, Deferred []At
+	// Downloads are the sources that Ignition fetches over the network.
+	Downloads []At
+	// Mounts are the directories of the file systems for which Butane writes mount units.
+	Mounts          []Value[string]
+	KernelArguments []string
 	// KeepsHostKeys is true with ssh_deletekeys: false.
 	KeepsHostKeys bool
 }
@@ -55,6 +60,9 @@ func (c *SnippetContent) Add(later SnippetContent) {
 	c.Accounts = append(c.Accounts, later.Accounts...)
 	c.Appended = append(c.Appended, later.Appended...)
 	c.Deferred = append(c.Deferred, later.Deferred...)
+	c.Downloads = append(c.Downloads, later.Downloads...)
+	c.Mounts = append(c.Mounts, later.Mounts...)
+	c.KernelArguments = append(c.KernelArguments, later.KernelArguments...)
 	c.KeepsHostKeys = c.KeepsHostKeys || later.KeepsHostKeys
 }
 

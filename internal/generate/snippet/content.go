@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -218,6 +219,28 @@ func (s *snippet) collectButane() {
 	}
 	for _, account := range slices.Concat(items(s.root, "passwd", "users"), items(s.root, "passwd", "groups")) {
 		s.content.Accounts = append(s.content.Accounts, decode.Child(account, "name").Value)
+	}
+	for _, entry := range items(s.root, "storage", "filesystems") {
+		if isTrue(decode.Child(entry, "with_mount_unit")) {
+			s.content.Mounts = append(s.content.Mounts, s.fileAt(entry).Path)
+		}
+	}
+	for _, argument := range items(s.root, "kernel_arguments", "should_exist") {
+		s.content.KernelArguments = append(s.content.KernelArguments, argument.Value)
+	}
+	s.collectDownloads(s.root)
+}
+
+// remoteSource matches the URLs for which Ignition needs a network.
+var remoteSource = regexp.MustCompile(`^(?i:https?|tftp|s3|arn|gs):`)
+
+// collectDownloads finds the remote sources of files, CAs, key files and merged configs.
+func (s *snippet) collectDownloads(n *yaml.Node) {
+	for _, inner := range n.Content {
+		s.collectDownloads(inner)
+	}
+	if source := decode.Child(n, "source"); remoteSource.MatchString(source.Value) {
+		s.content.Downloads = append(s.content.Downloads, s.at(source))
 	}
 }
 

@@ -20,7 +20,8 @@ import (
 
 // rules check one machine each, in this order.
 var rules = slices.Concat(runtimeRules, containerdRules, containerdVersionRules, dockerRules, systemRules, kernelRules, firewallRules,
-	containerdDropInRules, diskRules, mountOrderRules, networkRules, airGapRules, sourceRules, undoneRules)
+	containerdDropInRules, diskRules, mountOrderRules, networkRules, sshAccessRules, immutableOSRules, airGapRules, sourceRules,
+	undoneRules)
 
 // Check reports what keeps planned machines from coming up, or has no effect on them.
 func Check(cluster *spec.Cluster, machines []plan.Machine, problems *problem.List) {
