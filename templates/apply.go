@@ -22,7 +22,7 @@ func ApplyScript(manager string) ([]byte, error) {
 func ApplyCalls() []byte {
 	return textOf(slices.Concat(declaring(slices.Concat(Variables, CallVariables)),
 		codeOf("scripts/lib.sh"), codeOf("scripts/record.sh"), codeOf("scripts/cluster.sh"), codeOf("scripts/originals.sh"),
-		codeOf("scripts/addon-calls.sh"),
+		codeOf("scripts/addon-calls.sh"), codeOf("scripts/packages.sh"), codeOf("scripts/apt.sh"),
 		codeOf("scripts/cri.sh"), codeOf("scripts/keys.sh"), codeOf("scripts/yum.sh"), codeOf("scripts/missing-downloads.sh"),
 		codeOf("scripts/updates.sh"), codeOf("scripts/list-updates.sh"), codeOf("scripts/reboot.sh"),
 		codeOf("scripts/room.sh"), codeOf("scripts/old-kernels.sh"), codeOf("scripts/readers.sh"), codeOf("scripts/shorthands.sh"),

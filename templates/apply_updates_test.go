@@ -345,7 +345,7 @@ func TestJobNamesTheHolderOfAptsLock(t *testing.T) {
 	m := newMachine(t, nil, "")
 	m.write("hold", "import fcntl, time\nf = open('/var/lib/dpkg/lock-frontend', 'w')\nfcntl.lockf(f, fcntl.LOCK_EX)\n"+
 		"open('/held', 'w')\ntime.sleep(600)\n", 0o600)
-	out := m.calls(string(embedded("scripts/apt.sh")) + `WAIT=60; mkdir -p $RUN; python3 /hold & holder=$!
+	out := m.calls(`WAIT=60; mkdir -p $RUN; python3 /hold & holder=$!
 wait_for test -e /held
 apt_get install >/dev/null &
 is_named() { lock_holder | grep .; }

@@ -57,6 +57,7 @@ func TestNodeAddresses(t *testing.T) {
 		neighbour = "mount -t tmpfs tmpfs /run; ip netns add n; ip link set other netns n up\n" +
 			"ip -n n address add fd00::5/64 dev other nodad"
 		unchanged = `KUBELET_KUBEADM_ARGS="--node-ip=10.0.0.9 --v=2"`
+		second    = "10.9.0.5/24 on lan1, fd99::5/64 on lan1"
 		failed    = "\nfailed\n" + unchanged
 	)
 	passed := func(six string) string {
@@ -71,12 +72,14 @@ func TestNodeAddresses(t *testing.T) {
 		"one that is still tried": {add + "fd00::5/64", "kubelet 10.0.0.1", "30", passed("fd00::5")},
 		"another one than before": {add + `fd00::5/64 nodad; bash "$0" kubelet 10.0.0.1; ip address del fd00::5/64 dev lan0` + public,
 			"kubelet 10.0.0.1", "0", passed("2001:db8::5")},
-		"the spec's":              {public, "wait 10.0.0.1 10.0.0.5 2001:db8::5", "0", "and 2001:db8::5\n" + unchanged},
-		"another than the spec's": {public, "wait 10.0.0.1 10.0.0.5 fd00::5", "0", "or a router that gives it" + failed},
+		"the spec's": {public, "wait 10.0.0.1 10.0.0.5 2001:db8::5", "0", "and 2001:db8::5\n" + unchanged},
+		"another than the spec's": {public, "wait 10.0.0.1 10.0.0.5 fd00::5", "0",
+			"that gives it. It has: 10.0.0.5/24 on lan0, 2001:db8::5/64 on lan0, " + second + failed},
 		"another machine has it": {neighbour + add + "fd00::5/64",
 			"wait 10.0.0.1 10.0.0.5 fd00::5", "30", "another machine has the address fd00::5" + failed},
-		"no router":       {"", "kubelet 10.0.0.1", "0", "the node's addresses and a static network" + failed},
-		"no IPv4 address": {public, "wait 10.0.0.1 10.0.0.6", "0", "does not have the address 10.0.0.6" + failed},
+		"no router": {"", "kubelet 10.0.0.1", "0", "the node's addresses and a static network" + failed},
+		"no IPv4 address": {public, "wait 10.0.0.1 10.0.0.6", "0",
+			"does not have the address 10.0.0.6. It has: 10.0.0.5/24 on lan0, 2001:db8::5/64 on lan0, " + second + failed},
 	} {
 		run := exec.Command("unshare", append([]string{"--net", "--mount", "bash", "-c", withCards, script, c.before},
 			strings.Fields(c.args)...)...)

@@ -233,7 +233,7 @@ func TestApt(t *testing.T) {
 		// These are package lists, caches, logs, dpkg's database, which has times in it, and a file that nobody reads: the
 		// package's text beside the document's.
 		differs: []string{"/var/lib/apt", "/var/cache", "/var/log", "/var/lib/dpkg", "/etc/apt/keyrings/muster-kubernetes-0.asc",
-			"/etc/default/kubelet.dpkg-dist"},
+			"/etc/default/kubelet.dpkg-dist", "/var/lib/muster/packages.planned"},
 	}.run(t)
 }
 

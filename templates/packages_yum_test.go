@@ -69,6 +69,7 @@ var yumRPMs = map[string][]rpmPackage{
 		{name: "kernel", version: "6.10.1-1.el10_0.with.a.release.that.is.too.long.for.one.line.of.the.table", file: "kernel-6.10.1"},
 		{name: "kernel", version: "6.10.2-1.el10", file: "kernel-6.10.2"},
 	},
+	"agents":       {{name: "agent", version: "3.3-1", head: "Epoch: 1", config: "/etc/agent.conf", replaces: true, cuts: true}},
 	"next-release": {{name: "centos-release", version: "8.5-1.el8", head: "Provides: system-release(releasever) = 8"}},
 	"v1.33": {
 		{name: "kubelet", version: "1.33.4-1", says: "Kubernetes v1.33.4", unit: kubeletUnit, config: "/etc/sysconfig/kubelet"},
@@ -227,7 +228,8 @@ func (m *machine) wantPackages(t *testing.T, want ...string) {
 }
 
 // yumDiffers are databases of rpm and dnf, which have times in them, caches, logs, and scripts that a cut interrupted.
-var yumDiffers = []string{"/var/lib/rpm", "/var/lib/dnf", "/var/cache", "/var/log", "/var/tmp/rpm-tmp.", "/etc/pki/rpm-gpg/muster-0.asc"}
+var yumDiffers = []string{"/var/lib/rpm", "/var/lib/dnf", "/var/cache", "/var/log", "/var/tmp/rpm-tmp.",
+	"/var/lib/muster/packages.planned", "/etc/pki/rpm-gpg/muster-0.asc"}
 
 // The step installs packages that their source excludes, and one by a name that it provides. It upgrades nothing, and
 // keeps the document's configuration files.

@@ -96,6 +96,7 @@ var Steps = []Step{
 	{"prepare", "kubeadm-images", "control planes without images.preload"},
 	{"prepare", "manifest-images", "control planes without images.preload, with flannel or cni.manifests"},
 	{"prepare", "chart-images", "control planes without images.preload, with cilium or calico"},
+	{"bootstrap", "address", "nodes with an address"},
 	{"bootstrap", "control-plane", "control planes"},
 	{"bootstrap", "worker", "workers"},
 	{"bootstrap", "dry-run", "the first control plane, with kubernetes.dryRun"},
@@ -201,6 +202,13 @@ func definitions(steps []Step) (lines []Line, err error) {
 // pullingSteps pull container images in the background.
 var pullingSteps = []string{"prepare/pull-ahead", "prepare/kubeadm-images", "prepare/manifest-images", "prepare/chart-images"}
 
+// The steps that use each package manager.
+var (
+	aptSteps = []string{"prepare/packages-apt", "prepare/preinstalled-apt", "prepare/extra-modules", "prepare/commands-before",
+		"prepare/commands-before-mounts", "bootstrap/commands-after", "prepare/holds-apt"}
+	yumSteps = []string{"prepare/packages-yum", "prepare/kernel-modules", "prepare/preinstalled-yum", "prepare/holds-yum"}
+)
+
 // libraries are files with functions that only some steps use. A machine without these steps does not get them,
 // so that its boot config can stay complete. Split no further: one that grows too large fetches its scripts.
 var libraries = []struct {
@@ -208,11 +216,11 @@ var libraries = []struct {
 	steps []string
 }{
 	{"scripts/keys.sh", []string{"prepare/packages-apt", "prepare/packages-yum", "prepare/kernel-modules"}},
-	{"scripts/apt.sh", []string{"prepare/packages-apt", "prepare/preinstalled-apt", "prepare/extra-modules", "prepare/commands-before",
-		"prepare/commands-before-mounts", "bootstrap/commands-after", "prepare/holds-apt"}},
+	{"scripts/packages.sh", slices.Concat(aptSteps, yumSteps)},
+	{"scripts/apt.sh", aptSteps},
 	{"scripts/time-service.sh", []string{"prepare/time", "prepare/packages-apt", "prepare/clock"}},
 	{"scripts/newest-kernel.sh", []string{"prepare/kernel-modules", "prepare/extra-modules"}},
-	{"scripts/yum.sh", []string{"prepare/packages-yum", "prepare/kernel-modules", "prepare/preinstalled-yum", "prepare/holds-yum"}},
+	{"scripts/yum.sh", yumSteps},
 	{"scripts/shorthands.sh", []string{"prepare/updates"}},
 	{"scripts/updates.sh", []string{"prepare/updates"}},
 	{"scripts/install-updates.sh", []string{"prepare/updates", "apply/updates"}},

@@ -95,6 +95,7 @@ func (m *machine) conditions() map[string]bool {
 		"prepare/pull-ahead":       m.pullsAhead() && !plane,
 		"bootstrap/commands-after": len(m.commandsAfter) > 0,
 		"prepare/rendezvous":       acts && plane && m.Cluster.Spec.Rendezvous.Delivery.V != "embed",
+		"bootstrap/address":        acts && m.Node != nil && m.Node.Address.Set,
 		"bootstrap/control-plane":  acts && plane,
 		"bootstrap/worker":         acts && !plane,
 		"bootstrap/dry-run":        !acts && m.isFirst(),

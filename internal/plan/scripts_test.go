@@ -26,7 +26,7 @@ func TestConditionsOfSteps(t *testing.T) {
 		always = "prepare_modules prepare_sysctl prepare_time prepare_clock prepare_runtime-containerd " +
 			"prepare_kubelet bootstrap_finish verify_done"
 		both = "prepare_record prepare_swap prepare_selinux prepare_firewall prepare_packages-apt prepare_root-disk " +
-			"prepare_firewall-rules bootstrap_boot-digest"
+			"prepare_firewall-rules bootstrap_address bootstrap_boot-digest"
 		plane = "bootstrap_control-plane bootstrap_dns-probe bootstrap_token-cleanup bootstrap_cni bootstrap_kubeconfig " +
 			"verify_dns verify_nodes prepare_kubeadm-images prepare_manifest-images"
 		worker = "prepare_pull-ahead bootstrap_worker verify_kubelet"
@@ -92,7 +92,7 @@ func TestConditionsOfSteps(t *testing.T) {
 		{"cni: {cilium: {}}", "", "-bootstrap_cni -prepare_manifest-images +bootstrap_network-charts +prepare_chart-images", "", plain},
 		{"check: {nginx: {image: \"nginx:1.28\"}}", "", "+verify_nginx", "", plain},
 		{"kubernetes: {dryRun: true}\n  check: {nginx: {image: \"nginx:1.28\"}}\n  rendezvous: {delivery: media}",
-			"-prepare_record -bootstrap_boot-digest",
+			"-prepare_record -bootstrap_address -bootstrap_boot-digest",
 			"+bootstrap_dry-run -bootstrap_control-plane -bootstrap_token-cleanup -bootstrap_cni -bootstrap_kubeconfig " +
 				"-bootstrap_dns-probe -verify_dns -verify_nodes -prepare_kubeadm-images -prepare_manifest-images",
 			"-prepare_pull-ahead -bootstrap_worker -verify_kubelet", plain},

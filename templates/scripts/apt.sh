@@ -5,25 +5,63 @@
 # without a version may also be one that another package provides. Only apt knows which version a release has.
 installed() {
   local version='*'
-  if [[ $1 == */* ]]; then installed "${1%/*}" && ! apt-get -qs install "$1" | grep '^Inst' >/dev/null; return; fi
+  if [[ $1 == */* ]]; then installed "${1%/*}" && ! run_apt -qs install "$1" | grep '^Inst' >/dev/null; return; fi
   if [[ $1 == *=* ]]; then version=${1#*=}; fi
   # shellcheck disable=SC2053 # the right side is a pattern
   [[ $(dpkg-query -W -f '${db:Status-Status} ${Version}' "${1%%=*}" 2>/dev/null) == "installed "$version ]] ||
     dpkg-query -W -f '${db:Status-Status}, ${Provides},\n' | grep '^installed,' | grep -F -e ", $1," -e ", $1 (" >/dev/null
 }
 
-# unlocked COMMAND...: runs the command again while another program, such as the daily upgrade, holds a lock. apt
-# itself waits only for dpkg's lock.
-unlocked() {
-  local rc end=$((SECONDS + 2 * WAIT))
-  while :; do
-    rc=0
-    "$@" >"$RUN/packages.out" 2>&1 || rc=$?
-    cat "$RUN/packages.out"
-    ((rc)) && grep -Eiq 'could not get lock|locked by another process' "$RUN/packages.out" && ((SECONDS < end)) || return $rc
-    waiting "another program that holds the lock of the package manager"
-    sleep "$POLL"
+# unfinished: prints the packages that dpkg has begun to install or remove. Packages that only wait for triggers are left out.
+unfinished() { dpkg-query -W -f '${db:Status-Status} ${Package}\n' | sed -nE 's/^(half-[a-z]+|unpacked) //p'; }
+
+has_source() { [[ $(apt-cache madison "$1") ]]; }
+
+# strays: prints the unfinished packages that another program has installed from a file. apt cannot repair them.
+strays() {
+  local name
+  for name in $(unfinished); do
+    # shellcheck disable=SC2153 # packages.sh sets it
+    if [[ -e $MARK ]] && grep -qsxF "$name" "$PLANNED"; then continue; fi
+    if ! has_source "$name"; then echo "$name"; fi
   done
+}
+
+# foreign_unfinished: prints the unfinished packages that Muster's runs have not changed.
+foreign_unfinished() {
+  local name
+  for name in $(unfinished); do
+    if ! planned "$name"; then echo "$name"; fi
+  done | cat - <(strays) | sort -u
+}
+
+# repairable: prints the packages that are unfinished or wait for triggers, except for strays.
+repairable() {
+  dpkg-query -W -f '${db:Status-Status} ${Package}\n' | sed -nE 's/^(half-[a-z]+|unpacked|triggers-[a-z]+) //p' |
+    grep -vxFf <(strays; echo) || :
+}
+
+# run_apt ARGUMENT...: runs apt-get, and hides strays from it. If a stray lacks a dependency or is half unpacked, apt would
+# refuse all work, or remove the stray. apt looks for dpkg's locks next to the status file. It must not wait for them with
+# a copy of that file, which would be outdated by then.
+run_apt() {
+  local names rc=0 copy=/var/lib/dpkg/status.muster
+  names=$(strays)
+  if [[ ! $names ]]; then
+    apt-get "$@"
+    return
+  fi
+  awk -v RS= -v ORS='\n\n' -v names=" ${names//$'\n'/ } " '!index(names, " " $2 " ")' /var/lib/dpkg/status >"$copy" || return
+  apt-get "$@" -o Dir::State::status="$copy" -o Dir::Cache::PkgCache= -o DPkg::Lock::Timeout=0 || rc=$?
+  rm -f "$copy"
+  return $rc
+}
+
+# only_foreign_failed: checks that dpkg has failed only for other programs' packages. Each run of apt tries to configure them.
+only_foreign_failed() {
+  local failed
+  failed=$(sed -n '/^Errors were encountered while processing:/,/^[^ ]/s/^ \([^:]*\).*/\1/p' "$RUN/packages.out")
+  [[ $failed ]] && ! grep -qvxFf <(foreign_unfinished; echo) <<<"$failed"
 }
 
 # apt_update [FLAG...]: runs apt-get update. If the clock is not synchronised, the dates of the package lists are not
@@ -36,9 +74,15 @@ apt_update() {
   return "$rc"
 }
 
-# apt_get ARGUMENT...: changes packages. Configuration files that exist stay, because the document may have written them.
+# apt_get ARGUMENT...: changes packages. Configuration files that exist stay, because the boot config may have written them.
+# Before dpkg runs, the hook gets apt's settings, an empty line, and a line for each action (apt.conf(5), version 2).
 apt_get() {
-  unlocked apt-get -q -y -o DPkg::Lock::Timeout="$WAIT" -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold "$@"
+  local flags=(-o DPkg::Lock::Timeout="$WAIT" -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold)
+  if [[ -e $PLANNED ]]; then
+    flags+=(-o DPkg::Tools::Options::sed::Version=2
+      -o "DPkg::Pre-Install-Pkgs::=sed '1,/^\$/d; /[*]CONFIGURE[*]/d; s/ .*//' >>$PLANNED && ${BASH_CMDS[sync]:-sync} $PLANNED")
+  fi
+  unlocked run_apt -q -y "${flags[@]}" "$@" || only_foreign_failed || return 100
 }
 
 apt_install() { apt_get install "$@"; }

@@ -5,11 +5,13 @@ update_with_apt() (
   borrow_step prepare_packages-apt
   export UCF_FORCE_CONFFOLD=1
   if [[ -e $MARK || $(dpkg --audit) ]]; then
-    commit "${MARK##*/}"
+    mark_packages
+    # shellcheck disable=SC2046 # a list of names
+    add_planned $(repairable) # the plan of gen apply -patch has said that these packages are finished first
     or_with_updates run_step
   fi
   stay_in_release_apt
-  commit "${MARK##*/}"
+  mark_packages
   apt_get "${APT_UPGRADE[@]}" --no-remove
   sync
   rm "$MARK"
@@ -40,7 +42,7 @@ keep_configuration() {
     if [[ ! -e ${saved%.*} ]]; then continue; fi
     mv -fT "${saved%.*}" "${saved%.*}.rpmnew"
     mv -fT "$saved" "${saved%.*}"
-  done < <(find /etc -name '*.rpmsave' -cnewer "${1:-$STATE/packages.started}")
+  done < <(own_copies rpmsave "${1:-$MARK}")
 }
 
 # stay_in_release_apt: the sources may have changed since the plan.
@@ -59,7 +61,7 @@ yum_upgrade() {
   found=$(yum_verdicts "$found")
   mapfile -t names < <(awk '$1 == "update" { print $2 }' <<<"$found")
   mapfile -t kept < <(sed -n 's/^kept /--exclude=/p' <<<"$found")
-  if [[ ${names[*]} ]]; then yum -y "${YUM_CAREFUL[@]}" "${kept[@]}" upgrade "$@" "${names[@]}"; fi
+  if [[ ${names[*]} ]]; then unlocked yum_noting_plan "${YUM_CAREFUL[@]}" "${kept[@]}" upgrade "$@" "${names[@]}"; fi
 }
 
 # or_with_updates COMMAND...: the command finishes an installation. A package's script may fail until an update mends

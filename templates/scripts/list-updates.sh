@@ -29,14 +29,18 @@ list_updates() {
 
 # list_with_apt: an interrupted installation can leave apt unable to list anything until the job has finished it.
 list_with_apt() {
-  local found
-  if [[ ! $(dpkg --audit) && ! -e $MARK ]]; then
-    apt_updates
-  else
+  local found rc=0
+  found=$(apt_updates) || rc=$?
+  if [[ -e $MARK || $(APT_CONFIG=$sources/apt.conf repairable) ]]; then
     echo interrupted
-    if found=$(apt_updates) && [[ $found ]]; then echo "$found"; fi
+    if ((rc)); then return 0; fi
   fi
+  if [[ $found ]]; then echo "$found"; fi
+  return $rc
 }
+
+# simulate_upgrade FLAG...: runs the upgrade on the copy of the lists. The variable also reaches apt-cache.
+simulate_upgrade() { APT_CONFIG=$sources/apt.conf run_apt -qc "$sources/apt.conf" "$@" "${APT_UPGRADE[@]}"; }
 
 apt_updates() {
   local said config=$sources/apt.conf release
@@ -46,18 +50,18 @@ apt_updates() {
   failed_sources <<<"$said"
   if ! release=$(other_release_apt -c "$config"); then echo "failed the package with os-release cannot be read" && return 1; fi
   if [[ $release ]]; then echo "release $release" && return; fi
-  if ! said=$(apt-get -qsc "$config" "${APT_UPGRADE[@]}" 2>&1); then echo "failed ${said##*$'\n'}" && return 1; fi
+  if ! said=$(simulate_upgrade -s 2>&1); then echo "failed ${said##*$'\n'}" && return 1; fi
   sed -nE 's/^Inst ([^ ]+) (\[[^]]*\] )?\(([^ ]+) .*/update \1 \3/p' <<<"$said"
   if [[ $said == *"kept back"* ]]; then kept_by_apt; fi
   if [[ $said != *$'\n'@(Inst|Conf)\ * ]]; then return; fi
   old_kernels_apt | say_old_kernels
-  apt-get -qyc "$config" --print-uris "${APT_UPGRADE[@]}" |
+  simulate_upgrade -y --print-uris |
     sed -nE 's/^Need to get ([0-9.]+ .).*/\1/p; s/^After this operation, (.*) of additional.*/\1/p' | say_size
 }
 
 # kept_by_apt: older versions of apt also say "kept back" of a phased update, which comes by itself within days.
 kept_by_apt() {
-  apt-get -qsc "$sources/apt.conf" -o APT::Get::Always-Include-Phased-Updates=true "${APT_UPGRADE[@]}" |
+  simulate_upgrade -s -o APT::Get::Always-Include-Phased-Updates=true |
     awk '/^[^ ]/ { kept = /kept back/; next } kept { for (i = 1; i <= NF; i++) print "kept " $i }' |
     grep -vxFf <(apt-mark showhold | sed 's/^/kept /')
 }

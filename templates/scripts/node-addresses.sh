@@ -6,9 +6,10 @@ set -eo pipefail
 mode=$1 peer=$2 four=$3 given=$4 flags=/var/lib/kubelet/kubeadm-flags.env
 if [[ $mode == kubelet && ! -s $flags ]]; then exit; fi # kubeadm has not run yet
 fail() { echo "$*" && exit 1; }
+addresses() { ip -o address show scope global | awk '{ all = all (all ? ", " : "") $4 " on " $2 } END { print all ? all : "none" }'; }
 
 [[ $four ]] || four=$(ip -4 -o route get "$peer" | sed -n 's/.* src \([^ ]*\).*/\1/p')
-read -r _ card _ < <(ip -4 -o address show to "$four") || fail "this machine does not have the address $four"
+read -r _ card _ < <(ip -4 -o address show to "$four") || fail "this machine does not have the address $four. It has: $(addresses)"
 
 # cloud-init tells NetworkManager to ignore routers. Linux itself ignores them too, because the machine forwards packets.
 if [[ ! $(ip -6 route show default) ]] && connection=$(nmcli -g GENERAL.CON-PATH device show "$card" 2>/dev/null) && [[ $connection ]]; then
@@ -28,7 +29,8 @@ usable() {
 until six=$(usable) && [[ $six ]]; do
   if [[ $given && $(ip -6 address show to "$given" dadfailed) ]]; then fail "another machine has the address $given"; fi
   if ((SECONDS >= ${MUSTER_ADDRESS_WAIT:-30})); then
-    [[ $given ]] && fail "this machine does not have the address $given: it needs a static network in the spec, or a router that gives it"
+    [[ $given ]] && fail "this machine does not have the address $given:" \
+      "it needs a static network in the spec, or a router that gives it. It has: $(addresses)"
     fail "no router has given $card an IPv6 address: let one announce a network, or write the node's addresses and a static network"
   fi
   sleep 0.5

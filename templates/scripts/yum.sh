@@ -1,10 +1,6 @@
 # shellcheck shell=bash
 # For the steps that install packages with yum, or look at them.
 
-# This file exists while packages are installed, and lists the complete ones. If it exists at the start of the step,
-# the last run was interrupted.
-MARK=$STATE/packages.started
-
 # shellcheck disable=SC2034 # the steps use it
 YUM_PROGRESS='^Downloading [Pp]ackages|(Installing|Verifying) +: [^ ]+'
 
@@ -37,7 +33,8 @@ find_missing() {
   done
 }
 
-note_packages() { commit "${MARK##*/}" "$(known_packages)"; }
+# note_packages: writes $MARK with a list of the packages that are complete.
+note_packages() { mark_packages "$(known_packages)"; }
 
 # no_excludes: prints the flag that switches excludes off. The configuration of the Kubernetes source excludes its
 # packages, to protect them from upgrades. dnf 5 has only the setting, which yum 3 would overwrite.
@@ -45,15 +42,40 @@ no_excludes() {
   if [[ $(readlink -f "$(command -v yum)") == */dnf5 ]]; then echo '--setopt=disable_excludes=*'; else echo --disableexcludes=all; fi
 }
 
-# run_yum ARGUMENT...: yum waits for its lock itself, but does not sync. A package that does not call its configuration
-# noreplace moves the document's file out of the way.
+# yum_noting_plan ARGUMENT...: runs yum, and notes the words of its table of packages, which it prints before it downloads
+# them. A lower debuglevel would hide the table.
+yum_noting_plan() {
+  yum -y --setopt=debuglevel=2 "$@" 2>&1 | note_table
+  return "${PIPESTATUS[0]}"
+}
+
+note_table() {
+  local line row words=()
+  while IFS= read -r line; do
+    echo "$line"
+    if [[ $line == "Transaction Summary"* ]]; then add_planned "${words[@]#*:}"; fi # versions lose their epochs
+    if [[ $line == " "* ]]; then read -ra row <<<"$line" && words+=("${row[@]}"); fi
+  done
+}
+
+# own_copies SUFFIX SINCE [TEST...]: prints the copies of configuration files that rpm has made since the file SINCE was
+# written, except for those of other programs' packages.
+own_copies() {
+  local copy owners
+  while read -r copy; do
+    if ! owners=$(rpm -qf --qf '%{NAME}\n' "${copy%.*}" 2>/dev/null) || planned "$owners"; then echo "$copy"; fi
+  done < <(find /etc -name "*.$1" -cnewer "$2" "${@:3}")
+}
+
+# run_yum ARGUMENT...: yum does not sync. A package that does not call its configuration noreplace moves the boot config's
+# file out of the way.
 run_yum() {
-  if ! yum -y --setopt=obsoletes=0 "$(no_excludes)" "$@"; then
+  if ! unlocked yum_noting_plan --setopt=obsoletes=0 "$(no_excludes)" "$@"; then
     remove_old_kernels
     name_refused_keys "${log:-}" || :
     return 1
   fi
-  find /etc -name '*.rpmorig' -cnewer "$MARK" | while read -r file; do mv -fT "$file" "${file%.*}"; done
+  own_copies rpmorig "$MARK" | while read -r file; do mv -fT "$file" "${file%.*}"; done
   drop_rpmnew
   sync
   note_packages
@@ -62,7 +84,7 @@ run_yum() {
 # drop_rpmnew: rpm writes a package's configuration next to one that exists. A power cut may empty that copy, and no
 # reinstallation writes it again. A new machine needs none of them. After gen apply, people may want to compare with
 # those that are whole.
-drop_rpmnew() { find /etc -name '*.rpmnew' -cnewer "$MARK" ${JOB:+-empty} -delete; }
+drop_rpmnew() { own_copies rpmnew "$MARK" ${JOB:+-empty} | while read -r file; do rm -f "$file"; done; }
 
 # remove_old_kernels: iptables-nft of Enterprise Linux 10.1 needs the modules of every installed kernel, and sources
 # drop those of old ones. If that is why yum has failed, the kernels that do not run and lack their modules are removed
@@ -74,7 +96,7 @@ remove_old_kernels() {
   for release in $(rpm -qa --qf '%{VERSION}-%{RELEASE}.%{ARCH}\n' kernel kernel-core | sort -u); do
     if rpm -q "$KERNEL_MODULES-$release" >/dev/null || yum -q list "$KERNEL_MODULES-$release" &>/dev/null; then continue; fi
     say "$LABEL: removing the kernel $release, for which there is no $KERNEL_MODULES any more"
-    yum -y --setopt=clean_requirements_on_remove=0 remove "kernel-$release" "kernel-core-$release" && sync
+    unlocked yum -y --setopt=clean_requirements_on_remove=0 remove "kernel-$release" "kernel-core-$release" && sync
   done
 }
 
@@ -85,8 +107,8 @@ accept_yum_keys() {
   if ! keys_in_place && ! command -v gpg >/dev/null; then run_yum install gnupg2; fi
   accept_keys
   for i in "${!KEY_FILES[@]}"; do
-    if with_keyring rpm_differs "$i"; then rpm -e --allmatches "$(rpm_key "$i")"; fi
-    rpm --import "${KEY_FILES[i]}" || : # or else yum imports it, which takes longer
+    if with_keyring rpm_differs "$i"; then unlocked rpm -e --allmatches "$(rpm_key "$i")"; fi
+    unlocked rpm --import "${KEY_FILES[i]}" || : # or else yum imports it, which takes longer
   done
 }
 
@@ -98,17 +120,37 @@ rpm_differs() {
   ! cmp -s <(ring --dearmor <<<"$copy") <(ring --export "${KEY_FINGERPRINTS[$1]}")
 }
 
+# find_reinstallable: sets $names to the packages that Muster's unfinished run has installed, and that a source offers.
+# Another package that the run has installed is only reported, unless its files are damaged: its source may be down.
+find_reinstallable() {
+  local name version release arch package said changed=()
+  while read -r _ name _ version release arch; do
+    if planned "$name" && planned "$version-$release"; then changed+=("$name-$version-$release.$arch"); fi
+  done < <(known_packages | grep -vxFf "$MARK" || :)
+  if ((${#changed[@]} == 0)); then return; fi
+  # yum 3, dnf 4 and dnf 5 all print the package, perhaps with its epoch, and "not available" on one line.
+  said=$(yum --assumeno --setopt=debuglevel=2 "$(no_excludes)" reinstall "${changed[@]}" 2>&1 |
+    sed -nE "/ not available/ { s/[0-9]+://; s/'/ /g; p }") || :
+  for package in "${changed[@]}"; do
+    if [[ $said != *" $package "* ]]; then
+      names+=("$package")
+    elif [[ -e $PLANNED ]] && grep -E '^(missing|..5......) +/' <<<"$(rpm -V "$package" || :)"; then
+      echo "$package is damaged, and no package source has it: upgrade or remove it" && return 1
+    else
+      say "$LABEL: $package is not installed again, because no package source has it"
+    fi
+  done
+}
+
 # repair: a killed yum can leave locks in the package database, so that every query hangs. It can also leave packages
 # with incomplete files, or whose scripts did not run. These are reinstalled.
 repair() {
-  local name version release arch file packaged names=()
+  local file packaged names=()
   if ! timeout 60 rpm -q rpm >/dev/null; then
     rm -f /var/lib/rpm/__db.*
-    rpm --rebuilddb
+    unlocked rpm --rebuilddb
   fi
-  while read -r _ name _ version release arch; do
-    names+=("$name-$version-$release.$arch")
-  done < <(known_packages | grep -vxFf "$MARK" || :)
+  find_reinstallable
   if ((${#names[@]} == 0)); then return; fi
   # yum keeps configuration files that exist. If a file has other contents than the package's, but the same time,
   # nobody has edited it: its contents were lost. So it is deleted first. rpm -V ignores the time if two versions have
@@ -116,6 +158,6 @@ repair() {
   packaged=$(rpm -q --qf '[%{FILEMTIMES} %{FILENAMES}\n]' "${names[@]}")
   while read -r file; do
     if grep -qxF "$(stat -c '%Y %n' "$file")" <<<"$packaged"; then rm -f "$file"; fi
-  done < <(rpm -V "${names[@]}" | sed -n 's/^..5...... *c //p')
+  done < <(rpm -V "${names[@]}" | sed -n 's/^..5...... *c //p' || :)
   run_yum reinstall "${names[@]}"
 }

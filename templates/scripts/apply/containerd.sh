@@ -32,7 +32,7 @@ replace_packages() (
   if [[ $manager == yum ]]; then
     note_packages && install_missing "$@" && run_yum reinstall "$@" || exit
   else
-    removes_only_the_runtime "$@" && commit "${MARK##*/}" || exit
+    removes_only_the_runtime "$@" && mark_packages || exit
     apt_install --reinstall --allow-downgrades --allow-change-held-packages "$@" && sync || exit
   fi
   rm "$MARK"

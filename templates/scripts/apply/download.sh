@@ -39,7 +39,7 @@ download_with_apt() {
 download_with_yum() {
   accept_yum_keys
   yum clean expire-cache
-  if yum -y --setopt=obsoletes=0 --setopt=keepcache=1 "$(no_excludes)" install --downloadonly "$@"; then return; fi
+  if unlocked yum -y --setopt=obsoletes=0 --setopt=keepcache=1 "$(no_excludes)" install --downloadonly "$@"; then return; fi
   name_refused_keys "$log" || :
   return 1
 }

@@ -4,21 +4,24 @@ step "removing old kernels" "see the output above"
 
 # dpkg and rpm remove nothing but what the plan has listed. The machine may have booted one of these kernels since.
 run_step() {
-  local name names=() mark=$STATE/packages.started
+  local name names=()
   for name in "${old_kernels[@]}"; do
     [[ $name != *"-$(uname -r)" ]] || fail "$name is of the kernel that runs"
     if [[ $manager == apt ]] || rpm --quiet -q "$name"; then names+=("$name"); fi
   done
   if [[ ! ${names[*]} ]]; then return; fi
   if [[ $manager == yum ]]; then
-    rpm -e "${names[@]}"
-  elif [[ -e $mark ]]; then
+    unlocked rpm -e "${names[@]}"
+  elif [[ -e $MARK ]]; then
     purge "${names[@]}"
   else
-    commit "${mark##*/}"
+    mark_packages
     purge "${names[@]}"
-    rm "$mark"
+    rm "$MARK"
   fi
 }
 
-purge() { DEBIAN_FRONTEND=noninteractive unlocked dpkg --purge "$@"; }
+purge() {
+  add_planned "$@"
+  DEBIAN_FRONTEND=noninteractive unlocked dpkg --purge "$@"
+}

@@ -33,7 +33,7 @@ done_already() {
 run_step() {
   local names newest
   commit modules.started
-  commit packages.started # after a power cut the step packages-apt repairs what apt has left
+  mark_packages # after a power cut the step packages-apt repairs what apt has left
   apt_update || :
   mapfile -t names < <(followers)
   if offered "$EXTRA_MODULES-$(uname -r)"; then names+=("$EXTRA_MODULES-$(uname -r)"); fi

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 step "installing the kernel's modules" \
   "the package sources must be reachable (system.proxy), and have $KERNEL_MODULES for one of their kernels"
-shows "$YUM_PROGRESS"
+shows "$YUM_PROGRESS" "$RUN/packages.out"
 
 done_already() {
   if in_container; then say "$LABEL: this is a container: the modules are its host's" && return; fi

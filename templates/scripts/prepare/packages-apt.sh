@@ -5,10 +5,9 @@ shows '^(Get:[0-9]+|(Unpacking|Setting up) [^ ]+)' "$RUN/packages.out"
 advises 'no valid copy was found' "a package key needs another copy: see Package keys in docs/air-gapped.md"
 advises ' (Conflicts|Breaks):|Held packages were changed' \
   "two packages cannot be installed together: take one out of packages.extra, or if the image holds one, run apt-mark unhold"
+advises 'Unmet dependencies[.] Try' "a package on the machine lacks a dependency: see apt-get check, and repair or remove that package"
 
 export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
-# This file exists while packages are installed. If it exists at the start of the step, the last run was interrupted.
-MARK=$STATE/packages.started
 find_time_service
 BASE=()
 for package in "${PACKAGES_BASE[@]}"; do
@@ -26,13 +25,21 @@ missing() {
 }
 
 # complete: finishes packages of an interrupted run. dpkg cannot configure them by itself if their dependencies are
-# missing.
-complete() { if [[ $(dpkg --audit) ]]; then apt_install -f; fi; }
+# missing. apt may repair a package by removing it, which must not happen to another program's.
+complete() {
+  local flags=()
+  if [[ ! $(repairable) ]]; then return; fi
+  if [[ $(foreign_unfinished) ]]; then flags=(--no-remove); fi
+  apt_install -f "${flags[@]}"
+}
 
 # unpack_again: apt-get -f leaves a package that was cut off while it was unpacked, as long as a source has its version.
 unpack_again() {
-  local names
-  mapfile -t names < <(dpkg-query -W -f '${db:Status-Eflag} ${binary:Package}=${Version}\n' | sed -n 's/^reinstreq //p')
+  local name foreign names=()
+  foreign=$(foreign_unfinished)
+  for name in $(dpkg-query -W -f '${db:Status-Eflag} ${binary:Package}=${Version}\n' | sed -n 's/^reinstreq //p'); do
+    if ! grep -qxF "${name%%[:=]*}" <<<"$foreign"; then names+=("$name"); fi
+  done
   if ((${#names[@]})); then apt_install --reinstall --allow-change-held-packages "${names[@]}"; fi
 }
 
@@ -41,8 +48,10 @@ unpack_again() {
 # without any path it would search the current folder.
 # shellcheck disable=SC2046,SC2086 # these are lists of names
 renew_conffiles() {
-  local lost noted=$STATE/lost
-  lost=$(find "$MARK" $(dpkg-query -W -f '${Conffiles}\n' | cut -d' ' -f2) -empty -newercm "$MARK") || :
+  local file lost="" noted=$STATE/lost
+  for file in $(find "$MARK" $(dpkg-query -W -f '${Conffiles}\n' | cut -d' ' -f2) -empty -newercm "$MARK" || :); do
+    if planned "$(dpkg -S "$file" | sed -n '$s/:.*//p')"; then lost+=" $file"; fi
+  done
   if [[ $lost ]]; then
     commit lost "$(cat "$noted" 2>/dev/null || :; dpkg -S $lost | cut -d: -f1)"
     rm $lost
@@ -100,14 +109,15 @@ packages_done() {
 done_already() { packages_done && keys_fresh; }
 
 run_step() {
+  local name
   if packages_done >/dev/null; then
     accept_keys
     return
   fi
   # The last run was interrupted in an earlier boot. A power cut may have emptied apt's package lists, and apt would
   # not notice that.
-  if [[ -e $MARK && ! -e $RUN/packages.out ]]; then rm -rf /var/lib/apt/lists/*; fi
-  commit "${MARK##*/}"
+  if [[ -e $MARK && ! -e $RUN/packages.out ]]; then find /var/lib/apt/lists -type f ! -name lock -delete || :; fi
+  mark_packages
   unlocked dpkg --force-confdef --force-confold --configure -a || :
   # A power cut can empty this file too. It is not in the package, so dpkg does not repair it.
   if installed ca-certificates && [[ ! -s /etc/ca-certificates.conf ]]; then unlocked dpkg-reconfigure ca-certificates; fi
@@ -125,7 +135,10 @@ run_step() {
   install_all
   unpack_again
   complete
-  if ((${#PACKAGES_HOLD[@]})); then apt-mark hold "${PACKAGES_HOLD[@]}"; fi
+  if ((${#PACKAGES_HOLD[@]})); then unlocked apt-mark hold "${PACKAGES_HOLD[@]}"; fi
+  for name in $(foreign_unfinished); do
+    say "$LABEL: another program has not finished installing $name; going on without it (see dpkg --audit)"
+  done
   sync
   rm -f "$MARK"
 }

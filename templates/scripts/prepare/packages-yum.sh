@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 step "installing packages with yum" \
   "the package sources must be reachable (system.proxy) and hold the versions that the spec asks for; see yum list --showduplicates"
-shows "$YUM_PROGRESS"
+shows "$YUM_PROGRESS" "$RUN/packages.out"
 advises 'no valid copy was found' "a package key needs another copy: see Package keys in docs/air-gapped.md"
 advises ' conflicts with ' "two packages cannot be installed together: take the one that yum names out of packages.extra"
 

@@ -3,7 +3,7 @@ step "installing the system's updates" "the package sources must be reachable (s
 if [[ $UPDATES_WITH == apt ]]; then
   shows '^(Get:[0-9]+|(Unpacking|Setting up) [^ ]+)' "$RUN/packages.out"
 else
-  shows '^Downloading Packages|(Installing|Upgrading|Verifying) +: [^ ]+'
+  shows '^Downloading Packages|(Installing|Upgrading|Verifying) +: [^ ]+' "$RUN/packages.out"
 fi
 
 # renew_lists: a source that is gone does not keep the machine out of the cluster for ever. After a power cut the mark
@@ -12,7 +12,7 @@ fi
 renew_lists() {
   if [[ -e $STATE/packages.started ]]; then return; fi # the repair fetches them
   local failed=""
-  commit packages.started
+  mark_packages
   apt_update -o APT::Update::Error-Mode=any || failed=yes
   sync
   rm "$STATE/packages.started"
