@@ -127,6 +127,7 @@ nav:
       - Profiles: profile.md
       - Supported changes: changes.md
       - Output and exit codes: output.md
+      - Message codes: codes.md
       - User-data: user-data.md
       - Limits: limits.md
       - Release notes: release-notes.md

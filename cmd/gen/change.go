@@ -150,6 +150,7 @@ func (a *applying) applyConfig(r *operate.Cluster) (apply.Config, error) {
 	a.Release = a.proc.release
 	a.Common.Pause = time.Second
 	a.Salt = r.Salt()
+	a.Common.Hints = a.hints.format
 	a.Common.Progress = a.ui.stderr
 	a.Common.Findings = r.Findings
 	a.Common.Overview = r.Overview

@@ -46,7 +46,7 @@ type services struct {
 func newServices(proc *process) *services {
 	selected := &selection{out: usualOut}
 	ui := newPrinter(proc.stdout, proc.stderr)
-	hints := &hinter{selection: selected, proc: proc}
+	hints := newHinter(selected, proc)
 	files := &workspace{selection: selected, proc: proc, ui: ui, hints: hints}
 	return &services{proc: proc, ui: ui, hints: hints, files: files, writer: &writer{ui: ui, hints: hints, files: files},
 		cluster: &connector{proc: proc, ui: ui, hints: hints, files: files}}
@@ -65,10 +65,10 @@ func run(ctx context.Context, s *services, args []string) int {
 	case errors.Is(err, errHelp):
 		return exitUsage
 	case errors.As(err, new(usageError)):
-		fmt.Fprintf(s.ui.stderr, "gen: %s\n", s.hints.fitting(err.Error()))
+		fmt.Fprintf(s.ui.stderr, "gen: %s\n", err)
 		return exitUsage
 	default:
-		fmt.Fprintf(s.ui.stderr, "gen: %s\n", s.hints.fitting(err.Error()))
+		fmt.Fprintf(s.ui.stderr, "gen: %s\n", err)
 		return exitOther
 	}
 }

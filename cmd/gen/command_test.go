@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"muster/internal/base/hint"
 )
 
 // TestSourceLinesHideSecrets: lines of a spec are shown without their secrets. The test uses /dev/null, because every character device
@@ -31,7 +33,7 @@ func TestAdviceNamesTheSpec(t *testing.T) {
 	o := servicesFor(selection{spec: "prod (new).yaml", specNamed: true, secrets: "prod.secrets"}, io.Discard).hints
 	const advice = "w1 has joined; `gen reopen w1` opens it again"
 	want := "w1 has joined; `" + self() + " reopen w1 -spec 'prod (new).yaml' -secrets prod.secrets` opens it again"
-	if got := o.fitting(advice); got != want {
+	if got := hint.Formatter(o.format).Relayed(advice); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
@@ -39,7 +41,8 @@ func TestAdviceNamesTheSpec(t *testing.T) {
 // TestAskForProfile: gen asks again until it gets an existing name, or none.
 func TestAskForProfile(t *testing.T) {
 	t.Parallel()
-	for typed, want := range map[string]string{"": "", "\n": "", "suse\n rocky9-containerd \n": "rocky9-containerd", "suse\n": "",
+	for typed, want := range map[string]string{"": "", "\n": "", "suse\n rocky9-containerd \n": "rocky9-containerd",
+		"suse\n":              "",
 		"rokcy9-containerd\n": "", "2\n": "centos7-docker", "0\n99\n": "", "Ubuntu2404\n": "ubuntu2404-containerd",
 		"rocky9\n": "rocky9-containerd", "debian12\n": "", "debian12\ndebian12-d\n": "debian12-docker"} {
 		var said strings.Builder
@@ -54,13 +57,5 @@ func TestAskForProfile(t *testing.T) {
 			!strings.Contains(said.String(), "   2  centos7-docker * ") {
 			t.Errorf("%q: gen says %q", typed, said.String())
 		}
-	}
-}
-
-func TestRollbackCommandNamesTheSameCluster(t *testing.T) {
-	t.Parallel()
-	o := servicesFor(selection{via: []string{"192.0.2.1"}}, io.Discard).hints
-	if got, want := o.fitting("run:\n    gen apply\nor"), "run:\n    "+self()+" apply -via 192.0.2.1\nor"; got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -65,9 +65,6 @@ func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []strin
 		}
 		return wrongUsage("neither the spec nor %s has a node or pool %q", cmd.files.out, machine[0])
 	}
-	for i, m := range report.Machines {
-		report.Machines[i].Meaning = cmd.hints.fittingAdvice(m.Meaning)
-	}
 	if cmd.ui.format == "json" {
 		err = cmd.ui.encode(report)
 	} else if full || len(machine) > 0 {
@@ -88,7 +85,7 @@ func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []strin
 		}
 	}
 	for _, w := range report.Warnings {
-		fmt.Fprintf(cmd.ui.stderr, "gen: warning: %s\n", terminal.Escaped(cmd.hints.fittingAdvice(w)))
+		fmt.Fprintf(cmd.ui.stderr, "gen: warning: %s\n", terminal.Escaped(w))
 	}
 	for _, line := range pick.Without(report.NotApplied, report.Warnings) {
 		fmt.Fprintf(cmd.ui.stderr, "gen: %s\n", terminal.Escaped(line))

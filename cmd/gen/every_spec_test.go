@@ -132,7 +132,7 @@ func TestEverySpecOfReleases(t *testing.T) {
 // With a signed URL, workers on EC2 fetch the scripts from a control plane. Each new gen has other scripts.
 func TestNewScriptsAreANotice(t *testing.T) {
 	t.Parallel()
-	const says = "new machines of .*burst.* fetch this gen's scripts.*gen apply"
+	const says = "new machines of .*burst.* fetch this gen's scripts.*first with .* apply"
 	r := newTrial(t, "../../examples/terraform/aws", "out", "golden", "cluster.secrets", ".terraform")
 	r.edit(`rendezvous: {url: "https://files.example.com/rendezvous?X-Amz-Signature=only-for-tests"}`)
 	r.take(trialStep{command: strictRender}, trialStep{command: strictGolden})

@@ -3,19 +3,42 @@ package main
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
+	"sync"
+
+	"github.com/spf13/pflag"
 
 	"muster/internal/base/shell"
 	"muster/internal/project"
 	"muster/internal/provision/vm/local"
 )
 
-// hinter formats the commands that messages suggest.
+// hinter is the one place that formats the commands that messages suggest.
 type hinter struct {
 	*selection
 	proc *process
+	// flagsOf returns the flags of each command, by its name.
+	flagsOf func() map[string]*pflag.FlagSet
+}
+
+func newHinter(selected *selection, proc *process) *hinter {
+	flagsOf := sync.OnceValue(func() map[string]*pflag.FlagSet {
+		flags := map[string]*pflag.FlagSet{}
+		for _, c := range newRoot(newServices(proc)).Commands() {
+			flags[c.Name()] = c.Flags()
+		}
+		return flags
+	})
+	return &hinter{selected, proc, flagsOf}
+}
+
+// format is the hint.Formatter for the packages in internal.
+func (h *hinter) format(words ...string) string {
+	if words[0] == "serve" {
+		return h.commandAsRoot(words...)
+	}
+	return h.command(words...)
 }
 
 // self is what to type to run this program again.
@@ -40,7 +63,7 @@ func (h *hinter) commandAsRoot(words ...string) string {
 	if path, err := os.Executable(); err == nil && program == "gen" && filepath.Dir(path) != "/usr/bin" {
 		program = shell.Word(path)
 	}
-	return "sudo " + program + (&hinter{&named, h.proc}).argumentsOf(words)
+	return "sudo " + program + (&hinter{&named, h.proc, h.flagsOf}).argumentsOf(words)
 }
 
 // argumentsOf quotes the words of a command, and adds those flags of this run that name the cluster and that it has too.
@@ -52,9 +75,12 @@ func (h *hinter) argumentsOf(words []string) string {
 	if flag := h.targetFlag(words); flag != "" {
 		line.WriteString(" " + flag)
 	}
-	other, _, _ := newRoot(newServices(h.proc)).Find(words[:1]) // a word that is no command gives the root
+	flags := h.flagsOf()[words[0]]
+	if flags == nil || slices.Contains(words, "-cluster") { // gen down takes either -cluster or a spec
+		return line.String()
+	}
 	add := func(flag, value string) {
-		if other.Flags().Lookup(flag) != nil && !slices.Contains(words, "-"+flag) {
+		if flags.Lookup(flag) != nil && !slices.Contains(words, "-"+flag) {
 			line.WriteString(" -" + flag + " " + value)
 		}
 	}
@@ -66,7 +92,7 @@ func (h *hinter) argumentsOf(words []string) string {
 	if h.secrets != "" && !h.target.readOnly {
 		add("secrets", inputWord(h.secrets))
 	}
-	out := other.Flags().Lookup("out") // golden and image have other directories
+	out := flags.Lookup("out") // golden and image have other directories
 	if out != nil && out.DefValue == usualOut && h.out != "" && filepath.Clean(h.out) != h.proc.path(usualOut) {
 		add("out", shell.Word(h.out))
 	}
@@ -85,37 +111,6 @@ func inputWord(file string) string {
 }
 
 func isPipe(file string) bool { return file == standardInput || project.IsOpenFile(file) }
-
-// advised matches a command that the rendezvous tells operators to type. The rendezvous does not know the name of
-// their spec.
-var advised = regexp.MustCompile("`gen ((?:reopen|revoke|remove|remove -off|apply -patch -reboot) [^ `]+|apply|status -check -pods)`")
-
-// advisedLine matches a command that an error of gen apply prints on a line of its own.
-var advisedLine = regexp.MustCompile(`(?m)^( +)gen (apply|apply -keep \S+|status -check|check -online)$`)
-
-// fitting adds this spec's file to the commands in a text of the rendezvous, because cluster.yaml may be another
-// cluster.
-func (h *hinter) fitting(text string) string {
-	text = advisedLine.ReplaceAllStringFunc(text, func(found string) string {
-		parts := advisedLine.FindStringSubmatch(found)
-		return parts[1] + h.command(strings.Fields(parts[2])...)
-	})
-	return advised.ReplaceAllStringFunc(text, func(found string) string {
-		words := advised.FindStringSubmatch(found)
-		return "`" + h.command(strings.Fields(words[1])...) + "`"
-	})
-}
-
-// unquoted matches the commands that advice about a spec or a change tells people to run.
-var unquoted = regexp.MustCompile(`\bgen (?:remove|revoke) (?:nodes|pools)/[\w.-]*\w|\brun gen pin\b`)
-
-// fittingAdvice is fitting for advice about a spec or a change.
-func (h *hinter) fittingAdvice(text string) string {
-	return unquoted.ReplaceAllStringFunc(text, func(found string) string {
-		before, words, _ := strings.Cut(found, "gen ")
-		return before + h.command(strings.Fields(words)...)
-	})
-}
 
 // targetFlag returns the flag with which another command means the same cluster as this run, or "" if it needs none.
 func (h *hinter) targetFlag(words []string) string {

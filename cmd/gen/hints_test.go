@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -15,9 +16,10 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 	"mvdan.cc/sh/v3/shell"
 
-	"muster/internal/base/problem"
+	"muster/internal/base/hint"
 	"muster/internal/project"
 )
 
@@ -84,7 +86,8 @@ func hintIn(n ast.Node) (words []string) {
 		return nil
 	}
 	method, is := call.Fun.(*ast.SelectorExpr)
-	if !is || !slices.Contains([]string{"command", "commandAsRoot", "Command"}, method.Sel.Name) || fmt.Sprint(method.X) == "exec" {
+	if !is || !slices.Contains([]string{"command", "commandAsRoot", "Command",
+		"Quoted"}, method.Sel.Name) || fmt.Sprint(method.X) == "exec" {
 		return nil
 	}
 	for i, argument := range call.Args {
@@ -121,7 +124,7 @@ func TestHintsCanBePasted(t *testing.T) {
 		for flag, kept := range map[string]bool{"spec": slices.Equal(got.specFlagValues, from.specFiles()),
 			"secrets": got.secrets == from.secrets, "via": slices.Equal(got.via, from.via),
 			"out": got.out == from.out || c.Name() == "golden"} {
-			if c.Flags().Lookup(flag) != nil && !kept && !slices.Contains(words, "-"+flag) {
+			if c.Flags().Lookup(flag) != nil && !kept && !slices.Contains(words, "-"+flag) && !slices.Contains(words, "-cluster") {
 				t.Errorf("%s: %s loses -%s", place, line, flag)
 			}
 		}
@@ -165,39 +168,128 @@ func TestHintsForPipesAndSudo(t *testing.T) {
 	}
 }
 
-// TestWarningNamesTheSpec: without -spec, the pasted command would revoke a pool of the cluster in cluster.yaml.
-func TestWarningNamesTheSpec(t *testing.T) {
-	t.Parallel()
-	var said strings.Builder
-	var problems problem.List
-	problems.Warnf(problem.At{}, "", "run gen revoke pools/gpu")
-	s := servicesFor(selection{spec: "staging.yaml", specNamed: true}, &said)
-	err := s.files.print(&problems, nil, false)
-	if err != nil || !strings.Contains(said.String(), " revoke pools/gpu -spec staging.yaml\n") {
-		t.Error(said.String(), err)
-	}
-}
-
-func TestRemedyNamesTheSpec(t *testing.T) {
-	t.Parallel()
-	var said strings.Builder
-	var problems problem.List
-	problems.Errorf(problem.At{}, "run gen pin, and add its line", "the digest is unknown")
-	s := servicesFor(selection{spec: "staging.yaml", specNamed: true}, &said)
-	err := s.files.print(&problems, nil, false)
-	if err != nil || !strings.Contains(said.String(), "run "+self()+" pin -spec staging.yaml, and") {
-		t.Error(said.String(), err)
-	}
-}
-
 // Without -spec, a pasted hint would erase the node of that name in cluster.yaml.
 func TestReinstallHintsNameTheSpec(t *testing.T) {
 	t.Parallel()
-	o := servicesFor(selection{spec: "staging.yaml", specNamed: true}, io.Discard).hints
-	want := regexp.MustCompile("^erase it with `sudo \\S+ serve -reinstall n1.lan -spec staging.yaml`\\.$")
-	for _, text := range []string{"erase it with `gen serve -reinstall n1.lan`.", "erase it with gen serve -reinstall n1.lan."} {
-		if got := o.withThisSpec(text); !want.MatchString(got) {
-			t.Errorf("%s becomes %s", text, got)
+	hints := servicesFor(selection{spec: "staging.yaml", specNamed: true}, io.Discard).hints
+	want := regexp.MustCompile(`^sudo \S+ serve -reinstall n1.lan -spec staging.yaml$`)
+	if got := hints.format("serve", "-reinstall", "n1.lan"); !want.MatchString(got) {
+		t.Error(got)
+	}
+}
+
+// textIn returns the text of a string literal, or of a concatenation with %s in place of each other operand.
+func textIn(n ast.Node) (string, bool) {
+	sum, isSum := n.(*ast.BinaryExpr)
+	if !isSum || sum.Op != token.ADD {
+		return stringIn(n)
+	}
+	left, hasLeft := textIn(sum.X)
+	right, hasRight := textIn(sum.Y)
+	return cmp.Or(left, "%s") + cmp.Or(right, "%s"), hasLeft || hasRight
+}
+
+// commandInText matches the name of a command, with the text around it that can make it a suggestion. A bare name, as
+// in "gen apply does not know", is only a mention.
+var commandInText = regexp.MustCompile("(`|(?i:\\b(?:run|running|rerun|see|use|try|type|with) )|\n +)?\\bgen ([a-z]+)" +
+	`( -[a-z]| %| [A-Z]{3}| (?:nodes|pools)/)?`)
+
+// spelledOut returns the first suggestion in a text of a command that acts on a spec, or "".
+func spelledOut(text string, root *cobra.Command) string {
+	for _, found := range commandInText.FindAllStringSubmatch(text, -1) {
+		c, _, _ := root.Find(found[2:3])
+		if c != root && flagsOf(c)["spec"] != nil && found[1]+found[3] != "" {
+			return found[0]
 		}
+	}
+	return ""
+}
+
+// noFormatter has the parts of the source whose texts are not printed by a run with a spec.
+var noFormatter = []string{
+	"internal/rendezvous/",                     // see TestRelayedCommands
+	"internal/base/hint/",                      // its pattern for those texts
+	"arguments.go",                             // the advice for an unknown command, whose flags are not parsed
+	"internal/render/pxe/",                     // files in out/, which do not depend on the name of the spec
+	"internal/operate/apply/change/effects.go", // the table in docs/changes.md
+}
+
+// TestNoCommandAsText: a command that a message spells out would act on the cluster in cluster.yaml.
+func TestNoCommandAsText(t *testing.T) {
+	t.Parallel()
+	root := allCommands()
+	for text, isSuggestion := range map[string]bool{
+		"gen revoke %[1]s revokes its boot config": true, "then run gen apply": true, "or `gen backup`": true,
+		"to resume:\n  gen apply":   true,
+		"gen remove -off does that": true, "gen apply does not know this": false, "run gen init": false,
+	} {
+		if found := spelledOut(text, root); (found != "") != isSuggestion {
+			t.Errorf("in %q the test finds %q", text, found)
+		}
+	}
+	var help strings.Builder
+	for _, c := range append(root.Commands(), root) {
+		help.WriteString(c.Use + c.Short + c.Long + c.Example)
+		c.Flags().VisitAll(func(f *pflag.Flag) { help.WriteString(f.Usage) })
+	}
+	tags := map[ast.Node]bool{}
+	inspectSources(t, func(place token.Position, n ast.Node) {
+		if field, isField := n.(*ast.Field); isField && field.Tag != nil {
+			tags[field.Tag] = true
+		}
+		text, _ := textIn(n)
+		found := spelledOut(text, root)
+		isExempt := func(part string) bool { return strings.Contains(filepath.ToSlash(place.Filename), part) }
+		isHelp := func() bool {
+			return !slices.ContainsFunc(strings.Split(text, "%s"), func(part string) bool { return !strings.Contains(help.String(), part) })
+		}
+		if found != "" && !tags[n] && !slices.ContainsFunc(noFormatter, isExempt) && (filepath.Dir(place.Filename) != "." || !isHelp()) {
+			t.Errorf("%s: %q spells out a command: pass its words to the hint.Formatter of the run", place, found)
+		}
+	})
+}
+
+// TestRelayedCommands: gen adds the spec to each command that the rendezvous suggests.
+func TestRelayedCommands(t *testing.T) {
+	t.Parallel()
+	root := allCommands()
+	formatted := hint.Formatter(func(...string) string { return "COMMAND" })
+	verb := regexp.MustCompile(`%(\[\d])?s`)
+	found := 0
+	inspectSources(t, func(place token.Position, n ast.Node) {
+		text, _ := textIn(n)
+		if !strings.Contains(filepath.ToSlash(place.Filename), noFormatter[0]) || spelledOut(text, root) == "" {
+			return
+		}
+		found++
+		if left := spelledOut(formatted.Relayed(verb.ReplaceAllString(text, "w1")), root); left != "" {
+			t.Errorf("%s: hint.Formatter.Relayed does not know %q", place, left)
+		}
+	})
+	if found < 10 {
+		t.Errorf("only %d commands were found", found)
+	}
+}
+
+// TestEveryCodeIsUsed: docs/codes.md lists no code that gen never reports.
+func TestEveryCodeIsUsed(t *testing.T) {
+	t.Parallel()
+	var declared []string
+	used := map[string]bool{}
+	inspectSources(t, func(place token.Position, n ast.Node) {
+		switch n := n.(type) {
+		case *ast.ValueSpec:
+			if filepath.Base(filepath.Dir(place.Filename)) == "code" {
+				declared = append(declared, n.Names[0].Name)
+			}
+		case *ast.SelectorExpr:
+			if pkg, isName := n.X.(*ast.Ident); isName && pkg.Name == "code" {
+				used[n.Sel.Name] = true
+			}
+		}
+	})
+	if unused := slices.DeleteFunc(slices.Clone(declared),
+		func(name string) bool { return used[name] }); len(unused) > 0 || declared == nil {
+		t.Errorf("of %d codes, these are unused: %v", len(declared), unused)
 	}
 }

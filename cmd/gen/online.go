@@ -50,7 +50,7 @@ func (cmd *upCommand) checkBeforeBoot(ctx context.Context, fresh local.Fresh) er
 		}
 		return cmd.proc.dial(ctx, network, address)
 	}
-	problems := problem.List{File: fresh.File}
+	problems := problem.List{File: fresh.File, Hints: cmd.hints.format}
 	checker.BeforeBoot(ctx, fresh.Result, fresh.Machines, &problems)
 	cmd.ui.bar.clear()
 	if ctx.Err() != nil {

@@ -44,7 +44,7 @@ func TestPin(t *testing.T) {
 	if code != exitGood || !found || errs != "" {
 		t.Fatalf("gen pin ended with %d, %q, %q", code, out, errs)
 	}
-	if code, _, errs := call("check"); code != exitProblems || !strings.Contains(errs, "gen pin") {
+	if code, _, errs := call("check"); code != exitProblems || !strings.Contains(errs, self()+" pin") {
 		t.Errorf("without the digest, gen check ends with %d and does not name gen pin: %s", code, errs)
 	}
 	write(tool + "      " + line)

@@ -24,7 +24,7 @@ func (ws *workspace) reported(read func(*problem.List) (*generate.Result, error)
 
 // report calls read, which reads a spec or a profile, and prints its problems.
 func (ws *workspace) report(read func(*problem.List) (*generate.Result, error), asJSON bool) (*generate.Result, error) {
-	var problems problem.List
+	problems := problem.List{Hints: ws.hints.format}
 	result, err := read(&problems)
 	ws.ui.bar.clear()
 	if errors.As(err, new(project.UsageError)) {
@@ -68,10 +68,6 @@ func (ws *workspace) print(problems *problem.List, result *generate.Result, asJS
 	}
 	if len(found) == 0 {
 		return nil
-	}
-	for i, p := range found {
-		found[i].Message = ws.hints.fittingAdvice(p.Message)
-		found[i].Instead = ws.hints.fittingAdvice(p.Instead)
 	}
 	if err := problem.Print(ws.ui.stderr, found, ws.ui.style(ws.project().Quotable(result))); err != nil {
 		return err

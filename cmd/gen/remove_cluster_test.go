@@ -14,6 +14,7 @@ import (
 	"sync"
 	"testing"
 
+	"muster/internal/base/code"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
 	"muster/test/support/clustertest"
@@ -112,4 +113,18 @@ func TestRemoveControlPlanes(t *testing.T) {
 	fake.Says(t, d.remove(0, `wrote \S+.tar.gz.age.*cp3 is removed`, "-off", "cp3"), "reopen cp3\n$")
 	fake.Says(t, d.read("cluster.yaml"), "!revoked")
 	d.remove(0, "cp2 +.*it leaves etcd", "-dry-run", "-no-backup", "cp2")
+}
+
+// A command without -spec would act on the cluster in cluster.yaml.
+func TestRemoveHintsNameTheSpec(t *testing.T) {
+	t.Parallel()
+	d := newRemovalDesk(t)
+	d.must(os.WriteFile(d.path("staging.yaml"), fake.SpecText(t, fake.NodesNamed("cp1 cp2 cp3 w1 w3")), 0o644))
+	const flags = ` -spec \S*staging.yaml -secrets \S*cluster.secrets -via `
+	staging := []string{"-spec", "staging.yaml", "-secrets", "cluster.secrets"}
+	d.remove(3, `revoke w3`+flags, append(staging, "w3")...)
+
+	d.cluster.Machines["cp2"].Answers["etcd"] = ""
+	refusal := `"refusals": \[\s+\{\s+"machine": "cp3",\s+"code": "` + code.QuorumAtRisk.String() + `",\s+"text": "[^"]* remove -off cp2`
+	d.remove(3, refusal+flags, append(staging, "-json", "cp3")...)
 }

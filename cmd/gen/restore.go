@@ -103,7 +103,7 @@ func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cl
 	}
 	if !b.ReplacesCAs() { // with new CAs every worker is cut off, and left already covers that
 		for _, line := range r.NotWorking(ctx) {
-			left = append(left, "check "+cmd.hints.fitting(line))
+			left = append(left, "check "+line)
 		}
 	}
 	fmt.Fprintf(cmd.ui.stderr, "gen: %s is restored, and %s has the normal boot configs again. Remaining steps:\n", r.Metadata.Name.V,

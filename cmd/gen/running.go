@@ -214,13 +214,13 @@ func (cn *connector) running(r *operate.Cluster) (running local.Running, err err
 }
 
 func (cn *connector) operating() operate.Options {
-	return operate.Options{Via: cn.files.via, Self: self(), Command: cn.hints.command, Secrets: cn.files.secretsFile(),
+	return operate.Options{Via: cn.files.via, Self: self(), Hints: cn.hints.format, Secrets: cn.files.secretsFile(),
 		By: apply.WhoApplies(), Now: cn.proc.now}
 }
 
 // waiting shows machines on standard output, unless that is for JSON.
 func (cn *connector) waiting() operate.Waiting {
-	watch := &status.Watch{Out: cn.ui.stdout, Fit: cn.hints.fitting}
+	watch := &status.Watch{Out: cn.ui.stdout}
 	if cn.ui.format == "json" {
 		watch.Out = cn.ui.stderr
 	}
@@ -254,7 +254,7 @@ func (cn *connector) machinesNamed(name string) (*vm.Cluster, error) {
 		return nil, err
 	}
 	machines.Say = cn.ui.say
-	machines.Command = cn.hints.command
+	machines.Command = cn.hints.format
 	return machines, nil
 }
 

@@ -267,7 +267,7 @@ func TestRestore(t *testing.T) {
 	blank.Joined.Store(false)
 	blank.WriteJSON(backup.MarkPath, mark)
 	d.boot(blank)
-	d.gen(3, `waits for the backup; what to do: run gen restore`, "status", "-wait", "-timeout", "20ms")
+	d.gen(3, `waits for the backup; what to do: run \S+ restore FILE -via`, "status", "-wait", "-timeout", "20ms")
 	d.gen(3, `cp1 has the backup`, "restore", "file", "-timeout", "20ms")
 	if blank.Waits() {
 		t.Fatal("the machine still waits")

@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -87,6 +85,7 @@ func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from s
 	run.Project = cmd.files.project()
 	run.Out = cmd.files.out
 	run.Now = cmd.proc.now
+	run.Hints = cmd.hints.format
 	run.Render = cmd.writeToServe
 	run.Connect = func(result *generate.Result) (*operate.Cluster, error) { return cmd.cluster.connectTo(result, nil) }
 	run.Report = func(read func(*problem.List) (*generate.Result, error)) (*generate.Result, error) {
@@ -100,7 +99,7 @@ func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from s
 	if cmd.ui.resultAsJSON {
 		table = cmd.ui.stderr
 	}
-	screen := &serve.Screen{Live: terminal.Live{Out: table, Size: terminal.Size(table)}, Fit: cmd.hints.withThisSpec, Now: cmd.proc.now}
+	screen := &serve.Screen{Live: terminal.Live{Out: table, Size: terminal.Size(table)}, Now: cmd.proc.now}
 	run.Show = screen.Show
 	err = run.Run(ctx)
 	cmd.ui.bar.clear()
@@ -146,21 +145,6 @@ func (cmd *serveCommand) tellEndOfServe(err error) error {
 		return nil
 	}
 	return fmt.Errorf("%w; run the same command to resume", err)
-}
-
-// quotedCommand matches a command in a text of gen serve or of the rendezvous, which do not know the name of the spec.
-// The installer's texts, which are written for a machine's console too, have no quotes.
-var quotedCommand = regexp.MustCompile("`gen [^`]+`|gen serve -reinstall [a-z0-9.-]*[a-z0-9]")
-
-// withThisSpec adds this spec's file to the commands in a text, because cluster.yaml may be another cluster.
-func (h *hinter) withThisSpec(text string) string {
-	return quotedCommand.ReplaceAllStringFunc(text, func(found string) string {
-		words := strings.Fields(strings.Trim(found, "`"))[1:]
-		if slices.Index(words, "serve") == 0 {
-			return "`" + h.commandAsRoot(words...) + "`"
-		}
-		return "`" + h.command(words...) + "`"
-	})
 }
 
 // again is this command, with the path of gen, which sudo does not look for in the user's PATH.

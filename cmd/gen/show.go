@@ -67,10 +67,11 @@ func (cmd *showCommand) showBootConfig(c *cobra.Command, argument string) error 
 	}
 	if public, hadPrivate := project.PublicFilesOf(files[0].Name); hadPrivate {
 		return cmd.printBootConfig(show.Stored(files).Only(public), "no spec at hand renders this boot config, and it may have "+
-			"private text, so only its public files are shown: gen show NAME prints that of the spec, and -reveal prints all")
+			"private text, so only its public files are shown: a node's name as the argument prints the spec's version, and -reveal "+
+			"prints all")
 	}
 	return cmd.printBootConfig(show.Stored(files), "no spec at hand renders this boot config, so only what looks like a secret is "+
-		"hidden, and texts of private files may be shown: gen show NAME hides those too, and -reveal prints all")
+		"hidden, and texts of private files may be shown: a node's name as the argument hides those too, and -reveal prints all")
 }
 
 // specOfFile renders the spec that a file may come from. A file needs no spec, so it returns nil if none renders.

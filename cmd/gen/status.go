@@ -100,7 +100,7 @@ func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) er
 	for _, line := range status.Lines(view.BelowTables(expected)) {
 		table.WriteString(line + "\n")
 	}
-	_, err := io.WriteString(cmd.ui.stdout, cmd.hints.fitting(table.String()))
+	_, err := io.WriteString(cmd.ui.stdout, table.String())
 	return errors.Join(view.Failure, err)
 }
 
@@ -140,7 +140,7 @@ func (cmd *statusCommand) printVerdict(r *operate.Cluster, view status.View, exp
 		lines = append(lines, "note: "+note)
 	}
 	text := strings.Join(append([]string{"cluster " + view.Cluster + ": " + count}, lines...), "\n")
-	_, err := fmt.Fprintln(cmd.ui.stdout, cmd.hints.fitting(text))
+	_, err := fmt.Fprintln(cmd.ui.stdout, text)
 	return err
 }
 
@@ -174,18 +174,12 @@ func (cmd *statusCommand) bootDigests(ctx context.Context, r *operate.Cluster) (
 
 // encodeStatus marks the cluster of gen up, because a program does not read the line on standard error.
 func (cmd *statusCommand) encodeStatus(r *operate.Cluster, view status.View, expected status.Expected) error {
-	fitting := func(problems []status.Problem) []status.Problem {
-		for i := range problems {
-			problems[i].Text = cmd.hints.fitting(problems[i].Text)
-		}
-		return problems
-	}
 	return cmd.ui.encode(struct {
 		status.View
 		Problems []status.Problem `json:"problems"`
 		Notes    []status.Problem `json:"notes"`
 		Local    bool             `json:"local,omitempty"`
-	}{view.Present(expected), fitting(view.Problems(expected)), fitting(view.Notes(expected)), r.IsLocal()})
+	}{view.Present(expected), view.Problems(expected), view.Notes(expected), r.IsLocal()})
 }
 
 func (cmd *statusCommand) waitForAll(ctx context.Context, r *operate.Cluster) error {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/operate"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/probe"
@@ -18,7 +19,8 @@ import (
 func (cmd *statusCommand) tryPods(ctx context.Context, r *operate.Cluster) ([]health.Finding, error) {
 	ctx, stop := untilSignal(ctx)
 	defer stop()
-	config := session.Config{User: session.NewUser(), Timeout: 2 * session.UsualTimeout, Pause: time.Second, Progress: io.Discard}
+	config := session.Config{User: session.NewUser(), Timeout: 2 * session.UsualTimeout, Pause: time.Second, Progress: io.Discard,
+		Hints: cmd.hints.format}
 	hasLoggedIn := false
 	config.Login = func(ctx context.Context) (kubeapi.Access, error) {
 		access, err := r.Login(ctx, config.User, 0, func(error) {})
@@ -38,7 +40,7 @@ func (cmd *statusCommand) tryPods(ctx context.Context, r *operate.Cluster) ([]he
 	}
 	if err != nil {
 		text := "the test with pods failed: " + strings.Join(strings.Fields(err.Error()), " ")
-		findings = append(findings, health.Finding{Level: health.Broken, Text: text})
+		findings = append(findings, health.Finding{Code: code.PodTestFailed, Level: health.Broken, Text: text})
 	}
 	return findings, nil
 }

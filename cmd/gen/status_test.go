@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/rendezvous"
@@ -56,7 +57,8 @@ func TestStatusCheck(t *testing.T) {
 	d.addToSpec("  check: {accept: [spec.kubernetes.version]}\n")
 	d.plane.SetReady("w1", false)
 	problems("remove -off w1")
-	d.gen(0, `"problems": \[.*"machine": "w1",\s+"text": "NotReady`, "status", "-json")
+	d.gen(0, `"problems": \[.*"machine": "w1",\s+"code": "`+code.NodeNotReady.String()+`",\s+"text": "NotReady.* remove -off w1 -via `,
+		"status", "-json")
 	d.gen(1, `"machine": "w1"`, "status", "-check", "-json")
 	d.plane.SetReady("w1", true)
 	problems()
@@ -65,6 +67,7 @@ func TestStatusCheck(t *testing.T) {
 	d.plane.WithoutDNS.Store(true)
 	problems("cluster: no pod of CoreDNS serves")
 	d.gen(0, `\ncluster: no pod of CoreDNS serves`, "status")
+	d.gen(1, `"code": "`+code.DNSUnavailable.String()+`".*"notes": .*"code": "`+code.NotTested.String(), "status", "-check", "-json")
 	d.plane.WithoutDNS.Store(false)
 
 	d.plane.Write("manifests/etcd.yaml", fmt.Appendf(nil, "    - --quota-backend-bytes=1000\n    - --data-dir=%s\n", d.dir))

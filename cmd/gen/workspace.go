@@ -47,7 +47,7 @@ func (ws *workspace) project() *project.Project {
 			Release: ws.proc.release,
 			Now:     ws.proc.now, Program: ws.proc.program, Progress: func(stage string, done, all int) { ws.ui.bar.of(stage)(done, all) },
 			SecretsOfVariable: ws.proc.path(ws.proc.getenv(project.SecretsVariable)), Reveal: ws.reveal, PublicSpec: ws.publicSpec,
-			Dir: ws.proc.dir, Stdin: ws.proc.stdin}
+			Dir: ws.proc.dir, Stdin: ws.proc.stdin, Hints: ws.hints.format, NoteCluster: ws.noteCluster}
 		if ws.outUnnamed {
 			ws.findOut(ws.opened)
 		}

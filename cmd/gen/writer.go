@@ -59,7 +59,7 @@ func (wr *writer) write(ctx context.Context) (result *generate.Result, w project
 	fmt.Fprintf(wr.ui.stderr, "gen: wrote %s: %s; %s added, %d changed, %d removed%s\n", wr.files.out, count(result),
 		number(len(written.Added), "file"), len(written.Changed), len(written.Removed), modes)
 	for _, m := range w.Left {
-		fmt.Fprintf(wr.ui.stderr, "gen: %s is %s\n", terminal.Escaped(m.Folder), terminal.Escaped(wr.hints.fittingAdvice(m.Meaning)))
+		fmt.Fprintf(wr.ui.stderr, "gen: %s is %s\n", terminal.Escaped(m.Folder), terminal.Escaped(m.Meaning))
 	}
 	wr.tellUploads(result, wr.files.out)
 	return result, w, nil

@@ -31,8 +31,12 @@ func generate(project fs.FS) (map[string][]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	codes, err := codesPage(project)
+	if err != nil {
+		return nil, err
+	}
 	return map[string][]byte{
 		schemaFile: schema, docFile: m.specPage(), rulesFile: rulesPage(m, ofProfiles), casesFile: cases,
-		profileSchemaFile: profileSchema, profileFile: ofProfiles.profilePage(m),
+		profileSchemaFile: profileSchema, profileFile: ofProfiles.profilePage(m), codesFile: codes,
 	}, nil
 }

@@ -18,6 +18,7 @@ const (
 	docFile     = "docs/spec.md"
 	rulesFile   = "internal/spec/RULES.md"
 	profileFile = "docs/profile.md"
+	codesFile   = "docs/codes.md"
 
 	profileSchemaFile = "profiles/schema.json"
 	casesFile         = resultsFolder + "/README.md"

@@ -23,7 +23,7 @@ func (c *Cluster) withCredentialAdvice(who string, err error) error {
 		return err
 	case c.IsReadOnly() && refusal.Code == rendezvous.CodeUnauthenticated:
 		return rendezvous.Errorf(refusal.Code, "the rendezvous on %s is too old for a read-only credential: update it by running "+
-			"gen apply with the cluster's secrets file", who)
+			"%s with the cluster's secrets file", who, c.options.Hints.Command("apply"))
 	case errors.As(err, new(x509.UnknownAuthorityError)):
 		advice := c.adviceForOtherSecrets(err)
 		return rendezvous.Caused(refusal.Code, err, "%s uses other secrets than %s: %s", who, c.options.Secrets, advice)
@@ -40,9 +40,10 @@ func (c *Cluster) adviceForOtherSecrets(err error) string {
 	const retired = "if the secrets were rotated, that file is retired, so "
 	switch {
 	case c.IsReadOnly():
-		return retired + "create a new one with gen secrets -reader FILE"
+		return retired + "create a new one with " + c.options.Hints.Command("secrets", "-reader", "FILE")
 	case c.bundle.Origin() != c.bundle.Fingerprint():
-		return retired + "get the current secrets file and spec. If you have just created it, rotate with gen apply -old-secrets FILE"
+		return retired + "get the current secrets file and spec. If you have just created it, rotate with " +
+			c.options.Hints.Command("apply", "-old-secrets", "FILE")
 	}
 	return retired + "get the current secrets file and spec. Otherwise it belongs to another cluster of the same name"
 }

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/fault"
 	"muster/internal/operate/status"
 	"muster/internal/plan"
@@ -61,6 +62,8 @@ func (c *Cluster) checkAll(ctx context.Context, wanted health.Wanted) status.Che
 	for i, p := range c.planes {
 		switch {
 		case failures[i] == nil:
+			reports[i].AddCodes()
+			formatFoundCommands(&reports[i], c.options.Hints)
 			checks.Reports = append(checks.Reports, reports[i])
 		case rendezvous.LacksCall(failures[i]):
 			checks.Older = append(checks.Older, p.String())
@@ -106,11 +109,11 @@ func (c *Cluster) NotWorking(ctx context.Context) []string {
 	}
 	var problems []status.Problem
 	if err != nil && len(findings) == 0 {
-		problems = append(problems, status.Problem{Text: "cannot check the cluster's health: " + err.Error()})
+		problems = append(problems, status.Problem{Code: code.HealthUnknown, Text: "cannot check the cluster's health: " + err.Error()})
 	}
 	for _, f := range findings {
 		if f.Level != health.Note {
-			problems = append(problems, status.Problem{Machine: f.Machine, Text: f.Text})
+			problems = append(problems, status.Problem{Machine: f.Machine, Code: f.Code, Text: f.Text})
 		}
 	}
 	return status.Lines(problems)

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"muster/internal/base/fault"
+	"muster/internal/base/hint"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/client"
@@ -32,9 +33,9 @@ type Options struct {
 	Via []string
 	// Local takes the place of Via and of the spec's addresses, unless it is nil.
 	Local Local
-	// Self is what to type to run gen, and Command what to type for one of its commands about this cluster.
-	Self    string
-	Command func(words ...string) string
+	// Self is what to type to run gen, and Hints formats its commands about this cluster.
+	Self  string
+	Hints hint.Formatter
 	// Secrets says where the secrets came from.
 	Secrets string
 	// By is the person or CI job that runs gen.
@@ -107,7 +108,7 @@ func (c *Cluster) withClients(ca []byte, pair credential.KeyPair) (*Cluster, err
 	if options.Local != nil {
 		nodes = slices.DeleteFunc(nodes, func(n *spec.Node) bool { return options.Local.Rendezvous(n.Name.V) == "" })
 		if len(nodes) == 0 {
-			return nil, fmt.Errorf("no control plane of the spec has a virtual machine: %s creates them", options.Command("up"))
+			return nil, fmt.Errorf("no control plane of the spec has a virtual machine: %s creates them", options.Hints.Command("up"))
 		}
 	}
 	for _, n := range nodes {
@@ -157,6 +158,7 @@ func WithPort(address string, usual int) (host, whole string, err error) {
 // clientConfig accepts only control planes of the spec.
 func (c *Cluster) clientConfig(ca []byte, pair credential.KeyPair) (cfg client.Config, err error) {
 	cfg.UserAgent = c.UserAgent()
+	cfg.FormatRefusal = c.options.Hints.Relayed
 	cfg.Cluster = c.Metadata.Name.V
 	cfg.Accept = func(name string) error {
 		if !slices.Contains(c.planeNames(), name) {
@@ -257,7 +259,7 @@ func (c *Cluster) first(planes []plane, what string, do func(plane) error) error
 	if len(earlier) > 0 {
 		failures = append(failures, "  "+c.bringProgram(earlier[0]))
 	} else if c.options.Local != nil {
-		failures = append(failures, c.options.Command("status")+" shows how far the virtual machines are")
+		failures = append(failures, c.options.Hints.Command("status")+" shows how far the virtual machines are")
 	} else if !answered {
 		failures = append(failures,
 			"If this computer reaches the control planes at other addresses than those of the spec, name them with -via")

@@ -109,7 +109,7 @@ func (c *Cluster) checkName(path string, replace bool) error {
 		return nil
 	case backup.IsName(filepath.Base(path)) && !replace:
 		return fmt.Errorf("%s already exists, and its name has the time of that backup: check it with %s, specify its directory to get a "+
-			"new file, or add -replace", path, c.options.Command("backup", "-check", path))
+			"new file, or add -replace", path, c.options.Hints.Command("backup", "-check", path))
 	}
 	file, err := os.Open(path)
 	if err != nil {

@@ -50,7 +50,7 @@ func (c *Cluster) addLocal(view *status.View, answers []answer) {
 		switch {
 		case !slices.Contains(c.nodeNames(), n.Name):
 		case local.Started(n.Name).IsZero():
-			view.Nodes[i].Step, view.Nodes[i].Error = "off", "it is powered off; what to do: "+c.options.Command("up")+" starts it"
+			view.Nodes[i].Step, view.Nodes[i].Error = "off", "it is powered off; what to do: "+c.options.Hints.Command("up")+" starts it"
 			for _, h := range view.ControlPlanes {
 				delete(h.Ready, n.Name)
 			}
@@ -102,7 +102,7 @@ func (c *Cluster) WaitUsable(ctx context.Context, w Waiting, user string) (entry
 	_, err = c.follow(ctx, w, names, func(machines []status.Machine) error {
 		if i := slices.IndexFunc(names, func(name string) bool { return local.Started(name).IsZero() }); i >= 0 {
 			return fmt.Errorf("%s has gone off: %s shows its last lines, and %s starts it again", names[i],
-				c.options.Command("console", names[i]), c.options.Command("up"))
+				c.options.Hints.Command("console", names[i]), c.options.Hints.Command("up"))
 		}
 		for _, name := range names {
 			if err := local.Paused(name); err != nil {
@@ -128,7 +128,8 @@ func (c *Cluster) WaitUsable(ctx context.Context, w Waiting, user string) (entry
 				machines[i] = status.Machine{Name: m.Name, Role: m.Role, Step: "starting", WaitsFor: "its kubelet",
 					Advice: "see its console"}
 				if failure != nil {
-					machines[i].WaitsFor, machines[i].Advice = "the API server", "see "+c.options.Command("kubeconfig")+" for the cause"
+					machines[i].WaitsFor, machines[i].Advice = "the API server",
+						"see "+c.options.Hints.Command("kubeconfig")+" for the cause"
 				}
 			}
 		}

@@ -52,8 +52,8 @@ func (b Backup) ReplacesCAs() bool { return b.source != nil && b.NewCAs }
 func (r *restoration) afterNewCAs() []string {
 	return []string{
 		"no old worker can reconnect. Shut each one down, run this, and boot it with a blank OS disk: " +
-			r.options.Command("reopen", "-force", "NAME"),
-		"old kubeconfigs and service account tokens no longer work; to get a new kubeconfig: " + r.options.Command("kubeconfig"),
+			r.options.Hints.Command("reopen", "-force", "NAME"),
+		"old kubeconfigs and service account tokens no longer work; to get a new kubeconfig: " + r.options.Hints.Command("kubeconfig"),
 		"delete the bootstrap tokens, role bindings and workloads that you do not recognize, because the backup's objects are all back",
 		`change the encryption key and the passwords in your Secrets: see docs/rotate-secrets.md, "Issue new Kubernetes CAs"`,
 	}
@@ -62,7 +62,7 @@ func (r *restoration) afterNewCAs() []string {
 // keyCommand returns the command that prints the key of the original backup.
 func (r *restoration) keyCommand() string {
 	if owner := r.original().owner; owner != r.Cluster {
-		return r.options.Command("backup", "-key", "-old-secrets", owner.options.Secrets)
+		return r.options.Hints.Command("backup", "-key", "-old-secrets", owner.options.Secrets)
 	}
-	return r.options.Command("backup", "-key")
+	return r.options.Hints.Command("backup", "-key")
 }

@@ -95,7 +95,7 @@ func (r *restoration) revokeOldAccess(ctx context.Context) error {
 		return nil
 	}
 	fix := "run this, with -server HOST:PORT if the API has another address:\n  " +
-		r.options.Command("apply", "-old-secrets", r.original().owner.options.Secrets)
+		r.options.Hints.Command("apply", "-old-secrets", r.original().owner.options.Secrets)
 	if version, _ := kube.Parse(r.Spec.Kubernetes.Version.V); !version.Applies() { // the rules refuse other texts
 		fix = "run this on a control plane, and see kubeadm token list:\n  kubectl --kubeconfig /etc/kubernetes/admin.conf " +
 			"delete clusterrolebindings -l app.kubernetes.io/managed-by=muster"
@@ -347,7 +347,7 @@ func (r *restoration) addedSince(view status.View) (names []string) {
 // afterSameCAs lists what the user has to do about the workers and kubeconfigs that a restored cluster still accepts.
 func (r *restoration) afterSameCAs(view status.View, replaceCommand string) (lines []string) {
 	if r.original().owner != r.Cluster {
-		lines = append(lines, "issue new kubeconfigs for everybody who stays: "+r.options.Command("kubeconfig"))
+		lines = append(lines, "issue new kubeconfigs for everybody who stays: "+r.options.Hints.Command("kubeconfig"))
 	}
 	for _, name := range r.addedSince(view) {
 		lines = append(lines, name+" is not in the backup; if it has joined since, reboot it")
@@ -356,15 +356,15 @@ func (r *restoration) afterSameCAs(view status.View, replaceCommand string) (lin
 		lines = append(lines, "reboot each worker that was replaced since the backup, because its pod subnet may have changed")
 	}
 	return append(lines,
-		"see the workers come back: "+r.options.Command("status", "-wait"),
+		"see the workers come back: "+r.options.Hints.Command("status", "-wait"),
 		"for each worker that was lost too, before it boots blank: "+replaceCommand)
 }
 
 func (r *restoration) leftToDo(view status.View) []string {
 	version, _ := kube.Parse(r.Spec.Kubernetes.Version.V) // the rules refuse other texts
-	replace, admit := r.options.Command("reopen", "NAME"), r.options.Command("reopen", "NAME")
+	replace, admit := r.options.Hints.Command("reopen", "NAME"), r.options.Hints.Command("reopen", "NAME")
 	if version.Applies() {
-		replace, admit = r.options.Command("remove", "-off", "NAME"), r.options.Command("apply")
+		replace, admit = r.options.Hints.Command("remove", "-off", "NAME"), r.options.Hints.Command("apply")
 	}
 	lines := r.afterSameCAs(view, replace)
 	if r.Backup.ReplacesCAs() {
@@ -373,13 +373,13 @@ func (r *restoration) leftToDo(view status.View) []string {
 	for _, name := range r.removedSince(view) {
 		removal := "kubectl delete node " + name
 		if version.Applies() {
-			removal = r.options.Command("remove", "-off", name)
+			removal = r.options.Hints.Command("remove", "-off", name)
 		}
 		lines = append(lines, name+" is in the backup, but no longer in the spec; if it will not return, run: "+removal)
 	}
 	lines = append(lines,
-		"when the workers are back, apply the spec to them and the add-ons: "+r.options.Command("apply"),
-		"then try new pods on every node: "+r.options.Command("status", "-check", "-pods"),
+		"when the workers are back, apply the spec to them and the add-ons: "+r.options.Hints.Command("apply"),
+		"then try new pods on every node: "+r.options.Hints.Command("status", "-check", "-pods"),
 		"revoke again the rights and tokens that were revoked after "+moment(r.Backup.Time)+
 			", and the nodes and pools that neither the backup nor the spec lists as revoked",
 		"before a control plane that you add from now on boots: "+admit)

@@ -11,7 +11,7 @@ import (
 )
 
 func TestRestoreNamesTheNodesThatWereRemovedSince(t *testing.T) {
-	c := &Cluster{Cluster: withPools(t), options: Options{Command: func(words ...string) string { return strings.Join(words, " ") }}}
+	c := &Cluster{Cluster: withPools(t), options: Options{Hints: func(words ...string) string { return strings.Join(words, " ") }}}
 	r := &restoration{Cluster: c}
 	ready := map[string]bool{"cp1": true, "cp2": false, "w1": false, "burst-1": false}
 	view := status.View{ControlPlanes: []rendezvous.Health{{Ready: ready}}}
@@ -31,7 +31,7 @@ func TestRestoreNamesTheNodesThatWereRemovedSince(t *testing.T) {
 
 // gen status -wait would wait for ever for such a worker, so it comes first.
 func TestRestoreNamesTheWorkersThatTheBackupLacks(t *testing.T) {
-	c := &Cluster{Cluster: withPools(t), options: Options{Command: func(words ...string) string { return strings.Join(words, " ") }}}
+	c := &Cluster{Cluster: withPools(t), options: Options{Hints: func(words ...string) string { return strings.Join(words, " ") }}}
 	for _, name := range []string{"old", "new"} {
 		var worker spec.Node
 		worker.Name.V = name

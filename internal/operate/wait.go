@@ -34,7 +34,9 @@ func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 // viewOf puts the answers of the control planes together, and adds the machines of the spec.
 func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers []answer) status.View {
 	failure = c.withCredentialAdvice("a control plane", failure)
+	formatReportedCommands(&report, c.options.Hints)
 	view := status.View{StatusReport: report, Failure: failure, Silent: map[string]string{}, Earlier: map[string]bool{}}
+	view.Hints = c.options.Hints
 	view.GuardsQuorum = false // it is for gen revoke, and no part of what gen status prints
 	view.Cluster = c.Metadata.Name.V
 	view.Renews = c.Spec.Kubernetes.RenewCertificates.V
@@ -45,7 +47,8 @@ func (c *Cluster) viewOf(report rendezvous.StatusReport, failure error, answers 
 	}
 	for i, n := range view.Nodes {
 		if view.Admitted.Refuses(n.Name) && slices.Contains(c.planeNames(), n.Name) && !n.Revoked {
-			view.Nodes[i].Error = "the cluster was restored without it; what to do: `gen reopen " + n.Name + "` admits it"
+			view.Nodes[i].Error = "the cluster was restored without it; what to do: " +
+				c.options.Hints.Quoted("reopen", n.Name) + " admits it"
 		}
 	}
 	for _, a := range answers {

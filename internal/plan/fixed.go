@@ -261,7 +261,7 @@ func VersionRefusals(oldest, newest, next kube.Version) []string {
 	switch {
 	case newest.Compare(next) > 0:
 		return []string{fmt.Sprintf("kubernetes.version: a running cluster does not support a downgrade from %s to %s; set version: %s "+
-			"again, or roll back with gen restore", newest, next, newest)}
+			"again, or restore a backup (docs/backup.md)", newest, next, newest)}
 	case next.Minor > oldest.Minor+1:
 		return []string{refusal("Kubernetes", oldest.String(), next.String(), "kubeadm skips no minor version",
 			fmt.Sprintf("upgrade to %d.%d first: see docs/upgrade.md", oldest.Major, oldest.Minor+1))}

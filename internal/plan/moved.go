@@ -4,6 +4,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"muster/internal/base/hint"
 )
 
 // DigestVariables has the variables of ConfFile with digests, by those with the URLs.
@@ -33,13 +35,13 @@ func MovedFiles(before, now func(name string) []string) (all []Moved) {
 
 // StaleChartDigests has a message for each chart with the digest of another version, as after replacing the version
 // everywhere in the spec. That is never right, because a chart's file contains its version.
-func StaleChartDigests(before, now func(name string) []string) (messages []string) {
+func StaleChartDigests(before, now func(name string) []string, hints hint.Formatter) (messages []string) {
 	old := withDigests(before("ADDON_CHARTS"), before("ADDON_SHA256"))
 	for _, chart := range withDigests(now("ADDON_CHARTS"), now("ADDON_SHA256")) {
 		if slices.ContainsFunc(old, func(was Moved) bool { return was.Digest == chart.Digest && was.version() != chart.version() }) &&
 			!slices.Contains(old, chart) {
 			messages = append(messages, chart.Source+" has the digest of another version: remove it from kubernetes.digests, "+
-				"and run gen pin -write")
+				"and run "+hints.Command("pin", "-write"))
 		}
 	}
 	return messages

@@ -62,7 +62,7 @@ func committedBaseline(ctx context.Context, files golden.Files, folder, ref stri
 			"golden files with the line %q in the message", err, MeantLine)
 	}
 	if files.Fingerprint == "" {
-		problems.Warnf(problem.At{}, "add the line that gen secrets prints",
+		problems.Warnf(problem.At{}, "add the line that "+problems.Hints.Command("secrets")+" prints",
 			"the spec has no secretsFingerprint, so nothing shows that it is still the cluster of %s", name)
 	}
 	return baseline{name, changes}, nil

@@ -11,13 +11,19 @@ import (
 	"muster/internal/outdir"
 )
 
-func foresee(before, now []diff.Member, result *generate.Result) change.Forecast {
-	return change.Foresee(before, now, result.Machines, result.Input)
+func (p *Project) foresee(before, now []diff.Member, result *generate.Result) change.Forecast {
+	return change.Foresee(before, now, result.Machines, result.Input, p.Hints)
+}
+
+func (p *Project) noteCluster(result *generate.Result) {
+	if p.NoteCluster != nil {
+		p.NoteCluster(result)
+	}
 }
 
 // noteFollowUps names the changes that harm no running cluster, but need a step of the user's.
-func noteFollowUps(before, now []diff.Member, forecast change.Forecast, problems *problem.List) {
-	for _, line := range append(diff.NewScripts(before, now), forecast.Others...) {
+func (p *Project) noteFollowUps(before, now []diff.Member, forecast change.Forecast, problems *problem.List) {
+	for _, line := range append(diff.NewScripts(before, now, p.Hints), forecast.Others...) {
 		problems.Noticef(problem.At{}, "%s", line)
 	}
 }
@@ -25,7 +31,7 @@ func noteFollowUps(before, now []diff.Member, forecast change.Forecast, problems
 // compare is diff.Of with what gen apply would only report.
 func (p *Project) compare(ctx context.Context, result *generate.Result) (*diff.Report, error) {
 	policy := func(old *outdir.Origin) redact.Policy { return p.diffPolicy(ctx, result, old) }
-	report, err := diff.Of(p.Out, result.Tree, result.Machines, *p.origin(result), result.Listing(), policy)
+	report, err := diff.Of(p.Out, result.Tree, result.Machines, *p.origin(result), result.Listing(), policy, p.Hints)
 	if err != nil || report.Cause == nil { // nothing differs, or gen has not written the folder
 		return report, err
 	}
@@ -34,7 +40,7 @@ func (p *Project) compare(ctx context.Context, result *generate.Result) (*diff.R
 		return nil, err
 	}
 	oldWords := p.hideOldValues(result, p.Out, manifest)
-	forecast := foresee(diff.Written(p.Out, manifest), diff.Planned(result.Machines), result)
+	forecast := p.foresee(diff.Written(p.Out, manifest), diff.Planned(result.Machines), result)
 	report.SetNotApplied(forecast.Breaking, forecast.Others)
 	report.HideWords(oldWords)
 	return report, nil

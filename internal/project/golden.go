@@ -50,6 +50,7 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 	if problems.Failed() {
 		return g, ErrProblems
 	}
+	p.noteCluster(g.Result)
 	if g.Files, err = golden.Of(g.Result); err != nil {
 		return g, err
 	}
@@ -72,8 +73,8 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 		}
 	}
 	was, is := g.Files.Members(before.changes)
-	forecast := foresee(was, is, g.Result)
-	dangers := append(g.Files.Dangers(before.changes), forecast.Breaking...)
+	forecast := p.foresee(was, is, g.Result)
+	dangers := append(g.Files.Dangers(before.changes, p.Hints), forecast.Breaking...)
 	if len(dangers) > 0 && options.Private != nil && p.isHarmlessUnredacted(options, g.Files, before.changes) {
 		dangers = nil
 	}
@@ -81,8 +82,8 @@ func (p *Project) Golden(ctx context.Context, folder string, problems *problem.L
 		g.Dangerous = true
 		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", before.name, danger)
 	}
-	noteFollowUps(was, is, forecast, problems)
-	for _, message := range diff.LikelyMistakes(was, is) {
+	p.noteFollowUps(was, is, forecast, problems)
+	for _, message := range diff.LikelyMistakes(was, is, p.Hints) {
 		problems.Noticef(problem.At{}, "%s", message)
 	}
 	g.Exposure = p.Exposure(ctx, g.Result)
@@ -104,5 +105,5 @@ func (p *Project) isHarmlessUnredacted(options generate.Options, redacted golden
 	}
 	changes = shown.InPlaceOf(redacted, changes)
 	was, is := shown.Members(changes)
-	return len(shown.Dangers(changes)) == 0 && len(foresee(was, is, result).Breaking) == 0
+	return len(shown.Dangers(changes, p.Hints)) == 0 && len(p.foresee(was, is, result).Breaking) == 0
 }

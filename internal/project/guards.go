@@ -22,11 +22,13 @@ import (
 // lookBack compares the new documents with those in the output folder. If the new ones threaten the cluster of the
 // old ones, it warns. It is not an error, because the old ones may never have booted.
 func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, problems *problem.List) {
+	p.noteCluster(result)
 	if mark, err := p.Mark(); err != nil {
 		problems.Warnf(problem.At{}, "", "%v", err)
 	} else if mark.SHA256 != "" {
-		problems.Warnf(problem.At{}, "run gen restore again, unless the cluster is back", "%s held the boot configs of an unfinished "+
-			"restore: blank control planes that boot the new ones create an empty cluster", p.Out)
+		problems.Warnf(problem.At{}, "run "+p.Hints.Command("restore", "FILE")+" again, unless the cluster is back",
+			"%s held the boot configs of an unfinished "+
+				"restore: blank control planes that boot the new ones create an empty cluster", p.Out)
 	}
 	folder := p.LastOut()
 	if folder != p.Out {
@@ -38,11 +40,11 @@ func (p *Project) lookBack(result *generate.Result, manifest outdir.Manifest, pr
 	}
 	p.oldWords = p.hideOldValues(result, folder, manifest)
 	was, is := diff.Written(folder, manifest), diff.Planned(result.Machines)
-	forecast := foresee(was, is, result)
-	for _, warning := range append(diff.Warnings(folder, manifest, result.Machines), forecast.Breaking...) {
+	forecast := p.foresee(was, is, result)
+	for _, warning := range append(diff.Warnings(folder, manifest, result.Machines, p.Hints), forecast.Breaking...) {
 		problems.Warnf(problem.At{}, "", "breaking change compared with %s: %s", folder, warning)
 	}
-	noteFollowUps(was, is, forecast, problems)
+	p.noteFollowUps(was, is, forecast, problems)
 }
 
 // sameCluster refuses to replace the documents of another cluster. Credentials and instance-ids hold the cluster's
@@ -128,7 +130,7 @@ func markIn(folder string) (mark backup.Mark, err error) {
 		return mark, nil
 	}
 	if err := durable.ReadJSON(files[0], &mark); err != nil {
-		return backup.Mark{}, fmt.Errorf("a restore is not finished, and %w; remove that file, and run gen restore again unless the "+
+		return backup.Mark{}, fmt.Errorf("a restore is not finished, and %w; remove that file, and repeat the restore unless the "+
 			"cluster is back", err)
 	}
 	return mark, nil

@@ -8,6 +8,7 @@ import (
 	"os"
 	"time"
 
+	"muster/internal/base/hint"
 	"muster/internal/base/problem"
 	"muster/internal/base/version"
 	"muster/internal/generate"
@@ -64,6 +65,11 @@ type Project struct {
 	Now     func() time.Time
 	// Program returns the rendezvous for an architecture as a gzip stream, or binaries.ErrNotBuilt.
 	Program func(architecture string) ([]byte, error)
+	// Hints formats the commands that messages suggest.
+	Hints hint.Formatter
+	// NoteCluster gets the rendered spec before it is compared with earlier output, so that Hints knows the cluster.
+	// It may be nil.
+	NoteCluster func(*generate.Result)
 	// Progress may be nil. Several goroutines call it with what is counted, how many are done, and how many there are.
 	Progress func(stage string, done, all int)
 

@@ -79,7 +79,7 @@ func (pr *privacy) whyUntrackedIsPrivate(file string, inside bool) (string, erro
 	}
 	i := slices.IndexFunc(records, func(r record) bool { return r.missing })
 	if i >= 0 && pr.project.isExport() && !pr.placeholdersKept {
-		return "", fmt.Errorf("%s %w: run gen golden in a clone, or delete that directory if the project has no private file",
+		return "", fmt.Errorf("%s %w: run this command in a clone, or delete that directory if the project has no private file",
 			filepath.Dir(records[i].file), errNoRecord)
 	}
 	return "", nil

@@ -22,7 +22,7 @@ func (p *Project) Reader() *secrets.Reader {
 
 // CheckReader refuses a read-only credential of another cluster than the spec's.
 func (p *Project) CheckReader(reader *secrets.Reader, cluster *spec.Cluster) error {
-	const fix = "create a new one with gen secrets -reader FILE"
+	fix := "create a new one with " + p.Hints.Command("secrets", "-reader", "FILE")
 	if name := cluster.Metadata.Name.V; reader.Cluster != name {
 		return fmt.Errorf("%s has a credential for the cluster %q, not for %s: %s", p.SecretsName(), reader.Cluster, name, fix)
 	}

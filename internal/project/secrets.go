@@ -210,8 +210,8 @@ func (p *Project) fingerprintAt(cluster *spec.Cluster) string {
 func (p *Project) loadNamed(ctx context.Context) (*secrets.Bundle, error) {
 	bundle, err := p.load(ctx)
 	if errors.Is(err, fs.ErrNotExist) && p.namedBy() == SecretsVariable {
-		return nil, fmt.Errorf("%s points to %s, which does not exist: correct the path, or create the secrets of a new cluster with gen "+
-			"secrets", SecretsVariable, p.SecretsFile())
+		return nil, fmt.Errorf("%s points to %s, which does not exist: correct the path, or create the secrets of a new cluster with %s",
+			SecretsVariable, p.SecretsFile(), p.Hints.Command("secrets"))
 	}
 	return bundle, err
 }

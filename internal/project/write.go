@@ -51,7 +51,7 @@ func (p *Project) Write(ctx context.Context, problems *problem.List) (Written, e
 		return bundle, err
 	}, nil, problems, func(result *generate.Result, manifest outdir.Manifest) error {
 		p.lookBack(result, manifest, problems)
-		left = diff.Left(p.Out, manifest, result.Machines)
+		left = diff.Left(p.Out, manifest, result.Machines, p.Hints)
 		return nil
 	})
 	w.Left = left

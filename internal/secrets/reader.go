@@ -66,7 +66,7 @@ func (r *Reader) Create(path string) error {
 	return createFile(path, append(text, '\n'))
 }
 
-var errReaderDamaged = errors.New("the read-only credential is damaged: create a new one with gen secrets -reader FILE")
+var errReaderDamaged = errors.New("the read-only credential is damaged: create a new one with the -reader flag of gen secrets")
 
 // readOnlyError returns a ReadOnlyError, unless the file cannot be used at all.
 func readOnlyError(text []byte) error {

@@ -155,7 +155,7 @@ func chartMistake(text string) (what, instead string) {
 	case strings.Contains(host, "@"):
 		return loginOfChart, loginIntoRegistries
 	case strings.Contains(text, "@"):
-		return "Muster pins the chart's file, which has another digest", "replace @... with the version, and run gen pin -write"
+		return "Muster pins the chart's file, which has another digest", "replace @... with the version"
 	case !registryName.MatchString(host) || !registryPath.MatchString("host/"+repository):
 		return "this is not the name of a chart in a registry", "use a name such as oci://registry.example.com/charts/web"
 	case tag != "" && !chartVersion.MatchString(chart.Version):

@@ -64,9 +64,10 @@ func ruleNamedChart(v *validator) {
 		if what, instead := r.Named.mistake(); what != "" {
 			v.errorf(r.Chart.At, instead, "%s", what)
 		} else if sha256, written := v.places[below(r.At, "sha256").Path]; written {
-			v.errorf(sha256, "remove it, and run gen pin -write", "the digest of a chart with a version belongs in kubernetes.digests")
+			v.errorf(sha256, "remove it, and run "+v.problems.Hints.Command("pin", "-write"),
+				"the digest of a chart with a version belongs in kubernetes.digests")
 		} else if r.SHA256 == "" && r.Named.IsWellFormed() {
-			v.errorf(r.VersionAt, "run gen pin -write", "the spec needs the digest of %s", r.Named.Key())
+			v.errorf(r.VersionAt, "run "+v.problems.Hints.Command("pin", "-write"), "the spec needs the digest of %s", r.Named.Key())
 		}
 	}
 }
@@ -80,7 +81,7 @@ func ruleNetworkChart(v *validator) {
 		case !plugin.takes(version.V):
 			v.errorf(version.At, "use "+known+", or chart and sha256", "Muster does not know the chart of %.40q", version.V)
 		case len(missing) > 0:
-			v.errorf(version.At, "run gen pin -write, or set "+known,
+			v.errorf(version.At, "run "+v.problems.Hints.Command("pin", "-write")+", or set "+known,
 				"the spec needs the digest of %s", strings.Join(missing, " and of "))
 		}
 	}

@@ -16,6 +16,6 @@ func ruleCertificatesExpire(v *validator) {
 		}
 	}
 	v.noticef(At{Path: "spec.kubernetes.renewCertificates"}.Or(k.RenewCertificates.At),
-		"set renewCertificates: true under spec.kubernetes; for a running cluster, then run gen apply",
+		"set renewCertificates: true under spec.kubernetes; for a running cluster, then run "+v.problems.Hints.Command("apply"),
 		"the cluster stops when its certificates expire, %s after the first boot or the last upgrade", life)
 }

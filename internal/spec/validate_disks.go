@@ -92,7 +92,7 @@ func ruleSystemDisk(v *validator, t Target) {
 		case Platforms[t.Platform.V].IsCloud():
 			v.errorf(at, forData, "only gen serve uses this, and %s is on %s", t.Name.V, t.Platform.V)
 		case v.Spec.PXE.BaseURL.Set:
-			v.warnf(at, "install with gen serve, or remove it", "the installers of out/pxe do not use this")
+			v.warnf(at, "install with "+v.problems.Hints.Command("serve")+", or remove it", "the installers of out/pxe do not use this")
 		}
 	}
 }

@@ -48,7 +48,7 @@ func registryMistake(text string) (what, instead string) {
 	_, port, _ := strings.Cut(text[strings.LastIndex(text, "]")+1:], ":")
 	switch {
 	case strings.Contains(text, "@"):
-		return "the name of a registry has no user or password", "set username and password under its name in registries"
+		return "a registry name must not contain a user or password", "set username and password under its name in registries"
 	case slices.Contains([]string{"mirrors", "config", "configs"}, text): // as k3s and Talos have them
 		return "the names of registries belong here", "use, for example, registries: {docker.io: {mirrors: [https://mirror.example.com]}}"
 	case !registryName.MatchString(text) || (port != "" && !validPort(port)) || len(text) > maxSubdomain:

@@ -83,7 +83,8 @@ func ruleSourceDigest(v *validator) {
 	for _, s := range v.sources() {
 		switch {
 		case isURL(s.name.V) && !s.sha256.Known():
-			v.errorf(s.name.At, "add its sha256, which gen pin prints", "a %s from a URL needs its digest", s.what)
+			v.errorf(s.name.At, "add its sha256, which "+v.problems.Hints.Command("pin")+" prints", "a %s from a URL needs its digest",
+				s.what)
 		case s.what == "file" && s.sha256.Set && !s.name.Known():
 			v.errorf(s.sha256.At, "remove it", "only a source has a digest")
 		}

@@ -26,6 +26,9 @@ func ruleVersion(v *validator) {
 	what, instead, _ := strings.Cut(err.Error(), ": ")
 	if profile := v.facts.Profiles[v.foundingProfile()].Profile; profile != nil {
 		spelled, pinned := kube.Spelled(version.V), profile.Pinned()
+		if tested := profile.Suggested(); strings.TrimLeft(version.V, "vV") == tested.MinorNumber() {
+			spelled = tested.String() // the newest patch release may not have been booted
+		}
 		meant, unspelled := kube.Parse(spelled)
 		switch {
 		case read != kube.Version{}: // the text is a version, but an unknown one
@@ -109,7 +112,8 @@ func ruleProgramDigests(v *validator, t Target) {
 	}
 	if complete {
 		slices.Sort(missing)
-		ways = append(ways, "add those of "+strings.Join(missing, " and ")+" to kubernetes.digests, as gen pin prints them")
+		ways = append(ways, "add those of "+strings.Join(missing, " and ")+" to kubernetes.digests, as "+
+			v.problems.Hints.Command("pin")+" prints them")
 	}
 	v.errorf(at, strings.Join(ways, ", or "), "the profile %s has no digests of the binaries of %s", t.Profile.V, v.version)
 }

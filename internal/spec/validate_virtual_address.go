@@ -151,8 +151,8 @@ func ruleVirtualIPProgram(v *validator) {
 			return
 		}
 		if _, given := v.Spec.Kubernetes.Digests.Get(extension.URL); !given && extension.Digest == "" {
-			v.errorf(address.At, fmt.Sprintf("run gen pin, which fetches the file, and add its output under spec.kubernetes: digests: "+
-				"{%q: DIGEST}; SHA256SUMS in the same directory has it too", extension.URL),
+			v.errorf(address.At, fmt.Sprintf("run %s, which fetches the file, and add its output under spec.kubernetes: digests: "+
+				"{%q: DIGEST}; SHA256SUMS in the same directory has it too", v.problems.Hints.Command("pin"), extension.URL),
 				"Muster does not know the digest of keepalived's system extension for %s", t.Name.V)
 		}
 	}

@@ -80,7 +80,7 @@ func ofOneCluster(t *testing.T, name string) *generate.Result {
 
 func testPair(t *testing.T, dir string, was, is *generate.Result, random *rand.Rand) {
 	report, err := diff.Of(dir, is.Tree, is.Machines, outdir.Origin{}, outdir.Listing{},
-		func(*outdir.Origin) redact.Policy { return redact.Policy{} })
+		func(*outdir.Origin) redact.Policy { return redact.Policy{} }, nil)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"sync"
+
+	"muster/internal/base/hint"
 )
 
 // At is a place in a spec: the path of a value as a user would write it ("spec.nodes[1].address") and where it starts.
@@ -131,6 +133,8 @@ type List struct {
 	Accepted func(path string) (name string, silenced bool)
 	// Accepting says that the spec has check.accept already.
 	Accepting bool
+	// Hints formats the commands that problems suggest.
+	Hints hint.Formatter
 	// Claim may take over a problem whose real place only it knows. It has to add the problem again with that place.
 	Claim    func(Problem) bool
 	adding   sync.Mutex

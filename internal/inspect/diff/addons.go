@@ -67,7 +67,8 @@ func (p *printer) forRunning(r *Report) {
 		p.line("", r.Upgrade)
 	}
 	if len(r.Commands) > 0 {
-		p.line("", "gen apply installs these add-ons in a running cluster. To do that manually, run gen render and then:")
+		p.line("",
+			"gen apply installs these add-ons in a running cluster. To do that manually, run "+r.hints.Command("render")+" and then:")
 	}
 	for _, command := range r.Commands {
 		p.line("", "  "+command)

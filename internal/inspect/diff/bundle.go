@@ -4,14 +4,15 @@ import (
 	"fmt"
 	"slices"
 
+	"muster/internal/base/hint"
 	"muster/internal/base/problem"
 	"muster/internal/plan"
 )
 
 // NewScripts says if workers ask the rendezvous for scripts that no earlier boot config has asked for. That is not among
 // the Dangers: each new gen brings it about, running machines are not affected, and new ones go on after gen apply.
-func NewScripts(before, now []Member) []string {
-	return change{clusterOf(before), clusterOf(now)}.newScripts()
+func NewScripts(before, now []Member, hints hint.Formatter) []string {
+	return change{clusterOf(before), clusterOf(now), hints}.newScripts()
 }
 
 func (c change) newScripts() []string {
@@ -31,8 +32,8 @@ func (c change) newScripts() []string {
 		return nil
 	}
 	return []string{fmt.Sprintf("new machines of %s fetch this gen's scripts from the rendezvous, and wait while all control planes run "+
-		"another version; update one first with gen apply (see \"Update the rendezvous\" in docs/upgrade.md), or set "+
-		"rendezvous.filesURL", problem.Names(names))}
+		"another version; update one first with %s (see \"Update the rendezvous\" in docs/upgrade.md), or set "+
+		"rendezvous.filesURL", problem.Names(names), c.hints.Command("apply"))}
 }
 
 // bundleOf returns the digest of the bundle that a machine fetches, or "".

@@ -3,6 +3,7 @@ package diff
 import (
 	"fmt"
 
+	"muster/internal/base/hint"
 	"muster/internal/outdir"
 )
 
@@ -20,7 +21,7 @@ type Cause struct {
 }
 
 // causeOf compares what the folder was made from with what the new tree is made from.
-func causeOf(before *outdir.Origin, now outdir.Origin) *Cause {
+func causeOf(before *outdir.Origin, now outdir.Origin, hints hint.Formatter) *Cause {
 	c := &Cause{Is: now.Gen.Version}
 	if before == nil {
 		c.Gen = true
@@ -36,11 +37,13 @@ func causeOf(before *outdir.Origin, now outdir.Origin) *Cause {
 	}
 	switch {
 	case c.Spec && c.Gen:
-		c.Meaning = "the spec and " + update + " changed: to see only gen's changes, run gen diff with the previous spec"
+		c.Meaning = "the spec and " + update + " changed: to see only gen's changes, run " + hints.Command("diff") + " with the previous " +
+			"spec"
 	case c.Spec:
 		c.Meaning = "the spec changed, gen did not"
 	case c.Gen:
-		c.Meaning = update + " changed, the spec did not: run gen apply on the running cluster before you change the spec"
+		c.Meaning = update + " changed, the spec did not: run " + hints.Command("apply") +
+			" on the running cluster before you change the spec"
 	default:
 		c.Meaning = "neither the spec nor gen changed, but the output directory was modified"
 	}

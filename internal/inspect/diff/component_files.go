@@ -30,7 +30,7 @@ func (c change) componentFiles() (all []string) {
 			told = append(told, need.Path)
 			continue
 		}
-		warning := lostFile(before, now, need, is.Version.Applies() && !stillNeeded)
+		warning := c.lostFile(before, now, need, is.Version.Applies() && !stillNeeded)
 		if warning == "" {
 			warning = changedKey(before, now, need)
 		}
@@ -43,7 +43,7 @@ func (c change) componentFiles() (all []string) {
 }
 
 // lostFile warns of a file that leaves the boot configs. applies is true if gen apply takes its setting out of the cluster.
-func lostFile(before, now []plane, need plan.Need, applies bool) string {
+func (c change) lostFile(before, now []plane, need plan.Need, applies bool) string {
 	lacks := func(m plane) bool { return !m.brings(need.Path) }
 	if slices.ContainsFunc(before, lacks) { // it comes from kubeadm, the image or a command
 		return ""
@@ -59,7 +59,7 @@ func lostFile(before, now []plane, need plan.Need, applies bool) string {
 	advice := "keep the file under controlPlane.files, or first remove the setting from the cluster (the ConfigMap kubeadm-config, and " +
 		"the static pods)"
 	if applies {
-		advice = "run gen apply before one boots, which removes the setting from the cluster"
+		advice = "run " + c.hints.Command("apply") + " before one boots, which removes the setting from the cluster"
 	}
 	return fmt.Sprintf("%s is no longer in the boot config of %s, but a running cluster keeps it as %s of %s: the next control "+
 		"plane that joins does not come up; %s", need.Path, now[i].Name, use, need.Component, advice)

@@ -24,6 +24,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"muster/internal/base/fault"
+	"muster/internal/base/hint"
 	"muster/internal/generate/redact"
 	"muster/internal/node"
 	"muster/internal/outdir"
@@ -58,6 +59,7 @@ type Report struct {
 	OldUnknown bool `json:"-"`
 
 	private redact.PrivateValues
+	hints   hint.Formatter
 }
 
 // Differs reports whether a run of gen would change anything.
@@ -110,7 +112,7 @@ type Version struct {
 // Permissions do not count, because a git repository does not keep them. policy is called only if a file differs, with
 // what the folder was made from.
 func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Origin, listing outdir.Listing,
-	policy func(old *outdir.Origin) redact.Policy) (*Report, error) {
+	policy func(old *outdir.Origin) redact.Policy, hints hint.Formatter) (*Report, error) {
 	result, err := outdir.Compare(dir, tree)
 	if err != nil {
 		return nil, err
@@ -119,7 +121,7 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 	if errRead != nil && !errors.Is(errRead, fs.ErrNotExist) {
 		return nil, errRead
 	}
-	c := newComparison(dir, tree, machines, written)
+	c := newComparison(dir, tree, machines, written, hints)
 	c.report.Open = result.Open
 	if len(result.Added)+len(result.Changed)+len(result.Removed) > 0 {
 		c.policy = policy(written.Origin)
@@ -130,14 +132,14 @@ func Of(dir string, tree []outdir.File, machines []plan.Machine, now outdir.Orig
 	c.manifest()
 	c.listing(written.Listing, listing)
 	if errRead == nil && c.report.Differs() {
-		c.report.Cause = causeOf(written.Origin, now)
+		c.report.Cause = causeOf(written.Origin, now, hints)
 	}
 	harmful := len(c.change.cannotTake()) > 0
 	c.machinesMean(harmful)
 	if !harmful {
 		c.report.Upgrade, c.report.Commands = c.change.upgrade(), c.commands()
 	}
-	c.report.Warnings = append(c.change.warnings(), LikelyMistakes(c.change.before.all, c.change.now.all)...)
+	c.report.Warnings = append(c.change.warnings(), LikelyMistakes(c.change.before.all, c.change.now.all, hints)...)
 	c.hideNames()
 	c.report.OldUnknown = c.policy.OldValuesUnknown
 	return &c.report, nil
@@ -223,11 +225,11 @@ type comparison struct {
 	report   Report
 }
 
-func newComparison(dir string, tree []outdir.File, machines []plan.Machine, written outdir.Manifest) *comparison {
+func newComparison(dir string, tree []outdir.File, machines []plan.Machine, written outdir.Manifest, hints hint.Formatter) *comparison {
 	c := &comparison{
 		dir: dir, machines: machines, wanted: map[string]outdir.File{}, written: map[string]string{}, known: map[string]bool{},
 		secret: map[string]bool{}, planned: map[string]bool{}, manifests: map[string]bool{}, masked: &sync.Map{},
-		clusterWide: map[string]clusterWide{}, report: Report{Files: []File{}, Machines: []Machine{}},
+		clusterWide: map[string]clusterWide{}, report: Report{Files: []File{}, Machines: []Machine{}, hints: hints},
 		snippets: &sync.Map{},
 	}
 	for _, f := range tree {
@@ -251,7 +253,7 @@ func newComparison(dir string, tree []outdir.File, machines []plan.Machine, writ
 			}
 		}
 	}
-	c.change = change{clusterOf(c.writtenMembers()), clusterOf(Planned(machines))}
+	c.change = change{clusterOf(c.writtenMembers()), clusterOf(Planned(machines)), hints}
 	return c
 }
 

@@ -70,7 +70,7 @@ func nothingPrivate(*outdir.Origin) redact.Policy { return redact.Policy{} }
 
 func compared(t *testing.T, dir string, r *generate.Result) *diff.Report {
 	t.Helper()
-	report, err := diff.Of(dir, r.Tree, r.Machines, outdir.Origin{}, outdir.Listing{}, nothingPrivate)
+	report, err := diff.Of(dir, r.Tree, r.Machines, outdir.Origin{}, outdir.Listing{}, nothingPrivate, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -266,7 +266,7 @@ func TestSecrets(t *testing.T) {
 		t.Fatal(err)
 	}
 	tree, machines := secret("two")
-	hidden, err := diff.Of(dir, tree, machines, outdir.Origin{}, outdir.Listing{}, nothingPrivate)
+	hidden, err := diff.Of(dir, tree, machines, outdir.Origin{}, outdir.Listing{}, nothingPrivate, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -640,7 +640,7 @@ func TestUpdate(t *testing.T) {
 	const want = "run gen apply to update the running cluster"
 	for _, spec := range []string{"the same", "another"} {
 		now := outdir.Origin{Gen: version.Release{Version: "v1.3.0"}, SpecSHA256: spec}
-		r, err := diff.Of(dir, next.Tree, next.Machines, now, outdir.Listing{}, nothingPrivate)
+		r, err := diff.Of(dir, next.Tree, next.Machines, now, outdir.Listing{}, nothingPrivate, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/hint"
 	"muster/internal/base/urltext"
 	"muster/internal/generate/redact"
 	"muster/internal/outdir/layout"
@@ -15,21 +16,21 @@ import (
 )
 
 // LikelyMistakes reports downloads that have a new source and their old digest, and charts with a new name or namespace.
-func LikelyMistakes(before, now []Member) (messages []string) {
+func LikelyMistakes(before, now []Member, hints hint.Formatter) (messages []string) {
 	old := map[string]Member{}
 	for _, m := range before {
 		old[layout.Machine(m.Pool, m.Name)] = m
 	}
 	for _, m := range now {
 		if was, existed := old[layout.Machine(m.Pool, m.Name)]; existed {
-			messages = append(messages, mistakesOf(was, m)...)
+			messages = append(messages, mistakesOf(was, m, hints)...)
 		}
 	}
 	slices.Sort(messages)
 	return slices.Compact(messages)
 }
 
-func mistakesOf(before, now Member) []string {
+func mistakesOf(before, now Member, hints hint.Formatter) []string {
 	oldText, _ := before.Read(plan.ConfFile) // other messages report a file that cannot be read or parsed
 	newText, _ := now.Read(plan.ConfFile)
 	if bytes.Equal(oldText, newText) {
@@ -37,10 +38,10 @@ func mistakesOf(before, now Member) []string {
 	}
 	was, _ := plan.VariablesIn(oldText)
 	is, _ := plan.VariablesIn(newText)
-	messages := append(plan.StaleChartDigests(was.List, is.List), renamedCharts(releasesIn(was.List), releasesIn(is.List))...)
+	messages := append(plan.StaleChartDigests(was.List, is.List, hints), renamedCharts(releasesIn(was.List), releasesIn(is.List))...)
 	for _, file := range plan.MovedFiles(was.List, is.List) {
 		messages = append(messages, file.Source+" is a new URL with an old digest: unless it serves the same file, remove the digest "+
-			"and run gen pin -write")
+			"and run "+hints.Command("pin", "-write"))
 	}
 	messages = slices.DeleteFunc(messages, hasPlaceholder)
 	for i, message := range messages {

@@ -3,16 +3,16 @@ package diff
 import (
 	"maps"
 	"slices"
-	"strings"
 
+	"muster/internal/base/hint"
 	"muster/internal/outdir"
 	"muster/internal/plan"
 )
 
 // Left returns the nodes and pools that the folder dir has and the spec has no more, with what to do about each. Their
 // credentials stay valid when gen removes their boot configs.
-func Left(dir string, written outdir.Manifest, machines []plan.Machine) []Machine {
-	c := newComparison(dir, nil, machines, written)
+func Left(dir string, written outdir.Manifest, machines []plan.Machine, hints hint.Formatter) []Machine {
+	c := newComparison(dir, nil, machines, written, hints)
 	c.left(c.change.abandoned())
 	return c.report.Machines
 }
@@ -20,7 +20,7 @@ func Left(dir string, written outdir.Manifest, machines []plan.Machine) []Machin
 func (c *comparison) left(abandoned bool) {
 	for _, folder := range slices.Sorted(maps.Keys(c.known)) {
 		if folder != "" && !c.planned[folder] { // "" has the files of no machine
-			c.mean(folder, Gone, strings.ReplaceAll(c.gone(folder, abandoned), "FOLDER", folder))
+			c.mean(folder, Gone, c.gone(folder, abandoned))
 		}
 	}
 }

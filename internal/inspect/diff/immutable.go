@@ -92,8 +92,8 @@ func (c change) upgrade() string {
 	if !ok || was.Version == is.Version {
 		return ""
 	}
-	return fmt.Sprintf("Kubernetes was %s and is %s now: upgrade the running cluster with gen apply before another machine "+
-		"boots; see %s", was.Version, is.Version, upgradePage)
+	return fmt.Sprintf("Kubernetes was %s and is %s now: upgrade the running cluster with %s before another machine "+
+		"boots; see %s", was.Version, is.Version, c.hints.Command("apply"), upgradePage)
 }
 
 // keptLabels warns of pools that lose a label which a control plane sets. The signature on the old labels stays valid
@@ -108,8 +108,8 @@ func (c change) keptLabels() (all []string) {
 		})
 		if len(lost) > 0 && m.Labels != nil {
 			all = append(all, fmt.Sprintf("a machine with the old boot config of pool %s still gets the label %s; to end that, give "+
-				"the pool a new name, and run gen revoke %s", m.Name, problem.Names(slices.Sorted(maps.Keys(lost))),
-				layout.Machine(true, m.Name)))
+				"the pool a new name, and run %s", m.Name, problem.Names(slices.Sorted(maps.Keys(lost))),
+				c.hints.Command("revoke", layout.Machine(true, m.Name))))
 		}
 	}
 	return all

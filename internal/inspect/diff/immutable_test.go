@@ -88,7 +88,7 @@ func TestWhatARunningClusterCanTake(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for _, warnings := range [][]string{r.Warnings, diff.Warnings(dir, manifest, is.Machines)} {
+		for _, warnings := range [][]string{r.Warnings, diff.Warnings(dir, manifest, is.Machines, nil)} {
 			if len(warnings) > 1 || (c.warning == "") != (len(warnings) == 0) ||
 				!regexp.MustCompile(c.warning).MatchString(strings.Join(warnings, "")) {
 				t.Errorf("from %q to %q: the warnings are %q, want %q", c.was, c.is, warnings, c.warning)

@@ -27,36 +27,23 @@ const (
 	ServeAgain     Effect = "serve-again"
 )
 
-// meanings are the effects in words. Gone has one for each kind of machine, and otherCluster describes
-// AnotherCluster.
+// meanings describes the effects whose text is always the same.
 var meanings = map[Effect]string{
-	Nothing:       "nothing: the boot config is unchanged",
-	NextFirstBoot: "takes effect at its next first boot; to update a running machine, use gen apply",
-	NextCluster:   "cluster-wide change: " + changeRunning,
-	New:           "new: it joins the cluster at its first boot",
-	ServeAgain:    "update this directory on your PXE server before the next network boot",
+	Nothing:    "nothing: the boot config is unchanged",
+	New:        "new: it joins the cluster at its first boot",
+	ServeAgain: "update this directory on your PXE server before the next network boot",
 }
 
 // anotherForm is what Nothing means if a boot config is packed and was plain, or the other way round.
 const anotherForm = "nothing: only the encoding differs, so no machine needs a change"
 
-// Some of what a control plane's document says is about the whole cluster. It counts only when kubeadm init makes
-// one.
-const (
-	changeRunning   = "run gen apply to update the running cluster"
-	alsoClusterWide = "; includes cluster-wide changes: " + changeRunning
-	// Some changes would break a running cluster, and a warning says why.
-	leaveRunning = "not supported on a running cluster"
-)
+// alsoClusterWide continues the meaning of NextFirstBoot if the boot config also changes what only kubeadm init reads.
+const alsoClusterWide = "; includes cluster-wide changes: "
 
-// What Gone means. FOLDER stands for the machine's folder, which gen remove and gen revoke accept as a name.
+// What Gone and ServeAgain mean in special cases.
 const (
-	goneWorker       = "gone from the spec: its machine stays as it is" + takeOut
-	goneControlPlane = "gone from the spec: its machine stays as it is, and so does its member of etcd" + takeOut
-	takeOut          = "; if it is still in the cluster, run gen remove FOLDER, and wipe it; if it has never joined, run gen revoke FOLDER"
-	goneAllPlanes    = "gone from the spec, which keeps no control plane of the cluster: without them the cluster is lost, so " +
+	goneAllPlanes = "gone from the spec, which keeps no control plane of the cluster: without them the cluster is lost, so " +
 		"leave its machine alone"
-	gonePool       = "gone from the spec: its machines stay as they are, and its boot config still lets others join until gen revoke FOLDER"
 	goneServed     = "gone from the spec: it need not be served any more"
 	servedPrograms = "serve the binary in it at rendezvous.url before a control plane boots: each accepts only the binary that its boot " +
 		"config was rendered with"
@@ -76,6 +63,11 @@ type Machine struct {
 // machinesMean adds what the changes mean for each machine and for each served folder.
 func (c *comparison) machinesMean(harmful bool) {
 	abandoned, other := c.change.abandoned(), c.change.otherCluster()
+	apply := c.change.hints.Command("apply")
+	forRunningCluster := "run " + apply + " to update the running cluster"
+	if harmful { // a warning says why
+		forRunningCluster = "not supported on a running cluster"
+	}
 	changed := map[string][]File{}
 	for _, f := range c.report.Files {
 		changed[f.Path] = append(changed[f.Path], f)
@@ -88,14 +80,16 @@ func (c *comparison) machinesMean(harmful bool) {
 		}
 		effect := c.effect(m, changed)
 		meaning := meanings[effect]
-		if effect == Nothing && slices.ContainsFunc(changed[m.Folder()], isOnlyForm) {
+		switch {
+		case effect == Nothing && slices.ContainsFunc(changed[m.Folder()], isOnlyForm):
 			meaning = anotherForm
-		}
-		if effect == NextFirstBoot && c.clusterWide[m.Folder()].differs {
-			meaning += alsoClusterWide
-		}
-		if harmful {
-			meaning = strings.Replace(meaning, changeRunning, leaveRunning, 1)
+		case effect == NextCluster:
+			meaning = "cluster-wide change: " + forRunningCluster
+		case effect == NextFirstBoot:
+			meaning = "takes effect at its next first boot; to update a running machine, use " + apply
+			if c.clusterWide[m.Folder()].differs {
+				meaning += alsoClusterWide + forRunningCluster
+			}
 		}
 		c.mean(m.Folder(), effect, meaning)
 	}
@@ -115,15 +109,18 @@ func (c *comparison) wasControlPlane(folder string) bool {
 
 // gone says what happens to a machine or pool that has left the spec.
 func (c *comparison) gone(folder string, abandoned bool) string {
+	revoke := c.change.hints.Command("revoke", folder)
+	takeOut := "; if it is still in the cluster, run " + c.change.hints.Command("remove", folder) +
+		", and wipe it; if it has never joined, run " + revoke
 	switch {
 	case strings.HasPrefix(folder, layout.Machine(true, "")):
-		return gonePool
+		return "gone from the spec: its machines stay as they are, and its boot config still lets others join until " + revoke
 	case !c.wasControlPlane(folder):
-		return goneWorker
+		return "gone from the spec: its machine stays as it is" + takeOut
 	case abandoned:
 		return goneAllPlanes
 	default:
-		return goneControlPlane
+		return "gone from the spec: its machine stays as it is, and so does its member of etcd" + takeOut
 	}
 }
 

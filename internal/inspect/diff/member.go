@@ -35,7 +35,7 @@ func (m Member) isControlPlane() bool { return m.has(plan.InitFile) }
 
 // Written returns the machines in an output folder.
 func Written(dir string, written outdir.Manifest) []Member {
-	all := newComparison(dir, nil, nil, written).writtenMembers()
+	all := newComparison(dir, nil, nil, written, nil).writtenMembers()
 	for i, m := range all {
 		all[i].Architecture = written.Machines[m.Name].Architecture
 	}

@@ -26,7 +26,7 @@ func Program(dir, architecture string) []byte {
 	if err != nil {
 		return nil
 	}
-	c := newComparison(dir, nil, nil, written)
+	c := newComparison(dir, nil, nil, written, nil)
 	served := layout.Program(architecture)
 	for _, entry := range written.Files {
 		if own, isProgram := layout.Architecture(entry.Path); isProgram && own == architecture {

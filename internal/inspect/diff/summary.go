@@ -172,7 +172,10 @@ func (g *group) who(all int) string {
 // remark follows the list of changes, unless they are ordinary changes of a machine.
 func (g *group) remark() string {
 	if g.effect == NextFirstBoot {
-		return strings.TrimPrefix(g.meaning, meanings[NextFirstBoot])
+		if start := strings.Index(g.meaning, alsoClusterWide); start >= 0 {
+			return g.meaning[start:]
+		}
+		return ""
 	}
 	return "; " + strings.TrimPrefix(g.meaning, "nothing: ")
 }

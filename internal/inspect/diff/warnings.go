@@ -3,6 +3,7 @@ package diff
 import (
 	"fmt"
 
+	"muster/internal/base/hint"
 	"muster/internal/base/problem"
 	"muster/internal/outdir"
 	"muster/internal/plan"
@@ -10,19 +11,22 @@ import (
 
 // Warnings are the Dangers for the cluster that was made with the boot configs in the folder dir. gen has to look before
 // it writes, because the old boot configs are gone afterwards.
-func Warnings(dir string, written outdir.Manifest, machines []plan.Machine) []string {
-	return newComparison(dir, nil, machines, written).change.dangers()
+func Warnings(dir string, written outdir.Manifest, machines []plan.Machine, hints hint.Formatter) []string {
+	return newComparison(dir, nil, machines, written, hints).change.dangers()
 }
 
 // Dangers returns what threatens a cluster that was made with the boot configs of before, if machines boot with those of
 // now. The members of now are in the order of the spec. gen, gen diff and gen golden all warn of it. It begins with
 // what gen apply refuses, which package plan lists.
-func Dangers(before, now []Member) []string {
-	return change{clusterOf(before), clusterOf(now)}.dangers()
+func Dangers(before, now []Member, hints hint.Formatter) []string {
+	return change{clusterOf(before), clusterOf(now), hints}.dangers()
 }
 
 // change leads from a cluster that may run to the one of the spec.
-type change struct{ before, now cluster }
+type change struct {
+	before, now cluster
+	hints       hint.Formatter
+}
 
 // warnings are those of gen diff, whose exit code does not depend on them.
 func (c change) warnings() []string { return append(c.dangers(), c.newScripts()...) }
@@ -44,8 +48,8 @@ func (c change) dangers() []string {
 	}
 	if names := c.unknownToHolders(); len(names) > 0 {
 		all = append(all, fmt.Sprintf("the running control planes do not know %s, so two machines would have the virtual IP at once; run "+
-			"gen apply to update keepalived.conf before %s boots (see \"Add a control plane\" in docs/nodes.md)",
-			problem.Names(names), names[0]))
+			"%s to update keepalived.conf before %s boots (see \"Add a control plane\" in docs/nodes.md)",
+			problem.Names(names), c.hints.Command("apply"), names[0]))
 	}
 	return all
 }

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 
+	"muster/internal/base/hint"
 	"muster/internal/generate/redact"
 	"muster/internal/inspect/diff"
 	"muster/internal/plan"
@@ -20,12 +21,12 @@ import (
 
 // Dangers returns what threatens the cluster of the golden files that changes replace, if machines boot with the new
 // boot configs. It reads the old and the new texts in the same way, so what is redacted is no difference.
-func (f Files) Dangers(changes []Change) []string {
+func (f Files) Dangers(changes []Change, hints hint.Formatter) []string {
 	before, now, err := f.members(changes, false)
 	if err != nil {
 		return []string{err.Error()}
 	}
-	return diff.Dangers(before, now)
+	return diff.Dangers(before, now, hints)
 }
 
 // Members returns the machines of the golden files that changes replace, and those of the new ones. There are none if

@@ -119,7 +119,7 @@ func TestDangers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			want := diff.Warnings(out, manifest, rendered(t, c.is, generate.ForTests()).Machines)
+			want := diff.Warnings(out, manifest, rendered(t, c.is, generate.ForTests()).Machines, nil)
 			if len(want) > 1 || (len(want) == 0) != (c.want == "") || !regexp.MustCompile(c.want).MatchString(strings.Join(want, "")) {
 				t.Errorf("the output folder gives %q, want %q", want, c.want)
 			}
@@ -136,7 +136,7 @@ func TestDangers(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if difference := cmp.Diff(want, now.Dangers(changes)); difference != "" {
+			if difference := cmp.Diff(want, now.Dangers(changes, nil)); difference != "" {
 				t.Errorf("golden files give other warnings (-want +got):\n%s", difference)
 			}
 		})
@@ -187,7 +187,7 @@ func TestDangersOfDamagedFiles(t *testing.T) {
 	} {
 		name := c.kind + ".debian12-containerd.txt"
 		text := files.Texts[name]
-		got := files.Dangers([]Change{{name, strings.ReplaceAll(text, c.old, c.damaged), text}})
+		got := files.Dangers([]Change{{name, strings.ReplaceAll(text, c.old, c.damaged), text}}, nil)
 		if len(got) != 1 || !strings.Contains(got[0], c.want) {
 			t.Errorf("got %q, want %q", got, c.want)
 		}
@@ -197,7 +197,8 @@ func TestDangersOfDamagedFiles(t *testing.T) {
 func TestDangersAfterAMergeConflict(t *testing.T) {
 	was, is := of(t, onePlane, nil, usual()), of(t, strings.Replace(onePlane, "k8s", "cp", 1), nil, usual())
 	conflict := "<<<<<<< HEAD\n" + was.Texts[Machines] + "=======\n" + is.Texts[Machines] + ">>>>>>> other\n"
-	if got := is.Dangers([]Change{{Machines, conflict, is.Texts[Machines]}}); len(got) != 1 || !strings.Contains(got[0], "second cluster") {
+	if got := is.Dangers([]Change{{Machines, conflict, is.Texts[Machines]}}, nil); len(got) != 1 || !strings.Contains(got[0],
+		"second cluster") {
 		t.Errorf("got %q", got)
 	}
 }

@@ -221,7 +221,7 @@ func (p Part) title() string {
 	}
 	switch {
 	case p.Missing:
-		return title + ": no copy with its digest is at hand; gen show NAME prints that of the spec"
+		return title + ": no copy with its digest is at hand; pass the name of the node to print the spec's version"
 	case p.Hidden:
 		return title + ": secret, not shown"
 	case p.Binary != nil:

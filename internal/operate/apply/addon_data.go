@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/drift"
 )
@@ -49,10 +50,12 @@ func (p *clusterPlanner) planDepartures(a addon, found inspection) {
 		switch {
 		case found.forecast.keeps(h):
 			if p.mayDelete(h) {
-				p.plan.Warnings.Addf("", "-overwrite does not delete %s, because the add-on %s still has it", h.Ref(), a.name)
+				p.plan.Warnings.Addf(code.AddonDataKept, "", "-overwrite does not delete %s, because the add-on %s still has it", h.Ref(),
+					a.name)
 			}
 		case found.forecast.failure != nil:
-			p.plan.Warnings.Addf("", "gen cannot predict which objects leave the add-on %s: %v", a.name, found.forecast.failure)
+			p.plan.Warnings.Addf(code.AddonForecastFailed, "", "gen cannot predict which objects leave the add-on %s: %v", a.name,
+				found.forecast.failure)
 			p.planDeparture(a, h, "may leave the add-on "+a.name)
 		case found.Declares(h):
 			p.planDeparture(a, h, "leaves the add-on "+a.name)
@@ -77,10 +80,10 @@ func (p *clusterPlanner) planDeparture(a addon, h drift.Holder, event string) {
 	flags := "-overwrite " + strings.Join(append([]string{h.Ref()}, unnamed...), " -overwrite ")
 	switch {
 	case user != "":
-		p.plan.Warnings.Addf("", "%s %s, and is kept, because the add-on %s uses it\n"+
+		p.plan.Warnings.Addf(code.AddonDataKept, "", "%s %s, and is kept, because the add-on %s uses it\n"+
 			"to end this warning, run: kubectl annotate namespace %s helm.sh/resource-policy=keep", h.Ref(), event, user, h.Metadata.Name)
 	case !p.mayDelete(h) || len(unnamed) > 0:
-		p.plan.Warnings.Addf("", "%s %s, and is kept\nto delete it with its data, add: %s", h.Ref(), event, flags)
+		p.plan.Warnings.Addf(code.AddonDataKept, "", "%s %s, and is kept\nto delete it with its data, add: %s", h.Ref(), event, flags)
 	default:
 		p.deletions = append(p.deletions, deletion{a, h})
 		p.plan.Changes.Addf("", "delete %s with its data: it %s", h.Ref(), event)

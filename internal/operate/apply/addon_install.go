@@ -105,7 +105,8 @@ func (c *addonChanger) inspectAgain(ctx context.Context) error {
 	for _, a := range c.addons {
 		if !a.isChart {
 			if _, err := inspector.readFile(ctx, a.fileDigest, a.url); err != nil && !c.overwrites(a) {
-				return fmt.Errorf("the add-on %s: %w; to check its URL and sha256, run:\n  gen check -online", a.name, err)
+				return fmt.Errorf("the add-on %s: %w; to check its URL and sha256, run:\n  %s", a.name, err, c.Hints.Command("check",
+					"-online"))
 			}
 		}
 		found := inspector.inspect(ctx, a)

@@ -6,6 +6,7 @@ import (
 	"path"
 	"slices"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/shell"
 	"muster/internal/decode"
@@ -72,23 +73,23 @@ func (p *clusterPlanner) decideAddon(a addon, isHeld bool) bool {
 		p.plan.Changes.Addf("", "keep the add-on %s as it is", a.name)
 	case !p.isDue(a):
 		if hasNewDrift {
-			p.plan.Warnings.Add("", driftAdvice(a, found))
+			p.plan.Warnings.Add(code.DriftKept, "", driftAdvice(a, found))
 		}
 		p.planLeftovers(a, found)
 	case p.awaitsConsent(a):
-		p.plan.NotApplied.Add("", driftAdvice(a, found))
+		p.plan.NotApplied.Add(code.DriftConflict, "", driftAdvice(a, found))
 		return false
 	case isUnknown && found.isAsWanted() && !p.overwrites(a):
 		p.record.Addons[a.digest] = a.name
 		p.planLeftovers(a, found)
 	case !p.hasAllPlanes():
-		p.plan.NotApplied.Addf("", "the add-on %s; %s", a.name, needsAllPlanes)
+		p.plan.NotApplied.Addf(code.NeedsAllControlPlanes, "", "the add-on %s; %s", a.name, needsAllPlanes)
 		return false
 	case p.awaitedMount(a) != "":
-		p.plan.NotApplied.Addf("", "the new add-on %s waits for the mount %s", a.name, p.awaitedMount(a))
+		p.plan.NotApplied.Addf(code.ChangePostponed, "", "the new add-on %s waits for the mount %s", a.name, p.awaitedMount(a))
 		return false
 	case isHeld:
-		p.plan.NotApplied.Addf("", "the add-on %s, because another part of the CNI plugin has drifted", a.name)
+		p.plan.NotApplied.Addf(code.ChangePostponed, "", "the add-on %s, because another part of the CNI plugin has drifted", a.name)
 		return false
 	default:
 		p.planInstallation(a, found)
@@ -120,27 +121,31 @@ func (p *clusterPlanner) planInstallation(a addon, found inspection) {
 	delete(p.record.Addons, a.digest)
 	p.plan.Changes.Add("", "install "+title+found.versions())
 	if p.lacksAddonRecord && !a.isChart && found.drift == "" {
-		p.plan.Warnings.Addf("", "the cluster has no record of %s, so gen applies it again; it has not drifted", title)
+		p.plan.Warnings.Addf(code.DriftUnknown, "", "the cluster has no record of %s, so gen applies it again; it has not drifted", title)
 	}
 	switch {
 	case found.drift != "":
-		p.plan.Warnings.Addf("", "-overwrite replaces %s, which %s", title, found.drift)
+		p.plan.Warnings.Addf(code.DriftOverwritten, "", "-overwrite replaces %s, which %s", title, found.drift)
 	case len(found.Edits) > 0 && p.overwrites(a):
-		p.plan.Warnings.Addf("", "-overwrite resets these fields of %s: %s", title, describeEdits(found.Edits))
+		p.plan.Warnings.Addf(code.DriftOverwritten, "", "-overwrite resets these fields of %s: %s", title, describeEdits(found.Edits))
 	case len(found.Edits) > 0:
-		p.plan.Warnings.Addf("", "%s may reset these fields, unless you add -keep %s: %s", title, a.name, describeEdits(found.Edits))
+		p.plan.Warnings.Addf(code.DriftOverwritten, "", "%s may reset these fields, unless you add -keep %s: %s", title, a.name,
+			describeEdits(found.Edits))
 	}
 	p.planDepartures(a, found)
 	for _, scaled := range found.Scaled {
 		if p.overwrites(a) {
-			p.plan.Warnings.Addf("", "the %s was scaled to %d, and gets the replica count of %s", scaled.ID, scaled.Replicas, title)
+			p.plan.Warnings.Addf(code.DriftOverwritten, "", "the %s was scaled to %d, and gets the replica count of %s", scaled.ID,
+				scaled.Replicas, title)
 		} else {
-			p.plan.Warnings.Addf("", "the %s was scaled to %d, and keeps that count unless you add -overwrite %s", scaled.ID,
+			p.plan.Warnings.Addf(code.DriftKept, "", "the %s was scaled to %d, and keeps that count unless you add -overwrite %s",
+				scaled.ID,
 				scaled.Replicas, shell.Word(a.name))
 		}
 	}
 	if path.Base(a.name) == "cilium" && !restartsAgents(p.addonFiles[a.valuesDigest]) {
-		p.plan.Warnings.Add("", "Cilium's agents read most values only when they start: the value rollOutCiliumPods: true restarts them")
+		p.plan.Warnings.Add(code.AddonRestartRequired, "",
+			"Cilium's agents read most values only when they start: the value rollOutCiliumPods: true restarts them")
 	}
 }
 
@@ -171,6 +176,6 @@ func (p *clusterPlanner) warnOfRemovedAddons(wanted []addon) {
 		case len(p.addons) > 0: // another namespace or file name makes another add-on
 			advice = "if a new add-on replaces it, do not delete it as a whole, because they may share objects such as CRDs"
 		}
-		p.plan.Warnings.Addf("", "the add-on %s has left the spec, and stays in the cluster: %s", name, advice)
+		p.plan.Warnings.Addf(code.Leftover, "", "the add-on %s has left the spec, and stays in the cluster: %s", name, advice)
 	}
 }

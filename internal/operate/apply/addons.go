@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/yamltext"
 	"muster/internal/decode"
@@ -143,15 +144,16 @@ func (p *clusterPlanner) checkCNI(founder *machine) {
 	}
 	was, err := plan.ImmutableOf(founder.Observed.Read)
 	if err != nil {
-		p.plan.Warnings.Addf(founder.Name, "%v, so gen cannot tell whether the spec has another CNI plugin or backend than the "+
-			"cluster, which would cut its pods off: check that yourself", err)
+		p.plan.Warnings.Addf(code.DriftUnknown, founder.Name,
+			"%v, so gen cannot tell whether the spec has another CNI plugin or backend than the "+
+				"cluster, which would cut its pods off: check that yourself", err)
 		return
 	}
 	if values := p.deployedCNIValues(); values != nil {
 		was.UseValues(values)
 	}
 	for _, why := range plan.CNIRefusals(was, founder.Immutable) {
-		p.plan.Refusals.Add("", why+" (if you have changed it manually, add -keep cni)")
+		p.plan.Refusals.Add(code.SettingImmutable, "", why+" (if you have changed it manually, add -keep cni)")
 	}
 }
 
@@ -177,8 +179,9 @@ func (p *clusterPlanner) checkTunnels(cni []addon) {
 	}
 	for _, m := range p.machines {
 		if closed := m.ClosedTunnels(); len(closed) > 0 {
-			p.plan.Refusals.Addf(m.Name, "the firewall would close %s before the CNI plugin changes: keep that in firewallPorts for this "+
-				"run, or change the plugin manually and pass its add-on to -keep", strings.Join(closed, ", "))
+			p.plan.Refusals.Addf(code.FirewallBlocksTraffic, m.Name,
+				"the firewall would close %s before the CNI plugin changes: keep that in firewallPorts for this "+
+					"run, or change the plugin manually and pass its add-on to -keep", strings.Join(closed, ", "))
 		}
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/kube"
@@ -28,7 +29,8 @@ func (c *checker) checkVersions() {
 		image := m.Observed["image:kube-apiserver"]
 		version := session.VersionIn(image)
 		if version.Major == 0 {
-			c.plan.Refusals.Addf(m.Name, "its API server's image %q names no version: look at %s", image, change.APIServerFile)
+			c.plan.Refusals.Addf(code.VersionUnknown, m.Name, "its API server's image %q names no version: look at %s", image,
+				change.APIServerFile)
 			return
 		}
 		running = append(running, version)
@@ -37,15 +39,17 @@ func (c *checker) checkVersions() {
 	c.plan.Runs = oldest.String()
 	switch refusals := plan.VersionRefusals(oldest, newest, c.version); {
 	case !oldest.Applies():
-		c.plan.Refusals.Add("", `gen apply needs API servers of 1.31 or later: see docs/by-hand.md`)
+		c.plan.Refusals.Add(code.VersionUnsupported, "", `gen apply needs API servers of 1.31 or later: see docs/by-hand.md`)
 	case len(refusals) > 0:
-		c.plan.Refusals.Add("", refusals...)
+		c.plan.Refusals.Add(code.VersionUnsupported, "", refusals...)
 	case slices.ContainsFunc(c.comparedPlanes(), c.isBehind) && !c.hasAllPlanes():
-		c.plan.Refusals.Addf("", "the control plane gets %s before any other part, and %s", c.version, needsAllPlanes)
+		c.plan.Refusals.Addf(code.NeedsAllControlPlanes, "", "the control plane gets %s before any other part, and %s", c.version,
+			needsAllPlanes)
 	}
 	for _, m := range c.all {
 		if oldest.Minor < c.version.Minor && m.Kubelet.Minor > 0 && m.Kubelet.Minor+kube.KubeletSkew < c.version.Minor {
-			c.plan.Refusals.Addf(m.Name, "its kubelet %s is too old for %s: apply %s to it first, or remove it", m.Kubelet, c.version,
+			c.plan.Refusals.Addf(code.KubeletTooOld, m.Name, "its kubelet %s is too old for %s: apply %s to it first, or remove it",
+				m.Kubelet, c.version,
 				oldest)
 		}
 	}
@@ -63,14 +67,16 @@ func (c *checker) checkGen() {
 	}
 	if !semver.IsValid(own) {
 		if newest != "" && slices.ContainsFunc(c.machines, hasStage(change.OnRendezvous)) {
-			c.plan.Warnings.Addf("", "this gen was built without a version, so it may be older than the cluster's %s", newest)
+			c.plan.Warnings.Addf(code.GenOutdated, "", "this gen was built without a version, so it may be older than the cluster's %s",
+				newest)
 		}
 		return
 	}
 	c.record.Gen = own
 	if semver.Compare(own, newest) < 0 && len(c.plan.Changes) > 0 && !slices.Contains(c.Overwrite, "gen") {
-		c.plan.Refusals.Addf("", "the cluster has the scripts and the rendezvous of gen %s, and this is the older gen %s: use the newer "+
-			"one, or add -overwrite gen to downgrade them", newest, own)
+		c.plan.Refusals.Addf(code.GenOutdated, "",
+			"the cluster has the scripts and the rendezvous of gen %s, and this is the older gen %s: use the newer "+
+				"one, or add -overwrite gen to downgrade them", newest, own)
 	}
 }
 
@@ -88,7 +94,8 @@ func (c *checker) checkKubelet(m *machine) {
 	has := decode.Free{V: change.Document([]byte(m.Observed[change.KubeletFile]), c.kubelet.kind)}
 	for _, key := range []string{"cpuManagerPolicy", "memoryManagerPolicy"} {
 		if m.Desired["patches"] == "" && !strings.EqualFold(cmp.Or(has.Text(key), "none"), cmp.Or(next.Text(key), "none")) {
-			c.plan.Refusals.Addf(m.Name, "the kubelet does not start with another %s: replace the machine, or name only the others", key)
+			c.plan.Refusals.Addf(code.ComponentSettingRejected, m.Name,
+				"the kubelet does not start with another %s: replace the machine, or name only the others", key)
 		}
 	}
 	c.checkReservedMemory(m, has, next)
@@ -97,13 +104,14 @@ func (c *checker) checkKubelet(m *machine) {
 		return
 	}
 	if c.version.RefusesCgroupV1() && m.Observed.Word("cgroups") != "cgroup2fs" && decode.Inside(next.V, "failCgroupV1") != false {
-		c.plan.Refusals.Addf(m.Name,
+		c.plan.Refusals.Addf(code.ComponentSettingRejected, m.Name,
 			"the kubelet %s needs cgroup v2, and the machine has cgroup v1: replace it, or set failCgroupV1: false "+
 				"in kubelet.config and ignore the preflight check SystemVerification", c.version)
 	}
 	if runtime := m.Object.Status.NodeInfo.ContainerRuntimeVersion; !c.version.SupportsContainerd1() &&
 		strings.HasPrefix(runtime, "containerd://1.") && m.newContainerd == nil {
-		c.plan.Warnings.Addf(m.Name, "Kubernetes %s no longer supports %s: to move the machine to containerd 2, see docs/containerd-2.md",
+		c.plan.Warnings.Addf(code.RuntimeVersionUnsupported, m.Name,
+			"Kubernetes %s no longer supports %s: to move the machine to containerd 2, see docs/containerd-2.md",
 			c.version.MinorNumber(), runtime)
 	}
 }
@@ -114,7 +122,8 @@ func (c *checker) checkThresholds(m *machine, has decode.Free) {
 		thresholds, _ := decode.Inside(d.Value, "evictionHard").(object)
 		for _, signal := range slices.Sorted(maps.Keys(thresholds)) {
 			if has.Text("evictionHard", signal) != thresholds[signal] {
-				c.plan.Warnings.Addf(m.Name, "with the spec's evictionHard, pods are evicted if %s is below %v", signal, thresholds[signal])
+				c.plan.Warnings.Addf(code.PodsEvicted, m.Name, "with the spec's evictionHard, pods are evicted if %s is below %v", signal,
+					thresholds[signal])
 			}
 		}
 	}
@@ -126,8 +135,9 @@ func (c *checker) checkPinnedEtcd() {
 	has, oldest := etcdVersion(tag), c.version.OldestEtcd()
 	writesEtcd := slices.ContainsFunc(c.machines, func(m *machine) bool { return m.writesEtcd })
 	if writesEtcd && semver.IsValid(has) && semver.Compare(has, oldest) < 0 {
-		c.plan.Refusals.Addf("", "etcd %s does not start with the flags of kubeadm %s: first apply the old version of Kubernetes "+
-			"without etcd.local.imageTag, or with a tag of %s", tag, c.version.MinorNumber(), oldest[1:])
+		c.plan.Refusals.Addf(code.EtcdVersionUnsupported, "",
+			"etcd %s does not start with the flags of kubeadm %s: first apply the old version of Kubernetes "+
+				"without etcd.local.imageTag, or with a tag of %s", tag, c.version.MinorNumber(), oldest[1:])
 	}
 }
 
@@ -136,12 +146,14 @@ func (c *checker) checkEdits(m *machine) {
 	const encryption = "encryption-provider-config"
 	manifest := m.Observed[change.APIServerFile]
 	if m.runsKubeadm && strings.Contains(manifest, "--"+encryption) && !c.plansFlag(m, encryption) {
-		c.plan.Refusals.Addf(m.Name, "only its static pod has --%s, without which no Secret can be read: add the flag and its volume to "+
-			"the ConfigMap kubeadm-config", encryption)
+		c.plan.Refusals.Addf(code.DriftConflict, m.Name,
+			"only its static pod has --%s, without which no Secret can be read: add the flag and its volume to "+
+				"the ConfigMap kubeadm-config", encryption)
 	}
 	if m.runsKubeadm && strings.Contains(manifest, "muster-certificates-renewed") {
-		c.plan.Warnings.Add(m.Name, "gen cannot tell whether you edited the static pods, because a certificate renewal rewrote "+
-			"them; kubeadm moves them to /etc/kubernetes/tmp")
+		c.plan.Warnings.Add(code.DriftUnknown, m.Name,
+			"gen cannot tell whether you edited the static pods, because a certificate renewal rewrote "+
+				"them; kubeadm moves them to /etc/kubernetes/tmp")
 	}
 	for _, file := range pick.Without(strings.Fields(m.Observed["edited"]), c.Overwrite) {
 		rewritten := m.runsKubeadm && (m.writesEtcd || !strings.HasSuffix(file, "/etcd.yaml"))
@@ -149,8 +161,9 @@ func (c *checker) checkEdits(m *machine) {
 			rewritten = m.kubeletConfig || m.wholeUpgrade
 		}
 		if rewritten {
-			c.plan.Refusals.Addf(m.Name, "%s was written manually or by another program, as in a manual upgrade, and kubeadm regenerates "+
-				"it: copy any edits into the spec, and add -overwrite %[1]s", file)
+			c.plan.Refusals.Addf(code.DriftConflict, m.Name,
+				"%s was written manually or by another program, as in a manual upgrade, and kubeadm regenerates "+
+					"it: copy any edits into the spec, and add -overwrite %[1]s", file)
 		}
 	}
 }

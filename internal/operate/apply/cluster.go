@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/kubeapi"
@@ -126,13 +127,14 @@ func (p *clusterPlanner) compareConfiguration(c *configuration, initFile []byte)
 	c.proven = change.Merge(tried.After, c.live, tried.Before, true).Value
 	keeps := slices.Contains(p.Keep, c.name)
 	merged := change.Merge(p.record.Given[c.kind], c.proven, c.want, keeps)
-	p.plan.Refusals.Add("", change.Refusals(c.proven, merged.Value)...)
+	p.plan.Refusals.Add(code.SettingImmutable, "", change.Refusals(c.proven, merged.Value)...)
 	if c == &p.kubeadm { // this is no change of the spec, so nothing refuses it
 		merged.Value = p.enableAddons(merged.Value, initFile)
 	}
 	next := change.Merge(c.live, c.live, merged.Value, false)
 	if len(merged.Conflicts) > 0 && !keeps && !slices.Contains(p.Overwrite, c.name) {
-		p.plan.Refusals.Addf("", "%s in the ConfigMap %s was edited, and the spec changes it too: add -overwrite %[2]s or -keep %[2]s",
+		p.plan.Refusals.Addf(code.DriftConflict, "",
+			"%s in the ConfigMap %s was edited, and the spec changes it too: add -overwrite %[2]s or -keep %[2]s",
 			strings.Join(merged.Conflicts, ", "), c.name)
 	}
 	keys := slices.Concat(next.Changed, pick.Without(merged.Changed, next.Changed))
@@ -151,9 +153,9 @@ func (p *clusterPlanner) compareConfiguration(c *configuration, initFile []byte)
 			p.edits = append(p.edits, edit{title: key, part: c.kind + " " + key, was: was[key], is: is[key]})
 		}
 	case onTrial:
-		p.plan.Refusals.Add("", text+": an earlier run has left this unfinished, and "+needsAllPlanes)
+		p.plan.Refusals.Add(code.NeedsAllControlPlanes, "", text+": an earlier run has left this unfinished, and "+needsAllPlanes)
 	default:
-		p.plan.NotApplied.Add("", text+"; "+needsAllPlanes)
+		p.plan.NotApplied.Add(code.NeedsAllControlPlanes, "", text+"; "+needsAllPlanes)
 	}
 }
 

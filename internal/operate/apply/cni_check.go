@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/kubeapi"
@@ -28,7 +29,8 @@ func (d *draft) planNetworkTest() {
 	switch {
 	case d.changesCNI():
 		d.plan.Changes.Add("", "test the pod network before and after the CNI plugin changes")
-		d.plan.Warnings.Add("", "the CNI change reaches all nodes before it is tested, and is not rolled back automatically")
+		d.plan.Warnings.Add(code.CNIChangeUntested, "",
+			"the CNI change reaches all nodes before it is tested, and is not rolled back automatically")
 	case !d.testsNetwork():
 	case slices.Contains(d.Keep, d.record.NetworkTest.Addon):
 		d.record.NetworkTest = nil
@@ -48,19 +50,21 @@ func (c *addonChanger) installAndTest(ctx context.Context) error {
 	}
 	if err := c.rollOutCNI(ctx); err != nil {
 		if errors.As(err, new(cniFailure)) {
-			return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change\n  %s", err, cniRollback)
+			return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change\n  %s", err, c.howToRollBackCNI())
 		}
 		return fmt.Errorf("%w\n  the pod network has not been tested since the CNI change; the next run tests it", err)
 	}
 	if err := c.testNetworkAfter(ctx); err != nil {
-		return fmt.Errorf("%w\n  %s\n  to accept the change as it is, run:\n    gen apply -keep %s", err, cniRollback,
-			c.record.NetworkTest.Addon)
+		return fmt.Errorf("%w\n  %s\n  to accept the change as it is, run:\n    %s", err, c.howToRollBackCNI(),
+			c.Hints.Command("apply", "-keep", c.record.NetworkTest.Addon))
 	}
 	c.record.NetworkTest = nil
 	return c.record.Save(ctx, c.API)
 }
 
-const cniRollback = "to roll back, restore the previous cni settings in the spec and its files, then run:\n    gen apply"
+func (c *addonChanger) howToRollBackCNI() string {
+	return "to roll back, restore the previous cni settings in the spec and its files, then run:\n    " + c.Hints.Command("apply")
+}
 
 // cniFailure is a failure of the CNI plugin's own add-on or pods.
 type cniFailure struct{ error }
@@ -130,8 +134,8 @@ func (c *addonChanger) rollOutCNI(ctx context.Context) error {
 		return !isUnchanged && d.Spec.UpdateStrategy.Type != "OnDelete" && (!isCilium || d.Metadata.Name == "cilium")
 	}
 	if c.changesCNI() && !slices.ContainsFunc(after, hasRestarted) {
-		c.Say("  warning: the CNI plugin's pods did not restart, so settings that they read only at startup are not tested\n" +
-			"restart its DaemonSet with kubectl rollout restart, then run:\n  gen status -check -pods")
+		c.Say("  warning: the CNI plugin's pods did not restart, so settings that they read only at startup are not tested\n"+
+			"restart its DaemonSet with kubectl rollout restart, then run:\n  %s", c.Hints.Command("status", "-check", "-pods"))
 	}
 	return nil
 }
@@ -166,7 +170,7 @@ func regressions(result probe.Result, excused map[string][]string) error {
 	for _, f := range result.Findings {
 		if f.Level == health.Broken && slices.Contains(probe.Checks, f.About) && !slices.Contains(excused[f.Machine], f.About) {
 			symptom, _, _ := strings.Cut(f.Text, "; ") // the advice is for a single node
-			lines.Add(f.Machine, "("+symptom+")")
+			lines.Add(f.Code, f.Machine, "("+symptom+")")
 		}
 	}
 	if len(lines) == 0 {
@@ -190,7 +194,8 @@ func (c *addonChanger) sendTraffic(ctx context.Context) (probe.Result, error) {
 	result, err := probe.Test(ctx, c.Session, ready)
 	for _, n := range pick.Without(c.Nodes(), ready) {
 		result.Findings = append(result.Findings,
-			health.Finding{Level: health.Broken, Machine: n.Name, About: probe.PodStart, Text: "the node is NotReady"})
+			health.Finding{Code: code.NodeNotReady, Level: health.Broken, Machine: n.Name, About: probe.PodStart,
+				Text: "the node is NotReady"})
 	}
 	return result, err
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/probe"
@@ -37,8 +38,8 @@ func lookForCNIRepair(ctx context.Context, s *session.Session, asked *request) (
 	if len(d.addons)+len(d.plan.NotApplied) == 0 {
 		return nil, nil
 	}
-	d.plan.NotApplied.Add("", "the rest of the spec, because a control plane is NotReady without its CNI plugin: "+
-		"run gen apply again after this run")
+	d.plan.NotApplied.Add(code.ChangePostponed, "", "the rest of the spec, because a control plane is NotReady without its CNI plugin: "+
+		"run the same command again after this run")
 	plane := rolling.NewControlPlane(s)
 	gate, err := rolling.NewGate(rolling.NewDrainer(plane, rolling.Consent{}))
 	if err != nil {
@@ -74,7 +75,7 @@ func newCNIDraft(found *survey) *draft {
 	d.machines = d.comparedPlanes()
 	founder := d.founder()
 	d.plan.Runs = session.VersionIn(founder.Observed["image:kube-apiserver"]).String()
-	d.plan.Refusals.Add(founder.Name, founder.Refusals...)
+	d.plan.Refusals.AddMessages(founder.Name, founder.Refusals...)
 	p := &clusterPlanner{d}
 	p.checkCNI(founder)
 	p.decideAddons(pick.Where(d.listAddons(), isOfCNI))

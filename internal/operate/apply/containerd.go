@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/operate/apply/change"
 )
 
@@ -40,8 +41,9 @@ func (p *machinePlanner) decideContainerd(m *machine) {
 		m.newContainerd = m.Conf.List("PACKAGES_RUNTIME")
 	}
 	if m.newContainerd != nil && strings.HasPrefix(m.containerdVersion(), "1.") {
-		p.plan.Warnings.Add(m.Name, "containerd's makers support upgrades from 1.6 only up to 2.0, and from 1.7 to 2.0 or 2.3; "+
-			"the machine goes back if it is unhealthy")
+		p.plan.Warnings.Add(code.RuntimeVersionUnsupported, m.Name,
+			"containerd's makers support upgrades from 1.6 only up to 2.0, and from 1.7 to 2.0 or 2.3; "+
+				"the machine goes back if it is unhealthy")
 	}
 }
 

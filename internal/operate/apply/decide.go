@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"muster/internal/base/code"
 	"muster/internal/decode"
 	"muster/internal/kube"
 	"muster/internal/operate/apply/change"
@@ -92,7 +93,7 @@ func (m *machine) getsEvictingTaint() bool {
 // decide finds a machine's work, and writes it into the plan.
 func (p *machinePlanner) decide(m *machine) {
 	if m.IsPlane {
-		p.plan.NotApplied.Add(m.Name, m.HoldBack(plan.NeedsOf(p.kubeadm.next.Value))...)
+		p.plan.NotApplied.Add(code.ChangePostponed, m.Name, m.HoldBack(plan.NeedsOf(p.kubeadm.next.Value))...)
 		p.decideControlPlane(m)
 	}
 	m.newKubelet = m.Kubelet != p.version || m.lacks("kubelet", p.version)
@@ -100,7 +101,7 @@ func (p *machinePlanner) decide(m *machine) {
 	m.newKubeadm = (m.runsKubeadm || m.kubeletConfig) && m.lacks("kubeadm", p.version)
 	m.pinsName = m.OnDisk[templates.NameDropIn] == ""
 	if m.Observed.Word("firewall") == "lost" {
-		p.plan.Warnings.Add(m.Name, probe.LostFirewall)
+		p.plan.Warnings.Add(code.FirewallRulesMissing, m.Name, probe.LostFirewall)
 	}
 	p.decideUpdates(m)
 	rebootsFor := p.decideReboot(m)
@@ -109,7 +110,8 @@ func (p *machinePlanner) decide(m *machine) {
 	if (m.Kubelet.Minor != p.version.Minor || m.reboots || m.patches || m.endsContainers()) && !p.NoDrain {
 		m.drains = p.mayDrain(m)
 		if !m.drains {
-			p.plan.Warnings.Add(m.Name, "it is not drained, because no other machine would take its pods; their containers may restart")
+			p.plan.Warnings.Add(code.DrainImpossible, m.Name,
+				"it is not drained, because no other machine would take its pods; their containers may restart")
 		}
 	}
 	note := func(needed bool, text string) {
@@ -178,14 +180,17 @@ func (p *machinePlanner) decideEtcd(m *machine) {
 	changesEtcd := slices.ContainsFunc(p.kubeadm.next.Changed, func(key string) bool { return strings.HasPrefix(key, "etcd.") })
 	switch {
 	case semver.Compare(has, wants) > 0 && changesEtcd:
-		p.plan.Refusals.Addf(m.Name, "etcd is %s, and kubeadm does not change an etcd that is newer than its own %s: set "+
-			"etcd.local.imageTag under patches.ClusterConfiguration to the running tag", has, wants)
+		p.plan.Refusals.Addf(code.EtcdVersionUnsupported, m.Name,
+			"etcd is %s, and kubeadm does not change an etcd that is newer than its own %s: set "+
+				"etcd.local.imageTag under patches.ClusterConfiguration to the running tag", has, wants)
 	case semver.Compare(has, wants) >= 0 || semver.MajorMinor(has) == semver.MajorMinor(wants) || patch == "":
 	case semver.MajorMinor(has) != semver.MajorMinor(patch):
-		p.plan.Refusals.Addf(m.Name, "etcd skips no minor version, so it cannot go from %s to %s: go to %s first", has, wants, patch)
+		p.plan.Refusals.Addf(code.EtcdVersionUnsupported, m.Name,
+			"etcd skips no minor version, so it cannot go from %s to %s: go to %s first", has, wants, patch)
 	case semver.Compare(has, patch) >= 0:
 	case decode.Inside(p.kubeadm.next.Value, "etcd", "local", "imageTag") != nil:
-		p.plan.Refusals.Addf(m.Name, "etcd needs %s or later before %s: apply that imageTag first", patch, wants)
+		p.plan.Refusals.Addf(code.EtcdVersionUnsupported, m.Name, "etcd needs %s or later before %s: apply that imageTag first", patch,
+			wants)
 	default:
 		m.etcdPatch = gets[:strings.LastIndex(gets, ":")+1] + patch[1:] + "-0"
 		p.plan.Changes.Addf(m.Name, "etcd %s -> %s, before %s", has[1:], patch[1:], wants[1:])
@@ -204,8 +209,9 @@ func (d *draft) mayDrain(m *machine) bool {
 		if slices.ContainsFunc(others, func(n *session.Node) bool { return rolling.WhyBroken(n) != "" }) {
 			advice = "fix"
 		}
-		d.plan.Refusals.Addf(m.Name, "its pods could only move to nodes that are cordoned or unhealthy: %s %s, or add "+
-			"-no-drain, which stops pods regardless of their disruption budgets", advice, session.NamesOf(others))
+		d.plan.Refusals.Addf(code.DrainImpossible, m.Name,
+			"its pods could only move to nodes that are cordoned or unhealthy: %s %s, or add "+
+				"-no-drain, which stops pods regardless of their disruption budgets", advice, session.NamesOf(others))
 	}
 	return len(others) > 0
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/rolling"
 	"muster/internal/operate/session"
@@ -43,26 +44,27 @@ func (d *draft) choose() {
 		rolling.WarnIfBroken(d.plan, n.Node)
 		switch m := n.machine; {
 		case n.trouble != nil && n.IsPlane && !n.isDeadPlane():
-			d.plan.Refusals.Addf(n.Name, "all control planes have to take part: %v", n.trouble)
+			d.plan.Refusals.Addf(code.NeedsAllControlPlanes, n.Name, "all control planes have to take part: %v", n.trouble)
 		case !d.names(n):
 		case n.trouble != nil && rolling.IsUnfinished(n.Node) && !d.onlyUsers:
-			d.plan.Refusals.Addf(n.Name, "an earlier run has stopped at this machine: %v; to continue without it, "+
+			d.plan.Refusals.Addf(code.ChangeUnfinished, n.Name, "an earlier run has stopped at this machine: %v; to continue without it, "+
 				"pass the names of the other machines", n.trouble)
 		case errors.Is(n.trouble, errNotInSpec):
-			d.plan.NotApplied.Addf(n.Name, "this machine is skipped, because %v", n.trouble)
+			d.plan.NotApplied.Addf(code.NodeNotInSpec, n.Name, "this machine is skipped, because %v", n.trouble)
 		case n.trouble != nil:
-			d.plan.NotApplied.Addf(n.Name, "the whole spec, because %v", n.trouble)
+			d.plan.NotApplied.Addf(code.MachineUnavailable, n.Name, "the whole spec, because %v", n.trouble)
 		case m.Plan.Target.Packages.Preinstalled.V && (m.lacks("kubelet", d.version) || m.lacks("kubeadm", d.version)):
 			advice := "replace the machine, or install kubeadm and the kubelet manually"
 			if m.IsPlane { // kubeadm join would start a kubelet that is newer than its API server
 				advice = `upgrade it manually (docs/by-hand.md), because a new control plane keeps the cluster's version`
 			}
-			d.plan.NotApplied.Addf(m.Name, "the whole spec, because with packages.preinstalled %s comes with an image: %s", d.version,
+			d.plan.NotApplied.Addf(code.ImagePreinstalled, m.Name,
+				"the whole spec, because with packages.preinstalled %s comes with an image: %s", d.version,
 				advice)
 		default:
-			d.plan.NotApplied.Add(m.Name, m.NotApplied...)
-			d.plan.Refusals.Add(m.Name, m.Refusals...)
-			d.plan.Warnings.Add(m.Name, m.Warnings...)
+			d.plan.NotApplied.AddMessages(m.Name, m.NotApplied...)
+			d.plan.Refusals.AddMessages(m.Name, m.Refusals...)
+			d.plan.Warnings.AddMessages(m.Name, m.Warnings...)
 			if !m.Unfit {
 				d.machines = append(d.machines, m)
 			}
@@ -71,16 +73,19 @@ func (d *draft) choose() {
 	for _, n := range d.readings {
 		isBroken := n.trouble == nil && d.names(n) && rolling.WhyBroken(n.Node) != ""
 		if isBroken && !d.onlyUsers && !slices.Contains(d.machines, n.machine) {
-			d.plan.Refusals.Add(n.Name, "it is broken, and this spec cannot be applied to it: replace it, or name the others")
+			d.plan.Refusals.Add(code.ChangeBrokeNode, n.Name,
+				"it is broken, and this spec cannot be applied to it: replace it, or name the others")
 		}
 	}
 	for _, w := range d.wanted {
 		switch c := w.Plan.Config; {
 		case c.Pool || d.all.Has(c.Name):
 		case slices.Contains(d.Revoked, c.Name):
-			d.plan.Warnings.Addf(c.Name, "it is not in the cluster, and is revoked: remove it from the spec, or run gen reopen %s", c.Name)
+			d.plan.Warnings.Addf(code.NodeRevoked, c.Name, "it is not in the cluster, and is revoked: remove it from the spec, or run %s",
+				d.Common.Hints.Command("reopen", c.Name))
 		default:
-			d.plan.Warnings.Add(c.Name, "it is not in the cluster: a blank machine joins when it boots with its boot config")
+			d.plan.Warnings.Add(code.NodeMissing, c.Name,
+				"it is not in the cluster: a blank machine joins when it boots with its boot config")
 		}
 	}
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 	"gopkg.in/yaml.v3"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/generate"
@@ -196,7 +197,7 @@ func knowsAllParts(t *testing.T, c *fakeCluster, of *generate.Result) {
 		seen[change.RecordFile] = "1 format\n"
 		m, err := change.Compare(w, seen, p.Target.Architecture.V, change.Choices{Keep: []string{"system"}})
 		must(t, err)
-		for _, line := range pick.Where(m.NotApplied, func(line string) bool { return strings.HasPrefix(line, "unknown") }) {
+		for _, line := range pick.Where(code.Texts(m.NotApplied), func(line string) bool { return strings.HasPrefix(line, "unknown") }) {
 			t.Fatalf("add this to change.Effects: %s", line)
 		}
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
+	"muster/internal/base/hint"
 	"muster/internal/operate/session"
 )
 
@@ -23,19 +25,21 @@ func (f *firstBoot) hasInstalled(a addon) bool {
 	return f == nil || slices.Contains(f.installed, a.item) || (a.variable == "cni_files" && f.hasCNIManifests)
 }
 
-var errFirstBoot = errors.New("its first boot has not ended: see gen status")
+func firstBootError(hints hint.Formatter) error {
+	return errors.New("its first boot has not ended: see " + hints.Command("status"))
+}
 
 // readFirstBoot fails if the first boot is at any other step.
 func (r *reader) readFirstBoot(ctx context.Context, n *session.Node) (*firstBoot, error) {
 	if !n.IsPlane {
-		return nil, errFirstBoot
+		return nil, firstBootError(r.Hints)
 	}
 	seen, err := r.Call(ctx, n, r.Timeout, "first_boot", nil)
 	if err != nil {
 		return nil, err
 	}
 	if seen["at_addons"] == "" {
-		return nil, errFirstBoot
+		return nil, firstBootError(r.Hints)
 	}
 	return &firstBoot{hasCNIManifests: seen["cni"] != "", installed: strings.Fields(seen["installed"])}, nil
 }
@@ -49,7 +53,7 @@ func (p *clusterPlanner) planFirstBoots() {
 		if p.resumesFirstBoot(m) {
 			p.plan.Changes.Add(m.Name, "finish its first boot, which is waiting for the add-ons")
 		} else if isInFirstBoot(m) {
-			p.plan.NotApplied.Add(m.Name, "the rest of its first boot; "+needsAllPlanes)
+			p.plan.NotApplied.Add(code.NeedsAllControlPlanes, m.Name, "the rest of its first boot; "+needsAllPlanes)
 		}
 	}
 }
@@ -66,7 +70,7 @@ func (c *addonChanger) resumeFirstBoot(ctx context.Context, m *machine) error {
 	return c.Await(ctx, c.Timeout, func() error {
 		seen, err := c.Call(ctx, m.Node, c.Timeout, "first_boot", nil)
 		if err == nil && seen["finished"] == "" {
-			return fmt.Errorf("the add-ons are done, but %w", errFirstBoot)
+			return fmt.Errorf("the add-ons are done, but %w", firstBootError(c.Hints))
 		}
 		return err
 	})

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/decode"
@@ -63,8 +64,9 @@ func (p *clusterPlanner) settleRestoredProxy() {
 	case slices.Contains(p.Keep, c.name):
 		p.plan.Changes.Addf("", "keep as it is in %s: %s", c.name, problem.Names(slices.Sorted(maps.Keys(change.Settings(stray)))))
 	default:
-		p.plan.Refusals.Addf("", "the restored ConfigMap %s has %s, which is not in the spec, and there is no record of whether that is "+
-			"an edit: add -overwrite %[1]s or -keep %[1]s", c.name, problem.Names(slices.Sorted(maps.Keys(change.Settings(stray)))))
+		p.plan.Refusals.Addf(code.DriftUnknown, "",
+			"the restored ConfigMap %s has %s, which is not in the spec, and there is no record of whether that is "+
+				"an edit: add -overwrite %[1]s or -keep %[1]s", c.name, problem.Names(slices.Sorted(maps.Keys(change.Settings(stray)))))
 	}
 }
 
@@ -112,7 +114,8 @@ func (p *clusterPlanner) warnOfStrayFlags() {
 		return strings.Contains(key, ".extraArgs.") && wanted[key] == "" && given[key] == ""
 	})
 	if len(stray) > 0 {
-		p.plan.Warnings.Addf("", "the spec does not have %s of the ConfigMap kubeadm-config, and its origin is unknown, so it is kept",
+		p.plan.Warnings.Addf(code.DriftUnknown, "",
+			"the spec does not have %s of the ConfigMap kubeadm-config, and its origin is unknown, so it is kept",
 			problem.Names(stray))
 	}
 }

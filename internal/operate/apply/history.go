@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/operate/apply/change"
@@ -102,7 +103,8 @@ func (h *historian) warnOfReturns(edits []edit) {
 	}
 	for _, g := range order {
 		past := h.record.Runs[g.run]
-		h.plan.Warnings.Addf(g.machine, "this reverts what %s applied at %s: %s; unless you are rolling back, update your copy of the spec",
+		h.plan.Warnings.Addf(code.ChangeReverted, g.machine,
+			"this reverts what %s applied at %s: %s; unless you are rolling back, update your copy of the spec",
 			past.By, past.At, problem.Names(titles[g]))
 	}
 }

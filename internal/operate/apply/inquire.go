@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/rolling"
 	"muster/internal/operate/session"
@@ -46,7 +47,7 @@ func (in *inquirer) check(ctx context.Context) error {
 	}
 	restarts := func(m *machine) bool { return m.runsKubeadm || m.reboots || (m.patches && in.Reboot) }
 	if len(in.all.Planes()) < 3 && slices.ContainsFunc(in.comparedPlanes(), restarts) {
-		in.plan.Warnings.Add("", apiGoesAway)
+		in.plan.Warnings.Add(code.APIDowntime, "", apiGoesAway)
 	}
 	unwell, err := in.checkPlanes(ctx)
 	if err != nil {
@@ -89,7 +90,8 @@ func (in *inquirer) checkRemovedAPIs(ctx context.Context) error {
 	}
 	for _, call := range removedAPI.FindAllStringSubmatch(string(metrics), -1) {
 		if minor, _ := strconv.Atoi(call[2]); minor <= in.version.Minor {
-			in.plan.Warnings.Addf("", "something uses %s of %s/%s, which 1.%d removes", call[3], call[1], call[4], minor)
+			in.plan.Warnings.Addf(code.DeprecatedAPIInUse, "", "something uses %s of %s/%s, which 1.%d removes", call[3], call[1], call[4],
+				minor)
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
@@ -84,11 +85,13 @@ func (p *clusterPlanner) enableAddons(next object, initFile []byte) object {
 		case !slices.Contains(wanted, a.key):
 		case restored && a.isKubeadms():
 			next = decode.Patch(next, object{a.key: object{"disabled": nil}}).(object)
-			p.plan.Warnings.Addf("", "upgrades have skipped %s since a restore set %s.disabled in kubeadm-config; to keep that, set it "+
-				"under patches.ClusterConfiguration", a.name, a.key)
+			p.plan.Warnings.Addf(code.KubeadmAddonSkipped, "",
+				"upgrades have skipped %s since a restore set %s.disabled in kubeadm-config; to keep that, set it "+
+					"under patches.ClusterConfiguration", a.name, a.key)
 		default:
-			p.plan.Warnings.Addf("", "upgrades skip %s, because kubeadm-config has %s.disabled: remove that key with kubectl edit, or "+
-				"set it under patches.ClusterConfiguration", a.name, a.key)
+			p.plan.Warnings.Addf(code.KubeadmAddonSkipped, "",
+				"upgrades skip %s, because kubeadm-config has %s.disabled: remove that key with kubectl edit, or "+
+					"set it under patches.ClusterConfiguration", a.name, a.key)
 		}
 	}
 	return next
@@ -140,12 +143,13 @@ func (p *clusterPlanner) compareAddonVersions() {
 		editors := pick.Without(a.found.Metadata.Writers(image...), notUsers)
 		switch {
 		case len(editors) > 0 && len(p.workFor(&p.kubeadm)[change.NewImages]) == 0:
-			p.plan.Warnings.Addf("", "the image of %s was edited by %s, and stays until the next upgrade: %s", a.name, editors[0], lag)
+			p.plan.Warnings.Addf(code.DriftKept, "", "the image of %s was edited by %s, and stays until the next upgrade: %s", a.name,
+				editors[0], lag)
 		case p.hasAllPlanes():
 			p.addonsLag = true
 			p.plan.Changes.Add("", lag)
 		default:
-			p.plan.NotApplied.Add("", lag+"; "+needsAllPlanes)
+			p.plan.NotApplied.Add(code.NeedsAllControlPlanes, "", lag+"; "+needsAllPlanes)
 		}
 	}
 }
@@ -169,7 +173,8 @@ func (in *inquirer) checkKubeadmAddons(ctx context.Context) error {
 	}
 	warn := func(title string, of kubeapi.Metadata, fields ...string) {
 		for _, editor := range pick.Without(of.Writers(fields...), notUsers) {
-			in.plan.Warnings.Addf("", "%s was edited by %s, and kubeadm writes it anew: repeat the edit after this run", title, editor)
+			in.plan.Warnings.Addf(code.DriftOverwritten, "",
+				"%s was edited by %s, and kubeadm writes it anew: repeat the edit after this run", title, editor)
 		}
 	}
 	for _, a := range in.kubeadmAddons {

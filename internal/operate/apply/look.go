@@ -78,7 +78,7 @@ func (r *reader) readPlanes(ctx context.Context, planes []*reading) error {
 
 var (
 	errForeign   = errors.New("it was not created with these secrets, so they were rotated, or it belongs to another cluster")
-	errNotInSpec = errors.New("it is not in the spec: add it, or remove it from the cluster with gen remove")
+	errNotInSpec = errors.New("it is not in the spec")
 )
 
 // readMachine fails only if the run must not even show a plan.
@@ -101,7 +101,7 @@ func (r *reader) compare(ctx context.Context, m *reading) error {
 		candidates = []*change.Wanted{w}
 	}
 	if len(candidates) == 0 {
-		return errNotInSpec
+		return fmt.Errorf("%w: add it, or remove it from the cluster with %s", errNotInSpec, r.Hints.Command("remove", m.Name))
 	}
 	if err := r.checkReady(m); err != nil {
 		return err
@@ -151,10 +151,11 @@ func (r *reader) checkReady(m *reading) error {
 	case m.Object.Ready(), kubeletRuns && slices.Contains(r.Names, m.Name):
 		return nil
 	case kubeletRuns:
-		return fmt.Errorf("it is not Ready: see kubectl describe node %s; if this spec fixes it, run gen apply %[1]s", m.Name)
+		return fmt.Errorf("it is not Ready: see kubectl describe node %s; if this spec fixes it, run %s", m.Name, r.Hints.Command("apply",
+			m.Name))
 	}
-	return errors.New("it is not Ready, and its kubelet is silent: power it on, remove it with gen remove -off, or see " +
-		`docs/apply.md, "A machine that is not Ready"`)
+	return fmt.Errorf("it is not Ready, and its kubelet is silent: power it on, remove it with %s, or see "+
+		`docs/apply.md, "A machine that is not Ready"`, r.Hints.Command("remove", "-off", m.Name))
 }
 
 // lookCall returns the call that reads a machine with one of these plans.

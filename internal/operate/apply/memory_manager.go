@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 
+	"muster/internal/base/code"
 	"muster/internal/decode"
 	"muster/internal/operate/kubeapi"
 )
@@ -12,8 +13,10 @@ import (
 func (c *checker) checkReservedMemory(m *machine, has, next decode.Free) {
 	staysStatic := has.Text("memoryManagerPolicy") == "Static" && next.Text("memoryManagerPolicy") == "Static"
 	if staysStatic && !maps.Equal(reservedMemory(has), reservedMemory(next)) {
-		c.plan.Warnings.Addf(m.Name, "the kubelet does not start with another reservedMemory, unless you first drain the machine and "+
-			"delete memory_manager_state in the kubelet's directory, by default /var/lib/kubelet; then run gen apply %s", m.Name)
+		c.plan.Warnings.Addf(code.ComponentSettingRejected, m.Name,
+			"the kubelet does not start with another reservedMemory, unless you first drain the machine and "+
+				"delete memory_manager_state in the kubelet's directory, by default /var/lib/kubelet; then run %s",
+			c.Common.Hints.Command("apply", m.Name))
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/session"
@@ -96,10 +97,12 @@ func (in *inquirer) checkMissingDownloads(ctx context.Context) error {
 	})(ctx, askers)
 	for _, m := range askers {
 		if lacks := inquiries[m].with("lacks"); lacks != "" {
-			in.plan.Refusals.Addf(m.Name, "its mirrors and sources lack %s: copy what gen list prints there, or correct the spec", lacks)
+			in.plan.Refusals.Addf(code.DownloadMissing, m.Name,
+				"its mirrors and sources lack %s: copy what gen list prints there, or correct the spec", lacks)
 		}
 		if unknown := inquiries[m].with("unknown"); unknown != "" {
-			in.plan.Warnings.Addf(m.Name, "only the download, which comes before any change, can show whether it gets %s", unknown)
+			in.plan.Warnings.Addf(code.DownloadUnverified, m.Name,
+				"only the download, which comes before any change, can show whether it gets %s", unknown)
 		}
 	}
 	return err

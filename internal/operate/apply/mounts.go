@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/shell"
 	"muster/internal/operate/apply/change"
@@ -111,7 +112,7 @@ func (m *machine) decisionFor(mount change.Mount) mountDecision {
 		}
 		return mountDecision{Mount: mount, disk: text, formats: action == "format", switches: action == "switch", answer: found[0]}
 	}
-	return mountDecision{Mount: mount, problem: "the machine did not report its disks: run gen apply again"}
+	return mountDecision{Mount: mount, problem: "the machine did not report its disks: run the same command again"}
 }
 
 // dataProblem says why the data of a running node's own services cannot get another disk.
@@ -159,10 +160,11 @@ func (p *machinePlanner) postponeUsers(m *machine) {
 		return
 	}
 	for _, unit := range m.PostponeNewUnits() {
-		p.plan.NotApplied.Addf(m.Name, "units: the new unit %s waits for the mount %s", unit, path)
+		p.plan.NotApplied.Addf(code.ChangePostponed, m.Name, "units: the new unit %s waits for the mount %s", unit, path)
 	}
 	if slices.ContainsFunc(p.addons, func(a addon) bool { return !a.isCNI }) {
-		p.plan.Warnings.Addf(m.Name, "add-ons are changed although %s is not mounted: what they write there goes to the OS disk", path)
+		p.plan.Warnings.Addf(code.MountFailed, m.Name,
+			"add-ons are changed although %s is not mounted: what they write there goes to the OS disk", path)
 	}
 }
 
@@ -179,7 +181,7 @@ func (p *machinePlanner) decideMounts(m *machine) {
 	}
 	for _, d := range ready {
 		if !slices.Contains(m.MountsToSetUp(), d.Mount) {
-			p.plan.NotApplied.Addf(m.Name, "disks: %s waits for the machine's other new mounts", d.Path)
+			p.plan.NotApplied.Addf(code.ChangePostponed, m.Name, "disks: %s waits for the machine's other new mounts", d.Path)
 			continue
 		}
 		m.mounts = append(m.mounts, d)
@@ -189,11 +191,13 @@ func (p *machinePlanner) decideMounts(m *machine) {
 			p.plan.Changes.Addf(m.Name, "disks: mount %s at %s, without formatting", d.disk, d.Path)
 		}
 		if d.formats && m.Replaces(d.Path) {
-			p.plan.Warnings.Addf(m.Name, "%s will be empty, and its old disk is no longer mounted if it returns", d.Path)
+			p.plan.Warnings.Addf(code.MountDataChanged, m.Name, "%s will be empty, and its old disk is no longer mounted if it returns",
+				d.Path)
 		}
 		if d.switches {
-			p.plan.Warnings.Addf(m.Name, "%s gets another file system than it last had, so its data may be outdated; "+
-				"if the last disk is only late, wait for it", d.Path)
+			p.plan.Warnings.Addf(code.MountDataChanged, m.Name,
+				"%s gets another file system than it last had, so its data may be outdated; "+
+					"if the last disk is only late, wait for it", d.Path)
 		}
 	}
 	p.warnOfMounts(m)
@@ -205,11 +209,12 @@ func (p *machinePlanner) acceptMount(m *machine, d mountDecision) bool {
 	case p.isReady(d):
 		return true
 	case d.problem != "" && slices.Contains(p.Format, d.Path):
-		p.plan.Refusals.Addf(m.Name, "cannot mount %s: %s", d.Path, d.problem)
+		p.plan.Refusals.Addf(code.MountFailed, m.Name, "cannot mount %s: %s", d.Path, d.problem)
 	case d.problem != "":
-		p.plan.NotApplied.Addf(m.Name, "disks: cannot mount %s: %s", d.Path, d.problem)
+		p.plan.NotApplied.Addf(code.MountFailed, m.Name, "disks: cannot mount %s: %s", d.Path, d.problem)
 	default:
-		p.plan.NotApplied.Addf(m.Name, "disks: %s needs a file system on %s; to format that disk, add:\n  -format-disk %s",
+		p.plan.NotApplied.Addf(code.MountNeedsFormat, m.Name,
+			"disks: %s needs a file system on %s; to format that disk, add:\n  -format-disk %s",
 			d.Path, d.disk, shell.Word(d.Path))
 	}
 	return false
@@ -220,15 +225,16 @@ func (p *machinePlanner) warnOfMounts(m *machine) {
 		switch owner := m.DataOwner(path); {
 		case !m.HasMount(path), m.Replaces(path):
 		case owner != "":
-			p.plan.Warnings.Addf(m.Name, "%s is not mounted, and %s", path, dataProblem(owner, path, true))
+			p.plan.Warnings.Addf(code.MountFailed, m.Name, "%s is not mounted, and %s", path, dataProblem(owner, path, true))
 		default:
-			p.plan.Warnings.Addf(m.Name, "%s is not mounted; reconnect or replace its disk (docs/disk-replace.md), then run:\n"+
-				"  gen apply %s -format-disk %s", path, m.Name, shell.Word(path))
+			p.plan.Warnings.Addf(code.MountFailed, m.Name,
+				"%s is not mounted; reconnect or replace its disk (docs/disk-replace.md), then run:\n"+
+					"  %s", path, p.Common.Hints.Command("apply", m.Name, "-format-disk", path))
 		}
 	}
 	for _, path := range p.choicesFor(m.Name).Replace {
 		if slices.Contains(m.Mounted(), path) {
-			p.plan.Warnings.Addf(m.Name, "%s is still mounted, so -format-disk does not replace its disk", path)
+			p.plan.Warnings.Addf(code.MountInUse, m.Name, "%s is still mounted, so -format-disk does not replace its disk", path)
 		}
 	}
 }

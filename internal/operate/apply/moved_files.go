@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/operate/session"
 	"muster/internal/plan"
 )
@@ -14,8 +15,8 @@ import (
 func (in *inquirer) checkMovedFiles(ctx context.Context) error {
 	var asked []plan.Moved
 	for _, m := range in.machines {
-		for _, why := range plan.StaleChartDigests(m.LiveConf.List, m.Conf.List) {
-			in.plan.Refusals.Add(m.Name, why)
+		for _, why := range plan.StaleChartDigests(m.LiveConf.List, m.Conf.List, in.Hints) {
+			in.plan.Refusals.Add(code.DigestMismatch, m.Name, why)
 		}
 		for _, file := range plan.MovedFiles(m.LiveConf.List, m.Conf.List) {
 			if !slices.Contains(asked, file) {
@@ -28,16 +29,18 @@ func (in *inquirer) checkMovedFiles(ctx context.Context) error {
 }
 
 func (in *inquirer) checkMovedFile(ctx context.Context, m *machine, file plan.Moved) {
-	const instead = "remove its digest from the spec, and run gen pin -write"
+	instead := "remove its digest from the spec, and run " + in.Hints.Command("pin", "-write")
 	name := fileIn(file.Source)
 	in.Say("  %s: comparing %s with its digest", m.Name, name)
 	seen, err := in.Call(ctx, m.Node, 0, session.Assignments(map[string][]string{"urls": {file.Source}})+"digest_at_url", nil)
 	switch digest := strings.TrimSpace(seen["digest_at_url"]); {
 	case err != nil || digest == "":
-		in.plan.Warnings.Addf(m.Name, "%s has a new URL and its old digest, so the old file stays, and the machine could not download "+
-			"the new one to compare them: if they differ, %s", name, instead)
+		in.plan.Warnings.Addf(code.DownloadUnverified, m.Name,
+			"%s has a new URL and its old digest, so the old file stays, and the machine could not download "+
+				"the new one to compare them: if they differ, %s", name, instead)
 	case digest != file.Digest:
-		in.plan.Refusals.Addf(m.Name, "%s has a new URL and its old digest, but the file there has the SHA-256 %s: %s", name, digest,
+		in.plan.Refusals.Addf(code.DigestMismatch, m.Name, "%s has a new URL and its old digest, but the file there has the SHA-256 %s: %s",
+			name, digest,
 			instead)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/rolling"
@@ -38,7 +39,7 @@ func (in *inquirer) keepToUsers(ctx context.Context, unhealthyPlanes session.Nod
 		in.plan.Changes.Add(m.Name, m.Lines()...)
 	}
 	in.plan.Runs = whole.Runs
-	in.plan.NotApplied.Add("", "all but these changes of users, while "+obstacle)
+	in.plan.NotApplied.Add(code.ChangePostponed, "", "all but these changes of users, while "+obstacle)
 	(&checker{in.draft}).checkGen()
 	(&historian{in.draft}).checkHistory()
 	return nil
@@ -48,7 +49,7 @@ func (in *inquirer) keepToUsers(ctx context.Context, unhealthyPlanes session.Nod
 func (in *inquirer) obstacleToRun(ctx context.Context, unhealthyPlanes session.Nodes) string {
 	const runAgain = ": run the same command again for the rest"
 	if len(unhealthyPlanes) > 0 {
-		return "the control plane is not healthy on " + session.NamesOf(unhealthyPlanes) + ": see gen status -check"
+		return "the control plane is not healthy on " + session.NamesOf(unhealthyPlanes) + ": see " + in.Hints.Command("status", "-check")
 	}
 	broken := pick.Where(in.readings, func(n *reading) bool {
 		return in.names(n) && (rolling.WhyBroken(n.Node) != "" || (n.trouble != nil && rolling.IsUnfinished(n.Node)))

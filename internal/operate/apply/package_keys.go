@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/session"
@@ -75,14 +76,15 @@ func keyInquiryFor(m *machine) (*keyInquiry, error) {
 
 func (in *inquirer) decideKeys(m *machine, q *keyInquiry) {
 	if q.err != nil {
-		in.plan.Warnings.Addf(m.Name, "a package key has expired or does so soon, and the question for an extended copy failed: %v", q.err)
+		in.plan.Warnings.Addf(code.PackageKeyExpiring, m.Name,
+			"a package key has expired or does so soon, and the question for an extended copy failed: %v", q.err)
 	}
 	fingerprints := q.conf.List("KEY_FINGERPRINTS")
 	for line := range strings.Lines(q.answer) {
 		var i int
 		var end, offered, now int64
 		if _, err := fmt.Sscan(line, &i, &end, &offered, &now); err != nil || i < 0 || i >= len(fingerprints) {
-			in.plan.Warnings.Addf(m.Name, "its answer about a package key cannot be read: %q", line)
+			in.plan.Warnings.Addf(code.PackageKeyExpiring, m.Name, "its answer about a package key cannot be read: %q", line)
 			continue
 		}
 		expiry := "expires on "
@@ -91,8 +93,9 @@ func (in *inquirer) decideKeys(m *machine, q *keyInquiry) {
 		}
 		expiry += time.Unix(end, 0).UTC().Format(time.DateOnly)
 		if offered <= max(end, now) {
-			in.plan.Warnings.Addf(m.Name, "the package key %s %s, and no extended copy was found: run gen apply again when there is one, "+
-				"or in packages.repositories add {url: URL, fingerprint: %[1]s} to the source's gpgKeys", fingerprints[i], expiry)
+			in.plan.Warnings.Addf(code.PackageKeyExpiring, m.Name,
+				"the package key %s %s, and no extended copy was found: run the same command again when there is one, "+
+					"or in packages.repositories add {url: URL, fingerprint: %[1]s} to the source's gpgKeys", fingerprints[i], expiry)
 			continue
 		}
 		in.plan.Changes.Addf(m.Name, "an extended copy of the package key %s, which %s", fingerprints[i], expiry)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/kube"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/kubeapi"
@@ -27,8 +28,9 @@ func (c *checker) checkProxyGates() {
 	for _, name := range slices.Sorted(maps.Keys(gates)) {
 		gate, known := c.version.Gate(name)
 		if (!known && kube.HadGate(name)) || (gate.Locked && gates[name] != gate.On) {
-			c.plan.Refusals.Addf("", "kube-proxy %s does not start with the feature gate %s: %v, which is in its ConfigMap: remove it "+
-				"with kubectl -n kube-system edit configmap kube-proxy", c.version, name, gates[name])
+			c.plan.Refusals.Addf(code.ComponentSettingRejected, "",
+				"kube-proxy %s does not start with the feature gate %s: %v, which is in its ConfigMap: remove it "+
+					"with kubectl -n kube-system edit configmap kube-proxy", c.version, name, gates[name])
 		}
 	}
 }

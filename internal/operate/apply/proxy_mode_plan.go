@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/decode"
@@ -40,8 +41,9 @@ func (p *machinePlanner) decideProxy(m *machine) {
 		p.plan.Changes.Add(m.Name, "kube-proxy restarts")
 	}
 	if m.LosesIPVS() && mode == "ipvs" {
-		p.plan.Refusals.Add(m.Name, "it would lose the modules and firewall rules of ipvs while kube-proxy keeps that mode: set proxy: "+
-			"{mode: ipvs} under kubernetes, or change the ConfigMap kube-proxy too, in a run with all control planes")
+		p.plan.Refusals.Add(code.FirewallBlocksTraffic, m.Name,
+			"it would lose the modules and firewall rules of ipvs while kube-proxy keeps that mode: set proxy: "+
+				"{mode: ipvs} under kubernetes, or change the ConfigMap kube-proxy too, in a run with all control planes")
 	}
 }
 
@@ -70,13 +72,13 @@ func (c *checker) refuseProxyMove(daemonSets []string) (refused bool) {
 	refusals := plan.ProxyMove{From: c.provenProxyMode(), To: c.proxyMode(), ByDefault: !c.Spec.Cluster.NamesProxyMode(),
 		Upgrades:  slices.ContainsFunc(c.comparedPlanes(), c.isBehind),
 		Workloads: slices.Concat(daemonSets, c.founder().Immutable.CNI)}.Refusals()
-	c.plan.Refusals.Add("", refusals...)
+	c.plan.Refusals.Add(code.ProxyModeUnsupported, "", refusals...)
 	return len(refusals) > 0
 }
 
 // checkUnfinishedMove is about the nodes that an earlier run has left in another mode than the ConfigMap's.
 func (c *checker) checkUnfinishedMove() {
-	const finish = "first apply proxy: {mode: %s} to it with the cluster's version, or remove it with gen remove"
+	const finish = "first apply proxy: {mode: %s} to it with the cluster's version, or remove it with %s"
 	planes := c.comparedPlanes()
 	beginsUpgrade := len(pick.Where(planes, c.isBehind)) == len(planes)
 	for _, mode := range pick.Without(change.ProxyModes, []string{c.proxyMode(), c.provenProxyMode()}) {
@@ -84,11 +86,13 @@ func (c *checker) checkUnfinishedMove() {
 			runs := slices.ContainsFunc(c.readings, func(n *reading) bool { return n.Name == name && n.trouble == nil && n.Object.Ready() })
 			switch {
 			case c.proxyMode() != c.provenProxyMode() && !plan.ProxyCleansUp(mode, c.proxyMode()):
-				c.plan.Refusals.Addf(name, "its kube-proxy may still run in %s mode, whose rules would stay: "+finish, mode,
-					c.provenProxyMode())
+				c.plan.Refusals.Addf(code.ProxyModeUnsupported, name,
+					"its kube-proxy may still run in %s mode, whose rules would stay: "+finish, mode,
+					c.provenProxyMode(), c.Common.Hints.Command("remove", name))
 			case beginsUpgrade && runs:
-				c.plan.Refusals.Addf(name, "its kube-proxy may still run in %s mode, which an upgrade would change without any check: "+
-					finish, mode, c.provenProxyMode())
+				c.plan.Refusals.Addf(code.ProxyModeUnsupported, name,
+					"its kube-proxy may still run in %s mode, which an upgrade would change without any check: "+
+						finish, mode, c.provenProxyMode(), c.Common.Hints.Command("remove", name))
 			}
 		}
 	}
@@ -96,16 +100,19 @@ func (c *checker) checkUnfinishedMove() {
 
 func (c *checker) checkNewProxyMode() {
 	mode := c.proxyMode()
-	c.plan.Warnings.Add("", "while kube-proxy replaces a node's rules, new connections to Services may fail there for a moment, and "+
-		"open ones may break")
+	c.plan.Warnings.Add(code.ProxyModeDisruption, "",
+		"while kube-proxy replaces a node's rules, new connections to Services may fail there for a moment, and "+
+			"open ones may break")
 	for _, n := range c.readings {
 		if kernel := n.Object.Status.NodeInfo.KernelVersion; mode == "nftables" && kube.TooOldForNFTables(kernel) {
-			c.plan.Refusals.Addf(n.Name, "kube-proxy's nftables mode needs Linux 5.13, and it runs %s: update its kernel, or set proxy: "+
-				"{mode: %s} under kubernetes", kernel, c.provenProxyMode())
+			c.plan.Refusals.Addf(code.ProxyModeUnsupported, n.Name,
+				"kube-proxy's nftables mode needs Linux 5.13, and it runs %s: update its kernel, or set proxy: "+
+					"{mode: %s} under kubernetes", kernel, c.provenProxyMode())
 		}
 		if !slices.Contains(c.machines, n.machine) {
-			c.plan.Warnings.Addf(n.Name, "it is not in this run, and changes to %s mode without any check when its kube-proxy "+
-				"starts again", mode)
+			c.plan.Warnings.Addf(code.ProxyModeDisruption, n.Name,
+				"it is not in this run, and changes to %s mode without any check when its kube-proxy "+
+					"starts again", mode)
 		}
 	}
 	switch mode {
@@ -120,10 +127,12 @@ func (c *checker) warnOfFirewalls() {
 	for _, w := range c.wanted {
 		switch {
 		case w.Conf.Text("FIREWALL_PORTS") != "":
-			c.plan.Warnings.Add("", "with ipvs, firewalld lets in only those LoadBalancer Services whose ports are in firewallPorts")
+			c.plan.Warnings.Add(code.FirewallBlocksTraffic, "",
+				"with ipvs, firewalld lets in only those LoadBalancer Services whose ports are in firewallPorts")
 		case w.Plan.Target.System.Firewall.V == "ports":
-			c.plan.Warnings.Add("", "with ipvs, the firewall blocks LoadBalancer addresses on a machine that is not part of this run, or "+
-				"that joins with an old boot config, until gen apply reaches it")
+			c.plan.Warnings.Add(code.FirewallBlocksTraffic, "",
+				"with ipvs, the firewall blocks LoadBalancer addresses on a machine that is not part of this run, or "+
+					"that joins with an old boot config, until gen apply reaches it")
 		}
 	}
 }
@@ -131,7 +140,8 @@ func (c *checker) warnOfFirewalls() {
 // warnOfNodePorts does not set nodePortAddresses, because a new cluster from the spec would not have it.
 func (c *checker) warnOfNodePorts() {
 	if c.provenProxyMode() == "iptables" && decode.Inside(c.proxy.proven, "iptables", "localhostNodePorts") != false {
-		c.plan.Warnings.Add("", "NodePorts stop answering at 127.0.0.1: let programs on the machines use the node's own IP address")
+		c.plan.Warnings.Add(code.NodePortsRestricted, "",
+			"NodePorts stop answering at 127.0.0.1: let programs on the machines use the node's own IP address")
 	}
 	if chosen, _ := c.proxy.next.Value["nodePortAddresses"].([]any); len(chosen) > 0 {
 		return
@@ -144,8 +154,9 @@ func (c *checker) warnOfNodePorts() {
 	if c.Spec.Cluster.DualStack() {
 		everywhere += `, "::/0"`
 	}
-	c.plan.Warnings.Addf("", "NodePorts stop answering at %s; to keep them, set proxy: {mode: nftables, config: {nodePortAddresses: "+
-		"[%s]}} under kubernetes", where, everywhere)
+	c.plan.Warnings.Addf(code.NodePortsRestricted, "",
+		"NodePorts stop answering at %s; to keep them, set proxy: {mode: nftables, config: {nodePortAddresses: "+
+			"[%s]}} under kubernetes", where, everywhere)
 }
 
 // furtherAddresses names those that the spec gives machines besides their own.

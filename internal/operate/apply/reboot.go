@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/rolling"
@@ -34,10 +35,10 @@ func (p *machinePlanner) decideReboot(m *machine) string {
 	m.Postpone(change.Arguments) // with a wrong one all machines would fail later, each at its next boot
 	m.Postpone(change.ContainerdPackage)
 	if len(awaited) > 0 {
-		p.plan.NotApplied.Addf(m.Name, "%s, until the machine restarts: add -reboot", strings.Join(awaited, ", "))
+		p.plan.NotApplied.Addf(code.RebootRequired, m.Name, "%s, until the machine restarts: add -reboot", strings.Join(awaited, ", "))
 	}
 	if len(due) > 0 {
-		p.plan.Warnings.Addf(m.Name, "a reboot is due, for %s: add -reboot", strings.Join(due, ", "))
+		p.plan.Warnings.Addf(code.RebootRequired, m.Name, "a reboot is due, for %s: add -reboot", strings.Join(due, ", "))
 	}
 	return ""
 }

@@ -48,8 +48,8 @@ func (c *addonChanger) awaitRollouts(ctx context.Context) error {
 			return nil
 		})
 		if err != nil {
-			err = fmt.Errorf("%w: see kubectl get pods -A\n  correct the spec, or restore the previous one, and run gen apply again\n"+
-				"  to accept the add-on as it is, add -keep with its name", err)
+			err = fmt.Errorf("%w: see kubectl get pods -A\n  correct the spec, or restore the previous one, and run %s again\n"+
+				"  to accept the add-on as it is, add -keep with its name", err, c.Hints.Command("apply"))
 			return blame(err, c.addonsOfDaemonSets(open)...)
 		}
 		if len(open) == 0 {

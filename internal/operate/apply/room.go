@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/operate/apply/change"
@@ -57,16 +58,19 @@ func (c *checker) checkRoom(m *machine) {
 	free := numberIn(m.Observed["free"])
 	switch floor := m.evictsBelow(free); {
 	case m.Object.Status.Conditions.Has("DiskPressure") && c.jobs.downloads(m):
-		c.plan.Refusals.Add(m.Name, "it has DiskPressure, so a download would make the kubelet evict pods: free up disk space, or apply "+
-			"only to the other machines")
+		c.plan.Refusals.Add(code.NodePressure, m.Name,
+			"it has DiskPressure, so a download would make the kubelet evict pods: free up disk space, or apply "+
+				"only to the other machines")
 	case free < needed:
-		c.plan.Refusals.Addf(m.Name, "/var/lib has %d MiB free, and %s %d: free up disk space", free, need, needed+floor)
+		c.plan.Refusals.Addf(code.DiskSpaceLow, m.Name, "/var/lib has %d MiB free, and %s %d: free up disk space", free, need, needed+floor)
 	case free < needed+floor:
-		c.plan.Refusals.Addf(m.Name, "/var/lib has %d MiB free, %s %d, and the kubelet evicts pods below %d: free up disk space",
+		c.plan.Refusals.Addf(code.DiskSpaceLow, m.Name,
+			"/var/lib has %d MiB free, %s %d, and the kubelet evicts pods below %d: free up disk space",
 			free, need, needed, floor)
 	}
 	if free, size := numberIn(m.Observed["etcd-room"]), numberIn(m.Observed["etcd-size"]); m.writesEtcd && free < size+size/2 {
-		c.plan.Refusals.Addf(m.Name, "/etc/kubernetes has %d MiB free, and kubeadm copies etcd's %d MiB there: free up disk space",
+		c.plan.Refusals.Addf(code.DiskSpaceLow, m.Name,
+			"/etc/kubernetes has %d MiB free, and kubeadm copies etcd's %d MiB there: free up disk space",
 			free, size)
 	}
 }
@@ -135,7 +139,8 @@ func (in *inquirer) checkFit(ctx context.Context, m *machine) error {
 		m.drains = true
 		in.plan.Changes.Add(m.Name, "drain, because "+lack)
 	default:
-		in.plan.Warnings.Addf(m.Name, "it is not drained, and the kubelet terminates some pods when it restarts, because %s", lack)
+		in.plan.Warnings.Addf(code.PodsEvicted, m.Name,
+			"it is not drained, and the kubelet terminates some pods when it restarts, because %s", lack)
 	}
 	return nil
 }

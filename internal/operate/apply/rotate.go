@@ -145,7 +145,7 @@ func (r *rotator) verify(ctx context.Context) error {
 	var failures []error
 	for _, n := range r.down {
 		failures = append(failures, fmt.Errorf("%s is not Ready, and may still trust the old secrets: start it, or run "+
-			"`gen remove -off %[1]s`", n.Name))
+			"%s", n.Name, r.Hints.Quoted("remove", "-off", n.Name)))
 	}
 	return errors.Join(append(failures, r.joiningPlanes(ctx, r.rotation.Reachable(ctx)).AsError())...)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/shell"
 	"muster/internal/operate/kubeapi"
@@ -69,7 +70,8 @@ func (r *rotator) planRevocation(ctx context.Context) error {
 			users = append(users, strings.TrimPrefix(b.Metadata.Name, rendezvous.AccessPrefix))
 		case b.isOfKubeconfig():
 		case b.hasSubject(rendezvous.AccessPrefix):
-			r.plan.Warnings.Addf("", "not revoked: your binding %s, which gives old kubeconfigs access until they expire; delete it",
+			r.plan.Warnings.Addf(code.CredentialsNotRevoked, "",
+				"not revoked: your binding %s, which gives old kubeconfigs access until they expire; delete it",
 				path.Join(b.Metadata.Namespace, b.Metadata.Name))
 		case b.RoleRef.Name == "cluster-admin" && b.Metadata.Namespace == "":
 			admins = append(admins, b.Metadata.Name)
@@ -79,10 +81,11 @@ func (r *rotator) planRevocation(ctx context.Context) error {
 	if len(users) > 0 {
 		r.plan.Changes.Add("", "revoke the kubeconfigs of "+strings.Join(users, ", "))
 	}
-	r.plan.Warnings.Add("", "not revoked: copies of admin.conf, service account tokens, SSH keys, and your own secrets in old boot configs",
+	r.plan.Warnings.Add(code.CredentialsNotRevoked, "",
+		"not revoked: copies of admin.conf, service account tokens, SSH keys, and your own secrets in old boot configs",
 		"not revoked: the Kubernetes CAs, whose keys are in every backup that the old file decrypts", openConnections)
 	if len(admins) > 0 {
-		r.plan.Warnings.Add("", "not revoked: these bindings to cluster-admin: "+strings.Join(admins, ", "))
+		r.plan.Warnings.Add(code.CredentialsNotRevoked, "", "not revoked: these bindings to cluster-admin: "+strings.Join(admins, ", "))
 	}
 	return nil
 }

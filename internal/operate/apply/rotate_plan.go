@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/session"
@@ -43,7 +44,7 @@ func (r *rotator) writePlan(ctx context.Context) error {
 	isCurrent := func(m *machine) bool { return m.Owns(m.Observed) }
 	if r.isRetired() && !slices.ContainsFunc(machinesOf(readings), isCurrent) {
 		return fmt.Errorf("%w\nA cluster cannot rotate back to it. If the current file is lost, create new secrets:\n"+
-			"  gen secrets -next new.secrets", errRetired)
+			"  %s", errRetired, r.Hints.Command("secrets", "-next", "new.secrets"))
 	}
 	if errors.Is(err, errForeign) {
 		return fmt.Errorf("%w\nCheck that -old-secrets is the file that the cluster uses now", err)
@@ -63,8 +64,9 @@ func (r *rotator) writePlan(ctx context.Context) error {
 		r.revokes = true
 	}
 	if !r.revokes && !isRecorded {
-		r.plan.Refusals.Add("", "the cluster already uses the secrets of -secrets. Pass the new file there, and the current one "+
-			"as -old-secrets. To create a new file, run:\n  gen secrets -next new.secrets")
+		r.plan.Refusals.Add(code.RotationSameSecrets, "",
+			"the cluster already uses the secrets of -secrets. Pass the new file there, and the current one "+
+				"as -old-secrets. To create a new file, run:\n  "+r.Hints.Command("secrets", "-next", "new.secrets"))
 		return nil
 	}
 	reachable := r.rotation.Reachable(ctx)
@@ -91,15 +93,18 @@ func (r *rotator) admitPlane(n *reading) {
 	switch m := n.machine; {
 	case n.isDeadPlane() && r.stored.isRotating():
 		r.down = append(r.down, n.Node)
-		r.plan.NotApplied.Add(n.Name, "the new credentials, because it is not Ready; the rotation stays unfinished")
+		r.plan.NotApplied.Add(code.RotationUnfinished, n.Name,
+			"the new credentials, because it is not Ready; the rotation stays unfinished")
 	case n.trouble != nil:
-		r.plan.Refusals.Addf(n.Name, "it would keep trusting the old secrets, because %v", n.trouble)
+		r.plan.Refusals.Addf(code.MachineUnavailable, n.Name, "it would keep trusting the old secrets, because %v", n.trouble)
 	case !m.Observed.IsSetUp():
-		r.plan.Refusals.Add(n.Name, "its first boot has not finished: see gen status")
+		r.plan.Refusals.Add(code.FirstBootUnfinished, n.Name, "its first boot has not finished: see "+r.Hints.Command("status"))
 	case m.Unfit || m.LastApplied["apiEndpoint"] != m.Desired["apiEndpoint"]:
-		r.plan.Refusals.Add(n.Name, "its IP address, role or OS differs from the spec: rotate with a spec that describes this machine")
+		r.plan.Refusals.Add(code.MachineMismatch, n.Name,
+			"its IP address, role or OS differs from the spec: rotate with a spec that describes this machine")
 	case m.OnDisk[rendezvousUnit] == "":
-		r.plan.Refusals.Add(n.Name, "its rendezvous was removed: reinstall it as docs/rendezvous-api.md describes")
+		r.plan.Refusals.Add(code.RotationUnverifiable, n.Name,
+			"its rendezvous was removed: reinstall it as docs/rendezvous-api.md describes")
 	default:
 		r.planes = append(r.planes, m)
 	}
@@ -109,7 +114,8 @@ func (r *rotator) admitPlane(n *reading) {
 func (r *rotator) joiningPlanes(ctx context.Context, reachable []string) (lines session.Lines) {
 	for _, name := range reachable {
 		if !r.Nodes().Planes().Has(name) && r.rotation.CheckRotated(ctx, name) != nil {
-			lines.Add(name, "its rendezvous runs, but it has not joined the cluster: wait until it has joined, or shut it down and wipe it")
+			lines.Add(code.RotationUnverifiable, name,
+				"its rendezvous runs, but it has not joined the cluster: wait until it has joined, or shut it down and wipe it")
 		}
 	}
 	return lines
@@ -122,8 +128,9 @@ func (r *rotator) planJob(ctx context.Context, m *machine, isReachable bool) err
 			return err
 		}
 		if seen.Word("state") != "inactive" {
-			r.plan.Refusals.Addf(m.Name, "this computer cannot reach its rendezvous to verify the rotation: open port %d, or list "+
-				"every control plane with -via", r.Spec.Cluster.Spec.Rendezvous.Port.V)
+			r.plan.Refusals.Addf(code.RotationUnverifiable, m.Name,
+				"this computer cannot reach its rendezvous to verify the rotation: open port %d, or list "+
+					"every control plane with -via", r.Spec.Cluster.Spec.Rendezvous.Port.V)
 		}
 	}
 	files := m.outdatedCredentials()
@@ -133,23 +140,26 @@ func (r *rotator) planJob(ctx context.Context, m *machine, isReachable bool) err
 	r.pending = append(r.pending, m)
 	r.plan.Changes.Add(m.Name, "replace the credentials and the backup settings; only the rendezvous restarts")
 	if file := backup.SettingsPath; slices.Contains(files, file) && !sameContents(m.OnDisk[file], m.LastApplied[file]) {
-		r.plan.Warnings.Addf(m.Name, "the manual edits of %s are lost", file)
+		r.plan.Warnings.Addf(code.DriftOverwritten, m.Name, "the manual edits of %s are lost", file)
 	}
 	return nil
 }
 
 func (r *rotator) warnOfBootConfigs() {
-	r.plan.Warnings.Add("", "all existing boot configs and read-only credentials stop working; nodes that have joined stay")
+	r.plan.Warnings.Add(code.BootConfigsInvalidated, "",
+		"all existing boot configs and read-only credentials stop working; nodes that have joined stay")
 	for _, w := range r.wanted {
 		switch c := w.Plan.Config; {
 		case c.Pool:
-			r.plan.Warnings.Add(c.Name, "this pool needs new user-data: no machine can join it until you update its launch template")
+			r.plan.Warnings.Add(code.BootConfigsInvalidated, c.Name,
+				"this pool needs new user-data: no machine can join it until you update its launch template")
 		case !r.Nodes().Has(c.Name):
-			r.plan.Warnings.Add(c.Name, "it has not joined, so it needs a new boot config, and a blank disk if it has already booted")
+			r.plan.Warnings.Add(code.BootConfigsInvalidated, c.Name,
+				"it has not joined, so it needs a new boot config, and a blank disk if it has already booted")
 		}
 	}
 	if r.Spec.Cluster.Spec.PXE.Known() {
-		r.plan.Warnings.Add("", "diskless machines need the new PXE tree before they reboot")
+		r.plan.Warnings.Add(code.BootConfigsInvalidated, "", "diskless machines need the new PXE tree before they reboot")
 	}
 }
 
@@ -160,8 +170,9 @@ func (r *rotator) warnOfLostSalt(ctx context.Context) error {
 	}
 	record, err := change.ReadClusterRecord(ctx, r.API)
 	if len(record.Addons)+len(record.Runs) > 0 {
-		r.plan.Warnings.Add("", "an older gen wrote the cluster's record, which depends on the lost file: the next gen apply treats "+
-			"all add-ons as changed, and cannot warn about an outdated spec")
+		r.plan.Warnings.Add(code.DriftUnknown, "",
+			"an older gen wrote the cluster's record, which depends on the lost file: the next gen apply treats "+
+				"all add-ons as changed, and cannot warn about an outdated spec")
 	}
 	return err
 }

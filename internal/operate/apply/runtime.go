@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/mod/semver"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/templates"
@@ -43,7 +44,8 @@ func (p *machinePlanner) decideCRIO(m *machine) {
 	case m.Needs(change.CRIOPackage), behind && unpinned >= 0:
 		m.crioPackages = packages
 	case behind:
-		p.plan.NotApplied.Addf(m.Name, "CRI-O %s, because the spec or the image chooses %s: change that, or add -keep cri-o", minor, runs)
+		p.plan.NotApplied.Addf(code.RuntimeVersionUnsupported, m.Name,
+			"CRI-O %s, because the spec or the image chooses %s: change that, or add -keep cri-o", minor, runs)
 	}
 }
 
@@ -53,11 +55,12 @@ func (p *machinePlanner) checkRuntimeRestart(m *machine) {
 		return
 	}
 	if !m.drains && !m.reboots && !p.NoDrain {
-		p.plan.Refusals.Add(m.Name, "its containers stop when its runtime restarts, and no other machine would take its pods: add "+
-			"-no-drain to accept that")
+		p.plan.Refusals.Add(code.DrainImpossible, m.Name,
+			"its containers stop when its runtime restarts, and no other machine would take its pods: add "+
+				"-no-drain to accept that")
 	}
 	if m.IsPlane && len(p.all.Planes()) < 3 {
-		p.plan.Warnings.Add("", apiGoesAway)
+		p.plan.Warnings.Add(code.APIDowntime, "", apiGoesAway)
 	}
 }
 

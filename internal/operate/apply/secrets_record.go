@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/kubeapi"
@@ -135,15 +136,15 @@ func (r *request) withSecretsRecord(operation session.Operation) session.Operati
 		if !r.stored.isRotating() {
 			return work, err
 		}
-		unfinished := fmt.Sprintf("the rotation to the secrets %q is unfinished. To resume it:\n  gen apply -secrets NEW -old-secrets OLD",
-			r.stored.RotatingTo)
+		unfinished := fmt.Sprintf("the rotation to the secrets %q is unfinished. To resume it:\n  %s",
+			r.stored.RotatingTo, s.Hints.Command("apply", "-secrets", "NEW", "-old-secrets", "OLD"))
 		if errors.Is(err, errForeign) {
 			return work, errors.New(unfinished)
 		}
 		if err != nil {
 			return work, err
 		}
-		work.Plan.NotApplied.Add("", unfinished)
+		work.Plan.NotApplied.Add(code.RotationUnfinished, "", unfinished)
 		work.Plan.Agrees = false
 		return work, nil
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/operate/apply/change"
 )
 
@@ -42,11 +43,13 @@ func (c *checker) checkServing() {
 		switch {
 		case asks || !inSpec:
 		case !slices.Contains(c.machines, m.machine):
-			c.plan.Refusals.Addf(m.Name, "with %s no API server may reach its kubelet again: let this machine take part in the run, or "+
-				"remove it", authorityFlag)
+			c.plan.Refusals.Addf(code.ComponentSettingRejected, m.Name,
+				"with %s no API server may reach its kubelet again: let this machine take part in the run, or "+
+					"remove it", authorityFlag)
 		case c.Spec.Cluster.AsksServingCertificate(m.machine.Plan.Target) && !c.kubeletsGoFirst():
-			c.plan.Refusals.Addf("", "the kubelets have to change before the API servers get %s, and in an upgrade they change last: "+
-				"apply the new version in a separate run", authorityFlag)
+			c.plan.Refusals.Addf(code.ComponentSettingRejected, "",
+				"the kubelets have to change before the API servers get %s, and in an upgrade they change last: "+
+					"apply the new version in a separate run", authorityFlag)
 		}
 	}
 }

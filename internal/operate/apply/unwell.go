@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/rolling"
@@ -29,8 +30,9 @@ func (in *inquirer) checkPlanes(ctx context.Context) (unwell session.Nodes, err 
 	in.plane.Excuse(session.NodesOf(dead))
 	if len(dead) > 0 && !in.isHarmless() {
 		for _, n := range dead {
-			in.plan.Refusals.Add(n.Name, "all control planes have to take part in a change that restarts something, or could cut "+
-				"one off, and it is not Ready: repair it, or remove it with gen remove -off")
+			in.plan.Refusals.Add(code.NeedsAllControlPlanes, n.Name,
+				"all control planes have to take part in a change that restarts something, or could cut "+
+					"one off, and it is not Ready: repair it, or remove it with "+in.Hints.Command("remove", "-off", n.Name))
 		}
 	}
 	// It goes before the other control planes only if no other one is unfinished.

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/generate/redact"
 	"muster/internal/operate/session"
@@ -101,29 +102,34 @@ func (p *machinePlanner) decideUpdates(m *machine) {
 	case !p.Patch:
 		return
 	case m.manager() == "":
-		p.plan.Warnings.Add(m.Name, "-patch installs nothing, because its system has no packages; -reboot boots a staged update")
+		p.plan.Warnings.Add(code.UpdatesUnavailable, m.Name,
+			"-patch installs nothing, because its system has no packages; -reboot boots a staged update")
 		return
 	case u.otherRelease != "":
-		p.plan.Refusals.Addf(m.Name, "its package sources have the release %s, and -patch never changes that: name the machine's own "+
-			"release in them, or replace the machine", u.otherRelease)
+		p.plan.Refusals.Addf(code.UpdatesUnsafe, m.Name,
+			"its package sources have the release %s, and -patch never changes that: name the machine's own "+
+				"release in them, or replace the machine", u.otherRelease)
 		return
 	case !u.listed:
-		p.plan.NotApplied.Add(m.Name, strings.Join(append([]string{"its updates, because they cannot be listed"}, u.failures...), "\n"))
+		p.plan.NotApplied.Add(code.UpdatesUnavailable, m.Name, strings.Join(append([]string{"its updates, because they cannot be listed"},
+			u.failures...), "\n"))
 		return
 	}
 	for _, failure := range u.failures {
-		p.plan.NotApplied.Add(m.Name, "the updates of a package source that fails: "+failure)
+		p.plan.NotApplied.Add(code.UpdatesUnavailable, m.Name, "the updates of a package source that fails: "+failure)
 	}
 	if m.Plan.Profile.Packages.LockedRelease.V && !u.hasReleasever {
-		p.plan.Warnings.Add(m.Name, "its system gets no updates, because dnf sees only the release of its image: add "+
-			"{path: /etc/dnf/vars/releasever, contents: latest} to files")
+		p.plan.Warnings.Add(code.UpdatesUnavailable, m.Name,
+			"its system gets no updates, because dnf sees only the release of its image: add "+
+				"{path: /etc/dnf/vars/releasever, contents: latest} to files")
 	}
 	if len(u.kept) > 0 {
-		p.plan.Warnings.Add(m.Name, wrapped("kept back, because they would remove a package or need a held one:", u.kept))
+		p.plan.Warnings.Add(code.UpdatesUnavailable, m.Name, wrapped("kept back, because they would remove a package or need a held one:",
+			u.kept))
 	}
 	m.patches = len(u.packages) > 0 || u.interrupted
 	if m.patches {
-		p.plan.Warnings.Add("", "OS updates cannot be rolled back")
+		p.plan.Warnings.Add(code.UpdatesIrreversible, "", "OS updates cannot be rolled back")
 	}
 	p.checkUpdates(m)
 }
@@ -133,23 +139,26 @@ func (p *machinePlanner) checkUpdates(m *machine) {
 	switch {
 	case !slices.ContainsFunc(u.packages, kernelPackage.MatchString):
 	case !u.knowsBootSpace && p.Common.Accepts(session.CheckBootSpace):
-		p.plan.Assumptions.Add(m.Name, "/boot has room for a new kernel")
+		p.plan.Assumptions.Add(code.BootSpaceUnknown, m.Name, "/boot has room for a new kernel")
 	case !u.knowsBootSpace:
 		unknown := &session.UnknownError{Check: session.CheckBootSpace, Cause: errors.New("df does not report the free space of /boot")}
-		p.plan.Refusals.Add(m.Name, unknown.Error())
+		p.plan.Refusals.Add(code.BootSpaceUnknown, m.Name, unknown.Error())
 	case u.bootFree+u.bootFreed < u.bootNeeded:
-		p.plan.Refusals.Addf(m.Name, "/boot has %d MiB free, and a new kernel needs %d: remove some of the old kernels that the OS "+
-			"keeps", u.bootFree+u.bootFreed, u.bootNeeded)
+		p.plan.Refusals.Addf(code.DiskSpaceLow, m.Name,
+			"/boot has %d MiB free, and a new kernel needs %d: remove some of the old kernels that the OS "+
+				"keeps", u.bootFree+u.bootFreed, u.bootNeeded)
 	}
 	for _, update := range u.packages {
 		name, version, _ := strings.Cut(update, " ")
 		switch {
 		case ofKubernetes.MatchString(update):
-			p.plan.Refusals.Addf(m.Name, "%s is not held, so the updates would install %s: run apt-mark hold %[1]s there, or with dnf "+
-				"exclude it in its source", name, version)
+			p.plan.Refusals.Addf(code.UpdatesUnsafe, m.Name,
+				"%s is not held, so the updates would install %s: run apt-mark hold %[1]s there, or with dnf "+
+					"exclude it in its source", name, version)
 		case m.isOtherContainerd(name, version) && !p.Reboot:
-			p.plan.Refusals.Addf(m.Name, "the updates include %s, which stops all containers: add -reboot, or pin its version in "+
-				"packages.extra", update)
+			p.plan.Refusals.Addf(code.UpdatesUnsafe, m.Name,
+				"the updates include %s, which stops all containers: add -reboot, or pin its version in "+
+					"packages.extra", update)
 		case m.isOtherContainerd(name, version):
 			m.newContainerd = []string{m.withVersion(name, version)}
 		}

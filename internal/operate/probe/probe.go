@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/shell"
 	"muster/internal/operate/kubeapi"
@@ -126,10 +127,11 @@ func (t *trial) startPod(ctx context.Context, m *member) error {
 		return err
 	}
 	if facts.Word("firewall") == "lost" {
-		m.report(health.Risk, "firewall", LostFirewall)
+		m.report(code.FirewallRulesMissing, health.Risk, "firewall", LostFirewall)
 	}
 	for directory := range strings.FieldsSeq(facts["missing-mounts"]) {
-		m.report(health.Broken, "mounts", "%s is not mounted; reconnect or replace its disk: see docs/disk-replace.md", directory)
+		m.report(code.MountFailed, health.Broken, "mounts", "%s is not mounted; reconnect or replace its disk: see docs/disk-replace.md",
+			directory)
 	}
 	m.mtu, err = strconv.Atoi(facts.Word("mtu"))
 	if err != nil {
@@ -208,8 +210,9 @@ func (t *trial) callService(ctx context.Context, m *member) error {
 		return err
 	}
 	if !reached {
-		m.report(health.Broken, Services, "a new pod cannot reach a new Service; restart the node's kube-proxy pod, or its CNI pod "+
-			"if that replaces kube-proxy")
+		m.report(code.ServiceUnreachable, health.Broken, Services,
+			"a new pod cannot reach a new Service; restart the node's kube-proxy pod, or its CNI pod "+
+				"if that replaces kube-proxy")
 		return nil
 	}
 	m.passed = append(m.passed, Services)
@@ -218,7 +221,7 @@ func (t *trial) callService(ctx context.Context, m *member) error {
 		return err
 	}
 	if !resolves {
-		m.report(health.Broken, DNS, "a new pod cannot resolve names; check the node's firewall and its sysctl "+
+		m.report(code.DNSUnavailable, health.Broken, DNS, "a new pod cannot resolve names; check the node's firewall and its sysctl "+
 			"net.bridge.bridge-nf-call-iptables, and see kubectl -n kube-system logs -l k8s-app=kube-dns")
 		return nil
 	}

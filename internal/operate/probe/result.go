@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/session"
 	"muster/internal/rendezvous/health"
@@ -40,18 +41,19 @@ func resultOf(members []*member) Result {
 	return r
 }
 
-func (m *member) report(level health.Level, check, format string, args ...any) {
-	m.findings = append(m.findings, health.Finding{Level: level, Machine: m.Name, About: check, Text: fmt.Sprintf(format, args...)})
+func (m *member) report(cause code.Code, level health.Level, check, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	m.findings = append(m.findings, health.Finding{Code: cause, Level: level, Machine: m.Name, About: check, Text: text})
 }
 
 func (m *member) judgeStart() {
 	switch {
 	case errors.Is(m.failure, session.ErrFull):
-		m.report(health.Note, PodStart, "not tested, because %v", m.failure)
+		m.report(code.NotTested, health.Note, PodStart, "not tested, because %v", m.failure)
 	case errors.Is(m.failure, session.ErrPodRefused):
-		m.report(health.Broken, PodStart, "%v", m.failure)
+		m.report(code.PodTestFailed, health.Broken, PodStart, "%v", m.failure)
 	case m.failure != nil:
-		m.report(health.Broken, PodStart, "the test pod failed: %v; see kubectl describe node %s", m.failure, m.Name)
+		m.report(code.PodTestFailed, health.Broken, PodStart, "the test pod failed: %v; see kubectl describe node %s", m.failure, m.Name)
 	default:
 		m.passed = append(m.passed, PodStart)
 	}
@@ -73,19 +75,22 @@ func (m *member) judgePeers() {
 	case m.failure != nil:
 		return
 	case m.lostAll(PodTraffic):
-		m.report(health.Broken, PodTraffic, "a new pod cannot reach pods on other nodes; %s", seeNetwork)
+		m.report(code.PodNetworkBroken, health.Broken, PodTraffic, "a new pod cannot reach pods on other nodes; %s", seeNetwork)
 		return
 	case len(lost) > 0:
-		m.report(health.Broken, PodTraffic, "a new pod cannot reach a pod on %s; %s", session.NamesOf(lost), seeNetwork)
+		m.report(code.PodNetworkBroken, health.Broken, PodTraffic, "a new pod cannot reach a pod on %s; %s", session.NamesOf(lost),
+			seeNetwork)
 		return
 	}
 	m.passed = append(m.passed, PodTraffic)
 	switch lost := m.unreached(LargePackets); {
 	case len(lost) > 0:
-		m.report(health.Broken, LargePackets, "large packets to pods on %s are dropped (pod MTU %d); lower the MTU of the CNI plugin, "+
-			"or fix the MTU between the nodes", session.NamesOf(lost), m.mtu)
+		m.report(code.LargePacketsDropped, health.Broken, LargePackets,
+			"large packets to pods on %s are dropped (pod MTU %d); lower the MTU of the CNI plugin, "+
+				"or fix the MTU between the nodes", session.NamesOf(lost), m.mtu)
 	case m.noUDP:
-		m.report(health.Note, LargePackets, "large packets were not tested, because a small UDP packet to another pod got no ICMP reply")
+		m.report(code.NotTested, health.Note, LargePackets,
+			"large packets were not tested, because a small UDP packet to another pod got no ICMP reply")
 	default:
 		m.passed = append(m.passed, LargePackets)
 	}

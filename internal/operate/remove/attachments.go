@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/operate/kubeapi"
@@ -55,7 +56,7 @@ func (p *planner) describeAttached(ctx context.Context) error {
 	switch {
 	case len(names) == 0:
 	case !p.hasNode():
-		p.plan.Warnings.Add(p.Node, stillAttached(names).Error())
+		p.plan.Warnings.Add(code.VolumesAttached, p.Node, stillAttached(names).Error())
 	case p.Off:
 		p.plan.Changes.Addf(p.Node, "these volumes are detached by force, which damages them if it still runs: %s", problem.Names(names))
 	}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/base/shell"
@@ -39,9 +40,9 @@ func (p *planner) checkEndpoint(ctx context.Context) []string {
 		return nil
 	case errors.Is(err, errIsEndpoint):
 		return []string{fmt.Sprintf("all machines reach the API at %s, which is this machine: first move that name or address to a load "+
-			"balancer, or to replace the machine, run gen backup and gen restore", endpoint)}
+			"balancer, or to replace the machine, %s", endpoint, p.backUpAndRestore())}
 	case p.Common.Accepts(session.CheckEndpoint):
-		p.plan.Assumptions.Addf(p.Node, "the API endpoint %s works without it", endpoint)
+		p.plan.Assumptions.Addf(code.EndpointAtRisk, p.Node, "the API endpoint %s works without it", endpoint)
 		return nil
 	}
 	cause := fmt.Errorf("the API endpoint %s may work only with this machine, because %w: point it at the other control planes",
@@ -96,7 +97,7 @@ func (p *planner) callLimit() time.Duration { return min(p.Stretched(60*p.Pause)
 
 // checkHostsFiles is for a cluster without an endpoint, whose machines know only the control planes of their /etc/hosts.
 func (p *planner) checkHostsFiles(ctx context.Context, host string) []string {
-	const advice = "run gen apply first, with a spec that has all control planes"
+	advice := "run " + p.Hints.Command("apply") + " first, with a spec that has all control planes"
 	record, err := change.ReadClusterRecord(ctx, p.API)
 	if err != nil {
 		return []string{err.Error()}
@@ -111,7 +112,8 @@ func (p *planner) checkHostsFiles(ctx context.Context, host string) []string {
 	}
 	for _, n := range p.Nodes() {
 		if n != p.leaving && !n.Object.Ready() {
-			p.plan.Assumptions.Add(n.Name, "its /etc/hosts has another control plane; gen cannot read it, because the node is not Ready")
+			p.plan.Assumptions.Add(code.EndpointAtRisk, n.Name,
+				"its /etc/hosts has another control plane; gen cannot read it, because the node is not Ready")
 		}
 	}
 	err = session.Counted(p.Pacer, func(ctx context.Context, n *session.Node) error {

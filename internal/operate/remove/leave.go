@@ -217,7 +217,8 @@ func (r *removal) awaitMembers(ctx context.Context) error {
 			return fmt.Errorf("etcd still has the member %s: see docs/upgrade.md, \"etcd\"", r.Node)
 		}
 		if ill := pick.Where(before, func(n *session.Node) bool { return !slices.Contains(r.staying, n) }); len(ill) > 0 {
-			return fmt.Errorf("%s is removed, but %s is not healthy since: see gen status -check", r.Node, session.NamesOf(ill))
+			return fmt.Errorf("%s is removed, but %s is not healthy since the removal: see %s", r.Node, session.NamesOf(ill),
+				r.Hints.Command("status", "-check"))
 		}
 		return nil
 	})

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strconv"
 
+	"muster/internal/base/code"
 	"muster/internal/base/problem"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/rolling"
@@ -16,12 +17,13 @@ import (
 func (r *removal) keepsOut() bool { return r.Off && r.Readmits }
 
 func (p *planner) describeOff() {
-	p.plan.Assumptions.Add(p.Node, "the machine is powered off; if it is only cut off, its pods may run twice and corrupt their volumes")
+	p.plan.Assumptions.Add(code.MachineAssumedOff, p.Node,
+		"the machine is powered off; if it is only cut off, its pods may run twice and corrupt their volumes")
 	if p.keepsOut() {
 		p.plan.Changes.Add(p.Node, "the API refuses its Node if it starts again, until a blank machine joins with its name")
 		return
 	}
-	p.plan.Warnings.Add(p.Node, "never start it with its old disk, or its kubelet registers again; "+
+	p.plan.Warnings.Add(code.RendezvousOutdated, p.Node, "never start it with its old disk, or its kubelet registers again; "+
 		"gen can prevent that only after gen apply has updated the rendezvous")
 }
 
@@ -38,7 +40,8 @@ func (p *planner) warnOfLostPods(ctx context.Context) error {
 		}
 	}
 	if len(names) > 0 {
-		p.plan.Warnings.Addf(p.Node, "these pods are deleted, and have no controller that starts them again: %s", problem.Names(names))
+		p.plan.Warnings.Addf(code.PodWithoutController, p.Node, "these pods are deleted, and have no controller that starts them again: %s",
+			problem.Names(names))
 	}
 	_, err = p.drainer.Forecast(p.plan, nil).Stranded(ctx, p.leaving, pods)
 	return err

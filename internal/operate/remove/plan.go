@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/problem"
 	"muster/internal/operate/apply/change"
 	"muster/internal/operate/rolling"
@@ -29,8 +30,8 @@ func (p *planner) look(ctx context.Context) error {
 		}
 	}
 	if p.leaving.IsPlane {
-		p.refuse(p.checkQuorums(ctx)...)
-		p.refuse(p.checkEndpoint(ctx)...)
+		p.plan.Refusals.AddMessages(p.Node, p.checkQuorums(ctx)...)
+		p.refuse(code.EndpointAtRisk, p.checkEndpoint(ctx)...)
 	}
 	if err := p.readLeaving(ctx); err != nil {
 		return err
@@ -57,7 +58,9 @@ func (p *planner) look(ctx context.Context) error {
 	return p.drainer.Forecast(p.plan, nil).LastDrain(ctx, p.leaving)
 }
 
-func (p *planner) refuse(texts ...string) { p.plan.Refusals.Add(p.Node, texts...) }
+func (p *planner) refuse(cause code.Code, texts ...string) {
+	p.plan.Refusals.Add(cause, p.Node, texts...)
+}
 
 func findLeaving(all session.Nodes, config Config, asked Removal) (*session.Node, error) {
 	var names []string
@@ -68,18 +71,19 @@ func findLeaving(all session.Nodes, config Config, asked Removal) (*session.Node
 		all[i].IsPlane = all[i].IsPlane || asked.IsControlPlane // its label may be gone
 		return all[i], nil
 	}
+	hints := config.Common.Hints
 	switch near := problem.Nearest(asked.Node, names); {
 	case asked.Known:
 		return &session.Node{Name: asked.Node, IsPlane: asked.IsControlPlane}, nil
 	case config.isInSpec(asked.Node, false):
-		return nil, fmt.Errorf("%s has never joined, so there is nothing to remove; gen revoke %[1]s revokes its boot config",
-			asked.Node)
+		return nil, fmt.Errorf("%s has never joined, so there is nothing to remove; %s revokes its boot config",
+			asked.Node, hints.Command("revoke", asked.Node))
 	case config.isInSpec(asked.Node, true):
-		return nil, fmt.Errorf("%s is a pool: name one of its machines, as gen status does", asked.Node)
+		return nil, fmt.Errorf("%s is a pool: name one of its machines, as %s does", asked.Node, hints.Command("status"))
 	case near != "":
 		return nil, fmt.Errorf("the cluster has no node %s, did you mean %s?", asked.Node, near)
 	}
-	return nil, fmt.Errorf("the cluster has no node %s: gen status lists them", asked.Node)
+	return nil, fmt.Errorf("the cluster has no node %s: %s lists them", asked.Node, hints.Command("status"))
 }
 
 const switchItOff = "power it off permanently, and add -off"
@@ -90,13 +94,14 @@ func (p *planner) readLeaving(ctx context.Context) error {
 	n := p.leaving
 	switch {
 	case !p.hasNode() && !p.Off:
-		p.plan.Warnings.Add(n.Name, "it has no Node, so gen cannot reach it: unless gen remove has stopped it, power it off and wipe it")
+		p.plan.Warnings.Add(code.MachineNotStoppable, n.Name,
+			"it has no Node, so gen cannot reach it: unless gen remove has stopped it, power it off and wipe it")
 	case p.Off, len(p.plan.Refusals) > 0:
 	case n.KubeletIsSilent():
-		p.refuse("its kubelet is silent, and the machine may only be cut off: " + switchItOff)
+		p.refuse(code.MachineNotStoppable, "its kubelet is silent, and the machine may only be cut off: "+switchItOff)
 	default:
 		if err := p.readRunning(ctx); err != nil {
-			p.refuse(fmt.Sprintf("gen cannot stop it: %v; %s", err, switchItOff))
+			p.refuse(code.MachineNotStoppable, fmt.Sprintf("gen cannot stop it: %v; %s", err, switchItOff))
 		}
 	}
 	return context.Cause(ctx)
@@ -117,7 +122,7 @@ func (p *planner) awaitSilence(ctx context.Context) error {
 	if !errors.Is(err, reports) {
 		return err
 	}
-	p.refuse("its kubelet still reports, so the machine is running: check the name, or run this without -off")
+	p.refuse(code.MachineStillRunning, "its kubelet still reports, so the machine is running: check the name, or run this without -off")
 	return nil
 }
 
@@ -169,8 +174,9 @@ func (p *planner) describe() {
 	case p.PoolUnknown && !p.hasNode() && len(p.Spec.Cluster.Spec.Pools.Items) > 0:
 		p.fate = Freed
 		note(true, "its name stays free")
-		p.plan.Warnings.Addf(n.Name, "the rendezvous no longer knows whether it was of a pool: if it was a node of the spec, "+
-			"run gen revoke nodes/%s", n.Name)
+		p.plan.Warnings.Addf(code.PoolUnknown, n.Name,
+			"the rendezvous no longer knows whether it was of a pool: if it was a node of the spec, "+
+				"run %s", p.Hints.Command("revoke", "nodes/"+n.Name))
 	default:
 		note(true, "it is not in the spec, so its boot config is revoked")
 	}
@@ -178,9 +184,9 @@ func (p *planner) describe() {
 		p.describeOff()
 	}
 	if n.IsPlane {
-		p.plan.Warnings.Add(n.Name, "its disk keeps the cluster's keys and Secrets, so wipe it")
+		p.plan.Warnings.Add(code.WipeRequired, n.Name, "its disk keeps the cluster's keys and Secrets, so wipe it")
 	}
 	if n.IsPlane && len(p.staying) == 2 && p.fate == Revoked {
-		p.plan.Warnings.Add("", "two control planes stay, and the cluster stops if either of them does")
+		p.plan.Warnings.Add(code.TwoControlPlanes, "", "two control planes stay, and the cluster stops if either of them does")
 	}
 }

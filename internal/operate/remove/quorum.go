@@ -2,9 +2,9 @@ package remove
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/operate/rolling"
@@ -41,28 +41,36 @@ func votersIn(members []rolling.EtcdMember) (names []string) {
 }
 
 // checkQuorums returns why the cluster cannot do without a control plane.
-func (r *removal) checkQuorums(ctx context.Context) []string {
+func (r *removal) checkQuorums(ctx context.Context) []code.Message {
 	if len(r.Nodes().Planes()) == 1 && r.Nodes().Planes()[0] == r.leaving {
-		return []string{"it is the only control plane, so the cluster would end: add another one first, or to replace it, " +
-			"run gen backup and gen restore"}
+		return []code.Message{code.LastControlPlane.Message("it is the only control plane, so the cluster would end: " +
+			"add another one first, or to replace it, " + r.backUpAndRestore())}
+	}
+	atRisk := func(format string, args ...any) []code.Message {
+		return []code.Message{code.QuorumAtRisk.Messagef(format, args...)}
 	}
 	voters, err := r.readPlanes(ctx)
 	if err != nil {
-		return []string{fmt.Sprintf("%v, so gen cannot tell whether it keeps its quorum: see gen status -check", err)}
+		return atRisk("%v, so gen cannot tell whether it keeps its quorum: see %s", err, r.Hints.Command("status", "-check"))
 	}
 	voters = pick.Without(voters, []string{r.Node})
 	if len(r.staying) == 0 {
-		return []string{"no other control plane is healthy: see gen status -check"}
+		return atRisk("no other control plane is healthy: see %s", r.Hints.Command("status", "-check"))
 	}
 	dead := pick.Where(voters, func(name string) bool {
 		return !slices.ContainsFunc(r.staying, func(n *session.Node) bool { return n.Name == name })
 	})
 	if len(dead) > 0 && 2*len(dead) >= len(voters) {
-		return []string{fmt.Sprintf("without it etcd would lose its quorum, because %s is not healthy: fix that, or first run gen remove "+
-			"-off %s", problem.Names(dead), dead[0])}
+		return atRisk("without it etcd would lose its quorum, because %s is not healthy: fix that, or first run %s", problem.Names(dead),
+			r.Hints.Command("remove", "-off", dead[0]))
 	}
 	if err := r.CheckStore(ctx); err != nil {
-		return []string{err.Error()}
+		return atRisk("%v", err)
 	}
 	return nil
+}
+
+// backUpAndRestore says how to replace a control plane that cannot be removed.
+func (r *removal) backUpAndRestore() string {
+	return "run " + r.Hints.Command("backup", "FILE") + " and " + r.Hints.Command("restore", "FILE")
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/rolling"
@@ -117,19 +118,21 @@ func (p *planner) checkVolumes(ctx context.Context) error {
 		return err
 	}
 	p.lostClaims = found.claims
-	p.plan.Assumptions.Add(p.Node, "you need no data that DaemonSets, or pods that have moved, left on its disk")
+	p.plan.Assumptions.Add(code.LocalDataLost, p.Node, "you need no data that DaemonSets, or pods that have moved, left on its disk")
 	accepted := p.LoseVolumes || p.Force
 	claims, others := strings.Join(found.claims, ", "), strings.Join(found.others, ", ")
 	if claims != "" && accepted {
-		p.plan.Warnings.Addf(p.Node, "the cluster loses the local volumes of the claims %s; the claims stay until you delete them", claims)
+		p.plan.Warnings.Addf(code.LocalDataLost, p.Node,
+			"the cluster loses the local volumes of the claims %s; the claims stay until you delete them", claims)
 	} else if claims != "" {
-		p.refuse(fmt.Sprintf("it may be the only node with the volumes of the claims %s: move their data and delete them, or add "+
-			"-lose-volumes", claims))
+		p.refuse(code.LocalDataLost,
+			fmt.Sprintf("it may be the only node with the volumes of the claims %s: move their data and delete them, or add "+
+				"-lose-volumes", claims))
 	}
 	if others != "" && accepted {
-		p.plan.Warnings.Add(p.Node, "the cluster loses the data in "+others)
+		p.plan.Warnings.Add(code.LocalDataLost, p.Node, "the cluster loses the data in "+others)
 	} else if others != "" {
-		p.refuse("it may be the only node with the data in " + others + ": copy what you need, and add -lose-volumes")
+		p.refuse(code.LocalDataLost, "it may be the only node with the data in "+others+": copy what you need, and add -lose-volumes")
 	}
 	return nil
 }

@@ -53,8 +53,9 @@ func baselineOf(n *session.Node) (before baseline, err error) {
 		return before, nil
 	}
 	if err := json.Unmarshal([]byte(mark), &before); err != nil {
-		return before, fmt.Errorf("%s has an unfinished change, and the note of what worked before is damaged (%w): if the node "+
-			"works, run kubectl annotate node %[1]s %[3]s-", n.Name, err, BaselineMark)
+		return before,
+			fmt.Errorf("%s has an unfinished change, and the annotation with its earlier health cannot be parsed (%w): if the node "+
+				"works, run kubectl annotate node %[1]s %[3]s-", n.Name, err, BaselineMark)
 	}
 	return before, nil
 }

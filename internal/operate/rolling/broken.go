@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"muster/internal/base/code"
 	"muster/internal/operate/session"
 )
 
@@ -17,7 +18,7 @@ func WhyBroken(n *session.Node) string {
 // WarnIfBroken writes that into a plan.
 func WarnIfBroken(plan *session.Plan, n *session.Node) {
 	if why := WhyBroken(n); why != "" {
-		plan.Warnings.Add(n.Name, "an earlier run has left it broken: "+why)
+		plan.Warnings.Add(code.ChangeBrokeNode, n.Name, "an earlier run has left it broken: "+why)
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/decode"
 	"muster/internal/operate/kubeapi"
@@ -99,7 +100,7 @@ func (c *ControlPlane) Problems(ctx context.Context, planes session.Nodes) (foun
 	}
 	for _, pod := range pods {
 		if !pod.Ready() && pod.Controller().Kind == "Node" && !c.excused.Has(pod.Spec.NodeName) {
-			found.Addf(pod.Spec.NodeName, "the pod %s is not Ready", pod)
+			found.Addf(code.SystemPodUnhealthy, pod.Spec.NodeName, "the pod %s is not Ready", pod)
 		}
 	}
 	planes = pick.Without(planes, c.excused)
@@ -109,7 +110,7 @@ func (c *ControlPlane) Problems(ctx context.Context, planes session.Nodes) (foun
 		return nil
 	})(ctx, planes)
 	for i, n := range planes {
-		found.Add(n.Name, answers[i]...)
+		found.Add(code.ControlPlaneUnhealthy, n.Name, answers[i]...)
 	}
 	return found, err
 }

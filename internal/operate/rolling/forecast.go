@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/operate/kubeapi"
@@ -51,10 +52,11 @@ func (f *Forecast) Drain(ctx context.Context, n *session.Node) error {
 		}
 	}
 	for _, cause := range slices.Sorted(maps.Keys(pinned)) {
-		f.announce(n, pinned[cause], "down until the machine is uncordoned, because "+cause)
+		f.announce(code.WorkloadDowntime, n, pinned[cause], "down until the machine is uncordoned, because "+cause)
 	}
 	if len(movable) > 0 {
-		f.plan.Assumptions.Add("", "other nodes have room for the drained pods; a pod that does not fit waits for the uncordon")
+		f.plan.Assumptions.Add(code.RoomAssumed, "",
+			"other nodes have room for the drained pods; a pod that does not fit waits for the uncordon")
 	}
 	return f.checkReplicas(ctx, n, movable)
 }
@@ -66,14 +68,14 @@ func (f *Forecast) LastDrain(ctx context.Context, n *session.Node) error {
 		return err
 	}
 	if len(pods) > 0 && !slices.ContainsFunc(Alternatives(f.Nodes(), n, pods), f.takesPods) {
-		f.plan.Warnings.Add(n.Name, "no other machine takes its pods, so they stay Pending")
+		f.plan.Warnings.Add(code.DrainImpossible, n.Name, "no other machine takes its pods, so they stay Pending")
 	}
 	movable, err := f.Stranded(ctx, n, pods)
 	if err != nil {
 		return err
 	}
 	if f.drainer.consent.Force && len(movable) > 0 {
-		f.plan.Warnings.Addf(n.Name, "-force ends these pods even if they are not replaced: %s", namesOf(movable))
+		f.plan.Warnings.Addf(code.PodsEvicted, n.Name, "-force ends these pods even if they are not replaced: %s", namesOf(movable))
 	}
 	return f.checkReplicas(ctx, n, movable)
 }
@@ -105,7 +107,7 @@ func (f *Forecast) Stranded(ctx context.Context, n *session.Node, pods []kubeapi
 		f.drainer.workloads.stranded[pod.Metadata.UID] = true
 	}
 	for _, cause := range slices.Sorted(maps.Keys(byCause)) {
-		f.announce(n, byCause[cause], "these pods cannot run anywhere afterwards, because "+cause)
+		f.announce(code.DrainImpossible, n, byCause[cause], "these pods cannot run anywhere afterwards, because "+cause)
 	}
 	return movable, nil
 }
@@ -138,12 +140,12 @@ func (f *Forecast) evictions(ctx context.Context, n *session.Node) ([]kubeapi.Po
 }
 
 // announce names pods in a warning, which makes the confirmation of the plan the consent to their loss.
-func (f *Forecast) announce(n *session.Node, pods []kubeapi.Pod, text string) {
+func (f *Forecast) announce(cause code.Code, n *session.Node, pods []kubeapi.Pod, text string) {
 	for _, pod := range pods {
 		f.drainer.announced[workloadOf(pod)] = true
 	}
 	if len(pods) > 0 {
-		f.plan.Warnings.Addf(n.Name, "%s: %s", text, namesOf(pods))
+		f.plan.Warnings.Addf(cause, n.Name, "%s: %s", text, namesOf(pods))
 	}
 }
 
@@ -174,12 +176,14 @@ func (f *Forecast) warnOfUnfinished(ctx context.Context, n *session.Node, pods [
 			others = append(others, pod)
 		}
 	}
-	f.announce(n, failing, "the drain fails the Jobs of these pods, which will not be retried")
+	f.announce(code.JobsFailed, n, failing, "the drain fails the Jobs of these pods, which will not be retried")
 	if len(retried) > 0 {
-		f.plan.Warnings.Addf(n.Name, "the drain interrupts the Jobs of these pods, which start again: %s", namesOf(retried))
+		f.plan.Warnings.Addf(code.JobsInterrupted, n.Name, "the drain interrupts the Jobs of these pods, which start again: %s",
+			namesOf(retried))
 	}
 	if len(others) > 0 {
-		f.plan.Assumptions.Addf(n.Name, "their operators move or repeat these pods, which never restart: %s", namesOf(others))
+		f.plan.Assumptions.Addf(code.JobsInterrupted, n.Name, "their operators move or repeat these pods, which never restart: %s",
+			namesOf(others))
 	}
 	return nil
 }
@@ -194,7 +198,8 @@ func (f *Forecast) warnOfEmptyDirs(n *session.Node, pods []kubeapi.Pod) {
 		}
 	}
 	if len(scratch) > 0 {
-		f.plan.Warnings.Addf(n.Name, "the drain deletes the emptyDir volumes of %s", problem.Names(slices.Compact(scratch)))
+		f.plan.Warnings.Addf(code.EmptyDirDeleted, n.Name, "the drain deletes the emptyDir volumes of %s",
+			problem.Names(slices.Compact(scratch)))
 	}
 }
 
@@ -202,7 +207,7 @@ func (f *Forecast) warnOfEmptyDirs(n *session.Node, pods []kubeapi.Pod) {
 func (f *Forecast) tryEvictions(ctx context.Context, n *session.Node, pods []kubeapi.Pod) error {
 	for _, pod := range pods {
 		if f.drainer.isBare(pod) {
-			f.plan.Refusals.Add(n.Name, errBare(pod).Error())
+			f.plan.Refusals.Add(code.PodWithoutController, n.Name, errBare(pod).Error())
 			continue
 		}
 		if pod.Controller().Kind == "" {
@@ -215,7 +220,8 @@ func (f *Forecast) tryEvictions(ctx context.Context, n *session.Node, pods []kub
 			if f.drainer.consent.Force {
 				outcome = "-force deletes it"
 			}
-			f.plan.Warnings.Addf(n.Name, "the pod %s cannot be evicted now: %v\nunless that changes after the cordon, %s after %s", pod,
+			f.plan.Warnings.Addf(code.DrainBlocked, n.Name,
+				"the pod %s cannot be evicted now: %v\nunless that changes after the cordon, %s after %s", pod,
 				refusal, outcome, f.Timeout)
 		} else if err != nil {
 			return err
@@ -241,7 +247,8 @@ func (f *Forecast) checkReplicas(ctx context.Context, n *session.Node, pods []ku
 	}
 	alone := pick.Where(pods, func(p kubeapi.Pod) bool { return f.counted[workloadOf(p)].Ready == 1 })
 	if len(alone) > 0 {
-		f.plan.Warnings.Addf(n.Name, "down until a new pod is Ready, because there is no other replica: %s", namesOf(alone))
+		f.plan.Warnings.Addf(code.WorkloadDowntime, n.Name, "down until a new pod is Ready, because there is no other replica: %s",
+			namesOf(alone))
 	}
 	for _, pod := range pods {
 		why, err := census.whyNotRecreated(ctx, pod, f.counted[workloadOf(pod)], nil)
@@ -249,7 +256,8 @@ func (f *Forecast) checkReplicas(ctx context.Context, n *session.Node, pods []ku
 			return err
 		}
 		if why != "" {
-			f.plan.Warnings.Addf(n.Name, "%s\nunless that changes, the drain keeps the pod, and stops after %s", why, f.Timeout)
+			f.plan.Warnings.Addf(code.DrainBlocked, n.Name, "%s\nunless that changes, the drain keeps the pod, and stops after %s", why,
+				f.Timeout)
 		}
 	}
 	return nil

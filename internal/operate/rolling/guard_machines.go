@@ -183,7 +183,7 @@ func (g *Guard) holdMachine(ctx context.Context, lost lostMachine) error {
 	case slices.Contains(g.changed, lost.node):
 		err = g.gate.At(lost.node).Hold(ctx, err)
 	default:
-		err = fmt.Errorf("%w, although the run has not changed it\n  see gen status -check", err)
+		err = fmt.Errorf("%w, although the run has not changed it\n  see %s", err, g.Hints.Command("status", "-check"))
 	}
 	return fmt.Errorf("%s: %w", lost.node.Name, err)
 }

@@ -63,7 +63,7 @@ func (v *Visit) noteTraffic(seen traffic) error {
 		v.Say("  %s: traffic to Services is not checked, because a new pod does not reach the Service kubernetes now", v.node.Name)
 	}
 	if v.before.Peer == "" && len(v.peers) > 0 {
-		v.Say("  %s: traffic to other nodes is not checked, because a new pod reaches no pod there now", v.node.Name)
+		v.Say("  %s: traffic to other nodes is not checked, because a new pod already cannot reach pods on other nodes", v.node.Name)
 	}
 	return nil
 }

@@ -32,7 +32,7 @@ func (v *Visit) Reboot(ctx context.Context, boot string) (session.Answers, error
 		return restarts
 	})
 	if errors.Is(err, restarts) {
-		return nil, v.Hold(ctx, fmt.Errorf("%w\n  see its console, or run:\n    gen status -check", restarts))
+		return nil, v.Hold(ctx, fmt.Errorf("%w\n  see its console, or run:\n    %s", restarts, v.Hints.Command("status", "-check")))
 	}
 	if err != nil {
 		return nil, err

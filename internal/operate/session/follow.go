@@ -43,7 +43,7 @@ func (s *Session) follow(ctx context.Context, n *Node, own *Job) error {
 		case outcome == "done":
 			return nil
 		case outcome != "running":
-			return &JobFailure{outcome, step, seen["log"], hasLastingStep(append(begun, step)), objection}
+			return &JobFailure{outcome, step, s.Hints.Relayed(seen["log"]), hasLastingStep(append(begun, step)), objection}
 		case step != "start":
 			p.show(step) // the undo is no step, and the job of an earlier release lists none
 		}

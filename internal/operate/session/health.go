@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/rendezvous/health"
 )
@@ -71,12 +72,12 @@ func (s *Session) warnOfProblems(ctx context.Context, plan *Plan) {
 	})
 	switch {
 	case err != nil:
-		plan.Warnings.Addf("", "cannot check the cluster's health: %v", err)
+		plan.Warnings.Addf(code.HealthUnknown, "", "cannot check the cluster's health: %v", err)
 	case s.health.find != nil && !s.health.isComplete:
-		plan.Warnings.Addf("", "cannot check the cluster's health: %v", health.ErrOlderRendezvous)
+		plan.Warnings.Addf(code.RendezvousOutdated, "", "cannot check the cluster's health: %v", health.ErrOlderRendezvous)
 	}
 	for _, f := range pick.Where(found, isBroken) {
-		plan.Warnings.Add(f.Machine, f.Text)
+		plan.Warnings.Add(f.Code, f.Machine, f.Text)
 	}
 }
 
@@ -181,7 +182,7 @@ func (s *Session) checkAtEnd(ctx context.Context, work Work) error {
 func (s *Session) newLines(found []health.Finding, counts func(health.Finding) bool) (lines Lines) {
 	for _, f := range found {
 		if counts(f) && s.isNew(f) {
-			lines.Add(f.Machine, f.Text)
+			lines.Add(f.Code, f.Machine, f.Text)
 		}
 	}
 	return lines

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/problem"
 	"muster/internal/base/terminal"
 	"muster/internal/kube"
@@ -19,11 +20,11 @@ type Plan struct {
 	Runs  string `json:"runs"`
 	Wants string `json:"wants"`
 	// Agrees is true if there is nothing but warnings.
-	Agrees     bool  `json:"agrees"`
-	Changes    Lines `json:"changes"`
-	NotApplied Lines `json:"notApplied"`
-	Refusals   Lines `json:"refusals"`
-	Warnings   Lines `json:"warnings"`
+	Agrees     bool    `json:"agrees"`
+	Changes    Changes `json:"changes"`
+	NotApplied Lines   `json:"notApplied"`
+	Refusals   Lines   `json:"refusals"`
+	Warnings   Lines   `json:"warnings"`
 	// Assumptions are what the run relies on, and cannot prove.
 	Assumptions Lines `json:"assumptions,omitempty"`
 	// RebootsDue are the machines that the run has given updates which wait for a reboot.
@@ -32,30 +33,52 @@ type Plan struct {
 
 // NewPlan returns an empty plan, whose JSON has lists.
 func NewPlan(cluster string, wants kube.Version) *Plan {
-	return &Plan{Cluster: cluster, Wants: wants.String(), Changes: Lines{}, NotApplied: Lines{}, Refusals: Lines{}, Warnings: Lines{}}
+	return &Plan{Cluster: cluster, Wants: wants.String(), Changes: Changes{}, NotApplied: Lines{}, Refusals: Lines{}, Warnings: Lines{}}
 }
 
 // Line is about one machine, or without one about the cluster.
 type Line struct {
 	Machine string `json:"machine"`
-	Text    string `json:"text"`
+	// Code is set for all lines except changes.
+	Code code.Code `json:"code,omitzero"`
+	Text string    `json:"text"`
+}
+
+// Changes are the steps of a run. Each is listed once.
+type Changes []Line
+
+// Add skips the steps that are already listed.
+func (c *Changes) Add(machine string, texts ...string) {
+	(*Lines)(c).Add(code.Code{}, machine, texts...)
+}
+
+// Addf adds one formatted step.
+func (c *Changes) Addf(machine, format string, args ...any) {
+	c.Add(machine, fmt.Sprintf(format, args...))
 }
 
 // Lines has each line once.
 type Lines []Line
 
 // Add leaves out the lines that are there already.
-func (l *Lines) Add(machine string, texts ...string) {
+func (l *Lines) Add(cause code.Code, machine string, texts ...string) {
 	for _, text := range texts {
-		if line := (Line{machine, text}); !slices.Contains(*l, line) {
+		if line := (Line{machine, cause, text}); !slices.Contains(*l, line) {
 			*l = append(*l, line)
 		}
 	}
 }
 
 // Addf adds one formatted line.
-func (l *Lines) Addf(machine, format string, args ...any) {
-	l.Add(machine, fmt.Sprintf(format, args...))
+func (l *Lines) Addf(cause code.Code, machine, format string, args ...any) {
+	l.Add(cause, machine, fmt.Sprintf(format, args...))
+}
+
+// AddMessages adds one line for each message.
+func (l *Lines) AddMessages(machine string, messages ...code.Message) {
+	for _, m := range messages {
+		l.Add(m.Code, machine, m.Text)
+	}
 }
 
 // AsError returns all lines in one, or nil.
@@ -107,7 +130,7 @@ func placeIn(order []string, machine string, later Lines) int {
 }
 
 func (p *Plan) String() string {
-	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.Runs, p.Wants) + p.Changes.text("") +
+	text := fmt.Sprintf("%s runs %s; the spec says %s\n", p.Cluster, p.Runs, p.Wants) + Lines(p.Changes).text("") +
 		p.Assumptions.text("assumes: ") + p.Warnings.text("warning: ") + p.Leftovers() + p.Refusals.text("refused: ")
 	switch {
 	case len(p.Changes)+len(p.Refusals) > 0:

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"muster/internal/base/hint"
 	"muster/internal/decode"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/rendezvous/health"
@@ -38,6 +39,8 @@ type Config struct {
 	// Show gets the plan. Confirm is called after it, if the run would change something.
 	Show    func(*Plan)
 	Confirm func(context.Context) error
+	// Hints formats the commands that messages suggest.
+	Hints hint.Formatter
 	// Progress gets a line for each phase and step.
 	Progress io.Writer
 }
@@ -143,7 +146,7 @@ func connect(ctx context.Context, config Config) (*Session, error) {
 		}
 		return nil, fmt.Errorf("%w: %w", err, ErrNoAPI)
 	}
-	pacer := &Pacer{Timeout: config.Timeout, Pause: config.Pause, progress: config.Progress}
+	pacer := &Pacer{Timeout: config.Timeout, Pause: config.Pause, Hints: config.Hints, progress: config.Progress}
 	api.Patience = pacer.Patience()
 	return &Session{Pacer: pacer, API: api, DryRun: config.DryRun, user: config.User, health: healthReports{find: config.Findings},
 		overview: config.Overview, acceptUnknown: config.AcceptUnknown, lock: &lock{Pacer: pacer, api: api, user: config.User}}, nil

@@ -8,13 +8,15 @@ import (
 	"sync"
 	"time"
 
+	"muster/internal/base/hint"
 	"muster/internal/operate/kubeapi"
 )
 
 // Pacer waits, and tells people how far the run is.
 type Pacer struct {
-	// Timeout and Pause are those of Config.
+	// Timeout, Pause and Hints are those of Config.
 	Timeout, Pause time.Duration
+	Hints          hint.Formatter
 	printing       sync.Mutex
 	progress       io.Writer
 }

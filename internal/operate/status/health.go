@@ -8,6 +8,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/terminal"
 	"muster/internal/rendezvous"
 )
@@ -22,7 +23,7 @@ func (v View) Health() string {
 		}
 		rows = append(rows, strings.Join([]string{h.Node, backupCell(h), certificateCell(h), etcdCell(h.Etcd), diskCell(h.Etcd)}, "\t"))
 		for _, note := range v.notesOf(h) {
-			notes = append(notes, h.Node+": "+note)
+			notes = append(notes, h.Node+": "+note.Text)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(v.Silent)) {
@@ -128,7 +129,7 @@ const noteRemoved = "it was removed from the cluster, and has started with its o
 
 // noteOnCertificate leaves the timer half of its time: renew-certificates.sh begins in the last 30 days, or in the
 // last third of a shorter life.
-func (v View) noteOnCertificate(c rendezvous.CertificateHealth, now time.Time) []string {
+func (v View) noteOnCertificate(c rendezvous.CertificateHealth, now time.Time) []code.Message {
 	limit, advice := soon, `see docs/certificates.md`
 	if v.Renews {
 		limit = min(soon, c.Ends.Sub(c.Begins)/3) / 2
@@ -137,30 +138,46 @@ func (v View) noteOnCertificate(c rendezvous.CertificateHealth, now time.Time) [
 	if c.Ends.IsZero() || c.Ends.Sub(now) >= limit {
 		return nil
 	}
-	return []string{fmt.Sprintf("the cluster stops when %s expires on %s: %s", c.File, c.Ends.UTC().Format(time.DateOnly), advice)}
+	return []code.Message{code.CertificateExpiring.Messagef("the cluster stops when %s expires on %s: %s", c.File,
+		c.Ends.UTC().Format(time.DateOnly), advice)}
 }
 
-func (v View) notesOf(h rendezvous.Health) []string {
-	if v.wasRemoved(h) {
-		return []string{noteRemoved}
+// withCode classifies a problem that a control plane reports as text.
+func withCode(reported string) code.Message {
+	switch {
+	case strings.HasPrefix(reported, rendezvous.APISilent):
+		return code.APIServerUnavailable.Message(reported)
+	case strings.HasPrefix(reported, rendezvous.EtcdSilent):
+		return code.EtcdUnavailable.Message(reported)
 	}
-	notes := slices.Clone(h.Problems)
+	return code.ControlPlaneUnhealthy.Message(reported)
+}
+
+func (v View) notesOf(h rendezvous.Health) (notes []code.Message) {
+	if v.wasRemoved(h) {
+		return []code.Message{code.ControlPlaneRemoved.Message(noteRemoved)}
+	}
+	for _, reported := range h.Problems {
+		notes = append(notes, withCode(reported))
+	}
 	b := h.Backups
 	if b.Failure != "" {
-		notes = append(notes, "the last run for backups failed: "+strings.ReplaceAll(b.Failure, "\n", "; "))
+		notes = append(notes, code.BackupFailed.Message("the last run for backups failed: "+strings.ReplaceAll(b.Failure, "\n", "; ")))
 	} else if b.EveryHours > 0 && b.Last.IsZero() && !v.isNew(h.Node, firstBackupTime) {
-		notes = append(notes, "it has no backup yet: see systemctl status muster-backup there")
+		notes = append(notes, code.BackupMissing.Message("it has no backup yet: see systemctl status muster-backup there"))
 	} else if b.EveryHours > 0 && !b.Last.IsZero() && h.Now.Sub(b.Last) > time.Duration(b.EveryHours+2)*time.Hour {
-		notes = append(notes, "a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there")
+		notes = append(notes,
+			code.BackupOverdue.Message("a backup is overdue: see systemctl status muster-backup.timer muster-backup.service there"))
 	}
 	ca := h.CA
 	if strings.HasSuffix(h.Certificate.File, "ca.crt") { // earlier releases name a CA only here
 		ca = h.Certificate
 	}
 	if !ca.Ends.IsZero() && ca.Ends.Sub(h.Now) < soonCA {
-		notes = append(notes, fmt.Sprintf("the cluster stops when the CA %s expires on %s. No renewal or upgrade replaces it, and backups "+
-			`have the same one: see "Manual Rotation of CA Certificates" in Kubernetes' documentation`, ca.File,
-			ca.Ends.UTC().Format(time.DateOnly)))
+		notes = append(notes,
+			code.CAExpiring.Messagef("the cluster stops when the CA %s expires on %s. No renewal or upgrade replaces it, and backups "+
+				`have the same one: see "Manual Rotation of CA Certificates" in Kubernetes' documentation`, ca.File,
+				ca.Ends.UTC().Format(time.DateOnly)))
 	}
 	if h.Certificate != ca {
 		notes = append(notes, v.noteOnCertificate(h.Certificate, h.Now)...)
@@ -176,21 +193,22 @@ const (
 	freePercent = 10
 )
 
-func notesOfEtcd(e rendezvous.EtcdHealth) (notes []string) {
+func notesOfEtcd(e rendezvous.EtcdHealth) (notes []code.Message) {
 	if e.Version != "" && !e.Leader {
-		notes = append(notes, noteNoQuorum)
+		notes = append(notes, code.EtcdNoQuorum.Message(noteNoQuorum))
 	}
 	if len(e.Alarms) > 0 {
-		notes = append(notes, "etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps")
+		notes = append(notes,
+			code.EtcdAlarm.Message("etcd refuses writes until its alarm is cleared: docs/troubleshooting.md has the steps"))
 	} else if e.Quota > 0 && e.Size*100 > e.Quota*fullPercent {
 		note := "etcd uses " + Size(e.Size) + " of " + Size(e.Quota)
 		if e.InUse > 0 {
 			note += ", of which " + Size(e.InUse) + " is data"
 		}
-		notes = append(notes, note+": run etcdctl defrag, delete objects, or raise quota-backend-bytes")
+		notes = append(notes, code.EtcdQuotaLow.Message(note+": run etcdctl defrag, delete objects, or raise quota-backend-bytes"))
 	}
 	if e.DiskFree*100 < e.DiskSize*freePercent {
-		notes = append(notes, "the disk of etcd has only "+diskCell(e)+" free: delete files, or enlarge the disk")
+		notes = append(notes, code.EtcdDiskLow.Message("the disk of etcd has only "+diskCell(e)+" free: delete files, or enlarge the disk"))
 	}
 	return notes
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/problem"
 	"muster/internal/base/terminal"
 	"muster/internal/kube"
@@ -41,7 +42,8 @@ type Pool struct {
 // Problem is something that needs a person.
 type Problem struct {
 	// Machine is a node or a pool. It is empty for the whole cluster.
-	Machine string `json:"machine"`
+	Machine string    `json:"machine"`
+	Code    code.Code `json:"code"`
 	// Text says what is wrong, and what to do.
 	Text string `json:"text"`
 }
@@ -106,13 +108,13 @@ func (v View) Problems(e Expected) []Problem {
 	return j.problems
 }
 
-func (j *verdict) add(machine, format string, args ...any) {
-	j.problems = append(j.problems, Problem{Machine: machine, Text: fmt.Sprintf(format, args...)})
+func (j *verdict) add(cause code.Code, machine, format string, args ...any) {
+	j.problems = append(j.problems, Problem{Machine: machine, Code: cause, Text: fmt.Sprintf(format, args...)})
 }
 
-func (j *verdict) explain(machine, format string, args ...any) {
+func (j *verdict) explain(cause code.Code, machine, format string, args ...any) {
 	if !j.explained[machine] {
-		j.add(machine, format, args...)
+		j.add(cause, machine, format, args...)
 		j.explained[machine] = true
 	}
 }
@@ -124,17 +126,18 @@ func (j *verdict) silent() []string {
 
 func (j *verdict) judgeControlPlanes() {
 	for _, name := range j.silent() {
-		j.explain(name, "%s", j.whySilent(name))
+		j.explain(code.ControlPlaneUnreachable, name, "%s", j.whySilent(name))
 	}
 	if len(j.ControlPlanes) == 0 && len(j.Earlier) > 0 {
-		j.add("", `no control plane can tell its health, because the rendezvous is of an earlier release; see docs/upgrade.md, `+
-			`"Update the rendezvous"`)
+		j.add(code.RendezvousOutdated, "",
+			`no control plane can tell its health, because the rendezvous is of an earlier release; see docs/upgrade.md, `+
+				`"Update the rendezvous"`)
 	}
 	leaderless := slices.ContainsFunc(j.ControlPlanes, func(h rendezvous.Health) bool { return h.Etcd.Version != "" && !h.Etcd.Leader })
 	led := slices.ContainsFunc(j.ControlPlanes, func(h rendezvous.Health) bool { return h.Etcd.Leader })
 	noQuorum := leaderless && !led
 	if noQuorum {
-		j.add("", "%s", noteNoQuorum)
+		j.add(code.EtcdNoQuorum, "", "%s", noteNoQuorum)
 	}
 	for _, h := range j.ControlPlanes {
 		if h.InCluster {
@@ -143,12 +146,13 @@ func (j *verdict) judgeControlPlanes() {
 	}
 	const seeStore = `see docs/troubleshooting.md, "Reset the store"`
 	if j.Failure != nil && !noQuorum && len(j.ControlPlanes)+len(j.Earlier) > 0 {
-		j.add("", "the store of the rendezvous does not answer, so no machine can join; power on more than half of the control "+
-			"planes, or %s", seeStore)
+		j.add(code.StoreUnavailable, "",
+			"the store of the rendezvous does not answer, so no machine can join; power on more than half of the control "+
+				"planes, or %s", seeStore)
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.StoreTroubles)) {
 		if j.Failure == nil && !j.explained[name] {
-			j.add(name, "its member of the rendezvous' store: %s; %s", j.StoreTroubles[name], seeStore)
+			j.add(code.StoreMemberUnhealthy, name, "its member of the rendezvous' store: %s; %s", j.StoreTroubles[name], seeStore)
 		}
 	}
 }
@@ -173,7 +177,7 @@ func (j *verdict) afterLoss(name string) string {
 	if slices.Equal(j.Expected.ControlPlanes, []string{name}) {
 		return `restore a backup (docs/backup.md, "Restore")`
 	}
-	return "run `gen remove -off " + name + "`"
+	return "run " + j.Hints.Quoted("remove", "-off", name)
 }
 
 func (j *verdict) hasNode(name string) bool {
@@ -184,22 +188,22 @@ func (j *verdict) hasNode(name string) bool {
 func (j *verdict) judgeHealth(h rendezvous.Health, noQuorum bool) {
 	etcdDown := h.Etcd.Version == "" && !h.Etcd.External
 	for _, note := range j.notesOf(h) {
-		ofAPI := strings.HasPrefix(note, rendezvous.APISilent)
+		ofAPI := note.Code == code.APIServerUnavailable
 		switch {
-		case note == noteRemoved:
-			j.explain(h.Node, "%s", note)
-		case note == noteNoQuorum && noQuorum:
+		case note.Code == code.ControlPlaneRemoved:
+			j.explain(note.Code, h.Node, "%s", note)
+		case note.Code == code.EtcdNoQuorum && noQuorum:
 			j.explained[h.Node] = true
 		case ofAPI && (noQuorum || etcdDown || j.Checks.explainsAPI(h.Node)):
 		case ofAPI && len(j.silent()) > 0 && j.ready == nil: // the endpoint may be the silent one's address
 		case ofAPI && j.Expected.VirtualIP != "":
-			j.explain(h.Node, "%s; it was asked at the VIP, so %s, and then /var/log/pods", note, health.SeeKeepalived)
-		case ofAPI, strings.HasPrefix(note, rendezvous.EtcdSilent):
-			j.explain(h.Node, "%s; see journalctl -u kubelet and /var/log/pods there", note)
-		case note == noteNoQuorum:
-			j.explain(h.Node, "its member of etcd has no leader, although others have one; check its network")
+			j.explain(note.Code, h.Node, "%s; it was asked at the VIP, so %s, and then /var/log/pods", note, health.SeeKeepalived)
+		case ofAPI, note.Code == code.EtcdUnavailable:
+			j.explain(note.Code, h.Node, "%s; see journalctl -u kubelet and /var/log/pods there", note)
+		case note.Code == code.EtcdNoQuorum:
+			j.explain(code.EtcdNoLeader, h.Node, "its member of etcd has no leader, although others have one; check its network")
 		default:
-			j.add(h.Node, "%s", note)
+			j.add(note.Code, h.Node, "%s", note)
 		}
 	}
 }
@@ -216,7 +220,7 @@ func (j *verdict) judgeNodes() {
 		case exists:
 			j.explainNotReady(m.Name)
 		default:
-			j.explain(m.Name, "it is in the spec and not in the cluster; %s", j.whyAbsent(m))
+			j.explain(code.NodeMissing, m.Name, "it is in the spec and not in the cluster; %s", j.whyAbsent(m))
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.ready)) {
@@ -225,7 +229,7 @@ func (j *verdict) judgeNodes() {
 		case j.record(name).Revoked:
 			j.explainRevoked(name)
 		case !j.mayBeOfPool(name):
-			j.explain(name, "it is in the cluster and not in the spec; add it to the spec, or run %s", j.removal(name))
+			j.explain(code.NodeNotInSpec, name, "it is in the cluster and not in the spec; add it to the spec, or run %s", j.removal(name))
 		case !j.ready[name] && !j.Checks.has(health.Starting, name, health.AboutNode):
 			j.explainNotReady(name)
 		}
@@ -235,7 +239,8 @@ func (j *verdict) judgeNodes() {
 func (j *verdict) judgeCordons() {
 	for _, name := range slices.Sorted(maps.Keys(j.Marks)) {
 		if j.Marks[name].Cordoned && !j.explained[name] && !j.Checks.has(health.Broken, name, health.AboutChange) {
-			j.add(name, "gen apply or gen remove has cordoned it and not finished; if the command is no longer running, run it again")
+			j.add(code.ChangeUnfinished, name,
+				"gen apply or gen remove has cordoned it and not finished; if the command is no longer running, run it again")
 		}
 	}
 }
@@ -248,28 +253,28 @@ func (j *verdict) mayBeSilent(name string) bool {
 }
 
 func (j *verdict) explainNotReady(name string) {
-	j.explain(name, "NotReady; see kubectl describe node %s, or %s if it is permanently lost", name, j.afterLoss(name))
+	j.explain(code.NodeNotReady, name, "NotReady; see kubectl describe node %s, or %s if it is permanently lost", name, j.afterLoss(name))
 }
 
 func (j *verdict) explainRevoked(name string) {
-	j.explain(name, "its credential is revoked, but its Node is still in the cluster; run %s", j.removal(name))
+	j.explain(code.NodeRevoked, name, "its credential is revoked, but its Node is still in the cluster; run %s", j.removal(name))
 }
 
 func (j *verdict) removal(name string) string {
 	if j.ready[name] {
-		return "`gen remove " + name + "`"
+		return j.Hints.Quoted("remove", name)
 	}
-	return "`gen remove -off " + name + "`"
+	return j.Hints.Quoted("remove", "-off", name)
 }
 
 func (j *verdict) whyAbsent(m Machine) string {
 	switch record := j.record(m.Name); {
 	case record.Revoked:
-		return "its credential is revoked: remove it from the spec, or run `gen reopen " + m.Name + "`"
+		return "its credential is revoked: remove it from the spec, or run " + j.Hints.Quoted("reopen", m.Name)
 	case record.Error != "":
 		return m.trouble()
 	case record.Closed:
-		return "its Node was deleted: reboot it, or run `gen reopen " + m.Name + "` and install it again"
+		return "its Node was deleted: reboot it, or run " + j.Hints.Quoted("reopen", m.Name) + " and install it again"
 	case m.WaitsFor != "":
 		return "it waits for " + m.WaitsFor + ": " + m.Advice
 	case record.Machine == "" && record.Reopened > 0:
@@ -299,7 +304,8 @@ func (j *verdict) judgeMembers() {
 			first = h
 		}
 		if h.Etcd.ClusterID != first.Etcd.ClusterID {
-			j.explain(h.Node, "its etcd and that of %s belong to different clusters; power off the one with the wrong data", first.Node)
+			j.explain(code.EtcdSplit, h.Node, "its etcd and that of %s belong to different clusters; power off the one with the wrong data",
+				first.Node)
 		}
 	}
 	if first.Node == "" {
@@ -310,10 +316,11 @@ func (j *verdict) judgeMembers() {
 		joining := slices.ContainsFunc(j.Expected.ControlPlanes, func(name string) bool { return j.explained[name] })
 		switch {
 		case m.Name == "" && !joining:
-			j.add("", "etcd has a member that has never started; remove it with etcdctl member remove")
+			j.add(code.EtcdMemberUnstarted, "", "etcd has a member that has never started; remove it with etcdctl member remove")
 		case m.Name == "":
 		case !slices.Contains(j.Expected.ControlPlanes, m.Name):
-			j.explain(m.Name, "it is an etcd member, but not a control plane of the spec; add it to the spec, or run %s",
+			j.explain(code.EtcdMemberNotInSpec, m.Name,
+				"it is an etcd member, but not a control plane of the spec; add it to the spec, or run %s",
 				j.removal(m.Name))
 		case !m.Learner:
 			voters = append(voters, m.Name)
@@ -321,7 +328,7 @@ func (j *verdict) judgeMembers() {
 	}
 	for _, name := range j.Expected.ControlPlanes {
 		if !slices.Contains(voters, name) && !j.mayBeSilent(name) {
-			j.explain(name, "it is not a voting member of etcd; run %s, and install it again", j.removal(name))
+			j.explain(code.EtcdMemberMissing, name, "it is not a voting member of etcd; run %s, and install it again", j.removal(name))
 		}
 	}
 }
@@ -331,15 +338,15 @@ func (j *verdict) judgePools() {
 		if slices.ContainsFunc(j.Pools, func(r rendezvous.PoolRecord) bool { return r.Name == p.Name && r.Revoked }) {
 			continue
 		}
-		onPurpose := "`gen revoke " + p.Name + "` if no more machines should join the pool"
+		onPurpose := j.Hints.Quoted("revoke", p.Name) + " if no more machines should join the pool"
 		later := "set a later date and renew its boot config, or run " + onPurpose
 		until := p.JoinUntil.UTC().Format(time.DateOnly)
 		switch left := p.JoinUntil.Sub(j.Expected.Now); {
 		case p.JoinUntil.IsZero() || left >= soon:
 		case left < 0:
-			j.add(p.Name, "the pool's joinUntil has passed on %s; %s", until, later)
+			j.add(code.PoolJoinExpired, p.Name, "the pool's joinUntil has passed on %s; %s", until, later)
 		default:
-			j.add(p.Name, "the pool's joinUntil is on %s; %s", until, later)
+			j.add(code.PoolJoinExpiring, p.Name, "the pool's joinUntil is on %s; %s", until, later)
 		}
 	}
 }
@@ -357,7 +364,8 @@ func (j *verdict) judgeVersion() {
 	for _, text := range versions {
 		version, _ := kube.Parse(text) // one that is newer than gen counts as supported
 		if !version.Supported(j.Expected.Now) && !j.Expected.AnyVersion {
-			j.add("", "Kubernetes %s has had no security fixes since %s; see docs/upgrade.md", version.MinorNumber(),
+			j.add(code.KubernetesUnsupported, "", "Kubernetes %s has had no security fixes since %s; see docs/upgrade.md",
+				version.MinorNumber(),
 				version.SupportEnds())
 			return
 		}
@@ -370,7 +378,8 @@ func (v View) outdated(e Expected) (problems []Problem) {
 		has := v.Marks[name].BootConfig
 		want := e.BootDigests[cmp.Or(v.poolOf(name), name)]
 		if has != "" && has != rendezvous.BootApplied && want != "" && has != want {
-			problems = append(problems, Problem{Machine: name, Text: "the spec has changed since its boot config; run `gen apply`"})
+			text := "the spec has changed since its boot config; run " + v.Hints.Quoted("apply")
+			problems = append(problems, Problem{name, code.BootConfigOutdated, text})
 		}
 	}
 	if len(v.Checks.Older) == 0 { // else the last gen apply was of a release that left no mark, and Notes has the line
@@ -386,8 +395,9 @@ const digestTime = 2 * time.Minute
 func (v View) undigested(e Expected) (problems []Problem) {
 	for _, name := range slices.Sorted(maps.Keys(v.Marks)) {
 		if v.Marks[name].BootConfig == "" && slices.Contains(e.Digested, cmp.Or(v.poolOf(name), name)) && !v.isNew(name, digestTime) {
-			problems = append(problems, Problem{Machine: name, Text: "its Node does not name its boot config, which may be an outdated " +
-				"one of an earlier release; run `gen apply`"})
+			text := "its Node does not name its boot config, which may be an outdated one of an earlier release; run " +
+				v.Hints.Quoted("apply")
+			problems = append(problems, Problem{name, code.BootConfigUnknown, text})
 		}
 	}
 	return problems

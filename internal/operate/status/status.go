@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/hint"
 	"muster/internal/base/problem"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
@@ -33,6 +34,8 @@ type View struct {
 	Checks Checks `json:"-"`
 	// Renews is true if a timer renews the certificates.
 	Renews bool `json:"-"`
+	// Hints formats the commands that problems suggest.
+	Hints hint.Formatter `json:"-"`
 }
 
 // whatToDo separates an error from its advice.
@@ -101,14 +104,14 @@ func (v View) waitsFor(n rendezvous.Node, apiAnswers bool) (whom, advice string)
 	silent := slices.Sorted(maps.Keys(v.Silent))
 	switch {
 	case n.Revoked:
-		return "you", "its credential is revoked: to let it join again, run `gen reopen " + n.Name + "`"
+		return "you", "its credential is revoked: to let it join again, run " + v.Hints.Quoted("reopen", n.Name)
 	case own >= 0 && v.ControlPlanes[own].Restore.Waits:
-		return "the backup", "run gen restore with the backup that its boot config was written for"
+		return "the backup", "run " + v.Hints.Command("restore", "FILE") + " with the backup that its boot config was written for"
 	case n.Closed && !apiAnswers:
 		return "the API server", "see journalctl -u kubelet and /var/log/pods on a control plane"
 	case n.Closed:
 		return "its kubelet and the CNI plugin", "see kubectl describe node " + n.Name +
-			"; if the machine was reinstalled, run `gen reopen " + n.Name + "`"
+			"; if the machine was reinstalled, run " + v.Hints.Quoted("reopen", n.Name)
 	case v.refuses(n.Name):
 		return "", notListening
 	case v.Silent[n.Name] != "" || (n.Role == credential.Worker && n.Step == Unheard && v.Init.Committed != nil):

@@ -26,11 +26,9 @@ func blank() View {
 	}}, ControlPlanes: []rendezvous.Health{{Node: "cp1"}}, Silent: map[string]string{"cp2": "no answer"}}
 }
 
-func unchanged(text string) string { return text }
-
 func TestLogHasALineForEachChange(t *testing.T) {
 	var log strings.Builder
-	w, v := &Watch{Out: &log, Fit: unchanged}, blank()
+	w, v := &Watch{Out: &log}, blank()
 	fails := func(try int) func() {
 		return func() { v.Nodes[2].Error = fmt.Sprintf("joining: \x1b[2Jtimeout %d; what to do: see journalctl", try) }
 	}
@@ -80,8 +78,8 @@ func TestLogHasALineForEachChange(t *testing.T) {
 
 func TestLongStepShowsSignsOfLife(t *testing.T) {
 	var log, screen strings.Builder
-	inLog := &Watch{Out: &log, Fit: unchanged}
-	onScreen := &Watch{Out: &screen, Fit: unchanged, Size: func() (int, int) { return 120, 24 }}
+	inLog := &Watch{Out: &log}
+	onScreen := &Watch{Out: &screen, Size: func() (int, int) { return 120, 24 }}
 	v := blank()
 	for seconds := 0; seconds < 200; seconds += 2 {
 		later := now.Add(time.Duration(seconds) * time.Second)
@@ -101,7 +99,7 @@ func TestLongStepShowsSignsOfLife(t *testing.T) {
 
 func TestTerminalIsRedrawn(t *testing.T) {
 	var screen strings.Builder
-	w, v := &Watch{Out: &screen, Fit: unchanged, Size: func() (int, int) { return 70, 24 }}, blank()
+	w, v := &Watch{Out: &screen, Size: func() (int, int) { return 70, 24 }}, blank()
 	v.Nodes[2].Error = strings.Repeat("long ", 10) + "error; what to do: wait"
 	const table = `cluster k8s: 0 of 3 Ready; the control planes are still forming their store
 NAME  ROLE           READY  STEP              SINCE  WAITS FOR

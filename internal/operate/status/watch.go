@@ -17,8 +17,6 @@ type Watch struct {
 	Out io.Writer
 	// Size returns the columns and lines of the terminal. It is nil if Out is none.
 	Size func() (columns, lines int)
-	// Fit rewrites a text before it is shown.
-	Fit func(string) string
 
 	last map[string]string // the last line of each machine, and of the cluster
 	seen map[string]bool
@@ -47,7 +45,7 @@ func (w *Watch) Show(now time.Time, v View, machines []Machine) (news bool) {
 		key := name + " " + numbers.ReplaceAllString(step+rest, "0") // times and counts of tries
 		news, w.seen[key] = news || !w.seen[key], true
 		if w.Size == nil {
-			fmt.Fprintln(w.Out, w.clean(fmt.Sprintf("%s %s: %s%s%s", now.Format(time.TimeOnly), name, step, since, rest)))
+			fmt.Fprintln(w.Out, terminal.Masked(fmt.Sprintf("%s %s: %s%s%s", now.Format(time.TimeOnly), name, step, since, rest)))
 		}
 	}
 	changed("cluster "+v.Cluster, "", v.Summary(), "")
@@ -94,7 +92,7 @@ func (w *Watch) remind(now time.Time, machines []Machine) {
 	}
 	w.reminded = now
 	m := machines[first]
-	fmt.Fprintln(w.Out, w.clean(fmt.Sprintf("%s %s; %s: %s", now.Format(time.TimeOnly), waiting, m.Name, m.Step)))
+	fmt.Fprintln(w.Out, terminal.Masked(fmt.Sprintf("%s %s; %s: %s", now.Format(time.TimeOnly), waiting, m.Name, m.Step)))
 }
 
 // trouble is the last error and what to do about it.
@@ -105,12 +103,10 @@ func (m Machine) trouble() string {
 	return "last error: " + m.Error + "; what to do: " + m.Advice
 }
 
-func (w *Watch) clean(line string) string { return terminal.Masked(w.Fit(line)) }
-
 // Say prints a line that stays. On a terminal the next table comes below it.
 func (w *Watch) Say(to io.Writer, line string) {
 	w.live.Erase()
-	fmt.Fprintln(to, w.clean(line))
+	fmt.Fprintln(to, terminal.Masked(line))
 }
 
 // draw replaces the table. If the terminal is too low for all machines, those that are not Ready come first.
@@ -154,7 +150,7 @@ func (w *Watch) draw(v View, machines []Machine, waiting string) {
 		fmt.Fprintf(&text, "%s: %s\n", m.Name, m.trouble())
 	}
 	w.live.Out, w.live.Size = w.Out, w.Size
-	w.live.Draw(w.Fit(text.String()))
+	w.live.Draw(text.String())
 }
 
 // Stuck says of each machine that is not Ready where it is, and what to do.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/health"
@@ -61,7 +62,7 @@ func (c Checks) has(level health.Level, machine, about string) bool {
 // judgeChanges hides none of the machine's other problems, because they say what the change has broken.
 func (j *verdict) judgeChanges() {
 	for _, f := range pick.Where(j.Checks.findings(), isBadChange) {
-		j.add(f.Machine, "%s", f.Text)
+		j.add(f.Code, f.Machine, "%s", f.Text)
 	}
 }
 
@@ -69,17 +70,17 @@ func (j *verdict) judgeFindings() {
 	for _, f := range j.Checks.findings() {
 		isCordon := f.About == health.AboutChange && j.Marks[f.Machine].Cordoned
 		if f.IsProblem() && !isBadChange(f) && !isCordon && !j.explained[f.Machine] && !j.mayBeSilent(f.Machine) {
-			j.add(f.Machine, "%s", f.Text)
+			j.add(f.Code, f.Machine, "%s", f.Text)
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(j.Checks.Failures)) {
-		j.explain(name, "it has not checked the cluster: %v; try again, or see journalctl -u muster-rendezvous there",
+		j.explain(code.HealthUnknown, name, "it has not checked the cluster: %v; try again, or see journalctl -u muster-rendezvous there",
 			j.Checks.Failures[name])
 	}
 	for _, r := range j.Checks.Reports {
 		for _, name := range slices.Sorted(maps.Keys(r.Refused)) {
 			if !j.hasNode(name) {
-				j.explain(name, "%s", j.whyRefused(name, r.Refused[name]))
+				j.explain(code.JoinRefused, name, "%s", j.whyRefused(name, r.Refused[name]))
 			}
 		}
 	}
@@ -87,10 +88,10 @@ func (j *verdict) judgeFindings() {
 
 func (j *verdict) whyRefused(name, refusal string) string {
 	if j.record(name).Revoked {
-		return "it asks to join, and its name is revoked; power it off, or run `gen reopen " + name + "`"
+		return "it asks to join, and its name is revoked; power it off, or run " + j.Hints.Quoted("reopen", name)
 	}
-	for _, code := range []rendezvous.Code{rendezvous.CodeForbidden, rendezvous.CodeRevoked, rendezvous.CodeClosed} {
-		refusal = strings.TrimPrefix(refusal, string(code)+": ")
+	for _, prefix := range []rendezvous.Code{rendezvous.CodeForbidden, rendezvous.CodeRevoked, rendezvous.CodeClosed} {
+		refusal = strings.TrimPrefix(refusal, string(prefix)+": ")
 	}
 	return "it asks to join, and is refused: " + refusal
 }
@@ -100,24 +101,26 @@ func (v View) Notes(e Expected) []Problem {
 	notes := []Problem{}
 	for _, f := range v.Checks.findings() {
 		if !f.IsProblem() {
-			notes = append(notes, Problem{f.Machine, f.Text})
+			notes = append(notes, Problem{f.Machine, f.Code, f.Text})
 		}
 	}
 	if err := v.Checks.Unread(); err != nil {
 		const unread = "the Leases, pressure conditions, pods, workloads and webhooks were not read, because "
-		notes = append(notes, Problem{"", unread + err.Error()})
+		notes = append(notes, Problem{"", code.HealthUnknown, unread + err.Error()})
 	}
 	for _, name := range v.Checks.Older {
-		notes = append(notes, Problem{name, "its own API server was not asked, because its rendezvous is of an earlier release"})
+		notes = append(notes, Problem{name, code.RendezvousOutdated,
+			"its own API server was not asked, because its rendezvous is of an earlier release"})
 	}
 	if lacking := v.Checks.lacking(); len(lacking) > 0 {
-		notes = append(notes, Problem{"", "no rendezvous reports a check of " + strings.Join(lacking, ", ") + ", because " +
+		notes = append(notes, Problem{"", code.RendezvousOutdated, "no rendezvous reports a check of " + strings.Join(lacking,
+			", ") + ", because " +
 			health.ErrOlderRendezvous.Error()})
 	}
 	if len(v.Checks.Older) > 0 {
 		notes = append(notes, v.undigested(e)...)
 	}
-	return append(notes, Problem{"", "not tested: " + v.Checks.untested()})
+	return append(notes, Problem{"", code.NotTested, "not tested: " + v.Checks.untested()})
 }
 
 // lacking returns the checks that none of the reports lists. It is empty if there is no report, which has its own note.

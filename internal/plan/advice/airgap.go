@@ -209,7 +209,7 @@ func (s *site) checkHiddenImages(m plan.Machine) {
 		}
 	}
 	forAll := mirror.OfRegistry(m, spec.AllRegistries)
-	instead := "see them with gen list images, and accept this warning if each is on a mirror"
+	instead := "see them with " + s.problems.Hints.Command("list", "images") + ", and accept this warning if each is on a mirror"
 	if m.Runtime.Name == "containerd" {
 		instead = `set registries: {"*": {mirrors: [URL]}}; or ` + instead
 	}

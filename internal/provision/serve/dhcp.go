@@ -108,7 +108,7 @@ func (s *Server) leavesAlone(m *machine, f firmware) bool {
 	if m.fresh && !m.Joined && (f.uefi || m.usesIPXE()) {
 		return false
 	}
-	m.detail = "it asked for a network boot, and was left to start its disk; " + m.reinstallAdvice()
+	m.detail = "it asked for a network boot, and was left to start its disk; " + s.reinstallAdvice(m)
 	return true
 }
 

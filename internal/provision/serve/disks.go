@@ -15,7 +15,7 @@ import (
 // job is what the decision about a machine's disks has to know.
 func (s *Server) job(m *machine, r record) installer.Job {
 	job := installer.Job{Cluster: s.Bundle.Origin(), Node: m.name, MAC: m.mac, Disk: m.Target.Node.Disk.V,
-		Installed: r.Installed, Begun: r.Begun, Reinstall: r.Reinstall, Known: r.knownDisk()}
+		Installed: r.Installed, Begun: r.Begun, Reinstall: r.Reinstall, Known: r.knownDisk(), Hints: s.Hints.Quoted}
 	if m.usesIPXE() {
 		job.Labels = decode.Strings(m.Profile.PXE.Install.Labels)
 	} else {
@@ -66,8 +66,12 @@ func (r record) knownDisk() installer.Identity {
 	return r.Offered
 }
 
+func (s *Server) reinstallCommand(m *machine) string {
+	return s.Hints.Quoted("serve", "-reinstall", m.name)
+}
+
 // reinstallAdvice is for an installed machine that is not in the installer. The caller holds the lock.
-func (m *machine) reinstallAdvice() string {
+func (s *Server) reinstallAdvice(m *machine) string {
 	disk := "the disk that has its system"
 	if m.Disk.Serial != "" {
 		disk += " (serial " + m.Disk.Serial + ")"
@@ -78,7 +82,7 @@ func (m *machine) reinstallAdvice() string {
 	if m.Target.RootSize.Set {
 		disk += ", apart from a partition " + spec.DataPartition
 	}
-	return fmt.Sprintf("`gen serve -reinstall %s` installs it anew, and erases %s", m.name, disk)
+	return fmt.Sprintf("%s installs it anew, and erases %s", s.reinstallCommand(m), disk)
 }
 
 // serveEvent hears how a system's own installer has ended. The text of a failure is a cause and a way out.

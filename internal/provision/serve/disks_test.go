@@ -41,7 +41,7 @@ func TestOnlyTheDiskOfTheAdviceIsErased(t *testing.T) {
 		has(t, s.machine(w1).withSerial("OLD").write(), "nothing shows")
 	}
 	must(t, s.start())
-	has(t, s.machine(w1).withSerial("OLD").write(), "-reinstall w1 erases /dev/sda (Disk, serial OLD, 20 GiB)")
+	has(t, s.machine(w1).withSerial("OLD").write(), "-reinstall w1` erases /dev/sda (Disk, serial OLD, 20 GiB)")
 	must(t, s.start(reinstall("w1")))
 	has(t, s.machine(w1).withSerial("OTHER").write(), "nothing shows")
 	must(t, s.machine(w1).withSerial("OLD").write())
@@ -50,7 +50,7 @@ func TestOnlyTheDiskOfTheAdviceIsErased(t *testing.T) {
 // Without its state gen takes a node for new until the cluster answers.
 func TestAdviceEndsWhenTheNodeHasJoined(t *testing.T) {
 	s := newSite(t, head+worker)
-	has(t, s.machine(w1).withSerial("CEPH").write(), "-reinstall w1 erases")
+	has(t, s.machine(w1).withSerial("CEPH").write(), "-reinstall w1` erases")
 	s.see(readyView("cp", "w1"))
 	must(t, s.start(reinstall("w1")))
 	has(t, s.machine(w1).withSerial("CEPH").write(), "nothing shows")
@@ -70,7 +70,7 @@ func TestAdviceForAReinstallSaysWhatIsErased(t *testing.T) {
 	s.bootsDisk(w1)
 	s.Result = resultOf(t, head+strings.Replace(worker, "}", ", disk: /dev/disk/by-id/ata-a, rootSize: 10Gi}", 1))
 	must(t, s.start())
-	has(t, s.byMAC[macOf(w1)].reinstallAdvice(), "erases /dev/disk/by-id/ata-a, apart from a partition muster-data")
+	has(t, s.reinstallAdvice(s.byMAC[macOf(w1)]), "erases /dev/disk/by-id/ata-a, apart from a partition muster-data")
 }
 
 func TestSelectorsAndRootSizeReachTheDecision(t *testing.T) {

@@ -74,7 +74,7 @@ func (s *Server) bootData(m *machine, name string) (data []byte, found bool) {
 		m.reach(reached, s.Now())
 	}
 	if found && !due && reached == configured {
-		m.detail = "it booted from the network and was sent to its disk; " + m.reinstallAdvice()
+		m.detail = "it booted from the network and was sent to its disk; " + s.reinstallAdvice(m)
 	}
 	return data, found
 }

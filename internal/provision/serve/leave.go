@@ -54,11 +54,11 @@ func (s *Server) leave(ctx context.Context, m *machine, d installer.Decision) *i
 		return &installer.Refusal{
 			Cause: fmt.Sprintf("its disk is not erased, because %s may still be a member of etcd: %v", m.name, err),
 			WayOut: fmt.Sprintf("stop gen serve, and let the control planes start from their disks. When the cluster answers, run "+
-				"`gen reopen -force %s`, and then this command again. Only to give up the cluster with all its data, name every "+
-				"control plane with -reinstall", m.name),
+				"%s, and then this command again. Only to give up the cluster with all its data, name every "+
+				"control plane with -reinstall", s.Hints.Quoted("reopen", "-force", m.name)),
 		}
 	case wasIn || before.Installed || before.Begun:
-		s.notice("%s cannot join again until `gen reopen %[1]s` succeeds: %v", m.name, err)
+		s.notice("%s cannot join again until %s succeeds: %v", m.name, s.Hints.Quoted("reopen", m.name), err)
 	}
 	return nil
 }
@@ -179,11 +179,11 @@ func (s *Server) warnOfControlPlanes() {
 	switch {
 	case len(requested) == 0:
 	case len(requested) == len(planes):
-		s.notice("-reinstall names every control plane, so the data of their cluster is erased with them, and its workers have to be " +
-			"reinstalled too. To keep the data, run `gen backup` before they boot")
+		s.notice("-reinstall names every control plane, so the data of their cluster is erased with them, and its workers have to be "+
+			"reinstalled too. To keep the data, run %s before they boot", s.Hints.Quoted("backup", "FILE"))
 	case len(planes) == 2:
-		s.notice("one of two control planes has no quorum: if %s is in the cluster, run `gen reopen -force %[1]s` just before you "+
-			"restart it, or its disk is not erased", requested[0].name)
+		s.notice("one of two control planes has no quorum: if %s is in the cluster, run %s just before you "+
+			"restart it, or its disk is not erased", requested[0].name, s.Hints.Quoted("reopen", "-force", requested[0].name))
 	case len(requested) > 1:
 		s.notice("restart one control plane at a time, and wait until it is Ready: without quorum none is erased")
 	}

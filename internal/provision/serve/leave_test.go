@@ -98,7 +98,7 @@ func TestNamingAllControlPlanes(t *testing.T) {
 		for _, m := range machines {
 			must(t, s.start(reinstall(names...)))
 			if m == machines[0] {
-				has(t, s.status(true).Notices, "the data of their cluster is erased", "`gen backup`")
+				has(t, s.status(true).Notices, "the data of their cluster is erased", "`gen backup FILE`")
 			}
 			must(t, m.install())
 		}

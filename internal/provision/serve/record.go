@@ -124,8 +124,8 @@ func (s *Server) takeRequests() error {
 		case slices.Contains(s.Reinstall, m.name):
 			s.request(m, named)
 		case m.interrupted:
-			s.notice("%s was not reinstalled before the last run stopped, and this run erases nothing on it; `gen serve -reinstall "+
-				"%[1]s` resumes the reinstall", m.name)
+			s.notice("%s was not reinstalled before the last run stopped, and this run erases nothing on it; "+
+				"%s resumes the reinstall", m.name, s.reinstallCommand(m))
 			m.Named = cmp.Or(m.Named, m.name)
 		case m.Postponed != "":
 		case named == "" && !s.anyPending(m.Named):
@@ -138,7 +138,7 @@ func (s *Server) takeRequests() error {
 func (s *Server) request(m *machine, named string) {
 	aloneNow := named == m.name && m.Named != m.name
 	if m.reinstalled() && !aloneNow && !m.outdated() {
-		again := fmt.Sprintf("`gen serve -reinstall %s` erases it once more", m.name)
+		again := s.reinstallCommand(m) + " erases it once more"
 		if named == m.name {
 			again = "to erase it once more, start and stop gen serve without -reinstall first"
 		}

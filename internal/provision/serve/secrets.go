@@ -23,8 +23,8 @@ const nameTheSecrets = "name the cluster's own secrets with -secrets, or keep " 
 func demandSecrets(p *project.Project) error {
 	_, err := p.Bundle(&spec.Cluster{})
 	if errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("-reinstall creates no new secrets, and %s is missing: %s. Only for a new cluster, create them first with gen "+
-			"secrets", p.SecretsName(), nameTheSecrets)
+		return fmt.Errorf("-reinstall creates no new secrets, and %s is missing: %s. Only for a new cluster, create them first with %s",
+			p.SecretsName(), nameTheSecrets, p.Hints.Command("secrets"))
 	}
 	return err
 }

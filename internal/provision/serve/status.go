@@ -138,7 +138,7 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 		row.Step = "blocked"
 	case m.phase == running:
 		if s.Now().Sub(m.moved) > 15*time.Minute && (m.Target.IsControlPlane() || s.view.Failure == nil) {
-			row.Trouble, row.Advice = "it has not called the rendezvous", "see its console; "+m.reinstallAdvice()
+			row.Trouble, row.Advice = "it has not called the rendezvous", "see its console; "+s.reinstallAdvice(m)
 		}
 	case s.Now().Sub(m.moved) > p.patience:
 		loader := "with Secure Boot, configure the firmware to trust Microsoft's third-party UEFI CA"
@@ -150,7 +150,7 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 	}
 	if m.phase == running && m.outdated() {
 		row.Trouble = "its disk has an earlier boot config: the spec or gen has changed since it was installed, and it has not joined"
-		row.Advice = "if it needs the change, " + m.reinstallAdvice()
+		row.Advice = "if it needs the change, " + s.reinstallAdvice(m)
 		if joined.Error != "" {
 			row.Trouble = joined.Error + "; " + row.Trouble
 		}
@@ -176,8 +176,6 @@ func (s *Server) lineFor(x stranger) string {
 // Screen shows one Status after the other. On a terminal it redraws a table, and elsewhere it prints a line for each change.
 type Screen struct {
 	terminal.Live
-	// Fit rewrites a text before it is shown.
-	Fit func(string) string
 	Now func() time.Time
 
 	last map[string]string
@@ -187,18 +185,18 @@ type Screen struct {
 func (s *Screen) Show(now Status) {
 	for _, line := range now.Notices {
 		s.Erase()
-		fmt.Fprintln(s.Out, "gen:", s.Fit(line))
+		fmt.Fprintln(s.Out, "gen:", line)
 	}
 	if s.Size != nil {
 		_, lines := s.Size()
-		s.Draw(s.Fit(now.table(lines)))
+		s.Draw(now.table(lines))
 		return
 	}
 	seen := map[string]string{}
 	changed := func(name, line string) {
 		seen[name] = line
 		if s.last[name] != line {
-			fmt.Fprintf(s.Out, "%s %s: %s\n", s.Now().Format(time.TimeOnly), name, s.Fit(line))
+			fmt.Fprintf(s.Out, "%s %s: %s\n", s.Now().Format(time.TimeOnly), name, line)
 		}
 	}
 	for _, r := range now.Rows {
@@ -228,7 +226,7 @@ func (r Row) trouble() string {
 }
 
 func (x Stranger) text() string {
-	return fmt.Sprintf("unknown machine (%s); to install it, add this to the nodes and run gen serve again: %s", x.Firmware, x.Line)
+	return fmt.Sprintf("unknown machine (%s); to install it, add this to the nodes and restart gen serve: %s", x.Firmware, x.Line)
 }
 
 // table leaves room for troubles and unknown machines. If there are too many rows for that, those that are Ready go first.

@@ -98,7 +98,7 @@ func busySite(t testing.TB) *site {
 func TestScreen(t *testing.T) {
 	s := busySite(t)
 	var out strings.Builder
-	screen := &Screen{Live: terminal.Live{Out: &out}, Fit: strings.Clone, Now: s.Now}
+	screen := &Screen{Live: terminal.Live{Out: &out}, Now: s.Now}
 	screen.Show(s.status(true))
 	screen.Show(s.status(true))
 	lines := strings.Split(out.String(), "\n")
@@ -106,7 +106,7 @@ func TestScreen(t *testing.T) {
 		t.Fatal(out.String())
 	}
 	for i, want := range []string{"12:00:42 cp: Ready", "w1: kubeadm join", "%; /dev/sda (Disk, serial S1, 20 GiB)",
-		"; what to do: gen serve -reinstall w3 erases /dev/sda", "w4: not heard of yet", `mac: "52:54:00:00:00:fa"`} {
+		"; what to do: `gen serve -reinstall w3` erases /dev/sda", "w4: not heard of yet", `mac: "52:54:00:00:00:fa"`} {
 		has(t, lines[i], want)
 	}
 	for lines, want := range map[int]string{24: "\ncp    52:54:00:00:00:02  Ready", 8: "and 1 more\nw3: /dev/sda"} {

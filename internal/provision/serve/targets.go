@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"muster/internal/base/hint"
 	"muster/internal/base/problem"
 	"muster/internal/download/debian"
 	"muster/internal/download/osimage"
@@ -41,6 +42,8 @@ type Options struct {
 	// Restore is the unfinished restore that Result was rendered for, or zero. Mark reads the one that Out has now.
 	Restore backup.Mark
 	Mark    func() (backup.Mark, error)
+	// Hints formats the commands that messages suggest.
+	Hints hint.Formatter
 	// Reinstall are the nodes whose disks may be erased.
 	Reinstall []string
 	// Pools are NAME=PREFIX: machines whose MAC address begins so boot as that pool.

@@ -146,7 +146,8 @@ func Prune(cache *download.Cache, ids []string) (images []CachedImage, err error
 		}
 		for _, image := range images {
 			if len(ids) > 0 && image.State == Used {
-				return fmt.Errorf("%s is used %s, so nothing was deleted: delete the machines first, with gen down -delete", image.ID,
+				return fmt.Errorf("%s is used %s, so nothing was deleted: delete the machines first, with the -delete flag of gen down",
+					image.ID,
 					image.Reason)
 			}
 		}

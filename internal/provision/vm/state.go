@@ -28,6 +28,7 @@ import (
 	"time"
 
 	"muster/internal/base/durable"
+	"muster/internal/base/hint"
 	"muster/internal/download/osimage"
 	"muster/internal/provision/vm/vmnet"
 	"muster/internal/rendezvous/backup"
@@ -125,7 +126,7 @@ type Cluster struct {
 	Name, Folder string
 	// Say gets a line for the user, and Command returns what to type for a command of gen about this cluster.
 	Say     func(text string)
-	Command func(words ...string) string
+	Command hint.Formatter
 
 	state state
 }
@@ -229,7 +230,7 @@ func (c *Cluster) Load(fingerprint string) error {
 	if err != nil || len(nodes) == 0 {
 		return err
 	}
-	way := fmt.Sprintf("gen down -cluster %s -delete deletes them with their disks", c.Name)
+	way := c.Command("down", "-cluster", c.Name, "-delete") + " deletes them with their disks"
 	var s state
 	if err := durable.ReadJSON(c.path(clusterFile), &s); err != nil || s.Secrets == "" {
 		return fmt.Errorf("cannot tell which cluster the virtual machines in %s belong to (%w): %s", c.Folder,

@@ -248,7 +248,7 @@ func (r *networkReader) add(path string, f unitFile) error {
 	}
 	name, ok := strings.CutSuffix(name, ".network")
 	if !ok || len(f) == 0 {
-		return fmt.Errorf("is none of the files that describe an interface")
+		return fmt.Errorf("is not a valid .network, .netdev or .link file")
 	}
 	return r.link(name, isVirtual, f)
 }

@@ -49,6 +49,8 @@ type Config struct {
 	Accept func(name string) error
 	// Now is the clock, time.Now if nil.
 	Now func() time.Time
+	// FormatRefusal rewrites the message of each error that a server returns. It may be nil.
+	FormatRefusal func(string) string
 }
 
 // Client calls the rendezvous. Its methods may be called from many goroutines; their errors are *rendezvous.Error.
@@ -56,6 +58,7 @@ type Client struct {
 	servers []string
 	agent   string
 	http    *http.Client
+	format  func(string) string
 
 	mu    sync.Mutex
 	first int // the index of the server that answered last, which is asked first
@@ -71,7 +74,7 @@ func New(cfg Config) (*Client, error) {
 			return nil, fmt.Errorf("servers: %q is not a host:port", server)
 		}
 	}
-	return &Client{servers: cfg.Servers, agent: cfg.UserAgent, http: &http.Client{
+	return &Client{servers: cfg.Servers, agent: cfg.UserAgent, format: cfg.FormatRefusal, http: &http.Client{
 		Timeout: callTimeout,
 		Transport: &http.Transport{
 			DialContext:           (&net.Dialer{Timeout: dialTimeout}).DialContext,
@@ -177,7 +180,11 @@ func (c *Client) ask(ctx context.Context, method, server, path string, body []by
 		return nil, unreached(server, err)
 	}
 	defer func() { _ = response.Body.Close() }() // it is read to its end, so an error of Close means nothing
-	return read(server, response)
+	data, err := read(server, response)
+	if refusal, ok := errors.AsType[*rendezvous.Error](err); ok && c.format != nil {
+		refusal.Message = c.format(refusal.Message)
+	}
+	return data, err
 }
 
 // read returns the body of an answer, or the error in it.

@@ -1,6 +1,10 @@
 package health
 
-import "time"
+import (
+	"time"
+
+	"muster/internal/base/code"
+)
 
 // restartTime is how long the server of an APIService may be unavailable, as while its pod moves.
 const restartTime = time.Minute
@@ -20,10 +24,11 @@ func (c *check) checkAPIServices() {
 		switch {
 		case available.Status != "False":
 		case !c.isOlder(available.LastTransitionTime, restartTime):
-			c.add(Note, "", name, "the APIService %s is not available yet", name)
+			c.add(code.APIServiceUnavailable, Note, "", name, "the APIService %s is not available yet", name)
 		default:
-			c.add(Risk, "", name, "the APIService %s is unavailable (%s), so namespaces cannot be deleted; fix the Service %s/%s, or "+
-				"run kubectl delete apiservice %[1]s", name, available.Reason, backend.Namespace, backend.Name)
+			c.add(code.APIServiceUnavailable, Risk, "", name,
+				"the APIService %s is unavailable (%s), so namespaces cannot be deleted; fix the Service %s/%s, or "+
+					"run kubectl delete apiservice %[1]s", name, available.Reason, backend.Namespace, backend.Name)
 		}
 	}
 }

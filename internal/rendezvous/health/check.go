@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/base/fault"
 )
 
@@ -37,7 +38,7 @@ func Check(ctx context.Context, p Plane, wanted Wanted) Report {
 	}()
 	report := Report{Node: p.Name, Checks: LaterChecks}
 	if err := own.ready(ctx); err != nil {
-		report.Own = []Finding{{Level: Broken, Machine: p.Name, About: AboutOwnAPI,
+		report.Own = []Finding{{Code: code.APIServerUnavailable, Level: Broken, Machine: p.Name, About: AboutOwnAPI,
 			Text: fmt.Sprintf("its API server is not ready: %v; see journalctl -u kubelet and /var/log/pods there", err)}}
 		report.Read = <-ofEndpoint == nil
 		if report.Read {
@@ -48,7 +49,8 @@ func Check(ctx context.Context, p Plane, wanted Wanted) Report {
 	report.Read = true
 	report.Cluster = checkCluster(ctx, own, wanted, p.Now)
 	if <-ofEndpoint != nil {
-		report.Own = []Finding{{Level: Broken, Machine: p.Name, About: AboutEndpoint, Text: wanted.deadEndpoint(p.Endpoint)}}
+		report.Own = []Finding{{Code: code.APIEndpointUnavailable, Level: Broken, Machine: p.Name, About: AboutEndpoint,
+			Text: wanted.deadEndpoint(p.Endpoint)}}
 	}
 	return report
 }
@@ -99,11 +101,12 @@ func checkCluster(ctx context.Context, a api, wanted Wanted, now time.Time) []Fi
 }
 
 func (c *check) unread(err error) {
-	c.add(Broken, "", AboutReading, "it could not be checked: %v; try again, or see /var/log/pods on a control plane", err)
+	c.add(code.HealthUnknown, Broken, "", AboutReading, "it could not be checked: %v; try again, or see /var/log/pods on a control plane",
+		err)
 }
 
-func (c *check) add(level Level, machine, about, format string, args ...any) {
-	c.addFinding(Finding{Level: level, Machine: machine, About: about, Text: fmt.Sprintf(format, args...)})
+func (c *check) add(cause code.Code, level Level, machine, about, format string, args ...any) {
+	c.addFinding(Finding{Code: cause, Level: level, Machine: machine, About: about, Text: fmt.Sprintf(format, args...)})
 }
 
 // addFinding keeps the first finding of each cause, unless a later one is worse.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/rendezvous/coredns"
 )
 
@@ -32,11 +33,11 @@ func (c *check) checkDNS() {
 	switch {
 	case c.serves(c.dns):
 	case !c.wanted.DNS && c.dns.Metadata.Name == "":
-		c.add(Note, "", "DNS", "its DNS is not checked, because it has no Service kube-dns")
+		c.add(code.NotTested, Note, "", "DNS", "its DNS is not checked, because it has no Service kube-dns")
 	case !c.isOlder(c.dns.Metadata.CreationTimestamp, firstBootTime) && slices.ContainsFunc(pods, c.isStarting):
-		c.add(Starting, "", "DNS", "its DNS is still starting")
+		c.add(code.DNSStarting, Starting, "", "DNS", "its DNS is still starting")
 	default:
-		c.add(Broken, "", "DNS", "no pod of CoreDNS serves, so pods resolve no names; see kubectl -n kube-system get "+
+		c.add(code.DNSUnavailable, Broken, "", "DNS", "no pod of CoreDNS serves, so pods resolve no names; see kubectl -n kube-system get "+
 			"deployments,services,pods -l k8s-app=kube-dns")
 	}
 }
@@ -50,7 +51,7 @@ func (c *check) checkSpread(ctx context.Context) error {
 		return c.api.get(ctx, path, plainJSON, into)
 	})
 	if p := placement.Movable; p != nil {
-		c.add(Risk, p.Spec.NodeName, "DNS", "it has all pods of CoreDNS, so names fail if it is lost; run "+
+		c.add(code.DNSSingleNode, Risk, p.Spec.NodeName, "DNS", "it has all pods of CoreDNS, so names fail if it is lost; run "+
 			"kubectl -n kube-system delete pod %s, or `gen apply`", p.Metadata.Name)
 	}
 	return err

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"net/netip"
 	"slices"
+
+	"muster/internal/base/code"
 )
 
 // Wanted is what the spec says about the cluster.
@@ -49,7 +51,9 @@ const (
 
 // Finding is one thing to say.
 type Finding struct {
-	Level Level `json:"level"`
+	// Code is empty in the reports of releases up to c24c573b, until AddCodes sets it.
+	Code  code.Code `json:"code,omitzero"`
+	Level Level     `json:"level"`
 	// Machine is empty for the whole cluster.
 	Machine string `json:"machine,omitempty"`
 	// About stays the same while the cause does. Text may change, as with the name of a pod.

@@ -8,11 +8,14 @@ import (
 	"net/http/httptest"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"gopkg.in/yaml.v3"
+
+	"muster/internal/base/code"
 )
 
 var now = time.Date(2027, 1, 2, 12, 0, 0, 0, time.UTC)
@@ -88,8 +91,30 @@ func (a answers) RoundTrip(r *http.Request) (*http.Response, error) {
 // checkWith replaces texts of the sound cluster, given as OLD => NEW with a | between several.
 func checkWith(t *testing.T, node, edits string) Report {
 	t.Helper()
-	return Check(t.Context(), planeWith(t, node, edits), Wanted{DNS: true, Daemons: []string{"kube-proxy"}, VirtualIP: "192.0.2.9",
+	report := Check(t.Context(), planeWith(t, node, edits), Wanted{DNS: true, Daemons: []string{"kube-proxy"}, VirtualIP: "192.0.2.9",
 		Workloads: true, PodSubnet: netip.MustParsePrefix("10.244.0.0/16")})
+	checkCodes(t, report)
+	return report
+}
+
+// checkCodes verifies that each finding has a code, and that AddCodes derives the same one for an earlier release.
+func checkCodes(t *testing.T, report Report) {
+	t.Helper()
+	withoutCodes := func(findings []Finding) []Finding {
+		findings = slices.Clone(findings)
+		for i := range findings {
+			findings[i].Code = code.Code{}
+		}
+		return findings
+	}
+	released := Report{Own: withoutCodes(report.Own), Cluster: withoutCodes(report.Cluster)}
+	released.AddCodes()
+	derived := slices.Concat(released.Own, released.Cluster)
+	for i, f := range slices.Concat(report.Own, report.Cluster) {
+		if f.Code != derived[i].Code {
+			t.Errorf("%s: the code is %q, and AddCodes derives %q", f, f.Code, derived[i].Code)
+		}
+	}
 }
 
 func TestOverview(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"muster/internal/base/code"
 	"muster/internal/rendezvous"
 )
 
@@ -37,7 +38,8 @@ func (c *check) checkLeaders() {
 				slices.Contains(p.Spec.Containers[0].Command, "--leader-elect=false")
 		}
 		if slices.ContainsFunc(c.systemLeases.Items, hasExpired) && !slices.ContainsFunc(c.system, needsNoLease) {
-			c.add(Broken, "", leader.name, "no %s holds its Lease, so %s; see kubectl -n kube-system logs -l component=%[1]s",
+			c.add(code.LeaderMissing, Broken, "", leader.name,
+				"no %s holds its Lease, so %s; see kubectl -n kube-system logs -l component=%[1]s",
 				leader.name, leader.loss)
 		}
 	}
@@ -60,11 +62,11 @@ func (c *check) checkNodes() {
 		name := n.Metadata.Name
 		switch {
 		case c.isJoining(n):
-			c.add(Starting, name, AboutNode, "the node has just joined, and is not Ready yet")
+			c.add(code.NodeStarting, Starting, name, AboutNode, "the node has just joined, and is not Ready yet")
 		case !n.Status.Conditions.have("Ready"):
-			c.add(Broken, name, AboutNode, "NotReady; see kubectl describe node %s", name)
+			c.add(code.NodeNotReady, Broken, name, AboutNode, "NotReady; see kubectl describe node %s", name)
 		case silent[name]:
-			c.add(Broken, name, AboutNode, "its kubelet is silent, although its Node is Ready; switch it on, or see "+
+			c.add(code.NodeNotReady, Broken, name, AboutNode, "its kubelet is silent, although its Node is Ready; switch it on, or see "+
 				"journalctl -u kubelet there")
 		default:
 			c.alive[name] = true
@@ -73,7 +75,7 @@ func (c *check) checkNodes() {
 		c.checkChange(n)
 		for _, bad := range badConditions {
 			if c.alive[name] && n.Status.Conditions.have(bad.name) {
-				c.add(Broken, name, bad.name, "%s, so %s", bad.name, bad.advice)
+				c.add(code.NodePressure, Broken, name, bad.name, "%s, so %s", bad.name, bad.advice)
 			}
 		}
 	}
@@ -99,7 +101,7 @@ func (c *check) checkTaints(n node) {
 	}
 	for _, t := range n.Spec.Taints {
 		if advice[t.Key] != "" && c.isOlder(n.readySince(), startupTime) {
-			c.add(Risk, name, t.Key, "the node is Ready, but the taint %s keeps pods off it; %s", t.Key, advice[t.Key])
+			c.add(code.NodeTainted, Risk, name, t.Key, "the node is Ready, but the taint %s keeps pods off it; %s", t.Key, advice[t.Key])
 		}
 	}
 }
@@ -112,17 +114,20 @@ func (c *check) checkChange(n node) {
 	isAtWork := func(l lease) bool { return l.Metadata.Name == rendezvous.RunLease && !c.hasExpired(l) }
 	switch {
 	case baseline.Broken != "" && !c.alive[name]:
-		c.add(Broken, name, AboutChange, "it is unhealthy since gen apply changed it: %s; fix it through SSH or its console, then run "+
-			"`gen apply`", shortened(baseline.Broken))
+		c.add(code.ChangeBrokeNode, Broken, name, AboutChange,
+			"it is unhealthy since gen apply changed it: %s; fix it through SSH or its console, then run "+
+				"`gen apply`", shortened(baseline.Broken))
 	case baseline.Broken != "":
-		c.add(Broken, name, AboutChange, "it is unhealthy since gen apply changed it: %s; fix it or publish a fixed package, then run "+
-			"`gen apply -patch -reboot %s`", shortened(baseline.Broken), name)
+		c.add(code.ChangeBrokeNode, Broken, name, AboutChange,
+			"it is unhealthy since gen apply changed it: %s; fix it or publish a fixed package, then run "+
+				"`gen apply -patch -reboot %s`", shortened(baseline.Broken), name)
 	case slices.ContainsFunc(c.systemLeases.Items, isAtWork):
 	case mark != "":
-		c.add(Risk, name, AboutChange, "gen apply did not finish changing it; run the same command again")
+		c.add(code.ChangeUnfinished, Risk, name, AboutChange, "gen apply did not finish changing it; run the same command again")
 	case n.Metadata.Annotations[rendezvous.EvictedAnnotation] != "":
-		c.add(Risk, name, AboutChange, "a run has stopped before its workloads and machines had recovered; to check them again, "+
-			"run `gen apply`")
+		c.add(code.ChangeUnfinished, Risk, name, AboutChange,
+			"a run has stopped before its workloads and machines had recovered; to check them again, "+
+				"run `gen apply`")
 	}
 }
 
@@ -142,6 +147,7 @@ func (c *check) checkCordons() {
 		}
 	}
 	if cordoned != "" {
-		c.add(Risk, "", "cordons", "all nodes that take ordinary pods are cordoned; run kubectl uncordon %s", cordoned)
+		c.add(code.AllNodesCordoned, Risk, "", "cordons", "all nodes that take ordinary pods are cordoned; run kubectl uncordon %s",
+			cordoned)
 	}
 }

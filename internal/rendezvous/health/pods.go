@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"muster/internal/base/code"
 )
 
 // The times that a pod has to get its network, to get Ready once it runs, and to pull its images.
@@ -87,20 +89,20 @@ func (c *check) isStarting(p pod) bool {
 func (c *check) checkSystemPods() {
 	for _, p := range c.system {
 		name := p.component()
-		add := func(level Level, text string) {
-			c.addFinding(Finding{level, p.Spec.NodeName, name, name + " " + text, p.owner("ReplicaSet") != ""})
+		add := func(cause code.Code, level Level, text string) {
+			c.addFinding(Finding{cause, level, p.Spec.NodeName, name, name + " " + text, p.owner("ReplicaSet") != ""})
 		}
 		switch {
 		case !c.alive[p.Spec.NodeName], p.isOver(), !p.isOfSystem():
 		case slices.ContainsFunc(p.containers(), c.crashes):
-			add(Broken, "crashes; "+p.see("logs --all-containers"))
+			add(code.SystemPodUnhealthy, Broken, "crashes; "+p.see("logs --all-containers"))
 		case p.Status.Conditions.have("Ready"):
 		case p.obstacle() != "":
-			add(Broken, "cannot start: "+p.obstacle()+"; "+p.see("describe pod"))
+			add(code.SystemPodUnhealthy, Broken, "cannot start: "+p.obstacle()+"; "+p.see("describe pod"))
 		case c.isStarting(p):
-			add(Starting, "is still starting")
+			add(code.SystemPodStarting, Starting, "is still starting")
 		default:
-			add(Broken, "is not Ready; "+p.see("describe pod"))
+			add(code.SystemPodUnhealthy, Broken, "is not Ready; "+p.see("describe pod"))
 		}
 	}
 }
@@ -117,12 +119,14 @@ func (c *check) checkMissingPods() {
 		}
 		for _, daemon := range c.wanted.Daemons {
 			if !slices.Contains(runs[name], daemon) {
-				c.add(Broken, name, daemon, "it has no pod of %s; see whether kubectl get daemonsets -A has that for this node", daemon)
+				c.add(code.SystemPodUnhealthy, Broken, name, daemon,
+					"it has no pod of %s; see whether kubectl get daemonsets -A has that for this node", daemon)
 			}
 		}
 		for _, leader := range leaders {
 			if slices.Contains(runs[name], AboutOwnAPI) && !slices.Contains(runs[name], leader.name) {
-				c.add(Broken, name, leader.name, "it has no pod of %s; see /etc/kubernetes/manifests and journalctl -u kubelet there",
+				c.add(code.SystemPodUnhealthy, Broken, name, leader.name,
+					"it has no pod of %s; see /etc/kubernetes/manifests and journalctl -u kubelet there",
 					leader.name)
 			}
 		}
@@ -149,8 +153,9 @@ func (c *check) checkAddresses() {
 		node := cell(row.Cells, "Node")
 		address, _ := netip.ParseAddr(cell(row.Cells, "IP")) // <none> is in no subnet
 		if subnet := subnets[node]; c.alive[node] && subnet.IsValid() && c.wanted.PodSubnet.Contains(address) && !subnet.Contains(address) {
-			c.add(Broken, node, aboutPodNetwork, "the pod %s has %s, outside the node's subnet %s, so other nodes do not reach it; "+
-				"reboot the machine", cell(row.Cells, "Name"), address, subnet)
+			c.add(code.PodNetworkBroken, Broken, node, aboutPodNetwork,
+				"the pod %s has %s, outside the node's subnet %s, so other nodes do not reach it; "+
+					"reboot the machine", cell(row.Cells, "Name"), address, subnet)
 		}
 	}
 }
@@ -160,7 +165,8 @@ func (c *check) checkIgnoredPods() {
 	for _, p := range c.pending.Items {
 		bound := cmp.Or(p.Status.Conditions.named("PodScheduled").LastTransitionTime, p.Metadata.CreationTimestamp)
 		if c.alive[p.Spec.NodeName] && !p.isOver() && p.owner("Node") == "" && p.Status.StartTime.IsZero() && c.isOlder(bound, readyTime) {
-			c.add(Broken, p.Spec.NodeName, "kubelet", "its kubelet does not start the pod %s/%s; see journalctl -u kubelet there",
+			c.add(code.KubeletIgnoresPod, Broken, p.Spec.NodeName, "kubelet",
+				"its kubelet does not start the pod %s/%s; see journalctl -u kubelet there",
 				p.Metadata.Namespace, p.Metadata.Name)
 		}
 	}
@@ -170,7 +176,7 @@ func (c *check) checkIgnoredPods() {
 func (c *check) checkImages() {
 	for _, p := range c.pending.Items {
 		if c.alive[p.Spec.NodeName] && !p.isOver() && strings.Contains(p.obstacle(), "ImagePull") {
-			c.add(Note, p.Spec.NodeName, "images", "a pod cannot pull its image; %s", p.see("describe pod"))
+			c.add(code.ImagePullFailed, Note, p.Spec.NodeName, "images", "a pod cannot pull its image; %s", p.see("describe pod"))
 		}
 	}
 }
@@ -200,10 +206,12 @@ func (c *check) checkSandboxes(ctx context.Context) error {
 		switch why := failed[p.Metadata.UID]; {
 		case why == "" || pulling[p.Metadata.UID] != "":
 		case nodeFault.MatchString(why) && !p.choosesItsNetwork():
-			c.add(Broken, p.Spec.NodeName, aboutPodNetwork, "the node cannot start a pod: %s; %s, and reboot the machine if its subnet "+
-				"has changed", shortened(why), p.see("describe pod"))
+			c.add(code.PodNetworkBroken, Broken, p.Spec.NodeName, aboutPodNetwork,
+				"the node cannot start a pod: %s; %s, and reboot the machine if its subnet "+
+					"has changed", shortened(why), p.see("describe pod"))
 		default:
-			c.add(Note, p.Spec.NodeName, "sandbox", "a pod cannot start: %s; %s", shortened(why), p.see("describe pod"))
+			c.add(code.PodSandboxFailed, Note, p.Spec.NodeName, "sandbox", "a pod cannot start: %s; %s", shortened(why),
+				p.see("describe pod"))
 		}
 	}
 	return nil

@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+
+	"muster/internal/base/code"
 )
 
 type webhookConfiguration struct {
@@ -51,8 +53,9 @@ func (c *check) checkWebhooks(ctx context.Context) error {
 			return err
 		}
 		if !serves { // it may only be for the custom resources of an operator that is scaled to zero
-			c.add(Note, "", w.configuration, "the webhook %s rejects the requests that it matches, because its Service %s/%s has no "+
-				"Ready pod", w.Name, s.Namespace, s.Name)
+			c.add(code.WebhookUnavailable, Note, "", w.configuration,
+				"the webhook %s rejects the requests that it matches, because its Service %s/%s has no "+
+					"Ready pod", w.Name, s.Namespace, s.Name)
 		}
 	}
 	if len(webhooks) == 0 {
@@ -62,7 +65,8 @@ func (c *check) checkWebhooks(ctx context.Context) error {
 }
 
 func (c *check) blocks(w webhook, why string) {
-	c.add(Broken, "", w.configuration, "the webhook %s blocks new workloads: %s; fix its server, or run kubectl delete %s",
+	c.add(code.WebhookBlocking, Broken, "", w.configuration,
+		"the webhook %s blocks new workloads: %s; fix its server, or run kubectl delete %s",
 		w.Name, why, w.configuration)
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/shell"
 	"muster/internal/node"
@@ -30,15 +31,19 @@ func (m *Machine) settleEdits() {
 		}
 	}
 	if len(variables) > 0 {
-		m.Warnings = append(m.Warnings, strings.Join(variables, ", ")+" in "+plan.ConfFile+" was edited on the machine"+driftIsKept)
+		m.warnOfDrift(strings.Join(variables, ", ") + " in " + plan.ConfFile + " was edited on the machine" + driftIsKept)
 	}
 	for _, e := range m.edits() {
 		if m.choices.overwrites(e.place) {
 			m.Differences = append(m.Differences, e.Difference)
 		} else {
-			m.Warnings = append(m.Warnings, e.what+driftIsKept+"; to revert it, add -overwrite "+shell.Word(e.place))
+			m.warnOfDrift(e.what + driftIsKept + "; to revert it, add -overwrite " + shell.Word(e.place))
 		}
 	}
+}
+
+func (m *Machine) warnOfDrift(text string) {
+	m.Warnings = append(m.Warnings, code.DriftKept.Message(text))
 }
 
 func (m *Machine) isSettled(key string) bool { return m.LastApplied[key] == m.Desired[key] }
@@ -59,9 +64,9 @@ func (m *Machine) edits() (all []edit) {
 		case e.Class == Applied && m.obstacle(e.Difference) == "":
 			all = append(all, e)
 		case e.Effect == volumeKeys:
-			m.Warnings = append(m.Warnings, key+" "+otherVolumeKey)
+			m.warnOfDrift(key + " " + otherVolumeKey)
 		case e.Class == Applied, e.Class == NotApplied && m.isUsers(key):
-			m.Warnings = append(m.Warnings, e.what+driftIsKept)
+			m.warnOfDrift(e.what + driftIsKept)
 		}
 	}
 	return append(all, m.addedKeys()...)
@@ -221,9 +226,10 @@ func (m *Machine) settleUnreadKeys() {
 			continue
 		}
 		if why := m.unreadKeys(user); why != "" {
-			text := fmt.Sprintf("the SSH keys of %s, because %s: fix the owner and mode of that file and its directories, or delete it",
+			unread := code.SSHKeysUnreadable.Messagef("the SSH keys of %s, because %s: fix the owner and mode of that file and its "+
+				"directories, or delete it",
 				user, why)
-			m.NotApplied = append(pick.Without(m.NotApplied, []string{text}), text)
+			m.NotApplied = append(pick.Without(m.NotApplied, []code.Message{unread}), unread)
 		}
 	}
 }

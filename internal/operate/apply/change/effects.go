@@ -154,7 +154,7 @@ var Effects = []*Effect{
 			"/etc/muster/rendezvous/restore* /etc/muster/fetch.* */fetch-scripts.sh */fetch-bundle.sh */20-muster-fetch.conf " +
 			"var:FILES_URL var:INIT_FLAGS *muster-nics* var:CLOUD var:UPDATES_WITH var:MOUNTS_*"},
 	{Name: "cluster", Class: Refused, parts: strings.Join(plan.FixedParts(), " "),
-		Fields: "[what cannot change later](changes.md#immutable-settings)",
+		Fields: "[immutable settings](changes.md#immutable-settings)",
 		Does:   "restore the old value, or create a new cluster. `gen diff`, `render` and `golden` warn about it"},
 	{Name: "system", Class: NeedsNewMachine, Does: replaceIt,
 		Fields: "`profile`, unless it extends the machine's; `role`, `address`, `architecture`, `selinux`, `criSocket`",

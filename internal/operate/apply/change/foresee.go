@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
+	"muster/internal/base/hint"
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 	"muster/internal/decode"
@@ -26,7 +28,7 @@ type Forecast struct {
 // Foresee returns what gen apply would report as not applied, if the machines were made with the boot configs of before.
 // It is for the commands that reach no cluster. now describes the planned machines in the same way as before, so that
 // what golden files redact is no difference.
-func Foresee(before, now []diff.Member, machines []plan.Machine, in plan.Input) (forecast Forecast) {
+func Foresee(before, now []diff.Member, machines []plan.Machine, in plan.Input, hints hint.Formatter) (forecast Forecast) {
 	was, is := membersByName(before), membersByName(now)
 	var texts, breaking, unread []string
 	var firstErr error
@@ -58,8 +60,8 @@ func Foresee(before, now []diff.Member, machines []plan.Machine, in plan.Input) 
 		}
 	}
 	if firstErr != nil {
-		const format = "only gen apply -dry-run can tell what is not applied to %s, whose files cannot be compared: %v"
-		forecast.Others = append(forecast.Others, fmt.Sprintf(format, problem.Names(unread), firstErr))
+		const format = "only %s can tell what is not applied to %s, whose files cannot be compared: %v"
+		forecast.Others = append(forecast.Others, fmt.Sprintf(format, hints.Command("apply", "-dry-run"), problem.Names(unread), firstErr))
 	}
 	return forecast
 }
@@ -121,7 +123,7 @@ func foresee(before, now diff.Member, p plan.Machine, in plan.Input) (Forecast, 
 	m.OnDisk = base
 	m.acceptExtendedProfile()
 	m.report(slices.DeleteFunc(m.differences(), func(d Difference) bool { return d.Class != NotApplied && d.Class != NeedsNewMachine }))
-	return Forecast{Breaking: m.breaking, Others: append(pick.Without(m.NotApplied, m.breaking), m.foreseeFormats()...)}, nil
+	return Forecast{Breaking: m.breaking, Others: append(pick.Without(code.Texts(m.NotApplied), m.breaking), m.foreseeFormats()...)}, nil
 }
 
 // withoutProgram has an empty rendezvous binary. Unpacking the real one takes long, and gen apply can always bring it.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/base/shell"
 	"muster/internal/generate/redact"
@@ -25,7 +26,7 @@ func (c Choices) overwrites(name string) bool { return slices.Contains(c.Overwri
 func (c Choices) keeps(name string) bool      { return slices.Contains(c.Keep, name) }
 
 // Findings are what a comparison has to tell people, besides the changes.
-type Findings struct{ NotApplied, Refusals, Warnings []string }
+type Findings struct{ NotApplied, Refusals, Warnings []code.Message }
 
 // Difference is a part that gets another value.
 type Difference struct {
@@ -170,7 +171,7 @@ func (m *Machine) obstacle(d Difference) string {
 	case m.OnDisk[d.Key] == onDiskFolder:
 		return "a directory is in the place of the link: move it manually, or " + replaceIt
 	case d.Is != "" && m.formerLinkAbove(d.Key) != "":
-		return "this run removes the link " + m.formerLinkAbove(d.Key) + " first: run gen apply again"
+		return "this run removes the link " + m.formerLinkAbove(d.Key) + " first: run the same command again"
 	case d.Effect == Arguments && m.argumentsCutOff():
 		return "with these the machine may boot without its NICs or its disk: " + replaceIt
 	case d.Key == "var:PACKAGES_EXTRA" && m.bringsOtherRuntime(d):
@@ -207,7 +208,8 @@ func (m *Machine) settle(d Difference) {
 	case why == "" || m.choices.overwrites(place):
 		m.Differences = append(m.Differences, d)
 	default:
-		m.Refusals = append(m.Refusals, fmt.Sprintf("%s %s: add -overwrite %s or -keep %[3]s%s", m.Title(d), why, shell.Word(place),
+		m.Refusals = append(m.Refusals, code.DriftConflict.Messagef("%s %s: add -overwrite %s or -keep %[3]s%s", m.Title(d), why,
+			shell.Word(place),
 			m.excerpt(d.Key)))
 	}
 }
@@ -223,8 +225,9 @@ func (m *Machine) settleUnknownKey(d Difference) {
 	case m.choices.overwrites(found[0].File):
 		m.Differences = append(m.Differences, d)
 	default:
-		m.NotApplied = append(m.NotApplied, fmt.Sprintf("the spec does not have the %s, and there is no record of who added it: "+
-			"-overwrite %s removes such keys, and -keep %[2]s keeps them", found[0], shell.Word(found[0].File)))
+		m.NotApplied = append(m.NotApplied,
+			code.DriftUnknown.Messagef("the spec does not have the %s, and there is no record of who added it: "+
+				"-overwrite %s removes such keys, and -keep %[2]s keeps them", found[0], shell.Word(found[0].File)))
 	}
 }
 
@@ -336,11 +339,13 @@ func (m *Machine) report(left []Difference) {
 		}
 		switch {
 		case e.Class == Refused:
-			m.Refusals = append(m.Refusals, m.refusals(e.Name)...)
+			for _, refusal := range m.refusals(e.Name) {
+				m.Refusals = append(m.Refusals, code.SettingImmutable.Message(refusal))
+			}
 		case e.Class == NeedsNewMachine:
-			m.NotApplied = append(m.NotApplied, "the whole spec, because it is for another "+text)
+			m.NotApplied = append(m.NotApplied, code.MachineMismatch.Message("the whole spec, because it is for another "+text))
 		case !m.Unfit:
-			m.NotApplied = append(m.NotApplied, text)
+			m.NotApplied = append(m.NotApplied, code.ChangeUnsupported.Message(text))
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"muster/internal/base/code"
 	"muster/internal/base/pick"
 	"muster/internal/plan"
 )
@@ -133,49 +134,54 @@ func (m *Machine) Lines() (lines []string) {
 
 // warn names what stays on the machine although people may expect otherwise.
 func (m *Machine) warn() {
-	warn := func(format string, args ...any) { m.Warnings = append(m.Warnings, fmt.Sprintf(format, args...)) }
+	warn := func(cause code.Code, format string, args ...any) {
+		m.Warnings = append(m.Warnings, cause.Messagef(format, args...))
+	}
 	for _, d := range m.Differences {
 		switch kind, name, _ := strings.Cut(d.Key, ":"); {
 		case d.Key == "var:PACKAGES_EXTRA":
 			for _, gone := range pick.Without(Items(d.Was), Items(d.Is)) {
 				if !m.hasExtraPackage(gone) {
-					warn("the package %s was removed from the spec, and stays installed", gone)
+					warn(code.Leftover, "the package %s was removed from the spec, and stays installed", gone)
 				}
 			}
 		case d.Key == m.Plan.Runtime.Config && m.hasDamagedRuntimeConfig():
-			warn("%s cannot be parsed: check yourself that the spec has the root, state and storage driver with which the runtime runs",
+			warn(code.FileDamaged,
+				"%s cannot be parsed: check yourself that the spec has the root, state and storage driver with which the runtime runs",
 				d.Key)
 		case d.Key == revokedFile:
 			dropped, err := m.droppedRevocations()
 			if err != nil {
-				warn("%s is damaged (%v): check yourself that the spec's list revoked has all revoked nodes and pools", revokedFile, err)
+				warn(code.FileDamaged, "%s is damaged (%v): check yourself that the spec's list revoked has all revoked nodes and pools",
+					revokedFile, err)
 			}
 			for _, gone := range dropped {
-				warn("%s has left the list revoked, so a restore could admit it: unless you reopened it, the spec is outdated", gone)
+				warn(code.RevocationDropped,
+					"%s has left the list revoked, so a restore could admit it: unless you reopened it, the spec is outdated", gone)
 			}
 		case d.Effect == Files && isOfGRUB(d.Key):
-			warn("%s takes effect only after you regenerate GRUB's configuration and reboot", d.Key)
+			warn(code.GRUBNotRegenerated, "%s takes effect only after you regenerate GRUB's configuration and reboot", d.Key)
 		case d.Key == "var:KERNEL_ARGUMENTS" && (m.Plan.Profile.BootLoader.V == "grubby" || m.Plan.Target.Architecture.V == "arm64"):
 			for _, gone := range m.Removed("KERNEL_ARGUMENTS") {
-				warn("the kernel may lose %s even if the image had it too", gone)
+				warn(code.KernelArgumentRemoved, "the kernel may lose %s even if the image had it too", gone)
 			}
 		case d.Key == "var:KUBECONFIG_USERS":
 			for _, gone := range pick.Without(Items(d.Was), Items(d.Is)) {
-				warn("%s keeps ~/.kube/config, a copy of admin.conf that is valid until it expires", gone)
+				warn(code.Leftover, "%s keeps ~/.kube/config, a copy of admin.conf that is valid until it expires", gone)
 			}
 		case kind == "taint" && d.Is != "" && strings.HasSuffix(name, ":NoExecute"):
-			warn("the taint %s evicts the pods that do not tolerate it, regardless of their disruption budgets", name)
+			warn(code.PodsEvicted, "the taint %s evicts the pods that do not tolerate it, regardless of their disruption budgets", name)
 		case d.Is == "" && kind == "key":
 			for _, k := range m.Keys() {
 				if m.LastApplied[k.Fact] == "" && m.Desired[k.Fact] == "" &&
 					strings.HasSuffix(name, ":"+plan.ShortDigest(plan.KeyIn(k.Line))) {
-					warn("the %s still logs in: Muster has not added it to %s", k, k.File)
+					warn(code.Leftover, "the %s still logs in: Muster has not added it to %s", k, k.File)
 				}
 			}
 		}
 	}
 	if err := m.LacksArguments(m.Observed); err != nil && len(m.AwaitsReboot()) == 0 {
-		warn("%v", err)
+		warn(code.KernelArgumentMissing, "%v", err)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"muster/internal/base/hint"
 	"muster/internal/spec"
 )
 
@@ -26,6 +27,8 @@ type Job struct {
 	Labels []string
 	// CPULevel is what Image is known to need, or empty.
 	CPULevel string
+	// Hints formats the commands that refusals suggest.
+	Hints hint.Formatter
 	// Seed is the node's seed ISO.
 	Seed []byte
 	// Installed says that the node has got its user-data. Without Reinstall it does not get it again.
@@ -149,7 +152,7 @@ func (j Job) refuseInstalled(r *Report, disks []Disk) *Refusal {
 	return refusal
 }
 
-func (j Job) reinstall() string { return "gen serve -reinstall " + j.Node }
+func (j Job) reinstall() string { return j.Hints.Command("serve", "-reinstall", j.Node) }
 
 func finished(j Job, r *Report, disk Disk) Decision {
 	d := Decision{Finished: true, Disk: disk}

@@ -55,7 +55,7 @@ func (r *run) adoptBackup(ctx context.Context, begun string) (digest string, err
 	options := r.Options
 	if OwnerOf(r.Backup, r.cluster, r.bundle) != Virtual {
 		bundle = r.bundle
-		options.Command = func(words ...string) string { return r.Options.Command(append(words, "-real")...) }
+		options.Hints = func(words ...string) string { return r.Options.Hints.Command(append(words, "-real")...) }
 	}
 	owner, err := operate.Connect(r.cluster, bundle, options) // only for its keys
 	if err != nil {

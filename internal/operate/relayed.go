@@ -1,0 +1,28 @@
+package operate
+
+import (
+	"muster/internal/base/hint"
+	"muster/internal/rendezvous"
+	"muster/internal/rendezvous/health"
+)
+
+// formatReportedCommands adds this run's flags to the commands in the errors that machines have reported.
+func formatReportedCommands(report *rendezvous.StatusReport, hints hint.Formatter) {
+	for i, n := range report.Nodes {
+		report.Nodes[i].Error = hints.Relayed(n.Error)
+		report.Nodes[i].Refused = hints.Relayed(n.Refused)
+	}
+	for name, remark := range report.Remarks {
+		report.Remarks[name] = hints.Relayed(remark)
+	}
+}
+
+// formatFoundCommands adds this run's flags to the commands in a control plane's findings.
+func formatFoundCommands(report *health.Report, hints hint.Formatter) {
+	for i, f := range report.Cluster {
+		report.Cluster[i].Text = hints.Relayed(f.Text)
+	}
+	for name, refusal := range report.Refused {
+		report.Refused[name] = hints.Relayed(refusal)
+	}
+}
