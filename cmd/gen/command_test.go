@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"io"
 	"os"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -41,7 +42,7 @@ func TestAdviceNamesTheSpec(t *testing.T) {
 // TestAskForProfile: gen asks again until it gets an existing name, or none.
 func TestAskForProfile(t *testing.T) {
 	t.Parallel()
-	for typed, want := range map[string]string{"": "", "\n": "", "suse\n rocky9-containerd \n": "rocky9-containerd",
+	for typed, want := range map[string]string{"": "", "\n": "debian13-containerd2", "suse\n rocky9-containerd \n": "rocky9-containerd",
 		"suse\n":              "",
 		"rokcy9-containerd\n": "", "2\n": "centos7-docker", "0\n99\n": "", "Ubuntu2404\n": "ubuntu2404-containerd",
 		"rocky9\n": "rocky9-containerd", "debian12\n": "", "debian12\ndebian12-d\n": "debian12-docker"} {
@@ -54,8 +55,26 @@ func TestAskForProfile(t *testing.T) {
 			t.Errorf("%q: gen says %q", typed, said.String())
 		}
 		if strings.Contains(said.String(), "no profile \"suse\"") != strings.Contains(typed, "suse") ||
-			!strings.Contains(said.String(), "   2  centos7-docker * ") {
+			!strings.Contains(said.String(), "  2  centos7-docker * ") {
 			t.Errorf("%q: gen says %q", typed, said.String())
+		}
+	}
+}
+
+func TestProfileMenu(t *testing.T) {
+	t.Parallel()
+	var said strings.Builder
+	cmd := initCommand{services: newServices(printingTo(&said, &said))}
+	cmd.askForProfile(bufio.NewScanner(strings.NewReader("")))
+	for line := range strings.Lines(said.String()) {
+		if len(line) > 80 {
+			t.Errorf("%d columns: %s", len(line), line)
+		}
+	}
+	for _, row := range []string{`debian13-containerd2 +Debian 13 +tested, recommended`,
+		`el10-containerd +Enterprise Linux 10 +not tested`} {
+		if !regexp.MustCompile(row+"\n").MatchString(said.String()) || strings.Count(said.String(), "recommended") != 1 {
+			t.Errorf("the menu lacks %s, or recommends two profiles:\n%s", row, &said)
 		}
 	}
 }

@@ -30,11 +30,11 @@ type initCommand struct {
 func newInitCommand(s *services) *cobra.Command {
 	cmd := &initCommand{services: s}
 	c := &cobra.Command{
-		Use:   "init [-profile NAME] [-platform NAME] [-arch arm64] [-single] [FILE]",
+		Use:   "init [-name NAME] [-profile NAME] [-platform NAME] [-arch arm64] [-single] [FILE]",
 		Short: "Create a commented starter spec",
 		Long: `init writes a commented starter spec to FILE, which must not exist. Without FILE, or with -, it prints the spec.
 
-  gen init -profile debian13-containerd -platform proxmox cluster.yaml
+  gen init -profile debian13-containerd2 -platform proxmox cluster.yaml
 
 The spec uses the newest tested Kubernetes version that the profile supports, and enables certificate renewal.
 The user admin gets your public SSH keys (~/.ssh/*.pub). Comments show how to add a VIP, a pool and hardening.
@@ -42,13 +42,16 @@ The user admin gets your public SSH keys (~/.ssh/*.pub). Comments show how to ad
 On a terminal, init prompts for the profile, and for an SSH key if you have none.
 
 init does not create the secrets file. The first gen render, gen up or gen secrets creates it next to the spec, and
-fills in secretsFingerprint. init adds the secrets file and out/ to the .gitignore next to FILE.`,
+fills in secretsFingerprint. init adds the secrets file and out/ to the .gitignore next to FILE. It also writes
+cluster.schema.json there, with which editors complete and validate the spec.`,
 		Args: arguments(0, 1, "one file"),
 		RunE: cmd.run,
 	}
 	cmd.ui.formatFlag(c)
 	c.Flags().BoolVar(&cmd.choices.Single, "single", false, "create a single-node cluster, for example for gen up")
-	c.Flags().StringVar(&cmd.choices.Name, "profile", "", "the built-in profile for the machines' OS (default: "+starter.Suggested()+")")
+	c.Flags().StringVar(&cmd.choices.Cluster, "name", "", "the cluster's name, which cannot be changed later (default: k8s)")
+	c.Flags().StringVar(&cmd.choices.Name, "profile", "", "the built-in profile for the machines' OS; "+profiles.Recommended+
+		" is recommended (default without a terminal: "+starter.Suggested()+")")
 	c.Flags().StringVar(&cmd.choices.Platform, "platform", "", "where the machines run: "+strings.Join(platforms, ", "))
 	c.Flags().StringVar(&cmd.choices.Architecture, "arch", "",
 		"the CPU architecture: amd64 or arm64 (default: amd64; with -single, this computer's)")
@@ -62,18 +65,21 @@ func (cmd *initCommand) run(_ *cobra.Command, args []string) error {
 	if err := cmd.complete(&cmd.choices); err != nil {
 		return err
 	}
-	text := starter.Spec(cmd.choices)
 	if len(args) == 0 || args[0] == standardInput {
+		text := starter.Spec(cmd.choices)
 		if cmd.ui.resultAsJSON {
 			return cmd.ui.encode(object{"spec": text})
 		}
 		_, err := fmt.Fprint(cmd.ui.stdout, text)
 		return err
 	}
+	cmd.choices.Schema = schemaFile
+	text := starter.Spec(cmd.choices)
 	file := cmd.proc.path(args[0])
 	if err := writeNew(file, []byte(text)); err != nil {
 		return err
 	}
+	cmd.writeSchema(filepath.Join(filepath.Dir(file), schemaFile))
 	cmd.ignoreCredentials(file)
 	cmd.files.spec = file
 	cmd.files.specNamed = args[0] != cmd.proc.unnamedSpec()
@@ -84,6 +90,18 @@ func (cmd *initCommand) run(_ *cobra.Command, args []string) error {
 		fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s: fill in your machines, and then run\n  %s\n", args[0], cmd.hints.command("check"))
 	}
 	return cmd.ui.printResult(object{"file": args[0], "spec": text})
+}
+
+const schemaFile = "cluster.schema.json"
+
+// writeSchema keeps an existing file. It does not fail the command, because only editors need the schema.
+func (cmd *initCommand) writeSchema(file string) {
+	if _, err := os.Lstat(file); err == nil {
+		return
+	}
+	if err := writeNew(file, spec.JSONSchema); err != nil {
+		cmd.ui.say("warning: editors cannot validate the spec, because its schema was not written: " + err.Error())
+	}
 }
 
 // ignoreCredentials does not fail the command, because the spec is written and works.
@@ -111,6 +129,8 @@ func (cmd *initCommand) complete(c *starter.Choices) (err error) {
 		return wrongUsage("-arch must be amd64 or arm64, not %q", c.Architecture)
 	case platform != "" && !slices.Contains(platforms, platform):
 		return wrongUsage("-platform must be one of %s, not %q", strings.Join(platforms, ", "), c.Platform)
+	case c.Cluster != "" && spec.Forms["dnsLabel"].Mistake(c.Cluster) != "":
+		return wrongUsage("-name %q is not a DNS label: use up to 63 lowercase letters, digits and inner hyphens", c.Cluster)
 	case profiles.IsPath(c.Name):
 		return wrongUsage("%s is a file: pass the built-in profile that it extends, and then set profile: %[1]s in the spec", c.Name)
 	default:
@@ -147,31 +167,49 @@ func (cmd *initCommand) sayHowToUpgrade(c starter.Choices) {
 		return
 	}
 	if newer := c.Profile.Containerd.NewerProfile.V; newer != "" {
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s. Before that upgrade, gen apply -reboot can move the cluster to the profile %s\n", why, newer)
+		fmt.Fprintf(cmd.ui.stderr, "gen: %s. Before that upgrade, you can move the cluster to the profile %s\n", why, newer)
 		return
 	}
 	fmt.Fprintf(cmd.ui.stderr, "gen: %s does not support the next upgrade: %s. Choose %s for a long-lived cluster\n", c.Name, why,
-		starter.Suggested())
+		profiles.Recommended)
 }
 
-// askForProfile asks until it gets one built-in profile, or nothing.
-func (cmd *initCommand) askForProfile(in *bufio.Scanner) string {
+// printProfileMenu lists the built-in profiles within 80 columns.
+func (cmd *initCommand) printProfileMenu() {
+	const row = "%3v  %-24s %-24s %s\n"
+	fmt.Fprintf(cmd.ui.stderr, row, "", "PROFILE", "OS", "SUPPORT")
 	for i, name := range profiles.Names(profiles.Builtin) {
-		if p, _, err := builtinProfile(name); err == nil {
-			if starter.NoUpgrade(p) != "" {
-				name += " *"
-			}
-			fmt.Fprintf(cmd.ui.stderr, "  %2d  %-24s %s\n", i+1, name, p.Description.V)
+		p, _, err := builtinProfile(name)
+		if err != nil {
+			continue
 		}
+		system, _, _ := strings.Cut(p.Description.V, " with ")
+		system, _, _ = strings.Cut(system, " (")
+		support := profiles.TierOf(name).String()
+		if name == profiles.Recommended {
+			support += ", recommended"
+		}
+		if starter.NoUpgrade(p) != "" {
+			name += " *"
+		}
+		fmt.Fprintf(cmd.ui.stderr, row, i+1, name, system, support)
 	}
-	fmt.Fprintln(cmd.ui.stderr, "   *  does not support the next Kubernetes upgrade")
+	fmt.Fprint(cmd.ui.stderr, "\n* cannot upgrade to the next Kubernetes version with this profile\n"+
+		"Enterprise Linux is Rocky, Alma, CentOS Stream or RHEL.\n\n")
+}
+
+// askForProfile asks until it gets one built-in profile. It returns "" at the end of the input, as from /dev/null in a script.
+func (cmd *initCommand) askForProfile(in *bufio.Scanner) string {
+	cmd.printProfileMenu()
 	for {
-		fmt.Fprintf(cmd.ui.stderr, "Which OS do the machines run? Type its number or the start of its name, or press Enter for %s: ",
-			starter.Suggested())
-		if !in.Scan() || strings.TrimSpace(in.Text()) == "" {
+		fmt.Fprintf(cmd.ui.stderr, "Profile number or name [%s]: ", profiles.Recommended)
+		if !in.Scan() {
 			return ""
 		}
 		answer := strings.TrimSpace(in.Text())
+		if answer == "" {
+			return profiles.Recommended
+		}
 		switch meant := starter.Meant(answer); len(meant) {
 		case 1:
 			return meant[0]
@@ -186,7 +224,7 @@ func (cmd *initCommand) askForProfile(in *bufio.Scanner) string {
 // askForKey asks until it gets a public key, or nothing.
 func (cmd *initCommand) askForKey(in *bufio.Scanner) []string {
 	for {
-		fmt.Fprint(cmd.ui.stderr, "There is no public SSH key in ~/.ssh. Paste one, or press Enter to add a user later: ")
+		fmt.Fprint(cmd.ui.stderr, "There is no public SSH key in ~/.ssh.\nPaste one, or press Enter to add a user later:  ")
 		if !in.Scan() {
 			return nil
 		}
@@ -228,7 +266,7 @@ func (cmd *initCommand) fitToHost(c *starter.Choices) {
 		return
 	}
 	if !c.Single {
-		cmd.ui.say("the spec is for amd64; to run gen up on this computer, set architecture: arm64")
+		cmd.ui.say("the spec is for amd64; for gen up on this computer, set architecture: arm64")
 		return
 	}
 	*c = native

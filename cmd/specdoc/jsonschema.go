@@ -215,6 +215,9 @@ func (m *model) shapeSchema(f field, s shape) *schema {
 // ask, as far as an expression can.
 func (m *model) textSchema(f field) *schema {
 	s := &schema{Type: "string", Pattern: f.constraint.pattern}
+	if f.takesIntegers {
+		s.Type = []string{"string", "integer"}
+	}
 	for _, word := range f.enum {
 		s.Enum = append(s.Enum, word)
 	}

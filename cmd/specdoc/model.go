@@ -100,6 +100,8 @@ type field struct {
 	atOnce bool
 	// mayBeEmpty and freeText are the tags empty and text of the spec.
 	mayBeEmpty, freeText bool
+	// takesIntegers is the tag integers.
+	takesIntegers bool
 	// alone tells that a string in the place of the block stands for this key.
 	alone      bool
 	constraint constraint
@@ -298,6 +300,7 @@ func (m *model) newField(structure reflect.Type, f reflect.StructField) (field, 
 		owner: owner, key: f.Tag.Get("yaml"), shape: s, example: f.Tag.Get("example"),
 		required: f.Tag.Get("required") != "", atOnce: f.Tag.Get("required") == "true", mayBeEmpty: f.Tag.Get("empty") != "",
 		freeText: f.Tag.Get("text") != "", alone: f.Tag.Get("alone") != "", unlisted: f.Tag.Get("unlisted"),
+		takesIntegers: f.Tag.Get("integers") != "",
 	}
 	if values := f.Tag.Get("enum"); values != "" {
 		read.enum = strings.Split(values, ",")

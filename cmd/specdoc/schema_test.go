@@ -107,6 +107,9 @@ func wrongValues(s shape, f field) map[string]any {
 		if len(f.enum) > 0 {
 			wrong["none of the words"] = "nonsense"
 		}
+		if f.takesIntegers {
+			delete(wrong, "number")
+		}
 		if !f.mayBeEmpty {
 			wrong["empty"] = ""
 		}

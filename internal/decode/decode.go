@@ -40,6 +40,7 @@ import (
 //   - enum:"a,b", the values of a Value[string];
 //   - example, which is shown if the key is missing or its value has another type;
 //   - empty:"true" for a list for which an empty one is proposed if nothing is written;
+//   - integers:"true" for a string that may be a decimal integer without quotes;
 //   - alone:"true" for the key whose value may be written in place of the whole struct: NAME for {name: NAME}.
 //
 // The target may have two methods: Advice() Advice has the texts about problems of the whole file, and OtherWords() Words

@@ -134,11 +134,17 @@ func wanted(target any) string {
 	}
 }
 
+// decimal matches the integers that every YAML parser reads in the same way.
+var decimal = regexp.MustCompile(`^(0|-?[1-9][0-9]*)$`)
+
 // text reads a string. YAML would change a plain scalar that looks like another type, so such a string needs quotes.
 // text reads it anyway, so that a rule can report at once what would still be wrong with it in quotes. show is false
 // if the value must not be repeated.
 func (d *decoder) text(n *yaml.Node, at At, show bool) (string, bool) {
 	if _, boolean := booleanWord(n); n.Tag == "!!str" && !boolean {
+		return n.Value, true
+	}
+	if d.field.Tag.Get("integers") == "true" && decimal.MatchString(n.Value) {
 		return n.Value, true
 	}
 	instead, what := "put it in quotes", describe(n)

@@ -199,7 +199,7 @@ func TestTypeThatARuleRefusesToo(t *testing.T) {
 		{"# more", "users: [{name: a, passwordHash: 123456}]", "use the output of mkpasswd -m sha-512, in quotes"},
 		{"# more", "files: [{path: /etc/a, contents: a, mode: 0644}]", `use "0644", in quotes`},
 		{"# more", "files: [{path: /etc/a, contents: 5}]", `use "5", in quotes`},
-		{"# more", "system: {sysctl: {vm.swappiness: 1}}", `use "1", in quotes`},
+		{"# more", "system: {sysctl: {vm.swappiness: 010}}", `use "010", in quotes`},
 		{"name: k8s-node1,", "name: 1,", "use a name that starts with a letter"},
 		{"profile: debian12-containerd", "profile: 12", "gen profiles lists all names; for another " +
 			"OS create mine.yaml, with extends: NAME and what differs, and select it with profile: ./mine.yaml; see docs/profile.md"},
@@ -217,5 +217,12 @@ func TestMergeKey(t *testing.T) {
 		"{<<: {role: control-plane, address: 192.168.31.128}, name: k8s-node1}", 1))
 	if len(problems) != 1 || problems[0].Instead != "repeat the keys instead" {
 		t.Errorf("got %v", problems)
+	}
+}
+
+func TestSysctlTakesIntegers(t *testing.T) {
+	more := "system: {sysctl: {vm.swappiness: 0, kernel.perf_event_paranoid: -1, kernel.shmmax: 18446744073692774399}}"
+	if problems := check(strings.Replace(readBase(t), "# more", more, 1)); len(problems) > 0 {
+		t.Error(problems)
 	}
 }

@@ -1,5 +1,11 @@
 package spec
 
+import (
+	"cmp"
+
+	"muster/profiles"
+)
+
 // Platform is what rules and plans know about a place where machines run.
 type Platform struct {
 	// UserDataLimit is the largest size of user data in bytes, or 0 if there is no limit.
@@ -44,4 +50,12 @@ var Platforms = map[string]Platform{
 	"proxmox": {UserDataLimit: 1 << 20},
 	"libvirt": {},
 	"metal":   {},
+}
+
+// hypervisorNICs are the names that systemd gives the first NIC of a VM with the hypervisor's defaults.
+var hypervisorNICs = map[string]string{"libvirt": "enp1s0", "proxmox": "ens18", "vsphere": "ens192"}
+
+// UsualNIC returns the name that the first NIC usually has with a profile's image on a platform, or "" if it is unknown.
+func UsualNIC(profile *profiles.Profile, platform string) string {
+	return cmp.Or(profile.NetworkCard.V, hypervisorNICs[platform])
 }

@@ -259,7 +259,7 @@ type Kubernetes struct {
 	// Proxy configures kube-proxy.
 	Proxy Proxy `yaml:"proxy" example:"{mode: ipvs}"`
 	// BootstrapToken limits the lifetime of the tokens with which machines join.
-	BootstrapToken BootstrapToken `yaml:"bootstrapToken" unlisted:"Nobody handles these tokens, so the default fits." example:"{ttl: 15m}"`
+	BootstrapToken BootstrapToken `yaml:"bootstrapToken" unlisted:"Muster creates and uses these tokens automatically, so you rarely need to change the default." example:"{ttl: 15m}"`
 	// Patches are JSON merge patches (RFC 7396) for the kubeadm configuration that Muster writes. Each key is a kind.
 	// ClusterConfiguration, KubeletConfiguration and KubeProxyConfiguration apply to the whole cluster. The control
 	// plane that runs kubeadm init reads InitConfiguration, and all other machines read JoinConfiguration.
@@ -510,8 +510,8 @@ type Manifest struct {
 	File Value[string] `yaml:"file" alone:"true" pattern:"manifestFile" example:"./metallb.yaml"`
 	// URL is the URL from which the machine fetches the manifest. The manifest then takes no room in boot configs.
 	URL Value[string] `yaml:"url" pattern:"httpURL" example:"https://files.example.com/metallb.yaml"`
-	// Namespace is for the objects that name none, and is created if it does not exist. By default they go into the
-	// namespace "default".
+	// Namespace is the namespace of the objects that do not set one. Muster creates it if it does not exist. The
+	// default is the namespace "default".
 	Namespace Value[string] `yaml:"namespace" pattern:"dnsLabel" example:"argocd"`
 	// SHA256 is the manifest's digest. A manifest from a URL needs it.
 	SHA256 Value[string] `yaml:"sha256" pattern:"sha256Hex" example:"\"0000000000000000000000000000000000000000000000000000000000000000\""`
@@ -796,7 +796,7 @@ type System struct {
 	// Sysctl are additional kernel settings, with dotted keys. Write a dot inside an interface's name as a slash, as
 	// in net.ipv4.conf.bond0/100.rp_filter. Muster loads the modules that net.netfilter and net.ipv4.vs need. If
 	// another setting needs a module, add the module to system.modules.
-	Sysctl Map[Value[string]] `yaml:"sysctl" keys:"sysctlKey" tabs:"true" example:"{vm.max_map_count: \"262144\"}"`
+	Sysctl Map[Value[string]] `yaml:"sysctl" keys:"sysctlKey" tabs:"true" integers:"true" example:"{vm.max_map_count: 262144}"`
 	// Modules are additional kernel modules to load at every boot. The first boot loads them after it has installed
 	// the packages, because a package may provide them.
 	Modules List[Value[string]] `yaml:"modules" pattern:"moduleName" once:"module" example:"[nvme_tcp]"`

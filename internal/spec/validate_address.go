@@ -22,7 +22,10 @@ func ruleNetworkWhole(v *validator, t Target) {
 	}
 	n := t.Network
 	address := below(t.Node.At, "address")
-	instead := "set interface: ens33 here, or set the node's mac"
+	instead := "set the node's mac, or set interface here to the name that ip link shows"
+	if nic := UsualNIC(v.profile(t), t.Platform.V); nic != "" {
+		instead += " (usually " + nic + ")"
+	}
 	if len(n.Ethernets.Entries) > 0 {
 		instead += "; ethernets is for further NICs, so the NIC with the node's address does not belong there"
 	}

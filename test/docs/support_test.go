@@ -76,6 +76,9 @@ func TestSupportedSystems(t *testing.T) {
 			t.Errorf("test/e2e/README.md calls %s %q, and test/e2e/results has %v", name, status, want)
 			continue
 		}
+		if got := profiles.TierOf(name); int(got) != tier {
+			t.Errorf("profiles.TierOf(%q) is %d, want %d", name, got, tier)
+		}
 		if !listedInTier(t, name, tier) {
 			t.Errorf("docs/support.md must list %s once, in tier %d", name, tier)
 		}

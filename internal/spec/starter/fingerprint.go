@@ -48,7 +48,7 @@ func FillIn(text []byte, fingerprint string) []byte {
 }
 
 func keyLine(fingerprint string) string {
-	return "secretsFingerprint: " + fingerprint + "  # it is public, so commit it: nobody then makes a second cluster by accident"
+	return "secretsFingerprint: " + fingerprint + "  # public; commit it to prevent an accidental second cluster"
 }
 
 // place is a spec without one of its lines, and the indentation for a new line there.

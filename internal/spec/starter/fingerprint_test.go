@@ -33,7 +33,7 @@ func TestFillIn(t *testing.T) {
 		want := c.text
 		if c.fills {
 			want = strings.Replace(c.text, blank, "secretsFingerprint: "+fingerprint+
-				"  # it is public, so commit it: nobody then makes a second cluster by accident", 1)
+				"  # public; commit it to prevent an accidental second cluster", 1)
 		}
 		noted := starter.Note([]byte(c.text), fingerprint)
 		if (starter.Noted(noted) == fingerprint) != c.fills {

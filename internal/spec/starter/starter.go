@@ -25,6 +25,7 @@ var (
 )
 
 var (
+	nameLine     = regexp.MustCompile(`(?m)^  name: \S+ +`)
 	profileLine  = regexp.MustCompile(`(?m)^  profile: (\S+) +`)
 	versionLine  = regexp.MustCompile(`(?m)^    version: \S+$`)
 	flannelLine  = regexp.MustCompile(`(?m)^    flannel: \{version: (\S+)\}`)
@@ -40,7 +41,7 @@ var (
 	exampleKeys  = regexp.MustCompile(`sshAuthorizedKeys: .*`)
 )
 
-// Suggested is the profile for whoever chooses none. It can take the next upgrade of Kubernetes.
+// Suggested is the profile of gen init without a terminal. It must not change, because scripts depend on it.
 func Suggested() string { return profileLine.FindStringSubmatch(threeMachines)[1] }
 
 // FlannelVersion is the version of flannel in new specs.
@@ -51,6 +52,8 @@ type Choices struct {
 	// Name is the name or an alias of Profile, which is a built-in one.
 	Name    string
 	Profile *profiles.Profile
+	// Cluster is the name of the cluster, and Schema the file with the JSON Schema for editors. Both may be empty.
+	Cluster, Schema string
 	// Platform and Architecture are words of the spec, or empty.
 	Platform, Architecture string
 	Single                 bool
@@ -69,9 +72,6 @@ func (c Choices) HasPackages() bool {
 	return len(only) == 0
 }
 
-// hypervisorNICs are the names that systemd gives the first NIC of a VM with the hypervisor's defaults.
-var hypervisorNICs = map[string]string{"libvirt": "enp1s0", "proxmox": "ens18", "vsphere": "ens192"}
-
 // Spec returns the commented spec for the choices.
 func Spec(c Choices) string {
 	text := threeMachines
@@ -79,6 +79,12 @@ func Spec(c Choices) string {
 		text = oneMachine
 	}
 	text = profileLine.ReplaceAllLiteralString(text, fmt.Sprintf("  profile: %-24s ", c.Name))
+	if c.Cluster != "" {
+		text = nameLine.ReplaceAllLiteralString(text, fmt.Sprintf("  name: %-27s ", yamlString(c.Cluster)))
+	}
+	if c.Schema != "" {
+		text = "# yaml-language-server: $schema=" + c.Schema + "\n" + text
+	}
 	text = versionLine.ReplaceAllLiteralString(text, "    version: "+c.Profile.Suggested().String())
 	text = firewallLine.ReplaceAllLiteralString(text, firewallComment(c.Profile))
 	if c.Platform != "" {
@@ -88,11 +94,11 @@ func Spec(c Choices) string {
 		text = archLine.ReplaceAllLiteralString(text, "  architecture: "+c.Architecture+"\n")
 	}
 	text = vipLine.ReplaceAllStringFunc(text, c.vipComment)
-	switch nic := cmp.Or(c.Profile.NetworkCard.V, hypervisorNICs[c.Platform]); {
+	switch nic := spec.UsualNIC(c.Profile, c.Platform); {
 	case spec.Platforms[c.Platform].IsCloud():
 		text = networkBlock.ReplaceAllLiteralString(text, "") // the cloud sets up the network
 	case c.Platform == "metal": // a NIC's name depends on its slot
-		text = nicLines.ReplaceAllLiteralString(text, "    # The NIC is the one with the node's mac.\n")
+		text = nicLines.ReplaceAllLiteralString(text, "    # Each node's mac selects its NIC.\n")
 		text = nodeAddress.ReplaceAllString(text, `address: 192.0.2.$1, mac: "00:00:5e:00:53:$1"}`) // RFC 7042: for examples
 	case nic != "":
 		text = nicLine.ReplaceAllLiteralString(text, "    interface: "+nic)
@@ -103,15 +109,26 @@ func Spec(c Choices) string {
 	return text
 }
 
+// plainName matches the names that no YAML parser reads as a number or a date.
+var plainName = regexp.MustCompile(`^[a-z]`)
+
+// yamlString quotes a DNS label unless YAML reads it as a string.
+func yamlString(label string) string {
+	if plainName.MatchString(label) && !slices.Contains([]string{"y", "yes", "on", "true", "n", "no", "off", "false", "null"}, label) {
+		return label
+	}
+	return strconv.Quote(label)
+}
+
 // delivery returns the lines that take the rendezvous out of a boot config that would be too large for the platform.
 func (c Choices) delivery() string {
 	switch {
 	case spec.Platforms[c.Platform].UserDataLimit == 0:
 		return ""
 	case (c.Platform == "proxmox" || c.Platform == "vsphere") && c.Profile.Format.V == "cloud-init":
-		return "  rendezvous: {delivery: media}     # control planes take the rendezvous binary from their seed.iso\n"
+		return "  rendezvous: {delivery: media}     # control planes read the rendezvous binary from their seed ISO\n"
 	}
-	return fmt.Sprintf("  rendezvous:                       # control planes download it: serve out/rendezvous/, and write its URL here\n"+
+	return fmt.Sprintf("  rendezvous:                       # upload out/rendezvous/ to a web server, and set the URL below\n"+
 		"    delivery: url\n    url: https://files.example.com/rendezvous-%s\n", cmp.Or(c.Architecture, "amd64"))
 }
 
@@ -122,21 +139,21 @@ func (c Choices) vipComment(line string) string {
 	case spec.Platforms[c.Platform].IsCloud(): // its network does not let an address move
 		return ""
 	case keepalived.URL != "" && keepalived.Digest == "":
-		return line + "    # With a VIP, also add what gen pin prints: the digest of keepalived, which this system downloads.\n"
+		return line + "    # A VIP also needs the digest of keepalived, which gen pin prints.\n"
 	}
 	return line
 }
 
-// firewallComment says that machines switch their firewall off, if they do, and what to write instead.
+// firewallComment shows how to enable the host firewall, if the profile disables it by default.
 func firewallComment(p *profiles.Profile) string {
 	if p.Defaults.Firewall.V != "disabled" || len(p.Firewall.Services.Items) == 0 {
 		return ""
 	}
-	setting, meaning := "keep", "docs/networking.md lists the ports to open"
+	setting, meaning := "keep", "keep the image's firewall"
 	if p.Firewall.Manager.Set {
-		setting, meaning = "ports", "with it they open the cluster's ports"
+		setting, meaning = "ports", "enable the host firewall"
 	}
-	return fmt.Sprintf("  # %-31s # without this line machines switch their firewall off; %s\n", "system: {firewall: "+setting+"}", meaning)
+	return fmt.Sprintf("  # %-31s # %s (default: disabled)\n", "system: {firewall: "+setting+"}", meaning)
 }
 
 // withUser uncomments the user and adds the keys.

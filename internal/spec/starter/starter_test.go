@@ -130,3 +130,39 @@ func TestCommentsWork(t *testing.T) {
 }
 
 var commentSign = regexp.MustCompile(`(?m)^( +)# `)
+
+func problemsOf(text string) (*generate.Result, []problem.Problem) {
+	var problems problem.List
+	r, _ := generate.From(generate.Source{Name: "cluster.yaml", Text: []byte(text)}, generate.ForTests(), &problems)
+	return r, problems.Sorted()
+}
+
+// The advice for a missing or incomplete value is what gen init would have written.
+func TestAdviceAgreesWithStarter(t *testing.T) {
+	for _, c := range []struct{ profile, platform, line, replacement, advice string }{
+		{"ubuntu2404-containerd", "proxmox", "interface: ens18", "", "(usually ens18)"},
+		{"el9-containerd", "proxmox", "interface: eth0", "", "(usually eth0)"},
+		{"debian13-containerd", "none", "interface: enp1s0", "", "the name that ip link shows"},
+		{"debian13-containerd", "libvirt", "version: v1.37.3", "version: 1.37", "use v1.37.3"},
+	} {
+		choices := choose(t, c.profile)
+		choices.Platform = c.platform
+		_, problems := problemsOf(strings.Replace(starter.Spec(choices), c.line, c.replacement, 1))
+		if !slices.ContainsFunc(problems, func(p problem.Problem) bool { return strings.HasSuffix(p.Instead, c.advice) }) {
+			t.Errorf("%s on %s without %q: %v", c.profile, c.platform, c.line, problems)
+		}
+	}
+}
+
+func TestClusterNameStaysAString(t *testing.T) {
+	for _, name := range []string{"staging", "no", "null", "2027", "1e3", strings.Repeat("a", 40)} {
+		choices := choose(t, profiles.Recommended)
+		choices.Cluster = name
+		r, problems := problemsOf(starter.Spec(choices))
+		if slices.ContainsFunc(problems, func(p problem.Problem) bool { return p.Severity != problem.Notice }) {
+			t.Errorf("%s: %v", name, problems)
+		} else if got := r.Cluster.Metadata.Name.V; got != name {
+			t.Errorf("%s becomes %s", name, got)
+		}
+	}
+}
