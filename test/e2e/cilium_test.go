@@ -23,8 +23,8 @@ name: debian12-firewalld
 description: Debian 12 with firewalld
 firewall: {manager: firewalld}
 `)
-	c := withCilium(t, "profile: "+firewalldProfile+"\n"+restrictedFirewall+"\n  firewall: ports")
-	c.newFirewallProbe("k8s-master", "k8s-node1").check(firewallSetup{withoutKubeProxy: true})
+	c := withCilium(t, "profile: "+firewalldProfile+"\n"+probedFirewall+"  "+probedFirewallFrom)
+	c.newFirewallProbe("k8s-master", "k8s-node1").check(firewallSetup{withoutKubeProxy: true, hasFirewallFrom: true})
 }
 
 // The same without a firewall, and with Cilium's native routing in place of its tunnel.

@@ -17,20 +17,23 @@ import (
 )
 
 // A control plane and a worker have kube-proxy and Muster's nftables table. Clients with a trusted, an administrator's and an
-// unlisted address reach what the table in docs/firewall.md promises, and nothing else, with and without firewallFrom.
+// unlisted address reach what the table in docs/firewall.md promises, and nothing else, without and with firewallFrom.
 func TestApply_Firewall(t *testing.T) {
-	a := newManaged(t, "system: {firewall: ports}", "w1")
-	a.change(restrictedFirewall)
+	a := newManaged(t, probedFirewall, "w1")
 	a.gen()
 	a.bootWithService("cp1", "w1")
 	a.probeFirewallInBothModes(firewallSetup{})
 }
 
-// restrictedFirewall has the trusted networks of all test clusters, and one administrator.
-const restrictedFirewall = `system:
+// The probes expect these settings. The trusted networks include the machines of all test clusters.
+const (
+	probedFirewall = `system:
+  firewall: ports
   firewallTrusted: [10.77.0.0/25, 10.77.0.128/26]
-  firewallFrom: [10.77.0.200/32]
-  firewallPorts: [9100/tcp]`
+  firewallPorts: [9100/tcp]
+`
+	probedFirewallFrom = "firewallFrom: [" + administratorClient + "/32]"
+)
 
 // The clients are addresses of the test's bridge, so they are outside the machines, and can route packets through them.
 const (
@@ -58,8 +61,8 @@ const (
 
 // firewallSetup has the properties of a cluster on which the table in docs/firewall.md depends.
 type firewallSetup struct {
-	withoutKubeProxy    bool
-	withoutFirewallFrom bool
+	withoutKubeProxy bool
+	hasFirewallFrom  bool
 }
 
 // firewallTarget is a TCP port that listens, and the only clients that may reach it.
@@ -75,14 +78,14 @@ type firewallProbe struct {
 	pod, clusterIP       string
 }
 
-// probeFirewallInBothModes expects restrictedFirewall on cp1 and w1, and then removes firewallFrom with gen apply.
+// probeFirewallInBothModes expects probedFirewall on cp1 and w1, and then adds firewallFrom with gen apply.
 func (a *managed) probeFirewallInBothModes(setup firewallSetup) {
 	a.t.Helper()
 	probe := a.newFirewallProbe("cp1", "w1")
 	probe.check(setup)
-	a.change("{}", "system.firewallFrom")
+	a.change("system: {" + probedFirewallFrom + "}")
 	a.apply(0, "-yes")
-	setup.withoutFirewallFrom = true
+	setup.hasFirewallFrom = true
 	probe.check(setup)
 	probe.deletePods()
 }
@@ -155,9 +158,9 @@ func (p *firewallProbe) deletePods() {
 
 // targets returns the table in docs/firewall.md, with the exceptions below it.
 func (p *firewallProbe) targets(setup firewallSetup) []firewallTarget {
-	people := listedClients
-	if setup.withoutFirewallFrom {
-		people = allClients
+	people := allClients
+	if setup.hasFirewallFrom {
+		people = listedClients
 	}
 	nodePorts := people
 	pods := people

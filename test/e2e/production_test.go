@@ -15,7 +15,7 @@ import (
 func TestProduction_Updates(t *testing.T) {
 	p := newProduction(t, []string{"cp1"}, []string{"w1", "w2"})
 	p.start()
-	p.step("Firewall", p.restrictsFirewall)
+	p.step("Firewall", func() { p.probeFirewallInBothModes(firewallSetup{withoutKubeProxy: true}) })
 	p.step("CiliumValue", p.changesCiliumValue)
 	p.step("OutsideUpgrade", p.upgradesChartFromOutside)
 	p.step("PatchAndReboot", p.patchesAndReboots)
@@ -81,12 +81,6 @@ func (p *production) keepsOutsideChanges() {
 	if p.fluxVersion == newerFlux {
 		p.says(p.query("-n", "flux-system", "get", "pvc", "-o", "name"), "/cache\n$")
 	}
-}
-
-func (p *production) restrictsFirewall() {
-	p.change(restrictedFirewall, "system.firewallTrusted")
-	p.apply(0, "-yes")
-	p.probeFirewallInBothModes(firewallSetup{withoutKubeProxy: true})
 }
 
 func (p *production) changesCiliumValue() {

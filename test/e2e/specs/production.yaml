@@ -18,7 +18,7 @@ spec:
   check: {accept: [spec.kubernetes.version]}
   containerd:
     config: {plugins: {io.containerd.grpc.v1.cri: {restrict_oom_score_adj: true}}}
-  system: {firewallTrusted: [10.77.0.0/25]}
+  system: {firewallTrusted: [10.77.0.0/25], firewallPorts: [9100/tcp]} # as the firewall's probes expect
   network: {interface: host0, gateway: 10.77.0.1, nameservers: [10.77.0.1]}
   # The harness puts the digests and the fingerprint of what it has built in place of the words in capitals.
   helm: {url: "https://mirror.example.com/helm.tar.gz", sha256: HELM}
