@@ -56,6 +56,7 @@ nav:
       - Proxmox: proxmox.md
       - VMware, Hyper-V, QEMU: hypervisors.md
       - Bare metal: bare-metal.md
+      - Installed machines: installed.md
       - Your own PXE servers: pxe.md
       - Clouds: clouds.md
       - Terraform: terraform.md

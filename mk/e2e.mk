@@ -31,7 +31,7 @@ e2e_program = $(call e2e_result,$(notdir $(1)),$(E2E)/bin/$(1),$(wildcard $(addp
 		-o '$(CURDIR)/$(E2E)/bin/$(1)' $(3))
 
 # A file may use the results of those before it.
-include $(patsubst %,test/e2e/machines/%/machine.mk,common debian12 debian13 newest plain conformance prebuilt apply cilium production centos7 flatcar network-manager ubuntu cloud)
+include $(patsubst %,test/e2e/machines/%/machine.mk,common debian12 debian13 newest plain conformance prebuilt apply installed cilium production centos7 flatcar network-manager ubuntu cloud)
 
 E2E_CASES := $(sort $(shell sed -n 's/^func Test\([A-Za-z0-9]*_[A-Za-z0-9]*\).*/\1/p' test/e2e/*_test.go))
 e2e_machine_of = $(firstword $(subst _, ,$(1)))

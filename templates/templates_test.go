@@ -176,7 +176,10 @@ func TestVariables(t *testing.T) {
 	// Script writes STEPS, and the others are bash's own.
 	used, made := map[string]bool{}, map[string]bool{"BASH_COMMAND": true, "BASHPID": true, "SECONDS": true, "STEPS": true,
 		"HOSTNAME": true, "EUID": true, "BASH_REMATCH": true}
-	for _, text := range sourceFiles(t) {
+	for name, text := range sourceFiles(t) {
+		if strings.HasPrefix(name, "scripts_install_") { // install.sh has settings of its own, which package generate tests
+			continue
+		}
 		for line := range strings.Lines(string(text)) {
 			if strings.HasPrefix(strings.TrimSpace(line), "#") {
 				continue

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"muster/internal/base/shell"
 	"muster/internal/generate"
 	"muster/internal/outdir"
 	"muster/internal/outdir/layout"
@@ -109,6 +110,12 @@ func (cmd *renderCommand) whatNext(r *generate.Result) {
 
 // howToBoot says how the machines get their documents.
 func (cmd *renderCommand) howToBoot(r *generate.Result) string {
+	if !slices.ContainsFunc(r.Machines, func(m plan.Machine) bool { return m.Installation == nil }) {
+		m := r.Machines[0]
+		script := filepath.Join(cmd.files.out, m.Folder(), layout.InstallScript)
+		return fmt.Sprintf("copy each node's script to its machine, and run it there as root. For %s:\n  scp %s USER@%[3]s:\n"+
+			"  ssh -t USER@%[3]s sudo bash %s", m.Config.Name, shell.Word(script), m.Installation.Addresses[0], layout.InstallScript)
+	}
 	if slices.ContainsFunc(r.Tree, func(f outdir.File) bool { return strings.HasPrefix(f.Path, layout.PXE+"/") }) {
 		return fmt.Sprintf("serve %s and boot the machines over the network, in any order: see README.txt in that directory",
 			filepath.Join(cmd.files.out, layout.PXE))

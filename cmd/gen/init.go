@@ -17,6 +17,7 @@ import (
 	"muster/internal/base/problem"
 	"muster/internal/base/terminal"
 	"muster/internal/project"
+	"muster/internal/render"
 	"muster/internal/spec"
 	"muster/internal/spec/starter"
 	"muster/profiles"
@@ -39,6 +40,7 @@ func newInitCommand(s *services) *cobra.Command {
 The spec uses the newest tested Kubernetes version that the profile supports, and enables certificate renewal.
 The user admin gets your public SSH keys (~/.ssh/*.pub). Comments show how to add a VIP, a pool and hardening.
 -platform sets the NIC name, and a delivery method for the rendezvous binary that fits the user-data size limit.
+For machines that already have their OS, use -platform installed.
 On a terminal, init prompts for the profile, and for an SSH key if you have none.
 
 init does not create the secrets file. The first gen render, gen up or gen secrets creates it next to the spec, and
@@ -145,6 +147,9 @@ func (cmd *initCommand) complete(c *starter.Choices) (err error) {
 		return err
 	}
 	cmd.fitToHost(c)
+	if c.Platform == spec.Installed && c.Profile.Format.V == render.Ignition {
+		return wrongUsage("%s boots with Ignition, which cannot configure an installed machine: choose another profile", c.Name)
+	}
 	if !c.HasPackages() {
 		return wrongUsage("%s has no packages for %s: choose another profile", c.Name, c.Architecture)
 	}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -93,7 +92,7 @@ func (wr *writer) tellUploads(r *generate.Result, folder string) {
 // tellOfFolder says what a write has met in the output folder and around it.
 func (wr *writer) tellOfFolder(w project.Written) {
 	for _, name := range w.Files.EditedByHand {
-		if path.Base(name) == layout.Seed { // a git repository may leave it out, and the folder then has that of another branch
+		if layout.IsPackaging(name) { // a git repository may leave it out, and the folder then has that of another branch
 			continue
 		}
 		became := "replaced; make the change in the spec instead (files, units, patches)"
@@ -134,6 +133,8 @@ func (wr *writer) writeRestore(ctx context.Context, mark *backup.Mark, check fun
 func (wr *writer) documentOf(r *generate.Result, m plan.Machine) string {
 	document, how := layout.Seed, "as an extra disk or CD"
 	switch {
+	case m.Installation != nil:
+		document, how = layout.InstallScript, "as a script to run as root, as docs/installed.md shows"
 	case m.Profile.Format.V == render.Ignition:
 		document, how = render.IgnitionConfig, ignitionWay(m.Target.Platform.V)
 	case m.Config.Pool:

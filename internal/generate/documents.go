@@ -18,6 +18,7 @@ import (
 	"muster/internal/plan"
 	"muster/internal/render"
 	"muster/internal/render/iso"
+	"muster/templates"
 )
 
 // documents encodes every machine, and adds the boot medium and the readable files.
@@ -132,6 +133,13 @@ func (g *generator) filesOf(m plan.Machine, doc render.Document) ([]outdir.File,
 		}
 		add(layout.Seed, doc.Shared(seed...)...)
 	}
+	if m.Installation != nil {
+		script, err := installScript(m)
+		if err != nil {
+			return nil, err
+		}
+		add(layout.InstallScript, script)
+	}
 	for _, f := range m.Config.Files {
 		add(layout.Embedded(f.Path), f.Contents)
 	}
@@ -141,6 +149,15 @@ func (g *generator) filesOf(m plan.Machine, doc render.Document) ([]outdir.File,
 		}
 	}
 	return all, nil
+}
+
+// installScript encodes a machine that is already installed.
+func installScript(m plan.Machine) ([]byte, error) {
+	code, err := templates.InstallCode()
+	if err != nil {
+		return nil, err
+	}
+	return render.InstallScript(code, m.Config.Carried(), *m.Installation)
 }
 
 // encodeAs encodes a configuration in the format of a machine's profile.

@@ -149,6 +149,9 @@ func (m *machine) notePackages(install bool) {
 	if m.firewallManager() == "firewalld" && m.loadsTable() && m.profile.Packages.Manager.Set {
 		base = append(base, "nftables")
 	}
+	if m.installsSudo() {
+		base = append(base, "sudo")
+	}
 	if m.hasVirtualIP() && m.profile.Packages.Manager.Set {
 		base = append(base, keepalived)
 	}

@@ -67,6 +67,8 @@ type Machine struct {
 	SSHPorts []int
 	// StoppedFirewalls are the services that the first boot stops and disables.
 	StoppedFirewalls []string
+	// Installation is nil unless the machine is already installed, and gets install.sh.
+	Installation *node.Installation
 	// mirrorsSystem is true if the spec's package sources replace the image's.
 	mirrorsSystem bool
 	// trusts is true if the machine adds CAs to those of its system.
@@ -117,6 +119,7 @@ func Build(in Input, problems *problem.List) []Machine {
 			out[i] = Machine{Config: config, Target: target, Profile: m.profile, Addons: m.addons, Documents: m.documents,
 				Runtime: m.runtime, Version: version, NeededModules: m.neededModules(), SSHPorts: m.otherSSHPorts(),
 				StoppedFirewalls: m.stoppedFirewalls(), mirrorsSystem: m.mirrorsSystem, trusts: len(m.trustFiles) > 0}
+			out[i].Installation = m.installation()
 			return nil
 		})
 	}

@@ -58,11 +58,12 @@ func (m *machine) planGroups(u spec.User) (groups []string) {
 	return groups
 }
 
-// passwordUsers returns the users whose passwords cloud-init may have locked.
+// passwordUsers returns the users whose passwords cloud-init may have locked. On an installed machine, only
+// the owner locks passwords.
 func (m *machine) passwordUsers() []string {
 	var names []string
 	for _, u := range m.Users.Items {
-		if u.Password() != "" && m.profile.Format.V == "cloud-init" {
+		if u.Password() != "" && m.profile.Format.V == "cloud-init" && !m.IsInstalled() {
 			names = append(names, u.Name.V)
 		}
 	}

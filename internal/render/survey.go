@@ -8,6 +8,7 @@ import (
 	"muster/internal/node"
 	"muster/internal/render/cloudinit"
 	"muster/internal/render/ignition"
+	"muster/internal/render/installsh"
 )
 
 // Survey takes user-data or an Ignition config apart, in any form, and also in the base64 in which platforms return it. Unlike
@@ -24,6 +25,8 @@ func Survey(bootConfig []byte) (parts []node.File, err error) {
 		return ignition.Survey(bootConfig)
 	case cloudinit.IsUserData(bootConfig):
 		return cloudinit.Survey(bootConfig)
+	case installsh.IsScript(bootConfig):
+		return nil, errors.New("it repackages the user-data next to it: pass that file or the node's name instead")
 	}
 	return nil, errors.New("it is neither cloud-init's user-data nor an Ignition config")
 }

@@ -50,6 +50,7 @@ var Platforms = map[string]Platform{
 	"proxmox": {UserDataLimit: 1 << 20},
 	"libvirt": {},
 	"metal":   {},
+	Installed: {},
 }
 
 // hypervisorNICs are the names that systemd gives the first NIC of a VM with the hypervisor's defaults.

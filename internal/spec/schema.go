@@ -100,8 +100,8 @@ type Machine struct {
 	Profile Value[string] `yaml:"profile" pattern:"profileOrPath" example:"debian12-containerd"`
 	// Platform is where the machines run. It limits the size of a boot config: see docs/clouds.md, "Size limits".
 	// Boot configs are plain text if it has room, as libvirt and metal have, and packed without a platform. gen show
-	// prints both forms.
-	Platform Value[string] `yaml:"platform" enum:"none,ec2,openstack,gce,azure,hetzner,digitalocean,vsphere,proxmox,libvirt,metal" example:"libvirt"`
+	// prints both forms. Use installed for a machine that already has its OS: see docs/installed.md.
+	Platform Value[string] `yaml:"platform" enum:"none,ec2,openstack,gce,azure,hetzner,digitalocean,vsphere,proxmox,libvirt,metal,installed" example:"libvirt"`
 	// Architecture is the machine's processor architecture. It selects the builds of the rendezvous and of other
 	// binaries.
 	Architecture Value[string] `yaml:"architecture" enum:"amd64,arm64" example:"arm64"`

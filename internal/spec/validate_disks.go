@@ -91,6 +91,8 @@ func ruleSystemDisk(v *validator, t Target) {
 		case !at.Known():
 		case Platforms[t.Platform.V].IsCloud():
 			v.errorf(at, forData, "only gen serve uses this, and %s is on %s", t.Name.V, t.Platform.V)
+		case t.IsInstalled():
+			v.errorf(at, forData, "only gen serve uses this, and %s is already installed", t.Name.V)
 		case v.Spec.PXE.BaseURL.Set:
 			v.warnf(at, "install with "+v.problems.Hints.Command("serve")+", or remove it", "the installers of out/pxe do not use this")
 		}

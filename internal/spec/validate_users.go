@@ -278,7 +278,7 @@ func ruleHashOfSystem(v *validator, t Target) {
 func rulePasswordOnly(v *validator, t Target) {
 	for _, user := range t.Users.Items {
 		if user.Password() != "" && !v.failed[user.PasswordHash.Path] && !user.SSHAuthorizedKeys.Known() && user.Name.Set &&
-			user.Name.V != "root" {
+			user.Name.V != "root" && !t.IsInstalled() {
 			v.warnf(user.Name.At, `add sshAuthorizedKeys: ["ssh-ed25519 ..."]`,
 				"%s can log in at the console only: the SSH servers of cloud images accept no passwords", user.Name.V)
 		}
@@ -347,6 +347,9 @@ func ruleUserNew(v *validator, t Target) {
 // Rule: sudo asks a user without a password for none. That holds for the user's own rule, and for the groups sudo and wheel, except on
 // Ignition's systems (a warning).
 func ruleSudoPassword(v *validator, t Target) {
+	if t.IsInstalled() { // the user may exist, and have a password
+		return
+	}
 	own := slices.ContainsFunc(t.AllFiles(), func(f File) bool { return f.Inside("/etc/sudoers.d") }) // it may have the rule
 	for _, user := range t.Users.Items {
 		const asks = "sudo will ask %s for a password, and this user has none"
@@ -375,7 +378,7 @@ func ruleUserLogsIn(v *validator) {
 	for _, t := range v.targets {
 		for _, user := range t.Users.Items {
 			switch {
-			case v.logsIn(user) || Platforms[t.Platform.V].givesKey || t.ownsSomething(user.Name.V):
+			case v.logsIn(user) || t.hasOwnLogin() || t.ownsSomething(user.Name.V):
 			case user.Name.Set && !someBelow(v.failed, user.Path):
 				v.warnf(user.Name.At, `add sshAuthorizedKeys: ["ssh-ed25519 ..."] or a passwordHash, or remove the user`,
 					"%s has neither a key nor a password, and cannot log in to %s", user.Name.V, t.Name.V)
@@ -394,8 +397,11 @@ func (t Target) ownsSomething(user string) bool {
 	return slices.ContainsFunc(t.AllFiles(), file) || slices.ContainsFunc(t.Users.Items, group)
 }
 
+// hasOwnLogin reports whether the machine's owner can log in without a user in the spec.
+func (t Target) hasOwnLogin() bool { return Platforms[t.Platform.V].givesKey || t.IsInstalled() }
+
 // letsIn reports whether somebody can log in to a machine, as far as the spec shows.
 func (v *validator) letsIn(t Target) bool {
-	return Platforms[t.Platform.V].givesKey || slices.ContainsFunc(t.Users.Items, v.logsIn) ||
+	return t.hasOwnLogin() || slices.ContainsFunc(t.Users.Items, v.logsIn) ||
 		v.maySnippetHave(t, "authorized_keys", "authorized-keys", "ssh_import_id", "password", "_passwd")
 }

@@ -57,10 +57,15 @@ func (a *managed) useRPMMirror() {
 	site.Handle("/v2/", registryOf(a.t, archives...))
 	site.Handle("/stable:/", http.StripPrefix("/stable:", http.FileServer(http.Dir(dnfBuild+"/mirror"))))
 	a.site.files = site
+	a.setRPMSources(dnfBuild+"/mirror", dnfFrom)
+}
 
+// setRPMSources writes the repositories that machines/apply/rpms.sh has made in a folder into the spec.
+func (a *managed) setRPMSources(folder, version string) {
+	a.t.Helper()
 	const url = "https://" + mirror + "/stable:/"
-	key := fmt.Sprintf("{url: %q, fingerprint: %q}", url+"KEY", trimmed(a.t, dnfBuild+"/mirror/FINGERPRINT"))
-	for _, source := range [][2]string{{"baseos", "baseos"}, {"docker-ce", "docker-ce"}, {"kubernetes", anyMinor.FindString(dnfFrom)}} {
+	key := fmt.Sprintf("{url: %q, fingerprint: %q}", url+"KEY", trimmed(a.t, folder+"/FINGERPRINT"))
+	for _, source := range [][2]string{{"baseos", "baseos"}, {"docker-ce", "docker-ce"}, {"kubernetes", anyMinor.FindString(version)}} {
 		a.change(fmt.Sprintf("packages: {repositories: [{name: %s, baseURL: %q, gpgKeys: [%s]}]}", source[0], url+source[1]+"/", key))
 	}
 }

@@ -17,7 +17,7 @@ import (
 var holdAt []string
 
 func init() {
-	const usage = "keep a cluster of Apply, Prebuilt_Hostnames or Plain_Conformance running after: boot, failure, or boot,failure"
+	const usage = "keep a case of Apply, Installed, Prebuilt_Hostnames or Plain_Conformance running after: boot, failure, or boot,failure"
 	flag.Func("hold", usage, func(value string) error {
 		holdAt = strings.Split(value, ",")
 		for _, moment := range holdAt {

@@ -97,7 +97,7 @@ func New(base decode.Value[string], encode Encode, problems *problem.List) *Plan
 
 // Add adds a machine, if the spec wants a network boot. doc is the machine's own document.
 func (p *Plan) Add(m plan.Machine, doc render.Document) error {
-	if !p.base.Set {
+	if !p.base.Set || m.Installation != nil {
 		return nil
 	}
 	if err := pxe.CheckBaseURL(p.base.V); err != nil {

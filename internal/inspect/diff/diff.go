@@ -260,8 +260,7 @@ func newComparison(dir string, tree []outdir.File, machines []plan.Machine, writ
 // file adds what would happen to one file.
 func (c *comparison) file(f File) error {
 	name := f.Path
-	machine, _ := layout.Split(name)
-	needsBytes := !isDocument(name) && name != path.Join(machine, layout.Seed) // these have megabytes
+	needsBytes := !isDocument(name) && !layout.IsPackaging(name) // these have megabytes
 	var old, wanted []byte
 	if f.Change != Added && (needsBytes || f.Old == nil) {
 		var err error
@@ -276,7 +275,7 @@ func (c *comparison) file(f File) error {
 		wanted = c.wanted[name].Bytes()
 	}
 	switch before, byGen := c.written[name]; {
-	case path.Base(name) == layout.Seed: // a repository may leave it out, or have that of another branch there
+	case layout.IsPackaging(name): // a repository may leave it out, or have that of another branch there
 	case byGen && f.Change == Added:
 		f.ByHand = "removed"
 	case byGen && before != "" && f.Old != nil && f.Old.SHA256 != before: // a merged manifest can lack digests
@@ -348,6 +347,8 @@ func (c *comparison) show(f *File, old, wanted []byte) error {
 		return c.document(f)
 	case f.Path == path.Join(machine, layout.Seed): // what a user calls so lies in files/
 		f.Note = "the seed ISO with the boot config of " + machine
+	case f.Path == path.Join(machine, layout.InstallScript):
+		f.Note = "the script with the boot config of " + machine
 	case isProgram:
 		f.Note = "the rendezvous binary that control planes fetch"
 	case layout.IsFetched(f.Path) && f.Change == Removed:

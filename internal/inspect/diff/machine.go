@@ -176,7 +176,7 @@ func (c *comparison) effect(m plan.Machine, changed map[string][]File) Effect {
 	for _, f := range slices.Concat(changed[folder], changed[path.Join(layout.PXE, folder)], changed[script]) {
 		switch {
 		case !c.isNews(f), f.onlyForm:
-		case reencoded && (path.Base(f.Path) == layout.Seed || c.isServedCopy(f.Path)): // what else they copy is compared by itself
+		case reencoded && (layout.IsPackaging(f.Path) || c.isServedCopy(f.Path)): // what else they copy is compared by itself
 		case beside(f) || !c.clusterWide[folder].alone:
 			return NextFirstBoot
 		default:

@@ -3,7 +3,6 @@ package diff
 import (
 	"bytes"
 	"maps"
-	"path"
 	"slices"
 	"strings"
 
@@ -44,9 +43,8 @@ func PrivateFiles(tree, redacted []outdir.File) map[string]outdir.PrivateFile {
 
 // hasPrintableLines is false for the files that a comparison only describes.
 func hasPrintableLines(name string) bool {
-	machine, _ := layout.Split(name)
 	_, isProgram := layout.Architecture(name)
-	return !isDocument(name) && name != path.Join(machine, layout.Seed) && !isProgram && !layout.IsFetched(name)
+	return !isDocument(name) && !layout.IsPackaging(name) && !isProgram && !layout.IsFetched(name)
 }
 
 // PrivateSettings returns the directories of the machines whose settings differ in the redacted render.

@@ -74,7 +74,7 @@ func (r *Report) parts() map[string][]string {
 			if !f.onlyForm || f.ByHand != "" {
 				names = []string{onMachine}
 			}
-		} else if (!isDocument(f.Path) && rest != layout.Seed) || f.ByHand != "" {
+		} else if (!isDocument(f.Path) && !layout.IsPackaging(f.Path)) || f.ByHand != "" {
 			names = append(slices.Clone(names), rest)
 		}
 		for _, name := range names {

@@ -18,6 +18,8 @@ func (e *explainer) document(name string, data []byte) error {
 	switch {
 	case name == layout.Seed && line > 0:
 		return fmt.Errorf("%s is an image and has no lines: explain the files in it, or omit the line number", e.out.File)
+	case name == layout.InstallScript && line > 0:
+		return fmt.Errorf("%s repackages the boot config: explain a file in %s/, or omit the line number", e.out.File, layout.Files)
 	case name == render.MetaData || name == render.NetworkConfig:
 		e.text(data, line)
 	case e.snippetLine(data):
@@ -54,7 +56,7 @@ func (e *explainer) carries(name string) {
 	for _, f := range e.Tree {
 		machine, rest := layout.Split(f.Path)
 		path, embedded := layout.OnMachine(f.Path)
-		if machine != e.out.Machine.Folder || (name == layout.Seed) == embedded || rest == name {
+		if machine != e.out.Machine.Folder || (name == layout.Seed) == embedded || rest == name || layout.IsPackaging(f.Path) {
 			continue
 		}
 		if file, _ := fileOf(e.machine.Config, path); file.Fetched {

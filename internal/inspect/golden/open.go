@@ -69,7 +69,7 @@ func (o *opener) open(r *generate.Result) (machines []machine, served sections, 
 		_, embedded := layout.OnMachine(f.Path)
 		architecture, isProgram := layout.Architecture(f.Path)
 		switch i, owned := owner(f.Path); {
-		case embedded || layout.IsFetched(f.Path) || path.Base(f.Path) == layout.Seed: // copies of what is shown
+		case embedded || layout.IsFetched(f.Path) || layout.IsPackaging(f.Path): // copies of what is shown
 		case isProgram:
 			served[layout.Program(architecture)] = "<<the rendezvous>>\n" // without the digest of the stand-in
 		case owned:

@@ -12,6 +12,8 @@ const (
 	Served = "rendezvous"
 	// Seed is the boot medium in a machine's folder.
 	Seed = "seed.iso"
+	// InstallScript is the script in the folder of a node whose machine is already installed.
+	InstallScript = "install.sh"
 	// Files is the folder in a machine's folder with the files that its document embeds.
 	Files = "files"
 )
@@ -37,6 +39,12 @@ func Split(file string) (machine, rest string) {
 		return "", file
 	}
 	return parts[0] + "/" + parts[1], parts[2]
+}
+
+// IsPackaging reports whether a file is a machine's seed ISO or install.sh. Both only repackage its boot config.
+func IsPackaging(file string) bool {
+	machine, rest := Split(file)
+	return machine != "" && (rest == Seed || rest == InstallScript)
 }
 
 // Embedded returns the path, in a machine's folder, of a file with an absolute path on the machine.

@@ -132,6 +132,8 @@ func (s *Server) row(m *machine, joined status.Machine) Row {
 		if joined.Error != "" {
 			row.Trouble, row.Advice = joined.Error, joined.Advice
 		}
+	case m.Installation != nil:
+		row.Detail = "it is already installed: run its install.sh on it"
 	case m.mac == "":
 		row.Detail = "it has no mac in the spec, so it is not installed from here"
 	case row.Trouble != "":

@@ -33,6 +33,7 @@ func TestFit(t *testing.T) {
 		{mount("device: /dev/disk/by-id/virtio-data, fsType: ext4, format: true"), w1, "^$"},
 		{mount("device: \"nas:/media\", fsType: nfs"), w1, "^notice: the virtual machines mount nas:/media"},
 		{"pools: [{name: burst, role: worker, maxNodes: 3}]", w1, "^notice: gen up starts no machine of the pool burst"},
+		{"platform: installed\nsystem: {firewall: keep}", w1, "^$"},
 		{"kubernetes: {dryRun: true}", w1, "error: with dryRun"},
 	} {
 		_, said := fit(t, c.lines, cp, c.node)

@@ -97,6 +97,8 @@ func Spec(c Choices) string {
 	switch nic := spec.UsualNIC(c.Profile, c.Platform); {
 	case spec.Platforms[c.Platform].IsCloud():
 		text = networkBlock.ReplaceAllLiteralString(text, "") // the cloud sets up the network
+	case c.Platform == spec.Installed:
+		text = forInstalled(text)
 	case c.Platform == "metal": // a NIC's name depends on its slot
 		text = nicLines.ReplaceAllLiteralString(text, "    # Each node's mac selects its NIC.\n")
 		text = nodeAddress.ReplaceAllString(text, `address: 192.0.2.$1, mac: "00:00:5e:00:53:$1"}`) // RFC 7042: for examples

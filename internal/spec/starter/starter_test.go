@@ -32,6 +32,9 @@ func TestEverySpecRendersWithoutWarning(t *testing.T) {
 			if name != starter.Suggested() && name != "flatcar-containerd" && (i+j)%5 != 0 {
 				continue
 			}
+			if platform == spec.Installed && c.Profile.Format.V == "ignition" { // gen init refuses this
+				continue
+			}
 			c.Platform = platform
 			c.Single = (i+j)%4 == 3
 			c.Architecture = []string{"amd64", "arm64"}[(i+j/2)%2]

@@ -1,0 +1,214 @@
+// Package installsh encodes a machine as install.sh, the script for a machine whose OS is already installed, and reads
+// such a script back. It decides nothing, and gets the script's code from its caller.
+//
+// A script has these parts, in this order:
+//
+//  1. A header. Its second line has the SHA-256 of all other lines.
+//  2. The code.
+//  3. The settings, as assignments of quoted values.
+//  4. The call of main, and exit.
+//  5. The files, as comments that bash never reads. A line that begins with "#=" has the mode, owner, encoding, SHA-256
+//     and path of a file. The lines that begin with "#|" after it are the contents.
+package installsh
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"muster/internal/base/shell"
+	"muster/internal/node"
+)
+
+const (
+	interpreter  = "#!/bin/bash\n"
+	checksumLine = "CHECKSUM=%x # The SHA-256 of all other lines.\n"
+	introduction = `# This script makes an installed machine the Kubernetes node %s. Copy it to that machine, and run:
+#
+#   sudo bash install.sh
+#
+# It checks the machine, lists its changes, and asks before it makes them. Keep it secret: it has the node's credential.
+# The node's settings and files follow the code. To change them, edit the spec and run gen render.
+#
+`
+	settingsMark = "\n# ---- The settings of this node.\n"
+	filesMark    = "\nmain \"$@\"\nexit\n\n# ---- The files of this node.\n"
+
+	fileMark     = "#= "
+	contentsMark = "#|"
+
+	encodingText   = "text"
+	encodingBase64 = "base64"
+	// encodingGzip is for programs: gzip, and then base64.
+	encodingGzip = "gzip"
+	// base64Line is the number of bytes in a line of base64.
+	base64Line = 720
+)
+
+// Encode returns the script for a configuration that package render has checked.
+func Encode(code []byte, cfg node.Config, installation node.Installation) []byte {
+	body := fmt.Appendf(nil, introduction, cfg.Hostname)
+	body = append(body, code...)
+	body = append(body, settingsMark...)
+	body = appendSettings(body, settingsOf(cfg, installation))
+	body = append(body, filesMark...)
+	for _, f := range Files(cfg) {
+		body = appendFile(body, f)
+	}
+	for _, p := range cfg.Programs { // last, so that the script finds the other files without reading megabytes
+		body = appendHeading(body, node.File{Path: p.Path, Mode: p.Mode}, encodingGzip, p.SHA256)
+		body = appendBase64(body, p.Gzip)
+	}
+	return slices.Concat([]byte(interpreter), checksumOf(body), body)
+}
+
+// checksumOf returns the second line of a script with these further lines.
+func checksumOf(body []byte) []byte {
+	sum := sha256.New()
+	sum.Write([]byte(interpreter))
+	sum.Write(body)
+	return fmt.Appendf(nil, checksumLine, sum.Sum(nil))
+}
+
+// Files returns all files that a script writes, including those of units.
+func Files(cfg node.Config) []node.File {
+	files := slices.Clone(cfg.Files)
+	for _, u := range cfg.Units {
+		files = append(files, u.Files()...)
+	}
+	return files
+}
+
+// settings are the variables of a script. The lists that describe links have the same length, and so have those that
+// describe users.
+type settings struct {
+	node.Installation
+	hostname, start                          string
+	removesRules, disablesSwap               string
+	savedPaths, linkPaths, linkTargets       []string
+	unitsOn, unitsOff, unitsMasked           []string
+	userNames, userShells, userOwnGroups     []string
+	userPasswords, userGroups, userKeysLines []string
+}
+
+// variable is the name of a setting in the script. It has either text or list.
+type variable struct {
+	name string
+	text *string
+	list *[]string
+}
+
+func (s *settings) variables() []variable {
+	return []variable{
+		{name: "NODE_NAME", text: &s.hostname},
+		{name: "ADDRESSES", list: &s.Addresses},
+		{name: "NODE_ARCHITECTURE", text: &s.Architecture},
+		{name: "OS_RELEASES", list: &s.OSReleases},
+		{name: "FIREWALL_MANAGER", text: &s.FirewallManager},
+		{name: "OPEN_PORTS", list: &s.OpenPorts},
+		{name: "PUBLIC_PORTS", list: &s.PublicPorts},
+		{name: "TRUSTED_NETWORKS", list: &s.TrustedNetworks},
+		{name: "ALLOWED_NETWORKS", list: &s.AllowedNetworks},
+		{name: "REMOVES_RULES", text: &s.removesRules},
+		{name: "DISABLES_SWAP", text: &s.disablesSwap},
+		{name: "SAVED_PATHS", list: &s.savedPaths},
+		{name: "LINK_PATHS", list: &s.linkPaths},
+		{name: "LINK_TARGETS", list: &s.linkTargets},
+		{name: "START", text: &s.start},
+		{name: "UNITS_ON", list: &s.unitsOn},
+		{name: "UNITS_OFF", list: &s.unitsOff},
+		{name: "UNITS_MASKED", list: &s.unitsMasked},
+		{name: "USER_NAMES", list: &s.userNames},
+		{name: "USER_SHELLS", list: &s.userShells},
+		{name: "USER_OWN_GROUPS", list: &s.userOwnGroups},
+		{name: "USER_PASSWORDS", list: &s.userPasswords},
+		{name: "USER_GROUPS", list: &s.userGroups},
+		{name: "USER_KEYS", list: &s.userKeysLines},
+	}
+}
+
+func settingsOf(cfg node.Config, installation node.Installation) *settings {
+	s := &settings{
+		Installation: installation, hostname: cfg.Hostname, start: cfg.Start, savedPaths: cfg.Originals,
+		removesRules: strconv.FormatBool(installation.RemovesRules), disablesSwap: strconv.FormatBool(installation.DisablesSwap),
+	}
+	for _, l := range cfg.Symlinks {
+		s.linkPaths = append(s.linkPaths, l.Path)
+		s.linkTargets = append(s.linkTargets, l.Target)
+	}
+	for _, u := range cfg.Units {
+		switch {
+		case u.Name == cfg.Start:
+		case u.Mask:
+			s.unitsMasked = append(s.unitsMasked, u.Name)
+		case u.Enabled != nil && *u.Enabled:
+			s.unitsOn = append(s.unitsOn, u.Name)
+		case u.Enabled != nil:
+			s.unitsOff = append(s.unitsOff, u.Name)
+		}
+	}
+	for _, u := range cfg.Users {
+		s.userNames = append(s.userNames, u.Name)
+		s.userShells = append(s.userShells, u.Shell)
+		s.userOwnGroups = append(s.userOwnGroups, strconv.FormatBool(!u.NoOwnGroup))
+		s.userPasswords = append(s.userPasswords, u.PasswordHash)
+		s.userGroups = append(s.userGroups, strings.Join(u.Groups, " "))
+		s.userKeysLines = append(s.userKeysLines, strings.Join(u.SSHAuthorizedKeys, "\n"))
+	}
+	return s
+}
+
+func appendSettings(to []byte, s *settings) []byte {
+	for _, v := range s.variables() {
+		if v.text != nil {
+			to = fmt.Appendf(to, "%s=%s\n", v.name, shell.Quote(*v.text))
+			continue
+		}
+		var words []string
+		for _, item := range *v.list {
+			words = append(words, shell.Quote(item))
+		}
+		to = fmt.Appendf(to, "%s=(%s)\n", v.name, strings.Join(words, " "))
+	}
+	return to
+}
+
+func appendFile(to []byte, f node.File) []byte {
+	digest := fmt.Sprintf("%x", sha256.Sum256(f.Contents))
+	if !isLines(f.Contents) {
+		return appendBase64(appendHeading(to, f, encodingBase64, digest), f.Contents)
+	}
+	to = appendHeading(to, f, encodingText, digest)
+	for line := range bytes.Lines(f.Contents) {
+		to = append(to, contentsMark...)
+		to = append(to, line...)
+	}
+	return to
+}
+
+// isLines reports whether contents are complete lines of text, which a terminal shows as they are.
+func isLines(contents []byte) bool {
+	isControl := func(r rune) bool { return unicode.IsControl(r) && r != '\n' && r != '\t' }
+	return bytes.HasSuffix(contents, []byte("\n")) && utf8.Valid(contents) && !bytes.ContainsFunc(contents, isControl)
+}
+
+func appendHeading(to []byte, f node.File, encoding, digest string) []byte {
+	owner := cmp.Or(f.Owner, "root") + ":" + cmp.Or(f.Group, "root")
+	return fmt.Appendf(to, "\n%s%04o %s %s %s %s\n", fileMark, f.Mode.Perm(), owner, encoding, digest, f.Path)
+}
+
+func appendBase64(to, data []byte) []byte {
+	for line := range slices.Chunk(data, base64Line) {
+		to = append(to, contentsMark...)
+		to = base64.StdEncoding.AppendEncode(to, line)
+		to = append(to, '\n')
+	}
+	return to
+}

@@ -1,0 +1,174 @@
+package installsh
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"strconv"
+	"strings"
+
+	"muster/internal/base/shell"
+	"muster/internal/node"
+	"muster/internal/render/payload"
+)
+
+// IsScript reports whether data begins like install.sh.
+func IsScript(data []byte) bool { return bytes.HasPrefix(data, []byte(interpreter+"CHECKSUM=")) }
+
+// Read is the inverse of Encode. The files of units are returned among the other files, so units have only their
+// states. An error never shows contents.
+func Read(code, script []byte) (node.Config, node.Installation, error) {
+	assignments, stored, err := split(code, script)
+	if err != nil {
+		return node.Config{}, node.Installation{}, err
+	}
+	s, err := readSettings(string(assignments))
+	if err != nil {
+		return node.Config{}, node.Installation{}, err
+	}
+	cfg, err := s.config()
+	if err != nil {
+		return node.Config{}, node.Installation{}, err
+	}
+	for _, section := range bytes.Split(stored, []byte("\n"+fileMark))[1:] {
+		if err := readFile(section, &cfg); err != nil {
+			return node.Config{}, node.Installation{}, err
+		}
+	}
+	return cfg, s.Installation, nil
+}
+
+// split checks the header and the code of a script, and returns its settings and its files.
+func split(code, script []byte) (assignments, stored []byte, err error) {
+	lines := bytes.SplitAfterN(script, []byte("\n"), 3)
+	if len(lines) < 3 || string(lines[0]) != interpreter || !bytes.Equal(lines[1], checksumOf(lines[2])) {
+		return nil, nil, errors.New("the checksum is wrong")
+	}
+	comments, rest, found := bytes.Cut(lines[2], slices.Concat(code, []byte(settingsMark)))
+	if !found {
+		return nil, nil, errors.New("the code is missing")
+	}
+	for line := range bytes.Lines(comments) {
+		if line[0] != '#' {
+			return nil, nil, errors.New("the header has more than comments")
+		}
+	}
+	assignments, stored, found = bytes.Cut(rest, []byte(filesMark))
+	if !found {
+		return nil, nil, errors.New("main is not called")
+	}
+	return assignments, stored, nil
+}
+
+// readSettings parses the settings as bash does. It refuses anything that bash would expand or run.
+func readSettings(text string) (*settings, error) {
+	s := &settings{}
+	variables := s.variables()
+	assignments, others, err := shell.Assignments(text)
+	if err != nil || len(others) > 0 || len(assignments) != len(variables) { // the parser's error may quote a password hash
+		return nil, errors.New("the settings are not plain assignments")
+	}
+	for i, v := range variables {
+		a := assignments[i]
+		switch {
+		case a.Name != v.name || a.IsArray != (v.list != nil):
+			return nil, fmt.Errorf("the setting %s is missing", v.name)
+		case a.IsArray:
+			*v.list = a.Values
+		default:
+			*v.text = strings.Join(a.Values, "")
+		}
+	}
+	s.RemovesRules = s.removesRules == "true"
+	s.DisablesSwap = s.disablesSwap == "true"
+	return s, nil
+}
+
+// config returns the configuration without its files.
+func (s *settings) config() (node.Config, error) {
+	if !sameLength(s.linkPaths, s.linkTargets) ||
+		!sameLength(s.userNames, s.userShells, s.userOwnGroups, s.userPasswords, s.userGroups, s.userKeysLines) {
+		return node.Config{}, errors.New("the lists of links or users differ in length")
+	}
+	cfg := node.Config{Hostname: s.hostname, Start: s.start, Originals: s.savedPaths}
+	for i, path := range s.linkPaths {
+		cfg.Symlinks = append(cfg.Symlinks, node.Symlink{Path: path, Target: s.linkTargets[i]})
+	}
+	for _, name := range append(s.unitsOn, s.start) {
+		cfg.Units = append(cfg.Units, node.Unit{Name: name, Enabled: new(true)})
+	}
+	for _, name := range s.unitsOff {
+		cfg.Units = append(cfg.Units, node.Unit{Name: name, Enabled: new(false)})
+	}
+	for _, name := range s.unitsMasked {
+		cfg.Units = append(cfg.Units, node.Unit{Name: name, Mask: true})
+	}
+	for i, name := range s.userNames {
+		cfg.Users = append(cfg.Users, node.User{
+			Name: name, Shell: s.userShells[i], NoOwnGroup: s.userOwnGroups[i] == "false", PasswordHash: s.userPasswords[i],
+			Groups:            strings.Fields(s.userGroups[i]),
+			SSHAuthorizedKeys: strings.FieldsFunc(s.userKeysLines[i], func(r rune) bool { return r == '\n' }),
+		})
+	}
+	return cfg, nil
+}
+
+func sameLength(first []string, others ...[]string) bool {
+	return !slices.ContainsFunc(others, func(other []string) bool { return len(other) != len(first) })
+}
+
+// readFile adds a file or program to a configuration. section begins after the fileMark.
+func readFile(section []byte, cfg *node.Config) error {
+	heading, lines, _ := bytes.Cut(section, []byte("\n"))
+	words := strings.SplitN(string(heading), " ", 5)
+	if len(words) < 5 {
+		return errors.New("the heading of a file is incomplete")
+	}
+	encoding, digest, path := words[2], words[3], words[4]
+	mode, err := strconv.ParseUint(words[0], 8, 9)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	contents, err := decodeLines(lines, encoding)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	actual := fmt.Sprintf("%x", sha256.Sum256(contents))
+	if encoding == encodingGzip {
+		p := node.Program{Path: path, Mode: fs.FileMode(mode), Gzip: contents}
+		if p.SHA256, p.Size, err = payload.Measure(contents, payload.ProgramLimit); err != nil {
+			return fmt.Errorf("%s: %w", path, err)
+		}
+		actual = p.SHA256
+		cfg.Programs = append(cfg.Programs, p)
+	} else {
+		owner, group, _ := strings.Cut(words[1], ":")
+		cfg.Files = append(cfg.Files, node.File{Path: path, Mode: fs.FileMode(mode), Owner: owner, Group: group, Contents: contents})
+	}
+	if actual != digest {
+		return fmt.Errorf("%s: the digest is wrong", path)
+	}
+	return nil
+}
+
+func decodeLines(lines []byte, encoding string) ([]byte, error) {
+	var text []byte
+	for line := range bytes.Lines(lines) {
+		rest, isContents := bytes.CutPrefix(line, []byte(contentsMark))
+		if !isContents {
+			return nil, errors.New("a line is not marked as contents")
+		}
+		text = append(text, rest...)
+	}
+	switch encoding {
+	case encodingText:
+		return text, nil
+	case encodingBase64, encodingGzip:
+		return payload.FromBase64(string(text))
+	default:
+		return nil, fmt.Errorf("the encoding %s is unknown", encoding)
+	}
+}

@@ -1,0 +1,67 @@
+package spec
+
+// Installed is the platform of machines whose OS is already installed.
+const Installed = "installed"
+
+// IsInstalled reports whether the target is a node that gets its boot config from install.sh.
+func (t Target) IsInstalled() bool { return t.Platform.V == Installed && t.Node != nil }
+
+var installedTargetRules = []func(*validator, Target){ruleInstalledPool, ruleInstalledProfile, ruleInstalledAddress,
+	ruleInstalledFirewall, ruleInstalledKeeps}
+
+// Rule: A pool is not on the platform installed, because install.sh recognizes a machine by its address.
+func ruleInstalledPool(v *validator, t Target) {
+	if t.Platform.V == Installed && t.Pool != nil {
+		v.errorf(t.Platform.At, "list its machines under nodes, or give the pool another platform",
+			"the pool %s cannot be installed, because install.sh is for one machine with a known IP address", t.Name.V)
+	}
+}
+
+// Rule: An installed node's profile has cloud-init's format, and lists the OS releases that install.sh accepts.
+func ruleInstalledProfile(v *validator, t Target) {
+	switch profile := v.profile(t); {
+	case !t.IsInstalled() || profile == noProfile:
+	case profile.Format.V != "cloud-init":
+		v.errorf(t.Platform.At, "use another platform, or the profile of an OS with apt or dnf",
+			"%s has the profile %s, and Ignition configures a machine only at its first boot", t.Name.V, t.Profile.V)
+	case len(profile.OSReleases.Items) == 0:
+		v.errorf(t.Profile.At, "add osReleases to the profile, such as [debian-13]",
+			"install.sh cannot check the OS of %s, because the profile does not name it", t.Name.V)
+	}
+}
+
+// Rule: An installed node has an address, by which install.sh recognizes its machine.
+func ruleInstalledAddress(v *validator, t Target) {
+	if t.IsInstalled() && !t.Node.Address.Known() {
+		v.errorf(below(t.Node.At, "address"), "set it to an IP address that ip address shows on the machine",
+			"is missing, and install.sh needs it to recognize the machine")
+	}
+}
+
+// Rule: An installed node sets system.firewall, because the machine may have a public IP address, or a firewall that its
+// owner relies on.
+func ruleInstalledFirewall(v *validator, t Target) {
+	if t.IsInstalled() && !t.System.Firewall.Known() {
+		v.errorf(t.Platform.At, "set system.firewall to ports (allow only SSH and the cluster), keep or disabled",
+			"an installed machine may have a public IP address or its own firewall, so system.firewall has no default")
+	}
+}
+
+// Rule: An installed node has no network, mac or cloudConfig. It keeps its network, and cloud-init does not run.
+func ruleInstalledKeeps(v *validator, t Target) {
+	const instead = "remove it, or set it only for machines on other platforms"
+	if !t.IsInstalled() {
+		return
+	}
+	if t.Network.Known() {
+		v.errorf(t.Network.At, instead, "%s is already installed, and keeps its network configuration", t.Name.V)
+	}
+	if t.Node.MAC.Known() {
+		v.errorf(t.Node.MAC.At, "remove it", "%s is already installed, so its NIC is not renamed and it does not boot over the network",
+			t.Name.V)
+	}
+	for _, snippet := range t.CloudConfig.Items {
+		v.errorf(snippet.At, "use files, units and commands, or set it only for machines on other platforms",
+			"%s is already installed, so cloud-init does not run this snippet", t.Name.V)
+	}
+}

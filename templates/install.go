@@ -1,0 +1,61 @@
+package templates
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+)
+
+// installParts are the files of install.sh, after the one that checks its integrity.
+var installParts = []string{"contents", "checks", "ssh", "preview", "ledger", "users", "main"}
+
+// installBorrows are the functions that install.sh shares with the steps.
+var installBorrows = []struct {
+	file      string
+	functions []string
+}{
+	{"scripts/lib.sh", []string{"atomic_write", "rename_synced", "commit", "recorded", "unit_exists"}},
+	{"scripts/runner.sh", []string{"other_system"}},
+	{"scripts/originals.sh", []string{"is_file_or_link"}},
+	{"scripts/removal.sh", []string{"held_off"}},
+	{"scripts/prepare/swap.sh", []string{"mask"}},
+	{"scripts/apply/logins.sh", []string{"edit_keys", "join_group"}},
+	{"scripts/image/in-use.sh", []string{"signs_of_containers", "signs_in_processes", "callers", "inherited"}},
+}
+
+// InstallCode returns the code of install.sh, which is the same for all nodes. It checks the script's integrity and
+// defines the function main, but does not call it.
+func InstallCode() ([]byte, error) {
+	lines := sourceOf("scripts/install/integrity.sh")
+	for _, part := range installParts {
+		lines = append(lines, sectionOf("scripts/install/"+part+".sh")...)
+	}
+	for _, borrowed := range installBorrows {
+		lines = append(lines, Line{}, Line{Text: "# ---- from " + borrowed.file})
+		for _, name := range borrowed.functions {
+			function, err := functionOf(borrowed.file, name)
+			if err != nil {
+				return nil, err
+			}
+			lines = append(lines, function...)
+		}
+	}
+	return textOf(lines), nil
+}
+
+// functionOf returns the definition of a shell function in a template, with the comment above it.
+func functionOf(file, name string) ([]Line, error) {
+	lines := sourceOf(file)
+	first := slices.IndexFunc(lines, func(l Line) bool { return strings.HasPrefix(l.Text, name+"() ") })
+	if first < 0 {
+		return nil, fmt.Errorf("%s has no function %s", file, name)
+	}
+	last := first
+	if !strings.HasSuffix(lines[first].Text, "}") {
+		last += slices.IndexFunc(lines[first:], func(l Line) bool { return l.Text == "}" || l.Text == ")" })
+	}
+	for first > 0 && strings.HasPrefix(lines[first-1].Text, "#") {
+		first--
+	}
+	return lines[first : last+1], nil
+}

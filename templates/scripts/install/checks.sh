@@ -1,0 +1,112 @@
+# shellcheck shell=bash
+# Proves that this is the node's machine, and that it belongs to no cluster. These refusals have no override.
+
+check_tools() {
+  local program
+  [[ -d /run/systemd/system ]] || refuse "this machine has not booted with systemd"
+  for program in awk base64 find flock getent gzip ip runuser systemctl useradd; do
+    command -v "$program" >/dev/null || refuse "this script needs the program $program: install its package"
+  done
+}
+
+check_addresses() {
+  local address own
+  for address in "${ADDRESSES[@]}"; do
+    if [[ $(ip -o address show to "$address") ]]; then continue; fi
+    own=$(ip -o address show scope global | awk '{ sub("/.*", "", $4); printf "%s%s", comma, $4; comma = ", " }')
+    refuse "this file is for $NODE_NAME at $address, but $(uname -n) has ${own:-no IP address}." \
+      "Copy the file to the right machine, or correct the node's address in the spec"
+  done
+}
+
+check_system() {
+  local other architecture
+  grep -qs '^ID=' /etc/os-release || refuse "/etc/os-release does not say which OS this machine has"
+  other=$(other_system)
+  [[ ! $other ]] || refuse "$other. Set the node's profile, or install that OS"
+  architecture=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
+  [[ $architecture == "$NODE_ARCHITECTURE" ]] ||
+    refuse "this file is for $NODE_ARCHITECTURE, and this machine is $architecture. Set the node's architecture"
+}
+
+check_cloud_init() {
+  local jobs
+  jobs=$(systemctl list-jobs --no-legend --full) || refuse "systemd does not say whether cloud-init is running"
+  [[ ! $jobs =~ cloud-(init|config|final) ]] || refuse "cloud-init is still running. Wait for it with: cloud-init status --wait"
+}
+
+# identity: the CA of the rendezvous tells two clusters with the same name apart.
+identity() {
+  local ca
+  if ca=$(index_of /etc/muster/rendezvous/ca.crt); then ca=${FILE_DIGESTS[ca]}; fi
+  echo "$NODE_NAME $CLUSTER $ca"
+}
+
+was_delivered() { [[ -e $INSTALL/identity ]]; }
+
+kubeadm_has_started() { [[ -e $STATE/kubeadm.started || -e $STATE/join.started || -e $STATE/bootstrap.done ]]; }
+
+check_owner() {
+  local earlier_name earlier_cluster
+  if compgen -G "$(held_off '*')" >/dev/null; then
+    refuse "gen remove has retired this machine. Reinstall its OS to use it again"
+  fi
+  if ! was_delivered; then
+    [[ ! -e /etc/muster/node.conf ]] || refuse "this machine has booted from a boot config. Use gen apply, or reinstall its OS"
+    return
+  fi
+  if [[ $(<"$INSTALL/identity") == "$(identity)" ]]; then return; fi
+  read -r earlier_name earlier_cluster _ <"$INSTALL/identity"
+  if [[ "$earlier_name $earlier_cluster" == "$NODE_NAME $CLUSTER" ]]; then
+    refuse "this machine is in a cluster $CLUSTER with other secrets. Render with that cluster.secrets, or reinstall the OS"
+  fi
+  refuse "this machine is $earlier_name of the cluster $earlier_cluster. Reinstall its OS to give it another name or cluster"
+}
+
+# is_finished: checks that an earlier run of this very file has done all its work.
+is_finished() {
+  recorded install/checksum "$CHECKSUM" || return
+  kubeadm_has_started || systemctl is-enabled --quiet "$START"
+}
+
+# kubernetes_traces: prints files and processes of any Kubernetes. It fails if it cannot read a directory.
+kubernetes_traces() {
+  local path paths=(/etc/kubernetes/{admin,kubelet,bootstrap-kubelet}.conf /var/lib/kubelet/config.yaml /var/lib/etcd
+    /{etc,var/lib}/{rancher,k0s} /var/snap/{microk8s,k8s})
+  # After an earlier delivery, these directories may have the spec's own files.
+  if ! was_delivered; then paths+=(/etc/kubernetes /var/lib/kubelet /etc/cni/net.d); fi
+  for path in "${paths[@]}"; do
+    if [[ ! -e $path ]]; then continue; fi
+    find -H "$path" ! -type d ! -name .kubelet-keep ! -path '/etc/cni/*podman*' ! -path '/etc/cni/*nerdctl*' ! -path '/etc/cni/*crio*' \
+      ! -path '/etc/cni/*.lock' -print -quit || return
+  done
+  { cat /proc/[0-9]*/comm 2>/dev/null || :; } | sed -nE 's/^(kube-apiserver|kube-proxy|kubelite|k3s.*|rke2|k0s)$/the process &/p'
+}
+
+check_no_kubernetes() {
+  local traces
+  if was_delivered && kubeadm_has_started; then
+    refuse "kubeadm has started on this machine, from another version of this file. Use gen apply to change a node"
+  fi
+  traces=$(kubernetes_traces | sort -u) || refuse "the search for traces of Kubernetes has failed"
+  [[ ! $traces ]] || refuse "this machine is or was in a Kubernetes cluster: it has ${traces//$'\n'/, }. Reinstall its OS"
+}
+
+# check_sudo_rule INDEX: a rule that sudo cannot parse could take the owner's only way to become root.
+check_sudo_rule() {
+  local copy rc=0
+  command -v visudo >/dev/null || return 0
+  copy=$(mktemp /run/muster-sudoers.XXXXXX)
+  contents "$1" >"$copy"
+  visudo -cf "$copy" >/dev/null || rc=$?
+  rm "$copy"
+  ((rc == 0)) || refuse "this machine's sudo rejects ${FILE_PATHS[$1]}. Correct the rule in the spec"
+}
+
+check_files() {
+  local i
+  for i in "${!FILE_PATHS[@]}"; do
+    [[ ! -d ${FILE_PATHS[i]} ]] || refuse "${FILE_PATHS[i]} is a directory, and the spec has a file there. Move one of them"
+    if [[ ${FILE_PATHS[i]} == /etc/sudoers.d/* ]]; then check_sudo_rule "$i"; fi
+  done
+}

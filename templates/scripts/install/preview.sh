@@ -1,0 +1,114 @@
+# shellcheck shell=bash
+# Shows what the installation replaces or disables, and asks for consent.
+
+preview_files() {
+  local i path entry
+  for i in "${!FILE_PATHS[@]}"; do
+    path=${FILE_PATHS[i]}
+    if [[ -e $path || -L $path ]] && ! has_contents "$i" "$path"; then echo "replace $path"; fi
+  done
+  for i in "${!LINK_PATHS[@]}"; do
+    path=${LINK_PATHS[i]}
+    if [[ (-e $path || -L $path) && $(readlink "$path") != "${LINK_TARGETS[i]}" ]]; then echo "replace $path with a link"; fi
+  done
+  { grep -svE '^\s*(#|$|127\.0\.0\.1\s+localhost\s*$|::1\s|f[ef]0)' /etc/hosts || :; } |
+    { grep -vxFf <(contents "$(index_of /etc/hosts)") || :; } | sed 's|^|remove from /etc/hosts: |'
+  while IFS= read -r entry; do echo "undo from the earlier install.sh: $entry"; done < <(obsolete_entries)
+}
+
+preview_users() {
+  local i name
+  for i in "${!USER_NAMES[@]}"; do
+    name=${USER_NAMES[i]}
+    if ! getent passwd "$name" >/dev/null; then
+      echo "create the user $name"
+    elif [[ ${USER_PASSWORDS[i]} ]] && may_set_password "$name"; then
+      echo "give the user $name the spec's password, SSH keys, groups and sudo rule"
+    else
+      echo "give the user $name the spec's SSH keys, groups and sudo rule; the password stays as it is"
+    fi
+  done
+}
+
+is_on() { systemctl is-active --quiet "$1" || [[ $(systemctl is-enabled "$1" 2>/dev/null) == enabled ]]; }
+
+preview_services() {
+  local unit
+  for unit in "${FIREWALL_SERVICES[@]}" "${UNITS_OFF[@]}" "${UNITS_MASKED[@]}" "${UNITS_DISABLED[@]}"; do
+    if is_on "$unit"; then echo "stop and disable $unit"; fi
+  done
+  if [[ $REMOVES_RULES == true && $(iptables-save 2>/dev/null) =~ DROP|REJECT ]]; then
+    echo "remove the saved iptables rules that refuse all traffic"
+  fi
+  if [[ $FIREWALL_MANAGER ]]; then echo "enable a firewall that allows only SSH, the cluster's ports and system.firewallPorts"; fi
+  if [[ -d /etc/cloud && ! -e /etc/cloud/cloud-init.disabled ]]; then echo "disable cloud-init"; fi
+  if [[ $ROLE == worker && -d /var/lib/cloud/instances ]]; then echo "delete the user-data that cloud-init has stored"; fi
+  if systemctl is-active --quiet "$RUNTIME_SERVICE"; then echo "restart $RUNTIME_SERVICE with the spec's configuration"; fi
+  if [[ $RUNTIME != docker ]] && command -v dockerd >/dev/null; then echo "install $RUNTIME, which may replace or break Docker"; fi
+}
+
+preview_system() {
+  if [[ $DISABLES_SWAP == true ]] && { grep -qs '^/' /proc/swaps || grep -Eqs '^[^#]+\sswap(\s|$)' /etc/fstab; }; then
+    echo "disable swap"
+  fi
+  if [[ $SELINUX && -f /etc/selinux/config ]] && ! grep -qx "SELINUX=$SELINUX" /etc/selinux/config; then
+    echo "set SELinux to $SELINUX"
+  fi
+  if ((${#SOURCES_OFF[@]})); then echo "disable the OS's package sources, in favour of the spec's mirror"; fi
+  echo "install Kubernetes $KUBERNETES_VERSION and $RUNTIME"
+  if [[ $UPDATES_WITH ]]; then echo "upgrade all packages, and reboot if they need it"; fi
+  if ((${#KERNEL_ARGUMENTS[@]})); then echo "reboot with the kernel arguments ${KERNEL_ARGUMENTS[*]}"; fi
+}
+
+preview_disks() {
+  local line device directory
+  for device in "${MOUNTS_FORMAT[@]}"; do echo "format $device if it is blank"; done
+  for line in "${MOUNTS_SELECTED[@]}"; do echo "format a blank disk that matches the diskSelector of ${line%% *}"; done
+  for line in "${MOUNTS[@]}"; do
+    read -r device directory _ <<<"$line"
+    if ! mountpoint -q "$directory" && [[ $(ls -A "$directory" 2>/dev/null) ]]; then
+      echo "mount $device at $directory, which hides the files there"
+    fi
+  done
+}
+
+preview() {
+  echo "This script makes $(uname -n) (${ADDRESSES[0]}) the $ROLE node $NODE_NAME of the cluster $CLUSTER. It will:"
+  {
+    if [[ $(uname -n) != "$NODE_NAME" ]]; then echo "change the hostname to $NODE_NAME"; fi
+    preview_files
+    preview_users
+    preview_services
+    preview_system
+    preview_disks
+  } | sed 's/^/  - /'
+  echo "Replaced files are saved in $ORIGINALS/files. There is no uninstaller."
+}
+
+# workloads: a process in a nested PID namespace belongs to a container, whichever program has started it.
+workloads() {
+  signs_of_containers
+  signs_in_processes
+  if grep -Eqs '^NSpid:\s+[0-9]+\s+[0-9]' /proc/[0-9]*/status; then echo "containers run on it"; fi
+}
+
+check_workloads() {
+  local found
+  found=$(workloads | sort -u)
+  if [[ ! $found ]]; then return; fi
+  echo "This machine is in use, and the installation may stop or break these workloads:"
+  echo "  - ${found//$'\n'/$'\n'  - }"
+  [[ $IN_USE ]] || refuse "this machine is in use. Move its workloads away, or add --in-use to accept the risk"
+}
+
+# confirm: a run that was interrupted may have changed the hostname, so the one before the first run is accepted too.
+confirm() {
+  local answer=$CONFIRMED names
+  names=("$(uname -n)")
+  if was_delivered; then names+=("$(<"$INSTALL/hostname")"); fi
+  if [[ ! $answer ]]; then
+    [[ -t 0 ]] || refuse "there is no terminal to confirm this. Use ssh -t, or add --hostname=NAME with this machine's current hostname"
+    read -r -p "Type this machine's current hostname to continue: " answer || refuse "the installation was not confirmed"
+  fi
+  if [[ ! $answer ]] || ! is_among "${answer,,}" "${names[@],,}"; then refuse "this machine's hostname is ${names[0]}, not '$answer'"; fi
+}

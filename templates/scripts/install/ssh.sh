@@ -1,0 +1,98 @@
+# shellcheck shell=bash
+# Proves that the spec's firewall leaves SSH reachable.
+
+# bits ADDRESS: prints the IP version, and the bits of an IP address.
+bits() {
+  local address=${1%\%*} version=4 width=8 prefix='10#' parts part colons gap=: i
+  if [[ $address == *.* ]]; then
+    address=${address##*:} # sshd may report an IPv4 address as ::ffff:192.0.2.1
+  else
+    version=6 width=16 prefix='16#' colons=${address//[^:]/}
+    for ((i = ${#colons}; i < 8; i++)); do gap+=0:; done
+    address=0${address/::/$gap}
+    address=${address/%:/:0}
+  fi
+  IFS=.: read -ra parts <<<"$address"
+  printf %s "$version"
+  for part in "${parts[@]}"; do
+    for ((i = width - 1; i >= 0; i--)); do printf %s $((($prefix$part >> i) & 1)); done
+  done
+}
+
+# in_networks ADDRESS CIDR...
+in_networks() {
+  local address network wanted length
+  address=$(bits "$1")
+  for network in "${@:2}"; do
+    wanted=$(bits "${network%/*}")
+    length=$((${network#*/} + 1))
+    if [[ ${address:0:length} == "${wanted:0:length}" ]]; then return 0; fi
+  done
+  return 1
+}
+
+# in_ports PORT RANGE...: a range is PORT or FIRST-LAST.
+in_ports() {
+  local range
+  for range in "${@:2}"; do
+    if ((${range%-*} <= $1 && $1 <= ${range#*-})); then return 0; fi
+  done
+  return 1
+}
+
+# ssh_ports: prints the ports on which an SSH server or its socket unit listens now, and those that sshd takes at its
+# next start. It leaves out the loopback, where sshd forwards X11.
+ssh_ports() {
+  local listening unit
+  listening=$(ss -ltnp) || return
+  {
+    awk '/"(sshd|dropbear)",/ { print $4 }' <<<"$listening"
+    for unit in ssh.socket sshd.socket; do
+      if systemctl is-active --quiet "$unit"; then systemctl show -p Listen "$unit" | sed 's/^Listen=//; s/ .*//'; fi
+    done
+    { sshd -T 2>/dev/null || :; } | sed -n 's/^listenaddress //p' # the machine may have no OpenSSH
+  } | sed -nE '/^(127\.|\[?::1\]?:)/d; s/^(.*:)?([0-9]+)$/\2/p' | sort -un
+}
+
+# ssh_connections PORT...: prints the client's IP address and the server's port of this session. If the session is
+# unknown, as in a job of systemd, any connection to these ports may be the user's.
+ssh_connections() {
+  local client port established
+  read -r client _ _ port <<<"$(inherited SSH_CONNECTION || :)"
+  if [[ $port ]]; then echo "$client $port" && return; fi
+  for port; do
+    established=$(ss -tn state established "( sport = :$port )") || return
+    sed -E "1d; s/ *\$//; s/.* //; s/[][]//g; s/:[0-9]+\$/ $port/" <<<"$established"
+  done
+}
+
+# firewalld_allows_ssh: Muster relies on firewalld's default zone for port 22, and the owner may have changed that zone.
+firewalld_allows_ssh() {
+  if systemctl is-active --quiet firewalld.service || ! command -v firewall-offline-cmd >/dev/null; then return 0; fi
+  firewall-offline-cmd --query-service=ssh &>/dev/null || firewall-offline-cmd --query-port=22/tcp &>/dev/null
+}
+
+is_open() {
+  if in_ports "$1" "${OPEN_PORTS[@]}"; then return 0; fi
+  (($1 == 22)) && { [[ $FIREWALL_MANAGER != firewalld ]] || firewalld_allows_ssh; }
+}
+
+check_ssh() {
+  local ports connections client port trusted=""
+  if [[ ! $FIREWALL_MANAGER ]]; then return; fi
+  ports=$(ssh_ports) || refuse "ss cannot list the ports of the SSH server, which the firewall must leave open. Install iproute2"
+  # shellcheck disable=SC2086 # a list of numbers
+  connections=$(ssh_connections $ports) || refuse "ss cannot list the SSH connections, which the firewall must allow"
+  while read -r client port; do
+    if [[ ! $client ]] || in_networks "$client" 127.0.0.0/8 ::1/128; then continue; fi
+    if in_networks "$client" "${TRUSTED_NETWORKS[@]}"; then trusted=yes && continue; fi
+    ports+=" $port"
+    if ((${#ALLOWED_NETWORKS[@]} == 0)) || in_ports "$port" "${PUBLIC_PORTS[@]}"; then continue; fi
+    in_networks "$client" "${ALLOWED_NETWORKS[@]}" ||
+      refuse "the firewall would block your SSH connection from $client. Add its network to system.firewallFrom"
+  done <<<"$connections"
+  if [[ $trusted && $connections != *$'\n'* ]]; then return; fi # the user reaches every port
+  for port in $ports; do
+    is_open "$port" || refuse "the firewall would block SSH on port $port. Add $port/tcp to system.firewallPorts"
+  done
+}

@@ -1,0 +1,270 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"testing"
+)
+
+const firewallForOwner = "system: {firewall: ports, firewallPorts: [2222/tcp]}\n"
+
+// The commands of docs/installed.md make a cluster of two installed machines over SSH: one with a provider's cloud-init
+// and netplan, and one with ifupdown and sshd on port 2222. Each refusal leaves the worker unchanged, and a wrong package
+// name is corrected. The owner's network, host keys and passwords survive a reboot. The cluster then has no drift, and
+// takes an upgrade and the removal of the worker.
+func TestInstalled_Cluster(t *testing.T) {
+	s := newInstalled(t, takesPods+firewallForOwner)
+	s.add("cp1", fromProvider)
+	s.add("w1", withIfupdown)
+	ownersState := s.unchanged(listOwnersState)
+	page := runbookBlocks(t, "installed.md", 2)
+	loop := strings.ReplaceAll(page[0], "192.168.31.", "10.77.0.")
+	if s.hold("boot") == "end" {
+		t.Fatal("ended while it was held")
+	}
+
+	s.part("Refusals", s.refusesWrongMachines)
+	s.part("Typo", func() {
+		restore := s.saveSpec()
+		s.change("worker: {packages: {extra: [no-such-package]}}")
+		s.gen()
+		s.says(s.install(0, "w1", ""), `(?s)hostname to w1.*replace /etc/hosts.*nas\.example\.com.*password stays.*disable swap`)
+		s.wait(patience, "the package is not found", func() string { return s.machine("w1").hasSaid("no-such-package") })
+		restore()
+	})
+	s.part("Page", func() {
+		s.says(s.mustOnComputer(0, loop), "(?s)disable cloud-init.*cp1 has its boot config.*w1 has its boot config")
+		s.isCluster("cp1", "w1")
+		s.mustOnComputer(0, page[1])
+		s.hasNoCopyOfCredential("w1")
+		s.everywhere("ls /home/admin", "^$")
+		ownersState()
+	})
+	s.part("Again", func() {
+		untouched := s.unchanged(listFiles + listServers)
+		s.says(s.mustOnComputer(0, loop), "(?s)already has this boot config.*already has this boot config")
+		defer s.saveSpec()()
+		s.change("system: {timezone: Asia/Tokyo}")
+		s.gen()
+		s.says(s.install(1, "cp1", "--hostname=cp1"), "kubeadm has started.*gen apply")
+		s.says(s.install(1, "w1", "--hostname=w1"), "kubeadm has started.*gen apply")
+		untouched()
+	})
+	s.part("Reboot", func() {
+		s.gen()
+		s.restart((*machine).stop, "cp1", "w1")
+		s.runs(olderVersion)
+		ownersState()
+		for _, name := range s.on() {
+			s.says(s.mustOnComputer(0, "ssh -t "+login(name)+" sudo uname -n"), "(?m)^"+name+"$")
+		}
+		s.everywhere("grep -c api.e2e.muster /etc/hosts; nft list table inet muster", "(?s)^1\n.*policy drop")
+		s.nightly(true)
+	})
+	s.part("Upgrade", func() {
+		s.setVersion(newerVersion)
+		s.apply(0, "-yes")
+		s.runs(newerVersion)
+	})
+	s.part("Remove", func() {
+		s.gen()
+		s.mustOnComputer(0, "cp out/nodes/w1/install.sh removed.sh")
+		s.command(0, "remove", "-yes", "w1")
+		s.says(s.mustOnComputer(1, "scp removed.sh "+login("w1")+": && ssh -t "+login("w1")+" sudo bash removed.sh"), "has retired")
+		ownersState()
+	})
+}
+
+// refusesWrongMachines triggers each refusal on w1, and checks that it changes nothing.
+func (s *installed) refusesWrongMachines() {
+	const script = "bash install.sh " + confirmed
+	const sleeper = "cp /usr/bin/sleep /run/%s; systemd-run -q --unit=sleeper -p Type=exec /run/%[1]s 1000"
+	const trustsNodes = "firewallTrusted: [10.77.0.11/32, 10.77.0.21/32]"
+	for _, c := range []struct {
+		settings    string // of the spec
+		node        string // settings of w1
+		setUp, undo string // as root on the machine
+		command     string
+		says        string
+	}{
+		{command: "bash install.sh --hostname=web2", says: "hostname is web1, not 'web2'"},
+		{command: `sh -c "'bash install.sh </dev/null'"`, says: "no terminal"},
+		{command: `sh -c "'cat install.sh | bash'"`, says: "copy this file to the machine"},
+		{command: "sh install.sh", says: "run: sudo bash install.sh"},
+		{command: "-u admin " + script, says: "needs root"},
+		{command: `sh -c "'truncate -s 5000 install.sh; ` + script + `'"`, says: "incomplete"},
+		{command: `sh -c "'truncate -s -1 install.sh; ` + script + `'"`, says: "incomplete"},
+		{command: `sh -c "'sed -i s/$/\\\\r/ install.sh; ` + script + `'"`, says: "incomplete or was edited"},
+		{node: "address: 10.77.0.22", says: "for w1 at 10.77.0.22, but web1 has 10.77.0.21"},
+		{node: "architecture: arm64", says: "for arm64, and this machine is amd64"},
+		{node: "profile: ubuntu2404-containerd", says: "this system is debian-12"},
+		{settings: "system: {" + trustsNodes + ", firewallFrom: [198.51.100.0/24, '2001:db8::/32']}", says: "connection from " + gateway},
+		{settings: "system: {" + trustsNodes + ", firewallFrom: [10.77.0.0/31]}", says: "block SSH on port 2222"},
+		{settings: "files: [{path: /etc/ssh/sshd_config.d, contents: text}]", says: "is a directory"},
+		{setUp: "mkdir /etc/kubernetes; touch /etc/kubernetes/kubelet.conf", undo: "rm -r /etc/kubernetes", says: "kubelet.conf"},
+		{setUp: "touch /var/lib/etcd/db", undo: "rm /var/lib/etcd/db", says: "/var/lib/etcd/db"},
+		{setUp: "mkdir /var/lib/rancher; touch /var/lib/rancher/k3s", undo: "rm -r /var/lib/rancher", says: "rancher/k3s"},
+		{setUp: "mkdir /etc/muster; touch /etc/muster/node.conf", undo: "rm -r /etc/muster", says: "booted from a boot config"},
+		{setUp: fmt.Sprintf(sleeper, "k3s-server"), undo: "systemctl stop sleeper", says: "the process k3s-server"},
+		{setUp: fmt.Sprintf(sleeper, "postgres"), undo: "systemctl stop sleeper", says: "(?s)a database runs.*--in-use"},
+		{setUp: "systemd-run -q --unit=sleeper unshare --pid --fork --kill-child sleep 1000",
+			undo: "systemctl kill -s KILL sleeper", says: "(?s)containers run.*--in-use"},
+		{setUp: "systemd-run -q --no-block --unit=cloud-final -p Type=oneshot sleep 1000", undo: "systemctl stop cloud-final",
+			says: "cloud-init is still running"},
+	} {
+		restore := s.saveSpec()
+		if strings.HasPrefix(c.settings, "system:") {
+			s.change("", "system.firewallPorts")
+		}
+		s.change(cmp.Or(c.settings, "{}"))
+		s.changeNode("w1", cmp.Or(c.node, "{}"))
+		s.gen()
+		s.root("w1", c.setUp)
+		untouched := s.unchanged(listDisk)
+		out := s.mustOnComputer(1, delivery("w1", cmp.Or(c.command, script)))
+		s.says(out, "nothing was changed")
+		s.says(out, c.says)
+		untouched()
+		s.root("w1", c.undo)
+		restore()
+	}
+}
+
+// pauseScript stops install.sh before the first command that matches the pattern in /run/pause, until that file is gone.
+const pauseScript = `unset BASH_ENV; set -T; PAUSE=$(</run/pause)
+trap 'if [[ -e /run/pause && "$BASH_COMMAND ${path:-}" == $PAUSE ]]; then
+  : >/run/paused; while [[ -e /run/pause ]]; do sleep 0.1; done
+fi' DEBUG
+`
+
+// interrupt starts w1's script, and lets something happen when it has reached a command.
+func (s *installed) interrupt(pattern string, happen func(hangUp func())) {
+	s.t.Helper()
+	must(s.t, os.WriteFile(s.machine("w1").path("pause.sh"), []byte(pauseScript), 0o644))
+	s.root("w1", "rm -f /run/paused; echo '"+pattern+"' >/run/pause")
+	ctx, hangUp := context.WithCancel(s.t.Context())
+	defer hangUp()
+	end := s.startOnComputer(ctx, delivery("w1", "BASH_ENV=/pause.sh bash install.sh "+confirmed), "")
+	s.wait(soon, "the script reaches "+pattern, func() string { return s.root("w1", "test -e /run/paused || echo it has not") })
+	happen(func() {
+		hangUp()
+		end()
+	})
+}
+
+// The script of a worker with ifupdown is interrupted by power cuts and a lost connection, and the same command finishes
+// the job. A corrected script undoes what has left the spec, and another cluster's script is refused. The worker then joins
+// a control plane that has booted with cloud-init.
+func TestInstalled_Repeats(t *testing.T) {
+	s := newInstalled(t, takesPods+firewallForOwner)
+	s.add("w1", withIfupdown)
+	ownersState := s.unchanged(listOwnersState)
+	const hash = "$6$testonly$1Cqy1gBd3Fq0nR6OeXY4mZz3hU0n6n9z5v1l8Jf1o3o0k2c5m8p1r4t7w0z3B6E9H2K5N8Q1T4W7Z0c3f6i9l/"
+	const hostile = "$(touch /ran) `touch /ran` '; touch /ran; '"
+	carol := trimmed(t, s.dir+"/carol.pub")
+	correct := s.saveSpec()
+	s.change(fmt.Sprintf(`worker:
+  users:
+    - {name: admin, groups: [adm], passwordHash: %[1]q, sshAuthorizedKeys: [%[2]q]}
+    - {name: ops, passwordHash: %[1]q, sshAuthorizedKeys: [%[2]q]}
+  files: [{path: /etc/issue, contents: %[3]q}, {path: /etc/mine/new, contents: "exit\n%[4]s\n", owner: ops}]
+  units: [{name: mine.service, enabled: true, contents: "[Service]\nExecStart=/bin/sleep 1000\n[Install]\nWantedBy=multi-user.target\n"}]`,
+		hash, carol+" "+hostile, hostile, hostile))
+	s.gen()
+	issue := s.root("w1", "cat /etc/issue")
+	const given = `cat /etc/issue /etc/mine/* 2>&1 || :; echo; systemctl is-active mine.service || :; id -nG admin
+getent shadow ops | cut -d: -f2; cat /home/{admin,ops}/.ssh/authorized_keys | grep -c carol || :; test ! -e /ran`
+
+	s.part("PowerCuts", func() {
+		for _, point := range []string{"commit install/identity*", "cp -Pp*", "join_group*", "rename_synced*/etc/hosts", "chown*/grant",
+			"edit_keys*", "hostnamectl*", "commit install/checksum*", `systemctl enable "$START"*`} {
+			s.interrupt(point, func(hangUp func()) {
+				s.machine("w1").cut(s.t)
+				hangUp()
+			})
+			s.boot("w1")
+			s.awaitSSH("w1")
+			s.says(s.root("w1", "systemctl is-active muster-prepare.service || :"), "^inactive$")
+			ownersState()
+		}
+	})
+	s.part("LostConnection", func() {
+		s.interrupt("edit_keys*", func(hangUp func()) { hangUp() })
+		s.root("w1", "rm /run/pause")
+		s.install(0, "w1", confirmed)
+		s.awaitsRendezvous("w1")
+		s.says(s.root("w1", given), `^\$\(touch /ran\).*exit\n.*\n\nactive\nadmin adm sudo\n\$6\$testonly.*\n2$`)
+		s.hasNoCopyOfCredential("w1")
+		ownersState()
+	})
+	s.part("SameFile", func() {
+		untouched := s.unchanged(listDisk + "\nsystemctl show -p InvocationID muster-prepare muster-bootstrap")
+		s.says(s.install(0, "w1", ""), "already has this boot config")
+		untouched()
+		s.hasNoCopyOfCredential("w1")
+	})
+	s.part("OtherCluster", func() {
+		untouched := s.unchanged(listDisk)
+		s.mustOnComputer(0, "mkdir other && cd other && cp ../cluster.yaml . && gen render")
+		s.says(s.mustOnComputer(1, "cd other && "+delivery("w1", "bash install.sh --hostname=w1")), "with other secrets")
+		untouched()
+	})
+	s.part("Correction", func() {
+		correct()
+		s.gen()
+		s.root("w1", "cp /usr/bin/sleep /run/postgres; systemd-run -q --unit=sleeper /run/postgres 1000")
+		s.says(s.install(0, "w1", "--hostname=w1 --in-use"), "(?s)undo from the earlier install.sh: file /etc/issue.*a database runs")
+		s.awaitsRendezvous("w1")
+		if got := s.root("w1", given); !strings.HasPrefix(got, issue) || !strings.HasSuffix(got, "inactive\nadmin sudo\n*\n0") {
+			s.t.Errorf("the machine still has settings of the earlier script:\n%s", got)
+		}
+		s.root("w1", "test ! -e /etc/mine/new -a ! -e /etc/systemd/system/mine.service")
+		ownersState()
+	})
+	s.part("Mixed", func() {
+		s.boot("cp1")
+		s.isCluster("cp1", "w1")
+		s.nightly(true)
+	})
+}
+
+// An installed machine with dnf and NetworkManager becomes a cluster, and keeps its network across a reboot. The script
+// refuses to start a firewalld whose zone would block SSH. The machine is Debian 12 under the name of Rocky Linux 9.
+func TestInstalled_Dnf(t *testing.T) {
+	s := newInstalled(t, takesPods+"system: {firewall: ports}")
+	s.change("profile: el9-containerd", "packages.repositories")
+	const older = applyBuild + "/older/layer/opt/images"
+	site := http.NewServeMux()
+	site.Handle("/v2/", registryOf(t, older+"/node.tar", older+"/control-plane.tar"))
+	site.Handle("/stable:/", http.StripPrefix("/stable:", http.FileServer(http.Dir(installedBuild+"/rpms"))))
+	s.site.files = site
+	s.setRPMSources(installedBuild+"/rpms", olderVersion)
+	s.add("cp1", likeRocky)
+	ownersState := s.unchanged(listOwnersState)
+
+	s.part("Firewalld", func() {
+		s.gen()
+		s.root("cp1", "firewall-offline-cmd --remove-service-from-zone=ssh")
+		s.says(s.install(1, "cp1", confirmed), "would block SSH on port 22")
+	})
+	s.part("Install", func() {
+		s.change("system: {firewall: disabled}")
+		s.gen()
+		s.install(0, "cp1", "")
+		s.isCluster("cp1")
+		s.root("cp1", "rpm -q kubelet sudo")
+	})
+	s.part("Reboot", func() {
+		s.restart((*machine).stop, "cp1")
+		s.healthy()
+		s.awaitSSH("cp1")
+		ownersState()
+		s.nightly(true)
+	})
+}
