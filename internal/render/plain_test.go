@@ -5,12 +5,14 @@ import (
 	"encoding/base64"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 
 	"muster/internal/node"
 	"muster/internal/render"
+	"muster/internal/render/cloudinit"
 	"muster/internal/render/payload"
 )
 
@@ -85,6 +87,27 @@ func TestPlainFormHasALineForEachLine(t *testing.T) {
 	}
 }
 
+// ownComments matches the two comment blocks of plain user-data. Its group is the line before the block.
+var ownComments = regexp.MustCompile(`(?m)^(#cloud-config\n|bootcmd:\n)( *#.*\n)+`)
+
+// gen show and gen diff have to read the user-data of a release that words the comments differently.
+func TestCommentsOfPlainUserData(t *testing.T) {
+	cfg := small()
+	cfg.Readable = true
+	plain := bootConfig(t, render.CloudInit, cfg)
+	if blocks := ownComments.FindAll(plain, -1); len(blocks) != 2 || !bytes.Contains(blocks[1], []byte("90-default.yaml")) {
+		t.Fatalf("the comments are %q", blocks)
+	}
+	for comment, readable := range map[string]bool{"": true, "  # other words\n": true, "  # a\r  - [reboot]\n": false} {
+		other := ownComments.ReplaceAll(plain, []byte("${1}"))
+		other = bytes.Replace(other, []byte("\nbootcmd:\n"), []byte("\nbootcmd:\n"+comment), 1)
+		other = bytes.Replace(other, []byte("#cloud-config\n"), []byte("#cloud-config\n# other words\n"), 1)
+		if _, _, err := cloudinit.Open(other); (err == nil) != readable {
+			t.Errorf("with the comment %q: %v", comment, err)
+		}
+	}
+}
+
 // Without room a document has the bytes that it has without Readable, so whatever fits in that form is never refused.
 func TestPlainFormNeedsRoom(t *testing.T) {
 	rng := rand.NewChaCha8([32]byte{})
@@ -99,7 +122,12 @@ func TestPlainFormNeedsRoom(t *testing.T) {
 			if !bytes.Equal(bootConfig(t, format, cfg), plain) {
 				t.Errorf("%s with %s program: not plain, although a ninth of the limit is free", format, name)
 			}
-			for _, cfg.UserDataLimit = range []int{len(plain) * 11 / 10, len(plain), payload.Limit} {
+			bare := ownComments.ReplaceAll(plain, []byte("$1"))
+			cfg.UserDataLimit = (len(bare)+9)*10/9 + 10
+			if !bytes.Equal(bootConfig(t, format, cfg), bare) {
+				t.Errorf("%s with %s program: not plain, although it fits without comments", format, name)
+			}
+			for _, cfg.UserDataLimit = range []int{len(bare) * 11 / 10, len(bare), payload.Limit} {
 				compact := cfg
 				compact.Readable = false
 				if got := bootConfig(t, format, cfg); !bytes.Equal(got, bootConfig(t, format, compact)) || bytes.Equal(got, plain) {

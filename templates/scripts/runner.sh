@@ -11,7 +11,7 @@ step() {
 # advises PATTERN ADVICE: this advice takes the place of the step's if the output of a failed try has the pattern.
 advises() { CAUSES+=("$1" "$2"); }
 
-# known_cause FILE: prints the advice for the first pattern of advises that the file has, or nothing.
+# known_cause FILE: prints the advice of the first pattern in CAUSES that matches FILE, if any does.
 known_cause() {
   local i
   for ((i = 0; i < ${#CAUSES[@]}; i += 2)); do

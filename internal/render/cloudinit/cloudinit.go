@@ -54,21 +54,11 @@ func Encode(cfg node.Config, refused *problem.List) (Documents, error) {
 // encodeUserData returns the plain form if the platform has room for it, and else the compact one.
 func encodeUserData(cfg node.Config) ([][]byte, error) {
 	if cfg.Readable {
-		rest, scripts := withoutScripts(cfg)
-		configuration, err := userDataOf(rest, plainForm).marshal(plainForm)
-		if err != nil {
-			return nil, err
-		}
-		pieces := configuration.Parts()
-		if len(cfg.Programs) > 0 {
-			pieces = withHooks(configuration.Bytes(), hooks{scripts, cfg.Programs}, cfg.Done)
-		}
-		size := 0
-		for _, piece := range pieces {
-			size += len(piece)
-		}
-		if cfg.HasRoom(size) {
-			return pieces, nil
+		for _, commented := range []bool{true, false} { // comments are never the reason why user-data is packed
+			pieces, size, err := plainUserData(cfg, commented)
+			if err != nil || cfg.HasRoom(size) {
+				return pieces, err
+			}
 		}
 	}
 	configuration, err := compactConfiguration(cfg)
@@ -76,6 +66,25 @@ func encodeUserData(cfg node.Config) ([][]byte, error) {
 		return nil, err
 	}
 	return withHooks(configuration, hooks{programs: cfg.Programs}, cfg.Done), nil
+}
+
+// plainUserData returns the pieces of the plain form, and their total size.
+func plainUserData(cfg node.Config, commented bool) (pieces [][]byte, size int, err error) {
+	rest, scripts := withoutScripts(cfg)
+	doc := userDataOf(rest, plainForm)
+	doc.commented = commented
+	configuration, err := doc.marshal(plainForm)
+	if err != nil {
+		return nil, 0, err
+	}
+	pieces = configuration.Parts()
+	if len(cfg.Programs) > 0 {
+		pieces = withHooks(configuration.Bytes(), hooks{scripts, cfg.Programs}, cfg.Done)
+	}
+	for _, piece := range pieces {
+		size += len(piece)
+	}
+	return pieces, size, nil
 }
 
 // compactConfiguration returns user-data with readable texts, or packed if that is too large for some platform. It

@@ -93,6 +93,7 @@ var errMore = errors.New("holds more than what was read from it")
 
 // readUserData is unmarshal for user-data.
 func readUserData(document []byte) (user userData, err error) {
+	document = withoutComments(document)
 	body, isConfig := bytes.CutPrefix(document, []byte(Header))
 	if !isConfig {
 		return user, fmt.Errorf("does not start with %q", Header)

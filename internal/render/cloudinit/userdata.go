@@ -69,6 +69,8 @@ type userData struct {
 	RunCmd           []command   `yaml:"runcmd"`
 	// snippet has further keys, and further items of these lists.
 	snippet []byte
+	// commented adds overviewComment and bootComment.
+	commented bool
 }
 
 // writeFile is one entry of write_files. It has no defer, which cloud-init 19.4 does not know.
@@ -188,7 +190,11 @@ const Header = "#cloud-config\n"
 // It writes everything but users by hand, because yaml.v3 was the slowest part of making a document. All values are
 // in quotes or literal blocks. yaml.v3 reads the result back.
 func (doc userData) marshal(in *form) (all payload.Pieces, err error) {
-	to := append(make([]byte, 0, payload.Limit), Header+filesKey...)
+	to := append(make([]byte, 0, payload.Limit), Header...)
+	if doc.commented {
+		to = append(to, overviewComment...)
+	}
+	to = append(to, filesKey...)
 	for _, f := range doc.WriteFiles {
 		to = f.appendHead(to)
 		if len(f.Content) < payload.Large {
@@ -223,7 +229,11 @@ func (doc userData) marshal(in *form) (all payload.Pieces, err error) {
 		to = append(to, users...)
 	}
 	to = doc.appendSnippet(to, "users", len(doc.Users) > 0)
-	to = appendCommands(append(to, "bootcmd:\n"...), doc.BootCmd, in)
+	to = append(to, bootKey...)
+	if doc.commented {
+		to = append(to, bootComment...)
+	}
+	to = appendCommands(to, doc.BootCmd, in)
 	to = doc.appendSnippet(to, "bootcmd", true)
 	to = doc.appendSnippet(append(to, "runcmd:\n"...), "runcmd", true) // first, because Muster's last command starts the steps
 	to = appendCommands(to, doc.RunCmd, in)
