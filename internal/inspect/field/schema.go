@@ -16,7 +16,7 @@ type schema struct {
 	Ref          string `json:"$ref"`
 	Comment      string `json:"$comment"`
 	Description  string
-	Type         string
+	Type         typeName
 	Enum         []string
 	Default      any
 	Examples     []any
@@ -38,6 +38,19 @@ func (s *schema) UnmarshalJSON(data []byte) error {
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	return decoder.Decode((*plain)(s))
+}
+
+// typeName is the name of a JSON type, or several names joined with "or".
+type typeName string
+
+// UnmarshalJSON takes a name, or a list of names.
+func (t *typeName) UnmarshalJSON(data []byte) error {
+	var names []string
+	if json.Unmarshal(data, &names) == nil {
+		*t = typeName(strings.Join(names, " or "))
+		return nil
+	}
+	return json.Unmarshal(data, (*string)(t))
 }
 
 // anyName is in a path where people choose the key.
@@ -103,7 +116,7 @@ func (root *schema) shapeOf(s *schema) (name string, block *schema, suffix strin
 	case s.Type == "integer":
 		return "number", nil, ""
 	}
-	return s.Type, nil, ""
+	return string(s.Type), nil, ""
 }
 
 func firstSentence(text string) string {
