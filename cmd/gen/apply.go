@@ -24,8 +24,9 @@ func newApplyCommand(s *services) *cobra.Command {
 	cmd := &applyCommand{applying: applying{services: s}}
 	c := &cobra.Command{
 		Use:   "apply -spec cluster.yaml [-dry-run] [NODE|POOL|NODE=POOL ...]",
-		Short: "Update a running cluster to match its spec: version, settings, keys, files and add-ons",
-		Long: `apply compares the cluster and its machines with the spec, prints a plan, and asks for confirmation. It downloads what
+		Short: "Update a running cluster to match its spec",
+		Long: `apply updates the version, settings, keys, files and add-ons of a running cluster.
+It compares the cluster and its machines with the spec, prints a plan, and asks for confirmation. It downloads what
 the machines need, and takes a backup if the control plane or an add-on changes. Then it changes one machine first, and
 the workers in batches if the change restarts nothing. If a change leaves a machine unhealthy, the machine rolls back
 and the run stops. After a failure or Ctrl+C, run the same command to resume.
@@ -59,7 +60,9 @@ applied; 2 wrong usage; 3 a change is refused, a machine failed, or any other er
 	flags.StringArrayVar(&cmd.Format, "format-disk", nil, "allow formatting a blank disk for the mount at this path; can be repeated")
 	flags.StringArrayVar(&cmd.Keep, "keep", nil, "leave this file, or another item of the plan, unchanged; can be repeated")
 	flags.StringVar(&cmd.kubeconfig, "kubeconfig", "", "use this kubeconfig, for a cluster with an old or no rendezvous")
-	flags.StringVar(&cmd.oldSecrets, "old-secrets", "", `only rotate the cluster from this secrets file, or "lost", to that of -secrets`)
+	flags.StringVar(&cmd.oldSecrets, "old-secrets", "",
+		`rotate the cluster from this secrets file to that of -secrets, and change nothing else; `+
+			`pass "lost" if you no longer have the file`)
 	return c
 }
 
@@ -104,17 +107,17 @@ func (cmd *applyCommand) applySpec(ctx context.Context) error {
 		return fmt.Errorf("%w\ngen: stopped in %s", err, place)
 	}
 	if err := cmd.running.NoteApplied(ctx, config, plan); err != nil {
-		cmd.ui.say(fmt.Sprintf("warning: gen up will keep reporting that the boot configs have changed: %v", err))
+		cmd.ui.sayf("warning: gen up will keep reporting that the boot configs have changed: %v", err)
 	}
 	if !cmd.Common.DryRun && len(plan.Changes) > 0 {
 		if !r.IsLocal() {
 			cmd.ui.say("machines that boot later need boot configs of this spec, which " + cmd.hints.command("render") + " writes")
 		}
-		fmt.Fprint(cmd.ui.stderr, plan.Leftovers())
+		fmt.Fprint(cmd.ui.details, plan.Leftovers())
 		if len(plan.RebootsDue) > 0 {
-			cmd.ui.say("a reboot is due on " + problem.Names(plan.RebootsDue) + ": run " + cmd.hints.command("apply", "-reboot"))
+			cmd.ui.warn("a reboot is due on %s: run %s", problem.Names(plan.RebootsDue), cmd.hints.command("apply", "-reboot"))
 		}
-		cmd.ui.say("done in " + place)
+		cmd.ui.done("done in %s", place)
 	}
 	if len(plan.NotApplied) > 0 || (cmd.Common.DryRun && !plan.Agrees) {
 		return errProblems

@@ -23,31 +23,31 @@ func newBackupCommand(s *services) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "backup -spec cluster.yaml FILE",
 		Short: "Fetch a new, encrypted backup of the cluster",
-		Long: `backup has a control plane take a backup, verifies it, and writes it to FILE. If FILE is a directory, the name gets a
-timestamp. A backup has etcd's snapshot, the cluster's CAs and keys, the keys of encryption at rest, and what was revoked.
-Only cluster.secrets decrypts it, so keep a copy of that elsewhere. gen restore brings the cluster back from it.
+		Long: `backup asks a control plane for a new backup, verifies it, and writes it to FILE. If FILE is a directory, the name gets a
+timestamp. A backup has the etcd snapshot, the cluster's CAs and keys, the encryption-at-rest keys, and the revoked list.
+Only cluster.secrets decrypts it, so keep a copy of that file elsewhere. To restore the cluster, use gen restore.
 
 It replaces only an older backup of the same cluster. Otherwise FILE stays, the new backup is written next to it, and the
 exit code is 3. If the cluster was restored since FILE was made, FILE is kept under a name with its time, and the exit code
 is 0. -replace overrides both.
 
--check verifies a backup that you have, down to the pages of its database. -key prints the age key of all backups:
+-check verifies an existing backup, including the pages of its database. -key prints the age key of all backups:
 
   gen backup /mnt/backups/
   gen backup /mnt/backups/k8s.tar.gz.age
   gen backup -check k8s.tar.gz.age
   gen backup -key | age -d -i - k8s.tar.gz.age | tar -tz
 
-The backups of the virtual machines of gen up have another key.
+Backups of a gen up cluster have a different key.
 
-Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 no control plane made one, the file is refused, -check finds
-etcd's alarm CORRUPT, or anything else.`,
+Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 no backup was taken, the file is refused, -check finds
+etcd's alarm CORRUPT, or any other failure.`,
 		Args: cmd.checkArguments,
 		RunE: cmd.run,
 	}
 	cmd.cluster.clusterFlags(c)
 	c.Flags().BoolVar(&cmd.check, "check", false, "check FILE, and fetch nothing")
-	c.Flags().BoolVar(&cmd.key, "key", false, "print the key that opens the cluster's backups")
+	c.Flags().BoolVar(&cmd.key, "key", false, "print the key that decrypts the cluster's backups")
 	c.Flags().BoolVar(&cmd.replace, "replace", false, "replace FILE although it may still be needed")
 	signerFlag(c, &cmd.signer)
 	oldSecretsFlag(c, &cmd.oldSecrets)
@@ -153,9 +153,9 @@ func (cn *connector) openBackup(r *operate.Cluster, path, signer string) (operat
 }
 
 func (ui *printer) describe(verdict string, b operate.Backup) {
-	fmt.Fprintf(ui.stderr, "gen: %s: %s\n", verdict, b)
+	ui.done("%s: %s", verdict, b)
 	for _, warning := range b.Warnings {
-		fmt.Fprintf(ui.stderr, "gen: warning: %s\n", warning)
+		ui.sayf("warning: %s", warning)
 	}
 }
 

@@ -21,6 +21,7 @@ import (
 	"muster/internal/operate/apply"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/operate/session"
+	"muster/internal/project"
 	"muster/internal/provision/vm/local"
 	"muster/internal/spec"
 )
@@ -151,15 +152,15 @@ func (a *applying) applyConfig(r *operate.Cluster) (apply.Config, error) {
 	a.Common.Pause = time.Second
 	a.Salt = r.Salt()
 	a.Common.Hints = a.hints.format
-	a.Common.Progress = a.ui.stderr
+	a.Common.Progress = a.ui.details
 	a.Common.Findings = r.Findings
 	a.Common.Overview = r.Overview
 	a.Common.Login = func(ctx context.Context) (kubeapi.Access, error) { return a.login(ctx, r, a.kubeconfig) }
 	a.Common.Show = func(plan *session.Plan) {
 		if a.ui.resultAsJSON {
-			fmt.Fprint(a.ui.stderr, plan)
+			fmt.Fprint(a.ui.details, plan)
 		} else {
-			fmt.Fprint(a.ui.stdout, plan)
+			fmt.Fprint(a.ui.listing, plan)
 		}
 	}
 	a.Common.Confirm = a.askToGoOn
@@ -172,11 +173,23 @@ func (a *applying) applyConfig(r *operate.Cluster) (apply.Config, error) {
 			if err != nil {
 				return fmt.Errorf("%w\nIf you already have a backup, add -no-backup", err)
 			}
-			a.cluster.describeFetched(ctx, r, &b)
+			a.describeBackup(ctx, r, b)
 			return nil
 		}
 	}
 	return a.Config, nil
+}
+
+// describeBackup does not warn that the default directory also has the secrets, because gen has chosen that directory.
+// The default stays the working directory: in a container or a CI job, no other directory outlives the run.
+func (a *applying) describeBackup(ctx context.Context, r *operate.Cluster, b operate.Backup) {
+	if a.folderNamed || r.IsLocal() {
+		a.cluster.describeFetched(ctx, r, &b)
+		return
+	}
+	b.Warnings = append(b.Warnings, project.UnignoredBackup(ctx, b.Path)...)
+	a.ui.describe("wrote "+b.Path, b)
+	a.ui.say("when the cluster works as expected, delete this backup or move it off this computer")
 }
 
 // login uses the secrets if kubeconfig is empty.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"strings"
@@ -23,11 +22,12 @@ type checkCommand struct {
 func newCheckCommand(s *services) *cobra.Command {
 	cmd := &checkCommand{services: s}
 	c := &cobra.Command{
-		Use:   "check -spec cluster.yaml | -profile mine.yaml",
+		Use:   "check [FILE | -spec cluster.yaml | -profile mine.yaml]",
 		Short: "Validate a spec or a profile",
 		Long: `check reports all problems in a spec, or in a custom profile. It writes no files, and needs no network.
 
-  gen check -spec cluster.yaml
+  gen check cluster.yaml
+  gen check -spec base.yaml -spec staging.yaml
   gen check -profile mine.yaml
 
 With -online, it also verifies that the machines' downloads are available: keys, packages, container images, files and
@@ -36,8 +36,9 @@ downloads. A missing item is an error, an unreachable server is a warning, and n
 To fail on warnings too:
 
   gen check -online -strict`,
-		Args: noArguments,
-		RunE: cmd.run,
+		Args:              arguments(0, 1, "one spec"),
+		PersistentPreRunE: cmd.prepare,
+		RunE:              cmd.run,
 	}
 	cmd.files.specFlags(c)
 	c.Flags().StringVar(&cmd.profile, "profile", "", "check this profile instead: a file, a built-in one's name, or - for standard input")
@@ -46,7 +47,21 @@ To fail on warnings too:
 	return c
 }
 
+// prepare treats FILE as the value of -spec.
+func (cmd *checkCommand) prepare(c *cobra.Command, args []string) error {
+	if len(args) > 0 && c.Flags().Changed("spec") {
+		return wrongUsage("put -spec before %s too, to merge it with the other file", args[0])
+	}
+	if len(args) > 0 {
+		if err := c.Flags().Set("spec", args[0]); err != nil {
+			return err
+		}
+	}
+	return cmd.files.findSpec(c)
+}
+
 func (cmd *checkCommand) run(c *cobra.Command, _ []string) error {
+	cmd.ui.holdWarnings()
 	cmd.ui.resultAsJSON = false // the problems are the result
 	if c.Flags().Changed("profile") && cmd.online {
 		return wrongUsage("-online needs a spec, which %s init -profile NAME writes", self())
@@ -69,10 +84,13 @@ func (cmd *checkCommand) run(c *cobra.Command, _ []string) error {
 	}
 	cmd.ui.tellExposure(cmd.files.project().Exposure(c.Context(), result))
 	if unchecked && result.Cluster.Spec.SecretsFingerprint.Set && cmd.ui.format == "text" {
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s is not available, so secretsFingerprint was not verified\n", cmd.files.secretsFile())
+		cmd.ui.sayf("%s is not available, so secretsFingerprint was not verified", cmd.files.secretsFile())
 	}
 	if !warned {
 		cmd.good(cmd.files.spec, ": "+count(result)+found)
+	}
+	if !cmd.files.readsPipe() {
+		cmd.ui.suggest("to generate the boot configs, run", cmd.hints.command("render"))
 	}
 	return nil
 }
@@ -83,7 +101,7 @@ func (cmd *checkCommand) good(file, contents string) {
 		file = "standard input"
 	}
 	if cmd.ui.format == "text" {
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s is good%s\n", file, contents)
+		cmd.ui.done("%s is good%s", file, contents)
 	}
 }
 func (cmd *checkCommand) checkOneProfile() error {

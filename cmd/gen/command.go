@@ -55,22 +55,25 @@ func newServices(proc *process) *services {
 // run returns the exit code.
 func run(ctx context.Context, s *services, args []string) int {
 	err := execute(ctx, s, args)
+	code := exitOther
+	text := ""
 	switch {
 	case err == nil:
-		return exitGood
+		code = exitGood
 	case errors.Is(err, errProblems):
-		return exitProblems
+		code = exitProblems
 	case errors.Is(err, errOutdated):
-		return exitOutdated
+		code = exitOutdated
 	case errors.Is(err, errHelp):
-		return exitUsage
+		code = exitUsage
 	case errors.As(err, new(usageError)):
-		fmt.Fprintf(s.ui.stderr, "gen: %s\n", err)
-		return exitUsage
+		code = exitUsage
+		text = err.Error()
 	default:
-		fmt.Fprintf(s.ui.stderr, "gen: %s\n", err)
-		return exitOther
+		text = err.Error()
 	}
+	s.ui.finish(text)
+	return code
 }
 
 // execute runs the command that the arguments name.
@@ -95,7 +98,7 @@ func execute(ctx context.Context, s *services, args []string) error {
 	}
 	if errors.As(err, new(usageError)) || errors.As(err, new(project.UsageError)) {
 		usage, path := strings.TrimPrefix(command.UseLine(), "gen"), strings.TrimPrefix(command.CommandPath(), "gen")
-		err = usageError{fmt.Errorf("%w (usage: %s%s; %s%s -help tells more)", err, self(), usage, self(), path)}
+		err = usageError{fmt.Errorf("%w\nusage: %s%s\nfor details, run %s%s -help", err, self(), usage, self(), path)}
 	}
 	return err
 }
@@ -109,7 +112,7 @@ func newRoot(s *services) *cobra.Command {
 
   gen init cluster.yaml    # create a spec
   gen up                   # try it in virtual machines on this computer
-  gen render               # generate the cloud-init user-data or Ignition configs for real machines
+  gen render               # generate the boot configs for real machines
 
 With flags but no command, gen runs gen render.
 The manual is in docs/ in the source tree, and in /usr/share/doc/muster or PREFIX/share/doc/muster after installation.
@@ -127,7 +130,7 @@ Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
 	root.SetVersionTemplate("gen {{.Version}}\n")
 	root.SetFlagErrorFunc(wrongFlag)
 	root.PersistentFlags().BoolP("help", "h", false, "show help")
-	root.SetUsageFunc(printUsage)
+	root.SetHelpFunc(printHelp)
 	render.addFlags(root)
 	s.ui.offerJSON(root)
 	addCommands(s, root)

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"muster/internal/base/problem"
+	"muster/internal/inspect/field"
 	"muster/internal/kube"
 	"muster/profiles"
 )
@@ -126,4 +127,42 @@ func completeProfiles(_ *cobra.Command, args []string, _ string) ([]cobra.Comple
 		offered = append(offered, fmt.Sprintf("v1.%d.", minor))
 	}
 	return offered, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
+}
+
+// completeHelp offers the commands, and the fields of the spec by the path that has been typed so far.
+func completeHelp(c *cobra.Command, args []string, word string) ([]cobra.Completion, cobra.ShellCompDirective) {
+	parent, rest, err := c.Root().Find(args)
+	if err != nil || len(rest) > 0 {
+		return nil, cobra.ShellCompDirectiveNoFileComp
+	}
+	var offered []cobra.Completion
+	offer := func(name, description string) {
+		if strings.HasPrefix(name, word) {
+			offered = append(offered, cobra.CompletionWithDesc(name, description))
+		}
+	}
+	for _, sub := range parent.Commands() {
+		if !sub.Hidden {
+			offer(sub.Name(), sub.Short)
+		}
+	}
+	if len(args) > 0 {
+		return offered, cobra.ShellCompDirectiveNoFileComp
+	}
+	block, prefix := "spec", ""
+	if dot := strings.LastIndex(word, "."); dot >= 0 {
+		block, prefix = word[:dot], word[:dot+1]
+	} else {
+		offer("all", "List all commands")
+		offer("spec", "List the fields of the spec")
+	}
+	if found, err := field.Find(block); err == nil && len(found) == 1 {
+		for _, key := range found[0].Keys {
+			isCommand := slices.ContainsFunc(parent.Commands(), func(sub *cobra.Command) bool { return sub.Name() == prefix+key.Name })
+			if !isCommand {
+				offer(prefix+key.Name, key.Summary)
+			}
+		}
+	}
+	return offered, cobra.ShellCompDirectiveNoFileComp
 }

@@ -25,11 +25,11 @@ func newDiffCommand(s *services) *cobra.Command {
 	cmd := &diffCommand{services: s}
 	c := &cobra.Command{
 		Use:   "diff -spec cluster.yaml -out out/ [NODE|POOL]",
-		Short: "Show what gen render would change, and what that means for each machine",
+		Short: "Show what gen render would change for each machine",
 		Long: `diff compares the spec with the output directory, and lists what gen render would change on each machine. It writes
 nothing, and does not contact the cluster. To compare the spec with a running cluster, use gen apply -dry-run.
 
-  gen diff              one line for each group of machines with the same changes
+  gen diff              a summary of the changes
   gen diff -full        every changed file, with its changed lines
   gen diff k8s-node1    the same for one node or pool
 
@@ -50,6 +50,7 @@ Exit codes: 0 no changes, 1 changes or an invalid spec, 2 wrong usage, 3 any oth
 
 // showDiff shows the differences of all machines, or of the one that is named.
 func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []string) error {
+	cmd.ui.holdWarnings()
 	result, err := cmd.files.preview()
 	if err != nil {
 		return err
@@ -70,47 +71,46 @@ func (cmd *diffCommand) showDiff(ctx context.Context, full bool, machine []strin
 	} else if full || len(machine) > 0 {
 		err = diff.Print(cmd.ui.stdout, report, terminal.Colors(cmd.ui.stdout))
 	} else {
-		err = diff.Summary(cmd.ui.stdout, report, terminal.Colors(cmd.ui.stdout))
+		err = diff.Summary(cmd.ui.listing, report, terminal.Colors(cmd.ui.stdout))
 	}
 	if err != nil {
 		return err
 	}
 	if (full || len(machine) > 0) && !cmd.files.reveal && report.Masked() {
 		cmd.files.tellWhyPrivate(result)
-		fmt.Fprintln(cmd.ui.stderr, "gen: text that may be private is hidden. Add -reveal to print it")
+		cmd.ui.say("text that may be private is hidden. Add -reveal to print it")
 		if report.OldUnknown {
-			fmt.Fprintf(cmd.ui.stderr, "gen: %s does not record which of its lines were private, so all removed lines are hidden until "+
+			cmd.ui.sayf("%s does not record which of its lines were private, so all removed lines are hidden until "+
 				"the "+
-				"next gen render\n", cmd.files.out)
+				"next gen render", cmd.files.out)
 		}
 	}
 	for _, w := range report.Warnings {
-		fmt.Fprintf(cmd.ui.stderr, "gen: warning: %s\n", terminal.Escaped(w))
+		cmd.ui.sayf("warning: %s", terminal.Escaped(w))
 	}
 	for _, line := range pick.Without(report.NotApplied, report.Warnings) {
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s\n", terminal.Escaped(line))
+		cmd.ui.say(terminal.Escaped(line))
 	}
 	if names := report.Rerendered(); len(names) > 0 {
-		fmt.Fprintf(cmd.ui.stderr, "gen: the boot config of %s changes: do not let Terraform or another tool replace running machines "+
-			"for that; see docs/terraform.md, \"Keep running machines\"\n", problem.Names(names))
+		cmd.ui.warn("the boot config of %s changes: do not let Terraform or another tool replace running machines "+
+			"for that; see docs/terraform.md, \"Keep running machines\"", problem.Names(names))
 	}
 	if report.Cause == nil && report.Differs() {
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s has no boot configs, so every machine is listed as new, and breaking changes are not "+
-			"detected. Render the previous version of the spec into that directory first\n", cmd.files.out)
+		cmd.ui.warn("%s has no boot configs, so every machine is listed as new, and breaking changes are not "+
+			"detected. Render the previous version of the spec into that directory first", cmd.files.out)
 	}
 	if report.Open {
-		fmt.Fprintf(cmd.ui.stderr, "gen: other users can read the boot configs in %s, which contain secrets. To fix the permissions, "+
+		cmd.ui.warn("other users can read the boot configs in %s, which contain secrets. To fix the permissions, "+
 			"run:\n"+
-			"  chmod -R u=rwX,go= %s\n", cmd.files.out, shell.Word(cmd.files.out))
+			"  chmod -R u=rwX,go= %s", cmd.files.out, shell.Word(cmd.files.out))
 	}
 	if report.Differs() {
 		if !full && len(machine) == 0 && cmd.ui.format == "text" {
-			fmt.Fprintln(cmd.ui.stderr, "gen: to see the changed lines, add -full or the name of a machine")
-			fmt.Fprintf(cmd.ui.stderr, "gen: gen render does not change running machines. To preview their update, run:\n  %s\n",
-				cmd.hints.command("apply", "-dry-run"))
+			cmd.ui.say("to see the changed lines, add -full or the name of a machine")
+			cmd.ui.next("gen render does not change running machines. To preview their update, run", cmd.hints.command("apply", "-dry-run"))
 		}
 		return errDiffers
 	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: %s is up to date: %s\n", cmd.files.out, count(result))
+	cmd.ui.done("%s is up to date: %s", cmd.files.out, count(result))
 	return nil
 }

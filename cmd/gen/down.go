@@ -72,12 +72,12 @@ func (cmd *downCommand) run(c *cobra.Command, nodes []string) error {
 	case len(nodes) == 0:
 		cmd.ui.say(machines.Name + " has no virtual machines on this computer")
 	case !cmd.stop.Delete:
-		cmd.ui.say(fmt.Sprintf("powered off %s; %s starts them", which, cmd.hints.command("up")))
+		cmd.ui.done("powered off %s; %s starts them", which, cmd.hints.command("up"))
 	case left:
-		cmd.ui.say(fmt.Sprintf("deleted %s. If one had joined, %s lets it join again, while a control plane runs", which,
-			cmd.hints.command("reopen", "NODE")))
+		cmd.ui.done("deleted %s. If one had joined, %s lets it join again, while a control plane runs", which,
+			cmd.hints.command("reopen", "NODE"))
 	default:
-		cmd.ui.say("deleted " + which)
+		cmd.ui.done("deleted %s", which)
 	}
 	return cmd.ui.printResult(object{"cluster": machines.Name, "machines": orEmpty(nodes), "deleted": cmd.stop.Delete})
 }

@@ -1,8 +1,6 @@
 package main
 
 import (
-	"fmt"
-
 	"muster/internal/base/terminal"
 	"muster/internal/download"
 )
@@ -12,6 +10,6 @@ func downloads(s *services) (*download.Cache, error) {
 	folder, err := download.UsualFolder()
 	return &download.Cache{Folder: folder, Progress: s.ui.bar.bytes, Notice: func(text string) {
 		s.ui.bar.clear()
-		fmt.Fprintf(s.ui.stderr, "gen: %s\n", terminal.Masked(text))
+		s.ui.say(terminal.Masked(text))
 	}}, err
 }

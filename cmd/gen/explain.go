@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -26,7 +25,7 @@ func newExplainCommand(s *services) *cobra.Command {
 	cmd := &explainCommand{services: s}
 	c := &cobra.Command{
 		Use:   "explain -spec cluster.yaml FILE[:LINE] | FIELD",
-		Short: "Show where a generated file or line comes from, or describe a field",
+		Short: "Show where a generated line comes from, or describe a field",
 		Long: `explain shows which line of the spec, which profile and which template a generated file, or one line of it, comes
 from. It lists each value that affects the file; values that are not in the spec are shown as defaults.
 It writes nothing. Lines and values from private files are REDACTED unless you add -reveal.
@@ -36,11 +35,11 @@ FILE is the path of a file in the output directory, or its path relative to that
   gen explain -spec cluster.yaml out/nodes/k8s-node1/files/etc/hosts:8
   gen explain -spec cluster.yaml nodes/k8s-master/user-data
 
-With a FIELD of the spec it describes that, as gen help does, and needs no spec:
+With a FIELD, explain describes that field of the spec, as gen help does. This needs no spec:
 
   gen explain kubernetes.virtualIP
 
-Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 anything else.`,
+Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 any other failure.`,
 		Args:              arguments(1, 1, "one FILE or FILE:LINE, or a FIELD"),
 		PersistentPreRunE: func(*cobra.Command, []string) error { return nil }, // only a file needs a spec
 		RunE:              func(c *cobra.Command, args []string) error { return cmd.explainFieldOrFile(c, args[0]) },
@@ -99,7 +98,7 @@ func (cmd *explainCommand) showExplanation(ctx context.Context, argument string)
 	if cmd.ui.format == "json" {
 		return cmd.ui.encode(e)
 	}
-	return explain.Print(cmd.ui.stdout, e, cmd.files.out)
+	return explain.Print(cmd.ui.listing, e, cmd.files.out)
 }
 
 // inTree returns a file's path below the output folder. The user may have typed that path or the path of the file
@@ -119,8 +118,8 @@ func (cmd *explainCommand) warnIfStale(tree []outdir.File, name string) {
 	}
 	i := slices.IndexFunc(tree, func(f outdir.File) bool { return f.Path == name })
 	if i >= 0 && !bytes.Equal(tree[i].Bytes(), onDisk) {
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s is older than %s or was edited: this explains what gen would write now. "+
-			"See the difference with\n  %s\n",
+		cmd.ui.warn("%s is older than %s or was edited: this explains what gen would write now. "+
+			"See the difference with\n  %s",
 			filepath.Join(cmd.files.out, name), cmd.files.spec, cmd.hints.command("diff", "-out", cmd.files.out))
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"regexp"
 	"strings"
 
+	"gopkg.in/yaml.v3"
+
+	"muster/internal/base/reflow"
 	"muster/internal/inspect/field"
 )
 
@@ -39,13 +42,26 @@ func describeField(w io.Writer, f field.Field) {
 	if f.Default != nil {
 		facts = append(facts, fmt.Sprint("default: ", f.Default))
 	}
-	fmt.Fprintf(w, "%s (%s)\n\n", f.Path, strings.Join(facts, "; "))
-	writeWrapped(w, " ", f.Description)
-	fmt.Fprintf(w, "\nExample:\n  %s: %s\n", f.Name(), flowYAML(f.Example))
+	fmt.Fprintf(w, "%s\n\n", reflow.Fit(f.Path+" ("+strings.Join(facts, "; ")+")", helpWidth))
+	fmt.Fprintln(w, reflow.Hang("  ", f.Description, helpWidth))
+	fmt.Fprintf(w, "\nExample:\n%s\n", exampleOf(f))
 	if len(f.Keys) > 0 {
 		fmt.Fprint(w, "\nKeys:\n")
 		writeKeys(w, f.Keys)
 	}
+}
+
+// exampleOf writes an example that is too long for one line in block style.
+func exampleOf(f field.Field) string {
+	line := "  " + f.Name() + ": " + flowYAML(f.Example)
+	if len(line) <= helpWidth {
+		return line
+	}
+	var block strings.Builder
+	encoder := yaml.NewEncoder(&block)
+	encoder.SetIndent(2)
+	_ = encoder.Encode(map[string]any{f.Name(): f.Example}) // it was JSON before
+	return "  " + strings.ReplaceAll(strings.TrimSpace(block.String()), "\n", "\n  ")
 }
 
 func writeKeys(w io.Writer, keys []field.Key) {

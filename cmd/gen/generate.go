@@ -2,17 +2,15 @@ package main
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/base/shell"
 	"muster/internal/generate"
-	"muster/internal/outdir"
 	"muster/internal/outdir/layout"
 	"muster/internal/plan"
+	"muster/internal/project"
 )
 
 type renderCommand struct{ *services }
@@ -51,13 +49,12 @@ func (cmd *renderCommand) addFlags(c *cobra.Command) {
 func (cmd *renderCommand) run(c *cobra.Command, _ []string) error {
 	ctx, stop := untilSignal(c.Context())
 	defer stop()
+	cmd.ui.holdWarnings()
 	result, w, err := cmd.writer.write(ctx)
 	if err != nil {
 		return err
 	}
-	if w.First {
-		cmd.whatNext(result)
-	}
+	cmd.tellHowToBoot(result, w)
 	uploads := []object{}
 	for _, u := range result.Uploads() {
 		uploads = append(uploads, object{"file": u.Path, "url": u.URL})
@@ -79,53 +76,39 @@ func number(n int, what string) string {
 	return fmt.Sprintf("%d %s", n, what)
 }
 
-// whatNext tells users what to do with their first documents.
-func (cmd *renderCommand) whatNext(r *generate.Result) {
-	if len(r.Machines) == 0 || r.Cluster.Spec.Kubernetes.DryRun.V {
+// tellHowToBoot lists the files to deliver, unless the run has changed none, and suggests the next step.
+func (cmd *renderCommand) tellHowToBoot(r *generate.Result, w project.Written) {
+	if len(r.Machines) == 0 || r.Cluster.Spec.Kubernetes.DryRun.V || len(w.Files.Added)+len(w.Files.Changed) == 0 {
 		return
 	}
-	if slices.ContainsFunc(r.Machines, losesFirewall) {
-		fmt.Fprintln(cmd.ui.stderr, "gen: the first boot disables the host firewall; to change that, set system.firewall")
-	}
-	if cmd.files.readsPipe() {
-		fmt.Fprintf(cmd.ui.stderr, "gen: next, %s\n", cmd.howToBoot(r))
-		return
-	}
-	packed := ""
-	if !r.Machines[0].Config.Readable {
-		packed = "boot configs are packed (platforms such as libvirt and metal get plain text); "
-	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: %sto review a boot config, run:\n  %s\n", packed, cmd.hints.command("show", r.Machines[0].Config.Name))
-	fmt.Fprintf(cmd.ui.stderr, "gen: next, %s\n", cmd.howToBoot(r))
-	if behindQEMU(r) {
-		fmt.Fprintf(cmd.ui.stderr, "gen: to boot it on this computer, run:\n  %s\n", cmd.hints.command("up"))
-		return
-	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: to watch progress from a computer that can reach the control planes, run:\n  %s\n",
-		cmd.hints.command("status", "-wait"))
-	if node := r.Machines[0].Target.Node; node != nil && node.MAC.Set {
-		fmt.Fprintf(cmd.ui.stderr, "gen: or, to install blank machines over PXE, run:\n  %s\n", cmd.hints.commandAsRoot("serve"))
-	}
-}
-
-// howToBoot says how the machines get their documents.
-func (cmd *renderCommand) howToBoot(r *generate.Result) string {
-	if !slices.ContainsFunc(r.Machines, func(m plan.Machine) bool { return m.Installation == nil }) {
-		m := r.Machines[0]
-		script := filepath.Join(cmd.files.out, m.Folder(), layout.InstallScript)
-		return fmt.Sprintf("copy each node's script to its machine, and run it there as root. For %s:\n  scp %s USER@%[3]s:\n"+
-			"  ssh -t USER@%[3]s sudo bash %s", m.Config.Name, shell.Word(script), m.Installation.Addresses[0], layout.InstallScript)
-	}
-	if slices.ContainsFunc(r.Tree, func(f outdir.File) bool { return strings.HasPrefix(f.Path, layout.PXE+"/") }) {
-		return fmt.Sprintf("serve %s and boot the machines over the network, in any order: see README.txt in that directory",
-			filepath.Join(cmd.files.out, layout.PXE))
+	listDeliveries(cmd.ui, r, cmd.files.out)
+	if w.First && slices.ContainsFunc(r.Machines, losesFirewall) {
+		cmd.ui.warn("the first boot disables the host firewall; to change that, set system.firewall")
 	}
 	first := r.Machines[0]
-	document := cmd.writer.documentOf(r, first)
-	if len(r.Machines) == 1 {
-		return fmt.Sprintf("boot the machine with its boot config: %s gets %s", first.Config.Name, document)
+	if w.First && first.Installation != nil {
+		script := shell.Word(deliveryOf(r, first, cmd.files.out).file)
+		cmd.ui.sayf("for %s, that is:\n  scp %s USER@%[3]s:\n  ssh -t USER@%[3]s sudo bash %s", first.Config.Name, script,
+			first.Installation.Addresses[0], layout.InstallScript)
 	}
-	return fmt.Sprintf("boot each machine with its own boot config, in any order: %s gets %s", first.Config.Name, document)
+	if cmd.files.readsPipe() {
+		return
+	}
+	if !w.First {
+		cmd.ui.suggest("if the cluster is already running, preview its update", cmd.hints.command("apply", "-dry-run"))
+		return
+	}
+	if !first.Config.Readable && first.Installation == nil {
+		cmd.ui.say("the boot configs are packed; " + cmd.hints.command("show", first.Config.Name) + " prints one in readable form")
+	}
+	if behindQEMU(r) {
+		cmd.ui.next("to boot it on this computer, run", cmd.hints.command("up"))
+		return
+	}
+	if node := first.Target.Node; node != nil && node.MAC.Set && first.Installation == nil {
+		cmd.ui.say(cmd.hints.commandAsRoot("serve") + " can install blank machines over PXE instead")
+	}
+	cmd.ui.next("to watch the machines boot, run", cmd.hints.command("status", "-wait"))
 }
 
 // losesFirewall reports whether a machine switches its firewall off although the spec does not say so.

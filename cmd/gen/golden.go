@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"muster/internal/base/problem"
+	"muster/internal/base/shell"
 	"muster/internal/base/terminal"
 	"muster/internal/generate"
 	"muster/internal/inspect/diff"
@@ -34,13 +34,16 @@ func newGoldenCommand(s *services) *cobra.Command {
 	cmd := &goldenCommand{services: s}
 	c := &cobra.Command{
 		Use:   "golden -spec cluster.yaml -out golden/ [-check] [-against REF]",
-		Short: "Write or check golden files: readable output without secrets, for pull requests",
+		Short: "Write or check golden files, for review in pull requests",
 		Long: `golden writes a few text files that describe what the machines get. Commit them, so that a pull request shows the
 effect of a change to the spec or to gen. The command needs no secrets, and replaces only this cluster's golden files.
 
-  gen golden                                        update the golden files
-  gen golden -check                                 print the differences, and write nothing
-  gen golden -strict -check -against origin/main    also fail on a breaking change
+  gen golden           # update the golden files
+  gen golden -check    # print the differences, and write nothing
+
+To fail on a breaking change too:
+
+  gen golden -strict -check -against origin/main
 
 A breaking change is one that would harm a running cluster. golden finds it by comparing with the previous golden files.
 -against reads those from a git commit, or from the last later commit with the line "Cluster-change: meant" in its message.
@@ -74,6 +77,7 @@ func (cmd *goldenCommand) writeGolden(ctx context.Context, flags goldenFlags) er
 	if folder == "" {
 		return wrongUsage("-out is empty: specify a directory")
 	}
+	cmd.ui.holdWarnings()
 	var g project.Golden
 	result, err := cmd.files.reported(func(problems *problem.List) (_ *generate.Result, err error) {
 		p := cmd.files.project()
@@ -83,8 +87,8 @@ func (cmd *goldenCommand) writeGolden(ctx context.Context, flags goldenFlags) er
 	})
 	again := cmd.goldenCommand(folder)
 	if errors.Is(err, errProblems) && g.Dangerous {
-		fmt.Fprintf(cmd.ui.stderr, "gen: -strict fails on a breaking change. If it is intended, update the golden files, and commit them "+
-			"with the line %q in the message:\n  %s\n", project.MeantLine, again)
+		cmd.ui.warn("-strict fails on a breaking change. If it is intended, update the golden files, and commit them "+
+			"with the line %q in the message:\n  %s", project.MeantLine, again)
 	}
 	if err != nil {
 		return err
@@ -97,7 +101,7 @@ func (cmd *goldenCommand) writeGolden(ctx context.Context, flags goldenFlags) er
 	}
 	switch {
 	case len(g.Changes) == 0:
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s is up to date: %s\n", folder, count(result))
+		cmd.ui.done("%s is up to date: %s", folder, count(result))
 		return cmd.printGoldenResult(folder, nil, false)
 	case flags.check && cmd.ui.resultAsJSON:
 		return cmp.Or(cmd.printGoldenResult(folder, g.Changes, false), errOutdated)
@@ -112,10 +116,11 @@ func (cmd *goldenCommand) writeGolden(ctx context.Context, flags goldenFlags) er
 		return err
 	}
 	if len(result.FilesRead) > 0 {
-		fmt.Fprintf(cmd.ui.stderr, "gen: the golden files include the contents of %s\n",
+		cmd.ui.warn("the golden files include the contents of %s",
 			terminal.Escaped(strings.Join(result.FilesRead, ", ")))
 	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s: %s; %s changed\n", folder, count(result), number(len(changes), "file"))
+	cmd.ui.done("wrote %s: %s; %s changed", folder, count(result), number(len(changes), "file"))
+	cmd.ui.suggest("review the files, and then add them to your commit", "git add "+shell.Word(folder))
 	return cmd.printGoldenResult(folder, changes, true)
 }
 
@@ -146,7 +151,8 @@ func (cmd *goldenCommand) printGoldenResult(folder string, changes []golden.Chan
 func (cmd *goldenCommand) showGolden(g project.Golden, folder, again string) error {
 	changes := g.Changes
 	if g.Files.IsFirst(changes) {
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s has no golden files. Create them, and then commit them:\n  %s\n", folder, again)
+		cmd.ui.warn("%s has no golden files", folder)
+		cmd.ui.next("create them, and then commit them", again)
 		return errOutdated
 	}
 	var text strings.Builder
@@ -156,7 +162,7 @@ func (cmd *goldenCommand) showGolden(g project.Golden, folder, again string) err
 	if err := diff.PrintUnified(cmd.ui.stdout, text.String(), terminal.Colors(cmd.ui.stdout)); err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: %s differs in %s. If the change is intended, update and commit the golden files:\n  %s\n",
-		folder, number(len(changes), "file"), again)
+	cmd.ui.warn("%s differs in %s", folder, number(len(changes), "file"))
+	cmd.ui.next("if the change is intended, update and commit the golden files", again)
 	return errOutdated
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"muster/internal/base/reflow"
 	"muster/internal/inspect/field"
 )
 
@@ -56,8 +57,8 @@ const rarelyNeeded = "Rarely needed"
 func offerHelp(s *services, help *cobra.Command) {
 	help.Use = "help [COMMAND | FIELD | all]"
 	help.Short = "Describe a command, or a field of the spec"
-	help.Long = `help describes a command, or a field of the spec with its type, default, example and keys. Name a field by its path, or by
-the end of that. If a command has the same name, begin the path with spec:
+	help.Long = `help describes a command, or a field of the spec with its type, default, example and keys.
+Name a field by its full path, or by its last keys. If a command has the same name, begin the path with spec:
 
   gen help virtualIP
   gen help spec.backup
@@ -65,6 +66,7 @@ the end of that. If a command has the same name, begin the path with spec:
 
 gen help all also lists the commands that are rarely needed.`
 	help.Run = nil
+	help.ValidArgsFunction = completeHelp
 	help.RunE = (&helpCommand{s}).run
 }
 
@@ -81,7 +83,7 @@ func (cmd *helpCommand) run(c *cobra.Command, args []string) error {
 	topic := strings.Join(args, " ")
 	found, err := field.Find(topic)
 	if errors.As(err, new(*field.Unknown)) {
-		return wrongUsage("there is no help for %q: it is no command, and %v", topic, err)
+		return wrongUsage("there is no help for %q: it is not a command, and %v", topic, err)
 	}
 	if err != nil {
 		return err
@@ -89,8 +91,16 @@ func (cmd *helpCommand) run(c *cobra.Command, args []string) error {
 	return cmd.ui.printFields(found)
 }
 
-// printUsage prints what follows the description in a command's help. cobra would write flags with two dashes.
-func printUsage(c *cobra.Command) error { return writeUsage(c.OutOrStderr(), c, false) }
+// printHelp replaces cobra's help, which writes flags with two dashes and does not wrap.
+func printHelp(c *cobra.Command, _ []string) {
+	fmt.Fprintf(c.OutOrStdout(), "%s\n\n", description(c))
+	_ = writeUsage(c.OutOrStdout(), c, false) // cobra takes no error
+}
+
+// description is the text of a command's help, wrapped at helpWidth.
+func description(c *cobra.Command) string {
+	return reflow.Paragraphs(strings.TrimSpace(cmp.Or(c.Long, c.Short)), helpWidth)
+}
 
 func writeUsage(w io.Writer, c *cobra.Command, withRare bool) error {
 	var text strings.Builder
@@ -140,32 +150,27 @@ func shownFlags(c *cobra.Command) (flags []*pflag.Flag) {
 	return flags
 }
 
-const helpWidth = 120
+const helpWidth = 80
+
+// widestName is the longest name whose description starts in the same line.
+const widestName = 26
 
 // writeRow writes a name and its description, whose further lines begin below its first one.
 func writeRow(w io.Writer, name string, width int, description string) {
-	writeWrapped(w, fmt.Sprintf("  %-*s ", width, name), description)
-}
-
-// writeWrapped writes a text behind the beginning of a line, and indents its further lines as far.
-func writeWrapped(w io.Writer, line, description string) {
-	indent := strings.Repeat(" ", len(line))
-	for word := range strings.FieldsSeq(description) {
-		if len(line)+len(word) >= helpWidth {
-			fmt.Fprintln(w, line)
-			line = indent
-		}
-		line += " " + word
+	width = min(width, widestName)
+	if len(name) > width {
+		fmt.Fprintln(w, "  "+name)
+		name = ""
 	}
-	fmt.Fprintln(w, line)
+	fmt.Fprintln(w, reflow.Hang(fmt.Sprintf("  %-*s  ", width, name), description, helpWidth))
 }
 
 // valueNames are what the help calls the value of a flag, by the flag's name or else its type.
 var valueNames = map[string]string{
-	"spec": "FILE", "secrets": "FILE", "image": "FILE", "keyring": "FILE", "restore": "FILE", "out": "FOLDER", "from": "FOLDER",
+	"spec": "FILE", "secrets": "FILE", "image": "FILE", "keyring": "FILE", "restore": "FILE", "out": "DIR", "from": "DIR",
 	"mirror": "URL", "server": "HOST:PORT", "via": "HOSTS", "reinstall": "NODES", "pool": "NAME=PREFIX",
 	"memory": "SIZE", "disk": "SIZE", "cpus": "NUMBER", "forward": "PORTS",
-	"backup": "FOLDER", "kubeconfig": "FILE", "overwrite": "ITEM", "keep": "ITEM", "between": "COMMAND", "max-unavailable": "NUMBER",
+	"backup": "DIR", "kubeconfig": "FILE", "overwrite": "ITEM", "keep": "ITEM", "between": "COMMAND", "max-unavailable": "NUMBER",
 	"format-disk": "PATH", "old-secrets": "FILE", "next": "FILE", "reader": "FILE", "against": "REF",
 	"evict": "NAMESPACE/NAME", "accept-unknown": "CHECK",
 	"string": "NAME", "stringSlice": "NAMES", "duration": "TIME", "int": "NUMBER", "uint16": "NUMBER",

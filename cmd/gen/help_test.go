@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 )
@@ -111,6 +112,23 @@ func TestHelpNamesTheValueOfEachFlag(t *testing.T) {
 			takesFile := regexp.MustCompile(`\b(this|the)( new| secrets)? file\b`).MatchString(f.Usage)
 			if strings.HasSuffix(syntax, " VALUE") || (takesFile && strings.HasSuffix(syntax, " NAME")) {
 				t.Errorf("gen %s %s: add the flag to valueNames", c.Name(), syntax)
+			}
+		}
+	}
+}
+
+func TestHelpFitsEightyColumns(t *testing.T) {
+	t.Parallel()
+	topics := [][]string{{"all"}, {"spec"}, {"image"}, {"spec.nodes"}, {"virtualIP"}, {"spec.system"}, {"spec.kubernetes"}}
+	for _, c := range allCommands().Commands() {
+		topics = append(topics, []string{c.Name()})
+	}
+	for _, topic := range topics {
+		var text strings.Builder
+		code := printingTo(&text, &text).run(t.Context(), append([]string{"help"}, topic...))
+		for line := range strings.SplitSeq(text.String(), "\n") {
+			if code != exitGood || utf8.RuneCountInString(line) > 80 {
+				t.Errorf("gen help %s exits with %d, and prints %q", topic, code, line)
 			}
 		}
 	}

@@ -23,9 +23,9 @@ func newImageCommand(s *services) *cobra.Command {
 	cmd := &imageCommand{services: s}
 	c := &cobra.Command{
 		Use:   "image -spec cluster.yaml [-out image/] [NODE|POOL...]",
-		Short: "Generate scripts that bake machine images with Packer, virt-customize or a chroot",
+		Short: "Generate scripts that bake machine images",
 		Long: `image writes one script for each profile and architecture in the spec, or for the given nodes and pools. Run the script
-as root in a blank machine or a chroot. It installs the packages that these machines have in common, pulls their container
+as root with Packer, virt-customize or in a chroot. It installs the packages that these machines have in common, pulls their container
 images, and prepares the OS for cloning. Machines boot the image with their usual user-data, and skip completed steps.
 
 The scripts contain no secrets, and this command does not need the secrets file. See docs/images.md.`,

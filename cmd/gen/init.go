@@ -81,15 +81,15 @@ func (cmd *initCommand) run(_ *cobra.Command, args []string) error {
 	if err := writeNew(file, []byte(text)); err != nil {
 		return err
 	}
+	cmd.ui.done("wrote %s", args[0])
 	cmd.writeSchema(filepath.Join(filepath.Dir(file), schemaFile))
 	cmd.ignoreCredentials(file)
 	cmd.files.spec = file
 	cmd.files.specNamed = args[0] != cmd.proc.unnamedSpec()
 	if cmd.choices.Single && cmd.choices.Platform == "" {
-		fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s. To generate the boot config, run:\n  %s\n"+
-			"To start the cluster on this computer, run:\n  %s\n", args[0], cmd.hints.command("render"), cmd.hints.command("up"))
+		cmd.ui.next("to start the cluster on this computer, run", cmd.hints.command("up"))
 	} else {
-		fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s: fill in your machines, and then run\n  %s\n", args[0], cmd.hints.command("check"))
+		cmd.ui.next("fill in your machines, and then run", cmd.hints.command("check"))
 	}
 	return cmd.ui.printResult(object{"file": args[0], "spec": text})
 }
@@ -111,10 +111,10 @@ func (cmd *initCommand) ignoreCredentials(specFile string) {
 	file, lines, err := project.IgnoreCredentials(specFile)
 	switch {
 	case err != nil:
-		fmt.Fprintf(cmd.ui.stderr, "gen: %v. To keep the cluster's credentials out of git, add these lines to %s:\n  %s\n", err, file,
+		cmd.ui.warn("%v. To keep the cluster's credentials out of git, add these lines to %s:\n  %s", err, file,
 			strings.Join(lines, "\n  "))
 	case len(lines) > 0:
-		fmt.Fprintf(cmd.ui.stderr, "gen: added %s to %s, to keep the cluster's credentials out of git\n", problem.Names(lines), file)
+		cmd.ui.done("added %s to %s, to keep the cluster's credentials out of git", problem.Names(lines), file)
 	}
 }
 
@@ -157,7 +157,7 @@ func (cmd *initCommand) complete(c *starter.Choices) (err error) {
 	var unread []error
 	c.Keys, unread = starter.OwnKeys(cmd.proc.home())
 	for _, err := range unread {
-		fmt.Fprintf(cmd.ui.stderr, "gen: one of your SSH keys may be missing from the spec: %v\n", err)
+		cmd.ui.warn("one of your SSH keys may be missing from the spec: %v", err)
 	}
 	if asks && len(c.Keys) == 0 {
 		c.Keys = cmd.askForKey(in)
@@ -172,10 +172,10 @@ func (cmd *initCommand) sayHowToUpgrade(c starter.Choices) {
 		return
 	}
 	if newer := c.Profile.Containerd.NewerProfile.V; newer != "" {
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s. Before that upgrade, you can move the cluster to the profile %s\n", why, newer)
+		cmd.ui.warn("%s. Before that upgrade, you can move the cluster to the profile %s", why, newer)
 		return
 	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: %s does not support the next upgrade: %s. Choose %s for a long-lived cluster\n", c.Name, why,
+	cmd.ui.warn("%s does not support the next upgrade: %s. Choose %s for a long-lived cluster", c.Name, why,
 		profiles.Recommended)
 }
 
@@ -219,9 +219,9 @@ func (cmd *initCommand) askForProfile(in *bufio.Scanner) string {
 		case 1:
 			return meant[0]
 		case 0:
-			fmt.Fprintf(cmd.ui.stderr, "There is no profile %q; %s\n", answer, profiles.Instead(answer, profiles.AllNames()))
+			fmt.Fprintf(cmd.ui.details, "There is no profile %q; %s\n", answer, profiles.Instead(answer, profiles.AllNames()))
 		default:
-			fmt.Fprintf(cmd.ui.stderr, "That can be %s\n", strings.Join(meant, " or "))
+			fmt.Fprintf(cmd.ui.details, "That can be %s\n", strings.Join(meant, " or "))
 		}
 	}
 }

@@ -35,13 +35,13 @@ func newKubeconfigCommand(s *services) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "kubeconfig -spec cluster.yaml [-merge] [FILE]",
 		Short: "Write a kubeconfig with cluster-admin rights, valid for 30 days",
-		Long: `kubeconfig makes a key on this computer, gets a client certificate for 30 days from the cluster, and writes a kubeconfig:
+		Long: `kubeconfig generates a key on this computer, gets a 30-day client certificate from the cluster, and writes a kubeconfig to
 FILE, by default ~/.kube/CLUSTER.kubeconfig. With -merge it adds a context to FILE, by default ~/.kube/config. Other
 contexts and the current one stay as they are, also across a list in KUBECONFIG. Run it again before the certificate
-expires; what you have added to the entry stays.
+expires; your own changes to the entry are kept.
 
-Each person is the user muster:NAME, and is cluster-admin through a ClusterRoleBinding of that name. -revoke deletes it,
-which takes these rights from all kubeconfigs that they have:
+Each person is the user muster:NAME, and is cluster-admin through a ClusterRoleBinding of that name. -revoke deletes
+that binding, which removes the rights from all of their kubeconfigs:
 
   gen kubeconfig -merge
   gen kubeconfig -user bob bob.kubeconfig
@@ -49,7 +49,7 @@ which takes these rights from all kubeconfigs that they have:
 
 For the virtual machines of gen up, the file and the context have CLUSTER.local in their names.
 
-Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the cluster refused or did not answer, or anything else.`,
+Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the cluster refused or was unreachable, or any other failure.`,
 		Args: cmd.checkArguments,
 		RunE: cmd.run,
 	}
@@ -102,10 +102,10 @@ func (cmd *kubeconfigCommand) revokeAccess(ctx context.Context, a access) error 
 	if err := r.RevokeAccess(ctx, name); err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: %[1]s has no rights any more through the ClusterRoleBinding muster:%[1]s.\n"+
+	cmd.ui.done("%[1]s has no rights any more through the ClusterRoleBinding muster:%[1]s.\n"+
 		"For 30 days at most their certificates still log in as the user muster:%[1]s, so bind nothing to it.\n"+
 		"This does not revoke accounts and bindings that they created, or a copy of admin.conf.\n"+
-		"If they have the secrets file, they can restore their access: see docs/security.md, \"When a colleague leaves\"\n", name)
+		"If they have the secrets file, they can restore their access: see docs/security.md, \"When a colleague leaves\"", name)
 	return cmd.cluster.printChange(r, object{"revoked": name})
 }
 
@@ -150,7 +150,7 @@ func (cmd *kubeconfigCommand) giveAccess(ctx context.Context, a access) (err err
 		return err
 	}
 	for _, failure := range passedOver {
-		fmt.Fprintf(cmd.ui.stderr, "gen: passed over %s\n", failure)
+		cmd.ui.warn("passed over %s", failure)
 	}
 	entry.Name += suffix
 	saved, err := kubeconfig.Save(a.file, entry, a.merge)
@@ -158,15 +158,16 @@ func (cmd *kubeconfigCommand) giveAccess(ctx context.Context, a access) (err err
 		return err
 	}
 	if saved.Former != "" {
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s was for a cluster with another CA. The old file is now %s\n", a.file, saved.Former)
+		cmd.ui.warn("%s was for a cluster with another CA. The old file is now %s", a.file, saved.Former)
 	}
 	pair, err := entry.Credential.TLS()
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s: %s administers %s at %s until %s. Try it:\n  %s get nodes\n", a.file, a.user,
+	cmd.ui.done("wrote %s: %s administers %s at %s until %s", a.file, a.user,
 		r.Metadata.Name.V,
-		entry.Server.Address, pair.Leaf.NotAfter.Local().Format(time.DateOnly), cmd.proc.kubectlFor(a.file, saved))
+		entry.Server.Address, pair.Leaf.NotAfter.Local().Format(time.DateOnly))
+	cmd.ui.next("to try it, run", cmd.proc.kubectlFor(a.file, saved)+" get nodes")
 	return cmd.cluster.printChange(r, object{"user": a.user, "file": a.file, "context": saved.Context, "server": entry.Server.Address,
 		"expires": pair.Leaf.NotAfter.UTC()})
 }

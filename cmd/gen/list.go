@@ -35,15 +35,17 @@ func newListCommand(s *services) *cobra.Command {
 		Long: `list prints the downloads of the first boot, one per line, so that you can mirror them for an air-gapped site.
 Add node or pool names to list only their downloads.
 
-  gen list images      container images of Kubernetes, the CNI plugin, add-ons and the check
-  gen list packages    packages in apt-get or yum syntax, without their dependencies
-  gen list urls        files: signing keys, binaries, image archives, packaged charts and manifests
-  gen list charts      charts from registries and Helm repositories, in helm pull syntax
+  gen list images      # container images of Kubernetes, CNI and add-ons
+  gen list packages    # in apt-get or yum syntax, without dependencies
+  gen list urls        # keys, binaries, archives, packaged charts, manifests
+  gen list charts      # from registries and repositories, in helm pull syntax
 
 With -mirror, each line has the upstream source and the destination on your mirror. For packages, these are repository
 URLs, followed by the suite and components for apt. For charts, Helm's flags follow.
 
-  gen list images -mirror | while read -r from to; do skopeo copy --all "docker://$from" "docker://$to"; done
+  gen list images -mirror | while read -r from to; do
+    skopeo copy --all "docker://$from" "docker://$to"
+  done
 
 For items that gen cannot determine, such as the images in a chart, it prints a command on stderr that lists them.`,
 		Args: cmd.checkArguments,
@@ -56,7 +58,7 @@ For items that gen cannot determine, such as the images in a chart, it prints a 
 		RunE: cmd.run,
 	}
 	cmd.files.specFlags(c)
-	c.Flags().BoolVar(&cmd.withMirror, "mirror", false, "print where each thing comes from, and its place on the spec's mirror")
+	c.Flags().BoolVar(&cmd.withMirror, "mirror", false, "print each item's upstream source and its destination on the mirror")
 	return c
 }
 

@@ -50,9 +50,9 @@ func (cmd *listCommand) printCopies(what string, r *generate.Result, machines []
 		lines = append(lines, strings.TrimSpace(c.From+" "+to+" "+further))
 	}
 	if len(others) > 0 {
-		fmt.Fprintf(cmd.ui.stderr, "gen: these are not listed, because the spec has no mirror for them, or gen does not know their "+
+		cmd.ui.sayf("these are not listed, because the spec has no mirror for them, or gen does not know their "+
 			"upstream. "+
-			"Machines download them from:\n  %s\n", strings.Join(others, "\n  "))
+			"Machines download them from:\n  %s", strings.Join(others, "\n  "))
 	}
 	if cmd.ui.format == "json" {
 		return cmd.ui.encode(objects)

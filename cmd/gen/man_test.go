@@ -2,49 +2,100 @@ package main
 
 import (
 	"flag"
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/cobra/doc"
 )
 
-var manFolder = flag.String("man", "", "write the man pages to this folder")
+var manFolder = flag.String("man", "", "write the man pages to this directory")
 
-// TestManPages: every command has a man page. make package writes them with -man, and SOURCE_DATE_EPOCH for their
-// date.
+// TestManPages: every command has a man page with the flags of its help. make package writes them with -man, and
+// SOURCE_DATE_EPOCH for their date.
 func TestManPages(t *testing.T) {
 	t.Parallel()
 	folder := *manFolder
 	if folder == "" {
 		folder = t.TempDir()
 	}
-	root := allCommands()
-	root.DisableAutoGenTag = true
-	if err := doc.GenManTree(root, &doc.GenManHeader{Section: "1", Source: "Muster", Manual: "Muster"}, folder); err != nil {
-		t.Fatal(err)
+	date := time.Now()
+	if seconds, err := strconv.ParseInt(os.Getenv("SOURCE_DATE_EPOCH"), 10, 64); err == nil {
+		date = time.Unix(seconds, 0)
 	}
-	var check func(*cobra.Command)
-	check = func(c *cobra.Command) {
-		file := filepath.Join(folder, strings.ReplaceAll(c.CommandPath(), " ", "-")+".1")
-		page, err := os.ReadFile(file)
-		if err != nil || !strings.Contains(string(page), c.Short) {
-			t.Errorf("%s: %v\n%s", c.CommandPath(), err, page)
+	rawDefault := regexp.MustCompile(`=\[\]|\[=|=""`)
+	for commands := []*cobra.Command{allCommands()}; len(commands) > 0; commands = commands[1:] {
+		c := commands[0]
+		page := manPage(c, date.UTC())
+		if strings.Count(page, ".TP\n\\fB\\-") != len(shownFlags(c)) || rawDefault.MatchString(page) {
+			t.Errorf("the page of %s does not write flags as the help does:\n%s", c.CommandPath(), page)
 		}
-		oneDash := strings.ReplaceAll(string(page), `\fB--`, `\fB-`)
-		if !strings.Contains(oneDash, `\fB-help`) {
-			t.Errorf("%s does not write flags as the docs do:\n%s", file, oneDash)
-		}
-		if err := os.WriteFile(file, []byte(oneDash), 0o644); err != nil {
+		if err := os.WriteFile(filepath.Join(folder, manName(c)+".1"), []byte(page), 0o644); err != nil {
 			t.Fatal(err)
 		}
-		for _, sub := range c.Commands() {
-			if sub.IsAvailableCommand() {
-				check(sub)
-			}
+		commands = append(commands, withManPage(c)...)
+	}
+}
+
+func withManPage(c *cobra.Command) (subcommands []*cobra.Command) {
+	for _, sub := range c.Commands() {
+		if !sub.Hidden {
+			subcommands = append(subcommands, sub)
 		}
 	}
-	check(root)
+	return subcommands
+}
+
+func manName(c *cobra.Command) string { return strings.ReplaceAll(c.CommandPath(), " ", "-") }
+
+var roffEscapes = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`, "~", `\(ti`, "^", `\(ha`)
+
+// roff escapes one line. The zero-width character keeps a leading dot from starting a request.
+func roff(line string) string { return `\&` + roffEscapes.Replace(line) }
+
+func manPage(c *cobra.Command, date time.Time) string {
+	var page strings.Builder
+	fmt.Fprintf(&page, ".TH %s 1 %s Muster Muster\n.nh\n.ad l\n", strings.ToUpper(manName(c)), date.Format(time.DateOnly))
+	fmt.Fprintf(&page, ".SH NAME\n%s \\- %s\n", manName(c), roffEscapes.Replace(c.Short))
+	fmt.Fprintf(&page, ".SH SYNOPSIS\n%s\n.SH DESCRIPTION\n", roff(c.UseLine()))
+	for i, paragraph := range strings.Split(description(c), "\n\n") {
+		if i > 0 {
+			page.WriteString(".PP\n")
+		}
+		isExample := strings.HasPrefix(paragraph, " ") || strings.HasPrefix(paragraph, "\t")
+		if isExample {
+			page.WriteString(".nf\n")
+		}
+		for line := range strings.SplitSeq(paragraph, "\n") {
+			page.WriteString(roff(line) + "\n")
+		}
+		if isExample {
+			page.WriteString(".fi\n")
+		}
+	}
+	if len(shownFlags(c)) > 0 {
+		page.WriteString(".SH OPTIONS\n")
+	}
+	for _, f := range shownFlags(c) {
+		name, value, takesValue := strings.Cut(roffEscapes.Replace(flagSyntax(f)), " ")
+		if takesValue {
+			value = ` \fI` + value + `\fR`
+		}
+		fmt.Fprintf(&page, ".TP\n\\fB%s\\fR%s\n%s\n", name, value, roff(flagMeaning(f)))
+	}
+	if c.HasSubCommands() {
+		page.WriteString(".SH COMMANDS\n")
+	}
+	for _, sub := range withManPage(c) {
+		fmt.Fprintf(&page, ".TP\n.BR %s (1)\n%s\n", manName(sub), roff(sub.Short))
+	}
+	if c.HasParent() {
+		fmt.Fprintf(&page, ".SH SEE ALSO\n.BR %s (1)\n", manName(c.Parent()))
+	}
+	return page.String()
 }

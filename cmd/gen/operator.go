@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -44,7 +43,7 @@ func (cmd *reopenCommand) run(c *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s is reopened\n", meant)
+		cmd.ui.done("%s is reopened", meant)
 		if !r.IsLocal() {
 			cmd.ui.say("boot it with a new boot config from " + cmd.hints.command("render") +
 				": an old one restores settings that the spec no longer has")
@@ -59,7 +58,7 @@ func (cmd *reopenCommand) reopenNode(ctx context.Context, r *operate.Cluster, na
 		return r.Reopen(ctx, name, true)
 	}
 	return r.ReopenWhenSilent(ctx, name, func(limit time.Duration) {
-		cmd.ui.say(fmt.Sprintf("waiting up to %s for the kubelet of %s to stop reporting; its machine has to be off", limit, name))
+		cmd.ui.sayf("waiting up to %s for the kubelet of %s to stop reporting; its machine has to be off", limit, name)
 	})
 }
 
@@ -69,7 +68,7 @@ func newRevokeCommand(s *services) *cobra.Command {
 	cmd := &revokeCommand{services: s}
 	c := &cobra.Command{
 		Use:   "revoke -spec cluster.yaml NODE|POOL",
-		Short: "Revoke the credential of a node or pool whose boot config has leaked",
+		Short: "Revoke the leaked credential of a node or pool",
 		Long: `revoke invalidates the credential of a node or pool, so that no machine can join with it until you run gen reopen.
 A node that has joined stays in the cluster until you run gen remove, but a control plane leaves the rendezvous store.
 Other nodes are not affected. If the store would lose quorum, revoke fails: revoke powered-off control planes first.
@@ -94,11 +93,11 @@ func (cmd *revokeCommand) run(c *cobra.Command, args []string) error {
 		if err != nil {
 			return err
 		}
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s is revoked\n", meant)
+		cmd.ui.done("%s is revoked", meant)
 		cmd.cluster.listRevoked(r, all, nil)
 		if meant.IsControlPlane(r.Cluster) {
-			fmt.Fprintf(cmd.ui.stderr, "gen: remove %s from the spec and run %s before more machines boot: anyone with its key can "+
-				"still impersonate it at its IP address\n", meant.Name, cmd.hints.command("render"))
+			cmd.ui.warn("remove %s from the spec and run %s before more machines boot: anyone with its key can "+
+				"still impersonate it at its IP address", meant.Name, cmd.hints.command("render"))
 		}
 		return cmd.cluster.printChange(r, object{"revoked": meant.Name})
 	})
@@ -111,9 +110,9 @@ func (cn *connector) listRevoked(r *operate.Cluster, add, remove []string) {
 	}
 	file, err := cn.files.project().ListRevoked(r.Cluster, add, remove)
 	if err != nil {
-		fmt.Fprintf(cn.ui.stderr, "gen: warning: %v, because a restore uses that list\n", err)
+		cn.ui.sayf("warning: %v, because a restore uses that list", err)
 	} else if file != "" {
-		fmt.Fprintf(cn.ui.stderr, "gen: %s has a new list under revoked: commit it, because a restore uses that list\n", file)
+		cn.ui.warn("%s has a new list under revoked: commit it, because a restore uses that list", file)
 	}
 }
 

@@ -44,7 +44,7 @@ func newPinCommand(s *services) *cobra.Command {
 For a chart with a version it queries the registry or repository, and then its mirrors, with the spec's CAs and logins.
 It prints the line to add to the spec, with the location of the URL:
 
-  cluster.yaml:12:7: spec.charts[0].sha256: write sha256: 0403a88ae20913d11b10a2467b50087721fea7581736da6b9d3992f5357fe54b
+  cluster.yaml:12:7: spec.charts[0].sha256: write sha256: 0403a88ae209...
 
 Machines then accept only that exact file. Compare the checksum with the upstream one, if it is published.
 pin follows no redirect from https to http.
@@ -88,7 +88,7 @@ func (cmd *pinCommand) findDigests(ctx context.Context, read *generate.Result, m
 		bar.clear()
 		found[m.URL] = pin.Found{Digest: digest, Err: err}
 		if mirror != "" {
-			fmt.Fprintf(cmd.ui.stderr, "gen: the digest of %s is from %s, because upstream publishes none\n",
+			cmd.ui.sayf("the digest of %s is from %s, because upstream publishes none",
 				urltext.Hide(m.URL), urltext.Hide(mirror))
 		}
 	}
@@ -131,7 +131,7 @@ func (cmd *pinCommand) printPins(ctx context.Context, write bool) error {
 	case failed > 0:
 		return fmt.Errorf("%d of %s could not be fetched", failed, number(len(all), "digest"))
 	case len(all) == 0 && cmd.ui.format == "text":
-		fmt.Fprintf(cmd.ui.stderr, "gen: everything that %s names by URL has its digest\n", cmd.files.spec)
+		cmd.ui.done("everything that %s names by URL has its digest", cmd.files.spec)
 	}
 	return nil
 }
@@ -143,7 +143,7 @@ func (cmd *pinCommand) printDigests(all []pinned) error {
 	for _, p := range all {
 		place := fmt.Sprintf("%s:%d:%d: %s", p.File, p.Line, p.Column, p.Path)
 		if p.Error != "" {
-			fmt.Fprintf(cmd.ui.stderr, "gen: %s: %s: %s\n", place, p.URL, p.Error)
+			cmd.ui.warn("%s: %s: %s", place, p.URL, p.Error)
 			continue
 		}
 		verb := "write"

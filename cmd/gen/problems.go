@@ -61,7 +61,7 @@ func (ws *workspace) print(problems *problem.List, result *generate.Result, asJS
 	found, hidden := ws.project().Printable(problems, result)
 	if ws.reportedOnce && !ws.stopsAt(problems) {
 		important := slices.DeleteFunc(found, func(p problem.Problem) bool { return !p.Important })
-		return problem.Print(ws.ui.stderr, important, ws.ui.style(nil))
+		return problem.Print(ws.ui.details, important, ws.ui.style(nil))
 	}
 	if asJSON {
 		return problem.JSON(ws.ui.stdout, found)
@@ -69,23 +69,23 @@ func (ws *workspace) print(problems *problem.List, result *generate.Result, asJS
 	if len(found) == 0 {
 		return nil
 	}
-	if err := problem.Print(ws.ui.stderr, found, ws.ui.style(ws.project().Quotable(result))); err != nil {
+	if err := problem.Print(ws.ui.details, found, ws.ui.style(ws.project().Quotable(result))); err != nil {
 		return err
 	}
 	if hidden {
 		ws.tellWhyPrivate(result)
-		fmt.Fprintf(ws.ui.stderr, "gen: these messages hide text from private files. To see it, run:\n  %s\n",
+		ws.ui.sayf("these messages hide text from private files. To see it, run:\n  %s",
 			ws.hints.command("check", "-reveal"))
 	}
 	if errs, warnings := problems.Count(problem.Error), problems.Count(problem.Warning); errs+warnings > 0 {
-		fmt.Fprintf(ws.ui.stderr, "gen: %s, %s\n", number(errs, "error"), number(warnings, "warning"))
+		ws.ui.sayf("%s, %s", number(errs, "error"), number(warnings, "warning"))
 	}
 	return nil
 }
 
 func (ws *workspace) tellWhyPrivate(result *generate.Result) {
 	for _, reason := range ws.project().WhyPrivate(result) {
-		fmt.Fprintln(ws.ui.stderr, "gen:", terminal.Escaped(reason))
+		ws.ui.say(terminal.Escaped(reason))
 	}
 }
 
@@ -94,7 +94,10 @@ func (ui *printer) style(sources map[string][]byte) problem.Style {
 	if !terminal.Is(ui.stderr) {
 		return problem.Style{}
 	}
-	style := problem.Style{Source: map[string][]byte{}, Color: terminal.Colors(ui.stderr)}
+	style := problem.Style{Source: map[string][]byte{}, Color: ui.color}
+	if ui.size != nil {
+		style.Columns, _ = ui.size()
+	}
 	for name, text := range sources {
 		style.Source[name] = spec.Hide(text)
 	}

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"text/tabwriter"
 
 	"github.com/spf13/cobra"
@@ -22,13 +24,13 @@ func newProfilesCommand(s *services) *cobra.Command {
 	cmd := &profilesCommand{services: s}
 	c := &cobra.Command{
 		Use:   "profiles [NAME [VERSION]]",
-		Short: "List the built-in profiles and their Kubernetes versions, or print one",
+		Short: "List the built-in OS profiles, or print one",
 		Long: `profiles lists the built-in profiles. A profile describes an operating system with a container runtime.
 With NAME, it prints that profile with its inherited settings, as a starting point for a custom one. NAME can also be a
 path, such as ./mine.yaml. With a Kubernetes VERSION too, it prints the packages and URLs for that version.
 
-IF UNSET is the Kubernetes version of a spec without kubernetes.version; it never changes.
-GEN INIT is the newest tested version, which gen init uses. SUPPORTED UNTIL is that version's end of life.
+GEN INIT is the newest tested Kubernetes version, which gen init uses. SUPPORTED UNTIL is that version's end of life.
+A pipe and -json get more columns. IF UNSET is the version of a spec without kubernetes.version; it never changes.
 
   gen profiles
   gen profiles debian13-containerd >mine.yaml
@@ -82,6 +84,9 @@ func (cmd *profilesCommand) listProfiles() error {
 	if cmd.ui.resultAsJSON {
 		return cmd.encodeProfiles()
 	}
+	if terminal.Shows(cmd.ui.stdout) {
+		return cmd.listBriefly()
+	}
 	w := tabwriter.NewWriter(cmd.ui.stdout, 0, 4, 2, ' ', 0)
 	fmt.Fprintln(w, "NAME\tFORMAT\tRUNTIME\tKUBERNETES\tIF UNSET\tGEN INIT\tSUPPORTED UNTIL\tDESCRIPTION")
 	for _, name := range profiles.AllNames() {
@@ -96,10 +101,31 @@ func (cmd *profilesCommand) listProfiles() error {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s-%s\t%s\t%s\t%s\t%s\n", name, p.Format.V, p.Runtime.Name.V, p.Kubernetes.Min.V, p.Kubernetes.Max.V,
 			p.Kubernetes.Default.V, p.Suggested(), p.Suggested().SupportEnds(), description)
 	}
-	err := w.Flush()
-	if terminal.Is(cmd.ui.stdout) {
-		fmt.Fprintln(cmd.ui.stdout, "\nIF UNSET is for specs without kubernetes.version. A new spec gets the version below GEN INIT.")
+	return w.Flush()
+}
+
+// listBriefly prints the columns that fit on a terminal.
+func (cmd *profilesCommand) listBriefly() error {
+	var text bytes.Buffer
+	var aliases []string
+	table := tabwriter.NewWriter(&text, 0, 4, 2, ' ', 0)
+	fmt.Fprintln(table, "NAME\tFORMAT\tKUBERNETES\tGEN INIT\tSUPPORTED UNTIL")
+	for _, name := range profiles.AllNames() {
+		p, _, err := builtinProfile(name)
+		if err != nil {
+			return err
+		}
+		if name != p.Name.V {
+			aliases = append(aliases, name)
+			continue
+		}
+		fmt.Fprintf(table, "%s\t%s\t%s-%s\t%s\t%s\n", name, p.Format.V, p.Kubernetes.Min.V, p.Kubernetes.Max.V, p.Suggested(),
+			p.Suggested().SupportEnds())
 	}
+	_ = table.Flush() // a Buffer never fails
+	fmt.Fprintf(&text, "\nAliases: %s\n", strings.Join(aliases, ", "))
+	_, err := text.WriteTo(cmd.ui.listing)
+	cmd.ui.suggest("to print a profile with its OS and runtime, run", self()+" profiles NAME")
 	return err
 }
 

@@ -14,7 +14,7 @@ func newRendezvousCommand(s *services) *cobra.Command {
 	cmd := &rendezvousCommand{services: s}
 	return &cobra.Command{
 		Use:   "rendezvous amd64|arm64 >FILE",
-		Short: "Write the rendezvous binary, which control planes run for machines that join",
+		Short: "Write the rendezvous binary that control planes run",
 		Long: `rendezvous writes the control planes' binary for one architecture to standard output. New machines get it with their
 boot config, and running ones from gen apply. Use this command to copy it to a control plane or a web server yourself:
 

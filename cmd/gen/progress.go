@@ -18,7 +18,7 @@ const (
 )
 
 // barWidth is in characters.
-const barWidth = 30
+const barWidth = 24
 
 // logEvery is how often a download says how far it is, where no line can be redrawn.
 const logEvery = 10 * time.Second
@@ -83,7 +83,7 @@ func (p *progress) due() bool {
 func (p *progress) draw(what string, done, all int64, count string) {
 	p.drawn = time.Now()
 	full := int(barWidth * done / max(all, 1))
-	fmt.Fprintf(p.w, "\r\x1b[Kgen: %s [%s%s] %s", what, strings.Repeat("#", full), strings.Repeat(".", barWidth-full), count)
+	fmt.Fprintf(p.w, "\r\x1b[K%s [%s%s] %s", what, strings.Repeat("#", full), strings.Repeat(".", barWidth-full), count)
 }
 
 // clear takes the line away, before anything else is written.

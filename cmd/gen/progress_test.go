@@ -22,7 +22,7 @@ func TestProgress(t *testing.T) {
 	late.of("documents")(500, 1000)
 	late.of("documents")(501, 1000) // too soon after the last
 	late.clear()
-	want := "\r\x1b[Kgen: documents [" + strings.Repeat("#", 15) + strings.Repeat(".", 15) + "] 500 of 1000\r\x1b[K"
+	want := "\r\x1b[Kdocuments [" + strings.Repeat("#", 12) + strings.Repeat(".", 12) + "] 500 of 1000\r\x1b[K"
 	if out.String() != want {
 		t.Errorf("drew %q, want %q", out.String(), want)
 	}
@@ -37,7 +37,7 @@ func TestProgressOfADownload(t *testing.T) {
 		p.bytes("os\x1b.img", 100<<20, 300<<20)
 		p.bytes("os\x1b.img", 300<<20, 300<<20)
 	}
-	want := "\r\x1b[Kgen: os\ufffd.img [" + strings.Repeat("#", 10) + strings.Repeat(".", 20) + "] 100 of 300 MiB\r\x1b[K" +
+	want := "\r\x1b[Kos\ufffd.img [" + strings.Repeat("#", 8) + strings.Repeat(".", 16) + "] 100 of 300 MiB\r\x1b[K" +
 		"gen: os\ufffd.img: 100 of 300 MiB\n"
 	if out.String() != want {
 		t.Errorf("drew %q, want %q", out.String(), want)

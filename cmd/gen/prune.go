@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"strings"
@@ -21,11 +22,11 @@ func newPruneCommand(s *services) *cobra.Command {
 	cmd := &pruneCommand{services: s}
 	c := &cobra.Command{
 		Use:   "prune [-delete] [ID...]",
-		Short: "List the downloaded disk images, and delete those that no disk needs",
+		Short: "List the downloaded disk images, and delete unused ones",
 		Long: `prune lists the disk images that gen up and gen serve keep in $MUSTER_CACHE, else in ~/.cache/muster.
 
-With -delete it deletes those that are unused. gen fetches an image again when it needs one, which takes a network.
-An image that is marked unsure is deleted only if you name its ID, and one that a disk uses never is.`,
+With -delete, it deletes the unused images. gen downloads an image again when it is needed.
+An image that is marked unsure is deleted only if you pass its ID. An image that a disk uses is never deleted.`,
 		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE:              cmd.run,
 	}
@@ -59,24 +60,26 @@ func (cmd *pruneCommand) showImages(folder string, images []vm.CachedImage, ids 
 		return nil
 	}
 	sizes := map[string]int64{}
-	table := tabwriter.NewWriter(cmd.ui.stdout, 0, 0, 2, ' ', 0)
+	var text bytes.Buffer
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "ID\tIMAGE\tSIZE\tSTATE")
 	for _, i := range images {
 		sizes[i.State] += i.Bytes
 		state := strings.TrimSuffix(i.State+": "+i.Reason, ": ")
 		fmt.Fprintf(table, "%s\t%s\t%s\t%s\n", i.ID, terminal.Masked(cmp.Or(i.Name, "-")), vm.Bytes(i.Bytes), terminal.Masked(state))
 	}
-	if err := table.Flush(); err != nil {
+	_ = table.Flush() // a Buffer never fails
+	if _, err := text.WriteTo(cmd.ui.listing); err != nil {
 		return err
 	}
 	if _, some := sizes[vm.Unsure]; some {
 		cmd.ui.say(self() + " prune -delete ID deletes an image that is marked unsure")
 	}
 	if size, some := sizes[vm.Unused]; some {
-		cmd.ui.say(fmt.Sprintf("%s frees %s", cmd.hints.command(append([]string{"prune", "-delete"}, ids...)...), vm.Bytes(size)))
+		cmd.ui.sayf("%s frees %s", cmd.hints.command(append([]string{"prune", "-delete"}, ids...)...), vm.Bytes(size))
 	}
 	if size, some := sizes[vm.Deleted]; some {
-		cmd.ui.say(fmt.Sprintf("freed %s in %s", vm.Bytes(size), folder))
+		cmd.ui.sayf("freed %s in %s", vm.Bytes(size), folder)
 		return nil
 	}
 	cmd.ui.say("nothing was deleted in " + folder)

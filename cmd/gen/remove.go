@@ -103,11 +103,11 @@ func (cmd *removeCommand) removeNode(ctx context.Context, asked remove.Removal) 
 	if outcome.Fate == remove.Revoked {
 		cmd.cluster.listRevoked(r, append(revoked, layout.Machine(false, asked.Node)), nil)
 	}
-	cmd.ui.say(asked.Node + " is removed from " + place + cmd.afterRemoval(r, outcome.Fate, asked.Off))
+	cmd.ui.done("%s is removed from %s%s", asked.Node, place, cmd.afterRemoval(r, outcome.Fate, asked.Off))
 	for _, claim := range outcome.LostClaims {
 		namespace, name, _ := strings.Cut(claim, "/")
-		cmd.ui.say(fmt.Sprintf("the claim %s is still Bound, so its pod stays Pending or starts without its data. For a new volume, run "+
-			"kubectl -n %s delete pvc %s --wait=false, and delete the pod", claim, namespace, name))
+		cmd.ui.warn("the claim %s is still Bound, so its pod stays Pending or starts without its data. For a new volume, run "+
+			"kubectl -n %s delete pvc %s --wait=false, and delete the pod", claim, namespace, name)
 	}
 	return err
 }

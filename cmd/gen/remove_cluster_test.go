@@ -61,6 +61,15 @@ func (s storeMembers) Remove(_ context.Context, name string) error { return s.cl
 // remove runs gen remove -yes, and returns the cluster's events.
 func (d removalDesk) remove(code int, pattern string, args ...string) string {
 	d.t.Helper()
+	server, stop := d.serveAPI(args)
+	defer stop()
+	d.gen(code, pattern, append([]string{"remove", "-yes", "-server", server}, args...)...)
+	d.cluster.End()
+	return d.cluster.Events
+}
+
+// serveAPI serves the fake cluster for one run of gen with these arguments.
+func (d removalDesk) serveAPI(args []string) (address string, stop func()) {
 	var first sync.Once
 	api := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		first.Do(func() {
@@ -72,10 +81,7 @@ func (d removalDesk) remove(code int, pattern string, args ...string) string {
 	api.TLS = d.plane.Certificates.TLS()
 	api.TLS.CurvePreferences = []tls.CurveID{tls.X25519} // the quickest
 	api.StartTLS()
-	defer api.Close()
-	d.gen(code, pattern, append([]string{"remove", "-yes", "-server", api.Listener.Addr().String()}, args...)...)
-	d.cluster.End()
-	return d.cluster.Events
+	return api.Listener.Addr().String(), api.Close
 }
 
 func TestRemoveWorkers(t *testing.T) {

@@ -23,13 +23,13 @@ func newRestoreCommand(s *services) *cobra.Command {
 	cmd := &restoreCommand{services: s}
 	c := &cobra.Command{
 		Use:   "restore -spec cluster.yaml -out out/ FILE",
-		Short: "Bring a cluster back from a backup, when all its control planes are lost",
-		Long: `restore verifies the backup in FILE, and writes boot configs with which blank control planes wait for it. It says which
-machines to boot, sends them the backup, and follows them until they are Ready. Then it writes the normal boot configs
-again. Workers that survived come back automatically. Everything that changed after the backup is lost.
+		Short: "Restore a cluster from a backup after losing all control planes",
+		Long: `restore verifies the backup in FILE, and writes boot configs that make blank control planes wait for it. It lists the
+machines to boot, sends them the backup, and waits until they are Ready. Then it writes the normal boot configs
+again. Surviving workers reconnect automatically. Everything that changed after the backup is lost.
 
-What was revoked stays revoked. The restored cluster takes only the control planes that are in the spec now, and later ones
-after gen apply.
+Revoked nodes and pools stay revoked. The restored cluster admits only the control planes that are in the spec now.
+To admit more later, run gen apply.
 
 It refuses to run while the old cluster answers. It refuses a backup that is damaged, of another cluster or minor version,
 or signed by a control plane that is neither in the spec nor named by -signer. If it is interrupted, run it again.
@@ -39,8 +39,8 @@ existing Kubernetes certificates and service account tokens stop working, and yo
 
 It restores the real cluster. gen up -restore FILE rehearses it with virtual machines.
 
-Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 it refused, nothing changed for the time of -timeout, or
-anything else.`,
+Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the restore was refused, there was no progress for -timeout,
+or any other failure.`,
 		Args: arguments(1, 1, "one backup"),
 		RunE: cmd.run,
 	}
@@ -106,24 +106,25 @@ func (cmd *restoreCommand) restoreFrom(ctx context.Context, r, owner *operate.Cl
 			left = append(left, "check "+line)
 		}
 	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: %s is restored, and %s has the normal boot configs again. Remaining steps:\n", r.Metadata.Name.V,
+	cmd.ui.done("%s is restored, and %s has the normal boot configs again. Remaining steps:", r.Metadata.Name.V,
 		cmd.files.out)
 	for _, line := range left {
-		fmt.Fprintf(cmd.ui.stderr, "  - %s\n", line)
+		fmt.Fprintf(cmd.ui.details, "  - %s\n", line)
 	}
 	result := object{"cluster": r.Metadata.Name.V, "out": cmd.files.out, "backup": backupResult(named), "todo": orEmpty(left)}
 	return errors.Join(failure, cmd.ui.printResult(result))
 }
 
 func (cmd *restoreCommand) askForBoot(result *generate.Result) {
-	fmt.Fprintf(cmd.ui.stderr, "gen: wrote %s. Do not start the old control planes again, but keep their disks until the restore is "+
-		"complete. "+
-		"Boot these machines with blank disks, in any order:\n", cmd.files.out)
+	text := fmt.Sprintf("wrote %s. Do not start the old control planes again, but keep their disks until the restore is complete. "+
+		"Boot these machines with blank disks, in any order:", cmd.files.out)
 	for _, m := range result.Machines {
 		if m.Target.IsControlPlane() {
-			fmt.Fprintf(cmd.ui.stderr, "  %s (%s) gets %s\n", m.Config.Name, m.Target.Node.Address.V, cmd.writer.documentOf(result, m))
+			d := deliveryOf(result, m, cmd.files.out)
+			text += fmt.Sprintf("\n  %s (%s) gets %s %s", d.name, m.Target.Node.Address.V, d.file, d.how)
 		}
 	}
+	cmd.ui.say(text)
 }
 
 // connectToRestore returns the real cluster. The virtual machines are restored by gen up, which makes them.

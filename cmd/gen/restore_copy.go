@@ -3,7 +3,6 @@ package main
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"path/filepath"
 	"time"
@@ -52,10 +51,10 @@ func (cmd *restoreCommand) revokeRestored(ctx context.Context, r, old *operate.C
 		return err
 	}
 	restored := apply.Restored{API: api, User: user, Fingerprint: r.Bundle().Fingerprint(), CA: r.CA(), OldCA: old.CA(),
-		OldSalt: old.Salt(), Say: func(format string, args ...any) { cmd.ui.say(fmt.Sprintf(format, args...)) }}
+		OldSalt: old.Salt(), Say: func(format string, args ...any) { cmd.ui.sayf(format, args...) }}
 	failure := restored.FinishRotation(ctx)
 	if err := r.RevokeAccess(context.WithoutCancel(ctx), user); err != nil {
-		cmd.ui.say(fmt.Sprintf("warning: the next gen apply deletes this run's ClusterRoleBinding: %v", err))
+		cmd.ui.sayf("warning: the next gen apply deletes this run's ClusterRoleBinding: %v", err)
 	}
 	return failure
 }

@@ -97,13 +97,13 @@ func (cmd *applyCommand) rotate(ctx context.Context, both operate.Rotation) erro
 	if cmd.Common.DryRun {
 		return errProblems
 	}
-	fmt.Fprintf(cmd.ui.stderr, `gen: every control plane rejects the old secrets. Next steps (docs/rotate-secrets.md):
+	cmd.ui.done(`every control plane rejects the old secrets. Next steps (docs/rotate-secrets.md):
   - use %s everywhere, and commit the spec; an old file is needed only to restore older backups
   - delete the old output directory, and render new boot configs: %s
   - issue new kubeconfigs and read-only credentials
-  - apply the rest of the spec, which this run has skipped: %s
-gen: done in %s
-`, shell.Word(cmd.files.secretsFile()), cmd.hints.command("render"), cmd.hints.command("apply"), place)
+  - apply the rest of the spec, which this run has skipped: %s`,
+		shell.Word(cmd.files.secretsFile()), cmd.hints.command("render"), cmd.hints.command("apply"))
+	cmd.ui.done("done in %s", place)
 	return nil
 }
 

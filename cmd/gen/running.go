@@ -57,7 +57,7 @@ func (cn *connector) clusterFlags(c *cobra.Command) {
 	c.Flags().BoolVar(&cn.files.target.real, "real", false, "act on the real cluster")
 	c.PostRun = func(*cobra.Command, []string) {
 		if cn.files.target.changed != "" {
-			cn.ui.say(cn.files.target.changed)
+			cn.ui.done("%s", cn.files.target.changed)
 		}
 	}
 }
@@ -132,7 +132,7 @@ func (cn *connector) warnOfUnnamed(taken local.Target) {
 	if taken == local.Real {
 		goesOn = "this is about the real cluster"
 	}
-	cn.ui.say(fmt.Sprintf("warning: %v: %s. Without either, %s", local.ErrUnnamed, nameACluster, goesOn))
+	cn.ui.sayf("warning: %v: %s. Without either, %s", local.ErrUnnamed, nameACluster, goesOn)
 }
 
 // isSpecOf reports whether virtual machines of this name were made from this spec, whatever their secrets are. A further -spec

@@ -17,13 +17,13 @@ func newSchemaCommand(s *services) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "schema [-profile]",
 		Short: "Print the JSON Schema of a spec, or of a profile, for editors",
-		Long: `schema prints the JSON Schema of a spec (draft 7), with which an editor completes, explains and checks a spec while
-it is written; with -profile that of a profile. Editors that use yaml-language-server take it from a first line in the file:
+		Long: `schema prints the JSON Schema of a spec (draft 7), or with -profile that of a profile. Editors use it for completion,
+documentation and validation. With yaml-language-server, reference it in the first line of the spec:
 
   gen schema >cluster.schema.json
   # yaml-language-server: $schema=cluster.schema.json
 
-The schema knows the shape of a file; gen check also knows what it means.`,
+The schema covers only the structure of a file. gen check also validates its meaning.`,
 		Args: noArguments,
 		RunE: cmd.run,
 	}

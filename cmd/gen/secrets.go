@@ -24,20 +24,20 @@ func newSecretsCommand(s *services) *cobra.Command {
 	cmd := &secretsCommand{services: s}
 	c := &cobra.Command{
 		Use:   "secrets -spec cluster.yaml",
-		Short: "Make the secrets of a new cluster without rendering, and print their fingerprint for the spec",
-		Long: `secrets makes the file from which every credential of a cluster is derived. It never replaces a file. For new and for
-existing secrets it prints a line to write under spec:
+		Short: "Create the secrets of a new cluster, and print their fingerprint",
+		Long: `secrets creates the file from which every credential of a cluster is derived, without rendering. It never replaces a
+file. For both new and existing secrets, it prints a line to add under spec:
 
   secretsFingerprint: 3f9a:12bc:77d0:e1f4:08c5
 
-The fingerprint is public, so commit it. With it gen makes no secrets and takes no others, so a fresh clone or a mistyped name
-cannot start a second cluster. A spec of gen init has a comment in place of the line, which gen fills in for the secrets next to
-that spec. With -secrets or MUSTER_SECRETS this command needs no spec.
+The fingerprint is public, so commit it. gen then accepts only these secrets and creates no new ones, so a fresh clone or a
+mistyped file name cannot start a second cluster. In a spec from gen init, gen fills in the line automatically if the secrets
+file is next to the spec. With -secrets or MUSTER_SECRETS, this command needs no spec.
 
 -reader writes a read-only credential for a monitor. gen status accepts it as -secrets, and no other command does.
 -next writes new secrets for an existing cluster. gen apply -old-secrets then rotates the cluster to them.
 
-Secrets from a pipe touch no disk:
+To keep the decrypted secrets off the disk, pass them through a pipe:
 
   sops -d cluster.secrets.sops | gen render -secrets - -out out/`,
 		Args: noArguments,
@@ -80,11 +80,12 @@ func (cmd *secretsCommand) run(c *cobra.Command, _ []string) error {
 	}
 	switch {
 	case k.New || k.FilledIn || k.NotFilledIn != nil || k.Earlier != "":
-		cmd.files.leadToFingerprint(k)
+		lead, _ := cmd.files.leadToFingerprint(k)
+		cmd.ui.say(lead)
 	case k.InSpec:
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s has the secrets that the spec names:\n", cmd.files.secretsFile())
+		cmd.ui.done("%s has the secrets that the spec names:", cmd.files.secretsFile())
 	default:
-		fmt.Fprintf(cmd.ui.stderr, "gen: %s has secrets already, and nothing was written. %s\n", cmd.files.secretsFile(),
+		cmd.ui.done("%s has secrets already, and nothing was written. %s", cmd.files.secretsFile(),
 			cmd.files.commitFingerprint())
 	}
 	lineTo := cmd.ui.stdout
@@ -125,9 +126,9 @@ func (cmd *secretsCommand) createNext(ctx context.Context, path string) error {
 			"FILE")
 		old = lostSecrets + " -kubeconfig admin.conf"
 	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: created %s. Store a copy in a safe place, and set this line in the spec:\n%s\nThen rotate the "+
+	cmd.ui.done("created %s. Store a copy in a safe place, and set this line in the spec:\n%s\nThen rotate the "+
 		"secrets:\n"+
-		"  %s -old-secrets %s\n", path, fingerprintLine(k), cmd.hints.command("apply", "-secrets", path), old)
+		"  %s -old-secrets %s", path, fingerprintLine(k), cmd.hints.command("apply", "-secrets", path), old)
 	cmd.ui.tellUnignored(k.Unignored)
 	return cmd.ui.printResult(object{"file": path, "fingerprint": k.Fingerprint, "created": true})
 }
@@ -142,8 +143,8 @@ func (cmd *secretsCommand) createReader(ctx context.Context, path string) error 
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: created %s, a read-only credential for %s. It is valid until you rotate the secrets. To use it:\n  "+
-		"%s\n",
+	cmd.ui.done("created %s, a read-only credential for %s. It is valid until you rotate the secrets. To use it:\n  "+
+		"%s",
 		path, result.Cluster.Metadata.Name.V, cmd.hints.command("status", "-check", "-secrets", path))
 	cmd.ui.tellUnignored(k.Unignored)
 	return cmd.ui.printResult(object{"file": path, "fingerprint": k.Fingerprint, "created": true})

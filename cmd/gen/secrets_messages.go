@@ -24,41 +24,41 @@ func (ws *workspace) tellSecrets(k project.Kept) {
 	if k.Fingerprint == "" {
 		return
 	}
-	ws.leadToFingerprint(k)
-	fmt.Fprintln(ws.ui.stderr, fingerprintLine(k))
+	lead, isDone := ws.leadToFingerprint(k)
+	if isDone {
+		ws.ui.done("%s\n%s", lead, fingerprintLine(k))
+		return
+	}
+	ws.ui.warn("%s\n%s", lead, fingerprintLine(k))
 }
 
-// leadToFingerprint ends with the sentence that the fingerprint follows.
-func (ws *workspace) leadToFingerprint(k project.Kept) {
+// leadToFingerprint prints what has happened to the secrets, and returns the sentence that the fingerprint follows.
+func (ws *workspace) leadToFingerprint(k project.Kept) (lead string, isDone bool) {
 	if k.New {
 		ws.tellNewSecrets(k)
 	}
 	if k.NotFilledIn != nil {
-		ws.ui.say(fmt.Sprintf("the fingerprint of %s cannot be filled in: %v", ws.secretsFile(), k.NotFilledIn))
+		ws.ui.warn("the fingerprint of %s cannot be filled in: %v", ws.secretsFile(), k.NotFilledIn)
 	}
 	if k.Earlier != "" {
-		ws.ui.say(fmt.Sprintf("other secrets were created for %s before, with the fingerprint %s. If the cluster uses those, pass them "+
+		return fmt.Sprintf("other secrets were created for %s before, with the fingerprint %s. If the cluster uses those, pass them "+
 			"with "+
 			"-secrets, and uncomment secretsFingerprint in the spec. Only if it uses %s, add this line under spec:", ws.spec, k.Earlier,
-			ws.secretsFile()))
-		return
+			ws.secretsFile()), false
 	}
 	if k.FilledIn {
-		ws.ui.say(fmt.Sprintf("wrote the fingerprint of %s into %s. Commit this public line, so that nobody creates a second cluster by "+
-			"accident:", ws.secretsFile(), ws.spec))
-		return
+		return fmt.Sprintf("wrote the fingerprint of %s into %s. Commit this public line, so that nobody creates a second cluster by "+
+			"accident:", ws.secretsFile(), ws.spec), true
 	}
-	ws.ui.say(ws.commitFingerprint())
+	return ws.commitFingerprint(), false
 }
 
 func (ws *workspace) tellNewSecrets(k project.Kept) {
-	fmt.Fprintf(ws.ui.stderr, "gen: created %s: keep it as long as the cluster, show it to nobody, and keep it out of version "+
-		"control; every credential comes from it\n", ws.secretsFile())
-	meant := "its own secrets"
+	ws.ui.done("created %s for a NEW cluster. An existing cluster needs its own secrets", ws.secretsFile())
 	if len(k.Similar) > 0 {
-		meant += " (did you mean " + terminal.Escaped(strings.Join(k.Similar, " or ")) + "?)"
+		ws.ui.warn("these secrets are for a NEW cluster: did you mean %s?", terminal.Escaped(strings.Join(k.Similar, " or ")))
 	}
-	fmt.Fprintf(ws.ui.stderr, "gen: these secrets are of a NEW cluster. An existing cluster needs %s\n", meant)
+	ws.ui.warn("back up %s, and keep it out of version control: every credential is derived from it", ws.secretsFile())
 }
 
 func (ui *printer) tellExposure(e project.Exposure) {
@@ -68,15 +68,15 @@ func (ui *printer) tellExposure(e project.Exposure) {
 		words = append(words, shell.Word(path))
 	}
 	if len(words) > 0 {
-		fmt.Fprintf(ui.stderr, "gen: the cluster's credentials are staged for the next commit. If anyone else can read the repository, "+
-			"unstage them, and list them in .gitignore:\n  git rm -r -q -f --cached %s\n", strings.Join(words, " "))
+		ui.warn("the cluster's credentials are staged for the next commit. If anyone else can read the repository, "+
+			"unstage them, and list them in .gitignore:\n  git rm -r -q -f --cached %s", strings.Join(words, " "))
 	}
 }
 
 func (ui *printer) tellUnignored(lines map[string][]string) {
 	for _, file := range slices.Sorted(maps.Keys(lines)) {
-		fmt.Fprintf(ui.stderr, "gen: git would add the cluster's credentials to the repository. If anyone else can read it, add these "+
-			"lines to %s:\n  %s\n", file, strings.Join(lines[file], "\n  "))
+		ui.warn("git would add the cluster's credentials to the repository. If anyone else can read it, add these "+
+			"lines to %s:\n  %s", file, strings.Join(lines[file], "\n  "))
 	}
 }
 

@@ -31,7 +31,7 @@ func newServeCommand(s *services) *cobra.Command {
 	cmd.server.Archive = debian.Archive{Apt: debian.AptFolder, Template: debian.AptTemplate}
 	c := &cobra.Command{
 		Use:   "serve -spec cluster.yaml [-reinstall NODE] [-keep]",
-		Short: "Install blank machines by PXE network boot, and wait until the cluster is Ready",
+		Short: "Install blank machines by PXE network boot",
 		Long: `serve renders the spec, downloads the OS images, and installs nodes that boot from the network. It works alongside your
 DHCP server. It identifies a node by its mac, and installs to its only blank disk, or to the disk that the spec selects.
 The terminal and a web page on 127.0.0.1 show progress. serve exits when every node is Ready, and is safe to restart.
@@ -93,7 +93,7 @@ func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from s
 	}
 	run.Answering = func(link serve.Link, page string) {
 		cmd.ui.bar.clear()
-		fmt.Fprintf(cmd.ui.stderr, "gen: answering on %s. Let the machines boot from the network, and watch them at %s\n", link, page)
+		cmd.ui.sayf("answering on %s. Let the machines boot from the network, and watch them at %s", link, page)
 	}
 	table := cmd.ui.stdout
 	if cmd.ui.resultAsJSON {
@@ -108,8 +108,8 @@ func (cmd *serveCommand) install(ctx context.Context, run *serve.Command, from s
 
 func (cmd *serveCommand) writeToServe(ctx context.Context, restore backup.Mark) (*generate.Result, error) {
 	if restore.SHA256 != "" {
-		cmd.ui.say(fmt.Sprintf("%s has the boot configs of a restore that is not finished, so control planes wait for its backup: "+
-			"keep gen restore running. To give the restore up, stop gen serve and run %s", cmd.files.out, cmd.hints.command("render")))
+		cmd.ui.sayf("%s has the boot configs of a restore that is not finished, so control planes wait for its backup: "+
+			"keep gen restore running. To give the restore up, stop gen serve and run %s", cmd.files.out, cmd.hints.command("render"))
 		return cmd.writer.writeRestore(ctx, &restore, nil)
 	}
 	result, _, err := cmd.writer.write(ctx)
@@ -126,8 +126,9 @@ func (cmd *serveCommand) tellEndOfServe(err error) error {
 	var stopped serve.Stopped
 	switch {
 	case err == nil:
-		fmt.Fprintf(cmd.ui.stderr, "gen: every node is Ready. This gives you kubectl:\n  %s\n", cmd.hints.command("kubeconfig"))
-		cmd.ui.say("done in the real cluster " + cmd.files.target.cluster)
+		cmd.ui.done("every node is Ready")
+		cmd.ui.next("to get a kubeconfig, run", cmd.hints.command("kubeconfig"))
+		cmd.ui.done("done in the real cluster %s", cmd.files.target.cluster)
 		return cmd.ui.printResult(object{"cluster": cmd.files.target.cluster, "stopped": false, "pending": []string{}})
 	case errors.Is(err, serve.ErrNotRoot):
 		return fmt.Errorf("%w; run the command as root:\n  sudo %s", err, again())

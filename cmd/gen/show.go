@@ -23,11 +23,11 @@ func newShowCommand(s *services) *cobra.Command {
 	c := &cobra.Command{
 		Use:   "show NAME|FILE",
 		Short: "Print a boot config in readable form, without its secrets",
-		Long: `show unpacks a boot config, and prints its settings and each file that it writes. Binaries are named with their size
-and digest. The scripts of this gen have their comments, also if they are packed or fetched. It writes nothing.
+		Long: `show unpacks a boot config, and prints its settings and each file that it writes. Binaries are listed with their size
+and digest. Scripts from this version of gen include their comments, even if they are packed or fetched. It writes nothing.
 
-NAME is a node or pool, whose boot config show renders from the spec. FILE needs no spec, and may be of an earlier gen:
-user-data or an Ignition config, plain, packed or in base64, a seed ISO, a machine's folder, or - for standard input.
+NAME is a node or pool, whose boot config show renders from the spec. FILE needs no spec, and may come from an older gen:
+user-data or an Ignition config, plain, packed or in base64, a seed ISO, a machine's directory, or - for standard input.
 
   gen show k8s-node1
   gen show out/nodes/k8s-master/user-data
@@ -37,7 +37,7 @@ Without -reveal it hides what gen golden hides: credentials, files that are not 
 and values that look like a password or token. See docs/redaction.md.
 Private texts stay visible in a FILE that the spec no longer renders, if that file was copied out of its output directory.
 
-Exit codes: 0 good, 1 the spec has problems, 2 wrong usage, 3 the file is no boot config, or anything else.`,
+Exit codes: 0 success, 1 invalid spec, 2 invalid usage, 3 the file is not a boot config, or any other failure.`,
 		Args: arguments(1, 1, "one node, pool or file"),
 		ValidArgsFunction: func(c *cobra.Command, args []string, word string) ([]cobra.Completion, cobra.ShellCompDirective) {
 			names, _ := cmd.files.completeMachines(c, args, word)
@@ -127,7 +127,7 @@ func (cmd *showCommand) printBootConfig(config show.BootConfig, notes ...string)
 		return err
 	}
 	for _, note := range notes {
-		fmt.Fprintln(cmd.ui.stderr, "gen:", terminal.Escaped(note))
+		cmd.ui.say(terminal.Escaped(note))
 	}
 	return nil
 }

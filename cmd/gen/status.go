@@ -100,7 +100,7 @@ func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) er
 	for _, line := range status.Lines(view.BelowTables(expected)) {
 		table.WriteString(line + "\n")
 	}
-	_, err := io.WriteString(cmd.ui.stdout, table.String())
+	_, err := io.WriteString(cmd.ui.listing, table.String())
 	return errors.Join(view.Failure, err)
 }
 
@@ -140,7 +140,7 @@ func (cmd *statusCommand) printVerdict(r *operate.Cluster, view status.View, exp
 		lines = append(lines, "note: "+note)
 	}
 	text := strings.Join(append([]string{"cluster " + view.Cluster + ": " + count}, lines...), "\n")
-	_, err := fmt.Fprintln(cmd.ui.stdout, text)
+	_, err := fmt.Fprintln(cmd.ui.listing, text)
 	return err
 }
 
@@ -159,7 +159,7 @@ func (cmd *statusCommand) expected(ctx context.Context, r *operate.Cluster, view
 		err = fmt.Errorf("the spec has problems, which %s shows", cmd.hints.command("check"))
 	}
 	if err != nil {
-		cmd.ui.say(fmt.Sprintf("warning: outdated boot configs are not looked for: %v", err))
+		cmd.ui.sayf("warning: outdated boot configs are not looked for: %v", err)
 	}
 	return expected
 }
@@ -192,11 +192,11 @@ func (cmd *statusCommand) waitForAll(ctx context.Context, r *operate.Cluster) er
 		expected := cmd.expected(ctx, r, &view)
 		return cmd.encodeStatus(r, view, expected)
 	}
+	cmd.ui.done("every machine is Ready")
 	if cmd.files.readsPipe() || r.IsReadOnly() {
-		cmd.ui.say("every machine is Ready")
 		return nil
 	}
-	fmt.Fprintf(cmd.ui.stderr, "gen: every machine is Ready. This gives you kubectl:\n  %s\n", cmd.hints.command("kubeconfig"))
+	cmd.ui.next("to get a kubeconfig, run", cmd.hints.command("kubeconfig"))
 	return nil
 }
 

@@ -132,13 +132,14 @@ func (cmd *upCommand) run(c *cobra.Command, _ []string) error {
 }
 
 func (cmd *upCommand) tellReady(ready local.Ready) {
-	text := fmt.Sprintf("%s is Ready: %s. Try it:\n", ready.Name, number(ready.Nodes, "node"))
-	if ready.KubectlNode != "" {
-		text += fmt.Sprintf("  %s -- %s get nodes\nOr on this computer, with a kubectl for %s:\n",
-			cmd.hints.command("ssh", ready.KubectlNode),
-			ready.Kubectl, ready.Version)
+	cmd.ui.done("%s is Ready: %s", ready.Name, number(ready.Nodes, "node"))
+	local := cmd.proc.kubectlFor(ready.Kubeconfig, ready.Saved) + " get nodes"
+	if ready.KubectlNode == "" {
+		cmd.ui.next("to try it, run", local)
+		return
 	}
-	cmd.ui.say(text + "  " + cmd.proc.kubectlFor(ready.Kubeconfig, ready.Saved) + " get nodes")
+	cmd.ui.sayf("on this computer, use a kubectl for %s:\n  %s", ready.Version, local)
+	cmd.ui.next("to try it, run", cmd.hints.command("ssh", ready.KubectlNode)+" -- "+ready.Kubectl+" get nodes")
 }
 
 // offerSpec finds the spec. If there is none, it offers on a terminal to write one.
@@ -147,7 +148,7 @@ func (cmd *upCommand) offerSpec(c *cobra.Command) error {
 	if missing == nil || otherEnding(cmd.files.spec) != "" || !terminal.Shows(cmd.proc.stdin) || !terminal.Shows(cmd.ui.stderr) {
 		return missing
 	}
-	fmt.Fprintf(cmd.ui.stderr, "There is no %s here. Write one for a cluster of one machine? [Y/n] ", cmd.files.spec)
+	fmt.Fprintf(cmd.ui.details, "There is no %s here. Write one for a cluster of one machine? [Y/n] ", cmd.files.spec)
 	line := make([]byte, 256) // a terminal gives one line
 	n, _ := cmd.proc.stdin.Read(line)
 	if answer := strings.ToLower(strings.TrimSpace(string(line[:n]))); n == 0 || !strings.HasPrefix("yes", answer) {

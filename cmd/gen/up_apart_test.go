@@ -157,7 +157,7 @@ func TestEveryCommandAsksForTheCluster(t *testing.T) {
 		"revoke w1": "", "kubeconfig -revoke bob": "", "apply -yes": ""} {
 		var said bytes.Buffer
 		code := d.options(&said).run(t.Context(), strings.Fields(command))
-		want := nameACluster + " (usage"
+		want := nameACluster + "\nusage"
 		if goesOn != "" {
 			want = nameACluster + ". Without either, this is about the " + goesOn + "\n"
 		}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"bytes"
 	"fmt"
 	"strings"
 	"text/tabwriter"
@@ -20,7 +21,7 @@ func newClustersCommand(s *services) *cobra.Command {
 		Short: "List the clusters of gen up and their resource usage",
 		Long: `clusters lists the clusters of gen up in $MUSTER_STATE, else in ~/.local/state/muster. It needs no spec.
 
-CPUs and memory are those of the machines that are on. The disk is without the images, which gen prune lists.
+CPUS and MEMORY count only running machines. DISK does not include the downloaded images; gen prune lists those.
 gen down -cluster NAME stops a cluster, and deletes it with -delete.`,
 		Args: noArguments,
 		RunE: cmd.run,
@@ -43,16 +44,19 @@ func (cmd *clustersCommand) run(*cobra.Command, []string) error {
 func (cmd *clustersCommand) showClusters(all []vm.Usage) error {
 	if len(all) == 0 {
 		folder, _ := vm.StateFolder() // it was just read
-		cmd.ui.say(fmt.Sprintf("%s has no clusters: %s up creates one", folder, self()))
+		cmd.ui.sayf("%s has no clusters: %s up creates one", folder, self())
 		return nil
 	}
-	table := tabwriter.NewWriter(cmd.ui.stdout, 0, 0, 2, ' ', 0)
+	var text bytes.Buffer
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "CLUSTER\tMACHINES\tCPUS\tMEMORY\tDISK\tSPEC")
 	for _, c := range all {
 		fmt.Fprintf(table, "%s\t%s\t%d\t%s\t%s\t%s\n", terminal.Masked(c.Name), countStates(c.Machines), c.CPUs, vm.Bytes(c.MemoryBytes),
 			vm.Bytes(c.DiskBytes), terminal.Masked(c.Spec))
 	}
-	return table.Flush()
+	_ = table.Flush() // a Buffer never fails
+	_, err := text.WriteTo(cmd.ui.listing)
+	return err
 }
 
 func countStates(machines []vm.MachineUsage) string {

@@ -86,7 +86,7 @@ func TestUp(t *testing.T) {
 		d.plane.SetReady("w1", true)
 	}
 	report()
-	said := gen(0, `cp1: Ready.*k8s is Ready: 2 nodes. Try it:\n  kubectl --kubeconfig \S+ get nodes\n$`, "up")
+	said := gen(0, `cp1: Ready.*k8s is Ready: 2 nodes\ngen: to try it, run:\n  kubectl --kubeconfig \S+ get nodes\n$`, "up")
 	file := regexp.MustCompile(`--kubeconfig (\S+)`).FindStringSubmatch(said)[1]
 	server := regexp.MustCompile(`server: https://127.0.0.1:2\d+\n`).FindString(d.read(file))
 	if _, err := os.Stat(".kube"); err == nil || server == "" {

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -41,14 +40,14 @@ func (ws *workspace) findOut(p *project.Project) {
 	switch {
 	case p.Twin == "":
 	case p.LastOut() == p.Out:
-		fmt.Fprintf(ws.ui.stderr, "gen: both %s and %s contain boot configs of this cluster, and this run uses %[1]s: delete the outdated "+
-			"directory\n", p.Out, p.Twin)
+		ws.ui.warn("both %s and %s contain boot configs of this cluster, and this run uses %[1]s: delete the outdated "+
+			"directory", p.Out, p.Twin)
 	case ws.outOnlyRead:
 		p.Out = p.Twin
 		p.Twin = ""
 	default:
-		fmt.Fprintf(ws.ui.stderr, "gen: this run uses %s, and leaves this cluster's boot configs in %s as they are: add -out %[2]s to "+
-			"update those\n", p.Out, p.Twin)
+		ws.ui.warn("this run uses %s, and leaves this cluster's boot configs in %s as they are: add -out %[2]s to "+
+			"update those", p.Out, p.Twin)
 	}
 	ws.out = p.Out
 }

@@ -92,8 +92,8 @@ func (ws *workspace) noteCluster(result *generate.Result) {
 func (ws *workspace) finished(r project.Rendered) *generate.Result {
 	if r.Finished {
 		ws.ui.bar.clear()
-		fmt.Fprintf(ws.ui.stderr, "gen: an earlier run was killed while it wrote %s: the files that it had not put in place "+
-			"yet now are\n", ws.out)
+		ws.ui.sayf("an earlier run was killed while it wrote %s: the files that it had not put in place "+
+			"yet now are", ws.out)
 	}
 	return r.Result
 }
@@ -102,7 +102,7 @@ func (ws *workspace) finished(r project.Rendered) *generate.Result {
 func (ws *workspace) hinter(r *generate.Result) func(format string, args ...any) {
 	private := ws.project().Layers().PrivateValues(r)
 	return func(format string, args ...any) {
-		fmt.Fprintln(ws.ui.stderr, "gen:", urltext.Hide(private.Hide(fmt.Sprintf(format, args...))))
+		ws.ui.say(urltext.Hide(private.Hide(fmt.Sprintf(format, args...))))
 	}
 }
 

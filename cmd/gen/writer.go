@@ -12,12 +12,9 @@ import (
 	"muster/internal/base/terminal"
 	"muster/internal/generate"
 	"muster/internal/outdir/layout"
-	"muster/internal/plan"
 	"muster/internal/project"
 	"muster/internal/provision/vm/local"
-	"muster/internal/render"
 	"muster/internal/rendezvous/backup"
-	"muster/internal/spec"
 )
 
 // writer writes the output directory, for gen render, gen serve and gen restore, and reports what it wrote.
@@ -41,13 +38,13 @@ func (wr *writer) write(ctx context.Context) (result *generate.Result, w project
 		return nil, w, err
 	}
 	if w.First && wr.files.project().FromVariable() {
-		fmt.Fprintf(wr.ui.stderr, "gen: the credentials in %s come from %s, which %s names\n", wr.files.out, wr.files.secretsFile(),
+		wr.ui.sayf("the credentials in %s come from %s, which %s names", wr.files.out, wr.files.secretsFile(),
 			project.SecretsVariable)
 	}
 	wr.tellOfFolder(w)
 	written := w.Files
 	if len(written.Added)+len(written.Changed)+len(written.Removed)+len(written.Modes) == 0 {
-		fmt.Fprintf(wr.ui.stderr, "gen: %s is up to date: %s\n", wr.files.out, count(result))
+		wr.ui.done("%s is up to date: %s", wr.files.out, count(result))
 		wr.tellUploads(result, wr.files.out)
 		return result, w, nil
 	}
@@ -55,10 +52,10 @@ func (wr *writer) write(ctx context.Context) (result *generate.Result, w project
 	if n := len(written.Modes); n > 0 {
 		modes = fmt.Sprintf(", %d with other permissions", n)
 	}
-	fmt.Fprintf(wr.ui.stderr, "gen: wrote %s: %s; %s added, %d changed, %d removed%s\n", wr.files.out, count(result),
+	wr.ui.done("wrote %s: %s; %s added, %d changed, %d removed%s", wr.files.out, count(result),
 		number(len(written.Added), "file"), len(written.Changed), len(written.Removed), modes)
 	for _, m := range w.Left {
-		fmt.Fprintf(wr.ui.stderr, "gen: %s is %s\n", terminal.Escaped(m.Folder), terminal.Escaped(m.Meaning))
+		wr.ui.warn("%s is %s", terminal.Escaped(m.Folder), terminal.Escaped(m.Meaning))
 	}
 	wr.tellUploads(result, wr.files.out)
 	return result, w, nil
@@ -74,18 +71,18 @@ func (wr *writer) tellUploads(r *generate.Result, folder string) {
 		}
 		// The binary of another release would block real control planes.
 		if wr.files.target.chosen == local.Virtual && !layout.HasDigest(u.Path) {
-			fmt.Fprintf(wr.ui.stderr, "gen: the virtual control planes download the rendezvous binary from %s, like the real ones. If "+
+			wr.ui.warn("the virtual control planes download the rendezvous binary from %s, like the real ones. If "+
 				"that "+
-				"binary is from another release of gen, do not replace it: use a copy of the spec without delivery: url and platform\n",
+				"binary is from another release of gen, do not replace it: use a copy of the spec without delivery: url and platform",
 				u.URL)
 			continue
 		}
-		fmt.Fprintf(wr.ui.stderr, "gen: control planes fetch the rendezvous binary from %s: upload it from %s\n", u.URL,
+		wr.ui.warn("control planes fetch the rendezvous binary from %s: upload it from %s", u.URL,
 			filepath.Join(folder, layout.Served))
 	}
 	if len(files) > 0 {
-		fmt.Fprintf(wr.ui.stderr, "gen: %s. Before machines boot, copy these files to your server. Keep the old files there, because "+
-			"older boot configs need them:\n  %s\n", r.Fetching(), strings.Join(files, "\n  "))
+		wr.ui.warn("%s. Before machines boot, copy these files to your server. Keep the old files there, because "+
+			"older boot configs need them:\n  %s", r.Fetching(), strings.Join(files, "\n  "))
 	}
 }
 
@@ -99,19 +96,19 @@ func (wr *writer) tellOfFolder(w project.Written) {
 		if slices.Contains(w.Files.Removed, name) {
 			became = "removed, because the spec no longer generates it"
 		}
-		fmt.Fprintf(wr.ui.stderr, "gen: %s had been edited manually and was %s\n", filepath.Join(wr.files.out, name), became)
+		wr.ui.warn("%s had been edited manually and was %s", filepath.Join(wr.files.out, name), became)
 	}
 	for _, name := range w.Strangers {
-		fmt.Fprintf(wr.ui.stderr, "gen: the spec has no machine for %s, which may contain credentials: delete it, unless you keep your "+
+		wr.ui.warn("the spec has no machine for %s, which may contain credentials: delete it, unless you keep your "+
 			"own "+
-			"files there\n", name)
+			"files there", name)
 	}
 	if left := w.Leftovers; len(left) > 0 {
-		fmt.Fprintf(wr.ui.stderr, "gen: an earlier version of gen was killed while it wrote %s, and left %s, where credentials can be: "+
-			"remove that, after a look for files that you saved in %s at the time\n", wr.files.out, strings.Join(left, ", "), wr.files.out)
+		wr.ui.warn("an earlier version of gen was killed while it wrote %s, and left %s, where credentials can be: "+
+			"remove that, after a look for files that you saved in %s at the time", wr.files.out, strings.Join(left, ", "), wr.files.out)
 	}
 	if w.Files.Open {
-		fmt.Fprintf(wr.ui.stderr, "gen: other users could read the boot configs in %s, which hold secrets: now only you can\n",
+		wr.ui.warn("other users could read the boot configs in %s, which hold secrets: now only you can",
 			wr.files.out)
 	}
 	wr.ui.tellUnignored(w.Secrets.Unignored)
@@ -127,38 +124,4 @@ func (wr *writer) writeRestore(ctx context.Context, mark *backup.Mark, check fun
 		wr.tellUploads(result, wr.files.out)
 	}
 	return result, err
-}
-
-// documentOf names the file that a machine boots with, and how it gets it.
-func (wr *writer) documentOf(r *generate.Result, m plan.Machine) string {
-	document, how := layout.Seed, "as an extra disk or CD"
-	switch {
-	case m.Installation != nil:
-		document, how = layout.InstallScript, "as a script to run as root, as docs/installed.md shows"
-	case m.Profile.Format.V == render.Ignition:
-		document, how = render.IgnitionConfig, ignitionWay(m.Target.Platform.V)
-	case m.Config.Pool:
-		document, how = render.UserData, "as its user-data"
-	case m.Config.UserDataLimit == 0, m.Target.Platform.V == "proxmox": // whose limit is that of a snippet
-	case r.Cluster.Spec.Rendezvous.Delivery.V == "media": // only the seed ISO has the rendezvous
-	case spec.Platforms[m.Target.Platform.V].NetworkInMetaData:
-		how += "; an image with open-vm-tools can instead take " + render.UserData + " as guestinfo.userdata, and " +
-			render.MetaData + " as guestinfo.metadata, as docs/hypervisors.md shows"
-	case m.Target.Platform.V == "gce":
-		document, how = render.UserData, "as its user-data; the image needs cloud-init, which some of Google's images do not include"
-	default:
-		document, how = render.UserData, "as its user-data"
-	}
-	return filepath.Join(wr.files.out, m.Folder(), document) + " " + how
-}
-
-// ignitionWay says how a machine on a platform gets its Ignition config.
-func ignitionWay(platform string) string {
-	switch platform {
-	case "vsphere":
-		return "as guestinfo.ignition.config.data, with the image for VMware, as docs/hypervisors.md shows"
-	case "proxmox":
-		return "as a snippet of the cloud-init drive, with the image for Proxmox, as docs/hypervisors.md shows"
-	}
-	return "as its Ignition config"
 }

@@ -10,16 +10,24 @@ import (
 	"muster/internal/rendezvous/backup"
 )
 
+// backupPattern matches the backups that gen names, in a .gitignore.
+const backupPattern = "*.tar.gz.age"
+
 // BackupWarnings reports whether a new backup is stored with the file that decrypts it, or where git would add it.
 func (p *Project) BackupWarnings(ctx context.Context, path string) (warnings []string) {
 	if p.isStoredWithSecrets(path) {
 		warnings = append(warnings, fmt.Sprintf("%s is stored with %s, which decrypts it. Together they reveal the CA keys and all "+
 			"Secrets: move the backup off this computer", path, p.SecretsFile()))
 	}
+	return append(warnings, UnignoredBackup(ctx, path)...)
+}
+
+// UnignoredBackup returns a warning if git would add a backup to a repository.
+func UnignoredBackup(ctx context.Context, path string) (warnings []string) {
 	for file, lines := range unignored(ctx, true, exposable{path: path}) {
 		line := lines[0]
 		if backup.IsName(filepath.Base(path)) { // the next one has another timestamp
-			line = "*.tar.gz.age"
+			line = backupPattern
 		}
 		warnings = append(warnings, fmt.Sprintf("git does not ignore the backup. Add this line to %s:\n  %s", file, line))
 	}

@@ -10,8 +10,8 @@ import (
 	"strings"
 )
 
-// IgnoreCredentials adds the secrets file and the output directory of a new spec to the .gitignore next to it. It returns
-// that file and the new lines, also after an error. A name that the file already mentions stays as it is.
+// IgnoreCredentials adds the secrets file, the output directory and the backups of a new spec to the .gitignore next to it.
+// It returns that file and the new lines, also after an error. A name that the file already mentions stays as it is.
 func IgnoreCredentials(specFile string) (file string, added []string, err error) {
 	file = filepath.Join(filepath.Dir(specFile), ".gitignore")
 	name := filepath.Base(secretsNextTo(specFile))
@@ -19,6 +19,7 @@ func IgnoreCredentials(specFile string) (file string, added []string, err error)
 	if own := (&Project{Spec: filepath.Base(specFile)}).ownOut(); own != UsualOut { // it is used if another cluster has UsualOut
 		added = append(added, "/"+gitSpecial.Replace(own)+"/")
 	}
+	added = append(added, backupPattern)
 	old, err := os.ReadFile(file)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return file, added, err
@@ -58,6 +59,9 @@ func ignoresOnlyCredentials(top, file string) bool {
 		}
 		for line := range strings.Lines(string(text)) {
 			line = strings.TrimSpace(line)
+			if line == backupPattern && !strings.HasSuffix(file, backupPattern[1:]) {
+				continue
+			}
 			listed := filepath.Join(folder, line)
 			if !credentialLine.MatchString(line) || file == listed || isBelow(file, listed) {
 				return false

@@ -20,6 +20,8 @@ type Style struct {
 	Source map[string][]byte
 	// Color marks severities and places with ANSI escapes.
 	Color bool
+	// Columns is the width of the terminal, which source lines are cut to. It is 0 if that is not known.
+	Columns int
 }
 
 func (s Severity) color() string {
@@ -46,7 +48,7 @@ func Print(w io.Writer, problems []Problem, style Style) error {
 		}
 		out.WriteString(line + "\n")
 		if text, ok := sourceLine(style.Source[p.File], p.Line); ok {
-			writeExcerpt(&out, p, text, style.Color)
+			writeExcerpt(&out, p, text, style)
 		}
 	}
 	if advice := howToAccept(problems); advice != "" {
@@ -99,14 +101,20 @@ const (
 	maxExcerpt = 100
 	// leadIn is what is kept in front of a place in a line that is cut.
 	leadIn = 30
+	// margins are the line number with its bar, and the ellipsis at the end.
+	margins = 9
 )
 
 // writeExcerpt writes a source line and a mark under the word at the problem's column.
-func writeExcerpt(out *bytes.Buffer, p Problem, text string, color bool) {
-	shown, from, to := layout(text, p.Column)
+func writeExcerpt(out *bytes.Buffer, p Problem, text string, style Style) {
+	room := maxExcerpt
+	if style.Columns > 0 {
+		room = max(min(room, style.Columns-margins), 2*leadIn)
+	}
+	shown, from, to := layout(text, p.Column, room)
 	number := fmt.Sprintf("%5d", p.Line)
 	mark := "^" + strings.Repeat("~", max(to-from-1, 0))
-	if color {
+	if style.Color {
 		mark = p.Severity.color() + mark + terminal.Reset
 	}
 	fmt.Fprintf(out, "%s | %s\n", number, strings.TrimRight(shown, " "))
@@ -121,12 +129,12 @@ type cell struct {
 
 // layout draws a line with tabs as spaces, cuts it around the word at a column (counted in characters from 1), and tells
 // the screen columns, from 0, at which that word begins and ends.
-func layout(text string, column int) (shown string, from, to int) {
+func layout(text string, column, room int) (shown string, from, to int) {
 	cells := cellsOf(text)
 	first := min(max(column-1, 0), len(cells))
 	last := first + wordLength([]rune(text)[first:])
 	begin := 0
-	if columns(cells) > maxExcerpt {
+	if columns(cells) > room {
 		for columns(cells[begin:first]) > leadIn {
 			begin++
 		}
@@ -138,7 +146,7 @@ func layout(text string, column int) (shown string, from, to int) {
 		used = 1
 	}
 	for i := begin; i < len(cells); i++ {
-		if used+cells[i].width > maxExcerpt {
+		if used+cells[i].width > room {
 			b.WriteString("…")
 			break
 		}

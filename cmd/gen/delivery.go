@@ -1,0 +1,112 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"muster/internal/generate"
+	"muster/internal/outdir"
+	"muster/internal/outdir/layout"
+	"muster/internal/plan"
+	"muster/internal/render"
+	"muster/internal/spec"
+)
+
+// delivery is the file that a machine boots with.
+type delivery struct {
+	name, role, file string
+	// how says how the machine gets the file, such as "as its user-data".
+	how string
+}
+
+const asScript = "as a script to run as root, as docs/installed.md shows"
+
+func deliveryOf(r *generate.Result, m plan.Machine, out string) delivery {
+	file, how := layout.Seed, "as an extra disk or CD"
+	switch {
+	case m.Installation != nil:
+		file, how = layout.InstallScript, asScript
+	case m.Profile.Format.V == render.Ignition:
+		file, how = render.IgnitionConfig, ignitionWay(m.Target.Platform.V)
+	case m.Config.Pool:
+		file, how = render.UserData, "as its user-data"
+	case m.Config.UserDataLimit == 0, m.Target.Platform.V == "proxmox": // whose limit is that of a snippet
+	case r.Cluster.Spec.Rendezvous.Delivery.V == "media": // only the seed ISO has the rendezvous
+	case spec.Platforms[m.Target.Platform.V].NetworkInMetaData:
+		how += "; an image with open-vm-tools can instead take " + render.UserData + " as guestinfo.userdata, and " +
+			render.MetaData + " as guestinfo.metadata, as docs/hypervisors.md shows"
+	case m.Target.Platform.V == "gce":
+		file, how = render.UserData, "as its user-data; the image needs cloud-init, which some of Google's images do not include"
+	default:
+		file, how = render.UserData, "as its user-data"
+	}
+	role := m.Target.Role.V
+	if m.Config.Pool {
+		role += " pool"
+	}
+	return delivery{name: m.Config.Name, role: role, file: filepath.Join(out, m.Folder(), file), how: how}
+}
+
+// ignitionWay says how a machine on a platform gets its Ignition config.
+func ignitionWay(platform string) string {
+	switch platform {
+	case "vsphere":
+		return "as guestinfo.ignition.config.data, with the image for VMware, as docs/hypervisors.md shows"
+	case "proxmox":
+		return "as a snippet of the cloud-init drive, with the image for Proxmox, as docs/hypervisors.md shows"
+	}
+	return "as its Ignition config"
+}
+
+// listDeliveries prints one table for each way in which machines get their files.
+func listDeliveries(ui *printer, r *generate.Result, out string) {
+	var ways []string
+	byWay := map[string][]delivery{}
+	for _, m := range r.Machines {
+		d := deliveryOf(r, m, out)
+		if byWay[d.how] == nil {
+			ways = append(ways, d.how)
+		}
+		byWay[d.how] = append(byWay[d.how], d)
+	}
+	for _, how := range ways {
+		heading := "boot each machine, in any order, with its file " + how
+		if how == asScript {
+			heading = "copy each node's script to its machine, and run it there as root"
+		}
+		ui.sayf("%s:\n%s", heading, deliveryTable(byWay[how]))
+	}
+	if slices.ContainsFunc(r.Tree, func(f outdir.File) bool { return strings.HasPrefix(f.Path, layout.PXE+"/") }) {
+		ui.sayf("to boot them over the network instead, serve %s: see README.txt in that directory", filepath.Join(out, layout.PXE))
+	}
+}
+
+// A table with more than mostRows lists only mostOfRole machines of each role.
+const (
+	mostRows   = 12
+	mostOfRole = 3
+)
+
+func deliveryTable(all []delivery) string {
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprintln(table, "  NAME\tROLE\tFILE")
+	ofRole := map[string]int{}
+	omitted := 0
+	for _, d := range all {
+		ofRole[d.role]++
+		if len(all) > mostRows && ofRole[d.role] > mostOfRole {
+			omitted++
+			continue
+		}
+		fmt.Fprintf(table, "  %s\t%s\t%s\n", d.name, d.role, d.file)
+	}
+	_ = table.Flush() // a Builder never fails
+	if omitted > 0 {
+		fmt.Fprintf(&text, "  and %d more, each in a directory with its name\n", omitted)
+	}
+	return strings.TrimSuffix(text.String(), "\n")
+}
