@@ -64,18 +64,19 @@ $(RENDEZVOUS_RELEASED): $(RENDEZVOUS_DIR)/released/%/rendezvous: mk/rendezvous-r
 	@$(call rendezvous_env,$(rendezvous_host)) go build -C $(@D)/source -trimpath -buildvcs=false -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' \
 		-o $(CURDIR)/$@ ./cmd/rendezvous
 
-# Tests are compiled and linked like the product, static and with libdqlite. They make network namespaces, as root.
-rendezvous_test = $(call rendezvous_env,$(rendezvous_host)) go test -trimpath -vet=off -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)' \
-	$(if $(filter-out 0,$(shell id -u)),-exec sudo)
+# Tests are compiled and linked like the product, static and with libdqlite. They make their own namespaces.
+rendezvous_test = $(call rendezvous_env,$(rendezvous_host)) go test -trimpath -vet=off -tags $(RENDEZVOUS_TAGS) -ldflags '$(RENDEZVOUS_LDFLAGS)'
 test-rendezvous test-race test-race-clusters: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go rendezvous-test-deps
-test-rendezvous: $(if $(SHORT),$(firstword $(RENDEZVOUS_RELEASED)) $(lastword $(RENDEZVOUS_RELEASED)),$(RENDEZVOUS_RELEASED))
+sampled_releases = $(firstword $(RENDEZVOUS_RELEASED)) $(lastword $(RENDEZVOUS_RELEASED))
+test-rendezvous: $(if $(QUICK),,$(if $(SHORT),$(sampled_releases),$(RENDEZVOUS_RELEASED)))
 test-race-clusters: $(RENDEZVOUS_RELEASED)
 
 # The clusters of these tests mostly wait, so more of them run at once than there are cores.
 test-rendezvous: SCHEDULES = 2
 test-rendezvous: ## run the tests of the rendezvous that need libdqlite, with SCHEDULES random schedules
 	$(lazy_gc) $(rendezvous_test) -timeout 30m $(TESTFLAGS) ./internal/rendezvous/dqlite
-	$(lazy_gc) $(rendezvous_test) -timeout 30m -parallel 8 $(SHORT) $(TESTFLAGS) ./cmd/rendezvous -args -schedules $(SCHEDULES)
+	$(lazy_gc) $(rendezvous_test) -timeout 30m -parallel 8 $(SHORT) $(TESTFLAGS) ./cmd/rendezvous \
+		-args $(if $(QUICK),-basic-sites -schedules 0,-schedules $(SCHEDULES))
 
 # Five schedules have each size of cluster.
 test-race: SCHEDULES = 5

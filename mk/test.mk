@@ -13,16 +13,23 @@ check: go ## format, go vet, and all tests that need only Go
 
 # The tests of the rendezvous mostly wait, so they run next to the others. With -short, the tests that try very many
 # combinations take a sample; make check and make test-rendezvous take all. go vet is left to make vet.
-.PHONY: test
-test: build ## the golden files, the tests of all packages, and the rendezvous on real dqlite
-	@$(MAKE) --no-print-directory --jobs 2 --keep-going SHORT=-short test-rendezvous test-packages
+.PHONY: test test-full
+test: QUICK = yes
+test: ## the golden files, the tests of all packages, and the rendezvous on real dqlite, without the slowest tests
+test-full: ## make test with the slowest tests
+test test-full: build
+	@$(MAKE) --no-print-directory --jobs 2 --keep-going SHORT=-short QUICK=$(QUICK) test-rendezvous test-packages
+
+# With QUICK, these tests are left out, and so are the rendezvous' clusters with faults. Each goes through many inputs.
+slow_tests := EverySpec|EverySpecOfReleases|Histories
 
 # The longest come first, so that no core is idle at the end. nice leaves the rendezvous' clusters the time that their
 # leases need. Some tests run make, which must not get the jobs and variables of this one.
 tested_packages = ./cmd/gen ./internal/operate/apply ./test/golden ./test/released ./...
 .PHONY: test-packages
 test-packages: go
-	MAKEFLAGS= $(lazy_gc) nice go test -vet=off -timeout 60m -p $$(($$(nproc) + 1)) $(SHORT) $(TESTFLAGS) $(tested_packages)
+	MAKEFLAGS= $(lazy_gc) nice go test -vet=off -timeout 60m -p $$(($$(nproc) + 1)) $(SHORT) $(if $(QUICK),-skip '^Test($(slow_tests))$$') \
+		$(TESTFLAGS) $(tested_packages)
 
 # test/tools/changed chooses the targets, and sets their lists of packages.
 BASE = $(if $(shell git rev-parse --verify --quiet origin/main),origin/main,main)
@@ -30,7 +37,7 @@ BASE = $(if $(shell git rev-parse --verify --quiet origin/main),origin/main,main
 test-changed: go ## lint and test what the changes since origin/main, or since BASE=COMMIT, can affect
 	@go run ./test/tools/changed '$(BASE)' | xargs --no-run-if-empty --delimiter '\n' $(MAKE) --no-print-directory --keep-going SHORT=-short
 
-# consumer_files have the tests that the tag adds or changes. make test has run all others.
+# consumer_files have the tests that the tag adds or changes. make test-full has run all others.
 files_with = $(shell grep -rlE --include='*.go' '$(1)' ./cmd ./internal ./profiles ./templates ./test)
 consumer_files = $(call files_with,^//go:build .*consumers) $(wildcard $(addsuffix *_test.go,$(dir $(call files_with,ManySchedules))))
 consumer_packages = ./templates/ ./test/golden/ $(sort $(dir $(consumer_files)))

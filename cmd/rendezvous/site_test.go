@@ -8,6 +8,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -17,6 +18,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -68,8 +70,11 @@ func TestMain(m *testing.M) {
 	case os.Getenv(insideVariable) == "":
 		os.Exit(moveInside())
 	default:
-		if err := errors.Join(ip("link set lo up"), runLine("mkdir -p /run/netns"),
-			runLine("mount -t tmpfs tmpfs /run/netns")); err != nil {
+		covered := "/run/netns"
+		if os.MkdirAll(covered, 0o755) != nil { // only the real root may create it
+			covered = "/run"
+		}
+		if err := errors.Join(ip("link set lo up"), runLine("mount -t tmpfs tmpfs "+covered)); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)
 		}
@@ -77,12 +82,25 @@ func TestMain(m *testing.M) {
 	}
 }
 
+// namespaceTrial does what a site does. Some systems allow user namespaces, but no such operations in them.
+const namespaceTrial = "mount -t tmpfs tmpfs /run && ip netns add trial && ip link add trial type bridge && ip netns exec trial true"
+
+// moveInside runs the tests in a network and a mount namespace. Without root it uses a user namespace, or sudo if that
+// does not work.
 func moveInside() int {
-	cmd := exec.Command("unshare", append([]string{"--net", "--mount", "--propagation", "private", os.Args[0]}, os.Args[1:]...)...)
+	words := []string{"unshare", "--net", "--mount", "--propagation", "private"}
+	if os.Geteuid() != 0 {
+		if exec.Command("unshare", "--map-root-user", "--net", "--mount", "sh", "-c", namespaceTrial).Run() == nil {
+			words = append(words, "--map-root-user")
+		} else {
+			words = append([]string{"sudo"}, words...)
+		}
+	}
+	words = slices.Concat(words, []string{"env", insideVariable + "=1"}, os.Args)
+	cmd := exec.Command(words[0], words[1:]...)
 	cmd.Stdin = os.Stdin
 	cmd.Stdout = os.Stdout
 	cmd.Stderr = os.Stderr
-	cmd.Env = append(os.Environ(), insideVariable+"=1")
 	err := cmd.Run()
 	var exit *exec.ExitError
 	switch {
@@ -130,9 +148,17 @@ type site struct {
 
 var siteNumbers atomic.Int64
 
+var (
+	basicSites = flag.Bool("basic-sites", false, "start only the clusters of basicTests, as make test does")
+	basicTests = []string{"TestFirstBoot", "TestWorkers", "TestOperator"}
+)
+
 // newSite starts nothing yet. Tests run in parallel, because they mostly wait.
 func newSite(t testing.TB, planes int) *site {
 	if test, ok := t.(*testing.T); ok {
+		if name, _, _ := strings.Cut(t.Name(), "/"); *basicSites && !slices.Contains(basicTests, name) {
+			t.Skip("make test-full runs this cluster")
+		}
 		test.Parallel()
 	}
 	s := &site{t: t, number: int(siteNumbers.Add(1)), dir: t.TempDir(), stopped: make(chan struct{}),
