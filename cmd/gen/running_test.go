@@ -202,7 +202,9 @@ func TestStatusWaits(t *testing.T) {
 	time.AfterFunc(100*time.Millisecond, func() { d.plane.SetReady("w1", true) })
 	d.gen(0, `w1: Ready\n.*every machine is Ready`, "status", "-wait")
 	d.off()
-	d.gen(3, `cannot be reached`, "status")
+	for _, command := range []string{"status", "kubeconfig"} {
+		d.gen(3, `cannot connect to any control plane:\n  .*cannot be reached.*-via`, command)
+	}
 	d.gen(3, `nothing has changed.*cannot be reached`, "status", "-wait", "-timeout", "50ms")
 }
 

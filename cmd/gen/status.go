@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -83,6 +84,9 @@ func (cmd *statusCommand) run(c *cobra.Command, _ []string) error {
 
 func (cmd *statusCommand) showStatus(ctx context.Context, r *operate.Cluster) error {
 	view := r.Checked(ctx, r.Look)
+	if errors.As(view.Failure, new(*net.OpError)) && len(view.ControlPlanes)+len(view.Earlier) == 0 && !r.IsLocal() {
+		view.Failure = operate.Unreachable(view.Failure)
+	}
 	if view.Failure != nil && cmd.ui.format == "json" {
 		return view.Failure
 	}

@@ -261,10 +261,15 @@ func (c *Cluster) first(planes []plane, what string, do func(plane) error) error
 	} else if c.options.Local != nil {
 		failures = append(failures, c.options.Hints.Command("status")+" shows how far the virtual machines are")
 	} else if !answered {
-		failures = append(failures,
-			"If this computer reaches the control planes at other addresses than those of the spec, name them with -via")
+		return Unreachable(errors.New(strings.TrimSpace(strings.Join(failures, "\n"))))
 	}
 	return fmt.Errorf("no control plane can %s:\n%s", what, strings.Join(failures, "\n"))
+}
+
+// Unreachable is the error for a real cluster of which no control plane accepts a connection.
+func Unreachable(causes error) error {
+	return fmt.Errorf("cannot connect to any control plane:\n  %w\n"+
+		"If this computer reaches the control planes at other addresses than those of the spec, name them with -via", causes)
 }
 
 // bringProgram says how a control plane of an earlier release gets the program of this gen.

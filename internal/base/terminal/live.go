@@ -5,6 +5,8 @@ import (
 	"io"
 	"strings"
 	"unicode/utf8"
+
+	"muster/internal/base/reflow"
 )
 
 // Live is a text at the end of a terminal that is replaced again and again.
@@ -16,13 +18,13 @@ type Live struct {
 	drawn int // lines on the terminal
 }
 
-// Draw replaces the text, and masks what the terminal would obey. It leaves out the lines for which there is no room,
-// because what has scrolled away cannot be replaced.
+// Draw replaces the text, wraps it, and masks what the terminal would obey. It leaves out the lines for which there is
+// no room, because what has scrolled away cannot be replaced.
 func (l *Live) Draw(text string) {
 	columns, room := l.Size()
 	var screen strings.Builder
 	height := 0
-	for line := range strings.Lines(text) {
+	for line := range strings.Lines(reflow.Fit(text, columns)) {
 		line = Masked(strings.TrimRight(line, " \n"))
 		needs := max(1, (utf8.RuneCountInString(line)+columns-1)/columns)
 		if height+needs >= room {
