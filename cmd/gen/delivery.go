@@ -18,7 +18,7 @@ import (
 // delivery is the file that a machine boots with.
 type delivery struct {
 	name, role, file string
-	// how says how the machine gets the file, such as "as its user-data".
+	// how says how the machine gets the file, such as "as user-data".
 	how string
 }
 
@@ -32,16 +32,16 @@ func deliveryOf(r *generate.Result, m plan.Machine, out string) delivery {
 	case m.Profile.Format.V == render.Ignition:
 		file, how = render.IgnitionConfig, ignitionWay(m.Target.Platform.V)
 	case m.Config.Pool:
-		file, how = render.UserData, "as its user-data"
+		file, how = render.UserData, "as user-data"
 	case m.Config.UserDataLimit == 0, m.Target.Platform.V == "proxmox": // whose limit is that of a snippet
 	case r.Cluster.Spec.Rendezvous.Delivery.V == "media": // only the seed ISO has the rendezvous
 	case spec.Platforms[m.Target.Platform.V].NetworkInMetaData:
 		how += "; an image with open-vm-tools can instead take " + render.UserData + " as guestinfo.userdata, and " +
 			render.MetaData + " as guestinfo.metadata, as docs/hypervisors.md shows"
 	case m.Target.Platform.V == "gce":
-		file, how = render.UserData, "as its user-data; the image needs cloud-init, which some of Google's images do not include"
+		file, how = render.UserData, "as user-data; the image needs cloud-init, which some of Google's images do not include"
 	default:
-		file, how = render.UserData, "as its user-data"
+		file, how = render.UserData, "as user-data"
 	}
 	role := m.Target.Role.V
 	if m.Config.Pool {
@@ -58,7 +58,7 @@ func ignitionWay(platform string) string {
 	case "proxmox":
 		return "as a snippet of the cloud-init drive, with the image for Proxmox, as docs/hypervisors.md shows"
 	}
-	return "as its Ignition config"
+	return "as the Ignition config"
 }
 
 // listDeliveries prints one table for each way in which machines get their files.

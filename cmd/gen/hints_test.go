@@ -211,6 +211,7 @@ var noFormatter = []string{
 	"internal/base/hint/",                      // its pattern for those texts
 	"arguments.go",                             // the advice for an unknown command, whose flags are not parsed
 	"internal/render/pxe/",                     // files in out/, which do not depend on the name of the spec
+	"internal/render/installsh/",               // likewise
 	"internal/operate/apply/change/effects.go", // the table in docs/changes.md
 }
 

@@ -31,7 +31,7 @@ type initCommand struct {
 func newInitCommand(s *services) *cobra.Command {
 	cmd := &initCommand{services: s}
 	c := &cobra.Command{
-		Use:   "init [-name NAME] [-profile NAME] [-platform NAME] [-arch arm64] [-single] [FILE]",
+		Use:   "init [-name NAME] [-profile NAME] [-platform NAME] [-single] [FILE]",
 		Short: "Create a commented starter spec",
 		Long: `init writes a commented starter spec to FILE, which must not exist. Without FILE, or with -, it prints the spec.
 

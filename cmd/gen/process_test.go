@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -93,16 +94,32 @@ func servicesFor(selected selection, out io.Writer) *services {
 	return s
 }
 
+var hasNamespaces = sync.OnceValue(func() bool {
+	words := append(ownNetwork("127.0.0.2"), "true")
+	return exec.Command(words[0], words[1:]...).Run() == nil
+})
+
+// ownNetwork is a command that runs its arguments in a network namespace without a way out, which has the address.
+func ownNetwork(address string) []string {
+	const script = `ip link set lo up && ip address add "$0/32" dev lo && exec "$@"`
+	return []string{"unshare", "--map-root-user", "--net", "sh", "-c", script, address}
+}
+
 const ownProcessVariable = "MUSTER_TEST_OWN_PROCESS"
 
 // inOwnProcess runs a test again in a child process, in parallel with the other tests, and reports whether this is that child.
 // The child may change its directory and environment, which QEMU, git and other subprocesses inherit. prefix is a command
-// that starts the child.
+// that starts the child; the default gives it its own network.
 func inOwnProcess(t *testing.T, prefix ...string) bool {
 	if os.Getenv(ownProcessVariable) == t.Name() {
 		return true
 	}
-	t.Parallel()
+	if prefix == nil && hasNamespaces() {
+		prefix = ownNetwork("127.0.0.2")
+	}
+	if prefix != nil { // on a shared loopback, clusters of gen up would take each other's ports
+		t.Parallel()
+	}
 	self, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

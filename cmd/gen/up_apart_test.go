@@ -8,7 +8,6 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -31,11 +30,10 @@ var startOnly = []string{"up", "-image", "image.raw", "-timeout", "1ms"}
 
 // inOwnNetwork is inOwnProcess in a network namespace without a way out, which has the address.
 func inOwnNetwork(t *testing.T, address string) bool {
-	if exec.Command("unshare", "--map-root-user", "--net", "ip", "link").Run() != nil {
+	if !hasNamespaces() {
 		t.Skip("no network namespace can be made")
 	}
-	const script = `ip link set lo up && ip address add "$0/32" dev lo && exec "$@"`
-	return inOwnProcess(t, "unshare", "--map-root-user", "--net", "sh", "-c", script, address)
+	return inOwnProcess(t, ownNetwork(address)...)
 }
 
 func stateFile(name string) string { return filepath.Join(os.Getenv(vm.StateVariable), "k8s", name) }

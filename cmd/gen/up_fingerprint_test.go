@@ -27,7 +27,7 @@ func TestUpFillsInTheFingerprint(t *testing.T) {
 }
 
 func TestReadOnlySpecGetsItsLinePrinted(t *testing.T) {
-	var withoutRights []string
+	withoutRights := []string{"env"}
 	if os.Geteuid() == 0 { // the modes of files apply to root only in a user namespace
 		withoutRights = []string{"unshare", "--map-user=1000"}
 	}
