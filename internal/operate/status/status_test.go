@@ -101,16 +101,18 @@ func TestTerminalIsRedrawn(t *testing.T) {
 	var screen strings.Builder
 	w, v := &Watch{Out: &screen, Size: func() (int, int) { return 70, 24 }}, blank()
 	v.Nodes[2].Error = strings.Repeat("long ", 10) + "error; what to do: wait"
-	const table = `cluster k8s: 0 of 3 Ready; the control planes are still forming their store
+	const table = `cluster k8s: 0 of 3 Ready; the control planes are still forming their
+  store
 NAME  ROLE           READY  STEP              SINCE  WAITS FOR
 cp1   control-plane  no     not heard of yet         cp2
 cp2   control-plane  no     not heard of yet
 w1    worker         no     not heard of yet         cp2
-w1: last error: long long long long long long long long long long error; what to do: wait
+w1: last error: long long long long long long long long long long
+  error; what to do: wait
 `
 	w.Show(now, v, v.Machines(names))
 	w.Show(now, v, v.Machines(names))
-	if diff := cmp.Diff(table+"\x1b[8A\r\x1b[J"+table, screen.String()); diff != "" { // two of its lines take two rows
+	if diff := cmp.Diff(table+"\x1b[8A\r\x1b[J"+table, screen.String()); diff != "" {
 		t.Error(diff)
 	}
 	many := crowd(500)
