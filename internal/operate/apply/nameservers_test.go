@@ -37,6 +37,7 @@ func TestNameserversOfEarlierReleases(t *testing.T) {
 				earlier.Machines[i].Config.Files = files
 			}
 			c := newFake(t, earlier)
+			says(t, c.to(Config{}, patches...), succeeds, "!not applied", "!refused", "!network|resolved")
 			c.agrees(patches...)
 			says(t, c.to(Config{}, append(patches, newSysctl)...), succeeds, "!not applied", "!refused")
 			c.agrees(append(patches, newSysctl)...)
