@@ -7,7 +7,7 @@ import (
 )
 
 // installParts are the files of install.sh, after the one that checks its integrity.
-var installParts = []string{"contents", "checks", "ssh", "preview", "ledger", "users", "main"}
+var installParts = []string{"contents", "checks", "ssh", "logins", "workloads", "preview", "ledger", "users", "main"}
 
 // installBorrows are the functions that install.sh shares with the steps.
 var installBorrows = []struct {

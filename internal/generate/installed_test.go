@@ -84,7 +84,7 @@ func TestInstallScriptHasThePlan(t *testing.T) {
 func TestInstallScriptReadsOnlyKnownVariables(t *testing.T) {
 	r := renderMixed(t)
 	script, _, _ := strings.Cut(string(r.File(r.Machines[1], layout.InstallScript).Bytes()), "\nexit\n")
-	known := map[string]bool{"BASH_SOURCE": true, "SUDO_UID": true}
+	known := map[string]bool{"BASH_SOURCE": true, "BASH_REMATCH": true, "SUDO_UID": true, "SUDO_USER": true}
 	for _, name := range templates.Variables {
 		known[strings.TrimSuffix(name, "[]")] = true
 	}

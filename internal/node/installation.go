@@ -15,6 +15,7 @@ type Installation struct {
 	// OpenPorts are the TCP ports that the firewall allows besides 22, as PORT or FIRST-LAST. PublicPorts are those
 	// that AllowedNetworks does not restrict.
 	OpenPorts, PublicPorts []string
+	OpenUDPPorts           []string
 	// TrustedNetworks reach every port. If there are AllowedNetworks, no other network reaches SSH.
 	TrustedNetworks, AllowedNetworks []string
 

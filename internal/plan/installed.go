@@ -20,8 +20,9 @@ func (m *machine) installation() *node.Installation {
 		Architecture:    m.Architecture.V,
 		OSReleases:      decode.Strings(m.profile.OSReleases),
 		FirewallManager: m.firewallManager(),
-		OpenPorts:       tcpPorts(open.ports),
-		PublicPorts:     tcpPorts(decode.Strings(m.System.FirewallPorts)),
+		OpenPorts:       portsOf("tcp", open.ports),
+		OpenUDPPorts:    portsOf("udp", open.ports),
+		PublicPorts:     portsOf("tcp", decode.Strings(m.System.FirewallPorts)),
 		TrustedNetworks: open.sources,
 		AllowedNetworks: decode.Strings(m.System.FirewallFrom),
 		RemovesRules:    m.removesImageRules(),
@@ -29,10 +30,10 @@ func (m *machine) installation() *node.Installation {
 	}
 }
 
-// tcpPorts returns the TCP ports and ranges in a list of PORT/PROTOCOL.
-func tcpPorts(openings []string) (ports []string) {
+// portsOf returns the ports and ranges of one protocol in a list of PORT/PROTOCOL.
+func portsOf(protocol string, openings []string) (ports []string) {
 	for _, opening := range openings {
-		if port, isTCP := strings.CutSuffix(opening, "/tcp"); isTCP {
+		if port, matches := strings.CutSuffix(opening, "/"+protocol); matches {
 			ports = append(ports, port)
 		}
 	}

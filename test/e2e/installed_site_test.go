@@ -129,7 +129,7 @@ func (s *installed) add(name string, shape ownerShape) {
 		"etc/fstab":                              "/swap.img none swap sw,noauto 0 0\n",
 		"etc/ssh/sshd_config.d/owner.conf":       fmt.Sprintln("Port", shape.sshPort),
 		"etc/systemd/resolved.conf.d/owner.conf": "[Resolve]\nDNS=" + gateway + "\n",
-		"owner.pub":                              trimmed(s.t, s.dir+"/alice.pub") + " of the owner\n",
+		"owner.pub":                              trimmed(s.t, s.dir+"/alice.pub") + "@laptop\n" + placeholder + " of the owner\n",
 	}, 0o644)
 	run(s.t, "chroot", m.path(""), "sh", "-ec", `useradd -m -s /bin/bash -G sudo admin
 		install -d -m 700 -o admin /home/admin/.ssh

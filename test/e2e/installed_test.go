@@ -65,7 +65,7 @@ func TestInstalled_Cluster(t *testing.T) {
 			s.says(s.mustOnComputer(0, "ssh -t "+login(name)+" sudo uname -n"), "(?m)^"+name+"$")
 		}
 		s.everywhere("grep -c api.e2e.muster /etc/hosts; nft list table inet muster", "(?s)^1\n.*policy drop")
-		s.nightly(true)
+		s.lacks(s.command(0, "apply", "-dry-run"), "drift")
 	})
 	s.part("Upgrade", func() {
 		s.setVersion(newerVersion)
@@ -84,13 +84,16 @@ func TestInstalled_Cluster(t *testing.T) {
 // refusesWrongMachines triggers each refusal on w1, and checks that it changes nothing.
 func (s *installed) refusesWrongMachines() {
 	const script = "bash install.sh " + confirmed
-	const sleeper = "cp /usr/bin/sleep /run/%s; systemd-run -q --unit=sleeper -p Type=exec /run/%[1]s 1000"
+	const sleeper = "cp /usr/bin/sleep /run/%s; systemd-run -qG --unit=sleeper -p Type=exec /run/%[1]s 1000"
+	const forwarder = "systemd-run -qG --unit=sleeper socat TCP-LISTEN:443,fork,reuseaddr TCP:127.0.0.1:2222\n" +
+		"until ss -ltn | grep -q :443; do sleep 0.2; done"
 	const trustsNodes = "firewallTrusted: [10.77.0.11/32, 10.77.0.21/32]"
 	for _, c := range []struct {
 		settings    string // of the spec
 		node        string // settings of w1
 		setUp, undo string // as root on the machine
 		command     string
+		port        string // of the connection, if it is not sshd's
 		says        string
 	}{
 		{command: "bash install.sh --hostname=web2", says: "hostname is web1, not 'web2'"},
@@ -107,15 +110,26 @@ func (s *installed) refusesWrongMachines() {
 		{settings: "system: {" + trustsNodes + ", firewallFrom: [198.51.100.0/24, '2001:db8::/32']}", says: "connection from " + gateway},
 		{settings: "system: {" + trustsNodes + ", firewallFrom: [10.77.0.0/31]}", says: "block SSH on port 2222"},
 		{settings: "files: [{path: /etc/ssh/sshd_config.d, contents: text}]", says: "is a directory"},
+		{settings: `files: [{path: /etc/sudoers.d/mine, mode: "0440", contents: "Defaults no_such_setting\n"}]`, says: "sudo rejects"},
+		{settings: `kubernetes: {networking: {podSubnet: "10.244.0.0/16,fd00:1::/56", serviceSubnet: "10.96.0.0/12,fd00:2::/112"}}`,
+			setUp: "ip -6 route add default via fe80::1 dev host0 proto ra", undo: "ip -6 route delete default",
+			says: "lose its IPv6 route"},
+		{settings: `files: [{path: /etc/ssh/sshd_config.d/mine.conf, contents: "PermitRootLogn no\n"}]`, says: "sshd would not start"},
+		{setUp: "usermod -L admin; echo 'admin ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/90-provider",
+			undo: "usermod -U admin; rm /etc/sudoers.d/90-provider", says: "admin has no password, and could no longer use sudo"},
+		{setUp: forwarder, undo: "systemctl stop sleeper", says: `(?s)socat listens on port 443.*block port 443/tcp \(socat\).*--in-use`},
+		{setUp: forwarder, undo: "systemctl stop sleeper", port: "443", says: "through a forwarder or VPN.* 443/tcp"},
+		{settings: "files: [{path: /etc/issue/mine, contents: text}]", says: "/etc/issue is a file"},
+		{settings: "system: {firewallTrusted: [10.77.0.0/24]}", says: "block SSH on port 2222"},
 		{setUp: "mkdir /etc/kubernetes; touch /etc/kubernetes/kubelet.conf", undo: "rm -r /etc/kubernetes", says: "kubelet.conf"},
 		{setUp: "touch /var/lib/etcd/db", undo: "rm /var/lib/etcd/db", says: "/var/lib/etcd/db"},
 		{setUp: "mkdir /var/lib/rancher; touch /var/lib/rancher/k3s", undo: "rm -r /var/lib/rancher", says: "rancher/k3s"},
 		{setUp: "mkdir /etc/muster; touch /etc/muster/node.conf", undo: "rm -r /etc/muster", says: "booted from a boot config"},
 		{setUp: fmt.Sprintf(sleeper, "k3s-server"), undo: "systemctl stop sleeper", says: "the process k3s-server"},
 		{setUp: fmt.Sprintf(sleeper, "postgres"), undo: "systemctl stop sleeper", says: "(?s)a database runs.*--in-use"},
-		{setUp: "systemd-run -q --unit=sleeper unshare --pid --fork --kill-child sleep 1000",
+		{setUp: "systemd-run -qG --unit=sleeper unshare --pid --fork --kill-child sleep 1000",
 			undo: "systemctl kill -s KILL sleeper", says: "(?s)containers run.*--in-use"},
-		{setUp: "systemd-run -q --no-block --unit=cloud-final -p Type=oneshot sleep 1000", undo: "systemctl stop cloud-final",
+		{setUp: "systemd-run -qG --no-block --unit=cloud-final -p Type=oneshot sleep 1000", undo: "systemctl stop cloud-final",
 			says: "cloud-init is still running"},
 	} {
 		restore := s.saveSpec()
@@ -127,7 +141,11 @@ func (s *installed) refusesWrongMachines() {
 		s.gen()
 		s.root("w1", c.setUp)
 		untouched := s.unchanged(listDisk)
-		out := s.mustOnComputer(1, delivery("w1", cmp.Or(c.command, script)))
+		commands := delivery("w1", cmp.Or(c.command, script))
+		if c.port != "" {
+			commands = strings.Replace(commands, "ssh -t", "ssh -t -p "+c.port, 1)
+		}
+		out := s.mustOnComputer(1, commands)
 		s.says(out, "nothing was changed")
 		s.says(out, c.says)
 		untouched()
@@ -167,6 +185,7 @@ func TestInstalled_Repeats(t *testing.T) {
 	ownersState := s.unchanged(listOwnersState)
 	const hash = "$6$testonly$1Cqy1gBd3Fq0nR6OeXY4mZz3hU0n6n9z5v1l8Jf1o3o0k2c5m8p1r4t7w0z3B6E9H2K5N8Q1T4W7Z0c3f6i9l/"
 	const hostile = "$(touch /ran) `touch /ran` '; touch /ran; '"
+	const unit = `[Service]\nExecStart=/bin/sleep 1000\n[Install]\nWantedBy=multi-user.target\n`
 	carol := trimmed(t, s.dir+"/carol.pub")
 	correct := s.saveSpec()
 	s.change(fmt.Sprintf(`worker:
@@ -174,8 +193,10 @@ func TestInstalled_Repeats(t *testing.T) {
     - {name: admin, groups: [adm], passwordHash: %[1]q, sshAuthorizedKeys: [%[2]q]}
     - {name: ops, passwordHash: %[1]q, sshAuthorizedKeys: [%[2]q]}
   files: [{path: /etc/issue, contents: %[3]q}, {path: /etc/mine/new, contents: "exit\n%[4]s\n", owner: ops}]
-  units: [{name: mine.service, enabled: true, contents: "[Service]\nExecStart=/bin/sleep 1000\n[Install]\nWantedBy=multi-user.target\n"}]`,
-		hash, carol+" "+hostile, hostile, hostile))
+  system: {mounts: [{device: tmpfs, path: /srv/data, fsType: tmpfs}]}
+  units: [{name: mine.service, enabled: true, contents: "%[5]s"}, {name: owner.service, enabled: false}]`,
+		hash, carol+" "+hostile, hostile, hostile, unit))
+	s.root("w1", "printf '"+unit+"' | tee /etc/systemd/system/{owner,kept}.service; systemctl enable --now owner kept")
 	s.gen()
 	issue := s.root("w1", "cat /etc/issue")
 	const given = `cat /etc/issue /etc/mine/* 2>&1 || :; echo; systemctl is-active mine.service || :; id -nG admin
@@ -200,6 +221,7 @@ getent shadow ops | cut -d: -f2; cat /home/{admin,ops}/.ssh/authorized_keys | gr
 		s.install(0, "w1", confirmed)
 		s.awaitsRendezvous("w1")
 		s.says(s.root("w1", given), `^\$\(touch /ran\).*exit\n.*\n\nactive\nadmin adm sudo\n\$6\$testonly.*\n2$`)
+		s.says(s.root("w1", "systemctl is-enabled owner.service || :"), "^disabled$")
 		s.hasNoCopyOfCredential("w1")
 		ownersState()
 	})
@@ -217,13 +239,18 @@ getent shadow ops | cut -d: -f2; cat /home/{admin,ops}/.ssh/authorized_keys | gr
 	})
 	s.part("Correction", func() {
 		correct()
+		s.change("worker: {system: {mounts: [{device: tmpfs, path: /srv/data, fsType: tmpfs, options: [size=10m]}]}}")
+		s.change(`worker: {units: [{name: kept.service, enabled: true, contents: "` + strings.Replace(unit, "1000", "2000", 1) + `"}]}`)
 		s.gen()
-		s.root("w1", "cp /usr/bin/sleep /run/postgres; systemd-run -q --unit=sleeper /run/postgres 1000")
+		s.root("w1", "echo 10.77.0.51 later >>/etc/hosts")
+		s.root("w1", "cp /usr/bin/sleep /run/postgres; systemd-run -qG --unit=sleeper /run/postgres 1000")
 		s.says(s.install(0, "w1", "--hostname=w1 --in-use"), "(?s)undo from the earlier install.sh: file /etc/issue.*a database runs")
 		s.awaitsRendezvous("w1")
 		if got := s.root("w1", given); !strings.HasPrefix(got, issue) || !strings.HasSuffix(got, "inactive\nadmin sudo\n*\n0") {
 			s.t.Errorf("the machine still has settings of the earlier script:\n%s", got)
 		}
+		s.root("w1", "grep later /var/lib/muster/install/edited/etc/hosts; systemctl is-active owner.service")
+		s.root("w1", "findmnt /srv/data | grep size=10240k; pgrep -fx '/bin/sleep 2000'")
 		s.root("w1", "test ! -e /etc/mine/new -a ! -e /etc/systemd/system/mine.service")
 		ownersState()
 	})
@@ -252,6 +279,12 @@ func TestInstalled_Dnf(t *testing.T) {
 		s.gen()
 		s.root("cp1", "firewall-offline-cmd --remove-service-from-zone=ssh")
 		s.says(s.install(1, "cp1", confirmed), "would block SSH on port 22")
+	})
+	s.part("DualStack", func() {
+		defer s.saveSpec()()
+		s.change(`kubernetes: {networking: {podSubnet: "10.244.0.0/16,fd00:1::/56", serviceSubnet: "10.96.0.0/12,fd00:2::/112"}}`)
+		s.gen()
+		s.says(s.install(1, "cp1", confirmed), "no IPv6 default route")
 	})
 	s.part("Install", func() {
 		s.change("system: {firewall: disabled}")

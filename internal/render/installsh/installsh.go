@@ -30,14 +30,7 @@ import (
 const (
 	interpreter  = "#!/bin/bash\n"
 	checksumLine = "CHECKSUM=%x # The SHA-256 of all other lines.\n"
-	introduction = `# This script makes an installed machine the Kubernetes node %s. Copy it to that machine, and run:
-#
-#   sudo bash install.sh
-#
-# It checks the machine, lists its changes, and asks before it makes them. Keep it secret: it has the node's credential.
-# The node's settings and files follow the code. To change them, edit the spec and run gen render.
-#
-`
+	introduction = "# This script makes an installed machine the Kubernetes node %s.\n"
 	settingsMark = "\n# ---- The settings of this node.\n"
 	filesMark    = "\nmain \"$@\"\nexit\n\n# ---- The files of this node.\n"
 
@@ -113,6 +106,7 @@ func (s *settings) variables() []variable {
 		{name: "OS_RELEASES", list: &s.OSReleases},
 		{name: "FIREWALL_MANAGER", text: &s.FirewallManager},
 		{name: "OPEN_PORTS", list: &s.OpenPorts},
+		{name: "OPEN_UDP_PORTS", list: &s.OpenUDPPorts},
 		{name: "PUBLIC_PORTS", list: &s.PublicPorts},
 		{name: "TRUSTED_NETWORKS", list: &s.TrustedNetworks},
 		{name: "ALLOWED_NETWORKS", list: &s.AllowedNetworks},

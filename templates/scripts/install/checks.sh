@@ -4,7 +4,7 @@
 check_tools() {
   local program
   [[ -d /run/systemd/system ]] || refuse "this machine has not booted with systemd"
-  for program in awk base64 find flock getent gzip ip runuser systemctl useradd; do
+  for program in awk base64 find flock getent gzip ip runuser ss systemctl useradd; do
     command -v "$program" >/dev/null || refuse "this script needs the program $program: install its package"
   done
 }
@@ -27,6 +27,21 @@ check_system() {
   architecture=$(uname -m | sed 's/x86_64/amd64/; s/aarch64/arm64/')
   [[ $architecture == "$NODE_ARCHITECTURE" ]] ||
     refuse "this file is for $NODE_ARCHITECTURE, and this machine is $architecture. Set the node's architecture"
+}
+
+# check_ipv6: a dual-stack node forwards IPv6 packets, and needs a route that it keeps without a change of its network.
+check_ipv6() {
+  local routes nic
+  if [[ ${FILE_PATHS[*]} != */node-addresses.sh* ]]; then return; fi
+  routes=$(ip -6 route show default) || refuse "the cluster is dual-stack, and this machine has no IPv6. Configure IPv6 first"
+  # Without a route, node-addresses.sh would switch the connection to router advertisements.
+  if [[ ! $routes ]] && systemctl is-active --quiet NetworkManager.service; then
+    refuse "the cluster is dual-stack, and this machine has no IPv6 default route. Configure IPv6 in NetworkManager first"
+  fi
+  while read -r nic; do
+    [[ $(<"/proc/sys/net/ipv6/conf/$nic/accept_ra") != 1 ]] ||
+      refuse "$nic would lose its IPv6 route when the node forwards packets. Set its accept_ra to 2 permanently, or use a static route"
+  done < <(sed -n 's/.* dev \([^ ]*\) .*proto ra .*/\1/p' <<<"$routes")
 }
 
 check_cloud_init() {
@@ -80,7 +95,9 @@ kubernetes_traces() {
     find -H "$path" ! -type d ! -name .kubelet-keep ! -path '/etc/cni/*podman*' ! -path '/etc/cni/*nerdctl*' ! -path '/etc/cni/*crio*' \
       ! -path '/etc/cni/*.lock' -print -quit || return
   done
-  { cat /proc/[0-9]*/comm 2>/dev/null || :; } | sed -nE 's/^(kube-apiserver|kube-proxy|kubelite|k3s.*|rke2|k0s)$/the process &/p'
+  { cat /proc/[0-9]*/comm 2>/dev/null || :; } | sed -nE 's/^(etcd|kube-apiserver|kube-proxy|kubelite|k3s.*|rke2|k0s)$/the process &/p'
+  # A kubelet that is only installed restarts all the time, and never listens.
+  listeners | sed -n 's/.* kubelet$/the process kubelet/p'
 }
 
 check_no_kubernetes() {
@@ -92,21 +109,12 @@ check_no_kubernetes() {
   [[ ! $traces ]] || refuse "this machine is or was in a Kubernetes cluster: it has ${traces//$'\n'/, }. Reinstall its OS"
 }
 
-# check_sudo_rule INDEX: a rule that sudo cannot parse could take the owner's only way to become root.
-check_sudo_rule() {
-  local copy rc=0
-  command -v visudo >/dev/null || return 0
-  copy=$(mktemp /run/muster-sudoers.XXXXXX)
-  contents "$1" >"$copy"
-  visudo -cf "$copy" >/dev/null || rc=$?
-  rm "$copy"
-  ((rc == 0)) || refuse "this machine's sudo rejects ${FILE_PATHS[$1]}. Correct the rule in the spec"
-}
-
 check_files() {
-  local i
+  local i parent
   for i in "${!FILE_PATHS[@]}"; do
     [[ ! -d ${FILE_PATHS[i]} ]] || refuse "${FILE_PATHS[i]} is a directory, and the spec has a file there. Move one of them"
-    if [[ ${FILE_PATHS[i]} == /etc/sudoers.d/* ]]; then check_sudo_rule "$i"; fi
+    parent=${FILE_PATHS[i]%/*}
+    while [[ $parent && ! -e $parent ]]; do parent=${parent%/*}; done
+    [[ -d $parent/ ]] || in_ledger "file $parent" || refuse "$parent is a file, and the spec has a directory there. Move one of them"
   done
 }

@@ -79,20 +79,27 @@ switch_units_off() {
   for unit in "${UNITS_MASKED[@]}"; do mask "/etc/systemd/system/$unit"; done
 }
 
+# own_services: prints the services whose unit file comes from the spec. The step readers restarts only the OS's services.
+own_services() { printf '%s\n' "${FILE_PATHS[@]}" | sed -nE '/\/muster-/d; s|^/etc/systemd/system/([^/]*[^@]\.service)$|\1|p'; }
+
 start_units() { systemctl start --no-block "${UNITS_ON[@]}" "$START"; }
 
 deliver() {
-  local i
+  local i unit
   if was_delivered; then stop_steps; else claim_machine; fi
   disable_cloud_init
+  save_edited_files
   undo_obsolete
   save_originals /etc/hostname /etc/fstab "${FILE_PATHS[@]}" "${LINK_PATHS[@]}" "${SAVED_PATHS[@]}"
+  note_stopped_units
+  note_mounts
   for i in "${!USER_NAMES[@]}"; do add_account "$i"; done
   for i in "${!FILE_PATHS[@]}"; do write_file "$i"; done
   for i in "${!LINK_PATHS[@]}"; do write_link "${LINK_PATHS[i]}" "${LINK_TARGETS[i]}"; done
   for i in "${!USER_NAMES[@]}"; do add_keys "$i"; done
   set_hostname
   switch_units_off
+  while read -r unit; do restart_if_active "$unit"; done < <(own_services)
   if ((${#UNITS_ON[@]})); then systemctl enable "${UNITS_ON[@]}"; fi
   sync
   commit install/checksum "$CHECKSUM"
@@ -119,13 +126,17 @@ check_machine() {
   check_no_kubernetes
   check_system
   check_cloud_init
+  check_ipv6
+  check_files
+  check_sshd
   check_ssh
+  check_sudo
 }
 
 usage() {
   echo "Usage: sudo bash install.sh [--hostname=NAME] [--in-use]"
   echo "  --hostname=NAME  confirm with this machine's current hostname, instead of typing it"
-  echo "  --in-use         continue although the machine has containers, virtual machines or a database"
+  echo "  --in-use         continue although the machine has containers, virtual machines, a database or other servers"
 }
 
 # shellcheck disable=SC2034 # the preview uses them
@@ -134,11 +145,12 @@ read_arguments() {
   while (($#)); do
     case $1 in
     --hostname=?*) CONFIRMED=${1#*=} ;;
+    --hostname) CONFIRMED=$2 && shift ;;
     --in-use) IN_USE=yes ;;
     -h | --help) usage && exit 0 ;;
     *) echo "muster: unknown argument: $1" >&2 && usage >&2 && exit 2 ;;
     esac
-    shift
+    shift || :
   done
 }
 
@@ -162,7 +174,6 @@ main() {
   settings=$(contents "$(index_of /etc/muster/node.conf)")
   eval "$settings" # node.conf has only assignments of quoted values
   check_machine
-  check_files
   preview
   check_workloads
   confirm

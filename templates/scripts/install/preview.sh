@@ -11,9 +11,12 @@ preview_files() {
     path=${LINK_PATHS[i]}
     if [[ (-e $path || -L $path) && $(readlink "$path") != "${LINK_TARGETS[i]}" ]]; then echo "replace $path with a link"; fi
   done
-  { grep -svE '^\s*(#|$|127\.0\.0\.1\s+localhost\s*$|::1\s|f[ef]0)' /etc/hosts || :; } |
+  { grep -svE '^\s*(#|$|\S+(\s+(localhost|ip6-)\S*)+\s*$)' /etc/hosts || :; } |
     { grep -vxFf <(contents "$(index_of /etc/hosts)") || :; } | sed 's|^|remove from /etc/hosts: |'
-  while IFS= read -r entry; do echo "undo from the earlier install.sh: $entry"; done < <(obsolete_entries)
+  obsolete_entries | sed -E 's/^(password [^ ]+) .*/\1/; s/^/undo from the earlier install.sh: /'
+  while IFS= read -r entry; do
+    if was_edited "$entry"; then echo "save $entry, which was edited after the earlier install.sh, in $INSTALL/edited"; fi
+  done < <(ledger | sed -n 's/^file //p')
 }
 
 preview_users() {
@@ -41,6 +44,10 @@ preview_services() {
     echo "remove the saved iptables rules that refuse all traffic"
   fi
   if [[ $FIREWALL_MANAGER ]]; then echo "enable a firewall that allows only SSH, the cluster's ports and system.firewallPorts"; fi
+  while read -r unit; do
+    if systemctl is-active --quiet "$unit"; then echo "restart $unit with the spec's unit file"; fi
+  done < <(own_services)
+  if writes_below /etc/ssh/; then echo "restart sshd with the spec's files"; fi
   if [[ -d /etc/cloud && ! -e /etc/cloud/cloud-init.disabled ]]; then echo "disable cloud-init"; fi
   if [[ $ROLE == worker && -d /var/lib/cloud/instances ]]; then echo "delete the user-data that cloud-init has stored"; fi
   if systemctl is-active --quiet "$RUNTIME_SERVICE"; then echo "restart $RUNTIME_SERVICE with the spec's configuration"; fi
@@ -83,22 +90,6 @@ preview() {
     preview_disks
   } | sed 's/^/  - /'
   echo "Replaced files are saved in $ORIGINALS/files. There is no uninstaller."
-}
-
-# workloads: a process in a nested PID namespace belongs to a container, whichever program has started it.
-workloads() {
-  signs_of_containers
-  signs_in_processes
-  if grep -Eqs '^NSpid:\s+[0-9]+\s+[0-9]' /proc/[0-9]*/status; then echo "containers run on it"; fi
-}
-
-check_workloads() {
-  local found
-  found=$(workloads | sort -u)
-  if [[ ! $found ]]; then return; fi
-  echo "This machine is in use, and the installation may stop or break these workloads:"
-  echo "  - ${found//$'\n'/$'\n'  - }"
-  [[ $IN_USE ]] || refuse "this machine is in use. Move its workloads away, or add --in-use to accept the risk"
 }
 
 # confirm: a run that was interrupted may have changed the hostname, so the one before the first run is accepted too.

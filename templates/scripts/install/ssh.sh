@@ -50,7 +50,7 @@ ssh_ports() {
     for unit in ssh.socket sshd.socket; do
       if systemctl is-active --quiet "$unit"; then systemctl show -p Listen "$unit" | sed 's/^Listen=//; s/ .*//'; fi
     done
-    { sshd -T 2>/dev/null || :; } | sed -n 's/^listenaddress //p' # the machine may have no OpenSSH
+    sshd_settings 2>/dev/null | sed -n 's/^listenaddress //p'
   } | sed -nE '/^(127\.|\[?::1\]?:)/d; s/^(.*:)?([0-9]+)$/\2/p' | sort -un
 }
 
@@ -77,21 +77,39 @@ is_open() {
   (($1 == 22)) && { [[ $FIREWALL_MANAGER != firewalld ]] || firewalld_allows_ssh; }
 }
 
+# is_indirect_session: checks whether this session comes through a forwarder on this machine, or through a VPN.
+is_indirect_session() {
+  local client server nic
+  read -r client _ server _ <<<"$(inherited SSH_CONNECTION || :)"
+  if [[ ! $server ]]; then return 1; fi
+  if [[ $client == "$server" ]] || in_networks "$server" 127.0.0.0/8 ::1/128; then return 0; fi
+  read -r _ nic _ <<<"$(ip -o address show to "${server%\%*}")"
+  [[ $nic && $(ip -o link show dev "$nic") == *POINTOPOINT* ]]
+}
+
+# check_way_in: the port by which an indirect session enters the machine is unknown, so every listening port must stay open.
+check_way_in() {
+  local closed
+  is_indirect_session || return 0
+  closed=$(closed_ports) || refuse "ss cannot list the listening ports, which your SSH connection may depend on"
+  [[ ! $closed ]] || refuse "your SSH connection comes through a forwarder or VPN, and the firewall would block ${closed//$'\n'/, }." \
+    "Add these ports to system.firewallPorts, or stop the programs that you do not need"
+}
+
 check_ssh() {
-  local ports connections client port trusted=""
+  local ports connections client port
   if [[ ! $FIREWALL_MANAGER ]]; then return; fi
-  ports=$(ssh_ports) || refuse "ss cannot list the ports of the SSH server, which the firewall must leave open. Install iproute2"
+  check_way_in
+  ports=$(ssh_ports) || refuse "the ports of the SSH server, which the firewall must leave open, cannot be listed"
   # shellcheck disable=SC2086 # a list of numbers
   connections=$(ssh_connections $ports) || refuse "ss cannot list the SSH connections, which the firewall must allow"
   while read -r client port; do
     if [[ ! $client ]] || in_networks "$client" 127.0.0.0/8 ::1/128; then continue; fi
-    if in_networks "$client" "${TRUSTED_NETWORKS[@]}"; then trusted=yes && continue; fi
     ports+=" $port"
     if ((${#ALLOWED_NETWORKS[@]} == 0)) || in_ports "$port" "${PUBLIC_PORTS[@]}"; then continue; fi
-    in_networks "$client" "${ALLOWED_NETWORKS[@]}" ||
+    in_networks "$client" "${ALLOWED_NETWORKS[@]}" "${TRUSTED_NETWORKS[@]}" ||
       refuse "the firewall would block your SSH connection from $client. Add its network to system.firewallFrom"
   done <<<"$connections"
-  if [[ $trusted && $connections != *$'\n'* ]]; then return; fi # the user reaches every port
   for port in $ports; do
     is_open "$port" || refuse "the firewall would block SSH on port $port. Add $port/tcp to system.firewallPorts"
   done

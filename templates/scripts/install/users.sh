@@ -4,9 +4,12 @@
 home_of() { getent passwd "$1" | cut -d: -f6; }
 keys_file() { echo "$(home_of "$1")/.ssh/authorized_keys"; }
 is_member() { [[ " $(id -nG "$1") " == *" $2 "* ]]; }
+password_of() { getent shadow "$1" | cut -d: -f2; }
 
-# may_set_password USER: checks that the user has no password, or has it from an earlier run of this script.
-may_set_password() { in_ledger "password $1" || [[ $(getent shadow "$1" | cut -d: -f2) =~ ^[!*]+$ ]]; }
+# has_ledger_password USER: checks that the user still has a password from an earlier run of this script.
+has_ledger_password() { in_ledger "$(password_entry "$1" "$(password_of "$1")")"; }
+
+may_set_password() { has_ledger_password "$1" || [[ $(password_of "$1") =~ ^[!*]+$ ]]; }
 
 # set_password USER HASH: echo is built into bash, so the hash is on no command line.
 set_password() {
@@ -26,20 +29,25 @@ add_account() {
     join_group "$name" "$group"
   done
   if [[ ${USER_PASSWORDS[$1]} ]] && may_set_password "$name"; then
-    add_to_ledger "password $name"
+    add_to_ledger "$(password_entry "$name" "${USER_PASSWORDS[$1]}")"
     set_password "$name" "${USER_PASSWORDS[$1]}"
   fi
 }
 
-# add_keys INDEX: a key that the owner has authorized keeps its line, with the owner's options.
+# add_keys INDEX: a key that the owner has authorized stays the owner's, and keeps its options. Without options it gets the
+# spec's line, so that gen apply finds no drift in its comment.
 add_keys() {
-  local name=${USER_NAMES[$1]} file line key
+  local name=${USER_NAMES[$1]} file line key present
   file=$(keys_file "$name")
   while IFS= read -r line; do
     key=$(key_in "$line")
     if [[ ! $key ]]; then continue; fi
-    if ! in_ledger "key $name $key" && [[ $(grep -sv '^\s*#' "$file") == *"$key"* ]]; then continue; fi
-    add_to_ledger "key $name $key"
-    edit_keys "$name" "$file" <(echo "$key") <(echo "$line") </dev/null
+    present=$(grep -sv '^\s*#' "$file" | grep -F "$key") || present=""
+    if [[ ! $present ]]; then
+      add_to_ledger "key $name $key"
+    elif ! in_ledger "key $name $key" && [[ ${present%%"$key"*} != "${line%%"$key"*}" ]]; then
+      continue
+    fi
+    if [[ $present != "$line" ]]; then edit_keys "$name" "$file" <(echo "$key") <(echo "$line") </dev/null; fi
   done <<<"${USER_KEYS[$1]}"
 }
