@@ -98,8 +98,9 @@ test-schedules: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go rendezvo
 		./cmd/rendezvous -args -schedules $(SCHEDULES)
 
 # Without the race detector, too.
-bench-rendezvous: $(RENDEZVOUS_DIR)/$(rendezvous_host)/sysroot.stamp | go rendezvous-test-deps ## figures of the rendezvous, each beside a limit
-	$(rendezvous_test) -timeout 1h -run '^$$' -bench . -benchtime 1x ./cmd/rendezvous
+bench-rendezvous: BENCH = .
+bench-rendezvous: $(lastword $(RENDEZVOUS_RELEASED)) | go rendezvous-test-deps ## figures of the rendezvous, each next to a limit or the last release (BENCH=Idle: only that)
+	$(rendezvous_test) -timeout 1h -run '^$$' -bench '$(BENCH)' -benchtime 1x ./cmd/rendezvous
 
 # These always run, because Go knows what changed. A file in bin is replaced only if its bytes differ. Go does not
 # look at the libraries when it decides whether to link again, so a new sysroot replaces the whole folder with the old

@@ -34,10 +34,15 @@ import (
 // These benchmarks measure what a first boot waits for, and compare it with a limit measured in the same run. The
 // processes are those of the tests, on one machine. A real network adds its latency.
 
-// formed is a cluster of three control planes that all have joined.
-func formed(b *testing.B) *site {
-	s := newSite(b, 3)
+// formed is a cluster of three control planes that all have joined. They run the given program, or this tree's if it is empty.
+func formed(t testing.TB, program string) *site {
+	s := newSite(t, 3)
 	for _, p := range s.planes {
+		if program != "" {
+			var err error
+			p.program, err = filepath.Abs(program)
+			s.must(err)
+		}
 		p.power()
 	}
 	s.allJoined()
@@ -67,7 +72,7 @@ func repeat(b *testing.B, times int, do func(i int) error) []time.Duration {
 
 // BenchmarkLeaseWrite renews the join lease by HTTPS, and compares that with the same write in dqlite itself.
 func BenchmarkLeaseWrite(b *testing.B) {
-	s := formed(b)
+	s := formed(b, "")
 	w := &writer{s: s, name: "cp9"}
 	c, err := w.client()
 	if err != nil {
@@ -144,7 +149,7 @@ func bareStore(b *testing.B, s *site) *dqlite.Store {
 // BenchmarkThousandWorkers has a thousand workers ask at once. It compares them with a thousand that get an answer
 // without the store.
 func BenchmarkThousandWorkers(b *testing.B) {
-	s := formed(b)
+	s := formed(b, "")
 	const workers = 1000
 	// 64 connections are allowed for each address, and the workers ask a slow control plane more often.
 	for i := range 25 {
@@ -162,7 +167,7 @@ func BenchmarkThousandWorkers(b *testing.B) {
 
 // BenchmarkEnrolments has two hundred workers ask at once. The store may not be too busy for any of them.
 func BenchmarkEnrolments(b *testing.B) {
-	s := formed(b)
+	s := formed(b, "")
 	for i := range 25 {
 		s.must(ip(fmt.Sprintf("addr add %s/24 dev %s", s.address(100+i), s.bridge())))
 	}
@@ -271,9 +276,13 @@ func (s *site) peakMemory(b *testing.B) float64 {
 
 // BenchmarkLeaderKilled kills each control plane in turn with kill -9, the leader too, and measures the time to the
 // next acknowledged write. It also measures the time from a process's start until it serves, and compares that with a
-// process that only prints its usage.
+// process that only prints its usage. The last release follows.
 func BenchmarkLeaderKilled(b *testing.B) {
-	s := formed(b)
+	b.Run("current", func(b *testing.B) { killEachMember(b, formed(b, "")) })
+	b.Run("released", func(b *testing.B) { killEachMember(b, formed(b, lastRelease)) })
+}
+
+func killEachMember(b *testing.B, s *site) {
 	w := &writer{s: s, name: "cp9"}
 	c, err := w.client()
 	if err != nil {

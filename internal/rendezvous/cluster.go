@@ -26,6 +26,8 @@ type Cluster interface {
 	Node(ctx context.Context, name string) (NodeObject, error)
 	// Nodes returns the names of all Node objects, each with the role that its labels say.
 	Nodes(ctx context.Context) (map[string]Role, error)
+	// NodeCount returns the number of Node objects, without transferring them.
+	NodeCount(ctx context.Context) (int, error)
 	// Marks returns the marks of all Node objects, by name. A Node without any is in the map too.
 	Marks(ctx context.Context) (map[string]Marks, error)
 	// Label gives a Node object labels that a kubelet may not set. Its error may be ErrRefused.

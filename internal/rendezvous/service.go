@@ -60,6 +60,7 @@ type Service struct {
 	trouble   string               // see Trouble
 	serving   *ServingState        // see Serving
 	refusals  map[string]refusedEnrolment
+	nodeList  nodeList // see Gone
 }
 
 // sighting says since when this process has seen the present version of a record.

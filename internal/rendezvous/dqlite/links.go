@@ -104,7 +104,7 @@ func (l *links) verify(state tls.ConnectionState, pool *x509.CertPool) error {
 
 // serve accepts connections of other members until close is called.
 func (l *links) serve(listener net.Listener) {
-	l.listener = &limit.Listener{Listener: listener, Total: maxLinks, PerHost: maxLinksPerHost}
+	l.listener = &limit.Listener{Listener: rawListener{listener}, Total: maxLinks, PerHost: maxLinksPerHost}
 	l.group.Go(func() {
 		for {
 			conn, err := l.listener.Accept()
@@ -135,7 +135,7 @@ func (l *links) take(raw net.Conn) {
 		_ = remote.Close() // the peer tries again
 		return
 	}
-	l.join(remote, local)
+	l.join(remote, withRawIO(local))
 }
 
 func (l *links) handshake(conn *tls.Conn) error {
@@ -155,7 +155,7 @@ func (l *links) dial(ctx context.Context, address string) (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	conn := tls.Client(raw, l.tls())
+	conn := tls.Client(withRawIO(raw), l.tls())
 	if err := l.handshake(conn); err != nil {
 		return nil, errors.Join(err, raw.Close())
 	}
@@ -173,7 +173,7 @@ func (l *links) dialRaft(ctx context.Context, address string) (net.Conn, error) 
 	if err != nil {
 		return nil, errors.Join(err, remote.Close())
 	}
-	l.group.Go(func() { l.join(remote, ours) })
+	l.group.Go(func() { l.join(remote, withRawIO(ours)) })
 	return raft, nil
 }
 

@@ -16,6 +16,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -73,6 +74,7 @@ type Node struct {
 	nodes *client.InmemNodeStore
 	db    *sql.DB
 	local string
+	idle  atomic.Pointer[leaderConn]
 }
 
 // NewID returns a random id for a member that joins.
@@ -221,24 +223,20 @@ type Member struct {
 	Voter   bool
 }
 
-func (n *Node) leader(ctx context.Context) (*client.Client, error) {
-	c, err := client.FindLeader(ctx, n.nodes, client.WithDialFunc(n.links.dial), client.WithLogFunc(n.log))
-	if err != nil {
-		return nil, fmt.Errorf("the store has no leader: %w", err)
-	}
-	return c, nil
-}
-
 // Members returns the members as the leader knows them.
 func (n *Node) Members(ctx context.Context) ([]Member, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	c, err := n.leader(ctx)
+	c, err := n.takeLeaderConn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	defer c.Close()
-	return n.members(ctx, c)
+	members, err := n.members(ctx, c.Client)
+	if err != nil {
+		return nil, errors.Join(err, c.Close())
+	}
+	n.keepLeaderConn(c)
+	return members, nil
 }
 
 func (n *Node) members(ctx context.Context, c *client.Client) ([]Member, error) {
@@ -322,6 +320,7 @@ func (n *Node) Close(ctx context.Context) error {
 	if err := n.handOver(ctx); err != nil {
 		n.cfg.Log.Info("the store's leadership was not handed on", "why", err)
 	}
+	n.keepLeaderConn(nil)
 	err := n.db.Close()
 	n.links.close()
 	return errors.Join(err, n.node.Close())

@@ -23,6 +23,7 @@ type Store struct {
 	db      *sql.DB
 	mu      sync.Mutex
 	created bool
+	lists   listCache
 }
 
 // Store returns the store of this member.
@@ -86,29 +87,6 @@ func (s *Store) Get(ctx context.Context, key string) (rendezvous.Record, error) 
 		return err
 	})
 	return record, err
-}
-
-// List implements rendezvous.Store.
-func (s *Store) List(ctx context.Context, prefix string) ([]rendezvous.Record, error) {
-	var records []rendezvous.Record
-	err := s.retry(ctx, func(ctx context.Context) (err error) {
-		records = nil
-		rows, err := s.db.QueryContext(ctx, "SELECT key, value, version FROM records WHERE substr(key, 1, length(?1)) = ?1 "+
-			"ORDER BY key", prefix)
-		if err != nil {
-			return err
-		}
-		defer func() { err = errors.Join(err, rows.Close()) }()
-		for rows.Next() {
-			var r rendezvous.Record
-			if err := rows.Scan(&r.Key, &r.Value, &r.Version); err != nil {
-				return err
-			}
-			records = append(records, r)
-		}
-		return rows.Err()
-	})
-	return records, err
 }
 
 // Put implements rendezvous.Store.

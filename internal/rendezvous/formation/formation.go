@@ -107,6 +107,7 @@ var ErrRestart = errors.New("the store's member of this machine is set aside: th
 
 const (
 	tendEvery      = time.Second
+	restRounds     = 9
 	probeTimeout   = 8 * time.Second
 	membersTimeout = 3 * time.Second
 	// missedFor is how long something must be wrong with the store before this machine acts: there is no leader, the
@@ -260,6 +261,7 @@ func (f *Formation) Run(ctx context.Context) (err error) {
 		err := f.tend(ctx)
 		if err == nil {
 			clear(logged)
+			f.rest(ctx)
 		} else if ctx.Err() == nil {
 			if errors.Is(err, ErrRestart) || !f.running {
 				return err // only a new process can start a member that was stopped
@@ -271,6 +273,24 @@ func (f *Formation) Run(ctx context.Context) (err error) {
 		}
 		if !pause(ctx) {
 			return nil
+		}
+	}
+}
+
+// rest delays the next round of a complete store by up to restRounds, to save CPU time. Meanwhile it only asks for the
+// members, and returns as soon as they have changed or the leader does not respond. One of two members does not rest,
+// because a third one is admitted only after both have learned of it.
+func (f *Formation) rest(ctx context.Context) {
+	s := f.current()
+	if !s.Formed || !s.Init || len(s.Members) == 2 {
+		return
+	}
+	for range restRounds {
+		brief, cancel := context.WithTimeout(ctx, membersTimeout)
+		members, err := f.Engine.Members(brief)
+		cancel()
+		if err != nil || !slices.Equal(members, s.Members) || !pause(ctx) {
+			return
 		}
 	}
 }
@@ -384,7 +404,7 @@ func (f *Formation) probe(ctx context.Context) (answers map[string]rendezvous.Me
 	return answers, foreign
 }
 
-// tend does the next step. Run calls it every second.
+// tend does the next step. Run calls it every second, except while it rests.
 func (f *Formation) tend(ctx context.Context) error {
 	s := f.current()
 	if s.Phase == joining {

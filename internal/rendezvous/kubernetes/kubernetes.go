@@ -376,8 +376,23 @@ func (c *Cluster) listNodes(ctx context.Context) ([]node, error) {
 	var list struct {
 		Items []node `json:"items"`
 	}
-	err := c.api(ctx, http.MethodGet, "/api/v1/nodes", "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1", nil, &list)
+	err := c.api(ctx, http.MethodGet, "/api/v1/nodes", metadataList, nil, &list)
 	return list.Items, err
+}
+
+// metadataList is the media type of a list whose items have only their metadata.
+const metadataList = "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1"
+
+// NodeCount implements rendezvous.Cluster.
+func (c *Cluster) NodeCount(ctx context.Context) (int, error) {
+	var page struct {
+		Metadata struct {
+			RemainingItemCount int `json:"remainingItemCount"`
+		} `json:"metadata"`
+		Items []struct{} `json:"items"`
+	}
+	err := c.api(ctx, http.MethodGet, "/api/v1/nodes?limit=1", metadataList, nil, &page)
+	return len(page.Items) + page.Metadata.RemainingItemCount, err
 }
 
 // Marks implements rendezvous.Cluster.

@@ -152,6 +152,9 @@ func TestNodes(t *testing.T) {
 	if err != nil || len(roles) != 2 || roles["cp0"] != credential.ControlPlane || roles["w1"] != credential.Worker {
 		t.Errorf("the nodes are %v, %v", roles, err)
 	}
+	if count, err := s.cluster.NodeCount(ctx); err != nil || count != 2 {
+		t.Errorf("there are %d nodes, %v", count, err)
+	}
 	labels := map[string]string{rendezvous.WorkerLabel: "", "topology.kubernetes.io/rack": "r1"}
 	if err := s.cluster.Label(ctx, "w1", labels); err != nil || !maps.Equal(s.k.Labels("w1"), labels) {
 		t.Errorf("the labels of w1 are %v, %v", s.k.Labels("w1"), err)

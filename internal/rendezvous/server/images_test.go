@@ -2,6 +2,7 @@ package server_test
 
 import (
 	"net/http"
+	"os"
 	"testing"
 
 	"muster/internal/rendezvous"
@@ -14,5 +15,12 @@ func TestImages(t *testing.T) {
 	c.bearer = s.grant("w1")
 	if a, err := s.ask(c); err != nil || a.body != "example.com/flannel:v1\n10.0.0.1:5000/plugin:v2\n" {
 		t.Errorf("got %q, %v", a.body, err)
+	}
+	const listed = "example.com/cilium:v1\n"
+	if err := os.WriteFile(s.cniImages, []byte(listed), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if a, err := s.ask(c); err != nil || a.body != listed {
+		t.Errorf("with the first boot's list: got %q, %v", a.body, err)
 	}
 }

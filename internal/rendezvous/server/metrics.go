@@ -39,6 +39,7 @@ func (s *Server) metrics(r request) (any, error) {
 	report, err := s.Service.Status(ctx)
 	var b bytes.Buffer
 	writeMetrics(&b, report, err == nil, s.answers.all(), s.limited.Refused.Load())
+	writeNodes(&b, report.Nodes, s.Service.Gone(ctx, report.Nodes))
 	writeServing(&b, s.Service.Serving())
 	return b.Bytes(), nil
 }
@@ -52,19 +53,6 @@ func writeMetrics(b *bytes.Buffer, report rendezvous.StatusReport, up bool, answ
 	gauge(b, "muster_rendezvous_lease_epoch", "Epoch of a lease.")
 	fmt.Fprintf(b, "muster_rendezvous_lease_epoch{lease=\"init\"} %d\n", report.Init.Epoch)
 	fmt.Fprintf(b, "muster_rendezvous_lease_epoch{lease=\"join\"} %d\n", report.Join.Epoch)
-	gauge(b, "muster_rendezvous_nodes", "Nodes by role and state.")
-	states := map[string]int{}
-	for _, role := range []rendezvous.Role{credential.ControlPlane, credential.Worker} {
-		for _, state := range []string{"open", "joined", "revoked"} {
-			states[fmt.Sprintf("{role=%q,state=%q}", role, state)] = 0
-		}
-	}
-	for _, n := range report.Nodes {
-		states[fmt.Sprintf("{role=%q,state=%q}", n.Role, n.State())]++
-	}
-	for _, labels := range slices.Sorted(maps.Keys(states)) {
-		fmt.Fprintf(b, "muster_rendezvous_nodes%s %d\n", labels, states[labels])
-	}
 	fmt.Fprintf(b, "# HELP muster_rendezvous_answers_total Answers by HTTP status.\n# TYPE muster_rendezvous_answers_total counter\n")
 	for _, status := range slices.Sorted(maps.Keys(answers)) {
 		fmt.Fprintf(b, "muster_rendezvous_answers_total{status=\"%d\"} %d\n", status, answers[status])
@@ -72,6 +60,27 @@ func writeMetrics(b *bytes.Buffer, report rendezvous.StatusReport, up bool, answ
 	fmt.Fprintf(b, "# HELP muster_rendezvous_connections_refused_total Connections that were closed because of a limit.\n# TYPE "+
 		"muster_rendezvous_connections_refused_total counter\n")
 	fmt.Fprintf(b, "muster_rendezvous_connections_refused_total %d\n", refused)
+}
+
+// writeNodes counts the records by role and state. gone has the joined nodes whose Node object was deleted.
+func writeNodes(b *bytes.Buffer, nodes []rendezvous.Node, gone map[string]bool) {
+	gauge(b, "muster_rendezvous_nodes", "Nodes by role and state.")
+	states := map[string]int{}
+	for _, role := range []rendezvous.Role{credential.ControlPlane, credential.Worker} {
+		for _, state := range []string{"open", "joined", "gone", "revoked"} {
+			states[fmt.Sprintf("{role=%q,state=%q}", role, state)] = 0
+		}
+	}
+	for _, n := range nodes {
+		state := n.State()
+		if state == "joined" && gone[n.Name] {
+			state = "gone"
+		}
+		states[fmt.Sprintf("{role=%q,state=%q}", n.Role, state)]++
+	}
+	for _, labels := range slices.Sorted(maps.Keys(states)) {
+		fmt.Fprintf(b, "muster_rendezvous_nodes%s %d\n", labels, states[labels])
+	}
 }
 
 // writeServing writes nothing on a control plane that approves no serving certificates.

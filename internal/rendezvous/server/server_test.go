@@ -43,6 +43,7 @@ const (
 // site is the server of one control plane of the cluster k8s, with its own store. It can make every kind of
 // credential.
 type site struct {
+	cniImages string // the path of the list
 	t         *testing.T
 	authority *secrets.Authority
 	ca        *x509.Certificate
@@ -147,6 +148,7 @@ func openOn(t *testing.T, listener net.Listener) *site {
 		k:         clustertest.New("certificates of k8s"),
 		log:       &logBuffer{},
 		formation: &formation{},
+		cniImages: t.TempDir() + "/cni-images",
 	}
 	s.ca = certificateOf(t, s.authority)
 	logger := slog.New(slog.NewTextHandler(s.log, &slog.HandlerOptions{Level: slog.LevelDebug}))
@@ -166,7 +168,8 @@ func openOn(t *testing.T, listener net.Listener) *site {
 	}
 	srv := server.New(server.Config{
 		Cluster: "k8s", Service: s.service, Formation: s.formation, Certificate: s.plane("cp0"), CA: s.ca, Log: logger,
-		Scripts: "testdata/scripts", Flannel: "testdata/flannel.yaml", Plane: &s.own, Revoked: isStranger, Unadmitted: isStranger,
+		CNIImages: s.cniImages,
+		Scripts:   "testdata/scripts", Flannel: "testdata/flannel.yaml", Plane: &s.own, Revoked: isStranger, Unadmitted: isStranger,
 	})
 	s.address = listener.Addr().String()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -617,6 +620,28 @@ func TestPathsAndMethods(t *testing.T) {
 	if s.k.Minted != 0 {
 		t.Errorf("%d tokens were made", s.k.Minted)
 	}
+}
+
+// A machine whose Node object was deleted is not counted as joined, also while the API server does not respond.
+func TestMetricsOfGoneMachines(t *testing.T) {
+	s := open(t)
+	want := func(joined, gone int) {
+		t.Helper()
+		a, err := s.ask(call{by: s.http(nil, nil), method: "GET", path: "/metrics"})
+		for state, count := range map[string]int{"joined": joined, "gone": gone} {
+			line := fmt.Sprintf("muster_rendezvous_nodes{role=\"control-plane\",state=%q} %d\n", state, count)
+			if err != nil || !strings.Contains(a.body, line) || !strings.Contains(a.body, "store_up 1\n") {
+				t.Errorf("the metrics lack %s%v\n%s", line, err, a.body)
+			}
+		}
+	}
+	want(1, 0)
+	s.k.SetNode("cp0", rendezvous.NodeObject{})
+	want(0, 1)
+	s.k.SetNode("cp0", rendezvous.NodeObject{UID: "registered again"})
+	want(1, 0)
+	s.k.Fail(errors.New("connection refused"))
+	want(1, 0)
 }
 
 func TestHealthAndMetrics(t *testing.T) {

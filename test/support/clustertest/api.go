@@ -103,14 +103,19 @@ func (k *Kubernetes) nodeJSON(name string) object {
 	}}
 }
 
-func (k *Kubernetes) listNodes(w http.ResponseWriter, _ *http.Request) {
+func (k *Kubernetes) listNodes(w http.ResponseWriter, r *http.Request) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	items := []object{}
 	for name := range k.nodes {
 		items = append(items, k.nodeJSON(name))
 	}
-	answer(w, http.StatusOK, object{"kind": "PartialObjectMetadataList", "items": items})
+	metadata := object{}
+	if r.URL.Query().Get("limit") == "1" && len(items) > 1 {
+		metadata["remainingItemCount"] = len(items) - 1
+		items = items[:1]
+	}
+	answer(w, http.StatusOK, object{"kind": "PartialObjectMetadataList", "metadata": metadata, "items": items})
 }
 
 func (k *Kubernetes) getNode(w http.ResponseWriter, r *http.Request) {

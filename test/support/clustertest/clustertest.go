@@ -254,6 +254,15 @@ func (v View) Nodes(ctx context.Context) (map[string]rendezvous.Role, error) {
 	return maps.Clone(k.roles), nil
 }
 
+// NodeCount implements rendezvous.Cluster.
+func (v View) NodeCount(ctx context.Context) (int, error) {
+	k, err := v.enter(ctx)
+	if err != nil {
+		return 0, err
+	}
+	return len(k.NodeNames()), nil
+}
+
 // Marks implements rendezvous.Cluster.
 func (v View) Marks(ctx context.Context) (map[string]rendezvous.Marks, error) {
 	k, err := v.enter(ctx)

@@ -1,0 +1,106 @@
+//go:build libsqlite3
+
+package dqlite
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+
+	"muster/internal/rendezvous"
+)
+
+// Timers list the same records every few seconds, and the leader is usually another machine. So a member keeps the last
+// result for each prefix, and transfers only the records that have changed. Records are never deleted and their versions
+// only grow, so a range of keys is unchanged if the sum of its versions is.
+
+// readWholeUpTo is the number of known records up to which a changed range is read again, and not split.
+const readWholeUpTo = 16
+
+// listCache has the last result of List for each prefix. The slices are never modified.
+type listCache struct {
+	mu       sync.Mutex
+	byPrefix map[string][]rendezvous.Record
+}
+
+func (c *listCache) get(prefix string) []rendezvous.Record {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.byPrefix[prefix]
+}
+
+func (c *listCache) set(prefix string, records []rendezvous.Record) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byPrefix == nil {
+		c.byPrefix = map[string][]rendezvous.Record{}
+	}
+	c.byPrefix[prefix] = records
+}
+
+// keyRange has the keys from first up to, but not including, end.
+type keyRange struct{ first, end string }
+
+// List implements rendezvous.Store.
+func (s *Store) List(ctx context.Context, prefix string) ([]rendezvous.Record, error) {
+	var records []rendezvous.Record
+	err := s.retry(ctx, func(ctx context.Context) (err error) {
+		records, err = s.refresh(ctx, keyRange{prefix, prefix + "\U0010FFFF"}, s.lists.get(prefix))
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.lists.set(prefix, records)
+	records = slices.Clone(records)
+	for i := range records {
+		records[i].Value = slices.Clone(records[i].Value)
+	}
+	return records, nil
+}
+
+// refresh returns the current records of a range, given an earlier result for it. It finds the changes by bisection.
+func (s *Store) refresh(ctx context.Context, keys keyRange, known []rendezvous.Record) ([]rendezvous.Record, error) {
+	var knownSum, sum int64
+	for _, r := range known {
+		knownSum += r.Version
+	}
+	row := s.db.QueryRowContext(ctx, "SELECT coalesce(sum(version), 0) FROM records WHERE key >= ? AND key < ?", keys.first, keys.end)
+	if err := row.Scan(&sum); err != nil {
+		return nil, err
+	}
+	if sum == knownSum {
+		return known, nil
+	}
+	if len(known) <= readWholeUpTo {
+		return s.read(ctx, keys)
+	}
+	middle := len(known) / 2
+	lower, err := s.refresh(ctx, keyRange{keys.first, known[middle].Key}, known[:middle])
+	if err != nil {
+		return nil, err
+	}
+	upper, err := s.refresh(ctx, keyRange{known[middle].Key, keys.end}, known[middle:])
+	if err != nil {
+		return nil, err
+	}
+	return slices.Concat(lower, upper), nil
+}
+
+func (s *Store) read(ctx context.Context, keys keyRange) (records []rendezvous.Record, err error) {
+	rows, err := s.db.QueryContext(ctx, "SELECT key, value, version FROM records WHERE key >= ? AND key < ? ORDER BY key",
+		keys.first, keys.end)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { err = errors.Join(err, rows.Close()) }()
+	for rows.Next() {
+		var r rendezvous.Record
+		if err := rows.Scan(&r.Key, &r.Value, &r.Version); err != nil {
+			return nil, err
+		}
+		records = append(records, r)
+	}
+	return records, rows.Err()
+}
