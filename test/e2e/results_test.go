@@ -123,8 +123,12 @@ func (c *cluster) describe() {
 // ofAllNodes returns the different values of a field of all nodes.
 func (c *cluster) ofAllNodes(field string) string {
 	c.t.Helper()
-	of, err := c.nodes(field)
-	must(c.t, err)
+	var of map[string]string
+	c.wait(soon, "the API server lists the nodes", func() string { // on a busy host it may be restarting
+		var err error
+		of, err = c.nodes(field)
+		return unless(err == nil, fmt.Sprint(err))
+	})
 	var values []string
 	for _, value := range of {
 		values = append(values, value)
