@@ -21,6 +21,7 @@ const (
 	ownerPassword = "only-for-tests"
 	ownerHostname = "web1"
 	ownerHosts    = "127.0.0.1 localhost\n127.0.1.1 " + ownerHostname + "\n10.77.0.50 nas.example.com nas\n"
+	ownerKey      = placeholder + " of the owner"
 	confirmed     = "--hostname=" + ownerHostname
 )
 
@@ -129,7 +130,7 @@ func (s *installed) add(name string, shape ownerShape) {
 		"etc/fstab":                              "/swap.img none swap sw,noauto 0 0\n",
 		"etc/ssh/sshd_config.d/owner.conf":       fmt.Sprintln("Port", shape.sshPort),
 		"etc/systemd/resolved.conf.d/owner.conf": "[Resolve]\nDNS=" + gateway + "\n",
-		"owner.pub":                              trimmed(s.t, s.dir+"/alice.pub") + "@laptop\n" + placeholder + " of the owner\n",
+		"owner.pub":                              trimmed(s.t, s.dir+"/alice.pub") + "@laptop\n" + ownerKey + "\n",
 	}, 0o644)
 	run(s.t, "chroot", m.path(""), "sh", "-ec", `useradd -m -s /bin/bash -G sudo admin
 		install -d -m 700 -o admin /home/admin/.ssh

@@ -22,6 +22,8 @@ func TestInstalled_Cluster(t *testing.T) {
 	s := newInstalled(t, takesPods+firewallForOwner)
 	s.add("cp1", fromProvider)
 	s.add("w1", withIfupdown)
+	// gen apply would report a key that only the machine has.
+	s.writeSpec(strings.Replace(trimmed(t, s.spec()), trimmed(t, s.dir+"/bob.pub"), ownerKey, 1))
 	ownersState := s.unchanged(listOwnersState)
 	page := runbookBlocks(t, "installed.md", 2)
 	loop := strings.ReplaceAll(page[0], "192.168.31.", "10.77.0.")
