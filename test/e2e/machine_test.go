@@ -31,8 +31,8 @@ type machine struct {
 	kept   string // the folder of what is kept for reading
 	noNIC  bool   // it starts without one, and is not on the bridge
 	device string // a loop device of the host that it has as a data disk, or ""
-	// otherNIC is an interface of the host that moves into the machine, or "".
-	otherNIC string
+	// otherCable has the names of a second NIC on the host and in the machine, as HOST:MACHINE, or is "".
+	otherCable string
 
 	host    *exec.Cmd
 	ended   chan struct{}
@@ -142,8 +142,8 @@ func (m *machine) nspawn() []string {
 	for _, name := range m.system.folders {
 		command = append(command, "--bind="+filepath.Join(m.disk, name)+":/var/lib/"+name)
 	}
-	if m.otherNIC != "" {
-		command = append(command, "--network-interface="+m.otherNIC)
+	if m.otherCable != "" {
+		command = append(command, "--network-veth-extra="+m.otherCable)
 	}
 	if m.device != "" {
 		command = append(command, "--bind="+m.device)

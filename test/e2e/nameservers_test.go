@@ -3,7 +3,6 @@
 package e2e
 
 import (
-	"bufio"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,28 +18,23 @@ const (
 	lookUp        = "getent -s dns ahostsv4 mirror"
 )
 
-// routerScript runs in a network namespace of its own, and moves the other end of its cable to the process $0.
-const routerScript = `ip link add router up type veth peer name uplink netns "$0"
+// routerScript runs in a network namespace of its own. It takes its end of the cable from the namespace of the process $0, where
+// nspawn creates it.
+const routerScript = `until nsenter --target "$0" --net ip link set router netns $$ up 2>/dev/null; do sleep 0.2; done
 ip address add ` + farNameserver + `/24 dev router
-echo ready
 exec dnsmasq --no-daemon --conf-file=/dev/null --no-resolv --no-hosts --no-ping --leasefile-ro --dhcp-range=10.78.0.50,10.78.0.60 \
   --dhcp-option=option:dns-server,10.78.0.99 --address=/#/` + gateway + ` --local=/#/`
 
 // addUplink gives a machine a second NIC, which leads to the nameserver. DHCP offers another nameserver, which does not exist.
 func (m *machine) addUplink(t *testing.T) {
 	t.Helper()
-	_ = exec.Command("ip", "link", "delete", "uplink").Run() // the kernel may not yet have removed that of an earlier machine
 	router := exec.Command("unshare", "--net", "sh", "-ec", routerScript, strconv.Itoa(os.Getpid()))
-	output, err := router.StdoutPipe()
-	must(t, err)
 	must(t, router.Start())
 	t.Cleanup(func() {
 		must(t, router.Process.Kill())
 		_ = router.Wait() // it says that it was killed
 	})
-	_, err = bufio.NewReader(output).ReadString('\n')
-	must(t, err)
-	m.otherNIC = "uplink"
+	m.otherCable = "router:uplink"
 }
 
 // The nameserver is behind another NIC than the node's address and its gateway. A snippet, the first boot and pods resolve names,
@@ -48,6 +42,7 @@ func (m *machine) addUplink(t *testing.T) {
 func TestPrebuilt_Nameservers(t *testing.T) {
 	c := newPrebuilt(t)
 	c.edit("nameservers: [10.77.0.1]", withUplink)
+	c.edit("  controlPlane:\n", "  controlPlane:\n    taints: []\n")
 	c.edit("    - {name: k8s-node1, role: worker, address: 10.77.0.128}\n", "")
 	c.edit("  nodes:\n", "  cloudConfig: [{text: 'runcmd: [\""+lookUp+" >/opt/resolved\"]'}]\n  nodes:\n")
 	m := c.machine("k8s-master")
@@ -104,10 +99,15 @@ spec:
 			m := c.machine(one.name)
 			m.addUplink(t)
 			m.boot(t)
-			c.wait(soon, "the first boot begins", func() string { return m.hasSaid("muster: prepare") })
+			c.wait(soon, "the machine boots", func() string {
+				if !m.running() {
+					t.Fatalf("the machine is off; see %s", m.kept)
+				}
+				return m.hasSaid("Network Name Resolution")
+			})
 			c.wait(soon, "the machine resolves a name", func() string {
 				if out := m.inside(t, "sh", "-c", lookUp+" || :"); !strings.Contains(out, gateway) {
-					return m.inside(t, "resolvectl", "status")
+					return "no answer:\n" + m.inside(t, "sh", "-c", "resolvectl status 2>&1 || :")
 				}
 				return ""
 			})
