@@ -27,10 +27,16 @@ spec:
     - name: admin
       sudo: ALL=(ALL) ALL
       passwordHash: $6$testonly$1Cqy1gBd3Fq0nR6OeXY4mZz3hU0n6n9z5v1l8Jf1o3o0k2c5m8p1r4t7w0z3B6E9H2K5N8Q1T4W7Z0c3f6i9l/
-      sshAuthorizedKeys: [&key ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHPZcFdbNKq3OwT4gE3vQXdEvVZj7r0z0Gm3OK9Yp6kq]
+      sshAuthorizedKeys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHPZcFdbNKq3OwT4gE3vQXdEvVZj7r0z0Gm3OK9Yp6kq]
   nodes:
     - {name: cp1, role: control-plane, address: 10.0.0.1}
-    - {name: w1, role: worker, address: 10.0.0.2, users: [{name: owner, sudo: ALL=(ALL) ALL, sshAuthorizedKeys: [*key]}]}
+    - name: w1
+      role: worker
+      address: 10.0.0.2
+      users:
+        - name: owner
+          sudo: ALL=(ALL) ALL
+          sshAuthorizedKeys: [ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIHPZcFdbNKq3OwT4gE3vQXdEvVZj7r0z0Gm3OK9Yp6kq]
     - {name: vm, role: worker, address: 10.0.0.3, platform: libvirt}
 `
 
