@@ -17,32 +17,3 @@ func (p *Profile) Suggested() kube.Version {
 	}
 	return newest
 }
-
-// Recommended is the profile that the manual and the menu of gen init recommend for new clusters.
-const Recommended = "debian13-containerd2"
-
-// Tier says how well a built-in profile is tested. test/docs compares the tiers with docs/support.md.
-type Tier int
-
-// The tiers of the support matrix.
-const (
-	Tested Tier = iota + 1
-	PartlyTested
-	NotTested
-)
-
-func (t Tier) String() string {
-	return [...]string{Tested: "tested", PartlyTested: "partly tested", NotTested: "not tested"}[t]
-}
-
-// TierOf returns the tier of a built-in profile.
-func TierOf(name string) Tier {
-	switch name {
-	case "debian12-containerd", "debian13-containerd", "debian13-containerd2":
-		return Tested
-	case "centos7-docker", "debian12-crio", "debian12-docker", "el9-containerd", "fcos-containerd", "flatcar-containerd",
-		"ubuntu2404-containerd", "ubuntu2604-containerd":
-		return PartlyTested
-	}
-	return NotTested
-}
