@@ -86,25 +86,26 @@ joined() { false; }; ask_until() { :; }; forget() { :; }; undo_kubeadm() { harm;
 			spared: []string{"commit kernel.restarted", "yum() { true; }", "BAKES=true", "commit bootstrap.done"},
 		},
 		{
-			name: "a kernel is removed", libraries: "yum.sh", run: "remove_old_kernels",
+			name: "a kernel is removed", libraries: "packages.sh yum.sh", run: "remove_old_kernels",
 			setUp: `KERNEL_MODULES=extra; echo 'nothing provides extra' >log; : >extra-new; uname() { echo new; }
 rpm() { if [[ $1 == -qa ]]; then printf '%s\n' old new; else [[ -e $2 ]]; fi; }
 yum() { if [[ $2 == list ]]; then [[ -e offered ]]; else harm; fi; }`,
 			spared: []string{": >log", "rm extra-new", ": >extra-old", ": >offered"},
 		},
 		{
-			name: "a configuration file of rpm is removed", libraries: "yum.sh", run: "repair; [[ -e file ]] || harm",
+			name: "a configuration file of rpm is removed", libraries: "packages.sh yum.sh", run: "repair; [[ -e file ]] || harm",
 			setUp: `MARK=mark; touch mark file; timeout() { :; }; run_yum() { :; }; known_packages() { echo 1 a 0 1 1 noarch; }
+yum() { :; }; no_excludes() { :; }; PLANNED=planned; printf '%s\n' a 1-1 >planned
 touch -d @1000 file
 rpm() { if [[ $1 == -V ]]; then echo "S.5......  c file"; else echo 1000 file; fi; }`,
-			spared: []string{"touch file", "known_packages >mark"},
+			spared: []string{"touch file", "known_packages >mark", "echo other >planned"},
 		},
 		{
-			name: "a configuration file of dpkg is removed", libraries: "time-service.sh prepare/packages-apt.sh",
+			name: "a configuration file of dpkg is removed", libraries: "packages.sh time-service.sh prepare/packages-apt.sh",
 			run: "renew_conffiles; [[ -e file ]] || harm",
 			setUp: `MARK=mark; echo x >mark; touch -t 200101010000 mark; : >file
-dpkg-query() { echo ' file 0'; }; dpkg() { :; }; apt_install() { :; }`,
-			spared: []string{"echo mine >file", "touch -t 209901010000 mark"},
+dpkg-query() { echo ' file 0'; }; dpkg() { echo 'a: file'; }; apt_install() { :; }; PLANNED=planned; echo a >planned`,
+			spared: []string{"echo mine >file", "touch -t 209901010000 mark", "echo other >planned"},
 		},
 		{
 			name: "a disk is formatted", libraries: "prepare/mounts.sh", run: "run_step",

@@ -175,7 +175,7 @@ func TestVariables(t *testing.T) {
 	t.Parallel()
 	// Script writes STEPS, and the others are bash's own.
 	used, made := map[string]bool{}, map[string]bool{"BASH_COMMAND": true, "BASHPID": true, "SECONDS": true, "STEPS": true,
-		"HOSTNAME": true, "EUID": true, "BASH_REMATCH": true}
+		"HOSTNAME": true, "EUID": true, "BASH_REMATCH": true, "BASH_CMDS": true, "PIPESTATUS": true}
 	for name, text := range sourceFiles(t) {
 		if strings.HasPrefix(name, "scripts_install_") { // install.sh has settings of its own, which package generate tests
 			continue

@@ -218,7 +218,7 @@ func TestKindsOfCilium(t *testing.T) {
 		"prometheus: {serviceMonitor: {enabled: true}}":                             "", // there are no metrics
 		"operator: {prometheus: {enabled: false, serviceMonitor: {enabled: true}}}": "",
 	} {
-		text := threeMachines + "  cni: {cilium: {values: {" + values + "}}}"
+		text := strings.Replace(threeMachines, "firewall: ports", "firewall: disabled", 1) + "  cni: {cilium: {values: {" + values + "}}}"
 		_, _, problems := valuesOf(t, text+"\n  manifests: [./other.yaml]")
 		if len(problems) > 1 || len(problems) == 0 != (want == "") || (want != "" && !strings.Contains(problems[0].String(), want)) {
 			t.Errorf("%s: got %v, want %s", values, problems, want)

@@ -1,12 +1,11 @@
 package advice
 
 import (
+	"fmt"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
-
-	"gopkg.in/yaml.v3"
 
 	"muster/internal/base/problem"
 	"muster/internal/decode"
@@ -113,12 +112,10 @@ func mayJoinOtherGroups(user string, m plan.Machine) bool {
 		return true
 	}
 	return slices.ContainsFunc(m.Config.Snippets, func(s node.Snippet) bool {
-		var config struct{ Groups yaml.Node }
-		if yaml.Unmarshal(s.Contents, &config) != nil || config.Groups.IsZero() {
-			return false
-		}
-		groups, err := yaml.Marshal(&config.Groups)
-		return err != nil || regexp.MustCompile(name).Match(groups)
+		return slices.ContainsFunc(decode.Objects(s.Contents), func(config map[string]any) bool {
+			groups, set := config["groups"]
+			return set && regexp.MustCompile(name).MatchString(fmt.Sprint(groups))
+		})
 	})
 }
 
