@@ -118,7 +118,7 @@ func (s *installed) refusesWrongMachines() {
 			says: "lose its IPv6 route"},
 		{settings: `files: [{path: /etc/ssh/sshd_config.d/mine.conf, contents: "PermitRootLogn no\n"}]`, says: "sshd would not start"},
 		{setUp: "usermod -L admin; echo 'admin ALL=(ALL) NOPASSWD:ALL' >/etc/sudoers.d/90-provider",
-			undo: "usermod -U admin; rm /etc/sudoers.d/90-provider", says: "admin has no password, and could no longer use sudo"},
+			undo: "usermod -U admin; rm /etc/sudoers.d/90-provider", says: "admin would have no password, and could no longer use sudo"},
 		{setUp: forwarder, undo: "systemctl stop sleeper", says: `(?s)socat listens on port 443.*block port 443/tcp \(socat\).*--in-use`},
 		{setUp: forwarder, undo: "systemctl stop sleeper", port: "443", says: "through a forwarder or VPN.* 443/tcp"},
 		{settings: "files: [{path: /etc/issue/mine, contents: text}]", says: "/etc/issue is a file"},
@@ -218,7 +218,7 @@ getent shadow ops | cut -d: -f2; cat /home/{admin,ops}/.ssh/authorized_keys | gr
 		}
 	})
 	s.part("LostConnection", func() {
-		s.interrupt("edit_keys*", func(hangUp func()) { hangUp() })
+		s.interrupt("hostnamectl*", func(hangUp func()) { hangUp() })
 		s.root("w1", "rm /run/pause")
 		s.install(0, "w1", confirmed)
 		s.awaitsRendezvous("w1")
@@ -254,6 +254,27 @@ getent shadow ops | cut -d: -f2; cat /home/{admin,ops}/.ssh/authorized_keys | gr
 		s.root("w1", "grep later /var/lib/muster/install/edited/etc/hosts; systemctl is-active owner.service")
 		s.root("w1", "findmnt /srv/data | grep size=10240k; pgrep -fx '/bin/sleep 2000'")
 		s.root("w1", "test ! -e /etc/mine/new -a ! -e /etc/systemd/system/mine.service")
+		ownersState()
+	})
+	s.part("UndoKeepsLogins", func() {
+		const dropIn, ledger = "/etc/ssh/sshd_config.d/extra.conf", "/var/lib/muster/install/ledger"
+		const flags = "--hostname=w1 --in-use"
+		s.root("w1", "echo Port 2300 >"+dropIn)
+		withoutFile := s.saveSpec()
+		s.change(`worker: {files: [{path: ` + dropIn + `, contents: "# no port\n"}]}`)
+		s.gen()
+		s.install(0, "w1", flags)
+		s.awaitsRendezvous("w1")
+		withoutFile()
+		s.gen()
+		s.says(s.install(1, "w1", flags), "would block SSH on port 2300")
+		s.root("w1", ": >/var/lib/muster/originals/files"+dropIn)
+
+		// The ledger now says that admin's password is from an earlier script, so the undo would remove it.
+		s.root("w1", "echo password admin $(getent shadow admin | cut -d: -f2 | sha256sum | cut -c1-16) >>"+ledger)
+		s.says(s.install(1, "w1", flags), "admin would have no password")
+		s.root("w1", "sed -i '/^password admin /d' "+ledger)
+		s.install(0, "w1", flags)
 		ownersState()
 	})
 	s.part("Mixed", func() {

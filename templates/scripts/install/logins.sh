@@ -3,15 +3,26 @@
 
 LOGIN_PATHS=(/etc/ssh /etc/sudoers /etc/sudoers.d)
 
-writes_below() { [[ $(printf '\n%s' "${FILE_PATHS[@]}") == *$'\n'"$1"* ]]; }
+# obsolete_files: prints the paths that an earlier run has written, and that this run restores or removes.
+obsolete_files() { obsolete_entries | sed -n 's/^file //p'; }
 
-# stage_login_files DIRECTORY: copies LOGIN_PATHS into the directory, and adds the spec's files.
+writes_below() { [[ $(printf '\n%s' "${FILE_PATHS[@]}" "$(obsolete_files)") == *$'\n'"$1"* ]]; }
+
+# stage_login_files DIRECTORY: copies LOGIN_PATHS into the directory, undoes the obsolete files, and adds the spec's.
 stage_login_files() {
   local i path
   mkdir "$1/etc" || return
   for path in "${LOGIN_PATHS[@]}"; do
     if [[ -e $path ]]; then cp -aH "$path" "$1$path" || return; fi
   done
+  while IFS= read -r path; do
+    [[ $path =~ ^/etc/(ssh/|sudoers$|sudoers\.d/) ]] || continue
+    if is_file_or_link "$ORIGINALS/files$path"; then
+      rm -f "$1$path" && cp -Pp "$ORIGINALS/files$path" "$1$path" || return
+    elif [[ -e $ORIGINALS/absent$path ]]; then
+      rm -f "$1$path" || return
+    fi
+  done < <(obsolete_files)
   for i in "${!FILE_PATHS[@]}"; do
     case ${FILE_PATHS[i]} in
     /etc/ssh/* | /etc/sudoers | /etc/sudoers.d/*) path=$1${FILE_PATHS[i]} ;;
@@ -50,12 +61,15 @@ check_sshd() {
 # has_no_password USER: a user from a directory service has no entry in shadow, and may have a password.
 has_no_password() { [[ $(password_of "$1") == [\!*]* ]]; }
 
-# check_sudo_of USER: the last matching rule applies, so a rule of the spec can override the owner's NOPASSWD.
+# check_sudo_of USER: the last matching rule applies, so a rule of the spec can override the owner's NOPASSWD. The user
+# gets no password from this run, so one from an earlier run will be removed.
 check_sudo_of() {
-  has_no_password "$1" || return 0
-  runuser -u "$1" -- sudo -kn true </dev/null &>/dev/null 8<&- || return 0
+  if [[ $1 != "$SUDO_USER" ]] || ! has_ledger_password "$1"; then
+    has_no_password "$1" || return 0
+    runuser -u "$1" -- sudo -kn true </dev/null &>/dev/null 8<&- || return 0
+  fi
   with_new_login_files runuser -u "$1" -- sudo -kn true &>/dev/null ||
-    refuse "$1 has no password, and could no longer use sudo. Add NOPASSWD: to the spec's sudo rule, or give the user a passwordHash"
+    refuse "$1 would have no password, and could no longer use sudo. Add NOPASSWD: to the spec's sudo rule, or give the user a passwordHash"
 }
 
 # check_sudo_file INDEX
