@@ -62,6 +62,7 @@ func TestUpdatesAfterPowerCuts(t *testing.T) {
 	t.Parallel()
 	e := exercise{phase: "prepare", steps: []string{"packages-apt", "updates"}, conf: onlyUpdates, setup: withKernelUpdate, slow: true,
 		restless: []string{"/var/log", "/var/cache", "/var/lib/apt", "/var/lib/dpkg", "/var/lib/rpm", "/tmp"},
+		differs:  []string{"/var/lib/muster/packages.planned"},
 		check: func(t *testing.T, m *machine) {
 			m.hasKernelUpdate()
 			if m.reboots() > 1 {

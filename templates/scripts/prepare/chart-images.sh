@@ -6,8 +6,8 @@ done_already() { [[ -L $RUN/cni-images ]]; }
 # list_images: the last add-on of the network is the plugin's chart. Helm's errors may quote a value, so they are
 # dropped. An operator's chart does not list the images that the operator starts.
 list_images() {
-  local chart=$((ADDONS_OF_NETWORK - 1)) image
-  helm_template "$chart" "${ADDON_FILES[chart]}" --no-hooks 2>/dev/null | host_network_images
+  local i=$((ADDONS_OF_NETWORK - 1)) image
+  helm_template "$i" "${ADDON_FILES[i]}" --no-hooks 2>/dev/null | host_network_images
   for image in "${OPERATOR_IMAGES[@]}"; do echo "$image"; done
 }
 

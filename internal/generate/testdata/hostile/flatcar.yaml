@@ -13,7 +13,7 @@ spec:
     kubelet: {extraArgs: {max-pods: "99"}, config: {systemReserved: {cpu: 500m}}}
     proxy: {mode: iptables}
   containerd: {registryMirrors: ["https://mirror.example.com"], config: {x-first: plain, x-more: {x-list: ["first one"]}}}
-  cni: {calico: {chart: "https://mirror.example.com/tigera-operator-v3.32.2.tgz", sha256: b2afd87b7f75f875f92a14559f14f59b7babbb479d968e3fd625a20bf30ec20e, crds: {chart: "https://mirror.example.com/crd.projectcalico.org.v1-v3.32.2.tgz", sha256: 0fa7fa4fc7df7942f6a2472d7ac52a26929b6864c9f3563034e2284c6fcce6f0}}}
+  cni: {calico: {chart: "https://mirror.example.com/tigera-operator-v3.33.2.tgz", sha256: b2afd87b7f75f875f92a14559f14f59b7babbb479d968e3fd625a20bf30ec20e, crds: {chart: "https://mirror.example.com/crd.projectcalico.org.v1-v3.33.2.tgz", sha256: 0fa7fa4fc7df7942f6a2472d7ac52a26929b6864c9f3563034e2284c6fcce6f0}}}
   system: {timezone: Europe/Berlin, sysctl: {vm.max_map_count: "262144"}, modules: [nvme_tcp], proxy: {http: "http://proxy.example.com:3128", https: "http://proxy.example.com:3128", no: [.internal.example.com]}}
   users:
     - name: oper
