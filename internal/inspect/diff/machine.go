@@ -176,7 +176,8 @@ func (c *comparison) effect(m plan.Machine, changed map[string][]File) Effect {
 	for _, f := range slices.Concat(changed[folder], changed[path.Join(layout.PXE, folder)], changed[script]) {
 		switch {
 		case !c.isNews(f), f.onlyForm:
-		case reencoded && (layout.IsPackaging(f.Path) || c.isServedCopy(f.Path)): // what else they copy is compared by itself
+		case reencoded && (layout.IsPackaging(f.Path) || c.isServedCopy(f.Path)):
+			// These files only repeat other files, whose contents are compared separately.
 		case beside(f) || !c.clusterWide[folder].alone:
 			return NextFirstBoot
 		default:

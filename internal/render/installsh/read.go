@@ -127,7 +127,9 @@ func readFile(section []byte, cfg *node.Config) error {
 	if len(words) < 5 {
 		return errors.New("the heading of a file is incomplete")
 	}
-	encoding, digest, path := words[2], words[3], words[4]
+	encoding := words[2]
+	digest := words[3]
+	path := words[4]
 	mode, err := strconv.ParseUint(words[0], 8, 9)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
