@@ -107,7 +107,8 @@ var ErrRestart = errors.New("the store's member of this machine is set aside: th
 
 const (
 	tendEvery      = time.Second
-	restRounds     = 9
+	restChecks     = 3
+	restPause      = 3 * time.Second
 	probeTimeout   = 8 * time.Second
 	membersTimeout = 3 * time.Second
 	// missedFor is how long something must be wrong with the store before this machine acts: there is no leader, the
@@ -244,7 +245,7 @@ func (f *Formation) Run(ctx context.Context) (err error) {
 		if err := f.choose(ctx); err != nil {
 			return err
 		}
-		if f.current().ID == 0 && !pause(ctx) {
+		if f.current().ID == 0 && !pause(ctx, tendEvery) {
 			return nil
 		}
 	}
@@ -271,35 +272,36 @@ func (f *Formation) Run(ctx context.Context) (err error) {
 				logged[text] = true
 			}
 		}
-		if !pause(ctx) {
+		if !pause(ctx, tendEvery) {
 			return nil
 		}
 	}
 }
 
-// rest delays the next round of a complete store by up to restRounds, to save CPU time. Meanwhile it only asks for the
-// members, and returns as soon as they have changed or the leader does not respond. One of two members does not rest,
-// because a third one is admitted only after both have learned of it.
+// rest delays the next round of a complete store, to save CPU time. Meanwhile it only checks the list of members, and
+// returns early if the list has changed or the leader does not respond. A store with two members does not rest, because
+// a third member is admitted only after both have learned of it.
 func (f *Formation) rest(ctx context.Context) {
 	s := f.current()
 	if !s.Formed || !s.Init || len(s.Members) == 2 {
 		return
 	}
-	for range restRounds {
+	for range restChecks {
 		brief, cancel := context.WithTimeout(ctx, membersTimeout)
 		members, err := f.Engine.Members(brief)
 		cancel()
-		if err != nil || !slices.Equal(members, s.Members) || !pause(ctx) {
+		if err != nil || !slices.Equal(members, s.Members) || !pause(ctx, restPause) {
 			return
 		}
 	}
 }
 
-func pause(ctx context.Context) bool {
+// pause waits for d, and returns false if ctx has ended.
+func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():
 		return false
-	case <-time.After(tendEvery):
+	case <-time.After(d):
 		return true
 	}
 }

@@ -114,7 +114,7 @@ func (r *Revocations) Watch(ctx context.Context, service *rendezvous.Service, re
 		}
 		r.refuse()
 		refused()
-		if !every(ctx, revocationsEvery) {
+		if !pause(ctx, revocationsEvery) {
 			return
 		}
 	}
@@ -185,7 +185,7 @@ func (r *Revocations) refuse() {
 
 // Remove removes the members of revoked nodes until ctx ends, if the call that revoked them did not.
 func (r *Revocations) Remove(ctx context.Context, members rendezvous.Members) {
-	for every(ctx, revocationsEvery) {
+	for pause(ctx, revocationsEvery) {
 		for _, name := range r.due() {
 			if members.CanRemove(name) == nil {
 				r.note(name, members.Remove(ctx, name))
@@ -221,14 +221,4 @@ func (r *Revocations) note(name string, err error) {
 	}
 	node.removed = err == nil
 	r.known[name] = node
-}
-
-// every waits, and returns false if ctx ended.
-func every(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
