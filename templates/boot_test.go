@@ -74,6 +74,8 @@ func serve(folder string) error {
 		if strings.Contains(r.URL.Path, "/manifests/") { // of a registry
 			w.Header().Set("Content-Type", "application/vnd.docker.distribution.manifest.v2+json")
 		}
+		// These dates have whole seconds, so apt would miss a package list that a test replaces within a second.
+		r.Header.Del("If-Modified-Since")
 		http.FileServer(http.Dir(folder)).ServeHTTP(w, r)
 	}))
 }
