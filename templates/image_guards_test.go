@@ -299,10 +299,14 @@ func TestImageForgetsTheBuildersNameserver(t *testing.T) {
 		"mount":  {"mount --bind /etc/resolv.conf /etc/resolv.conf; ", true},
 		"link":   {"mv /etc/resolv.conf /run; ln -s /run/resolv.conf /etc; ", true},
 		"static": {"put /" + settings + "site.conf dns=none; ", true},
+		// cloud-init writes no resolv.conf for ifupdown or netplan, so a clone with a static address would have no DNS.
+		"debian": {"rm /etc/NetworkManager/NetworkManager.conf; ", true},
+		"centos": {"rm /etc/NetworkManager/NetworkManager.conf /etc/debian_version; ", false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newBuilder(t, "")
 			m.write("etc/resolv.conf", builders, 0o644)
+			m.write("etc/NetworkManager/NetworkManager.conf", "[main]\n", 0o644)
 			m.write(settings+"99-cloud-init.conf", "[main]\ndns = none\n", 0o644)
 			out, err := m.shell(c.setup + runBake + " && cat /etc/resolv.conf")
 			if err != nil || strings.Contains(out, builders) != c.kept || m.exists(settings+"99-cloud-init.conf") {

@@ -70,10 +70,12 @@ find_cloud_init() {
 # find_nameservers: cloud-init would put a clone's nameservers after the builder's. With cloud-init's setting dns = none,
 # NetworkManager would not fill the file for a clone that uses DHCP. A link is written anew at each boot, and a mount is the
 # host's. A file that is immutable, or that NetworkManager's other settings protect, is meant for the clones.
+# So is that of a Debian without NetworkManager: with static addresses, nothing would fill it again.
 find_nameservers() {
   local file=/etc/resolv.conf own=/etc/NetworkManager/conf.d/99-cloud-init.conf
   removes "$own"
   if [[ -L $file || ! -s $file || ! -w $file ]] || mountpoint -q "$file"; then return; fi
+  if [[ -e /etc/debian_version && ! -e /etc/NetworkManager/NetworkManager.conf ]]; then return; fi
   if grep -Eqs --exclude="${own##*/}" '^ *(dns *= *none|rc-manager *= *unmanaged)' /etc/NetworkManager/{,conf.d/}*.conf; then return; fi
   EMPTIED+=("$file")
 }
