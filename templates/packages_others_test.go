@@ -94,7 +94,7 @@ func (m *machine) hasAgent(packages debs) {
 
 func (m *machine) wantAgent(state string) {
 	m.t.Helper()
-	if got := m.mustShell("dpkg-query -W -f '${db:Status-Status}' agent"); got != state || m.exists("var/lib/dpkg/status.muster") {
+	if got := m.mustShell("dpkg-query -W -f '${db:Status-Status}' agent; find /var/lib/dpkg -name 'status.muster*'"); got != state {
 		m.t.Errorf("the agent's package is %s, want %s; or the copy of dpkg's status is left", got, state)
 	}
 }
@@ -121,6 +121,53 @@ func TestAptGoesPastAnUnfinishedAgent(t *testing.T) {
 			m.wantAgent(state)
 		})
 	}
+}
+
+// Other packages depend on the unfinished one or clash with it, and it depends on an old kernel's headers.
+func TestAptKeepsTheRelationsOfAnUnfinishedAgent(t *testing.T) {
+	t.Parallel()
+	const headers = "linux-headers-6.1.0-1-amd64"
+	m := newMachine(t, []string{"prepare/packages-apt"}, "PACKAGES_BASE=(tool)\n")
+	m.outside("bin/kubectl", "#!/bin/sh\necho True")
+	m.hasAgent(debs{{"agent", "1", "", nil}, {"plugin", "1", "Depends: agent\n", nil}, {headers, "1", "", nil}})
+	m.mustShell("rm /standin/www/agent/*; apt-mark auto " + headers)
+	m.hasAgent(debs{{"agent", "2", "Depends: " + headers + "\n", unfinishedAgents["half-configured"][0].files}})
+	m.offers(debs{{"tool", "1", "", nil}})
+	m.mustShell(runPrepare + "; sleep 1")
+	if old := m.calls("old_kernels_apt"); old != "" {
+		t.Errorf("the plan would remove %s", old)
+	}
+
+	m.offers(debs{{"tool", "2", "Conflicts: agent\nReplaces: agent\n", nil}})
+	m.listsUpdates("apt", "kept tool\nlisted\n")
+	m.runsJob("apt", "patches=true steps=(apply_download apply_updates)", "done")
+	m.wantDebs(map[string]string{"tool": "1", "plugin": "1"})
+	m.wantAgent("half-configured")
+}
+
+// dpkg unpacks a package that an installed one breaks, and refuses to configure it.
+func TestAptGoesPastABrokenAgent(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, []string{"prepare/packages-apt"}, "PACKAGES_BASE=(tool)\n")
+	m.hasAgent(debs{{"library", "1", "Breaks: agent\n", nil}})
+	m.mustShell("rm /standin/www/agent/*")
+	m.hasAgent(debs{{"agent", "1", "", nil}})
+	m.offers(debs{{"tool", "1", "", nil}})
+	m.mustShell(runPrepare)
+	m.wantDebs(map[string]string{"tool": "1", "library": "1"})
+	m.wantAgent("unpacked")
+}
+
+// Somebody makes a plan during a job. Here a hook of the job's apt runs the plan.
+func TestAptKeepsItsCopyOfTheStatusDuringAPlan(t *testing.T) {
+	t.Parallel()
+	m := newMachine(t, nil, "")
+	m.hasAgent(unfinishedAgents["unpacked"])
+	m.offers(debs{{"tool", "1", "", nil}})
+	m.outside("plan", string(ApplyCalls())+"run_apt -qs upgrade")
+	m.calls("apt-get update; " +
+		"run_apt -y install tool -o 'DPkg::Pre-Invoke::=bash /standin/plan && ls /var/lib/dpkg/status.muster*' || :")
+	m.wantDebs(map[string]string{"tool": "1"})
 }
 
 // A failing script does not stop the step if another program has installed the package, but does if Muster has.

@@ -41,18 +41,29 @@ repairable() {
     grep -vxFf <(strays; echo) || :
 }
 
-# run_apt ARGUMENT...: runs apt-get, and hides strays from it. If a stray lacks a dependency or is half unpacked, apt would
-# refuse all work, or remove the stray. apt looks for dpkg's locks next to the status file. It must not wait for them with
-# a copy of that file, which would be outdated by then.
+# copy_status NAMES [hide]: prints dpkg's status, in which these unfinished packages are installed, or are left out.
+# apt does not remove an important package. It keeps recommended packages, and does not fail if one is missing.
+copy_status() {
+  awk -v RS= -v ORS='\n\n' -v names=" ${1//$'\n'/ } " -v hide="${2:-}" 'index(names, " " $2 " ") && '\
+'sub(/\nStatus: [a-z ]*(half-[a-z]+|unpacked)/, "\nStatus: install ok installed\nImportant: yes") { if (hide) next; '\
+'gsub(/\n(Pre-Depends|Recommends):[^\n]*/, ""); sub(/\nDepends:/, "\nRecommends:") } 1' /var/lib/dpkg/status
+}
+
+# run_apt ARGUMENT...: runs apt-get, which sees strays as installed. If a stray lacks a dependency or is half unpacked, apt
+# would refuse all work, or remove the stray. Only strays that clash with installed packages have to be hidden.
+# apt looks for dpkg's locks next to the status file. It must not wait for them with a copy of that file, which would be
+# outdated by then. Each process has its own copy, because a plan can run during a job.
 run_apt() {
-  local names rc=0 copy=/var/lib/dpkg/status.muster
+  local names rc=0 copy=/var/lib/dpkg/status.muster$BASHPID
+  local flags=(-o Dir::State::status="$copy" -o Dir::Cache::PkgCache= -o DPkg::Lock::Timeout=0)
   names=$(strays)
   if [[ ! $names ]]; then
     apt-get "$@"
     return
   fi
-  awk -v RS= -v ORS='\n\n' -v names=" ${names//$'\n'/ } " '!index(names, " " $2 " ")' /var/lib/dpkg/status >"$copy" || return
-  apt-get "$@" -o Dir::State::status="$copy" -o Dir::Cache::PkgCache= -o DPkg::Lock::Timeout=0 || rc=$?
+  copy_status "$names" >"$copy" || return
+  if [[ $(apt-get -s check "${flags[@]}" 2>&1) =~ Breaks:|Conflicts: ]]; then copy_status "$names" hide >"$copy" || return; fi
+  apt-get "$@" "${flags[@]}" || rc=$?
   rm -f "$copy"
   return $rc
 }
