@@ -35,7 +35,7 @@ func relocated(t *testing.T, name string) string {
 	return intoFolder.Replace(string(text))
 }
 
-var intoFolder = strings.NewReplacer("/var/lib/", "./", "/etc/", "./etc/", "/proc/[", "./proc/[")
+var intoFolder = strings.NewReplacer("/var/lib/", "./", "/etc/", "./etc/", "/run/", "./run/", "/proc/[", "./proc/[")
 
 func TestGuardsOfTheFirstBoot(t *testing.T) {
 	for _, g := range []guarded{
