@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 	"golang.org/x/term"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/operate"
@@ -213,7 +213,7 @@ func (a *applying) askToGoOn(ctx context.Context) error {
 	fmt.Fprint(a.ui.stderr, "Continue? [y/N] ")
 	answers := make(chan string, 1)
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		line, _ := bufio.NewReader(a.proc.stdin).ReadString('\n') // the end of the input is no yes
 		answers <- strings.ToLower(strings.TrimSpace(line))
 	}()

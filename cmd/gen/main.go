@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"os"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/provision/vm"
 )
 
@@ -20,12 +20,12 @@ func main() {
 
 // runAndExit runs the command of this process, and exits with its code.
 func runAndExit(s *services) {
-	fault.Handle(func(what string) {
+	panics.Handle(func(what string) {
 		s.ui.bar.clear()
 		fmt.Fprintf(s.ui.stderr, "gen: internal error: this is a bug in gen. Please report it with your command and the next line:\ngen: "+
 			"%s, in gen %s\n", what, s.proc.release)
 		os.Exit(exitOther)
 	})
-	defer fault.Catch()
+	defer panics.Catch()
 	os.Exit(run(context.Background(), s, os.Args[1:]))
 }

@@ -10,7 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/generate/netboot"
 	"muster/internal/node"
 	"muster/internal/outdir"
@@ -92,7 +92,7 @@ func (g *generator) encode() ([]encoded, error) {
 			break
 		}
 		all.Go(func() error {
-			defer fault.Catch()
+			defer panics.Catch()
 			out[i] = g.encodeOne(m)
 			if g.options.Progress != nil {
 				g.options.Progress(int(done.Add(1)), len(out))

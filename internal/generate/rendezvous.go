@@ -9,7 +9,7 @@ import (
 	"strings"
 	"sync"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/node"
 	"muster/internal/plan"
 	"muster/internal/render/payload"
@@ -51,7 +51,7 @@ func (g *generator) rendezvous() (plan.Rendezvous, error) {
 func (g *generator) measureAhead() {
 	for _, t := range g.Cluster.ControlPlaneTargets() {
 		go func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			_, _ = g.program(t.Architecture.V) // a later call returns the error
 		}()
 	}

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"muster/internal/base/code"
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/operate/status"
 	"muster/internal/plan"
 	"muster/internal/rendezvous"
@@ -53,7 +53,7 @@ func (c *Cluster) checkAll(ctx context.Context, wanted health.Wanted) status.Che
 	var asking sync.WaitGroup
 	for i, p := range c.planes {
 		asking.Go(func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			reports[i], failures[i] = p.Check(ctx, wanted)
 		})
 	}

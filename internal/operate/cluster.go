@@ -17,8 +17,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"muster/internal/base/fault"
 	"muster/internal/base/hint"
+	"muster/internal/base/panics"
 	"muster/internal/rendezvous"
 	"muster/internal/rendezvous/backup"
 	"muster/internal/rendezvous/client"
@@ -227,7 +227,7 @@ func (c *Cluster) askAll(ctx context.Context) []answer {
 	var asking sync.WaitGroup
 	for i, p := range c.planes {
 		asking.Go(func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			health, err := p.Health(ctx)
 			answers[i] = answer{p, health, c.withCredentialAdvice(p.String(), err)}
 		})

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"muster/internal/base/durable"
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/rendezvous/backup"
 	"muster/internal/secrets/credential"
 )
@@ -78,7 +78,7 @@ func (c *Cluster) writeCopy(from *Cluster, b Backup, path string) error {
 	snapshot, into := io.Pipe()
 	defer snapshot.Close()
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		_, err := backup.Read(b.reader(), theirs, from.trust, into)
 		into.CloseWithError(err)
 	}()

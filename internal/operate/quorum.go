@@ -6,7 +6,7 @@ import (
 	"slices"
 	"sync"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
 )
@@ -48,7 +48,7 @@ func (c *Cluster) sightAll(ctx context.Context) []sighting {
 	var asking sync.WaitGroup
 	for i, p := range c.planes {
 		asking.Go(func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			seen[i] = p.sight(ctx)
 		})
 	}

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/base/problem"
 	"muster/internal/operate/status"
 	"muster/internal/plan"
@@ -41,7 +41,7 @@ func (c *Cluster) Expected() status.Expected {
 func (c *Cluster) Checked(ctx context.Context, look func(context.Context) status.View) status.View {
 	checks := make(chan status.Checks)
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		wanted := c.wanted()
 		wanted.Workloads = true
 		checks <- c.checkAll(ctx, wanted)
@@ -60,7 +60,7 @@ func (c *Cluster) Survey(ctx context.Context) status.View {
 	var asking sync.WaitGroup
 	for i, p := range c.planes {
 		asking.Go(func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			reports[i], failures[i] = p.Status(ctx)
 		})
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/operate/status"
 	"muster/internal/rendezvous"
 	"muster/internal/secrets/credential"
@@ -23,7 +23,7 @@ func (c *Cluster) Look(ctx context.Context) status.View {
 func (c *Cluster) look(ctx context.Context) (status.View, []answer) {
 	asked := make(chan []answer)
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		asked <- c.askAll(ctx)
 	}()
 	report, failure := c.any.Status(ctx)

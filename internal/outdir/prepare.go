@@ -14,7 +14,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 )
 
 // prepare writes new and changed files under temporary names, and then .muster-run. Everything is on the disk when it
@@ -42,7 +42,7 @@ func (f *folder) prepare(inv *inventory, want *tree) error {
 	}
 	manifest := make(chan []byte, 1)
 	go func() { // while this goroutine waits for the disk
-		defer fault.Catch()
+		defer panics.Catch()
 		manifest <- encodeManifest(want.manifest())
 	}()
 	if err := f.sync("."); err != nil {
@@ -114,7 +114,7 @@ func (f *folder) writeAll(inv *inventory, want *tree) error {
 	err := parallel(f.Context, len(blocks), workers, func(block int) error {
 		if workers > 1 && len(f.disks) > 0 && block%syncEvery == syncEvery-1 { // without disks, a sync goes through the whole folder
 			syncs.Go(func() error {
-				defer fault.Catch()
+				defer panics.Catch()
 				return f.sync(".")
 			})
 		}

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 )
 
 // tree is what a run wants in the folder.
@@ -130,7 +130,7 @@ func parallel(ctx context.Context, n, workers int, f func(i int) error) error {
 	group.SetLimit(workers)
 	for i := 0; i < n && failed.Err() == nil; i++ {
 		group.Go(func() error {
-			defer fault.Catch()
+			defer panics.Catch()
 			if failed.Err() != nil {
 				return nil
 			}

@@ -16,7 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/base/problem"
 	"muster/internal/kube"
 	"muster/internal/node"
@@ -112,7 +112,7 @@ func Build(in Input, problems *problem.List) []Machine {
 	plans.SetLimit(runtime.GOMAXPROCS(0))
 	for i, target := range targets {
 		plans.Go(func() error {
-			defer fault.Catch()
+			defer panics.Catch()
 			profile := in.Profiles[target.Profile.V]
 			m := &machine{shared: all, Target: target, profile: profile, runtime: RuntimeOf(profile)}
 			config := m.build()

@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/base/terminal"
 	"muster/internal/outdir"
 	"muster/internal/secrets"
@@ -99,7 +99,7 @@ func (p *Project) load(ctx context.Context) (*secrets.Bundle, error) {
 	if p.loaded == nil {
 		file, done := p.SecretsFile(), make(chan loaded, 1)
 		go func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			bundle, err := readSecrets(file, p.Stdin)
 			done <- loaded{bundle, err}
 		}()

@@ -216,11 +216,11 @@ func TestGoroutinesCatchPanics(t *testing.T) {
 			}
 			found++
 			if literal, ok := started.(*ast.FuncLit); ok && len(literal.Body.List) > 0 {
-				if first, ok := literal.Body.List[0].(*ast.DeferStmt); ok && types.ExprString(first.Call) == "fault.Catch()" {
+				if first, ok := literal.Body.List[0].(*ast.DeferStmt); ok && types.ExprString(first.Call) == "panics.Catch()" {
 					continue
 				}
 			}
-			t.Errorf("%s: start a function literal that begins with defer fault.Catch()", place(n))
+			t.Errorf("%s: start a function literal that begins with defer panics.Catch()", place(n))
 		}
 	})
 	if found == 0 {

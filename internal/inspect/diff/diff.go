@@ -23,8 +23,8 @@ import (
 	"github.com/rogpeppe/go-internal/diff"
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/base/fault"
 	"muster/internal/base/hint"
+	"muster/internal/base/panics"
 	"muster/internal/generate/redact"
 	"muster/internal/node"
 	"muster/internal/outdir"
@@ -161,7 +161,7 @@ func (c *comparison) files(result outdir.Comparison) error {
 	all.SetLimit(runtime.GOMAXPROCS(0))
 	for _, files := range byMachine {
 		all.Go(func() error {
-			defer fault.Catch()
+			defer panics.Catch()
 			one := blank // it only reads the other maps
 			one.clusterWide = map[string]clusterWide{}
 			one.report = Report{}

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/base/problem"
 	"muster/internal/generate"
 	"muster/internal/plan"
@@ -170,7 +170,7 @@ func each[T any](items []T, do func(T)) {
 	var running sync.WaitGroup
 	for _, item := range items {
 		running.Go(func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			do(item)
 		})
 	}

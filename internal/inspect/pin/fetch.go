@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/download"
 )
 
@@ -45,7 +45,7 @@ func (f Fetcher) Digests(ctx context.Context, urls []string) map[string]Found {
 	urls = slices.Compact(slices.Sorted(slices.Values(urls)))
 	for _, u := range urls {
 		fetching.Go(func() error {
-			defer fault.Catch()
+			defer panics.Catch()
 			digest, err := f.digest(ctx, u)
 			access.Lock()
 			defer access.Unlock()

@@ -19,7 +19,7 @@ import (
 
 	"golang.org/x/net/websocket"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 )
 
 // ErrExit says that a command has run and failed. After any other error nobody knows how far it came.
@@ -52,7 +52,7 @@ func (c *Client) Exec(ctx context.Context, pod string, command []string, input [
 	defer interrupt()
 	defer context.AfterFunc(ctx, interrupt)()
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		for chunk := range slices.Chunk(input, 32<<10) {
 			if websocket.Message.Send(connection, append([]byte{stdin}, chunk...)) != nil {
 				return // the reader says why

@@ -6,7 +6,7 @@ import (
 	"net/http"
 	"time"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/operate/kubeapi"
 	"muster/internal/rendezvous"
 )
@@ -106,7 +106,7 @@ func (k *lock) hold(ctx context.Context, lost context.CancelCauseFunc) {
 	renewing, stop := context.WithCancel(context.WithoutCancel(ctx))
 	stopped := make(chan struct{})
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		defer close(stopped)
 		for kubeapi.Sleep(renewing, leaseSeconds/6*k.Pause) == nil {
 			switch l, err := k.holds(renewing); {

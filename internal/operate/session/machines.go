@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/base/pick"
 	"muster/internal/base/problem"
 )
@@ -70,7 +70,7 @@ func upTo[M Machine](limit int, do func(context.Context, M) error) func(context.
 		group.SetLimit(min(limit, len(machines)))
 		for i := range machines {
 			group.Go(func() error {
-				defer fault.Catch()
+				defer panics.Catch()
 				failures[i] = InTurn(do)(ctx, machines[i:i+1])
 				return nil
 			})

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/base/terminal"
 	"muster/internal/operate/kubeapi"
 )
@@ -72,7 +72,7 @@ func Every(ctx context.Context, pause time.Duration, call func()) (stop func()) 
 	ctx, cancel := context.WithCancel(ctx)
 	var caller sync.WaitGroup
 	caller.Go(func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		for kubeapi.Sleep(ctx, pause) == nil {
 			call()
 		}

@@ -16,7 +16,7 @@ import (
 
 	"github.com/pin/tftp/v3"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/provision/serve/installer"
 )
 
@@ -84,7 +84,7 @@ func cleaned(name string) string { return path.Clean("/" + name)[1:] }
 
 func (s *Server) tftpServer() *tftp.Server {
 	return tftp.NewServer(func(name string, transfer io.ReaderFrom) error {
-		defer fault.Catch()
+		defer panics.Catch()
 		from := transfer.(tftp.OutgoingTransfer).RemoteAddr()
 		peer := from.AddrPort().Addr().Unmap()
 		defer s.count(peer, -1)

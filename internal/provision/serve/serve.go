@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/operate"
 	"muster/internal/operate/status"
 )
@@ -67,7 +67,7 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 	ctx, cancel := context.WithCancelCause(outer)
 	start := func(what string, serve func() error) {
 		go func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			cancel(fmt.Errorf("%s has stopped: %w", what, serve()))
 		}()
 	}
@@ -78,7 +78,7 @@ func (s *Server) Run(outer context.Context, ports *Ports, show func(Status)) err
 		cancel(nil)
 		_, _ = files.Close(), page.Close() // they end all connections
 		go func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			tftp.Shutdown() // waits for machines that no longer answer
 		}()
 		ports.Close()

@@ -16,7 +16,7 @@ import (
 	"golang.org/x/term"
 
 	"muster/internal/base/durable"
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/base/terminal"
 )
 
@@ -103,7 +103,7 @@ func (c *Cluster) Console(node string, in *os.File, out io.Writer) error {
 		return err
 	}
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		defer console.Close()
 		for keys := make([]byte, 1024); ; {
 			n, err := in.Read(keys)

@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/base/terminal"
 	"muster/internal/decode"
 	"muster/internal/provision/vm/vmnet"
@@ -71,7 +71,7 @@ func serve(folder string) error {
 				return err
 			}
 			go func() {
-				defer fault.Catch()
+				defer panics.Catch()
 				network.Serve(guests)
 			}()
 		}
@@ -162,7 +162,7 @@ func launch(process *exec.Cmd, folder, logName string, ready func() error) error
 	}
 	ended := make(chan error, 1)
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		ended <- process.Wait()
 	}()
 	for giveUp := time.After(2 * time.Minute); ready() != nil; {

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"sync"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 	"muster/internal/rendezvous"
 )
 
@@ -41,7 +41,7 @@ func FindAPI(ctx context.Context, addresses []string, ca []byte) string {
 	var asking sync.WaitGroup
 	for i, address := range addresses {
 		asking.Go(func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			if connection, err := dialer.DialContext(ctx, "tcp", address); err == nil {
 				found[i], _ = true, connection.Close()
 			}

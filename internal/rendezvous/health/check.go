@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"muster/internal/base/code"
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 )
 
 // Patience is how long Check takes at most.
@@ -33,7 +33,7 @@ func Check(ctx context.Context, p Plane, wanted Wanted) Report {
 	}
 	ofEndpoint := make(chan error, 1)
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		ofEndpoint <- endpoint.ready(ctx)
 	}()
 	report := Report{Node: p.Name, Checks: LaterChecks}

@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 )
 
 type list[T any] struct{ Items []T }
@@ -127,7 +127,7 @@ func (o *objects) read(ctx context.Context, a api, wanted Wanted) error {
 	var reading errgroup.Group
 	get := func(path, accept string, into any) {
 		reading.Go(func() error {
-			defer fault.Catch()
+			defer panics.Catch()
 			return a.get(ctx, path, accept, into)
 		})
 	}

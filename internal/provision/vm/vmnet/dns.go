@@ -10,7 +10,7 @@ import (
 
 	"github.com/miekg/dns"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 )
 
 func (n *Network) serveDNS(address netip.Addr) error {
@@ -28,7 +28,7 @@ func (n *Network) serveDNS(address netip.Addr) error {
 // answerDNS tells a name that does not exist from a resolver that fails, because clients try only the latter again.
 func (n *Network) answerDNS(room uint16) dns.HandlerFunc {
 	return func(client dns.ResponseWriter, query *dns.Msg) {
-		defer fault.Catch()
+		defer panics.Catch()
 		if len(query.Question) != 1 {
 			return
 		}

@@ -22,7 +22,7 @@ import (
 	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
 	"gvisor.dev/gvisor/pkg/tcpip/transport/udp"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 )
 
 const (
@@ -224,7 +224,7 @@ func (n *Network) proxyARP(request header.ARP) {
 // background runs a server for as long as the process does.
 func background(serve func() error) {
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		_ = serve() // it returns when its socket is closed
 	}()
 }

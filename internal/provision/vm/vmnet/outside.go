@@ -12,7 +12,7 @@ import (
 	"gvisor.dev/gvisor/pkg/tcpip/transport/tcp"
 	"gvisor.dev/gvisor/pkg/waiter"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 )
 
 // Limits for connections that no server has answered yet. gvisor-tap-vsock 0.8.9 allows ten and has no timeout, so
@@ -24,7 +24,7 @@ const (
 
 // connectOutside makes a guest's TCP connection one of this process. Only what isOutside lets through comes here.
 func (n *Network) connectOutside(request *tcp.ForwarderRequest) {
-	defer fault.Catch()
+	defer panics.Catch()
 	id := request.ID()
 	to := netip.AddrPortFrom(netip.AddrFrom4(id.LocalAddress.As4()), id.LocalPort)
 	server, err := n.dialHost("tcp", cmp.Or(n.current().Relays[to], to.String()), outsideDial)

@@ -12,7 +12,7 @@ import (
 	"syscall"
 	"time"
 
-	"muster/internal/base/fault"
+	"muster/internal/base/panics"
 )
 
 const (
@@ -43,7 +43,7 @@ func (s *ethernet) plug(deliver func(frame []byte)) port {
 	defer s.mu.Unlock()
 	s.ports[p] = true
 	go func() {
-		defer fault.Catch()
+		defer panics.Catch()
 		for frame := range p {
 			deliver(frame)
 		}
@@ -90,7 +90,7 @@ func accept(listener net.Listener, handle func(net.Conn)) error {
 			return err
 		}
 		go func() {
-			defer fault.Catch()
+			defer panics.Catch()
 			handle(connection)
 		}()
 	}

@@ -1,5 +1,5 @@
-// Package fault turns a panic in any goroutine into one report that has no secret.
-package fault
+// Package panics turns a panic in any goroutine into one report that has no secret.
+package panics
 
 import (
 	"fmt"
